@@ -21,6 +21,7 @@ import (
 )
 
 const (
+	turn  = 250 * time.Millisecond // the protocols alternate, so that other load affects them alike
 	rows  = 100000
 	query = "SELECT * FROM items WHERE id = $1"
 )
@@ -37,29 +38,42 @@ type reader func(id string)
 
 func main() {
 	flag.Parse()
-	rest := rate(connectREST)
-	unnamed, prepared := rate(func() reader { return connectWire(false) }), rate(func() reader { return connectWire(true) })
+	var rest, unnamed, prepared float64
+	byREST := connect(connectREST)
+	byText, byName := connect(func() reader { return connectWire(false) }), connect(func() reader { return connectWire(true) })
+	rounds := max(1, int(*duration/turn))
+	for range rounds {
+		rest += rate(byREST) / float64(rounds)
+		unnamed += rate(byText) / float64(rounds)
+		prepared += rate(byName) / float64(rounds)
+	}
 	fmt.Printf("REST            %7.0f reads/s\n", rest)
 	fmt.Printf("wire, unnamed   %7.0f reads/s, REST has %.2f of that\n", unnamed, rest/unnamed)
 	fmt.Printf("wire, prepared  %7.0f reads/s, REST has %.2f of that\n", prepared, rest/prepared)
 }
 
-func rate(connect func() reader) float64 {
+func connect(one func() reader) (readers []reader) {
+	for range *clients {
+		readers = append(readers, one())
+	}
+	rate(readers) // warms up
+	return readers
+}
+
+func rate(readers []reader) float64 {
 	var reads atomic.Int64
 	var group sync.WaitGroup
-	start := time.Now().Add(*duration / 10) // after a warm-up
-	for range *clients {
-		read := connect()
+	start := time.Now()
+	for _, read := range readers {
 		group.Go(func() {
-			for elapsed := time.Since(start); elapsed < *duration; elapsed = time.Since(start) {
-				if read(strconv.Itoa(rand.IntN(rows))); elapsed >= 0 {
-					reads.Add(1)
-				}
+			for time.Since(start) < turn {
+				read(strconv.Itoa(rand.IntN(rows)))
+				reads.Add(1)
 			}
 		})
 	}
 	group.Wait()
-	return float64(reads.Load()) / duration.Seconds()
+	return float64(reads.Load()) / time.Since(start).Seconds()
 }
 
 func connectREST() reader {
