@@ -143,6 +143,7 @@ func TestLimits(t *testing.T) {
 	for i := range 60 {
 		bomb += fmt.Sprintf(" fragment F%d on Query {...F%d ...F%[2]d}", i, i+1)
 	}
+	c.want("{bookCollection(filter: {or: ["+strings.Repeat("{id: {eq: 1}}", 1001)+"]}) {totalCount}}", "1000 conditions")
 	c.want(bomb, "more than 5000 fields")
 	c.want("{...A} fragment A on Query {...A}", "cycle")
 	c.want(strings.Repeat("{a", 100000), "nested too deeply")

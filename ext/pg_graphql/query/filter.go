@@ -80,15 +80,24 @@ func (x *execution) filter(t *schema.Type, row string, value any) string {
 			}
 		default:
 			for _, operator := range f.Type.Fields {
-				if operand, given := member.(map[string]any)[operator.Name]; given && f.Column == nil {
-					conditions = append(conditions, x.nodeCondition(t.Table, row, operand))
-				} else if given {
-					conditions = append(conditions, f.Column.Of(row)+" "+x.comparison(operator.Name, operand, f.Column.Cast))
+				if operand, given := member.(map[string]any)[operator.Name]; given {
+					conditions = append(conditions, x.condition(t.Table, f.Column, row, operator.Name, operand))
 				}
 			}
 		}
 	}
 	return combine("AND", conditions)
+}
+
+// condition tests a column, or the node ID if that is nil.
+func (x *execution) condition(t *schema.Table, c *schema.Column, row, operator string, operand any) string {
+	if x.conditions++; x.conditions > maxConditions {
+		x.exceed("The request has more than %d conditions; use the operator in", maxConditions)
+	}
+	if c == nil {
+		return x.nodeCondition(t, row, operand)
+	}
+	return c.Of(row) + " " + x.comparison(operator, operand, c.Cast)
 }
 
 var operators = map[string]string{"eq": "=", "neq": "<>", "lt": "<", "lte": "<=", "gt": ">", "gte": ">=", "startsWith": "^@",

@@ -28,6 +28,7 @@ const (
 	maxInputs     = 300_000 // values of arguments after that of variables
 	maxParameters = 65535
 	maxSubqueries = 500
+	maxConditions = 1000
 	maxOrder      = 32
 	maxResponse   = 64 << 20
 )

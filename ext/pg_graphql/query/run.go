@@ -21,9 +21,9 @@ type execution struct {
 	values map[string]any // of the variables
 
 	// What the request has used of its limits.
-	selections, inputs, aliases, bytes int
-	cost                               float64
-	exceeded                           bool
+	selections, inputs, aliases, conditions, bytes int
+	cost                                           float64
+	exceeded                                       bool
 
 	// The first error and the parameters of the current top-level field. After an error, results are meaningless.
 	err        error

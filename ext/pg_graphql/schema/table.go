@@ -210,11 +210,11 @@ func (b *builder) addMutations(t *Table) {
 		return b.derive(t, Object, verb+"Response").add(field("affectedCount", count), field("records", required(listOf(t.Node))))
 	}
 	collection, filter, atMost := t.Node.Name+"Collection", field("filter", t.filter), &Field{Name: "atMost", Type: count, Default: "1"}
-	if slices.ContainsFunc(t.Columns, func(c *Column) bool { return c.Insertable }) {
+	if inserted != nil { // an input type must have a field
 		objects := field("objects", required(listOf(b.derive(t, Input, "InsertInput").add(inserted...))))
 		b.Mutation.add(&Field{Name: "insertInto" + collection, Action: Insert, Type: response("Insert"), Args: []*Field{objects}})
 	}
-	if slices.ContainsFunc(t.Columns, func(c *Column) bool { return c.Updatable }) {
+	if updated != nil {
 		set := field("set", required(b.derive(t, Input, "UpdateInput").add(updated...)))
 		b.Mutation.add(&Field{Name: "update" + collection, Action: Update, Type: required(response("Update")), Args: []*Field{set, filter, atMost}})
 	}
