@@ -11,7 +11,7 @@ CREATE TABLE datapunk_workflow.workflows (
   installation text NOT NULL -- differs in a copy of the database, which runs nothing
 );
 
--- A dump leaves out the workflows of dropped roles, so no foreign key references them.
+-- There are no foreign keys: pg_restore --jobs loads these tables in any order, and a dump leaves out the workflows of dropped roles.
 CREATE TABLE datapunk_workflow.definitions (
   workflow bigint,
   name text,
@@ -44,7 +44,7 @@ CREATE INDEX ON datapunk_workflow.runs (workflow, ended);
 
 -- A run has its own copy of the definitions.
 CREATE TABLE datapunk_workflow.steps (
-  run bigint REFERENCES datapunk_workflow.runs ON DELETE CASCADE,
+  run bigint,
   LIKE datapunk_workflow.definitions,
   state text NOT NULL DEFAULT 'waiting',
   items int NOT NULL DEFAULT 0,
@@ -59,7 +59,7 @@ CREATE TABLE datapunk_workflow.steps (
 
 -- The outputs of steps, and the run's input under the name input.
 CREATE TABLE datapunk_workflow.outputs (
-  run bigint REFERENCES datapunk_workflow.runs ON DELETE CASCADE,
+  run bigint,
   name text,
   value jsonb NOT NULL,
   PRIMARY KEY (run, name)
@@ -69,7 +69,7 @@ CREATE TABLE datapunk_workflow.outputs (
 CREATE TABLE datapunk_workflow.tasks (
   id bigserial PRIMARY KEY,
   workflow bigint NOT NULL,
-  run bigint NOT NULL REFERENCES datapunk_workflow.runs ON DELETE CASCADE,
+  run bigint NOT NULL,
   step text NOT NULL,
   position int NOT NULL,
   item jsonb,

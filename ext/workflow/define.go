@@ -176,8 +176,10 @@ func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 }
 
 func drop(s ext.Session, id int64, _ ext.Row) (any, error) {
-	return nil, exec(s, `WITH w AS (DELETE FROM datapunk_workflow.workflows WHERE id = $1), d AS (DELETE FROM datapunk_workflow.definitions WHERE workflow = $1)
-		DELETE FROM datapunk_workflow.runs WHERE workflow = $1`, id)
+	if err := exec(s, "WITH w AS (DELETE FROM datapunk_workflow.workflows WHERE id = $1) DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id); err != nil {
+		return nil, err
+	}
+	return nil, deleteRuns(s, "workflow = $1", id)
 }
 
 func pause(s ext.Session, id int64, _ ext.Row) (any, error) {

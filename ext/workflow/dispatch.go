@@ -75,7 +75,7 @@ func prune(s ext.Session) error {
 	if err != nil {
 		return err
 	}
-	return exec(s, `DELETE FROM datapunk_workflow.runs WHERE ended IS NOT NULL AND id IN (
+	return deleteRuns(s, `ended IS NOT NULL AND id IN (
 			SELECT id FROM (SELECT id, row_number() OVER (PARTITION BY workflow, state = 'succeeded' ORDER BY ended DESC) AS n
 				FROM datapunk_workflow.runs WHERE ended IS NOT NULL AND workflow IN (SELECT id FROM datapunk_workflow.workflows WHERE installation = $2)) r
 			WHERE n > $1)`, keptRuns, here)

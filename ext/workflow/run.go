@@ -166,3 +166,15 @@ func (r run) retry() (bool, error) {
 	}
 	return true, r.advance()
 }
+
+// deleteRuns removes the runs that meet a condition. Their other rows need a second statement, whose snapshot has the results of the
+// tasks that the first one waited for.
+func deleteRuns(s ext.Session, condition string, args ...any) error {
+	rows, err := s.System("WITH r AS (DELETE FROM datapunk_workflow.runs WHERE "+condition+" RETURNING id) SELECT array_agg(id) FROM r", args...)
+	if err != nil || rows[0][0] == nil {
+		return err
+	}
+	return exec(s, `WITH s AS (DELETE FROM datapunk_workflow.steps WHERE run = ANY ($1::bigint[])),
+			t AS (DELETE FROM datapunk_workflow.tasks WHERE run = ANY ($1::bigint[]))
+		DELETE FROM datapunk_workflow.outputs WHERE run = ANY ($1::bigint[])`, rows[0][0])
+}

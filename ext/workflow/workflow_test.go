@@ -109,5 +109,6 @@ func TestPrivileges(t *testing.T) {
 	other.Want("SELECT run FROM datapunk.workflow_steps UNION SELECT run FROM datapunk_workflow.outputs")
 	app.Want("SELECT name, state, steps -> 0 ->> 'name' FROM datapunk.workflows", "w|active|a")
 	app.Run("SELECT datapunk.drop_workflow('w')")
-	n.Want("SELECT count(*) FROM datapunk_workflow.steps", "0")
+	n.Want("SELECT run FROM datapunk_workflow.steps UNION SELECT run FROM datapunk_workflow.outputs")
+	n.Want("SELECT conname FROM pg_constraint WHERE contype = 'f'") // a foreign key would break a parallel restore
 }
