@@ -62,6 +62,17 @@ func read(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	wait, _ := args[3].(time.Duration)
 	deadline := s.Host().Now().Add(wait)
 	g, err := joinGroup(s, args)
+	if err != nil {
+		return nil, err
+	}
+	// A group with a backlog leaves the numbering of new messages to the job.
+	backlog, err := s.System(`SELECT 1 FROM datapunk_topic.groups JOIN datapunk_topic.partitions USING (topic, partition)
+		WHERE topic = $1::oid::regclass AND name = $2 AND head - consumed >= $3 LIMIT 1`, g.OID, g.name, limit)
+	if len(backlog) > 0 {
+		if messages, _, err := g.readPartition(limit); err != nil || len(messages) > 0 {
+			return messages, err
+		}
+	}
 	for err == nil {
 		if err = g.catchUp(); err != nil {
 			break
@@ -123,7 +134,7 @@ func seek(s ext.Session, args ext.Row) (any, error) {
 	}
 	g, err := joinGroup(s, args)
 	if err == nil {
-		err = maintain(s.Context(), s.Host(), s.Database().Name, g.OID, (*topic).sequence)
+		err = maintain(s.Context(), s.Host(), s.Database().Name, g.OID, sequenceAll())
 	}
 	if err != nil {
 		return nil, err

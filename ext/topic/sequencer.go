@@ -2,6 +2,7 @@ package topic
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -36,36 +37,70 @@ func maintain(ctx context.Context, h ext.Host, database string, table types.OID,
 	return err
 }
 
+// pending returns the IDs of the first messages without an offset.
+func (t *topic) pending(limit int) (ids []int64, err error) {
+	err = t.s.As(t.Owner, func() error {
+		_, err := t.s.Run(ext.Query{SQL: fmt.Sprintf("SELECT id FROM %s WHERE msg_offset IS NULL ORDER BY %s LIMIT %d", t.table, pendingOrder, limit),
+			Unforced: true, Each: func(r ext.Row) error { ids = append(ids, r.Int(0)); return nil }})
+		return err
+	})
+	return ids, err
+}
+
 // catchUp numbers a batch of committed messages for a consumer.
 func (t *topic) catchUp() error {
-	if pending, err := t.asOwner("SELECT id FROM " + t.table + " WHERE msg_offset IS NULL ORDER BY id LIMIT 1"); len(pending) == 0 {
+	if ids, err := t.pending(1); len(ids) == 0 {
 		return err
 	}
 	return maintain(t.s.Context(), t.s.Host(), t.s.Database().Name, t.OID, func(other *topic) (bool, error) {
-		_, err := other.sequence()
-		return false, err
+		ids, err := other.pending(maxBatch)
+		if len(ids) == 0 {
+			return false, err
+		}
+		return false, other.sequence(ids)
 	})
 }
 
-// sequence keeps T1. Messages with the same key go to the same partition, and the others round-robin.
-func (t *topic) sequence() (more bool, err error) {
+// sequenceAll returns a function for maintain. A search for pending messages passes the dead index entries of recently numbered ones,
+// so one search serves many batches. Resuming after the last ID instead could reorder the messages of a transaction that commits late.
+func sequenceAll() func(*topic) (bool, error) {
+	var ids []int64
+	limit, truncated := maxBatch, false
+	return func(t *topic) (more bool, err error) {
+		if len(ids) == 0 {
+			if ids, err = t.pending(limit); err != nil || len(ids) == 0 {
+				return false, err
+			}
+			limit, truncated = 100*maxBatch, len(ids) == limit
+		}
+		batch := ids[:min(len(ids), maxBatch)]
+		ids = ids[len(batch):]
+		return len(ids) > 0 || truncated, t.sequence(batch)
+	}
+}
+
+// sequence keeps T1 for those of the messages that still have no offset. Messages with the same key go to the same partition, and the
+// others round-robin.
+func (t *topic) sequence(ids []int64) error {
 	heads, err := t.s.System(`SELECT array_agg(head ORDER BY partition), count(*)
 		FROM (SELECT * FROM datapunk_topic.partitions WHERE topic = $1::oid::regclass ORDER BY partition FOR UPDATE) p`, t.OID)
 	if err != nil {
-		return false, err
+		return err
 	}
+	list, _ := json.Marshal(ids) // cannot fail for integers
+	// IS NULL, unlike num_nulls, would let stale statistics choose a scan of all pending messages.
 	numbered, err := t.asOwner(fmt.Sprintf(`WITH pending AS (
-			SELECT id, (coalesce(hashtext(key), id) & 2147483647) %% $2 AS p FROM %[1]s WHERE msg_offset IS NULL ORDER BY id LIMIT $3),
+			SELECT id, (coalesce(hashtext(key), id) & 2147483647) %% $2 AS p FROM %[1]s WHERE id = ANY ($3::bigint[]) AND num_nulls(msg_offset) = 1),
 		numbered AS (UPDATE %[1]s t SET partition = n.p, msg_offset = ($1::bigint[])[n.p + 1] + n.k
 			FROM (SELECT *, row_number() OVER (PARTITION BY p ORDER BY id) AS k FROM pending) n
-			WHERE t.id = n.id AND t.msg_offset IS NULL RETURNING partition, msg_offset)
-		SELECT partition, max(msg_offset), sum(count(*)) OVER () = $3 FROM numbered GROUP BY 1`, t.table), heads[0][0], heads[0][1], maxBatch)
+			WHERE t.id = n.id RETURNING partition, msg_offset)
+		SELECT partition, max(msg_offset) FROM numbered GROUP BY 1`, t.table), heads[0][0], heads[0][1], "{"+string(list[1:len(list)-1])+"}")
 	for _, p := range numbered {
-		if more = p.Bool(2); err == nil {
+		if err == nil {
 			_, err = t.s.System("UPDATE datapunk_topic.partitions SET head = $3 WHERE topic = $1::oid::regclass AND partition = $2", t.OID, p[0], p[1])
 		}
 	}
-	return more, err
+	return err
 }
 
 // expire deletes a batch from the beginning of a partition, whether or not all groups have read it.
@@ -112,7 +147,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 
 func maintenance(h ext.Host, database string, table types.OID, partitions int64) func(context.Context, ext.JobRun) (string, error) {
 	return func(ctx context.Context, _ ext.JobRun) (string, error) {
-		err := maintain(ctx, h, database, table, (*topic).sequence)
+		err := maintain(ctx, h, database, table, sequenceAll())
 		for p := int64(0); err == nil && p < partitions; p++ {
 			err = maintain(ctx, h, database, table, func(t *topic) (bool, error) { return t.expire(p) })
 		}

@@ -12,6 +12,10 @@ import (
 	"datapunk/types"
 )
 
+// pendingOrder is the key of the index of messages without an offset. It is an expression so that the planner cannot use the primary
+// key instead, which begins with all numbered messages.
+const pendingOrder = "(id + 0)"
+
 // topic is a topic in a session.
 type topic struct {
 	*desc.Relation
@@ -95,7 +99,7 @@ func createTable(s ext.Session, given string) (name string, err error) {
 	for _, sql := range []string{
 		"CREATE TABLE " + name + ` (message jsonb NOT NULL, key text, published timestamptz NOT NULL DEFAULT clock_timestamp(),
 			partition int, msg_offset bigint, id bigint PRIMARY KEY GENERATED ALWAYS AS IDENTITY)`,
-		"CREATE INDEX ON " + name + " (id) WHERE msg_offset IS NULL",
+		"CREATE INDEX ON " + name + " (" + pendingOrder + ") WHERE msg_offset IS NULL",
 		"CREATE INDEX ON " + name + " (partition, msg_offset) WHERE msg_offset IS NOT NULL",
 	} {
 		if _, err := s.Run(ext.Query{SQL: sql}); err != nil {

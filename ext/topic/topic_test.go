@@ -69,3 +69,11 @@ func TestEachMessageOnceInOrderOfItsKey(t *testing.T) {
 	clients.Wait()
 	n.Want("SELECT DISTINCT v = row_number() OVER (PARTITION BY key ORDER BY n) FROM seen", "t")
 }
+
+func TestBacklogOfSeveralBatches(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("SELECT datapunk.create_topic('t'); INSERT INTO t SELECT to_jsonb(g) FROM generate_series(1, 20001) g")
+	n.Want("SELECT msg_offset FROM datapunk.topic_read('t', 'g', 1, '1 minute')", "1")
+	n.Await("SELECT last_offset FROM datapunk.topics", "20001")
+	n.Want("SELECT count(*) FROM t WHERE msg_offset = message::bigint", "20001")
+}
