@@ -81,7 +81,9 @@ func readBody(response *http.Response, limit int64) ([]byte, error) {
 	}
 	_, params, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	if set := charset.Find(params["charset"]); err == nil && set != nil && !set.Plain() {
-		return set.Decode(body)
+		if decoded, err := set.Decode(body); err == nil { // a mislabelled body must not fail a request that has taken effect
+			return decoded, nil
+		}
 	}
 	return body, err
 }
