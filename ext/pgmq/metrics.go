@@ -25,7 +25,7 @@ var metrics = []ext.MetricSet{{Name: "datapunk_queue", Labels: []string{"queue"}
 				all = append(all, rows...)
 				return err
 			}
-			_ = s.Try(func() error { return s.As(t.Owner, measure) }) // a queue that cannot be read, as an unlogged one on a follower, has no sample
+			_ = s.Try(func() error { return s.As(t.Owner, measure) }) // a queue that cannot be read has no sample
 		}
 		return all, err
 	}}}

@@ -96,14 +96,14 @@ type storedTable struct {
 
 func (t storedTable) qualified() string { return "pgmq." + ext.QuoteName(t.Name) }
 
-// storedTables also reads the pgmq.meta of an installation from pgmq's own script, which has no retention.
+// storedTables returns nothing for an installation from pgmq's own script, which is no extension.
 func storedTables(s ext.Session, prefixes ...string) (tables []storedTable, err error) {
 	snapshot, schema := schemaOf(s)
 	if installed, err := ext.Installed(s, extension); !installed || schema == nil {
 		return nil, err
 	}
 	err = s.As(schema.Owner, func() error {
-		rows, err := query(s, "SELECT queue_name::text, to_jsonb(m) ->> 'retention' FROM pgmq.meta m")
+		rows, err := query(s, "SELECT queue_name::text, retention FROM pgmq.meta")
 		for _, row := range rows {
 			q, _ := queueNamed(s, row.Text(0)) // an invalid name has no table
 			for _, prefix := range prefixes {

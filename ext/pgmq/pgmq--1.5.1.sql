@@ -17,6 +17,11 @@ CREATE TABLE pgmq.meta (
 SELECT pg_catalog.pg_extension_config_dump('pgmq.meta'::regclass, ''::text);
 GRANT SELECT ON pgmq.meta TO PUBLIC;
 GRANT INSERT, UPDATE, DELETE ON pgmq.meta TO @extowner@ WITH GRANT OPTION;
+-- A dump keeps the schema's owner, but not the extension's.
+DO $$ BEGIN
+  EXECUTE (SELECT pg_catalog.concat('GRANT INSERT, UPDATE, DELETE ON pgmq.meta TO ', nspowner::pg_catalog.regrole, ' WITH GRANT OPTION')
+    FROM pg_catalog.pg_namespace WHERE nspname OPERATOR(pg_catalog.=) 'pgmq');
+END $$;
 GRANT USAGE ON SCHEMA pgmq TO pg_monitor;
 
 CREATE FUNCTION pgmq.send(queue_name text, msg jsonb) RETURNS SETOF bigint LANGUAGE c AS 'MODULE_PATHNAME';

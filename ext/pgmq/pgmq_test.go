@@ -69,3 +69,9 @@ func TestRetention(t *testing.T) {
 	n.Await("SELECT min(msg_id), (SELECT min(msg_id) FROM pgmq.q_t) FROM pgmq.q_n", "20|2")
 	n.Fails("SELECT pgmq.create_partitioned('x', '1 day')", "two positive intervals")
 }
+
+func TestOwnerAfterRestore(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run(`CREATE ROLE "App" LOGIN; CREATE SCHEMA pgmq AUTHORIZATION "App"; CREATE EXTENSION pgmq`)
+	n.As("App").Want("SELECT pgmq.create('q'); SELECT pgmq.drop_queue('q')", "t")
+}
