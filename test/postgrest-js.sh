@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests of postgrest-js against the REST API, and fails if fewer pass than docs/guide/rest.md says. Needs Node.js.
-# SOURCE is a checkout of supabase/postgrest-js; without it one is cloned. UNCHANGED=1 keeps their schema as it is.
+# SOURCE is a checkout of supabase/postgrest-js; without it one is cloned. INSERTION_ORDER=1 changes their schema: see below.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d) port=${PORT:-5663}
@@ -8,12 +8,14 @@ dir=$(mktemp -d) port=${PORT:-5663}
 node=$!
 trap 'kill $node; wait $node; rm -rf "$dir"' EXIT
 git clone -q "${SOURCE:-https://github.com/supabase/postgrest-js}" "$dir/source"
+cp test/postgrest-js-order.js "$dir/source"
 cd "$dir/source"
+touch reordered.txt
 git checkout -q 63c5d9a61a403c8b9b1af683fb259ff84a98ed39
 if [ -d "${SOURCE:-.}/node_modules" ]; then ln -s "$SOURCE/node_modules" .; else npm ci --silent --ignore-scripts; fi
 sed -i -E "s|http://localhost:300[01]|http://127.0.0.1:$port/rest/v1|" test/*.test.ts
 # Many tests expect users in insertion order without asking for an order. Here only a table without a primary key has that order.
-[ -n "${UNCHANGED:-}" ] || sed -i -E 's/username text primary key/username text unique not null/; s/REFERENCES (public.)?users\b( ?\(username\))?/REFERENCES users(username)/I' test/db/00-schema.sql
+[ -z "${INSERTION_ORDER:-}" ] || sed -i -E 's/username text primary key/username text unique not null/; s/REFERENCES (public.)?users\b( ?\(username\))?/REFERENCES users(username)/I' test/db/00-schema.sql
 
 export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres
 for _ in $(seq 200); do pg_isready -q && break; sleep 0.1; done
@@ -26,9 +28,14 @@ SELECT pg_reload_conf();
 SQL
 # isolatedModules skips the checks of TypeScript types, which do not involve the server.
 # Nor do the two tests of connection errors, which look up another host.
-npx jest --runInBand --ci -t '^(?!connection error)' --globals '{"ts-jest": {"tsconfig": "tsconfig.test.json", "isolatedModules": true}}' --json --outputFile result.json || true
+npx jest --runInBand --ci -t '^(?!connection error)' --globals '{"ts-jest": {"tsconfig": "tsconfig.test.json", "isolatedModules": true}}' \
+  --setupFilesAfterEnv ./postgrest-js-order.js --json --outputFile result.json || true
 node -e '
-const {numPassedTests: passed, numFailedTests: failed, numRuntimeErrorTestSuites: broken} = require("./result.json")
-const all = passed + failed
-console.log(`${passed} of ${all} tests pass (${(100 * passed / all).toFixed(1)} %)`)
-process.exit(broken || passed < (process.env.UNCHANGED ? 140 : 188) ? 1 : 0)'
+const {numPassedTests: passed, numFailedTests: failed, numRuntimeErrorTestSuites: broken, testResults: files} = require("./result.json")
+const reordered = fs.readFileSync("reordered.txt", "utf8").split("\n")
+const exact = files.flatMap(file => file.assertionResults.filter(test => test.status != "pending")
+  .filter((test, i) => test.status == "passed" && !reordered.includes(`${file.name}:${i + 1}`))).length
+const share = n => `${n} of ${passed + failed} (${(100 * n / (passed + failed)).toFixed(1)} %)`
+console.log(`exact: ${share(exact)}\nignoring row order where the request asks for none: ${share(passed)}`)
+const [leastExact, leastPassed] = process.env.INSERTION_ORDER ? [189, 201] : [141, 172]
+process.exit(broken || exact < leastExact || passed < leastPassed ? 1 : 0)'

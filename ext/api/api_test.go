@@ -15,6 +15,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/api"
+	_ "datapunk/ext/pgaudit"
 	"datapunk/server/nodetest"
 )
 
@@ -188,4 +189,19 @@ func TestPoolKeepsClientsApart(t *testing.T) {
 	}
 	clients.Wait()
 	c.Want("SELECT count(*) <= 2 FROM pg_stat_activity WHERE backend_type = 'client backend' AND application_name = 'data API'", "t")
+}
+
+func TestRequestLeavesNothing(t *testing.T) {
+	c := start(t)
+	c.Run("SELECT datapunk.configure_api(anon_role => 'anon'); ALTER ROLE anon SET app.tenant = 'none'")
+	c.want("set_config('app.tenant', 'first', false), pg_advisory_lock(1)", 200, "first")
+	c.want("current_setting('app.tenant')", 200, "none")
+	c.Want("SELECT pg_try_advisory_lock(1)", "t")
+}
+
+func TestSecretIsNotAudited(t *testing.T) {
+	c := start(t)
+	c.Run("CREATE EXTENSION pgaudit; SET pgaudit.log_destination = 'table'; SET pgaudit.log_parameter = on; SET pgaudit.log = 'write'")
+	c.Run("SELECT datapunk.set_jwt_secret(repeat('z', 32))")
+	c.Await("SELECT count(*) >= 2, bool_or(e::text ~ 'z{32}') FROM pgaudit.log_event e", "t|f")
 }

@@ -66,6 +66,9 @@ func ErrorOf(err error, id Identity) *Error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return &Error{Status: http.StatusGatewayTimeout, Code: "57014", Message: "the request exceeded datapunk.http_timeout"}
 	}
+	if errors.Is(err, context.Canceled) { // a client that is still there sees this only at shutdown
+		return &Error{Status: http.StatusServiceUnavailable, Code: "57P01", Message: "the request was canceled"}
+	}
 	e := pgerr.Of(err)
 	code := string(e.Code)
 	status := cmp.Or(statuses[code], statuses[code[:min(2, len(code))]], http.StatusBadRequest)

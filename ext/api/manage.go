@@ -170,7 +170,10 @@ func setSecret(s ext.Session, args ext.Row) error {
 	if _, err := parseSecret(args.Text(0)); err != nil {
 		return err
 	}
-	if err := setOption(s, "jwt_secret", args[0]); err != nil {
+	// The alias makes the logs hide this statement's parameter: see ext/vault/secret.
+	const store = `INSERT INTO datapunk_api.options AS set_jwt_secret VALUES ('jwt_secret', to_jsonb($1::text))
+		ON CONFLICT (name) DO UPDATE SET value = excluded.value`
+	if _, err := s.System(store, args[0]); err != nil {
 		return err
 	}
 	return setOption(s, "jwt_audience", args.Text(1))

@@ -95,8 +95,8 @@ func (p *pool) take(key sessionKey) *session {
 	return nil
 }
 
-func (p *pool) release(s *session) {
-	if s.InTransaction() || !p.keep(s) {
+func (p *pool) release(s *session, reusable bool) {
+	if !reusable || !p.keep(s) {
 		s.Close()
 	}
 	<-p.busy

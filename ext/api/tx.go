@@ -22,6 +22,7 @@ type Tx struct {
 	endpoint *Endpoint
 	session  *session
 	reader   readOnlyConn // nil unless it began the transaction
+	discard  bool         // whether Close resets the session
 }
 
 // readOnlyConn is an ext.ClientConn that needs no statements to begin and commit a read-only transaction.
@@ -33,6 +34,8 @@ type readOnlyConn interface {
 // TxOptions describe a transaction.
 type TxOptions struct {
 	ReadOnly bool
+	// CallsFunction resets the session afterwards, as after a write, so that the function leaves nothing for the next client.
+	CallsFunction bool
 	// Schemas begin the search path.
 	Schemas []string
 	// Settings are set locally before the first statement, such as transaction_isolation.
@@ -47,7 +50,7 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 		return nil, err
 	}
 	s.setAddress(r.HTTP)
-	tx := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s}
+	tx := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s, discard: !o.ReadOnly || r.Config.PreRequest != ""}
 	if err = tx.begin(o); err == nil {
 		err = tx.Enter(r, o)
 	}
@@ -59,7 +62,7 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 }
 
 func (tx *Tx) begin(o TxOptions) error {
-	if !tx.session.used { // most requests have the same path, and each change of it makes the session reread its settings
+	if !tx.session.used && !tx.discard && !o.CallsFunction { // most requests have the same path, and each change of it makes the session reread its settings
 		tx.session.used = true
 		if _, err := tx.Query("SET search_path = " + cmp.Or(tx.endpoint.searchPath(o), "''")); err != nil {
 			return err
@@ -89,6 +92,7 @@ func (e *Endpoint) searchPath(o TxOptions) string {
 
 // Enter prepares the transaction for a further request of the same client, as Begin does for the first. ReadOnly cannot change.
 func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
+	tx.discard = tx.discard || o.CallsFunction
 	set := tx.Conn.SetLocal
 	if path := r.searchPath(o); path != tx.session.path || tx.Conn.Current("search_path") != tx.session.shownPath {
 		err = set("search_path", path)
@@ -131,8 +135,16 @@ func (tx *Tx) Close() {
 	if tx.Conn.InTransaction() {
 		_, _ = tx.Conn.Exec(tx.ctx, "ROLLBACK") // after a failure, the pool closes the session
 	}
+	reusable := !tx.Conn.InTransaction() && (!tx.discard || tx.session.reset(tx.ctx) == nil)
 	tx.Conn = nil
-	tx.endpoint.pool.release(tx.session)
+	tx.endpoint.pool.release(tx.session, reusable)
+}
+
+// reset drops the settings, temporary tables, advisory locks and cursors that have outlived a transaction.
+func (s *session) reset(ctx context.Context) error {
+	s.used, s.path, s.shownPath = false, "", ""
+	_, err := s.Exec(ctx, "DISCARD ALL")
+	return err
 }
 
 func (s *session) setAddress(r *http.Request) {

@@ -17,6 +17,7 @@ type join struct {
 	embed  *syntax.Embed
 	child  *query
 	name   string
+	key    string // of its JSON member, if it has one
 	toOne  bool
 	arrays []string // the aggregates over the rows of a to-many child
 }
@@ -108,6 +109,9 @@ func (q *query) embed(e *syntax.Embed, key string) {
 	j := &join{embed: e, child: child, name: q.alias(), toOne: toOne}
 	outputs := child.outputsAs(j.name)
 	if !e.Spread && len(outputs) > 0 {
+		if j.key = key; slices.ContainsFunc(q.joins, func(other *join) bool { return other.key == key }) { // a client would see only one of them
+			q.fail(api.Errorf(http.StatusBadRequest, "42712", `table name "%s_%s_%d" specified more than once`, q.table.Name, key, child.depth))
+		}
 		object := q.object(outputs)
 		if toOne {
 			object = "CASE WHEN " + j.name + ".found THEN " + object + " END"
