@@ -43,10 +43,9 @@ type holeEnd struct {
 }
 
 const (
-	mostHoles  = 64
-	holeRests  = 16 * mostHoles // tries after which a hole that nobody uses makes room
-	mostEnds   = 8
-	manyWrites = 256 // of a commit: these are not looked up one by one
+	mostHoles = 64
+	holeRests = 16 * mostHoles // tries after which a hole that nobody uses makes room
+	mostEnds  = 8
 )
 
 // Past gives the first key of a span where a snapshot may see a row, or its end.
@@ -221,7 +220,7 @@ func (h *holes) drop(i int) {
 
 // fill tells of what a commit has written.
 func (h *holes) fill(c *Command) {
-	if len(c.Runs) > 0 || len(c.Installs) > manyWrites {
+	if len(c.Runs) > 0 {
 		h.clear()
 		return
 	}

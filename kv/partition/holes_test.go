@@ -80,3 +80,18 @@ func TestHoles(t *testing.T) {
 		t.Errorf("only %d keys were spared", spared)
 	}
 }
+
+// A queue that is drained in large batches would otherwise rescan all its deleted rows after each.
+func TestHoleSurvivesManyWrites(t *testing.T) {
+	key := func(i int) []byte { return []byte{0, 0, 0, 9, byte(i >> 8), byte(i)} }
+	s, span := new(Set), kv.Span{Start: key(0), End: key(5000)}
+	x, _ := s.holes.dig(span)
+	s.holes.dugTo(x, holeEnd{key: key(2000)}, true)
+	var c Command
+	for i := range 1000 {
+		c.Installs = append(c.Installs, Install{Key: key(2500 - i)})
+	}
+	if s.holes.fill(&c); string(s.Past(span, 1)) != string(key(1501)) {
+		t.Errorf("the scan starts at %x, want %x", s.Past(span, 1), key(1501))
+	}
+}
