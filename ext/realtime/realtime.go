@@ -55,7 +55,7 @@ func init() {
 // hub is the extension's state on a node.
 type hub struct {
 	host    ext.Host
-	queries chan struct{}  // leaves half of the API's sessions to requests
+	queries lanes          // leave half of the API's sessions to requests
 	serial  atomic.Int64   // for the IDs of bindings and presences
 	running sync.WaitGroup // the feeds
 
@@ -69,7 +69,7 @@ type hub struct {
 
 func start(host ext.Host) (any, error) {
 	h := &hub{host: host, topics: map[topicKey]members{}, feeds: map[types.OID]*feed{}}
-	h.queries = make(chan struct{}, max(1, h.setting("datapunk.api_pool_size")/2))
+	h.queries = newLanes(max(1, h.setting("datapunk.api_pool_size")/4))
 	return h, nil
 }
 

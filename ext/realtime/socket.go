@@ -30,6 +30,7 @@ type socket struct {
 	arrays   bool // version 2.0.0
 	channels map[string]*channel
 	mailbox  mailbox
+	wasSlow  bool // its last query
 
 	ctx  context.Context
 	stop context.CancelCauseFunc

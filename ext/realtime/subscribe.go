@@ -61,15 +61,14 @@ func (b binding) check(s ext.Session, snapshot catalog.Snapshot, exposed []strin
 	return pgerr.Newf(pgerr.UndefinedTable, "publication %s has no table %s.%s that is exposed and readable", publication, b.Schema, b.table)
 }
 
-// query runs fn in a read-only transaction of the client.
-func (s *socket) query(r *api.Request, fn func(ext.Session, catalog.Snapshot) error) error {
-	select {
-	case s.hub.queries <- struct{}{}:
-		defer func() { <-s.hub.queries }()
-	case <-s.ctx.Done():
-		return s.ctx.Err()
-	}
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+// query runs fn in a read-only transaction of the client. It may cancel fn and run it again.
+func (s *socket) query(r *api.Request, fn func(ext.Session, catalog.Snapshot) error) (err error) {
+	s.wasSlow, err = s.hub.queries.run(s.ctx, s.wasSlow, func(ctx context.Context) error { return transact(ctx, r, fn) })
+	return err
+}
+
+func transact(ctx context.Context, r *api.Request, fn func(ext.Session, catalog.Snapshot) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	tx, err := r.Begin(ctx, api.TxOptions{ReadOnly: true, Schemas: r.Config.Schemas})
 	if err != nil {
