@@ -24,6 +24,7 @@ const setup = `CREATE EXTENSION pg_graphql; CREATE ROLE web; CREATE SCHEMA app; 
 	COMMENT ON TABLE book IS '@graphql({"totalCount": {"enabled": true}, "aggregate": {"enabled": true}})';
 	CREATE FUNCTION shout(book) RETURNS text STABLE RETURN upper($1.title);
 	CREATE FUNCTION add_book(n int) RETURNS SETOF book LANGUAGE sql AS 'INSERT INTO book VALUES (n) RETURNING *';
+	CREATE DOMAIN code AS varchar(3); ALTER TABLE book ADD code code, ADD codes code[];
 	CREATE TABLE public.unexposed (id int PRIMARY KEY);
 	INSERT INTO author VALUES (1, 'a', 's'), (2, 'b', 's');
 	INSERT INTO book VALUES (1, 1, 'x', 'so-so'), (2, 1, NULL, 'good'), (3, 2, 'y', NULL), (4, 2, NULL, NULL), (5, 2, 'x', NULL);
@@ -75,7 +76,14 @@ var cases = [][2]string{
 	{`{__type(name: "Author") {fields {name}}}`, `[{"name":"nodeId"},{"name":"id"},{"name":"name"},{"name":"bookCollection"}]`},
 	{`mutation {deleteFromAuthorCollection {affectedCount}}`, `Unknown field`},
 	{`mutation {addBook(n: 9) {totalCount} deleteFromBookCollection(atMost: 2) {affectedCount}}`, `delete impacts too many records`},
-	{`{bookCollection {totalCount}}`, `"totalCount":5`},
+	{`mutation($id: Int!) {deleteFromBookCollection(filter: {id: {eq: $id}}, atMost: 9) {affectedCount}}`, `$id needs a value`},
+	{`mutation {deleteFromBookCollection(filter: {id: {eq: $typo}}, atMost: 9) {affectedCount}}`, `$typo needs a value`},
+	{`mutation {deleteFromBookCollection(filter: {id: {lt: 2}, id: {gt: 0}}, atMost: 9) {affectedCount}}`, `more than once`},
+	{`mutation {insertIntoBookCollection(objects: {id: 8, code: "abcd"}) {affectedCount}}`, `too long`},
+	{`mutation {insertIntoBookCollection(objects: {id: 8, codes: ["abcd"]}) {affectedCount}}`, `too long`},
+	{`mutation {updateBookCollection(set: {code: "abc", codes: ["d"]}, filter: {id: {eq: 1}}) {records {code codes}}}`, `{"code":"abc","codes":["d"]}`},
+	{`{bookCollection(filter: {code: {eq: "abcd"}}) {totalCount}}`, `"totalCount":0`},
+	{`query($id: Int) {bookCollection(filter: {id: {eq: $id}}) {totalCount}}`, `"totalCount":5`},
 	{`mutation {addBook(n: 9) {totalCount edges {node {id}}}}`, `{"totalCount":1,"edges":[{"node":{"id":9}}]}`},
 	{`mutation {addBook(n: 10) {__typename}}`, `BookConnection`},
 	{`{bookByPk(id: 10) {id}}`, `{"id":10}`},

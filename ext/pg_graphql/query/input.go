@@ -3,6 +3,7 @@ package query
 import (
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,9 +44,10 @@ func sizeOf(value any) int {
 	return size
 }
 
-func (x *execution) applyDefaults() {
-	x.values = map[string]any{}
+func (x *execution) bindVariables() {
+	x.values, x.optional = map[string]any{}, map[string]bool{}
 	for _, d := range x.operation.VariableDefinitions {
+		x.optional[d.Variable] = !d.Type.NonNull
 		if d.DefaultValue != nil {
 			x.values[d.Variable], _ = x.evaluate(d.DefaultValue)
 		}
@@ -63,6 +65,9 @@ func (x *execution) arguments(list ast.ArgumentList) map[string]any {
 
 func (x *execution) setMember(members map[string]any, name string, v *ast.Value) {
 	if value, given := x.evaluate(v); given {
+		if old, repeated := members[name]; repeated && !reflect.DeepEqual(old, value) {
+			x.fail("Input %q is given more than once", name)
+		}
 		members[name] = value
 	}
 }
@@ -74,7 +79,10 @@ func (x *execution) evaluate(v *ast.Value) (value any, given bool) {
 	}
 	switch v.Kind {
 	case ast.Variable:
-		value, given = x.values[v.Raw]
+		// A missing value widens a filter. pg_graphql allows that everywhere, but a mutation would change the wrong rows.
+		if value, given = x.values[v.Raw]; value == nil && x.Mutates() && !x.optional[v.Raw] {
+			x.fail("Variable $%s needs a value", v.Raw)
+		}
 		return value, given && x.countInputs(sizeOf(value))
 	case ast.NullValue:
 		return nil, true

@@ -16,9 +16,10 @@ type Limits struct{ Depth, Cost int }
 // execution is one run of a request.
 type execution struct {
 	*Request
-	schema *schema.Schema
-	limits Limits
-	values map[string]any // of the variables
+	schema   *schema.Schema
+	limits   Limits
+	values   map[string]any  // of the variables
+	optional map[string]bool // the variables of nullable types
 
 	// What the request has used of its limits.
 	selections, inputs, aliases, conditions, bytes int
@@ -81,7 +82,7 @@ func (x *execution) run(s ext.Session) ([]byte, error) {
 			return nil, errorf("Unknown type Mutation")
 		}
 	}
-	x.applyDefaults()
+	x.bindVariables()
 	fields := x.collect(nil, x.operation.SelectionSet, root.result)
 	if x.err != nil {
 		return Refusal(x.err), nil

@@ -63,7 +63,7 @@ type Column struct {
 	Selectable, Insertable, Updatable bool
 	Directive                         directive
 
-	// Cast is its SQL type without a modifier, so that a cast truncates nothing.
+	// Cast is the SQL type of its input values; see model.cast.
 	Cast string
 
 	field string
@@ -88,12 +88,29 @@ func (f *Function) SQL() string { return ext.QuoteName(f.Schema) + "." + ext.Quo
 
 type sqlType struct {
 	Schema, Name, SQL, Kind string
-	Element                 oid
+	Element, Base           oid
 	Usable                  bool
 	Labels                  []string
 	Directive               directive
 
 	enum *Type
+}
+
+// cast names a type without modifiers and domains. A cast to those would truncate a value that an assignment refuses.
+func (m *model) cast(id oid) string {
+	t := m.baseType(id)
+	if element := m.baseType(t.Element); element != nil && element.Element == "" {
+		return element.SQL + "[]"
+	}
+	return t.SQL
+}
+
+func (m *model) baseType(id oid) *sqlType {
+	t := m.Types[id]
+	for t != nil && m.Types[t.Base] != nil {
+		t = m.Types[t.Base]
+	}
+	return t
 }
 
 // cache has at most maxCached schemas of one catalog version.

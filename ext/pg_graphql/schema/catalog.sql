@@ -31,7 +31,7 @@ WITH spaces AS (
         has_function_privilege($1::oid, p.oid, 'EXECUTE') AS executable, count(*) OVER (PARTITION BY proname) > 1 AS overloaded
     FROM pg_proc p JOIN spaces s ON s.oid = pronamespace WHERE prokind = 'f'
 ), types AS (
-    SELECT t.oid, typname AS name, nspname AS schema, format_type(t.oid, -1) AS sql, typtype AS kind,
+    SELECT t.oid, typname AS name, nspname AS schema, format_type(t.oid, -1) AS sql, typtype AS kind, typbasetype AS base,
         CASE WHEN typcategory = 'A' AND typelem <> 0 THEN typelem END AS element, has_type_privilege($1::oid, t.oid, 'USAGE') AS usable,
         CASE WHEN typtype = 'e' THEN obj_description(t.oid, 'pg_type') END AS directive, labels
     FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace

@@ -71,7 +71,7 @@ func (b *builder) addParameters(f *Field) bool {
 		if taken || !validName(arg.Name) || arg.Type == nil || b.isEnum(id) {
 			return false
 		}
-		arg.Column, arg.Default = &Column{Name: name, Cast: b.sql.Types[id].SQL}, defaultValue(fn.Defaults[i], arg.Type)
+		arg.Column, arg.Default = &Column{Name: name, Cast: b.sql.cast(id)}, defaultValue(fn.Defaults[i], arg.Type)
 		if fn.Defaults[i] == "" {
 			arg.Type = required(arg.Type)
 		}

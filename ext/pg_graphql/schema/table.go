@@ -48,7 +48,7 @@ func (b *builder) addColumn(t *Table, c *Column) {
 	if c.typ = b.valueType(c.TypeOID); c.typ == nil {
 		return
 	}
-	c.Cast = b.sql.Types[c.TypeOID].SQL
+	c.Cast = b.sql.cast(c.TypeOID)
 	if c.typ.Name == "String" && c.Modifier > 0 {
 		const header = 4 // which the modifier includes
 		c.typ = &Type{Kind: Scalar, Name: "String", MaxLength: c.Modifier - header}
