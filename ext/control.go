@@ -25,6 +25,7 @@ type Control struct {
 
 // parse reads the text of a control file: a parameter and its value on each line.
 func (c *Control) parse(file, text string) error {
+	defer c.confine()
 	for n, line := range strings.Split(text, "\n") {
 		name, value, ok := setting(line)
 		switch {

@@ -143,7 +143,10 @@ func ObjectACL(s *Source, class, oid types.OID) any {
 }
 
 // LanguageName is the name of a language.
-func LanguageName(oid types.OID) string {
+func LanguageName(s catalog.Snapshot, oid types.OID) string {
+	if e, ok := s.Get(desc.ClassExtension, oid).(*desc.Extension); ok {
+		return e.Name
+	}
 	for _, f := range factRows("pg_language") {
 		if types.FactOID(f[0]) == oid {
 			return f[1]

@@ -263,6 +263,12 @@ func depends() Table {
 					}
 					add(r, id, e.ID(), 'e')
 				}
+				if providesLanguage[e.Name] {
+					add(r, object(desc.ClassLanguage, e.OID), e.ID(), 'e')
+				}
+				for _, file := range StoredFiles(s.Snapshot)[e.Name] { // so that pg_dump restores them first
+					add(r, e.ID(), file.ID(), 'n')
+				}
 				if e.Name != BtreeGist {
 					continue
 				}

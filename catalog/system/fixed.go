@@ -82,6 +82,9 @@ func fixed() []Table {
 					r.Add(t.OID, t.Name, t.Owner, aclOf(s, t.Grants), t.Options)
 				}
 			}
+			if name == "pg_language" {
+				addLanguages(r, s)
+			}
 			if name == "pg_init_privs" {
 				addInitialBuiltins(r, s)
 				addInitial(r, s)

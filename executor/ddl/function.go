@@ -48,6 +48,9 @@ func (x *Executor) createFunction(u *logical.CreateFunction) error {
 	if f.Leakproof && !x.me().Superuser {
 		return pgerr.New(pgerr.InsufficientPrivilege, "only superuser can define a leakproof function")
 	}
+	if f.Language >= desc.FirstUser { // an extension's, whose OID it has
+		f.Depends = append(slices.Clip(f.Depends), desc.Need{On: desc.ID{Class: desc.ClassExtension, OID: f.Language}})
+	}
 	f.Owner = x.User
 	if taken {
 		old := x.Writer.Snapshot().Find(f.Lookup()).(*desc.Function)
@@ -93,7 +96,7 @@ func (x *Executor) checkBody(f *desc.Function) error {
 		defer leave()
 	}
 	b := x.Bind(f.Source, x.Writer.Snapshot(), nil, false)
-	if f.Language == routine.PLpgSQL {
+	if f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser {
 		return x.CheckProcedure(b.Functions.Func(f.OID), x.Text)
 	}
 	r, ok := b.RoutineOf(b.Functions.Func(f.OID))

@@ -127,7 +127,7 @@ func (x *Executor) plain(id desc.ID, class byte) privilege.Object {
 	case desc.ClassTablespace:
 		o.Word, o.Name = "tablespace", spaceName(id.OID)
 	default:
-		o.Word, o.Name = "language", system.LanguageName(id.OID)
+		o.Word, o.Name = "language", system.LanguageName(x.Writer.Snapshot(), id.OID)
 	}
 	return o
 }

@@ -100,7 +100,7 @@ func (m *model) properties(f *desc.Function) string {
 	if f.Language <= routine.C {
 		usualCost = 1
 	}
-	text := "LANGUAGE " + m.ident(system.LanguageName(f.Language)) + when(f.Kind == 'w', " WINDOW") +
+	text := "LANGUAGE " + m.ident(system.LanguageName(m.catalog, f.Language)) + when(f.Kind == 'w', " WINDOW") +
 		map[byte]string{'i': " IMMUTABLE", 's': " STABLE"}[f.Volatility] + when(f.Strict, " STRICT") + when(f.Definer, " SECURITY DEFINER") +
 		when(f.Leakproof, " LEAKPROOF") + when(parallelModes[f.Parallel] != "", " PARALLEL "+parallelModes[f.Parallel]) +
 		when(f.Cost != usualCost, fmt.Sprint(" COST ", f.Cost)) + when(f.Rows > 0 && f.Rows != 1000, fmt.Sprint(" ROWS ", f.Rows))

@@ -69,7 +69,7 @@ var rules = map[string][]string{
 	"executor/tally":        {"types", "types/datetime"},
 	"server/setting":        {},
 	"server/client":         {"types", "types/format", "types/vector"},
-	"server/call":           {"catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
+	"server/call":           {"ext/language", "catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
 	"server/transfer":       {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
@@ -82,6 +82,8 @@ var rules = map[string][]string{
 
 // foreign says which packages alone may import a library.
 var foreign = map[string][]string{
+	"github.com/dop251/goja":              {"ext/plv8"},
+	"github.com/tetratelabs/wazero":       {"ext/wasm"},
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap", "ext/ldapsync"},
@@ -92,7 +94,7 @@ var foreign = map[string][]string{
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/decode", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "ext/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
 		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase", "server/incremental", "ext", "ext/timescaledb",
-		"ext/anon", "ext/vault", "ext/pgroll", "ext/quality", "ext/sqlcheck", "ext/lineage", "ext/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
+		"ext/anon", "ext/plv8", "ext/vault", "ext/pgroll", "ext/quality", "ext/sqlcheck", "ext/lineage", "ext/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.

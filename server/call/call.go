@@ -1,4 +1,4 @@
-// Package call runs the routines that users wrote, in SQL and in PL/pgSQL: functions, procedures, triggers and DO.
+// Package call runs the routines that users wrote, in SQL, PL/pgSQL and extensions' languages: functions, procedures, triggers and DO.
 //
 // A session has one Stack. It knows which routines are under way and what they may do, and it keeps their texts once they are read.
 // Statements are the session's business: the Stack reaches them through the door Session.
@@ -193,6 +193,9 @@ func (s *Stack) Call(caller Caller, c *function.Call, args []*vector.Vector, i i
 		if c.Func.Language == routine.PLpgSQL {
 			return s.callProgram(c, args, i, out)
 		}
+		if hasHandler(c.Func) {
+			return s.callHandler(c, args, i, out)
+		}
 		return s.callBody(c, args, i, out)
 	})
 }
@@ -203,6 +206,8 @@ func (s *Stack) Rows(caller Caller, c *function.Call, args []*vector.Vector) (ou
 	err = s.within(c.Func, caller, func() error {
 		if c.Func.Language == routine.PLpgSQL {
 			out, err = s.programRows(caller, c, args)
+		} else if hasHandler(c.Func) {
+			out, err = s.handlerRows(caller, c, args)
 		} else {
 			out, err = s.bodyRows(caller, c, args)
 		}

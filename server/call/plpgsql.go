@@ -14,7 +14,6 @@ import (
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/plpgsql"
-	"datapunk/sql/routine"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -177,6 +176,9 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 // Check reads the text of a function in PL/pgSQL that the statement create makes, as if it were called with
 // numbers for what is polymorphic.
 func (s *Stack) Check(f *function.Func, create string) error {
+	if hasHandler(f) {
+		return s.validate(f)
+	}
 	args := make([]*types.Type, len(f.Args))
 	for i, t := range f.Args {
 		if args[i] = t; t.Polymorphic() {
@@ -314,14 +316,19 @@ func (s *Stack) programRows(caller Caller, c *function.Call, args []*vector.Vect
 }
 
 // Do runs the block of a DO statement. alone says that the statement is all of its transaction, which the block may then end.
-func (s *Stack) Do(statement, source string, alone bool) error {
-	f := &function.Func{Source: source, Kind: function.Procedure, Language: routine.PLpgSQL, Volatility: function.Volatile}
+func (s *Stack) Do(language types.OID, statement, source string, alone bool) error {
+	f := &function.Func{Source: source, Kind: function.Procedure, Language: language, Volatility: function.Volatile}
+	defer s.Ending(s.ending || s.depth == 0 && alone)()
+	if hasHandler(f) {
+		return s.within(f, nil, func() error {
+			return s.callHandler(&function.Call{Func: f, Return: types.VoidType}, nil, 0, vector.New(types.VoidType, 1))
+		})
+	}
 	p, err := s.read(&function.Call{Func: f, Return: types.VoidType}, statement, s.rules())
 	if err != nil {
 		return err
 	}
 	p.Name = "inline_code_block"
-	defer s.Ending(s.ending || s.depth == 0 && alone)()
 	return s.within(f, nil, func() error {
 		_, err := p.Call(nil, 0, nil)
 		return err

@@ -19,10 +19,14 @@ func (s *Stack) EnterTrigger() { s.triggers++ }
 // LeaveTrigger undoes EnterTrigger.
 func (s *Stack) LeaveTrigger() { s.triggers-- }
 
-// Fire runs a trigger's function in PL/pgSQL, and gives the row that it returns.
+// Fire runs a trigger's function in a procedural language, and gives the row that it returns.
 func (s *Stack) Fire(fn *function.Func, f *op.Firing, t *procedure.Trigger) (row []*vector.Vector, err error) {
 	err = s.trigger(fn, func() error {
 		s.transitions = s.transitionsOf(f, t.Row)
+		if hasHandler(fn) {
+			row, err = s.fireHandler(fn, t)
+			return err
+		}
 		p, err := s.program(&function.Call{Func: fn, Return: types.Trigger}, f.Table.OID)
 		if err == nil {
 			row, err = p.Fire(t)
@@ -50,6 +54,9 @@ func (s *Stack) trigger(fn *function.Func, run func() error) error {
 // Announce runs the function of an event trigger.
 func (s *Stack) Announce(fn *function.Func, trigger types.OID, event, tag string) error {
 	return s.within(fn, nil, func() error {
+		if hasHandler(fn) {
+			return errEventTrigger()
+		}
 		p, err := s.program(&function.Call{Func: fn, Return: types.EventTrigger}, trigger)
 		if err != nil {
 			return err

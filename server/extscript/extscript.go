@@ -112,6 +112,15 @@ func isDirectMember(o desc.Object) bool {
 // controlPath returns where extensions are looked for.
 func (in *Installer) controlPath() ext.Path { return ext.ParsePath(knob.ExtensionControlPath.In(in.s)) }
 
+// find reads the control file of an extension on that path, or else of one that is stored in the database.
+func (in *Installer) find(name string) (*ext.Control, error) {
+	snapshot, err := in.s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	return append(in.controlPath(), ext.StoredPath(snapshot)...).Find(name)
+}
+
 // Create runs CREATE EXTENSION.
 func (in *Installer) Create(ctx context.Context, w catalog.Writer, u *logical.CreateExtension) error {
 	if w.Snapshot().Find(desc.Lookup{Class: desc.ClassExtension, Name: u.Name}) != nil {
@@ -134,7 +143,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	if u.Name == "plpgsql" { // it was dropped
 		return in.s.DDL(ctx, w).AddExtension(&desc.Extension{OID: system.PLpgSQL, Name: u.Name, Owner: in.s.User().OID, Schema: types.PgCatalog, Version: "1.0"}, "")
 	}
-	c, err := in.controlPath().Find(u.Name)
+	c, err := in.find(u.Name)
 	if err == nil && c.Module != "" && ext.Find(u.Name) != nil && len(c.Versions()) == 0 { // a control file without scripts
 		c, err = ext.ParsePath("$system").Find(u.Name)
 	}
@@ -279,7 +288,7 @@ func (in *Installer) Update(ctx context.Context, w catalog.Writer, u *logical.Up
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of extension %s", e.Name)
 	}
 	to := u.Version
-	c, err := in.controlPath().Find(u.Name)
+	c, err := in.find(u.Name)
 	if own := system.AvailableExtension(u.Name); own != nil || u.Name == "plpgsql" {
 		c, err = &ext.Control{Name: u.Name, Default: e.Version}, nil // of these there is one version
 	}
@@ -457,7 +466,7 @@ func (in *Installer) UpdatePaths(name string) ([][]any, error) {
 	if name == "plpgsql" || system.AvailableExtension(name) != nil {
 		return nil, nil // there is one version
 	}
-	c, err := in.controlPath().Find(name)
+	c, err := in.find(name)
 	if err != nil {
 		return nil, err
 	}

@@ -33,22 +33,23 @@ func (s *Session) do(ctx context.Context, sql string, n *pg.DoStmt) (string, err
 			name = d.Arg.GetString_().GetSval()
 		}
 	}
-	if name != "plpgsql" {
-		if system.Named(desc.ClassLanguage, name) == 0 {
-			return "", pgerr.Newf(pgerr.UndefinedObject, "language \"%s\" does not exist", name)
-		}
-		return "", pgerr.Newf(pgerr.FeatureNotSupported, "language \"%s\" does not support inline code execution", name)
-	}
 	s.begin()
 	snapshot, err := s.snapshot()
-	if err == nil {
-		err = ddlbind.New(s.binder("", snapshot, nil, false)).CheckLanguageUsage(routine.PLpgSQL)
-	}
 	if err != nil {
 		return "", err
 	}
+	oid := system.FindLanguage(snapshot, name)
+	switch {
+	case oid == 0:
+		return "", pgerr.Newf(pgerr.UndefinedObject, "language \"%s\" does not exist", name)
+	case oid != routine.PLpgSQL && oid < desc.FirstUser:
+		return "", pgerr.Newf(pgerr.FeatureNotSupported, "language %q does not support inline code execution", name)
+	}
+	if err := ddlbind.New(s.binder("", snapshot, nil, false)).CheckLanguageUsage(oid); err != nil {
+		return "", err
+	}
 	s.env.Context = ctx
-	err = s.calls.Do(sql, source, !s.block && !s.several)
+	err = s.calls.Do(oid, sql, source, !s.block && !s.several)
 	s.txn.NextCommand()
 	return "DO", err
 }

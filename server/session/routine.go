@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
+	"datapunk/catalog/desc"
 	"datapunk/executor/agenda"
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
@@ -93,7 +94,7 @@ func (s *Session) assume(f *function.Func) (leave func(), err error) {
 			s.acting = asDefiner
 		}
 	}
-	if level > 1 || level > 0 && f.Language == routine.PLpgSQL {
+	if level > 1 || level > 0 && (f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser) {
 		undo = append(undo, s.tally.Call(f.OID, s.engine.Now))
 	}
 	return s.vars.OverrideAll(f.Config, undo)

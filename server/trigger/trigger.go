@@ -38,7 +38,7 @@ func Fire(s Session, f *op.Firing) (row []*vector.Vector, err error) {
 		return nil, err
 	}
 	fn := s.Functions(snapshot).Func(f.Trigger.Function)
-	if fn.Language != routine.PLpgSQL {
+	if fn.Language != routine.PLpgSQL && fn.Language < desc.FirstUser {
 		return fireInternal(s, fn, f)
 	}
 	t := &procedure.Trigger{Name: f.Trigger.Name, When: "AFTER", Level: "STATEMENT", RelID: f.Table.OID, Table: f.Table.Name, Schema: snapshot.Schema(f.Table.Schema).Name,

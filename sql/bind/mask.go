@@ -173,7 +173,7 @@ func (b *Binder) maskValue(q *query, rel *desc.Relation, raw []logical.Col, c lo
 // checkMaskFunctions refuses a function whose body the reader could redirect by its search path.
 func checkMaskFunctions(e expr.Expr) (err error) {
 	expr.Calls(e, func(f *function.Func) bool {
-		if f.OID >= desc.FirstUser && (f.Language == routine.PLpgSQL || f.Language == routine.SQL && f.Body == nil) &&
+		if f.OID >= desc.FirstUser && (f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser || f.Language == routine.SQL && f.Body == nil) &&
 			!slices.ContainsFunc(f.Config, func(c string) bool { return strings.HasPrefix(c, "search_path=") }) {
 			err = pgerr.Newf(pgerr.InvalidFunctionDefinition, "function %s depends on the reader's search path", f.Name).
 				WithHint("Use ALTER FUNCTION ... SET search_path = pg_catalog, pg_temp.")

@@ -215,6 +215,11 @@ var builtinKinds = map[pg.ObjectType]types.OID{
 // builtinNamed finds an object of such a kind.
 func (b *Binder) builtinNamed(class types.OID, parts []string) (desc.ID, error) {
 	last := len(parts) - 1
+	if class == desc.ClassLanguage && last == 0 {
+		if oid := system.FindLanguage(b.Catalog, parts[0]); oid != 0 {
+			return desc.ID{Class: class, OID: oid}, nil
+		}
+	}
 	path := b.SearchPath
 	switch {
 	case last > 0:

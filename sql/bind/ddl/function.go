@@ -245,13 +245,17 @@ func (b *Binder) checkPolymorphicResult(f *desc.Function) error {
 
 // checkLanguageLimits checks what a language does not take.
 func (b *Binder) checkLanguageLimits(f *desc.Function) error {
-	if f.Language == routine.PLpgSQL {
+	if f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser {
+		name := "PL/pgSQL"
+		if f.Language != routine.PLpgSQL {
+			name = system.LanguageName(b.Catalog, f.Language)
+		}
 		if t := b.Catalog.Type(f.Return); t.Kind == types.Pseudo && t != types.VoidType && t != types.Record && t != types.Trigger && t != types.EventTrigger && !t.Polymorphic() {
-			return pgerr.Newf(pgerr.FeatureNotSupported, "PL/pgSQL functions cannot return type %s", b.FormatType(t))
+			return pgerr.Newf(pgerr.FeatureNotSupported, "%s functions cannot return type %s", name, b.FormatType(t))
 		}
 		for i := range f.Args {
 			if t := b.Catalog.Type(f.Args[i].Type); f.Args[i].Input() && t.Kind == types.Pseudo && t != types.Record && !t.Polymorphic() {
-				return pgerr.Newf(pgerr.FeatureNotSupported, "PL/pgSQL functions cannot accept type %s", b.FormatType(t))
+				return pgerr.Newf(pgerr.FeatureNotSupported, "%s functions cannot accept type %s", name, b.FormatType(t))
 			}
 		}
 	}
@@ -367,20 +371,18 @@ func (o *functionOptions) language(body bool) error {
 		}
 		o.lang = "sql"
 	}
-	switch o.f.Language = system.Named(desc.ClassLanguage, o.lang); o.f.Language {
+	switch o.f.Language = system.FindLanguage(o.b.Catalog, o.lang); o.f.Language {
 	case 0:
 		return pgerr.Newf(pgerr.UndefinedObject, "language \"%s\" does not exist", o.lang)
-	case routine.SQL, routine.PLpgSQL:
-		if o.f.Kind == 'w' {
-			return pgerr.Unsupported("window functions of language %s", o.lang)
-		}
-		return o.b.CheckLanguageUsage(o.f.Language)
 	case routine.Internal, routine.C:
 		if !o.b.Catalog.Role(o.b.User).Superuser {
 			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for language %s", o.lang)
 		}
 	default:
-		return pgerr.Unsupported("functions of language %s", o.lang)
+		if o.f.Kind == 'w' {
+			return pgerr.Unsupported("window functions of language %s", o.lang)
+		}
+		return o.b.CheckLanguageUsage(o.f.Language)
 	}
 	return nil
 }

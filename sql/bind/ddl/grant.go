@@ -286,9 +286,10 @@ func (b *Binder) CheckLanguageUsage(language types.OID) error {
 	if language == desc.PLpgSQLLanguage && b.Catalog.Get(desc.ClassExtension, desc.PLpgSQL) == nil {
 		return pgerr.New(pgerr.UndefinedObject, "language \"plpgsql\" does not exist").WithHint("Use CREATE EXTENSION to load the language into the database.")
 	}
+	untrusted := language >= desc.FirstUser && !privilege.Superuser(b.Catalog, b.User)
 	grants := system.GrantsOn(b.Catalog, desc.ID{Class: desc.ClassLanguage, OID: language})
-	if held, _ := privilege.Held(b.Catalog, b.User, desc.Superuser, 'l', grants); held&desc.Usage == 0 {
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for language %s", system.LanguageName(language))
+	if held, _ := privilege.Held(b.Catalog, b.User, desc.Superuser, 'l', grants); held&desc.Usage == 0 || untrusted {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for language %s", system.LanguageName(b.Catalog, language))
 	}
 	return nil
 }

@@ -126,9 +126,9 @@ func (b *Binder) dropBuiltin(d *logical.Drop, n *pg.DropStmt) (logical.Utility, 
 			d.Missing = append(d.Missing, strings.TrimSuffix(pgerr.Of(err).Message, " does not exist"))
 		case err != nil:
 			return nil, err
-		case class == desc.ClassLanguage && parts[0] == "plpgsql" && b.Catalog.Get(desc.ClassExtension, system.PLpgSQL) != nil:
-			return nil, pgerr.New(pgerr.DependentObjectsStillExist, "cannot drop language plpgsql because extension plpgsql requires it").
-				WithHint("You can drop extension plpgsql instead.")
+		case class == desc.ClassLanguage && b.Catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: parts[0]}) != nil:
+			return nil, pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop language %s because extension %[1]s requires it", parts[0]).
+				WithHint("You can drop extension %s instead.", parts[0])
 		default:
 			return nil, b.pinned(word, strings.Join(parts, "."), word+" "+parts[len(parts)-1])
 		}

@@ -185,7 +185,15 @@ func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 	if fn.Kind != function.Procedure {
 		fmt.Fprintf(&b, " RETURNS %s\n", result(c, fn))
 	}
-	fmt.Fprintf(&b, " LANGUAGE %s\n", ident(languages[fn.Language]))
+	language, builtin := languages[fn.Language]
+	if !builtin {
+		o, ok, err := c.Env.Objects.Identify(desc.ClassExtension, fn.Language, 0)
+		if !ok || err != nil {
+			return "", err
+		}
+		language = o.Names[0]
+	}
+	fmt.Fprintf(&b, " LANGUAGE %s\n", ident(language))
 	start := b.Len()
 	if fn.Kind == function.Window {
 		b.WriteString(" WINDOW")
