@@ -1,0 +1,141 @@
+package wasm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+)
+
+// engine is a node's cache of compiled modules, and its counters.
+type engine struct {
+	host      ext.Host
+	compiling sync.Mutex // one module is compiled at a time
+
+	mu      sync.Mutex
+	modules []*compiled // the least recently used first
+
+	calls, failures, compilations, instances, memory, cached atomic.Int64
+}
+
+// compiled is a module in a runtime of its own, so that closing it frees everything.
+type compiled struct {
+	ctx    context.Context // never ends
+	digest string
+	size   int64
+	users  int // instances, waiting sessions and the compiler; guarded by engine.mu
+
+	ready   chan struct{} // closed when the following are set
+	runtime wazero.Runtime
+	module  wazero.CompiledModule
+	err     error
+}
+
+func newEngine(h ext.Host) *engine { return &engine{host: h} }
+
+func engineOf(s ext.Session) (*engine, error) {
+	state, err := s.Host().State(extension)
+	e, _ := state.(*engine)
+	return e, err
+}
+
+// acquire returns a plugin's compiled module, which the caller has to release. If ctx ends, the compilation goes on aside.
+func (e *engine) acquire(ctx context.Context, p *plugin, aside func(func())) (*compiled, error) {
+	c := e.use(context.WithoutCancel(ctx), p, aside)
+	select {
+	case <-ctx.Done():
+		e.release(c)
+		return nil, context.Cause(ctx)
+	case <-c.ready:
+	}
+	if c.err == nil {
+		return c, nil
+	}
+	e.release(c)
+	if pgerr.Is(c.err, pgerr.OutOfMemory) {
+		return nil, pgerr.Newf(pgerr.OutOfMemory, "out of memory while compiling plugin %q", p.name)
+	}
+	return nil, pgerr.Newf(pgerr.InvalidBinaryRepresentation, "invalid module of plugin %q: %s", p.name, printable(c.err.Error()))
+}
+
+func (e *engine) use(ctx context.Context, p *plugin, aside func(func())) (c *compiled) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if at := slices.IndexFunc(e.modules, func(c *compiled) bool { return c.digest == p.Digest }); at >= 0 {
+		c = e.modules[at]
+		e.modules = slices.Delete(e.modules, at, at+1)
+	} else {
+		c = &compiled{ctx: ctx, digest: p.Digest, size: max(p.Size, pageSize), users: 1, ready: make(chan struct{})}
+		e.cached.Add(c.size)
+		aside(func() {
+			e.compiling.Lock()
+			defer e.compiling.Unlock()
+			c.err = guarded(func() error { return c.compile(p) })
+			e.compilations.Add(1)
+			e.release(c)
+			close(c.ready)
+		})
+	}
+	c.users++
+	e.modules = append(e.modules, c)
+	return c
+}
+
+// release ends a use, and evicts unused modules that have failed or exceed the cache's size.
+func (e *engine) release(used *compiled) {
+	megabytes, _ := strconv.ParseInt(e.host.Setting(cacheSize), 10, 64)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	used.users--
+	e.modules = slices.DeleteFunc(e.modules, func(c *compiled) bool {
+		if c.users > 0 || c.err == nil && e.cached.Load() <= megabytes<<20 {
+			return false
+		}
+		if e.cached.Add(-c.size); c.runtime != nil {
+			_ = c.runtime.Close(c.ctx) // it has no files that could fail to close
+		}
+		return true
+	})
+}
+
+func (c *compiled) compile(p *plugin) error {
+	const workPerByte = 32 // an estimate of the compiler's memory
+	if err := room.For(workPerByte * p.Size); err != nil {
+		return err
+	}
+	module, err := p.unpack()
+	if err != nil {
+		return err
+	}
+	if module, err = harden(module); err != nil {
+		return err
+	}
+	ctx := c.ctx
+	c.runtime = wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCloseOnContextDone(true))
+	if c.module, err = c.runtime.CompileModule(ctx, module); err != nil {
+		return err
+	}
+	if _, err := wasi_snapshot_preview1.Instantiate(ctx, c.runtime); err != nil {
+		return err
+	}
+	return instantiateImports(ctx, c.runtime)
+}
+
+// guarded turns a panic of wazero into an error.
+func guarded(work func() error) (err error) {
+	defer func() {
+		if x := recover(); x != nil {
+			err = fmt.Errorf("%v", x)
+		}
+	}()
+	return work()
+}

@@ -1,0 +1,82 @@
+package wasm
+
+import (
+	"context"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/tetratelabs/wazero"
+)
+
+func sized(content string) string { return string(appendSized(nil, []byte(content))) }
+
+func section(id byte, items ...string) string {
+	return string([]byte{id}) + sized(string([]byte{byte(len(items))})+strings.Join(items, ""))
+}
+
+// testModule assembles a module whose export "add" adds a constant below 64.
+func testModule(addend byte) []byte {
+	const (
+		imported, plain, numeric = "\x00", "\x01", "\x02"              // types
+		input                    = "\x41\x00\x41\x80\x20\x10\x00"      // input(0, 4096)
+		argument                 = "\x41\x01" + input + "\x41\x02\x6b" // the input without [ ]
+		text                     = "\x41\x02" + input + "\x41\x04\x6b" // the input without [" "]
+		emit                     = "\x10\x01\x1a"
+		respond                  = "\x1a\x41\x00" + input + emit
+		smaller                  = "\x20\x00\x41\x01\x6b\x10\x06" // fork(n - 1)
+	)
+	var imports, kinds, exports, bodies []string
+	for _, name := range []string{"input", "emit", "fail", "read_file", "http"} {
+		imports = append(imports, sized("datapunk")+sized(name)+"\x00"+imported)
+	}
+	for i, f := range []struct{ name, kind, code string }{
+		{"recurse", plain, "\x10\x05"},
+		{"fork", numeric, "\x20\x00\x04\x7f" + smaller + smaller + "\x6a\x05\x41\x01\x0b"}, // 2^n calls without a loop
+		{"add", numeric, "\x20\x00\x41" + string([]byte{addend}) + "\x6a"},
+		{"tally", numeric, "\x23\x00\x20\x00\x6a\x24\x00\x23\x00"},
+		{"grow_table", numeric, "\xd0\x70\x20\x00\xfc\x0f\x00"},
+		{"spin", plain, "\x03\x40\x0c\x00\x0b"},
+		{"allocate", plain, "\x03\x40\x41\x01\x40\x00\x41\x7f\x47\x0d\x00\x0b\x00"},
+		{"trap", plain, "\x00"},
+		{"outside", plain, "\x41\x7f\x41\x10" + emit},
+		{"garbage", plain, "\x41\x00\x41\x01" + emit},
+		{"echo", plain, argument + emit},
+		{"twice", plain, argument + emit + argument + emit},
+		{"raise", plain, text + "\x10\x02\x1a"},
+		{"file", plain, text + "\x10\x03" + respond},
+		{"http", plain, argument + "\x10\x04" + respond},
+	} {
+		kinds, bodies = append(kinds, f.kind), append(bodies, sized("\x00"+f.code+"\x0b"))
+		exports = append(exports, sized(f.name)+string([]byte{0, byte(len(imports) + i)}))
+	}
+	return []byte(header + section(typeSection, "\x60\x02\x7f\x7f\x01\x7f", "\x60\x00\x00", "\x60\x01\x7f\x01\x7f") +
+		section(importSection, imports...) + section(functionSection, kinds...) + section(tableSection, "\x70\x00\x01") +
+		section(memorySection, "\x00\x02") + section(globalSection, "\x7f\x01\x41\x00\x0b") + section(exportSection, exports...) +
+		section(elementSection, "\x00\x41\x00\x0b\x01\x05") + section(codeSection, bodies...) + section(dataSection, "\x01"+sized("data")))
+}
+
+// FuzzHarden checks that wazero survives what harden lets through, and that harden accepts its own output.
+func FuzzHarden(f *testing.F) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for at := range len(testModule(1)) {
+		huge, changed := testModule(1), testModule(1)
+		copy(huge[at:], "\xff\xff\xff\xff\x0f")
+		changed[at] = byte(r.Uint32())
+		f.Add(huge)
+		f.Add(changed)
+	}
+	f.Fuzz(func(t *testing.T, module []byte) {
+		hardened, err := harden(module)
+		if err != nil {
+			return
+		}
+		if _, err := harden(hardened); err != nil {
+			t.Fatal(err)
+		}
+		ctx := context.Background()
+		runtime := wazero.NewRuntime(ctx)
+		defer runtime.Close(ctx)
+		t.Log(guarded(func() error { _, err := runtime.CompileModule(ctx, hardened); return err }))
+	})
+}
