@@ -147,6 +147,14 @@ pgmq: quick ## the tests of pgmq 1.5.1, which it clones unless SOURCE is a check
 graphql: quick ## pg_graphql's regression files, which it clones unless SOURCE is a checkout
 	@test/graphql.sh
 
+.PHONY: plugin plv8
+plugin: quick ## builds examples/plugin as bin/plugin.wasm, and tests it with a pipeline, a failover and pg_dump
+	GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 $(GO) build -buildmode=c-shared -o bin/plugin.wasm ./examples/plugin
+	PLUGIN=$(abspath bin/plugin.wasm) DATAPUNK=$(abspath $(BIN)) $(GO) test -count=1 -run TestExample ./ext/wasm
+
+plv8: quick ## the regression files of plv8 3.2.2, which it clones unless SOURCE is a checkout
+	@test/plv8.sh
+
 pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless SOURCE is a checkout: the share of records that match
 	@test/pgaudit.sh
 

@@ -62,6 +62,7 @@ import (
 	_ "datapunk/ext/pg_prewarm"
 	_ "datapunk/ext/pg_stat_statements"
 	_ "datapunk/ext/pg_textsearch"
+	_ "datapunk/ext/pg_tle"
 	_ "datapunk/ext/pg_trgm"
 	_ "datapunk/ext/pgaudit"
 	_ "datapunk/ext/pgcrypto"
@@ -72,6 +73,7 @@ import (
 	_ "datapunk/ext/pgstattuple"
 	_ "datapunk/ext/pipeline"
 	_ "datapunk/ext/plpgsql_check"
+	_ "datapunk/ext/plv8"
 	_ "datapunk/ext/policy"
 	_ "datapunk/ext/postgis"
 	_ "datapunk/ext/postgres_fdw"
@@ -100,5 +102,6 @@ import (
 	_ "datapunk/ext/unaccent"
 	_ "datapunk/ext/vault"
 	_ "datapunk/ext/vector"
+	_ "datapunk/ext/wasm"
 	_ "datapunk/ext/workflow"
 )
