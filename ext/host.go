@@ -85,6 +85,12 @@ type ClientConn interface {
 	Conn
 	// QueryOne is Query, but always refuses a text with several statements.
 	QueryOne(ctx context.Context, sql string, each func(Row) error, args ...any) error
+	// BeginReadOnly and CommitReadOnly enclose a read-only transaction, without the cost of two statements.
+	BeginReadOnly(context.Context) error
+	CommitReadOnly(context.Context) error
+	// Recycle drops the cursors, prepared statements and advisory locks of an idle session. It reports false if more would remain for
+	// the next client: a temporary table, a LISTEN, or a setting that has changed since the last call.
+	Recycle() bool
 	// SetLocal is SET LOCAL. A transaction block has to be open.
 	SetLocal(name, value string) error
 	// Current returns the value of a setting, or "" if there is none.

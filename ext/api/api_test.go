@@ -196,6 +196,7 @@ func TestRequestLeavesNothing(t *testing.T) {
 	c.Run("SELECT datapunk.configure_api(anon_role => 'anon'); ALTER ROLE anon SET app.tenant = 'none'")
 	c.want("set_config('app.tenant', 'first', false), pg_advisory_lock(1)", 200, "first")
 	c.want("current_setting('app.tenant')", 200, "none")
+	c.want("pg_try_advisory_lock(1)", 200, "true")
 	c.Want("SELECT pg_try_advisory_lock(1)", "t")
 }
 

@@ -21,21 +21,12 @@ type Tx struct {
 	ctx      context.Context
 	endpoint *Endpoint
 	session  *session
-	reader   readOnlyConn // nil unless it began the transaction
-	discard  bool         // whether Close resets the session
-}
-
-// readOnlyConn is an ext.ClientConn that needs no statements to begin and commit a read-only transaction.
-type readOnlyConn interface {
-	BeginReadOnly(context.Context) error
-	CommitReadOnly(context.Context) error
+	readOnly bool
 }
 
 // TxOptions describe a transaction.
 type TxOptions struct {
 	ReadOnly bool
-	// CallsFunction resets the session afterwards, as after a write, so that the function leaves nothing for the next client.
-	CallsFunction bool
 	// Schemas begin the search path.
 	Schemas []string
 	// Settings are set locally before the first statement, such as transaction_isolation.
@@ -50,7 +41,7 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 		return nil, err
 	}
 	s.setAddress(r.HTTP)
-	tx := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s, discard: !o.ReadOnly || r.Config.PreRequest != ""}
+	tx := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s, readOnly: o.ReadOnly}
 	if err = tx.begin(o); err == nil {
 		err = tx.Enter(r, o)
 	}
@@ -62,21 +53,18 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 }
 
 func (tx *Tx) begin(o TxOptions) error {
-	if !tx.session.used && !tx.discard && !o.CallsFunction { // most requests have the same path, and each change of it makes the session reread its settings
+	if !tx.session.used { // most requests have the same path, and each change of it makes the session reread its settings
 		tx.session.used = true
 		if _, err := tx.Query("SET search_path = " + cmp.Or(tx.endpoint.searchPath(o), "''")); err != nil {
 			return err
 		}
+		tx.Conn.Recycle() // accepts that change
 		tx.session.path, tx.session.shownPath = tx.endpoint.searchPath(o), tx.Conn.Current("search_path")
 	}
-	sql := "BEGIN"
-	if o.ReadOnly {
-		if tx.reader, _ = tx.Conn.(readOnlyConn); tx.reader != nil {
-			return tx.reader.BeginReadOnly(tx.ctx)
-		}
-		sql = "BEGIN READ ONLY"
+	if tx.readOnly {
+		return tx.Conn.BeginReadOnly(tx.ctx)
 	}
-	_, err := tx.Conn.Exec(tx.ctx, sql)
+	_, err := tx.Conn.Exec(tx.ctx, "BEGIN")
 	return err
 }
 
@@ -92,7 +80,6 @@ func (e *Endpoint) searchPath(o TxOptions) string {
 
 // Enter prepares the transaction for a further request of the same client, as Begin does for the first. ReadOnly cannot change.
 func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
-	tx.discard = tx.discard || o.CallsFunction
 	set := tx.Conn.SetLocal
 	if path := r.searchPath(o); path != tx.session.path || tx.Conn.Current("search_path") != tx.session.shownPath {
 		err = set("search_path", path)
@@ -120,8 +107,8 @@ func (tx *Tx) Query(sql string, args ...any) (rows []ext.Row, err error) {
 // Commit commits and closes the transaction. It must not follow an error of Query.
 func (tx *Tx) Commit() error {
 	defer tx.Close()
-	if tx.reader != nil {
-		return tx.reader.CommitReadOnly(tx.ctx)
+	if tx.readOnly {
+		return tx.Conn.CommitReadOnly(tx.ctx)
 	}
 	_, err := tx.Conn.Exec(tx.ctx, "COMMIT")
 	return err
@@ -135,16 +122,9 @@ func (tx *Tx) Close() {
 	if tx.Conn.InTransaction() {
 		_, _ = tx.Conn.Exec(tx.ctx, "ROLLBACK") // after a failure, the pool closes the session
 	}
-	reusable := !tx.Conn.InTransaction() && (!tx.discard || tx.session.reset(tx.ctx) == nil)
+	reusable := !tx.Conn.InTransaction() && tx.Conn.Recycle()
 	tx.Conn = nil
 	tx.endpoint.pool.release(tx.session, reusable)
-}
-
-// reset drops the settings, temporary tables, advisory locks and cursors that have outlived a transaction.
-func (s *session) reset(ctx context.Context) error {
-	s.used, s.path, s.shownPath = false, "", ""
-	_, err := s.Exec(ctx, "DISCARD ALL")
-	return err
 }
 
 func (s *session) setAddress(r *http.Request) {

@@ -170,7 +170,7 @@ func (o *operation) runStep(tx *api.Tx, settings map[string]string, batch *respo
 		}
 		settings["transaction_read_only"] = "on"
 	}
-	if err := tx.Enter(o.Request, api.TxOptions{Schemas: o.tx.Schemas, CallsFunction: o.tx.CallsFunction, Settings: settings}); err != nil {
+	if err := tx.Enter(o.Request, api.TxOptions{Schemas: o.tx.Schemas, Settings: settings}); err != nil {
 		return err
 	}
 	out, err := o.run(tx, maxResponse(o.Request)-len(batch.body))

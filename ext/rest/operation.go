@@ -119,7 +119,6 @@ func (o *operation) resolveFunction(name string, body []byte) (err error) {
 		return err
 	}
 	q.Action, q.Table = sqlgen.Call, q.Function.Result
-	o.tx.CallsFunction = true
 	o.tx.ReadOnly, o.tx.Settings = o.safe() || !q.Function.Volatile(), hoistedSettings(q.Function)
 	if q.TakesBody || len(q.Function.Parameters) == 0 {
 		return nil

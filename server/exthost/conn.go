@@ -24,6 +24,7 @@ type Session interface {
 	Do(context.Context, func(ext.Session) error) error
 	BeginReadOnly(context.Context) error
 	CommitReadOnly(context.Context) error
+	Recycle() bool
 	Format() *format.Context
 	Status() byte
 	Ended() error

@@ -64,6 +64,7 @@ type Values struct {
 	explicit       map[string]bool   // changed by SET, and so unaffected by a reload
 	assignments    map[string]int    // how often SET without LOCAL has assigned each
 	version, epoch int
+	sessionChanged bool           // see TakeSessionChanged
 	hashes         map[string]int // each setting's contribution to epoch
 
 	// The undo state of the transaction. A nil value means "not set".

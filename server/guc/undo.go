@@ -30,6 +30,7 @@ func (g *Values) setExplicit(key string, own bool) {
 // saveUndo keeps the value to restore: at the end of the transaction after SET
 // LOCAL, at its rollback after SET.
 func (g *Values) saveUndo(key string, local bool) {
+	g.sessionChanged = g.sessionChanged || !local
 	if !g.undoable() {
 		return
 	}
@@ -238,4 +239,10 @@ func (g *Values) PrependSchema(name string) (restore func()) {
 	g.values[key] = format.QuoteIdent(name) + ", " + knob.SearchPath.In(g)
 	g.changed(key)
 	return func() { g.restore(key, old) }
+}
+
+// TakeSessionChanged reports whether a SET without LOCAL or a RESET has run since the last call.
+func (g *Values) TakeSessionChanged() (changed bool) {
+	changed, g.sessionChanged = g.sessionChanged, false
+	return changed
 }
