@@ -67,6 +67,7 @@ import (
 	_ "datapunk/ext/pgaudit"
 	_ "datapunk/ext/pgcrypto"
 	_ "datapunk/ext/pgmeta"
+	_ "datapunk/ext/pgml"
 	_ "datapunk/ext/pgmq"
 	_ "datapunk/ext/pgroll"
 	_ "datapunk/ext/pgrowlocks"
