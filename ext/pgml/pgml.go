@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"datapunk/ext"
+	"datapunk/ext/pgml/predict"
 	"datapunk/ext/pgml/registry"
 	"datapunk/sql/function"
 )
@@ -17,6 +18,7 @@ var scripts embed.FS
 // parts are in the order of their scripts.
 var parts = []registry.Part{
 	registry.SQL,
+	predict.SQL,
 }
 
 func init() {

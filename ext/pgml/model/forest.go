@@ -3,6 +3,7 @@ package model
 import (
 	"encoding/gob"
 	"math"
+	"slices"
 )
 
 func init() { gob.RegisterName("forest", &Forest{}) }
@@ -14,6 +15,8 @@ type Forest struct {
 	Link  Link
 	// Float32 rounds the features before they are compared, for a model that was trained on such.
 	Float32 bool
+
+	packed *packedForest
 }
 
 // Tree adds a row of Leaves to the scores from Score on. Without splits it has one leaf.
@@ -21,13 +24,17 @@ type Tree struct {
 	Splits []Split
 	Leaves Matrix
 	Score  int
+	Sets   [][]float64 // sorted category numbers
 }
 
 // Split sends a row left if its feature is at most Threshold. A child is the index of a later split, or ^i for leaf i.
 type Split struct {
 	Feature, Left, Right int32
-	Threshold            float64
-	MissingLeft          bool
+	// Set, if not 0, replaces Threshold: a row goes left if its feature is in Tree.Sets[Set-1].
+	Set         int32
+	Threshold   float64
+	MissingLeft bool
+	ZeroMissing bool // zero counts as missing
 }
 
 // Prepare implements Estimator.
@@ -37,28 +44,44 @@ func (f *Forest) Prepare(features int) (int, error) {
 		for i, s := range t.Splits {
 			follows := func(child int) bool { return child < 0 && ^child < t.Leaves.Rows || child > i && child < len(t.Splits) }
 			valid = valid && s.Feature >= 0 && int(s.Feature) < features && follows(int(s.Left)) && follows(int(s.Right))
+			valid = valid && s.Set >= 0 && int(s.Set) <= len(t.Sets) && !math.IsNaN(s.Threshold)
 		}
 		if !valid {
 			return 0, Invalid("tree %d refers to a missing feature, node or output", n)
 		}
 	}
+	f.packed = pack(f)
 	return f.Link.Outputs(len(f.Bias))
 }
 
 // Predict implements Estimator.
 func (f *Forest) Predict(x, out Matrix) error {
 	for i := range x.Rows {
-		scores := out.Row(i)
-		copy(scores, f.Bias)
+		copy(out.Row(i), f.Bias)
+	}
+	if f.packed != nil && x.Rows >= lanes {
+		f.packed.addScores(f, x, out)
+	} else {
 		for n := range f.Trees {
-			t := &f.Trees[n]
-			for k, value := range t.Leaves.Row(t.leaf(x.Row(i), f.Float32)) {
-				scores[t.Score+k] += value
-			}
+			f.Trees[n].addScores(x, out, f.Float32)
 		}
-		f.Link.Apply(scores)
+	}
+	for i := range x.Rows {
+		f.Link.Apply(out.Row(i))
 	}
 	return nil
+}
+
+func (t *Tree) addScores(x, out Matrix, round bool) {
+	for i := range x.Rows {
+		t.addLeaf(t.leaf(x.Row(i), round), out.Row(i))
+	}
+}
+
+func (t *Tree) addLeaf(leaf int, scores []float64) {
+	for k, value := range t.Leaves.Row(leaf) {
+		scores[t.Score+k] += value
+	}
 }
 
 func (t *Tree) leaf(features []float64, round bool) int {
@@ -72,9 +95,20 @@ func (t *Tree) leaf(features []float64, round bool) int {
 		if round {
 			x = float64(float32(x))
 		}
-		if at = s.Right; x <= s.Threshold || s.MissingLeft && math.IsNaN(x) {
+		left := x <= s.Threshold
+		if isMissing(x, s.ZeroMissing) {
+			left = s.MissingLeft
+		} else if s.Set > 0 {
+			_, left = slices.BinarySearch(t.Sets[s.Set-1], math.Trunc(x))
+		}
+		if at = s.Right; left {
 			at = s.Left
 		}
 	}
 	return int(^at)
+}
+
+func isMissing(x float64, zeroMissing bool) bool {
+	const zero = float64(float32(1e-35)) // as in LightGBM
+	return math.IsNaN(x) || zeroMissing && math.Abs(x) <= zero
 }

@@ -33,6 +33,12 @@ func NewMatrix(rows, cols int) Matrix { return Matrix{rows, cols, make([]float64
 // Row returns a row, which shares the matrix's memory.
 func (m Matrix) Row(i int) []float64 { return m.Data[i*m.Cols : (i+1)*m.Cols] }
 
+// Slice returns the rows from start up to end or the last, which share the matrix's memory.
+func (m Matrix) Slice(start, end int) Matrix {
+	end = min(end, m.Rows)
+	return Matrix{end - start, m.Cols, m.Data[start*m.Cols : end*m.Cols]}
+}
+
 // Estimator maps features to the outputs of a Task. An implementation calls gob.RegisterName with a name that never changes.
 type Estimator interface {
 	// Prepare validates the estimator for a number of features, builds what is not stored, and returns the number of outputs.

@@ -96,7 +96,7 @@ func (p *Project) allows(s ext.Session, needed Privilege) (bool, error) {
 		return true, nil
 	case needed != Predict && privilege.Masked(snapshot, role):
 		return false, nil
-	case privilege.Inherits(snapshot, role, p.Owner):
+	case p.Owner != 0 && privilege.Inherits(snapshot, role, p.Owner):
 		return true, nil
 	}
 	grantees, err := s.System("SELECT grantee::oid FROM pgml.grants WHERE project_id = $1 AND $2 IN (privilege, 'predict')", p.ID, string(needed))
@@ -120,13 +120,20 @@ func hasPrivilege(s ext.Session, args ext.Row) (any, error) {
 
 // lock serializes the changes of a project's models and deployments.
 func (p *Project) lock(s ext.Session) error {
-	_, err := s.System("UPDATE pgml.projects SET updated_at = clock_timestamp() WHERE id = $1", p.ID)
-	return err
+	resolutionsOf(s).forget()
+	rows, err := s.System("UPDATE pgml.projects SET updated_at = clock_timestamp() WHERE id = $1 RETURNING id", p.ID)
+	if len(rows) == 0 {
+		return cmp.Or[error](err, pgerr.Newf(pgerr.UndefinedObject, "project %q was dropped concurrently", p.Name))
+	}
+	return nil
 }
 
 func byOwner(fn func(ext.Session, *Project, ext.Row) ([]ext.Row, error)) function.Impl {
 	return ext.Function(func(s ext.Session, args ext.Row) (any, error) {
 		p, err := Find(s, args.Text(0), Own)
+		if err == nil {
+			err = p.lock(s)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -135,10 +142,21 @@ func byOwner(fn func(ext.Session, *Project, ext.Row) ([]ext.Row, error)) functio
 }
 
 func dropProject(s ext.Session, p *Project, _ ext.Row) ([]ext.Row, error) {
-	if _, err := s.System("DELETE FROM pgml.models WHERE project_id = $1", p.ID); err != nil {
+	if err := p.deleteModels(s, "true"); err != nil {
 		return nil, err
 	}
-	return s.System("DELETE FROM pgml.projects WHERE id = $1", p.ID)
+	return s.System(`WITH grants AS (DELETE FROM pgml.grants WHERE project_id = $1), snapshots AS (DELETE FROM pgml.snapshots WHERE project_id = $1)
+		DELETE FROM pgml.projects WHERE id = $1`, p.ID)
+}
+
+// transfer requires membership in the new owner, as ALTER ... OWNER TO does.
+func transfer(s ext.Session, p *Project, args ext.Row) ([]ext.Row, error) {
+	rows, err := s.System(`UPDATE pgml.projects SET owner = quote_ident($2)::regrole
+		WHERE id = $1 AND pg_has_role($3::oid, quote_ident($2)::regrole::oid, 'USAGE') RETURNING id`, p.ID, args.Text(1), s.User().OID)
+	if len(rows) == 0 {
+		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.InsufficientPrivilege, "must have the privileges of role %q", args.Text(1)))
+	}
+	return nil, nil
 }
 
 const grantee = "(CASE WHEN lower($2) <> 'public' THEN quote_ident($2) END)::regrole"

@@ -35,6 +35,7 @@ var SQL = Part{Script: script, Functions: function.Table{
 	"drop_project":          byOwner(dropProject),
 	"grant_project":         byOwner(grant),
 	"revoke_project":        byOwner(revoke),
+	"transfer_project":      byOwner(transfer),
 }}
 
 // Start is for ext.Extension.Start.

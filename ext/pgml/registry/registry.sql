@@ -1,3 +1,4 @@
+-- There are no foreign keys, because pg_restore --jobs loads these tables in any order.
 CREATE TABLE pgml.projects (
   id bigserial PRIMARY KEY,
   name text NOT NULL UNIQUE,
@@ -8,7 +9,7 @@ CREATE TABLE pgml.projects (
 );
 
 CREATE TABLE pgml.grants (
-  project_id bigint REFERENCES pgml.projects ON DELETE CASCADE,
+  project_id bigint,
   grantee regrole, -- null is PUBLIC
   privilege text CHECK (privilege IN ('predict', 'manage')),
   UNIQUE NULLS NOT DISTINCT (project_id, grantee, privilege)
@@ -26,13 +27,13 @@ CREATE TABLE pgml.snapshots (
   created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   updated_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   materialized boolean NOT NULL DEFAULT false,
-  project_id bigint NOT NULL REFERENCES pgml.projects ON DELETE CASCADE
+  project_id bigint NOT NULL
 );
 
 CREATE TABLE pgml.models (
   id bigserial PRIMARY KEY,
-  project_id bigint NOT NULL REFERENCES pgml.projects ON DELETE CASCADE,
-  snapshot_id bigint REFERENCES pgml.snapshots, -- null if it was imported
+  project_id bigint NOT NULL,
+  snapshot_id bigint, -- null if it was imported
   num_features int NOT NULL,
   algorithm text NOT NULL,
   runtime text NOT NULL DEFAULT 'native',
@@ -49,12 +50,12 @@ CREATE TABLE pgml.models (
 );
 CREATE INDEX ON pgml.models (project_id);
 
-CREATE TABLE pgml.files (model_id bigint REFERENCES pgml.models ON DELETE CASCADE, part int, data bytea NOT NULL, PRIMARY KEY (model_id, part));
+CREATE TABLE pgml.files (model_id bigint, part int, data bytea NOT NULL, PRIMARY KEY (model_id, part));
 
 CREATE TABLE pgml.deployments (
   id bigserial PRIMARY KEY,
-  project_id bigint NOT NULL REFERENCES pgml.projects ON DELETE CASCADE,
-  model_id bigint NOT NULL REFERENCES pgml.models ON DELETE CASCADE,
+  project_id bigint NOT NULL,
+  model_id bigint NOT NULL,
   strategy text NOT NULL,
   created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
   deployed_by text NOT NULL
@@ -91,7 +92,10 @@ CREATE VIEW pgml.overview WITH (security_invoker) AS
 GRANT SELECT ON pgml.projects, pgml.grants, pgml.snapshots, pgml.models, pgml.deployments, pgml.deployed_models, pgml.trained_models, pgml.overview TO PUBLIC;
 
 SELECT pg_extension_config_dump(('pgml.' || name)::regclass, '')
-FROM unnest('{projects,snapshots,models,files,deployments,projects_id_seq,snapshots_id_seq,models_id_seq,deployments_id_seq}'::text[]) name;
+FROM unnest('{snapshots,models,files,deployments,projects_id_seq,snapshots_id_seq,models_id_seq,deployments_id_seq}'::text[]) name;
+-- The OID of a dropped owner could be another role's after a restore, so such a project is dumped without an owner.
+SELECT pg_extension_config_dump('pgml.projects', 'WHERE owner IN (SELECT oid FROM pg_catalog.pg_roles)
+  UNION ALL SELECT id, name, task, created_at, updated_at, 0::pg_catalog.regrole FROM pgml.projects WHERE owner NOT IN (SELECT oid FROM pg_catalog.pg_roles)');
 SELECT pg_extension_config_dump('pgml.grants', 'WHERE grantee IS NULL OR grantee IN (SELECT oid FROM pg_catalog.pg_roles)');
 
 CREATE FUNCTION pgml.deploy(project_name text, strategy text, algorithm text DEFAULT NULL) RETURNS TABLE (project text, strategy text, algorithm text)
@@ -101,3 +105,4 @@ CREATE FUNCTION pgml.drop_model(model_id bigint) RETURNS void LANGUAGE c AS 'MOD
 CREATE FUNCTION pgml.drop_project(project_name text) RETURNS void LANGUAGE c AS 'MODULE_PATHNAME';
 CREATE FUNCTION pgml.grant_project(project_name text, role_name text, privilege text DEFAULT 'predict') RETURNS void LANGUAGE c AS 'MODULE_PATHNAME';
 CREATE FUNCTION pgml.revoke_project(project_name text, role_name text) RETURNS void LANGUAGE c AS 'MODULE_PATHNAME';
+CREATE FUNCTION pgml.transfer_project(project_name text, role_name text) RETURNS void LANGUAGE c AS 'MODULE_PATHNAME';

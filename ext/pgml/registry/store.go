@@ -37,10 +37,6 @@ func (p *Project) Save(s ext.Session, m *model.Model, v Version) (id int64, err 
 	if err = cmp.Or(err, p.lock(s)); err != nil {
 		return 0, err
 	}
-	if _, err := s.System(`DELETE FROM pgml.models WHERE id IN (SELECT id FROM pgml.models WHERE project_id = $1
-		AND id NOT IN (SELECT model_id FROM pgml.deployments WHERE project_id = $1) ORDER BY id DESC OFFSET $2)`, p.ID, maxModels-1); err != nil {
-		return 0, err
-	}
 	rows, err := s.System(`INSERT INTO pgml.models (project_id, snapshot_id, num_features, algorithm, search, hyperparams, metrics, search_params, search_args, score, digest)
 		VALUES ($1, nullif($2, 0), $3, $4, nullif($5, ''), $6::jsonb, $7::jsonb, $8::jsonb, $9::jsonb, $10::float8, $11) RETURNING id`,
 		p.ID, v.Snapshot, m.Features(), v.Algorithm, v.Search, cmp.Or(v.Hyperparams, "{}"), cmp.Or(v.Metrics, "{}"), cmp.Or(v.SearchParams, "{}"),
@@ -54,7 +50,22 @@ func (p *Project) Save(s ext.Session, m *model.Model, v Version) (id int64, err 
 			return 0, err
 		}
 	}
-	return id, nil
+	return id, p.deleteModels(s, `id IN (SELECT id FROM pgml.models WHERE project_id = $1
+		AND id NOT IN (SELECT model_id FROM pgml.deployments WHERE project_id = $1) ORDER BY id DESC OFFSET $2)`, maxModels)
+}
+
+// deleteModels removes the models that meet a constant condition with their files and deployments, and then the snapshots
+// without a model, except for the latest.
+func (p *Project) deleteModels(s ext.Session, condition string, args ...any) error {
+	_, err := s.System(`WITH gone AS (DELETE FROM pgml.models WHERE project_id = $1 AND `+condition+` RETURNING id),
+			files AS (DELETE FROM pgml.files WHERE model_id = ANY (ARRAY(SELECT id FROM gone)))
+		DELETE FROM pgml.deployments WHERE project_id = $1 AND model_id IN (SELECT id FROM gone)`, append([]any{p.ID}, args...)...)
+	if err != nil {
+		return err
+	}
+	_, err = s.System(`DELETE FROM pgml.snapshots s WHERE project_id = $1 AND id < (SELECT max(id) FROM pgml.snapshots WHERE project_id = $1)
+		AND NOT EXISTS (SELECT FROM pgml.models WHERE project_id = $1 AND snapshot_id = s.id)`, p.ID)
+	return err
 }
 
 func digestOf(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
@@ -81,7 +92,7 @@ func (p *Project) Load(s ext.Session, id int64) (*model.Model, error) {
 }
 
 func readFile(s ext.Session, id int64) (data []byte, err error) {
-	const expansion = 4 // of a file when it is decoded
+	const expansion = 6 // of a file when it is decoded
 	var memory room.Growing
 	for part := 0; ; part++ {
 		rows, err := s.System("SELECT data FROM pgml.files WHERE model_id = $1 AND part = $2", id, part)
@@ -145,5 +156,5 @@ func dropModel(s ext.Session, args ext.Row) (any, error) {
 	if deployed, err := p.Deployed(s); err != nil || deployed == args.Int(0) {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.ObjectInUse, "model %d is deployed", deployed))
 	}
-	return s.System("DELETE FROM pgml.models WHERE id = $1", args[0])
+	return nil, p.deleteModels(s, "id = $2", args[0])
 }
