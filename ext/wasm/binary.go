@@ -19,31 +19,32 @@ const (
 
 const (
 	maxItems     = 1 << 20 // of a vector
+	maxArity     = 1000
 	maxTables    = 4
 	maxTableSize = 1 << 18
 	maxLocals    = 50_000  // of a function
 	maxAllLocals = 1 << 23 // of a module
 )
 
-// harden prepares a module for wazero, which validates it but has three gaps:
+// harden prepares a module for wazero, which validates it but has these gaps:
 //
 //   - It allocates what a count or size declares before it reads the items. harden checks them, and drops custom sections.
 //   - Tables grow without limit. harden gives each a maximum.
 //   - Compiled code yields only at the head of a loop, so recursion could outlast its deadline and block the garbage collector.
-//     harden starts each function with an empty loop.
+//     harden puts an empty loop at the start of each function, before bulk operations and into long sequences.
+//   - Compiling a function can take memory in the square of its size. harden limits its complexity.
 func harden(module []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(module, []byte(header))
 	if !ok {
 		return nil, errors.New("it is not a WebAssembly module of version 1")
 	}
-	var err error
-	out, r := []byte(header), &reader{rest, &err}
-	for len(r.rest) > 0 && err == nil {
+	out, r := []byte(header), &reader{rest, &findings{}}
+	for len(r.rest) > 0 && r.err == nil {
 		if id, content := r.byte(), r.sized(); id != customSection {
-			out = appendSized(append(out, id), (&reader{content, &err}).section(id))
+			out = appendSized(append(out, id), (&reader{content, r.findings}).section(id))
 		}
 	}
-	return out, err
+	return out, r.err
 }
 
 func appendSized(out, content []byte) []byte {
@@ -53,14 +54,20 @@ func appendSized(out, content []byte) []byte {
 // reader reads a part of a module. After an error it returns zeros.
 type reader struct {
 	rest []byte
-	err  *error
+	*findings
+}
+
+// findings are shared by the readers of a module.
+type findings struct {
+	err   error
+	arity uint64 // the most parameters and results of a type
 }
 
 func (r *reader) require(ok bool, problem string) bool {
-	if !ok && *r.err == nil {
-		*r.err = errors.New(problem)
+	if !ok && r.err == nil {
+		r.err = errors.New(problem)
 	}
-	return *r.err == nil
+	return r.err == nil
 }
 
 func (r *reader) take(n uint64) (b []byte) {
@@ -107,8 +114,7 @@ func (r *reader) valueType() {
 func (r *reader) constant() {
 	switch r.byte() {
 	case 0x23, 0x41, 0x42, 0xd2: // global.get, i32.const, i64.const, ref.func
-		for r.byte() >= 0x80 {
-		}
+		r.integers(1)
 	case 0xd0: // ref.null
 		r.valueType()
 	case 0x43: // f32.const
@@ -130,8 +136,9 @@ func (r *reader) section(id byte) []byte {
 	case typeSection:
 		r.vector(func() {
 			r.require(r.byte() == 0x60, "it has a type that is not in WebAssembly 2.0")
-			r.vector(r.valueType)
-			r.vector(r.valueType)
+			parameters, results := r.vector(r.valueType), r.vector(r.valueType)
+			r.arity = max(r.arity, parameters+results)
+			r.require(r.arity <= maxArity, "a type has too many parameters and results")
 		})
 	case importSection:
 		r.vector(func() {
@@ -217,11 +224,11 @@ func (r *reader) code() (out []byte) {
 	var all uint64
 	n := r.vector(func() {
 		whole, before := r.sized(), all
-		body := reader{whole, r.err}
+		body := reader{whole, r.findings}
 		body.vector(func() { all += body.number(); body.valueType() })
 		r.require(all-before <= maxLocals && all <= maxAllLocals, "it has too many local variables")
 		locals := whole[:len(whole)-len(body.rest)]
-		out = appendSized(out, bytes.Join([][]byte{locals, body.rest}, []byte(emptyLoop)))
+		out = appendSized(out, body.instructions(bytes.Clone(locals), all-before))
 	})
 	return append(binary.AppendUvarint(nil, n), out...)
 }

@@ -29,7 +29,9 @@ type hostFunction func(in *instance, buffer []byte) (int, error)
 func (f hostFunction) Call(ctx context.Context, stack []uint64) {
 	in, result := ctx.Value(instanceKey{}).(*instance), 0
 	start, length := uint64(api.DecodeU32(stack[0])), uint64(api.DecodeU32(stack[1]))
-	if start+length > uint64(len(in.memory)) {
+	if ctx.Err() != nil {
+		in.call.aborted = ctx.Err()
+	} else if start+length > uint64(len(in.memory)) {
 		in.call.aborted = in.misuse("passed a buffer outside its memory")
 	} else {
 		result, in.call.aborted = f(in, in.memory[start:start+length])

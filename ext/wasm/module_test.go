@@ -80,3 +80,30 @@ func FuzzHarden(f *testing.F) {
 		t.Log(guarded(func() error { _, err := runtime.CompileModule(ctx, hardened); return err }))
 	})
 }
+
+func oneFunction(body string) []byte {
+	return []byte(header + section(typeSection, "\x60\x00\x00") + section(functionSection, "\x00") + section(codeSection, sized(body+"\x0b")))
+}
+
+func TestComplexityIsLimited(t *testing.T) {
+	const branch = "\x20\x00\x04\x40\x0b"
+	for _, module := range [][]byte{
+		oneFunction("\x01\xff\x7f\x7f" + strings.Repeat(branch, 2000)), // with 16,383 locals
+		oneFunction("\x01\x01\x7f" + strings.Repeat(branch, maxBranches)),
+		oneFunction("\x00" + strings.Repeat("\x01", maxFunctionSize)),
+		[]byte(header + section(typeSection, "\x60\x00"+sized(strings.Repeat("\x7f", maxArity+1)))),
+	} {
+		if _, err := harden(module); err == nil || !strings.Contains(err.Error(), " too ") {
+			t.Errorf("a module of %d bytes: %v", len(module), err)
+		}
+	}
+}
+
+func TestDeadlineIsCheckedBeforeBulkOperations(t *testing.T) {
+	const move = "\xfc\x0a\x00\x00"
+	constants := "\x43" + move + "\x41\xfc\x0a\xfd\x0c" + strings.Repeat(move, 4) // these only look like it
+	got, err := harden(oneFunction("\x00" + constants + move))
+	if want := oneFunction("\x00" + emptyLoop + constants + emptyLoop + move); err != nil || string(got) != string(want) {
+		t.Errorf("got %x, %v; want %x", got, err, want)
+	}
+}

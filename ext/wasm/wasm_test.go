@@ -137,3 +137,11 @@ func TestCacheIsCapped(t *testing.T) {
 		t.Errorf("%d modules after %d compilations", len(e.modules), e.compilations.Load())
 	}
 }
+
+func TestStalledRemote(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer server.Close()
+	host := server.Listener.Addr().String()
+	n := start(t, "", "datapunk.outbound_allow="+host)
+	n.Fails(installSQL(testModule(1), ", time_limit => '200ms', hosts => '{"+host+"}'")+`; SELECT http('{"url": "`+server.URL+`"}')`, "time limit")
+}

@@ -1,0 +1,102 @@
+package wasm
+
+import "datapunk/internal/room"
+
+// Limits of one function. wazero looks each variable up in each basic block, recursively, and keeps the results.
+const (
+	maxFunctionSize = 2 << 20
+	maxBranches     = 1 << 17
+	maxWork         = 1 << 24 // branches times variables
+	maxUnchecked    = 2000    // consecutive instructions without a check of the deadline
+)
+
+// instruction is what harden needs to know about one.
+type instruction struct {
+	branches, calls uint64
+	bulk            bool // its duration depends on an operand
+}
+
+// instructions checks that a function can be compiled, and appends its instructions with checks of the deadline.
+func (r *reader) instructions(out []byte, locals uint64) []byte {
+	const bytesPerWork, bytesPerByte = 32, 256 // estimates of the compiler's memory
+	size := uint64(len(r.rest))
+	r.require(size <= maxFunctionSize, "a function is too large")
+	var branches, calls uint64
+	for n := 0; len(r.rest) > 0 && r.err == nil; n++ {
+		from := r.rest
+		in := r.instruction()
+		if in.bulk || n%maxUnchecked == 0 {
+			out = append(out, emptyLoop...)
+			branches++
+		}
+		out = append(out, from[:len(from)-len(r.rest)]...)
+		branches, calls = branches+in.branches, calls+in.calls
+	}
+	work := branches*(locals+r.arity) + calls*r.arity
+	if r.require(branches <= maxBranches && work <= maxWork, "a function has too many branches and variables") {
+		r.err = room.For(int64(bytesPerWork*work + bytesPerByte*size))
+	}
+	return out
+}
+
+// instruction reads an opcode and its immediate operands. wazero rejects unknown opcodes.
+func (r *reader) instruction() (in instruction) {
+	switch op := r.byte(); {
+	case op >= 0x02 && op <= 0x04, op == 0x0c, op == 0x0d: // block, loop, if, br, br_if
+		r.integers(1)
+		in.branches = 1
+	case op == 0x0e: // br_table
+		in.branches = r.vector(r.index) + 1
+		r.index()
+	case op == 0x10, op == 0x11: // call, call_indirect
+		r.integers(int(op) - 0x0f)
+		in.calls = 1
+	case op == 0x1c: // select with types
+		r.vector(r.valueType)
+	case op >= 0x20 && op <= 0x26, op >= 0x3f && op <= 0x42, op == 0xd0, op == 0xd2: // an index or an integer constant
+		r.integers(1)
+	case op >= 0x28 && op <= 0x3e: // loads and stores
+		r.integers(2)
+	case op == 0x43: // f32.const
+		r.take(4)
+	case op == 0x44: // f64.const
+		r.take(8)
+	case op == 0xfc:
+		switch r.number() {
+		case 8, 10, 12, 14: // init and copy
+			r.integers(2)
+			in.bulk = true
+		case 11, 17: // fill
+			r.integers(1)
+			in.bulk = true
+		case 9, 13, 15, 16: // drop, grow and size
+			r.integers(1)
+		}
+	case op == 0xfd:
+		r.simd()
+	}
+	return in
+}
+
+func (r *reader) simd() {
+	switch op := r.number(); {
+	case op <= 11, op == 92, op == 93: // loads and stores
+		r.integers(2)
+	case op == 12, op == 13: // v128.const, i8x16.shuffle
+		r.take(16)
+	case op >= 21 && op <= 34: // extract and replace a lane
+		r.take(1)
+	case op >= 84 && op <= 91: // load and store a lane
+		r.integers(2)
+		r.take(1)
+	}
+}
+
+// integers skips signed or unsigned integers.
+func (r *reader) integers(n int) {
+	for n > 0 {
+		if r.byte() < 0x80 {
+			n--
+		}
+	}
+}
