@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/language/value"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/internal/stack"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -75,6 +76,11 @@ func (c converter) Object(fields []types.Field, values []goja.Value) goja.Value 
 }
 
 func (c converter) Scalar(v *vector.Vector, i int) (goja.Value, error) {
+	if c.scalars++; c.scalars%4096 == 0 { // the watchdog cannot interrupt a conversion
+		if err := room.For(room.Large); err != nil {
+			return nil, err
+		}
+	}
 	t := v.Type.Undomained()
 	switch t.OID {
 	case types.OIDBool, types.OIDInt2, types.OIDInt4, types.OIDOid, types.OIDFloat4, types.OIDFloat8:
@@ -100,6 +106,7 @@ func (c converter) Scalar(v *vector.Vector, i int) (goja.Value, error) {
 	case t.OID == types.OIDNumeric:
 		return x.ToNumber(), nil
 	case value.IsJSON(t):
+		c.checkJSON(x.String())
 		return c.invoke(c.builtins["parse"], goja.Undefined(), x), nil
 	}
 	return x, nil
@@ -153,6 +160,9 @@ func (c converter) Text(x goja.Value, t *types.Type) (string, error) {
 		}
 	case types.OIDBytea:
 		if o, ok := x.(*goja.Object); ok {
+			if length := o.Get("length"); length != nil {
+				c.reserve(length.ToFloat() * 4) // the bytes and their text
+			}
 			var data []byte
 			if err := c.vm.ExportTo(o, &data); err != nil {
 				return "", pgerr.New(pgerr.DatatypeMismatch, "value is not an ArrayBuffer or a typed array")

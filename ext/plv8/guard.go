@@ -97,12 +97,13 @@ var guardProgram = sync.OnceValue(func() *goja.Program { return goja.MustCompile
 func (r *realm) guardBuiltins() {
 	install, err := r.vm.RunProgram(guardProgram())
 	r.check(err)
-	r.invoke(install, goja.Undefined(), r.vm.ToValue(r.reserve), r.vm.ToValue(r.checkNesting))
+	r.invoke(install, goja.Undefined(), r.vm.ToValue(r.reserve), r.vm.ToValue(r.checkJSON))
 }
 
-// checkNesting throws if a JSON text is too deep to be parsed recursively.
-func (r *realm) checkNesting(text string) {
-	depth, quoted := 0, false
+// checkJSON throws if a JSON text is too deep to be parsed recursively, or if there is no memory for its values.
+func (r *realm) checkJSON(text string) {
+	const bytesPerObject, bytesPerValue = 320, 48
+	depth, quoted, bytes := 0, false, float64(len(text))
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\\':
@@ -112,10 +113,14 @@ func (r *realm) checkNesting(text string) {
 		case quoted:
 		case c == ']' || c == '}':
 			depth--
+		case c == ',' || c == ':':
+			bytes += bytesPerValue
 		case c == '[' || c == '{':
+			bytes += bytesPerObject
 			if depth++; depth > maxCallDepth {
 				r.check(pgerr.TooDeep())
 			}
 		}
 	}
+	r.reserve(bytes)
 }

@@ -1,5 +1,5 @@
 // See guardBuiltins in guard.go.
-(function (reserve, checkNesting) {
+(function (reserve, checkJSON) {
   const { apply, construct } = Reflect;
 
   for (const type of [ArrayBuffer, Int8Array, Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array,
@@ -18,15 +18,22 @@
   function before(owner, name, check) {
     const original = owner[name];
     owner[name] = function (...args) {
-      check(this, args[0]);
+      check(this, args[0], args[1], args[2]);
       return apply(original, this, args);
     };
   }
   before(String.prototype, "repeat", (text, count) => reserve(String(text).length * count));
   before(String.prototype, "padStart", (_, length) => reserve(length));
   before(String.prototype, "padEnd", (_, length) => reserve(length));
-  before(Array.prototype, "fill", (list) => reserve(list.length * 16));
+  before(String.prototype, "split", (text, separator) => reserve(String(text).length * (separator === "" ? 48 : 16)));
+
+  // A document such as {"length": 4e9} passes for an array.
+  const reserveList = (list) => reserve(list?.length * 16);
+  for (const name of ["fill", "map", "sort", "with", "toReversed", "toSorted", "toSpliced"]) before(Array.prototype, name, reserveList);
+  before(Function.prototype, "apply", (_, self, list) => reserveList(list));
+  before(Reflect, "apply", (_, f, self, list) => reserveList(list));
+  before(Reflect, "construct", (_, type, list) => reserveList(list));
   before(Array.prototype, "join", (list) => reserve(list.length));
-  before(Array, "from", (_, list) => reserve(list?.length * 16));
-  before(JSON, "parse", (_, text) => checkNesting(String(text)));
+  before(Array, "from", (_, list) => reserveList(list));
+  before(JSON, "parse", (_, text) => checkJSON(String(text)));
 })

@@ -88,3 +88,14 @@ func TestLimits(t *testing.T) {
 	n.Fails("SET plv8.memory_limit = 16;"+js("kept = []; for (;;) kept.push(new ArrayBuffer(1e4))"), "53200")
 	n.Want(js("typeof kept"), `"undefined"`)
 }
+
+func TestLargeArguments(t *testing.T) {
+	n := start(t)
+	n.Run(`SET plv8.memory_limit = 16; CREATE FUNCTION bytes(x json) RETURNS bytea LANGUAGE plv8 AS 'return x';
+		CREATE FUNCTION largest(x json) RETURNS int LANGUAGE plv8 AS 'return Math.max.apply(null, x)'`)
+	n.Want("SELECT bytes('[1, 2]'), largest('[1, 2]')", `\x0102|2`)
+	for _, call := range []string{`bytes('{"length": 4e9}')`, `largest('{"length": 4e9}')`, "js('new Array(4e9).map(String)')",
+		"largest(('[' || repeat('{},', 100000) || '1]')::json)"} {
+		n.Fails("SELECT "+call, "allocation failed")
+	}
+}

@@ -25,6 +25,7 @@ type realm struct {
 	routines map[types.OID]*routine
 	call     *language.Call // the innermost, or nil in a trigger
 	depth    int
+	scalars  int // converted from SQL
 }
 
 // realms are those of a session, by role.
