@@ -52,3 +52,12 @@ func TestPrivileges(t *testing.T) {
 	user.Fails("CREATE EXTENSION citext VERSION '9'", "no installation script")
 	user.Want("SELECT name FROM pgtle.available_extensions()", "x")
 }
+
+func TestSubstitutedNames(t *testing.T) {
+	n, admin, _ := start(t)
+	admin.Run(`SELECT pgtle.install_extension('x', '1', '', $$CREATE TABLE t AS SELECT '@extschema@' s, '@extowner@' o, current_schemas(false)$$)`)
+	n.Run(`CREATE SCHEMA "'||1||'"; CREATE ROLE "'||2||'" SUPERUSER; CREATE SCHEMA pgtle2`)
+	n.Fails(`CREATE EXTENSION x SCHEMA "'||1||'"`, `invalid character in extension "x" schema`)
+	n.Fails(`SET ROLE "'||2||'"; CREATE EXTENSION x`, "invalid character in extension owner")
+	n.Want("CREATE EXTENSION x SCHEMA pgtle2; TABLE pgtle2.t", "pgtle2|postgres|{pgtle2,pgtle}")
+}

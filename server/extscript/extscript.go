@@ -344,6 +344,17 @@ func (in *Installer) updateExtension(ctx context.Context, w catalog.Writer, c *e
 
 var echo = regexp.MustCompile(`(?m)^\\echo.*$`)
 
+const quotingCharacters = `"$'\`
+
+// breaksQuoting reports whether the name that replaces a marker could end a literal of the script (CVE-2023-39417).
+func breaksQuoting(script, marker, name string) bool {
+	return strings.Contains(script, marker) && strings.ContainsAny(name, quotingCharacters)
+}
+
+func invalidCharacter(where string) error {
+	return pgerr.Newf(pgerr.InvalidTextRepresentation, `invalid character in extension %s: must not contain any of "%s"`, where, quotingCharacters)
+}
+
 // runScript runs one install or update script and adds the objects that it creates to the extension.
 func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Control, e *desc.Extension, from, to string, super bool) error {
 	text, err := c.Script(from, to)
@@ -351,16 +362,22 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 		return err
 	}
 	text = echo.ReplaceAllString(text, "")
+	if breaksQuoting(text, "@extowner@", in.s.User().Name) {
+		return invalidCharacter("owner")
+	}
 	text = strings.ReplaceAll(text, "@extowner@", format.QuoteIdent(in.s.User().Name))
 	home := format.QuoteIdent(w.Snapshot().Schema(e.Schema).Name)
 	if !c.Relocatable {
+		if breaksQuoting(text, "@extschema@", w.Snapshot().Schema(e.Schema).Name) {
+			return invalidCharacter(`"` + e.Name + `" schema`)
+		}
 		text = strings.ReplaceAll(text, "@extschema@", home)
 	}
 	for _, oid := range e.Requires {
 		other := w.Snapshot().Get(desc.ClassExtension, oid).(*desc.Extension)
 		marker, schema := "@extschema:"+other.Name+"@", w.Snapshot().Schema(other.Schema).Name
-		if strings.Contains(text, marker) && strings.ContainsAny(schema, `"$'\`) {
-			return pgerr.Newf(pgerr.InvalidTextRepresentation, `invalid character in extension "%s" schema: must not contain any of ""$'\"`, other.Name)
+		if breaksQuoting(text, marker, schema) {
+			return invalidCharacter(`"` + other.Name + `" schema`)
 		}
 		text = strings.ReplaceAll(text, marker, format.QuoteIdent(schema))
 	}
@@ -371,14 +388,14 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 	if err != nil {
 		return err
 	}
-	path := home
+	path := []string{home}
 	for _, oid := range e.Requires {
 		other := w.Snapshot().Get(desc.ClassExtension, oid).(*desc.Extension)
-		if name := format.QuoteIdent(w.Snapshot().Schema(other.Schema).Name); other.Schema != types.PgCatalog && !strings.Contains(path, name) {
-			path += ", " + name
+		if name := format.QuoteIdent(w.Snapshot().Schema(other.Schema).Name); other.Schema != types.PgCatalog && !slices.Contains(path, name) {
+			path = append(path, name)
 		}
 	}
-	settings := []string{"check_function_bodies=off", "search_path=" + path + ", pg_temp"}
+	settings := []string{"check_function_bodies=off", "search_path=" + strings.Join(path, ", ") + ", pg_temp"}
 	if level := knob.ClientMinMessages.In(in.s); level != "warning" && level != "error" {
 		settings = append(settings, "client_min_messages=warning")
 	}
