@@ -14,6 +14,7 @@ import (
 	_ "datapunk/ext/http"
 	_ "datapunk/ext/metrics"
 	_ "datapunk/ext/pg_cron"
+	_ "datapunk/ext/pg_tle"
 	_ "datapunk/ext/pgaudit"
 	_ "datapunk/ext/serverlog"
 	"datapunk/server/nodetest"
@@ -250,4 +251,10 @@ func TestEventTriggersSeeRareCommands(t *testing.T) {
 	n.Fails("CREATE FOREIGN TABLE f () SERVER s", "saw CREATE FOREIGN TABLE")
 	n.Fails("CREATE CONVERSION c FOR 'latin1' TO 'utf8' FROM iso8859_1_to_utf8", "saw CREATE CONVERSION")
 	n.Fails("CREATE ACCESS METHOD m TYPE TABLE HANDLER heap_tableam_handler", "saw CREATE ACCESS METHOD")
+}
+
+func TestStoredScriptIsRecorded(t *testing.T) {
+	n, al := start(t, "log = write", "log_client = on", "log_level = warning")
+	n.Run("CREATE EXTENSION pg_tle; SELECT pgtle.install_extension('x', '1', '', 'DELETE FROM customer')")
+	wantLines(t, al, "CREATE EXTENSION x", "SESSION,1,1,WRITE,DELETE,,,DELETE FROM customer,<not logged>")
 }

@@ -57,6 +57,9 @@ func (in *Installer) Name() string {
 	return in.running.Name
 }
 
+// RunsServerScript reports whether a script is running that comes from the server's files, rather than from a user through pg_tle.
+func (in *Installer) RunsServerScript() bool { return in.running != nil && !in.running.stored }
+
 // Observe makes the objects that x creates members of the extension whose script is running, if any.
 func (in *Installer) Observe(x *ddl.Executor) *ddl.Executor {
 	run := in.running
@@ -80,6 +83,7 @@ func nullIfEmpty(text string) any {
 type script struct {
 	*desc.Extension
 	created []desc.ID
+	stored  bool // in the database
 }
 
 // collector records the objects that a script creates.
@@ -403,7 +407,7 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 	if super {
 		as = w.Snapshot().Role(desc.Superuser)
 	}
-	run := &script{Extension: e}
+	run := &script{Extension: e, stored: !ext.Bundled(e.Name) && system.StoredFiles(w.Snapshot())[e.Name] != nil}
 	in.running = run
 	defer func() { in.running = nil }()
 	if err := in.s.RunScript(ctx, text, statements, settings, as); err != nil {

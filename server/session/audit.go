@@ -38,7 +38,7 @@ type queryAudit struct {
 // auditor returns who observes what the session is about to run, or nil.
 func (s *Session) auditor() ext.Auditor {
 	a := s.current().hooks.auditor
-	if a == nil || s.engine.dryRun != nil || s.calls.Depth() == 0 && (facade{s}).InExtensionScript() {
+	if a == nil || s.engine.dryRun != nil || s.calls.Depth() == 0 && s.scripts.RunsServerScript() {
 		return nil
 	}
 	if s.kind == fragmentWorker || s.kind == extensionWorker && s.user.OID == desc.Superuser {
@@ -113,7 +113,7 @@ func (s *Session) describeUtility(sql string, st *parser.Statement) *ext.Audited
 // ObserveDDL implements eventtrigger.Observer.
 func (f facade) ObserveDDL() func(tag, objectType, identity string) {
 	u := f.s.extensions().audit.utility
-	if u == nil || f.InExtensionScript() {
+	if u == nil || f.s.scripts.RunsServerScript() {
 		return nil
 	}
 	return func(tag, objectType, identity string) {
