@@ -5,3 +5,5 @@ package cli
 import "context"
 
 func hugePages(context.Context) {}
+
+func unmapStartupPages() {}
