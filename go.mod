@@ -150,4 +150,5 @@ require (
 	go.yaml.in/yaml/v3 v3.0.5
 	golang.org/x/net v0.63.0
 	golang.org/x/time v0.16.0
+	gonum.org/v1/gonum v0.17.0
 )

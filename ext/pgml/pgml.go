@@ -9,6 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/pgml/predict"
 	"datapunk/ext/pgml/registry"
+	"datapunk/ext/pgml/train"
 	"datapunk/sql/function"
 )
 
@@ -18,6 +19,7 @@ var scripts embed.FS
 // parts are in the order of their scripts.
 var parts = []registry.Part{
 	registry.SQL,
+	train.SQL,
 	predict.SQL,
 }
 

@@ -82,6 +82,7 @@ var rules = map[string][]string{
 
 // foreign says which packages alone may import a library.
 var foreign = map[string][]string{
+	"gonum.org/v1/gonum":                  {"ext/pgml/"},
 	"github.com/dop251/goja":              {"ext/plv8"},
 	"github.com/tetratelabs/wazero":       {"ext/wasm"},
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
