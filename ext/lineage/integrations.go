@@ -2,17 +2,21 @@ package lineage
 
 import (
 	"cmp"
+	"encoding/json"
+	"slices"
 	"strconv"
+	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ingest/files"
 	"datapunk/sql/bind"
+	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
 
-// integration is a pipeline, a sink or a job of pg_cron.
+// integration is a pipeline, a sink, a job of pg_cron, a workflow or a deployed model.
 type integration struct {
 	typ, name, dependency string
 	*analysis
@@ -34,6 +38,13 @@ func (d *definitions) integrations() ([]integration, error) {
 			WHERE name IS NOT NULL AND pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1`, d.sink},
 		{"cron job", "body", "pg_cron", `SELECT coalesce(jobname::text, jobid::text), command FROM cron.job JOIN pg_roles r ON rolname = username
 			WHERE database = current_database() AND pg_has_role($1::oid, r.oid, 'USAGE') ORDER BY jobid`, d.job},
+		{"workflow", "body", "datapunk_workflow", `SELECT w.name, jsonb_agg(ARRAY[sql, search_path] ORDER BY position)
+			FROM datapunk_workflow.workflows w JOIN datapunk_workflow.definitions ON workflow = w.id
+			WHERE sql IS NOT NULL AND pg_has_role($1::oid, owner, 'USAGE') GROUP BY 1 ORDER BY 1`, d.workflow},
+		{"model", "data", "pgml", `SELECT name, to_regclass(relation_name)::oid,
+				jsonb_path_query_array(analysis, '$.baseline[*].name') || to_jsonb(coalesce(y_column_name, '{}'))
+			FROM pgml.deployed_models d JOIN pgml.projects USING (name) JOIN pgml.models m ON m.id = d.id JOIN pgml.snapshots s ON s.id = snapshot_id
+			WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1`, d.model},
 	} {
 		if d.catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: kind.extension}) == nil {
 			continue
@@ -75,6 +86,49 @@ func (d *definitions) sink(a *analysis, row ext.Row) error {
 func (d *definitions) job(a *analysis, row ext.Row) error {
 	_, err := d.script(a, row.Text(1), nil)
 	return err
+}
+
+func (d *definitions) workflow(a *analysis, row ext.Row) error {
+	var steps [][2]string
+	err := json.Unmarshal([]byte(row.Text(1)), &steps)
+	for _, step := range steps {
+		err = cmp.Or(err, d.run.Within(&function.Func{Config: []string{"search_path=" + cmp.Or(step[1], `""`)}}, func() error {
+			_, err := d.script(a, step[0], func(o *bind.Options, _ *tracer) { o.Params = []*types.Type{types.JSONB} })
+			return err
+		}))
+	}
+	return err
+}
+
+// predictionOf is the output of a project's deployed model.
+func predictionOf(project string) node {
+	return node{Class: modelClass, Name: project, Field: "prediction"}
+}
+
+// model adds the flows from the columns that a model was trained on.
+func (d *definitions) model(a *analysis, row ext.Row) error {
+	var columns []string
+	err := json.Unmarshal([]byte(row.Text(2)), &columns)
+	if r := d.catalog.Relation(types.OID(row.Int(1))); r != nil {
+		d.eachColumn(r, func(n node, c *desc.Column) {
+			if slices.Contains(columns, c.Name) {
+				a.flows.add(predictionOf(row.Text(0)), only(n, aggregation), identity)
+				a.uses[n], a.uses[n.dataset()] = true, true
+			}
+		})
+	}
+	return err
+}
+
+// predictedProject returns the project whose model a call evaluates, if its name is a constant.
+func predictedProject(f *function.Func, args []expr.Expr) (name string, found bool) {
+	if f.Library != "$libdir/pgml" || len(f.ArgNames) < 2 || f.ArgNames[0] != "project_name" || !strings.Contains(f.Name, "predict") && f.Name != "decompose" {
+		return "", false
+	}
+	if c, ok := args[0].(*expr.Const); ok && !c.Value.Null(0) {
+		return c.Value.String(0), true
+	}
+	return "", false
 }
 
 // pipeline adds the flows into a pipeline's target. The columns of files are known only while they are read, so with a transform the

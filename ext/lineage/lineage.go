@@ -7,7 +7,7 @@
 //	node.go                       nodes, edges and the algebra of their kinds
 //	trace.go, trace_expr.go       the lineage of one bound statement
 //	definitions.go, routines.go   that of views, scripts and routines
-//	integrations.go               that of pipelines, sinks and pg_cron jobs
+//	integrations.go               that of pipelines, sinks, pg_cron jobs, workflows and models
 //	graph.go, names.go            traversal, and what a role sees of it
 //	dependents.go                 impact analysis
 //	record.go, writer.go, store.go    executed statements: in the session, after the commit, on disk
@@ -78,7 +78,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "direction", Type: types.Text, Comment: "upstream or downstream."},
 			{Name: "depth", Type: types.Int4, Comment: "1 for the relation's own edges."}},
 			sourceColumns, []ext.Column{
-				{Name: "target_type", Type: types.Text, Comment: "As source_type, or sink."},
+				{Name: "target_type", Type: types.Text, Comment: "As source_type, or sink or model."},
 				{Name: "target", Type: types.Text, Comment: "Its qualified name."},
 				{Name: "target_column", Type: types.Text, Comment: "Null if the source affects all columns, as a filter does."}},
 			kindColumns, []ext.Column{
@@ -96,7 +96,7 @@ var functions = []ext.BuiltinFunction{
 		Parameters: []ext.Parameter{{Name: "name", Type: types.Text, Required: true, Comment: "`[schema.]relation[.column]`."}},
 		Columns: []ext.Column{
 			{Name: "depth", Type: types.Int4, Comment: "1 for direct dependents."},
-			{Name: "object_type", Type: types.Text, Comment: "As in pg_identify_object, or pipeline, sink, cron job or contract."},
+			{Name: "object_type", Type: types.Text, Comment: "As in pg_identify_object, or pipeline, sink, cron job, workflow, model or contract."},
 			{Name: "object", Type: types.Text, Comment: "Its name."},
 			{Name: "depends_on", Type: types.Text, Comment: "The object through which it was first reached."},
 			{Name: "dependency", Type: types.Text, Comment: "catalog (DROP knows of it), body (of a routine or job), data or contract."}}},

@@ -41,6 +41,8 @@ func (d *definitions) describe(n node) (typ, name, column string) {
 			}
 		}
 		return "function", format.QuoteIdent(d.catalog.Schema(f.Schema).Name) + "." + format.QuoteIdent(f.Name) + "(" + d.names.FormatTypes(f.Args) + ")", column
+	case modelClass:
+		return "model", n.Name, n.Field
 	case sinkClass:
 		return "sink", n.Name, n.Field
 	}

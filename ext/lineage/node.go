@@ -19,6 +19,7 @@ const (
 	routineClass  class = 'f'
 	fileClass     class = 'u'
 	sinkClass     class = 's'
+	modelClass    class = 'm' // a project of pgml
 	resultClass   class = 'q' // of the query that query_lineage is given
 	variableClass class = 'v' // of a PL/pgSQL routine; these are eliminated before its edges enter a graph
 )

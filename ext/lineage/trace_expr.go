@@ -145,6 +145,9 @@ func (s scope) call(to sources, k kind, f *function.Func, args []expr.Expr, colu
 	if f.OID >= desc.FirstUser {
 		s.uses[node{Class: routineClass, OID: f.OID}] = true
 	}
+	if project, found := predictedProject(f, args); found {
+		s.add(to, only(predictionOf(project), identity), k)
+	}
 	if !analyzable(f) || f.Volatility == function.Immutable {
 		return
 	}
