@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"datapunk/ext"
+	"datapunk/ext/pgml/monitor"
 	"datapunk/ext/pgml/predict"
 	"datapunk/ext/pgml/registry"
 	"datapunk/ext/pgml/train"
@@ -21,6 +22,7 @@ var parts = []registry.Part{
 	registry.SQL,
 	train.SQL,
 	predict.SQL,
+	monitor.SQL,
 }
 
 func init() {
