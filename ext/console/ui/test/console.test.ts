@@ -379,6 +379,22 @@ test("a failed workflow run is drawn and retried", async () => {
   await user.inspect("queues");
 });
 
+test("a model's curves and drift are shown, and another version is deployed", async () => {
+  await user.visit("Models");
+  await user.act("Install pgml");
+  node.sql(`CREATE TABLE churn AS SELECT g % 60 AS age, g % 7 AS calls, g % 60 + hashint4(g) % 20 > 30 AS gone FROM generate_series(1, 2000) g;
+    SELECT pgml.train('churn', 'classification', 'churn', 'gone', 'lightgbm'); SELECT pgml.train('churn', automatic_deploy => false);
+    SELECT count(pgml.log_prediction('churn', ARRAY[age + 25, calls], ctid::text)) FROM churn;
+    SELECT count(pgml.log_actual('churn', ctid::text, gone::text)) FROM churn`);
+  await page.reload();
+  await page.getByRole("link", { name: "churn" }).click();
+  await user.row("drifted").getByText("age").waitFor();
+  await page.locator("canvas").nth(2).waitFor();
+  await user.inspect("model");
+  await user.act("Deploy", {}, "linear");
+  await user.see("nothing to compare");
+});
+
 test("audit records are verified, a control is repaired, and rows are held", async () => {
   await user.visit("Audit");
   await user.act("Install pgaudit");

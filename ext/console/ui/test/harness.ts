@@ -102,7 +102,7 @@ export class User {
 
   /** Fills in and submits the open form. */
   async submit(fields: Record<string, string> = {}) {
-    const form = this.page.locator("form");
+    const form = this.page.locator("form:not(.request)");
     for (const [label, value] of Object.entries(fields)) await form.getByLabel(label, { exact: true }).fill(value);
     await form.locator("[type=submit]").click();
   }
@@ -111,7 +111,7 @@ export class User {
   async act(name: string, fields: Record<string, string> = {}, row?: string | RegExp) {
     await (row ? this.row(row).getByRole("button", { name, exact: true }).click() : this.click(name));
     await this.submit(fields);
-    await this.page.waitForFunction(() => !document.querySelector("form") || document.querySelector("form [role=alert]"));
+    await this.page.waitForFunction(() => !document.querySelector("form:not(.request)") || document.querySelector("form [role=alert]"));
     assert.deepEqual(await this.page.locator("form [role=alert]").allTextContents(), []);
     await this.page.keyboard.press("Escape"); // closes the notices, if there were any
   }

@@ -16,6 +16,7 @@ import { IndexesPage } from "./indexes";
 import { JobsPage } from "./jobs";
 import { LineagePage } from "./lineage";
 import { LogPage } from "./log";
+import { ModelsPage } from "./models";
 import { NodesPage } from "./nodes";
 import { QueryPage } from "./query";
 import { QueuesPage } from "./queues";
@@ -55,6 +56,7 @@ export const menu: Record<string, Page[]> = {
     { title: "API", View: APIPage },
     { title: "Queues", View: QueuesPage },
     { title: "Workflows", View: WorkflowsPage },
+    { title: "Models", View: ModelsPage },
   ],
   Activity: [
     { title: "Sessions", View: SessionsPage },
