@@ -132,6 +132,10 @@ oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any dif
 cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it clones unless AGE and OPENCYPHER are checkouts
 	@test/cypher/run.sh
 
+.PHONY: feast
+feast: quick ## random point-in-time joins and online requests, compared with Feast, which it installs
+	@test/feast/run.sh
+
 .PHONY: postgrest-js bench-rest
 postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones them unless SOURCE is a checkout
 	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/rest -count=1 -run Follower

@@ -29,6 +29,7 @@ import (
 	_ "datapunk/ext/dict_xsyn"
 	_ "datapunk/ext/earthdistance"
 	_ "datapunk/ext/encryption"
+	_ "datapunk/ext/feature"
 	_ "datapunk/ext/file_fdw"
 	_ "datapunk/ext/fileinfo"
 	_ "datapunk/ext/fuzzystrmatch"
