@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"datapunk/ext"
+	"datapunk/ext/pgml/llm"
 	"datapunk/ext/pgml/monitor"
 	"datapunk/ext/pgml/predict"
 	"datapunk/ext/pgml/registry"
@@ -21,6 +22,7 @@ var scripts embed.FS
 var parts = []registry.Part{
 	registry.SQL,
 	train.SQL,
+	llm.SQL,
 	predict.SQL,
 	monitor.SQL,
 }

@@ -1,0 +1,62 @@
+package llm
+
+import (
+	"context"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+)
+
+const application = "pgml"
+
+// asSystem runs the extension's own statements in a transaction of a new session.
+func asSystem(ctx context.Context, h ext.Host, database string, fn func(ext.Session) error) error {
+	conn, err := h.Connect(ext.Login{Database: database, Application: application})
+	if err != nil {
+		return err
+	}
+	return runAndClose(ctx, conn, fn)
+}
+
+// asRole runs fn in a transaction of a role's own session, so that even deferred triggers get no other rights.
+func asRole(ctx context.Context, h ext.Host, database string, role *desc.Role, fn func(ext.Session) error) (err error) {
+	var conn ext.Conn
+	if role.Login {
+		conn, err = h.Connect(ext.Login{Database: database, Role: role.Name, Application: application})
+	} else {
+		conn, err = h.ConnectClient(database, ext.Name{OID: role.OID, Name: role.Name}, application)
+	}
+	if err != nil {
+		return err
+	}
+	return runAndClose(ctx, conn, fn)
+}
+
+func runAndClose(ctx context.Context, conn ext.Conn, fn func(ext.Session) error) error {
+	defer conn.Close()
+	if _, err := conn.Exec(ctx, ext.WorkerSettings+"; SET datestyle = iso; SET extra_float_digits = 1"); err != nil { // keys travel as text
+		return err
+	}
+	return conn.Do(ctx, fn)
+}
+
+// exec runs one of the extension's own statements.
+func exec(s ext.Session, sql string, args ...any) error {
+	_, err := s.System(sql, args...)
+	return err
+}
+
+// query runs a statement as the current role, which sees all rows of its own tables.
+func query(s ext.Session, sql string, args ...any) (rows []ext.Row, err error) {
+	_, err = s.Run(ext.Query{SQL: sql, Args: args, Unforced: true, Each: func(row ext.Row) error { rows = append(rows, row); return nil }})
+	return rows, err
+}
+
+func runAll(s ext.Session, statements ...string) error {
+	for _, sql := range statements {
+		if _, err := query(s, sql); err != nil {
+			return err
+		}
+	}
+	return nil
+}
