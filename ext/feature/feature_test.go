@@ -90,14 +90,14 @@ func TestHTTP(t *testing.T) {
 	const (
 		get    = "get-online-features"
 		lookup = `{"features": ["ever:*", "recent:*"], "full_feature_names": true, "entities": {"id": [1, 1], "city": ["x", "y"]}}`
-		push   = `{"push_source_name": "ever", "df": {"id": [1], "city": ["x"], "at": ["2021-01-01 00:00"], "a\"b": [7]}}`
+		push   = `{"push_source_name": "ever", "df": {"id": [1], "city": ["x"], "at": ["2021-01-01 00:00"], "a\"b": [7.0]}}`
 	)
 	n.Run("SELECT datapunk.expose_schema('public'); GRANT ALL ON stats TO app; ALTER ROLE app SET timezone = 'Asia/Tokyo'")
 	post(get, lookup, 401, "Anonymous")
 	n.Run("SELECT datapunk.configure_api(anon_role => 'app')")
 	post(get, lookup, 200, `[12,null],"statuses":["PRESENT","NOT_FOUND"]`)
 	post(get, lookup, 200, `[null,null],"statuses":["OUTSIDE_MAX_AGE","NOT_FOUND"]`)
-	post("push", push, 200, "null")
+	post("push", push, 200, "")
 	post(get, lookup, 200, `[7,null],"statuses":["PRESENT","NOT_FOUND"],"event_timestamps":["2021-01-01T00:00:00Z"`)
 	post("push", strings.Replace(push, `"x"`, `"y"`, 1), 401, "row-level security")
 	post("push", strings.Replace(push, `"at"`, `"when"`, 1), 400, "does not exist")

@@ -32,7 +32,7 @@ func serve(w http.ResponseWriter, r *api.Request) error {
 		return err
 	}
 	response, err := handle(r, body)
-	if err != nil {
+	if response == nil || err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/json")

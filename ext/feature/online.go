@@ -1,6 +1,7 @@
 package feature
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -54,7 +55,11 @@ func (v *view) recordset(f frame, columns []desc.Column) (call, argument string,
 	for i := range rows {
 		rows[i] = map[string]json.RawMessage{}
 		for _, c := range columns {
-			rows[i][c.Name] = f[c.Name][i]
+			value := f[c.Name][i]
+			if t := baseType(v.catalog, c).OID; t == types.OIDInt2 || t == types.OIDInt4 || t == types.OIDInt8 {
+				value = bytes.TrimSuffix(value, []byte(".0")) // pandas turns integers into floats if one is missing
+			}
+			rows[i][c.Name] = value
 		}
 	}
 	text, err := json.Marshal(rows)

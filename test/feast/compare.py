@@ -4,9 +4,12 @@ import os
 import random
 import sys
 from collections import Counter
+from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, datetime, timedelta
+from functools import partialmethod
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import httpx
 import pandas as pd
@@ -29,9 +32,11 @@ def event(entities: int) -> tuple[int, str, datetime]:
     return random.randrange(entities), random.choice(CITIES), START + timedelta(hours=random.randrange(60))
 
 
-def define(db: psycopg.Connection, directory: Path) -> FeatureStore:
+def define(db: psycopg.Connection, directory: Path, ties: bool) -> FeatureStore:
     rows = [(*event(15), START + timedelta(seconds=i), random.random(), i, random.choice([None, "", 'a"b']))
             for i in random.sample(range(600), 600)]
+    if not ties:
+        rows = list({(row[0], row[2]): row for row in rows}.values())
     db.execute("""DROP TABLE IF EXISTS history, spine CASCADE;
         CREATE TABLE history (id bigint, city text, ts timestamptz, created timestamptz, rate float8, trips bigint, note text);
         CREATE TABLE spine (id bigint, city text, event_timestamp timestamptz, label int)""")
@@ -74,7 +79,7 @@ def compare_joins(db: psycopg.Connection, store: FeatureStore) -> None:
 def by_name(response: httpx.Response) -> Any:
     """Feast's order of the results varies."""
     assert response.status_code == 200, response.text
-    body = response.json()
+    body = response.content and response.json()
     return body and dict(zip(body["metadata"]["feature_names"], body["results"], strict=True))
 
 
@@ -102,6 +107,11 @@ def compare_online(store: FeatureStore) -> None:
         lookup(["pair"], [key, event(18), key])
 
 
+def stable_sorts() -> AbstractContextManager[Any]:
+    """Feast 0.59's file store sorts by created time and then by event time, which breaks ties correctly only with a stable sort."""
+    return patch.object(pd.DataFrame, "sort_values", partialmethod(pd.DataFrame.sort_values, kind="stable"))
+
+
 def main() -> None:
     first = int(os.environ.get("SEED", random.randrange(10**6)))
     with psycopg.connect(autocommit=True) as db:
@@ -109,9 +119,11 @@ def main() -> None:
         for seed in range(first, first + int(os.environ.get("ROUNDS", 5))):
             print("seed", seed)
             random.seed(seed)
-            store = define(db, Path(sys.argv[1]) / str(seed))
-            compare_joins(db, store)
-            compare_online(store)
+            ties = seed % 2 == 0
+            store = define(db, Path(sys.argv[1]) / str(seed), ties)
+            with stable_sorts() if ties else nullcontext():
+                compare_joins(db, store)
+                compare_online(store)
     print("equal to Feast:", dict(compared))
 
 

@@ -83,6 +83,7 @@ func findServer(s ext.Session, model string) (*fdw.Server, error) {
 	}
 	var found, general []*fdw.Server
 	var denied error
+	var anyListed bool
 	for object := range snapshot.All(desc.ClassForeignServer) {
 		if _, wrapper := catalog.WrapperOf(snapshot, object.ID().OID); wrapper.Name != wrapperName {
 			continue
@@ -92,6 +93,7 @@ func findServer(s ext.Session, model string) (*fdw.Server, error) {
 		if listed && !slices.Contains(connector.List(models), model) {
 			continue
 		}
+		anyListed = anyListed || listed
 		switch may, _, err := s.Env().Names.Has(s.User().OID, "server", server.OID, 0, "USAGE"); {
 		case !may:
 			denied = cmp.Or[error](err, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for foreign server %s", server.Name))
@@ -101,7 +103,7 @@ func findServer(s ext.Session, model string) (*fdw.Server, error) {
 			general = append(general, server)
 		}
 	}
-	if found == nil && denied == nil { // a missing grant must not divert texts to another provider
+	if !anyListed { // a missing grant must not divert texts to another provider
 		found = general
 	}
 	switch len(found) {
