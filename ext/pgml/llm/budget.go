@@ -30,7 +30,11 @@ func accountOf(s ext.Session) (account, error) {
 func (a account) transact(ctx context.Context, fn func(ext.Session) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, a.host.Timeout(), pgerr.New(pgerr.LockNotAvailable, "timed out writing to pgml.token_ledger"))
 	defer cancel()
-	return asSystem(ctx, a.host, a.database, fn)
+	err := asSystem(ctx, a.host, a.database, fn)
+	if err != nil && pgerr.Of(err).Code == readOnly {
+		return pgerr.New(readOnly, "cannot call a model on a read-only node").WithHint("Tokens are charged on the leader. Connect to it.")
+	}
+	return err
 }
 
 // reserve charges tokens if the budget has room for them.

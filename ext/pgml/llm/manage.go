@@ -2,9 +2,9 @@ package llm
 
 import (
 	"cmp"
-	"crypto/rand"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -56,7 +56,7 @@ func createEmbedding(s ext.Session, args ext.Row) (any, error) {
 	if err != nil || c.id != 0 {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.DuplicateObject, "%q is already an embedding column", args.Text(1)))
 	}
-	c.name, c.model, c.kwargs = namePrefix+strings.ToLower(rand.Text()[:10]), args.Text(3), args.Text(4)
+	c.name, c.model, c.kwargs = namePrefix+strconv.FormatInt(s.Host().Now().UnixNano(), 36), args.Text(3), args.Text(4)
 	if err := cmp.Or(c.setSources(s, args.Text(2)), c.checkTarget()); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ const (
 	serverFailure = "38000" // may be caused by an input
 	unavailable   = "08004"
 	overBudget    = "53400"
+	readOnly      = "25006"
 )
 
 // request gets the answers for one batch, and charges them.
@@ -49,7 +50,7 @@ func (c *client) post(ctx context.Context, content []byte) (body []byte, billed 
 	longest := time.Duration(connector.Int(c.Server.Options, "max_retry_wait", 60)) * time.Second
 	for attempt := 0; ; attempt++ {
 		c.counters.requests.Add(1)
-		began := time.Now()
+		began := c.Host.Now()
 		response, body, err := c.Do(ctx, http.MethodPost, c.Origin.JoinPath(string(c.endpoint)).String(), content)
 		if err == nil && response.StatusCode == http.StatusOK {
 			return body, true, nil
@@ -58,7 +59,7 @@ func (c *client) post(ctx context.Context, content []byte) (body []byte, billed 
 		wait := min(time.Second/4<<attempt, longest)
 		var transient bool
 		if err != nil {
-			billed = billed || ctx.Err() != nil || time.Since(began) >= c.Timeout || response != nil && response.StatusCode == http.StatusOK
+			billed = billed || ctx.Err() != nil || c.Host.Now().Sub(began) >= c.Timeout || response != nil && response.StatusCode == http.StatusOK
 			code := pgerr.Of(err).Code
 			transient = code != pgerr.InsufficientPrivilege && code != pgerr.ProgramLimitExceeded
 		} else {
