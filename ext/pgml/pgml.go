@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"datapunk/ext"
+	"datapunk/ext/pgml/importer"
 	"datapunk/ext/pgml/llm"
 	"datapunk/ext/pgml/monitor"
 	"datapunk/ext/pgml/predict"
@@ -25,6 +26,7 @@ var parts = []registry.Part{
 	llm.SQL,
 	predict.SQL,
 	monitor.SQL,
+	importer.SQL,
 }
 
 func init() {

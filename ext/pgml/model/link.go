@@ -14,6 +14,7 @@ const (
 	Logistic      // one score becomes the probabilities of two classes
 	Softmax
 	Exponential
+	Sigmoid // of each score on its own
 )
 
 // Outputs returns the number of outputs for a number of scores.
@@ -36,6 +37,10 @@ func (l Link) Apply(row []float64) {
 	case Exponential:
 		for i, score := range row {
 			row[i] = math.Exp(score)
+		}
+	case Sigmoid:
+		for i, score := range row {
+			row[i] = 1 / (1 + math.Exp(-score))
 		}
 	case Softmax:
 		top, sum := slices.Max(row), 0.0

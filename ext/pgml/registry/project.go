@@ -96,7 +96,7 @@ func (p *Project) allows(s ext.Session, needed Privilege) (bool, error) {
 		return true, nil
 	case needed != Predict && privilege.Masked(snapshot, role):
 		return false, nil
-	case p.Owner != 0 && privilege.Inherits(snapshot, role, p.Owner):
+	case privilege.Inherits(snapshot, role, p.Owner):
 		return true, nil
 	}
 	grantees, err := s.System("SELECT grantee::oid FROM pgml.grants WHERE project_id = $1 AND $2 IN (privilege, 'predict')", p.ID, string(needed))

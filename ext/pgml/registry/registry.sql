@@ -93,9 +93,9 @@ GRANT SELECT ON pgml.projects, pgml.grants, pgml.snapshots, pgml.models, pgml.de
 
 SELECT pg_extension_config_dump(('pgml.' || name)::regclass, '')
 FROM unnest('{snapshots,models,files,deployments,projects_id_seq,snapshots_id_seq,models_id_seq,deployments_id_seq}'::text[]) name;
--- The OID of a dropped owner could be another role's after a restore, so such a project is dumped without an owner.
+-- The OID of a dropped owner could be another role's after a restore, so such a project is dumped with OID 1, which no role has.
 SELECT pg_extension_config_dump('pgml.projects', 'WHERE owner IN (SELECT oid FROM pg_catalog.pg_roles)
-  UNION ALL SELECT id, name, task, created_at, updated_at, 0::pg_catalog.regrole FROM pgml.projects WHERE owner NOT IN (SELECT oid FROM pg_catalog.pg_roles)');
+  UNION ALL SELECT id, name, task, created_at, updated_at, 1::pg_catalog.regrole FROM pgml.projects WHERE owner NOT IN (SELECT oid FROM pg_catalog.pg_roles)');
 SELECT pg_extension_config_dump('pgml.grants', 'WHERE grantee IS NULL OR grantee IN (SELECT oid FROM pg_catalog.pg_roles)');
 
 CREATE FUNCTION pgml.deploy(project_name text, strategy text, algorithm text DEFAULT NULL) RETURNS TABLE (project text, strategy text, algorithm text)
