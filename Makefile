@@ -136,6 +136,16 @@ cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it 
 feast: quick ## random point-in-time joins and online requests, compared with Feast, which it installs
 	@test/feast/run.sh
 
+.PHONY: ml-import mlflow bench-ml-predict
+ml-import: quick ## imported models against the predictions of LightGBM, XGBoost and scikit-learn
+	@test/ml-client.sh test/ml-import/compare.py
+
+mlflow: quick ## MLflow's Python client against a node
+	@test/ml-client.sh test/mlflow/client.py
+
+bench-ml-predict: build ## batch prediction of ROWS (1000000) rows against LightGBM
+	@test/ml-client.sh bench/ml-predict.py
+
 .PHONY: postgrest-js bench-rest
 postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones them unless SOURCE is a checkout
 	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/rest -count=1 -run Follower

@@ -49,6 +49,7 @@ import (
 	_ "datapunk/ext/lo"
 	_ "datapunk/ext/ltree"
 	_ "datapunk/ext/metrics"
+	_ "datapunk/ext/mlflow"
 	_ "datapunk/ext/moddatetime"
 	_ "datapunk/ext/mongo_fdw"
 	_ "datapunk/ext/mqtt_fdw"
