@@ -27,7 +27,11 @@ func createLoggedModel(r *request) (object, error) {
 	if err := cmp.Or(badTag, badParam, r.admit(loggedModels)); err != nil {
 		return nil, err
 	}
-	r.ModelID = "m-" + newID()
+	id, err := r.newID()
+	if err != nil {
+		return nil, err
+	}
+	r.ModelID = "m-" + id
 	if err := r.write(`INSERT INTO mlflow.logged_models (model_id, experiment_id, name, model_type, source_run_id, artifact_uri, params, tags)
 		SELECT $1, $2, $3, nullif($4, ''), nullif($5, ''), rtrim(artifact_location, '/') || '/models/' || $1 || '/artifacts', $6::jsonb, $7::jsonb
 		FROM mlflow.experiments WHERE experiment_id = $2`,

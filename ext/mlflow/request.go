@@ -1,8 +1,6 @@
 package mlflow
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"encoding/json"
 	"strconv"
 
@@ -108,10 +106,12 @@ func (r *request) properties(pairs []pair) (string, error) {
 	return encode(values), nil
 }
 
-func newID() string {
-	var id [16]byte
-	rand.Read(id[:])
-	return hex.EncodeToString(id[:])
+func (r *request) newID() (string, error) {
+	rows, err := r.session.System("SELECT replace(gen_random_uuid()::text, '-', '')")
+	if err != nil {
+		return "", err
+	}
+	return rows[0].Text(0), nil
 }
 
 // query reads as the current role.

@@ -30,7 +30,9 @@ func createRun(r *request) (object, error) {
 	if err = cmp.Or(err, r.admit(runs)); err != nil {
 		return nil, err
 	}
-	r.RunID = newID()
+	if r.RunID, err = r.newID(); err != nil {
+		return nil, err
+	}
 	if err := r.write(`INSERT INTO mlflow.runs (run_id, experiment_id, run_name, user_id, start_time, artifact_uri, tags)
 		SELECT $1, $2, $3, $4, coalesce(nullif($5, 0), mlflow.now_ms()), rtrim(artifact_location, '/') || '/' || $1 || '/artifacts',
 			$6::jsonb || jsonb_build_object($7, $3)

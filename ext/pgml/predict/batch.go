@@ -27,14 +27,14 @@ func predictBatch(c *function.Call, args []*vector.Vector) (function.Rows, error
 	if err != nil {
 		return nil, err
 	}
-	d, n := newDecoder(c.Env, m), all.N
-	decode := func(i int, x []float64) error { return d.decode(all.Elems, i, x) }
+	n := all.N
+	decode := func(d *decoder, i int, x []float64) error { return d.decode(all.Elems, i, x) }
 	if !isRow(t.Elem.Undomained()) {
-		width := d.width()
+		width := newDecoder(c.Env, m).width()
 		if n /= width; all.N%width != 0 || len(all.Dims) > 1 && int(all.Dims[0].Length) != n {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "the array does not consist of rows of %d features", width)
 		}
-		decode = func(i int, x []float64) error { return d.decodeElements(all.Elems, i*width, x) }
+		decode = func(d *decoder, i int, x []float64) error { return d.decodeElements(all.Elems, i*width, x) }
 	}
 	results := vector.New(types.Float4, n)
 	var sel []int32

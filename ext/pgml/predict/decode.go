@@ -3,6 +3,7 @@ package predict
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"datapunk/ext/pgml/model"
 	"datapunk/internal/pgerr"
@@ -14,9 +15,10 @@ import (
 
 // decoder turns SQL values into the features of one model.
 type decoder struct {
-	env    *function.Env
-	inputs []model.Input
-	starts []int // of each input's features, and their end
+	env     *function.Env
+	session *sync.Mutex // guards env, which the decoders of a batch share while the session waits
+	inputs  []model.Input
+	starts  []int // of each input's features, and their end
 	// numeric is set if all inputs are numbers or arrays, and plain if they also need no preprocessing.
 	numeric, plain bool
 	raw            []any // if not nil, receives Prediction.Inputs
@@ -28,7 +30,7 @@ type decoder struct {
 }
 
 func newDecoder(env *function.Env, m *model.Model) *decoder {
-	d := &decoder{env: env, inputs: m.Inputs, starts: make([]int, len(m.Inputs)+1), numeric: true, plain: true}
+	d := &decoder{env: env, session: new(sync.Mutex), inputs: m.Inputs, starts: make([]int, len(m.Inputs)+1), numeric: true, plain: true}
 	for k := range m.Inputs {
 		in := &m.Inputs[k]
 		d.starts[k+1] = d.starts[k] + in.Features()
@@ -60,8 +62,7 @@ func (d *decoder) decode(v *vector.Vector, i int, x []float64) error {
 	case isRow(t):
 		return d.decodeRow(t, v.Bytes(i), x)
 	case d.numeric:
-		d.datum = vector.AppendDatum(d.datum[:0], v, i)
-		return d.decodeFlat([]field{{t, d.datum}}, x)
+		return d.decodeFlat([]field{{t, d.datumOf(v, i)}}, x)
 	case isArray(t):
 		a, err := array.Decode(v.Bytes(i), t.Elem)
 		if err != nil {
@@ -83,8 +84,7 @@ func (d *decoder) decodeElements(v *vector.Vector, start int, x []float64) (err 
 	for k := range d.width() {
 		f := field{t: t}
 		if !v.Null(start + k) {
-			d.datum = vector.AppendDatum(d.datum[:0], v, start+k)
-			f.datum = d.datum
+			f.datum = d.datumOf(v, start+k)
 		}
 		if d.numeric {
 			x[k], err = d.number(f)

@@ -18,6 +18,16 @@ type field struct {
 	datum []byte
 }
 
+// datumOf returns a datum that is valid until the next call.
+func (d *decoder) datumOf(v *vector.Vector, i int) []byte {
+	if v.Type.Phys == types.Numeric { // reading may convert the whole vector
+		d.session.Lock()
+		defer d.session.Unlock()
+	}
+	d.datum = vector.AppendDatum(d.datum[:0], v, i)
+	return d.datum
+}
+
 // load returns the field as a vector that is valid until the next call.
 func (d *decoder) load(f field) *vector.Vector {
 	d.scratch.Init(f.t, 1)
@@ -30,6 +40,12 @@ func (d *decoder) text(f field) string {
 	if f.t.OID == types.OIDBool {
 		return strconv.FormatBool(f.datum[0] != 0)
 	}
+	if f.t.OID == types.OIDText || f.t.OID == types.OIDVarchar {
+		_, prefix := binary.Uvarint(f.datum)
+		return string(f.datum[prefix:])
+	}
+	d.session.Lock()
+	defer d.session.Unlock()
 	text := string(format.AppendText(nil, d.env.Format, d.load(f), 0))
 	if f.t.OID == types.OIDBPChar {
 		return strings.TrimRight(text, " ")

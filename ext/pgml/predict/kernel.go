@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"time"
 
 	"datapunk/ext"
 	"datapunk/ext/pgml/model"
@@ -61,8 +60,8 @@ func kernel(write writer, tasks ...model.Task) function.Impl {
 			if err != nil {
 				return &vector.RowError{Row: int(sel[0]), Err: err}
 			}
-			n, d := sameModel(args[0], sel), newDecoder(c.Env, m)
-			decode := func(i int, x []float64) error { return d.decode(args[1], i, x) }
+			n := sameModel(args[0], sel)
+			decode := func(d *decoder, i int, x []float64) error { return d.decode(args[1], i, x) }
 			if err := predictRows(s, m, sel[:n], decode, write, out); err != nil {
 				return err
 			}
@@ -74,53 +73,65 @@ func kernel(write writer, tasks ...model.Task) function.Impl {
 
 var buffers = sync.Pool{New: func() any { return new([]float64) }}
 
+// source writes the features of row i to x. It may be called concurrently, with different decoders.
+type source func(d *decoder, i int, x []float64) error
+
 // predictRows computes the selected rows of out, up to the first that cannot be decoded.
-func predictRows(s ext.Session, m *model.Model, sel []int32, decode func(i int, x []float64) error, write writer, out *vector.Vector) error {
+func predictRows(s ext.Session, m *model.Model, sel []int32, decode source, write writer, out *vector.Vector) error {
 	buffer, width := buffers.Get().(*[]float64), m.Features()+m.Outputs()
 	defer buffers.Put(buffer)
-	for rows := range slices.Chunk(sel, max(1, maxCells/width)) {
+	defer count(s, len(sel), s.Host().Now())
+	step := min(len(sel), maxCells/width) + 1
+	decoders, session := make([]*decoder, workers(s.Env(), step)), new(sync.Mutex)
+	for i := range decoders {
+		decoders[i] = newDecoder(s.Env(), m)
+		decoders[i].session = session
+	}
+	for rows := range slices.Chunk(sel, step) {
 		n := len(rows)
 		*buffer = slices.Grow((*buffer)[:0], n*width)[:n*width]
 		x := model.Matrix{Rows: n, Cols: m.Features(), Data: (*buffer)[:n*m.Features()]}
 		y := model.Matrix{Rows: n, Cols: m.Outputs(), Data: (*buffer)[n*m.Features():]}
-		var failed error
-		for k, i := range rows {
-			if err := decode(int(i), x.Row(k)); err != nil {
-				n, failed = k, &vector.RowError{Row: int(i), Err: err}
-				break
+		err := runTasks(s.Env(), len(decoders), n, func(worker, start, end int) (failed error) {
+			for k := start; k < end; k++ {
+				if err := decode(decoders[worker], int(rows[k]), x.Row(k)); err != nil {
+					end, failed = k, &vector.RowError{Row: int(rows[k]), Err: err}
+				}
 			}
+			return cmp.Or(m.Estimator.Predict(x.Slice(start, end), y.Slice(start, end)), failed)
+		})
+		if failed, ok := err.(*vector.RowError); ok {
+			write(m, y, rows[:slices.Index(rows, int32(failed.Row))], out)
 		}
-		if err := evaluate(s, m, x.Slice(0, n), y.Slice(0, n)); err != nil {
+		if err != nil {
 			return err
 		}
-		if write(m, y, rows[:n], out); failed != nil {
-			return failed
-		}
+		write(m, y, rows, out)
 	}
 	return nil
 }
 
-// evaluate runs the estimator on as many goroutines as the session may use. Under resource control that is one, which is metered.
-func evaluate(s ext.Session, m *model.Model, x, y model.Matrix) error {
-	env, began := s.Env(), time.Now()
-	errs := make([]error, (x.Rows+taskRows-1)/taskRows)
-	run := func(_, task int) {
-		start := task * taskRows
-		errs[task] = m.Estimator.Predict(x.Slice(start, start+taskRows), y.Slice(start, start+taskRows))
+// workers returns the number of goroutines for some rows. Under resource control it is one, which is metered.
+func workers(env *function.Env, rows int) int {
+	if env.Pacer != nil || rows < 2*taskRows {
+		return 1
 	}
 	helpers := min(knob.MaxParallelWorkersPerGather.In(env.Settings), knob.MaxParallelWorkers.In(env.Settings))
-	var err error
-	if workers := min(int(helpers)+1, len(errs)/2, runtime.GOMAXPROCS(0)); workers > 1 && env.Pacer == nil {
-		err = parallel.For(function.Pinned(env.Context), workers, len(errs), run)
+	return min(int(helpers)+1, rows/taskRows, runtime.GOMAXPROCS(0))
+}
+
+// runTasks calls run for each range of rows, and returns the error of the first range that has one.
+func runTasks(env *function.Env, workers, rows int, run func(worker, start, end int) error) (err error) {
+	errs := make([]error, (rows+taskRows-1)/taskRows)
+	task := func(worker, i int) { errs[i] = run(worker, i*taskRows, min((i+1)*taskRows, rows)) }
+	if workers > 1 {
+		err = parallel.For(function.Pinned(env.Context), workers, len(errs), task)
 	} else {
-		for task := 0; task < len(errs) && err == nil; task++ {
-			run(0, task)
+		for i := 0; i < len(errs) && err == nil; i++ {
+			task(0, i)
 			err = env.Interrupt()
 		}
 	}
-	c := registry.State[counters](s.Host())
-	c.rows.Add(int64(x.Rows))
-	c.nanoseconds.Add(int64(time.Since(began)))
 	return cmp.Or(env.Interrupt(), err, cmp.Or(errs...))
 }
 

@@ -1,6 +1,6 @@
 // Package predict has the inference functions of pgml.
 //
-// A kernel decodes a batch of arrays or rows into a matrix on the session's goroutine, and evaluates the model on several.
+// A kernel divides a batch of arrays or rows among goroutines, which decode their rows into a matrix and evaluate the model.
 package predict
 
 import (
@@ -47,6 +47,12 @@ var scalarTasks = []model.Task{model.Regression, model.Classification, model.Clu
 
 type counters struct{ rows, nanoseconds atomic.Int64 }
 
+func count(s ext.Session, rows int, began time.Time) {
+	c := registry.State[counters](s.Host())
+	c.rows.Add(int64(rows))
+	c.nanoseconds.Add(int64(s.Host().Now().Sub(began)))
+}
+
 // Prediction is the result of One.
 type Prediction struct {
 	*registry.Resolved
@@ -62,11 +68,12 @@ func One(s ext.Session, project string, features *vector.Vector, i int) (*Predic
 	if err != nil {
 		return nil, err
 	}
+	defer count(s, 1, s.Host().Now())
 	d := newDecoder(s.Env(), r.Model)
 	d.raw = make([]any, len(r.Model.Inputs))
 	x, y := model.NewMatrix(1, r.Model.Features()), model.NewMatrix(1, r.Model.Outputs())
 	if err := d.decode(features, i, x.Data); err != nil {
 		return nil, err
 	}
-	return &Prediction{r, d.raw, y.Data}, evaluate(s, r.Model, x, y)
+	return &Prediction{r, d.raw, y.Data}, r.Model.Estimator.Predict(x, y)
 }

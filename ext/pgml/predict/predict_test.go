@@ -42,6 +42,9 @@ func TestArguments(t *testing.T) {
 	n.Want("SELECT count(*) FROM t WHERE pgml.predict('p', t) = 10 * a + coalesce(b, 7)", "10000")
 	n.Want("SELECT pgml.predict_batch('p', array_agg(t ORDER BY a)) FROM t WHERE a < 3", "11", "22")
 	n.Want("SELECT pgml.predict_batch('p', ARRAY[[1,2],[NULL,4]])", "12", "NULL")
+	const bad = "SELECT pgml.predict('p', (i, CASE WHEN i < 1900 THEN '0' ELSE 'x' || i END)) FROM generate_series(1, 2000) i"
+	n.Want(bad+" OFFSET 1898 LIMIT 1", "18990")
+	n.Fails(bad, "x1900")
 	n.Want("SELECT pgml.predict_batch('p', '{}'::real[])")
 	n.Fails("SELECT pgml.predict_batch('p', ARRAY[[1,2,3],[4,5,6]])", "rows of 2 features")
 	n.Fails("SELECT pgml.predict('p', ARRAY[1,2,3])", "takes 2 values, but got 3")

@@ -45,6 +45,8 @@ func (l *rowLayout) split(encoded []byte) bool {
 
 // learnLayout sets the layout and its fields from a record.
 func (d *decoder) learnLayout(t *types.Type, encoded []byte) error {
+	d.session.Lock()
+	defer d.session.Unlock()
 	values, err := record.Decode(encoded, d.env.Names.TypeByOID)
 	if err != nil {
 		return err
