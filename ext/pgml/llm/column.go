@@ -79,7 +79,15 @@ func (c *column) text() string {
 
 // pending is the condition that a row needs an embedding.
 func (c *column) pending() string {
-	return c.quoted(c.target) + " IS NULL AND (" + c.each(c.sources, "%s::text <> ''", " OR ") + ")"
+	var present []string
+	for _, number := range c.sources {
+		test := " IS NOT NULL" // an index cannot use the text of a date, an enum or an array
+		if c.catalog.Type(c.definition(number).Type).Undomained().Category == 'S' {
+			test = "::text <> ''"
+		}
+		present = append(present, c.quoted(number)+test)
+	}
+	return c.quoted(c.target) + " IS NULL AND (" + strings.Join(present, " OR ") + ")"
 }
 
 func (c *column) primaryKey() ([]int16, error) {

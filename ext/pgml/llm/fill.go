@@ -117,7 +117,11 @@ func (c *column) update(s ext.Session, key []int16, row pendingRow, embedding an
 	if err != nil || len(locked) == 0 || locked[0].Text(0) != row.text {
 		return err
 	}
-	_, err = query(s, fmt.Sprintf("UPDATE %s SET %s = $%d::real[] WHERE %s", c.rows(), c.quoted(c.target), next, match), append(slices.Clone(row.key), embedding)...)
+	stored, err := query(s, fmt.Sprintf("UPDATE %s SET %s = $%d::real[] WHERE %s RETURNING %[2]s IS NOT NULL", c.rows(), c.quoted(c.target), next, match),
+		append(slices.Clone(row.key), embedding)...)
+	if err == nil && (len(stored) == 0 || !stored[0].Bool(0)) { // or each pass would pay for the row again
+		return pgerr.New(rejectedInput, "a trigger discarded the embedding or changed the text")
+	}
 	return err
 }
 

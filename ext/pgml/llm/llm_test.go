@@ -165,3 +165,13 @@ func TestChangeDuringRequest(t *testing.T) {
 	copied.Run("SELECT pgml.resume_embedding('docs', 'e')")
 	copied.Await("SELECT e FROM docs", "{7,1}")
 }
+
+func TestOtherTypesAndTriggerThatChangesTheText(t *testing.T) {
+	_, app, _ := start(t)
+	app.Run(`CREATE TABLE docs (id int PRIMARY KEY, tags text[], day date, e real[]); INSERT INTO docs VALUES (1, '{a}', NULL), (2, NULL, '2020-01-01');
+		CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.day = old.day + 1; RETURN new; END';
+		CREATE TRIGGER bump BEFORE UPDATE ON docs FOR EACH ROW EXECUTE FUNCTION bump();
+		SELECT pgml.create_embedding('docs', 'e', '{tags,day}', 'm')`)
+	app.Await("SELECT key FROM pgml.embedding_errors", "(2)")
+	app.Want("SELECT day, e FROM docs ORDER BY id", "NULL|{3,1}", "2020-01-01|NULL")
+}

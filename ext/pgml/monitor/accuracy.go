@@ -15,12 +15,13 @@ const regressionAccuracy = inSpan + `
 	FROM (SELECT *, prediction::float8 - actual::float8 AS error FROM logged) l GROUP BY 1, 2 ORDER BY 1, 2`
 
 // classificationAccuracy gets the area under the ROC curve from the rank sum of one class (the Mann-Whitney statistic), with mean ranks for ties.
+// It is null if the labels have a third class.
 const classificationAccuracy = inSpan + `,
-	scored AS (SELECT *, actual = max(actual) OVER same AS positive,
+	scored AS (SELECT *, actual = max(actual) OVER same AS positive, prediction IN (min(actual) OVER same, max(actual) OVER same) AS known,
 			CASE WHEN actual IS NULL THEN NULL WHEN prediction = max(actual) OVER same THEN probability ELSE 1 - probability END AS score
 		FROM logged WINDOW same AS (PARTITION BY period, model_id)),
 	ranked AS (SELECT *, (rank() OVER ordered + count(*) OVER ordered) / 2.0 AS rank FROM scored WINDOW ordered AS (PARTITION BY period, model_id ORDER BY score))
-	SELECT period, model_id, count(*), count(actual), avg((prediction = actual)::int), CASE WHEN count(probability) > 0 THEN
+	SELECT period, model_id, count(*), count(actual), avg((prediction = actual)::int), CASE WHEN count(probability) = count(*) AND count(DISTINCT actual) = 2 AND bool_and(known) THEN
 		(avg(rank) FILTER (WHERE positive) - (count(*) FILTER (WHERE positive) + 1) / 2.0) / nullif(count(*) FILTER (WHERE NOT positive), 0) END, NULL, NULL
 	FROM ranked GROUP BY 1, 2 ORDER BY 1, 2`
 

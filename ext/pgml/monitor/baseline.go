@@ -16,9 +16,10 @@ const maxBaselineRows, maxCategories = 10_000, 50
 
 // trainedInput is an element of the baseline in pgml.snapshots.analysis.
 type trainedInput struct {
-	Missing     float64
-	Quantiles   [][]float64
-	Frequencies map[string]float64
+	Missing         float64
+	MissingElements []float64 `json:"missing_elements"`
+	Quantiles       [][]float64
+	Frequencies     map[string]float64
 }
 
 // featureNames has a name for each scalar input and each element of an array.
@@ -51,8 +52,11 @@ func trainingBaseline(s ext.Session, id int64, m *model.Model) (all []*histogram
 		for _, quantiles := range in.Quantiles {
 			all = append(all, numericHistogram(quantiles))
 		}
-		for _, h := range all[first:] {
+		for k, h := range all[first:] {
 			h.expectedMissing, h.baseRows = in.Missing, rows[0][1].(float64)
+			if k < len(in.MissingElements) {
+				h.expectedMissing = in.MissingElements[k]
+			}
 		}
 	}
 	return all, nil

@@ -20,7 +20,8 @@ const (
 // A numeric one has a cell for each distinct percentile, and one for each gap around them, so that it also sees a shift of a
 // discrete feature. A categorical one has a cell for each frequent category, and one for all others.
 type histogram struct {
-	edges      []float32 // training may have rounded the values so
+	edges      []float64
+	precise    bool // the edges are too close for single precision
 	categories map[string]int
 
 	expected                  []float64 // shares of the values that are present
@@ -31,14 +32,26 @@ type histogram struct {
 
 func numericHistogram(quantiles []float64) *histogram {
 	h, step := &histogram{}, 1/float64(max(len(quantiles)-1, 1))
+	for i := 1; i < len(quantiles); i++ {
+		gap := quantiles[i] - quantiles[i-1]
+		h.precise = h.precise || gap > 0 && gap < 1e-6*math.Abs(quantiles[i])
+	}
 	for i, q := range quantiles {
-		if i > 0 && float32(q) == h.edges[len(h.edges)-1] {
+		if i > 0 && h.round(q) == h.edges[len(h.edges)-1] {
 			h.expected[len(h.expected)-1] += step
 		} else {
-			h.edges, h.expected = append(h.edges, float32(q)), append(h.expected, step*float64(min(i, 1)), 0)
+			h.edges, h.expected = append(h.edges, h.round(q)), append(h.expected, step*float64(min(i, 1)), 0)
 		}
 	}
 	return h.withLastCell()
+}
+
+// round makes a value equal to itself after a cast to real, which training or the caller may have applied.
+func (h *histogram) round(x float64) float64 {
+	if h.precise {
+		return x
+	}
+	return float64(float32(x))
 }
 
 func categoricalHistogram(frequencies map[string]float64, present float64) *histogram {
@@ -68,7 +81,7 @@ func (h *histogram) add(value any) {
 		h.missing++
 		return
 	case float64:
-		at, equal := slices.BinarySearch(h.edges, float32(v))
+		at, equal := slices.BinarySearch(h.edges, h.round(v))
 		if cell = 2 * at; equal {
 			cell++
 		}
@@ -91,6 +104,8 @@ func (h *histogram) bins() []bin {
 		split := last >= full || last >= minBinShare && share >= full
 		if h.categories != nil { // they are in descending order
 			split = last >= minBinShare && h.expected[i-1]*h.baseRows*(1-h.expectedMissing) >= minCategoryRows
+		} else if split && i >= len(h.expected)-2 { // the last decile is open, like the first
+			split = max(share, h.expected[i-1]) >= full
 		}
 		if split {
 			bins = append(bins, bin{})

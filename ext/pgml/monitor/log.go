@@ -123,7 +123,7 @@ func canonicalActual(s ext.Session, p *registry.Project, actual string) (string,
 // numberOf returns NaN for what is neither a number nor a boolean.
 func numberOf(text string) float64 {
 	booleans := map[string]string{"t": "1", "true": "1", "f": "0", "false": "0"}
-	if x, err := strconv.ParseFloat(cmp.Or(booleans[text], strings.TrimSpace(text)), 64); err == nil {
+	if x, err := strconv.ParseFloat(cmp.Or(booleans[strings.ToLower(text)], strings.TrimSpace(text)), 64); err == nil {
 		return x
 	}
 	return math.NaN()

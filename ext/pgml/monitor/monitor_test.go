@@ -77,3 +77,35 @@ func TestPipelineDeploysOnlyABetterModel(t *testing.T) {
 	app.Run("CREATE VIEW risk AS SELECT pgml.predict('it''s', (age, plan)) FROM fresh")
 	app.Want("SELECT source, source_column FROM datapunk.column_lineage('risk') WHERE target_type = 'model' ORDER BY 2", "public.churn|age", "public.churn|gone", "public.churn|plan")
 }
+
+func TestPipelineRepeatsItsCreatorsTraining(t *testing.T) {
+	n, app := start(t)
+	n.Run("GRANT CREATE ON SCHEMA public TO other")
+	app.Run(`SELECT pgml.train('r', 'regression', 'churn', 'age', 'ridge', search => 'grid', search_params => '{"alpha": [1, 2]}',
+			preprocess => '{"plan": {"encode": "one_hot"}}', materialize_snapshot => true);
+		SELECT pgml.grant_project('r', 'other', 'manage')`)
+	other := n.As("other")
+	other.Fails("SELECT pgml.create_pipeline('r')", "55000")
+	const train = "SELECT pgml.train('r', 'regression', 'theirs', 'y'); SELECT pgml.deploy('r', 'most_recent');"
+	other.Run("CREATE VIEW theirs AS SELECT x, x AS y FROM generate_series(1, 20) x; GRANT SELECT ON theirs TO app;" + train)
+	app.Run("SELECT pgml.create_pipeline('r'); SELECT pgml.train('r'); SELECT datapunk.start_workflow('retrain r')")
+	app.Await("SELECT state, error FROM datapunk.workflow_runs", "succeeded|NULL")
+	app.Want("SELECT relation_name, count(*) FROM pgml.snapshots WHERE analysis ->> 'role' = 'app' GROUP BY 1", "public.churn|4")
+
+	app.Run("SELECT pgml.drop_project('r')")
+	other.Run(train + "SELECT pgml.grant_project('r', 'app', 'manage')")
+	app.Await("SELECT state FROM datapunk.workflow_runs WHERE run = "+app.Run("SELECT datapunk.start_workflow('retrain r')"), "failed")
+}
+
+func TestLargeNumbersSparseArraysAndUnknownLabels(t *testing.T) {
+	_, app := start(t)
+	app.Run(`CREATE TABLE t AS SELECT 1.7e9 + g / 10.0 AS big, ARRAY[g, CASE WHEN g % 5 = 0 THEN g END] AS a, g > 150 AS y FROM generate_series(1, 300) g;
+		SELECT pgml.train('t', 'classification', 't', 'y', 'xgboost', '{"n_estimators": 2}');
+		UPDATE t SET big = big + 15; SELECT pgml.log_prediction('t', t, a[1]::text) FROM t`)
+	app.Want("SELECT feature, drifted FROM pgml.drift('t')", "big|t", "a[1]|f", "a[2]|f")
+	const hasAUC = "SELECT roc_auc IS NOT NULL FROM pgml.accuracy('t')"
+	app.Run("SELECT pgml.log_actual('t', '1', 'False'), pgml.log_actual('t', '300', 'True')")
+	app.Want(hasAUC, "t")
+	app.Run("SELECT pgml.log_actual('t', '2', 'unknown')")
+	app.Want(hasAUC, "f")
+}

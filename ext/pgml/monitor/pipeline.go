@@ -38,22 +38,41 @@ WHERE model_id IN (SELECT id FROM pgml.deployed_models) AND labelled >= %[3]d AN
 
 // The steps of a pipeline. Training locks the project, so the newest model is the step's own.
 const (
-	trainStep = `SELECT pgml.train(d.name, algorithm => m.algorithm, hyperparams => m.hyperparams, search => m.search, search_params => m.search_params,
-  search_args => m.search_args, automatic_deploy => false, relation_name => s.relation_name, y_column_name => s.y_column_name[1],
-  test_size => s.test_size, test_sampling => s.test_sampling, preprocess => coalesce(s.analysis -> 'preprocess', '{}'))
-FROM pgml.deployed_models d JOIN pgml.models m USING (id) LEFT JOIN pgml.snapshots s ON s.id = m.snapshot_id WHERE d.name = %[1]s;
+	trainStep = `SELECT pgml.train(%[1]s, automatic_deploy => false, %[2]s);
 SELECT jsonb_build_object('model', m.id, 'score', score, 'deployed_model', d.id, 'deployed_score', metrics -> 'deployed_score', 'better', metrics -> 'better')
 FROM pgml.deployed_models d JOIN pgml.trained_models t USING (name) JOIN pgml.models m ON m.id = t.id WHERE name = %[1]s ORDER BY m.id DESC LIMIT 1`
 	gateStep   = `SELECT $1 -> 'train' -> 'better' = 'true' AND (($1 -> 'train' ->> 'score')::float8 < %s) IS NOT TRUE`
 	deployStep = `SELECT pgml.deploy(($1 -> 'train' -> 'model')::bigint) FROM pgml.deployed_models WHERE id = ($1 -> 'train' -> 'deployed_model')::bigint`
 )
 
+// trainingArguments returns the arguments of pgml.train that repeat one of the caller's own trainings. A pipeline keeps them as
+// constants, so that other managers of the project cannot choose what it reads and runs.
+func trainingArguments(s ext.Session, p *registry.Project) (string, error) {
+	deployed, err := p.Deployed(s)
+	if err != nil {
+		return "", err
+	}
+	rows, err := s.System(`SELECT format('relation_name => %L, y_column_name => %L, test_size => %L, test_sampling => %L, preprocess => %L, ',
+			relation_name, y_column_name[1], test_size, test_sampling, analysis -> 'preprocess')
+		|| format('algorithm => %L, hyperparams => %L, search => %L, search_params => %L, search_args => %L',
+			algorithm, hyperparams - ARRAY(SELECT jsonb_object_keys(search_params)), search, search_params,
+			search_args || jsonb_build_object('random_state', analysis -> 'seed'))
+		FROM pgml.models m JOIN pgml.snapshots s ON s.id = snapshot_id
+		WHERE m.project_id = $1 AND analysis ->> 'role' = $2 ORDER BY m.id = $3 DESC, m.id DESC LIMIT 1`, p.ID, s.User().Name, deployed)
+	if len(rows) == 0 || deployed == 0 {
+		return "", cmp.Or[error](err, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState,
+			"project %q needs a deployed model, and one that role %q has trained", p.Name, s.User().Name))
+	}
+	return rows[0].Text(0), nil
+}
+
 func createPipeline(s ext.Session, p *registry.Project, args ext.Row) (any, error) {
-	name, project := "retrain "+p.Name, literal(p.Name, "text")
+	// The steps use the ID, since anyone can take the name of a dropped project.
+	name, project := "retrain "+p.Name, fmt.Sprintf("(SELECT name FROM pgml.projects WHERE id = %d)", p.ID)
 	schedule, driftSpan, minScore, prepare, timeout := args[1], args[2], args[3], args.Text(4), args[5]
-	trained, err := s.System("SELECT 1 FROM pgml.deployed_models JOIN pgml.models USING (id) WHERE name = $1 AND snapshot_id IS NOT NULL", p.Name)
-	if len(trained) == 0 {
-		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "project %q has no deployed model from pgml.train", p.Name))
+	arguments, err := trainingArguments(s, p)
+	if err != nil {
+		return nil, err
 	}
 	_, err = s.Run(ext.Query{SQL: "SELECT pg_datapunk.create_workflow($1, $2::interval, replace => true)", Args: []any{name, schedule}})
 	add := func(step, sql string, after, onlyIf any) {
@@ -71,7 +90,7 @@ func createPipeline(s ext.Session, p *registry.Project, args ext.Row) (any, erro
 		add("prepare", prepare, nil, onlyIf)
 		after, onlyIf = "{prepare}", nil
 	}
-	add("train", fmt.Sprintf(trainStep, project), after, onlyIf)
+	add("train", fmt.Sprintf(trainStep, project, arguments), after, onlyIf)
 	add("better", fmt.Sprintf(gateStep, literal(minScore, "float8")), "{train}", nil)
 	add("deploy", deployStep, "{train}", "better")
 	return name, err

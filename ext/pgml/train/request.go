@@ -96,11 +96,12 @@ func findProject(s ext.Session, name string, task model.Task) (*registry.Project
 }
 
 // reuseLastSnapshot supplies the relation, and the arguments about it that have their defaults.
+// It ignores the snapshots of other roles, which could otherwise choose what this one reads and runs.
 func (r *request) reuseLastSnapshot(s ext.Session) error {
 	rows, err := s.System(`SELECT relation_name, y_column_name[1], test_size, test_sampling, analysis ->> 'preprocess', analysis ->> 'table', (analysis ->> 'seed')::bigint
-		FROM pgml.snapshots WHERE project_id = $1 ORDER BY id DESC LIMIT 1`, r.project.ID)
+		FROM pgml.snapshots WHERE project_id = $1 AND analysis ->> 'role' = $2 ORDER BY id DESC LIMIT 1`, r.project.ID, s.User().Name)
 	if len(rows) == 0 {
-		return cmp.Or[error](err, invalid("the first training of project %q needs relation_name", r.project.Name))
+		return cmp.Or[error](err, invalid("a role's first training of project %q needs relation_name", r.project.Name))
 	}
 	last := rows[0]
 	r.relation, r.label, r.copied, r.sampling.Seed = last.Text(0), cmp.Or(r.label, last.Text(1)), last.Text(5), uint64(last.Int(6))

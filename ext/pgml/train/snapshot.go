@@ -39,7 +39,7 @@ func (r *run) takeSnapshot() (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	data := &snapshot{id: rows[0].Int(0), analysis: map[string]any{"time": rows[0][1], "lsn": rows[0][2]}}
+	data := &snapshot{id: rows[0].Int(0), analysis: map[string]any{"time": rows[0][1], "lsn": rows[0][2], "role": r.s.User().Name}}
 	if r.copied == "" {
 		r.relation = source
 	}

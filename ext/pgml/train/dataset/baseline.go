@@ -14,6 +14,8 @@ type Distribution struct {
 	Missing float64 `json:"missing"`
 	// Quantiles has the 101 percentiles of each element, or none if it is always missing.
 	Quantiles [][]float64 `json:"quantiles,omitzero"`
+	// MissingElements has the missing share of each element.
+	MissingElements []float64 `json:"missing_elements,omitzero"`
 	// Frequencies are the shares of all rows that the most common categories have.
 	Frequencies map[string]float64 `json:"frequencies,omitzero"`
 }
@@ -31,6 +33,7 @@ func (t Table) Baseline(e *learn.Env) ([]Distribution, error) {
 			quantiles, missing := percentiles(c.Values[j])
 			if d.Missing += float64(missing); c.Numeric() {
 				d.Quantiles = append(d.Quantiles, quantiles)
+				d.MissingElements = append(d.MissingElements, float64(missing)/float64(t.Rows))
 			}
 		}
 		d.Name, d.Missing = c.Name, d.Missing/float64(t.Rows*len(c.Values))
