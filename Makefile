@@ -142,6 +142,7 @@ ml-import: quick ## imported models against the predictions of LightGBM, XGBoost
 
 mlflow: quick ## MLflow's Python client against a node
 	@test/ml-client.sh test/mlflow/client.py
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/mlflow -count=1 -run Failover
 
 bench-ml-predict: build ## batch prediction of ROWS (1000000) rows against LightGBM
 	@test/ml-client.sh bench/ml-predict.py
