@@ -343,6 +343,13 @@ bench-queues: build ## send, read and delete against pgmq on PostgreSQL 15
 bench-graphs: build ## graph algorithms on EDGES (1000000) edges against networkx and PostgreSQL 15's recursive query
 	@bench/graphs.sh
 
+.PHONY: bench-ml ml-learners
+bench-ml: build ## boosting and batch prediction on ROWS (1000000) rows against LightGBM
+	@bench/ml.sh
+
+ml-learners: quick ## the learners of pgml.train against scikit-learn and LightGBM
+	@test/ml/learners.sh
+
 .PHONY: bench-bm25 bench-vector
 bench-bm25: build ## the ten best of ROWS (1000000) documents by BM25, against PostgreSQL 15's ts_rank: ratios
 	@bench/bm25.sh

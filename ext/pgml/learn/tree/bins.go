@@ -61,11 +61,25 @@ func bounds(column []float64, bins int) []float64 {
 	return append(upper, math.Inf(1))
 }
 
+// assignBins is a binary search without branches. NaN exceeds no bound, so it gets bin 0.
 func assignBins(column, upper []float64) []uint8 {
+	var padded [MaxBins + 1]float64
+	for i := range padded {
+		padded[i] = upper[min(i, len(upper)-1)]
+	}
 	bins := make([]uint8, len(column))
-	for i, x := range column {
-		bin, _ := slices.BinarySearch(upper, x)
-		bins[i] = uint8(bin)
+	for from := 0; from < len(column); from += learn.BlockRows {
+		block := column[from:min(from+learn.BlockRows, len(column))]
+		found := bins[from:][:len(block)]
+		for step := uint8(128); step > 0; step /= 2 {
+			for i, x := range block {
+				var above uint8
+				if x > padded[found[i]+step-1] {
+					above = 1
+				}
+				found[i] += -above & step
+			}
+		}
 	}
 	return bins
 }

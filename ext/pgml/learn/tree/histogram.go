@@ -8,28 +8,35 @@ type gradient struct{ g, h float64 }
 func (a gradient) plus(b gradient) gradient  { return gradient{a.g + b.g, a.h + b.h} }
 func (a gradient) minus(b gradient) gradient { return gradient{a.g - b.g, a.h - b.h} }
 
+// group has the bins of as many features as fit the L1 cache with their histograms.
+type group [groupSize]uint8
+
+const groupSize = 4
+
 // histograms sums gradients by feature and bin.
 type histograms struct {
 	env     *learn.Env
 	width   int
-	bins    []uint8 // by row and then by feature, since the rows of a leaf are scattered
+	stride  int     // groups of a row
+	bins    []group // by row and then by feature, since the rows of a leaf are scattered
 	offsets []int   // of each feature in a histogram, and of the end
 	free    [][]gradient
 }
 
 func newHistograms(e *learn.Env, features []feature) (*histograms, error) {
 	rows, width := len(features[0].bins), len(features)
-	if err := e.Reserve(rows * width); err != nil {
+	stride := (width + groupSize - 1) / groupSize
+	if err := e.Reserve(rows * stride * groupSize); err != nil {
 		return nil, err
 	}
-	h := &histograms{env: e, width: width, bins: make([]uint8, rows*width), offsets: []int{0}}
+	h := &histograms{env: e, width: width, stride: stride, bins: make([]group, rows*stride), offsets: []int{0}}
 	for j, f := range features {
 		h.offsets = append(h.offsets, h.offsets[j]+len(f.upper))
 	}
 	return h, e.Blocks(rows, func(_, from, to int) {
 		for j, f := range features {
 			for i := from; i < to; i++ {
-				h.bins[i*width+j] = f.bins[i]
+				h.bins[i*stride+j/groupSize][j%groupSize] = f.bins[i]
 			}
 		}
 	})
@@ -48,7 +55,7 @@ func (h *histograms) build(rows []int32, gradients []gradient) ([]gradient, erro
 		if err := h.env.Reserve(16 * size); err != nil {
 			return nil, err
 		}
-		h.release(make([]gradient, size, size+MaxBins))
+		h.release(make([]gradient, size, size+MaxBins+1))
 	}
 	parts := h.free[len(h.free)-n:]
 	if err := h.env.Each(n, func(p int) {
@@ -67,12 +74,41 @@ func (h *histograms) build(rows []int32, gradients []gradient) ([]gradient, erro
 	return total, nil
 }
 
+// accumulate gathers before it adds, so that the cache misses overlap.
 func (h *histograms) accumulate(histogram []gradient, rows []int32, gradients []gradient) {
-	for _, row := range rows {
-		g := gradients[row]
-		for j, bin := range h.bins[int(row)*h.width:][:h.width] {
-			sum := &histogram[h.offsets[j]+int(bin)]
-			*sum = sum.plus(g)
+	const blockRows = 1024
+	var gathered [blockRows]gradient
+	var groups [blockRows]group
+	// Any byte can index a window without a bounds check. The padding of the last group goes to the spare capacity.
+	window := func(j int) *[MaxBins + 1]gradient {
+		return (*[MaxBins + 1]gradient)(histogram[h.offsets[min(j, h.width)]:cap(histogram)])
+	}
+	for ; len(rows) > 0 && h.env.Context.Err() == nil; rows = rows[min(len(rows), blockRows):] {
+		block := rows[:min(len(rows), blockRows)]
+		gather(gathered[:], gradients, block, 1)
+		for j := 0; j < h.width; j += groupSize {
+			gather(groups[:], h.bins[j/groupSize:], block, h.stride)
+			addGroups(window(j), window(j+1), window(j+2), window(j+3), groups[:len(block)], gathered[:])
 		}
+	}
+}
+
+//go:noinline
+func gather[T any](out, from []T, rows []int32, stride int) {
+	out = out[:len(rows)]
+	for i, row := range rows {
+		out[i] = from[int(row)*stride]
+	}
+}
+
+func addGroups(a, b, c, d *[MaxBins + 1]gradient, groups []group, gradients []gradient) {
+	_, _, _, _ = a[0], b[0], c[0], d[0] // no nil checks in the loop
+	for i, g := range gradients[:len(groups)] {
+		bins := &groups[i]
+		p, q, r, s := &a[bins[0]], &b[bins[1]], &c[bins[2]], &d[bins[3]]
+		*p = p.plus(g)
+		*q = q.plus(g)
+		*r = r.plus(g)
+		*s = s.plus(g)
 	}
 }
