@@ -11,6 +11,8 @@ from sklearn import cluster, datasets, decomposition, ensemble, linear_model, me
 
 SPLITS, TOLERANCE = 10, 2.0
 DATA = ["iris", "wine", "breast_cancer", "digits", "diabetes"]
+METRICS = {"accuracy": metrics.accuracy_score, "mcc": metrics.matthews_corrcoef,
+           "mean_absolute_error": metrics.mean_absolute_error, "mean_squared_error": metrics.mean_squared_error}
 # The algorithm, its hyperparameters, and the peer for each task.
 LEARNERS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     ("linear", {}, {"classification": linear_model.LogisticRegression(solver="newton-cg"), "regression": linear_model.LinearRegression()}),
@@ -49,9 +51,12 @@ def ours(db: psycopg.Connection, task: str, algorithm: str, params: dict[str, An
         db.execute("SELECT pgml.train('p', %s, 'ordered', 'y', %s, %s, test_size => %s, test_sampling => 'first')", [task, algorithm, json.dumps(params), len(y)])
         function = "decompose" if task == "decomposition" else "predict"
         rows = db.execute(f"SELECT pgml.{function}('p', x) FROM data WHERE id < %s ORDER BY id", [len(y)])
-        score = measure(task, x, y, np.array([row[0] for row in rows]))
-        [(stored,)] = db.execute("SELECT score FROM pgml.models")
+        predicted = np.array([row[0] for row in rows])
+        score = measure(task, x, y, predicted)
+        [(stored, details)] = db.execute("SELECT score, metrics FROM pgml.models")
     assert abs(score - stored) < 1e-5, (algorithm, score, stored)
+    for name, metric in METRICS.items():
+        assert name not in details or np.isclose(details[name], metric(y, predicted)), (algorithm, name)
     return score
 
 

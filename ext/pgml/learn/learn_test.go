@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 
 	"gonum.org/v1/gonum/floats"
@@ -65,7 +66,7 @@ func near(t *testing.T, got []float64, tolerance float64, want ...float64) {
 func weights(r *learn.Result) []float64 { return r.Estimator.(*model.Linear).Weights.Data }
 
 func TestThreadsAndCancellation(t *testing.T) {
-	d := generate(17000, 5, 3, func(x []float64) float64 { return math.Floor(2*x[0] + x[1]) })
+	d := generate(17000, 3, 3, func(x []float64) float64 { return math.Floor(2*x[0] + x[1]) })
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, l := range []learn.Learner{boosting, forest, logistic, learn.LeastSquares{}, learn.PCA{}, learn.GaussianBayes{}, learn.MultinomialBayes{Alpha: 1},
@@ -98,17 +99,17 @@ func TestLogistic(t *testing.T) {
 }
 
 func TestTreesUseMissingValues(t *testing.T) {
-	d := generate(6000, 11, 0, func(x []float64) float64 {
-		if x[9] -= 0.5; math.Abs(x[9]) > 0.4 {
-			x[9] = math.NaN()
+	d := generate(5000, 22, 0, func(x []float64) float64 {
+		if x[21] -= 0.5; math.Abs(x[21]) > 0.4 {
+			x[21] = math.NaN()
 			return 7
 		}
-		return math.Copysign(1, x[9]) + math.Round(x[2])
+		return math.Copysign(1, x[21]) + math.Round(x[2])
 	})
 	for _, l := range []learn.Learner{boosting, forest} {
 		r := fit(t, l, d, 2)
 		for x, want := range map[float64]float64{math.NaN(): 7, -0.3: 0, 0.3: 2} {
-			near(t, predict(t, r, .5, .5, .8, .5, .5, .5, .5, .5, .5, x, .5), 0.05, want)
+			near(t, predict(t, r, append(slices.Repeat([]float64{0.8}, 21), x)...), 0.05, want)
 		}
 	}
 }

@@ -60,10 +60,8 @@ func parseRequest(s ext.Session, args ext.Row) (r *request, err error) {
 	if r.project, err = findProject(s, args.Text(argProject), model.Task(args.Text(argTask))); err != nil {
 		return nil, err
 	}
-	if r.relation == "" {
-		if err := r.reuseLastSnapshot(s); err != nil {
-			return nil, err
-		}
+	if err := r.reuseLastSnapshot(s); err != nil {
+		return nil, err
 	}
 	if r.supervised() && r.label == "" {
 		return nil, invalid("%s needs y_column_name", r.project.Task)
@@ -95,16 +93,22 @@ func findProject(s ext.Session, name string, task model.Task) (*registry.Project
 	return registry.Ensure(s, name, task)
 }
 
-// reuseLastSnapshot supplies the relation, and the arguments about it that have their defaults.
+// reuseLastSnapshot keeps the seed of the split. It supplies an omitted relation, and then the arguments about it that have their defaults.
 // It ignores the snapshots of other roles, which could otherwise choose what this one reads and runs.
 func (r *request) reuseLastSnapshot(s ext.Session) error {
 	rows, err := s.System(`SELECT relation_name, y_column_name[1], test_size, test_sampling, analysis ->> 'preprocess', analysis ->> 'table', (analysis ->> 'seed')::bigint
 		FROM pgml.snapshots WHERE project_id = $1 AND analysis ->> 'role' = $2 ORDER BY id DESC LIMIT 1`, r.project.ID, s.User().Name)
+	if len(rows) > 0 {
+		r.sampling.Seed = uint64(rows[0].Int(6))
+	}
+	if r.relation != "" {
+		return err
+	}
 	if len(rows) == 0 {
 		return cmp.Or[error](err, invalid("a role's first training of project %q needs relation_name", r.project.Name))
 	}
 	last := rows[0]
-	r.relation, r.label, r.copied, r.sampling.Seed = last.Text(0), cmp.Or(r.label, last.Text(1)), last.Text(5), uint64(last.Int(6))
+	r.relation, r.label, r.copied = last.Text(0), cmp.Or(r.label, last.Text(1)), last.Text(5)
 	if r.sampling.Size == defaultTestSize {
 		r.sampling.Size = last[2].(float64)
 	}

@@ -56,14 +56,12 @@ func (r *request) parseSearch() error {
 	return nil
 }
 
-// combinations returns the grid, or distinct draws from it if they are fewer.
+// combinations returns the grid, or distinct draws from it if they are fewer. A searched value replaces a fixed one.
 func combinations(fixed, space map[string]any, draws int, seed uint64) (list []map[string]any, err error) {
 	names, size := slices.Sorted(maps.Keys(space)), 1
 	for _, name := range names {
 		values, _ := space[name].([]any)
-		if _, twice := fixed[name]; twice {
-			return nil, invalid("%q is in both hyperparams and search_params", name)
-		} else if len(values) == 0 {
+		if len(values) == 0 {
 			return nil, invalid("%q of search_params must be an array of values", name)
 		}
 		if size > math.MaxInt/len(values) || min(size*len(values), draws) > maxCandidates {

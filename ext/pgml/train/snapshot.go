@@ -63,13 +63,13 @@ func (r *run) takeSnapshot() (*snapshot, error) {
 // copyRelation gives the current role a table with the rows that it can see. The superuser evaluates nothing of the source.
 func copyRelation(s ext.Session, source, table string) error {
 	owner := ext.QuoteName(s.User().Name)
-	rows, err := s.System(`SELECT string_agg(format('%I %s', attname, format_type(atttypid, atttypmod)), ', ' ORDER BY attnum)
-		FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped`, source)
-	if err != nil {
-		return err
-	}
 	if err := s.As(desc.Superuser, func() error {
-		_, err := s.Run(ext.Query{SQL: "CREATE TABLE " + table + " (" + rows[0].Text(0) + ")"})
+		rows, err := s.System(`SELECT string_agg(format('%I %s', attname, format_type(atttypid, atttypmod)), ', ' ORDER BY attnum)
+		FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped`, source)
+		if err != nil {
+			return err
+		}
+		_, err = s.Run(ext.Query{SQL: "CREATE TABLE " + table + " (" + rows[0].Text(0) + ")"})
 		if err == nil {
 			_, err = s.Run(ext.Query{SQL: "ALTER TABLE " + table + " OWNER TO " + owner})
 		}
@@ -77,7 +77,7 @@ func copyRelation(s ext.Session, source, table string) error {
 	}); err != nil {
 		return err
 	}
-	_, err = s.Run(ext.Query{SQL: "INSERT INTO " + table + " SELECT * FROM " + source})
+	_, err := s.Run(ext.Query{SQL: "INSERT INTO " + table + " SELECT * FROM " + source})
 	return err
 }
 

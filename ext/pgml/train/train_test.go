@@ -63,7 +63,8 @@ func TestPrivileges(t *testing.T) {
 	app := n.As("app")
 	const train = `SELECT pgml.train('r', 'regression', '"T"', 'y', materialize_snapshot => true);`
 	app.Fails(train, "42501")
-	n.Run(`GRANT SELECT ON "T" TO app; ALTER TABLE "T" ENABLE ROW LEVEL SECURITY; CREATE POLICY half ON "T" USING (even)`)
+	n.Run(`CREATE TYPE mood AS ENUM ('calm'); ALTER TABLE "T" ADD mood mood DEFAULT 'calm';
+		GRANT SELECT ON "T" TO app; ALTER TABLE "T" ENABLE ROW LEVEL SECURITY; CREATE POLICY half ON "T" USING (even)`)
 	app.Want(train+"SELECT count(*) FROM pgml.snapshot_1", "500")
 	n.Run(`SELECT pgml.train('secret', 'regression', '"T"', 'y'); DROP TABLE "T" CASCADE`)
 	app.Want("SELECT pgml.train('r'); SELECT analysis -> 'samples', materialized"+latest, "500|t")

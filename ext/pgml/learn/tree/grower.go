@@ -26,6 +26,7 @@ type leaf struct {
 	histogram       []gradient
 	total           gradient
 	best            cut
+	left            gradient // of the best cut
 }
 
 func newGrower(e *learn.Env, b Boosting, d learn.Data) (*grower, error) {
@@ -78,7 +79,9 @@ func (g *grower) grow(gradients []gradient, scores []float64) (t model.Tree, err
 	}
 	for _, l := range leaves {
 		l.addLeaf(&t, -g.Rate*learn.Shrink(l.total.g, g.L1)/(max(l.total.h, g.MinHessian, tiny)+g.L2))
-		g.release(l.histogram)
+		if l.histogram != nil {
+			g.release(l.histogram)
+		}
 	}
 	return t, g.addScores(leaves, t.Leaves.Data, scores)
 }
@@ -112,6 +115,10 @@ func (g *grower) split(t *model.Tree, l *leaf, gradients []gradient) (right *lea
 	}
 	if l.unsampled, right.unsampled, err = g.divide(l.best, l.unsampled); err != nil {
 		return nil, err
+	}
+	if len(t.Splits)+1 == g.Leaves || l.depth == g.MaxDepth { // neither child will be split
+		l.total, right.total, l.best = l.left, l.total.minus(l.left), cut{}
+		return right, nil
 	}
 	small, large := l, right
 	if len(small.rows) > len(large.rows) {
@@ -150,7 +157,7 @@ func (g *grower) findCut(l *leaf) {
 	for _, sum := range g.of(l.histogram, 0) {
 		l.total = l.total.plus(sum)
 	}
-	if len(l.rows) < 2*g.MinLeaf || g.MaxDepth > 0 && l.depth >= g.MaxDepth {
+	if len(l.rows) < 2*g.MinLeaf {
 		return
 	}
 	perRow := l.total.h / float64(len(l.rows))
@@ -168,7 +175,7 @@ func (g *grower) findCut(l *leaf) {
 					continue
 				}
 				if gain := g.merit(left) + g.merit(right) - unsplit; gain > l.best.gain+rounding {
-					l.best = cut{j, bin, first == 0 && (anyMissing || left.h > right.h), gain}
+					l.best, l.left = cut{j, bin, first == 0 && (anyMissing || left.h > right.h), gain}, left
 				}
 			}
 		}

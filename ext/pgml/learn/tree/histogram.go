@@ -8,10 +8,10 @@ type gradient struct{ g, h float64 }
 func (a gradient) plus(b gradient) gradient  { return gradient{a.g + b.g, a.h + b.h} }
 func (a gradient) minus(b gradient) gradient { return gradient{a.g - b.g, a.h - b.h} }
 
-// group has the bins of as many features as fit the L1 cache with their histograms.
+// group has the bins of as many features as one instruction moves.
 type group [groupSize]uint8
 
-const groupSize = 4
+const groupSize = 16
 
 // histograms sums gradients by feature and bin.
 type histograms struct {
@@ -86,9 +86,11 @@ func (h *histograms) accumulate(histogram []gradient, rows []int32, gradients []
 	for ; len(rows) > 0 && h.env.Context.Err() == nil; rows = rows[min(len(rows), blockRows):] {
 		block := rows[:min(len(rows), blockRows)]
 		gather(gathered[:], gradients, block, 1)
-		for j := 0; j < h.width; j += groupSize {
-			gather(groups[:], h.bins[j/groupSize:], block, h.stride)
-			addGroups(window(j), window(j+1), window(j+2), window(j+3), groups[:len(block)], gathered[:])
+		for j := 0; j < h.width; j += 4 {
+			if j%groupSize == 0 {
+				gather(groups[:], h.bins[j/groupSize:], block, h.stride)
+			}
+			addGroups(window(j), window(j+1), window(j+2), window(j+3), j, groups[:len(block)], gathered[:])
 		}
 	}
 }
@@ -101,10 +103,12 @@ func gather[T any](out, from []T, rows []int32, stride int) {
 	}
 }
 
-func addGroups(a, b, c, d *[MaxBins + 1]gradient, groups []group, gradients []gradient) {
+// addGroups handles four features, whose histograms fit the L1 cache.
+func addGroups(a, b, c, d *[MaxBins + 1]gradient, first int, groups []group, gradients []gradient) {
 	_, _, _, _ = a[0], b[0], c[0], d[0] // no nil checks in the loop
+	first &= groupSize - 4
 	for i, g := range gradients[:len(groups)] {
-		bins := &groups[i]
+		bins := groups[i][first : first+4]
 		p, q, r, s := &a[bins[0]], &b[bins[1]], &c[bins[2]], &d[bins[3]]
 		*p = p.plus(g)
 		*q = q.plus(g)
