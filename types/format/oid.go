@@ -182,7 +182,7 @@ func parseLSN(text string) (int64, error) {
 
 func parseReg(ctx *Context, t *types.Type, text string) (int64, error) {
 	operator := (t.OID == types.OIDRegoper || t.OID == types.OIDRegoperator) && compat.SoftRegInput.In(ctx.Level)
-	if text == "-" && !operator && t.OID != types.OIDRegnamespace && t.OID != types.OIDRegrole || text == "0" && t.OID != types.OIDRegclass {
+	if text == "-" && !operator || text == "0" && t.OID != types.OIDRegclass {
 		return 0, nil
 	}
 	if isDigits(text) {
