@@ -9,7 +9,9 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/types"
 )
 
 // selectQuery plans a SELECT: FROM and WHERE, grouping, windows, the select list,
@@ -138,6 +140,12 @@ func (s *Search) selectFrom(q *logical.Query, node plan.Node) (plan.Node, error)
 	return s.finish(q, node)
 }
 
+// worthPostponing reports whether a target that is no sort key calls an expensive function of a user or an extension. The threshold is PostgreSQL's.
+func worthPostponing(target expr.Expr, keys []plan.SortKey) bool {
+	return expr.Calls(target, func(f *function.Func) bool { return f.OID >= types.FirstUser && f.Cost > 10 }) &&
+		!slices.ContainsFunc(keys, func(k plan.SortKey) bool { return expr.Equal(k.Expr, target) })
+}
+
 // sortFirst orders and cuts before the select list is computed, where that saves
 // calls that are dear or have effects, or where an index gives the order.
 func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, bool, error) {
@@ -151,7 +159,7 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 	keys = slices.DeleteFunc(keys, func(k plan.SortKey) bool { return same(node, k.Expr) })
 	dear := false
 	for _, t := range targets {
-		dear = dear || volatile(t.Expr) || expr.HasSubquery(t.Expr)
+		dear = dear || volatile(t.Expr) || expr.HasSubquery(t.Expr) || worthPostponing(t.Expr, keys)
 	}
 	ordered := s.ordered(node, keys, q)
 	if ordered == nil && !(dear && q.Limit != nil) {

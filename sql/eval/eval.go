@@ -658,7 +658,7 @@ func long(t *types.Type) bool { return t.Phys == types.Bytes || t.Phys == types.
 // compute runs the kernel. Where rows may take long it gets no more at once than take some
 // milliseconds, and the statement can be stopped in between.
 func (s *call) compute(sel []int32) error {
-	if !s.dear || len(sel) < 2 || s.env.Env == nil || s.env.Clock == nil {
+	if !s.dear || len(sel) < 2 || s.env.Env == nil || s.env.Clock == nil || remote(s.fn) {
 		return s.apply(sel)
 	}
 	const short, much = 1000, 10000 // µs
@@ -773,4 +773,11 @@ func firstRow(b *vector.Batch) int {
 		return int(b.Sel[0])
 	}
 	return 0
+}
+
+// remote reports whether a function is an extension's stable kernel whose cost is that of a network round trip. It gets whole
+// batches, so that rows can share a request, and has to watch for cancellation itself.
+func remote(f *function.Func) bool {
+	const roundTripCost = 100_000
+	return f.Cost >= roundTripCost && f.Library != "" && f.Volatility == function.Stable
 }
