@@ -2,6 +2,7 @@ package ext
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"time"
@@ -39,6 +40,8 @@ type Host interface {
 	ConnectClient(database string, role Name, application string) (ClientConn, error)
 	// Catalog returns the latest committed catalog of a database.
 	Catalog(database string) (catalog.Snapshot, error)
+	// Certificate returns the node's certificate for clients, or nil if TLS is off.
+	Certificate() *tls.Certificate
 	// HTTPClient returns the client for calls to other servers on behalf of a role, or an error if the role may make none. The client
 	// has the node's allow-list and timeout of this moment, so it should not be kept.
 	HTTPClient(role types.OID) (*http.Client, error)

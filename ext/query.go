@@ -98,3 +98,33 @@ func WithSession(ctx context.Context, h Host, login Login, fn func(Session) erro
 	defer conn.Close()
 	return conn.Do(ctx, fn)
 }
+
+// SystemIfInstalled is Session.System for a query on an extension's tables. It returns no rows in a database without them.
+func SystemIfInstalled(s Session, extension, sql string, args ...any) ([]Row, error) {
+	if installed, err := Installed(s, extension); !installed {
+		return nil, err
+	}
+	return s.System(sql, args...)
+}
+
+// CreateTable creates a permanent table as the current role, from a name that a user has written as in SQL. It also returns the
+// qualified name, since a temporary table may hide the bare one.
+func CreateTable(s Session, name, columns string) (r *desc.Relation, qualified string, err error) {
+	var schema any
+	if _, err := s.Run(Query{SQL: "SELECT current_schema", Each: func(r Row) error { schema = r[0]; return nil }}); err != nil {
+		return nil, "", err
+	}
+	rows, err := s.System(`SELECT string_agg(quote_ident(part), '.' ORDER BY n)
+		FROM parse_ident($1) parts, unnest(CASE cardinality(parts) WHEN 1 THEN $2 || parts ELSE parts END) WITH ORDINALITY p (part, n)`, name, schema)
+	if err != nil {
+		return nil, "", err
+	}
+	qualified = rows[0].Text(0)
+	if _, err := s.Run(Query{SQL: "CREATE TABLE " + qualified + " (" + columns + ")"}); err != nil {
+		return nil, "", err
+	}
+	if r, _, err = Relation(s, qualified); err == nil && r.Persistence != desc.Permanent {
+		err = pgerr.Newf(pgerr.InvalidTableDefinition, "%s cannot be temporary", r.Name)
+	}
+	return r, qualified, err
+}

@@ -55,10 +55,7 @@ func loadOptions(s ext.Session) (Options, error) {
 
 // systemIfInstalled returns no rows in a database that lacks the extension's tables.
 func systemIfInstalled(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return ext.SystemIfInstalled(s, extension, sql, args...)
 }
 
 func (c *Config) load(s ext.Session) (err error) {

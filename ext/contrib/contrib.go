@@ -105,6 +105,7 @@ import (
 	_ "datapunk/ext/unaccent"
 	_ "datapunk/ext/vault"
 	_ "datapunk/ext/vector"
+	_ "datapunk/ext/volume"
 	_ "datapunk/ext/wasm"
 	_ "datapunk/ext/workflow"
 )

@@ -30,10 +30,7 @@ func invalid(message string, args ...any) error {
 
 // query returns no rows in a database that has never had a topic.
 func query(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return ext.SystemIfInstalled(s, extension, sql, args...)
 }
 
 func open(s ext.Session, regclass string) (*topic, error) {
@@ -65,15 +62,11 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	if partitions < 1 || partitions > maxPartitions {
 		return nil, invalid("partitions must be between 1 and %d", maxPartitions)
 	}
-	name, err := createTable(s, args.Text(0))
+	r, name, err := createTable(s, args.Text(0))
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := ext.Relation(s, name)
-	if err == nil && r.Persistence != desc.Permanent {
-		err = invalid("a topic cannot be temporary")
-	}
-	if err = cmp.Or(err, s.Install(extension)); err != nil {
+	if err := s.Install(extension); err != nil {
 		return nil, err
 	}
 	if _, err = s.System(`WITH t AS (INSERT INTO datapunk_topic.topics VALUES ($1::oid, '7 days', 1e7))
@@ -84,29 +77,15 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	return alter(s, ext.Row{name, args[1], args[2]})
 }
 
-// createTable returns the table's name with its schema, since a temporary table may hide the bare one.
-func createTable(s ext.Session, given string) (name string, err error) {
-	var schema any
-	if _, err := s.Run(ext.Query{SQL: "SELECT current_schema", Each: func(r ext.Row) error { schema = r[0]; return nil }}); err != nil {
-		return "", err
-	}
-	rows, err := s.System(`SELECT string_agg(quote_ident(part), '.' ORDER BY n)
-		FROM parse_ident($1) parts, unnest(CASE cardinality(parts) WHEN 1 THEN $2 || parts ELSE parts END) WITH ORDINALITY p (part, n)`, given, schema)
-	if err != nil {
-		return "", err
-	}
-	name = rows[0].Text(0)
-	for _, sql := range []string{
-		"CREATE TABLE " + name + ` (message jsonb NOT NULL, key text, published timestamptz NOT NULL DEFAULT clock_timestamp(),
-			partition int, msg_offset bigint, id bigint PRIMARY KEY GENERATED ALWAYS AS IDENTITY)`,
-		"CREATE INDEX ON " + name + " (" + pendingOrder + ") WHERE msg_offset IS NULL",
-		"CREATE INDEX ON " + name + " (partition, msg_offset) WHERE msg_offset IS NOT NULL",
-	} {
-		if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
-			return "", err
+func createTable(s ext.Session, given string) (*desc.Relation, string, error) {
+	r, name, err := ext.CreateTable(s, given, `message jsonb NOT NULL, key text, published timestamptz NOT NULL DEFAULT clock_timestamp(),
+		partition int, msg_offset bigint, id bigint PRIMARY KEY GENERATED ALWAYS AS IDENTITY`)
+	for _, index := range []string{"(" + pendingOrder + ") WHERE msg_offset IS NULL", "(partition, msg_offset) WHERE msg_offset IS NOT NULL"} {
+		if err == nil {
+			_, err = s.Run(ext.Query{SQL: "CREATE INDEX ON " + name + " " + index})
 		}
 	}
-	return name, nil
+	return r, name, err
 }
 
 func alter(s ext.Session, args ext.Row) (any, error) {

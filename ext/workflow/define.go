@@ -22,10 +22,7 @@ func invalid(message string, args ...any) error {
 
 // query returns no rows in a database that has never had a workflow.
 func query(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return ext.SystemIfInstalled(s, extension, sql, args...)
 }
 
 func exec(s ext.Session, sql string, args ...any) error {

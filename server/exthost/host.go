@@ -3,6 +3,7 @@ package exthost
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"sync"
@@ -30,7 +31,8 @@ type Options struct {
 	Logf    func(format string, args ...any)
 	Open    func(ext.Login) (Session, error)
 
-	OpenClient func(database string, role ext.Name, application string) (Session, error)
+	Certificate func() *tls.Certificate
+	OpenClient  func(database string, role ext.Name, application string) (Session, error)
 }
 
 // Host implements ext.Host.
@@ -70,6 +72,9 @@ func (h *Host) Catalog(database string) (catalog.Snapshot, error) {
 	}
 	return h.options.Catalog(db.OID)
 }
+
+// Certificate implements ext.Host.
+func (h *Host) Certificate() *tls.Certificate { return h.options.Certificate() }
 
 // Setting implements ext.Host.
 func (h *Host) Setting(name string) string { return h.options.Setting(name) }
