@@ -25,7 +25,7 @@ const importance = `SELECT key AS feature, value AS share FROM jsonb_each(${metr
 const roc = `SELECT (p -> 0)::float8 AS x, max((p -> 1)::float8) AS y FROM jsonb_array_elements(${metric("roc_curve")}) p GROUP BY 1 ORDER BY 1`;
 const loss = `SELECT x, y FROM jsonb_array_elements(${metric("learning_curve")}) WITH ORDINALITY p (y, x)`;
 const accuracy = `SELECT extract(epoch FROM period) * 1000 AS x, sum(coalesce(accuracy, r2) * labelled) / sum(labelled) AS y
-  FROM pgml.accuracy(${project}, $2, $2 / 30) WHERE coalesce(accuracy, r2) IS NOT NULL GROUP BY 1 ORDER BY 1`;
+  FROM pgml.accuracy(${project}, $2::interval, $2::interval / 30) WHERE coalesce(accuracy, r2) IS NOT NULL GROUP BY 1 ORDER BY 1`;
 
 interface CurveProps {
   title: string;
