@@ -16,7 +16,7 @@ import (
 	"datapunk/sql/function"
 )
 
-//go:embed *.control *.sql
+//go:embed *.control pgml--*.sql
 var scripts embed.FS
 
 // parts are in the order of their scripts.
@@ -27,6 +27,7 @@ var parts = []registry.Part{
 	predict.SQL,
 	monitor.SQL,
 	importer.SQL,
+	unsupported,
 }
 
 func init() {

@@ -27,3 +27,12 @@ func TestDeployments(t *testing.T) {
 	app.Fails("SELECT pgml.drop_project('p')", "42501")
 	n.Want("SELECT pgml.drop_project('p'); SELECT count(*) FROM pgml.deployments", "0")
 }
+
+func TestUnsupported(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION pgml")
+	n.Fails("SELECT * FROM pgml.load_dataset('digits')", "pgml.load_dataset is not supported")
+	for _, call := range []string{"train_joint('p', y_column_name => ARRAY['a', 'b'])", "tune('p')", "generate('p', 'x')", "norm_l2(ARRAY[1])"} {
+		n.Fails("SELECT pgml."+call, "0A000")
+	}
+}

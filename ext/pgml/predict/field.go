@@ -35,7 +35,7 @@ func (d *decoder) load(f field) *vector.Vector {
 	return &d.scratch
 }
 
-// text returns what a cast to text would.
+// text returns what a cast to text would, after trim_scale for a numeric.
 func (d *decoder) text(f field) string {
 	if f.t.OID == types.OIDBool {
 		return strconv.FormatBool(f.datum[0] != 0)
@@ -47,6 +47,9 @@ func (d *decoder) text(f field) string {
 	d.session.Lock()
 	defer d.session.Unlock()
 	text := string(format.AppendText(nil, d.env.Format, d.load(f), 0))
+	if f.t.OID == types.OIDNumeric && strings.Contains(text, ".") {
+		return strings.TrimSuffix(strings.TrimRight(text, "0"), ".")
+	}
 	if f.t.OID == types.OIDBPChar {
 		return strings.TrimRight(text, " ")
 	}

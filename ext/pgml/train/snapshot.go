@@ -71,6 +71,9 @@ func copyRelation(s ext.Session, source, table string) error {
 		}
 		_, err = s.Run(ext.Query{SQL: "CREATE TABLE " + table + " (" + rows[0].Text(0) + ")"})
 		if err == nil {
+			err = revokeDefaultGrants(s, table)
+		}
+		if err == nil {
 			_, err = s.Run(ext.Query{SQL: "ALTER TABLE " + table + " OWNER TO " + owner})
 		}
 		return err
@@ -78,6 +81,16 @@ func copyRelation(s ext.Session, source, table string) error {
 		return err
 	}
 	_, err := s.Run(ext.Query{SQL: "INSERT INTO " + table + " SELECT * FROM " + source})
+	return err
+}
+
+// revokeDefaultGrants undoes the superuser's default privileges on a new table, which has none of its source's policies and masks.
+func revokeDefaultGrants(s ext.Session, table string) error {
+	rows, err := s.System(`SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT grantee::regrole::text, ', '))
+		FROM pg_class, aclexplode(relacl) WHERE oid = $1::regclass AND grantee NOT IN (0, relowner)`, table)
+	if err == nil {
+		_, err = s.Run(ext.Query{SQL: "REVOKE ALL ON " + table + " FROM " + rows[0].Text(0)})
+	}
 	return err
 }
 
@@ -115,7 +128,7 @@ func (r *request) planColumns(fields []types.Field) (columns []dataset.Column, e
 		kind, ok := kindOf(f.Type, rules[f.Name].Encode.Name)
 		if !ok {
 			return nil, nil, pgerr.Newf(pgerr.DatatypeMismatch, "column %q of type %s cannot be a feature", f.Name, f.Type.Name).
-				WithHint("Convert or omit it in a view, or give it an encoding in preprocess.")
+				WithHint("Convert it to a number or text, or omit it, in a view.")
 		}
 		columns, expressions = append(columns, dataset.Column{Name: f.Name, Kind: kind, Rule: rules[f.Name]}), append(expressions, expression(f, kind))
 		delete(rules, f.Name)
@@ -143,12 +156,15 @@ func isNumber(t *types.Type) bool {
 	return slices.Contains([]types.OID{types.OIDBool, types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDFloat4, types.OIDFloat8, types.OIDNumeric}, t.Undomained().OID)
 }
 
+// kindOf refuses categories such as dates, whose text could differ when the model predicts.
 func kindOf(t *types.Type, encoding string) (kind model.Kind, ok bool) {
 	switch t = t.Undomained(); {
 	case encoding == "tfidf":
 		return model.Text, true
-	case encoding == "target" || encoding == "one_hot" || encoding == "ordinal" || t.Category == 'S' || t.Category == 'E':
+	case t.Category == 'S' || t.Category == 'E':
 		return model.Category, true
+	case encoding == "target" || encoding == "one_hot" || encoding == "ordinal":
+		return model.Category, isNumber(t) || t.OID == types.OIDUUID
 	case t.Category == 'A' && t.Elem != nil && isNumber(t.Elem) || t.Name == "vector" || t.Name == "halfvec":
 		return model.Array, true
 	}
@@ -159,6 +175,8 @@ func kindOf(t *types.Type, encoding string) (kind model.Kind, ok bool) {
 func expression(f types.Field, kind model.Kind) string {
 	casts := []string{"text"}
 	switch t := f.Type.Undomained(); {
+	case kind == model.Category && t.OID == types.OIDNumeric: // 1.0 equals 1
+		return "pg_catalog.trim_scale(" + ext.QuoteName(f.Name) + ")::pg_catalog.text"
 	case kind == model.Number && t.OID == types.OIDBool:
 		casts = []string{"int4", "float8"}
 	case kind == model.Number:

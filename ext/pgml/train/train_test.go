@@ -65,12 +65,22 @@ func TestPrivileges(t *testing.T) {
 	app.Fails(train, "42501")
 	n.Run(`CREATE TYPE mood AS ENUM ('calm'); ALTER TABLE "T" ADD mood mood DEFAULT 'calm';
 		GRANT SELECT ON "T" TO app; ALTER TABLE "T" ENABLE ROW LEVEL SECURITY; CREATE POLICY half ON "T" USING (even)`)
+	n.Run("CREATE ROLE reader LOGIN; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reader, PUBLIC")
 	app.Want(train+"SELECT count(*) FROM pgml.snapshot_1", "500")
+	n.As("reader").Fails("TABLE pgml.snapshot_1", "42501")
 	n.Run(`SELECT pgml.train('secret', 'regression', '"T"', 'y'); DROP TABLE "T" CASCADE`)
 	app.Want("SELECT pgml.train('r'); SELECT analysis -> 'samples', materialized"+latest, "500|t")
 	app.Fails("SELECT pgml.train('secret')", "42501")
 	app.Fails("SELECT pgml.feature_importance('secret')", "42501")
 	app.Fails("BEGIN READ ONLY; SELECT pgml.train('r')", "25006")
+}
+
+func TestCategories(t *testing.T) {
+	n := start(t)
+	const train = `SELECT pgml.train('c', 'classification', 'v', 'y', preprocess => '{"c": {"encode": "one_hot"}}');`
+	n.Fails(`CREATE VIEW v AS SELECT current_date + x AS c, y FROM "T";`+train, "cannot be a feature")
+	n.Run(`CREATE VIEW v AS SELECT x % 3 * 10.0 AS c, round(x % 3, even::int) AS y FROM "T";` + train)
+	n.Want("SELECT pgml.classes('c'), pgml.predict('c', 0.00), pgml.predict('c', 10), pgml.predict('c', 20.000)", "{0,1,2}|0|1|2")
 }
 
 func TestErrors(t *testing.T) {
