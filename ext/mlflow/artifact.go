@@ -41,10 +41,25 @@ func (r *request) lockPath() error {
 	return experiments.lockActive(r, "KEY SHARE")
 }
 
+// checkFilePath refuses a path that would make a name both a file and a directory, of which clients would download only one.
+func (r *request) checkFilePath() error {
+	rows, err := r.session.System("SELECT path FROM mlflow.artifacts WHERE "+below+" LIMIT 1", r.Path)
+	for parent := path.Dir(r.Path); parent != "." && len(rows) == 0 && err == nil; parent = path.Dir(parent) {
+		rows, err = r.session.System("SELECT path FROM mlflow.artifacts WHERE path = $1", parent)
+	}
+	if len(rows) > 0 {
+		return invalid("the artifact path %q conflicts with the file %q", r.Path, rows[0].Text(0))
+	}
+	return err
+}
+
 // writeArtifact replaces a file or appends to it. The file's row in mlflow.artifacts serializes writers.
 func writeArtifact(s ext.Session, args ext.Row) (any, error) {
 	r, data, appending := &request{session: s, Path: args.Text(0)}, args[1].([]byte), args.Bool(2)
 	if err := r.lockPath(); err != nil {
+		return nil, err
+	}
+	if err := r.checkFilePath(); err != nil {
 		return nil, err
 	}
 	rows, err := s.System(`INSERT INTO mlflow.artifacts AS a VALUES ($1, $2, $3)

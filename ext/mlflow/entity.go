@@ -110,11 +110,13 @@ func (e *entity) setLifecycle(stage string) handler {
 	}
 }
 
-func (e *entity) rename(r *request) error {
-	if err := checkName("new_name", r.NewName); err != nil {
-		return err
+func (e *entity) rename(check func(*request, string) error) func(*request) error {
+	return func(r *request) error {
+		if err := check(r, r.NewName); err != nil {
+			return err
+		}
+		return e.update(r, "name = ?", r.NewName)
 	}
-	return e.update(r, "name = ?", r.NewName)
 }
 
 func (e *entity) describe(r *request) error { return e.update(r, "description = ?", r.Description) }
@@ -131,6 +133,13 @@ func (e *entity) setTags(r *request) error {
 
 // logParams is for entities with a key of one column.
 func (e *entity) logParams(r *request) error {
+	values := map[string]scalar{}
+	for _, p := range r.Params {
+		if earlier, repeated := values[p.Key]; repeated && earlier != p.Value {
+			return invalid("parameter %.200q has two values", p.Key)
+		}
+		values[p.Key] = p.Value
+	}
 	params, err := r.properties(r.Params)
 	if err != nil || params == "{}" {
 		return err

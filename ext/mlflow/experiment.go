@@ -3,6 +3,7 @@ package mlflow
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"datapunk/ext"
 )
@@ -23,9 +24,17 @@ var experiments = &entity{
 const insertExperiment = `INSERT INTO mlflow.experiments (experiment_id, name, artifact_location, tags, owner)
 	SELECT id, $1, coalesce(nullif($2, ''), 'mlflow-artifacts:/' || id), $3::jsonb, $4::oid FROM nextval('mlflow.experiments_experiment_id_seq') id `
 
+// checkExperimentName keeps a role from taking the default experiment of another, and with it that role's runs.
+func (r *request) checkExperimentName(name string) error {
+	if strings.HasPrefix(name, "Default (") && name != r.defaultExperiment() {
+		return invalid("the name %.200q is reserved for a role's default experiment", name)
+	}
+	return checkName("name", name)
+}
+
 func createExperiment(r *request) (object, error) {
 	tags, err := r.properties(r.Tags)
-	if err = cmp.Or(err, checkName("name", r.Name)); err != nil {
+	if err = cmp.Or(err, r.checkExperimentName(r.Name)); err != nil {
 		return nil, err
 	}
 	role := r.session.User().OID
@@ -62,11 +71,9 @@ func (r *request) admit(e *entity) error {
 	return r.checkLimit(maxObjects, "SELECT count(*) + 1 FROM "+e.table+" WHERE experiment_id = $1", int64(r.ExperimentID))
 }
 
-func getExperiment(r *request) (object, error) {
-	if err := r.resolveDefault(); err != nil {
-		return nil, err
-	}
-	return experiments.get(r)
+// orDefault lets a handler take experiment 0.
+func orDefault(handle handler) handler {
+	return then(func(r *request) (object, error) { return nil, r.resolveDefault() }, handle)
 }
 
 func getExperimentByName(r *request) (object, error) {
@@ -80,9 +87,15 @@ func searchExperiments(r *request) (object, error) {
 }
 
 func setExperimentLifecycle(stage string) handler {
-	return then(experiments.setLifecycle(stage), func(r *request) (object, error) {
+	return func(r *request) (object, error) {
+		if current, err := experiments.lock(r, "UPDATE"); err != nil || current == stage {
+			return nil, err
+		}
+		if err := experiments.update(r, "lifecycle_stage = ?", stage); err != nil {
+			return nil, err
+		}
 		return nil, r.write("UPDATE mlflow.runs SET lifecycle_stage = $2 WHERE experiment_id = $1", int64(r.ExperimentID), stage)
-	})
+	}
 }
 
 // collectGarbage removes the deleted objects of the current role for good, with their metrics and artifacts.

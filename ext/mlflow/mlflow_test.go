@@ -117,3 +117,21 @@ func FuzzFilter(f *testing.F) {
 		}
 	})
 }
+
+func TestConflicts(t *testing.T) {
+	n, owner, _, run := start(t)
+	ids := `{"experiment_id": "1", "run_id": "` + run + `"`
+	owner.want("POST /experiments/create", `{"name": "Default (two)"}`, "reserved")
+	owner.want("POST /experiments/update", ids+`, "new_name": "Default (two)"}`, "reserved")
+	owner.want("POST /experiments/set-experiment-tag", `{"experiment_id": "0", "key": "k"}`, ok)
+	owner.want("POST /registered-models/create", `{"name": "m/1"}`, "cannot contain")
+	owner.want("POST /runs/log-batch", ids+`, "params": [{"key": "p", "value": "1"}, {"key": "p", "value": "2"}]}`, "two values")
+	owner.want("PUT -artifacts/artifacts/1/a/b", "x", ok)
+	owner.want("PUT -artifacts/artifacts/1/a", "x", "conflicts")
+	owner.want("PUT -artifacts/artifacts/1/a/b/c/d", "x", "conflicts")
+	owner.want("POST /runs/delete", ids+"}", ok)
+	owner.want("POST /experiments/restore", ids+"}", ok)
+	n.Want("SELECT lifecycle_stage FROM mlflow.runs", deleted)
+	owner.want("POST /experiments/delete", ids+"}", ok)
+	owner.want("POST /runs/restore", ids+"}", "experiment is deleted")
+}

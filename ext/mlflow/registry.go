@@ -33,9 +33,17 @@ var versions = &entity{
 	order:      "last_updated_timestamp DESC, name, version DESC",
 }
 
+// checkModelName refuses a name such as m/1, whose URI would be that of another model's version.
+func (*request) checkModelName(name string) error {
+	if strings.Contains(name, "/") {
+		return invalid("the name of a model cannot contain /")
+	}
+	return checkName("name", name)
+}
+
 func createRegisteredModel(r *request) (object, error) {
 	tags, err := r.properties(r.Tags)
-	if err = cmp.Or(err, checkName("name", r.Name)); err != nil {
+	if err = cmp.Or(err, r.checkModelName(r.Name)); err != nil {
 		return nil, err
 	}
 	role := r.session.User().OID

@@ -72,6 +72,19 @@ func updateRun(r *request) error {
 	return runs.update(r, "status = coalesce(nullif(?, ''), status), end_time = coalesce(nullif(?, 0), end_time)", r.Status, int64(r.EndTime))
 }
 
+// restoreRun needs an active experiment, since mlflow.gc removes all runs of a deleted one.
+func restoreRun(r *request) (object, error) {
+	row, err := runs.find(r, "experiment_id")
+	if err != nil {
+		return nil, err
+	}
+	r.ExperimentID = integer(row.Int(0))
+	if err := experiments.lockActive(r, "KEY SHARE"); err != nil {
+		return nil, err
+	}
+	return runs.setLifecycle(active)(r)
+}
+
 func getRunInfo(r *request) (object, error) {
 	row, err := runs.find(r, "jsonb_strip_nulls("+runInfo+")")
 	if err != nil {
