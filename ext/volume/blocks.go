@@ -19,7 +19,7 @@ var zeroBlock [blockSize]byte
 // read keeps V1: later versions overwrite earlier ones.
 func (v *volume) read(p []byte, offset int64) error {
 	clear(p)
-	_, err := v.s.Run(ext.Query{Unforced: true, Args: []any{offset / blockSize, (offset + int64(len(p)) - 1) / blockSize, v.generation},
+	return v.run(ext.Query{Args: []any{offset / blockSize, (offset + int64(len(p)) - 1) / blockSize, v.generation},
 		SQL: fmt.Sprintf("SELECT block::int8, data::bytea FROM %s WHERE block BETWEEN $1 AND $2 AND generation <= $3 ORDER BY block, generation", v.table),
 		Each: func(r ext.Row) error {
 			data, present := r[1].([]byte)
@@ -32,7 +32,6 @@ func (v *volume) read(p []byte, offset int64) error {
 			copy(p[max(at, 0):], data[max(-at, 0):])
 			return nil
 		}})
-	return err
 }
 
 func (v *volume) write(p []byte, offset int64) error {
@@ -61,9 +60,8 @@ func (v *volume) write(p []byte, offset int64) error {
 				out[1].SetBytes(i, p[stored[k]*blockSize:][:blockSize])
 			})
 		}}
-	_, err := v.s.Run(ext.Query{Unforced: true, Input: blocks, Args: []any{v.generation},
+	return v.run(ext.Query{Input: blocks, Args: []any{v.generation},
 		SQL: "INSERT INTO " + v.table + " SELECT block, $1, data FROM blocks ON CONFLICT (block, generation) DO UPDATE SET data = excluded.data"})
-	return err
 }
 
 // discard zeroes the blocks from first up to end. It removes the versions that no snapshot has, and hides the others.

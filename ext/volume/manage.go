@@ -16,7 +16,7 @@ import (
 // volume is a volume or one of its snapshots within a transaction.
 type volume struct {
 	s                ext.Session
-	oid              types.OID
+	oid, owner       types.OID
 	table            string // qualified and quoted
 	size, generation int64
 }
@@ -31,14 +31,22 @@ func open(s ext.Session, r *desc.Relation, table string, lock bool) (*volume, er
 	if len(rows) == 0 {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.WrongObjectType, "%q is not a volume", r.Name))
 	}
-	return &volume{s, r.OID, table, rows[0].Int(0), rows[0].Int(1)}, nil
+	return &volume{s, r.OID, r.Owner, table, rows[0].Int(0), rows[0].Int(1)}, nil
 }
 
-// exec runs a statement as the current role, with the table in place of %[1]s. Hidden rows would read as zeros, so it is never forced
-// under row policies.
+// run runs a statement as the table's owner, who chooses its triggers. Hidden rows would read as zeros, so it is never forced under
+// row policies.
+func (v *volume) run(q ext.Query) error {
+	q.Unforced = true
+	return v.s.As(v.owner, func() error {
+		_, err := v.s.Run(q)
+		return err
+	})
+}
+
+// exec is run with the table in place of %[1]s.
 func (v *volume) exec(template string, args ...any) error {
-	_, err := v.s.Run(ext.Query{SQL: fmt.Sprintf(template, v.table), Args: args, Unforced: true})
-	return err
+	return v.run(ext.Query{SQL: fmt.Sprintf(template, v.table), Args: args})
 }
 
 // openOwn refuses a masked role, which would store masked blocks.
@@ -47,7 +55,7 @@ func openOwn(s ext.Session, regclass string, lock bool) (*volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !privilege.Inherits(snapshot, s.User().OID, r.Owner) || privilege.Masked(snapshot, s.User().OID) {
+	if !privilege.Inherits(snapshot, s.User().OID, r.Owner) || privilege.Masked(snapshot, s.User().OID) || privilege.Masked(snapshot, r.Owner) {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be an unmasked owner of volume %s", r.Name)
 	}
 	return open(s, r, ext.QualifiedName(snapshot, r), lock)
@@ -80,7 +88,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return grow(&volume{s: s, oid: r.OID, table: table, size: 512}, args)
+	return grow(&volume{s: s, oid: r.OID, owner: r.Owner, table: table, size: 512}, args)
 }
 
 // forgetDropped removes the rows of dropped tables. It asks the latest catalog too, which has the tables of concurrent transactions.

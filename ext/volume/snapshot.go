@@ -12,7 +12,7 @@ func (v *volume) snapshot(name any) (*volume, error) {
 	if len(rows) == 0 {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.UndefinedObject, "snapshot %q does not exist", name))
 	}
-	return &volume{v.s, v.oid, v.table, rows[0].Int(0), rows[0].Int(1)}, nil
+	return &volume{v.s, v.oid, v.owner, v.table, rows[0].Int(0), rows[0].Int(1)}, nil
 }
 
 func takeSnapshot(v *volume, args ext.Row) (any, error) {

@@ -90,3 +90,15 @@ func TestRevocation(t *testing.T) {
 	n.Want("SELECT count(*) FROM v", "0")
 	app.Fails("SELECT datapunk.export_volume('v')", "42501")
 }
+
+func TestTriggersRunAsOwner(t *testing.T) {
+	n, app, open := start(t, blockSize)
+	app.Run(`CREATE TABLE who (name text); SELECT datapunk.snapshot_volume('v', 's');
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.who VALUES (current_user); RETURN NULL; END';
+		CREATE TRIGGER note AFTER INSERT OR DELETE ON v EXECUTE FUNCTION note()`)
+	d, err := open(n.Run("SELECT datapunk.export_volume('v')"))
+	nodetest.Must(t, err)
+	defer d.Close()
+	nodetest.Must(t, d.Write([]byte{1}, 0))
+	n.Want("SELECT datapunk.restore_volume('v', 's'); SELECT DISTINCT name FROM who", "app")
+}

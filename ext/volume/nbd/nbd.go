@@ -3,6 +3,7 @@
 package nbd
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/binary"
 	"fmt"
@@ -58,6 +59,7 @@ type conn struct {
 	net.Conn
 	secure, noZeroes bool
 	device           Device
+	refusal          error // the last one of Open
 	buffer           []byte
 }
 
@@ -65,11 +67,14 @@ type conn struct {
 func (s *Server) Serve(raw net.Conn) error {
 	c := &conn{Server: s, Conn: raw}
 	err := c.negotiate()
+	if c.secure {
+		defer c.Conn.Close() // the protocol requires a TLS shutdown
+	}
 	if c.device != nil {
 		defer c.device.Close()
 	}
 	if err != nil {
-		return err
+		return cmp.Or(c.refusal, err)
 	}
 	return c.transmit()
 }

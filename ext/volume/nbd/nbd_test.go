@@ -52,6 +52,13 @@ func TestConversation(t *testing.T) {
 	}
 }
 
+func TestRefusalKeepsNegotiating(t *testing.T) {
+	got, _ := play(encode(uint32(3), optionMagic, optGo, uint32(7), uint32(1), []byte("x\x00\x00"), optionMagic, optAbort, uint32(0)), false)
+	if !bytes.HasSuffix(got, encode(repUnknown, uint32(7), []byte("unknown"), optionReplyMagic, optAbort, repAck, uint32(0))) {
+		t.Errorf("got %x", got)
+	}
+}
+
 func FuzzServe(f *testing.F) {
 	f.Add(conversation)
 	f.Add(encode(uint32(1), optionMagic, optExportName, uint32(1), []byte("v")))

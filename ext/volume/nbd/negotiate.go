@@ -16,13 +16,14 @@ const (
 	fixedNewstyle, noZeroes = 1, 2
 	maxOptionBytes          = 8 << 10
 
-	optExportName, optAbort, optStartTLS, optInfo, optGo uint32 = 1, 2, 5, 6, 7
+	optExportName, optAbort, optList, optStartTLS, optInfo, optGo uint32 = 1, 2, 3, 5, 6, 7
 
 	repAck, repInfo uint32 = 1, 3
 	repUnsupported  uint32 = 1<<31 + 1
 	repPolicy       uint32 = 1<<31 + 2
 	repInvalid      uint32 = 1<<31 + 3
 	repTLSRequired  uint32 = 1<<31 + 5
+	repUnknown      uint32 = 1<<31 + 6
 
 	infoExport, infoBlockSize uint16 = 0, 3
 
@@ -78,6 +79,8 @@ func (c *conn) answerOption(option uint32, data []byte) error {
 		return c.replyOption(option, repTLSRequired, []byte("clients on other machines need TLS"))
 	case option == optExportName:
 		return c.openByName(string(data))
+	case option == optList:
+		return c.replyOption(option, repPolicy, []byte("export names are secret"))
 	case option == optInfo || option == optGo:
 		return c.describe(option, data)
 	}
@@ -100,14 +103,15 @@ func (c *conn) openByName(name string) (err error) {
 	return c.send(sizeAndFlags(c.device), [124]byte{})
 }
 
-// describe ends the connection after a refusal, so that each guess costs a new one.
+// describe answers NBD_OPT_INFO and NBD_OPT_GO. After a refusal it is the client that disconnects.
 func (c *conn) describe(option uint32, data []byte) error {
 	if len(data) < 6 || binary.BigEndian.Uint32(data) > uint32(len(data)-6) {
 		return c.replyOption(option, repInvalid, nil)
 	}
 	d, err := c.Open(string(data[4:][:binary.BigEndian.Uint32(data)]))
 	if err != nil {
-		return cmp.Or(err, c.replyOption(option, repPolicy, []byte(err.Error())))
+		c.refusal = err
+		return c.replyOption(option, repUnknown, []byte(err.Error()))
 	}
 	if option == optGo {
 		c.device = d

@@ -52,6 +52,8 @@ func (c *conn) check(r request) error {
 		return ErrNoSpace
 	case outside, r.Flags&^(flagFUA|flagNoHole) != 0, !changes && r.Command != cmdRead && r.Command != cmdFlush:
 		return ErrInvalid
+	case r.Flags&flagNoHole != 0 && r.Command != cmdWriteZeroes:
+		return ErrInvalid
 	}
 	return nil
 }
