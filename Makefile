@@ -248,6 +248,10 @@ failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (1
 incremental: quick ## SEEDS (200) worlds of random incremental views under concurrent changes; then with kills, failovers and restored dumps
 	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/incremental -count=1 -timeout 0 -seeds $(or $(SEEDS),200)
 
+.PHONY: containers
+containers: quick ## the container entrypoint as local processes: bootstrap, lost volumes, the scaling signal
+	@test/containers.sh
+
 .PHONY: volumes
 volumes: quick ## nbdcopy and qemu-img, which it installs, round-trip an image through three nodes
 	@test/volumes.sh

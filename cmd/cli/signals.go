@@ -29,12 +29,12 @@ func catchSignals() nodeSignals {
 const startGrace = 5 * time.Second
 
 // startNode starts a node. If it is told to stop meanwhile, it stops the node and returns nil.
-func (s nodeSignals) startNode(ctx context.Context, options config.Options) (*node.Node, error) {
+func (s nodeSignals) startNode(ctx context.Context, options config.Options, activation node.Activation) (*node.Node, error) {
 	var n *node.Node
 	started := make(chan error, 1)
 	go func() {
 		var err error
-		n, err = node.Start(ctx, options)
+		n, err = node.StartActivated(ctx, options, activation)
 		started <- err
 	}()
 	select {

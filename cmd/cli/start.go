@@ -36,7 +36,10 @@ func stop(n *node.Node) error {
 }
 
 // given are the flags of start that are no option of the node.
-type given struct{ passwordFile, profiles string }
+type given struct {
+	passwordFile, profiles string
+	idleExit               time.Duration
+}
 
 // startFlags are the flags of start. docs/guide/configuration.md lists them.
 func startFlags(o *config.Options, g *given) *flag.FlagSet {
@@ -51,6 +54,7 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags.StringVar(&o.Join, "join", "", "HOST or HOST:PORT of a node whose cluster a new directory joins, or several with commas")
 	flags.StringVar(&o.Token, "token", "", "what datapunk token has printed (or DATAPUNK_TOKEN)")
 	flags.BoolVar(&o.NoCreate, "no-create", false, "fail instead of creating a new database if the directory has none")
+	flags.DurationVar(&g.idleExit, "idle-exit", 0, "exit after this long without clients or other work, such as 5m; for socket activation")
 	keyFlags(flags, &o.Encryption)
 	flags.Func("c", "name=value: a setting, for all sessions; may be repeated", o.Set)
 	flags.Func("memory", "how much the node may use of the machine's memory, as 2GB (half of it)", func(text string) error { return o.Set("datapunk.memory=" + text) })
@@ -76,6 +80,14 @@ func start(args []string) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("start takes no argument %q", flags.Arg(0))
 	}
+	if given.idleExit < 0 || given.idleExit > 0 && given.idleExit < minIdleExit {
+		return fmt.Errorf("--idle-exit must be at least %v", minIdleExit)
+	}
+	sockets, err := inheritedSockets()
+	if err != nil {
+		return err
+	}
+	activation := node.Activation{Sockets: sockets, IdleExit: given.idleExit}
 	said := map[string]bool{}
 	flags.Visit(func(f *flag.Flag) { said[f.Name] = true })
 	if err := options.Complete(said); err != nil {
@@ -100,7 +112,7 @@ func start(args []string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go hugePages(ctx)
-	n, err := signals.startNode(ctx, options)
+	n, err := signals.startNode(ctx, options, activation)
 	if n == nil {
 		return node.WithRemedy(err, options.Data)
 	}
@@ -110,19 +122,27 @@ func start(args []string) error {
 		fmt.Fprintln(os.Stderr, "datapunk: --token does nothing without --join: this node runs alone. Only an empty directory can join a cluster.")
 	}
 	where := options.Listen
-	if options.Local {
+	if sockets != nil {
+		where = "inherited sockets"
+	} else if options.Local {
 		where = "Unix sockets only"
 	}
 	fmt.Fprintf(os.Stderr, "datapunk: ready on %s (%s)\n", where, n.Trust())
 	announceConsole(n)
 	tell("READY=1")
+	idle := newIdleWatch(given.idleExit)
 	for {
 		select {
+		case <-idle.ticks:
+			if idle.expired(ctx, n) {
+				tell("STOPPING=1")
+				return stop(n)
+			}
 		case err := <-n.Failed():
 			if errors.Is(err, member.ErrLogDamaged) { // a start repairs it
 				fmt.Fprintln(os.Stderr, "datapunk: restarting:", err)
 				if err = stop(n); err == nil {
-					n, err = signals.startNode(ctx, options)
+					n, err = signals.startNode(ctx, options, activation)
 				}
 			}
 			if n == nil || err != nil {

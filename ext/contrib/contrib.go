@@ -87,6 +87,7 @@ import (
 	_ "datapunk/ext/rest"
 	_ "datapunk/ext/retained"
 	_ "datapunk/ext/s3_fdw"
+	_ "datapunk/ext/scaling"
 	_ "datapunk/ext/schema"
 	_ "datapunk/ext/schema_registry"
 	_ "datapunk/ext/scim"

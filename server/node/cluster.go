@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -87,7 +88,11 @@ func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
 		delete(s.mu.shares, w)
 		s.mu.gone.Broadcast()
 	}()
-	s.engine.DistSQL.Serve(ctx, order, w)
+	if window, ok := bytes.CutPrefix(order, []byte(loadOrder)); !ok {
+		s.engine.DistSQL.Serve(ctx, order, w)
+	} else if s.answerLoad(ctx, string(window), w) != nil {
+		_ = w.Close() // the leader reports the missing answer
+	}
 }
 
 // Shared is how many shares of queries other nodes have done for this one.
@@ -191,6 +196,9 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	}
 	if m := s.Member(); m != nil {
 		return m, nil
+	}
+	if s.activation.IdleExit > 0 {
+		return nil, errIdleMember()
 	}
 	o, err := s.memberOptions()
 	if err != nil {

@@ -14,8 +14,11 @@ import (
 	"datapunk/server/config"
 )
 
-// listen opens the addresses and sockets, and serves whoever connects.
+// listen opens the addresses and sockets, unless they are inherited.
 func (n *Node) listen(o config.Options, addresses []string) error {
+	if len(n.activation.Sockets) > 0 {
+		return n.listenHTTP()
+	}
 	for i, a := range addresses {
 		l, err := net.Listen("tcp", a)
 		switch {
@@ -34,11 +37,7 @@ func (n *Node) listen(o config.Options, addresses []string) error {
 			return err
 		}
 	}
-	if err := n.listenHTTP(); err != nil {
-		return err
-	}
-	n.accept()
-	return nil
+	return n.listenHTTP()
 }
 
 // listenAt opens a unix socket, in the place of one that nobody serves any more.
@@ -60,7 +59,7 @@ func (n *Node) listenAt(path string, mode os.FileMode) error {
 func (n *Node) accept() {
 	for _, l := range n.listeners {
 		n.wait.Add(1)
-		go n.acceptAt(l)
+		n.accepting.Go(func() { n.acceptAt(l) })
 	}
 	if n.httpListener != nil {
 		n.wait.Add(1)
@@ -76,7 +75,7 @@ func (n *Node) acceptAt(l net.Listener) {
 	told := false
 	for {
 		c, err := l.Accept()
-		if errors.Is(err, net.ErrClosed) {
+		if errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) { // see Quiesce
 			return
 		}
 		if err != nil { // out of descriptors or memory, or the client has gone: others may have better luck
@@ -124,6 +123,7 @@ func (n *Node) untrack(c net.Conn) {
 	n.conns.Lock()
 	defer n.conns.Unlock()
 	delete(n.conns.of, c)
+	n.conns.ended = time.Now()
 }
 
 func (n *Node) closeListeners() {

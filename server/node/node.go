@@ -79,28 +79,52 @@ type Node struct {
 
 	conns struct {
 		sync.Mutex
-		of map[net.Conn]bool // of clients
+		of    map[net.Conn]bool // of clients
+		ended time.Time         // when the last one was closed
 	}
-	wait sync.WaitGroup // for listeners and connections
+	activation Activation
+	accepting  sync.WaitGroup // for listeners
+	wait       sync.WaitGroup // for listeners and connections
 }
 
 // Start opens a node's directory and listens.
 func Start(ctx context.Context, o config.Options) (*Node, error) {
+	return StartActivated(ctx, o, Activation{})
+}
+
+// StartActivated is Start under a service manager.
+func StartActivated(ctx context.Context, o config.Options, a Activation) (_ *Node, err error) {
+	n := newNode(ctx)
+	n.activation = a
+	defer func() {
+		if err != nil && !n.stopping() {
+			n.closeListeners()
+		}
+	}()
+	if err := n.inherit(&o); err != nil {
+		return nil, err
+	}
 	configuration, rules, addresses, err := configure(o)
 	if err != nil {
 		return nil, err
 	}
 	configuration.SetDefaultMemory(defaultMemory(os.DirFS("/")) >> 20)
 	o.Settings = configuration.Settings()
-	n := newNode(ctx)
 	n.configuration, n.options, n.web = configuration, o, sync.OnceValue(n.newWebServer)
 	n.rules.Store(rules)
+	if err := n.checkIdleExit(); err != nil {
+		return nil, err
+	}
 	if err := n.conduct(o); err != nil {
 		return nil, err
 	}
 	if err := n.listen(o, addresses); err != nil {
-		n.closeListeners()
 		return nil, err
+	}
+	// The client that has caused the start waits in the socket's queue. A member has to answer its peers while it opens.
+	queued := len(a.Sockets) > 0 && !clustered(o)
+	if !queued {
+		n.accept()
 	}
 	if err := n.open(ctx); err != nil {
 		n.close()
@@ -114,6 +138,10 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	}
 	n.announce("database system is ready to accept connections")
 	close(n.opened)
+	n.untrack(nil) // the idle time starts now
+	if queued {
+		n.accept()
+	}
 	return n, nil
 }
 

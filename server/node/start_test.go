@@ -29,6 +29,7 @@ func TestStarting(t *testing.T) {
 	if err := n.listen(o, addresses); err != nil {
 		t.Fatal(err)
 	}
+	n.accept()
 	url := "postgres://postgres@" + n.Addr() + "/postgres?sslmode="
 	var e *pgconn.PgError
 	if _, err := pgx.Connect(ctx, url+"disable"); !errors.As(err, &e) || e.Code != "57P03" || e.Severity != "FATAL" {

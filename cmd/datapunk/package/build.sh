@@ -15,7 +15,7 @@ if stamp=$(git log -1 --date=format:%Y%m%d%H%M --format=%cd.%h 2>/dev/null); the
 
 name=datapunk-$version-$os-$arch
 mkdir -p bin "$work/$name"
-cp "$work/datapunk" "$work/LICENSES" README.md "$here"/{postgresql.conf,pg_hba.conf,datapunk.service,datapunk.default} "$work/$name"
+cp "$work/datapunk" "$work/LICENSES" README.md "$here"/{postgresql.conf,pg_hba.conf,datapunk.service,datapunk.socket,datapunk.default} "$work/$name"
 cp -r ext/metrics/dashboards "$work/$name"
 tar -C "$work" --owner=0 --group=0 -czf "bin/$name.tar.gz" "$name"
 echo "bin/$name.tar.gz"
@@ -27,7 +27,7 @@ fi
 root=$work/root
 install -D -m 755 "$work/datapunk" "$root/usr/bin/datapunk"
 install -D -m 644 "$work/LICENSES" "$root/usr/share/doc/datapunk/copyright"
-install -D -m 644 -t "$root/lib/systemd/system" "$here/datapunk.service"
+install -D -m 644 -t "$root/lib/systemd/system" "$here"/datapunk.{service,socket}
 install -D -m 755 "$here/datapunk.init" "$root/etc/init.d/datapunk"
 install -D -m 644 -t "$root/etc/datapunk" "$here"/{postgresql.conf,pg_hba.conf}
 install -D -m 644 -t "$root/usr/share/datapunk/dashboards" ext/metrics/dashboards/*
