@@ -252,6 +252,11 @@ incremental: quick ## SEEDS (200) worlds of random incremental views under concu
 containers: quick ## the container entrypoint as local processes: bootstrap, lost volumes, the scaling signal
 	@test/containers.sh
 
+.PHONY: regions
+regions: quick ## three regions in network namespaces, RTT (60ms) apart: the leader's is lost under load (needs root)
+	@bash -c '. test/install.sh && debian iproute2'
+	$(GO) test ./test/regions -count=1 -v -exec 'unshare --net' -binary $(abspath $(BIN)) -rtt $(or $(RTT),60ms)
+
 .PHONY: volumes
 volumes: quick ## nbdcopy and qemu-img, which it installs, round-trip an image through three nodes
 	@test/volumes.sh

@@ -21,6 +21,7 @@ import (
 
 // Facts are what a node says of itself.
 type Facts struct {
+	Region   string `json:"region,omitempty"`
 	Zone     string `json:"zone,omitempty"`
 	Version  string `json:"version"`
 	Level    int    `json:"level,omitempty"` // what its program can do
@@ -87,6 +88,13 @@ func (g *Gossip) tend() {
 
 // Alive tells who is, and what each has said.
 func (g *Gossip) Alive() map[uint64]Facts { return g.words(false) }
+
+// Of returns what another node last said, and whether it is alive.
+func (g *Gossip) Of(id uint64) (_ Facts, alive bool) {
+	said, _ := g.heard.Load(id)
+	w, _ := said.(word)
+	return w.Facts, w.alive
+}
 
 // Known is as Alive, and has the last word of the members that have died since this node started.
 func (g *Gossip) Known() map[uint64]Facts { return g.words(true) }

@@ -59,7 +59,7 @@ func printStatus(ctx context.Context, s *shell) error {
 	var failures []error
 	summary := "this node is in no cluster: datapunk token makes it the first of one"
 	for _, row := range quorum.Rows {
-		s.statement(ctx, "SELECT id, address, role, state, behind, zone, version, sessions FROM datapunk.nodes ORDER BY id")
+		s.statement(ctx, "SELECT id, address, role, state, behind, "+placementColumns(ctx, s)+", version, sessions FROM datapunk.nodes ORDER BY id")
 		summary = fmt.Sprintf("healthy: writes go on if %s more of the voters fail", row[1])
 		if string(row[0]) != "healthy" {
 			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
@@ -84,6 +84,15 @@ func printStatus(ctx context.Context, s *shell) error {
 	}
 	fmt.Println(summary)
 	return nil
+}
+
+// placementColumns includes the region if any node has one. Older nodes have no such column.
+func placementColumns(ctx context.Context, s *shell) string {
+	const query = "SELECT id FROM datapunk.nodes n WHERE to_jsonb(n) ->> 'region' IS NOT NULL"
+	if len(s.conn.ExecParams(ctx, query, nil, nil, nil, nil).Read().Rows) > 0 {
+		return "region, zone"
+	}
+	return "zone"
 }
 
 // withRemedy returns the detail of a row of datapunk.health, followed by its remedy. Older nodes have no such column.

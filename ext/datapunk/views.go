@@ -19,6 +19,7 @@ var views = []ext.View{
 			column("version", types.Text, "The version of its binary."),
 			column("sessions", types.Int4, "The number of its sessions."),
 			column("advice", types.Text, "What an operator should do, if anything."),
+			column("region", types.Text, "Its region."),
 		},
 	},
 	{

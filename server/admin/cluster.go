@@ -94,7 +94,7 @@ func (a *Admin) Nodes() (rows []ext.Row, _ error) {
 	if m, err := a.member(); err == nil {
 		for _, n := range m.Report(a.ctx).Nodes {
 			rows = append(rows, ext.Row{n.ID, n.Address, n.Role, n.State, ext.NullIf(n.Behind, -1), ext.NullIf(n.Zone, ""),
-				ext.NullIf(n.Version, ""), n.Sessions, ext.NullIf(n.Advice, "")})
+				ext.NullIf(n.Version, ""), n.Sessions, ext.NullIf(n.Advice, ""), ext.NullIf(n.Region, "")})
 		}
 	}
 	return rows, nil

@@ -39,6 +39,7 @@ type (
 		Body      json.RawMessage `json:",omitempty"` // from Host.Answer
 		Address   string          `json:",omitempty"` // of the member that was greeted
 		Peers     []string        `json:",omitempty"` // where it believes the others to be
+		Load      *int            `json:",omitempty"` // its sessions, if it takes balanced ones
 	}
 )
 
@@ -49,7 +50,8 @@ const (
 	doUndrain   = "undrain"
 	doReaddress = "readdress"
 	doHandOver  = "hand over"
-	doGreet     = "greet" // any member answers it
+	doGreet     = "greet"           // any member answers it
+	doLoad      = "report its load" // any member answers it
 	doReport    = "report"
 	doRoles     = "tell its roles"
 
@@ -169,6 +171,9 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 	if q.Do == doGreet {
 		m.found(q.ID, q.Address)
 		return reply{Address: m.ownAddress(), Peers: m.peerAddresses()}
+	}
+	if q.Do == doLoad {
+		return reply{Load: m.load(ctx)}
 	}
 	var err error
 	if r.Status = m.group.Status(); r.Status.Leader != m.self && !q.Anyone {

@@ -42,6 +42,7 @@ type Options struct {
 	Address  string   // at which the others reach this node
 	Guessed  bool     // nobody has said so, and the node listens on all its addresses
 	Seeds    []string // where other members may be found if their recorded addresses are outdated
+	Region   string
 	Zone     string
 	Version  string
 	Election time.Duration
@@ -106,6 +107,7 @@ type Member struct {
 	repair     repair
 	watched    watched
 	idle       idleLinks
+	balancer   balancer
 	milestones milestones
 	addresses  addressBook
 	retired    chan consensus.ID // gets the member whose forced recovery has replaced this cluster
@@ -206,13 +208,16 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	return m, err
 }
 
-// policy is the owner's, with the zones that gossip tells.
+// policy is the owner's, with the regions and zones that gossip tells.
 func (m *Member) policy() consensus.Policy {
 	p := m.Policy()
 	if m.gossips.Load() {
-		p.Zones = map[consensus.ID]string{}
+		p.Zones, p.Regions = map[consensus.ID]string{}, map[consensus.ID]string{}
 		for id, facts := range m.gossip.Known() {
 			p.Zones[consensus.ID(id)] = facts.Zone
+			if facts.Region != "" {
+				p.Regions[consensus.ID(id)] = facts.Region
+			}
 		}
 	}
 	return p
@@ -287,7 +292,7 @@ func (m *Member) Members() (ids []uint64) {
 }
 
 func (m *Member) facts() gossip.Facts {
-	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
+	f := gossip.Facts{Region: m.Region, Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
 	if text := cmp.Or(m.repair.cause.Load(), m.trouble.Load()); text != nil {
 		f.Trouble = *text
 	} else if err := m.Host.DiskTrouble(); err != nil {
@@ -370,6 +375,13 @@ func (m *Member) Fresh(ctx context.Context, staleness time.Duration) error {
 		return nil
 	}
 	return cmp.Or(ctx.Err(), ErrBehind)
+}
+
+// FreshInRemoteRegion reports whether the leader is in another region, and this node is known to be within a staleness of it.
+// It does not wait.
+func (m *Member) FreshInRemoteRegion(staleness time.Duration) bool {
+	leader, _ := m.gossip.Of(uint64(m.group.Status().Leader))
+	return m.Region != "" && leader.Region != "" && leader.Region != m.Region && m.group.Fresh(m.ended, staleness) == nil
 }
 
 // TryFresh is Fresh for a caller that goes on in any case. It waits for one election timeout at most, and only if there is a leader.

@@ -48,7 +48,12 @@ func (m *Member) Report(ctx context.Context) Report {
 	if s.Leader != s.Self {
 		alive = m.answering(ctx, s.Roster)
 	}
-	return report(s, alive, m.Policy(), m.silence())
+	policy := m.policy()
+	r := report(s, alive, policy, m.silence())
+	for i, n := range r.Nodes {
+		r.Nodes[i].Region = policy.Regions[consensus.ID(n.ID)] // also of a dead node
+	}
+	return r
 }
 
 // answering calls every member, and returns the facts of those that answer. Gossip takes several seconds to notice a death.

@@ -21,7 +21,7 @@ import (
 	"datapunk/types"
 )
 
-// Where a client's session runs: on this node, or carried to the leader.
+// Where a client's session runs: on this node, or carried to the leader. See balance.go for read-only sessions.
 
 // lookEvery is how often a client that waits for a leader looks for one.
 const lookEvery = 20 * time.Millisecond
@@ -58,6 +58,9 @@ func (c *caller) arrive(who pgwire.Client) error {
 		return err
 	}
 	m := c.Member()
+	if c.balanced {
+		return c.arriveBalanced(who)
+	}
 	if c.service = c.Node.service.Load(); m == nil || c.carried {
 		if c.service == nil || c.carried && m.State() != member.Leading {
 			return errNotNow("the database system is shutting down")
@@ -78,7 +81,7 @@ func (c *caller) arrive(who pgwire.Client) error {
 		}
 		soon, cancel := context.WithTimeout(ctx, 10*lookEvery)
 		defer cancel()
-		if m.Fresh(soon, 0) == nil {
+		if c.freshLocally(who) || m.Fresh(soon, 0) == nil {
 			return c.service == c.Node.service.Load(), nil
 		}
 		if reads, staleness := e.OnlyReads(who.User, who.Database, who.Options); reads {
@@ -98,6 +101,12 @@ type introduction struct {
 	Role                 types.OID  // that the client authenticated as; 0 from an older node
 	SystemUser           string
 	HTTP                 bool // the link carries HTTP requests instead
+	Balanced             bool // a read-only session, which a follower takes too
+}
+
+func (c *caller) introduction() introduction {
+	return introduction{Remote: c.conn.RemoteAddr().String(), Local: c.conn.LocalAddr().String(), Proof: c.proof, TLS: c.secured,
+		Role: c.role, SystemUser: c.systemUser}
 }
 
 // Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
@@ -107,10 +116,13 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 		shared, err := c.service.engine.Catalog.Latest(0)
 		return nil, c.statusWithoutStore(err == nil && privilege.Inherits(shared, c.role, system.ReadAllStats))
 	}
-	if m == nil || c.carried || m.State() == member.Leading {
+	if m == nil || c.carried {
 		return nil, nil
 	}
 	if reads, _ := c.service.engine.OnlyReads(user, database, options); reads {
+		return c.balance(user, database, options), nil
+	}
+	if m.State() == member.Leading {
 		return nil, nil
 	}
 	err = c.patiently(m, func(ctx context.Context) (bool, error) {
@@ -132,7 +144,7 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 	})
 	if far != nil {
 		far.Route = c.route
-		c.keyed(cancelKey{far.PID, far.Secret}, func() { c.cancelFar(far) })
+		c.keyed(cancelKey{far.PID, far.Secret}, func() { c.cancelFar(far, c.dialLeader) })
 	}
 	return far, err
 }
@@ -164,17 +176,17 @@ func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
 	if carrier == nil {
 		return nil, err
 	}
-	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured, c.role, c.systemUser, false}); err != nil {
+	if err := link.Send(carrier, c.introduction()); err != nil {
 		carrier.Close()
 		return nil, err
 	}
 	return carrier, nil
 }
 
-func (c *caller) cancelFar(far *pgwire.Far) {
+func (c *caller) cancelFar(far *pgwire.Far, dial func(context.Context) (*member.Carrier, error)) {
 	ctx, cancel := context.WithTimeout(c.living, c.Member().Patience())
 	defer cancel()
-	if carrier, _ := c.dialLeader(ctx); carrier != nil { // else the session ends with its leader
+	if carrier, _ := dial(ctx); carrier != nil { // else the session ends with its node
 		defer carrier.Close()
 		defer context.AfterFunc(ctx, func() { carrier.Close() })()
 		pgwire.CancelFar(carrier, far.PID, far.Secret)
@@ -223,6 +235,9 @@ func (n *Node) serveCarried(l *link.Conn) {
 	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}
 	c := n.caller(conn)
 	c.carried, c.proof, c.secured, c.role, c.systemUser = true, who.Proof, who.TLS, who.Role, who.SystemUser
+	if c.balanced = who.Balanced; c.balanced {
+		defer n.Member().CloseWithPeer(l)()
+	}
 	c.serve()
 }
 

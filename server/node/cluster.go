@@ -109,12 +109,13 @@ func (h host) Fatal(err error) { h.fatal(err) }
 
 func (n *Node) memberOptions() (member.Options, error) {
 	address, guessed, err := n.advertised()
-	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Zone: knob.Zone.In(n.configuration), Version: setting.Product,
+	region := n.configuration.Setting(regionSetting)
+	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Region: region, Zone: knob.Zone.In(n.configuration), Version: setting.Product,
 		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
 		Policy: func() consensus.Policy {
 			return consensus.Policy{Voters: int(knob.Voters.In(n.configuration)), ReplaceAfter: time.Duration(knob.ReplaceAfter.In(n.configuration)) * time.Second,
-				KeepBytes: knob.LogKeepSize.In(n.configuration) << 20}
-		}}, err
+				KeepBytes: knob.LogKeepSize.In(n.configuration) << 20, LeaderRegion: n.configuration.Setting(leaderRegionSetting)}
+		}}, cmp.Or(err, checkRegion(region))
 }
 
 // advertised is the address at which other nodes reach this one: the one that was given, or else that of a listener, one beyond

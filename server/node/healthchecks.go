@@ -62,6 +62,8 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	if m := s.Member(); m != nil {
 		report := m.Report(ctx)
 		h.addQuorum(report)
+		h.addRegions(report)
+		h.addLeaderRegion(report, m.Policy().LeaderRegion)
 		h.addSettings(report, host{s.Node}.ComparedSettings(), archive.Target != "")
 		if skew, known := s.clockSkew(ctx, m); known {
 			h.addClock(skew)

@@ -40,8 +40,9 @@ type caller struct {
 	statusOnly  bool // service is closed, and the client gets statusWithoutStore
 	beyondProbe bool // its first statements do more than ask what this node is
 
-	carried bool      // here by another node
-	key     cancelKey // that the leader gave, if the session was carried there
+	carried  bool      // here by another node
+	balanced bool      // carried here as a read-only session, which needs no leader
+	key      cancelKey // that the leader gave, if the session was carried there
 
 	authorized bool // he may come in, if there is what he wants
 }

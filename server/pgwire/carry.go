@@ -28,6 +28,8 @@ type Far struct {
 	Secret   uint32
 	// Route classifies the first statements of the session. The caller of Greet sets it.
 	Route func(sql string) Route
+	// Node names the other node in errors. The default is "the leader".
+	Node string
 }
 
 // Greet opens a session at the other end of a link, which asks for no password. A refusal there is a *pgerr.Error.
@@ -45,7 +47,7 @@ func Greet(link net.Conn, user, database string, options map[string]string) (*Fa
 	if c.flush(); c.err != nil {
 		return nil, c.err
 	}
-	far := &Far{link: link, in: c.in}
+	far := &Far{link: link, in: c.in, Node: "the leader"}
 	for {
 		kind, body, err := c.readUpTo(2 * maxStartup)
 		switch {
@@ -116,7 +118,7 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
 		if m.between() && m.last != 'E' {
 			last := &Conn{net: c.net}
-			last.report('E', fatal(pgerr.ConnectionFailure, "terminating connection because the leader is gone").
+			last.report('E', fatal(pgerr.ConnectionFailure, "terminating connection because "+far.Node+" is gone").
 				WithDetail("A COMMIT that was under way may or may not have taken effect.").WithHint("Connect again: any node of the cluster takes the session."))
 			last.flush()
 		}

@@ -43,9 +43,18 @@ func (s *Session) promote(ctx context.Context, wait bool, seconds int64) (bool, 
 // OnlyReads tells whether the transactions of a session that is about to be opened are read-only by default, and how stale
 // what it reads may be, below 0 for any.
 func (e *Engine) OnlyReads(user, database string, options map[string]string) (reads bool, staleness time.Duration) {
-	shared, err := e.Catalog.Latest(0)
+	would, err := e.StartupSettings(user, database, options)
 	if _, replicates := options[client.Replication]; err != nil || replicates {
 		return false, 0
+	}
+	return knob.DefaultTransactionReadOnly.In(would), time.Duration(knob.MaxStaleness.In(would)) * time.Millisecond
+}
+
+// StartupSettings returns the settings that a session would begin with.
+func (e *Engine) StartupSettings(user, database string, options map[string]string) (knob.Source, error) {
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return nil, err
 	}
 	var lists [][]string // later ones count more
 	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: user}).(*desc.Role)
@@ -55,8 +64,7 @@ func (e *Engine) OnlyReads(user, database string, options map[string]string) (re
 	for name, value := range options {
 		lists = append(lists, []string{name + "=" + value})
 	}
-	would := layered{e.Configuration, lists}
-	return knob.DefaultTransactionReadOnly.In(would), time.Duration(knob.MaxStaleness.In(would)) * time.Millisecond
+	return layered{e.Configuration, lists}, nil
 }
 
 // layered are the node's settings below lists of name=value, of which later ones count more (knob.Source).

@@ -48,6 +48,8 @@ type Policy struct {
 	ReplaceAfter time.Duration // a voter that is silent for so long changes places with a spare; 0: never
 	KeepBytes    int64         // of released entries, for members that are behind
 	Zones        map[ID]string // of the members that are known to have one; voters are spread over them
+	Regions      map[ID]string // likewise, and they count before zones
+	LeaderRegion string        // where the leader should be; "" for anywhere
 }
 
 // Options of a core.
@@ -96,6 +98,7 @@ type Core struct {
 	tenure   *Tenure
 	requests []*Request
 	handOver *handOver
+	failback failback
 
 	cause *Message // the message that is being dealt with
 }
@@ -185,6 +188,7 @@ func (c *Core) Tick(now time.Duration) {
 		c.trim()
 		c.saveCommit()
 		c.askAgain()
+		c.keepFresh()
 	}
 	c.watch()
 	c.settle()

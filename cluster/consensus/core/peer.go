@@ -15,6 +15,10 @@ type peer struct {
 	applied  uint64
 	troubled bool
 
+	roundTrip time.Duration // of heartbeats, smoothed
+	near      bool          // it belongs to the nearest majority; only with regions
+	steady    int           // for how many ticks it has been healthy and caught up
+
 	needed        bool          // for a majority: it gets each entry at once
 	rank          uint64        // chooseNeeded's
 	hurry         time.Duration // until then it gets all at once, since readers wait
@@ -83,6 +87,9 @@ func (c *Core) hear(m *Message) {
 	}
 	p.heard, p.missed, p.applied, p.troubled = c.now, 0, m.applied, m.troubled
 	if m.kind == kindBeaten && m.stamp <= uint64(c.now) {
+		if m.stamp > p.stamp {
+			p.measure(c.now - time.Duration(m.stamp))
+		}
 		p.stamp = max(p.stamp, m.stamp)
 	} else if m.kind == kindAppended && !m.reject && m.index > p.match {
 		p.match, p.movedAt = m.index, c.now

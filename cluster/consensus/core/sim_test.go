@@ -215,6 +215,12 @@ func (w *world) schedule() {
 			w.policy.Zones[id+1] = oneOf(w, "", "a", "a", "b", "c")
 		}
 	}
+	if w.chance(30) {
+		w.policy.Regions, w.policy.LeaderRegion = map[ID]string{}, oneOf(w, "", "a", "b")
+		for id := range ID(6) {
+			w.policy.Regions[id+1] = oneOf(w, "a", "a", "b", "c", "d")
+		}
+	}
 	w.grow(oneOf(w, 1, 2, 3, 3, 3, 3, 4, 4, 5))
 	w.latency, w.syncTime, w.readTime = oneOf(w, ms, ms, 10*ms, 60*ms), oneOf(w, ms, 10*ms, 150*ms), oneOf(w, ms, 50*ms)
 	w.loss, w.double, w.late = oneOf(w, 0, 0, 2, 20), oneOf(w, 0, 0, 10), oneOf(w, 0, 1, 10)

@@ -147,6 +147,7 @@ type node struct {
 	pace            int64 // of its clock, in thousandths
 	durable         uint64
 	removed         bool
+	distance        time.Duration // added to the latency of its messages
 
 	pausedUntil, stuckUntil, stalledUntil time.Duration // all of it, its disk, its reader
 	arrives                               map[ID]time.Duration
@@ -326,7 +327,7 @@ func (n *node) Send(to Member, m *Message) {
 	}
 	wire := m.Encode(make([]byte, 0, 64))
 	for again := true; again; again = w.chance(w.double) {
-		delay := max(w.upTo(w.latency), n.arrives[other.id]-w.now)
+		delay := max(w.upTo(w.latency)+n.distance+other.distance, n.arrives[other.id]-w.now)
 		if w.chance(w.late) || m.kind == kindTakeOver && w.late > 0 && w.chance(50) {
 			delay = w.upTo(oneOf(w, 50*ms, 3*time.Second))
 		} else {

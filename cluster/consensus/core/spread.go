@@ -48,6 +48,7 @@ func (c *Core) sendGathered(p *peer) {
 
 // chooseNeeded picks the voters that make a majority with the leader: those that are furthest. If one of them stalls, another
 // overtakes it, and so takes its place. A leader whose own disk is slow does not count on itself.
+// The nearest voters are added, since one that gets batches could never overtake a distant one.
 func (c *Core) chooseNeeded() {
 	t := c.tenure
 	sound := !c.disk.busy() || c.now-c.disk.since < patience
@@ -63,9 +64,12 @@ func (c *Core) chooseNeeded() {
 			}
 		}
 		if best == nil {
-			return
+			break
 		}
 		best.needed = true
+	}
+	for _, p := range t.peers {
+		p.needed = p.needed || p.near
 	}
 }
 

@@ -21,6 +21,9 @@ func (c *Core) steer() {
 	if len(c.requests) > 0 || len(c.lineup.outgoing) > 0 || !c.mayChange() {
 		return
 	}
+	if c.failBack() {
+		return
+	}
 	voters, wanted := c.lineup.voters(), c.policy.Voters
 	out := c.worstVoter()
 	in := c.spare(out)
@@ -33,6 +36,8 @@ func (c *Core) steer() {
 	case in != 0 && out != 0 && (len(voters) <= wanted || wanted <= 0 || drained) && c.unfit(out):
 	case wanted > 0 && len(voters) > wanted && !drained:
 		in = 0
+	case len(c.policy.Regions) > 0:
+		in, out = c.bestSwap()
 	case c.policy.Zones[in] != "" && c.neighbours(in, out) < c.neighbours(out, out):
 	default:
 		in, out = 0, 0
@@ -62,17 +67,14 @@ func (c *Core) able(p *peer) bool {
 	return c.live(p.id) && !p.troubled && !p.filling && !c.lineup.find(p.id).Drained
 }
 
-// spare is a learner that could vote, or 0. It is one whose zone has the fewest voters once another has left.
+// spare is a learner that could vote, or 0. It is one whose region, and then zone, has the fewest voters once another has left.
 func (c *Core) spare(leaving ID) (best ID) {
 	var least int
 	for _, p := range c.tenure.peers {
 		if c.lineup.votes(p.id) || !c.able(p) || !c.tenure.caughtUp(p) {
 			continue
 		}
-		n := 2 * c.neighbours(p.id, leaving)
-		if c.policy.Zones[p.id] == "" { // it may stand anywhere
-			n = 1
-		}
+		n := c.crowding(p.id, leaving)
 		if best == 0 || n < least {
 			best, least = p.id, n
 		}
@@ -84,7 +86,7 @@ func (c *Core) spare(leaving ID) (best ID) {
 func (c *Core) neighbours(id, but ID) (n int) {
 	zone := c.policy.Zones[id]
 	for _, m := range c.lineup.Members {
-		if m.Voter && m.ID != but && zone != "" && c.policy.Zones[m.ID] == zone {
+		if m.Voter && m.ID != but && zone != "" && c.policy.Zones[m.ID] == zone && c.policy.Regions[m.ID] == c.policy.Regions[id] {
 			n++
 		}
 	}
@@ -97,26 +99,29 @@ func (c *Core) unfit(id ID) bool {
 	return c.lineup.find(id).Drained || after > 0 && !c.live(id) && c.now-c.tenure.peer(id).heard > after
 }
 
-// worstVoter is the other voter that would be missed least, or 0. Of sound ones it is one of the most crowded zone.
+// worstVoter is the other voter that would be missed least, or 0. Of sound ones it is one of the most crowded region and zone.
 func (c *Core) worstVoter() (worst ID) {
 	var most uint64
 	for _, p := range c.tenure.peers {
 		if !c.lineup.votes(p.id) {
 			continue
 		}
-		if faults := bits(p.troubled, !c.live(p.id), c.unfit(p.id))<<32 | uint64(c.neighbours(p.id, p.id)); faults >= most {
+		if faults := bits(p.troubled, !c.live(p.id), c.unfit(p.id))<<32 | uint64(c.placementCost(p.id, p.id)); faults >= most {
 			worst, most = p.id, faults
 		}
 	}
 	return worst
 }
 
-// successor is the voter that could lead soonest, or 0.
+// successor is the voter that could lead soonest, or 0. A steady one in the preferred region comes first.
 func (c *Core) successor() ID {
 	var best *peer
 	for _, p := range c.tenure.peers {
 		if !c.lineup.find(p.id).Voter || !c.able(p) || p.match < c.tenure.marks[ticks-1] {
 			continue
+		}
+		if c.preferred(p.id) && p.steady >= ticks {
+			return p.id
 		}
 		if best == nil || p.applied > best.applied || p.applied == best.applied && p.match > best.match {
 			best = p

@@ -217,6 +217,7 @@ func (c *Core) lead() {
 		p.missed++
 		c.keep = min(c.keep, p.match)
 		c.watchFilling(p)
+		c.assess(p)
 	}
 	if !c.lineup.majority(func(id ID) bool { return id == c.self || t.peer(id).missed <= ticks }) {
 		// raft's own check takes up to twice as long. The first call forgets who was heard, and the second finds nobody.

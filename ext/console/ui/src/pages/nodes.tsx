@@ -64,6 +64,7 @@ export function NodesPage() {
           state: ["State", badge],
           behind: ["Lag (entries)", number],
           sessions: ["Sessions", number],
+          region: "Region",
           zone: "Zone",
           version: "Version",
           advice: "What to do",
