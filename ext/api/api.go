@@ -25,7 +25,7 @@ const (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Start: start, Jobs: listJobs, Views: views, BuiltinFunctions: functions, Metrics: metrics,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Start: start, Views: views, BuiltinFunctions: functions, Metrics: metrics,
 		Settings: []ext.Setting{
 			{Name: databaseSetting, Kind: "string", Default: "postgres", Context: "sighup", About: "Sets the database of data API requests whose path names none."},
 			{Name: poolSetting, Kind: "integer", Default: "20", Min: 1, Max: 1000, Context: "postmaster", About: "Sets the maximum number of sessions of the data API."},

@@ -134,6 +134,7 @@ func TestKeys(t *testing.T) {
 		response.Body.Close()
 	}
 	c.Want("SELECT sum(requests), sum(throttled) BETWEEN 1 AND 19 FROM datapunk.api_usage WHERE key = 'slow'", "20|t")
+	c.Await("SELECT sum(requests) FROM datapunk_api.usage", "28")
 }
 
 func TestTokens(t *testing.T) {

@@ -102,10 +102,7 @@ func invalidateAtEnd(s ext.Session) {
 	}
 	g := gatewayOf(s.Host())
 	s.State(extension, func() ext.SessionState { return &invalidator{gateway: g} }).(*invalidator).pending = true
-	s.OnCommit(func() { // for a commit that becomes visible later
-		g.generation.Add(1)
-		g.host.Jobs().Reload()
-	})
+	s.OnCommit(func() { g.generation.Add(1) }) // for a commit that becomes visible later
 }
 
 // invalidator is an ext.Participant.

@@ -65,7 +65,10 @@ func (s Service) handle(w http.ResponseWriter, r *http.Request, gate ext.Gate) e
 }
 
 func (s Service) serveMetered(w *response, r *Request) error {
-	w.begin = func(status int) { r.meter.count(r.Host.Now(), r.Identity.key.name, s.Name, status) }
+	w.begin = func(status int) {
+		r.meter.count(r.Host.Now(), r.Identity.key.name, s.Name, status)
+		r.meter.flushSoon(r.HTTP.Context(), r.Host, r.Database)
+	}
 	err := r.admit()
 	if err == nil {
 		err = s.Serve(w, r)

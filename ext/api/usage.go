@@ -6,23 +6,28 @@ import (
 	"maps"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
 
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 )
 
+var flushDelay = 10 * time.Second
+
 const (
-	flushInterval = 10 * time.Second
+	flushTimeout  = 10 * time.Second
 	usageDays     = 90
-	maxUnflushed  = 10 * maxKeys // reached only where jobs do not run, as in a branch
+	maxUnflushed  = 10 * maxKeys // reached only while flushes fail
 	secondsPerDay = 24 * 60 * 60
 )
 
 // meter limits and counts the requests of one database.
 type meter struct {
-	flushing sync.Mutex // keeps readers from seeing counts both in the table and here
+	scheduled atomic.Bool
+	flushing  sync.Mutex // keeps readers from seeing counts both in the table and here
 
 	mu        sync.Mutex
 	buckets   map[string]*rate.Limiter // by key
@@ -92,7 +97,7 @@ func (m *meter) pending() (map[usageKey]counts, string) {
 }
 
 func (m *meter) flush(ctx context.Context, h ext.Host, database string) error {
-	ctx, cancel := context.WithTimeout(ctx, flushInterval)
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	m.flushing.Lock()
 	defer m.flushing.Unlock()
@@ -120,19 +125,18 @@ func (m *meter) flush(ctx context.Context, h ext.Host, database string) error {
 	return nil
 }
 
-func listJobs(_ context.Context, h ext.Host, database string) ([]ext.Job, error) {
-	snapshot, err := h.Catalog(database)
-	if err != nil {
-		return nil, err
+// flushSoon uses a timer instead of a job, so that an API without requests lets the node idle. After a failure the next request tries again.
+func (m *meter) flushSoon(ctx context.Context, h ext.Host, database string) {
+	if m.scheduled.Load() || m.scheduled.Swap(true) {
+		return
 	}
-	m := &gatewayOf(h).database(snapshot.Database()).meter
-	return []ext.Job{{ID: 1, Name: "API usage", Schedule: ext.Continuous, Overlap: ext.OverlapSkip, MaxRunning: 1000,
-		Run: func(ctx context.Context, _ ext.JobRun) (_ string, err error) {
-			for err == nil && h.Sleep(ctx, flushInterval) {
-				err = m.flush(ctx, h, database)
-			}
-			return "", err
-		}}}, nil
+	time.AfterFunc(flushDelay, func() {
+		m.scheduled.Store(false)
+		err := pgerr.Guard(func() error { return m.flush(context.WithoutCancel(ctx), h, database) })
+		if err != nil && !pgerr.Is(err, pgerr.CannotConnectNow) {
+			h.Logf("could not store the API usage of database %q: %v", database, err)
+		}
+	})
 }
 
 // meterOf returns an empty meter for a database without requests.

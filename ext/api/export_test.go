@@ -1,0 +1,5 @@
+package api
+
+import "time"
+
+func init() { flushDelay = 50 * time.Millisecond }
