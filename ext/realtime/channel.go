@@ -54,7 +54,7 @@ func (s *socket) newChannel(m *message) (*channel, error) {
 	case len(s.channels) >= maxChannels:
 		return nil, fmt.Errorf("a socket can join at most %d channels", maxChannels)
 	case !strings.HasPrefix(m.Topic, topicPrefix):
-		return nil, errors.New("a topic must begin with " + topicPrefix)
+		return nil, errors.New(`a topic must begin with "` + topicPrefix + `"`)
 	case len(m.Payload) > maxJoin:
 		return nil, fmt.Errorf("a join can have at most %d bytes", maxJoin)
 	case json.Unmarshal(m.Payload, &p) != nil, len(p.Config.Presence.Key) > maxName:
