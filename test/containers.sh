@@ -33,6 +33,24 @@ DATAPUNK_BOOTSTRAP=true start 0
 healthy
 passed "pod 0 with an empty volume joins, even if it may bootstrap"
 
+# stray runs a misconfigured pod beside the cluster, until it prints a message.
+stray() { # PEER MESSAGE [FLAG...]
+  rm -f "$dir/stray.log"
+  DATAPUNK_BOOTSTRAP=true DATAPUNK_DATA=$dir/stray DATAPUNK_LISTEN=$PGHOST:$((port + 4)) DATAPUNK_ADVERTISE=$PGHOST:$((port + $1)) \
+    examples/kubernetes/entrypoint.sh --socket '' "${@:3}" >"$dir/stray.log" 2>&1 &
+  pods[4]=$!
+  await grep -q "$2" "$dir/stray.log"
+  crash 4 2>/dev/null || true # it may have exited
+}
+stray 0 'a member still runs'
+stray 0 'use DATAPUNK_DATA' --data "$dir/other"
+DATAPUNK_PEERS=${DATAPUNK_PEERS//,/, } stray 0 'without spaces'
+mkdir "$dir/stray" && touch "$dir/stray/FORMAT"
+stray 0 'runs another'
+stray 1 'only the first peer'
+healthy
+passed "a misconfigured pod neither removes a member nor starts a second database"
+
 crash 0 1 2
 start 0 1 2
 healthy
@@ -45,6 +63,24 @@ await grep -q 'waiting for a peer' "$dir/0.log"
 start 1 2
 healthy
 passed "pod 0 with an empty volume waits for the others"
+
+crash 0 1 2
+rm -r "$dir/0"
+DATAPUNK_BOOTSTRAP=true start 0
+await holds true
+crash 0
+start 0
+await holds true
+start 1 2
+await grep -q 'is in no cluster' "$dir/0.log"
+refused() { ! "$@"; }
+await refused sql "CREATE TABLE IF NOT EXISTS lost ()"
+refused datapunk token --url "postgres://postgres@$PGHOST:$port/postgres" 2>/dev/null
+crash 0
+rm -r "$dir/0"
+start 0
+healthy
+passed "a database that was bootstrapped by mistake is fenced, even after a restart"
 
 sql "SELECT datapunk.enable_scaling(3, 4, target_utilization => 0.01, schedule => '1 s')" >/dev/null
 leader=$(($(sql "SELECT split_part(address, ':', 2) FROM datapunk.nodes WHERE role = 'leader'") - port))

@@ -81,16 +81,23 @@ func (p *policy) saveNotified(ctx context.Context, h ext.Host, database string, 
 	})
 }
 
-// update records the loads and stores a new decision.
-func (p *policy) update(s ext.Session, loads []Load, incomplete error) error {
-	now := s.Host().Now()
-	read, leader := combine(loads)
+// record adds a measurement to the average of its period.
+func record(s ext.Session, now time.Time, read, leader float64) error {
 	_, err := s.System(`WITH expired AS (DELETE FROM datapunk_scaling.history WHERE at < $4)
 		INSERT INTO datapunk_scaling.history AS h VALUES ($1, $2, $3) ON CONFLICT (at) DO UPDATE SET samples = h.samples + 1,
 			read_load = (h.read_load * h.samples + $2) / (h.samples + 1), leader_load = (h.leader_load * h.samples + $3) / (h.samples + 1)`,
 		now.Truncate(period), read, leader, now.Add(-retention))
-	if err != nil {
-		return err
+	return err
+}
+
+// update records the loads and stores a new decision.
+func (p *policy) update(s ext.Session, loads []Load, incomplete error) error {
+	now := s.Host().Now()
+	read, leader := combine(loads)
+	if incomplete == nil { // a partial sum would lower later forecasts
+		if err := record(s, now, read, leader); err != nil {
+			return err
+		}
 	}
 	history, _, err := readHistory(s, now)
 	if err != nil {

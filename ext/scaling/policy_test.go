@@ -50,6 +50,32 @@ func TestDesiredNodesRiseBeforeThePeak(t *testing.T) {
 	}
 }
 
+func TestWeeklyCycle(t *testing.T) {
+	loads := slices.Repeat(dailyCycle(), 3)
+	for i := range loads {
+		if i/perDay%7 >= 5 { // the weekend
+			loads[i] /= 10
+		}
+	}
+	for _, days := range []int{22, 26, 28} {
+		history := slices.Clone(loads[:days*perDay])
+		for _, gap := range []int{0, 500, len(history) - 20} {
+			copy(history[gap:], slices.Repeat([]float64{math.NaN()}, 20))
+		}
+		week, err := predict(t.Context(), history, perDay, 7*perDay)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var s score
+		for i, predicted := range week {
+			s.add(predicted, loads[len(history)+i])
+		}
+		if mae := s.absolute / float64(s.count); !(mae < 0.2) {
+			t.Errorf("after %d days, the next week's mean error is %v", days, mae)
+		}
+	}
+}
+
 func TestScaleDownIsSlow(t *testing.T) {
 	p := policy{minNodes: 3, maxNodes: 5, target: 0.5, scaleDownAfter: 2 * time.Second}
 	var got []int64

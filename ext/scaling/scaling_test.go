@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	_ "datapunk/ext/metrics"
 	"datapunk/server/nodetest"
@@ -52,11 +53,18 @@ func TestSignal(t *testing.T) {
 	n.Want("SELECT mape FROM datapunk.scaling_backtest() LIMIT 1", "0")
 	address, err := url.Parse(n.URL("postgres", "postgres"))
 	nodetest.Must(t, err)
-	response, err := http.Get("http://" + address.Host + "/metrics")
-	nodetest.Must(t, err)
-	defer response.Body.Close()
-	if body, _ := io.ReadAll(response.Body); !strings.Contains(string(body), `datapunk_desired_nodes{datname="postgres"} 5`) {
-		t.Error("datapunk_desired_nodes is not 5")
+	exported := func() bool {
+		response, err := http.Get("http://" + address.Host + "/metrics")
+		nodetest.Must(t, err)
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body)
+		return strings.Contains(string(body), `datapunk_desired_nodes{datname="postgres"} 5`)
+	}
+	for attempt := 0; !exported(); attempt++ { // a slow scrape leaves metrics out
+		if attempt == 60 {
+			t.Fatal("datapunk_desired_nodes is not 5")
+		}
+		time.Sleep(time.Second)
 	}
 	n.Run("SELECT datapunk.disable_scaling()")
 	n.Want("SELECT count(*) FROM datapunk.scaling_status", "0")

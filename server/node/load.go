@@ -46,8 +46,12 @@ func (s *service) askLoad(ctx context.Context, id uint64, window time.Duration) 
 	ctx, closeLink := context.WithCancel(ctx)
 	defer closeLink()
 	answer, _, err := s.Member().Share(ctx, id, []byte(loadOrder+window.String()))
-	if err == nil {
-		err = json.NewDecoder(answer).Decode(&load)
+	if err != nil {
+		return load, err
+	}
+	err = json.NewDecoder(answer).Decode(&load)
+	if _, ok := errors.AsType[*json.SyntaxError](err); ok { // it has refused the order as a malformed fragment
+		err = errors.New("it runs an older version")
 	}
 	return load, err
 }
