@@ -105,7 +105,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 ##@ Long suites (test/)
 .PHONY: nightly try-package long race invariants oracle levels sources logins iceberg pg-meta monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
 
-NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption encryption restores replication failover branches resume-builds cliffs small fuzz soak
+NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption encryption restores standby replication failover branches resume-builds cliffs small fuzz soak
 
 nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
 	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
@@ -233,6 +233,10 @@ subscription-tests: $(if $(filter file,$(origin BIN)),build) ## PostgreSQL's own
 schema-diff: quick ## schema_diff over 200 random histories, and over the migrations in the directory MIGRATIONS against pg_dump
 	@go test ./ext/schema -run Random -seeds 200
 	@[ -z "$(MIGRATIONS)" ] || test/schema-diff.sh $(MIGRATIONS)
+
+.PHONY: standby
+standby: ## a standby follows a cluster through KILLS (10) failovers and its destruction, by a directory and by S3: a client's ledger bounds the loss
+	@for with in env test/seaweedfs.sh; do $$with $(GO) test ./cmd/cli -run TestStandbyLedger -count=1 -v -standby-failovers $(or $(KILLS),10) || exit; done
 
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
 	@test/restores.sh

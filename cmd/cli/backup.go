@@ -113,6 +113,7 @@ func makeBackup(args []string) error {
 func restore(args []string) error {
 	flags := flag.NewFlagSet("restore", flag.ContinueOnError)
 	data := flags.String("data", "", "restore the whole node into this empty `directory`")
+	standby := flags.Bool("standby", false, "with --data: make a read-only standby that follows the archive")
 	database := flags.String("database", "", "restore this database into a running node")
 	table := flags.String("table", "", "restore this table into the database that --url names")
 	newName := flags.String("as", "", "the new `name` of the database or table")
@@ -139,6 +140,8 @@ func restore(args []string) error {
 		*moment = at.Time.Format(time.RFC3339Nano)
 	}
 	switch {
+	case *standby && (*data == "" || *moment != ""):
+		return errors.New("--standby wants --data, and no --at")
 	case *database+*table != "" && key.Given():
 		return errKeyUnused
 	case *database != "" && *data+*table == "":
@@ -153,7 +156,14 @@ func restore(args []string) error {
 	if t.Keys, err = crypt.New(ctx, *key, time.Now()); err != nil {
 		return err
 	}
-	r, err := node.Restore(ctx, t, at, *data)
+	var r backup.Restored
+	advice := identity.RestoredAdvice
+	if *standby {
+		r, err = node.RestoreStandby(ctx, t, *data)
+		advice = "This is a standby: once started, it follows the archive until SELECT pg_promote()."
+	} else {
+		r, err = node.Restore(ctx, t, at, *data)
+	}
 	if err != nil {
 		return err
 	}
@@ -161,7 +171,7 @@ func restore(args []string) error {
 	for _, doubt := range r.Doubts {
 		fmt.Fprintln(os.Stderr, "warning:", plainly(doubt))
 	}
-	fmt.Println(identity.RestoredAdvice)
+	fmt.Println(advice)
 	return nil
 }
 

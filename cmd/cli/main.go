@@ -23,7 +23,8 @@ const usage = `usage: datapunk COMMAND [flags]
   export    write a table or query to a file (export TABLE|QUERY FILE)
   backup    have a running node copy itself (backup DIR [--keep TIME])
   restore   make a node of a backup (restore DIR --data DIR [--at TIME]), or
-            bring --database NAME or --table NAME back into a running one
+            bring --database NAME or --table NAME back into a running one;
+            with --standby the node is read-only and follows the archive
   verify    read all of the backups in a directory, and list them (verify DIR)
   activate  let a restored copy, or a fenced single node, go into service
   token     print what lets nodes join; a node by itself becomes a cluster

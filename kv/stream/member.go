@@ -28,6 +28,13 @@ func (s *Stream) Join(end kv.Position) {
 	}
 }
 
+// Leave undoes Join.
+func (s *Stream) Leave() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.member = false
+}
+
 // LogAll gives every transaction a log from now on, whether or not somebody holds the stream.
 func (s *Stream) LogAll(on bool) { s.all.Store(on) }
 

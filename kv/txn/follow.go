@@ -192,6 +192,12 @@ func (r *replica) steps(ctx context.Context, record *stream.Record, w kv.Watcher
 	if err != nil {
 		return err
 	}
+	r.redo.looks = data == io.ReaderAt(&r.body)
+	return r.stepsFrom(ctx, record, data, w)
+}
+
+// stepsFrom is steps for a caller that has their bytes.
+func (r *replica) stepsFrom(ctx context.Context, record *stream.Record, data io.ReaderAt, w kv.Watcher) error {
 	set := r.db.set
 	if r.session == nil {
 		r.session = r.db.NewSession().(*session)
@@ -221,7 +227,6 @@ func (r *replica) steps(ctx context.Context, record *stream.Record, w kv.Watcher
 			t.met = append(t.met, id)
 		}
 	}
-	r.redo.looks = data == io.ReaderAt(&r.body)
 	return r.redo.entry(ctx, &kv.Entry{Start: record.End - kv.CommitLen - kv.Position(record.Size), End: record.End, Steps: data})
 }
 

@@ -33,6 +33,8 @@ type redoing struct {
 	watcher kv.Watcher // or nil
 	// looks: a row that may be there is read before it is written. The cache then knows what the commit makes garbage.
 	looks bool
+	// meetsAll: any write may replace a row, since an archive does not say which did.
+	meetsAll bool
 }
 
 func (r *redoing) begin(t *txn) {
@@ -73,6 +75,9 @@ func (r *redoing) entry(ctx context.Context, e *kv.Entry) error {
 
 func (r *redoing) step(ctx context.Context, step *kv.Step) error {
 	t, id := r.t, step.Storage()
+	if r.meetsAll && step.Kind <= kv.StepDelete && !slices.Contains(t.met, id) {
+		t.met = append(t.met, id)
+	}
 	if r.looks && step.Kind <= kv.StepDelete && slices.Contains(t.met, id) {
 		if _, _, _, _, err := t.db().set.Get(step.Key, t.db().set.Oracle.Visible(), &t.misses); err != nil && !store.Unavailable(err) {
 			return err

@@ -44,6 +44,7 @@ type Restored struct {
 	Backup  *Manifest
 	Commits int       // that were redone
 	Last    time.Time // of the last of them, or of the backup
+	End     Cursor    // where the archive continues; its Line is empty if it does not
 	Reached bool      // the target is known to have every commit up to the requested time
 	// Doubts are warnings: of damage that was worked around, of commits that may be lacking, or of a second writer.
 	Doubts []*pgerr.Error
@@ -105,44 +106,65 @@ func (t *Target) unpackAll(ctx context.Context, dir string, r *Restored) error {
 // Restore fills an empty directory with the node as it was at a moment. open opens the store of a directory so that nobody
 // but its caller writes. The restored node has no slots and no archive.
 func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(dir string) (kv.DB, error)) (r Restored, err error) {
-	inv, err := t.inventory(ctx)
-	if err == nil {
-		err = t.unpackNewest(ctx, inv.backups, at, dir, &r)
-	}
-	if err != nil {
-		return r, err
-	}
-	r.Last = r.Backup.Time
-	db, err := open(dir)
+	inv, db, err := t.openBackup(ctx, at, dir, open, &r)
 	if err != nil {
 		return r, err
 	}
 	defer func() { err = cmp.Or(err, db.Close()) }()
-	stream := db.Stream()
-	hold, a := archiveHold(stream)
-	last := a.markAt(hold)
-	newest, err := stream.Newest()
-	if newest.End > hold.From {
-		last = markOf(&newest)
-	}
-	for _, h := range stream.Holds() {
-		err = cmp.Or(err, stream.Release(h.Name))
-	}
-	if err != nil {
-		return r, err
-	}
-	if r.Backup.Line != "" && a.Line == r.Backup.Line {
-		last, err = t.redo(ctx, db, inv.batches, last, at, dir, &r)
+	if r.End.Line != "" {
+		r.End.mark, err = t.redo(ctx, db, inv.batches, r.End.mark, at, dir, &r)
 	}
 	if err == nil && !r.Reached {
-		err = t.checkCoverage(ctx, inv, at, last, &r)
+		err = t.checkCoverage(ctx, inv, at, r.End.mark, &r)
 	}
 	if err == nil {
 		if doubt := t.rivalOf(ctx, r.Backup, inv.batches, dir); doubt != nil {
 			r.Doubts = append(r.Doubts, doubt)
 		}
 	}
-	return r, cmp.Or(err, stream.Flush())
+	return r, cmp.Or(err, db.Stream().Flush())
+}
+
+// openBackup unpacks and opens the backup that a restore starts from, and releases its holds.
+func (t *Target) openBackup(ctx context.Context, at Moment, dir string, open func(string) (kv.DB, error), r *Restored) (*inventory, kv.DB, error) {
+	inv, err := t.inventory(ctx)
+	if err == nil {
+		err = t.unpackNewest(ctx, inv.backups, at, dir, r)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	r.Last = r.Backup.Time
+	db, err := open(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	stream := db.Stream()
+	hold, a := archiveHold(stream)
+	if r.End.mark = a.markAt(hold); a.Line == r.Backup.Line {
+		r.End.Line = a.Line
+	}
+	newest, err := stream.Newest()
+	if newest.End > hold.From {
+		r.End.mark = markOf(&newest)
+	}
+	for _, h := range stream.Holds() {
+		err = cmp.Or(err, stream.Release(h.Name))
+	}
+	if err != nil {
+		return nil, nil, cmp.Or(err, db.Close())
+	}
+	return inv, db, nil
+}
+
+// rollbackPrepared precedes replay. The archive has all of a prepared transaction if that is committed later, and nothing otherwise.
+func rollbackPrepared(ctx context.Context, db kv.DB) error {
+	for _, p := range db.Prepared() {
+		if err := db.RollbackPrepared(ctx, p.XID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *Target) unpack(ctx context.Context, f File, dir string) error {
@@ -177,11 +199,8 @@ func (t *Target) redo(ctx context.Context, db kv.DB, all []batch, from mark, at 
 	w := trail{target: t, scratch: scratch, batches: line, at: from, moment: at}
 	redone := from
 	err := w.walk(ctx, func(e *kv.Entry) error {
-		// The archive has all of a prepared transaction if that is committed later, and no word if it is rolled back.
-		for _, p := range db.Prepared() {
-			if err := db.RollbackPrepared(ctx, p.XID); err != nil {
-				return err
-			}
+		if err := rollbackPrepared(ctx, db); err != nil {
+			return err
 		}
 		if e.XID != 0 {
 			r.Commits, r.Last = r.Commits+1, e.Time

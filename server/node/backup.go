@@ -37,11 +37,19 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 		return err
 	}
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
-		Identity: func() (identity.State, error) { return identity.Load(s.db) }, Leading: s.engine.Sure, Refused: s.targetRefused,
+		Identity: s.writerIdentity, Leading: s.engine.Sure, Refused: s.targetRefused,
 		Damaged: s.RecordDamage, Aside: s.engine.Aside, Keys: s.directory.Keys()}
 	s.engine.Backups = &admin.Backups{Keeper: keeper, RestoreNode: s.restoreNode}
 	s.keepHistory()
 	return s.openIdentity(ctx)
+}
+
+// writerIdentity implements backup.Keeper.Identity, which precedes every write to a target.
+func (s *service) writerIdentity() (identity.State, error) {
+	if s.isStandby() {
+		return identity.State{}, errOnStandby("making a backup")
+	}
+	return identity.Load(s.db)
 }
 
 // keepHistory brings datapunk.history into effect.
@@ -118,25 +126,36 @@ func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string
 	if err := at.CheckPast(time.Now()); err != nil {
 		return r, err
 	}
+	err = fillDirectory(t, dir, func(work string) (err error) {
+		if r, err = t.Restore(ctx, at, work, offline(config.Defaults())); err != nil {
+			return err
+		}
+		return markRestored(ctx, t, r, work)
+	})
+	return r, err
+}
+
+// fillDirectory makes an empty directory a node's, with the files that fill restores from a target.
+func fillDirectory(t *backup.Target, dir string, fill func(work string) error) error {
 	names, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return r, err
+		return err
 	}
 	if len(names) > 1 || len(names) == 1 && names[0].Name() != "lost+found" {
-		return r, fmt.Errorf("%s is not empty", dir)
+		return fmt.Errorf("%s is not empty", dir)
 	}
 	// A node refuses to start while its files are still below this one.
 	work := filepath.Join(dir, "restoring")
 	if err := os.MkdirAll(work, 0o700); err != nil {
-		return r, err
+		return err
 	}
 	defer os.RemoveAll(work)
 	defer crypt.Mount(work, t.Keys).Unmount()
-	if r, err = t.Restore(ctx, at, work, offline(config.Defaults())); err != nil {
-		return r, err
+	if err := fill(work); err != nil {
+		return err
 	}
-	if err := cmp.Or(markRestored(ctx, t, r, work), t.Keys.Save(work)); err != nil {
-		return r, err
+	if err := t.Keys.Save(work); err != nil {
+		return err
 	}
 	// The copy must not write to the archive of the original, where its backups would pass for the original's.
 	auto := filepath.Join(work, config.AutoFile)
@@ -146,9 +165,9 @@ func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string
 		err = config.WriteFile(auto, append(settings, config.Entry{Name: "datapunk.archive"}))
 	}
 	if err != nil {
-		return r, err
+		return err
 	}
-	return r, moveUp(work)
+	return moveUp(work)
 }
 
 // moveUp moves the files of a node to the directory above, FORMAT last.

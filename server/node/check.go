@@ -89,6 +89,10 @@ func isDataDirectory(data string) error {
 func openOffline(ctx context.Context, dir string, shadow bool) (*txn.DB, *session.Engine, error) {
 	o := config.Defaults()
 	o.Data = dir
+	return openOfflineWith(ctx, o, shadow)
+}
+
+func openOfflineWith(ctx context.Context, o config.Options, shadow bool) (*txn.DB, *session.Engine, error) {
 	options := storeOptions(o, nil, nil)
 	options.Offline, options.Scratch = true, shadow
 	db, err := txn.Join(ctx, options, nil)

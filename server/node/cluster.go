@@ -35,7 +35,9 @@ func (h host) Open(ctx context.Context, log kv.Log, waiting func(image func(stri
 	if err != nil {
 		return nil, err
 	}
-	s.startWork()
+	if s.startWork(); s.standby != nil {
+		s.startReplay()
+	}
 	h.service.Store(s)
 	h.closedService.Store(nil)
 	return s, nil
@@ -197,6 +199,8 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	}
 	if m := s.Member(); m != nil {
 		return m, nil
+	} else if s.isStandby() {
+		return nil, errOnStandby("joining other nodes")
 	}
 	if s.activation.IdleExit > 0 {
 		return nil, errIdleMember()

@@ -21,6 +21,7 @@ type health struct {
 	State         string `json:"state"`
 	Role          string `json:"role,omitempty"`
 	Quorum        bool   `json:"quorum_standby,omitempty"` // a follower that votes
+	Standby       bool   `json:"-"`                        // it follows an archive
 	ServerVersion string `json:"server_version"`
 }
 
@@ -40,7 +41,14 @@ func (n *Node) health(lag string) health {
 	defer cancel()
 	most, err := setting.Bytes(lag)
 	bounded, behind := err == nil, false // Patroni too takes no notice of a lag that it cannot read
-	if m == nil || m.State() == member.Leading {
+	if s.isStandby() {
+		status := s.standby.Status()
+		h.Role, h.Standby, err, behind = "replica", true, nil, bounded && float64(pendingBytes(status)) > most
+		if status.Err != nil {
+			h.State = "stopped"
+			return h
+		}
+	} else if m == nil || m.State() == member.Leading {
 		h.Role, err = "primary", s.engine.Sure(ctx)
 	} else if h.Role, h.Quorum = "replica", m.Votes(); bounded {
 		had, _ := s.engine.DB.Stream().Ends()
@@ -87,7 +95,9 @@ func (n *Node) serveRoleProbe(w http.ResponseWriter, request *http.Request) {
 		good = good && (h.Quorum || h.Role == "primary")
 	case "/async", "/asynchronous":
 		good = good && h.Role == "replica" && !h.Quorum
-	case "/sync", "/synchronous", "/standby-leader", "/standby_leader": // no commit waits for one certain follower, and no cluster follows another
+	case "/standby-leader", "/standby_leader":
+		good = good && h.Standby
+	case "/sync", "/synchronous": // no commit waits for one certain follower
 		good = false
 	case "/health", "/read-only", "/readiness":
 	case "/liveness", "/patroni":

@@ -53,9 +53,14 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	h.addCorruption(s.Damage())
 	h.addTablespaces(tablespaces{s})
 	archive := s.ArchiveStatus(ctx)
-	h.addArchive(archive)
-	h.addBackup(archive.LastBackup)
-	h.addIdentity(s)
+	if s.isStandby() {
+		h.addStandby(s.standby.Status(), s.applyDelay())
+	} else {
+		h.addArchive(archive)
+		h.addBackup(archive.LastBackup)
+		h.addIdentity(s)
+		h.addDrill(s)
+	}
 	if knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
 		h.add("subscriptions", "warning", "paused, because max_logical_replication_workers is 0").Remedy = "Raise that setting to resume them."
 	}

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"datapunk/internal/knob"
+	"datapunk/kv"
 	"datapunk/server/backup"
 	"datapunk/server/clusterconf"
 	"datapunk/server/config"
 	"datapunk/server/identity"
+	"datapunk/server/standby"
 	"datapunk/types"
 )
 
@@ -61,7 +63,7 @@ func (s *service) openIdentity(ctx context.Context) error {
 		s.fence.raised.Store(true)
 		s.journal.Printf("this node is fenced: %s. %s", state.Fenced, fenceAdvice)
 	}
-	if state.Restored != nil {
+	if state.Restored != nil && !standby.Is(s.options.Data) {
 		s.journal.Printf("restored from %s. %s", state.Restored.Source, identity.RestoredAdvice)
 	}
 	if knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
@@ -93,8 +95,13 @@ func markRestored(ctx context.Context, t *backup.Target, r backup.Restored, dir 
 	if err != nil {
 		return err
 	}
-	err = identity.Update(ctx, db, func(s *identity.State) error {
-		s.Created, s.Fenced, s.Restored = time.Time{}, "", &identity.Restore{Source: t.Name, Time: r.Last, NextOID: next}
+	return markCopy(ctx, db, identity.Restore{Source: t.Name, Time: r.Last, NextOID: next}, owner)
+}
+
+// markCopy is markRestored for an open store. owner is that of the target, if it is known.
+func markCopy(ctx context.Context, db kv.DB, origin identity.Restore, owner identity.ID) error {
+	err := identity.Update(ctx, db, func(s *identity.State) error {
+		s.Created, s.Fenced, s.Restored = time.Time{}, "", &origin
 		if owner.System != s.System {
 			return s.Fork(rand.Reader)
 		}

@@ -31,6 +31,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/member"
 	"datapunk/server/session"
+	"datapunk/server/standby"
 	"datapunk/server/web"
 	"datapunk/sql/builtin"
 	"datapunk/sql/function"
@@ -164,6 +165,9 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	if err := member.LostAuthority(n.options.Data); err != nil {
 		return err
+	}
+	if n.options.Join != "" && standby.Is(n.options.Data) {
+		return errOnStandby("--join")
 	}
 	if member.Is(n.options.Data) || n.options.Join != "" {
 		if err := n.openMember(ctx); err != nil {

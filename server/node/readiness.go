@@ -71,6 +71,8 @@ func (n *Node) notReady(lag string) (reasons []string) {
 		reasons = append(reasons, "the node is starting")
 	case state == "fenced":
 		reasons = append(reasons, "the node is fenced")
+	case state == "stopped":
+		reasons = append(reasons, "the standby cannot follow its archive")
 	case state == "behind":
 		reasons = append(reasons, "the node lags behind the leader")
 	case state != "running":

@@ -20,6 +20,7 @@ import (
 	"datapunk/server/exthost"
 	"datapunk/server/member"
 	"datapunk/server/session"
+	"datapunk/server/standby"
 )
 
 // service is an open store, and all that is served from it. A node by itself has one for all its life. A member of a cluster
@@ -30,12 +31,15 @@ type service struct {
 	engine     *session.Engine
 	extensions *exthost.Host
 	caches     *cachecontrol.Controller
-	watcher    kv.Watcher // of a member
+	watcher    kv.Watcher       // of a member or standby
+	standby    *standby.Standby // nil unless the node was started as one
+	drilling   sync.Mutex       // held through a recovery drill
 
 	cancelWork func()
 	endWork    func() // ends the work in the background, and waits for it
 	work       sync.WaitGroup
 	endArchive func() // archives the last commits
+	endReplay  func()
 
 	mu struct {
 		sync.Mutex
@@ -55,13 +59,17 @@ type entry struct {
 
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.
 func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (_ *service, err error) {
-	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}}
+	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}, endReplay: func() {}}
 	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
 	if knob.LogCheckpoints.In(given(o.Settings)) {
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
 	}
-	options.Waiting = waiting
+	replays, err := standby.Load(o.Data)
+	if err != nil {
+		return nil, err
+	}
+	options.Waiting, options.Member = waiting, replays != nil
 	options.Upgraded = func(format int) bool {
 		m := n.Member()
 		return m != nil && m.AllAt(member.Reads(format))
@@ -74,7 +82,10 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 	case err != nil:
 		return nil, err
 	}
-	if err := s.open(log != nil); err != nil {
+	if err = s.open(log != nil || replays != nil); err == nil && replays != nil {
+		err = s.openStandby(*replays)
+	}
+	if err != nil {
 		s.db.Close()
 		return nil, err
 	}
@@ -219,6 +230,7 @@ func (s *service) endSessions(why error) {
 
 // Close is that of member.Store.
 func (s *service) Close(rest func()) error {
+	s.endReplay()
 	why := session.ErrTerminated()
 	s.closedService.Store(s)
 	if s.Node.service.Store(nil); !s.stopping() {

@@ -23,6 +23,9 @@ func isAdmin(options map[string]string) bool { return options["application_name"
 const probeWriteBytes = 1 << 20
 
 func (s *service) ownArchiveStatus() backup.Status {
+	if s.isStandby() {
+		return s.engine.Backups.Status("")
+	}
 	status := s.engine.Backups.Status(knob.Archive.In(s.configuration))
 	if last, _ := identity.LastBackup.Load(s.db); last.After(status.LastBackup) {
 		status.LastBackup = last

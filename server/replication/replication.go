@@ -82,6 +82,8 @@ type Node struct {
 	Peers       func() []stats.Peer
 	// LastReplay is the commit time of the last transaction that a follower has replayed, in µs since 2000.
 	LastReplay atomic.Int64
+	// Standby is nil unless the node was started as one.
+	Standby Standby
 
 	origins origins
 }
@@ -143,6 +145,8 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		return oneRow(nil), nil
 	case source == "pg_last_xact_replay_timestamp":
 		return oneRow(nullIfZero(b.node.LastReplay.Load())), nil
+	case source == "pg_last_wal_receive_lsn" && b.node.Standby != nil:
+		return oneRow(lsn(max(written, b.node.Standby.Received()))), nil
 	case strings.HasPrefix(source, "pg_last_"):
 		return oneRow(lsn(written)), nil
 	case follows && (strings.HasPrefix(source, "pg_current_wal") || source == "pg_switch_wal"):
@@ -167,12 +171,8 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		return oneRow(walFile(at), int64(at%walFileBytes)), nil
 	case "pg_control_system", "pg_control_checkpoint", "pg_control_init", "pg_control_recovery":
 		return b.control(ctx, source, durable)
-	case "pg_get_wal_replay_pause_state":
-		if !b.node.Follows() {
-			return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress").
-				WithHint("Recovery control functions can only be executed during recovery.")
-		}
-		return oneRow("not paused"), nil
+	case "pg_get_wal_replay_pause_state", "pg_is_wal_replay_paused", "pg_wal_replay_pause", "pg_wal_replay_resume":
+		return b.pauseFunction(source)
 	case "pg_logical_emit_message_text", "pg_logical_emit_message_bytea":
 		m := &note.Message{Database: b.s.Database().OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))}
 		return b.emit(ctx, m, len(args) > 3 && args.flag(3))

@@ -32,7 +32,12 @@ func (s *Session) promote(ctx context.Context, wait bool, seconds int64) (bool, 
 	}
 	patient, cancel := context.WithTimeout(function.Pinned(ctx), time.Duration(seconds)*time.Second)
 	defer cancel()
-	err := s.engine.Cluster.Member().Promote(patient, wait)
+	var err error
+	if standby := s.engine.Replication.Standby; standby != nil {
+		err = standby.Promote(patient, wait)
+	} else {
+		err = s.engine.Cluster.Member().Promote(patient, wait)
+	}
 	if patient.Err() != nil && ctx.Err() == nil {
 		s.notice(&pgerr.Error{Severity: "WARNING", Message: "server did not promote within " + strconv.FormatInt(seconds, 10) + " seconds"})
 		return false, nil

@@ -10,6 +10,9 @@ import (
 func (s *Session) listen(channel string) error {
 	s.begin()
 	if s.engine.Follows() {
+		if s.engine.Replication.Standby != nil {
+			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery")
+		}
 		if old := s.engine.Cluster.Member().Below(member.Relays); old != 0 {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery").
 				WithDetail("Node %d is of a version that passes no notifications on when it leads.", old).WithHint("Upgrade it, or listen in a session that may write.")

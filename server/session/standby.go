@@ -57,6 +57,9 @@ func (e *Engine) Sure(ctx context.Context) error {
 // Follows tells whether the node does.
 func (e *Engine) Follows() bool { return e.role.follows.Load() }
 
+// followsLeader reports whether the node follows a cluster's leader rather than an archive.
+func (e *Engine) followsLeader() bool { return e.Follows() && e.Replication.Standby == nil }
+
 // redone keeps the engine's memory up with the commits that a follower redoes (kv.Watcher).
 type redone struct {
 	engine  *Engine
@@ -246,7 +249,7 @@ func (s *Session) withCurrentRights() (catalog.Snapshot, error) {
 	if s.kind == fragmentWorker { // it has the catalog of the leader's statement
 		return b.catalog, nil
 	}
-	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.Follows() {
+	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.followsLeader() {
 		e.Cluster.Member().TryFresh(time.Duration(ms) * time.Millisecond) // a long dump has to outlive an election
 	}
 	now, err := e.Catalog.Latest(s.database.OID)
@@ -267,7 +270,7 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 	if ctx == nil {
 		ctx = e.Context
 	}
-	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.Follows() && !b.probed {
+	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.followsLeader() && !b.probed {
 		if b.catchUp {
 			ms = 0
 		}

@@ -163,9 +163,4 @@ func nothing(t function.Table) {
 	for _, key := range strings.Fields(absent) {
 		t[key] = null
 	}
-	no := function.Row(func(_ *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
-		loop.Put(out, i, false)
-		return nil
-	})
-	t["pg_is_wal_replay_paused"] = no
 }

@@ -1,0 +1,70 @@
+// Package recovery declares the SQL interface and the metrics of standbys and of recovery drills.
+package recovery
+
+import (
+	"context"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+func init() {
+	ext.Register(ext.Extension{Name: "recovery", Views: []ext.View{standbyView, drillsView}, Procedures: []ext.Procedure{promote},
+		BuiltinFunctions: []ext.BuiltinFunction{drill}, Metrics: []ext.MetricSet{standbyMetrics, drillMetrics}})
+}
+
+// Monitor is implemented by the server's ext.Monitor.
+type Monitor interface {
+	// StandbyStatus returns the rows of datapunk.standby_status.
+	StandbyStatus() []ext.Row
+	Promote(ctx context.Context, before time.Time, acceptLoss bool) error
+	// Drill runs a drill and records it. An error means that it did not run to its end.
+	Drill(context.Context) (Drill, error)
+	// Drills returns the recorded drills, oldest first.
+	Drills() ([]Drill, error)
+}
+
+func node(s ext.Session) Monitor { return s.Host().Monitor().(Monitor) }
+
+var standbyView = ext.View{
+	OID: 15980, Name: "standby_status", Grantee: ext.ReadAllStats, Comment: "The progress of a standby. It has no row on other nodes.",
+	Columns: []ext.Column{
+		{Name: "source", Type: types.Text, Comment: "The archive that it follows."},
+		{Name: "state", Type: types.Text, Comment: "following, paused, stopped or promoting."},
+		{Name: "archived_through", Type: types.Timestamptz, Comment: "The time up to which the archive has all commits."},
+		{Name: "replayed_through", Type: types.Timestamptz, Comment: "The time before which all commits are applied."},
+		{Name: "lag", Type: types.IntervalType, Comment: "The age of replayed_through. It reaches 30 seconds while the primary is idle."},
+		{Name: "pending_bytes", Type: types.Int8, Comment: "How much is archived and not yet applied."},
+		{Name: "apply_delay", Type: types.IntervalType, Comment: "The value of recovery_min_apply_delay."},
+		{Name: "error", Type: types.Text, Comment: "Why replay has stopped."},
+	},
+	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) { return node(s).StandbyStatus(), nil },
+}
+
+var promote = ext.Procedure{
+	OID: 15989, Name: "promote", Comment: "Applies a standby's archive, regardless of a delay or pause, and makes the node writable.",
+	Parameters: []ext.Parameter{
+		{Name: "before", Type: types.Timestamptz, Comment: "Leaves out the commits from this time on."},
+		{Name: "accept_loss", Type: types.BoolType, Comment: "Promotes even if the archive is unreachable, has a gap or has diverged."},
+	},
+	Run: func(s ext.Session, args ext.Row) error {
+		before, _ := args[0].(time.Time)
+		if args[0] != nil && before.IsZero() {
+			return pgerr.New(pgerr.InvalidParameterValue, "before is out of range")
+		}
+		return node(s).Promote(s.Context(), before, args[1] == true)
+	},
+}
+
+var standbyMetrics = ext.MetricSet{Name: "datapunk_standby",
+	Metrics: []ext.Metric{
+		ext.MaxGauge.Named("lag_seconds", "The age of the state that a standby serves."),
+		ext.MaxGauge.Named("apply_delay_seconds", "Its configured delay."),
+		ext.Gauge.Named("pending_bytes", "Archived bytes that it has not applied."),
+		ext.Gauge.Named("paused", "Whether its replay is paused."),
+		ext.Gauge.Named("stopped", "Whether an error has stopped its replay."),
+	},
+	Query: `SELECT lag, apply_delay, pending_bytes, state = 'paused', state = 'stopped' FROM pg_datapunk.standby_status`,
+}

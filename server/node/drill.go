@@ -1,0 +1,156 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"datapunk/ext/recovery"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv/store"
+	"datapunk/server/backup"
+	"datapunk/server/config"
+	"datapunk/server/identity"
+	"datapunk/server/standby"
+)
+
+const (
+	drillHistory identity.Cell[[]recovery.Drill] = "recovery drills"
+
+	maxDrills       = 50
+	maxProblemBytes = 500
+	maxLoggedFaults = 20
+)
+
+// Drills implements recovery.Monitor.
+func (m monitor) Drills() ([]recovery.Drill, error) { return drillHistory.Load(m.s.db) }
+
+// Drill implements recovery.Monitor.
+func (m monitor) Drill(ctx context.Context) (recovery.Drill, error) {
+	s, d, archive := m.s, recovery.Drill{Started: time.Now()}, knob.Archive.In(m.s.configuration)
+	switch {
+	case s.engine.Follows():
+		return d, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute dr_drill() during recovery")
+	case archive == "":
+		return d, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "datapunk.archive is not set")
+	case !s.drilling.TryLock():
+		return d, pgerr.New(pgerr.ObjectInUse, "another recovery drill is running")
+	}
+	defer s.drilling.Unlock()
+	err := s.drill(ctx, archive, &d)
+	if ctx.Err() != nil {
+		return d, ctx.Err()
+	}
+	problem := standby.Message(err)
+	d.Problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
+	return d, drillHistory.Update(ctx, s.db, func(list *[]recovery.Drill) error {
+		*list = append((*list)[max(len(*list)+1-maxDrills, 0):], d)
+		return nil
+	})
+}
+
+// drill fills in a result, and returns why the drill failed.
+func (s *service) drill(ctx context.Context, archive string, d *recovery.Drill) error {
+	keeper := s.engine.Backups.Keeper
+	exposed, err := keeper.Exposure(ctx)
+	if err != nil {
+		return err
+	}
+	if d.LostCommits, d.LostBytes = exposed.Commits, exposed.Bytes; exposed.Commits > 0 {
+		d.Loss = max(d.Started.Sub(exposed.Oldest), 0)
+	}
+	t, err := keeper.Open(archive)
+	if err == nil {
+		err = roomForDrill(ctx, t, keeper.Scratch)
+	}
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(keeper.Scratch, "drill-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir) // after a crash the next start does it
+	o, began := config.Options{Data: dir, Settings: map[string]string{"datapunk.memory": besideMemory}}, time.Now()
+	r, err := t.Restore(ctx, backup.Moment{}, dir, offline(o))
+	if d.Recovery, d.Replayed, d.RestoredTo = time.Since(began), r.Commits, r.Last; r.Backup != nil {
+		d.Backup = r.Backup.Name
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(r.Doubts) > 0:
+		return r.Doubts[0]
+	case r.End.Line == "" || r.End.Line != exposed.Archived.Line:
+		return fmt.Errorf("this node's archive does not continue from the latest backup in %s", t.Name)
+	case r.End.End < exposed.Archived.End:
+		return fmt.Errorf("the archive in %s lacks the commits from %v to %v", t.Name, r.End.End, exposed.Archived.End)
+	}
+	err = s.verifyCopy(ctx, o, d)
+	d.Verify = time.Since(began) - d.Recovery
+	return err
+}
+
+func roomForDrill(ctx context.Context, t *backup.Target, dir string) error {
+	var volume syscall.Statfs_t
+	size, err := t.RestoreSize(ctx)
+	if err := cmp.Or(err, syscall.Statfs(dir, &volume)); err != nil {
+		return err
+	}
+	// Compactions may double the copy, and the live store must stay clear of the point where it refuses writes.
+	free, needed := int64(volume.Bavail)*int64(volume.Bsize), 2*size+min(int64(volume.Blocks)*int64(volume.Bsize)/4, 1<<30)
+	if free < needed {
+		return fmt.Errorf("the drill needs %s of free disk space, and there are %s", backup.Bytes(needed), backup.Bytes(free))
+	}
+	return nil
+}
+
+// verifyCopy checks a restored directory with an engine that has no listeners, jobs, subscriptions, tablespaces or archive.
+// Faults may quote rows, so they go only to the server log.
+func (s *service) verifyCopy(ctx context.Context, o config.Options, d *recovery.Drill) error {
+	if damage, err := store.CheckFiles(ctx, o.Data, func(float64) {}); err != nil {
+		return err
+	} else if len(damage) > 0 {
+		return fmt.Errorf("file %s of the restored copy is damaged: %s", damage[0].File, damage[0].Reason)
+	}
+	began := time.Now()
+	db, engine, err := openOfflineWith(ctx, o, false)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	d.Recovery += time.Since(began)
+	faults := 0
+	report := func(format string, args ...any) {
+		if faults++; faults <= maxLoggedFaults && ctx.Err() == nil {
+			s.journal.Printf("recovery drill: %s", fmt.Sprintf(format, args...))
+		}
+	}
+	if err := checkContents(ctx, db, engine, func(string, float64) {}, report); err != nil {
+		report("%v", err)
+	}
+	if faults > 0 {
+		return errors.New("the tables and indexes of the restored copy did not pass their check: see the server log")
+	}
+	return nil
+}
+
+// addDrill reports the last drill, if there was one.
+func (h *healthChecks) addDrill(s *service) {
+	drills, _ := drillHistory.Load(s.db) // addIdentity reports cells that cannot be read
+	if len(drills) == 0 {
+		return
+	}
+	if last := drills[len(drills)-1]; last.Problem == "" {
+		h.add("recovery drill", "ok", "passed %v ago", ageOf(last.Started))
+	} else {
+		h.add("recovery drill", "warning", "failed %v ago: %s", ageOf(last.Started), last.Problem).
+			Remedy = "Run datapunk verify, make a new backup, and repeat the drill."
+	}
+}

@@ -1,0 +1,90 @@
+package standby
+
+import (
+	"context"
+	"time"
+
+	"datapunk/internal/pgerr"
+	"datapunk/server/backup"
+)
+
+// Request says where a promotion ends replay. The zero Request applies the whole archive.
+type Request struct {
+	Before     time.Time // commits from this time on are left out
+	AcceptLoss bool      // promote even if replay cannot get that far
+}
+
+type promotion struct {
+	Request
+	done chan error
+}
+
+func (s Status) refuseWhilePromoting() error {
+	if s.promotion != nil || s.Promoting {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "standby promotion is ongoing")
+	}
+	return nil
+}
+
+// Promote is pg_promote.
+func (s *Standby) Promote(ctx context.Context, wait bool) error {
+	return s.PromoteAt(ctx, Request{}, wait)
+}
+
+// PromoteAt starts a promotion, which overrides the delay and a pause. It continues if ctx ends.
+func (s *Standby) PromoteAt(ctx context.Context, r Request, wait bool) (err error) {
+	if err := (backup.Moment{Time: r.Before}).CheckPast(s.o.Clock.Now()); err != nil {
+		return err
+	}
+	p := &promotion{r, make(chan error, 1)}
+	s.update(func(status *Status) {
+		if err = status.refuseWhilePromoting(); err == nil {
+			status.promotion = p
+		}
+	})
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+	if err != nil || !wait {
+		return err
+	}
+	select {
+	case err := <-p.done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// answer ends the requested promotion, if there is one.
+func (s *Standby) answer(err error) {
+	s.update(func(status *Status) {
+		if status.promotion != nil {
+			status.promotion.done <- err
+			status.promotion = nil
+		}
+	})
+}
+
+// endReplay applies what a promotion asks for, and commits the node to it (S3).
+func (s *Standby) endReplay(ctx context.Context, r Request) error {
+	wanted := func(committed time.Time) bool { return r.Before.IsZero() || committed.Before(r.Before) }
+	s.o.Tail.Relist()
+	err := s.replay(ctx, wanted)
+	switch last := s.Status().Last; {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case !wanted(last):
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby has already replayed up to %s", last.UTC().Format(time.RFC3339Nano)).
+			WithHint("datapunk restore --at restores an earlier time.")
+	case !r.Before.IsZero() && s.o.Store.End() > s.Status().Cursor.End: // after a crash only the archive has the times of those commits
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot tell the time of its last commit: %s", Message(err))
+	case err != nil && !r.AcceptLoss:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot finish replay: %s", Message(err)).
+			WithHint("CALL datapunk.promote(accept_loss => true) promotes it without the remaining commits.")
+	case err != nil:
+		s.o.Logf("the standby is promoted without the commits after %v: %v", s.o.Store.End(), err)
+	}
+	return s.save(func(f *File) error { f.Promoting = true; return nil })
+}

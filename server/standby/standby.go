@@ -1,0 +1,269 @@
+// Package standby replays another database's archive into a read-only node, until that is promoted (decision 058).
+//
+// Invariants:
+//
+//	S1  The store has a prefix of one history of the archive, and records its end with each commit.
+//	S2  File.Cursor is never ahead of what the store has durably. Replay resumes there, and skips what the store has.
+//	S3  File.Promoting is durable before the store becomes writable, and the file is gone before a session writes.
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/backup"
+)
+
+const (
+	pollEvery  = 250 * time.Millisecond // several times for each batch, so that backup.Tail rarely has to list
+	retryAfter = 2 * time.Second
+	syncEvery  = time.Second
+)
+
+// Store is implemented by txn.Standby.
+type Store interface {
+	End() kv.Position
+	Apply(context.Context, *kv.Entry) error
+	Sync(context.Context) error
+}
+
+// Options are the parts of the node that a Standby uses.
+type Options struct {
+	Data  string
+	Store Store
+	Tail  *backup.Tail
+	Clock clock.Clock
+	Delay func() time.Duration
+	Logf  func(format string, args ...any)
+	// Finish makes the node writable, and calls Remove.
+	Finish func(ctx context.Context, last time.Time) error
+}
+
+// Status is the progress of replay.
+type Status struct {
+	File
+	Err             error // why replay has stopped
+	Archived        kv.Position
+	ArchivedThrough time.Time
+	ReplayedThrough time.Time // the store has all commits before this time
+
+	applying  bool
+	promotion *promotion
+}
+
+// State returns following, paused, stopped or promoting.
+func (s Status) State() string {
+	switch {
+	case s.promotion != nil || s.Promoting:
+		return "promoting"
+	case s.Err != nil:
+		return "stopped"
+	case s.Paused && !s.applying:
+		return "paused"
+	}
+	return "following"
+}
+
+// Standby controls the replay of one node.
+type Standby struct {
+	o    Options
+	wake chan struct{}
+	held time.Time // of the next entry, if the last replay has held that back
+
+	mu     sync.Mutex
+	status Status
+}
+
+// New returns a Standby that continues where a file says.
+func New(f File, o Options) *Standby {
+	return &Standby{o: o, wake: make(chan struct{}, 1), status: Status{File: f, ReplayedThrough: f.Last}}
+}
+
+// Status never waits for the archive.
+func (s *Standby) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+func (s *Standby) update(change func(*Status)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.status)
+}
+
+// save changes the file, unless change fails. change runs under the mutex.
+func (s *Standby) save(change func(*File) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.status.File
+	err := change(&f)
+	if err == nil {
+		err = f.Save(s.o.Data)
+	}
+	if err == nil {
+		s.status.File = f
+	}
+	return err
+}
+
+// Pause pauses or resumes replay, also across restarts.
+func (s *Standby) Pause(paused bool) error {
+	return s.save(func(f *File) error {
+		f.Paused = paused
+		return s.status.refuseWhilePromoting()
+	})
+}
+
+// PauseState is pg_get_wal_replay_pause_state.
+func (s *Standby) PauseState() string {
+	switch status := s.Status(); {
+	case !status.Paused:
+		return "not paused"
+	case status.applying:
+		return "pause requested"
+	}
+	return "paused"
+}
+
+// Received is pg_last_wal_receive_lsn.
+func (s *Standby) Received() kv.Position { return s.Status().Archived }
+
+// Run replays until the node is promoted or ctx ends. After an error the node has to stop; its next start finishes the promotion.
+func (s *Standby) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		switch status := s.Status(); {
+		case status.Promoting:
+			err := s.o.Finish(context.WithoutCancel(ctx), status.Last)
+			s.answer(err)
+			return err
+		case status.promotion != nil:
+			if err := s.endReplay(ctx, status.promotion.Request); err != nil {
+				s.o.Logf("the standby was not promoted: %v", err)
+				s.answer(err)
+			}
+		default:
+			timer, stop := s.o.Clock.After(s.follow(ctx))
+			select {
+			case <-ctx.Done():
+			case <-s.wake:
+			case <-timer:
+			}
+			stop()
+		}
+	}
+	return nil
+}
+
+// follow applies what is due, and returns how long to wait for more.
+func (s *Standby) follow(ctx context.Context) time.Duration {
+	err := s.replay(ctx, func(committed time.Time) bool {
+		status, delay := s.Status(), s.o.Delay()
+		return !status.Paused && status.promotion == nil && (delay == 0 || s.o.Clock.Now().Sub(committed) >= delay)
+	})
+	switch before := s.Status().Err; {
+	case ctx.Err() != nil:
+	case err != nil && (before == nil || before.Error() != err.Error()):
+		s.o.Logf("the standby has stopped at %v, and will retry: %v", s.o.Store.End(), err)
+	case err == nil && before != nil:
+		s.o.Logf("the standby follows the archive again")
+	}
+	if s.update(func(status *Status) { status.Err = err }); err != nil {
+		s.o.Tail.Relist()
+		return retryAfter
+	}
+	return pollEvery
+}
+
+var errHeld = errors.New("standby: the next entry is not due")
+
+// replay applies the archive's entries up to the first that is not due.
+func (s *Standby) replay(ctx context.Context, due func(committed time.Time) bool) error {
+	if err := s.o.Tail.Poll(ctx, s.o.Clock.Now()); err != nil {
+		return err
+	}
+	end, through := s.o.Tail.Archived()
+	s.update(func(status *Status) { status.Archived, status.ArchivedThrough = end, through })
+	if !s.held.IsZero() && !due(s.held) {
+		return nil
+	}
+	s.held = time.Time{}
+	s.update(func(status *Status) { status.applying = !status.Paused })
+	defer s.update(func(status *Status) { status.applying = false })
+	if err := s.apply(ctx, due); err == errHeld {
+		through = s.held
+	} else if err != nil {
+		return err
+	}
+	s.update(func(status *Status) { status.ReplayedThrough = later(status.ReplayedThrough, through) })
+	return nil
+}
+
+// apply is the part of replay that reads entries.
+func (s *Standby) apply(ctx context.Context, due func(time.Time) bool) error {
+	at, stored, synced := s.Status().File, s.o.Store.End(), s.o.Clock.Now()
+	err := s.o.Tail.Read(ctx, at.Cursor, func(e *kv.Entry) error {
+		switch {
+		case e.End <= stored: // S2
+		case at.Cursor.End < stored:
+			return s.o.Tail.Diverged(at.Cursor.End)
+		case !due(e.Time):
+			s.held = e.Time
+			return errHeld
+		default:
+			if err := s.o.Store.Apply(ctx, e); err != nil {
+				return err
+			}
+		}
+		if at.Cursor = at.Cursor.After(e); e.XID != 0 {
+			at.Last = later(at.Last, e.Time)
+		}
+		if now := s.o.Clock.Now(); now.Sub(synced) > syncEvery {
+			synced = now
+			return s.checkpoint(ctx, at)
+		}
+		return nil
+	})
+	if failed := s.checkpoint(context.WithoutCancel(ctx), at); failed != nil {
+		s.held = time.Time{}
+		return failed
+	}
+	return cmp.Or(ctx.Err(), err)
+}
+
+// checkpoint makes replay durable up to a cursor.
+func (s *Standby) checkpoint(ctx context.Context, at File) error {
+	if at.Cursor == s.Status().Cursor {
+		return nil
+	}
+	if err := s.o.Store.Sync(ctx); err != nil || s.o.Store.End() < at.Cursor.End { // a failed entry took merged ones with it
+		return err
+	}
+	return s.save(func(f *File) error {
+		f.Cursor, f.Last, s.status.ReplayedThrough = at.Cursor, at.Last, later(s.status.ReplayedThrough, at.Last)
+		return nil
+	})
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// Message returns the text of an error without its SQLSTATE, or "" for nil.
+func Message(err error) string {
+	if e, ok := errors.AsType[*pgerr.Error](err); ok {
+		return e.Message
+	} else if err != nil {
+		return err.Error()
+	}
+	return ""
+}
