@@ -155,6 +155,7 @@ func TestDrill(t *testing.T) {
 	t.Parallel()
 	p, archive := archiving(t, newKeyFile(t, 1).flag())
 	p.Run("INSERT INTO t (v) SELECT generate_series(1, 100)")
+	p.Run("CREATE EXTENSION plv8; CREATE FUNCTION js(i int) RETURNS int IMMUTABLE LANGUAGE plv8 AS 'return i'; CREATE INDEX ON t (js(id))")
 	p.awaitArchive()
 	p.asPlain().Fails("SELECT datapunk.dr_drill()", "42501")
 	p.Run("GRANT EXECUTE ON FUNCTION datapunk.dr_drill TO plain")

@@ -33,6 +33,9 @@ type Options struct {
 
 	Certificate func() *tls.Certificate
 	OpenClient  func(database string, role ext.Name, application string) (Session, error)
+
+	// Isolated refuses all calls to other servers.
+	Isolated bool
 }
 
 // Host implements ext.Host.

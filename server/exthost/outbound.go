@@ -46,6 +46,9 @@ func (h *Host) Dial(ctx context.Context, role types.OID, network, address string
 
 // allowed returns the allow-list if a role may call other servers.
 func (h *Host) allowed(role types.OID) (list outbound.AllowList, superuser bool, err error) {
+	if h.options.Isolated {
+		return nil, false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a copy that is being checked cannot call other servers")
+	}
 	shared, err := h.options.Catalog(0)
 	if err != nil {
 		return nil, false, err

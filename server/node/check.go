@@ -111,6 +111,9 @@ func openOfflineWith(ctx context.Context, o config.Options, shadow bool) (*txn.D
 
 // checkContents verifies a store that nobody else uses. Damaged files have been reported already.
 func checkContents(ctx context.Context, db *txn.DB, engine *session.Engine, step func(string, float64), report func(string, ...any)) error {
+	host := isolatedHost(engine)
+	defer host.Close()
+	engine.Host = host
 	unreported := func(err error) error {
 		if _, inFile := errors.AsType[*kv.CorruptionError](err); inFile {
 			return nil

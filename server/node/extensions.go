@@ -1,6 +1,8 @@
 package node
 
 import (
+	"crypto/tls"
+
 	"datapunk/ext"
 	"datapunk/internal/clock"
 	"datapunk/server/exthost"
@@ -13,6 +15,16 @@ func (s *service) openExtensions() {
 		Setting: s.configuration.Setting, Log: s.journal.Recent, Logf: s.journal.Printf, Open: s.openBackground, Certificate: s.Certificate,
 		OpenClient: s.openForRoute})
 	s.engine.Host = s.extensions
+}
+
+// isolatedHost lets an offline engine run index expressions in the languages of extensions. It has the default settings and no
+// monitor, and opens neither sessions nor connections.
+func isolatedHost(e *session.Engine) *exthost.Host {
+	refusal := errNotNow("a copy that is being checked accepts no sessions")
+	return exthost.New(exthost.Options{Isolated: true, DB: e.DB, Clock: clock.Wall{}, Catalog: e.Catalog.Latest, Setting: e.Configuration.Setting,
+		Log: func() []*ext.LogEntry { return nil }, Logf: func(string, ...any) {}, Certificate: func() *tls.Certificate { return nil },
+		Open:       func(ext.Login) (exthost.Session, error) { return nil, refusal },
+		OpenClient: func(string, ext.Name, string) (exthost.Session, error) { return nil, refusal }})
 }
 
 // openBackground opens a session for an extension. Like a client's, it is ended and waited for when the store closes.
