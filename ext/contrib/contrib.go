@@ -83,6 +83,7 @@ import (
 	_ "datapunk/ext/provision"
 	_ "datapunk/ext/quality"
 	_ "datapunk/ext/realtime"
+	_ "datapunk/ext/recovery"
 	_ "datapunk/ext/resource"
 	_ "datapunk/ext/rest"
 	_ "datapunk/ext/retained"

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog/note"
 	"datapunk/ext"
+	"datapunk/ext/recovery"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -82,7 +83,7 @@ func (s *service) openStandby(f standby.File) error {
 }
 
 func (s *service) applyDelay() time.Duration {
-	ms, _ := strconv.ParseInt(s.configuration.Setting("recovery_min_apply_delay"), 10, 64) // validated when it was set
+	ms, _ := strconv.ParseInt(s.configuration.Setting(recovery.ApplyDelay), 10, 64) // validated when it was set
 	return time.Duration(ms) * time.Millisecond
 }
 
