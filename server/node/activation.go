@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/config"
 	"datapunk/server/member"
+	"datapunk/server/standby"
 )
 
 // Activation is for a node that a service manager starts on demand.
@@ -62,6 +63,8 @@ func (n *Node) checkIdleExit() error {
 	case n.activation.IdleExit == 0:
 	case clustered(n.options):
 		return errIdleMember()
+	case standby.Is(n.options.Data):
+		return errOnStandby("--idle-exit")
 	case http != "" && http != "off" || n.options.Settings["datapunk.nbd_listen"] != "":
 		return errors.New("--idle-exit cannot be used with a separate HTTP or NBD address, whose clients would not start the node again")
 	}
