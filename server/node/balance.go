@@ -21,7 +21,12 @@ const balanceSetting = "datapunk.balance_reads"
 func (c *caller) balance(user, database string, options map[string]string) *pgwire.Far {
 	m := c.Member()
 	settings, err := c.service.engine.StartupSettings(user, database, options)
-	if err != nil || settings.Setting(balanceSetting) != "on" || knob.MaxStaleness.In(settings) < 0 || c.via != viaListener || !m.HasLeader() {
+	if err != nil || settings.Setting(balanceSetting) != "on" || knob.MaxStaleness.In(settings) < 0 || c.via != viaListener {
+		return nil
+	}
+	c.balanced = true
+	// Each node counts only its own sessions against a connection limit, and a follower cannot run serializable transactions.
+	if !m.HasLeader() || !c.service.engine.Unlimited(user, database) || knob.DefaultTransactionIsolation.In(settings) == "serializable" {
 		return nil
 	}
 	id, done := m.LeastLoaded(c.living)

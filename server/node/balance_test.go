@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"datapunk/server/config"
 	"datapunk/server/node"
@@ -23,7 +25,7 @@ func TestBalanceReads(t *testing.T) {
 	}
 	for i, region := range []string{"west", "west", "west", "east"} {
 		o := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard, Settings: map[string]string{"max_connections": "400",
-			"datapunk.region": region, "datapunk.zone": fmt.Sprint(i + 1), "datapunk.voters": "1", "datapunk.election_timeout": "4s"}}
+			"datapunk.region": region, "datapunk.zone": fmt.Sprint(i + 1), "datapunk.voters": "1", "datapunk.election_timeout": "10s"}}
 		if i > 0 {
 			admin.Run("CALL datapunk.token()")
 			o.Join, o.Token = addresses[0], admin.Notices[i-1]
@@ -36,7 +38,7 @@ func TestBalanceReads(t *testing.T) {
 			admin = connect(1, "")
 		}
 	}
-	admin.Run(`CREATE ROLE reader LOGIN; CREATE TABLE t AS SELECT 0 AS n; GRANT SELECT ON t TO reader;
+	admin.Run(`CREATE ROLE reader LOGIN; CREATE TABLE t AS SELECT 0 AS n; GRANT ALL ON t TO reader;
 		ALTER ROLE reader SET default_transaction_read_only = on; ALTER ROLE reader SET datapunk.balance_reads = on`)
 	connect(2, "default_transaction_read_only=on").Await("SELECT region FROM datapunk.nodes WHERE state = 'ready' ORDER BY id", "west", "west", "west", "east")
 	open := func(count int, options string) map[string][]*nodetest.Conn {
@@ -51,17 +53,32 @@ func TestBalanceReads(t *testing.T) {
 		return on
 	}
 
-	on := open(300, "")
-	if len(on["4"]) > 0 {
-		t.Error("sessions have left the region")
+	// A node that stalls is avoided for a while, so a slow machine may need several attempts.
+	var on map[string][]*nodetest.Conn
+	for attempt := 1; ; attempt++ {
+		if on = open(150, ""); len(on["4"]) > 0 {
+			t.Fatal("sessions have left the region")
+		}
+		counts := []int{len(on["1"]), len(on["2"]), len(on["3"])}
+		if slices.Min(counts) >= 43 && slices.Max(counts) <= 57 {
+			break
+		} else if attempt == 20 {
+			t.Fatalf("the nodes have %v sessions, want a third each within 15 %%", counts)
+		}
+		for _, c := range slices.Concat(on["1"], on["2"], on["3"]) {
+			_ = c.Close(t.Context())
+		}
+		time.Sleep(time.Duration(attempt) * time.Second)
 	}
 	for _, id := range []int{1, 2, 3} {
-		sessions := on[fmt.Sprint(id)]
-		if t.Logf("node %d has %d sessions", id, len(sessions)); len(sessions) < 85 || len(sessions) > 115 {
-			t.Fatal("that is not within 15 % of a third")
+		c := on[fmt.Sprint(id)][0]
+		c.Fails("SET transaction_read_only = off", "0A000")
+		for _, reset := range []string{"DISCARD ALL", "SET default_transaction_read_only = off"} {
+			c.Run(reset)
+			for _, write := range []string{"DELETE FROM t", "NOTIFY c", "VACUUM t"} {
+				c.Fails(write, "25006")
+			}
 		}
-		c := sessions[0]
-		c.Fails("DELETE FROM t", "25006")
 		sleep := c.Exec(t.Context(), "SELECT pg_sleep(60)")
 		connect(id, "default_transaction_read_only=on").Await("SELECT state FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(60)'", "active")
 		nodetest.Must(t, c.CancelRequest(t.Context()))
@@ -73,6 +90,17 @@ func TestBalanceReads(t *testing.T) {
 		if len(open(6, options)["2"]) != 6 {
 			t.Errorf("sessions with %s have moved", options)
 		}
+	}
+
+	for range 6 {
+		connect(1, "user=reader&default_transaction_isolation=serializable").Want("SELECT count(*) FROM t", "1")
+	}
+	for _, object := range []string{"ROLE reader", "DATABASE postgres"} {
+		admin.Run("ALTER " + object + " CONNECTION LIMIT 300")
+		if len(open(3, "")["2"]) != 3 {
+			t.Errorf("sessions escape the connection limit of %s", object)
+		}
+		admin.Run("ALTER " + object + " CONNECTION LIMIT -1")
 	}
 
 	admin.Run("CALL datapunk.drain('3')")

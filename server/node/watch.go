@@ -41,7 +41,7 @@ type caller struct {
 	beyondProbe bool // its first statements do more than ask what this node is
 
 	carried  bool      // here by another node
-	balanced bool      // carried here as a read-only session, which needs no leader
+	balanced bool      // a read-only session that any node may run
 	key      cancelKey // that the leader gave, if the session was carried there
 
 	authorized bool // he may come in, if there is what he wants
@@ -96,6 +96,9 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 	if err := c.sameRole(s.Session, user); err != nil {
 		s.Close()
 		return nil, err
+	}
+	if c.balanced {
+		s.Balanced()
 	}
 	own := c.service.find(s.PID())
 	if c.key != (cancelKey{}) { // the client has the leader's, and stays since it asks what this node is

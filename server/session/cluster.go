@@ -55,6 +55,17 @@ func (e *Engine) OnlyReads(user, database string, options map[string]string) (re
 	return knob.DefaultTransactionReadOnly.In(would), time.Duration(knob.MaxStaleness.In(would)) * time.Millisecond
 }
 
+// Unlimited reports whether a role and a database exist, and no CONNECTION LIMIT applies to the role's sessions there.
+func (e *Engine) Unlimited(user, database string) bool {
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return false
+	}
+	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: user}).(*desc.Role)
+	db := catalog.DatabaseNamed(shared, database)
+	return role != nil && db != nil && unlimited(role, db)
+}
+
 // StartupSettings returns the settings that a session would begin with.
 func (e *Engine) StartupSettings(user, database string, options map[string]string) (knob.Source, error) {
 	shared, err := e.Catalog.Latest(0)

@@ -102,6 +102,9 @@ func (s *Session) writing(readOnly bool) error {
 	if !readOnly && (s.standby.on || s.engine.Follows()) {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot set transaction read-write mode during recovery")
 	}
+	if !readOnly && s.standby.balanced {
+		return pgerr.New(pgerr.FeatureNotSupported, "cannot set transaction read-write mode in a balanced session").WithHint(balancedHint)
+	}
 	if s.txn == nil {
 		return nil
 	}

@@ -18,7 +18,7 @@ func (s *Session) valueNow(d *setting.Setting) string {
 		return knob.DefaultTransactionIsolation.In(s)
 	case "transaction_read_only":
 		if s.txn == nil {
-			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.engine.Follows())
+			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.engine.Follows() || s.standby.balanced)
 		}
 		return onOff(s.readOnly)
 	case "server_version":

@@ -163,15 +163,16 @@ func (r *redone) Abandoned() {
 
 // standby is the moment that a transaction on a follower reads.
 type standby struct {
-	on      bool   // the transaction began while the node followed
-	due     bool   // the statement has not chosen its moment yet
-	probed  bool   // it only asks what the node is, which a node can tell however far behind it is
-	catchUp bool   // the session has yet to wait for the commits from before it connected
-	rights  uint64 // the catalog version whose access rules catalog has, if that is not its own
-	catalog catalog.Snapshot
-	view    kv.View    // of aside, which keeps the rows of the moment; nil before the first
-	aside   kv.Session // made when it is first needed
-	reader  kv.Txn
+	on       bool   // the transaction began while the node followed
+	due      bool   // the statement has not chosen its moment yet
+	probed   bool   // it only asks what the node is, which a node can tell however far behind it is
+	catchUp  bool   // the session has yet to wait for the commits from before it connected
+	balanced bool   // the session could have run on any node, so it does not write on a leader either
+	rights   uint64 // the catalog version whose access rules catalog has, if that is not its own
+	catalog  catalog.Snapshot
+	view     kv.View    // of aside, which keeps the rows of the moment; nil before the first
+	aside    kv.Session // made when it is first needed
+	reader   kv.Txn
 }
 
 // end lets go of the moment.
@@ -179,12 +180,17 @@ func (b *standby) end() {
 	if b.reader != nil {
 		b.reader.Rollback()
 	}
-	*b = standby{aside: b.aside, catchUp: b.catchUp}
+	*b = standby{aside: b.aside, catchUp: b.catchUp, balanced: b.balanced}
 }
 
 // Probed marks a session that stays on a follower because it asks what the node is. With only, its first transaction reads
 // nothing else.
 func (s *Session) Probed(only bool) { s.standby.probed, s.standby.catchUp = only, true }
+
+// Balanced keeps a session read-only for good, so that what it may do does not depend on the node that was chosen for it.
+func (s *Session) Balanced() { s.standby.balanced = true }
+
+const balancedHint = "Connect with datapunk.balance_reads=off."
 
 // assure begins a statement. A leader that may have lost its place answers nothing, since others may have written since.
 func (s *Session) assure(ctx context.Context) error {
@@ -314,6 +320,9 @@ const stalenessSetting = "datapunk.max_staleness"
 func (s *Session) notOnStandby(what string) error {
 	if s.standby.on || s.engine.Follows() {
 		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s during recovery", what)
+	}
+	if s.standby.balanced {
+		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a balanced session", what).WithHint(balancedHint)
 	}
 	return nil
 }

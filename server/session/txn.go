@@ -53,7 +53,7 @@ func (s *Session) begin() {
 	options := c.options
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
 	s.standby.on = s.engine.Follows()
-	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on
+	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on || s.standby.balanced
 	s.txn = s.task().Meter(s.kv.Begin(options))
 	s.txnTime = s.stmtTime
 	s.log.begun++

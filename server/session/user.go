@@ -30,7 +30,7 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 			return refuse(pgerr.InsufficientPrivilege, "permission denied for database \""+d.Name+"\"", "User does not have CONNECT privilege.")
 		}
 	}
-	if role.Superuser || role.ConnLimit == nil && db.ConnLimit == nil {
+	if unlimited(role, db) {
 		return nil
 	}
 	ofRole, ofDatabase := int32(0), int32(0)
@@ -51,6 +51,10 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 		return refuse(pgerr.TooManyConnections, "too many connections for database \""+db.Name+"\"", "")
 	}
 	return nil
+}
+
+func unlimited(role *desc.Role, db *desc.Database) bool {
+	return role.Superuser || role.ConnLimit == nil && db.ConnLimit == nil
 }
 
 // checkpoint runs CHECKPOINT.
