@@ -39,9 +39,7 @@ type session struct {
 	key      sessionKey
 	address  string
 	released time.Time
-	// A used session has the search path of its first request, which the server spells as shownPath.
-	used            bool
-	path, shownPath string
+	used     bool // it then has the search path of its first request
 }
 
 func newPool(h ext.Host, size int) *pool { return &pool{host: h, busy: make(chan struct{}, size)} }

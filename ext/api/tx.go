@@ -55,11 +55,10 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 func (tx *Tx) begin(o TxOptions) error {
 	if !tx.session.used { // most requests have the same path, and each change of it makes the session reread its settings
 		tx.session.used = true
-		if _, err := tx.Query("SET search_path = " + cmp.Or(tx.endpoint.searchPath(o), "''")); err != nil {
+		if _, err := tx.Query("SELECT pg_catalog.set_config('search_path', $1, false)", tx.endpoint.searchPath(o)); err != nil {
 			return err
 		}
 		tx.Conn.Recycle() // accepts that change
-		tx.session.path, tx.session.shownPath = tx.endpoint.searchPath(o), tx.Conn.Current("search_path")
 	}
 	if tx.readOnly {
 		return tx.Conn.BeginReadOnly(tx.ctx)
@@ -81,7 +80,7 @@ func (e *Endpoint) searchPath(o TxOptions) string {
 // Enter prepares the transaction for a further request of the same client, as Begin does for the first. ReadOnly cannot change.
 func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
 	set := tx.Conn.SetLocal
-	if path := r.searchPath(o); path != tx.session.path || tx.Conn.Current("search_path") != tx.session.shownPath {
+	if path := r.searchPath(o); path != tx.Conn.Current("search_path") {
 		err = set("search_path", path)
 	}
 	err = cmp.Or(err, set("request.jwt.claims", r.Identity.Claims), set("request.method", r.HTTP.Method),
