@@ -52,7 +52,8 @@ func openDevice(ctx context.Context, h ext.Host, client net.Conn, name string) (
 }
 
 func (d *device) findKey(s ext.Session) error {
-	rows, err := ext.SystemIfInstalled(s, extension, `SELECT role::oid, pg_get_userbyid(role), k.volume::oid, snapshot, coalesce(s.size, v.size), read_only
+	rows, err := ext.SystemIfInstalled(s, extension, `SELECT role::oid, pg_get_userbyid(role), k.volume::oid, snapshot, coalesce(s.size, v.size),
+			read_only OR pg_is_in_recovery()
 		FROM datapunk_volume.keys k JOIN datapunk_volume.volumes v USING (volume) JOIN pg_class c ON c.oid = k.volume
 			LEFT JOIN datapunk_volume.snapshots s ON s.volume = k.volume AND s.generation = snapshot
 		WHERE hash = $1 AND database = $2::oid`, d.hash, s.Database().OID)

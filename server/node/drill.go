@@ -67,6 +67,7 @@ func (s *service) drill(ctx context.Context, archive string, d *recovery.Drill) 
 	}
 	t, err := keeper.Open(archive)
 	if err == nil {
+		t = t.WithDeadlines(func(read func()) { go read() })
 		err = roomForDrill(ctx, t, keeper.Scratch)
 	}
 	if err != nil {

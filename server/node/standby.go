@@ -73,6 +73,7 @@ func (s *service) openStandby(f standby.File) error {
 	if err != nil {
 		return err
 	}
+	t = t.WithDeadlines(func(read func()) { go read() })
 	s.standby = standby.New(f, standby.Options{Data: s.options.Data, Store: store, Tail: t.Tail(f.Cursor.Line, s.engine.Backups.Scratch),
 		Clock: clock.Wall{}, Delay: s.applyDelay, Logf: s.journal.Printf,
 		Finish: func(ctx context.Context, last time.Time) error { return s.finishPromotion(ctx, store, t, last) }})
