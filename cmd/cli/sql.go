@@ -14,6 +14,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/term"
+
+	"datapunk/internal/pgerr"
+	"datapunk/sql/parser"
 )
 
 const shellHelp = `Statements end with ; at the end of a line.
@@ -133,11 +136,17 @@ func (s *shell) run(ctx context.Context, read func(prompt string) (string, error
 			continue
 		}
 		text.WriteString(line + "\n")
-		if strings.HasSuffix(trimmed, ";") {
+		if strings.HasSuffix(trimmed, ";") && !incomplete(text.String()) {
 			s.statement(ctx, text.String())
 			text.Reset()
 		}
 	}
+}
+
+// incomplete reports whether a text ends within a string, a comment or a BEGIN ATOMIC.
+func incomplete(text string) bool {
+	_, err := parser.Parse(text)
+	return err != nil && (strings.HasPrefix(pgerr.Of(err).Message, "unterminated ") || pgerr.Of(err).Message == "syntax error at end of input")
 }
 
 func (s *shell) command(ctx context.Context, line string) {
