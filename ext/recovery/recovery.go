@@ -15,9 +15,6 @@ func init() {
 		BuiltinFunctions: []ext.BuiltinFunction{drill}, Metrics: []ext.MetricSet{standbyMetrics, drillMetrics}})
 }
 
-// ApplyDelay names the setting that delays a standby.
-const ApplyDelay = "recovery_min_apply_delay"
-
 // Monitor is implemented by the server's ext.Monitor.
 type Monitor interface {
 	// StandbyStatus returns the rows of datapunk.standby_status.

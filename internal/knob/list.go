@@ -49,6 +49,10 @@ var (
 	ResultCacheSize                 = Whole{"datapunk.result_cache_size"}
 	ResultCacheTTL                  = Whole{"datapunk.result_cache_ttl"}
 	Voters                          = Whole{"datapunk.voters"}
+	Region                          = Text{"datapunk.region"}
+	LeaderRegion                    = Text{"datapunk.leader_region"}
+	BalanceReads                    = Flag{"datapunk.balance_reads"}
+	RecoveryMinApplyDelay           = Whole{"recovery_min_apply_delay"}
 	Zone                            = Text{"datapunk.zone"}
 	Datestyle                       = Text{"datestyle"}
 	DeadlockTimeout                 = Whole{"deadlock_timeout"}

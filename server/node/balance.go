@@ -14,14 +14,12 @@ import (
 	"datapunk/server/pgwire"
 )
 
-const balanceSetting = "datapunk.balance_reads"
-
 // balance opens a read-only session on a less loaded node, or returns nil if it is to run here. Sessions without a bound on
 // staleness stay: they must work without other nodes, and monitors use them to look at this one.
 func (c *caller) balance(user, database string, options map[string]string) *pgwire.Far {
 	m := c.Member()
 	settings, err := c.service.engine.StartupSettings(user, database, options)
-	if err != nil || settings.Setting(balanceSetting) != "on" || knob.MaxStaleness.In(settings) < 0 || c.via != viaListener {
+	if err != nil || !knob.BalanceReads.In(settings) || knob.MaxStaleness.In(settings) < 0 || c.via != viaListener {
 		return nil
 	}
 	c.balanced = true

@@ -11,15 +11,10 @@ import (
 	"datapunk/server/pgwire"
 )
 
-const (
-	regionSetting       = "datapunk.region"
-	leaderRegionSetting = "datapunk.leader_region"
-)
-
 // checkRegion makes sure that a name fits into a gossip message.
 func checkRegion(name string) error {
 	if !regexp.MustCompile(`^[\w.-]{0,63}$`).MatchString(name) {
-		return pgerr.Newf(pgerr.InvalidParameterValue, "%s takes up to 63 ASCII letters, digits, dots, hyphens and underscores", regionSetting)
+		return pgerr.New(pgerr.InvalidParameterValue, "datapunk.region takes up to 63 ASCII letters, digits, dots, hyphens and underscores")
 	}
 	return nil
 }

@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 	"sync"
 	"time"
 
 	"datapunk/catalog/note"
 	"datapunk/ext"
-	"datapunk/ext/recovery"
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/txn"
@@ -84,7 +83,7 @@ func (s *service) openStandby(f standby.File) error {
 }
 
 func (s *service) applyDelay() time.Duration {
-	ms, _ := strconv.ParseInt(s.configuration.Setting(recovery.ApplyDelay), 10, 64) // validated when it was set
+	ms := knob.RecoveryMinApplyDelay.In(s.configuration)
 	return time.Duration(ms) * time.Millisecond
 }
 
