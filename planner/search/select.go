@@ -147,7 +147,7 @@ func worthPostponing(target expr.Expr, keys []plan.SortKey) bool {
 }
 
 // sortFirst orders and cuts before the select list is computed, where that saves
-// calls that are dear or have effects, or where an index gives the order.
+// calls that are expensive or have effects, or where an index gives the order.
 func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, bool, error) {
 	if len(q.OrderBy) == 0 || q.SetReturning {
 		return nil, false, nil
@@ -157,12 +157,12 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 		return nil, false, err
 	}
 	keys = slices.DeleteFunc(keys, func(k plan.SortKey) bool { return same(node, k.Expr) })
-	dear := false
+	expensive := false
 	for _, t := range targets {
-		dear = dear || volatile(t.Expr) || expr.HasSubquery(t.Expr) || worthPostponing(t.Expr, keys)
+		expensive = expensive || volatile(t.Expr) || expr.HasSubquery(t.Expr) || worthPostponing(t.Expr, keys)
 	}
 	ordered := s.ordered(node, keys, q)
-	if ordered == nil && !(dear && q.Limit != nil) {
+	if ordered == nil && !(expensive && q.Limit != nil) {
 		return nil, false, nil
 	}
 	if ordered != nil {

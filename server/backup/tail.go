@@ -114,5 +114,5 @@ func (t *Tail) Read(ctx context.Context, from Cursor, fn func(*kv.Entry) error) 
 // Diverged returns the error for an archive that does not continue the reader's history.
 func (t *Tail) Diverged(at kv.Position) error {
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the archive in %s continues with another history after %v", t.target.Name, at).
-		WithDetail("A restored, recovered or promoted node writes to it, or archiving was started anew.")
+		WithDetail("A restored, recovered or promoted node writes to it, or archiving was restarted.")
 }

@@ -118,7 +118,7 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
 		if m.between() && m.last != 'E' {
 			last := &Conn{net: c.net}
-			last.report('E', fatal(pgerr.ConnectionFailure, "%s", "terminating connection because "+far.Node+" is gone").
+			last.report('E', fatal(pgerr.ConnectionFailure, "terminating connection because %s is gone", far.Node).
 				WithDetail("A COMMIT that was under way may or may not have taken effect.").WithHint("Connect again: any node of the cluster takes the session."))
 			last.flush()
 		}

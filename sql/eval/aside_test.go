@@ -27,7 +27,7 @@ func TestAside(t *testing.T) {
 		read <- out.String(0)
 		return nil
 	}
-	s := &call{fn: &function.Func{OID: 1, Volatility: function.Immutable, Impl: &function.Impl{Eval: kernel}}, dear: true,
+	s := &call{fn: &function.Func{OID: 1, Volatility: function.Immutable, Impl: &function.Impl{Eval: kernel}}, expensive: true,
 		vals: []*vector.Vector{arg}, env: &Env{Env: &function.Env{Context: ctx, Aside: func(work func()) { go work() }}}}
 	s.out.Init(types.Text, 1)
 
@@ -78,7 +78,7 @@ func TestWatched(t *testing.T) {
 		}
 		return "long", nil
 	})
-	s := &call{fn: &function.Func{OID: 1, Volatility: function.Immutable, Impl: &maker}, dear: true, makes: true,
+	s := &call{fn: &function.Func{OID: 1, Volatility: function.Immutable, Impl: &maker}, expensive: true, makes: true,
 		vals: []*vector.Vector{sizes}, env: &Env{Env: &function.Env{Context: ctx, Aside: func(work func()) { go work() }}}}
 	s.out.Init(types.Text, 3)
 	if err := s.apply([]int32{0, 1, 2}); !errors.Is(err, context.Canceled) {

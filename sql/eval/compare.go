@@ -232,7 +232,7 @@ func (s *anyAll) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(sel) > 1 && s.op.dear && pure(s.op.fn) && s.plain {
+	if len(sel) > 1 && s.op.expensive && pure(s.op.fn) && s.plain {
 		n := rowsFor(b, sel)
 		done, err := once(&s.coded, s.op.period(), []*vector.Vector{left, arrays}, sel, n, &s.out, func(sel []int32) error {
 			_, err := s.rows(b, left, arrays, sel, n, nil)

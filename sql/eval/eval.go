@@ -521,18 +521,18 @@ func (s *param) eval(*vector.Batch, []int32) (*vector.Vector, error) {
 
 // call is a function call.
 type call struct {
-	fn     *function.Func
-	run    function.Call
-	args   []step
-	vals   []*vector.Vector
-	out    vector.Vector
-	sel    []int32
-	env    *Env
-	stable bool // constant arguments give a constant result
-	dear   bool // a row may take long
-	step   int  // how many rows take little time, where they may take long
-	makes  bool // values of any length
-	coded  *byCode
+	fn        *function.Func
+	run       function.Call
+	args      []step
+	vals      []*vector.Vector
+	out       vector.Vector
+	sel       []int32
+	env       *Env
+	stable    bool // constant arguments give a constant result
+	expensive bool // a row may take long
+	step      int  // how many rows take little time, where they may take long
+	makes     bool // values of any length
+	coded     *byCode
 }
 
 func (c *compiler) call(n *expr.Call) (step, error) {
@@ -563,10 +563,10 @@ func (c *compiler) callOn(n *expr.Call, args ...step) (step, error) {
 	}
 	s := &call{fn: n.Func.Under(n.Under()), args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
 	s.run = function.Call{Func: n.Func, Return: n.T, Mod: n.M, Collation: n.Under(), Variadic: n.Variadic, Implied: n.Form == expr.Implied, Columns: n.Columns, Env: c.env.Env}
-	s.dear, s.makes = long(n.T), n.T.Phys == types.Bytes
+	s.expensive, s.makes = long(n.T), n.T.Phys == types.Bytes
 	for _, a := range n.Args {
 		s.run.Args = append(s.run.Args, a.Type())
-		s.dear = s.dear || long(a.Type())
+		s.expensive = s.expensive || long(a.Type())
 	}
 	return s, nil
 }
@@ -589,7 +589,7 @@ func (s *call) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	n := rowsFor(b, sel)
 	if constant {
 		sel, n = oneSel, 1
-	} else if s.dear && len(sel) > 1 && pure(s.fn) {
+	} else if s.expensive && len(sel) > 1 && pure(s.fn) {
 		done, err := once(&s.coded, s.period(), s.vals, sel, n, &s.out, func(sel []int32) error {
 			_, err := s.rows(b, sel, n, false, nil)
 			return err
@@ -658,7 +658,7 @@ func long(t *types.Type) bool { return t.Phys == types.Bytes || t.Phys == types.
 // compute runs the kernel. Where rows may take long it gets no more at once than take some
 // milliseconds, and the statement can be stopped in between.
 func (s *call) compute(sel []int32) error {
-	if !s.dear || len(sel) < 2 || s.env.Env == nil || s.env.Clock == nil || remote(s.fn) {
+	if !s.expensive || len(sel) < 2 || s.env.Env == nil || s.env.Clock == nil || remote(s.fn) {
 		return s.apply(sel)
 	}
 	const short, much = 1000, 10000 // µs
@@ -703,7 +703,7 @@ const grows = 2
 // apply calls the kernel for some rows, if there is memory for what it makes.
 func (s *call) apply(sel []int32) (err error) {
 	size := 0
-	if s.dear {
+	if s.expensive {
 		for _, v := range s.vals {
 			if v != nil {
 				size += weight(v, sel)
