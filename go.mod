@@ -91,6 +91,7 @@ require (
 	github.com/tinylib/msgp v1.6.4 // indirect
 	github.com/xdg-go/stringprep v1.0.4 // indirect
 	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // indirect
+	github.com/zeebo/errs v1.2.2 // indirect
 	github.com/zeebo/xxh3 v1.1.0 // indirect
 	go.uber.org/atomic v1.11.0 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
@@ -151,4 +152,5 @@ require (
 	golang.org/x/net v0.63.0
 	golang.org/x/time v0.16.0
 	gonum.org/v1/gonum v0.17.0
+	storj.io/drpc v1.1.1
 )

@@ -85,6 +85,7 @@ var foreign = map[string][]string{
 	"gonum.org/v1/gonum":                  {"ext/pgml/"},
 	"github.com/dop251/goja":              {"ext/plv8"},
 	"github.com/tetratelabs/wazero":       {"ext/wasm"},
+	"storj.io/drpc":                       {"cluster/rpc"},
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap", "ext/ldapsync"},

@@ -1,0 +1,84 @@
+package rpc
+
+import (
+	"bytes"
+	"context"
+
+	"storj.io/drpc"
+	"storj.io/drpc/drpcconn"
+)
+
+// Stream carries messages in both directions. Only Close may be called concurrently.
+type Stream struct {
+	stream drpc.Stream
+
+	// These are set on the side that has opened it.
+	peer    *peer
+	method  string
+	conn    *drpcconn.Conn
+	unwatch func() bool
+}
+
+// StreamHandler serves a stream, which may have several users in turn. Its context ends with the connection.
+type StreamHandler func(context.Context, *Stream) error
+
+// HandleStream sets the handler of a streaming method.
+func (e *Endpoint) HandleStream(method string, handle StreamHandler) {
+	e.handlers.Store(method, handle)
+}
+
+// Open returns a stream to another node. The caller has to Release or Close it.
+func (e *Endpoint) Open(ctx context.Context, node uint64, method string) (*Stream, error) {
+	s, err := e.connect(ctx, node, method)
+	if err != nil {
+		return nil, unreachable(node, err)
+	}
+	if s.stream == nil {
+		if s.stream, err = s.conn.NewStream(s.peer.life, method, rawEncoding{}); err != nil {
+			s.Close()
+			return nil, unreachable(node, err)
+		}
+	}
+	return s, nil
+}
+
+// Send sends a message.
+func (s *Stream) Send(message []byte) error {
+	return s.failure(s.stream.MsgSend(&message, rawEncoding{}))
+}
+
+// Receive returns the next message, which the caller may keep.
+func (s *Stream) Receive() (message []byte, err error) {
+	err = s.failure(s.stream.MsgRecv(&message, rawEncoding{}))
+	return message, err
+}
+
+func (s *Stream) failure(err error) error {
+	if err == nil || s.peer == nil {
+		return err
+	}
+	return unreachable(s.peer.id, err)
+}
+
+// Release returns an opened stream to the pool. No reply may be outstanding.
+func (s *Stream) Release() {
+	if !s.peer.put(s) {
+		s.Close()
+	}
+}
+
+// Close closes the connection of an opened stream.
+func (s *Stream) Close() {
+	s.unwatch()
+	s.conn.Close()
+}
+
+// rawEncoding passes messages of type *[]byte as they are.
+type rawEncoding struct{}
+
+func (rawEncoding) Marshal(m drpc.Message) ([]byte, error) { return *m.(*[]byte), nil }
+
+func (rawEncoding) Unmarshal(data []byte, m drpc.Message) error {
+	*m.(*[]byte) = bytes.Clone(data)
+	return nil
+}
