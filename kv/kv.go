@@ -359,6 +359,7 @@ type Txn interface {
 type Savepoint struct {
 	Writes, Locks, Hooks int
 	Steps                int64
+	Mark                 int // numbers the savepoints of a transaction that may span groups
 }
 
 // View is what one statement sees: a snapshot and a command number (I2).
@@ -487,6 +488,7 @@ type Latest struct {
 	Command uint32    // by which command, if Own
 	Version Timestamp // its commit, if not Own
 	Moved   []byte    // of a deleted row: where it lives on, or nil
+	Group   GroupID   // whose timestamp Version is
 }
 
 // Load writes a new storage in bulk.

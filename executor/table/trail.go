@@ -57,12 +57,15 @@ func (t *Trail) at(ctx context.Context, txn kv.Txn, view kv.View, key []byte) (k
 	if same, err := t.is(ctx, view, latest.Value); same || err != nil {
 		return latest, err
 	}
+	if latest.Group != kv.MetaGroup { // timestamps of different groups do not show whether an earlier search is current
+		t.changed = nil
+	}
 	moved, err := t.search(ctx, txn, view)
 	if err != nil || latest.Own && (moved == nil || bytes.Equal(moved, key)) {
 		return latest, err
 	}
 	t.moves = t.moves || moved != nil
-	return kv.Latest{Version: t.newest, Moved: moved}, nil
+	return kv.Latest{Version: t.newest, Moved: moved, Group: latest.Group}, nil
 }
 
 // is tells whether a value is a version of the row.

@@ -184,3 +184,11 @@ func (s *Set) SettleCells() error {
 	}
 	return nil
 }
+
+// SyncCells waits until all changes of cells are durable.
+func (s *Set) SyncCells() error {
+	if s.cells.written.Load() <= s.cells.synced.Load() {
+		return nil
+	}
+	return s.SyncLog()
+}

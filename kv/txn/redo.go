@@ -92,11 +92,7 @@ func (r *redoing) step(ctx context.Context, step *kv.Step) error {
 		}
 		return t.Delete(step.Key, step.Value)
 	case kv.StepCreate:
-		if err := t.s.db.set.RedoStorage(id); err != nil {
-			return err
-		}
-		t.events = append(t.events, event{created: id})
-		return t.step(kv.StepCreate, id)
+		return t.AdoptStorage(id)
 	case kv.StepDrop:
 		t.DropStorage(id)
 	case kv.StepLoad:

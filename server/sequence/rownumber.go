@@ -54,6 +54,7 @@ func (r *RowNumbers) Allocate(ctx context.Context, txn kv.Txn, storage uint32, c
 			return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, free.limit)}, nil
 		})
 		if err != nil {
+			*free = reserved{}
 			return 0, err
 		}
 	}

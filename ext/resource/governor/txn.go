@@ -213,3 +213,6 @@ func (l *meteredLoad) flush(ctx context.Context) error {
 	l.txn.task.Pace(ctx)
 	return err
 }
+
+// Unwrap is for kv.As.
+func (m *meteredTxn) Unwrap() kv.Txn { return m.Txn }

@@ -1,0 +1,29 @@
+package kv
+
+// GroupID identifies a Raft group and its store (decision 057).
+type GroupID uint32
+
+// MetaGroup has the catalog, the placement, and all storages that are not placed elsewhere. Every node has a replica.
+const MetaGroup GroupID = 0
+
+// The fixed storages of several groups.
+const (
+	// PlacementStorage, in the meta group, says which group has which keys.
+	PlacementStorage StorageID = 13
+	// CommitStorage, in each group, has the decisions of two-phase commits and the fencing generation.
+	CommitStorage StorageID = 14
+)
+
+// As finds an optional interface of a transaction, through wrappers that have an Unwrap method.
+func As[T any](t Txn) (found T, ok bool) {
+	for {
+		if found, ok = t.(T); ok {
+			return found, true
+		}
+		wrapper, wraps := t.(interface{ Unwrap() Txn })
+		if !wraps {
+			return found, false
+		}
+		t = wrapper.Unwrap()
+	}
+}

@@ -1,0 +1,227 @@
+package shard
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+
+	"datapunk/cluster/rpc"
+	"datapunk/internal/clock"
+	"datapunk/internal/wait"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/txn"
+)
+
+// flushBytes is how much of deferred operations a branch holds back.
+const flushBytes = 256 << 10
+
+// branch is the coordinator's side of a participant. Different branches of a transaction may be used concurrently.
+type branch struct {
+	t     *Txn
+	group kv.GroupID
+	route Route
+	// One of these is set from the first call on.
+	local  *participant
+	stream *rpc.Stream
+	queue  codec
+	// failure is set once the participant is lost or has ended.
+	failure error
+
+	wrote, locked bool
+	undurable     bool
+	mark          int // of the last operation
+	epoch         commit.Epoch
+	fixed         kv.Timestamp // the snapshot of a SERIALIZABLE one
+
+	// lockedKey is the key of the last operation if that was opLockRow, and lockedRow its latest version.
+	lockedKey []byte
+	lockedRow kv.Latest
+}
+
+var errEnded = errors.New("shard: the participant has ended")
+
+func (b *branch) opened() bool { return b.local != nil || b.stream != nil }
+
+// own reports whether the participant uses the session's own transaction.
+func (b *branch) own() bool { return b.group == kv.MetaGroup && !b.t.remote }
+
+func (b *branch) stamp(o *operation) {
+	o.command, o.mark = b.t.Command(), b.t.marks
+	b.mark, b.lockedKey = o.mark, b.lockedKey[:0]
+}
+
+// send runs an operation without a result, at the latest with the next call. An error then fails the whole transaction.
+func (b *branch) send(o *operation) (err error) {
+	ctx := b.t.db.life
+	if !b.opened() && b.failure == nil {
+		_, err = b.call(ctx, &operation{kind: opFlush})
+	}
+	switch {
+	case err != nil || b.failure != nil:
+	case b.local != nil:
+		_, err = b.call(ctx, o)
+	default:
+		b.stamp(o)
+		if b.queue.operation(o); len(b.queue.data) >= flushBytes {
+			_, err = b.call(ctx, &operation{kind: opFlush})
+		}
+	}
+	return cmp.Or(err, b.failure)
+}
+
+// call runs an operation and waits for its result.
+func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
+	if err := cmp.Or(b.failure, ctx.Err()); err != nil {
+		return r, err
+	}
+	if b.stamp(o); b.opened() {
+		err = b.exchange(ctx, o, &r)
+	} else if err = b.t.db.node.retrying(ctx, func() error { return b.open(ctx, o, &r) }); !b.opened() {
+		return r, clientError(b.group, err)
+	}
+	b.epoch, b.undurable = max(b.epoch, r.epoch), r.undurable
+	if o.kind.readsRows() && b.fixed == 0 && b.t.serializable() {
+		b.fixed = r.snapshot
+	}
+	if o.kind.commits() && errors.Is(err, rpc.ErrUnreachable) {
+		b.disconnect(commit.ErrUnknown, false)
+		return r, commit.ErrUnknown
+	}
+	switch {
+	case leaderGone(err), r.broken && b.stream != nil:
+		b.disconnect(clientError(b.group, err), false)
+	case o.kind.ends() && !errors.Is(err, errFenced):
+		b.disconnect(errEnded, true)
+		return r, clientError(b.group, err)
+	}
+	if err != nil {
+		err = cmp.Or(ctx.Err(), clientError(b.group, err))
+	}
+	return r, err
+}
+
+// open starts the participant with its first operation. If the leader has changed, nothing is lost yet.
+func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) {
+	t, n := b.t, b.t.db.node
+	var own txn.Participant
+	if b.own() {
+		b.route, own = t.db.grantor.Load().leader.route(), t.local
+	} else if b.route, err = n.Route(ctx, b.group); err != nil {
+		return err
+	}
+	options := t.Options()
+	h := header{b.route, t.id, t.owner(), t.serializable(), options.Observes, options.DeadlockAfter}
+	if b.route.Node == n.RPC.Self() {
+		b.local, err = n.open(h, own)
+	} else if b.stream, err = n.RPC.Open(pinned(ctx), b.route.Node, participate); err == nil {
+		b.queue.header(&h)
+	}
+	if n.checkRoute(b.route, err) == nil {
+		err = b.exchange(ctx, o, r)
+	}
+	if leaderGone(err) {
+		b.disconnect(nil, false)
+	}
+	return err
+}
+
+func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
+	n := b.t.db.node
+	if b.local != nil {
+		return n.checkRoute(b.route, b.local.execute(ctx, o, r))
+	}
+	n.Counters.RemoteCalls.Add(1)
+	defer wait.Begin(ctx, wait.Remote).End()
+	defer b.forwardCancel(ctx)()
+	b.queue.operation(o)
+	err := b.stream.Send(b.queue.data)
+	b.queue.data = reusable(b.queue.data)
+	reply := codec{reading: true}
+	if err == nil {
+		reply.data, err = b.stream.Receive()
+	}
+	if err == nil {
+		*r = result{}
+		if reply.result(r); reply.err != nil {
+			err = errors.Join(rpc.ErrUnreachable, reply.err)
+		}
+	}
+	return n.checkRoute(b.route, cmp.Or(err, n.RPC.DecodeError(r.failure)))
+}
+
+// forwardCancel ends a call if its context ends. A wait for a lock is cancelled, so that the transaction can go on from a savepoint.
+// Any other call gets an election timeout to finish, and then the participant is given up.
+func (b *branch) forwardCancel(ctx context.Context) (answered func()) {
+	if ctx.Done() == nil {
+		return func() {}
+	}
+	n, stream, node, owner := b.t.db.node, b.stream, b.route.Node, b.t.owner()
+	finished := make(chan struct{})
+	stop := context.AfterFunc(pinned(ctx), func() {
+		grace, cancel := context.WithTimeout(n.life, n.options.Election)
+		defer cancel()
+		for grace.Err() == nil {
+			_, _ = cancelWait.Call(grace, n.RPC, node, owner) // repeated, since it may overtake the request
+			_ = clock.Sleep(grace, n.options.Clock, retryAfter)
+			select {
+			case <-finished:
+				return
+			default:
+			}
+		}
+		stream.Close()
+		<-finished
+	})
+	return func() {
+		if !stop() {
+			finished <- struct{}{}
+		}
+	}
+}
+
+// disconnect drops the participant. A stream can be reused if its participant has ended.
+func (b *branch) disconnect(failure error, reuse bool) {
+	switch {
+	case b.stream == nil:
+		b.local.close()
+	case reuse:
+		b.stream.Release()
+	default:
+		b.stream.Close()
+	}
+	b.local, b.stream, b.queue.data, b.failure = nil, nil, nil, failure
+}
+
+// end rolls back, unless the participant has ended or is prepared. It waits only for the release of locks.
+func (b *branch) end() {
+	b.queue.data = b.queue.data[:0]
+	switch {
+	case b.stream == nil:
+	case b.wrote || b.locked:
+		_, _ = b.call(context.WithoutCancel(b.t.db.life), &operation{kind: opEnd}) // a lost participant rolls back by itself
+	default:
+		b.queue.operation(&operation{kind: opDetach})
+		b.disconnect(errEnded, b.stream.Send(b.queue.data) == nil)
+	}
+	b.disconnect(errEnded, false)
+}
+
+func (b *branch) lockRow(ctx context.Context, key []byte, strength kv.Strength, w kv.Wait) error {
+	r, err := b.call(ctx, &operation{kind: opLockRow, key: key, number: uint64(strength), wait: w})
+	if err == nil {
+		b.locked, b.lockedKey, b.lockedRow = true, append(b.lockedKey, key...), r.latest
+	}
+	return err
+}
+
+func (b *branch) latest(ctx context.Context, key []byte) (latest kv.Latest, err error) {
+	if latest = b.lockedRow; !bytes.Equal(key, b.lockedKey) {
+		var r result
+		r, err = b.call(ctx, &operation{kind: opLatest, key: key})
+		latest = r.latest
+	}
+	latest.Group = b.group
+	return latest, err
+}

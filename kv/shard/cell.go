@@ -1,0 +1,133 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/txn"
+)
+
+// Cells and transaction numbers are the meta leader's. Other nodes update cells by compare-and-swap, and reserve numbers in blocks.
+
+const (
+	swapCell       GroupMethod[cellSwap, cellState] = "shard.cell"
+	reserveXIDs    GroupMethod[rpc.None, []kv.XID]  = "shard.xids"
+	xidBlock                                        = 1024
+	maxCellGuesses                                  = 1024
+)
+
+// cellSwap replaces Old by New, or only reads if New is nil.
+type cellSwap struct {
+	Key []byte
+	Old kv.Cell
+	New *kv.Cell
+}
+
+type cellState struct {
+	Cell    kv.Cell
+	Swapped bool
+}
+
+// counters is a coordinating follower's state for both.
+type counters struct {
+	cellMu  sync.Mutex // so that only nodes compete for a cell, and not their sessions
+	guesses map[string]kv.Cell
+	xidMu   sync.Mutex
+	xids    []kv.XID
+}
+
+func sameCell(a, b kv.Cell) bool { return bytes.Equal(a.Value, b.Value) && bytes.Equal(a.Kept, b.Kept) }
+
+func (n *Node) handleCells() {
+	errDiffers := errors.New("the cell has another value")
+	swapCell.Handle(n, func(ctx context.Context, store *txn.DB, r cellSwap) (state cellState, err error) {
+		err = update(ctx, store, func(t kv.Txn) (err error) {
+			err = t.UpdateCell(ctx, r.Key, func(old kv.Cell) (kv.Cell, error) {
+				if r.New == nil || !sameCell(old, r.Old) {
+					return old, errDiffers
+				}
+				return *r.New, nil
+			})
+			if state.Swapped = err == nil; state.Swapped || errors.Is(err, errDiffers) {
+				state.Cell, err = t.ReadCell(r.Key)
+			}
+			return err
+		})
+		return state, err
+	})
+	reserveXIDs.Handle(n, func(_ context.Context, store *txn.DB, _ rpc.None) ([]kv.XID, error) {
+		return store.ReserveXIDs(xidBlock), store.Stream().Flush()
+	})
+}
+
+// UpdateCell implements kv.Txn. On a coordinating follower it may call fn several times, and the last call counts.
+func (t *Txn) UpdateCell(ctx context.Context, key []byte, fn func(kv.Cell) (kv.Cell, error)) error {
+	if !t.remote {
+		return t.Txn.UpdateCell(ctx, key, fn)
+	}
+	c := &t.db.counters
+	c.cellMu.Lock()
+	defer c.cellMu.Unlock()
+	if c.guesses == nil || len(c.guesses) > maxCellGuesses {
+		c.guesses = map[string]kv.Cell{}
+	}
+	for {
+		r := cellSwap{Key: key, Old: c.guesses[string(key)]}
+		next, refusal := fn(r.Old)
+		if refusal == nil {
+			r.New = &next
+		}
+		state, err := swapCell.Call(ctx, t.db.node, kv.MetaGroup, r)
+		if err != nil {
+			return err
+		}
+		if c.guesses[string(key)] = state.Cell; state.Swapped || refusal != nil && sameCell(state.Cell, r.Old) {
+			return refusal
+		}
+	}
+}
+
+// ReadCell implements kv.Txn.
+func (t *Txn) ReadCell(key []byte) (kv.Cell, error) {
+	if !t.remote {
+		return t.Txn.ReadCell(key)
+	}
+	state, err := swapCell.Call(t.db.life, t.db.node, kv.MetaGroup, cellSwap{Key: key})
+	return state.Cell, err
+}
+
+// XID implements kv.Txn. If no number can be reserved, the transaction fails at its next use.
+func (t *Txn) XID() kv.XID {
+	if !t.remote {
+		return t.Txn.XID()
+	}
+	if t.xid == 0 && t.failure == nil {
+		t.xid, t.failure = t.db.nextXID()
+	}
+	return t.xid
+}
+
+// Assigned implements kv.Txn.
+func (t *Txn) Assigned() kv.XID {
+	if t.remote {
+		return t.xid
+	}
+	return t.Txn.Assigned()
+}
+
+func (db *DB) nextXID() (x kv.XID, err error) {
+	c := &db.counters
+	c.xidMu.Lock()
+	defer c.xidMu.Unlock()
+	if len(c.xids) == 0 {
+		if c.xids, err = reserveXIDs.Call(db.life, db.node, kv.MetaGroup, rpc.None{}); err != nil {
+			return 0, err
+		}
+	}
+	x, c.xids = c.xids[0], c.xids[1:]
+	return x, nil
+}

@@ -1,0 +1,229 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// Commit implements kv.Txn. The timestamp is the meta group's.
+func (t *Txn) Commit(ctx context.Context) (at kv.Timestamp, err error) {
+	if t.plain() && t.branches == nil {
+		t.endBranches()
+		at, err = t.Txn.Commit(ctx)
+	} else if at, err = t.commitGroups(ctx); errors.Is(err, commit.ErrUnknown) {
+		err = errUnknownOutcome()
+	}
+	if err != nil {
+		return 0, err
+	}
+	announce := t.defines || len(t.edits) > 0 || t.strongLocks != nil
+	if t.reset(); announce && t.db.Leads() {
+		_ = t.db.grantor.Load().publish(t.db.life) // it fails only if this node stops, and then the leases end
+	}
+	return at, nil
+}
+
+func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
+	if err := cmp.Or(t.failure, ctx.Err(), t.dropPlaced(ctx)); err != nil {
+		return 0, err
+	}
+	for len(t.views) > 0 {
+		t.views[0].Close()
+	}
+	if t.defines || len(t.edits) > 0 {
+		t.requireSync()
+		t.local.OnCommitFirst(func(at kv.Timestamp) { // before the catalog shows the storages
+			if t.db.defined.Store(uint64(at)); len(t.edits) > 0 {
+				t.db.setPlacement(t.withEdits(t.db.Placement()))
+			}
+		})
+	}
+	voters, err := t.voters(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if len(voters) == 0 || len(voters) == 1 && voters[0].own() {
+		return t.commitLocally(ctx)
+	}
+	if !t.remote { // what the other groups keep must not depend on what this one can still lose
+		if err := cmp.Or(t.Txn.WaitVisible(ctx), t.db.awaitDefinitions(ctx), t.db.store.SyncCells()); err != nil {
+			return 0, err
+		}
+	}
+	defer wait.Begin(ctx, wait.Raft).End()
+	ctx = context.WithoutCancel(t.db.life) // a cancel would leave the outcome unknown
+	if len(voters) == 1 {
+		t.db.node.Counters.OnePhaseCommits.Add(1)
+		_, err = voters[0].callFenced(ctx, &operation{kind: opCommit, epoch: t.session.epoch})
+	} else {
+		t.db.node.Counters.TwoPhaseCommits.Add(1)
+		at, err = t.commitTwoPhase(ctx, voters)
+	}
+	if t.endBranches(); err != nil {
+		t.failure = err
+		return 0, err
+	}
+	if voters[0].own() {
+		return at, nil
+	}
+	if _, err := t.Txn.Commit(ctx); err != nil { // it has only locks and hooks, and the transaction has committed
+		t.Txn.Rollback()
+	}
+	return 0, nil
+}
+
+// voters returns the branches whose writes or locks have to last until the commit point, the primary first. It returns none if
+// nothing was written. It also settles what the commit depends on in the other branches.
+func (t *Txn) voters(ctx context.Context) (voters []*branch, err error) {
+	if g := t.db.grantor.Load(); g != nil && !t.remote {
+		t.session.epoch = max(t.session.epoch, g.leader.Epoch())
+		if wrote := t.local.Wrote(); len(t.branches) > 0 && (wrote || t.lockedLocally) {
+			b := t.branch(kv.MetaGroup)
+			b.wrote, b.locked = wrote, true
+		}
+	}
+	// The reads of a SERIALIZABLE participant count only if it commits.
+	writes := func(b *branch) bool { return b.wrote || b.fixed != 0 }
+	if !slices.ContainsFunc(t.branches, writes) {
+		return nil, nil
+	}
+	for _, b := range t.branches {
+		if !writes(b) && !b.locked {
+			err = b.waitVisible(ctx)
+		} else if voters = append(voters, b); !b.opened() {
+			_, err = b.call(ctx, &operation{kind: opFlush})
+		}
+		if t.session.epoch = max(t.session.epoch, b.epoch); err != nil {
+			return nil, err
+		}
+	}
+	if i := slices.IndexFunc(voters, func(b *branch) bool { return b.group == kv.MetaGroup }); i > 0 { // S4
+		voters[0], voters[i] = voters[i], voters[0]
+	}
+	return voters, t.CheckLease(ctx)
+}
+
+// commitLocally commits a transaction that has written in no other store.
+func (t *Txn) commitLocally(ctx context.Context) (kv.Timestamp, error) {
+	t.endBranches()
+	if g := t.db.grantor.Load(); g != nil && t.local.Wrote() {
+		if err := g.leader.Reach(ctx, t.session.epoch); err != nil {
+			return 0, clientError(kv.MetaGroup, err)
+		}
+	}
+	return t.Txn.Commit(ctx)
+}
+
+func (t *Txn) requireSync() {
+	if o := t.Options(); o.Durability != kv.RemoteApply {
+		o.Durability = kv.Sync
+		t.SetOptions(o)
+	}
+}
+
+func (t *Txn) commitTwoPhase(ctx context.Context, branches []*branch) (kv.Timestamp, error) {
+	t.requireSync()
+	first := &primary{voter: voter{branches[0]}}
+	all := []commit.Participant{first}
+	for _, b := range branches[1:] {
+		all, first.others = append(all, secondary{voter{b}, first.group}), appendGroup(first.others, b.group)
+	}
+	_, err := commit.Run(ctx, scheduler{}, all, t.session.epoch)
+	return first.at, err
+}
+
+// callFenced calls with the latest fencing generation, which the transaction can learn for as long as its locks hold (S3).
+func (b *branch) callFenced(ctx context.Context, o *operation) (r result, err error) {
+	for outdated := false; ; outdated = true {
+		refused := o.generation
+		if o.generation, err = b.t.generation(ctx, outdated); err != nil {
+			return r, err
+		} else if o.generation == refused { // a later meta leader has raised it
+			return r, errLeaseLost()
+		}
+		if r, err = b.call(ctx, o); !errors.Is(err, errFenced) {
+			return r, err
+		}
+	}
+}
+
+func (t *Txn) generation(ctx context.Context, outdated bool) (uint64, error) {
+	if !t.remote {
+		return t.db.grantor.Load().currentGeneration(ctx)
+	}
+	if outdated {
+		if err := t.db.renew(ctx); err != nil {
+			return 0, err
+		}
+	}
+	l, err := t.lease(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return l.Generation, nil
+}
+
+// voter, primary and secondary implement commit.Participant.
+type (
+	voter   struct{ *branch }
+	primary struct {
+		voter
+		others []byte // the secondaries' groups
+		at     kv.Timestamp
+	}
+	secondary struct {
+		voter
+		primary kv.GroupID
+	}
+)
+
+func (v voter) Raise(ctx context.Context, e commit.Epoch) error {
+	_, err := v.call(ctx, &operation{kind: opRaise, epoch: e})
+	return err
+}
+
+func (v voter) Abort(ctx context.Context) { _, _ = v.call(ctx, &operation{kind: opAbort}) }
+
+func (p *primary) Vote(ctx context.Context) (commit.Epoch, error) {
+	r, err := p.callFenced(ctx, &operation{kind: opVote})
+	return r.vote, err
+}
+
+func (p *primary) Commit(ctx context.Context, e commit.Epoch) error {
+	r, err := p.call(ctx, &operation{kind: opDecide, epoch: e, value: p.others})
+	p.at = r.snapshot
+	return err
+}
+
+func (s secondary) Vote(ctx context.Context) (commit.Epoch, error) {
+	r, err := s.callFenced(ctx, &operation{kind: opPrepare, number: uint64(s.primary)})
+	return r.vote, err
+}
+
+func (s secondary) Commit(ctx context.Context, e commit.Epoch) error {
+	_, err := s.call(ctx, &operation{kind: opFinish, epoch: e})
+	return err
+}
+
+// Prepare implements kv.Txn.
+func (t *Txn) Prepare(ctx context.Context, name string, note []byte) error {
+	if t.remote {
+		return ErrNeedsLeader("PREPARE TRANSACTION")
+	}
+	if len(t.edits)+len(t.dropped) > 0 || slices.ContainsFunc(t.branches, func(b *branch) bool { return b.wrote || b.locked || b.fixed != 0 }) {
+		return pgerr.Unsupported("PREPARE TRANSACTION after writing or locking rows of a distributed table")
+	}
+	t.endBranches()
+	err := t.Txn.Prepare(ctx, name, note)
+	if err == nil {
+		t.reset()
+	}
+	return err
+}

@@ -1,0 +1,209 @@
+package shard
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+	"datapunk/kv/txn"
+)
+
+// Host is what a DB needs from the layers above.
+type Host interface {
+	// CatchUp returns once this node's replica of the meta group has all acknowledged commits.
+	CatchUp(context.Context) error
+	// Sure fails if this node has led the meta group and another may lead now.
+	Sure(context.Context) error
+	// Watcher returns one for a commit that another node's session makes in the meta group. Writes come without row keys and values.
+	Watcher() kv.Watcher
+	// IsCatalog reports whether a storage has definitions that nodes keep in memory.
+	IsCatalog(kv.StorageID) bool
+	// DescribesRow reports whether a note is about the write before it.
+	DescribesRow(note []byte) bool
+}
+
+// DB is the cluster's data, as seen through this node's replica of the meta group. Methods that it does not override concern that
+// replica alone.
+type DB struct {
+	kv.DB
+	store    *txn.DB
+	node     *Node
+	host     Host
+	followed bool // it was opened as a follower
+	life     context.Context
+	end      func()
+	users    sync.RWMutex // shared by calls from other nodes
+
+	placement atomic.Pointer[placement.Map]
+	defined   atomic.Uint64 // the timestamp of the last change of the catalog or the placement
+	load      sync.Map      // colocation → *bucketLoad
+
+	grantor atomic.Pointer[grantor] // on the meta leader
+	moving  chan struct{}           // held through a move
+
+	lease    atomic.Pointer[lease] // on a follower
+	renewing chan struct{}
+	counters counters
+}
+
+// Open wraps the node's replica of the meta group. Detach has to precede the store's Close.
+func (n *Node) Open(ctx context.Context, store *txn.DB, host Host) (*DB, error) {
+	db := &DB{DB: store, store: store, node: n, host: host, followed: store.Following(), moving: make(chan struct{}, 1), renewing: make(chan struct{}, 1)}
+	m, err := ReadPlacement(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	db.life, db.end = context.WithCancel(n.life)
+	db.setPlacement(m)
+	n.db.Store(db)
+	return db, nil
+}
+
+// ReadPlacement reads the map from a store of the meta group.
+func ReadPlacement(ctx context.Context, store kv.DB) (*placement.Map, error) {
+	s := store.NewSession()
+	defer s.Close()
+	scan := s.Begin(kv.TxnOptions{ReadOnly: true}).LatestScan(kv.PlacementStorage.Span(), kv.ScanOptions{})
+	defer scan.Close()
+	m := (*placement.Map)(nil).With()
+	for batch := new(kv.Batch); ; {
+		if err := scan.Next(ctx, batch, 1024); err != nil || batch.Len() == 0 {
+			return m, err
+		}
+		for i := range batch.Len() {
+			edit, err := placement.Decode(batch.Key(i), batch.Value(i))
+			if err != nil {
+				return nil, err
+			}
+			m.Apply(edit)
+		}
+	}
+}
+
+// Lead follows the store's becoming the meta leader, or its opening outside a cluster. A second call does nothing.
+func (db *DB) Lead() error {
+	if db.Leads() {
+		db.node.routes.Delete(kv.MetaGroup) // the node has got its ID
+		return nil
+	}
+	l, err := db.node.lead(kv.MetaGroup, db.store, db, db.host.Sure)
+	if err != nil {
+		return err
+	}
+	g := &grantor{db: db, leader: l, holders: map[uint64]holder{}, contended: map[kv.ObjectID]int{}}
+	if !db.Placement().Empty() && db.followed { // an earlier leader's leases have to expire
+		g.quiet = db.node.now().Add(db.node.leaseBound())
+	}
+	db.grantor.Store(g)
+	return nil
+}
+
+// Leads reports whether this node is the meta leader.
+func (db *DB) Leads() bool { return db.grantor.Load() != nil }
+
+// Detach ends the work that other nodes have in the store.
+func (db *DB) Detach() {
+	db.node.db.CompareAndSwap(db, nil)
+	db.end()
+	db.users.Lock()
+	defer db.users.Unlock()
+	if g := db.grantor.Load(); g != nil {
+		g.leader.stop()
+	}
+}
+
+// withDB keeps the meta store open during a call.
+func (n *Node) withDB(ctx context.Context, fn func(context.Context, *DB) error) error {
+	db := n.db.Load()
+	if db == nil || !db.users.TryRLock() {
+		return commit.ErrNotLeader
+	}
+	defer db.users.RUnlock()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(db.life, cancel)()
+	if db.life.Err() == nil {
+		if err := fn(ctx, db); db.life.Err() == nil {
+			return exportError(kv.MetaGroup, err)
+		}
+	}
+	return commit.ErrNotLeader
+}
+
+// Node returns the node that has opened the DB.
+func (db *DB) Node() *Node { return db.node }
+
+// Placement returns the latest committed map that this node has.
+func (db *DB) Placement() *placement.Map { return db.placement.Load() }
+
+func (db *DB) setPlacement(m *placement.Map) {
+	if db.placement.Store(m); !m.Empty() {
+		db.node.activate()
+	}
+	for id := range db.load.Range {
+		if m.Colocation(id.(uint32)) == nil {
+			db.load.Delete(id)
+		}
+	}
+}
+
+// awaitDefinitions waits until the catalog and the placement in memory are durable. Locks are released before that.
+func (db *DB) awaitDefinitions(ctx context.Context) error {
+	return db.store.AwaitVisible(ctx, kv.Timestamp(db.defined.Load()))
+}
+
+// Watch wraps a follower's watcher, to keep the placement current.
+func (db *DB) Watch(next kv.Watcher) kv.Watcher { return &placementWatcher{Watcher: next, db: db} }
+
+type placementWatcher struct {
+	kv.Watcher
+	db    *DB
+	edits []placement.Edit
+}
+
+func (w *placementWatcher) Step(step *kv.Step) error {
+	if step.Kind <= kv.StepDelete && step.Storage() == kv.PlacementStorage {
+		edit, err := placement.Decode(step.Key, step.Value)
+		if err != nil {
+			return err
+		}
+		w.edits = append(w.edits, edit)
+	}
+	return w.Watcher.Step(step)
+}
+
+func (w *placementWatcher) Applied(at kv.Timestamp) {
+	if w.edits != nil {
+		w.db.setPlacement(w.db.Placement().With(w.edits...))
+		w.edits = nil
+	}
+	w.Watcher.Applied(at)
+}
+
+func (w *placementWatcher) Abandoned() {
+	w.edits = nil
+	w.Watcher.Abandoned()
+}
+
+type bucketLoad [placement.Buckets]atomic.Int64
+
+func (db *DB) countAccess(colocation uint32, b placement.Bucket) {
+	counts, ok := db.load.Load(colocation)
+	if !ok {
+		counts, _ = db.load.LoadOrStore(colocation, new(bucketLoad))
+	}
+	counts.(*bucketLoad)[b].Add(1)
+}
+
+// Accesses returns, by bucket, how many keys this node's sessions have read, locked or written since the store was opened.
+func (db *DB) Accesses(colocation uint32) (counts [placement.Buckets]int64) {
+	if load, ok := db.load.Load(colocation); ok {
+		for b := range counts {
+			counts[b] = load.(*bucketLoad)[b].Load()
+		}
+	}
+	return counts
+}

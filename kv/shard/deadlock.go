@@ -1,0 +1,183 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/txn"
+)
+
+// Each store finds its own deadlocks. For those that span stores, a node with a long wait joins the wait-for graphs of all nodes.
+
+const (
+	listWaits  rpc.Method[rpc.None, []edge] = "shard.waits"
+	cancelWait rpc.Method[owner, rpc.None]  = "shard.cancel"
+)
+
+// owner identifies a coordinating session in the cluster.
+type owner struct {
+	Origin  uint64 // of its process
+	Session kv.SessionID
+}
+
+// lockWait is a wait on behalf of an owner. Every cycle that spans stores has one.
+type lockWait struct {
+	owner   owner
+	group   kv.GroupID
+	session kv.SessionID
+	timeout time.Duration // deadlock_timeout
+	since   time.Time
+	cancel  context.CancelCauseFunc
+}
+
+type waitRegistry struct {
+	mu    sync.Mutex
+	waits []*lockWait
+}
+
+func (r *waitRegistry) list() []*lockWait {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.waits)
+}
+
+// blocking runs a wait that the deadlock detector or the coordinator can cancel.
+func (n *Node) blocking(ctx context.Context, w *lockWait, wait func(context.Context) error) error {
+	ctx, w.cancel = context.WithCancelCause(pinned(ctx))
+	defer w.cancel(nil)
+	w.since = n.now()
+	r := &n.waits
+	r.mu.Lock()
+	r.waits = append(r.waits, w)
+	r.mu.Unlock()
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.waits = slices.DeleteFunc(r.waits, func(other *lockWait) bool { return other == w })
+	}()
+	if err := wait(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// edge is a part of the wait-for graph.
+type edge struct {
+	From, To owner
+	// Since tells one wait from the next. Rank orders the possible victims, and is 0 for a wait that is no lockWait.
+	Since, Rank int64
+}
+
+func (n *Node) handleWaits() {
+	listWaits.Handle(n.RPC, func(ctx context.Context, _ rpc.None) (edges []edge, err error) {
+		var mu sync.Mutex
+		n.eachLeader(ctx, func(_ context.Context, l *leader) {
+			if l.group != kv.MetaGroup {
+				mu.Lock()
+				defer mu.Unlock()
+				edges = append(edges, n.edges(l.group, l.store)...)
+			}
+		})
+		_ = n.withDB(ctx, func(_ context.Context, db *DB) error { // a closed store has no waits
+			edges = append(edges, n.edges(kv.MetaGroup, db.store)...)
+			return nil
+		})
+		return edges, nil
+	})
+	cancelWait.Handle(n.RPC, func(_ context.Context, o owner) (rpc.None, error) {
+		for _, w := range n.waits.list() {
+			if w.owner == o {
+				w.cancel(nil)
+			}
+		}
+		return rpc.None{}, nil
+	})
+}
+
+// edges returns the wait-for graph of a store.
+func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
+	owners, ranks := map[kv.SessionID]owner{}, map[kv.SessionID]int64{}
+	if l := n.leader(group); l != nil {
+		l.mu.Lock()
+		for p := range l.participants {
+			owners[p.session.ID()] = p.owner
+		}
+		l.mu.Unlock()
+	}
+	for _, w := range n.waits.list() {
+		if w.group == group {
+			owners[w.session], ranks[w.session] = w.owner, w.since.UnixNano()
+		}
+	}
+	ownerOf := func(id kv.SessionID) owner { return cmp.Or(owners[id], owner{n.origin + uint64(group), id}) }
+	for _, lock := range store.Locks() {
+		if !lock.Granted {
+			for _, blocker := range store.BlockedBy(lock.Session) {
+				list = append(list, edge{ownerOf(lock.Session), ownerOf(blocker), lock.Since, ranks[lock.Session]})
+			}
+		}
+	}
+	return list
+}
+
+// detectDeadlocks cancels this node's waits that are the youngest of a cycle. The graph is no snapshot, so a cycle counts only if
+// a second reading has the same edges.
+func (n *Node) detectDeadlocks(ctx context.Context) {
+	var graph []edge
+	for _, w := range n.waits.list() {
+		if n.now().Sub(w.since) < cmp.Or(w.timeout, time.Second)+tick { // the store's own detector goes first
+			continue
+		}
+		if graph == nil {
+			graph = n.waitGraph(ctx)
+		}
+		cycle := findCycle(graph, w.owner, w.since.UnixNano())
+		if cycle == nil {
+			continue
+		}
+		if graph = n.waitGraph(ctx); !slices.ContainsFunc(cycle, func(e edge) bool { return !slices.Contains(graph, e) }) {
+			n.Counters.Deadlocks.Add(1)
+			w.cancel(errDeadlock(len(cycle)))
+			graph = slices.DeleteFunc(graph, func(e edge) bool { return e.From == w.owner })
+		}
+	}
+}
+
+// waitGraph joins the graphs of the nodes that answer.
+func (n *Node) waitGraph(ctx context.Context) []edge {
+	ctx, cancel := context.WithTimeout(ctx, n.options.Election)
+	defer cancel()
+	nodes := n.RPC.Nodes()
+	parts := make([][]edge, len(nodes))
+	scheduler{}.Parallel(len(nodes), func(i int) { parts[i], _ = listWaits.Call(ctx, n.RPC, nodes[i], rpc.None{}) })
+	return slices.Concat(parts...)
+}
+
+// findCycle searches depth-first for a cycle that begins with an owner's wait of a rank, and has none of a higher rank.
+func findCycle(graph []edge, start owner, rank int64) []edge {
+	out := map[owner][]edge{}
+	for _, e := range graph {
+		if e.Rank == rank || e.Rank < rank && e.From != start {
+			out[e.From] = append(out[e.From], e)
+		}
+	}
+	var search func(from owner) []edge
+	search = func(from owner) []edge {
+		edges := out[from]
+		delete(out, from)
+		for _, e := range edges {
+			if e.To == start {
+				return []edge{e}
+			} else if rest := search(e.To); rest != nil {
+				return append(rest, e)
+			}
+		}
+		return nil
+	}
+	return search(start)
+}

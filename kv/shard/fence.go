@@ -1,0 +1,118 @@
+package shard
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"sync"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/txn"
+)
+
+const raiseFence GroupMethod[uint64, rpc.None] = "shard.fence"
+
+// generationKey has a data group's fencing generation, and in the meta group the first one of the latest tenure.
+var generationKey = commitKey('g')
+
+// fence refuses commits of earlier generations (S3).
+type fence struct {
+	mu         sync.Mutex
+	generation uint64
+	committing map[*participant]chan struct{} // closed when it ends
+}
+
+// pass lets a participant begin to commit.
+func (f *fence) pass(p *participant, generation uint64) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if generation < f.generation {
+		return errFenced
+	}
+	if f.committing == nil {
+		f.committing = map[*participant]chan struct{}{}
+	}
+	f.committing[p] = make(chan struct{})
+	return nil
+}
+
+func (f *fence) leave(p *participant) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if ended := f.committing[p]; ended != nil {
+		close(ended)
+		delete(f.committing, p)
+	}
+}
+
+// raise sets a generation and waits for the participants that have passed.
+func (f *fence) raise(ctx context.Context, generation uint64) error {
+	f.mu.Lock()
+	f.generation = max(f.generation, generation)
+	passed := slices.Collect(maps.Values(f.committing))
+	f.mu.Unlock()
+	for _, ended := range passed {
+		if err := (scheduler{}).Wait(ctx, ended); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *Node) handleFences() {
+	raiseFence.handle(n, func(ctx context.Context, l *leader, generation uint64) (none rpc.None, err error) {
+		if l.group != kv.MetaGroup { // whose next leader has locks and generations of its own
+			_, err = storeGeneration(ctx, l.store, func(old uint64) uint64 { return max(old, generation) })
+		}
+		if err == nil {
+			err = l.fence.raise(ctx, generation)
+		}
+		if err == nil {
+			err = l.AwaitPending(ctx, func(*commit.Pending) bool { return true })
+		}
+		return none, err
+	})
+}
+
+func storeGeneration(ctx context.Context, store *txn.DB, next func(old uint64) uint64) (generation uint64, err error) {
+	err = update(ctx, store, func(t kv.Txn) error {
+		if err := t.LockRow(ctx, generationKey, kv.Exclusive, kv.Wait{}); err != nil {
+			return err
+		}
+		old, _, err := readNumber(ctx, store, generationKey)
+		if err != nil {
+			return err
+		}
+		generation = next(old)
+		return t.Put(generationKey, binary.BigEndian.AppendUint64(nil, generation))
+	})
+	return generation, err
+}
+
+// fence returns once no transaction that has lost its relation locks can commit in some groups.
+func (g *grantor) fence(ctx context.Context, groups []kv.GroupID) error {
+	if _, err := g.currentGeneration(ctx); err != nil {
+		return err
+	}
+	generation := g.generation.Add(1)
+	return each(ctx, groups, func(ctx context.Context, group kv.GroupID) error {
+		_, err := raiseFence.Call(ctx, g.db.node, group, generation)
+		return err
+	})
+}
+
+// currentGeneration begins a tenure's generations above those of all earlier tenures. The clock keeps that true if the meta group has
+// lost commits in a forced recovery.
+func (g *grantor) currentGeneration(ctx context.Context) (uint64, error) {
+	if g.generation.Load() == 0 {
+		first, err := storeGeneration(ctx, g.db.store, func(old uint64) uint64 { return max(old>>32+1, uint64(g.db.node.now().Unix())) << 32 })
+		if err != nil {
+			return 0, err
+		}
+		g.generation.CompareAndSwap(0, first)
+	}
+	return g.generation.Load(), nil
+}

@@ -1,0 +1,167 @@
+package shard
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/internal/clock"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// grantor is the meta leader's side of leases and relation locks (S2).
+type grantor struct {
+	db         *DB
+	leader     *leader
+	generation atomic.Uint64
+
+	mu        sync.Mutex
+	holders   map[uint64]holder
+	contended map[kv.ObjectID]int // by the number of strong locks held or awaited
+	version   uint64
+	quiet     time.Time // from when no node but the holders believes that it has a lease
+}
+
+type holder struct {
+	token   uint64
+	expires time.Time
+}
+
+// leaseBound is how long a lease may last by the grantor's clock, which allows for drift.
+func (n *Node) leaseBound() time.Duration { return n.silence() + n.silence()/8 }
+
+func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
+	n := g.db.node
+	if r.Node == n.RPC.Self() {
+		return lease{}, errLeaseLost()
+	}
+	if _, err := g.currentGeneration(ctx); err != nil {
+		return lease{}, err
+	}
+	g.mu.Lock()
+	h, known := g.holders[r.Node]
+	if !known {
+		h.token = n.origin + n.sequence.Add(1)
+	}
+	h.expires = n.now().Add(n.leaseBound())
+	g.holders[r.Node] = h
+	l := lease{Token: h.token, Generation: g.generation.Load(), Version: g.version, Contended: slices.Collect(maps.Keys(g.contended))}
+	g.mu.Unlock()
+	if len(g.db.store.Prepared()) > 0 { // their locks outlive sessions and leaders
+		for _, held := range g.db.store.Locks() {
+			if held.Kind == kv.RelationLock && strong(held.Mode) {
+				l.Contended = append(l.Contended, held.Object)
+			}
+		}
+	}
+	return l, g.leader.confirm(ctx)
+}
+
+// broadcast calls all lease holders. One that cannot be reached loses its lease, whose end is awaited.
+func (g *grantor) broadcast(ctx context.Context, call func(ctx context.Context, node uint64) error) error {
+	g.mu.Lock()
+	nodes := slices.Collect(maps.Keys(g.holders))
+	g.mu.Unlock()
+	err := each(ctx, nodes, func(ctx context.Context, node uint64) error {
+		if err := call(pinned(ctx), node); !leaderGone(err) {
+			return err
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if h := g.holders[node]; h.expires.After(g.quiet) {
+			g.quiet = h.expires
+		}
+		delete(g.holders, node)
+		return nil
+	})
+	g.mu.Lock()
+	left := g.quiet.Sub(g.db.node.now())
+	g.mu.Unlock()
+	if err != nil || left <= 0 {
+		return err
+	}
+	return clock.Sleep(ctx, g.db.node.options.Clock, left)
+}
+
+// publish returns once all lease holders have the current catalog, placement and contended objects.
+func (g *grantor) publish(ctx context.Context) error {
+	g.mu.Lock()
+	g.version++
+	g.mu.Unlock()
+	n := g.db.node
+	return g.broadcast(ctx, func(ctx context.Context, node uint64) error {
+		soon, cancel := context.WithTimeout(ctx, n.silence())
+		defer cancel()
+		if _, err := refreshLease.Call(soon, n.RPC, node, rpc.None{}); err != nil && ctx.Err() == nil {
+			return commit.ErrNotLeader
+		}
+		return ctx.Err()
+	})
+}
+
+func (g *grantor) outwait(ctx context.Context, r outwaitRequest) error {
+	return g.broadcast(ctx, func(ctx context.Context, node uint64) error {
+		_, err := outwaitLocal.Call(ctx, g.db.node.RPC, node, r)
+		return err
+	})
+}
+
+// weak modes do not conflict with each other, and strong ones conflict with a weak one. SHARE UPDATE EXCLUSIVE is neither.
+func weak(m kv.Mode) bool   { return m <= kv.RowExclusive }
+func strong(m kv.Mode) bool { return m >= kv.ShareMode }
+
+// strongLocks are the objects that one transaction has made contended. The value is the mode for which lease holders were awaited.
+type strongLocks map[kv.ObjectID]kv.Mode
+
+// lock takes a strong lock. Lease holders first send new requests for the object here, then their own grants drain, and only then
+// does the request queue. So a transaction with a local grant is never blocked by the request that waits for it.
+func (g *grantor) lock(ctx context.Context, t kv.Txn, held strongLocks, r outwaitRequest) error {
+	drained, known := held[r.Object]
+	if !known {
+		held[r.Object] = 0
+		g.mu.Lock()
+		g.contended[r.Object]++
+		g.mu.Unlock()
+	}
+	if drained < r.Mode {
+		if err := g.publish(ctx); err != nil {
+			return err
+		}
+		if err := g.outwait(ctx, r); err != nil {
+			return err
+		}
+		held[r.Object] = r.Mode
+	}
+	if err := t.LockRelation(ctx, r.Object, r.Mode, r.Wait); err != nil {
+		return err
+	}
+	return g.fenceObject(ctx, r.Object)
+}
+
+// fenceObject fences the groups that have an object's rows.
+func (g *grantor) fenceObject(ctx context.Context, object kv.ObjectID) error {
+	switch m := g.db.Placement(); {
+	case !m.Has(object.Database):
+		return nil
+	case object == placementLock(object.Database) || m.Places(object.Database, object.Object):
+		return g.fence(ctx, m.Groups(object.Database))
+	}
+	return g.fence(ctx, []kv.GroupID{kv.MetaGroup})
+}
+
+// release follows the end of a transaction.
+func (g *grantor) release(held strongLocks) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.version++
+	for object := range held {
+		if g.contended[object]--; g.contended[object] == 0 {
+			delete(g.contended, object)
+		}
+	}
+}

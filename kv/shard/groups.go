@@ -1,0 +1,46 @@
+package shard
+
+import (
+	"context"
+
+	"datapunk/kv"
+)
+
+// Groups manages the data groups and their replicas. All methods but List are for the meta leader. Groups are never deleted.
+type Groups interface {
+	// Ensure makes the cluster ready for placed storages, creates the groups that its size calls for, and returns those that
+	// should get shards. Outside a cluster that is the meta group alone.
+	Ensure(context.Context) ([]kv.GroupID, error)
+	// List returns all groups, beginning with the meta group. It does not wait long for failed nodes.
+	List(context.Context) ([]GroupStatus, error)
+	// Plan returns the steps that would create missing groups, and spread replicas and leaders over the nodes. It changes nothing.
+	Plan(context.Context) ([]GroupStep, error)
+	// Apply carries out a step online. bytesPerSecond throttles the copy of a replica, unless it is 0.
+	Apply(ctx context.Context, step GroupStep, bytesPerSecond int64) error
+}
+
+// GroupStatus describes a group.
+type GroupStatus struct {
+	ID       kv.GroupID
+	Leader   uint64 // a node, or 0
+	Replicas []ReplicaStatus
+}
+
+// ReplicaStatus describes a group's replica on a node.
+type ReplicaStatus struct {
+	Node            uint64
+	Address, Region string
+	// State is leader, follower, learner or down.
+	State string
+	Bytes int64 // on disk
+}
+
+// GroupStep is a change of one group.
+type GroupStep struct {
+	// Action is "create group", "add replica", "remove replica", "move replica" or "move leader".
+	Action   string
+	Group    kv.GroupID
+	From, To uint64 // nodes, or 0
+	Bytes    int64  // to copy
+	Reason   string
+}

@@ -1,0 +1,151 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/txn"
+)
+
+// leader serves a group for one tenure.
+type leader struct {
+	*commit.Leader
+	node   *Node
+	group  kv.GroupID
+	tenure uint64
+	store  *txn.DB
+	db     *DB // nil in a data group
+	sure   func(context.Context) error
+	life   context.Context
+	end    func()
+	users  sync.WaitGroup
+	fence  fence
+
+	mu           sync.Mutex
+	participants map[*participant]bool // that have a session of their own
+	idle         []kv.Session
+}
+
+// maxIdleSessions limits the pool of a leader's kv sessions.
+const maxIdleSessions = 64
+
+// Lead serves a data group whose store has become the leader. The store needs an unlimited MaxPrepared. sure has to fail once another
+// node may lead. stop rolls back the open transactions, and must return before the store is closed.
+func (n *Node) Lead(group kv.GroupID, store *txn.DB, sure func(context.Context) error) (stop func(), err error) {
+	l, err := n.lead(group, store, nil, sure)
+	if err != nil {
+		return nil, err
+	}
+	n.activate()
+	return l.stop, nil
+}
+
+func (n *Node) lead(group kv.GroupID, store *txn.DB, db *DB, sure func(context.Context) error) (_ *leader, err error) {
+	l := &leader{node: n, group: group, tenure: n.origin + n.sequence.Add(1), store: store, db: db, sure: sure, participants: map[*participant]bool{}}
+	if l.fence.generation, _, err = readNumber(n.life, store, generationKey); err != nil {
+		return nil, err
+	}
+	l.Leader = commit.NewLeader(commitStore{store.NewRetention(), l}, scheduler{}, l.prepared())
+	l.life, l.end = context.WithCancel(n.life)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.leaders[group] = l
+	n.routes.Delete(group)
+	return l, nil
+}
+
+func (n *Node) leader(group kv.GroupID) *leader {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.leaders[group]
+}
+
+// leaderAt returns the leader of a route if it is on this node and still leads, or nil.
+func (n *Node) leaderAt(r Route) *leader {
+	if l := n.leader(r.Group); l != nil && l.tenure == r.Tenure {
+		return l
+	}
+	return nil
+}
+
+func (l *leader) route() Route { return Route{l.group, l.node.RPC.Self(), l.tenure} }
+
+func (l *leader) confirm(ctx context.Context) error {
+	if l.sure(ctx) != nil {
+		return cmp.Or(ctx.Err(), commit.ErrNotLeader)
+	}
+	return nil
+}
+
+func (l *leader) stop() {
+	l.node.mu.Lock()
+	if l.node.leaders[l.group] == l {
+		delete(l.node.leaders, l.group)
+	}
+	l.node.mu.Unlock()
+	l.mu.Lock()
+	l.end()
+	open := slices.Collect(maps.Keys(l.participants))
+	l.mu.Unlock()
+	l.Close()
+	for _, p := range open {
+		p.close()
+	}
+	l.users.Wait()
+	for _, s := range l.idle {
+		s.Close()
+	}
+	l.idle = nil
+}
+
+// use keeps the store open during a call, whose context ends with the tenure.
+func (l *leader) use(ctx context.Context, fn func(context.Context) error) error {
+	l.mu.Lock()
+	if l.life.Err() != nil {
+		l.mu.Unlock()
+		return commit.ErrNotLeader
+	}
+	l.users.Add(1)
+	l.mu.Unlock()
+	defer l.users.Done()
+	ctx, cancel := context.WithCancel(pinned(ctx))
+	defer cancel()
+	defer context.AfterFunc(l.life, cancel)()
+	err := fn(ctx)
+	if err != nil && l.life.Err() != nil {
+		return commit.ErrNotLeader
+	}
+	return exportError(l.group, err)
+}
+
+// admit gives a participant a session, unless the tenure is over.
+func (l *leader) admit(p *participant) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.life.Err() != nil {
+		return false
+	}
+	if last := len(l.idle) - 1; last >= 0 {
+		p.session, l.idle = l.idle[last], l.idle[:last]
+	} else {
+		p.session = l.store.NewSession()
+	}
+	l.participants[p] = true
+	return true
+}
+
+// dismiss takes the session back.
+func (l *leader) dismiss(p *participant) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if delete(l.participants, p); len(l.idle) < maxIdleSessions {
+		l.idle = append(l.idle, p.session)
+	} else {
+		p.session.Close()
+	}
+}

@@ -1,0 +1,137 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+const (
+	grantLease   GroupMethod[leaseRequest, lease]     = "shard.lease"
+	refreshLease rpc.Method[rpc.None, rpc.None]       = "shard.refresh"
+	outwaitLocal rpc.Method[outwaitRequest, rpc.None] = "shard.outwait"
+)
+
+// A lease lets a follower of the meta group coordinate transactions: its catalog is current, and it may grant weak locks (S2).
+type lease struct {
+	// Token stays the same for as long as the node's locks have been respected.
+	Token      uint64
+	Generation uint64
+	// Version changes when the node has to catch up with the meta group.
+	Version   uint64
+	Contended []kv.ObjectID
+
+	requested time.Time
+}
+
+type leaseRequest struct{ Node uint64 }
+
+// outwaitRequest asks for kv.Txn.OutwaitSnapshots if Snapshot is set, and otherwise for OutwaitHolders.
+type outwaitRequest struct {
+	Owner    owner
+	Object   kv.ObjectID
+	Mode     kv.Mode
+	Snapshot kv.Timestamp
+	Wait     kv.Wait
+}
+
+func errLeaseLost() error {
+	return errRetry("could not continue the transaction because this node has lost contact with the meta leader")
+}
+
+func (n *Node) handleLeases() {
+	grantLease.handle(n, func(ctx context.Context, l *leader, r leaseRequest) (lease, error) {
+		if g := l.db.grantor.Load(); g != nil {
+			return g.grant(ctx, r)
+		}
+		return lease{}, commit.ErrNotLeader
+	})
+	refreshLease.Handle(n.RPC, func(ctx context.Context, none rpc.None) (rpc.None, error) {
+		return none, n.withDB(ctx, func(ctx context.Context, db *DB) error { return db.renew(ctx) })
+	})
+	outwaitLocal.Handle(n.RPC, func(ctx context.Context, r outwaitRequest) (rpc.None, error) {
+		return rpc.None{}, n.withDB(ctx, func(ctx context.Context, db *DB) error { return db.outwait(ctx, r) })
+	})
+}
+
+// renewLease keeps a lease that the node has once needed.
+func (n *Node) renewLease(ctx context.Context) {
+	_ = n.withDB(ctx, func(ctx context.Context, db *DB) error { // a session that needs the lease reports a failure
+		if db.lease.Load() == nil || db.Leads() {
+			return nil
+		}
+		return db.renew(ctx)
+	})
+}
+
+// renew gets a lease that is requested after the call has begun.
+func (db *DB) renew(ctx context.Context) error {
+	n := db.node
+	began := n.now()
+	select {
+	case db.renewing <- struct{}{}:
+		defer func() { <-db.renewing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	old, requested := db.lease.Load(), n.now()
+	if old != nil && old.requested.After(began) {
+		return nil
+	} else if requested.Sub(began) > n.patience() { // it has waited behind failed attempts
+		return errNoLeader(kv.MetaGroup)
+	}
+	l, err := grantLease.Call(ctx, n, kv.MetaGroup, leaseRequest{n.RPC.Self()})
+	if err != nil {
+		return err
+	}
+	if old == nil || old.Token != l.Token || old.Version != l.Version || len(old.Contended) > 0 {
+		if err := db.catchUp(ctx); err != nil {
+			return err
+		}
+	}
+	l.requested = requested
+	db.lease.Store(&l)
+	return nil
+}
+
+func (db *DB) catchUp(ctx context.Context) error {
+	if db.host.CatchUp(pinned(ctx)) != nil {
+		return cmp.Or(ctx.Err(), errNoLeader(kv.MetaGroup))
+	}
+	return nil
+}
+
+// validLease returns the node's lease, and renews it if it has expired.
+func (db *DB) validLease(ctx context.Context) (*lease, error) {
+	for {
+		if l := db.lease.Load(); l != nil && db.node.now().Sub(l.requested) < db.node.silence() {
+			return l, nil
+		}
+		if err := db.renew(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// outwait waits for this node's transactions on behalf of one on the meta leader.
+func (db *DB) outwait(ctx context.Context, r outwaitRequest) error {
+	s := db.store.NewSession()
+	defer s.Close()
+	t := s.Begin(kv.TxnOptions{ReadOnly: true})
+	if r.Wait.Policy != kv.Block {
+		if t.OutwaitHolders(ctx, r.Object, r.Mode, kv.Wait{Timeout: 1}) != nil {
+			return map[kv.WaitPolicy]error{kv.NoWait: kv.ErrLockNotAvailable, kv.Skip: kv.ErrSkipped}[r.Wait.Policy]
+		}
+		return nil
+	}
+	return db.node.blocking(ctx, &lockWait{owner: r.Owner, group: kv.MetaGroup, session: s.ID()}, func(ctx context.Context) error {
+		if r.Snapshot != 0 {
+			return t.OutwaitSnapshots(ctx, r.Snapshot, r.Wait)
+		}
+		return t.OutwaitHolders(ctx, r.Object, r.Mode, r.Wait)
+	})
+}

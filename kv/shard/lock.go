@@ -1,0 +1,138 @@
+package shard
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/kv"
+)
+
+// placementLock is shared by the transactions that use a database's placed storages (S1). Its class is pg_database.
+func placementLock(database uint32) kv.ObjectID { return kv.ObjectID{Database: database, Class: 1262} }
+
+// lockPlacement takes that lock, and reports whether the transaction lacked it.
+func (t *Txn) lockPlacement(ctx context.Context, database uint32) (acquired bool, err error) {
+	if t.borrowed || slices.ContainsFunc(t.placementLocks, func(l marked[uint32]) bool { return l.value == database }) {
+		return false, nil
+	}
+	if err := t.LockRelation(ctx, placementLock(database), kv.AccessShare, kv.Wait{}); err != nil {
+		return false, err
+	}
+	t.placementLocks = append(t.placementLocks, marked[uint32]{database, t.marks})
+	return true, nil
+}
+
+// Coordinate lets a new transaction on a follower of the meta group read and write as on the leader, except for the catalog.
+// CheckLease has to precede each use of the catalog.
+func (t *Txn) Coordinate() { t.remote = true }
+
+// Remote reports whether the transaction reads the meta group on another node, so that local column segments do not apply.
+// t may be nil.
+func (t *Txn) Remote() bool { return t != nil && t.remote }
+
+// CheckLease returns nil if the node's catalog is current and the transaction's relation locks hold.
+func (t *Txn) CheckLease(ctx context.Context) error {
+	if !t.remote || t.borrowed {
+		return nil
+	}
+	_, err := t.lease(ctx)
+	return err
+}
+
+func (t *Txn) lease(ctx context.Context) (*lease, error) {
+	l, err := t.db.validLease(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if t.token == 0 {
+		t.token = l.Token
+	} else if t.token != l.Token {
+		return nil, errLeaseLost()
+	}
+	return l, nil
+}
+
+// LockRelation implements kv.Txn (S2).
+func (t *Txn) LockRelation(ctx context.Context, object kv.ObjectID, mode kv.Mode, w kv.Wait) error {
+	switch {
+	case t.borrowed:
+		return nil
+	case t.remote:
+		return t.lockUnderLease(ctx, object, mode, w)
+	case !strong(mode) || !t.db.Leads():
+		return t.Txn.LockRelation(ctx, object, mode, w)
+	}
+	if t.strongLocks == nil {
+		t.strongLocks = strongLocks{}
+	}
+	return t.db.grantor.Load().lock(ctx, t.Txn, t.strongLocks, outwaitRequest{Owner: t.owner(), Object: object, Mode: mode, Wait: w})
+}
+
+func (t *Txn) lockUnderLease(ctx context.Context, object kv.ObjectID, mode kv.Mode, w kv.Wait) error {
+	if !weak(mode) {
+		return ErrNeedsLeader("a command that needs " + mode.String())
+	}
+	// The local lock comes first: if the object becomes contended after the check, the leader finds it.
+	if err := t.Txn.LockRelation(ctx, object, mode, w); err != nil {
+		return err
+	}
+	if l, err := t.lease(ctx); err != nil || !slices.Contains(l.Contended, object) {
+		return err
+	}
+	t.Txn.UnlockRelation(object, mode)
+	if err := t.lockOnLeader(ctx, &operation{kind: opLockRelation, object: object, number: uint64(mode), wait: w}); err != nil {
+		return err
+	}
+	return t.db.catchUp(ctx)
+}
+
+func (t *Txn) lockOnLeader(ctx context.Context, o *operation) error {
+	b := t.branch(kv.MetaGroup)
+	_, err := b.call(ctx, o)
+	b.locked = b.locked || err == nil
+	return err
+}
+
+// UnlockRelation implements kv.Txn. Under a lease, a lock is kept to the end.
+func (t *Txn) UnlockRelation(object kv.ObjectID, mode kv.Mode) {
+	if !t.remote && !t.borrowed {
+		t.Txn.UnlockRelation(object, mode)
+	}
+}
+
+// LockAdvisory implements kv.Txn.
+func (t *Txn) LockAdvisory(ctx context.Context, id kv.AdvisoryID, shared bool, w kv.Wait) error {
+	if t.remote {
+		return t.lockOnLeader(ctx, &operation{kind: opLockAdvisory, advisory: id, number: bit(shared), wait: w})
+	}
+	t.lockedLocally = true // so that a commit elsewhere depends on this node's still leading
+	return t.Txn.LockAdvisory(ctx, id, shared, w)
+}
+
+// LockAdvisory implements kv.Session. A read-only transaction on a follower locks on its node alone, as on a hot standby.
+func (s *Session) LockAdvisory(ctx context.Context, id kv.AdvisoryID, shared bool, w kv.Wait) error {
+	if s.txn.remote && !s.txn.Options().Observes {
+		return ErrNeedsLeader("a session-level advisory lock")
+	}
+	return s.Session.LockAdvisory(ctx, id, shared, w)
+}
+
+// OutwaitHolders implements kv.Txn.
+func (t *Txn) OutwaitHolders(ctx context.Context, object kv.ObjectID, mode kv.Mode, w kv.Wait) error {
+	g, m := t.db.grantor.Load(), t.db.Placement()
+	if err := t.Txn.OutwaitHolders(ctx, object, mode, w); err != nil || g == nil || !m.Has(object.Database) {
+		return err
+	}
+	if err := g.outwait(ctx, outwaitRequest{Owner: t.owner(), Object: object, Mode: mode, Wait: w}); err != nil {
+		return err
+	}
+	return g.fenceObject(ctx, object)
+}
+
+// OutwaitSnapshots implements kv.Txn. Each view has one in its coordinator's replica that is no newer.
+func (t *Txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, w kv.Wait) error {
+	if err := t.Txn.OutwaitSnapshots(ctx, ts, w); err != nil || !t.db.Leads() || ts == 0 {
+		return err
+	}
+	return t.db.grantor.Load().outwait(ctx, outwaitRequest{Owner: t.owner(), Snapshot: ts, Wait: w})
+}

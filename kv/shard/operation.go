@@ -1,0 +1,126 @@
+package shard
+
+import (
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+)
+
+// opKind is what an operation does. The numbers are part of the protocol between nodes.
+type opKind uint8
+
+const (
+	// These have no result, and wait for the next call.
+	opPut opKind = iota
+	opDelete
+	opNote
+	opCreateStorage
+	opDropStorage
+	opLoad
+	opAbandonLoad
+	opCloseView
+	opCloseScan
+	opDetach // as opEnd, without a reply
+
+	// These read or lock rows.
+	opOpenView
+	opGet
+	opGetEach
+	opLatest
+	opReadOverflow
+	opScan
+	opLockRow
+
+	opFetch
+	opFlush
+	opFinishLoad
+	opUnlockLast
+	opLockRelation
+	opLockAdvisory
+	opRollbackTo
+	opWaitVisible
+
+	// The commit protocol.
+	opVote
+	opPrepare
+	opRaise
+	opDecide // from here on they end the participant
+	opCommit
+	opFinish
+	opAbort
+	opEnd
+)
+
+func (k opKind) deferred() bool  { return k <= opDetach }
+func (k opKind) readsRows() bool { return opOpenView <= k && k <= opLockRow }
+func (k opKind) commits() bool   { return k == opDecide || k == opCommit }
+func (k opKind) ends() bool      { return k >= opDecide || k == opDetach }
+
+// header opens a participant.
+type header struct {
+	route         Route
+	id            commit.TxnID
+	owner         owner
+	serializable  bool
+	observes      bool
+	deadlockAfter int64
+}
+
+// operation is a call of a kv.Txn method in another store. Each kind uses a few of the fields.
+type operation struct {
+	kind    opKind
+	command uint32 // the coordinator's
+	mark    int    // its last savepoint
+
+	key, value []byte // or the bounds of a scan
+	bucket     placement.Bucket
+	number     uint64 // a lock's mode, a storage, a savepoint, a group or a number of rows
+
+	view       viewRef
+	scan       scanRef
+	keys       kv.Batch
+	wait       kv.Wait
+	object     kv.ObjectID
+	advisory   kv.AdvisoryID
+	epoch      commit.Epoch
+	generation uint64
+}
+
+// viewRef names a view, which the participant opens on first use. The zero viewRef reads the latest rows.
+type viewRef struct {
+	id      int
+	command uint32
+	cut     commit.Epoch // 0 for a snapshot of this group alone
+	tenure  uint64       // that has taken the cut
+	newest  bool
+}
+
+// scanRef names a scanner. The other fields are for opScan.
+type scanRef struct {
+	id      int
+	options kv.ScanOptions
+	filter  *filter
+	// deletions gives deleted rows the version 0, to tell them from empty values.
+	deletions bool
+}
+
+// filter selects the keys of some buckets.
+type filter struct {
+	rule    placement.Rule
+	buckets placement.BucketSet
+}
+
+// result is the answer to the last operation of a request.
+type result struct {
+	latest kv.Latest // for a read without a lock only Value and Found
+	rows   kv.Batch
+	done   bool // the scan has ended, and is closed
+	vote   commit.Epoch
+	// snapshot is the view's. A SERIALIZABLE participant always reports its own.
+	snapshot kv.Timestamp
+
+	epoch     commit.Epoch // the group's, afterwards
+	undurable bool         // something that was read is not durable yet
+	broken    bool         // a deferred operation has failed
+	failure   []byte
+}

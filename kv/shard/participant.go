@@ -1,0 +1,272 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/txn"
+)
+
+// participate is the streaming method on which a branch talks to its participant. A stream serves one transaction after another.
+const participate = "shard.participate/1"
+
+// participant is a transaction's part in one group, on that group's leader.
+type participant struct {
+	header
+	leader *leader
+	// session is nil if txn is the coordinator's own in the meta group, whose commands, savepoints and end the coordinator handles.
+	session kv.Session
+	txn     txn.Participant
+
+	mu         sync.Mutex // held through an operation, so that the leader can close the participant between two
+	closed     bool
+	pending    commit.Pending
+	fixed      kv.Timestamp // the snapshot of a SERIALIZABLE one
+	savepoints []savepoint
+	views      []openView
+	scans      map[int]*openScan
+	loads      map[kv.StorageID]kv.Load
+	steps      []kv.Step // for Host.Watcher
+}
+
+// savepoint is the state before the first operation that followed the coordinator's savepoint with this mark.
+type savepoint struct {
+	kv.Savepoint
+	steps int
+}
+
+// open starts a participant. own is the coordinator's transaction in the same store, or nil.
+func (n *Node) open(h header, own txn.Participant) (*participant, error) {
+	p := &participant{header: h, leader: n.leaderAt(h.route), txn: own, pending: commit.Pending{ID: h.id}}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.leader == nil || own == nil && !p.leader.admit(p) {
+		return nil, commit.ErrNotLeader
+	}
+	if own == nil {
+		o := kv.TxnOptions{DeadlockAfter: h.deadlockAfter}
+		if h.serializable {
+			o.Isolation, o.Observes = kv.Serializable, h.observes
+		}
+		p.txn = p.session.Begin(o).(txn.Participant)
+	}
+	p.leader.Begin(h.id)
+	return p, nil
+}
+
+func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
+	var p *participant
+	defer func() { p.close() }()
+	reply := &codec{}
+	for {
+		request, err := s.Receive()
+		if err != nil {
+			return err
+		}
+		c, o, r := &codec{data: request, reading: true}, operation{}, result{}
+		if p == nil {
+			var h header
+			c.header(&h)
+			p, err = n.open(h, nil)
+		}
+		for len(c.data) > 0 {
+			o = operation{}
+			if c.operation(&o); c.err != nil {
+				return c.err
+			}
+			if err == nil {
+				err = p.execute(ctx, &o, &r)
+			}
+		}
+		if o.kind.ends() && !errors.Is(err, errFenced) {
+			p.close()
+			p = nil
+		}
+		if o.kind == opDetach {
+			continue
+		}
+		r.failure = n.RPC.EncodeError(err)
+		reply.result(&r)
+		if err := s.Send(reply.data); err != nil {
+			return err
+		}
+		reply.data = reusable(reply.data)
+	}
+}
+
+// reusable empties a buffer, or drops it if it is large.
+func reusable(buffer []byte) []byte {
+	if cap(buffer) > 64<<10 {
+		return nil
+	}
+	return buffer[:0]
+}
+
+// close rolls back what is neither committed nor prepared. p may be nil.
+func (p *participant) close() {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
+		return
+	}
+	p.closed = true
+	p.closeReads()
+	if p.session != nil {
+		p.txn.Rollback()
+		p.leader.dismiss(p)
+	}
+	p.leader.End(p.id)
+	p.leader.fence.leave(p)
+}
+
+func (p *participant) execute(ctx context.Context, o *operation, r *result) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
+		return commit.ErrNotLeader
+	}
+	if p.session != nil && o.kind < opRollbackTo {
+		p.txn.SetCommand(o.command)
+		if n := len(p.savepoints); o.mark > 0 && (n == 0 || p.savepoints[n-1].Mark < o.mark) {
+			p.savepoints = append(p.savepoints, savepoint{p.txn.Savepoint(), len(p.steps)})
+			p.savepoints[n].Mark = o.mark
+		}
+	}
+	var err error
+	switch {
+	case o.kind.deferred():
+		err = p.write(o)
+		r.broken = err != nil
+	case o.kind.readsRows():
+		err = p.read(ctx, o, r)
+	case o.kind < opVote:
+		err = p.control(ctx, o, r)
+	default:
+		err = p.commit(ctx, o, r)
+	}
+	r.epoch, r.undurable = p.leader.Epoch(), !p.txn.ReadsDurable()
+	if p.session == nil {
+		return err
+	}
+	return exportError(p.leader.group, err)
+}
+
+// loadedAt is the version of loaded rows. No snapshot is older, and only the loading transaction's commit reveals their storage.
+const loadedAt kv.Timestamp = 1
+
+func (p *participant) write(o *operation) error {
+	storage := kv.StorageID(o.number)
+	switch o.kind {
+	case opPut:
+		p.pending.Written.Add(o.bucket)
+		p.watch(kv.StepPut, o.key[:kv.StorageLen], nil)
+		return p.txn.Put(o.key, o.value)
+	case opDelete:
+		p.pending.Written.Add(o.bucket)
+		p.watch(kv.StepDelete, o.key[:kv.StorageLen], nil)
+		return p.txn.Delete(o.key, o.value)
+	case opNote:
+		p.watch(kv.StepNote, nil, o.value)
+		return p.txn.Note(o.value, o.number != 0)
+	case opCreateStorage:
+		p.pending.Creates = true
+		return p.txn.AdoptStorage(storage)
+	case opDropStorage:
+		p.txn.DropStorage(storage)
+	case opLoad:
+		if p.loads == nil {
+			p.loads = map[kv.StorageID]kv.Load{}
+		}
+		if p.loads[storage] == nil {
+			p.loads[storage] = p.txn.NewLoad(storage)
+		}
+		return p.loads[storage].Add(p.leader.life, o.key, o.value, loadedAt)
+	case opAbandonLoad:
+		if load := p.loads[storage]; load != nil {
+			load.Abandon()
+			delete(p.loads, storage)
+		}
+	case opCloseView:
+		p.closeView(int(o.number))
+	case opCloseScan:
+		p.closeScan(int(o.number))
+	}
+	return nil
+}
+
+// watch records what another node's session writes in the meta group.
+func (p *participant) watch(kind kv.StepKind, key, value []byte) {
+	if p.leader.db != nil && p.session != nil {
+		p.steps = append(p.steps, kv.Step{Kind: kind, Key: bytes.Clone(key), Value: bytes.Clone(value)})
+	}
+}
+
+func (p *participant) control(ctx context.Context, o *operation, r *result) error {
+	switch o.kind {
+	case opFetch:
+		return p.fetch(ctx, o, r)
+	case opFinishLoad:
+		return p.finishLoad(ctx, kv.StorageID(o.number), r)
+	case opUnlockLast:
+		p.txn.UnlockLast()
+	case opLockRelation:
+		err := p.lock(ctx, o.wait, func(ctx context.Context, w kv.Wait) error {
+			return p.txn.LockRelation(ctx, o.object, kv.Mode(o.number), w)
+		})
+		if err != nil {
+			return err
+		}
+		return p.leader.db.awaitDefinitions(ctx)
+	case opLockAdvisory:
+		return p.lock(ctx, o.wait, func(ctx context.Context, w kv.Wait) error {
+			return p.txn.LockAdvisory(ctx, o.advisory, o.number != 0, w)
+		})
+	case opRollbackTo:
+		if i := slices.IndexFunc(p.savepoints, func(s savepoint) bool { return s.Mark >= int(o.number) }); i >= 0 {
+			s := p.savepoints[i]
+			p.savepoints, p.steps = p.savepoints[:i], p.steps[:s.steps]
+			return p.txn.RollbackTo(s.Savepoint)
+		}
+	case opWaitVisible:
+		return p.txn.WaitVisible(ctx)
+	}
+	return nil
+}
+
+func (p *participant) finishLoad(ctx context.Context, storage kv.StorageID, r *result) error {
+	load := p.loads[storage]
+	if load == nil {
+		return nil
+	}
+	delete(p.loads, storage)
+	defer load.Abandon()
+	err := load.Finish(ctx)
+	if duplicate, ok := errors.AsType[*kv.DuplicateKeyError](err); ok {
+		r.rows.Append(duplicate.Key, duplicate.Value)
+	}
+	return err
+}
+
+// lock acquires a lock, and registers the wait only if there is one.
+func (p *participant) lock(ctx context.Context, w kv.Wait, acquire func(context.Context, kv.Wait) error) error {
+	if w.Policy != kv.Block || p.session == nil {
+		return acquire(ctx, w)
+	}
+	if err := acquire(ctx, kv.Wait{Policy: kv.NoWait}); !errors.Is(err, kv.ErrLockNotAvailable) {
+		return err
+	}
+	waiter := &lockWait{owner: p.owner, group: p.leader.group, session: p.session.ID(), timeout: time.Duration(p.deadlockAfter) * time.Millisecond}
+	return p.leader.use(ctx, func(ctx context.Context) error {
+		return p.leader.node.blocking(ctx, waiter, func(ctx context.Context) error { return acquire(ctx, w) })
+	})
+}

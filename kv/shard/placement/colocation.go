@@ -1,0 +1,132 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+
+	"datapunk/kv"
+)
+
+// Buckets is the number of hash values, and so the most shards that a table can have.
+const Buckets = 1024
+
+// Bucket is a hash value.
+type Bucket int
+
+// AnyBucket stands for keys whose bucket is not known.
+const AnyBucket Bucket = -1
+
+// BucketSet is a bitmap of buckets.
+type BucketSet [Buckets / 64]uint64
+
+// Add adds a bucket.
+func (s *BucketSet) Add(b Bucket) { s[b/64] |= 1 << (b % 64) }
+
+// AddShard adds the buckets of a shard.
+func (s *BucketSet) AddShard(shard Shard) {
+	for b := shard.First; b <= shard.Last; b++ {
+		s.Add(b)
+	}
+}
+
+// Has reports whether the set has a bucket, or for AnyBucket whether it has any.
+func (s *BucketSet) Has(b Bucket) bool {
+	if b == AnyBucket {
+		return *s != BucketSet{}
+	}
+	return s[b/64]&(1<<(b%64)) != 0
+}
+
+// Shard is a range of buckets in one group.
+type Shard struct {
+	First Bucket     `json:"first"`
+	Last  Bucket     `json:"last"`
+	Group kv.GroupID `json:"group"`
+}
+
+// Colocation assigns buckets to groups, for some storages of one database. It is immutable once it is in a Map.
+type Colocation struct {
+	ID       uint32 `json:"id"`
+	Database uint32 `json:"database"`
+	// Label is for the layers above.
+	Label string `json:"label,omitempty"`
+	// Shards cover all buckets, in order.
+	Shards []Shard `json:"shards"`
+	// Moves counts the changes of a bucket's group.
+	Moves uint64 `json:"moves,omitempty"`
+	// Stale lists the groups that may have keys of buckets which are not theirs, from a move.
+	Stale []kv.GroupID `json:"stale,omitempty"`
+}
+
+// EvenShards returns n shards of about equal size, assigned to groups in turn.
+func EvenShards(n int, groups []kv.GroupID) []Shard {
+	shards := make([]Shard, n)
+	for i := range shards {
+		shards[i] = Shard{Bucket(i * Buckets / n), Bucket((i+1)*Buckets/n - 1), groups[i%len(groups)]}
+	}
+	return shards
+}
+
+// Find returns the index of a bucket's shard.
+func (c *Colocation) Find(b Bucket) int {
+	return sort.Search(len(c.Shards), func(i int) bool { return c.Shards[i].Last >= b })
+}
+
+// Owner returns the group of a bucket.
+func (c *Colocation) Owner(b Bucket) kv.GroupID { return c.Shards[c.Find(b)].Group }
+
+// Groups returns the groups that have a shard, in order.
+func (c *Colocation) Groups() (groups []kv.GroupID) {
+	for _, s := range c.Shards {
+		groups = insert(groups, s.Group)
+	}
+	return groups
+}
+
+// Owned returns the buckets of a group.
+func (c *Colocation) Owned(group kv.GroupID) (set BucketSet) {
+	for _, s := range c.Shards {
+		if s.Group == group {
+			set.AddShard(s)
+		}
+	}
+	return set
+}
+
+// Clone returns a copy that may be changed.
+func (c *Colocation) Clone() *Colocation {
+	clone := *c
+	clone.Shards, clone.Stale = slices.Clone(c.Shards), slices.Clone(c.Stale)
+	return &clone
+}
+
+// Split makes a bucket the first of a shard. No key moves.
+func (c *Colocation) Split(at Bucket) {
+	if i := c.Find(at); c.Shards[i].First != at {
+		c.Shards = slices.Insert(c.Shards, i, c.Shards[i])
+		c.Shards[i].Last, c.Shards[i+1].First = at-1, at
+	}
+}
+
+// MarkStale adds a group to Stale.
+func (c *Colocation) MarkStale(group kv.GroupID) { c.Stale = insert(c.Stale, group) }
+
+func (c *Colocation) validate() error {
+	next, ordered := Bucket(0), true
+	for _, s := range c.Shards {
+		next, ordered = s.Last+1, ordered && s.First == next && s.Last >= s.First
+	}
+	if !ordered || next != Buckets {
+		return fmt.Errorf("the shards of colocation %d do not cover each bucket once", c.ID)
+	}
+	return nil
+}
+
+// insert adds a group to a sorted set.
+func insert(groups []kv.GroupID, group kv.GroupID) []kv.GroupID {
+	if i, found := slices.BinarySearch(groups, group); !found {
+		return slices.Insert(groups, i, group)
+	}
+	return groups
+}

@@ -1,0 +1,168 @@
+// Package placement says which Raft group has a key. A storage's Rule maps the key to a bucket, and its Colocation maps the bucket
+// to a group. A storage without a Rule is in the meta group. docs/format/groups.md has the stored form.
+package placement
+
+import (
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"datapunk/kv"
+)
+
+// Map has all rules and colocations. The nil Map is empty, and a Map is immutable once it is shared.
+type Map struct {
+	rules       map[kv.StorageID]*Rule
+	colocations map[uint32]*Colocation
+	databases   map[uint32]int // their numbers of colocations
+}
+
+// Empty reports whether all keys are in the meta group without a rule.
+func (m *Map) Empty() bool { return m == nil || len(m.colocations) == 0 }
+
+// Has reports whether a database has a colocation.
+func (m *Map) Has(database uint32) bool { return m != nil && m.databases[database] > 0 }
+
+// Rule returns the rule of a storage or of its owner, or nil.
+func (m *Map) Rule(id kv.StorageID) *Rule {
+	if m == nil {
+		return nil
+	}
+	return m.rules[id.Owner()]
+}
+
+// Colocation returns one by its ID, or nil.
+func (m *Map) Colocation(id uint32) *Colocation {
+	if m == nil {
+		return nil
+	}
+	return m.colocations[id]
+}
+
+// Colocations returns all, ordered by ID.
+func (m *Map) Colocations() []*Colocation {
+	if m == nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(m.colocations), func(a, b *Colocation) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// Rules returns those of a colocation, ordered by storage.
+func (m *Map) Rules(colocation uint32) (list []*Rule) {
+	if m == nil {
+		return nil
+	}
+	for _, r := range m.rules {
+		if r.Colocation == colocation {
+			list = append(list, r)
+		}
+	}
+	slices.SortFunc(list, func(a, b *Rule) int { return cmp.Compare(a.Storage, b.Storage) })
+	return list
+}
+
+// Groups returns the meta group and those that have shards of a database, or of any for 0, in order.
+func (m *Map) Groups(database uint32) []kv.GroupID {
+	groups := []kv.GroupID{kv.MetaGroup}
+	for _, c := range m.Colocations() {
+		if database == 0 || c.Database == database {
+			for _, s := range c.Shards {
+				groups = insert(groups, s.Group)
+			}
+		}
+	}
+	return groups
+}
+
+// Places reports whether a table has a storage with a rule.
+func (m *Map) Places(database, table uint32) bool {
+	if m.Has(database) {
+		for _, r := range m.rules {
+			if c := m.colocations[r.Colocation]; r.Table == table && c != nil && c.Database == database {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// The tags of keys in kv.PlacementStorage. Keys with other tags belong to other packages.
+const (
+	ruleTag       = 'r'
+	colocationTag = 'c'
+)
+
+// RuleKey returns the key under which a storage's rule is stored.
+func RuleKey(id kv.StorageID) []byte { return key(ruleTag, uint32(id)) }
+
+// ColocationKey returns the key under which a colocation is stored.
+func ColocationKey(id uint32) []byte { return key(colocationTag, id) }
+
+func key(tag byte, id uint32) []byte {
+	return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, kv.PlacementStorage), tag), id)
+}
+
+// Edit is a decoded write to kv.PlacementStorage. The zero Edit changes nothing.
+type Edit struct {
+	tag        byte
+	id         uint32
+	rule       *Rule
+	colocation *Colocation
+}
+
+// Decode decodes a write. An empty value is a deletion.
+func Decode(key, value []byte) (e Edit, err error) {
+	if len(key) != kv.StorageLen+5 || key[kv.StorageLen] != ruleTag && key[kv.StorageLen] != colocationTag {
+		return e, nil
+	}
+	e.tag, e.id = key[kv.StorageLen], binary.BigEndian.Uint32(key[kv.StorageLen+1:])
+	switch {
+	case len(value) == 0:
+	case e.tag == colocationTag:
+		e.colocation = new(Colocation)
+		err = cmp.Or(json.Unmarshal(value, e.colocation), e.colocation.validate())
+	default:
+		e.rule = new(Rule)
+		err = json.Unmarshal(value, e.rule)
+		if r := e.rule; err == nil && !slices.Contains([]Method{Whole, ByRowNumber, ByKey}, r.Method) && (r.Method != ByColumn || len(r.Fields) == 0) {
+			err = fmt.Errorf("invalid method %q", r.Method)
+		}
+	}
+	if err != nil {
+		return e, fmt.Errorf("%w: placement record %x: %v", kv.ErrCorrupt, key, err)
+	}
+	return e, nil
+}
+
+// With returns a copy with some edits.
+func (m *Map) With(edits ...Edit) *Map {
+	next := &Map{map[kv.StorageID]*Rule{}, map[uint32]*Colocation{}, map[uint32]int{}}
+	if m != nil {
+		next = &Map{maps.Clone(m.rules), maps.Clone(m.colocations), maps.Clone(m.databases)}
+	}
+	for _, e := range edits {
+		next.Apply(e)
+	}
+	return next
+}
+
+// Apply changes a Map that is not shared.
+func (m *Map) Apply(e Edit) {
+	switch e.tag {
+	case ruleTag:
+		if delete(m.rules, kv.StorageID(e.id)); e.rule != nil {
+			m.rules[kv.StorageID(e.id)] = e.rule
+		}
+	case colocationTag:
+		if old := m.colocations[e.id]; old != nil {
+			m.databases[old.Database]--
+		}
+		if delete(m.colocations, e.id); e.colocation != nil {
+			m.colocations[e.id] = e.colocation
+			m.databases[e.colocation.Database]++
+		}
+	}
+}

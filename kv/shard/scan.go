@@ -1,0 +1,187 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+func (v *view) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
+	if v.t.isLocal(storageOf(span.Start)) && !v.t.serializable() {
+		return v.View.Scan(span, opts)
+	}
+	return v.t.newScanner(v, span, opts)
+}
+
+// LatestScan implements kv.Txn. In a scan of other stores with Since, committed rows have the greatest version.
+func (t *Txn) LatestScan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
+	if t.isLocal(storageOf(span.Start)) {
+		return t.Txn.LatestScan(span, opts)
+	}
+	return t.newScanner(nil, span, opts)
+}
+
+// scanner merges the scans of some groups in key order.
+type scanner struct {
+	t       *Txn
+	view    *view // nil for the latest rows
+	span    kv.Span
+	options kv.ScanOptions
+	started bool
+	local   kv.Scanner // in place of inputs
+	inputs  []*input
+}
+
+// input is one group's rows.
+type input struct {
+	branch  *branch
+	request operation // for more
+	result  result
+	next    int
+}
+
+func (t *Txn) newScanner(v *view, span kv.Span, opts kv.ScanOptions) *scanner {
+	return &scanner{t: t, view: v, span: kv.Span{Start: bytes.Clone(span.Start), End: bytes.Clone(span.End)}, options: opts}
+}
+
+func (s *scanner) start(ctx context.Context) error {
+	t := s.t
+	at, err := t.resolve(ctx, storageOf(s.span.Start))
+	switch {
+	case err != nil:
+		return err
+	case at.branch != nil:
+		return s.add(ctx, at, nil)
+	case at.rule == nil && s.view != nil:
+		s.local = s.view.View.Scan(s.span, s.options)
+		return nil
+	case at.rule == nil:
+		s.local = t.Txn.LatestScan(s.span, s.options)
+		return nil
+	}
+	if at.bucket = at.rule.SpanBucket(s.span); at.bucket != placement.AnyBucket {
+		if at, err = t.inBucket(at, at.bucket); err != nil {
+			return err
+		}
+		return s.add(ctx, at, nil)
+	}
+	for _, group := range at.colocation.Groups() {
+		if err := t.confine(group); err != nil {
+			return err
+		}
+		at.branch = t.branch(group)
+		if err := s.add(ctx, at, &filter{*at.rule, at.colocation.Owned(group)}); err != nil { // a move may copy other buckets there
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *scanner) add(ctx context.Context, at target, f *filter) (err error) {
+	in := at.branch.newInput(s.span, scanRef{options: s.options, filter: f})
+	in.request.bucket = at.bucket
+	if s.view != nil {
+		in.request.view, err = s.view.refFor(ctx, at)
+	} else if s.options.Since != 0 {
+		in.request.scan.options.Since = s.t.oldestSnapshot(at.branch.group)
+	}
+	s.inputs = append(s.inputs, in)
+	return err
+}
+
+// oldestSnapshot returns the oldest snapshot that an open view has in a group, or 0 if one has none.
+func (t *Txn) oldestSnapshot(group kv.GroupID) (oldest kv.Timestamp) {
+	for i, v := range t.views {
+		if at := v.since(group); i == 0 || at < oldest {
+			oldest = at
+		}
+	}
+	return oldest
+}
+
+func (b *branch) newInput(span kv.Span, ref scanRef) *input {
+	b.t.handles++
+	ref.id = b.t.handles
+	return &input{branch: b, request: operation{kind: opScan, key: span.Start, value: span.End, bucket: placement.AnyBucket, scan: ref}}
+}
+
+func (in *input) drained() bool { return in.next == in.result.rows.Len() }
+func (in *input) key() []byte   { return in.result.rows.Key(in.next) }
+
+func (in *input) fetch(ctx context.Context, rows int) (err error) {
+	in.request.number = uint64(rows)
+	in.result, err = in.branch.call(ctx, &in.request)
+	in.request, in.next = operation{kind: opFetch, scan: scanRef{id: in.request.scan.id}}, 0
+	return err
+}
+
+func (in *input) close() {
+	if in.request.kind == opFetch && !in.result.done && in.branch.opened() {
+		_ = in.branch.send(&operation{kind: opCloseScan, number: uint64(in.request.scan.id)}) // the branch keeps a failure
+	}
+}
+
+func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
+	if !s.started {
+		if err := s.start(ctx); err != nil {
+			s.inputs = nil
+			return err
+		}
+		s.started = true
+	}
+	if s.local != nil {
+		return s.local.Next(ctx, batch, limit)
+	}
+	for batch.Reset(); !batch.Full(limit); {
+		if slices.ContainsFunc(s.inputs, (*input).drained) {
+			if err := s.refill(ctx, limit); err != nil {
+				return err
+			}
+		}
+		if len(s.inputs) == 0 {
+			break
+		}
+		first := s.inputs[0]
+		for _, in := range s.inputs[1:] {
+			if (bytes.Compare(in.key(), first.key()) < 0) != s.options.Reverse {
+				first = in
+			}
+		}
+		appendRow(batch, &first.result.rows, first.next)
+		first.next++
+	}
+	for i, version := range batch.Versions {
+		if version != 0 && s.view == nil && s.options.Since != 0 {
+			batch.Versions[i] = ^kv.Timestamp(0)
+		}
+	}
+	return ctx.Err()
+}
+
+// refill fetches rows for the drained inputs, and removes those that have ended.
+func (s *scanner) refill(ctx context.Context, limit int) error {
+	drained := slices.DeleteFunc(slices.Clone(s.inputs), func(in *input) bool { return !in.drained() || in.result.done })
+	err := each(ctx, drained, func(ctx context.Context, in *input) error { return in.fetch(ctx, limit) })
+	for _, in := range drained {
+		if s.view != nil {
+			s.view.opened(in.branch, in.result.snapshot)
+		}
+	}
+	s.inputs = slices.DeleteFunc(s.inputs, func(in *input) bool { return in.drained() && in.result.done })
+	return err
+}
+
+func (s *scanner) Again(span kv.Span) bool { return s.local != nil && s.local.Again(span) }
+
+func (s *scanner) Close() {
+	if s.local != nil {
+		s.local.Close()
+	}
+	for _, in := range s.inputs {
+		in.close()
+	}
+	s.local, s.inputs = nil, nil
+}

@@ -1,0 +1,193 @@
+// Package shard presents the stores of several Raft groups as one kv.DB (decision 057).
+//
+// A Txn routes each key by the placement.Map. For each group that it uses it has a branch, which sends operations to a participant on
+// that group's leader. Package commit makes commits atomic and snapshots consistent. While the map is empty, a Txn only forwards
+// to the node's own store.
+//
+// Invariants:
+//
+//	S1  A transaction holds its database's placement lock before it routes a key, and a bucket changes its group only under the
+//	    exclusive lock. So groups need not know which buckets are theirs.
+//	S2  Relation locks are the meta leader's. Another node grants weak ones itself while it has a lease, except on contended objects.
+//	S3  A strong lock on a placed table is followed by a new fencing generation in its groups. A coordinator that has lost its
+//	    locks unknowingly cannot learn that generation, and so cannot commit.
+//	S4  The meta group is the primary of any commit in which it takes part. It is never prepared.
+//	S5  A transaction that has voted waits for no lock.
+package shard
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/internal/clock"
+	"datapunk/internal/wait"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// Options configure a Node.
+type Options struct {
+	Network rpc.Network
+	Clock   clock.Clock
+	Entropy io.Reader
+	// Election is Raft's election timeout, from which the other timeouts follow.
+	Election time.Duration
+}
+
+// Timeouts, in election timeouts.
+const (
+	silenceElections  = 3  // until a node counts as failed, and its lease ends
+	patienceElections = 10 // of the wait for a leader, and for a transaction in doubt
+)
+
+// Node is one process's part in all groups. It outlives their stores.
+type Node struct {
+	// RPC reaches the other nodes. Other packages may add methods.
+	RPC *rpc.Endpoint
+	// Groups is set by the owner before the first Open.
+	Groups   Groups
+	Counters Counters
+
+	options  Options
+	life     context.Context
+	stop     func()
+	origin   uint64
+	sequence atomic.Uint64 // of transactions and tenures
+	epoch    atomic.Uint64 // of this node's latest cut
+	db       atomic.Pointer[DB]
+	routes   sync.Map // kv.GroupID → Route
+	waits    waitRegistry
+	started  sync.Once
+	running  sync.WaitGroup
+
+	mu        sync.Mutex
+	leaders   map[kv.GroupID]*leader
+	snapshots map[*Snapshot]int // references
+}
+
+// Counters count since the start of the process.
+type Counters struct {
+	OnePhaseCommits, TwoPhaseCommits, Recovered, Snapshots, RemoteCalls, Deadlocks, MovedBytes atomic.Int64
+}
+
+// NewNode returns a Node that does nothing in the background until a storage is placed.
+func NewNode(ctx context.Context, o Options) (*Node, error) {
+	n := &Node{options: o, leaders: map[kv.GroupID]*leader{}, snapshots: map[*Snapshot]int{}}
+	if err := binary.Read(o.Entropy, binary.BigEndian, &n.origin); err != nil {
+		return nil, err
+	}
+	n.life, n.stop = context.WithCancel(context.WithoutCancel(ctx))
+	n.RPC = rpc.New(n.life, rpc.Options{Network: o.Network, Clock: o.Clock, Silence: n.silence(), Sentinels: sentinels})
+	n.RPC.HandleStream(participate, n.serveParticipant)
+	n.handleRoutes()
+	n.handleSnapshots()
+	n.handleRecovery()
+	n.handleWaits()
+	n.handleFences()
+	n.handleLeases()
+	n.handleCells()
+	return n, nil
+}
+
+// Close ends all calls and background work.
+func (n *Node) Close() {
+	n.stop()
+	n.started.Do(func() {})
+	n.RPC.Close()
+	n.running.Wait()
+}
+
+func (n *Node) silence() time.Duration  { return silenceElections * n.options.Election }
+func (n *Node) patience() time.Duration { return patienceElections * n.options.Election }
+func (n *Node) now() time.Time          { return n.options.Clock.Now() }
+
+// tick is the period of most background work.
+const tick = 250 * time.Millisecond
+
+// activate starts the background work, once.
+func (n *Node) activate() {
+	n.started.Do(func() {
+		n.every(tick, n.expireCuts)
+		n.every(tick, n.recoverInDoubt)
+		n.every(tick, n.detectDeadlocks)
+		n.every(keepCutsEvery, n.keepCuts)
+		n.every(pruneDecisionsEvery, n.pruneDecisions)
+		n.every(n.options.Election/2, n.renewLease)
+	})
+}
+
+func (n *Node) every(period time.Duration, work func(context.Context)) {
+	n.running.Go(func() {
+		for clock.Sleep(n.life, n.options.Clock, period) == nil {
+			ctx, cancel := context.WithTimeout(n.life, n.silence())
+			work(ctx)
+			cancel()
+		}
+	})
+}
+
+// eachLeader calls fn concurrently for the groups that this node leads.
+func (n *Node) eachLeader(ctx context.Context, fn func(context.Context, *leader)) {
+	n.mu.Lock()
+	list := slices.Collect(maps.Values(n.leaders))
+	n.mu.Unlock()
+	scheduler{}.Parallel(len(list), func(i int) {
+		_ = list[i].use(ctx, func(ctx context.Context) error { fn(ctx, list[i]); return nil })
+	})
+}
+
+// each calls fn concurrently for all items and returns the first error.
+func each[T any](ctx context.Context, items []T, fn func(context.Context, T) error) error {
+	if len(items) > 1 {
+		defer wait.Begin(ctx, wait.Remote).End()
+		ctx = shareable(ctx)
+	}
+	return commit.Each(scheduler{}, len(items), func(i int) error { return fn(ctx, items[i]) })
+}
+
+// scheduler implements commit.Scheduler with goroutines.
+type scheduler struct{}
+
+func (scheduler) Parallel(n int, fn func(int)) {
+	var others sync.WaitGroup
+	defer others.Wait()
+	for i := 1; i < n; i++ {
+		others.Go(func() { fn(i) })
+	}
+	if n > 0 {
+		fn(0)
+	}
+}
+
+func (scheduler) Wait(ctx context.Context, closed <-chan struct{}) error {
+	select {
+	case <-closed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// pinned returns a statement's context in a form from which others can be derived (function.Pinned).
+func pinned(ctx context.Context) context.Context {
+	if p, ok := ctx.(interface{ Pinned() context.Context }); ok {
+		return p.Pinned()
+	}
+	return ctx
+}
+
+// shareable returns a statement's context for other goroutines, whose waits are not the session's.
+func shareable(ctx context.Context) context.Context { return wait.With(pinned(ctx), nil) }
+
+// leaderGone reports whether an error calls for another leader.
+func leaderGone(err error) bool {
+	return errors.Is(err, commit.ErrNotLeader) || errors.Is(err, rpc.ErrUnreachable)
+}

@@ -1,0 +1,228 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// Placement returns the latest map with the transaction's changes. It is valid until the next of those. t may be nil.
+func (t *Txn) Placement() *placement.Map {
+	if t == nil {
+		return nil
+	}
+	committed := t.db.Placement()
+	if len(t.edits) == 0 {
+		return committed
+	}
+	if t.base != committed {
+		t.base, t.edited = committed, t.withEdits(committed)
+	}
+	return t.edited
+}
+
+func (t *Txn) withEdits(m *placement.Map) *placement.Map {
+	m = m.With()
+	for _, e := range t.edits {
+		m.Apply(e.value)
+	}
+	return m
+}
+
+// edit writes a placement record, or deletes it if the record is nil.
+func (t *Txn) edit(key []byte, record any) (err error) {
+	var value []byte
+	if record != nil {
+		if value, err = json.Marshal(record); err != nil {
+			return err
+		}
+	}
+	edit, err := placement.Decode(key, value)
+	if err != nil {
+		return err
+	} else if record == nil {
+		err = t.Delete(key, nil)
+	} else {
+		err = t.Put(key, value)
+	}
+	if err != nil {
+		return err
+	}
+	if t.edits = append(t.edits, marked[placement.Edit]{edit, t.marks}); t.base != nil {
+		t.edited.Apply(edit)
+	}
+	return nil
+}
+
+// UpdateColocation locks a colocation and passes change a copy, or nil if there is none. It stores the result, or deletes the
+// colocation for nil. Only Move may give a bucket that has keys to another group.
+func (t *Txn) UpdateColocation(ctx context.Context, id uint32, w kv.Wait, change func(*placement.Colocation) (*placement.Colocation, error)) error {
+	key := placement.ColocationKey(id)
+	if err := t.LockRow(ctx, key, kv.NoKeyExclusive, w); err != nil {
+		return err
+	}
+	c := t.Placement().Colocation(id)
+	if c != nil {
+		c = c.Clone()
+	}
+	c, err := change(c)
+	if err != nil {
+		return err
+	} else if c != nil {
+		return t.edit(key, c)
+	}
+	if err := t.LockRow(ctx, key, kv.Exclusive, w); err != nil {
+		return err
+	}
+	if len(t.Placement().Rules(id)) > 0 {
+		return pgerr.Newf(pgerr.ObjectInUse, "colocation group %d is in use", id)
+	}
+	return t.edit(key, nil)
+}
+
+// Place gives a storage its rule. Either the transaction has created the storage and has not written to it, or all shards of the
+// colocation are in the meta group and the table is locked exclusively.
+func (t *Txn) Place(ctx context.Context, rule placement.Rule) error {
+	if err := t.LockRow(ctx, placement.ColocationKey(rule.Colocation), kv.KeyShare, kv.Wait{}); err != nil {
+		return err
+	}
+	if t.Placement().Colocation(rule.Colocation) == nil {
+		return errRetry("colocation group %d was dropped concurrently", rule.Colocation)
+	}
+	if err := t.edit(placement.RuleKey(rule.Storage), rule); err != nil {
+		return err
+	}
+	at, err := t.resolve(ctx, rule.Storage)
+	if err != nil || at.rule == nil {
+		return err
+	}
+	for _, group := range at.colocation.Groups() {
+		if group == kv.MetaGroup {
+			continue
+		} else if !slices.Contains(t.storages, rule.Storage) {
+			return pgerr.Internal("storage %d cannot be placed outside the meta group", rule.Storage)
+		}
+		if err := t.branch(group).write(&operation{kind: opCreateStorage, number: uint64(rule.Storage)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CreateStorage implements kv.Txn.
+func (t *Txn) CreateStorage(ctx context.Context) (kv.StorageID, error) {
+	if t.remote {
+		return 0, ErrNeedsLeader("creating a relation")
+	}
+	id, err := t.Txn.CreateStorage(ctx)
+	t.storages = append(t.storages, id)
+	return id, err
+}
+
+// DropStorage implements kv.Txn. The storage stays readable until the commit, which deletes its rule.
+func (t *Txn) DropStorage(id kv.StorageID) {
+	if t.Txn.DropStorage(id); t.Placement().Rule(id) != nil {
+		t.dropped = append(t.dropped, marked[kv.StorageID]{id, t.marks})
+	}
+}
+
+// dropPlaced drops the transaction's dropped storages in the other groups.
+func (t *Txn) dropPlaced(ctx context.Context) error {
+	for _, storage := range t.dropped {
+		at, err := t.resolve(ctx, storage.value)
+		if err != nil {
+			return err
+		} else if at.rule == nil {
+			continue
+		}
+		for _, group := range slices.Compact(slices.Sorted(slices.Values(append(at.colocation.Groups(), at.colocation.Stale...)))) {
+			if group != kv.MetaGroup {
+				err = cmp.Or(err, t.branch(group).write(&operation{kind: opDropStorage, number: uint64(storage.value)}))
+			}
+		}
+		if err := cmp.Or(err, t.edit(placement.RuleKey(storage.value), nil)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// NewLoad implements kv.Txn.
+func (t *Txn) NewLoad(id kv.StorageID) kv.Load {
+	if t.Placement().Rule(id) == nil {
+		return t.Txn.NewLoad(id)
+	}
+	t.Fresh(id)
+	return &load{t: t, storage: id}
+}
+
+// load fills a placed storage. Each group sorts its own rows.
+type load struct {
+	t        *Txn
+	storage  kv.StorageID
+	branches []*branch
+}
+
+func (l *load) Add(ctx context.Context, key, value []byte, _ kv.Timestamp) error {
+	at, err := l.t.locate(ctx, key)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	if l.t.lastWritten = at; !slices.Contains(l.branches, at.branch) {
+		l.branches = append(l.branches, at.branch)
+	}
+	return at.branch.write(&operation{kind: opLoad, key: key, value: value, number: uint64(l.storage)})
+}
+
+// Squeeze is a hint for column segments, which are not placed.
+func (l *load) Squeeze() {}
+
+func (l *load) Finish(ctx context.Context) error {
+	return each(ctx, l.branches, func(ctx context.Context, b *branch) error {
+		r, err := b.call(ctx, &operation{kind: opFinishLoad, number: uint64(l.storage)})
+		if errors.Is(err, kv.ErrDuplicateKey) && r.rows.Len() == 1 {
+			return &kv.DuplicateKeyError{Key: r.rows.Key(0), Value: r.rows.Value(0)}
+		}
+		return err
+	})
+}
+
+func (l *load) Abandon() {
+	for _, b := range l.branches {
+		_ = b.send(&operation{kind: opAbandonLoad, number: uint64(l.storage)}) // the branch keeps a failure
+	}
+	l.branches = nil
+}
+
+// Forks implements kv.Txn.
+func (t *Txn) Forks() kv.Forks { return forks{t.Txn.Forks(), t} }
+
+type forks struct {
+	kv.Forks
+	t *Txn
+}
+
+func (f forks) Pin(ctx context.Context, storages []kv.StorageID) (kv.StorageID, error) {
+	if slices.ContainsFunc(storages, func(id kv.StorageID) bool { return f.t.Placement().Rule(id) != nil }) {
+		return 0, pgerr.Unsupported("a branch or copy-on-write snapshot of a distributed table")
+	}
+	return f.Forks.Pin(ctx, storages)
+}
+
+func (f forks) Compare(from, to kv.Revision) (kv.Differences, error) {
+	for _, r := range []*kv.Revision{&from, &to} {
+		if v, ok := r.View.(*view); ok {
+			if f.t.remote || f.t.Placement().Rule(r.Storage) != nil {
+				return nil, pgerr.Unsupported("comparing revisions of a distributed table")
+			}
+			r.View = v.View
+		}
+	}
+	return f.Forks.Compare(from, to)
+}

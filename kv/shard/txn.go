@@ -1,0 +1,332 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+	"datapunk/kv/txn"
+)
+
+// Session implements kv.Session.
+type Session struct {
+	kv.Session
+	// Database is the one whose groups the session's snapshots cover from their start. It may be 0.
+	Database uint32
+
+	epoch commit.Epoch // the least of its next commit (commit C2)
+	txn   Txn
+}
+
+// NewSession implements kv.DB. The result is a *Session.
+func (db *DB) NewSession() kv.Session {
+	s := &Session{Session: db.store.NewSession()}
+	s.txn.db, s.txn.session = db, s
+	return s
+}
+
+// Begin implements kv.Session. The result is a *Txn.
+func (s *Session) Begin(o kv.TxnOptions) kv.Txn {
+	t := &s.txn
+	if local := s.Session.Begin(o); local != t.Txn {
+		t.Txn, t.local = local, local.(txn.Participant)
+	}
+	return t
+}
+
+// Close implements kv.Session.
+func (s *Session) Close() {
+	if s.txn.Txn != nil {
+		s.txn.Rollback()
+	}
+	s.Session.Close()
+}
+
+// Txn implements kv.Txn over all groups. It embeds the transaction in the node's own replica of the meta group.
+type Txn struct {
+	kv.Txn
+	local   txn.Participant // the same
+	db      *DB
+	session *Session
+	txnState
+}
+
+// txnState is zero between transactions.
+type txnState struct {
+	id       commit.TxnID
+	branches []*branch
+	failure  error // that a method without an error result has met
+	marks    int   // savepoints so far
+	handles  int   // views and scanners so far
+
+	// remote is set if the meta group is reached through a branch too.
+	remote bool
+	token  uint64 // of the lease
+	xid    kv.XID
+	values uint32
+
+	scope    Scope
+	viewed   bool      // it has had a view
+	snapshot *Snapshot // of REPEATABLE READ, or from UseSnapshot
+	borrowed bool      // another transaction holds the locks
+	views    []*view
+	// confined has the one group that a SERIALIZABLE transaction has used.
+	confined []kv.GroupID
+
+	placementLocks []marked[uint32] // by database
+	strongLocks    strongLocks
+	lockedLocally  bool    // it has a row lock in its own store
+	lastLocked     *branch // nil for its own store
+	lastWritten    target
+
+	defines  bool // it has written to the catalog
+	edits    []marked[placement.Edit]
+	base     *placement.Map // the committed map from which edited was made
+	edited   *placement.Map
+	storages []kv.StorageID         // that it has created
+	dropped  []marked[kv.StorageID] // placed ones
+}
+
+// marked is something that a rollback to the savepoint with this mark, or to an earlier one, undoes.
+type marked[T any] struct {
+	value T
+	mark  int
+}
+
+func before[T any](list []marked[T], mark int) []marked[T] {
+	return slices.DeleteFunc(list, func(m marked[T]) bool { return m.mark >= mark })
+}
+
+// Of returns the Txn within a transaction's wrappers, or nil.
+func Of(t kv.Txn) *Txn {
+	found, _ := kv.As[*Txn](t)
+	return found
+}
+
+// DB returns the transaction's.
+func (t *Txn) DB() *DB { return t.db }
+
+// plain reports whether all keys are in the node's own store.
+func (t *Txn) plain() bool {
+	return !t.remote && len(t.edits) == 0 && t.snapshot == nil && t.db.Placement().Empty()
+}
+
+func (t *Txn) owner() owner       { return owner{t.db.node.origin, t.session.ID()} }
+func (t *Txn) serializable() bool { return t.Options().Isolation == kv.Serializable }
+
+func storageOf(key []byte) kv.StorageID {
+	if len(key) < kv.StorageLen {
+		return 0
+	}
+	return kv.StorageID(binary.BigEndian.Uint32(key))
+}
+
+// branch returns the transaction's branch in a group.
+func (t *Txn) branch(group kv.GroupID) *branch {
+	for _, b := range t.branches {
+		if b.group == group {
+			return b
+		}
+	}
+	if len(t.branches) == 0 {
+		t.id = commit.TxnID{Origin: t.db.node.origin, Sequence: t.db.node.sequence.Add(1)}
+	}
+	t.branches = append(t.branches, &branch{t: t, group: group})
+	return t.branches[len(t.branches)-1]
+}
+
+// target is where some keys of one storage are.
+type target struct {
+	rule       *placement.Rule // nil if the storage is not placed
+	colocation *placement.Colocation
+	bucket     placement.Bucket
+	branch     *branch // nil for the node's own store
+}
+
+// locate finds a key.
+func (t *Txn) locate(ctx context.Context, key []byte) (at target, err error) {
+	if t.plain() {
+		return at, nil
+	}
+	if at, err = t.resolve(ctx, storageOf(key)); err != nil || at.rule == nil {
+		return at, err
+	}
+	return t.inBucket(at, at.rule.Bucket(key))
+}
+
+func (t *Txn) inBucket(at target, b placement.Bucket) (target, error) {
+	at.bucket, at.branch = b, t.branch(at.colocation.Owner(b))
+	t.db.countAccess(at.colocation.ID, b)
+	return at, t.confine(at.branch.group)
+}
+
+// resolve finds the rule and the colocation of a placed storage, or the branch of another.
+func (t *Txn) resolve(ctx context.Context, storage kv.StorageID) (at target, err error) {
+	if t.failure != nil {
+		return at, t.failure
+	}
+	if at = t.lookUp(storage); at.rule == nil {
+		if t.remote && !t.Options().Local {
+			at.branch = t.branch(kv.MetaGroup)
+		}
+		if storage >= kv.FirstStorage {
+			err = t.confine(kv.MetaGroup)
+		}
+		return at, err
+	}
+	if o := t.Options(); !t.remote && !t.db.Leads() || o.Past != 0 || o.Snapshot != 0 && t.snapshot == nil {
+		// The transaction reads one moment of its own store.
+		if at.colocation.Moves == 0 && slices.Equal(at.colocation.Groups(), []kv.GroupID{kv.MetaGroup}) {
+			return target{}, nil
+		}
+		return at, pgerr.Unsupported("reading a distributed table at a past or stale snapshot")
+	}
+	if acquired, err := t.lockPlacement(ctx, at.colocation.Database); err != nil {
+		return at, err
+	} else if acquired {
+		return t.resolve(ctx, storage)
+	}
+	return at, nil
+}
+
+// lookUp also finds a storage that has been dropped since the transaction's snapshot.
+func (t *Txn) lookUp(storage kv.StorageID) target {
+	m := t.Placement()
+	rule := m.Rule(storage)
+	if rule == nil && t.snapshot != nil {
+		m = t.snapshot.placement
+		rule = m.Rule(storage)
+	}
+	if rule == nil {
+		return target{}
+	}
+	return target{rule: rule, colocation: m.Colocation(rule.Colocation)}
+}
+
+// confine refuses a second group to a SERIALIZABLE transaction, since each group tracks only its own read-write conflicts.
+func (t *Txn) confine(group kv.GroupID) error {
+	switch {
+	case !t.serializable():
+	case t.confined == nil:
+		t.confined = []kv.GroupID{group}
+	case t.confined[0] != group:
+		return pgerr.Unsupported("a SERIALIZABLE transaction that spans Raft groups").
+			WithHint("Restrict it to one value of the distribution column, or use REPEATABLE READ.")
+	}
+	return nil
+}
+
+// LockRow implements kv.Txn.
+func (t *Txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, w kv.Wait) error {
+	at, err := t.locate(ctx, key)
+	if err != nil {
+		return err
+	}
+	if t.lastLocked = at.branch; at.branch != nil {
+		return at.branch.lockRow(ctx, key, strength, w)
+	}
+	t.lockedLocally = true
+	return t.Txn.LockRow(ctx, key, strength, w)
+}
+
+// UnlockLast implements kv.Txn.
+func (t *Txn) UnlockLast() {
+	if t.lastLocked == nil {
+		t.Txn.UnlockLast()
+	} else {
+		_, _ = t.lastLocked.call(t.db.life, &operation{kind: opUnlockLast}) // the branch keeps a failure
+	}
+}
+
+// Latest implements kv.Txn.
+func (t *Txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
+	switch at, err := t.locate(ctx, key); {
+	case err != nil:
+		return kv.Latest{}, err
+	case at.branch != nil:
+		return at.branch.latest(ctx, key)
+	}
+	return t.Txn.Latest(ctx, key)
+}
+
+// WaitVisible implements kv.Txn.
+func (t *Txn) WaitVisible(ctx context.Context) error {
+	for _, b := range t.branches {
+		if err := b.waitVisible(ctx); err != nil {
+			return err
+		}
+	}
+	return t.Txn.WaitVisible(ctx)
+}
+
+func (b *branch) waitVisible(ctx context.Context) (err error) {
+	if b.undurable {
+		_, err = b.call(ctx, &operation{kind: opWaitVisible})
+	}
+	return err
+}
+
+// Savepoint implements kv.Txn. A participant sets its own when it next has something to do.
+func (t *Txn) Savepoint() kv.Savepoint {
+	t.marks++
+	s := t.Txn.Savepoint()
+	s.Mark = t.marks
+	return s
+}
+
+// RollbackTo implements kv.Txn.
+func (t *Txn) RollbackTo(s kv.Savepoint) error {
+	for _, b := range t.branches {
+		if b.mark >= s.Mark && b.opened() {
+			if _, err := b.call(t.db.life, &operation{kind: opRollbackTo, number: uint64(s.Mark)}); err != nil {
+				t.failure = cmp.Or(t.failure, err)
+			}
+		}
+	}
+	t.placementLocks, t.edits, t.base = before(t.placementLocks, s.Mark), before(t.edits, s.Mark), nil
+	t.dropped = before(t.dropped, s.Mark)
+	return t.Txn.RollbackTo(s)
+}
+
+// Rollback implements kv.Txn.
+func (t *Txn) Rollback() {
+	t.endBranches()
+	t.Txn.Rollback()
+	t.reset()
+}
+
+func (t *Txn) endBranches() {
+	for len(t.views) > 0 {
+		t.views[0].Close()
+	}
+	for _, b := range t.branches {
+		b.end()
+		t.session.epoch = max(t.session.epoch, b.epoch)
+	}
+	t.branches = nil
+}
+
+func (t *Txn) reset() {
+	t.db.node.ReleaseSnapshot(t.snapshot)
+	if t.strongLocks != nil {
+		t.db.grantor.Load().release(t.strongLocks)
+	}
+	t.txnState = txnState{}
+}
+
+// Update runs a transaction of its own.
+func (db *DB) Update(ctx context.Context, fn func(*Txn) error) error {
+	s := db.NewSession()
+	defer s.Close()
+	t := s.Begin(kv.TxnOptions{}).(*Txn)
+	if err := fn(t); err != nil {
+		return err
+	}
+	_, err := t.Commit(ctx)
+	return err
+}

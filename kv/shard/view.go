@@ -1,0 +1,364 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+)
+
+// Scope says what a view will read, which decides how its snapshot is taken. It matters only for a view that gets a new snapshot.
+type Scope uint8
+
+// The scopes.
+const (
+	// Unknown takes a Snapshot at the first read of a placed storage. Other storages are read as of the view's start.
+	Unknown Scope = iota
+	// Unplaced promises that no placed storage is read. Several goroutines may then share the view.
+	Unplaced
+	// OneShard promises that the result depends on one bucket of one colocation alone, so that no Snapshot is needed.
+	OneShard
+	// Global takes a Snapshot at once.
+	Global
+)
+
+// SetScope sets that of the next view.
+func (t *Txn) SetScope(s Scope) { t.scope = s }
+
+// view implements kv.View. It embeds a view of the node's own store.
+type view struct {
+	kv.View
+	t        *Txn
+	ref      viewRef
+	scope    Scope
+	snapshot *Snapshot
+	fixed    bool // it has the transaction's snapshot
+	parts    []viewPart
+}
+
+// viewPart is a view's snapshot in a group where it has been opened.
+type viewPart struct {
+	branch *branch
+	at     kv.Timestamp
+}
+
+// View implements kv.Txn.
+func (t *Txn) View(ctx context.Context) (kv.View, error) {
+	if t.plain() {
+		t.viewed = true
+		return t.Txn.View(ctx)
+	}
+	return t.openView(ctx, false)
+}
+
+// Newest implements kv.Txn.
+func (t *Txn) Newest(ctx context.Context) (kv.View, error) {
+	if t.plain() {
+		t.viewed = true
+		return t.Txn.Newest(ctx)
+	}
+	return t.openView(ctx, true)
+}
+
+// spansGroups reports whether the session's database has placed storages that the transaction can read.
+func (t *Txn) spansGroups() bool {
+	return t.remote || t.db.Leads() && t.Options().Past == 0 && t.Placement().Has(t.session.Database)
+}
+
+func (t *Txn) openView(ctx context.Context, newest bool) (_ kv.View, err error) {
+	t.handles++
+	o := t.Options()
+	v := &view{t: t, scope: t.scope, ref: viewRef{id: t.handles, command: t.Command(), newest: newest}, fixed: o.Isolation != kv.ReadCommitted && !newest}
+	t.scope = Unknown
+	if err := t.CheckLease(ctx); err != nil {
+		return nil, err
+	}
+	if !t.viewed && o.Isolation != kv.ReadCommitted && o.Snapshot == 0 && t.spansGroups() {
+		if err := t.fixSnapshot(ctx); err != nil {
+			return nil, err
+		}
+	}
+	take := t.Txn.View
+	if newest {
+		take = t.Txn.Newest
+	}
+	if v.View, err = take(ctx); err != nil {
+		return nil, err
+	}
+	t.viewed, t.views = true, append(t.views, v)
+	if v.fixed {
+		v.snapshot = t.snapshot
+	} else if v.scope == Global && !t.serializable() && t.spansGroups() {
+		if err := v.takeGlobal(ctx); err != nil {
+			v.Close()
+			return nil, err
+		}
+	}
+	return v, nil
+}
+
+func (v *view) takeGlobal(ctx context.Context) (err error) {
+	if v.snapshot, err = v.t.takeSnapshot(ctx, v.t.session.Database); err != nil || v.t.remote {
+		return err
+	}
+	local, err := v.t.localView(ctx, v.snapshot)
+	if err == nil {
+		v.View.Close()
+		v.View = local
+	}
+	return err
+}
+
+func (t *Txn) takeSnapshot(ctx context.Context, database uint32) (*Snapshot, error) {
+	if _, err := t.lockPlacement(ctx, database); err != nil {
+		return nil, err
+	}
+	before := t.db.Placement()
+	for {
+		groups := t.Placement().Groups(database)
+		s, err := t.db.node.TakeSnapshot(ctx, groups)
+		if err != nil {
+			return nil, err
+		}
+		if s.placement = t.db.Placement(); s.placement == before { // else it is unknown which of the two belongs to the snapshot
+			t.session.epoch = max(t.session.epoch, s.Epoch)
+			return s, nil
+		}
+		before = s.placement
+		t.db.node.ReleaseSnapshot(s)
+	}
+}
+
+// localView opens the meta leader's part of a snapshot.
+func (t *Txn) localView(ctx context.Context, s *Snapshot) (view kv.View, err error) {
+	if l := t.db.node.leaderAt(s.Part(kv.MetaGroup).Route); l == nil {
+		err = commit.ErrNotLeader
+	} else if err = l.confirm(ctx); err == nil {
+		view, err = l.viewAt(t.local, s.Epoch, t.Command())
+	}
+	return view, clientError(kv.MetaGroup, err)
+}
+
+// fixSnapshot takes the one snapshot of a transaction. A SERIALIZABLE one gets it from the only group that it uses.
+func (t *Txn) fixSnapshot(ctx context.Context) error {
+	if _, err := t.lockPlacement(ctx, t.session.Database); err != nil || t.serializable() {
+		return err
+	}
+	// OutwaitSnapshots has to find the transaction while the snapshot is being taken.
+	early := t.local.ViewAt(t.db.Visible(), 0)
+	defer early.Close()
+	if t.remote {
+		if err := t.fixLocal(ctx); err != nil {
+			return err
+		}
+	}
+	s, err := t.takeSnapshot(ctx, t.session.Database)
+	if err != nil {
+		return err
+	}
+	defer t.db.node.ReleaseSnapshot(s)
+	return t.UseSnapshot(ctx, s)
+}
+
+func (t *Txn) fixLocal(ctx context.Context) error {
+	view, err := t.Txn.View(ctx)
+	if err == nil {
+		view.Close()
+	}
+	return err
+}
+
+// UseSnapshot makes a new transaction read at REPEATABLE READ what another one does, which keeps the snapshot during the call.
+func (t *Txn) UseSnapshot(ctx context.Context, s *Snapshot) error {
+	o := t.Options()
+	if o.Isolation = kv.RepeatableRead; !t.remote {
+		local, err := t.localView(ctx, s)
+		if err != nil {
+			return err
+		}
+		defer local.Close()
+		o.Snapshot = local.Snapshot()
+	}
+	t.SetOptions(o)
+	t.db.node.retainSnapshot(s)
+	t.snapshot, t.viewed = s, true
+	return t.fixLocal(ctx)
+}
+
+// Borrow is UseSnapshot for a read-only part of another transaction, on any node. That one holds all locks until this one ends.
+// The node must have its catalog and placement.
+func (t *Txn) Borrow(ctx context.Context, s *Snapshot) error {
+	t.borrowed, t.remote = true, !t.db.Leads()
+	return t.UseSnapshot(ctx, s)
+}
+
+// SnapshotOf returns the snapshot that a view has of several groups, or nil.
+func SnapshotOf(of kv.View) *Snapshot {
+	if v, ok := of.(*view); ok {
+		return v.snapshot
+	}
+	return nil
+}
+
+// refFor returns how the view reads a target's branch.
+func (v *view) refFor(ctx context.Context, at target) (ref viewRef, err error) {
+	t := v.t
+	if v.snapshot == nil && at.rule != nil && !v.fixed && v.scope != OneShard && !t.serializable() {
+		if v.snapshot, err = t.takeSnapshot(ctx, at.colocation.Database); err != nil {
+			return ref, err
+		}
+	}
+	ref = v.ref
+	if part := v.snapshot.Part(at.branch.group); part != nil {
+		ref.cut, ref.tenure = v.snapshot.Epoch, part.Tenure
+		if at.rule != nil {
+			if then := v.snapshot.placement.Colocation(at.colocation.ID); then != nil && then.Moves != at.colocation.Moves {
+				return ref, errPlacementChanged()
+			}
+		}
+	} else if (v.fixed || v.snapshot != nil) && !t.serializable() && at.rule != nil && !slices.Contains(t.storages, at.rule.Storage) {
+		return ref, errPlacementChanged()
+	}
+	return ref, nil
+}
+
+// opened records a group's snapshot, which is 0 if the call has failed.
+func (v *view) opened(b *branch, at kv.Timestamp) {
+	if at != 0 && !slices.ContainsFunc(v.parts, func(p viewPart) bool { return p.branch == b }) {
+		v.parts = append(v.parts, viewPart{b, at})
+	}
+}
+
+func (v *view) call(ctx context.Context, at target, o *operation) (r result, err error) {
+	if o.view, err = v.refFor(ctx, at); err == nil {
+		r, err = at.branch.call(ctx, o)
+		v.opened(at.branch, r.snapshot)
+	}
+	return r, err
+}
+
+func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
+	at, err := v.t.locate(ctx, key)
+	if err != nil {
+		return nil, false, err
+	} else if at.branch == nil {
+		return v.View.Get(ctx, key)
+	}
+	r, err := v.call(ctx, at, &operation{kind: opGet, key: key, bucket: at.bucket})
+	return r.latest.Value, r.latest.Found, err
+}
+
+// GetEach makes one call for each group.
+func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) (err error) {
+	type request struct {
+		operation
+		at     target
+		result result
+		next   int
+	}
+	var requests, byKey []*request
+	for _, key := range keys {
+		at, err := v.t.locate(ctx, key)
+		if err != nil {
+			return err
+		} else if at.branch == nil {
+			return v.View.GetEach(ctx, keys, found)
+		}
+		i := slices.IndexFunc(requests, func(r *request) bool { return r.at.branch == at.branch })
+		if i < 0 {
+			i, requests = len(requests), append(requests, &request{operation: operation{kind: opGetEach, bucket: at.bucket}, at: at})
+		} else if requests[i].bucket != at.bucket {
+			requests[i].bucket = placement.AnyBucket
+		}
+		requests[i].keys.Append(key, nil)
+		byKey = append(byKey, requests[i])
+	}
+	for _, r := range requests {
+		if r.result, err = v.call(ctx, r.at, &r.operation); err != nil {
+			return err
+		}
+	}
+	for i, r := range byKey {
+		if rows := &r.result.rows; r.next < rows.Len() && bytes.Equal(rows.Key(r.next), keys[i]) {
+			found(keys[i], rows.Value(r.next))
+			r.next++
+		}
+	}
+	return nil
+}
+
+// Snapshot returns the meta group's timestamp, with which those in the catalog are compared.
+func (v *view) Snapshot() kv.Timestamp {
+	if part := v.snapshot.Part(kv.MetaGroup); part != nil && v.t.remote {
+		return part.At
+	}
+	return v.View.Snapshot()
+}
+
+// since returns the timestamp after which a group's rows count as changed. It is 0 if the view has not read the group.
+func (v *view) since(group kv.GroupID) kv.Timestamp {
+	if part := v.t.snapshot.Part(group); part != nil {
+		return part.At
+	} else if v.t.serializable() {
+		return v.t.branch(group).fixed
+	}
+	for _, part := range v.parts {
+		if part.branch.group == group {
+			return part.at
+		}
+	}
+	return 0
+}
+
+func (v *view) Changed(l kv.Latest) bool {
+	if l.Own || l.Group == kv.MetaGroup && !v.t.remote {
+		return v.View.Changed(l)
+	}
+	return l.Version > max(v.since(l.Group), loadedAt)
+}
+
+// isLocal reports whether a storage is read from the node's own store.
+func (t *Txn) isLocal(id kv.StorageID) bool { return !t.remote && t.lookUp(id).rule == nil }
+
+func (v *view) Unchanged(key []byte) bool {
+	return v.t.isLocal(storageOf(key)) && v.View.Unchanged(key)
+}
+
+func (v *view) Shared(still bool) bool {
+	t := v.t
+	return !t.remote && len(t.edits) == 0 && (v.scope == Unplaced || !t.Placement().Has(t.session.Database)) && v.View.Shared(still)
+}
+
+func (v *view) Parts(span kv.Span, n int) ([]kv.Span, error) {
+	if !v.t.isLocal(storageOf(span.Start)) {
+		return nil, nil
+	}
+	return v.View.Parts(span, n)
+}
+
+// StorageVersion is for the result cache, which cannot be used for storages in other stores.
+func (v *view) StorageVersion(id kv.StorageID) (lastCommit kv.Timestamp, ownWrites bool) {
+	if !v.t.isLocal(id) {
+		return ^kv.Timestamp(0), false
+	}
+	return v.View.(interface {
+		StorageVersion(kv.StorageID) (kv.Timestamp, bool)
+	}).StorageVersion(id)
+}
+
+func (v *view) Close() {
+	i := slices.Index(v.t.views, v)
+	if i < 0 {
+		return
+	}
+	v.t.views = slices.Delete(v.t.views, i, i+1)
+	for _, part := range v.parts {
+		_ = part.branch.send(&operation{kind: opCloseView, number: uint64(v.ref.id)}) // the branch keeps a failure
+	}
+	if v.View.Close(); !v.fixed {
+		v.t.db.node.ReleaseSnapshot(v.snapshot)
+	}
+}

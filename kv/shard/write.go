@@ -1,0 +1,72 @@
+package shard
+
+import (
+	"datapunk/kv"
+)
+
+// Put implements kv.Txn.
+func (t *Txn) Put(key, value []byte) error {
+	if routed, err := t.write(opPut, key, value); routed || err != nil {
+		return err
+	}
+	return t.Txn.Put(key, value)
+}
+
+// Delete implements kv.Txn.
+func (t *Txn) Delete(key, moved []byte) error {
+	if routed, err := t.write(opDelete, key, moved); routed || err != nil {
+		return err
+	}
+	return t.Txn.Delete(key, moved)
+}
+
+// write sends a write to its branch, unless the key is in the node's own store.
+func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
+	if t.plain() {
+		return false, nil
+	}
+	if storage := storageOf(key); t.db.host.IsCatalog(storage) || storage == kv.PlacementStorage {
+		if t.remote {
+			return false, ErrNeedsLeader("changing the catalog")
+		}
+		t.defines = true
+	}
+	at, err := t.locate(t.db.life, key)
+	if t.lastWritten = at; err != nil || at.branch == nil {
+		return false, err
+	}
+	return true, at.branch.write(&operation{kind: kind, key: key, value: value, bucket: at.bucket})
+}
+
+func (b *branch) write(o *operation) error {
+	if b.t.Options().ReadOnly || b.t.borrowed {
+		return kv.ErrReadOnly
+	}
+	b.t.XID()
+	b.wrote = true
+	return b.send(o)
+}
+
+// Streamed implements kv.Txn.
+func (t *Txn) Streamed() bool { return t.remote || t.Txn.Streamed() }
+
+// Decoded implements kv.Txn. A follower cannot rule it out.
+func (t *Txn) Decoded() bool { return t.remote || t.Txn.Decoded() }
+
+// Note implements kv.Txn. Notes go to the stream of the meta group, except those about rows in other groups.
+func (t *Txn) Note(note []byte, landmark bool) error {
+	if b := t.lastWritten.branch; b != nil && b.group != kv.MetaGroup && t.db.host.DescribesRow(note) {
+		return nil
+	}
+	if !t.remote {
+		return t.Txn.Note(note, landmark)
+	}
+	return t.branch(kv.MetaGroup).write(&operation{kind: opNote, value: note, number: bit(landmark)})
+}
+
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
+}
