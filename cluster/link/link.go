@@ -32,11 +32,12 @@ const (
 	Packets Purpose = "datapunk-packets/1"
 	Repair  Purpose = "datapunk-repair/1"
 	Gossip  Purpose = "datapunk-gossip/1"
+	RPC     Purpose = "datapunk-rpc/1"
 	// Keys works across a rotation of the authority, so it accepts any certificate. Its user must check Conn.Peer or Conn.NodeKey.
 	Keys Purpose = "datapunk-keys/1"
 )
 
-var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys)}
+var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC)}
 
 // The answers to the startup packet.
 const (

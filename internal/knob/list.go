@@ -51,6 +51,9 @@ var (
 	Voters                          = Whole{"datapunk.voters"}
 	Region                          = Text{"datapunk.region"}
 	LeaderRegion                    = Text{"datapunk.leader_region"}
+	Coordinator                     = Text{"datapunk.coordinator"}
+	RaftGroups                      = Whole{"datapunk.raft_groups"}
+	CachePeers                      = Flag{"datapunk.cache_peers"}
 	BalanceReads                    = Flag{"datapunk.balance_reads"}
 	RecoveryMinApplyDelay           = Whole{"recovery_min_apply_delay"}
 	Zone                            = Text{"datapunk.zone"}

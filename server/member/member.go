@@ -51,6 +51,8 @@ type Options struct {
 	Entropy  io.Reader
 	Log      func(format string, args ...any)
 	Host     Host
+	// ServeRPC, if not nil, serves a link from DialRPC until it ends.
+	ServeRPC func(from uint64, conn net.Conn)
 }
 
 // Host is the node around a member.
@@ -318,6 +320,15 @@ func (m *Member) dial(ctx context.Context, id uint64, p link.Purpose) (*link.Con
 	return m.dialAt(ctx, to, p)
 }
 
+// DialRPC connects to another member's Options.ServeRPC.
+func (m *Member) DialRPC(ctx context.Context, id uint64) (net.Conn, error) {
+	c, err := m.dial(ctx, id, link.RPC)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
 func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose) (*link.Conn, error) {
 	select {
 	case <-m.ready:
@@ -349,6 +360,8 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	case c.Purpose == link.Session:
 		defer m.watched.add(c, func(s *consensus.Status) bool { return s.Peers[from].Silent > goneAfter*m.Election })()
 		session(c)
+	case c.Purpose == link.RPC && m.ServeRPC != nil:
+		m.ServeRPC(c.Peer, c)
 	case c.Purpose == link.Repair:
 		m.serveSnapshot(c)
 	case c.Purpose == link.Share:

@@ -122,7 +122,7 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 	if reads, _ := c.service.engine.OnlyReads(user, database, options); reads {
 		return c.balance(user, database, options), nil
 	}
-	if m.State() == member.Leading {
+	if m.State() == member.Leading || c.service.engine.CoordinatesLocally(user, database, options) {
 		return nil, nil
 	}
 	err = c.patiently(m, func(ctx context.Context) (bool, error) {

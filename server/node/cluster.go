@@ -114,6 +114,7 @@ func (n *Node) memberOptions() (member.Options, error) {
 	region := knob.Region.In(n.configuration)
 	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Region: region, Zone: knob.Zone.In(n.configuration), Version: setting.Product,
 		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
+		ServeRPC: n.shards.RPC.Serve,
 		Policy: func() consensus.Policy {
 			return consensus.Policy{Voters: int(knob.Voters.In(n.configuration)), ReplaceAfter: time.Duration(knob.ReplaceAfter.In(n.configuration)) * time.Second,
 				KeepBytes: knob.LogKeepSize.In(n.configuration) << 20, LeaderRegion: knob.LeaderRegion.In(n.configuration)}

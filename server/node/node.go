@@ -24,6 +24,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/auth"
 	"datapunk/server/config"
 	"datapunk/server/guc"
@@ -42,6 +43,7 @@ import (
 type Node struct {
 	service   atomic.Pointer[service] // nil while no store is open
 	member    atomic.Pointer[member.Member]
+	shards    *shard.Node
 	founding  chan struct{} // has room for the one who founds a cluster
 	listeners []net.Listener
 	sockets   []string // paths
@@ -160,6 +162,9 @@ func newNode(ctx context.Context) *Node {
 
 // open opens the directory.
 func (n *Node) open(ctx context.Context) error {
+	if err := n.startShards(); err != nil {
+		return err
+	}
 	if err := n.mount(ctx); err != nil {
 		return err
 	}
@@ -359,6 +364,9 @@ func (n *Node) close() (err error) {
 	n.conns.Unlock()
 	if m != nil {
 		err = m.Close()
+	}
+	if n.shards != nil {
+		n.shards.Close()
 	}
 	n.wait.Wait()
 	n.directory.Unmount()

@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/kv/txn"
 	"datapunk/server/cachecontrol"
 	"datapunk/server/exthost"
@@ -28,6 +29,7 @@ import (
 type service struct {
 	*Node
 	db         *txn.DB
+	routed     *shard.DB // db with the other groups
 	engine     *session.Engine
 	extensions *exthost.Host
 	caches     *cachecontrol.Controller
@@ -82,10 +84,15 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 	case err != nil:
 		return nil, err
 	}
+	if s.routed, err = n.shards.Open(ctx, s.db, shardHost{s}); err != nil {
+		s.db.Close()
+		return nil, err
+	}
 	if err = s.open(log != nil || replays != nil); err == nil && replays != nil {
 		err = s.openStandby(*replays)
 	}
 	if err != nil {
+		s.routed.Detach()
 		s.db.Close()
 		return nil, err
 	}
@@ -100,14 +107,16 @@ func (s *service) open(follows bool) (err error) {
 	if n := s.db.TakenBack(); n > 0 {
 		s.journal.Printf("took back %d bytes of commits that no majority had", n)
 	}
-	if s.engine, err = newEngine(ctx, s.db); err != nil {
+	if s.engine, err = newEngine(ctx, s.routed); err != nil {
 		return err
 	}
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
 	e.Integrity, e.Tablespaces = s, tablespaces{s}
 	if follows {
-		s.watcher = e.Follow()
+		s.watcher = s.routed.Watch(e.Follow())
+	} else if err := s.routed.Lead(); err != nil {
+		return err
 	}
 	if err := s.limits(o); err != nil {
 		return err
@@ -186,8 +195,7 @@ func (s *service) Lead(lead func() error, sure func(context.Context) error) erro
 		if err := lead(); err != nil {
 			return err
 		}
-		s.engine.Lead(sure)
-		return nil
+		return s.lead(sure)
 	}
 	s.endWork()
 	err := lead()
@@ -207,7 +215,9 @@ func (s *service) Lead(lead func() error, sure func(context.Context) error) erro
 	if err := s.prepareToLead(); err != nil {
 		return err
 	}
-	s.engine.Lead(sure)
+	if err := s.lead(sure); err != nil {
+		return err
+	}
 	s.startWork()
 	return nil
 }
@@ -246,6 +256,7 @@ func (s *service) Close(rest func()) error {
 	ended.Wait()
 	s.extensions.Close()
 	s.endArchive()
+	s.routed.Detach()
 	if rest != nil {
 		rest()
 	}

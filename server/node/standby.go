@@ -115,7 +115,9 @@ func (s *service) finishPromotion(ctx context.Context, store *txn.Standby, t *ba
 	if err != nil {
 		return err
 	}
-	s.engine.Lead(func(context.Context) error { return nil })
+	if err := s.lead(func(context.Context) error { return nil }); err != nil {
+		return err
+	}
 	s.startWork()
 	s.journal.Printf("the standby is promoted, with the commits up to %s. %s", last.UTC().Format(time.RFC3339Nano), identity.RestoredAdvice)
 	return nil

@@ -27,6 +27,8 @@ type Session interface {
 	// Begin starts a transaction unless one is open.
 	Begin()
 	PreventOnStandby(command string) error
+	// Coordinates reports whether the transaction writes from a follower, which gets its notifications back from the leader.
+	Coordinates() bool
 	// Terminate ends the session; any goroutine may call it.
 	Terminate(why error)
 	// Clustered reports whether the node has peers.
@@ -149,7 +151,7 @@ func (b *Backend) Notify(channel, payload string) error {
 		return pgerr.New(pgerr.InvalidParameterValue, "payload string too long")
 	}
 	b.s.Begin()
-	if err := b.s.PreventOnStandby("NOTIFY"); err != nil {
+	if err := b.s.PreventOnStandby("NOTIFY"); err != nil && !b.s.Coordinates() {
 		return err
 	}
 	a, n := &b.pending, client.Notification{PID: b.s.PID(), Channel: channel, Payload: payload}
@@ -203,6 +205,9 @@ func (b *Backend) PreCommit(ctx context.Context) error {
 // Commit commits the kv transaction and applies its pending actions.
 func (b *Backend) Commit(ctx context.Context) error {
 	actions, p := b.pending, b.hub
+	if len(actions.notes) > 0 && b.s.Coordinates() {
+		actions.notes = nil
+	}
 	if len(actions.notes) == 0 && len(actions.listens) == 0 {
 		_, err := b.s.Txn().Commit(ctx)
 		return err

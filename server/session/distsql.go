@@ -28,7 +28,7 @@ func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordi
 // not written.
 func (s *Session) mayDistribute() bool {
 	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest ||
-		s.task().Confined() {
+		s.task().Confined() || s.engine.Placement().Has(uint32(s.database.OID)) {
 		return false
 	}
 	o := s.txn.Options()

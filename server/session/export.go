@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/types"
 )
 
@@ -32,6 +33,9 @@ type exported struct {
 func (s *Session) export(ctx context.Context) (string, error) {
 	if len(s.savepoints) > 0 {
 		return "", pgerr.New(pgerr.ActiveSqlTransaction, "cannot export a snapshot from a subtransaction")
+	}
+	if t := shard.Of(s.txn); t != nil {
+		t.SetScope(shard.Global)
 	}
 	view, err := s.txn.View(ctx)
 	if err != nil {
@@ -98,6 +102,12 @@ func (s *Session) takeSnapshot(ctx context.Context, name string) error {
 	}
 	if e.catalog != nil && s.standby.on {
 		s.standby.catalog = e.catalog
+	}
+	if (e.catalog != nil) != s.standby.on && (s.standby.coordinates || shard.SnapshotOf(e.view) != nil) {
+		return pgerr.Unsupported("sharing a snapshot between sessions that differ in reading stale data")
+	}
+	if cut := shard.SnapshotOf(e.view); cut != nil {
+		return shard.Of(s.txn).UseSnapshot(ctx, cut)
 	}
 	return s.readAt(ctx, e.view.Snapshot())
 }

@@ -99,7 +99,7 @@ func levelNamed(name string) (level kv.Isolation, uncommitted bool) {
 
 // writing sets whether the open transaction may write.
 func (s *Session) writing(readOnly bool) error {
-	if !readOnly && (s.standby.on || s.engine.Follows()) {
+	if !readOnly && (s.standby.on || s.inRecovery()) {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot set transaction read-write mode during recovery")
 	}
 	if !readOnly && s.standby.balanced {

@@ -96,7 +96,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		},
 		{ // The snapshot of a follower.
 			end: func(s *Session) {
-				if s.txn != nil && s.standby.on {
+				if s.txn != nil && (s.standby.on || s.standby.coordinates) {
 					s.standby.end()
 				}
 			},

@@ -394,6 +394,7 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	}
 	view, err := s.calls.Lent(), error(nil)
 	if x.lent = view != nil && !s.newest; !x.lent {
+		x.setScope()
 		if view, err = take(ctx); err != nil {
 			return err
 		}

@@ -233,7 +233,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if logsIn && db.Root != 0 && e.beingDeleted(db) {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
-	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
+	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.newStoreSession(db.OID), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random

@@ -18,7 +18,7 @@ func (s *Session) valueNow(d *setting.Setting) string {
 		return knob.DefaultTransactionIsolation.In(s)
 	case "transaction_read_only":
 		if s.txn == nil {
-			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.engine.Follows() || s.standby.balanced)
+			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.inRecovery() || s.standby.balanced)
 		}
 		return onOff(s.readOnly)
 	case "server_version":
@@ -26,7 +26,7 @@ func (s *Session) valueNow(d *setting.Setting) string {
 	case "server_version_num":
 		return s.format.Level.VersionNum()
 	case "in_hot_standby":
-		return onOff(s.engine.Follows())
+		return onOff(s.inRecovery())
 	case "transaction_deferrable":
 		if s.txn == nil {
 			return onOff(knob.DefaultTransactionDeferrable.In(s))

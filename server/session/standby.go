@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/distsql"
 	"datapunk/server/member"
 	"datapunk/server/stats"
@@ -37,14 +38,22 @@ type role struct {
 // Follow makes the engine that of a follower, before it has sessions. What it returns hears what the store redoes.
 func (e *Engine) Follow() kv.Watcher {
 	e.role.follows.Store(true)
+	return e.NewWatcher()
+}
+
+// NewWatcher returns what keeps the engine's memory current with commits that its own sessions have not made.
+func (e *Engine) NewWatcher() kv.Watcher {
 	return &redone{engine: e, catalog: store.Redone{Store: e.Catalog}, counts: map[kv.StorageID]tablestats.Delta{}}
 }
 
 // Lead lets transactions write from now on. Each statement begins with a call of sure.
 func (e *Engine) Lead(sure func(context.Context) error) {
-	e.role.sure.Store(&sure)
+	e.Confirm(sure)
 	e.role.follows.Store(false)
 }
+
+// Confirm sets what Sure calls.
+func (e *Engine) Confirm(sure func(context.Context) error) { e.role.sure.Store(&sure) }
 
 // Sure is an error if the node has led, and another may lead now.
 func (e *Engine) Sure(ctx context.Context) error {
@@ -139,7 +148,9 @@ func (r *redone) Applied(at kv.Timestamp) {
 }
 
 func (r *redone) Shown(last kv.Timestamp) {
-	r.engine.Replication.LastReplay.Store(int64(datetime.TimestampOf(last.Time())))
+	if r.engine.Follows() {
+		r.engine.Replication.LastReplay.Store(int64(datetime.TimestampOf(last.Time())))
+	}
 	for _, c := range r.unseen { // segments that were made before now lack these rows
 		r.engine.tables.Rows.AddWritten(c.Storage, c.Changed)
 		r.engine.Maintenance.NoteLoad(c.Rows)
@@ -163,16 +174,17 @@ func (r *redone) Abandoned() {
 
 // standby is the moment that a transaction on a follower reads.
 type standby struct {
-	on       bool   // the transaction began while the node followed
-	due      bool   // the statement has not chosen its moment yet
-	probed   bool   // it only asks what the node is, which a node can tell however far behind it is
-	catchUp  bool   // the session has yet to wait for the commits from before it connected
-	balanced bool   // the session could have run on any node, so it does not write on a leader either
-	rights   uint64 // the catalog version whose access rules catalog has, if that is not its own
-	catalog  catalog.Snapshot
-	view     kv.View    // of aside, which keeps the rows of the moment; nil before the first
-	aside    kv.Session // made when it is first needed
-	reader   kv.Txn
+	on          bool   // the transaction began while the node followed
+	coordinates bool   // likewise, but it reads the leaders' data; on is then false
+	due         bool   // the statement has not chosen its moment yet
+	probed      bool   // it only asks what the node is, which a node can tell however far behind it is
+	catchUp     bool   // the session has yet to wait for the commits from before it connected
+	balanced    bool   // the session could have run on any node, so it does not write on a leader either
+	rights      uint64 // the catalog version whose access rules catalog has, if that is not its own
+	catalog     catalog.Snapshot
+	view        kv.View    // of aside, which keeps the rows of the moment; nil before the first
+	aside       kv.Session // made when it is first needed
+	reader      kv.Txn
 }
 
 // end lets go of the moment.
@@ -318,6 +330,9 @@ const stalenessSetting = "datapunk.max_staleness"
 
 // notOnStandby refuses what even a read-only transaction may do on a leader.
 func (s *Session) notOnStandby(what string) error {
+	if s.writesOnFollower() {
+		return shard.ErrNeedsLeader(what)
+	}
 	if s.standby.on || s.engine.Follows() {
 		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s during recovery", what)
 	}

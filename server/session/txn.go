@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/deferred"
 	"datapunk/server/guc"
 	"datapunk/server/notify"
@@ -52,9 +53,16 @@ func (s *Session) begin() {
 	c := s.current()
 	options := c.options
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
-	s.standby.on = s.engine.Follows()
+	if s.standby.on = s.engine.Follows(); s.standby.on && s.mayCoordinate() {
+		s.standby.on, s.standby.coordinates = false, true
+		s.readOnly = s.readOnly || !s.writesOnFollower()
+		options.Observes = s.readOnly
+	}
 	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on || s.standby.balanced
 	s.txn = s.task().Meter(s.kv.Begin(options))
+	if t := s.coordinated(); t != nil {
+		t.Coordinate()
+	}
 	s.txnTime = s.stmtTime
 	s.log.begun++
 	s.setTxnTimeout(c.txnTimeout)
@@ -82,6 +90,9 @@ func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 			return then, err
 		}
 	}
+	if err := s.checkLease(); err != nil {
+		return nil, err
+	}
 	if s.writer != nil {
 		if err := s.writer.Refresh(); err != nil {
 			return nil, err
@@ -94,6 +105,9 @@ func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 
 // changes is the transaction's catalog writer.
 func (s *Session) changes() (catalog.Writer, error) {
+	if s.standby.coordinates && !s.readOnly {
+		return nil, shard.ErrNeedsLeader("DDL")
+	}
 	if s.writer == nil {
 		w, err := s.engine.Catalog.Begin(s.database.OID, s.txn)
 		if err != nil {

@@ -176,6 +176,9 @@ func (f *Fake) LockTimeout() int64 { return 0 }
 // PreventOnStandby implements the Session interfaces.
 func (f *Fake) PreventOnStandby(string) error { return nil }
 
+// Coordinates reports false: a Fake is no follower.
+func (f *Fake) Coordinates() bool { return false }
+
 // PreventInBlock implements the Session interfaces.
 func (f *Fake) PreventInBlock(string) error { return nil }
 

@@ -12,6 +12,7 @@ var summaries = map[string]string{
 	"datapunk.as_of":              "The point in time that the session's transactions read.",
 	"datapunk.cache_policy":       "The eviction policy of the row cache and the result cache.",
 	"datapunk.columnar":           "Allows queries to read column segments.",
+	"datapunk.coordinator":        "Selects the node that runs a new session in a database with distributed tables.",
 	"datapunk.balance_reads":      "Runs a new read-only session on the least loaded node of the region.",
 	"datapunk.compatibility":      "Sets the major version of PostgreSQL that new sessions present.",
 	"datapunk.distribute":         "Distributes queries over the cluster: when that is cheaper (auto), whenever possible (always), or never.",

@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"net"
+	"time"
+
+	"datapunk/catalog/note"
+	"datapunk/catalog/store"
+	"datapunk/cluster/link"
+	"datapunk/internal/clock"
+	"datapunk/internal/knob"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+)
+
+// startShards sets up the routing of transactions to Raft groups.
+func (n *Node) startShards() (err error) {
+	n.shards, err = shard.NewNode(n.ctx, shard.Options{Network: network{n}, Clock: clock.Wall{}, Entropy: rand.Reader,
+		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond})
+	return err
+}
+
+// network implements rpc.Network by the membership of the meta group.
+type network struct{ n *Node }
+
+func (w network) Self() uint64 {
+	if m := w.n.Member(); m != nil {
+		return m.ID()
+	}
+	return 0
+}
+
+func (w network) Nodes() []uint64 {
+	if m := w.n.Member(); m != nil {
+		return m.Members()
+	}
+	return []uint64{0}
+}
+
+func (w network) Dial(ctx context.Context, node uint64) (net.Conn, error) {
+	if m := w.n.Member(); m != nil {
+		return m.DialRPC(ctx, node)
+	}
+	return nil, link.ErrAlone
+}
+
+// shardHost implements shard.Host.
+type shardHost struct{ s *service }
+
+func (h shardHost) Sure(ctx context.Context) error { return h.s.engine.Sure(ctx) }
+func (h shardHost) Watcher() kv.Watcher            { return h.s.engine.NewWatcher() }
+func (shardHost) IsCatalog(id kv.StorageID) bool   { return id == store.Storage }
+
+func (h shardHost) CatchUp(ctx context.Context) error {
+	if m := h.s.Member(); m != nil {
+		return m.Fresh(ctx, 0)
+	}
+	return link.ErrAlone
+}
+
+func (shardHost) DescribesRow(text []byte) bool {
+	kind, _ := note.Split(text)
+	return kind == note.Inserted || kind == note.Updated || kind == note.Deleted
+}
+
+// lead lets the sessions of this node and of the others write.
+func (s *service) lead(sure func(context.Context) error) error {
+	s.engine.Confirm(sure)
+	if err := s.routed.Lead(); err != nil {
+		return err
+	}
+	s.engine.Lead(sure)
+	return nil
+}

@@ -1,0 +1,83 @@
+package session
+
+import (
+	"cmp"
+
+	"datapunk/catalog"
+	"datapunk/internal/knob"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/kv/shard/placement"
+	"datapunk/server/client"
+	"datapunk/types"
+)
+
+// In a database with placed storages, a session on a follower of the meta group coordinates its transactions as one on the leader
+// does, under the node's lease (decision 057). It may write if datapunk.coordinator is local.
+
+// Placement returns which groups have which storages. It is nil on a node that is only inspected.
+func (e *Engine) Placement() *placement.Map {
+	if db, ok := e.DB.(*shard.DB); ok {
+		return db.Placement()
+	}
+	return nil
+}
+
+func (e *Engine) newStoreSession(database types.OID) kv.Session {
+	s := e.DB.NewSession()
+	if routed, ok := s.(*shard.Session); ok {
+		routed.Database = uint32(database)
+	}
+	return s
+}
+
+// CoordinatesLocally reports whether a session that is about to be opened writes from this node, instead of being proxied.
+func (e *Engine) CoordinatesLocally(user, database string, options map[string]string) bool {
+	if _, replicates := options[client.Replication]; replicates || e.Placement().Empty() {
+		return false
+	}
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return false
+	}
+	db := catalog.DatabaseNamed(shared, database)
+	settings, err := e.StartupSettings(user, database, options)
+	return err == nil && db != nil && e.Placement().Has(uint32(db.OID)) && knob.Coordinator.In(settings) == "local"
+}
+
+// mayCoordinate reports whether a transaction that begins on a follower needs the other groups, and may depend on their leaders.
+func (s *Session) mayCoordinate() bool {
+	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.database.OID)) && s.kind != fragmentWorker && !s.standby.probed &&
+		s.current().options.Past == 0 && knob.MaxStaleness.In(s) >= 0
+}
+
+func (s *Session) writesOnFollower() bool {
+	return !s.standby.on && s.mayCoordinate() && s.kind == clientBackend && !s.standby.balanced && knob.Coordinator.In(s) == "local"
+}
+
+// inRecovery reports whether the session is read-only because of its node.
+func (s *Session) inRecovery() bool { return s.engine.Follows() && !s.writesOnFollower() }
+
+// coordinated returns the transaction if it runs under a lease, or nil.
+func (s *Session) coordinated() *shard.Txn {
+	if s.standby.coordinates {
+		return shard.Of(s.txn)
+	}
+	return nil
+}
+
+// checkLease precedes a use of the catalog.
+func (s *Session) checkLease() error {
+	t := s.coordinated()
+	if t == nil || s.failed {
+		return nil
+	}
+	if _, err := s.engine.Catalog.Latest(s.database.OID); err != nil {
+		s.End(errDatabaseDropped())
+		return errDatabaseDropped()
+	}
+	return t.CheckLease(cmp.Or(s.env.Context, s.engine.Context))
+}
+
+// Coordinates implements notify.Session.
+func (f facade) Coordinates() bool { return f.s.standby.coordinates && f.s.writesOnFollower() }
