@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -39,6 +40,7 @@ type Runner struct {
 type Catalog interface {
 	Snapshot() catalog.Snapshot
 	Put(context.Context, desc.Object) error
+	NewOID(context.Context) (types.OID, error)
 }
 
 // Counters keeps the row numbers and row counts of storages. Only Rewrite uses it.
@@ -46,6 +48,12 @@ type Counters interface {
 	// NextRow allocates count row numbers and returns the first.
 	NextRow(ctx context.Context, storage uint32, count uint64) (uint64, error)
 	RowCount(storage uint32, inserted, updated, deleted int64)
+}
+
+// Placer returns one for the catalog as it is now.
+func (x *Runner) Placer() distribution.Placer {
+	c := x.Writer.Snapshot()
+	return distribution.Placer{Context: x.Context, Txn: x.Txn, Wait: kv.Wait{Timeout: x.LockTimeout}, Catalog: c, Database: c.Database(), NewOID: x.Writer.NewOID}
 }
 
 // QualifiedName returns the quoted schema and name of a relation.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
@@ -18,6 +19,9 @@ import (
 // BuildIndexes loads empty indexes from the rows of their table and checks their constraints. old and r describe the table before
 // and after the statement; columns that have become NOT NULL are checked too.
 func (x *Runner) BuildIndexes(old, r *desc.Relation, indexes []types.OID) error {
+	if err := x.Placer().Indexes(r); err != nil {
+		return err
+	}
 	return x.fill(old, r, false, indexes, nil, nil)
 }
 
@@ -83,9 +87,14 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 		return err
 	}
 	numbers, notNull := neededColumns(from, to, builds, how != nil)
+	numbering := distribution.NumberingOf(target)
+	if at, found := slices.BinarySearch(numbers, numbering.Column); numbering.Column != 0 && !found {
+		numbers = slices.Insert(numbers, at, numbering.Column)
+	}
 	next, done := x.reader(source, order, numbers)
-	// Expressions, large values and ranked indexes use the transaction, which rules out a reader in another goroutine.
-	if how == nil && !x.Txn.HasOverflow(source.Storage()) && !slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && (b.entries.hasExprs || b.index.Ranked != nil) }) {
+	// Expressions, large values, shards and ranked indexes use the transaction, which rules out a reader in another goroutine.
+	if how == nil && !x.Txn.HasOverflow(source.Storage()) && !distribution.Placed(x.Txn, from) &&
+		!slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && (b.entries.hasExprs || b.index.Ranked != nil) }) {
 		next, done = prefetch(next, done)
 	}
 	defer done()
@@ -131,7 +140,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 				return err
 			}
 			if rows {
-				h.Number = number + uint64(k)
+				h.Number = numbering.Number(number+uint64(k), values, k)
 				if how != nil {
 					written = target.Codec.Encode(written[:0], h, values, k)
 				} else {

@@ -2,6 +2,7 @@ package backfill
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -53,6 +54,9 @@ func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) e
 		}
 	}
 	if err := x.Writer.Put(x.Context, r); err != nil {
+		return err
+	}
+	if err := x.Placer().Table(r, distribution.Placed(x.Txn, old) || distribution.SpecOf(old).Reference); err != nil {
 		return err
 	}
 	return x.fill(old, r, true, r.Indexes, values, order)

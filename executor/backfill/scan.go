@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
@@ -61,7 +62,7 @@ func (x *Runner) copyEntries(source kv.Txn, from, to kv.StorageID) error {
 		if batch.Len() == 0 {
 			return load.Finish(x.Context)
 		}
-		if source != x.Txn {
+		if source != x.Txn || distribution.MapOf(source).Rule(from) != nil {
 			clear(batch.Versions)
 		}
 		for i := range batch.Len() {

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/executor/distribution"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -121,7 +122,7 @@ func strength(r *desc.Relation, a logical.Action) kv.Mode {
 	case *logical.SetOptions:
 		exclusive := func(option string) bool {
 			name, _, _ := strings.Cut(option, "=")
-			return slices.Contains(exclusiveOptions, name)
+			return slices.Contains(exclusiveOptions, name) || distribution.IsParameter(name)
 		}
 		if r.Kind != desc.ViewKind && !slices.ContainsFunc(a.Options, exclusive) {
 			return kv.ShareUpdateExclusive
@@ -275,7 +276,10 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 				invalid = x.applyPartitioning(r)
 			}
 		})
-		return cmp.Or(invalid, err)
+		if err := cmp.Or(invalid, err); err != nil {
+			return err
+		}
+		return x.applyDistribution(r)
 	case *logical.EnableTriggers:
 		return x.enableTriggers(r, a)
 	case *logical.SetMark:

@@ -80,6 +80,9 @@ func (x *Executor) attach(parent *desc.Relation, a *logical.Attach) error {
 			return err
 		}
 	}
+	if err := x.distributeAttached(parent, r.OID); err != nil {
+		return err
+	}
 	if err := x.partitioned(r.OID, false); err != nil {
 		return err
 	}

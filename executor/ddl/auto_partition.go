@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/system"
+	"datapunk/executor/distribution"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -90,11 +91,11 @@ func (x *Executor) partitionBy(r *desc.Relation, column string) error {
 		return err
 	}
 	for _, o := range r.Options {
-		if !strings.HasPrefix(o, partition.ByParameter) {
+		if !strings.HasPrefix(o, partition.ByParameter) && !distribution.IsParameter(o) {
 			x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", o)
 		}
 	}
-	r.Options = []string{partition.GlobalParameter + "=on"}
+	r.Options = distribution.SpecOf(r).Apply([]string{partition.GlobalParameter + "=on"})
 	r.Partition = &desc.PartitionDef{Strategy: 'r', Keys: []desc.PartitionKey{{Column: number, Type: col.Type, Collation: col.Collation, OpClass: class}}}
 	for _, oid := range r.References {
 		for _, f := range c.Relation(oid).ForeignKeys {

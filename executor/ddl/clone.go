@@ -39,6 +39,8 @@ func (x *Executor) copyDatabase(d *desc.Database, source Source) (err error) {
 	if err := x.largeObjects(source.Catalog.Database()).Copy(x.Context, largeobject.Newest{Txn: source.Txn}, d.OID); err != nil {
 		return err
 	}
+	placer := x.backfill().Placer()
+	placer.Catalog, placer.Database = source.Catalog, d.OID
 	// Indexes that are a table's own rows share its storage.
 	storages := map[uint32]uint32{}
 	return x.Catalog.Clone(x.Context, x.Txn, source.Catalog, d.OID, func(o desc.Object) (desc.Object, error) {
@@ -57,6 +59,9 @@ func (x *Executor) copyDatabase(d *desc.Database, source Source) (err error) {
 				return nil, err
 			}
 			storages[r.Storage] = uint32(made)
+			if err := placer.Copy(r, made); err != nil {
+				return nil, err
+			}
 			if err := x.CopyCells(source.Txn, r.Storage, uint32(made)); err != nil {
 				return nil, err
 			}

@@ -260,6 +260,9 @@ func (x *Executor) removeColumn(table types.OID, n int16) error {
 	if r == nil || r.Columns[n-1].Dropped {
 		return nil
 	}
+	if err := keepDistributionColumn(r, n, "dropping"); err != nil {
+		return err
+	}
 	// Constraints of the table itself, foreign keys before what they may point to.
 	for _, k := range slices.Backward(constraintsOf(r)) {
 		now := x.Writer.Snapshot().Relation(r.OID)
@@ -336,6 +339,9 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 		if err := x.owns(member); err != nil {
 			return err
 		}
+	}
+	if err := keepDistributionColumn(r, a.Column, "changing the type of"); err != nil {
+		return err
 	}
 	if err := x.mayRetype(r, a.Column); err != nil {
 		return err

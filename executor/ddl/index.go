@@ -120,7 +120,7 @@ func (x *Executor) addIndex(r *desc.Relation, name string, def desc.IndexDef, op
 			return 0, err
 		}
 		if fresh {
-			return index.OID, nil
+			return index.OID, x.backfill().Placer().Indexes(r)
 		}
 		return index.OID, x.backfill().BuildIndexes(was, r, []types.OID{index.OID})
 	}

@@ -132,7 +132,7 @@ func (x *Executor) renameColumn(r *desc.Relation, u *logical.Rename) error {
 	if taken, _ := r.Column(u.New); taken != 0 {
 		return pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists", u.New, r.Name)
 	}
-	if err := x.change(r.OID, func(r *desc.Relation) { r.Columns[n-1].Name = u.New }); err != nil {
+	if err := x.change(r.OID, func(r *desc.Relation) { setColumnName(r, n, u.New) }); err != nil {
 		return err
 	}
 	for _, oid := range r.Indexes {

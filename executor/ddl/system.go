@@ -16,6 +16,9 @@ import (
 // own objects have. These are no descriptors, so nothing replaces them.
 func (x *Executor) besideSystem(l desc.Lookup) error {
 	if l.Class == desc.ClassRelation {
+		if x.Extension != 0 && x.Writer.Snapshot().RelationNamed(l.Namespace, l.Name) == nil { // PostgreSQL's extensions use SET SCHEMA for this
+			return nil
+		}
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create \"pg_catalog.%s\"", l.Name).
 			WithDetail("System catalog modifications are currently disallowed.")
 	}

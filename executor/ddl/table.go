@@ -76,6 +76,9 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 	if err := x.applyPartitioning(r); err != nil {
 		return err
 	}
+	if err := x.inheritDistribution(r); err != nil {
+		return err
+	}
 	if x.extending != 0 {
 		parent := u.Parents[0]
 		r.Owner, r.Grants, r.Persistence = parent.Owner, nil, parent.Persistence
@@ -152,6 +155,10 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 		}
 	}
 	if err := x.constraints(r.OID, u.Constraints, true); err != nil {
+		return err
+	}
+	// The primary key decides the rule. An extension may read its own tables on any node, so they stay in the meta group.
+	if err := x.backfill().Placer().Table(x.Writer.Snapshot().Relation(r.OID), x.Extension == 0); err != nil {
 		return err
 	}
 	for place, text := range u.Comments {

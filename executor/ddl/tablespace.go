@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/distribution"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -266,7 +267,10 @@ func (x *Executor) setSpace(oid, space types.OID) error {
 	} else if err := x.mayPlace(space); err != nil {
 		return err
 	}
-	return x.change(oid, func(r *desc.Relation) { r.Space = space })
+	if err := x.change(oid, func(r *desc.Relation) { r.Space = space }); err != nil {
+		return err
+	}
+	return x.checkPlacement(oid)
 }
 
 // MoveIndexes puts an index of a table, or all, into a tablespace.
@@ -337,6 +341,9 @@ func (x *Executor) moveDatabase(d desc.Database, space types.OID) error {
 	}
 	if space == desc.GlobalSpace {
 		return pgerr.New(pgerr.InvalidParameterValue, "pg_global cannot be used as default tablespace")
+	}
+	if space != desc.DefaultSpace && distribution.MapOf(x.Txn).Has(uint32(d.OID)) {
+		return pgerr.Unsupported("a tablespace for a database with distributed tables")
 	}
 	catalog, err := x.Catalog.Latest(d.OID)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/distribution"
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -160,6 +161,7 @@ func (x *Executor) Empty(oid types.OID) error {
 		}
 	}
 	rel := x.Writer.Snapshot().Relation(oid).Clone()
+	placed := distribution.Placed(x.Txn, rel)
 	swap := func(r *desc.Relation) error {
 		x.Txn.DropStorage(kv.StorageID(r.Storage))
 		storage, err := x.Txn.CreateStorage(x.Context)
@@ -193,7 +195,7 @@ func (x *Executor) Empty(oid types.OID) error {
 			return err
 		}
 	}
-	return nil
+	return x.backfill().Placer().Table(rel, placed)
 }
 
 // restart gives the sequences that a table owns a new start.

@@ -19,6 +19,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
+	"datapunk/executor/distribution"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
@@ -61,6 +62,8 @@ type Writer struct {
 	fires   *triggers // or nil
 	tally   tally.Relation
 	bulk    *bulk // of an INSERT into a table made by the transaction, or nil
+	// numbering puts the rows of a distributed table in their buckets.
+	numbering distribution.Numbering
 	// globals are the global indexes that the indexes of a partition are part of.
 	globals map[types.OID]*desc.Relation
 	// spare, by index, and entries are memory that put reuses.
@@ -98,7 +101,7 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 		return nil, err
 	}
 	w := &Writer{env: env, catalog: catalog, Table: t, exprs: map[types.OID]*indexExprs{}, layout: eval.Layout{}, change: change,
-		tally: env.Tally.Of(t.Desc.OID), shown: shown{rel: t.Desc, named: change.Named}}
+		tally: env.Tally.Of(t.Desc.OID), shown: shown{rel: t.Desc, named: change.Named}, numbering: distribution.NumberingOf(t)}
 	for _, c := range cols {
 		if c.Number > 0 {
 			w.layout[c.ID] = int(c.Number) - 1
@@ -355,6 +358,7 @@ func (w *Writer) insert(cols []*vector.Vector, i int, arbiters map[types.OID]boo
 	if err != nil {
 		return nil, err
 	}
+	number = w.numbering.Number(number, cols, i)
 	w.last = number
 	if w.bulk != nil {
 		return nil, w.load(cols, i, number)
@@ -694,6 +698,9 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	ctx := w.env.Context
 	wait := kv.Wait{Timeout: w.env.LockTimeout}
 	rowKey := key[len(w.Table.Prefix):]
+	if !w.numbering.Fits(number, cols, i) {
+		return pgerr.Unsupported("changing the distribution column of a table without a primary key").WithHint("Delete the row and insert it again.")
+	}
 	newKey := w.Table.RowKey(nil, cols, i, number)
 	if !bytes.Equal(rowKey, newKey) {
 		// A trigger may have changed the key of a row that was locked for less.

@@ -18,6 +18,7 @@ import (
 	_ "datapunk/ext/build"
 	_ "datapunk/ext/caches"
 	_ "datapunk/ext/citext"
+	_ "datapunk/ext/citus"
 	_ "datapunk/ext/compliance"
 	_ "datapunk/ext/console"
 	_ "datapunk/ext/contract"

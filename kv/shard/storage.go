@@ -149,6 +149,11 @@ func (t *Txn) dropPlaced(ctx context.Context) error {
 		if err := cmp.Or(err, t.edit(placement.RuleKey(storage.value), nil)); err != nil {
 			return err
 		}
+		if at.rule.Method != placement.Whole { // a database stays placed without tables
+			if err := t.DropUnused(ctx, at.colocation.ID); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

@@ -75,6 +75,14 @@ var parameters = []parameter{
 	{'t', partition.ByParameter, false, 0, 0},
 	{'p', partition.AutoParameter, false, 0, 0},
 	{'p', partition.GlobalParameter, true, 0, 0},
+	{'t', distributionColumn, false, 0, 0},
+	{'t', colocation, false, 0, 0},
+	{'t', "datapunk.shard_count", false, 1, 1024},
+	{'t', "datapunk.reference", true, 0, 0},
+	{'p', distributionColumn, false, 0, 0},
+	{'p', colocation, false, 0, 0},
+	{'p', "datapunk.shard_count", false, 1, 1024},
+	{'p', "datapunk.reference", true, 0, 0},
 	{'T', storageClass, false, 0, 0},
 	{'T', "random_page_cost", false, 0, math.MaxFloat64},
 	{'T', "seq_page_cost", false, 0, math.MaxFloat64},
@@ -88,6 +96,9 @@ const (
 	cleanup   = "vacuum_index_cleanup"
 	columnar  = "datapunk.columnar"
 )
+
+// These take names (executor/distribution).
+const distributionColumn, colocation = "datapunk.distribution_column", "datapunk.colocation"
 
 // cachePolicy pins a table in the row cache.
 const cachePolicy = "datapunk.cache_policy"
@@ -197,7 +208,7 @@ func (p *parameter) check(value string) error {
 	if p.name == storageClass {
 		return nil // see checkStorageClass
 	}
-	if value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter) {
+	if value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter || p.name == distributionColumn || p.name == colocation) {
 		return nil // the executor checks them against the table
 	}
 	booleans := []string{"true", "false", "on", "off", "yes", "no", "1", "0"}

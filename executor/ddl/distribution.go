@@ -1,0 +1,129 @@
+package ddl
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// checkSpec validates the distribution that a statement gives a table.
+func (x *Executor) checkSpec(r *desc.Relation) error {
+	c, spec := x.Writer.Snapshot(), distribution.SpecOf(r)
+	switch {
+	case r.Bound != nil && spec != distribution.SpecOf(c.Relation(r.Parents[0])):
+		return pgerr.Unsupported("distributing a partition differently from its parent")
+	case spec == distribution.Spec{}:
+		return nil
+	case c.Find(desc.Lookup{Class: desc.ClassExtension, Name: distribution.Extension}) == nil:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "distributed tables need the extension \"%s\"", distribution.Extension).
+			WithHint("Run CREATE EXTENSION %s.", distribution.Extension)
+	}
+	return distribution.Check(c, r)
+}
+
+// requireDistributionColumn refuses parameters that mean nothing without that column.
+func requireDistributionColumn(r *desc.Relation) error {
+	if distribution.SpecOf(r) == (distribution.Spec{}) && slices.ContainsFunc(r.Options, distribution.IsParameter) {
+		return pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" is required", distribution.ColumnParameter)
+	}
+	return nil
+}
+
+// inheritDistribution completes the storage parameters of a new table.
+func (x *Executor) inheritDistribution(r *desc.Relation) error {
+	if err := requireDistributionColumn(r); err != nil {
+		return err
+	}
+	spec := distribution.SpecOf(r)
+	if r.Bound != nil && spec == (distribution.Spec{}) {
+		spec = distribution.SpecOf(x.Writer.Snapshot().Relation(r.Parents[0]))
+	}
+	r.Options = spec.Apply(r.Options)
+	return x.checkSpec(r)
+}
+
+// applyDistribution follows a change of a relation's storage parameters.
+func (x *Executor) applyDistribution(old *desc.Relation) error {
+	r := x.Writer.Snapshot().Relation(old.OID)
+	spec := distribution.SpecOf(r)
+	if spec == distribution.SpecOf(old) {
+		if err := requireDistributionColumn(r); err != nil {
+			return err
+		}
+		return x.checkPlacement(r.OID)
+	}
+	if err := x.checkSpec(r); err != nil {
+		return err
+	}
+	return x.redistribute(old, spec)
+}
+
+// redistribute gives a locked table and its partitions another distribution.
+func (x *Executor) redistribute(old *desc.Relation, spec distribution.Spec) (err error) {
+	r := x.Writer.Snapshot().Relation(old.OID).Clone()
+	r.Options = spec.Apply(r.Options)
+	if spec.Reference && !distribution.Placed(x.Txn, old) {
+		err = x.Writer.Put(x.Context, r)
+	} else {
+		err = x.backfill().Rewrite(old, r, nil, nil)
+	}
+	if err != nil || r.Partition == nil {
+		return err
+	}
+	for _, oid := range r.Children {
+		if err := x.lock(oid, kv.AccessExclusive); err != nil {
+			return err
+		}
+		if child := x.Writer.Snapshot().Relation(oid); child != nil {
+			if err := x.owns(child); err != nil {
+				return err
+			}
+			if err := x.redistribute(child, spec); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// distributeAttached gives a table that has become a partition the distribution of its parent.
+func (x *Executor) distributeAttached(parent *desc.Relation, oid types.OID) error {
+	r, spec := x.Writer.Snapshot().Relation(oid), distribution.SpecOf(parent)
+	if spec == distribution.SpecOf(r) || spec == (distribution.Spec{}) {
+		return x.checkSpec(r)
+	}
+	return x.redistribute(r, spec)
+}
+
+// checkPlacement refuses a changed table or index that cannot be where its rows are.
+func (x *Executor) checkPlacement(oid types.OID) error {
+	r := x.Writer.Snapshot().Relation(oid)
+	if r.Index != nil {
+		r = x.Writer.Snapshot().Relation(r.Index.Table)
+	}
+	if distribution.SpecOf(r).Column == "" && !distribution.Placed(x.Txn, r) {
+		return nil
+	}
+	return distribution.Check(x.Writer.Snapshot(), r)
+}
+
+// keepDistributionColumn refuses an action on a column if the table is distributed by it.
+func keepDistributionColumn(r *desc.Relation, column int16, action string) error {
+	if distribution.SpecOf(r).Column != r.Columns[column-1].Name {
+		return nil
+	}
+	return pgerr.Unsupported("%s the distribution column of \"%s\"", action, r.Name).WithHint("Call undistribute_table first.")
+}
+
+// setColumnName renames a column, in the storage parameters too.
+func setColumnName(r *desc.Relation, column int16, name string) {
+	if spec := distribution.SpecOf(r); spec.Column == r.Columns[column-1].Name {
+		spec.Column = name
+		r.Options = spec.Apply(r.Options)
+	}
+	r.Columns[column-1].Name = name
+}

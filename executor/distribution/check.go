@@ -1,0 +1,77 @@
+package distribution
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/access"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/internal/pgerr"
+	"datapunk/types/keycodec"
+)
+
+// Obstacle names what keeps a relation in the meta group, or returns "".
+func Obstacle(c catalog.Snapshot, r *desc.Relation) string {
+	switch {
+	case r.Kind != desc.Table:
+		return "a relation that is not a table"
+	case r.Persistence == desc.Temp:
+		return "a temporary table"
+	case strings.EqualFold(partition.Parameter(r.Options, "datapunk.columnar"), "on"):
+		return "a columnar table"
+	case partition.Parameter(r.Options, "datapunk.cache_policy") != "":
+		return "a table that is pinned in the cache"
+	case inTablespace(c, r):
+		return "a table in a tablespace"
+	}
+	for _, oid := range r.Indexes {
+		switch index := c.Relation(oid); {
+		case inTablespace(c, index):
+			return "a table with an index in a tablespace"
+		case access.Ability(index.Index).Columnar:
+			return "a table with an index of access method " + index.Index.Method
+		}
+	}
+	return ""
+}
+
+func inTablespace(c catalog.Snapshot, r *desc.Relation) bool {
+	if d, ok := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database); ok && r.Space == 0 {
+		return d.Space >= desc.FirstUser
+	}
+	return r.Space >= desc.FirstUser
+}
+
+// Check validates the definition of a table that has a Spec or is placed.
+func Check(c catalog.Snapshot, r *desc.Relation) error {
+	spec := SpecOf(r)
+	if spec.Reference && spec.Column != "" {
+		return pgerr.New(pgerr.InvalidParameterValue, "a reference table cannot have a distribution column")
+	}
+	if spec.Reference && r.Kind == desc.Table && r.Persistence != desc.Temp {
+		return nil
+	}
+	if what := Obstacle(c, r); what != "" {
+		return pgerr.Unsupported("distributing %s", what).WithDetail("Relation \"%s\" would be distributed, or its database is placed on a Raft group.", r.Name)
+	}
+	if spec.Column == "" {
+		return nil
+	}
+	number, column := r.Column(spec.Column)
+	if column == nil {
+		return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", spec.Column, r.Name)
+	}
+	if t := c.Type(column.Type); keycodec.Supported(t) != nil || !hashable(keycodec.Column{Type: t, Collation: column.Collation}) {
+		return pgerr.Unsupported("distributing by column \"%s\"", column.Name).
+			WithDetail("A distribution column needs a scalar type that can be sorted, and a deterministic collation.")
+	}
+	for _, oid := range r.Indexes {
+		if def := c.Relation(oid).Index; def.Primary && !slices.ContainsFunc(def.Keys, func(k desc.IndexKey) bool { return k.Column == number }) {
+			return pgerr.Newf(pgerr.FeatureNotSupported, "the primary key of \"%s\" must include the distribution column \"%s\"", r.Name, column.Name).
+				WithHint("A UNIQUE constraint need not include it.")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+// Package distribution derives the placement of tables and indexes from their definitions (decision 057).
+//
+// Storage parameters say how a table is distributed, so dumps keep that. The placement.Map says where its storages are.
+//
+// Invariants:
+//
+//	D1  If a table's storage has a rule, those of its indexes have rules in the same colocation.
+//	D2  The number of a row in a distributed table without a primary key has its value's bucket as the remainder.
+//	D3  A partition has the Spec of its parent.
+//	D4  Equal values have the same bucket in all tables of a colocation.
+package distribution
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// The storage parameters of a Spec.
+const (
+	ColumnParameter     = "datapunk.distribution_column"
+	ColocationParameter = "datapunk.colocation"
+	ShardsParameter     = "datapunk.shard_count"
+	ReferenceParameter  = "datapunk.reference"
+)
+
+// Defaults of a Spec.
+const (
+	DefaultColocation = "default"
+	DefaultShards     = 32
+)
+
+// Extension has to be installed where tables are distributed. That leaves the first use of data groups to a superuser.
+const Extension = "citus"
+
+// Spec is how a table is distributed. It is zero for an ordinary one.
+type Spec struct {
+	Column string
+	// Tables are co-located if Colocation and Shards are equal and their columns have one HashType.
+	Colocation string
+	Shards     int // before any split
+	// Reference keeps the table in the meta group.
+	Reference bool
+}
+
+// SpecOf reads a table's storage parameters.
+func SpecOf(r *desc.Relation) Spec {
+	get := func(name string) string { return partition.Parameter(r.Options, name) }
+	s := Spec{Column: get(ColumnParameter), Reference: slices.Contains([]string{"true", "on", "yes", "1"}, strings.ToLower(get(ReferenceParameter)))}
+	if s.Column != "" {
+		shards, _ := strconv.ParseFloat(get(ShardsParameter), 64) // the binder has checked it
+		s.Colocation, s.Shards = cmp.Or(get(ColocationParameter), DefaultColocation), cmp.Or(int(math.RoundToEven(shards)), DefaultShards)
+	}
+	return s
+}
+
+// IsParameter reports whether a name, or name=value, belongs to a Spec.
+func IsParameter(option string) bool {
+	name, _, _ := strings.Cut(option, "=")
+	return name == ColumnParameter || name == ColocationParameter || name == ShardsParameter || name == ReferenceParameter
+}
+
+// Apply returns storage parameters in which the Spec replaces any other.
+func (s Spec) Apply(options []string) (out []string) {
+	for _, o := range options {
+		if !IsParameter(o) {
+			out = append(out, o)
+		}
+	}
+	if s.Column != "" {
+		out = append(out, ColumnParameter+"="+s.Column, ColocationParameter+"="+s.Colocation, ShardsParameter+"="+strconv.Itoa(s.Shards))
+	}
+	if s.Reference {
+		out = append(out, ReferenceParameter+"=on")
+	}
+	return out
+}
+
+// Of returns the distribution column and the colocation of a table. ok is set only if each row is in the bucket of that column's
+// value, those of partitions included.
+func Of(m *placement.Map, rel *desc.Relation) (column int16, colocation uint32, ok bool) {
+	rule := m.Rule(kv.StorageID(rel.Storage))
+	if !byValue(rule) || rel.Partition == nil && len(rel.Children) > 0 {
+		return 0, 0, false
+	}
+	column, _ = rel.Column(SpecOf(rel).Column)
+	return column, rule.Colocation, column != 0
+}
+
+// IndexFollowsRows reports whether a table is placed, and each entry of an index is in the bucket of its row.
+func IndexFollowsRows(m *placement.Map, table, index *desc.Relation) bool {
+	rows, entries := m.Rule(kv.StorageID(table.Storage)), m.Rule(kv.StorageID(index.Storage))
+	return rows != nil && (rows == entries || rows.Method == placement.Whole || byValue(rows) && byValue(entries))
+}
+
+func byValue(r *placement.Rule) bool {
+	return r != nil && (r.Method == placement.ByColumn || r.Method == placement.ByRowNumber)
+}
+
+// MapOf returns the placement that a kv.Txn or a kv.DB sees. It is nil for a store without groups.
+func MapOf(store any) *placement.Map {
+	type mapped interface{ Placement() *placement.Map }
+	found, ok := store.(mapped)
+	if txn, wrapped := store.(kv.Txn); !ok && wrapped {
+		found, ok = kv.As[mapped](txn)
+	}
+	if !ok {
+		return nil
+	}
+	return found.Placement()
+}
+
+// Placed reports whether a relation's storage has a rule in a kv.Txn or a kv.DB.
+func Placed(store any, r *desc.Relation) bool {
+	return MapOf(store).Rule(kv.StorageID(r.Storage)) != nil
+}

@@ -1,0 +1,156 @@
+package distribution
+
+import (
+	"datapunk/catalog/access"
+	"datapunk/executor/table"
+	"datapunk/index/btree"
+	"datapunk/kv/shard/placement"
+	"datapunk/types"
+	"datapunk/types/collate"
+	"datapunk/types/keycodec"
+	"datapunk/types/vector"
+)
+
+// HashType returns the type that stands for all whose equal values have the same bucket.
+func HashType(t *types.Type) types.OID {
+	switch oid := t.Root().OID; oid {
+	case types.OIDInt2, types.OIDInt4:
+		return types.OIDInt8
+	case types.OIDVarchar:
+		return types.OIDText
+	default:
+		return oid
+	}
+}
+
+// fieldOf describes the encoding of a key column. ok is false for a nested one.
+func fieldOf(c keycodec.Column) (f placement.Field, ok bool) {
+	t, shape := c.Type.Root(), c.Type.Root()
+	if c.As != nil {
+		shape = c.As.Root()
+	}
+	field := func(form placement.Form, width int) (placement.Field, bool) {
+		return placement.Field{Form: form, Width: width, Desc: c.Desc}, t.Phys == shape.Phys
+	}
+	switch t.Phys {
+	case types.Bool:
+		return field(placement.Fixed, 1)
+	case types.Int16:
+		return field(placement.Integer, 2)
+	case types.Int32:
+		return field(placement.Integer, 4)
+	case types.Int64:
+		return field(placement.Integer, 8)
+	case types.Float32, types.Float64:
+		return field(placement.Fixed, 8)
+	case types.Interval:
+		return field(placement.Fixed, 16)
+	case types.TimeTZ:
+		return field(placement.Fixed, 12)
+	case types.Numeric:
+		return field(placement.Numeric, 0)
+	}
+	collated := shape.Collatable()
+	if shape.Form != nil {
+		collated = shape.Form.Collated
+	} else if shape.IsArray() || shape.IsVector() || shape.Kind == types.Composite || shape.Subtype != nil {
+		return f, false
+	}
+	if collated && !collate.Bytewise(uint32(c.Collation)) && !collate.Loose(uint32(c.Collation)) {
+		return field(placement.Collated, 0)
+	}
+	return field(placement.Text, 0)
+}
+
+// hashable reports whether a key column has the buckets of its type.
+func hashable(c keycodec.Column) bool {
+	_, flat := fieldOf(c)
+	return flat && !collate.Loose(uint32(c.Collation)) && (c.As == nil || HashType(c.As) == HashType(c.Type))
+}
+
+// Bucket returns that of row i of a vector, whose type is one that a distribution column can have.
+func Bucket(v *vector.Vector, i int) placement.Bucket { return bucket(v.Type, v, i) }
+
+func bucket(t *types.Type, v *vector.Vector, i int) placement.Bucket {
+	column := keycodec.Column{Type: t} // a collation's sort key is not hashed
+	field, _ := fieldOf(column)
+	return field.Bucket(keycodec.Append(make([]byte, 0, 32), column, v, i))
+}
+
+// Numbering puts the rows of a table without a primary key in their buckets (D2). Its zero value leaves numbers as they are.
+type Numbering struct {
+	// Column is the distribution column, or 0.
+	Column int16
+	typ    *types.Type
+}
+
+// NumberingOf returns that of a table.
+func NumberingOf(t *table.Table) (n Numbering) {
+	if t.Desc.Primary == 0 && t.Desc.Options != nil {
+		if n.Column, _ = t.Desc.Column(SpecOf(t.Desc).Column); n.Column != 0 {
+			n.typ = t.Types[n.Column-1]
+		}
+	}
+	return n
+}
+
+// Number turns a value of the table's counter into the number of row i. cols are by column number.
+func (n Numbering) Number(counter uint64, cols []*vector.Vector, i int) uint64 {
+	if n.Column == 0 {
+		return counter
+	}
+	return counter*placement.Buckets + uint64(bucket(n.typ, cols[n.Column-1], i))
+}
+
+// Fits reports whether row i may have a number.
+func (n Numbering) Fits(number uint64, cols []*vector.Vector, i int) bool {
+	return n.Column == 0 || n.Number(number/placement.Buckets, cols, i) == number
+}
+
+// rowRule returns the method and fields for the rows of a table. column is 0 in a placed database.
+func rowRule(t *table.Table, column int16) placement.Rule {
+	switch {
+	case column == 0:
+		return placement.Rule{Method: placement.Whole, Overflow: true}
+	case t.Key == nil:
+		return placement.Rule{Method: placement.ByRowNumber}
+	}
+	return columnRule(nil, column, t.Key)
+}
+
+// indexRule is rowRule for a secondary index (docs/format/index.md).
+func indexRule(t *table.Table, x *table.Index, column int16) placement.Rule {
+	if column == 0 {
+		return placement.Rule{Method: placement.Whole}
+	}
+	_, ordered := access.Kind(x.Desc.Index).(btree.Kind)
+	if rule := columnRule(nil, column, x.Keys); ordered && rule.Method == placement.ByColumn {
+		return rule
+	}
+	switch {
+	case x.Unique || x.Ranked != nil: // all others end in the row key
+	case t.Key == nil:
+		return placement.Rule{Method: placement.ByRowNumber}
+	case ordered:
+		return columnRule(nil, column, x.Keys, t.Key)
+	case x.Desc.Index.Method == "hash" && x.Excludes == nil:
+		return columnRule([]placement.Field{{Form: placement.Raw, Width: 8}}, column, t.Key)
+	}
+	return placement.Rule{Method: placement.ByKey}
+}
+
+// columnRule looks for a column in a key that consists of some fields and then lists of columns.
+func columnRule(fields []placement.Field, column int16, lists ...[]table.KeyColumn) placement.Rule {
+	for _, keys := range lists {
+		for _, k := range keys {
+			field, ok := fieldOf(k.Column)
+			if !ok {
+				return placement.Rule{Method: placement.ByKey}
+			}
+			if fields = append(fields, field); k.Number == column && hashable(k.Column) {
+				return placement.Rule{Method: placement.ByColumn, Fields: fields}
+			}
+		}
+	}
+	return placement.Rule{Method: placement.ByKey}
+}

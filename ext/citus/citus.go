@@ -1,0 +1,52 @@
+// Package citus provides distributed tables under the names of Citus' SQL interface.
+//
+// Storage parameters describe a table's distribution (executor/distribution), so the extension has no tables of its own.
+package citus
+
+import (
+	"embed"
+	"strconv"
+
+	"datapunk/executor/distribution"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/kv/shard/placement"
+	"datapunk/sql/function"
+)
+
+const shardCountSetting = "citus.shard_count"
+
+//go:embed *.control *.sql
+var files embed.FS
+
+func init() {
+	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Symbol: symbol, DDL: afterDDL, Settings: []ext.Setting{
+		{Name: shardCountSetting, Kind: "integer", Default: strconv.Itoa(distribution.DefaultShards), Min: 1, Max: placement.Buckets,
+			About: "Sets the number of shards of a new distributed table."},
+	}})
+}
+
+func symbol(name string) *function.Impl {
+	var impl function.Impl
+	switch name {
+	case "create_distributed_table":
+		impl = void(createDistributed)
+	case "create_reference_table":
+		impl = void(createReference)
+	case "undistribute_table":
+		impl = void(undistribute)
+	case "alter_distributed_table":
+		impl = void(alterDistributed)
+	default:
+		return nil
+	}
+	return &impl
+}
+
+func void(run func(ext.Session, ext.Row) error) function.Impl {
+	return ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, run(s, args) })
+}
+
+func invalid(format string, args ...any) *pgerr.Error {
+	return pgerr.Newf(pgerr.InvalidParameterValue, format, args...)
+}

@@ -1,0 +1,100 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// EnsureGroups is Groups.Ensure, also for a node without Groups.
+func (n *Node) EnsureGroups(ctx context.Context) ([]kv.GroupID, error) {
+	if n.Groups == nil {
+		return []kv.GroupID{kv.MetaGroup}, nil
+	}
+	return n.Groups.Ensure(shareable(ctx))
+}
+
+// Labelled returns the colocation of a database that has a label, or nil.
+func Labelled(m *placement.Map, database uint32, label string) *placement.Colocation {
+	for _, c := range m.Colocations() {
+		if c.Database == database && c.Label == label {
+			return c
+		}
+	}
+	return nil
+}
+
+// UseColocation finds a colocation by its label, and keeps it from being dropped. If there is none, create returns the ID and the
+// shards of a new one on some groups. Without create the result is then nil.
+func (t *Txn) UseColocation(ctx context.Context, database uint32, label string, w kv.Wait, create func([]kv.GroupID) (*placement.Colocation, error)) (*placement.Colocation, error) {
+	for claimed := false; ; {
+		switch c := Labelled(t.Placement(), database, label); {
+		case c != nil:
+			if err := t.LockRow(ctx, placement.ColocationKey(c.ID), kv.KeyShare, w); err != nil {
+				return nil, err
+			}
+			if c = t.Placement().Colocation(c.ID); c != nil {
+				return c, nil
+			}
+		case create == nil:
+			return nil, nil
+		case !claimed:
+			name := fmt.Appendf(kv.StoragePrefix(nil, kv.PlacementStorage), "L%d/%s", database, label) // only locked
+			if err := t.LockRow(ctx, name, kv.Exclusive, w); err != nil {
+				return nil, err
+			}
+			claimed = true
+		default:
+			groups, err := t.db.node.EnsureGroups(ctx)
+			if err == nil {
+				c, err = create(groups)
+			}
+			if err == nil {
+				c.Database, c.Label = database, label
+				err = t.UpdateColocation(ctx, c.ID, w, func(*placement.Colocation) (*placement.Colocation, error) { return c, nil })
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// DropUnused deletes a colocation, unless it has a rule or another transaction uses it.
+func (t *Txn) DropUnused(ctx context.Context, id uint32) error {
+	unused := func() bool { return t.Placement().Colocation(id) != nil && len(t.Placement().Rules(id)) == 0 }
+	if !unused() {
+		return nil
+	}
+	key := placement.ColocationKey(id)
+	switch err := t.LockRow(ctx, key, kv.Exclusive, kv.Wait{Policy: kv.Skip}); {
+	case errors.Is(err, kv.ErrSkipped):
+		return nil
+	case err != nil || !unused():
+		return err
+	}
+	return t.edit(key, nil)
+}
+
+// Unplace deletes the rules of a table that is locked exclusively, and whose colocation has keys in the meta group alone.
+func (t *Txn) Unplace(colocation, table uint32) error {
+	if c := t.Placement().Colocation(colocation); c != nil && (len(c.Stale) > 0 || !slices.Equal(c.Groups(), []kv.GroupID{kv.MetaGroup})) {
+		return pgerr.Newf(pgerr.ObjectInUse, "colocation group %d has rows outside the meta group", colocation)
+	}
+	for _, rule := range t.Placement().Rules(colocation) {
+		if rule.Table == table {
+			if err := t.edit(placement.RuleKey(rule.Storage), nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// BlocksMoves reports whether a move would have to wait for the transaction.
+func (t *Txn) BlocksMoves() bool { return len(t.placementLocks)+len(t.edits)+len(t.strongLocks) > 0 }
