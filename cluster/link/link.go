@@ -33,11 +33,12 @@ const (
 	Repair  Purpose = "datapunk-repair/1"
 	Gossip  Purpose = "datapunk-gossip/1"
 	RPC     Purpose = "datapunk-rpc/1"
+	Group   Purpose = "datapunk-group/1"
 	// Keys works across a rotation of the authority, so it accepts any certificate. Its user must check Conn.Peer or Conn.NodeKey.
 	Keys Purpose = "datapunk-keys/1"
 )
 
-var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC)}
+var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group)}
 
 // The answers to the startup packet.
 const (

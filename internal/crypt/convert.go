@@ -19,7 +19,7 @@ func walk(ctx context.Context, dir, folder string, visit func(path string, info 
 	entries, err := os.ReadDir(filepath.Join(dir, folder))
 	for _, e := range entries {
 		name := filepath.Join(folder, e.Name())
-		if e.Name() == "lost+found" || folder == "" && !slices.Contains(dataFolders, name) && !slices.Contains(imageFolders, name) {
+		if e.Name() == "lost+found" || folder == "" && name != GroupsFolder && !slices.Contains(dataFolders, name) && !slices.Contains(imageFolders, name) {
 			continue
 		}
 		info, err := os.Stat(filepath.Join(dir, name))

@@ -90,6 +90,9 @@ func (d *Directory) For(path string) *Keyring {
 	return d.keys
 }
 
+// GroupsFolder has a folder for each replica of a data group, which is laid out like a data directory.
+const GroupsFolder = "groups"
+
 var (
 	// dataFolders are encrypted, except for bookkeeping.
 	dataFolders = []string{"rows", "runs", "stream", "temporary", "pg_stat", "pg_audit", "quarantine", "cluster/log"}
@@ -104,6 +107,9 @@ var (
 
 // holdsData reports whether a file, named relative to its data directory, may contain users' values.
 func holdsData(name string) bool {
+	if inGroup, ok := strings.CutPrefix(name, GroupsFolder+"/"); ok {
+		_, name, _ = strings.Cut(inGroup, "/")
+	}
 	in := func(folder string) bool { return strings.HasPrefix(name, folder+"/") }
 	if strings.HasPrefix(name, "rows/wal/spare-") { // zeros, until it is renamed
 		return false

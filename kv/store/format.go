@@ -30,8 +30,10 @@ const (
 	FormatForks = 3
 	// FormatEncryption adds encrypted files.
 	FormatEncryption = 4
+	// FormatGroups adds placement records and data groups.
+	FormatGroups = 5
 	// FormatVersion is the latest.
-	FormatVersion = FormatEncryption
+	FormatVersion = FormatGroups
 )
 
 func exists(fs vfs.FS, path string) bool {

@@ -40,12 +40,15 @@ func (t *txn) NewValueID() kv.ValueID {
 
 func (t *txn) Decoded() bool { return t.Streamed() && t.db().set.Stream.HeldBySlot() }
 
-// useOverflow precedes the write of a key.
-func (t *txn) useOverflow(key []byte) error {
-	if !kv.IsOverflow(key) {
-		return nil
+// useFormat precedes the write of a key, and raises the directory's format if older programs would misread the key's storage.
+func (t *txn) useFormat(key []byte) error {
+	switch id := kv.StorageID(binary.BigEndian.Uint32(key)); {
+	case id == kv.PlacementStorage:
+		return t.db().store.UpgradeFormat(store.FormatGroups)
+	case kv.IsOverflow(key):
+		return t.db().set.UseOverflow(id)
 	}
-	return t.db().set.UseOverflow(kv.StorageID(binary.BigEndian.Uint32(key)))
+	return nil
 }
 
 // coalesce joins ascending spans, but none across the many storages between rows and their large values.

@@ -298,7 +298,7 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 	} else if len(key) > store.MaxKey {
 		return keyTooLong(key)
 	}
-	if err := t.useOverflow(key); err != nil {
+	if err := t.useFormat(key); err != nil {
 		return err
 	}
 	if t.serial != nil && !t.options.Observes {

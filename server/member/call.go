@@ -218,8 +218,8 @@ func (m *Member) SameRoles(ctx context.Context) bool {
 	return err == nil && r.Roles != nil && bytes.Equal(r.Roles, m.Host.Roles())
 }
 
-// named finds a member by its number or its address.
-func (m *Member) named(name string) (consensus.ID, error) {
+// Named finds a member by its number or its address.
+func (m *Member) Named(name string) (consensus.ID, error) {
 	members := m.group.Status().Roster.Members
 	i := slices.IndexFunc(members, func(x consensus.Member) bool {
 		return name == x.Address || name == strconv.FormatUint(uint64(x.ID), 10)
@@ -240,7 +240,7 @@ func (m *Member) order(ctx context.Context, do string, id consensus.ID) error {
 }
 
 func (m *Member) orderOn(ctx context.Context, do, name string) error {
-	id, err := m.named(name)
+	id, err := m.Named(name)
 	if err != nil {
 		return err
 	}

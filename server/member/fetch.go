@@ -32,19 +32,19 @@ const (
 	snapshotStall        = time.Minute // without progress, after which a transfer is given up
 )
 
-func (m *Member) offersSnapshot(ctx context.Context, from consensus.Member) bool {
+func (m *replica) offersSnapshot(ctx context.Context, from consensus.Member) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.Election)
 	defer cancel()
 	return m.requestSnapshot(ctx, from, snapshotRequest{Probe: true}) == nil
 }
 
 // fetchSnapshot receives a snapshot, which then waits to be installed.
-func (m *Member) fetchSnapshot(ctx context.Context, from consensus.Member) error {
+func (m *replica) fetchSnapshot(ctx context.Context, from consensus.Member) error {
 	return m.requestSnapshot(ctx, from, snapshotRequest{Durable: max(m.group.Base(), m.images.index.Load()), Applied: m.group.Status().Applied})
 }
 
-func (m *Member) requestSnapshot(ctx context.Context, from consensus.Member, q snapshotRequest) error {
-	c, err := m.dialAt(ctx, from, link.Repair)
+func (m *replica) requestSnapshot(ctx context.Context, from consensus.Member, q snapshotRequest) error {
+	c, err := m.connect(ctx, from, link.Repair)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (m *Member) requestSnapshot(ctx context.Context, from consensus.Member, q s
 }
 
 // serveSnapshot answers a member that repairs itself.
-func (m *Member) serveSnapshot(c *link.Conn) {
+func (m *replica) serveSnapshot(c *link.Conn) {
 	_ = c.SetDeadline(m.Clock.Now().Add(2 * m.Patience()))
 	var q snapshotRequest
 	if link.Receive(c, &q) != nil {
@@ -83,7 +83,7 @@ func (m *Member) serveSnapshot(c *link.Conn) {
 }
 
 // snapshotRefusal waits until the store is as far as a request asks for, and returns why it cannot be copied, or "".
-func (m *Member) snapshotRefusal(q snapshotRequest) string {
+func (m *replica) snapshotRefusal(q snapshotRequest) string {
 	ctx, cancel := context.WithTimeout(m.life, m.Patience())
 	defer cancel()
 	for {
@@ -101,7 +101,7 @@ func (m *Member) snapshotRefusal(q snapshotRequest) string {
 }
 
 // sendImage writes a snapshot. Damage that it finds starts this member's own repair, and fails later snapshots at once.
-func (m *Member) sendImage(ctx context.Context, w io.Writer) error {
+func (m *replica) sendImage(ctx context.Context, w io.Writer) error {
 	s := m.repair.source.Load()
 	if s == nil {
 		return m.images.send(ctx, w)

@@ -65,7 +65,7 @@ type serving struct {
 }
 
 // run keeps a store open and up with the log, until the context ends.
-func (m *Member) run(ctx context.Context, s *serving) error {
+func (m *replica) run(ctx context.Context, s *serving) error {
 	for ; ; s = nil {
 		var err error
 		if s == nil {
@@ -97,7 +97,7 @@ func (m *Member) run(ctx context.Context, s *serving) error {
 	}
 }
 
-func (m *Member) openStore(ctx context.Context) (*serving, error) {
+func (m *replica) openStore(ctx context.Context) (*serving, error) {
 	log := committed{m.group}
 	if !m.images.hasStore() { // the log of a new member is empty until it has got an image
 		_, err := log.Read(ctx, 1)
@@ -106,12 +106,12 @@ func (m *Member) openStore(ctx context.Context) (*serving, error) {
 		}
 		return nil, errors.Join(err, consensus.ErrImage)
 	}
-	s, err := m.Host.Open(ctx, log, m.images.from)
+	s, err := m.owner.Open(ctx, log, m.images.from)
 	return &serving{Store: s}, err
 }
 
 // closeStore closes a store. A leader that stops gives its place to another, so that nobody has to wait for an election.
-func (m *Member) closeStore(ctx context.Context, s *serving) error {
+func (m *replica) closeStore(ctx context.Context, s *serving) error {
 	m.images.from(nil)
 	r := s.Replica()
 	if ctx.Err() == nil {
@@ -134,7 +134,7 @@ func (m *Member) closeStore(ctx context.Context, s *serving) error {
 }
 
 // follow feeds a store with the log.
-func (m *Member) follow(ctx context.Context, s *serving) error {
+func (m *replica) follow(ctx context.Context, s *serving) error {
 	m.images.from(s.Replica().Image)
 	m.group.Applied(s.Replica().Next() - 1)
 	defer m.trackDamage(s)()
@@ -185,7 +185,7 @@ func over(t *consensus.Tenure) bool {
 var errSettle = errors.New("member: it is time to settle")
 
 // period follows the log until it is time to settle.
-func (m *Member) period(ctx context.Context, s *serving) error {
+func (m *replica) period(ctx context.Context, s *serving) error {
 	period, cancel := context.WithTimeout(ctx, settleEvery)
 	defer cancel()
 	if t := s.tenure; t != nil {
@@ -215,7 +215,7 @@ func (m *Member) period(ctx context.Context, s *serving) error {
 
 // step follows some entries, for which it waits as long as waiting lasts. It is errSettle after an entry of the group's own,
 // since an image for a new member has to have it.
-func (m *Member) step(ctx, waiting context.Context, s *serving) error {
+func (m *replica) step(ctx, waiting context.Context, s *serving) error {
 	r := s.Replica()
 	entries, err := committed{m.group}.Read(waiting, r.Next())
 	if err != nil {
@@ -257,7 +257,7 @@ func (m *Member) step(ctx, waiting context.Context, s *serving) error {
 }
 
 // lead makes a store the leader's.
-func (m *Member) lead(ctx context.Context, s *serving, t *consensus.Tenure, first kv.LogEntry) error {
+func (m *replica) lead(ctx context.Context, s *serving, t *consensus.Tenure, first kv.LogEntry) error {
 	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, sure(t, s.Store))
 	if err != nil && !over(t) {
 		return fmt.Errorf("%w: become the leader: %w", kv.ErrClosed, err)

@@ -19,12 +19,17 @@ const (
 	ReadsFormat2 Level = 3
 	// ReadsFormat3: it redoes pins and forks.
 	ReadsFormat3 Level = 4
+	// HostsGroups: it reads placement records, and hosts replicas of data groups.
+	HostsGroups Level = 5
 
-	ownLevel = ReadsFormat3
+	ownLevel = HostsGroups
 )
 
 // Reads returns the first level that reads a version of the format.
 func Reads(format int) Level {
+	if format >= store.FormatGroups {
+		return HostsGroups
+	}
 	if format >= store.FormatForks {
 		return ReadsFormat3
 	}

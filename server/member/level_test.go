@@ -16,7 +16,7 @@ func TestLevels(t *testing.T) {
 		return f
 	}
 	first := heard([]byte(`{"version":"0.1","sessions":0}`)) // as the first version with a cluster says it
-	own, _ := json.Marshal((&Member{Options: Options{Host: idleHost{}}}).facts())
+	own, _ := json.Marshal((&Member{replica: replica{Options: Options{Host: idleHost{}}}}).facts())
 	known := map[uint64]gossip.Facts{1: first, 2: first, 3: first}
 	for id := uint64(1); id <= 3; id++ {
 		if got := below(known, Relays); got != id {

@@ -57,16 +57,13 @@ type Options struct {
 
 // Host is the node around a member.
 type Host interface {
-	// Open opens the store as a follower, and serves readers from it. While it waits for the log, image copies the store.
-	Open(ctx context.Context, log kv.Log, waiting func(image func(dir string) error)) (Store, error)
+	StoreHost
 	// Roles is a digest of all that decides who may connect, or nil while no store is open.
 	Roles() []byte
 	// Sessions is how many there are.
 	Sessions() int
 	// Share does a share of the leader's query, until the context ends. The host closes w if it gives no whole answer.
 	Share(ctx context.Context, order []byte, w io.WriteCloser)
-	// Room is an error if the store would refuse a write of so many bytes. Small ones go on for longer than large ones.
-	Room(bytes int) error
 	// DiskTrouble returns an error if the disk is stalled or failing. It does not wait.
 	DiskTrouble() error
 	// ComparedSettings returns the values of the settings that should agree among members.
@@ -75,8 +72,6 @@ type Host interface {
 	SystemDigest() string
 	// Answer handles a member's AskLeader on the leader, and AskAll on any member.
 	Answer(ctx context.Context, question string, body []byte) (any, error)
-	// Fatal takes an error after which the member cannot go on.
-	Fatal(error)
 }
 
 // Store is an open store and all that is served from it.
@@ -96,33 +91,21 @@ type Store interface {
 
 // Member is one node of a cluster.
 type Member struct {
-	Options
-	dir        string
-	lock       io.Closer
-	keys       *keyring
-	rotation   rotation
-	self       consensus.ID
-	group      *consensus.Group
-	gossip     *gossip.Gossip
-	gossips    atomic.Bool // it is started
-	images     images
-	repair     repair
-	watched    watched
-	idle       idleLinks
-	balancer   balancer
-	milestones milestones
-	addresses  addressBook
-	retired    chan consensus.ID // gets the member whose forced recovery has replaced this cluster
+	replica   // of the meta group
+	lock      io.Closer
+	keys      *keyring
+	rotation  rotation
+	gossip    *gossip.Gossip
+	gossips   atomic.Bool // it is started
+	watched   watched
+	idle      idleLinks
+	balancer  balancer
+	addresses addressBook
+	retired   chan consensus.ID // gets the member whose forced recovery has replaced this cluster
+	hosted    sync.Map          // kv.GroupID → *GroupReplica
 
-	ready   chan struct{} // closed when links may be made
-	life    context.Context
-	endLife func()
-	ended   context.Context // is over from the start
-	running sync.WaitGroup  // what ends with life
-	stop    func()          // ends following
-	stopped chan struct{}   // closed when the store is closed for good
-	state   atomic.Int32    // a State
-	trouble atomic.Pointer[string]
+	ready chan struct{}   // closed when links may be made
+	ended context.Context // is over from the start
 }
 
 // State is what a member's store does.
@@ -136,7 +119,7 @@ const (
 )
 
 // State is the member's.
-func (m *Member) State() State { return State(m.state.Load()) }
+func (m *replica) State() State { return State(m.state.Load()) }
 
 // ID is the member's number.
 func (m *Member) ID() uint64 { return uint64(m.self) }
@@ -157,8 +140,8 @@ func Open(ctx context.Context, o Options) (*Member, error) {
 }
 
 func open(ctx context.Context, o Options) (_ *Member, err error) {
-	m := &Member{Options: o, dir: filepath.Join(o.Data, folder), ready: make(chan struct{}), stopped: make(chan struct{})}
-	m.life, m.endLife = context.WithCancel(context.WithoutCancel(ctx))
+	m := &Member{ready: make(chan struct{})}
+	m.init(ctx, o, o.Host, m.dialAt)
 	var end func()
 	m.ended, end = context.WithCancel(m.life)
 	end()
@@ -182,17 +165,7 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	if err := m.images.open(o.Data); err != nil {
 		return nil, err
 	}
-	m.group, err = m.openLog(ctx, authority, consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: m.policy, Log: o.Log,
-		SendImage: m.sendImage, ReceiveImage: m.images.receive,
-		Room:    func(int) error { return o.Host.Room(0) }, // as long as small commits go on: they are how room is made
-		Cramped: func() bool { return o.Host.Room(largeWrite) != nil || m.repair.cause.Load() != nil },
-		Dial: func(ctx context.Context, to consensus.Member) (net.Conn, error) {
-			c, err := m.dialAt(ctx, to, link.Log)
-			if err != nil {
-				return nil, err
-			}
-			return c, nil
-		}})
+	m.group, err = m.openLog(ctx, authority, m.logOptions(m.policy))
 	if err != nil {
 		return nil, err
 	}
@@ -227,16 +200,8 @@ func (m *Member) policy() consensus.Policy {
 
 // start begins to follow, with a store that is open already or with none.
 func (m *Member) start(s *serving) {
-	var ctx context.Context
-	ctx, m.stop = context.WithCancel(m.life)
-	m.running.Go(func() {
-		defer close(m.stopped)
-		if err := m.run(ctx, s); err != nil {
-			m.Host.Fatal(err)
-		}
-	})
+	m.startFollowing(s)
 	m.running.Go(m.watch)
-	m.running.Go(m.recordPeers)
 	m.running.Go(m.readdress)
 	m.running.Go(m.discover)
 	m.running.Go(m.awaitRetirement)
@@ -262,7 +227,7 @@ func (m *Member) start(s *serving) {
 }
 
 // Rest closes the store. A leader gives its place to another first.
-func (m *Member) Rest() {
+func (m *replica) Rest() {
 	m.stop()
 	<-m.stopped
 }
@@ -361,7 +326,10 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 		defer m.watched.add(c, func(s *consensus.Status) bool { return s.Peers[from].Silent > goneAfter*m.Election })()
 		session(c)
 	case c.Purpose == link.RPC && m.ServeRPC != nil:
+		defer m.closeOnRemoval(c)()
 		m.ServeRPC(c.Peer, c)
+	case c.Purpose == link.Group:
+		m.serveGroup(c)
 	case c.Purpose == link.Repair:
 		m.serveSnapshot(c)
 	case c.Purpose == link.Share:
@@ -375,7 +343,7 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 var ErrBehind = errors.New("member: no leader is known, or this node is far behind")
 
 // Patience is how long a client waits for a leader, or for its node to catch up.
-func (m *Member) Patience() time.Duration { return 10 * m.Election }
+func (m *replica) Patience() time.Duration { return 10 * m.Election }
 
 // Fresh returns when the store has all that was committed a staleness ago.
 func (m *Member) Fresh(ctx context.Context, staleness time.Duration) error {

@@ -62,7 +62,7 @@ func writePeers(dir string, p peers) error {
 }
 
 // recordPeers keeps the file up to date.
-func (m *Member) recordPeers() {
+func (m *replica) recordPeers() {
 	for {
 		changed := m.group.Changed()
 		if err := writePeers(m.dir, peers{m.self, m.group.Status().Roster}); err != nil {

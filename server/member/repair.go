@@ -44,7 +44,7 @@ func storeDamage(s Store) []kv.CorruptionError {
 }
 
 // trackDamage passes the known damage on to a store that was opened again. done is called before it is closed.
-func (m *Member) trackDamage(s *serving) (done func()) {
+func (m *replica) trackDamage(s *serving) (done func()) {
 	for _, damage := range m.repair.known {
 		if exists(filepath.Join(m.Data, damage.File)) {
 			s.RecordDamage(&damage)
@@ -58,7 +58,7 @@ func (m *Member) trackDamage(s *serving) (done func()) {
 }
 
 // readyToRepair reports whether the store is damaged and a healthy member can replace it. A leader hands over first.
-func (m *Member) readyToRepair(ctx context.Context, s *serving) bool {
+func (m *replica) readyToRepair(ctx context.Context, s *serving) bool {
 	damage := storeDamage(s)
 	if len(damage) == 0 {
 		m.repair.cause.Store(nil)
@@ -78,14 +78,14 @@ func (m *Member) readyToRepair(ctx context.Context, s *serving) bool {
 	return m.stepDown(ctx) == nil
 }
 
-func (m *Member) stepDown(ctx context.Context) error {
+func (m *replica) stepDown(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, m.Patience())
 	defer cancel()
 	return m.group.HandOver(ctx, 0)
 }
 
 // sources lists the other members, the leader last: it has the most to do.
-func (m *Member) sources() (list []consensus.Member) {
+func (m *replica) sources() (list []consensus.Member) {
 	s := m.group.Status()
 	for _, x := range s.Roster.Members {
 		if x.ID != m.self && x.ID != s.Leader {
@@ -100,7 +100,7 @@ func (m *Member) sources() (list []consensus.Member) {
 
 // repairStore replaces the store, which is closed. If the cause is errRepair the old store is still usable, and is opened again
 // after a failure. Otherwise the member keeps trying.
-func (m *Member) repairStore(ctx context.Context, cause error) error {
+func (m *replica) repairStore(ctx context.Context, cause error) error {
 	usable := errors.Is(cause, errRepair)
 	if !usable {
 		m.repair.cause.Store(new(cause.Error()))
@@ -133,7 +133,7 @@ func (m *Member) repairStore(ctx context.Context, cause error) error {
 	}
 }
 
-func (m *Member) fetchFromAny(ctx context.Context) error {
+func (m *replica) fetchFromAny(ctx context.Context) error {
 	var failures []string
 	for _, x := range m.sources() {
 		err := m.fetchSnapshot(ctx, x)
@@ -146,7 +146,7 @@ func (m *Member) fetchFromAny(ctx context.Context) error {
 }
 
 // installImage replaces the closed store with the snapshot that was received. Damaged files go to the quarantine.
-func (m *Member) installImage(ctx context.Context) error {
+func (m *replica) installImage(ctx context.Context) error {
 	cause := m.repair.cause.Load()
 	if cause == nil {
 		return m.images.install()

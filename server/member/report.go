@@ -148,4 +148,4 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 }
 
 // RaftStatus returns what this member knows, without asking others.
-func (m *Member) RaftStatus() consensus.Status { return m.group.Status() }
+func (m *replica) RaftStatus() consensus.Status { return m.group.Status() }

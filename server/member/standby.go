@@ -59,7 +59,7 @@ func (x *milestones) progress(index uint64, now time.Time) (p Progress) {
 }
 
 // passed notes how far a store has followed.
-func (m *Member) passed(r kv.Replica) {
+func (m *replica) passed(r kv.Replica) {
 	m.milestones.add(milestone{r.Next() - 1, r.End(), m.Clock.Now()})
 }
 

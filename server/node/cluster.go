@@ -21,6 +21,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/group"
 	"datapunk/server/member"
 	"datapunk/server/setting"
 )
@@ -183,8 +184,9 @@ func (n *Node) openMember(ctx context.Context) error {
 		return err
 	}
 	n.member.Store(m)
+	err = n.raftGroups.Start(m)
 	close(n.joined)
-	return n.own()
+	return cmp.Or(err, n.own())
 }
 
 // Member is nil while the node is by itself (admin.Cluster).
@@ -210,6 +212,9 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := group.Forget(ctx, s.routed); err != nil {
+		return nil, err
+	}
 	m, err := member.Found(ctx, o, s)
 	if err != nil {
 		return nil, err
@@ -217,7 +222,7 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	s.member.Store(m)
 	s.reportSettings(ctx) // before any other node can join with settings of its own
 	close(s.joined)
-	return m, nil
+	return m, s.raftGroups.Start(m)
 }
 
 // Recover makes the stopped member of a directory the only one of its cluster. With dry it only looks.

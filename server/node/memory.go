@@ -64,6 +64,18 @@ func (m memory) resized(all int64) memory {
 	return m
 }
 
+// groupMemtable is the size of a data group's memtables.
+func (m memory) groupMemtable() int64 { return m.memtable / 2 }
+
+// shared makes room for replicas of data groups. All stores get equal caches, and the groups' memtables come out of the heap.
+func (m memory) shared(replicas int64) memory {
+	taken := min(replicas*2*m.groupMemtable(), m.heap/3)
+	m.heap -= taken
+	m.statements = min(m.statements, (m.heap-m.rows-m.columns)*3/4)
+	m.blocks, m.rows = m.blocks/(replicas+1), m.rows/(replicas+1)
+	return m
+}
+
 // memoryOf is the division that the options ask for: by datapunk.memory, or half of what the machine has.
 func memoryOf(o config.Options) memory {
 	if mb, err := strconv.ParseInt(o.Settings["datapunk.memory"], 10, 64); err == nil && mb > 0 {

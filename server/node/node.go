@@ -9,6 +9,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -27,6 +28,7 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/server/auth"
 	"datapunk/server/config"
+	"datapunk/server/group"
 	"datapunk/server/guc"
 	"datapunk/server/hba"
 	"datapunk/server/journal"
@@ -41,18 +43,19 @@ import (
 
 // Node is a running node.
 type Node struct {
-	service   atomic.Pointer[service] // nil while no store is open
-	member    atomic.Pointer[member.Member]
-	shards    *shard.Node
-	founding  chan struct{} // has room for the one who founds a cluster
-	listeners []net.Listener
-	sockets   []string // paths
-	pidFile   string   // for others, "" if none is wanted
-	failed    chan error
-	ctx       context.Context
-	opened    chan struct{}   // closed when the directory is open
-	living    context.Context // ends when the node stops
-	die       func()
+	service    atomic.Pointer[service] // nil while no store is open
+	member     atomic.Pointer[member.Member]
+	shards     *shard.Node
+	raftGroups *group.Manager
+	founding   chan struct{} // has room for the one who founds a cluster
+	listeners  []net.Listener
+	sockets    []string // paths
+	pidFile    string   // for others, "" if none is wanted
+	failed     chan error
+	ctx        context.Context
+	opened     chan struct{}   // closed when the directory is open
+	living     context.Context // ends when the node stops
+	die        func()
 
 	options       config.Options
 	directory     *crypt.Directory
@@ -337,6 +340,9 @@ func (n *Node) Cancel(pid int32, secret uint32) {
 // close ends all connections, and closes what is open. A member listens until its store is closed, since the others call it
 // while it hands over.
 func (n *Node) close() (err error) {
+	if n.Member() != nil {
+		n.raftGroups.Resign()
+	}
 	if s := n.service.Load(); s != nil {
 		s.engine.Maintenance.Closing.Store(true)
 	}
@@ -351,6 +357,7 @@ func (n *Node) close() (err error) {
 	m := n.Member()
 	if m != nil {
 		m.Rest()
+		err = n.raftGroups.Close()
 	}
 	n.closeListeners()
 	if s := n.service.Load(); m == nil && s != nil {
@@ -363,7 +370,7 @@ func (n *Node) close() (err error) {
 	n.conns.of = nil
 	n.conns.Unlock()
 	if m != nil {
-		err = m.Close()
+		err = errors.Join(err, m.Close())
 	}
 	if n.shards != nil {
 		n.shards.Close()

@@ -13,6 +13,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/server/cachecontrol"
+	"datapunk/server/group"
 )
 
 // machinePollInterval is how often the machine's memory and processors are read.
@@ -20,10 +21,10 @@ const machinePollInterval = 5 * time.Second
 
 // capacity is the memory and the processors that a node has now.
 type capacity struct {
-	mu      sync.Mutex // serializes resizing
-	bytes   int64
-	cores   atomic.Int64
-	changed chan struct{}
+	mu          sync.Mutex // serializes resizing
+	bytes, heap int64
+	cores       atomic.Int64
+	changed     chan struct{}
 }
 
 // Resized receives a value after Heap or Cores has changed. The process may then adjust Go's runtime, which a node leaves alone.
@@ -34,7 +35,11 @@ func (n *Node) Cores() int { return int(n.capacity.cores.Load()) }
 
 // budget returns the division of the current datapunk.memory.
 func (n *Node) budget() memory {
-	return memoryOf(n.options).resized(knob.Memory.In(n.configuration) << 20)
+	m := memoryOf(n.options).resized(knob.Memory.In(n.configuration) << 20)
+	if n.raftGroups == nil { // an offline tool
+		return m
+	}
+	return m.shared(int64(n.raftGroups.Hosted()))
 }
 
 func (s *service) followMachine(ctx context.Context) {
@@ -58,12 +63,18 @@ func (s *service) resize(root fs.FS) {
 	s.engine.Maintenance.CacheColumns(m.columns)
 	s.caches.SetDefaults(cachecontrol.Sizes{Rows: m.rows, Blocks: cmp.Or(s.options.Cache, m.blocks)})
 	s.caches.Apply()
-	if before := c.cores.Swap(cores); c.bytes != 0 && (before != cores || c.bytes != m.all) {
-		s.journal.Printf("resized to %d MB of memory and %d processors", m.all>>20, cores)
+	_ = s.raftGroups.EachStore(s.living, func(_ context.Context, store *group.Store) error { // a closed one gets its sizes when it opens
+		store.ResizeCaches(cmp.Or(s.options.Cache, m.blocks), m.rows)
+		return nil
+	})
+	if before := c.cores.Swap(cores); c.bytes != 0 && (before != cores || c.bytes != m.all || c.heap != m.heap) {
+		if before != cores || c.bytes != m.all {
+			s.journal.Printf("resized to %d MB of memory and %d processors", m.all>>20, cores)
+		}
 		select {
 		case c.changed <- struct{}{}:
 		default:
 		}
 	}
-	c.bytes = m.all
+	c.bytes, c.heap = m.all, m.heap
 }

@@ -13,12 +13,17 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/server/group"
 )
 
 // startShards sets up the routing of transactions to Raft groups.
 func (n *Node) startShards() (err error) {
 	n.shards, err = shard.NewNode(n.ctx, shard.Options{Network: network{n}, Clock: clock.Wall{}, Entropy: rand.Reader,
 		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond})
+	if err == nil {
+		n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
+		n.shards.Groups = n.raftGroups
+	}
 	return err
 }
 

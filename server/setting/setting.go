@@ -100,6 +100,7 @@ var table = []Setting{
 	{Name: "datapunk.memory", Kind: Int, Default: "0", Context: Reload, Unit: "MB", Max: math.MaxInt32},
 	{Name: "datapunk.outbound_allow", Kind: String, Context: Reload},
 	{Name: "datapunk.outbound_timeout", Kind: Int, Default: "30000", Context: Reload, Unit: "ms", Min: 1, Max: math.MaxInt32},
+	{Name: "datapunk.raft_groups", Kind: Int, Default: "0", Context: Reload, Max: 256},
 	{Name: "datapunk.region", Kind: String, Context: Startup},
 	{Name: "datapunk.replace_after", Kind: Int, Default: "60", Context: Reload, Unit: "s", Max: math.MaxInt32},
 	{Name: "datapunk.rebuild_dependents", Kind: Bool, Default: "off", Context: User},

@@ -29,6 +29,7 @@ var summaries = map[string]string{
 	"datapunk.memory":             "The memory budget of the whole node; 0 means half of the machine's memory.",
 	"datapunk.outbound_allow":     "The servers that SQL may call.",
 	"datapunk.outbound_timeout":   "The maximum duration of a call to another server.",
+	"datapunk.raft_groups":        "How many Raft groups hold distributed tables; 0 means one for each node. Cluster-wide.",
 	"datapunk.region":             "The node's region. Voters are spread over regions first, then zones.",
 	"datapunk.replace_after":      "How long a voter may be silent before a learner replaces it; 0 means never. Cluster-wide.",
 	"datapunk.rebuild_dependents": "Lets a column change its type under views, rules, policies and triggers.",

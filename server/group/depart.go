@@ -1,0 +1,167 @@
+package group
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/server/group/layout"
+	"datapunk/server/member"
+)
+
+// The calls to the meta leader about a node that leaves.
+const (
+	relieveNode rpc.Method[uint64, rpc.None] = "group.relieve"
+	removeNode  rpc.Method[uint64, rpc.None] = "group.remove-node"
+)
+
+// resignElections is for how many election timeouts a stopping node waits for a moment without transactions.
+const resignElections = 3
+
+func (g *Manager) handleDepartures() {
+	handle := func(m rpc.Method[uint64, rpc.None], fn func(mover, context.Context, uint64) error) {
+		m.Handle(g.shards.RPC, func(ctx context.Context, node uint64) (rpc.None, error) {
+			return rpc.None{}, g.asLeader(ctx, func(ctx context.Context, db *shard.DB) error {
+				return fn(mover{Manager: g, db: db, patience: g.member.Load().Patience()}, ctx, node)
+			})
+		})
+	}
+	handle(relieveNode, mover.relieve)
+	handle(removeNode, mover.removeNode)
+}
+
+func (g *Manager) askMetaLeader(ctx context.Context, m rpc.Method[uint64, rpc.None], node uint64) error {
+	leader := g.member.Load().RaftStatus().Leader
+	if leader == 0 {
+		return refusal("the cluster has no leader that this node can reach")
+	}
+	_, err := m.Call(shareable(ctx), g.shards.RPC, uint64(leader), node)
+	return err
+}
+
+// InUse reports whether the cluster has data groups.
+func (g *Manager) InUse(ctx context.Context) (used bool, err error) {
+	if g.member.Load() == nil {
+		return false, nil
+	}
+	err = g.withMeta(ctx, func(ctx context.Context, db *shard.DB) error {
+		d, err := readDirectory(ctx, db)
+		used = len(d) > 0
+		return err
+	})
+	return used, err
+}
+
+// Resign tries briefly to move this node's leaders away without failing any transaction. Close hands over those that are left.
+func (g *Manager) Resign() {
+	if slices.ContainsFunc(g.hosted(), func(r *replica) bool { return len(r.status().Peers) > 0 }) {
+		m := g.member.Load()
+		ctx, cancel := context.WithTimeout(g.life, resignElections*m.Election)
+		defer cancel()
+		_ = g.askMetaLeader(ctx, relieveNode, m.ID())
+	}
+}
+
+// relieve moves a node's leaders to other replicas.
+func (m mover) relieve(ctx context.Context, node uint64) error {
+	s, err := m.survey(ctx, m.db)
+	if err != nil {
+		return err
+	}
+	for _, step := range m.model(s).Relieve(node) {
+		if err := m.lock(step.Group).do(ctx, func() error { return m.apply(ctx, step) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Drain is Member.Drain after the node's leaders have moved. Its replicas move in the background.
+func (g *Manager) Drain(ctx context.Context, name string) error {
+	m := g.member.Load()
+	node, err := m.Named(name)
+	if err != nil {
+		return err
+	}
+	if used, _ := g.InUse(ctx); used {
+		_ = g.askMetaLeader(ctx, relieveNode, uint64(node)) // the supervisor moves those that are left
+	}
+	return m.Drain(ctx, name)
+}
+
+// RemoveNode is Member.Remove after the node has left all data groups.
+func (g *Manager) RemoveNode(ctx context.Context, name string) error {
+	m := g.member.Load()
+	node, err := m.Named(name)
+	if err != nil {
+		return err
+	}
+	m.TryFresh(0)
+	if used, err := g.InUse(ctx); err != nil {
+		return err
+	} else if !used || node == m.RaftStatus().Leader { // the leader refuses its own removal
+		return m.Remove(ctx, name)
+	}
+	return g.askMetaLeader(ctx, removeNode, uint64(node))
+}
+
+func (m mover) removeNode(ctx context.Context, node uint64) error {
+	return m.removing.do(ctx, func() error {
+		var s *survey
+		defer m.leaving.Store(0)
+		err := m.creating.do(ctx, func() (err error) { // later groups avoid the node
+			if s, err = m.survey(ctx, m.db); err != nil {
+				return err
+			}
+			if err = each(s.groups, func(x *groupState) error { return x.checkRemoval(node) }); err == nil {
+				m.leaving.Store(node)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for _, x := range s.groups {
+			if err := m.lock(x.ID).do(ctx, func() error { return m.evacuate(ctx, x.ID, node) }); err != nil {
+				return err
+			}
+		}
+		return m.member.Load().Remove(ctx, member.GroupAddress(node))
+	})
+}
+
+// checkRemoval fails if the group may need its replica on a node to elect a leader.
+func (x *groupState) checkRemoval(node uint64) error {
+	if _, has := x.replicas[node]; x.leader == 0 && (has || slices.Contains(x.voters(), node) || slices.Contains(x.Nodes, node)) {
+		return refusal("node %d has a replica of Raft group %d, which has no leader", node, x.ID).
+			WithHint("Start the group's nodes. If they are gone for good, CALL datapunk.recover_groups().")
+	}
+	return nil
+}
+
+// evacuate takes a node out of a group. The replica of a node that is down is rebuilt later.
+func (m mover) evacuate(ctx context.Context, id kv.GroupID, node uint64) error {
+	s, err := m.survey(ctx, m.db)
+	if err != nil {
+		return err
+	}
+	x := s.group(id)
+	if err := x.checkRemoval(node); err != nil || memberOn(x.Raft.Roster, node) == (consensus.Member{}) {
+		return err
+	}
+	if s.reports[node] != nil {
+		steps, after := m.model(s).Repair()
+		if slices.ContainsFunc(after, func(g layout.Group) bool { return g.ID == id && slices.Contains(g.Replicas, node) }) {
+			return refusal("node %d has the only replica of Raft group %d, and no other node can take it", node, id)
+		}
+		for _, step := range slices.DeleteFunc(steps, func(step layout.Step) bool { return step.Group != id }) {
+			if err := m.apply(ctx, step); err != nil {
+				return err
+			}
+		}
+	}
+	return m.request(ctx, removeMember, change{Group: id, Node: node})
+}

@@ -1,0 +1,124 @@
+package group
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/kv"
+	"datapunk/kv/txn"
+	"datapunk/server/member"
+)
+
+// replica is one run of a replica on this node. It implements member.StoreHost.
+type replica struct {
+	manager *Manager
+	id      kv.GroupID
+	dir     string
+	raft    *member.GroupReplica  // nil if it did not start
+	stop    func() error          // may be called again
+	failure atomic.Pointer[error] // why it has stopped by itself
+	store   atomic.Pointer[Store] // nil while it is not open
+}
+
+func (r *replica) Open(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (member.Store, error) {
+	o := r.manager.host.StoreOptions()
+	o.Dir, o.Waiting, o.MaxPrepared = r.dir, waiting, math.MaxInt
+	db, err := txn.Join(ctx, o, log)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store{DB: db, Group: r.id, replica: r, blockCache: o.CacheBytes}
+	s.life, s.end = context.WithCancel(r.manager.life)
+	r.store.Store(s)
+	return served{s}, nil
+}
+
+func (r *replica) Room(bytes int) error {
+	if s := r.store.Load(); s != nil {
+		return s.Room(bytes)
+	}
+	return r.manager.host.Room(bytes)
+}
+
+// Fatal leaves the replica to Manager.reap. The node and its other groups go on.
+func (r *replica) Fatal(err error) { r.failure.CompareAndSwap(nil, &err) }
+
+// use calls fn unless the store is closed, and keeps it open meanwhile. The context ends when it has to close.
+func (r *replica) use(ctx context.Context, fn func(context.Context, *Store) error) error {
+	if s := r.store.Load(); s != nil && s.users.TryRLock() {
+		defer s.users.RUnlock()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(s.life, cancel)()
+		if s.life.Err() == nil {
+			if err := fn(ctx, s); s.life.Err() == nil {
+				return err
+			}
+		}
+	}
+	return refusal("this node's replica of Raft group %d is not open", r.id)
+}
+
+// EachStore calls fn for this node's replicas in turn, leaders and followers alike. It goes on after an error, or a replica that is
+// not open, and returns the first such error.
+func (g *Manager) EachStore(ctx context.Context, fn func(context.Context, *Store) error) (first error) {
+	for _, r := range g.hosted() {
+		if err := r.use(shareable(ctx), fn); first == nil {
+			first = err
+		}
+	}
+	return first
+}
+
+// Store is the open store of a replica.
+type Store struct {
+	*txn.DB
+	Group kv.GroupID
+
+	replica    *replica
+	life       context.Context
+	end        func()
+	users      sync.RWMutex
+	resign     func() // nil unless it leads
+	commits    meter
+	blockCache int64
+}
+
+// ResizeCaches sets the sizes of the caches. Calls must not overlap.
+func (s *Store) ResizeCaches(blocks, rows int64) {
+	if blocks != s.blockCache {
+		s.GrowBlockCache(blocks - s.blockCache)
+		s.blockCache = blocks
+	}
+	if o := s.RowCache().Options(); o.Capacity != rows {
+		o.Capacity = rows
+		s.RowCache().Configure(o)
+	}
+}
+
+// served implements member.Store.
+type served struct{ *Store }
+
+func (served) Watcher() kv.Watcher { return nil }
+
+func (s served) Lead(lead func() error, sure func(context.Context) error) (err error) {
+	if err = lead(); err == nil {
+		s.resign, err = s.replica.manager.shards.Lead(s.Group, s.DB, sure)
+	}
+	return err
+}
+
+func (s served) Close(rest func()) error {
+	s.replica.store.Store(nil)
+	if s.end(); s.resign != nil {
+		s.resign()
+	}
+	s.users.Lock()
+	defer s.users.Unlock()
+	if rest != nil {
+		rest()
+	}
+	return s.DB.Close()
+}
