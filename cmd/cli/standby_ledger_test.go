@@ -18,7 +18,7 @@ import (
 	"datapunk/server/nodetest"
 )
 
-var standbyFailovers = flag.Int("standby-failovers", 0, "run TestStandbyLedger with so many failovers")
+var standbyFailovers = flag.Int("standby-failovers", 0, "run the ledger tests with so many failovers")
 
 // lossBound is the one that docs/guide/standby.md states: the archiver's second, and two uploads of up to a second.
 const lossBound = 3 * time.Second
@@ -53,11 +53,6 @@ func TestStandbyLedger(t *testing.T) {
 		t.Skip("make standby")
 	}
 	archive, key := cmp.Or(os.Getenv("TIER_LOCATION"), t.TempDir())+"/archive", newKeyFile(t, 1).flag()
-	startArchive := func(p *process) {
-		p.Run("ALTER SYSTEM SET datapunk.archive = '" + archive + "'")
-		p.Run("SELECT pg_reload_conf()")
-		p.Await("SELECT state FROM datapunk.archive_status", "archiving")
-	}
 	nodes := growCluster(newProcess(t, t.TempDir()).start(key), key)
 	nodes[0].Run("CREATE TABLE ledger (n int PRIMARY KEY); INSERT INTO ledger VALUES (0); CREATE TABLE total AS SELECT 0::int8 AS sum")
 	url := strings.Replace(nodes[0].url(), "@", "@"+nodes[1].address+","+nodes[2].address+",", 1)
@@ -65,7 +60,7 @@ func TestStandbyLedger(t *testing.T) {
 	defer stop()
 	ledger := make(chan []time.Time, 1)
 	go func() { ledger <- keepLedger(ctx, url) }()
-	startArchive(nodes[0])
+	nodes[0].startArchive(archive)
 	s := newStandby(t, archive, key).start(key)
 	const isPrefix = "SELECT count(*) = max(n) + 1, sum(n) = (TABLE total) FROM ledger"
 	for range *standbyFailovers {
@@ -99,7 +94,7 @@ func TestStandbyLedger(t *testing.T) {
 		t.Errorf("want a prefix that lacks at most %v", lossBound)
 	}
 	s.Run("CALL datapunk.activate()")
-	startArchive(s)
+	s.startArchive(archive)
 	nodes = growCluster(s, key)
 	s.stop(syscall.SIGKILL)
 	successor := nodetest.Connect(t, nodes[1].url())

@@ -14,6 +14,9 @@ import (
 
 // Commit implements kv.Txn. The timestamp is the meta group's.
 func (t *Txn) Commit(ctx context.Context) (at kv.Timestamp, err error) {
+	if t.drops {
+		t.db.cutLog.cutBeforeDrop(ctx)
+	}
 	if t.plain() && t.branches == nil {
 		t.endBranches()
 		at, err = t.Txn.Commit(ctx)
@@ -106,6 +109,9 @@ func (t *Txn) voters(ctx context.Context) (voters []*branch, err error) {
 	}
 	if i := slices.IndexFunc(voters, func(b *branch) bool { return b.group == kv.MetaGroup }); i > 0 { // S4
 		voters[0], voters[i] = voters[i], voters[0]
+	}
+	if l := t.db.lease.Load(); t.remote && l != nil {
+		t.session.epoch = max(t.session.epoch, l.Epoch)
 	}
 	return voters, t.CheckLease(ctx)
 }

@@ -41,8 +41,10 @@ type DB struct {
 	defined   atomic.Uint64 // the timestamp of the last change of the catalog or the placement
 	load      sync.Map      // colocation → *bucketLoad
 
-	grantor atomic.Pointer[grantor] // on the meta leader
-	moving  chan struct{}           // held through a move
+	grantor  atomic.Pointer[grantor] // on the meta leader
+	moving   chan struct{}           // held through a move
+	cutovers atomic.Uint64           // of moves so far
+	cutLog   *CutLog                 // or nil
 
 	lease    atomic.Pointer[lease] // on a follower
 	renewing chan struct{}
@@ -64,23 +66,8 @@ func (n *Node) Open(ctx context.Context, store *txn.DB, host Host) (*DB, error) 
 
 // ReadPlacement reads the map from a store of the meta group.
 func ReadPlacement(ctx context.Context, store kv.DB) (*placement.Map, error) {
-	s := store.NewSession()
-	defer s.Close()
-	scan := s.Begin(kv.TxnOptions{ReadOnly: true}).LatestScan(kv.PlacementStorage.Span(), kv.ScanOptions{})
-	defer scan.Close()
 	m := (*placement.Map)(nil).With()
-	for batch := new(kv.Batch); ; {
-		if err := scan.Next(ctx, batch, 1024); err != nil || batch.Len() == 0 {
-			return m, err
-		}
-		for i := range batch.Len() {
-			edit, err := placement.Decode(batch.Key(i), batch.Value(i))
-			if err != nil {
-				return nil, err
-			}
-			m.Apply(edit)
-		}
-	}
+	return m, scanLatest(ctx, store, kv.PlacementStorage.Span(), applyTo(m))
 }
 
 // Lead follows the store's becoming the meta leader, or its opening outside a cluster. A second call does nothing.

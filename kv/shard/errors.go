@@ -14,7 +14,7 @@ var errFenced = errors.New("shard: the fencing generation is outdated")
 
 // sentinels keep their identity between nodes.
 var sentinels = []error{kv.ErrSkipped, kv.ErrLockNotAvailable, kv.ErrLockTimeout, kv.ErrWriteConflict, kv.ErrDuplicateKey, kv.ErrReadOnly,
-	commit.ErrUnknown, commit.ErrNotLeader, commit.ErrExpired, commit.ErrBlocked, errFenced, context.Canceled}
+	commit.ErrUnknown, commit.ErrNotLeader, commit.ErrExpired, commit.ErrBlocked, errFenced, ErrDiverged, context.Canceled}
 
 // exportError translates an error of a group's store for a session elsewhere, which must not take it for one of its own store.
 func exportError(group kv.GroupID, err error) error {

@@ -52,6 +52,7 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 	g.holders[r.Node] = h
 	l := lease{Token: h.token, Generation: g.generation.Load(), Version: g.version, Contended: slices.Collect(maps.Keys(g.contended))}
 	g.mu.Unlock()
+	l.Epoch, l.Decoded = g.leader.Epoch(), g.db.decodedDatabases()
 	if len(g.db.store.Prepared()) > 0 { // their locks outlive sessions and leaders
 		for _, held := range g.db.store.Locks() {
 			if held.Kind == kv.RelationLock && strong(held.Mode) {

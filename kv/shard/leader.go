@@ -26,6 +26,8 @@ type leader struct {
 	users  sync.WaitGroup
 	fence  fence
 
+	holding sync.Mutex // held while cutHold is established
+
 	mu           sync.Mutex
 	participants map[*participant]bool // that have a session of their own
 	idle         []kv.Session

@@ -118,7 +118,12 @@ func (m *mover) run(ctx context.Context, database uint32) error {
 				break
 			}
 		}
-		return m.db.Update(ctx, func(t *Txn) error { return m.cutOver(ctx, t, database) })
+		return m.db.Update(ctx, func(t *Txn) error {
+			if err := m.cutOver(ctx, t, database); err != nil {
+				return err
+			}
+			return t.recordCutover(ctx, m.From)
+		})
 	})
 }
 
@@ -237,6 +242,9 @@ func (b *branch) eachBatch(ctx context.Context, ref scanRef, fn func(*kv.Batch) 
 func (db *DB) transfer(ctx context.Context, group kv.GroupID, batch *kv.Batch, deleted func(i int) bool) error {
 	return db.Update(ctx, func(t *Txn) error {
 		b := t.branch(group)
+		if err := b.write(&operation{kind: opPut, key: commitKey(transferTag)}); err != nil {
+			return err
+		}
 		for i := range batch.Len() {
 			o := operation{kind: opPut, key: batch.Key(i), value: batch.Value(i)}
 			if deleted(i) {

@@ -206,7 +206,7 @@ func (p *participant) write(o *operation) error {
 
 // watch records what another node's session writes in the meta group.
 func (p *participant) watch(kind kv.StepKind, key, value []byte) {
-	if p.leader.db != nil && p.session != nil {
+	if p.leader.db != nil && p.session != nil && !isMirrored(value) {
 		p.steps = append(p.steps, kv.Step{Kind: kind, Key: bytes.Clone(key), Value: bytes.Clone(value)})
 	}
 }

@@ -87,7 +87,7 @@ func (s commitStore) Finish(_ context.Context, id commit.TxnID, committed bool) 
 }
 
 // update runs a transaction in one store.
-func update(ctx context.Context, store *txn.DB, fn func(kv.Txn) error) error {
+func update(ctx context.Context, store kv.DB, fn func(kv.Txn) error) error {
 	s := store.NewSession()
 	defer s.Close()
 	t := s.Begin(kv.TxnOptions{})

@@ -94,6 +94,7 @@ func NewNode(ctx context.Context, o Options) (*Node, error) {
 	n.handleFences()
 	n.handleLeases()
 	n.handleCells()
+	n.handleStreams()
 	return n, nil
 }
 

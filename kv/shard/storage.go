@@ -75,6 +75,9 @@ func (t *Txn) UpdateColocation(ctx context.Context, id uint32, w kv.Wait, change
 	if err != nil {
 		return err
 	} else if c != nil {
+		if err := t.includeGroups(ctx, c); err != nil {
+			return err
+		}
 		return t.edit(key, c)
 	}
 	if err := t.LockRow(ctx, key, kv.Exclusive, w); err != nil {
@@ -127,6 +130,7 @@ func (t *Txn) CreateStorage(ctx context.Context) (kv.StorageID, error) {
 
 // DropStorage implements kv.Txn. The storage stays readable until the commit, which deletes its rule.
 func (t *Txn) DropStorage(id kv.StorageID) {
+	t.drops = t.drops || !slices.Contains(t.storages, id) && !t.Options().Local
 	if t.Txn.DropStorage(id); t.Placement().Rule(id) != nil {
 		t.dropped = append(t.dropped, marked[kv.StorageID]{id, t.marks})
 	}
@@ -160,11 +164,26 @@ func (t *Txn) dropPlaced(ctx context.Context) error {
 
 // NewLoad implements kv.Txn.
 func (t *Txn) NewLoad(id kv.StorageID) kv.Load {
-	if t.Placement().Rule(id) == nil {
+	if t.plain() {
 		return t.Txn.NewLoad(id)
+	} else if t.Placement().Rule(id) == nil {
+		return localLoad{t.Txn.NewLoad(id), t}
 	}
 	t.Fresh(id)
 	return &load{t: t, storage: id}
+}
+
+// localLoad fills a storage that is not placed, and keeps the notes about its rows.
+type localLoad struct {
+	kv.Load
+	t *Txn
+}
+
+func (l localLoad) Add(ctx context.Context, key, value []byte, version kv.Timestamp) error {
+	if l.t.lastWritten.branch != nil {
+		l.t.lastWritten = target{}
+	}
+	return l.Load.Add(ctx, key, value, version)
 }
 
 // load fills a placed storage. Each group sorts its own rows.
@@ -182,7 +201,10 @@ func (l *load) Add(ctx context.Context, key, value []byte, _ kv.Timestamp) error
 	if l.t.lastWritten = at; !slices.Contains(l.branches, at.branch) {
 		l.branches = append(l.branches, at.branch)
 	}
-	return at.branch.write(&operation{kind: opLoad, key: key, value: value, number: uint64(l.storage)})
+	if err := at.branch.write(&operation{kind: opLoad, key: key, value: value, number: uint64(l.storage)}); err != nil {
+		return err
+	}
+	return l.t.mirrorWrite(at, opLoad, key, value)
 }
 
 // Squeeze is a hint for column segments, which are not placed.

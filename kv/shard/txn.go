@@ -71,9 +71,10 @@ type txnState struct {
 	values uint32
 
 	scope    Scope
-	viewed   bool      // it has had a view
-	snapshot *Snapshot // of REPEATABLE READ, or from UseSnapshot
-	borrowed bool      // another transaction holds the locks
+	viewed   bool           // it has had a view
+	snapshot *Snapshot      // of REPEATABLE READ, or from UseSnapshot
+	borrowed bool           // another transaction holds the locks
+	past     *placement.Map // at TxnOptions.Past, unless it was empty
 	views    []*view
 	// confined has the one group that a SERIALIZABLE transaction has used.
 	confined []kv.GroupID
@@ -83,8 +84,10 @@ type txnState struct {
 	lockedLocally  bool    // it has a row lock in its own store
 	lastLocked     *branch // nil for its own store
 	lastWritten    target
+	mirror         mirror
 
 	defines  bool // it has written to the catalog
+	drops    bool // it has dropped a storage of an earlier transaction
 	edits    []marked[placement.Edit]
 	base     *placement.Map // the committed map from which edited was made
 	edited   *placement.Map
@@ -113,7 +116,7 @@ func (t *Txn) DB() *DB { return t.db }
 
 // plain reports whether all keys are in the node's own store.
 func (t *Txn) plain() bool {
-	return !t.remote && len(t.edits) == 0 && t.snapshot == nil && t.db.Placement().Empty()
+	return !t.remote && len(t.edits) == 0 && t.snapshot == nil && t.past == nil && t.db.Placement().Empty()
 }
 
 func (t *Txn) owner() owner       { return owner{t.db.node.origin, t.session.ID()} }
@@ -196,7 +199,7 @@ func (t *Txn) resolve(ctx context.Context, storage kv.StorageID) (at target, err
 
 // lookUp also finds a storage that has been dropped since the transaction's snapshot.
 func (t *Txn) lookUp(storage kv.StorageID) target {
-	m := t.Placement()
+	m := cmp.Or(t.past, t.Placement())
 	rule := m.Rule(storage)
 	if rule == nil && t.snapshot != nil {
 		m = t.snapshot.placement
@@ -290,6 +293,7 @@ func (t *Txn) RollbackTo(s kv.Savepoint) error {
 	}
 	t.placementLocks, t.edits, t.base = before(t.placementLocks, s.Mark), before(t.edits, s.Mark), nil
 	t.dropped = before(t.dropped, s.Mark)
+	t.mirror.known = t.mirror.known && t.mirror.databases.mark < s.Mark // slotsLock is released
 	return t.Txn.RollbackTo(s)
 }
 

@@ -47,7 +47,9 @@ type viewPart struct {
 
 // View implements kv.Txn.
 func (t *Txn) View(ctx context.Context) (kv.View, error) {
-	if t.plain() {
+	if err := t.loadPast(ctx); err != nil {
+		return nil, err
+	} else if t.plain() {
 		t.viewed = true
 		return t.Txn.View(ctx)
 	}
@@ -56,7 +58,9 @@ func (t *Txn) View(ctx context.Context) (kv.View, error) {
 
 // Newest implements kv.Txn.
 func (t *Txn) Newest(ctx context.Context) (kv.View, error) {
-	if t.plain() {
+	if err := t.loadPast(ctx); err != nil {
+		return nil, err
+	} else if t.plain() {
 		t.viewed = true
 		return t.Txn.Newest(ctx)
 	}

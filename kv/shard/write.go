@@ -35,7 +35,10 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 	if t.lastWritten = at; err != nil || at.branch == nil {
 		return false, err
 	}
-	return true, at.branch.write(&operation{kind: kind, key: key, value: value, bucket: at.bucket})
+	if err := at.branch.write(&operation{kind: kind, key: key, value: value, bucket: at.bucket}); err != nil {
+		return true, err
+	}
+	return true, t.mirrorWrite(at, kind, key, value)
 }
 
 func (b *branch) write(o *operation) error {
@@ -50,14 +53,23 @@ func (b *branch) write(o *operation) error {
 // Streamed implements kv.Txn.
 func (t *Txn) Streamed() bool { return t.remote || t.Txn.Streamed() }
 
-// Decoded implements kv.Txn. A follower cannot rule it out.
-func (t *Txn) Decoded() bool { return t.remote || t.Txn.Decoded() }
-
-// Note implements kv.Txn. Notes go to the stream of the meta group, except those about rows in other groups.
-func (t *Txn) Note(note []byte, landmark bool) error {
-	if b := t.lastWritten.branch; b != nil && b.group != kv.MetaGroup && t.db.host.DescribesRow(note) {
-		return nil
+// Decoded implements kv.Txn.
+func (t *Txn) Decoded() bool {
+	if t.remote {
+		return t.decodes(t.session.Database)
 	}
+	return t.Txn.Decoded()
+}
+
+// Note implements kv.Txn. Notes go to the stream of the meta group, but those about rows in other groups only for a slot.
+func (t *Txn) Note(note []byte, landmark bool) error {
+	if t.lastWritten.inDataGroup() && t.db.host.DescribesRow(note) {
+		return t.mirrorNote(note)
+	}
+	return t.noteInMeta(note, landmark)
+}
+
+func (t *Txn) noteInMeta(note []byte, landmark bool) error {
 	if !t.remote {
 		return t.Txn.Note(note, landmark)
 	}

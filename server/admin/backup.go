@@ -49,6 +49,9 @@ func (a *Admin) Backup(target string, keep time.Duration) error {
 	if err != nil {
 		return err
 	}
+	if a.node.Backups.SpansGroups() && a.s.Txn().Assigned() != 0 { // it could wait for itself
+		return pgerr.New(pgerr.ActiveSqlTransaction, "cannot back up several Raft groups in a transaction that has performed writes")
+	}
 	m, err := a.node.Backups.Backup(a.ctx, t, keep)
 	if err == nil {
 		a.inform("NOTICE", "%s of %s has %s, for which %s were stored", m.Name, t.Name, backup.Bytes(m.Size()), backup.Bytes(m.Added))

@@ -8,10 +8,13 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
 	"datapunk/ext/datapunk"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/backup"
 	"datapunk/server/client"
 	"datapunk/types"
@@ -127,6 +130,10 @@ func (a *Admin) RestoreTable(args datapunk.Restore) error {
 	if !at.Time.IsZero() {
 		kept = kv.TimestampOf(at.Time)
 	}
+	return a.restoreTable(args, kept, at)
+}
+
+func (a *Admin) restoreTable(args datapunk.Restore, kept kv.Timestamp, at backup.Moment) error {
 	from, done, err := a.pastReader(kept, args.Source, at)
 	if err != nil {
 		return err
@@ -137,7 +144,30 @@ func (a *Admin) RestoreTable(args datapunk.Restore) error {
 		return err
 	}
 	oid, _ := strconv.ParseUint(found[0][0], 10, 32)
+	if args.Source == "" && a.needsArchive(kept, types.OID(oid)) {
+		return a.restoreTable(args, 0, at)
+	}
 	return a.recreateTable(from, types.OID(oid), args.NewName)
+}
+
+// needsArchive reports whether there is an archive, and a table may have been distributed at a timestamp that the store still has.
+// Only the meta group keeps history.
+func (a *Admin) needsArchive(kept kv.Timestamp, table types.OID) (placed bool) {
+	if kept == 0 || knob.Archive.In(a.node.Settings) == "" {
+		return false
+	}
+	database := a.s.Database().OID
+	_ = a.node.ReadAt(kept, func(then kv.View) error { // the read of the table reports an error
+		m, err := shard.PlacementIn(a.ctx, then)
+		if err != nil || !m.Has(uint32(database)) {
+			return err
+		}
+		o, err := store.ObjectIn(a.ctx, then, database, desc.ID{Class: desc.ClassRelation, OID: table})
+		r, _ := o.(*desc.Relation)
+		placed = m.Places(uint32(database), uint32(table)) || r != nil && !r.HasStorage()
+		return err
+	})
+	return placed
 }
 
 // pastReader opens a session on the current database as it was: at a timestamp if the store still has that, else

@@ -87,7 +87,8 @@ func (a *Admin) Undrop(table, newName string) error {
 	var kept kv.Timestamp
 	var at backup.Moment
 	for _, d.in = range searches {
-		if kept, err = a.retainedDrop(d); kept == 0 && err == nil {
+		if kept, err = a.retainedDrop(d); err == nil && (kept == 0 || a.needsArchive(kept, d.table.OID)) {
+			kept = 0
 			at, err = a.archivedDrop(d)
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -17,6 +18,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 )
 
 // holdName is that of the archive's hold on the stream.
@@ -57,7 +59,7 @@ func (a archive) note() []byte {
 }
 
 // archiveHold finds the hold; without one the archive has no line.
-func archiveHold(s kv.Stream) (h kv.Hold, a archive) {
+func archiveHold(s interface{ Holds() []kv.Hold }) (h kv.Hold, a archive) {
 	for _, h := range s.Holds() {
 		if h.Name == holdName && json.Unmarshal(h.Note, &a) == nil {
 			return h, a
@@ -120,6 +122,9 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 	defer basing.Wait()
 	basing.Go(func() { k.base(ctx, say) })
 	basing.Go(func() { k.watchStalls(ctx, say) })
+	if k.log != nil {
+		basing.Go(func() { k.keepCuts(ctx) })
+	}
 	var warned time.Time
 	for failure := ""; ; {
 		err := pgerr.Guard(func() error {
@@ -132,9 +137,9 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 				warned = now
 				say("another node writes to the archive in %s too, so a restore may give that node's data: unset datapunk.archive on one, then make a backup of the other", wanted())
 			}
-			if err == errForked {
+			if err == errForked || errors.Is(err, shard.ErrDiverged) {
 				say("%v: the archive begins anew, with a backup", err)
-				return k.leave()
+				return k.leave(ctx)
 			}
 			return err
 		})
@@ -258,13 +263,13 @@ func (k *Keeper) flush(ctx context.Context, mark bool) error {
 
 // write archives the stream up to its end, and then writes the end marker. closing says that archiving is being turned off.
 func (k *Keeper) write(ctx context.Context, closing bool) error {
-	x, stream, now := &k.archival, k.DB.Stream(), k.Clock.Now()
-	end, durable := stream.Ends()
-	if durable < end {
-		if err := stream.Flush(); err != nil {
-			return err
-		}
+	x, stream, now := &k.archival, k.log, k.Clock.Now()
+	cut, err := stream.Cut(ctx)
+	if err != nil {
+		k.countFailure(err)
+		return err
 	}
+	end := cut.End
 	before, _ := archiveHold(stream)
 	if err := k.writeBatches(ctx, end); err != nil {
 		return err
@@ -316,7 +321,7 @@ func (k *Keeper) inspect(ctx context.Context, a archive, end kv.Position) error 
 
 // writeBatches archives the stream up to a position (K2).
 func (k *Keeper) writeBatches(ctx context.Context, end kv.Position) error {
-	x, stream := &k.archival, k.DB.Stream()
+	x, stream := &k.archival, k.log
 	h, a := archiveHold(stream)
 	var buffer []byte
 	a.Last = a.markAt(h)
@@ -331,7 +336,7 @@ func (k *Keeper) writeBatches(ctx context.Context, end kv.Position) error {
 			if buffer == nil {
 				buffer = make([]byte, 64<<10)
 			}
-			if w.to-w.from > batchBytes {
+			if w.to-w.from > batchBytes && e.Time.UnixMicro() != w.last.Micros { // the entries of a cut stay together
 				return errEnough
 			}
 			return w.add(e, buffer)
@@ -431,7 +436,7 @@ func (k *Keeper) goesOn(ctx context.Context, line string, own mark, end kv.Posit
 	} else if err != nil {
 		return err
 	}
-	err = k.DB.Stream().Read(ctx, from, last.to, func(e *kv.Entry) error { own = markOf(e); return nil })
+	err = k.log.Read(ctx, from, last.to, func(e *kv.Entry) error { own = markOf(e); return nil })
 	if err != nil || own.fits(theirs.last()) {
 		return err
 	}
@@ -439,11 +444,11 @@ func (k *Keeper) goesOn(ctx context.Context, line string, own mark, end kv.Posit
 }
 
 // leave ends the line, so that the next round begins another.
-func (k *Keeper) leave() error {
+func (k *Keeper) leave(ctx context.Context) error {
 	k.archival.round.Lock()
 	defer k.archival.round.Unlock()
 	k.archival.target = nil
-	return k.DB.Stream().Release(holdName)
+	return cmp.Or(k.DB.Stream().Release(holdName), k.log.Trim(ctx))
 }
 
 // newest is the last sound backup of a line, or nil. Unless before is "", it is one before the backup of that name.
@@ -474,7 +479,7 @@ func (k *Keeper) count(b batch, failed error) {
 
 // countFailure counts a failure that concerns no particular batch under the name of the next one.
 func (k *Keeper) countFailure(err error) {
-	h, a := archiveHold(k.DB.Stream())
+	h, a := archiveHold(k.log)
 	k.count(batch{a.Line, h.From, h.From}, err)
 }
 

@@ -34,6 +34,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/kv/store"
 	"datapunk/server/identity"
 )
@@ -44,8 +45,11 @@ const (
 	chunksFolder  = "chunks"
 )
 
-// version is that of the format.
-const version = 1
+// The versions of a manifest.
+const (
+	version       = 1
+	groupsVersion = 2 // of several Raft groups (groups.go)
+)
 
 // restShare is how many times as long as it has worked a backup rests, while others commit.
 const restShare = 5
@@ -63,6 +67,8 @@ type Manifest struct {
 	From  kv.Position `json:"from,omitempty"`
 	Files []File      `json:"files"`
 	Added int64       `json:"added"` // bytes that it added to the target
+	// Cut is the last entry of the merged stream that a backup of several groups has.
+	Cut mark `json:"cut,omitzero"`
 	// Owner is the database that made the backup. It is zero in backups of older versions, which did not verify block checksums.
 	Owner identity.ID `json:"owner,omitzero"`
 	// Key identifies the master key by which its chunks are named. It is empty without encryption.
@@ -130,7 +136,7 @@ func (t *Target) manifest(ctx context.Context, name string) (*Manifest, error) {
 	if json.Unmarshal(text, m) != nil || slices.ContainsFunc(m.Files, File.strays) || strings.ContainsAny(m.Line, "/.") {
 		return nil, t.damaged(name, "is no manifest")
 	}
-	if m.Version != version {
+	if m.Version != version && m.Version != groupsVersion {
 		return nil, pgerr.Unsupported("format %d of %s", m.Version, name)
 	}
 	return m, nil
@@ -160,7 +166,8 @@ type Keeper struct {
 	// Aside runs work that may outlive its caller. List needs it.
 	Aside func(work func())
 
-	busy     sync.Mutex // held through a backup
+	log      *shard.CutLog // the stream that is archived
+	busy     sync.Mutex    // held through a backup
 	archival archival
 	listing  listing
 }
@@ -190,21 +197,15 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	if h, a := archiveHold(k.DB.Stream()); a.Line != "" && (a.Based || k.archival.established(a.Line)) {
 		m.Line, m.From = a.Line, h.From
 	}
-	image := filepath.Join(k.Scratch, "image")
-	defer os.RemoveAll(image)
-	if err := k.DB.Image(image); err != nil {
-		return nil, err
-	}
-	m.Time = k.Clock.Now().UTC()
-	m.Name = backupName(m.Time)
 	c := copying{Keeper: k, target: t, manifest: m, files: store.NewReader(ctx)}
 	m.Key, c.digest = t.digester()
 	if _, local := t.shelf.(directory); local && keep > 0 {
 		c.reread = map[string]bool{}
 	}
-	if err := c.all(ctx, image); err != nil {
+	if err := c.node(ctx); err != nil {
 		return nil, err
 	}
+	m.Name = backupName(m.Time)
 	if err := c.whole(ctx); err != nil {
 		return nil, err
 	}
@@ -271,6 +272,25 @@ func (c *copying) whole(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// node copies all data, and sets the manifest's time.
+func (c *copying) node(ctx context.Context) error {
+	image := filepath.Join(c.Scratch, "image")
+	defer os.RemoveAll(image)
+	if c.SpansGroups() {
+		return c.groups(ctx, image)
+	}
+	if err := c.DB.Image(image); err != nil {
+		return err
+	}
+	if c.manifest.Time = c.Clock.Now().UTC(); !c.SpansGroups() {
+		return c.all(ctx, image)
+	}
+	if err := os.RemoveAll(image); err != nil { // the first table was distributed meanwhile
+		return err
+	}
+	return c.groups(ctx, image)
 }
 
 func (c *copying) all(ctx context.Context, image string) error {
@@ -342,20 +362,28 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 		} else if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
-		chunk := c.digest(c.buffer[:n])
-		if c.needsWrite(ctx, chunk) {
-			added, err := c.target.write(ctx, chunksFolder+"/"+chunk, c.buffer[:n])
-			if err != nil {
-				return err
-			}
-			c.there[chunk] = true
-			c.manifest.Added += added
+		if err := c.addChunk(ctx, &f, c.buffer[:n]); err != nil {
+			return err
 		}
-		f.Size, f.Chunks = f.Size+int64(n), append(f.Chunks, chunk)
 		if err := rest(); err != nil {
 			return err
 		}
 	}
+}
+
+// addChunk appends to a file, and stores the chunk unless the target has it.
+func (c *copying) addChunk(ctx context.Context, f *File, data []byte) error {
+	chunk := c.digest(data)
+	if c.needsWrite(ctx, chunk) {
+		added, err := c.target.write(ctx, chunksFolder+"/"+chunk, data)
+		if err != nil {
+			return err
+		}
+		c.there[chunk] = true
+		c.manifest.Added += added
+	}
+	f.Size, f.Chunks = f.Size+int64(len(data)), append(f.Chunks, chunk)
+	return nil
 }
 
 // verify checks the block checksums of a file before it is copied, so that damage does not displace sound backups.

@@ -1,14 +1,10 @@
 package backup
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"io"
-	"os"
-	"time"
 
 	"datapunk/kv"
 )
@@ -19,9 +15,6 @@ const (
 	streamFolder = "stream"
 	partsFolder  = "parts"
 )
-
-// entryHead is how many bytes come before the steps of an entry: its start, end, XID, timestamp and time.
-const entryHead = 5 * 8
 
 type batch struct {
 	line     string
@@ -73,15 +66,8 @@ func (w *batchWriter) Write(data []byte) (int, error) {
 
 // add appends an entry.
 func (w *batchWriter) add(e *kv.Entry, buffer []byte) error {
-	for _, n := range [...]uint64{uint64(e.Start), uint64(e.End), uint64(e.XID), uint64(e.At), uint64(e.Time.UnixMicro())} {
-		w.tail = binary.BigEndian.AppendUint64(w.tail, n)
-	}
 	w.to, w.last = e.End, markOf(e)
-	n, err := io.CopyBuffer(w, io.NewSectionReader(e.Steps, 0, e.Size()), buffer)
-	if err == nil && n != e.Size() {
-		return fmt.Errorf("%w: the file of the commit at %v is too short", kv.ErrCorrupt, e.Commit())
-	}
-	return err
+	return writeEntry(w, e, buffer)
 }
 
 // finish writes the batch's own object (K1).
@@ -129,52 +115,21 @@ func (t *Target) entries(ctx context.Context, b batch, scratch string, fn func(*
 
 // entriesOf is entries for a caller that has read the batch's own object.
 func (t *Target) entriesOf(ctx context.Context, b batch, own []byte, scratch string, fn func(*kv.Entry) error) (err error) {
-	in := bufio.NewReader(&batchReader{batch: b, ctx: ctx, target: t, rest: own})
-	var head [entryHead]byte
-	var steps bytes.Buffer
-	for at := b.from; at < b.to; {
-		if _, err = io.ReadFull(in, head[:]); err != nil {
+	in := entryReader{in: &batchReader{batch: b, ctx: ctx, target: t, rest: own}, target: t, scratch: scratch}
+	for at := b.from; at < b.to && err == nil; {
+		var e kv.Entry
+		if e, err = in.head(); err != nil {
 			break
 		}
-		number := func(i int) uint64 { return binary.BigEndian.Uint64(head[8*i:]) }
-		e := kv.Entry{Start: kv.Position(number(0)), End: kv.Position(number(1)), XID: kv.XID(number(2)), At: kv.Timestamp(number(3)), Time: time.UnixMicro(int64(number(4)))}
 		if e.Start < at || e.End > b.to || e.End <= e.Start || e.Size() <= 0 {
 			return t.damaged(b.name(), "has an entry out of order")
 		}
-		if at = e.End; e.Size() > chunkBytes {
-			err = t.throughFile(in, &e, scratch, fn)
-		} else if _, err = io.CopyN(&steps, in, e.Size()); err == nil {
-			e.Steps = bytes.NewReader(steps.Bytes())
-			err = fn(&e)
-		}
-		if steps.Reset(); err != nil {
-			break
-		}
+		at, err = e.End, in.steps(&e, fn)
 	}
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return t.damaged(b.name(), "ends too early")
 	}
 	return err
-}
-
-func (t *Target) throughFile(in io.Reader, e *kv.Entry, scratch string, fn func(*kv.Entry) error) error {
-	file, err := os.CreateTemp(scratch, ".steps-*")
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if err := os.Remove(file.Name()); err != nil { // it goes when it is closed
-		return err
-	}
-	f, err := t.Keys.NewFile(file)
-	if err != nil {
-		return err
-	}
-	if _, err := io.CopyN(f, in, e.Size()); err != nil {
-		return err
-	}
-	e.Steps = f
-	return fn(e)
 }
 
 // expireBatches removes, of some lines, the batches that end at or before a position, and their parts.

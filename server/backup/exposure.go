@@ -18,15 +18,15 @@ type Exposure struct {
 
 // Exposure measures it now.
 func (k *Keeper) Exposure(ctx context.Context) (Exposure, error) {
-	stream := k.DB.Stream()
 	for {
-		h, a := archiveHold(stream)
+		cut, err := k.log.Cut(ctx)
+		h, a := archiveHold(k.log)
 		x := Exposure{Archived: Cursor{a.Line, a.markAt(h)}}
-		end, _ := stream.Ends()
-		if err := stream.Flush(); err != nil || a.Line == "" {
+		if err != nil || a.Line == "" {
 			return x, err
 		}
-		err := stream.Read(ctx, h.From, end, func(e *kv.Entry) error {
+		end, cuts := k.log.Since(h.From, cut.End)
+		err = k.log.Read(ctx, h.From, end, func(e *kv.Entry) error {
 			if e.XID != 0 {
 				if x.Commits, x.Bytes = x.Commits+1, x.Bytes+e.Size(); x.Commits == 1 {
 					x.Oldest = e.Time
@@ -34,7 +34,16 @@ func (k *Keeper) Exposure(ctx context.Context) (Exposure, error) {
 			}
 			return nil
 		})
-		if now, _ := archiveHold(stream); !errors.Is(err, kv.ErrGone) || now.From == h.From { // otherwise the archiver overtook the read
+		end = max(end, h.From)
+		for _, c := range cuts {
+			if c.Commits > 0 {
+				if x.Commits, x.Bytes = x.Commits+c.Commits, x.Bytes+int64(c.End-end); x.Oldest.IsZero() {
+					x.Oldest = time.UnixMicro(c.First)
+				}
+			}
+			end = c.End
+		}
+		if now, _ := archiveHold(k.log); !errors.Is(err, kv.ErrGone) || now.From == h.From { // otherwise the archiver overtook the read
 			return x, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 )
 
 var errEnough = errors.New("backup: enough")
@@ -54,14 +55,17 @@ func (r *Restored) warn(format string, args ...any) {
 	r.Doubts = append(r.Doubts, pgerr.Newf(pgerr.Warning, format, args...))
 }
 
-// unpackNewest unpacks the newest intact backup that has no commit after a moment. Damaged ones are noted in r.Doubts.
-func (t *Target) unpackNewest(ctx context.Context, names []string, at Moment, dir string, r *Restored) (err error) {
+// unpackNewest unpacks the newest intact backup that has no commit after a moment, and calls finish. Damaged ones are noted in r.Doubts.
+func (t *Target) unpackNewest(ctx context.Context, names []string, at Moment, dir string, r *Restored, finish func() error) (err error) {
 	for _, name := range slices.Backward(names) {
 		if !at.Time.IsZero() && name > backupName(at.Time) {
 			continue
 		}
 		if r.Backup, err = t.manifest(ctx, name); err == nil {
 			err = t.unpackAll(ctx, dir, r)
+		}
+		if err == nil {
+			err = finish()
 		}
 		if !isDamage(err) {
 			return err
@@ -82,6 +86,9 @@ func (t *Target) unpackNewest(ctx context.Context, names []string, at Moment, di
 // a backup may be all that is left.
 func (t *Target) unpackAll(ctx context.Context, dir string, r *Restored) error {
 	for _, f := range r.Backup.Files {
+		if r.Backup.isReplayed(f) {
+			continue
+		}
 		if err := t.unpack(ctx, f, dir); err != nil {
 			return err
 		}
@@ -122,23 +129,31 @@ func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(d
 			r.Doubts = append(r.Doubts, doubt)
 		}
 	}
-	return r, cmp.Or(err, db.Stream().Flush())
+	return r, cmp.Or(err, t.requireOneGroup(ctx, r.Backup, db), shard.Consolidate(ctx, db), db.Stream().Flush())
 }
 
 // openBackup unpacks and opens the backup that a restore starts from, and releases its holds.
 func (t *Target) openBackup(ctx context.Context, at Moment, dir string, open func(string) (kv.DB, error), r *Restored) (*inventory, kv.DB, error) {
 	inv, err := t.inventory(ctx)
-	if err == nil {
-		err = t.unpackNewest(ctx, inv.backups, at, dir, r)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
-	r.Last = r.Backup.Time
-	db, err := open(dir)
-	if err != nil {
-		return nil, nil, err
-	}
+	var db kv.DB
+	err = t.unpackNewest(ctx, inv.backups, at, dir, r, func() (err error) {
+		if db, err = open(dir); err != nil {
+			return err
+		}
+		if err := t.completeImage(ctx, db, dir, r); err != nil {
+			return cmp.Or(err, db.Close())
+		}
+		return nil
+	})
+	return inv, db, err
+}
+
+// completeImage makes an unpacked store that of a single node with all data of the backup, and finds where the archive continues.
+func (t *Target) completeImage(ctx context.Context, db kv.DB, scratch string, r *Restored) error {
+	r.Last, r.End = r.Backup.Time, Cursor{}
 	stream := db.Stream()
 	hold, a := archiveHold(stream)
 	if r.End.mark = a.markAt(hold); a.Line == r.Backup.Line {
@@ -151,10 +166,17 @@ func (t *Target) openBackup(ctx context.Context, at Moment, dir string, open fun
 	for _, h := range stream.Holds() {
 		err = cmp.Or(err, stream.Release(h.Name))
 	}
-	if err != nil {
-		return nil, nil, cmp.Or(err, db.Close())
+	switch {
+	case err != nil:
+	case r.Backup.Version == groupsVersion:
+		r.End.mark, err = r.Backup.Cut, t.restoreGroups(ctx, r.Backup, db, newest.End, scratch)
+	default:
+		err = t.requireOneGroup(ctx, r.Backup, db)
 	}
-	return inv, db, nil
+	if err != nil {
+		return err
+	}
+	return shard.Consolidate(ctx, db)
 }
 
 // rollbackPrepared precedes replay. The archive has all of a prepared transaction if that is committed later, and nothing otherwise.

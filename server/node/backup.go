@@ -39,6 +39,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
 		Identity: s.writerIdentity, Leading: s.engine.Sure, Refused: s.targetRefused,
 		Damaged: s.RecordDamage, Aside: s.engine.Aside, Keys: s.directory.Keys()}
+	keeper.Attach(s.routed)
 	s.engine.Backups = &admin.Backups{Keeper: keeper, RestoreNode: s.restoreNode}
 	s.keepHistory()
 	return s.openIdentity(ctx)

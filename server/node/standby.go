@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/kv/txn"
 	"datapunk/server/backup"
 	"datapunk/server/config"
@@ -107,7 +108,7 @@ func (s *service) finishPromotion(ctx context.Context, store *txn.Standby, t *ba
 	s.endWork()
 	next, err := identity.NextOID(s.db)
 	if err = cmp.Or(err, store.Promote()); err == nil {
-		err = markCopy(ctx, s.db, identity.Restore{Source: t.Name, Time: last, NextOID: next}, owner)
+		err = cmp.Or(shard.Consolidate(ctx, s.db), markCopy(ctx, s.db, identity.Restore{Source: t.Name, Time: last, NextOID: next}, owner))
 	}
 	if err == nil {
 		err = cmp.Or(standby.Remove(s.options.Data), s.takeOver(), s.setPassword(ctx, false))

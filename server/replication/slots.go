@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/replication/decode"
 	"datapunk/server/replication/pgoutput"
 	"datapunk/server/replication/sender"
@@ -80,8 +81,9 @@ func (b *Backend) mayDecode(name, plugin string) error {
 	return ddlbind.SlotName(name)
 }
 
-// CreateSlot creates a logical slot in the session's database. seen is passed to kv.Stream.Hold.
-func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(kv.Timestamp) error) (kv.Position, error) {
+// CreateSlot creates a logical slot in the session's database. seen, if not nil, gets the snapshot that has exactly the commits
+// before the slot: a cut if the database has placed storages, and otherwise a timestamp.
+func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(kv.Timestamp, *shard.Snapshot) error) (kv.Position, error) {
 	if err := b.mayDecode(c.Slot, c.Plugin); err != nil {
 		return 0, err
 	}
@@ -95,7 +97,18 @@ func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(k
 		return 0, pgerr.New(pgerr.FeatureNotSupported, "cannot enable failover for a temporary replication slot")
 	}
 	d := slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary, Failover: c.Failover}
-	return b.node.Slots.Create(ctx, c.Slot, d, b.s.PID(), seen)
+	return b.node.Slots.Create(ctx, c.Slot, d, b.s.PID(), func(at kv.Timestamp) error {
+		use := func(cut *shard.Snapshot) error {
+			if seen == nil {
+				return nil
+			}
+			return seen(at, cut)
+		}
+		if db, ok := b.node.DB.(*shard.DB); ok {
+			return db.StartSlot(ctx, kv.SlotHoldPrefix+c.Slot, uint32(d.Database), use)
+		}
+		return use(nil)
+	})
 }
 
 // DropTemporarySlots drops the session's temporary slots.
@@ -121,6 +134,9 @@ func (b *Backend) copySlot(args arguments) ([][]any, error) {
 	}
 	if err := b.mayDecode(args.text(1), d.Plugin); err != nil {
 		return nil, err
+	}
+	if d.Database != from.Database && shard.Of(b.s.Txn()).Placement().Has(uint32(d.Database)) { // its earlier writes were not mirrored
+		return nil, pgerr.Unsupported("copying another database's replication slot into a database with distributed tables")
 	}
 	at, err := b.node.Slots.Copy(from.Name, args.text(1), d, b.s.PID())
 	return oneRow(args[1], lsn(at)), err

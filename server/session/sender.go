@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/client"
 	"datapunk/server/replication/sender"
 	"datapunk/server/stats"
@@ -113,13 +114,13 @@ func (s *Session) slotWithSnapshot(ctx context.Context, c *sender.Command) error
 	refuse := func(why string) error {
 		return pgerr.Newf(pgerr.InternalError, "CREATE_REPLICATION_SLOT ... (SNAPSHOT '%s') %s", c.Snapshot, why)
 	}
-	var seen func(kv.Timestamp) error
+	var seen func(kv.Timestamp, *shard.Snapshot) error
 	switch {
 	case c.Snapshot == "nothing":
 	case c.Snapshot == "export" && s.block:
 		return refuse("must not be called inside a transaction")
 	case c.Snapshot == "export":
-		seen = func(at kv.Timestamp) error { return s.lend(ctx, at) }
+		seen = func(at kv.Timestamp, cut *shard.Snapshot) error { return s.lend(ctx, at, cut) }
 	case !s.block:
 		return refuse("must be called inside a transaction")
 	case s.txn.Options().Isolation != kv.RepeatableRead:
@@ -129,8 +130,10 @@ func (s *Session) slotWithSnapshot(ctx context.Context, c *sender.Command) error
 	case len(s.savepoints) > 0:
 		return refuse("must not be called in a subtransaction")
 	default:
-		seen = func(at kv.Timestamp) error {
-			s.queried = true
+		seen = func(at kv.Timestamp, cut *shard.Snapshot) error {
+			if s.queried = true; cut != nil {
+				return shard.Of(s.txn).UseSnapshot(ctx, cut)
+			}
 			return s.readAt(ctx, at)
 		}
 	}
@@ -146,9 +149,16 @@ func (s *Session) slotWithSnapshot(ctx context.Context, c *sender.Command) error
 }
 
 // lend exports a snapshot that is no transaction's of the session.
-func (s *Session) lend(ctx context.Context, at kv.Timestamp) error {
+func (s *Session) lend(ctx context.Context, at kv.Timestamp, cut *shard.Snapshot) error {
 	own := s.engine.DB.NewSession()
-	view, err := own.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead, ReadOnly: true, Snapshot: at}).View(ctx)
+	txn := own.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead, ReadOnly: true, Snapshot: at})
+	if cut != nil {
+		if err := shard.Of(txn).UseSnapshot(ctx, cut); err != nil {
+			own.Close()
+			return err
+		}
+	}
+	view, err := txn.View(ctx)
 	if err != nil {
 		own.Close()
 		return err

@@ -213,7 +213,7 @@ func (s *Standby) apply(ctx context.Context, due func(time.Time) bool) error {
 		case e.End <= stored: // S2
 		case at.Cursor.End < stored:
 			return s.o.Tail.Diverged(at.Cursor.End)
-		case !due(e.Time):
+		case e.Time.UnixMicro() != at.Cursor.Micros && !due(e.Time): // the entries of a cut stay together
 			s.held = e.Time
 			return errHeld
 		default:

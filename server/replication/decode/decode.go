@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/note"
 	"datapunk/catalog/store"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/types"
 )
 
@@ -194,6 +195,13 @@ func (d *Decoder) note(kind note.Kind, body []byte) error {
 			return err
 		}
 		return d.out.Change(&d.txn, &d.change)
+	case shard.MirrorNote:
+		step, err := shard.ReadMirrored(body)
+		if err != nil {
+			return err
+		}
+		step.Position = d.txn.At
+		return d.step(&step)
 	case note.Value:
 		n := min(len(body), len(kv.ValueID{}))
 		return d.values.add(body[:n], body[n:])

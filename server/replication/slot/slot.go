@@ -128,7 +128,13 @@ func missing(name string) error {
 
 // Create makes a slot at the end of the stream for a session. seen is that of kv.Stream.Hold.
 func (s *Slots) Create(ctx context.Context, name string, d Definition, user int32, seen func(kv.Timestamp) error) (kv.Position, error) {
-	return s.add(name, d, user, func(note []byte) (kv.Position, error) { return s.stream.Hold(ctx, holdPrefix+name, note, seen) })
+	return s.add(name, d, user, func(note []byte) (kv.Position, error) {
+		if _, err := s.stream.Hold(ctx, holdPrefix+name, note, seen); err != nil {
+			return 0, err
+		}
+		slot, err := s.Find(name) // seen may have advanced it
+		return slot.Position, err
+	})
 }
 
 // Copy makes a slot at the position of another.

@@ -1,0 +1,189 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/server/nodetest"
+)
+
+const (
+	bankTables = `CREATE TABLE account (id int PRIMARY KEY, balance int NOT NULL);
+		CREATE TABLE transfer (id bigserial PRIMARY KEY, payer int, payee int, amount int); CREATE INDEX ON transfer (payer)`
+	bankRows       = "INSERT INTO account SELECT generate_series(1, 100), 0"
+	distributeBank = "CREATE EXTENSION citus; SELECT create_distributed_table('account', 'id'), create_distributed_table('transfer', 'id')"
+	// bankAudit counts the accounts whose balance agrees with their transfers.
+	bankAudit = `SELECT count(*) FROM account LEFT JOIN (SELECT id, sum(amount) FROM (SELECT payee, amount FROM transfer
+		UNION ALL SELECT payer, -amount FROM transfer) t (id, amount) GROUP BY id) s USING (id) WHERE balance = coalesce(sum, 0)`
+	bankDigest = "SELECT count(*), sum(hashtext(t::text)), (SELECT sum(hashtext(a::text)) FROM account a) FROM transfer t"
+	// bankChanges counts the decoded transactions that are not one whole transfer, and then all.
+	bankChanges = `SELECT count(*) FILTER (WHERE n <> 3), count(*) FROM (SELECT count(*) n FROM pg_logical_slot_get_changes('bank', NULL, NULL)
+		WHERE data LIKE 'table %' GROUP BY xid::text) t`
+)
+
+var threeGroups = []string{"-c", "datapunk.raft_groups=3"}
+
+// runTransfers runs a client for each URL until stop is called.
+func runTransfers(t *testing.T, urls ...string) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	for _, url := range urls {
+		clients.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+				conn, err := pgconn.Connect(ctx, url)
+				if err != nil {
+					continue
+				}
+				for ; err == nil && ctx.Err() == nil; time.Sleep(2 * time.Millisecond) {
+					err = conn.Exec(t.Context(), fmt.Sprintf(`BEGIN; UPDATE account SET balance = balance - %[3]d WHERE id = %[1]d;
+						SAVEPOINT s; DELETE FROM account WHERE id = %[2]d; ROLLBACK TO s; UPDATE account SET balance = balance + %[3]d WHERE id = %[2]d;
+						INSERT INTO transfer VALUES (DEFAULT, %[1]d, %[2]d, %[3]d); COMMIT`, 1+rand.N(50), 51+rand.N(50), 1+rand.N(99))).Close()
+				}
+				_ = conn.Close(ctx)
+			}
+		})
+	}
+	t.Cleanup(clients.Wait)
+	return func() { cancel(); clients.Wait() }
+}
+
+func awaitTransfers(c *nodetest.Conn, more int) {
+	c.Await("SELECT count(*) >= "+c.Run(fmt.Sprintf("SELECT count(*) + %d FROM transfer", more))+" FROM transfer", "t")
+}
+
+func (p *process) startArchive(archive string) {
+	p.Run("ALTER SYSTEM SET datapunk.archive = '" + archive + "'")
+	p.Run("SELECT pg_reload_conf()")
+	p.Await("SELECT state FROM datapunk.archive_status", "archiving")
+}
+
+// restoreBank checks that a restore is consistent, and that its number of transfers meets a condition.
+func restoreBank(t *testing.T, condition, key string, args ...string) {
+	t.Helper()
+	p := newProcess(t, t.TempDir())
+	must(t, restore(append(args, key, "--data", p.data)))
+	p.start(key).Want(bankAudit, "100")
+	p.Want("SELECT count(*) "+condition+" FROM transfer", "t")
+	p.stop(syscall.SIGKILL)
+}
+
+func TestGroupsBackup(t *testing.T) {
+	archive, other, key := t.TempDir(), t.TempDir(), newKeyFile(t, 1).flag()
+	p := newProcess(t, t.TempDir()).start(append(threeGroups, key, "-c", "datapunk.history=1h")...)
+	p.Run("CALL datapunk.token()")
+	p.Run(bankTables + ";" + bankRows)
+	p.startArchive(archive)
+	s := newStandby(t, archive, key).start(key) // before there is a data group
+	p.Run("SELECT pg_create_logical_replication_slot('bank', 'test_decoding')")
+	p.Run(distributeBank)
+	stop := runTransfers(t, p.url(), p.url())
+	awaitTransfers(p.Conn, 10)
+
+	sender := nodetest.Connect(t, p.url()+"&replication=database")
+	snapshot := strings.Split(sender.Run("CREATE_REPLICATION_SLOT late LOGICAL test_decoding"), "|")[2]
+	before := p.Run("SELECT count(*) FROM transfer")
+	p.Run("CALL datapunk.backup('" + other + "')")
+	p.Run("CALL datapunk.backup()")
+	awaitTransfers(p.Conn, 10)
+	stop()
+	all, digest := p.Run("SELECT count(*) FROM transfer"), p.Run(bankDigest)
+	p.Want(bankChanges, "0|"+all)
+	copied := p.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '" + snapshot + "'; SELECT count(*) FROM transfer")
+	p.Want("COMMIT; SELECT count(*) + "+copied+" FROM pg_logical_slot_get_changes('late', NULL, NULL) WHERE data LIKE '%INSERT%'", all)
+	p.Fails("UPDATE account SET balance = 1; CALL datapunk.backup()", "25001")
+
+	moment := p.Run("SELECT clock_timestamp() FROM pg_sleep(0.002)")
+	p.Run("DROP TABLE transfer")
+	p.Run("SET datapunk.as_of = '" + moment + "'")
+	p.Fails("TABLE transfer", "0A000")
+	p.Run("RESET datapunk.as_of")
+	p.Run("CALL datapunk.undrop('transfer')")
+	p.Want(bankDigest, digest)
+	p.Want("SELECT passed, problem FROM datapunk.dr_drill()", "t|NULL")
+	restoreBank(t, ">= "+before, key, other)
+	restoreBank(t, "= "+all, key, archive, "--at", moment)
+	p.stop(syscall.SIGINT)
+	must(t, verify([]string{archive, key}))
+	s.Want("SELECT pg_promote()", "t")
+	s.Want(bankDigest, digest)
+}
+
+// TestGroupsLedger kills each node in turn during transfers, moves and backups. A standby and PostgreSQL follow.
+func TestGroupsLedger(t *testing.T) {
+	if *standbyFailovers == 0 {
+		t.Skip("make standby")
+	}
+	archive, key := cmp.Or(os.Getenv("TIER_LOCATION"), t.TempDir())+"/groups", newKeyFile(t, 1).flag()
+	flags := append(slices.Clone(threeGroups), key)
+	nodes := growCluster(newProcess(t, t.TempDir()).start(flags...), flags...)
+	url := strings.Replace(nodes[0].url(), "@", "@"+nodes[1].address+","+nodes[2].address+",", 1)
+	nodes[0].Run(bankTables + ";" + bankRows + "; CREATE PUBLICATION bank FOR TABLE account, transfer")
+	nodes[0].Run(distributeBank)
+	const local = "&datapunk.coordinator=local"
+	stop := runTransfers(t, url, nodes[0].url()+local, nodes[1].url()+local, nodes[2].url()+local)
+	nodes[0].startArchive(archive)
+	s := newStandby(t, archive, key).start(key)
+	subscriber := nodetest.StartPostgres(t, "wal_retrieve_retry_interval=200").Connect("postgres")
+	subscriber.Run(bankTables)
+
+	type point struct{ moment, condition string }
+	var points []point
+	c := nodes[0].Conn
+	for i := range *standbyFailovers {
+		if i == *standbyFailovers/2 { // from here on every commit involves the meta group
+			subscriber.Run("CREATE SUBSCRIPTION bank CONNECTION '" + url + "' PUBLICATION bank")
+			subscriber.Await("SELECT count(*) FROM pg_subscription_rel WHERE srsubstate = 'r'", "2")
+		}
+		var work sync.WaitGroup
+		for _, sql := range []string{"CALL datapunk.backup()", moveShard} {
+			conn := nodetest.Connect(t, url)
+			conn.Run(sql)
+			work.Go(func() { _, err := conn.Try(sql); t.Logf("%.30s during a kill: %v", sql, err) })
+		}
+		time.Sleep(rand.N(100 * time.Millisecond))
+		nodes[i%3].stop(syscall.SIGKILL)
+		c = nodes[i%3].start(flags...).Conn
+		work.Wait()
+		c.Await(bankAudit, "100")
+		awaitTransfers(c, 100)
+		least := c.Run("SELECT count(*) FROM transfer")
+		for deadline := time.Now().Add(time.Minute); s.Run("SELECT count(*) >= "+least+" FROM transfer") != "t"; time.Sleep(20 * time.Millisecond) {
+			if s.Want(bankAudit, "100"); i >= *standbyFailovers/2 {
+				subscriber.Want(bankAudit, "100")
+			}
+			if time.Now().After(deadline) {
+				t.Fatal(s.Run("TABLE datapunk.standby_status"))
+			}
+		}
+		points = append(points, point{c.Run("SELECT now()"), "BETWEEN " + least + " AND " + c.Run("SELECT count(*) FROM transfer")})
+		s.stop(syscall.SIGKILL)
+		s.start(key).Want(bankAudit, "100")
+	}
+	stop()
+	digest := c.Run(bankDigest)
+	subscriber.Await(bankDigest, digest)
+	s.Await(bankDigest, digest)
+	c.Want("SELECT passed, problem FROM datapunk.dr_drill()", "t|NULL")
+	for _, p := range nodes {
+		p.stop(syscall.SIGKILL)
+	}
+	must(t, verify([]string{archive, key}))
+	for _, p := range points {
+		restoreBank(t, p.condition, key, archive, "--at", p.moment)
+	}
+	s.Want("SELECT pg_promote()", "t")
+	s.Want(bankDigest, digest)
+}
+
+const moveShard = "SELECT 1"

@@ -1,0 +1,198 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"maps"
+	"sort"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+)
+
+const (
+	// A write of the key with transferTag begins the transactions of a move, and so makes their entries internal.
+	transferTag = 't'
+	// A cutover writes the source group and the end of its stream to the key with cutoverTag.
+	cutoverTag = 'o'
+
+	spoolBytes = 4 << 20
+)
+
+// recordCutover tells the merged stream to put the writes that a group has now before all that follow the transaction.
+func (t *Txn) recordCutover(ctx context.Context, from kv.GroupID) error {
+	end, err := streamEnd.Call(ctx, t.db.node, from, rpc.None{})
+	if err != nil {
+		return err
+	}
+	t.OnCommit(func(kv.Timestamp) { t.db.cutovers.Add(1) })
+	return t.Put(commitKey(cutoverTag), binary.BigEndian.AppendUint64(appendGroup(nil, from), uint64(end)))
+}
+
+// Read is kv.Stream.Read between two results of Cut. The commits between two cuts come as one entry. Changes of cells precede it,
+// and a commit that creates a pin or a fork ends an entry early. The entries of a cut have the same Time, and no other cut has it.
+func (l *CutLog) Read(ctx context.Context, from, to kv.Position, fn func(*kv.Entry) error) error {
+	cuts := l.list()
+	if len(cuts) == 0 {
+		return l.stream.Read(ctx, from, to, fn)
+	} else if from < cuts[0].End && cuts[0].End != cuts[0].Meta() {
+		return kv.ErrGone
+	}
+	err := l.stream.Read(ctx, from, min(to, cuts[0].End), fn)
+	for i := max(sort.Search(len(cuts), func(i int) bool { return cuts[i].End > from }), 1); err == nil && i < len(cuts) && cuts[i].End <= to; i++ {
+		m := merger{log: l, cut: cuts[i], at: cuts[i-1].End, read: maps.Clone(cuts[i-1].Positions), emit: fn, spool: spool{create: l.options.TempFile}}
+		err = m.run(shareable(ctx))
+	}
+	return err
+}
+
+// merger makes the entries of one cut. Groups have different keys, so their order matters only at a cutover.
+type merger struct {
+	log    *CutLog
+	cut    Cut
+	at     kv.Position                // in the merged stream
+	read   map[kv.GroupID]kv.Position // in the groups' streams
+	emit   func(*kv.Entry) error
+	spool  spool
+	steps  kv.StepReader
+	buffer []byte
+}
+
+func (m *merger) run(ctx context.Context) error {
+	defer m.spool.reset()
+	if err := m.log.stream.Read(ctx, m.read[kv.MetaGroup], m.cut.Meta(), func(e *kv.Entry) error { return m.metaEntry(ctx, e) }); err != nil {
+		return err
+	}
+	for _, group := range m.cut.groups() {
+		if err := m.drain(ctx, group, m.cut.Positions[group]); err != nil {
+			return err
+		}
+	}
+	if err := m.add(&kv.Step{Kind: kv.StepNote}); err != nil { // an entry is never empty
+		return err
+	}
+	start := m.cut.End - kv.CommitLen - kv.Position(m.spool.size)
+	if start < m.at {
+		return fmt.Errorf("shard: the entries of the cut at %v exceed their positions", m.cut.End)
+	}
+	m.at = start
+	return m.flush(m.cut.XID, m.cut.At)
+}
+
+func (m *merger) metaEntry(ctx context.Context, e *kv.Entry) error {
+	if e.XID == 0 {
+		return m.entry(0, 0, e.Steps, e.Size())
+	}
+	retains := false
+	step, err := firstStep(&m.steps, e)
+	for ; step != nil; step, err = m.steps.Next() {
+		retains = retains || step.Kind == kv.StepPin || step.Kind == kv.StepFork
+		if err := m.metaStep(ctx, step); err != nil {
+			return err
+		}
+	}
+	if err == nil && retains { // a pin must not see later commits
+		return m.flush(e.XID, e.At)
+	}
+	return err
+}
+
+func (m *merger) metaStep(ctx context.Context, step *kv.Step) (err error) {
+	switch {
+	case step.Storage() == kv.CommitStorage:
+		if v := step.Value; bytes.Equal(step.Key, commitKey(cutoverTag)) && len(v) == 12 {
+			return m.drain(ctx, kv.GroupID(binary.BigEndian.Uint32(v)), kv.Position(binary.BigEndian.Uint64(v[4:])))
+		}
+		return nil
+	case step.Kind == kv.StepNote && isMirrored(step.Value):
+		return nil
+	case step.Kind == kv.StepPut && step.Storage() == kv.PlacementStorage:
+		if step.Value, err = consolidated(step.Key, step.Value); step.Value == nil {
+			return err
+		}
+	}
+	return m.add(step)
+}
+
+func (m *merger) add(step *kv.Step) error {
+	m.buffer = kv.AppendStep(m.buffer[:0], step.Kind, step.Key, step.Value)
+	_, err := m.spool.Write(m.buffer)
+	return err
+}
+
+// drain adds a data group's writes up to a position within the cut.
+func (m *merger) drain(ctx context.Context, group kv.GroupID, to kv.Position) error {
+	from, to := m.read[group], min(to, m.cut.Positions[group])
+	if group == kv.MetaGroup || from == 0 || from >= to { // a group begins at the first cut that has it
+		return nil
+	}
+	m.read[group] = to
+	return m.log.db.node.copyWrites(ctx, group, from, to, &m.spool)
+}
+
+func (m *merger) flush(x kv.XID, at kv.Timestamp) error {
+	defer m.spool.reset()
+	steps, err := m.spool.reader()
+	if err != nil {
+		return err
+	}
+	return m.entry(x, at, steps, m.spool.size)
+}
+
+func (m *merger) entry(x kv.XID, at kv.Timestamp, steps io.ReaderAt, size int64) error {
+	start := m.at
+	m.at += kv.Position(size) + kv.CommitLen
+	return m.emit(&kv.Entry{Start: start, End: m.at, XID: x, At: at, Time: time.UnixMicro(m.cut.Micros), Steps: steps})
+}
+
+// TempFile has the steps of a large entry.
+type TempFile interface {
+	io.WriteCloser
+	io.ReaderAt
+}
+
+// spool is a buffer that spills to a file.
+type spool struct {
+	create func() (TempFile, error)
+	file   TempFile
+	tail   []byte
+	size   int64
+}
+
+func (s *spool) Write(data []byte) (int, error) {
+	if s.tail, s.size = append(s.tail, data...), s.size+int64(len(data)); len(s.tail) < spoolBytes {
+		return len(data), nil
+	}
+	return len(data), s.spill()
+}
+
+func (s *spool) spill() error {
+	if s.file == nil {
+		file, err := s.create()
+		if err != nil {
+			return err
+		}
+		s.file = file
+	}
+	_, err := s.file.Write(s.tail)
+	s.tail = s.tail[:0]
+	return err
+}
+
+func (s *spool) reader() (io.ReaderAt, error) {
+	if s.file == nil {
+		return bytes.NewReader(s.tail), nil
+	}
+	return s.file, s.spill()
+}
+
+func (s *spool) reset() {
+	if s.file != nil {
+		_ = s.file.Close() // its contents are not needed
+	}
+	*s = spool{create: s.create}
+}

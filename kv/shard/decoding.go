@@ -1,0 +1,161 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"datapunk/kv"
+)
+
+// Logical decoding reads only the meta group's stream. While a database has a replication slot, its transactions mirror the rows that
+// they write in data groups to that stream, as notes (decision 059).
+
+// MirrorNote is the kind of a note that has a step in another group: its kind, the key's length (uvarint), the key and the value.
+const MirrorNote = 'W'
+
+func isMirrored(note []byte) bool { return len(note) > 0 && note[0] == MirrorNote }
+
+func appendMirrored(dst []byte, kind kv.StepKind, key, value []byte) []byte {
+	return append(append(binary.AppendUvarint(append(dst, MirrorNote, byte(kind)), uint64(len(key))), key...), value...)
+}
+
+// ReadMirrored decodes what follows MirrorNote.
+func ReadMirrored(body []byte) (kv.Step, error) {
+	if len(body) > 0 {
+		kind := kv.StepKind(body[0])
+		size, n := binary.Uvarint(body[1:])
+		valid := n > 0 && (kind == kv.StepNote || (kind == kv.StepPut || kind == kv.StepDelete) && size >= kv.StorageLen)
+		if rest := body[1+max(n, 0):]; valid && size <= uint64(len(rest)) {
+			return kv.Step{Kind: kind, Key: rest[:size], Value: rest[size:]}, nil
+		}
+	}
+	return kv.Step{}, fmt.Errorf("%w: a mirrored write in the stream", kv.ErrCorrupt)
+}
+
+// mirror is a transaction's state for that.
+type mirror struct {
+	known     bool
+	databases marked[[]uint32] // that have slots
+	// last is the note of the last write, if that is still to be logged. Only a note about it shows that it is a table's row.
+	last       []byte
+	afterValue bool // the last write was a large value
+}
+
+// slotsLock is held in a follower's own store by the transactions that have read lease.Decoded. Its class is pg_replication_origin.
+func slotsLock(database uint32) kv.ObjectID { return kv.ObjectID{Database: database, Class: 6000} }
+
+// decodedDatabases returns those that have a slot, including one that is being created.
+func (db *DB) decodedDatabases() (list []uint32) {
+	for _, h := range db.store.Stream().Holds() {
+		var slot struct{ Database uint32 }
+		if !h.Lost && strings.HasPrefix(h.Name, kv.SlotHoldPrefix) && json.Unmarshal(h.Note, &slot) == nil {
+			list = append(list, slot.Database)
+		}
+	}
+	return list
+}
+
+// decodes reports whether a database has a slot. The creation of a slot waits for the transactions that have asked.
+func (t *Txn) decodes(database uint32) bool {
+	m := &t.mirror
+	if !m.known {
+		list, err := t.findSlots(t.db.life)
+		m.known, m.databases, t.failure = true, marked[[]uint32]{list, t.marks}, cmp.Or(t.failure, err)
+	}
+	return slices.Contains(m.databases.value, database)
+}
+
+func (t *Txn) findSlots(ctx context.Context) ([]uint32, error) {
+	if !t.remote {
+		if !t.Txn.Decoded() {
+			return nil, nil
+		}
+		return t.db.decodedDatabases(), nil
+	}
+	if err := t.Txn.LockRelation(ctx, slotsLock(t.session.Database), kv.AccessShare, kv.Wait{}); err != nil {
+		return nil, err
+	}
+	l, err := t.lease(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return l.Decoded, nil
+}
+
+func (at target) inDataGroup() bool { return at.branch != nil && at.branch.group != kv.MetaGroup }
+
+// mirrorWrite follows each write to a branch.
+func (t *Txn) mirrorWrite(at target, kind opKind, key, value []byte) error {
+	m, large, step := &t.mirror, kv.IsOverflow(key), kv.StepPut
+	if kind == opDelete {
+		step = kv.StepDelete
+	}
+	if m.last = m.last[:0]; !at.inDataGroup() || large && step == kv.StepDelete || !t.decodes(at.colocation.Database) {
+		return nil
+	}
+	m.last = appendMirrored(m.last, step, key, value)
+	if !large && !m.afterValue {
+		return nil
+	}
+	m.afterValue = large // a decoder keeps large values until it has seen their row
+	return t.flushMirror()
+}
+
+// mirrorNote logs the last write, and a note about it.
+func (t *Txn) mirrorNote(note []byte) error {
+	if err := t.flushMirror(); err != nil || !t.decodes(t.lastWritten.colocation.Database) {
+		return err
+	}
+	t.mirror.last = appendMirrored(t.mirror.last, kv.StepNote, nil, note)
+	return t.flushMirror()
+}
+
+func (t *Txn) flushMirror() error {
+	note := t.mirror.last
+	if t.mirror.last = note[:0]; len(note) == 0 {
+		return nil
+	}
+	return t.noteInMeta(note, false)
+}
+
+// StartSlot is for the callback of kv.Stream.Hold. It makes all nodes mirror a database's writes. If that has placed storages, it
+// moves the hold to a cut, and calls seen with the cut. Otherwise seen gets nil.
+func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen func(*Snapshot) error) error {
+	g := db.grantor.Load()
+	if g == nil {
+		return ErrNeedsLeader("creating a replication slot")
+	}
+	if err := g.publish(ctx); err != nil {
+		return err
+	} else if !db.Placement().Has(database) {
+		return seen(nil)
+	}
+	return db.Update(ctx, func(t *Txn) error {
+		if err := g.outwait(ctx, outwaitRequest{Owner: t.owner(), Object: slotsLock(database), Mode: kv.AccessExclusive}); err != nil {
+			return err
+		}
+		if err := g.fenceObject(ctx, placementLock(database)); err != nil {
+			return err
+		}
+		stream := db.store.Stream()
+		from, _ := stream.Ends()
+		s, err := t.takeSnapshot(ctx, database)
+		if err != nil {
+			return err
+		}
+		defer db.node.ReleaseSnapshot(s)
+		x, err := measure(ctx, stream, measureRequest{from, s.Part(kv.MetaGroup).At})
+		if err = cmp.Or(err, db.node.ConfirmSnapshot(ctx, s)); err == nil {
+			err = seen(s)
+		}
+		if err != nil {
+			return err
+		}
+		return stream.Advance(hold, x.End, nil)
+	})
+}

@@ -1,0 +1,197 @@
+package shard
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+
+	"datapunk/cluster/rpc"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// This file lets the meta leader read the streams of the other groups.
+
+const (
+	measureStream GroupMethod[measureRequest, extent] = "shard.stream.measure"
+	streamEnd     GroupMethod[rpc.None, kv.Position]  = "shard.stream.end"
+
+	// readStream answers a streamRange with messages of steps, an empty message, and an encoded error.
+	readStream = "shard.stream.read/1"
+)
+
+type measureRequest struct {
+	From kv.Position
+	At   kv.Timestamp
+}
+
+// extent describes the entries of a stream up to a snapshot. Only End takes account of internal ones.
+type extent struct {
+	End         kv.Position
+	Commits     int64
+	First, Last int64 // times in µs, or 0
+}
+
+type streamRange struct {
+	Route    Route
+	From, To kv.Position
+}
+
+func (n *Node) handleStreams() {
+	n.handleStreamHolds()
+	n.RPC.HandleStream(readStream, n.serveStream)
+	measureStream.handle(n, func(ctx context.Context, l *leader, r measureRequest) (extent, error) {
+		x, err := measure(ctx, l.store.Stream(), r)
+		return x, cmp.Or(l.confirm(ctx), err) // as ConfirmSnapshot does
+	})
+	streamEnd.handle(n, func(ctx context.Context, l *leader, _ rpc.None) (kv.Position, error) {
+		end, err := durableEnd(l.store.Stream())
+		return end, cmp.Or(err, l.confirm(ctx))
+	})
+}
+
+var errPastSnapshot = errors.New("shard: the entry is after the snapshot")
+
+func measure(ctx context.Context, s kv.Stream, r measureRequest) (x extent, err error) {
+	if x.End, err = durableEnd(s); err != nil {
+		return x, err
+	}
+	var steps kv.StepReader
+	err = s.Read(ctx, r.From, x.End, func(e *kv.Entry) error {
+		if e.At > r.At {
+			x.End = e.Start
+			return errPastSnapshot
+		}
+		step, err := firstStep(&steps, e)
+		if step != nil {
+			x.Commits += int64(bit(e.XID != 0))
+			x.First, x.Last = cmp.Or(x.First, e.Time.UnixMicro()), max(x.Last, e.Time.UnixMicro())
+		}
+		return err
+	})
+	if errors.Is(err, kv.ErrGone) || x.End < r.From {
+		return x, ErrDiverged
+	} else if err == errPastSnapshot {
+		return x, nil
+	}
+	return x, err
+}
+
+// firstStep begins to read an entry. It returns nil for an internal one, which begins with a write to kv.CommitStorage.
+func firstStep(steps *kv.StepReader, e *kv.Entry) (*kv.Step, error) {
+	steps.Reset(e)
+	step, err := steps.Next()
+	if step == nil || step.Storage() == kv.CommitStorage {
+		return nil, err
+	}
+	return step, nil
+}
+
+// copyWrites writes the puts and deletes of a range of a data group's stream, also through a change of its leader.
+func (n *Node) copyWrites(ctx context.Context, group kv.GroupID, from, to kv.Position, out io.Writer) error {
+	w := &resumingWriter{out: out}
+	return clientError(group, n.retrying(ctx, func() error {
+		route, err := n.Route(ctx, group)
+		if err != nil {
+			return err
+		}
+		if w.offset = 0; route.Node == n.RPC.Self() {
+			return n.checkRoute(route, n.readWrites(ctx, streamRange{route, from, to}, w))
+		}
+		return n.checkRoute(route, n.fetchWrites(ctx, streamRange{route, from, to}, w))
+	}))
+}
+
+// resumingWriter skips what an earlier attempt has written.
+type resumingWriter struct {
+	out             io.Writer
+	offset, written int
+}
+
+func (w *resumingWriter) Write(data []byte) (int, error) {
+	n, err := w.out.Write(data[min(w.written-w.offset, len(data)):])
+	w.offset, w.written = w.offset+len(data), w.written+n
+	return len(data), err
+}
+
+// readWrites turns loads into puts, and leaves the creation and the drop of storages to the meta group's stream.
+func (n *Node) readWrites(ctx context.Context, r streamRange, out io.Writer) error {
+	l := n.leaderAt(r.Route)
+	if l == nil {
+		return commit.ErrNotLeader
+	}
+	return l.use(ctx, func(ctx context.Context) error {
+		if end, err := durableEnd(l.store.Stream()); err != nil || end < r.To {
+			return cmp.Or(err, l.confirm(ctx), ErrDiverged)
+		}
+		var steps kv.StepReader
+		w := bufio.NewWriterSize(out, flushBytes)
+		err := l.store.Stream().Read(ctx, r.From, r.To, func(e *kv.Entry) error {
+			step, err := firstStep(&steps, e)
+			for ; step != nil; step, err = steps.Next() {
+				if step.Kind == kv.StepLoad {
+					step.Kind = kv.StepPut
+				}
+				if step.Kind <= kv.StepDelete && step.Storage() >= kv.FirstStorage {
+					if _, err := w.Write(kv.AppendStep(w.AvailableBuffer(), step.Kind, step.Key, step.Value)); err != nil {
+						return err
+					}
+				}
+			}
+			return err
+		})
+		if errors.Is(err, kv.ErrGone) {
+			return ErrDiverged
+		}
+		return cmp.Or(err, w.Flush())
+	})
+}
+
+type messageWriter struct{ *rpc.Stream }
+
+func (w messageWriter) Write(data []byte) (int, error) { return len(data), w.Send(data) }
+
+func (n *Node) serveStream(ctx context.Context, s *rpc.Stream) error {
+	for {
+		var r streamRange
+		request, err := s.Receive()
+		if err := cmp.Or(err, json.Unmarshal(request, &r)); err != nil {
+			return err
+		}
+		failure := n.RPC.EncodeError(n.readWrites(ctx, r, messageWriter{s}))
+		if err := cmp.Or(s.Send(nil), s.Send(failure)); err != nil {
+			return err
+		}
+	}
+}
+
+func (n *Node) fetchWrites(ctx context.Context, r streamRange, out io.Writer) error {
+	message, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	s, err := n.RPC.Open(ctx, r.Route.Node, readStream)
+	if err != nil {
+		return err
+	}
+	stop := context.AfterFunc(ctx, s.Close)
+	for err = s.Send(message); err == nil && len(message) > 0; {
+		if message, err = s.Receive(); err == nil {
+			_, err = out.Write(message)
+		}
+	}
+	if err == nil {
+		message, err = s.Receive()
+	}
+	if !stop() {
+		return ctx.Err()
+	} else if err != nil {
+		s.Close()
+		return err
+	}
+	s.Release()
+	return n.RPC.DecodeError(message)
+}
