@@ -479,7 +479,10 @@ func (k *Keeper) count(b batch, failed error) {
 
 // countFailure counts a failure that concerns no particular batch under the name of the next one.
 func (k *Keeper) countFailure(err error) {
-	h, a := archiveHold(k.log)
+	h, a := archiveHold(k.DB.Stream())
+	if k.SpansGroups() {
+		h, a = archiveHold(k.log)
+	}
 	k.count(batch{a.Line, h.From, h.From}, err)
 }
 
