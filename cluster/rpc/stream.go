@@ -3,6 +3,7 @@ package rpc
 import (
 	"bytes"
 	"context"
+	"net"
 
 	"storj.io/drpc"
 	"storj.io/drpc/drpcconn"
@@ -10,7 +11,8 @@ import (
 
 // Stream carries messages in both directions. Only Close may be called concurrently.
 type Stream struct {
-	stream drpc.Stream
+	stream   drpc.Stream
+	accepted net.Conn // on the handler's side
 
 	// These are set on the side that has opened it.
 	peer    *peer
@@ -67,8 +69,12 @@ func (s *Stream) Release() {
 	}
 }
 
-// Close closes the connection of an opened stream.
+// Close closes the stream's connection.
 func (s *Stream) Close() {
+	if s.accepted != nil {
+		s.accepted.Close()
+		return
+	}
 	s.unwatch()
 	s.conn.Close()
 }

@@ -204,6 +204,9 @@ func (n *Insert) batch(b *vector.Batch) error {
 			}
 		}
 	}
+	if err := n.prelock(len(sel)); err != nil {
+		return err
+	}
 	for i, r := range sel {
 		if err := n.row(i); err != nil {
 			n.env.Row = int(r)

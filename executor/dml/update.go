@@ -184,6 +184,9 @@ func (c *Change) Next(int) (*vector.Batch, error) {
 			}
 			break
 		}
+		if err := c.prelock(b); err != nil {
+			return nil, err
+		}
 		for k := range b.Rows() {
 			if err := c.row(b, b.Row(k)); err != nil {
 				return nil, err
@@ -295,10 +298,7 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 	} else {
 		h.key = slices.Clone(row.Cols[c.mark].Bytes(0))
 	}
-	strength := kv.NoKeyExclusive | kv.Writing
-	if strong {
-		strength = kv.Exclusive | kv.Writing
-	}
+	strength := lockStrength(strong)
 	for c.trail.Begin(h.key); ; {
 		if err := c.env.Txn.LockRow(ctx, h.key, strength, kv.Wait{Timeout: c.env.LockTimeout}); err != nil {
 			return h, err

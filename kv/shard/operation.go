@@ -29,6 +29,7 @@ const (
 	opLatest
 	opReadOverflow
 	opScan
+	opLockRows
 	opLockRow
 
 	opFetch
@@ -112,7 +113,8 @@ type filter struct {
 
 // result is the answer to the last operation of a request.
 type result struct {
-	latest kv.Latest // for a read without a lock only Value and Found
+	latest kv.Latest   // for a read without a lock only Value and Found
+	locked []kv.Latest // of opLockRows
 	rows   kv.Batch
 	done   bool // the scan has ended, and is closed
 	vote   commit.Epoch

@@ -39,6 +39,8 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 			keys[i] = o.keys.Key(i)
 		}
 		err = view.GetEach(ctx, keys, r.rows.Append)
+	case opLockRows:
+		err = p.lockRows(ctx, o, r)
 	case opLockRow:
 		key, strength := o.key, kv.Strength(o.number)
 		if err = p.lock(ctx, o.wait, func(ctx context.Context, w kv.Wait) error { return p.txn.LockRow(ctx, key, strength, w) }); err != nil {

@@ -81,6 +81,9 @@ func (s *scanner) start(ctx context.Context) error {
 }
 
 func (s *scanner) add(ctx context.Context, at target, f *filter) (err error) {
+	if s.view != nil && s.t.restriction.hides(at) {
+		return nil
+	}
 	in := at.branch.newInput(s.span, scanRef{options: s.options, filter: f})
 	in.request.bucket = at.bucket
 	if s.view != nil {

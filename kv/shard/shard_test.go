@@ -45,7 +45,15 @@ func randomTxn(c *testCluster, s kv.Session, seed uint64) (trace []byte) {
 	var savepoints []kv.Savepoint
 	for range r.IntN(40) {
 		key := c.key(r.IntN(40))
-		switch action := r.IntN(11); action {
+		switch action := r.IntN(12); action {
+		case 11:
+			var keys kv.Batch
+			for range 20 {
+				keys.Append(c.key(r.IntN(40)), nil)
+			}
+			if routed := Of(tx); routed != nil {
+				check(routed.Prelock(ctx, &keys, kv.Exclusive))
+			}
 		case 0, 1, 2, 3:
 			check(tx.LockRow(ctx, key, kv.Exclusive, kv.Wait{}))
 			l := must(tx.Latest(ctx, key))

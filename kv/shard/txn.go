@@ -70,17 +70,19 @@ type txnState struct {
 	xid    kv.XID
 	values uint32
 
-	scope    Scope
-	viewed   bool           // it has had a view
-	snapshot *Snapshot      // of REPEATABLE READ, or from UseSnapshot
-	borrowed bool           // another transaction holds the locks
-	past     *placement.Map // at TxnOptions.Past, unless it was empty
-	views    []*view
+	scope       Scope
+	viewed      bool           // it has had a view
+	snapshot    *Snapshot      // of REPEATABLE READ, or from UseSnapshot
+	borrowed    bool           // another transaction holds the locks
+	past        *placement.Map // at TxnOptions.Past, unless it was empty
+	views       []*view
+	restriction *restriction
 	// confined has the one group that a SERIALIZABLE transaction has used.
 	confined []kv.GroupID
 
 	placementLocks []marked[uint32] // by database
 	strongLocks    strongLocks
+	prelocks       prelocks
 	lockedLocally  bool    // it has a row lock in its own store
 	lastLocked     *branch // nil for its own store
 	lastWritten    target
@@ -226,6 +228,10 @@ func (t *Txn) confine(group kv.GroupID) error {
 
 // LockRow implements kv.Txn.
 func (t *Txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, w kv.Wait) error {
+	_, held := t.prelocks.rows[string(key)]
+	if t.prelocks.last = held && strength == t.prelocks.strength; t.prelocks.last {
+		return nil
+	}
 	at, err := t.locate(ctx, key)
 	if err != nil {
 		return err
@@ -239,15 +245,20 @@ func (t *Txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, w k
 
 // UnlockLast implements kv.Txn.
 func (t *Txn) UnlockLast() {
-	if t.lastLocked == nil {
+	switch {
+	case t.prelocks.last: // it is kept to the end
+	case t.lastLocked == nil:
 		t.Txn.UnlockLast()
-	} else {
+	default:
 		_, _ = t.lastLocked.call(t.db.life, &operation{kind: opUnlockLast}) // the branch keeps a failure
 	}
 }
 
 // Latest implements kv.Txn.
 func (t *Txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
+	if latest, held := t.prelocks.rows[string(key)]; held {
+		return latest, nil
+	}
 	switch at, err := t.locate(ctx, key); {
 	case err != nil:
 		return kv.Latest{}, err
@@ -292,8 +303,8 @@ func (t *Txn) RollbackTo(s kv.Savepoint) error {
 		}
 	}
 	t.placementLocks, t.edits, t.base = before(t.placementLocks, s.Mark), before(t.edits, s.Mark), nil
-	t.dropped = before(t.dropped, s.Mark)
 	t.mirror.known = t.mirror.known && t.mirror.databases.mark < s.Mark // slotsLock is released
+	t.dropped, t.prelocks = before(t.dropped, s.Mark), prelocks{}
 	return t.Txn.RollbackTo(s)
 }
 

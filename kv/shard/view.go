@@ -192,13 +192,6 @@ func (t *Txn) UseSnapshot(ctx context.Context, s *Snapshot) error {
 	return t.fixLocal(ctx)
 }
 
-// Borrow is UseSnapshot for a read-only part of another transaction, on any node. That one holds all locks until this one ends.
-// The node must have its catalog and placement.
-func (t *Txn) Borrow(ctx context.Context, s *Snapshot) error {
-	t.borrowed, t.remote = true, !t.db.Leads()
-	return t.UseSnapshot(ctx, s)
-}
-
 // SnapshotOf returns the snapshot that a view has of several groups, or nil.
 func SnapshotOf(of kv.View) *Snapshot {
 	if v, ok := of.(*view); ok {
@@ -237,6 +230,9 @@ func (v *view) opened(b *branch, at kv.Timestamp) {
 }
 
 func (v *view) call(ctx context.Context, at target, o *operation) (r result, err error) {
+	if v.t.restriction.hides(at) {
+		return r, nil
+	}
 	if o.view, err = v.refFor(ctx, at); err == nil {
 		r, err = at.branch.call(ctx, o)
 		v.opened(at.branch, r.snapshot)

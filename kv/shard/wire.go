@@ -124,7 +124,7 @@ func (c *codec) operation(o *operation) {
 	number(c, &o.generation)
 	c.flags(&o.view.newest, &o.advisory.Pair)
 	switch o.kind {
-	case opGetEach:
+	case opGetEach, opLockRows:
 		c.batch(&o.keys)
 	case opScan:
 		c.scan(&o.scan)
@@ -159,12 +159,18 @@ func (c *codec) scan(s *scanRef) {
 	})
 }
 
+func (c *codec) latest(l *kv.Latest) {
+	c.flags(&l.Found, &l.Own)
+	c.bytes(&l.Value)
+	c.bytes(&l.Moved)
+	number(c, &l.Command)
+	number(c, &l.Version)
+}
+
 func (c *codec) result(r *result) {
-	c.flags(&r.latest.Found, &r.latest.Own, &r.done, &r.undurable, &r.broken)
-	c.bytes(&r.latest.Value)
-	c.bytes(&r.latest.Moved)
-	number(c, &r.latest.Command)
-	number(c, &r.latest.Version)
+	c.flags(&r.done, &r.undurable, &r.broken)
+	c.latest(&r.latest)
+	list(c, &r.locked, (*codec).latest)
 	c.batch(&r.rows)
 	number(c, &r.vote)
 	number(c, &r.snapshot)

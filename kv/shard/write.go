@@ -45,6 +45,7 @@ func (b *branch) write(o *operation) error {
 	if b.t.Options().ReadOnly || b.t.borrowed {
 		return kv.ErrReadOnly
 	}
+	delete(b.t.prelocks.rows, string(o.key))
 	b.t.XID()
 	b.wrote = true
 	return b.send(o)
