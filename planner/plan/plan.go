@@ -136,6 +136,8 @@ type Plan struct {
 	Handed float64
 	// Still: nothing that it calls can write while several goroutines read.
 	Still bool
+	// Scope is a shard.Scope, which the session sets in a database with placed storages.
+	Scope uint8
 	// Asked is what hints want of its runs, nil without hints.
 	Asked *Asked
 	// Observers are added by planner hooks.

@@ -23,6 +23,8 @@ func (s *Search) indexesOf(table *desc.Relation) []types.OID {
 // visible applies the parameter datapunk.visible. The index of a partition follows its parent unless it has the parameter itself.
 func (s *Search) visible(index *desc.Relation) bool {
 	switch {
+	case index != nil && s.opts.Hidden != nil && s.opts.Hidden(index):
+		return false
 	case index == nil || s.opts.UseInvisible || index.Index.Primary || slices.Contains(index.Options, "datapunk.visible=true"):
 		return true
 	case slices.Contains(index.Options, "datapunk.visible=false"):

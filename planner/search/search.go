@@ -52,6 +52,8 @@ type Options struct {
 	NoGatherMerge, NoParallelAppend, NoParallelHash                                            bool
 	// UseInvisible allows indexes with datapunk.visible = false.
 	UseInvisible bool
+	// Hidden, if not nil, reports the indexes that must not be used.
+	Hidden func(index *desc.Relation) bool
 	// Checks says whose CHECK constraints conditions are compared with.
 	Checks Checks
 	// FromLimit is how many relations a FROM clause may have with those of the subqueries that are taken apart in it, 0: any number.

@@ -83,7 +83,7 @@ func (h *planner) loadEstimates() {
 	if err != nil {
 		return
 	}
-	key = fmt.Append(key, h.whole.Uses, len(h.nodes), h.always, h.s.User().OID, h.fragmentSettings())
+	key = fmt.Append(key, h.whole.Uses, len(h.nodes), h.distributions != nil, h.always, h.s.User().OID, h.fragmentSettings())
 	for _, p := range h.params {
 		if p == nil {
 			return

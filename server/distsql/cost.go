@@ -64,13 +64,14 @@ func (h *planner) expensive() bool {
 			h.facts.Read[u.Relation] = true
 		}
 	}
-	return h.local != nil && (h.cost >= MinCost || h.always)
+	return h.local != nil && (h.cost >= MinCost || h.distributions != nil && h.cost >= MinShardCost || h.always)
 }
 
 // candidate is one way to distribute a query: a fragment for each node, and the rest for the leader.
 type candidate struct {
 	split    *share.Split
 	cut      *share.Cut
+	shards   *shardRequest  // in place of cut
 	given    *logical.Query // the fragment with parameters for the Spare arguments of rows
 	rows     *expr.FileRows // of all fragments
 	rest     logical.Query  // that reads them

@@ -65,7 +65,9 @@ type Worker interface {
 	Session
 	// ReadAt makes the transaction read a snapshot, which the caller keeps open meanwhile.
 	ReadAt(ctx context.Context, at kv.Timestamp, snapshot catalog.Snapshot) error
-	// PinnedCatalog returns the catalog that ReadAt was given.
+	// UseCatalog sets the catalog alone, and the indexes that plans must avoid.
+	UseCatalog(snapshot catalog.Snapshot, hidden func(index *desc.Relation) bool)
+	// PinnedCatalog returns the catalog that ReadAt or UseCatalog was given.
 	PinnedCatalog() catalog.Snapshot
 	// Execute runs the cached plan, or plans q if that is nil. It returns the plan if execution has started, even with an error.
 	Execute(ctx context.Context, cached *plan.Plan, q *logical.Query, params []*vector.Vector, wrap Wrapper, out func(*vector.Batch) error) (*plan.Plan, error)

@@ -20,7 +20,7 @@ const minFilterCost = 20_000
 
 // filterSubqueries distributes the filters on the tables of subqueries, which each fragment would otherwise scan in full.
 func (h *planner) filterSubqueries(q *logical.Query) {
-	if q.Where == nil || !expr.HasSubquery(q.Where) || !h.expensive() {
+	if h.distributions != nil || q.Where == nil || !expr.HasSubquery(q.Where) || !h.expensive() {
 		return
 	}
 	var first *share.Cut
@@ -67,6 +67,9 @@ func (h *planner) readsAll(table *logical.TableRef) bool {
 
 // distributeFilter distributes the query that filters one table, if that gains enough.
 func (h *planner) distributeFilter(q *logical.Query) bool {
+	if h.distributions != nil {
+		return h.tryShards(q, maxFiltered)
+	}
 	n := len(h.nodes) + 1
 	split, cuts, whole := share.Whole(q, h.s.Builtins(), h.binder.NewColumn), share.Cuts(q, n, &h.facts), h.estimate(q)
 	if split == nil || len(cuts) == 0 || whole == nil || whole.root.Rows > max(maxFiltered, maxSelectivity*cuts[0].Rows) && !h.always {

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -40,7 +41,7 @@ type gatherer struct {
 
 // Open starts the fragments of a request. given holds the values of its subqueries. It is empty if one has failed: the fragments
 // then evaluate them, and fail only if a row needs the value. explained may be nil.
-func (co Coordinator) Open(x *expr.FileRows, text []byte, given []*vector.Vector, explained *Explain) (format.Table, error) {
+func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []*vector.Vector, explained *Explain) (format.Table, error) {
 	t := &gatherer{Coordinator: co}
 	err := json.Unmarshal(text, &t.request)
 	if err == nil {
@@ -58,13 +59,25 @@ func (co Coordinator) Open(x *expr.FileRows, text []byte, given []*vector.Vector
 	}
 	t.ctx, t.stop = context.WithCancel(co.node.Context)
 	t.space = co.s.Space()
+	if t.request.Shards != nil {
+		if err := t.startShards(view); err != nil {
+			t.Close()
+			return nil, err
+		}
+		return t, nil
+	}
 	for i := range len(t.request.Nodes) + 1 {
-		a := &response{rows: t.space.NewRows(spill.Kept, t.types), batch: vector.NewBatch(t.types, 1)}
-		if t.responses = append(t.responses, a); i > 0 {
+		if a := t.newResponse(); i > 0 {
 			a.pending.Go(func() { t.runRemote(i, a) })
 		}
 	}
 	return t, nil
+}
+
+func (t *gatherer) newResponse() *response {
+	a := &response{rows: t.space.NewRows(spill.Kept, t.types), batch: vector.NewBatch(t.types, 1)}
+	t.responses = append(t.responses, a)
+	return a
 }
 
 // response is the rows of one range, as far as they are read.
@@ -79,13 +92,20 @@ type response struct {
 	block []byte
 }
 
-// runRemote sends a range to another node. It reads the response while that fits in memory, so that the node is not blocked.
+// runRemote sends a range to another node.
 func (t *gatherer) runRemote(i int, a *response) {
-	defer func() { _ = recover() }() // the range is done again on this node
 	o := t.request
 	o.Range = i
 	text, _ := json.Marshal(o)
-	from, done, err := t.s.Member().Share(t.ctx, o.Nodes[i-1], text)
+	if from, done, err := t.s.Member().Share(t.ctx, o.Nodes[i-1], text); err == nil {
+		a.readAhead(from, done)
+	}
+}
+
+// readAhead reads a response while that fits in memory, so that its node is not blocked.
+func (a *response) readAhead(from io.Reader, done func()) {
+	defer func() { _ = recover() }() // the fragment runs again on this node
+	var err error
 	for err == nil && !a.complete && !a.rows.Spilled() {
 		err = a.readFrame(from)
 	}
@@ -104,7 +124,12 @@ func (t *gatherer) runLocal(i int) io.Reader {
 	context.AfterFunc(t.ctx, func() { r.Close() })
 	t.working.Go(func() {
 		defer w.Close()
-		t.node.respond(t.ctx, &o, w, func(s Worker) error { return s.ReadAt(t.ctx, o.At, t.catalog) }) // the statement's view keeps it
+		t.node.respond(t.ctx, &o, w, func(s Worker) error { // the statement's view keeps the snapshot
+			if o.Shards != nil {
+				return o.Shards.borrow(t.ctx, s, t.catalog, i)
+			}
+			return s.ReadAt(t.ctx, o.At, t.catalog)
+		})
 	})
 	return r
 }

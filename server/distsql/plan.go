@@ -1,8 +1,10 @@
 package distsql
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"math"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -10,6 +12,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/planner/search"
@@ -50,14 +53,16 @@ type planner struct {
 	whole    *logical.Query
 	params   []*vector.Vector
 	nodes    []uint64
-	always   bool
-	locks    bool      // a query locks rows, which may be those of the queries within it
-	local    *estimate // of the statement on one node; nil until it is needed
-	parts    plan.Plan // has the partitions that it reads, and nothing else
-	facts    share.Facts
-	cost     float64 // of the statement as it is now, without its fragments
-	requests map[*expr.FileRows]*request
-	filtered map[*logical.TableRef]bool // or tried
+	// distributions is nil unless the statement uses placed tables.
+	distributions share.Distributions
+	always        bool
+	locks         bool      // a query locks rows, which may be those of the queries within it
+	local         *estimate // of the statement on one node; nil until it is needed
+	parts         plan.Plan // has the partitions that it reads, and nothing else
+	facts         share.Facts
+	cost          float64 // of the statement as it is now, without its fragments
+	requests      map[*expr.FileRows]*request
+	filtered      map[*logical.TableRef]bool // or tried
 
 	parsed        *pg.Node
 	known         estimates
@@ -66,7 +71,7 @@ type planner struct {
 }
 
 // eligible reports whether a statement is read-only and large enough to be considered.
-func (co Coordinator) eligible(snapshot catalog.Snapshot, q *logical.Query) bool {
+func (co Coordinator) eligible(snapshot catalog.Snapshot, q *logical.Query, minRows float64) bool {
 	if q.Command != logical.Select || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return false
 	}
@@ -88,12 +93,23 @@ func (co Coordinator) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enoug
 // Distribute replaces the expensive parts of a bound statement by fragments. The transaction must have no writes and no snapshot of
 // its own. If there are fragments, the caller takes the statement's view and then calls done; otherwise done is nil.
 func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
-	if !co.eligible(snapshot, q) || share.HasForeignChildren(snapshot, q) {
+	txn, least := shard.Of(co.s.Txn()), float64(minRows)
+	if txn.Placement().Has(uint32(snapshot.Database())) {
+		least = minShardRows
+	}
+	if !co.eligible(snapshot, q, least) || share.HasForeignChildren(snapshot, q) {
 		return nil, nil
 	}
 	h := &planner{Coordinator: co, snapshot: snapshot, binder: b, parsed: written, whole: q, params: params, always: knob.Distribute.In(co.s) == "always", requests: map[*expr.FileRows]*request{},
-		filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}, nodes: co.s.Member().Helpers()}
-	if len(h.nodes) > 0 { // a fragment must not compute what nobody reads: that might fail
+		filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}}
+	if least == minShardRows {
+		if h.distributions = distributions(snapshot, txn.Placement()); !h.placed() {
+			return nil, nil
+		}
+	} else if co.s.Txn().Options().Isolation == kv.ReadCommitted && !txn.Remote() {
+		h.nodes = co.s.Member().Helpers()
+	}
+	if len(h.nodes) > 0 || h.distributions != nil { // a fragment must not compute what nobody reads: that might fail
 		search.Trim(q)
 		h.visit(q)
 		h.saveEstimates()
@@ -104,18 +120,18 @@ func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot,
 	if _, err := co.s.LockPartitions(ctx, snapshot, &h.parts, params); err != nil {
 		return nil, err
 	}
+	if h.distributions != nil { // the fragments get the snapshot of the statement's own view
+		return func() {}, h.encodeRequests()
+	}
 	seen, err := co.s.Txn().View(ctx)
 	if err != nil {
 		return nil, err
 	}
 	m, err := co.node.acquire(ctx, seen)
-	for rows, o := range h.requests {
-		var text []byte
-		if o.Moment, o.At = m.id, m.at; err == nil {
-			text, err = json.Marshal(o)
-		}
-		rows.Args[0] = textConst(string(text))
+	for _, o := range h.requests {
+		o.Moment, o.At = m.id, m.at
 	}
+	err = cmp.Or(err, h.encodeRequests())
 	at := func(snapshot kv.Timestamp) {
 		o := co.s.Txn().Options()
 		o.Snapshot = snapshot
@@ -123,6 +139,18 @@ func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot,
 	}
 	at(m.at)
 	return func() { at(0); seen.Close() }, err
+}
+
+// encodeRequests makes each request the first argument of its call.
+func (h *planner) encodeRequests() error {
+	for rows, o := range h.requests {
+		text, err := json.Marshal(o)
+		if err != nil {
+			return err
+		}
+		rows.Args[0] = textConst(string(text))
+	}
+	return nil
 }
 
 func textConst(text string) *expr.Const {
@@ -176,6 +204,9 @@ func (h *planner) visitAs(q, guarded *logical.Query) {
 
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
 func (h *planner) try(q *logical.Query) bool {
+	if h.distributions != nil {
+		return (q == h.whole || q.Grouped) && h.tryShards(q, math.Inf(1))
+	}
 	w := h.best(q)
 	if w != nil && (h.gains(w, goodCostRatio) || h.always) {
 		return h.adopt(q, w) || h.tryEager(q, nil)

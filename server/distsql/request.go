@@ -29,7 +29,8 @@ type request struct {
 	Query    string // in stored form
 	Given    string `json:",omitempty"` // the same with parameters for its subqueries; only the leader has it
 	Cut      *share.Cut
-	Values   []values // the bounds of the cut, and then the parameters
+	Shards   *shardRequest `json:",omitempty"` // in place of Moment, At, Nodes and Cut
+	Values   []values      // the bounds of the cut, and then the parameters
 	Settings map[string]string
 	Now      int64 // the transaction's time
 	Inner    bool  `json:",omitempty"` // the query stands within another, which may not want all of its rows
@@ -73,7 +74,11 @@ func (h *planner) request(w *candidate) *request {
 	if !ok {
 		return nil
 	}
-	o := &request{Database: db.Name, OID: db.OID, Nodes: h.nodes, Cut: w.cut, Values: []values{valuesOf(w.cut.Bounds, w.cut.N)}, Settings: h.fragmentSettings(), Now: int64(s.TxnTime())}
+	bounds := valuesOf(vector.NullConst(types.Int4), 1)
+	if w.cut != nil {
+		bounds = valuesOf(w.cut.Bounds, w.cut.N)
+	}
+	o := &request{Shards: w.shards, Database: db.Name, OID: db.OID, Nodes: h.nodes, Cut: w.cut, Values: []values{bounds}, Settings: h.fragmentSettings(), Now: int64(s.TxnTime())}
 	for _, p := range h.params {
 		if p == nil || !share.Plain(p.Type) {
 			return nil
@@ -153,11 +158,13 @@ func (co Coordinator) bindRequest(snapshot catalog.Snapshot, o *request) (*logic
 	if err != nil {
 		return nil, nil, err
 	}
+	if q.Needs = nil; o.Shards != nil {
+		return q, params, nil
+	}
 	cut := *o.Cut
 	cut.Bounds = bounds
 	if q = cut.Range(q, o.Range, co.s.Builtins()); q == nil {
 		return nil, nil, pgerr.Internal("a share does not have the table that is divided")
 	}
-	q.Needs = nil
 	return q, params, nil
 }

@@ -42,6 +42,13 @@ func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 		if err := m.Fresh(limited, 0); err != nil { // catch up with the Raft log
 			return err
 		}
+		if o.Shards != nil { // the statement's locks keep its tables as they are
+			latest, err := e.Catalog.Latest(s.Database().OID)
+			if err != nil {
+				return err
+			}
+			return o.Shards.borrow(ctx, s, latest, o.Range)
+		}
 		return e.withSnapshot(limited, o.Moment, func(m *Snapshot) error {
 			then, err := m.catalogs(s.Database().OID)
 			if err != nil {
@@ -136,7 +143,7 @@ func (e *Node) execute(ctx context.Context, w Worker, o *request, out func(*vect
 	}
 	p, err := w.Execute(ctx, cached.value, q, params, o.trace.wrapper(), out)
 	o.trace.ran(p, params)
-	if p != nil && !p.Fixed {
+	if p != nil && !p.Fixed && o.Shards == nil { // whose plan depends on the age of its snapshot
 		plans.put(string(key), cacheEntry[*plan.Plan]{p, cached.made})
 	}
 	return err

@@ -9,10 +9,12 @@ import (
 	"datapunk/catalog/note"
 	"datapunk/catalog/store"
 	"datapunk/cluster/link"
+	"datapunk/cluster/rpc"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/server/distsql"
 	"datapunk/server/group"
 )
 
@@ -20,12 +22,17 @@ import (
 func (n *Node) startShards() (err error) {
 	n.shards, err = shard.NewNode(n.ctx, shard.Options{Network: network{n}, Clock: clock.Wall{}, Entropy: rand.Reader,
 		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond})
-	if err == nil {
-		n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
-		n.shards.Groups = n.raftGroups
+	if err != nil {
+		return err
 	}
-	return err
+	n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
+	n.shards.Groups = n.raftGroups
+	n.shards.RPC.HandleStream(distsql.FragmentMethod, func(ctx context.Context, s *rpc.Stream) error { return distsql.ServeStream(ctx, s, host{n}.Share) })
+	return nil
 }
+
+// ShardCounters returns those of transactions in several groups.
+func (n *Node) ShardCounters() *shard.Counters { return &n.shards.Counters }
 
 // network implements rpc.Network by the membership of the meta group.
 type network struct{ n *Node }

@@ -27,17 +27,19 @@ func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordi
 // mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
 // not written.
 func (s *Session) mayDistribute() bool {
-	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest ||
-		s.task().Confined() || s.engine.Placement().Has(uint32(s.database.OID)) {
+	if s.engine.role.sure.Load() == nil && !s.standby.coordinates || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 ||
+		s.calls.Lent() != nil || s.newest || s.task().Confined() {
 		return false
 	}
 	o := s.txn.Options()
-	return knob.Distribute.In(s) != "off" && o.Isolation == kv.ReadCommitted && o.Snapshot == 0 && s.txn.Assigned() == 0 && s.writer == nil
+	shareable := o.Isolation == kv.ReadCommitted && o.Snapshot == 0 || o.Isolation == kv.RepeatableRead && o.Past == 0 && s.hasPlacedStorages()
+	return knob.Distribute.In(s) != "off" && shareable && s.txn.Assigned() == 0 && s.writer == nil
 }
 
 // overlooked reports whether a cached plan is expensive and was never considered for distribution.
 func (s *Session) overlooked(k *cachedPlan) bool {
-	return !k.alone && k.plan.Command == logical.Select && s.mayDistribute() && (k.plan.Cost() >= distsql.MinCost || knob.Distribute.In(s) == "always")
+	return !k.alone && k.plan.Command == logical.Select && s.mayDistribute() &&
+		(k.plan.Cost() >= distsql.MinCost || s.hasPlacedStorages() && k.plan.Cost() >= distsql.MinShardCost || knob.Distribute.In(s) == "always")
 }
 
 // runWorker implements distsql.Node.RunWorker.
@@ -69,6 +71,11 @@ func (w fragmentSession) ReadAt(ctx context.Context, at kv.Timestamp, snapshot c
 	w.s.standby = standby{on: true, catalog: snapshot}
 	_, err := w.s.txn.View(ctx) // it is closed with the transaction
 	return err
+}
+
+func (w fragmentSession) UseCatalog(snapshot catalog.Snapshot, hidden func(*desc.Relation) bool) {
+	w.s.standby = standby{on: true, catalog: snapshot}
+	w.s.planning().options.Hidden = hidden
 }
 
 func (w fragmentSession) PinnedCatalog() catalog.Snapshot { return w.s.standby.catalog }

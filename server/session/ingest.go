@@ -118,7 +118,7 @@ func (o operators) Files(interrupt func() error, x *expr.FileRows, values []*vec
 // openFiles opens the files that a call reads.
 func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
 	if x.Function == distsql.Function {
-		return s.distsql().Open(x, values[0].Bytes(0), values[1:], s.explained)
+		return s.distsql().Open(s.active[0].view, x, values[0].Bytes(0), values[1:], s.explained) // see mayDistribute
 	}
 	if view := exthost.ViewOf(x.Function); view != nil {
 		return exthost.OpenView(view, extSession{s}, &s.format), nil

@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
+	"datapunk/kv/shard/placement"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/server/cursor"
@@ -81,11 +82,12 @@ func (p *Prepared) values(given []*vector.Vector) ([]*vector.Vector, error) {
 // cachedPlan is a plan for any parameters, good for one catalog version and one
 // state of the session's settings.
 type cachedPlan struct {
-	plan    *plan.Plan
-	result  *resultcache.Query // nil unless the result cache was asked for
-	version uint64
-	epoch   int
-	user    types.OID // whose privileges and policies it goes by
+	plan      *plan.Plan
+	result    *resultcache.Query // nil unless the result cache was asked for
+	version   uint64
+	placement *placement.Map
+	epoch     int
+	user      types.OID // whose privileges and policies it goes by
 	// unforced as the session's.
 	unforced bool
 	runs     int  // after which it is made anew, since tables grow; more of them each time that it is alike
@@ -588,7 +590,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 	if k := p.cached; k != nil && !s.suits(k) {
 		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
-	p.cached = &cachedPlan{plan: made, result: result, version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID,
+	p.cached = &cachedPlan{plan: made, result: result, version: snapshot.Version(), placement: s.engine.Placement(), epoch: s.vars.Epoch(), user: s.user.OID,
 		unforced: s.unforced, runs: runs, left: runs, repeats: planshape.Reopenable(made) && !p.cursor, many: p.many}
 	if !planshape.ParamIndependent(made) {
 		p.cached.measure(s.statistics(snapshot))
@@ -607,7 +609,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	if snapshot.Version() != k.version || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.barred(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
+	if snapshot.Version() != k.version || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.barred(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
 		return nil, errMoved
 	}
 	if err := s.inspect().CheckPrivileges(snapshot, k.plan.Needs); err != nil {

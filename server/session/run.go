@@ -212,7 +212,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		hints = nil
 	}
 	var shared func()
-	if hints == nil && !p.cursor && query.Command == logical.Select && s.mayDistribute() {
+	if hints == nil && !p.cursor && query.Command == logical.Select && s.mayDistribute() && s.behind(snapshot) == 0 {
 		if shared, err = s.distsql().Distribute(ctx, snapshot, b, node, query, values); shared != nil {
 			defer shared()
 		}
@@ -305,6 +305,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err := replication.CheckReplicaIdentity(snapshot, p, parts); err != nil {
 		return nil, err
 	}
+	s.planScope(of, snapshot, query, p)
 	s.showPlanned(snapshot, p)
 	if query.Ruled != logical.Select {
 		p.Command = query.Ruled

@@ -1,0 +1,86 @@
+package distsql
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/kv/shard/placement"
+	"datapunk/planner/plan"
+	"datapunk/planner/share"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// mixed stands for the colocation of a table whose partitions or children differ.
+const mixed = ^uint32(0)
+
+// leaves returns the relations that store a table's rows.
+func leaves(snapshot catalog.Snapshot, table *desc.Relation) []*desc.Relation {
+	return slices.DeleteFunc(table.Family(snapshot), func(r *desc.Relation) bool { return r.Partition != nil })
+}
+
+func distributions(snapshot catalog.Snapshot, m *placement.Map) share.Distributions {
+	known := map[types.OID]share.Distribution{}
+	return func(table *desc.Relation) share.Distribution {
+		all, found := known[table.OID]
+		if found {
+			return all
+		}
+		for i, leaf := range leaves(snapshot, table) {
+			var d share.Distribution
+			if rule := m.Rule(kv.StorageID(leaf.Storage)); rule != nil {
+				d.Colocation, d.Whole = rule.Colocation, rule.Method == placement.Whole
+			}
+			if column, _, ok := distribution.Of(m, leaf); ok && column > 0 {
+				d.Column, _ = table.Column(leaf.Columns[column-1].Name)
+			}
+			if i > 0 && d != all {
+				d = share.Distribution{Colocation: mixed}
+			}
+			all = d
+		}
+		known[table.OID] = all
+		return all
+	}
+}
+
+// scattered reports whether an index may have a row's entries in another group than the row.
+func scattered(snapshot catalog.Snapshot, m *placement.Map, index *desc.Relation) bool {
+	table := snapshot.Relation(index.Index.Table)
+	if table == nil || table.Storage == index.Storage {
+		return false
+	}
+	rule := m.Rule(kv.StorageID(table.Storage))
+	return rule != nil && rule.Method != placement.Whole && !distribution.IndexFollowsRows(m, table, index)
+}
+
+// ScopeOf returns what a statement's view has to cover.
+func ScopeOf(snapshot catalog.Snapshot, m *placement.Map, q *logical.Query, p *plan.Plan) shard.Scope {
+	of := distributions(snapshot, m)
+	placed := func(u logical.Use) bool {
+		r := snapshot.Relation(u.Relation)
+		return r != nil && of(r).Colocation != 0
+	}
+	tables, global := share.References(q)
+	if !global && !slices.ContainsFunc(q.Uses, placed) && !slices.ContainsFunc(tables, func(t *logical.TableRef) bool { return of(t.Relation).Colocation != 0 }) {
+		return shard.Unplaced
+	}
+	for _, root := range p.Trees() {
+		plan.Walk(root, func(n plan.Node) {
+			switch n := n.(type) {
+			case *plan.Scan:
+				global = global || n.Index != nil && scattered(snapshot, m, n.Index)
+			case *plan.FileScan:
+				global = global || n.Rows.Function == Function
+			}
+		})
+	}
+	if global || !share.OneBucket(q, tables, of) {
+		return shard.Global
+	}
+	return shard.OneShard
+}

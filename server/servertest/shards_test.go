@@ -1,0 +1,145 @@
+package servertest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// coordinator is a session that runs on the node and may write.
+func (p *peer) coordinator() *end { return dialEnd(p.T, p.url()+"&datapunk.coordinator=local") }
+
+func (e *end) returns(sql, want string) {
+	e.Helper()
+	if got := e.do(sql); got != want {
+		e.Errorf("%s: %q, want %q", sql, got, want)
+	}
+}
+
+func TestDistributedTransactions(t *testing.T) {
+	a, b, c := three(t, nil, `CREATE EXTENSION citus;
+		CREATE TABLE regions (id int PRIMARY KEY, name text);
+		CREATE TABLE accounts (id int PRIMARY KEY, region int REFERENCES regions, balance int, email text UNIQUE);
+		CREATE TABLE orders (account int REFERENCES accounts ON DELETE CASCADE, id serial, total int, PRIMARY KEY (account, id));
+		CREATE VIEW totals AS SELECT account, sum(total) FROM orders GROUP BY account;
+		CREATE FUNCTION everything() RETURNS bigint STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM accounts); END';
+		INSERT INTO regions VALUES (0, 'east'), (1, 'west');
+		INSERT INTO accounts SELECT g, g % 2, 100, 'u' || g FROM generate_series(1, 60) g;
+		INSERT INTO orders (account, total) SELECT 1 + g % 50, g FROM generate_series(1, 200) g`)
+	queries := []string{
+		"SELECT count(*), sum(balance), max(email) FROM accounts",
+		"SELECT count(email) FROM accounts WHERE email > 'u3'",
+		"SELECT name, count(o.id), avg(total) FROM accounts a LEFT JOIN orders o ON o.account = a.id JOIN regions r ON r.id = region GROUP BY 1 ORDER BY 1",
+		"SELECT count(*) FROM orders o JOIN accounts a ON a.id = o.total",
+		"SELECT id FROM accounts a WHERE NOT EXISTS (SELECT FROM orders WHERE account = a.id) ORDER BY id DESC LIMIT 3",
+		"SELECT max(sum) FROM totals JOIN accounts ON id = account"}
+	leader, plain := a.writer(), map[string]string{}
+	for _, sql := range queries {
+		plain[sql] = leader.do(sql)
+	}
+	leader.do("SELECT create_distributed_table('accounts', 'id'), create_distributed_table('orders', 'account')")
+
+	for _, db := range []*end{a.writer(), b.coordinator(), c.reader()} {
+		for _, sql := range queries {
+			db.returns(sql, plain[sql])
+			db.do("SET datapunk.distribute = always; SET enable_seqscan = off")
+			if db.returns(sql, plain[sql]); !strings.Contains(db.do("EXPLAIN ANALYZE "+sql), "in 3 groups") {
+				t.Errorf("%s has no fragments", sql)
+			}
+			db.do("RESET ALL")
+		}
+	}
+	checkScopes(a)
+	checkLocalCoordinator(a, b, c)
+	checkDDLUnderLoad(a, b, c)
+}
+
+func checkScopes(a *peer) {
+	db, snapshots := a.writer(), &a.node.ShardCounters().Snapshots
+	for sql, global := range map[string]bool{
+		"SELECT * FROM regions":                                                                  false,
+		"UPDATE accounts SET balance = balance WHERE id = 1":                                     false,
+		"SELECT * FROM accounts a LEFT JOIN totals ON account = id WHERE id = 2":                 false,
+		"SELECT (SELECT count(*) FROM orders WHERE account = a.id) FROM accounts a WHERE id = 3": false,
+		"SELECT * FROM accounts WHERE id IN (1, 2)":                                              true,
+		"SELECT * FROM accounts a, orders WHERE a.id = 1 AND account = 2":                        true,
+		"SELECT * FROM accounts a LEFT JOIN orders ON account = a.id AND a.id = 1":               true,
+		"SELECT * FROM (SELECT * FROM accounts ORDER BY balance LIMIT 3) s WHERE id = 1":         true,
+		"SELECT * FROM accounts a JOIN regions r ON r.id = region WHERE a.id = 1":                true,
+		"SELECT everything() FROM accounts WHERE id = 1":                                         true,
+	} {
+		const runs = 20 // background work takes a few snapshots too
+		before := snapshots.Load()
+		for range runs {
+			db.do(sql)
+		}
+		if n := snapshots.Load() - before; (n >= runs) != global {
+			a.Errorf("%s: %d global snapshots in %d runs", sql, n, runs)
+		}
+	}
+}
+
+func checkLocalCoordinator(a, b, c *peer) {
+	leader, local, other := a.writer(), b.coordinator(), c.coordinator()
+	local.returns("SELECT pg_backend_pid() > 0, pg_is_in_recovery(), current_setting('transaction_read_only')", "t|t|off")
+	for i, db := range []*end{local, other, leader, local} {
+		db.returns("INSERT INTO orders (account, total) VALUES (60, 0) RETURNING id", fmt.Sprint(201+i))
+	}
+	local.do("BEGIN; INSERT INTO regions VALUES (2, repeat(md5('x'), 9999)); SAVEPOINT s; DELETE FROM accounts; ROLLBACK TO s; UPDATE accounts SET region = 2 WHERE id < 9; COMMIT")
+	other.returns("SELECT count(*), min(length(name)) FROM accounts JOIN regions r ON r.id = region WHERE r.id = 2", "8|319968")
+	other.refuses("DELETE FROM regions WHERE id = 2", "violates foreign key")
+	other.refuses("INSERT INTO accounts VALUES (99, 0, 0, 'u1')", "duplicate key")
+	for _, sql := range []string{"CREATE TEMP TABLE t ()", "TRUNCATE orders", "VACUUM", "SELECT pg_advisory_lock(1)"} {
+		local.refuses(sql, "0A000")
+	}
+	c.anyway().refuses("SELECT * FROM accounts", "0A000")
+
+	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_advisory_xact_lock(1), balance FROM accounts WHERE id = 1")
+	leader.returns("SELECT pg_try_advisory_xact_lock(1)", "f")
+	leader.refuses("BEGIN; LOCK accounts NOWAIT", "could not obtain lock")
+	leader.do("ROLLBACK")
+	other.do("UPDATE accounts SET balance = balance + 1")
+	local.returns("SELECT sum(balance) FROM accounts", "6000")
+	local.refuses("UPDATE accounts SET balance = 0 WHERE id = 7", "40001")
+	local.do("ROLLBACK")
+
+	for _, db := range []*end{local, other} { // write skew within one shard
+		db.do("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT sum(total) FROM orders WHERE account = 60")
+	}
+	local.do("UPDATE orders SET total = 1 WHERE account = 60 AND id = 201; COMMIT")
+	other.refuses("UPDATE orders SET total = 1 WHERE account = 60 AND id = 202; COMMIT", "40001")
+	other.refuses("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM orders", "0A000")
+	other.do("ROLLBACK")
+
+	leader.do("CREATE ROLE clerk; GRANT SELECT ON accounts TO clerk; ALTER TABLE accounts ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON accounts USING (id < 4)")
+	local.returns("SET ROLE clerk; SET datapunk.distribute = always; SELECT count(*) FROM accounts", "3")
+	leader.do("REVOKE SELECT ON accounts FROM clerk")
+	local.refuses("SELECT count(*) FROM accounts", "permission denied")
+}
+
+// checkDDLUnderLoad builds indexes while other nodes write. A missed lock would leave rows without entries.
+func checkDDLUnderLoad(a, b, c *peer) {
+	leader := a.writer()
+	var done atomic.Bool
+	var written atomic.Int64
+	var clients sync.WaitGroup
+	defer done.Store(true)
+	for _, db := range []*end{b.coordinator(), c.coordinator()} {
+		clients.Go(func() {
+			for !done.Load() {
+				if _, err := db.try(fmt.Sprintf("INSERT INTO orders (account, total) VALUES (%d, -1), (5, -1)", 1+written.Add(2)%60)); err != nil {
+					a.Error(err)
+					return
+				}
+			}
+		})
+	}
+	leader.do("DROP VIEW totals; ALTER TABLE orders ALTER total TYPE bigint", "CREATE INDEX one ON orders (total)", "BEGIN; TRUNCATE orders; ROLLBACK",
+		"CREATE UNIQUE INDEX CONCURRENTLY two ON orders (id)", "CREATE EXTENSION amcheck")
+	done.Store(true)
+	clients.Wait()
+	leader.do("SELECT bt_index_check('one', true), bt_index_check('two', true)")
+	leader.returns("SELECT count(*) FROM orders WHERE total < 0", fmt.Sprint(written.Load()))
+}
