@@ -241,8 +241,8 @@ standby: ## a standby follows a cluster through KILLS (10) failovers and its des
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
 	@test/restores.sh
 
-chaos: ## three nodes killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
-	@test/chaos.sh
+chaos: ## three nodes, then five with moving shards (SHARDS=0 or 1: only those), killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
+	@for shards in $${SHARDS:-0 1}; do SHARDS=$$shards test/chaos.sh || exit; done
 
 failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (10) times, under pgbench: writes are back within 5 s, 2 s in the median
 	@test/failover.sh
@@ -400,6 +400,9 @@ bench-orders: build ## joins of up to twelve skewed tables: the planner's order 
 
 bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
 	@bench/cluster.sh
+
+bench-scale-out: build ## three nodes grow to six under load: client errors, data per node, and throughput with equal CPU quotas (needs root)
+	@bench/scale-out.sh
 
 bench-apps: build ## queries of applications on PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
 	@bench/apps.sh

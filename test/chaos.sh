@@ -3,13 +3,14 @@
 # random, for MINUTES (3) at each isolation level (or at LEVEL alone). TestChaos checks what their clients saw. It needs root
 # and iproute2. The nodes' wall clocks jump by up to an hour, unless CLOCKS=true: for that the binary is built with a changed
 # time.Now, which takes some minutes the first time. BIN is another binary, and KEEP=DIR keeps the nodes' logs.
+# With SHARDS=1 there are five nodes with distributed tables, whose shards move and split meanwhile.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-go=${GO:-go} seed=${SEED:-$RANDOM} net=chaos$$
+go=${GO:-go} seed=${SEED:-$RANDOM} net=chaos$$ nodes=$((${SHARDS:-0} ? 5 : 3))
 echo "SEED=$seed"
 dir=$(mktemp -d)
 clean() {
-  for n in 0 1 2 3; do
+  for n in $(seq 0 "$nodes"); do
     kill -9 $(ip netns pids "$net-$n" 2>/dev/null) 2>/dev/null || true
     ip netns delete "$net-$n" 2>/dev/null || true
     ! mountpoint -q "$dir/disk$n" || umount -l "$dir/disk$n"
@@ -41,10 +42,10 @@ fi
 if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else "$go" build "${overlay[@]}" -o "$dir/datapunk" ./cmd/datapunk; fi
 "$go" test -c -o "$dir/test" ./server/servertest
 
-# Namespace 0 has the clients, and routes between the nodes. Node N is 10.0.N.2. Nothing leads out of the four.
+# Namespace 0 has the clients, and routes between the nodes. Node N is 10.0.N.2. Nothing leads out of them.
 ip netns add "$net-0"
 ip netns exec "$net-0" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
-for n in 1 2 3; do
+for n in $(seq "$nodes"); do
   ip netns add "$net-$n"
   ip -n "$net-0" link add "to$n" type veth peer name wire netns "$net-$n"
   ip -n "$net-0" address add "10.0.$n.1/24" dev "to$n"
@@ -57,4 +58,4 @@ for n in 1 2 3; do
   mount -t tmpfs -o size=1g chaos "$dir/disk$n"
 done
 CHAOS_NET=$net CHAOS_DIR=$dir ip netns exec "$net-0" "$dir/test" -test.v -test.timeout 0 -test.run '^TestChaos$' \
-  -history-seed "$seed" -minutes "${MINUTES:-3}" -level "${LEVEL:-}"
+  -nodes "$nodes" -sharded="${SHARDS:-0}" -history-seed "$seed" -minutes "${MINUTES:-3}" -level "${LEVEL:-}"

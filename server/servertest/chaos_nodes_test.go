@@ -54,7 +54,7 @@ func (v *victim) start(more ...string) {
 	cmd := exec.Command("ip", append([]string{"netns", "exec", fmt.Sprint(v.net, "-", v.number), filepath.Join(v.dir, "datapunk"), "start",
 		"--data", v.path("disk", "data"), "--listen", v.host() + ":5432", "--socket", "", "--memory", "512MB", "-c", "max_prepared_transactions=4",
 		"-c", "datapunk.log_keep_size=4MB", "-c", "log_min_messages=log", "-c", "log_checkpoints=off"}, more...)...)
-	cmd.Env = append(os.Environ(), "DATAPUNK_PASSWORD="+chaosPassword, "CLOCK_WRONG_BY="+[]string{"3s", "-1h", "5m"}[v.number-1])
+	cmd.Env = append(os.Environ(), "DATAPUNK_PASSWORD="+chaosPassword, "CLOCK_WRONG_BY="+[]string{"3s", "-1h", "5m", "0s", "-2s"}[v.number-1])
 	cmd.Stderr = log
 	v.must(cmd.Start())
 	gone := make(chan struct{})
@@ -116,8 +116,8 @@ func (v *victim) answers(path string) bool {
 }
 
 // connect makes a session that may write, or one that stays on the node and is never behind. It is nil after an error.
-func (v *victim) connect(ctx context.Context, stays bool) *pgx.Conn {
-	url := v.url()
+func (v *victim) connect(ctx context.Context, stays bool, options string) *pgx.Conn {
+	url := v.url() + options
 	if stays {
 		url += "&default_transaction_read_only=on&datapunk.max_staleness=0"
 	}
@@ -154,7 +154,7 @@ func (v *victim) fill() (mend func()) {
 	return func() { v.must(os.Remove(f.Name())) }
 }
 
-// victims is the three.
+// victims is the cluster.
 type victims []*victim
 
 // leader is nil if no node says that it is.
@@ -170,11 +170,21 @@ func (all victims) leader() *victim {
 // harm does something to a node, most often to the leader. HARM narrows that to one of the cases.
 func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 	v := all.leader()
-	if v == nil || r.IntN(3) == 0 {
-		v = all[r.IntN(3)]
+	if v == nil || r.IntN(len(all)) > 1 {
+		v = all[r.IntN(len(all))]
 	}
-	a, b := all[v.number%3], all[(v.number+1)%3]
+	a, b := all[v.number%len(all)], all[(v.number+1)%len(all)]
 	var mends []func()
+	isolate := func(outbound, inbound bool) {
+		for _, other := range all {
+			if other != v && outbound {
+				mends = append(mends, v.cut(other))
+			}
+			if other != v && inbound {
+				mends = append(mends, other.cut(v))
+			}
+		}
+	}
 	kill := func(v *victim, s syscall.Signal) {
 		v.end(s)
 		mends = append(mends, func() { v.start() })
@@ -189,7 +199,7 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 		kill(v, syscall.SIGKILL)
 	case 2:
 		what = "all killed"
-		for _, v := range []*victim{v, a, b} {
+		for _, v := range all {
 			kill(v, syscall.SIGKILL)
 		}
 	case 3:
@@ -200,11 +210,14 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 		_ = v.cmd.Process.Signal(syscall.SIGSTOP)
 		mends = append(mends, func() { _ = v.cmd.Process.Signal(syscall.SIGCONT) })
 	case 6:
-		what, mends = "cut off", []func(){v.cut(a), v.cut(b), a.cut(v), b.cut(v)}
+		what = "cut off"
+		isolate(true, true)
 	case 7:
-		what, mends = "not heard", []func(){v.cut(a), v.cut(b)}
+		what = "not heard"
+		isolate(true, false)
 	case 8:
-		what, mends = "deaf", []func(){a.cut(v), b.cut(v)}
+		what = "deaf"
+		isolate(false, true)
 	case 9:
 		what, mends = "cut from one", []func(){v.cut(a)}
 		if time.Sleep(time.Second); r.IntN(2) == 0 {
@@ -220,7 +233,8 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 			}
 		}
 	case 11:
-		what, mends = "cut off and killed", []func(){v.cut(a), v.cut(b)}
+		what = "cut off and killed"
+		isolate(true, false)
 		time.Sleep(time.Duration(r.IntN(500)) * time.Millisecond)
 		kill(v, syscall.SIGKILL)
 	}

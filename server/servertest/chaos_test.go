@@ -19,7 +19,7 @@ import (
 	"datapunk/internal/history"
 )
 
-// TestChaos is TestHistory on three nodes to which all kinds of things happen (make chaos).
+// TestChaos is TestHistory on three nodes under faults, or on five with distributed tables (make chaos).
 func TestChaos(t *testing.T) {
 	net, dir := os.Getenv("CHAOS_NET"), os.Getenv("CHAOS_DIR")
 	if net == "" {
@@ -28,7 +28,7 @@ func TestChaos(t *testing.T) {
 	c := &chaos{t: t, r: rand.New(rand.NewPCG(*historySeed, 0)), harms: map[string]int{}}
 	binary := filepath.Join(dir, "datapunk")
 	var join []string
-	for i := range 3 {
+	for i := range *chaosNodes {
 		v := &victim{t: t, number: i + 1, net: net, dir: dir}
 		v.start(join...)
 		c.nodes = append(c.nodes, v)
@@ -63,6 +63,9 @@ func TestChaos(t *testing.T) {
 	if strings.Contains(logs, "panic") || strings.Contains(logs, "fatal error") {
 		t.Error("a node has panicked")
 	}
+	if t.Logf("%d moves, %d splits", c.moves, c.splits); *sharded && c.moves == 0 {
+		t.Error("no shard has moved")
+	}
 	t.Logf("%d operations on registers, %d chores; %d elections, %d take-backs; %v", c.operations, c.chores,
 		strings.Count(logs, "is the leader now"), strings.Count(logs, "took back"), c.harms)
 }
@@ -73,6 +76,7 @@ type chaos struct {
 	nodes              victims
 	harms              map[string]int
 	operations, chores int
+	moves, splits      int
 	stocked            int // the number of the last delivery that was acknowledged
 }
 
@@ -85,7 +89,7 @@ func (c *chaos) calmly(v *victim, stays bool, do func(context.Context, *pgx.Conn
 	defer cancel()
 	var err error
 	for ctx.Err() == nil {
-		if conn := v.connect(ctx, stays); conn != nil {
+		if conn := v.connect(ctx, stays, ""); conn != nil {
 			err = do(ctx, conn)
 			if conn.Close(ctx); err == nil {
 				return
@@ -103,9 +107,9 @@ func (c *chaos) session(ctx context.Context, r *rand.Rand, v *victim, stays bool
 	for ctx.Err() == nil {
 		to := v
 		if to == nil {
-			to = c.nodes[r.IntN(3)]
+			to = c.nodes[r.IntN(len(c.nodes))]
 		}
-		conn := to.connect(ctx, stays)
+		conn := to.connect(ctx, stays, coordinatorOption(r))
 		if conn == nil {
 			continue
 		}
@@ -123,7 +127,7 @@ func (c *chaos) round(p *play) {
 	p.first.Store(0)
 	c.calmly(c.nodes[0], false, func(ctx context.Context, conn *pgx.Conn) error {
 		_, err := conn.Exec(ctx, strings.Join(slices.Concat(historyTables, []string{"CREATE TABLE IF NOT EXISTS cells (k int PRIMARY KEY, v int)",
-			"CREATE TABLE IF NOT EXISTS stock (id serial PRIMARY KEY, delivery int, pad text)"}), ";"))
+			"CREATE TABLE IF NOT EXISTS stock (id serial PRIMARY KEY, delivery int, pad text)"}, distributeHistory(p.level)), ";"))
 		return err
 	})
 	h, cells := &history.History{Level: p.level, Total: riches}, &registers{p: p, first: c.operations}
@@ -149,7 +153,7 @@ func (c *chaos) round(p *play) {
 		})
 	}
 	for i := range 21 {
-		r, v := c.random(), c.nodes[i%3]
+		r, v := c.random(), c.nodes[i%len(c.nodes)]
 		wg.Go(func() {
 			if i < 3 {
 				c.session(ctx, r, nil, false, time.Second, func(conn *pgx.Conn) { cells.use(conn, r, r.IntN(2) == 0, 20*time.Millisecond) })
@@ -162,6 +166,10 @@ func (c *chaos) round(p *play) {
 	}
 	r := c.random()
 	wg.Go(func() { c.session(ctx, r, nil, false, 5*time.Second, func(conn *pgx.Conn) { c.chore(conn, r) }) })
+	if *sharded {
+		r := c.random()
+		wg.Go(func() { c.reshard(ctx, r, p.level) })
+	}
 	for range 4 {
 		time.Sleep(time.Duration(300+c.r.IntN(2500)) * time.Millisecond)
 		what, mend := c.nodes.harm(c.r)
@@ -205,7 +213,7 @@ func (c *chaos) chore(conn *pgx.Conn, r *rand.Rand) {
 func (c *chaos) judge(p *play, h *history.History, cells *registers) {
 	var last *history.Txn
 	over := p.clock.Add(1)
-	c.calmly(c.nodes[c.r.IntN(3)], false, func(ctx context.Context, conn *pgx.Conn) (err error) {
+	c.calmly(c.nodes[c.r.IntN(len(c.nodes))], false, func(ctx context.Context, conn *pgx.Conn) (err error) {
 		// A COMMIT whose client has given up may still be on its way.
 		if _, err := conn.Exec(ctx, "BEGIN; LOCK lists, registers, accounts, cells; COMMIT"); err != nil {
 			return err
@@ -244,7 +252,7 @@ func (c *chaos) compare() {
 	for _, table := range []string{"lists", "registers", "accounts", "cells", "stock"} {
 		sql += fmt.Sprintf(", (SELECT ' %s ' || count(*) || ' ' || coalesce(sum(hashtext(t::text)), 0) FROM %[1]s t)", table)
 	}
-	var states [3]string
+	states := make([]string, len(c.nodes))
 	for range 3 {
 		for i, v := range c.nodes {
 			var delivered int
@@ -255,10 +263,10 @@ func (c *chaos) compare() {
 				c.t.Errorf("node %d has lost delivery %d", v.number, c.stocked)
 			}
 		}
-		if states[0] == states[1] && states[1] == states[2] {
+		if slices.Min(states) == slices.Max(states) {
 			return
 		}
 		time.Sleep(2 * time.Second)
 	}
-	c.t.Errorf("the nodes differ:\n%s", strings.Join(states[:], "\n"))
+	c.t.Errorf("the nodes differ:\n%s", strings.Join(states, "\n"))
 }

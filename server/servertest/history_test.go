@@ -288,12 +288,12 @@ func (c *client) transaction() *history.Txn {
 		switch {
 		case err == nil && tag.String() == "COMMIT":
 			c.now.Outcome = history.Committed
-		case err != nil && (code(err) == "" || fatal(err)):
+		case err != nil && (code(err) == "" || fatal(err) || code(err) == string(pgerr.TransactionResolutionUnknown)):
 			c.now.Outcome = history.Unknown
 		}
 	}
 	c.now.End = c.p.clock.Add(1)
-	if s := code(err); c.p.stormy && (fatal(err) || s == string(pgerr.DiskFull) || s == string(pgerr.CannotConnectNow)) {
+	if s := code(err); c.p.stormy && (fatal(err) || c.now.Outcome == history.Unknown || s == string(pgerr.DiskFull) || s == string(pgerr.CannotConnectNow)) {
 		return c.now
 	} else if s != "" && s != string(pgerr.TRSerializationFailure) && s != string(pgerr.TRDeadlockDetected) {
 		c.p.t.Errorf("%v: %v", c.now, err)

@@ -31,7 +31,7 @@ const schemaStatements = 400
 // TestSQLFuzz asks a node and a PostgreSQL the same random statements and reports every
 // difference without a reason.
 func TestSQLFuzz(t *testing.T) {
-	theirs, nodes := postgres(t), fuzzNodes(t)
+	theirs, nodes := fuzzSides(t)
 	counts := map[string]int{}
 	for done := 0; done < *fuzzCount; done += schemaStatements {
 		seed := *fuzzSeed + uint64(done/schemaStatements)
@@ -140,6 +140,9 @@ func (d *duel) begin() {
 				d.t.Fatalf("%s: %v", sql, err)
 			}
 		}
+	}
+	if *sharded {
+		d.sides[0].exec(d.t, "SET statement_timeout = 0;"+distributeAll+"; RESET statement_timeout")
 	}
 }
 

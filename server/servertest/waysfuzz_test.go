@@ -28,7 +28,7 @@ func TestWaysFuzz(t *testing.T) {
 		fmt.Println(strings.Join(sqlfuzz.NewWays(*fuzzSeed).Schema(), ";\n") + ";")
 		return
 	}
-	theirs, nodes := postgres(t), fuzzNodes(t)
+	theirs, nodes := fuzzSides(t)
 	if *waysShared {
 		a, _, _ := three(t, map[string]string{"datapunk.distribute": "always", "datapunk.election_timeout": "10s"})
 		nodes = func(uint64) string { return a.url() }

@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# Grows a cluster from three to six nodes under load, and compares their rates of single-shard transactions with 32 clients. It
+# fails if a client gets an error, a commit is lost, or a node does not end with half its data, within 20 %.
+# During a measurement each node gets QUOTA (20) percent of a core, which needs root and the cpu controller of cgroups version 1.
+# ROWS (400000), SECONDS_EACH (10) and RUNS (3) change its size. BIN is another binary.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+dir=$(mktemp -d) binary=${BIN:-bin/datapunk} rows=${ROWS:-400000} seconds=${SECONDS_EACH:-10} runs=${RUNS:-3} pids=() cgroups=()
+trap 'touch "$dir/stop"; kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$dir"; rmdir "${cgroups[@]}"' EXIT
+export PGHOST=127.0.0.1 PGUSER=postgres PGDATABASE=postgres PGSSLMODE=disable
+parent=/sys/fs/cgroup/cpu$(awk -F : '$2 ~ /(^|,)cpu(,|$)/ { print $3 }' /proc/self/cgroup)
+sql() { psql -X -qAt -v ON_ERROR_STOP=1 -p 5471 "$@"; }
+fail() { echo "$*" >&2 && tail -n 5 "$dir"/*.log >&2 && exit 1; }
+
+start() { # node, more flags
+  GOMAXPROCS=1 "$binary" start --data "$dir/$1" --listen "127.0.0.1:547$1" --socket '' --memory 2GB -c datapunk.election_timeout=5s \
+    -c datapunk.rebalance_mode=off "${@:2}" 2>"$dir/$1.log" &
+  pids[$1]=$! cgroups[$1]=$parent/datapunk-$$-$1
+  mkdir "${cgroups[$1]}"
+  echo 10000 >"${cgroups[$1]}/cpu.cfs_period_us"
+  echo $! >"${cgroups[$1]}/cgroup.procs"
+  for _ in $(seq 300); do psql -X -p "547$1" -c '' 2>/dev/null && return; sleep 0.1; done
+  fail "node $1 does not start"
+}
+quota() { for g in "${cgroups[@]}"; do echo "$1" >"$g/cpu.cfs_quota_us"; done; }
+cpu() { for p in "${pids[@]}"; do cat "/proc/$p"/task/*/schedstat; done | awk '{ ns += $1 } END { printf "%.0f", ns / 1e3 }'; } # µs
+
+load() { # nodes, seconds: spreads the clients evenly, and prints their number of commits
+  local n clients=()
+  rm -f "$dir"/client*
+  for n in $(seq "$1"); do
+    PGOPTIONS='-c datapunk.coordinator=local' pgbench -n -M prepared -f "$dir/script" -p "547$n" -c $(((32 + n - 1) / $1)) -T "$2" >"$dir/client$n" 2>&1 &
+    clients+=($!)
+  done
+  for n in "${clients[@]}"; do wait "$n" || fail "$(cat "$dir"/client*)"; done
+  ! grep -h 'failed transactions: [1-9]' "$dir"/client* >&2 || fail "clients got errors"
+  awk '/actually processed/ { n += $NF } END { print n }' "$dir"/client* | tee -a "$dir/commits"
+}
+
+measure() { # nodes: sets rate to the median
+  local before commits
+  load "$1" 5 >/dev/null
+  quota $((${QUOTA:-20} * 100))
+  for _ in $(seq "$runs"); do
+    before=$(cpu)
+    commits=$(load "$1" "$seconds")
+    echo "$((commits / seconds)) transactions a second on $1 nodes, $((($(cpu) - before) / commits)) µs of CPU each" | tee -a "$dir/rates$1"
+  done
+  quota -1
+  rate=$(sort -n "$dir/rates$1" | awk -v n=$(((runs + 1) / 2)) 'NR == n { print $1 }')
+}
+
+sizes() { # the bytes of each node's sstables in data groups
+  sql -c 'VACUUM accounts' -c CHECKPOINT
+  for n in "${!pids[@]}"; do find "$dir/$n/groups" -name '*.sst' -printf '%s\n' | awk '{ n += $1 } END { print n }'; done | xargs
+}
+
+printf '%s\n' "\\set id random(1, $rows)" 'UPDATE accounts SET balance = balance + 1 WHERE id = :id' >"$dir/script"
+start 1
+DATAPUNK_TOKEN=$("$binary" token --url postgres://postgres@127.0.0.1:5471) && export DATAPUNK_TOKEN
+for n in 2 3; do start "$n" --join 127.0.0.1:5471; done
+sql -o /dev/null -c "CREATE EXTENSION citus; CREATE TABLE accounts (id int PRIMARY KEY, balance int, filler text)" \
+  -c "SELECT create_distributed_table('accounts', 'id')" \
+  -c "INSERT INTO accounts SELECT g, 0, md5(g::text) || md5((-g)::text) FROM generate_series(1, $rows) g" -c ANALYZE
+measure 3
+three=$rate before=$(sizes)
+
+while [ ! -e "$dir/stop" ]; do load 3 5 >/dev/null; done &
+background=$! began=$SECONDS
+for n in 4 5 6; do start "$n" --join 127.0.0.1:5471; done
+sql -o /dev/null -c 'SELECT citus_rebalance_start()' -c 'SELECT citus_rebalance_wait()'
+echo "joined and rebalanced under load in $((SECONDS - began)) s"
+touch "$dir/stop"
+wait "$background"
+measure 6
+after=$(sizes)
+
+awk -v a="$three" -v b="$rate" 'BEGIN { printf "six nodes: %.2f times the rate of three\n", b / a }'
+[ "$(sql -c 'SELECT count(*), sum(balance) FROM accounts')" = "$rows|$(awk '{ n += $1 } END { print n }' "$dir/commits")" ] || fail "commits were lost"
+echo "bytes before: $before; after: $after"
+awk -v all="${before%% *}" '{ for (i = 1; i <= NF; i++) { printf "%.2f ", $i / all; bad += $i < 0.4 * all || $i > 0.6 * all } print "of the data"; exit bad > 0 }' <<<"$after"

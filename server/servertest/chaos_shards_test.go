@@ -1,0 +1,62 @@
+package servertest
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"datapunk/internal/history"
+	"datapunk/kv/shard/placement"
+)
+
+var (
+	chaosNodes = flag.Int("nodes", 3, "how many nodes TestChaos starts")
+	sharded    = flag.Bool("sharded", false, "TestChaos, TestSQLFuzz and TestWaysFuzz use distributed tables")
+)
+
+// distributeHistory returns the statements that distribute a round's tables. SERIALIZABLE needs them in one shard.
+func distributeHistory(level history.Level) []string {
+	if !*sharded {
+		return nil
+	}
+	shards := 8
+	if level == history.Serializable {
+		shards = 1
+	}
+	return []string{"CREATE EXTENSION IF NOT EXISTS citus",
+		fmt.Sprintf("SELECT create_distributed_table('lists', 'k', colocate_with => 'none', shard_count => %d)", shards),
+		"SELECT create_distributed_table('registers', 'k', colocate_with => 'lists'), create_distributed_table('accounts', 'id', colocate_with => 'lists')",
+		`SELECT create_distributed_table(t, k, colocate_with => 'none') FROM (VALUES ('cells'::regclass, 'k'), ('stock', 'id')) v(t, k)
+			WHERE t NOT IN (SELECT table_name FROM citus_tables)`}
+}
+
+// coordinatorOption runs most sessions on the node that they connect to. Deadlocks have to end soon, or no move gets its lock.
+func coordinatorOption(r *rand.Rand) string {
+	if !*sharded {
+		return ""
+	}
+	return "&deadlock_timeout=20&datapunk.coordinator=" + []string{"leader", "local", "local"}[r.IntN(3)]
+}
+
+// reshard moves and splits shards until the context ends. Any attempt may fail.
+func (c *chaos) reshard(ctx context.Context, r *rand.Rand, level history.Level) {
+	for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+		conn := c.nodes[r.IntN(len(c.nodes))].connect(ctx, false, "")
+		if conn == nil {
+			continue
+		}
+		table, bucket := []string{"lists", "lists", "lists", "cells", "stock"}[r.IntN(5)], r.IntN(placement.Buckets)
+		sql, count := fmt.Sprintf("SELECT datapunk.move_shard('%s', %d, %d)", table, bucket, 1+r.IntN(len(c.nodes))), &c.moves
+		if r.IntN(4) == 0 && (table != "lists" || level != history.Serializable) {
+			sql, count = fmt.Sprintf("SELECT datapunk.split_shard('%s', %d)", table, bucket), &c.splits
+		}
+		_ = conn.PgConn().Conn().SetDeadline(time.Now().Add(6 * time.Second))
+		_, _ = conn.Exec(context.Background(), "SET statement_timeout = '5s'")
+		if _, err := conn.Exec(context.Background(), sql); err == nil {
+			*count++
+		}
+		_ = conn.Close(context.Background())
+	}
+}
