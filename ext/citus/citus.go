@@ -37,6 +37,16 @@ func symbol(name string) *function.Impl {
 		impl = void(undistribute)
 	case "alter_distributed_table":
 		impl = void(alterDistributed)
+	case "distributed_tables":
+		impl = ext.SetFunction(tableRows)
+	case "groups":
+		impl = ext.SetFunction(groupRows)
+	case "bucket_of":
+		impl = ext.Function(bucketOf)
+	case "planned_moves":
+		impl = ext.SetFunction(plannedMoves)
+	case "rebalance":
+		impl = void(rebalanceNow)
 	default:
 		return nil
 	}

@@ -84,6 +84,7 @@ import (
 	_ "datapunk/ext/provision"
 	_ "datapunk/ext/quality"
 	_ "datapunk/ext/realtime"
+	_ "datapunk/ext/rebalance"
 	_ "datapunk/ext/recovery"
 	_ "datapunk/ext/resource"
 	_ "datapunk/ext/rest"

@@ -6,7 +6,9 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -81,6 +83,9 @@ func LastWrite(s ext.Session, snapshot catalog.Snapshot, r *desc.Relation) (time
 		if !leaf.HasStorage() {
 			continue
 		}
+		if distribution.Placed(s.Store(), leaf) { // loads and moves do not keep commit times
+			return time.Time{}, pgerr.Unsupported("the time of the last write to a distributed table")
+		}
 		if newest, err = newestVersion(s, view, kv.StorageID(leaf.Storage), newest); err != nil {
 			return time.Time{}, err
 		}
@@ -149,7 +154,7 @@ func freshnessRows(s ext.Session, wanted func(string) bool) (rows []ext.Row, err
 		row := ext.Row{r.OID, ownerOf(v.Catalog, v.Catalog.Role(r.Owner), r.ID(), schemaID(r)), nil, nil, u.rows, u.scans, u.written, u.popularity}
 		if wanted("last_write") || wanted("age") {
 			at, err := LastWrite(s, v.Catalog, r)
-			if err != nil {
+			if err != nil && !pgerr.Is(err, pgerr.FeatureNotSupported) { // unknown for a distributed table
 				return nil, err
 			}
 			if !at.IsZero() {

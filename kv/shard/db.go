@@ -38,8 +38,10 @@ type DB struct {
 	users    sync.RWMutex // shared by calls from other nodes
 
 	placement atomic.Pointer[placement.Map]
-	defined   atomic.Uint64 // the timestamp of the last change of the catalog or the placement
-	load      sync.Map      // colocation → *bucketLoad
+	defined   atomic.Uint64                 // the timestamp of the last change of the catalog or the placement
+	load      sync.Map                      // colocation → *bucketLoad
+	replaced  atomic.Pointer[chan struct{}] // closed by the next placement
+	usage     usageCache
 
 	grantor  atomic.Pointer[grantor] // on the meta leader
 	moving   chan struct{}           // held through a move
@@ -130,6 +132,7 @@ func (db *DB) setPlacement(m *placement.Map) {
 	if db.placement.Store(m); !m.Empty() {
 		db.node.activate()
 	}
+	db.announcePlacement()
 	for id := range db.load.Range {
 		if m.Colocation(id.(uint32)) == nil {
 			db.load.Delete(id)

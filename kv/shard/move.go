@@ -220,11 +220,7 @@ func (m *mover) dropOrphans(ctx context.Context) {
 
 // eachBatch reads the latest keys of the filter's storage, with its large values.
 func (b *branch) eachBatch(ctx context.Context, ref scanRef, fn func(*kv.Batch) error) error {
-	storages := []kv.StorageID{ref.filter.rule.Storage}
-	if ref.filter.rule.Overflow {
-		storages = append(storages, storages[0].Overflow())
-	}
-	for _, id := range storages {
+	for _, id := range storagesOf(&ref.filter.rule) {
 		for in := b.newInput(id.Span(), ref); !in.result.done; {
 			err := in.fetch(ctx, moveBatch)
 			if err == nil && !in.drained() {

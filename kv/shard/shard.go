@@ -92,6 +92,7 @@ func NewNode(ctx context.Context, o Options) (*Node, error) {
 	n.handleRecovery()
 	n.handleWaits()
 	n.handleFences()
+	n.handleMaintenance()
 	n.handleLeases()
 	n.handleCells()
 	n.handleStreams()

@@ -23,6 +23,7 @@ import (
 // Options are what a Host needs of its node.
 type Options struct {
 	DB      kv.DB
+	Routed  kv.DB // DB with the other Raft groups, or nil
 	Clock   clock.Clock
 	Monitor ext.Monitor
 	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
@@ -51,6 +52,9 @@ func New(o Options) *Host {
 	h.Runner = jobs.New(jobs.Options{DB: o.DB, Clock: o.Clock, Sources: h.jobSources, Load: h.loadJobs, Logf: o.Logf})
 	return h
 }
+
+// Routed returns the data of all Raft groups, for ext/rebalance.
+func (h *Host) Routed() kv.DB { return h.options.Routed }
 
 // Now implements ext.Host.
 func (h *Host) Now() time.Time { return h.options.Clock.Now() }

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -106,6 +107,8 @@ func (m Runner) RowLocks(oid types.OID) ([][]any, error) {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table", r.Name)
 	case !privilege.Reads(snapshot, m.s.User().OID, r, 0) && !privilege.Inherits(snapshot, m.s.User().OID, system.StatScanTables):
 		return nil, privilege.Relation(r).Denied()
+	case distribution.Placed(m.s.Txn(), r):
+		return nil, pgerr.Unsupported("pgrowlocks on a distributed table")
 	case r.Storage == 0:
 		return nil, nil
 	}

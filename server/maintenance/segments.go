@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
@@ -27,7 +28,9 @@ func (e *Node) HasSegments(on bool) func(*desc.Relation) bool {
 	if !on {
 		return nil
 	}
-	return func(r *desc.Relation) bool { return e.Segments.Newest(kv.StorageID(r.Storage)) != nil }
+	return func(r *desc.Relation) bool {
+		return e.Segments.Newest(kv.StorageID(r.Storage)) != nil && !distribution.Placed(e.DB, r)
+	}
 }
 
 // SegmentScans returns how often scans have read segments.
@@ -36,7 +39,7 @@ func (e *Node) SegmentScans() int64 { return e.segmentScans.Load() }
 // checkSegments compares the segments of a table, if it has some, with its rows.
 func (m Runner) checkSegments(ctx context.Context, r *desc.Relation, report func(format string, args ...any)) error {
 	segments := m.node.Segments.Newest(kv.StorageID(r.Storage))
-	if segments == nil {
+	if segments == nil || distribution.Placed(m.s.Txn(), r) {
 		return nil
 	}
 	w, err := m.s.CatalogWriter()
@@ -146,7 +149,7 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	if err := w.Refresh(); err != nil {
 		return err
 	}
-	if rel = w.Snapshot().Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows {
+	if rel = w.Snapshot().Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows || distribution.Placed(m.s.Txn(), rel) {
 		return nil
 	}
 	t, err := table.Open(rel, w.Snapshot())
@@ -232,7 +235,7 @@ func columnarMode(snapshot catalog.Snapshot, r *desc.Relation) string {
 
 // wantsSegments reports whether a table's segments are to be built, or to be built again.
 func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
-	if r.OID < desc.FirstUser || !r.HasRows() || r.Partition != nil || r.Persistence == desc.Temp || r.Storage == 0 {
+	if r.OID < desc.FirstUser || !r.HasRows() || r.Partition != nil || r.Persistence == desc.Temp || r.Storage == 0 || distribution.Placed(e.DB, r) {
 		return false
 	}
 	have, rows, wanted := e.Segments.Newest(kv.StorageID(r.Storage)), e.Tables.Provider(snapshot, nil).Rows(r.OID), columnarMode(snapshot, r)
@@ -342,7 +345,7 @@ func (e *Node) DropSegments(ctx context.Context) error {
 		if owner, there := owners[rows]; there {
 			if snapshot, err := e.Catalog.Latest(owner.Database); err == nil {
 				r := snapshot.Relation(owner.Relation)
-				wanted = r != nil && columnarMode(snapshot, r) != "off"
+				wanted = r != nil && columnarMode(snapshot, r) != "off" && !distribution.Placed(e.DB, r)
 			}
 		}
 		t := e.Segments.Newest(rows)

@@ -118,7 +118,7 @@ func (t tablespaces) mayUpgrade() bool {
 }
 
 func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }
-func (t tablespaces) DB() kv.DB           { return t.s.db }
+func (t tablespaces) DB() kv.DB           { return t.s.routed }
 
 func (t tablespaces) Storages(r *desc.Relation) tiering.Storages {
 	s := tiering.Storages{Main: kv.StorageID(r.Storage)}

@@ -112,6 +112,10 @@ func init() { // not an initializer, since the callbacks refer back to the list
 
 func (s *Session) publishCounts() {
 	for _, c := range s.counts {
+		if s.engine.Follows() { // they come back from the leader
+			s.engine.tables.Rows.AddUnreported(c)
+			continue
+		}
 		s.engine.tables.Rows.Add(c.Storage, c.Rows, c.Changed)
 		s.engine.Maintenance.NoteLoad(c.Rows)
 	}

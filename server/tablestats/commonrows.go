@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
@@ -26,7 +27,7 @@ const maxKeyedBytes = 8 << 10
 // CommonRows implements search.Options.Keyed. The caller checks that the user may read all rows. They are read once per version of
 // the statistics, outside the session's transaction.
 func (e *Node) CommonRows(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation, common *stat.Column) *vector.Batch {
-	if common.Keyed == nil || rel.OID < desc.FirstUser {
+	if common.Keyed == nil || rel.OID < desc.FirstUser || distribution.Placed(e.DB, rel) { // a second transaction would queue behind a move
 		return nil
 	}
 	t, err := table.Open(rel, snapshot)

@@ -2,6 +2,7 @@ package tablestats
 
 import (
 	"maps"
+	"slices"
 	"sync"
 
 	"datapunk/types/datetime"
@@ -19,7 +20,8 @@ type Delta struct {
 type RowCounts struct {
 	mu struct {
 		sync.RWMutex
-		of map[uint32]entry
+		of         map[uint32]entry
+		unreported map[uint32]Delta
 	}
 }
 
@@ -37,6 +39,25 @@ type entry struct {
 // Add applies a committed Delta.
 func (c *RowCounts) Add(storage uint32, n, changed int64) {
 	c.change(storage, func(k *entry) { k.rows, k.changed, k.written = k.rows+n, k.changed+changed, k.written+changed })
+}
+
+// AddUnreported keeps what a session on a follower has committed, for TakeUnreported.
+func (c *RowCounts) AddUnreported(d Delta) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.unreported == nil {
+		c.mu.unreported = map[uint32]Delta{}
+	}
+	old := c.mu.unreported[d.Storage]
+	c.mu.unreported[d.Storage] = Delta{d.Storage, old.Rows + d.Rows, old.Changed + d.Changed}
+}
+
+// TakeUnreported returns the sums since the last call.
+func (c *RowCounts) TakeUnreported() []Delta {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer clear(c.mu.unreported)
+	return slices.Collect(maps.Values(c.mu.unreported))
 }
 
 // Create registers an empty storage, which needs no estimate.

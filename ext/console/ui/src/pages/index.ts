@@ -24,6 +24,7 @@ import { ResourcesPage } from "./resources";
 import { RolesPage } from "./roles";
 import { SessionsPage } from "./sessions";
 import { SettingsPage } from "./settings";
+import { ShardsPage } from "./shards";
 import { StatementsPage } from "./statements";
 import { StoragePage } from "./storage";
 import { TablesPage } from "./tables";
@@ -71,6 +72,7 @@ export const menu: Record<string, Page[]> = {
     { title: "Health", View: HealthPage },
     { title: "Alerts", View: AlertsPage },
     { title: "Nodes", View: NodesPage },
+    { title: "Shards", View: ShardsPage },
     { title: "Backups", View: BackupsPage },
     { title: "Roles", View: RolesPage },
     { title: "Audit", View: AuditPage },
