@@ -2,7 +2,7 @@
 import * as format from "../format";
 
 const tones = {
-  good: /^(ok|resolved|ready|active|running|succeeded|pass|passed|loaded|leader|healthy|archiving)$/,
+  good: /^(ok|resolved|ready|active|running|succeeded|finished|pass|passed|loaded|leader|healthy|archiving)$/,
   warn: /^(warning|pending|paused|retrying|waiting|idle in transaction.*|unused|restart needed)$/,
   bad: /^(fail|failing|failed|firing|error|fatal|panic|down|dead|invalid|blocking|drifted)$/,
 };
