@@ -66,7 +66,7 @@ func check(args []string) error {
 	if terminal {
 		fmt.Fprint(os.Stderr, "\r\x1b[K")
 	}
-	if errors.Is(err, node.ErrRunning) {
+	if errors.Is(err, node.ErrRunning) || errors.Is(err, node.ErrPlaced) {
 		fmt.Println(err)
 		err = nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"datapunk/internal/crypt"
+	"datapunk/server/group"
 	"datapunk/server/node"
 )
 
@@ -52,6 +53,9 @@ func recoverCluster(args []string) error {
   Make sure that the lost nodes are down: they stop only when they reach this node or its archive.
   An archive may have more commits than this node: datapunk verify shows how far it goes.
 `, found.Last, found.Last-found.Committed)
+	if groups, _ := group.OnDisk(*data); len(groups) > 0 {
+		fmt.Printf("  The same holds for each of its %d data groups, so a recent transaction in several groups may be kept in part.\n", len(groups))
+	}
 	if !*force {
 		return errors.New("nothing was changed: give --accept-loss if the majority is gone for good")
 	}

@@ -70,10 +70,10 @@ func printStatus(ctx context.Context, s *shell) error {
 		failures = append(failures, health.Err)
 	}
 	for _, row := range health.Rows {
-		switch string(row[1]) {
-		case "ok":
+		switch state := string(row[1]); {
+		case state == "ok":
 			fmt.Printf("%s: %s\n", row[0], row[2])
-		case "warning":
+		case state == "warning" && string(row[0]) != "raft groups": // as with a degraded quorum, no other node should be stopped
 			fmt.Printf("%s: warning: %s\n", row[0], withRemedy(row))
 		default:
 			failures = append(failures, fmt.Errorf("%s: %s", row[0], withRemedy(row)))

@@ -10,7 +10,8 @@ import (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "datapunk", Views: append(views, fdwCapabilities), Procedures: procedures, BuiltinFunctions: functions})
+	ext.Register(ext.Extension{Name: "datapunk", Views: append(views, fdwCapabilities, raftGroups), Procedures: append(procedures, recoverGroups),
+		Metrics: groupMetrics, BuiltinFunctions: functions})
 }
 
 // Admin performs the operations that need more of the node than ext.Host offers, for one statement. Package server/admin implements
@@ -37,6 +38,11 @@ type Admin interface {
 	Nodes() ([]ext.Row, error)
 	QuorumStatus() ([]ext.Row, error)
 	Health() ([]ext.Row, error)
+
+	RaftGroups() ([]ext.Row, error)
+	RecoverGroups(acceptLoss bool) error
+	GroupMetrics() ([]ext.Row, error)
+	ShardMetrics() ([]ext.Row, error)
 
 	Check() error
 	RepairIndex(name string) error

@@ -76,7 +76,7 @@ var procedures = []ext.Procedure{
 	},
 	{
 		OID: 15509, Name: "remove_node", Parameters: []ext.Parameter{node}, Run: withText(Admin.RemoveNode),
-		Comment: "Removes a node from the cluster, and rotates the cluster's certificates.",
+		Comment: "Removes a node from the cluster and its Raft groups, and rotates the cluster's certificates.",
 	},
 	{
 		OID: 15190, Name: "rotate_certificates", Run: func(s ext.Session, _ ext.Row) error { return admin(s).RotateCertificates() },

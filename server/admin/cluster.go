@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
+	"datapunk/server/group"
 	"datapunk/server/member"
 )
 
@@ -15,6 +16,8 @@ import (
 type Cluster interface {
 	// Member is nil while the node is by itself.
 	Member() *member.Member
+	// Groups returns the manager of the data groups.
+	Groups() *group.Manager
 	// Found makes the node the first of a cluster, unless it is in one.
 	Found(ctx context.Context) (*member.Member, error)
 	// ArchiveStatus returns the state of the primary's archive.
@@ -56,7 +59,7 @@ func (a *Admin) Token(valid time.Duration) error {
 
 // RemoveNode implements datapunk.Admin.
 func (a *Admin) RemoveNode(node string) error {
-	if err := a.changeMember((*member.Member).Remove, node); err != nil {
+	if err := a.changeMember((*group.Manager).RemoveNode, node); err != nil {
 		return err
 	}
 	if err := a.node.Cluster.Member().RotateIfDue(a.ctx); err != nil {
@@ -76,17 +79,22 @@ func (a *Admin) RotateCertificates() error {
 }
 
 // Drain implements datapunk.Admin.
-func (a *Admin) Drain(node string) error { return a.changeMember((*member.Member).Drain, node) }
+func (a *Admin) Drain(node string) error { return a.changeMember((*group.Manager).Drain, node) }
 
 // Undrain implements datapunk.Admin.
-func (a *Admin) Undrain(node string) error { return a.changeMember((*member.Member).Undrain, node) }
-
-func (a *Admin) changeMember(change func(*member.Member, context.Context, string) error, node string) error {
+func (a *Admin) Undrain(node string) error {
 	m, err := a.member()
 	if err != nil {
 		return err
 	}
-	return change(m, a.ctx, node)
+	return m.Undrain(a.ctx, node)
+}
+
+func (a *Admin) changeMember(change func(*group.Manager, context.Context, string) error, node string) error {
+	if _, err := a.member(); err != nil {
+		return err
+	}
+	return change(a.node.Cluster.Groups(), a.ctx, node)
 }
 
 // Nodes implements datapunk.Admin.

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -86,15 +85,4 @@ func (d directory) unused(count int) (ids []kv.GroupID) {
 		ids = append(ids, last+1+kv.GroupID(i))
 	}
 	return ids
-}
-
-// Forget abandons the groups without shards that a copy of another cluster's store lists. It precedes the founding of a cluster.
-func Forget(ctx context.Context, db *shard.DB) error {
-	d, err := readDirectory(ctx, db)
-	for _, id := range d.ready() {
-		if err == nil && !slices.Contains(db.Placement().Groups(0), id) {
-			err = writeRecords(ctx, db, record{ID: id})
-		}
-	}
-	return err
 }

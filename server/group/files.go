@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -43,6 +44,14 @@ func OnDisk(data string) (ids []kv.GroupID, _ error) {
 	}
 	slices.Sort(ids)
 	return ids, err
+}
+
+// CheckOrphans fails if a directory has replicas and is no member's. They would be ignored, or taken for those of another cluster.
+func CheckOrphans(data string) error {
+	if ids, _ := OnDisk(data); len(ids) > 0 && !member.Is(data) {
+		return fmt.Errorf("%s has replicas of Raft groups, but belongs to no cluster: join with an empty directory, or run datapunk salvage on this one", data)
+	}
+	return nil
 }
 
 func removeUnfinished(data string) (err error) {

@@ -41,6 +41,7 @@ func (g *Manager) handleHosting() {
 	}
 	handle(foundReplica, g.found)
 	handle(enterReplica, g.enter)
+	handle(isolateReplica, g.isolate)
 	handle(pruneReplica, g.prune)
 	handle(abandonReplica, func(a assignment) error { return g.discard(a.Group) })
 }
@@ -96,7 +97,7 @@ func (g *Manager) startReplicas() error {
 
 func (g *Manager) start(id kv.GroupID) {
 	m := g.member.Load()
-	r := &replica{manager: g, id: id, dir: Path(m.Data, id)}
+	r := &replica{manager: g, id: id, dir: Path(m.Data, id), started: m.Clock.Now()}
 	var err error
 	if r.raft, err = m.OpenGroup(id, r.dir, r); err != nil {
 		r.Fatal(err)
@@ -191,11 +192,27 @@ func (g *Manager) discard(id kv.GroupID) error {
 	return os.RemoveAll(r.dir + unfinished)
 }
 
-// reap stops the replicas that have failed, so that they neither lead nor vote. The meta leader has them deleted.
+// restartElections is the least time between two starts of a replica, in election timeouts.
+const restartElections = 30
+
+// reap stops the replicas that have failed, so that they neither lead nor vote, and restarts those whose failure may pass.
+// The meta leader replaces them meanwhile if their groups have leaders.
 func (g *Manager) reap() {
-	for _, r := range g.hosted() {
-		if r.failure.Load() != nil {
-			_ = r.stop() // the failure is reported already
+	m := g.member.Load()
+	_ = g.whileServing(func() error {
+		for _, r := range g.hosted() {
+			if failure := r.failure.Load(); failure != nil {
+				_ = r.stop() // it logs the failure
+				if !permanent(*failure) && m.Clock.Now().Sub(r.started) > restartElections*m.Election {
+					g.start(r.id)
+				}
+			}
 		}
-	}
+		return nil
+	})
+}
+
+func permanent(err error) bool {
+	return slices.ContainsFunc([]error{consensus.ErrRemoved, consensus.ErrSetBack, member.ErrLogDamaged, kv.ErrCorrupt},
+		func(target error) bool { return errors.Is(err, target) })
 }

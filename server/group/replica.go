@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"datapunk/kv"
 	"datapunk/kv/txn"
@@ -16,6 +17,7 @@ type replica struct {
 	manager *Manager
 	id      kv.GroupID
 	dir     string
+	started time.Time
 	raft    *member.GroupReplica  // nil if it did not start
 	stop    func() error          // may be called again
 	failure atomic.Pointer[error] // why it has stopped by itself

@@ -105,3 +105,23 @@ func (g *Manager) describe(s *survey, x *groupState) Status {
 	slices.SortFunc(status.Replicas, func(a, b ReplicaStatus) int { return cmp.Compare(a.Node, b.Node) })
 	return status
 }
+
+// Local describes a replica of this node.
+type Local struct {
+	Group         kv.GroupID
+	Raft          consensus.Status
+	Leads, Failed bool
+	Bytes         int64
+}
+
+// Local returns this node's replicas of data groups, without asking other nodes.
+func (g *Manager) Local(ctx context.Context) (list []Local) {
+	for _, r := range g.hosted() {
+		x := r.report(shareable(ctx))
+		list = append(list, Local{r.id, x.Raft, x.Leads, x.Failed, x.Bytes})
+	}
+	return list
+}
+
+// Shards returns the node's router.
+func (g *Manager) Shards() *shard.Node { return g.shards }

@@ -49,9 +49,17 @@ func CheckFiles(data string) (found []*kv.CorruptionError, err error) {
 	add(err)
 	_, err = readNodeKeys(dir)
 	add(err)
-	_, err = readPeers(dir)
-	add(err)
-	if _, err = logfile.Check(filepath.Join(dir, logFolder)); errors.Is(err, ErrLogDamaged) {
+	more, err := CheckLog(data)
+	return append(found, more...), err
+}
+
+// CheckLog is the part of CheckFiles that also applies to the replica of a data group.
+func CheckLog(data string) (found []*kv.CorruptionError, err error) {
+	_, err = readPeers(filepath.Join(data, folder))
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+		found = append(found, damage)
+	}
+	if _, err = logfile.Check(LogDirectory(data)); errors.Is(err, ErrLogDamaged) {
 		return append(found, corruptFile(logFolder, err.Error()+"; the node repairs it at its next start")), nil
 	}
 	return found, err

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/crypt"
 	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/kv/shard/placement"
 	"datapunk/kv/store"
-	"datapunk/kv/stream"
 	"datapunk/kv/txn"
 	"datapunk/server/config"
 	"datapunk/server/integrity"
@@ -39,7 +41,8 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 	}
 	found, err := store.CheckFiles(ctx, data, func(share float64) { step("verifying checksums", share) })
 	others, also := checkOtherFiles(data)
-	found = append(found, others...)
+	replicas, groupsErr := checkGroups(ctx, data, running, step)
+	found = slices.Concat(found, others, replicas)
 	reportFiles := func(objects integrity.Objects) {
 		for _, damage := range found {
 			report("%s", objects.Describe(damage))
@@ -47,19 +50,14 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 		found = nil
 	}
 	defer reportFiles(nil) // if the catalog cannot be read
-	if err := cmp.Or(err, also); err != nil || running {
+	if err := cmp.Or(err, also, groupsErr); err != nil || running {
 		return cmp.Or(err, ErrRunning)
 	}
-	// Recovery writes, so it runs in a shadow of the directory.
-	shadow, err := os.MkdirTemp("", "datapunk-check-")
+	shadow, remove, err := makeShadow(data)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(shadow)
-	defer crypt.Mount(shadow, crypt.Of(data).Keys()).Unmount()
-	if err := store.Shadow(data, shadow, stream.Folder); err != nil {
-		return err
-	}
+	defer remove()
 	db, engine, err := openOffline(ctx, shadow, true)
 	if errors.Is(err, kv.ErrCorrupt) && len(found) > 0 {
 		return errors.New("the damage keeps the store from opening, so its tables were not checked: restore a backup, or run datapunk salvage")
@@ -123,7 +121,11 @@ func checkContents(ctx context.Context, db *txn.DB, engine *session.Engine, step
 	if err := unreported(db.Verify(ctx, func(share float64) { step("reading", share) })); err != nil && ctx.Err() == nil {
 		report("%v", err)
 	}
-	if err := checkTables(ctx, engine, false, step, report); err != nil {
+	placed, err := shard.ReadPlacement(ctx, db)
+	if unreported(err) != nil {
+		return err
+	}
+	if err := checkTables(ctx, engine, false, placed, step, report); err != nil {
 		return err
 	}
 	step("looking for strays", 0)
@@ -131,7 +133,10 @@ func checkContents(ctx context.Context, db *txn.DB, engine *session.Engine, step
 	if err != nil {
 		return err
 	}
-	return unreported(strays(ctx, db, known, report))
+	if err = unreported(strays(ctx, db, known, report)); err == nil && len(placed.Groups(0)) > 1 {
+		return ErrPlaced
+	}
+	return err
 }
 
 func superuserSession(engine *session.Engine, database string) (*session.Session, error) {
@@ -147,15 +152,16 @@ func superuserSession(engine *session.Engine, database string) (*session.Session
 		"default_transaction_isolation": "read committed"})
 }
 
-// checkTables compares the tables of all databases with their indexes and column segments.
-func checkTables(ctx context.Context, engine *session.Engine, online bool, step func(string, float64), report func(string, ...any)) error {
+// checkTables compares the tables of all databases with their indexes and column segments. An engine that cannot reach the
+// data groups comes with its placement, and databases with shards there are skipped.
+func checkTables(ctx context.Context, engine *session.Engine, online bool, unreachable *placement.Map, step func(string, float64), report func(string, ...any)) error {
 	shared, err := engine.Catalog.Latest(0)
 	if err != nil {
 		return err
 	}
 	for o := range shared.All(desc.ClassDatabase) {
 		d := o.(*desc.Database)
-		if d.NoConnect {
+		if d.NoConnect || len(unreachable.Groups(uint32(d.OID))) > 1 {
 			continue
 		}
 		s, err := superuserSession(engine, d.Name)

@@ -212,9 +212,6 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := group.Forget(ctx, s.routed); err != nil {
-		return nil, err
-	}
 	m, err := member.Found(ctx, o, s)
 	if err != nil {
 		return nil, err
@@ -225,7 +222,18 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	return m, s.raftGroups.Start(m)
 }
 
-// Recover makes the stopped member of a directory the only one of its cluster. With dry it only looks.
+// Recover makes the stopped member of a directory the only one of its cluster, and of each data group. With dry it only looks.
 func Recover(data string, dry bool) (member.Isolated, error) {
-	return member.Isolate(context.Background(), member.Options{Data: data, Clock: clock.Wall{}, Entropy: rand.Reader}, dry)
+	o := member.Options{Data: data, Clock: clock.Wall{}, Entropy: rand.Reader}
+	found, err := member.Isolate(context.Background(), o, true)
+	if err == nil {
+		err = group.Isolate(data, true)
+	}
+	if err != nil || dry {
+		return found, err
+	}
+	if found, err = member.Isolate(context.Background(), o, false); err != nil {
+		return found, err
+	}
+	return found, group.Isolate(data, false)
 }

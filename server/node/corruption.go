@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"datapunk/kv"
@@ -15,7 +16,7 @@ import (
 )
 
 // Damage implements admin.Integrity and member.Store.
-func (s *service) Damage() []kv.CorruptionError { return s.db.Damage() }
+func (s *service) Damage() []kv.CorruptionError { return append(s.groupDamage(), s.db.Damage()...) }
 
 // RecordDamage implements member.Store.
 func (s *service) RecordDamage(damage *kv.CorruptionError) { s.db.RecordDamage(damage) }
@@ -33,11 +34,15 @@ func (s *service) CheckOnline(ctx context.Context, report func(format string, ar
 	for _, damage := range others {
 		s.RecordDamage(damage)
 	}
+	replicas, err := s.checkGroupsOnline(ctx)
 	objects := s.engine.Objects()
-	for _, damage := range append(found, others...) {
+	for _, damage := range slices.Concat(found, others, replicas) {
 		report("%s", objects.Describe(damage))
 	}
-	return checkTables(ctx, s.engine, true, func(string, float64) {}, report)
+	if err != nil {
+		return err
+	}
+	return checkTables(ctx, s.engine, true, nil, func(string, float64) {}, report)
 }
 
 // checkOtherFiles verifies the files of a data directory that are not the store's.

@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/kv"
 	"datapunk/kv/store"
+	"datapunk/server/group"
 	"datapunk/server/member"
 )
 
@@ -85,8 +86,16 @@ func newKeyring(ctx context.Context, source crypt.Source) (*crypt.Keyring, error
 // Reencrypt implements encryption.Monitor.
 func (m monitor) Reencrypt(ctx context.Context) error {
 	t, outdated := tablespaces(m), m.s.directory.Keys().EarlierDataKeys()
-	if err := t.Tiers().Place(ctx, t.placement, true); err != nil { // flushes, which begins a new WAL
+	rewrite := func(ctx context.Context, tiers *store.Tiers, placement func() store.Placement) error {
+		if err := tiers.Place(ctx, placement, true); err != nil { // flushes, which begins a new WAL
+			return err
+		}
+		return tiers.Reencrypt(ctx, placement, func(id string) bool { return id == "" || outdated[id] })
+	}
+	if err := rewrite(ctx, t.Tiers(), t.placement); err != nil {
 		return err
 	}
-	return t.Tiers().Reencrypt(ctx, t.placement, func(id string) bool { return id == "" || outdated[id] })
+	return m.s.raftGroups.EachStore(ctx, func(ctx context.Context, s *group.Store) error {
+		return rewrite(ctx, s.Tiers(), func() (local store.Placement) { return local })
+	})
 }

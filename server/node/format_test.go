@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	_ "datapunk/ext/branch"
+	_ "datapunk/ext/citus"
 	_ "datapunk/ext/encryption"
 	"datapunk/internal/crypt"
 	"datapunk/server/config"
@@ -111,6 +112,27 @@ func TestFormatEncrypted(t *testing.T) { testEncrypted(t, "testdata/format-3-enc
 
 func TestFormat4(t *testing.T) { testEncrypted(t, "testdata/format-4.tar.gz") }
 
+// TestFormat5 is a cluster of one node with two data groups. Its rows pin the hash of each kind of key.
+func TestFormat5(t *testing.T) {
+	testFixture(t, "testdata/format-5.tar.gz", []string{
+		"CREATE EXTENSION citus",
+		"ALTER SYSTEM SET datapunk.raft_groups = 2",
+		"SELECT pg_reload_conf()",
+		"CALL datapunk.token()",
+		"CREATE TABLE account (id int PRIMARY KEY, name text UNIQUE); CREATE TABLE event (name text, n numeric); CREATE INDEX ON event (n)",
+		"SELECT create_distributed_table('account', 'id'), create_distributed_table('event', 'name')",
+		"INSERT INTO account SELECT g, 'n' || g FROM generate_series(1, 100) g; INSERT INTO event SELECT name, id FROM account",
+		"DELETE FROM account WHERE id > 90",
+	}, [][2]string{
+		{"SELECT count(*) || ' ' || sum(n) FROM account JOIN event USING (name)", "90 4095"},
+		{"WITH i AS (INSERT INTO account SELECT g FROM generate_series(1, 91) g ON CONFLICT DO NOTHING RETURNING id) SELECT sum(id)::text FROM i", "91"},
+		{"WITH i AS (INSERT INTO account SELECT -n, name FROM event ON CONFLICT DO NOTHING RETURNING id) SELECT count(*)::text FROM i", "10"},
+		{"WITH u AS (UPDATE event SET n = -n RETURNING n) SELECT sum(n)::text FROM u", "-5050"},
+		{"SELECT string_agg(group_id || ' ' || state, ', ') FROM datapunk.raft_groups", "0 leader, 1 leader, 2 leader"},
+		{"SELECT pg_read_file('FORMAT') || pg_read_file('groups/2/FORMAT')", "datapunk kv 5\ndatapunk kv 5\n"},
+	})
+}
+
 func testEncrypted(t *testing.T, fixture string) {
 	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, fixture, []string{
 		"CREATE TABLE doc AS SELECT g AS id, md5(g::text) AS body FROM generate_series(1, 100) g",
@@ -180,7 +202,7 @@ func testFixtureWith(t *testing.T, key crypt.Source, fixture string, fixtureSQL 
 	}
 	defer crypt.Mount(o.Data, keys).Unmount()
 	err = Check(ctx, o.Data, func(string, float64) {}, func(format string, args ...any) { t.Errorf(format, args...) })
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrPlaced) {
 		t.Fatal(err)
 	}
 }

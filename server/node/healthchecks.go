@@ -67,6 +67,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	if m := s.Member(); m != nil {
 		report := m.Report(ctx)
 		h.addQuorum(report)
+		h.addGroups(ctx, s.raftGroups, m.Policy().Voters, report)
 		h.addRegions(report)
 		h.addLeaderRegion(report, m.Policy().LeaderRegion)
 		h.addSettings(report, host{s.Node}.ComparedSettings(), archive.Target != "")

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/workload"
+	"datapunk/kv/txn"
+	"datapunk/server/group"
 )
 
 // monitor implements ext.Monitor.
@@ -40,10 +43,20 @@ func (m monitor) Activity() ext.Activity {
 }
 
 func (m monitor) Storage() ext.Storage {
-	u := m.s.db.Usage()
-	s := ext.Storage{UsedBytes: u.DiskBytes, MemtableBytes: u.MemtableBytes, ReadAmplification: u.ReadAmplification,
-		Compactions: u.Compactions, CompactionDebtBytes: u.CompactionDebtBytes,
-		CacheBytes: u.CacheBytes, CacheHits: u.CacheHits, CacheMisses: u.CacheMisses, MergedIndexEntries: m.s.engine.Maintenance.Merged.Load()}
+	s := ext.Storage{MergedIndexEntries: m.s.engine.Maintenance.Merged.Load()}
+	add := func(db *txn.DB) {
+		u := db.Usage()
+		s.UsedBytes += u.DiskBytes
+		s.MemtableBytes += u.MemtableBytes
+		s.ReadAmplification = max(s.ReadAmplification, u.ReadAmplification)
+		s.CompactionDebtBytes += u.CompactionDebtBytes
+		s.CacheBytes += u.CacheBytes
+		if db == m.s.db { // a sum of counters would fall whenever a replica closes
+			s.Compactions, s.CacheHits, s.CacheMisses = u.Compactions, u.CacheHits, u.CacheMisses
+		}
+	}
+	add(m.s.db)
+	_ = m.s.raftGroups.EachStore(m.s.living, func(_ context.Context, store *group.Store) error { add(store.DB); return nil })
 	var fs syscall.Statfs_t
 	if syscall.Statfs(m.s.options.Data, &fs) == nil {
 		s.FreeBytes, s.CapacityBytes = int64(fs.Bavail)*int64(fs.Bsize), int64(fs.Blocks)*int64(fs.Bsize)

@@ -6,6 +6,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -171,7 +172,7 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.mount(ctx); err != nil {
 		return err
 	}
-	if err := member.LostAuthority(n.options.Data); err != nil {
+	if err := cmp.Or(member.LostAuthority(n.options.Data), group.CheckOrphans(n.options.Data)); err != nil {
 		return err
 	}
 	if n.options.Join != "" && standby.Is(n.options.Data) {

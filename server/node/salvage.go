@@ -119,7 +119,7 @@ func (v *salvage) finish(ctx context.Context) (err error) {
 	if !v.lost {
 		return nil
 	}
-	if err := checkTables(ctx, engine, false, func(string, float64) {}, inconsistent); err != nil {
+	if err := checkTables(ctx, engine, false, nil, func(string, float64) {}, inconsistent); err != nil {
 		inconsistent("the copy could not be checked: %v", err)
 	}
 	return ctx.Err()

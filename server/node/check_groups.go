@@ -1,0 +1,105 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"datapunk/internal/crypt"
+	"datapunk/kv"
+	"datapunk/kv/store"
+	"datapunk/kv/stream"
+	"datapunk/kv/txn"
+	"datapunk/server/group"
+	"datapunk/server/member"
+)
+
+// ErrPlaced is returned by Check after it has verified all but the tables of databases that have shards in data groups.
+var ErrPlaced = errors.New("of databases with shards in data groups only the files were checked: check --url also checks their tables")
+
+// inGroup returns damage in a replica, with its file named relative to the node's directory.
+func inGroup(id kv.GroupID, damage kv.CorruptionError) *kv.CorruptionError {
+	damage.File = filepath.Join(group.Path("", id), damage.File)
+	return &damage
+}
+
+// checkGroups verifies the files of a directory's replicas, and the order of their keys unless the node is running.
+func checkGroups(ctx context.Context, data string, running bool, step func(string, float64)) (all []*kv.CorruptionError, _ error) {
+	ids, err := group.OnDisk(data)
+	for _, id := range ids {
+		found, failed := checkGroup(ctx, group.Path(data, id), running, func(share float64) { step(fmt.Sprintf("verifying group %d", id), share) })
+		for _, damage := range found {
+			all = append(all, inGroup(id, *damage))
+		}
+		if failed != nil {
+			err = errors.Join(err, fmt.Errorf("group %d: %w", id, failed))
+		}
+	}
+	return all, err
+}
+
+func checkGroup(ctx context.Context, dir string, running bool, progress func(float64)) ([]*kv.CorruptionError, error) {
+	found, err := member.CheckLog(dir)
+	if err != nil || isDataDirectory(dir) != nil { // it waits for its first snapshot
+		return found, err
+	}
+	more, err := store.CheckFiles(ctx, dir, progress)
+	if found = append(found, more...); err != nil || running || len(more) > 0 {
+		return found, err
+	}
+	shadow, remove, err := makeShadow(dir)
+	if err != nil {
+		return found, err
+	}
+	defer remove()
+	db, err := txn.Join(ctx, txn.Options{Dir: shadow, Offline: true, Scratch: true}, nil)
+	if err != nil {
+		return found, err
+	}
+	defer db.Close()
+	more, err = db.CheckStreamFiles()
+	return append(found, more...), cmp.Or(err, db.Verify(ctx, progress))
+}
+
+// makeShadow returns a store.Shadow of a directory. Recovery writes, so a check opens that.
+func makeShadow(dir string) (shadow string, remove func(), err error) {
+	if shadow, err = os.MkdirTemp("", "datapunk-check-"); err != nil {
+		return "", nil, err
+	}
+	mounted := crypt.Mount(shadow, crypt.Of(dir).Keys())
+	remove = func() { mounted.Unmount(); os.RemoveAll(shadow) }
+	if err = store.Shadow(dir, shadow, stream.Folder); err != nil {
+		remove()
+	}
+	return shadow, remove, err
+}
+
+// checkGroupsOnline verifies the files of the running replicas. A damaged store then repairs itself.
+func (n *Node) checkGroupsOnline(ctx context.Context) (all []*kv.CorruptionError, err error) {
+	err = n.raftGroups.EachStore(ctx, func(ctx context.Context, s *group.Store) error {
+		found, err := s.CheckFiles(ctx)
+		more, also := member.CheckLog(group.Path(n.options.Data, s.Group))
+		for _, damage := range more {
+			s.RecordDamage(damage)
+		}
+		for _, damage := range append(found, more...) {
+			all = append(all, inGroup(s.Group, *damage))
+		}
+		return cmp.Or(err, also)
+	})
+	return all, err
+}
+
+// groupDamage lists the known damage of the open replicas. The view datapunk.raft_groups reports the others.
+func (n *Node) groupDamage() (all []kv.CorruptionError) {
+	_ = n.raftGroups.EachStore(n.living, func(_ context.Context, s *group.Store) error {
+		for _, damage := range s.Damage() {
+			all = append(all, *inGroup(s.Group, damage))
+		}
+		return nil
+	})
+	return all
+}
