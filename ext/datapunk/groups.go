@@ -25,7 +25,7 @@ var raftGroups = ext.View{
 var recoverGroups = ext.Procedure{
 	OID: 15588, Name: "recover_groups", Run: func(s ext.Session, args ext.Row) error { return admin(s).RecoverGroups(args.Bool(0)) },
 	Comment:    "Makes each data group that has lost its majority go on from its best replica, and removes its lost nodes from the cluster." + topLevel,
-	Parameters: []ext.Parameter{optional("accept_loss", types.Boolean, "Whether to do it. By default it only says what it would do.")},
+	Parameters: []ext.Parameter{optional("accept_loss", types.BoolType, "Whether to do it. By default it only says what it would do.")},
 }
 
 var groupMetrics = []ext.MetricSet{

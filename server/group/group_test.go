@@ -177,3 +177,29 @@ func TestEncryption(t *testing.T) {
 		t.Errorf("not all of %v have the new key", tables)
 	}
 }
+
+// TestSalvage merges the replicas into a standalone node, and reports a group that is missing.
+func TestSalvage(t *testing.T) {
+	t.Parallel()
+	a, c := found(t, "datapunk.raft_groups=2")
+	distribute(c)
+	c.Run("UPDATE t SET n = -id; CREATE UNIQUE INDEX ON t (n)")
+	a.stop()
+	original := a.options.Data
+	salvage := func(want string) {
+		var report string
+		a.options.Data = t.TempDir()
+		_, err := node.Salvage(t.Context(), original, a.options.Data, func(format string, args ...any) { report += fmt.Sprintf(format+"\n", args...) })
+		if must(t, err); strings.Contains(report, "lost: its shards of") != (want == "f") || strings.Contains(report, "inconsistent") {
+			t.Error(report)
+		}
+		c := a.start().connect()
+		defer a.stop()
+		c.Want("SELECT sum(id) = 5050 FROM t", want)
+		c.Run("INSERT INTO t VALUES (0, 0)")
+		c.Run("CALL datapunk.check()")
+	}
+	salvage("t")
+	must(t, os.RemoveAll(group.Path(original, 2)))
+	salvage("f")
+}

@@ -77,6 +77,7 @@ type salvage struct {
 	report    func(format string, args ...any)
 
 	tables   integrity.Objects // the damaged ones
+	merged   integrity.Objects // from data groups: an index may have come from another group than its rows
 	lost     bool
 	readOnly bool // counters may be lost, and new rows or objects could overwrite old ones
 	forked   bool // the copy does not continue the original's history
@@ -89,6 +90,9 @@ func (v *salvage) finish(ctx context.Context) (err error) {
 		return fmt.Errorf("too much of the system catalog is lost: %w", err)
 	}
 	defer func() { err = cmp.Or(err, db.Close()) }()
+	if v.merged, err = v.mergeGroups(ctx, db, engine.Objects()); err != nil {
+		return err
+	}
 	stale := v.reportLosses(engine.Objects())
 	files, err := db.CheckStreamFiles()
 	if err != nil {
@@ -148,7 +152,7 @@ func (v *salvage) reportLosses(objects integrity.Objects) (stale integrity.Objec
 			}
 		}
 	}
-	var damaged integrity.Objects
+	damaged := slices.Clone(v.merged)
 	for _, b := range v.Blocks {
 		damaged = append(damaged, v.reportBlock(objects, b)...)
 	}
