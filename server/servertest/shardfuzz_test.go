@@ -23,7 +23,7 @@ func fuzzSides(t *testing.T) (reference string, tested func(seed uint64) string)
 	if !*sharded {
 		return postgres(t), fuzzNodes(t)
 	}
-	a, _, _ := three(t, map[string]string{"datapunk.election_timeout": "10s"}, "CREATE EXTENSION citus")
+	a, _, _ := three(t, nil, "CREATE EXTENSION citus")
 	t.Cleanup(func() { t.Logf("%d fragments", a.node.Shared()) })
 	return fuzzNodes(t)(0), func(seed uint64) string {
 		return a.url() + "&datapunk.distribute=" + []string{"auto", "always"}[seed%2]

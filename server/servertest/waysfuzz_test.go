@@ -102,6 +102,9 @@ func (d *duel) repeated(where, sql string) {
 
 // lasting runs a statement on both sides that is not undone.
 func (d *duel) lasting(seed uint64, sql string) {
+	if *sharded { // which refuses that level across groups
+		sql = strings.ReplaceAll(sql, "SERIALIZABLE", "REPEATABLE READ")
+	}
 	if *waysLasting {
 		fmt.Println(sql + ";")
 	}
