@@ -17,6 +17,10 @@ import (
 const (
 	listWaits  rpc.Method[rpc.None, []edge] = "shard.waits"
 	cancelWait rpc.Method[owner, rpc.None]  = "shard.cancel"
+
+	// A wait is checked this long after the store's own detector has, and then with exponential backoff.
+	detectEvery    = 50 * time.Millisecond
+	maxDetectPause = time.Second
 )
 
 // owner identifies a coordinating session in the cluster.
@@ -30,7 +34,7 @@ type lockWait struct {
 	owner   owner
 	group   kv.GroupID
 	session kv.SessionID
-	timeout time.Duration // deadlock_timeout
+	timeout time.Duration // the age of the next check, at first deadlock_timeout
 	since   time.Time
 	cancel  context.CancelCauseFunc
 }
@@ -130,9 +134,11 @@ func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
 func (n *Node) detectDeadlocks(ctx context.Context) {
 	var graph []edge
 	for _, w := range n.waits.list() {
-		if n.now().Sub(w.since) < cmp.Or(w.timeout, time.Second)+tick { // the store's own detector goes first
+		age := n.now().Sub(w.since)
+		if age < cmp.Or(w.timeout, time.Second)+detectEvery {
 			continue
 		}
+		w.timeout = age + min(age, maxDetectPause)
 		if graph == nil {
 			graph = n.waitGraph(ctx)
 		}

@@ -119,7 +119,7 @@ func (n *Node) activate() {
 	n.started.Do(func() {
 		n.every(tick, n.expireCuts)
 		n.every(tick, n.recoverInDoubt)
-		n.every(tick, n.detectDeadlocks)
+		n.every(detectEvery, n.detectDeadlocks)
 		n.every(keepCutsEvery, n.keepCuts)
 		n.every(pruneDecisionsEvery, n.pruneDecisions)
 		n.every(n.options.Election/2, n.renewLease)
