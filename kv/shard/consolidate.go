@@ -32,11 +32,11 @@ func placedSpans(m *placement.Map) (spans []kv.Span) {
 	return spans
 }
 
-// ExportRows calls fn with the rows of all placed storages, each storage in key order. It reads in short transactions, so that it
+// ExportRows calls fn with the rows of the storages that a map places, each in key order. It reads in short transactions, so that it
 // delays no move and survives failovers. The rows are consistent once the commits made meanwhile have been replayed over them.
-func (db *DB) ExportRows(ctx context.Context, fn func(key, value []byte) error) (err error) {
+func (db *DB) ExportRows(ctx context.Context, m *placement.Map, fn func(key, value []byte) error) (err error) {
 	var page kv.Batch
-	for _, span := range placedSpans(db.Placement()) {
+	for _, span := range placedSpans(m) {
 		for more := true; more; {
 			for range exportAttempts {
 				if more, err = db.readPage(ctx, span, &page); !pgerr.Is(err, pgerr.TRSerializationFailure) {
@@ -57,6 +57,12 @@ func (db *DB) ExportRows(ctx context.Context, fn func(key, value []byte) error) 
 }
 
 func (db *DB) readPage(ctx context.Context, span kv.Span, page *kv.Batch) (more bool, err error) {
+	cutovers := db.cutovers.Load()
+	defer func() { // a storage that has just returned to the meta group for good was read there too early
+		if err == nil && db.cutovers.Load() != cutovers && db.Placement().Rule(storageOf(span.Start)) == nil {
+			err = errPlacementChanged()
+		}
+	}()
 	s := db.NewSession()
 	defer s.Close()
 	view, err := s.Begin(kv.TxnOptions{ReadOnly: true}).View(ctx)
@@ -78,13 +84,13 @@ func (db *DB) readPage(ctx context.Context, span kv.Span, page *kv.Batch) (more 
 	return true, nil
 }
 
-// ClearPlaced deletes the rows of placed storages from a restored store of the meta group, and returns its placement.
-func ClearPlaced(ctx context.Context, store kv.DB) (*placement.Map, error) {
+// ClearPlaced deletes the rows of placed storages from a restored store of the meta group.
+func ClearPlaced(ctx context.Context, store kv.DB) error {
 	m, err := ReadPlacement(ctx, store)
 	for _, span := range placedSpans(m) {
 		err = cmp.Or(err, rewrite(ctx, store, span, deleted))
 	}
-	return m, err
+	return err
 }
 
 // Consolidate makes a restored store, which has the rows of all groups, forget the other groups.

@@ -10,12 +10,14 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
+	"datapunk/kv/txn"
 )
 
 const (
@@ -67,7 +69,7 @@ type CutLogOptions struct {
 // Invariants:
 //
 //	M1  Cuts are durable in the meta group before they are read, so that every meta leader gives the same entries.
-//	M2  While there is a reader, a group is in the last cut before a colocation begins to use it.
+//	M2  From a reader's first cut on, a group is in the last cut before a colocation begins to use it.
 //	M3  No cutover of a move commits while a recorded cut is being taken.
 //	M4  The meta group has cutHold whenever another group has.
 type CutLog struct {
@@ -76,6 +78,8 @@ type CutLog struct {
 	stream  kv.Stream
 	cuts    atomic.Pointer[[]Cut] // nil until they are read from the store
 	failing atomic.Bool           // the last attempt at a cut has failed
+	// expected has the groups that an uncommitted colocation uses, until they are in a cut.
+	expected sync.Map
 
 	busy    chan struct{} // held while the cuts change; it guards the rest
 	tried   time.Time
@@ -94,7 +98,14 @@ func (l *CutLog) DB() *DB { return l.db }
 
 // Spans reports whether the meta group's store and stream are not enough for a backup.
 func (l *CutLog) Spans() bool {
-	return hasCutHold(l.stream) || len(dataGroups(l.db.Placement().Colocations()...)) > 0
+	return hasCutHold(l.stream) || len(l.groupsInUse()) > 0
+}
+
+func (l *CutLog) groupsInUse() (groups []kv.GroupID) {
+	for group := range l.expected.Range {
+		groups = append(groups, group.(kv.GroupID))
+	}
+	return append(groups, dataGroups(l.db.Placement().Colocations()...)...)
 }
 
 // dataGroups returns those that may have keys of some colocations.
@@ -211,12 +222,28 @@ func (l *CutLog) save(c Cut) error {
 // while the stream is the meta group's. The caller has a reader's hold.
 func (l *CutLog) Cut(ctx context.Context) (Cut, error) { return l.cut(ctx, false) }
 
-// NewCut is Cut, but records one even if nothing has changed.
-func (l *CutLog) NewCut(ctx context.Context) (Cut, error) { return l.cut(ctx, true) }
+// NewCut is Cut, but records one even if nothing has changed. It also returns the cut's placement.
+func (l *CutLog) NewCut(ctx context.Context) (c Cut, m *placement.Map, err error) {
+	err = update(ctx, l.db.store, func(t kv.Txn) error {
+		earlier, err := t.View(ctx) // keeps the cut from garbage collection
+		if err != nil {
+			return err
+		}
+		defer earlier.Close()
+		if c, err = l.cut(ctx, true); err != nil {
+			return err
+		}
+		view := t.(txn.Participant).ViewAt(c.At, 0)
+		defer view.Close()
+		m, err = PlacementIn(ctx, view)
+		return err
+	})
+	return c, m, err
+}
 
 func (l *CutLog) cut(ctx context.Context, force bool) (c Cut, err error) {
 	defer func() { l.failing.Store(err != nil) }()
-	if groups := dataGroups(l.db.Placement().Colocations()...); len(groups) > 0 || force {
+	if groups := l.groupsInUse(); len(groups) > 0 || force {
 		if err := l.include(ctx, groups); err != nil {
 			return c, err
 		}
@@ -271,6 +298,9 @@ func (l *CutLog) record(ctx context.Context, force bool) error {
 func (l *CutLog) snapshot(ctx context.Context, groups []kv.GroupID) (*Snapshot, error) {
 	for {
 		before := l.db.cutovers.Load()
+		if err := l.db.awaitDefinitions(ctx); err != nil { // a cutover is counted before snapshots have it
+			return nil, err
+		}
 		s, err := l.db.node.TakeSnapshot(ctx, groups)
 		if err != nil || l.db.cutovers.Load() == before {
 			return s, err

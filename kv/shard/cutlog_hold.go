@@ -62,11 +62,19 @@ func durableEnd(s kv.Stream) (kv.Position, error) {
 
 // includeGroups precedes the write of a colocation (M2).
 func (t *Txn) includeGroups(ctx context.Context, c *placement.Colocation) error {
-	l, unused := t.db.cutLog, without(dataGroups(c), dataGroups(t.Placement().Colocations()...))
-	if t.XID(); l == nil || len(unused) == 0 { // a new reader waits for the transaction, and then includes all groups in use
+	l := t.db.cutLog
+	if t.XID(); l == nil || len(l.readers()) == 0 { // a new reader waits for the transaction, and then includes all groups in use
 		return nil
 	}
-	return l.include(shareable(ctx), unused)
+	missing := without(dataGroups(c), l.last().groups())
+	for _, group := range missing {
+		l.expected.Store(group, nil)
+	}
+	// Groups in use are left to the reader's first cut, since their writers may wait for this transaction.
+	if missing = without(missing, dataGroups(t.Placement().Colocations()...)); len(missing) == 0 {
+		return nil
+	}
+	return l.include(shareable(ctx), missing)
 }
 
 // include adds data groups to the last cut, if there is a reader. It waits for the transactions that are writing in those it adds.
@@ -86,6 +94,9 @@ func (l *CutLog) include(ctx context.Context, groups []kv.GroupID) error {
 		if err != nil {
 			return err
 		}
+	}
+	for _, group := range groups {
+		l.expected.Delete(group)
 	}
 	return nil
 }

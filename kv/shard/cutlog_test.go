@@ -68,7 +68,7 @@ func TestMergedStream(t *testing.T) {
 		check(l.Trim(ctx))
 		got, exported := map[string]string{}, map[string]string{}
 		check(scanLatest(ctx, replica, c.table.Span(), func(k, v []byte) error { got[string(k)] = string(v); return nil }))
-		check(c.ExportRows(ctx, func(k, v []byte) error { exported[string(k)] = string(v); return nil }))
+		check(c.ExportRows(ctx, c.Placement(), func(k, v []byte) error { exported[string(k)] = string(v); return nil }))
 		if !maps.Equal(got, model) || !maps.Equal(exported, model) || l.Holds()[0].From != end || len(l.list()) != 1 {
 			t.Fatalf("round %d: %d replayed and %d exported of %d rows, holds %v, cuts %v", round, len(got), len(exported), len(model), l.Holds(), l.list())
 		}

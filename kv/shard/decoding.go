@@ -143,7 +143,10 @@ func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen 
 			return err
 		}
 		stream := db.store.Stream()
-		from, _ := stream.Ends()
+		from, err := durableEnd(stream)
+		if err != nil {
+			return err
+		}
 		s, err := t.takeSnapshot(ctx, database)
 		if err != nil {
 			return err

@@ -78,7 +78,7 @@ func (c *copying) groups(ctx context.Context, image string) (err error) {
 	if err := c.DB.Image(image); err != nil {
 		return err
 	}
-	first, err := c.log.NewCut(ctx)
+	first, placed, err := c.log.NewCut(ctx)
 	if err != nil {
 		return err
 	}
@@ -89,10 +89,10 @@ func (c *copying) groups(ctx context.Context, image string) (err error) {
 		return err
 	}
 	rows := c.newFile(ctx, rowsFile)
-	if err := rows.finish(c.log.DB().ExportRows(ctx, rows.addRow)); err != nil {
+	if err := rows.finish(c.log.DB().ExportRows(ctx, placed, rows.addRow)); err != nil {
 		return err
 	}
-	last, err := c.log.NewCut(ctx)
+	last, _, err := c.log.NewCut(ctx)
 	if err != nil {
 		return err
 	}
@@ -186,9 +186,9 @@ func (m *Manifest) isReplayed(f File) bool {
 
 // restoreGroups brings the image of a meta group, whose last entry ends at a position, to the state of all groups at m.Cut.
 func (t *Target) restoreGroups(ctx context.Context, m *Manifest, db kv.DB, imageEnd kv.Position, scratch string) error {
-	replay := func(path string, wanted func(*kv.Entry) bool) error {
+	replay := func(path string, after kv.Position) error {
 		return t.fileEntries(ctx, m, path, scratch, func(e *kv.Entry) error {
-			if !wanted(e) {
+			if e.End <= after {
 				return nil
 			}
 			return db.Stream().Redo(ctx, e)
@@ -197,23 +197,16 @@ func (t *Target) restoreGroups(ctx context.Context, m *Manifest, db kv.DB, image
 	if err := rollbackPrepared(ctx, db); err != nil {
 		return err
 	}
-	if err := replay(metaFile, func(e *kv.Entry) bool { return e.End > imageEnd }); err != nil {
+	if err := replay(metaFile, imageEnd); err != nil {
 		return err
 	}
-	placed, err := shard.ClearPlaced(ctx, db)
-	if err != nil {
+	if err := shard.ClearPlaced(ctx, db); err != nil {
 		return err
 	}
-	var steps kv.StepReader
-	err = replay(rowsFile, func(e *kv.Entry) bool { // the changes have all rows of a storage that was placed after the first cut
-		steps.Reset(e)
-		step, _ := steps.Next() // Redo reports an error
-		return step == nil || placed.Rule(step.Storage()) != nil
-	})
-	if err != nil {
+	if err := replay(rowsFile, 0); err != nil {
 		return err
 	}
-	return replay(changesFile, func(*kv.Entry) bool { return true })
+	return replay(changesFile, 0)
 }
 
 // requireOneGroup refuses a restored store that lacks the rows of other groups.
