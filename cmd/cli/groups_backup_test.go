@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ const (
 		CREATE TABLE transfer (id bigserial PRIMARY KEY, payer int, payee int, amount int); CREATE INDEX ON transfer (payer)`
 	bankRows       = "INSERT INTO account SELECT generate_series(1, 100), 0"
 	distributeBank = "CREATE EXTENSION citus; SELECT create_distributed_table('account', 'id'), create_distributed_table('transfer', 'id')"
+	moveShard      = `SELECT datapunk.move_shard('account', (random() * 1023)::int, floor(random() * 4)::int) FROM generate_series(1, 3)`
 	// bankAudit counts the accounts whose balance agrees with their transfers.
 	bankAudit = `SELECT count(*) FROM account LEFT JOIN (SELECT id, sum(amount) FROM (SELECT payee, amount FROM transfer
 		UNION ALL SELECT payer, -amount FROM transfer) t (id, amount) GROUP BY id) s USING (id) WHERE balance = coalesce(sum, 0)`
@@ -92,6 +94,7 @@ func TestGroupsBackup(t *testing.T) {
 
 	sender := nodetest.Connect(t, p.url()+"&replication=database")
 	snapshot := strings.Split(sender.Run("CREATE_REPLICATION_SLOT late LOGICAL test_decoding"), "|")[2]
+	p.Want("SELECT count(DISTINCT group_id) FROM datapunk.shards WHERE group_id > 0", "3")
 	before := p.Run("SELECT count(*) FROM transfer")
 	p.Run("CALL datapunk.backup('" + other + "')")
 	p.Run("CALL datapunk.backup()")
@@ -183,7 +186,75 @@ func TestGroupsLedger(t *testing.T) {
 		restoreBank(t, p.condition, key, archive, "--at", p.moment)
 	}
 	s.Want("SELECT pg_promote()", "t")
+	s.Run("CALL datapunk.activate()")
+	s.startArchive(archive)
+	growCluster(s, key)
+	s.Run("SELECT datapunk.rebalance_start()")
+	s.Run("SELECT datapunk.rebalance_wait()")
+	s.Want("SELECT count(DISTINCT group_id) > 1 FROM datapunk.shards", "t")
 	s.Want(bankDigest, digest)
+	s.Want("SELECT passed, problem FROM datapunk.dr_drill()", "t|NULL")
 }
 
-const moveShard = "SELECT 1"
+// TestGroupsChurn makes backups during DDL, loads and moves, and restores the final state from each.
+func TestGroupsChurn(t *testing.T) {
+	if *standbyFailovers == 0 {
+		t.Skip("make standby")
+	}
+	p, archive := newProcess(t, t.TempDir()).start(threeGroups...), t.TempDir()
+	in := func(p *process, database string) *nodetest.Conn {
+		return nodetest.Connect(t, strings.Replace(p.url(), "/postgres?", "/"+database+"?", 1))
+	}
+	for _, sql := range []string{"CALL datapunk.token()", "CREATE DATABASE placed", "CREATE DATABASE plain", bankTables, bankRows, distributeBank} {
+		p.Run(sql)
+	}
+	p.startArchive(archive)
+	s, placed, plain := newStandby(t, archive).start(), in(p, "placed"), in(p, "plain")
+	both := func(sql string) { placed.Run(sql); plain.Run(sql) }
+	both("CREATE TABLE doc (id int PRIMARY KEY, n int, body text); ALTER TABLE doc REPLICA IDENTITY FULL")
+	both("SELECT pg_create_logical_replication_slot(current_database(), 'test_decoding')")
+	ctx, cancel := context.WithCancel(t.Context())
+	var backups sync.WaitGroup
+	defer backups.Wait()
+	defer cancel()
+	conn := in(p, "postgres")
+	backups.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(1500 * time.Millisecond) {
+			if _, err := conn.Try("CALL datapunk.backup()"); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for i := range 6 {
+		p.Run(fmt.Sprintf("SELECT datapunk.move_database('placed', %d)", (i+1)%4))
+		both(fmt.Sprintf(`INSERT INTO doc SELECT %d + i, 0, string_agg(md5(i || '.' || j), '') FROM generate_series(1, 4) i, generate_series(1, 2000) j GROUP BY i ORDER BY i;
+			UPDATE doc SET n = n + 1; UPDATE doc SET id = -id, body = body || n WHERE id %% 10 = 1; DELETE FROM doc WHERE id %% 10 = 2`, 10*i))
+		plain.Run("SELECT dolt_commit('-m', 'round')")
+		both("UPDATE doc SET n = n + 100 WHERE id = 3")
+		const changes = "SELECT count(*), md5(string_agg(md5(data), '')) FROM pg_logical_slot_get_changes(current_database(), NULL, NULL) WHERE data LIKE 'table public.doc%'"
+		placed.Want(changes, plain.Run(changes))
+		p.Run("TRUNCATE transfer; INSERT INTO transfer (payer, payee) SELECT i, i FROM generate_series(1, 30000) i")
+		p.Run(moveShard)
+		p.Run("CREATE INDEX payee ON transfer (payee); DELETE FROM transfer WHERE id % 9 = 0")
+		p.Run(fmt.Sprintf("DROP INDEX payee; ALTER TABLE account ADD c%d float8 DEFAULT random()", i))
+	}
+	cancel()
+	backups.Wait()
+	const docs, diff = "SELECT md5(string_agg(doc::text, '' ORDER BY id)) FROM doc", "SELECT sum(from_n), sum(to_n) FROM dolt_diff('HEAD~2', 'HEAD', 'doc')"
+	compare := func(other *process) {
+		other.Await(bankDigest, p.Run(bankDigest))
+		in(other, "placed").Want(docs, plain.Run(docs))
+		in(other, "plain").Want(diff, plain.Run(diff))
+	}
+	compare(s)
+	p.Want("SELECT passed, problem FROM datapunk.dr_drill()", "t|NULL")
+	names, err := filepath.Glob(archive + "/backups/*")
+	must(t, err)
+	for _, name := range slices.Backward(names) {
+		r := newProcess(t, t.TempDir())
+		must(t, restore([]string{archive, "--data", r.data}))
+		compare(r.start())
+		r.stop(syscall.SIGKILL)
+		must(t, os.Remove(name))
+	}
+}

@@ -24,8 +24,8 @@ const (
 func placedSpans(m *placement.Map) (spans []kv.Span) {
 	for _, c := range m.Colocations() {
 		for _, rule := range m.Rules(c.ID) {
-			if spans = append(spans, rule.Storage.Span()); rule.Overflow {
-				spans = append(spans, rule.Storage.Overflow().Span())
+			for _, id := range storagesOf(rule) {
+				spans = append(spans, id.Span())
 			}
 		}
 	}
