@@ -26,7 +26,7 @@ const (
 type change struct {
 	Group   kv.GroupID
 	Node    uint64
-	Replica consensus.ID // for readdressMember
+	Replica consensus.ID // for readdressMember; removeMember leaves any other alone, unless it is 0
 	Rate    int64        // for addMember, in bytes per second
 }
 
@@ -101,7 +101,7 @@ func (g *Manager) add(ctx context.Context, r *member.GroupReplica, c change) err
 // remove takes a replica out, unless the rest would have no majority.
 func (g *Manager) remove(ctx context.Context, r *member.GroupReplica, c change) error {
 	x := memberOn(r.RaftStatus().Roster, c.Node)
-	if x.ID == 0 {
+	if x.ID == 0 || c.Replica != 0 && c.Replica != x.ID {
 		return nil
 	}
 	if err := r.Raft().Remove(ctx, x.ID); err != nil {

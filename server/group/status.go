@@ -90,7 +90,7 @@ func (g *Manager) describe(s *survey, x *groupState) Status {
 			r.Address = s.meta.Roster.Members[i].Address
 		}
 		switch {
-		case !x.runs(m):
+		case !x.runs(m) && (x.ID != kv.MetaGroup || !g.member.Load().AliveBelow(node, member.HostsGroups)): // an older version sends no report
 			r.State = down
 		case node == x.leader:
 			r.State, r.Behind = leader, 0

@@ -56,3 +56,9 @@ func (m *Member) AllAt(l Level) bool {
 
 // Alone tells whether the cluster has no other member.
 func (m *Member) Alone() bool { return len(m.group.Status().Roster.Members) == 1 }
+
+// AliveBelow reports whether another node is alive, and below a level.
+func (m *Member) AliveBelow(node uint64, l Level) bool {
+	facts, alive := m.gossip.Of(node)
+	return alive && Level(facts.Level) < l
+}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,6 +24,9 @@ var ErrPlaced = errors.New("of databases with shards in data groups only the fil
 // inGroup returns damage in a replica, with its file named relative to the node's directory.
 func inGroup(id kv.GroupID, damage kv.CorruptionError) *kv.CorruptionError {
 	damage.File = filepath.Join(group.Path("", id), damage.File)
+	if first := kv.StoragePrefix(nil, kv.FirstStorage); (damage.Start != nil || damage.End != nil) && bytes.Compare(damage.Start, first) < 0 {
+		damage.Start = first // the catalog and the other system objects are not in a data group
+	}
 	return &damage
 }
 
