@@ -2,6 +2,7 @@ package group_test
 
 import (
 	"context"
+	"flag"
 	"testing"
 
 	_ "datapunk/ext/citus"
@@ -9,6 +10,11 @@ import (
 	"datapunk/server/node"
 	"datapunk/server/nodetest"
 )
+
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "6") // the tests mostly wait for timers
+	m.Run()
+}
 
 // peer is a node in the test's process.
 type peer struct {
