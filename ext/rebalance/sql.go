@@ -17,9 +17,9 @@ func init() {
 
 var settings = []ext.Setting{
 	{Name: modeSetting, Kind: "enum", Default: "off", Options: []string{"off", "auto"}, Context: "sighup",
-		About: "Rebalances replicas, leaders and shards without a command."},
+		About: "Rebalances replicas, leaders and shards without a command. Cluster-wide."},
 	{Name: rateSetting, Kind: "integer", Default: "32768", Unit: "kB", Max: 1<<31 - 1, Context: "sighup",
-		About: "Sets how much a move of a shard or replica copies per second.", More: "0 means no limit."},
+		About: "Sets how much a move of a shard or replica copies per second. Cluster-wide.", More: "0 means no limit."},
 }
 
 var (

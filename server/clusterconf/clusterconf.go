@@ -14,7 +14,7 @@ import (
 
 // Names lists the cluster-wide settings.
 var Names = []string{"datapunk.archive", "datapunk.leader_region", "datapunk.log_keep_size", "datapunk.raft_groups", "datapunk.replace_after",
-	"datapunk.voters", "max_slot_wal_keep_size"}
+	"datapunk.rebalance_mode", "datapunk.rebalance_rate", "datapunk.voters", "max_slot_wal_keep_size"}
 
 // Compared lists settings that stay each member's own, but change behaviour at a failover if they differ.
 var Compared = []string{"datapunk.election_timeout", "max_logical_replication_workers", "max_prepared_transactions",

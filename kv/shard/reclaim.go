@@ -1,0 +1,80 @@
+package shard
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// A store rewrites files only where it knows of much garbage, which leaves a part of what moves have deleted.
+const (
+	reclaimAfter    = 10 * time.Second // without a further move; cuts keep deleted rows about that long
+	maxReclaimPause = time.Hour
+)
+
+// Reclaimer gives back the disk space of shards that have left the replicas of one node. It forgets them at a restart.
+type Reclaimer struct {
+	seen    *placement.Map
+	pending map[vacated]*reclaimTask
+}
+
+type vacated struct {
+	colocation uint32
+	group      kv.GroupID
+}
+
+type reclaimTask struct {
+	due   time.Time
+	pause time.Duration
+}
+
+// Observe notes the groups that have lost buckets since the last call, or are being swept.
+func (r *Reclaimer) Observe(m *placement.Map, now time.Time) {
+	if r.pending == nil {
+		r.pending = map[vacated]*reclaimTask{}
+	}
+	for _, c := range m.Colocations() {
+		groups := slices.Clone(c.Stale)
+		if old := r.seen.Colocation(c.ID); old != nil {
+			for _, s := range c.Shards {
+				if from := old.Owner(s.First); from != s.Group {
+					groups = append(groups, from)
+				}
+			}
+		}
+		for _, group := range groups {
+			r.pending[vacated{c.ID, group}] = &reclaimTask{now.Add(reclaimAfter), reclaimAfter}
+		}
+	}
+	r.seen = m
+	maps.DeleteFunc(r.pending, func(v vacated, _ *reclaimTask) bool { return m.Colocation(v.colocation) == nil })
+}
+
+// Reclaim vacuums and compacts what is due in a replica. It tries again later while snapshots keep much of the garbage.
+func (r *Reclaimer) Reclaim(ctx context.Context, group kv.GroupID, store kv.DB, now time.Time) error {
+	for v, task := range r.pending {
+		if v.group != group || now.Before(task.due) {
+			continue
+		}
+		task.due, task.pause = now.Add(task.pause), min(2*task.pause, maxReclaimPause)
+		var spans []kv.Span
+		for _, rule := range r.seen.Rules(v.colocation) {
+			for _, id := range storagesOf(rule) {
+				spans = append(spans, id.Span())
+			}
+		}
+		found, err := store.Vacuum(ctx, spans...)
+		if err == nil && found.Dead-found.Removed <= found.Rows/10 {
+			delete(r.pending, v)
+			err = store.Compact(ctx, spans...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
