@@ -293,9 +293,10 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 }
 
 // portable are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
-// incremental views and partitioning stay, since a restored relation would otherwise behave differently.
+// incremental views, partitioning and distribution stay, since a restored relation would otherwise behave differently.
 func portable(options []string) (out []string) {
-	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter}
+	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter,
+		"datapunk.distribution_column", "datapunk.colocation", "datapunk.shard_count", "datapunk.reference"}
 	for _, o := range options {
 		name, _, _ := strings.Cut(o, "=")
 		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") || slices.Contains(kept, name) {

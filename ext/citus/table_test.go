@@ -48,6 +48,8 @@ func TestDDL(t *testing.T) {
 	n.Run("CALL datapunk.check()")
 	n.Fails("INSERT INTO t VALUES (1000, -7, 'new')", "23505")
 	n.Want("SELECT table_name, distribution_column, shard_count FROM citus_tables", "t|v|6")
+	n.Want("SELECT reloptions FROM pg_class WHERE relname = 't'", // which pg_dump reads
+		"{datapunk.distribution_column=v,datapunk.colocation=default,datapunk.shard_count=6}")
 	n.Run("SELECT undistribute_table('t'); DROP EXTENSION citus")
 	n.Want("SELECT count(*), (SELECT count(*) FROM datapunk.hot_ranges) FROM t", "300|0")
 }
