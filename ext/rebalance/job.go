@@ -117,10 +117,10 @@ func (r *Rebalancer) Start(ctx context.Context, o Options) (int64, error) {
 	}
 	life, cancel := context.WithCancel(r.life)
 	r.job, j.cancel = j, cancel
-	go func() {
+	r.work.Go(func() {
 		defer cancel()
 		r.finish(life, j, pgerr.Guard(func() error { return r.exclusively(life, func() error { return r.run(life, j, o) }) }))
-	}()
+	})
 	return j.ID, nil
 }
 

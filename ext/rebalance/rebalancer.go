@@ -32,7 +32,8 @@ const (
 type Rebalancer struct {
 	host ext.Host
 	db   *shard.DB
-	turn chan struct{} // held through a change of the placement
+	turn chan struct{}  // held through a change of the placement
+	work sync.WaitGroup // the supervisor and jobs, for which background waits
 	load atomic.Pointer[loadSample]
 
 	moves, splits, failures atomic.Int64
@@ -116,14 +117,13 @@ func background(ctx context.Context, h ext.Host) {
 	if err != nil {
 		return
 	}
-	var others sync.WaitGroup
-	defer others.Wait()
+	defer r.work.Wait()
 	if r.db.Leads() {
 		r.mu.Lock()
 		r.life = ctx
 		r.mu.Unlock()
-		defer r.Stop(context.WithoutCancel(ctx))
-		others.Go(func() { r.supervise(ctx) })
+		defer r.locked(func() { r.life = nil })
+		r.work.Go(func() { r.supervise(ctx) })
 	}
 	for r.db.AwaitPlacement(ctx) {
 		if r.db.Leads() {

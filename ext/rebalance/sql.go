@@ -9,7 +9,7 @@ import (
 	"datapunk/types"
 )
 
-const extension, modeSetting, rateSetting = "datapunk_rebalance", "datapunk.rebalance_mode", "datapunk.rebalance_rate"
+const extension, modeSetting, rateSetting = "rebalance", "datapunk.rebalance_mode", "datapunk.rebalance_rate"
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Start: start, Background: background, Settings: settings, BuiltinFunctions: functions, Views: views, Metrics: metrics})

@@ -103,8 +103,8 @@ func (db *DB) placedUsage(id kv.StorageID) (total usage, local bool) {
 	if valid, recent := db.usageState(); !valid {
 		db.usage.refreshing.Lock()
 		db.refreshUsage()
-	} else if !recent && db.usage.refreshing.TryLock() {
-		go db.refreshUsage()
+	} else if !recent && db.life.Err() == nil && db.usage.refreshing.TryLock() {
+		db.node.running.Go(db.refreshUsage)
 	}
 	groups, report := m.Colocation(rule.Colocation).Groups(), db.usage.latest.Load()
 	for _, group := range groups {
