@@ -112,7 +112,7 @@ func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) 
 		return err
 	}
 	options := t.Options()
-	h := header{b.route, t.id, t.owner(), t.serializable(), options.Observes, options.DeadlockAfter}
+	h := header{b.route, t.id, t.owner(), t.serializable(), options.Observes, options.Deferrable, options.DeadlockAfter}
 	if b.route.Node == n.RPC.Self() {
 		b.local, err = n.open(h, own)
 	} else if b.stream, err = n.RPC.Open(pinned(ctx), b.route.Node, participate); err == nil {

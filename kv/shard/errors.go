@@ -72,7 +72,7 @@ func errUnknownOutcome() error {
 }
 
 func errPlacementChanged() error {
-	return errRetry("could not serialize access because a table was distributed or moved after the snapshot")
+	return errRetry("could not serialize access because a table was distributed, rewritten or moved after the snapshot")
 }
 
 // ErrNeedsLeader refuses what only a session on the meta leader can do.

@@ -33,7 +33,7 @@ func (t *Txn) GroupsAt(ctx context.Context, s *Snapshot, storage kv.StorageID) (
 	at, err := t.resolve(ctx, storage)
 	if err != nil {
 		return nil, err
-	} else if at.rule == nil || s.placement.Colocation(at.colocation.ID) == nil {
+	} else if at.rule == nil || s.predates(storage) {
 		return nil, errPlacementChanged()
 	}
 	for _, now := range t.Placement().Colocations() {

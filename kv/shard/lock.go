@@ -24,7 +24,7 @@ func (t *Txn) lockPlacement(ctx context.Context, database uint32) (acquired bool
 
 // Coordinate lets a new transaction on a follower of the meta group read and write as on the leader, except for the catalog.
 // CheckLease has to precede each use of the catalog.
-func (t *Txn) Coordinate() { t.remote = true }
+func (t *Txn) Coordinate() { t.remote, t.earlier = true, nil }
 
 // Remote reports whether the transaction reads the meta group on another node, so that local column segments do not apply.
 // t may be nil.

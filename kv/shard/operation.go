@@ -64,6 +64,7 @@ type header struct {
 	owner         owner
 	serializable  bool
 	observes      bool
+	deferrable    bool
 	deadlockAfter int64
 }
 

@@ -53,7 +53,7 @@ func (n *Node) open(h header, own txn.Participant) (*participant, error) {
 	if own == nil {
 		o := kv.TxnOptions{DeadlockAfter: h.deadlockAfter}
 		if h.serializable {
-			o.Isolation, o.Observes = kv.Serializable, h.observes
+			o.Isolation, o.Observes, o.Deferrable = kv.Serializable, h.observes, h.deferrable
 		}
 		p.txn = p.session.Begin(o).(txn.Participant)
 	}

@@ -76,7 +76,7 @@ func (p *participant) prepareRead(ctx context.Context, o *operation) (_ kv.View,
 	}
 	switch {
 	case p.serializable && p.fixed == 0:
-		err = p.fix(ctx)
+		err = l.use(ctx, p.fix) // DEFERRABLE may wait for long
 	case o.view.cut != 0:
 	case o.view.id != 0 || o.kind == opScan:
 		err = l.AwaitWriters(ctx, o.bucket)

@@ -45,6 +45,11 @@ func (s *Snapshot) Part(group kv.GroupID) *SnapshotPart {
 	return nil
 }
 
+// predates reports whether a storage is known to have been placed after the snapshot, which would see its loaded rows all the same.
+func (s *Snapshot) predates(id kv.StorageID) bool {
+	return s != nil && s.placement != nil && s.placement.Rule(id) == nil
+}
+
 func (n *Node) handleSnapshots() {
 	takeCut.handle(n, func(ctx context.Context, l *leader, e commit.Epoch) (commit.CutReply, error) { return l.Cut(ctx, e) })
 	keepCuts.handle(n, func(ctx context.Context, l *leader, epochs []commit.Epoch) (rpc.None, error) {

@@ -100,7 +100,7 @@ func (c *codec) header(h *header) {
 	number(c, &h.owner.Origin)
 	number(c, &h.owner.Session)
 	number(c, &h.deadlockAfter)
-	c.flags(&h.serializable, &h.observes)
+	c.flags(&h.serializable, &h.observes, &h.deferrable)
 }
 
 func (c *codec) operation(o *operation) {

@@ -113,6 +113,19 @@ func checkLocalCoordinator(a, b, c *peer) {
 	other.refuses("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM orders", "0A000")
 	other.do("ROLLBACK")
 
+	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
+	other.do("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT")
+	leader.do("ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (account, id)") // the old storage must not look empty
+	local.returns("SELECT count(*) FROM orders WHERE account = 60", "4")
+	other.refuses("SELECT count(*) FROM orders WHERE account = 60", "40001")
+	local.do("ROLLBACK")
+	other.do("ROLLBACK")
+
+	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
+	leader.do("ALTER TABLE orders ADD noise float DEFAULT random()")
+	local.refuses("SELECT count(*) FROM orders", "40001")
+	local.do("ROLLBACK")
+
 	leader.do("CREATE ROLE clerk; GRANT SELECT ON accounts TO clerk; ALTER TABLE accounts ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON accounts USING (id < 4)")
 	local.returns("SET ROLE clerk; SET datapunk.distribute = always; SELECT count(*) FROM accounts", "3")
 	leader.do("REVOKE SELECT ON accounts FROM clerk")
