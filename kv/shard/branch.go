@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
 	"datapunk/kv/txn"
 )
 
@@ -30,6 +31,7 @@ type branch struct {
 	failure error
 
 	wrote, locked bool
+	mayWait       bool // a deferred write waits for prepared writers (S6)
 	undurable     bool
 	mark          int // of the last operation
 	epoch         commit.Epoch
@@ -81,7 +83,7 @@ func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
 	} else if err = b.t.db.node.retrying(ctx, func() error { return b.open(ctx, o, &r) }); !b.opened() {
 		return r, clientError(b.group, err)
 	}
-	b.epoch, b.undurable = max(b.epoch, r.epoch), r.undurable
+	b.epoch, b.undurable = max(b.epoch, r.epoch), r.undurable || b.undurable && err != nil
 	if o.kind.readsRows() && b.fixed == 0 && b.t.serializable() {
 		b.fixed = r.snapshot
 	}
@@ -216,10 +218,10 @@ func (b *branch) lockRow(ctx context.Context, key []byte, strength kv.Strength, 
 	return err
 }
 
-func (b *branch) latest(ctx context.Context, key []byte) (latest kv.Latest, err error) {
+func (b *branch) latest(ctx context.Context, key []byte, bucket placement.Bucket) (latest kv.Latest, err error) {
 	if latest = b.lockedRow; !bytes.Equal(key, b.lockedKey) {
 		var r result
-		r, err = b.call(ctx, &operation{kind: opLatest, key: key})
+		r, err = b.call(ctx, &operation{kind: opLatest, key: key, bucket: bucket})
 		latest = r.latest
 	}
 	latest.Group = b.group

@@ -135,6 +135,9 @@ func (t *Txn) requireSync() {
 }
 
 func (t *Txn) commitTwoPhase(ctx context.Context, branches []*branch) (kv.Timestamp, error) {
+	if err := flushWaitingWrites(ctx, branches); err != nil {
+		return 0, err
+	}
 	t.requireSync()
 	first := &primary{voter: voter{branches[0]}}
 	all := []commit.Participant{first}
@@ -143,6 +146,20 @@ func (t *Txn) commitTwoPhase(ctx context.Context, branches []*branch) (kv.Timest
 	}
 	_, err := commit.Run(ctx, scheduler{}, all, t.session.epoch)
 	return first.at, err
+}
+
+// flushWaitingWrites keeps those writes from being sent with a vote, where two transactions could wait for each other (S6).
+func flushWaitingWrites(ctx context.Context, branches []*branch) error {
+	var waiting []*branch
+	for _, b := range branches {
+		if b.mayWait && len(b.queue.data) > 0 {
+			waiting = append(waiting, b)
+		}
+	}
+	return each(ctx, waiting, func(ctx context.Context, b *branch) error {
+		_, err := b.call(ctx, &operation{kind: opFlush})
+		return err
+	})
 }
 
 // callFenced calls with the latest fencing generation, which the transaction can learn for as long as its locks hold (S3).

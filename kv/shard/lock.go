@@ -129,10 +129,34 @@ func (t *Txn) OutwaitHolders(ctx context.Context, object kv.ObjectID, mode kv.Mo
 	return g.fenceObject(ctx, object)
 }
 
-// OutwaitSnapshots implements kv.Txn. Each view has one in its coordinator's replica that is no newer.
-func (t *Txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, w kv.Wait) error {
+// OutwaitSnapshots implements kv.Txn. Each view has one in its coordinator's replica that is no newer. Commits in data groups have no
+// timestamp there, so a transaction that has used such groups waits for all snapshots that may lack any of their commits so far.
+func (t *Txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, w kv.Wait) (err error) {
+	groups := []kv.GroupID{kv.MetaGroup}
+	for _, b := range t.branches {
+		if b.group != kv.MetaGroup {
+			groups = append(groups, b.group)
+		}
+	}
+	if len(groups) > 1 && t.db.Leads() {
+		if ts, err = t.db.barrier(ctx, groups); err != nil {
+			return err
+		}
+	}
 	if err := t.Txn.OutwaitSnapshots(ctx, ts, w); err != nil || !t.db.Leads() || ts == 0 {
 		return err
 	}
 	return t.db.grantor.Load().outwait(ctx, outwaitRequest{Owner: t.owner(), Snapshot: ts, Wait: w})
+}
+
+// barrier returns a timestamp of the meta group that no snapshot reaches without having all earlier commits of some groups.
+// It takes a cut of them and the meta group, and then commits there, which only later cuts include.
+func (db *DB) barrier(ctx context.Context, groups []kv.GroupID) (kv.Timestamp, error) {
+	s, err := db.node.TakeSnapshot(ctx, groups)
+	if err != nil {
+		return 0, err
+	}
+	db.node.ReleaseSnapshot(s)
+	_, err = storeGeneration(ctx, db.store, func(same uint64) uint64 { return same })
+	return db.Visible(), err
 }

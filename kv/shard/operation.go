@@ -76,7 +76,7 @@ type operation struct {
 
 	key, value []byte // or the bounds of a scan
 	bucket     placement.Bucket
-	number     uint64 // a lock's mode, a storage, a savepoint, a group or a number of rows
+	number     uint64 // a lock's mode, a storage, a savepoint, a group, a number of rows, or 1 for a write that waits (S6)
 
 	view       viewRef
 	scan       scanRef

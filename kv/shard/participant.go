@@ -145,7 +145,7 @@ func (p *participant) execute(ctx context.Context, o *operation, r *result) erro
 	var err error
 	switch {
 	case o.kind.deferred():
-		err = p.write(o)
+		err = p.write(ctx, o)
 		r.broken = err != nil
 	case o.kind.readsRows():
 		err = p.read(ctx, o, r)
@@ -164,7 +164,12 @@ func (p *participant) execute(ctx context.Context, o *operation, r *result) erro
 // loadedAt is the version of loaded rows. No snapshot is older, and only the loading transaction's commit reveals their storage.
 const loadedAt kv.Timestamp = 1
 
-func (p *participant) write(o *operation) error {
+func (p *participant) write(ctx context.Context, o *operation) error {
+	if o.kind <= opDelete && o.number != 0 { // S6
+		if err := p.leader.AwaitWriters(ctx, o.bucket); err != nil {
+			return err
+		}
+	}
 	storage := kv.StorageID(o.number)
 	switch o.kind {
 	case opPut:
@@ -232,7 +237,7 @@ func (p *participant) control(ctx context.Context, o *operation, r *result) erro
 			return p.txn.LockAdvisory(ctx, o.advisory, o.number != 0, w)
 		})
 	case opRollbackTo:
-		if i := slices.IndexFunc(p.savepoints, func(s savepoint) bool { return s.Mark >= int(o.number) }); i >= 0 {
+		if i, _ := slices.BinarySearchFunc(p.savepoints, int(o.number), func(s savepoint, mark int) int { return s.Mark - mark }); i < len(p.savepoints) {
 			s := p.savepoints[i]
 			p.savepoints, p.steps = p.savepoints[:i], p.steps[:s.steps]
 			return p.txn.RollbackTo(s.Savepoint)

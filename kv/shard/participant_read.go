@@ -78,7 +78,7 @@ func (p *participant) prepareRead(ctx context.Context, o *operation) (_ kv.View,
 	case p.serializable && p.fixed == 0:
 		err = l.use(ctx, p.fix) // DEFERRABLE may wait for long
 	case o.view.cut != 0:
-	case o.view.id != 0 || o.kind == opScan:
+	case o.view.id != 0 || o.kind == opScan || o.kind == opLatest: // S6
 		err = l.AwaitWriters(ctx, o.bucket)
 	default: // the row's lock does the rest
 		err = l.AwaitPending(ctx, func(other *commit.Pending) bool { return other.Prepared && other.Creates })

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -170,7 +171,7 @@ func (s *scanner) refill(ctx context.Context, limit int) error {
 	err := each(ctx, drained, func(ctx context.Context, in *input) error { return in.fetch(ctx, limit) })
 	for _, in := range drained {
 		if s.view != nil {
-			s.view.opened(in.branch, in.result.snapshot)
+			err = cmp.Or(err, s.view.opened(ctx, in.branch, in.result.snapshot))
 		}
 	}
 	s.inputs = slices.DeleteFunc(s.inputs, func(in *input) bool { return in.drained() && in.result.done })

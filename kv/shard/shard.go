@@ -13,6 +13,8 @@
 //	    locks unknowingly cannot learn that generation, and so cannot commit.
 //	S4  The meta group is the primary of any commit in which it takes part. It is never prepared.
 //	S5  A transaction that has voted waits for no lock.
+//	S6  A commit releases its locks in one group while it is still prepared in another. So a read or write of a key that a lock in
+//	    another group protects (kv I3) first waits for the prepared writers of its bucket, and does so before any vote.
 package shard
 
 import (

@@ -186,7 +186,7 @@ func (t *Txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
 	case err != nil:
 		return kv.Latest{}, err
 	case at.branch != nil:
-		return at.branch.latest(ctx, key)
+		return at.branch.latest(ctx, key, at.bucket)
 	}
 	return t.Txn.Latest(ctx, key)
 }

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -126,6 +127,11 @@ func (v *view) refFor(ctx context.Context, at target) (ref viewRef, err error) {
 	if v.fixed && at.rule != nil && v.snapshot.predates(at.rule.Storage) && !slices.Contains(t.storages, at.rule.Storage) {
 		return ref, errPlacementChanged()
 	}
+	if v.fixed && at.rule != nil && t.serializable() && !slices.Contains(t.storages, at.rule.Storage) { // it has no Snapshot
+		if then := t.earlier.Colocation(at.colocation.ID); then == nil || t.earlier.Rule(at.rule.Storage) == nil || then.Moves != at.colocation.Moves {
+			return ref, errPlacementChanged()
+		}
+	}
 	ref = v.ref
 	if part := v.snapshot.Part(at.branch.group); part != nil {
 		ref.cut, ref.tenure = v.snapshot.Epoch, part.Tenure
@@ -140,11 +146,14 @@ func (v *view) refFor(ctx context.Context, at target) (ref viewRef, err error) {
 	return ref, nil
 }
 
-// opened records a group's snapshot, which is 0 if the call has failed.
-func (v *view) opened(b *branch, at kv.Timestamp) {
-	if at != 0 && !slices.ContainsFunc(v.parts, func(p viewPart) bool { return p.branch == b }) {
-		v.parts = append(v.parts, viewPart{b, at})
+// opened records a group's snapshot, which is 0 if the call has failed. If the lease has been lost before that was taken, the rows
+// may have left the group.
+func (v *view) opened(ctx context.Context, b *branch, at kv.Timestamp) error {
+	if at == 0 || slices.ContainsFunc(v.parts, func(p viewPart) bool { return p.branch == b }) {
+		return nil
 	}
+	v.parts = append(v.parts, viewPart{b, at})
+	return v.t.CheckLease(ctx)
 }
 
 func (v *view) call(ctx context.Context, at target, o *operation) (r result, err error) {
@@ -153,7 +162,7 @@ func (v *view) call(ctx context.Context, at target, o *operation) (r result, err
 	}
 	if o.view, err = v.refFor(ctx, at); err == nil {
 		r, err = at.branch.call(ctx, o)
-		v.opened(at.branch, r.snapshot)
+		err = cmp.Or(err, v.opened(ctx, at.branch, r.snapshot))
 	}
 	return r, err
 }

@@ -1,7 +1,10 @@
 package shard
 
 import (
+	"bytes"
+
 	"datapunk/kv"
+	"datapunk/kv/shard/placement"
 )
 
 // Put implements kv.Txn.
@@ -35,7 +38,10 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 	if t.lastWritten = at; err != nil || at.branch == nil {
 		return false, err
 	}
-	if err := at.branch.write(&operation{kind: kind, key: key, value: value, bucket: at.bucket}); err != nil {
+	// The other methods keep a key with the row whose lock protects it.
+	waits := at.inDataGroup() && at.rule.Method == placement.ByKey && !bytes.Equal(key, at.branch.lockedKey)
+	at.branch.mayWait = at.branch.mayWait || waits
+	if err := at.branch.write(&operation{kind: kind, key: key, value: value, bucket: at.bucket, number: bit(waits)}); err != nil {
 		return true, err
 	}
 	return true, t.mirrorWrite(at, kind, key, value)
