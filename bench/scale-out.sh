@@ -50,9 +50,8 @@ measure() { # nodes: sets rate to the median
   rate=$(sort -n "$dir/rates$1" | awk -v n=$(((runs + 1) / 2)) 'NR == n { print $1 }')
 }
 
-sizes() { # the bytes of each node's sstables in data groups
-  sql -c 'VACUUM accounts' -c CHECKPOINT
-  for n in "${!pids[@]}"; do find "$dir/$n/groups" -name '*.sst' -printf '%s\n' | awk '{ n += $1 } END { print n }'; done | xargs
+sizes() { # the bytes of each node's replicas of data groups
+  sql -c 'VACUUM accounts' -c CHECKPOINT -c 'SELECT sum(bytes) FROM datapunk.raft_groups WHERE group_id > 0 GROUP BY node ORDER BY node' | xargs
 }
 
 printf '%s\n' "\\set id random(1, $rows)" 'UPDATE accounts SET balance = balance + 1 WHERE id = :id' >"$dir/script"
@@ -62,8 +61,9 @@ for n in 2 3; do start "$n" --join 127.0.0.1:5471; done
 sql -o /dev/null -c "CREATE EXTENSION citus; CREATE TABLE accounts (id int PRIMARY KEY, balance int, filler text)" \
   -c "SELECT create_distributed_table('accounts', 'id')" \
   -c "INSERT INTO accounts SELECT g, 0, md5(g::text) || md5((-g)::text) FROM generate_series(1, $rows) g" -c ANALYZE
+before=$(sizes)
 measure 3
-three=$rate before=$(sizes)
+three=$rate
 
 while [ ! -e "$dir/stop" ]; do load 3 5 >/dev/null; done &
 background=$! began=$SECONDS
@@ -72,8 +72,9 @@ sql -o /dev/null -c 'SELECT citus_rebalance_start()' -c 'SELECT citus_rebalance_
 echo "joined and rebalanced under load in $((SECONDS - began)) s"
 touch "$dir/stop"
 wait "$background"
-measure 6
+sleep 25 # the sources give their space back
 after=$(sizes)
+measure 6
 
 awk -v a="$three" -v b="$rate" 'BEGIN { printf "six nodes: %.2f times the rate of three\n", b / a }'
 [ "$(sql -c 'SELECT count(*), sum(balance) FROM accounts')" = "$rows|$(awk '{ n += $1 } END { print n }' "$dir/commits")" ] || fail "commits were lost"

@@ -2,14 +2,20 @@ package dml
 
 import (
 	"context"
+	"slices"
 
+	"datapunk/catalog/desc"
 	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
 
 // prelocker is a transaction whose row locks may cost a round trip each (shard.Txn).
 type prelocker interface {
 	Prelocks(kv.StorageID) bool
+	LockOnRead(kv.StorageID, kv.Strength)
 	Prelock(context.Context, *kv.Batch, kv.Strength) error
 }
 
@@ -63,4 +69,24 @@ func lockStrength(changesKey bool) kv.Strength {
 		return kv.Exclusive | kv.Writing
 	}
 	return kv.NoKeyExclusive | kv.Writing
+}
+
+// locksWhatItReads reports whether a change's input is one lookup by a unique key, which returns the row if it finds one.
+func locksWhatItReads(input plan.Node) bool {
+	s, ok := input.(*plan.Scan)
+	mayRead := func(e expr.Expr) bool {
+		return expr.HasSubquery(e) || expr.Calls(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser })
+	}
+	return ok && s.Unique && len(s.Filter)+len(s.Ranges) == 0 && !slices.ContainsFunc(s.Conds, mayRead)
+}
+
+// nextInput returns the next rows to change. A lookup in another store locks its row in the same call.
+func (c *Change) nextInput() (*vector.Batch, error) {
+	if c.lookup {
+		if p, ok := kv.As[prelocker](c.env.Txn); ok {
+			p.LockOnRead(c.writer.Table.Storage(), lockStrength(c.strong))
+			defer p.LockOnRead(0, 0)
+		}
+	}
+	return c.in.Next(vector.Size)
 }

@@ -53,6 +53,7 @@ type Change struct {
 	one            vector.Batch
 	key            []byte
 	brief          bool
+	lookup         bool          // see locksWhatItReads
 	source         plan.Node     // of in
 	foreign        *foreignInput // see foreignInput
 }
@@ -94,7 +95,7 @@ func newChange(env *op.Env, input plan.Node, mark int, old []plan.Column, change
 	if err != nil {
 		return nil, err
 	}
-	c := &Change{env: env, in: in, source: input, writer: w, change: change, input: input.Output(), mark: -1, tableoid: -1,
+	c := &Change{env: env, in: in, source: input, lookup: locksWhatItReads(input), writer: w, change: change, input: input.Output(), mark: -1, tableoid: -1,
 		layout: plan.Layout(input.Output())}
 	for i, col := range c.input {
 		if int(col.ID) == mark {
@@ -164,7 +165,7 @@ func (c *Change) Next(int) (*vector.Batch, error) {
 		var b *vector.Batch
 		if !c.ended {
 			var err error
-			if b, err = c.in.Next(vector.Size); err != nil {
+			if b, err = c.nextInput(); err != nil {
 				return nil, err
 			}
 		}

@@ -37,9 +37,11 @@ type branch struct {
 	epoch         commit.Epoch
 	fixed         kv.Timestamp // the snapshot of a SERIALIZABLE one
 
-	// lockedKey is the key of the last operation if that was opLockRow, and lockedRow its latest version.
-	lockedKey []byte
-	lockedRow kv.Latest
+	// lockedKey is the key of the last operation if that has locked it, and lockedRow its latest version.
+	lockedKey   []byte
+	lockedRow   kv.Latest
+	lockedWith  kv.Strength
+	lockedAhead bool // of its LockRow
 }
 
 var errEnded = errors.New("shard: the participant has ended")
@@ -211,11 +213,20 @@ func (b *branch) end() {
 }
 
 func (b *branch) lockRow(ctx context.Context, key []byte, strength kv.Strength, w kv.Wait) error {
+	if b.lockedAhead && b.lockedWith == strength && bytes.Equal(key, b.lockedKey) {
+		b.lockedAhead = false
+		return nil
+	}
 	r, err := b.call(ctx, &operation{kind: opLockRow, key: key, number: uint64(strength), wait: w})
 	if err == nil {
-		b.locked, b.lockedKey, b.lockedRow = true, append(b.lockedKey, key...), r.latest
+		b.noteLock(key, strength, r.latest)
 	}
 	return err
+}
+
+func (b *branch) noteLock(key []byte, strength kv.Strength, row kv.Latest) {
+	b.locked, b.lockedAhead = true, false
+	b.lockedKey, b.lockedWith, b.lockedRow = append(b.lockedKey[:0], key...), strength, row
 }
 
 func (b *branch) latest(ctx context.Context, key []byte, bucket placement.Bucket) (latest kv.Latest, err error) {

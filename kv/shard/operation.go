@@ -25,6 +25,7 @@ const (
 	// These read or lock rows.
 	opOpenView
 	opGet
+	opGetAndLock
 	opGetEach
 	opLatest
 	opReadOverflow

@@ -31,8 +31,10 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 		r.snapshot = cmp.Or(p.fixed, view.Snapshot())
 	}
 	switch o.kind {
-	case opGet:
-		r.latest.Value, r.latest.Found, err = view.Get(ctx, o.key)
+	case opGet, opGetAndLock:
+		if r.latest.Value, r.latest.Found, err = view.Get(ctx, o.key); r.latest.Found && o.kind == opGetAndLock {
+			err = p.tryLock(ctx, o, r)
+		}
 	case opGetEach:
 		keys := make([][]byte, o.keys.Len())
 		for i := range keys {

@@ -77,3 +77,33 @@ func (p *participant) lockRows(ctx context.Context, o *operation, r *result) err
 	}
 	return nil
 }
+
+// LockOnRead announces that the next key which a view finds in a storage will be locked, so that one call can do both.
+// Storage 0 withdraws that.
+func (t *Txn) LockOnRead(id kv.StorageID, strength kv.Strength) { t.intent = lockIntent{id, strength} }
+
+type lockIntent struct {
+	storage  kv.StorageID
+	strength kv.Strength
+}
+
+// getAndLock is Get under LockOnRead.
+func (v *view) getAndLock(ctx context.Context, at target, key []byte) ([]byte, bool, error) {
+	strength, b := v.t.intent.strength, at.branch
+	v.t.intent = lockIntent{}
+	r, err := v.call(ctx, at, &operation{kind: opGetAndLock, key: key, bucket: at.bucket, number: uint64(strength)})
+	if err == nil && len(r.locked) == 1 {
+		b.noteLock(key, strength, r.locked[0])
+		b.lockedAhead = true
+	}
+	return r.latest.Value, r.latest.Found, err
+}
+
+// tryLock adds a row to the result if its lock is free.
+func (p *participant) tryLock(ctx context.Context, o *operation, r *result) error {
+	o.keys.Append(o.key, nil)
+	if err := p.lockRows(ctx, o, r); !errors.Is(err, kv.ErrSkipped) {
+		return err
+	}
+	return nil
+}

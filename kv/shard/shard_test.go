@@ -55,6 +55,11 @@ func randomTxn(c *testCluster, s kv.Session, seed uint64) (trace []byte) {
 				check(routed.Prelock(ctx, &keys, kv.Exclusive))
 			}
 		case 0, 1, 2, 3:
+			if routed := Of(tx); routed != nil && action < 2 {
+				routed.LockOnRead(c.table, kv.Exclusive)
+				_, _, err := view.Get(ctx, key)
+				check(err)
+			}
 			check(tx.LockRow(ctx, key, kv.Exclusive, kv.Wait{}))
 			l := must(tx.Latest(ctx, key))
 			if trace = fmt.Appendln(trace, l.Value, l.Found, l.Own, l.Command); action == 0 {

@@ -87,6 +87,7 @@ type txnState struct {
 	placementLocks []marked[uint32] // by database
 	strongLocks    strongLocks
 	prelocks       prelocks
+	intent         lockIntent
 	lockedLocally  bool    // it has a row lock in its own store
 	lastLocked     *branch // nil for its own store
 	lastWritten    target

@@ -173,6 +173,8 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	} else if at.branch == nil {
 		return v.View.Get(ctx, key)
+	} else if v.t.intent.storage == storageOf(key) {
+		return v.getAndLock(ctx, at, key)
 	}
 	r, err := v.call(ctx, at, &operation{kind: opGet, key: key, bucket: at.bucket})
 	return r.latest.Value, r.latest.Found, err
@@ -180,6 +182,13 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 
 // GetEach makes one call for each group.
 func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) (err error) {
+	if len(keys) == 1 {
+		value, ok, err := v.Get(ctx, keys[0])
+		if ok && err == nil {
+			found(keys[0], value)
+		}
+		return err
+	}
 	type request struct {
 		operation
 		at     target

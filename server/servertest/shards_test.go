@@ -52,6 +52,7 @@ func TestDistributedTransactions(t *testing.T) {
 		}
 	}
 	checkScopes(a)
+	checkRoundTrips(b)
 	checkLocalCoordinator(a, b, c)
 	checkDDLUnderLoad(a, b, c)
 }
@@ -77,6 +78,18 @@ func checkScopes(a *peer) {
 		}
 		if n := snapshots.Load() - before; (n >= runs) != global {
 			a.Errorf("%s: %d global snapshots in %d runs", sql, n, runs)
+		}
+	}
+}
+
+// checkRoundTrips wants one call to read and lock a row, and one to write and commit it.
+func checkRoundTrips(b *peer) {
+	db, calls := b.coordinator(), &b.node.ShardCounters().RemoteCalls
+	for id := range 10 {
+		before := calls.Load()
+		db.do(fmt.Sprint("UPDATE accounts SET balance = balance WHERE id = ", id+1))
+		if n := calls.Load() - before; n > 2 {
+			b.Errorf("an update by key makes %d calls", n)
 		}
 	}
 }
