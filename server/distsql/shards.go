@@ -35,6 +35,8 @@ const (
 type shardRequest struct {
 	Table      types.OID
 	Restricted []types.OID
+	// Storages has storagesOf for each table. A node that has other ones may have built them after the snapshot.
+	Storages map[types.OID][]uint32
 	// These are set when the statement runs. request.Range is an index into Groups.
 	Snapshot *shard.Snapshot
 	Groups   []kv.GroupID
@@ -71,7 +73,11 @@ func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
 		return false
 	}
 	given, subqueries := split.Given(len(h.params))
-	w := &candidate{split: split, given: given, restCost: h.cost, shards: &shardRequest{Table: cut.Table, Restricted: cut.Restricted}}
+	w := &candidate{split: split, given: given, restCost: h.cost, shards: &shardRequest{Table: cut.Table, Restricted: cut.Restricted, Storages: map[types.OID][]uint32{}}}
+	tables, _ := share.References(split.Share)
+	for _, t := range tables {
+		w.shards.Storages[t.Relation.OID] = storagesOf(h.snapshot, t.Relation)
+	}
 	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: Function, Args: append([]expr.Expr{textConst("")}, subqueries...), Spare: len(subqueries),
 		Columns: split.Columns(), Distinct: split.Distinct(&h.facts), Found: true, Rows: all.root.Rows}
 	w.rest = split.Rest(w.rows, fmt.Sprintf("in %d groups of %s", len(groups), h.snapshot.Relation(cut.Table).Name))
@@ -159,6 +165,11 @@ func (s *streamIO) Close() error {
 
 // borrow makes a worker read one group's part of a snapshot.
 func (r *shardRequest) borrow(ctx context.Context, w Worker, snapshot catalog.Snapshot, group int) error {
+	for oid, storages := range r.Storages {
+		if table := snapshot.Relation(oid); table == nil || !slices.Equal(storages, storagesOf(snapshot, table)) {
+			return pgerr.New(pgerr.TRSerializationFailure, "a table has changed since the fragment was planned") // the coordinator runs it
+		}
+	}
 	txn := shard.Of(w.Txn())
 	m, tables := txn.Placement(), map[uint32]bool{}
 	for _, oid := range r.Restricted {
@@ -171,4 +182,17 @@ func (r *shardRequest) borrow(ctx context.Context, w Worker, snapshot catalog.Sn
 		return tables[uint32(index.Index.Table)] && scattered(snapshot, m, index)
 	})
 	return txn.Borrow(ctx, r.Snapshot)
+}
+
+// storagesOf returns those of a table's partitions and valid indexes.
+func storagesOf(snapshot catalog.Snapshot, table *desc.Relation) (list []uint32) {
+	for _, leaf := range leaves(snapshot, table) {
+		list = append(list, leaf.Storage)
+		for _, oid := range leaf.Indexes {
+			if index := snapshot.Relation(oid); index != nil && !index.Index.Invalid {
+				list = append(list, index.Storage)
+			}
+		}
+	}
+	return list
 }

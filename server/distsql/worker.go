@@ -42,7 +42,7 @@ func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 		if err := m.Fresh(limited, 0); err != nil { // catch up with the Raft log
 			return err
 		}
-		if o.Shards != nil { // the statement's locks keep its tables as they are
+		if o.Shards != nil {
 			latest, err := e.Catalog.Latest(s.Database().OID)
 			if err != nil {
 				return err

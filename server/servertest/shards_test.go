@@ -54,6 +54,7 @@ func TestDistributedTransactions(t *testing.T) {
 	checkScopes(a)
 	checkRoundTrips(b)
 	checkLocalCoordinator(a, b, c)
+	checkOldSnapshots(a, b)
 	checkDDLUnderLoad(a, b, c)
 }
 
@@ -126,19 +127,6 @@ func checkLocalCoordinator(a, b, c *peer) {
 	other.refuses("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM orders", "0A000")
 	other.do("ROLLBACK")
 
-	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
-	other.do("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT")
-	leader.do("ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (account, id)") // the old storage must not look empty
-	local.returns("SELECT count(*) FROM orders WHERE account = 60", "4")
-	other.refuses("SELECT count(*) FROM orders WHERE account = 60", "40001")
-	local.do("ROLLBACK")
-	other.do("ROLLBACK")
-
-	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
-	leader.do("ALTER TABLE orders ADD noise float DEFAULT random()")
-	local.refuses("SELECT count(*) FROM orders", "40001")
-	local.do("ROLLBACK")
-
 	leader.do("CREATE ROLE clerk; GRANT SELECT ON accounts TO clerk; ALTER TABLE accounts ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON accounts USING (id < 4)")
 	local.returns("SET ROLE clerk; SET datapunk.distribute = always; SELECT count(*) FROM accounts", "3")
 	leader.do("REVOKE SELECT ON accounts FROM clerk")
@@ -168,4 +156,29 @@ func checkDDLUnderLoad(a, b, c *peer) {
 	clients.Wait()
 	leader.do("SELECT bt_index_check('one', true), bt_index_check('two', true)")
 	leader.returns("SELECT count(*) FROM orders WHERE total < 0", fmt.Sprint(written.Load()))
+}
+
+// checkOldSnapshots wants the right rows or 40001 from a snapshot that is older than a table's or an index's storage.
+func checkOldSnapshots(a, b *peer) {
+	const rewrite = "ALTER TABLE orders DROP CONSTRAINT orders_pkey, ADD PRIMARY KEY (account, id)"
+	const orders, east = "SELECT count(*) FROM orders WHERE account = 60", "SELECT count(*) FROM regions WHERE md5(name) = md5('east')"
+	leader, onLeader, onFollower := a.writer(), a.writer(), b.coordinator()
+	for _, c := range []struct {
+		db                      *end
+		level, ddl, query, want string
+	}{
+		{onLeader, "REPEATABLE READ", rewrite, orders, "4"},
+		{onLeader, "SERIALIZABLE", rewrite, orders, "40001"},
+		{onLeader, "REPEATABLE READ", "ALTER TABLE orders ADD noise float DEFAULT random()", orders, "40001"},
+		{onFollower, "REPEATABLE READ", rewrite, orders, "40001"},
+		{onFollower, "REPEATABLE READ", "UPDATE regions SET name = '' WHERE id = 0; CREATE INDEX ON regions (md5(name))", east, "1"},
+		{onFollower, "REPEATABLE READ", "ALTER TABLE regions ADD noise float DEFAULT random()", east, "40001"},
+	} {
+		c.db.do("BEGIN ISOLATION LEVEL " + c.level + "; SET enable_seqscan = off; SELECT")
+		leader.do(c.ddl)
+		if got, err := c.db.try(c.query); got != c.want && code(err) != c.want {
+			a.Errorf("%s, %s: %q, %v; want %s", c.level, c.ddl, got, err, c.want)
+		}
+		c.db.do("ROLLBACK")
+	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -23,16 +24,21 @@ type exports struct {
 }
 
 type exported struct {
-	view     kv.View
-	session  *Session // nil if it is no transaction's
-	database types.OID
-	catalog  catalog.Snapshot // on a follower, else nil
+	view       kv.View
+	session    *Session // nil if it is no transaction's
+	database   types.OID
+	catalog    catalog.Snapshot // on a follower, else nil
+	atSnapshot catalog.Snapshot // see standby
 }
 
 // export is pg_export_snapshot.
 func (s *Session) export(ctx context.Context) (string, error) {
 	if len(s.savepoints) > 0 {
 		return "", pgerr.New(pgerr.ActiveSqlTransaction, "cannot export a snapshot from a subtransaction")
+	}
+	before, err := s.snapshot()
+	if err != nil {
+		return "", err
 	}
 	if t := shard.Of(s.txn); t != nil {
 		t.SetScope(shard.Global)
@@ -42,7 +48,7 @@ func (s *Session) export(ctx context.Context) (string, error) {
 		return "", err
 	}
 	s.exports = true
-	return s.engine.exports.add(s.pid, exported{view, s, s.database.OID, s.standby.catalog}), nil
+	return s.engine.exports.add(s.pid, exported{view, s, s.database.OID, s.standby.catalog, cmp.Or(s.standby.atSnapshot, before)}), nil
 }
 
 // add gives a snapshot of a session's a name.
@@ -107,6 +113,7 @@ func (s *Session) takeSnapshot(ctx context.Context, name string) error {
 		return pgerr.Unsupported("sharing a snapshot between sessions that differ in reading stale data")
 	}
 	if cut := shard.SnapshotOf(e.view); cut != nil {
+		s.standby.atSnapshot = e.atSnapshot
 		return shard.Of(s.txn).UseSnapshot(ctx, cut)
 	}
 	return s.readAt(ctx, e.view.Snapshot())

@@ -58,6 +58,9 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
 	o.System, o.Snapshot = tables{s, snapshot}.rows, s.behind(snapshot)
+	if o.Snapshot != 0 && s.standby.coordinates {
+		o.Hidden = s.builtAfterSnapshot
+	}
 	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch {
 		if common.Keyed == nil || !privilege.ReadsAll(snapshot, s.user.OID, rel) { // an estimate would leak the rows
 			return nil

@@ -182,9 +182,11 @@ type standby struct {
 	balanced    bool   // the session could have run on any node, so it does not write on a leader either
 	rights      uint64 // the catalog version whose access rules catalog has, if that is not its own
 	catalog     catalog.Snapshot
-	view        kv.View    // of aside, which keeps the rows of the moment; nil before the first
-	aside       kv.Session // made when it is first needed
-	reader      kv.Txn
+	// atSnapshot is a coordinating transaction's catalog from just before its one snapshot, or nil.
+	atSnapshot catalog.Snapshot
+	view       kv.View    // of aside, which keeps the rows of the moment; nil before the first
+	aside      kv.Session // made when it is first needed
+	reader     kv.Txn
 }
 
 // end lets go of the moment.
