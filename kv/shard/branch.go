@@ -32,6 +32,7 @@ type branch struct {
 
 	wrote, locked bool
 	mayWait       bool // a deferred write waits for prepared writers (S6)
+	serializable  bool // as its participant was opened
 	undurable     bool
 	mark          int // of the last operation
 	epoch         commit.Epoch
@@ -80,6 +81,9 @@ func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
 	if err := cmp.Or(b.failure, ctx.Err()); err != nil {
 		return r, err
 	}
+	if o.kind.readsRows() && b.opened() && b.serializable != b.t.serializable() {
+		return r, errRetry("the isolation level has changed after the transaction began in group %d", b.group)
+	}
 	if b.stamp(o); b.opened() {
 		err = b.exchange(ctx, o, &r)
 	} else if err = b.t.db.node.retrying(ctx, func() error { return b.open(ctx, o, &r) }); !b.opened() {
@@ -116,7 +120,8 @@ func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) 
 		return err
 	}
 	options := t.Options()
-	h := header{b.route, t.id, t.owner(), t.serializable(), options.Observes, options.Deferrable, options.DeadlockAfter}
+	b.serializable = t.serializable()
+	h := header{b.route, t.id, t.owner(), b.serializable, options.Observes, options.Deferrable, options.DeadlockAfter}
 	if b.route.Node == n.RPC.Self() {
 		b.local, err = n.open(h, own)
 	} else if b.stream, err = n.RPC.Open(pinned(ctx), b.route.Node, participate); err == nil {

@@ -118,6 +118,7 @@ type result struct {
 	latest kv.Latest   // for a read without a lock only Value and Found
 	locked []kv.Latest // of opLockRows
 	rows   kv.Batch
+	read   int  // how many keys of opGetEach it covers
 	done   bool // the scan has ended, and is closed
 	vote   commit.Epoch
 	// snapshot is the view's. A SERIALIZABLE participant always reports its own.

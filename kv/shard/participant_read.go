@@ -36,11 +36,7 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 			err = p.tryLock(ctx, o, r)
 		}
 	case opGetEach:
-		keys := make([][]byte, o.keys.Len())
-		for i := range keys {
-			keys[i] = o.keys.Key(i)
-		}
-		err = view.GetEach(ctx, keys, r.rows.Append)
+		err = getEach(ctx, view, &o.keys, r)
 	case opLockRows:
 		err = p.lockRows(ctx, o, r)
 	case opLockRow:
@@ -68,6 +64,20 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 		err = p.fetch(ctx, o, r)
 	}
 	return err
+}
+
+// getEach reads keys until the reply is full.
+func getEach(ctx context.Context, view kv.View, keys *kv.Batch, r *result) error {
+	chunk := make([][]byte, 0, 16)
+	for r.read < keys.Len() && len(r.rows.Values) < maxReplyBytes {
+		for chunk = chunk[:0]; r.read < keys.Len() && len(chunk) < cap(chunk); r.read++ {
+			chunk = append(chunk, keys.Key(r.read))
+		}
+		if err := view.GetEach(ctx, chunk, r.rows.Append); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // prepareRead waits until an operation would see all that is visible elsewhere, and returns its view if it has one.

@@ -58,8 +58,8 @@ func (t *Txn) Prelock(ctx context.Context, keys *kv.Batch, strength kv.Strength)
 	return nil
 }
 
-// maxLockedBytes limits the rows in a reply. The others are read one by one.
-const maxLockedBytes = 4 << 20
+// maxReplyBytes limits the rows in a reply. The others are read one by one.
+const maxReplyBytes = 4 << 20
 
 func (p *participant) lockRows(ctx context.Context, o *operation, r *result) error {
 	size := 0
@@ -67,7 +67,7 @@ func (p *participant) lockRows(ctx context.Context, o *operation, r *result) err
 		if err := p.txn.LockRow(ctx, o.keys.Key(i), kv.Strength(o.number), kv.Wait{Policy: kv.Skip}); err != nil {
 			return err
 		}
-		if size < maxLockedBytes {
+		if size < maxReplyBytes {
 			latest, err := p.txn.Latest(ctx, o.keys.Key(i))
 			if err != nil {
 				return err

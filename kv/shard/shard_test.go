@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -311,4 +312,18 @@ func FuzzOperation(f *testing.F) {
 			t.Errorf("%+v became %+v: %v", first, second, c.err)
 		}
 	})
+}
+
+func TestGetEachBeyondOneReply(t *testing.T) {
+	c, ctx := newCluster(t), t.Context()
+	check(c.Update(ctx, func(tx *Txn) error {
+		check(tx.Put(c.keyIn(2), make([]byte, maxReplyBytes/16)))
+		tx.NextCommand()
+		found := 0
+		check(must(tx.View(ctx)).GetEach(ctx, slices.Repeat([][]byte{c.keyIn(2), c.keyIn(3)}, 20), func(_, value []byte) { found += len(value) }))
+		if found != 20*maxReplyBytes/16 {
+			t.Errorf("found %d bytes", found)
+		}
+		return nil
+	}))
 }

@@ -218,7 +218,11 @@ func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value
 		}
 	}
 	for i, r := range byKey {
-		if rows := &r.result.rows; r.next < rows.Len() && bytes.Equal(rows.Key(r.next), keys[i]) {
+		if r.result.read--; r.result.read < 0 {
+			if err := v.GetEach(ctx, keys[i:i+1], found); err != nil {
+				return err
+			}
+		} else if rows := &r.result.rows; r.next < rows.Len() && bytes.Equal(rows.Key(r.next), keys[i]) {
 			found(keys[i], rows.Value(r.next))
 			r.next++
 		}

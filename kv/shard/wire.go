@@ -172,6 +172,7 @@ func (c *codec) result(r *result) {
 	c.latest(&r.latest)
 	list(c, &r.locked, (*codec).latest)
 	c.batch(&r.rows)
+	number(c, &r.read)
 	number(c, &r.vote)
 	number(c, &r.snapshot)
 	number(c, &r.epoch)
