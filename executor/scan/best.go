@@ -106,6 +106,7 @@ func (s *Table) foresee(span kv.Span) error {
 	}
 	own := g.scan
 	g.looked, g.scan = true, column.NewScan(g.table, s.env.View, s.table.Prefix, span)
+	g.scan.WithPeers = true
 	g.scan.Expansion = s.table.Expansion(s.node.StoredNumbers())
 	defer func() {
 		g.scan.Close()

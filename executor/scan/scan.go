@@ -462,6 +462,9 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				s.scanner, s.spare = s.spare, nil
 			} else {
 				s.scanner = s.env.View.Scan(s.spans[0], kv.ScanOptions{Reverse: s.node.Reverse, Limit: budget})
+				if local, ok := s.scanner.(interface{ WithPeers() kv.Scanner }); ok {
+					s.scanner = local.WithPeers()
+				}
 			}
 			s.span, s.spans = s.spans[0], s.spans[1:]
 		}

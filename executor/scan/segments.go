@@ -120,6 +120,7 @@ func (s *Table) window(limit int) (int, error) {
 			g.begun, g.last, g.ranged.segment, g.ranged.number = true, 0, 0, 0
 			if s.span, s.spans = s.spans[0], s.spans[1:]; g.scan == nil {
 				g.scan = column.NewScan(g.table, s.env.View, s.table.Prefix, s.span)
+				g.scan.WithPeers = true
 				g.scan.Expansion = s.table.Expansion(s.node.StoredNumbers())
 			} else {
 				g.scan.Again(s.span)

@@ -20,6 +20,17 @@ type Stats struct {
 	Hits, Misses                       int64
 	Entries, Bytes, Capacity, Pinned   *int64
 	Evictions, Invalidations, Bypasses *int64
+	Peers                              *PeerStats
+}
+
+// PeerStats count a cache's exchanges with other nodes.
+type PeerStats struct{ Hits, Misses, Served, Failures int64 }
+
+func (p *PeerStats) columns() ext.Row {
+	if p == nil {
+		return ext.Row{nil, nil, nil, nil}
+	}
+	return ext.Row{p.Hits, p.Misses, p.Served, p.Failures}
 }
 
 // Monitor is implemented by the server's ext.Monitor.
@@ -47,10 +58,15 @@ var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, 
 		{Name: "invalidations", Type: types.Int8, Comment: "Misses that found an outdated entry."},
 		{Name: "bypasses", Type: types.Int8, Comment: "Queries that asked for the cache and could not use it."},
 		{Name: "pinned_bytes", Type: types.Int8, Comment: "The size of the entries that are pinned."},
+		{Name: "peer_hits", Type: types.Int8, Comment: "Lookups that another node answered."},
+		{Name: "peer_misses", Type: types.Int8, Comment: "Lookups that no other node answered."},
+		{Name: "peer_served", Type: types.Int8, Comment: "Lookups of other nodes that this one answered."},
+		{Name: "peer_failures", Type: types.Int8, Comment: "Calls to other nodes that failed, timed out or were refused."},
 	}}
 
 var metrics = ext.MetricSet{Name: "datapunk_cache", Labels: []string{"cache"},
-	Query: `SELECT cache, entries, bytes, capacity_bytes, hits, misses, evictions, invalidations, bypasses, pinned_bytes FROM pg_datapunk.cache_stats`,
+	Query: `SELECT cache, entries, bytes, capacity_bytes, hits, misses, evictions, invalidations, bypasses, pinned_bytes,
+		peer_hits, peer_misses, peer_served, peer_failures FROM pg_datapunk.cache_stats`,
 	Metrics: []ext.Metric{
 		ext.Gauge.Named("entries", "Cached blocks, keys or results."),
 		ext.Gauge.Named("bytes", "Size of the entries."),
@@ -61,6 +77,10 @@ var metrics = ext.MetricSet{Name: "datapunk_cache", Labels: []string{"cache"},
 		ext.Counter.Named("invalidations_total", "Misses that found an outdated entry."),
 		ext.Counter.Named("bypasses_total", "Queries that asked for the cache and could not use it."),
 		ext.Gauge.Named("pinned_bytes", "Size of the pinned entries."),
+		ext.Counter.Named("peer_hits_total", "Lookups that another node answered."),
+		ext.Counter.Named("peer_misses_total", "Lookups that no other node answered."),
+		ext.Counter.Named("peer_served_total", "Lookups of other nodes that this one answered."),
+		ext.Counter.Named("peer_failures_total", "Calls to other nodes that failed, timed out or were refused."),
 	}}
 
 func rows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) {
@@ -69,8 +89,8 @@ func rows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) {
 		if lookups := c.Hits + c.Misses; lookups > 0 {
 			ratio = float64(c.Hits) / float64(lookups)
 		}
-		list = append(list, ext.Row{c.Name, orNull(c.Policy), orNull(c.Entries), orNull(c.Bytes), orNull(c.Capacity), c.Hits, c.Misses,
-			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses), orNull(c.Pinned)})
+		list = append(list, append(ext.Row{c.Name, orNull(c.Policy), orNull(c.Entries), orNull(c.Bytes), orNull(c.Capacity), c.Hits, c.Misses,
+			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses), orNull(c.Pinned)}, c.Peers.columns()...))
 	}
 	return list, nil
 }

@@ -11,6 +11,8 @@ import (
 type Cache struct {
 	// Limit is the most bytes that it holds. After the first scan, only Resize may change it.
 	Limit int64
+	// Peers may be set before the first scan.
+	Peers Peers
 
 	mu struct {
 		sync.Mutex

@@ -38,6 +38,7 @@ const (
 // was opened with, as do the vectors that it fills.
 type Column struct {
 	t      *types.Type
+	stored []byte // what it was opened with
 	form   form
 	count  int
 	nulls  vector.Bitmap
@@ -55,7 +56,7 @@ type Column struct {
 
 // Open reads a column of a type.
 func Open(t *types.Type, src []byte) (*Column, error) {
-	c := &Column{t: t}
+	c := &Column{t: t, stored: src}
 	if !c.open(src) {
 		return nil, kv.ErrCorrupt
 	}

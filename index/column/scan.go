@@ -18,6 +18,9 @@ import (
 // their places. It gives windows of rows, whose columns are then read one by one.
 type Scan struct {
 	Window
+	// WithPeers allows columns from the caches of other nodes.
+	WithPeers bool
+
 	table  *Table
 	view   kv.View
 	prefix []byte // of the table's rows
@@ -327,7 +330,10 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 	if c == nil {
 		var err error
 		s.place = segment.place(s.place[:0], column)
-		if c, err = s.fetch(ctx, segment, t); c == nil {
+		if c = s.fromPeers(ctx, column, t); c == nil {
+			c, err = s.fetch(ctx, segment, t)
+		}
+		if c == nil {
 			return nil, cmp.Or(err, error(kv.ErrCorrupt))
 		}
 		s.table.cache.put(name, c, c.size)

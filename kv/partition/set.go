@@ -83,6 +83,9 @@ type Set struct {
 	// writes is, by storage, the timestamp of the last commit that wrote to it, once it is applied;
 	// the last one is of runs, of any storage.
 	writes [writeCounters + 1]atomic.Uint64
+	// openedAt and openedEnd bound the commits that writes does not count.
+	openedAt  kv.Timestamp
+	openedEnd kv.Position
 
 	cacheBytes int64
 	slow       atomic.Bool
@@ -97,6 +100,8 @@ type Set struct {
 		dropped   []droppedStorage
 		swept     []sweptRun
 		retainers retainers
+		// writtenAt has the position in the stream for each timestamp in writes.
+		writtenAt [writeCounters]kv.Position
 	}
 	collecting sync.Mutex // held through a round of Collect; before every other lock
 	// loading is held shared by who writes rows without the commit mutex. It comes before that.
@@ -161,6 +166,8 @@ func Open(o Options) (*Set, error) {
 		s.Stream.Join(o.End)
 		s.member.following.Store(true)
 	}
+	s.openedAt = s.Oracle.Visible()
+	s.openedEnd, _ = s.Stream.Ends()
 	if err := s.recoverRuns(); err != nil {
 		return nil, err
 	}
@@ -446,7 +453,7 @@ func (s *Set) countWrites(c *Command) {
 	for i := range c.Installs {
 		if id := binary.BigEndian.Uint32(c.Installs[i].Key); id != last {
 			last = id
-			s.writes[id%writeCounters].Store(uint64(c.TS))
+			s.raiseVersion(kv.StorageID(id), c.TS)
 		}
 	}
 }

@@ -2,16 +2,19 @@ package partition
 
 import "datapunk/kv"
 
-// StorageVersion returns a timestamp at or after the last applied commit that created or wrote to a storage since the start. It is
+// StorageVersion returns a timestamp at or after the last applied commit that created, dropped or wrote to a storage since the start. It is
 // raised before a snapshot can include that commit. Storages may share a counter.
 func (s *Set) StorageVersion(id kv.StorageID) kv.Timestamp {
 	return kv.Timestamp(s.writes[id%writeCounters].Load())
 }
 
-// countBulkWrites raises the versions of the storages that a command may have filled by loads or runs.
+// countBulkWrites raises the versions of the storages that a command drops, or may have filled by loads or runs.
 func (s *Set) countBulkWrites(c *Command) {
 	for _, id := range c.Created {
 		s.raiseVersions(id, id, c.TS)
+	}
+	for _, id := range c.Dropped {
+		s.raiseVersion(id, c.TS)
 	}
 	for _, run := range c.Runs {
 		if len(run.Spans) == 0 {
@@ -25,6 +28,48 @@ func (s *Set) countBulkWrites(c *Command) {
 
 func (s *Set) raiseVersions(first, last kv.StorageID, ts kv.Timestamp) {
 	for i := range min(last-first, writeCounters-1) + 1 {
-		s.writes[(first+i)%writeCounters].Store(uint64(ts))
+		s.raiseVersion(first+i, ts)
 	}
+}
+
+// raiseVersion counts the command that was just applied. Under the commit mutex.
+func (s *Set) raiseVersion(id kv.StorageID, ts kv.Timestamp) {
+	s.writes[id%writeCounters].Store(uint64(ts))
+	s.mu.writtenAt[id%writeCounters], _ = s.Stream.Ends()
+}
+
+// Interval is a closed range of committed positions in a cluster's stream. Unlike timestamps, they mean the same on all nodes.
+type Interval struct{ From, To kv.Position }
+
+// Empty reports whether the interval has no position. The zero value is empty.
+func (i Interval) Empty() bool { return i.To == 0 || i.From > i.To }
+
+// Intersect returns the positions that are in both intervals.
+func (i Interval) Intersect(other Interval) Interval {
+	return Interval{max(i.From, other.From), min(i.To, other.To)}
+}
+
+// Validity returns the greatest StorageVersion of some storages, and positions at which they had their present contents. The interval
+// is empty outside a cluster, and while their last write could still be taken back.
+func (s *Set) Validity(storages ...kv.StorageID) (version kv.Timestamp, valid Interval) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	valid.From = s.openedEnd
+	for _, id := range storages {
+		version, valid.From = max(version, s.StorageVersion(id)), max(valid.From, s.mu.writtenAt[id%writeCounters])
+	}
+	if written, durable := s.Stream.Ends(); s.member.recording {
+		valid.To = durable
+	} else if s.Following() {
+		valid.To = written
+	}
+	return version, valid
+}
+
+// ValidityAt is Validity for what a snapshot sees of a storage. It is empty if the storage may have changed since.
+func (s *Set) ValidityAt(id kv.StorageID, snapshot kv.Timestamp) Interval {
+	if version, valid := s.Validity(id); max(version, s.openedAt) <= snapshot {
+		return valid
+	}
+	return Interval{}
 }

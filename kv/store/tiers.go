@@ -147,3 +147,16 @@ func (t *Tiers) Failure(location string) error {
 	}
 	return t.Traffic(location).Down
 }
+
+// SpanCached reports whether all files that overlap a span can be read without a request to a bucket.
+func (t *Tiers) SpanCached(span kv.Span) bool {
+	if !t.InUse() {
+		return true
+	} else if t.s.Failed() != nil {
+		return false
+	}
+	levels, err := t.s.SSTables(pebble.WithKeyRangeFilter(AppendBare(nil, span.Start), AppendBare(nil, span.End)))
+	return err == nil && !slices.ContainsFunc(slices.Concat(levels...), func(table pebble.SSTableInfo) bool {
+		return !t.Cached(t.PathJoin(t.s.dir, tablePath(uint64(table.BackingSSTNum))))
+	})
+}

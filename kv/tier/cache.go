@@ -46,6 +46,24 @@ func (f *FS) CacheStats() CacheStats {
 	return s
 }
 
+// Cached reports whether a file can be read without a request to a bucket.
+func (f *FS) Cached(path string) bool {
+	f.mu.Lock()
+	s := f.stubs[path]
+	f.mu.Unlock()
+	if !IsBucket(s.Location) {
+		return true
+	}
+	f.cache.mu.Lock()
+	defer f.cache.mu.Unlock()
+	for start := int64(0); start < s.Size; start += chunkBytes {
+		if _, local := s.localOffset(start, min(chunkBytes, s.Size-start)); !local && f.cache.chunks[chunkKey{s.Object, start}] == nil {
+			return false
+		}
+	}
+	return true
+}
+
 type chunkKey struct {
 	object string
 	start  int64

@@ -90,6 +90,7 @@ type DB struct {
 	stopped sync.WaitGroup
 	next    atomic.Uint64
 
+	peers            atomic.Pointer[Peers]
 	history          history
 	prepared         prepared
 	replica          replica

@@ -54,7 +54,8 @@ func (m monitor) Caches() []caches.Stats {
 		row,
 		{Name: "plan", Hits: hits, Misses: misses},
 		{Name: "result", Policy: new(string(r.Policy)), Hits: r.Hits, Misses: r.Misses, Entries: &r.Entries, Bytes: &r.Bytes,
-			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses},
+			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses,
+			Peers: peerStats(m.s.peerCaches.results.Stats())},
 	}, tablespaces(m).cacheStats()...)
 }
 

@@ -238,6 +238,7 @@ func (n *Node) applyConfiguration() {
 	if s := n.service.Load(); s != nil {
 		s.keepHistory()
 		s.engine.Results.Configure(n.configuration)
+		s.peerCaches.configure(n.configuration)
 		s.engine.Governor.Invalidate()
 		s.resize(os.DirFS("/"))
 	}

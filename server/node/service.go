@@ -33,6 +33,7 @@ type service struct {
 	engine     *session.Engine
 	extensions *exthost.Host
 	caches     *cachecontrol.Controller
+	peerCaches peerCaches
 	watcher    kv.Watcher       // of a member or standby
 	standby    *standby.Standby // nil unless the node was started as one
 	drilling   sync.Mutex       // held through a recovery drill
@@ -92,6 +93,7 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 		err = s.openStandby(*replays)
 	}
 	if err != nil {
+		s.peerCaches.close()
 		s.routed.Detach()
 		s.db.Close()
 		return nil, err
@@ -123,6 +125,7 @@ func (s *service) open(follows bool) (err error) {
 	}
 	e.Results.Configure(s.configuration)
 	s.openCaches()
+	s.openPeerCaches()
 	s.openExtensions()
 	s.openGovernor()
 	s.openReplication()
@@ -258,6 +261,7 @@ func (s *service) Close(rest func()) error {
 	ended.Wait()
 	s.extensions.Close()
 	s.endArchive()
+	s.peerCaches.close()
 	s.routed.Detach()
 	if rest != nil {
 		rest()

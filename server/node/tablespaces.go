@@ -58,6 +58,20 @@ func (t tablespaces) setting(name string) int64 {
 
 func (t tablespaces) configure() {
 	t.Tiers().Configure(t.setting(tiering.CacheSize)<<10, time.Duration(t.setting(tiering.Timeout))*time.Millisecond)
+	t.s.peerCaches.cold.SetTables(t.sharedTables())
+}
+
+// sharedTables returns the replicated tables in buckets, if the node shares its caches.
+func (t tablespaces) sharedTables() (list []kv.StorageID) {
+	if !t.s.peerCaches.cold.Active() {
+		return nil
+	}
+	for r, target := range t.relations {
+		if r.Index == nil && r.Persistence == desc.Permanent && tier.IsBucket(target.Location) {
+			list = append(list, kv.StorageID(r.Storage))
+		}
+	}
+	return list
 }
 
 func (t tablespaces) shared() catalog.Snapshot {
@@ -88,27 +102,34 @@ func (t tablespaces) targets() map[types.OID]tier.Target {
 
 func (t tablespaces) placement() store.Placement {
 	p := store.Placement{Storages: map[kv.StorageID]tier.Target{}, Retention: time.Duration(t.setting(tiering.Retention)) * time.Second}
-	targets := t.targets()
-	for _, target := range targets {
+	for _, target := range t.targets() {
 		p.Locations = append(p.Locations, target.Location)
 	}
 	if !t.mayUpgrade() {
 		return p
 	}
+	for r, target := range t.relations {
+		for _, id := range t.Storages(r).All() {
+			p.Storages[id] = target
+		}
+	}
+	return p
+}
+
+// relations yields the movable relations of all databases, and where each belongs.
+func (t tablespaces) relations(yield func(*desc.Relation, tier.Target) bool) {
+	targets := t.targets()
 	for d := range t.shared().All(desc.ClassDatabase) {
 		snapshot, err := t.s.engine.Catalog.Latest(d.ID().OID)
 		if err != nil {
 			continue // dropped meanwhile
 		}
 		for o := range snapshot.All(desc.ClassRelation) {
-			if r := o.(*desc.Relation); tiering.Movable(snapshot, r) {
-				for _, id := range t.Storages(r).All() {
-					p.Storages[id] = targets[cmp.Or(r.Space, d.(*desc.Database).Space)]
-				}
+			if r := o.(*desc.Relation); tiering.Movable(snapshot, r) && !yield(r, targets[cmp.Or(r.Space, d.(*desc.Database).Space)]) {
+				return
 			}
 		}
 	}
-	return p
 }
 
 // mayUpgrade reports whether the directory may have format 2, whose Raft snapshots older members would refuse.
@@ -164,7 +185,7 @@ func (t tablespaces) cacheStats() []caches.Stats {
 	}
 	c := t.Tiers().CacheStats()
 	return []caches.Stats{{Name: "tablespace", Policy: new("lru"), Hits: c.Hits, Misses: c.Misses, Entries: &c.Entries, Bytes: &c.Bytes,
-		Capacity: &c.Capacity, Evictions: &c.Evictions}}
+		Capacity: &c.Capacity, Evictions: &c.Evictions, Peers: peerStats(t.s.peerCaches.cold.Stats())}}
 }
 
 // addTablespaces adds a check if there are any. It only warns, since the node still serves its other data.

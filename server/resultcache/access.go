@@ -33,11 +33,12 @@ func (a *Access) Next(limit int) (*vector.Batch, error) {
 	b := vector.NewBatch(r.columns, limit)
 	for start := len(r.data); b.N < limit && start-len(r.data) < vector.MaxBytes; b.N++ {
 		for _, v := range b.Cols {
-			null, ok := r.data[0] == 0, true
-			if r.data = r.data[1:]; null {
+			ok := len(r.data) > 0
+			if ok && r.data[0] == 0 {
 				v.SetNull(b.N)
-			} else {
-				r.data, ok = v.DecodeDatum(b.N, r.data)
+				r.data = r.data[1:]
+			} else if ok {
+				r.data, ok = v.DecodeDatum(b.N, r.data[1:])
 			}
 			if !ok {
 				return nil, pgerr.Internal("invalid value in the result cache")

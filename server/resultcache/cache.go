@@ -6,6 +6,7 @@
 //	RC2  A statement uses the cache only if its view shows exactly the last committed state of those tables.
 //	RC3  An entry is returned only for the definitions and the table version with which it was computed.
 //	RC4  A statement is bound, takes its locks and has its privileges checked before the lookup.
+//	RC5  An entry goes to another node only if both nodes have the state of its tables at one committed position of the stream.
 package resultcache
 
 import (
@@ -18,6 +19,8 @@ import (
 	"datapunk/internal/evict"
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/kv/txn"
+	"datapunk/server/peercache"
 	"datapunk/types"
 )
 
@@ -50,6 +53,8 @@ func (r *result) size() int64 { return int64(entryOverhead + 8*cap(r.columns) + 
 type Cache struct {
 	memory   *budget.Account
 	bypasses atomic.Int64
+	db       *txn.DB
+	peers    *peercache.Exchange[PeerLookup] // nil unless it is shared
 
 	mu                          sync.Mutex
 	entries                     *evict.Cache[Digest, *result]

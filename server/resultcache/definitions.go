@@ -24,6 +24,7 @@ type (
 // catalogDigest identifies the state of the catalog as far as it affects the query.
 func (a *analyzer) catalogDigest() Digest {
 	if a.wholeCatalog || a.catalog.Memo(operatorsKey{}, func() any { return a.hasUserOperators() }).(bool) {
+		a.local = true
 		return sha256.Sum256(binary.AppendUvarint(nil, a.catalog.Version()))
 	}
 	return sha256.Sum256(a.definitions)

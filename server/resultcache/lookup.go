@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/kv"
 	"datapunk/server/setting"
 	"datapunk/sql/eval"
@@ -19,9 +20,10 @@ import (
 
 // Request is one execution of a query.
 type Request struct {
-	Query *Query
-	Env   *eval.Env
-	View  kv.View
+	Query   *Query
+	Env     *eval.Env
+	View    kv.View
+	Catalog catalog.Snapshot
 	// Locked lists relations that include all partitions that the execution may read. If it is nil, all partitions count.
 	Locked []logical.Use
 	// Bypass is the session's reason not to use the cache, or empty.
@@ -37,7 +39,7 @@ type versionedView interface {
 	StorageVersion(kv.StorageID) (lastCommit kv.Timestamp, ownWrites bool)
 }
 
-// Peek returns the status that Open would have, without counting as an access.
+// Peek returns the status that Open would have, without counting as an access or asking other nodes.
 func (c *Cache) Peek(r *Request) string {
 	key, v, reason := r.identify()
 	switch {
@@ -60,10 +62,13 @@ func (c *Cache) Open(r *Request) *Access {
 	if found != nil {
 		return &Access{Status: statusHit, cache: c, hit: true, pinned: found, unread: *found}
 	}
+	if fetched := c.fetch(r, key, v, limit); fetched != nil {
+		return fetched
+	}
 	return &Access{Status: statusMiss, cache: c, key: key, limit: limit, recorded: &result{version: v}}
 }
 
-const statusHit, statusMiss = "hit", "miss"
+const statusHit, statusPeerHit, statusMiss = "hit", "peer hit", "miss"
 
 func bypassed(reason string) string { return "not used (" + reason + ")" }
 
@@ -164,14 +169,24 @@ func HashSettings(all iter.Seq2[string, string]) Digest {
 	var pairs []string
 	for name, value := range all {
 		d := setting.Find(name)
-		if d == nil || d.Aside() || value == d.Default || name == "search_path" || name == "datapunk.cache_policy" ||
-			strings.HasPrefix(name, "datapunk.result_cache") {
+		if d == nil || d.Aside() || value == d.Default || name == "search_path" || operational(d) {
 			continue
 		}
 		pairs = append(pairs, name+"="+value)
 	}
 	slices.Sort(pairs)
 	return sha256.Sum256([]byte(strings.Join(pairs, "\x00")))
+}
+
+// operational reports whether a setting only says where and with which resources a query runs. Such settings differ between nodes.
+func operational(d *setting.Setting) bool {
+	switch d.Name {
+	case "datapunk.cache_policy", "datapunk.cache_peers", "datapunk.max_staleness", "datapunk.balance_reads", "datapunk.coordinator",
+		"datapunk.memory", "in_hot_standby", "transaction_read_only":
+		return true
+	}
+	return d.Context == setting.Startup && d.Extension == "" || d.Extension == "caches" ||
+		strings.HasPrefix(d.Name, "ssl") || strings.HasPrefix(d.Name, "datapunk.result_cache") || strings.HasPrefix(d.Name, "datapunk.tablespace_")
 }
 
 func appendString(dst []byte, s string) []byte {

@@ -20,6 +20,7 @@ type Query struct {
 	reason string // why it cannot be cached, or empty
 	shape  Digest // of everything but the values of the inputs
 	schema Digest // of the catalog objects that it depends on
+	local  bool   // its result or its schema digest is valid only on this node
 	// inputs are the constants, parameters and session values. A literal and a parameter of the same value give the same key.
 	inputs     []expr.Expr
 	tables     []kv.StorageID
@@ -161,6 +162,7 @@ func (a *analyzer) addTable(ref *logical.TableRef) {
 	}
 	for _, r := range family {
 		a.dependOnRelation(r)
+		a.local = a.local || r.Persistence != desc.Permanent
 		switch {
 		case r.OID < desc.FirstUser:
 			a.refuse("reads system catalog " + r.Name)

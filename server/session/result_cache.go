@@ -59,7 +59,7 @@ func (x *execution) cacheRequest() *resultcache.Request {
 	if c.digest == nil {
 		c.digest = new(resultcache.HashSettings(s.vars.All()))
 	}
-	r := &resultcache.Request{Query: x.result.query, Env: x.env.Env, View: x.view, Bypass: s.cacheBypass(),
+	r := &resultcache.Request{Query: x.result.query, Env: x.env.Env, View: x.view, Catalog: x.catalog, Bypass: s.cacheBypass(),
 		Database: s.database.OID, User: s.user.OID, TempSchema: s.temp.Find(x.catalog.Schema), SearchPath: knob.SearchPath.In(s),
 		Settings: *c.digest}
 	if x.fallback == nil { // a distributed plan does not list the partitions of its fragments

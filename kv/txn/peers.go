@@ -1,0 +1,106 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+
+	"datapunk/kv"
+	"datapunk/kv/partition"
+)
+
+// Interval is a range of committed positions, which identifies a version of some storages on all nodes.
+type Interval = partition.Interval
+
+// Validity is partition.Set.Validity.
+func (db *DB) Validity(storages ...kv.StorageID) (kv.Timestamp, Interval) {
+	return db.set.Validity(storages...)
+}
+
+// ValidityAt is partition.Set.ValidityAt.
+func (db *DB) ValidityAt(id kv.StorageID, snapshot kv.Timestamp) Interval {
+	return db.set.ValidityAt(id, snapshot)
+}
+
+// PageRequest asks another replica for the first rows of a span within one storage, as they were during an interval.
+type PageRequest struct {
+	Span  kv.Span
+	Valid Interval
+	Limit int
+}
+
+// Peers reads rows from other replicas.
+type Peers interface {
+	// Wanted reports whether asking for a span may cost less than reading it here.
+	Wanted(kv.Span) bool
+	// Page fills a batch, or returns false. last means that the span has no further rows; otherwise there is at least one.
+	Page(ctx context.Context, r PageRequest, rows *kv.Batch) (last, ok bool)
+}
+
+// SetPeers sets the source for the scans that accept one. nil removes it.
+func (db *DB) SetPeers(p Peers) {
+	if p == nil {
+		db.peers.Store(nil)
+	} else {
+		db.peers.Store(&p)
+	}
+}
+
+// WithPeers replaces an unread scanner by one that may get its rows from other replicas. Only queries ask for that: integrity checks
+// and backups have to read this node's files.
+func (s *scanner) WithPeers() kv.Scanner {
+	db, o := s.t.db(), &s.opts
+	peers := db.peers.Load()
+	plain := !o.Reverse && !o.Versions && !o.KeysOnly && o.Since == 0
+	if peers == nil || !plain || s.err != nil || s.merge || s.runs > 0 || s.serial != nil || !(*peers).Wanted(s.span) {
+		return s
+	}
+	valid := db.set.ValidityAt(kv.StorageID(binary.BigEndian.Uint32(s.span.Start)), s.snap)
+	if valid.Empty() {
+		return s
+	}
+	return &peerScanner{local: s, peers: *peers, request: PageRequest{Span: s.span, Valid: valid}}
+}
+
+// Pages grow, so that a scan with a LIMIT transfers little and a long one makes few calls.
+const pageGrowth, maxPageRows = 4, 1 << 14
+
+// peerScanner reads pages from peers until one is refused, and the rest of the span locally.
+type peerScanner struct {
+	local   *scanner
+	peers   Peers       // nil after a refusal
+	request PageRequest // for the rows after page
+	page    kv.Batch
+	next    int // in page
+	last    bool
+}
+
+func (p *peerScanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
+	if p.peers != nil && p.next == p.page.Len() && !p.last {
+		p.fetch(ctx, limit)
+	}
+	if p.peers == nil {
+		return p.local.Next(ctx, batch, limit)
+	}
+	for batch.Reset(); p.next < p.page.Len() && !batch.Full(limit); p.next++ {
+		batch.Append(p.page.Key(p.next), p.page.Value(p.next))
+	}
+	return ctx.Err()
+}
+
+func (p *peerScanner) fetch(ctx context.Context, limit int) {
+	r := &p.request
+	r.Limit = min(max(limit, r.Limit*pageGrowth), maxPageRows)
+	last, ok := p.peers.Page(ctx, *r, &p.page)
+	if p.next, p.last = 0, last; !ok {
+		unread := p.local
+		p.peers, p.local = nil, newScanner(unread.t, r.Span, unread.opts, unread.snap, unread.command)
+		unread.Close()
+	} else if !last {
+		r.Span.Start = append(bytes.Clone(p.page.Key(p.page.Len()-1)), 0)
+		p.last = bytes.Compare(r.Span.Start, r.Span.End) >= 0
+	}
+}
+
+func (p *peerScanner) Again(kv.Span) bool { return false }
+func (p *peerScanner) Close()             { p.local.Close() }

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"runtime"
+	"runtime/debug"
+	"time"
+
+	"datapunk/ext/caches"
+	"datapunk/internal/knob"
+	"datapunk/server/peercache"
+	"datapunk/server/resultcache"
+	"datapunk/server/setting"
+)
+
+// peerLookupsPerElection divides the election timeout, which reflects the network, to give the deadline of a lookup.
+const peerLookupsPerElection = 4
+
+// peerCaches are the caches that a service shares with other nodes.
+type peerCaches struct {
+	results *peercache.Exchange[resultcache.PeerLookup]
+	cold    *peercache.Cold
+}
+
+func (s *service) openPeerCaches() {
+	election := time.Duration(knob.ElectionTimeout.In(s.configuration)) * time.Millisecond
+	o := peercache.Options{RPC: s.shards.RPC, Build: setting.Product + " " + runtime.GOARCH, Timeout: election / peerLookupsPerElection}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		o.Build += " " + info.GoVersion + " " + info.Main.Version
+	}
+	s.peerCaches = peerCaches{s.engine.Results.Share(o, s.db), peercache.NewCold(o, s.db, &s.engine.Maintenance.Segments)}
+	s.peerCaches.configure(s.configuration)
+}
+
+func (p peerCaches) configure(node knob.Source) {
+	p.results.Enable(knob.CachePeers.In(node))
+	p.cold.Enable(knob.CachePeers.In(node))
+}
+
+func (p peerCaches) close() {
+	if p.results != nil {
+		p.results.Close()
+		p.cold.Close()
+	}
+}
+
+func peerStats(s peercache.Stats) *caches.PeerStats { return new(caches.PeerStats(s)) }
