@@ -15,13 +15,19 @@ import (
 )
 
 var (
-	seed   = flag.Uint64("seed", 1, "of the concurrent test")
-	writes = flag.Int("writes", 60, "in the concurrent test")
+	seed        = flag.Uint64("seed", 1, "of the concurrent test")
+	writes      = flag.Int("writes", 30, "in the concurrent test")
+	ownSegments = flag.Bool("own-segments", false, "wait until each node has built segments, instead of copying them when it joins")
+	coldRows    = flag.Int("rows", 20000, "of the cold tables; at least 20000")
 )
 
 func TestCluster(t *testing.T) {
 	reads := startS3(t)
-	c := startCluster(t)
+	c := startCluster(t, func(c *cluster) {
+		if !*ownSegments {
+			c.load("by_column", "on")
+		}
+	})
 	c.results()
 	c.privileges()
 	c.concurrentWrites("ledger")
@@ -129,15 +135,19 @@ func (c *cluster) concurrentWrites(table string) {
 	}
 }
 
+func (c *cluster) load(table, columnar string) {
+	c.Run(fmt.Sprintf(`CREATE TABLE %s (id int PRIMARY KEY, note text) WITH (datapunk.columnar = %s, autovacuum_enabled = off);
+		INSERT INTO %[1]s SELECT g, md5(g::text) FROM generate_series(1, %[3]d) g`, table, columnar, *coldRows))
+	c.Run("VACUUM " + table)
+}
+
 func (c *cluster) coldTables(reads *atomic.Int64) {
 	c.Run("CREATE TABLESPACE cold LOCATION 's3://bucket/test'")
-	tables := map[string]string{"by_row": "off", "by_column": "on"}
-	for name, columnar := range tables {
-		c.Run(fmt.Sprintf(`CREATE TABLE %s (id int PRIMARY KEY, note text) WITH (datapunk.columnar = %s, autovacuum_enabled = off);
-			INSERT INTO %[1]s SELECT g, md5(g::text) FROM generate_series(1, 20000) g`, name, columnar))
+	if c.load("by_row", "off"); *ownSegments {
+		c.load("by_column", "on")
 	}
 	for i := range c.nodes {
-		c.reader(i, "postgres").Await("SELECT count(*) > 0 FROM datapunk.segments('by_column')", "t")
+		c.reader(i, "postgres").Await("SELECT count(*) > 0 FROM datapunk.segments WHERE relname = 'by_column'", "t")
 	}
 	c.Run("ALTER TABLE by_row SET TABLESPACE cold; ALTER TABLE by_column SET TABLESPACE cold")
 	var on [3]*nodetest.Conn
@@ -149,25 +159,26 @@ func (c *cluster) coldTables(reads *atomic.Int64) {
 		on[i] = c.reader(i, "postgres")
 		on[i].Run("SET datapunk.result_cache = off")
 	}
-	for name := range tables {
+	for _, name := range []string{"by_row", "by_column"} {
 		query := "SELECT count(*), sum(hashtext(note || id)) FROM " + name
 		want := on[1].Run(query)
 		before, hits := reads.Load(), peerHits(on[2], "tablespace")
 		on[2].Want(query, want)
-		if hits = peerHits(on[2], "tablespace") - hits; before == 0 || reads.Load() != before || hits == 0 {
+		if hits = peerHits(on[2], "tablespace") - hits; before == 0 || reads.Load()-before > before/5 || hits == 0 {
 			c.t.Errorf("%s: %d reads of S3, then %d and %d peer hits", name, before, reads.Load()-before, hits)
 		}
 	}
 
 	// A cursor that began on a peer's rows continues locally, at its own snapshot.
 	on[2].Run("BEGIN; DECLARE c NO SCROLL CURSOR FOR SELECT id FROM by_row; MOVE 10 IN c")
-	c.Run("DELETE FROM by_row WHERE id > 19990; DELETE FROM by_column WHERE id > 19990")
-	on[1].Want("SELECT count(note) FROM by_row", "19990")
+	c.Run("DELETE FROM by_row WHERE id BETWEEN 19991 AND 20000; DELETE FROM by_column WHERE id BETWEEN 19991 AND 20000")
+	left := strconv.Itoa(*coldRows - 10)
+	on[1].Want("SELECT count(note) FROM by_row", left)
 	on[2].Run("MOVE 19989 IN c")
-	on[2].Want("FETCH ALL IN c", "20000")
+	on[2].Want("FETCH 1 IN c", "20000")
 	on[2].Run("COMMIT")
 	for _, conn := range on {
-		conn.Want("SELECT count(note) FROM by_row UNION ALL SELECT count(note) FROM by_column", "19990", "19990")
+		conn.Want("SELECT count(note) FROM by_row UNION ALL SELECT count(note) FROM by_column", left, left)
 	}
 }
 

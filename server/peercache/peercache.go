@@ -42,7 +42,7 @@ type Exchange[Q any] struct {
 	answer  func(context.Context, Q) []byte // nil after Close
 	enabled atomic.Bool
 	open    sync.RWMutex // shared while answer runs
-	closed  chan struct{}
+	streams sync.Map     // the *rpc.Stream that are being served
 
 	backoff backoff
 	holders directory
@@ -56,7 +56,7 @@ type Stats struct{ Hits, Misses, Served, Failures int64 }
 
 // New registers a cache under a name. answer returns nil for a miss.
 func New[Q any](o Options, name string, answer func(context.Context, Q) []byte) *Exchange[Q] {
-	x := &Exchange[Q]{Options: o, method: "cache." + name, answer: answer, closed: make(chan struct{})}
+	x := &Exchange[Q]{Options: o, method: "cache." + name, answer: answer}
 	o.RPC.HandleStream(x.method, x.serve)
 	return x
 }
@@ -71,9 +71,9 @@ func (x *Exchange[Q]) Active() bool { return x != nil && x.enabled.Load() && x.R
 func (x *Exchange[Q]) Close() {
 	x.open.Lock()
 	defer x.open.Unlock()
-	if x.answer != nil {
-		x.answer = nil
-		close(x.closed)
+	x.answer = nil
+	for s := range x.streams.Range { // the callers have to connect to the successor
+		s.(*rpc.Stream).Close()
 	}
 }
 
@@ -158,13 +158,8 @@ func (x *Exchange[Q]) roundTrip(ctx context.Context, node uint64, r request[Q]) 
 var errRefused = errors.New("the node does not share this cache with the caller")
 
 func (x *Exchange[Q]) serve(ctx context.Context, s *rpc.Stream) error {
-	go func() {
-		select {
-		case <-x.closed: // the caller's pool has to connect to the successor
-			s.Close()
-		case <-ctx.Done():
-		}
-	}()
+	x.streams.Store(s, nil)
+	defer x.streams.Delete(s)
 	for {
 		var r request[Q]
 		message, err := s.Receive()

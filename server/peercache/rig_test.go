@@ -9,6 +9,7 @@ import (
 	"net/http/httputil"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,25 +29,30 @@ type cluster struct {
 	options        [3]config.Options
 }
 
-func startCluster(t *testing.T) *cluster {
+func startCluster(t *testing.T, beforeJoins func(*cluster)) *cluster {
 	c, key := &cluster{t: t}, filepath.Join(t.TempDir(), "key")
 	nodetest.Must(t, os.WriteFile(key, bytes.Repeat([]byte("5a"), 32), 0o600))
+	t.Cleanup(c.stop)
 	for i := range c.nodes {
 		o := &c.options[i]
-		o.Data, o.Listen, o.Log, o.Encryption.File = t.TempDir(), "127.0.0.1:0", t.Output(), key
-		for _, s := range []string{"datapunk.cache_peers=on", "datapunk.election_timeout=4s", "datapunk.zone=" + "abc"[i:i+1]} {
+		o.Data, o.Listen, o.Log, o.Encryption.File = filepath.Join(filepath.Dir(key), strconv.Itoa(i)), "127.0.0.1:0", t.Output(), key
+		for _, s := range []string{"datapunk.cache_peers=on", "datapunk.election_timeout=2s", "datapunk.zone=" + "abc"[i:i+1]} {
 			nodetest.Must(t, o.Set(s))
+		}
+		if !*ownSegments {
+			nodetest.Must(t, o.Set("autovacuum=off")) // after an ANALYZE, lookups miss until the peer has redone it
 		}
 		if i > 0 {
 			o.Join, o.Token = c.nodes[0].Addr(), c.Notices[0]
 		}
 		c.start(i)
-		t.Cleanup(func() { nodetest.Must(t, c.nodes[i].Stop()) })
 		if i == 0 {
 			c.Conn = c.connect(0, "postgres", "")
+			beforeJoins(c)
 			c.Run("CALL datapunk.token()")
 		}
 	}
+	c.Await("SELECT count(*) FROM datapunk.nodes WHERE role = 'voter'", "2")
 	return c
 }
 
@@ -54,6 +60,14 @@ func (c *cluster) start(i int) {
 	n, err := node.Start(context.WithoutCancel(c.t.Context()), c.options[i])
 	nodetest.Must(c.t, err)
 	c.nodes[i], c.options[i].Listen = n, n.Addr()
+}
+
+func (c *cluster) stop() {
+	for _, i := range []int{1, 0, 2} { // the last leader first, so that it finds a successor
+		if n := c.nodes[i]; n != nil {
+			nodetest.Must(c.t, n.Stop())
+		}
+	}
 }
 
 func (c *cluster) restart(i int) {
