@@ -63,6 +63,7 @@ func (c *cluster) results() {
 		c.Run(step[0])
 		c.wantStatus(on[i%3], query, "miss")
 		c.Run("INSERT INTO other VALUES (1)")
+		on[i%3].Want(query, step[1]) // catches up: another follower may redo both commits as one
 		for _, conn := range []*nodetest.Conn{on[(i+1)%3], on[(i+2)%3]} {
 			c.wantStatus(conn, query, "peer hit")
 			c.wantStatus(conn, query, "hit")
