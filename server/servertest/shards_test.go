@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -181,4 +182,16 @@ func checkOldSnapshots(a, b *peer) {
 		}
 		c.db.do("ROLLBACK")
 	}
+}
+
+// TestPlacedLogic runs the logic files in a database whose tables are on another node (make placed).
+func TestPlacedLogic(t *testing.T) {
+	if !*sharded {
+		t.Skip("a part of make placed")
+	}
+	a, _, _ := three(t, map[string]string{"datapunk.election_timeout": "5s", "datapunk.voters": "1", "max_prepared_transactions": "0", "datapunk.distribute": "off"})
+	a.writer().do("SELECT datapunk.move_database('postgres', 2)")
+	// Recent cuts keep dead rows, pg_stat_wal covers the meta group, and pgrowlocks is refused.
+	differs := regexp.MustCompile(`n_dead_tup|wal_bytes|pgrowlocks\(`)
+	logic(t, a.url(), nil, func(b *Block, got []string) bool { return asWanted(b, got) || differs.MatchString(b.SQL) })
 }
