@@ -63,12 +63,12 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 	return l, g.leader.confirm(ctx)
 }
 
-// broadcast calls all lease holders. One that cannot be reached loses its lease, whose end is awaited.
+// broadcast calls all lease holders. One that cannot be reached loses its lease, whose end awaitExpiry waits for.
 func (g *grantor) broadcast(ctx context.Context, call func(ctx context.Context, node uint64) error) error {
 	g.mu.Lock()
 	nodes := slices.Collect(maps.Keys(g.holders))
 	g.mu.Unlock()
-	err := each(ctx, nodes, func(ctx context.Context, node uint64) error {
+	return each(ctx, nodes, func(ctx context.Context, node uint64) error {
 		if err := call(pinned(ctx), node); !leaderGone(err) {
 			return err
 		}
@@ -80,17 +80,28 @@ func (g *grantor) broadcast(ctx context.Context, call func(ctx context.Context, 
 		delete(g.holders, node)
 		return nil
 	})
+}
+
+// awaitExpiry returns once only the holders believe that they have a lease.
+func (g *grantor) awaitExpiry(ctx context.Context) error {
 	g.mu.Lock()
 	left := g.quiet.Sub(g.db.node.now())
 	g.mu.Unlock()
-	if err != nil || left <= 0 {
-		return err
+	if left <= 0 {
+		return nil
 	}
 	return clock.Sleep(ctx, g.db.node.options.Clock, left)
 }
 
 // publish returns once all lease holders have the current catalog, placement and contended objects.
 func (g *grantor) publish(ctx context.Context) error {
+	if err := g.refreshHolders(ctx); err != nil {
+		return err
+	}
+	return g.awaitExpiry(ctx)
+}
+
+func (g *grantor) refreshHolders(ctx context.Context) error {
 	g.mu.Lock()
 	g.version++
 	g.mu.Unlock()
@@ -106,6 +117,13 @@ func (g *grantor) publish(ctx context.Context) error {
 }
 
 func (g *grantor) outwait(ctx context.Context, r outwaitRequest) error {
+	if err := g.outwaitHolders(ctx, r); err != nil {
+		return err
+	}
+	return g.awaitExpiry(ctx)
+}
+
+func (g *grantor) outwaitHolders(ctx context.Context, r outwaitRequest) error {
 	return g.broadcast(ctx, func(ctx context.Context, node uint64) error {
 		_, err := outwaitLocal.Call(ctx, g.db.node.RPC, node, r)
 		return err
@@ -121,7 +139,11 @@ type strongLocks map[kv.ObjectID]kv.Mode
 
 // lock takes a strong lock. Lease holders first send new requests for the object here, then their own grants drain, and only then
 // does the request queue. So a transaction with a local grant is never blocked by the request that waits for it.
-func (g *grantor) lock(ctx context.Context, t kv.Txn, held strongLocks, r outwaitRequest) error {
+func (g *grantor) lock(ctx context.Context, t *Txn, r outwaitRequest) error {
+	held, publish, outwait := t.strongLocks, g.publish, g.outwait
+	if t.quiescing {
+		publish, outwait = g.refreshHolders, g.outwaitHolders
+	}
 	drained, known := held[r.Object]
 	if !known {
 		held[r.Object] = 0
@@ -130,15 +152,15 @@ func (g *grantor) lock(ctx context.Context, t kv.Txn, held strongLocks, r outwai
 		g.mu.Unlock()
 	}
 	if drained < r.Mode {
-		if err := g.publish(ctx); err != nil {
+		if err := publish(ctx); err != nil {
 			return err
 		}
-		if err := g.outwait(ctx, r); err != nil {
+		if err := outwait(ctx, r); err != nil {
 			return err
 		}
 		held[r.Object] = r.Mode
 	}
-	if err := t.LockRelation(ctx, r.Object, r.Mode, r.Wait); err != nil {
+	if err := t.Txn.LockRelation(ctx, r.Object, r.Mode, r.Wait); err != nil {
 		return err
 	}
 	return g.fenceObject(ctx, r.Object)

@@ -65,7 +65,7 @@ func (t *Txn) LockRelation(ctx context.Context, object kv.ObjectID, mode kv.Mode
 	if t.strongLocks == nil {
 		t.strongLocks = strongLocks{}
 	}
-	return t.db.grantor.Load().lock(ctx, t.Txn, t.strongLocks, outwaitRequest{Owner: t.owner(), Object: object, Mode: mode, Wait: w})
+	return t.db.grantor.Load().lock(ctx, t, outwaitRequest{Owner: t.owner(), Object: object, Mode: mode, Wait: w})
 }
 
 func (t *Txn) lockUnderLease(ctx context.Context, object kv.ObjectID, mode kv.Mode, w kv.Wait) error {

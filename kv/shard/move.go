@@ -294,7 +294,11 @@ func (db *DB) sweep(ctx context.Context, colocation uint32) error {
 // Quiesce calls fn while no transaction uses a data group, so that its leader can change without an error for any client.
 // New transactions of the group's databases wait meanwhile. It runs on the meta leader.
 func (db *DB) Quiesce(ctx context.Context, group kv.GroupID, fn func() error) error {
-	attempt := func(t *Txn) error {
+	attempt := func() error {
+		s := db.NewSession()
+		defer s.Close()
+		t := s.Begin(kv.TxnOptions{}).(*Txn)
+		t.quiescing = true
 		for _, c := range db.Placement().Colocations() {
 			if slices.Contains(c.Groups(), group) {
 				if err := t.LockRelation(ctx, placementLock(c.Database), kv.AccessExclusive, kv.Wait{Timeout: cutoverTimeout}); err != nil {
@@ -304,5 +308,5 @@ func (db *DB) Quiesce(ctx context.Context, group kv.GroupID, fn func() error) er
 		}
 		return fn()
 	}
-	return db.exclusively(ctx, func() error { return db.retryingLocks(ctx, func() error { return db.Update(ctx, attempt) }) })
+	return db.exclusively(ctx, func() error { return db.retryingLocks(ctx, attempt) })
 }

@@ -86,6 +86,7 @@ type txnState struct {
 
 	placementLocks []marked[uint32] // by database
 	strongLocks    strongLocks
+	quiescing      bool // its strong locks protect no data, so they need not outlast lost leases
 	prelocks       prelocks
 	intent         lockIntent
 	lockedLocally  bool    // it has a row lock in its own store

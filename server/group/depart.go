@@ -2,7 +2,9 @@ package group
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"sync"
 
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/rpc"
@@ -18,6 +20,9 @@ const (
 	removeNode  rpc.Method[uint64, rpc.None] = "group.remove-node"
 )
 
+// pingNode tells whether a node runs.
+const pingNode rpc.Method[rpc.None, rpc.None] = "group.ping"
+
 // resignElections is for how many election timeouts a stopping node waits for a moment without transactions.
 const resignElections = 3
 
@@ -29,6 +34,7 @@ func (g *Manager) handleDepartures() {
 			})
 		})
 	}
+	pingNode.Handle(g.shards.RPC, func(_ context.Context, none rpc.None) (rpc.None, error) { return none, nil })
 	handle(relieveNode, mover.relieve)
 	handle(removeNode, mover.removeNode)
 }
@@ -56,13 +62,59 @@ func (g *Manager) InUse(ctx context.Context) (used bool, err error) {
 }
 
 // Resign tries briefly to move this node's leaders away without failing any transaction. Close hands over those that are left.
+// Neither happens in a group that loses its majority with this node.
 func (g *Manager) Resign() {
-	if slices.ContainsFunc(g.hosted(), func(r *replica) bool { return len(r.status().Peers) > 0 }) {
-		m := g.member.Load()
+	m, replicas := g.member.Load(), g.hosted()
+	if len(replicas) == 0 {
+		return
+	}
+	others, leads := g.runningPeers(), false
+	for _, r := range replicas {
+		if s := r.status(); hasMajority(s.Roster, others, member.NodeOf) {
+			leads = leads || len(s.Peers) > 0
+		} else if r.raft != nil {
+			r.raft.SkipHandOver()
+		}
+	}
+	if !hasMajority(m.RaftStatus().Roster, others, func(x consensus.Member) uint64 { return uint64(x.ID) }) {
+		m.SkipHandOver()
+	} else if leads {
 		ctx, cancel := context.WithTimeout(g.life, resignElections*m.Election)
 		defer cancel()
 		_ = g.askMetaLeader(ctx, relieveNode, m.ID())
 	}
+}
+
+// runningPeers returns the other nodes, except those that refuse a connection. A slow one counts as running.
+func (g *Manager) runningPeers() map[uint64]bool {
+	m, running := g.member.Load(), map[uint64]bool{}
+	var mu sync.Mutex
+	_ = each(m.Members(), func(node uint64) error {
+		ctx, cancel := context.WithTimeout(g.life, m.Election/4)
+		defer cancel()
+		_, err := pingNode.Call(ctx, g.shards.RPC, node, rpc.None{})
+		if errors.Is(err, rpc.ErrUnreachable) { // the connection may be from before a restart
+			_, err = pingNode.Call(ctx, g.shards.RPC, node, rpc.None{})
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		running[node] = node != m.ID() && (ctx.Err() != nil || !errors.Is(err, rpc.ErrUnreachable))
+		return nil
+	})
+	return running
+}
+
+// hasMajority reports whether most voters of a group are on some nodes.
+func hasMajority(r consensus.Roster, nodes map[uint64]bool, nodeOf func(consensus.Member) uint64) bool {
+	margin := 0
+	for _, x := range r.Members {
+		if x.Voter && nodes[nodeOf(x)] {
+			margin++
+		} else if x.Voter {
+			margin--
+		}
+	}
+	return margin > 0
 }
 
 // relieve moves a node's leaders to other replicas.

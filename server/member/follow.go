@@ -128,7 +128,9 @@ func (m *replica) closeStore(ctx context.Context, s *serving) error {
 		_, _ = r.Settle() // else the next start reads more of the log
 		if s.tenure != nil {
 			r.Depose()
-			_ = m.group.HandOver(patient, 0) // there may be nobody to take it
+			if !m.keepsLead.Load() {
+				_ = m.group.HandOver(patient, 0) // there may be nobody to take it
+			}
 		}
 	})
 }

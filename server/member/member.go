@@ -232,6 +232,9 @@ func (m *replica) Rest() {
 	<-m.stopped
 }
 
+// SkipHandOver tells Rest that no successor would have a majority.
+func (m *replica) SkipHandOver() { m.keepsLead.Store(true) }
+
 // Close stops the member.
 func (m *Member) Close() error {
 	m.Rest()

@@ -34,13 +34,14 @@ type replica struct {
 	repair     repair
 	milestones milestones
 
-	life    context.Context
-	endLife func()
-	running sync.WaitGroup // what ends with life
-	stop    func()         // ends following
-	stopped chan struct{}  // closed when the store is closed for good
-	state   atomic.Int32   // a State
-	trouble atomic.Pointer[string]
+	life      context.Context
+	endLife   func()
+	running   sync.WaitGroup // what ends with life
+	stop      func()         // ends following
+	stopped   chan struct{}  // closed when the store is closed for good
+	state     atomic.Int32   // a State
+	trouble   atomic.Pointer[string]
+	keepsLead atomic.Bool // see SkipHandOver
 }
 
 // connector makes a link to another replica of the same group.
