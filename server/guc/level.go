@@ -16,9 +16,14 @@ func Level(settings knob.Source) compat.Level {
 	return level
 }
 
+// assignedAtStart reports whether a setting is fixed for a session, but may differ by role, database and connection.
+func assignedAtStart(d *setting.Setting) bool {
+	return d.Context == setting.SuperuserBackend && (d.Extension != "" || d.Name == "datapunk.coordinator")
+}
+
 // settableAtStart checks that the user may choose the value with which sessions start.
 func (g *Values) settableAtStart(d *setting.Setting) error {
-	if d.Name == LevelSetting || d.Extension != "" && d.Context == setting.SuperuserBackend {
+	if d.Name == LevelSetting || assignedAtStart(d) {
 		return g.privileged(d)
 	}
 	return g.settable(d)
@@ -29,7 +34,7 @@ func errAfterStart(d *setting.Setting) error {
 	e := pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be set after connection start", d.Name)
 	if d.Name == LevelSetting {
 		e.WithHint("Use ALTER DATABASE ... SET and reconnect, or pass -c %s=17 in the connection's options.", d.Name)
-	} else if d.Extension != "" && d.Context == setting.SuperuserBackend {
+	} else if assignedAtStart(d) {
 		e.WithHint("A superuser can use ALTER ROLE ... SET or ALTER DATABASE ... SET.")
 	}
 	return e

@@ -16,6 +16,7 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/server/distsql"
 	"datapunk/server/group"
+	"datapunk/server/session"
 )
 
 // startShards sets up the routing of transactions to Raft groups.
@@ -27,6 +28,13 @@ func (n *Node) startShards() (err error) {
 	}
 	n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
 	n.shards.Groups = n.raftGroups
+	session.HandleCoordinators(n.shards, func(ctx context.Context) (context.Context, *session.Engine, func()) {
+		ctx, s, release := host{n}.useService(ctx)
+		if s == nil {
+			return ctx, nil, release
+		}
+		return ctx, s.engine, release
+	})
 	n.shards.RPC.HandleStream(distsql.FragmentMethod, func(ctx context.Context, s *rpc.Stream) error { return distsql.ServeStream(ctx, s, host{n}.Share) })
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -29,7 +30,11 @@ const partitionPatience = 2 * time.Second
 // Extend implements table.Entered.
 func (e *entered) Extend(table *desc.Relation, key int64) error {
 	s, ctx := e.x.session, e.x.env.Context
-	if !s.createPartitionApart(ctx, table.OID, key) {
+	if s.standby.coordinates {
+		if err := s.requestPartition(ctx, table.OID, key); err != nil {
+			return err
+		}
+	} else if !s.createPartitionApart(ctx, table.OID, key) {
 		if err := s.createPartition(ctx, table.OID, key); err != nil {
 			return err
 		}
@@ -70,9 +75,13 @@ func (s *Session) createPartitionApart(ctx context.Context, table types.OID, key
 	}
 	ctx, cancel := context.WithTimeout(ctx, partitionPatience)
 	defer cancel()
-	return ext.WithSession(ctx, s.engine.Host, ext.Login{Database: s.database.Name, Application: "automatic partition"}, func(x ext.Session) error {
-		return x.(extSession).s.createPartition(x.Context(), table, key)
-	}) == nil
+	return s.engine.commitPartition(ctx, partitionRequest{s.database.Name, table, key}) == nil
+}
+
+func (e *Engine) commitPartition(ctx context.Context, r partitionRequest) error {
+	return ext.WithSession(ctx, e.Host, ext.Login{Database: r.Database, Application: "automatic partition"}, func(x ext.Session) error {
+		return x.(extSession).s.createPartition(x.Context(), r.Table, r.Key)
+	})
 }
 
 // createPartition creates the partition for a key, unless it exists by now. DDL hooks see that, and event triggers do not.
@@ -80,6 +89,9 @@ func (s *Session) createPartition(ctx context.Context, oid types.OID, key int64)
 	w, err := s.changes()
 	if err != nil {
 		return err
+	}
+	if w.Snapshot().Relation(oid) == nil { // the coordinator that asks has lost its locks
+		return pgerr.New(pgerr.TRSerializationFailure, "the table was dropped concurrently")
 	}
 	defer s.forConstraint(desc.Superuser)()
 	x := s.ddl(ctx, w)

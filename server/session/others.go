@@ -1,7 +1,9 @@
 package session
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"datapunk/catalog/desc"
@@ -9,16 +11,19 @@ import (
 	"datapunk/types"
 )
 
-// others are the sessions of the node but one.
+// others are the sessions of the node but one, and those that write on its followers.
 type others struct{ s *Session }
 
 func (o others) in(database types.OID) []*Session {
-	e := o.s.engine
+	return slices.DeleteFunc(o.s.engine.sessionsIn(database), func(x *Session) bool { return x == o.s })
+}
+
+func (e *Engine) sessionsIn(database types.OID) []*Session {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var list []*Session
 	for _, x := range e.mu.sessions {
-		if x != o.s && x.database.OID == database {
+		if x.database.OID == database {
 			list = append(list, x)
 		}
 	}
@@ -31,16 +36,21 @@ func (o others) Count(ctx context.Context, database types.OID) (sessions, prepar
 	if err := o.s.Maintenance().PauseMerges(ctx, database); err != nil {
 		return 0, 0, err
 	}
-	for range 500 {
-		sessions, prepared = len(o.in(database)), twophase.Count(o.s.engine.DB, database)
-		if sessions == 0 && prepared == 0 {
-			break
-		}
-		if err := o.s.engine.sleep(ctx, int64(10*time.Millisecond/time.Microsecond)); err != nil {
-			return 0, 0, err
-		}
+	e := o.s.engine
+	remote := e.remoteWriters(ctx, writersRequest{Database: database})
+	err = e.awaitDeparture(ctx, func() bool {
+		sessions, prepared = len(o.in(database)), twophase.Count(e.DB, database)
+		return sessions == 0 && prepared == 0 || remote > 0
+	})
+	return sessions + remote, prepared, cmp.Or(err, ctx.Err())
+}
+
+// awaitDeparture polls for up to 5 s.
+func (e *Engine) awaitDeparture(ctx context.Context, done func() bool) (err error) {
+	for i := 0; i < 500 && err == nil && !done(); i++ {
+		err = e.sleep(ctx, int64(10*time.Millisecond/time.Microsecond))
 	}
-	return sessions, prepared, nil
+	return err
 }
 
 // Prepared counts the prepared transactions of a database.
@@ -48,6 +58,7 @@ func (o others) Prepared(database types.OID) int { return twophase.Count(o.s.eng
 
 // End terminates those of a database.
 func (o others) End(database types.OID) {
+	o.s.engine.remoteWriters(o.s.engine.Context, writersRequest{Database: database, Terminate: true})
 	for _, x := range o.in(database) {
 		x.Terminate()
 	}

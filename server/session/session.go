@@ -120,9 +120,10 @@ type Session struct {
 	sequences    sequence.Cache
 	temp         tempschema.Schema
 
-	past     past
-	standby  standby
-	exported *lent // by a replication connection's new slot, or nil
+	past        past
+	standby     standby
+	localWriter atomic.Bool // writesOnFollower, for other goroutines
+	exported    *lent       // by a replication connection's new slot, or nil
 
 	statements map[string]*Prepared
 	stored     room.Growing // by them

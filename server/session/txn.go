@@ -55,7 +55,8 @@ func (s *Session) begin() {
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
 	if s.standby.on = s.engine.Follows(); s.standby.on && s.mayCoordinate() {
 		s.standby.on, s.standby.coordinates = false, true
-		s.readOnly = s.readOnly || !s.writesOnFollower()
+		s.localWriter.Store(s.writesOnFollower())
+		s.readOnly = s.readOnly || !s.localWriter.Load()
 		options.Observes = s.readOnly
 	}
 	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on || s.standby.balanced

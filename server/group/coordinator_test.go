@@ -1,0 +1,37 @@
+package group_test
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/server/nodetest"
+)
+
+func TestLocalCoordinator(t *testing.T) {
+	t.Parallel()
+	a, c := found(t, "datapunk.raft_groups=1", "datapunk.voters=1")
+	b := a.join()
+	c.Run("CREATE DATABASE shop")
+	url := func(p *peer, role string) string {
+		return "postgres://" + role + "@" + p.Addr() + "/shop?sslmode=disable"
+	}
+	admin := nodetest.Connect(t, url(a, "postgres"))
+	distribute(admin)
+	admin.Run(`CREATE TABLE events (at int, tenant int) PARTITION BY RANGE (at) WITH (datapunk.auto_partition = 10, datapunk.distribution_column = tenant);
+		CREATE ROLE app LOGIN; GRANT ALL ON events TO app`)
+
+	_, err := pgconn.Connect(t.Context(), url(b, "app")+"&datapunk.coordinator=local")
+	wantError(t, err, "permission denied to set parameter")
+	reader := nodetest.Connect(t, url(b, "app")+"&default_transaction_read_only=on")
+	reader.Fails("SET datapunk.coordinator = local", "after connection start")
+	admin.Fails("SET ROLE app; ALTER ROLE app SET datapunk.coordinator = local", "permission denied")
+	admin.Run("ALTER ROLE app SET datapunk.coordinator = local")
+	admin.Fails("SELECT pg_terminate_backend(pg_backend_pid()), pg_sleep(60)", "terminating")
+
+	local := nodetest.Connect(t, url(b, "app"))
+	local.Run("INSERT INTO events SELECT g, g FROM generate_series(1, 25) g")
+	local.Want("SELECT count(*), count(DISTINCT tableoid), pg_is_in_recovery() FROM events", "25|3|t")
+	c.Fails("CREATE DATABASE copy TEMPLATE shop", "is being accessed by other users")
+	c.Run("DROP DATABASE shop WITH (FORCE)")
+}
