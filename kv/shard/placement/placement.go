@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"datapunk/kv"
 )
@@ -18,6 +19,7 @@ type Map struct {
 	rules       map[kv.StorageID]*Rule
 	colocations map[uint32]*Colocation
 	databases   map[uint32]int // their numbers of colocations
+	groups      sync.Map       // caches Groups, which each snapshot calls
 }
 
 // Empty reports whether all keys are in the meta group without a rule.
@@ -67,6 +69,11 @@ func (m *Map) Rules(colocation uint32) (list []*Rule) {
 // Groups returns the meta group and those that have shards of a database, or of any for 0, in order.
 func (m *Map) Groups(database uint32) []kv.GroupID {
 	groups := []kv.GroupID{kv.MetaGroup}
+	if m == nil {
+		return groups
+	} else if cached, ok := m.groups.Load(database); ok {
+		return slices.Clone(cached.([]kv.GroupID))
+	}
 	for _, c := range m.Colocations() {
 		if database == 0 || c.Database == database {
 			for _, s := range c.Shards {
@@ -74,6 +81,7 @@ func (m *Map) Groups(database uint32) []kv.GroupID {
 			}
 		}
 	}
+	m.groups.Store(database, slices.Clone(groups))
 	return groups
 }
 
@@ -139,9 +147,9 @@ func Decode(key, value []byte) (e Edit, err error) {
 
 // With returns a copy with some edits.
 func (m *Map) With(edits ...Edit) *Map {
-	next := &Map{map[kv.StorageID]*Rule{}, map[uint32]*Colocation{}, map[uint32]int{}}
+	next := &Map{rules: map[kv.StorageID]*Rule{}, colocations: map[uint32]*Colocation{}, databases: map[uint32]int{}}
 	if m != nil {
-		next = &Map{maps.Clone(m.rules), maps.Clone(m.colocations), maps.Clone(m.databases)}
+		next = &Map{rules: maps.Clone(m.rules), colocations: maps.Clone(m.colocations), databases: maps.Clone(m.databases)}
 	}
 	for _, e := range edits {
 		next.Apply(e)
@@ -157,6 +165,7 @@ func (m *Map) Apply(e Edit) {
 			m.rules[kv.StorageID(e.id)] = e.rule
 		}
 	case colocationTag:
+		m.groups.Clear()
 		if old := m.colocations[e.id]; old != nil {
 			m.databases[old.Database]--
 		}
