@@ -33,5 +33,6 @@ func TestLocalCoordinator(t *testing.T) {
 	local.Run("INSERT INTO events SELECT g, g FROM generate_series(1, 25) g")
 	local.Want("SELECT count(*), count(DISTINCT tableoid), pg_is_in_recovery() FROM events", "25|3|t")
 	c.Fails("CREATE DATABASE copy TEMPLATE shop", "is being accessed by other users")
+	nodetest.Connect(t, url(b, "app")+"&datapunk.coordinator=leader").Run("TRUNCATE events")
 	c.Run("DROP DATABASE shop WITH (FORCE)")
 }

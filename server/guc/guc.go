@@ -169,7 +169,7 @@ func (g *Values) set(name, value string, local, start bool) error {
 	if err := g.s.CheckRoleFixed(name); err != nil {
 		return err
 	}
-	if d := setting.Find(name); d != nil {
+	if d := setting.Find(name); d != nil && !(start && choosesLeader(d, value)) {
 		check := g.settable
 		if start {
 			check = g.settableAtStart

@@ -16,9 +16,16 @@ func Level(settings knob.Source) compat.Level {
 	return level
 }
 
+const coordinatorSetting = "datapunk.coordinator"
+
+// choosesLeader reports whether a client declines a local coordinator, which needs no privilege.
+func choosesLeader(d *setting.Setting, value string) bool {
+	return d.Name == coordinatorSetting && value == "leader"
+}
+
 // assignedAtStart reports whether a setting is fixed for a session, but may differ by role, database and connection.
 func assignedAtStart(d *setting.Setting) bool {
-	return d.Context == setting.SuperuserBackend && (d.Extension != "" || d.Name == "datapunk.coordinator")
+	return d.Context == setting.SuperuserBackend && (d.Extension != "" || d.Name == coordinatorSetting)
 }
 
 // settableAtStart checks that the user may choose the value with which sessions start.
