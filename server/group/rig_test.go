@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"testing"
@@ -23,9 +24,11 @@ type peer struct {
 	options    config.Options
 }
 
+const electionTimeout = "datapunk.election_timeout"
+
 func newPeer(t *testing.T, o config.Options) *peer {
 	o.Data, o.Listen, o.Log = t.TempDir(), "127.0.0.1:0", t.Output()
-	nodetest.Must(t, o.Set("datapunk.election_timeout=300ms"))
+	nodetest.Must(t, o.Set(electionTimeout+"="+cmp.Or(o.Settings[electionTimeout], "300ms")))
 	p := &peer{t: t, options: o}
 	t.Cleanup(p.stop)
 	return p.start()
@@ -53,7 +56,7 @@ func (p *peer) connect() *nodetest.Conn {
 func (p *peer) join() *peer {
 	c := p.connect()
 	c.Run("CALL datapunk.token()")
-	return newPeer(p.t, config.Options{Join: p.Addr(), Token: c.Notices[0]})
+	return newPeer(p.t, config.Options{Join: p.Addr(), Token: c.Notices[0], Settings: map[string]string{electionTimeout: p.options.Settings[electionTimeout]}})
 }
 
 // found starts a cluster of one node.
