@@ -122,7 +122,7 @@ func TestGroupsBackup(t *testing.T) {
 	s.Want(bankDigest, digest)
 }
 
-// TestGroupsLedger kills each node in turn during transfers, moves and backups. A standby and PostgreSQL follow.
+// TestGroupsLedger kills each node in turn during transfers, moves and backups. A standby cluster and PostgreSQL follow.
 func TestGroupsLedger(t *testing.T) {
 	if *standbyFailovers == 0 {
 		t.Skip("make standby")
@@ -137,6 +137,7 @@ func TestGroupsLedger(t *testing.T) {
 	stop := runTransfers(t, url, nodes[0].url()+local, nodes[1].url()+local, nodes[2].url()+local)
 	nodes[0].startArchive(archive)
 	s := newStandby(t, archive, key).start(key)
+	standbys := growCluster(s, key)
 	subscriber := nodetest.StartPostgres(t, "wal_retrieve_retry_interval=200").Connect("postgres")
 	subscriber.Run(bankTables)
 
@@ -170,6 +171,7 @@ func TestGroupsLedger(t *testing.T) {
 			}
 		}
 		points = append(points, point{c.Run("SELECT now()"), "BETWEEN " + least + " AND " + c.Run("SELECT count(*) FROM transfer")})
+		s = leaderFirst(standbys)
 		s.stop(syscall.SIGKILL)
 		s.start(key).Want(bankAudit, "100")
 	}
@@ -188,7 +190,6 @@ func TestGroupsLedger(t *testing.T) {
 	s.Want("SELECT pg_promote()", "t")
 	s.Run("CALL datapunk.activate()")
 	s.startArchive(archive)
-	growCluster(s, key)
 	s.Run("SELECT datapunk.rebalance_start()")
 	s.Run("SELECT datapunk.rebalance_wait()")
 	s.Want("SELECT count(DISTINCT group_id) > 1 FROM datapunk.shards", "t")

@@ -61,14 +61,19 @@ func TestStandbyLedger(t *testing.T) {
 	ledger := make(chan []time.Time, 1)
 	go func() { ledger <- keepLedger(ctx, url) }()
 	nodes[0].startArchive(archive)
-	s := newStandby(t, archive, key).start(key)
+	standbys := growCluster(newStandby(t, archive, key).start(key), key)
 	const isPrefix = "SELECT count(*) = max(n) + 1, sum(n) = (TABLE total) FROM ledger"
 	for range *standbyFailovers {
 		address := nodetest.Connect(t, url).Run("SELECT address FROM datapunk.nodes WHERE role = 'leader'")
 		leader := nodes[slices.IndexFunc(nodes, func(p *process) bool { return p.address == address })]
 		leader.stop(syscall.SIGKILL)
 		leader.start(key)
-		s.Await("SELECT max(n) > "+leader.Run("SELECT max(n) + 500 FROM ledger")+" FROM ledger", "t")
+		least := leader.Run("SELECT max(n) + 500 FROM ledger")
+		for _, s := range standbys {
+			s.Await("SELECT max(n) > "+least+" FROM ledger", "t")
+			s.Want(isPrefix, "t|t")
+		}
+		s := leaderFirst(standbys)
 		s.stop(syscall.SIGKILL)
 		s.start(key).Want(isPrefix, "t|t")
 	}
@@ -82,6 +87,8 @@ func TestStandbyLedger(t *testing.T) {
 		must(t, os.RemoveAll(p.data))
 	}
 
+	leaderFirst(standbys)
+	s := standbys[2]
 	s.Want("SELECT pg_promote()", "t")
 	s.Want(isPrefix, "t|t")
 	kept, err := strconv.Atoi(s.Run("SELECT max(n) FROM ledger"))
@@ -95,9 +102,8 @@ func TestStandbyLedger(t *testing.T) {
 	}
 	s.Run("CALL datapunk.activate()")
 	s.startArchive(archive)
-	nodes = growCluster(s, key)
 	s.stop(syscall.SIGKILL)
-	successor := nodetest.Connect(t, nodes[1].url())
+	successor := nodetest.Connect(t, standbys[1].url())
 	successor.Want(isPrefix, "t|t")
 	successor.Want("SELECT passed, problem FROM datapunk.dr_drill()", "t|NULL")
 }

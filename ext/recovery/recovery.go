@@ -37,14 +37,14 @@ var standbyView = ext.View{
 		{Name: "replayed_through", Type: types.Timestamptz, Comment: "The time before which all commits are applied."},
 		{Name: "lag", Type: types.IntervalType, Comment: "The age of replayed_through. It reaches 30 seconds while the primary is idle."},
 		{Name: "pending_bytes", Type: types.Int8, Comment: "How much is archived and not yet applied."},
-		{Name: "apply_delay", Type: types.IntervalType, Comment: "The value of recovery_min_apply_delay."},
+		{Name: "apply_delay", Type: types.IntervalType, Comment: "The longest recovery_min_apply_delay of its nodes."},
 		{Name: "error", Type: types.Text, Comment: "Why replay has stopped."},
 	},
 	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) { return node(s).StandbyStatus(), nil },
 }
 
 var promote = ext.Procedure{
-	OID: 15989, Name: "promote", Comment: "Applies a standby's archive, regardless of a delay or pause, and makes the node writable.",
+	OID: 15989, Name: "promote", Comment: "Applies a standby's archive, regardless of a delay or pause, and makes the node or cluster writable.",
 	Parameters: []ext.Parameter{
 		{Name: "before", Type: types.Timestamptz, Comment: "Leaves out the commits from this time on."},
 		{Name: "accept_loss", Type: types.BoolType, Comment: "Promotes even if the archive is unreachable, has a gap or has diverged."},

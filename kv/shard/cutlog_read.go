@@ -19,6 +19,8 @@ const (
 	transferTag = 't'
 	// A cutover writes the source group and the end of its stream to the key with cutoverTag.
 	cutoverTag = 'o'
+	// In the merged stream, the key with partialTag exists between the entries of a cut that has several.
+	partialTag = 'i'
 
 	spoolBytes = 4 << 20
 )
@@ -50,16 +52,23 @@ func (l *CutLog) Read(ctx context.Context, from, to kv.Position, fn func(*kv.Ent
 	return err
 }
 
+// WithinCut reports whether a view of a store that replays the merged stream has only a part of a cut.
+func WithinCut(ctx context.Context, view kv.View) (bool, error) {
+	_, found, err := view.Get(ctx, commitKey(partialTag))
+	return found, err
+}
+
 // merger makes the entries of one cut. Groups have different keys, so their order matters only at a cutover.
 type merger struct {
-	log    *CutLog
-	cut    Cut
-	at     kv.Position                // in the merged stream
-	read   map[kv.GroupID]kv.Position // in the groups' streams
-	emit   func(*kv.Entry) error
-	spool  spool
-	steps  kv.StepReader
-	buffer []byte
+	log     *CutLog
+	cut     Cut
+	at      kv.Position                // in the merged stream
+	read    map[kv.GroupID]kv.Position // in the groups' streams
+	emit    func(*kv.Entry) error
+	spool   spool
+	steps   kv.StepReader
+	buffer  []byte
+	partial bool // an entry has ended early
 }
 
 func (m *merger) run(ctx context.Context) error {
@@ -72,7 +81,11 @@ func (m *merger) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := m.add(&kv.Step{Kind: kv.StepNote}); err != nil { // an entry is never empty
+	last := kv.Step{Kind: kv.StepNote} // an entry is never empty
+	if m.partial {
+		last = kv.Step{Kind: kv.StepDelete, Key: commitKey(partialTag)}
+	}
+	if err := m.add(&last); err != nil {
 		return err
 	}
 	start := m.cut.End - kv.CommitLen - kv.Position(m.spool.size)
@@ -94,6 +107,9 @@ func (m *merger) metaEntry(ctx context.Context, e *kv.Entry) error {
 		if err := m.metaStep(ctx, step); err != nil {
 			return err
 		}
+	}
+	if err == nil && retains && !m.partial {
+		m.partial, err = true, m.add(&kv.Step{Kind: kv.StepPut, Key: commitKey(partialTag), Value: []byte{1}})
 	}
 	if err == nil && retains { // a pin must not see later commits
 		return m.flush(e.XID, e.At)

@@ -11,7 +11,7 @@ import (
 // RecordKind is what a record of a cluster's log does. The numbers are stored.
 type RecordKind byte
 
-// The kinds of records. Every kind but the last two takes positions, and has a timestamp of its leader's.
+// The kinds of records. Every kind but the last three takes positions, and has a timestamp of its leader's.
 const (
 	Commit   RecordKind = 1 // of a transaction or a cell; Body is its steps, unless they came in pieces
 	Prepare  RecordKind = 2 // the pieces are the steps, and behind them what else makes the transaction
@@ -20,6 +20,7 @@ const (
 	Ceilings RecordKind = 5 // Body is those of XIDs and of storages
 	Piece    RecordKind = 6 // Body is the bytes from offset Size on
 	Scrap    RecordKind = 7 // the pieces of a transaction will not be used
+	Replay   RecordKind = 8 // Body is the state of a standby cluster, and Size its serial number
 )
 
 // Record is what a leader tells the others. docs/format/stream.md has the bytes.
@@ -92,7 +93,7 @@ func (r *Record) cut(data []byte) (rest []byte, ok bool) {
 	*r = Record{Kind: RecordKind(data[0]), Kept: data[1]&flagKept != 0, Landmark: data[1]&flagLandmark != 0, Met: r.Met[:0],
 		End: kv.Position(number(0)), XID: kv.XID(number(1)), At: kv.Timestamp(number(2)), Time: int64(number(3)), Size: int64(number(4))}
 	met, body := int64(binary.BigEndian.Uint32(data[2:])), int64(binary.BigEndian.Uint32(data[6:]))
-	if data = data[recordHead:]; r.Kind < Commit || r.Kind > Scrap || r.Size < 0 || met*kv.StorageLen+body > int64(len(data)) {
+	if data = data[recordHead:]; r.Kind < Commit || r.Kind > Replay || r.Size < 0 || met*kv.StorageLen+body > int64(len(data)) {
 		return nil, false
 	}
 	for range met {

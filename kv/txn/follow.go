@@ -25,6 +25,7 @@ type replica struct {
 	resume partition.Resume // as far as a leader has read; its Index is that of the last Settle
 	// pieces are those of transactions whose record has not come yet. They stay in the log, which is read again for them.
 	pieces map[kv.XID]*stream.Pieced
+	replay *ReplayState // nil outside a standby cluster
 
 	session *session
 	redo    redoing       // the transaction that is open, if its t is set
@@ -48,6 +49,9 @@ func (r *replica) End() kv.Position { return r.end }
 // Follow is that of kv.Replica.
 func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watcher) (err error) {
 	end := r.end
+	if r.replay != nil {
+		defer r.replay.wake()
+	}
 	defer func() {
 		if err != nil && r.redo.t != nil {
 			r.abandon()
@@ -97,6 +101,11 @@ func (r *replica) take(ctx context.Context, index uint64, record *stream.Record,
 		r.pieces[record.XID].Add(index, record)
 		return nil
 	}
+	if r.replay != nil && !r.leads {
+		if err := r.replay.take(ctx, record); err != nil {
+			return err
+		}
+	}
 	if written, _ := set.Stream.Ends(); r.leads && record.End > r.resume.End {
 		r.resume.At, r.resume.End = record.At, record.End
 	} else if !r.leads && record.End > written {
@@ -128,7 +137,7 @@ func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watch
 		if record.XID == 0 {
 			return r.cell(record)
 		}
-		r.latest = record.At
+		r.latest = r.commitTime(record)
 		if err := r.unprepare(ctx, record.XID); err != nil { // its record has all its steps again
 			return err
 		}
@@ -162,7 +171,10 @@ func (r *replica) cell(record *stream.Record) error {
 	case step == nil:
 		return r.db.set.Pass(record)
 	default:
-		return r.db.set.RedoCell(step.Key, cloneBytes(step.Value), record)
+		if err = r.db.set.RedoCell(step.Key, cloneBytes(step.Value), record); err == nil && r.replay != nil {
+			r.replay.cellRedone(step.Key)
+		}
+		return err
 	}
 }
 

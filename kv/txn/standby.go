@@ -41,7 +41,7 @@ func (s *Standby) Apply(ctx context.Context, e *kv.Entry) (err error) {
 			return err
 		}
 	}
-	record := &stream.Record{Kind: stream.Commit, End: e.End, XID: e.XID, At: e.At, Time: e.Time.UnixMicro(), Size: e.Size()}
+	record := recordOf(e)
 	if e.XID == 0 {
 		if record.Body, err = io.ReadAll(io.NewSectionReader(e.Steps, 0, e.Size())); err != nil {
 			return err
@@ -53,7 +53,7 @@ func (s *Standby) Apply(ctx context.Context, e *kv.Entry) (err error) {
 	}
 	alone := large
 	if !alone {
-		if alone, err = s.changesStorages(e); err == nil && alone {
+		if alone, err = changesStorages(&r.redo.steps, e); err == nil && alone {
 			err = r.commit(ctx)
 		}
 	}
@@ -70,9 +70,12 @@ func (s *Standby) Apply(ctx context.Context, e *kv.Entry) (err error) {
 	return err
 }
 
+func recordOf(e *kv.Entry) *stream.Record {
+	return &stream.Record{Kind: stream.Commit, End: e.End, XID: e.XID, At: e.At, Time: e.Time.UnixMicro(), Size: e.Size()}
+}
+
 // changesStorages reports whether an entry does more than write users' rows. It stands in for the landmark flag, which is not archived.
-func (s *Standby) changesStorages(e *kv.Entry) (bool, error) {
-	steps := &s.r.redo.steps
+func changesStorages(steps *kv.StepReader, e *kv.Entry) (bool, error) {
 	for steps.Reset(e); ; {
 		step, err := steps.Next()
 		if step == nil || err != nil {

@@ -135,7 +135,7 @@ func (m *Member) AskAll(ctx context.Context, question string, body any) ([]json.
 }
 
 func (m *Member) askHost(ctx context.Context, q request) ([]byte, error) {
-	if !q.Anyone && m.State() != Leading {
+	if !q.Anyone && m.State() != Leading && !m.Host.IsStandby() {
 		return nil, consensus.ErrNotLeader
 	}
 	answer, err := m.Host.Answer(ctx, q.Do, q.Body)

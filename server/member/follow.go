@@ -62,6 +62,7 @@ func sure(t *consensus.Tenure, s Store) func(context.Context) error {
 type serving struct {
 	Store
 	tenure *consensus.Tenure // nil while it follows
+	relay  *consensus.Tenure // the last in which it has relayed an archive
 }
 
 // run keeps a store open and up with the log, until the context ends.
@@ -126,7 +127,7 @@ func (m *replica) closeStore(ctx context.Context, s *serving) error {
 			}
 		}
 		_, _ = r.Settle() // else the next start reads more of the log
-		if s.tenure != nil {
+		if s.leadsOrRelays() {
 			r.Depose()
 			if !m.keepsLead.Load() {
 				_ = m.group.HandOver(patient, 0) // there may be nobody to take it
@@ -225,12 +226,12 @@ func (m *replica) step(ctx, waiting context.Context, s *serving) error {
 	}
 	var first *kv.LogEntry
 	var t *consensus.Tenure
-	own := false
+	own, standby := false, s.standby()
 	for i, e := range entries {
 		if len(e.Data) > 0 {
 			continue
 		}
-		if own = true; s.tenure == nil {
+		if own = true; s.tenure == nil && standby == nil {
 			if t = m.group.Leading(e.Term); t != nil {
 				first, entries = &entries[i], entries[:i]
 				break
@@ -241,9 +242,12 @@ func (m *replica) step(ctx, waiting context.Context, s *serving) error {
 		return err
 	}
 	if first != nil {
-		if err := m.lead(ctx, s, t, *first); err != nil {
-			return err
-		}
+		err = m.lead(ctx, s, t, *first)
+	} else if standby != nil && len(entries) > 0 {
+		err = m.leadStandby(ctx, s, standby, entries[len(entries)-1])
+	}
+	if err != nil {
+		return err
 	}
 	if m.group.Applied(r.Next() - 1); s.tenure != nil { // a follower has too many steps for that
 		m.passed(r)

@@ -47,7 +47,7 @@ func Found(ctx context.Context, o Options, store Store) (*Member, error) {
 		m, err = open(ctx, o)
 	}
 	s := &serving{Store: store}
-	for err == nil && s.tenure == nil {
+	for err == nil && !s.leadsOrRelays() {
 		if err = m.step(ctx, ctx, s); err != nil {
 			err = errors.Join(err, m.shut())
 		}
@@ -71,6 +71,7 @@ type (
 	application struct {
 		Token, Address string
 		Encrypted      bool `json:",omitempty"`
+		Standby        bool `json:",omitempty"` // its version can be a member of a standby cluster
 	}
 	admission struct {
 		Refusal   string `json:",omitempty"`
@@ -139,7 +140,7 @@ func apply(ctx context.Context, end *link.End, host, token string, o Options) (a
 		own, _, _ := net.SplitHostPort(c.LocalAddr().String())
 		o.Address = net.JoinHostPort(own, port)
 	}
-	if err := link.Send(c, application{token, o.Address, crypt.Of(o.Data).Keys() != nil}); err != nil {
+	if err := link.Send(c, application{token, o.Address, crypt.Of(o.Data).Keys() != nil, true}); err != nil {
 		return a, err
 	}
 	return a, link.Receive(c, &a)
@@ -161,6 +162,9 @@ func (m *Member) letIn(c *link.Conn) {
 	}
 	if err == nil && !asked.Encrypted && crypt.Of(m.Data).Keys() != nil {
 		err = errors.New("the cluster is encrypted: give the new node --encryption-key-file or --encryption-key-command")
+	}
+	if err == nil && !asked.Standby && m.Host.IsStandby() {
+		err = errors.New("the cluster is a standby, which this version cannot join: upgrade the new node")
 	}
 	if err == nil {
 		var r reply

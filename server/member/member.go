@@ -60,6 +60,8 @@ type Host interface {
 	StoreHost
 	// Roles is a digest of all that decides who may connect, or nil while no store is open.
 	Roles() []byte
+	// IsStandby reports whether the open store belongs to a standby cluster.
+	IsStandby() bool
 	// Sessions is how many there are.
 	Sessions() int
 	// Share does a share of the leader's query, until the context ends. The host closes w if it gives no whole answer.

@@ -47,7 +47,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 
 // writerIdentity implements backup.Keeper.Identity, which precedes every write to a target.
 func (s *service) writerIdentity() (identity.State, error) {
-	if s.isStandby() {
+	if s.IsStandby() {
 		return identity.State{}, errOnStandby("making a backup")
 	}
 	return identity.Load(s.db)

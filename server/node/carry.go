@@ -75,6 +75,11 @@ func (c *caller) arrive(who pgwire.Client) error {
 			}
 			return false, nil
 		}
+		if c.service.IsStandby() { // it serves what it has, also without a leader
+			if m.TryFresh(0); c.service.IsStandby() {
+				return true, nil
+			}
+		}
 		e := c.service.engine
 		if m.State() == member.Leading {
 			return e.Sure(ctx) == nil, nil
@@ -122,7 +127,7 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 	if reads, _ := c.service.engine.OnlyReads(user, database, options); reads {
 		return c.balance(user, database, options), nil
 	}
-	if m.State() == member.Leading || c.service.engine.CoordinatesLocally(user, database, options) {
+	if m.State() == member.Leading || c.service.IsStandby() || c.service.engine.CoordinatesLocally(user, database, options) {
 		return nil, nil
 	}
 	err = c.patiently(m, func(ctx context.Context) (bool, error) {

@@ -36,8 +36,8 @@ func (h host) Open(ctx context.Context, log kv.Log, waiting func(image func(stri
 	if err != nil {
 		return nil, err
 	}
-	if s.startWork(); s.standby != nil {
-		s.startReplay()
+	if s.startWork(); s.standby != nil && log == nil {
+		s.standby.startAlone(*s.standby.first)
 	}
 	h.service.Store(s)
 	h.closedService.Store(nil)
@@ -202,8 +202,6 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	}
 	if m := s.Member(); m != nil {
 		return m, nil
-	} else if s.isStandby() {
-		return nil, errOnStandby("joining other nodes")
 	}
 	if s.activation.IdleExit > 0 {
 		return nil, errIdleMember()
@@ -212,7 +210,7 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := member.Found(ctx, o, s)
+	m, err := s.found(ctx, o)
 	if err != nil {
 		return nil, err
 	}

@@ -61,6 +61,8 @@ func (h host) Answer(ctx context.Context, question string, body []byte) (any, er
 			return nil, err
 		}
 		return nil, s.setMemberships(ctx, m)
+	case askReplay:
+		return s.answerReplay(ctx, body)
 	case askArchive:
 		return s.ownArchiveStatus(), nil
 	case askSettings:
@@ -102,6 +104,10 @@ func (n *Node) reportSettings(ctx context.Context) {
 	if m := n.Member(); m != nil {
 		ctx, cancel := context.WithTimeout(ctx, 2*m.Election)
 		defer cancel()
+		if s := n.service.Load(); s != nil && s.IsStandby() {
+			s.standby.reportDelay(ctx, m)
+			return
+		}
 		_ = n.deliverSettings(m, func(r clusterconf.Report) error { return m.AskLeader(ctx, askSettings, r, nil) })
 	}
 }
@@ -134,7 +140,9 @@ func (s *service) superviseCluster(ctx context.Context) {
 	tick := time.NewTicker(settingsEvery)
 	defer tick.Stop()
 	for {
-		_ = s.applySettings() // statements report a store that cannot be read
+		if !s.IsStandby() { // whose store has the primary's
+			_ = s.applySettings() // statements report a store that cannot be read
+		}
 		if !s.settings.reported.Load() {
 			s.reportSettings(ctx)
 		}

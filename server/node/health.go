@@ -21,7 +21,7 @@ type health struct {
 	State         string `json:"state"`
 	Role          string `json:"role,omitempty"`
 	Quorum        bool   `json:"quorum_standby,omitempty"` // a follower that votes
-	Standby       bool   `json:"-"`                        // it follows an archive
+	Standby       bool   `json:"-"`                        // it reads an archive, for itself or its cluster
 	ServerVersion string `json:"server_version"`
 }
 
@@ -41,10 +41,10 @@ func (n *Node) health(lag string) health {
 	defer cancel()
 	most, err := setting.Bytes(lag)
 	bounded, behind := err == nil, false // Patroni too takes no notice of a lag that it cannot read
-	if s.isStandby() {
+	if s.IsStandby() {
 		status := s.standby.Status()
-		h.Role, h.Standby, err, behind = "replica", true, nil, bounded && float64(pendingBytes(status)) > most
-		if status.Err != nil {
+		h.Role, h.Standby, err, behind = "replica", s.standby.replayer.Load() != nil, nil, bounded && float64(pendingBytes(status)) > most
+		if h.Quorum = !h.Standby && m != nil && m.Votes(); status.Failure != "" {
 			h.State = "stopped"
 			return h
 		}

@@ -53,8 +53,8 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	h.addCorruption(s.Damage())
 	h.addTablespaces(tablespaces{s})
 	archive := s.ArchiveStatus(ctx)
-	if s.isStandby() {
-		h.addStandby(s.standby.Status(), s.applyDelay())
+	if s.IsStandby() {
+		h.addStandby(s.standby)
 	} else {
 		h.addArchive(archive)
 		h.addBackup(archive.LastBackup)

@@ -56,7 +56,7 @@ func (n *Node) listenHTTP() (err error) {
 // awaitLeader implements web.Options.Leads.
 func (n *Node) awaitLeader(ctx context.Context) (leads bool, err error) {
 	m := n.Member()
-	if m == nil || m.State() == member.Leading {
+	if m == nil || m.State() == member.Leading || (host{n}).IsStandby() {
 		return true, nil
 	}
 	err = n.patiently(m, func(context.Context) (bool, error) {

@@ -63,7 +63,7 @@ func (s *service) openIdentity(ctx context.Context) error {
 		s.fence.raised.Store(true)
 		s.journal.Printf("this node is fenced: %s. %s", state.Fenced, fenceAdvice)
 	}
-	if state.Restored != nil && !standby.Is(s.options.Data) {
+	if state.Restored != nil && !standby.Is(s.options.Data) && s.replayState.Value() == nil {
 		s.journal.Printf("restored from %s. %s", state.Restored.Source, identity.RestoredAdvice)
 	}
 	if knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {

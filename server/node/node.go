@@ -175,8 +175,8 @@ func (n *Node) open(ctx context.Context) error {
 	if err := cmp.Or(member.LostAuthority(n.options.Data), group.CheckOrphans(n.options.Data)); err != nil {
 		return err
 	}
-	if n.options.Join != "" && standby.Is(n.options.Data) {
-		return errOnStandby("--join")
+	if n.options.Join != "" && standby.Is(n.options.Data) && !member.Is(n.options.Data) {
+		return fmt.Errorf("%s has a standby of its own: a node joins a standby cluster with an empty directory", n.options.Data)
 	}
 	if member.Is(n.options.Data) || n.options.Join != "" {
 		if err := n.openMember(ctx); err != nil {

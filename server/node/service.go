@@ -28,21 +28,21 @@ import (
 // gets another when it has lost its place as leader, or has got an image.
 type service struct {
 	*Node
-	db         *txn.DB
-	routed     *shard.DB // db with the other groups
-	engine     *session.Engine
-	extensions *exthost.Host
-	caches     *cachecontrol.Controller
-	peerCaches peerCaches
-	watcher    kv.Watcher       // of a member or standby
-	standby    *standby.Standby // nil unless the node was started as one
-	drilling   sync.Mutex       // held through a recovery drill
+	db          *txn.DB
+	routed      *shard.DB // db with the other groups
+	engine      *session.Engine
+	extensions  *exthost.Host
+	caches      *cachecontrol.Controller
+	peerCaches  peerCaches
+	watcher     kv.Watcher // of a member or standby
+	standby     *replay    // nil unless the store was opened as a standby's
+	replayState *txn.ReplayState
+	drilling    sync.Mutex // held through a recovery drill
 
 	cancelWork func()
 	endWork    func() // ends the work in the background, and waits for it
 	work       sync.WaitGroup
 	endArchive func() // archives the last commits
-	endReplay  func()
 
 	mu struct {
 		sync.Mutex
@@ -62,13 +62,16 @@ type entry struct {
 
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.
 func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (_ *service, err error) {
-	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}, endReplay: func() {}}
+	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}}
 	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
 	if knob.LogCheckpoints.In(given(o.Settings)) {
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
 	}
 	replays, err := standby.Load(o.Data)
+	if log != nil && replays != nil { // left by a crash while the cluster was founded
+		replays, err = nil, standby.Remove(o.Data)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +92,8 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 		s.db.Close()
 		return nil, err
 	}
-	if err = s.open(log != nil || replays != nil); err == nil && replays != nil {
-		err = s.openStandby(*replays)
+	if err = s.open(log != nil || replays != nil); err == nil && (replays != nil || log != nil && s.replayState.Value() != nil) {
+		err = s.openStandby(replays)
 	}
 	if err != nil {
 		s.peerCaches.close()
@@ -108,6 +111,9 @@ func (s *service) open(follows bool) (err error) {
 	}
 	if n := s.db.TakenBack(); n > 0 {
 		s.journal.Printf("took back %d bytes of commits that no majority had", n)
+	}
+	if s.replayState, err = s.db.ReplayState(replayCell()); err != nil {
+		return err
 	}
 	if s.engine, err = newEngine(ctx, s.routed); err != nil {
 		return err
@@ -139,7 +145,7 @@ func (s *service) open(follows bool) (err error) {
 	if err := e.Maintenance.ReadSegments(ctx); err != nil || follows {
 		return err
 	}
-	if err := cmp.Or(s.takeOver(), e.Replication.Slots.Check()); err != nil {
+	if err := cmp.Or(s.completePromotion(), s.takeOver(), e.Replication.Slots.Check()); err != nil {
 		return err
 	}
 	if err := e.DropOrphans(ctx); err != nil {
@@ -214,7 +220,7 @@ func (s *service) Lead(lead func() error, sure func(context.Context) error) erro
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(s.takeOver(), s.setPassword(s.ctx, false)); err != nil {
+	if err := cmp.Or(s.completePromotion(), s.takeOver(), s.setPassword(s.ctx, false)); err != nil {
 		return err
 	}
 	if err := s.prepareToLead(); err != nil {
@@ -245,7 +251,9 @@ func (s *service) endSessions(why error) {
 
 // Close is that of member.Store.
 func (s *service) Close(rest func()) error {
-	s.endReplay()
+	if s.standby != nil {
+		s.standby.close()
+	}
 	why := session.ErrTerminated()
 	s.closedService.Store(s)
 	if s.Node.service.Store(nil); !s.stopping() {

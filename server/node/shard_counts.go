@@ -29,7 +29,10 @@ func (s *service) exchangeRowCounts(ctx context.Context) {
 		}
 		return s.placedRowCounts(), nil
 	})
-	for s.engine.Replication.Standby == nil && !s.routed.Leads() && s.routed.AwaitPlacement(ctx) && clock.Sleep(ctx, clock.Wall{}, reportRowsEvery) == nil {
+	for !s.routed.Leads() && s.routed.AwaitPlacement(ctx) && clock.Sleep(ctx, clock.Wall{}, reportRowsEvery) == nil {
+		if s.IsStandby() {
+			continue
+		}
 		soon, cancel := context.WithTimeout(ctx, reportRowsEvery)
 		latest, _ := reportRows.Call(soon, s.shards, kv.MetaGroup, counts.TakeUnreported())
 		cancel()

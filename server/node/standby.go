@@ -4,15 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
-	"sync"
 	"time"
 
 	"datapunk/catalog/note"
 	"datapunk/ext"
-	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -45,70 +41,59 @@ func RestoreStandby(ctx context.Context, t *backup.Target, dir string) (r backup
 	return r, err
 }
 
-// isStandby reports whether the node follows an archive.
-func (s *service) isStandby() bool { return s.standby != nil && s.engine.Follows() }
+// IsStandby reports whether the node follows an archive, by itself or through its cluster.
+func (s *service) IsStandby() bool {
+	return s.standby != nil && s.engine.Follows() && s.standby.Active()
+}
 
 func errOnStandby(what string) error {
 	return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not supported on a standby", what).WithHint("SELECT pg_promote() makes it a primary.")
 }
 
 // archiveWatcher hides the snapshots of the primary's distributed queries, in which a standby takes no part.
-type archiveWatcher struct{ kv.Watcher }
+type archiveWatcher struct {
+	kv.Watcher
+	replay *replay
+}
 
 func (w archiveWatcher) Step(step *kv.Step) error {
 	if step.Kind == kv.StepNote {
-		if kind, _ := note.Split(step.Value); kind == note.Moment {
+		if kind, _ := note.Split(step.Value); kind == note.Moment && w.replay.Active() {
 			return nil
 		}
 	}
 	return w.Watcher.Step(step)
 }
 
-func (s *service) openStandby(f standby.File) error {
-	store := s.db.Standby(archiveWatcher{s.watcher})
-	if !f.Promoting && (!store.Marked() || store.End() < f.Cursor.End) {
+// openStandby prepares replay, for a single standby with its file, or for a member whose store has the state of a standby cluster.
+func (s *service) openStandby(alone *standby.File) (err error) {
+	r, f := &replay{s: s, first: alone}, alone
+	s.watcher = archiveWatcher{s.watcher, r}
+	if r.clustered.Store(alone == nil); alone == nil {
+		f = new(standby.File)
+		if *f, err = standby.Decode(s.replayState.Value()); err != nil {
+			return err
+		}
+	} else if store := s.db.Standby(s.watcher); !f.Promoting && (!store.Marked() || store.End() < f.Cursor.End) {
 		return errors.New("the standby's data does not match standby.json: it has run as a primary, or has lost writes. Create the standby again")
 	}
 	t, err := s.engine.Backups.Open(f.Source)
 	if err != nil {
 		return err
 	}
-	t = t.WithDeadlines(func(read func()) { go read() })
-	s.standby = standby.New(f, standby.Options{Data: s.options.Data, Store: store, Tail: t.Tail(f.Cursor.Line, s.engine.Backups.Scratch),
-		Clock: clock.Wall{}, Delay: s.applyDelay, Logf: s.journal.Printf,
-		Finish: func(ctx context.Context, last time.Time) error { return s.finishPromotion(ctx, store, t, last) }})
-	s.engine.Replication.Standby = s.standby
+	r.target = t.WithDeadlines(func(read func()) { go read() })
+	s.standby, s.engine.Replication.Standby = r, r
 	s.engine.Replication.LastReplay.Store(int64(datetime.TimestampOf(f.Last)))
-	s.journal.Printf("this node is a standby of the archive in %s, at %v", f.Source, store.End())
+	s.journal.Printf("this node is a standby of the archive in %s, at %v", f.Source, f.Cursor.End)
 	return nil
 }
 
-func (s *service) applyDelay() time.Duration {
-	ms := knob.RecoveryMinApplyDelay.In(s.configuration)
-	return time.Duration(ms) * time.Millisecond
-}
-
-// startReplay runs a standby apart from the other background work, which its promotion restarts.
-func (s *service) startReplay() {
-	ctx, cancel := context.WithCancel(s.ctx)
-	var running sync.WaitGroup
-	s.endReplay = func() { cancel(); running.Wait() }
-	running.Go(func() {
-		if err := s.standby.Run(ctx); err != nil {
-			s.fatal(fmt.Errorf("promote the standby: %w", err))
-		}
-	})
-}
-
-// finishPromotion makes a standby a restored copy. A start repeats it after a crash.
-func (s *service) finishPromotion(ctx context.Context, store *txn.Standby, t *backup.Target, last time.Time) error {
-	probe, cancel := context.WithTimeout(ctx, archiveProbeTimeout)
-	defer cancel()
-	owner, _ := t.Owner(probe) // the archive may be lost; the copy succeeds the timeline that it has replayed in any case
+// promoteAlone makes a single standby writable. A start repeats it after a crash.
+func (s *service) promoteAlone(ctx context.Context, store *txn.Standby, last time.Time) error {
 	s.endWork()
-	next, err := identity.NextOID(s.db)
-	if err = cmp.Or(err, store.Promote()); err == nil {
-		err = cmp.Or(shard.Consolidate(ctx, s.db), markCopy(ctx, s.db, identity.Restore{Source: t.Name, Time: last, NextOID: next}, owner))
+	err := store.Promote()
+	if err == nil {
+		err = s.becomeCopy(ctx, s.standby.target.Name, last)
 	}
 	if err == nil {
 		err = cmp.Or(standby.Remove(s.options.Data), s.takeOver(), s.setPassword(ctx, false))
@@ -120,39 +105,74 @@ func (s *service) finishPromotion(ctx context.Context, store *txn.Standby, t *ba
 		return err
 	}
 	s.startWork()
-	s.journal.Printf("the standby is promoted, with the commits up to %s. %s", last.UTC().Format(time.RFC3339Nano), identity.RestoredAdvice)
 	return nil
+}
+
+// completePromotion does nothing unless a store that has become writable has the state of a standby cluster: its leader's after the
+// decision to promote, or a salvaged one. The next leader repeats it after a crash.
+func (s *service) completePromotion() error {
+	state := s.replayState.Value()
+	if state == nil {
+		return nil
+	}
+	f, err := standby.Decode(state)
+	if err != nil {
+		return err
+	}
+	return s.becomeCopy(s.ctx, f.Source, f.Last)
+}
+
+// becomeCopy makes a standby's store, which has become writable, that of a restored copy.
+func (s *service) becomeCopy(ctx context.Context, source string, last time.Time) error {
+	var owner identity.ID
+	if s.standby != nil {
+		probe, cancel := context.WithTimeout(ctx, archiveProbeTimeout)
+		defer cancel()
+		owner, _ = s.standby.target.Owner(probe) // the archive may be lost; the copy succeeds the timeline that it has replayed in any case
+	}
+	next, err := identity.NextOID(s.db)
+	if err == nil {
+		err = cmp.Or(shard.Consolidate(ctx, s.db), markCopy(ctx, s.db, identity.Restore{Source: source, Time: last, NextOID: next}, owner))
+	}
+	if err == nil {
+		err = s.replayState.Clear()
+	}
+	if err == nil {
+		s.journal.Printf("the standby is promoted, with the commits up to %s. %s", last.UTC().Format(time.RFC3339Nano), identity.RestoredAdvice)
+	}
+	return err
 }
 
 // Promote implements recovery.Monitor.
 func (m monitor) Promote(ctx context.Context, before time.Time, acceptLoss bool) error {
-	if !m.s.isStandby() {
+	if !m.s.IsStandby() {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "this node is not a standby")
 	}
-	return m.s.standby.PromoteAt(ctx, standby.Request{Before: before, AcceptLoss: acceptLoss}, true)
+	return m.s.standby.promote(ctx, standby.Request{Before: before, AcceptLoss: acceptLoss}, true)
 }
 
 // StandbyStatus implements recovery.Monitor.
 func (m monitor) StandbyStatus() []ext.Row {
-	if !m.s.isStandby() {
+	if !m.s.IsStandby() {
 		return nil
 	}
 	x := m.s.standby.Status()
 	return []ext.Row{{x.Source, x.State(), x.ArchivedThrough, x.ReplayedThrough, max(time.Since(x.ReplayedThrough), 0), pendingBytes(x),
-		m.s.applyDelay(), ext.NullIf(standby.Message(x.Err), "")}}
+		m.s.standby.delay(x.File), ext.NullIf(x.Failure, "")}}
 }
 
 func pendingBytes(x standby.Status) int64 { return max(int64(x.Archived)-int64(x.Cursor.End), 0) }
 
-func (h *healthChecks) addStandby(x standby.Status, delay time.Duration) {
+func (h *healthChecks) addStandby(r *replay) {
+	x := r.Status()
 	row := h.add("standby", "ok", "%s, with the commits of %s up to %v ago", x.State(), x.Source, ageOf(x.ReplayedThrough))
 	switch {
-	case x.Err != nil:
-		row.State, row.Detail = "failing", "replay has stopped: "+standby.Message(x.Err)
+	case x.Failure != "":
+		row.State, row.Detail = "failing", "replay has stopped: "+x.Failure
 		row.Remedy = "Make the archive readable and complete, or create the standby again."
 	case x.Paused:
 		row.State, row.Remedy = "warning", "SELECT pg_wal_replay_resume()."
-	case ageOf(x.ReplayedThrough) > delay+maxStandbyLag:
+	case ageOf(x.ReplayedThrough) > r.delay(x.File)+maxStandbyLag:
 		row.State, row.Remedy = "warning", "Check that the primary is archiving, and that pending_bytes of datapunk.standby_status falls."
 	}
 }

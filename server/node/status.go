@@ -23,7 +23,7 @@ func isAdmin(options map[string]string) bool { return options["application_name"
 const probeWriteBytes = 1 << 20
 
 func (s *service) ownArchiveStatus() backup.Status {
-	if s.isStandby() {
+	if s.IsStandby() {
 		return s.engine.Backups.Status("")
 	}
 	status := s.engine.Backups.Status(knob.Archive.In(s.configuration))

@@ -145,7 +145,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		return oneRow(nil), nil
 	case source == "pg_last_xact_replay_timestamp":
 		return oneRow(nullIfZero(b.node.LastReplay.Load())), nil
-	case source == "pg_last_wal_receive_lsn" && b.node.Standby != nil:
+	case source == "pg_last_wal_receive_lsn" && b.node.OnStandby():
 		return oneRow(lsn(max(written, b.node.Standby.Received()))), nil
 	case strings.HasPrefix(source, "pg_last_"):
 		return oneRow(lsn(written)), nil

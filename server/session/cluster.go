@@ -33,8 +33,8 @@ func (s *Session) promote(ctx context.Context, wait bool, seconds int64) (bool, 
 	patient, cancel := context.WithTimeout(function.Pinned(ctx), time.Duration(seconds)*time.Second)
 	defer cancel()
 	var err error
-	if standby := s.engine.Replication.Standby; standby != nil {
-		err = standby.Promote(patient, wait)
+	if s.engine.Replication.OnStandby() {
+		err = s.engine.Replication.Standby.Promote(patient, wait)
 	} else {
 		err = s.engine.Cluster.Member().Promote(patient, wait)
 	}

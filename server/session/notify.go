@@ -10,7 +10,7 @@ import (
 func (s *Session) listen(channel string) error {
 	s.begin()
 	if s.engine.Follows() {
-		if s.engine.Replication.Standby != nil {
+		if s.engine.Replication.OnStandby() {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery")
 		}
 		if old := s.engine.Cluster.Member().Below(member.Relays); old != 0 {

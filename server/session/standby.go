@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/note"
 	"datapunk/catalog/store"
+	timers "datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -67,7 +68,7 @@ func (e *Engine) Sure(ctx context.Context) error {
 func (e *Engine) Follows() bool { return e.role.follows.Load() }
 
 // followsLeader reports whether the node follows a cluster's leader rather than an archive.
-func (e *Engine) followsLeader() bool { return e.Follows() && e.Replication.Standby == nil }
+func (e *Engine) followsLeader() bool { return e.Follows() && !e.Replication.OnStandby() }
 
 // redone keeps the engine's memory up with the commits that a follower redoes (kv.Watcher).
 type redone struct {
@@ -309,7 +310,7 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 		b.reader = b.aside.Begin(kv.TxnOptions{ReadOnly: true})
 	}
 	for {
-		view, err := b.reader.View(ctx)
+		view, err := s.viewBetweenCuts(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -325,6 +326,32 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 			return nil, nil, err
 		}
 		runtime.Gosched()
+	}
+}
+
+// viewBetweenCuts returns a new view. On a standby it waits for the rest of a cut that is applied in parts. If replay has stopped
+// there it warns instead, since the standby could otherwise be neither examined nor promoted.
+func (s *Session) viewBetweenCuts(ctx context.Context) (kv.View, error) {
+	const longestPause = 100 * time.Millisecond
+	for pause := time.Millisecond; ; pause = min(2*pause, longestPause) {
+		view, err := s.standby.reader.View(ctx)
+		if err != nil || !s.engine.Replication.OnStandby() {
+			return view, err
+		}
+		partial, err := shard.WithinCut(ctx, view)
+		if err == nil && !partial {
+			return view, nil
+		}
+		if partial && pause == longestPause && s.engine.Replication.Standby.Stopped(ctx) && ctx.Err() == nil {
+			s.notice(&pgerr.Error{Severity: "WARNING", Message: "replay has stopped within a cut: transactions across shards may be incomplete"})
+			return view, nil
+		}
+		if view.Close(); err == nil {
+			err = timers.Sleep(ctx, timers.Wall{}, pause)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
 }
 

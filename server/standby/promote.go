@@ -2,6 +2,7 @@ package standby
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"datapunk/internal/pgerr"
@@ -20,15 +21,15 @@ type promotion struct {
 }
 
 func (s Status) refuseWhilePromoting() error {
-	if s.promotion != nil || s.Promoting {
-		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "standby promotion is ongoing")
+	if s.Requested || s.Promoting {
+		return ErrPromoting()
 	}
 	return nil
 }
 
-// Promote is pg_promote.
-func (s *Standby) Promote(ctx context.Context, wait bool) error {
-	return s.PromoteAt(ctx, Request{}, wait)
+// ErrPromoting refuses what a promotion excludes.
+func ErrPromoting() *pgerr.Error {
+	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "standby promotion is ongoing")
 }
 
 // PromoteAt starts a promotion, which overrides the delay and a pause. It continues if ctx ends.
@@ -37,11 +38,13 @@ func (s *Standby) PromoteAt(ctx context.Context, r Request, wait bool) (err erro
 		return err
 	}
 	p := &promotion{r, make(chan error, 1)}
-	s.update(func(status *Status) {
-		if err = status.refuseWhilePromoting(); err == nil {
-			status.promotion = p
-		}
-	})
+	s.saving.Lock()
+	if s.retired {
+		err = ErrFounding()
+	} else if err = s.Status().refuseWhilePromoting(); err == nil {
+		s.update(func(status *Status) { status.promotion, status.Requested, status.Refusal = p, true, nil })
+	}
+	s.saving.Unlock()
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -62,7 +65,8 @@ func (s *Standby) answer(err error) {
 	s.update(func(status *Status) {
 		if status.promotion != nil {
 			status.promotion.done <- err
-			status.promotion = nil
+			status.promotion, status.Requested = nil, false
+			status.Refusal, _ = errors.AsType[*pgerr.Error](err)
 		}
 	})
 }

@@ -1,16 +1,18 @@
-// Package standby replays another database's archive into a read-only node, until that is promoted (decision 058).
+// Package standby replays another database's archive into a read-only node or cluster, until that is promoted (decision 058).
 //
 // Invariants:
 //
 //	S1  The store has a prefix of one history of the archive, and records its end with each commit.
 //	S2  File.Cursor is never ahead of what the store has durably. Replay resumes there, and skips what the store has.
-//	S3  File.Promoting is durable before the store becomes writable, and the file is gone before a session writes.
+//	S3  File.Promoting is durable before the store becomes writable, and the File is gone before a session writes.
 package standby
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,7 +28,7 @@ const (
 	syncEvery  = time.Second
 )
 
-// Store is implemented by txn.Standby.
+// Store is implemented by txn.Standby and txn.Relay.
 type Store interface {
 	End() kv.Position
 	Apply(context.Context, *kv.Entry) error
@@ -35,46 +37,51 @@ type Store interface {
 
 // Options are the parts of the node that a Standby uses.
 type Options struct {
-	Data  string
+	Save  func(File) error // durably
 	Store Store
 	Tail  *backup.Tail
 	Clock clock.Clock
-	Delay func() time.Duration
+	Delay func(File) time.Duration
 	Logf  func(format string, args ...any)
-	// Finish makes the node writable, and calls Remove.
+	// Finish runs once File.Promoting is durable.
 	Finish func(ctx context.Context, last time.Time) error
 }
 
 // Status is the progress of replay.
 type Status struct {
 	File
-	Err             error // why replay has stopped
+	Failure         string // why replay has stopped
 	Archived        kv.Position
 	ArchivedThrough time.Time
 	ReplayedThrough time.Time // the store has all commits before this time
 
-	applying  bool
+	Applying  bool
+	Requested bool         // a promotion is, and has not ended
+	Refusal   *pgerr.Error // of the last promotion
 	promotion *promotion
 }
 
 // State returns following, paused, stopped or promoting.
 func (s Status) State() string {
 	switch {
-	case s.promotion != nil || s.Promoting:
+	case s.Requested || s.Promoting:
 		return "promoting"
-	case s.Err != nil:
+	case s.Failure != "":
 		return "stopped"
-	case s.Paused && !s.applying:
+	case s.Paused && !s.Applying:
 		return "paused"
 	}
 	return "following"
 }
 
-// Standby controls the replay of one node.
+// Standby controls the replay of a single node, or that of a cluster during one leader's tenure.
 type Standby struct {
 	o    Options
 	wake chan struct{}
 	held time.Time // of the next entry, if the last replay has held that back
+
+	saving  sync.Mutex // held while the File changes or a promotion starts
+	retired bool       // guarded by saving
 
 	mu     sync.Mutex
 	status Status
@@ -98,17 +105,20 @@ func (s *Standby) update(change func(*Status)) {
 	change(&s.status)
 }
 
-// save changes the file, unless change fails. change runs under the mutex.
+// save changes the File, unless change fails.
 func (s *Standby) save(change func(*File) error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	f := s.status.File
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	if s.retired {
+		return ErrFounding()
+	}
+	f := s.Status().File
 	err := change(&f)
 	if err == nil {
-		err = f.Save(s.o.Data)
+		err = s.o.Save(f)
 	}
 	if err == nil {
-		s.status.File = f
+		s.update(func(status *Status) { status.File, status.ReplayedThrough = f, later(status.ReplayedThrough, f.Last) })
 	}
 	return err
 }
@@ -117,23 +127,46 @@ func (s *Standby) save(change func(*File) error) error {
 func (s *Standby) Pause(paused bool) error {
 	return s.save(func(f *File) error {
 		f.Paused = paused
-		return s.status.refuseWhilePromoting()
+		return s.Status().refuseWhilePromoting()
 	})
 }
 
 // PauseState is pg_get_wal_replay_pause_state.
-func (s *Standby) PauseState() string {
-	switch status := s.Status(); {
-	case !status.Paused:
+func (s Status) PauseState() string {
+	switch {
+	case !s.Paused:
 		return "not paused"
-	case status.applying:
+	case s.Applying:
 		return "pause requested"
 	}
 	return "paused"
 }
 
-// Received is pg_last_wal_receive_lsn.
-func (s *Standby) Received() kv.Position { return s.Status().Archived }
+// SetDelay records a member's delay, and forgets those of former members.
+func (s *Standby) SetDelay(member uint64, delay time.Duration, members []uint64) error {
+	return s.save(func(f *File) error {
+		delays := map[uint64]time.Duration{}
+		maps.Copy(delays, f.Delays)
+		f.Delays, delays[member] = delays, delay
+		maps.DeleteFunc(delays, func(id uint64, d time.Duration) bool { return d == 0 || !slices.Contains(members, id) })
+		return s.Status().refuseWhilePromoting()
+	})
+}
+
+// Retire returns the File for a cluster to continue with, and refuses all later changes of it.
+func (s *Standby) Retire() (File, error) {
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	status := s.Status()
+	err := status.refuseWhilePromoting()
+	s.retired = err == nil
+	return status.File, err
+}
+
+// ErrFounding is the error of a retired Standby.
+func ErrFounding() error {
+	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the standby is becoming a cluster").WithHint("Try again.")
+}
 
 // Run replays until the node is promoted or ctx ends. After an error the node has to stop; its next start finishes the promotion.
 func (s *Standby) Run(ctx context.Context) error {
@@ -164,17 +197,18 @@ func (s *Standby) Run(ctx context.Context) error {
 // follow applies what is due, and returns how long to wait for more.
 func (s *Standby) follow(ctx context.Context) time.Duration {
 	err := s.replay(ctx, func(committed time.Time) bool {
-		status, delay := s.Status(), s.o.Delay()
+		status := s.Status()
+		delay := s.o.Delay(status.File)
 		return !status.Paused && status.promotion == nil && (delay == 0 || s.o.Clock.Now().Sub(committed) >= delay)
 	})
-	switch before := s.Status().Err; {
+	switch before := s.Status().Failure; {
 	case ctx.Err() != nil:
-	case err != nil && (before == nil || before.Error() != err.Error()):
+	case err != nil && before != Message(err):
 		s.o.Logf("the standby has stopped at %v, and will retry: %v", s.o.Store.End(), err)
-	case err == nil && before != nil:
+	case err == nil && before != "":
 		s.o.Logf("the standby follows the archive again")
 	}
-	if s.update(func(status *Status) { status.Err = err }); err != nil {
+	if s.update(func(status *Status) { status.Failure = Message(err) }); err != nil {
 		s.o.Tail.Relist()
 		return retryAfter
 	}
@@ -194,8 +228,8 @@ func (s *Standby) replay(ctx context.Context, due func(committed time.Time) bool
 		return nil
 	}
 	s.held = time.Time{}
-	s.update(func(status *Status) { status.applying = !status.Paused })
-	defer s.update(func(status *Status) { status.applying = false })
+	s.update(func(status *Status) { status.Applying = !status.Paused })
+	defer s.update(func(status *Status) { status.Applying = false })
 	if err := s.apply(ctx, due); err == errHeld {
 		through = s.held
 	} else if err != nil {
@@ -246,7 +280,7 @@ func (s *Standby) checkpoint(ctx context.Context, at File) error {
 		return err
 	}
 	return s.save(func(f *File) error {
-		f.Cursor, f.Last, s.status.ReplayedThrough = at.Cursor, at.Last, later(s.status.ReplayedThrough, at.Last)
+		f.Cursor, f.Last = at.Cursor, at.Last
 		return nil
 	})
 }
