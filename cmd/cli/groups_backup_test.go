@@ -118,6 +118,8 @@ func TestGroupsBackup(t *testing.T) {
 	restoreBank(t, "= "+all, key, archive, "--at", moment)
 	p.stop(syscall.SIGINT)
 	must(t, verify([]string{archive, key}))
+	s.Run("CALL datapunk.token()")
+	s.Want("SELECT count(*) FROM datapunk.raft_groups", "1") // not the primary's
 	s.Want("SELECT pg_promote()", "t")
 	s.Want(bankDigest, digest)
 }

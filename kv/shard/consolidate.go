@@ -159,3 +159,13 @@ func eachRow(ctx context.Context, scan kv.Scanner, fn func(key, value []byte) er
 		}
 	}
 }
+
+// ForgetGroups removes the records of unused groups before a node founds a cluster. It has its original's if a version without
+// groups has restored it.
+func (db *DB) ForgetGroups(ctx context.Context) error {
+	if len(dataGroups(db.Placement().Colocations()...)) > 0 {
+		return nil
+	}
+	key := func(tag byte) []byte { return append(kv.StoragePrefix(nil, kv.PlacementStorage), tag) }
+	return rewrite(ctx, db.store, kv.Span{Start: key(directoryTag), End: key(directoryTag + 1)}, deleted)
+}

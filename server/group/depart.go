@@ -54,7 +54,7 @@ func (g *Manager) InUse(ctx context.Context) (used bool, err error) {
 		return false, nil
 	}
 	err = g.withMeta(ctx, func(ctx context.Context, db *shard.DB) error {
-		d, err := readDirectory(ctx, db)
+		d, err := g.ownDirectory(ctx, db)
 		used = len(d) > 0
 		return err
 	})

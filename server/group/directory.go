@@ -86,3 +86,11 @@ func (d directory) unused(count int) (ids []kv.GroupID) {
 	}
 	return ids
 }
+
+// ownDirectory is readDirectory for any node. A standby has no groups, but may have replayed records of its primary's.
+func (g *Manager) ownDirectory(ctx context.Context, db *shard.DB) (directory, error) {
+	if g.host.IsStandby() {
+		return nil, nil
+	}
+	return readDirectory(ctx, db)
+}

@@ -34,6 +34,8 @@ type Host interface {
 	Room(bytes int) error
 	// WantedGroups returns datapunk.raft_groups.
 	WantedGroups() int
+	// IsStandby reports whether the cluster replays an archive.
+	IsStandby() bool
 }
 
 // Manager implements shard.Groups.

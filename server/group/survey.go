@@ -31,7 +31,7 @@ type groupState struct {
 
 // survey waits two election timeouts at most.
 func (g *Manager) survey(ctx context.Context, db *shard.DB) (*survey, error) {
-	d, err := readDirectory(ctx, db)
+	d, err := g.ownDirectory(ctx, db)
 	if err != nil {
 		return nil, err
 	}

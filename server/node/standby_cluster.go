@@ -65,6 +65,9 @@ func (s *service) Relay(t kv.Tenure, over <-chan struct{}, log kv.Log) {
 func (s *service) found(ctx context.Context, o member.Options) (*member.Member, error) {
 	r := s.standby
 	if !s.IsStandby() {
+		if err := s.routed.ForgetGroups(ctx); err != nil {
+			return nil, err
+		}
 		return member.Found(ctx, o, s)
 	}
 	f, err := r.replayer.Load().Retire()
@@ -136,7 +139,7 @@ func (r *replay) followerStatus(ctx context.Context) standby.Status {
 		own.Promoting = own.Promoting || status.Promoting
 		return standby.Status{File: own, Failure: standby.Message(err), ReplayedThrough: own.Last}
 	}
-	if own.Cursor.End < status.Cursor.End {
+	if own.Cursor.End < status.Cursor.End && r.s.Member().Fresh(ctx, 0) != nil {
 		status.Cursor, status.ReplayedThrough = own.Cursor, own.Last
 	}
 	return status
