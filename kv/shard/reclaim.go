@@ -20,6 +20,8 @@ const (
 type Reclaimer struct {
 	seen    *placement.Map
 	pending map[vacated]*reclaimTask
+	// filled has the groups that have gained buckets. They are flushed, since a replica's size counts only its files.
+	filled []kv.GroupID
 }
 
 type vacated struct {
@@ -43,6 +45,7 @@ func (r *Reclaimer) Observe(m *placement.Map, now time.Time) {
 			for _, s := range c.Shards {
 				if from := old.Owner(s.First); from != s.Group {
 					groups = append(groups, from)
+					r.filled = append(without(r.filled, []kv.GroupID{s.Group}), s.Group)
 				}
 			}
 		}
@@ -56,6 +59,12 @@ func (r *Reclaimer) Observe(m *placement.Map, now time.Time) {
 
 // Reclaim vacuums and compacts what is due in a replica. It tries again later while snapshots keep much of the garbage.
 func (r *Reclaimer) Reclaim(ctx context.Context, group kv.GroupID, store kv.DB, now time.Time) error {
+	if slices.Contains(r.filled, group) {
+		r.filled = without(r.filled, []kv.GroupID{group})
+		if err := store.Shelve(); err != nil {
+			return err
+		}
+	}
 	for v, task := range r.pending {
 		if v.group != group || now.Before(task.due) {
 			continue
