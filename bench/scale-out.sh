@@ -2,7 +2,8 @@
 # Grows a cluster from three to six nodes under load, and compares their rates of single-shard transactions with 32 clients. It
 # fails if a client gets an error, a commit is lost, or a node does not end with half its data, within 20 %.
 # During a measurement each node gets QUOTA (20) percent of a core, which needs root and the cpu controller of cgroups version 1.
-# ROWS (400000), SECONDS_EACH (10) and RUNS (3) change its size. BIN is another binary.
+# Before that it compares the CPU time of some statements on a distributed and an ordinary table, on three nodes.
+# ROWS (400000), CLIENTS (32), SECONDS_EACH (10) and RUNS (3) change its size. BIN is another binary.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d) binary=${BIN:-bin/datapunk} rows=${ROWS:-400000} seconds=${SECONDS_EACH:-10} runs=${RUNS:-3} pids=() cgroups=()
@@ -29,7 +30,7 @@ load() { # nodes, seconds: spreads the clients evenly, and prints their number o
   local n clients=()
   rm -f "$dir"/client*
   for n in $(seq "$1"); do
-    PGOPTIONS='-c datapunk.coordinator=local' pgbench -n -M prepared -f "$dir/script" -p "547$n" -c $(((32 + n - 1) / $1)) -T "$2" >"$dir/client$n" 2>&1 &
+    PGOPTIONS='-c datapunk.coordinator=local' pgbench -n -M prepared -f "$dir/script" -p "547$n" -c $(((${CLIENTS:-32} + n - 1) / $1)) -T "$2" >"$dir/client$n" 2>&1 &
     clients+=($!)
   done
   for n in "${clients[@]}"; do wait "$n" || fail "$(cat "$dir"/client*)"; done
@@ -54,7 +55,19 @@ sizes() { # the bytes of each node's replicas of data groups
   sql -c 'VACUUM accounts' -c CHECKPOINT -c 'SELECT sum(bytes) FROM datapunk.raft_groups WHERE group_id > 0 GROUP BY node ORDER BY node' | xargs
 }
 
-printf '%s\n' "\\set id random(1, $rows)" 'UPDATE accounts SET balance = balance + 1 WHERE id = :id' >"$dir/script"
+script() { printf '%s\n' "\\set id random(1, $rows)" "$@" >"$dir/script"; }
+
+cost() { # name, statement on the table @. The sessions for the ordinary table connect to the leader.
+  local on before commits line=$1
+  for on in 'ordinary 1' 'accounts 3'; do
+    script "$(sed "s/@/${on% *}/g; s/; /;\n/g" <<<"$2")"
+    before=$(cpu)
+    commits=$(load "${on#* }" 4)
+    line+=", ${on% *} $((($(cpu) - before) / commits)) µs"
+  done
+  echo "$line"
+}
+
 start 1
 DATAPUNK_TOKEN=$("$binary" token --url postgres://postgres@127.0.0.1:5471) && export DATAPUNK_TOKEN
 for n in 2 3; do start "$n" --join 127.0.0.1:5471; done
@@ -62,6 +75,16 @@ sql -o /dev/null -c "CREATE EXTENSION citus; CREATE TABLE accounts (id int PRIMA
   -c "SELECT create_distributed_table('accounts', 'id')" \
   -c "INSERT INTO accounts SELECT g, 0, md5(g::text) || md5((-g)::text) FROM generate_series(1, $rows) g" -c ANALYZE
 before=$(sizes)
+sql -c 'CREATE TABLE ordinary (LIKE accounts INCLUDING INDEXES); INSERT INTO ordinary TABLE accounts' -c 'VACUUM ANALYZE ordinary'
+CLIENTS=3 cost 'aggregate' 'SELECT id % 10, sum(balance) FROM @ GROUP BY 1'
+cost 'read one key' 'SELECT balance FROM @ WHERE id = :id'
+cost 'read two keys' 'SELECT balance FROM @ WHERE id IN (:id, :id + 1)'
+cost 'update one key' 'UPDATE @ SET balance = 0 WHERE id = :id'
+cost 'update two keys' 'BEGIN; UPDATE @ SET balance = 0 WHERE id = :id; UPDATE @ SET balance = 0 WHERE id = :id + 1; END;'
+sql -c 'DROP TABLE ordinary'
+rm "$dir/commits"
+
+script 'UPDATE accounts SET balance = balance + 1 WHERE id = :id'
 measure 3
 three=$rate
 

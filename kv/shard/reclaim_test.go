@@ -12,9 +12,11 @@ import (
 
 type garbageStore struct {
 	kv.DB
-	retained    int64
-	compactions int
+	retained             int64
+	compactions, flushes int
 }
+
+func (s *garbageStore) Shelve() error { s.flushes++; return nil }
 
 func (s *garbageStore) Vacuum(context.Context, ...kv.Span) (kv.VacuumStats, error) {
 	return kv.VacuumStats{Rows: 100, Dead: s.retained}, nil
@@ -40,7 +42,7 @@ func TestReclaimerCompactsTheSourceOnce(t *testing.T) {
 	}{{2, 0, 0}, {1, 100, 0}, {1, 0, 1}, {1, 0, 0}} {
 		store := &garbageStore{retained: round.retained}
 		now = now.Add(time.Minute)
-		if err := r.Reclaim(t.Context(), round.group, store, now); err != nil || store.compactions != round.compactions {
+		if err := r.Reclaim(t.Context(), round.group, store, now); err != nil || store.compactions != round.compactions || (store.flushes == 1) != (round.group == 2) {
 			t.Errorf("round %d: %d compactions, error %v", i, store.compactions, err)
 		}
 	}
