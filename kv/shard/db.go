@@ -133,6 +133,7 @@ func (db *DB) setPlacement(m *placement.Map) {
 		db.node.activate()
 	}
 	db.announcePlacement()
+	db.node.batchers.Clear() // their sets of groups may be outdated
 	for id := range db.load.Range {
 		if m.Colocation(id.(uint32)) == nil {
 			db.load.Delete(id)

@@ -67,6 +67,7 @@ type Node struct {
 	db       atomic.Pointer[DB]
 	routes   sync.Map // kv.GroupID → Route
 	waits    waitRegistry
+	batchers sync.Map // a set of groups → *batcher
 	started  sync.Once
 	running  sync.WaitGroup
 

@@ -327,3 +327,19 @@ func TestGetEachBeyondOneReply(t *testing.T) {
 		return nil
 	}))
 }
+
+func TestSharedSnapshotHasEarlierCommits(t *testing.T) {
+	c, ctx := newCluster(t), t.Context()
+	scheduler{}.Parallel(8, func(client int) {
+		for want := byte(1); want < 30; want++ {
+			check(c.Update(ctx, func(tx *Txn) error { return add(ctx, tx, c.key(client), 1) }))
+			check(c.Update(ctx, func(tx *Txn) error {
+				value, _, err := must(tx.View(ctx)).Get(ctx, c.key(client))
+				if !bytes.Equal(value, []byte{want}) {
+					t.Errorf("read %v after committing %d", value, want)
+				}
+				return err
+			}))
+		}
+	})
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"datapunk/cluster/rpc"
-	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/shard/placement"
@@ -60,11 +59,8 @@ func (n *Node) handleSnapshots() {
 	})
 }
 
-// TakeSnapshot returns a snapshot with all commits that have been acknowledged. The groups keep it until ReleaseSnapshot.
-func (n *Node) TakeSnapshot(ctx context.Context, groups []kv.GroupID) (*Snapshot, error) {
-	defer wait.Begin(ctx, wait.Remote).End()
-	n.activate()
-	ctx = shareable(ctx)
+// cut takes a snapshot for a batch of callers.
+func (n *Node) cut(ctx context.Context, groups []kv.GroupID) (*Snapshot, error) {
 	s, failures := &Snapshot{Parts: make([]SnapshotPart, len(groups))}, make([]error, len(groups))
 	err := n.retrying(ctx, func() (err error) {
 		for i, group := range groups {
@@ -85,7 +81,6 @@ func (n *Node) TakeSnapshot(ctx context.Context, groups []kv.GroupID) (*Snapshot
 	}
 	n.epoch.Store(uint64(s.Epoch))
 	n.Counters.Snapshots.Add(1)
-	n.retainSnapshot(s)
 	return s, nil
 }
 

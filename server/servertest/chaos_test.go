@@ -172,6 +172,9 @@ func (c *chaos) round(p *play) {
 	}
 	for range 4 {
 		time.Sleep(time.Duration(300+c.r.IntN(2500)) * time.Millisecond)
+		if *sharded { // a fault of any node stalls most transactions
+			time.Sleep(3 * time.Second)
+		}
 		what, mend := c.nodes.harm(c.r)
 		c.harms[what]++
 		time.Sleep(time.Duration(200+c.r.IntN(5000)) * time.Millisecond)
