@@ -426,7 +426,7 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 		return false, err
 	}
 	if err := t.belongs(fresh, 0); err != nil {
-		if t == n.targets.named {
+		if t == n.targets.named || !pgerr.Is(err, pgerr.CheckViolation) {
 			return false, err
 		}
 		return false, pgerr.New(pgerr.FeatureNotSupported, "invalid ON UPDATE specification").
