@@ -244,7 +244,10 @@ restores: build ## RESTORES (100) restores to random moments under pgbench, a ki
 chaos: ## three nodes, then five with moving shards (SHARDS=0 or 1: only those), killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
 	@for shards in $${SHARDS:-0 1}; do SHARDS=$$shards test/chaos.sh || exit; done
 
-.PHONY: placed bench-scale-out
+.PHONY: placed planted bench-scale-out
+planted: ## the chaos test on five nodes has to find three planted bugs (needs root)
+	@test/planted.sh
+
 placed: ## the logic tests in a database whose tables are in a Raft group on another node
 	go test ./server/servertest -count=1 -run ^TestPlacedLogic -args -sharded
 
