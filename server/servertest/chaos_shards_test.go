@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"datapunk/internal/history"
 	"datapunk/kv/shard/placement"
 )
@@ -25,10 +27,10 @@ func distributeHistory(level history.Level) []string {
 	if level == history.Serializable {
 		shards = 1
 	}
-	return []string{"CREATE EXTENSION IF NOT EXISTS citus",
+	return []string{"CREATE EXTENSION IF NOT EXISTS citus", "CREATE TABLE IF NOT EXISTS ledger (id int PRIMARY KEY, balance int)",
 		fmt.Sprintf("SELECT create_distributed_table('lists', 'k', colocate_with => 'none', shard_count => %d)", shards),
 		"SELECT create_distributed_table('registers', 'k', colocate_with => 'lists'), create_distributed_table('accounts', 'id', colocate_with => 'lists')",
-		`SELECT create_distributed_table(t, k, colocate_with => 'none') FROM (VALUES ('cells'::regclass, 'k'), ('stock', 'id')) v(t, k)
+		`SELECT create_distributed_table(t, k, colocate_with => 'none') FROM (VALUES ('cells'::regclass, 'k'), ('stock', 'id'), ('ledger', 'id')) v(t, k)
 			WHERE t NOT IN (SELECT table_name FROM citus_tables)`}
 }
 
@@ -47,7 +49,7 @@ func (c *chaos) reshard(ctx context.Context, r *rand.Rand, level history.Level) 
 		if conn == nil {
 			continue
 		}
-		table, bucket := []string{"lists", "lists", "lists", "cells", "stock"}[r.IntN(5)], r.IntN(placement.Buckets)
+		table, bucket := []string{"lists", "lists", "ledger", "cells", "stock"}[r.IntN(5)], r.IntN(placement.Buckets)
 		sql, count := fmt.Sprintf("SELECT datapunk.move_shard('%s', %d, %d)", table, bucket, 1+r.IntN(len(c.nodes))), &c.moves
 		if r.IntN(4) == 0 && (table != "lists" || level != history.Serializable) {
 			sql, count = fmt.Sprintf("SELECT datapunk.split_shard('%s', %d)", table, bucket), &c.splits
@@ -58,5 +60,24 @@ func (c *chaos) reshard(ctx context.Context, r *rand.Rand, level history.Level) 
 			*count++
 		}
 		_ = conn.Close(context.Background())
+	}
+}
+
+// post books an entry over four accounts in one statement. Clients that do only this spend most of their time in two-phase commit,
+// so that faults leave transactions in doubt.
+func post(conn *pgx.Conn, r *rand.Rand) {
+	_, _ = conn.Exec(context.Background(), `INSERT INTO ledger VALUES ($1::int, 3 * $2::int), ($1 + 1, -$2), ($1 + 2, -$2), ($1 + 3, -$2)
+		ON CONFLICT (id) DO UPDATE SET balance = ledger.balance + excluded.balance`, r.IntN(1000), 1+r.IntN(999))
+}
+
+func (c *chaos) checkLedger(round int) {
+	var entries, total int
+	c.calmly(c.nodes[0], false, func(ctx context.Context, conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, "SELECT count(*), coalesce(sum(balance), 0) FROM ledger").Scan(&entries, &total)
+	})
+	if entries == 0 {
+		c.t.Error("no entry was booked")
+	} else if total != 0 {
+		c.t.Errorf("round %d of seed %d: the ledger is off by %d", round, *historySeed, total)
 	}
 }

@@ -169,6 +169,10 @@ func (c *chaos) round(p *play) {
 	if *sharded {
 		r := c.random()
 		wg.Go(func() { c.reshard(ctx, r, p.level) })
+		for range 3 {
+			r := c.random()
+			wg.Go(func() { c.session(ctx, r, nil, false, 3*time.Second, func(conn *pgx.Conn) { post(conn, r) }) })
+		}
 	}
 	for range 4 {
 		time.Sleep(time.Duration(300+c.r.IntN(2500)) * time.Millisecond)
@@ -187,7 +191,9 @@ func (c *chaos) round(p *play) {
 	time.Sleep(500 * time.Millisecond)
 	stop()
 	wg.Wait()
-	c.judge(p, h, cells)
+	if c.judge(p, h, cells); *sharded {
+		c.checkLedger(p.rounds)
+	}
 }
 
 // chore does what goes to the log in other ways than small commits do.
