@@ -99,7 +99,7 @@ browser: quick $(UI)/node_modules ## use every page of the console in Chromium, 
 	cd $(UI) && npm run -s browser
 
 race-short: ## run the tests of the most concurrent code under the race detector
-	$(GO) test -race ./kv/lock ./kv/mvcc ./cluster/link ./server/jobs ./server/web ./server/outbound
+	$(GO) test -race ./kv/lock ./kv/mvcc ./kv/shard ./cluster/link ./cluster/rpc ./server/jobs ./server/web ./server/outbound
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
