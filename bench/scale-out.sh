@@ -102,4 +102,5 @@ measure 6
 awk -v a="$three" -v b="$rate" 'BEGIN { printf "six nodes: %.2f times the rate of three\n", b / a }'
 [ "$(sql -c 'SELECT count(*), sum(balance) FROM accounts')" = "$rows|$(awk '{ n += $1 } END { print n }' "$dir/commits")" ] || fail "commits were lost"
 echo "bytes before: $before; after: $after"
-awk -v all="${before%% *}" '{ for (i = 1; i <= NF; i++) { printf "%.2f ", $i / all; bad += $i < 0.4 * all || $i > 0.6 * all } print "of the data"; exit bad > 0 }' <<<"$after"
+all=$(xargs -n 1 <<<"$before" | sort -n | sed -n 2p) # the three had the same rows, but not the same garbage
+awk -v all="$all" '{ for (i = 1; i <= NF; i++) { printf "%.2f ", $i / all; bad += $i < 0.4 * all || $i > 0.6 * all } print "of the data"; exit bad > 0 }' <<<"$after"
