@@ -425,10 +425,12 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 	if err := t.compute(fresh, 0); err != nil {
 		return false, err
 	}
-	if err := t.belongs(fresh, 0); err != nil {
-		if t == n.targets.named || !pgerr.Is(err, pgerr.CheckViolation) {
-			return false, err
-		}
+	switch fits, err := t.fits(fresh, 0); {
+	case err != nil:
+		return false, err
+	case !fits && t == n.targets.named:
+		return false, t.belongs(fresh, 0)
+	case !fits:
 		return false, pgerr.New(pgerr.FeatureNotSupported, "invalid ON UPDATE specification").
 			WithDetail("The result tuple would appear in a different partition than the original tuple.")
 	}
