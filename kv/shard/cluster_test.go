@@ -108,7 +108,7 @@ func newCluster(t *testing.T) *testCluster {
 	return c
 }
 
-// elect begins a new tenure of a node's data group.
+// elect begins a new leader term of a node's data group.
 func (c *testCluster) elect(i int) {
 	c.stops[i]()
 	c.stops[i] = must(c.nodes[i].Lead(kv.GroupID(i+1), c.stores[i], testHost{}.Sure))

@@ -29,7 +29,7 @@ const (
 	cutSlack = 64
 )
 
-// ErrDiverged means that a group may have lost commits of a recorded cut. The log starts anew once all readers have released it.
+// ErrDiverged means that a group may have lost commits of a recorded cut. The log starts again once all readers have released it.
 var ErrDiverged = errors.New("a Raft group may have lost commits that were backed up or archived")
 
 // Cut is a consistent prefix of the streams of all groups.

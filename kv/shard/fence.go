@@ -15,7 +15,7 @@ import (
 
 const raiseFence GroupMethod[uint64, rpc.None] = "shard.fence"
 
-// generationKey has a data group's fencing generation, and in the meta group the first one of the latest tenure.
+// generationKey has a data group's fencing generation, and in the meta group the first one of the latest leader term.
 var generationKey = commitKey('g')
 
 // fence refuses commits of earlier generations (S3).
@@ -104,7 +104,7 @@ func (g *grantor) fence(ctx context.Context, groups []kv.GroupID) error {
 	})
 }
 
-// currentGeneration begins a tenure's generations above those of all earlier tenures. The clock keeps that true if the meta group has
+// currentGeneration begins a leader term's generations above those of all earlier leader terms. The clock keeps that true if the meta group has
 // lost commits in a forced recovery.
 func (g *grantor) currentGeneration(ctx context.Context) (uint64, error) {
 	if g.generation.Load() == 0 {

@@ -12,12 +12,12 @@ import (
 	"datapunk/kv/txn"
 )
 
-// leader serves a group for one tenure.
+// leader serves a group for one leader term.
 type leader struct {
 	*commit.Leader
 	node   *Node
 	group  kv.GroupID
-	tenure uint64
+	termID uint64
 	store  *txn.DB
 	db     *DB // nil in a data group
 	sure   func(context.Context) error
@@ -48,7 +48,7 @@ func (n *Node) Lead(group kv.GroupID, store *txn.DB, sure func(context.Context) 
 }
 
 func (n *Node) lead(group kv.GroupID, store *txn.DB, db *DB, sure func(context.Context) error) (_ *leader, err error) {
-	l := &leader{node: n, group: group, tenure: n.origin + n.sequence.Add(1), store: store, db: db, sure: sure, participants: map[*participant]bool{}}
+	l := &leader{node: n, group: group, termID: n.origin + n.sequence.Add(1), store: store, db: db, sure: sure, participants: map[*participant]bool{}}
 	if l.fence.generation, _, err = readNumber(n.life, store, generationKey); err != nil {
 		return nil, err
 	}
@@ -69,13 +69,13 @@ func (n *Node) leader(group kv.GroupID) *leader {
 
 // leaderAt returns the leader of a route if it is on this node and still leads, or nil.
 func (n *Node) leaderAt(r Route) *leader {
-	if l := n.leader(r.Group); l != nil && l.tenure == r.Tenure {
+	if l := n.leader(r.Group); l != nil && l.termID == r.TermID {
 		return l
 	}
 	return nil
 }
 
-func (l *leader) route() Route { return Route{l.group, l.node.RPC.Self(), l.tenure} }
+func (l *leader) route() Route { return Route{l.group, l.node.RPC.Self(), l.termID} }
 
 func (l *leader) confirm(ctx context.Context) error {
 	if l.sure(ctx) != nil {
@@ -105,7 +105,7 @@ func (l *leader) stop() {
 	l.idle = nil
 }
 
-// use keeps the store open during a call, whose context ends with the tenure.
+// use keeps the store open during a call, whose context ends with the leader term.
 func (l *leader) use(ctx context.Context, fn func(context.Context) error) error {
 	l.mu.Lock()
 	if l.life.Err() != nil {
@@ -125,7 +125,7 @@ func (l *leader) use(ctx context.Context, fn func(context.Context) error) error 
 	return exportError(l.group, err)
 }
 
-// admit gives a participant a session, unless the tenure is over.
+// admit gives a participant a session, unless the leader term is over.
 func (l *leader) admit(p *participant) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

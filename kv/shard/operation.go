@@ -94,7 +94,7 @@ type viewRef struct {
 	id      int
 	command uint32
 	cut     commit.Epoch // 0 for a snapshot of this group alone
-	tenure  uint64       // that has taken the cut
+	termID  uint64       // that has taken the cut
 	newest  bool
 }
 

@@ -122,7 +122,7 @@ func (p *participant) fix(ctx context.Context) error {
 }
 
 func (p *participant) openView(ctx context.Context, ref viewRef) (kv.View, error) {
-	if ref.cut != 0 && ref.tenure != p.leader.tenure {
+	if ref.cut != 0 && ref.termID != p.leader.termID {
 		return nil, clientError(p.leader.group, commit.ErrNotLeader)
 	} else if ref.cut != 0 {
 		return p.leader.viewAt(p.txn, ref.cut, ref.command)

@@ -12,10 +12,10 @@ import (
 	"datapunk/kv/txn"
 )
 
-// Route names one tenure of a group's leader.
+// Route names a group's leader for one term. TermID is unique, and is not Raft's term number.
 type Route struct {
 	Group        kv.GroupID
-	Node, Tenure uint64
+	Node, TermID uint64
 }
 
 const (
@@ -95,7 +95,7 @@ type routed[In any] struct {
 	Request In
 }
 
-// Handle sets the handler. The store stays open during the call, whose context ends with the tenure.
+// Handle sets the handler. The store stays open during the call, whose context ends with the leader term.
 func (m GroupMethod[In, Out]) Handle(n *Node, handle func(context.Context, *txn.DB, In) (Out, error)) {
 	m.handle(n, func(ctx context.Context, l *leader, in In) (Out, error) { return handle(ctx, l.store, in) })
 }
@@ -126,7 +126,7 @@ func (m GroupMethod[In, Out]) Call(ctx context.Context, n *Node, group kv.GroupI
 	return out, clientError(group, err)
 }
 
-// CallAt calls one tenure, once.
+// CallAt calls one leader term, once.
 func (m GroupMethod[In, Out]) CallAt(ctx context.Context, n *Node, r Route, in In) (Out, error) {
 	out, err := rpc.Method[routed[In], Out](m).Call(pinned(ctx), n.RPC, r.Node, routed[In]{r, in})
 	return out, n.checkRoute(r, err)

@@ -62,7 +62,7 @@ type Node struct {
 	life     context.Context
 	stop     func()
 	origin   uint64
-	sequence atomic.Uint64 // of transactions and tenures
+	sequence atomic.Uint64 // of transactions and leader terms
 	epoch    atomic.Uint64 // of this node's latest cut
 	db       atomic.Pointer[DB]
 	routes   sync.Map // kv.GroupID → Route

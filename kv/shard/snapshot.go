@@ -28,7 +28,7 @@ type Snapshot struct {
 	placement *placement.Map // when it was taken; nil on another node
 }
 
-// SnapshotPart is one group's timestamp. It can be read only during the tenure that has chosen it (commit C4).
+// SnapshotPart is one group's timestamp. It can be read only during the leader term that has chosen it (commit C4).
 type SnapshotPart struct {
 	Route
 	At kv.Timestamp

@@ -134,7 +134,7 @@ func (v *view) refFor(ctx context.Context, at target) (ref viewRef, err error) {
 	}
 	ref = v.ref
 	if part := v.snapshot.Part(at.branch.group); part != nil {
-		ref.cut, ref.tenure = v.snapshot.Epoch, part.Tenure
+		ref.cut, ref.termID = v.snapshot.Epoch, part.TermID
 		if at.rule != nil {
 			if then := v.snapshot.placement.Colocation(at.colocation.ID); then != nil && then.Moves != at.colocation.Moves {
 				return ref, errPlacementChanged()

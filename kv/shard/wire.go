@@ -94,7 +94,7 @@ func (c *codec) batch(b *kv.Batch) {
 
 func (c *codec) header(h *header) {
 	number(c, &h.route.Group)
-	number(c, &h.route.Tenure)
+	number(c, &h.route.TermID)
 	number(c, &h.id.Origin)
 	number(c, &h.id.Sequence)
 	number(c, &h.owner.Origin)
@@ -116,7 +116,7 @@ func (c *codec) operation(o *operation) {
 	number(c, &o.view.id)
 	number(c, &o.view.command)
 	number(c, &o.view.cut)
-	number(c, &o.view.tenure)
+	number(c, &o.view.termID)
 	number(c, &o.scan.id)
 	number(c, &o.wait.Policy)
 	number(c, &o.wait.Timeout)

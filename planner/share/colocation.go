@@ -152,6 +152,7 @@ func unlabelled(e expr.Expr) expr.Expr {
 	return e
 }
 
+// hashFamily has to agree with distribution.HashType, which the planner may not import.
 func hashFamily(t *types.Type) types.OID {
 	switch t = t.Root(); t.OID {
 	case types.OIDInt2, types.OIDInt4:

@@ -20,7 +20,7 @@ const (
 	removeNode  rpc.Method[uint64, rpc.None] = "group.remove-node"
 )
 
-// pingNode tells whether a node runs.
+// pingNode reports whether a node runs.
 const pingNode rpc.Method[rpc.None, rpc.None] = "group.ping"
 
 // resignElections is for how many election timeouts a stopping node waits for a moment without transactions.

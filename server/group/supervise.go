@@ -28,7 +28,7 @@ func (g *Manager) supervise() {
 	m := g.member.Load()
 	for clock.Sleep(g.life, m.Clock, m.Election) == nil {
 		if g.reap(); m.State() == member.Leading {
-			_ = g.asLeader(g.life, func(ctx context.Context, db *shard.DB) error { // it ends with the tenure
+			_ = g.asLeader(g.life, func(ctx context.Context, db *shard.DB) error { // it ends with the leader term
 				v := &supervisor{mover: mover{Manager: g, db: db, patience: m.Patience()}, node: m, unsteady: map[uint64]time.Time{},
 					slots: make(chan struct{}, maxConcurrent)}
 				v.run(ctx)
@@ -38,7 +38,7 @@ func (g *Manager) supervise() {
 	}
 }
 
-// supervisor repairs groups during one tenure of the meta leader.
+// supervisor repairs groups during one leader term of the meta leader.
 type supervisor struct {
 	mover
 	node     *member.Member

@@ -132,7 +132,7 @@ func (v *victim) connect(ctx context.Context, stays bool, options string) *pgx.C
 }
 
 // cut drops all that the node sends to another, until what it returns is called.
-func (v *victim) cut(to *victim) (mend func()) {
+func (v *victim) cut(to *victim) (repair func()) {
 	rule := func(verb string) {
 		if out, err := exec.Command("ip", "-n", v.net+"-0", "rule", verb, "from", v.host(), "to", to.host(), "blackhole").CombinedOutput(); err != nil {
 			v.t.Fatalf("ip rule: %v: %s", err, out)
@@ -143,7 +143,7 @@ func (v *victim) cut(to *victim) (mend func()) {
 }
 
 // fill takes all the room of the node's disk.
-func (v *victim) fill() (mend func()) {
+func (v *victim) fill() (repair func()) {
 	f, err := os.Create(v.path("disk", "filler"))
 	v.must(err)
 	defer f.Close()
@@ -168,26 +168,26 @@ func (all victims) leader() *victim {
 }
 
 // harm does something to a node, most often to the leader. HARM narrows that to one of the cases.
-func (all victims) harm(r *rand.Rand) (what string, mend func()) {
+func (all victims) harm(r *rand.Rand) (what string, repair func()) {
 	v := all.leader()
 	if v == nil || r.IntN(len(all)) > 1 {
 		v = all[r.IntN(len(all))]
 	}
 	a, b := all[v.number%len(all)], all[(v.number+1)%len(all)]
-	var mends []func()
+	var repairs []func()
 	isolate := func(outbound, inbound bool) {
 		for _, other := range all {
 			if other != v && outbound {
-				mends = append(mends, v.cut(other))
+				repairs = append(repairs, v.cut(other))
 			}
 			if other != v && inbound {
-				mends = append(mends, other.cut(v))
+				repairs = append(repairs, other.cut(v))
 			}
 		}
 	}
 	kill := func(v *victim, s syscall.Signal) {
 		v.end(s)
-		mends = append(mends, func() { v.start() })
+		repairs = append(repairs, func() { v.start() })
 	}
 	n := r.IntN(12)
 	if only, err := strconv.Atoi(os.Getenv("HARM")); err == nil {
@@ -208,7 +208,7 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 	case 4, 5:
 		what = "paused"
 		_ = v.cmd.Process.Signal(syscall.SIGSTOP)
-		mends = append(mends, func() { _ = v.cmd.Process.Signal(syscall.SIGCONT) })
+		repairs = append(repairs, func() { _ = v.cmd.Process.Signal(syscall.SIGCONT) })
 	case 6:
 		what = "cut off"
 		isolate(true, true)
@@ -219,13 +219,13 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 		what = "deaf"
 		isolate(false, true)
 	case 9:
-		what, mends = "cut from one", []func(){v.cut(a)}
+		what, repairs = "cut from one", []func(){v.cut(a)}
 		if time.Sleep(time.Second); r.IntN(2) == 0 {
 			what = "cut from one, and the other killed"
 			kill(b, syscall.SIGKILL)
 		}
 	case 10:
-		what, mends = "disk full", []func(){v.fill()}
+		what, repairs = "disk full", []func(){v.fill()}
 		for begun := time.Now(); v.answers("/primary"); time.Sleep(100 * time.Millisecond) {
 			if time.Since(begun) > 30*time.Second {
 				v.t.Errorf("node %d goes on leading with a full disk", v.number)
@@ -240,8 +240,8 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 	}
 	v.t.Logf("%s node %d: %s", time.Now().Format("15:04:05.000"), v.number, what)
 	return what, func() {
-		for _, mend := range mends {
-			mend()
+		for _, repair := range repairs {
+			repair()
 		}
 	}
 }

@@ -179,10 +179,10 @@ func (c *chaos) round(p *play) {
 		if *sharded { // a fault of any node stalls most transactions
 			time.Sleep(3 * time.Second)
 		}
-		what, mend := c.nodes.harm(c.r)
+		what, repair := c.nodes.harm(c.r)
 		c.harms[what]++
 		time.Sleep(time.Duration(200+c.r.IntN(5000)) * time.Millisecond)
-		mend()
+		repair()
 		for _, v := range c.nodes {
 			v.revive()
 		}

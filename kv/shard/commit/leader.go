@@ -47,7 +47,7 @@ type Status struct {
 	Epoch           Epoch
 }
 
-// Leader is the protocol's state in a group, for one tenure of one node.
+// Leader is the protocol's state in a group, for one leader term of one node.
 type Leader struct {
 	store     Store
 	scheduler Scheduler
@@ -69,7 +69,7 @@ type cut struct {
 	used        int // in ticks
 }
 
-// NewLeader starts a tenure with the prepared transactions that the store has.
+// NewLeader starts a leader term with the prepared transactions that the store has.
 func NewLeader(store Store, s Scheduler, prepared []Pending) *Leader {
 	l := &Leader{store: store, scheduler: s, open: map[TxnID]bool{}}
 	for _, p := range prepared {

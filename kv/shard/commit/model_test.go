@@ -15,11 +15,11 @@ type group struct {
 	log       []TxnID
 	prepared  []Pending
 	decisions map[TxnID]Epoch
-	leader    *tenure
+	leader    *term
 }
 
-// tenure implements Store. A deposed one goes on answering, until it writes or confirms.
-type tenure struct {
+// term implements Store. A deposed one goes on answering, until it writes or confirms.
+type term struct {
 	*Leader
 	w          *world
 	g          *group
@@ -32,20 +32,20 @@ func (w *world) elect(g *group) {
 		old.deposedAt = len(g.log)
 		w.spawn(old.Close)
 	}
-	g.leader = &tenure{w: w, g: g, recovering: map[TxnID]bool{}}
+	g.leader = &term{w: w, g: g, recovering: map[TxnID]bool{}}
 	g.leader.Leader = NewLeader(g.leader, w, g.prepared)
 }
 
-func (t *tenure) Retain(kv.Timestamp) {}
+func (t *term) Retain(kv.Timestamp) {}
 
-func (t *tenure) Snapshot() kv.Timestamp {
+func (t *term) Snapshot() kv.Timestamp {
 	if t.g.leader != t {
 		return kv.Timestamp(t.deposedAt + 1)
 	}
 	return kv.Timestamp(len(t.g.log) + 1)
 }
 
-func (t *tenure) Confirm(context.Context, kv.Timestamp) error {
+func (t *term) Confirm(context.Context, kv.Timestamp) error {
 	if t.w.pause(nil); t.g.leader != t {
 		return ErrNotLeader
 	}
@@ -53,7 +53,7 @@ func (t *tenure) Confirm(context.Context, kv.Timestamp) error {
 }
 
 // replicate makes a change durable, unless the leader is deposed before. It may be deposed before it learns that.
-func (t *tenure) replicate(change func()) error {
+func (t *term) replicate(change func()) error {
 	if t.Confirm(t.w.ctx, 0) == nil {
 		change()
 	}
@@ -63,13 +63,13 @@ func (t *tenure) replicate(change func()) error {
 	return nil
 }
 
-func (t *tenure) Decision(_ context.Context, id TxnID) (Epoch, bool, error) {
+func (t *term) Decision(_ context.Context, id TxnID) (Epoch, bool, error) {
 	t.w.pause(nil)
 	e, found := t.g.decisions[id]
 	return e, found, nil
 }
 
-func (t *tenure) Finish(_ context.Context, id TxnID, commit bool) error {
+func (t *term) Finish(_ context.Context, id TxnID, commit bool) error {
 	return t.replicate(func() {
 		if i := slices.IndexFunc(t.g.prepared, func(p Pending) bool { return p.ID == id }); i >= 0 {
 			if t.g.prepared = slices.Delete(t.g.prepared, i, i+1); commit {
@@ -80,7 +80,7 @@ func (t *tenure) Finish(_ context.Context, id TxnID, commit bool) error {
 }
 
 // recover starts the recovery of transactions in doubt.
-func (t *tenure) recover() {
+func (t *term) recover() {
 	for _, p := range t.InDoubt() {
 		if !t.recovering[p.ID] {
 			t.recovering[p.ID] = true
@@ -99,7 +99,7 @@ func (t *tenure) recover() {
 
 // connection implements Participant over a link that may break, and whose last request may arrive long after that.
 type connection struct {
-	*tenure
+	*term
 	pending Pending
 	vote    Epoch
 	seen    *Epoch // by the session

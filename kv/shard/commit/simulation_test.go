@@ -61,7 +61,7 @@ func (s *session) write() {
 	var all []Participant
 	crashed := false
 	for i, g := range t.groups {
-		c := &connection{tenure: s.groups[g].leader, seen: &s.epoch, crashed: &crashed, pending: Pending{ID: t.id, Prepared: i > 0, Primary: kv.GroupID(t.groups[0])}}
+		c := &connection{term: s.groups[g].leader, seen: &s.epoch, crashed: &crashed, pending: Pending{ID: t.id, Prepared: i > 0, Primary: kv.GroupID(t.groups[0])}}
 		c.pending.Written.Add(0)
 		c.Begin(t.id)
 		defer c.close()
@@ -99,7 +99,7 @@ func (s *session) read() {
 // cut covers all groups, and guesses its epoch as a node with a wrong clock would.
 func (s *session) cut() {
 	c := takenCut{at: map[int]kv.Timestamp{}, acked: slices.DeleteFunc(slices.Clone(s.txns), func(t *transaction) bool { return !t.acked })}
-	var leaders []*tenure
+	var leaders []*term
 	for _, g := range s.groups {
 		leaders = append(leaders, g.leader)
 	}
