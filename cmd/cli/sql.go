@@ -9,7 +9,9 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -23,6 +25,7 @@ const shellHelp = `Statements end with ; at the end of a line.
   \d        list tables
   \d NAME   list the columns of a table
   \q        quit
+  \set ON_ERROR_STOP on|off   end a script at its first error
 `
 
 // nearby says how a node of this machine is found, where PostgreSQL's variables (PGHOST, PGPORT, PGUSER, PGDATABASE) do not: by the
@@ -55,22 +58,23 @@ func sql(args []string) error {
 	if err != nil {
 		return err
 	}
-	s := &shell{out: os.Stdout}
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { fmt.Fprintf(s.out, "%s:  %s\n", n.Severity, n.Message) }
+	s := &shell{out: os.Stdout, errors: os.Stderr, interactive: term.IsTerminal(int(os.Stdin.Fd()))}
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { fmt.Fprintf(s.errors, "%s:  %s\n", n.Severity, n.Message) }
 	ctx := context.Background()
 	if s.conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return err
 	}
 	defer s.conn.Close(ctx)
-	// Ctrl-C stops the statement, not the shell.
+	// Ctrl-C stops the statement, and a script, but not the shell.
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
 	go func() {
 		for range interrupts {
+			s.interrupted.Store(true)
 			s.conn.CancelRequest(ctx)
 		}
 	}()
-	if !term.IsTerminal(int(os.Stdin.Fd())) {
+	if !s.interactive {
 		in := bufio.NewReader(os.Stdin)
 		return s.run(ctx, func(string) (string, error) {
 			line, err := in.ReadString('\n')
@@ -81,6 +85,7 @@ func sql(args []string) error {
 		})
 	}
 	fmt.Printf("datapunk sql, connected to %s. \\? for help, \\q to quit.\n", config.Database)
+	editor := newLineEditor(os.Stdin, os.Stdout)
 	return s.run(ctx, func(prompt string) (string, error) {
 		// The terminal is raw only while a line is edited, so that output and Ctrl-C
 		// work as usual between.
@@ -89,43 +94,55 @@ func sql(args []string) error {
 			return "", err
 		}
 		defer term.Restore(int(os.Stdin.Fd()), old)
-		if s.terminal == nil {
-			s.terminal = term.NewTerminal(struct {
-				io.Reader
-				io.Writer
-			}{os.Stdin, os.Stdout}, "")
-		}
-		s.terminal.SetPrompt(prompt)
-		return s.terminal.ReadLine()
+		return editor.readLine(prompt)
 	})
 }
 
 // shell reads statements and prints what they give.
 type shell struct {
-	conn     *pgconn.PgConn
-	out      io.Writer
-	terminal *term.Terminal
+	conn        *pgconn.PgConn
+	out, errors io.Writer
+	interactive bool
+	stopOnError bool
+	failures    int
+	interrupted atomic.Bool // by SIGINT
 }
 
+// run returns an error if a statement of a script has failed.
 func (s *shell) run(ctx context.Context, read func(prompt string) (string, error)) error {
+	if err := s.loop(ctx, read); err != nil || s.interactive || s.failures == 0 {
+		return err
+	}
+	return fmt.Errorf("%d of the script's commands failed", s.failures)
+}
+
+func (s *shell) loop(ctx context.Context, read func(prompt string) (string, error)) error {
 	var text strings.Builder
-	for {
+	for before := 0; s.interactive || !s.stopOnError || s.failures == before; {
+		if before = s.failures; s.conn.IsClosed() {
+			return errors.New("the connection was lost")
+		}
 		prompt := "=> "
 		if text.Len() > 0 {
 			prompt = "-> "
 		}
 		line, err := read(prompt)
-		if err == io.EOF {
-			if strings.TrimSpace(text.String()) != "" {
+		switch {
+		case !s.interactive && s.interrupted.Load(): // the signal may also have cut the input short
+			return errInterrupted
+		case err == errInterrupted:
+			text.Reset()
+			continue
+		case err == io.EOF:
+			if !s.interactive && text.Len() > 0 { // a script's last statement needs no semicolon
 				s.statement(ctx, text.String())
 			}
 			return nil
-		}
-		if err != nil {
+		case err != nil:
 			return err
 		}
 		trimmed := strings.TrimSpace(line)
-		if text.Len() == 0 && strings.HasPrefix(trimmed, `\`) {
+		if strings.HasPrefix(trimmed, `\`) && !inQuotes(text.String()) {
 			if trimmed == `\q` {
 				return nil
 			}
@@ -141,6 +158,13 @@ func (s *shell) run(ctx context.Context, read func(prompt string) (string, error
 			text.Reset()
 		}
 	}
+	return nil
+}
+
+// inQuotes reports whether a text ends within a string, a quoted name or a comment.
+func inQuotes(text string) bool {
+	_, err := parser.Parse(text)
+	return err != nil && strings.HasPrefix(pgerr.Of(err).Message, "unterminated ")
 }
 
 // incomplete reports whether a text ends within a string, a comment or a BEGIN ATOMIC.
@@ -158,9 +182,24 @@ func (s *shell) command(ctx context.Context, line string) {
 	case word == `\d`:
 		s.statement(ctx, "SELECT attname AS column, format_type(atttypid, atttypmod) AS type, attnotnull AS not_null FROM pg_attribute WHERE attrelid = '"+
 			strings.ReplaceAll(rest, "'", "''")+"'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum")
-	default:
+	case word == `\?`:
 		fmt.Fprint(s.out, shellHelp)
+	case word != `\set` || !s.set(rest):
+		s.failures++
+		fmt.Fprintf(s.errors, "invalid command %s\nTry \\? for help.\n", line)
 	}
+}
+
+// set runs \set, and reports whether its arguments are valid.
+func (s *shell) set(arguments string) bool {
+	name, value, _ := strings.Cut(arguments, " ")
+	value = strings.ToLower(strings.Trim(value, " '"))
+	on := slices.Contains([]string{"", "on", "true", "yes", "1"}, value)
+	valid := name == "ON_ERROR_STOP" && (on || slices.Contains([]string{"off", "false", "no", "0"}, value))
+	if valid {
+		s.stopOnError = on
+	}
+	return valid
 }
 
 func (s *shell) statement(ctx context.Context, text string) {
@@ -190,15 +229,16 @@ func (s *shell) statement(ctx context.Context, text string) {
 		}
 	}
 	if err := results.Close(); err != nil {
+		s.failures++
 		var e *pgconn.PgError
 		if !errors.As(err, &e) {
-			fmt.Fprintln(s.out, err)
+			fmt.Fprintln(s.errors, err)
 			return
 		}
-		fmt.Fprintf(s.out, "%s:  %s\n", e.Severity, e.Message)
+		fmt.Fprintf(s.errors, "%s:  %s\n", e.Severity, e.Message)
 		for _, part := range [][2]string{{"DETAIL", e.Detail}, {"HINT", e.Hint}} {
 			if part[1] != "" {
-				fmt.Fprintf(s.out, "%s:  %s\n", part[0], part[1])
+				fmt.Fprintf(s.errors, "%s:  %s\n", part[0], part[1])
 			}
 		}
 	}

@@ -35,7 +35,7 @@ func status(args []string) error {
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, *timeout)
 	defer cancel()
-	s := &shell{out: os.Stdout}
+	s := &shell{out: os.Stdout, errors: os.Stderr}
 	if s.conn, err = pgconn.ConnectConfig(ctx, config); err == nil {
 		defer s.conn.Close(ctx)
 		err = printStatus(ctx, s)
