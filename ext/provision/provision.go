@@ -87,10 +87,17 @@ func Find(c catalog.Snapshot, name string) *desc.Role {
 
 // IsPrivileged reports whether a role could make itself a superuser, directly or through its memberships.
 func IsPrivileged(c catalog.Snapshot, role *desc.Role) bool {
+	return reaches(c, role, func(r *desc.Role) bool {
+		return r.Superuser || r.CreateRole || r.Replication || slices.Contains([]string{"pg_read_server_files", "pg_write_server_files", "pg_execute_server_program"}, r.Name)
+	})
+}
+
+// reaches reports whether a role matches, or one of which it is a member at any depth.
+func reaches(c catalog.Snapshot, role *desc.Role, matches func(*desc.Role) bool) bool {
 	seen := map[types.OID]bool{}
 	for queue := []*desc.Role{role}; len(queue) > 0; queue = queue[1:] {
 		r := queue[0]
-		if r.Superuser || r.CreateRole || r.Replication || slices.Contains([]string{"pg_read_server_files", "pg_write_server_files", "pg_execute_server_program"}, r.Name) {
+		if matches(r) {
 			return true
 		}
 		for _, m := range r.MemberOf {
@@ -104,7 +111,7 @@ func IsPrivileged(c catalog.Snapshot, role *desc.Role) bool {
 
 // IsPlainGroup reports whether a role may be granted because of nothing but an external group's name.
 func IsPlainGroup(c catalog.Snapshot, r *desc.Role) bool {
-	return r.OID >= desc.FirstUser && !r.Login && !r.BypassRLS && !IsPrivileged(c, r)
+	return r.OID >= desc.FirstUser && !IsPrivileged(c, r) && !reaches(c, r, func(r *desc.Role) bool { return r.Login || r.BypassRLS })
 }
 
 // CheckName refuses an external name that is reserved, or that SQL would truncate to another role's.

@@ -32,6 +32,7 @@ func TestGroupMap(t *testing.T) {
 	leader, p := start(t), newProvider(t, httptest.NewServer)
 	s := leader.follower()
 	s.Run("CREATE ROLE sales; CREATE ROLE ops; CREATE ROLE manual ROLE ann; CREATE ROLE dba IN ROLE postgres")
+	s.Run("CREATE ROLE unfiltered BYPASSRLS; CREATE ROLE inner_group IN ROLE unfiltered; CREATE ROLE outer_group IN ROLE inner_group; CREATE ROLE deputies IN ROLE bob")
 	write(t, s.dir, "pg_ident.conf", `teams /^db-(.*)$ \1`+"\nteams Admins dba")
 	allow := func(who string) {
 		write(t, s.dir, "pg_hba.conf", "host all "+who+` all oauth scope="" audience=db group_map=teams issuer=`+p.URL)
@@ -43,7 +44,7 @@ func TestGroupMap(t *testing.T) {
 		return client{user: "ann", token: p.token(claims{"groups": groups, "iat": issued})}
 	}
 	allow("all")
-	first := in("db-sales", "db-ops", "db-manual", "db-postgres", "db-dba", "db-bob", "db-pg_read_all_data", "db-missing")
+	first := in("db-sales", "db-ops", "db-manual", "db-postgres", "db-dba", "db-bob", "db-pg_read_all_data", "db-missing", "db-outer_group", "db-deputies")
 	var pool sync.WaitGroup
 	for range 4 {
 		pool.Go(func() { s.hasGroups(first, "manual ops sales") })

@@ -56,7 +56,8 @@ func TestGSS(t *testing.T) {
 	keys := newKeytab(t, "right")
 	file, err := keys.Marshal()
 	must(t, err)
-	s := start(t, "krb_server_keyfile=FILE:"+write(t, t.TempDir(), "keytab", string(file)))
+	dir := t.TempDir()
+	s := start(t, "krb_server_keyfile=FILE:"+write(t, dir, "keytab", string(file)))
 	as := func(user string, token []byte) client {
 		pgconn.RegisterGSSProvider(func() (pgconn.GSS, error) { return fixedToken(token), nil })
 		return client{user: user}
@@ -90,4 +91,13 @@ func TestGSS(t *testing.T) {
 	s.Run("ALTER SYSTEM SET krb_caseins_users = on")
 	s.rule("host all all all gss map=krb")
 	s.accepts(as("bob", valid("ANN")), "gss:ANN@EXAMPLE.COM")
+
+	// The right key has another name and version, and a wrong one has the ticket's.
+	mixed, alias := newKeytab(t, "wrong"), keys.Entries[0]
+	alias.Principal.Components, alias.KVNO, alias.KVNO8 = []string{"host", "alias"}, 7, 7
+	mixed.Entries = append(mixed.Entries, alias)
+	file, err = mixed.Marshal()
+	must(t, err)
+	write(t, dir, "keytab", string(file))
+	s.accepts(as("bob", valid("ann")), "gss:ann@EXAMPLE.COM")
 }

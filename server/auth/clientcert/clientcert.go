@@ -25,11 +25,6 @@ type Verifier struct {
 	lists         []revocationList
 }
 
-type revocationList struct {
-	*x509.RevocationList
-	serials map[string]bool
-}
-
 // Load reads the files. crlFile and crlDir may be "".
 func Load(caFile, crlFile, crlDir string) (*Verifier, error) {
 	v := &Verifier{All: x509.NewCertPool(), roots: x509.NewCertPool(), checksLists: crlFile != "" || crlDir != ""}
@@ -104,26 +99,6 @@ func (v *Verifier) addCertificate(der []byte) error {
 	return nil
 }
 
-var deltaIndicator = asn1.ObjectIdentifier{2, 5, 29, 27}
-
-func (v *Verifier) addList(der []byte) error {
-	list, err := x509.ParseRevocationList(der)
-	if err != nil {
-		return err
-	}
-	for _, e := range list.Extensions {
-		if e.Id.Equal(deltaIndicator) {
-			return errors.New("delta CRLs are not supported")
-		}
-	}
-	serials := map[string]bool{}
-	for _, entry := range list.RevokedCertificateEntries {
-		serials[entry.SerialNumber.String()] = true
-	}
-	v.lists = append(v.lists, revocationList{list, serials})
-	return nil
-}
-
 // Verify checks the certificates that a client sent, its own first. There must be at least one.
 func (v *Verifier) Verify(sent []*x509.Certificate, now time.Time) error {
 	options := x509.VerifyOptions{Roots: v.roots, Intermediates: x509.NewCertPool(), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
@@ -131,13 +106,19 @@ func (v *Verifier) Verify(sent []*x509.Certificate, now time.Time) error {
 		options.Intermediates.AddCert(c)
 	}
 	chains, err := sent[0].Verify(options)
-	if err != nil || !v.checksLists {
+	if err != nil {
+		return err
+	}
+	if err := checkPurpose(sent[0]); err != nil || !v.checksLists {
 		return err
 	}
 	for _, chain := range chains {
 		err = nil
 		for i := 0; i+1 < len(chain) && err == nil; i++ {
 			err = v.checkRevocation(chain[i], chain[i+1], now)
+		}
+		if root := chain[len(chain)-1]; err == nil {
+			_, err = v.lookUp(root, root, now)
 		}
 		if err == nil {
 			break
@@ -146,20 +127,31 @@ func (v *Verifier) Verify(sent []*x509.Certificate, now time.Time) error {
 	return err
 }
 
-// checkRevocation requires, as OpenSSL does, a current list from the issuer.
-func (v *Verifier) checkRevocation(c, issuer *x509.Certificate, now time.Time) error {
-	current := false
-	for _, list := range v.lists {
-		if !bytes.Equal(list.RawIssuer, c.RawIssuer) || list.CheckSignatureFrom(issuer) != nil {
-			continue
+// The identifiers of certificate extensions.
+const (
+	keyUsage           = "2.5.29.15"
+	distributionPoints = "2.5.29.31"
+	extendedKeyUsage   = "2.5.29.37"
+	netscapeType       = "2.16.840.1.113730.1.1"
+)
+
+// checkPurpose makes the checks of OpenSSL's purpose "sslclient" that crypto/x509 leaves out.
+func checkPurpose(c *x509.Certificate) error {
+	for _, e := range c.Extensions {
+		allowed := true
+		switch e.Id.String() {
+		case keyUsage:
+			allowed = c.KeyUsage&(x509.KeyUsageDigitalSignature|x509.KeyUsageKeyAgreement) != 0
+		case extendedKeyUsage: // anyExtendedKeyUsage is not enough
+			allowed = slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageClientAuth)
+		case netscapeType:
+			var bits asn1.BitString
+			_, err := asn1.Unmarshal(e.Value, &bits)
+			allowed = err == nil && bits.At(0) == 1
 		}
-		if list.serials[c.SerialNumber.String()] {
-			return fmt.Errorf("certificate revoked: serial number %s of \"%s\"", c.SerialNumber, DN(c.RawIssuer))
+		if !allowed {
+			return fmt.Errorf("unsuitable certificate purpose: extension %s does not allow client authentication", e.Id)
 		}
-		current = current || !now.Before(list.ThisUpdate) && (list.NextUpdate.IsZero() || now.Before(list.NextUpdate))
-	}
-	if !current {
-		return fmt.Errorf("no current certificate revocation list of \"%s\"", DN(c.RawIssuer))
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (a *Acceptor) Accept(keytabFile string, token []byte, client net.IP, now ti
 	if err != nil {
 		return c, err
 	}
-	if ok, err := request.Verify(keys, clockSkew, types.HostAddressFromNetIP(client), nil); !ok {
+	if ok, err := request.Verify(keyFor(request.Ticket, keys), clockSkew, types.HostAddressFromNetIP(client), nil); !ok {
 		return c, fmt.Errorf("accepting GSS security context failed: %.300q", fmt.Sprint(err))
 	}
 	// The name is the ticket's: the client writes the authenticator, whose realm Verify does not compare.
@@ -101,6 +101,20 @@ func readKeytab(file string) (*keytab.Keytab, error) {
 		return nil, fmt.Errorf("\"%s\" is not a valid keytab", file)
 	}
 	return keys, nil
+}
+
+// keyFor returns a keytab in which the key that decrypts a ticket has the ticket's name and version, or else keys. Like MIT Kerberos it
+// tries every key of the cipher, since hand-made keytabs have arbitrary versions and a service may have aliases.
+func keyFor(ticket messages.Ticket, keys *keytab.Keytab) *keytab.Keytab {
+	for _, e := range keys.Entries {
+		if e.Key.KeyType == ticket.EncPart.EType && ticket.Decrypt(e.Key) == nil {
+			e.Principal.Realm, e.Principal.Components, e.KVNO = ticket.Realm, ticket.SName.NameString, uint32(ticket.EncPart.KVNO)
+			found := keytab.New()
+			found.Entries = append(found.Entries, e)
+			return found
+		}
+	}
+	return keys
 }
 
 func parseRequest(token []byte) (*messages.APReq, error) {

@@ -55,7 +55,7 @@ func New(o *hba.OAuth, now func() time.Time) *Validator {
 // find returns the unexpired keys that may have signed a token with a key ID, which is optional.
 func (c *keyCache) find(id string, now time.Time) (keys []jose.JSONWebKey) {
 	for _, key := range c.keys {
-		if (id == "" || key.KeyID == id) && now.Sub(c.fetched) < keyLifetime {
+		if (id == "" || key.KeyID == "" || key.KeyID == id) && now.Sub(c.fetched) < keyLifetime {
 			keys = append(keys, key)
 		}
 	}
@@ -67,6 +67,11 @@ func (v *Validator) keysFor(ctx context.Context, id string) ([]jose.JSONWebKey, 
 	if keys := v.cache.Load().find(id, v.now()); keys != nil {
 		return keys, nil
 	}
+	return v.refresh(ctx, id)
+}
+
+// refresh is find after a fetch, unless there has just been one.
+func (v *Validator) refresh(ctx context.Context, id string) ([]jose.JSONWebKey, error) {
 	select {
 	case v.fetching <- struct{}{}:
 		defer func() { <-v.fetching }()

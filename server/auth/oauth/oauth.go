@@ -50,16 +50,20 @@ func (v *Validator) validate(ctx context.Context, token string, isID bool) (Iden
 		return Identity{}, errors.New("the token is not a JWT with an RSA, ECDSA or EdDSA signature")
 	}
 	header := parsed.Headers[0]
-	keys, err := v.keysFor(ctx, header.KeyID)
+	var standard jwt.Claims
+	var all map[string]any
+	signed := func(key jose.JSONWebKey) bool {
+		return (key.Algorithm == "" || key.Algorithm == header.Algorithm) && parsed.Claims(key.Key, &standard, &all) == nil
+	}
+	if slices.ContainsFunc(v.cache.Load().find(header.KeyID, v.now()), signed) {
+		return v.checkClaims(standard, all, isID)
+	}
+	keys, err := v.refresh(ctx, header.KeyID) // a new key may have no ID, or that of the old one
 	if err != nil {
 		return Identity{}, err
 	}
-	for _, key := range keys {
-		var standard jwt.Claims
-		var all map[string]any
-		if (key.Algorithm == "" || key.Algorithm == header.Algorithm) && parsed.Claims(key.Key, &standard, &all) == nil {
-			return v.checkClaims(standard, all, isID)
-		}
+	if slices.ContainsFunc(keys, signed) {
+		return v.checkClaims(standard, all, isID)
 	}
 	return Identity{}, errors.New("the token is not signed by a key of the issuer, or its claims are malformed")
 }
