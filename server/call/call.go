@@ -50,6 +50,7 @@ type Part interface {
 // Query is a query of an SQL function, under way.
 type Query interface {
 	Types() []*types.Type
+	Names() []string
 	Writes() bool
 	// Fetch gives the next rows, up to limit.
 	Fetch(limit int64, out func(*vector.Batch) error) (ended bool, err error)

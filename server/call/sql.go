@@ -163,6 +163,9 @@ func (s *Stack) start(b *body, at *inBody, params []*vector.Vector) (Query, erro
 			continue
 		}
 		if i == len(b.statements)-1 {
+			if b.Return == types.Record && b.Columns == nil { // nothing but the query names the fields
+				b.names = record.NewNames(q.Names())
+			}
 			return q, nil
 		}
 		err = q.Run(0, func(*vector.Batch) error { return nil })
