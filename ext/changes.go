@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -29,4 +30,6 @@ type Change struct {
 	// LSN ascends with each change. End is that of its transaction, from where reading can resume.
 	LSN, End, XID uint64
 	Time          time.Time
+	// Commit is the timestamp of the commit in the store.
+	Commit kv.Timestamp
 }

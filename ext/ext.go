@@ -56,6 +56,8 @@ type Extension struct {
 	Wrappers map[string]Wrapper
 	// Settings are what its functions ask function.Settings for. Their names have a prefix and a dot.
 	Settings []Setting
+	// NeedsLoad confines the hooks Planner, Statements and Audit to sessions that have loaded the library, by LOAD or a preload setting.
+	NeedsLoad bool
 
 	// Views, Procedures and BuiltinFunctions are added to the built-in schema datapunk of every database. An extension that has any
 	// needs no Files.

@@ -92,7 +92,7 @@ type ClientConn interface {
 	BeginReadOnly(context.Context) error
 	CommitReadOnly(context.Context) error
 	// Recycle drops the cursors, prepared statements and advisory locks of an idle session. It reports false if more would remain for
-	// the next client: a temporary table, a LISTEN, or a setting that has changed since the last call.
+	// the next client: a temporary table, a LISTEN, a LOAD, a state that is not Shareable, or a setting that has changed since the last call.
 	Recycle() bool
 	// SetLocal is SET LOCAL. A transaction block has to be open.
 	SetLocal(name, value string) error

@@ -21,3 +21,11 @@ type Participant interface {
 	// End is called at least once when a transaction has ended or failed. It rolls back what PreCommit has not committed.
 	End(ctx context.Context)
 }
+
+// Shareable is a SessionState that may pass from one client of a pooled session to the next, such as a cache of plans. A session with
+// any other state is not used again (ClientConn.Recycle).
+type Shareable interface {
+	SessionState
+	// Shareable is a marker, and is never called.
+	Shareable()
+}

@@ -28,7 +28,8 @@ func (l *library) cypher() {
 // prepared has the arguments for the session's next cypher(NULL, NULL), which is how AGE's drivers send queries.
 type prepared struct{ args ext.Row }
 
-func (*prepared) Close() {}
+func (*prepared) Close()     {}
+func (*prepared) Shareable() {}
 
 func preparedIn(s ext.Session) *prepared {
 	return s.State("age", func() ext.SessionState { return &prepared{} }).(*prepared)

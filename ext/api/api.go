@@ -4,7 +4,8 @@
 // Invariants:
 //
 //	A1  A database serves nothing until a superuser exposes a schema in that very database; a copy does not inherit that.
-//	A2  A request's role is the session user, so its SQL cannot become another API role. It is never a superuser.
+//	A2  A request's role is its session's login, so its SQL cannot become another API role. It is never a superuser. The authenticator
+//	    lends the session its name and settings, but no rights.
 //	A3  Requests run on the leader, so one process has all rate limits, and a configuration change applies when its COMMIT returns.
 package api
 
@@ -16,18 +17,22 @@ import (
 )
 
 const (
-	extension       = "datapunk_api"
-	databaseSetting = "datapunk.api_database"
-	poolSetting     = "datapunk.api_pool_size"
+	extension            = "datapunk_api"
+	databaseSetting      = "datapunk.api_database"
+	authenticatorSetting = "datapunk.api_authenticator"
+	fanOutSetting        = "datapunk.api_fanout_timeout"
+	poolSetting          = "datapunk.api_pool_size"
 )
 
 //go:embed *.control *.sql
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Start: start, Views: views, BuiltinFunctions: functions, Metrics: metrics,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Start: start, Views: views, BuiltinFunctions: functions, Metrics: metrics, DDL: warnOfIgnoredSettings,
 		Settings: []ext.Setting{
 			{Name: databaseSetting, Kind: "string", Default: "postgres", Context: "sighup", About: "Sets the database of data API requests whose path names none."},
+			{Name: authenticatorSetting, Kind: "string", Default: "authenticator", Context: "sighup", About: "Sets the session_user of data API requests; empty means the request's role."},
+			{Name: fanOutSetting, Kind: "integer", Default: "2000", Unit: "ms", Max: 1e9, Context: "sighup", About: "Sets the time limit of data API requests whose nesting multiplies rows; 0 is none."},
 			{Name: poolSetting, Kind: "integer", Default: "20", Min: 1, Max: 1000, Context: "postmaster", About: "Sets the maximum number of sessions of the data API."},
 		}})
 }

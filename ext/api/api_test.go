@@ -79,7 +79,7 @@ func TestExposure(t *testing.T) {
 	c := start(t)
 	c.want("1", 401, "Anonymous access is disabled")
 	c.Run("SELECT datapunk.configure_api(anon_role => 'anon')")
-	c.want("session_user || current_setting('request.jwt.claims')", 200, `anon{"role":"anon"}`)
+	c.want("current_user || current_setting('request.jwt.claims')", 200, `anon{"role":"anon"}`)
 	c.want("set_config('role', 'member', true)", 401, "permission denied to set role")
 	c.want("1; SELECT 2", 400, "multiple commands")
 	c.want("current_setting('request.headers')::json ->> 'x-a'", 200, `"é\`, "X-A", `"é\`)

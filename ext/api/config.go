@@ -16,6 +16,8 @@ type Config struct {
 	Options
 	// Schemas are the exposed schemas, the default first. They need not exist.
 	Schemas []string
+	// Hooks are the quoted calls that begin each transaction: those of pre_request and pgrst.db_pre_request.
+	Hooks []string
 
 	deprecations map[string]http.Header
 	anonymous    types.OID
@@ -61,6 +63,9 @@ func systemIfInstalled(s ext.Session, sql string, args ...any) ([]ext.Row, error
 func (c *Config) load(s ext.Session) (err error) {
 	if c.Options, err = loadOptions(s); err != nil {
 		return err
+	}
+	if c.PreRequest != "" {
+		c.Hooks = []string{c.PreRequest}
 	}
 	if c.verifier, err = newVerifier(c.Secret, c.Audience); err != nil {
 		return err

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -22,13 +23,14 @@ const configLifetime = 5 * time.Second
 type gateway struct {
 	host       ext.Host
 	pool       *pool
+	memory     *nodeMemory
 	generation atomic.Uint64 // counts the changes of all configurations
 	databases  sync.Map      // OID → *database
 }
 
 func start(h ext.Host) (any, error) {
 	size, _ := strconv.Atoi(h.Setting(poolSetting)) // the server has validated it
-	return &gateway{host: h, pool: newPool(h, size)}, nil
+	return &gateway{host: h, pool: newPool(h, size), memory: newNodeMemory(h)}, nil
 }
 
 func gatewayOf(h ext.Host) *gateway {
@@ -47,6 +49,7 @@ type cachedConfig struct {
 	Config
 	generation uint64
 	expires    time.Time
+	settings   []string // the authenticator's
 }
 
 func (g *gateway) database(oid types.OID) *database {
@@ -66,8 +69,9 @@ type Endpoint struct {
 	// Catalog is the latest committed one. Its Memo is the place for a schema cache.
 	Catalog catalog.Snapshot
 
-	pool  *pool
-	meter *meter
+	authenticator string
+	pool          *pool
+	meter         *meter
 }
 
 var errNotExposed = &Error{Status: http.StatusNotFound, Code: "PGRST106", Message: "No schema is exposed",
@@ -84,19 +88,22 @@ func Open(ctx context.Context, h ext.Host, name string) (*Endpoint, error) {
 	}
 	g := gatewayOf(h)
 	d := g.database(snapshot.Database())
-	config, err := g.config(ctx, d, name)
+	login := h.Setting(authenticatorSetting)
+	config, err := g.config(ctx, d, name, findAuthenticator(snapshot, login, name))
 	if err != nil {
 		return nil, err
 	}
 	if len(config.Schemas) == 0 {
 		return nil, errNotExposed
 	}
-	return &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, pool: g.pool, meter: &d.meter}, nil
+	return &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, authenticator: login, pool: g.pool, meter: &d.meter}, nil
 }
 
-func (g *gateway) config(ctx context.Context, d *database, name string) (*Config, error) {
+func (g *gateway) config(ctx context.Context, d *database, name string, a authenticator) (*Config, error) {
 	generation, now := g.generation.Load(), g.host.Now()
-	valid := func(c *cachedConfig) bool { return c != nil && c.generation >= generation && now.Before(c.expires) }
+	valid := func(c *cachedConfig) bool {
+		return c != nil && c.generation >= generation && now.Before(c.expires) && slices.Equal(c.settings, a.settings)
+	}
 	if c := d.cached.Load(); valid(c) {
 		return &c.Config, nil
 	}
@@ -105,7 +112,7 @@ func (g *gateway) config(ctx context.Context, d *database, name string) (*Config
 	if c := d.cached.Load(); valid(c) {
 		return &c.Config, nil
 	}
-	c := &cachedConfig{generation: g.generation.Load(), expires: now.Add(configLifetime)}
+	c := &cachedConfig{generation: g.generation.Load(), expires: now.Add(configLifetime), settings: a.settings}
 	conn, err := g.host.Connect(ext.Login{Database: name, Application: application})
 	if err != nil {
 		return nil, err
@@ -116,6 +123,11 @@ func (g *gateway) config(ctx context.Context, d *database, name string) (*Config
 	}
 	if err := conn.Do(ctx, c.load); err != nil {
 		return nil, err
+	}
+	if len(c.Schemas) > 0 {
+		if err := a.configure(ctx, g.host, name, &c.Config); err != nil {
+			return nil, err
+		}
 	}
 	d.cached.Store(c)
 	return &c.Config, nil

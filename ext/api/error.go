@@ -78,6 +78,8 @@ func ErrorOf(err error, id Identity) *Error {
 		}
 	} else if e.Code == pgerr.InsufficientPrivilege && id.Anonymous {
 		status = http.StatusUnauthorized
+	} else if e.Code == pgerr.CardinalityViolation && strings.HasSuffix(e.Message, "requires a WHERE clause") {
+		status = http.StatusBadRequest
 	}
 	return &Error{Status: status, Code: code, Message: e.Message, Details: ext.NullIf(e.Detail, ""), Hint: ext.NullIf(e.Hint, "")}
 }

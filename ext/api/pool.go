@@ -32,6 +32,7 @@ type pool struct {
 type sessionKey struct {
 	database, role types.OID
 	version        uint64
+	authenticator  string
 }
 
 type session struct {
@@ -48,7 +49,7 @@ func (p *pool) acquire(ctx context.Context, e *Endpoint, role ext.Name) (*sessio
 	if err := p.reserve(ctx); err != nil {
 		return nil, err
 	}
-	key := sessionKey{e.Catalog.Database(), role.OID, e.Catalog.Version()}
+	key := sessionKey{e.Catalog.Database(), role.OID, e.Catalog.Version(), e.authenticator}
 	if s := p.take(key); s != nil {
 		if s.key == key && s.Ended() == nil {
 			return s, nil
@@ -60,6 +61,7 @@ func (p *pool) acquire(ctx context.Context, e *Endpoint, role ext.Name) (*sessio
 		<-p.busy
 		return nil, err
 	}
+	conn.(interface{ SetAuthenticator(string) }).SetAuthenticator(e.authenticator)
 	conn.OnTerminate(func() { time.AfterFunc(0, p.closeExpired) })
 	return &session{ClientConn: conn, key: key}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -30,6 +31,10 @@ type Request struct {
 	APIKey, Bearer string
 	// Path is the unescaped rest of the path, beginning with a slash.
 	Path string
+	// Memory is for the body and the response. It is closed when Serve has returned.
+	Memory Memory
+
+	fanOutTime *time.Duration
 }
 
 // Routes returns the routes for the service's ext.Extension.
@@ -69,6 +74,8 @@ func (s Service) serveMetered(w *response, r *Request) error {
 		r.meter.count(r.Host.Now(), r.Identity.key.name, s.Name, status)
 		r.meter.flushSoon(r.HTTP.Context(), r.Host, r.Database)
 	}
+	r.Memory, r.fanOutTime = Buffers(r.Host), new(time.Duration)
+	defer r.Memory.Close()
 	err := r.admit()
 	if err == nil {
 		err = s.Serve(w, r)

@@ -34,7 +34,7 @@ type TxOptions struct {
 }
 
 // Begin starts a transaction with the settings request.jwt.claims, request.method, request.path, request.headers and request.cookies,
-// and calls the pre_request function. A long-lived connection can use a copy of its Request with a newer Endpoint and Identity.
+// and calls the request hooks. A long-lived connection can use a copy of its Request with a newer Endpoint and Identity.
 func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 	s, err := r.pool.acquire(ctx, r.Endpoint, r.Identity.Role)
 	if err != nil {
@@ -88,8 +88,10 @@ func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
 	for name, value := range o.Settings {
 		err = cmp.Or(err, set(name, value))
 	}
-	if err == nil && r.Config.PreRequest != "" {
-		_, err = tx.Query("SELECT " + r.Config.PreRequest)
+	for _, hook := range r.Config.Hooks {
+		if err == nil {
+			_, err = tx.Query("SELECT " + hook)
+		}
 	}
 	return err
 }

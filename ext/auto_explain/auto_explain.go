@@ -30,5 +30,5 @@ func init() {
 	for i := range settings {
 		settings[i].Name, settings[i].Context = "auto_explain."+settings[i].Name, "superuser"
 	}
-	ext.Register(ext.Extension{Name: "auto_explain", Settings: settings})
+	ext.Register(ext.Extension{Name: "auto_explain", NeedsLoad: true, Settings: settings})
 }

@@ -194,4 +194,5 @@ func (r *recorder) RollbackTo(_ context.Context, depth int) {
 }
 
 func (r *recorder) End(context.Context) { clear(r.pending) }
+func (r *recorder) Shareable()          {}
 func (r *recorder) Close()              {}

@@ -48,7 +48,8 @@ func wakers(h ext.Host, extension string) *sync.Map {
 // waker saves all calls of Wake in a transaction but the first. If that one is rolled back, the next regular poll finds the tasks.
 type waker struct{ transaction int64 }
 
-func (*waker) Close() {}
+func (*waker) Close()     {}
+func (*waker) Shareable() {}
 
 // Wake has an extension poll once the session's transaction has committed.
 func Wake(s ext.Session, extension string) {

@@ -2,8 +2,8 @@ package pg_graphql
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"slices"
 
@@ -33,7 +33,7 @@ func serve(w http.ResponseWriter, r *api.Request) error {
 		}
 		schemas = []string{profile}
 	}
-	e, err := readEnvelope(w, r.HTTP)
+	e, err := readEnvelope(w, r.HTTP, r.Memory)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func serve(w http.ResponseWriter, r *api.Request) error {
 	return err
 }
 
-func readEnvelope(w http.ResponseWriter, r *http.Request) (e envelope, err error) {
+func readEnvelope(w http.ResponseWriter, r *http.Request, memory api.Memory) (e envelope, err error) {
 	if r.Method == http.MethodGet {
 		q := r.URL.Query()
 		return envelope{q.Get("query"), q.Get("operationName"), []byte(q.Get("variables"))}, nil
@@ -55,7 +55,7 @@ func readEnvelope(w http.ResponseWriter, r *http.Request) (e envelope, err error
 	if r.Method != http.MethodPost {
 		return e, wrongMethod("GET, POST")
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, query.MaxBytes))
+	body, err := memory.ReadAll(http.MaxBytesReader(w, r.Body, query.MaxBytes))
 	if err == nil && json.Unmarshal(body, &e) != nil {
 		err = &api.Error{Status: http.StatusBadRequest, Code: "PGRST102", Message: `The body must be a JSON object with the string "query"`}
 	}
@@ -67,6 +67,12 @@ func wrongMethod(allowed string) error {
 }
 
 func answer(r *api.Request, e envelope, schemas []string) (response []byte, err error) {
+	const parsedSize = 16 // bytes for each one of the text, as an estimate
+	work := api.WorkMemory(r.Host)
+	defer work.Close()
+	if err := work.Charge(parsedSize * (len(e.Query) + len(e.Variables))); err != nil {
+		return nil, err
+	}
 	request, err := query.Parse(e.Query, e.Variables, e.OperationName)
 	if err != nil {
 		return query.Refusal(err), nil
@@ -74,17 +80,25 @@ func answer(r *api.Request, e envelope, schemas []string) (response []byte, err 
 	if request.Mutates() && r.HTTP.Method == http.MethodGet {
 		return nil, wrongMethod("POST")
 	}
-	tx, err := r.Begin(r.HTTP.Context(), api.TxOptions{ReadOnly: !request.Mutates(), Schemas: schemas})
+	writes := request.Mutates() || r.HTTP.Method == http.MethodPost && len(r.Config.Hooks) > 0 // a hook may record a POST
+	tx, err := r.Begin(r.HTTP.Context(), api.TxOptions{ReadOnly: !writes, Schemas: schemas})
 	if err != nil {
 		return nil, err
 	}
 	defer tx.Close()
-	err = tx.Conn.Do(r.HTTP.Context(), func(s ext.Session) (err error) {
-		response, err = request.Run(s, schemas, limitsOf(s))
+	ctx, cancel := context.WithCancelCause(r.HTTP.Context())
+	defer cancel(nil)
+	err = tx.Conn.Do(ctx, func(s ext.Session) (err error) {
+		limits := limitsOf(s)
+		limits.FanOut = func() func() { return r.LimitFanOut(cancel) }
+		response, err = request.Run(s, schemas, limits)
 		return err
 	})
 	if err != nil {
-		return nil, cmp.Or(r.HTTP.Context().Err(), err)
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	if err := r.Memory.Charge(cap(response)); err != nil {
+		return nil, err
 	}
 	return response, tx.Commit()
 }

@@ -180,7 +180,8 @@ type cacheKey struct {
 
 const maxCached = 16
 
-func (cache) Close() {}
+func (cache) Close()     {}
+func (cache) Shareable() {}
 
 func prepare(env *function.Env, stored string) (*prepared, error) {
 	s, err := sessionOf(env)

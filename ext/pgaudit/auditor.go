@@ -18,7 +18,8 @@ type session struct {
 	called                  []types.OID // the routines that have a record in this statement
 }
 
-func (*session) Close() {}
+func (*session) Close()     {}
+func (*session) Shareable() {}
 
 func sessionOf(s ext.Session) *session {
 	return s.State(name, func() ext.SessionState { return new(session) }).(*session)

@@ -92,7 +92,8 @@ func (r *rows) Next(out []*vector.Vector, limit int) (int, error) {
 // statements are a session's prepared statements, by template and queue.
 type statements map[[2]string]*statement
 
-func (statements) Close() {}
+func (statements) Close()     {}
+func (statements) Shareable() {}
 
 type statement struct {
 	run    func() (int64, error)

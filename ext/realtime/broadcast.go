@@ -3,7 +3,6 @@ package realtime
 import (
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"strings"
 
@@ -13,7 +12,7 @@ import (
 
 // serveBroadcast sends the messages of an HTTP request. path is empty for a list, or /TOPIC/events/EVENT for one.
 func (h *hub) serveBroadcast(w http.ResponseWriter, r *api.Request, path string) error {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.HTTP.Body, maxMessage))
+	body, err := r.Memory.ReadAll(http.MaxBytesReader(w, r.HTTP.Body, maxMessage))
 	if err != nil {
 		return err
 	}

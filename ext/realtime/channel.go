@@ -20,6 +20,7 @@ type channel struct {
 	config  config
 	joinRef json.RawMessage
 	token   string
+	bytes   int    // charged for its configuration and presence
 	feed    *feed  // nil without bindings
 	from    uint64 // the LSN at the join
 }
@@ -78,11 +79,16 @@ func (s *socket) join(m *message) error {
 	if err != nil {
 		return err
 	}
+	c.bytes = len(m.Payload) + maxPresence
+	if err := s.request.Memory.Charge(c.bytes); err != nil {
+		return err
+	}
 	r, err := s.authenticate(c.token)
 	if err == nil && len(c.config.Bindings) > 0 {
 		err = c.subscribe(r)
 	}
 	if err != nil {
+		s.request.Memory.Release(int64(c.bytes))
 		return err
 	}
 	s.channels[c.topic] = c
@@ -159,6 +165,7 @@ func (c *channel) end(event string) {
 func (c *channel) leave() {
 	delete(c.socket.channels, c.topic)
 	c.socket.hub.exit(c)
+	c.socket.request.Memory.Release(int64(c.bytes))
 	if c.feed != nil {
 		c.feed.remove(c)
 	}

@@ -75,7 +75,7 @@ func (c *channel) events(s ext.Session, snapshot catalog.Snapshot, exposed []str
 		if _, operation := operationOf(change); v == nil || change.End <= c.from || v.without&operation != 0 {
 			continue
 		}
-		e := event{change, v, v.addVersion(change.Relation, change.Old, loggedColumns(change.Relation)), v.addVersion(change.Relation, change.New, nil)}
+		e := event{change, v, v.addVersion(change, true), v.addVersion(change, false)}
 		if e.after == nil && e.New != nil || e.before == nil && e.Old != nil && loggedColumns(change.Relation) == nil {
 			return nil, pgerr.Newf(pgerr.TRSerializationFailure, "the columns of table %q have changed since the commit", v.table.Name)
 		}
@@ -122,7 +122,7 @@ func (e event) data(index int) object {
 			e.after.copyTo(old, c.Name)
 		}
 	}
-	data := object{"schema": e.view.schema, "table": e.view.table.Name, "type": operation, "columns": columns, "errors": nil,
+	data := object{"schema": e.view.schema, "table": e.view.name, "type": operation, "columns": columns, "errors": nil,
 		"commit_timestamp": e.Time.UTC().Format("2006-01-02T15:04:05.000Z")}
 	if e.Op != 'D' {
 		data["record"] = record

@@ -55,7 +55,8 @@ func init() {
 // hub is the extension's state on a node.
 type hub struct {
 	host    ext.Host
-	queries lanes          // leave half of the API's sessions to requests
+	queries lanes // leave half of the API's sessions to requests
+	backlog backlog
 	serial  atomic.Int64   // for the IDs of bindings and presences
 	running sync.WaitGroup // the feeds
 
@@ -69,6 +70,7 @@ type hub struct {
 
 func start(host ext.Host) (any, error) {
 	h := &hub{host: host, topics: map[topicKey]members{}, feeds: map[types.OID]*feed{}}
+	h.backlog.memory, h.backlog.holders = api.Buffers(host), map[item]int{}
 	h.queries = newLanes(max(1, h.setting("datapunk.api_pool_size")/4))
 	return h, nil
 }

@@ -52,7 +52,7 @@ func (h *hub) serveSocket(w http.ResponseWriter, r *api.Request) error {
 	}
 	conn.SetReadLimit(maxMessage)
 	s := &socket{hub: h, conn: conn, request: *r, database: r.Catalog.Database(), arrays: version == "2.0.0",
-		channels: map[string]*channel{}, mailbox: mailbox{ready: make(chan struct{}, 1)}}
+		channels: map[string]*channel{}, mailbox: mailbox{backlog: &h.backlog, ready: make(chan struct{}, 1)}}
 	s.ctx, s.stop = context.WithCancelCause(untimed.Context())
 	var reader sync.WaitGroup
 	defer reader.Wait()
@@ -86,7 +86,13 @@ func (s *socket) read(server context.Context, inbound chan<- *message) error {
 func (s *socket) receive(ctx context.Context) (*message, error) {
 	ctx, cancel := context.WithTimeout(ctx, silenceTimeout)
 	defer cancel()
-	kind, frame, err := s.conn.Read(ctx)
+	kind, reader, err := s.conn.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	memory := api.Buffers(s.hub.host)
+	defer memory.Close()
+	frame, err := memory.ReadAll(reader)
 	if err != nil {
 		return nil, err
 	}
@@ -123,6 +129,7 @@ func (s *socket) close() {
 	for _, c := range s.channels {
 		c.leave()
 	}
+	s.mailbox.close()
 	cause, status := context.Cause(s.ctx), websocket.StatusTryAgainLater
 	if _, refused := errors.AsType[*api.Error](cause); refused || cause == errRate || cause == errMalformed {
 		status = websocket.StatusPolicyViolation
@@ -142,8 +149,8 @@ func messageOf(err error) string {
 }
 
 func (s *socket) post(i item) {
-	if !s.mailbox.put(i) {
-		s.stop(errSlow)
+	if err := s.mailbox.put(i); err != nil {
+		s.stop(err)
 	}
 }
 
@@ -155,9 +162,15 @@ func (s *socket) write(m *message) {
 	if s.ctx.Err() != nil || m.binary != nil && !s.arrays {
 		return
 	}
+	frame := m.encode(s.arrays)
+	if err := s.request.Memory.Charge(len(frame)); err != nil {
+		s.stop(err)
+		return
+	}
+	defer s.request.Memory.Release(int64(len(frame)))
 	stalled := time.AfterFunc(timeout, func() { s.stop(errSlow) })
 	defer stalled.Stop()
-	if err := s.conn.Write(s.ctx, kind, m.encode(s.arrays)); err != nil {
+	if err := s.conn.Write(s.ctx, kind, frame); err != nil {
 		s.stop(err)
 		return
 	}

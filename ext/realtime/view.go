@@ -11,7 +11,9 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/ext/api"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -27,21 +29,24 @@ func publishedAs(snapshot catalog.Snapshot, table types.OID) (as *desc.Relation)
 
 // view is what one subscriber may see of a published table now.
 type view struct {
-	snapshot catalog.Snapshot
-	table    *desc.Relation
-	schema   string
-	without  desc.Privilege // the operations that are not published
-	guarded  bool           // by row policies or masks, which need whole rows
-	columns  []types.Field  // that are not dropped
-	readable []int          // indexes of columns
-	key      []string       // the replica identity
-	bindings []binding
-	versions []*version
+	snapshot     catalog.Snapshot
+	table        *desc.Relation // whose privileges, policies and masks apply: see api.ServedAs
+	schema, name string         // as published
+	without      desc.Privilege // the operations that are not published
+	secured      bool           // by row policies
+	guarded      bool           // by row policies or masks, which need whole rows
+	columns      []types.Field  // that are not dropped
+	readable     []int          // indexes of columns
+	key          []string       // the replica identity
+	bindings     []binding
+	versions     []*version
 }
 
 // version is a row before or after a change.
 type version struct {
 	values []*vector.Vector // by the view's columns; nil where unknown
+	commit kv.Timestamp
+	old    bool
 
 	// evaluate sets these if the subscriber may see the row.
 	record  map[string]json.RawMessage
@@ -49,27 +54,33 @@ type version struct {
 }
 
 // newView returns nil if no binding covers the table, or the role may read nothing of it.
-func newView(snapshot catalog.Snapshot, role types.OID, exposed []string, table *desc.Relation, bindings []binding) (*view, error) {
-	schema, p := snapshot.Schema(table.Schema), system.PublicationNamed(snapshot, publication)
-	v := &view{snapshot: snapshot, table: table, schema: schema.Name, without: p.Without,
-		guarded:  privilege.Secured(snapshot, role, table, false) || privilege.Masked(snapshot, role),
-		bindings: slices.DeleteFunc(slices.Clone(bindings), func(b binding) bool { return !b.covers(schema.Name, table.Name) })}
-	entry, _ := system.Publishes(snapshot, p, table)
-	key, _ := system.Identity(snapshot, table)
+func newView(snapshot catalog.Snapshot, role types.OID, exposed []string, published *desc.Relation, bindings []binding) (*view, error) {
+	schema, p := snapshot.Schema(published.Schema), system.PublicationNamed(snapshot, publication)
+	table := api.ServedAs(snapshot, exposed, published)
+	if table == nil || !slices.Contains(exposed, schema.Name) {
+		return nil, nil
+	}
+	v := &view{snapshot: snapshot, table: table, schema: schema.Name, name: published.Name, without: p.Without,
+		secured:  privilege.Secured(snapshot, role, table, false),
+		bindings: slices.DeleteFunc(slices.Clone(bindings), func(b binding) bool { return !b.covers(schema.Name, published.Name) })}
+	v.guarded = v.secured || privilege.Masked(snapshot, role)
+	entry, _ := system.Publishes(snapshot, p, published)
+	key, _ := system.Identity(snapshot, published)
+	readable := api.ReadableColumns(snapshot, exposed, role, table)
 	for i, c := range table.Columns {
-		number := int16(i + 1)
 		if c.Dropped {
 			continue
 		}
-		if privilege.Reads(snapshot, role, table, number) && (entry == nil || len(entry.Columns) == 0 || slices.Contains(entry.Columns, number)) {
+		number, _ := published.Column(c.Name) // a partition may have its columns in another order
+		if slices.Contains(readable, int16(i+1)) && (entry == nil || len(entry.Columns) == 0 || slices.Contains(entry.Columns, int16(number))) {
 			v.readable = append(v.readable, len(v.columns))
 		}
-		if slices.Contains(key, number) {
+		if slices.Contains(key, int16(number)) {
 			v.key = append(v.key, c.Name)
 		}
 		v.columns = append(v.columns, types.Field{Name: c.Name, Type: snapshot.Type(c.Type), Mod: c.Mod})
 	}
-	if len(v.bindings) == 0 || v.readable == nil || !slices.Contains(exposed, schema.Name) || !privilege.Uses(snapshot, role, schema) {
+	if len(v.bindings) == 0 || v.readable == nil {
 		return nil, nil
 	}
 	if entry != nil && entry.Where != "" {
@@ -78,13 +89,17 @@ func newView(snapshot catalog.Snapshot, role types.OID, exposed []string, table 
 	return v, nil
 }
 
-// addVersion maps a row of a table or partition, as that was defined then, to the present columns. logged lists the columns that
-// the row has, or is nil for all. The result is nil if the row is needed whole, and is not.
-func (v *view) addVersion(then *desc.Relation, row []*vector.Vector, logged []int16) *version {
+// addVersion maps the old or the new row of a change, as its table was defined then, to the present columns. The result is nil if the row
+// is needed whole, and is not.
+func (v *view) addVersion(c *ext.Change, old bool) *version {
+	then, row, logged := c.Relation, c.New, []int16(nil)
+	if old {
+		row, logged = c.Old, loggedColumns(then)
+	}
 	if row == nil {
 		return nil
 	}
-	now, added := v.snapshot.Relation(then.OID), &version{values: make([]*vector.Vector, len(v.columns))}
+	now, added := v.snapshot.Relation(then.OID), &version{values: make([]*vector.Vector, len(v.columns)), commit: c.Commit, old: old}
 	for i, c := range v.columns {
 		n, _ := now.Column(c.Name)
 		if n > 0 && int(n) <= len(row) && then.Columns[n-1].Type == c.Type.OID && (logged == nil || slices.Contains(logged, int16(n))) {
@@ -102,9 +117,22 @@ const ordinal = "cmin"
 
 // evaluate applies privileges, policies, masks and filters to the versions.
 func (v *view) evaluate(s ext.Session) error {
+	run := func() error { return v.query(s, "versions") }
+	if !v.secured {
+		return run()
+	}
+	read, err := s.(versionedSession).ReadVersion(run)
+	if err != nil {
+		return err
+	}
+	return v.restrictOutdated(s, read)
+}
+
+// query passes the rows of a FROM clause to accept. The clause must have an item called versions.
+func (v *view) query(s ext.Session, from string) error {
 	q := ext.Query{Each: v.accept, Input: &ext.Input{Name: "versions", Table: v.table.OID, Scan: v.scan,
 		Columns: append(slices.Clip(v.columns), types.Field{Name: ordinal, Type: types.Int4, Mod: -1})}}
-	targets := []string{ordinal}
+	targets := []string{"versions." + ordinal}
 	for _, i := range v.readable {
 		targets = append(targets, "coalesce(pg_catalog.to_jsonb("+ext.QuoteName(v.columns[i].Name)+"), 'null')")
 	}
@@ -124,7 +152,7 @@ func (v *view) evaluate(s ext.Session) error {
 		}
 		targets = append(targets, strings.Join(conjuncts, " AND "))
 	}
-	q.SQL = "SELECT " + strings.Join(targets, ", ") + " FROM versions"
+	q.SQL = "SELECT " + strings.Join(targets, ", ") + " FROM " + from
 	_, err := s.Run(q)
 	return err
 }
@@ -184,7 +212,7 @@ func (v *view) scan() function.Rows {
 	})
 }
 
-// accept stores a row of the result of evaluate's query.
+// accept stores a row of the result of query.
 func (v *view) accept(row ext.Row) error {
 	visible, values, matches := v.versions[row.Int(0)], row[1:], row[1+len(v.readable):]
 	visible.record = map[string]json.RawMessage{}

@@ -247,3 +247,6 @@ func RollbackSQL(savepoint string) string {
 	}
 	return "ROLLBACK TO SAVEPOINT " + savepoint
 }
+
+// Shareable implements ext.Shareable: connections belong to user mappings, not to clients.
+func (p *Pool[C]) Shareable() {}

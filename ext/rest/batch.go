@@ -45,7 +45,12 @@ func serveBatch(r *api.Request, body []byte) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	operations, err := parseBatch(r, body)
+	work := api.WorkMemory(r.Host)
+	defer work.Close()
+	if err := work.Charge(len(body)); err != nil { // for the steps' copies
+		return nil, err
+	}
+	operations, err := parseBatch(r, body, work)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +81,7 @@ func failedAt(i int, err error, r *api.Request) error {
 	return &e
 }
 
-func parseBatch(r *api.Request, body []byte) (operations []*operation, err error) {
+func parseBatch(r *api.Request, body []byte, work api.Memory) (operations []*operation, err error) {
 	invalid := payload.Invalid("The body must be a JSON array of 1 to %d requests", maxBatch)
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
@@ -91,7 +96,7 @@ func parseBatch(r *api.Request, body []byte) (operations []*operation, err error
 		if err := decoder.Decode(&s); err != nil {
 			return nil, failedAt(len(operations), invalid.WithDetails("%v", err), r)
 		}
-		o, err := s.operation(r)
+		o, err := s.operation(r, work)
 		if err != nil {
 			return nil, failedAt(len(operations), err, r)
 		}
@@ -105,7 +110,7 @@ func parseBatch(r *api.Request, body []byte) (operations []*operation, err error
 	return operations, nil
 }
 
-func (s step) operation(batch *api.Request) (*operation, error) {
+func (s step) operation(batch *api.Request, work api.Memory) (*operation, error) {
 	r, err := s.request(batch)
 	if err != nil {
 		return nil, err
@@ -118,7 +123,7 @@ func (s step) operation(batch *api.Request) (*operation, error) {
 		}
 		body = []byte(text)
 	}
-	o, err := newOperation(r, body)
+	o, err := newOperation(r, body, work)
 	if err == nil && o.prefer.values[preferTx] != "" {
 		return nil, payload.Invalid("The preference tx belongs on the whole batch")
 	}
@@ -188,7 +193,12 @@ func (o *operation) runStep(tx *api.Tx, settings map[string]string, batch *respo
 	if len(batch.body)+len(text) > maxResponse(o.Request) {
 		return responseTooLarge()
 	}
-	batch.body = append(append(batch.body, text...), ',')
+	if err == nil {
+		batch.body, err = o.Memory.Grow(batch.body, len(text)+1)
+	}
+	if err == nil {
+		batch.body = append(append(batch.body, text...), ',')
+	}
 	return err
 }
 

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -21,7 +22,7 @@ func (o *operation) resolveRoot() error {
 func (o *operation) describe(tx *api.Tx, out *response) error {
 	document, err := openapi.Describe(tx, o.query.Schema, strings.TrimSuffix(o.HTTP.URL.EscapedPath(), "/"))
 	out.setBody(openAPIType+inUTF8, document)
-	return err
+	return cmp.Or(err, o.Memory.Charge(cap(document)))
 }
 
 // listMethods answers OPTIONS with what the resource supports, whatever the role may do.

@@ -18,6 +18,7 @@ type encoder struct {
 	output                      sqlgen.Output
 	scalar, stripNulls, discard bool
 	limit                       int
+	memory                      api.Memory
 	suffix                      string
 
 	body        []byte
@@ -27,7 +28,7 @@ type encoder struct {
 
 func newEncoder(o *operation, s *sqlgen.Statement, limit int) *encoder {
 	q := &o.query
-	e := &encoder{statement: s, output: q.Output, scalar: q.Table == nil, discard: o.HTTP.Method == "HEAD", limit: limit, body: make([]byte, 0, 256)}
+	e := &encoder{statement: s, output: q.Output, scalar: q.Table == nil, discard: o.HTTP.Method == "HEAD", limit: limit, memory: o.Memory}
 	switch {
 	case q.Output == sqlgen.Text:
 		header := make(ext.Row, len(s.Keys))
@@ -49,9 +50,18 @@ func newEncoder(o *operation, s *sqlgen.Statement, limit int) *encoder {
 func (e *encoder) write(text string) {
 	if len(e.body)+len(text) > e.limit {
 		e.err = responseTooLarge()
-		return
 	}
-	e.body = append(e.body, text...)
+	if e.reserve(len(text)) {
+		e.body = append(e.body, text...)
+	}
+}
+
+// reserve makes room for n bytes and the suffix.
+func (e *encoder) reserve(n int) bool {
+	if e.err == nil {
+		e.body, e.err = e.memory.Grow(e.body, n+len(e.suffix))
+	}
+	return e.err == nil
 }
 
 func (e *encoder) add(row ext.Row) error {
@@ -107,8 +117,9 @@ func (e *encoder) addObject(keys []string, row ext.Row) {
 	separator := ""
 	for i, key := range keys {
 		if value := cmp.Or(row.Text(i), "null"); !e.stripNulls || value != "null" {
-			e.write(separator)
-			e.body = append(api.AppendJSONString(e.body, key), ':')
+			if e.write(separator); e.reserve(len(`\u0000`)*len(key) + len(`"":`)) {
+				e.body = append(api.AppendJSONString(e.body, key), ':')
+			}
 			e.write(value)
 			separator = ","
 		}

@@ -25,7 +25,10 @@ type operation struct {
 	tx     api.TxOptions
 }
 
-func newOperation(r *api.Request, body []byte) (o *operation, err error) {
+func newOperation(r *api.Request, body []byte, work api.Memory) (o *operation, err error) {
+	if err := work.Charge(payload.Memory(r.HTTP.Header.Get("Content-Type"), body)); err != nil {
+		return nil, err
+	}
 	o = &operation{Request: r, query: sqlgen.Request{Options: &r.Config.Options}}
 	o.tx.ReadOnly = o.safe()
 	if o.prefer, err = parsePreferences(r); err != nil {

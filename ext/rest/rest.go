@@ -5,7 +5,6 @@
 package rest
 
 import (
-	"io"
 	"net/http"
 
 	"datapunk/ext"
@@ -22,7 +21,7 @@ func init() {
 func serve(w http.ResponseWriter, r *api.Request) (err error) {
 	var body []byte
 	if r.HTTP.ContentLength != 0 {
-		if body, err = io.ReadAll(r.HTTP.Body); err != nil {
+		if body, err = r.Memory.ReadAll(r.HTTP.Body); err != nil {
 			return err
 		}
 	}
@@ -56,7 +55,9 @@ func refreshCatalog(r *api.Request, cause error) bool {
 }
 
 func serveOne(r *api.Request, body []byte) (*response, error) {
-	o, err := newOperation(r, body)
+	work := api.WorkMemory(r.Host)
+	defer work.Close()
+	o, err := newOperation(r, body, work)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ func read(t testing.TB, name string) string {
 }
 
 func start(t testing.TB) *nodetest.Node {
-	n := nodetest.Start(t, "datapunk.http_rate_limit=1000000", "datapunk.rest_max_response_mb=1")
+	n := nodetest.Start(t, "datapunk.http_rate_limit=1000000", "datapunk.rest_max_response_mb=1", "datapunk.api_fanout_timeout=0")
 	n.Run(read(t, "schema.sql"))
 	return n
 }

@@ -2,12 +2,15 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
+	"datapunk/ext"
 	"datapunk/ext/api"
 	"datapunk/ext/rest/sqlgen"
 	"datapunk/ext/rest/syntax"
@@ -49,14 +52,21 @@ func (o *operation) execute(tx *api.Tx, out *response, limit int) error {
 	if err != nil {
 		return err
 	}
-	if o.media.explain != "" {
-		plan, err := explain(tx, o.media.explain, s)
-		out.setBody(o.media.contentType, plan)
-		return err
+	ctx := o.HTTP.Context()
+	if s.FansOut {
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx)
+		defer cancel(nil)
+		defer o.LimitFanOut(cancel)()
 	}
-	e, ctx := newEncoder(o, s, limit), o.HTTP.Context()
-	if err := tx.Conn.QueryOne(ctx, s.SQL, e.add, s.Args...); err != nil {
-		return cmp.Or(e.err, ctx.Err(), err)
+	if o.media.explain != "" {
+		plan, err := firstColumn(ctx, tx, o.media.explain+s.SQL, s.Args)
+		out.setBody(o.media.contentType, plan)
+		return cmp.Or(err, o.Memory.Charge(cap(plan)))
+	}
+	e := newEncoder(o, s, limit)
+	if err := tx.Conn.QueryOne(ctx, s.SQL, e.add, s.Args...); err != nil || e.err != nil {
+		return cmp.Or(e.err, context.Cause(ctx), err)
 	}
 	if err := o.checkRows(e); err != nil {
 		return err
@@ -65,7 +75,7 @@ func (o *operation) execute(tx *api.Tx, out *response, limit int) error {
 		o.answerWrite(tx, e, out)
 		return nil
 	}
-	return o.answerRead(tx, e, out)
+	return o.answerRead(ctx, tx, e, out)
 }
 
 const defaultsQuery = `SELECT a.attname, CASE
@@ -95,12 +105,13 @@ func (o *operation) prepareWrite(tx *api.Tx) error {
 	return err
 }
 
-func explain(tx *api.Tx, command string, s *sqlgen.Statement) (plan []byte, err error) {
-	rows, err := tx.Query(command+s.SQL, s.Args...)
-	for _, row := range rows {
-		plan = append(append(plan, row.Text(0)...), '\n')
+// firstColumn returns a query's first column as lines of text.
+func firstColumn(ctx context.Context, tx *api.Tx, sql string, args []any) (text []byte, err error) {
+	err = tx.Conn.QueryOne(ctx, sql, func(row ext.Row) error { text = fmt.Appendln(text, row[0]); return nil }, args...)
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
 	}
-	return plan, err
+	return text, nil
 }
 
 // checkRows fails, and so rolls back, if the number of rows is not what the client requires.
@@ -141,10 +152,10 @@ func (o *operation) answerWrite(tx *api.Tx, e *encoder, out *response) {
 	}
 }
 
-func (o *operation) answerRead(tx *api.Tx, e *encoder, out *response) (err error) {
+func (o *operation) answerRead(ctx context.Context, tx *api.Tx, e *encoder, out *response) (err error) {
 	counted, offset, total := o.prefer.values[preferCount] != "", o.query.Offset, e.total
 	if counted && !o.query.Total {
-		if total, err = o.estimate(tx); err != nil {
+		if total, err = o.estimate(ctx, tx); err != nil {
 			return err
 		}
 		if e.rows > 0 {
@@ -189,7 +200,7 @@ func (o *operation) contentRange(offset, rows, total int64) string {
 }
 
 // estimate returns the planner's number of rows. For count=estimated it is exact up to max_rows.
-func (o *operation) estimate(tx *api.Tx) (atLeast int64, err error) {
+func (o *operation) estimate(ctx context.Context, tx *api.Tx) (atLeast int64, err error) {
 	s, err := sqlgen.Matching(&o.query)
 	if err != nil {
 		return 0, err
@@ -199,15 +210,15 @@ func (o *operation) estimate(tx *api.Tx) (atLeast int64, err error) {
 		if most > 0 {
 			limit = strconv.FormatInt(most+1, 10)
 		}
-		rows, err := tx.Query("SELECT pg_catalog.count(*) FROM ("+s.SQL+" LIMIT "+limit+") matching", s.Args...)
-		if err != nil {
-			return 0, err
+		count := func(row ext.Row) error { atLeast = row.Int(0); return nil }
+		if err := tx.Conn.QueryOne(ctx, "SELECT pg_catalog.count(*) FROM ("+s.SQL+" LIMIT "+limit+") matching", count, s.Args...); err != nil {
+			return 0, cmp.Or(context.Cause(ctx), err)
 		}
-		if atLeast = rows[0].Int(0); most == 0 || atLeast <= most {
+		if most == 0 || atLeast <= most {
 			return atLeast, nil
 		}
 	}
-	text, err := explain(tx, "EXPLAIN (FORMAT JSON) ", s)
+	text, err := firstColumn(ctx, tx, "EXPLAIN (FORMAT JSON) "+s.SQL, s.Args)
 	if err != nil {
 		return 0, err
 	}

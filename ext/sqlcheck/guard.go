@@ -18,9 +18,8 @@ func guard(s ext.Session, p ext.Planning, next ext.Planner) (*plan.Plan, error) 
 		return next(p)
 	}
 	if s.Setting(safeUpdatesSetting) == "on" {
-		if command := unfilteredQuery(s, p); command != "" {
-			refusalsOf(s).unfiltered.Add(1)
-			return nil, errNoWhere(command)
+		if err := requireWhere(s, p); err != nil {
+			return nil, err
 		}
 	}
 	made, err := next(p)
@@ -35,6 +34,15 @@ func guard(s ext.Session, p ext.Planning, next ext.Planner) (*plan.Plan, error) 
 	refusalsOf(s).costly.Add(1)
 	return nil, pgerr.Newf(pgerr.ConfigurationLimitExceeded, "plan cost %.2f exceeds %s (%s)", estimate, maxCostSetting, s.Setting(maxCostSetting)).
 		WithHint("EXPLAIN shows the plan.")
+}
+
+func requireWhere(s ext.Session, p ext.Planning) error {
+	command := unfilteredQuery(s, p)
+	if command == "" {
+		return nil
+	}
+	refusalsOf(s).unfiltered.Add(1)
+	return errNoWhere(command)
 }
 
 // refusals is the extension's state.

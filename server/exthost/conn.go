@@ -25,6 +25,7 @@ type Session interface {
 	BeginReadOnly(context.Context) error
 	CommitReadOnly(context.Context) error
 	Recycle() bool
+	SetAuthenticator(name string)
 	Format() *format.Context
 	Status() byte
 	Ended() error

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -23,7 +24,8 @@ import (
 // Options are what a Host needs of its node.
 type Options struct {
 	DB      kv.DB
-	Routed  kv.DB // DB with the other Raft groups, or nil
+	Routed  kv.DB           // DB with the other Raft groups, or nil
+	Memory  *budget.Account // of all statements
 	Clock   clock.Clock
 	Monitor ext.Monitor
 	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
@@ -55,6 +57,9 @@ func New(o Options) *Host {
 
 // Routed returns the data of all Raft groups, for ext/rebalance.
 func (h *Host) Routed() kv.DB { return h.options.Routed }
+
+// Memory returns the budget of all statements, for ext/api.
+func (h *Host) Memory() *budget.Account { return h.options.Memory }
 
 // Now implements ext.Host.
 func (h *Host) Now() time.Time { return h.options.Clock.Now() }

@@ -13,7 +13,7 @@ import (
 func (s *service) openExtensions() {
 	s.extensions = exthost.New(exthost.Options{DB: s.db, Routed: s.routed, Clock: clock.Wall{}, Monitor: monitor{s}, Catalog: s.engine.Catalog.Latest,
 		Setting: s.configuration.Setting, Log: s.journal.Recent, Logf: s.journal.Printf, Open: s.openBackground, Certificate: s.Certificate,
-		OpenClient: s.openForRoute})
+		OpenClient: s.openForRoute, Memory: s.engine.Memory})
 	s.engine.Host = s.extensions
 }
 

@@ -71,5 +71,5 @@ func (o tableOutput) emit(t *decode.Transaction, op byte, table *desc.Relation, 
 	if o.Table != 0 && (root == nil || root.OID != o.Table) {
 		return nil
 	}
-	return o.Each(&ext.Change{Op: op, Relation: table, Old: before, New: after, LSN: uint64(t.At), End: uint64(t.End), XID: uint64(t.XID), Time: t.Time})
+	return o.Each(&ext.Change{Op: op, Relation: table, Old: before, New: after, LSN: uint64(t.At), End: uint64(t.End), XID: uint64(t.XID), Time: t.Time, Commit: t.Timestamp})
 }

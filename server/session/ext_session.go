@@ -73,15 +73,6 @@ func (s *Session) CommitReadOnly(ctx context.Context) error {
 	return s.Sync(ctx)
 }
 
-// Recycle implements ext.ClientConn.
-func (s *Session) Recycle() bool {
-	s.closeCursors()
-	clear(s.statements)
-	s.kv.UnlockAllAdvisory()
-	s.sequences.Discard()
-	return !s.vars.TakeSessionChanged() && s.temp.OID() == 0 && len(s.notify.Channels()) == 0
-}
-
 // Current implements ext.ClientConn.
 func (s *Session) Current(name string) string {
 	value, _, _ := s.vars.Get(name, true) // a setting that the role may not read counts as missing

@@ -7,6 +7,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/kv"
+	"datapunk/types"
 )
 
 // extensions is the value of function.Env.Session: the ext.Session, and what extensions keep in it.
@@ -16,6 +17,10 @@ type extensions struct {
 	participants []ext.Participant
 	audit        auditFrame
 	unreported   []*op.Duty // see afterTriggers
+
+	libraries     []string           // that LOAD has named
+	authenticator string             // see SetAuthenticator
+	read          map[types.OID]bool // nil outside ReadVersion
 }
 
 func (s *Session) extensions() *extensions {

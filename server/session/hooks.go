@@ -28,6 +28,9 @@ type hook struct {
 
 func (s *Session) wantedHooks() (h hooks) {
 	for _, e := range ext.All() {
+		if e.NeedsLoad && !s.libraryLoaded(e.Name) {
+			continue
+		}
 		if e.Planner != nil && s.engine.Host != nil && e.Planner.Wants(s.Setting) {
 			h.planners = append(h.planners, e.Planner)
 		}

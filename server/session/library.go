@@ -7,7 +7,6 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/knob"
-	"datapunk/server/explaincmd"
 	"datapunk/types/format"
 )
 
@@ -23,12 +22,20 @@ func (s *Session) preloaded(library string) bool {
 
 // libraryLoaded reports whether an extension is active without CREATE EXTENSION.
 func (s *Session) libraryLoaded(name string) bool {
-	switch name {
-	case hintPlan:
+	switch e := ext.Find(name); {
+	case name == hintPlan:
 		return s.hearsHints()
-	case explaincmd.AutoExplain:
-		return s.log.autoExplainLoaded || s.preloaded(name)
+	case e != nil && e.NeedsLoad:
+		return slices.Contains(s.extensions().libraries, name) || s.preloaded(name)
+	default:
+		return e != nil && (e.Files == embed.FS{} || e.Audit != nil)
 	}
-	e := ext.Find(name)
-	return e != nil && (e.Files == embed.FS{} || e.Audit != nil)
+}
+
+// addLibrary records a LOAD.
+func (s *Session) addLibrary(name string) {
+	if x := s.extensions(); x != &noExtensions && !slices.Contains(x.libraries, name) {
+		x.libraries = append(x.libraries, name)
+	}
+	s.vars.Invalidate()
 }

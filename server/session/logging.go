@@ -231,7 +231,6 @@ type logState struct {
 	begun         uint32     // transactions so far
 	lost          numbers    // of the transaction that the last error occurred in
 
-	trace             traceState
-	autoExplainLoaded bool // by LOAD
-	hideStatement     bool // see HidesStatement
+	trace         traceState
+	hideStatement bool // see HidesStatement
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	"datapunk/catalog/privilege"
@@ -11,9 +12,12 @@ import (
 )
 
 func (n names) CurrentUser() string       { return n.s.user.Name }
-func (n names) SessionUser() string       { return n.s.sessionUser().Name }
 func (n names) SystemUser() string        { return n.s.backend.Status().SystemUser }
 func (n names) CurrentUserOID() types.OID { return n.s.user.OID }
+
+func (n names) SessionUser() string {
+	return cmp.Or(n.s.extensions().authenticator, n.s.sessionUser().Name)
+}
 
 func (n names) Secured(relation types.OID) bool {
 	snapshot, err := n.s.snapshot()

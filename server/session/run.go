@@ -345,6 +345,7 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 		if u.Relation < desc.FirstUser {
 			continue
 		}
+		s.extensions().noteRead(u)
 		object := kv.ObjectID{Database: uint32(s.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(u.Relation)}
 		if err := s.txn.LockRelation(ctx, object, kv.Mode(u.Mode), kv.Wait{Timeout: s.current().lockTimeout}); err != nil {
 			return err

@@ -21,6 +21,10 @@ func (s *Session) valueNow(d *setting.Setting) string {
 			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.inRecovery() || s.standby.balanced)
 		}
 		return onOff(s.readOnly)
+	case "session_authorization":
+		if name := s.extensions().authenticator; name != "" {
+			return name
+		}
 	case "server_version":
 		return s.format.Level.Version()
 	case "server_version_num":

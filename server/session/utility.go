@@ -15,7 +15,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
-	"datapunk/server/explaincmd"
 	"datapunk/server/locking"
 	"datapunk/server/maintenance"
 	"datapunk/server/matview"
@@ -376,11 +375,10 @@ func (s *Session) load(file string) error {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "access to library \"%s\" is not allowed", file)
 	case name == hintPlan:
 		s.hinting.loaded = true
-		s.vars.Invalidate()
+		s.addLibrary(name)
 		return nil
-	case name == explaincmd.AutoExplain && ext.Find(name) != nil:
-		s.log.autoExplainLoaded = true
-		s.vars.Invalidate()
+	case ext.Find(name) != nil && ext.Find(name).NeedsLoad:
+		s.addLibrary(name)
 		return nil
 	case known, name == "plpgsql":
 		return nil

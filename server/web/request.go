@@ -42,8 +42,32 @@ func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Ro
 		if out.begun {
 			panic(http.ErrAbortHandler)
 		}
-		writeError(out, err)
+		if !route.CrossOrigin || !shareRefusal(out, r, err) {
+			writeError(out, err)
+		}
 	}
+}
+
+// shareRefusal lets a page of any origin read that the node is busy or has no leader. Such a request has not reached the route that knows
+// the allowed origins, and the answer has no data. It reports true if it has answered a preflight, which a browser needs to succeed.
+func shareRefusal(w http.ResponseWriter, r *http.Request, err error) (answered bool) {
+	status, _ := describe(err)
+	h, origin := w.Header(), r.Header.Get("Origin")
+	if origin == "" || status != http.StatusTooManyRequests && status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout {
+		return false
+	}
+	h.Set("Vary", "Origin")
+	h.Set("Access-Control-Allow-Origin", origin)
+	h.Set("Access-Control-Expose-Headers", "Retry-After")
+	method := r.Header.Get("Access-Control-Request-Method")
+	if r.Method != http.MethodOptions || method == "" {
+		return false
+	}
+	h.Set("Access-Control-Allow-Methods", method)
+	h.Set("Access-Control-Allow-Headers", r.Header.Get("Access-Control-Request-Headers"))
+	h.Set("Access-Control-Max-Age", "0")
+	w.WriteHeader(http.StatusNoContent)
+	return true
 }
 
 // admit checks where a request comes from, and how often. It may answer with a redirect.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vektah/gqlparser/v2/ast"
 
+	"datapunk/ext/api"
 	"datapunk/ext/pg_graphql/schema"
 )
 
@@ -18,6 +19,7 @@ type selection struct {
 	args     map[string]any
 	result   *schema.Type // named, and not an interface
 	children []*selection
+	fanOut   api.FanOut
 	typename string // the value, if the field is __typename
 }
 
@@ -119,6 +121,10 @@ func (x *execution) bind(r *requested, parent *selection, depth int) *selection 
 		return nil
 	}
 	s.args, s.result = x.coerceArguments(s.Field, r.args), s.Type.Named()
+	if s.fanOut = parent.fanOut; depth > 1 && (s.Join != nil || s.Function != nil) {
+		s.fanOut = s.fanOut.Step(s.result.IsConnection(), !s.result.IsConnection() || s.Function != nil)
+		x.fansOut = x.fansOut || s.fanOut.Factors > 0
+	}
 	if s.result.Kind == schema.Interface {
 		table, _ := x.decodeNodeID(s.args["nodeId"])
 		if table == nil {

@@ -6,12 +6,17 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/ext/api"
 	"datapunk/ext/pg_graphql/schema"
 	"datapunk/internal/pgerr"
 )
 
-// Limits are the settings graphql.max_depth and graphql.max_cost.
-type Limits struct{ Depth, Cost int }
+// Limits bound a request.
+type Limits struct {
+	Depth, Cost int // graphql.max_depth and graphql.max_cost
+	// FanOut, if not nil, is called before a request runs whose nesting multiplies rows.
+	FanOut func() (stop func())
+}
 
 // execution is one run of a request.
 type execution struct {
@@ -24,7 +29,8 @@ type execution struct {
 	// What the request has used of its limits.
 	selections, inputs, aliases, conditions, bytes int
 	cost                                           float64
-	exceeded                                       bool
+	exceeded, fansOut                              bool
+	memory                                         api.Memory
 
 	// The first error and the parameters of the current top-level field. After an error, results are meaningless.
 	err        error
@@ -59,7 +65,9 @@ type step struct {
 
 // Run returns the JSON response. A failed request has no effect, and yields an error only if it was cancelled.
 func (r *Request) Run(s ext.Session, schemas []string, limits Limits) (response []byte, err error) {
-	x := &execution{Request: r, limits: limits}
+	space := s.Space()
+	defer space.Close()
+	x := &execution{Request: r, limits: limits, memory: api.Memory{Account: space.Memory}}
 	err = s.Try(func() (err error) {
 		if x.schema, err = schema.Load(s, schemas); err == nil {
 			response, err = x.run(s)
@@ -99,6 +107,9 @@ func (x *execution) run(s ext.Session) ([]byte, error) {
 			failures, x.err = append(failures, x.err), nil
 		}
 	}
+	if x.fansOut && x.limits.FanOut != nil {
+		defer x.limits.FanOut()()
+	}
 	var data object
 	for _, next := range steps {
 		value, err := x.execute(s, next)
@@ -135,6 +146,10 @@ func (x *execution) execute(s ext.Session, next step) (value any, err error) {
 				return errTooLarge
 			} else if row[0] == nil {
 				return nil
+			}
+			const copies = 3 // the text, its decoded values and the response
+			if err := x.memory.Charge(copies * len(row.Text(0))); err != nil {
+				return err
 			}
 			return decodeJSON([]byte(row.Text(0)), &value)
 		}})

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"sync"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/api"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -141,7 +143,14 @@ func Load(s ext.Session, schemas []string) (*Schema, error) {
 	if cached != nil {
 		return cached, nil
 	}
-	rows, err := s.System(catalogQuery, key.role, key.path)
+	visible := []types.OID{}
+	for o := range snapshot.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); api.ReadableColumns(snapshot, schemas, key.role, r) != nil {
+			visible = append(visible, r.OID)
+		}
+	}
+	relations, _ := json.Marshal(visible)
+	rows, err := s.System(catalogQuery, key.role, key.path, string(relations))
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,5 @@
 -- The objects of the schemas $2 (a JSON array) with the privileges of the role $1, in the form of the Go type model.
+-- $3 is a JSON array of the relations that it may see.
 WITH spaces AS (
     SELECT n.oid, nspname AS name, place, obj_description(n.oid, 'pg_namespace') AS directive
     FROM pg_namespace n JOIN jsonb_array_elements_text($2::jsonb) WITH ORDINALITY p (name, place) ON p.name = nspname
@@ -7,7 +8,7 @@ WITH spaces AS (
     SELECT c.oid, relname AS name, s.name AS schema, place, reltype AS rowtype, relrowsecurity AS secured,
         obj_description(c.oid, 'pg_class') AS directive, has_table_privilege($1::oid, c.oid, 'DELETE') AS deletable
     FROM pg_class c JOIN spaces s ON s.oid = relnamespace
-    WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND has_any_column_privilege($1::oid, c.oid, 'SELECT')
+    WHERE c.oid IN (SELECT value::oid FROM jsonb_array_elements_text($3::jsonb))
 ), columns AS (
     SELECT attrelid AS relation, attnum AS number, attname AS name, atttypid AS typeoid, atttypmod AS modifier, attnotnull AS required,
         col_description(attrelid, attnum) AS directive,

@@ -19,7 +19,8 @@ type account struct {
 // accountOf returns the session user's account, which SET ROLE cannot evade. For a superuser it returns the current role's.
 func accountOf(s ext.Session) (account, error) {
 	a := account{host: s.Host(), database: s.Database().Name, name: s.User().Name, role: int64(s.User().OID)}
-	rows, err := s.System("SELECT oid, rolname FROM pg_roles WHERE rolname = session_user AND NOT rolsuper")
+	user := s.(interface{ SessionRole() ext.Name }).SessionRole()
+	rows, err := s.System("SELECT oid, rolname FROM pg_roles WHERE oid = $1::oid AND NOT rolsuper", user.OID)
 	if len(rows) > 0 {
 		a.role, a.name = rows[0].Int(0), rows[0].Text(1)
 	}

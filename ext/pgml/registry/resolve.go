@@ -77,4 +77,5 @@ func (r *resolutions) End(context.Context)             { r.forget() }
 func (*resolutions) PreCommit(context.Context) error   { return nil }
 func (*resolutions) PrePrepare() error                 { return nil }
 func (*resolutions) Release(context.Context, int)      {}
+func (*resolutions) Shareable()                        {}
 func (*resolutions) Close()                            {}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"datapunk/ext/api"
@@ -36,6 +37,18 @@ type Payload struct {
 // Invalid returns the error for a bad body.
 func Invalid(format string, args ...any) *api.Error {
 	return api.Errorf(http.StatusBadRequest, "PGRST102", format, args...)
+}
+
+// Memory estimates the bytes that it takes to read a body and to pass it to a statement.
+func Memory(contentType string, body []byte) int {
+	const copies = 3
+	size := len(body)
+	if size > 0 && strings.Contains(strings.ToLower(contentType), "csv") { // as JSON, each row repeats the header
+		header := bytes.IndexAny(bytes.TrimLeft(body, " \t\r\n\x00,;|"), "\r\n") + 1
+		lines := max(bytes.Count(body, []byte{'\n'}), bytes.Count(body, []byte{'\r'}))
+		size = min(size+lines*header, MaxExpanded)
+	}
+	return copies * size
 }
 
 // Read reads the rows for a table, or if that is nil the arguments for a function.

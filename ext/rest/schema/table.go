@@ -40,10 +40,7 @@ func (s *Schema) Table(name string) (*Table, error) {
 	return nil, api.Errorf(http.StatusNotFound, "PGRST205", "Could not find the table '%s.%s' in the schema cache", s.Name, name)
 }
 
-// serves leaves out partitions, which lack their parent's row policies.
-func (s *Schema) serves(r *desc.Relation) bool {
-	return r != nil && r.Schema == s.OID && r.Bound == nil && (r.Kind == desc.Table || r.Kind == desc.ForeignTable || r.View != nil)
-}
+func (s *Schema) serves(r *desc.Relation) bool { return api.Serves(s.Catalog, []string{s.Name}, r) }
 
 func (s *Schema) table(r *desc.Relation) *Table {
 	if t, found := s.tables.Load(r.OID); found {

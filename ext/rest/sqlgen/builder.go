@@ -79,6 +79,8 @@ type Statement struct {
 	Keys []string
 	// Total means that there is a further column. It is null except in one additional row, where it has the total.
 	Total bool
+	// FansOut means that its work can be many times the size of its tables.
+	FansOut bool
 }
 
 // Limits of a statement.
@@ -86,6 +88,9 @@ const (
 	maxAliases = 512
 	maxColumns = 1600
 	maxArgs    = 10000
+	maxFactors = 4 // of an api.FanOut
+	// A statement with more to-many subqueries counts as fanning out.
+	maxPlainLists = 16
 )
 
 // builder keeps the first error. After one, its methods return quickly and their results are meaningless.
@@ -94,6 +99,8 @@ type builder struct {
 	args      []any
 	constants map[[2]string]string
 	aliases   int
+	lists     int // to-many subqueries
+	fansOut   bool
 	err       error
 }
 

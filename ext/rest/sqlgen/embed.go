@@ -19,6 +19,7 @@ type join struct {
 	name   string
 	key    string // of its JSON member, if it has one
 	toOne  bool
+	inner  bool
 	arrays []string // the aggregates over the rows of a to-many child
 }
 
@@ -27,7 +28,7 @@ func (j *join) sql() string {
 	if !j.toOne {
 		rows = "(SELECT pg_catalog.bool_or(found) AS found" + clause(", ", j.arrays, ", ") + " FROM " + rows + " " + j.name + ")"
 	}
-	if j.embed.Inner {
+	if j.inner {
 		return " JOIN LATERAL " + rows + " " + j.name + " ON true"
 	}
 	return " LEFT JOIN LATERAL " + rows + " " + j.name + " ON true"
@@ -59,7 +60,12 @@ func (q *query) related(e *syntax.Embed) (child *query, toOne bool) {
 		return nil, false
 	}
 	child = q.newQuery(&e.Node, r.Target, r.Target.SQL)
-	child.depth = q.depth + 1
+	child.depth, child.fanOut = q.depth+1, q.fanOut.Step(!r.ToOne, r.Outgoing || r.ToJunction != nil || r.Function != nil)
+	if !r.ToOne {
+		q.lists++
+	}
+	q.fansOut = q.fansOut || child.fanOut.Factors > 0 || q.lists > maxPlainLists
+	q.limit(child.fanOut.Factors, maxFactors, "nested embeddings that multiply rows")
 	switch {
 	case r.Function != nil:
 		child.from = call(r.Function.SQL, q.row())
@@ -106,7 +112,7 @@ func (q *query) embed(e *syntax.Embed, key string) {
 		q.fail(api.Errorf(http.StatusBadRequest, "PGRST127", "Feature not implemented").
 			WithDetails("Aggregates are not implemented for one-to-many or many-to-many spreads."))
 	}
-	j := &join{embed: e, child: child, name: q.alias(), toOne: toOne}
+	j := &join{embed: e, child: child, name: q.alias(), toOne: toOne, inner: e.Inner && !q.filtered}
 	outputs := child.outputsAs(j.name)
 	if !e.Spread && len(outputs) > 0 {
 		if j.key = key; slices.ContainsFunc(q.joins, func(other *join) bool { return other.key == key }) { // a client would see only one of them

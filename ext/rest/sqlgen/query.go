@@ -17,9 +17,12 @@ type query struct {
 	table      *schema.Table
 	from, name string
 	depth      int
+	fanOut     api.FanOut
 	// derived is set if the rows come from a write or a call, which has to return the used columns.
 	derived bool
 	used    []*schema.Column
+	// filtered is set if a write has applied the node's filters. Its rows are all returned, even if they no longer match.
+	filtered bool
 
 	outputs             []output
 	joins               []*join
@@ -80,6 +83,9 @@ func (q *query) addItem(item syntax.Item) {
 }
 
 func (q *query) addFilters() {
+	if q.filtered {
+		return
+	}
 	q.where = append(q.where, q.conditions(q.node.Where)...)
 	for _, item := range q.node.Select {
 		if item.Embed != nil && item.Embed.Inner {

@@ -44,7 +44,7 @@ func Generate(r *Request) (*Statement, error) {
 	} else if r.Action.Writes() {
 		s.SQL = "WITH " + source + " AS (" + b.write(q.used) + ") " + s.SQL
 	}
-	s.Args = b.args
+	s.Args, s.FansOut = b.args, b.fansOut
 	return s, b.err
 }
 
@@ -65,11 +65,8 @@ func (b *builder) root() *query {
 		table = b.Schema.Rows(b.Function.Name, []*schema.Column{{Name: scalar, SQL: scalar, Type: b.Function.Returns}})
 		node.Select = []syntax.Item{{Star: true}}
 	}
-	if b.Action != Call && b.Action != Insert { // the write has applied them
-		node.Where = nil
-	}
 	q := b.newQuery(&node, table, source)
-	q.derived = true
+	q.derived, q.filtered = true, b.Action != Call && b.Action != Insert
 	return q
 }
 

@@ -13,7 +13,7 @@ import (
 
 // write returns the INSERT, UPDATE or DELETE. It returns only the needed columns, since the role may be unable to read others.
 func (b *builder) write(needed []*schema.Column) string {
-	q := b.newQuery(&syntax.Node{}, b.Table, b.Table.SQL)
+	q := b.newQuery(&b.Node, b.Table, b.Table.SQL)
 	target := q.from + " AS " + q.name
 	returned := cmp.Or(commas(needed, func(c *schema.Column) string { return q.column(c).sql }), "1")
 	if b.Action == Delete {
@@ -29,7 +29,11 @@ func (b *builder) write(needed []*schema.Column) string {
 	return "UPDATE " + target + b.assignments(columns) + q.requestFilters() + " RETURNING " + returned
 }
 
-func (q *query) requestFilters() string { return clause(" WHERE ", q.conditions(q.Where), " AND ") }
+// requestFilters returns the WHERE clause for the rows that a read of the same URL selects.
+func (q *query) requestFilters() string {
+	q.addFilters()
+	return clause(" WHERE ", q.where, " AND ")
+}
 
 func (b *builder) columnsNamed(names []string) (columns []*schema.Column) {
 	for _, name := range names {
@@ -91,8 +95,9 @@ func (b *builder) insertedRows(columns []*schema.Column) string {
 	}
 	sql := "SELECT " + commas(columns, b.insertedValue) + " FROM " + from
 	if b.Action == Put {
-		q := b.newQuery(&syntax.Node{}, b.Table, "("+sql+")")
-		sql = q.selecting([]string{"*"}) + q.requestFilters()
+		q := b.newQuery(&b.Node, b.Table, "("+sql+")")
+		q.addFilters()
+		sql = q.selecting([]string{"*"})
 	}
 	return " (" + commas(columns, quotedName) + ") " + sql
 }
@@ -121,12 +126,17 @@ func (b *builder) checkPut(columns []*schema.Column) {
 			return f.Name == c.Name && f.Path == nil && f.Operator == "eq" && f.Modifier == "" && !f.Not
 		})
 	}
-	if key == nil || len(b.Where) != len(key) || slices.ContainsFunc(key, unfiltered) {
+	if key == nil || len(b.Where) != len(key) || slices.ContainsFunc(key, unfiltered) || slices.ContainsFunc(b.Select, filtersParent) {
 		b.fail(api.Errorf(http.StatusMethodNotAllowed, "PGRST105", "Filters must include all and only primary key columns with 'eq' operators"))
 	}
 	if slices.ContainsFunc(key, func(c *schema.Column) bool { return !slices.Contains(columns, c) }) {
 		b.fail(PutMismatch())
 	}
+}
+
+// filtersParent reports whether an item is an inner embedding with a filter.
+func filtersParent(i syntax.Item) bool {
+	return i.Embed != nil && i.Embed.Inner && (i.Embed.Where != nil || slices.ContainsFunc(i.Embed.Select, filtersParent))
 }
 
 func (b *builder) onConflict(columns []*schema.Column) string {

@@ -28,7 +28,11 @@ func Parse(raw string, arguments bool) (*Query, error) {
 	}
 	for _, p := range parameters {
 		switch p.name {
-		case "select", "apikey":
+		case "select":
+		case "apikey":
+			if scan("", p.value).operator(new(Condition)) { // no key begins so, and a lost filter would widen a write
+				err = q.add(p)
+			}
 		case "columns":
 			q.Columns, err = names(p)
 		case "on_conflict":

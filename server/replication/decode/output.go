@@ -56,6 +56,7 @@ type Transaction struct {
 	XID                kv.XID
 	Start, Commit, End kv.Position
 	Time               time.Time
+	Timestamp          kv.Timestamp
 	Origin             *note.Origin // nil unless it repeats a commit of another server
 
 	// These two go on with the steps.

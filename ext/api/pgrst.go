@@ -1,0 +1,162 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types/format"
+)
+
+// PostgREST's in-database configuration: the pgrst.* settings of the authenticator.
+
+const preConfigSetting = "pgrst.db_pre_config"
+
+// pgrstSettings apply a value, or report false if it is invalid. None of them exposes a schema or admits a client (A1).
+var pgrstSettings = map[string]func(c *Config, value string) bool{
+	preConfigSetting: func(*Config, string) bool { return true }, // configure calls the function
+	"pgrst.db_pre_request": func(c *Config, value string) bool {
+		if value != "" && !slices.Contains(c.Hooks, callOf(value)) {
+			c.Hooks = append(c.Hooks, callOf(value))
+		}
+		return true
+	},
+	"pgrst.db_max_rows": func(c *Config, value string) bool {
+		n, _ := strconv.ParseInt(value, 10, 62) // 0 if it is invalid
+		if n > 0 && (c.MaxRows == 0 || n < c.MaxRows) {
+			c.MaxRows = n
+		}
+		return n > 0 || value == ""
+	},
+	"pgrst.db_aggregates_enabled": func(c *Config, value string) bool { return setBool(&c.Aggregates, value) },
+	"pgrst.db_plan_enabled":       func(c *Config, value string) bool { return setBool(&c.Plans, value) },
+	"pgrst.db_extra_search_path": func(c *Config, value string) bool {
+		c.ExtraSearchPath = nil
+		for name := range strings.SplitSeq(value, ",") {
+			if name = strings.TrimSpace(name); name != "" {
+				c.ExtraSearchPath = append(c.ExtraSearchPath, name)
+			}
+		}
+		return true
+	},
+}
+
+func setBool(option *bool, value string) bool {
+	on, err := strconv.ParseBool(value)
+	if err == nil {
+		*option = on
+	}
+	return err == nil
+}
+
+// callOf returns the call of a function. As in PostgREST, its name is unquoted and case-sensitive.
+func callOf(function string) string {
+	if schema, name, qualified := strings.Cut(function, "."); qualified {
+		return format.QuoteIdent(schema) + "." + format.QuoteIdent(name) + "()"
+	}
+	return ext.QuoteName(function) + "()"
+}
+
+// authenticator is the role as which PostgREST would log in. It is zero if there is none.
+type authenticator struct {
+	role     ext.Name
+	settings []string // NAME=VALUE, with those for the database last
+}
+
+func findAuthenticator(c catalog.Snapshot, name, database string) (a authenticator) {
+	role, _ := c.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
+	if db := catalog.DatabaseNamed(c, database); role != nil && db != nil {
+		a.role = ext.Name{OID: role.OID, Name: role.Name}
+		a.settings = slices.Concat(role.Config, db.RoleConfig[a.key()])
+	}
+	return a
+}
+
+// key returns the role's key in desc.Database.RoleConfig.
+func (a authenticator) key() string { return strconv.FormatUint(uint64(a.role.OID), 10) }
+
+// configure applies the role's settings to c, and where it has none those that its pre-config function sets.
+func (a authenticator) configure(ctx context.Context, h ext.Host, database string, c *Config) error {
+	values := map[string]string{}
+	for _, entry := range a.settings {
+		name, value, _ := strings.Cut(entry, "=")
+		values[strings.ToLower(name)] = value
+	}
+	if function := values[preConfigSetting]; function != "" {
+		conn, err := h.ConnectClient(database, a.role, application)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if err := conn.BeginReadOnly(ctx); err != nil {
+			return err
+		}
+		if _, err := conn.Exec(ctx, "SELECT "+callOf(function)); err != nil {
+			return err
+		}
+		for name := range pgrstSettings {
+			if _, set := values[name]; !set && conn.Current(name) != "" {
+				values[name] = conn.Current(name)
+			}
+		}
+	}
+	for name, value := range values {
+		if apply := pgrstSettings[name]; apply != nil {
+			apply(c, value)
+		}
+	}
+	return nil
+}
+
+// warnOfIgnoredSettings warns of new pgrst.* settings that will not act. They are not refused, since a PostgREST server may read them.
+func warnOfIgnoredSettings(s ext.Session, c *ext.DDLCommand) error {
+	for _, id := range c.Changed {
+		switch after := c.After.Get(id.Class, id.OID).(type) {
+		case *desc.Role:
+			if before := c.Before.Role(id.OID); before != nil {
+				warnOfAdded(s, before.AllConfig, after.AllConfig, false)
+				warnOfAdded(s, before.Config, after.Config, after.Name == s.Setting(authenticatorSetting))
+			}
+		case *desc.Database:
+			if before, ok := c.Before.Get(id.Class, id.OID).(*desc.Database); ok {
+				warnOfAdded(s, before.Config, after.Config, false)
+				a := findAuthenticator(c.After, s.Setting(authenticatorSetting), after.Name)
+				for role, settings := range after.RoleConfig {
+					warnOfAdded(s, before.RoleConfig[role], settings, role == a.key())
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func warnOfAdded(s ext.Session, before, after []string, ofAuthenticator bool) {
+	for _, entry := range after {
+		name, value, _ := strings.Cut(entry, "=")
+		if name = strings.ToLower(name); !strings.HasPrefix(name, "pgrst.") || slices.Contains(before, entry) {
+			continue
+		}
+		e := pgerr.Newf(pgerr.Warning, "the data API ignores this setting of %s", name)
+		switch apply := pgrstSettings[name]; {
+		case apply == nil:
+			e = e.WithHint("Use datapunk.expose_schema, datapunk.configure_api or datapunk.set_jwt_secret.")
+		case !ofAuthenticator:
+			e = e.WithHint("Set it for the role that %s names.", authenticatorSetting)
+		case !apply(new(Config), value):
+			e = e.WithDetail("The value is invalid.")
+		case name == preConfigSetting && value != "":
+			e = pgerr.New(pgerr.Warning, "the data API ignores some settings that a pre-config function can make").
+				WithDetail("It reads %s.", strings.Join(slices.Sorted(maps.Keys(pgrstSettings)), ", "))
+		default:
+			continue
+		}
+		e.Severity = "WARNING"
+		s.Notice(e)
+	}
+}

@@ -1,0 +1,48 @@
+package session
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/kv"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// ReadVersion runs fn, and returns an upper bound on the last commit that changed a user's table which its statements or their routines
+// have read. It is 0 if they read none. It must not be nested.
+func (x extSession) ReadVersion(fn func() error) (last kv.Timestamp, err error) {
+	const unknown = ^kv.Timestamp(0)
+	all := x.s.extensions()
+	all.read = map[types.OID]bool{}
+	defer func() { all.read = nil }()
+	if err := fn(); err != nil || len(all.read) == 0 {
+		return 0, err
+	}
+	snapshot, err := x.s.snapshot()
+	if err != nil {
+		return 0, err
+	}
+	view, err := x.s.txn.View(x.Context())
+	if err != nil {
+		return 0, err
+	}
+	defer view.Close()
+	versions, versioned := view.(interface {
+		StorageVersion(kv.StorageID) (kv.Timestamp, bool)
+	})
+	for oid := range all.read {
+		switch r := snapshot.Relation(oid); {
+		case !versioned || r == nil || r.Kind == desc.ForeignTable:
+			return unknown, nil
+		case r.Storage != 0:
+			changed, _ := versions.StorageVersion(kv.StorageID(r.Storage))
+			last = max(last, changed, kv.Timestamp(r.Since))
+		}
+	}
+	return last, nil
+}
+
+func (x *extensions) noteRead(u logical.Use) {
+	if x.read != nil {
+		x.read[u.Relation] = true
+	}
+}
