@@ -6,7 +6,6 @@ package outbound
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -20,10 +19,7 @@ import (
 // Role is the role whose privileges allow calling out. An administrator creates it.
 const Role = "datapunk_outbound"
 
-const (
-	maxHeaderBytes = 256 << 10
-	maxRedirects   = 10
-)
+const maxHeaderBytes = 256 << 10
 
 // NewClient returns a client whose requests end after timeout, redirects and body included.
 func NewClient(list AllowList, timeout time.Duration) *http.Client {
@@ -33,17 +29,6 @@ func NewClient(list AllowList, timeout time.Duration) *http.Client {
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return list.Dial(ctx, address, timeout)
 		}}}
-}
-
-// checkRedirect removes the Referer that net/http adds, since the previous URL may contain a secret.
-func checkRedirect(next *http.Request, via []*http.Request) error {
-	if len(via) > maxRedirects {
-		return fmt.Errorf("stopped after %d redirects", maxRedirects)
-	}
-	if via[0].Referer() == "" {
-		next.Header.Del("Referer")
-	}
-	return nil
 }
 
 // Dial opens a TCP connection to an address that the list allows.
