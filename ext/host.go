@@ -59,7 +59,11 @@ type Login struct {
 	Database string
 	// Role needs LOGIN and CONNECT, and gets its usual settings. An empty Role is the bootstrap superuser with pg_catalog as its
 	// search path and without the database's settings: for an extension's own statements, never for a user's.
+	// The session is terminated when Role is dropped or loses LOGIN or CONNECT.
 	Role string
+	// Maintenance is for the upkeep of a table that Role owns. Role may then be a group role, which has never had LOGIN, and the
+	// session is exempt from limits on connections, concurrency and statement rate.
+	Maintenance bool
 	// Application is shown in pg_stat_activity.
 	Application string
 	// Local makes the session read-only, and lets it read this node's data of any age, so that it needs no leader.

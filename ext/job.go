@@ -15,7 +15,10 @@ type Job struct {
 	// ID identifies the job among those of its extension and database. It must not be reused.
 	ID int64
 	// Name is for display. Owner is the role that may see and cancel the job; Run has to run a user's code as that role.
+	// The runner interrupts and pauses the job while CheckOwner fails for that role.
 	Name, Owner string
+	// Database is where Owner needs CONNECT, if that is not the database that lists the job.
+	Database string
 	// Schedule says when the job is due. Without one it runs once, or with AtStart whenever a node becomes the primary.
 	Schedule Schedule
 	AtStart  bool

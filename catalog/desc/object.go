@@ -173,6 +173,8 @@ type Role struct {
 	AllConfig []string `json:"allconfig,omitempty"`
 	// PasswordsRequired, also of the first superuser only, ends trust for TCP connections on nodes without a pg_hba.conf.
 	PasswordsRequired bool `json:"passwordsrequired,omitempty"`
+	// Disabled is set while a role that had LOGIN lacks it. That distinguishes a locked account from a group role.
+	Disabled bool `json:"disabled,omitempty"`
 }
 
 // Database is a database.

@@ -20,8 +20,8 @@ import (
 const (
 	// lockWait bounds how long the job queues for a lock, and how long a build goes on while a session waits for it.
 	lockWait = 50 * time.Millisecond
-	// buildSettings let a build wait longer for old transactions, which holds nobody up.
-	buildSettings = ext.WorkerSettings + "; SET lock_timeout = '1min'"
+	// buildLockWait lets a build wait longer for old transactions, which holds nobody up.
+	buildLockWait = "lock_timeout=1min"
 	// postponeRounds is how long a build that gave way is not tried again.
 	postponeRounds = 3
 )
@@ -87,14 +87,11 @@ func indexName(table *desc.Relation, def *desc.IndexDef, suffix string) string {
 
 // runBuild runs the DDL in a second session, and cancels it as soon as it is in somebody's way.
 func (r *round) runBuild(e *entry) error {
-	builder, err := r.host.Connect(login(r.name.Name))
+	builder, err := ext.ConnectWorker(r.ctx, r.host, login(r.name.Name), buildLockWait)
 	if err != nil {
 		return err
 	}
 	defer builder.Close()
-	if _, err := builder.Exec(r.ctx, buildSettings); err != nil {
-		return err
-	}
 	var done sync.WaitGroup
 	ctx, cancel := context.WithCancel(r.ctx)
 	pid := builder.PID()

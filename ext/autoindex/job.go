@@ -73,13 +73,10 @@ func runRound(ctx context.Context, h ext.Host, database string) (string, error) 
 		return "", err
 	}
 	r := &round{node: n, ctx: ctx}
-	if r.conn, err = h.Connect(login(database)); err != nil {
+	if r.conn, err = ext.ConnectWorker(ctx, h, login(database), fmt.Sprint("lock_timeout=", lockWait.Milliseconds())); err != nil {
 		return "", err
 	}
 	defer r.conn.Close()
-	if _, err := r.conn.Exec(ctx, fmt.Sprintf("%s; SET lock_timeout = %d", ext.WorkerSettings, lockWait.Milliseconds())); err != nil {
-		return "", err
-	}
 	for _, phase := range []func() error{r.load, r.reviewAll, r.load, r.buildAll} {
 		if err := phase(); err != nil {
 			return "", err

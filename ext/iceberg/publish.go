@@ -211,15 +211,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 }
 
 func runRefresh(ctx context.Context, h ext.Host, login ext.Login, source types.OID) (message string, err error) {
-	conn, err := h.Connect(login)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	if _, err := conn.Exec(ctx, ext.WorkerSettings); err != nil {
-		return "", err
-	}
-	err = conn.Do(ctx, func(s ext.Session) error {
+	err = ext.WithWorker(ctx, h, login, func(s ext.Session) error {
 		id, err := refresh(s, ext.Row{fmt.Sprint(uint32(source))})
 		message = fmt.Sprint("snapshot ", id)
 		return err

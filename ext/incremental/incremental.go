@@ -85,6 +85,11 @@ func statusRows(s ext.Session, wanted func(string) bool) (rows []ext.Row, _ erro
 		case oldest != 0:
 			row[2], row[3] = "behind", s.Host().Now().Sub(timeOf(oldest))
 		}
+		if stale == "" && view.Maintenance() == desc.Deferred {
+			if refusal := ext.CheckOwner(s.Host(), s.Database().Name, view.Owner); refusal != nil {
+				stale = ext.ErrorText(refusal)
+			}
+		}
 		if wanted("state_bytes") {
 			row[5], _ = s.Env().Names.Size("table", state.OID)
 		}

@@ -64,13 +64,8 @@ func work(ctx context.Context, host ext.Host, login ext.Login, view types.OID) (
 // poll keeps no session open, which would block DROP DATABASE. It makes the view stale if its changes cannot be applied, so that
 // the queue does not grow without end.
 func poll(ctx context.Context, host ext.Host, login ext.Login, view types.OID) error {
-	conn, err := host.Connect(login)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
 	var oldest datetime.Timestamp
-	err = conn.Do(ctx, func(s ext.Session) error {
+	err := ext.WithSession(ctx, host, login, func(s ext.Session) error {
 		c, err := s.Catalog()
 		if err == nil && catalog.DataflowState(c, view) != nil {
 			_, oldest, _, err = maintainerOf(s).Status(catalog.DataflowState(c, view))
@@ -80,9 +75,11 @@ func poll(ctx context.Context, host ext.Host, login ext.Login, view types.OID) e
 	if oldest == 0 || err != nil {
 		return err
 	}
-	if _, err := conn.Exec(ctx, ext.WorkerSettings); err != nil {
+	conn, err := ext.ConnectMaintainer(ctx, host, login, view)
+	if err != nil {
 		return err
 	}
+	defer conn.Close()
 	return conn.Do(ctx, func(s ext.Session) error {
 		if err := s.Try(func() error { return maintainerOf(s).CatchUp(view) }); err != nil {
 			return maintainerOf(s).Invalidate(view, err)

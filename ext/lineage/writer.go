@@ -130,14 +130,11 @@ func (n *state) flush() {
 }
 
 func (n *state) flushDatabase(database ext.Name, runs []run) error {
-	conn, err := n.host.Connect(ext.Login{Database: database.Name, Application: "lineage writer"})
+	conn, err := ext.ConnectWorker(n.ctx, n.host, ext.Login{Database: database.Name, Application: "lineage writer"})
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if _, err := conn.Exec(n.ctx, ext.WorkerSettings); err != nil {
-		return err
-	}
 	err = conn.Do(n.ctx, func(s ext.Session) error {
 		if s.Database() != database { // the name is another database's by now
 			runs = nil

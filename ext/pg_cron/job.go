@@ -42,7 +42,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (list []ext.Job,
 	err = conn.Query(ctx, query, func(r ext.Row) error {
 		j := job{h, database, r.Int(0), r.Text(1), r.Text(2), r.Text(3), r.Text(4), r.Bool(5)}
 		def, err := parseSchedule(j.schedule, h.Setting("cron.timezone"))
-		def.ID, def.Name, def.Owner, def.Run = j.id, r.Text(6), j.user, j.run
+		def.ID, def.Name, def.Owner, def.Database, def.Run = j.id, r.Text(6), j.user, j.database, j.run
 		def.MaxRunning, _ = strconv.Atoi(h.Setting("cron.max_running_jobs"))
 		switch node := r.Text(7); {
 		case err != nil:

@@ -39,8 +39,8 @@ func deliver(ctx context.Context, h ext.Host, login ext.Login, id int64) error {
 	if len(rows) == 0 {
 		return err
 	}
-	result, _ := json.Marshal(send(ctx, h, rows[0])) // cannot fail for strings and numbers
-	for failures := int64(0); ; failures++ {         // giving up would send the request again
+	result, _ := json.Marshal(send(ctx, h, login.Database, rows[0])) // cannot fail for strings and numbers
+	for failures := int64(0); ; failures++ {                         // giving up would send the request again
 		err := query(`WITH sent AS (DELETE FROM net.http_request_queue WHERE id = $1 RETURNING owner)
 			INSERT INTO net._http_response SELECT $1, status_code, content_type, headers, content, timed_out, error_msg, now(), sent.owner
 			FROM sent, json_populate_record(NULL::net._http_response, $2::json)`, id, string(result))
@@ -53,13 +53,13 @@ func deliver(ctx context.Context, h ext.Host, login ext.Login, id int64) error {
 }
 
 // send returns the columns of net._http_response.
-func send(ctx context.Context, h ext.Host, queued ext.Row) map[string]any {
+func send(ctx context.Context, h ext.Host, database string, queued ext.Row) map[string]any {
 	timeout := min(time.Duration(queued.Int(4))*time.Millisecond, h.Timeout())
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	r := outbox.Request{Method: queued.Text(0), URL: queued.Text(1), Body: string(queued[2].([]byte))}
 	var response *outbox.Response
-	err := json.Unmarshal([]byte(queued.Text(3)), &r.Headers)
+	err := cmp.Or(ext.CheckOwner(h, database, types.OID(queued.Int(5))), json.Unmarshal([]byte(queued.Text(3)), &r.Headers))
 	if err == nil {
 		response, err = r.Send(ctx, h, types.OID(queued.Int(5)), maxBodyBytes)
 	}

@@ -129,7 +129,12 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 			owner, _ := s.Env().Names.RoleName(t.Owner)
 			jobs = append(jobs, ext.Job{ID: int64(t.OID), Name: "retention of " + t.Name, Owner: owner, Schedule: retentionSchedule, Overlap: ext.OverlapSkip,
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
-					return "", ext.WithSession(ctx, h, login, func(s ext.Session) error { return s.As(t.Owner, func() error { return t.expire(s) }) })
+					conn, err := ext.ConnectMaintainer(ctx, h, login, t.OID)
+					if err != nil {
+						return "", err
+					}
+					defer conn.Close()
+					return "", conn.Do(ctx, func(s ext.Session) error { return s.As(t.Owner, func() error { return t.expire(s) }) })
 				}})
 		}
 		return err

@@ -97,14 +97,11 @@ func isTransient(err error) bool {
 // runJob works on a migration until its version is published. Its position commits with each batch, so a later run resumes there.
 // After any error but a transient one it rolls the migration back, since the triggers would fail the application's writes too.
 func runJob(ctx context.Context, h ext.Host, login ext.Login, id int64, run ext.JobRun) error {
-	conn, err := h.Connect(login)
+	conn, err := ext.ConnectWorker(ctx, h, login, "lock_timeout=0")
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if _, err := conn.Exec(ctx, ext.WorkerSettings+"; SET lock_timeout = 0"); err != nil {
-		return err
-	}
 	if _, err := conn.Exec(ctx, "SELECT pg_catalog.pg_advisory_lock("+jobLock+")", id); err != nil {
 		return err
 	}

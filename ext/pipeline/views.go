@@ -46,15 +46,15 @@ func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 		return nil, err
 	}
 	jobs, err := s.Host().Jobs().Status(s.Context(), false)
-	held := map[string]bool{} // for a reason that the table does not have
+	held := map[string]string{} // reasons that the table does not have
 	for _, j := range jobs {
-		if j.Extension == extension && j.Key.Database == uint32(s.Database().OID) {
-			held[j.Name] = j.Paused != "" && j.Paused != pausedByUser && j.Paused != pausedInCopy
+		if j.Extension == extension && j.Key.Database == uint32(s.Database().OID) && j.Paused != pausedByUser && j.Paused != pausedInCopy {
+			held[j.Name] = j.Paused
 		}
 	}
 	for _, r := range rows {
-		if r[2] = files.Redacted(r.Text(2)); held[r.Text(0)] {
-			r[4] = "paused"
+		if r[2] = files.Redacted(r.Text(2)); held[r.Text(0)] != "" {
+			r[4], r[12] = "paused", held[r.Text(0)]
 		}
 	}
 	return rows, err

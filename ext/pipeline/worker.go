@@ -84,7 +84,7 @@ type worker struct {
 // run runs a pipeline until it is changed or fails. The job runner then starts it again.
 func run(ctx context.Context, h ext.Host, database, owner string, listed *pipeline) (err error) {
 	w := &worker{pipeline: new(*listed), host: h, database: database}
-	if w.conn, err = h.Connect(ext.Login{Database: database, Role: owner, Application: "pipeline " + w.name}); err == nil {
+	if w.conn, err = ext.ConnectWorker(ctx, h, ext.Login{Database: database, Role: owner, Application: "pipeline " + w.name}); err == nil {
 		err = pgerr.Guard(func() error { return w.follow(ctx) })
 		w.conn.Close()
 	}
@@ -123,9 +123,6 @@ func (w *worker) checkVersion(s ext.Session) error {
 
 // open reads the current definition and position, and opens the source.
 func (w *worker) open(ctx context.Context) (from source, err error) {
-	if _, err := w.conn.Exec(ctx, ext.WorkerSettings); err != nil {
-		return nil, err
-	}
 	err = w.conn.Do(ctx, func(s ext.Session) error {
 		found, err := list(s, w.name)
 		if err != nil || found == nil || found[0].id != w.id || found[0].paused {

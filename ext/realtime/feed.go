@@ -100,17 +100,15 @@ func (f *feed) retire() {
 
 func (f *feed) run(ctx context.Context) error {
 	host := f.hub.host
-	conn, err := host.Connect(ext.Login{Database: f.name, Application: extension})
+	conn, err := ext.ConnectWorker(ctx, host, ext.Login{Database: f.name, Application: extension})
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	var position uint64
 	slot := fmt.Sprint("datapunk_realtime_", conn.PID())
-	if _, err = conn.Exec(ctx, ext.WorkerSettings); err == nil {
-		err = conn.Query(ctx, "SELECT (lsn - '0/0')::bigint FROM pg_create_logical_replication_slot($1::name, 'pgoutput', true)",
-			func(row ext.Row) error { position = uint64(row.Int(0)); return nil }, slot)
-	}
+	err = conn.Query(ctx, "SELECT (lsn - '0/0')::bigint FROM pg_create_logical_replication_slot($1::name, 'pgoutput', true)",
+		func(row ext.Row) error { position = uint64(row.Int(0)); return nil }, slot)
 	if err != nil {
 		return err
 	}

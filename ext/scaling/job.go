@@ -33,7 +33,8 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	err = transact(ctx, h, database, func(s ext.Session) error {
 		p, err := readPolicy(s)
 		if p != nil {
-			jobs = []ext.Job{{ID: p.id, Name: "scaling", Schedule: ext.Every(p.schedule), Overlap: ext.OverlapSkip,
+			owner, _ := s.Env().Names.RoleName(p.owner)
+			jobs = []ext.Job{{ID: p.id, Name: "scaling", Owner: owner, Schedule: ext.Every(p.schedule), Overlap: ext.OverlapSkip,
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
 					return "", check(ctx, h, database, p.schedule)
 				}}}

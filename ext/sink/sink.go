@@ -89,10 +89,14 @@ func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' WHEN name IS NULL THEN 'tracking'
 				WHEN needs_snapshot OR position IS NULL THEN 'snapshot' ELSE 'running' END, pg_lsn(position),
 			CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - pg_lsn(position),
-			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot
+			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot, owner::oid
 		FROM datapunk_sink.sinks, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here)
-	for _, r := range rows {
+	for i, r := range rows {
+		if refusal := ext.CheckOwner(s.Host(), s.Database().Name, types.OID(r.Int(13))); refusal != nil {
+			r[5], r[10] = "paused", ext.ErrorText(refusal)
+		}
+		rows[i] = r[:13]
 		r[3] = ext.NullIf(files.Redacted(r.Text(3)), "")
 	}
 	return rows, err

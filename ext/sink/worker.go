@@ -71,7 +71,8 @@ func run(ctx context.Context, h ext.Host, database, owner string, listed *sink) 
 		defer cancel()
 		return ext.WithSession(limited, h, launcher(database), fn)
 	}
-	conn, err := h.Connect(ext.Login{Database: database, Role: owner, Application: "sink " + w.name})
+	conn, err := ext.ConnectWorker(ctx, h, ext.Login{Database: database, Role: owner, Application: "sink " + w.name},
+		"timezone=UTC", "datestyle=ISO", "extra_float_digits=1")
 	if err == nil {
 		err = pgerr.Guard(func() error { return w.follow(ctx, conn, database) })
 		conn.Close()
@@ -104,9 +105,6 @@ func (w *worker) follow(ctx context.Context, conn ext.Conn, database string) err
 	defer watcher.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	if _, err := conn.Exec(ctx, ext.WorkerSettings+"; SET timezone = UTC; SET datestyle = ISO; SET extra_float_digits = 1"); err != nil {
-		return err
-	}
 	err := conn.Do(ctx, func(s ext.Session) error { return w.start(ctx, s) })
 	if w.to != nil {
 		defer w.to.close()

@@ -26,7 +26,9 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 			p := policy{r.Int(0), types.OID(r.Int(1)), r.Text(2)}
 			every, _ := r[5].(time.Duration)
 			job := ext.Job{ID: p.id, Name: "tiering of " + r.Text(3), Owner: r.Text(4), Schedule: ext.Every(max(every, time.Second)), Overlap: ext.OverlapSkip,
-				Run: func(ctx context.Context, run ext.JobRun) (string, error) { return p.run(ctx, h, login, run) }}
+				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
+					return p.run(ctx, h, ext.Login{Database: database, Role: r.Text(4), Maintenance: true, Application: login.Application}, run)
+				}}
 			if job.Owner == "" {
 				job.Paused = "its owner was dropped"
 			}
@@ -53,19 +55,16 @@ const dueRelations = `
 
 // run moves each relation in its own transaction. One that stays locked is left to the next run, so that no queue builds up behind it.
 func (p policy) run(ctx context.Context, h ext.Host, login ext.Login, run ext.JobRun) (string, error) {
-	conn, err := h.Connect(login)
+	conn, err := ext.ConnectWorker(ctx, h, login, "lock_timeout=1s", "datestyle=ISO")
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	if _, err := conn.Exec(ctx, ext.WorkerSettings+"; SET lock_timeout = '1s'; SET datestyle = ISO"); err != nil {
-		return "", err
-	}
-	var due []types.OID
-	err = conn.Query(ctx, dueRelations, func(r ext.Row) error { due = append(due, types.OID(r.Int(0))); return nil }, p.id)
+	var due []ext.Row
+	err = conn.Do(ctx, func(s ext.Session) (err error) { due, err = s.System(dueRelations, p.id); return err })
 	for i := 0; i < len(due) && ctx.Err() == nil; i++ {
 		run.Progress(int64(i), int64(len(due)))
-		err = cmp.Or(err, conn.Do(ctx, func(s ext.Session) error { return p.move(s, due[i]) }))
+		err = cmp.Or(err, conn.Do(ctx, func(s ext.Session) error { return p.move(s, types.OID(due[i].Int(0))) }))
 	}
 	return fmt.Sprintf("%d tables and indexes moved", len(due)), cmp.Or(err, ctx.Err())
 }

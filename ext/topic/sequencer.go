@@ -16,12 +16,10 @@ var maintenanceSchedule = ext.Every(10 * time.Second)
 // maintain repeats fn, each time in a transaction of its own, while that reports more work. The lock timeout matters when a consumer
 // waits for this, since the deadlock detector does not know of that wait.
 func maintain(ctx context.Context, h ext.Host, database string, table types.OID, fn func(*topic) (more bool, err error)) error {
-	conn, err := h.Connect(ext.Login{Database: database, Application: extension})
-	if err != nil {
-		return err
+	conn, err := ext.ConnectMaintainer(ctx, h, ext.Login{Database: database, Application: extension}, table, "lock_timeout=2s")
+	if err == nil {
+		defer conn.Close()
 	}
-	defer conn.Close()
-	_, err = conn.Exec(ctx, "SET lock_timeout = '2s'")
 	for more := true; more && err == nil; {
 		err = conn.Do(ctx, func(s ext.Session) error {
 			t, err := open(s, fmt.Sprint(table))

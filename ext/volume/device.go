@@ -44,7 +44,7 @@ func openDevice(ctx context.Context, h ext.Host, client net.Conn, name string) (
 	}
 	d.conn.SetAddress(client.RemoteAddr(), client.LocalAddr())
 	d.conn.OnTerminate(func() { client.Close() })
-	if _, err := d.conn.Exec(ctx, ext.WorkerSettings+"; SET search_path = pg_catalog, pg_temp"); err != nil {
+	if err := ext.ConfigureWorker(ctx, d.conn, "search_path=pg_catalog, pg_temp"); err != nil {
 		d.Close()
 		return nil, err
 	}

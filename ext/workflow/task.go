@@ -69,22 +69,31 @@ func (t *task) execute(ctx context.Context) error {
 	}
 	if err == nil || ctx.Err() != nil {
 		return nil
+	} else if refusal := ext.CheckOwner(t.host, t.database, t.owner.OID); refusal != nil {
+		return t.system(ctx, func(s ext.Session) error { return t.postpone(s, refusal) })
 	} else if limited.Err() != nil {
 		err = fmt.Errorf("the attempt exceeded its timeout of %v", t.timeout)
 	}
 	return t.system(ctx, func(s ext.Session) error { return t.recordFailure(s, err) })
 }
 
+// postpone shows why the owner may not run the task, without counting a failure.
+func (t *task) postpone(s ext.Session, reason error) error {
+	if _, err := lockRun(s, t.run); err != nil {
+		return err
+	}
+	_, err := s.System(`WITH t AS (UPDATE datapunk_workflow.tasks SET due = clock_timestamp() + interval '2s' WHERE id = $1 AND due IS NOT NULL RETURNING 1)
+		UPDATE datapunk_workflow.steps SET error = $4 FROM t WHERE run = $2 AND name = $3`, t.id, t.run, t.step, ext.ErrorText(reason))
+	return err
+}
+
 // evaluate runs statements as the workflow's owner, and then calls use with their output in the same transaction.
 func (t *task) evaluate(ctx context.Context, sql string, use func(s ext.Session, output string) error) error {
-	conn, err := t.host.Connect(ext.Login{Database: t.database, Role: t.owner.Name, Application: "workflow " + t.workflow})
+	conn, err := ext.ConnectWorker(ctx, t.host, ext.Login{Database: t.database, Role: t.owner.Name, Application: "workflow " + t.workflow})
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if _, err := conn.Exec(ctx, ext.WorkerSettings); err != nil {
-		return err
-	}
 	if _, err := conn.Exec(ctx, "SELECT pg_catalog.set_config('search_path', $1, false), pg_catalog.set_config('default_transaction_read_only', $2, false)",
 		t.searchPath, t.isHTTP()); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
@@ -51,7 +52,7 @@ type Host struct {
 // New returns the host of an open store. It starts nothing.
 func New(o Options) *Host {
 	h := &Host{options: o}
-	h.Runner = jobs.New(jobs.Options{DB: o.DB, Clock: o.Clock, Sources: h.jobSources, Load: h.loadJobs, Logf: o.Logf})
+	h.Runner = jobs.New(jobs.Options{DB: o.DB, Clock: o.Clock, Sources: h.jobSources, Load: h.loadJobs, Refusal: h.jobRefusal, Logf: o.Logf})
 	return h
 }
 
@@ -164,4 +165,24 @@ func (h *Host) loadJobs(ctx context.Context, source jobs.Source) ([]ext.Job, err
 		return nil, fmt.Errorf("%s in database %q: %w", source.Extension.Name, source.Database.Name, err)
 	}
 	return list, nil
+}
+
+// jobRefusal implements jobs.Options.Refusal.
+func (h *Host) jobRefusal(key ext.JobKey, job *ext.Job) string {
+	shared, err := h.options.Catalog(0)
+	if err != nil {
+		return err.Error()
+	}
+	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: job.Owner}).(*desc.Role)
+	if role == nil {
+		return fmt.Sprintf("role \"%s\" does not exist", job.Owner)
+	}
+	db, _ := shared.Get(desc.ClassDatabase, types.OID(key.Database)).(*desc.Database)
+	if job.Database != "" {
+		db = catalog.DatabaseNamed(shared, job.Database)
+	}
+	if err := privilege.MayRunWorkers(shared, role, db); err != nil {
+		return pgerr.Of(err).Message
+	}
+	return ""
 }

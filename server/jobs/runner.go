@@ -10,6 +10,7 @@
 //	J2  An attempt that is recorded as running when a worker starts was interrupted, and is resumed.
 //	J3  A checkpoint commits in the job's own transaction, and is removed by the commit that ends its run.
 //	J4  There is no goroutine until a database has an extension with jobs.
+//	J5  No attempt starts while Options.Refusal has a reason. One under way is interrupted, and resumed when the reason is gone.
 package jobs
 
 import (
@@ -39,7 +40,9 @@ type Options struct {
 	Sources func() ([]Source, error)
 	// Load returns the jobs of a source.
 	Load func(context.Context, Source) ([]ext.Job, error)
-	Logf func(format string, args ...any)
+	// Refusal, if not nil, returns why a job's owner may not run it now, or "". It is called every second for each job.
+	Refusal func(ext.JobKey, *ext.Job) string
+	Logf    func(format string, args ...any)
 }
 
 const (
@@ -137,7 +140,7 @@ func (r *Runner) supervise(ctx context.Context, initial []Source) {
 	var due time.Time
 	for asked := true; ctx.Err() == nil; asked = r.sleep(ctx, time.Second, r.reload) {
 		sources, err := r.Sources()
-		if !asked && r.Clock.Now().Before(due) && (err != nil || slices.Equal(sources, known)) {
+		if !r.checkOwners() && !asked && r.Clock.Now().Before(due) && (err != nil || slices.Equal(sources, known)) {
 			continue
 		}
 		if err == nil {
@@ -148,6 +151,24 @@ func (r *Runner) supervise(ctx context.Context, initial []Source) {
 			due = r.Clock.Now().Add(loadTimeout)
 		}
 	}
+}
+
+// checkOwners keeps J5, and reports whether a verdict has changed. The definitions are then loaded again, since the owner may only
+// have been renamed or replaced.
+func (r *Runner) checkOwners() (changed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, w := range r.mu.workers {
+		reason := w.refusal(w.job.Load())
+		if a := w.current.Load(); a != nil && reason != "" {
+			a.cancel(errSuspended)
+		}
+		if w.suspended.Load() != (reason != "") {
+			signal(w.wake)
+		}
+		changed, w.verdict = changed || reason != w.verdict, reason
+	}
+	return changed
 }
 
 // reconcile starts, updates and removes workers. The jobs of a source that cannot be loaded stay as they are. A source leaves

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,7 @@ const (
 
 var (
 	errCancelled = pgerr.New(pgerr.QueryCanceled, "canceling job due to user request")
+	errSuspended = pgerr.New(pgerr.QueryCanceled, "canceling job because its owner may not log in")
 	errReplaced  = pgerr.New(pgerr.QueryCanceled, "canceling job because it is due again")
 )
 
@@ -48,6 +50,8 @@ type worker struct {
 	job       atomic.Pointer[ext.Job]
 	current   atomic.Pointer[attempt]
 	triggered atomic.Bool
+	suspended atomic.Bool // it has paused for a refusal
+	verdict   string      // the last refusal that the supervisor saw
 	wake      chan struct{}
 	stop      func()
 	stopped   chan struct{}
@@ -55,11 +59,22 @@ type worker struct {
 
 func (w *worker) now() time.Time { return w.runner.Clock.Now().UTC() }
 
+// refusal returns why the job's owner may not run it, or "".
+func (w *worker) refusal(job *ext.Job) string {
+	if job.Owner == "" || w.runner.Refusal == nil {
+		return ""
+	}
+	return w.runner.Refusal(w.key, job)
+}
+
 func (w *worker) work(ctx context.Context) {
 	defer close(w.stopped)
 	w.recoverState(ctx)
 	for ctx.Err() == nil {
-		job := w.job.Load()
+		job := new(*w.job.Load())
+		reason := w.refusal(job)
+		w.suspended.Store(reason != "")
+		job.Paused = cmp.Or(job.Paused, reason)
 		w.commit(ctx, w.planned(job))
 		if wait := w.untilDue(job); wait > 0 {
 			w.runner.sleep(ctx, wait, w.wake)
@@ -68,7 +83,9 @@ func (w *worker) work(ctx context.Context) {
 		slots := w.runner.slots(w.state.Extension, job.MaxRunning)
 		select {
 		case slots <- struct{}{}:
-			w.runAttempt(ctx, job)
+			if w.refusal(job) == "" {
+				w.runAttempt(ctx, job)
+			}
 			<-slots
 		case <-w.wake:
 		case <-ctx.Done():
@@ -238,9 +255,11 @@ func (w *worker) call(ctx context.Context, job *ext.Job, a *attempt) (message st
 // finished returns the state after an attempt. cause is why it was cancelled, or nil.
 func (w *worker) finished(job *ext.Job, message string, err, cause error) state {
 	st, now := w.state, w.now()
-	switch {
+	switch reason := w.refusal(job); {
 	case err == nil:
 		st.Last.Outcome = succeeded
+	case cause == errSuspended || cause == nil && reason != "":
+		st.Last.Outcome, st.Retry, message = interrupted, now, cmp.Or(reason, errSuspended.Message)
 	case cause != nil:
 		st.Last.Outcome, message = cancelled, cause.Error()
 	default:

@@ -184,6 +184,7 @@ func (s *service) startWork() {
 		}
 	}
 	s.work.Go(func() { s.watch(ctx) })
+	s.work.Go(func() { s.engine.WatchWorkers(ctx) })
 	s.work.Go(func() { s.superviseCluster(ctx) })
 	if !s.engine.Follows() {
 		s.work.Go(func() { s.resumeBuilds(ctx) })

@@ -65,6 +65,7 @@ func (s *service) tend(ctx context.Context) {
 			if err != nil {
 				continue // dropped, or its limit is reached
 			}
+			own.StandInForOwners()
 			if err := own.Maintenance().Autovacuum(ctx, s.analyzed); err != nil && ctx.Err() == nil {
 				s.journal.Printf("gathering statistics of database %s: %v", d.Name, err)
 			}

@@ -19,9 +19,10 @@ import (
 
 // The kinds of sessions that extensions open.
 const (
-	backgroundWorker = "background worker" // logs in as a role
-	extensionWorker  = "extension worker"  // runs an extension's own statements
-	routeClient      = "route client"      // a client backend whose role needs no LOGIN
+	backgroundWorker  = "background worker"  // logs in as a role
+	maintenanceWorker = "maintenance worker" // see ext.Login.Maintenance
+	extensionWorker   = "extension worker"   // runs an extension's own statements
+	routeClient       = "route client"       // a client backend whose role needs no LOGIN
 )
 
 // NewBackground opens a session for ext.Host.Connect.
@@ -31,7 +32,9 @@ func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
 		options["default_transaction_read_only"], options["datapunk.max_staleness"] = "on", "-1"
 		options["default_transaction_isolation"] = "read committed"
 	}
-	if login.Role != "" {
+	if login.Maintenance {
+		return e.open(e.PID(), maintenanceWorker, login.Role, login.Database, options)
+	} else if login.Role != "" {
 		return e.open(e.PID(), backgroundWorker, login.Role, login.Database, options)
 	}
 	shared, err := e.Catalog.Latest(0)

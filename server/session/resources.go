@@ -48,7 +48,7 @@ func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, e
 	if !t.Running() || s.failed {
 		return run()
 	}
-	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.kind == backgroundWorker || s.kind == applyWorker,
+	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.worksForRole(), Unqueued: s.kind == maintenanceWorker,
 		Reclaims: node.GetVacuumStmt() != nil || node.GetClusterStmt() != nil || node.GetReindexStmt() != nil}
 	if n := node.GetTransactionStmt(); n != nil {
 		if statement.Begins = n.Kind == pg.TransactionStmtKind_TRANS_STMT_BEGIN || n.Kind == pg.TransactionStmtKind_TRANS_STMT_START; !statement.Begins {

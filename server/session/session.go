@@ -72,8 +72,9 @@ type Session struct {
 	pid          int32
 	kind         string // clientBackend or one of its kin
 	user         *desc.Role
-	acting       string // for somebody else: within what, or ""
-	unforced     bool   // policies hold for no owner of a table, not even a forced one
+	standIn      *desc.Role // replaces login as session_user; see StandInForOwners
+	acting       string     // for somebody else: within what, or ""
+	unforced     bool       // policies hold for no owner of a table, not even a forced one
 	database     *desc.Database
 	results      client.Results
 	log          logState
@@ -205,7 +206,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	logsIn := kind != restoreWorker && kind != fragmentWorker && kind != extensionWorker // these work for a session that has
 	if kind == routeClient {
 		kind = clientBackend
-	} else if !role.Login && logsIn {
+	} else if !role.Login && logsIn && kind != maintenanceWorker {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
 	}
 	if kind == walSender && !role.Superuser && !role.Replication {
@@ -228,7 +229,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if _, err := io.ReadFull(e.Entropy, seed[:]); err != nil {
 		return nil, err
 	}
-	if err := e.mayConnect(shared, role, db); err != nil {
+	if err := e.mayConnect(shared, kind, role, db); err != nil {
 		return nil, err
 	}
 	if logsIn && db.Root != 0 && e.beingDeleted(db) {
@@ -238,6 +239,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
+	if kind == extensionWorker {
+		s.StandInForOwners()
+	}
 	f := facade{s}
 	s.calls, s.events, s.largeObjects = call.New(language{s}), eventtrigger.New(f), lo.New(f)
 	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)

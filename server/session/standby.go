@@ -209,6 +209,9 @@ const balancedHint = "Connect with datapunk.balance_reads=off."
 
 // assure begins a statement. A leader that may have lost its place answers nothing, since others may have written since.
 func (s *Session) assure(ctx context.Context) error {
+	if err := s.checkWorker(); err != nil {
+		return err
+	}
 	s.standby.due = true
 	if err := s.engine.Sure(ctx); err == nil || ctx.Err() != nil {
 		return err

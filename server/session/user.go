@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -21,7 +22,10 @@ import (
 
 // mayConnect checks that a role may use a database, and that neither has too many
 // sessions already.
-func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.Database) error {
+func (e *Engine) mayConnect(shared catalog.Snapshot, kind string, role *desc.Role, db *desc.Database) error {
+	if kind == maintenanceWorker {
+		return privilege.MayRunWorkers(shared, role, db)
+	}
 	refuse := func(code pgerr.Code, message, detail string) error {
 		return &pgerr.Error{Severity: "FATAL", Code: code, Message: message, Detail: detail}
 	}
@@ -36,6 +40,9 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 	ofRole, ofDatabase := int32(0), int32(0)
 	e.mu.Lock()
 	for _, s := range e.mu.sessions {
+		if s.kind == maintenanceWorker {
+			continue
+		}
 		if s.login.OID == role.OID {
 			ofRole++
 		}
@@ -113,7 +120,7 @@ func (s *Session) sessionUser() *desc.Role {
 			return r
 		}
 	}
-	return s.login
+	return cmp.Or(s.standIn, s.login)
 }
 
 // outerUser is the role of SET ROLE, or the session's user: the current one but in functions that run as
@@ -150,7 +157,12 @@ func (s *Session) forOwner(owner types.OID) (restore func()) {
 	if snapshot, err := s.snapshot(); err == nil && snapshot.Role(owner) != nil {
 		s.user = snapshot.Role(owner)
 	}
+	standIn := s.standIn
+	if standIn != nil && standIn.OID == desc.Superuser {
+		s.standIn = s.user
+	}
 	return func() {
+		s.standIn = standIn
 		s.vars.Restore(settings)
 		s.user, s.acting = user, acting
 	}

@@ -11,34 +11,16 @@ const application = "pgml"
 
 // asSystem runs the extension's own statements in a transaction of a new session.
 func asSystem(ctx context.Context, h ext.Host, database string, fn func(ext.Session) error) error {
-	conn, err := h.Connect(ext.Login{Database: database, Application: application})
-	if err != nil {
-		return err
-	}
-	return runAndClose(ctx, conn, fn)
+	return ext.WithWorker(ctx, h, ext.Login{Database: database, Application: application}, fn, keySettings...)
 }
 
 // asRole runs fn in a transaction of a role's own session, so that even deferred triggers get no other rights.
-func asRole(ctx context.Context, h ext.Host, database string, role *desc.Role, fn func(ext.Session) error) (err error) {
-	var conn ext.Conn
-	if role.Login {
-		conn, err = h.Connect(ext.Login{Database: database, Role: role.Name, Application: application})
-	} else {
-		conn, err = h.ConnectClient(database, ext.Name{OID: role.OID, Name: role.Name}, application)
-	}
-	if err != nil {
-		return err
-	}
-	return runAndClose(ctx, conn, fn)
+func asRole(ctx context.Context, h ext.Host, database string, role *desc.Role, fn func(ext.Session) error) error {
+	return ext.WithWorker(ctx, h, ext.Login{Database: database, Role: role.Name, Maintenance: !role.Login, Application: application}, fn, keySettings...)
 }
 
-func runAndClose(ctx context.Context, conn ext.Conn, fn func(ext.Session) error) error {
-	defer conn.Close()
-	if _, err := conn.Exec(ctx, ext.WorkerSettings+"; SET datestyle = iso; SET extra_float_digits = 1"); err != nil { // keys travel as text
-		return err
-	}
-	return conn.Do(ctx, fn)
-}
+// keySettings let keys travel as text.
+var keySettings = []string{"datestyle=iso", "extra_float_digits=1"}
 
 // exec runs one of the extension's own statements.
 func exec(s ext.Session, sql string, args ...any) error {

@@ -13,6 +13,7 @@ type Statement struct {
 	InTransaction bool // earlier statements may have taken locks
 	Job           bool // no client has sent it, so it skips the node's queue and waits longer in the others
 	Bulk          bool // it runs at low priority if anything is configured
+	Unqueued      bool // it skips the limits on rate and concurrency, since an admitted statement may be waiting for it
 	Reclaims      bool // it rewrites relations to free space, and may do so at a storage limit
 
 	started bool // it queues in the middle of its execution
@@ -46,7 +47,7 @@ func (t *Task) Admit(s Statement) error {
 	if s.Begins {
 		rate, gates = nil, gates[quotas:]
 	}
-	if len(rate)+len(gates) > 0 {
+	if len(rate)+len(gates) > 0 && !s.Unqueued {
 		t.unwatch()
 		t.slots.release() // requeue may have taken some
 		if err := t.awaitRate(b, rate, s); err != nil {

@@ -53,7 +53,7 @@ func (b *Binder) roleOptions(options []*pg.Node) (*roleOptions, error) {
 		case "createdb":
 			r.set = append(r.set, func(x *desc.Role) { x.CreateDB = on })
 		case "canlogin":
-			r.set = append(r.set, func(x *desc.Role) { x.Login = on })
+			r.set = append(r.set, func(x *desc.Role) { x.Login, x.Disabled = on, !on && (x.Login || x.Disabled) })
 		case "connectionlimit":
 			limit := d.Arg.GetInteger().GetIval()
 			if limit < -1 {
