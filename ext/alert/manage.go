@@ -27,6 +27,7 @@ type alert struct {
 	forTime, schedule, timeout               time.Duration
 	labels                                   map[string]string
 	paused, dropped, restored                bool
+	refusal                                  string // of ext.CheckOwner
 	status                                   status // set by loadStatus
 }
 
@@ -44,7 +45,7 @@ func (a *alert) stopped() string {
 }
 
 // mayNotify reports whether the alert may send anything, even if it is paused or dropped.
-func (a *alert) mayNotify() bool { return a.owner.Name != "" && !a.restored }
+func (a *alert) mayNotify() bool { return a.owner.Name != "" && a.refusal == "" && !a.restored }
 
 // list returns the alerts that meet a constant condition.
 func list(s ext.Session, condition string, args ...any) (found []*alert, err error) {
@@ -63,6 +64,9 @@ func list(s ext.Session, condition string, args ...any) (found []*alert, err err
 			timeout: r[10].(time.Duration), paused: r.Bool(11), dropped: r.Bool(13), restored: r.Text(0) != here}
 		if name, exists := s.Env().Names.RoleName(a.owner.OID); exists {
 			a.owner.Name = name
+		}
+		if err := ext.CheckOwner(s.Host(), s.Database().Name, a.owner.OID); err != nil {
+			a.refusal = ext.ErrorText(err)
 		}
 		found, err = append(found, a), cmp.Or(err, json.Unmarshal([]byte(r.Text(12)), &a.labels))
 	}

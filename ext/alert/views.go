@@ -77,13 +77,13 @@ func private(text string, own bool) any {
 func alertRow(a *alert, own bool) []ext.Row {
 	st := a.status
 	state, since := cmp.Or(st.State, ok), any(st.Since)
-	if a.stopped() != "" {
+	if a.stopped() != "" || a.refusal != "" {
 		state, since = "paused", nil
 	} else if st.QueryError != "" && state != firing {
 		state, since = failing, st.FailingSince
 	}
 	labels, _ := json.Marshal(a.labels) // strings always encode
-	return []ext.Row{{a.name, state, since, a.query, redacted(a.notify), private(cmp.Or(st.QueryError, st.DeliveryError), own),
+	return []ext.Row{{a.name, state, since, a.query, redacted(a.notify), private(cmp.Or(a.refusal, st.QueryError, st.DeliveryError), own),
 		ext.NullIf(a.owner.Name, ""), a.forTime, a.schedule, a.timeout, string(labels), ext.NullIf(a.summary, ""), st.evaluated,
 		private(string(st.Rows), own), len(st.undelivered())}}
 }

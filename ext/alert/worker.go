@@ -41,7 +41,11 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 				paused = "" // until worker.finish is done
 			}
 			a.status = status{} // each run loads its own
-			jobs = append(jobs, ext.Job{ID: a.id, Name: a.name, Owner: a.owner.Name, Paused: paused, Schedule: ext.Continuous,
+			owner := a.owner.Name
+			if a.dropped && !a.mayNotify() {
+				owner = "" // only its row is left to delete
+			}
+			jobs = append(jobs, ext.Job{ID: a.id, Name: a.name, Owner: owner, Paused: paused, Schedule: ext.Continuous,
 				Overlap: ext.OverlapSkip, MaxRunning: math.MaxInt32, RunsOnFullDisk: true,
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
 					return "", (&worker{alert: *a, host: h, database: database}).run(ctx)
