@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/redact"
 	"datapunk/types"
 )
 
@@ -94,10 +95,10 @@ func BackOff(ctx context.Context, h Host, failures int64, wanted func() bool) {
 	}
 }
 
-// ErrorText returns an error with its detail, hint and context, as valid text of limited length.
+// ErrorText returns an error with its detail, hint and context, as valid text of limited length and without secrets.
 func ErrorText(err error) string {
 	const maxLength = 4000
-	e := pgerr.Of(err)
+	e := redact.Error(pgerr.Of(err), "")
 	text := e.Message
 	for _, part := range [][2]string{{"DETAIL", e.Detail}, {"HINT", e.Hint}, {"CONTEXT", e.Where}} {
 		if part[1] != "" {

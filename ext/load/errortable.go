@@ -33,6 +33,7 @@ type layout struct {
 	Types   []string       `json:"types,omitempty"`
 	Dialect format.Options `json:"copy,omitempty"`
 	Escaped bool           `json:"escaped,omitempty"` // raw or fields had bytes that text cannot hold
+	Sealed  bool           `json:"sealed,omitempty"`  // raw is a sealedRow
 }
 
 var operations = [...]string{record.Insert: "insert", record.Upsert: "upsert", record.Update: "update", record.Delete: "delete", record.Truncate: "truncate"}
@@ -127,9 +128,17 @@ func (l *Loader) Flush() error {
 	if err != nil {
 		return err
 	}
+	sealer, err := l.sealer()
+	if err != nil {
+		return err
+	}
 	rows := make([]map[string]any, len(l.pending))
 	for i, f := range l.pending {
-		rows[i] = l.errorRow(f, ext.QualifiedName(snapshot, l.Target))
+		if rows[i] = l.errorRow(f, ext.QualifiedName(snapshot, l.Target)); sealer != nil {
+			if err := l.seal(sealer, rows[i], f.Err); err != nil {
+				return err
+			}
+		}
 	}
 	l.pending = nil
 	data, err := json.Marshal(rows)
@@ -166,7 +175,7 @@ func (l *Loader) errorRow(f Failure, target string) map[string]any {
 	}
 	row := map[string]any{"run_id": f.runID, "line_no": f.Line, "raw": data(f.Text), "fields": fields, "layout": &stored}
 	if l.retried != nil {
-		row["fields"], row["layout"] = l.retried.fields, l.retried.layout
+		row["fields"], row["layout"] = l.retried.fields, new(l.retried.layout)
 	}
 	op := operations[f.op]
 	if l.dryRun {

@@ -66,10 +66,16 @@ func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (e
 		}
 		declared = append(declared, format.Column{Name: stored.Columns[i], Type: t, Mod: mod})
 	}
-	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: row.Text(5)}}
-	previous := pgerr.New(pgerr.Code(row.Text(8)), row.Text(9))
-	r.Fields, r.Err = stored.read(r.Text, row.Text(6), previous)
-	l.retried = &retried{stored, json.RawMessage(cmp.Or(row.Text(6), "null"))}
+	raw, fields, message := row.Text(5), row.Text(6), row.Text(9)
+	if stored.Sealed {
+		if err := l.unseal(&raw, &fields, &message); err != nil {
+			return err
+		}
+	}
+	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: raw}}
+	previous := pgerr.New(pgerr.Code(row.Text(8)), message)
+	r.Fields, r.Err = stored.read(r.Text, fields, previous)
+	l.retried = &retried{stored, json.RawMessage(cmp.Or(fields, "null"))}
 	return l.Records(declared, []record.Record{r})
 }
 

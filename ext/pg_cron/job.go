@@ -11,6 +11,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/redact"
 )
 
 // job is a row of cron.job.
@@ -73,7 +74,8 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 			return "", fmt.Errorf("server restarted after the command had committed; %w", ext.ErrNoRetry)
 		}
 	}
-	j.logf("starting: %s", j.command)
+	shown := redact.Statement(j.command)
+	j.logf("starting: %s", shown)
 	var pid any
 	conn, err := j.host.Connect(ext.Login{Database: j.database, Role: j.user, Application: "pg_cron"})
 	if err == nil {
@@ -81,12 +83,13 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 		pid = conn.PID()
 	}
 	runID := j.record(ctx, `INSERT INTO cron.job_run_details (jobid, job_pid, database, username, command, status, start_time)
-		VALUES ($1, $2, $3, $4, $5, 'running', now()) RETURNING runid`, j.id, pid, j.database, j.user, j.command)
+		VALUES ($1, $2, $3, $4, $5, 'running', now()) RETURNING runid`, j.id, pid, j.database, j.user, shown)
 	if err == nil {
 		message, err = j.execute(ctx, run, conn)
 	}
 	status := "succeeded"
 	if err != nil {
+		err = redact.Error(pgerr.Of(err), j.command)
 		status, message = "failed", "ERROR:  "+ext.ErrorText(err)
 	}
 	j.logf("%s: %s", status, message)

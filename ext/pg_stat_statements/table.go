@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"datapunk/ext"
-	"datapunk/ext/vault/secret"
 	"datapunk/sql/parser"
+	"datapunk/sql/redact"
 	"datapunk/types"
 )
 
@@ -61,9 +61,7 @@ func (t *table) add(s ext.Statement, now func() time.Time) {
 	t.mu.Unlock()
 	if !cached {
 		n.text, n.id = parser.Likeness(s.Text, s.Kind != ext.Utilities)
-		if secret.Mentioned(n.text) {
-			n.text = secret.Redact(n.text)
-		}
+		n.text = redact.Statement(n.text)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/ext"
-	"datapunk/ext/vault/secret"
 	"datapunk/sql/function"
+	"datapunk/sql/redact"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -48,7 +48,7 @@ func (c *config) End(s ext.AuditSession, text string, next ext.Auditor) {
 // recordSettings appends a SETTINGS record. It may fail, so that a superuser can always repair a full chain.
 func (c *config) recordSettings(s ext.AuditSession, command, text string) {
 	if c.toTable || c.history {
-		_ = appendRecords(s, []record{{Type: typeSettings, Command: command, Statement: redact("SET", text, c.backslashes)}})
+		_ = appendRecords(s, []record{{Type: typeSettings, Command: command, Statement: redactStatement("SET", text, c.backslashes)}})
 	}
 }
 
@@ -57,7 +57,7 @@ func (c *config) BeforeUtility(s ext.AuditSession, u *ext.AuditedUtility) error 
 	switch u.Tag {
 	case "ALTER SYSTEM", "ALTER ROLE", "ALTER DATABASE", "ALTER FUNCTION", "CREATE FUNCTION", "GRANT":
 		if strings.Contains(strings.ToLower(u.Text), name) {
-			c.recordSettings(s, u.Tag, redact(u.Tag, u.Text, c.backslashes))
+			c.recordSettings(s, u.Tag, redactStatement(u.Tag, u.Text, c.backslashes))
 		}
 	}
 	if loggedFirst(u.Tag) {
@@ -105,9 +105,9 @@ func (c *config) utility(s ext.AuditSession, u *ext.AuditedUtility) error {
 	if list == nil {
 		return nil
 	}
-	text := redact(u.Tag, u.Text, c.backslashes)
+	text := redactStatement(u.Tag, u.Text, c.backslashes)
 	if u.Tag == "EXECUTE" && executesSecret(s, text) {
-		text = secret.Redact(text)
+		text = redact.Constants(text)
 	}
 	return c.emit(s, list, text, nil, 0)
 }
@@ -143,7 +143,7 @@ func (c *config) Call(s ext.AuditSession, snapshot catalog.Snapshot, f *function
 		return nil
 	}
 	r := record{Type: typeSession, Class: "FUNCTION", Command: "EXECUTE", ObjectType: "FUNCTION", Object: qualified(snapshot, f.Schema, f.Name)}
-	err := c.emit(s, []record{r}, redact("", text, c.backslashes), nil, 0)
+	err := c.emit(s, []record{r}, redactStatement("", text, c.backslashes), nil, 0)
 	if err == nil {
 		state.called = append(state.called, f.OID)
 	}

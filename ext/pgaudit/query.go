@@ -17,7 +17,7 @@ func (c *config) Query(s ext.AuditSession, q *ext.AuditedQuery) (func(int64) err
 	if list == nil {
 		return nil, nil
 	}
-	text := redact("", q.Text, c.backslashes)
+	text := redactStatement("", q.Text, c.backslashes)
 	var parameters []string
 	if c.parameters {
 		parameters = redactParameters(q.Text, q.Parameters())

@@ -8,48 +8,36 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/vault/secret"
-	"datapunk/sql/parser"
+	"datapunk/sql/redact"
 )
 
-const redacted = "<REDACTED>"
+const redacted = redact.Mark
 
-// secretWords occur in every text that secretPatterns match, and are much faster to find.
-var secretWords = []string{"passw", "pwd", "secret", "token", "credential", "api_key", "apikey", "access_key", "private_key", "authorization", "crypt", "pgp_", "hmac", "://"}
+// The audit trail cannot be edited, so it hides more than redact.Sensitive asks for. secretWord matches a statement that loses its
+// parameters, and assigned a utility statement that loses its constants.
+const secretWords = `(?i)(passw|pwd|secret|token|credential|api_?key|access_key|private_key)\w*`
 
-// secretPatterns match lower-case text with a secret constant: in any statement, and in one that assigns to a setting.
-var secretPatterns = sync.OnceValues(func() (anywhere, assigned *regexp.Regexp) {
-	const word = `(passw|pwd|secret|token|credential|api_?key|access_key|private_key)\w*`
-	return regexp.MustCompile(word + `"?(\s|=>|:=|/\*(?s:.*?)\*/|--.*)*(e|u&)?['$]` + // an option or named argument
-			`|` + word + `(=[^\s'$]|\s*=\s*''[^\s,)]|"\s*:|',)` + // in a connection string, JSON or set_config
-			`|'authorization'|"authorization"|://[^/\s]*@|://[^\s']*\?|\b((en|de)?crypt(_iv)?|pgp_\w+|hmac)\s*\(`),
-		regexp.MustCompile(word + `"?\s*(=|to\b)`)
-})
+var (
+	secretWord = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(secretWords + `|authorization|crypt|://`) })
+	assigned   = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(secretWords + `"?\s*(=|to\b)`) })
+)
 
-func mentionsSecret(lower string) bool {
-	return slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(lower, word) })
-}
-
-// redact returns a statement without its secrets. tag is empty for a query. As in pgAudit, a statement about a role ends after
+// redactStatement returns a statement without its secrets. tag is empty for a query. As in pgAudit, a statement about a role ends after
 // the word password. Any other that may have a secret loses its constants and comments.
-func redact(tag, text string, backslashes bool) string {
+func redactStatement(tag, text string, backslashes bool) string {
 	lower := asciiLower(text)
 	if at := strings.Index(lower, "password"); at >= 0 && (tag == "CREATE ROLE" || tag == "ALTER ROLE") {
 		return text[:at+len("password")] + " " + redacted
 	}
-	hide := strings.HasSuffix(tag, "USER MAPPING") || strings.HasSuffix(tag, "SUBSCRIPTION")
-	if !hide && mentionsSecret(lower) {
-		anywhere, assigned := secretPatterns()
-		hide = secret.Mentioned(lower) || anywhere.MatchString(lower) || tag != "" && assigned.MatchString(lower)
-	}
-	if hide {
-		return parser.Redact(text, backslashes, len(text))
+	if strings.HasSuffix(tag, "SUBSCRIPTION") || redact.Sensitive(lower) || tag != "" && assigned().MatchString(lower) {
+		return redact.ConstantsWith(text, backslashes)
 	}
 	return text
 }
 
 // redactParameters hides all parameters if one of them or their statement mentions a secret.
 func redactParameters(text string, values []string) []string {
-	if mentionsSecret(asciiLower(text)) || slices.ContainsFunc(values, func(v string) bool { return redact("", v, false) != v }) {
+	if secretWord().MatchString(text) || redact.Sensitive(text) || slices.ContainsFunc(values, redact.Sensitive) {
 		return slices.Repeat([]string{redacted}, len(values))
 	}
 	return values
@@ -62,7 +50,7 @@ func executesSecret(s ext.Session, text string) bool {
 	}
 	rows, err := s.System("SELECT name, statement FROM pg_prepared_statements")
 	return err != nil || slices.ContainsFunc(rows, func(r ext.Row) bool {
-		return secret.Mentioned(r.Text(1)) && strings.Contains(asciiLower(text), asciiLower(r.Text(0)))
+		return redact.Sensitive(r.Text(1)) && strings.Contains(asciiLower(text), asciiLower(r.Text(0)))
 	})
 }
 

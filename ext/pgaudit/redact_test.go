@@ -20,11 +20,11 @@ func TestRedact(t *testing.T) {
 		{"", `SELECT f('{"password": "hunter2"}')`},
 		{"", "SELECT set_config('a.secret', 'hunter2', true)"},
 	} {
-		if got := redact(c[0], c[1], false); strings.Contains(got, "hunter") || !strings.HasPrefix(got, c[1][:3]) {
+		if got := redactStatement(c[0], c[1], false); strings.Contains(got, "hunter") || !strings.HasPrefix(got, c[1][:3]) {
 			t.Errorf("%s became %s", c[1], got)
 		}
 	}
-	if plain := "SELECT password FROM t WHERE a = 'b'"; redact("", plain, false) != plain {
+	if plain := "SELECT password FROM t WHERE a = 'b'"; redactStatement("", plain, false) != plain {
 		t.Errorf("%s was redacted", plain)
 	}
 	if got := redactParameters("UPDATE u SET password = $1", []string{"hunter2"}); got[0] != redacted {

@@ -14,9 +14,8 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/ext/schemadiff"
-	"datapunk/ext/vault/secret"
 	"datapunk/kv"
-	"datapunk/sql/parser"
+	"datapunk/sql/redact"
 	"datapunk/types"
 )
 
@@ -101,9 +100,9 @@ var secretTags = []string{"ROLE", "USER MAPPING", "SERVER", "FOREIGN", "SUBSCRIP
 
 func statementText(s ext.Session, c *ext.DDLCommand) string {
 	text := c.Text
-	if slices.ContainsFunc(secretTags, func(part string) bool { return strings.Contains(c.Tag, part) }) || schemadiff.MayBeSecret(text) || secret.Mentioned(text) ||
+	if slices.ContainsFunc(secretTags, func(part string) bool { return strings.Contains(c.Tag, part) }) || schemadiff.MayBeSecret(text) || redact.Sensitive(text) ||
 		c.Tag == "ALTER TABLE" && strings.Contains(strings.ToUpper(text), "OPTIONS") {
-		text = parser.Redact(text, s.Setting("standard_conforming_strings") == "off", maxText)
+		text = redact.ConstantsWith(text, s.Setting("standard_conforming_strings") == "off")
 	}
 	return strings.ToValidUTF8(text[:min(len(text), maxText)], "")
 }

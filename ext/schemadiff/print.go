@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/sql/redact"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -35,7 +36,7 @@ func mask(script string) string {
 // splitOption takes name=value apart, and hides a value that looks like a secret if the reader redacts.
 func (m *model) splitOption(option string) (name, value string) {
 	name, value, _ = strings.Cut(option, "=")
-	if m.redact && (secretName.MatchString(name) || MayBeSecret(value) || strings.Contains(value, "://") && strings.ContainsAny(value, "@?")) {
+	if m.redact && (secretName.MatchString(name) || redact.SensitiveSetting(name) || MayBeSecret(value) || strings.Contains(value, "://") && strings.ContainsAny(value, "@?")) {
 		value = hidden
 	}
 	return name, value

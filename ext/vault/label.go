@@ -16,7 +16,7 @@ import (
 	"datapunk/types"
 )
 
-const provider = "pgsodium"
+const provider = secret.Provider
 
 // rule is the parsed label of an encrypted column.
 type rule struct {

@@ -17,6 +17,7 @@ import (
 
 	"datapunk/server/config"
 	"datapunk/server/setting"
+	"datapunk/sql/redact"
 )
 
 const (
@@ -191,7 +192,7 @@ func storedValue(key, value string) string {
 	if d := setting.Find(key); value == "" || d != nil && d.Kind != setting.String {
 		return value
 	}
-	if len(value) > maxStoredValue || strings.ToValidUTF8(value, "") != value || secret().MatchString(key+"="+value) {
+	if len(value) > maxStoredValue || strings.ToValidUTF8(value, "") != value || redact.SensitiveSetting(key) || secret().MatchString(key+"="+value) {
 		return fmt.Sprintf("%s%x", hiddenPrefix, sha256.Sum256([]byte(key+"="+value)))
 	}
 	return value

@@ -15,6 +15,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/redact"
 )
 
 // The outcomes of attempts.
@@ -269,6 +270,7 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 		}
 		st.Failures++
 	}
+	message = redact.Message(message)
 	st.Last.Ended, st.Last.Message = now, strings.ToValidUTF8(message[:min(len(message), maxMessage)], "")
 	if job.Overlap == ext.OverlapSkip && !st.Next.IsZero() && !st.Next.After(now) {
 		st.Next = following(job, st.Next, now)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/sql/redact"
 )
 
 // Client is who a line is about: a session, or a connection on its way to one.
@@ -118,8 +119,13 @@ func (j *Journal) Printf(format string, args ...any) {
 	j.Write(&Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}})
 }
 
-// Write writes a line.
+// Write writes a line without its secrets.
 func (j *Journal) Write(l *Line) {
+	if l.Statement = redact.Statement(l.Statement); !IsAudit(l.Error) {
+		l.Error = redact.Error(l.Error, "")
+	} else if redact.Sensitive(l.Where) {
+		l.Error = &pgerr.Error{Severity: l.Severity, Code: l.Code, Message: l.Message}
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	now := j.now().In(j.mu.format.Zone)
@@ -156,6 +162,9 @@ func (j *Journal) Write(l *Line) {
 		}
 	}
 }
+
+// IsAudit reports whether a message is an audit record. Those are redacted field by field, and have to stay valid CSV.
+func IsAudit(e *pgerr.Error) bool { return strings.HasPrefix(e.Message, "AUDIT: ") }
 
 // Close closes the files.
 func (j *Journal) Close() {

@@ -191,7 +191,7 @@ func (l *logged) run(what string, runs bool, text func() (sql, detail string), d
 	sql, detail := text()
 	shown := runs && want.Kind > stmt.None && l.Kind(sql) <= want.Kind
 	if shown {
-		sql, detail := redactStatement(sql, detail)
+		sql, detail := l.redactStatement(sql, detail)
 		l.say(&pgerr.Error{Severity: "LOG", Message: what + ": " + sql, Detail: detail}, "")
 	}
 	l.idle = false
@@ -215,7 +215,7 @@ func (l *logged) timed(what string, shown bool, took time.Duration, sql, detail 
 	}
 	e := &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf("duration: %.3f ms", float64(took.Microseconds())/1000)}
 	if whole && !shown {
-		sql, detail := redactStatement(sql, detail)
+		sql, detail := l.redactStatement(sql, detail)
 		e.Message += "  " + what + ": " + sql
 		e.Detail = detail
 	}

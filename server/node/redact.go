@@ -5,25 +5,36 @@ import (
 
 	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
+	"datapunk/server/journal"
+	"datapunk/sql/redact"
 )
 
-// redactStatement removes the constants and parameters of a statement that uses the vault.
-func redactStatement(sql, detail string) (string, string) {
-	if secret.Mentioned(sql) || strings.HasPrefix(detail, "prepare: ") && secret.Mentioned(detail) {
-		return secret.Redact(sql), ""
+// The journal redacts every line by its text. This adds what only the session knows: prepared statements and encrypted columns.
+
+// sensitive reports whether the constants and parameters of a statement may be secrets.
+func (l *logged) sensitive(sql string) bool {
+	sql += " " + l.Executed(sql)
+	_, database, _ := l.Names()
+	c, err := l.node.extensions.Catalog(database)
+	return redact.Sensitive(sql) || err == nil && secret.NamesEncryptedTable(c, sql)
+}
+
+// redactStatement removes the constants and parameters of a sensitive statement.
+func (l *logged) redactStatement(sql, detail string) (string, string) {
+	if l.sensitive(sql) {
+		return redact.Constants(sql), ""
 	}
 	return sql, detail
 }
 
-// redactError removes what an error or notice may quote of such a statement. Audit records are redacted already.
+// redactError removes what an error or notice may quote of such a statement.
 func (l *logged) redactError(e *pgerr.Error, statement string) (*pgerr.Error, string) {
 	sql, _ := l.Running()
-	if l.idle || !secret.Mentioned(sql) && !secret.Mentioned(e.Where) && !secret.Mentioned(l.Executed(sql)) {
+	if l.idle || !l.sensitive(sql) && !(strings.Contains(e.Where, "SQL ") && l.sensitive(e.Where)) {
 		return e, statement
 	}
-	message := e.Message
-	if at := strings.IndexAny(message, "\"'\n"); at >= 0 && !strings.HasPrefix(message, "AUDIT: ") && e.Code != pgerr.ConfigFileError {
-		message = message[:at] + "<REDACTED>"
+	if !journal.IsAudit(e) {
+		e = redact.Values(e, sql)
 	}
-	return &pgerr.Error{Severity: e.Severity, Code: e.Code, Message: message}, secret.Redact(statement)
+	return e, redact.Constants(statement)
 }

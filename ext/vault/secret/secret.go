@@ -1,5 +1,5 @@
-// Package secret has what other packages need of the vault: it resolves references in user mappings, and recognizes statements
-// whose constants must not be recorded.
+// Package secret has what other packages need of the vault: it resolves references in user mappings, and protects the plaintext
+// of encrypted columns outside their tables.
 package secret
 
 import (
@@ -11,7 +11,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
-	"datapunk/sql/parser"
 	"datapunk/types"
 )
 
@@ -19,21 +18,6 @@ import (
 const Extension = "supabase_vault"
 
 const prefix = "vault:"
-
-// words are the lower-case names by which a statement passes a secret to the vault, or compares with a decrypted value.
-var words = []string{"create_secret", "update_secret", "decrypted_", "vault.secrets", "vault.encrypt", "set_jwt_secret"}
-
-// Mentioned reports whether a statement may have plaintext of the vault.
-func Mentioned(text string) bool {
-	text = strings.ToLower(text)
-	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
-}
-
-// Redact removes the constants of a statement. It ends the text at a backslash before a quote, whose meaning depends on a setting.
-func Redact(sql string) string {
-	sql, _, _ = strings.Cut(sql, `\'`)
-	return parser.Redact(sql, false, len(sql))
-}
 
 // IsReference reports whether an option has the form vault:NAME.
 func IsReference(o fdw.Option) bool { return strings.HasPrefix(o.Value, prefix) }
