@@ -339,6 +339,28 @@ func (x *Executor) complete(whole types.OID) error {
 	return nil
 }
 
+// CompleteIndex gives each partition that lacks one its part of a partitioned index, which makes that valid.
+func (x *Executor) CompleteIndex(index types.OID) error {
+	whole := x.Writer.Snapshot().Relation(index)
+	for _, child := range x.Writer.Snapshot().Relation(whole.Index.Table).Children {
+		err := x.lock(child, kv.ShareMode)
+		if err != nil {
+			return err
+		}
+		c := x.Writer.Snapshot()
+		r := c.Relation(child)
+		if at := slices.IndexFunc(r.Indexes, func(oid types.OID) bool { return c.Relation(oid).Index.Parent == index }); at < 0 {
+			err = x.partOfIndex(whole, child, false, false)
+		} else if r.Partition != nil && c.Relation(r.Indexes[at]).Index.Invalid {
+			err = x.CompleteIndex(r.Indexes[at])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return x.complete(index)
+}
+
 // incomplete marks an index that ONLY the partitioned table has got.
 func (x *Executor) incomplete(index types.OID) error {
 	if len(x.Writer.Snapshot().Relation(x.Writer.Snapshot().Relation(index).Index.Table).Children) == 0 {

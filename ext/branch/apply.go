@@ -25,7 +25,8 @@ func (m *merge) apply() error {
 		if err == nil {
 			continue
 		}
-		if class := pgerr.Of(err).Code[:2]; class != "22" && class != "23" && len(postponed) == 0 || m.r.ctx.Err() != nil {
+		code := pgerr.Of(err).Code // a foreign key may need an index that is not complete yet
+		if code[:2] != "22" && code[:2] != "23" && code != pgerr.InvalidForeignKey && len(postponed) == 0 || m.r.ctx.Err() != nil {
 			return err
 		}
 		if add, constrain, ok := splitNotNull(step); ok && pgerr.Is(err, pgerr.NotNullViolation) {
@@ -43,9 +44,18 @@ func (m *merge) apply() error {
 		return err
 	}
 	for _, step := range postponed {
-		if err := m.runStep(step); err != nil {
+		err := m.r.s.Try(func() error { return m.runStep(step) })
+		if pgerr.Is(err, pgerr.InvalidForeignKey) {
+			if err = m.completeIndexes(); err == nil {
+				err = m.runStep(step)
+			}
+		}
+		if err != nil {
 			return err
 		}
+	}
+	if err := m.completeIndexes(); err != nil {
+		return err
 	}
 	if err := m.checkAdditions(); err != nil {
 		return err

@@ -211,3 +211,35 @@ func TestMergeOfDenseAndSparseChanges(t *testing.T) {
 	n.Want(mergeF, "0|merge successful")
 	n.Want("SELECT count(*), sum(value) FROM reading", "20000|2185")
 }
+
+func TestMergeReachesAllPartitions(t *testing.T) {
+	for ddl, violation := range map[string]string{
+		"CREATE UNIQUE INDEX ON p (k, v)":      "1",
+		"ALTER TABLE p ADD PRIMARY KEY (k, v)": "1",
+		"ALTER TABLE p ADD UNIQUE (k, v); CREATE TABLE r (k int, v int, FOREIGN KEY (k, v) REFERENCES p (k, v))": "1",
+		"ALTER TABLE p ALTER v SET NOT NULL; CREATE INDEX ON p ((v + 1))":                                        "NULL",
+		"ALTER TABLE p ADD CHECK (v > 0), ALTER v SET DEFAULT 0":                                                 "0",
+		"ALTER TABLE p ADD FOREIGN KEY (v) REFERENCES item":                                                      "0",
+		"ALTER TABLE p ADD w int NOT NULL DEFAULT 1; ALTER TABLE p ADD UNIQUE (k, w)":                            "2",
+	} {
+		t.Run(ddl, func(t *testing.T) {
+			n, f := start(t, `CREATE TABLE p (k int, v int) PARTITION BY LIST (k); CREATE TABLE kept PARTITION OF p FOR VALUES IN (1);
+				CREATE TABLE dropped PARTITION OF p FOR VALUES IN (2); CREATE TABLE detached PARTITION OF p FOR VALUES IN (3);
+				CREATE TABLE nested PARTITION OF p FOR VALUES IN (4, 5) PARTITION BY LIST (k); CREATE TABLE four PARTITION OF nested FOR VALUES IN (4)`)
+			f.Run("CREATE TABLE theirs PARTITION OF p FOR VALUES IN (7); INSERT INTO p VALUES (7, 1);" + ddl)
+			n.Run(`DROP TABLE dropped; ALTER TABLE p DETACH PARTITION detached; CREATE TABLE five PARTITION OF nested FOR VALUES IN (5);
+				CREATE TABLE six PARTITION OF p FOR VALUES IN (6); INSERT INTO p VALUES (1, 1), (5, 1), (6, 1)`)
+			insert := func(k string) string { return "INSERT INTO p VALUES (" + k + ", " + violation + ")" }
+			n.Run(insert("6"))
+			n.Fails(mergeF, "23")
+			n.Run("DELETE FROM six; INSERT INTO six VALUES (6, 1)")
+			n.Want(mergeF, "0|merge successful")
+			n.Want("SELECT count(*) FROM pg_index WHERE NOT indisvalid OR indrelid = 'detached'::regclass", "0")
+			for _, k := range []string{"1", "5", "6", "7"} {
+				n.Fails(insert(k), "23")
+			}
+			f.Want("SELECT message FROM dolt_merge('main')", "merge successful")
+			f.Fails(insert("6"), "23")
+		})
+	}
+}

@@ -41,6 +41,9 @@ func (m *merge) planSchema() error {
 	}
 	baseNames, ourNames := base.namesByID(), ours.namesByID()
 	for _, step := range steps {
+		if m.lostPartition(step.Partition) {
+			continue
+		}
 		name := step.Object
 		if name == "" || ours[name].Text == base[name].Text {
 			m.steps = append(m.steps, step)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/types"
 )
 
 // action is the statements that drop, create or alter one object: a node of the dependency graph.
@@ -158,7 +159,7 @@ func (p *planner) steps() []Step {
 			steps, bodiesChecked = append(steps, Step{SQL: "SET LOCAL check_function_bodies = off"}), false
 		}
 		for _, step := range a.steps {
-			step.Object = label
+			step.Object, step.Partition = label, p.partitionOf(a)
 			steps = append(steps, step)
 		}
 		if r, ok := a.object.source.(*desc.Relation); ok && a.creates && a.object.id == r.ID() && r.Kind == desc.MatView && !r.View.Empty {
@@ -174,4 +175,18 @@ func (p *planner) originalLabel(o *object) string {
 		return p.original.byID[old.id].label
 	}
 	return o.label
+}
+
+// partitionOf returns Step.Partition for an action.
+func (p *planner) partitionOf(a *action) types.OID {
+	in := p.to
+	if a.drops {
+		in = p.from
+	}
+	for _, o := range []*object{a.object, in.byID[a.object.with]} {
+		if o != nil && o.lineage != nil && o.lineage.partition {
+			return o.lineage.table
+		}
+	}
+	return 0
 }

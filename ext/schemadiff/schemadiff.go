@@ -16,6 +16,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/sql/introspect"
+	"datapunk/types"
 )
 
 // Session is implemented by the server's ext.Session.
@@ -31,6 +32,8 @@ type Step struct {
 	Object, SQL string
 	// Destructive steps may lose stored data.
 	Destructive bool
+	// Partition is set if the object is a partition's counterpart of a column, constraint or index of its parent.
+	Partition types.OID
 }
 
 // Diff returns the statements that turn one catalog into another. The snapshots may be of any databases of the node, also past ones.
