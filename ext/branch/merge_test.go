@@ -1,6 +1,7 @@
 package branch_test
 
 import (
+	"strings"
 	"testing"
 
 	_ "datapunk/ext/schema"
@@ -229,15 +230,20 @@ func TestMergeReachesAllPartitions(t *testing.T) {
 			f.Run("CREATE TABLE theirs PARTITION OF p FOR VALUES IN (7); INSERT INTO p VALUES (7, 1);" + ddl)
 			n.Run(`DROP TABLE dropped; ALTER TABLE p DETACH PARTITION detached; CREATE TABLE five PARTITION OF nested FOR VALUES IN (5);
 				CREATE TABLE six PARTITION OF p FOR VALUES IN (6); INSERT INTO p VALUES (1, 1), (5, 1), (6, 1)`)
+			if strings.Contains(ddl, "ADD w") {
+				n.Fails(mergeF, "cannot merge table detached")
+				n.Run("DROP TABLE detached")
+			}
 			insert := func(k string) string { return "INSERT INTO p VALUES (" + k + ", " + violation + ")" }
 			n.Run(insert("6"))
 			n.Fails(mergeF, "23")
 			n.Run("DELETE FROM six; INSERT INTO six VALUES (6, 1)")
 			n.Want(mergeF, "0|merge successful")
-			n.Want("SELECT count(*) FROM pg_index WHERE NOT indisvalid OR indrelid = 'detached'::regclass", "0")
+			n.Want("SELECT count(*) FROM pg_index WHERE NOT indisvalid OR indrelid = to_regclass('detached')", "0")
 			for _, k := range []string{"1", "5", "6", "7"} {
 				n.Fails(insert(k), "23")
 			}
+			f.Run("DROP TABLE IF EXISTS r") // a referenced partition cannot be dropped
 			f.Want("SELECT message FROM dolt_merge('main')", "merge successful")
 			f.Fails(insert("6"), "23")
 		})
