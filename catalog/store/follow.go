@@ -47,6 +47,9 @@ func (r *Redone) Step(step *kv.Step) error {
 		value = nil
 	}
 	c, err := readChange(step.Key, value)
+	if gate := r.Store.Gate; gate != nil && c.object != nil {
+		gate.Observe(c.object)
+	}
 	if stored, ok := c.object.(*desc.Relation); ok && c.id.OID < desc.FirstUser {
 		if i := slices.IndexFunc(r.Store.system, func(o desc.Object) bool { return o.ID() == c.id }); i >= 0 {
 			c.object = granted(r.Store.system[i].(*desc.Relation), stored)

@@ -46,6 +46,8 @@ type Store struct {
 	// OnSharedChange, if set before the store is used, is called when a role, database or other shared object changes. It must not
 	// block or call the store.
 	OnSharedChange func()
+	// Gate, if set before the store is used, sees all changes.
+	Gate Gate
 
 	mu struct {
 		sync.RWMutex
@@ -134,9 +136,8 @@ func (s *Store) Empty() bool {
 	return s.mu.shared.objects.empty()
 }
 
-// decode reads one descriptor.
-func decode(class types.OID, value []byte) (desc.Object, error) {
-	var object desc.Object
+// NewDescriptor returns an empty descriptor of a class, or nil if the class is not stored.
+func NewDescriptor(class types.OID) (object desc.Object) {
 	switch class {
 	case desc.ClassRelation:
 		object = &desc.Relation{}
@@ -209,12 +210,17 @@ func decode(class types.OID, value []byte) (desc.Object, error) {
 	default:
 		if desc.CommentedClass(class) != 0 {
 			object = &desc.Comment{}
-			break
-		}
-		if desc.GrantedClass(class) != 0 {
+		} else if desc.GrantedClass(class) != 0 {
 			object = &desc.ObjectGrants{}
-			break
 		}
+	}
+	return object
+}
+
+// decode reads one descriptor.
+func decode(class types.OID, value []byte) (desc.Object, error) {
+	object := NewDescriptor(class)
+	if object == nil {
 		return nil, fmt.Errorf("%w: descriptor of unknown class %d", kv.ErrCorrupt, class)
 	}
 	if err := json.Unmarshal(value, object); err != nil {

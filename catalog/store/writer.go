@@ -227,6 +227,11 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 }
 
 func (w *writer) write(ctx context.Context, o desc.Object) error {
+	if gate := w.store.Gate; gate != nil {
+		if err := gate.Admit(ctx, o); err != nil {
+			return err
+		}
+	}
 	value, err := json.Marshal(storedForm(o))
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datapunk/cluster/trust"
+	"datapunk/internal/clusterversion"
 )
 
 // Code is that of the startup packet. It lies among those that PostgreSQL keeps for requests, far from the ones in use.
@@ -38,7 +39,22 @@ const (
 	Keys Purpose = "datapunk-keys/1"
 )
 
-var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group)}
+// AtLeast returns a purpose that only nodes of a cluster version or a later one accept. Nothing is sent on such a link.
+func AtLeast(v clusterversion.Version) Purpose {
+	if v <= clusterversion.HostsGroups {
+		return Group
+	}
+	return Purpose(fmt.Sprint("datapunk-version/", v))
+}
+
+func versionPurposes() (list []string) {
+	for v := clusterversion.GatesCatalog; v <= clusterversion.Current; v++ {
+		list = append(list, string(AtLeast(v)))
+	}
+	return list
+}
+
+var purposes = append(versionPurposes(), string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group))
 
 // The answers to the startup packet.
 const (

@@ -2,6 +2,7 @@ package datapunk
 
 import (
 	"datapunk/ext"
+	"datapunk/internal/clusterversion"
 	"datapunk/types"
 )
 
@@ -20,6 +21,16 @@ var views = []ext.View{
 			column("sessions", types.Int4, "The number of its sessions."),
 			column("advice", types.Text, "What an operator should do, if anything."),
 			column("region", types.Text, "Its region."),
+		},
+	},
+	{
+		OID: 15042, Name: "cluster_version", Grantee: ext.Public, Rows: clusterVersionRows,
+		Comment: "The progress of a rolling upgrade, in one row.",
+		Columns: []ext.Column{
+			column("version", types.Int4, "The cluster version, whose features may be used."),
+			column("required_version", types.Int4, "What a node needs to join or return. Null on a standalone node."),
+			column("node_version", types.Int4, "That of this node's binary."),
+			column("oldest_node", types.Int8, "The member with the oldest binary, or null if none is older than this node's."),
 		},
 	},
 	{
@@ -156,4 +167,9 @@ func adminRows(list func(Admin) ([]ext.Row, error)) func(ext.Session, func(strin
 
 func segmentRows(s ext.Session, wanted func(string) bool) ([]ext.Row, error) {
 	return admin(s).Segments(wanted)
+}
+
+func clusterVersionRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
+	v := ext.ClusterVersion(s.Host())
+	return []ext.Row{{int64(v.Active), ext.NullIf(int64(v.Required), 0), int64(clusterversion.Current), ext.NullIf(int64(v.Oldest), 0)}}, nil
 }

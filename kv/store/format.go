@@ -32,8 +32,10 @@ const (
 	FormatEncryption = 4
 	// FormatGroups adds placement records and data groups.
 	FormatGroups = 5
+	// FormatGatedCatalog marks a member's catalog that needs cluster version 6 or later.
+	FormatGatedCatalog = 6
 	// FormatVersion is the latest.
-	FormatVersion = FormatGroups
+	FormatVersion = FormatGatedCatalog
 )
 
 func exists(fs vfs.FS, path string) bool {

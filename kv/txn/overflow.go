@@ -30,6 +30,9 @@ func (t *txn) CanOverflow(id kv.StorageID) bool {
 	return t.HasOverflow(id) || !db.set.InCluster() || db.allRead(store.FormatOverflow)
 }
 
+// UpgradeFormat raises the directory's format, so that older programs refuse it.
+func (db *DB) UpgradeFormat(format int) error { return db.store.UpgradeFormat(format) }
+
 // allRead reports whether all members of the cluster read a version of the format.
 func (db *DB) allRead(format int) bool { return db.opts.Upgraded != nil && db.opts.Upgraded(format) }
 

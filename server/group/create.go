@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/group/layout"
-	"datapunk/server/member"
 )
 
 // Ensure implements shard.Groups. If datapunk.raft_groups was lowered, it returns only that many.
@@ -67,10 +67,10 @@ const maxConcurrent = 8
 func (g *Manager) checkVersions(ctx context.Context, first bool) error {
 	m := g.member.Load()
 	for deadline := m.Clock.Now().Add(max(m.Patience(), gossipDelay)); ; {
-		switch old := m.Below(member.HostsGroups); {
+		switch old := m.Below(clusterversion.HostsGroups); {
 		case old != 0:
 			return pgerr.Newf(pgerr.FeatureNotSupported, "Raft groups are not supported while node %d runs an older version", old).WithHint("Upgrade or remove the node.")
-		case !first || m.AllAt(member.HostsGroups):
+		case !first || m.AllAt(clusterversion.HostsGroups):
 			return nil
 		case m.Clock.Now().After(deadline):
 			return refusal("cannot create Raft groups while the version of a node is unknown").WithHint("Start or remove the nodes that datapunk.nodes shows as dead.")

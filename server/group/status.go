@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/cluster/consensus"
+	"datapunk/internal/clusterversion"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/member"
@@ -90,7 +91,7 @@ func (g *Manager) describe(s *survey, x *groupState) Status {
 			r.Address = s.meta.Roster.Members[i].Address
 		}
 		switch {
-		case !x.runs(m) && (x.ID != kv.MetaGroup || !g.member.Load().AliveBelow(node, member.HostsGroups)): // an older version sends no report
+		case !x.runs(m) && (x.ID != kv.MetaGroup || !g.member.Load().AliveBelow(node, clusterversion.HostsGroups)): // an older version sends no report
 			r.State = down
 		case node == x.leader:
 			r.State, r.Behind = leader, 0

@@ -14,6 +14,7 @@ import (
 	"datapunk/cluster/link"
 	"datapunk/cluster/trust"
 	"datapunk/internal/clock"
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/crypt"
 )
 
@@ -70,8 +71,9 @@ func (m *Member) Token(life time.Duration) string {
 type (
 	application struct {
 		Token, Address string
-		Encrypted      bool `json:",omitempty"`
-		Standby        bool `json:",omitempty"` // its version can be a member of a standby cluster
+		Encrypted      bool  `json:",omitempty"`
+		Standby        bool  `json:",omitempty"` // its version can be a member of a standby cluster
+		Version        Level `json:",omitempty"`
 	}
 	admission struct {
 		Refusal   string `json:",omitempty"`
@@ -81,6 +83,14 @@ type (
 		Authority []byte
 	}
 )
+
+// version returns the applicant's cluster version. Those before GatesCatalog do not state it.
+func (a application) version() Level {
+	if a.Standby {
+		return max(a.Version, clusterversion.HostsGroups)
+	}
+	return clusterversion.Relays
+}
 
 // joinPatience is how long a node tries to join: the others may be starting, or choosing a leader.
 const joinPatience = 30 * time.Second
@@ -140,7 +150,7 @@ func apply(ctx context.Context, end *link.End, host, token string, o Options) (a
 		own, _, _ := net.SplitHostPort(c.LocalAddr().String())
 		o.Address = net.JoinHostPort(own, port)
 	}
-	if err := link.Send(c, application{token, o.Address, crypt.Of(o.Data).Keys() != nil, true}); err != nil {
+	if err := link.Send(c, application{token, o.Address, crypt.Of(o.Data).Keys() != nil, true, clusterversion.Current}); err != nil {
 		return a, err
 	}
 	return a, link.Receive(c, &a)
@@ -166,12 +176,16 @@ func (m *Member) letIn(c *link.Conn) {
 	if err == nil && !asked.Standby && m.Host.IsStandby() {
 		err = errors.New("the cluster is a standby, which this version cannot join: upgrade the new node")
 	}
+	if required := m.requiredVersion(); err == nil && asked.version() < required {
+		err = fmt.Errorf("the cluster has objects of cluster version %d, which the new node cannot read: upgrade it", required)
+	}
 	if err == nil {
 		var r reply
 		r, err = m.ask(ctx, request{Do: doAdmit, Address: asked.Address})
 		a.ID, a.Roster, a.Passing = r.ID, r.Roster, errors.Is(err, errNoLeader)
 	}
 	if err == nil {
+		m.versions.note(uint64(a.ID), asked.version())
 		a.Authority, err = m.authority().PEM()
 	}
 	if err != nil {

@@ -2,38 +2,22 @@ package member
 
 import (
 	"datapunk/cluster/gossip"
+	"datapunk/internal/clusterversion"
 	"datapunk/kv/store"
 )
 
-// Level is what a node's program does in a cluster. During an upgrade the nodes have different ones, which gossip tells. Each level
-// has all of those before it, and a node that tells none has 0.
-type Level int
-
-// The levels.
-const (
-	// Relays: as a leader it puts notifications into the stream. Nodes below it pass these notes over.
-	Relays Level = 1
-	// SharesSettings: it obeys cluster-wide settings and the owner of an archive, and stops when its cluster is retired.
-	SharesSettings Level = 2
-	// ReadsFormat2: it reads rows with large values stored out of line.
-	ReadsFormat2 Level = 3
-	// ReadsFormat3: it redoes pins and forks.
-	ReadsFormat3 Level = 4
-	// HostsGroups: it reads placement records, and hosts replicas of data groups.
-	HostsGroups Level = 5
-
-	ownLevel = HostsGroups
-)
+// Level is the cluster version of a node's binary, which gossip reports.
+type Level = clusterversion.Version
 
 // Reads returns the first level that reads a version of the format.
 func Reads(format int) Level {
 	if format >= store.FormatGroups {
-		return HostsGroups
+		return clusterversion.HostsGroups
 	}
 	if format >= store.FormatForks {
-		return ReadsFormat3
+		return clusterversion.ReadsFormat3
 	}
-	return ReadsFormat2
+	return clusterversion.ReadsFormat2
 }
 
 // Below gives a node that is known to be below a level, or 0. A node that is down counts by its last word.

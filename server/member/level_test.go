@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"datapunk/cluster/gossip"
+	"datapunk/internal/clusterversion"
 )
 
 // TestLevels upgrades three nodes, one after the other. What needs a level waits for the last of them.
@@ -19,13 +20,13 @@ func TestLevels(t *testing.T) {
 	own, _ := json.Marshal((&Member{replica: replica{Options: Options{Host: idleHost{}}}}).facts())
 	known := map[uint64]gossip.Facts{1: first, 2: first, 3: first}
 	for id := uint64(1); id <= 3; id++ {
-		if got := below(known, Relays); got != id {
+		if got := below(known, clusterversion.Relays); got != id {
 			t.Errorf("node %d is below, want %d", got, id)
 		}
 		known[id] = heard(own)
 	}
 	known[4] = heard([]byte(`{"version":"9","level":99,"more":true}`))
-	if got := below(known, Relays); got != 0 {
+	if got := below(known, clusterversion.Relays); got != 0 {
 		t.Errorf("node %d is below after the upgrade", got)
 	}
 }

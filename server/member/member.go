@@ -23,6 +23,7 @@ import (
 	"datapunk/cluster/gossip"
 	"datapunk/cluster/link"
 	"datapunk/internal/clock"
+	"datapunk/internal/clusterversion"
 	"datapunk/kv"
 )
 
@@ -51,6 +52,8 @@ type Options struct {
 	Entropy  io.Reader
 	Log      func(format string, args ...any)
 	Host     Host
+	// RequiredVersion, if not nil, returns the cluster version that the catalog needs, as far as it has been read.
+	RequiredVersion func() Level
 	// ServeRPC, if not nil, serves a link from DialRPC until it ends.
 	ServeRPC func(from uint64, conn net.Conn)
 }
@@ -100,6 +103,7 @@ type Member struct {
 	gossip    *gossip.Gossip
 	gossips   atomic.Bool // it is started
 	watched   watched
+	versions  versions
 	idle      idleLinks
 	balancer  balancer
 	addresses addressBook
@@ -161,7 +165,7 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 			m.Log("could not encrypt the cluster's keys: %v", err)
 		}
 	}
-	if err := cmp.Or(m.checkFenced(), err); err != nil {
+	if err := cmp.Or(m.checkFenced(), err, m.versions.load(m.dir)); err != nil {
 		return nil, err
 	}
 	if err := m.images.open(o.Data); err != nil {
@@ -204,6 +208,7 @@ func (m *Member) policy() consensus.Policy {
 func (m *Member) start(s *serving) {
 	m.startFollowing(s)
 	m.running.Go(m.watch)
+	m.running.Go(m.rememberVersions)
 	m.running.Go(m.readdress)
 	m.running.Go(m.discover)
 	m.running.Go(m.awaitRetirement)
@@ -264,7 +269,7 @@ func (m *Member) Members() (ids []uint64) {
 }
 
 func (m *Member) facts() gossip.Facts {
-	f := gossip.Facts{Region: m.Region, Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
+	f := gossip.Facts{Region: m.Region, Zone: m.Zone, Version: m.Version, Level: int(clusterversion.Current), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
 	if text := cmp.Or(m.repair.cause.Load(), m.trouble.Load()); text != nil {
 		f.Trouble = *text
 	} else if err := m.Host.DiskTrouble(); err != nil {
@@ -302,6 +307,11 @@ func (m *Member) DialRPC(ctx context.Context, id uint64) (net.Conn, error) {
 func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose) (*link.Conn, error) {
 	select {
 	case <-m.ready:
+		if p == link.Log {
+			if err := m.checkVersion(ctx, to); err != nil {
+				return nil, err
+			}
+		}
 		return m.end().Dial(ctx, m.addresses.resolve(to), uint64(to.ID), p)
 	case <-ctx.Done():
 		return nil, ctx.Err()

@@ -114,7 +114,8 @@ func (n *Node) memberOptions() (member.Options, error) {
 	address, guessed, err := n.advertised()
 	region := knob.Region.In(n.configuration)
 	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Region: region, Zone: knob.Zone.In(n.configuration), Version: setting.Product,
-		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
+		RequiredVersion: n.requiredVersion,
+		Election:        time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
 		ServeRPC: n.shards.RPC.Serve,
 		Policy: func() consensus.Policy {
 			return consensus.Policy{Voters: int(knob.Voters.In(n.configuration)), ReplaceAfter: time.Duration(knob.ReplaceAfter.In(n.configuration)) * time.Second,
@@ -215,6 +216,7 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 		return nil, err
 	}
 	s.member.Store(m)
+	s.versionGate.Start(s.engine.Catalog.Objects)
 	s.reportSettings(ctx) // before any other node can join with settings of its own
 	close(s.joined)
 	return m, s.raftGroups.Start(m)

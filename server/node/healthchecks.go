@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/knob"
 	"datapunk/server/admin"
 	"datapunk/server/backup"
@@ -149,7 +150,7 @@ func (h *healthChecks) addQuorum(r member.Report) {
 func (h *healthChecks) addSettings(r member.Report, compared string, archives bool) {
 	own := strings.Fields(compared)
 	for _, n := range r.Nodes {
-		if archives && n.Version != "" && member.Level(n.Level) < member.SharesSettings {
+		if archives && n.Version != "" && member.Level(n.Level) < clusterversion.SharesSettings {
 			h.add("settings", "warning", "node %d runs an older version: as the leader it archives only by its own datapunk.archive", n.ID).
 				Remedy = "Upgrade that node."
 		}

@@ -92,6 +92,8 @@ type Node struct {
 	activation Activation
 	accepting  sync.WaitGroup // for listeners
 	wait       sync.WaitGroup // for listeners and connections
+
+	required atomic.Int64 // the cluster version that the catalog needs
 }
 
 // Start opens a node's directory and listens.

@@ -22,6 +22,7 @@ import (
 	"datapunk/server/member"
 	"datapunk/server/session"
 	"datapunk/server/standby"
+	"datapunk/server/upgrade"
 )
 
 // service is an open store, and all that is served from it. A node by itself has one for all its life. A member of a cluster
@@ -51,6 +52,8 @@ type service struct {
 		shares   map[io.Closer]bool // that are done for the leader, by their links
 		gone     sync.Cond          // a session or a share has ended
 	}
+
+	versionGate upgrade.Gate
 }
 
 // entry is a session and its cancel key.
@@ -121,6 +124,10 @@ func (s *service) open(follows bool) (err error) {
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
 	e.Integrity, e.Tablespaces = s, tablespaces{s}
+	s.versionGate.Cluster, e.Catalog.Gate = gatedCluster{s}, &s.versionGate
+	if member.Is(o.Data) {
+		s.versionGate.Start(e.Catalog.Objects)
+	}
 	if follows {
 		s.watcher = s.routed.Watch(e.Follow())
 	} else if err := s.routed.Lead(); err != nil {

@@ -13,11 +13,11 @@ import (
 	"datapunk/ext/caches"
 	"datapunk/ext/tiering"
 	"datapunk/internal/clock"
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/tier"
-	"datapunk/server/member"
 	"datapunk/types"
 )
 
@@ -135,7 +135,7 @@ func (t tablespaces) relations(yield func(*desc.Relation, tier.Target) bool) {
 // mayUpgrade reports whether the directory may have format 2, whose Raft snapshots older members would refuse.
 func (t tablespaces) mayUpgrade() bool {
 	m := t.s.Member()
-	return t.Tiers().InUse() || m == nil && !t.s.engine.Follows() || m != nil && m.AllAt(member.ReadsFormat2)
+	return t.Tiers().InUse() || m == nil && !t.s.engine.Follows() || m != nil && m.AllAt(clusterversion.ReadsFormat2)
 }
 
 func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }

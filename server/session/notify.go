@@ -1,9 +1,9 @@
 package session
 
 import (
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"
-	"datapunk/server/member"
 )
 
 // listen runs LISTEN.
@@ -13,7 +13,7 @@ func (s *Session) listen(channel string) error {
 		if s.engine.Replication.OnStandby() {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery")
 		}
-		if old := s.engine.Cluster.Member().Below(member.Relays); old != 0 {
+		if old := s.engine.Cluster.Member().Below(clusterversion.Relays); old != 0 {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery").
 				WithDetail("Node %d is of a version that passes no notifications on when it leads.", old).WithHint("Upgrade it, or listen in a session that may write.")
 		}

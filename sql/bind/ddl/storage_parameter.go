@@ -103,6 +103,15 @@ const distributionColumn, colocation = "datapunk.distribution_column", "datapunk
 // cachePolicy pins a table in the row cache.
 const cachePolicy = "datapunk.cache_policy"
 
+// StorageParameterNames lists the parameters of all but views and the index methods of extensions.
+func StorageParameterNames() []string {
+	names := []string{visible}
+	for _, p := range parameters {
+		names = append(names, p.name)
+	}
+	return names
+}
+
 // parameterName is a parameter's name with its namespace, which pg_dump writes as one word.
 func parameterName(d *pg.DefElem) string {
 	if d.Defnamespace == "datapunk" || d.Defnamespace == "toast" {

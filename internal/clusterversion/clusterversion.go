@@ -1,0 +1,34 @@
+// Package clusterversion numbers what the binaries of a cluster can do (decision 062).
+package clusterversion
+
+// Version includes all earlier ones. A node that reports none has 0.
+type Version int
+
+// The versions.
+const (
+	// Relays: as a leader it puts notifications into the stream. Nodes below it ignore them.
+	Relays Version = 1
+	// SharesSettings: it obeys cluster-wide settings and the owner of an archive, and stops when its cluster is retired.
+	SharesSettings Version = 2
+	// ReadsFormat2: it reads rows with large values stored out of line.
+	ReadsFormat2 Version = 3
+	// ReadsFormat3: it redoes pins and forks.
+	ReadsFormat3 Version = 4
+	// HostsGroups: it reads placement records, and hosts replicas of data groups.
+	HostsGroups Version = 5
+	// GatesCatalog: it checks catalog changes against the cluster version, and refuses a directory that requires a later one.
+	GatesCatalog Version = 6
+
+	// Current is the version of this binary.
+	Current = GatesCatalog
+)
+
+// Status is what one node knows of its cluster.
+type Status struct {
+	// Active is the version whose features may be used: that of the oldest member, but at least Required.
+	Active Version
+	// Required is the version that the catalog needs. It never decreases, and no older node can join or return.
+	Required Version
+	// Oldest is the member with the lowest version below Current, or 0.
+	Oldest uint64
+}

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/clusterversion"
+	"datapunk/kv/store"
+)
+
+// firstReportWait is how long a catalog change waits for the version of a member that has just joined.
+const firstReportWait = 5 * time.Second
+
+// gatedCluster implements upgrade.Cluster.
+type gatedCluster struct{ s *service }
+
+func (c gatedCluster) Version(ctx context.Context) (status clusterversion.Status) {
+	ctx, cancel := context.WithTimeout(ctx, firstReportWait)
+	defer cancel()
+	for certain := false; ; {
+		if m := c.s.Member(); m != nil {
+			status, certain = m.ClusterVersion()
+		}
+		if certain || clock.Sleep(ctx, clock.Wall{}, firstReportWait/100) != nil {
+			return status
+		}
+	}
+}
+
+// Require also raises the directory's format, which is all that binaries before GatesCatalog check.
+func (c gatedCluster) Require(v clusterversion.Version) error {
+	for old := c.s.required.Load(); old < int64(v); old = c.s.required.Load() {
+		c.s.required.CompareAndSwap(old, int64(v))
+	}
+	if v < clusterversion.GatesCatalog {
+		return c.s.db.UpgradeFormat(store.FormatGroups)
+	}
+	return c.s.db.UpgradeFormat(store.FormatGatedCatalog)
+}
+
+func (n *Node) requiredVersion() clusterversion.Version {
+	return clusterversion.Version(n.required.Load())
+}
+
+// ClusterVersion is for ext.ClusterVersion.
+func (m monitor) ClusterVersion() clusterversion.Status {
+	status := clusterversion.Status{Active: clusterversion.Current}
+	if member := m.s.Member(); member != nil {
+		status, _ = member.ClusterVersion()
+	}
+	return status
+}

@@ -1,0 +1,58 @@
+package upgrade_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/cluster/link"
+	"datapunk/cluster/trust"
+	"datapunk/server/nodetest"
+)
+
+func TestOldNodeCannotJoin(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	const required = "SELECT required_version, pg_read_file('FORMAT') FROM datapunk.cluster_version"
+	n.Want(required, "NULL|datapunk kv 1\n")
+	config, err := pgconn.ParseConfig(n.URL("postgres", "postgres"))
+	nodetest.Must(t, err)
+	var token string
+	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) { token = notice.Message }
+	conn, err := pgconn.ConnectConfig(t.Context(), config)
+	nodetest.Must(t, err)
+	defer conn.Close(t.Context())
+	// join applies as a binary of version 1 does.
+	join := func() (answer struct {
+		Refusal string
+		ID      int
+	}) {
+		nodetest.Must(t, conn.Exec(t.Context(), "CALL datapunk.token()").Close())
+		cluster, err := trust.FingerprintOf(token)
+		nodetest.Must(t, err)
+		c, err := (&link.End{Cluster: cluster}).Dial(t.Context(), fmt.Sprint(config.Host, ":", config.Port), 0, link.Join)
+		nodetest.Must(t, err)
+		defer c.Close()
+		nodetest.Must(t, link.Send(c, map[string]string{"Token": token, "Address": nodetest.StalledAddress(t)}))
+		nodetest.Must(t, link.Receive(c, &answer))
+		return answer
+	}
+	old := join()
+	n.Want("SELECT version, oldest_node FROM datapunk.cluster_version", fmt.Sprint("1|", old.ID))
+	n.Run(`CREATE TABLE t (id serial PRIMARY KEY, v text NOT NULL CHECK (v <> '')); CREATE VIEW v AS TABLE t; CREATE ROLE r IN ROLE pg_monitor;
+		GRANT ALL ON t TO r; CREATE EXTENSION pg_trgm; INSERT INTO t VALUES (1, 'a'); ANALYZE t`)
+	const incremental = "CREATE MATERIALIZED VIEW m WITH (datapunk.incremental = on) AS TABLE t"
+	for _, sql := range []string{incremental, "CREATE EXTENSION anon", "SELECT datapunk.add_expectation('t', 'e', 'id > 0', severity => 'reject')"} {
+		n.Fails(sql, "until all nodes are upgraded")
+	}
+	n.Want(required, "1|datapunk kv 1\n")
+
+	n.Run(fmt.Sprintf("CALL datapunk.remove_node('%d')", old.ID))
+	n.Run(incremental)
+	n.Want(required, "5|datapunk kv 5\n")
+	if got := join().Refusal; !strings.Contains(got, "cluster version 5") {
+		t.Errorf("the refusal is %q", got)
+	}
+}

@@ -1,0 +1,99 @@
+// Package upgrade keeps a cluster from storing what one of its members would misread (decision 062).
+//
+// Invariants:
+//
+//	U1  A descriptor is written only if the cluster version covers all its Features. One that features.txt lacks needs the version of
+//	    this binary, unless the catalog has it already.
+//	U2  The required version is raised before such a write, and on followers when they redo it.
+package upgrade
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/clusterversion"
+	"datapunk/internal/pgerr"
+)
+
+// Cluster is what a Gate needs of its node.
+type Cluster interface {
+	// Version returns the state of the cluster. It may wait briefly for a member's first report.
+	Version(context.Context) clusterversion.Status
+	// Require shuts out the binaries below a version.
+	Require(clusterversion.Version) error
+}
+
+// Gate implements store.Gate. It admits everything until Start.
+type Gate struct {
+	Cluster Cluster
+	started atomic.Bool
+	inUse   sync.Map // Feature → nil
+}
+
+// Start is called when the node is a member, with a function that lists the catalog.
+func (g *Gate) Start(objects func() iter.Seq[desc.Object]) {
+	g.started.Store(true)
+	for o := range objects() {
+		if catalog.IsBuiltin(o.ID().OID) {
+			continue // the binary supplies it
+		}
+		// Reading an old catalog introduces whole-row references.
+		g.observe(slices.DeleteFunc(g.unused(o), func(f Feature) bool { return f == wholeRow }))
+	}
+}
+
+// unused returns the features of a descriptor that are not common to all versions, and not yet in use.
+func (g *Gate) unused(o desc.Object) (list []Feature) {
+	if g.started.Load() {
+		visitor(func(f Feature) {
+			if f.Since() == clusterversion.Relays {
+				return
+			}
+			if _, used := g.inUse.Load(f); !used && !slices.Contains(list, f) {
+				list = append(list, f)
+			}
+		}).descriptor(o)
+	}
+	return list
+}
+
+// Admit implements store.Gate.
+func (g *Gate) Admit(ctx context.Context, o desc.Object) error {
+	features := g.unused(o)
+	if features == nil {
+		return nil
+	}
+	status := g.Cluster.Version(ctx)
+	for _, f := range features {
+		if needed := cmp.Or(f.Since(), clusterversion.Current); needed > status.Active {
+			return pgerr.Newf(pgerr.FeatureNotSupported, "%s cannot be used until all nodes are upgraded", f).
+				WithDetail("It needs cluster version %d. Node %d keeps the cluster at version %d.", needed, status.Oldest, status.Active).
+				WithHint("Upgrade and start that node, or remove it.")
+		}
+	}
+	return g.use(features)
+}
+
+// Observe implements store.Gate.
+func (g *Gate) Observe(o desc.Object) { g.observe(g.unused(o)) }
+
+// observe ignores a full disk, which must not stop a follower. The next such descriptor or the next start tries again.
+func (g *Gate) observe(features []Feature) { _ = g.use(features) }
+
+func (g *Gate) use(features []Feature) error {
+	for _, f := range features {
+		if since := f.Since(); since != 0 { // an undeclared one, such as a user's extension, may be older than this binary
+			if err := g.Cluster.Require(since); err != nil {
+				return err
+			}
+		}
+		g.inUse.Store(f, nil)
+	}
+	return nil
+}
