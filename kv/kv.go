@@ -316,8 +316,8 @@ type Txn interface {
 	// NewLoad fills a storage created by this transaction, past the buffer:
 	// sorted runs ingested into the store.
 	NewLoad(StorageID) Load
-	// Fresh tells, once, that a storage was created by this transaction, since its
-	// last savepoint, and not loaded: a NewLoad of it cannot meet or lose anything.
+	// Fresh reports, once, that a NewLoad of a storage is equivalent to a Put of each row: the transaction has created it since
+	// its last savepoint and not written to it, and of the views opened since, only the caller's is still open.
 	Fresh(StorageID) bool
 	// Forks returns nil if the store has no pins and forks.
 	Forks() Forks

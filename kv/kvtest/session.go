@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"slices"
 	"sort"
 
@@ -253,6 +254,9 @@ func (t *txn) writable() error {
 func (t *txn) put(w write) error {
 	if err := t.writable(); err != nil {
 		return err
+	}
+	if len(w.key) >= kv.StorageLen {
+		t.Fresh(kv.StorageID(binary.BigEndian.Uint32(w.key)))
 	}
 	if t.serial != nil && !t.options.Observes {
 		if err := t.serial.Write(w.key); err != nil {

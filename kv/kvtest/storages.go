@@ -90,6 +90,11 @@ func loads(f *fixture) {
 	if other, err := tx.CreateStorage(f.ctx); err != nil || !tx.Fresh(other) || tx.Fresh(other) {
 		f.Fatal("a created storage is fresh once")
 	}
+	written, err := tx.CreateStorage(f.ctx)
+	f.check(err)
+	if f.check(tx.Put(Key(written, "a"), nil)); tx.Fresh(written) {
+		f.Fatal("a storage with a row is not fresh")
+	}
 	l := tx.NewLoad(id)
 	if tx.Fresh(id) {
 		f.Fatal("a storage being loaded is not fresh")

@@ -38,6 +38,7 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 	if t.lastWritten = at; err != nil || at.branch == nil {
 		return false, err
 	}
+	t.Fresh(storageOf(key)) // its own store does not see this write
 	// The other methods keep a key with the row whose lock protects it.
 	waits := at.inDataGroup() && at.rule.Method == placement.ByKey && !bytes.Equal(key, at.branch.lockedKey)
 	at.branch.mayWait = at.branch.mayWait || waits

@@ -22,7 +22,7 @@ func (f forks) create(ctx context.Context) (kv.StorageID, error) {
 		return 0, kv.ErrMixedVersions
 	}
 	id, err := f.t.CreateStorage(ctx)
-	f.t.Fresh(id) // it is not empty
+	delete(f.t.fresh, id) // it is not empty
 	return id, err
 }
 

@@ -38,7 +38,7 @@ const listBytes = 1 << 20
 // NewLoad fills a storage that this transaction created.
 func (t *txn) NewLoad(id kv.StorageID) kv.Load {
 	l := &load{t: t, id: id, rows: &rowList{}, streamed: t.Streamed()}
-	t.Fresh(id)
+	t.markLoading(l)
 	// A timestamp that this transaction's next view sees; nobody else can name
 	// the storage before the commit.
 	if l.at = t.fixed; l.at == 0 {

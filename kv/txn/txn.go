@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -40,9 +39,10 @@ type txn struct {
 	busy     bool
 	fault    error
 	spilling spilling
-	fresh    []kv.StorageID // created since the last savepoint, and not loaded
+	fresh    map[kv.StorageID]uint32 // storages that are empty and newer than the last savepoint, with the command that created them
 	loads    []*load
-	cells    bool // a cell was changed, and the log not synced since
+	loading  map[kv.StorageID]*load // the latest of each storage
+	cells    bool                   // a cell was changed, and the log not synced since
 	ids      []kv.StorageID
 	cmd      partition.Command
 	key      []byte
@@ -301,6 +301,11 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 	if err := t.useFormat(key); err != nil {
 		return err
 	}
+	if t.fresh != nil || t.loading != nil {
+		if err := t.noteWrite(key); err != nil {
+			return err
+		}
+	}
 	if t.serial != nil && !t.options.Observes {
 		if err := t.serial.Write(key); err != nil {
 			return err
@@ -337,14 +342,8 @@ func (t *txn) CreateStorage(ctx context.Context) (kv.StorageID, error) {
 		return 0, err
 	}
 	t.events = append(t.events, event{created: id})
-	t.fresh = append(t.fresh, id)
+	t.markFresh(id)
 	return id, t.step(kv.StepCreate, id)
-}
-
-func (t *txn) Fresh(id kv.StorageID) bool {
-	n := len(t.fresh)
-	t.fresh = slices.DeleteFunc(t.fresh, func(f kv.StorageID) bool { return f == id })
-	return len(t.fresh) < n
 }
 
 func (t *txn) DropStorage(id kv.StorageID) {
@@ -408,7 +407,7 @@ func (t *txn) runHooks(ts kv.Timestamp) {
 }
 
 func (t *txn) Savepoint() kv.Savepoint {
-	t.fresh = t.fresh[:0]
+	t.fresh = nil
 	return kv.Savepoint{Writes: t.position(), Locks: t.s.owner.Mark(), Hooks: len(t.events), Steps: t.log.Size()}
 }
 
@@ -423,7 +422,7 @@ func (t *txn) RollbackTo(p kv.Savepoint) error {
 		t.buf.truncate(p.Writes - t.base)
 	}
 	t.log.Truncate(p.Steps)
-	t.fresh = t.fresh[:0]
+	t.fresh = nil
 	from := min(p.Hooks, len(t.events))
 	ids := t.created(from)
 	clear(t.events[from:])
@@ -480,8 +479,8 @@ func (t *txn) end(f kv.Fate) {
 	t.progress.forget()
 	t.open, t.xid, t.fixed, t.pinned, t.seen, t.base, t.cells = false, 0, 0, 0, 0, 0, false
 	clear(t.events)
-	t.events, t.runs, t.fresh, t.met = t.events[:0], t.runs[:0], t.fresh[:0], t.met[:0]
-	t.loads, t.redone, t.also, t.stamps = t.loads[:0], nil, nil, t.stamps[:0]
+	t.events, t.runs, t.fresh, t.met = t.events[:0], t.runs[:0], nil, t.met[:0]
+	t.loads, t.loading, t.redone, t.also, t.stamps = t.loads[:0], nil, nil, nil, t.stamps[:0]
 	t.s.db.set.Slots.Leave(t.s.slot)
 }
 

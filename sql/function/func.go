@@ -85,6 +85,12 @@ type Func struct {
 	Config  []string // SET name=value while it runs
 }
 
+// HasBody reports whether a function was created in SQL or a procedural language, so that it may run queries.
+func (f *Func) HasBody() bool {
+	const internalLanguage = 12
+	return f.OID >= types.FirstUser && f.Library == "" && f.Language != internalLanguage
+}
+
 // Acts tells a function that may do something, or see what others did. Some volatile ones do neither: they give something new each
 // time, whatever else is called.
 func (f *Func) Acts() bool {
