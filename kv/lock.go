@@ -13,7 +13,7 @@ const (
 	Exclusive
 )
 
-// Writing may be added to the last two: the row is about to be written. That changes no lock, and shows in LockInfo.
+// Writing may be added to the last two: the row is about to be written. It matters only to IfWritten and LockInfo.
 const Writing Strength = 1 << 2
 
 // Conflicts tells whether two transactions may not hold a and b on one row.
@@ -81,7 +81,7 @@ type Wait struct {
 	Timeout int64 // lock_timeout in ms, 0 waits without end
 }
 
-// WaitPolicy is one of three.
+// WaitPolicy says what a request does if a lock is not free.
 type WaitPolicy uint8
 
 // The policies: wait, NOWAIT (ErrLockNotAvailable), SKIP LOCKED (ErrSkipped).
@@ -89,6 +89,9 @@ const (
 	Block WaitPolicy = iota
 	NoWait
 	Skip
+	// IfWritten is Block for a row that another transaction has locked with Writing. Otherwise it returns ErrSkipped, also if
+	// the row is free.
+	IfWritten
 )
 
 // LockKind tells what is locked.

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
 	"slices"
@@ -463,6 +464,12 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 	sh := o.t.shard(hash)
 	sh.Lock()
 	obj := sh.find(hash, key)
+	if wait.Policy == kv.IfWritten {
+		if written, err := sh.written(o, obj, hash, key); !written || err != nil {
+			sh.Unlock()
+			return 0, cmp.Or(err, kv.ErrSkipped)
+		}
+	}
 	if obj == nil && kv.LockKind(key[0]) == kv.RowLock {
 		var gained bool
 		var err error

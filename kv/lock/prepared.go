@@ -141,7 +141,11 @@ func (o *Owner) Restore(ctx context.Context, locks []byte) error {
 		var err error
 		switch kind := kv.LockKind(key[0]); {
 		case kind == kv.RowLock && mode-1 <= uint8(kv.Exclusive):
-			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, 0, now, &o.grants)
+			note := uint16(0)
+			if mode-1 >= uint8(kv.NoKeyExclusive) { // the record does not say whether the row was written
+				note = writes
+			}
+			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, note, now, &o.grants)
 		case kind == kv.RelationLock && mode-1 < uint8(kv.AccessExclusive) && len(key) == 13:
 			_, err = o.LockRelation(ctx, relationOf(key), kv.Mode(mode), now)
 		case kind == kv.AdvisoryLock && mode-1 < advisoryExclusive && len(key) == 14:

@@ -1,6 +1,9 @@
 package lock
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // thin is a shard's row locks that one owner holds and nobody else has asked for: a
 // table by hash, without keys and pointers, since a transaction may hold millions. A
@@ -142,6 +145,16 @@ func (t *Table) lone(asker *Owner, l *thinLock, hash uint64, key []byte) (h hold
 		h.mask |= uint16(l.mask)
 	}
 	return h, err
+}
+
+// written reports whether another owner has locked a row with kv.Writing. obj is the row's object, or nil.
+func (s *shard) written(asker *Owner, obj *object, hash uint64, key []byte) (bool, error) {
+	writer := func(h holder) bool { return h.owner != asker && h.mask&writes != 0 }
+	if obj != nil {
+		return slices.ContainsFunc(obj.holders, writer), nil
+	}
+	h, err := asker.t.lone(asker, s.thin.find(hash), hash, key)
+	return writer(h), err
 }
 
 // unlockThin gives back what lockThin granted, wherever it is now.

@@ -95,7 +95,7 @@ func (t *Txn) voters(ctx context.Context) (voters []*branch, err error) {
 	// The reads of a SERIALIZABLE participant count only if it commits.
 	writes := func(b *branch) bool { return b.wrote || b.fixed != 0 }
 	if !slices.ContainsFunc(t.branches, writes) {
-		return nil, nil
+		return nil, t.confirmLocks(ctx)
 	}
 	for _, b := range t.branches {
 		if !writes(b) && !b.locked {
@@ -114,6 +114,22 @@ func (t *Txn) voters(ctx context.Context) (voters []*branch, err error) {
 		t.session.epoch = max(t.session.epoch, l.Epoch)
 	}
 	return voters, t.CheckLease(ctx)
+}
+
+// confirmLocks fails if a transaction without writes has lost a lock, because the leader that granted it no longer leads.
+func (t *Txn) confirmLocks(ctx context.Context) error {
+	for _, b := range t.branches {
+		if !b.locked || b.own() {
+			continue
+		}
+		if _, err := b.call(ctx, &operation{kind: opLockRows}); err != nil { // without keys it only confirms the leadership
+			return err
+		}
+	}
+	if t.Options().Observes || t.token == 0 {
+		return nil
+	}
+	return t.CheckLease(ctx)
 }
 
 // commitLocally commits a transaction that has written in no other store.

@@ -154,6 +154,20 @@ func (n *Node) detectDeadlocks(ctx context.Context) {
 	}
 }
 
+// BlockedBy implements kv.DB. It includes waits in other groups for sessions of this node.
+func (db *DB) BlockedBy(id kv.SessionID) []kv.SessionID {
+	list := db.DB.BlockedBy(id)
+	if db.Placement().Empty() {
+		return list
+	}
+	for _, e := range db.node.waitGraph(db.life) {
+		if e.From == (owner{db.node.origin, id}) && e.To.Origin == db.node.origin && !slices.Contains(list, e.To.Session) {
+			list = append(list, e.To.Session)
+		}
+	}
+	return list
+}
+
 // waitGraph joins the graphs of the nodes that answer.
 func (n *Node) waitGraph(ctx context.Context) []edge {
 	ctx, cancel := context.WithTimeout(ctx, n.options.Election)

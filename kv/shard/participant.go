@@ -264,11 +264,13 @@ func (p *participant) finishLoad(ctx context.Context, storage kv.StorageID, r *r
 
 // lock acquires a lock, and registers the wait only if there is one.
 func (p *participant) lock(ctx context.Context, w kv.Wait, acquire func(context.Context, kv.Wait) error) error {
-	if w.Policy != kv.Block || p.session == nil {
+	if w.Policy == kv.NoWait || w.Policy == kv.Skip || p.session == nil {
 		return acquire(ctx, w)
 	}
-	if err := acquire(ctx, kv.Wait{Policy: kv.NoWait}); !errors.Is(err, kv.ErrLockNotAvailable) {
-		return err
+	if w.Policy == kv.Block {
+		if err := acquire(ctx, kv.Wait{Policy: kv.NoWait}); !errors.Is(err, kv.ErrLockNotAvailable) {
+			return err
+		}
 	}
 	waiter := &lockWait{owner: p.owner, group: p.leader.group, session: p.session.ID(), timeout: time.Duration(p.deadlockAfter) * time.Millisecond}
 	return p.leader.use(ctx, func(ctx context.Context) error {
