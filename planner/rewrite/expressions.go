@@ -144,3 +144,23 @@ func Expressions(q *logical.Query, fn func(expr.Expr), sub func(*logical.Query))
 		}
 	}
 }
+
+// EachQuery visits a query and all queries within it.
+func EachQuery(q *logical.Query, visit func(*logical.Query)) {
+	eachQuery(q, visit, map[*expr.Subquery]bool{})
+}
+
+func eachQuery(q *logical.Query, visit func(*logical.Query), seen map[*expr.Subquery]bool) {
+	visit(q)
+	Expressions(q, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			sub, ok := e.(*expr.Subquery)
+			if !ok || seen[sub] { // BETWEEN has its operand twice
+				return !ok
+			}
+			seen[sub] = true
+			eachQuery(sub.Query.(*logical.Query), visit, seen)
+			return true
+		})
+	}, func(inner *logical.Query) { eachQuery(inner, visit, seen) })
+}

@@ -136,7 +136,7 @@ func pushBranches(q *logical.Query, places map[expr.ColumnID]int, visible []logi
 // moveInto gives a condition with other expressions of the same type in the places' columns; at is nil for those that may
 // not be named.
 func moveInto(c expr.Expr, places map[expr.ColumnID]int, at func(int) expr.Expr) (expr.Expr, bool) {
-	ok, own, grows := !Volatile(c), false, false
+	ok, own, grows := !Unrepeatable(c), false, false
 	expr.Walk(c, func(e expr.Expr) bool {
 		switch n := e.(type) {
 		case *expr.Column:

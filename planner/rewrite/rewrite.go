@@ -15,11 +15,17 @@ import (
 	"datapunk/sql/logical"
 )
 
-// Volatile tells whether an expression calls a volatile function, in a subquery too.
-func Volatile(e expr.Expr) bool {
+// Volatile reports whether an expression calls a volatile function, also in a subquery.
+func Volatile(e expr.Expr) bool { return volatile(e, true) }
+
+// Unrepeatable reports whether two evaluations for the same row may differ. Unlike Volatile it ignores uncorrelated subqueries,
+// which run once for a statement.
+func Unrepeatable(e expr.Expr) bool { return volatile(e, false) }
+
+func volatile(e expr.Expr, uncorrelated bool) bool {
 	found := false
 	expr.Walk(e, func(e expr.Expr) bool {
-		if sub, ok := e.(*expr.Subquery); ok && sub.Query.(*logical.Query).Volatile {
+		if sub, ok := e.(*expr.Subquery); ok && sub.Query.(*logical.Query).Volatile && (uncorrelated || len(sub.Outer) > 0) {
 			found = true
 		}
 		found = found || expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility == function.Volatile })

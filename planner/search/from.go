@@ -90,10 +90,7 @@ func (s *Search) found(items []logical.FromItem, conds []expr.Expr) (best, error
 	if err != nil {
 		return b, err
 	}
-	if b, err = s.hedged(b, leaves, plain, semis, outer); err != nil {
-		return b, err
-	}
-	return s.listed(b, leaves, plain, semis, outer)
+	return s.hedged(b, leaves, plain, semis, outer)
 }
 
 // flatten takes inner joins and simple subqueries apart.
@@ -462,7 +459,7 @@ func callsVolatile(e expr.Expr) bool {
 func hasEffects(item logical.FromItem) bool {
 	switch f := item.(type) {
 	case *logical.FunctionRef:
-		return slices.ContainsFunc(f.Calls, func(c logical.FunctionCall) bool { return volatile(c.Expr) })
+		return slices.ContainsFunc(f.Calls, func(c logical.FunctionCall) bool { return rewrite.Volatile(c.Expr) })
 	case *logical.SubqueryRef:
 		return f.Query.Volatile
 	}

@@ -117,17 +117,17 @@ type Search struct {
 	needed      map[expr.ColumnID]bool
 	mentions    mentions // how often the query names them
 	nextID      expr.ColumnID
-	apart       bool                    // grouping sets need columns that stay different
-	barred      bool                    // conditions keep their order (logical.Query)
-	again       int                     // right sides of nested loops that are being planned anew, within each other
-	anew        int                     // tables of right sides that were planned so
-	hurried     int                     // subqueries that are being planned anew for their first rows (early), within each other
-	listing     int                     // values of subqueries that are being planned to be looked up (listed), within each other
-	ranking     bool                    // subqueries are planned to put them in order
-	divided     bool                    // the query reads partitioned tables
-	nullable    int                     // outer joins whose nullable side is being planned
-	pulled      map[*logical.Query]bool // the subqueries that were pulled up
-	copies      map[expr.ColumnID]usage // how columns stand in what replaces others, unless once and alone
+	apart       bool                             // grouping sets need columns that stay different
+	barred      bool                             // conditions keep their order (logical.Query)
+	again       int                              // right sides of nested loops that are being planned anew, within each other
+	anew        int                              // tables of right sides that were planned so
+	hurried     int                              // subqueries that are being planned anew for their first rows (early), within each other
+	readers     map[expr.ColumnID]*logical.Query // cache of materialized; nil for a repeatable subquery
+	ranking     bool                             // subqueries are planned to put them in order
+	divided     bool                             // the query reads partitioned tables
+	nullable    int                              // outer joins whose nullable side is being planned
+	pulled      map[*logical.Query]bool          // the subqueries that were pulled up
+	copies      map[expr.ColumnID]usage          // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
 	indexes     map[direction]*plan.Scan                     // along, kept
 	read        map[*plan.Scan][]*plan.Scan                  // orderedPaths, kept
@@ -228,7 +228,7 @@ func (s *Search) subplans(e expr.Expr) error {
 		}
 		if _, done := s.plan.Subplans[sub]; !done {
 			reads := s.roundReads
-			q := sub.Query.(*logical.Query)
+			q := s.materialized(sub)
 			if sub.Kind == expr.Exists {
 				q = soon(q, logical.Soon{Rows: 1})
 			}
@@ -394,7 +394,7 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 // are read.
 func (s *Search) with(q *logical.Query) error {
 	for _, c := range q.CTEs {
-		if c.Inlined() || (c.References == 0 && !c.Changes) {
+		if c.Inlined() || (c.References == 0 && !c.Changes) || s.planned(c) {
 			continue
 		}
 		p := &plan.CTE{Name: c.Name, Changes: c.Changes}
@@ -757,4 +757,4 @@ func existing(q *logical.Query) *logical.Query {
 	return &c
 }
 
-func volatile(e expr.Expr) bool { return rewrite.Volatile(e) }
+func volatile(e expr.Expr) bool { return rewrite.Unrepeatable(e) }

@@ -374,6 +374,9 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 	return h, nil
 }
 
+// worthListing is the cost of a scan, in µs, from which it is compared with a lookup for each value of a semi-join.
+const worthListing = 200
+
 // halves plans the right sides of those semi-joins that are put in order with the relations that they test, and returns the
 // others, which are joined last.
 func (s *Search) halves(list []semi, rels []*relation, equal []class) (joined []*half, last []semi, err error) {

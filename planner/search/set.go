@@ -13,7 +13,7 @@ import (
 // row's values up among rows that do not depend on it: x = ANY and x <> ALL of an
 // uncorrelated query, and EXISTS that is tied to the row by equalities alone.
 func (s *Search) set(sub *expr.Subquery, root plan.Node) (*plan.Set, error) {
-	if volatileQuery(sub) {
+	if volatileQuery(s.materialized(sub)) {
 		return nil, nil
 	}
 	switch sub.Kind {
@@ -45,8 +45,7 @@ func (s *Search) set(sub *expr.Subquery, root plan.Node) (*plan.Set, error) {
 	return &plan.Set{Root: s.keysOf(root, right), Left: left}, nil
 }
 
-func volatileQuery(sub *expr.Subquery) bool {
-	q := sub.Query.(*logical.Query)
+func volatileQuery(q *logical.Query) bool {
 	return q.Volatile || len(q.Locks) > 0 || q.Change != nil
 }
 

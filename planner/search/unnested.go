@@ -15,7 +15,7 @@ import (
 
 // queryOf is the query of a subquery, as simple as it can be put.
 func (s *Search) queryOf(sub *expr.Subquery) *logical.Query {
-	q := sub.Query.(*logical.Query)
+	q := s.materialized(sub)
 	if sub.Kind != expr.Exists {
 		return q
 	}

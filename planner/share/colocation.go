@@ -49,7 +49,7 @@ type equality struct {
 func (c *confinement) propagate(q *logical.Query) {
 	for known := -1; known < len(c.columns); {
 		known = len(c.columns)
-		eachQuery(q, func(q *logical.Query) { c.query(q, nil) })
+		rewrite.EachQuery(q, func(q *logical.Query) { c.query(q, nil) })
 	}
 }
 
@@ -163,19 +163,6 @@ func hashFamily(t *types.Type) types.OID {
 	return t.OID
 }
 
-// eachQuery visits a query and all within it.
-func eachQuery(q *logical.Query, visit func(*logical.Query)) {
-	visit(q)
-	rewrite.Expressions(q, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if sub, ok := e.(*expr.Subquery); ok {
-				eachQuery(sub.Query.(*logical.Query), visit)
-			}
-			return true
-		})
-	}, func(inner *logical.Query) { eachQuery(inner, visit) })
-}
-
 // References returns the users' tables that a statement reads. opaque is set if a routine may read others with its snapshot.
 func References(q *logical.Query) (tables []*logical.TableRef, opaque bool) {
 	var add func(logical.FromItem)
@@ -191,9 +178,9 @@ func References(q *logical.Query) (tables []*logical.TableRef, opaque bool) {
 		}
 	}
 	borrows := func(f *function.Func) bool {
-		return f.OID >= desc.FirstUser && f.Volatility == function.Stable && f.Library == ""
+		return f.HasBody() && f.Volatility != function.Volatile
 	}
-	eachQuery(q, func(q *logical.Query) {
+	rewrite.EachQuery(q, func(q *logical.Query) {
 		for _, item := range q.From {
 			add(item)
 		}

@@ -13,6 +13,8 @@
 //	    for the rows that need it, so that an error there is the row's own.
 //	E3  An expression that calls a volatile function is computed row by row, its
 //	    operands from left to right.
+//	E4  An uncorrelated subquery has one value in an execution, however many
+//	    expressions were compiled with it.
 package eval
 
 import (
@@ -48,6 +50,8 @@ type Env struct {
 	Fetches uint64
 	// Subplan opens the plan of a subquery.
 	Subplan func(*expr.Subquery) (Subplan, error)
+	// InitPlans is nil unless the statement has subqueries.
+	InitPlans InitPlans
 }
 
 // Subplan runs a subquery's plan again and again.

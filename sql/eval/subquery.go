@@ -30,6 +30,22 @@ type subquery struct {
 	none   *vector.Vector // the answer for keys that are not in a set with values
 }
 
+// InitPlans has the step that computes each uncorrelated subquery for all of its occurrences: in index keys, filters, rechecks and
+// the scans of partitions (E4). Only the session's goroutine uses it. The planner materializes the rows of ANY and ALL.
+type InitPlans map[*expr.Subquery]*subquery
+
+// initPlan returns the step that computes the value of s, which may be s itself.
+func (s *subquery) initPlan() *subquery {
+	if s.plan != nil || s.env.InitPlans == nil || len(s.n.Outer)+len(s.n.Tests) > 0 {
+		return s
+	}
+	if first := s.env.InitPlans[s.n]; first != nil {
+		return first
+	}
+	s.env.InitPlans[s.n] = s
+	return s
+}
+
 // input is a column of the batch that the subquery sees, and its place.
 type input struct {
 	id    expr.ColumnID
@@ -187,6 +203,7 @@ func (s *subquery) open() error {
 }
 
 func (s *subquery) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
+	s = s.initPlan()
 	if err := s.open(); err != nil {
 		return nil, err
 	}

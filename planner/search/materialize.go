@@ -1,0 +1,81 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"datapunk/planner/rewrite"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+)
+
+// A plan may read the subquery of IN, ANY or ALL several times: on the inner side of a nested loop, for each partition, and in the
+// recheck of a concurrently updated row. If it is uncorrelated, all of them must get the same rows. So one whose runs could differ
+// is planned as
+//
+//	x IN (WITH subquery_1 AS MATERIALIZED (…) SELECT * FROM subquery_1)
+//
+// which can be hashed, joined or looked up in an index like any other.
+
+// materialized returns that form of a subquery if it needs it, and else its own query.
+func (s *Search) materialized(sub *expr.Subquery) *logical.Query {
+	q := sub.Query.(*logical.Query)
+	if sub.Kind != expr.Any && sub.Kind != expr.All || len(q.Outer) > 0 {
+		return q
+	}
+	at := slices.IndexFunc(q.Targets, func(t logical.Target) bool { return !t.Junk })
+	if at < 0 {
+		return q
+	}
+	id := q.Targets[at].ID // which the copies of a query have in common
+	reader, known := s.readers[id]
+	if !known {
+		if s.readers == nil {
+			s.readers = map[expr.ColumnID]*logical.Query{}
+		}
+		if s.unrepeatable(q) {
+			reader = s.readerOf(q)
+		}
+		s.readers[id] = reader
+	}
+	return cmp.Or(reader, q)
+}
+
+// unrepeatable reports whether two runs of a query on one snapshot could differ. An arbitrary choice of rows matters only to a
+// recheck, which has a plan of its own.
+func (s *Search) unrepeatable(q *logical.Query) bool {
+	found, rechecked := false, s.changing || len(s.locks) > 0
+	rewrite.EachQuery(q, func(q *logical.Query) {
+		found = found || q.Volatile || len(q.Locks) > 0 || rechecked && (q.Limit != nil || q.Offset != nil || len(q.On) > 0)
+		for _, item := range q.From {
+			logical.Tables(item, func(t *logical.TableRef) {
+				found = found || t.Sample != nil && t.Sample.Seed == nil || rechecked && t.Relation.Source != nil
+			}, func(*logical.SubqueryRef) {})
+		}
+	})
+	return found
+}
+
+// readerOf returns a query that has the rows and column IDs of q, and reads them from a materialized WITH query.
+func (s *Search) readerOf(q *logical.Query) *logical.Query {
+	cte := &logical.CTE{Name: "subquery_" + strconv.Itoa(len(s.readers)+1), Query: q, Materialized: 1, References: 1}
+	reader := &logical.Query{Command: logical.Select, CTEs: []*logical.CTE{cte}}
+	for _, t := range q.Targets {
+		if t.Junk {
+			continue
+		}
+		c := &expr.Column{Typing: typing(t.Expr), ID: s.newID(), Name: t.Name}
+		s.needed[c.ID] = true
+		cte.Cols = append(cte.Cols, logical.Col{ID: c.ID, Name: c.Name, Type: c.T, Mod: c.M, Collation: c.C})
+		reader.Targets = append(reader.Targets, logical.Target{ID: t.ID, Name: t.Name, Expr: c})
+	}
+	reader.From = []logical.FromItem{&logical.CTERef{CTE: cte, Alias: cte.Name, Cols: cte.Cols}}
+	return reader
+}
+
+// planned reports whether a WITH query has a plan that all readers must share, however often the query around it is planned.
+func (s *Search) planned(c *logical.CTE) bool {
+	p := s.ctes[c]
+	return p != nil && c.Materialized > 0 && len(c.Query.Outer)+len(p.Rounds) == 0
+}
