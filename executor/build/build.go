@@ -17,6 +17,7 @@ import (
 	"datapunk/internal/invariant"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/logical"
 )
 
@@ -42,6 +43,9 @@ type Builder struct {
 func New(env *op.Env, catalog Catalog, system scan.Provider, p *plan.Plan) *Builder {
 	b := &Builder{Env: env, Catalog: catalog, System: system, plan: p, ctes: map[*plan.CTE]*with{}, unions: map[*plan.RecursiveUnion]*flow.Recursion{}}
 	env.Subplan, env.Still = b.subplan, p.Still
+	if len(p.Subplans) > 0 {
+		env.InitPlans = eval.InitPlans{}
+	}
 	return b
 }
 
@@ -193,7 +197,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.LockRows:
 		return flow.NewLockRows(b.Env, n, in, b.Catalog)
 	case *plan.Insert:
-		return dml.NewInsert(b.Env, n, in, b.Catalog)
+		return dml.NewInsert(b.Env, b.plan, n, in, b.Catalog)
 	case *plan.Update:
 		return dml.NewUpdate(b.Env, n, in, b.Catalog)
 	case *plan.Delete:

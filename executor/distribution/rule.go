@@ -2,6 +2,7 @@ package distribution
 
 import (
 	"datapunk/catalog/access"
+	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/index/btree"
 	"datapunk/kv/shard/placement"
@@ -100,6 +101,14 @@ func (n Numbering) Number(counter uint64, cols []*vector.Vector, i int) uint64 {
 		return counter
 	}
 	return counter*placement.Buckets + uint64(bucket(n.typ, cols[n.Column-1], i))
+}
+
+// HighestNumber returns an upper bound of the row numbers of a table whose counter has reached a value.
+func HighestNumber(r *desc.Relation, counter uint64) uint64 {
+	if r.Primary != 0 || r.Options == nil || SpecOf(r).Column == "" {
+		return counter
+	}
+	return (counter+1)*placement.Buckets - 1
 }
 
 // Fits reports whether row i may have a number.

@@ -2,12 +2,16 @@ package dml
 
 import (
 	"errors"
+	"slices"
 
 	"datapunk/catalog/note"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types/rowcodec"
 	"datapunk/types/vector"
 )
@@ -20,19 +24,44 @@ type bulk struct {
 	entry   index.Entry // the last one's memory
 }
 
-// startBulk tells whether the table and its indexes were made by this transaction and
-// are empty, and prepares to fill them.
-func (w *Writer) startBulk() {
-	if w.bulk = nil; w.isForeign() {
-		return
+// mayLoad is the whole precondition of a bulk load: the table is new and empty, no row needs more than its own checks, and nothing
+// else uses the table until the statement ends.
+func (n *Insert) mayLoad() bool {
+	w, txn := n.writer, n.env.Txn
+	if n.targets.route != nil || w.isForeign() || !txn.Fresh(w.Table.Storage()) {
+		return false
 	}
-	fresh := w.env.Txn.Fresh(kv.StorageID(w.Table.Desc.Storage))
 	for _, x := range w.Table.Indexes {
-		fresh = w.env.Txn.Fresh(kv.StorageID(x.Desc.Storage)) && fresh && x.Later == nil && x.Excludes == nil
+		if !txn.Fresh(kv.StorageID(x.Desc.Storage)) || x.Later != nil || x.Excludes != nil {
+			return false
+		}
 	}
-	if !fresh || w.globals != nil || w.fires != nil || len(w.keys) > 0 || len(w.Table.Desc.References) > 0 || w.change.Conflict != nil || len(w.change.Returning) > 0 {
-		return
+	if w.globals != nil || w.fires != nil || len(w.keys) > 0 || len(w.Table.Desc.References) > 0 || w.change.Conflict != nil || len(w.change.Returning) > 0 {
+		return false
 	}
+	return n.runsAlone()
+}
+
+// runsAlone reports whether the statement has no other writer, and calls no routine that could see or change the new rows.
+func (n *Insert) runsAlone() bool {
+	alone := n.statement.Root == plan.Node(n.node) && !slices.ContainsFunc(n.statement.CTEs, func(c *plan.CTE) bool { return c.Changes })
+	inspect := func(e expr.Expr) {
+		alone = alone && !expr.Calls(e, func(f *function.Func) bool { return f.HasBody() && f.Volatility != function.Immutable })
+	}
+	for _, tree := range n.statement.Trees() {
+		plan.Walk(tree, func(node plan.Node) { plan.Expressions(node, inspect) })
+	}
+	for _, check := range n.node.Change.Checks {
+		inspect(check.Expr)
+	}
+	for _, policy := range n.node.Change.Inserted {
+		inspect(policy.Expr)
+	}
+	return alone
+}
+
+// startBulk opens the loads of the table and its indexes.
+func (w *Writer) startBulk() {
 	w.bulk = &bulk{rows: w.Table.NewLoad(w.env.Txn)}
 	for _, x := range w.Table.Indexes {
 		w.bulk.indexes = append(w.bulk.indexes, w.env.Txn.NewLoad(kv.StorageID(x.Desc.Storage)))

@@ -107,7 +107,7 @@ func (r *RowWriter) Insert(cols []*vector.Vector, i int) (uint64, error) {
 func (r *RowWriter) Delete(number uint64, cols []*vector.Vector, i int) error {
 	w := r.w
 	key := w.Table.RowKey(append([]byte(nil), w.Table.Prefix...), cols, i, number)
-	if err := w.env.Txn.LockRow(w.env.Context, key, kv.Exclusive, kv.Wait{Timeout: w.env.LockTimeout}); err != nil {
+	if err := w.env.Txn.LockRow(w.env.Context, key, kv.Exclusive|kv.Writing, kv.Wait{Timeout: w.env.LockTimeout}); err != nil {
 		return err
 	}
 	if latest, err := w.env.Txn.Latest(w.env.Context, key); err != nil {

@@ -54,7 +54,7 @@ func (w *Writer) excluded(x *table.Index, e index.Entry, keys []*vector.Vector, 
 		return nil, err
 	}
 	if arbiter {
-		return &conflict{nil, append(append([]byte(nil), w.Table.Prefix...), found.RowKey...)}, nil
+		return &conflict{key: append(append([]byte(nil), w.Table.Prefix...), found.RowKey...)}, nil
 	}
 	return nil, w.exclusionError(x, keys, i, found.Keys)
 }

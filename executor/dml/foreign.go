@@ -157,7 +157,9 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 	}
 	err = txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Policy: kv.Skip})
 	if errors.Is(err, kv.ErrSkipped) { // what becomes of the row counts only if it was there before the wait
-		if seen, err = k.sees(key); err == nil {
+		if seen, err = k.sees(key); err == nil && seen == nil {
+			return k.missing(vals)
+		} else if err == nil {
 			err = txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Timeout: k.env.LockTimeout})
 		}
 	}

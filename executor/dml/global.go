@@ -6,7 +6,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/table"
-	"datapunk/index"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -79,18 +78,6 @@ retry:
 		}
 		return nil, nil
 	}
-}
-
-// conflictIn returns the row that an entry of a partition's index belongs to.
-func conflictIn(leaf *desc.Relation, of types.OID, key, value []byte) (*conflict, error) {
-	if of != leaf.Primary {
-		row, _, ok := index.RowKeyOf(value)
-		if !ok {
-			return nil, kv.ErrCorrupt
-		}
-		key = append(kv.StoragePrefix(nil, kv.StorageID(leaf.Storage)), row...)
-	}
-	return &conflict{leaf, key}, nil
 }
 
 // holder returns the target that has a conflicting row, which with a global index need not be that of the new row.

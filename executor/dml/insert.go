@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"errors"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -22,6 +23,7 @@ type Insert struct {
 	env       *op.Env
 	node      *plan.Insert
 	in        op.Operator
+	statement *plan.Plan
 	writer    *Writer
 	targets   *targets
 	values    []*eval.Eval // one for each of Change.Full
@@ -47,12 +49,12 @@ type onConflict struct {
 }
 
 // NewInsert opens an insert.
-func NewInsert(env *op.Env, node *plan.Insert, in op.Operator, catalog Catalog) (*Insert, error) {
+func NewInsert(env *op.Env, statement *plan.Plan, node *plan.Insert, in op.Operator, catalog Catalog) (*Insert, error) {
 	w, err := NewWriter(env, catalog, node.Change, node.Change.NewRow, node.Indexes)
 	if err != nil {
 		return nil, err
 	}
-	n := &Insert{env: env, node: node, in: in, writer: w}
+	n := &Insert{env: env, statement: statement, node: node, in: in, writer: w}
 	if n.targets, err = newTargets(env, catalog, w); err != nil {
 		return nil, err
 	}
@@ -121,7 +123,7 @@ func (n *Insert) Open() error {
 			n.changedRows = fires.newTransition(desc.OnUpdate)
 		}
 	}
-	if n.targets.route == nil {
+	if n.writer.bulk = nil; n.mayLoad() {
 		n.writer.startBulk()
 	}
 	return n.in.Open()
@@ -310,17 +312,24 @@ func partOf(c Catalog, part, whole types.OID) bool {
 // upsert inserts a row, or does what ON CONFLICT says about the one in its way.
 func (n *Insert) upsert(t *target, cols []*vector.Vector, i int) error {
 	k := n.conflict
-	for {
+	t.upserts = n.updates()
+	for optimistic := true; ; optimistic = false {
 		mark := n.env.Txn.Savepoint()
+		t.optimistic = optimistic
 		hit, err := t.insert(cols, i, n.arbitersOf(t), k.any)
-		if err != nil {
+		t.optimistic = false
+		contended := optimistic && errors.Is(err, kv.ErrSkipped)
+		if err != nil && !contended {
 			return err
 		}
-		if hit == nil {
+		if hit == nil && !contended {
 			return n.inserted(t, cols, i)
 		}
 		if err := n.env.Txn.RollbackTo(mark); err != nil {
 			return err
+		}
+		if contended {
+			continue
 		}
 		if !n.node.Change.Conflict.Update {
 			return n.ignored(hit.key)
@@ -329,7 +338,7 @@ func (n *Insert) upsert(t *target, cols []*vector.Vector, i int) error {
 		if err != nil {
 			return err
 		}
-		again, err := n.update(holder, hit.key, i)
+		again, err := n.update(holder, hit, i)
 		if err != nil || !again {
 			return err
 		}
@@ -352,12 +361,12 @@ func (n *Insert) ignored(key []byte) error {
 	return nil
 }
 
-// update is DO UPDATE of the row under key; again means that the row went away.
-func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
-	ctx := n.env.Context
-	strength := kv.NoKeyExclusive | kv.Writing
-	if n.writer.strong(n.conflict.columns) {
-		strength = kv.Exclusive | kv.Writing
+// update is DO UPDATE of a conflicting row; again means that it conflicts no more.
+func (n *Insert) update(t *target, hit *conflict, i int) (again bool, err error) {
+	ctx, key := n.env.Context, hit.key
+	strength := lockStrength(n.writer.strong(n.conflict.columns))
+	if n.conflict.where != nil {
+		strength &^= kv.Writing
 	}
 	if err := n.env.Txn.LockRow(ctx, key, strength, kv.Wait{Timeout: n.env.LockTimeout}); err != nil {
 		return false, err
@@ -366,9 +375,10 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if !latest.Found {
+	if holds, err := hit.holds(n.env, latest); !holds {
+		n.env.Txn.UnlockLast()
 		n.env.Overtaken.Retried.Add(1)
-		return true, nil
+		return true, err
 	}
 	if latest.Own && latest.Command >= n.started {
 		return false, pgerr.New(pgerr.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
@@ -397,6 +407,9 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 		}
 		if v.Null(0) || !vector.Of[bool](v)[v.Index(0)] {
 			return false, nil
+		}
+		if err := n.env.Txn.LockRow(ctx, key, strength|kv.Writing, kv.Wait{}); err != nil {
+			return false, err
 		}
 	}
 	fresh := newRow(t.Table.Types)

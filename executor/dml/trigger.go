@@ -28,7 +28,8 @@ type triggers struct {
 
 type trigger struct {
 	*desc.TriggerDef
-	when *eval.Eval // or nil
+	when  *eval.Eval // or nil
+	holds *op.Env    // the statement whose view it needs after that has ended, or nil
 	// later fires it after rows were changed, as firings like the given ones.
 	later []rowChore
 }
@@ -50,6 +51,9 @@ func newTriggers(env *op.Env, catalog Catalog, table *desc.Relation) (*triggers,
 			continue
 		}
 		one := &trigger{TriggerDef: def}
+		if f, ok := catalog.Get(desc.ClassProc, def.Function).(*desc.Function); ok && f.Volatility != 0 && def.Type&(desc.Before|desc.InsteadOf) == 0 && !def.Deferrable {
+			one.holds = env
+		}
 		if def.When != "" {
 			e, cols, err := env.Session.TriggerCondition(def, table)
 			if err != nil {
@@ -164,6 +168,7 @@ func (t *triggers) after(c *change, tables *transition) error {
 		if !ok {
 			continue
 		}
+		one.holdView()
 		var number [8]byte
 		binary.LittleEndian.PutUint64(number[:], c.number)
 		if err := t.afterRows(one, c, tables).put(number[:], slices.Concat(c.old, c.new), 0); err != nil {
@@ -175,7 +180,7 @@ func (t *triggers) after(c *change, tables *transition) error {
 
 // afterRows is the chore that fires a trigger for changes like c. Its notes have the row's number, the old row and the new one.
 func (t *triggers) afterRows(one *trigger, c *change, tables *transition) *chore {
-	like := op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns}
+	like := op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns, Statement: one.holds}
 	like.OldRows, like.NewRows = tables.of(one)
 	one.later = slices.DeleteFunc(one.later, func(l rowChore) bool { // those of earlier statements
 		return l.like.Event == like.Event && (l.like.OldRows != like.OldRows || l.like.NewRows != like.NewRows)
@@ -213,8 +218,22 @@ func (t *triggers) constraint(one *trigger) op.Constraint {
 	return on
 }
 
-// fire fires one that was put off.
+// holdView is called for each firing that is queued. A function that is not volatile reads its statement's snapshot.
+func (t *trigger) holdView() {
+	if t.holds != nil {
+		t.holds.ViewHolds++
+	}
+}
+
+// fire runs a queued firing.
 func (t *triggers) fire(f *op.Firing) error {
+	if env := f.Statement; env != nil {
+		defer func() {
+			if env.ViewHolds--; env.ViewHolds == 0 && env.ReleaseView != nil {
+				env.ReleaseView()
+			}
+		}()
+	}
 	if f.Cancelled {
 		return nil
 	}
@@ -261,8 +280,9 @@ func (t *triggers) statement(kind desc.Fires, event desc.Fires, columns []int16,
 		if !ok {
 			continue
 		}
-		f := &op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: event}
+		f := &op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: event, Statement: one.holds}
 		if kind&desc.Before == 0 {
+			one.holdView()
 			f.OldRows, f.NewRows = tables.of(one)
 			later = append(later, f)
 			duty := &op.Duty{Constraint: t.constraint(one), Env: t.env, Run: func([]byte) error { return t.fire(f) }}

@@ -133,7 +133,7 @@ func newChange(env *op.Env, input plan.Node, mark int, old []plan.Column, change
 
 // Open opens the input.
 func (c *Change) Open() error {
-	c.waiting, c.ended = nil, false
+	c.waiting, c.ended, c.trail = nil, false, table.Trail{}
 	c.done, c.started = false, c.env.Txn.Command()
 	if err := c.begin(); err != nil {
 		return err
@@ -301,7 +301,7 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 	}
 	strength := lockStrength(strong)
 	for c.trail.Begin(h.key); ; {
-		if err := c.env.Txn.LockRow(ctx, h.key, strength, kv.Wait{Timeout: c.env.LockTimeout}); err != nil {
+		if err := c.trail.Lock(ctx, c.env.Txn, c.env.View, h.key, strength, kv.Wait{Timeout: c.env.LockTimeout}); err != nil {
 			return h, err
 		}
 		if same, err := c.asRead(&h); same || err != nil {
@@ -315,7 +315,7 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 			h.state = changedHere
 			return h, c.triggered(h.key, latest)
 		}
-		if !latest.Own && c.env.View.Changed(latest) || !latest.Found {
+		if !latest.Own && c.trail.Changed(c.env.View, latest) || !latest.Found {
 			if !c.env.ReadCommitted {
 				if !latest.Found && latest.Moved == nil {
 					return h, pgerr.New(pgerr.TRSerializationFailure, "could not serialize access due to concurrent delete")
@@ -356,7 +356,7 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 // asRead tells that a locked row is as it was read, where that shows without a look at it: nothing else of the row is
 // needed to delete it, and to update it no more than its number, which is its key if the table has no other.
 func (c *Change) asRead(h *held) (bool, error) {
-	if c.merges || c.returning.versions != nil {
+	if c.merges || !c.trail.AtStart() || c.returning.versions != nil {
 		return false, nil
 	}
 	w, err := c.targetOf(h.key)
@@ -437,9 +437,12 @@ func (c *Change) touch(key []byte) {
 	c.env.Touched[string(key)] = true
 }
 
-// target is the table that a held row is of, and the row by its columns: as it was read, or from the store
-// where the input does not give it.
+// target begins the change of a held row. It returns the row's table and its columns: as they were read, or from the store
+// where the input lacks them.
 func (c *Change) target(row *vector.Batch, h held) (*target, []*vector.Vector, error) {
+	if err := c.trail.Writing(c.env.Context, c.env.Txn, h.key); err != nil {
+		return nil, nil, err
+	}
 	w, err := c.targetOf(h.key)
 	if err != nil {
 		return nil, nil, err

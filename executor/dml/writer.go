@@ -12,7 +12,6 @@ package dml
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -63,7 +62,10 @@ type Writer struct {
 	tally   tally.Relation
 	bulk    *bulk // of an INSERT into a table made by the transaction, or nil
 	// numbering puts the rows of a distributed table in their buckets.
-	numbering distribution.Numbering
+	optimistic bool   // the first attempt of ON CONFLICT, which does without precheck
+	upserts    bool   // ON CONFLICT DO UPDATE
+	block      uint64 // how many numbers were last allotted
+	numbering  distribution.Numbering
 	// globals are the global indexes that the indexes of a partition are part of.
 	globals map[types.OID]*desc.Relation
 	// spare, by index, and entries are memory that put reuses.
@@ -171,7 +173,8 @@ func (w *Writer) mayIndex() error {
 // number allots a row number.
 func (w *Writer) number() (uint64, error) {
 	if w.left == 0 {
-		block := uint64(64)
+		w.block = min(max(2*w.block, 1), 64) // few numbers stay unused, since relpages has to cover them
+		block := w.block
 		if w.Table.Desc.Primary == 0 { // its rows lie by their numbers, and are read in the order in which they came
 			block = 1
 		}
@@ -345,12 +348,6 @@ func (w *Writer) each(e *index.Entry, write func(key []byte) error) error {
 	})
 }
 
-// conflict is a unique index that a new row collides with.
-type conflict struct {
-	partition *desc.Relation // that has the row, if the index is global
-	key       []byte         // of the row it collides with
-}
-
 // insert writes row i. With arbiters (ON CONFLICT), a collision with one of them is
 // returned instead of raised; nil arbiters with any = true means all.
 func (w *Writer) insert(cols []*vector.Vector, i int, arbiters map[types.OID]bool, any bool) (*conflict, error) {
@@ -368,7 +365,6 @@ func (w *Writer) insert(cols []*vector.Vector, i int, arbiters map[types.OID]boo
 
 // put stores row i, which is new or was old under another key.
 func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.Vector, arbiters map[types.OID]bool, any bool) (*conflict, error) {
-	ctx := w.env.Context
 	wait := kv.Wait{Timeout: w.env.LockTimeout}
 	var memory []byte
 	kept := len(w.keys) > 0 || len(arbiters) > 0 || any
@@ -380,6 +376,9 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 	if !kept {
 		w.key = key
 	}
+	if hit, err := w.precheck(cols, i, key, arbiters, any); hit != nil || err != nil {
+		return hit, err
+	}
 	var taken error // the primary key; the arbiters and the indexes that are older than it are asked first
 	if x := w.Table.Primary; x != nil && w.globals != nil {
 		if hit, err := w.claimGlobal(x, key, wait); err != nil || hit != nil && (any || arbiters[x.Desc.OID]) {
@@ -388,25 +387,12 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 			taken = w.taken(x, cols, cols, i, key)
 		}
 	}
-	if w.Table.Primary != nil && taken == nil {
-		if any || arbiters[w.Table.Primary.Desc.OID] {
-			if there, err := w.there(w.Table.Primary, key, wait); there || err != nil {
-				return &conflict{nil, key}, err
-			}
-		}
-		if err := w.env.Txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
-			return nil, err
-		}
-		latest, err := w.env.Txn.Latest(ctx, key)
-		if err != nil {
-			return nil, err
-		}
-		if latest.Found {
-			oid := w.Table.Primary.Desc.OID
-			if any || arbiters[oid] {
-				return &conflict{nil, key}, nil
-			}
-			taken = w.taken(w.Table.Primary, cols, cols, i, key)
+	if x := w.Table.Primary; x != nil && taken == nil {
+		arbiter := any || arbiters[x.Desc.OID]
+		if hit, err := w.claim(x, key, arbiter); err != nil || hit != nil && arbiter {
+			return hit, err
+		} else if hit != nil {
+			taken = w.taken(x, cols, cols, i, key)
 		}
 	}
 	if err := w.mayIndex(); err != nil {
@@ -451,7 +437,7 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		if x.Desc.Index.Method == "btree" && x.Later == nil && x.Excludes == nil { // no check keeps them
 			spare.keys, spare.entry = keys, e
 		}
-		if c, err := w.unique(ctx, x, e, keys, cols, i, wait, arbiters, any); c != nil || err != nil {
+		if c, err := w.unique(x, e, keys, cols, i, wait, arbiters, any); c != nil || err != nil {
 			return c, err
 		}
 		entries = append(entries, e)
@@ -485,28 +471,6 @@ func (w *Writer) putEntry(e index.Entry) error {
 	return w.each(&e, func(key []byte) error { return w.env.Txn.Put(key, e.Value) })
 }
 
-// there tells, for ON CONFLICT, whether a key of an index is there for certain. Unlike the lock of an insertion,
-// this one lets others refer to the key, and does not wait for those who have.
-func (w *Writer) there(x *table.Index, key []byte, wait kv.Wait) (bool, error) {
-	latest, err := w.env.Txn.Latest(w.env.Context, key)
-	index := w.env.Tally.Of(x.Desc.OID)
-	index.Now().Scans++
-	if err != nil || !latest.Found {
-		return false, err
-	}
-	index.Now().Read++
-	index.Now().Fetched++
-	mark := w.env.Txn.Savepoint()
-	if err := w.env.Txn.LockRow(w.env.Context, key, kv.KeyShare, wait); err != nil {
-		return false, err
-	}
-	latest, err = w.env.Txn.Latest(w.env.Context, key)
-	if err == nil && !latest.Found { // two who want the key next must not hold it both
-		err = w.env.Txn.RollbackTo(mark)
-	}
-	return latest.Found, err
-}
-
 // rank puts arbiters first.
 func rank(arbiter bool) int {
 	if arbiter {
@@ -516,7 +480,7 @@ func rank(arbiter bool) int {
 }
 
 // unique locks a unique entry's key and looks whether it is taken.
-func (w *Writer) unique(ctx context.Context, x *table.Index, e index.Entry, keys, cols []*vector.Vector, i int, wait kv.Wait, arbiters map[types.OID]bool, any bool) (*conflict, error) {
+func (w *Writer) unique(x *table.Index, e index.Entry, keys, cols []*vector.Vector, i int, wait kv.Wait, arbiters map[types.OID]bool, any bool) (*conflict, error) {
 	if x.Excludes != nil {
 		return w.excluded(x, e, keys, i, any || arbiters[x.Desc.OID])
 	}
@@ -528,28 +492,9 @@ func (w *Writer) unique(ctx context.Context, x *table.Index, e index.Entry, keys
 	} else if hit != nil {
 		return nil, w.taken(x, keys, cols, i, e.Key)
 	}
-	there := false
-	if any || arbiters[x.Desc.OID] {
-		var err error
-		if there, err = w.there(x, e.Key, wait); err != nil {
-			return nil, err
-		}
-	}
-	if !there {
-		if err := w.env.Txn.LockRow(ctx, e.Key, kv.Exclusive, wait); err != nil {
-			return nil, err
-		}
-	}
-	latest, err := w.env.Txn.Latest(ctx, e.Key)
-	if err != nil || !latest.Found {
-		return nil, err
-	}
-	other, _, ok := index.RowKeyOf(latest.Value)
-	if !ok {
-		return nil, kv.ErrCorrupt
-	}
-	if any || arbiters[x.Desc.OID] {
-		return &conflict{nil, append(append([]byte(nil), w.Table.Prefix...), other...)}, nil
+	arbiter := any || arbiters[x.Desc.OID]
+	if hit, err := w.claim(x, e.Key, arbiter); hit == nil || arbiter || err != nil {
+		return hit, err
 	}
 	own, _, _ := index.RowKeyOf(e.Value)
 	return nil, w.taken(x, keys, cols, i, e.Key, append(append([]byte(nil), w.Table.Prefix...), own...))
@@ -776,7 +721,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 						return err
 					}
 				}
-			} else if _, err := w.unique(ctx, x, entry, is, cols, i, wait, nil, false); err != nil {
+			} else if _, err := w.unique(x, entry, is, cols, i, wait, nil, false); err != nil {
 				return err
 			}
 			if err := w.env.Txn.Put(entry.Key, entry.Value); err != nil {

@@ -135,7 +135,7 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 		}
 		key := append([]byte(nil), v.Bytes(r)...)
 		for l.trail.Begin(key); ; {
-			err := l.env.Txn.LockRow(ctx, key, kv.Strength(k.Strength), kv.Wait{Policy: kv.WaitPolicy(k.Wait), Timeout: l.env.LockTimeout})
+			err := l.trail.Lock(ctx, l.env.Txn, l.env.View, key, kv.Strength(k.Strength), kv.Wait{Policy: kv.WaitPolicy(k.Wait), Timeout: l.env.LockTimeout})
 			switch {
 			case errors.Is(err, kv.ErrSkipped):
 				return nil, false, nil
@@ -148,7 +148,7 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 			if err != nil {
 				return nil, false, err
 			}
-			changed := l.env.View.Changed(latest)
+			changed := l.trail.Changed(l.env.View, latest)
 			if latest.Own && changed { // by a function of the statement, or while a cursor was open
 				return nil, false, nil
 			}

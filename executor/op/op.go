@@ -55,6 +55,10 @@ type Env struct {
 	*eval.Env
 	Txn  kv.Txn
 	View kv.View
+	// ViewHolds counts the queued triggers that will read View. If the statement ends before them it sets ReleaseView, which the
+	// last one calls.
+	ViewHolds   int
+	ReleaseView func()
 	// Session answers what only the session can.
 	Session Session
 	// Space is the memory and the temporary files; nil is memory without end.
@@ -154,6 +158,7 @@ type Firing struct {
 	Number           uint64      // of the row, by which it has its ctid
 	OldRows, NewRows *spill.Rows // transition tables, or nil
 	Cancelled        bool
+	Statement        *Env // set for a queued trigger that holds its View
 }
 
 // Duty is a check or an action of a constraint, or a trigger, that is put off. It may be so for many rows, each with a note.

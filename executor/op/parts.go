@@ -65,6 +65,7 @@ type Twin interface {
 // there, and its Tally added to this one's once the goroutine has ended.
 func (e *Env) Beside() *Env {
 	env, values := *e, *e.Env
+	values.InitPlans = nil
 	values.Env, values.Outer = values.Env.Beside(), maps.Clone(values.Outer)
 	if values.Outer == nil {
 		values.Outer = map[expr.ColumnID]*vector.Vector{}

@@ -251,7 +251,8 @@ func (f *frame) bind(p *prepared) error {
 	if err != nil {
 		return f.within(e, err)
 	}
-	if p.bare = bind.Bare(q); p.bare == nil {
+	if p.bare = bind.Bare(q); p.bare == nil || needsSnapshot(p.bare) {
+		p.bare = nil
 		p.state(e.SQL(), node, vars)
 		return nil
 	}
@@ -280,6 +281,21 @@ func (f *frame) bind(p *prepared) error {
 		p.bare = &expr.Const{Typing: expr.Typing{T: p.bare.Type(), M: p.bare.Mod(), C: p.bare.Collation()}, Value: vector.NewConst(v, 0)}
 	}
 	return nil
+}
+
+// needsSnapshot reports whether an expression has to run as a query, since a stable routine must not see what happens during
+// another call. A routine that is called alone takes the snapshot itself.
+func needsSnapshot(e expr.Expr) bool {
+	stable, acting := 0, 0
+	expr.Calls(e, func(f *function.Func) bool {
+		if f.HasBody() && f.Volatility == function.Stable {
+			stable++
+		} else if f.Acts() {
+			acting++
+		}
+		return false
+	})
+	return stable > 0 && stable+acting > 1
 }
 
 // steady tells an expression of constants and immutable functions alone.

@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"datapunk/kv"
 	"datapunk/types/keycodec"
@@ -15,10 +16,13 @@ import (
 // A row that changes its key leaves a tombstone which tells the new one. But another row may take the old key, and then the
 // tombstone is gone. So Trail knows a row by its number, which it keeps for life.
 type Trail struct {
-	from   []byte // the key under which the statement read the row
-	number uint64 // of that row, if known
-	known  bool
+	from     []byte // the key under which the statement read the row
+	number   uint64 // of that row, if known
+	known    bool
+	followed bool       // the row has left that key
+	settled  *kv.Latest // what Lock has found instead of waiting, or nil
 
+	waited  bool         // for some row
 	moves   bool         // others have changed a key
 	newest  kv.Timestamp // commit of theirs that was met
 	changed map[[kv.StorageLen]byte]*places
@@ -31,21 +35,68 @@ type places struct {
 }
 
 // Begin goes to the next row. The key has to stay as it is until the next call.
-func (t *Trail) Begin(key []byte) { t.from, t.known = key, false }
+func (t *Trail) Begin(key []byte) { t.from, t.known, t.followed = key, false, false }
+
+// AtStart reports whether Lock has locked the key under which the row was read.
+func (t *Trail) AtStart() bool { return !t.followed && t.settled == nil }
+
+// Changed reports whether a result of Latest is another version than the statement has read. A row that has moved always is:
+// it may be in a group of which the view has a later snapshot.
+func (t *Trail) Changed(view kv.View, latest kv.Latest) bool {
+	return t.followed && !latest.Own || view.Changed(latest)
+}
+
+// Lock locks the key that the row is thought to have. It does not wait if a committed transaction has settled the matter: the row
+// has left that key, or it has changed and the isolation level allows no recheck. Latest then reports that.
+func (t *Trail) Lock(ctx context.Context, txn kv.Txn, view kv.View, key []byte, strength kv.Strength, wait kv.Wait) error {
+	if t.settled = nil; t.waited {
+		strength &^= kv.Writing
+	}
+	if err := txn.LockRow(ctx, key, strength, kv.Wait{Policy: kv.Skip}); !errors.Is(err, kv.ErrSkipped) {
+		return err
+	}
+	rechecks := txn.Options().Isolation == kv.ReadCommitted
+	if wait.Policy == kv.Skip && rechecks {
+		return kv.ErrSkipped
+	}
+	latest, err := t.at(ctx, txn, view, key)
+	if err != nil {
+		return err
+	}
+	if !latest.Found || !rechecks && strength != kv.KeyShare && !latest.Own && t.Changed(view, latest) {
+		t.settled = new(latest)
+		return txn.WaitVisible(ctx)
+	}
+	t.waited = true
+	return txn.LockRow(ctx, key, strength&^kv.Writing, wait)
+}
+
+// Writing announces a write of the locked row. Lock leaves that out after a wait, since the row may then fail its recheck.
+func (t *Trail) Writing(ctx context.Context, txn kv.Txn, key []byte) error {
+	if !t.waited {
+		return nil
+	}
+	return txn.LockRow(ctx, key, kv.NoKeyExclusive|kv.Writing, kv.Wait{})
+}
 
 // Latest is kv.Txn.Latest of the key that was just locked: the first one, or one to which the row has moved. If another row has
 // that key now, it answers as the tombstone would. A key that the row has left is unlocked, since others may want it.
 func (t *Trail) Latest(ctx context.Context, txn kv.Txn, view kv.View, key []byte) (kv.Latest, error) {
+	if t.settled != nil {
+		t.followed = true
+		return *t.settled, nil
+	}
 	latest, err := t.at(ctx, txn, view, key)
 	if err == nil && !latest.Found && !latest.Own {
 		txn.UnlockLast()
+		t.followed = true
 	}
 	return latest, err
 }
 
 func (t *Trail) at(ctx context.Context, txn kv.Txn, view kv.View, key []byte) (kv.Latest, error) {
 	latest, err := txn.Latest(ctx, key)
-	if err != nil || !view.Changed(latest) {
+	if err != nil || !t.Changed(view, latest) {
 		return latest, err
 	}
 	if !latest.Own {

@@ -37,6 +37,9 @@ type Session interface {
 	knob.Source
 	// Assume takes on a function's owner and settings, and counts the call. leave undoes that, and is nil if there is nothing to undo.
 	Assume(f *function.Func) (leave func(), err error)
+	// OpenView takes a snapshot of all tables, and CloseView releases it.
+	OpenView() (kv.View, error)
+	CloseView(kv.View)
 	// Part makes a statement of an SQL function ready.
 	Part(of *bind.Routine, statement *parser.Statement) Part
 }
@@ -72,6 +75,7 @@ type Caller interface {
 type Stack struct {
 	session Session
 	frame
+	snapshot snapshot
 	triggers int                      // how many are under way
 	contexts []procedure.Context      // the outermost first
 	bodies   map[types.OID][]*body    // of SQL functions, by function
@@ -83,7 +87,6 @@ type frame struct {
 	depth       int
 	steady      bool         // it is not volatile
 	ending      bool         // it may end the transaction
-	lent        kv.View      // what its queries see, or nil if they take views of their own
 	transitions *transitions // of a trigger, or nil
 }
 
@@ -110,9 +113,6 @@ func (s *Stack) Ending(may bool) (restore func()) {
 	s.ending = may
 	return func() { s.ending = before }
 }
-
-// Lent is the view of the calling query if the next query is to use it, else nil.
-func (s *Stack) Lent() kv.View { return s.lent }
 
 // Enter adds a line to the context of errors and notices. It gives the context around it, or nil.
 func (s *Stack) Enter(c procedure.Context) (around procedure.Context) {
@@ -173,11 +173,7 @@ func (s *Stack) within(f *function.Func, caller Caller, run func() error) error 
 	s.depth++
 	s.steady, s.transitions = f.Volatility != function.Volatile, nil
 	s.ending = s.ending && f.Kind == function.Procedure && !f.Definer && f.Config == nil
-	if !s.steady {
-		s.lent = nil
-	} else if caller != nil {
-		s.lent = caller.View()
-	}
+	defer s.popSnapshot(s.pushSnapshot(s.steady, caller))
 	leave, err := s.session.Assume(f)
 	if err != nil {
 		return err

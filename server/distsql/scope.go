@@ -58,6 +58,23 @@ func scattered(snapshot catalog.Snapshot, m *placement.Map, index *desc.Relation
 	return rule != nil && rule.Method != placement.Whole && !distribution.IndexFollowsRows(m, table, index)
 }
 
+// hasStableTrigger reports whether a trigger of a table or of its partitions reads with the snapshot of the statement that fires it.
+func hasStableTrigger(snapshot catalog.Snapshot, table types.OID) bool {
+	r := snapshot.Relation(table)
+	if r == nil {
+		return false
+	}
+	for _, member := range r.Family(snapshot) {
+		for _, oid := range member.Triggers {
+			trigger := snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
+			if f, ok := snapshot.Get(desc.ClassProc, trigger.Function).(*desc.Function); ok && f.Volatility != 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // ScopeOf returns what a statement's view has to cover.
 func ScopeOf(snapshot catalog.Snapshot, m *placement.Map, q *logical.Query, p *plan.Plan) shard.Scope {
 	of := distributions(snapshot, m)
@@ -66,6 +83,7 @@ func ScopeOf(snapshot catalog.Snapshot, m *placement.Map, q *logical.Query, p *p
 		return r != nil && of(r).Colocation != 0
 	}
 	tables, global := share.References(q)
+	global = global || p.Changes() && slices.ContainsFunc(q.Uses, func(u logical.Use) bool { return hasStableTrigger(snapshot, u.Relation) })
 	if !global && !slices.ContainsFunc(q.Uses, placed) && !slices.ContainsFunc(tables, func(t *logical.TableRef) bool { return of(t.Relation).Colocation != 0 }) {
 		return shard.Unplaced
 	}

@@ -44,8 +44,7 @@ func (r *RowNumbers) Allocate(ctx context.Context, txn kv.Txn, storage uint32, c
 		r.mu.of[storage] = free
 	}
 	if free.next+count > free.limit {
-		key := binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "row"...), storage)
-		err := txn.UpdateCell(ctx, key, func(old kv.Cell) (kv.Cell, error) {
+		err := txn.UpdateCell(ctx, rowCell(storage), func(old kv.Cell) (kv.Cell, error) {
 			first := uint64(1)
 			if len(old.Value) == 8 {
 				first = binary.BigEndian.Uint64(old.Value)
@@ -60,4 +59,23 @@ func (r *RowNumbers) Allocate(ctx context.Context, txn kv.Txn, storage uint32, c
 	}
 	free.next += count
 	return free.next - count, nil
+}
+
+// Highest returns an upper bound of the numbers that any node has allotted for a storage.
+func (r *RowNumbers) Highest(txn kv.Txn, storage uint32) (uint64, error) {
+	cell, err := txn.ReadCell(rowCell(storage))
+	if err != nil || len(cell.Value) != 8 {
+		return 0, err
+	}
+	limit := binary.BigEndian.Uint64(cell.Value)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if free := r.mu.of[storage]; free != nil && free.limit == limit {
+		limit = free.next
+	}
+	return limit - 1, nil
+}
+
+func rowCell(storage uint32) []byte {
+	return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "row"...), storage)
 }

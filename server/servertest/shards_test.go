@@ -57,6 +57,9 @@ func TestDistributedTransactions(t *testing.T) {
 	checkLocalCoordinator(a, b, c)
 	checkOldSnapshots(a, b)
 	checkDDLUnderLoad(a, b, c)
+	checkMovedRow(a)
+	checkRepeatedStatements(a)
+	checkLostLock(a, c)
 }
 
 func checkScopes(a *peer) {

@@ -89,7 +89,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 	if f.Freeze && !s.madeHere(query.Change.Table.Relation) {
 		return "", pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot perform COPY FREEZE because the table was not created or truncated in the current subtransaction")
 	}
-	p, err := s.planner(snapshot, nil, false).Plan(query)
+	p, err := s.planQuery(snapshot, query, nil, false)
 	if err != nil {
 		return "", err
 	}

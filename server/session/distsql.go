@@ -28,7 +28,7 @@ func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordi
 // not written.
 func (s *Session) mayDistribute() bool {
 	if s.engine.role.sure.Load() == nil && !s.standby.coordinates || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 ||
-		s.calls.Lent() != nil || s.newest || s.task().Confined() {
+		s.calls.Borrows() || s.newest || s.task().Confined() {
 		return false
 	}
 	o := s.txn.Options()

@@ -71,7 +71,7 @@ func (f facade) AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(
 			defer reset()
 		}
 	}
-	p, err := s.planner(snapshot, nil, false).Plan(&logical.Query{})
+	p, err := s.planQuery(snapshot, &logical.Query{}, nil, false)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (f facade) AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(
 
 // PlanFragment implements incremental.Session. A fragment is no statement: it is not audited, and ends no command.
 func (f facade) PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error) {
-	p, err := f.s.planner(snapshot, nil, false).Plan(q)
+	p, err := f.s.planQuery(snapshot, q, nil, false)
 	return func(each func(*vector.Batch) error) error {
 		x, err := f.s.execute(f.s.env.Context, snapshot, p, nil, nil)
 		if err != nil {

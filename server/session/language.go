@@ -328,10 +328,13 @@ func (t *step) Outputs() []procedure.Output {
 }
 
 func (t *step) Close(err error) error {
+	s := t.s
 	if t.x != nil {
+		if t.x.stopped && t.x.plan.Changes() { // a stable function in the next expression must see that
+			s.txn.NextCommand()
+		}
 		t.x.close()
 	}
-	s := t.s
 	if err == nil {
 		err = s.finishStatement()
 	}

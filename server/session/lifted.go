@@ -269,7 +269,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 	if !valued {
 		params = nil
 	}
-	made, err := s.planner(snapshot, params, false).Plan(query)
+	made, err := s.planQuery(snapshot, query, params, false)
 	if err != nil || made.Fixed {
 		return out, nil
 	}

@@ -41,17 +41,10 @@ func (r *routines) TriggerDepth() int32 { return int32(r.s.calls.Triggers()) }
 
 // Snapshot is pg_current_snapshot.
 func (r *routines) Snapshot() (format.Snapshot, error) {
-	view := r.s.calls.Lent()
-	if r.caller != nil {
-		view = r.caller.View()
-	}
-	if view == nil {
-		own, err := r.s.txn.View(r.s.env.Context)
-		if err != nil {
-			return format.Snapshot{}, err
-		}
-		defer own.Close()
-		view = own
+	defer r.s.calls.Borrow(r.caller)()
+	view, err := r.s.calls.View()
+	if err != nil {
+		return format.Snapshot{}, err
 	}
 	p := view.Progress()
 	snapshot := format.Snapshot{Min: uint64(p.Min), Next: uint64(p.Next)}

@@ -305,7 +305,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err := replication.CheckReplicaIdentity(snapshot, p, parts); err != nil {
 		return nil, err
 	}
-	s.planScope(of, snapshot, query, p)
+	s.planScope(of.cursor, snapshot, query, p)
 	s.showPlanned(snapshot, p)
 	if query.Ruled != logical.Select {
 		p.Command = query.Ruled
@@ -390,16 +390,9 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 // prepare gives an execution, new or used before, its parameters and a new view.
 func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error {
 	s := x.session
-	take := s.txn.View
-	if s.newest {
-		take = s.txn.Newest
-	}
-	view, err := s.calls.Lent(), error(nil)
-	if x.lent = view != nil && !s.newest; !x.lent {
-		x.setScope()
-		if view, err = take(ctx); err != nil {
-			return err
-		}
+	view, err := x.takeView(ctx)
+	if err != nil {
+		return err
 	}
 	*x.env.Env.Env = s.env
 	x.env.Env.Env.Context, x.env.Env.Env.Functions, x.env.Env.Env.Routines = ctx, s.functions(x.catalog), &x.calls
@@ -473,6 +466,8 @@ func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended boo
 }
 
 func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
+	calls := x.session.calls
+	defer calls.Activate(calls.Activate(x.completeView()))
 	if x.result.query != nil {
 		defer x.stopRecording() // settings may change before the next fetch
 	}
@@ -607,9 +602,7 @@ func (x *execution) close() {
 		x.session.active = slices.Delete(x.session.active, at, at+1)
 	}
 	x.env.Space.Close()
-	if !x.lent {
-		x.view.Close()
-	}
+	x.releaseView()
 	p := x.of
 	if p != nil && x.session.calls.Depth() > 0 && (x.ended || x.stopped) {
 		x.observeNested(p)

@@ -1,11 +1,14 @@
 package session
 
 import (
+	"cmp"
+
 	"datapunk/catalog"
 	"datapunk/kv/shard"
 	"datapunk/planner/plan"
 	"datapunk/server/distsql"
 	"datapunk/sql/logical"
+	"datapunk/types/vector"
 )
 
 func (s *Session) hasPlacedStorages() bool {
@@ -13,20 +16,29 @@ func (s *Session) hasPlacedStorages() bool {
 }
 
 // planScope records in a plan which groups its view has to cover.
-func (s *Session) planScope(of *Prepared, snapshot catalog.Snapshot, query *logical.Query, p *plan.Plan) {
+func (s *Session) planScope(cursor bool, snapshot catalog.Snapshot, query *logical.Query, p *plan.Plan) {
 	if !s.hasPlacedStorages() {
 		return
 	}
 	scope := distsql.ScopeOf(snapshot, shard.Of(s.txn).Placement(), query, p)
-	if of.cursor && (scope == shard.OneShard || s.standby.coordinates) { // its snapshot must not wait for the first FETCH
+	if cursor && (scope == shard.OneShard || s.standby.coordinates) { // its snapshot must not wait for the first FETCH
 		scope = shard.Global
 	}
 	p.Scope = uint8(scope)
 }
 
-// setScope tells the store what the execution's view will read.
-func (x *execution) setScope() {
-	if scope := shard.Scope(x.plan.Scope); scope != shard.Unknown {
-		shard.Of(x.session.txn).SetScope(scope)
+// planQuery plans a statement without hints or planner hooks.
+func (s *Session) planQuery(snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, fixed bool) (*plan.Plan, error) {
+	p, err := s.planner(snapshot, params, fixed).Plan(query)
+	if err == nil {
+		s.planScope(false, snapshot, query, p)
+	}
+	return p, err
+}
+
+// setScope tells the store what the next view will read. It covers all groups unless a narrower scope has been proven.
+func (s *Session) setScope(scope shard.Scope) {
+	if s.hasPlacedStorages() {
+		shard.Of(s.txn).SetScope(cmp.Or(scope, shard.Global))
 	}
 }

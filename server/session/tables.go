@@ -53,7 +53,7 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 		batch = all.Like()
 		batch.AppendRows(all.Cols, f.apply(all, vector.Sequence(nil, all.N)))
 	}
-	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, nil), nil
+	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, nil, t.highestRow)
 }
 
 // Find looks rows up.
@@ -76,7 +76,12 @@ func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	if f != nil {
 		rows = f.apply(batch, rows)
 	}
-	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, rows), rows, nil
+	batch, err := t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, rows, t.highestRow)
+	return batch, rows, err
+}
+
+func (t tables) highestRow(storage uint32) (uint64, error) {
+	return t.s.engine.rows.Highest(t.s.txn, storage)
 }
 
 // sequence is a sequence's state.

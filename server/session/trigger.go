@@ -55,5 +55,8 @@ func (o operators) Fire(f *op.Firing) ([]*vector.Vector, error) {
 	if o.s.engine.dryRun != nil {
 		return nil, nil
 	}
+	if f.Statement != nil {
+		defer o.s.calls.Activate(o.s.calls.Activate(o.s.viewOf(f.Statement)))
+	}
 	return trigger.Fire(facade(o), f)
 }

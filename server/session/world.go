@@ -301,8 +301,11 @@ func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.
 func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
 	r.s.calls.Enter(text(p.sql))
 	defer r.s.calls.Leave()
-	r.s.txn.NextCommand()
-	r.s.newest = true
+	if r.s.newest = p.internal; p.internal {
+		r.s.txn.NextCommand()
+	} else { // the user's query, as an argument of crosstab or query_to_xml
+		defer r.s.calls.Borrow(nil)()
+	}
 	x, err := r.s.reuse(r.s.env.Context, p, p.statement.Node, params)
 	r.s.newest = false
 	if err != nil {

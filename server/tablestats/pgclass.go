@@ -1,10 +1,13 @@
 package tablestats
 
 import (
+	"math"
 	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
+	"datapunk/executor/table"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -20,10 +23,12 @@ func HasSizeColumns(rel *desc.Relation, numbers []int16) bool {
 	return rel.OID == desc.ClassRelation && (slices.Contains(numbers, RelPages) || slices.Contains(numbers, RelTuples))
 }
 
-// FillSizeColumns fills in relpages and reltuples, which are not part of a catalog snapshot.
-func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, numbers []int16, batch *vector.Batch, rows []int32) *vector.Batch {
+// FillSizeColumns fills in relpages and reltuples, which are not part of a catalog snapshot. A table has at least the pages that
+// the ctids of its rows name; highest returns the row counter of a storage.
+func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, numbers []int16, batch *vector.Batch, rows []int32,
+	highest func(storage uint32) (uint64, error)) (*vector.Batch, error) {
 	if !HasSizeColumns(rel, numbers) {
-		return batch
+		return batch, nil
 	}
 	out := &vector.Batch{N: batch.N, Cols: slices.Clone(batch.Cols)}
 	pages, tuples := vector.New(types.Int4, batch.N), vector.New(types.Float4, batch.N)
@@ -72,7 +77,19 @@ func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, nu
 		if n > 0 { // though they may not be on disk yet
 			size = max(size, 1)
 		}
+		if n > 0 && r.Index == nil && r.Source == nil {
+			counter, err := highest(r.Storage)
+			if err != nil {
+				return nil, err
+			}
+			least = addressedPages(r, counter)
+		}
 		vector.Of[int32](pages)[i] = max(least, int32((size+PageSize-1)/PageSize))
 	}
-	return out
+	return out, nil
+}
+
+// addressedPages returns how many pages the ctids of a table span.
+func addressedPages(r *desc.Relation, counter uint64) int32 {
+	return int32(min(table.CTID(distribution.HighestNumber(r, counter))>>16+1, math.MaxInt32))
 }

@@ -1,0 +1,152 @@
+package dml
+
+import (
+	"bytes"
+	"errors"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/op"
+	"datapunk/executor/table"
+	"datapunk/index"
+	"datapunk/kv"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// conflict is a row that a new row collides with.
+type conflict struct {
+	partition *desc.Relation // that has the row, or nil for the new row's table
+	key       []byte
+	entry     []byte // of the secondary index in which they collide, or nil
+}
+
+// conflictIn returns the row that an entry of a table's unique index belongs to.
+func conflictIn(leaf *desc.Relation, of types.OID, key, value []byte) (*conflict, error) {
+	if of == leaf.Primary {
+		return &conflict{partition: leaf, key: key}, nil
+	}
+	row, _, ok := index.RowKeyOf(value)
+	if !ok {
+		return nil, kv.ErrCorrupt
+	}
+	return &conflict{leaf, append(kv.StoragePrefix(nil, kv.StorageID(leaf.Storage)), row...), key}, nil
+}
+
+// holds reports whether the row, which is locked now, still has the key of the collision.
+func (c *conflict) holds(env *op.Env, row kv.Latest) (bool, error) {
+	if !row.Found || c.entry == nil {
+		return row.Found, nil
+	}
+	entry, err := env.Txn.Latest(env.Context, c.entry)
+	if err != nil || !entry.Found {
+		return false, err
+	}
+	key, _, _ := index.RowKeyOf(entry.Value)
+	return bytes.Equal(key, c.key[kv.StorageLen:]), nil
+}
+
+// claim locks a free key of a unique index, or returns the row that has it. As in PostgreSQL it waits for a transaction that inserts
+// the key or writes that row, but not for one that has only locked the row. An optimistic upsert gets
+// kv.ErrSkipped instead of a wait that precheck may avoid.
+func (w *Writer) claim(x *table.Index, key []byte, arbiter bool) (*conflict, error) {
+	ctx, txn := w.env.Context, w.env.Txn
+	if arbiter {
+		usage := w.env.Tally.Of(x.Desc.OID)
+		usage.Now().Scans++
+	}
+	retry := kv.Block
+	if w.optimistic && !(arbiter && x == w.Table.Primary) {
+		retry = kv.Skip
+	}
+	// An arbiter expects the key to be taken, so it reads before it locks.
+	lock, wait := !arbiter, kv.Wait{Policy: kv.Skip, Timeout: w.env.LockTimeout}
+	for awaited := []byte(nil); ; wait.Policy = retry {
+		if lock {
+			err := txn.LockRow(ctx, key, kv.Exclusive, wait)
+			if lock = err == nil; !lock && (retry == kv.Skip || !errors.Is(err, kv.ErrSkipped)) {
+				return nil, err
+			}
+		}
+		latest, err := txn.Latest(ctx, key)
+		switch {
+		case err != nil, lock && !latest.Found:
+			return nil, err
+		case !latest.Found:
+			lock = true
+			continue
+		case lock:
+			txn.UnlockLast()
+			lock = false
+		}
+		hit, err := conflictIn(w.Table.Desc, x.Desc.OID, key, latest.Value)
+		if err != nil {
+			return nil, err
+		}
+		updates := arbiter && w.upserts // and waits for the row's lock then
+		if !updates && !latest.Own && !bytes.Equal(awaited, hit.key) {
+			if retry == kv.Skip {
+				return nil, kv.ErrSkipped
+			}
+			if err := w.awaitWriter(hit.key); err != nil {
+				return nil, err
+			}
+			awaited = hit.key
+			continue
+		}
+		if arbiter {
+			usage := w.env.Tally.Of(x.Desc.OID)
+			usage.Now().Read++
+			usage.Now().Fetched++
+		}
+		if updates {
+			return hit, nil
+		}
+		return hit, txn.WaitVisible(ctx) // the next statement must see the row
+	}
+}
+
+// precheck looks for a conflict in the arbiter indexes, and holds no key while it waits for one.
+func (w *Writer) precheck(cols []*vector.Vector, i int, key []byte, arbiters map[types.OID]bool, any bool) (*conflict, error) {
+	if w.optimistic || len(arbiters) == 0 && !any || w.globals != nil {
+		return nil, nil
+	}
+	if x := w.Table.Primary; x != nil && (any || arbiters[x.Desc.OID]) {
+		if hit, err := w.claim(x, key, true); hit != nil || err != nil {
+			return hit, err
+		}
+		w.env.Txn.UnlockLast()
+	}
+	for _, x := range w.Table.Indexes {
+		if !any && !arbiters[x.Desc.OID] || !x.Unique || x.Later != nil || x.Desc.Index.Unready {
+			continue
+		}
+		keys, applies, err := w.indexKeys(x, cols, i)
+		if err != nil {
+			return nil, err
+		} else if !applies {
+			continue
+		}
+		e, err := w.makeEntry(x, index.Entry{}, keys, cols, i, key[len(w.Table.Prefix):])
+		if err != nil {
+			return nil, err
+		} else if e.HasNull && !x.Desc.Index.NullsEqual {
+			continue
+		}
+		if hit, err := w.claim(x, e.Key, true); hit != nil || err != nil {
+			return hit, err
+		}
+		w.env.Txn.UnlockLast()
+	}
+	return nil, nil
+}
+
+// awaitWriter waits until a transaction that updates or deletes a row has ended.
+func (w *Writer) awaitWriter(key []byte) error {
+	err := w.env.Txn.LockRow(w.env.Context, key, kv.Share, kv.Wait{Policy: kv.IfWritten, Timeout: w.env.LockTimeout})
+	if err == nil {
+		w.env.Txn.UnlockLast()
+	} else if !errors.Is(err, kv.ErrSkipped) {
+		return err
+	}
+	return nil
+}

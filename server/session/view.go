@@ -1,0 +1,66 @@
+package session
+
+import (
+	"context"
+
+	"datapunk/executor/op"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+)
+
+// takeView returns the snapshot for a run: that of the caller within a function that is not volatile, and else a new one.
+func (x *execution) takeView(ctx context.Context) (kv.View, error) {
+	s := x.session
+	if x.lent = s.calls.Borrows() && !s.newest; x.lent {
+		return s.calls.View()
+	}
+	if s.setScope(shard.Scope(x.plan.Scope)); s.newest {
+		return s.txn.Newest(ctx)
+	}
+	return s.txn.View(ctx)
+}
+
+// completeView returns the execution's view, or nil if that covers only the groups that the plan itself reads.
+func (x *execution) completeView() kv.View {
+	if scope := shard.Scope(x.plan.Scope); !x.lent && (scope == shard.OneShard || scope == shard.Unplaced) {
+		return nil
+	}
+	return x.view
+}
+
+// releaseView gives up the view of an execution that is being closed.
+func (x *execution) releaseView() {
+	switch {
+	case x.lent:
+	case x.env.ViewHolds > 0:
+		x.keeper = nil // another run would replace the view
+		x.env.ReleaseView = func() { language{x.session}.CloseView(x.view) }
+	default:
+		language{x.session}.CloseView(x.view)
+	}
+}
+
+// viewOf returns the snapshot of the statement that has queued a trigger, or nil if that has none any more.
+func (s *Session) viewOf(env *op.Env) kv.View {
+	if env.ReleaseView != nil || s.executionOf(env.Env.Env) != nil {
+		return env.View
+	}
+	return nil
+}
+
+// OpenView implements call.Session.
+func (l language) OpenView() (kv.View, error) {
+	l.s.setScope(shard.Global)
+	return l.s.txn.View(l.s.env.Context)
+}
+
+// CloseView implements call.Session. A cursor that has borrowed the view becomes its owner.
+func (l language) CloseView(view kv.View) {
+	for _, x := range l.s.active {
+		if x.lent && x.view == view {
+			x.lent = false
+			return
+		}
+	}
+	view.Close()
+}
