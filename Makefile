@@ -105,7 +105,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 ##@ Long suites (test/)
 .PHONY: nightly try-package long race invariants oracle levels sources logins iceberg pg-meta monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
 
-NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption encryption restores standby replication failover branches resume-builds cliffs small fuzz soak
+NIGHTLY ?= long invariants race oracle sqlfuzz schedules result-cache access history crash corruption encryption restores standby replication failover branches resume-builds cliffs small fuzz soak
 
 nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
 	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
@@ -127,6 +127,11 @@ invariants: ## run all tests with expensive checks: batches of four rows, and me
 
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
 	@test/oracle.sh
+
+.PHONY: schedules
+schedules: ## random interleavings of transactions, compared with PostgreSQL 15; SCHEDULES=20000 SEED=1
+	@bash -c '. test/install.sh && debian postgresql-15'
+	$(GO) test ./server/servertest -count=1 -timeout 2h -v -run '^TestScheduleFuzz$$' -schedules $${SCHEDULES:-20000} -seed $${SEED:-1}
 
 .PHONY: cypher graphql pgaudit
 cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it clones unless AGE and OPENCYPHER are checkouts

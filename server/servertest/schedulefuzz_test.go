@@ -1,0 +1,47 @@
+package servertest
+
+import (
+	"flag"
+	"testing"
+
+	"datapunk/internal/schedulefuzz"
+)
+
+var (
+	scheduleCount  = flag.Int("schedules", 200, "how many schedules TestScheduleFuzz plays")
+	scheduleTarget = flag.String("target", "", "URL of a running server for TestScheduleFuzz, instead of this build")
+)
+
+// TestScheduleFuzz compares random interleavings of transactions with PostgreSQL.
+func TestScheduleFuzz(t *testing.T) {
+	t.Parallel()
+	reference, seed := postgres(t), *fuzzSeed
+	for _, part := range []struct {
+		layout schedulefuzz.Layout
+		tenths int
+	}{{schedulefuzz.Ordinary, 6}, {schedulefuzz.Partitioned, 3}, {schedulefuzz.Distributed, 1}} {
+		t.Run(string(part.layout), func(t *testing.T) {
+			url := *scheduleTarget
+			if url == "" && part.layout == schedulefuzz.Distributed {
+				leader, _, _ := three(t, map[string]string{"datapunk.election_timeout": "5s"}, "CREATE EXTENSION citus")
+				url = leader.url()
+			} else if url == "" {
+				url = Start(t)
+			}
+			f, err := schedulefuzz.New(t.Context(), reference, url, part.layout)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer f.Close(t.Context())
+			for range max(*scheduleCount*part.tenths/10, 1) {
+				if err := f.Run(t.Context(), seed); err != nil {
+					t.Fatal(err)
+				}
+				seed++
+			}
+			if t.Logf("%+v", f.Stats); f.Schedules >= 20 && f.Waits == 0 {
+				t.Error("no statement has waited")
+			}
+		})
+	}
+}
