@@ -21,6 +21,11 @@ func TestNoSecretIsRecorded(t *testing.T) {
 		`ALTER SYSTEM SET datapunk.openlineage_token = 'tulip8'`,
 		`ALTER DATABASE postgres SET anon.salt TO 'tulip9'`,
 		`INSERT INTO patient VALUES (1, 'tulip10')`,
+		`DO $$BEGIN EXECUTE format('ALTER ROLE r PASSWORD %L', 'tulip15'); END$$`,
+		`SELECT '{"X-Api-Key": "tulip16"}'::jsonb`,
+		`PREPARE p (text) AS SELECT vault.create_secret($1)`,
+		`SELECT 1; EXECUTE p ('tulip17')`,
+		`EXPLAIN EXECUTE p ('tulip18')`,
 		`SELECT cron.schedule('1 seconds', $$SELECT vault.create_secret('tulip11'::int::text)$$), pg_reload_conf()`,
 	} {
 		n.Run(sql)

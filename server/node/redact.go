@@ -13,7 +13,7 @@ import (
 
 // sensitive reports whether the constants and parameters of a statement may be secrets.
 func (l *logged) sensitive(sql string) bool {
-	sql += " " + l.Executed(sql)
+	sql = strings.Join(append(l.MayExecute(sql), sql), ";")
 	_, database, _ := l.Names()
 	c, err := l.node.extensions.Catalog(database)
 	return redact.Sensitive(sql) || err == nil && secret.NamesEncryptedTable(c, sql)

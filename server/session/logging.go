@@ -133,6 +133,18 @@ func (s *Session) Executed(sql string) string {
 	return ""
 }
 
+// MayExecute returns the texts of the prepared statements that an EXECUTE anywhere in sql could name.
+func (s *Session) MayExecute(sql string) (texts []string) {
+	if _, rest, found := strings.Cut(strings.ToLower(sql), "execute"); found {
+		for name, p := range s.statements {
+			if name != "" && strings.Contains(rest, strings.ToLower(name)) {
+				texts = append(texts, p.sql)
+			}
+		}
+	}
+	return texts
+}
+
 // OnNotice sets who hears of each notice, also of those that the client does not want.
 func (s *Session) OnNotice(fn func(*pgerr.Error)) { s.log.onNotice = fn }
 

@@ -16,12 +16,12 @@ import (
 const Mark = "<REDACTED>"
 
 // keywords occur in every text that the patterns match, and are much faster to find.
-var keywords = []string{"passw", "pwd", "secret", "token", "credential", "_key", ".key", "apikey", "authorization", "crypt", "pgp_", "hmac", "://",
-	"salt", "headers", "conninfo", "mapping", "subscription", `u&"`}
+var keywords = []string{"passw", "pwd", "secret", "token", "credential", "_key", ".key", "apikey", "api-key", "authorization", "crypt", "pgp_", "hmac", "://",
+	"salt", "headers", "conninfo", "mapping", "subscription", "execute", `u&"`}
 
 const (
 	space       = `(?:\s|/\*(?s:.*?)\*/|--.*)`
-	word        = `(?:passw|pwd|secret|token|credential|api_?key|access_key|private_key)\w*`
+	word        = `(?:passw|pwd|secret|token|credential|api[_-]?key|access_key|private_key)\w*`
 	settingName = `(?:[\w"]+\.[\w."]*(?:password|pwd|secret|token|credentials?|salt|headers|_key|apikey|\bkey)|\w*conninfo)`
 )
 
@@ -33,11 +33,12 @@ var (
 	// sensitive matches lower-case SQL.
 	sensitive = pattern(word + `"?(?:` + space + `|=>|:=)*(?:e|u&)?['$]` + // an option or named argument
 		`|` + word + `(?:=[^\s'$]|\s*=\s*''[^\s,)]|"\s*:|',)` + // in a connection string, JSON or set_config
-		`|\bpassword` + space + `+"|(?:host|dbname|user)\s*=[^']*\bpassword\s*=` +
+		`|\bpassword` + space + `+["%]|(?:host|dbname|user)\s*=[^']*\bpassword\s*=` +
 		`|'authorization'|"authorization"|://[^/\s]*@|://[^\s']*\?|` + settingName + `'` +
 		`|\b(?:(?:en|de)?crypt(?:_iv)?|pgp_\w+|hmac)"?` + space + `*\(` +
 		`|(?:create|update|set_jwt)_secret|decrypted_|vault"?` + space + `*\.` + space + `*"?secrets` +
 		`|\buser` + space + `+mapping\b(?s:.*)\boptions\b|\bsubscription\b(?s:.*)\bconnection` + space + `*e?['$]` +
+		`|\b(?:explain\b[^;']*|as\s+)\bexecute\s+[\w"]+\s*\(` + // the prepared statement could be any
 		`|u&"`) // an escaped name could be any
 	// assignment captures what precedes a secret that may be written as a name.
 	assignment = pattern(`(?i)(\bset\s+(?:(?:local|session)\s+)?` + settingName + `"?\s*(?:=|to\b)\s*)[^;]*`)
