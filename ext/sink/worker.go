@@ -86,7 +86,7 @@ func run(ctx context.Context, h ext.Host, database, owner string, listed *sink) 
 		return failure
 	})
 	ext.BackOff(ctx, h, w.failures, func() bool { return system(w.checkVersion) == nil })
-	return errors.Join(err, recorded)
+	return errors.Join(err, recorded, system(dropUnusedSlots))
 }
 
 func (w *worker) checkVersion(s ext.Session) error {
