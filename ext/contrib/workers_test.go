@@ -74,3 +74,13 @@ func TestWorkersStopWithOwner(t *testing.T) {
 		})
 	}
 }
+
+func TestAutomaticAnalyzeStandsInForOwner(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE ROLE ann; CREATE TABLE t (n int); ALTER TABLE t OWNER TO ann;
+		CREATE FUNCTION who(int) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN session_user; END';
+		CREATE INDEX i ON t (who(n)); INSERT INTO t SELECT generate_series(1, 300)`)
+	n.Await("SELECT count(*) FROM pg_stats WHERE tablename = 'i'", "1")
+	n.Want("SELECT most_common_vals FROM pg_stats WHERE tablename = 'i'", "{ann}")
+}

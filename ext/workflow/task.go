@@ -70,7 +70,12 @@ func (t *task) execute(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return nil
 	} else if refusal := ext.CheckOwner(t.host, t.database, t.owner.OID); refusal != nil {
-		return t.system(ctx, func(s ext.Session) error { return t.postpone(s, refusal) })
+		return t.system(ctx, func(s ext.Session) error {
+			if _, exists := s.Env().Names.RoleName(t.owner.OID); !exists {
+				return t.recordFailure(s, refusal)
+			}
+			return t.postpone(s, refusal)
+		})
 	} else if limited.Err() != nil {
 		err = fmt.Errorf("the attempt exceeded its timeout of %v", t.timeout)
 	}
