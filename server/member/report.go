@@ -52,6 +52,9 @@ func (m *Member) Report(ctx context.Context) Report {
 	r := report(s, alive, policy, m.silence())
 	for i, n := range r.Nodes {
 		r.Nodes[i].Region = policy.Regions[consensus.ID(n.ID)] // also of a dead node
+		if facts, gossips := alive[n.ID]; gossips && n.State == "cut off" && Level(facts.Level) < m.requiredVersion() {
+			r.Nodes[i].Advice = fmt.Sprintf("Its binary is too old for the cluster's objects, which need cluster version %d. Upgrade it.", m.requiredVersion())
+		}
 	}
 	return r
 }

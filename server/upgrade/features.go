@@ -68,6 +68,9 @@ func (visit visitor) descriptor(o desc.Object) {
 	case *desc.Extension:
 		visit(Extension(o.Name, o.Version))
 	case *desc.Function:
+		if f := (Feature{"library", o.Library}); f.Since() != 0 {
+			visit(f)
+		}
 		if o.Language != 0 && o.Language < desc.FirstUser { // any other comes with an extension
 			visit(numbered("language", o.Language))
 		}
