@@ -27,6 +27,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/label"
+	"datapunk/catalog/privilege"
 	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -41,6 +42,9 @@ type Extension struct {
 	Name, Library string
 	// Files are its control file and its scripts.
 	Files embed.FS
+	// InternalSchema makes the schema that its control file names internal, like those that its scripts create: its objects there get
+	// no default privileges, and pg_write_all_data cannot change its tables.
+	InternalSchema bool
 	// Functions are the kernels of its functions in LANGUAGE C, by symbol.
 	Functions function.Table
 	// Symbol replaces Functions in a large library that builds its kernels on first use. It returns nil for an unknown symbol.
@@ -144,6 +148,7 @@ func Register(e Extension) {
 		panic(fmt.Sprintf("ext: %q: %v", e.Name, err))
 	}
 	registered[e.Name], inOrder = &e, append(inOrder, &e)
+	privilege.Bundle(e.Name, e.InternalSchema)
 	e.registerWrappers()
 	for name, method := range e.IndexMethods {
 		access.Register(name, method)

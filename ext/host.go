@@ -134,7 +134,8 @@ type Session interface {
 	// Notice sends a message of the given Severity to the client.
 	Notice(*Error)
 	// System runs one query of the extension's own in the current transaction, as the bootstrap superuser and with pg_catalog as
-	// its search path. The text must be constant. Arguments are typed as Row describes, and nil as text.
+	// its search path at every depth. It fails rather than use a relation, routine or domain that no superuser owns. The text must be
+	// constant or built with package safesql. Arguments are typed as Row describes, and nil as text.
 	System(sql string, args ...any) ([]Row, error)
 	// Run runs a statement and returns the number of rows that it returned or changed. Prepare returns a function that does so
 	// repeatedly with one plan.

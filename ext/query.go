@@ -2,7 +2,6 @@ package ext
 
 import (
 	"context"
-	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -10,6 +9,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -18,6 +18,9 @@ import (
 type Query struct {
 	SQL  string
 	Args []any // typed as for Session.System, or constant vectors
+	// UserSQL is for a statement that the current role wrote, which then means what it would in a client's session. Otherwise other
+	// roles' objects cannot shadow built-in ones, and for a superuser their routines run as their owners.
+	UserSQL bool
 	// Integrity checks need two options that foreign keys have: Newest reads all that is committed, at any isolation level,
 	// and Unforced ignores FORCE ROW LEVEL SECURITY on the current role's own tables.
 	Newest, Unforced bool
@@ -60,11 +63,16 @@ func Relation(s Session, regclass string) (*desc.Relation, catalog.Snapshot, err
 var Regclass = types.BuiltinNamed("regclass")
 
 // QuoteName quotes an identifier for a statement at any compatibility level.
-func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+func QuoteName(name string) string { return safesql.Ident(name).String() }
 
 // QualifiedName returns the name of a relation with its schema, quoted where necessary.
 func QualifiedName(s catalog.Snapshot, r *desc.Relation) string {
 	return format.QuoteIdent(s.Schema(r.Schema).Name) + "." + format.QuoteIdent(r.Name)
+}
+
+// RelationName returns the qualified name of a relation for a statement.
+func RelationName(s catalog.Snapshot, r *desc.Relation) safesql.SQL {
+	return safesql.Qualified(s.Schema(r.Schema).Name, r.Name)
 }
 
 // Installed reports whether the session's database has an extension.
@@ -86,7 +94,7 @@ func Installation(s Session, extension string) (string, error) {
 
 // QuoteLiteral quotes a string, whatever standard_conforming_strings is.
 func QuoteLiteral(text string) string {
-	return "E'" + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(text) + "'"
+	return safesql.Literal(text).String()
 }
 
 // WithSession runs fn in one transaction of a new session.
@@ -119,7 +127,7 @@ func CreateTable(s Session, name, columns string) (r *desc.Relation, qualified s
 	if err != nil {
 		return nil, "", err
 	}
-	qualified = rows[0].Text(0)
+	qualified = safesql.Unchecked(rows[0].Text(0)).String()
 	if _, err := s.Run(Query{SQL: "CREATE TABLE " + qualified + " (" + columns + ")"}); err != nil {
 		return nil, "", err
 	}

@@ -25,6 +25,8 @@ type Extension struct {
 	Initial []InitialGrants `json:"initial,omitempty"`
 	// NoRelocate names the required extensions that must stay in their schemas.
 	NoRelocate []string `json:"norelocate,omitempty"`
+	// NoDefaultGrants is set once its internal objects are known to have no default privileges.
+	NoDefaultGrants bool `json:"nodefaultgrants,omitempty"`
 }
 
 // InitialGrants are those on one object or column (pg_init_privs).

@@ -16,8 +16,8 @@ type Object struct {
 	Name   string
 	Owner  types.OID
 	Grants []desc.Grant // nil: the default of the class
-	// table is set for a table or view, to which grants by tag apply.
-	table types.OID
+	// relation is 0 for other objects.
+	relation types.OID
 }
 
 // words are what PostgreSQL calls the kinds of relation.
@@ -27,7 +27,7 @@ var words = map[desc.RelKind]string{desc.Table: "table", desc.Index: "index", de
 // Relation is a table, view, sequence …
 func Relation(r *desc.Relation) Object {
 	if r.Kind == desc.SequenceKind {
-		return Object{'s', words[r.Kind], r.Name, r.Owner, r.Grants, 0}
+		return Object{'s', words[r.Kind], r.Name, r.Owner, r.Grants, r.OID}
 	}
 	return Object{'r', words[r.Kind], r.Name, r.Owner, r.Grants, r.OID}
 }
@@ -61,9 +61,9 @@ func Parameter(s catalog.Snapshot, name string) Object {
 
 // Held is what a role has on it, and what of that it may grant.
 func (o Object) Held(s catalog.Snapshot, role types.OID) (held, grantable desc.Privilege) {
-	held, grantable = Held(s, role, o.Owner, o.Class, o.Grants)
-	if o.table != 0 && held&RowPrivileges != RowPrivileges {
-		held |= ByTag(s, role, o.table, 0)
+	held, grantable = HeldOn(s, role, o.Owner, o.Class, o.Grants, o.relation)
+	if o.relation != 0 && o.Class == 'r' && held&RowPrivileges != RowPrivileges {
+		held |= ByTag(s, role, o.relation, 0)
 	}
 	return held, grantable
 }

@@ -142,6 +142,11 @@ func findAdmin(s catalog.Snapshot, role, of types.OID, by path) (admin types.OID
 // Held gives what a role has on an object, and what of that it may grant. class is a
 // letter of Defaults; grants are nil where nothing was ever granted or revoked.
 func Held(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc.Grant) (held, grantable desc.Privilege) {
+	return HeldOn(s, role, owner, class, grants, 0)
+}
+
+// HeldOn is Held for an object that may be an internal relation.
+func HeldOn(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc.Grant, object types.OID) (held, grantable desc.Privilege) {
 	const all = ^desc.Privilege(0)
 	if Superuser(s, role) {
 		return all, all
@@ -173,8 +178,11 @@ func Held(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc.G
 		if roles[ReadAllData] {
 			held |= desc.Select
 		}
-		if roles[WriteAllData] {
+		if roles[WriteAllData] && !Internal(s, object) {
 			held |= desc.Insert | desc.Update | desc.Delete
+		}
+		if held&desc.Trigger != 0 && !roles[owner] && Internal(s, object) { // the server's own statements would fire it
+			held &^= desc.Trigger
 		}
 	}
 	if class == 'r' && roles[desc.MaintainRole] {

@@ -45,5 +45,8 @@ func ByTag(s catalog.Snapshot, role, relation types.OID, column int16) (held des
 			held |= g.Privilege
 		}
 	}
+	if held&^desc.Select != 0 && Internal(s, relation) {
+		held &= desc.Select
+	}
 	return held
 }

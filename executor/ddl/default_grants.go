@@ -103,6 +103,9 @@ func (x *Executor) firstGrants(owner, schema types.OID, class byte) []desc.Grant
 			list, _ = privilege.Give(snapshot, list, g, owner) // all of them the owner's, who may
 		}
 	}
+	if x.createsInternal(schema) { // defaults may only restrict
+		list = withoutPrivileges(list, func(g desc.Grant) desc.Privilege { return ^grantedTo(privilege.Usual(class, owner), g.Grantee) })
+	}
 	if len(list) == 0 || sameGrants(list, privilege.Usual(class, owner)) {
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -233,7 +234,7 @@ func looking(catalog Catalog, target, from *desc.Relation, def *desc.ForeignKey)
 	parts := make([]string, len(def.Keys))
 	for i, n := range def.Keys {
 		key, column := &target.Columns[n-1], &from.Columns[def.Columns[i]-1]
-		parts[i] = table.Equality(catalog, table.Operand{Column: key, Text: quoted(key.Name)}, table.Operand{Column: column, Text: "$" + strconv.Itoa(i+1)})
+		parts[i] = table.Equality(catalog, table.Operand{Column: key, Text: safesql.Ident(key.Name).String()}, table.Operand{Column: column, Text: "$" + strconv.Itoa(i+1)})
 	}
 	return "SELECT 1 FROM " + rowsOf(catalog, target) + " x WHERE " + strings.Join(parts, " AND ") + " FOR KEY SHARE OF x"
 }

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -101,7 +102,7 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bo
 		parts := make([]string, len(def.Columns))
 		for k, n := range def.Columns {
 			key, column := &w.Table.Desc.Columns[def.Keys[k]-1], &child.Columns[n-1]
-			parts[k] = table.Equality(w.catalog, table.Operand{Column: key, Text: "$" + strconv.Itoa(first+k)}, table.Operand{Column: column, Text: quoted(column.Name)})
+			parts[k] = table.Equality(w.catalog, table.Operand{Column: key, Text: "$" + strconv.Itoa(first+k)}, table.Operand{Column: column, Text: safesql.Ident(column.Name).String()})
 			if table.Loose(w.catalog, key) { // all other collations agree on what is equal, and the column's own may have an index
 				parts[k] += table.Collated(w.catalog, key, column)
 			}
@@ -156,7 +157,7 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bo
 		sql := "DELETE FROM " + name + where(1)
 		if update {
 			for k, n := range def.Columns {
-				set = append(set, quoted(child.Columns[n-1].Name)+" = $"+strconv.Itoa(k+1))
+				set = append(set, safesql.Ident(child.Columns[n-1].Name).String()+" = $"+strconv.Itoa(k+1))
 			}
 			sql = "UPDATE " + name + " SET " + strings.Join(set, ", ") + where(1+len(def.Keys))
 		}
@@ -170,7 +171,7 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bo
 			targets = def.SetColumns
 		}
 		for _, n := range targets {
-			set = append(set, quoted(child.Columns[n-1].Name)+value)
+			set = append(set, safesql.Ident(child.Columns[n-1].Name).String()+value)
 		}
 		sql := "UPDATE " + name + " SET " + strings.Join(set, ", ") + where(1)
 		c.run = func(_ []byte, vals []*vector.Vector) error {
@@ -200,14 +201,12 @@ func (w *Writer) present(def *desc.ForeignKey, vals []*vector.Vector) (bool, err
 
 // rowsOf names a table in statements about its rows.
 func rowsOf(catalog Catalog, r *desc.Relation) string {
-	name := quoted(r.Name)
+	name := safesql.Ident(r.Name).String()
 	if s := catalog.Schema(r.Schema); s != nil {
-		name = quoted(s.Name) + "." + name
+		name = safesql.Ident(s.Name).String() + "." + name
 	}
 	if r.Partition == nil {
 		name = "ONLY " + name
 	}
 	return name
 }
-
-func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -166,6 +166,8 @@ type Duty struct {
 	Constraint Constraint
 	Env        *Env // has the context of the statement that is under way when it runs
 	Run        func(note []byte) error
+	// Confined is the session's variant of the duty for the server's own statements, once it has needed one.
+	Confined *Duty
 }
 
 // Constraint is what decides when a constraint is checked.

@@ -176,7 +176,7 @@ func (x *execution) onRows(sql string) ext.Query {
 	for i := range len(x.scope) + 1 { // the spare column keeps the relation from having none
 		input.Columns = append(input.Columns, types.Field{Name: fmt.Sprint("c", i), Type: x.agtype, Mod: -1})
 	}
-	return ext.Query{SQL: sql, Args: []any{nil, nil, x.parameter(x.params)}, Input: input}
+	return ext.Query{SQL: sql, UserSQL: true, Args: []any{nil, nil, x.parameter(x.params)}, Input: input}
 }
 
 // rowBlock starts a query on one row, whose values follow the three arguments of cypher() as parameters.

@@ -13,6 +13,7 @@ import (
 	"datapunk/ext/age/raise"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types/safesql"
 )
 
 // maxName is the length of an SQL identifier.
@@ -63,7 +64,7 @@ func createGraph(c *connection, args ext.Row) {
 		raise.Errorf(pgerr.DuplicateSchema, `graph "%s" already exists`, name)
 	}
 	c.graph = &compile.Graph{Name: name}
-	c.exec("CREATE SCHEMA " + ext.QuoteName(name))
+	c.exec(safesql.Format("CREATE SCHEMA %s", safesql.Ident(name)).String())
 	c.exec("CREATE SEQUENCE " + c.graph.Table("_label_id_seq") + " AS int MAXVALUE 65535")
 	const id, properties = " ag_catalog.graphid NOT NULL, ", "properties ag_catalog.agtype NOT NULL DEFAULT ag_catalog.agtype_build_map(), PRIMARY KEY (id))"
 	c.createLabel(compile.VertexRoot, "(id"+id+properties, false)
@@ -72,12 +73,13 @@ func createGraph(c *connection, args ext.Row) {
 }
 
 func (c *connection) createLabel(name, definition string, edge bool) {
-	number := c.query("SELECT ag_catalog.int8_to_agtype(pg_catalog.nextval(" + ext.QuoteLiteral(c.graph.Table("_label_id_seq")) + "))")
-	id, sequence := agtype.Decode(number[0][0]), name+"_id_seq"
-	if len(sequence) > maxName {
-		sequence = fmt.Sprintf("_label_%d_id_seq", id)
+	number := c.query(safesql.Format("SELECT ag_catalog.int8_to_agtype(pg_catalog.nextval(%s))",
+		safesql.Literal(c.graph.Table("_label_id_seq"))).String())
+	id, sequenceName := agtype.Decode(number[0][0]).(int64), name+"_id_seq"
+	if len(sequenceName) > maxName {
+		sequenceName = fmt.Sprintf("_label_%d_id_seq", id)
 	}
-	table, sequence := c.graph.Table(name), c.graph.Table(sequence)
+	table, sequence := c.graph.Table(name), c.graph.Table(sequenceName)
 	c.exec("CREATE TABLE " + table + definition)
 	c.exec(fmt.Sprintf("CREATE SEQUENCE %s MAXVALUE %d OWNED BY %s.id", sequence, 1<<entryBits-1, table))
 	c.exec(fmt.Sprintf("ALTER TABLE ONLY %s ALTER id SET DEFAULT ag_catalog._graphid(%d, pg_catalog.nextval(%s))", table, id, ext.QuoteLiteral(sequence)))
@@ -119,7 +121,7 @@ func (c *connection) ensureLabel(name string, edge bool) bool {
 
 func dropGraph(c *connection, args ext.Row) {
 	c.open(args.Text(0))
-	sql := "DROP SCHEMA " + ext.QuoteName(c.graph.Name)
+	sql := safesql.Format("DROP SCHEMA %s", safesql.Ident(c.graph.Name)).String()
 	if args.Bool(1) {
 		sql += " CASCADE"
 	}
@@ -136,7 +138,7 @@ func alterGraph(c *connection, args ext.Row) {
 		raise.Invalid("new graph name is invalid")
 	}
 	c.open(args.Text(0))
-	c.exec("ALTER SCHEMA " + ext.QuoteName(c.graph.Name) + " RENAME TO " + ext.QuoteName(args.Text(2)))
+	c.exec(safesql.Format("ALTER SCHEMA %s RENAME TO %s", safesql.Ident(c.graph.Name), safesql.Ident(args.Text(2))).String())
 	c.notice(`graph "%s" renamed to "%s"`, args[0], args[2])
 }
 

@@ -99,7 +99,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	if err := cmp.Or(a.parseLabels(labels), a.parseQuery(), a.check(s), checkRecipient(s, a.notify)); err != nil {
 		return nil, err
 	}
-	if _, err := s.Run(ext.Query{SQL: sampleQuery(a.query, 0)}); err != nil { // checks names and privileges
+	if _, err := s.Run(ext.Query{SQL: sampleQuery(a.query, 0), UserSQL: true}); err != nil { // checks names and privileges
 		return nil, err
 	}
 	if err := s.Install(extension); err != nil {

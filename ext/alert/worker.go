@@ -13,6 +13,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 const (
@@ -229,7 +230,7 @@ func (w *worker) evaluate(ctx context.Context) {
 
 // sampleQuery returns a statement for the first rows of a parsed query, which may end in a comment.
 func sampleQuery(query string, limit int) string {
-	return fmt.Sprintf("SELECT pg_catalog.to_jsonb(alert.*) FROM (\n%s\n) alert LIMIT %d", query, limit)
+	return safesql.Format("SELECT pg_catalog.to_jsonb(alert.*) FROM (\n%s\n) alert LIMIT %s", safesql.Unchecked(query), safesql.Int(int64(limit))).String()
 }
 
 // sample runs the query and returns the rows that fit the limits as a JSON array, or nil if there are none at all.
@@ -242,7 +243,7 @@ func (w *worker) sample(s ext.Session) (json.RawMessage, error) {
 	}
 	var kept []string
 	room := maxRowBytes
-	count, err := s.Run(ext.Query{SQL: sampleQuery(w.query, maxRows), Each: func(r ext.Row) error {
+	count, err := s.Run(ext.Query{SQL: sampleQuery(w.query, maxRows), UserSQL: true, Each: func(r ext.Row) error {
 		if row := r.Text(0); len(row) <= room {
 			kept, room = append(kept, row), room-len(row)
 		}

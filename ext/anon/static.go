@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 // Static masking overwrites columns with their masks.
@@ -134,7 +135,7 @@ func assignments(s ext.Session, table *desc.Relation, rules mask.Rules, column s
 			row = "anon_target." + name + " AS " + mask.Placeholder
 		}
 		list = append(list, fmt.Sprintf("%s = (SELECT %s::%s FROM (SELECT %s) AS %s WHERE anon_target.tableoid <> 0)", // correlated, so run per row
-			name, parenthesize(rule.Expression), typeName[0].Text(0), row, ext.QuoteName(rule.Table.Name)))
+			name, parenthesize(safesql.Unchecked(rule.Expression).String()), safesql.Unchecked(typeName[0].Text(0)).String(), row, ext.QuoteName(rule.Table.Name)))
 	}
 	return list, nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/types/safesql"
 )
 
 // Tx is a transaction in a pooled session of a client's role. It has to be closed, and should be before the response is written,
@@ -90,7 +91,7 @@ func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
 	}
 	for _, hook := range r.Config.Hooks {
 		if err == nil {
-			_, err = tx.Query("SELECT " + hook)
+			_, err = tx.Query(safesql.Format("SELECT %s", safesql.Unchecked(hook)).String())
 		}
 	}
 	return err

@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 const (
@@ -69,7 +70,7 @@ func (r *round) register(l *leaf) (e *entry, _ error) {
 		}
 		e = &entry{table: key.table, definition: key.definition, name: indexName(table, l.Index, random[0].Text(0)), state: building,
 			estimated: l.bytes, failures: earlier.failures}
-		e.ddl = "CREATE INDEX CONCURRENTLY " + format.QuoteIdent(e.name) + " ON " + ext.QualifiedName(c, table) + l.of.clauses
+		e.ddl = "CREATE INDEX CONCURRENTLY " + format.QuoteIdent(e.name) + " ON " + ext.QualifiedName(c, table) + safesql.Unchecked(l.of.clauses).String()
 		r.entries[key] = e
 		return e.save(s)
 	})

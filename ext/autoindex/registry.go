@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/advice"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // The states of an automatic index.
@@ -42,7 +43,7 @@ func readEntries(s ext.Session) (list []*entry, _ error) {
 		pg_relation_size(indexrelid), pg_stat_get_numscans(indexrelid) FROM datapunk_auto_index.indexes`)
 	for _, r := range rows {
 		retryAt, _ := r[8].(time.Time)
-		list = append(list, &entry{table: types.OID(r.Int(0)), oid: types.OID(r.Int(1)), definition: r.Text(2), name: r.Text(3), ddl: r.Text(4),
+		list = append(list, &entry{table: types.OID(r.Int(0)), oid: types.OID(r.Int(1)), definition: r.Text(2), name: r.Text(3), ddl: safesql.Unchecked(r.Text(4)).String(),
 			state: r.Text(5), estimated: r.Int(6), failures: r.Int(7), retryAt: retryAt, bytes: r.Int(9), scans: r.Int(10)})
 	}
 	return list, err

@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // table is a relation with its distribution.
@@ -99,11 +100,7 @@ func lockOrdinary(s ext.Session, regclass string) (table, error) {
 func (t table) save(s ext.Session) error {
 	action := "RESET (" + distribution.ColumnParameter + ", " + distribution.ReferenceParameter + ")"
 	if options := t.spec.Apply(nil); options != nil {
-		for i, option := range options {
-			name, value, _ := strings.Cut(option, "=")
-			options[i] = name + " = " + ext.QuoteLiteral(value)
-		}
-		action = "SET (" + strings.Join(options, ", ") + ")"
+		action = safesql.Format("SET (%s)", safesql.Options(options)).String()
 	}
 	_, err := s.Run(ext.Query{SQL: "ALTER TABLE " + t.qualified() + " " + action})
 	return err

@@ -102,8 +102,6 @@ func (s session) qualified(name string) (string, error) {
 	return rows[0][0], nil
 }
 
-func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
 // Counted returns a number with its noun.
 func Counted(n int64, noun string) string {
 	if n == 1 {

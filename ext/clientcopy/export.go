@@ -16,6 +16,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/types/safesql"
 )
 
 // Export writes a table or query to a file.
@@ -87,7 +88,7 @@ func (x *Export) statement(name string) (string, error) {
 		if value != `\t` {
 			value = strings.NewReplacer(`\`, `\\`, "'", "''").Replace(value)
 		}
-		list = append(list, quoteName(option)+" E'"+value+"'")
+		list = append(list, safesql.Ident(option).String()+" E'"+value+"'")
 	}
 	query := strings.TrimRight(x.source, "; \t\r\n")
 	if tableName.MatchString(query) {

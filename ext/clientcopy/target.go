@@ -16,6 +16,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 // column connects a column of the files with one of the table.
@@ -49,7 +50,7 @@ func (x *Import) nameTable(operands []string) (err error) {
 		if name == "" || len(operands) > 1 {
 			return errors.New("name the table with --table")
 		}
-		x.Table = quoteName(name)
+		x.Table = safesql.Ident(name).String()
 	}
 	x.Table, err = x.qualified(x.Table)
 	return err
@@ -137,7 +138,7 @@ func (x *Import) matchColumns(attributes [][]string) error {
 func (x *Import) columnList(withTypes bool) string {
 	list := make([]string, len(x.columns))
 	for i, c := range x.columns {
-		if list[i] = quoteName(c.name); withTypes {
+		if list[i] = safesql.Ident(c.name).String(); withTypes {
 			list[i] += " " + c.sqlType
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // graph is the table of subjects, and all tables that refer to it directly or indirectly.
@@ -144,7 +145,7 @@ func (g *graph) describe(l *link, constraint types.OID) error {
 		} else if rows == nil {
 			return pgerr.Unsupported("following constraint \"%s\"", l.name)
 		}
-		l.casts, l.operators = append(l.casts, rows[0].Text(0)), append(l.operators, rows[0].Text(1))
+		l.casts, l.operators = append(l.casts, safesql.Unchecked(rows[0].Text(0)).String()), append(l.operators, safesql.Unchecked(rows[0].Text(1)).String())
 	}
 	return nil
 }

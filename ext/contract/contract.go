@@ -16,6 +16,7 @@ import (
 	"datapunk/ext/datacatalog"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 const (
@@ -164,7 +165,7 @@ func lockOwned(s ext.Session, o *object) (*desc.Relation, catalog.Snapshot, erro
 		if r.Kind == desc.MatView && r.View.Empty { // it cannot be read
 			return r, snapshot, nil
 		}
-		if _, err := s.Run(ext.Query{SQL: "SELECT FROM " + ext.QualifiedName(snapshot, r) + " LIMIT 0"}); err != nil {
+		if _, err := s.Run(ext.Query{SQL: safesql.Format("SELECT FROM %s LIMIT 0", ext.RelationName(snapshot, r)).String()}); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 // promises are what DDL is checked against: a contract's schema with its names resolved. They are stored as JSON.
@@ -149,18 +150,17 @@ func mismatch(s ext.Session, snapshot catalog.Snapshot, r *desc.Relation, p *pro
 	}
 	same := p.LogicalType == "" || logicalTypes[p.LogicalType](snapshot.Type(c.Type).Root())
 	if same && p.PhysicalType != "" {
-		t, err := physicalType(s, p.PhysicalType)
+		t, err := physicalType(s, safesql.Unchecked(p.PhysicalType).String())
 		if err != nil {
 			return "", err
 		}
 		same = t.Type.OID == c.Type && (t.Mod < 0 || t.Mod == c.Mod)
 	}
 	if !same {
-		rows, err := s.System("SELECT format_type($1::oid, $2::int)", c.Type, c.Mod)
-		if err != nil {
-			return "", err
-		}
-		return "its type is " + rows[0].Text(0), nil
+		var name string
+		_, err := s.Run(ext.Query{SQL: "SELECT format_type($1::oid, $2::int)", Args: []any{c.Type, c.Mod},
+			Each: func(r ext.Row) error { name = r.Text(0); return nil }})
+		return "its type is " + name, err
 	}
 	if guaranteed, _ := notNull(snapshot, r, number); (p.Required || p.PrimaryKey) && r.IsTable() && !guaranteed {
 		return "it is not declared NOT NULL", nil

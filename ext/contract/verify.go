@@ -11,6 +11,7 @@ import (
 	"datapunk/ext/datacatalog"
 	"datapunk/internal/pgerr"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 // The statuses.
@@ -22,7 +23,7 @@ const (
 
 // statement returns the query of a check as one of a single float8.
 func (c *check) statement() string {
-	return "SELECT (" + strings.TrimRight(c.query, "; \t\r\n") + "\n)::pg_catalog.float8"
+	return safesql.Format("SELECT (%s\n)::pg_catalog.float8", safesql.Unchecked(strings.TrimRight(c.query, "; \t\r\n"))).String()
 }
 
 // validate reports the errors that the checks of a new contract have for any data.
@@ -42,7 +43,7 @@ func validate(s ext.Session, c *contract, d *document) error {
 			}
 			continue
 		}
-		if _, err = s.Prepare(ext.Query{SQL: check.query}); err == nil { // it has to be a statement by itself
+		if _, err = s.Prepare(ext.Query{SQL: safesql.Unchecked(check.query).String()}); err == nil { // it has to be a statement by itself
 			_, err = s.Run(ext.Query{SQL: check.statement() + " LIMIT 0"})
 		}
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
+	"datapunk/types/safesql"
 )
 
 const extension = "credcheck"
@@ -121,7 +122,7 @@ func (p policy) renew(role *desc.Role) error {
 	}
 	until := p.Host().Now().UTC().AddDate(0, 0, days).Format(time.RFC3339)
 	return p.As(desc.Superuser, func() error {
-		_, err := p.Run(ext.Query{SQL: "ALTER ROLE " + ext.QuoteName(role.Name) + " VALID UNTIL " + ext.QuoteLiteral(until)})
+		_, err := p.Run(ext.Query{SQL: safesql.Format("ALTER ROLE %s VALID UNTIL %s", safesql.Ident(role.Name), safesql.Literal(until)).String()})
 		return err
 	})
 }

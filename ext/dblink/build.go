@@ -123,11 +123,11 @@ func (b *rowSQL) where(values []string) string {
 
 // values returns the source row with the target's key.
 func (b *rowSQL) values() ([]string, error) {
-	values := make([]string, len(b.columns))
+	values, targets := make([]string, len(b.columns)), make([]string, len(b.columns))
 	for k, column := range b.columns {
-		values[k] = "pg_catalog.format('%L', " + column + ")"
+		targets[k] = "pg_catalog.format('%L', " + column + ")"
 	}
-	sql := "SELECT " + strings.Join(values, ", ") + " FROM " + b.table + b.where(b.source) + " LIMIT 2"
+	sql := "SELECT " + strings.Join(targets, ", ") + " FROM " + b.table + b.where(b.source) + " LIMIT 2"
 	switch n, err := b.session.Run(ext.Query{SQL: sql, Each: func(row ext.Row) error {
 		for k := range row {
 			values[k] = row.Text(k)

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 func createFeatureView(s ext.Session, args ext.Row) (any, error) {
@@ -42,7 +43,7 @@ func createFeatureView(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	}
 	text, _ := json.Marshal(l) // cannot fail
-	if _, err := s.Run(ext.Query{SQL: fmt.Sprintf("SECURITY LABEL FOR %s ON VIEW %s IS '%s'", provider, name, text)}); err != nil {
+	if _, err := s.Run(ext.Query{SQL: fmt.Sprintf("SECURITY LABEL FOR %s ON VIEW %s IS %s", provider, name, safesql.Literal(string(text)))}); err != nil {
 		return nil, err
 	}
 	if source.HasRows() && !indexed(c, source, entity) {
@@ -64,12 +65,12 @@ func indexed(c catalog.Snapshot, r *desc.Relation, entity []string) bool {
 }
 
 // createView creates a view that runs with its reader's rights, and returns its quoted name.
-func createView(s ext.Session, name, query string, replace bool) (string, error) {
-	parts, err := texts(s.System("SELECT unnest(parse_ident($1))", name))
+func createView(s ext.Session, written, query string, replace bool) (string, error) {
+	parts, err := texts(s.System("SELECT unnest(parse_ident($1))", written))
 	if err != nil {
 		return "", err
 	}
-	name = strings.Join(quoteAll("", parts), ".")
+	name := safesql.Qualified(parts...).String()
 	command := "CREATE"
 	if replace {
 		command += " OR REPLACE"

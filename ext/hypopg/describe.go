@@ -11,6 +11,7 @@ import (
 	"datapunk/ext/whatif"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // list returns rows like those of pg_index. As in HypoPG, indoption is null.
@@ -101,7 +102,7 @@ func (s *state) selectivity(c catalog.Snapshot, x *index) (float64, error) {
 		return 1, err
 	}
 	var rows [2]float64
-	user, all := s.session.User().OID, "SELECT FROM "+ext.QualifiedName(c, c.Relation(x.table.OID))
+	user, all := s.session.User().OID, safesql.Format("SELECT FROM %s", ext.RelationName(c, c.Relation(x.table.OID))).String()
 	for i, sql := range []string{all + where, all} {
 		q, err := s.session.BindAs(user, s.session.Setting("search_path"), c, sql)
 		if err != nil {

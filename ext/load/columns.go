@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 // NewColumns says what happens to a source's column that the target lacks. Null values in it are always ignored.
@@ -51,7 +52,7 @@ func (l *Loader) addColumn(name string, t *types.Type) error {
 		return err
 	}
 	target := ext.QualifiedName(snapshot, l.Target)
-	if _, err := l.s.Run(ext.Query{SQL: "ALTER TABLE " + target + " ADD IF NOT EXISTS " + ext.QuoteName(name) + " " + pgformat.TypeName(t, -1)}); err != nil {
+	if _, err := l.s.Run(ext.Query{SQL: "ALTER TABLE " + target + " ADD IF NOT EXISTS " + ext.QuoteName(name) + " " + safesql.Unchecked(pgformat.TypeName(t, -1)).String()}); err != nil {
 		return err
 	}
 	l.Target, _, err = ext.Relation(l.s, target)

@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -52,7 +53,7 @@ func (l *Loader) statement(op record.Op, columns []format.Column) (run func() (i
 	if len(l.statements) == maxStatements {
 		clear(l.statements)
 	}
-	l.statements[key], err = l.s.Prepare(ext.Query{SQL: sql, Input: l.input(columns)})
+	l.statements[key], err = l.s.Prepare(ext.Query{SQL: sql, UserSQL: l.Transform != "", Input: l.input(columns)})
 	return l.statements[key], err
 }
 
@@ -67,7 +68,7 @@ func (l *Loader) source(columns []format.Column) (query string, names []string, 
 	if l.Transform == "" {
 		return "(TABLE batch)", format.Names(columns), nil
 	}
-	query, l.window = "("+strings.TrimRight(l.Transform, "; \t\r\n")+"\n)", window{}
+	query, l.window = "("+safesql.Unchecked(strings.TrimRight(l.Transform, "; \t\r\n")).String()+"\n)", window{}
 	_, err = l.s.Run(ext.Query{SQL: "SELECT * FROM " + query + " q LIMIT 0", Input: l.input(columns), Columns: func(fields []types.Field) error {
 		for _, f := range fields {
 			if n, _ := l.Target.Column(f.Name); n == 0 {

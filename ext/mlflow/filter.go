@@ -94,10 +94,17 @@ func (s *search) addFilter(filter string) {
 }
 
 // comparison returns the SQL that follows a field.
-func (s *search) comparison(operator, value string, numeric bool) string {
-	is := func(operators ...string) bool { return slices.Contains(operators, operator) }
+func (s *search) comparison(written, value string, numeric bool) string {
+	var operator string
+	is := func(operators ...string) bool {
+		i := slices.Index(operators, written)
+		if i >= 0 {
+			operator = operators[i]
+		}
+		return i >= 0
+	}
 	switch number, err := strconv.ParseFloat(strings.Trim(value, `'"`), 64); {
-	case value == "":
+	case is("IS NULL", "IS NOT NULL"):
 		return operator
 	case numeric && err == nil && is("=", "!=", "<", "<=", ">", ">="):
 		return operator + " " + s.parameter(number)
@@ -110,7 +117,7 @@ func (s *search) comparison(operator, value string, numeric bool) string {
 	case !numeric && unquote(value) != value && is("=", "!=", "LIKE", "ILIKE"):
 		return operator + " " + s.parameter(unquote(value))
 	}
-	s.fail("invalid filter: %s %.100s does not fit the field's type", operator, value)
+	s.fail("invalid filter: %s %.100s does not fit the field's type", written, value)
 	return ""
 }
 
@@ -130,5 +137,8 @@ func (s *search) addSortKey(encoded json.RawMessage) {
 		return
 	}
 	sql, _ := s.field(match[1], unquote(match[2]))
-	s.sortKeys = append(s.sortKeys, sql+strings.ToUpper(match[3])+" NULLS LAST")
+	if strings.EqualFold(strings.TrimSpace(match[3]), "desc") {
+		sql += " DESC"
+	}
+	s.sortKeys = append(s.sortKeys, sql+" NULLS LAST")
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/redact"
+	"datapunk/types/safesql"
 )
 
 // job is a row of cron.job.
@@ -105,7 +106,7 @@ func (j job) execute(ctx context.Context, run ext.JobRun, conn ext.Conn) (messag
 	if err := run.CheckpointOnCommit(conn, []byte{1}); err != nil {
 		return "", err
 	}
-	tag, err := conn.Exec(ctx, j.command)
+	tag, err := conn.Exec(ctx, safesql.Unchecked(j.command).String())
 	if err == nil && conn.InTransaction() {
 		err = errors.New("the command left a transaction open, which was rolled back")
 	}

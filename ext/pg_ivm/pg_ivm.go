@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
+	"datapunk/types/safesql"
 )
 
 //go:embed pg_ivm.control pg_ivm--*.sql
@@ -21,7 +22,7 @@ func init() {
 }
 
 func create(s ext.Session, args ext.Row) (any, error) {
-	name, query := args.Text(0), args.Text(1)
+	name, query := safesql.Unchecked(args.Text(0)).String(), safesql.Unchecked(args.Text(1)).String()
 	if list, err := parser.Parse(query); err != nil {
 		return nil, err
 	} else if len(list) != 1 || list[0].Node.GetSelectStmt() == nil {
@@ -31,7 +32,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	if list, err := parser.Parse("ANALYZE (VERBOSE) " + name); err != nil || len(list) != 1 {
 		return nil, pgerr.New(pgerr.InvalidName, "invalid name syntax")
 	}
-	return s.Run(ext.Query{SQL: "CREATE MATERIALIZED VIEW " + name + "\nWITH (" + desc.IncrementalParameter + " = on) AS " + query})
+	return s.Run(ext.Query{SQL: "CREATE MATERIALIZED VIEW " + name + "\nWITH (" + desc.IncrementalParameter + " = on) AS " + query, UserSQL: true})
 }
 
 func refresh(s ext.Session, args ext.Row) (count any, _ error) {

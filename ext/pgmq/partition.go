@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 // layout says how a queue is stored. width and retention are both numbers of messages, or both intervals, or empty without partitions.
@@ -157,7 +158,7 @@ func (t storedTable) expire(s ext.Session) error {
 		FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = $1::oid OFFSET 0) p WHERE `+expired, t.OID, t.retention)
 	for _, row := range rows {
 		if err == nil {
-			err = execAll(s, "DROP TABLE "+row.Text(0))
+			err = execAll(s, safesql.Format("DROP TABLE %s", safesql.Unchecked(row.Text(0))).String())
 		}
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 // Operations on constraints and indexes.
@@ -34,7 +35,7 @@ func (p *planner) constraintClause(k constraintDefinition, columns columnList, t
 	clause, key := "CONSTRAINT "+p.name("a constraint", k.Name)+" ", "("+p.physicalNames(columns, k.Columns)+")"
 	parameters := k.IndexParameters
 	index := when(parameters.IncludeColumns != nil, " INCLUDE ("+p.physicalNames(columns, parameters.IncludeColumns)+")") +
-		when(parameters.StorageParameters != "", " WITH ("+parameters.StorageParameters+")") +
+		when(parameters.StorageParameters != "", " WITH ("+safesql.Unchecked(parameters.StorageParameters).String()+")") +
 		when(parameters.Tablespace != "", " USING INDEX TABLESPACE "+quote(parameters.Tablespace))
 	switch ref := k.References; {
 	case k.Type == "unique":
@@ -44,7 +45,7 @@ func (p *planner) constraintClause(k constraintDefinition, columns columnList, t
 	case k.Type == "check":
 		clause += "CHECK " + p.expression(k.Check).over(columns) + when(k.NoInherit, " NO INHERIT")
 	case k.Type == "exclude" && k.Exclude != nil:
-		clause += "EXCLUDE USING " + quote(cmp.Or(k.Exclude.IndexMethod, "btree")) + " (" + k.Exclude.Elements + ")" + index
+		clause += "EXCLUDE USING " + quote(cmp.Or(k.Exclude.IndexMethod, "btree")) + " (" + safesql.Unchecked(k.Exclude.Elements).String() + ")" + index
 		if k.Exclude.Predicate != "" {
 			clause += " WHERE " + p.expression(k.Exclude.Predicate).over(columns)
 		}
@@ -109,7 +110,7 @@ func (p *planner) addKey(t *table, k constraintDefinition, name string, columns 
 		with := k.IndexParameters
 		p.buildIndex(t, k.Name, "CREATE UNIQUE INDEX "+quote(k.Name)+" ON "+p.physical(t)+" ("+p.physicalNames(columns, k.Columns)+")"+
 			when(with.IncludeColumns != nil, " INCLUDE ("+p.physicalNames(columns, with.IncludeColumns)+")")+when(k.NullsNotDistinct, " NULLS NOT DISTINCT")+
-			when(with.StorageParameters != "", " WITH ("+with.StorageParameters+")")+when(with.Tablespace != "", " TABLESPACE "+quote(with.Tablespace)))
+			when(with.StorageParameters != "", " WITH ("+safesql.Unchecked(with.StorageParameters).String()+")")+when(with.Tablespace != "", " TABLESPACE "+quote(with.Tablespace)))
 	})
 }
 
@@ -235,12 +236,12 @@ func (o *createIndex) start(p *planner) {
 		for _, c := range o.Columns {
 			key := quote(p.column(columns, c.Column).physical) + when(c.Collate != "", " COLLATE "+quote(c.Collate))
 			if c.Opclass != nil {
-				key += " " + strings.ReplaceAll(quote(c.Opclass.Name), ".", `"."`) + when(len(c.Opclass.Params) > 0, " ("+strings.Join(c.Opclass.Params, ", ")+")")
+				key += " " + strings.ReplaceAll(quote(c.Opclass.Name), ".", `"."`) + when(len(c.Opclass.Params) > 0, " ("+safesql.Unchecked(strings.Join(c.Opclass.Params, ", ")).String()+")")
 			}
 			keys = append(keys, key+p.keyword(" ", c.Sort, "ASC", "DESC")+p.keyword(" NULLS ", c.Nulls, "FIRST", "LAST"))
 		}
 		sql := "CREATE " + when(o.Unique, "UNIQUE ") + "INDEX " + quote(name) + " ON " + p.physical(t) + when(o.Method != "", " USING "+quote(o.Method)) +
-			" (" + strings.Join(keys, ", ") + ")" + when(o.StorageParameters != "", " WITH ("+o.StorageParameters+")")
+			" (" + strings.Join(keys, ", ") + ")" + when(o.StorageParameters != "", " WITH ("+safesql.Unchecked(o.StorageParameters).String()+")")
 		if o.Predicate != "" {
 			sql += " WHERE " + p.expression(o.Predicate).over(columns)
 		}

@@ -11,7 +11,7 @@ import (
 
 // plan is what remains to be done after start. It is stored as JSON.
 type plan struct {
-	SearchPath string `json:"search_path"`
+	SearchPath string `json:"search_path" sql:"generated"`
 	BatchSize  int64  `json:"batch_size"`
 	BatchDelay int64  `json:"batch_delay_ms"`
 	HasHelpers bool   `json:"has_helpers,omitempty"` // see helperSchema
@@ -19,25 +19,25 @@ type plan struct {
 	Installation string `json:"installation,omitempty"`
 	// Steps run in order in the background, and then Publish creates the new version.
 	Steps   []step   `json:"steps,omitempty"`
-	Publish []string `json:"publish,omitempty"`
+	Publish []string `json:"publish,omitempty" sql:"generated"`
 	// complete runs Swaps, Complete and OnComplete, which is the user's SQL.
 	Swaps      []swap   `json:"swaps,omitempty"`
-	Complete   []string `json:"complete,omitempty"`
-	OnComplete []string `json:"on_complete,omitempty"`
+	Complete   []string `json:"complete,omitempty" sql:"generated"`
+	OnComplete []string `json:"on_complete,omitempty" sql:"generated"`
 	// rollback runs these in reverse order.
-	Rollback []string `json:"rollback,omitempty"`
+	Rollback []string `json:"rollback,omitempty" sql:"generated"`
 }
 
 // step is a backfill, an index build or the validation of a constraint.
 type step struct {
-	Table string `json:"table"` // qualified
+	Table string `json:"table" sql:"generated"` // qualified
 	// Key is the order of a backfill, and KeyTypes are its types.
 	Key      []string `json:"key,omitempty"`
-	KeyTypes []string `json:"key_types,omitempty"`
+	KeyTypes []string `json:"key_types,omitempty" sql:"generated"`
 	// Index is built by SQL, a CREATE INDEX statement without CONCURRENTLY.
-	Index       string `json:"index,omitempty"`
+	Index       string `json:"index,omitempty" sql:"generated"`
 	Partitioned bool   `json:"partitioned,omitempty"`
-	SQL         string `json:"sql,omitempty"`
+	SQL         string `json:"sql,omitempty" sql:"generated"`
 }
 
 // table is a relation as the operations so far have left it.
@@ -114,8 +114,8 @@ func loadColumns(r *runner, relation string) (list columnList) {
 				CASE WHEN typtype <> 'd' THEN format_type(atttypid, -1) END, attnotnull, pg_get_expr(adbin, adrelid), attidentity <> '', attgenerated <> ''
 			FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 			WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, relation) {
-		list = append(list, namedColumn{row.Text(0), &column{physical: row.Text(0), original: row.Text(0), typ: row.Text(1), bareType: row.Text(2),
-			notNull: row.Bool(3), deflt: row.Text(4), identity: row.Bool(5), generated: row.Bool(6)}})
+		list = append(list, namedColumn{row.Text(0), &column{physical: row.Text(0), original: row.Text(0), typ: deparsed(row, 1), bareType: deparsed(row, 2),
+			notNull: row.Bool(3), deflt: deparsed(row, 4), identity: row.Bool(5), generated: row.Bool(6)}})
 	}
 	return list
 }
@@ -215,10 +215,14 @@ func (p *planner) expression(text string) *expression {
 
 // keyword returns a clause with one of some keywords, or nothing for an empty value.
 func (p *planner) keyword(clause, value string, allowed ...string) string {
-	if value = strings.ToUpper(value); value != "" && !slices.Contains(allowed, value) {
+	value = strings.ToUpper(value)
+	if i := slices.Index(allowed, value); i >= 0 {
+		return clause + allowed[i]
+	}
+	if value != "" {
 		p.fail(invalid("\"%s\" is not one of %s", value, strings.Join(allowed, ", ")))
 	}
-	return when(value != "", clause+value)
+	return ""
 }
 
 func (p *planner) atComplete(statements ...string) { p.Complete = append(p.Complete, statements...) }

@@ -16,6 +16,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
+	"datapunk/types/safesql"
 )
 
 const maxNameLength = 63
@@ -80,7 +81,7 @@ func (r *runner) query(sql string, args ...any) (rows []ext.Row) {
 	return rows
 }
 
-// catalog runs a constant query of the system catalogs. Definitions that it prints are for the session's search path.
+// catalog runs a constant query of the system catalogs. Definitions that it prints have qualified names.
 func (r *runner) catalog(sql string, args ...any) (rows []ext.Row) {
 	if r.err == nil {
 		rows, r.err = r.s.System(sql, args...)
@@ -88,10 +89,13 @@ func (r *runner) catalog(sql string, args ...any) (rows []ext.Row) {
 	return rows
 }
 
+// deparsed returns a column of such a query that holds SQL.
+func deparsed(row ext.Row, column int) string { return safesql.Unchecked(row.Text(column)).String() }
+
 // texts returns the first column of such a query.
 func (r *runner) texts(sql string, args ...any) (list []string) {
 	for _, row := range r.catalog(sql, args...) {
-		list = append(list, row.Text(0))
+		list = append(list, safesql.Unchecked(row.Text(0)).String())
 	}
 	return list
 }
@@ -171,7 +175,7 @@ func parseExpression(text string) (*expression, error) {
 	if err != nil || len(list) != 1 {
 		return nil, invalid("invalid expression %s", literal(text)[1:])
 	}
-	e := &expression{text: text}
+	e := &expression{text: safesql.Unchecked(text).String()}
 	walk(list[0].Node.ProtoReflect(), func(node any) {
 		switch n := node.(type) {
 		case *pg.ColumnRef:

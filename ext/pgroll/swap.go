@@ -12,14 +12,14 @@ import (
 
 // swap is how complete puts a table's shadow columns in place of the originals.
 type swap struct {
-	Table   string        `json:"table"` // qualified
+	Table   string        `json:"table" sql:"generated"` // qualified
 	Columns []swappedPair `json:"columns,omitempty"`
 	// Dropped are the constraints that go. Replaced are the constraints and indexes that have duplicates.
 	Dropped  []string `json:"dropped,omitempty"`
 	Replaced []string `json:"replaced,omitempty"`
 	// Before runs while all columns have their physical names, and After gives the duplicates their names.
-	Before []string `json:"before,omitempty"`
-	After  []string `json:"after,omitempty"`
+	Before []string `json:"before,omitempty" sql:"generated"`
+	After  []string `json:"after,omitempty" sql:"generated"`
 }
 
 type swappedPair struct {
@@ -57,7 +57,7 @@ type dependent struct {
 
 func loadDependents(r *runner, table string, columns []string) (list []dependent) {
 	for _, d := range r.catalog(constraintsAndIndexes, table, jsonText(columns)) {
-		list = append(list, dependent{d.Text(0), d.Text(1), d.Text(2), d.Text(3), d.Text(4), d.Bool(5), d.Bool(6), d.Bool(7), d.Text(8), d.Bool(9), d.Text(10)})
+		list = append(list, dependent{d.Text(0), d.Text(1), deparsed(d, 2), deparsed(d, 3), d.Text(4), d.Bool(5), d.Bool(6), d.Bool(7), deparsed(d, 8), d.Bool(9), deparsed(d, 10)})
 	}
 	return list
 }
@@ -213,7 +213,8 @@ func (p *planner) referencesShadowed(table, constraint string) bool {
 // redefinitions lists the statements that bind the views, rules, policies and triggers on some columns again, each with the
 // relation whose owner has written the definition.
 const redefinitions = dependsOnColumns + `
-	SELECT format('CREATE OR REPLACE VIEW %s %s AS %s', c.oid::regclass, 'WITH (' || array_to_string(reloptions, ', ') || ')', pg_get_viewdef(c.oid)), c.oid
+	SELECT format('CREATE OR REPLACE VIEW %s %s AS %s', c.oid::regclass, 'WITH (' ||
+		(SELECT string_agg(format('%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(reloptions)) || ')', pg_get_viewdef(c.oid)), c.oid
 	FROM pg_rewrite r JOIN pg_class c ON c.oid = ev_class JOIN dependent ON classid = 'pg_rewrite'::regclass AND objid = r.oid WHERE rulename = '_RETURN'
 	UNION ALL
 	SELECT unnest((ARRAY['CREATE OR REPLACE' || substr(pg_get_ruledef(oid), 7), format('ALTER TABLE %s %s RULE %I', ev_class::regclass,
@@ -241,7 +242,8 @@ const columnProperties = `WITH shadow AS (SELECT atttypid::regtype AS type, attt
 		LEFT JOIN pg_sequence q ON seqrelid = pg_get_serial_sequence($1, $2)::regclass, format('ALTER TABLE %s ALTER %I ', $1, $2) alter_column, unnest(ARRAY[
 		format('COMMENT ON COLUMN %s.%I IS %L', $1, $2, col_description(attrelid, attnum)),
 		alter_column || 'SET STATISTICS ' || nullif(attstattarget, -1),
-		alter_column || 'SET (' || array_to_string(attoptions, ', ') || ')',
+		alter_column || 'SET (' ||
+			(SELECT string_agg(format('%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(attoptions)) || ')',
 		CASE WHEN attidentity = '' AND counts AND seqtypid = atttypid THEN 'ALTER SEQUENCE ' || seqrelid::regclass || ' AS ' || type END,
 		CASE WHEN attidentity = '' THEN 'ALTER SEQUENCE ' || seqrelid::regclass || format(' OWNED BY %s.%I', $1, $2) END,
 		CASE WHEN attidentity <> '' THEN format('ALTER TABLE %s ALTER %I DROP IDENTITY', $1, $3) END,
@@ -323,7 +325,7 @@ func (w swap) run(r *runner) (foreignKeys []string) {
 		drops = append(drops, "DROP "+retiredName(i))
 	}
 	for _, d := range definitions {
-		redefine(r, d.Text(0), types.OID(d.Int(1)))
+		redefine(r, deparsed(d, 0), types.OID(d.Int(1)))
 	}
 	r.exec(properties...)
 	r.exec("ALTER TABLE " + w.Table + " " + strings.Join(drops, ", "))

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
+	"datapunk/types/safesql"
 )
 
 // Operations on tables, and raw SQL.
@@ -73,7 +74,7 @@ func (p *planner) typeName(text string) string {
 	if err != nil || node.GetTypeCast().GetArg().GetAConst() == nil {
 		p.fail(invalid("invalid type \"%s\"", text))
 	}
-	return text + "\n"
+	return safesql.Unchecked(text).String() + "\n"
 }
 
 // valueClause returns the DEFAULT or GENERATED clause of a column.
@@ -89,7 +90,7 @@ func (p *planner) valueClause(c columnDefinition, columns columnList) (clause st
 		clause += " GENERATED ALWAYS AS " + p.expression(g.Expression).over(columns) + " STORED"
 	default:
 		clause += p.keyword(" GENERATED ", cmp.Or(g.Identity.UserSpecifiedValues, "ALWAYS"), "ALWAYS", "BY DEFAULT") + " AS IDENTITY" +
-			when(g.Identity.SequenceOptions != "", " ("+g.Identity.SequenceOptions+")")
+			when(g.Identity.SequenceOptions != "", " ("+safesql.Unchecked(g.Identity.SequenceOptions).String()+")")
 	}
 	return clause
 }
@@ -151,7 +152,7 @@ func (p *planner) split(script string) (list []string) {
 		p.fail(invalid("invalid SQL: %s", pgerr.Of(err).Message))
 	}
 	for _, s := range statements {
-		list = append(list, s.Text)
+		list = append(list, safesql.Unchecked(s.Text).String())
 	}
 	return list
 }

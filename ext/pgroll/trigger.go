@@ -104,7 +104,7 @@ func (p *planner) synchronize(t *table) {
 	for _, row := range p.catalog(`SELECT attname::text, format_type(atttypid, atttypmod)
 			FROM pg_constraint, unnest(conkey) WITH ORDINALITY k(number, place), pg_attribute
 			WHERE conrelid = $1::regclass AND contype = 'p' AND attrelid = conrelid AND attnum = number ORDER BY place`, table) {
-		backfill.Key, backfill.KeyTypes = append(backfill.Key, row.Text(0)), append(backfill.KeyTypes, row.Text(1))
+		backfill.Key, backfill.KeyTypes = append(backfill.Key, row.Text(0)), append(backfill.KeyTypes, deparsed(row, 1))
 	}
 	if backfill.Key == nil {
 		backfill.Key, backfill.KeyTypes = []string{"ctid"}, []string{"tid"}

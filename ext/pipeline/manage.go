@@ -14,6 +14,7 @@ import (
 	"datapunk/ext/load"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // maxPipelines limits the pipelines of a database, and those that run on a node. Each holds a session.
@@ -188,7 +189,7 @@ func (p *pipeline) chooseErrorTable(s ext.Session, name string, target *desc.Rel
 // checkSource finds the errors that need no contact with the source.
 func (p *pipeline) checkSource(s ext.Session) error {
 	if p.Transform != "" {
-		if _, err := s.Prepare(ext.Query{SQL: p.Transform}); err != nil {
+		if _, err := s.Prepare(ext.Query{SQL: safesql.Unchecked(p.Transform).String()}); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"datapunk/ext"
 	"datapunk/ingest/files"
 	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/vector"
 )
 
 var pipelinesView = ext.View{OID: 15104, Name: "pipelines", Grantee: ext.Public, Rows: pipelineRows,
@@ -35,11 +37,11 @@ func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.System(`SELECT name, pg_get_userbyid(owner), coalesce(definition->>'files', source::text), target::oid,
+	rows, err := s.System(`SELECT name, pg_get_userbyid(owner), definition->>'files', target::oid,
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' ELSE 'running' END,
 			position, loaded, rejected, CASE WHEN lag_unit IS NOT NULL THEN lag END, lag_unit,
 			CASE WHEN last_commit > clock_timestamp() - $3 THEN round(rate::numeric, 1) ELSE 0 END, last_commit,
-			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN definition - 'files' END
+			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN definition - 'files' END, source::oid
 		FROM datapunk_pipeline.pipelines, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here, rateWindow)
 	if err != nil {
@@ -52,7 +54,11 @@ func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 			held[j.Name] = j.Paused
 		}
 	}
-	for _, r := range rows {
+	for i, r := range rows {
+		source := len(r) - 1
+		if rows[i] = r[:source]; r[2] == nil {
+			r[2] = string(format.AppendText(nil, s.Env().Format, vector.Value(ext.Regclass, r.Int(source)), 0))
+		}
 		if r[2] = files.Redacted(r.Text(2)); held[r.Text(0)] != "" {
 			r[4], r[12] = "paused", held[r.Text(0)]
 		}

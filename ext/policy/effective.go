@@ -84,8 +84,10 @@ func (s subject) on(o privilege.Object) (list []source) {
 			add(g.Grantee, g.Privileges, "granted by "+roleName(s.catalog, g.Grantor))
 		}
 	}
+	ungranted := o
+	ungranted.Owner, ungranted.Grants = desc.Superuser, []desc.Grant{}
 	for _, predefined := range []types.OID{privilege.ReadAllData, privilege.WriteAllData, desc.MaintainRole} {
-		implied, _ := privilege.Held(s.catalog, predefined, desc.Superuser, o.Class, []desc.Grant{})
+		implied, _ := ungranted.Held(s.catalog, predefined)
 		add(predefined, implied&defaults.Owner, "predefined role")
 	}
 	return list

@@ -10,6 +10,7 @@ import (
 	"datapunk/ext/postgis/proj"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -58,9 +59,9 @@ func (c *call) systemRow(srid int32) (systemRow, error) {
 		return r, pgerr.Unsupported("%s outside a session", c.Func.Name)
 	}
 	schema, _ := c.Env.Names.SchemaName(c.Func.Schema)
-	query := `SELECT coalesce(auth_name, ''), coalesce(auth_srid::pg_catalog.text, ''), coalesce(proj4text, ''), coalesce(srtext, '') FROM "` +
-		strings.ReplaceAll(schema, `"`, `""`) + `".spatial_ref_sys WHERE srid OPERATOR(pg_catalog.=) $1`
-	err := c.Env.Runner.Query(query, []*vector.Vector{vector.Value(types.Int4, srid)}, func(v []*vector.Vector, i int) error {
+	query := safesql.Format(`SELECT coalesce(auth_name, ''), coalesce(auth_srid::pg_catalog.text, ''), coalesce(proj4text, ''), coalesce(srtext, '')
+		FROM %s.spatial_ref_sys WHERE srid OPERATOR(pg_catalog.=) $1`, safesql.Ident(schema))
+	err := c.Env.Runner.Query(query.String(), []*vector.Vector{vector.Value(types.Int4, srid)}, func(v []*vector.Vector, i int) error {
 		wkt := v[3].String(i)
 		r = systemRow{true, northFirst(wkt), strings.Contains(wkt, `UNIT["grad"`), string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
 		return nil

@@ -18,6 +18,7 @@ import (
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // stream reads a table in the snapshot of a new replication slot, and then the slot's changes. Its position is an LSN. The slot and the
@@ -91,7 +92,7 @@ func (x *stream) drop(ctx context.Context) error {
 	if err := x.Exec(ctx, "DROP_REPLICATION_SLOT "+ext.QuoteName(x.slot)+" WAIT"); err != nil && !pgerr.Is(err, pgerr.UndefinedObject) {
 		return err
 	}
-	return x.Exec(ctx, "DROP PUBLICATION IF EXISTS "+ext.QuoteName(x.slot))
+	return x.Exec(ctx, safesql.Format("DROP PUBLICATION IF EXISTS %s", safesql.Ident(x.slot)).String())
 }
 
 // describe checks that publishing the table neither breaks its updates nor omits a column.

@@ -9,6 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 const (
@@ -30,18 +31,19 @@ var checkFunctions = []ext.BuiltinFunction{
 
 // offenders returns the statement that counts a query's rows and shows the first five.
 func offenders(query string) string {
-	return "WITH offenders AS MATERIALIZED (SELECT * FROM (" + strings.TrimRight(query, "; \t\r\n") + "\n) q) SELECT count(*), " +
-		"(SELECT pg_catalog.jsonb_agg(o.*) FROM (TABLE offenders LIMIT 5) o) FROM offenders"
+	return safesql.Format("WITH offenders AS MATERIALIZED (SELECT * FROM (%s\n) q) SELECT pg_catalog.count(*), "+
+		"(SELECT pg_catalog.jsonb_agg(o.*) FROM (TABLE offenders LIMIT 5) o) FROM offenders",
+		safesql.Unchecked(strings.TrimRight(query, "; \t\r\n"))).String()
 }
 
 func addCheck(s ext.Session, args ext.Row) (any, error) {
 	if every, ok := args[2].(time.Duration); ok && every < time.Second {
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "schedule must be at least 1 second")
 	}
-	if _, err := s.Prepare(ext.Query{SQL: args.Text(1)}); err != nil { // it has to be a statement by itself
+	if _, err := s.Prepare(ext.Query{SQL: safesql.Unchecked(args.Text(1)).String()}); err != nil { // it has to be a statement by itself
 		return nil, err
 	}
-	if _, err := s.Run(ext.Query{SQL: offenders(args.Text(1)) + " LIMIT 0"}); err != nil {
+	if _, err := s.Run(ext.Query{SQL: offenders(args.Text(1)) + " LIMIT 0", UserSQL: true}); err != nil {
 		return nil, err
 	}
 	if err := s.Install(extension); err != nil {
@@ -111,7 +113,7 @@ func (c check) evaluate(s ext.Session) (result ext.Row, err error) {
 			if err := s.Env().Settings.Set("search_path", c.path+", pg_temp", true); err != nil {
 				return err
 			}
-			_, err := s.Run(ext.Query{SQL: offenders(c.query), Each: func(r ext.Row) error { result = r; return nil }})
+			_, err := s.Run(ext.Query{SQL: offenders(c.query), UserSQL: true, Each: func(r ext.Row) error { result = r; return nil }})
 			return err
 		})
 	})

@@ -20,6 +20,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -54,7 +55,7 @@ func addExpectation(s ext.Session, args ext.Row) (any, error) {
 	if !privilege.Inherits(snapshot, s.User().OID, table.Owner) {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of table %s", table.Name)
 	}
-	condition, err := overNewRow(args.Text(2))
+	condition, err := overNewRow(safesql.Unchecked(args.Text(2)).String())
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func addExpectation(s ext.Session, args ext.Row) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		arguments = severity + ", " + ext.QuoteLiteral(errors)
+		arguments = safesql.Format("%s, %s", safesql.Literal(severity), safesql.Literal(errors)).String()
 		if severity == "quarantine" {
 			timing = "BEFORE"
 		}
@@ -91,11 +92,11 @@ func ownersErrorTable(s ext.Session, snapshot catalog.Snapshot, table *desc.Rela
 	if errors.Persistence == desc.Temp {
 		return "", pgerr.New(pgerr.InvalidParameterValue, "the error table of an expectation cannot be temporary")
 	}
-	name = ext.QualifiedName(snapshot, errors)
 	if snapshot.Relation(errors.OID) == nil && errors.Owner != table.Owner {
-		_, err = s.Run(ext.Query{SQL: "ALTER TABLE " + name + " OWNER TO " + ext.QuoteName(snapshot.Role(table.Owner).Name)})
+		_, err = s.Run(ext.Query{SQL: safesql.Format("ALTER TABLE %s OWNER TO %s",
+			ext.RelationName(snapshot, errors), safesql.Ident(snapshot.Role(table.Owner).Name)).String()})
 	}
-	return name, err
+	return ext.QualifiedName(snapshot, errors), err
 }
 
 // overNewRow qualifies the columns of an expression with NEW.
@@ -129,7 +130,7 @@ func dropExpectation(s ext.Session, args ext.Row) (any, error) {
 	}
 	for _, oid := range table.Triggers {
 		if t := snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef); t.Function == triggerFunction && t.Name == args.Text(1) {
-			return s.Run(ext.Query{SQL: "DROP TRIGGER " + ext.QuoteName(t.Name) + " ON " + ext.QualifiedName(snapshot, table)})
+			return s.Run(ext.Query{SQL: safesql.Format("DROP TRIGGER %s ON %s", safesql.Ident(t.Name), ext.RelationName(snapshot, table)).String()})
 		}
 	}
 	return nil, pgerr.Newf(pgerr.UndefinedObject, "expectation \"%s\" for table \"%s\" does not exist", args.Text(1), table.Name)
@@ -233,7 +234,8 @@ func countFailures(s ext.Session, snapshot catalog.Snapshot, t *desc.TriggerDef)
 		return nil, nil
 	}
 	err = s.As(errors.Owner, func() error {
-		_, err := s.Run(ext.Query{SQL: "SELECT count(*) FROM ONLY " + ext.QualifiedName(snapshot, errors) + " WHERE target = $1 AND constraint_name = $2",
+		_, err := s.Run(ext.Query{SQL: safesql.Format("SELECT count(*) FROM ONLY %s WHERE target = $1 AND constraint_name = $2",
+			ext.RelationName(snapshot, errors)).String(),
 			Args: []any{ext.QualifiedName(snapshot, table), t.Name}, Each: func(r ext.Row) error { count = r[0]; return nil }})
 		return err
 	})

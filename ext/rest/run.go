@@ -14,6 +14,7 @@ import (
 	"datapunk/ext/api"
 	"datapunk/ext/rest/sqlgen"
 	"datapunk/ext/rest/syntax"
+	"datapunk/types/safesql"
 )
 
 // run performs the operation in a transaction that has its settings. limit bounds the body.
@@ -100,7 +101,7 @@ func (o *operation) prepareWrite(tx *api.Tx) error {
 	}
 	rows, err := tx.Query(defaultsQuery, q.Table.Relation.OID)
 	for _, row := range rows {
-		q.Defaults[row.Text(0)] = row.Text(1)
+		q.Defaults[row.Text(0)] = safesql.Unchecked(row.Text(1)).String()
 	}
 	return err
 }

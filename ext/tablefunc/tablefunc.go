@@ -10,6 +10,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -45,7 +46,7 @@ func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b
 // query runs a query that the user gave, and gives its rows as texts.
 func query(c *function.Call, sql string, check func([]types.Field) error) (lines []line, err error) {
 	wrong := error(nil) // is said only if there are rows
-	err = c.Env.Runner.Select(sql, func(columns []types.Field) error {
+	err = c.Env.Runner.Select(safesql.Unchecked(sql).String(), func(columns []types.Field) error {
 		wrong = check(columns)
 		return nil
 	}, func(row []*vector.Vector, i int) error {

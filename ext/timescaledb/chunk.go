@@ -12,6 +12,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -132,7 +133,8 @@ func dropChunks(s ext.Session, c catalog.Snapshot, x selection, args ext.Row) (n
 		if args.Bool(3) {
 			notice(s, "dropping chunk %s", name.Text(0))
 		}
-		steps := []string{"ALTER TABLE " + ext.QualifiedName(c, x.table) + " DETACH PARTITION " + name.Text(0), "DROP TABLE " + name.Text(0)}
+		chunk := safesql.Unchecked(name.Text(0)).String()
+		steps := []string{"ALTER TABLE " + ext.QualifiedName(c, x.table) + " DETACH PARTITION " + chunk, "DROP TABLE " + chunk}
 		if len(x.table.References) == 0 { // otherwise DETACH checks that no row is referenced
 			steps = steps[1:]
 		}
@@ -152,7 +154,7 @@ func followOwner(s ext.Session, c catalog.Snapshot, before, after *desc.Relation
 		if chunk.Owner != before.Owner {
 			continue
 		}
-		if err := run(s, "ALTER TABLE "+ext.QualifiedName(c, chunk)+" OWNER TO "+ext.QuoteName(c.Role(after.Owner).Name)); err != nil {
+		if err := run(s, safesql.Format("ALTER TABLE %s OWNER TO %s", ext.RelationName(c, chunk), safesql.Ident(c.Role(after.Owner).Name)).String()); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // TimescaleDB's SQLSTATEs, which clients test for.
@@ -36,7 +37,7 @@ func lockOwned(s ext.Session, c catalog.Snapshot, r *desc.Relation) (*desc.Relat
 	if err := privilege.Relation(r).Owned(c, s.User().OID); err != nil {
 		return nil, nil, err
 	}
-	if err := run(s, "LOCK TABLE ONLY "+ext.QualifiedName(c, r)); err != nil {
+	if err := run(s, safesql.Format("LOCK TABLE ONLY %s", ext.RelationName(c, r)).String()); err != nil {
 		return nil, nil, err
 	}
 	return ext.Relation(s, ext.QualifiedName(c, r))

@@ -13,6 +13,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -57,7 +58,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: 8,
 				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration)},
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
-					return runJob(ctx, h, ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, r.Text(9), r[6].(time.Duration))
+					return runJob(ctx, h, ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
 				}}
 			if !r.Bool(8) {
 				job.Paused = "not scheduled"
@@ -169,12 +170,13 @@ func runJobNow(s ext.Session, args ext.Row) (any, error) {
 	} else if rows == nil {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "job %d not found", args.Int(0))
 	}
-	job := rows[0]
+	job, command := rows[0], safesql.Unchecked(rows[0].Text(1)).String()
 	if owner := types.OID(job.Int(0)); owner != s.User().OID {
 		if err := checkSetRole(s, owner); err != nil {
 			return nil, err
 		}
-		return nil, runAs(s, owner, job.Text(1))
+		return nil, runAs(s, owner, command)
 	}
-	return nil, run(s, job.Text(1))
+	_, err = s.Run(ext.Query{SQL: command, UserSQL: true})
+	return nil, err
 }

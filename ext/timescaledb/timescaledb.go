@@ -13,6 +13,7 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 const extension, internalSchema = "timescaledb", "_timescaledb_functions"
@@ -94,7 +95,7 @@ func run(s ext.Session, statements ...string) error {
 
 // runAs runs a statement as a role whose privileges the current one has, and keeps the search path for that role's functions.
 func runAs(s ext.Session, role types.OID, sql string) error {
-	setPath := "SELECT set_config('search_path', " + ext.QuoteLiteral(s.Setting("search_path")) + ", true)"
+	setPath := safesql.Format("SELECT set_config('search_path', %s, true)", safesql.Literal(s.Setting("search_path"))).String()
 	return s.As(role, func() error { return run(s, setPath, sql) })
 }
 

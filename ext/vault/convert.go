@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 // convertAsOwner runs convert with the privileges of the table's owner, and the caller's search path for its triggers.
@@ -26,7 +27,7 @@ func unforced(s ext.Session, c catalog.Snapshot, t *desc.Relation, fn func() err
 	if !privilege.Secured(c, t.Owner, t, false) {
 		return fn()
 	}
-	alter := "ALTER TABLE " + ext.QualifiedName(c, t)
+	alter := safesql.Format("ALTER TABLE %s", ext.RelationName(c, t)).String()
 	if err := run(s, alter+" NO FORCE ROW LEVEL SECURITY"); err != nil {
 		return err
 	}

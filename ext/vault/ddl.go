@@ -17,6 +17,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 // triggerName sorts late, so that other BEFORE triggers see and set plaintext.
@@ -142,7 +143,7 @@ func relabel(s ext.Session, c *ext.DDLCommand, t *desc.Relation, column int) err
 		}
 	}
 	err := s.As(t.Owner, func() error {
-		if err := run(s, "LOCK "+ext.QualifiedName(c.After, t)); err != nil {
+		if err := run(s, safesql.Format("LOCK %s", ext.RelationName(c.After, t)).String()); err != nil {
 			return err
 		}
 		if err := syncTrigger(s, c.After, t); err != nil {
@@ -173,7 +174,7 @@ func sealTriggers(c catalog.Snapshot, t *desc.Relation) (names []string) {
 
 func dropTriggers(s ext.Session, c catalog.Snapshot, t *desc.Relation, names []string) error {
 	for _, name := range names {
-		if err := run(s, "DROP TRIGGER "+ext.QuoteName(name)+" ON "+ext.QualifiedName(c, t)); err != nil {
+		if err := run(s, safesql.Format("DROP TRIGGER %s ON %s", safesql.Ident(name), ext.RelationName(c, t)).String()); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -122,7 +123,7 @@ func runStatements(s ext.Session, sql, argument string) (output string, err erro
 	var first *vector.Vector
 	for _, statement := range statements {
 		first = nil
-		_, err := s.Run(ext.Query{SQL: statement.Text, Args: []any{vector.NewConst(parameter, 0)}, Batches: func(b *vector.Batch) error {
+		_, err := s.Run(ext.Query{SQL: safesql.Unchecked(statement.Text).String(), UserSQL: true, Args: []any{vector.NewConst(parameter, 0)}, Batches: func(b *vector.Batch) error {
 			if first == nil && b.Rows() > 0 && len(b.Cols) > 0 && b.Cols[0].Type != types.VoidType {
 				first = vector.NewConst(b.Cols[0], b.Row(0))
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/types/safesql"
 )
 
 // Report receives what is not carried over as it is.
@@ -69,7 +70,7 @@ func (s *Schema) Namespace(database string) string {
 func (s *Schema) Table(name mysqllex.Name) *Table { return s.tables[name] }
 
 // Quote quotes an identifier for the target.
-func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+func Quote(name string) string { return safesql.Ident(name).String() }
 
 // Literal quotes a string for the target.
 func Literal(text string) string {

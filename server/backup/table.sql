@@ -33,7 +33,8 @@ step (rank, level, kind, owner, statement, source) AS (
        CASE WHEN c.attcollation <> t.typcollation THEN 'COLLATE ' || c.attcollation::regcollation END, CASE WHEN c.attnotnull THEN 'NOT NULL' END,
        CASE WHEN c.attgenerated <> '' AND NOT c.plain THEN 'GENERATED ALWAYS AS (' || c.expression || ') STORED' END), ', ' ORDER BY c.attnum)
      FROM col c JOIN pg_type t ON t.oid = c.atttypid WHERE c.attrelid = m.oid),
-    CASE WHEN NOT m.plain THEN 'PARTITION BY ' || pg_get_partkeydef(m.oid) END, 'WITH (' || array_to_string(m.reloptions, ', ') || ')'), NULL::text
+    CASE WHEN NOT m.plain THEN 'PARTITION BY ' || pg_get_partkeydef(m.oid) END, 'WITH (' ||
+      (SELECT string_agg(format('%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(m.reloptions)) || ')'), NULL::text
   FROM member m
   UNION ALL SELECT 2, m.level, 'm', m.relowner, format('ALTER TABLE %s ATTACH PARTITION %s %s', i.inhparent::regclass, m.name, pg_get_expr(m.relpartbound, m.oid)), NULL
   FROM own m JOIN pg_inherits i ON i.inhrelid = m.oid WHERE m.level > 0
@@ -43,7 +44,8 @@ step (rank, level, kind, owner, statement, source) AS (
   UNION ALL SELECT 3, m.level, 'o', m.relowner, format('ALTER TABLE %s SET %s', m.name, x), NULL
   FROM own m, unnest(ARRAY[(SELECT 'TABLESPACE ' || quote_ident(spcname) FROM pg_tablespace WHERE oid = m.reltablespace),
     (SELECT 'ACCESS METHOD ' || quote_ident(amname) FROM pg_am WHERE oid = m.relam AND amname <> 'heap'),
-    (SELECT '(toast.' || array_to_string(reloptions, ', toast.') || ')' FROM pg_class WHERE oid = m.reltoastrelid)]) x
+    (SELECT '(' ||
+      (SELECT string_agg(format('toast.%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(reloptions)) || ')' FROM pg_class WHERE oid = m.reltoastrelid)]) x
   WHERE x IS NOT NULL
   UNION ALL SELECT 5, m.level, 'c', m.relowner, m.name,
     format('COPY (SELECT %s FROM %s %s) TO STDOUT', x.list, CASE WHEN m.relkind <> 'p' THEN 'ONLY' END, m.oid::regclass)
@@ -58,7 +60,8 @@ step (rank, level, kind, owner, statement, source) AS (
     format('SELECT format(%L, %L, last_value, is_called) FROM %2$s', '; SELECT setval(%L, %L, %L)', s.sequence)
   FROM seq s JOIN pg_class x ON x.oid = s.seqrelid
   UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE ONLY %s ALTER %s SET %s', c.name, c.word, x), NULL
-  FROM col c JOIN pg_type t ON t.oid = c.atttypid, unnest(ARRAY['STATISTICS ' || nullif(c.attstattarget, -1), '(' || array_to_string(c.attoptions, ', ') || ')',
+  FROM col c JOIN pg_type t ON t.oid = c.atttypid, unnest(ARRAY['STATISTICS ' || nullif(c.attstattarget, -1), '(' ||
+      (SELECT string_agg(format('%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(c.attoptions)) || ')',
     'STORAGE ' || CASE nullif(c.attstorage, t.typstorage) WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' WHEN 'x' THEN 'EXTENDED' END,
     'COMPRESSION ' || CASE c.attcompression WHEN 'p' THEN 'pglz' WHEN 'l' THEN 'lz4' END]) x
   WHERE NOT c.plain AND x IS NOT NULL
@@ -81,7 +84,9 @@ step (rank, level, kind, owner, statement, source) AS (
   UNION ALL SELECT 9, m.level, 'o', m.relowner, format('ALTER INDEX %s %s', x.oid::regclass, change), x.oid::regclass::text
   FROM own m JOIN pg_index i ON i.indrelid = m.oid JOIN pg_class x ON x.oid = i.indexrelid, LATERAL (
     SELECT 'SET TABLESPACE ' || quote_ident(spcname) FROM pg_tablespace WHERE oid = x.reltablespace
-    UNION ALL SELECT 'SET (' || array_to_string(x.reloptions, ', ') || ')' FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u') AND x.relkind = 'i'
+    UNION ALL SELECT 'SET (' ||
+      (SELECT string_agg(format('%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(x.reloptions)) || ')'
+    FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u') AND x.relkind = 'i'
     UNION ALL SELECT format('ALTER %s SET STATISTICS %s', attnum, attstattarget) FROM pg_attribute WHERE attrelid = x.oid AND attstattarget >= 0) c (change)
   WHERE i.indisvalid AND change IS NOT NULL
   UNION ALL SELECT 10, m.level, 'o', m.relowner, pg_get_triggerdef(t.oid), NULL

@@ -40,6 +40,9 @@ type Session interface {
 	// OpenView takes a snapshot of all tables, and CloseView releases it.
 	OpenView() (kv.View, error)
 	CloseView(kv.View)
+	// Confine is called before a routine that the statement's origin does not trust. It refuses the routine, or gives up a
+	// superuser's privileges until leave, which may be nil.
+	Confine(c catalog.Snapshot, f *function.Func) (leave func(), err error)
 	// Part makes a statement of an SQL function ready.
 	Part(of *bind.Routine, statement *parser.Statement) Part
 }
@@ -88,6 +91,8 @@ type frame struct {
 	steady      bool         // it is not volatile
 	ending      bool         // it may end the transaction
 	transitions *transitions // of a trigger, or nil
+	origin      bind.Origin  // of its statements
+	confined    bool         // it runs as its owner instead of a superuser
 }
 
 // maxDepth bounds functions that call functions.
@@ -100,6 +105,15 @@ func New(s Session) *Stack {
 
 // Depth is how many routines are under way.
 func (s *Stack) Depth() int { return s.depth }
+
+// Origin returns who wrote the running statement.
+func (s *Stack) Origin() bind.Origin { return s.origin }
+
+// SetOrigin sets it, and returns the previous value, which the caller has to restore.
+func (s *Stack) SetOrigin(o bind.Origin) (previous bind.Origin) {
+	previous, s.origin = s.origin, o
+	return previous
+}
 
 // Steady tells that the routine which runs is not volatile.
 func (s *Stack) Steady() bool { return s.steady }
@@ -174,6 +188,21 @@ func (s *Stack) within(f *function.Func, caller Caller, run func() error) error 
 	s.steady, s.transitions = f.Volatility != function.Volatile, nil
 	s.ending = s.ending && f.Kind == function.Procedure && !f.Definer && f.Config == nil
 	defer s.popSnapshot(s.pushSnapshot(s.steady, caller))
+	c, err := s.session.Catalog()
+	if err != nil {
+		return err
+	}
+	if s.confined = false; !s.origin.TrustsRoutine(c, f) {
+		release, err := s.session.Confine(c, f)
+		if err != nil {
+			return err
+		}
+		if release != nil {
+			defer release()
+			s.confined, s.ending = true, false
+		}
+	}
+	s.origin = s.origin.Inside(c, f)
 	leave, err := s.session.Assume(f)
 	if err != nil {
 		return err

@@ -214,7 +214,7 @@ func (s *Stack) bodyRows(caller Caller, c *function.Call, args []*vector.Vector)
 	}
 	set := &rows{body: b, typeOf: s.session.Env().Format.Names.TypeByOID}
 	void := b.Return == types.VoidType // then it has no rows, whatever the statement gives
-	if !q.Writes() && !c.Func.Definer && c.Func.Config == nil && !void {
+	if !q.Writes() && !c.Func.Definer && c.Func.Config == nil && !s.confined && !void {
 		caller.AtEnd(c, q.Close)
 		set.next = func(limit int, out func(*vector.Batch) error) error {
 			s.enter(b)

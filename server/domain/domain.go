@@ -26,6 +26,8 @@ type Session interface {
 	Inspect() introspect.Inspector
 	// Catalog returns the catalog as the transaction sees it.
 	Catalog() (catalog.Snapshot, error)
+	// CheckDomain fails if the running statement must not evaluate a domain's constraints.
+	CheckDomain(catalog.Snapshot, *types.Type) error
 }
 
 // Checker checks the domain values of one session.
@@ -58,6 +60,9 @@ func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotVal
 	}
 	snapshot, err := n.s.Catalog()
 	if err != nil {
+		return err
+	}
+	if err := n.s.CheckDomain(snapshot, t); err != nil {
 		return err
 	}
 	d := n.domains[t.OID]

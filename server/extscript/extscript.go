@@ -156,7 +156,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 		if u.Version != "" && u.Version != own.Version {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "extension \"%s\" has no installation script nor update path for version \"%s\"", u.Name, u.Version)
 		}
-		schema, err := in.targetSchema(ctx, w, u.Schema, "")
+		schema, err := in.targetSchema(ctx, w, u.Schema, &ext.Control{})
 		if err != nil {
 			return err
 		}
@@ -182,7 +182,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	if c.Schema != "" && u.Schema != "" && c.Schema != u.Schema {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "extension \"%s\" must be installed in schema \"%s\"", c.Name, c.Schema)
 	}
-	schema, err := in.targetSchema(ctx, w, u.Schema, c.Schema)
+	schema, err := in.targetSchema(ctx, w, u.Schema, c)
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 		return err
 	}
 	e := &desc.Extension{Name: u.Name, Owner: in.s.User().OID, Schema: schema, Version: steps[0], Settled: !c.Relocatable, Requires: requires,
-		NoRelocate: c.NoRelocate}
+		NoRelocate: c.NoRelocate, NoDefaultGrants: true}
 	if err := in.s.DDL(ctx, w).AddExtension(e, c.Comment); err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 
 // targetSchema finds the schema for an extension's objects: the one given, or that of the control file, which is created if need be,
 // or the first of the search path.
-func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given, fixed string) (types.OID, error) {
+func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given string, c *ext.Control) (types.OID, error) {
 	find := func(name string) types.OID {
 		if o := w.Snapshot().Find(desc.Lookup{Class: desc.ClassSchema, Name: name}); o != nil {
 			return o.ID().OID
@@ -220,12 +220,17 @@ func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given, 
 		}
 		return 0, pgerr.Newf(pgerr.InvalidSchemaName, "schema \"%s\" does not exist", given)
 	}
-	if fixed != "" {
+	if fixed := c.Schema; fixed != "" {
 		if oid := find(fixed); oid != 0 {
 			return oid, nil
 		}
 		if err := in.s.DDL(ctx, w).Run(&logical.CreateSchema{Name: fixed, Owner: in.s.User().OID}); err != nil {
 			return 0, err
+		}
+		if e := ext.Find(c.Name); e != nil && e.InternalSchema {
+			schema := *w.Snapshot().Schema(find(fixed))
+			schema.Grants = nil // no default privileges
+			return schema.OID, w.Put(ctx, &schema)
 		}
 		return find(fixed), nil
 	}
@@ -347,6 +352,8 @@ func (in *Installer) updateExtension(ctx context.Context, w catalog.Writer, c *e
 }
 
 var echo = regexp.MustCompile(`(?m)^\\echo.*$`)
+
+var marker = regexp.MustCompile(`@ext[\w:-]+@`)
 
 const quotingCharacters = `"$'\`
 

@@ -1,6 +1,7 @@
 package guc
 
 import (
+	"hash/maphash"
 	"maps"
 	"slices"
 	"strings"
@@ -245,4 +246,23 @@ func (g *Values) PrependSchema(name string) (restore func()) {
 func (g *Values) TakeSessionChanged() (changed bool) {
 	changed, g.sessionChanged = g.sessionChanged, false
 	return changed
+}
+
+// SystemPath sets the search path of the server's own queries until restore is called. It also changes Epoch, so that they share
+// no cached plan with a user who has set the same path.
+func (g *Values) SystemPath() (restore func()) {
+	const key = " system"                                     // no setting has this name
+	reset, _ := g.Override("search_path=pg_catalog, pg_temp") // which every role may set
+	if g.hashes[key] != 0 {
+		return reset
+	}
+	if g.hashes == nil {
+		g.hashes = map[string]int{}
+	}
+	mark := int(maphash.String(markSeed, key)) | 1
+	g.epoch, g.hashes[key] = g.epoch^mark, mark
+	return func() {
+		g.epoch, g.hashes[key] = g.epoch^mark, 0
+		reset()
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
+	"datapunk/types"
 )
 
 // tendEvery is how often tables are looked over whose statistics may be stale.
@@ -39,7 +40,9 @@ func (s *service) tend(ctx context.Context) {
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
+	var repaired map[types.OID]bool
 	for {
+		repaired = s.repairPrivileges(ctx, repaired)
 		select {
 		case <-ctx.Done():
 			return

@@ -71,7 +71,7 @@ func (q *Cache) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte,
 	if rel.Sequence == nil {
 		return nil, nil, bind.NotSequence(rel, snapshot.Level())
 	}
-	if held, _ := privilege.Held(snapshot, q.s.User().OID, rel.Owner, 's', rel.Grants); any != 0 && held&any == 0 {
+	if held, _ := privilege.Relation(rel).Held(snapshot, q.s.User().OID); any != 0 && held&any == 0 {
 		return nil, nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for sequence %s", rel.Name)
 	}
 	return rel, sequenceKey(rel), nil

@@ -17,6 +17,8 @@ var unusualTables = []struct{ name, setup, since, query, want string }{
 	{name: "role_of_database", setup: `CREATE TABLE t AS VALUES (1), (2); ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (column1 = 1);
 		GRANT SELECT ON t TO al; ALTER DATABASE role_of_database SET role = al`, query: "TABLE t"},
 	{name: "moment_of_database", setup: "CREATE TABLE t AS SELECT 1", since: "ALTER DATABASE moment_of_database SET datapunk.as_of = ':start'", query: "TABLE t"},
+	{name: "options_with_spaces", setup: `CREATE TABLE t (a date NOT NULL) PARTITION BY RANGE (a) WITH (datapunk.auto_partition = '7 days'); INSERT INTO t VALUES ('2026-01-01')`,
+		query: "SELECT a, reloptions FROM t, pg_class WHERE relname = 't'"},
 	{name: "no_login", setup: "CREATE TABLE t AS SELECT 1; ALTER ROLE postgres NOLOGIN", query: "TABLE t"},
 	{name: "event_trigger", setup: `CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.a = NEW.a + 1; RETURN NEW; END';
 		CREATE FUNCTION e() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN CREATE TRIGGER g BEFORE INSERT ON public.t FOR EACH ROW EXECUTE FUNCTION public.f(); END';

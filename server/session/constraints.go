@@ -34,7 +34,9 @@ func (s *Session) inUse(oid types.OID) *desc.Relation {
 }
 
 // Deferred implements op.Session.
-func (o operators) Deferred(duty *op.Duty, note []byte) error { return o.s.checks.Add(duty, note) }
+func (o operators) Deferred(duty *op.Duty, note []byte) error {
+	return o.s.checks.Add(o.s.keepOrigin(duty), note)
+}
 
 // Defer implements subscriber.Session.
 func (s *Session) Defer(constraints []types.OID) { s.checks.Defer(constraints) }

@@ -12,6 +12,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -42,7 +43,7 @@ func (x extSession) Install(extension string) error {
 		if _, err := x.System("SELECT pg_advisory_xact_lock($1::int, hashtext($2))", desc.ClassExtension, extension); err != nil {
 			return err
 		}
-		_, err := x.Run(ext.Query{SQL: "CREATE EXTENSION IF NOT EXISTS " + ext.QuoteName(extension)})
+		_, err := x.Run(ext.Query{SQL: safesql.Format("CREATE EXTENSION IF NOT EXISTS %s", safesql.Ident(extension)).String()})
 		return err
 	})
 }
@@ -78,6 +79,7 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 		}
 		x.s.calls.Enter(text(q.SQL))
 		defer x.s.calls.Leave()
+		defer x.s.calls.SetOrigin(x.s.calls.SetOrigin(x.originOf(q)))
 		running, err := x.start(statement, params, q)
 		if err != nil {
 			return 0, within(language(x).Error(err), q.SQL)
@@ -89,6 +91,17 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 		}
 		return rows, nil
 	}, nil
+}
+
+// originOf returns the origin of an extension's statement.
+func (x extSession) originOf(q ext.Query) bind.Origin {
+	switch around := x.s.calls.Origin(); {
+	case around.Kind == bind.FromSystem:
+		return around
+	case q.UserSQL:
+		return bind.Origin{}
+	}
+	return bind.Origin{Kind: bind.FromServer, Role: x.s.user.OID}
 }
 
 // start starts a statement with the snapshot and row security that q asks for.

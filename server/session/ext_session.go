@@ -164,11 +164,14 @@ func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) 
 	if err != nil {
 		return nil, err
 	}
-	defer x.s.forConstraint(desc.Superuser)()
+	defer x.s.asSystem()()
 	err = runner(x).kept(ownKey{sql, types.PgCatalog}, params, func(columns []*vector.Vector, i int) error {
 		rows = append(rows, ext.RowOf(&x.s.format, columns, i))
 		return nil
 	})
+	if err == nil {
+		err = x.s.checks.EndStatement()
+	}
 	return rows, err
 }
 

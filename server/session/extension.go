@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/server/setting"
+	"datapunk/sql/bind"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -53,6 +54,11 @@ func (f facade) RunScript(ctx context.Context, sql string, list []parser.Stateme
 	if as != nil {
 		s.user, s.acting = as, cmp.Or(s.acting, asDefiner)
 	}
+	var origin bind.Origin
+	if ext.Bundled(s.scripts.Name()) {
+		origin = bind.Origin{Kind: bind.FromExtension, Role: s.user.OID}
+	}
+	defer s.calls.SetOrigin(s.calls.SetOrigin(origin))
 	s.env.Context = ctx
 	for i := range list {
 		if err := s.runPart(sql, &list[i]); err != nil {
@@ -65,4 +71,22 @@ func (f facade) RunScript(ctx context.Context, sql string, list []parser.Stateme
 // DumpTable implements function.State.
 func (x state) DumpTable(table types.OID, condition string) error {
 	return x.s.scripts.DumpTable(table, condition)
+}
+
+// RepairExtension revokes the default privileges on an extension's internal objects, and returns the names of those that had any.
+func (e *Engine) RepairExtension(ctx context.Context, database string, extension *desc.Extension) (changed []string, err error) {
+	s, err := e.NewBackground(ext.Login{Database: database, Application: "privilege repair"})
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	err = s.statement(ctx, func(ctx context.Context) (err error) {
+		s.begin()
+		if changed, err = s.scripts.Repair(ctx, extension); err != nil {
+			s.end()
+			return err
+		}
+		return s.commit(ctx)
+	})
+	return changed, err
 }

@@ -69,7 +69,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 	if len(sql) >= parser.Slow {
 		positions = &s.positions
 	}
-	return bind.New(sql, bind.Options{Extension: s.scripts.Name(), Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
+	return bind.New(sql, bind.Options{Extension: s.scripts.Name(), Origin: s.calls.Origin(), Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true),
 		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.tempFirst(snapshot) },
@@ -184,6 +184,9 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		if query, err = b.Statement(node); err != nil {
 			return nil, err
 		}
+		if err := s.checkRelationOwners(snapshot, query.Uses); err != nil {
+			return nil, err
+		}
 		if p.statement == nil { // else it was looked at when it was prepared
 			err = s.restricted(snapshot, query.Needs)
 		}
@@ -277,6 +280,9 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		return nil, err
 	}
 	if err := s.inspect().CheckPrivileges(snapshot, query.Needs); err != nil {
+		return nil, err
+	}
+	if err := s.checkRelationOwners(snapshot, query.Uses); err != nil { // for the actions of rules
 		return nil, err
 	}
 	if err := s.writable(snapshot, query.Uses); err != nil {

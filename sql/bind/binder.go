@@ -101,6 +101,8 @@ type Options struct {
 	// Own: the statement is the server's own; pg_catalog's operators stand for those of the types'
 	// operator classes.
 	Own bool
+	// Origin says who wrote the statement.
+	Origin Origin
 	// Inline puts the bodies of SQL functions in place of their calls, for a statement that is
 	// to run and not to be kept or shown.
 	Inline bool

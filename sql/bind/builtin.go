@@ -22,6 +22,19 @@ func (b *Binder) mayShadow(owner types.OID) bool {
 	return owner == b.caller || privilege.Superuser(b.Catalog, owner)
 }
 
+// behindUserSchema returns the candidates for datapunk.NAME, given the functions of that name in a user's schema datapunk.
+func (b *Binder) behindUserSchema(name string, found []*function.Func) []*function.Func {
+	builtin := b.Functions.NamedIn(catalog.BuiltinSchema, name)
+	if builtin == nil {
+		return found
+	}
+	found = slices.DeleteFunc(slices.Clone(found), func(f *function.Func) bool { return !b.mayShadow(f.Owner) })
+	if len(found) > 0 || b.CheckSchemaUsage(catalog.BuiltinSchema) != nil {
+		return found
+	}
+	return builtin
+}
+
 // reservedViews have always taken precedence over other roles' tables. Any other built-in view may be newer than a user's table of
 // its name, and must not hide that table's rows.
 var reservedViews = []string{"nodes", "quorum_status", "segments"}

@@ -38,12 +38,17 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 			return nil, candidate{}, b.At(err, n.Location)
 		}
 		all = b.Functions.NamedIn(schema, name)
-		if all == nil && parts[len(parts)-2] == catalog.BuiltinName && b.CheckSchemaUsage(catalog.BuiltinSchema) == nil {
-			all = b.Functions.NamedIn(catalog.BuiltinSchema, name) // a user's schema has taken the name
+		if schema != catalog.BuiltinSchema && parts[len(parts)-2] == catalog.BuiltinName {
+			all = b.behindUserSchema(name, all)
 		}
 	}
 	if all == nil && len(parts) == 1 {
 		all = b.LookupFunctions(name)
+	}
+	if slices.ContainsFunc(all, b.distrustsRoutine) {
+		return b.chooseTrusted(all, parts, func(among []*function.Func) (*function.Func, candidate, error) {
+			return b.chooseFunction(among, parts, args, argNames, n)
+		})
 	}
 	return b.chooseFunction(all, parts, args, argNames, n)
 }
@@ -108,13 +113,19 @@ func (b *Binder) chooseFunction(all []*function.Func, parts []string, args []exp
 
 // LookupFunctions lists the functions of a name along the search path: of those with the same
 // arguments, the first.
-func (b *Binder) LookupFunctions(name string) []*function.Func {
+func (b *Binder) LookupFunctions(name string) []*function.Func { return b.lookupFunctions(name, nil) }
+
+// lookupFunctions is LookupFunctions without those that skip, if not nil, reports.
+func (b *Binder) lookupFunctions(name string, skip func(*function.Func) bool) []*function.Func {
 	var all []*function.Func
 	for _, schema := range b.SearchPath {
 		if schema == b.TempSchema {
 			continue // nothing there is called without its schema
 		}
 		list := b.Functions.NamedIn(schema, name)
+		if skip != nil {
+			list = slices.DeleteFunc(slices.Clone(list), skip)
+		}
 		if all == nil {
 			all = list[:len(list):len(list)]
 			continue
@@ -347,7 +358,7 @@ func (b *Binder) castNamed(parts []string, location int32) (*types.Type, error) 
 		return b.LookupType(parts, location)
 	}
 	for _, schema := range b.SearchPath {
-		if t := b.Catalog.TypeNamed(schema, parts[0]); t != nil && schema != b.TempSchema {
+		if t := b.Catalog.TypeNamed(schema, parts[0]); t != nil && schema != b.TempSchema && !b.distrusts(t.OID, t.Owner) {
 			return t, nil
 		}
 	}

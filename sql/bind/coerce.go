@@ -46,7 +46,7 @@ func (b *Binder) findPath(source, target *types.Type, context types.CastContext)
 	if source == target {
 		return relabel, nil
 	}
-	if c := b.Functions.Cast(source.OID, target.OID); c != nil {
+	if c := b.Functions.Cast(source.OID, target.OID); c != nil && !b.ignoresCast(c, source, target, context) {
 		if contextRank(context) < contextRank(c.Context) {
 			return noPath, nil
 		}

@@ -74,7 +74,7 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 		}
 	}
 	q.out.Uses, q.out.Needs = b.useList, b.needed()
-	holds, err := b.secured(t.Relation)
+	holds, err := b.secured(t.Relation, true)
 	if holds {
 		err = pgerr.New(pgerr.FeatureNotSupported, "COPY FROM not supported with row-level security").WithHint("Use INSERT statements instead.")
 	}
@@ -191,7 +191,7 @@ func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 	if rel.Kind == desc.ViewKind && rel.View != nil || rel.Source != nil {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from %s \"%s\"", strings.TrimSuffix(RelKindPlurals[rel.Kind], "s"), rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
-	if holds, refused := b.secured(rel); rel.Partition != nil && !holds && refused == nil { // policies make a query of it, which may read a table without rows
+	if holds, refused := b.secured(rel, false); rel.Partition != nil && !holds && refused == nil { // policies make a query of it, which may read a table without rows
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from partitioned table \"%s\"", rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
 	q := b.newQuery(nil)

@@ -40,7 +40,7 @@ func (b *Binder) expandedCall(s *scope, c *expr.Call) (*logical.Query, error) {
 	}
 	inner := *b
 	inner.Routine, inner.stored, inner.sql, inner.User = r, false, text, b.caller
-	inner.Variables, inner.Positions = nil, nil
+	inner.Variables, inner.Positions, inner.Origin = nil, nil, b.Origin.Inside(b.Catalog, f)
 	inner.viewDepth++
 	q, err := inner.statement(list[0].Node, &scope{q: s.q})
 	if err == nil {

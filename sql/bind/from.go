@@ -456,7 +456,7 @@ func (b *Binder) FindRelation(n *pg.RangeVar) (*desc.Relation, error) {
 	}
 	for _, schema := range b.SearchPath {
 		if r := b.Catalog.RelationNamed(schema, n.Relname); r != nil {
-			return r, nil
+			return b.unshadowRelation(r), nil
 		}
 	}
 	return nil, nil

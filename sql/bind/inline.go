@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -22,7 +23,7 @@ import (
 // inlinable tells a function that runs as its caller does.
 func (b *Binder) inlinable(f *function.Func) bool {
 	return b.Inline && (b.inlineBuiltins || f.OID >= desc.FirstUser) && f.Language == routine.SQL && f.Kind == function.Scalar && !f.Definer && f.Config == nil && !slices.Contains(b.inlining, f) &&
-		stack.Check() == nil
+		(b.Origin.TrustsRoutine(b.Catalog, f) || !privilege.Superuser(b.Catalog, b.caller)) && stack.Check() == nil
 }
 
 // mostInlined bounds the nodes of what a call stands for. Bodies within bodies would be deeper than any text may be.
@@ -123,7 +124,7 @@ func (b *Binder) bodyOf(s *scope, r *Routine, c *expr.Call, fit func(*pg.SelectS
 	inner := *b
 	inner.Routine, inner.stored, inner.sql = r, r.Func.Body != nil, r.Func.Source
 	inner.inlining = append(b.inlining[:len(b.inlining):len(b.inlining)], r.Func)
-	inner.Variables = nil
+	inner.Variables, inner.Origin = nil, b.Origin.Inside(b.Catalog, r.Func)
 	inner.viewDepth++
 	before := len(b.needs.list)
 	q, err := inner.statement(list[0].Node, &scope{q: s.q})

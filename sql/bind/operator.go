@@ -36,12 +36,20 @@ func bareOperator(name string) string { return name[strings.LastIndexByte(name, 
 // operatorsNamed lists the operators of a name: those of its schema if it has one, else those
 // along the search path, of which the first of the same operands counts.
 func (b *Binder) operatorsNamed(name string) []*function.Operator {
+	return b.operatorsExcept(name, nil)
+}
+
+// operatorsExcept is operatorsNamed without those that skip, if not nil, reports.
+func (b *Binder) operatorsExcept(name string, skip func(*function.Operator) bool) []*function.Operator {
 	path := b.SearchPath
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
 		path = []types.OID{b.FindSchema(name[strings.LastIndexByte(name[:i], '.')+1 : i])}
 		name = name[i+1:]
 	}
 	own, users := b.Functions.OperatorsNamed(name), b.Functions.UsersOperators(name)
+	if skip != nil {
+		users = slices.DeleteFunc(slices.Clone(users), skip)
+	}
 	onPath := func(op *function.Operator) bool { return slices.Contains(path, op.Schema) }
 	if !slices.ContainsFunc(users, onPath) && slices.Contains(path, types.PgCatalog) {
 		return own
@@ -70,6 +78,9 @@ func (b *Binder) operatorsNamed(name string) []*function.Operator {
 func (b *Binder) ResolveOperator(name string, left, right *types.Type, location int32) (*function.Operator, error) {
 	if b.Own && left != nil && left.Undomained().Like != nil && strings.HasPrefix(name, "pg_catalog.") {
 		return b.classOperator(bareOperator(name), left.Undomained())
+	}
+	if b.guarded() {
+		return b.chooseTrustedOperator(name, left, right, location)
 	}
 	return b.chooseOperator(b.operatorsNamed(name), name, left, right, location)
 }

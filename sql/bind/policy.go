@@ -131,8 +131,8 @@ func (b *Binder) policies(rel *desc.Relation, command byte) (permissive, restric
 }
 
 // secured tells whether the policies of a table hold for the user. With row_security off it fails then.
-func (b *Binder) secured(rel *desc.Relation) (bool, error) {
-	if !privilege.Secured(b.Catalog, b.User, rel, b.Unforced) {
+func (b *Binder) secured(rel *desc.Relation, writes bool) (bool, error) {
+	if !privilege.Secured(b.Catalog, b.User, rel, b.Unforced) && !(writes && privilege.SecuredInternal(b.Catalog, b.User, rel)) {
 		return false, nil
 	}
 	if b.Unsecured {
@@ -202,7 +202,7 @@ func (b *Binder) secure(q *query, t *logical.TableRef, commands string) error {
 	if !b.Inline || !t.Relation.Secured {
 		return nil
 	}
-	if holds, err := b.secured(t.Relation); !holds || err != nil {
+	if holds, err := b.secured(t.Relation, commands != "r"); !holds || err != nil {
 		return err
 	}
 	t.Reader = b.User
@@ -244,7 +244,7 @@ func (b *Binder) guard(q *query, change *logical.Change) (err error) {
 	}
 	b.as(as, func() {
 		holds := false
-		if holds, err = b.secured(change.Table.Relation); holds && err == nil {
+		if holds, err = b.secured(change.Table.Relation, true); holds && err == nil {
 			err = b.guardChange(q, change, reads)
 		}
 	})

@@ -69,7 +69,7 @@ func columnsAsOf(rel *desc.Relation, cols []logical.Col) (raw []logical.Col, ok 
 
 // visibility returns the condition under which the user sees a row, or nil if no policies apply.
 func (b *Binder) visibility(q *query, rel *desc.Relation, cols []logical.Col) (expr.Expr, error) {
-	if secured, err := b.secured(rel); !secured {
+	if secured, err := b.secured(rel, false); !secured {
 		return nil, err
 	}
 	guards, err := b.guards(q, rel, cols, logical.TargetRow, 'r', true)

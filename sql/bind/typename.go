@@ -116,7 +116,7 @@ func (b *Binder) LookupType(parts []string, location int32) (*types.Type, error)
 	case 1:
 		for _, schema := range b.SearchPath {
 			if t := b.Catalog.TypeNamed(schema, name); t != nil {
-				return t, nil
+				return b.unshadowType(t), nil
 			}
 		}
 	default:

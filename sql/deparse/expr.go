@@ -12,6 +12,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -442,7 +443,7 @@ func (p *printer) row(n *expr.Row) {
 		if p.write(alias); !p.stored() {
 			p.write(".*")
 		} else if p.shadowed(alias) {
-			p.write(".", quoted(token.WholeRow))
+			p.write(".", safesql.Ident(token.WholeRow).String())
 		}
 		return
 	}

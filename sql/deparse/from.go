@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types/safesql"
 )
 
 // nameFrom gives every FROM item of a query an alias that no query around uses, and
@@ -143,7 +144,7 @@ func (p *printer) nameCols(f logical.FromItem, alias string, cols []logical.Col)
 		p.bareNames[c.ID] = c.Name
 		p.columns[c.ID] = p.ident(c.Name)
 		if p.stored() && named[c.Name] > 1 && alias != "" {
-			p.columns[c.ID] = quoted(token.Twin(i))
+			p.columns[c.ID] = safesql.Ident(token.Twin(i)).String()
 		}
 		if alias != "" {
 			p.columns[c.ID] = p.ident(alias) + "." + p.columns[c.ID]
@@ -287,7 +288,7 @@ func (p *printer) joinNames(n *logical.Join) {
 	for _, c := range n.Cols {
 		if c.Aliased {
 			item, at := n.Place(c.ID)
-			list = append(list, quoted(token.Place{Item: item, Number: at}.Alias(c.Name)))
+			list = append(list, safesql.Ident(token.Place{Item: item, Number: at}.Alias(c.Name)).String())
 		}
 	}
 	if list != nil {
@@ -329,7 +330,7 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 		var list []string
 		for _, c := range cols {
 			if c.Number > 0 {
-				list = append(list, quoted(token.ColumnAlias(c.Number, c.Name, c.Aliased)))
+				list = append(list, safesql.Ident(token.ColumnAlias(c.Number, c.Name, c.Aliased)).String())
 			}
 		}
 		if list != nil {
@@ -347,9 +348,6 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 	}
 }
 
-// quoted puts a name in quotes, and doubles those that it has.
-func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
 func notUnnest(c logical.FunctionCall) bool {
 	call, ok := c.Expr.(*expr.Call)
 	return !ok || call.Func.Name != "unnest" || !call.Func.Own() || len(call.Args) != 1 || c.Defined
@@ -365,7 +363,7 @@ func (p *printer) numberedNames(n *logical.FunctionRef) {
 		} else {
 			p.write("(")
 		}
-		p.write(quoted(token.Place{Item: call, Number: number}.Alias(n.Cols[at].Name)))
+		p.write(safesql.Ident(token.Place{Item: call, Number: number}.Alias(n.Cols[at].Name)).String())
 		at++
 	}
 	for i := range n.Calls {

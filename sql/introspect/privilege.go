@@ -42,7 +42,7 @@ func (n Inspector) Has(role types.OID, class string, object types.OID, column in
 	}
 	bit := privilegeBits[wanted]
 	test := func(owner types.OID, letter byte, grants []desc.Grant) bool {
-		held, grantable := privilege.Held(snapshot, role, owner, letter, grants)
+		held, grantable := privilege.HeldOn(snapshot, role, owner, letter, grants, object)
 		if option { // an owner always keeps the grant option
 			held = grantable
 		}

@@ -11,6 +11,7 @@ import (
 	"datapunk/ext/age/cypher"
 	"datapunk/ext/age/raise"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 // sqlType is the type of a compiled expression.
@@ -140,7 +141,7 @@ func (b *Block) cast(e *cypher.Expr) (string, sqlType) {
 	value := b.Value(e.Args[0])
 	switch e.Name {
 	case "pg_float8", "pg_bigint", "pg_text":
-		return "CAST(" + value + " AS " + strings.TrimPrefix(e.Name, "pg_") + ")", typeOther
+		return "CAST(" + value + " AS " + strings.TrimPrefix(syntax(e), "pg_") + ")", typeOther
 	case "agtype":
 		return value, typeAgtype
 	case "int", "integer", "float", "numeric", "bool", "boolean", "vertex", "edge", "path":
@@ -152,7 +153,7 @@ func (b *Block) cast(e *cypher.Expr) (string, sqlType) {
 func (b *Block) operator(e *cypher.Expr) (string, sqlType) {
 	switch e.Name {
 	case "AND", "OR":
-		return "(" + b.condition(e.Args[0]) + " " + e.Name + " " + b.condition(e.Args[1]) + ")", typeBoolean
+		return "(" + b.condition(e.Args[0]) + " " + syntax(e) + " " + b.condition(e.Args[1]) + ")", typeBoolean
 	case "XOR":
 		return "(" + b.condition(e.Args[0]) + " <> " + b.condition(e.Args[1]) + ")", typeBoolean
 	case "NOT":
@@ -167,7 +168,7 @@ func (b *Block) operator(e *cypher.Expr) (string, sqlType) {
 	args := b.values(e.Args)
 	switch e.Name {
 	case "IS NULL", "IS NOT NULL":
-		return "(" + args[0] + " " + e.Name + ")", typeBoolean
+		return "(" + args[0] + " " + syntax(e) + ")", typeBoolean
 	case "NEG":
 		return call("agtype_neg", args...), typeAgtype
 	case "PROJECT":
@@ -183,21 +184,21 @@ func (b *Block) operator(e *cypher.Expr) (string, sqlType) {
 		}
 		return call("_in", args...), typeBoolean
 	case "STARTS", "ENDS":
-		return call("agtype_string_match_"+strings.ToLower(e.Name)+"_with", args...), typeAgtype
+		return call("agtype_string_match_"+strings.ToLower(syntax(e))+"_with", args...), typeAgtype
 	case "CONTAINS":
 		return call("agtype_string_match_contains", args...), typeAgtype
 	case "+", "-", "*", "/", "%", "^", "||", "=~":
-		return infix(args[0], e.Name, args[1]), typeAgtype
+		return infix(args[0], syntax(e), args[1]), typeAgtype
 	case "->", "#>", "->>", "#>>":
-		return infix(args[0], e.Name, args[1]), typeOther
+		return infix(args[0], syntax(e), args[1]), typeOther
 	}
-	return infix(args[0], e.Name, args[1]), typeBoolean
+	return infix(args[0], syntax(e), args[1]), typeBoolean
 }
 
 // idColumn returns the indexed column that id(x), start_id(x) or end_id(x) reads, or "".
 func (b *Block) idColumn(e *cypher.Expr) string {
 	if e.Op == cypher.Call && e.Schema == "" && len(e.Args) == 1 {
-		name := strings.ToLower(e.Name)
+		name := strings.ToLower(syntax(e))
 		if v, _ := b.variable(e.Args[0]); v.table != "" && (name == "id" || v.Kind == Edge && (name == "start_id" || name == "end_id")) {
 			return v.table + "." + name
 		}
@@ -206,7 +207,7 @@ func (b *Block) idColumn(e *cypher.Expr) string {
 }
 
 func (b *Block) function(e *cypher.Expr) (string, sqlType) {
-	switch name := strings.ToLower(e.Name); {
+	switch name := strings.ToLower(syntax(e)); {
 	case isAggregate(e):
 		raise.Errorf(pgerr.GroupingError, "Invalid use of aggregation in this context")
 	case e.Distinct:
@@ -266,7 +267,7 @@ func (b *Block) mayBeVolatile(e *cypher.Expr) bool {
 	if e == nil {
 		return false
 	}
-	if name := strings.ToLower(e.Name); e.Op == cypher.Call && !isAggregate(e) && name != "coalesce" &&
+	if name := strings.ToLower(syntax(e)); e.Op == cypher.Call && !isAggregate(e) && name != "coalesce" &&
 		(e.Schema != "" || name == "rand" || !b.isBuiltin("age_"+name)) {
 		return true
 	}
@@ -282,3 +283,7 @@ func (b *Block) caseByPosition(e *cypher.Expr) string {
 	}
 	return fmt.Sprintf("CASE pg_catalog.array_position(ARRAY[%s], %s)%s ELSE %s END", strings.Join(candidates, ", "), b.Value(e.Args[0]), arms, b.Value(e.Args[last]))
 }
+
+// syntax returns the operator, keyword or built-in function of an expression. The parser or the caller has to match it against
+// a fixed set.
+func syntax(e *cypher.Expr) string { return safesql.Unchecked(e.Name).String() }

@@ -161,7 +161,7 @@ func (b *Block) group(items, order []cypher.Item) {
 }
 
 func (b *Block) aggregate(e *cypher.Expr) string {
-	name, args, distinct := strings.ToLower(e.Name), strings.Join(b.values(e.Args), ", "), ""
+	name, args, distinct := strings.ToLower(syntax(e)), strings.Join(b.values(e.Args), ", "), ""
 	if e.Distinct && e.Args != nil {
 		distinct = "DISTINCT "
 	}

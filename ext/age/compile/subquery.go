@@ -38,7 +38,7 @@ func (b *Block) comprehension(e *cypher.Expr) string {
 	}
 	sql := call("_list", "ARRAY("+inner.Select(result)+" ORDER BY "+element+".n)")
 	if e.Name != "list" {
-		sql = call("_"+e.Name, sql)
+		sql = call("_"+syntax(e), sql)
 	}
 	return fmt.Sprintf("(SELECT %s FROM (SELECT %s AS list OFFSET 0) %s WHERE list IS NOT NULL)", sql, b.Value(e.Args[0]), source)
 }

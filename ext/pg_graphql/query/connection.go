@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/ext/pg_graphql/schema"
+	"datapunk/types/safesql"
 )
 
 type sortKey struct {
@@ -194,7 +195,7 @@ func aggregates(s *selection, row string) output {
 			return output{sql: "pg_catalog.count(*)"}
 		}
 		return objectOf(function, func(f *selection) output {
-			call := "pg_catalog." + function.Name + "(" + f.Column.Of(row)
+			call := safesql.Qualified("pg_catalog", function.Name).String() + "(" + f.Column.Of(row)
 			switch {
 			case function.Name == "avg":
 				return output{call + "::numeric)", asFloat}

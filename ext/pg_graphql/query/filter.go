@@ -73,7 +73,7 @@ func (x *execution) filter(t *schema.Type, row string, value any) string {
 		case member == nil:
 		case f.Type.IsList():
 			operands := mapped(member.([]any), func(operand any) string { return x.filter(t, row, operand) })
-			conditions = append(conditions, combine(strings.ToUpper(f.Name), operands))
+			conditions = append(conditions, combine(map[string]string{"and": "AND", "or": "OR"}[f.Name], operands))
 		case f.Type == t:
 			if negated := x.filter(t, row, member); negated != "" {
 				conditions = append(conditions, "NOT "+negated)

@@ -10,6 +10,7 @@ import (
 	"datapunk/ext/api"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 //go:embed catalog.sql
@@ -102,9 +103,9 @@ type sqlType struct {
 func (m *model) cast(id oid) string {
 	t := m.baseType(id)
 	if element := m.baseType(t.Element); element != nil && element.Element == "" {
-		return element.SQL + "[]"
+		return safesql.Unchecked(element.SQL).String() + "[]"
 	}
-	return t.SQL
+	return safesql.Unchecked(t.SQL).String()
 }
 
 func (m *model) baseType(id oid) *sqlType {

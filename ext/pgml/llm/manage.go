@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // ownColumn resolves the arguments (relation, column_name) for the table's owner. The id is 0 unless it is an embedding column.
@@ -123,11 +124,11 @@ func (c *column) createObjects(s ext.Session) error {
 	changed := c.each(c.sources, `old.%s::text COLLATE "C" IS DISTINCT FROM new.%[1]s::text`, " OR ")
 	return runAll(s,
 		fmt.Sprintf("CREATE TRIGGER %s BEFORE UPDATE OF %s, %s ON %s FOR EACH ROW WHEN (false) EXECUTE FUNCTION pgml.embedding_trigger(%s, %s)",
-			c.name, target, c.each(c.sources, "%s", ", "), table, ext.QuoteLiteral(c.model), ext.QuoteLiteral(c.kwargs)),
+			safesql.Ident(c.name), target, c.each(c.sources, "%s", ", "), table, ext.QuoteLiteral(c.model), ext.QuoteLiteral(c.kwargs)),
 		fmt.Sprintf("CREATE TRIGGER %s BEFORE UPDATE ON %s FOR EACH ROW WHEN (new.%s IS NOT NULL AND (%s)) EXECUTE FUNCTION pgml.embedding_trigger()",
 			clearing, table, target, changed),
 		fmt.Sprintf("ALTER TABLE %s ENABLE ALWAYS TRIGGER %s", table, clearing),
-		fmt.Sprintf("CREATE INDEX %s ON %s (%s) WHERE %s", c.name, table, c.each(key, "%s", ", "), c.pending()))
+		fmt.Sprintf("CREATE INDEX %s ON %s (%s) WHERE %s", safesql.Ident(c.name), table, c.each(key, "%s", ", "), c.pending()))
 }
 
 func dropEmbedding(s ext.Session, c *column) error {
@@ -135,7 +136,8 @@ func dropEmbedding(s ext.Session, c *column) error {
 	return runAll(s,
 		"DROP TRIGGER "+ext.QuoteName(c.name)+" ON "+c.tableName(),
 		"DROP TRIGGER IF EXISTS "+ext.QuoteName(clearPrefix+c.name)+" ON "+c.tableName(),
-		"DROP INDEX IF EXISTS "+ext.QuoteName(c.catalog.Schema(c.table.Schema).Name)+"."+ext.QuoteName(c.name))
+		safesql.Format("DROP INDEX IF EXISTS %s.%s",
+			safesql.Ident(c.catalog.Schema(c.table.Schema).Name), safesql.Ident(c.name)).String())
 }
 
 func pause(s ext.Session, c *column) error {

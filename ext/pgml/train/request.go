@@ -10,6 +10,7 @@ import (
 	"datapunk/ext/pgml/registry"
 	"datapunk/ext/pgml/train/dataset"
 	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
 )
 
 // The parameters of pgml.train.
@@ -108,7 +109,7 @@ func (r *request) reuseLastSnapshot(s ext.Session) error {
 		return cmp.Or[error](err, invalid("a role's first training of project %q needs relation_name", r.project.Name))
 	}
 	last := rows[0]
-	r.relation, r.label, r.copied = last.Text(0), cmp.Or(r.label, last.Text(1)), last.Text(5)
+	r.relation, r.label, r.copied = last.Text(0), cmp.Or(r.label, last.Text(1)), safesql.Unchecked(last.Text(5)).String()
 	if r.sampling.Size == defaultTestSize {
 		r.sampling.Size = last[2].(float64)
 	}

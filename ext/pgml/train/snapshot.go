@@ -14,6 +14,7 @@ import (
 	"datapunk/ext/pgml/train/dataset"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -69,7 +70,7 @@ func copyRelation(s ext.Session, source, table string) error {
 		if err != nil {
 			return err
 		}
-		_, err = s.Run(ext.Query{SQL: "CREATE TABLE " + table + " (" + rows[0].Text(0) + ")"})
+		_, err = s.Run(ext.Query{SQL: "CREATE TABLE " + table + " (" + safesql.Unchecked(rows[0].Text(0)).String() + ")"})
 		if err == nil {
 			err = revokeDefaultGrants(s, table)
 		}
@@ -89,7 +90,7 @@ func revokeDefaultGrants(s ext.Session, table string) error {
 	rows, err := s.System(`SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT grantee::regrole::text, ', '))
 		FROM pg_class, aclexplode(relacl) WHERE oid = $1::regclass AND grantee NOT IN (0, relowner)`, table)
 	if err == nil {
-		_, err = s.Run(ext.Query{SQL: "REVOKE ALL ON " + table + " FROM " + rows[0].Text(0)})
+		_, err = s.Run(ext.Query{SQL: "REVOKE ALL ON " + table + " FROM " + safesql.Unchecked(rows[0].Text(0)).String()})
 	}
 	return err
 }

@@ -20,6 +20,7 @@ import (
 	"datapunk/sql/plpgsql"
 	"datapunk/sql/stmt"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // bind parses the resolver's source and calls fn with a binder for it. It reports an error, and returns whether there was none.
@@ -146,7 +147,7 @@ func (a *analyzer) dropEarlier(name *pg.RangeVar) {
 		return
 	}
 	if rel, err := b.Named(name); err == nil && a.names.Catalog.Relation(rel.OID) == nil {
-		_ = a.define("DROP TABLE " + ext.QualifiedName(b.Catalog, rel) + " CASCADE") // as in utility
+		_ = a.define(safesql.Format("DROP TABLE %s CASCADE", ext.RelationName(b.Catalog, rel)).String()) // as in utility
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/replication/sender"
+	"datapunk/types/safesql"
 )
 
 // feed is a connection on which a publisher sends the changes of a slot. One goroutine may read it while another confirms.
@@ -33,8 +34,8 @@ type item struct {
 
 // start turns the connection into the feed of a subscription, from a position on. The feed ends with the context.
 func (p *Publisher) start(ctx context.Context, s *desc.Subscription, from kv.Position) (*feed, error) {
-	names := strings.ReplaceAll(list(s.Publications, quoted), "'", "''")
-	command := fmt.Sprintf("%s SLOT %s LOGICAL %v (proto_version '1', publication_names '%s'", sender.Start, quoted(*s.Slot), from, names)
+	names := strings.ReplaceAll(safesql.Idents(s.Publications).String(), "'", "''")
+	command := fmt.Sprintf("%s SLOT %s LOGICAL %v (proto_version '1', publication_names '%s'", sender.Start, safesql.Ident(*s.Slot).String(), from, names)
 	if s.Binary && p.version >= 14 {
 		command += ", binary 'true'"
 	}

@@ -17,6 +17,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/replication/sender"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 )
 
 // connectTimeout is how long a publisher has to answer, unless the connection string says.
@@ -87,9 +88,6 @@ func list(names []string, quote func(string) string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// quoted is a name for a command of the replication protocol, which has other keywords than SQL.
-func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
 // Missing lists those of some publications that the publisher does not have.
 func (p *Publisher) Missing(ctx context.Context, publications []string) (missing []string, err error) {
 	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+list(publications, format.QuoteLiteral)+"]::pg_catalog.text[]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
@@ -134,7 +132,7 @@ func (p *Publisher) CreateSlot(ctx context.Context, name string, failover bool) 
 	if failover {
 		options = "(SNAPSHOT 'nothing', FAILOVER)"
 	}
-	if _, err := p.ask(ctx, sender.Create+" "+quoted(name)+" LOGICAL pgoutput "+options); err != nil {
+	if _, err := p.ask(ctx, sender.Create+" "+safesql.Ident(name).String()+" LOGICAL pgoutput "+options); err != nil {
 		return remote(ctx, pgerr.ProtocolViolation, err, "could not create replication slot \"%s\"", name)
 	}
 	return nil
@@ -142,7 +140,7 @@ func (p *Publisher) CreateSlot(ctx context.Context, name string, failover bool) 
 
 // DropSlot drops it, once nobody reads it.
 func (p *Publisher) DropSlot(ctx context.Context, name string) error {
-	if _, err := p.ask(ctx, sender.Drop+" "+quoted(name)+" WAIT"); err != nil {
+	if _, err := p.ask(ctx, sender.Drop+" "+safesql.Ident(name).String()+" WAIT"); err != nil {
 		return remote(ctx, pgerr.ConnectionFailure, err, "could not drop replication slot \"%s\" on publisher", name)
 	}
 	return nil
@@ -258,7 +256,7 @@ func (p *Publisher) unchanged(ctx context.Context, table Name, was string) error
 
 // SetFailover changes that option of a slot.
 func (p *Publisher) SetFailover(ctx context.Context, name string, failover bool) error {
-	if _, err := p.ask(ctx, fmt.Sprintf("%s %s (FAILOVER %t)", sender.Alter, quoted(name), failover)); err != nil {
+	if _, err := p.ask(ctx, fmt.Sprintf("%s %s (FAILOVER %t)", sender.Alter, safesql.Ident(name).String(), failover)); err != nil {
 		return remote(ctx, pgerr.ProtocolViolation, err, "could not alter replication slot \"%s\"", name)
 	}
 	return nil

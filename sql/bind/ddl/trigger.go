@@ -50,7 +50,7 @@ func (b *Binder) createTrigger(n *pg.CreateTrigStmt) (logical.Utility, error) {
 			t.From = from.OID
 		}
 	}
-	if held, _ := privilege.Held(b.Catalog, b.User, rel.Owner, 'r', rel.Grants); held&desc.Trigger == 0 {
+	if held, _ := privilege.HeldOn(b.Catalog, b.User, rel.Owner, 'r', rel.Grants, rel.OID); held&desc.Trigger == 0 {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for %s %s", strings.TrimPrefix(strings.TrimPrefix(relationKinds[rel.Kind], "a "), "an "), rel.Name)
 	}
 	if rel.Owner != b.User {

@@ -8,6 +8,7 @@ import (
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/textsearch"
 	"datapunk/types/vector"
 )
@@ -81,7 +82,7 @@ func rewriteBy(c *function.Call, text, sql string) ([]byte, error) {
 		return q.Encode(), nil
 	}
 	q = q.Sorted()
-	err := c.Env.Runner.Select(sql, func(columns []types.Field) error {
+	err := c.Env.Runner.Select(safesql.Unchecked(sql).String(), func(columns []types.Field) error {
 		if len(columns) != 2 || columns[0].Type != types.Tsquery || columns[1].Type != types.Tsquery {
 			return invalid("ts_rewrite query must return two tsquery columns")
 		}

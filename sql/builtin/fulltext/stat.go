@@ -7,6 +7,7 @@ import (
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 	"datapunk/types/textsearch"
 	"datapunk/types/vector"
 )
@@ -24,7 +25,7 @@ func stat(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	}
 	type counts struct{ documents, entries int32 }
 	found := map[string]*counts{}
-	err := c.Env.Runner.Select(string(args[0].Bytes(0)), func(columns []types.Field) error {
+	err := c.Env.Runner.Select(safesql.Unchecked(string(args[0].Bytes(0))).String(), func(columns []types.Field) error {
 		if len(columns) != 1 || columns[0].Type.Root() != types.Tsvector {
 			return invalid("ts_stat query must return one tsvector column")
 		}

@@ -108,7 +108,10 @@ func (w Writer) cast(t *types.Type) *function.Func {
 		return nil
 	}
 	if c := w.Env.Functions.Cast(t.OID, types.OIDJSON); c != nil && c.Func != 0 {
-		return w.Env.Functions.Func(c.Func)
+		f := w.Env.Functions.Func(c.Func)
+		if r, ok := w.Env.Routines.(interface{ Trusts(*function.Func) bool }); !ok || f.Library != "" || r.Trusts(f) {
+			return f
+		}
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 	"datapunk/types/xml"
 )
@@ -65,7 +66,7 @@ func mappings(t function.Table) {
 		}
 	}
 	add("query", 1, func(m *mapping, args []*vector.Vector, i int) (func(string) error, func() error) {
-		from := source{query: args[0].String(i)}
+		from := source{query: safesql.Unchecked(args[0].String(i)).String()}
 		return func(s string) error { return m.rows(from, s, true) }, func() error { return m.tableSchema(from) }
 	})
 	add("cursor", 2, func(m *mapping, args []*vector.Vector, i int) (func(string) error, func() error) {
@@ -217,7 +218,7 @@ func (m *mapping) table(oid types.OID) (source, error) {
 		return source{}, err
 	}
 	name, _ := m.c.Env.Format.Names.RegOut("regclass", oid)
-	return source{query: "SELECT * FROM " + name, name: names[0], table: oid}, nil
+	return source{query: safesql.Format("SELECT * FROM %s", safesql.Unchecked(name)).String(), name: names[0], table: oid}, nil
 }
 
 // visible are the tables that the user may read, of a schema.

@@ -1,0 +1,174 @@
+package ddl
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/types"
+)
+
+// Default privileges do not reach the internal objects of bundled extensions (decision 061). Earlier versions let them.
+
+// createsInternal reports whether a bundled extension's script is creating an internal object in a schema, or with 0 a schema.
+func (x *Executor) createsInternal(schema types.OID) bool {
+	e, _ := x.Writer.Snapshot().Get(desc.ClassExtension, x.Extension).(*desc.Extension)
+	return e != nil && privilege.InternalSchema(e, schema, func(id desc.ID) bool { return schema == 0 || x.Made(id) || slices.Contains(e.Members, id) })
+}
+
+// withoutPrivileges returns a list without the privileges that lost returns for each grant. The result is not nil.
+func withoutPrivileges(list []desc.Grant, lost func(desc.Grant) desc.Privilege) []desc.Grant {
+	kept := []desc.Grant{}
+	for _, g := range list {
+		g.Privileges &^= lost(g)
+		if g.Options &= g.Privileges; g.Privileges != 0 {
+			kept = append(kept, g)
+		}
+	}
+	return kept
+}
+
+func grantedTo(list []desc.Grant, grantee types.OID) (held desc.Privilege) {
+	for _, g := range list {
+		if g.Grantee == grantee {
+			held |= g.Privileges
+		}
+	}
+	return held
+}
+
+// internalObject is a member of an extension with its privileges.
+type internalObject struct {
+	privilege.Object
+	id     desc.ID
+	schema types.OID
+	table  bool
+}
+
+func (x *Executor) internalObjects(e *desc.Extension) (list []internalObject) {
+	for _, id := range e.Members {
+		o := internalObject{id: id}
+		switch d := x.Writer.Snapshot().Get(id.Class, id.OID).(type) {
+		case *desc.Relation:
+			o.Object, o.schema, o.table = privilege.Relation(d), d.Schema, d.Kind == desc.Table
+		case *desc.Schema:
+			o.Object, o.schema = privilege.Schema(d), d.OID
+		case *desc.Function:
+			o.Object, o.schema = x.plain(id, 'f'), d.Schema
+		default:
+			continue
+		}
+		if privilege.InternalSchema(e, o.schema, func(id desc.ID) bool { return slices.Contains(e.Members, id) }) {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// ScriptGrants returns what an extension's scripts grant on an object of a class of privilege.Defaults.
+type ScriptGrants func(class byte, schema, name string, grantee types.OID) desc.Privilege
+
+// RevokeDefaults takes back the default privileges on an extension's internal objects, and returns the names of those that changed.
+//
+// A grant does not record its cause. It counts as a default if the scripts do not give it, and the owner's default privileges have
+// it, or the object had it during installation, or it is part of a write access to all of the extension's tables.
+func (x *Executor) RevokeDefaults(extension types.OID, scripted ScriptGrants) (changed []string, err error) {
+	err = x.ChangeExtension(extension, func(e *desc.Extension) error {
+		e.NoDefaultGrants = true
+		for _, o := range x.internalObjects(e) {
+			if err := x.Writer.Lock(x.Context, o.id); err != nil {
+				return err
+			}
+		}
+		objects := x.internalObjects(e)
+		for _, o := range objects {
+			schema, defaults := x.Writer.Snapshot().Schema(o.schema).Name, x.firstGrants(o.Owner, o.schema, o.Class)
+			initial := slices.IndexFunc(e.Initial, func(g desc.InitialGrants) bool { return g.On == o.id })
+			if initial >= 0 {
+				defaults = slices.Concat(defaults, e.Initial[initial].Grants)
+			}
+			leaked := func(g desc.Grant) desc.Privilege {
+				if g.Grantee == o.Owner {
+					return 0
+				}
+				lost := grantedTo(defaults, g.Grantee)
+				if o.Class == 'r' {
+					lost |= writesAll(objects, g.Grantee)
+				}
+				return lost &^ grantedTo(privilege.Usual(o.Class, o.Owner), g.Grantee) &^ scripted(o.Class, schema, o.Name, g.Grantee)
+			}
+			kept := withoutPrivileges(o.Grants, leaked)
+			if slices.Equal(kept, o.Grants) {
+				continue
+			}
+			if initial >= 0 {
+				e.Initial[initial].Grants = withoutPrivileges(e.Initial[initial].Grants, leaked)
+			}
+			if err := x.replaceGrants(o, kept); err != nil {
+				return err
+			}
+			changed = append(changed, o.Name)
+		}
+		return nil
+	})
+	return changed, err
+}
+
+// writesAll returns what a role has on every table, if that is more than SELECT.
+func writesAll(objects []internalObject, grantee types.OID) desc.Privilege {
+	held, tables := ^desc.Privilege(0), false
+	for _, o := range objects {
+		if o.table {
+			held, tables = held&grantedTo(o.Grants, grantee), true
+		}
+	}
+	if !tables || held == desc.Select {
+		return 0
+	}
+	return held
+}
+
+// replaceGrants stores an object's remaining privileges, without those that other roles have passed on.
+func (x *Executor) replaceGrants(o internalObject, kept []desc.Grant) error {
+	passedOn := func(g desc.Grant) bool { return g.Grantor != o.Owner }
+	kept = slices.DeleteFunc(kept, passedOn)
+	switch d := x.Writer.Snapshot().Get(o.id.Class, o.id.OID).(type) {
+	case *desc.Schema:
+		c := *d
+		c.Grants = kept
+		return x.put(&c, nil)
+	case *desc.Relation:
+		c := d.Clone()
+		c.Grants = kept
+		for n := range d.Numbers() {
+			if list := d.ColumnGrants(n); slices.ContainsFunc(list, passedOn) {
+				c.SetColumnGrants(n, slices.DeleteFunc(slices.Clone(list), passedOn))
+			}
+		}
+		if err := x.put(c, nil); err != nil {
+			return err
+		}
+		return x.disableUntrustedTriggers(d)
+	}
+	return x.put(&desc.ObjectGrants{On: o.id, Grants: kept, Owner: system.OwnerOf(x.Writer.Snapshot(), o.id.OID, 0)}, nil)
+}
+
+// disableUntrustedTriggers disables the triggers that may hold the code of a role that had the TRIGGER privilege.
+func (x *Executor) disableUntrustedTriggers(r *desc.Relation) error {
+	if !slices.ContainsFunc(r.Grants, func(g desc.Grant) bool { return g.Grantee != r.Owner && g.Privileges&desc.Trigger != 0 }) {
+		return nil
+	}
+	for _, oid := range r.Triggers {
+		c := x.Writer.Snapshot()
+		t := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
+		f, _ := c.Get(desc.ClassProc, t.Function).(*desc.Function)
+		if t.When == "" && len(t.Args) == 0 && f != nil && (f.Owner == r.Owner || privilege.Superuser(c, f.Owner)) {
+			continue
+		}
+		if err := x.changeTrigger(oid, func(t *desc.TriggerDef) { t.Enabled = 'D' }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

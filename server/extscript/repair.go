@@ -1,0 +1,109 @@
+package extscript
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/executor/ddl"
+	"datapunk/ext"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+// Unrepaired returns the extensions whose internal objects may have received default privileges from an earlier version.
+func Unrepaired(c catalog.Snapshot) (list []*desc.Extension) {
+	for o := range c.All(desc.ClassExtension) {
+		if e := o.(*desc.Extension); !e.NoDefaultGrants && privilege.InternalSchema(e, e.Schema, func(desc.ID) bool {
+			return slices.ContainsFunc(e.Members, func(id desc.ID) bool { return id.Class == desc.ClassSchema })
+		}) {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// Repair revokes those privileges, and returns the names of the objects that had any.
+func (in *Installer) Repair(ctx context.Context, e *desc.Extension) ([]string, error) {
+	w, err := in.s.CatalogWriter()
+	if err != nil {
+		return nil, err
+	}
+	statements, err := installScripts(e)
+	if err != nil {
+		return nil, err
+	}
+	return in.s.DDL(ctx, w).RevokeDefaults(e.OID, scriptGrants(w.Snapshot(), statements))
+}
+
+// installScripts parses the scripts that lead to the installed version of a bundled extension.
+func installScripts(e *desc.Extension) (all []parser.Statement, err error) {
+	c, err := ext.ParsePath("$system").Find(e.Name)
+	if err != nil {
+		return nil, err
+	}
+	steps, err := c.Installation(e.Version)
+	if err != nil {
+		return nil, err
+	}
+	from := ""
+	for _, to := range steps {
+		text, err := c.Script(from, to)
+		if err != nil {
+			return nil, err
+		}
+		list, err := parser.Parse(marker.ReplaceAllString(echo.ReplaceAllString(text, ""), "marker"))
+		if err != nil {
+			return nil, err
+		}
+		all, from = append(all, list...), to
+	}
+	return all, nil
+}
+
+var privilegeNames = map[string]desc.Privilege{"select": desc.Select, "insert": desc.Insert, "update": desc.Update, "delete": desc.Delete,
+	"truncate": desc.Truncate, "references": desc.References, "usage": desc.Usage, "create": desc.Create, "execute": desc.Execute}
+
+// grantClasses maps the object types of GRANT to the classes of privilege.Defaults.
+var grantClasses = map[string]string{"OBJECT_TABLE": "rs", "OBJECT_SEQUENCE": "s", "OBJECT_SCHEMA": "n", "OBJECT_FUNCTION": "f",
+	"OBJECT_PROCEDURE": "f", "OBJECT_ROUTINE": "f"}
+
+// scriptGrants reads the GRANT statements of scripts.
+func scriptGrants(c catalog.Snapshot, statements []parser.Statement) ddl.ScriptGrants {
+	return func(class byte, schema, name string, grantee types.OID) (granted desc.Privilege) {
+		role := "" // PUBLIC
+		if r := c.Role(grantee); r != nil {
+			role = r.Name
+		}
+		for _, st := range statements {
+			g := st.Node.GetGrantStmt()
+			if !g.GetIsGrant() || strings.IndexByte(grantClasses[g.Objtype.String()], class) < 0 {
+				continue
+			}
+			on, to := false, false
+			for _, o := range g.Objects {
+				routine := o.GetObjectWithArgs().GetObjname()
+				on = on || o.GetString_().GetSval() == schema || o.GetRangeVar().GetRelname() == name ||
+					len(routine) > 0 && routine[len(routine)-1].GetString_().GetSval() == name
+			}
+			for _, r := range g.Grantees {
+				to = to || r.GetRoleSpec().GetRolename() == role
+			}
+			if !on || !to {
+				continue
+			}
+			if len(g.Privileges) == 0 {
+				return privilege.Defaults[class].Owner
+			}
+			for _, p := range g.Privileges {
+				if p := p.GetAccessPriv(); len(p.Cols) == 0 {
+					granted |= privilegeNames[p.PrivName]
+				}
+			}
+		}
+		return granted
+	}
+}
