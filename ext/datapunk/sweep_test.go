@@ -51,7 +51,7 @@ func TestPrivilegeSweep(t *testing.T) {
 	}
 	s.runJobs()
 	tenant.Run("SELECT add_job('public.idle', '1 day', scheduled => false)")
-	tenant.Run("SELECT pg_datapunk.create_volume('volume', '1MB')")
+	s.Run("SELECT pg_datapunk.create_volume('volume', '1MB')")
 	s.Run("CREATE TABLE points AS SELECT x, x AS y FROM generate_series(1, 20) x; SELECT pgml.train('sample', 'regression', 'points', 'y')")
 	s.Run("SELECT ag_catalog.create_graph('sample'), pg_datapunk.create_contract('sample', 'schema: [{name: points}]')")
 	s.callAll(tenant, routines)
