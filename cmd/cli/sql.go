@@ -24,6 +24,7 @@ import (
 const shellHelp = `Statements end with ; at the end of a line.
   \d        list tables
   \d NAME   list the columns of a table
+  \r        discard the unfinished statement
   \q        quit
   \set ON_ERROR_STOP on|off   end a script at its first error
 `
@@ -143,17 +144,21 @@ func (s *shell) loop(ctx context.Context, read func(prompt string) (string, erro
 		}
 		trimmed := strings.TrimSpace(line)
 		if strings.HasPrefix(trimmed, `\`) && !inQuotes(text.String()) {
-			if trimmed == `\q` {
+			switch trimmed {
+			case `\q`:
 				return nil
+			case `\r`, `\reset`:
+				text.Reset()
+			default:
+				s.command(ctx, trimmed)
 			}
-			s.command(ctx, trimmed)
 			continue
 		}
 		if text.Len() == 0 && trimmed == "" {
 			continue
 		}
 		text.WriteString(line + "\n")
-		if strings.HasSuffix(trimmed, ";") && !incomplete(text.String()) {
+		if strings.Contains(line, ";") && endsWith(text.String(), ";") && !incomplete(text.String()) {
 			s.statement(ctx, text.String())
 			text.Reset()
 		}
@@ -163,8 +168,12 @@ func (s *shell) loop(ctx context.Context, read func(prompt string) (string, erro
 
 // inQuotes reports whether a text ends within a string, a quoted name or a comment.
 func inQuotes(text string) bool {
-	_, err := parser.Parse(text)
-	return err != nil && strings.HasPrefix(pgerr.Of(err).Message, "unterminated ")
+	return !endsWith(text+`0\`, `?\`) // a parser would stop at an earlier syntax error
+}
+
+// endsWith reports whether a text has a suffix once its comments are removed and its constants are question marks.
+func endsWith(text, suffix string) bool {
+	return strings.HasSuffix(parser.Redact(text, false, len(text)), suffix)
 }
 
 // incomplete reports whether a text ends within a string, a comment or a BEGIN ATOMIC.

@@ -19,6 +19,11 @@ func TestShellScript(t *testing.T) {
 	n.Run("CREATE TABLE t ()")
 	for _, c := range []struct{ script, rows, errors string }{
 		{"SELECT '\n\\q\n';", "1", ""},
+		{"INSERT INTO t SELECT -- not yet;\nWHERE false;", "1", ""},
+		{"SELECT 1/0; -- comment", "1", "division by zero"},
+		{"INSERT INTO t SELECT\n\\r\n;", "1", ""},
+		{"SELEC $$\n\\q\n$$;", "1", "syntax error"},
+		{"SELECT E'\\';\n', $a$;\n$a$ AS \";\n\\q\" /* ;\n\\q\n*/;", "1", ""},
 		{"SELECT 1/0;", "1", "division by zero"},
 		{"-- comment\n\\set ON_ERROR_STOP on\nSELECT 1/0;", "0", "division by zero"},
 		{"\\set ON_ERROR_STOP\n\\connect other", "0", "invalid command"},
