@@ -47,13 +47,21 @@ func (s *Search) materialized(sub *expr.Subquery) *logical.Query {
 func (s *Search) unrepeatable(q *logical.Query) bool {
 	found, rechecked := false, s.changing || len(s.locks) > 0
 	rewrite.EachQuery(q, func(q *logical.Query) {
-		found = found || q.Volatile || len(q.Locks) > 0 || rechecked && (q.Limit != nil || q.Offset != nil || len(q.On) > 0)
+		found = found || q.Volatile || len(q.Locks) > 0
 		for _, item := range q.From {
 			logical.Tables(item, func(t *logical.TableRef) {
 				found = found || t.Sample != nil && t.Sample.Seed == nil || rechecked && t.Relation.Source != nil
 			}, func(*logical.SubqueryRef) {})
 		}
 	})
+	return found || rechecked && choosesRows(q)
+}
+
+// choosesRows reports whether the rows of a query may depend on its plan. Subqueries in its expressions do not count, since a
+// recheck shares their plans.
+func choosesRows(q *logical.Query) bool {
+	found := q.Limit != nil || q.Offset != nil || len(q.On) > 0
+	rewrite.Expressions(q, func(expr.Expr) {}, func(inner *logical.Query) { found = found || choosesRows(inner) })
 	return found
 }
 
