@@ -50,6 +50,9 @@ func (s *Session) viewOf(env *op.Env) kv.View {
 
 // OpenView implements call.Session.
 func (l language) OpenView() (kv.View, error) {
+	if l.s.calls.Steady() { // called by an expression of a volatile routine, which sees what its statement has written so far
+		l.s.txn.NextCommand()
+	}
 	l.s.setScope(shard.Global)
 	return l.s.txn.View(l.s.env.Context)
 }

@@ -64,7 +64,8 @@ func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, nu
 		if table == nil || r.Kind == desc.SequenceKind {
 			continue
 		}
-		if stored, _ := snapshot.Get(desc.ClassStatistics, table.OID).(*desc.Statistics); !stored.Counted() {
+		stored, _ := snapshot.Get(desc.ClassStatistics, table.OID).(*desc.Statistics)
+		if !stored.Counted() {
 			continue
 		}
 		n := Provider{e, snapshot, nil}.Rows(table.OID)
@@ -77,7 +78,7 @@ func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, nu
 		if n > 0 { // though they may not be on disk yet
 			size = max(size, 1)
 		}
-		if n > 0 && r.Index == nil && r.Source == nil {
+		if (n > 0 || stored.Rows > 0) && r.Index == nil && r.Source == nil { // n lacks uncommitted rows
 			counter, err := highest(r.Storage)
 			if err != nil {
 				return nil, err
