@@ -57,7 +57,7 @@ var statuses = map[string]int{
 
 // ErrorOf returns the response for any error. The SQLSTATE PTxyz has the status xyz.
 func ErrorOf(err error, id Identity) *Error {
-	if e, ok := errors.AsType[*Error](err); ok {
+	if e, ok := errors.AsType[*Error](translateRaised(err)); ok {
 		return e
 	}
 	if e, ok := errors.AsType[*http.MaxBytesError](err); ok {

@@ -37,14 +37,14 @@ func serve(w http.ResponseWriter, r *api.Request) error {
 	if err != nil {
 		return err
 	}
-	response, err := answer(r, e, schemas)
+	status, header := http.StatusOK, http.Header{"Content-Type": {"application/json; charset=utf-8"}}
+	response, err := answer(r, e, schemas, &status, header)
 	if err != nil {
 		return err
 	}
 	r.Config.AnnounceDeprecation(w.Header(), schemas[0])
-	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	_, err = w.Write(response)
-	return err
+	api.WriteResponse(w, status, header, response)
+	return nil
 }
 
 func readEnvelope(w http.ResponseWriter, r *http.Request, memory api.Memory) (e envelope, err error) {
@@ -66,7 +66,7 @@ func wrongMethod(allowed string) error {
 	return &api.Error{Status: http.StatusMethodNotAllowed, Header: http.Header{"Allow": {allowed}}, Code: "PGRST117", Message: "This request allows only " + allowed}
 }
 
-func answer(r *api.Request, e envelope, schemas []string) (response []byte, err error) {
+func answer(r *api.Request, e envelope, schemas []string, status *int, header http.Header) (response []byte, err error) {
 	const parsedSize = 16 // bytes for each one of the text, as an estimate
 	work := api.WorkMemory(r.Host)
 	defer work.Close()
@@ -97,7 +97,7 @@ func answer(r *api.Request, e envelope, schemas []string) (response []byte, err 
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
-	if err := r.Memory.Charge(cap(response)); err != nil {
+	if err := cmp.Or(r.Memory.Charge(cap(response)), tx.ApplyResponseSettings(status, header)); err != nil {
 		return nil, err
 	}
 	return response, tx.Commit()

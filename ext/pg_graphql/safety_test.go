@@ -1,6 +1,7 @@
 package pg_graphql_test
 
 import (
+	"net/http"
 	"testing"
 
 	"datapunk/server/nodetest"
@@ -33,4 +34,19 @@ func TestFanOutAndMemory(t *testing.T) {
 	c.want(`{bookByPk(id: 1) {author {bookCollection {edges {node {nap}}}}}}`, "api_fanout_timeout")
 	c.want(`{a: large b: large c: large}`, "out of memory")
 	c.want(`{authorByPk(id: 1) {bookCollection {edges {node {author {name}}}}}}`, `{"name":"a"}`)
+}
+
+func TestHookShapesResponse(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	for status, body := range map[int]string{
+		202: `SET LOCAL response.status = 202; SET LOCAL response.headers = '[{"X-Left": "3"}]'`,
+		429: `RAISE SQLSTATE 'PGRST' USING MESSAGE = '{"code": "1", "message": "no"}', DETAIL = '{"status": 429, "headers": {"X-Left": "3"}}'`,
+	} {
+		c.Run("CREATE OR REPLACE FUNCTION hook() RETURNS void LANGUAGE plpgsql AS $$BEGIN " + body + "; END$$; SELECT datapunk.configure_api(pre_request => 'hook')")
+		r, err := http.Get("http://" + c.Address + "/graphql/v1?query={__typename}")
+		if text := c.body(r, err); r.StatusCode != status || r.Header.Get("X-Left") != "3" {
+			t.Errorf("%s: %d %v %s", body, r.StatusCode, r.Header, text)
+		}
+	}
 }

@@ -60,7 +60,7 @@ func serveBatch(r *api.Request, body []byte) (*response, error) {
 	}
 	defer tx.Close()
 	initial := map[string]string{}
-	for _, name := range []string{"timezone", "statement_timeout", headersSetting, statusSetting} {
+	for _, name := range []string{"timezone", "statement_timeout", api.HeadersSetting, api.StatusSetting} {
 		initial[name] = tx.Conn.Current(name)
 	}
 	out := &response{status: http.StatusOK, header: http.Header{}}
@@ -75,7 +75,7 @@ func serveBatch(r *api.Request, body []byte) (*response, error) {
 }
 
 func failedAt(i int, err error, r *api.Request) error {
-	e, h := *api.ErrorOf(raised(err), r.Identity), http.Header{failedAtHeader: {strconv.Itoa(i)}}
+	e, h := *api.ErrorOf(err, r.Identity), http.Header{failedAtHeader: {strconv.Itoa(i)}}
 	maps.Copy(h, e.Header)
 	e.Header = h
 	return &e

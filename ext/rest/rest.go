@@ -34,9 +34,9 @@ func serve(w http.ResponseWriter, r *api.Request) (err error) {
 		out, err = answer(r, body)
 	}
 	if err != nil {
-		return raised(err)
+		return err
 	}
-	out.write(w)
+	api.WriteResponse(w, out.status, out.header, out.body)
 	return nil
 }
 

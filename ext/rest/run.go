@@ -14,6 +14,7 @@ import (
 	"datapunk/ext/api"
 	"datapunk/ext/rest/sqlgen"
 	"datapunk/ext/rest/syntax"
+	"datapunk/sql/builtin/agg"
 	"datapunk/types/safesql"
 )
 
@@ -42,7 +43,7 @@ func (o *operation) run(tx *api.Tx, limit int) (out *response, err error) {
 	}
 	o.Config.AnnounceDeprecation(out.header, o.query.Schema.Name)
 	o.prefer.announce(out.header)
-	return out, out.applySettings(tx.Conn)
+	return out, tx.ApplyResponseSettings(&out.status, out.header)
 }
 
 func (o *operation) execute(tx *api.Tx, out *response, limit int) error {
@@ -66,6 +67,12 @@ func (o *operation) execute(tx *api.Tx, out *response, limit int) error {
 		return cmp.Or(err, o.Memory.Charge(cap(plan)))
 	}
 	e := newEncoder(o, s, limit)
+	if s.ReturnsLists && !e.discard {
+		var cancel context.CancelCauseFunc
+		ctx, cancel = context.WithCancelCause(ctx)
+		defer cancel(nil)
+		ctx = agg.WithJSONLimit(ctx, limit, func() { cancel(responseTooLarge()) })
+	}
 	if err := tx.Conn.QueryOne(ctx, s.SQL, e.add, s.Args...); err != nil || e.err != nil {
 		return cmp.Or(e.err, context.Cause(ctx), err)
 	}

@@ -67,3 +67,19 @@ func TestMemoryBudget(t *testing.T) {
 	check(t, n.Address, "POST /tags | Content-Type: text/csv | "+strings.Repeat("n", 1000)+strings.Repeat("\n1", 100000)+" => 503 | 53200")
 	check(t, n.Address, "GET /rpc/kb?n=20000 => 200") // all was released
 }
+
+func TestPutWithInnerEmbedding(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	check(t, n.Address, `PUT /books?id=eq.1&select=id,authors!inner(id) | Prefer: return=representation | {"id":1,"title":"t"} => 200 | [{"id":1,"authors":{"id":1}}]`)
+}
+
+func TestLargeEmbeddingIsRefusedEarly(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.Run(`CREATE TABLE notes (id int PRIMARY KEY, author int REFERENCES authors); INSERT INTO notes SELECT generate_series(1, 20000), 1;
+		CREATE SEQUENCE calls; GRANT ALL ON notes, calls TO anon;
+		CREATE FUNCTION body(notes) RETURNS text RETURN repeat('x', 500) || nextval('calls')`)
+	check(t, n.Address, `PATCH /authors?id=eq.1&select=notes(body) | Prefer: return=representation | {"name":"A"} => 413`)
+	n.Want("SELECT (last_value < 20000)::int FROM calls", "1")
+}

@@ -81,6 +81,8 @@ type Statement struct {
 	Total bool
 	// FansOut means that its work can be many times the size of its tables.
 	FansOut bool
+	// ReturnsLists means that it assembles embedded lists, and that each becomes part of the result in full.
+	ReturnsLists bool
 }
 
 // Limits of a statement.
@@ -101,6 +103,7 @@ type builder struct {
 	aliases   int
 	lists     int // to-many subqueries
 	fansOut   bool
+	dropsRows bool // after their embeddings may have been assembled
 	err       error
 }
 

@@ -88,6 +88,7 @@ func equalKeys(source, target *query, r *schema.Relationship) (conditions []stri
 
 // exists returns the condition that an embedded resource has a row.
 func (q *query) exists(e *syntax.Embed) string {
+	q.dropsRows = true
 	if j := q.joinOf(e); j != nil {
 		return j.name + ".found IS NOT NULL"
 	}

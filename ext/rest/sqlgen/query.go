@@ -55,6 +55,7 @@ func (q *query) build() {
 		q.addOrder(o)
 	}
 	q.addPaging()
+	q.dropsRows = q.dropsRows || q.joins != nil && (q.order != nil && q.paging != "" || q.node.Offset > 0)
 }
 
 func (q *query) addItem(item syntax.Item) {

@@ -45,6 +45,7 @@ func Generate(r *Request) (*Statement, error) {
 		s.SQL = "WITH " + source + " AS (" + b.write(q.used) + ") " + s.SQL
 	}
 	s.Args, s.FansOut = b.args, b.fansOut
+	s.ReturnsLists = b.lists > 0 && !b.dropsRows && !r.StripNulls && r.Output != Handled && r.Output != Nothing
 	return s, b.err
 }
 

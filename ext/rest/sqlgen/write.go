@@ -96,7 +96,7 @@ func (b *builder) insertedRows(columns []*schema.Column) string {
 	sql := "SELECT " + commas(columns, b.insertedValue) + " FROM " + from
 	if b.Action == Put {
 		q := b.newQuery(&b.Node, b.Table, "("+sql+")")
-		q.addFilters()
+		q.where = q.conditions(b.Where) // only the key: an inner embedding must not reject the new row
 		sql = q.selecting([]string{"*"})
 	}
 	return " (" + commas(columns, quotedName) + ") " + sql

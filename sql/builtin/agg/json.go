@@ -73,7 +73,7 @@ func (a *jsonList) Add(groups []int32, args []*vector.Vector, sel []int32) error
 			return err
 		}
 	}
-	return nil
+	return a.checkLimit()
 }
 
 func (a *jsonList) Merge(other function.Aggregator, from, to int) error {
