@@ -24,6 +24,9 @@ const (
 	WriteAllData  types.OID = 6182
 )
 
+// ServerLog is the view datapunk.log. It shows all databases, past policies and masks, so pg_read_all_data does not cover it.
+const ServerLog types.OID = 15280
+
 // Defaults are the privileges that PUBLIC and the owner have where nothing was
 // granted or revoked, by pg_default_acl's letters of the classes: r relation, s
 // sequence, d database, f function, n schema, T type, l language, t tablespace,
@@ -175,7 +178,7 @@ func HeldOn(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc
 		grantable = all
 	}
 	if class == 'r' || class == 's' {
-		if roles[ReadAllData] {
+		if roles[ReadAllData] && object != ServerLog {
 			held |= desc.Select
 		}
 		if roles[WriteAllData] && !Internal(s, object) {

@@ -2,12 +2,13 @@
 package serverlog
 
 import (
+	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/types"
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "serverlog", Views: []ext.View{{OID: 15280, Name: "log", Grantee: ext.Superusers, Rows: rows,
+	ext.Register(ext.Extension{Name: "serverlog", Views: []ext.View{{OID: privilege.ServerLog, Name: "log", Grantee: ext.Superusers, Rows: rows,
 		Comment: "The latest 4 MB of this node's server log since its start.",
 		Columns: []ext.Column{
 			{Name: "log_time", Type: types.Timestamptz, Comment: "When the message was logged."},

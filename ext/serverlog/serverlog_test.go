@@ -10,7 +10,7 @@ import (
 func TestLog(t *testing.T) {
 	t.Parallel()
 	n := nodetest.Start(t)
-	n.Run("CREATE TABLE t (id int PRIMARY KEY); CREATE ROLE watcher LOGIN IN ROLE pg_monitor")
+	n.Run("CREATE TABLE t (id int PRIMARY KEY); CREATE ROLE watcher LOGIN IN ROLE pg_monitor, pg_read_all_data")
 	n.Fails("INSERT INTO t VALUES (1), (1)", "23505")
 	n.Want("SELECT error_severity, user_name, database_name, pid = pg_backend_pid(), detail, query FROM datapunk.log WHERE sqlstate = '23505'",
 		"ERROR|postgres|postgres|t|Key (id)=(1) already exists.|INSERT INTO t VALUES (1), (1)")
