@@ -43,6 +43,7 @@ type generator struct {
 	*rand.Rand
 	layout                       Layout
 	sessions, steps, keys        int
+	added                        int // keys beyond those that statements compete for
 	templates                    []string
 	prepared, repeatable, locked [3]bool // by session
 	savepoints                   [3]int  // by session
@@ -80,7 +81,7 @@ func (g *generator) setup() (common, distribute string) {
 			"CREATE TABLE low PARTITION OF t FOR VALUES FROM (MINVALUE) TO (2)", "CREATE TABLE high PARTITION OF t FOR VALUES FROM (2) TO (MAXVALUE)"}
 	} else if g.IntN(2) == 0 {
 		sql = append(sql, "CREATE UNIQUE INDEX ON t (u)")
-		g.templates = append(g.templates, "INSERT INTO t VALUES (@key, @key, 1) ON CONFLICT (u) DO UPDATE SET v = t.v + 1")
+		g.templates = append(g.templates, "INSERT INTO t VALUES (@unused, @key, 1) ON CONFLICT (u) DO UPDATE SET v = t.v + 1")
 	}
 	sql = append(sql, "CREATE TABLE other "+columns, "CREATE TABLE log (id int, v int)", "CREATE TABLE child (id int PRIMARY KEY, parent int)",
 		fmt.Sprintf("INSERT INTO t SELECT g, g, g FROM generate_series(0, %d) g", g.keys-1-g.IntN(2)), "INSERT INTO other TABLE t")
@@ -109,7 +110,7 @@ func (g *generator) next(who int, status byte) statement {
 	case status == idle:
 	case *savepoints > 0 && (status == failed || n < 3):
 		return statement{sql: "ROLLBACK TO s"}
-	case *savepoints > 0 && n == 3:
+	case *savepoints == 1 && n == 3: // after an inner RELEASE, waiters in PostgreSQL miss a rollback to the outer savepoint
 		*savepoints--
 		return statement{sql: "RELEASE s"}
 	case status == failed, n == 4:
@@ -154,6 +155,9 @@ func (g *generator) instantiate(who int, template string) statement {
 			return fmt.Sprintf("nextval('draw%d')::int %% %d", who, g.keys)
 		case "@key":
 			st.args = append(st.args, g.IntN(g.keys))
+		case "@unused":
+			g.added++
+			st.args = append(st.args, g.keys+g.added)
 		case "@number":
 			st.args = append(st.args, g.IntN(8))
 		default:

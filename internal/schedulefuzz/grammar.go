@@ -1,6 +1,6 @@
 package schedulefuzz
 
-// grammar has the alternatives of each placeholder. @key, @number and @draw are values, which differ from one run to the next.
+// grammar has the alternatives of each placeholder. @key, @unused, @number and @draw are values, which differ from one run to the next.
 // Conditions on v add 0, so that no index changes the order in which rows are locked. Volatile subqueries of IN are WITH queries,
 // since PostgreSQL may run others more than once.
 var grammar = map[string][]string{
