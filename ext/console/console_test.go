@@ -142,5 +142,5 @@ func TestSavedQueries(t *testing.T) {
 	app.Want("SELECT name, query, dashboard FROM datapunk.saved_queries", "q|SELECT 2|NULL")
 	app.Fails("SELECT datapunk.save_query(n::text, '') FROM generate_series(1, 500) n", "at most 500")
 	c.Run("GRANT pg_write_all_data TO app")
-	app.Fails("INSERT INTO datapunk_console.queries VALUES ('postgres', 'q', 'SELECT')", "row-level security")
+	app.Fails("INSERT INTO datapunk_console.queries VALUES ('postgres', 'q', 'SELECT')", "permission denied")
 }

@@ -43,7 +43,7 @@ func TestPrivilegeSweep(t *testing.T) {
 	tenant := s.As("tenant")
 	routines := s.routines()
 	tenant.Run("SET sweep.called = '{" + strings.Join(called, ",") + "}'")
-	_, err = tenant.Try(string(planted))
+	_, err = tenant.Exec(t.Context(), string(planted)).ReadAll() // without the deadline of Run
 	nodetest.Must(t, err)
 	tenant.Run("CALL shadow.plant_names('pg_temp'); ALTER DATABASE postgres SET search_path = " + shadowedPath)
 	if s.Run("SELECT shadow.ran('probe')"); len(s.violations()) != 1 {
@@ -266,7 +266,7 @@ var captured = regexp.MustCompile(`an internal query cannot|is not an aggregate|
 
 // callAll calls every routine in a transaction that it rolls back. Many reject their generated arguments, but most must not.
 func (s *sweep) callAll(c *nodetest.Conn, routines []routine) {
-	role, byType, succeeded := c.Run("SET statement_timeout = '2s'; SELECT current_user"), map[string]string{}, 0
+	role, byType, succeeded := c.Run("SELECT current_user"), map[string]string{}, 0
 	for _, r := range routines {
 		if role == "tenant" && strings.HasPrefix(r.Name, "datapunk.") { // it would find its own functions
 			r.Name = "pg_" + r.Name
@@ -274,7 +274,7 @@ func (s *sweep) callAll(c *nodetest.Conn, routines []routine) {
 		template, ok := s.statement(r, byType), false
 		for _, name := range []string{"sample", "fresh"} {
 			sql := strings.ReplaceAll(template, "$NAME", name)
-			_, err := c.Try("BEGIN; " + sql + "; SET CONSTRAINTS ALL IMMEDIATE")
+			_, err := c.Try("BEGIN; SET LOCAL statement_timeout = '2s'; " + sql + "; SET CONSTRAINTS ALL IMMEDIATE")
 			c.Run("ROLLBACK")
 			if strings.Contains(nodetest.Describe(err), "cannot run inside a transaction block") {
 				_, err = c.Try(sql)

@@ -175,7 +175,7 @@ func TestOwner(t *testing.T) {
 	app.Await(status, "running|2|1|1")
 	other.Want(status)
 	other.Fails("SELECT datapunk.pause_pipeline('p')", "42501")
-	other.Run("UPDATE datapunk_pipeline.pipelines SET owner = 'postgres'")
+	other.Fails("UPDATE datapunk_pipeline.pipelines SET owner = 'postgres'", "42501")
 	n.Fails("SELECT datapunk.retry_errors('t')", "42501")
 	n.Run("ALTER TABLE t DISABLE ROW LEVEL SECURITY")
 	app.Want("SELECT * FROM datapunk.retry_errors('t')", "1|0")
