@@ -12,6 +12,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/rowcodec"
 	"datapunk/types/vector"
 )
@@ -45,8 +46,12 @@ func (n *Insert) mayLoad() bool {
 // runsAlone reports whether the statement has no other writer, and calls no routine that could see or change the new rows.
 func (n *Insert) runsAlone() bool {
 	alone := n.statement.Root == plan.Node(n.node) && !slices.ContainsFunc(n.statement.CTEs, func(c *plan.CTE) bool { return c.Changes })
+	alone = alone && !slices.ContainsFunc(n.writer.Table.Types, func(t *types.Type) bool { return t.Kind == types.Domain }) // COPY runs their checks
 	inspect := func(e expr.Expr) {
-		alone = alone && !expr.Calls(e, func(f *function.Func) bool { return f.HasBody() && f.Volatility != function.Immutable })
+		expr.Walk(e, func(e expr.Expr) bool {
+			alone = alone && !mayRunQueries(e)
+			return alone
+		})
 	}
 	for _, tree := range n.statement.Trees() {
 		plan.Walk(tree, func(node plan.Node) { plan.Expressions(node, inspect) })
@@ -58,6 +63,18 @@ func (n *Insert) runsAlone() bool {
 		inspect(policy.Expr)
 	}
 	return alone
+}
+
+func mayRunQueries(e expr.Expr) bool {
+	switch e := e.(type) {
+	case *expr.Aggregate:
+		return e.Func.OID >= types.FirstUser
+	case *expr.Window:
+		return e.Func.OID >= types.FirstUser
+	case *expr.Cast:
+		return e.Method == expr.ToDomain
+	}
+	return expr.CallsItself(e, func(f *function.Func) bool { return f.HasBody() && f.Volatility != function.Immutable })
 }
 
 // startBulk opens the loads of the table and its indexes.

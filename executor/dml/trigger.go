@@ -28,8 +28,8 @@ type triggers struct {
 
 type trigger struct {
 	*desc.TriggerDef
-	when  *eval.Eval // or nil
-	holds *op.Env    // the statement whose view it needs after that has ended, or nil
+	when   *eval.Eval // or nil
+	stable bool       // its function is not volatile
 	// later fires it after rows were changed, as firings like the given ones.
 	later []rowChore
 }
@@ -51,8 +51,8 @@ func newTriggers(env *op.Env, catalog Catalog, table *desc.Relation) (*triggers,
 			continue
 		}
 		one := &trigger{TriggerDef: def}
-		if f, ok := catalog.Get(desc.ClassProc, def.Function).(*desc.Function); ok && f.Volatility != 0 && def.Type&(desc.Before|desc.InsteadOf) == 0 && !def.Deferrable {
-			one.holds = env
+		if f, ok := catalog.Get(desc.ClassProc, def.Function).(*desc.Function); ok {
+			one.stable = f.Volatility != 0
 		}
 		if def.When != "" {
 			e, cols, err := env.Session.TriggerCondition(def, table)
@@ -168,7 +168,6 @@ func (t *triggers) after(c *change, tables *transition) error {
 		if !ok {
 			continue
 		}
-		one.holdView()
 		var number [8]byte
 		binary.LittleEndian.PutUint64(number[:], c.number)
 		if err := t.afterRows(one, c, tables).put(number[:], slices.Concat(c.old, c.new), 0); err != nil {
@@ -180,13 +179,13 @@ func (t *triggers) after(c *change, tables *transition) error {
 
 // afterRows is the chore that fires a trigger for changes like c. Its notes have the row's number, the old row and the new one.
 func (t *triggers) afterRows(one *trigger, c *change, tables *transition) *chore {
-	like := op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns, Statement: one.holds}
+	like := op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns, Statement: t.holdView(one)}
 	like.OldRows, like.NewRows = tables.of(one)
 	one.later = slices.DeleteFunc(one.later, func(l rowChore) bool { // those of earlier statements
 		return l.like.Event == like.Event && (l.like.OldRows != like.OldRows || l.like.NewRows != like.NewRows)
 	})
 	for _, l := range one.later {
-		if l.like.Event == like.Event && slices.Equal(l.like.Columns, like.Columns) {
+		if l.like.Event == like.Event && l.like.Statement == like.Statement && slices.Equal(l.like.Columns, like.Columns) {
 			return l.chore
 		}
 	}
@@ -218,11 +217,14 @@ func (t *triggers) constraint(one *trigger) op.Constraint {
 	return on
 }
 
-// holdView is called for each firing that is queued. A function that is not volatile reads its statement's snapshot.
-func (t *trigger) holdView() {
-	if t.holds != nil {
-		t.holds.ViewHolds++
+// holdView is called for each firing that is queued, and returns its Statement. A function that is not volatile reads that
+// statement's snapshot, unless it is deferred.
+func (t *triggers) holdView(one *trigger) *op.Env {
+	if !one.stable || t.env.Session.IsDeferred(t.constraint(one)) {
+		return nil
 	}
+	t.env.ViewHolds++
+	return t.env
 }
 
 // fire runs a queued firing.
@@ -280,9 +282,9 @@ func (t *triggers) statement(kind desc.Fires, event desc.Fires, columns []int16,
 		if !ok {
 			continue
 		}
-		f := &op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: event, Statement: one.holds}
+		f := &op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: event}
 		if kind&desc.Before == 0 {
-			one.holdView()
+			f.Statement = t.holdView(one)
 			f.OldRows, f.NewRows = tables.of(one)
 			later = append(later, f)
 			duty := &op.Duty{Constraint: t.constraint(one), Env: t.env, Run: func([]byte) error { return t.fire(f) }}

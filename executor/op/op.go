@@ -105,6 +105,8 @@ type Session interface {
 	// Deferred has a duty run for a note, which is copied: at the end of the statement, or of the transaction if its
 	// constraint (the zero one is never) is deferred.
 	Deferred(duty *Duty, note []byte) error
+	// IsDeferred reports whether a constraint is currently checked at commit.
+	IsDeferred(Constraint) bool
 	// CurrentRow is the key of the row of a table that an open cursor is at; nil if its row is of another table of the family.
 	CurrentRow(cursor string, table types.OID, name string) ([]byte, error)
 	// Member binds what a change needs for rows of a table that inherits from the one it

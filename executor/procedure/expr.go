@@ -66,10 +66,11 @@ type bound struct {
 
 // compiled computes an expression.
 type compiled struct {
-	eval *eval.Eval
-	env  eval.Env
-	own  bool   // see eval.Own
-	of   *frame // whose variables the parameters are
+	snapshot bool // see needsSnapshot
+	eval     *eval.Eval
+	env      eval.Env
+	own      bool   // see eval.Own
+	of       *frame // whose variables the parameters are
 }
 
 // cast is a conversion between types.
@@ -251,8 +252,7 @@ func (f *frame) bind(p *prepared) error {
 	if err != nil {
 		return f.within(e, err)
 	}
-	if p.bare = bind.Bare(q); p.bare == nil || needsSnapshot(p.bare) {
-		p.bare = nil
+	if p.bare = bind.Bare(q); p.bare == nil {
 		p.state(e.SQL(), node, vars)
 		return nil
 	}
@@ -283,7 +283,7 @@ func (f *frame) bind(p *prepared) error {
 	return nil
 }
 
-// needsSnapshot reports whether an expression has to run as a query, since a stable routine must not see what happens during
+// needsSnapshot reports whether an expression needs a snapshot before it starts, since a stable routine must not see what happens during
 // another call. A routine that is called alone takes the snapshot itself.
 func needsSnapshot(e expr.Expr) bool {
 	stable, acting := 0, 0
@@ -367,7 +367,7 @@ func (f *frame) assigned(p *prepared, path []*pg.Node) (expr.Expr, []*pg.Node, e
 
 // compile makes an expression ready to be computed.
 func (f *frame) compile(e expr.Expr, uses []use) (*compiled, error) {
-	c := &compiled{env: f.evalEnv(len(uses))}
+	c := &compiled{env: f.evalEnv(len(uses)), snapshot: needsSnapshot(e)}
 	var err error
 	if c.eval, err = eval.Compile(e, nil, &c.env); err == nil {
 		c.own = c.eval.Own()
@@ -418,7 +418,12 @@ func (f *frame) computed(p *prepared) (*vector.Vector, error) {
 		f.fillParams(p.uses, &c.env)
 		c.of = f
 	}
-	v, err := c.eval.First()
+	var v *vector.Vector
+	if c.snapshot {
+		v, err = f.session.WithSnapshot(c.eval)
+	} else {
+		v, err = c.eval.First()
+	}
 	p.idle = append(p.idle, c)
 	f.own = c.own
 	return v, err

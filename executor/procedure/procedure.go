@@ -20,6 +20,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	"datapunk/sql/eval"
 	"datapunk/sql/function"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
@@ -34,6 +35,8 @@ type Session interface {
 	Stamp() (Stamp, error)
 	// Binder binds a text over the catalog as the transaction sees it.
 	Binder(sql string) (*bind.Binder, error)
+	// WithSnapshot computes an expression whose stable routines all see the same snapshot.
+	WithSnapshot(*eval.Eval) (*vector.Vector, error)
 	// Statement makes SQL ready to run; its parameters are variables, or are given if vars is nil.
 	Statement(sql string, node *pg.Node, vars Variables) Statement
 	// Cursor finds an open one; "" in Statement.Open makes up a name.

@@ -88,8 +88,8 @@ type timing struct {
 	each map[types.OID]bool
 }
 
-// isDeferred reports whether a constraint's checks wait for the end of the transaction.
-func (d *Checks) isDeferred(c op.Constraint) bool {
+// IsDeferred reports whether a constraint's checks wait for the end of the transaction.
+func (d *Checks) IsDeferred(c op.Constraint) bool {
 	if !c.Deferrable {
 		return false
 	}
@@ -105,7 +105,7 @@ func (d *Checks) isDeferred(c op.Constraint) bool {
 // Add queues a check for the end of the statement or of the transaction. note is its argument.
 func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
-	case !d.isDeferred(duty.Constraint):
+	case !d.IsDeferred(duty.Constraint):
 	case d.s.Restricted() && (d.s.Replica() || d.within): // a subscription defers the keys of a table while it acts as its owner
 		asOwner, owner := *duty, d.s.User().OID
 		run := duty.Run
@@ -315,7 +315,7 @@ func (d *Checks) SetConstraints(n *pg.ConstraintsSetStmt) error {
 			return err
 		}
 		to := &d.Immediate
-		if d.isDeferred(duty.Constraint) {
+		if d.IsDeferred(duty.Constraint) {
 			to = &still
 		}
 		if err := to.Add(&d.store, duty, note); err != nil {

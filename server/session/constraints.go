@@ -38,6 +38,9 @@ func (o operators) Deferred(duty *op.Duty, note []byte) error {
 	return o.s.checks.Add(o.s.keepOrigin(duty), note)
 }
 
+// IsDeferred implements op.Session.
+func (o operators) IsDeferred(c op.Constraint) bool { return o.s.checks.IsDeferred(c) }
+
 // Defer implements subscriber.Session.
 func (s *Session) Defer(constraints []types.OID) { s.checks.Defer(constraints) }
 

@@ -6,6 +6,8 @@ import (
 	"datapunk/executor/op"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/sql/eval"
+	"datapunk/types/vector"
 )
 
 // takeView returns the snapshot for a run: that of the caller within a function that is not volatile, and else a new one.
@@ -66,4 +68,23 @@ func (l language) CloseView(view kv.View) {
 		}
 	}
 	view.Close()
+}
+
+// WithSnapshot implements procedure.Session.
+func (l language) WithSnapshot(e *eval.Eval) (*vector.Vector, error) {
+	calls := l.s.calls
+	if calls.Borrows() {
+		if _, err := calls.View(); err != nil {
+			return nil, err
+		}
+		return e.First()
+	}
+	l.s.txn.NextCommand()
+	view, err := l.OpenView()
+	if err != nil {
+		return nil, err
+	}
+	defer l.CloseView(view)
+	defer calls.Activate(calls.Activate(view))
+	return e.First()
 }
