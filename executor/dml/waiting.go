@@ -44,7 +44,9 @@ func (c *Change) settle() error {
 			}
 		}
 		if len(c.waiting) == before {
-			return c.store(c.waiting[0]) // which fails
+			u := c.waiting[0]
+			c.waiting = c.waiting[1:]
+			return c.store(u) // which fails, unless another transaction frees the key
 		}
 	}
 	return nil
