@@ -133,6 +133,17 @@ func TestFormat5(t *testing.T) {
 	})
 }
 
+// TestFormat6 is a cluster of one node whose catalog needs cluster version 6.
+func TestFormat6(t *testing.T) {
+	testFixture(t, "testdata/format-6.tar.gz", []string{
+		"CALL datapunk.token()",
+		"CREATE VIEW required AS SELECT required_version FROM datapunk.cluster_version",
+	}, [][2]string{
+		{"SELECT required_version::text FROM required", "6"},
+		{"SELECT pg_read_file('FORMAT')", "datapunk kv 6\n"},
+	})
+}
+
 func testEncrypted(t *testing.T, fixture string) {
 	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, fixture, []string{
 		"CREATE TABLE doc AS SELECT g AS id, md5(g::text) AS body FROM generate_series(1, 100) g",
