@@ -19,6 +19,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/seeother"
 	"datapunk/internal/wait"
 	"datapunk/sql/function"
 	"datapunk/types/charset"
@@ -70,7 +71,7 @@ func send(s ext.Session, args ext.Row) (any, error) {
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "an HTTP request needs a method and a URI")
 	}
 	ctx := function.Pinned(s.Context())
-	response, err := exchange(ctx, client, request)
+	response, err := exchange(seeother.Allow(ctx), client, request)
 	if err != nil {
 		if own, ok := errors.AsType[*pgerr.Error](err); ok {
 			return nil, own

@@ -14,6 +14,10 @@ import (
 func TestRequests(t *testing.T) {
 	var received atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/submit" {
+			http.Redirect(w, r, "/result", http.StatusSeeOther)
+			return
+		}
 		received.Add(1)
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %s %s %s\x00", r.Method, r.RequestURI, r.Header.Get("X-N"), body)
@@ -42,6 +46,7 @@ func TestRequests(t *testing.T) {
 		t.Errorf("the server received %d requests, want 1", got)
 	}
 	app.Fails("SELECT net.http_get('"+server.URL+`', headers => '{"a": "b\r\nc: d"}')`, "invalid HTTP header")
+	collect("net.http_post('"+server.URL+"/submit', '[1]')", "(response).body", "SUCCESS|GET /result  \ufffd")
 	app.Fails("SELECT net.http_get(NULL)", "invalid URL")
 	other.Fails("SELECT "+get, "42501")
 	other.Fails("INSERT INTO net.http_request_queue VALUES (0, 'GET', '', NULL, NULL, 1, 'app', 0)", "42501")

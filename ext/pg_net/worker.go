@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/outbox"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/seeother"
 	"datapunk/types"
 )
 
@@ -61,7 +62,7 @@ func send(ctx context.Context, h ext.Host, database string, queued ext.Row) map[
 	var response *outbox.Response
 	err := cmp.Or(ext.CheckOwner(h, database, types.OID(queued.Int(5))), json.Unmarshal([]byte(queued.Text(3)), &r.Headers))
 	if err == nil {
-		response, err = r.Send(ctx, h, types.OID(queued.Int(5)), maxBodyBytes)
+		response, err = r.Send(seeother.Allow(ctx), h, types.OID(queued.Int(5)), maxBodyBytes)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err) {
 		return map[string]any{"timed_out": true, "error_msg": fmt.Sprintf("Timeout of %d ms reached", timeout.Milliseconds())}

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"datapunk/internal/seeother"
 )
 
 const maxRedirects = 10
@@ -19,11 +21,12 @@ var publicHeaders = []string{"Accept", "Accept-Encoding", "Accept-Language", "Ca
 // checkRedirect is the redirect policy of all clients. The caller gets the 3xx response if following it would change the method, lose
 // the body, or send the body without TLS: the new location's 200 would pass for a delivery.
 func checkRedirect(next *http.Request, via []*http.Request) error {
-	first := via[0]
+	first, last := via[0], via[len(via)-1]
 	switch {
 	case len(via) > maxRedirects:
 		return fmt.Errorf("stopped after %d redirects", maxRedirects)
-	case next.Method != first.Method, hasBody(first) && (!hasBody(next) || first.URL.Scheme == "https" && next.URL.Scheme != "https"):
+	case next.Response.StatusCode == http.StatusSeeOther && seeother.Allowed(first.Context()):
+	case next.Method != last.Method, hasBody(last) && (!hasBody(next) || last.URL.Scheme == "https" && next.URL.Scheme != "https"):
 		return http.ErrUseLastResponse
 	}
 	if first.Referer() == "" { // net/http adds the previous URL, which may contain a secret
