@@ -249,3 +249,13 @@ func TestMergeReachesAllPartitions(t *testing.T) {
 		})
 	}
 }
+
+func TestMergeDropsFromNewPartitions(t *testing.T) {
+	n, f := start(t, `CREATE TABLE p (k int CONSTRAINT c CHECK (k > 0) CONSTRAINT u UNIQUE CONSTRAINT r REFERENCES item) PARTITION BY LIST (k);
+		CREATE INDEX i ON p (k)`)
+	f.Run("DROP INDEX i; ALTER TABLE p DROP CONSTRAINT c, DROP CONSTRAINT u, DROP CONSTRAINT r")
+	n.Run("CREATE TABLE rest PARTITION OF p DEFAULT; CREATE INDEX own ON rest (k)")
+	n.Want(mergeF, "0|merge successful")
+	n.Run("INSERT INTO p VALUES (0), (0)")
+	n.Want("SELECT indexname FROM pg_indexes WHERE tablename = 'rest'", "own")
+}

@@ -58,7 +58,7 @@ func (m *merge) planSchema() error {
 	}
 	m.additions = ours
 	maps.DeleteFunc(m.additions, func(name string, d schemadiff.Definition) bool {
-		return base.has(name) || theirs.has(name) || baseNames[d.ID] != ""
+		return d.FromParent || base.has(name) || theirs.has(name) || baseNames[d.ID] != ""
 	})
 	return nil
 }

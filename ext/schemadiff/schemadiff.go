@@ -73,6 +73,8 @@ type Definition struct {
 	ID desc.ID
 	// Text is equal exactly if the object is. It includes the owner, privileges and comment, and the names that the object refers to.
 	Text string
+	// FromParent is set for a partition's counterpart of a constraint or index of its parent.
+	FromParent bool
 }
 
 // Definitions describes each Object of a snapshot. Columns and constraints are objects of their own.
@@ -85,7 +87,7 @@ func Definitions(s ext.Session, of catalog.Snapshot) (map[string]Definition, err
 	for _, o := range m.objects {
 		d := definitions[o.label]
 		if d.Text += o.fingerprint(); o.key == o.label {
-			d.ID = o.id
+			d.ID, d.FromParent = o.id, o.column == nil && o.lineage != nil && o.lineage.partition
 		}
 		definitions[o.label] = d
 	}
