@@ -6,7 +6,6 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
-	"datapunk/types"
 )
 
 // tendEvery is how often tables are looked over whose statistics may be stale.
@@ -40,9 +39,8 @@ func (s *service) tend(ctx context.Context) {
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var repaired map[types.OID]bool
 	for {
-		repaired = s.repairPrivileges(ctx, repaired)
+		s.repairPrivileges(ctx)
 		select {
 		case <-ctx.Done():
 			return
