@@ -82,7 +82,7 @@ func attempt(s ext.Session, sql string, args ...any) (row ext.Row, err error) {
 
 // firstRow runs a query as the current role, and returns nil if it has no row.
 func firstRow(s ext.Session, sql string, args ...any) (row ext.Row, err error) {
-	_, err = s.Run(ext.Query{SQL: sql, Args: args, Each: func(r ext.Row) error {
+	_, err = s.Run(ext.Query{SQL: sql, Args: args, IgnoreJSONCasts: true, Each: func(r ext.Row) error {
 		if row == nil {
 			row = r
 		}

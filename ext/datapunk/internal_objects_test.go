@@ -97,14 +97,32 @@ func TestBuiltinsIgnoreOwnersCasts(t *testing.T) {
 
 func TestRepairDefaultPrivileges(t *testing.T) {
 	t.Parallel()
-	n := nodetest.Start(t)
+	n := nodetest.Start(t, "autovacuum_naptime=1")
 	n.Run(`CREATE EXTENSION pg_cron; CALL datapunk.test_age_extension('pg_cron'); CREATE TYPE rewrites AS ENUM (); ALTER EXTENSION pg_cron ADD TYPE rewrites;
 		CREATE ROLE app LOGIN; CREATE ROLE former; CREATE ROLE chosen; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO app, PUBLIC;
 		GRANT ALL ON ALL TABLES IN SCHEMA cron TO app, former, PUBLIC; GRANT USAGE ON SCHEMA cron TO app; GRANT UPDATE ON cron.job TO chosen;
 		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN new; END'; ALTER FUNCTION f OWNER TO app;
 		CREATE TRIGGER planted BEFORE INSERT ON cron.job FOR EACH ROW EXECUTE FUNCTION f()`)
-	n.Restart()
 	n.Await("SELECT relacl[2:] FROM pg_class WHERE relname IN ('job', 'job_run_details') ORDER BY relname", "{=r/postgres,chosen=w/postgres}", "{=rd/postgres}")
 	n.Want("SELECT tgname, tgenabled FROM pg_trigger ORDER BY 1", "cron_job_cache_invalidate|A", "planted|D")
 	n.Run("SET ROLE app; SELECT cron.schedule('0 0 29 2 *', 'SELECT 1')")
+}
+
+func TestServerStatementsKeepUsersDefinitions(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE ROLE app; GRANT CREATE ON SCHEMA public TO app; SET ROLE app; CREATE FUNCTION f(int) RETURNS int IMMUTABLE RETURN $1 + 1;
+		CREATE TYPE e AS ENUM ('a'); CREATE FUNCTION g(e) RETURNS json RETURN to_json(current_user); CREATE CAST (e AS json) WITH FUNCTION g;
+		CREATE TABLE t (id int PRIMARY KEY, j json DEFAULT to_json('a'::e)); CREATE TABLE child (id int REFERENCES t INITIALLY DEFERRED);
+		CREATE TABLE seen (who name);
+		CREATE FUNCTION add_child() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO child VALUES (new.id); RETURN new; END';
+		CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (current_user); RETURN new; END';
+		CREATE TRIGGER add_child BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION add_child();
+		CREATE CONSTRAINT TRIGGER see AFTER INSERT ON child INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION see(); RESET ROLE`)
+	n.Run("CREATE MATERIALIZED VIEW v WITH (datapunk.incremental = deferred) AS SELECT f(id) FROM t")
+	if got := n.Copy("COPY t (id) FROM STDIN (ERROR_TABLE rejected)", "1\n"); got != "COPY 1" {
+		t.Fatal(got)
+	}
+	n.Want("SELECT j, who FROM t, seen", `"app"|app`)
+	n.Await("TABLE v", "2")
 }

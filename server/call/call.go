@@ -92,7 +92,7 @@ type frame struct {
 	ending      bool         // it may end the transaction
 	transitions *transitions // of a trigger, or nil
 	origin      bind.Origin  // of its statements
-	confined    bool         // it runs as its owner instead of a superuser
+	confined    bool         // it, or a caller, runs as its owner instead of a superuser
 }
 
 // maxDepth bounds functions that call functions.
@@ -114,6 +114,9 @@ func (s *Stack) SetOrigin(o bind.Origin) (previous bind.Origin) {
 	previous, s.origin = s.origin, o
 	return previous
 }
+
+// Confined reports whether a running routine has given up a superuser's privileges.
+func (s *Stack) Confined() bool { return s.confined }
 
 // Steady tells that the routine which runs is not volatile.
 func (s *Stack) Steady() bool { return s.steady }
@@ -192,7 +195,7 @@ func (s *Stack) within(f *function.Func, caller Caller, run func() error) error 
 	if err != nil {
 		return err
 	}
-	if s.confined = false; !s.origin.TrustsRoutine(c, f) {
+	if !s.origin.TrustsRoutine(c, f) {
 		release, err := s.session.Confine(c, f)
 		if err != nil {
 			return err

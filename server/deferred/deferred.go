@@ -107,13 +107,7 @@ func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
 	case !d.IsDeferred(duty.Constraint):
 	case d.s.Restricted() && (d.s.Replica() || d.within): // a subscription defers the keys of a table while it acts as its owner
-		asOwner, owner := *duty, d.s.User().OID
-		run := duty.Run
-		asOwner.Run = func(note []byte) error {
-			defer d.s.AsOwner(owner)()
-			return run(note)
-		}
-		return d.deferred.Add(&d.store, &asOwner, note)
+		return d.AddAsOwner(duty, note)
 	case d.s.Restricted(): // it would run for whoever ends the transaction
 		duty = &op.Duty{Env: duty.Env, Run: func([]byte) error {
 			return pgerr.New(pgerr.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")
@@ -122,6 +116,20 @@ func (d *Checks) Add(duty *op.Duty, note []byte) error {
 		return d.deferred.Add(&d.store, duty, note)
 	}
 	return d.Immediate.Add(&d.store, duty, note)
+}
+
+// AddAsOwner is Add for a security-restricted operation that may defer a check, which then runs restricted and as the same role.
+func (d *Checks) AddAsOwner(duty *op.Duty, note []byte) error {
+	if !d.IsDeferred(duty.Constraint) {
+		return d.Add(duty, note)
+	}
+	asOwner, owner := *duty, d.s.User().OID
+	run := duty.Run
+	asOwner.Run = func(note []byte) error {
+		defer d.s.AsOwner(owner)()
+		return run(note)
+	}
+	return d.deferred.Add(&d.store, &asOwner, note)
 }
 
 // PreCommit runs the deferred checks.

@@ -35,6 +35,9 @@ func (s *Session) inUse(oid types.OID) *desc.Relation {
 
 // Deferred implements op.Session.
 func (o operators) Deferred(duty *op.Duty, note []byte) error {
+	if o.s.calls.Confined() {
+		return o.s.checks.AddAsOwner(duty, note)
+	}
 	return o.s.checks.Add(o.s.keepOrigin(duty), note)
 }
 

@@ -100,6 +100,8 @@ func (x extSession) originOf(q ext.Query) bind.Origin {
 		return around
 	case q.UserSQL:
 		return bind.Origin{}
+	case q.IgnoreJSONCasts:
+		return bind.Origin{Kind: bind.FromExtension, Role: x.s.user.OID}
 	}
 	return bind.Origin{Kind: bind.FromServer, Role: x.s.user.OID}
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/server/incremental"
 	"datapunk/server/incremental/dataflow"
+	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -62,6 +63,7 @@ func (f facade) InSubtransaction(fn func() error) error { return extSession(f).T
 func (f facade) AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error {
 	s := f.s
 	defer s.forOwner(owner)()
+	defer s.calls.SetOrigin(s.calls.SetOrigin(bind.Origin{})) // the owner wrote the query, and its fingerprint must not depend on the caller
 	for _, setting := range maintenanceSettings {
 		if s.Setting(setting[0]) != setting[1] {
 			reset, err := s.vars.Override(setting[0] + "=" + setting[1])

@@ -81,8 +81,12 @@ func (s *Session) keepOrigin(duty *op.Duty) *op.Duty {
 	return duty.Confined
 }
 
-// Trusts reports whether the running statement may call a routine that it does not name, such as a cast to json.
+// Trusts reports whether the running statement may call a routine that it does not name, such as a cast to json. Statements on
+// users' tables may, since constraints, defaults and views have to keep their meaning. Confine still applies.
 func (r *routines) Trusts(f *function.Func) bool {
+	if r.s.calls.Origin().Kind <= bind.FromServer {
+		return true
+	}
 	c, err := r.s.snapshot()
 	return err == nil && r.s.calls.Origin().TrustsRoutine(c, f)
 }
