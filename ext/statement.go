@@ -32,4 +32,5 @@ type Statement struct {
 	User, Database types.OID
 	Duration       time.Duration
 	Rows           int64 // returned or changed
+	DatabaseName   string
 }

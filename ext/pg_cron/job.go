@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/redact"
 	"datapunk/types/safesql"
 )
 
@@ -75,7 +75,7 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 			return "", fmt.Errorf("server restarted after the command had committed; %w", ext.ErrNoRetry)
 		}
 	}
-	shown := redact.Statement(j.command)
+	shown := secret.RedactStatement(j.host, j.database, j.command)
 	j.logf("starting: %s", shown)
 	var pid any
 	conn, err := j.host.Connect(ext.Login{Database: j.database, Role: j.user, Application: "pg_cron"})
@@ -90,7 +90,7 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 	}
 	status := "succeeded"
 	if err != nil {
-		err = redact.Error(pgerr.Of(err), j.command)
+		err = secret.RedactError(j.host, j.database, j.command, err)
 		status, message = "failed", "ERROR:  "+ext.ErrorText(err)
 	}
 	j.logf("%s: %s", status, message)

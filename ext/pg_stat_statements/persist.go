@@ -52,10 +52,7 @@ func (t *table) restore(s *saved) {
 }
 
 // state is a node's table, which pg_stat_statements.save keeps across a clean restart.
-type state struct {
-	*table
-	host ext.Host
-}
+type state struct{ *table }
 
 func (s *state) path() string { return statfile.Path(s.host.Setting("data_directory"), name+".stat") }
 func (s *state) saves() bool  { return s.host.Setting(name+".save") == "on" }
@@ -65,7 +62,8 @@ func start(h ext.Host) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &state{newTable(capacity, h.Now()), h}
+	s := &state{newTable(capacity, h.Now())}
+	s.host = h
 	if old, err := statfile.Take[saved](s.path()); err != nil {
 		h.Logf("%v", err)
 	} else if old != nil && s.saves() {

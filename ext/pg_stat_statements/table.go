@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/sql/parser"
 	"datapunk/sql/redact"
 	"datapunk/types"
@@ -17,6 +18,7 @@ import (
 // table holds a node's statistics, with an entry for each normalized statement.
 type table struct {
 	capacity int
+	host     ext.Host // nil in tests
 	mu       struct {
 		sync.Mutex
 		normalized map[string]normalized // a cache, by text
@@ -61,7 +63,11 @@ func (t *table) add(s ext.Statement, now func() time.Time) {
 	t.mu.Unlock()
 	if !cached {
 		n.text, n.id = parser.Likeness(s.Text, s.Kind != ext.Utilities)
-		n.text = redact.Statement(n.text)
+		if s.Kind == ext.Utilities && t.host != nil { // they keep their constants
+			n.text = secret.RedactStatement(t.host, s.DatabaseName, n.text)
+		} else {
+			n.text = redact.Statement(n.text)
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -2,11 +2,13 @@ package pgaudit
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"datapunk/ext"
+	"datapunk/sql/redact"
 )
 
 // The types of records. Only the first two go to the server log.
@@ -45,6 +47,9 @@ type record struct {
 
 // emit numbers the records of one statement or substatement, and sends them to their destinations.
 func (c *config) emit(s ext.AuditSession, list []record, text string, parameters []string, rows int64) error {
+	if hasPlaintext(s, text) || slices.ContainsFunc(parameters, func(p string) bool { return hasPlaintext(s, p) }) { // a job's command
+		text, parameters = redact.ConstantsWith(text, c.backslashes), slices.Repeat([]string{redacted}, len(parameters))
+	}
 	state := sessionOf(s)
 	if state.substatement++; state.substatement == 1 {
 		state.statement++

@@ -43,6 +43,12 @@ func redactParameters(text string, values []string) []string {
 	return values
 }
 
+// hasPlaintext reports whether a statement may have values for encrypted columns.
+func hasPlaintext(s ext.Session, text string) bool {
+	c, err := s.Catalog()
+	return err == nil && secret.HasPlaintext(c, text)
+}
+
 // executesSecret reports whether an EXECUTE may pass its arguments to the vault.
 func executesSecret(s ext.Session, text string) bool {
 	if installed, _ := ext.Installed(s, secret.Extension); !installed {
@@ -50,7 +56,7 @@ func executesSecret(s ext.Session, text string) bool {
 	}
 	rows, err := s.System("SELECT name, statement FROM pg_prepared_statements")
 	return err != nil || slices.ContainsFunc(rows, func(r ext.Row) bool {
-		return redact.Sensitive(r.Text(1)) && strings.Contains(asciiLower(text), asciiLower(r.Text(0)))
+		return (redact.Sensitive(r.Text(1)) || hasPlaintext(s, r.Text(1))) && strings.Contains(asciiLower(text), asciiLower(r.Text(0)))
 	})
 }
 

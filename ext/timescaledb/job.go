@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -81,7 +82,8 @@ func runJob(ctx context.Context, h ext.Host, login ext.Login, command string, li
 		return "", err
 	}
 	defer conn.Close()
-	return conn.Exec(ctx, command)
+	tag, err := conn.Exec(ctx, command)
+	return tag, secret.RedactError(h, login.Database, command, err)
 }
 
 // jobChanged is the row trigger of the table of jobs.

@@ -62,3 +62,26 @@ func TestErrorTableIsEncrypted(t *testing.T) {
 		SELECT datapunk.add_expectation('own', 'positive', 'n > 0', severity => 'quarantine')`)
 	n.Fails("INSERT INTO own VALUES (0, vault.create_key(), 'measles')", "0A000")
 }
+
+func TestNoPlaintextIsRecorded(t *testing.T) {
+	t.Parallel()
+	n, _ := start(t, "log_statement=all", "pgaudit.log=all", "pgaudit.log_parameter=on", "shared_preload_libraries=pg_stat_statements")
+	n.Run("CREATE EXTENSION pg_cron; CREATE EXTENSION pg_stat_statements;" + patient + "; CREATE VIEW v1 AS TABLE patient; CREATE VIEW v2 AS TABLE v1")
+	for _, sql := range []string{
+		`INSERT INTO patient VALUES (1, 'tulip1')`,
+		`UPDATE v2 SET illness = 'tulip2'`,
+		`PREPARE p (text) AS INSERT INTO patient VALUES (1, $1)`,
+		`EXECUTE p ('tulip3')`,
+		`DO $$BEGIN INSERT INTO patient VALUES (1, 'tulip4'); END$$`,
+		`EXPLAIN INSERT INTO patient VALUES (1, 'tulip5')`,
+		`SELECT cron.schedule('1 seconds', $$INSERT INTO patient VALUES ('tulip6', 'tulip7')$$)`,
+		`SELECT datapunk.create_workflow('w'), datapunk.add_step('w', 's', $$INSERT INTO patient VALUES ('tulip8')$$, retries => 0), datapunk.start_workflow('w')`,
+	} {
+		n.Run(sql)
+	}
+	n.Await("SELECT count(*) > 0 FROM datapunk.job_runs WHERE outcome = 'failed'", "t")
+	n.Await("SELECT state FROM datapunk.workflow_steps", "failed")
+	for _, view := range []string{"datapunk.log", "pg_stat_statements", "datapunk.job_runs", "cron.job_run_details", "datapunk.workflow_steps"} {
+		n.Want(`SELECT string_agg(v::text, ' ') FROM `+view+` v WHERE v::text ~ 'tulip\d'`, "NULL")
+	}
+}

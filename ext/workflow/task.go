@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -107,7 +108,7 @@ func (t *task) evaluate(ctx context.Context, sql string, use func(s ext.Session,
 	return conn.Do(ctx, func(s ext.Session) error {
 		output, err := runStatements(s, sql, t.argument)
 		if err != nil {
-			return err
+			return secret.RedactError(t.host, t.database, sql, err)
 		}
 		return use(s, output)
 	})

@@ -91,7 +91,7 @@ func (h hooks) report(s *Session, kind ext.StatementKinds, sql string, user type
 	took := time.Duration(max(s.engine.Now()-began, 0)) * time.Microsecond
 	for _, hook := range h.list {
 		if hook.kinds&kind != 0 {
-			hook.done(s.engine.Host, ext.Statement{Kind: kind, Text: sql, User: user, Database: s.database.OID, Duration: took, Rows: rows})
+			hook.done(s.engine.Host, ext.Statement{DatabaseName: s.database.Name, Kind: kind, Text: sql, User: user, Database: s.database.OID, Duration: took, Rows: rows})
 		}
 	}
 }

@@ -2,18 +2,21 @@ package secret
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
 	"datapunk/ext"
+	"datapunk/types"
 )
 
 // Provider is that of the security labels of encrypted columns.
 const Provider = "pgsodium"
 
-// NamesEncryptedTable reports whether a statement has the name of a table with encrypted columns, or of one of its partitions.
+// NamesEncryptedTable reports whether a statement has the name of a table with encrypted columns, of one of its partitions, or of
+// a view over them.
 func NamesEncryptedTable(c catalog.Snapshot, sql string) bool {
 	labels := label.All(c, Provider)
 	if len(labels) == 0 {
@@ -22,15 +25,33 @@ func NamesEncryptedTable(c catalog.Snapshot, sql string) bool {
 	type memoKey struct{}
 	return c.Memo(memoKey{}, func() any {
 		var names []string
-		for on := range labels {
-			if table := c.Relation(on.OID); table != nil {
-				for _, r := range table.Family(c) {
-					names = append(names, regexp.QuoteMeta(strings.ReplaceAll(r.Name, `"`, `""`)))
-				}
-			}
+		for _, r := range withViews(c, labels) {
+			names = append(names, regexp.QuoteMeta(strings.ReplaceAll(r.Name, `"`, `""`)))
 		}
 		return regexp.MustCompile(`(?i)\W(` + strings.ToValidUTF8(strings.Join(names, "|"), ".") + `)(\W|$)`)
 	}).(*regexp.Regexp).MatchString(sql)
+}
+
+// withViews returns the labelled tables, their partitions, and the views that read them at any depth.
+func withViews(c catalog.Snapshot, labels map[desc.ID]string) map[types.OID]*desc.Relation {
+	found := map[types.OID]*desc.Relation{}
+	for on := range labels {
+		if table := c.Relation(on.OID); table != nil {
+			for _, r := range table.Family(c) {
+				found[r.OID] = r
+			}
+		}
+	}
+	isFound := func(n desc.Need) bool { return n.On.Class == desc.ClassRelation && found[n.On.OID] != nil }
+	for before := 0; before < len(found); {
+		before = len(found)
+		for o := range c.All(desc.ClassRelation) {
+			if r := o.(*desc.Relation); r.Kind == desc.ViewKind && slices.ContainsFunc(r.Depends, isFound) {
+				found[r.OID] = r
+			}
+		}
+	}
+	return found
 }
 
 // Sealer encrypts copies of a table's rows with the keys of its encrypted columns.
