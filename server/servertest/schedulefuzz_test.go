@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"datapunk/internal/schedulefuzz"
+	"datapunk/server/servertest/schedulefuzz"
 )
 
 var (
