@@ -54,7 +54,8 @@ func versionPurposes() (list []string) {
 	return list
 }
 
-var purposes = append(versionPurposes(), string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group))
+var purposes = append([]string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group)},
+	versionPurposes()...)
 
 // The answers to the startup packet.
 const (

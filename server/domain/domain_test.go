@@ -3,6 +3,7 @@ package domain
 import (
 	"testing"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/server/sessiontest"
@@ -16,6 +17,8 @@ type fake struct {
 }
 
 type unimplemented struct{ Session }
+
+func (fake) CheckDomain(catalog.Snapshot, *types.Type) error { return nil }
 
 func TestCheck(t *testing.T) {
 	s := fake{Fake: sessiontest.New(t, &desc.Type{OID: 20000, Array: 20001, Name: "d", Schema: types.Public, Owner: desc.Superuser,
