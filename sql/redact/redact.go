@@ -46,6 +46,7 @@ var (
 	setting    = pattern(`(?i)^` + settingName + `$`)
 	parameter  = pattern(`(?is)((?:parameter|setting) "` + settingName + `"[^"]*)".*`)
 	literal    = pattern(`'|\$(?:[\pL_]\w*)?\$`)
+	possessive = pattern(`\b((?:[Tt]he|[Aa]n?|its) [a-z]{2,})'(s )`)
 	userinfo   = pattern(`(://[^\s/@:]*:)[^\s/]+@`)
 	query      = pattern(`(://[^\s"'?]*\?)[^\s"']+`)
 	keyword    = pattern(`(?i)((?:password|pwd|secret|token|api_?key)=)(?:'[^']*'|[^\s"'&]+)`)
@@ -91,7 +92,8 @@ func Message(text string) string {
 	if !hasKeyword(strings.ToLower(text)) {
 		return text
 	}
-	if at := literal().FindStringIndex(text); at != nil && Sensitive(text) {
+	sql := possessive().ReplaceAllString(text, "${1}_$2") // "the token's issuer" opens no constant
+	if at := literal().FindStringIndex(sql); at != nil && Sensitive(sql) {
 		text = text[:at[0]] + Mark
 	}
 	for _, p := range []*regexp.Regexp{parameter(), query(), keyword()} {

@@ -1,0 +1,16 @@
+package redact
+
+import "testing"
+
+func TestMessage(t *testing.T) {
+	for text, want := range map[string]string{
+		"the token's address is not verified":                  "the token's address is not verified",
+		"the job's command: ALTER ROLE r PASSWORD 's 1'":       "the job's command: ALTER ROLE r PASSWORD " + Mark,
+		"ALTER ROLE r PASSWORD's 1'":                           "ALTER ROLE r PASSWORD" + Mark,
+		`the issuer's keys: Get "https://u:p@h/?k=1": refused`: `the issuer's keys: Get "https://u:` + Mark + "@h/?" + Mark + `": refused`,
+	} {
+		if got := Message(text); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
