@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/invariant"
-	"datapunk/server/config"
 )
 
 // TestExplain compares what is made of statements with what is kept beside them: bound queries in sql/bind/testdata, queries
@@ -43,8 +42,7 @@ func explain(t *testing.T, source string) {
 	}
 	var out, log strings.Builder
 	indent := func(text string) string { return "    " + strings.ReplaceAll(text, "\n", "\n    ") + "\n" }
-	// On a slow machine autovacuum would build column segments meanwhile, and change the costs.
-	config, err := pgx.ParseConfig(StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: map[string]string{"autovacuum": "off"}}))
+	config, err := pgx.ParseConfig(Start(t))
 	if err != nil {
 		t.Fatal(err)
 	}

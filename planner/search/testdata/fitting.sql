@@ -1,5 +1,5 @@
 -- An index is found however a condition and its table are written.
-CREATE TABLE job (id int PRIMARY KEY, name varchar(20) NOT NULL, score float8 NOT NULL, state text NOT NULL, doc jsonb, tree jsonb);
+CREATE TABLE job (id int PRIMARY KEY, name varchar(20) NOT NULL, score float8 NOT NULL, state text NOT NULL, doc jsonb, tree jsonb) WITH (datapunk.columnar = off);
 INSERT INTO job SELECT i, 'job ' || i, i * 7 % 9973, CASE WHEN i % 500 = 0 THEN 'new' ELSE 'done' END, jsonb_build_object('k', i, 'mail', 'm' || i), jsonb_build_object('a', jsonb_build_array(jsonb_build_object('b', i))) FROM generate_series(1, 20000) i;
 CREATE INDEX job_name ON job (name, id);
 CREATE INDEX job_score ON job (score, id);
@@ -10,7 +10,7 @@ CREATE INDEX job_tree ON job USING gin (tree jsonb_path_ops);
 CREATE VIEW jobs AS SELECT * FROM job;
 CREATE VIEW done WITH (security_barrier) AS SELECT * FROM job WHERE state = 'done';
 CREATE TABLE parent (id int, n int);
-CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent);
+CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent) WITH (datapunk.columnar = off);
 INSERT INTO child SELECT i, i FROM generate_series(1, 20000) i;
 ANALYZE;
 -- Pages: through a view, and from values that have to be converted or computed.

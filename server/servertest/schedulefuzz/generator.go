@@ -122,8 +122,7 @@ func (g *generator) next(who int, status byte) statement {
 		return statement{sql: "COMMIT"}
 	}
 	template := g.pick(g.templates...)
-	if who > 0 && indexes.MatchString(template) || onlyCalls.MatchString(template) && g.uses(rewrites) ||
-		status != idle && g.repeatable[who] && takesKey.MatchString(template) && g.uses(freesKey) {
+	if g.differs(template, who, status != idle && g.repeatable[who]) {
 		template = g.expand("@select")
 	}
 	g.locked[who] = g.locked[who] || locksOnly.MatchString(template)
@@ -135,6 +134,8 @@ var (
 	rewrites  = regexp.MustCompile(`TRUNCATE|TYPE int`) // in PostgreSQL an older snapshot then sees an empty table
 	onlyCalls = regexp.MustCompile(`^SELECT \w+\(`)     // its snapshot is older than its table locks
 	indexes   = regexp.MustCompile(`INDEX`)             // two builds on one table wait for each other
+	// At REPEATABLE READ, PostgreSQL fails a foreign key check after any update under a FOR UPDATE lock.
+	references, locksKey = regexp.MustCompile(`INTO child`), regexp.MustCompile(`FOR UPDATE|SET u `)
 	// A row that stays locked when its update is rolled back still counts as being written.
 	locksOnly = regexp.MustCompile(`FOR (UPDATE|NO KEY|SHARE)|WHERE t.v <|INTO child`)
 	// In PostgreSQL a snapshot can have two rows with one key: its own, and one that another transaction has deleted. And a foreign
@@ -142,6 +143,12 @@ var (
 	freesKey = regexp.MustCompile(`DELETE FROM|THEN DELETE|SET (id|u) `)
 	takesKey = regexp.MustCompile(`INSERT (INTO t|VALUES)|put\(|SET (id|u) `)
 )
+
+// differs reports whether a template could meet a known difference.
+func (g *generator) differs(template string, who int, repeatable bool) bool {
+	with := func(own, others *regexp.Regexp) bool { return own.MatchString(template) && g.uses(others) }
+	return who > 0 && indexes.MatchString(template) || with(onlyCalls, rewrites) || repeatable && (with(takesKey, freesKey) || with(references, locksKey))
+}
 
 func (g *generator) uses(pattern *regexp.Regexp) bool {
 	return slices.ContainsFunc(g.templates, pattern.MatchString)
