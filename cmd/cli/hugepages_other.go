@@ -5,5 +5,3 @@ package cli
 import "context"
 
 func hugePages(context.Context) {}
-
-func unmapStartupPages() {}

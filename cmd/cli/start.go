@@ -117,7 +117,6 @@ func start(args []string) error {
 		return node.WithRemedy(err, options.Data)
 	}
 	setHeapLimit(n.Heap())
-	unmapStartupPages()
 	if said["token"] && n.Member() == nil {
 		fmt.Fprintln(os.Stderr, "datapunk: --token does nothing without --join: this node runs alone. Only an empty directory can join a cluster.")
 	}
