@@ -24,11 +24,11 @@ import (
 
 // targetOf reads the flags of a command, which may stand before and after its one target.
 func targetOf(flags *flag.FlagSet, args []string) (*backup.Target, error) {
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return nil, err
 	}
 	name := flags.Arg(0)
-	if err := flags.Parse(flags.Args()[min(1, flags.NArg()):]); err != nil {
+	if err := parseFlags(flags, flags.Args()[min(1, flags.NArg()):]); err != nil {
 		return nil, err
 	}
 	if name == "" || flags.NArg() > 0 {
@@ -94,7 +94,7 @@ func plainly(err error) error {
 
 // makeBackup has a running node copy itself.
 func makeBackup(args []string) error {
-	flags := flag.NewFlagSet("backup", flag.ContinueOnError)
+	flags := newFlags("backup")
 	url := flags.String("url", nearby(), "the node, as psql would find it")
 	keep := flags.String("keep", "", "afterwards remove what no restore within this `time` needs, such as '7 days'")
 	t, err := targetOf(flags, args)
@@ -111,7 +111,7 @@ func makeBackup(args []string) error {
 
 // restore makes the directory of a node, or has a running node bring back a database or a table.
 func restore(args []string) error {
-	flags := flag.NewFlagSet("restore", flag.ContinueOnError)
+	flags := newFlags("restore")
 	data := flags.String("data", "", "restore the whole node into this empty `directory`")
 	standby := flags.Bool("standby", false, "with --data: make a read-only standby that follows the archive")
 	database := flags.String("database", "", "restore this database into a running node")
@@ -179,7 +179,7 @@ func shown(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05.00
 
 // verify reads all that a target has, and lists its backups.
 func verify(args []string) error {
-	flags := flag.NewFlagSet("verify", flag.ContinueOnError)
+	flags := newFlags("verify")
 	key := keyFlags(flags, new(crypt.Source))
 	t, err := targetOf(flags, args)
 	if err != nil {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 
@@ -15,14 +14,14 @@ import (
 
 // check verifies a data directory, or a running node.
 func check(args []string) error {
-	flags := flag.NewFlagSet("check", flag.ContinueOnError)
+	flags := newFlags("check")
 	url := flags.String("url", "", "check this running node, as psql would find it")
 	key := keyFlags(flags, new(crypt.Source))
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	dir := flags.Arg(0)
-	if err := flags.Parse(flags.Args()[min(1, flags.NArg()):]); err != nil {
+	if err := parseFlags(flags, flags.Args()[min(1, flags.NArg()):]); err != nil {
 		return err
 	}
 	if *url != "" && key.Given() {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 
 	"datapunk/internal/crypt"
@@ -12,10 +11,10 @@ import (
 
 // token prints what lets nodes join the cluster of a running node. A node by itself becomes the first of one.
 func token(args []string) error {
-	flags := flag.NewFlagSet("token", flag.ContinueOnError)
+	flags := newFlags("token")
 	url := flags.String("url", nearby(), "the node, as psql would find it")
 	valid := flags.String("valid", "", "for how long it lets nodes in, such as '1 hour'; without it a day")
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	if flags.NArg() > 0 {
@@ -26,11 +25,11 @@ func token(args []string) error {
 
 // recoverCluster makes a stopped member the only one of its cluster, after it has said what that may lose.
 func recoverCluster(args []string) error {
-	flags := flag.NewFlagSet("recover", flag.ContinueOnError)
+	flags := newFlags("recover")
 	data := flags.String("data", "", "the `directory` of the member that is left")
 	key := keyFlags(flags, new(crypt.Source))
 	force := flags.Bool("accept-loss", false, "do it; without this it only says what may be lost")
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	if *data == "" || flags.NArg() > 0 {

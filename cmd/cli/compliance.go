@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/json"
@@ -24,19 +25,20 @@ const complianceUsage = `usage: datapunk compliance keygen KEY
 
 // complianceCommand makes and verifies evidence bundles. The server never sees the signing key.
 func complianceCommand(args []string) error {
-	commands := map[string]func(*flag.FlagSet, []string) error{"keygen": generateSigningKey, "export": exportEvidence, "verify": verifyEvidence}
-	if len(args) == 0 || commands[args[0]] == nil {
-		return errors.New(complianceUsage)
+	for _, c := range children("compliance") {
+		if len(args) > 0 && args[0] == c.name {
+			return c.run(args[1:])
+		}
 	}
-	return commands[args[0]](flag.NewFlagSet("compliance "+args[0], flag.ContinueOnError), args[1:])
+	return cmp.Or(parseFlags(newFlags("compliance"), args), errors.New(complianceUsage))
 }
 
 // complianceFile parses flags on both sides of one operand.
 func complianceFile(flags *flag.FlagSet, args []string, required ...*string) (string, error) {
-	err := flags.Parse(args)
+	err := parseFlags(flags, args)
 	file := flags.Arg(0)
 	if err == nil && file != "" {
-		err = flags.Parse(flags.Args()[1:])
+		err = parseFlags(flags, flags.Args()[1:])
 	}
 	for _, value := range append(required, &file) {
 		if err == nil && (*value == "" || flags.NArg() > 0) {
@@ -59,7 +61,8 @@ func writeExclusive(path string, data []byte, mode fs.FileMode) error {
 	return nil
 }
 
-func generateSigningKey(flags *flag.FlagSet, args []string) error {
+func generateSigningKey(args []string) error {
+	flags := newFlags("compliance keygen")
 	path, err := complianceFile(flags, args)
 	if err != nil {
 		return err
@@ -100,7 +103,8 @@ func readSigningKey[K ~[]byte](path, kind string, parse func([]byte) (any, error
 	return nil, fmt.Errorf("%s is not an Ed25519 %s key in PEM format", path, kind)
 }
 
-func exportEvidence(flags *flag.FlagSet, args []string) error {
+func exportEvidence(args []string) error {
+	flags := newFlags("compliance export")
 	url := flags.String("url", nearby(), "the node, role and database, as psql would find them")
 	keyPath := flags.String("key", "", "the private key")
 	framework := flags.String("framework", "", "cis, gdpr, hipaa, pci or soc2")
@@ -155,7 +159,8 @@ func collectEvidence(url string, args ...[]byte) (map[string][]byte, error) {
 	return files, result.Err
 }
 
-func verifyEvidence(flags *flag.FlagSet, args []string) error {
+func verifyEvidence(args []string) error {
+	flags := newFlags("compliance verify")
 	keyPath := flags.String("key", "", "the signer's public key")
 	path, err := complianceFile(flags, args, keyPath)
 	if err != nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -16,9 +15,9 @@ import (
 
 // consoleCommand prints a one-time link for the role that it connects as.
 func consoleCommand(args []string) error {
-	flags := flag.NewFlagSet("console", flag.ContinueOnError)
+	flags := newFlags("console")
 	url := flags.String("url", nearby(), "the node, role and database, as psql would find them")
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	if flags.NArg() > 0 {

@@ -38,7 +38,13 @@ func importCommand(args []string) error {
 		}
 	}
 	x := &fileio.Import{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
-	err := runFileCommand("import FILE|PATTERN|URL|- ...", args, x)
+	err := runFileCommand("import for files", args, x)
+	if request, ok := errors.AsType[helpRequest](err); ok {
+		for _, other := range importers {
+			request.sets = append(request.sets, flagSets(other.run)...)
+		}
+		return request
+	}
 	if err == nil && x.Rejected > 0 {
 		os.Exit(exitRejected)
 	}
@@ -46,7 +52,7 @@ func importCommand(args []string) error {
 }
 
 func exportCommand(args []string) error {
-	return runFileCommand("export TABLE|QUERY FILE|-", args, &fileio.Export{Stdout: os.Stdout, Stderr: os.Stderr})
+	return runFileCommand("export", args, &fileio.Export{Stdout: os.Stdout, Stderr: os.Stderr})
 }
 
 type fileCommand interface {
@@ -54,14 +60,16 @@ type fileCommand interface {
 	Run(ctx context.Context, conn *pgconn.PgConn, operands []string) error
 }
 
-func runFileCommand(synopsis string, args []string, command fileCommand) error {
-	flags := flag.NewFlagSet("datapunk "+synopsis, flag.ExitOnError)
+func runFileCommand(name string, args []string, command fileCommand) error {
+	flags := newFlags(name)
 	url := flags.String("url", nearby(), "the node, as psql would find it")
 	command.Flags(flags)
-	operands, _ := fileio.ParseFlags(flags, args) // exits after an error
+	operands, err := fileio.ParseFlags(flags, args)
+	if err != nil {
+		return usageError{flagError(flags, err)}
+	}
 	if len(operands) == 0 {
-		flags.Usage()
-		os.Exit(2)
+		return usageError{flagError(flags, errors.New("a file is missing"))}
 	}
 	config, err := pgconn.ParseConfig(*url)
 	if err != nil {

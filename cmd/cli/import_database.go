@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -14,10 +13,13 @@ import (
 
 func importDatabase(args []string) error {
 	x := &dbimport.Import{Out: os.Stdout}
-	flags := flag.NewFlagSet("datapunk import postgres://…|mysql://…|FILE.sql[.gz]", flag.ExitOnError)
+	flags := newFlags("import for postgres://…, mysql://… and FILE.sql[.gz]")
 	flags.StringVar(&x.Target, "url", nearby(), "the node and database, as psql would find them")
 	x.Flags(flags)
-	operands, _ := fileio.ParseFlags(flags, args) // exits after an error
+	operands, err := fileio.ParseFlags(flags, args)
+	if err != nil {
+		return usageError{flagError(flags, err)}
+	}
 	if len(operands) != 1 {
 		return errors.New("import takes one database or dump; --url names the target")
 	}

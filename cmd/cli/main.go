@@ -2,91 +2,109 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
 	"datapunk/server/setting"
 )
 
-const usage = `usage: datapunk COMMAND [flags]
+// subcommand is an entry of the help and of shell completion.
+type subcommand struct {
+	name, operands, summary string
+	// run must return the error of parseFlags before it does anything else: that is how its flags are found.
+	run      func(args []string) error
+	examples []string // arguments
+}
 
-  start     run a node (--data DIR, --listen HOST:PORT, --socket DIR,
-            --config FILE, --memory SIZE, --no-create, --password-file FILE,
-            --tls-cert FILE, --tls-key FILE, --http ADDR|off, -c NAME=VALUE;
-            --join HOST and --token TOKEN for a new node of a cluster)
-  sql       a small SQL shell (sql [URL]; without one it finds a node of
-            this machine)
-  console   print a link that logs in to the browser console (--url URL)
-  import    load files into a new or existing table (import FILE|PATTERN|URL|-
-            [--table NAME]), or copy a database (import postgres://…|mysql://…|
-            DUMP.sql [--follow|--cutover])
-  export    write a table or query to a file (export TABLE|QUERY FILE)
-  backup    have a running node copy itself (backup DIR [--keep TIME])
-  restore   make a node of a backup (restore DIR --data DIR [--at TIME]), or
-            bring --database NAME or --table NAME back into a running one;
-            with --standby the node is read-only and follows the archive
-  verify    read all of the backups in a directory, and list them (verify DIR)
-  activate  let a restored copy, or a fenced single node, go into service
-  token     print what lets nodes join; a node by itself becomes a cluster
-  status    show the nodes, the archive and the last backup, and what is wrong
-  recover   go on with one node when the majority is gone (recover --data DIR)
-  check     look for corruption, without writing (check DIR, or check --url URL
-            for a running node)
-  salvage   copy what can be read of a damaged directory (salvage DIR --to DIR)
-  compliance
-            sign or verify an evidence bundle (compliance keygen|export|verify)
-  version   print the version
+func subcommands() []subcommand {
+	plain := func(run func([]string) error) func([]string) error {
+		return func(args []string) error { return plainly(run(args)) }
+	}
+	return []subcommand{
+		{"start", "", "run a server", start,
+			[]string{"--data ./db", "--data ./db --listen '*:5432' --password-file ./password -c work_mem=64MB"}},
+		{"sql", "[DATABASE|URL [USER]]", "run SQL, interactively or from a script, with or without a server", sql,
+			[]string{"--data ./db", "--csv -c 'SELECT * FROM orders'", "postgres://app@localhost/shop -1 -f schema.sql"}},
+		{"console", "", "print a link that logs in to the browser console", consoleCommand,
+			[]string{"--url postgres://app@localhost/shop"}},
+		{"import", "FILE|PATTERN|URL|- ...", "load files into a table, or copy a PostgreSQL or MySQL database", importCommand,
+			[]string{"orders.csv --table orders", "postgres://app@old.example.com/shop --follow", "mysqldump.sql"}},
+		{"export", "TABLE|QUERY FILE|-", "write a table or query to a file", exportCommand,
+			[]string{"orders orders.parquet", "'SELECT * FROM orders' - --format csv"}},
+		{"backup", "DIR|s3://BUCKET/PREFIX", "back up a running server", plain(makeBackup),
+			[]string{"/var/backups/shop --keep '7 days'"}},
+		{"restore", "DIR|s3://BUCKET/PREFIX", "restore a node, a standby, a database or a table", plain(restore),
+			[]string{"/var/backups/shop --data ./restored", "/var/backups/shop --table orders --as old_orders --at '2026-03-01 14:30+01'"}},
+		{"verify", "DIR|s3://BUCKET/PREFIX", "read and list all backups in a directory", plain(verify),
+			[]string{"/var/backups/shop"}},
+		{"activate", "", "put a restored copy or a fenced single node into service", plain(activate),
+			[]string{"--url postgres://postgres@localhost:5433"}},
+		{"token", "", "print a token with which nodes join; a single node becomes a cluster", plain(token),
+			[]string{"--valid '1 hour'"}},
+		{"status", "", "show the nodes, the archive, the last backup and any problems", status,
+			[]string{"--timeout 5s"}},
+		{"recover", "", "continue with one node after the majority is lost", recoverCluster,
+			[]string{"--data ./db"}},
+		{"check", "[DIR]", "look for corruption, without writing", check,
+			[]string{"./db", "--url postgres://postgres@localhost"}},
+		{"salvage", "DIR", "copy what can be read of a damaged directory", plain(salvage),
+			[]string{"./db --to ./salvaged"}},
+		{"compliance", "COMMAND", "sign or verify an evidence bundle", complianceCommand,
+			[]string{"keygen signing.key"}},
+		{"compliance keygen", "KEY", "write a signing key to KEY and KEY.pub", generateSigningKey,
+			[]string{"signing.key"}},
+		{"compliance export", "FILE", "collect and sign the evidence for a framework", exportEvidence,
+			[]string{"evidence.zip --key signing.key --framework soc2"}},
+		{"compliance verify", "FILE", "check the signature of a bundle", verifyEvidence,
+			[]string{"evidence.zip --key signing.key.pub"}},
+		{"completion", "bash|zsh|fish", "print a script for tab completion", completion,
+			[]string{"bash > ~/.local/share/bash-completion/completions/datapunk", "fish > ~/.config/fish/completions/datapunk.fish"}},
+		{"version", "", "print the version", versionCommand, []string{""}},
+		{"help", "[COMMAND]", "show the flags and examples of a command", help, []string{"import"}},
+	}
+}
 
-For encryption at rest, start, restore, verify, recover, check and salvage take
---encryption-key-file FILE or --encryption-key-command COMMAND.
-`
+// usageError makes the command exit with status 2.
+type usageError struct{ error }
+
+func (e usageError) Unwrap() error { return e.error }
 
 // Main runs the subcommand that os.Args names, and exits if it fails.
 func Main() {
-	if len(os.Args) < 2 {
-		fmt.Fprint(os.Stderr, usage)
-		os.Exit(2)
-	}
-	var err error
-	switch os.Args[1] {
-	case "start":
-		err = start(os.Args[2:])
-	case "sql":
-		err = sql(os.Args[2:])
-	case "console":
-		err = consoleCommand(os.Args[2:])
-	case "import":
-		err = importCommand(os.Args[2:])
-	case "export":
-		err = exportCommand(os.Args[2:])
-	case "backup":
-		err = plainly(makeBackup(os.Args[2:]))
-	case "restore":
-		err = plainly(restore(os.Args[2:]))
-	case "verify":
-		err = plainly(verify(os.Args[2:]))
-	case "activate":
-		err = plainly(activate(os.Args[2:]))
-	case "token":
-		err = plainly(token(os.Args[2:]))
-	case "status":
-		err = status(os.Args[2:])
-	case "recover":
-		err = recoverCluster(os.Args[2:])
-	case "check":
-		err = check(os.Args[2:])
-	case "salvage":
-		err = plainly(salvage(os.Args[2:]))
-	case "compliance":
-		err = complianceCommand(os.Args[2:])
-	case "version":
-		fmt.Printf("datapunk %s (PostgreSQL %s)\n", setting.Product, setting.ServerVersion)
-	default:
-		fmt.Fprint(os.Stderr, usage)
-		os.Exit(2)
-	}
-	if err != nil {
+	if err := dispatch(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "datapunk:", err)
+		if errors.As(err, &usageError{}) {
+			os.Exit(2)
+		}
 		os.Exit(1)
 	}
+}
+
+func dispatch(args []string) error {
+	if len(args) == 0 {
+		return usageError{errors.New("a command is missing\n\n" + overview())}
+	}
+	switch args[0] {
+	case "-h", "-help", "--help":
+		return help(args[1:])
+	case "--version":
+		return versionCommand(nil)
+	}
+	c, args, err := findSubcommand(args)
+	if err != nil {
+		return err
+	}
+	if err = c.run(args); errors.As(err, &helpRequest{}) {
+		_, err = fmt.Print(c.help())
+	}
+	return err
+}
+
+func versionCommand(args []string) error {
+	if err := parseFlags(newFlags("version"), args); err != nil {
+		return err
+	}
+	fmt.Printf("datapunk %s (PostgreSQL %s)\n", setting.Product, setting.ServerVersion)
+	return nil
 }

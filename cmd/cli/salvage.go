@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 
 	"datapunk/internal/crypt"
@@ -11,14 +10,14 @@ import (
 
 // salvage copies what can be read of a damaged directory into a new one, and reports what was lost.
 func salvage(args []string) error {
-	flags := flag.NewFlagSet("salvage", flag.ContinueOnError)
+	flags := newFlags("salvage")
 	to := flags.String("to", "", "the new `directory`, which must be empty or absent")
 	key := keyFlags(flags, new(crypt.Source))
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	from := flags.Arg(0)
-	if err := flags.Parse(flags.Args()[min(1, flags.NArg()):]); err != nil {
+	if err := parseFlags(flags, flags.Args()[min(1, flags.NArg()):]); err != nil {
 		return err
 	}
 	if from == "" || *to == "" || flags.NArg() > 0 {

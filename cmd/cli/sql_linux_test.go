@@ -26,7 +26,7 @@ func TestShellScript(t *testing.T) {
 		{"SELECT E'\\';\n', $a$;\n$a$ AS \";\n\\q\" /* ;\n\\q\n*/;", "1", ""},
 		{"SELECT 1/0;", "1", "division by zero"},
 		{"-- comment\n\\set ON_ERROR_STOP on\nSELECT 1/0;", "0", "division by zero"},
-		{"\\set ON_ERROR_STOP\n\\connect other", "0", "invalid command"},
+		{"\\set ON_ERROR_STOP\n\\unknown other", "0", "invalid command"},
 		{"SELECT 1/0;\n\\q", "0", "division by zero"},
 	} {
 		n.Run("TRUNCATE t")

@@ -43,7 +43,7 @@ type given struct {
 
 // startFlags are the flags of start. docs/guide/configuration.md lists them.
 func startFlags(o *config.Options, g *given) *flag.FlagSet {
-	flags := flag.NewFlagSet("start", flag.ContinueOnError)
+	flags := newFlags("start")
 	flags.StringVar(&o.File, "config", "", "file of settings (postgresql.conf in the data directory, if it is there)")
 	flags.StringVar(&o.Data, "data", o.Data, "data directory")
 	flags.StringVar(&o.Listen, "listen", o.Listen, "HOST:PORT to listen on; * is every host, several have commas between them")
@@ -68,15 +68,12 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 // start runs a node until a signal: SIGTERM and SIGINT shut it down, SIGQUIT ends it
 // at once, SIGHUP makes it read the files of settings and the TLS certificate again.
 func start(args []string) error {
-	signals := catchSignals()
 	options, given := config.Defaults(), given{}
 	flags := startFlags(&options, &given)
-	if err := flags.Parse(args); err != nil {
-		if errors.Is(err, flag.ErrHelp) {
-			return nil
-		}
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
+	signals := catchSignals()
 	if flags.NArg() > 0 {
 		return fmt.Errorf("start takes no argument %q", flags.Arg(0))
 	}

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -11,16 +10,17 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/cmd/shell"
 	"datapunk/internal/pgerr"
 	"datapunk/server/node"
 )
 
 // status prints the health of a running node and of its cluster, and fails unless all is well. It needs no leader.
 func status(args []string) error {
-	flags := flag.NewFlagSet("status", flag.ContinueOnError)
+	flags := newFlags("status")
 	url := flags.String("url", nearby(), "the node, as psql would find it")
 	timeout := flags.Duration("timeout", 30*time.Second, "fail if the node has not answered by then")
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	config, err := pgconn.ParseConfig(*url)
@@ -35,10 +35,10 @@ func status(args []string) error {
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, *timeout)
 	defer cancel()
-	s := &shell{out: os.Stdout, errors: os.Stderr}
-	if s.conn, err = pgconn.ConnectConfig(ctx, config); err == nil {
-		defer s.conn.Close(ctx)
-		err = printStatus(ctx, s)
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	if err == nil {
+		defer conn.Close(ctx)
+		err = printStatus(ctx, conn)
 	}
 	var refusal *pgconn.PgError
 	switch {
@@ -51,21 +51,24 @@ func status(args []string) error {
 	return err
 }
 
-func printStatus(ctx context.Context, s *shell) error {
-	quorum := s.conn.ExecParams(ctx, "SELECT state, may_fail, advice FROM datapunk.quorum_status", nil, nil, nil, nil).Read()
+func printStatus(ctx context.Context, conn *pgconn.PgConn) error {
+	quorum := conn.ExecParams(ctx, "SELECT state, may_fail, advice FROM datapunk.quorum_status", nil, nil, nil, nil).Read()
 	if quorum.Err != nil {
 		return quorum.Err
 	}
 	var failures []error
 	summary := "this node is in no cluster: datapunk token makes it the first of one"
 	for _, row := range quorum.Rows {
-		s.statement(ctx, "SELECT id, address, role, state, behind, "+placementColumns(ctx, s)+", version, sessions FROM datapunk.nodes ORDER BY id")
+		query := "SELECT id, address, role, state, behind, " + placementColumns(ctx, conn) + ", version, sessions FROM datapunk.nodes ORDER BY id"
+		if err := shell.PrintPlain(os.Stdout, conn.ExecParams(ctx, query, nil, nil, nil, nil).Read()); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
 		summary = fmt.Sprintf("healthy: writes go on if %s more of the voters fail", row[1])
 		if string(row[0]) != "healthy" {
 			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
 		}
 	}
-	health := s.conn.ExecParams(ctx, "SELECT * FROM pg_datapunk.health WHERE name <> 'quorum'", nil, nil, nil, nil).Read()
+	health := conn.ExecParams(ctx, "SELECT * FROM pg_datapunk.health WHERE name <> 'quorum'", nil, nil, nil, nil).Read()
 	if e := (*pgconn.PgError)(nil); !errors.As(health.Err, &e) || pgerr.Code(e.Code) != pgerr.UndefinedTable { // older nodes lack the view
 		failures = append(failures, health.Err)
 	}
@@ -87,9 +90,9 @@ func printStatus(ctx context.Context, s *shell) error {
 }
 
 // placementColumns includes the region if any node has one. Older nodes have no such column.
-func placementColumns(ctx context.Context, s *shell) string {
+func placementColumns(ctx context.Context, conn *pgconn.PgConn) string {
 	const query = "SELECT id FROM datapunk.nodes n WHERE to_jsonb(n) ->> 'region' IS NOT NULL"
-	if len(s.conn.ExecParams(ctx, query, nil, nil, nil, nil).Read().Rows) > 0 {
+	if len(conn.ExecParams(ctx, query, nil, nil, nil, nil).Read().Rows) > 0 {
 		return "region, zone"
 	}
 	return "zone"
@@ -106,9 +109,9 @@ func withRemedy(row [][]byte) string {
 
 // activate puts a restored copy or a fenced standalone node into service.
 func activate(args []string) error {
-	flags := flag.NewFlagSet("activate", flag.ContinueOnError)
+	flags := newFlags("activate")
 	url := flags.String("url", nearby(), "the node, as psql would find it")
-	if err := flags.Parse(args); err != nil {
+	if err := parseFlags(flags, args); err != nil {
 		return err
 	}
 	if flags.NArg() > 0 {

@@ -2,14 +2,16 @@
 package fileio
 
 import (
-	"errors"
 	"flag"
 	"strings"
 )
 
 // ParseFlags parses flags before, between and after the operands, which it returns. A Boolean flag may be followed by true or false.
 func ParseFlags(flags *flag.FlagSet, args []string) (operands []string, err error) {
-	for flags.Parse(args) == nil {
+	for {
+		if err := flags.Parse(args); err != nil {
+			return nil, err
+		}
 		rest := flags.Args()
 		if len(rest) == 0 {
 			return operands, nil
@@ -20,5 +22,4 @@ func ParseFlags(flags *flag.FlagSet, args []string) (operands []string, err erro
 		}
 		args = rest[1:]
 	}
-	return nil, errors.New("invalid flags")
 }

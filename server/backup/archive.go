@@ -68,6 +68,12 @@ func archiveHold(s interface{ Holds() []kv.Hold }) (h kv.Hold, a archive) {
 	return kv.Hold{}, archive{}
 }
 
+// CurrentTarget returns the target for which the store retains its commits, or "".
+func (k *Keeper) CurrentTarget() string {
+	_, a := archiveHold(k.DB.Stream())
+	return a.Target
+}
+
 // Counts is what pg_stat_archiver shows: how many batches went to the target and how often that failed, and the last of each.
 type Counts struct {
 	Archived, Failed         int64

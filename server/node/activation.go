@@ -18,12 +18,14 @@ import (
 	"datapunk/server/standby"
 )
 
-// Activation is for a node that a service manager starts on demand.
+// Activation is for a node that a service manager or the shell starts on demand.
 type Activation struct {
 	// Sockets are listening sockets that replace Options.Listen and Options.Socket. The node uses duplicates of them.
 	Sockets []*os.File
 	// IdleExit is how long the node has to be without clients for Quiesce to succeed, or 0.
 	IdleExit time.Duration
+	// KeepArchive continues the directory's archive if no setting names one, since this start may lack the server's usual flags.
+	KeepArchive bool
 }
 
 func errIdleMember() error {

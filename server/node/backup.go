@@ -62,9 +62,14 @@ func (s *service) keepHistory() {
 func (s *service) archive(ctx context.Context) (end func()) {
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() {
-		s.engine.Backups.Archive(ctx, func() string { return knob.Archive.In(s.configuration) }, s.journal.Printf)
-	})
+	inherit := s.activation.KeepArchive
+	wanted := func() string {
+		if inherit = inherit && !s.configuration.Given("datapunk.archive"); inherit {
+			return s.engine.Backups.CurrentTarget()
+		}
+		return knob.Archive.In(s.configuration)
+	}
+	running.Go(func() { s.engine.Backups.Archive(ctx, wanted, s.journal.Printf) })
 	return func() { stop(); running.Wait() }
 }
 

@@ -1,0 +1,118 @@
+package shell
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/reeflective/readline"
+	"github.com/reeflective/readline/inputrc"
+	"golang.org/x/term"
+)
+
+// completer returns the word that ends at the cursor, and its possible replacements.
+type completer func(before, after string) (word string, candidates []string)
+
+// editor adapts the line editor (decision 064).
+type editor struct {
+	*readline.Shell
+	complete completer
+}
+
+func newEditor(past *history, complete completer) *editor {
+	e := &editor{readline.NewShell(inputrc.WithApp("datapunk")), complete}
+	for name, value := range map[string]bool{
+		"enable-bracketed-paste": true,
+		"convert-meta":           false, // would turn é into a key sequence
+		"input-meta":             true,
+		"output-meta":            true,
+		"multiline-column":       false,
+		"cursor-position-probe":  false, // costs a round trip per key, and hangs if the terminal does not answer
+	} {
+		e.Config.Vars[name] = value
+	}
+	e.History.Add("history", past)
+	abort := e.Keymap.Commands()["abort"]
+	e.Keymap.Register(map[string]func(){
+		"complete":      e.completeWord,
+		"menu-complete": e.completeWord,
+		"self-insert":   e.insertKey,
+		"abort": func() { // in a search, the library's Ctrl-C would only end the search
+			abort()
+			if done, _, _ := e.History.LineAccepted(); !done && string(e.Keys.Caller()) == "\x03" {
+				abort()
+			}
+		},
+	})
+	return e
+}
+
+func (e *editor) read(prompt string) (string, error) {
+	e.Prompt.Primary(func() string { return prompt })
+	line, err := e.Readline()
+	if err == readline.ErrInterrupt {
+		err = errInterrupted
+	}
+	return line, err
+}
+
+// insertKey replaces the library's command, which drops combining marks and misplaces the cursor after a wide character.
+func (e *editor) insertKey() {
+	e.History.SkipSave()
+	e.Cursor().InsertAt(e.Keys.Caller()...)
+}
+
+// completeWord inserts what all candidates share, or else lists them. The library's menu miscounts names that are not ASCII.
+func (e *editor) completeWord() {
+	line, at := *e.Line(), e.Cursor().Pos()
+	if before := string(line[:at]); strings.TrimSpace(before) == "" || !e.Keys.Empty() { // indentation, or a paste without brackets
+		e.Cursor().InsertAt('\t')
+		return
+	}
+	word, candidates := e.complete(string(line[:at]), string(line[at:]))
+	if len(candidates) == 0 {
+		return
+	}
+	shared := commonPrefix(candidates)
+	if len(candidates) == 1 && at == len(line) && !strings.ContainsAny(shared[len(shared)-1:], "./(") {
+		shared += " "
+	}
+	if len(shared) <= len(word) {
+		columns, _, _ := term.GetSize(int(os.Stdout.Fd()))
+		e.Display.AcceptLine()
+		fmt.Print(candidateGrid(candidates, columns))
+		e.Display.PrintPrimaryPrompt()
+		return
+	}
+	start := at - utf8.RuneCountInString(word)
+	e.Line().Cut(start, at)
+	e.Cursor().Set(start)
+	e.Cursor().InsertAt([]rune(shared)...)
+}
+
+func commonPrefix(list []string) string {
+	prefix := list[0]
+	for _, text := range list {
+		for !strings.HasPrefix(text, prefix) {
+			_, size := utf8.DecodeLastRuneInString(prefix)
+			prefix = prefix[:len(prefix)-size]
+		}
+	}
+	return prefix
+}
+
+func candidateGrid(candidates []string, screenWidth int) (grid string) {
+	const maxRows = 12
+	size := block(candidates).width() + 2
+	perRow := max((screenWidth-1)/size, 1)
+	for i, text := range candidates {
+		if i == maxRows*perRow {
+			return fmt.Sprintf("%s(%d more)\r\n", grid, len(candidates)-i)
+		}
+		if grid += text + blanks(size-width(text)); (i+1)%perRow == 0 || i == len(candidates)-1 {
+			grid += "\r\n"
+		}
+	}
+	return grid
+}
