@@ -93,7 +93,7 @@ var foreign = map[string][]string{
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/minio/minio-go/v7":        {"kv/bucket", "ingest/remote"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
-	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/decode", "ingest/format/parquet"},
+	"github.com/apache/arrow-go/v18":      {}, // only tests, as an independent reader and writer
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "ext/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
 		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase", "server/incremental", "ext", "ext/timescaledb",
 		"ext/anon", "ext/plv8", "ext/vault", "ext/pgroll", "ext/quality", "ext/sqlcheck", "ext/lineage", "ext/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,

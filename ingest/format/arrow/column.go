@@ -2,26 +2,23 @@ package arrow
 
 import (
 	"math"
+	"math/big"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/decode"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	pgformat "datapunk/types/format"
 	"datapunk/types/numeric"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/bitutil"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
 // column is how the values of a type become Arrow's.
 type column struct {
-	name string
-	kind arrow.DataType
+	name       string
+	kind       byte  // a member of the union Type
+	parameters slots // its table
 	// buffers gives those behind the one of the nulls, for the first n rows. It may write to v.
 	buffers func(v *vector.Vector, n int, values *pgformat.Context) ([][]byte, error)
 }
@@ -32,56 +29,65 @@ const (
 	epochMicros = epochDays * 86400 * 1_000_000
 )
 
+// Values of the enums Precision, DateUnit, TimeUnit and IntervalUnit.
+const (
+	singlePrecision  = int16(1)
+	doublePrecision  = int16(2)
+	unitDay          = int16(0)
+	unitMicrosecond  = int16(2)
+	unitMonthDayNano = int16(2)
+)
+
 func columnOf(c format.Column) column {
-	with := func(kind arrow.DataType, buffers func(*vector.Vector, int, *pgformat.Context) ([][]byte, error)) column {
-		return column{c.Name, kind, buffers}
+	with := func(kind byte, parameters slots, buffers func(*vector.Vector, int, *pgformat.Context) ([][]byte, error)) column {
+		return column{c.Name, kind, parameters, buffers}
 	}
 	switch t := c.Type.Root(); t {
 	case types.BoolType:
-		return with(arrow.FixedWidthTypes.Boolean, booleans)
+		return with(typeBool, nil, booleans)
 	case types.Int2:
-		return with(arrow.PrimitiveTypes.Int16, plain[int16])
+		return with(typeInt, slots{int32(16), true}, plain[int16])
 	case types.Int4:
-		return with(arrow.PrimitiveTypes.Int32, plain[int32])
+		return with(typeInt, slots{int32(32), true}, plain[int32])
 	case types.Int8:
-		return with(arrow.PrimitiveTypes.Int64, plain[int64])
+		return with(typeInt, slots{int32(64), true}, plain[int64])
 	case types.Float4:
-		return with(arrow.PrimitiveTypes.Float32, plain[float32])
+		return with(typeFloat, slots{singlePrecision}, plain[float32])
 	case types.Float8:
-		return with(arrow.PrimitiveTypes.Float64, plain[float64])
+		return with(typeFloat, slots{doublePrecision}, plain[float64])
 	case types.Time:
-		return with(arrow.FixedWidthTypes.Time64us, times)
+		return with(typeTime, slots{unitMicrosecond, int32(64)}, times)
 	case types.Date:
-		return with(arrow.FixedWidthTypes.Date32, shifted[int32](epochDays, math.MinInt32, math.MaxInt32))
+		return with(typeDate, slots{unitDay}, shifted[int32](epochDays, math.MinInt32, math.MaxInt32))
 	case types.Timestamp, types.Timestamptz:
-		kind := &arrow.TimestampType{Unit: arrow.Microsecond}
+		parameters := slots{unitMicrosecond}
 		if t == types.Timestamptz {
-			kind.TimeZone = "UTC"
+			parameters = append(parameters, "UTC")
 		}
-		return with(kind, shifted[int64](epochMicros, math.MinInt64, math.MaxInt64))
+		return with(typeTimestamp, parameters, shifted[int64](epochMicros, math.MinInt64, math.MaxInt64))
 	case types.IntervalType:
-		return with(arrow.FixedWidthTypes.MonthDayNanoInterval, intervals)
+		return with(typeInterval, slots{unitMonthDayNano}, intervals)
 	case types.Bytea:
-		return with(arrow.BinaryTypes.Binary, varying(asItIs))
+		return with(typeBinary, nil, varying(asItIs))
 	case types.Text, types.Varchar, types.BPChar:
-		return with(arrow.BinaryTypes.String, varying(asItIs))
+		return with(typeUTF8, nil, varying(asItIs))
 	case types.NumericType:
 		if precision, scale, ok := numeric.SplitTypmod(c.Mod); ok && precision <= 38 && scale >= 0 && scale <= precision {
-			return with(&arrow.Decimal128Type{Precision: int32(precision), Scale: int32(scale)}, decimals(precision, scale))
+			return with(typeDecimal, slots{int32(precision), int32(scale), int32(128)}, decimals(precision, scale))
 		}
 	}
-	return with(arrow.BinaryTypes.String, varying(pgformat.Text))
+	return with(typeUTF8, nil, varying(pgformat.Text))
 }
 
-// array makes one of the first n rows of v.
-func (c *column) array(v *vector.Vector, n int, values *pgformat.Context) (arrow.Array, error) {
+// array returns the buffers and the null count of the first n rows of v.
+func (c *column) array(v *vector.Vector, n int, values *pgformat.Context) ([][]byte, int, error) {
 	list, err := c.buffers(v, n, values)
 	if e, ok := err.(*pgerr.Error); ok {
-		return nil, e.WithWhere("column %s", c.name)
+		return nil, 0, e.WithWhere("column %s", c.name)
 	} else if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	buffers := []*memory.Buffer{nil}
+	buffers := [][]byte{nil}
 	nulls := v.Nulls.Count()
 	if nulls > 0 {
 		valid := make([]uint64, (n+63)/64)
@@ -89,12 +95,9 @@ func (c *column) array(v *vector.Vector, n int, values *pgformat.Context) (arrow
 		for i := range valid {
 			valid[i] = ^valid[i]
 		}
-		buffers[0] = memory.NewBufferBytes(arrow.GetBytes(valid))
+		buffers[0] = decode.NativeBytes(valid)
 	}
-	for _, b := range list {
-		buffers = append(buffers, memory.NewBufferBytes(b))
-	}
-	return array.MakeFromData(array.NewData(c.kind, n, buffers, nil, nulls, 0)), nil
+	return append(buffers, list...), nulls, nil
 }
 
 // plain gives numbers as they lie. What stands under a null is cleared: it may be of other rows.
@@ -105,13 +108,15 @@ func plain[T int16 | int32 | int64 | float32 | float64](v *vector.Vector, n int,
 			numbers[i] = 0
 		}
 	}
-	return [][]byte{arrow.GetBytes(numbers)}, nil
+	return [][]byte{decode.NativeBytes(numbers)}, nil
 }
 
 func booleans(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
 	bits := make([]byte, (n+7)/8)
 	for i, yes := range vector.Of[bool](v)[:n] {
-		bitutil.SetBitTo(bits, i, yes && !v.Null(i))
+		if yes && !v.Null(i) {
+			bits[i/8] |= 1 << (i % 8)
+		}
 	}
 	return [][]byte{bits}, nil
 }
@@ -146,7 +151,7 @@ func times(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
 }
 
 func intervals(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
-	out := make([]arrow.MonthDayNanoInterval, n)
+	out := make([]int64, 2*n)
 	for i, x := range vector.Of[datetime.Interval](v)[:n] {
 		if v.Null(i) {
 			continue
@@ -154,20 +159,21 @@ func intervals(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
 		if x.Micros > math.MaxInt64/1000 || x.Micros < math.MinInt64/1000 {
 			return nil, outOfRange()
 		}
-		out[i] = arrow.MonthDayNanoInterval{Months: x.Months, Days: x.Days, Nanoseconds: 1000 * x.Micros}
+		out[2*i], out[2*i+1] = int64(x.Days)<<32|int64(uint32(x.Months)), 1000*x.Micros
 	}
-	return [][]byte{arrow.GetBytes(out)}, nil
+	return [][]byte{decode.NativeBytes(out)}, nil
 }
 
 func decimals(precision, scale int) func(*vector.Vector, int, *pgformat.Context) ([][]byte, error) {
 	return func(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
-		out := make([]decimal128.Num, n)
+		out := make([]int64, 2*n) // low and high words
+		scratch, lowWord := new(big.Int), new(big.Int).SetUint64(math.MaxUint64)
 		digits, had, whole := v.Scaled()
-		for i := range out {
+		for i := range n {
 			switch {
 			case v.Null(i):
 			case whole && had == scale:
-				out[i] = decimal128.FromI64(digits[i])
+				out[2*i], out[2*i+1] = digits[i], digits[i]>>63
 			case !v.Number(i).IsFinite():
 				return nil, pgerr.New(pgerr.NumericValueOutOfRange, "Arrow has no decimals that are NaN or infinite").WithHint("Write the column as text, or as double precision.")
 			default:
@@ -175,10 +181,12 @@ func decimals(precision, scale int) func(*vector.Vector, int, *pgformat.Context)
 				if err != nil {
 					return nil, err
 				}
-				out[i] = decimal128.FromBigInt(d.Coefficient())
+				z := d.Coefficient()
+				out[2*i] = int64(scratch.And(z, lowWord).Uint64())
+				out[2*i+1] = scratch.Rsh(z, 64).Int64()
 			}
 		}
-		return [][]byte{arrow.GetBytes(out)}, nil
+		return [][]byte{decode.NativeBytes(out)}, nil
 	}
 }
 
@@ -201,6 +209,6 @@ func varying(add func([]byte, *pgformat.Context, *vector.Vector, int) ([]byte, e
 			}
 			ends[i+1] = int32(len(all))
 		}
-		return [][]byte{arrow.GetBytes(ends), all}, nil
+		return [][]byte{decode.NativeBytes(ends), all}, nil
 	}
 }

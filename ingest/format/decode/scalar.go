@@ -12,7 +12,7 @@ import (
 	"datapunk/types/numeric"
 	"datapunk/types/vector"
 
-	"github.com/apache/arrow-go/v18/arrow/float16"
+	"github.com/x448/float16"
 )
 
 // The formats count from 1970, PostgreSQL from 2000.
@@ -212,7 +212,7 @@ func Interval(out *vector.Vector, i int, b []byte) error {
 
 // Half converts a little-endian 16-bit float.
 func Half(out *vector.Vector, i int, b []byte) error {
-	vector.Of[float32](out)[i] = float16.FromLEBytes(b).Float32()
+	vector.Of[float32](out)[i] = float16.Frombits(binary.LittleEndian.Uint16(b)).Float32()
 	return nil
 }
 

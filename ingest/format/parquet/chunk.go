@@ -15,8 +15,6 @@ import (
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/parquet"
 )
 
 // chunkReader decodes a column chunk into vectors, one row for each value or null. The dictionary's values are converted once, and
@@ -82,8 +80,8 @@ func (l *leaf) open(f *format.File, group *rowGroup, memory *room.Growing) (*chu
 }
 
 // placed tells the encodings of pages that have places in the dictionary.
-func placed(e parquet.Encoding) bool {
-	return e == parquet.Encodings.PlainDict || e == parquet.Encodings.RLEDict
+func placed(e pageEncoding) bool {
+	return e == encodingPlainDict || e == encodingRLEDict
 }
 
 func (f *chunkReader) read(out *vector.Vector, n int) error { return f.of.wrap(f.fill(out, n)) }
@@ -161,7 +159,7 @@ func (f *chunkReader) decode(out *vector.Vector, rows []int32) (err error) {
 	switch {
 	case len(rows) == 0:
 		return nil
-	case f.of.physical == parquet.Types.Boolean:
+	case f.of.physical == typeBoolean:
 		f.scratch = slices.Grow(f.scratch[:0], len(rows))[:len(rows)]
 		err = f.places.read(f.scratch)
 		to := vector.Of[bool](out)
@@ -286,18 +284,18 @@ func (f *chunkReader) beginLevels(p *page) (err error) {
 }
 
 // takeRuns removes the levels of a version 1 page, or RLE booleans, from the start of p.data.
-func (p *page) takeRuns(encoding parquet.Encoding, width uint) (hybrid, error) {
+func (p *page) takeRuns(encoding pageEncoding, width uint) (hybrid, error) {
 	data := p.data
 	switch packed := (p.values*int(width) + 7) / 8; {
 	case width == 0:
 		return hybrid{}, nil
-	case encoding == parquet.Encodings.BitPacked && packed <= len(data):
+	case encoding == encodingBitPacked && packed <= len(data):
 		for i, b := range data[:packed] {
 			data[i] = bits.Reverse8(b)
 		}
 		p.data = data[packed:]
 		return hybrid{width: width, left: p.values, bits: data[:packed], reversed: true}, nil
-	case encoding == parquet.Encodings.RLE && len(data) >= 4:
+	case encoding == encodingRLE && len(data) >= 4:
 		if end := 4 + int(binary.LittleEndian.Uint32(data)); end <= len(data) {
 			p.data = data[end:]
 			return hybrid{data: data[4:end], width: width}, nil
@@ -312,7 +310,7 @@ func (f *chunkReader) beginValues(p *page) (err error) {
 	}
 	f.left, f.average, f.data = p.values, len(p.data)/p.values, p.data
 	f.placed, f.places, f.transcoder = placed(p.encoding), hybrid{}, nil
-	switch boolean := f.of.physical == parquet.Types.Boolean; {
+	switch boolean := f.of.physical == typeBoolean; {
 	case len(p.data) == 0: // a page of nulls may have nothing, in any encoding
 		f.placed = f.placed && f.dictionary != nil
 	case f.placed && f.dictionary == nil:
@@ -321,11 +319,11 @@ func (f *chunkReader) beginValues(p *page) (err error) {
 		return fmt.Errorf("dictionary indexes have %d bits", p.data[0])
 	case f.placed:
 		f.places = hybrid{data: p.data[1:], width: uint(p.data[0])}
-	case boolean && p.encoding == parquet.Encodings.Plain:
+	case boolean && p.encoding == encodingPlain:
 		f.places = hybrid{width: 1, left: 8 * len(p.data), bits: p.data}
-	case boolean && p.encoding == parquet.Encodings.RLE:
+	case boolean && p.encoding == encodingRLE:
 		f.places, err = p.takeRuns(p.encoding, 1)
-	case p.encoding != parquet.Encodings.Plain:
+	case p.encoding != encodingPlain:
 		f.transcoder, err = newTranscoder(f.of, p.encoding, p.data)
 	}
 	return err
@@ -335,7 +333,7 @@ func (f *chunkReader) readDictionary(p *page) error {
 	switch f.size = p.values; {
 	case f.dictionary != nil:
 		return errors.New("there are two dictionaries")
-	case f.of.physical == parquet.Types.Boolean || p.encoding != parquet.Encodings.Plain && !placed(p.encoding):
+	case f.of.physical == typeBoolean || p.encoding != encodingPlain && !placed(p.encoding):
 		return pgerr.Unsupported("a dictionary of type %s in encoding %s", f.of.physical, p.encoding)
 	case f.size > len(p.data)/f.of.width():
 		return errRuns
@@ -349,7 +347,7 @@ func (f *chunkReader) readDictionary(p *page) error {
 	if f.dictionary.Init(f.of.kind, f.size+1); f.size <= mostListed || f.of.kind.Phys == types.Bytes {
 		f.listed = &vector.Dictionary{Len: f.size + 1}
 	}
-	if f.of.kind == types.Text && f.of.physical == parquet.Types.ByteArray {
+	if f.of.kind == types.Text && f.of.physical == typeByteArray {
 		return f.viewTexts(p.data)
 	}
 	return f.convertDictionary(p.data)

@@ -5,12 +5,9 @@ import (
 	"errors"
 	"slices"
 
+	"datapunk/ingest/format/decode"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/endian"
-	"github.com/apache/arrow-go/v18/parquet"
 )
 
 // transcoder turns the values of a page into the PLAIN encoding, a batch at a time, so that there is one way to convert them to vectors.
@@ -19,22 +16,22 @@ type transcoder interface {
 	plain(buffer []byte, n int) ([]byte, error)
 }
 
-func newTranscoder(l *leaf, encoding parquet.Encoding, data []byte) (transcoder, error) {
-	varies := l.physical == parquet.Types.ByteArray
+func newTranscoder(l *leaf, encoding pageEncoding, data []byte) (transcoder, error) {
+	varies := l.physical == typeByteArray
 	switch {
-	case encoding == parquet.Encodings.DeltaBinaryPacked && (l.physical == parquet.Types.Int32 || l.physical == parquet.Types.Int64):
+	case encoding == encodingDeltaBinaryPacked && (l.physical == typeInt32 || l.physical == typeInt64):
 		t := &deltaIntegers{width: l.width()}
 		return t, t.begin(data)
-	case encoding == parquet.Encodings.DeltaLengthByteArray && varies:
+	case encoding == encodingDeltaLengthByteArray && varies:
 		t := &deltaBytes{}
 		return t, t.begin(data)
-	case encoding == parquet.Encodings.DeltaByteArray && (varies || l.physical == parquet.Types.FixedLenByteArray):
+	case encoding == encodingDeltaByteArray && (varies || l.physical == typeFixedLenByteArray):
 		t := &deltaBytes{prefixes: &deltas{}}
 		if !varies {
 			t.fixed = l.length
 		}
 		return t, t.begin(data)
-	case encoding == parquet.Encodings.ByteStreamSplit && !varies && l.physical != parquet.Types.Boolean:
+	case encoding == encodingByteStreamSplit && !varies && l.physical != typeBoolean:
 		if len(data)%l.width() != 0 {
 			return nil, errRuns
 		}
@@ -157,8 +154,8 @@ type deltaIntegers struct {
 
 func (t *deltaIntegers) plain(buffer []byte, n int) ([]byte, error) {
 	values, err := t.read(n)
-	if t.width == 8 && !endian.IsBigEndian {
-		return arrow.GetBytes(values), err
+	if t.width == 8 && decode.LittleEndian {
+		return decode.NativeBytes(values), err
 	}
 	width := t.width
 	buffer = slices.Grow(buffer[:0], n*width+8)[:n*width+8]

@@ -8,9 +8,6 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
-
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/compress"
 )
 
 // footer is the part of FileMetaData that the reader uses. Field numbers in this file are those of parquet.thrift.
@@ -26,8 +23,8 @@ type footer struct {
 // element is a SchemaElement: a group, or a leaf with a physical type.
 type element struct {
 	name       string
-	repetition parquet.Repetition
-	physical   parquet.Type // Undefined for a group
+	repetition repetitionType
+	physical   physicalType // Undefined for a group
 	length     int          // of a FIXED_LEN_BYTE_ARRAY
 	children   int
 	logical    logicalType
@@ -40,8 +37,8 @@ type rowGroup struct {
 
 // chunk describes a column chunk: the pages of one leaf in one row group.
 type chunk struct {
-	physical       parquet.Type
-	codec          compress.Compression
+	physical       physicalType
+	codec          compression
 	values         int64 // including nulls
 	start, size    int64
 	uncompressed   int64
@@ -150,17 +147,17 @@ func (m *footer) decodeKeyValue(d *thrift) {
 }
 
 func decodeElement(d *thrift) *element {
-	e := &element{physical: parquet.Types.Undefined}
+	e := &element{physical: typeUndefined}
 	var name []byte
 	converted, scale, precision := -1, 0, 0
 	for id := range d.fields {
 		switch id {
 		case 1:
-			e.physical = parquet.Type(d.int())
+			e.physical = physicalType(d.int())
 		case 2:
 			e.length = int(int32(d.int()))
 		case 3:
-			e.repetition = parquet.Repetition(d.int())
+			e.repetition = repetitionType(d.int())
 		case 4:
 			name = d.bytes()
 		case 5:
@@ -224,9 +221,9 @@ func (c *chunk) decodeMetadata(d *thrift) {
 	for id := range d.fields {
 		switch id {
 		case 1:
-			c.physical = parquet.Type(d.int())
+			c.physical = physicalType(d.int())
 		case 4:
-			c.codec = compress.Compression(d.int())
+			c.codec = compression(d.int())
 		case 5:
 			c.values = d.int()
 		case 6:

@@ -7,8 +7,6 @@ import (
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/parquet"
 )
 
 // leaf is an element of the schema that has values, with their SQL type and their conversion to it.
@@ -50,13 +48,13 @@ func (l *leaf) choose(strings bool) error {
 		return fmt.Errorf("decimal(%d,%d) is out of range", t.precision, t.scale)
 	}
 	switch {
-	case l.physical == parquet.Types.FixedLenByteArray && l.length <= 0:
+	case l.physical == typeFixedLenByteArray && l.length <= 0:
 		return fmt.Errorf("its values have a length of %d", l.length)
 	case t.id == logicalNone || t.id == logicalUnknown || t.id == logicalNull || t.id == logicalVariant:
 		l.choosePhysical(strings)
-	case l.physical == parquet.Types.Int32 || l.physical == parquet.Types.Int64:
+	case l.physical == typeInt32 || l.physical == typeInt64:
 		l.integers()
-	case l.physical == parquet.Types.ByteArray || l.physical == parquet.Types.FixedLenByteArray:
+	case l.physical == typeByteArray || l.physical == typeFixedLenByteArray:
 		l.binaries()
 	}
 	if l.kind == nil {
@@ -67,20 +65,20 @@ func (l *leaf) choose(strings bool) error {
 
 func (l *leaf) choosePhysical(strings bool) {
 	switch l.physical {
-	case parquet.Types.Boolean:
+	case typeBoolean:
 		l.kind = types.BoolType
-	case parquet.Types.Float:
+	case typeFloat:
 		l.kind = types.Float4
-	case parquet.Types.Double:
+	case typeDouble:
 		l.kind = types.Float8
-	case parquet.Types.Int32:
+	case typeInt32:
 		l.kind = types.Int4
-	case parquet.Types.Int64:
+	case typeInt64:
 		l.kind = types.Int8
-	case parquet.Types.Int96:
+	case typeInt96:
 		l.kind, l.set.bytes = types.Timestamp, decode.Int96
-	case parquet.Types.ByteArray, parquet.Types.FixedLenByteArray:
-		if l.kind, l.set.bytes = types.Bytea, decode.Raw; strings && l.physical == parquet.Types.ByteArray {
+	case typeByteArray, typeFixedLenByteArray:
+		if l.kind, l.set.bytes = types.Bytea, decode.Raw; strings && l.physical == typeByteArray {
 			l.kind, l.set.bytes = types.Text, decode.Text
 		}
 	}
@@ -88,7 +86,7 @@ func (l *leaf) choosePhysical(strings bool) {
 
 // integers is choose for the logical types of INT32 and INT64.
 func (l *leaf) integers() {
-	switch t, long := l.logical, l.physical == parquet.Types.Int64; {
+	switch t, long := l.logical, l.physical == typeInt64; {
 	case t.id == logicalDecimal:
 		l.kind, l.mod = types.NumericType, numericMod(t.precision, t.scale)
 		l.set.integer, l.set.integers = decode.ShortDecimal(t.precision, t.scale), decode.Decimals(t.precision, t.scale)
@@ -148,7 +146,7 @@ func (l *leaf) unsigned(bits int) {
 
 // binaries is choose for the logical types of byte arrays.
 func (l *leaf) binaries() {
-	switch t, fixed := l.logical, l.physical == parquet.Types.FixedLenByteArray; {
+	switch t, fixed := l.logical, l.physical == typeFixedLenByteArray; {
 	case t.id == logicalDecimal:
 		l.kind, l.mod, l.set.bytes = types.NumericType, numericMod(t.precision, t.scale), decode.Decimal(t.precision, t.scale)
 	case t.id == logicalString, t.id == logicalEnum:

@@ -8,8 +8,6 @@ import (
 	"datapunk/internal/room"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
-
-	"github.com/apache/arrow-go/v18/parquet"
 )
 
 // kind is what a node of the schema is to us.
@@ -84,11 +82,11 @@ func (b *builder) node(definition, repetition int16) (*node, error) {
 		b.column = e.name
 	}
 	switch e.repetition {
-	case parquet.Repetitions.Required:
+	case fieldRequired:
 		return b.value(e, definition, repetition)
-	case parquet.Repetitions.Optional:
+	case fieldOptional:
 		return b.value(e, definition+1, repetition)
-	case parquet.Repetitions.Repeated: // a list without a group around it
+	case fieldRepeated: // a list without a group around it
 		item, err := b.value(e, definition+1, repetition+1)
 		if err != nil {
 			return nil, err
@@ -113,7 +111,7 @@ func (b *builder) value(e *element, definition, repetition int16) (n *node, err 
 		err = errSchema
 	case e.children > 0:
 		err = b.group(n, e, definition, repetition)
-	case e.physical == parquet.Types.Undefined:
+	case e.physical == typeUndefined:
 		err = fmt.Errorf("group \"%s\" has no fields", e.name)
 	default:
 		n.leaf = &leaf{element: e, number: len(b.leaves), column: b.column, maxDefinition: definition, maxRepetition: repetition}
@@ -128,7 +126,7 @@ func (b *builder) value(e *element, definition, repetition int16) (n *node, err 
 // group fills in the node of a list, map or struct.
 func (b *builder) group(n *node, e *element, definition, repetition int16) (err error) {
 	inner := b.schema[0]
-	switch repeated := e.children == 1 && inner.repetition == parquet.Repetitions.Repeated; {
+	switch repeated := e.children == 1 && inner.repetition == fieldRepeated; {
 	case repeated && e.logical.id == logicalList:
 		n.kind = list
 	case repeated && e.logical.id == logicalMap && inner.children == 2:

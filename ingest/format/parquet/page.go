@@ -9,9 +9,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/compress"
 )
 
 // Page types.
@@ -28,11 +25,11 @@ type page struct {
 	checksum           uint32
 	hasChecksum        bool
 	values             int // including nulls
-	encoding           parquet.Encoding
+	encoding           pageEncoding
 
-	definitionEncoding, repetitionEncoding parquet.Encoding // version 1
-	definitionBytes, repetitionBytes       int              // version 2
-	stored                                 bool             // version 2: the values are not compressed
+	definitionEncoding, repetitionEncoding pageEncoding // version 1
+	definitionBytes, repetitionBytes       int          // version 2
+	stored                                 bool         // version 2: the values are not compressed
 
 	levels []byte // version 2: repetition levels, then definition levels
 	data   []byte // decompressed
@@ -68,11 +65,11 @@ func (p *page) decodeV1(d *thrift) {
 		case id == 1:
 			p.values = d.size()
 		case id == 2:
-			p.encoding = parquet.Encoding(d.size())
+			p.encoding = pageEncoding(d.size())
 		case id == 3 && p.kind == dataPageV1:
-			p.definitionEncoding = parquet.Encoding(d.size())
+			p.definitionEncoding = pageEncoding(d.size())
 		case id == 4 && p.kind == dataPageV1:
-			p.repetitionEncoding = parquet.Encoding(d.size())
+			p.repetitionEncoding = pageEncoding(d.size())
 		}
 	}
 }
@@ -83,7 +80,7 @@ func (p *page) decodeV2(d *thrift) {
 		case 1:
 			p.values = d.size()
 		case 4:
-			p.encoding = parquet.Encoding(d.size())
+			p.encoding = pageEncoding(d.size())
 		case 5:
 			p.definitionBytes = d.size()
 		case 6:
@@ -104,7 +101,7 @@ const (
 // pageReader reads the pages of a column chunk. A page is valid until the next one is read.
 type pageReader struct {
 	file        *format.File
-	codec       compress.Compression
+	codec       compression
 	offset, end int64 // of the bytes not yet in the buffer
 	memory      *room.Growing
 	*pageBuffers
@@ -201,7 +198,7 @@ func (r *pageReader) next() (*page, error) {
 	switch size := p.uncompressed - levels; {
 	case size == 0: // writers differ in whether they compress nothing
 		p.data = nil
-	case p.stored || r.codec == compress.Codecs.Uncompressed:
+	case p.stored || r.codec == codecUncompressed:
 		if len(p.data) != size {
 			err = errPageSize
 		}

@@ -1,4 +1,4 @@
-// Package parquet reads and writes Parquet files. Apache's arrow-go writes them. The reader decodes metadata and pages itself, since
+// Package parquet reads and writes Parquet files. The reader decodes metadata and pages itself, since
 // any client can send a file, and an allocation that fails ends the process (decision 028).
 //
 // A part is a row group. Every size and count in a file is checked against the bytes that are there, and memory that grows with the

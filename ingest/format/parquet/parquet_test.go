@@ -273,12 +273,9 @@ func FuzzRead(f *testing.F) {
 	for seed := range uint64(5) {
 		content, _ := random(f, seed)
 		f.Add(content)
-		content, _ = paged(f, seed)
-		f.Add(content)
 	}
-	for _, c := range encodings {
-		content, _ := encoded(f, c.physical, c.encoding, 3)
-		f.Add(content)
+	for _, s := range recordedSamples(f) {
+		f.Add(s.content)
 	}
 	f.Fuzz(func(t *testing.T, content []byte) {
 		formattest.CapMemory(t)

@@ -4,12 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"datapunk/ingest/format/decode"
 	"datapunk/internal/room"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/endian"
-	"github.com/apache/arrow-go/v18/parquet"
 )
 
 // plain reads values of a column that lie one behind the other.
@@ -24,13 +21,13 @@ type plain struct {
 // width is how many bytes a plain value takes at least, or 0 for those that plain does not read.
 func (l *leaf) width() int {
 	switch l.physical {
-	case parquet.Types.Int32, parquet.Types.Float, parquet.Types.ByteArray:
+	case typeInt32, typeFloat, typeByteArray:
 		return 4
-	case parquet.Types.Int64, parquet.Types.Double:
+	case typeInt64, typeDouble:
 		return 8
-	case parquet.Types.FixedLenByteArray:
+	case typeFixedLenByteArray:
 		return l.length
-	case parquet.Types.Int96:
+	case typeInt96:
 		return 12
 	}
 	return 0
@@ -49,11 +46,11 @@ func (p *plain) values(out *vector.Vector, rows []int32) error {
 	switch {
 	case p.of.set.integer != nil:
 		return p.converted(out, rows, data, width)
-	case len(rows) > 0 && int(rows[len(rows)-1]-rows[0]) == len(rows)-1 && !endian.IsBigEndian: // no nulls in between
+	case len(rows) > 0 && int(rows[len(rows)-1]-rows[0]) == len(rows)-1 && decode.LittleEndian: // no nulls in between
 		if width == 4 {
-			copy(arrow.GetBytes(vector.Of[uint32](out)[rows[0]:][:len(rows)]), data)
+			copy(decode.NativeBytes(vector.Of[uint32](out)[rows[0]:][:len(rows)]), data)
 		} else {
-			copy(arrow.GetBytes(vector.Of[uint64](out)[rows[0]:][:len(rows)]), data)
+			copy(decode.NativeBytes(vector.Of[uint64](out)[rows[0]:][:len(rows)]), data)
 		}
 	case width == 4:
 		to := vector.Of[uint32](out)
@@ -77,8 +74,8 @@ func (p *plain) converted(out *vector.Vector, rows []int32, data []byte, width i
 		for k := range numbers {
 			numbers[k] = int64(int32(binary.LittleEndian.Uint32(data[4*k : 4*k+4 : 4*k+4])))
 		}
-	} else if !endian.IsBigEndian {
-		copy(arrow.GetBytes(numbers), data)
+	} else if decode.LittleEndian {
+		copy(decode.NativeBytes(numbers), data)
 	} else {
 		for k := range numbers {
 			numbers[k] = int64(binary.LittleEndian.Uint64(data[8*k:]))
@@ -99,7 +96,7 @@ func (p *plain) converted(out *vector.Vector, rows []int32, data []byte, width i
 
 // pieces is values for bytes. Each has its length before it, unless all have the same.
 func (p *plain) pieces(out *vector.Vector, rows []int32) error {
-	data, size, varies := p.data, p.of.width(), p.of.physical == parquet.Types.ByteArray
+	data, size, varies := p.data, p.of.width(), p.of.physical == typeByteArray
 	copied := 0
 	for _, i := range rows {
 		if varies {

@@ -7,8 +7,6 @@ import (
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/parquet"
 )
 
 // pruned reports whether the statistics of a row group prove that none of its rows meets all conditions.
@@ -31,7 +29,8 @@ func (t *table) pruned(group *rowGroup, conditions []format.Condition) bool {
 	return false
 }
 
-// textBoundsHold reports whether the file's writer is free of the bug that primeStatistics describes.
+// textBoundsHold reports whether the file's writer is free of a bug in arrow-go, which leaves a page that contains the empty
+// string out of the chunk's minimum and maximum.
 func (m *footer) textBoundsHold() bool {
 	return string(m.createdBy) != "Datapunk" && !bytes.HasPrefix(m.createdBy, []byte("parquet-go version"))
 }
@@ -40,7 +39,7 @@ func (m *footer) textBoundsHold() bool {
 // prune nothing. Those of floats are never used: they leave out NaN, which is PostgreSQL's greatest value.
 func (l *leaf) compareBounds(c *chunk, value *vector.Vector) (lower, upper int) {
 	switch {
-	case l.physical == parquet.Types.Int32 || l.physical == parquet.Types.Int64:
+	case l.physical == typeInt32 || l.physical == typeInt64:
 		return l.compareIntegerBounds(c, value)
 	case l.kind != types.Text || c.min == nil || c.max == nil || bytes.Compare(c.min, c.max) > 0:
 		return -1, 1

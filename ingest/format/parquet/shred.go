@@ -1,10 +1,9 @@
 package parquet
 
 import (
-	"cmp"
-	"fmt"
 	"math"
 	"math/big"
+	"slices"
 
 	ingest "datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
@@ -16,10 +15,6 @@ import (
 	"datapunk/types/numeric"
 	"datapunk/types/record"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/file"
-	"github.com/apache/arrow-go/v18/parquet/schema"
 )
 
 // part is a column, or a part of a nested one, on its way into a file: the opposite of a node.
@@ -33,76 +28,54 @@ type part struct {
 	shredder   *shredder
 }
 
-// sink has the values of a leaf that are not written yet.
-type sink struct {
-	top         int16
-	add         func(v *vector.Vector, i int) error
-	definitions []int16
-	repetitions []int16
-	bools       []bool
-	small       []int32
-	integers    []int64
-	reals       []float32
-	doubles     []float64
-	bytes       []parquet.ByteArray
-	fixed       []parquet.FixedLenByteArray
-	text        []byte // where bytes and fixed lie
-}
-
 // shredder makes parts and sinks.
 type shredder struct {
 	values *format.Context
 	sinks  []*sink
+	schema []thriftFields       // depth first
 	named  map[string]types.OID // columns that are text in the file, but for who reads the types besides
 }
 
 // part makes that of a type, and its place in the schema. Everything may be null.
-func (b *shredder) part(c ingest.Column, definition, repetition int16) (*part, schema.Node, error) {
-	name, t, mod, id := c.Name, c.Type, c.Mod, cmp.Or(c.FieldID, -1)
+func (b *shredder) part(c ingest.Column, parent []string, definition, repetition int16) *part {
 	p := &part{definition: definition + 1, first: len(b.sinks), shredder: b}
-	root := t
+	root, mod := c.Type, c.Mod
 	for root.Kind == types.Domain {
 		root, mod = root.Base, root.BaseMod
 	}
-	optional := parquet.Repetitions.Optional
+	e, path := element{name: c.Name, repetition: fieldOptional}, append(slices.Clone(parent), c.Name)
 	switch {
 	case root.IsArray():
 		p.array, p.again = root, repetition+1
-		element, field, err := b.part(ingest.Column{Name: "element", Type: root.Elem, Mod: mod, FieldID: c.ElementID}, definition+2, repetition+1)
-		if err != nil {
-			return nil, nil, err
-		}
-		p.fields, p.end = []*part{element}, len(b.sinks)
-		list, err := schema.ListOfWithName(name, field, optional, id)
-		return p, list, err
+		e.children, e.logical.id = 1, logicalList
+		list := element{name: "list", repetition: fieldRepeated, children: 1}
+		b.schema = append(b.schema, e.encode(c.FieldID), list.encode(0))
+		item := ingest.Column{Name: "element", Type: root.Elem, Mod: mod, FieldID: c.ElementID}
+		p.fields = []*part{b.part(item, append(path, list.name), definition+2, repetition+1)}
 	case root.Kind == types.Composite && len(root.Fields) > 0:
-		var fields schema.FieldList
+		e.children = len(root.Fields)
+		b.schema = append(b.schema, e.encode(c.FieldID))
 		for _, f := range root.Fields {
-			child, field, err := b.part(ingest.Column{Name: f.Name, Type: f.Type, Mod: f.Mod}, definition+1, repetition)
-			if err != nil {
-				return nil, nil, err
-			}
-			p.fields, fields = append(p.fields, child), append(fields, field)
+			p.fields = append(p.fields, b.part(ingest.Column{Name: f.Name, Type: f.Type, Mod: f.Mod}, path, definition+1, repetition))
 		}
-		p.end = len(b.sinks)
-		group, err := schema.NewGroupNode(name, optional, fields, id)
-		return p, group, err
+	default:
+		s := &sink{element: e, path: path, maxDefinition: definition + 1, maxRepetition: repetition}
+		s.physical, s.logical, s.length = s.choose(root, mod, b.values)
+		p.sink, b.sinks, b.schema = s, append(b.sinks, s), append(b.schema, s.encode(c.FieldID))
+		if definition == 0 && s.physical == typeByteArray && restorable(root) {
+			b.named[c.Name] = root.OID
+		}
 	}
-	p.sink = &sink{top: definition + 1}
-	b.sinks = append(b.sinks, p.sink)
 	p.end = len(b.sinks)
-	physical, logical, size := p.sink.choose(root, mod, b.values)
-	if definition == 0 && physical == parquet.Types.ByteArray && restorable(root) {
-		b.named[name] = root.OID
-	}
-	field, err := schema.NewPrimitiveNodeLogical(name, optional, logical, physical, size, id)
-	return p, field, err
+	return p
 }
 
 // entry is one without a value.
 func (p *part) entry(definition, repetition int16) {
 	for _, s := range p.shredder.sinks[p.first:p.end] {
-		s.definitions, s.repetitions = append(s.definitions, definition), append(s.repetitions, repetition)
+		if s.definitions = append(s.definitions, definition); s.maxRepetition > 0 {
+			s.repetitions = append(s.repetitions, repetition)
+		}
 	}
 }
 
@@ -154,88 +127,54 @@ func (p *part) put(v *vector.Vector, i int, repetition int16) error {
 	return nil
 }
 
-// keep copies bytes to where they stay until they are written.
-func (s *sink) keep(b []byte) []byte {
-	if len(b) == 0 {
-		return []byte{} // the statistics would ignore nil
-	}
-	at := len(s.text)
-	s.text = append(s.text, b...)
-	return s.text[at:len(s.text):len(s.text)]
-}
-
-// flush gives a column writer what is here.
-func (s *sink) flush(to file.ColumnChunkWriter) (err error) {
-	switch w := to.(type) {
-	case *file.BooleanColumnChunkWriter:
-		_, err = w.WriteBatch(s.bools, s.definitions, s.repetitions)
-	case *file.Int32ColumnChunkWriter:
-		_, err = w.WriteBatch(s.small, s.definitions, s.repetitions)
-	case *file.Int64ColumnChunkWriter:
-		_, err = w.WriteBatch(s.integers, s.definitions, s.repetitions)
-	case *file.Float32ColumnChunkWriter:
-		_, err = w.WriteBatch(s.reals, s.definitions, s.repetitions)
-	case *file.Float64ColumnChunkWriter:
-		_, err = w.WriteBatch(s.doubles, s.definitions, s.repetitions)
-	case *file.ByteArrayColumnChunkWriter:
-		primeStatistics(w)
-		_, err = w.WriteBatch(s.bytes, s.definitions, s.repetitions)
-	case *file.FixedLenByteArrayColumnChunkWriter:
-		_, err = w.WriteBatch(s.fixed, s.definitions, s.repetitions)
-	default:
-		err = fmt.Errorf("unknown kind of column %T", to)
-	}
-	s.definitions, s.repetitions, s.bools, s.small, s.integers, s.reals, s.doubles = s.definitions[:0], s.repetitions[:0], s.bools[:0], s.small[:0], s.integers[:0], s.reals[:0], s.doubles[:0]
-	s.bytes, s.fixed, s.text = s.bytes[:0], s.fixed[:0], nil // the writer may still have them
-	return err
-}
-
 // choose finds what values of a type are in the file, and how they get there. Those for which Parquet has nothing are text.
-func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet.Type, schema.LogicalType, int) {
-	small := func(v *vector.Vector, i int) { s.small = append(s.small, vector.Of[int32](v)[i]) }
+func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (physicalType, logicalType, int) {
 	switch t.Root() {
 	case types.BoolType:
-		s.add = func(v *vector.Vector, i int) error { s.bools = append(s.bools, vector.Of[bool](v)[i]); return nil }
-		return parquet.Types.Boolean, schema.NoLogicalType{}, 0
+		s.add = func(v *vector.Vector, i int) error {
+			s.plain = append(s.plain, byte(b2i(vector.Of[bool](v)[i])))
+			return nil
+		}
+		return typeBoolean, logicalType{}, 0
 	case types.Int2:
 		s.add = func(v *vector.Vector, i int) error {
-			s.small = append(s.small, int32(vector.Of[int16](v)[i]))
+			s.addInt32(int32(vector.Of[int16](v)[i]))
 			return nil
 		}
-		return parquet.Types.Int32, schema.NewIntLogicalType(16, true), 0
+		return typeInt32, logicalType{id: logicalInteger, bits: 16, signed: true}, 0
 	case types.Int4:
-		s.add = func(v *vector.Vector, i int) error { small(v, i); return nil }
-		return parquet.Types.Int32, schema.NoLogicalType{}, 0
+		s.add = func(v *vector.Vector, i int) error { s.addInt32(vector.Of[int32](v)[i]); return nil }
+		return typeInt32, logicalType{}, 0
 	case types.Int8, types.Oid:
 		s.add = func(v *vector.Vector, i int) error {
-			s.integers = append(s.integers, vector.Of[int64](v)[i])
+			s.addInt64(vector.Of[int64](v)[i])
 			return nil
 		}
-		return parquet.Types.Int64, schema.NoLogicalType{}, 0
+		return typeInt64, logicalType{}, 0
 	case types.Float4:
-		s.add = func(v *vector.Vector, i int) error { s.reals = append(s.reals, vector.Of[float32](v)[i]); return nil }
-		return parquet.Types.Float, schema.NoLogicalType{}, 0
+		s.add = func(v *vector.Vector, i int) error { s.addInt32(vector.Of[int32](v)[i]); return nil }
+		return typeFloat, logicalType{}, 0
 	case types.Float8:
 		s.add = func(v *vector.Vector, i int) error {
-			s.doubles = append(s.doubles, vector.Of[float64](v)[i])
+			s.addInt64(vector.Of[int64](v)[i])
 			return nil
 		}
-		return parquet.Types.Double, schema.NoLogicalType{}, 0
+		return typeDouble, logicalType{}, 0
 	case types.Date:
 		s.add = func(v *vector.Vector, i int) error {
 			if !vector.Of[datetime.Date](v)[i].IsFinite() {
 				return infinite()
 			}
-			s.small = append(s.small, vector.Of[int32](v)[i]+decode.EpochDays)
+			s.addInt32(vector.Of[int32](v)[i] + decode.EpochDays)
 			return nil
 		}
-		return parquet.Types.Int32, schema.DateLogicalType{}, 0
+		return typeInt32, logicalType{id: logicalDate}, 0
 	case types.Time:
 		s.add = func(v *vector.Vector, i int) error {
-			s.integers = append(s.integers, vector.Of[int64](v)[i])
+			s.addInt64(vector.Of[int64](v)[i])
 			return nil
 		}
-		return parquet.Types.Int64, schema.NewTimeLogicalType(false, schema.TimeUnitMicros), 0
+		return typeInt64, logicalType{id: logicalTime, unit: decode.Micros}, 0
 	case types.Timestamp, types.Timestamptz:
 		s.add = func(v *vector.Vector, i int) error {
 			if !vector.Of[datetime.Timestamp](v)[i].IsFinite() {
@@ -244,16 +183,16 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 			if vector.Of[int64](v)[i] >= math.MaxInt64-decode.EpochMicros {
 				return pgerr.New(pgerr.DatetimeValueOutOfRange, "timestamp out of range for Parquet").WithHint("Write the column as text.")
 			}
-			s.integers = append(s.integers, vector.Of[int64](v)[i]+decode.EpochMicros)
+			s.addInt64(vector.Of[int64](v)[i] + decode.EpochMicros)
 			return nil
 		}
-		return parquet.Types.Int64, schema.NewTimestampLogicalTypeForce(t.Root() == types.Timestamptz, schema.TimeUnitMicros), 0
+		return typeInt64, logicalType{id: logicalTimestamp, unit: decode.Micros, utc: t.Root() == types.Timestamptz}, 0
 	case types.UUID:
-		s.add = func(v *vector.Vector, i int) error { s.fixed = append(s.fixed, s.keep(v.Bytes(i))); return nil }
-		return parquet.Types.FixedLenByteArray, schema.UUIDLogicalType{}, 16
+		s.add = func(v *vector.Vector, i int) error { s.plain = append(s.plain, v.Bytes(i)...); return nil }
+		return typeFixedLenByteArray, logicalType{id: logicalUUID}, 16
 	case types.Bytea:
-		s.add = func(v *vector.Vector, i int) error { s.bytes = append(s.bytes, s.keep(v.Bytes(i))); return nil }
-		return parquet.Types.ByteArray, schema.NoLogicalType{}, 0
+		s.add = func(v *vector.Vector, i int) error { s.addBytes(v.Bytes(i)); return nil }
+		return typeByteArray, logicalType{}, 0
 	case types.NumericType:
 		if precision, scale, ok := numeric.SplitTypmod(mod); ok && precision <= 38 && scale >= 0 && scale <= precision {
 			return s.decimal(precision, scale)
@@ -262,14 +201,14 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 	var text []byte
 	s.add = func(v *vector.Vector, i int) (err error) {
 		if text, err = format.Text(text[:0], values, v, i); err == nil {
-			s.bytes = append(s.bytes, s.keep(text))
+			s.addBytes(text)
 		}
 		return err
 	}
 	if root := t.Root(); root == types.JSON || root == types.JSONB {
-		return parquet.Types.ByteArray, schema.JSONLogicalType{}, 0
+		return typeByteArray, logicalType{id: logicalJSON}, 0
 	}
-	return parquet.Types.ByteArray, schema.StringLogicalType{}, 0
+	return typeByteArray, logicalType{id: logicalString}, 0
 }
 
 func infinite() error {
@@ -277,8 +216,8 @@ func infinite() error {
 }
 
 // decimal is choose for numeric(precision, scale).
-func (s *sink) decimal(precision, scale int) (parquet.Type, schema.LogicalType, int) {
-	logical := schema.NewDecimalLogicalType(int32(precision), int32(scale))
+func (s *sink) decimal(precision, scale int) (physicalType, logicalType, int) {
+	logical := logicalType{id: logicalDecimal, precision: precision, scale: scale}
 	const short, long = 9, 18 // digits that always fit into 4 and 8 bytes
 	least, most := decode.DigitRange(precision)
 	s.add = func(v *vector.Vector, i int) error {
@@ -291,19 +230,19 @@ func (s *sink) decimal(precision, scale int) (parquet.Type, schema.LogicalType, 
 			return s.large(d, precision, scale)
 		}
 		if precision <= short {
-			s.small = append(s.small, int32(x))
+			s.addInt32(int32(x))
 		} else {
-			s.integers = append(s.integers, x)
+			s.addInt64(x)
 		}
 		return nil
 	}
 	switch {
 	case precision <= short:
-		return parquet.Types.Int32, logical, 0
+		return typeInt32, logical, 0
 	case precision <= long:
-		return parquet.Types.Int64, logical, 0
+		return typeInt64, logical, 0
 	}
-	return parquet.Types.FixedLenByteArray, logical, 16
+	return typeFixedLenByteArray, logical, 16
 }
 
 // large adds a number of any size.
@@ -315,16 +254,16 @@ func (s *sink) large(d numeric.Decimal, precision, scale int) error {
 	z := d.Coefficient()
 	switch {
 	case precision <= 9:
-		s.small = append(s.small, int32(z.Int64()))
+		s.addInt32(int32(z.Int64()))
 	case precision <= 18:
-		s.integers = append(s.integers, z.Int64())
+		s.addInt64(z.Int64())
 	default:
 		var b [16]byte
 		if z.Sign() < 0 {
 			z.Add(z, new(big.Int).Lsh(big.NewInt(1), 128))
 		}
 		z.FillBytes(b[:])
-		s.fixed = append(s.fixed, s.keep(b[:]))
+		s.plain = append(s.plain, b[:]...)
 	}
 	return nil
 }

@@ -1,19 +1,15 @@
 package parquet
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"io"
+	"slices"
 
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/compress"
-	"github.com/apache/arrow-go/v18/parquet/file"
-	"github.com/apache/arrow-go/v18/parquet/metadata"
-	"github.com/apache/arrow-go/v18/parquet/schema"
 )
 
 // WriteOptions are those of DuckDB and pg_parquet that make sense here.
@@ -27,132 +23,151 @@ const (
 	groupBytes = 128 << 20
 )
 
-// createdBy tells these files from those of "Datapunk", whose text statistics may be wrong (see primeStatistics).
-const createdBy = "Datapunk writer 2"
+// createdBy tells these files from those of "Datapunk", whose text statistics may be wrong (see textBoundsHold).
+const createdBy = "Datapunk writer 3"
 
 // typesKey is where a file says which types of PostgreSQL columns have that are text to others: their OIDs by name, as JSON.
 const typesKey = "datapunk.types"
 
-var codecs = map[string]compress.Compression{"snappy": compress.Codecs.Snappy, "zstd": compress.Codecs.Zstd, "gzip": compress.Codecs.Gzip,
-	"brotli": compress.Codecs.Brotli, "lz4_raw": compress.Codecs.Lz4Raw, "uncompressed": compress.Codecs.Uncompressed, "none": compress.Codecs.Uncompressed}
+const fileMagic = "PAR1"
 
 // writer writes a file. A row group is kept in memory, encoded, until it is complete.
 type writer struct {
-	file    *file.Writer
-	group   file.BufferedRowGroupWriter
+	shredder
+	encoder pageEncoder
+	to      io.Writer
+	offset  int64
+	err     error // of the first write that failed
 	parts   []*part
-	sinks   []*sink
 	columns []format.Column
-	request *format.Request
-	most    int // rows of a group
-	rows    int // of this one
+	groups  []encodedStruct
+	total   int64 // rows of these groups
+	most    int   // rows of a group
+	rows    int   // of the current one
 }
 
 // Write begins a file.
-func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (_ format.Writer, err error) {
-	defer caught(&err)
-	w := &writer{columns: columns, request: r}
-	codec := compress.Codecs.Snappy
-	if name, ok := r.Options["compression"]; ok {
-		if codec, ok = codecs[name]; !ok {
-			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "compression \"%s\" not recognized", name).WithHint("There are snappy, zstd, gzip, brotli, lz4_raw and uncompressed.")
-		}
-	}
-	properties := []parquet.WriterProperty{parquet.WithCompression(codec), parquet.WithCreatedBy(createdBy), parquet.WithVersion(parquet.V2_LATEST)}
-	if _, ok := r.Options["compression_level"]; ok {
-		level, err := r.Options.Int("compression_level", 0, -10)
-		if err != nil {
-			return nil, err
-		}
-		if codec == compress.Codecs.Gzip && (level < -3 || level > 9) {
-			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "compression level %d is out of range for gzip", level).WithHint("Use 1 to 9.")
-		}
-		properties = append(properties, parquet.WithCompressionLevel(level))
-	}
-	if w.most, err = r.Options.Int("row_group_size", groupRows, 1); err != nil {
+func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (format.Writer, error) {
+	w := &writer{to: to, columns: columns, shredder: shredder{values: r.Neutral(), named: map[string]types.OID{}}}
+	if err := w.configure(r.Options); err != nil {
 		return nil, err
 	}
-	properties = append(properties, parquet.WithMaxRowGroupLength(int64(w.most)))
-	b := &shredder{values: r.Neutral(), named: map[string]types.OID{}}
-	var fields schema.FieldList
+	if len(columns) == 0 {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "a Parquet file needs a column")
+	}
+	root := element{name: "schema", children: len(columns)}
+	w.schema = append(w.schema, root.encode(0))
 	names := format.UniqueNames(format.Names(columns)) // readers find columns by name
 	for i, c := range columns {
 		c.Name = names[i]
-		p, field, err := b.part(c, 0, 0)
-		if err != nil {
-			return nil, err
+		w.parts = append(w.parts, w.part(c, nil, 0, 0))
+	}
+	return w, w.emit([]byte(fileMagic))
+}
+
+func (w *writer) configure(options format.Options) error {
+	e := &w.encoder
+	e.codec = codecSnappy
+	if name, ok := options["compression"]; ok {
+		if e.codec, ok = codecs[name]; !ok {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "compression \"%s\" not recognized", name).WithHint("There are snappy, zstd, gzip, brotli, lz4_raw and uncompressed.")
 		}
-		w.parts, fields = append(w.parts, p), append(fields, field)
 	}
-	if len(fields) == 0 {
-		return nil, pgerr.New(pgerr.FeatureNotSupported, "a Parquet file needs a column")
-	}
-	w.sinks = b.sinks
-	root, err := schema.NewGroupNode("schema", parquet.Repetitions.Required, fields, -1)
+	level, err := options.Int("compression_level", defaultLevel, -10)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	notes := metadata.NewKeyValueMetadata()
-	if text, err := json.Marshal(b.named); err != nil {
-		return nil, err
-	} else if err := notes.Append(typesKey, string(text)); err != nil {
-		return nil, err
+	if e.compress, err = newCompressor(e.codec, level); err != nil {
+		return err
 	}
-	w.file, err = file.NewParquetWriterWithError(to, root, file.WithWriterProps(parquet.NewWriterProperties(properties...)), file.WithWriteMetadata(notes))
-	return w, err
+	w.most, err = options.Int("row_group_size", groupRows, 1)
+	return err
 }
 
-// primeStatistics works around a bug in arrow-go. It copies a page's bounds into buffers that start as nil, and stay so for the empty
-// string. It then takes nil for "no values", and leaves the whole page out of the chunk's minimum and maximum.
-func primeStatistics(w *file.ByteArrayColumnChunkWriter) {
-	if s, ok := w.PageStatistics().(*metadata.ByteArrayStatistics); ok && s.Min() == nil {
-		s.SetMinMax([]byte{0}, []byte{0})
-		s.Reset() // keeps the buffers
+func (w *writer) emit(pieces ...[]byte) error {
+	for _, b := range pieces {
+		if w.err == nil {
+			_, w.err = w.to.Write(b)
+			w.offset += int64(len(b))
+		}
 	}
-}
-
-// caught makes the library's panic an error.
-func caught(err *error) {
-	if fault := recover(); fault != nil {
-		*err = pgerr.Newf(pgerr.InternalError, "could not write Parquet: %v", fault)
-	}
+	return w.err
 }
 
 // Write writes rows.
-func (w *writer) Write(b *vector.Batch) (err error) {
-	defer caught(&err)
-	for from := 0; from < b.Rows(); {
-		if w.group == nil || w.rows >= w.most || w.group.TotalBytesWritten() > groupBytes {
-			if w.group, err = w.file.AppendBufferedRowGroupChecked(); err != nil {
-				return err
-			}
-			w.rows = 0
-		}
+func (w *writer) Write(b *vector.Batch) error {
+	for from := 0; from < b.Rows() && w.err == nil; {
 		n := min(b.Rows()-from, w.most-w.rows)
-		for c, p := range w.parts {
-			for k := from; k < from+n; k++ {
-				if err := p.put(b.Cols[c], b.Row(k), 0); err != nil {
-					return pgerr.Of(err).WithWhere("column %s", w.columns[c].Name)
-				}
+		for c := range w.parts {
+			if err := w.addColumn(b, c, from, from+n); err != nil {
+				w.err = pgerr.Of(err).WithWhere("column %s", w.columns[c].Name)
+				return w.err
 			}
 		}
-		for i, s := range w.sinks {
-			to, err := w.group.Column(i)
-			if err == nil {
-				err = s.flush(to)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		w.rows += n
 		from += n
+		if w.rows += n; w.groupFull() {
+			w.err = w.endGroup()
+		}
+	}
+	return w.err
+}
+
+// addColumn adds a range of rows to one column. Pages end between rows.
+func (w *writer) addColumn(b *vector.Batch, column, from, to int) error {
+	p := w.parts[column]
+	for k := from; k < to; k++ {
+		err := p.put(b.Cols[column], b.Row(k), 0)
+		for _, s := range w.sinks[p.first:p.end] {
+			if err == nil && s.pageFull() {
+				err = s.endPage(&w.encoder)
+			}
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// Close writes the end of the file.
-func (w *writer) Close() (err error) {
-	defer caught(&err)
-	return w.file.FlushWithFooter()
+func (w *writer) groupFull() bool {
+	size := 0
+	for _, s := range w.sinks {
+		size += s.buffered()
+	}
+	return w.rows >= w.most || size > groupBytes
+}
+
+// endGroup writes the current row group, and keeps its RowGroup for the footer.
+func (w *writer) endGroup() error {
+	var chunks []thriftFields
+	start, uncompressed := w.offset, int64(0)
+	for _, s := range w.sinks {
+		chunk, err := s.endChunk(&w.encoder, w.offset)
+		if err == nil {
+			err = w.emit(s.pages...)
+		}
+		if err != nil {
+			return err
+		}
+		chunks, uncompressed = append(chunks, chunk), uncompressed+s.uncompressed
+		s.pendingChunk = pendingChunk{}
+	}
+	w.groups = append(w.groups, thriftFields{1: chunks, 2: uncompressed, 3: int64(w.rows), 5: start, 6: w.offset - start}.append(nil))
+	w.total, w.rows = w.total+int64(w.rows), 0
+	return nil
+}
+
+// Close writes the last row group and the footer.
+func (w *writer) Close() error {
+	if w.rows > 0 && w.err == nil {
+		w.err = w.endGroup()
+	}
+	named, err := json.Marshal(w.named)
+	if err != nil {
+		return err
+	}
+	typeOrders := slices.Repeat([]thriftFields{{1: thriftFields{}}}, len(w.sinks))
+	footer := thriftFields{1: int32(2), 2: w.schema, 3: w.total, 4: w.groups, 5: []thriftFields{{1: typesKey, 2: string(named)}},
+		6: createdBy, 7: typeOrders}.append(nil)
+	return w.emit(append(binary.LittleEndian.AppendUint32(footer, uint32(len(footer))), fileMagic...))
 }
