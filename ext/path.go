@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/internal/omitted"
 	"datapunk/internal/pgerr"
 )
 
@@ -72,8 +73,11 @@ func reason(err error) error {
 
 // Missing is the error for an extension that cannot be installed.
 func Missing(name string) error {
-	return pgerr.Newf(pgerr.FeatureNotSupported, "extension \"%s\" is not available", name).
-		WithHint("The extension must first be installed on the system where PostgreSQL is running.")
+	err := pgerr.Newf(pgerr.FeatureNotSupported, "extension \"%s\" is not available", name)
+	if tag := omitted.Tag(name); tag != "" {
+		return err.WithHint("This binary was built with the tag %s.", tag)
+	}
+	return err.WithHint("The extension must first be installed on the system where PostgreSQL is running.")
 }
 
 // All lists the extensions of all directories whose control files can be read, by name.

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/version"
 )
 
 // Kind is a setting's type.
@@ -243,7 +244,7 @@ var table = []Setting{
 const (
 	ServerVersion    = "15.20"
 	ServerVersionNum = "150020"
-	Product          = "0.1"
+	Product          = version.Number
 )
 
 var all, index = load()
