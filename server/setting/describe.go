@@ -47,7 +47,7 @@ var kinds = map[string]Kind{"bool": Bool, "integer": Int, "real": Real, "string"
 
 // acting are those of the other settings that do what they do in PostgreSQL.
 var acting = strings.Fields(`allow_in_place_tablespaces array_nulls authentication_timeout autovacuum autovacuum_analyze_scale_factor autovacuum_analyze_threshold autovacuum_naptime compute_query_id
-	config_file data_directory external_pid_file hba_file icu_validation_level ident_file listen_addresses lo_compat_privileges session_preload_libraries shared_preload_libraries
+	cluster_name config_file data_directory external_pid_file hba_file icu_validation_level ident_file listen_addresses lo_compat_privileges session_preload_libraries shared_preload_libraries
 	log_autovacuum_min_duration log_checkpoints log_connections log_destination log_directory log_disconnections log_duration log_error_verbosity log_file_mode
 	log_filename log_hostname log_line_prefix log_lock_waits log_min_duration_sample log_min_duration_statement log_min_error_statement log_min_messages
 	log_parameter_max_length log_parameter_max_length_on_error log_rotation_age log_rotation_size log_statement log_statement_sample_rate log_temp_files

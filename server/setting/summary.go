@@ -7,6 +7,7 @@ func Summary(name string) string { return cmp.Or(summaries[name], Describe(name)
 
 var summaries = map[string]string{
 	"auth_delay.milliseconds":     "How long a failed login waits for its error, and delays further logins of that role from that address.",
+	"cluster_name":                "Names the cluster in alerts, scaling webhooks and postgres_fdw.application_name.",
 	"datapunk.advertise":          "The address at which other nodes reach this one.",
 	"datapunk.archive":            "The directory or s3://BUCKET/PREFIX that receives every commit, for point-in-time recovery. Cluster-wide.",
 	"datapunk.as_of":              "The point in time that the session's transactions read.",
