@@ -1,20 +1,39 @@
 #!/usr/bin/env bash
-# Starts a node on a scratch directory, makes a few related tables with generated
-# rows, shows some queries, and serves until interrupted.
+# demo.sh BIN starts a node on a scratch directory, shows a sample shop, and serves until interrupted.
+# PORT (5433) is the preferred port, and ORDERS (150000) the size of the shop.
 set -euo pipefail
-bin=$1
-port=${PORT:-5433}
+bin=${1:?usage: demo.sh PATH_TO_DATAPUNK}
+here=$(dirname "$0")
 dir=$(mktemp -d)
-"$bin" start --data "$dir" --listen "127.0.0.1:$port" --socket "" &
-node=$!
-trap 'kill $node 2>/dev/null; wait $node 2>/dev/null; rm -rf "$dir"' EXIT
-url="postgres://postgres@127.0.0.1:$port/postgres?sslmode=disable"
-command -v psql >/dev/null || { echo "psql is needed for the demo: apt-get install postgresql-client"; exit 1; }
-for _ in $(seq 50); do psql -qAt "$url" -c 'select 1' >/dev/null 2>&1 && break; sleep 0.1; done
-psql -X "$url" -f "$(dirname "$0")/demo.sql"
-echo
-echo "Datapunk serves $url"
-echo "  psql '$url'"
-echo "  or open the console: $("$bin" console --url "$url")"
-echo "Interrupt (Ctrl-C) to stop; the scratch directory goes with it."
+node=
+trap 'kill $node 2>/dev/null || true; wait; rm -rf "$dir"' EXIT
+trap 'exit 0' INT TERM
+
+# start PORT sets address, or fails if the node exits. It watches the log, because another server may answer on the port.
+start() {
+  : >"$dir/log"
+  "$bin" start --data "$dir/data" --listen "127.0.0.1:$1" --socket "" -c "demo.orders=${ORDERS:-150000}" 2>>"$dir/log" &
+  node=$!
+  until address=$(sed -n 's|.*console at http://\([^/]*\)/.*|\1|p' "$dir/log") && [ -n "$address" ]; do
+    kill -0 $node 2>/dev/null || return 1
+    sleep 0.1
+  done
+}
+start "${PORT:-5433}" || { grep -q 'in use' "$dir/log" && start 0; } || { cat "$dir/log" >&2; exit 1; }
+url="postgres://postgres@$address/postgres?sslmode=disable"
+
+"$bin" sql -f "$here/demo.sql" "$url"
+printf '\n== A file import: the table and its types come from the file ==\ndatapunk import reviews.csv\n'
+"$bin" import "$here/reviews.csv" --url "$url"
+"$bin" sql -f "$here/platform.sql" "$url"
+
+cat <<END
+
+Datapunk serves $url
+  SQL shell:  $bin sql '$url'
+  or psql:    psql '$url'
+  Console:    $("$bin" console --url "$url")
+  Tutorials:  docs/guide/start.md
+Press Ctrl-C to stop the node and delete its data.
+END
 wait $node

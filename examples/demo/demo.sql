@@ -2,7 +2,7 @@
 \set QUIET on
 \pset footer off
 \echo
-\echo A shop: 20 categories, 1,000 products, 20,000 customers, 150,000 orders with 450,000 lines.
+\echo '== The SQL of PostgreSQL: a shop with 1,000 products and 20,000 customers =='
 CREATE TABLE categories (id int PRIMARY KEY, parent int REFERENCES categories, name text NOT NULL UNIQUE);
 CREATE TABLE products (id int PRIMARY KEY, category int NOT NULL REFERENCES categories, name text NOT NULL, price numeric(8,2) NOT NULL CHECK (price > 0));
 CREATE TABLE customers (id int PRIMARY KEY, name text NOT NULL, city text NOT NULL, since date NOT NULL);
@@ -13,13 +13,14 @@ INSERT INTO products SELECT i, 5 + i % 16, 'product ' || i, 1 + i * 7919 % 9999 
 INSERT INTO customers SELECT i, 'customer ' || i, (ARRAY['Lima', 'Oslo', 'Pune', 'Rome'])[1 + i % 4], date '2020-01-01' + i % 1500 FROM generate_series(1, 20000) i;
 \timing on
 \echo -n 'Loading the orders, with their foreign keys checked. '
-INSERT INTO orders SELECT i, 1 + i * 7919 % 20000, timestamptz '2024-01-01 00:00+00' + i * interval '7 minutes' FROM generate_series(1, 150000) i;
+INSERT INTO orders SELECT i, 1 + i * 7919 % 20000, timestamptz '2024-01-01 00:00+00' + i * interval '7 minutes' FROM generate_series(1, current_setting('demo.orders')::int) i;
 \echo -n 'Loading the lines. '
-INSERT INTO lines SELECT o, l, 1 + (o * 31 + l * 17) % 1000, 1 + (o + l) % 5 FROM generate_series(1, 150000) o, generate_series(1, 3) l;
+INSERT INTO lines SELECT o, l, 1 + (o * 31 + l * 17) % 1000, 1 + (o + l) % 5 FROM generate_series(1, current_setting('demo.orders')::int) o, generate_series(1, 3) l;
 \echo -n 'An index of the orders. '
 CREATE INDEX ON orders (customer, placed);
 \echo -n 'Statistics. '
 ANALYZE;
+SELECT (SELECT count(*) FROM orders) AS orders, (SELECT count(*) FROM lines) AS lines;
 \unset QUIET
 
 \echo
