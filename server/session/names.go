@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 
+	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
+	"datapunk/server/tablestats"
 	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -58,7 +60,18 @@ func (n names) Size(class string, object types.OID) (int64, bool) {
 	if err != nil {
 		return 0, false
 	}
-	return n.s.engine.tables.Size(snapshot, class, object)
+	size, ok := n.s.engine.tables.Size(snapshot, class, object)
+	// Tools derive the last ctid of a table from pg_relation_size.
+	if r := snapshot.Relation(object); class == "relation" && ok && r.Storage != 0 && r.Source == nil && (r.Kind == desc.Table || r.Kind == desc.MatView) {
+		counter, err := n.s.engine.rows.Highest(n.s.txn, r.Storage)
+		if err != nil {
+			return 0, false
+		}
+		if counter > 0 {
+			size = max(size, int64(tablestats.AddressedPages(r, counter))*tablestats.PageSize)
+		}
+	}
+	return size, ok
 }
 
 func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {

@@ -83,14 +83,14 @@ func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, nu
 			if err != nil {
 				return nil, err
 			}
-			least = addressedPages(r, counter)
+			least = AddressedPages(r, counter)
 		}
 		vector.Of[int32](pages)[i] = max(least, int32((size+PageSize-1)/PageSize))
 	}
 	return out, nil
 }
 
-// addressedPages returns how many pages the ctids of a table span.
-func addressedPages(r *desc.Relation, counter uint64) int32 {
+// AddressedPages returns how many pages the ctids of a table span.
+func AddressedPages(r *desc.Relation, counter uint64) int32 {
 	return int32(min(table.CTID(distribution.HighestNumber(r, counter))>>16+1, math.MaxInt32))
 }
