@@ -66,7 +66,7 @@ type bound struct {
 
 // compiled computes an expression.
 type compiled struct {
-	snapshot bool // see needsSnapshot
+	snapshot bool // see NeedsSnapshot
 	eval     *eval.Eval
 	env      eval.Env
 	own      bool   // see eval.Own
@@ -283,18 +283,20 @@ func (f *frame) bind(p *prepared) error {
 	return nil
 }
 
-// needsSnapshot reports whether an expression needs a snapshot before it starts, since a stable routine must not see what happens during
+// NeedsSnapshot reports whether expressions need a snapshot before they start, since a stable routine must not see what happens during
 // another call. A routine that is called alone takes the snapshot itself.
-func needsSnapshot(e expr.Expr) bool {
+func NeedsSnapshot(list ...expr.Expr) bool {
 	stable, acting := 0, 0
-	expr.Calls(e, func(f *function.Func) bool {
-		if f.HasBody() && f.Volatility == function.Stable {
-			stable++
-		} else if f.Acts() {
-			acting++
-		}
-		return false
-	})
+	for _, e := range list {
+		expr.Calls(e, func(f *function.Func) bool {
+			if f.HasBody() && f.Volatility == function.Stable {
+				stable++
+			} else if f.Acts() {
+				acting++
+			}
+			return false
+		})
+	}
 	return stable > 0 && stable+acting > 1
 }
 
@@ -367,7 +369,7 @@ func (f *frame) assigned(p *prepared, path []*pg.Node) (expr.Expr, []*pg.Node, e
 
 // compile makes an expression ready to be computed.
 func (f *frame) compile(e expr.Expr, uses []use) (*compiled, error) {
-	c := &compiled{env: f.evalEnv(len(uses)), snapshot: needsSnapshot(e)}
+	c := &compiled{env: f.evalEnv(len(uses)), snapshot: NeedsSnapshot(e)}
 	var err error
 	if c.eval, err = eval.Compile(e, nil, &c.env); err == nil {
 		c.own = c.eval.Own()

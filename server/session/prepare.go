@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/stack"
 	"datapunk/kv"
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
@@ -79,24 +80,22 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 	env := s.env
 	env.Context, env.Functions = ctx, s.functions(snapshot)
 	binder := s.binder(sql, snapshot, nil, false)
-	params := make([]*vector.Vector, 0, len(n.Params))
+	arguments := make([]expr.Expr, len(n.Params))
 	for i, a := range n.Params {
 		e, err := binder.Parameter(a, i+1, latest(snapshot, p.Params[i]))
 		if err != nil {
 			return nil, nil, err
 		}
 		if s.engine.dryRun != nil && eval.Volatile(e) { // it may have side effects
-			params = append(params, vector.NullConst(p.Params[i]))
-			continue
+			e = constantLike(e, vector.NullConst(p.Params[i]))
 		}
-		compiled, err := eval.Compile(e, nil, &eval.Env{Env: &env})
-		if err != nil {
-			return nil, nil, err
-		}
-		v, err := compiled.Value()
-		if err != nil {
-			return nil, nil, err
-		}
+		arguments[i] = e
+	}
+	params, err := s.evalArguments(arguments, &eval.Env{Env: &env})
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, v := range params {
 		one := vector.New(p.Params[i], 1)
 		one.Const = true
 		if v.Null(0) {
@@ -104,7 +103,7 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 		} else {
 			one.Set(0, v, v.Index(0))
 		}
-		params = append(params, one)
+		params[i] = one
 	}
 	s.countRun(p)
 	return p, params, nil

@@ -105,12 +105,11 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 	k.env = s.env
 	k.env.Context, k.env.Functions = ctx, s.functions(snapshot)
 	k.with.Env, k.with.Params = &k.env, params
-	if k.eval == nil {
-		if k.eval, err = eval.Compile(k.call, nil, &k.with); err != nil {
-			return nil, err
-		}
+	compiled, err := s.compileCall(k)
+	if err != nil {
+		return nil, err
 	}
-	v, err := k.eval.Value()
+	v, err := compiled.Value()
 	if err != nil {
 		return nil, err
 	}
@@ -147,6 +146,27 @@ type boundCall struct {
 	env     function.Env
 	with    eval.Env
 	eval    *eval.Eval
+}
+
+// compileCall compiles a CALL. Arguments that need a snapshot are computed first, since the procedure may end the transaction.
+func (s *Session) compileCall(k *boundCall) (_ *eval.Eval, err error) {
+	if k.eval != nil {
+		return k.eval, nil
+	}
+	if !procedure.NeedsSnapshot(k.call.Args...) {
+		k.eval, err = eval.Compile(k.call, nil, &k.with)
+		return k.eval, err
+	}
+	values, err := s.evalArguments(k.call.Args, &k.with)
+	if err != nil {
+		return nil, err
+	}
+	call := *k.call
+	call.Args = make([]expr.Expr, len(values))
+	for i, v := range values {
+		call.Args[i] = constantLike(k.call.Args[i], v)
+	}
+	return eval.Compile(&call, nil, &k.with)
 }
 
 func (s *Session) bindCall(snapshot catalog.Snapshot, sql string, n *pg.CallStmt, around *Prepared, params []*vector.Vector) (*boundCall, error) {

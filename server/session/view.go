@@ -4,9 +4,11 @@ import (
 	"context"
 
 	"datapunk/executor/op"
+	"datapunk/executor/procedure"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/types/vector"
 )
 
@@ -71,20 +73,55 @@ func (l language) CloseView(view kv.View) {
 }
 
 // WithSnapshot implements procedure.Session.
-func (l language) WithSnapshot(e *eval.Eval) (*vector.Vector, error) {
+func (l language) WithSnapshot(e *eval.Eval) (v *vector.Vector, err error) {
+	err = l.inOneSnapshot(func() error {
+		v, err = e.First()
+		return err
+	})
+	return v, err
+}
+
+// inOneSnapshot runs fn, whose stable routines all see the same snapshot.
+func (l language) inOneSnapshot(fn func() error) error {
 	calls := l.s.calls
 	if calls.Borrows() {
 		if _, err := calls.View(); err != nil {
-			return nil, err
+			return err
 		}
-		return e.First()
+		return fn()
 	}
 	l.s.txn.NextCommand()
 	view, err := l.OpenView()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer l.CloseView(view)
 	defer calls.Activate(calls.Activate(view))
-	return e.First()
+	return fn()
+}
+
+// evalArguments computes the arguments of CALL or EXECUTE, in one snapshot if they need it.
+func (s *Session) evalArguments(arguments []expr.Expr, env *eval.Env) ([]*vector.Vector, error) {
+	values := make([]*vector.Vector, len(arguments))
+	compute := func() error {
+		for i, e := range arguments {
+			compiled, err := eval.Compile(e, nil, env)
+			if err != nil {
+				return err
+			}
+			if values[i], err = compiled.Value(); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if procedure.NeedsSnapshot(arguments...) {
+		return values, language{s}.inOneSnapshot(compute)
+	}
+	return values, compute()
+}
+
+// constantLike returns a constant of an expression's type.
+func constantLike(e expr.Expr, value *vector.Vector) expr.Expr {
+	return &expr.Const{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}, Value: value}
 }
