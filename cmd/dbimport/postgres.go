@@ -83,9 +83,10 @@ func (t pgTable) query() string {
 	return "SELECT " + t.columns + " FROM ONLY " + t.name + " " + t.condition
 }
 
-// userRelations omits those of extensions, unless they are marked as having users' data.
+// userRelations omits those of extensions, unless they are marked as having users' data. A source that is Datapunk lists its
+// internal schemas only if they are named.
 const userRelations = ` FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_extension e ON c.oid = ANY (e.extconfig)
-	WHERE nspname !~ '^pg_' AND nspname <> 'information_schema' AND c.oid >= 16384 AND (e.oid IS NOT NULL
+	WHERE (nspname !~ '^pg_' AND nspname <> 'information_schema' OR nspname ~ '^datapunk_') AND c.oid >= 16384 AND (e.oid IS NOT NULL
 		OR NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')) `
 
 func (p *postgresImport) tables() (tables []pgTable, _ error) {

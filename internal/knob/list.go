@@ -40,6 +40,7 @@ var (
 	HTTPTimeout                     = Whole{"datapunk.http_timeout"}
 	OutboundAllow                   = Text{"datapunk.outbound_allow"}
 	OutboundTimeout                 = Whole{"datapunk.outbound_timeout"}
+	ListInternalSchemas             = Flag{"datapunk.list_internal_schemas"}
 	LogKeepSize                     = Whole{"datapunk.log_keep_size"}
 	MaxStaleness                    = Whole{"datapunk.max_staleness"}
 	Memory                          = Whole{"datapunk.memory"}

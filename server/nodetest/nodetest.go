@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -72,6 +73,15 @@ func Must(t testing.TB, err error) {
 func NeedPeers(t testing.TB) {
 	if os.Getenv("DATAPUNK_PEERS") == "" {
 		t.Skip("needs outside servers: make sources")
+	}
+}
+
+// Need skips a test unless the programs are installed. make test names the packages that have them.
+func Need(t testing.TB, programs ...string) {
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip("needs " + program)
+		}
 	}
 }
 

@@ -5,7 +5,10 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/visible"
+	"datapunk/internal/knob"
+	"datapunk/sql/bind"
 	"datapunk/sql/function"
+	"datapunk/sql/listing"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -16,8 +19,37 @@ type catalogFilter struct {
 	shows   func(keys []types.OID) bool // given the values of the columns
 }
 
-// filter returns what hides the statistics of masked columns, and the objects under datapunk.catalog_visibility; or nil.
-func (t tables) filter(rel *desc.Relation) *catalogFilter {
+// filters returns what hides rows of a system catalog.
+func (t tables) filters(rel *desc.Relation) (list []*catalogFilter) {
+	for _, f := range []*catalogFilter{t.privilegeFilter(rel), t.listingFilter(rel)} {
+		if f != nil {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// listingFilter returns what hides the internal schemas from a user's query that excludes the system schemas; or nil.
+func (t tables) listingFilter(rel *desc.Relation) *catalogFilter {
+	column := map[types.OID]string{desc.ClassSchema: "oid", desc.ClassRelation: "relnamespace"}[rel.OID]
+	if column == "" {
+		return nil
+	}
+	x := t.query
+	if x.unanalyzed != nil {
+		x.listsUserObjects = t.s.calls.Origin().Kind == bind.FromUser && !knob.ListInternalSchemas.In(t.s) &&
+			listing.ExcludesSystemSchemas(x.unanalyzed, x.env.Params)
+		x.unanalyzed = nil
+	}
+	if !x.listsUserObjects {
+		return nil
+	}
+	number, _ := rel.Column(column)
+	return &catalogFilter{[]int16{number}, func(keys []types.OID) bool { return !listing.Internal(t.snapshot, keys[0]) }}
+}
+
+// privilegeFilter returns what hides the statistics of masked columns, and the objects under datapunk.catalog_visibility; or nil.
+func (t tables) privilegeFilter(rel *desc.Relation) *catalogFilter {
 	if rel.OID >= desc.FirstUser {
 		return nil
 	}

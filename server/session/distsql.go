@@ -170,7 +170,7 @@ func (x *execution) retryLocally(failure error) bool {
 	x.rows = 0
 	*x.plan = *p // EXPLAIN ANALYZE holds it, and nobody else: a distributed plan is not kept
 	wrap := x.builder.Wrap
-	x.builder = build.New(x.env, x.catalog, tables{s, x.catalog}, x.plan)
+	x.builder = build.New(x.env, x.catalog, tables{s, x.catalog, x}, x.plan)
 	x.builder.Wrap = wrap
 	x.root, err = x.builder.Root()
 	return err == nil

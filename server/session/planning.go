@@ -57,7 +57,7 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		env := s.env
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
-	o.System, o.Snapshot = tables{s, snapshot}.rows, s.behind(snapshot)
+	o.System, o.Snapshot = tables{s, snapshot, nil}.rows, s.behind(snapshot)
 	if o.Snapshot != 0 && s.standby.coordinates {
 		o.Hidden = s.builtAfterSnapshot
 	}

@@ -640,7 +640,9 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		return nil, errMoved
 	}
 	s.lifts.counts.hits.Add(1)
-	x.result.query, x.audit.source = k.result, p
+	if x.result.query, x.audit.source = k.result, p; p.statement != nil {
+		x.unanalyzed = p.statement.Node
+	}
 	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() && !s.engine.crowded() {
 		x.keeper = k
 	}

@@ -152,6 +152,9 @@ type execution struct {
 	audit    queryAudit
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
+	// unanalyzed is the statement, until a scan of the catalog has derived listsUserObjects from it (see listingFilter).
+	unanalyzed       *pg.Node
+	listsUserObjects bool
 }
 
 // prepareIn prepares a query that may stand in the body of a function.
@@ -227,7 +230,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	if err != nil {
 		return nil, err
 	}
-	if x.result.query = cacheable; shared != nil {
+	if x.result.query, x.unanalyzed = cacheable, node; shared != nil {
 		x.fallback = &fallback{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.vars.Epoch(), user: s.user.OID}
 	}
 	return x, nil
@@ -377,7 +380,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 		x.entered = &entered{Snapshot: snapshot, x: x, list: map[types.OID]bool{}}
 		known = x.entered
 	}
-	x.builder = build.New(x.env, known, tables{s, snapshot}, p)
+	x.builder = build.New(x.env, known, tables{s, snapshot, x}, p)
 	x.builder.Wrap = wrap
 	var err error
 	if x.root, err = x.builder.Root(); err != nil {

@@ -18,6 +18,7 @@ import (
 type tables struct {
 	s        *Session
 	snapshot catalog.Snapshot
+	query    *execution // nil during planning
 }
 
 // rows tells these relations, and about how many rows they have.
@@ -48,7 +49,7 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 		})
 	}
 	batch := t.s.engine.System.Rows(t.snapshot, rel)
-	if f := t.filter(rel); f != nil {
+	for _, f := range t.filters(rel) {
 		all := batch
 		batch = all.Like()
 		batch.AppendRows(all.Cols, f.apply(all, vector.Sequence(nil, all.N)))
@@ -68,12 +69,12 @@ func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	if tablestats.HasSizeColumns(rel, numbers) {
 		numbers = append(slices.Clone(numbers), 1, tablestats.RelPages, tablestats.RelTuples)
 	}
-	f := t.filter(rel)
-	if f != nil {
+	filters := t.filters(rel)
+	for _, f := range filters {
 		numbers = slices.Concat(numbers, f.columns)
 	}
 	batch, rows := t.s.engine.System.Find(t.snapshot, rel, numbers, columns, keys)
-	if f != nil {
+	for _, f := range filters {
 		rows = f.apply(batch, rows)
 	}
 	batch, err := t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, rows, t.highestRow)

@@ -86,6 +86,7 @@ var table = []Setting{
 	{Name: "datapunk.cache_policy", Kind: Enum, Default: "s3fifo", Context: Reload, Options: []string{"s3fifo", "tinylfu", "lfu", "lru", "ttl"}},
 	{Name: "datapunk.columnar", Kind: Bool, Default: "on", Context: User},
 	{Name: "datapunk.coordinator", Kind: Enum, Options: []string{"leader", "local"}, Default: "leader", Context: SuperuserBackend},
+	{Name: "datapunk.list_internal_schemas", Kind: Bool, Default: "off", Context: User},
 	{Name: "datapunk.balance_reads", Kind: Bool, Default: "off", Context: User},
 	{Name: "datapunk.compatibility", Kind: Enum, Default: compat.PG15.String(), Context: SuperuserBackend, Options: compat.Names()},
 	{Name: "datapunk.distribute", Kind: Enum, Default: "auto", Context: User, Options: []string{"auto", "always", "off"}},

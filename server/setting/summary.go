@@ -49,4 +49,6 @@ var summaries = map[string]string{
 	"plpgsql.variable_conflict":   "Resolves names that match both a variable and a column.",
 	"role":                        "The current role.",
 	"session_authorization":       "The session user.",
+
+	"datapunk.list_internal_schemas": "Shows the built-in and internal schemas to catalog queries that exclude the system schemas.",
 }
