@@ -34,7 +34,8 @@ func TestHold(t *testing.T) {
 	n.Run(`CREATE TYPE region AS ENUM ('a'); CREATE TABLE office (id region PRIMARY KEY); ALTER TYPE region RENAME VALUE 'a' TO 'b';
 		INSERT INTO office VALUES ('b'); SELECT datapunk.legal_hold('case', 'office', 'b'); ALTER TYPE region ADD VALUE 'c'`)
 	n.Fails("ALTER TYPE region RENAME VALUE 'b' TO 'a'", "legal hold")
-	if _, err := exec.LookPath("pg_dump"); err == nil {
+	t.Run("restored", func(t *testing.T) {
+		nodetest.Need(t, "pg_dump")
 		n.Run("CREATE DATABASE copy")
 		out, err := exec.Command("sh", "-c", `pg_dump "$0" | psql -Xq -vON_ERROR_STOP=1 "$1"`, n.URL("postgres", "postgres"), n.URL("postgres", "copy")).CombinedOutput()
 		if err != nil {
@@ -43,7 +44,7 @@ func TestHold(t *testing.T) {
 		restored := nodetest.Connect(t, n.URL("postgres", "copy"))
 		restored.Fails(`DELETE FROM "it'em"`, "legal hold")
 		restored.Want("SELECT subject_key FROM datapunk.erasure_receipts", "2")
-	}
+	})
 	n.Run(release)
 	n.Fails(erase, `"invoice" is blocked`)
 	n.Run("SELECT datapunk.release_legal_hold('all');" + erase)

@@ -10,9 +10,7 @@ import (
 
 // TestDumpDuringMigration completes a migration in a restored dump.
 func TestDumpDuringMigration(t *testing.T) {
-	if _, err := exec.LookPath("pg_dump"); err != nil {
-		t.Skip(err)
-	}
+	nodetest.Need(t, "pg_dump", "psql")
 	n := startNode(t, "CREATE TABLE account (id int PRIMARY KEY, cents int NOT NULL UNIQUE); INSERT INTO account VALUES (1, 150)")
 	begin(n.Conn, "v2", renameAndRetype)
 	n.Run("CREATE DATABASE restored")

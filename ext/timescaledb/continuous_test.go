@@ -53,7 +53,8 @@ func TestDroppedChunksSurviveRefreshAndRestore(t *testing.T) {
 	const saved = "SELECT DISTINCT view, content::jsonb ? 'rows' FROM datapunk_retained.contributions ORDER BY 1"
 	admin.Want(saved, "new.w0|f", "new.w1|t", "new.w2|t")
 
-	if _, err := exec.LookPath("pg_dump"); err == nil {
+	t.Run("restored", func(t *testing.T) {
+		nodetest.Need(t, "pg_dump")
 		admin.Run("CREATE DATABASE copy")
 		restore := exec.Command("sh", "-c", `pg_dump -Fc -f "$2" "$0" && pg_restore -e -j 3 -d "$1" "$2"`,
 			n.URL("postgres", "postgres"), n.URL("postgres", "copy"), t.TempDir()+"/dump")
@@ -65,7 +66,7 @@ func TestDroppedChunksSurviveRefreshAndRestore(t *testing.T) {
 		restored.Run("WITH d AS (DELETE FROM m WHERE f > 9 RETURNING ts) DELETE FROM every WHERE ts IN (TABLE d)")
 		insert(restored)
 		check(restored, "CONCURRENTLY")
-	}
+	})
 
 	c.Run("ALTER MATERIALIZED VIEW new.w0 RESET (datapunk.keep_dropped); DROP MATERIALIZED VIEW new.w1")
 	c.Want("REFRESH MATERIALIZED VIEW new.w0; TABLE new.w0 ORDER BY 1, 2", c.Run(query(0, "m")+" ORDER BY 1, 2"))

@@ -189,7 +189,8 @@ func TestContinuousAggregates(t *testing.T) {
 		change(c)
 	}
 	c.Want("SELECT hypertable_name, view_name, materialized_only FROM timescaledb_information.continuous_aggregates ORDER BY 2", "m|lazy|t", "m|live|f")
-	if _, err := exec.LookPath("pg_dump"); err == nil {
+	t.Run("restored", func(t *testing.T) {
+		nodetest.Need(t, "pg_dump")
 		n.As("postgres").Run("CREATE DATABASE copy")
 		restore := exec.Command("bash", "-o", "pipefail", "-c", `pg_dump "$0" | psql -Xq -v ON_ERROR_STOP=1 "$1"`, n.URL("postgres", "postgres"), n.URL("postgres", "copy"))
 		if out, err := restore.CombinedOutput(); err != nil {
@@ -199,7 +200,7 @@ func TestContinuousAggregates(t *testing.T) {
 		change(restored)
 		restored.Fails("INSERT INTO m SELECT min(id), '2030-01-01' FROM m", "23505")
 		restored.Want("SELECT hypertable_name FROM timescaledb_information.jobs", "lazy")
-	}
+	})
 	rows := c.Run("SELECT count(*) FROM m")
 	c.Run("SELECT drop_chunks('m', date '2030-01-01')")
 	c.Run("CALL refresh_continuous_aggregate('lazy', NULL, NULL)")

@@ -231,9 +231,7 @@ func TestUndropAndMerge(t *testing.T) {
 }
 
 func TestDump(t *testing.T) {
-	if _, err := exec.LookPath("pg_dump"); err != nil {
-		t.Skip(err)
-	}
+	nodetest.Need(t, "pg_dump", "psql")
 	n, _ := start(t)
 	n.Run(people + "; UPDATE p SET ssn = 'hush hush'; SELECT vault.create_secret('hush hush', 'a')")
 	n.Run("CREATE DATABASE copy")

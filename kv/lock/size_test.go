@@ -11,7 +11,7 @@ import (
 // TestSize says what a row lock costs, and fails when it grows.
 func TestSize(t *testing.T) {
 	if testing.Short() {
-		t.Skip("slow")
+		t.Skip("make test-full")
 	}
 	const n, limit = 1_000_000, 80
 	tab := table()

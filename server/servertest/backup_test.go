@@ -355,7 +355,7 @@ func TestAsOf(t *testing.T) {
 // moments in its midst. make long runs it.
 func TestLogicStreamed(t *testing.T) {
 	if os.Getenv("STREAMED") == "" {
-		t.Skip("STREAMED is not set")
+		t.Skip("make long")
 	}
 	n, db, target := archiving(t)
 	db.do("SELECT pg_create_logical_replication_slot('everything', 'test_decoding')")

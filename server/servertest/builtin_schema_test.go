@@ -100,7 +100,7 @@ func TestBuiltinSchemaYieldsItsName(t *testing.T) {
 
 func TestBuiltinSchemaIsNotDumped(t *testing.T) {
 	if _, err := exec.LookPath("pg_dump"); err != nil {
-		t.Skip("no pg_dump is installed (apt-get install postgresql-client)")
+		t.Skip("needs pg_dump")
 	}
 	url := Start(t)
 	db := dialEnd(t, url)

@@ -38,7 +38,7 @@ const (
 func TestCliffs(t *testing.T) {
 	only := os.Getenv("CLIFFS")
 	if only == "" {
-		t.Skip("CLIFFS is not set")
+		t.Skip("make cliffs")
 	}
 	files, err := filepath.Glob("../../testdata/cliffs/*.txt")
 	if err != nil || len(files) == 0 {

@@ -626,7 +626,7 @@ func TestFollowerCounts(t *testing.T) {
 // runs it.
 func TestLogicCluster(t *testing.T) {
 	if os.Getenv("CLUSTERED") == "" {
-		t.Skip("CLUSTERED is not set")
+		t.Skip("make long")
 	}
 	a, b, c := three(t, map[string]string{"datapunk.election_timeout": "5s", "max_prepared_transactions": "0"})
 	logic(t, b.url(), nil, asWanted)

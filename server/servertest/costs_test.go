@@ -56,7 +56,7 @@ const (
 // counts is their proportion: another machine is faster in all of them.
 func TestCosts(t *testing.T) {
 	if os.Getenv("CALIBRATE") == "" {
-		t.Skip("CALIBRATE is not set")
+		t.Skip("make calibrate")
 	}
 	conn := connect(t, Start(t))
 	used := func(sql string) float64 { // of processor time, in µs

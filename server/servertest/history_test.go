@@ -79,7 +79,7 @@ func TestHistory(t *testing.T) {
 func TestServe(t *testing.T) {
 	at := strings.Fields(os.Getenv("HISTORY_NODE"))
 	if len(at) != 2 {
-		t.Skip("a part of TestHistory")
+		t.Skip("the child process of make history")
 	}
 	n, err := node.Start(context.Background(), config.Options{Data: at[0], Listen: at[1]})
 	if err != nil {

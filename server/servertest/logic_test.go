@@ -69,6 +69,15 @@ func logic(t *testing.T, url string, settings map[string]string, same func(*Bloc
 	logicOf(t, url, settings, same, logicFiles...)
 }
 
+// logicVariant is logic for a node that executes queries in an unusual way. With -short it runs only the files about query execution.
+func logicVariant(t *testing.T, url string, settings map[string]string, same func(*Block, []string) bool) {
+	files := logicFiles
+	if testing.Short() {
+		files = []string{"../../testdata/logic/agg/*.slt", "../../testdata/logic/dml/*.slt", "../../testdata/logic/select/*.slt"}
+	}
+	logicOf(t, url, settings, same, files...)
+}
+
 var logicFiles = []string{"../../testdata/logic/*/*.slt", "../../sql/builtin/*/testdata/*.slt", "../../ext/*/testdata/*.slt"}
 
 // everyLogicFile lists them.

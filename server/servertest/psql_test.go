@@ -54,7 +54,7 @@ func plainOutput(s string) string {
 func TestPsql(t *testing.T) {
 	psql, err := exec.LookPath("psql")
 	if err != nil {
-		t.Skip("no psql is installed (apt-get install postgresql-client)")
+		t.Skip("needs psql")
 	}
 	urls := []string{Start(t), postgres(t)}
 	run := func(url string, args ...string) string {
@@ -110,11 +110,11 @@ func difference(got, want string) string {
 func TestDump(t *testing.T) {
 	dump, err := exec.LookPath("pg_dump")
 	if err != nil {
-		t.Skip("no pg_dump is installed (apt-get install postgresql-client)")
+		t.Skip("needs pg_dump")
 	}
 	psql, err := exec.LookPath("psql")
 	if err != nil {
-		t.Skip("no psql is installed (apt-get install postgresql-client)")
+		t.Skip("needs psql")
 	}
 	var texts []string
 	for _, url := range []string{Start(t), postgres(t)} {

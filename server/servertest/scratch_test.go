@@ -23,7 +23,7 @@ func postgres(t *testing.T) string {
 		return *oracle
 	}
 	if _, err := os.Stat(filepath.Join(postgresBin, "initdb")); err != nil {
-		t.Skip("no PostgreSQL 15 server is installed (apt-get install postgresql-15)")
+		t.Skip("needs initdb")
 	}
 	dir, err := os.MkdirTemp("", "postgres")
 	if err != nil {
@@ -34,7 +34,7 @@ func postgres(t *testing.T) string {
 	if os.Getuid() == 0 { // the server refuses to be root
 		who, err := user.Lookup("postgres")
 		if err != nil {
-			t.Skip("no user postgres to run a scratch PostgreSQL as")
+			t.Skip("needs initdb, and its user postgres")
 		}
 		uid, _ := strconv.Atoi(who.Uid)
 		gid, _ := strconv.Atoi(who.Gid)

@@ -22,7 +22,7 @@ func TestLogicSegments(t *testing.T) {
 		t.Skip("the files belong to TestLogic")
 	}
 	n := StartNode(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Segments: true})
-	logic(t, URL(n), nil, func(b *Block, got []string) bool { // EXPLAIN ANALYZE has one line more
+	logicVariant(t, URL(n), nil, func(b *Block, got []string) bool { // EXPLAIN ANALYZE has one line more
 		return asWanted(b, slices.DeleteFunc(slices.Clone(got), func(line string) bool { return strings.Contains(line, "  Segments: read=") }))
 	})
 	if read := n.SegmentScans(); read < 1000 {

@@ -21,7 +21,7 @@ func TestLogicSpilled(t *testing.T) {
 		t.Skip("the files belong to TestLogic")
 	}
 	n := StartNode(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", SpillRows: spillRows, ScanParts: 4})
-	logic(t, URL(n), map[string]string{"work_mem": "64"}, anyOrder)
+	logicVariant(t, URL(n), map[string]string{"work_mem": "64"}, anyOrder)
 	files, bytes := n.Temporary().Total()
 	counts := n.Temporary().Counts()
 	t.Logf("spilled: %v; %d files, %d bytes", counts, files, bytes)

@@ -13,7 +13,7 @@ func TestLogicSpread(t *testing.T) {
 		t.Skip("the files belong to TestLogic")
 	}
 	n := StartNode(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", ScanParts: 4})
-	logic(t, URL(n), nil, asWanted)
+	logicVariant(t, URL(n), nil, asWanted)
 	if n.Spread() == 0 {
 		t.Error("nothing was done in parts")
 	}

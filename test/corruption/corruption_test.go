@@ -6,13 +6,13 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"text/tabwriter"
+
+	"datapunk/server/servertest"
 )
 
 // scenarios are taken in turn, by seed.
@@ -51,12 +51,7 @@ func (c *tally) print() {
 }
 
 func TestCorruption(t *testing.T) {
-	if binary = os.Getenv("DATAPUNK"); binary == "" {
-		binary = filepath.Join(t.TempDir(), "datapunk")
-		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, "datapunk/cmd/datapunk").CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-	}
+	binary = servertest.Binary(t)
 	f, counts := buildFixtures(t), &tally{rows: map[string]map[string]int{}}
 	rounds, first := envInt("ROUNDS", 8), envInt("SEED", 1)
 	clustered, others := make(chan func(), rounds+1), make(chan func(), rounds+2)

@@ -213,7 +213,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 
 func TestPlantedBugsAreFound(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it needs many schedules")
+		t.Skip("make test-full")
 	}
 	for _, bug := range []string{"votes are not raised", "each group commits at its own vote", "an unknown outcome counts as an abort",
 		"recovery does not wait for an open primary", "sessions forget their epoch", "readers ignore prepared writes",

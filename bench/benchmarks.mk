@@ -1,0 +1,130 @@
+# Benchmarks, which make help-bench lists.
+
+bench-ml-predict: build ## batch prediction of ROWS (1000000) rows against LightGBM
+	@test/ml-client.sh bench/ml-predict.py
+
+bench-rest: build ## a point read by REST against the same read over the wire protocol: the ratio
+	@bench/rest.sh
+
+bench: ## Go benchmarks
+	$(GO) test -run '^$$' -bench . -benchmem ./...
+
+bench-oltp: build ## pgbench against PostgreSQL 15 and Datapunk, interleaved: ratios, and server CPU per transaction
+	@bench/oltp.sh
+
+bench-rows: build ## rows with large values, four GIN indexes or uuid keys, on PostgreSQL 15 and Datapunk: equal answers, and ratios
+	@bench/rows.sh
+
+bench-cold: build ## pgbench at SCALE (100), far larger than the caches of PostgreSQL 15 and Datapunk: ratios
+	@bench/cold.sh
+
+bench-tpcc: build ## TPC-C against PostgreSQL 15 and Datapunk, interleaved: new orders per minute, ratios, CPU per transaction, and its checks
+	@bench/tpcc.sh
+
+bench-tpch: build ## TPC-H (SF=1) against PostgreSQL 15 and Datapunk: equal answers, and ratios
+	@bench/tpch.sh
+
+bench-duckdb: build ## the same against DuckDB with two threads: ratios; SUITE=operators runs a query for each kind of operator
+	@bench/duckdb.sh
+
+bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet file, against DuckDB: ratios
+	@bench/files.sh
+
+bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, against DuckDB with two threads: ratios
+	@SUITE=clicks bench/duckdb.sh
+
+bench-resources: build ## the accuracy of a rate limit, and the p99 of pgbench beside heavy queries with and without a resource group
+	@bench/resources.sh
+
+bench-incremental: build ## the cost of a one-row change under incremental views, over 1 and 10 million rows
+	@bench/incremental.sh
+
+bench-encryption: build ## pgbench with encryption at rest, and with audited writes, against a plain node: ratios
+	@bench/encryption.sh
+
+bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios
+	@SUITE=events bench/duckdb.sh
+
+bench-timeseries: build ## a hypertable of ROWS (2000000): COPY against partitioned PostgreSQL 15, bucket queries against DuckDB: ratios
+	@bench/timeseries.sh
+
+bench-queues: build ## send, read and delete against pgmq on PostgreSQL 15
+	@bench/queues.sh
+
+bench-graphs: build ## graph algorithms on EDGES (1000000) edges against networkx and PostgreSQL 15's recursive query
+	@bench/graphs.sh
+
+bench-ml: build ## boosting and batch prediction on ROWS (1000000) rows against LightGBM
+	@bench/ml.sh
+
+bench-bm25: build ## the ten best of ROWS (1000000) documents by BM25, against PostgreSQL 15's ts_rank: ratios
+	@bench/bm25.sh
+
+bench-vector: build ## HNSW on 200,000 vectors against pgvector: build, queries at equal recall, a filter, updates (needs micromamba)
+	@bench/vector.sh
+
+bench-postgis: build ## point-in-polygon joins and nearest neighbours against PostGIS (POINTS=500000)
+	@bench/postgis.sh
+
+bench-branches: build ## time and size of a branch of TPC-H; pgbench on a branch, and on a database with 100 of them
+	@bench/branches.sh
+
+bench-connections: build ## CLIENTS (5000) connections against PgBouncer with PostgreSQL 15: ratios and memory; then 10,000 sessions
+	@bench/connections.sh
+
+bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
+	@bench/mixed.sh
+
+bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of distinct values at SCALES (1 3 10): time for each unit, and memory
+	@bench/growth.sh
+
+bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
+	@bench/orders.sh
+
+bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
+	@bench/cluster.sh
+
+bench-scale-out: build ## three nodes grow to six under load: client errors, data per node, and throughput with equal CPU quotas (needs root)
+	@bench/scale-out.sh
+
+bench-apps: build ## queries of applications on PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
+	@bench/apps.sh
+
+bench-autoindex: build ## the same queries with automatic indexes against the designed ones; fails above 1.5 times
+	@bench/autoindex.sh
+
+bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL 15 and Datapunk in turn: ratios
+	@bench/everyday.sh
+
+bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
+	@bench/forms.sh
+
+bench-caches: ## hit ratios of the row cache: by policy, predicted against measured, and cold against warmed
+	go test ./kv/warming -run '^$$' -bench . -benchtime 1x
+
+bench-eviction: ## hit ratios of the eviction policies under Zipf load, with and without a scan
+	go test ./internal/evict -run '^$$' -bench HitRatio -benchtime 1x
+
+bench-import-mysql: build ## a MariaDB database by datapunk import, beside pgloader into PostgreSQL: ratios
+	@bench/import-mysql.sh
+
+bench-pipeline: build ## a CSV file by a pipeline and by COPY with an error table, beside plain COPY: ratios
+	@bench/pipeline.sh
+
+bench-kafka: ## JSON messages of a simulated Kafka cluster by a pipeline, beside COPY of the same rows: ratio
+	go test ./ext/kafka_fdw -run '^$$' -bench Pipeline -benchtime 1000000x
+
+bench-fdw: build ## postgres_fdw in PostgreSQL 15 and in Datapunk, on the same remote PostgreSQL: ratios
+	@bench/fdw.sh
+
+bench-console: build $(UI)/node_modules ## the time until each page of the console is shown, with TABLES (10000) tables (needs Chromium)
+	@cd $(UI) && npx tsx test/bench.ts
+
+bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Datapunk: ratios
+	@bench/depend.sh
+
+calibrate: ## measure what steps of plans take, and say where the planner's costs (planner/cost) are off
+	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./server/servertest | grep -E 'µs|FAIL|panic'
+
+profile: ## regenerate cmd/datapunk/cpu.pprof, by which make build optimizes
+	@bench/profile.sh

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A bundle is one test binary. With several packages, it is built in a copy of the source in which their test files are ordinary
+// files. Since paths are trimmed, the other packages come from the build cache.
+type bundle struct {
+	name     string
+	packages []*pkg
+	binary   string // empty until it is built
+}
+
+// serverPackage is imported by all tests that link the whole server.
+const serverPackage = "datapunk/server/session"
+
+// partition makes one bundle of the tests that link the server, and one of the others, whose processes start faster. A package is linked
+// alone if it cannot be imported, or if its tests would close an import cycle with those of others.
+func (m module) partition(packages []*pkg) []*bundle {
+	server, libraries := &bundle{name: "server"}, &bundle{name: "libraries"}
+	bundles := []*bundle{server, libraries}
+	for _, p := range packages {
+		b := libraries
+		if m.reaches(slices.Concat([]string{p.ImportPath}, p.TestImports, p.XTestImports), serverPackage, nil) {
+			b = server
+		}
+		if !p.importable() || m.reaches(p.TestImports, p.ImportPath, b.packages) {
+			b = &bundle{name: strings.ReplaceAll(p.ImportPath, "/", "-")}
+			bundles = append(bundles, b)
+		}
+		b.packages = append(b.packages, p)
+	}
+	return bundles
+}
+
+// importable reports whether another package can run the tests of p.
+func (p *pkg) importable() bool {
+	return p.Name != "main" && strings.LastIndex(p.folder()+"/", "/internal/") <= len(".") &&
+		len(slices.Concat(p.internal.examples, p.external.examples, p.TestEmbedPatterns, p.XTestEmbedPatterns)) == 0
+}
+
+func (b *bundle) build(ctx context.Context, m module, o options) (err error) {
+	dir, target := ".", b.packages[0].folder()
+	if len(b.packages) > 1 {
+		if dir, err = os.MkdirTemp("", "bundle"); err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		if err := b.writeSource(dir, m); err != nil {
+			return err
+		}
+		target = "./" + mainFolder
+	}
+	b.binary = filepath.Join(o.output, b.name+".test") // go does not link it again while it is up to date
+	args := append([]string{"test", "-c", "-trimpath", "-vet=off", "-o", b.binary}, o.buildFlags()...)
+	if o.cover {
+		args = append(args, "-coverpkg=./...")
+	}
+	_, err = goCommand(ctx, dir, append(args, target)...)
+	return err
+}
+
+const (
+	mainFolder     = "bundlemain"
+	externalFolder = "bundledtests" // below a package, for its external tests
+	bundledSuffix  = "_bundled.go"
+)
+
+// resetFlags is the first file of each package with tests, so that two packages can declare flags of the same name.
+const resetFlags = `package %s
+
+import bundledflag "flag"
+
+var _ = func() bool {
+	bundledflag.CommandLine = bundledflag.NewFlagSet("test", bundledflag.ExitOnError)
+	return true
+}()
+`
+
+func (b *bundle) writeSource(root string, m module) error {
+	files := map[string][]byte{filepath.Join(mainFolder, "main_test.go"): mainSource(b.packages)}
+	for _, p := range b.packages {
+		p.internal.addTo(files, p.folder(), p.Name)
+		p.external.addTo(files, filepath.Join(p.folder(), externalFolder), p.Name+"_test")
+	}
+	copied := []string{"go.mod", "go.sum"}
+	for _, p := range m {
+		for _, name := range slices.Concat(p.GoFiles, p.CgoFiles, p.CFiles, p.HFiles, p.SFiles, p.EmbedFiles) {
+			copied = append(copied, filepath.Join(p.folder(), name))
+		}
+	}
+	for _, name := range copied {
+		source, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		files[name] = source
+	}
+	for name, source := range files {
+		path := filepath.Join(root, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, source, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addTo adds the test files as ordinary files. Line directives keep their names in messages.
+func (t testFiles) addTo(files map[string][]byte, folder, packageName string) {
+	for name, source := range t.sources {
+		files[filepath.Join(folder, strings.TrimSuffix(name, ".go")+bundledSuffix)] = fmt.Appendf(nil, "//line %s:1\n%s", name, source)
+		files[filepath.Join(folder, "0"+bundledSuffix)] = fmt.Appendf(nil, resetFlags, packageName)
+	}
+}
