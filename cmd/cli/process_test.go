@@ -15,7 +15,7 @@ import (
 
 // TestMain lets the test binary stand in for the command.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && (os.Args[1] == "start" || os.Args[1] == "sql") {
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		Main()
 		return
 	}

@@ -47,7 +47,8 @@ func (c call) arg(i int) string {
 func commands() []command {
 	return []command{
 		{"d", "[PATTERN]", "describe relations, or list them", (*Shell).describe, modifiers},
-		{"dt dv dm di ds dE", "[PATTERN]", "list tables, views, materialized views, indexes, sequences, foreign tables", (*Shell).listRelations, modifiers},
+		{"dt dv dm", "[PATTERN]", "list tables, views, materialized views", (*Shell).listRelations, modifiers},
+		{"di ds dE", "[PATTERN]", "list indexes, sequences, foreign tables", (*Shell).listRelations, modifiers},
 		{"df", "[PATTERN]", "list functions", functionList.run, modifiers},
 		{"dn", "[PATTERN]", "list schemas", schemaList.run, modifiers},
 		{"du dg", "[PATTERN]", "list roles", roleList.run, modifiers},
@@ -148,7 +149,7 @@ func (s *Shell) help(call) error {
 	for _, cmd := range commands() {
 		usage := `\` + strings.ReplaceAll(cmd.names, " ", ` \`) + " " + cmd.syntax
 		if len(usage) > 28 {
-			usage += "\n" + blanks(min(28, 78-len(cmd.help)))
+			usage += "\n" + blanks(28)
 		}
 		text += fmt.Sprintf("%-28s %s\n", usage, cmd.help)
 	}

@@ -89,7 +89,6 @@ func (s *Shell) open(ctx context.Context, t target) (_ *connection, err error) {
 	if style := os.Getenv("PGDATESTYLE"); style != "" {
 		params["datestyle"] = style
 	}
-	c.config.Database = cmp.Or(c.config.Database, c.config.User)
 	c.config.OnNotification = func(_ *pgconn.PgConn, n *pgconn.Notification) { c.notifications = append(c.notifications, n) }
 	c.config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		n.Where = ""
@@ -106,6 +105,9 @@ func (s *Shell) open(ctx context.Context, t target) (_ *connection, err error) {
 		return dial(ctx, c.network, c.address)
 	}
 	c.PgConn, err = pgconn.ConnectConfig(ctx, c.config)
+	if err == nil && c.config.Database == "" { // the server chooses the role's name
+		c.config.Database = c.config.User
+	}
 	return c, err
 }
 

@@ -57,7 +57,7 @@ func (s *Shell) copyLines(in *source, w io.Writer) error {
 		fmt.Fprintln(s.stdout, `Enter the rows, and end with \. on a line by itself.`)
 	}
 	for {
-		line, err := in.readLine()
+		line, err := s.readCopyLine(in)
 		if err == io.EOF || strings.TrimRight(line, "\r\n") == `\.` {
 			return nil
 		} else if err != nil {
@@ -69,9 +69,21 @@ func (s *Shell) copyLines(in *source, w io.Writer) error {
 	}
 }
 
+// readCopyLine reads a terminal through the editor, which may already hold the keys.
+func (s *Shell) readCopyLine(in *source) (string, error) {
+	if in == s.stdin && s.editor != nil && len(in.queued) == 0 {
+		text, err := s.editor.read(">> ", nil)
+		if err != nil {
+			return "", err
+		}
+		in.enqueue(text)
+	}
+	return in.readLine()
+}
+
 // skipCopyData discards the rows of a COPY that has not started, which must not run as SQL.
 func (s *Shell) skipCopyData() error {
-	if s.input.terminal {
+	if s.input.terminal || s.input.argument {
 		s.input.queued = nil
 		return nil
 	}

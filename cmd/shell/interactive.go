@@ -14,13 +14,13 @@ func (s *Shell) interact() error {
 	if path := expandHome("~/.datapunkrc"); !s.noStartupFile && !modificationTime(path).IsZero() {
 		s.abandon(s.runFile(path))
 	}
-	past, read := &history{}, s.readUnedited
+	past := &history{}
 	if !s.noEditor && s.stdout.terminal && os.Getenv("TERM") != "dumb" {
 		past = openHistory(historyPath(), s.stderr)
-		read = newEditor(past, s.complete).read
+		s.editor = newEditor(past)
 	}
 	for {
-		text, err := read(s.prompt())
+		text, err := s.readTyped(s.prompt(), s.complete)
 		if err == io.EOF {
 			return nil
 		} else if err != nil && err != errInterrupted {
@@ -40,7 +40,10 @@ func (s *Shell) interact() error {
 	}
 }
 
-func (s *Shell) readUnedited(prompt string) (string, error) {
+func (s *Shell) readTyped(prompt string, complete completer) (string, error) {
+	if s.editor != nil {
+		return s.editor.read(prompt, complete)
+	}
 	fmt.Fprint(s.stdout, prompt)
 	line, err := s.stdin.readLine()
 	if err != nil {

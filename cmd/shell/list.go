@@ -31,6 +31,7 @@ type listing struct {
 	columns, verbose string // select lists; + adds the second
 	from             string // ends in a WHERE condition
 	order            string
+	uncounted        bool // has no row count
 	scope
 }
 
@@ -43,7 +44,9 @@ func (l listing) fetch(s *Shell, c call) (*table, error) {
 		l.columns += ", " + l.verbose
 	}
 	t, err := s.catalog("SELECT " + l.columns + " FROM " + l.from + " AND " + condition + " ORDER BY " + cmp.Or(l.order, "1, 2"))
-	t.title = l.title
+	if t.title = l.title; l.uncounted {
+		t.footers = []string{}
+	}
 	return t, err
 }
 
@@ -125,7 +128,8 @@ var schemaList = listing{
 }
 
 var roleList = listing{
-	title: "List of roles",
+	title:     "List of roles",
+	uncounted: true,
 	columns: `r.rolname AS "Role name", concat_ws(E'\n', NULLIF(concat_ws(', ', CASE WHEN rolsuper THEN 'Superuser' END,
 			CASE WHEN NOT rolinherit THEN 'No inheritance' END, CASE WHEN rolcreaterole THEN 'Create role' END,
 			CASE WHEN rolcreatedb THEN 'Create DB' END, CASE WHEN NOT rolcanlogin THEN 'Cannot login' END,

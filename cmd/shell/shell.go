@@ -33,6 +33,7 @@ type Shell struct {
 	stderr io.Writer
 
 	interactive bool
+	editor      *editor // nil without line editing
 	input       *source // what is being run
 	depth       int     // of \i
 	out         *output // receives results

@@ -20,6 +20,7 @@ type statement struct {
 	comments       int    // nesting depth
 	parens, blocks int    // open parentheses and BEGIN ATOMIC bodies
 	first, last    string // tokens, in lower case
+	routine        bool   // it creates a function or procedure
 	copiesIn       bool   // it is COPY FROM STDIN
 }
 
@@ -137,7 +138,7 @@ func (p *splitter) scanQuoted() {
 }
 
 func (p *splitter) scanToken(backslashes bool) {
-	n, continued := 1, p.escapes // a doubled quote, or a string on the next line, continues an E'' string
+	n, continued := 1, p.escapes // a doubled quote, or a string on the next line, continues a string with escapes
 	p.escapes = false
 	switch c := p.rest[0]; {
 	case c == '\'':
@@ -167,7 +168,9 @@ func (p *splitter) token(n int) {
 	case token == ")":
 		p.parens = max(p.parens-1, 0)
 	case p.parens > 0:
-	case p.first == "create" && p.last == "begin" && token == "atomic":
+	case p.first == "create" && (p.last == "create" || p.last == "replace") && (token == "function" || token == "procedure"):
+		p.routine = true
+	case p.routine && p.last == "begin" && token == "atomic":
 		p.blocks++
 		token = ";" // END closes the body only where a statement could begin
 	case p.blocks > 0 && p.last == ";" && token == "end":
