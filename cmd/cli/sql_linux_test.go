@@ -78,7 +78,7 @@ func TestShellDiscardsUnfinishedStatement(t *testing.T) {
 	s.enter("DELETE FROM t")
 	s.press("WHERE a = \x03", editing)
 	s.enter("INSERT INTO t VALUES (2);")
-	s.press("SELECT pg_sleep(600); DELETE FROM t;\r", "\x1b[?2004l")
+	s.press("SELECT pg_sleep(600); DELETE FROM t;\rDELETE FROM t;\r", "\x1b[?2004l")
 	n.Await("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_sleep%'", "1")
 	s.press("\x03", "canceling statement", editing)
 	s.enter("DELETE FROM t")

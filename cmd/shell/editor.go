@@ -74,6 +74,13 @@ func (e *editor) read(prompt string, complete completer) (string, error) {
 	return line, err
 }
 
+// discardKeys drops what was typed ahead, as the terminal does on Ctrl-C.
+func (e *editor) discardKeys() {
+	for !e.Keys.Empty() {
+		e.Keys.Pop()
+	}
+}
+
 // reserveRows runs before each redraw, and scrolls until there is a free row below the input. The library clears that row, and
 // without the cursor's position it would clear the input at the bottom of the screen.
 func (e *editor) reserveRows(line []rune) string {

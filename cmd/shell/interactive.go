@@ -72,7 +72,10 @@ func (s *Shell) runTyped(text string, past *history) error {
 
 // abandon discards the remaining input after Ctrl-C, or after an error that would end a script.
 func (s *Shell) abandon(err error) {
-	if s.interrupted.Store(false); err == nil {
+	if s.interrupted.Swap(false) && s.editor != nil {
+		s.editor.discardKeys()
+	}
+	if err == nil {
 		return
 	}
 	s.stdin.take()
