@@ -32,3 +32,10 @@ func (s *Store) Objects() iter.Seq[desc.Object] {
 		}
 	}
 }
+
+func (s *Store) checkSupported(o desc.Object) error {
+	if s.Supported == nil {
+		return nil
+	}
+	return s.Supported(o)
+}

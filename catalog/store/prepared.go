@@ -64,6 +64,9 @@ func (s *Store) Publisher(database types.OID, changes []byte) (func(kv.Timestamp
 			continue
 		}
 		object, err := decode(k.ID.Class, k.Object)
+		if err == nil {
+			err = s.checkSupported(object)
+		}
 		if err != nil {
 			return nil, err
 		}

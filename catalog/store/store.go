@@ -48,6 +48,9 @@ type Store struct {
 	OnSharedChange func()
 	// Gate, if set before the store is used, sees all changes.
 	Gate Gate
+	// Supported, if set before the store is used, fails for a descriptor that this binary cannot handle. It sees those that are
+	// written, read from the past, or committed by a prepared transaction.
+	Supported func(desc.Object) error
 
 	mu struct {
 		sync.RWMutex

@@ -51,6 +51,7 @@ func (s *Store) Then(ctx context.Context, view kv.View, database types.OID) (cat
 			case of != 0:
 				desc.UpgradeWholeRows(o, then.own.relation)
 				then.own.put(o)
+				err = s.checkSupported(o)
 			case then.shared.objects.at(o.ID()) == nil && then.shared.names.at(o.Lookup()) == nil:
 				then.shared.put(o)
 			}

@@ -227,6 +227,9 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 }
 
 func (w *writer) write(ctx context.Context, o desc.Object) error {
+	if err := w.store.checkSupported(o); err != nil {
+		return err
+	}
 	if gate := w.store.Gate; gate != nil {
 		if err := gate.Admit(ctx, o); err != nil {
 			return err

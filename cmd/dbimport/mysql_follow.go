@@ -1,3 +1,5 @@
+//go:build !no_connect
+
 package dbimport
 
 import (

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"datapunk/ingest/mysqlschema"
 	"datapunk/internal/pgerr"
+	"datapunk/types/format"
 )
 
 const atCutover = "not followed, but copied by --cutover, for lack of a usable replica identity or of WAL"
@@ -123,14 +123,14 @@ func (p *postgresImport) subscribe() (err error) {
 	}
 	slot, err := sender.conn.Exec(p.ctx, "CREATE_REPLICATION_SLOT "+p.name+" LOGICAL pgoutput EXPORT_SNAPSHOT").ReadAll()
 	if err == nil {
-		err = p.source.exec(beginSnapshot, "SET TRANSACTION SNAPSHOT "+mysqlschema.Literal(string(slot[0].Rows[0][2])))
+		err = p.source.exec(beginSnapshot, "SET TRANSACTION SNAPSHOT "+format.QuoteLiteral(string(slot[0].Rows[0][2])))
 	}
 	if err != nil {
 		return err
 	}
 	sender.close()
 	create := fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, copy_data = false)",
-		p.name, mysqlschema.Literal(fromNode.conninfo(p.password)))
+		p.name, format.QuoteLiteral(fromNode.conninfo(p.password)))
 	return p.copyDatabase(func() error { return cmp.Or(p.setReplicaTriggers(false), p.target.exec(create)) })
 }
 

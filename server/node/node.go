@@ -271,6 +271,9 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkCatalogOmitted(catalog); err != nil {
+		return nil, err
+	}
 	if catalog.Empty() {
 		if err := bootstrap(ctx, db, catalog); err != nil {
 			return nil, err

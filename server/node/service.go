@@ -13,6 +13,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/knob"
+	"datapunk/internal/omitted"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -125,6 +126,9 @@ func (s *service) open(follows bool) (err error) {
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
 	e.Integrity, e.Tablespaces = s, tablespaces{s}
 	s.versionGate.Cluster, e.Catalog.Gate = gatedCluster{s}, &s.versionGate
+	if omitted.Any() {
+		e.Catalog.Supported, e.Catalog.Gate = checkOmitted, omissionGate{e.Catalog.Gate, s.fatal}
+	}
 	if member.Is(o.Data) {
 		s.versionGate.Start(e.Catalog.Objects)
 	}
@@ -163,6 +167,9 @@ func (s *service) open(follows bool) (err error) {
 
 // takeOver finds what the sessions of before have left: of the last start, or of the last leader.
 func (s *service) takeOver() error {
+	if err := checkCatalogOmitted(s.engine.Catalog); err != nil {
+		return err
+	}
 	if err := s.engine.Replication.Slots.Load(); err != nil {
 		return err
 	}

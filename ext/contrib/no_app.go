@@ -1,0 +1,9 @@
+//go:build no_app
+
+package contrib
+
+import "datapunk/internal/omitted"
+
+func init() {
+	omitted.Register("no_app", "datapunk_api", "datapunk_topic", "datapunk_workflow", "pg_graphql", "pg_net", "pgmq")
+}
