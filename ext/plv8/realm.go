@@ -51,6 +51,7 @@ func realmOf(sql procedure.Session) (*realm, error) {
 	if r.counters, err = countersOf(s); err != nil {
 		return nil, err
 	}
+	r.vm.SetFieldNameMapper(opaqueGoValues{})
 	r.vm.SetMaxCallStackSize(maxCallDepth)
 	r.vm.SetParserOptions(jsparser.WithDisableSourceMaps) // they would be read from files
 	all[role] = r

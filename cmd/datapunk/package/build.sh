@@ -1,22 +1,47 @@
 #!/usr/bin/env bash
-# build.sh: makes a tarball and, where dpkg-deb is there, a Debian package in bin/. The binary needs no library of the system's.
+# build.sh [BINARY]: makes a tarball and, if dpkg-deb is installed, a Debian package in bin/. Unless it is given a binary, it builds
+# a stripped, static one with profile-guided optimization. TAGS leaves out areas.
 set -euo pipefail
+umask 022
+prebuilt=${1:+$(realpath "$1")}
 cd "$(dirname "$0")/../../.."
 here=cmd/datapunk/package
 os=$(go env GOOS) arch=$(go env GOARCH)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-go build -trimpath -pgo=cmd/datapunk/cpu.pprof -tags netgo,osusergo -ldflags=-extldflags=-static -o "$work/datapunk" ./cmd/datapunk
-# 0.1+20261224.c5bf48c: a later commit is a later version.
-version=$("$work/datapunk" version | cut -d' ' -f2)
+if [ -n "$prebuilt" ]; then
+	install -m 755 "$prebuilt" "$work/datapunk"
+else
+	echo "Building the release binary: about 10 minutes on two cores the first time." >&2
+	commit=$(git describe --always --dirty --abbrev=9 --exclude='*' 2>/dev/null || true)
+	tags=netgo,osusergo${TAGS:+,${TAGS// /,}}
+	GOGC=400 "$here/go-release.sh" build -trimpath -pgo=cmd/datapunk/cpu.pprof -tags "$tags" \
+		-ldflags "-s -extldflags=-static -X datapunk/cmd/cli.commit=$commit" -o "$work/datapunk" ./cmd/datapunk
+fi
+size=$(wc -c <"$work/datapunk")
+echo "The binary has $size bytes." >&2
+# VERSION+TIME.COMMIT: a later commit is a later version.
+version=$("$work/datapunk" version | awk 'NR == 1 {print $2}')
 if stamp=$(git log -1 --date=format:%Y%m%d%H%M --format=%cd.%h 2>/dev/null); then version+=+$stamp; fi
-{ "$here/licenses.sh"; echo; cat ext/console/dist/licences.txt; } >"$work/LICENSES"
+
+# The documentation keeps the repository's layout, so that its links work.
+mkdir "$work/doc" "$work/completion"
+cp -R README.md docs examples LICENSE THIRD_PARTY_NOTICES "$work/doc"
+"$here/licenses.sh" >"$work/LICENSES"
+{
+	getconf GNU_LIBC_VERSION || true
+	cat /usr/share/doc/libc6/copyright /usr/share/licenses/glibc/* || true
+} 2>/dev/null >"$work/doc/LIBC-NOTICES"
+for shell in bash zsh fish; do
+	"$work/datapunk" completion "$shell" >"$work/completion/datapunk.$shell"
+done
+chmod -R a+rX "$work/doc"
 
 name=datapunk-$version-$os-$arch
 mkdir -p bin "$work/$name"
-cp "$work/datapunk" "$work/LICENSES" README.md "$here"/{postgresql.conf,pg_hba.conf,datapunk.service,datapunk.socket,datapunk.default} "$work/$name"
-cp -r ext/metrics/dashboards "$work/$name"
+cp "$work/datapunk" "$work/LICENSES" "$here"/{postgresql.conf,pg_hba.conf,datapunk.service,datapunk.socket,datapunk.default} "$work/$name"
+cp -R ext/metrics/dashboards "$work/completion" "$work"/doc/* "$work/$name"
 tar -C "$work" --owner=0 --group=0 -czf "bin/$name.tar.gz" "$name"
 echo "bin/$name.tar.gz"
 
@@ -27,6 +52,10 @@ fi
 root=$work/root
 install -D -m 755 "$work/datapunk" "$root/usr/bin/datapunk"
 install -D -m 644 "$work/LICENSES" "$root/usr/share/doc/datapunk/copyright"
+cp -R "$work"/doc/* "$root/usr/share/doc/datapunk"
+install -D -m 644 "$work/completion/datapunk.bash" "$root/usr/share/bash-completion/completions/datapunk"
+install -D -m 644 "$work/completion/datapunk.zsh" "$root/usr/share/zsh/vendor-completions/_datapunk"
+install -D -m 644 "$work/completion/datapunk.fish" "$root/usr/share/fish/vendor_completions.d/datapunk.fish"
 install -D -m 644 -t "$root/lib/systemd/system" "$here"/datapunk.{service,socket}
 install -D -m 755 "$here/datapunk.init" "$root/etc/init.d/datapunk"
 install -D -m 644 -t "$root/etc/datapunk" "$here"/{postgresql.conf,pg_hba.conf}

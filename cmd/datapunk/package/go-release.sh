@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# go-release.sh build|test ARG...: runs the go command in the project's root, with a copy of goja that cannot look up Go methods by
+# reflection. The server does not use that, but it makes the linker keep all exported methods of the program (decision 065).
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+module=github.com/dop251/goja
+work=./bin/.release # the binary records this path
+mkdir -p bin
+mkdir "$work" || { echo "remove $work unless another release build is running" >&2; exit 1; }
+trap 'rm -rf "$work"' EXIT
+
+go mod download "$module"
+original=$(go list -m -f '{{.Dir}}' "$module")
+cp -R "$original" "$work/goja"
+chmod -R u+w "$work"
+file=object_goreflect.go
+sed -e 's|method := t\.Method(i)$|var method reflect.Method // patched: without a name, it is skipped|' \
+	-e 's|return o\.methodsValue\.Method(idx)$|_ = idx // patched|' "$original/$file" >"$work/goja/$file"
+[ "$(grep -c '// patched' "$work/goja/$file")" = 2 ] || { echo "$0: the patch does not fit this version of goja" >&2; exit 1; }
+cp go.mod go.sum "$work"
+go mod edit -replace "$module=$work/goja" "$work/go.mod"
+go "$1" -modfile "$work/go.mod" "${@:2}"
