@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-
-	"datapunk/server/setting"
 )
 
 // subcommand is an entry of the help and of shell completion.
@@ -60,7 +58,7 @@ func subcommands() []subcommand {
 			[]string{"evidence.zip --key signing.key.pub"}},
 		{"completion", "bash|zsh|fish", "print a script for tab completion", completion,
 			[]string{"bash > ~/.local/share/bash-completion/completions/datapunk", "fish > ~/.config/fish/completions/datapunk.fish"}},
-		{"version", "", "print the version", versionCommand, []string{""}},
+		{"version", "", "print the version, commit and storage format", versionCommand, []string{""}},
 		{"help", "[COMMAND]", "show the flags and examples of a command", help, []string{"import"}},
 	}
 }
@@ -99,12 +97,4 @@ func dispatch(args []string) error {
 		_, err = fmt.Print(c.help())
 	}
 	return err
-}
-
-func versionCommand(args []string) error {
-	if err := parseFlags(newFlags("version"), args); err != nil {
-		return err
-	}
-	fmt.Printf("datapunk %s (PostgreSQL %s)\n", setting.Product, setting.ServerVersion)
-	return nil
 }
