@@ -87,6 +87,20 @@ func TestShellDiscardsUnfinishedStatement(t *testing.T) {
 	n.Want("SELECT a FROM t ORDER BY 1", "1", "2")
 }
 
+// On a slow link or a busy machine, the keys after Ctrl-C arrive in the same read.
+func TestShellKeysInOneRead(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t AS SELECT 1 AS a")
+	s := startTerminalShell(t, t.TempDir(), n.URL("postgres", "postgres"))
+	s.enter("DELETE FROM t\x03\r;SELECT 6 * 700;", "4200")
+	n.Want("TABLE t", "1")
+	const search, shiftF3 = "\x12", "\x1b[1;2R"
+	for _, keys := range []string{"DELETE\x03", search + "SEL\x03", search + "none\x03", shiftF3} {
+		s.enter(keys+"SELECT 7 * 700;", "4900")
+	}
+}
+
 func TestShellCompletion(t *testing.T) {
 	t.Parallel()
 	n := nodetest.Start(t)

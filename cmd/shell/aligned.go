@@ -94,10 +94,11 @@ func (p *printer) layout(row []cell) []block {
 	for i, c := range row {
 		if p.style.format == "plain" {
 			blocks[i] = block{p.text(c)}
-		} else {
-			for line := range strings.SplitSeq(escapeControls(p.text(c)), "\n") {
-				blocks[i] = append(blocks[i], expandTabs(line))
-			}
+			p.widths[i] = max(p.widths[i], utf8.RuneCountInString(p.text(c))) // scripts cut by characters
+			continue
+		}
+		for line := range strings.SplitSeq(escapeControls(p.text(c)), "\n") {
+			blocks[i] = append(blocks[i], expandTabs(line))
 		}
 		p.widths[i] = max(p.widths[i], blocks[i].width())
 	}
@@ -142,7 +143,7 @@ func (p *printer) writeAligned() {
 func (p *printer) writePlainRow(row []block, _ bool) {
 	fields := make([]string, len(row))
 	for i, b := range row {
-		fields[i] = b[0] + blanks(p.widths[i]-b.width())
+		fields[i] = b[0] + blanks(p.widths[i]-utf8.RuneCountInString(b[0]))
 	}
 	p.line(strings.TrimRight(strings.Join(fields, " | "), " "))
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -45,9 +46,13 @@ func (s *Shell) copyFromInput(w io.Writer) error {
 }
 
 func (s *Shell) copyFromStdin(w io.Writer) error {
-	if s.stdin.terminal {
+	switch {
+	case s.stdin.terminal || slices.Contains(s.actions, action{"-", true}): // statements follow the rows
 		return s.copyLines(s.stdin, w)
+	case s.stdinCopied:
+		return errors.New("an earlier COPY has read all of standard input")
 	}
+	s.stdinCopied = true
 	_, err := io.Copy(w, s.stdin.reader)
 	return err
 }

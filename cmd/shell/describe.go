@@ -7,6 +7,9 @@ import (
 
 // describe runs \d.
 func (s *Shell) describe(c call) error {
+	if s.style.format == "plain" && !c.system && !c.verbose && !strings.ContainsAny(c.arg(0), "*?") {
+		return s.describePlain(c.arg(0))
+	}
 	if len(c.args) == 0 {
 		return s.listRelations(c)
 	}
@@ -26,6 +29,20 @@ func (s *Shell) describe(c call) error {
 		t.title, tables = strings.ToUpper(row[2].text[:1])+row[2].text[1:], append(tables, t)
 	}
 	return s.show(tables...)
+}
+
+// describePlain prints the columns that existing scripts parse.
+func (s *Shell) describePlain(name string) error {
+	sql := "SELECT schemaname AS schema, tablename AS name FROM pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema') ORDER BY 1, 2"
+	if name != "" {
+		sql = `SELECT attname AS column, format_type(atttypid, atttypmod) AS type, attnotnull AS not_null FROM pg_attribute
+			WHERE attrelid = ` + literal(name) + `::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
+	}
+	t, err := s.query(sql)
+	if err != nil {
+		return err
+	}
+	return s.show(t)
 }
 
 func (s *Shell) describeRelation(oid, kind string, verbose bool) (*table, error) {

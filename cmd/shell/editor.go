@@ -49,19 +49,29 @@ func newEditor(past *history) *editor {
 			}
 		}
 	}
-	abort := e.Keymap.Commands()["abort"]
 	e.Keymap.Register(map[string]func(){
 		"complete":      e.completeWord,
 		"menu-complete": e.completeWord,
 		"self-insert":   e.insertKey,
-		"abort": func() { // in a search, the library's Ctrl-C would only end the search
-			abort()
-			if done, _, _ := e.History.LineAccepted(); !done && string(e.Keys.Caller()) == "\x03" {
-				abort()
-			}
-		},
+		"abort":         e.interruptOr(e.Keymap.Commands()["abort"]),
 	})
 	return e
+}
+
+// interruptOr makes Ctrl-C always discard the line. The library's command only ends a search, and if more keys are waiting, it drops
+// one of them and keeps the line.
+func (e *editor) interruptOr(abort func()) func() {
+	input := e.Line()
+	return func() {
+		interrupt, searching := string(e.Keys.Caller()) == "\x03", e.Line() != input
+		if searching || !interrupt {
+			abort()
+		}
+		if interrupt {
+			e.Display.AcceptLine()
+			e.History.Accept(false, false, readline.ErrInterrupt)
+		}
+	}
 }
 
 // read edits a line. If complete is nil, Tab is an ordinary character.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"regexp"
+	"sync"
 	"unicode/utf8"
 	_ "unsafe" // for linkname
 )
@@ -12,6 +14,9 @@ import (
 //
 //go:linkname editorInput github.com/reeflective/readline/internal/core.Stdin
 var editorInput io.ReadCloser
+
+// cursorReport matches what terminals also send for Shift-F3. The editor would block for ever on one that it has not asked for.
+var cursorReport = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\x1b\[\d+;\d+R`) })
 
 // keyboard returns whole characters, because the editor drops one that spans two reads. It also makes CRLF one key.
 type keyboard struct{ *os.File }
@@ -23,7 +28,8 @@ func (k keyboard) Read(p []byte) (int, error) {
 		more, err = k.File.Read(p[n : n+1])
 		n += more
 	}
-	return copy(p, bytes.ReplaceAll(p[:n], []byte("\r\n"), []byte("\r"))), err
+	keys := cursorReport().ReplaceAll(p[:n], nil)
+	return copy(p, bytes.ReplaceAll(keys, []byte("\r\n"), []byte("\r"))), err
 }
 
 func endsInsideRune(text []byte) bool {

@@ -124,7 +124,7 @@ func (s *Shell) observe(sql string, run func() error) error {
 		s.variables["SQLSTATE"] = e.Code
 	}
 	notes := io.Writer(s.stdout)
-	if s.style.isData() {
+	if s.style.isData() || s.style.format == "plain" {
 		notes = s.stderr
 	}
 	for _, n := range s.conn.notifications {

@@ -32,6 +32,8 @@ type source struct {
 	line     atomic.Int64 // COPY reads on while notices are reported
 	queued   []string     // lines from a paste or the editor, which precede the reader's
 	branches []branch
+	batched  bool
+	batch    batch
 }
 
 func (s *Shell) newSource(path string, file *os.File) *source {
@@ -133,7 +135,7 @@ func (s *Shell) finishSource() error {
 	if len(s.input.branches) > 0 {
 		return s.settle(errors.New(`\if has no \endif`))
 	}
-	return s.settle(s.runStatement(s.input.take()))
+	return s.settle(cmp.Or(s.endStatement(), s.runBatch()))
 }
 
 // runLine runs the statements and commands that a line completes.
@@ -149,11 +151,16 @@ func (s *Shell) runLine(line string) (err error) {
 		}
 		switch in.next(variables, s.conn.ParameterStatus("standard_conforming_strings") == "off") {
 		case endOfLine:
-			return nil
+			if len(in.batch) == 0 || in.pending() {
+				return nil
+			}
+			return s.settle(s.runBatch())
 		case endOfStatement:
-			err = s.settle(s.runStatement(in.take()))
+			err = s.settle(s.endStatement())
 		case backslashCommand:
-			err = s.settle(s.runCommand())
+			if err = s.settle(s.runBatchBeforeCommand()); err == nil {
+				err = s.settle(s.runCommand())
+			}
 		}
 	}
 	return err

@@ -43,6 +43,7 @@ type Shell struct {
 	previous    string // the last statement, for \g and \e
 	restrictKey string
 	failures    int
+	stdinCopied bool // a COPY has read all of standard input
 
 	interrupted atomic.Bool
 	running     struct {
@@ -125,7 +126,7 @@ func (s *Shell) session() (err error) {
 // runActions leaves the rollback of a failed single transaction to the end of the connection.
 func (s *Shell) runActions() error {
 	if len(s.actions) == 0 {
-		s.actions = []action{{"-", true}}
+		s.actions, s.stdin.batched = []action{{"-", true}}, true
 	}
 	if s.singleTransaction {
 		if err := s.exec("BEGIN", &table{}); err != nil {

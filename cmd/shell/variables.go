@@ -84,7 +84,9 @@ func (s *Shell) setVariable(name, value string) (err error) {
 		return fmt.Errorf("invalid variable name: %q", name)
 	}
 	if choices := controlVariables[name]; choices != nil {
-		if value, err = choose(name, value, choices...); err != nil {
+		if value, err = choose(name, value, choices...); err != nil && name == "AUTOCOMMIT" {
+			return fatalError{err} // the script may rely on ROLLBACK
+		} else if err != nil {
 			return err
 		}
 	}
