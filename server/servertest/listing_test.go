@@ -86,6 +86,15 @@ func TestInternalSchemasOnRequest(t *testing.T) {
 	n.Want("COMMIT; CREATE SCHEMA datapunk; CREATE TABLE datapunk.pipelines (); "+excluding, "1")
 }
 
+func TestListingKeepsColumnsOfBuiltinTypes(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	const columns = "SELECT column_name FROM information_schema.columns WHERE table_schema NOT IN ('pg_catalog', 'information_schema') ORDER BY 1"
+	n.Want("CREATE TABLE history (day date); "+columns, "day")
+	n.Want("ALTER TABLE history ADD node datapunk.nodes; "+columns, "day", "node")
+	n.Want("ALTER TABLE history DROP node; SELECT count(*) FROM pg_namespace WHERE nspname !~ '^pg_'", "2")
+}
+
 func TestInternalSchemasInClients(t *testing.T) {
 	nodetest.Need(t, "psql", "pg_dump")
 	url := startWithFeatures(t).URL("postgres", "postgres")

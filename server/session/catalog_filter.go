@@ -45,7 +45,9 @@ func (t tables) listingFilter(rel *desc.Relation) *catalogFilter {
 		return nil
 	}
 	number, _ := rel.Column(column)
-	return &catalogFilter{[]int16{number}, func(keys []types.OID) bool { return !listing.Internal(t.snapshot, keys[0]) }}
+	return &catalogFilter{[]int16{number}, func(keys []types.OID) bool {
+		return !listing.Internal(t.snapshot, keys[0]) || rel.OID == desc.ClassSchema && listing.HasColumnType(t.snapshot, keys[0])
+	}}
 }
 
 // privilegeFilter returns what hides the statistics of masked columns, and the objects under datapunk.catalog_visibility; or nil.
