@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/distribution"
 	"datapunk/internal/pgerr"
 	"datapunk/server/tablestats"
 	"datapunk/sql/introspect"
@@ -67,7 +68,7 @@ func (n names) Size(class string, object types.OID) (int64, bool) {
 		if err != nil {
 			return 0, false
 		}
-		if counter > 0 {
+		if counter > 0 && distribution.HighestNumber(r, counter) == counter { // sparse ctids would inflate the size
 			size = max(size, int64(tablestats.AddressedPages(r, counter))*tablestats.PageSize)
 		}
 	}
