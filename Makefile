@@ -9,10 +9,11 @@ UI := ext/console/ui
 # time and space; stack traces and profiles do not need it.
 SHARED_FLAGS := -trimpath -gcflags=all=-dwarf=false -ldflags=-s
 export GOFLAGS := $(SHARED_FLAGS) $(filter-out $(SHARED_FLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null))
-export CGO_CFLAGS ?= -O2
+# Full optimization of the C libraries takes minutes, so only releases and benchmarks get it.
+export CGO_CFLAGS := $(strip -Og $(filter-out -Og,$(CGO_CFLAGS)))
 COMMIT = $(shell git describe --always --dirty --abbrev=9 --exclude='*' 2>/dev/null)
-BUILD = GOGC=400 $(GO) build -tags '$(TAGS)' -ldflags '-s -X datapunk/cmd/cli.commit=$(COMMIT)' -o $(BIN)
-RUNNER = $(GO) build -o bin/runner ./test/runner && GOGC=400 DATAPUNK_TEST_BINARY='$(abspath $(BIN))' bin/runner
+BUILD = build -tags '$(TAGS)' -ldflags '-s -X datapunk/cmd/cli.commit=$(COMMIT)' -o $(BIN)
+RUNNER = GOGC=400 DATAPUNK_TEST_BINARY='$(abspath $(BIN))' $(GO) run ./test/runner
 
 targets = $(shell sed -n 's/^\([a-z0-9-]*\):$(2).*/\1/p' $(1))
 describe = @awk -F ':.*\#\# ' '/^\#\#@/ {print substr($$0, 5)} /^[a-z0-9-]+:.*\#\# / {printf "  make %-$(2)s %s\n", $$1, $$2}' $(1)
@@ -31,11 +32,11 @@ demo-cluster: quick ## show three nodes under load, and a failover
 
 quick: compiler ## build bin/datapunk; TAGS=... leaves out areas
 	@echo "Building $(BIN): about 5 minutes on two cores the first time, then seconds."
-	@$(BUILD) ./cmd/datapunk
+	@GOGC=400 $(GO) $(BUILD) ./cmd/datapunk
 
 build: compiler ## build it with profile-guided optimization
 	@echo "Building $(BIN) with profile-guided optimization: about 7 minutes on two cores the first time."
-	@$(BUILD) -pgo=cmd/datapunk/cpu.pprof ./cmd/datapunk
+	@GOGC=400 GO=$(GO) cmd/datapunk/package/go-release.sh $(BUILD) -pgo=cmd/datapunk/cpu.pprof ./cmd/datapunk
 
 compiler:
 	@command -v $(GO) >/dev/null || { echo "Go 1.26 is needed: https://go.dev/doc/install"; exit 1; }
@@ -43,7 +44,7 @@ compiler:
 
 install: build ## install it below PREFIX (/usr/local)
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/datapunk
-	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/datapunk $(addprefix cmd/datapunk/package/,postgresql.conf pg_hba.conf datapunk.service datapunk.default)
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/datapunk LICENSE THIRD_PARTY_NOTICES $(addprefix cmd/datapunk/package/,postgresql.conf pg_hba.conf datapunk.service datapunk.default)
 
 package: compiler ## make a tarball and a Debian package in bin/
 	@cmd/datapunk/package/build.sh
@@ -78,24 +79,30 @@ test-rare:
 		{ printf '%s\n' "$$said" | grep -vE '^ *(=== |--- PASS)'; exit 1; }; \
 		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
 
+test-slow:
+	@$(RUNNER) $(if $(STRICT),-strict) -run '^Test(PrivilegeSweep|Room|ScheduleFuzz)$$'
+
 test-invariants:
-	@$(RUNNER) -tags invariants -o bin/invariants -run '^TestLogic(Spread|Merged)?$$' ./server/servertest
+	@$(RUNNER) -short -tags invariants -o bin/invariants -run '^TestLogic(Spread|Merged)?$$' ./server/servertest
 
 test-example:
 	cd examples/extension && $(GO) test -vet=off ./...
 
+RACE = GOGC=400 $(GO) test -race -vet=off -gcflags='all=-l -dwarf=false'
+
 race-short:
-	$(GO) test -race -vet=off ./kv/lock ./kv/mvcc ./kv/shard ./cluster/link ./cluster/rpc ./server/jobs ./server/web ./server/outbound
-	$(GO) test -race -vet=off -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
+	$(RACE) ./kv/lock ./kv/mvcc ./kv/shard ./cluster/link ./cluster/rpc ./server/jobs ./server/web ./server/outbound
+	$(RACE) -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 # The cgocall analyzer opens the source files of whichever clone filled the build cache, and fails once that clone is gone.
 # The Go runtime checks the same rule on every call.
 VET = $(GO) vet -cgocall=false ./...
 
+check: export GOGC = 300
 check: ## vet, staticcheck, formatting and import rules
 	$(VET)
 	$(GO) tool staticcheck ./...
-	staticcheck=$$($(GO) tool -n staticcheck) && for module in examples/extension bench/tpch bench/duckdb internal/simd/gen; do \
+	staticcheck=$$($(GO) tool -n staticcheck) && for module in examples/extension bench/tpch bench/duckdb internal/simd/gen test/apidiff; do \
 		(cd $$module && $(VET) && $$staticcheck ./...) || exit 1; done
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) mod tidy -diff
@@ -127,5 +134,7 @@ help-bench: ## list the benchmarks
 	$(call describe,bench/benchmarks.mk,19)
 
 include test/suites.mk bench/benchmarks.mk
+
+build package $(call targets,bench/benchmarks.mk): CGO_CFLAGS := $(CGO_CFLAGS) -O2
 
 .PHONY: $(call targets,$(MAKEFILE_LIST))

@@ -5,6 +5,9 @@ debian() {
   dpkg -s "$@" >/dev/null 2>&1 || { apt-get update -q && apt-get install -qy --no-upgrade --no-install-recommends "$@"; } >&2
 }
 
+# test_programs: installs what make test would otherwise skip tests for.
+test_programs() { debian postgresql-15 curl zsh fish; }
+
 # conda NAME SPEC...: installs packages of conda-forge below PEERS, once, and prints the directory of their programs.
 conda() {
   local prefix=${PEERS:-/var/tmp/datapunk-peers-$(id -u)}/$1

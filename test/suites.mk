@@ -1,8 +1,14 @@
 # Long suites. make nightly runs every target of this file that has a ## description.
 
 coverage: quick ## all tests with their full rounds, and statement coverage by package
-	@bash -c '. test/install.sh && debian postgresql-15'
+	@bash -c '. test/install.sh && test_programs'
 	@$(RUNNER) -cover -strict -timeout 60m -o bin/coverage
+
+build-tags: quick ## a binary without an area refuses the data that needs it
+	@test/tags.sh
+
+parquet: ## the Parquet reader and writer against arrow-go
+	$(GO) test -tags arrowgo ./ingest/format/parquet
 
 apidiff: ## the public Go packages against those of each release
 	@test/apidiff.sh

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/optest"
+	"datapunk/internal/testsize"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -53,7 +54,7 @@ var turned = map[logical.JoinKind]logical.JoinKind{logical.Right: logical.Left, 
 // TestTurned: a join that marks the rows in memory gives what the one that reads them does, with any memory.
 func TestTurned(t *testing.T) {
 	for kind, other := range turned {
-		for seed := range uint64(40) {
+		for seed := range uint64(testsize.Rounds(40)) {
 			r := rand.New(rand.NewPCG(seed, uint64(kind)))
 			few := []int{1, 3, 40, 1000}[r.IntN(4)]
 			left, right := optest.Random(r, r.IntN(200), few, 1), optest.Random(r, r.IntN(200), few, 101)

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/optest"
+	"datapunk/internal/testsize"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -99,7 +100,7 @@ func node(t testing.TB, registry *function.Registry, r *rand.Rand, in *optest.In
 func TestSpilled(t *testing.T) {
 	registry := optest.Functions(t)
 	spilled := int64(0)
-	for seed := range uint64(60) {
+	for seed := range uint64(testsize.Rounds(60)) {
 		r := rand.New(rand.NewPCG(seed, 6))
 		in := sorted(r, r.IntN(300), []int{1, 4, 40}[r.IntN(3)])
 		n := node(t, registry, r, in)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
 
@@ -106,7 +107,7 @@ func TestNoninterference(t *testing.T) {
 		masked[i], unmasked[i] = observer(t, n.URL("bob", secret)), observer(t, n.URL("postgres", secret))
 	}
 	r, revealing := rand.New(rand.NewPCG(*seed, 0)), 0
-	for range *statementCount {
+	for range testsize.Rounds(*statementCount) {
 		setting, sql := derive(r, "<setting>"), derive(r, "<statement>")
 		differs := unmasked[0](setting, sql) != unmasked[1](setting, sql) // first, to fill the caches
 		a, b := masked[0](setting, sql), masked[1](setting, sql)
@@ -117,7 +118,7 @@ func TestNoninterference(t *testing.T) {
 			revealing++
 		}
 	}
-	if revealing < *statementCount/4 {
+	if revealing < testsize.Rounds(*statementCount)/4 {
 		t.Errorf("only %d statements ran, and would have revealed a difference", revealing)
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"datapunk/ext"
 	_ "datapunk/ext/contrib"
+	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
 
@@ -35,6 +36,7 @@ type sweep struct {
 
 // TestPrivilegeSweep checks that no built-in routine, view or job runs an ordinary role's code as another role.
 func TestPrivilegeSweep(t *testing.T) {
+	testsize.Slow(t)
 	planted, err := os.ReadFile("testdata/planted.sql")
 	nodetest.Must(t, err)
 	called := calledNames(t)

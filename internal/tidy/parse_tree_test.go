@@ -19,6 +19,9 @@ const parseTreePackage = "github.com/pganalyze/pg_query_go/v6"
 // TestParseTreeFields fails for a field of the raw parse tree that no code reads: its syntax would be accepted and ignored.
 // Implement it, refuse it with 0A000, or list it with a reason in testdata/unread_fields.txt.
 func TestParseTreeFields(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check")
+	}
 	tree, read := parseTreeReads(t)
 	exempt, needed := exemptions(t), map[string]bool{}
 	for _, wrapper := range tree.Scope().Names() {

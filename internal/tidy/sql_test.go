@@ -190,6 +190,9 @@ func harmless(t types.Type) bool {
 
 // TestSQLIsBuiltSafely checks that names and values reach the server's SQL only through package safesql.
 func TestSQLIsBuiltSafely(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check")
+	}
 	const examples = "internal/tidy/testdata/unsafesql/examples.go"
 	packages := map[string]bool{"datapunk/executor/table": true, "datapunk/executor/backfill": true} // they write parts of foreign key queries
 	sources(t, func(file, text string) {

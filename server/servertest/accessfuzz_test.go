@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"datapunk/internal/accessfuzz"
+	"datapunk/internal/testsize"
 )
 
 var (
@@ -30,7 +31,7 @@ func TestAccessFuzz(t *testing.T) {
 		s.conn = fileSession(t, s.url, map[string]string{"statement_timeout": "10s"}, "accessfuzz", &s.notices)
 	}
 	counts, first := map[string]int{}, map[string]string{}
-	for done := 0; done < *accessCount; done += worldProbes {
+	for done := 0; done < testsize.Rounds(*accessCount); done += worldProbes {
 		seed := *accessSeed + uint64(done/worldProbes)
 		g := accessfuzz.New(seed)
 		world := g.World()
@@ -46,7 +47,7 @@ func TestAccessFuzz(t *testing.T) {
 				note(world[:i], step, kind)
 			}
 		}
-		for range min(worldProbes, *accessCount-done) {
+		for range min(worldProbes, testsize.Rounds(*accessCount)-done) {
 			step := g.Probe()
 			kind, _ := d.step(step, true)
 			note(world, step, kind)

@@ -11,7 +11,7 @@ import (
 // Binary returns the path of the datapunk command. make test builds it once; under plain go test, each call builds it.
 func Binary(t testing.TB) string {
 	t.Helper()
-	if built := cmp.Or(os.Getenv("DATAPUNK"), os.Getenv("DATAPUNK_TEST_BINARY")); built != "" {
+	if built := cmp.Or(os.Getenv("DATAPUNK_TEST_BINARY"), os.Getenv("DATAPUNK")); built != "" {
 		return built
 	}
 	path := filepath.Join(t.TempDir(), "datapunk")

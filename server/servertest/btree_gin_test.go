@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"datapunk/internal/testsize"
 )
 
 // TestBtreeGin asks random questions of columns in one gin index with a jsonb column, and of the table alone: the answers are the same.
@@ -40,7 +42,7 @@ func TestBtreeGin(t *testing.T) {
 		"d": func() string { return fmt.Sprintf("'2024-02-01'::timestamptz + '%d h'::interval", r.IntN(52)-1) },
 		"e": func() string { return "'" + []string{"sad", "ok", "happy"}[r.IntN(3)] + "'" }, "f": func() string { return fmt.Sprintf("%d / 3.0::float8", r.IntN(20)-10) },
 	}
-	for range 500 {
+	for range testsize.Rounds(500) {
 		var conds []string
 		for range 1 + r.IntN(3) {
 			column := string(rune('a' + r.IntN(7)))

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/testsize"
 )
 
 var pairs = flag.Int("pairs", 60, "how many pairs of changes TestChangesAtOnce tries")
@@ -81,7 +82,7 @@ func TestChangesAtOnce(t *testing.T) {
 		return slices.ContainsFunc(word.FindAllString(a, -1), func(name string) bool { return names[name] && slices.Contains(word.FindAllString(b, -1), name) })
 	}
 	r := rand.New(rand.NewPCG(*fuzzSeed, 1))
-	for tried := 0; tried < *pairs; {
+	for tried := 0; tried < testsize.Rounds(*pairs); {
 		a, b := changes[r.IntN(len(changes))], changes[r.IntN(len(changes))]
 		if meet(a, b) || r.IntN(12) == 0 {
 			tried++

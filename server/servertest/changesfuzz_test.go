@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/sqlfuzz"
+	"datapunk/internal/testsize"
 	"datapunk/server/config"
 	"datapunk/server/node"
 )
@@ -26,7 +27,7 @@ func TestChangesFuzz(t *testing.T) {
 	c.start()
 	defer func() { c.node.Stop() }()
 	r := rand.New(rand.NewPCG(*fuzzSeed, 2))
-	for n := range *seriesCount {
+	for n := range testsize.Rounds(*seriesCount) {
 		series := sqlfuzz.Changes(r, 30)
 		for range 6 {
 			series = slices.Insert(series, r.IntN(len(series)), []string{"commit; begin;", "commit; begin;", "set enable_seqscan = off;", "rollback; begin;"}[r.IntN(4)])

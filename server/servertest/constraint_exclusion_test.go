@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"datapunk/internal/testsize"
 )
 
 // TestExclusionKeepsRows asks tables with random CHECK constraints for rows by random conditions, with and without a look at
@@ -28,7 +30,7 @@ func TestExclusionKeepsRows(t *testing.T) {
 	}
 	run(t, conn, "ANALYZE")
 	excluded := 0
-	for range 150 {
+	for range testsize.Rounds(150) {
 		w := &condition{Rand: r}
 		where := w.any(2)
 		sql := "SELECT count(*), sum(id) FROM whole AS s WHERE " + where
@@ -42,7 +44,7 @@ func TestExclusionKeepsRows(t *testing.T) {
 			excluded++
 		}
 	}
-	if t.Logf("%d of 150 conditions left tables out", excluded); excluded == 0 {
+	if t.Logf("%d conditions left tables out", excluded); excluded == 0 {
 		t.Error("no condition left a table out")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/internal/testsize"
 	"datapunk/server/config"
 )
 
@@ -74,7 +75,7 @@ func TestFilePushdown(t *testing.T) {
 		{[]string{"text", "varchar", "bpchar", "citext", "name"}, []string{"", "a", "a ", "A", "B", "ä", strings.Repeat("z", 5000)}},
 	}
 	s.want(`CREATE EXTENSION citext; CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)`, "[]")
-	for seed := range 25 {
+	for seed := range testsize.Rounds(25) {
 		r, family := rand.New(rand.NewPCG(uint64(seed), 0)), families[seed%len(families)]
 		pick := func(list ...string) string { return list[r.IntN(len(list))] }
 		for file := range 3 {

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/testsize"
 )
 
 // TestRoom: statements that make more than the process may hold fail alone, and those that make as much in small pieces do not.
 func TestRoom(t *testing.T) {
+	testsize.Slow(t)
 	ctx := context.Background()
 	c := connect(t, Start(t))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(400 << 20))

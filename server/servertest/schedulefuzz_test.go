@@ -4,6 +4,7 @@ import (
 	"flag"
 	"testing"
 
+	"datapunk/internal/testsize"
 	"datapunk/server/servertest/schedulefuzz"
 )
 
@@ -14,6 +15,7 @@ var (
 
 // TestScheduleFuzz compares random interleavings of transactions with PostgreSQL.
 func TestScheduleFuzz(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	reference, seed := postgres(t), *fuzzSeed
 	for _, part := range []struct {

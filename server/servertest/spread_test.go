@@ -3,12 +3,16 @@ package servertest
 import (
 	"testing"
 
+	"datapunk/internal/invariant"
 	"datapunk/server/config"
 )
 
 // TestLogicSpread runs the files of TestLogic with everything in parts that can be: several goroutines
 // read a table, join its rows and filter them. The rows come in the same order all the same.
 func TestLogicSpread(t *testing.T) {
+	if testing.Short() && !invariant.Enabled {
+		t.Skip("make test-invariants")
+	}
 	if *oracle != "" || *rewrite {
 		t.Skip("the files belong to TestLogic")
 	}

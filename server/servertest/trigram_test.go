@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"datapunk/internal/testsize"
 )
 
 // TestTrigrams asks random questions of texts with indexes of pg_trgm and without: the answers are the same.
@@ -53,7 +55,7 @@ func TestTrigrams(t *testing.T) {
 	operators := map[string]string{"LIKE": `abcABé %%%_\.`, "ILIKE": `abcABé %%%_\.`, "~": `abcABé  (|)[]*+?.^$\y`, "~*": `abcABé  (|)[]*+?.^$\m`,
 		"%": "abcABé 1", "%>": "abcABé 1", "%>>": "abcABé 1", "=": "abcAé. 1", "<%": "abcé "}
 	found, used := 0, 0
-	for range 800 {
+	for range testsize.Rounds(800) {
 		names := make([]string, 0, len(operators))
 		for name := range operators {
 			names = append(names, name)

@@ -78,7 +78,7 @@ func run(ctx context.Context, o options, r *report) error {
 	if err != nil {
 		return err
 	}
-	tested, err := m.match(ctx, o.patterns)
+	tested, err := m.match(ctx, o)
 	if err != nil {
 		return err
 	}

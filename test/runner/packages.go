@@ -72,8 +72,8 @@ func loadModule(ctx context.Context, o options) (module, error) {
 }
 
 // match returns the packages that match the patterns and have test files, which it parses.
-func (m module) match(ctx context.Context, patterns []string) ([]*pkg, error) {
-	out, err := goCommand(ctx, ".", append([]string{"list", "-find"}, patterns...)...)
+func (m module) match(ctx context.Context, o options) ([]*pkg, error) {
+	out, err := goCommand(ctx, ".", slices.Concat([]string{"list", "-find"}, o.buildFlags(), o.patterns)...)
 	if err != nil {
 		return nil, err
 	}

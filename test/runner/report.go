@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -32,14 +33,13 @@ type report struct {
 	coverage        coverage
 }
 
-// debianPackages has the programs that a test may name in t.Skip("needs PROGRAM").
+// debianPackages has the packages of programs in t.Skip("needs PROGRAM"), where their names differ.
 var debianPackages = map[string]string{
-	"psql": "postgresql-client", "pg_dump": "postgresql-client", "pg_restore": "postgresql-client",
-	"initdb": "postgresql-15", "pgbench": "postgresql-15", "git": "git", "curl": "curl", "bash": "bash", "zsh": "zsh", "fish": "fish",
+	"psql": "postgresql-client", "pg_dump": "postgresql-client", "pg_restore": "postgresql-client", "initdb": "postgresql-15", "pgbench": "postgresql-15",
 }
 
 var (
-	needsProgram = regexp.MustCompile(`^needs (\w+)`)
+	needsProgram = regexp.MustCompile(`^needs ([\w-]+)($|,)`)
 	namesSuite   = regexp.MustCompile(`\bmake ([a-z0-9-]+)`)
 )
 
@@ -92,7 +92,7 @@ func (r *report) skip(name string, t *result) {
 	if len(t.output) > 0 {
 		_, reason, _ = strings.Cut(strings.TrimSpace(t.output[len(t.output)-1]), ": ") // after the file and line
 	}
-	if m := needsProgram.FindStringSubmatch(reason); m != nil && debianPackages[m[1]] != "" {
+	if m := needsProgram.FindStringSubmatch(reason); m != nil {
 		if r.strict {
 			r.fail(name, reason)
 			return
@@ -100,7 +100,8 @@ func (r *report) skip(name string, t *result) {
 		if r.missing == nil {
 			r.missing = map[string][]string{}
 		}
-		r.missing[debianPackages[m[1]]] = append(r.missing[debianPackages[m[1]]], name)
+		needed := cmp.Or(debianPackages[m[1]], m[1])
+		r.missing[needed] = append(r.missing[needed], name)
 	} else if m := namesSuite.FindStringSubmatch(reason); m != nil {
 		r.suites = append(r.suites, m[1])
 	} else {

@@ -9,8 +9,8 @@ mkdir -p bin
 mkdir "$work" || { echo "remove $work unless another release build is running" >&2; exit 1; }
 trap 'rm -rf "$work"' EXIT
 
-go mod download "$module"
-original=$(go list -m -f '{{.Dir}}' "$module")
+"${GO:-go}" mod download "$module"
+original=$("${GO:-go}" list -m -f '{{.Dir}}' "$module")
 cp -R "$original" "$work/goja"
 chmod -R u+w "$work"
 file=object_goreflect.go
@@ -18,5 +18,5 @@ sed -e 's|method := t\.Method(i)$|var method reflect.Method // patched: without 
 	-e 's|return o\.methodsValue\.Method(idx)$|_ = idx // patched|' "$original/$file" >"$work/goja/$file"
 [ "$(grep -c '// patched' "$work/goja/$file")" = 2 ] || { echo "$0: the patch does not fit this version of goja" >&2; exit 1; }
 cp go.mod go.sum "$work"
-go mod edit -replace "$module=$work/goja" "$work/go.mod"
-go "$1" -modfile "$work/go.mod" "${@:2}"
+"${GO:-go}" mod edit -replace "$module=$work/goja" "$work/go.mod"
+"${GO:-go}" "$1" -modfile "$work/go.mod" "${@:2}"
