@@ -35,12 +35,13 @@ func startTerminalShell(t *testing.T, home string, args ...string) *terminalShel
 	must(t, err)
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	must(t, err)
-	defer terminal.Close()
 	must(t, unix.IoctlSetWinsize(int(master.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}))
 	s := &terminalShell{exec.CommandContext(t.Context(), os.Args[0], append([]string{"sql"}, args...)...), t, master, bufio.NewReader(master)}
-	s.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "TERM=xterm", "PAGER=sed s/^/paged:/", "EDITOR=sed -i s/20/21/"}
+	s.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "TERM=xterm", "PAGER=sed s/^/paged:/", "EDITOR=sed -i s/20/21/",
+		"DATAPUNK_TEST_PACKAGE=" + os.Getenv("DATAPUNK_TEST_PACKAGE")}
 	s.Stdin, s.Stdout, s.Stderr, s.SysProcAttr = terminal, terminal, terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	must(t, s.Start())
+	must(t, terminal.Close()) // so that reads fail once the shell has ended
 	s.press("", editing)
 	return s
 }
