@@ -13,7 +13,7 @@ export GOFLAGS := $(SHARED_FLAGS) $(filter-out $(SHARED_FLAGS),$(shell $(GO) env
 export CGO_CFLAGS := $(strip -Og $(filter-out -Og,$(CGO_CFLAGS)))
 COMMIT = $(shell git describe --always --dirty --abbrev=9 --exclude='*' 2>/dev/null)
 BUILD = build -tags '$(TAGS)' -ldflags '-s -X datapunk/cmd/cli.commit=$(COMMIT)' -o $(BIN)
-RUNNER = GOGC=400 DATAPUNK_TEST_BINARY='$(abspath $(BIN))' $(GO) run ./test/runner
+RUNNER = $(GO) build -o bin/runner-$@ ./test/runner && GOGC=400 DATAPUNK_TEST_BINARY='$(abspath $(BIN))' bin/runner-$@
 
 targets = $(shell sed -n 's/^\([a-z0-9-]*\):$(2).*/\1/p' $(1))
 describe = @awk -F ':.*\#\# ' '/^\#\#@/ {print substr($$0, 5)} /^[a-z0-9-]+:.*\#\# / {printf "  make %-$(2)s %s\n", $$1, $$2}' $(1)
@@ -31,11 +31,11 @@ demo-cluster: quick ## show three nodes under load, and a failover
 	@examples/demo/cluster.sh $(BIN)
 
 quick: compiler ## build bin/datapunk; TAGS=... leaves out areas
-	@echo "Building $(BIN): about 5 minutes on two cores the first time, then seconds."
+	@echo "Building $(BIN): about 8 minutes on two cores the first time, then seconds."
 	@GOGC=400 $(GO) $(BUILD) ./cmd/datapunk
 
 build: compiler ## build it with profile-guided optimization
-	@echo "Building $(BIN) with profile-guided optimization: about 7 minutes on two cores the first time."
+	@echo "Building $(BIN) with profile-guided optimization: about 11 minutes on two cores the first time."
 	@GOGC=400 GO=$(GO) cmd/datapunk/package/go-release.sh $(BUILD) -pgo=cmd/datapunk/cpu.pprof ./cmd/datapunk
 
 compiler:
@@ -61,7 +61,7 @@ clean: ## remove what was built
 ##@ Test
 
 test: quick ## run the tests; PACKAGES=./sql/... RUN=regexp for some
-	@echo "Testing: about 8 minutes on two cores the first time, then 4."
+	@echo "Testing: about 13 minutes on two cores the first time, then 8."
 	@$(RUNNER) -short $(if $(STRICT),-strict) -run '$(value RUN)' $(PACKAGES)
 
 test-full: quick ## the same with all rounds and variants
