@@ -85,8 +85,15 @@ test-slow:
 test-invariants:
 	@$(RUNNER) -short -tags invariants -o bin/invariants -run '^TestLogic(Spread|Merged)?$$' ./server/servertest
 
-test-example:
-	cd examples/extension && $(GO) test -vet=off ./...
+# As a dependency, the server would be compiled again. In a workspace, it comes from the build cache.
+IN_EXAMPLE = cd examples/extension && export GOWORK='$(abspath bin/go.work)'
+
+bin/go.work: go.mod
+	@mkdir -p bin && rm -f $@ && cd bin && $(GO) work init .. ../examples/extension
+
+test-example: bin/go.work
+	cd examples/extension && $(GO) list -deps -test ./... >/dev/null
+	$(IN_EXAMPLE) && $(GO) test -vet=off ./...
 
 RACE = GOGC=400 $(GO) test -race -vet=off -gcflags='all=-l -dwarf=false'
 
@@ -99,11 +106,11 @@ race-short:
 VET = $(GO) vet -cgocall=false ./...
 
 check: export GOGC = 300
-check: ## vet, staticcheck, formatting and import rules
+check: bin/go.work ## vet, staticcheck, formatting and import rules
 	$(VET)
 	$(GO) tool staticcheck ./...
-	staticcheck=$$($(GO) tool -n staticcheck) && for module in examples/extension bench/tpch bench/duckdb internal/simd/gen test/apidiff; do \
-		(cd $$module && $(VET) && $$staticcheck ./...) || exit 1; done
+	staticcheck=$$($(GO) tool -n staticcheck) && for module in bench/tpch bench/duckdb internal/simd/gen test/apidiff; do \
+		(cd $$module && $(VET) && $$staticcheck ./...) || exit 1; done; $(IN_EXAMPLE) && $(VET) && $$staticcheck ./...
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) test -count=1 -vet=off ./internal/deps ./internal/tidy
