@@ -141,7 +141,6 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 					return "", err
 				}
 			}
-			m.s.Txn().UnlockRelation(m.s.LockID(rel), kv.ShareUpdateExclusive)
 		}
 		if analyze {
 			if len(rel.Children) > 0 { // whose rows its statistics include
