@@ -41,10 +41,17 @@ func LockShared(dir string) (release func(), err error) {
 		return nil, err
 	}
 	if err = unix.FcntlFlock(file.Fd(), setLock, &unix.Flock_t{Type: unix.F_RDLCK}); err == nil {
-		return func() { file.Close() }, nil
+		return func() { lockedFile{file}.Close() }, nil
 	}
 	if file.Close(); errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
 		err = kv.ErrInUse
 	}
 	return nil, fmt.Errorf("%w: %s", err, dir)
+}
+
+// lockedFile unlocks before it closes. A child process shares the open file, and so its lock, between fork and exec.
+type lockedFile struct{ *os.File }
+
+func (f lockedFile) Close() error {
+	return errors.Join(unix.FcntlFlock(f.Fd(), setLock, &unix.Flock_t{Type: unix.F_UNLCK}), f.File.Close())
 }

@@ -28,5 +28,5 @@ func lockPath(disk vfs.FS, path string) (lock io.Closer, taken bool, err error) 
 		file.Close()
 		return nil, errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES), err
 	}
-	return file, false, nil
+	return lockedFile{file}, false, nil
 }
