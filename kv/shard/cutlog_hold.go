@@ -107,7 +107,10 @@ func (l *CutLog) begin() error {
 	if len(readers) == 0 || len(l.list()) > 0 {
 		return nil
 	}
-	if _, err := l.stream.Share(readers[0].Name, cutHold, nil); err != nil && !errors.Is(err, kv.ErrHeld) {
+	_, err := l.stream.Share(readers[0].Name, cutHold, nil)
+	if errors.Is(err, kv.ErrNotHeld) { // that reader has just finished
+		return l.begin()
+	} else if err != nil && !errors.Is(err, kv.ErrHeld) {
 		return err
 	}
 	recovery, err := l.options.Recovery()
