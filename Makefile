@@ -3,7 +3,7 @@
 GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
-UI := ext/console/ui
+UI := feature/operate/console/ui
 
 # All targets compile alike, so that they share one build cache, even between clones. Debug information is left out, which saves
 # time and space; stack traces and profiles do not need it.

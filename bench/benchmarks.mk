@@ -112,7 +112,7 @@ bench-pipeline: build ## a CSV file by a pipeline and by COPY with an error tabl
 	@bench/pipeline.sh
 
 bench-kafka: ## JSON messages of a simulated Kafka cluster by a pipeline, beside COPY of the same rows: ratio
-	go test ./ext/kafka_fdw -run '^$$' -bench Pipeline -benchtime 1000000x
+	go test ./feature/connect/kafka_fdw -run '^$$' -bench Pipeline -benchtime 1000000x
 
 bench-fdw: build ## postgres_fdw in PostgreSQL 15 and in Datapunk, on the same remote PostgreSQL: ratios
 	@bench/fdw.sh

@@ -32,7 +32,7 @@ import (
 //
 // A foreign table can be a partition or an inheritance child; a pruned one is not scanned. The executor supplies system columns.
 // Writes and IMPORT FOREIGN SCHEMA fail with PostgreSQL's errors for a wrapper that lacks them.
-// To read the formats of COPY, use package executor/copyio, as ext/file_fdw does.
+// To read the formats of COPY, use package executor/copyio, as feature/connect/file_fdw does.
 type Wrapper = fdw.Wrapper
 
 // ForeignExplainer is called by EXPLAIN for each scan in the plan. Without it a Foreign Scan shows only its filter.

@@ -7,4 +7,4 @@ seed=${SEED:-$RANDOM}
 echo "SEED=$seed"
 go test ./server/servertest -count=1 -timeout 0 -v -run '^TestAccessFuzz$' -args -access-seed "$seed" -access "${COUNT:-100000}"
 # A masked role must get the same answers from two databases whose raw values differ.
-go test ./ext/anon -count=1 -timeout 0 -args -access-seed "$seed" -access "$((${COUNT:-100000} / 5))"
+go test ./feature/security/anon -count=1 -timeout 0 -args -access-seed "$seed" -access "$((${COUNT:-100000} / 5))"

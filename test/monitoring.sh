@@ -6,10 +6,10 @@ cd "$(dirname "$0")/.."
 debian postgresql-15 pg-activity prometheus prometheus-alertmanager prometheus-postgres-exporter
 export PATH=$PATH:/usr/lib/postgresql/15/bin DATAPUNK=${DATAPUNK:-$PWD/bin/datapunk} DATAPUNK_PEERS=1
 packages=(
-  ./ext/alert
+  ./feature/operate/alert
   ./ext/datapunk
-  ./ext/metrics
-  ./ext/telemetry
+  ./feature/operate/metrics
+  ./feature/connect/telemetry
   ./test/prometheus
 )
 [ $# -gt 0 ] || (cd test/otlp && go test -count=1 -vet=all .) # a module of its own

@@ -6,11 +6,11 @@ cd "$(dirname "$0")/.."
 case $1 in
 iceberg)
   bin=$(conda pyiceberg pyiceberg pyarrow)
-  PYICEBERG_PYTHON=$bin/python go test -count=1 -v ./ext/iceberg
+  PYICEBERG_PYTHON=$bin/python go test -count=1 -v ./feature/connect/iceberg
   ;;
 pg-meta)
   prefix=${PEERS:-/var/tmp/datapunk-peers-$(id -u)}/typescript
   [ -x "$prefix/node_modules/.bin/tsc" ] || npm install --silent --prefix "$prefix" typescript@7.1.2
-  TSC=$prefix/node_modules/.bin/tsc DUMP=${DUMP:+$(realpath "$DUMP")} go test -count=1 -v ./ext/pgmeta
+  TSC=$prefix/node_modules/.bin/tsc DUMP=${DUMP:+$(realpath "$DUMP")} go test -count=1 -v ./feature/schema/pgmeta
   ;;
 esac

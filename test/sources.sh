@@ -5,5 +5,5 @@ cd "$(dirname "$0")/.."
 . test/install.sh
 debian postgresql-15 mariadb-server nats-server mosquitto mosquitto-clients kcat sqlite3
 PATH=$PATH:/usr/sbin:/usr/lib/postgresql/15/bin:$(conda mongodb mongodb):$(conda seaweedfs seaweedfs)
-[ $# -gt 0 ] || set -- ./ext/... ./ingest/... ./cmd/...
+[ $# -gt 0 ] || set -- ./feature/... ./ingest/... ./cmd/...
 DATAPUNK_PEERS=1 go test -count=1 -timeout 60m "$@"

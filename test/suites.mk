@@ -54,10 +54,10 @@ ml-import: quick ## imported models against the predictions of LightGBM, XGBoost
 
 mlflow: quick ## MLflow's Python client against a node
 	@test/ml-client.sh test/mlflow/client.py
-	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/mlflow -count=1 -run Failover
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./feature/ml/mlflow -count=1 -run Failover
 
 postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones them unless SOURCE is a checkout
-	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/rest -count=1 -run Follower
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./feature/app/rest -count=1 -run Follower
 	@test/postgrest-js.sh
 
 pgmq: quick ## the tests of pgmq 1.5.1, which it clones unless SOURCE is a checkout
@@ -68,7 +68,7 @@ graphql: quick ## pg_graphql's regression files, which it clones unless SOURCE i
 
 plugin: quick ## builds examples/plugin as bin/plugin.wasm, and tests it with a pipeline, a failover and pg_dump
 	GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 $(GO) build -buildmode=c-shared -o bin/plugin.wasm ./examples/plugin
-	PLUGIN=$(abspath bin/plugin.wasm) DATAPUNK=$(abspath $(BIN)) $(GO) test -count=1 -run TestExample ./ext/wasm
+	PLUGIN=$(abspath bin/plugin.wasm) DATAPUNK=$(abspath $(BIN)) $(GO) test -count=1 -run TestExample ./feature/language/wasm
 
 plv8: quick ## the regression files of plv8 3.2.2, which it clones unless SOURCE is a checkout
 	@test/plv8.sh
@@ -98,7 +98,7 @@ monitoring: quick ## metrics, traces and alerts against Prometheus and Alertmana
 	@DATAPUNK=$(abspath $(BIN)) test/monitoring.sh
 
 remote-write: ## Debian's Prometheus, which it installs and starts, writes into a hypertable through an outage
-	@test/monitoring.sh ./ext/telemetry
+	@test/monitoring.sh ./feature/connect/telemetry
 
 graphs: quick ## graph algorithms against networkx's results on GRAPHS (40) random graphs
 	@test/graphs.sh
@@ -131,7 +131,7 @@ subscription-tests: $(if $(filter file,$(origin BIN)),build) ## PostgreSQL's own
 	@test/subscription-tests.sh
 
 schema-diff: quick ## schema_diff over 200 random histories, and over the migrations in the directory MIGRATIONS against pg_dump
-	@go test ./ext/schema -run Random -seeds 200
+	@go test ./feature/schema/history -run Random -seeds 200
 	@[ -z "$(MIGRATIONS)" ] || test/schema-diff.sh $(MIGRATIONS)
 
 standby: ## a standby cluster follows a cluster through KILLS (10) failovers of each, and its destruction, by a directory and by S3: a client's ledger bounds the loss; then likewise with distributed tables and a PostgreSQL subscriber
@@ -153,7 +153,7 @@ failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (1
 	@test/failover.sh
 
 incremental: quick ## SEEDS (200) worlds of random incremental views under concurrent changes; then with kills, failovers and restored dumps
-	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/incremental -count=1 -timeout 0 -seeds $(or $(SEEDS),200)
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./feature/analytics/incremental -count=1 -timeout 0 -seeds $(or $(SEEDS),200)
 
 containers: quick ## the container entrypoint as local processes: bootstrap, lost volumes, the scaling signal
 	@test/containers.sh
@@ -166,7 +166,7 @@ volumes: quick ## nbdcopy and qemu-img, which it installs, round-trip an image t
 	@test/volumes.sh
 
 workflows: quick ## workflows, queues and topics on three nodes, the leader killed at every step; then in a restored dump
-	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/workflow -run Failover -count=1 -v
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./feature/app/workflow -run Failover -count=1 -v
 
 branches: quick ## STEPS (1500) random changes, branches and merges from SEED (1) on three nodes, the leader killed between and during them
 	@cd test/branches && DATAPUNK=$(abspath $(BIN)) STEPS=$(or $(STEPS),1500) $(GO) test -count=1 -timeout 0

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"datapunk/ext/vector/space"
+	"datapunk/feature/search/vector/space"
 	"datapunk/internal/simd/distance"
 )
 

@@ -1,5 +1,5 @@
 // Package mask decides which columns a role reads through which masking rules. The binder applies them (sql/bind/mask.go), and
-// ext/anon validates the labels.
+// feature/security/anon validates the labels.
 //
 // Invariants:
 //
@@ -17,7 +17,7 @@ import (
 	"datapunk/types"
 )
 
-// The settings of ext/anon that the server reads.
+// The settings of feature/security/anon that the server reads.
 const (
 	EnabledSetting   = "anon.transparent_dynamic_masking"
 	ByDefaultSetting = "anon.privacy_by_default"

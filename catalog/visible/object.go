@@ -5,7 +5,7 @@ import (
 	"datapunk/types"
 )
 
-// Setting, which ext/policy defines, restricts the system catalogs to what a role sees if it is "own".
+// Setting, which feature/security/policy defines, restricts the system catalogs to what a role sees if it is "own".
 const Setting = "datapunk.catalog_visibility"
 
 // Object reports whether the role sees an object of any class: users' OIDs are unique across classes. It sees the parts of a

@@ -16,7 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"datapunk/ext/compliance/bundle"
+	"datapunk/feature/security/compliance/bundle"
 )
 
 const complianceUsage = `usage: datapunk compliance keygen KEY

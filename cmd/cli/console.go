@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/term"
 
-	"datapunk/ext/console"
+	"datapunk/feature/operate/console"
 	"datapunk/server/node"
 )
 

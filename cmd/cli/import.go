@@ -13,7 +13,7 @@ import (
 
 	"datapunk/cmd/dbimport"
 	"datapunk/cmd/fileio"
-	"datapunk/ext/clientcopy"
+	"datapunk/feature/connect/clientcopy"
 )
 
 // importer imports a kind of source other than data files. It parses all arguments itself.

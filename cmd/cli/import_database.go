@@ -8,7 +8,7 @@ import (
 
 	"datapunk/cmd/dbimport"
 	"datapunk/cmd/fileio"
-	"datapunk/ext/clientcopy"
+	"datapunk/feature/connect/clientcopy"
 )
 
 func importDatabase(args []string) error {

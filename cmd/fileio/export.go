@@ -12,7 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"datapunk/ext/clientcopy"
+	"datapunk/feature/connect/clientcopy"
 	"datapunk/ingest/files"
 )
 

@@ -1,4 +1,4 @@
-// Package fileio implements datapunk import and export for data files: the local files and terminal output around ext/clientcopy.
+// Package fileio implements datapunk import and export for data files: the local files and terminal output around feature/connect/clientcopy.
 package fileio
 
 import (

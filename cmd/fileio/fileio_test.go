@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"datapunk/ext/clientcopy"
-	_ "datapunk/ext/pipeline"
+	"datapunk/feature/connect/clientcopy"
+	_ "datapunk/feature/connect/pipeline"
 	"datapunk/server/nodetest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"datapunk/ext/clientcopy"
+	"datapunk/feature/connect/clientcopy"
 )
 
 // Import is one run of datapunk import.

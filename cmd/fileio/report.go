@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"datapunk/ext/clientcopy"
+	"datapunk/feature/connect/clientcopy"
 	"datapunk/ingest/format"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/ext/clientcopy"
+	"datapunk/feature/connect/clientcopy"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/ingest/remote"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	_ "datapunk/ext/auto_explain"
-	_ "datapunk/ext/serverlog"
+	_ "datapunk/feature/operate/serverlog"
 	"datapunk/server/nodetest"
 )
 

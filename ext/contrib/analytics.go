@@ -3,7 +3,7 @@
 package contrib
 
 import (
-	_ "datapunk/ext/age" // each for its registration
-	_ "datapunk/ext/graph"
-	_ "datapunk/ext/timescaledb"
+	_ "datapunk/feature/analytics/age" // each for its registration
+	_ "datapunk/feature/analytics/graph"
+	_ "datapunk/feature/analytics/timescaledb"
 )

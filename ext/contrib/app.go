@@ -3,12 +3,12 @@
 package contrib
 
 import (
-	_ "datapunk/ext/api" // each for its registration
-	_ "datapunk/ext/pg_graphql"
-	_ "datapunk/ext/pg_net"
-	_ "datapunk/ext/pgmq"
-	_ "datapunk/ext/realtime"
-	_ "datapunk/ext/rest"
-	_ "datapunk/ext/topic"
-	_ "datapunk/ext/workflow"
+	_ "datapunk/feature/app/api" // each for its registration
+	_ "datapunk/feature/app/pg_graphql"
+	_ "datapunk/feature/app/pg_net"
+	_ "datapunk/feature/app/pgmq"
+	_ "datapunk/feature/app/realtime"
+	_ "datapunk/feature/app/rest"
+	_ "datapunk/feature/app/topic"
+	_ "datapunk/feature/app/workflow"
 )

@@ -3,16 +3,16 @@
 package contrib
 
 import (
-	_ "datapunk/ext/http_fdw" // each for its registration
-	_ "datapunk/ext/iceberg"
-	_ "datapunk/ext/kafka_fdw"
-	_ "datapunk/ext/mongo_fdw"
-	_ "datapunk/ext/mqtt_fdw"
-	_ "datapunk/ext/mysql_fdw"
-	_ "datapunk/ext/nats_fdw"
-	_ "datapunk/ext/pipeline"
-	_ "datapunk/ext/s3_fdw"
-	_ "datapunk/ext/schema_registry"
-	_ "datapunk/ext/sink"
-	_ "datapunk/ext/sqlite_fdw"
+	_ "datapunk/feature/connect/http_fdw" // each for its registration
+	_ "datapunk/feature/connect/iceberg"
+	_ "datapunk/feature/connect/kafka_fdw"
+	_ "datapunk/feature/connect/mongo_fdw"
+	_ "datapunk/feature/connect/mqtt_fdw"
+	_ "datapunk/feature/connect/mysql_fdw"
+	_ "datapunk/feature/connect/nats_fdw"
+	_ "datapunk/feature/connect/pipeline"
+	_ "datapunk/feature/connect/s3_fdw"
+	_ "datapunk/feature/connect/schema_registry"
+	_ "datapunk/feature/connect/sink"
+	_ "datapunk/feature/connect/sqlite_fdw"
 )

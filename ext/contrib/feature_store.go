@@ -2,4 +2,4 @@
 
 package contrib
 
-import _ "datapunk/ext/feature" // it is served by the data API
+import _ "datapunk/feature/ml/featurestore" // it is served by the data API

@@ -3,7 +3,7 @@
 package contrib
 
 import (
-	_ "datapunk/ext/pg_tle" // each for its registration
-	_ "datapunk/ext/plv8"
-	_ "datapunk/ext/wasm"
+	_ "datapunk/feature/language/pg_tle" // each for its registration
+	_ "datapunk/feature/language/plv8"
+	_ "datapunk/feature/language/wasm"
 )

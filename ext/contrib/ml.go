@@ -3,6 +3,6 @@
 package contrib
 
 import (
-	_ "datapunk/ext/mlflow" // each for its registration
-	_ "datapunk/ext/pgml"
+	_ "datapunk/feature/ml/mlflow" // each for its registration
+	_ "datapunk/feature/ml/pgml"
 )

@@ -3,7 +3,7 @@
 package contrib
 
 import (
-	_ "datapunk/ext/pg_textsearch" // each for its registration
-	_ "datapunk/ext/postgis"
-	_ "datapunk/ext/vector"
+	_ "datapunk/feature/search/pg_textsearch" // each for its registration
+	_ "datapunk/feature/search/postgis"
+	_ "datapunk/feature/search/vector"
 )

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	_ "datapunk/ext/pg_cron"
+	_ "datapunk/feature/app/pg_cron"
 	"datapunk/server/nodetest"
 )
 

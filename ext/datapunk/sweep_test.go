@@ -63,8 +63,9 @@ func TestPrivilegeSweep(t *testing.T) {
 // calledNames returns the words that look like unqualified calls in the strings of the extensions' Go files.
 func calledNames(t *testing.T) []string {
 	names, call := map[string]bool{}, regexp.MustCompile(`[\w.]+\(`)
-	nodetest.Must(t, filepath.WalkDir("..", func(path string, _ os.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+	nodetest.Must(t, filepath.WalkDir("../..", func(path string, _ os.DirEntry, err error) error {
+		extension := strings.HasPrefix(path, "../../ext/") || strings.HasPrefix(path, "../../feature/")
+		if err != nil || !extension || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		text, err := os.ReadFile(path)

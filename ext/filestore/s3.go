@@ -9,7 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
-	"datapunk/ext/vault/secret"
+	"datapunk/ext/secret"
 	"datapunk/ingest/remote"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"

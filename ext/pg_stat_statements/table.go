@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"datapunk/ext"
-	"datapunk/ext/vault/secret"
+	"datapunk/ext/secret"
 	"datapunk/sql/parser"
 	"datapunk/sql/redact"
 	"datapunk/types"

@@ -14,7 +14,7 @@ import (
 // and lower ones only.
 var levels = map[string]int{
 	"internal": 0, "types": 1, "cluster": 1, "kv": 2, "ingest": 2, "index": 3, "catalog": 3, "sql": 4, "planner": 5,
-	"executor": 6, "ext": 7, "server": 8, "cmd": 9, "datapunk": 9, "test": 10, "bench": 10,
+	"executor": 6, "ext": 7, "server": 8, "feature": 8, "cmd": 9, "datapunk": 9, "test": 10, "bench": 10,
 }
 
 // rules says what a package may import of the module besides internal; a folder
@@ -82,21 +82,21 @@ var rules = map[string][]string{
 
 // foreign says which packages alone may import a library.
 var foreign = map[string][]string{
-	"gonum.org/v1/gonum":                  {"ext/pgml/"},
-	"github.com/dop251/goja":              {"ext/plv8"},
-	"github.com/tetratelabs/wazero":       {"ext/wasm"},
+	"gonum.org/v1/gonum":                  {"feature/ml/pgml/"},
+	"github.com/dop251/goja":              {"feature/language/plv8"},
+	"github.com/tetratelabs/wazero":       {"feature/language/wasm"},
 	"storj.io/drpc":                       {"cluster/rpc"},
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
-	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap", "ext/ldapsync"},
+	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap", "feature/security/ldapsync"},
 	"github.com/jcmturner/gokrb5/v8":      {"server/auth/gss"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/minio/minio-go/v7":        {"kv/bucket", "ingest/remote"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {}, // only tests, as an independent reader and writer
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "ext/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
-		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase", "server/incremental", "ext", "ext/timescaledb",
-		"ext/anon", "ext/plv8", "ext/vault", "ext/pgroll", "ext/quality", "ext/sqlcheck", "ext/lineage", "ext/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/security/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
+		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase", "server/incremental", "ext", "feature/analytics/timescaledb",
+		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/connect/quality", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.

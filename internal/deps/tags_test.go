@@ -75,7 +75,7 @@ func TestBuildTags(t *testing.T) {
 
 func TestNoArrowKernels(t *testing.T) {
 	t.Parallel()
-	if slices.Contains(dependencies(t, "-test", "datapunk/ingest/...", "datapunk/ext/..."), "github.com/apache/arrow-go/v18/arrow/compute") {
+	if slices.Contains(dependencies(t, "-test", "datapunk/ingest/...", "datapunk/ext/...", "datapunk/feature/..."), "github.com/apache/arrow-go/v18/arrow/compute") {
 		t.Error("a test imports Arrow's compute kernels, which take a minute to compile: give it the tag arrowgo")
 	}
 }

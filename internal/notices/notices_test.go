@@ -25,7 +25,7 @@ var rewrite = flag.Bool("rewrite", false, "write THIRD_PARTY_NOTICES")
 const root = "../../"
 
 // ownData lists the packages whose embedded files, other than SQL, are the project's own. All others must be named in a notice.
-var ownData = []string{"ext/metrics", "ext/pg_graphql/schema", "ext/plv8", "server/upgrade"}
+var ownData = []string{"feature/operate/metrics", "feature/app/pg_graphql/schema", "feature/language/plv8", "server/upgrade"}
 
 func TestNotices(t *testing.T) {
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestNotices(t *testing.T) {
 		d.add(title, text)
 	}
 	d.add("Snowball's stop words, in index/fulltext/analyze", d.read(root+"index/fulltext/analyze/stop/COPYING"))
-	d.add("The npm packages of ext/console", d.read(root+"ext/console/dist/licences.txt"))
+	d.add("The npm packages of feature/operate/console", d.read(root+"feature/operate/console/dist/licences.txt"))
 	modules := linkedModules(t)
 	checkEmbedded(t, modules["datapunk"], append(strings.Fields(d.String()), ownData...))
 	delete(modules, "datapunk")

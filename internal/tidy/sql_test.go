@@ -196,7 +196,7 @@ func TestSQLIsBuiltSafely(t *testing.T) {
 	const examples = "internal/tidy/testdata/unsafesql/examples.go"
 	packages := map[string]bool{"datapunk/executor/table": true, "datapunk/executor/backfill": true} // they write parts of foreign key queries
 	sources(t, func(file, text string) {
-		if !strings.HasSuffix(file, "_test.go") && (strings.HasPrefix(file, "ext/") || strings.Contains(text, `"datapunk/ext"`) || strings.Contains(text, "Runner.")) {
+		if !strings.HasSuffix(file, "_test.go") && (strings.HasPrefix(file, "ext/") || strings.HasPrefix(file, "feature/") || strings.Contains(text, `"datapunk/ext"`) || strings.Contains(text, "Runner.")) {
 			packages["datapunk/"+path.Dir(file)] = true
 		}
 	})

@@ -9,7 +9,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
-	"datapunk/ext/caches"
+	"datapunk/feature/operate/caches"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"

@@ -56,10 +56,10 @@ func New(o Options) *Host {
 	return h
 }
 
-// Routed returns the data of all Raft groups, for ext/rebalance.
+// Routed returns the data of all Raft groups, for feature/scale/rebalance.
 func (h *Host) Routed() kv.DB { return h.options.Routed }
 
-// Memory returns the budget of all statements, for ext/api.
+// Memory returns the budget of all statements, for feature/app/api.
 func (h *Host) Memory() *budget.Account { return h.options.Memory }
 
 // Now implements ext.Host.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	_ "datapunk/ext/encryption"
+	_ "datapunk/feature/security/encryption"
 	"datapunk/internal/crypt"
 	"datapunk/kv"
 	"datapunk/kv/shard"

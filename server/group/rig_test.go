@@ -6,7 +6,7 @@ import (
 	"flag"
 	"testing"
 
-	_ "datapunk/ext/citus"
+	_ "datapunk/feature/scale/citus"
 	"datapunk/server/config"
 	"datapunk/server/node"
 	"datapunk/server/nodetest"

@@ -14,7 +14,7 @@ import (
 	"datapunk/types"
 )
 
-// A view with keep_dropped saves the contribution of each table that leaves it in the table of this extension (ext/retained).
+// A view with keep_dropped saves the contribution of each table that leaves it in the table of this extension (feature/analytics/retained).
 // A refresh, such as the one that ends a restore, merges them back.
 const retainedExtension = "datapunk_retained"
 

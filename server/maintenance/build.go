@@ -7,9 +7,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/backfill"
 	"datapunk/executor/ddl"
-	"datapunk/ext/resource/governor"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/server/governor"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"datapunk/ext/caches"
+	"datapunk/feature/operate/caches"
 	"datapunk/internal/clock"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/txn"

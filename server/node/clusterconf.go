@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"datapunk/cluster/consensus"
-	"datapunk/ext/provision"
+	"datapunk/feature/security/provision"
 	"datapunk/server/clusterconf"
 	"datapunk/server/member"
 	"datapunk/types"

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"datapunk/ext/recovery"
+	"datapunk/feature/scale/recovery"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/store"

@@ -14,9 +14,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	_ "datapunk/ext/branch"
-	_ "datapunk/ext/citus"
-	_ "datapunk/ext/encryption"
+	_ "datapunk/feature/scale/citus"
+	_ "datapunk/feature/schema/branch"
+	_ "datapunk/feature/security/encryption"
 	"datapunk/internal/crypt"
 	"datapunk/server/config"
 )

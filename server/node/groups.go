@@ -7,7 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/ext"
-	"datapunk/ext/provision"
+	"datapunk/feature/security/provision"
 )
 
 const askMemberships = "map groups to roles"

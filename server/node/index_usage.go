@@ -8,7 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/tally"
-	"datapunk/ext/advice"
+	"datapunk/feature/operate/advice"
 	"datapunk/types"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"datapunk/ext/scaling"
+	"datapunk/feature/scale/scaling"
 )
 
 // loadOrder, followed by a duration, asks a follower for its load over the link for query fragments. Unlike member.AskAll, that works

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"datapunk/ext/caches"
+	"datapunk/feature/operate/caches"
 	"datapunk/internal/knob"
 	"datapunk/server/peercache"
 	"datapunk/server/resultcache"

@@ -3,7 +3,7 @@ package node
 import (
 	"strings"
 
-	"datapunk/ext/vault/secret"
+	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/server/journal"
 	"datapunk/sql/redact"

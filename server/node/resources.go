@@ -4,12 +4,12 @@ import (
 	"syscall"
 	"time"
 
-	"datapunk/ext/resource/governor"
 	"datapunk/internal/clock"
+	"datapunk/server/governor"
 	"datapunk/server/setting"
 )
 
-// openGovernor gives the engine its resource control, unless the binary lacks ext/resource.
+// openGovernor gives the engine its resource control, unless the binary lacks feature/operate/resource.
 func (s *service) openGovernor() {
 	if setting.Find(governor.Priority) == nil {
 		return
@@ -21,7 +21,7 @@ func (s *service) openGovernor() {
 	e.Catalog.OnSharedChange = e.Governor.Invalidate
 }
 
-// Governor is for ext/resource.
+// Governor is for feature/operate/resource.
 func (m monitor) Governor() *governor.Governor { return m.s.engine.Governor }
 
 func processCPU() time.Duration {

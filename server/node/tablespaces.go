@@ -10,8 +10,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/ext/caches"
-	"datapunk/ext/tiering"
+	"datapunk/feature/operate/caches"
+	"datapunk/feature/scale/tiering"
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"

@@ -50,9 +50,9 @@ func TestExtensions(t *testing.T) {
 	if url == "" {
 		url = Start(t)
 	}
-	controls, err := filepath.Glob("../../ext/*/*.control")
-	if err != nil || len(controls) == 0 {
-		t.Fatalf("no extensions: %v", err)
+	controls := extensionFiles("*/*.control")
+	if len(controls) == 0 {
+		t.Fatal("no extensions")
 	}
 	for _, control := range controls {
 		name := strings.TrimSuffix(filepath.Base(control), ".control")
@@ -222,4 +222,11 @@ func TestExtensionFiles(t *testing.T) {
 			t.Errorf("%s\ngot  %s\nwant %s", step.sql, got, step.want)
 		}
 	}
+}
+
+// extensionFiles returns the paths that match a pattern in ext and in the areas of feature.
+func extensionFiles(pattern string) []string {
+	ports, _ := filepath.Glob("../../ext/" + pattern)
+	features, _ := filepath.Glob("../../feature/*/" + pattern)
+	return append(ports, features...)
 }

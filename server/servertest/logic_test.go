@@ -78,7 +78,7 @@ func logicVariant(t *testing.T, url string, settings map[string]string, same fun
 	logicOf(t, url, settings, same, files...)
 }
 
-var logicFiles = []string{"../../testdata/logic/*/*.slt", "../../sql/builtin/*/testdata/*.slt", "../../ext/*/testdata/*.slt"}
+var logicFiles = []string{"../../testdata/logic/*/*.slt", "../../sql/builtin/*/testdata/*.slt", "../../ext/*/testdata/*.slt", "../../feature/*/*/testdata/*.slt"}
 
 // everyLogicFile lists them.
 func everyLogicFile() (files []string) {

@@ -2,12 +2,12 @@ package servertest
 
 import "testing"
 
-// TestPostGIS runs the logic files of ext/postgis in one configuration only, since the extension is slow to create.
+// TestPostGIS runs the logic files of feature/search/postgis in one configuration only, since the extension is slow to create.
 // With -oracle it needs a server that has PostGIS 3.3.
 func TestPostGIS(t *testing.T) {
 	url := *oracle
 	if url == "" {
 		url = Start(t)
 	}
-	logicOf(t, url, nil, asWanted, "../../ext/postgis/testdata/sql/*.slt")
+	logicOf(t, url, nil, asWanted, "../../feature/search/postgis/testdata/sql/*.slt")
 }

@@ -39,7 +39,7 @@ func TestSettingsPage(t *testing.T) {
 		case s.Harmless || s.Fixed:
 			continue
 		case s.Extension != "":
-			if _, err := os.Stat("../../ext/" + strings.TrimPrefix(s.Extension, "supabase_")); err != nil {
+			if extensionFiles(strings.TrimPrefix(s.Extension, "supabase_")) == nil {
 				continue // registered by a test
 			}
 			section, summary = "Extensions", summaries[s.Name]

@@ -6,10 +6,10 @@ import (
 
 	"datapunk/catalog/mask"
 	"datapunk/catalog/visible"
-	"datapunk/ext/resource/governor"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/server/explaincmd"
+	"datapunk/server/governor"
 	"datapunk/server/resultcache"
 )
 

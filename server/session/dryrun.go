@@ -9,7 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/procedure"
 	"datapunk/ext"
-	"datapunk/ext/dryrun"
+	"datapunk/ext/engine/dryrun"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"

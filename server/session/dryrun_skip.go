@@ -3,7 +3,7 @@ package session
 import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/ext/dryrun"
+	"datapunk/ext/engine/dryrun"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/explaincmd"

@@ -6,7 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
-	"datapunk/ext/whatif"
+	"datapunk/ext/engine/whatif"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"

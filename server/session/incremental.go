@@ -26,7 +26,7 @@ func (o operators) Capture(table *desc.Relation) (dml.Capture, error) {
 	return o.s.incremental().Capture(table)
 }
 
-// Maintainer returns what ext/incremental needs.
+// Maintainer returns what feature/analytics/incremental needs.
 func (x extSession) Maintainer() any { return x.s.incremental() }
 
 // RefreshIncremental implements matview.Incremental. CONCURRENTLY only applies what is queued, unless the view is stale.

@@ -10,7 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/spill"
 	"datapunk/ext"
-	"datapunk/ext/dryrun"
+	"datapunk/ext/engine/dryrun"
 	"datapunk/ext/filestore"
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"

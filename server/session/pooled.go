@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/ext/resource/governor"
 	"datapunk/internal/knob"
+	"datapunk/server/governor"
 )
 
 // Sessions that serve many clients in turn (ext.ClientConn).

@@ -6,9 +6,9 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
-	"datapunk/ext/resource/governor"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/governor"
 )
 
 // task returns the session's state in the governor, or nil if it has never been under resource control.

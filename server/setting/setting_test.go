@@ -85,7 +85,7 @@ func TestRead(t *testing.T) {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.HasPrefix(path, "../../server/setting/") {
 			return err
 		}
-		extension := strings.HasPrefix(path, "../../ext/") || strings.HasPrefix(path, "../../examples/") // has settings of its own
+		extension := strings.HasPrefix(path, "../../ext/") || strings.HasPrefix(path, "../../feature/") || strings.HasPrefix(path, "../../examples/") // has settings of its own
 		text, err := os.ReadFile(path)
 		for _, m := range words.FindAllStringSubmatch(string(text), -1) {
 			if quoted[strings.ToLower(m[2])] = true; m[1] != "" && !extension {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	_ "datapunk/ext/branch"
+	_ "datapunk/feature/schema/branch"
 	"datapunk/server/nodetest"
 )
 

@@ -17,12 +17,12 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	_ "datapunk/ext/console"
-	_ "datapunk/ext/credcheck"
 	_ "datapunk/ext/datapunk"
-	_ "datapunk/ext/ldapsync"
-	_ "datapunk/ext/metrics"
-	_ "datapunk/ext/scim"
+	_ "datapunk/feature/operate/console"
+	_ "datapunk/feature/operate/metrics"
+	_ "datapunk/feature/security/credcheck"
+	_ "datapunk/feature/security/ldapsync"
+	_ "datapunk/feature/security/scim"
 	"datapunk/server/config"
 	"datapunk/server/node"
 	"datapunk/server/nodetest"

@@ -25,7 +25,7 @@ type fixture struct {
 type steps map[string]func(*session)
 
 const (
-	lightGBMModel = root + "/ext/pgml/importer/testdata/lightgbm.txt"
+	lightGBMModel = root + "/feature/ml/pgml/importer/testdata/lightgbm.txt"
 	salesQuery    = "SELECT 9.5 AS amount, 2026 AS year"
 )
 

@@ -1,4 +1,4 @@
-"""Writes the small models of ext/pgml/importer/testdata, and their own predictions for the row (0.5, NULL, 2)."""
+"""Writes the small models of feature/ml/pgml/importer/testdata, and their own predictions for the row (0.5, NULL, 2)."""
 import json
 import os
 from pathlib import Path
@@ -9,7 +9,7 @@ import skl2onnx
 import xgboost
 from sklearn import ensemble, impute, linear_model, naive_bayes, neural_network, pipeline, svm
 
-os.chdir(Path(__file__).parent / "../../ext/pgml/importer/testdata")
+os.chdir(Path(__file__).parent / "../../feature/ml/pgml/importer/testdata")
 np.random.seed(1)
 x = np.c_[np.random.normal(size=(300, 2)), np.random.randint(0, 4, 300)].astype("f4")
 y, row = (x[:, 0] + x[:, 1] + 2 * (x[:, 2] == 2) > 0.5).astype(int), np.array([[0.5, np.nan, 2]], "f4")

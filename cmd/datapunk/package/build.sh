@@ -41,7 +41,7 @@ chmod -R a+rX "$work/doc"
 name=datapunk-$version-$os-$arch
 mkdir -p bin "$work/$name"
 cp "$work/datapunk" "$work/LICENSES" "$here"/{postgresql.conf,pg_hba.conf,datapunk.service,datapunk.socket,datapunk.default} "$work/$name"
-cp -R ext/metrics/dashboards "$work/completion" "$work"/doc/* "$work/$name"
+cp -R feature/operate/metrics/dashboards "$work/completion" "$work"/doc/* "$work/$name"
 tar -C "$work" --owner=0 --group=0 -czf "bin/$name.tar.gz" "$name"
 echo "bin/$name.tar.gz"
 
@@ -59,7 +59,7 @@ install -D -m 644 "$work/completion/datapunk.fish" "$root/usr/share/fish/vendor_
 install -D -m 644 -t "$root/lib/systemd/system" "$here"/datapunk.{service,socket}
 install -D -m 755 "$here/datapunk.init" "$root/etc/init.d/datapunk"
 install -D -m 644 -t "$root/etc/datapunk" "$here"/{postgresql.conf,pg_hba.conf}
-install -D -m 644 -t "$root/usr/share/datapunk/dashboards" ext/metrics/dashboards/*
+install -D -m 644 -t "$root/usr/share/datapunk/dashboards" feature/operate/metrics/dashboards/*
 install -D -m 600 "$here/datapunk.default" "$root/etc/default/datapunk"
 install -D -m 755 -t "$root/DEBIAN" "$here"/{postinst,prerm,postrm}
 (cd "$root" && find etc -type f -printf '/%p\n') >"$root/DEBIAN/conffiles"

@@ -7,9 +7,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/catalog/system"
-	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
 	"datapunk/server/replication/decode"
+	"datapunk/server/replication/logicalrep"
 )
 
 // route is what the reader's publications make of the changes of one table.

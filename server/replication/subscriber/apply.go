@@ -8,10 +8,10 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
+	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
 )
 

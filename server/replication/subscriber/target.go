@@ -8,8 +8,8 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
-	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
+	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
 	"datapunk/types/format"
 )

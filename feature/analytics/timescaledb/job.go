@@ -1,0 +1,184 @@
+package timescaledb
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/ext/secret"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/safesql"
+	"datapunk/types/vector"
+)
+
+// schedule is due at start and at every multiple of an interval after it, in UTC.
+type schedule struct {
+	start  time.Time
+	months int
+	every  time.Duration // with months of 30 days
+}
+
+func (s schedule) Next(t time.Time) time.Time {
+	if t.Before(s.start) {
+		return s.start
+	}
+	if s.months == 0 {
+		return t.Add(s.every - time.Duration((t.UnixMicro()-s.start.UnixMicro())%s.every.Microseconds())*time.Microsecond).Truncate(time.Microsecond)
+	}
+	for months := s.months; ; months += s.months {
+		next, err := datetime.TimestampOf(s.start).Add(datetime.Interval{Months: int32(months)})
+		if err != nil {
+			return time.Time{}
+		} else if next.GoTime().After(t) {
+			return next.GoTime()
+		}
+	}
+}
+
+func (s schedule) String() string {
+	if s.months > 0 {
+		return fmt.Sprintf("every %d months from %s", s.months, s.start.Format(time.RFC3339))
+	}
+	return fmt.Sprintf("every %s from %s", s.every, s.start.Format(time.RFC3339))
+}
+
+func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
+	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "timescaledb launcher"}, func(s ext.Session) error {
+		rows, err := s.System(`SELECT id, application_name, rolname, initial_start,
+				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries, scheduled,
+				_timescaledb_functions.job_command(j)
+			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
+		for _, r := range rows {
+			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: 8,
+				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration)},
+				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
+					return runJob(ctx, h, ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
+				}}
+			if !r.Bool(8) {
+				job.Paused = "not scheduled"
+			}
+			jobs = append(jobs, job)
+		}
+		return err
+	})
+	return jobs, err
+}
+
+func runJob(ctx context.Context, h ext.Host, login ext.Login, command string, limit time.Duration) (string, error) {
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	conn, err := h.Connect(login)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	tag, err := conn.Exec(ctx, command)
+	return tag, secret.RedactError(h, login.Database, command, err)
+}
+
+// jobChanged is the row trigger of the table of jobs.
+func jobChanged(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
+	s, err := ext.SessionOf(env)
+	if err != nil {
+		return nil, err
+	}
+	if s.OnCommit(s.Host().Jobs().Reload); f.New == nil {
+		return nil, nil
+	}
+	owner, routine, config := slices.Index(f.Columns, "owner"), slices.Index(f.Columns, "proc_name"), slices.Index(f.Columns, "config")
+	if min(owner, routine, config) < 0 || f.New[owner].Type.OID != types.OIDRegrole || f.New[owner].Null(0) {
+		return nil, invalid("\"%s\" is not the table of jobs", f.Table)
+	}
+	if err := checkSetRole(s, types.OID(vector.Of[int64](f.New[owner])[0])); err != nil {
+		return nil, err
+	}
+	job := ext.RowOf(env.Format, f.New, 0)
+	if job.Text(routine) == "policy_refresh_continuous_aggregate" && (f.Old == nil || ext.RowOf(env.Format, f.Old, 0).Text(config) != job.Text(config)) {
+		warnOfWindow(s, job.Text(config))
+	}
+	return nil, nil
+}
+
+// checkSetRole requires that the current role may become the owner of a job. The row policy only asks for the owner's privileges,
+// but a job also has the owner's attributes, such as CREATEROLE.
+func checkSetRole(s ext.Session, owner types.OID) error {
+	c, err := s.Catalog()
+	if err != nil || s.Superuser() || privilege.CanSet(c, s.User().OID, owner) {
+		return err
+	}
+	return pgerr.New(pgerr.InsufficientPrivilege, "must be able to SET ROLE to the owner of the job")
+}
+
+// jobStatus returns a row for each recent run of the jobs that the current role sees, or one without a run.
+func jobStatus(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
+	visible := map[int64]bool{}
+	if _, err := s.Run(ext.Query{SQL: "SELECT id FROM _timescaledb_config.bgw_job", Each: func(r ext.Row) error {
+		visible[r.Int(0)] = true
+		return nil
+	}}); err != nil {
+		return nil, err
+	}
+	jobs, err := s.Host().Jobs().Status(s.Context(), true)
+	for _, j := range jobs {
+		if j.Extension != extension || j.Key.Database != uint32(s.Database().OID) || !visible[j.Key.ID] {
+			continue
+		}
+		if len(j.History) == 0 {
+			j.History = []ext.JobAttempt{j.Last}
+		}
+		for _, a := range j.History {
+			rows = append(rows, ext.Row{j.Key.ID, j.State, j.Next, a.Run, a.Started, a.Ended, ext.NullIf(a.Outcome, ""), a.Message})
+		}
+	}
+	return rows, err
+}
+
+// afterDDL removes the policies of dropped relations, and keeps chunks with the owner of their hypertable.
+func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
+	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+		return nil
+	}
+	for _, id := range c.Changed {
+		switch before, after := c.Before.Relation(id.OID), c.After.Relation(id.OID); {
+		case id.Class != desc.ClassRelation || before == nil || before.Partition == nil && before.Kind != desc.MatView:
+		case after == nil:
+			_, err = s.System("DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid", id.OID)
+		default:
+			err = followOwner(s, c.After, before, after)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runJobNow is run_job, which runs a job as its owner in the caller's transaction.
+func runJobNow(s ext.Session, args ext.Row) (any, error) {
+	rows, err := s.System(`SELECT owner::oid, _timescaledb_functions.job_command(j) FROM _timescaledb_config.bgw_job j
+		WHERE id = $1::int AND pg_has_role($2::oid, owner::oid, 'USAGE')`, args[0], s.User().OID)
+	if err != nil {
+		return nil, err
+	} else if rows == nil {
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "job %d not found", args.Int(0))
+	}
+	job, command := rows[0], safesql.Unchecked(rows[0].Text(1)).String()
+	if owner := types.OID(job.Int(0)); owner != s.User().OID {
+		if err := checkSetRole(s, owner); err != nil {
+			return nil, err
+		}
+		return nil, runAs(s, owner, command)
+	}
+	_, err = s.Run(ext.Query{SQL: command, UserSQL: true})
+	return nil, err
+}

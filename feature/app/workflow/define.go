@@ -1,0 +1,192 @@
+package workflow
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/feature/internal/outbox"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+func invalid(message string, args ...any) error {
+	return pgerr.Newf(pgerr.InvalidParameterValue, message, args...)
+}
+
+// query returns no rows in a database that has never had a workflow.
+func query(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
+	return ext.SystemIfInstalled(s, extension, sql, args...)
+}
+
+func exec(s ext.Session, sql string, args ...any) error {
+	_, err := s.System(sql, args...)
+	return err
+}
+
+// actsAs reports whether a role gains nothing by running SQL as a workflow's owner.
+func actsAs(c catalog.Snapshot, role, owner types.OID) bool {
+	return role == owner || privilege.Superuser(c, role) || privilege.Inherits(c, role, owner) && privilege.CanSet(c, role, owner) && !privilege.Masked(c, role)
+}
+
+// findOwn runs a query for an ID and an owner, and checks the latter.
+func findOwn(s ext.Session, kind, sql string, name any) (id int64, err error) {
+	rows, err := query(s, sql, name)
+	if len(rows) == 0 {
+		return 0, cmp.Or[error](err, pgerr.Newf(pgerr.UndefinedObject, `%s "%v" does not exist`, kind, name))
+	}
+	snapshot, err := s.Catalog()
+	if err == nil && !actsAs(snapshot, s.User().OID, types.OID(rows[0].Int(1))) {
+		err = pgerr.Newf(pgerr.InsufficientPrivilege, `must be owner of %s "%v"`, kind, name)
+	}
+	return rows[0].Int(0), err
+}
+
+// findWorkflow is for a caller that changes the workflow or starts it.
+func findWorkflow(s ext.Session, name any) (int64, error) {
+	outbox.Wake(s, extension)
+	return findOwn(s, "workflow", "SELECT id, owner::oid FROM datapunk_workflow.workflows WHERE name = $1", name)
+}
+
+// onWorkflow makes the kernel of a function whose first argument is a workflow of the current role.
+func onWorkflow(fn func(s ext.Session, id int64, args ext.Row) (any, error)) function.Impl {
+	return ext.Function(func(s ext.Session, args ext.Row) (any, error) {
+		id, err := findWorkflow(s, args[0])
+		if err != nil {
+			return nil, err
+		}
+		return fn(s, id, args)
+	})
+}
+
+func valueOr[T any](value any, fallback T) T {
+	if given, ok := value.(T); ok {
+		return given
+	}
+	return fallback
+}
+
+func checkName(name string) error {
+	if name == "" || len(name) > 200 {
+		return invalid("a name must have 1 to 200 bytes")
+	}
+	return nil
+}
+
+func create(s ext.Session, args ext.Row) (any, error) {
+	name, schedule, concurrency := args.Text(0), args[1], valueOr[int64](args[2], 4)
+	switch snapshot, err := s.Catalog(); {
+	case err != nil:
+		return nil, err
+	case !snapshot.Role(s.User().OID).Login:
+		return nil, pgerr.New(pgerr.InsufficientPrivilege, "the owner of a workflow must have LOGIN")
+	case valueOr(schedule, time.Second) < time.Second:
+		return nil, invalid("schedule must be at least 1 second")
+	case concurrency < 1 || concurrency > maxRunning/2:
+		return nil, invalid("concurrency must be between 1 and %d", maxRunning/2)
+	}
+	if err := cmp.Or(checkName(name), s.Install(extension)); err != nil {
+		return nil, err
+	}
+	here, err := ext.Installation(s, extension)
+	if err != nil {
+		return nil, err
+	}
+	created, err := s.System(`INSERT INTO datapunk_workflow.workflows (name, owner, concurrency, installation) VALUES ($1, $2, $3, $4)
+		ON CONFLICT DO NOTHING RETURNING id`, name, s.User().OID, concurrency, here)
+	if err != nil || len(created) == 0 && !args.Bool(3) {
+		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.DuplicateObject, "workflow %q already exists", name))
+	}
+	id, err := findWorkflow(s, name)
+	if err == nil {
+		err = exec(s, `UPDATE datapunk_workflow.workflows SET concurrency = $2, schedule = justify_hours($3::interval),
+			next_run = CASE WHEN schedule = $3::interval THEN next_run ELSE now() + $3::interval END WHERE id = $1`, id, concurrency, schedule)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, exec(s, "DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id)
+}
+
+// action is what a step does. Without any of these it only sleeps or joins.
+type action struct{ sql, url, request string }
+
+func (a action) isHTTP() bool { return a.url != "" || a.request != "" }
+
+func (a action) check(s ext.Session) error {
+	statements, err := parser.Parse(cmp.Or(a.sql, a.request))
+	switch {
+	case err != nil:
+		return pgerr.Newf(pgerr.Of(err).Code, "invalid SQL in step: %s", pgerr.Of(err).Message)
+	case slices.ContainsFunc(statements, func(st parser.Statement) bool { return st.Node.GetTransactionStmt() != nil }):
+		return invalid("a step is one transaction, and cannot control it")
+	case !a.isHTTP():
+		return nil
+	case a.sql != "":
+		return invalid("a step has either sql, or url and request")
+	}
+	if _, err := s.Host().HTTPClient(s.User().OID); err != nil || a.url == "" {
+		return err
+	}
+	return (&outbox.Request{Method: http.MethodPost, URL: a.url}).Check()
+}
+
+func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
+	name, a, forEach, onlyIf := args.Text(1), action{args.Text(2), args.Text(3), args.Text(4)}, args[7], args[8]
+	sleep, retries, delay, timeout := valueOr[time.Duration](args[5], 0), valueOr[int64](args[9], 2), valueOr(args[10], time.Second), valueOr(args[11], 5*time.Minute)
+	switch err := cmp.Or(checkName(name), a.check(s)); {
+	case err != nil:
+		return nil, err
+	case name == "input" || name == "item" || name == "run":
+		return nil, pgerr.Newf(pgerr.ReservedName, "step name %q is reserved", name)
+	case a == action{} && args[5] == nil:
+		return nil, invalid("a step needs sql, url, request or sleep")
+	case sleep < 0 || delay < 0 || timeout <= 0 || retries < 0 || retries > 1000:
+		return nil, invalid("sleep and retry_delay must not be negative, timeout must be positive, and retries between 0 and 1000")
+	}
+	if err := exec(s, "UPDATE datapunk_workflow.workflows SET paused = paused WHERE id = $1", id); err != nil { // serializes definitions
+		return nil, err
+	}
+	rows, err := s.System(`WITH earlier AS (SELECT name FROM datapunk_workflow.definitions WHERE workflow = $1)
+		SELECT coalesce(array_agg(DISTINCT n), '{}'), min(n) FILTER (WHERE n NOT IN (TABLE earlier)), (SELECT count(*) FROM earlier), $5 IN (TABLE earlier)
+		FROM unnest($2::text[] || ARRAY[$3, $4]) n WHERE n <> 'input'`, id, args[6], forEach, onlyIf, name)
+	if err != nil {
+		return nil, err
+	}
+	switch after, missing, position, taken := rows[0][0], rows[0][1], rows[0].Int(2), rows[0].Bool(3); {
+	case missing != nil:
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "step %q does not exist", missing).WithHint("Add a step before those that follow it.")
+	case taken:
+		return nil, pgerr.Newf(pgerr.DuplicateObject, "step %q already exists", name)
+	case position >= maxSteps:
+		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "a workflow can have at most %d steps", maxSteps)
+	default:
+		return nil, exec(s, "INSERT INTO datapunk_workflow.definitions VALUES ($1, $2, $3, $4::text[], nullif($5, ''), nullif($6, ''), nullif($7, ''), $8, $9, $10, $11, $12, $13, $14)",
+			id, name, position+1, after, a.sql, a.url, a.request, s.Setting("search_path"), sleep, forEach, onlyIf, retries, delay, timeout)
+	}
+}
+
+func drop(s ext.Session, id int64, _ ext.Row) (any, error) {
+	if err := exec(s, "WITH w AS (DELETE FROM datapunk_workflow.workflows WHERE id = $1) DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id); err != nil {
+		return nil, err
+	}
+	return nil, deleteRuns(s, "workflow = $1", id)
+}
+
+func pause(s ext.Session, id int64, _ ext.Row) (any, error) {
+	return nil, exec(s, "UPDATE datapunk_workflow.workflows SET paused = true WHERE id = $1", id)
+}
+
+func resume(s ext.Session, id int64, _ ext.Row) (any, error) {
+	here, err := ext.Installation(s, extension)
+	if err != nil {
+		return nil, err
+	}
+	return nil, exec(s, "UPDATE datapunk_workflow.workflows SET paused = false, installation = $2 WHERE id = $1", id, here)
+}

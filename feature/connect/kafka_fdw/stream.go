@@ -1,0 +1,111 @@
+package kafka_fdw
+
+import (
+	"context"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"datapunk/feature/internal/connector"
+	"datapunk/sql/fdw"
+	"datapunk/sql/function"
+)
+
+// pollInterval is how often a stream looks for new records and partitions.
+const pollInterval = 200 * time.Millisecond
+
+// stream is a reader whose end offsets follow the topic's. It joins no consumer group: the pipeline stores the position.
+type stream struct {
+	*reader
+	resume    map[int32]int64 // the offsets of the initial position
+	complete  bool            // all partitions were known once, so that any other is new and has to be read from offset 0
+	refreshed time.Time
+}
+
+func (wrapper) Stream(env *function.Env, request fdw.StreamRequest) (fdw.Stream, error) {
+	r, err := newReader(env, request.Table, request.User)
+	if err != nil {
+		return nil, err
+	}
+	s := &stream{reader: r, resume: map[int32]int64{}}
+	if request.Position != "" && !s.parse(request.Position) {
+		r.Close()
+		return nil, connector.BadPosition(request.Position, "a list of PARTITION:OFFSET, such as 0:120,1:98")
+	}
+	return connector.Prefetch(s), nil
+}
+
+func (wrapper) DropStream(*function.Env, fdw.StreamRequest) error { return nil }
+
+// parse reads PARTITION:OFFSET,...[@TOPIC_ID], and reports whether it is valid.
+func (s *stream) parse(position string) bool {
+	offsets, id, complete := strings.Cut(position, "@")
+	for _, item := range connector.List(offsets) {
+		before, after, _ := strings.Cut(item, ":")
+		number, badNumber := strconv.ParseUint(before, 10, 31)
+		offset, badOffset := strconv.ParseUint(after, 10, 63)
+		if badNumber != nil || badOffset != nil {
+			return false
+		}
+		s.resume[int32(number)] = int64(offset)
+	}
+	decoded, err := hex.DecodeString(id)
+	copy(s.id[:], decoded)
+	s.complete = complete
+	return err == nil && (!complete || len(decoded) == len(s.id))
+}
+
+// refresh adds new partitions and advances the end offsets.
+func (s *stream) refresh(ctx context.Context) error {
+	current, err := s.extent(ctx, earliest)
+	if err != nil {
+		return err
+	}
+	for number := range s.resume {
+		if int(number) >= len(current) {
+			return connector.Lost("topic \"%s\" has no partition %d", s.name, number)
+		}
+	}
+	for i, now := range current {
+		if i == len(s.partitions) {
+			s.partitions = append(s.partitions, new(*now))
+			if offset, listed := s.resume[now.number]; listed || s.complete {
+				s.partitions[i].next = offset
+			}
+		}
+		p := s.partitions[i]
+		if p.end = now.end; max(p.next, p.fetched) < now.next || p.next > now.end {
+			return p.lost()
+		}
+	}
+	s.complete, s.refreshed = true, s.Remote.Host.Now()
+	return nil
+}
+
+func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err error) {
+	host := s.Remote.Host
+	for range connector.IdleWait / pollInterval {
+		if host.Now().Sub(s.refreshed).Abs() >= pollInterval {
+			if err := s.refresh(ctx); err != nil {
+				return b, err
+			}
+		}
+		if b.Records, err = s.Read(ctx, limit); err == nil {
+			break
+		} else if err != io.EOF {
+			return b, err
+		}
+		if !host.Sleep(ctx, pollInterval) {
+			return b, context.Cause(ctx)
+		}
+	}
+	var offsets []string
+	for _, p := range s.partitions {
+		offsets, b.Lag = append(offsets, fmt.Sprintf("%d:%d", p.number, p.next)), b.Lag+p.end-p.next
+	}
+	b.Position, b.LagUnit = fmt.Sprintf("%s@%x", strings.Join(offsets, ","), s.id), "records"
+	return b, nil
+}

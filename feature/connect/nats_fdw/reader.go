@@ -1,0 +1,164 @@
+package nats_fdw
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"datapunk/feature/internal/connector"
+	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
+)
+
+const (
+	apiPrefix = "$JS.API."
+	// consumerLifetime is how long the server keeps an unused consumer.
+	consumerLifetime = time.Minute
+)
+
+// position is a message's place in a stream.
+type position struct {
+	sequence int64
+	time     time.Time
+}
+
+// reader returns the messages of a JetStream stream after at and up to end, through an ephemeral pull consumer. It uses the JetStream
+// API directly, because the library cannot limit a pull by both count and size without waiting for more messages.
+type reader struct {
+	*client
+	at, end   position
+	following bool // messages beyond end are returned too
+
+	consumer  string
+	delivered uint64 // by the consumer
+	used      time.Time
+}
+
+var errNoMessage = errors.New("no message found")
+
+// request calls the JetStream API for the stream.
+func (r *reader) request(ctx context.Context, operation string, arguments map[string]any, result any) error {
+	reply, err := r.conn.RequestWithContext(ctx, apiPrefix+operation+"."+r.stream, connector.AppendJSON(nil, arguments))
+	if errors.Is(err, nats.ErrNoResponders) {
+		return nats.ErrJetStreamNotEnabled
+	} else if err != nil {
+		return cmp.Or(r.conn.LastError(), err)
+	}
+	var status struct{ Error *nats.APIError }
+	switch err := json.Unmarshal(reply.Data, &status); {
+	case err != nil || status.Error == nil:
+		return cmp.Or(err, json.Unmarshal(reply.Data, result))
+	case status.Error.ErrorCode == nats.JSErrCodeMessageNotFound:
+		return errNoMessage
+	case status.Error.ErrorCode == nats.JSErrCodeStreamNotFound:
+		return pgerr.Newf(pgerr.FdwTableNotFound, "stream \"%s\" does not exist on server \"%s\"", r.stream, r.Server.Name)
+	}
+	return status.Error
+}
+
+type streamState struct {
+	First     int64     `json:"first_seq"`
+	Last      int64     `json:"last_seq"`
+	FirstTime time.Time `json:"first_ts"`
+	LastTime  time.Time `json:"last_ts"`
+}
+
+func (r *reader) state(ctx context.Context) (streamState, error) {
+	var info struct {
+		Config struct{ Retention string }
+		State  streamState
+	}
+	err := r.Call(ctx, func(ctx context.Context) error { return r.request(ctx, "STREAM.INFO", nil, &info) })
+	if err == nil && info.Config.Retention != "limits" {
+		err = pgerr.Newf(pgerr.FeatureNotSupported, "streams with %s retention are not supported", info.Config.Retention).
+			WithDetail("Reading them would remove messages.")
+	}
+	return info.State, err
+}
+
+func (r *reader) Read(ctx context.Context, limit int) (out []record.Record, err error) {
+	if r.at.sequence >= r.end.sequence {
+		return nil, io.EOF
+	}
+	err = r.Call(ctx, func(ctx context.Context) error {
+		for {
+			if out, err = r.pull(ctx, limit); err != nil || out != nil || r.at.sequence >= r.end.sequence {
+				return err
+			}
+			// A consumer learns of messages late, so only the stream can confirm that none is left.
+			next := map[string]any{"seq": r.at.sequence + 1, "next_by_subj": cmp.Or(r.subject, ">")}
+			if err := r.request(ctx, "STREAM.MSG.GET", next, &struct{}{}); err == errNoMessage {
+				r.at = r.end
+				return nil
+			} else if err != nil {
+				return err
+			}
+			r.Host.Sleep(ctx, 10*time.Millisecond)
+		}
+	})
+	return out, err
+}
+
+// ensureConsumer creates a consumer unless there is one that cannot have expired.
+func (r *reader) ensureConsumer(ctx context.Context) error {
+	previous := r.used
+	if r.used = r.Host.Now(); r.used.Sub(previous) < consumerLifetime/2 {
+		return nil
+	}
+	r.dropConsumer()
+	var created struct{ Name string }
+	err := r.request(ctx, "CONSUMER.CREATE", map[string]any{"stream_name": r.stream, "config": map[string]any{
+		"deliver_policy": "by_start_sequence", "opt_start_seq": r.at.sequence + 1, "filter_subject": r.subject, "ack_policy": "none",
+		"inactive_threshold": int64(consumerLifetime), "mem_storage": true, "num_replicas": 1}}, &created)
+	r.consumer, r.delivered = created.Name, 0
+	return err
+}
+
+func (r *reader) dropConsumer() {
+	if r.consumer != "" {
+		_ = r.conn.PublishRequest(apiPrefix+"CONSUMER.DELETE."+r.stream+"."+r.consumer, r.conn.NewInbox(), nil) // else it expires
+	}
+}
+
+func (r *reader) Close() {
+	r.dropConsumer()
+	r.client.Close()
+}
+
+// pull returns the messages that the consumer has now.
+func (r *reader) pull(ctx context.Context, limit int) (out []record.Record, err error) {
+	if err := r.ensureConsumer(ctx); err != nil {
+		return nil, err
+	}
+	inbox, err := r.conn.SubscribeSync(r.conn.NewInbox())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = inbox.Unsubscribe() }()
+	budget := max(connector.BatchBytes, int(r.conn.MaxPayload())+64<<10)
+	request := fmt.Appendf(nil, `{"batch": %d, "max_bytes": %d, "no_wait": true}`, limit, budget)
+	if err := r.conn.PublishRequest(apiPrefix+"CONSUMER.MSG.NEXT."+r.stream+"."+r.consumer, inbox.Subject, request); err != nil {
+		return nil, err
+	}
+	for len(out) < limit && budget > 0 {
+		m, err := inbox.NextMsgWithContext(ctx)
+		if err != nil || m.Reply == "" { // a status ends the batch
+			return out, err
+		}
+		meta, err := m.Metadata()
+		if r.delivered++; err != nil || meta.Sequence.Consumer != r.delivered || int64(meta.Sequence.Stream) <= r.at.sequence {
+			return nil, cmp.Or(err, errors.New("messages arrived out of sequence"))
+		}
+		if r.at = (position{int64(meta.Sequence.Stream), meta.Timestamp}); !r.following && r.at.sequence > r.end.sequence {
+			break
+		}
+		out, budget = append(out, r.decode(m, r.at)), budget-m.Size()
+	}
+	return out, nil
+}

@@ -1,0 +1,356 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/feature/connect/load"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/safesql"
+)
+
+// maxPipelines limits the pipelines of a database, and those that run on a node. Each holds a session.
+const maxPipelines = 1000
+
+func create(s ext.Session, args ext.Row) (any, error) {
+	target, snapshot, err := ext.Relation(s, args.Text(2))
+	if err != nil {
+		return nil, err
+	}
+	if !snapshot.Role(s.User().OID).Login {
+		return nil, pgerr.New(pgerr.InsufficientPrivilege, "the owner of a pipeline must be able to log in")
+	}
+	unique := make([]byte, 10)
+	s.Env().Random.Bytes(unique)
+	p := &pipeline{name: args.Text(0), owner: s.User().OID, target: target.OID, definition: definition{Schedule: time.Second,
+		NewColumns: load.Refuse, Cursor: args.Text(len(args) - 1), Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
+	for _, name := range []string{"search_path", "timezone", "datestyle"} {
+		p.Settings[name] = s.Setting(name)
+	}
+	if source := args.Text(1); strings.Contains(source, "/") && !strings.HasSuffix(source, `"`) {
+		p.Files = source
+	} else if r, _, err := ext.Relation(s, source); err != nil {
+		return nil, pgerr.Of(err).WithHint("A source is a relation, or a path with a slash in it.")
+	} else {
+		p.source = r.OID
+	}
+	if err := p.configure(s, args[3:]); err != nil {
+		return nil, err
+	}
+	return nil, p.insert(s)
+}
+
+func (p *pipeline) insert(s ext.Session) error {
+	if err := s.Install(extension); err != nil {
+		return err
+	}
+	here, err := ext.Installation(s, extension)
+	if err != nil {
+		return err
+	}
+	rows, err := s.System(`INSERT INTO datapunk_pipeline.pipelines (name, owner, target, source, definition, installation)
+		VALUES ($1, $2, $3, nullif($4, 0), '{}', $5) ON CONFLICT (name) DO NOTHING RETURNING id, (SELECT count(*) FROM datapunk_pipeline.pipelines)`,
+		p.name, p.owner, p.target, p.source, here)
+	switch {
+	case err != nil:
+		return err
+	case len(rows) == 0:
+		return pgerr.Newf(pgerr.DuplicateObject, "pipeline \"%s\" already exists", p.name)
+	case rows[0].Int(1) >= maxPipelines:
+		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a database can have at most %d pipelines", maxPipelines)
+	}
+	p.id = rows[0].Int(0)
+	return p.save(s)
+}
+
+// save stores a changed pipeline and restarts its job.
+func (p *pipeline) save(s ext.Session) error {
+	text, err := json.Marshal(p.definition)
+	if err != nil {
+		return err
+	}
+	_, err = s.System(`UPDATE datapunk_pipeline.pipelines SET definition = $2::jsonb, error_table = nullif($3, 0), paused = $4,
+		position = nullif($5, ''), version = version + 1, failures = 0 WHERE id = $1`, p.id, string(text), p.errors, p.paused, p.position)
+	s.OnCommit(s.Host().Jobs().Reload)
+	return err
+}
+
+// configure applies the non-null arguments for the alterable parameters, and checks the result.
+func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
+	errorTable := ""
+	for i, parameter := range alterable {
+		if args[i] == nil {
+			continue
+		}
+		switch text := args.Text(i); parameter.Name {
+		case "transform":
+			p.Transform, p.Settings["search_path"] = strings.TrimSpace(text), s.Setting("search_path")
+		case "schedule":
+			p.Schedule = args[i].(time.Duration)
+		case "on_error":
+			text, err = choice("on_error", text, "quarantine", "dlq", "stop")
+			p.Stop = text == "stop"
+		case "error_table":
+			errorTable = text
+		case "new_columns":
+			p.NewColumns, err = newColumns(text)
+		case "rate_limit":
+			p.RateLimit = args.Int(i)
+		case "upsert":
+			p.Upsert = args.Bool(i)
+		case "format":
+			p.Format = text
+		case "options":
+			p.Options = text
+		}
+		if err != nil {
+			return err
+		}
+	}
+	target, err := relation(s, p.target, "target")
+	if err != nil {
+		return err
+	}
+	if err := p.check(s, target); err != nil {
+		return err
+	}
+	if err := p.chooseErrorTable(s, errorTable, target); err != nil {
+		return err
+	}
+	return p.checkSource(s)
+}
+
+func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
+	const minSchedule = 10 * time.Millisecond
+	switch {
+	case p.name == "" || len(p.name) > 63:
+		return invalid("the name of a pipeline must have 1 to 63 bytes")
+	case p.Schedule < minSchedule:
+		return invalid("schedule must be at least %s", minSchedule)
+	case p.RateLimit < 0:
+		return invalid("rate_limit must not be negative")
+	case p.NewColumns == load.Add && p.Transform != "":
+		return invalid("new_columns cannot be add in a pipeline with a transform")
+	case p.NewColumns == load.Quarantine && p.Stop:
+		return invalid("new_columns cannot be quarantine if on_error is stop")
+	case p.Files == "" && p.Format+p.Options != "":
+		return invalid("format and options apply only to files").WithHint("A foreign table has options of its own.")
+	case p.Files != "" && p.Cursor != "":
+		return invalid("cursor_column does not apply to files")
+	case p.Upsert && load.PrimaryKey(target) == nil:
+		return invalid("upsert needs a primary key on \"%s\"", target.Name)
+	case target.Kind != desc.Table && target.Kind != desc.ViewKind || target.Persistence != desc.Permanent:
+		return pgerr.New(pgerr.WrongObjectType, "the target of a pipeline must be a local, permanent table or view").
+			WithDetail("Its rows have to commit together with the position.")
+	}
+	return needPrivilege(s, target, "INSERT")
+}
+
+func needPrivilege(s ext.Session, r *desc.Relation, name string) error {
+	if has, _, err := s.Env().Names.Has(s.User().OID, "table", r.OID, 0, name); has || err != nil {
+		return err
+	}
+	return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for table %s", r.Name)
+}
+
+func (p *pipeline) chooseErrorTable(s ext.Session, name string, target *desc.Relation) error {
+	snapshot, err := s.Catalog()
+	switch {
+	case p.Stop && name != "":
+		return invalid("error_table cannot be used if on_error is stop")
+	case err != nil || p.Stop || name == "" && snapshot.Relation(p.errors) != nil:
+		return err
+	}
+	var table *desc.Relation
+	ensure := func() (err error) {
+		table, err = load.EnsureErrorTable(s, cmp.Or(name, load.DefaultErrorTable(snapshot, target)), target)
+		return err
+	}
+	if p.owner == s.User().OID {
+		err = ensure()
+	} else {
+		err = s.As(p.owner, ensure)
+	}
+	if err != nil {
+		return err
+	}
+	p.errors = table.OID
+	return needPrivilege(s, table, "INSERT")
+}
+
+// checkSource finds the errors that need no contact with the source.
+func (p *pipeline) checkSource(s ext.Session) error {
+	if p.Transform != "" {
+		if _, err := s.Prepare(ext.Query{SQL: safesql.Unchecked(p.Transform).String()}); err != nil {
+			return err
+		}
+	}
+	if p.Files != "" {
+		_, err := openFiles(s.Context(), s, p)
+		return err
+	}
+	r, err := p.sourceRelation(s)
+	if err != nil || p.owner != s.User().OID { // planning may run the owner's functions
+		return err
+	}
+	l, err := p.loader(s)
+	if err != nil {
+		return err
+	}
+	return l.Check(r.columns)
+}
+
+// owned locks and returns a pipeline that the current role may manage.
+func owned(s ext.Session, name string) (*pipeline, error) {
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	for locked := false; ; locked = true {
+		switch found, err := list(s, name); {
+		case err != nil:
+			return nil, err
+		case found == nil:
+			return nil, pgerr.Newf(pgerr.UndefinedObject, "pipeline \"%s\" does not exist", name)
+		case !privilege.Inherits(snapshot, s.User().OID, found[0].owner):
+			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of pipeline %s", name)
+		case locked:
+			return found[0], nil
+		}
+		if _, err := s.System("SELECT FROM datapunk_pipeline.pipelines WHERE name = $1 FOR UPDATE", name); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// change applies an edit to the pipeline that the first argument names.
+func change(s ext.Session, args ext.Row, edit func(*pipeline) error) (any, error) {
+	p, err := owned(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	if err := edit(p); err != nil {
+		return nil, err
+	}
+	return nil, p.save(s)
+}
+
+func alter(s ext.Session, args ext.Row) (any, error) {
+	return change(s, args, func(p *pipeline) error {
+		if may, _, err := s.Env().Names.Has(s.User().OID, "role", p.owner, 0, "SET"); !may { // the transform runs as the owner
+			return cmp.Or[error](err, pgerr.Newf(pgerr.InsufficientPrivilege, "must be able to SET ROLE to the owner of pipeline %s", p.name))
+		}
+		return p.configure(s, args[1:])
+	})
+}
+
+func pause(s ext.Session, args ext.Row) (any, error) {
+	return change(s, args, func(p *pipeline) error {
+		p.paused = true
+		return nil
+	})
+}
+
+func resume(s ext.Session, args ext.Row) (any, error) {
+	return change(s, args, func(p *pipeline) error {
+		here, err := ext.Installation(s, extension)
+		if p.paused = false; err == nil {
+			_, err = s.System("UPDATE datapunk_pipeline.pipelines SET installation = $2 WHERE id = $1", p.id, here)
+		}
+		return err
+	})
+}
+
+func replay(s ext.Session, args ext.Row) (any, error) {
+	return change(s, args, func(p *pipeline) error {
+		if p.Files == "" {
+			p.position = args.Text(1)
+			return nil
+		}
+		p.position = ""
+		rows, err := s.System(`WITH forgotten AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND ($2 IS NULL OR path = $2) RETURNING 1)
+			SELECT count(*) FROM forgotten`, p.id, args[1])
+		if err == nil && args[1] != nil && rows[0].Int(0) == 0 {
+			return invalid("pipeline \"%s\" has not read a file \"%s\"", p.name, args.Text(1))
+		}
+		return err
+	})
+}
+
+func drop(s ext.Session, args ext.Row) (any, error) {
+	p, err := owned(s, args.Text(0))
+	if pgerr.Is(err, pgerr.UndefinedObject) && args.Bool(1) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	_, err = s.System(`WITH files AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1)
+		DELETE FROM datapunk_pipeline.pipelines WHERE id = $1`, p.id)
+	ctx, host, database := context.WithoutCancel(s.Context()), s.Host(), s.Database().Name
+	s.OnCommit(host.Jobs().Reload)
+	if p.source == 0 || p.Cursor != "" || p.restored { // a copy must leave the original's consumer alone
+		return nil, err
+	}
+	if r, missing := p.sourceRelation(s); missing == nil {
+		s.OnCommit(func() { p.release(ctx, host, database, r) })
+	} else {
+		e := pgerr.Newf(pgerr.Warning, "a replication slot or consumer named after \"%s\" may remain at the source", p.Consumer)
+		e.Severity, e.Detail = "WARNING", pgerr.Of(missing).Message
+		s.Notice(e)
+	}
+	return nil, err
+}
+
+// release removes a dropped pipeline's consumer from its source. It tries for a while, since the job has to stop first.
+func (p *pipeline) release(ctx context.Context, host ext.Host, database string, r *sourceRelation) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	conn, err := host.Connect(ext.Login{Database: database, Application: "pipeline " + p.name})
+	if err == nil {
+		defer conn.Close()
+		for host.Sleep(ctx, 300*time.Millisecond) {
+			if err = conn.Do(ctx, func(s ext.Session) error { return r.streamer.DropStream(s.Env(), r.request) }); err == nil {
+				return
+			}
+		}
+	}
+	host.Logf("could not remove consumer %q of pipeline %q from its source: %v", p.Consumer, p.name, err)
+}
+
+func retryErrors(s ext.Session, args ext.Row) ([]ext.Row, error) {
+	target, snapshot, err := ext.Relation(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	errors, err := load.ErrorTable(s, cmp.Or(args.Text(1), load.DefaultErrorTable(snapshot, target)), target)
+	if err != nil {
+		return nil, err
+	}
+	all, err := list(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	loaded, rejected, err := load.Retry(s, load.Options{Target: target, Errors: errors}, args[2], func(name string) (string, error) {
+		return transformOf(all, name, s.User().OID)
+	})
+	return []ext.Row{{loaded, rejected}}, err
+}
+
+// transformOf returns the transform of a pipeline. It is its owner's code, so no other role runs it.
+func transformOf(all []*pipeline, name string, user types.OID) (string, error) {
+	for _, p := range all {
+		if p.name == name && p.owner == user {
+			return p.Transform, nil
+		}
+	}
+	return "", pgerr.Newf(pgerr.UndefinedObject, "the current role has no pipeline \"%s\", whose transform these rows need", name).
+		WithHint("SET ROLE to its owner.")
+}

@@ -1,0 +1,244 @@
+package autoindex
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/ext/engine/whatif"
+	"datapunk/planner/plan"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+const (
+	// analysisTime limits each phase of an analysis. The result then covers the most expensive statements.
+	analysisTime = 10 * time.Second
+	// minCost, in µs, is that of the cheapest query that an index could help.
+	minCost = 20
+	// maxScale bounds the ratio of measured to estimated time, since the former includes waits.
+	maxScale = 30
+	// entryCost is the time to write an index entry, in µs.
+	entryCost = 3
+)
+
+// request says what to analyze.
+type request struct {
+	database ext.Name
+	role     types.OID // whose statements count; 0 for all
+	budget   int64     // bytes
+	minScore float64   // ms
+	minCalls int64     // of a statement that gets an index
+	// excluded, if set, rules out an index on a stored table.
+	excluded func(*desc.IndexDef) bool
+}
+
+// analysis is one search for indexes. It has its own read-only session and takes no lock on a user's table.
+type analysis struct {
+	request
+	node       *node
+	session    whatif.Session
+	catalog    catalog.Snapshot
+	deadline   time.Time
+	queries    []*query
+	writes     map[types.OID][]write // by root table
+	inserts    map[types.OID]*insertCount
+	candidates map[string]*candidate // by DDL; nil for those that are ruled out
+}
+
+// query is a sample with its weight in the workload.
+type query struct {
+	sample
+	statement *statement // nil for a normalized statement or the lookup of a foreign key
+	role      types.OID
+	calls     float64
+	rare      bool // it has fewer than minCalls, so only its writes count
+	// measured is the mean time in µs, and estimated the cost of the plans that took it.
+	measured, estimated float64
+
+	mentions map[mention]bool
+	outcomes map[string]outcome // by the candidates that are assumed
+}
+
+// weight converts the query's cost to milliseconds of the workload.
+func (q *query) weight() float64 { return q.calls * min(q.measured/q.estimated, maxScale) / 1000 }
+
+// write is the rows that a statement has changed.
+type write struct {
+	command logical.Command
+	columns []string // of an UPDATE
+	rows    float64
+}
+
+// insertCount follows a table's cumulative counter, which unlike the statements includes COPY and pipelines.
+type insertCount struct {
+	last int64
+	rows decayed
+}
+
+// recommend returns the chosen indexes, the best first.
+func (n *node) recommend(ctx context.Context, r request) (chosen []*candidate, _ error) {
+	select {
+	case n.analyzing <- struct{}{}:
+		defer func() { <-n.analyzing }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	reader := login(r.database.Name)
+	reader.Local = true
+	err := ext.WithSession(ctx, n.host, reader, func(s ext.Session) (err error) {
+		a := &analysis{request: r, node: n, session: s.(whatif.Session), writes: map[types.OID][]write{}, candidates: map[string]*candidate{}}
+		if a.catalog, err = s.Catalog(); err != nil {
+			return err
+		}
+		if err := cmp.Or(a.countInserts(), a.loadQueries()); err != nil {
+			return err
+		}
+		chosen = a.selectIndexes()
+		return nil
+	})
+	return chosen, cmp.Or(context.Cause(ctx), err)
+}
+
+func (a *analysis) startPhase() { a.deadline = a.node.host.Now().Add(analysisTime) }
+
+func (a *analysis) expired() bool {
+	return a.session.Context().Err() != nil || a.node.host.Now().After(a.deadline)
+}
+
+func (a *analysis) countInserts() error {
+	rows, err := a.session.System(`SELECT oid, pg_stat_get_tuples_inserted(oid) FROM pg_class WHERE relkind = 'r' AND oid >= 16384`)
+	if err != nil {
+		return err
+	}
+	db := a.node.database(a.database.OID)
+	a.inserts = map[types.OID]*insertCount{}
+	for _, row := range rows {
+		table, count := types.OID(row.Int(0)), row.Int(1)
+		c := cmp.Or(db.inserts[table], &insertCount{last: count})
+		c.rows.add(a.node.host.Now(), float64(max(count-c.last, 0)))
+		c.last, a.inserts[table] = count, c
+	}
+	db.inserts = a.inserts
+	return nil
+}
+
+// loadQueries lists the workload, the most expensive queries first.
+func (a *analysis) loadQueries() (err error) {
+	if a.node.host.Setting(modeSetting) == "off" {
+		err = a.loadNormalized()
+	} else {
+		a.node.eachStatement(a.database.OID, a.loadSampled)
+	}
+	a.queries = slices.DeleteFunc(a.queries, func(q *query) bool { return a.catalog.Role(q.role) == nil || q.relations == nil || a.readsRemote(q) })
+	slices.SortFunc(a.queries, func(p, q *query) int { return cmp.Compare(q.calls*q.measured, p.calls*p.measured) })
+	return err
+}
+
+func (a *analysis) readsRemote(q *query) bool {
+	return slices.ContainsFunc(q.relations, func(r *desc.Relation) bool {
+		return slices.ContainsFunc(r.Family(a.catalog), func(member *desc.Relation) bool { return member.Source != nil })
+	})
+}
+
+func (a *analysis) loadSampled(st *statement) {
+	if a.role != 0 && a.role != st.key.role {
+		return
+	}
+	st.samples = slices.DeleteFunc(st.samples, func(s sample) bool { return !s.current(a.catalog) })
+	latest := st.variants[len(st.variants)-1]
+	for _, s := range st.samples {
+		a.queries = append(a.queries, &query{sample: s, statement: st, role: st.key.role, rare: st.calls < a.minCalls, measured: latest.mean(),
+			estimated: latest.estimated / float64(latest.calls), calls: st.weight.value(a.node.host.Now()) / float64(len(st.samples))})
+	}
+}
+
+// loadNormalized binds the statements of datapunk.top_statements under their roles' default search paths. It skips those that do not
+// bind without their constants.
+func (a *analysis) loadNormalized() error {
+	rows, err := a.session.System(`SELECT r.oid, query, calls, (total_ms * 1000)::bigint,
+			(SELECT substr(c, length('search_path=') + 1) FROM pg_db_role_setting, unnest(setconfig) c
+				WHERE setrole IN (0, r.oid) AND setdatabase IN (0, $1::oid) AND starts_with(c, 'search_path=') ORDER BY setrole DESC, setdatabase DESC LIMIT 1)
+		FROM pg_datapunk.top_statements('1 day') t JOIN pg_roles r ON r.rolname = t.rolname
+		WHERE datname = current_database() AND $2::oid IN (0, r.oid) AND calls > 0 ORDER BY total_ms DESC LIMIT $3`, a.database.OID, a.role, maxStatements)
+	for _, row := range rows {
+		role, text, calls := types.OID(row.Int(0)), row.Text(1), float64(row.Int(2))
+		if bound, err := a.session.BindAs(role, cmp.Or(row.Text(4), a.node.host.Setting("search_path")), a.catalog, text); err == nil {
+			a.queries = append(a.queries, &query{sample: sample{text: text, query: bound, relations: relationsOf(a.catalog, bound)},
+				role: role, calls: calls, measured: float64(row.Int(3)) / calls})
+		}
+	}
+	return err
+}
+
+// addWrites records the changes of a query and of its WITH clause.
+func (a *analysis) addWrites(q *query, p *plan.Plan) {
+	a.addWrite(q, q.query, p.Root)
+	for _, cte := range q.query.CTEs {
+		if i := slices.IndexFunc(p.CTEs, func(c *plan.CTE) bool { return c.Name == cte.Name }); i >= 0 {
+			a.addWrite(q, cte.Query, p.CTEs[i].Root)
+		}
+	}
+}
+
+func (a *analysis) addWrite(q *query, part *logical.Query, root plan.Node) {
+	if part.Change == nil || len(root.Inputs()) == 0 {
+		return
+	}
+	table := a.catalog.Relation(part.Change.Table.Relation.OID)
+	w := write{command: part.Command, rows: q.calls * max(root.Inputs()[0].Estimate().Rows, 1)}
+	for _, n := range part.Change.Columns {
+		w.columns = append(w.columns, table.ColumnName(n))
+	}
+	top := table.Root(a.catalog).OID
+	a.writes[top] = append(a.writes[top], w)
+	for _, oid := range table.References {
+		child := a.catalog.Relation(oid)
+		for _, key := range child.ForeignKeys {
+			assigned := slices.ContainsFunc(key.Keys, func(n int16) bool { return slices.Contains(part.Change.Columns, n) })
+			if key.Target == table.OID && key.Parent == 0 && (w.command == logical.Delete || w.command == logical.Update && assigned) {
+				a.addLookup(q, child, key.Columns, w.rows)
+			}
+		}
+	}
+}
+
+// addLookup adds the search for referencing rows that a foreign key makes as its table's owner.
+func (a *analysis) addLookup(cause *query, table *desc.Relation, columns []int16, calls float64) {
+	var conditions []string
+	for i, n := range columns {
+		conditions = append(conditions, fmt.Sprintf("%s = $%d", ext.QuoteName(table.ColumnName(n)), i+1))
+	}
+	sql := "SELECT FROM " + ext.QualifiedName(a.catalog, table) + " WHERE " + strings.Join(conditions, " AND ") + " FOR KEY SHARE"
+	if bound, err := a.session.BindAs(table.Owner, "pg_catalog", a.catalog, sql); err == nil {
+		a.queries = append(a.queries, &query{sample: sample{text: cause.text, query: bound}, role: table.Owner, calls: calls,
+			rare: cause.rare, measured: 1, estimated: 1})
+	}
+}
+
+// writeCost returns the milliseconds that maintaining an index would have taken.
+func (a *analysis) writeCost(c *candidate, entriesPerRow float64) float64 {
+	var counted, inserted, changed float64
+	for _, leaf := range c.leaves {
+		if count := a.inserts[leaf.Index.Table]; count != nil {
+			counted += count.rows.sum
+		}
+	}
+	for _, w := range a.writes[c.table.Root(a.catalog).OID] {
+		switch {
+		case w.command == logical.Insert:
+			inserted += w.rows
+		case w.command != logical.Update:
+			changed += w.rows
+		case slices.ContainsFunc(whatif.Columns(c.index.Index), func(n int16) bool { return slices.Contains(w.columns, c.table.ColumnName(n)) }):
+			changed += 2 * w.rows
+		}
+	}
+	return (max(counted, inserted) + changed) * entriesPerRow * entryCost / 1000
+}

@@ -1,0 +1,259 @@
+package plane
+
+import (
+	"errors"
+	"flag"
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/peterstace/simplefeatures/geom"
+
+	"datapunk/feature/search/postgis/geo"
+)
+
+var cases = flag.Int("cases", 30, "random cases for each property")
+
+// generator makes small geometries. Those on a lattice touch and overlap often, and a rotated lattice nearly does.
+type generator struct {
+	*rand.Rand
+	Job
+	style int
+}
+
+const lattice, rotatedLattice, scattered = 0, 1, 2
+
+func (r *generator) path(n int) []coord {
+	return mapped(indexes(n), func(int) coord {
+		x, y := float64(r.IntN(7)), float64(r.IntN(7))
+		switch r.style {
+		case rotatedLattice:
+			x, y = .6*x-.8*y+3, .8*x+.6*y
+		case scattered:
+			x, y = x+r.Float64(), y+r.Float64()
+		}
+		return coord{X: x, Y: y}
+	})
+}
+
+func (r *generator) tangle(n int) *geometry {
+	path := r.path(n)
+	return geo.Layout{}.NewPolygon(append(path, path[0]))
+}
+
+func (r *generator) area() *geometry {
+	for {
+		if g := assemble(geo.Layout{}, Extract(r.MakeValid(r.tangle(3+r.IntN(8)), Repair{}), geo.Polygon), geo.Polygon); Area(g) > .01 {
+			return g
+		}
+	}
+}
+
+func (r *generator) any() *geometry {
+	for {
+		g := []*geometry{r.tangle(3 + r.IntN(4)), line(r.path(2 + r.IntN(4))), collection(mapped(r.path(2), point))}[r.IntN(5)%3]
+		if r.Validate(g, false) == nil {
+			return g
+		}
+	}
+}
+
+func (r *generator) probe() coord { return coord{X: 12*r.Float64() - 3, Y: 12*r.Float64() - 3} }
+
+func wkt(g *geometry) string { return g.Simple().AsText() }
+
+func (r *generator) valid(g *geometry) *geometry {
+	if f := r.Validate(g, false); f != nil {
+		failf("%v in %s", f, wkt(g))
+	}
+	return g
+}
+
+func expect(ok bool, what any, inputs ...*geometry) {
+	if !ok {
+		failf("%v: %q", what, mapped(inputs, wkt))
+	}
+}
+
+func property(t *testing.T, test func(r *generator)) {
+	for seed := range *cases {
+		var err error
+		func() {
+			defer Catch(&err)
+			test(&generator{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), style: seed % 3})
+		}()
+		if err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
+func inside(p coord, g *geometry) bool { return Prepare(g).Locate(p) == Interior }
+
+func TestPredicatesAgreeWithSimplefeatures(t *testing.T) {
+	property(t, func(r *generator) {
+		r.style = lattice
+		a, b, tangle := r.any(), r.any(), r.tangle(5)
+		matrix, err := geom.Relate(a.Simple(), b.Simple())
+		check(err)
+		expect(r.Relate(a, b, Mod2) == matrix, matrix, a, b)
+		expect(r.Intersects(Prepare(a), Prepare(b)) != Matches(matrix, "FF*FF****"), "intersects", a, b)
+		expect(r.Covers(Prepare(a), Prepare(b)) == Matches(matrix, "******FF*"), "covers", a, b)
+		distance, _ := geom.Distance(a.Simple(), b.Simple())
+		expect(math.Abs(r.Nearest(Prepare(a), Prepare(b)).Length-distance) < 1e-12, distance, a, b)
+		expect((r.Validate(tangle, false) == nil) == (tangle.Simple().Validate() == nil), "validity", tangle)
+	})
+}
+
+func TestStoredAgreesWithShape(t *testing.T) {
+	property(t, func(r *generator) {
+		g := r.area()
+		s, p := g.Encode(), r.path(1)[0]
+		expect(LocateStored(p, s) == Prepare(g).Locate(p), p, g)
+		for _, g := range []*geometry{g, BoundaryOf(g)} {
+			expect(math.Abs(NearestStored(p, g.Encode()).Length-r.Nearest(Prepare(point(p)), Prepare(g)).Length) < 1e-12, p, g)
+		}
+		expect(testing.AllocsPerRun(10, func() { LocateStored(p, s) }) == 0, "allocates")
+	})
+}
+
+func TestOverlayIsPointwise(t *testing.T) {
+	property(t, func(r *generator) {
+		a, b, op := r.valid(r.area()), r.area(), Op(r.IntN(4))
+		if r.IntN(4) == 0 {
+			a = r.Segmentize(a, .1)
+		}
+		out := r.valid(r.Overlay(op, a, b, 0))
+		r.valid(r.Overlay(op, a, b, .5))
+		for range 20 {
+			p := r.probe()
+			expect(inside(p, out) == op.keeps(inside(p, a), inside(p, b)), op, a, b)
+		}
+	})
+}
+
+func TestNearlyCollinearEdgesSettle(t *testing.T) {
+	property(t, func(r *generator) {
+		g := r.area()
+		copies := mapped(indexes(4), func(int) *geometry { return r.Segmentize(g.Clone(), .3+r.Float64()) })
+		expect(math.Abs(Area(r.valid(r.UnaryUnion(collection(copies), 0)))-Area(g)) < 1e-9, "area", g)
+	})
+}
+
+func TestUnionUndoesSubdivide(t *testing.T) {
+	property(t, func(r *generator) {
+		g := r.Buffer(r.area(), .2, Style{QuadSegments: 2})
+		pieces := collection(r.Subdivide(g, 8, 0))
+		expect(math.Abs(Area(pieces)-Area(g))+math.Abs(Area(r.valid(r.UnaryUnion(pieces, 0)))-Area(g)) < 1e-9, "area", g)
+	})
+}
+
+func TestBufferFollowsDistance(t *testing.T) {
+	property(t, func(r *generator) {
+		g, d := r.any(), 4*r.Float64()
+		if r.IntN(2) == 0 {
+			g, d = r.area(), d-2
+		}
+		s, out := Prepare(g), Prepare(r.valid(r.Buffer(g, d, Style{QuadSegments: 8})))
+		for range 100 {
+			p := r.probe()
+			signed := r.toOutline(p, s).Length
+			if s.Locate(p) == Interior {
+				signed = -signed
+			}
+			expect(math.Abs(signed-d) < .012*math.Abs(d) || (signed < d) == (out.Locate(p) == Interior), d, point(p), g)
+		}
+	})
+}
+
+func TestBufferBySections(t *testing.T) {
+	property(t, func(r *generator) {
+		g, d, style := r.area(), r.Float64()-.3, Style{QuadSegments: 8}
+		whole, joined := Area(r.Buffer(g, d, style)), Area(r.valid(collection(r.bufferBySections(g, d, style))))
+		expect(math.Abs(whole-joined) < .02*math.Abs(whole-Area(g)), d, g)
+	})
+}
+
+func TestResultsStayValid(t *testing.T) {
+	property(t, func(r *generator) {
+		r.valid(r.SimplifyPreservingTopology(r.Buffer(line(r.path(8)), .2, Style{QuadSegments: 2}), 3*r.Float64()))
+		r.valid(r.SimplifyPreservingTopology(r.area(), 3*r.Float64()))
+		r.valid(r.MakeValid(r.tangle(12), Repair{Structure: true}))
+		if g := r.ToTile(r.tangle(12), geo.Box{Max: coord{X: 5, Y: 5}}, 16, 1, true); g != nil {
+			r.valid(g)
+		}
+	})
+}
+
+func TestLinearReservesMemory(t *testing.T) {
+	circles := geo.Layout{}.New(geo.CircularString)
+	for i := range 401 {
+		circles.Points = append(circles.Points, coord{X: float64(i % 2)})
+	}
+	var reserved int64
+	j := Job{Room: func(n int64) error { reserved += n; return nil }}
+	if n := j.Linear(circles).NumPoints(); reserved < 32*int64(n) {
+		t.Errorf("%d bytes for %d points", reserved, n)
+	}
+}
+
+func TestMesh(t *testing.T) {
+	property(t, func(r *generator) {
+		g := collection(mapped(r.path(5+r.IntN(20)), point))
+		m := r.Triangulate(g, 0)
+		expect(math.Abs(Area(collection(m.Triangles(geo.Polygon)))-Area(ConvexHull(g))) < 1e-9, "triangles", g)
+		expect(r.Covers(Prepare(r.valid(r.ConcaveHull(g, r.Float64(), true))), Prepare(g)), "concave hull", g)
+		cells, p := m.Voronoi(g, true), r.probe()
+		expect(len(cells) == len(m.sites), "cells", g)
+		for _, cell := range cells {
+			expect(!inside(p, cell) || inside(r.toOutline(p, Prepare(g)).To, cell), "nearest site", g)
+		}
+	})
+}
+
+func TestInterrupt(t *testing.T) {
+	stop := errors.New("stop")
+	r := generator{Rand: rand.New(rand.NewPCG(1, 0)), Job: Job{Interrupt: func() error { return stop }}, style: scattered}
+	var err error
+	func() {
+		defer Catch(&err)
+		r.Node(line(r.path(2000)))
+	}()
+	if err != stop {
+		t.Fatal(err)
+	}
+}
+
+func wavyDisk(n int, x float64) *geometry {
+	return polygon(mapped(indexes(n+1), func(i int) coord {
+		angle := 2 * math.Pi * float64(i%n) / float64(n)
+		radius := 100 + 5*math.Sin(50*angle)
+		return coord{X: x + radius*math.Cos(angle), Y: radius * math.Sin(angle)}
+	}))
+}
+
+func BenchmarkOverlay(b *testing.B) {
+	for p, q := wavyDisk(10000, 0), wavyDisk(10000, 30); b.Loop(); {
+		new(Job).Overlay(Union, p, q, 0)
+	}
+}
+
+func BenchmarkOverlayOfSimplefeatures(b *testing.B) {
+	for p, q := wavyDisk(10000, 0).Simple(), wavyDisk(10000, 30).Simple(); b.Loop(); {
+		if _, err := geom.Union(p, q); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+func BenchmarkSmallIntersection(b *testing.B) {
+	for p, q := wavyDisk(32, 0), wavyDisk(32, 90); b.Loop(); {
+		new(Job).Overlay(Intersection, p, q, 0)
+	}
+}
+
+func BenchmarkBuffer(b *testing.B) {
+	for p := wavyDisk(10000, 0); b.Loop(); {
+		new(Job).Buffer(p, 10, Style{QuadSegments: 8})
+	}
+}

@@ -1,0 +1,175 @@
+package hnsw
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"datapunk/feature/search/vector/space"
+	"datapunk/index"
+	"datapunk/internal/simd/distance"
+	"datapunk/kv"
+)
+
+// batchReader is the part of a ranked.Snapshot that a traversal needs.
+type batchReader interface {
+	GetEach(keys [][]byte, found func(key, value []byte)) error
+}
+
+// vertex is what a traversal keeps of a node. It has no pointers, so the garbage collector skips it.
+type vertex struct {
+	id        uint64
+	duplicate uint64 // the next one, or 0; known once expanded
+	keyEnd    int    // of its row key in traversal.rowKeys
+	expanded  int    // the last level at which it was, or -1
+}
+
+// traversal is a query's resumable beam search. It visits each node once, so it works on the stored form and builds no graph. It
+// reads in batches, as DiskANN does, so that cache misses overlap.
+type traversal struct {
+	*structure
+	reader batchReader
+	point  *space.Point
+	err    error
+
+	seen     idSet
+	vertices []vertex
+	rowKeys  []byte
+	beam     beam[int32]       // of positions in vertices
+	reserve  space.Heap[int32] // those that are neither in the beam nor returned
+
+	// Of one batch:
+	ids          []uint64
+	keyBytes     []byte
+	keys, values [][]byte
+	collect      func(key, value []byte)
+}
+
+func newTraversal(x *structure, r batchReader, p *space.Point) *traversal {
+	const usualNodes, usualBatch = 768, 128
+	t := &traversal{structure: x, reader: r, point: p, seen: newIDSet(), vertices: make([]vertex, 0, usualNodes),
+		rowKeys: make([]byte, 0, 8*usualNodes), reserve: make(space.Heap[int32], 0, usualNodes)}
+	t.ids, t.keyBytes = make([]uint64, 0, usualBatch), make([]byte, 0, usualBatch*(len(x.Prefix)+9))
+	t.keys, t.values = make([][]byte, 0, usualBatch), make([][]byte, 0, usualBatch)
+	t.collect = func(key, value []byte) {
+		for t.ids[len(t.values)] != idOf(key) {
+			t.values = append(t.values, nil)
+		}
+		t.values = append(t.values, value)
+	}
+	return t
+}
+
+// descend searches the levels above 0. Every node that it visits remains a candidate for the levels below.
+func (t *traversal) descend(entry uint64, levels, width int) {
+	t.seen.add(entry)
+	t.ids, t.beam.width = append(t.ids[:0], entry), 1
+	t.score()
+	for level := levels - 1; level > 0; level-- {
+		for _, c := range t.next(level, descentWidth(width)) {
+			t.reserve.Push(c.Distance, c.Item)
+		}
+	}
+}
+
+// maxBatch is the most nodes that are expanded at a time.
+const maxBatch = 16
+
+// next returns the nearest nodes that it has not returned yet, at most width, in ascending order.
+func (t *traversal) next(level, width int) []space.Scored[int32] {
+	for t.beam.width = width; len(t.reserve) > 0 && len(t.beam.nearest) < width; {
+		t.beam.offer(t.reserve.Pop())
+	}
+	size := min(1+width/8, maxBatch) // a narrow beam would drop many nodes of a large batch unexpanded
+	for t.err == nil && !t.beam.converged() {
+		batch := make([]*vertex, 0, maxBatch)
+		for len(batch) < size && !t.beam.converged() {
+			if v := &t.vertices[t.beam.frontier.Pop().Item]; v.expanded != level {
+				v.expanded, batch = level, append(batch, v)
+			}
+		}
+		t.expand(batch, level)
+		t.score()
+	}
+	return t.beam.drain()
+}
+
+// read returns the values of t.ids under a tag, until the next call. A missing one is nil, or left out at the end.
+func (t *traversal) read(tag byte) [][]byte {
+	buffer, keys := t.keyBytes[:0], t.keys[:0]
+	for _, id := range t.ids {
+		start := len(buffer)
+		buffer = t.appendKey(buffer, tag, id)
+		keys = append(keys, buffer[start:])
+	}
+	if t.keyBytes, t.keys, t.values = buffer, keys, t.values[:0]; t.err == nil {
+		t.err = t.reader.GetEach(keys, t.collect)
+	}
+	return t.values
+}
+
+// expand sets t.ids to the unseen neighbours of some nodes.
+func (t *traversal) expand(batch []*vertex, level int) {
+	t.ids = t.ids[:0]
+	for _, v := range batch {
+		t.ids = append(t.ids, v.id)
+	}
+	lists := t.read(tagEdges)
+	t.ids = t.ids[:0]
+	for i, edges := range lists {
+		var links chain
+		links, edges = cutChain(edges)
+		batch[i].duplicate = links.next
+		t.addUnseen(edges, level)
+	}
+}
+
+// addUnseen follows the edges of a level and of those above it. The latter lead a resumed search to other clusters.
+func (t *traversal) addUnseen(edges []byte, level int) {
+	for len(edges) > 0 {
+		id, size := binary.Uvarint(edges)
+		if size <= 0 {
+			t.corrupt()
+			return
+		}
+		if edges = edges[size:]; id == 0 {
+			level--
+		} else if level <= 0 && !t.seen.has(id) {
+			t.seen.add(id)
+			t.ids = append(t.ids, id)
+		}
+	}
+}
+
+// score offers the nodes t.ids to the beam, unless they are deleted.
+func (t *traversal) score() {
+	values := t.read(tagNode)
+	if len(t.vertices)+len(values) > cap(t.vertices) { // append would grow it by only a quarter
+		t.vertices = slices.Grow(t.vertices, cap(t.vertices))
+	}
+	for i, value := range values {
+		if i+1 < len(values) {
+			distance.Prefetch(values[i+1])
+		}
+		rowKey, code, exists := index.RowKeyOf(value)
+		if !exists {
+			continue
+		}
+		c := space.Scored[int32]{Distance: t.space.Distance(t.point, code), Item: int32(len(t.vertices))}
+		t.rowKeys = append(t.rowKeys, rowKey...)
+		t.vertices = append(t.vertices, vertex{id: t.ids[i], keyEnd: len(t.rowKeys), expanded: -1})
+		if dropped, full := t.beam.offer(c); full {
+			t.reserve.Push(dropped.Distance, dropped.Item)
+		}
+	}
+}
+
+func (t *traversal) rowKey(position int32) []byte {
+	start := 0
+	if position > 0 {
+		start = t.vertices[position-1].keyEnd
+	}
+	return t.rowKeys[start:t.vertices[position].keyEnd]
+}
+
+func (t *traversal) corrupt() { t.err = cmp.Or(t.err, kv.ErrCorrupt) }

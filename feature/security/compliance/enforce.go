@@ -1,0 +1,231 @@
+package compliance
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/feature/schema/branch"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// The triggers of a table with held rows.
+const (
+	rowTrigger      = branch.HoldTrigger
+	truncateTrigger = rowTrigger + "_truncate"
+)
+
+// digest identifies the values of some columns in a way that no setting changes, and that survives a dump.
+func digest(s ext.Session, columns string, values []*vector.Vector, i int) ([]byte, error) {
+	h := sha256.New()
+	fmt.Fprint(h, columns)
+	for _, v := range values {
+		var data []byte
+		var err error
+		switch t := v.Type.Undomained(); {
+		case v.Null(i):
+			fmt.Fprint(h, "-")
+			continue
+		case t.Category == 'S' || t.Category == 'E' || t.Category == 'U' && t.OID >= desc.FirstUser: // the binary form of text has the client's encoding
+			data = format.AppendText(nil, s.Env().Format, v, v.Index(i))
+		case t.Category == 'A' || t.Category == 'C': // their binary forms have OIDs
+			err = pgerr.Unsupported("a legal hold by a key of type %s", t.Name)
+		default:
+			data, err = format.AppendBinary(nil, s.Env().Format, v, v.Index(i))
+		}
+		if err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(h, "%d:%s", len(data), data)
+	}
+	return h.Sum(nil), nil
+}
+
+// heldColumns returns the lists of columns by which rows of a table are held.
+func heldColumns(s ext.Session, root types.OID) ([][]string, error) {
+	if !readCommitted(s) {
+		if rows, err := s.System("SELECT version FROM datapunk_compliance.hold_version FOR SHARE"); err != nil {
+			return nil, err
+		} else if rows == nil {
+			return nil, pgerr.New(pgerr.TRSerializationFailure, "could not serialize access due to a concurrent legal hold")
+		}
+	}
+	rows, err := s.System("SELECT columns FROM datapunk_compliance.held_columns WHERE relation = $1::oid::regclass", root)
+	lists := make([][]string, len(rows))
+	for i, r := range rows {
+		if err := json.Unmarshal([]byte(r.Text(0)), &lists[i]); err != nil {
+			return nil, err
+		}
+	}
+	return lists, err
+}
+
+func held(s ext.Session, root types.OID, columns string, values []*vector.Vector, i int) (bool, error) {
+	d, err := digest(s, columns, values, i)
+	if err != nil {
+		return false, err
+	}
+	rows, err := s.System("SELECT hold FROM datapunk_compliance.held_keys WHERE relation = $1::oid::regclass AND digest = $2 LIMIT 1", root, d)
+	return rows != nil, err
+}
+
+// isHeld lets retention skip held rows. Its arguments are the table, the list of columns, and their values.
+func isHeld(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+	s, err := ext.SessionOf(c.Env)
+	if err != nil {
+		return err
+	}
+	first := ext.RowOf(c.Env.Format, args[:2], i)
+	r, snapshot, err := ext.Relation(s, fmt.Sprint(first.Int(0)))
+	if err != nil {
+		return err
+	}
+	if err := privilege.Relation(r).Owned(snapshot, s.User().OID); err != nil {
+		return err
+	}
+	found, err := held(s, r.OID, first.Text(1), args[2:], i)
+	if err != nil {
+		return err
+	}
+	return ext.SetValue(c.Env.Format, out, i, found)
+}
+
+// errHeld does not name the hold, which may be confidential.
+func errHeld(command, table string) error {
+	return pgerr.Newf(pgerr.ObjectInUse, "%s on table \"%s\" is blocked by a legal hold", command, table).WithHint("See datapunk.legal_holds.")
+}
+
+func enforceHold(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
+	s, err := ext.SessionOf(env)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	root := rootOf(c, c.Relation(f.Relation)).OID
+	lists, err := heldColumns(s, root)
+	for _, columns := range lists {
+		if f.Old == nil || slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(f.Columns, name) }) {
+			return nil, errHeld(f.Event, f.Table)
+		}
+		values := each(columns, func(name string) *vector.Vector { return f.Old[slices.Index(f.Columns, name)] })
+		if found, err := held(s, root, toJSON(columns), values, 0); err != nil {
+			return nil, err
+		} else if found {
+			return nil, errHeld(f.Event, f.Table)
+		}
+	}
+	if f.New != nil {
+		return f.New, err
+	}
+	return f.Old, err
+}
+
+func findTrigger(c catalog.Snapshot, r *desc.Relation, name string) *desc.TriggerDef {
+	for _, oid := range r.Triggers {
+		if t := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef); t.Name == name {
+			return t
+		}
+	}
+	return nil
+}
+
+// enforces reports whether a table has one of the two triggers as setTriggers makes it.
+func enforces(c catalog.Snapshot, r *desc.Relation, name string) bool {
+	t, events := findTrigger(c, r, name), desc.ForRow|desc.OnUpdate|desc.OnDelete
+	if name == truncateTrigger {
+		events = desc.OnTruncate
+	}
+	if t == nil || t.Type != desc.Before|events || t.Enabled != 'A' || t.When != "" || len(t.Columns) > 0 {
+		return false
+	}
+	f, _ := c.Get(desc.ClassProc, t.Function).(*desc.Function)
+	return f != nil && c.Schema(f.Schema).Name == extension
+}
+
+// setTriggers creates or drops the triggers of a table. Partitions inherit the one for rows, but need their own for TRUNCATE.
+func setTriggers(s ext.Session, root types.OID, wanted bool) error {
+	c, err := s.Catalog()
+	if err != nil || c.Relation(root) == nil {
+		return err
+	}
+	var statements []string
+	set := func(r *desc.Relation, name, events, level string) {
+		switch table := ext.QualifiedName(c, r); {
+		case !wanted && findTrigger(c, r, name) != nil:
+			statements = append(statements, "DROP TRIGGER "+name+" ON "+table)
+		case wanted && !enforces(c, r, name):
+			if r.OID == root || name == truncateTrigger {
+				statements = append(statements, fmt.Sprintf("CREATE OR REPLACE TRIGGER %s BEFORE %s ON %s FOR EACH %s EXECUTE FUNCTION datapunk_compliance.enforce_hold()",
+					name, events, table, level))
+			}
+			statements = append(statements, "ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+name)
+		}
+	}
+	for _, r := range withPartitions(c, c.Relation(root)) {
+		if wanted || r.OID == root {
+			set(r, rowTrigger, "UPDATE OR DELETE", "ROW")
+		}
+		set(r, truncateTrigger, "TRUNCATE", "STATEMENT")
+	}
+	return administer(s, statements...)
+}
+
+// guardHeldTable refuses DDL that would lose held rows or their protection.
+func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) error {
+	if !enforces(c.Before, before, rowTrigger) {
+		return nil
+	}
+	if c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+		return errHeld(c.Tag, before.Name)
+	}
+	root, after := rootOf(c.Before, before).OID, c.After.Relation(before.OID)
+	if lists, err := heldColumns(s, root); len(lists) == 0 {
+		return err
+	}
+	sameColumn := func(a, b desc.Column) bool { return a.Name == b.Name && a.Type == b.Type && a.Dropped == b.Dropped }
+	switch {
+	case after == nil, c.Tag == "RESET BRANCH",
+		c.Tag == "ALTER TABLE" && after.Storage != before.Storage,
+		after.Persistence != before.Persistence,
+		!slices.Equal(after.Parents, before.Parents), after.Leaving != 0,
+		!slices.EqualFunc(before.Columns, after.Columns[:min(len(before.Columns), len(after.Columns))], sameColumn),
+		!enforces(c.After, after, rowTrigger),
+		enforces(c.Before, before, truncateTrigger) && !enforces(c.After, after, truncateTrigger):
+		return errHeld(c.Tag, before.Name)
+	case len(after.Children) > len(before.Children):
+		return setTriggers(s, root, true)
+	}
+	return nil
+}
+
+// guardHeldEnum refuses to rename a value of an enum by which rows are held, since their digests have its name.
+func guardHeldEnum(s ext.Session, c *ext.DDLCommand, before *desc.Type) error {
+	after, _ := c.After.Get(desc.ClassType, before.OID).(*desc.Type)
+	if after == nil || len(after.Labels) != len(before.Labels) ||
+		slices.EqualFunc(before.Labels, after.Labels, func(a, b types.Label) bool { return a.Name == b.Name }) {
+		return nil
+	}
+	if _, err := s.System("SELECT version FROM datapunk_compliance.hold_version FOR SHARE"); err != nil {
+		return err
+	}
+	rows, err := s.System(`SELECT atttypid, relname FROM datapunk_compliance.held_columns JOIN pg_class c ON c.oid = relation
+		JOIN pg_attribute ON attrelid = c.oid AND columns::jsonb ? attname`)
+	for _, r := range rows {
+		if t := c.After.Type(types.OID(r.Int(0))); t != nil && t.Undomained().OID == before.OID {
+			return errHeld(c.Tag, r.Text(1))
+		}
+	}
+	return err
+}
