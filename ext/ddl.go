@@ -20,4 +20,6 @@ type DDLCommand struct {
 	Changed []desc.ID
 	// Nested is set within a routine, and Scripted within the script of an extension.
 	Nested, Scripted bool
+	// Cascade is set if the statement may drop dependent objects, and Background in the session of a job.
+	Cascade, Background bool
 }

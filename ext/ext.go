@@ -42,6 +42,12 @@ type Extension struct {
 	Name, Library string
 	// Files are its control file and its scripts.
 	Files embed.FS
+	// Migrations change what its scripts have stored, without a new version number. The server runs each one once, as part of the
+	// extension: on installation, and in existing databases when all nodes are upgraded. The list may only grow, and the rows of older
+	// dumps must still fit the tables.
+	Migrations []string
+	// Kinds are the kinds of objects that it stores in its tables.
+	Kinds []ObjectKind
 	// InternalSchema makes the schema that its control file names internal, like those that its scripts create: its objects there get
 	// no default privileges, and pg_write_all_data cannot change its tables.
 	InternalSchema bool
@@ -88,6 +94,8 @@ type Extension struct {
 	Planner *PlannerHook
 	// Metrics are exported by GET /metrics, whether or not a database has the extension.
 	Metrics []MetricSet
+	// Health lists the problems of all roles' objects in the session's database, whether or not that has the extension.
+	Health func(Session) ([]Problem, error)
 	// Background runs on every node, followers included, until ctx ends. It is called again when a follower becomes the leader.
 	Background func(ctx context.Context, host Host)
 	// Traces receives the spans of statements in all databases.

@@ -27,6 +27,8 @@ type Extension struct {
 	NoRelocate []string `json:"norelocate,omitempty"`
 	// NoDefaultGrants is set once its internal objects are known to have no default privileges.
 	NoDefaultGrants bool `json:"nodefaultgrants,omitempty"`
+	// Migrations counts the entries of ext.Extension.Migrations that have run.
+	Migrations int `json:"migrations,omitempty"`
 }
 
 // InitialGrants are those on one object or column (pg_init_privs).

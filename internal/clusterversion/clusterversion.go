@@ -18,9 +18,11 @@ const (
 	HostsGroups Version = 5
 	// GatesCatalog: it checks catalog changes against the cluster version, and refuses a directory that requires a later one.
 	GatesCatalog Version = 6
+	// ManagesObjects: it migrates the state of extensions, and dumps the objects that they declare.
+	ManagesObjects Version = 7
 
 	// Current is the version of this binary.
-	Current = GatesCatalog
+	Current = ManagesObjects
 )
 
 // Status is what one node knows of its cluster.
