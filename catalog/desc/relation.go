@@ -157,6 +157,10 @@ type Column struct {
 	// Inherited is from how many parents the column comes; Foreign: it is not defined here too.
 	Inherited int16 `json:"inherited,omitempty"`
 	Foreign   bool  `json:"foreign,omitempty"`
+	// Origin identifies the column across branches and renames, and Conversion is a digest of the expressions that have converted its
+	// values. They are recorded only in a database with branches or commits.
+	Origin     string `json:"origin,omitempty"`
+	Conversion string `json:"conversion,omitempty"`
 }
 
 // Check is a CHECK constraint.
