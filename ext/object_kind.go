@@ -21,14 +21,17 @@ type ObjectKind struct {
 	// NameColumns identify an object for users and across branches. Nulls are left out. The default is the column "name".
 	NameColumns []string
 
-	// Creator is the qualified name of the routine that creates such objects. Restoring or merging one needs EXECUTE on it, or a
-	// superuser if there is none. A database's owner can restore rows of its own making, so the extension must act on them with no
-	// more than the rights of the object's owner.
+	// Creator is the routine that creates such objects, as schema.name or as .name for any schema. Restoring or merging one needs
+	// EXECUTE on it, or a superuser if there is none.
+	// A database's owner can restore rows of its own making, so the extension must act on them with no more than the rights of the
+	// object's owner.
 	Creator string
-	// Operable says that the extension lets roles with the USAGE privilege run, pause and resume an object (object.MayUse).
+	// Operable says that the extension lets roles with the USAGE privilege run, pause and resume an object (object.Operation).
 	Operable bool
 	// Installation is the column that stores ext.Installation, if copies of an object must not start by themselves.
 	Installation string
+	// Database is a column that may name the object's own database. In a merge, each branch stands for itself there.
+	Database string
 	// Pause stops an object that runs a user's code. It is called if a restore gives the object to a superuser instead of its owner.
 	Pause func(Record)
 	// Copied adjusts the root row of an object that comes from a dump, a definition or a revision.

@@ -65,7 +65,7 @@ func (x *Executor) commentToChange(u *logical.Comment) (*desc.Comment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(owners, x.isOwner) {
+	if !slices.ContainsFunc(owners, x.isOwner) && !x.controls(u.On) {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s", what)
 	}
 	if err := x.Writer.Lock(x.Context, desc.CommentID(u.On)); err != nil {

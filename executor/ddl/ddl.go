@@ -67,8 +67,8 @@ type Executor struct {
 	// CheckDictionary makes a dictionary of text search, to see whether its options are right.
 	CheckDictionary func(*desc.SearchDictionary) error
 	Sessions        Sessions
-	Objects         FeatureObjects
-	Tablespaces     Tablespaces // nil if the store has no files
+	Objects         FeatureObjects // nil outside a session
+	Tablespaces     Tablespaces    // nil if the store has no files
 	// ForOwner lets functions run as the owner of a table, until restore.
 	ForOwner func(owner types.OID) (restore func())
 	// ForMaintenance is ForOwner with a safe search path, for index builds.

@@ -156,7 +156,9 @@ func (d *dropping) permitted(id desc.ID, u *logical.Drop) error {
 	case desc.PlacedObject:
 		return x.mayDrop(id, o.Place().Schema, u)
 	case *desc.Extension, desc.PlainObject:
-		return x.owned(id)
+		if err := x.owned(id); err != nil && !x.controls(id) {
+			return err
+		}
 	case *desc.Schema:
 		if err := x.owned(id); err != nil {
 			return err

@@ -18,11 +18,15 @@ type FeatureObjects interface {
 	Controls(*desc.Extension) bool
 }
 
-// ownedOrControlled is the privilege check of DROP and COMMENT, which a restore runs on extensions that the server has installed.
-func (x *Executor) ownedOrControlled(id desc.ID) error {
-	err := x.owned(id)
-	if e, ok := x.object(id).(*desc.Extension); ok && err != nil && x.Objects.Controls(e) {
-		return nil
+func (x *Executor) ownedObjects(c catalog.Snapshot, role types.OID) ([]string, error) {
+	if x.Objects == nil {
+		return nil, nil
 	}
-	return err
+	return x.Objects.OwnedBy(c, role)
+}
+
+// controls lets a database's owner run the DROP and COMMENT that a dump has for an extension which the server has installed.
+func (x *Executor) controls(id desc.ID) bool {
+	e, ok := x.object(id).(*desc.Extension)
+	return ok && x.Objects != nil && x.Objects.Controls(e)
 }

@@ -119,16 +119,26 @@ func (x *Executor) usesOf(role types.OID) ([]string, error) {
 	for _, u := range here {
 		uses = append(uses, u.text)
 	}
+	objects, err := x.ownedObjects(snapshot, role)
+	if err != nil {
+		return nil, err
+	}
+	uses = append(uses, objects...)
 	for o := range snapshot.All(desc.ClassDatabase) {
 		d := o.(*desc.Database)
 		if d.OID == x.Database {
 			continue
 		}
 		other, err := x.Catalog.Latest(d.OID)
+		if pgerr.Is(err, pgerr.InvalidCatalogName) {
+			continue // it has just been dropped
+		} else if err == nil {
+			objects, err = x.ownedObjects(other, role)
+		}
 		if err != nil {
 			return nil, err
 		}
-		n := 0
+		n := len(objects)
 		for o := range other.Own() {
 			for named := range desc.RolesOf(o) {
 				if named == role {
@@ -209,7 +219,10 @@ func (x *Executor) reassignOwned(u *logical.ReassignOwned) error {
 			}
 		}
 	}
-	return x.reassignLargeObjects(u)
+	if err := x.reassignLargeObjects(u); err != nil || x.Objects == nil {
+		return err
+	}
+	return x.Objects.Reassign(u.Roles, u.To)
 }
 
 // dropOwned drops what roles own here, and revokes what they were granted, as far as the user may.
@@ -222,6 +235,11 @@ func (x *Executor) dropOwned(u *logical.DropOwned) error {
 	}
 	if slices.Contains(u.Roles, desc.Superuser) {
 		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop objects owned by role %s because they are required by the database system", snapshot.Role(desc.Superuser).Name)
+	}
+	if x.Objects != nil {
+		if err := x.Objects.DropOwned(u.Roles); err != nil {
+			return err
+		}
 	}
 	d := x.dropping()
 	var drop []desc.ID

@@ -431,3 +431,14 @@ func Commas(s string, quote rune) []string {
 	}
 	return append(parts, strings.TrimSpace(s[start:]))
 }
+
+// IsBuiltinName reports whether pg_catalog has a routine of a name.
+func IsBuiltinName(name string) bool { return builtinNames()[name] }
+
+var builtinNames = sync.OnceValue(func() map[string]bool {
+	names := map[string]bool{}
+	for _, f := range types.Facts(procFacts) {
+		names[readFunc(f).Name] = true
+	}
+	return names
+})
