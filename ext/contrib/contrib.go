@@ -78,7 +78,6 @@ import (
 	_ "datapunk/feature/security/ldapsync"
 	_ "datapunk/feature/security/pgaudit"
 	_ "datapunk/feature/security/policy"
-	_ "datapunk/feature/security/provision"
 	_ "datapunk/feature/security/scim"
 	_ "datapunk/feature/security/vault"
 )

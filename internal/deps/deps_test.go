@@ -14,7 +14,28 @@ import (
 // and lower ones only.
 var levels = map[string]int{
 	"internal": 0, "types": 1, "cluster": 1, "kv": 2, "ingest": 2, "index": 3, "catalog": 3, "sql": 4, "planner": 5,
-	"executor": 6, "ext": 7, "server": 8, "feature": 8, "cmd": 9, "datapunk": 9, "test": 10, "bench": 10,
+	"executor": 6, "ext": 7, "server": 8, "feature": 9, "cmd": 10, "datapunk": 10, "test": 11, "bench": 11,
+}
+
+// featureLists link features into a program, and so are on their level.
+var featureLists = []string{"ext/contrib", "server/servertest"}
+
+// serverForFeatures are the packages of the server that a feature may import. It reaches the others through ext and ext/engine.
+var serverForFeatures = []string{"server/cachecontrol", "server/governor", "server/provision", "server/replication/logicalrep"}
+
+func levelOf(path string) int {
+	if matches(featureLists, path) {
+		return levels["feature"]
+	}
+	return levels[folder(path)]
+}
+
+// testLevel returns the highest level that the tests of a package may import. Those of ext and server run nodes with features.
+func testLevel(path string) int {
+	if levelOf(path) < levels["ext"] {
+		return levelOf(path)
+	}
+	return max(levelOf(path), levels["feature"])
 }
 
 // rules says what a package may import of the module besides internal; a folder
@@ -149,13 +170,12 @@ func TestLattice(t *testing.T) {
 	}
 	for _, p := range pkgs {
 		from := strings.TrimPrefix(p.ImportPath, "datapunk/")
-		level, known := levels[folder(from)]
-		if !known {
+		if _, known := levels[folder(from)]; !known {
 			t.Errorf("%s: no such top-level folder in docs/ARCHITECTURE.md", from)
 			continue
 		}
 		for _, i := range append(append([]string(nil), p.TestImports...), p.XTestImports...) {
-			if to, ours := strings.CutPrefix(i, "datapunk/"); ours && levels[folder(to)] > level && (folder(from) != "ext" || to != "server/nodetest") {
+			if to, ours := strings.CutPrefix(i, "datapunk/"); ours && levelOf(to) > testLevel(from) {
 				t.Errorf("a test of %s imports %s, which lies higher", from, to)
 			}
 		}
@@ -173,7 +193,10 @@ func TestLattice(t *testing.T) {
 				}
 				continue
 			}
-			if levels[folder(to)] > level {
+			if folder(from) == "feature" && folder(to) == "server" && !matches(serverForFeatures, to) {
+				t.Errorf("%s imports %s: a feature may import only %v of the server", from, to, serverForFeatures)
+			}
+			if levelOf(to) > levelOf(from) {
 				t.Errorf("%s imports %s, which lies higher", from, to)
 			}
 			for _, s := range strangers {

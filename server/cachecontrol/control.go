@@ -9,7 +9,6 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
-	"datapunk/feature/operate/caches"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
@@ -74,7 +73,7 @@ func (c *Controller) Apply() {
 	if c.closed {
 		return
 	}
-	settings := caches.ReadSettings(c.Settings)
+	settings := ReadSettings(c.Settings)
 	c.resize(settings)
 	if version := c.Catalog.Version(); c.pinned == nil || version != c.version {
 		c.version, c.pinned = version, c.pinnedStorages()
@@ -86,7 +85,7 @@ func (c *Controller) Apply() {
 }
 
 // resize borrows at most half of the memory for statements. While they hold too much, it is left to a later call.
-func (c *Controller) resize(settings caches.Settings) {
+func (c *Controller) resize(settings Settings) {
 	var growth Sizes
 	spare := c.Memory.Limit() / 2
 	if settings.Rows.Capacity > 0 {
@@ -120,7 +119,7 @@ func (c *Controller) pinnedStorages() []kv.StorageID {
 			continue // dropped meanwhile
 		}
 		for o := range snapshot.Own() {
-			if r, ok := o.(*desc.Relation); ok && r.Storage != 0 && (caches.Pinned(r) || r.Index != nil && caches.Pinned(snapshot.Relation(r.Index.Table))) {
+			if r, ok := o.(*desc.Relation); ok && r.Storage != 0 && (Pinned(r) || r.Index != nil && Pinned(snapshot.Relation(r.Index.Table))) {
 				list = append(list, kv.StorageID(r.Storage))
 			}
 		}
@@ -139,7 +138,7 @@ func (c *Controller) Run(ctx context.Context, leader Leader) {
 		c.Warmer.Promote(last)
 	}
 	for {
-		now, options := c.Clock.Now(), caches.ReadSettings(c.Settings).Warming
+		now, options := c.Clock.Now(), ReadSettings(c.Settings).Warming
 		c.Apply()
 		c.DB.RowCache().Expire(now.Sub(last))
 		c.report(c.Warmer.Step(ctx, now, options))

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
@@ -56,10 +57,16 @@ func New(o Options) *Host {
 	return h
 }
 
-// Routed returns the data of all Raft groups, for feature/scale/rebalance.
+var (
+	_ engine.Host       = (*Host)(nil)
+	_ ext.LogReader     = (*Host)(nil)
+	_ engine.ClientConn = conn{}
+)
+
+// Routed implements engine.Host.
 func (h *Host) Routed() kv.DB { return h.options.Routed }
 
-// Memory returns the budget of all statements, for feature/app/api.
+// Memory implements engine.Host.
 func (h *Host) Memory() *budget.Account { return h.options.Memory }
 
 // Now implements ext.Host.

@@ -184,3 +184,6 @@ func (g *Governor) tick() {
 		g.state.And(^uint32(requested))
 	}
 }
+
+// Monitor is implemented by the server's ext.Monitor.
+type Monitor interface{ Governor() *Governor }

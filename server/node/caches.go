@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"datapunk/feature/operate/caches"
+	"datapunk/ext/engine"
 	"datapunk/internal/clock"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/txn"
@@ -36,12 +36,12 @@ func (s *service) controlCaches(ctx context.Context) {
 	})
 }
 
-// RowCache and Warmer implement caches.Monitor.
+// RowCache and Warmer implement engine.Monitor.
 func (m monitor) RowCache() *mvcc.Cache   { return m.s.db.RowCache().Cache }
 func (m monitor) Warmer() *warming.Warmer { return m.s.caches.Warmer }
 
-// Caches implements caches.Monitor.
-func (m monitor) Caches() []caches.Stats {
+// Caches implements engine.Monitor.
+func (m monitor) Caches() []engine.CacheStats {
 	blocks, rows := m.s.db.Caches()
 	growth, _ := m.s.caches.Growth()
 	blocks.Capacity += growth
@@ -49,7 +49,7 @@ func (m monitor) Caches() []caches.Stats {
 	row.Evictions, row.Pinned = &rows.Evictions, &rows.PinnedBytes
 	hits, misses := m.s.engine.PlanCacheCounts()
 	r := m.s.engine.Results.Stats()
-	return append([]caches.Stats{
+	return append([]engine.CacheStats{
 		storeCache("block", "clockpro", blocks),
 		row,
 		{Name: "plan", Hits: hits, Misses: misses},
@@ -59,8 +59,8 @@ func (m monitor) Caches() []caches.Stats {
 	}, tablespaces(m).cacheStats()...)
 }
 
-func storeCache(name, policy string, u txn.CacheUsage) caches.Stats {
-	return caches.Stats{Name: name, Policy: &policy, Hits: u.Hits, Misses: u.Misses, Entries: &u.Entries, Bytes: &u.Bytes, Capacity: &u.Capacity}
+func storeCache(name, policy string, u txn.CacheUsage) engine.CacheStats {
+	return engine.CacheStats{Name: name, Policy: &policy, Hits: u.Hits, Misses: u.Misses, Entries: &u.Entries, Bytes: &u.Bytes, Capacity: &u.Capacity}
 }
 
 // ResultCache returns the statistics of the result cache.

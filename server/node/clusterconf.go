@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"datapunk/cluster/consensus"
-	"datapunk/feature/security/provision"
 	"datapunk/server/clusterconf"
 	"datapunk/server/member"
+	"datapunk/server/provision"
 	"datapunk/types"
 )
 

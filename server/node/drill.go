@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"datapunk/feature/scale/recovery"
+	"datapunk/ext/engine"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/store"
@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	drillHistory identity.Cell[[]recovery.Drill] = "recovery drills"
+	drillHistory identity.Cell[[]engine.Drill] = "recovery drills"
 
 	maxDrills       = 50
 	maxProblemBytes = 500
 	maxLoggedFaults = 20
 )
 
-// Drills implements recovery.Monitor.
-func (m monitor) Drills() ([]recovery.Drill, error) { return drillHistory.Load(m.s.db) }
+// Drills implements engine.Monitor.
+func (m monitor) Drills() ([]engine.Drill, error) { return drillHistory.Load(m.s.db) }
 
-// Drill implements recovery.Monitor.
-func (m monitor) Drill(ctx context.Context) (recovery.Drill, error) {
-	s, d, archive := m.s, recovery.Drill{Started: time.Now()}, knob.Archive.In(m.s.configuration)
+// Drill implements engine.Monitor.
+func (m monitor) Drill(ctx context.Context) (engine.Drill, error) {
+	s, d, archive := m.s, engine.Drill{Started: time.Now()}, knob.Archive.In(m.s.configuration)
 	switch {
 	case s.engine.Follows():
 		return d, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute dr_drill() during recovery")
@@ -49,14 +49,14 @@ func (m monitor) Drill(ctx context.Context) (recovery.Drill, error) {
 	}
 	problem := standby.Message(err)
 	d.Problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
-	return d, drillHistory.Update(ctx, s.db, func(list *[]recovery.Drill) error {
+	return d, drillHistory.Update(ctx, s.db, func(list *[]engine.Drill) error {
 		*list = append((*list)[max(len(*list)+1-maxDrills, 0):], d)
 		return nil
 	})
 }
 
 // drill fills in a result, and returns why the drill failed.
-func (s *service) drill(ctx context.Context, archive string, d *recovery.Drill) error {
+func (s *service) drill(ctx context.Context, archive string, d *engine.Drill) error {
 	keeper := s.engine.Backups.Keeper
 	exposed, err := keeper.Exposure(ctx)
 	if err != nil {
@@ -114,7 +114,7 @@ func roomForDrill(ctx context.Context, t *backup.Target, dir string) error {
 
 // verifyCopy checks a restored directory with an engine that has no listeners, jobs, subscriptions, tablespaces or archive.
 // Faults may quote rows, so they go only to the server log.
-func (s *service) verifyCopy(ctx context.Context, o config.Options, d *recovery.Drill) error {
+func (s *service) verifyCopy(ctx context.Context, o config.Options, d *engine.Drill) error {
 	if damage, err := store.CheckFiles(ctx, o.Data, func(float64) {}); err != nil {
 		return err
 	} else if len(damage) > 0 {

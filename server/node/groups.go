@@ -7,7 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/ext"
-	"datapunk/feature/security/provision"
+	"datapunk/server/provision"
 )
 
 const askMemberships = "map groups to roles"

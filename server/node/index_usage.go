@@ -8,16 +8,16 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/tally"
-	"datapunk/feature/operate/advice"
+	"datapunk/ext/engine"
 	"datapunk/types"
 )
 
 const askIndexUsage = "count its index scans"
 
-func (s *service) ownIndexUsage(database types.OID) (advice.IndexUsage, error) {
+func (s *service) ownIndexUsage(database types.OID) (engine.IndexUsage, error) {
 	stats := s.engine.Stats()
 	since := max(stats.Start, stats.Tally.Database(database).Reset)
-	usage := advice.IndexUsage{Nodes: 1, Period: time.Duration(stats.Now()-since) * time.Microsecond, Scans: map[types.OID]int64{}}
+	usage := engine.IndexUsage{Nodes: 1, Period: time.Duration(stats.Now()-since) * time.Microsecond, Scans: map[types.OID]int64{}}
 	snapshot, err := s.engine.Catalog.Latest(database)
 	if err != nil {
 		return usage, err
@@ -32,15 +32,15 @@ func (s *service) ownIndexUsage(database types.OID) (advice.IndexUsage, error) {
 	return usage, nil
 }
 
-// IndexUsage and Machine implement advice.Monitor.
-func (m monitor) IndexUsage(ctx context.Context, database types.OID) (total advice.IndexUsage, err error) {
+// IndexUsage and Machine implement engine.Monitor.
+func (m monitor) IndexUsage(ctx context.Context, database types.OID) (total engine.IndexUsage, err error) {
 	member := m.s.Member()
 	if member == nil {
 		return m.s.ownIndexUsage(database)
 	}
 	answers, err := member.AskAll(ctx, askIndexUsage, database)
 	for _, answer := range answers {
-		var usage advice.IndexUsage
+		var usage engine.IndexUsage
 		if err := json.Unmarshal(answer, &usage); err != nil {
 			return total, err
 		}

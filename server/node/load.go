@@ -9,20 +9,21 @@ import (
 	"slices"
 	"time"
 
-	"datapunk/feature/scale/scaling"
+	"datapunk/ext"
+	"datapunk/ext/engine"
 )
 
 // loadOrder, followed by a duration, asks a follower for its load over the link for query fragments. Unlike member.AskAll, that works
 // while another node is down.
 const loadOrder = "load "
 
-// Loads implements scaling.Monitor.
-func (m monitor) Loads(ctx context.Context, window time.Duration) ([]scaling.Load, error) {
-	own, err := scaling.Measure(ctx, m.s.extensions, m.s.Cores(), window)
+// Loads implements engine.Monitor.
+func (m monitor) Loads(ctx context.Context, window time.Duration) ([]engine.Load, error) {
+	own, err := measureLoad(ctx, m.s.extensions, m.s.Cores(), window)
 	if err != nil {
 		return nil, err
 	}
-	loads, member := []scaling.Load{own}, m.s.Member()
+	loads, member := []engine.Load{own}, m.s.Member()
 	if member == nil {
 		return loads, nil
 	}
@@ -39,7 +40,7 @@ func (m monitor) Loads(ctx context.Context, window time.Duration) ([]scaling.Loa
 	return loads, err
 }
 
-func (s *service) askLoad(ctx context.Context, id uint64, window time.Duration) (load scaling.Load, err error) {
+func (s *service) askLoad(ctx context.Context, id uint64, window time.Duration) (load engine.Load, err error) {
 	if !slices.Contains(s.Member().Helpers(), id) {
 		return load, errors.New("it is not ready, or runs another version")
 	}
@@ -61,9 +62,33 @@ func (s *service) answerLoad(ctx context.Context, duration string, w io.Writer) 
 	if err != nil {
 		return err
 	}
-	load, err := scaling.Measure(ctx, s.extensions, s.Cores(), window)
+	load, err := measureLoad(ctx, s.extensions, s.Cores(), window)
 	if err != nil {
 		return err
 	}
 	return json.NewEncoder(w).Encode(load)
+}
+
+// measureLoad reads a node's load from its history of metrics.
+func measureLoad(ctx context.Context, h ext.Host, cores int, window time.Duration) (engine.Load, error) {
+	raft, databases := h.Monitor().Raft(), h.Monitor().Databases()
+	load := engine.Load{Leader: raft.Leads || !raft.Member}
+	if len(databases) == 0 {
+		return load, errors.New("no database accepts connections")
+	}
+	conn, err := h.Connect(ext.Login{Database: databases[0], Application: "datapunk_scaling", Local: true})
+	if err != nil {
+		return load, err
+	}
+	defer conn.Close()
+	err = conn.Query(ctx, `SELECT max(value) FILTER (WHERE name = 'cpu_cores'), max(value) FILTER (WHERE name = 'active_sessions'),
+		(SELECT sum(total_ms) / 1000 FROM pg_datapunk.top_statements($1)) FROM pg_datapunk.metric_history($1, 1)`, func(r ext.Row) error {
+		used, _ := r[0].(float64)
+		active, _ := r[1].(float64)
+		busy, _ := r[2].(float64)
+		active = max(active, busy/window.Seconds())
+		load.Total, load.Clients = used/float64(cores), min(used, active)/float64(cores)
+		return nil
+	}, window)
+	return load, err
 }

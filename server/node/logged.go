@@ -277,3 +277,8 @@ func (l *logged) Close() {
 	}
 	l.tracked.Close()
 }
+
+var (
+	_ pgwire.LocalSession = tracked{}
+	_ pgwire.LocalSession = (*logged)(nil)
+)

@@ -9,13 +9,21 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/workload"
 	"datapunk/kv/txn"
+	"datapunk/server/governor"
 	"datapunk/server/group"
 )
 
 // monitor implements ext.Monitor.
 type monitor struct{ s *service }
+
+var (
+	_ engine.Monitor     = monitor{}
+	_ ext.UpgradeMonitor = monitor{}
+	_ governor.Monitor   = monitor{}
+)
 
 // flushed returns the node's workload, up to the last finished statement.
 func (m monitor) flushed() *workload.Totals {

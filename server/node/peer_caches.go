@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"datapunk/feature/operate/caches"
+	"datapunk/ext/engine"
 	"datapunk/internal/knob"
 	"datapunk/server/peercache"
 	"datapunk/server/resultcache"
@@ -43,4 +43,4 @@ func (p peerCaches) close() {
 	}
 }
 
-func peerStats(s peercache.Stats) *caches.PeerStats { return new(caches.PeerStats(s)) }
+func peerStats(s peercache.Stats) *engine.PeerStats { return new(engine.PeerStats(s)) }

@@ -143,7 +143,7 @@ func (s *service) becomeCopy(ctx context.Context, source string, last time.Time)
 	return err
 }
 
-// Promote implements recovery.Monitor.
+// Promote implements engine.Monitor.
 func (m monitor) Promote(ctx context.Context, before time.Time, acceptLoss bool) error {
 	if !m.s.IsStandby() {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "this node is not a standby")
@@ -151,7 +151,7 @@ func (m monitor) Promote(ctx context.Context, before time.Time, acceptLoss bool)
 	return m.s.standby.promote(ctx, standby.Request{Before: before, AcceptLoss: acceptLoss}, true)
 }
 
-// StandbyStatus implements recovery.Monitor.
+// StandbyStatus implements engine.Monitor.
 func (m monitor) StandbyStatus() []ext.Row {
 	if !m.s.IsStandby() {
 		return nil

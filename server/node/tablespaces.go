@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,8 +11,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/feature/operate/caches"
-	"datapunk/feature/scale/tiering"
+	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
@@ -21,14 +22,32 @@ import (
 	"datapunk/types"
 )
 
+// The names of the settings.
+const (
+	tablespaceCacheSize = "datapunk.tablespace_cache_size"
+	tablespaceTimeout   = "datapunk.tablespace_timeout"
+	tablespaceRetention = "datapunk.tablespace_retention"
+)
+
+func init() {
+	ext.Register(ext.Extension{Name: "tablespaces", Settings: []ext.Setting{
+		{Name: tablespaceCacheSize, Kind: "integer", Default: "1048576", Unit: "kB", Max: math.MaxInt32, Context: "sighup",
+			About: "The disk space for cached parts of S3 tablespaces."},
+		{Name: tablespaceTimeout, Kind: "integer", Default: "10000", Unit: "ms", Min: 100, Max: 600000, Context: "sighup",
+			About: "The deadline of a read from an S3 tablespace, retries included."},
+		{Name: tablespaceRetention, Kind: "integer", Default: "3600", Unit: "s", Max: math.MaxInt32, Context: "sighup",
+			About: "How long an obsolete file stays in its tablespace, for copies of the data directory."},
+	}})
+}
+
 // placeEvery is the pause between two rounds of moving files.
 const placeEvery = time.Second
 
-// tablespaces moves this node's files to where the catalog wants them. It implements ddl.Tablespaces and tiering.Node.
+// tablespaces moves this node's files to where the catalog wants them. It implements ddl.Tablespaces and engine.Tablespaces.
 type tablespaces struct{ s *service }
 
-// Tiering implements tiering.Monitor.
-func (m monitor) Tiering() tiering.Node { return tablespaces(m) }
+// Tablespaces implements engine.Monitor.
+func (m monitor) Tablespaces() engine.Tablespaces { return tablespaces(m) }
 
 // run works until ctx ends. Without tablespaces it only waits for the catalog to change.
 func (t tablespaces) run(ctx context.Context) {
@@ -57,7 +76,7 @@ func (t tablespaces) setting(name string) int64 {
 }
 
 func (t tablespaces) configure() {
-	t.Tiers().Configure(t.setting(tiering.CacheSize)<<10, time.Duration(t.setting(tiering.Timeout))*time.Millisecond)
+	t.Tiers().Configure(t.setting(tablespaceCacheSize)<<10, time.Duration(t.setting(tablespaceTimeout))*time.Millisecond)
 	t.s.peerCaches.cold.SetTables(t.sharedTables())
 }
 
@@ -101,7 +120,7 @@ func (t tablespaces) targets() map[types.OID]tier.Target {
 }
 
 func (t tablespaces) placement() store.Placement {
-	p := store.Placement{Storages: map[kv.StorageID]tier.Target{}, Retention: time.Duration(t.setting(tiering.Retention)) * time.Second}
+	p := store.Placement{Storages: map[kv.StorageID]tier.Target{}, Retention: time.Duration(t.setting(tablespaceRetention)) * time.Second}
 	for _, target := range t.targets() {
 		p.Locations = append(p.Locations, target.Location)
 	}
@@ -125,7 +144,7 @@ func (t tablespaces) relations(yield func(*desc.Relation, tier.Target) bool) {
 			continue // dropped meanwhile
 		}
 		for o := range snapshot.All(desc.ClassRelation) {
-			if r := o.(*desc.Relation); tiering.Movable(snapshot, r) && !yield(r, targets[cmp.Or(r.Space, d.(*desc.Database).Space)]) {
+			if r := o.(*desc.Relation); engine.Movable(snapshot, r) && !yield(r, targets[cmp.Or(r.Space, d.(*desc.Database).Space)]) {
 				return
 			}
 		}
@@ -141,8 +160,8 @@ func (t tablespaces) mayUpgrade() bool {
 func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }
 func (t tablespaces) DB() kv.DB           { return t.s.routed }
 
-func (t tablespaces) Storages(r *desc.Relation) tiering.Storages {
-	s := tiering.Storages{Main: kv.StorageID(r.Storage)}
+func (t tablespaces) Storages(r *desc.Relation) engine.Storages {
+	s := engine.Storages{Main: kv.StorageID(r.Storage)}
 	if segments := t.s.engine.Maintenance.Segments.Newest(s.Main); segments != nil {
 		s.Segments = segments.Storages()
 	}
@@ -179,12 +198,12 @@ func (t tablespaces) Vacate(ctx context.Context, space *desc.Tablespace) error {
 }
 
 // cacheStats describes the disk cache while tablespaces are in use.
-func (t tablespaces) cacheStats() []caches.Stats {
+func (t tablespaces) cacheStats() []engine.CacheStats {
 	if !t.Tiers().InUse() {
 		return nil
 	}
 	c := t.Tiers().CacheStats()
-	return []caches.Stats{{Name: "tablespace", Policy: new("lru"), Hits: c.Hits, Misses: c.Misses, Entries: &c.Entries, Bytes: &c.Bytes,
+	return []engine.CacheStats{{Name: "tablespace", Policy: new("lru"), Hits: c.Hits, Misses: c.Misses, Entries: &c.Entries, Bytes: &c.Bytes,
 		Capacity: &c.Capacity, Evictions: &c.Evictions, Peers: peerStats(t.s.peerCaches.cold.Stats())}}
 }
 

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	_ "datapunk/feature/operate/caches"
+	_ "datapunk/feature/scale/tiering"
 	"datapunk/server/config"
 	"datapunk/server/node"
 	"datapunk/server/nodetest"

@@ -156,7 +156,7 @@ type Conn struct {
 
 // initSession fires the login triggers, if the session supports them, and repeats the statements that another node has run.
 func (c *Conn) initSession(ctx context.Context) error {
-	if s, ok := c.session.(interface{ FireLoginTriggers(context.Context) error }); ok {
+	if s, ok := c.session.(LocalSession); ok {
 		c.session.Attach(c)
 		if err := s.FireLoginTriggers(ctx); err != nil {
 			e := pgerr.Of(err)
@@ -188,7 +188,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		return err
 	}
 	conn.session.Attach(conn)
-	if s, ok := conn.session.(interface{ Waits() *wait.Tracker }); ok {
+	if s, ok := conn.session.(LocalSession); ok {
 		conn.waits = s.Waits()
 	}
 	conn.session.OnTerminate(func() {
@@ -607,4 +607,10 @@ func (c *Conn) setFormats(cols []client.Column) error {
 		c.binary = append(c.binary, b)
 	}
 	return nil
+}
+
+// LocalSession is a Session that runs in this process.
+type LocalSession interface {
+	FireLoginTriggers(context.Context) error
+	Waits() *wait.Tracker
 }

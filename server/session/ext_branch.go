@@ -23,7 +23,7 @@ func (e *Engine) beingDeleted(branch *desc.Database) bool {
 	return errors.Is(err, kv.ErrSkipped)
 }
 
-// These methods implement branch.Session.
+// These methods implement engine.Branching.
 
 func (x extSession) Node() (kv.DB, catalog.Store) { return x.s.engine.DB, x.s.engine.Catalog }
 

@@ -13,7 +13,7 @@ import (
 var portableSettings = []string{"DateStyle=ISO, MDY", "IntervalStyle=postgres", "TimeZone=UTC", "extra_float_digits=1", "bytea_output=hex",
 	"standard_conforming_strings=on", "quote_all_identifiers=off"}
 
-// Inspect implements schemadiff.Session.
+// Inspect implements engine.Catalogs.
 func (x extSession) Inspect(of catalog.Snapshot, fn func(introspect.Inspector) error) error {
 	s := x.s
 	var overrides []string
@@ -50,7 +50,7 @@ type uncheckedNames struct{ introspect.Inspector }
 
 func (uncheckedNames) CheckDomain(*types.Type, *vector.Vector, []int32) error { return nil }
 
-// CatalogOf implements schema.Catalogs.
+// CatalogOf implements engine.Catalogs.
 func (x extSession) CatalogOf(database types.OID) (catalog.Snapshot, error) {
 	return x.s.engine.Catalog.Latest(database)
 }

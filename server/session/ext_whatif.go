@@ -18,8 +18,6 @@ import (
 	"datapunk/types/vector"
 )
 
-var _ whatif.Session = extSession{}
-
 func (s *Session) usesInvisibleIndexes() bool { return s.Setting(whatif.UseInvisible) == "on" }
 
 // assumedCatalog returns the catalog to plan with, which under EXPLAIN may have hypothetical indexes.
@@ -113,15 +111,15 @@ func (x extSession) NodeContext() context.Context { return x.s.engine.Context }
 
 // withoutUserCode switches to a role, and keeps constant folding from calling users' functions: the role has not asked for that.
 func (s *Session) withoutUserCode(role types.OID) (restore func()) {
-	leave, routines := s.forOwner(role), s.env.Routines
-	s.env.Routines = refusedRoutines{routines}
+	leave, usual := s.forOwner(role), s.env.Routines
+	s.env.Routines = refusedRoutines{&routines{s: s}}
 	return func() {
-		s.env.Routines = routines
+		s.env.Routines = usual
 		leave()
 	}
 }
 
-type refusedRoutines struct{ function.Routines }
+type refusedRoutines struct{ *routines }
 
 func (refusedRoutines) Call(c *function.Call, _ []*vector.Vector, _ int, _ *vector.Vector) error {
 	return pgerr.Unsupported("calling %s in what-if planning", c.Func.Name)

@@ -6,6 +6,7 @@ import (
 	"datapunk/executor/dml"
 	"datapunk/executor/op"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/server/incremental"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/sql/bind"
@@ -26,8 +27,8 @@ func (o operators) Capture(table *desc.Relation) (dml.Capture, error) {
 	return o.s.incremental().Capture(table)
 }
 
-// Maintainer returns what feature/analytics/incremental needs.
-func (x extSession) Maintainer() any { return x.s.incremental() }
+// Maintainer implements engine.Session.
+func (x extSession) Maintainer() engine.Maintainer { return x.s.incremental() }
 
 // RefreshIncremental implements matview.Incremental. CONCURRENTLY only applies what is queued, unless the view is stale.
 func (f facade) RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error) {

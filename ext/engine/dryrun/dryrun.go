@@ -36,9 +36,12 @@ type Session interface {
 	Close()
 }
 
+// Opener is implemented by the server's ext.Session.
+type Opener interface{ DryRun() (Session, error) }
+
 // Open starts a dry run, which must be closed before the calling function returns.
 func Open(s ext.Session) (Session, error) {
-	if opener, ok := s.(interface{ DryRun() (Session, error) }); ok {
+	if opener, ok := s.(Opener); ok {
 		return opener.DryRun()
 	}
 	return nil, pgerr.Unsupported("a dry run in this session")

@@ -12,11 +12,11 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/catalog/visible"
 	"datapunk/ext"
+	"datapunk/ext/engine"
+	_ "datapunk/feature/analytics/retained" // for views with keep_dropped
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
-
-	_ "datapunk/feature/analytics/retained" // for views with keep_dropped
 )
 
 const extension = "datapunk_incremental"
@@ -35,15 +35,8 @@ func init() {
 			Query: "SELECT view::text, lag, state = 'stale', state_bytes, state_bytes FROM pg_datapunk.incremental_views"}}})
 }
 
-// maintainer is what the server provides.
-type maintainer interface {
-	CatchUp(view types.OID) error
-	Invalidate(view types.OID, cause error) error
-	Status(state *desc.Relation) (maintained, oldest datetime.Timestamp, stale string, err error)
-}
-
-func maintainerOf(s ext.Session) maintainer {
-	return s.(interface{ Maintainer() any }).Maintainer().(maintainer)
+func maintainerOf(s ext.Session) engine.Maintainer {
+	return engine.SessionOf(s).Maintainer()
 }
 
 var statusView = ext.View{OID: 15266, Name: "incremental_views", Grantee: ext.Public, Rows: statusRows,

@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 )
@@ -15,7 +16,7 @@ type nodeMemory struct {
 }
 
 func newNodeMemory(h ext.Host) *nodeMemory {
-	statements := h.(interface{ Memory() *budget.Account }).Memory()
+	statements := engine.HostOf(h).Memory()
 	return &nodeMemory{statements, statements.Child()}
 }
 

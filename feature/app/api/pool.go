@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/types"
 )
 
@@ -61,7 +62,7 @@ func (p *pool) acquire(ctx context.Context, e *Endpoint, role ext.Name) (*sessio
 		<-p.busy
 		return nil, err
 	}
-	conn.(interface{ SetAuthenticator(string) }).SetAuthenticator(e.authenticator)
+	conn.(engine.ClientConn).SetAuthenticator(e.authenticator)
 	conn.OnTerminate(func() { time.AfterFunc(0, p.closeExpired) })
 	return &session{ClientConn: conn, key: key}, nil
 }

@@ -10,12 +10,6 @@ import (
 	"datapunk/kv"
 )
 
-// versionedSession is implemented by the server's ext.Session.
-type versionedSession interface {
-	// ReadVersion runs fn, and returns an upper bound on the last commit that changed a table which it has read.
-	ReadVersion(fn func() error) (kv.Timestamp, error)
-}
-
 // restrictOutdated handles versions that the policies have passed on the strength of tables which changed later, at the timestamp read.
 // Such a version may have been hidden for as long as it existed. An old one is reduced to its primary key, and a new one is replaced by the
 // row that the subscriber can read now.

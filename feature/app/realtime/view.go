@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -121,7 +122,7 @@ func (v *view) evaluate(s ext.Session) error {
 	if !v.secured {
 		return run()
 	}
-	read, err := s.(versionedSession).ReadVersion(run)
+	read, err := engine.SessionOf(s).ReadVersion(run)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -160,9 +161,7 @@ func (p *publication) refresh(s ext.Session) (int64, error) {
 
 // checkOriginal keeps a restored backup from changing files that the original node may still use.
 func (p *publication) checkOriginal(s ext.Session) error {
-	restored, err := s.(interface {
-		OnRestoredCopy(types.OID) (bool, error)
-	}).OnRestoredCopy(p.source)
+	restored, err := engine.SessionOf(s).OnRestoredCopy(p.source)
 	if restored && len(p.state.Files) > 0 {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a restored copy cannot change the files of a published table").
 			WithHint("CALL datapunk.activate() if it replaces the original. Otherwise unpublish the table with keep_files.")

@@ -113,7 +113,7 @@ func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID)
 	}
 	if i := slices.IndexFunc(p.Entries, func(e *Entry[C]) bool { return e.serves(server, user) }); i >= 0 {
 		e := p.Entries[i]
-		if watched, ok := any(e.Conn).(interface{ Configure(ext.Session, string) }); ok {
+		if watched, ok := any(e.Conn).(Configurable); ok {
 			watched.Configure(p.Session, p.kind.Name) // the timeout may have changed
 		}
 		if e.InUse || SameOptions(e.Server, server, e.User) && start(e) == nil {
@@ -250,3 +250,6 @@ func RollbackSQL(savepoint string) string {
 
 // Shareable implements ext.Shareable: connections belong to user mappings, not to clients.
 func (p *Pool[C]) Shareable() {}
+
+// Configurable is implemented by connections that depend on the settings of the session that uses them.
+type Configurable interface{ Configure(ext.Session, string) }

@@ -117,3 +117,5 @@ func ConnectError(ctx context.Context, message string, err error) error {
 	}
 	return pgerr.New(pgerr.SqlclientUnableToEstablishSqlconnection, message).WithDetail("%s", Message(err))
 }
+
+var _ Configurable = (*Watchdog)(nil)

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/catalog/token"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/introspect"
 	"datapunk/types"
@@ -45,7 +46,7 @@ type model struct {
 }
 
 func (r reader) read(c catalog.Snapshot, scope []desc.ID) (*model, error) {
-	server, ok := r.session.(Session)
+	server, ok := r.session.(engine.Catalogs)
 	if !ok {
 		return nil, pgerr.Unsupported("printing definitions in this session")
 	}

@@ -15,16 +15,8 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/sql/introspect"
 	"datapunk/types"
 )
-
-// Session is implemented by the server's ext.Session.
-type Session interface {
-	// Inspect calls fn with an Inspector of any snapshot. It qualifies all names outside pg_catalog, and ignores the session's
-	// output settings.
-	Inspect(of catalog.Snapshot, fn func(introspect.Inspector) error) error
-}
 
 // Step is one statement. Object identifies what it changes, by kind and qualified name in `from` (in `to` if it is created), such as
 // "column public.t.a" or "index public.t_a". It is empty for a SET LOCAL that later steps need.

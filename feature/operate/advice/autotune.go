@@ -2,6 +2,7 @@ package advice
 
 import (
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/types"
 )
 
@@ -57,7 +58,7 @@ var rules = []string{
 }
 
 func settingRows(s ext.Session, _ ext.Row) (all []ext.Row, _ error) {
-	cores, bytes := s.Host().Monitor().(Monitor).Machine()
+	cores, bytes := engine.MonitorOf(s.Host()).Machine()
 	for _, rule := range rules {
 		rows, err := s.System(`WITH node (cores, machine, memory) AS (SELECT $1, $2, pg_size_bytes(current_setting('datapunk.memory')))
 			SELECT name, current_setting(name), advised::text, evidence,

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -32,8 +33,8 @@ var indexView = ext.View{OID: 15820, Name: "index_advice", Grantee: ext.Public, 
 // indexAdvisor collects the findings of one database.
 type indexAdvisor struct {
 	catalog   catalog.Snapshot
-	usage     *IndexUsage  // nil if it is unknown or too short
-	oldBefore kv.Timestamp // an index built later is too young to be unused
+	usage     *engine.IndexUsage // nil if it is unknown or too short
+	oldBefore kv.Timestamp       // an index built later is too young to be unused
 	findings  []finding
 }
 
@@ -71,7 +72,7 @@ func indexRows(s ext.Session, wanted func(string) bool) (rows []ext.Row, err err
 func (a *indexAdvisor) readUsage(s ext.Session) {
 	seconds, _ := strconv.Atoi(s.Setting(unusedSetting))
 	age := time.Duration(seconds) * time.Second
-	usage, err := s.Host().Monitor().(Monitor).IndexUsage(s.Context(), s.Database().OID)
+	usage, err := engine.MonitorOf(s.Host()).IndexUsage(s.Context(), s.Database().OID)
 	if err != nil {
 		warning := pgerr.Newf(pgerr.Warning, "unused indexes are left out: %v", err)
 		warning.Severity = "WARNING"

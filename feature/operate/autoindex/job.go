@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/types"
 )
 
@@ -27,7 +28,7 @@ func (n *node) scheduleJob(s ext.Session, c catalog.Snapshot) {
 	if d, _ := c.Get(desc.ClassDatabase, name.OID).(*desc.Database); !due || d == nil || d.Template || !creating(n.host) {
 		return
 	}
-	running := s.(interface{ NodeContext() context.Context }).NodeContext()
+	running := engine.SessionOf(s).NodeContext()
 	n.workers.Go(func() {
 		ctx, cancel := context.WithTimeout(running, setUpEvery)
 		defer cancel()

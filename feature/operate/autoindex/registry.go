@@ -6,7 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/feature/operate/advice"
+	"datapunk/ext/engine"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -54,7 +54,7 @@ func countRemoteScans(s ext.Session, list []*entry) {
 	if len(list) == 0 {
 		return
 	}
-	usage, err := s.Host().Monitor().(advice.Monitor).IndexUsage(s.Context(), s.Database().OID)
+	usage, err := engine.MonitorOf(s.Host()).IndexUsage(s.Context(), s.Database().OID)
 	for _, e := range list {
 		e.scans, e.uncounted = max(e.scans, usage.Scans[e.oid]), err != nil
 	}

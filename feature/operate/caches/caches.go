@@ -1,47 +1,23 @@
-// Package caches provides the settings, views, functions and metrics of a node's caches.
+// Package caches provides the views, functions and metrics of a node's caches.
 package caches
 
 import (
 	"datapunk/ext"
-	"datapunk/kv/mvcc"
-	"datapunk/kv/warming"
+	"datapunk/ext/engine"
 	"datapunk/types"
 )
 
 func init() {
 	ext.Register(ext.Extension{Name: "caches", Views: []ext.View{view, warmingView, forecastView}, BuiltinFunctions: functions,
-		Settings: settings, Metrics: []ext.MetricSet{metrics, warmingMetrics}})
+		Metrics: []ext.MetricSet{metrics, warmingMetrics}})
 }
 
-// Stats describe one cache. A nil field is not tracked by that cache.
-type Stats struct {
-	Name                               string
-	Policy                             *string
-	Hits, Misses                       int64
-	Entries, Bytes, Capacity, Pinned   *int64
-	Evictions, Invalidations, Bypasses *int64
-	Peers                              *PeerStats
-}
-
-// PeerStats count a cache's exchanges with other nodes.
-type PeerStats struct{ Hits, Misses, Served, Failures int64 }
-
-func (p *PeerStats) columns() ext.Row {
+func peerColumns(p *engine.PeerStats) ext.Row {
 	if p == nil {
 		return ext.Row{nil, nil, nil, nil}
 	}
 	return ext.Row{p.Hits, p.Misses, p.Served, p.Failures}
 }
-
-// Monitor is implemented by the server's ext.Monitor.
-type Monitor interface {
-	Caches() []Stats
-	RowCache() *mvcc.Cache
-	Warmer() *warming.Warmer
-}
-
-// MonitorOf returns the Monitor of a session's node.
-func MonitorOf(s ext.Session) Monitor { return s.Host().Monitor().(Monitor) }
 
 var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, Rows: rows,
 	Comment: "The caches of this node, with counters since its store was opened. A value that a cache does not track is null.",
@@ -84,13 +60,13 @@ var metrics = ext.MetricSet{Name: "datapunk_cache", Labels: []string{"cache"},
 	}}
 
 func rows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) {
-	for _, c := range MonitorOf(s).Caches() {
+	for _, c := range engine.MonitorOf(s.Host()).Caches() {
 		var ratio any
 		if lookups := c.Hits + c.Misses; lookups > 0 {
 			ratio = float64(c.Hits) / float64(lookups)
 		}
 		list = append(list, append(ext.Row{c.Name, orNull(c.Policy), orNull(c.Entries), orNull(c.Bytes), orNull(c.Capacity), c.Hits, c.Misses,
-			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses), orNull(c.Pinned)}, c.Peers.columns()...))
+			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses), orNull(c.Pinned)}, peerColumns(c.Peers)...))
 	}
 	return list, nil
 }

@@ -2,6 +2,7 @@ package caches
 
 import (
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/evict"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/mvcc"
@@ -26,7 +27,7 @@ var functions = []ext.BuiltinFunction{
 }
 
 func curve(s ext.Session, _ ext.Row) ([]ext.Row, error) {
-	cache := MonitorOf(s).RowCache()
+	cache := engine.MonitorOf(s.Host()).RowCache()
 	current := cache.Options()
 	var sizes []int64
 	for doublings := range 8 {
@@ -37,7 +38,7 @@ func curve(s ext.Session, _ ext.Row) ([]ext.Row, error) {
 
 func comparePolicies(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	const maxFactor = 32 // bounds the memory of a simulation
-	cache := MonitorOf(s).RowCache()
+	cache := engine.MonitorOf(s.Host()).RowCache()
 	size := cache.Options().Capacity
 	if args[0] != nil {
 		parsed, err := s.System("SELECT pg_size_bytes($1)", args[0])

@@ -1,18 +1,11 @@
 package caches
 
 import (
-	"slices"
-	"strings"
-
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/server/cachecontrol"
 	"datapunk/types"
 )
-
-// Pinned reports whether a table, which may be nil, is pinned in the row cache.
-func Pinned(r *desc.Relation) bool {
-	return r != nil && slices.ContainsFunc(r.Options, func(o string) bool { return strings.EqualFold(o, "datapunk.cache_policy=pin") })
-}
 
 var pinnedTables = ext.BuiltinFunction{OID: 15682, Name: "pinned_tables", Grantee: ext.ReadAllStats, Impl: ext.SetFunction(pinnedRows),
 	Comment: "Lists the tables of the current database that are pinned in the row cache.",
@@ -24,7 +17,7 @@ func pinnedRows(s ext.Session, _ ext.Row) (list []ext.Row, _ error) {
 		return nil, err
 	}
 	for o := range snapshot.Own() {
-		if r, _ := o.(*desc.Relation); Pinned(r) {
+		if r, _ := o.(*desc.Relation); cachecontrol.Pinned(r) {
 			list = append(list, ext.Row{int64(r.OID), r.Name})
 		}
 	}

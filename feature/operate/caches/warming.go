@@ -3,6 +3,7 @@ package caches
 import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -44,7 +45,7 @@ var warmingMetrics = ext.MetricSet{Name: "datapunk_warming", Labels: []string{"r
 	}}
 
 func warmingRows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) {
-	for _, r := range MonitorOf(s).Warmer().Runs() {
+	for _, r := range engine.MonitorOf(s.Host()).Warmer().Runs() {
 		var failure any
 		if r.Err != nil {
 			if failure = "<insufficient privilege>"; s.Superuser() {
@@ -68,7 +69,7 @@ func forecastRows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) 
 			relations[kv.StorageID(r.Storage)] = r
 		}
 	}
-	for _, f := range MonitorOf(s).Warmer().Forecasts() {
+	for _, f := range engine.MonitorOf(s.Host()).Warmer().Forecasts() {
 		if r := relations[f.Storage]; r != nil {
 			list = append(list, ext.Row{int64(r.OID), r.Name, f.Start, f.Period, f.Keys, f.Probability, f.Read})
 		}

@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"datapunk/ext"
-	"datapunk/feature/operate/caches"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/warming"
+	"datapunk/server/cachecontrol"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -74,7 +75,7 @@ func warm(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) er
 }
 
 func checkEnabled(s ext.Session) error {
-	if caches.ReadSettings(s.Host()).Warming.Mode == warming.Off {
+	if cachecontrol.ReadSettings(s.Host()).Warming.Mode == warming.Off {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "autoprewarm is disabled").WithHint("Set datapunk.warming.")
 	}
 	return nil
@@ -96,5 +97,5 @@ func dumpNow(s ext.Session, _ ext.Row) (any, error) {
 	if err := checkEnabled(s); err != nil {
 		return nil, err
 	}
-	return caches.MonitorOf(s).Warmer().Save(s.Host().Now())
+	return engine.MonitorOf(s.Host()).Warmer().Save(s.Host().Now())
 }

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/server/governor"
 	"datapunk/types"
@@ -98,7 +99,7 @@ func drop(s ext.Session, args ext.Row) (any, error) {
 
 // lookUp locks the definitions against concurrent changes, and returns a group or nil.
 func lookUp(s ext.Session, name string) (catalog.Snapshot, *governor.Group, error) {
-	if err := s.(interface{ LockResourceGroups() error }).LockResourceGroups(); err != nil {
+	if err := engine.SessionOf(s).LockResourceGroups(); err != nil {
 		return nil, nil, err
 	}
 	snapshot, err := s.Catalog()

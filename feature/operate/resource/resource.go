@@ -52,5 +52,5 @@ func quota(name, unit, value, about string) ext.Setting {
 }
 
 func governorOf(s ext.Session) *governor.Governor {
-	return s.Host().Monitor().(interface{ Governor() *governor.Governor }).Governor()
+	return s.Host().Monitor().(governor.Monitor).Governor()
 }

@@ -8,9 +8,9 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/executor/ddl"
 	"datapunk/executor/distribution"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -161,11 +161,8 @@ func (m *databaseMove) unplace() error {
 
 // update runs a transaction in the database.
 func (m *databaseMove) update(fn func(*shard.Txn, catalog.Writer) error) error {
-	type catalogSession interface {
-		DDL() (*ddl.Executor, error)
-	}
 	return m.conn.Do(m.ctx, func(s ext.Session) error {
-		x, err := s.(catalogSession).DDL()
+		x, err := engine.SessionOf(s).DDL()
 		if err != nil {
 			return err
 		}

@@ -15,6 +15,7 @@ import (
 	"datapunk/cluster/rpc"
 	"datapunk/executor/distribution"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -55,7 +56,7 @@ func errNoGroups() error { return pgerr.Unsupported("managing shards in a dry ru
 
 func start(h ext.Host) (any, error) {
 	r := &Rebalancer{host: h, turn: make(chan struct{}, 1), sizes: map[kv.StorageID]measurement{}}
-	if routed, ok := h.(interface{ Routed() kv.DB }); ok {
+	if routed, ok := h.(engine.Host); ok {
 		r.db, _ = routed.Routed().(*shard.DB)
 	}
 	if r.db == nil {

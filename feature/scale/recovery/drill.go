@@ -1,27 +1,12 @@
 package recovery
 
 import (
-	"time"
-
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
-
-// Drill is the stored result of a recovery drill. drillColumns describes its fields.
-type Drill struct {
-	Started     time.Time     `json:"started"`
-	Problem     string        `json:"problem,omitempty"`
-	Backup      string        `json:"backup,omitempty"`
-	Replayed    int           `json:"replayed"`
-	RestoredTo  time.Time     `json:"restored_to"`
-	Recovery    time.Duration `json:"recovery"`
-	Verify      time.Duration `json:"verify"`
-	Loss        time.Duration `json:"loss"`
-	LostCommits int64         `json:"lost_commits"`
-	LostBytes   int64         `json:"lost_bytes"`
-}
 
 var drillColumns = []ext.Column{
 	{Name: "started", Type: types.Timestamptz, Comment: "When the drill began."},
@@ -37,7 +22,7 @@ var drillColumns = []ext.Column{
 	{Name: "lost_bytes", Type: types.Int8, Comment: "Their size."},
 }
 
-func (d Drill) row() ext.Row {
+func drillRow(d engine.Drill) ext.Row {
 	row := ext.Row{d.Started, d.Problem == "", ext.NullIf(d.Problem, ""), ext.NullIf(d.Backup, ""), d.Replayed, d.RestoredTo}
 	measured := ext.Row{d.Recovery, d.Verify, d.Loss, d.LostCommits, d.LostBytes}
 	if d.Problem != "" {
@@ -57,7 +42,7 @@ var drill = ext.BuiltinFunction{
 		if d.Problem != "" {
 			s.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "the recovery drill failed: " + d.Problem})
 		}
-		return []ext.Row{d.row()}, nil
+		return []ext.Row{drillRow(d)}, nil
 	}),
 }
 
@@ -66,7 +51,7 @@ var drillsView = ext.View{
 	Rows: func(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error) {
 		drills, err := node(s).Drills()
 		for _, d := range drills {
-			rows = append(rows, d.row())
+			rows = append(rows, drillRow(d))
 		}
 		return rows, err
 	},

@@ -2,10 +2,10 @@
 package recovery
 
 import (
-	"context"
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -15,18 +15,7 @@ func init() {
 		BuiltinFunctions: []ext.BuiltinFunction{drill}, Metrics: []ext.MetricSet{standbyMetrics, drillMetrics}})
 }
 
-// Monitor is implemented by the server's ext.Monitor.
-type Monitor interface {
-	// StandbyStatus returns the rows of datapunk.standby_status.
-	StandbyStatus() []ext.Row
-	Promote(ctx context.Context, before time.Time, acceptLoss bool) error
-	// Drill runs a drill and records it. An error means that it did not run to its end.
-	Drill(context.Context) (Drill, error)
-	// Drills returns the recorded drills, oldest first.
-	Drills() ([]Drill, error)
-}
-
-func node(s ext.Session) Monitor { return s.Host().Monitor().(Monitor) }
+func node(s ext.Session) engine.Recovery { return engine.MonitorOf(s.Host()) }
 
 var standbyView = ext.View{
 	OID: 15980, Name: "standby_status", Grantee: ext.ReadAllStats, Comment: "The progress of a standby. It has no row on other nodes.",

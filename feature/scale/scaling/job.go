@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 )
 
 const (
@@ -48,7 +49,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 func check(ctx context.Context, h ext.Host, database string, window time.Duration) error {
 	asking, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	loads, incomplete := h.Monitor().(Monitor).Loads(asking, max(window, minWindow))
+	loads, incomplete := engine.MonitorOf(h).Loads(asking, max(window, minWindow))
 	if len(loads) == 0 {
 		return incomplete
 	}
@@ -92,7 +93,7 @@ func record(s ext.Session, now time.Time, read, leader float64) error {
 }
 
 // update records the loads and stores a new decision.
-func (p *policy) update(s ext.Session, loads []Load, incomplete error) error {
+func (p *policy) update(s ext.Session, loads []engine.Load, incomplete error) error {
 	now := s.Host().Now()
 	read, leader := combine(loads)
 	if incomplete == nil { // a partial sum would lower later forecasts

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"datapunk/ext/engine"
 )
 
 // dailyCycle returns 14 days of a load between 0.5 and 3.5 with 10% noise, which peaks at noon.
@@ -89,7 +91,7 @@ func TestScaleDownIsSlow(t *testing.T) {
 }
 
 func TestWritesAskForNoNodes(t *testing.T) {
-	if read, leader := combine([]Load{{Leader: true, Total: 1, Clients: 1}, {Total: 0.9}, {Total: 0.9}}); read != 0 || leader != 1 {
+	if read, leader := combine([]engine.Load{{Leader: true, Total: 1, Clients: 1}, {Total: 0.9}, {Total: 0.9}}); read != 0 || leader != 1 {
 		t.Error(read, leader)
 	}
 }

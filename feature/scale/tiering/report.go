@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/kv"
 	"datapunk/kv/tier"
 	"datapunk/types"
@@ -81,7 +82,7 @@ func tablespaceRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error
 
 // report computes datapunk.storage_report.
 type report struct {
-	node         Node
+	node         engine.Tablespaces
 	snapshot     catalog.Snapshot
 	defaultSpace types.OID
 	stubs        map[kv.StorageID][]tier.Stub
@@ -104,7 +105,7 @@ func reportRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error) {
 	tables, err := s.System(`SELECT oid, pg_stat_get_live_tuples(oid) FROM pg_class WHERE relkind IN ('r', 'm') ORDER BY oid`)
 	for _, row := range tables {
 		t := snapshot.Relation(types.OID(row.Int(0)))
-		if t != nil && Movable(snapshot, t) && (seesAll || privilege.ReadsAll(snapshot, s.User().OID, t)) {
+		if t != nil && engine.Movable(snapshot, t) && (seesAll || privilege.ReadsAll(snapshot, s.User().OID, t)) {
 			rows = append(rows, r.table(t, row.Int(1)))
 		}
 	}
@@ -117,7 +118,7 @@ func (r report) table(t *desc.Relation, liveRows int64) ext.Row {
 	storages := r.node.Storages(t)
 	rows, large, segments := r.measure(&u, t, storages.Main), r.measure(&u, t, storages.Main.Overflow()), r.measure(&u, t, storages.Segments...)
 	for _, oid := range t.Indexes {
-		if index := r.snapshot.Relation(oid); index != nil && Movable(r.snapshot, index) {
+		if index := r.snapshot.Relation(oid); index != nil && engine.Movable(r.snapshot, index) {
 			indexes += r.measure(&u, index, kv.StorageID(index.Storage))
 		}
 	}

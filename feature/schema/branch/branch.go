@@ -13,12 +13,8 @@
 package branch
 
 import (
-	"datapunk/catalog"
-	"datapunk/catalog/desc"
-	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 	"datapunk/types"
 )
 
@@ -30,28 +26,6 @@ const (
 	// maxDepth is the number of ancestors beyond which a storage is copied instead of forked. A read may visit all of them.
 	maxDepth = 8
 )
-
-// Session is what the server provides beyond ext.Session.
-type Session interface {
-	ext.Session
-	Node() (kv.DB, catalog.Store)
-	// DDL returns an executor in the current transaction.
-	DDL() (*ddl.Executor, error)
-	// Uncommitted reports whether the transaction has changed rows or objects of its database.
-	Uncommitted() bool
-	// CopyRowCount gives a new storage the estimated row count of another.
-	CopyRowCount(from, to uint32)
-	// SequenceState returns the state of a sequence of any database.
-	SequenceState(*desc.Relation) (last int64, called bool, err error)
-	// AsTableOwner is As without row security.
-	AsTableOwner(owner types.OID, fn func() error) error
-	// CheckAfter runs fn, and then the deferred constraint checks that it has queued.
-	CheckAfter(fn func() error) error
-	// RunDDL runs statements with the current role's privileges. Expressions that they evaluate on a table's rows run as its owner.
-	RunDDL(sql string) error
-	// WithSettings runs fn under settings of the form name=value.
-	WithSettings(settings []string, fn func() error) error
-}
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Views: views, BuiltinFunctions: functions, TableFunctions: findTableFunction,

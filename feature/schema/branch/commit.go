@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/executor/largeobject"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -225,7 +226,7 @@ func gcCommand(r *repository, words []string) (any, error) {
 
 // participant pins the commits of a transaction when it ends.
 type participant struct {
-	s       Session
+	s       engine.Session
 	root    types.OID
 	used    bool     // the transaction has locked a repository
 	pending []string // those that were rolled back have no record

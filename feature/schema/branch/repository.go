@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -71,7 +72,7 @@ type tag struct {
 
 // repository is a database with its branches and commits, for the duration of one call.
 type repository struct {
-	s       Session
+	s       engine.Session
 	ctx     context.Context
 	txn     kv.Txn
 	catalog catalog.Snapshot // the session's
@@ -93,7 +94,7 @@ func recordKey(root types.OID, kind byte, name string) string {
 }
 
 func newRepository(s ext.Session) *repository {
-	return &repository{s: s.(Session), ctx: s.Context(), txn: s.Store()}
+	return &repository{s: engine.SessionOf(s), ctx: s.Context(), txn: s.Store()}
 }
 
 // locate finds the databases of the repository that a database belongs to.

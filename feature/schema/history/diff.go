@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/visible"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
@@ -39,12 +40,6 @@ func diff(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	return rows, err
 }
 
-// Catalogs is implemented by the server's ext.Session.
-type Catalogs interface {
-	// CatalogOf returns the latest committed catalog of a database.
-	CatalogOf(database types.OID) (catalog.Snapshot, error)
-}
-
 // resolve returns the catalog that an argument of schema_diff names, and checks the CONNECT privilege.
 func resolve(s ext.Session, name string) (catalog.Snapshot, error) {
 	if revision, err := branch.Catalog(s, name); revision != nil || err != nil {
@@ -67,5 +62,5 @@ func resolve(s ext.Session, name string) (catalog.Snapshot, error) {
 	if d.NoConnect && !d.Template && !s.Superuser() {
 		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "database \"%s\" is not currently accepting connections", name)
 	}
-	return s.(Catalogs).CatalogOf(d.OID)
+	return engine.SessionOf(s).CatalogOf(d.OID)
 }

@@ -4,22 +4,17 @@ import (
 	"slices"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/planner/cost"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 )
 
-// defaultPlanner is implemented by the session that a planner hook gets.
-type defaultPlanner interface {
-	DefaultCosts() bool
-	PlanWithDefaults(ext.Planning) (*plan.Plan, error)
-}
-
 // comparableCost returns a plan's cost without penalties. Any role can lower an estimate by cost settings or hints, so the plan
 // without those is a lower bound.
 func comparableCost(s ext.Session, p ext.Planning, made *plan.Plan) (float64, error) {
 	own, penalized := unpenalizedCost(made)
-	planner, ok := s.(defaultPlanner)
+	planner, ok := s.(engine.Planner)
 	if !ok || !penalized && p.Hints == nil && planner.DefaultCosts() {
 		return own, nil
 	}

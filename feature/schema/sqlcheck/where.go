@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -75,7 +76,7 @@ func unfilteredQuery(s ext.Session, p ext.Planning) string {
 		if list, err := parser.ParseAt(p.Text, p.Catalog.Level()); err == nil && len(list) == 1 {
 			return unfilteredStatement(queryOf(list[0].Node))
 		}
-		if of, ok := s.(interface{ Parsed() *parser.Statement }); ok && of.Parsed() != nil { // BEGIN ATOMIC keeps no text
+		if of, ok := s.(engine.Planner); ok && of.Parsed() != nil { // BEGIN ATOMIC keeps no text
 			return unfilteredStatement(queryOf(of.Parsed().Node))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/executor/table"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/feature/search/pg_textsearch/bm25"
 	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
@@ -20,16 +21,8 @@ import (
 	"datapunk/types/format"
 )
 
-// session is what this extension needs of function.Env.Session.
-type session interface {
-	ext.Session
-	Execution(*function.Env) uint64
-	WithView(*function.Env, func(kv.View) error) error
-	MergePending(index *desc.Relation) (int, error)
-}
-
-func sessionOf(env *function.Env) (session, error) {
-	s, ok := env.Session.(session)
+func sessionOf(env *function.Env) (engine.Session, error) {
+	s, ok := env.Session.(engine.Session)
 	if !ok {
 		return nil, pgerr.Unsupported("BM25 scoring outside a session")
 	}
@@ -40,7 +33,7 @@ func sessionOf(env *function.Env) (session, error) {
 type corpus struct {
 	*desc.Relation
 	env     *function.Env
-	session session
+	session engine.Session
 	catalog catalog.Snapshot
 }
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -147,7 +148,7 @@ func CheckExpression(s ext.Session, text string) error {
 
 func walk(node *pg.Node, visit func(proto.Message) error) error {
 	return protorange.Range(node.ProtoReflect(), func(path protopath.Values) error {
-		if m, ok := path.Index(-1).Value.Interface().(interface{ Interface() proto.Message }); ok {
+		if m, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok {
 			return visit(m.Interface())
 		}
 		return nil

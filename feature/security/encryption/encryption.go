@@ -2,9 +2,8 @@
 package encryption
 
 import (
-	"context"
-
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -12,12 +11,6 @@ import (
 
 func init() {
 	ext.Register(ext.Extension{Name: "datapunk_encryption", Views: []ext.View{statusView}, Procedures: procedures, Metrics: []ext.MetricSet{metrics}})
-}
-
-// Monitor is implemented by the server's ext.Monitor.
-type Monitor interface {
-	// Reencrypt rewrites the sstables that do not have the current data key.
-	Reencrypt(context.Context) error
 }
 
 var statusView = ext.View{OID: 15220, Name: "encryption_status", Grantee: ext.ReadAllStats, Rows: statusRows,
@@ -97,5 +90,5 @@ func reencrypt(s ext.Session, _ ext.Row) error {
 	if keys, _ := keysOf(s); keys == nil {
 		return errDisabled()
 	}
-	return s.Host().Monitor().(Monitor).Reencrypt(s.Context())
+	return engine.MonitorOf(s.Host()).Reencrypt(s.Context())
 }

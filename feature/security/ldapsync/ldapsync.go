@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"datapunk/ext"
-	"datapunk/feature/security/provision"
 	"datapunk/internal/pgerr"
+	"datapunk/server/provision"
 	"datapunk/types"
 )
 

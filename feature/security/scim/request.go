@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/feature/security/provision"
+	"datapunk/server/provision"
 )
 
 const maxResults = 1000

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/catalog"
-	"datapunk/feature/security/provision"
+	"datapunk/server/provision"
 	"datapunk/types"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"datapunk/ext"
-	"datapunk/feature/security/provision"
+	"datapunk/server/provision"
 )
 
 // maxAttributes limits the bytes that are stored with a role, since the catalog is kept in memory.

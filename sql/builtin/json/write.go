@@ -101,6 +101,9 @@ func (w Writer) append(dst []byte, v *vector.Vector, i int, pretty bool) ([]byte
 	return jsonb.AppendQuoted(dst, string(format.AppendText(nil, w.context(), v, i))), nil
 }
 
+// CastPolicy is implemented by the server's function.Routines. Without one, no cast that a user has written is called.
+type CastPolicy interface{ Trusts(*function.Func) bool }
+
 // cast is the function by which a type that is not the system's own is to become json, or nil.
 func (w Writer) cast(t *types.Type) *function.Func {
 	t = t.Undomained()
@@ -109,7 +112,7 @@ func (w Writer) cast(t *types.Type) *function.Func {
 	}
 	if c := w.Env.Functions.Cast(t.OID, types.OIDJSON); c != nil && c.Func != 0 {
 		f := w.Env.Functions.Func(c.Func)
-		if r, ok := w.Env.Routines.(interface{ Trusts(*function.Func) bool }); !ok || f.Library != "" || r.Trusts(f) {
+		if r, ok := w.Env.Routines.(CastPolicy); f.Library != "" || ok && r.Trusts(f) {
 			return f
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 )
 
@@ -19,7 +20,7 @@ type account struct {
 // accountOf returns the session user's account, which SET ROLE cannot evade. For a superuser it returns the current role's.
 func accountOf(s ext.Session) (account, error) {
 	a := account{host: s.Host(), database: s.Database().Name, name: s.User().Name, role: int64(s.User().OID)}
-	user := s.(interface{ SessionRole() ext.Name }).SessionRole()
+	user := engine.SessionOf(s).SessionRole()
 	rows, err := s.System("SELECT oid, rolname FROM pg_roles WHERE oid = $1::oid AND NOT rolsuper", user.OID)
 	if len(rows) > 0 {
 		a.role, a.name = rows[0].Int(0), rows[0].Text(1)

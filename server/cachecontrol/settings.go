@@ -1,15 +1,20 @@
-package caches
+package cachecontrol
 
 import (
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/evict"
 	"datapunk/internal/knob"
 	"datapunk/kv/warming"
 )
+
+func init() { ext.Register(ext.Extension{Name: "cachecontrol", Settings: settings}) }
 
 const (
 	blockSizeSetting = "datapunk.block_cache_size"
@@ -58,4 +63,9 @@ func ReadSettings(node knob.Source) Settings {
 		Warming: warming.Options{Mode: warming.Mode(node.Setting(warmingSetting)), Interval: seconds(intervalSetting),
 			Slot: seconds(slotSetting), Rate: int(number(rateSetting))},
 	}
+}
+
+// Pinned reports whether a table, which may be nil, is pinned in the row cache.
+func Pinned(r *desc.Relation) bool {
+	return r != nil && slices.ContainsFunc(r.Options, func(o string) bool { return strings.EqualFold(o, "datapunk.cache_policy=pin") })
 }

@@ -1,0 +1,119 @@
+// Package engine declares what the server offers to bundled features beyond package ext. It may change in any release.
+//
+// The server asserts at compile time that it implements each interface, so converting one of its values cannot fail.
+package engine
+
+import (
+	"context"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/ddl"
+	"datapunk/ext"
+	"datapunk/internal/budget"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/sql/function"
+	"datapunk/sql/introspect"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// Session is the server's ext.Session.
+type Session interface {
+	ext.Session
+	Catalogs
+	Branching
+	Indexes
+	// ReadVersion runs fn, and returns an upper bound on the last commit that changed a table which it has read.
+	ReadVersion(fn func() error) (kv.Timestamp, error)
+	// SessionRole returns the session user whose rights count, which is never an authenticator.
+	SessionRole() ext.Name
+	// NodeContext is for work that outlives the statement.
+	NodeContext() context.Context
+	// OnRestoredCopy reports whether an object came with a restored copy that has not been activated.
+	OnRestoredCopy(object types.OID) (bool, error)
+	// LockResourceGroups serializes changes of resource groups in all databases, until the transaction ends.
+	LockResourceGroups() error
+	Maintainer() Maintainer
+}
+
+// SessionOf returns the Session behind one that the server has passed.
+func SessionOf(s ext.Session) Session { return s.(Session) }
+
+// Catalogs reads catalogs other than the transaction's.
+type Catalogs interface {
+	// CatalogOf returns the latest committed catalog of a database.
+	CatalogOf(database types.OID) (catalog.Snapshot, error)
+	// Inspect calls fn with an Inspector of any snapshot. It qualifies all names outside pg_catalog, and ignores the session's
+	// output settings.
+	Inspect(of catalog.Snapshot, fn func(introspect.Inspector) error) error
+}
+
+// Branching changes catalogs and storages directly.
+type Branching interface {
+	Node() (kv.DB, catalog.Store)
+	// DDL returns an executor in the current transaction.
+	DDL() (*ddl.Executor, error)
+	// Uncommitted reports whether the transaction has changed rows or objects of its database.
+	Uncommitted() bool
+	// CopyRowCount gives a new storage the estimated row count of another.
+	CopyRowCount(from, to uint32)
+	// SequenceState returns the state of a sequence of any database.
+	SequenceState(*desc.Relation) (last int64, called bool, err error)
+	// AsTableOwner is As without row security.
+	AsTableOwner(owner types.OID, fn func() error) error
+	// CheckAfter runs fn, and then the deferred constraint checks that it has queued.
+	CheckAfter(fn func() error) error
+	// RunDDL runs statements with the current role's privileges. Expressions that they evaluate on a table's rows run as its owner.
+	RunDDL(sql string) error
+	// WithSettings runs fn under settings of the form name=value.
+	WithSettings(settings []string, fn func() error) error
+}
+
+// Indexes serves functions that read their extension's indexes.
+type Indexes interface {
+	// Execution numbers the runs of the plan that calls a function. It is 0 if there is none.
+	Execution(*function.Env) uint64
+	// WithView calls read with the snapshot of that run, or else with a new one.
+	WithView(env *function.Env, read func(kv.View) error) error
+	// MergePending merges the committed pending entries of a ranked index, and returns their number.
+	MergePending(index *desc.Relation) (int, error)
+}
+
+// Maintainer maintains incremental views.
+type Maintainer interface {
+	CatchUp(view types.OID) error
+	Invalidate(view types.OID, cause error) error
+	Status(state *desc.Relation) (maintained, oldest datetime.Timestamp, stale string, err error)
+}
+
+// Planner is implemented by the session that a planner hook gets.
+type Planner interface {
+	// Parsed returns the statement that is being planned, or nil if only its text is known.
+	Parsed() *parser.Statement
+	// DefaultCosts reports whether the settings that scale costs have their default values.
+	DefaultCosts() bool
+	// PlanWithDefaults plans without hints, with the default costs, and with all methods enabled.
+	PlanWithDefaults(ext.Planning) (*plan.Plan, error)
+}
+
+// Host is the server's ext.Host.
+type Host interface {
+	ext.Host
+	// Routed returns the data of all Raft groups.
+	Routed() kv.DB
+	// Memory returns the budget of all statements.
+	Memory() *budget.Account
+}
+
+// HostOf returns the Host behind one that the server has passed.
+func HostOf(h ext.Host) Host { return h.(Host) }
+
+// ClientConn is the server's ext.ClientConn.
+type ClientConn interface {
+	ext.ClientConn
+	// SetAuthenticator makes a new session look as if another role had logged in and had run SET ROLE.
+	SetAuthenticator(name string)
+}
