@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
+	"datapunk/ext/engine/whatif"
 	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -37,6 +38,7 @@ type Session interface {
 	// LockResourceGroups serializes changes of resource groups in all databases, until the transaction ends.
 	LockResourceGroups() error
 	Maintainer() Maintainer
+	WhatIf() whatif.Session
 }
 
 // SessionOf returns the Session behind one that the server has passed.

@@ -18,13 +18,13 @@ import (
 // staleness stay: they must work without other nodes, and monitors use them to look at this one.
 func (c *caller) balance(user, database string, options map[string]string) *pgwire.Far {
 	m := c.Member()
-	settings, err := c.service.engine.StartupSettings(user, database, options)
+	settings, err := c.service.engine.Forecast().StartupSettings(user, database, options)
 	if err != nil || !knob.BalanceReads.In(settings) || knob.MaxStaleness.In(settings) < 0 || c.via != viaListener {
 		return nil
 	}
 	c.balanced = true
 	// Each node counts only its own sessions against a connection limit, and a follower cannot run serializable transactions.
-	if !m.HasLeader() || !c.service.engine.Unlimited(user, database) || knob.DefaultTransactionIsolation.In(settings) == "serializable" {
+	if !m.HasLeader() || !c.service.engine.Forecast().Unlimited(user, database) || knob.DefaultTransactionIsolation.In(settings) == "serializable" {
 		return nil
 	}
 	id, done := m.LeastLoaded(c.living)

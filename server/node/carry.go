@@ -89,7 +89,7 @@ func (c *caller) arrive(who pgwire.Client) error {
 		if c.freshLocally(who) || m.Fresh(soon, 0) == nil {
 			return c.service == c.Node.service.Load(), nil
 		}
-		if reads, staleness := e.OnlyReads(who.User, who.Database, who.Options); reads {
+		if reads, staleness := e.Forecast().OnlyReads(who.User, who.Database, who.Options); reads {
 			// Only the commits from before the client came count, so that a follower under steady load gets there.
 			return e.Follows() && (staleness < 0 || m.Fresh(soon, time.Since(began)) == nil), nil
 		}
@@ -124,10 +124,10 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 	if m == nil || c.carried {
 		return nil, nil
 	}
-	if reads, _ := c.service.engine.OnlyReads(user, database, options); reads {
+	if reads, _ := c.service.engine.Forecast().OnlyReads(user, database, options); reads {
 		return c.balance(user, database, options), nil
 	}
-	if m.State() == member.Leading || c.service.IsStandby() || c.service.engine.CoordinatesLocally(user, database, options) {
+	if m.State() == member.Leading || c.service.IsStandby() || c.service.engine.Forecast().CoordinatesLocally(user, database, options) {
 		return nil, nil
 	}
 	err = c.patiently(m, func(ctx context.Context) (bool, error) {

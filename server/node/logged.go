@@ -14,8 +14,8 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/config"
 	"datapunk/server/journal"
+	"datapunk/server/message"
 	"datapunk/server/pgwire"
-	"datapunk/server/session"
 	"datapunk/server/setting"
 	"datapunk/sql/stmt"
 	"datapunk/types"
@@ -164,7 +164,7 @@ func (l *logged) say(e *pgerr.Error, statement string) {
 // Told logs an error or notice that the client is told.
 func (l *logged) Told(e *pgerr.Error) {
 	want := l.Logging()
-	severity := session.Severity(e.Severity)
+	severity := message.Severity(e.Severity)
 	if severity < want.Messages {
 		return
 	}

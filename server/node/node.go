@@ -35,6 +35,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/member"
 	"datapunk/server/session"
+	"datapunk/server/sqlerror"
 	"datapunk/server/standby"
 	"datapunk/server/web"
 	"datapunk/sql/builtin"
@@ -358,7 +359,7 @@ func (n *Node) close() (err error) {
 	case n.founding <- struct{}{}:
 	default: // a session founds a cluster, and may get that done while it is ended
 		if s := n.service.Load(); s != nil {
-			s.endSessions(session.ErrTerminated())
+			s.endSessions(sqlerror.Terminated())
 		}
 	}
 	m := n.Member()

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/ext"
+	"datapunk/kv"
 	"datapunk/server/auth"
 	"datapunk/server/hba"
 )
@@ -24,7 +26,7 @@ func (s *service) setPassword(ctx context.Context, replace bool) error {
 	}
 	own := s.db.NewSession()
 	defer own.Close()
-	return s.engine.AlterSuperuser(ctx, own, func(r *desc.Role) (changed bool, err error) {
+	return alterSuperuser(ctx, s.engine.Catalog, own, func(r *desc.Role) (changed bool, err error) {
 		before := *r
 		if password != "" && (r.Password == "" || replace && !auth.Fits(r.Password, password)) {
 			r.Password, err = auth.Verifier(r.Name, password, rand.Reader)
@@ -66,4 +68,27 @@ func (n *Node) Superuser() (role ext.Name, ok bool) {
 		}
 	}
 	return role, false
+}
+
+// alterSuperuser passes a copy of the bootstrap superuser to change, and commits it if that reports a change.
+func alterSuperuser(ctx context.Context, catalogs *store.Store, k kv.Session, change func(*desc.Role) (bool, error)) error {
+	txn := k.Begin(kv.TxnOptions{})
+	defer txn.Rollback()
+	w, err := catalogs.Begin(0, txn)
+	if err != nil {
+		return err
+	}
+	r := w.Snapshot().Role(desc.Superuser)
+	if r == nil {
+		return nil
+	}
+	c := *r
+	if changed, err := change(&c); !changed || err != nil {
+		return err
+	}
+	if err := w.Put(ctx, &c); err != nil {
+		return err
+	}
+	_, err = txn.Commit(ctx)
+	return err
 }

@@ -26,7 +26,7 @@ func (c *caller) freshLocally(who pgwire.Client) bool {
 	if m.Region == "" {
 		return false
 	}
-	reads, staleness := c.service.engine.OnlyReads(who.User, who.Database, who.Options)
+	reads, staleness := c.service.engine.Forecast().OnlyReads(who.User, who.Database, who.Options)
 	if staleness < 0 || staleness > m.Election {
 		staleness = m.Election
 	}

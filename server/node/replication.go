@@ -9,9 +9,9 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/journal"
+	"datapunk/server/message"
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/subscriber"
-	"datapunk/server/session"
 )
 
 // slotsEvery is how often slots are measured against max_slot_wal_keep_size.
@@ -32,7 +32,7 @@ func (s *service) openWorker(role *desc.Role, database *desc.Database, settings 
 		return nil, err
 	}
 	w.OnNotice(func(e *pgerr.Error) {
-		if session.Severity(e.Severity) >= w.Logging().Messages {
+		if message.Severity(e.Severity) >= w.Logging().Messages {
 			s.logWorker(e)
 		}
 	})

@@ -22,6 +22,7 @@ import (
 	"datapunk/server/exthost"
 	"datapunk/server/member"
 	"datapunk/server/session"
+	"datapunk/server/sqlerror"
 	"datapunk/server/standby"
 	"datapunk/server/upgrade"
 )
@@ -269,10 +270,10 @@ func (s *service) Close(rest func()) error {
 	if s.standby != nil {
 		s.standby.close()
 	}
-	why := session.ErrTerminated()
+	why := sqlerror.Terminated()
 	s.closedService.Store(s)
 	if s.Node.service.Store(nil); !s.stopping() {
-		if why = session.ErrDeposed(); s.engine.Follows() {
+		if why = sqlerror.Deposed(); s.engine.Follows() {
 			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind or damaged, and starts anew from a copy"}
 		}
 	}

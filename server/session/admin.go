@@ -4,22 +4,22 @@ import (
 	"cmp"
 	"context"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext/datapunk"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/admin"
-	"datapunk/server/backup"
+	"datapunk/server/admission"
 	"datapunk/server/client"
-	"datapunk/server/guc"
+	"datapunk/server/ddlcmd"
 	"datapunk/server/integrity"
-	"datapunk/server/maintenance"
+	"datapunk/server/snapshots"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/charset"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Admin implements datapunk.Session.
@@ -33,16 +33,15 @@ func (s *Session) admin(ctx context.Context) *admin.Admin {
 
 // Store returns the engine's data as a source of restores.
 func (e *Engine) Store() admin.Store {
-	return admin.Store{DB: e.DB, Catalog: e.Catalog, OpenReader: e.openReader, ReadAt: e.inPast,
+	return admin.Store{DB: e.DB, Catalog: e.Catalog, OpenReader: e.openReader,
+		ReadAt:         func(at kv.Timestamp, fn func(kv.View) error) error { return snapshots.InPast(e.Context, e.DB, at, fn) },
 		DropTempTables: func(ctx context.Context) error { return cmp.Or(e.FindOrphans(), e.DropOrphans(ctx)) }}
 }
 
 // adminSession implements admin.Session.
 type adminSession struct{ facade }
 
-func (a adminSession) Settings() *guc.Values                   { return &a.s.vars }
 func (a adminSession) PathNames() []string                     { return a.s.pathNames() }
-func (a adminSession) Maintenance() maintenance.Runner         { return a.s.Maintenance() }
 func (a adminSession) Override(setting string) (func(), error) { return a.s.vars.Override(setting) }
 
 func (a adminSession) Relation(c catalog.Snapshot, schema, name string) (*desc.Relation, error) {
@@ -69,7 +68,7 @@ func (a adminSession) RunScript(ctx context.Context, sql string, owner types.OID
 			_, err = s.run(ctx, sql, &list[i])
 		} else {
 			_, err = s.runDDL(ctx, list[i].Text, node, func() (string, error) {
-				_, err := s.defineFor(ctx, sql, node, owner)
+				_, err := ddlcmd.RunFor(ctx, facade{s}, sql, node, owner)
 				return "", err
 			})
 		}
@@ -112,30 +111,14 @@ func (e *Engine) openReader(database types.OID, at kv.Timestamp, searchPath stri
 	if d == nil {
 		return nil, pgerr.New(pgerr.UndefinedDatabase, "the current database did not exist then").WithHint("Use datapunk.restore_database.")
 	}
-	s, err := e.open(e.PID(), restoreWorker, shared.Role(desc.Superuser).Name, d.Name, map[string]string{"search_path": searchPath, "client_encoding": "UTF8",
+	s, err := e.open(e.PID(), admission.RestoreWorker, shared.Role(desc.Superuser).Name, d.Name, map[string]string{"search_path": searchPath, "client_encoding": "UTF8",
 		"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "statement_timeout": "0", "standard_conforming_strings": "on",
 		"row_security": "off", "quote_all_identifiers": "off", "default_transaction_isolation": "read committed"})
 	if err == nil {
-		s.past.fixed = at
+		s.past.Fixed = at
 		s.vars.Invalidate()
 	}
 	return pastReader{s}, err
-}
-
-// archiverRow is pg_stat_get_archiver.
-func (e *Engine) archiverRow() []any {
-	var c backup.Counts
-	if e.Backups != nil {
-		c = e.Backups.Counts()
-	}
-	row := []any{c.Archived, nil, nil, c.Failed, nil, nil, e.stats.ResetTime("archiver")}
-	if c.Archived > 0 {
-		row[1], row[2] = c.LastArchived, c.ArchivedAt.UnixMicro()+unixEpoch
-	}
-	if c.Failed > 0 {
-		row[4], row[5] = c.LastFailed, c.FailedAt.UnixMicro()+unixEpoch
-	}
-	return row
 }
 
 // Objects lists the owners of all storages.

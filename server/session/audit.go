@@ -13,6 +13,8 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/server/admission"
+	"datapunk/server/message"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
@@ -37,11 +39,11 @@ type queryAudit struct {
 
 // auditor returns who observes what the session is about to run, or nil.
 func (s *Session) auditor() ext.Auditor {
-	a := s.current().hooks.auditor
+	a := s.current().hooks.Auditor
 	if a == nil || s.engine.dryRun != nil || s.calls.Depth() == 0 && s.scripts.RunsServerScript() {
 		return nil
 	}
-	if s.kind == fragmentWorker || s.kind == extensionWorker && s.user.OID == desc.Superuser {
+	if s.kind == admission.FragmentWorker || s.kind == admission.ExtensionWorker && s.user.OID == desc.Superuser {
 		return nil
 	}
 	return a
@@ -63,7 +65,7 @@ func (s *Session) auditStatement(a ext.Auditor, text string, lifted bool) (end f
 	a.Begin(extSession{s})
 	return func() {
 		leave()
-		a.End(extSession{s}, text, s.current().hooks.auditor)
+		a.End(extSession{s}, text, s.current().hooks.Auditor)
 	}
 }
 
@@ -223,20 +225,20 @@ func (x extSession) Origin() ext.Origin {
 }
 
 // Log implements ext.AuditSession.
-func (x extSession) Log(severity, message string, toClient bool) {
-	s, e := x.s, &pgerr.Error{Severity: severity, Code: pgerr.SuccessfulCompletion, Message: message}
+func (x extSession) Log(severity, text string, toClient bool) {
+	s, e := x.s, &pgerr.Error{Severity: severity, Code: pgerr.SuccessfulCompletion, Message: text}
 	if s.log.onNotice == nil {
-		s.engine.Host.Logf("%s", message)
+		s.engine.Host.Logf("%s", text)
 	} else {
 		logged := *e
-		if Severity(severity) < s.Logging().Messages { // pgaudit.log_level must not hide it
+		if message.Severity(severity) < s.Logging().Messages { // pgaudit.log_level must not hide it
 			logged.Severity = "LOG"
 		}
 		s.log.hideStatement = true
 		s.log.onNotice(&logged)
 		s.log.hideStatement = false
 	}
-	if toClient && (severity == "INFO" || loudness(severity) >= loudness(knob.ClientMinMessages.In(s))) {
+	if toClient && (severity == "INFO" || message.ClientRank(severity) >= message.ClientRank(knob.ClientMinMessages.In(s))) {
 		s.results.Notice(e)
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 )
@@ -19,11 +18,11 @@ func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
 	if s.txn == nil || s.newest || s.txn.Options().Isolation == kv.ReadCommitted {
 		return 0
 	}
-	if b := &s.standby; b.coordinates { // a follower's descriptors have no Since
-		if b.atSnapshot == nil {
-			b.atSnapshot = snapshot
+	if b := &s.standby; b.Coordinates { // a follower's descriptors have no Since
+		if b.AtSnapshot == nil {
+			b.AtSnapshot = snapshot
 		}
-		if b.atSnapshot.Version() == snapshot.Version() {
+		if b.AtSnapshot.Version() == snapshot.Version() {
 			return 0
 		}
 		return s.keptSnapshot()
@@ -65,8 +64,8 @@ func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
 // writable refuses to lock or change rows that the transaction reads where they are no more.
 func (s *Session) writable(snapshot catalog.Snapshot, uses []logical.Use) error {
 	at := s.behind(snapshot)
-	if at != 0 && s.standby.coordinates {
-		return s.checkSameStorage(snapshot, uses)
+	if at != 0 && s.standby.Coordinates {
+		return s.standby.CheckSameStorage(snapshot, uses)
 	}
 	for _, u := range uses {
 		if r := snapshot.Relation(u.Relation); at != 0 && r != nil && u.Mode > uint8(kv.AccessShare) && r.At(at) != r {
@@ -74,26 +73,4 @@ func (s *Session) writable(snapshot catalog.Snapshot, uses []logical.Use) error 
 		}
 	}
 	return nil
-}
-
-// checkSameStorage refuses the tables that a coordinating follower cannot read at its snapshot, since it does not know their former storage.
-func (s *Session) checkSameStorage(snapshot catalog.Snapshot, uses []logical.Use) error {
-	for _, u := range uses {
-		table := snapshot.Relation(u.Relation)
-		if table == nil {
-			continue
-		}
-		for _, now := range table.Family(snapshot) {
-			if then := s.standby.atSnapshot.Relation(now.OID); then != nil && (then.Storage != now.Storage || then.Leaving != now.Leaving) {
-				return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access because \"%s\" was rewritten after the snapshot", now.Name)
-			}
-		}
-	}
-	return nil
-}
-
-// builtAfterSnapshot reports whether a coordinating follower's snapshot may lack entries of an index.
-func (s *Session) builtAfterSnapshot(index *desc.Relation) bool {
-	then := s.standby.atSnapshot.Relation(index.OID)
-	return then == nil || then.Storage != index.Storage || then.Index.Invalid
 }

@@ -3,11 +3,11 @@ package session
 import (
 	"cmp"
 	"context"
-	"strconv"
-	"strings"
 
 	"datapunk/internal/pgerr"
 	"datapunk/server/cursor"
+	"datapunk/server/result"
+	"datapunk/server/sqlerror"
 	"datapunk/sql/parser"
 )
 
@@ -18,12 +18,12 @@ import (
 // runPortal runs the statement of a portal for up to limit rows.
 func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit int64) (tag string, suspended bool, err error) {
 	if q.over && q.prepared.Columns == nil {
-		return "", false, cannotRun(name)
+		return "", false, sqlerror.CannotRun(name)
 	}
 	node := q.prepared.statement.Node
 	switch {
 	case q.over:
-		return recounted(q.tag, 0), false, nil
+		return result.WithCount(q.tag, 0), false, nil
 	case q.cursor == nil && (limit == 0 || q.prepared.Columns == nil):
 		if !parser.IsQuery(node) {
 			q.over, s.bound = true, q
@@ -53,7 +53,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 		most = cursor.All
 	}
 	rows, err := q.move(ctx, name, cursor.Forward, most, s.results.Batch)
-	return recounted(cmp.Or(q.tag, "SELECT 0"), rows), limit > 0 && rows == limit, err
+	return result.WithCount(cmp.Or(q.tag, "SELECT 0"), rows), limit > 0 && rows == limit, err
 }
 
 // readable makes a portal one whose rows can be read in parts.
@@ -62,7 +62,7 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 	switch {
 	case q.over:
 		if q.prepared.Columns == nil {
-			return cannotRun(name)
+			return sqlerror.CannotRun(name)
 		}
 		c.Cursor = cursor.Over(nil, cursor.Ahead)
 	case q.prepared.Columns == nil:
@@ -81,24 +81,15 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 			q.tag = x.tag()
 		}
 	default:
-		kept, results := &keeping{Results: s.results}, s.results
+		kept, results := &result.Buffer{Results: s.results}, s.results
 		s.results, s.bound = kept, q
 		defer func() { s.results, s.bound = results, nil }()
 		var err error
 		if q.tag, err = s.run(ctx, q.prepared.sql, q.prepared.statement); err != nil {
 			return err
 		}
-		c.Cursor = cursor.Over(kept.rows, cursor.Ahead)
+		c.Cursor = cursor.Over(kept.Rows, cursor.Ahead)
 	}
 	q.cursor = c
 	return nil
-}
-
-// recounted is a command tag with another number of rows, if it has one.
-func recounted(tag string, rows int64) string {
-	at := strings.LastIndexByte(tag, ' ') + 1
-	if _, err := strconv.ParseInt(tag[at:], 10, 64); err != nil {
-		return tag
-	}
-	return tag[:at] + strconv.FormatInt(rows, 10)
 }

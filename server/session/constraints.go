@@ -20,7 +20,7 @@ func (s *Session) finishStatement() error {
 // uses tells whether a query reads or changes a relation.
 func (x *execution) uses(oid types.OID) bool {
 	is := func(u logical.Use) bool { return u.Relation == oid }
-	return slices.ContainsFunc(x.plan.Uses, is) || slices.ContainsFunc(x.parts, is) || x.entered != nil && x.entered.list[oid]
+	return slices.ContainsFunc(x.plan.Uses, is) || slices.ContainsFunc(x.parts, is) || x.entered.Entered(oid)
 }
 
 // inUse returns the relation if a running query of the session uses it, else nil.

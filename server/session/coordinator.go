@@ -3,12 +3,12 @@ package session
 import (
 	"cmp"
 
-	"datapunk/catalog"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
-	"datapunk/server/client"
+	"datapunk/server/admission"
+	"datapunk/server/sqlerror"
 	"datapunk/types"
 )
 
@@ -31,28 +31,14 @@ func (e *Engine) newStoreSession(database types.OID) kv.Session {
 	return s
 }
 
-// CoordinatesLocally reports whether a session that is about to be opened writes from this node, instead of being proxied.
-func (e *Engine) CoordinatesLocally(user, database string, options map[string]string) bool {
-	if _, replicates := options[client.Replication]; replicates || e.Placement().Empty() {
-		return false
-	}
-	shared, err := e.Catalog.Latest(0)
-	if err != nil {
-		return false
-	}
-	db := catalog.DatabaseNamed(shared, database)
-	settings, err := e.StartupSettings(user, database, options)
-	return err == nil && db != nil && e.Placement().Has(uint32(db.OID)) && knob.Coordinator.In(settings) == "local"
-}
-
 // mayCoordinate reports whether a transaction that begins on a follower needs the other groups, and may depend on their leaders.
 func (s *Session) mayCoordinate() bool {
-	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.database.OID)) && s.kind != fragmentWorker && !s.standby.probed &&
+	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.database.OID)) && s.kind != admission.FragmentWorker && !s.standby.Probed &&
 		s.current().options.Past == 0 && knob.MaxStaleness.In(s) >= 0
 }
 
 func (s *Session) writesOnFollower() bool {
-	return !s.standby.on && s.mayCoordinate() && s.kind == clientBackend && !s.standby.balanced && knob.Coordinator.In(s) == "local"
+	return !s.standby.On && s.mayCoordinate() && s.kind == admission.ClientBackend && !s.standby.Balanced && knob.Coordinator.In(s) == "local"
 }
 
 // inRecovery reports whether the session is read-only because of its node.
@@ -60,7 +46,7 @@ func (s *Session) inRecovery() bool { return s.engine.Follows() && !s.writesOnFo
 
 // coordinated returns the transaction if it runs under a lease, or nil.
 func (s *Session) coordinated() *shard.Txn {
-	if s.standby.coordinates {
+	if s.standby.Coordinates {
 		return shard.Of(s.txn)
 	}
 	return nil
@@ -73,11 +59,11 @@ func (s *Session) checkLease() error {
 		return nil
 	}
 	if _, err := s.engine.Catalog.Latest(s.database.OID); err != nil {
-		s.End(errDatabaseDropped())
-		return errDatabaseDropped()
+		s.End(sqlerror.DatabaseDropped())
+		return sqlerror.DatabaseDropped()
 	}
 	return t.CheckLease(cmp.Or(s.env.Context, s.engine.Context))
 }
 
 // Coordinates implements notify.Session.
-func (f facade) Coordinates() bool { return f.s.standby.coordinates && f.s.writesOnFollower() }
+func (f facade) Coordinates() bool { return f.s.standby.Coordinates && f.s.writesOnFollower() }

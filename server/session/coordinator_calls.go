@@ -7,22 +7,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"datapunk/catalog/partition"
 	"datapunk/cluster/rpc"
-	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
-	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/txn"
+	"datapunk/server/partitions"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
 
 // The calls between the meta leader and the other coordinators.
 const (
-	countWriters rpc.Method[writersRequest, int]               = "session.writers"
-	addPartition shard.GroupMethod[partitionRequest, rpc.None] = "session.partition"
+	countWriters rpc.Method[writersRequest, int] = "session.writers"
 
 	coordinatorCallTimeout = 10 * time.Second
 )
@@ -31,13 +28,6 @@ const (
 type writersRequest struct {
 	Database  types.OID
 	Terminate bool
-}
-
-// partitionRequest asks for the automatic partition of a key.
-type partitionRequest struct {
-	Database string
-	Table    types.OID
-	Key      int64
 }
 
 // HandleCoordinators answers those calls. use returns the node's engine or nil, and keeps it open until release.
@@ -50,7 +40,7 @@ func HandleCoordinators(n *shard.Node, use func(context.Context) (_ context.Cont
 		}
 		return e.awaitWriters(ctx, r)
 	})
-	addPartition.Handle(n, func(ctx context.Context, _ *txn.DB, r partitionRequest) (none rpc.None, _ error) {
+	partitions.Add.Handle(n, func(ctx context.Context, _ *txn.DB, r partitions.Request) (none rpc.None, _ error) {
 		ctx, e, release := use(ctx)
 		defer release()
 		if e == nil || e.Follows() {
@@ -94,40 +84,4 @@ func (e *Engine) remoteWriters(ctx context.Context, r writersRequest) int {
 	}
 	calls.Wait()
 	return int(total.Load())
-}
-
-// requestPartition has the meta leader create a partition. It returns when this node's catalog has it.
-func (s *Session) requestPartition(ctx context.Context, table types.OID, key int64) error {
-	limited, cancel := context.WithTimeout(function.Pinned(ctx), coordinatorCallTimeout)
-	defer cancel()
-	db := s.coordinated().DB()
-	_, err := addPartition.Call(limited, db.Node(), kv.MetaGroup, partitionRequest{s.database.Name, table, key})
-	if err == nil {
-		err = s.awaitPartition(limited, table, key)
-	}
-	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		return pgerr.New(pgerr.TRSerializationFailure, "could not create a partition in time").WithHint("Retry the transaction.")
-	}
-	return err
-}
-
-// awaitPartition polls the catalog. Catching up once is not enough: the leader may have found a partition whose commit is not yet replicated.
-func (s *Session) awaitPartition(ctx context.Context, oid types.OID, key int64) error {
-	for {
-		c, err := s.snapshot()
-		if err != nil {
-			return err
-		}
-		table := c.Relation(oid)
-		width, err := partition.WidthOf(table)
-		if err != nil {
-			return err
-		}
-		if _, missing := width.Missing(c, table, key); !missing {
-			return nil
-		}
-		if err := s.engine.sleep(ctx, (5 * time.Millisecond).Microseconds()); err != nil {
-			return err
-		}
-	}
 }

@@ -8,18 +8,15 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/server/ddlcmd"
 	"datapunk/server/matview"
+	"datapunk/server/rebind"
 	"datapunk/sql/bind"
-	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
-
-func boundView() *pgerr.Error {
-	return pgerr.New(pgerr.FeatureNotSupported, "materialized views may not be defined using bound parameters")
-}
 
 // filling is how the statement runs that fills a table.
 type filling struct {
@@ -53,66 +50,25 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	}
 	b := s.binder(sql, w.Snapshot(), of.Params, false)
 	b.Inline = n.Objtype != pg.ObjectType_OBJECT_MATVIEW // for what policies need too; a view keeps its query as it is
-	if b.Routine = latestRoutine(b.Catalog, of.routine); of.variables != nil {
+	if b.Routine = rebind.Routine(b.Catalog, of.routine); of.variables != nil {
 		b.Variables = of.variables
 	}
-	of.reading.resume(s, b)
-	t, err := ddlbind.New(b).CreateAs(n)
-	if err != nil {
-		return "", err
-	}
-	if s.readOnly {
-		if n.IsSelectInto {
-			return "", notReadOnly("SELECT INTO")
-		}
-		return "", notReadOnly(tag)
-	}
-	if t.View != nil {
-		values, err := of.values(params)
-		if err == nil && len(values) > 0 {
-			err = boundView()
-		}
-		if err != nil {
-			return "", err
-		}
-	}
-	if !n.Into.SkipData {
-		if err := s.inspect().CheckPrivileges(w.Snapshot(), t.Reads); err != nil {
-			return "", err
-		}
-	}
-	taken := func() *desc.Relation {
-		schema := t.Schema
-		if t.Temp {
-			schema = s.temp.Find(w.Snapshot().Schema)
-		}
-		return w.Snapshot().RelationNamed(schema, t.Name)
-	}
-	before := taken()
-	if err := s.lockRelations(ctx, b.Uses()); err != nil {
-		return "", err
-	}
-	if err := s.ddl(ctx, w).Run(t); err != nil {
-		return "", err
-	}
-	s.txn.NextCommand()
-	s.events.RecordMain(t)
-	if before != nil { // IF NOT EXISTS, and it does
-		return tag, nil
+	of.reading.Resume(facade{s}, b)
+	made, err := ddlcmd.CreateAs(ctx, facade{s}, w, b, n, func() ([]*vector.Vector, error) { return of.values(params) })
+	if made == nil || err != nil {
+		return tag, err
 	}
 	rows := int64(0)
-	if s.maintains(taken()) && !n.Into.SkipData {
-		if rows, err = s.incremental().Populate(taken().OID); err != nil {
+	if s.maintains(made) && !n.Into.SkipData {
+		if rows, err = s.incremental().Populate(made.OID); err != nil {
 			return "", err
 		}
-	} else if t.View != nil && !n.Into.SkipData {
-		made := taken()
+	} else if made.Kind == desc.MatView && !n.Into.SkipData {
 		if rows, err = s.fillView(ctx, made, matview.FillQuery(w.Snapshot(), made.OID, made.OID), made.OID, how); err != nil {
 			return "", err
 		}
 	} else if !n.Into.SkipData {
-		made := taken()
-		rel := &pg.RangeVar{Schemaname: w.Snapshot().Schema(made.Schema).Name, Relname: t.Name, Inh: true, Relpersistence: "p", Location: -1}
+		rel := &pg.RangeVar{Schemaname: w.Snapshot().Schema(made.Schema).Name, Relname: made.Name, Inh: true, Relpersistence: "p", Location: -1}
 		of.sql, of.wrap, of.adjust = sql, how.wrap, func(b *bind.Binder) { b.Fills = made.OID }
 		x, err := s.prepareIn(ctx, of, stmt.InsertOf(rel, n.Query), params)
 		if err != nil {

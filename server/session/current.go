@@ -8,9 +8,15 @@ import (
 	"datapunk/catalog/visible"
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/server/admission"
 	"datapunk/server/explaincmd"
 	"datapunk/server/governor"
+	"datapunk/server/hooks"
+	"datapunk/server/message"
+	"datapunk/server/profile"
 	"datapunk/server/resultcache"
+	"datapunk/server/tracer"
+	"datapunk/server/txnmode"
 )
 
 // current are the settings that every statement looks at, read out of the map once for
@@ -37,17 +43,17 @@ type current struct {
 	maskByDefault     bool
 	ownCatalog        bool // datapunk.catalog_visibility is own
 	custom            bool // plan_cache_mode asks for a plan for each run
-	logging           Logging
+	logging           message.Logging
 	activities        bool // track_activities
 	querySize         int  // bytes of a statement that others see
 	counts            bool // track_counts
 	functions         int  // track_functions: 0 none, 1 those in procedural languages, 2 all
 	noViews           bool // restrict_nonsystem_relation_kind has views
-	stages            stages
+	stages            explaincmd.Stages
 	hintTable         bool // hints are looked for in hint_plan.hints
-	hooks             hooks
+	hooks             hooks.Set
 	priority          string
-	trace             traceHook
+	trace             tracer.Hook
 	autoExplain       *explaincmd.Auto // nil if disabled
 	resultCache       bool
 	digest            *resultcache.Digest // of all settings; nil until it is needed
@@ -66,7 +72,7 @@ func (s *Session) current() *current {
 		conforming: knob.StandardConformingStrings.In(s),
 		workMem:    knob.WorkMem.In(s) << 10, tempFiles: knob.TempFileLimit.In(s) << 10,
 		workers: knob.MaxParallelWorkers.In(s), gather: knob.MaxParallelWorkersPerGather.In(s)}
-	c.logging, c.stages = s.loggingNow(), s.stagesNow()
+	c.logging, c.stages = message.ReadLogging(s), explaincmd.ReadStages(s)
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
 	c.txnTimeout = knob.TransactionTimeout.In(s)
 	c.nullEquals = knob.TransformNullEquals.In(s)
@@ -75,25 +81,18 @@ func (s *Session) current() *current {
 	c.unmasked, c.maskByDefault = s.Setting(mask.EnabledSetting) == "off", s.Setting(mask.ByDefaultSetting) == "on"
 	c.ownCatalog = s.Setting(visible.Setting) == "own"
 	c.priority = s.Setting(governor.Priority)
-	c.hooks = s.wantedHooks()
-	c.trace, c.autoExplain = s.wantedTraceHook(), s.autoExplain()
+	c.hooks = hooks.Wanted(facade{s})
+	if s.engine.Host != nil && (s.kind == admission.ClientBackend || s.kind == admission.BackgroundWorker) {
+		c.trace = tracer.WantedHook(s)
+	}
+	if s.kind == admission.ClientBackend {
+		c.autoExplain = profile.AutoExplain(facade{s})
+	}
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
 	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))
 	_, c.limited = s.vars.Lookup(knob.WorkMem.Name())
-	c.options.Isolation, c.options.Uncommitted = levelNamed(knob.DefaultTransactionIsolation.In(s))
-	c.options.ReadOnly, c.options.Deferrable = knob.DefaultTransactionReadOnly.In(s), knob.DefaultTransactionDeferrable.In(s)
-	c.options.Past = s.asOf()
-	if after := knob.DeadlockTimeout.In(s); after != 1000 { // by default it need not be so long here
-		c.options.DeadlockAfter = after
-	}
-	switch knob.SynchronousCommit.In(s) { // remote_write is on: a follower answers only once it has synced
-	case "off":
-		c.options.Durability = kv.Async
-	case "local":
-		c.options.Durability = kv.LocalSync
-	case "remote_apply":
-		c.options.Durability = kv.RemoteApply
-	}
+	c.options = txnmode.Defaults(s)
+	c.options.Past = s.past.Wanted(s)
 	return c
 }

@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/server/cursor"
+	"datapunk/server/sqlerror"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -103,7 +104,7 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 		return "", err
 	}
 	if q.cursor.Failed {
-		return "", cannotRun(n.Portalname)
+		return "", sqlerror.CannotRun(n.Portalname)
 	}
 	var out cursor.Out
 	word, described := "MOVE ", true
@@ -141,7 +142,7 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 // move moves the portal's cursor for a statement, whose end ends it too.
 func (q *Portal) move(ctx context.Context, name string, direction cursor.Direction, count int64, out cursor.Out) (int64, error) {
 	if q.moving {
-		return 0, cannotRun(name)
+		return 0, sqlerror.CannotRun(name)
 	}
 	q.moving = true
 	defer func() { q.moving = false }()

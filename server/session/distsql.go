@@ -13,8 +13,11 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/admission"
 	"datapunk/server/client"
 	"datapunk/server/distsql"
+	"datapunk/server/follower"
+	"datapunk/server/systable"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -27,7 +30,7 @@ func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordi
 // mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
 // not written.
 func (s *Session) mayDistribute() bool {
-	if s.engine.role.sure.Load() == nil && !s.standby.coordinates || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 ||
+	if s.engine.role.sure.Load() == nil && !s.standby.Coordinates || s.kind != admission.ClientBackend || s.calls.Inside() || len(s.active) > 0 ||
 		s.calls.Borrows() || s.newest || s.task().Confined() {
 		return false
 	}
@@ -49,7 +52,7 @@ func (e *Engine) runWorker(ctx context.Context, database string, settings map[st
 	if err != nil {
 		return err
 	}
-	s, err := e.open(e.PID(), fragmentWorker, shared.Role(desc.Superuser).Name, database, settings)
+	s, err := e.open(e.PID(), admission.FragmentWorker, shared.Role(desc.Superuser).Name, database, settings)
 	if err != nil {
 		return err
 	}
@@ -68,17 +71,17 @@ type fragmentSession struct{ facade }
 
 func (w fragmentSession) ReadAt(ctx context.Context, at kv.Timestamp, snapshot catalog.Snapshot) error {
 	w.s.txn.SetOptions(kv.TxnOptions{Snapshot: at})
-	w.s.standby = standby{on: true, catalog: snapshot}
+	w.s.standby = follower.State{On: true, Catalog: snapshot}
 	_, err := w.s.txn.View(ctx) // it is closed with the transaction
 	return err
 }
 
 func (w fragmentSession) UseCatalog(snapshot catalog.Snapshot, hidden func(*desc.Relation) bool) {
-	w.s.standby = standby{on: true, catalog: snapshot}
+	w.s.standby = follower.State{On: true, Catalog: snapshot}
 	w.s.planning().options.Hidden = hidden
 }
 
-func (w fragmentSession) PinnedCatalog() catalog.Snapshot { return w.s.standby.catalog }
+func (w fragmentSession) PinnedCatalog() catalog.Snapshot { return w.s.standby.Catalog }
 
 func (w fragmentSession) Execute(ctx context.Context, cached *plan.Plan, q *logical.Query, params []*vector.Vector, wrap wrapping,
 	out func(*vector.Batch) error) (_ *plan.Plan, err error) {
@@ -154,9 +157,9 @@ func (x *execution) retryLocally(failure error) bool {
 	if x.fallback = nil; u == nil || !distsql.IsDataError(failure) || u.epoch != s.vars.Epoch() || u.user != s.user.OID {
 		return false
 	}
-	said := s.heard.count()
+	said := s.heard.Len()
 	q, err := u.binder.Statement(u.written)
-	if s.heard.backTo(said); err != nil {
+	if s.heard.Truncate(said); err != nil {
 		return false
 	}
 	p, err := s.planner(x.catalog, params, len(params) > 0 && search.Custom(x.catalog, q)).Plan(q)
@@ -170,7 +173,7 @@ func (x *execution) retryLocally(failure error) bool {
 	x.rows = 0
 	*x.plan = *p // EXPLAIN ANALYZE holds it, and nobody else: a distributed plan is not kept
 	wrap := x.builder.Wrap
-	x.builder = build.New(x.env, x.catalog, tables{s, x.catalog, x}, x.plan)
+	x.builder = build.New(x.env, x.catalog, systable.New(facade{s}, x.catalog, &x.listing), x.plan)
 	x.builder.Wrap = wrap
 	x.root, err = x.builder.Root()
 	return err == nil

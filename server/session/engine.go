@@ -16,15 +16,19 @@ import (
 	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/server/admin"
+	"datapunk/server/admission"
 	"datapunk/server/distsql"
 	"datapunk/server/governor"
 	"datapunk/server/guc"
+	"datapunk/server/identity"
 	"datapunk/server/maintenance"
 	"datapunk/server/notify"
 	"datapunk/server/parallel"
 	"datapunk/server/replication"
 	"datapunk/server/resultcache"
 	"datapunk/server/sequence"
+	"datapunk/server/simulate"
+	"datapunk/server/snapshots"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
 	"datapunk/server/tempschema"
@@ -83,14 +87,14 @@ type Engine struct {
 	tables      tablestats.Node
 	stats       stats.Node
 
-	dryRun  *dryRun // set in the private engine of one
+	dryRun  *simulate.Run // set in the private engine of one
 	role    role
 	writers parallel.WriteLoad
 	rows    sequence.RowNumbers
 
 	sessionCount  atomic.Int64
 	notifications notify.Hub
-	exports       exports
+	exports       snapshots.Exports
 	orphans       tempschema.Orphans
 	mu            struct {
 		sync.Mutex
@@ -141,4 +145,14 @@ func (e *Engine) crowded() bool {
 	const few = 500
 	n := e.sessionCount.Load()
 	return n > few && n*sessionBytes > e.Memory.Limit()
+}
+
+// SystemID identifies the node's data.
+func (e *Engine) SystemID(ctx context.Context) (uint64, error) {
+	return identity.SystemID(ctx, e.DB, e.Entropy)
+}
+
+// Forecast describes the sessions that the node would open now.
+func (e *Engine) Forecast() admission.Forecast {
+	return admission.Forecast{Catalog: e.Catalog, Configuration: e.Configuration, Placement: e.Placement()}
 }

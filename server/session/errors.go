@@ -2,103 +2,11 @@ package session
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strings"
-	"syscall"
 
-	"datapunk/internal/pgerr"
-	"datapunk/kv"
-	"datapunk/server/locking"
-	"datapunk/server/reword"
-	"datapunk/server/stats"
-	"datapunk/types/vector"
+	"datapunk/server/sqlerror"
 )
 
-// The causes with which a statement's context ends. Each is its own, for the context of where it ended is added.
-func errCancelled() error {
-	return pgerr.New(pgerr.QueryCanceled, "canceling statement due to user request")
-}
-
-func errTimeout() error {
-	return pgerr.New(pgerr.QueryCanceled, "canceling statement due to statement timeout")
-}
-
-// ErrTerminated ends a session.
-func ErrTerminated() error {
-	return &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection due to administrator command"}
-}
-
-// translate turns what the engine raises into what a client sees.
+// translate converts an error of the engine to what the client sees.
 func (s *Session) translate(ctx context.Context, err error) error {
-	var row *vector.RowError
-	if errors.As(err, &row) {
-		err = row.Err
-	}
-	var e *pgerr.Error
-	if errors.As(err, &e) {
-		return reword.At(s.format.Level, e)
-	}
-	var deadlock *kv.DeadlockError
-	var serialization *kv.SerializationError
-	switch {
-	case errors.As(err, &deadlock):
-		d := pgerr.New(pgerr.TRDeadlockDetected, "deadlock detected").WithHint("See server log for query details.")
-		pids := stats.PIDs(s.engine.Backends())
-		var lines, queries []string
-		for i, l := range deadlock.Cycle {
-			next := deadlock.Cycle[(i+1)%len(deadlock.Cycle)]
-			lines = append(lines, fmt.Sprintf("Process %d waits for %s; blocked by process %d.", pids[l.Session], locking.DescribeWait(l, next.XID, pids[next.Session]), pids[next.Session]))
-			queries = append(queries, fmt.Sprintf("Process %d: %s", pids[l.Session], s.engine.runs(pids[l.Session])))
-		}
-		d.Detail = strings.Join(lines, "\n")
-		d.ForLog = strings.Join(append(lines, queries...), "\n")
-		return d
-	case errors.Is(err, kv.ErrWriteConflict):
-		return pgerr.New(pgerr.TRSerializationFailure, "could not serialize access due to concurrent update")
-	case errors.As(err, &serialization):
-		return pgerr.New(pgerr.TRSerializationFailure, "could not serialize access due to read/write dependencies among transactions").
-			WithDetail("Reason code: %s", serialization.Reason).WithHint("The transaction might succeed if retried.")
-	case errors.Is(err, kv.ErrLockTimeout):
-		return pgerr.New(pgerr.LockNotAvailable, "canceling statement due to lock timeout")
-	case errors.Is(err, kv.ErrLockNotAvailable):
-		return pgerr.New(pgerr.LockNotAvailable, "could not obtain lock")
-	case errors.Is(err, kv.ErrTooOld):
-		return errTooOld()
-	case errors.Is(err, kv.ErrReadOnly):
-		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute this statement in a read-only transaction")
-	case errors.Is(err, kv.ErrDeposed):
-		s.End(ErrDeposed())
-		return &pgerr.Error{Severity: "FATAL", Code: pgerr.TransactionResolutionUnknown, Message: "this node lost its place as leader before a majority had the transaction",
-			Detail: "The transaction may or may not have taken effect.", Hint: "Connect again, and look."}
-	case errors.Is(err, kv.ErrClosed) && s.engine.role.sure.Load() != nil:
-		s.End(ErrDeposed())
-		return ErrDeposed()
-	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-		return pgerr.Newf(pgerr.InsufficientResources, "%v", err).WithHint("Raise the limit of open files (ulimit -n).")
-	case errors.Is(err, syscall.EIO):
-		return pgerr.Newf(pgerr.IoError, "%v", err)
-	case errors.Is(err, kv.ErrCorrupt):
-		return s.admin(s.env.Context).CorruptionError(err)
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		if cause := context.Cause(ctx); cause != nil && cause != err {
-			var e *pgerr.Error
-			if errors.As(cause, &e) {
-				return e
-			}
-		}
-		return errCancelled()
-	}
-	return pgerr.Internal("%v", err)
-}
-
-// runs is the text that a session runs.
-func (e *Engine) runs(pid int32) string {
-	e.mu.Lock()
-	s := e.mu.sessions[pid]
-	e.mu.Unlock()
-	if s == nil {
-		return "<backend information not available>"
-	}
-	return s.backend.Status().Query
+	return sqlerror.Translate(ctx, facade{s}, err)
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/server/client"
 	"datapunk/server/distsql"
 	"datapunk/server/explaincmd"
+	"datapunk/server/partitions"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -217,7 +218,7 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	}
 	if !o.Generic {
 		e.ResultCache = x.cacheStatus()
-		o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
+		o.Kept = func(a *plan.Append) []types.OID { return partitions.Unpruned(facade{s}, snapshot, a, x.env.Params) }
 	}
 	o.Below = func(n *plan.FileScan) *explain.Node {
 		return s.distsql().ExplainFragment(&e.fragments, x.catalog, n.Rows)

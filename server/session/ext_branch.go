@@ -1,27 +1,17 @@
 package session
 
 import (
-	"errors"
 	"slices"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/kv"
+	"datapunk/server/ddlcmd"
 	"datapunk/server/sequence"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
-
-// beingDeleted reports whether an open transaction has deleted a branch.
-func (e *Engine) beingDeleted(branch *desc.Database) bool {
-	locker := e.DB.NewSession()
-	defer locker.Close()
-	err := locker.Begin(kv.TxnOptions{}).LockRelation(e.Context, ddl.BranchLock(branch.OID), kv.AccessShare, kv.Wait{Policy: kv.Skip})
-	return errors.Is(err, kv.ErrSkipped)
-}
 
 // These methods implement engine.Branching.
 
@@ -80,11 +70,11 @@ func (x extSession) RunDDL(sql string) error {
 		defer x.s.calls.Leave()
 		for i := range list {
 			node := list[i].Node
-			if owner := x.s.ownerOfAltered(node); owner == 0 {
+			if owner := ddlcmd.OwnerOfAltered(facade(x), node); owner == 0 {
 				err = x.s.runPart(sql, &list[i])
 			} else {
 				_, err = x.s.runDDL(x.Context(), sql, node, func() (string, error) {
-					_, err := x.s.defineFor(x.Context(), sql, node, owner)
+					_, err := ddlcmd.RunFor(x.Context(), facade(x), sql, node, owner)
 					return "", err
 				})
 			}
@@ -94,23 +84,4 @@ func (x extSession) RunDDL(sql string) error {
 		}
 		return nil
 	})
-}
-
-// ownerOfAltered returns the owner of the table or domain that an ALTER TABLE or ALTER DOMAIN names, and otherwise 0.
-func (s *Session) ownerOfAltered(node *pg.Node) types.OID {
-	snapshot, err := s.snapshot()
-	if err != nil {
-		return 0
-	}
-	b := s.binder("", snapshot, nil, false)
-	if n := node.GetAlterTableStmt(); n != nil {
-		if r, _ := b.FindRelation(n.Relation); r != nil {
-			return r.Owner
-		}
-	} else if n := node.GetAlterDomainStmt(); n != nil {
-		if t, _, err := b.TypeName(&pg.TypeName{Names: n.TypeName, Typemod: -1}); err == nil {
-			return t.Owner
-		}
-	}
-	return 0
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/server/sqlerror"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
@@ -59,7 +60,7 @@ func (x extSession) Run(q ext.Query) (int64, error) {
 func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 	list, err := parser.Parse(q.SQL)
 	if err != nil {
-		return nil, within(err, q.SQL)
+		return nil, sqlerror.Within(err, q.SQL)
 	}
 	if len(list) != 1 || list[0].Node.GetTransactionStmt() != nil {
 		return nil, pgerr.New(pgerr.SyntaxError, "expected one statement that does not control the transaction")
@@ -82,7 +83,7 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 		defer x.s.calls.SetOrigin(x.s.calls.SetOrigin(x.originOf(q)))
 		running, err := x.start(statement, params, q)
 		if err != nil {
-			return 0, within(language(x).Error(err), q.SQL)
+			return 0, sqlerror.Within(language(x).Error(err), q.SQL)
 		}
 		err = x.deliver(running, q)
 		rows := running.Rows()

@@ -11,18 +11,12 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/admission"
 	"datapunk/server/identity"
 	"datapunk/server/setting"
+	"datapunk/server/sqlerror"
 	"datapunk/types"
 	"datapunk/types/vector"
-)
-
-// The kinds of sessions that extensions open.
-const (
-	backgroundWorker  = "background worker"  // logs in as a role
-	maintenanceWorker = "maintenance worker" // see ext.Login.Maintenance
-	extensionWorker   = "extension worker"   // runs an extension's own statements
-	routeClient       = "route client"       // a client backend whose role needs no LOGIN
 )
 
 // NewBackground opens a session for ext.Host.Connect.
@@ -33,21 +27,21 @@ func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
 		options["default_transaction_isolation"] = "read committed"
 	}
 	if login.Maintenance {
-		return e.open(e.PID(), maintenanceWorker, login.Role, login.Database, options)
+		return e.open(e.PID(), admission.MaintenanceWorker, login.Role, login.Database, options)
 	} else if login.Role != "" {
-		return e.open(e.PID(), backgroundWorker, login.Role, login.Database, options)
+		return e.open(e.PID(), admission.BackgroundWorker, login.Role, login.Database, options)
 	}
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {
 		return nil, err
 	}
 	options["search_path"], options["default_transaction_isolation"] = "pg_catalog, pg_temp", "read committed"
-	return e.open(e.PID(), extensionWorker, shared.Role(desc.Superuser).Name, login.Database, options)
+	return e.open(e.PID(), admission.ExtensionWorker, shared.Role(desc.Superuser).Name, login.Database, options)
 }
 
 // NewForRoute opens a session for ext.Host.ConnectClient.
 func (e *Engine) NewForRoute(database, role, application string) (*Session, error) {
-	return e.open(e.PID(), routeClient, role, database, map[string]string{"application_name": application, "client_encoding": "UTF8", "role": role})
+	return e.open(e.PID(), admission.RouteClient, role, database, map[string]string{"application_name": application, "client_encoding": "UTF8", "role": role})
 }
 
 // SetLocal implements ext.ClientConn.
@@ -87,14 +81,14 @@ func (s *Session) SetAddress(remote, local net.Addr) { s.Connected(remote, local
 
 // NewMerger opens a session for merging ranked indexes. It does not log in, so the settings of roles and databases do not apply.
 func (e *Engine) NewMerger(superuser, database string) (*Session, error) {
-	return e.open(e.PID(), extensionWorker, superuser, database, map[string]string{"application_name": "index merger",
+	return e.open(e.PID(), admission.ExtensionWorker, superuser, database, map[string]string{"application_name": "index merger",
 		"statement_timeout": "0", "default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 }
 
 // Txn returns the transaction in which the next statement will run.
 func (s *Session) Txn() (kv.Txn, error) {
 	if s.failed {
-		return nil, errAborted()
+		return nil, sqlerror.Aborted()
 	}
 	s.begin()
 	return s.txn, nil

@@ -1,22 +1,20 @@
 package session
 
 import (
-	"context"
-
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/kv"
+	"datapunk/server/hooks"
 	"datapunk/types"
 )
 
 // extensions is the value of function.Env.Session: the ext.Session, and what extensions keep in it.
 type extensions struct {
 	extSession
-	states       map[string]ext.SessionState
-	participants []ext.Participant
-	audit        auditFrame
-	unreported   []*op.Duty // see afterTriggers
+	states     hooks.States
+	audit      auditFrame
+	unreported []*op.Duty // see afterTriggers
 
 	libraries     []string           // that LOAD has named
 	authenticator string             // see SetAuthenticator
@@ -42,56 +40,5 @@ func (x extSession) Store() kv.Txn {
 }
 
 func (x extSession) State(name string, create func() ext.SessionState) ext.SessionState {
-	all := x.s.extensions()
-	if all.states == nil {
-		all.states = map[string]ext.SessionState{}
-	}
-	if all.states[name] == nil {
-		all.states[name] = create()
-		if p, ok := all.states[name].(ext.Participant); ok {
-			all.participants = append(all.participants, p)
-		}
-	}
-	return all.states[name]
-}
-
-func (x *extensions) preCommit(ctx context.Context) error {
-	for _, p := range x.participants {
-		if err := p.PreCommit(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (x *extensions) prePrepare() error {
-	for _, p := range x.participants {
-		if err := p.PrePrepare(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (x *extensions) release(depth int) {
-	for _, p := range x.participants {
-		p.Release(x.s.engine.Context, depth)
-	}
-}
-
-// rollbackTo rolls back to the savepoint with an index, or ends the transaction for wholeTxn.
-func (x *extensions) rollbackTo(at int) {
-	for _, p := range x.participants {
-		if at == wholeTxn {
-			p.End(x.s.engine.Context)
-		} else {
-			p.RollbackTo(x.s.engine.Context, at)
-		}
-	}
-}
-
-func (x *extensions) close() {
-	for _, state := range x.states {
-		state.Close()
-	}
+	return x.s.extensions().states.Get(name, create)
 }

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"math/rand/v2"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
@@ -12,18 +14,36 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
+	"datapunk/ext"
+	"datapunk/ingest/files"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/admission"
 	"datapunk/server/call"
 	"datapunk/server/client"
+	"datapunk/server/eventtrigger"
+	"datapunk/server/extscript"
+	"datapunk/server/filesource"
+	"datapunk/server/follower"
+	"datapunk/server/guc"
+	"datapunk/server/lo"
+	"datapunk/server/maintenance"
 	"datapunk/server/member"
+	"datapunk/server/partitions"
+	"datapunk/server/replication"
+	"datapunk/server/replication/subscriber"
+	"datapunk/server/sequence"
+	"datapunk/server/serverfile"
 	"datapunk/server/setting"
+	"datapunk/server/simulate"
+	"datapunk/server/snapshots"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
 	"datapunk/server/textsearch"
+	"datapunk/server/tracer"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
@@ -76,7 +96,7 @@ func (f facade) Catalog() (catalog.Snapshot, error)                      { retur
 func (f facade) CatalogWriter() (catalog.Writer, error)                  { return f.s.changes() }
 func (f facade) CatalogChanges() catalog.Writer                          { return f.s.writer }
 func (f facade) SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID {
-	return f.s.searchPath(snapshot, implicit)
+	return f.s.path(snapshot).Schemas(implicit)
 }
 func (f facade) TempSchemaOID() types.OID                               { return f.s.temp.OID() }
 func (f facade) TempSchema(find func(types.OID) *desc.Schema) types.OID { return f.s.temp.Find(find) }
@@ -107,7 +127,7 @@ func (f facade) Builtins() *function.Registry         { return f.s.engine.Functi
 func (f facade) MemoryLimit() int64                   { return f.s.engine.Memory.Limit() }
 func (f facade) Member() *member.Member               { return f.s.engine.Cluster.Member() }
 func (f facade) Promote(ctx context.Context, wait bool, seconds int64) (bool, error) {
-	return f.s.promote(ctx, wait, seconds)
+	return follower.Promote(ctx, f, wait, seconds)
 }
 func (f facade) Tally() *tally.Session      { return f.s.tally }
 func (f facade) Random() *rand.Rand         { return f.s.random }
@@ -118,7 +138,7 @@ func (f facade) CatalogsInUse() []types.OID { return f.s.readsCatalogs() }
 func (f facade) Statistics(snapshot catalog.Snapshot) tablestats.Provider {
 	return f.s.statistics(snapshot)
 }
-func (f facade) LeaveStandbySnapshot() { f.s.standby.on = false }
+func (f facade) LeaveStandbySnapshot() { f.s.standby.On = false }
 func (f facade) CorruptionError(err error) *pgerr.Error {
 	return f.s.admin(f.s.env.Context).CorruptionError(err)
 }
@@ -126,13 +146,13 @@ func (f facade) PlanOptions(snapshot catalog.Snapshot, params []*vector.Vector, 
 	return f.s.planOptions(snapshot, params, fixed)
 }
 func (f facade) Partitions(snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use {
-	return f.s.partsOf(snapshot, p, params)
+	return partitions.Of(f, snapshot, p, params)
 }
 func (f facade) LockPartitions(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
 	return f.s.lockParts(ctx, snapshot, p, params)
 }
 func (f facade) Unpruned(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID {
-	return f.s.unpruned(snapshot, a, params)
+	return partitions.Unpruned(f, snapshot, a, params)
 }
 func (f facade) ChangedSettings() iter.Seq2[string, string] { return f.s.vars.All() }
 func (f facade) ApplySetting(d *setting.Setting)            { f.s.apply(d) }
@@ -140,7 +160,7 @@ func (f facade) EffectiveValue(d *setting.Setting) string   { return f.s.valueNo
 func (f facade) CheckRoleFixed(name string) error           { return f.s.steadfast(name) }
 func (f facade) CheckRole(setting, name string) error       { return f.s.mayBecome(setting, name) }
 func (f facade) CheckAsOf(d *setting.Setting, value string) (string, error) {
-	return f.s.asOfValue(d, value)
+	return snapshots.CheckAsOf(f, d, value)
 }
 func (f facade) Installed(extension string) bool   { return f.s.installed(extension) }
 func (f facade) Loaded(extension string) bool      { return f.s.libraryLoaded(extension) }
@@ -150,3 +170,118 @@ func (f facade) Locker() kv.Session                { return f.s.kv }
 func (f facade) TextSearch() textsearch.Loader     { return textsearch.New(f) }
 
 func (f facade) ForMaintenance(owner types.OID) (restore func()) { return f.s.forMaintenance(owner) }
+
+func (f facade) Settings() *guc.Values                          { return &f.s.vars }
+func (f facade) Maintenance() maintenance.Runner                { return f.s.Maintenance() }
+func (f facade) Scripts() *extscript.Installer                  { return &f.s.scripts }
+func (f facade) Events() *eventtrigger.State                    { return &f.s.events }
+func (f facade) Replication() *replication.Backend              { return &f.s.replication }
+func (f facade) Host() ext.Host                                 { return f.s.engine.Host }
+func (f facade) NodeContext() context.Context                   { return f.s.engine.Context }
+func (f facade) TableStats() *tablestats.Node                   { return &f.s.engine.tables }
+func (f facade) IsDryRun() bool                                 { return f.s.engine.dryRun != nil }
+func (f facade) Queried() bool                                  { return f.s.queried }
+func (f facade) MarkQueried()                                   { f.s.queried = true }
+func (f facade) Translate(ctx context.Context, err error) error { return f.s.translate(ctx, err) }
+func (f facade) AsTableOwner(owner types.OID) func()            { return f.s.forConstraint(owner) }
+func (f facade) LockRelations(ctx context.Context, uses []logical.Use) error {
+	return f.s.lockRelations(ctx, uses)
+}
+
+func (f facade) HasLed() bool { return f.s.engine.role.sure.Load() != nil }
+func (f facade) BackendOf(pid int32) *stats.Backend {
+	if s := f.s.engine.session(pid); s != nil {
+		return &s.backend
+	}
+	return nil
+}
+
+func (f facade) CancelBackend(pid int32) bool { return f.s.engine.Cancel(pid) }
+func (f facade) TerminateBackend(pid int32) {
+	if s := f.s.engine.session(pid); s != nil {
+		s.Terminate()
+	}
+}
+
+func (f facade) MarkMomentary() { f.s.lifts.momentary = true }
+
+func (f facade) LargeObjects() *lo.Descriptors    { return &f.s.largeObjects }
+func (f facade) Sequences() *sequence.Cache       { return &f.s.sequences }
+func (f facade) Subscribers() *subscriber.Workers { return f.s.engine.Replication.Subscribers }
+func (f facade) OwnCatalogOnly() bool             { return f.s.current().ownCatalog }
+func (f facade) HighestRow(storage uint32) (uint64, error) {
+	return f.s.engine.rows.Highest(f.s.txn, storage)
+}
+
+func (f facade) CheckWritable(c catalog.Snapshot, uses []logical.Use) error {
+	return f.s.writable(c, uses)
+}
+func (f facade) WithDDLHooks(ctx context.Context, sql string, node *pg.Node, run func() (string, error)) (string, error) {
+	return f.s.withDDLHooks(ctx, sql, node, run)
+}
+
+func (f facade) Follows() bool          { return f.s.engine.Follows() }
+func (f facade) FollowsLeader() bool    { return f.s.engine.followsLeader() }
+func (f facade) IsMember() bool         { return f.s.engine.Cluster != nil && f.Member() != nil }
+func (f facade) IsFragment() bool       { return f.s.kind == admission.FragmentWorker }
+func (f facade) CatalogChanged() uint64 { return f.s.engine.role.changed.Load() }
+func (f facade) ArchiveStandby() replication.Standby {
+	if r := &f.s.engine.Replication; r.OnStandby() {
+		return r.Standby
+	}
+	return nil
+}
+
+func (f facade) Follower() *follower.State { return &f.s.standby }
+func (f facade) ImportSnapshot(ctx context.Context, name string) error {
+	return f.s.engine.exports.Import(ctx, f, name)
+}
+
+func (f facade) NodeSettings() knob.Source { return f.s.engine.Configuration }
+
+func (f facade) CreateTempSchema(ctx context.Context) (types.OID, error) { return f.s.temp.Create(ctx) }
+func (f facade) CheckNotInUse(u logical.Utility) error                   { return f.s.checks.CheckNotInUse(u, f.s.inUse) }
+
+func (f facade) ResetPlanner() { f.s.plans.epoch = 0 }
+func (f facade) Steer(a *plan.Asked) {
+	a.Gather, a.Setup, a.Rows = f.s.current().gather, f.s.planning().setup, !f.s.current().columnar
+}
+
+func (f facade) SetEncoding(client *charset.Set)    { f.s.encoding = client }
+func (f facade) CheckCopyFile(n *pg.CopyStmt) error { return serverfile.New(f).CheckCopy(n) }
+func (f facade) FileStore(c catalog.Snapshot, reader string, interrupt func() error) files.Store {
+	return filesource.Store(f, c, reader, interrupt)
+}
+func (f facade) PlanQuery(c catalog.Snapshot, q *logical.Query) (*plan.Plan, error) {
+	return f.s.planQuery(c, q, nil, false)
+}
+func (f facade) BindLocked(ctx context.Context, bind func(catalog.Snapshot) ([]logical.Use, error)) (catalog.Snapshot, error) {
+	return f.s.locked(ctx, bind)
+}
+
+func (f facade) InOneSnapshot(fn func() error) error { return language(f).inOneSnapshot(fn) }
+func (f facade) InferringBinder(sql string, c catalog.Snapshot, params []*types.Type) *bind.Binder {
+	return f.s.binder(sql, c, params, true)
+}
+
+func (f facade) Routines() simulate.Routines { return &routines{s: f.s} }
+
+func (f facade) ClientMasked() bool {
+	snapshot, err := f.s.snapshot()
+	return err != nil || f.s.clientMasked(f.MaskPolicy(snapshot))
+}
+
+func (f facade) TraceHook() tracer.Hook { return f.s.current().trace }
+func (f facade) Sampler() *rand.Rand    { return f.s.log.sampler }
+func (f facade) DetachProfiles() {
+	for _, x := range f.s.active {
+		x.profile.Detach()
+	}
+}
+
+func (f facade) StartSpan(name string) *tracer.Span { return f.s.startSpan(name) }
+func (f facade) NoticeWithStatement(e *pgerr.Error) {
+	f.s.log.hideStatement = true
+	f.s.notice(e)
+	f.s.log.hideStatement = false
+}

@@ -5,7 +5,6 @@ import (
 	"datapunk/ext/datapunk"
 	"datapunk/ext/engine"
 	"datapunk/ext/engine/dryrun"
-	"datapunk/ext/engine/whatif"
 	"datapunk/server/eventtrigger"
 	"datapunk/server/matview"
 	"datapunk/sql/builtin/json"
@@ -15,7 +14,6 @@ import (
 var (
 	_ engine.Session        = (*extensions)(nil)
 	_ engine.Session        = extSession{}
-	_ whatif.Session        = extSession{}
 	_ dryrun.Opener         = extSession{}
 	_ datapunk.Session      = extSession{}
 	_ engine.Planner        = (*planningSession)(nil)

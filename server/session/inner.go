@@ -3,7 +3,9 @@ package session
 import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/server/callcmd"
 	"datapunk/server/client"
+	"datapunk/server/ddlcmd"
 	"datapunk/server/explaincmd"
 	"datapunk/server/guc"
 	"datapunk/sql/parser"
@@ -24,7 +26,7 @@ func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 			return err
 		}
 		if n := node.GetCreateTableAsStmt(); n != nil && n.Objtype == pg.ObjectType_OBJECT_MATVIEW && len(p.Params) > 0 {
-			return boundView()
+			return ddlcmd.ErrBoundView()
 		}
 	}
 	switch n := node.Node.(type) {
@@ -57,7 +59,7 @@ func (s *Session) borrowColumns(p *Prepared) {
 }
 
 func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID) error {
-	if own, arguments, err := s.builtinCall(p.sql, n, p); err != nil {
+	if own, arguments, err := callcmd.FindBuiltin(facade{s}, p.sql, n, p.scope(), p.Params); err != nil {
 		return err
 	} else if own != nil {
 		_, err := s.analyzeQuery(p, arguments, declared)

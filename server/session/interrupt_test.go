@@ -3,15 +3,17 @@ package session
 import (
 	"testing"
 	"time"
+
+	"datapunk/server/interrupt"
 )
 
 // Once a timeout is stopped, it has cancelled its statement or never will: else it would hit the next one.
 // The statements here end at all moments around the timeout.
 func TestTimeoutStaysWithItsStatement(t *testing.T) {
 	s := &Session{engine: &Engine{}, settingsNow: current{sets: 1, statementTimeout: 1}}
-	var spared []*interrupt
+	var spared []*interrupt.Context
 	for n := range 600 {
-		i := interruptible(t.Context())
+		i := interrupt.New(t.Context(), nil)
 		stop := s.limit(i)
 		for end := time.Now().Add(time.Duration(900+2*n) * time.Microsecond); time.Now().Before(end); {
 		}

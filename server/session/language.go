@@ -9,11 +9,11 @@ import (
 	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
-	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
-	"datapunk/server/client"
+	"datapunk/server/callcmd"
 	"datapunk/server/cursor"
+	"datapunk/server/result"
+	"datapunk/server/sqlerror"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
@@ -161,7 +161,7 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 		s.txn.NextCommand()
 	}
 	if parser.IsQuery(node) {
-		i.p.Params = typesOf(params)
+		i.p.Params = callcmd.TypesOf(params)
 		x, err := s.reuse(s.env.Context, i.p, node, params)
 		if err == nil && s.calls.Steady() {
 			err = x.onlyReads()
@@ -179,19 +179,11 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	return step, nil
 }
 
-func typesOf(params []*vector.Vector) []*types.Type {
-	out := make([]*types.Type, len(params))
-	for i, p := range params {
-		out[i] = p.Type
-	}
-	return out
-}
-
 // utility runs a statement that is no query.
 func (i *inner) utility(step *step, params []*vector.Vector) error {
 	s, node := i.s, i.p.statement.Node
 	if s.calls.Steady() {
-		return notChanging(s.tagOf(i.p.sql, node))
+		return sqlerror.NotVolatile(s.tagOf(i.p.sql, node))
 	}
 	if n := node.GetCallStmt(); n != nil {
 		var err error
@@ -200,9 +192,9 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	}
 	results := s.results
 	defer func() { s.results = results }()
-	kept := &keeping{Results: results}
+	kept := &result.Buffer{Results: results}
 	s.results = kept
-	s.bind(node, &Prepared{Params: typesOf(params), variables: i.p.variables}, params)
+	s.bind(node, &Prepared{Params: callcmd.TypesOf(params), variables: i.p.variables}, params)
 	tag, err := s.run(s.env.Context, i.p.sql, i.p.statement)
 	if step.kept = kept; node.GetCreateTableAsStmt() != nil || node.GetSelectStmt() != nil {
 		step.rows, _ = strconv.ParseInt(tag[min(len("SELECT "), len(tag)):], 10, 64)
@@ -210,53 +202,16 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	return err
 }
 
-// keeping keeps the rows of a statement such as EXPLAIN.
-type keeping struct {
-	client.Results
-	columns []client.Column
-	rows    *vector.Batch
-	grown   room.Growing
-}
-
-func (k *keeping) Columns(cols []client.Column) error {
-	k.columns = cols
-	var list []*types.Type
-	for _, c := range cols {
-		list = append(list, c.Type)
-	}
-	k.rows = vector.NewBatch(list, 0)
-	return nil
-}
-
-func (k *keeping) Batch(b *vector.Batch) error {
-	if err := k.grown.Add(2 * int(spill.Filled(b))); err != nil { // the rows are copied when they grow
-		return err
-	}
-	k.rows.AppendRows(b.Cols, b.Selection(nil))
-	return nil
-}
-
 // step is a statement of a function under way (procedure.Running). What it leaves to its end is
 // done when it is closed, and not at the end of the statement that calls the function.
 type step struct {
 	s      *Session
-	x      *execution // of a query
-	called *calling   // of CALL
-	kept   *keeping   // of what is no query
+	x      *execution      // of a query
+	called *callcmd.Result // of CALL
+	kept   *result.Buffer  // of what is no query
 	rows   int64
 	atEnd  agenda.Queue // of the statement around
 	levels map[tableEvent]*op.Level
-}
-
-func fieldsOf(columns []client.Column) []types.Field {
-	if columns == nil {
-		return nil
-	}
-	out := make([]types.Field, len(columns))
-	for i, c := range columns {
-		out[i] = types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod}
-	}
-	return out
 }
 
 // described are the columns of a query with their own types: clients are told of domains by
@@ -276,9 +231,9 @@ func (t *step) Columns() []types.Field {
 	case t.x != nil:
 		return t.x.described()
 	case t.called != nil:
-		return fieldsOf(t.called.columns)
+		return result.Fields(t.called.Columns)
 	case t.kept != nil:
-		return fieldsOf(t.kept.columns)
+		return result.Fields(t.kept.Header)
 	}
 	return nil
 }
@@ -287,10 +242,10 @@ func (t *step) Fetch(limit int64, out func(*vector.Batch) error) (bool, error) {
 	switch {
 	case t.x != nil:
 		return t.x.first(limit, out)
-	case t.called != nil && t.called.columns != nil:
-		return true, out(&vector.Batch{Cols: t.called.fields, N: 1})
-	case t.kept != nil && t.kept.rows != nil:
-		b := *t.kept.rows
+	case t.called != nil && t.called.Columns != nil:
+		return true, out(&vector.Batch{Cols: t.called.Fields, N: 1})
+	case t.kept != nil && t.kept.Rows != nil:
+		b := *t.kept.Rows
 		if t.rows = int64(b.N); limit > 0 && t.rows > limit {
 			b.N = int(limit)
 		}
@@ -324,7 +279,7 @@ func (t *step) Outputs() []procedure.Output {
 	if t.called == nil {
 		return nil
 	}
-	return t.called.outputs
+	return t.called.Outputs
 }
 
 func (t *step) Close(err error) error {
@@ -357,7 +312,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	}
 	c := &cursor.Declared{Made: s.stmtTime}
 	var x *execution
-	i.p.Params = typesOf(params)
+	i.p.Params = callcmd.TypesOf(params)
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Context, i.p, node, params)
 	} else {
@@ -419,12 +374,12 @@ func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor
 	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &cursor.Declared{Options: cursor.MayScroll, Made: s.stmtTime}, depth: len(s.savepoints)}
 	var rows *vector.Batch
 	if step.kept != nil {
-		q.prepared.Columns, rows = step.kept.columns, step.kept.rows
+		q.prepared.Columns, rows = step.kept.Header, step.kept.Rows
 	}
 	q.cursor.Cursor = cursor.Over(rows, cursor.Both)
 	name = s.portalName(name)
 	s.portals[name] = q
-	return &opened{s, name, q, fieldsOf(q.prepared.Columns)}, nil
+	return &opened{s, name, q, result.Fields(q.prepared.Columns)}, nil
 }
 
 // opened is a cursor as a function has it.
@@ -443,7 +398,7 @@ func (l language) Cursor(name string) (procedure.Cursor, error) {
 	if q.cursor.Fields == nil && q.run != nil {
 		q.cursor.Fields = q.run.described()
 	} else if q.cursor.Fields == nil {
-		q.cursor.Fields = fieldsOf(q.prepared.Columns)
+		q.cursor.Fields = result.Fields(q.prepared.Columns)
 	}
 	return &opened{l.s, name, q, q.cursor.Fields}, nil
 }

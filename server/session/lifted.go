@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/explaincmd"
 	"datapunk/server/planshape"
 	"datapunk/server/replication"
 	"datapunk/server/resultcache"
@@ -82,7 +83,7 @@ const (
 // lifted finds a text's statement and sets its parameters, or returns nil.
 func (s *Session) lifted(sql string) *lift {
 	l := &s.lifts.scratch
-	if s.failed || !s.current().conforming || s.current().stages != (stages{}) || s.current().hintTable || !l.Lift(sql) {
+	if s.failed || !s.current().conforming || s.current().stages != (explaincmd.Stages{}) || s.current().hintTable || !l.Lift(sql) {
 		return nil
 	}
 	snapshot, err := s.snapshot()
@@ -152,7 +153,7 @@ func (s *Session) learning(momentary func()) (end func()) {
 	s.lifts.learning, s.lifts.momentary = true, false
 	return func() {
 		s.lifts.learning = false
-		if len(s.heard.take()) > 0 || s.lifts.momentary {
+		if len(s.heard.Take()) > 0 || s.lifts.momentary {
 			momentary()
 		}
 	}
@@ -291,7 +292,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
 			out.prepared = nil
 		}
-	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() && s.current().hooks.planners == nil {
+	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() && s.current().hooks.Planners == nil {
 		s.keepPlan(p, made, out.result, snapshot)
 	}
 	return out, nil

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -15,32 +14,12 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/locking"
+	"datapunk/server/message"
 	"datapunk/server/stats"
+	"datapunk/server/tracer"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
 )
-
-// Logging is what a session's settings want of its statements and errors in the server's log. The node does the
-// writing, since it knows the connection.
-type Logging struct {
-	Messages, Statements int           // the least severities: of messages, and of those whose statement is shown
-	Kind                 stmt.LogLevel // log_statement
-	Duration             bool          // of all statements
-	Least                int64         // ms, from which on a statement is shown with its duration; below 0: never
-	Sample               int64         // as Least, for those of which only some are shown
-	Rate, Transactions   float64       // which share of them, and of whole transactions whatever they take
-	Parameters           int           // bytes of each that are shown, below 0: all, 0: no parameters
-	OnError              int           // as Parameters, with errors
-	Verbosity            string
-
-	lockWaits bool
-	tempFiles int64 // bytes, from which on they are told of; below 0: never
-}
-
-// Times tells whether statements have to be timed or shown.
-func (l *Logging) Times() bool {
-	return l.Kind > stmt.None || l.Duration || l.Least >= 0 || l.Sample >= 0 || l.Transactions > 0
-}
 
 // Wants tells whether a statement's duration is logged, and whether its text is too.
 func (s *Session) Wants(took time.Duration) (duration, text bool) {
@@ -60,38 +39,17 @@ func (s *Session) luck(rate float64) bool {
 	return rate >= 1 || rate > 0 && s.log.sampler.Float64() <= rate
 }
 
-// severities are the levels of log_min_messages, from the least; LOG has a place of its own there.
-var severities = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "info", "notice", "warning", "error", "log", "fatal", "panic"}
-
-// Severity is the rank of a severity in the server's log.
-func Severity(name string) int {
-	name = strings.ToLower(name)
-	if name == "" {
-		name = "error"
-	} else if name == "debug" {
-		name = "debug1" // of a message; the settings have made debug2 of that word
-	}
-	return slices.Index(severities, name)
-}
-
 // Logging gives what the settings want at the moment.
-func (s *Session) Logging() *Logging { return &s.current().logging }
+func (s *Session) Logging() *message.Logging { return &s.current().logging }
 
 // Debugging tells whether the log takes messages of severity DEBUG.
-func (s *Session) Debugging() bool { return s.Logging().Messages <= Severity("debug") }
+func (s *Session) Debugging() bool { return s.Logging().Messages <= message.Severity("debug") }
 
 // Debug gives the log such a message. The client does not get it.
 func (s *Session) Debug(format string, args ...any) {
 	if s.log.onNotice != nil && s.Debugging() {
 		s.log.onNotice(&pgerr.Error{Severity: "DEBUG", Message: fmt.Sprintf(format, args...)})
 	}
-}
-
-func (s *Session) loggingNow() Logging {
-	return Logging{Sample: knob.LogMinDurationSample.In(s), Rate: knob.LogStatementSampleRate.In(s), Transactions: knob.LogTransactionSampleRate.In(s),
-		Parameters: int(knob.LogParameterMaxLength.In(s)), OnError: int(knob.LogParameterMaxLengthOnError.In(s)),
-		lockWaits: knob.LogLockWaits.In(s), tempFiles: knob.LogTempFiles.In(s) << 10, Messages: Severity(knob.LogMinMessages.In(s)), Statements: Severity(knob.LogMinErrorStatement.In(s)), Kind: stmt.LogLevel(slices.Index(stmt.LogLevelNames, knob.LogStatement.In(s))),
-		Duration: knob.LogDuration.In(s), Least: knob.LogMinDurationStatement.In(s), Verbosity: knob.LogErrorVerbosity.In(s)}
 }
 
 // LogLevel sorts the statements of a text; the one that changes most counts. A text that cannot be read is
@@ -202,7 +160,7 @@ func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 
 // QueryID is the number that pg_stat_statements has for statements like the one that runs, 0 if nobody asks for such numbers.
 func (s *Session) QueryID() int64 {
-	if asked := knob.ComputeQueryID.In(s); asked == "off" || asked == "auto" && s.current().hooks.kinds == 0 {
+	if asked := knob.ComputeQueryID.In(s); asked == "off" || asked == "auto" && s.current().hooks.Kinds == 0 {
 		return 0
 	}
 	list, err := s.parse(s.log.sql)
@@ -215,7 +173,7 @@ func (s *Session) QueryID() int64 {
 
 // waited logs a long lock wait (log_lock_waits).
 func (s *Session) waited(w kv.LongWait) {
-	if s.current().logging.lockWaits {
+	if s.current().logging.LockWaits {
 		s.log.atLock = true
 		s.notice(locking.WaitMessage(w, s.pid, stats.PIDs(s.engine.Backends())))
 		s.log.atLock = false
@@ -226,7 +184,7 @@ func (s *Session) waited(w kv.LongWait) {
 func (s *Session) removed(path string, bytes int64) {
 	s.tally.Temporary(bytes)
 	if s.log.tempFilesFrom >= 0 && bytes >= s.log.tempFilesFrom {
-		s.heard.add(&pgerr.Error{Severity: "LOG", Message: fmt.Sprintf("temporary file: path \"%s\", size %d", filepath.Base(filepath.Dir(path))+"/"+filepath.Base(path), bytes)})
+		s.heard.Add(&pgerr.Error{Severity: "LOG", Message: fmt.Sprintf("temporary file: path \"%s\", size %d", filepath.Base(filepath.Dir(path))+"/"+filepath.Base(path), bytes)})
 	}
 }
 
@@ -243,6 +201,6 @@ type logState struct {
 	begun         uint32     // transactions so far
 	lost          numbers    // of the transaction that the last error occurred in
 
-	trace         traceState
+	trace         tracer.State
 	hideStatement bool // see HidesStatement
 }

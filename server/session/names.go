@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/executor/distribution"
 	"datapunk/internal/pgerr"
-	"datapunk/server/tablestats"
+	"datapunk/server/systable"
 	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -34,7 +32,7 @@ func (n names) Secured(relation types.OID) bool {
 func (n names) MakeCurrentSchema(ctx context.Context) error {
 	s := n.s
 	snapshot, err := s.snapshot()
-	if err != nil || s.temp.Find(snapshot.Schema) != 0 || !s.tempFirst(snapshot) || s.readOnly || s.notOnStandby("") != nil {
+	if err != nil || s.temp.Find(snapshot.Schema) != 0 || !s.path(snapshot).TempFirst() || s.readOnly || s.notOnStandby("") != nil {
 		return err
 	}
 	if _, err := s.temp.Create(ctx); err != nil && pgerr.Of(err).Code != pgerr.InsufficientPrivilege {
@@ -45,7 +43,7 @@ func (n names) MakeCurrentSchema(ctx context.Context) error {
 
 // names implements function.Names and format.Names.
 type names struct {
-	introspect.Inspector
+	systable.Inspector
 	s *Session
 }
 
@@ -54,25 +52,6 @@ func (s *Session) inspect() introspect.Inspector { return introspect.New(facade{
 // Function returns the query and parameter types for a FunctionCall message.
 func (s *Session) Function(oid types.OID) (string, []types.OID, error) {
 	return s.inspect().FastPathQuery(oid)
-}
-
-func (n names) Size(class string, object types.OID) (int64, bool) {
-	snapshot, err := n.s.snapshot()
-	if err != nil {
-		return 0, false
-	}
-	size, ok := n.s.engine.tables.Size(snapshot, class, object)
-	// Tools derive the last ctid of a table from pg_relation_size.
-	if r := snapshot.Relation(object); class == "relation" && ok && r.Storage != 0 && r.Source == nil && (r.Kind == desc.Table || r.Kind == desc.MatView) {
-		counter, err := n.s.engine.rows.Highest(n.s.txn, r.Storage)
-		if err != nil {
-			return 0, false
-		}
-		if counter > 0 && distribution.HighestNumber(r, counter) == counter { // sparse ctids would inflate the size
-			size = max(size, int64(tablestats.AddressedPages(r, counter))*tablestats.PageSize)
-		}
-	}
-	return size, ok
 }
 
 func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {

@@ -1,9 +1,13 @@
 package session
 
 import (
+	"bytes"
 	"context"
 
+	"datapunk/catalog/desc"
+	"datapunk/index/column"
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/server/parallel"
 	"datapunk/types/datetime"
 )
@@ -30,4 +34,31 @@ func (o operators) GiveWay(ctx context.Context, since datetime.Timestamp) dateti
 	e := o.s.engine
 	return parallel.Throttle(since, e.Now, func() bool { return e.writers.Busy(e.Now) && parallel.Saturated(int(e.Cores.Load())) },
 		func(micros int64) { _ = e.sleep(ctx, micros) }) // the scan finds out itself that its statement is to stop
+}
+
+// steered is the session as the operators of a plan with hints see it.
+type steered struct {
+	operators
+	asked *plan.Asked
+}
+
+// Spread is op.Session's.
+func (o steered) Spread(span kv.Span, cost float64) (parts, workers int, release func()) {
+	gather := o.asked.Gather
+	for storage, w := range o.asked.Workers {
+		if bytes.HasPrefix(span.Start, kv.StoragePrefix(nil, kv.StorageID(storage))) {
+			if gather = w.Most; w.Hard {
+				cost = max(cost, 2*float64(w.Most)*o.asked.Setup) // two parts for each
+			}
+		}
+	}
+	return o.spread(span, cost, gather, o.asked.Setup)
+}
+
+// Segments is op.Session's.
+func (o steered) Segments(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
+	if o.asked.Rows {
+		return nil
+	}
+	return o.operators.Segments(t, snapshot)
 }

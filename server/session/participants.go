@@ -55,10 +55,10 @@ func init() { // not an initializer, since the callbacks refer back to the list
 			},
 		},
 		{ // Extensions commit remote transactions, so they follow all others who may fail.
-			preCommit:  func(s *Session, ctx context.Context) error { return s.extensions().preCommit(ctx) },
-			end:        func(s *Session) { s.extensions().rollbackTo(wholeTxn) },
-			rollbackTo: func(s *Session, sp *savepoint) { s.extensions().rollbackTo(sp.index) },
-			release:    func(s *Session, sp *savepoint) { s.extensions().release(sp.index) },
+			preCommit:  func(s *Session, ctx context.Context) error { return s.extensions().states.PreCommit(ctx) },
+			end:        func(s *Session) { s.extensions().states.RollbackTo(s.engine.Context, wholeTxn) },
+			rollbackTo: func(s *Session, sp *savepoint) { s.extensions().states.RollbackTo(s.engine.Context, sp.index) },
+			release:    func(s *Session, sp *savepoint) { s.extensions().states.Release(s.engine.Context, sp.index) },
 		},
 		{ // Large object descriptors.
 			closeViews: func(s *Session, since int) { s.largeObjects.RollbackTo(since) },
@@ -66,8 +66,9 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		},
 		{ // Exported snapshots.
 			closeViews: func(s *Session, since int) {
-				if since == wholeTxn {
-					s.withdraw()
+				if since == wholeTxn && s.exports {
+					s.engine.exports.Withdraw(s.pid)
+					s.exports = false
 				}
 			},
 		},
@@ -96,8 +97,8 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		},
 		{ // The snapshot of a follower.
 			end: func(s *Session) {
-				if s.txn != nil && (s.standby.on || s.standby.coordinates) {
-					s.standby.end()
+				if s.txn != nil && (s.standby.On || s.standby.Coordinates) {
+					s.standby.End()
 				}
 			},
 		},

@@ -1,21 +1,19 @@
 package session
 
 import (
-	"time"
-
 	"datapunk/catalog"
 	"datapunk/ext"
 	"datapunk/planner/cost"
-	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/admission"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 )
 
 // search plans a query through the planner hooks.
 func (s *Session) search(of *Prepared, snapshot catalog.Snapshot, query *logical.Query, o search.Options) (*plan.Plan, error) {
-	hooks := s.current().hooks.planners
+	hooks := s.current().hooks.Planners
 	if len(hooks) == 0 {
 		return search.New(snapshot, s.statistics(snapshot), o).Plan(query)
 	}
@@ -25,8 +23,8 @@ func (s *Session) search(of *Prepared, snapshot catalog.Snapshot, query *logical
 		planner = func(p ext.Planning) (*plan.Plan, error) { return hook.Plan(session, p, next) }
 	}
 	return planner(ext.Planning{Text: of.text(), Query: query, Catalog: snapshot, Hints: o.Hints, Explained: of.explained != nil,
-		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == clientBackend && !s.newest && !s.unforced,
-		ByRole: (s.kind == clientBackend || s.kind == backgroundWorker) && !of.internal})
+		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == admission.ClientBackend && !s.newest && !s.unforced,
+		ByRole: (s.kind == admission.ClientBackend || s.kind == admission.BackgroundWorker) && !of.internal})
 }
 
 func (s *Session) standardPlanner(given search.Options) ext.Planner {
@@ -68,21 +66,4 @@ func (p *Prepared) text() string {
 		return p.statement.Text
 	}
 	return p.ownText
-}
-
-// notifyObservers reports a closed execution, and discards its cached plan if an observer asks for that.
-func (x *execution) notifyObservers(p *profile, actual map[plan.Node]*explain.Actual) {
-	e := plan.Execution{Params: x.env.Params, Duration: time.Duration(p.elapsed) * time.Microsecond,
-		Complete: !p.failed && (x.ended || x.stopped && x.env.Whole), Cancelled: p.cancelled}
-	if actual != nil && x.ended {
-		e.Actual = make(map[plan.Node]plan.Actual, len(actual))
-		for n, a := range actual {
-			e.Actual[n] = plan.Actual{Loops: a.Loops, Rows: a.Rows}
-		}
-	}
-	for _, o := range x.plan.Observers {
-		if o.Executed(&e) && x.of != nil && x.of.cached != nil && x.of.cached.plan == x.plan {
-			x.of.cached.left = 0
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/planner/search"
 	"datapunk/server/parallel"
+	"datapunk/server/systable"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
@@ -52,14 +53,14 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		return b.Stored(text, cols)
 	}
 	s.env.Functions = s.functions(snapshot) // estimates go by what operators say, users' too
-	o.TempSchema, o.Rewritten, o.Env = s.temp.Find(snapshot.Schema), s.rewriting(snapshot), &s.env
+	o.TempSchema, o.Rewritten, o.Env = s.temp.Find(snapshot.Schema), s.current().stages.Rewriting(facade{s}, snapshot), &s.env
 	if snapshot.Count(desc.ClassOperator) > 0 { // of users, which the planner looks up
 		env := s.env
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
-	o.System, o.Snapshot = tables{s, snapshot, nil}.rows, s.behind(snapshot)
-	if o.Snapshot != 0 && s.standby.coordinates {
-		o.Hidden = s.builtAfterSnapshot
+	o.System, o.Snapshot = systable.New(facade{s}, snapshot, nil).Estimate, s.behind(snapshot)
+	if o.Snapshot != 0 && s.standby.Coordinates {
+		o.Hidden = s.standby.BuiltAfterSnapshot
 	}
 	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch {
 		if common.Keyed == nil || !privilege.ReadsAll(snapshot, s.user.OID, rel) { // an estimate would leak the rows

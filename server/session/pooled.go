@@ -1,12 +1,8 @@
 package session
 
 import (
-	"slices"
-	"strings"
-
 	"datapunk/ext"
-	"datapunk/internal/knob"
-	"datapunk/server/governor"
+	"datapunk/server/admission"
 )
 
 // Sessions that serve many clients in turn (ext.ClientConn).
@@ -19,22 +15,7 @@ func (s *Session) SetAuthenticator(name string) {
 	if authenticator == nil {
 		return
 	}
-	const ofRole = 2 // where the role's settings begin in the result of configsOf
-	keep := map[string]bool{"role": true, "session_authorization": true, "application_name": true, "client_encoding": true}
-	for _, entry := range slices.Concat(configsOf(shared, s.login, s.database)[ofRole:]...) {
-		key, _, _ := strings.Cut(entry, "=")
-		keep[strings.ToLower(key)] = true
-	}
-	libraries := knob.SessionPreloadLibraries.In(s)
-	for _, entry := range slices.Concat(configsOf(shared, authenticator, s.database)[ofRole:]...) {
-		key, value, _ := strings.Cut(entry, "=")
-		if key = strings.ToLower(key); key == "session_preload_libraries" && keep[key] {
-			value = strings.Trim(value+", "+libraries, ", ")
-		} else if keep[key] || governor.IsQuota(key) {
-			continue
-		}
-		_ = s.vars.SetInitial(key, value, "user") // as at a login, a value that is no longer valid is left out
-	}
+	admission.ApplyAuthenticator(&s.vars, shared, s.login, authenticator, s.database)
 }
 
 // SessionRole returns the session user whose rights count, which is never an authenticator.
@@ -54,10 +35,5 @@ func (s *Session) Recycle() bool {
 	s.random = s.log.sampler // undoes setseed
 	s.format.Lax.Store(false)
 	x := s.extensions()
-	for _, state := range x.states {
-		if _, shareable := state.(ext.Shareable); !shareable {
-			return false
-		}
-	}
-	return !s.vars.TakeSessionChanged() && s.temp.OID() == 0 && len(s.notify.Channels()) == 0 && len(x.libraries) == 0
+	return x.states.Shareable() && !s.vars.TakeSessionChanged() && s.temp.OID() == 0 && len(s.notify.Channels()) == 0 && len(x.libraries) == 0
 }

@@ -14,12 +14,19 @@ import (
 	"datapunk/internal/room"
 	"datapunk/kv/shard/placement"
 	"datapunk/planner/plan"
+	"datapunk/server/callcmd"
 	"datapunk/server/client"
 	"datapunk/server/cursor"
+	"datapunk/server/partitions"
 	"datapunk/server/planshape"
+	"datapunk/server/rebind"
 	"datapunk/server/replication"
+	"datapunk/server/result"
 	"datapunk/server/resultcache"
+	"datapunk/server/sqlerror"
 	"datapunk/server/tablestats"
+	"datapunk/server/tracer"
+	"datapunk/server/txnmode"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -36,14 +43,14 @@ type Prepared struct {
 	ownText   string            // its part of sql, if statement has no text
 	statement *parser.Statement // nil: an empty text
 	Params    []*types.Type
-	mods      []int32         // by which the parameters are read, or nil
-	Columns   []client.Column // nil: no result
-	reading   *reading        // of a query that a client has prepared, else nil
+	mods      []int32          // by which the parameters are read, or nil
+	Columns   []client.Column  // nil: no result
+	reading   *rebind.Settings // of a query that a client has prepared, else nil
 	cached    *cachedPlan
 	others    []*cachedPlan // for other users or settings
 	customs   customs
-	anyValues bool       // it is planned without a look at its parameters
-	call      *boundCall // of a CALL in PL/pgSQL, while it does not run
+	anyValues bool          // it is planned without a look at its parameters
+	call      callcmd.Cache // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
 	runs      int64
 	reruns    int64               // of them, those by a plan that was kept, or made for any values
@@ -143,7 +150,7 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		}
 		if p := s.parsedBefore(name, sql, declared); p != nil {
 			p.setText(sql)
-			s.log.trace.describe(p.statement.Text, p.statement.Node)
+			s.log.trace.Describe(p.statement.Text, p.statement.Node)
 			return s.keep(name, p)
 		}
 		list, err := s.parse(sql)
@@ -160,9 +167,9 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		p := &Prepared{sql: sql, made: s.stmtTime, told: true}
 		if len(list) == 1 {
 			p.statement = &list[0]
-			s.log.trace.describe(p.statement.Text, p.statement.Node)
+			s.log.trace.Describe(p.statement.Text, p.statement.Node)
 			if s.failed && !stmt.EndsBlock(list[0].Node) {
-				return errAborted()
+				return sqlerror.Aborted()
 			}
 			s.lifts.momentary = false
 			if err := s.analyze(p, declared); err != nil {
@@ -202,7 +209,7 @@ func keyOf(sql string, declared []types.OID) parsedKey {
 	for _, t := range declared {
 		list = binary.LittleEndian.AppendUint32(list, uint32(t))
 	}
-	return parsedKey{maskTraceComment(sql), string(list)}
+	return parsedKey{tracer.MaskComment(sql), string(list)}
 }
 
 // parsedBefore finds the unnamed statement that a client prepares again and again, if
@@ -243,7 +250,7 @@ func (s *Session) analyze(p *Prepared, declared []types.OID) error {
 	if err != nil {
 		return err
 	}
-	p.Columns = columnsOf(query)
+	p.Columns = result.Columns(query)
 	return nil
 }
 
@@ -280,35 +287,10 @@ func (s *Session) analyzeQuery(p *Prepared, node *pg.Node, declared []types.OID)
 		return nil, err
 	}
 	if p.told {
-		p.reading = s.newReading(b.Catalog, query.Uses)
+		p.reading = rebind.Capture(facade{s}, b.Catalog, query.Uses)
 	}
 	p.Params, err = b.ParamTypes()
 	return query, err
-}
-
-func columnsOf(q *logical.Query) []client.Column {
-	list := q.Targets
-	if q.Change != nil {
-		if list = q.Change.Returning; len(list) == 0 {
-			return nil
-		}
-	}
-	out := []client.Column{}
-	for _, t := range list {
-		if !t.Junk {
-			out = append(out, resultColumn(t))
-		}
-	}
-	return out
-}
-
-// resultColumn is a column as clients are told of it: a domain is its base type.
-func resultColumn(t logical.Target) client.Column {
-	c := client.Column{Name: t.Name, Table: t.Table, Number: t.Column, Type: t.Expr.Type(), Mod: t.Expr.Mod()}
-	for c.Type.Kind == types.Domain {
-		c.Type, c.Mod = c.Type.Base, c.Type.BaseMod
-	}
-	return c
 }
 
 // Statement describes a prepared statement.
@@ -318,7 +300,7 @@ func (s *Session) Statement(name string) ([]*types.Type, []client.Column, error)
 		return nil, nil, err
 	}
 	if s.failed && p.Columns != nil {
-		return nil, nil, errAborted()
+		return nil, nil, sqlerror.Aborted()
 	}
 	return p.Params, p.Columns, nil
 }
@@ -331,7 +313,7 @@ func (s *Session) named(name string) (*Prepared, error) {
 	case name == "":
 		return nil, pgerr.New(pgerr.InvalidSqlStatementName, "unnamed prepared statement does not exist")
 	}
-	return nil, noStatement(name)
+	return nil, sqlerror.NoStatement(name)
 }
 
 // Bind makes a portal. formats are 0 for text and 1 for binary: none for all text,
@@ -351,7 +333,7 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d parameter formats but %d parameters", len(formats), len(values))
 		}
 		if s.failed && (p.statement == nil || !stmt.EndsBlock(p.statement.Node)) {
-			return errAborted()
+			return sqlerror.Aborted()
 		}
 		if portal != "" && s.portals[portal] != nil {
 			return pgerr.Newf(pgerr.DuplicateCursor, "cursor \"%s\" already exists", portal)
@@ -431,7 +413,7 @@ func (s *Session) Portal(ctx context.Context, name string) ([]client.Column, []i
 // the client.
 func (s *Session) noPortal(name string) error {
 	if s.spoiled[name] {
-		return errAborted()
+		return sqlerror.Aborted()
 	}
 	return pgerr.Newf(pgerr.InvalidCursorName, "portal \"%s\" does not exist", name)
 }
@@ -455,7 +437,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		s.running(q.prepared.sql)
 		s.log.node = q.prepared.statement.Node
 		if s.failed && !stmt.EndsBlock(q.prepared.statement.Node) {
-			return errAborted()
+			return sqlerror.Aborted()
 		}
 		tag, err = s.observed(q.prepared.statement.Text, q.prepared.statement.Node, func() (tag string, err error) {
 			tag, suspended, err = s.runPortal(ctx, name, q, limit)
@@ -463,7 +445,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		})
 		return s.withParameters(ctx, err, name, q.params)
 	})
-	s.traceResult(tag)
+	s.log.trace.Result(facade{s}, tag)
 	switch {
 	case err != nil:
 		return false, err
@@ -473,7 +455,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		s.backend.AddRows(limit)
 		return true, nil
 	}
-	s.backend.AddRows(rowsOf(tag))
+	s.backend.AddRows(result.Count(tag))
 	return false, s.results.Complete(tag)
 }
 
@@ -485,42 +467,12 @@ func (s *Session) reuse(ctx context.Context, p *Prepared, node *pg.Node, params 
 	if err != nil {
 		return nil, err
 	}
-	if p.told && !slices.EqualFunc(p.Columns, x.columns, sameColumn) {
+	if p.told && !slices.EqualFunc(p.Columns, x.columns, result.SameColumn) {
 		x.close()
-		return nil, changedResult()
+		return nil, sqlerror.ChangedResult()
 	}
 	x.of, x.began = p, s.engine.Now()
 	return x, nil
-}
-
-// sameColumn tells whether a client that was told of one column can read the other.
-func sameColumn(a, b client.Column) bool {
-	return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Mod == b.Mod
-}
-
-// errAborted refuses what a failed transaction does not accept.
-func errAborted() error {
-	return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
-}
-
-// cannotRun refuses a portal that has failed, has ended, or is being run further up.
-func cannotRun(name string) error {
-	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
-}
-
-// noStatement is the error for a prepared statement that there is none of.
-func noStatement(name string) error {
-	err := pgerr.Newf(pgerr.InvalidSqlStatementName, "prepared statement \"%s\" does not exist", name)
-	err.Routine = "FetchPreparedStatement"
-	return err
-}
-
-// changedResult refuses a statement whose columns are no longer those that the client was told of.
-// Drivers know it by the routine, and prepare the statement anew.
-func changedResult() error {
-	err := pgerr.New(pgerr.FeatureNotSupported, "cached plan must not change result type")
-	err.Routine = "RevalidateCachedQuery"
-	return err
 }
 
 func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
@@ -538,7 +490,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	}
 	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) {
 		k.left--
-		if x, err := s.rerun(ctx, p, k, params); err != errMoved {
+		if x, err := s.rerun(ctx, p, k, params); err != partitions.ErrMoved {
 			if !s.planning().generic { // else countRun knew it
 				p.reruns++
 			}
@@ -609,8 +561,8 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	if snapshot.Version() != k.version || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.barred(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
-		return nil, errMoved
+	if snapshot.Version() != k.version || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.readOnly && txnmode.Writes(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
+		return nil, partitions.ErrMoved
 	}
 	if err := s.inspect().CheckPrivileges(snapshot, k.plan.Needs); err != nil {
 		return nil, err
@@ -626,24 +578,24 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		return nil, err
 	}
 	x, profile := k.idle, s.newProfile(p.sql, k.plan)
-	if x != nil && !profile.instrumented() {
+	if x != nil && !profile.Instrumented() {
 		k.idle = nil
 		err = x.prepare(ctx, params)
 	} else {
-		x, err = s.execute(ctx, snapshot, k.plan, params, profile.wrap(p.wrap))
+		x, err = s.execute(ctx, snapshot, k.plan, params, profile.Wrap(p.wrap))
 	}
 	if err != nil {
 		return nil, err
 	}
 	if x.missesPartition() {
 		x.close()
-		return nil, errMoved
+		return nil, partitions.ErrMoved
 	}
 	s.lifts.counts.hits.Add(1)
 	if x.result.query, x.audit.source = k.result, p; p.statement != nil {
-		x.unanalyzed = p.statement.Node
+		x.listing.Statement = p.statement.Node
 	}
-	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() && !s.engine.crowded() {
+	if x.parts, x.profile = parts, profile; k.repeats && !profile.Instrumented() && !s.engine.crowded() {
 		x.keeper = k
 	}
 	return x, nil

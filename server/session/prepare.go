@@ -10,6 +10,10 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
 	"datapunk/kv"
+	"datapunk/server/callcmd"
+	"datapunk/server/rebind"
+	"datapunk/server/result"
+	"datapunk/server/sqlerror"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -50,7 +54,7 @@ func (s *Session) prepareStatement(ctx context.Context, sql, own string, n *pg.P
 			return nil, err
 		}
 		if inner == nil {
-			p.Columns = columnsOf(query)
+			p.Columns = result.Columns(query)
 		}
 		return query.Uses, nil
 	}); err != nil {
@@ -63,7 +67,7 @@ func (s *Session) prepareStatement(ctx context.Context, sql, own string, n *pg.P
 func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) (*Prepared, []*vector.Vector, error) {
 	p := s.statements[n.Name]
 	if p == nil {
-		return nil, nil, noStatement(n.Name)
+		return nil, nil, sqlerror.NoStatement(n.Name)
 	}
 	if p.statement == nil {
 		return nil, nil, pgerr.Unsupported("EXECUTE of an empty statement")
@@ -82,16 +86,16 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 	binder := s.binder(sql, snapshot, nil, false)
 	arguments := make([]expr.Expr, len(n.Params))
 	for i, a := range n.Params {
-		e, err := binder.Parameter(a, i+1, latest(snapshot, p.Params[i]))
+		e, err := binder.Parameter(a, i+1, rebind.Type(snapshot, p.Params[i]))
 		if err != nil {
 			return nil, nil, err
 		}
 		if s.engine.dryRun != nil && eval.Volatile(e) { // it may have side effects
-			e = constantLike(e, vector.NullConst(p.Params[i]))
+			e = callcmd.ConstantLike(e, vector.NullConst(p.Params[i]))
 		}
 		arguments[i] = e
 	}
-	params, err := s.evalArguments(arguments, &eval.Env{Env: &env})
+	params, err := callcmd.EvalArguments(facade{s}, arguments, &eval.Env{Env: &env})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -6,9 +6,10 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/admission"
 	"datapunk/server/governor"
+	"datapunk/server/interrupt"
 )
 
 // task returns the session's state in the governor, or nil if it has never been under resource control.
@@ -18,7 +19,7 @@ func (s *Session) task() *governor.Task {
 }
 
 // govern puts a message under resource control, if there is any. The caller has to end the Task that it returns.
-func (s *Session) govern(i *interrupt) *governor.Task {
+func (s *Session) govern(i *interrupt.Context) *governor.Task {
 	g, t, low := s.engine.Governor, s.task(), s.current().priority == "low"
 	if low {
 		g.Request()
@@ -26,7 +27,7 @@ func (s *Session) govern(i *interrupt) *governor.Task {
 	switch {
 	case t.Running():
 		return nil
-	case !g.Active() || s.kind == extensionWorker || s.kind == restoreWorker || s.kind == fragmentWorker:
+	case !g.Active() || s.kind == admission.ExtensionWorker || s.kind == admission.RestoreWorker || s.kind == admission.FragmentWorker:
 		if t != nil {
 			t.Detach()
 		}
@@ -39,23 +40,20 @@ func (s *Session) govern(i *interrupt) *governor.Task {
 	return t
 }
 
-// Cancel implements governor.Context.
-func (i *interrupt) Cancel(cause error) { i.cancel(cause) }
-
 // admitted runs a statement once its limits allow it. node is nil for a query that was not parsed, and for an extension's work.
 func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, error) {
 	t := s.task()
 	if !t.Running() || s.failed {
 		return run()
 	}
-	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.worksForRole(), Unqueued: s.kind == maintenanceWorker,
+	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.worksForRole(), Unqueued: s.kind == admission.MaintenanceWorker,
 		Reclaims: node.GetVacuumStmt() != nil || node.GetClusterStmt() != nil || node.GetReindexStmt() != nil}
 	if n := node.GetTransactionStmt(); n != nil {
 		if statement.Begins = n.Kind == pg.TransactionStmtKind_TRANS_STMT_BEGIN || n.Kind == pg.TransactionStmtKind_TRANS_STMT_START; !statement.Begins {
 			return run()
 		}
 	}
-	statement.Bulk = s.current().priority == "auto" && (s.kind == backgroundWorker || isBulk(node))
+	statement.Bulk = s.current().priority == "auto" && (s.kind == admission.BackgroundWorker || isBulk(node))
 	if err := t.Admit(statement); err != nil {
 		return "", err
 	}
@@ -100,16 +98,6 @@ func (s *Session) loginQuotas() (quotas []string) {
 		}
 	}
 	return quotas
-}
-
-// refuseQuotaOptions rejects quotas in a startup message, where they would have no effect.
-func refuseQuotaOptions(options map[string]string) error {
-	for name := range options {
-		if governor.IsQuota(name) {
-			return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" can only be set by ALTER ROLE, ALTER DATABASE or ALTER SYSTEM", name)
-		}
-	}
-	return nil
 }
 
 // LockResourceGroups serializes changes of resource groups in all databases, until the transaction ends.

@@ -16,7 +16,7 @@ import (
 type resultUse struct {
 	query   *resultcache.Query  // nil unless the cache was asked for
 	access  *resultcache.Access // while the execution is open
-	notices int64               // heard.raised when it was opened
+	notices int64               // heard.Raised when it was opened
 }
 
 // analyzeForCache returns nil unless p is a client's query for which a hint or the setting enables the result cache.
@@ -72,7 +72,7 @@ func (x *execution) cacheRequest() *resultcache.Request {
 func (x *execution) open() error {
 	if r := &x.result; r.query != nil {
 		r.access.Close() // of a scan that is restarted
-		r.access, r.notices = x.session.engine.Results.Open(x.cacheRequest()), x.session.heard.raised.Load()
+		r.access, r.notices = x.session.engine.Results.Open(x.cacheRequest()), x.session.heard.Raised.Load()
 		if r.access.Hit() {
 			return nil
 		}
@@ -88,7 +88,7 @@ func (x *execution) next(limit int) (*vector.Batch, error) {
 	}
 	b, err := x.root.Next(limit)
 	if access != nil && err == nil {
-		if x.session.heard.raised.Load() != x.result.notices {
+		if x.session.heard.Raised.Load() != x.result.notices {
 			access.Abandon("the query raised a notice")
 		}
 		access.Record(b)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"datapunk/catalog/desc"
+	"datapunk/server/admission"
 	"datapunk/server/client"
 	"datapunk/server/maintenance"
 )
@@ -14,7 +15,7 @@ func (e *Engine) ResumeBuild(ctx context.Context, b *maintenance.Build, database
 	if err != nil {
 		return err
 	}
-	s, err := e.open(e.PID(), extensionWorker, shared.Role(desc.Superuser).Name, database, map[string]string{
+	s, err := e.open(e.PID(), admission.ExtensionWorker, shared.Role(desc.Superuser).Name, database, map[string]string{
 		"application_name": "index builder", "search_path": b.SearchPath, "statement_timeout": "0", "lock_timeout": "0",
 		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 	if err != nil {

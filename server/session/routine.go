@@ -12,8 +12,11 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
-	"datapunk/server/client"
 	"datapunk/server/cursor"
+	"datapunk/server/result"
+	"datapunk/server/simulate"
+	"datapunk/server/sqlerror"
+	"datapunk/server/txnmode"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
@@ -62,7 +65,7 @@ func (l language) Setting(name string) string            { return l.s.Setting(na
 // Assume lets a function run as its owner with SECURITY DEFINER, and under its own settings.
 func (l language) Assume(f *function.Func) (leave func(), err error) {
 	if l.s.engine.dryRun != nil {
-		return nil, errSkippedRoutine()
+		return nil, simulate.ErrRoutine()
 	}
 	if err := l.s.auditCall(f); err != nil {
 		return nil, err
@@ -81,11 +84,7 @@ func (s *Session) assume(f *function.Func) (leave func(), err error) {
 		if err != nil {
 			return nil, err
 		}
-		user, acting := s.user, s.acting
-		undo = append(undo, func() { s.user, s.acting = user, acting })
-		if s.user = snapshot.Role(f.Owner); s.acting == "" {
-			s.acting = asDefiner
-		}
+		undo = append(undo, facade{s}.AsDefiner(snapshot.Role(f.Owner)))
 	}
 	if level > 1 || level > 0 && (f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser) {
 		undo = append(undo, s.tally.Call(f.OID, s.engine.Now))
@@ -164,11 +163,11 @@ func (t *part) Start(params []*vector.Vector) (call.Query, error) {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot COPY to/from client in an SQL function")
 	}
 	if !changing {
-		return nil, notChanging(s.tagOf(p.sql, node))
+		return nil, sqlerror.NotVolatile(s.tagOf(p.sql, node))
 	}
 	results := s.results
 	defer func() { s.results = results }()
-	s.results = silent{results}
+	s.results = result.Discard{Results: results}
 	within := *p.routine
 	within.Last = false // the query in it gives nothing to the caller
 	s.bind(node, &Prepared{Params: p.Params, routine: &within}, params)
@@ -180,10 +179,6 @@ var transactionNames = map[pg.TransactionStmtKind]string{pg.TransactionStmtKind_
 	pg.TransactionStmtKind_TRANS_STMT_COMMIT: "COMMIT", pg.TransactionStmtKind_TRANS_STMT_ROLLBACK: "ROLLBACK", pg.TransactionStmtKind_TRANS_STMT_SAVEPOINT: "SAVEPOINT",
 	pg.TransactionStmtKind_TRANS_STMT_RELEASE: "RELEASE", pg.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO: "ROLLBACK"}
 
-func notChanging(command string) error {
-	return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not allowed in a non-volatile function", command)
-}
-
 // onlyReads refuses, and closes, a statement that changes or locks rows. A function that is not volatile may run no such one.
 func (x *execution) onlyReads() error {
 	p := x.plan
@@ -191,17 +186,8 @@ func (x *execution) onlyReads() error {
 		return nil
 	}
 	x.close()
-	if p.Locks != nil && !writes(p.Command) {
-		return notChanging(lockingVerbs[p.Locks.Strength])
-	}
-	return notChanging(verbs[p.Command])
+	return sqlerror.NotVolatile(txnmode.Verb(p))
 }
-
-// silent lets notices through, but no rows.
-type silent struct{ client.Results }
-
-func (silent) Columns([]client.Column) error { return nil }
-func (silent) Batch(*vector.Batch) error     { return nil }
 
 // functions are those there are in a catalog.
 func (s *Session) functions(snapshot catalog.Snapshot) *function.Registry {

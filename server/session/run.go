@@ -3,13 +3,11 @@ package session
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
 	"datapunk/executor/build"
 	"datapunk/executor/op"
 	"datapunk/internal/knob"
@@ -18,10 +16,20 @@ import (
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/admission"
 	"datapunk/server/client"
+	"datapunk/server/filesource"
 	"datapunk/server/guc"
+	"datapunk/server/hinting"
+	"datapunk/server/partitions"
 	"datapunk/server/planshape"
+	"datapunk/server/profile"
+	"datapunk/server/rebind"
 	"datapunk/server/replication"
+	"datapunk/server/result"
+	"datapunk/server/sqlerror"
+	"datapunk/server/systable"
+	"datapunk/server/txnmode"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/function"
@@ -37,7 +45,7 @@ import (
 // run runs one statement of a text and returns its command tag.
 func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (string, error) {
 	if s.failed && !stmt.EndsBlock(st.Node) {
-		return "", errAborted()
+		return "", sqlerror.Aborted()
 	}
 	node := stmt.SelectInto(st.Node)
 	switch node.Node.(type) {
@@ -60,7 +68,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 // binder makes a binder for a text over a snapshot.
 func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder {
 	for i, t := range params {
-		if now := latest(snapshot, t); now != t {
+		if now := rebind.Type(snapshot, t); now != t {
 			params = slices.Clone(params)
 			params[i] = now
 		}
@@ -70,51 +78,19 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		positions = &s.positions
 	}
 	return bind.New(sql, bind.Options{Extension: s.scripts.Name(), Origin: s.calls.Origin(), Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
-		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true),
-		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
-		TempFirst:    func() bool { return s.tempFirst(snapshot) },
+		Files: filesource.Readers(facade{s}, snapshot, nil), Transitions: s.calls.Transitions(), SearchPath: s.path(snapshot).Schemas(true),
+		NamesCatalog: func() bool { return slices.Contains(s.path(snapshot).Schemas(false), types.PgCatalog) },
+		TempFirst:    func() bool { return s.path(snapshot).TempFirst() },
 		TempSchema:   s.temp.Find(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == admission.ApplyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s, Masking: facade{s}})
-}
-
-// latestRoutine is a function with its types as they are in a snapshot: another session may have changed the catalog since the
-// statement that calls it was bound.
-func latestRoutine(snapshot catalog.Snapshot, r *bind.Routine) *bind.Routine {
-	if r == nil {
-		return nil
-	}
-	stale := func(t *types.Type) bool { return latest(snapshot, t) != t }
-	if !stale(r.Return) && !slices.ContainsFunc(r.Args, stale) && !slices.ContainsFunc(r.Columns, func(f types.Field) bool { return stale(f.Type) }) {
-		return r
-	}
-	now := *r
-	now.Return, now.Args, now.Columns = latest(snapshot, r.Return), slices.Clone(r.Args), slices.Clone(r.Columns)
-	for i, t := range now.Args {
-		now.Args[i] = latest(snapshot, t)
-	}
-	for i := range now.Columns {
-		now.Columns[i].Type = latest(snapshot, now.Columns[i].Type)
-	}
-	return &now
-}
-
-// latest is a type as it is in a snapshot: a statement may have been prepared before the
-// type was changed.
-func latest(snapshot catalog.Snapshot, t *types.Type) *types.Type {
-	if t != nil && t.OID >= desc.FirstUser {
-		if now := snapshot.Type(t.OID); now != nil {
-			return now
-		}
-	}
-	return t
 }
 
 // now is a type as the transaction sees it.
 func (s *Session) now(t *types.Type) *types.Type {
 	if t.OID >= desc.FirstUser {
 		if snapshot, err := s.snapshot(); err == nil {
-			return latest(snapshot, t)
+			return rebind.Type(snapshot, t)
 		}
 	}
 	return t
@@ -125,8 +101,8 @@ type execution struct {
 	session  *Session
 	env      *op.Env
 	builder  *build.Builder
-	parts    []logical.Use // partitions that the plan reads
-	entered  *entered      // the builder's catalog if rows go to partitions, or nil
+	parts    []logical.Use      // partitions that the plan reads
+	entered  *partitions.Router // the builder's catalog if rows go to partitions, or nil
 	root     op.Operator
 	plan     *plan.Plan
 	catalog  catalog.Snapshot // that the plan was made for
@@ -144,26 +120,24 @@ type execution struct {
 	calls    routines
 	fields   []types.Field // of columns, as a function sees them
 	inner    []openSet
-	optional bool      // the statement was planned for its parameters, which decide what conditions it has
-	ruled    *ruled    // what rules have added, or nil
-	fallback *fallback // nil unless other nodes do shares of it, and the client has no row yet
-	profile  *profile  // nil unless traced, observed or under auto_explain
+	optional bool             // the statement was planned for its parameters, which decide what conditions it has
+	ruled    *ruled           // what rules have added, or nil
+	fallback *fallback        // nil unless other nodes do shares of it, and the client has no row yet
+	profile  *profile.Profile // nil unless traced, observed or under auto_explain
 	result   resultUse
 	audit    queryAudit
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
-	// unanalyzed is the statement, until a scan of the catalog has derived listsUserObjects from it (see listingFilter).
-	unanalyzed       *pg.Node
-	listsUserObjects bool
+	listing    systable.Query
 }
 
 // prepareIn prepares a query that may stand in the body of a function.
 func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
 	return s.prepareWith(ctx, p, node, params, func(b *bind.Binder) {
-		if b.Routine = latestRoutine(b.Catalog, p.routine); p.variables != nil {
+		if b.Routine = rebind.Routine(b.Catalog, p.routine); p.variables != nil {
 			b.Variables = p.variables
 		}
-		if p.reading.resume(s, b); p.adjust != nil {
+		if p.reading.Resume(facade{s}, b); p.adjust != nil {
 			p.adjust(b)
 		}
 	})
@@ -176,7 +150,7 @@ func (s *Session) prepareWith(ctx context.Context, p *Prepared, node *pg.Node, p
 }
 
 func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
-	hints, err := s.hintsOf(p.sql)
+	hints, err := s.hinting.Find(facade{s}, p.sql, s.current().hintTable)
 	if err != nil {
 		return nil, err
 	}
@@ -194,14 +168,14 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 			err = s.restricted(snapshot, query.Needs)
 		}
 		if query.ByRules() { // of which some have run when the last is planned
-			wholeFamilies(snapshot, query)
+			partitions.AddAll(snapshot, query)
 		}
 		return query.Uses, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.showParsed(snapshot, query)
+	s.current().stages.ShowParsed(facade{s}, snapshot, query)
 	s.lifts.counts.misses.Add(1)
 	values, err := p.values(params)
 	if err != nil {
@@ -212,7 +186,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	}
 	cacheable := s.analyzeForCache(p, snapshot, query, hints)
 	if hints.OnlyResultCache() { // other hints disable some optimizations
-		if err := s.reportHints(hints); err != nil {
+		if err := hinting.Report(facade{s}, hints); err != nil {
 			return nil, err
 		}
 		hints = nil
@@ -230,7 +204,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	if err != nil {
 		return nil, err
 	}
-	if x.result.query, x.unanalyzed = cacheable, node; shared != nil {
+	if x.result.query, x.listing.Statement = cacheable, node; shared != nil {
 		x.fallback = &fallback{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.vars.Epoch(), user: s.user.OID}
 	}
 	return x, nil
@@ -239,7 +213,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 // runBinder makes the binder of a statement that is about to run.
 func (s *Session) runBinder(p *Prepared, snapshot catalog.Snapshot, params []*vector.Vector, adjust func(*bind.Binder)) *bind.Binder {
 	b := s.binder(p.sql, snapshot, p.Params, false)
-	b.Inline, b.Files = true, readers{s, snapshot, func() ([]*vector.Vector, error) { return p.values(params) }}
+	b.Inline, b.Files = true, filesource.Readers(facade{s}, snapshot, func() ([]*vector.Vector, error) { return p.values(params) })
 	adjust(b)
 	return b
 }
@@ -252,7 +226,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if err != nil {
 			return nil, err
 		}
-		said := s.heard.count()
+		said := s.heard.Len()
 		uses, err := bind(snapshot)
 		if err != nil {
 			return nil, err
@@ -267,7 +241,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if now.Version() == snapshot.Version() {
 			return snapshot, nil
 		}
-		s.heard.backTo(said) // its literals are read again, and say the same
+		s.heard.Truncate(said) // its literals are read again, and say the same
 	}
 }
 
@@ -279,8 +253,10 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 
 // planAs is plan for a statement that may be a cursor's, or have its operators wrapped.
 func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
-	if err := s.mayWrite(snapshot, query); err != nil && !of.idle {
-		return nil, err
+	if s.readOnly && !of.idle {
+		if err := txnmode.CheckReadOnly(snapshot, query); err != nil {
+			return nil, err
+		}
 	}
 	if err := s.inspect().CheckPrivileges(snapshot, query.Needs); err != nil {
 		return nil, err
@@ -293,7 +269,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	}
 	optional := len(params) > 0 && !of.anyValues && search.Custom(snapshot, query)
 	assumed, hypothetical := s.assumedCatalog(of, snapshot)
-	p, err := s.hinted(hints, func() (*plan.Plan, error) {
+	p, err := hinting.Plan(facade{s}, hints, func() (*plan.Plan, error) {
 		o := s.planOptions(snapshot, params, optional)
 		if of.anyValues {
 			o.Params = nil
@@ -315,7 +291,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		return nil, err
 	}
 	s.planScope(of.cursor, snapshot, query, p)
-	s.showPlanned(snapshot, p)
+	s.current().stages.ShowPlanned(facade{s}, snapshot, p)
 	if query.Ruled != logical.Select {
 		p.Command = query.Ruled
 	}
@@ -324,10 +300,10 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	}
 	planned := s.engine.Now()
 	profile := s.newProfile(of.sql, p)
-	x, err := s.execute(ctx, snapshot, p, params, profile.wrap(of.wrap))
+	x, err := s.execute(ctx, snapshot, p, params, profile.Wrap(of.wrap))
 	if err == nil && x.missesPartition() {
 		x.close()
-		return nil, errMoved
+		return nil, partitions.ErrMoved
 	}
 	if err == nil {
 		x.parts, x.planned, x.optional, x.profile, x.audit.source = parts, planned, optional, profile, of
@@ -375,12 +351,13 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	if err := x.prepare(ctx, params); err != nil {
 		return nil, err
 	}
+	x.listing.Env = x.env
 	known := snapshot
 	if p.Routes {
-		x.entered = &entered{Snapshot: snapshot, x: x, list: map[types.OID]bool{}}
+		x.entered = partitions.NewRouter(facade{s}, snapshot, p, x.env)
 		known = x.entered
 	}
-	x.builder = build.New(x.env, known, tables{s, snapshot, x}, p)
+	x.builder = build.New(x.env, known, systable.New(facade{s}, snapshot, &x.listing), p)
 	x.builder.Wrap = wrap
 	var err error
 	if x.root, err = x.builder.Root(); err != nil {
@@ -388,7 +365,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 		return nil, err
 	}
 	for _, t := range p.Targets {
-		x.columns = append(x.columns, resultColumn(t))
+		x.columns = append(x.columns, result.Column(t))
 	}
 	if x.columns == nil && (p.Command == logical.Select || p.Command == logical.Values) {
 		x.columns = []client.Column{}
@@ -413,7 +390,7 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	x.view, x.rows, x.ended, x.stopped, x.opened = view, 0, false, false, false
 	s.queried, s.active = true, append(s.active, x)
 	if s.txn.Options().Isolation == kv.Serializable {
-		if err = x.readFuturePartitions(ctx); err != nil {
+		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err != nil {
 			x.close()
 		}
 	}
@@ -481,7 +458,7 @@ func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) 
 		defer x.stopRecording() // settings may change before the next fetch
 	}
 	if x.profile != nil {
-		pause := x.profile.resume(x.session)
+		pause := x.profile.Resume(facade{x.session})
 		defer func() { pause(err) }()
 	}
 	if ended, err = x.pull(limit, whole, out); err != nil && x.retryLocally(err) {
@@ -501,7 +478,8 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			return false, x.unreadable
 		}
 		if d := s.engine.dryRun; d != nil {
-			d.skipExecution(x)
+			d.SkipExecution(x.plan)
+			x.ended = true
 			return true, nil
 		}
 		if err := x.startAudit(false); err != nil {
@@ -572,20 +550,7 @@ func drain(x *execution) error {
 	return err
 }
 
-// tag is the command tag.
-func (x *execution) tag() string {
-	switch x.plan.Command {
-	case logical.Insert:
-		return "INSERT 0 " + strconv.FormatInt(x.env.Changed, 10)
-	case logical.Update:
-		return "UPDATE " + strconv.FormatInt(x.env.Changed, 10)
-	case logical.Delete:
-		return "DELETE " + strconv.FormatInt(x.env.Changed, 10)
-	case logical.Merge:
-		return "MERGE " + strconv.FormatInt(x.env.Changed, 10)
-	}
-	return "SELECT " + strconv.FormatInt(x.rows, 10)
-}
+func (x *execution) tag() string { return result.Tag(x.plan.Command, x.env.Changed, x.rows) }
 
 // shut closes the operators.
 func (x *execution) shut() {
@@ -634,47 +599,6 @@ func (x *execution) close() {
 // long tells a value whose memory is not to be kept for the next one.
 func long(v *vector.Vector) bool { return v.HeapBytes() > 64<<10 }
 
-// searchPath lists the schemas of search_path that exist; implicit adds pg_catalog
-// in front unless it is named.
-func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.OID {
-	var out []types.OID
-	named := false
-	for _, name := range s.pathNames() {
-		if name == "pg_temp" {
-			if oid := s.temp.Find(snapshot.Schema); oid != 0 {
-				out = append(out, oid)
-			}
-			continue
-		}
-		if oid := s.searched(snapshot, name); oid != 0 {
-			out = append(out, oid)
-			named = named || oid == types.PgCatalog
-		}
-	}
-	if implicit && !named {
-		out = append([]types.OID{types.PgCatalog}, out...)
-	}
-	if oid := s.temp.Find(snapshot.Schema); oid != 0 && implicit && !slices.Contains(out, oid) {
-		out = append([]types.OID{oid}, out...)
-	}
-	return out
-}
-
-// searched finds the schema of a name in search_path; 0 if there is none, or the user may not use it.
-func (s *Session) searched(snapshot catalog.Snapshot, name string) types.OID {
-	if o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema); ok && privilege.Uses(snapshot, s.user.OID, o) {
-		return o.OID
-	}
-	return 0
-}
-
-// tempFirst tells whether search_path names pg_temp before any schema that is searched.
-func (s *Session) tempFirst(snapshot catalog.Snapshot) bool {
-	names := s.pathNames()
-	at := slices.Index(names, "pg_temp")
-	return at >= 0 && !slices.ContainsFunc(names[:at], func(name string) bool { return s.searched(snapshot, name) != 0 })
-}
-
 // pathNames are those of search_path, with the user's own in its place.
 func (s *Session) pathNames() []string {
 	names := format.SplitNames(knob.SearchPath.In(s))
@@ -694,4 +618,26 @@ func (s *Session) pathNames() []string {
 // lockID names a relation in locks.
 func (s *Session) lockID(r *desc.Relation) kv.ObjectID {
 	return kv.ObjectID{Database: uint32(s.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(r.OID)}
+}
+
+func (s *Session) path(c catalog.Snapshot) guc.Path {
+	return guc.Path{Catalog: c, Names: s.pathNames(), Role: s.user.OID, Temp: s.temp.Find(c.Schema)}
+}
+
+// untilStill prepares a statement until nothing changes meanwhile. Locks that it has got stay, so it comes to an end.
+func untilStill(prepare func() (*execution, error)) (*execution, error) {
+	for {
+		x, err := prepare()
+		if err != partitions.ErrMoved {
+			return x, err
+		}
+	}
+}
+
+// lockParts locks the partitions that a plan reads. For a fragment, the statement that it works for has done so.
+func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
+	if len(p.Parts)+len(p.Choices) == 0 || s.kind == admission.FragmentWorker {
+		return nil, nil
+	}
+	return partitions.Lock(ctx, facade{s}, snapshot, p, params)
 }

@@ -21,7 +21,7 @@ func (s *Session) planScope(cursor bool, snapshot catalog.Snapshot, query *logic
 		return
 	}
 	scope := distsql.ScopeOf(snapshot, shard.Of(s.txn).Placement(), query, p)
-	if cursor && (scope == shard.OneShard || s.standby.coordinates) { // its snapshot must not wait for the first FETCH
+	if cursor && (scope == shard.OneShard || s.standby.Coordinates) { // its snapshot must not wait for the first FETCH
 		scope = shard.Global
 	}
 	p.Scope = uint8(scope)

@@ -18,15 +18,10 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
 	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -36,6 +31,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
+	"datapunk/server/admission"
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/deferred"
@@ -43,16 +39,24 @@ import (
 	"datapunk/server/domain"
 	"datapunk/server/eventtrigger"
 	"datapunk/server/extscript"
+	"datapunk/server/follower"
 	"datapunk/server/guc"
+	"datapunk/server/hinting"
+	"datapunk/server/interrupt"
 	"datapunk/server/lo"
 	"datapunk/server/locking"
 	"datapunk/server/maintenance"
+	"datapunk/server/message"
 	"datapunk/server/notify"
 	"datapunk/server/replication"
+	"datapunk/server/result"
 	"datapunk/server/reword"
 	"datapunk/server/sequence"
 	"datapunk/server/serverfile"
+	"datapunk/server/snapshots"
+	"datapunk/server/sqlerror"
 	"datapunk/server/stats"
+	"datapunk/server/systable"
 	"datapunk/server/tempschema"
 	"datapunk/server/textsearch"
 	"datapunk/sql/function"
@@ -81,7 +85,7 @@ type Session struct {
 	explained    *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
 	bound        *Portal          // whose statement begins, if that is no query: see takeBound
 	format       format.Context
-	heard        heard
+	heard        message.Queue
 	style        datetime.Style
 	encoding     *charset.Set // of the client
 	env          function.Env
@@ -89,8 +93,8 @@ type Session struct {
 	lifts        lifts
 	settingsNow  current
 	plans        planning
-	hinting      hinting
-	interrupt    *interrupt
+	hinting      hinting.State
+	interrupt    *interrupt.Context
 	memory       *budget.Account
 	files        spill.Files // temporary ones
 	login        *desc.Role  // as authenticated
@@ -121,10 +125,10 @@ type Session struct {
 	sequences    sequence.Cache
 	temp         tempschema.Schema
 
-	past        past
-	standby     standby
-	localWriter atomic.Bool // writesOnFollower, for other goroutines
-	exported    *lent       // by a replication connection's new slot, or nil
+	past        snapshots.Past
+	standby     follower.State
+	localWriter atomic.Bool     // writesOnFollower, for other goroutines
+	exported    *snapshots.Loan // by a replication connection's new slot, or nil
 
 	statements map[string]*Prepared
 	stored     room.Growing // by them
@@ -152,6 +156,7 @@ type adapters struct {
 	files    serverfile.Access
 	search   textsearch.Loader
 	storage  maintenance.Runner
+	activity activity
 }
 
 // firstPID is what the numbers of sessions are above.
@@ -171,17 +176,17 @@ func (e *Engine) PID() int32 { return NextPID(e.PIDs) }
 // NewAs is New with a number that PID gave. The option client.Replication makes it a replication connection.
 func (e *Engine) NewAs(pid int32, user, database string, options map[string]string) (*Session, error) {
 	if _, asked := options[client.Replication]; !asked {
-		return e.open(pid, clientBackend, user, database, options)
+		return e.open(pid, admission.ClientBackend, user, database, options)
 	}
 	options = maps.Clone(options)
 	delete(options, client.Replication)
-	return e.open(pid, walSender, user, database, options)
+	return e.open(pid, admission.WALSender, user, database, options)
 }
 
 // NewWorker opens the session of a subscription's worker, with settings that its role need not be allowed to choose.
 // Neither a reload nor RESET changes these.
 func (e *Engine) NewWorker(user, database string, settings map[string]string) (*Session, error) {
-	s, err := e.open(e.PID(), applyWorker, user, database, nil)
+	s, err := e.open(e.PID(), admission.ApplyWorker, user, database, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -199,47 +204,29 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if err != nil {
 		return nil, err
 	}
-	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: user}).(*desc.Role)
-	if role == nil {
-		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" does not exist"}
-	}
-	logsIn := kind != restoreWorker && kind != fragmentWorker && kind != extensionWorker // these work for a session that has
-	if kind == routeClient {
-		kind = clientBackend
-	} else if !role.Login && logsIn && kind != maintenanceWorker {
-		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
-	}
-	if kind == walSender && !role.Superuser && !role.Replication {
-		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InsufficientPrivilege, Message: "must be superuser or replication role to start walsender"}
-	}
-	if kind == walSender && privilege.Masked(shared, role.OID) {
-		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InsufficientPrivilege, Message: "a masked role cannot start walsender"}
-	}
-	db := catalog.DatabaseNamed(shared, database)
-	if db == nil {
-		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidCatalogName, Message: "database \"" + database + "\" does not exist"}
-	}
-	if (db.NoConnect || catalog.RootOf(shared, db).NoConnect) && logsIn {
-		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: "database \"" + database + "\" is not currently accepting connections"}
-	}
-	if err := refuseQuotaOptions(options); err != nil {
+	role, db, err := admission.Check(shared, kind, user, database, options)
+	if err != nil {
 		return nil, err
+	}
+	logsIn := admission.LogsIn(kind)
+	if kind == admission.RouteClient {
+		kind = admission.ClientBackend
 	}
 	var seed [16]byte
 	if _, err := io.ReadFull(e.Entropy, seed[:]); err != nil {
 		return nil, err
 	}
-	if err := e.mayConnect(shared, kind, role, db); err != nil {
+	if err := admission.CheckConnect(shared, kind, role, db, e.Backends); err != nil {
 		return nil, err
 	}
-	if logsIn && db.Root != 0 && e.beingDeleted(db) {
+	if logsIn && db.Root != 0 && admission.BeingDeleted(e.Context, e.DB, db) {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
 	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.newStoreSession(db.OID), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
-	if kind == extensionWorker {
+	if kind == admission.ExtensionWorker {
 		s.StandInForOwners()
 	}
 	f := facade{s}
@@ -247,7 +234,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
 	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.Replication)
 	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.kv.ID(), Started: e.Now()}
-	if kind == clientBackend {
+	if kind == admission.ClientBackend {
 		s.backend.RecordInto(&e.stats.Workload)
 	}
 	s.domains = domain.New(f)
@@ -256,31 +243,20 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.kv.OnLongWait(s.waited)
 	s.files.Waits = s.Waits()
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
-	a := &adapters{names{s.inspect(), s}, routines{s: s}, locking.New(f), serverfile.New(f), textsearch.New(f), s.Maintenance()}
+	a := &adapters{names{systable.NewInspector(f), s}, routines{s: s}, locking.New(f), serverfile.New(f), textsearch.New(f), s.Maintenance(),
+		activity{interrupt.NewSignals(f), s}}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: &a.names, Lax: new(atomic.Bool)}
 	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: &a.names, Objects: &a.names, Sequences: &s.sequences,
-		Locks: &a.locks, Activity: activity{s}, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
+		Locks: &a.locks, Activity: &a.activity, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
 		Routines: &a.routines, Large: &s.largeObjects, Files: &a.files, Search: &a.search, Storage: &a.storage,
 		Replication: &s.replication, Aside: e.Aside}
 	if e.Host != nil {
 		s.env.Session = &extensions{extSession: extSession{s}}
 	}
-	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.add, fromEncoding, s.env.Interrupt
+	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.Add, fromEncoding, s.env.Interrupt
 	s.vars.Init(f, e.Configuration, e.Zone, user)
-	for i, list := range configsOf(shared, role, db) {
-		if !logsIn { // they could name another role or another moment
-			break
-		}
-		for _, c := range list {
-			if name, value, ok := strings.Cut(c, "="); ok {
-				source := [...]string{"global", "database", "user", "database user"}[i]
-				if err := s.vars.SetInitial(name, value, source); err != nil { // whoever kept it was allowed to
-					e := pgerr.Of(err)
-					e.Severity = "WARNING"
-					s.heard.add(e)
-				}
-			}
-		}
+	if logsIn { // else the settings could name another role or another moment
+		admission.ApplyStored(&s.vars, shared, role, db, s.heard.Add)
 	}
 	for name, value := range options {
 		if err := s.vars.SetInitial(name, value, guc.FromClient); err != nil {
@@ -297,7 +273,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if e.mu.sessions == nil {
 		e.mu.sessions, e.mu.counts = map[int32]*Session{}, map[string]int64{}
 	}
-	full := s.noRoom()
+	full := admission.NoRoom(s, shared, kind, role, e.mu.counts[kind])
 	if full != "" {
 		s.kv.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
@@ -310,28 +286,6 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	return s, nil
 }
 
-// configsOf lists the settings of all roles, of a database, of a role, and of the role in the database.
-func configsOf(shared catalog.Snapshot, role *desc.Role, db *desc.Database) [][]string {
-	return [][]string{shared.Role(desc.Superuser).AllConfig, db.Config, role.Config, db.RoleConfig[strconv.FormatUint(uint64(role.OID), 10)]}
-}
-
-// noRoom tells why there may be no further session of this one's kind, "" if there may. The engine is locked.
-func (s *Session) noRoom() string {
-	same := s.engine.mu.counts[s.kind]
-	switch free := knob.MaxConnections.In(s) - same; {
-	case s.kind == walSender && same >= knob.MaxWALSenders.In(s):
-		return "number of requested standby connections exceeds max_wal_senders (currently " + strconv.FormatInt(knob.MaxWALSenders.In(s), 10) + ")"
-	case s.kind != clientBackend:
-	case free <= 0:
-		return "sorry, too many clients already"
-	case free <= knob.SuperuserReservedConnections.In(s) && !s.login.Superuser:
-		return "remaining connection slots are reserved for non-replication superuser connections"
-	case free <= knob.SuperuserReservedConnections.In(s)+knob.ReservedConnections.In(s) && !s.usesReservedConnections():
-		return `remaining connection slots are reserved for roles with privileges of the "pg_use_reserved_connections" role`
-	}
-	return ""
-}
-
 // PID is the number by which clients cancel the session.
 func (s *Session) PID() int32 { return s.pid }
 
@@ -340,13 +294,11 @@ func (s *Session) Attach(r client.Results) { s.results = r }
 
 // Cancel ends the running statement, if there is one.
 func (e *Engine) Cancel(pid int32) bool {
-	e.mu.Lock()
-	s := e.mu.sessions[pid]
-	e.mu.Unlock()
+	s := e.session(pid)
 	if s == nil {
 		return false
 	}
-	s.Interrupt(errCancelled())
+	s.Interrupt(sqlerror.Cancelled())
 	return true
 }
 
@@ -368,7 +320,7 @@ func (s *Session) Interrupt(cause error) {
 }
 
 // Terminate ends the session: the running statement, or the wait for the next one.
-func (s *Session) Terminate() { s.End(ErrTerminated()) }
+func (s *Session) Terminate() { s.End(sqlerror.Terminated()) }
 
 // End is Terminate for a reason, which is a FATAL error.
 func (s *Session) End(why error) {
@@ -411,7 +363,7 @@ func (s *Session) IdleTimeout() int64 {
 
 // notice passes a notice on if client_min_messages lets it through.
 func (s *Session) notice(e *pgerr.Error) {
-	s.heard.raised.Add(1)
+	s.heard.Raised.Add(1)
 	if s.lifts.learning {
 		s.lifts.momentary = true
 		return
@@ -424,33 +376,21 @@ func (s *Session) notice(e *pgerr.Error) {
 	if s.log.onNotice != nil {
 		s.log.onNotice(unforged(e))
 	}
-	if e.Severity == "INFO" || loudness(e.Severity) >= loudness(knob.ClientMinMessages.In(s)) {
+	if e.Severity == "INFO" || message.ClientRank(e.Severity) >= message.ClientRank(knob.ClientMinMessages.In(s)) {
 		s.results.Notice(e)
 	}
 }
-
-// loudness is the place of a severity among those of client_min_messages.
-func loudness(severity string) int {
-	if severity == "DEBUG" {
-		severity = "debug1"
-	}
-	return slices.IndexFunc(clientLevels, func(s string) bool { return len(s) == len(severity) && strings.EqualFold(s, severity) })
-}
-
-var clientLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "info", "notice", "warning", "error"}
 
 // Close rolls back and releases everything. It is also called after a fault of ours, which
 // may have left anything behind: each step is made though one before it fails.
 func (s *Session) Close() {
 	defer s.leave()
 	defer s.endTrace(nil)
-	defer s.extensions().close()
+	defer s.extensions().states.Close()
 	defer s.end()
 	defer s.forgetTemporary()
 	defer s.end()
-	if s.interrupt != nil {
-		s.interrupt.detach()
-	}
+	s.interrupt.Close()
 	for name := range s.portals { // those WITH HOLD too, which may have files
 		s.closePortal(name)
 	}
@@ -487,9 +427,7 @@ func (s *Session) leave() {
 	s.replication.ResetOrigin()
 	s.replication.DropTemporarySlots()
 	s.kv.UnlockAllAdvisory()
-	if s.standby.aside != nil {
-		s.standby.aside.Close()
-	}
+	s.standby.Close()
 	s.memory.Close()
 	s.task().Close()
 }
@@ -503,7 +441,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	s.CloseStatement("")
 	s.closePortal("")
 	s.running(sql)
-	if s.kind == walSender {
+	if s.kind == admission.WALSender {
 		if is, err := s.command(ctx, sql); is {
 			return err
 		}
@@ -555,7 +493,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 		if err != nil {
 			return s.fail(ctx, err)
 		}
-		s.traceResult(tag)
+		s.log.trace.Result(facade{s}, tag)
 		// A commit comes before its answer.
 		if i == n-1 && !s.block {
 			if err := s.windUp(ctx); err != nil {
@@ -565,7 +503,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 				return s.endTrace(s.translate(ctx, err))
 			}
 		}
-		s.backend.AddRows(rowsOf(tag))
+		s.backend.AddRows(result.Count(tag))
 		if err := s.results.Complete(tag); err != nil {
 			return err
 		}
@@ -579,7 +517,7 @@ func (s *Session) windUp(ctx context.Context) error {
 	if !s.checks.Pending() && !s.mustHold() {
 		return nil
 	}
-	if _, within := ctx.(*interrupt); !within { // else a COMMIT is under way
+	if _, within := ctx.(*interrupt.Context); !within { // else a COMMIT is under way
 		i := s.statementContext(ctx)
 		ctx = i
 		s.enter(i)
@@ -598,14 +536,14 @@ func (s *Session) windUp(ctx context.Context) error {
 }
 
 // enter lets others cancel what the session does from now on, until exit.
-func (s *Session) enter(i *interrupt) {
+func (s *Session) enter(i *interrupt.Context) {
 	s.mu.Lock()
-	s.mu.cancel = i.cancel
+	s.mu.cancel = i.Cancel
 	s.mu.Unlock()
 	s.env.Context = i
 }
 
-func (s *Session) exit(i *interrupt) {
+func (s *Session) exit(i *interrupt.Context) {
 	s.env.Context = i.Context // what comes between statements is not cancelled with this one
 	s.mu.Lock()
 	s.mu.cancel = nil
@@ -663,7 +601,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			s.writer = nil
 			s.vars.Rollback()
 		}
-		s.extensions().rollbackTo(len(s.savepoints) - 1)
+		s.extensions().states.RollbackTo(s.engine.Context, len(s.savepoints)-1)
 	} else {
 		s.closePortals()
 		s.end()
@@ -681,7 +619,7 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 }
 
 // runStatement is statement without resource control.
-func (s *Session) runStatement(i *interrupt, run func(context.Context) error) error {
+func (s *Session) runStatement(i *interrupt.Context, run func(context.Context) error) error {
 	ctx := context.Context(i)
 	if s.txn == nil {
 		s.log.sampled = s.luck(s.current().logging.Transactions)
@@ -711,7 +649,7 @@ func (s *Session) runStatement(i *interrupt, run func(context.Context) error) er
 
 // passOn gives the client and the log what was heard meanwhile.
 func (s *Session) passOn() {
-	for _, notice := range s.heard.take() {
+	for _, notice := range s.heard.Take() {
 		s.notice(notice)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/guc"
 	"datapunk/server/setting"
+	"datapunk/server/txnmode"
 	"datapunk/types/charset"
 )
 
@@ -13,12 +14,12 @@ func (s *Session) valueNow(d *setting.Setting) string {
 	switch d.Name {
 	case "transaction_isolation":
 		if s.txn != nil {
-			return levelName(s.txn.Options())
+			return txnmode.LevelName(s.txn.Options())
 		}
 		return knob.DefaultTransactionIsolation.In(s)
 	case "transaction_read_only":
 		if s.txn == nil {
-			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.inRecovery() || s.standby.balanced)
+			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.inRecovery() || s.standby.Balanced)
 		}
 		return onOff(s.readOnly)
 	case "session_authorization":
@@ -103,9 +104,9 @@ func (s *Session) reconfigure() {
 func (f facade) SetTxnMode(name, value string) error {
 	switch name {
 	case "transaction_isolation":
-		return f.s.isolation(value)
+		return txnmode.SetIsolation(f, value)
 	case "transaction_read_only":
 		return f.s.writing(value == "on")
 	}
-	return f.s.postponable(value == "on")
+	return txnmode.SetDeferrable(f, value == "on")
 }

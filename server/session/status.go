@@ -86,3 +86,10 @@ func (e *Engine) peers() []stats.Peer {
 
 // Stats returns the node's statistics.
 func (e *Engine) Stats() *stats.Node { return &e.stats }
+
+// session returns the session with a PID, or nil.
+func (e *Engine) session(pid int32) *Session {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.mu.sessions[pid]
+}

@@ -45,7 +45,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	if err := s.checks.PreCommit(); err != nil {
 		return err
 	}
-	if err := s.extensions().prePrepare(); err != nil {
+	if err := s.extensions().states.PrePrepare(); err != nil {
 		return err
 	}
 	if err := s.replication.PreCommit(ctx); err != nil {

@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/server/admission"
 	"datapunk/server/deferred"
 	"datapunk/server/guc"
 	"datapunk/server/notify"
@@ -53,13 +54,13 @@ func (s *Session) begin() {
 	c := s.current()
 	options := c.options
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
-	if s.standby.on = s.engine.Follows(); s.standby.on && s.mayCoordinate() {
-		s.standby.on, s.standby.coordinates = false, true
+	if s.standby.On = s.engine.Follows(); s.standby.On && s.mayCoordinate() {
+		s.standby.On, s.standby.Coordinates = false, true
 		s.localWriter.Store(s.writesOnFollower())
 		s.readOnly = s.readOnly || !s.localWriter.Load()
 		options.Observes = s.readOnly
 	}
-	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on || s.standby.balanced
+	s.past.At, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.On || s.standby.Balanced
 	s.txn = s.task().Meter(s.kv.Begin(options))
 	if t := s.coordinated(); t != nil {
 		t.Coordinate()
@@ -81,13 +82,16 @@ func (s *Session) snapshot() (catalog.Snapshot, error) {
 // visibleCatalog returns the version of the catalog that the transaction sees, at any compatibility level.
 func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 	if s.txn == nil {
-		s.past.at = s.current().options.Past
+		s.past.At = s.current().options.Past
 	}
-	if s.past.at != 0 {
-		return s.pastCatalog(s.past.at)
+	if s.past.At != 0 {
+		return s.past.Catalog(facade{s})
 	}
-	if s.standby.on {
-		if then, err := s.standbyCatalog(); then != nil || err != nil {
+	if s.standby.On {
+		if s.standby.Catalog != nil && (!s.standby.Due || s.failed) {
+			return s.standby.Catalog, nil
+		}
+		if then, err := s.standby.Advance(facade{s}); then != nil || err != nil {
 			return then, err
 		}
 	}
@@ -106,7 +110,7 @@ func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 
 // changes is the transaction's catalog writer.
 func (s *Session) changes() (catalog.Writer, error) {
-	if s.standby.coordinates && !s.readOnly {
+	if s.standby.Coordinates && !s.readOnly {
 		return nil, shard.ErrNeedsLeader("DDL")
 	}
 	if s.writer == nil {
@@ -202,7 +206,7 @@ func (s *Session) setTxnTimeout(ms int64) {
 	case ms == 0 && s.stopTimer != nil:
 		s.stopTimer()
 		s.stopTimer = nil
-	case ms > 0 && s.stopTimer == nil && s.kind == clientBackend:
+	case ms > 0 && s.stopTimer == nil && s.kind == admission.ClientBackend:
 		s.stopTimer = s.engine.after(ms, func() {
 			e := pgerr.New(transactionTimeout, "terminating connection due to transaction timeout")
 			e.Severity = "FATAL"

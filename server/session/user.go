@@ -2,7 +2,6 @@ package session
 
 import (
 	"cmp"
-	"context"
 	"strings"
 
 	"datapunk/catalog"
@@ -12,57 +11,13 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
+	"datapunk/server/admission"
 	"datapunk/server/auth"
 	"datapunk/types"
 )
 
 // A session has three roles: the one that logged in, the session's user (SET SESSION
 // AUTHORIZATION), and the current one (SET ROLE), whose privileges count.
-
-// mayConnect checks that a role may use a database, and that neither has too many
-// sessions already.
-func (e *Engine) mayConnect(shared catalog.Snapshot, kind string, role *desc.Role, db *desc.Database) error {
-	if kind == maintenanceWorker {
-		return privilege.MayRunWorkers(shared, role, db)
-	}
-	refuse := func(code pgerr.Code, message, detail string) error {
-		return &pgerr.Error{Severity: "FATAL", Code: code, Message: message, Detail: detail}
-	}
-	for _, d := range []*desc.Database{db, catalog.RootOf(shared, db)} {
-		if held, _ := privilege.Held(shared, role.OID, d.Owner, 'd', d.Grants); held&desc.Connect == 0 {
-			return refuse(pgerr.InsufficientPrivilege, "permission denied for database \""+d.Name+"\"", "User does not have CONNECT privilege.")
-		}
-	}
-	if unlimited(role, db) {
-		return nil
-	}
-	ofRole, ofDatabase := int32(0), int32(0)
-	e.mu.Lock()
-	for _, s := range e.mu.sessions {
-		if s.kind == maintenanceWorker {
-			continue
-		}
-		if s.login.OID == role.OID {
-			ofRole++
-		}
-		if s.database.OID == db.OID && s.kind != fragmentWorker && s.kind != extensionWorker {
-			ofDatabase++
-		}
-	}
-	e.mu.Unlock()
-	switch {
-	case role.ConnLimit != nil && ofRole >= *role.ConnLimit:
-		return refuse(pgerr.TooManyConnections, "too many connections for role \""+role.Name+"\"", "")
-	case db.ConnLimit != nil && ofDatabase >= *db.ConnLimit:
-		return refuse(pgerr.TooManyConnections, "too many connections for database \""+db.Name+"\"", "")
-	}
-	return nil
-}
-
-func unlimited(role *desc.Role, db *desc.Database) bool {
-	return role.Superuser || role.ConnLimit == nil && db.ConnLimit == nil
-}
 
 // checkpoint runs CHECKPOINT.
 func (s *Session) checkpoint() error {
@@ -109,7 +64,7 @@ func (s *Session) LoginRole() types.OID { return s.login.OID }
 // actsAs reports whether the session already has a role's rights. The settings role and session_authorization hold names, which
 // may have passed to another role since they were set, so the right to any other role is checked again.
 func (s *Session) actsAs(r *desc.Role) bool {
-	return s.kind == fragmentWorker || s.user != nil && s.user.OID == r.OID && s.acting == ""
+	return s.kind == admission.FragmentWorker || s.user != nil && s.user.OID == r.OID && s.acting == ""
 }
 
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
@@ -242,31 +197,9 @@ func (s *Session) verifier(role, password string) (string, error) {
 	return s.engine.Verifier(role, password, int(knob.ScramIterations.In(s)))
 }
 
-// AlterSuperuser passes a copy of the bootstrap superuser to change, and commits it if that reports a change.
-func (e *Engine) AlterSuperuser(ctx context.Context, k kv.Session, change func(*desc.Role) (bool, error)) error {
-	txn := k.Begin(kv.TxnOptions{})
-	defer txn.Rollback()
-	w, err := e.Catalog.Begin(0, txn)
-	if err != nil {
-		return err
-	}
-	r := w.Snapshot().Role(desc.Superuser)
-	if r == nil {
-		return nil
-	}
-	c := *r
-	if changed, err := change(&c); !changed || err != nil {
-		return err
-	}
-	if err := w.Put(ctx, &c); err != nil {
-		return err
-	}
-	_, err = txn.Commit(ctx)
-	return err
-}
-
-// usesReservedConnections reports whether the login may take a slot of reserved_connections.
-func (s *Session) usesReservedConnections() bool {
-	roles, err := s.engine.Catalog.Latest(0)
-	return s.login.Superuser || err == nil && privilege.Inherits(roles, s.login.OID, desc.UseReservedConnectionsRole)
+// AsDefiner switches to a role as a SECURITY DEFINER function does.
+func (f facade) AsDefiner(role *desc.Role) (restore func()) {
+	s, user, acting := f.s, f.s.user, f.s.acting
+	s.user, s.acting = role, cmp.Or(acting, asDefiner)
+	return func() { s.user, s.acting = user, acting }
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 
 	"datapunk/executor/op"
-	"datapunk/executor/procedure"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/sql/eval"
-	"datapunk/sql/expr"
 	"datapunk/types/vector"
 )
 
@@ -98,30 +96,4 @@ func (l language) inOneSnapshot(fn func() error) error {
 	defer l.CloseView(view)
 	defer calls.Activate(calls.Activate(view))
 	return fn()
-}
-
-// evalArguments computes the arguments of CALL or EXECUTE, in one snapshot if they need it.
-func (s *Session) evalArguments(arguments []expr.Expr, env *eval.Env) ([]*vector.Vector, error) {
-	values := make([]*vector.Vector, len(arguments))
-	compute := func() error {
-		for i, e := range arguments {
-			compiled, err := eval.Compile(e, nil, env)
-			if err != nil {
-				return err
-			}
-			if values[i], err = compiled.Value(); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if procedure.NeedsSnapshot(arguments...) {
-		return values, language{s}.inOneSnapshot(compute)
-	}
-	return values, compute()
-}
-
-// constantLike returns a constant of an expression's type.
-func constantLike(e expr.Expr, value *vector.Vector) expr.Expr {
-	return &expr.Const{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}, Value: value}
 }

@@ -12,7 +12,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/catalog/system"
 	"datapunk/index/column"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
@@ -20,7 +19,9 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/planner/plan"
 	"datapunk/server/cursor"
-	"datapunk/server/stats"
+	"datapunk/server/interrupt"
+	"datapunk/server/result"
+	"datapunk/server/sqlerror"
 	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
@@ -62,75 +63,15 @@ func (e *Engine) after(ms int64, fn func()) func() bool {
 	return time.AfterFunc(time.Duration(ms)*time.Millisecond, fn).Stop
 }
 
-type activity struct{ s *Session }
+type activity struct {
+	interrupt.Signals
+	s *Session
+}
 
 func (a activity) PID() int32 { return a.s.pid }
 
-func (a activity) Cancel(pid int32) (bool, error) {
-	other, err := a.commanded(pid, "cancel superuser query", "query is being canceled")
-	if other == nil || err != nil {
-		return false, err
-	}
-	return a.s.engine.Cancel(pid), nil
-}
-
-// commanded finds a session that the user may end, or its statement; nil and a warning if there is none.
-func (a activity) commanded(pid int32, superusers, others string) (*Session, error) {
-	a.s.engine.mu.Lock()
-	other := a.s.engine.mu.sessions[pid]
-	a.s.engine.mu.Unlock()
-	if other == nil {
-		a.s.warn("PID %d is not a PostgreSQL backend process", pid)
-		return nil, nil
-	}
-	snapshot, err := a.s.snapshot()
-	if err != nil {
-		return nil, err
-	}
-	user, whose := a.s.user.OID, other.login.OID
-	switch {
-	case privilege.Superuser(snapshot, user):
-	case privilege.Superuser(snapshot, whose):
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be a superuser to %s", superusers)
-	case !privilege.Inherits(snapshot, user, whose) && !privilege.Inherits(snapshot, user, system.SignalBackend):
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be a member of the role whose %s or member of pg_signal_backend", others)
-	}
-	return other, nil
-}
-
-func (a activity) Terminate(pid int32) (bool, error) {
-	other, err := a.commanded(pid, "terminate superuser process", "process is being terminated")
-	if other == nil || err != nil {
-		return false, err
-	}
-	other.Terminate()
-	if other == a.s {
-		return true, ErrTerminated()
-	}
-	return true, nil
-}
-
-func (a activity) BlockedBy(pid int32) []int32 {
-	a.s.engine.mu.Lock()
-	other := a.s.engine.mu.sessions[pid]
-	a.s.engine.mu.Unlock()
-	if other == nil {
-		return nil
-	}
-	var list []int32
-	backends := stats.PIDs(a.s.engine.Backends())
-	for _, id := range a.s.engine.DB.BlockedBy(other.kv.ID()) {
-		if pid, ok := backends[id]; ok {
-			list = append(list, pid)
-		} else if slices.ContainsFunc(a.s.engine.DB.Prepared(), func(p kv.Prepared) bool { return p.Session == id }) {
-			list = append(list, 0)
-		}
-	}
-	return list
-}
-
 func (a activity) XID(assign bool) uint64 {
-	if a.s.txn == nil || a.s.standby.on {
+	if a.s.txn == nil || a.s.standby.On {
 		return 0
 	}
 	if assign {
@@ -166,7 +107,11 @@ func (a activity) Isolated() bool                { return a.s.engine.Follows() }
 
 func (a activity) Notify(channel, payload string) error { return a.s.notify.Notify(channel, payload) }
 
-func (a activity) Export() (string, error) { return a.s.export(a.s.env.Context) }
+func (a activity) Export() (string, error) {
+	name, err := a.s.engine.exports.Export(a.s.env.Context, facade{a.s})
+	a.s.exports = a.s.exports || err == nil
+	return name, err
+}
 
 func (a activity) Unheard() float64 { return a.s.engine.notifications.Usage() }
 
@@ -203,7 +148,7 @@ func (r runner) Select(sql string, check func([]types.Field) error, fn func(row 
 	if err == nil {
 		err = r.run(&Prepared{sql: sql, statement: &list[0]}, nil, check, fn)
 	}
-	return within(err, sql)
+	return sqlerror.Within(err, sql)
 }
 
 // Execute runs statements as the user, and gives the rows of the last.
@@ -213,14 +158,14 @@ func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row
 	}
 	list, err := parser.Parse(sql)
 	if err != nil {
-		return within(err, sql)
+		return sqlerror.Within(err, sql)
 	}
 	if len(list) == 0 || list[len(list)-1].Node.GetTransactionStmt() != nil {
 		return pgerr.New(pgerr.DataException, "invalid query")
 	}
 	for i := range list {
 		if !stmt.IsPlainSelect(list[i].Node) {
-			return pgerr.Of(notChanging(r.s.tagOf(sql, list[i].Node))).WithWhere("%s", text(sql).Where())
+			return pgerr.Of(sqlerror.NotVolatile(r.s.tagOf(sql, list[i].Node))).WithWhere("%s", text(sql).Where())
 		}
 		p := &Prepared{sql: sql, statement: &list[i]}
 		if i < len(list)-1 {
@@ -229,18 +174,10 @@ func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row
 			err = r.run(p, nil, check, fn)
 		}
 		if err != nil {
-			return within(err, sql)
+			return sqlerror.Within(err, sql)
 		}
 	}
 	return nil
-}
-
-// within says that the place of an error is in a text of its own.
-func within(err error, sql string) error {
-	if e, ok := err.(*pgerr.Error); ok && e.Position > 0 {
-		e.InternalPosition, e.InternalQuery, e.Position = e.Position, sql, 0
-	}
-	return err
 }
 
 // Fetch gives the next rows of a cursor.
@@ -250,7 +187,7 @@ func (r runner) Fetch(name string, count int64, check func([]types.Field) error,
 	if err != nil {
 		return err
 	}
-	if err := check(fieldsOf(q.prepared.Columns)); err != nil {
+	if err := check(result.Fields(q.prepared.Columns)); err != nil {
 		return err
 	}
 	_, err = q.move(ctx, name, cursor.Forward, count, func(b *vector.Batch) error {

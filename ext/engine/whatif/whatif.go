@@ -13,7 +13,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Session is implemented by the server's ext.Session. None of these methods locks a relation.
+// Session is what engine.Session.WhatIf returns. None of these methods locks a relation.
 type Session interface {
 	ext.Session
 	// BindIndexes returns an element for each statement of a text, nil unless it is a CREATE INDEX.

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/ext/engine/whatif"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
@@ -93,7 +94,7 @@ func (n *node) recommend(ctx context.Context, r request) (chosen []*candidate, _
 	reader := login(r.database.Name)
 	reader.Local = true
 	err := ext.WithSession(ctx, n.host, reader, func(s ext.Session) (err error) {
-		a := &analysis{request: r, node: n, session: s.(whatif.Session), writes: map[types.OID][]write{}, candidates: map[string]*candidate{}}
+		a := &analysis{request: r, node: n, session: engine.SessionOf(s).WhatIf(), writes: map[types.OID][]write{}, candidates: map[string]*candidate{}}
 		if a.catalog, err = s.Catalog(); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/ext/engine/whatif"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -74,7 +75,7 @@ func method[T any](run func(*state, catalog.Snapshot, ext.Row) (T, error)) func(
 		if err != nil {
 			return none, err
 		}
-		return run(s.State(whatif.StateName, func() ext.SessionState { return &state{session: s.(whatif.Session)} }).(*state), c, args)
+		return run(s.State(whatif.StateName, func() ext.SessionState { return &state{session: engine.SessionOf(s).WhatIf()} }).(*state), c, args)
 	}
 }
 

@@ -1,0 +1,78 @@
+package explaincmd
+
+import (
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/planner/explain"
+	"datapunk/planner/plan"
+	"datapunk/sql/deparse"
+	"datapunk/sql/introspect"
+	"datapunk/sql/logical"
+)
+
+// Debugged is what the functions of this file need of a session.
+type Debugged interface {
+	Setting(name string) string
+	Notice(e *pgerr.Error)
+	Inspect() introspect.Inspector
+	// ClientMasked reports whether messages may reach a masked role.
+	ClientMasked() bool
+}
+
+// Stages are what debug_print_parse and its kin put into the log of each statement: the query as it was understood, each
+// part of it as the planner takes it on, and the plan. PostgreSQL prints its trees there; here it is SQL, and EXPLAIN's text.
+type Stages struct{ parsed, rewritten, planned bool }
+
+// ReadStages reads the settings.
+func ReadStages(s knob.Source) Stages {
+	return Stages{knob.DebugPrintParse.In(s), knob.DebugPrintRewritten.In(s), knob.DebugPrintPlan.In(s)}
+}
+
+// stage says what a statement has become.
+func (on *Stages) stage(s Debugged, title, text string) {
+	// The statements of a mask's function have raw values as constants.
+	if s.ClientMasked() {
+		return
+	}
+	s.Notice(&pgerr.Error{Severity: "LOG", Message: title, Detail: text})
+}
+
+// ShowParsed logs a bound query.
+func (on *Stages) ShowParsed(s Debugged, snapshot catalog.Snapshot, q *logical.Query) {
+	if on.parsed {
+		on.stage(s, "parse tree:", boundText(q, s.Inspect().Names(snapshot), false))
+	}
+}
+
+// Rewriting is whom the planner tells of the queries that it has rewritten, or nil. It may plan one several times.
+func (on *Stages) Rewriting(s Debugged, snapshot catalog.Snapshot) func(*logical.Query) {
+	if !on.rewritten {
+		return nil
+	}
+	said := map[string]bool{}
+	return func(q *logical.Query) {
+		if text := boundText(q, s.Inspect().Names(snapshot), true); !said[text] {
+			said[text] = true
+			on.stage(s, "rewritten parse tree:", text)
+		}
+	}
+}
+
+// ShowPlanned logs a plan.
+func (on *Stages) ShowPlanned(s Debugged, snapshot catalog.Snapshot, p *plan.Plan) {
+	if on.planned {
+		o := explain.Options{Costs: true}
+		on.stage(s, "plan:", strings.Join(explain.Text(explain.Tree(p, s.Inspect().Names(snapshot), o, nil), o), "\n"))
+	}
+}
+
+func boundText(q *logical.Query, names deparse.Names, open bool) string {
+	text, err := deparse.ShowBound(q, names, open)
+	if err != nil {
+		return err.Error()
+	}
+	return text
+}

@@ -1,0 +1,232 @@
+// Package follower chooses what sessions read on a node that follows, and keeps its memory current.
+//
+// On a node that follows, sessions only read, as on a hot standby. The commits that the node redoes take no locks and wait
+// for nobody, and nobody is cancelled for them. In place of locks, a statement reads the rows and the catalog of one moment:
+// of its own begin, or above READ COMMITTED of that of its transaction's first query.
+package follower
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"runtime"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/internal/clock"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/server/member"
+	"datapunk/server/replication"
+	"datapunk/server/sqlerror"
+	"datapunk/sql/logical"
+)
+
+// Session is what this package needs of a session.
+type Session interface {
+	Context() context.Context
+	Database() *desc.Database
+	Superuser() bool
+	Setting(name string) string
+	Notice(e *pgerr.Error)
+	DB() kv.DB
+	Txn() kv.Txn
+	Terminate(why error)
+	Catalogs() *store.Store
+	Member() *member.Member
+	NodeContext() context.Context
+	// Queried reports whether the transaction has run a query.
+	Queried() bool
+	Follows() bool
+	// FollowsLeader reports whether the node follows a cluster's leader rather than an archive.
+	FollowsLeader() bool
+	IsMember() bool
+	// IsFragment reports whether the session runs a query fragment for another node.
+	IsFragment() bool
+	// CatalogChanged returns the last redone commit that changed the catalog.
+	CatalogChanged() uint64
+	// ArchiveStandby returns nil unless the node replays an archive.
+	ArchiveStandby() replication.Standby
+}
+
+// State is the moment that a transaction on a follower reads.
+type State struct {
+	On          bool   // the transaction began while the node followed
+	Coordinates bool   // likewise, but it reads the leaders' data; on is then false
+	Due         bool   // the statement has not chosen its moment yet
+	Probed      bool   // it only asks what the node is, which a node can tell however far behind it is
+	CatchUp     bool   // the session has yet to wait for the commits from before it connected
+	Balanced    bool   // the session could have run on any node, so it does not write on a leader either
+	rights      uint64 // the catalog version whose access rules catalog has, if that is not its own
+	Catalog     catalog.Snapshot
+	// AtSnapshot is a coordinating transaction's catalog from just before its one snapshot, or nil.
+	AtSnapshot catalog.Snapshot
+	view       kv.View    // of aside, which keeps the rows of the moment; nil before the first
+	aside      kv.Session // made when it is first needed
+	reader     kv.Txn
+}
+
+// End lets go of the moment.
+func (b *State) End() {
+	if b.reader != nil {
+		b.reader.Rollback()
+	}
+	*b = State{aside: b.aside, CatchUp: b.CatchUp, Balanced: b.Balanced}
+}
+
+// Advance is the catalog of the statement's moment, which it chooses if that is due. It is nil once the
+// transaction reads as on a leader.
+func (b *State) Advance(s Session) (catalog.Snapshot, error) {
+	o := s.Txn().Options()
+	if b.Catalog != nil && s.Queried() && o.Isolation != kv.ReadCommitted {
+		return b.withCurrentRights(s)
+	}
+	if o.Isolation == kv.Serializable && b.Probed { // it reads no rows
+		o.Isolation = kv.RepeatableRead
+	} else if o.Isolation == kv.Serializable {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot use serializable mode in a hot standby").WithHint("You can use REPEATABLE READ instead.")
+	}
+	view, now, err := b.freshView(s)
+	if err != nil {
+		return nil, err
+	}
+	if o.Snapshot = view.Snapshot(); !s.Follows() { // asked last: a leader changes the catalog without telling
+		o.Snapshot = 0
+	}
+	s.Txn().SetOptions(o)
+	switch b.Due = false; {
+	case s.Txn().Options().Snapshot != o.Snapshot: // it has its snapshot for good
+		view.Close()
+	case o.Snapshot == 0:
+		b.End()
+	default:
+		if b.view != nil {
+			b.view.Close()
+		}
+		b.view, b.Catalog = view, now
+	}
+	return b.Catalog, nil
+}
+
+// withCurrentRights returns the catalog of a transaction that keeps its snapshot, under the access rules that hold now.
+func (b *State) withCurrentRights(s Session) (catalog.Snapshot, error) {
+	if s.IsFragment() { // it has the catalog of the leader's statement
+		return b.Catalog, nil
+	}
+	if ms := knob.MaxStaleness.In(s); ms >= 0 && s.FollowsLeader() {
+		s.Member().TryFresh(time.Duration(ms) * time.Millisecond) // a long dump has to outlive an election
+	}
+	now, err := s.Catalogs().Latest(s.Database().OID)
+	if err != nil {
+		s.Terminate(sqlerror.DatabaseDropped())
+		return nil, sqlerror.DatabaseDropped()
+	}
+	if version := now.Version(); version != b.Catalog.Version() && version != b.rights {
+		b.Catalog, b.rights = s.Catalogs().WithRights(b.Catalog, now), version
+	}
+	b.Due = false
+	return b.Catalog, nil
+}
+
+// freshView gives a view that is fresh enough, and the catalog that belongs to it.
+func (b *State) freshView(s Session) (kv.View, catalog.Snapshot, error) {
+	ctx := cmp.Or(s.Context(), s.NodeContext())
+	if ms := knob.MaxStaleness.In(s); ms >= 0 && s.FollowsLeader() && !b.Probed {
+		if b.CatchUp {
+			ms = 0
+		}
+		if err := s.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
+			return nil, nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "this node cannot make sure that it is within %s of the leader", stalenessSetting).
+				WithDetail("It has no leader, or is far behind.").WithHint("SET %s = -1 reads what it has. datapunk.quorum_status tells more.", stalenessSetting)
+		} else if err != nil {
+			return nil, nil, err
+		}
+		b.CatchUp = false
+	}
+	if b.aside == nil {
+		b.aside = s.DB().NewSession()
+	}
+	if b.reader == nil {
+		b.reader = b.aside.Begin(kv.TxnOptions{ReadOnly: true})
+	}
+	for {
+		view, err := b.viewBetweenCuts(ctx, s)
+		if err != nil {
+			return nil, nil, err
+		}
+		// A commit publishes its catalog before a view can have it, so the catalog is never behind.
+		now, err := s.Catalogs().Latest(s.Database().OID)
+		if err == nil && s.CatalogChanged() <= uint64(view.Snapshot()) {
+			return view, now, nil
+		}
+		if view.Close(); pgerr.Is(err, pgerr.UndefinedDatabase) { // the leader knows nothing of this session
+			s.Terminate(sqlerror.DatabaseDropped())
+			return nil, nil, sqlerror.DatabaseDropped()
+		} else if err != nil {
+			return nil, nil, err
+		}
+		runtime.Gosched()
+	}
+}
+
+// viewBetweenCuts returns a new view. On a standby it waits for the rest of a cut that is applied in parts. If replay has stopped
+// there it warns instead, since the standby could otherwise be neither examined nor promoted.
+func (b *State) viewBetweenCuts(ctx context.Context, s Session) (kv.View, error) {
+	const longestPause = 100 * time.Millisecond
+	for pause := time.Millisecond; ; pause = min(2*pause, longestPause) {
+		archive := s.ArchiveStandby()
+		view, err := b.reader.View(ctx)
+		if err != nil || archive == nil {
+			return view, err
+		}
+		partial, err := shard.WithinCut(ctx, view)
+		if err == nil && !partial {
+			return view, nil
+		}
+		if partial && pause == longestPause && archive.Stopped(ctx) && ctx.Err() == nil {
+			s.Notice(&pgerr.Error{Severity: "WARNING", Message: "replay has stopped within a cut: transactions across shards may be incomplete"})
+			return view, nil
+		}
+		if view.Close(); err == nil {
+			err = clock.Sleep(ctx, clock.Wall{}, pause)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+const stalenessSetting = "datapunk.max_staleness"
+
+// CheckSameStorage refuses the tables that a coordinating follower cannot read at its snapshot, since it does not know their former storage.
+func (b *State) CheckSameStorage(snapshot catalog.Snapshot, uses []logical.Use) error {
+	for _, u := range uses {
+		table := snapshot.Relation(u.Relation)
+		if table == nil {
+			continue
+		}
+		for _, now := range table.Family(snapshot) {
+			if then := b.AtSnapshot.Relation(now.OID); then != nil && (then.Storage != now.Storage || then.Leaving != now.Leaving) {
+				return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access because \"%s\" was rewritten after the snapshot", now.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// BuiltAfterSnapshot reports whether a coordinating follower's snapshot may lack entries of an index.
+func (b *State) BuiltAfterSnapshot(index *desc.Relation) bool {
+	then := b.AtSnapshot.Relation(index.OID)
+	return then == nil || then.Storage != index.Storage || then.Index.Invalid
+}
+
+// Close releases what outlasts transactions.
+func (b *State) Close() {
+	if b.aside != nil {
+		b.aside.Close()
+	}
+}

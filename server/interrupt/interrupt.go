@@ -1,0 +1,82 @@
+// Package interrupt cancels statements: it has their context, and the rules for who may signal another session.
+package interrupt
+
+import (
+	"context"
+	"sync/atomic"
+
+	"datapunk/internal/wait"
+)
+
+// Context is the context of a session's statements: one for all of them, until one
+// is cancelled, since making a context for each would cost as much as a point lookup.
+//
+// A handler of PL/pgSQL may catch a cancel, and then the statement goes on. So unlike other contexts this one can come back to life.
+// Only the session's goroutine can bear that. Other goroutines and derived contexts take the part that cannot: see function.Pinned.
+type Context struct {
+	context.Context                 // parent, with the session's wait.Tracker
+	parent          context.Context // the connection's
+	now             atomic.Pointer[life]
+	detach          func() bool
+}
+
+// life is an interrupt up to its next cancel.
+type life struct {
+	context.Context
+	done  chan struct{}
+	cause atomic.Pointer[error]
+}
+
+// Done is closed when the statement is to stop.
+func (l *life) Done() <-chan struct{} { return l.done }
+
+// Err is why, as the statement's error; context.Cause finds it too.
+func (l *life) Err() error {
+	if cause := l.cause.Load(); cause != nil {
+		return *cause
+	}
+	return nil
+}
+
+// New makes the context of statements to come.
+func New(parent context.Context, waits *wait.Tracker) *Context {
+	i := &Context{Context: wait.With(parent, waits), parent: parent}
+	i.revive()
+	i.detach = context.AfterFunc(parent, func() { i.Cancel(context.Cause(parent)) })
+	return i
+}
+
+func (i *Context) revive() { i.now.Store(&life{Context: i.Context, done: make(chan struct{})}) }
+
+// Done is that of the present life.
+func (i *Context) Done() <-chan struct{} { return i.now.Load().done }
+
+// Err is that of the present life.
+func (i *Context) Err() error { return i.now.Load().Err() }
+
+// Pinned is for function.Pinned.
+func (i *Context) Pinned() context.Context { return i.now.Load() }
+
+// Cancel ends the running statement.
+func (i *Context) Cancel(cause error) {
+	if l := i.now.Load(); l.cause.CompareAndSwap(nil, &cause) {
+		close(l.done)
+	}
+}
+
+// Resume undoes a cancel, unless the connection has ended.
+func (i *Context) Resume() {
+	if i.revive(); i.Context.Err() != nil {
+		i.Cancel(context.Cause(i.Context))
+	}
+}
+
+// Below reports whether i, which may be nil, was made for a connection's context.
+func (i *Context) Below(parent context.Context) bool { return i != nil && i.parent == parent }
+
+// Close detaches i, which may be nil, from the connection's context.
+func (i *Context) Close() {
+	if i != nil {
+		i.detach()
+	}
+}

@@ -1,0 +1,93 @@
+package interrupt
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/sqlerror"
+	"datapunk/server/stats"
+)
+
+// Session is what this package needs of a session.
+type Session interface {
+	PID() int32
+	User() *desc.Role
+	Warn(message string, args ...any)
+	DB() kv.DB
+	Catalog() (catalog.Snapshot, error)
+	Backends() []*stats.Backend
+	// BackendOf returns the status of a session, or nil.
+	BackendOf(pid int32) *stats.Backend
+	CancelBackend(pid int32) bool
+	TerminateBackend(pid int32)
+}
+
+// Signals implements pg_cancel_backend, pg_terminate_backend and pg_blocking_pids.
+type Signals struct{ s Session }
+
+// NewSignals returns the Signals that a session sends.
+func NewSignals(s Session) Signals { return Signals{s} }
+
+func (a Signals) Cancel(pid int32) (bool, error) {
+	other, err := a.target(pid, "cancel superuser query", "query is being canceled")
+	if other == nil || err != nil {
+		return false, err
+	}
+	return a.s.CancelBackend(pid), nil
+}
+
+// target finds a session that the user may end, or its statement; nil and a warning if there is none.
+func (a Signals) target(pid int32, superusers, others string) (*stats.Backend, error) {
+	other := a.s.BackendOf(pid)
+	if other == nil {
+		a.s.Warn("PID %d is not a PostgreSQL backend process", pid)
+		return nil, nil
+	}
+	snapshot, err := a.s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	user, whose := a.s.User().OID, other.Role
+	switch {
+	case privilege.Superuser(snapshot, user):
+	case privilege.Superuser(snapshot, whose):
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be a superuser to %s", superusers)
+	case !privilege.Inherits(snapshot, user, whose) && !privilege.Inherits(snapshot, user, system.SignalBackend):
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be a member of the role whose %s or member of pg_signal_backend", others)
+	}
+	return other, nil
+}
+
+func (a Signals) Terminate(pid int32) (bool, error) {
+	other, err := a.target(pid, "terminate superuser process", "process is being terminated")
+	if other == nil || err != nil {
+		return false, err
+	}
+	a.s.TerminateBackend(pid)
+	if pid == a.s.PID() {
+		return true, sqlerror.Terminated()
+	}
+	return true, nil
+}
+
+func (a Signals) BlockedBy(pid int32) []int32 {
+	other := a.s.BackendOf(pid)
+	if other == nil {
+		return nil
+	}
+	var list []int32
+	backends := stats.PIDs(a.s.Backends())
+	for _, id := range a.s.DB().BlockedBy(other.Locker) {
+		if pid, ok := backends[id]; ok {
+			list = append(list, pid)
+		} else if slices.ContainsFunc(a.s.DB().Prepared(), func(p kv.Prepared) bool { return p.Session == id }) {
+			list = append(list, 0)
+		}
+	}
+	return list
+}

@@ -1,0 +1,175 @@
+// Package partitions locks the partitions that a statement uses, and creates automatic ones.
+package partitions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/executor/ddl"
+	"datapunk/executor/op"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/server/guc"
+	"datapunk/server/replication"
+	"datapunk/sql/bind"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/sql/prune"
+	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// Session is what this package needs of a session.
+type Session interface {
+	Database() *desc.Database
+	Format() *format.Context
+	Env() *function.Env
+	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
+	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
+	Txn() kv.Txn
+	Catalog() (catalog.Snapshot, error)
+	CatalogWriter() (catalog.Writer, error)
+	Settings() *guc.Values
+	// AsTableOwner switches to a role, without row security.
+	AsTableOwner(owner types.OID) func()
+	LockRelations(ctx context.Context, uses []logical.Use) error
+	// CheckWritable refuses relations that were rewritten after the transaction's snapshot.
+	CheckWritable(c catalog.Snapshot, uses []logical.Use) error
+	WithDDLHooks(ctx context.Context, sql string, node *pg.Node, run func() (string, error)) (string, error)
+	// AddPartition creates the automatic partition for a key, in whichever transaction and on whichever node can.
+	AddPartition(ctx context.Context, table types.OID, key int64) error
+}
+
+// Of a partitioned table a statement locks the partitions that it reads, which its plan says, and those to which rows go
+// when they do. A partition that it has nothing to do with may be locked, dropped or changed by others meanwhile. DROP and
+// DETACH lock the partitioned table too, so that no partition is gone when its lock is granted.
+
+// ErrMoved says that the catalog has changed between planning a statement and locking what it reads.
+var ErrMoved = errors.New("session: catalog has changed")
+
+// Lock locks the partitions that a plan reads when it runs with some parameters, and lists them. The error is errMoved
+// if the catalog has changed while the locks were awaited.
+func Lock(ctx context.Context, s Session, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
+	uses := Of(s, snapshot, p, params)
+	if err := s.CheckWritable(snapshot, uses); err != nil {
+		return nil, err
+	}
+	if err := s.LockRelations(ctx, uses); err != nil {
+		return nil, err
+	}
+	if now, err := s.Catalog(); err != nil || now.Version() != snapshot.Version() {
+		return nil, cmp.Or(err, ErrMoved)
+	}
+	return uses, nil
+}
+
+// Of lists the partitions that a plan reads.
+func Of(s Session, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use {
+	uses := slices.Clip(p.Parts)
+	for _, a := range p.Choices {
+		uses = append(uses, chosen(s, snapshot, a, params)...)
+	}
+	return uses
+}
+
+// Unpruned are the partitions that parameters leave.
+func Unpruned(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID {
+	env := &eval.Env{Env: s.Env(), Params: params}
+	kept, err := a.Prune.Leaves(snapshot, s.Env(), func(e expr.Expr) (*vector.Vector, bool, error) {
+		v, ok := prune.Now(e, env)
+		return v, ok, nil
+	})
+	if err != nil {
+		return a.Leaves
+	}
+	return kept
+}
+
+// chosen lists them, each behind those that it is a partition of.
+func chosen(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) (uses []logical.Use) {
+	var add func(t *desc.Relation)
+	add = func(t *desc.Relation) {
+		if t.OID != a.Prune.Top.OID {
+			add(snapshot.Relation(t.Parents[0]))
+			uses = append(uses, logical.Use{Relation: t.OID, Mode: a.Mode})
+		}
+	}
+	for _, oid := range Unpruned(s, snapshot, a, params) {
+		add(snapshot.Relation(oid))
+	}
+	return uses
+}
+
+// Router is the catalog of a statement whose rows find their partitions as it runs (table.Entered): that of its plan until
+// a partition turns out to have changed before it was locked, as by CREATE INDEX, and then the latest one. All else that
+// the statement uses has been locked since it was planned, and is the same in both.
+type Router struct {
+	catalog.Snapshot
+	s    Session
+	plan *plan.Plan
+	env  *op.Env
+	list map[types.OID]bool // the partitions
+}
+
+// NewRouter returns the Router of a running plan.
+func NewRouter(s Session, snapshot catalog.Snapshot, p *plan.Plan, env *op.Env) *Router {
+	return &Router{snapshot, s, p, env, map[types.OID]bool{}}
+}
+
+// Entered reports whether rows have gone to a partition. e may be nil.
+func (e *Router) Entered(partition types.OID) bool { return e != nil && e.list[partition] }
+
+// Enter locks a partition, once.
+func (e *Router) Enter(partition types.OID) (moved bool, err error) {
+	if e.list[partition] {
+		return false, nil
+	}
+	s, uses := e.s, []logical.Use{{Relation: partition, Mode: uint8(kv.RowExclusive)}}
+	if err := s.LockRelations(e.env.Context, uses); err != nil {
+		return false, err
+	}
+	now, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	if now.Relation(partition) == nil { // the statement's own triggers have dropped it
+		return false, pgerr.Internal("could not open relation with OID %d", partition)
+	}
+	if moved = now.Version() != e.Version(); moved {
+		e.Snapshot = now
+	}
+	if err := replication.CheckUpsertIdentity(now, e.plan, now.Relation(partition)); err != nil {
+		return false, err
+	}
+	e.list[partition] = true
+	return moved, cmp.Or(s.CheckWritable(now, uses), e.touchMarker(partition))
+}
+
+// AddAll adds all partitions to what a query and those that rules have added to it use.
+func AddAll(snapshot catalog.Snapshot, q *logical.Query) {
+	uses := slices.Clone(q.Uses)
+	for _, u := range q.Uses {
+		r := snapshot.Relation(u.Relation)
+		if r == nil || r.Partition == nil {
+			continue
+		}
+		for _, part := range partition.Under(snapshot, r).All[1:] {
+			uses = append(uses, logical.Use{Relation: part.OID, Mode: u.Mode})
+		}
+	}
+	q.Uses = uses
+	for _, also := range slices.Concat(q.Before, q.After) {
+		also.Uses = uses
+	}
+}

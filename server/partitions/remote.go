@@ -1,0 +1,62 @@
+package partitions
+
+import (
+	"context"
+	"time"
+
+	"datapunk/catalog/partition"
+	"datapunk/cluster/rpc"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/sql/function"
+	"datapunk/types"
+)
+
+// Add is the call by which a coordinator has the meta leader create a partition.
+const Add shard.GroupMethod[Request, rpc.None] = "session.partition"
+
+const addTimeout = 10 * time.Second
+
+// Request asks for the automatic partition of a key.
+type Request struct {
+	Database string
+	Table    types.OID
+	Key      int64
+}
+
+// Ask has the meta leader create a partition. It returns when this node's catalog has it.
+func Ask(ctx context.Context, s Session, db *shard.DB, table types.OID, key int64) error {
+	limited, cancel := context.WithTimeout(function.Pinned(ctx), addTimeout)
+	defer cancel()
+	_, err := Add.Call(limited, db.Node(), kv.MetaGroup, Request{s.Database().Name, table, key})
+	if err == nil {
+		err = awaitPartition(limited, s, table, key)
+	}
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return pgerr.New(pgerr.TRSerializationFailure, "could not create a partition in time").WithHint("Retry the transaction.")
+	}
+	return err
+}
+
+// awaitPartition polls the catalog. Catching up once is not enough: the leader may have found a partition whose commit is not yet replicated.
+func awaitPartition(ctx context.Context, s Session, oid types.OID, key int64) error {
+	for {
+		c, err := s.Catalog()
+		if err != nil {
+			return err
+		}
+		table := c.Relation(oid)
+		width, err := partition.WidthOf(table)
+		if err != nil {
+			return err
+		}
+		if _, missing := width.Missing(c, table, key); !missing {
+			return nil
+		}
+		if err := clock.Sleep(ctx, clock.Wall{}, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,215 @@
+// Package profile measures executions for auto_explain, traces and the observers of plans.
+package profile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/executor/op"
+	"datapunk/ext"
+	"datapunk/internal/compat"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/planner/explain"
+	"datapunk/planner/plan"
+	"datapunk/server/call"
+	"datapunk/server/explaincmd"
+	"datapunk/server/guc"
+	"datapunk/server/message"
+	"datapunk/server/tracer"
+	"datapunk/sql/introspect"
+	"datapunk/types/datetime"
+	"datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// Session is what this package needs of a session.
+type Session interface {
+	Setting(name string) string
+	Format() *format.Context
+	Now() datetime.Timestamp
+	Inspect() introspect.Inspector
+	Calls() *call.Stack
+	Loaded(extension string) bool
+	Settings() *guc.Values
+	// Sampler returns a generator that setseed does not affect.
+	Sampler() *rand.Rand
+	// StartSpan starts a span of the current statement, or returns nil.
+	StartSpan(name string) *tracer.Span
+	// NoticeWithStatement sends a notice that contains its statement, so the log does not repeat that.
+	NoticeWithStatement(e *pgerr.Error)
+}
+
+// Profile measures one execution for auto_explain, the statement's trace and the plan's observers.
+type Profile struct {
+	sql      string
+	auto     *explaincmd.Auto // nil: the plan is not logged
+	span     *tracer.Span
+	measures explaincmd.Instrumentation // Now is nil unless the operators are instrumented
+	sampled  bool                       // by auto_explain.sample_rate; nested queries inherit it
+	elapsed  datetime.Timestamp
+
+	ran, running, failed, cancelled bool
+}
+
+// AutoExplain returns the settings of auto_explain if it is loaded and enabled, or nil.
+func AutoExplain(s Session) *explaincmd.Auto {
+	if ext.Find(explaincmd.AutoExplain) == nil {
+		return nil
+	}
+	auto := explaincmd.ReadAuto(s.Setting)
+	if auto == nil || !s.Loaded(explaincmd.AutoExplain) {
+		return nil
+	}
+	if _, set := s.Settings().Lookup("auto_explain.log_parameter_max_length"); !set && !compat.AutoExplainParameters.In(s.Format().Level) {
+		auto.ParameterLength = 0
+	}
+	return auto
+}
+
+// Instrumented reports whether operators are measured. p may be nil.
+func (p *Profile) Instrumented() bool { return p != nil && p.measures.Now != nil }
+
+// Wrap adds the profile's instrumentation around inner, which may be nil.
+func (p *Profile) Wrap(inner Wrapper) Wrapper {
+	switch {
+	case !p.Instrumented():
+		return inner
+	case inner == nil:
+		return p.measures.Wrap
+	}
+	return func(n plan.Node, o op.Operator) op.Operator { return p.measures.Wrap(n, inner(n, o)) }
+}
+
+// Resume starts the clock, and returns the function that stops it.
+func (p *Profile) Resume(s Session) (pause func(error)) {
+	if p.span == nil {
+		if p.span = s.StartSpan("execute"); s.Calls().Inside() {
+			p.span.SetQuery(p.sql, !knob.StandardConformingStrings.In(s))
+		}
+	}
+	start := s.Now()
+	p.ran, p.running = true, true
+	p.span.Enter()
+	return func(err error) {
+		p.span.Leave()
+		p.cancelled = err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || pgerr.Is(err, pgerr.QueryCanceled))
+		p.running, p.failed, p.elapsed = false, p.failed || err != nil, p.elapsed+s.Now()-start
+	}
+}
+
+// Detach ends the span of an execution that outlives its statement. Its operators cannot be read while workers may be running.
+func (p *Profile) Detach() {
+	if p != nil {
+		p.span.End()
+		p.span = nil
+	}
+}
+
+// Wrapper puts another operator around that of a plan node.
+type Wrapper = func(plan.Node, op.Operator) op.Operator
+
+// Options say who observes an execution, besides the observers of its plan.
+type Options struct {
+	Auto   *explaincmd.Auto // nil unless auto_explain is enabled
+	Outer  *Profile         // of the running query that this one is nested in, or nil
+	Nested bool             // it is run by a trigger, or by the server itself
+	Traced bool
+}
+
+// New returns the profile of an execution that is about to be built.
+func New(s Session, sql string, of *plan.Plan, o Options) *Profile {
+	p := &Profile{sql: sql}
+	if o.Auto != nil {
+		if o.Outer != nil {
+			p.sampled = o.Outer.sampled
+		} else {
+			p.sampled = s.Sampler().Float64() < o.Auto.SampleRate
+		}
+		if p.sampled && (o.Auto.Nested || o.Outer == nil && !o.Nested) {
+			p.auto = o.Auto
+		}
+	}
+	if o.Traced || p.auto != nil && p.auto.Analyze {
+		p.measures.Now, p.measures.Timing = s.Now, o.Traced || p.auto.Timing
+	} else if slices.ContainsFunc(of.Observers, plan.Observer.CountsRows) {
+		p.measures.Now = s.Now
+	}
+	return p
+}
+
+// Running reports whether the clock runs. p may be nil.
+func (p *Profile) Running() bool { return p != nil && p.running }
+
+// Ran reports whether the execution was started. p may be nil.
+func (p *Profile) Ran() bool { return p != nil && p.ran }
+
+// Outcome describes an execution whose operators are closed.
+type Outcome struct {
+	Plan      *plan.Plan
+	Catalog   catalog.Snapshot
+	Params    []*vector.Vector
+	Cached    bool // the result cache has answered
+	Ended     bool // all rows were read
+	Satisfied bool // its caller wanted no more
+	Aborted   bool // the transaction has failed
+	// Message is the text of the client's message. Lifted says that Params are its literals, and Variables that they are a routine's.
+	Message           string
+	Lifted, Variables bool
+}
+
+// Finish reports an execution to all who observe it. replan says that one of them wants the cached plan discarded.
+func (p *Profile) Finish(s Session, x *Outcome) (replan bool) {
+	actual := p.measures.Actual()
+	if x.Plan.Observers != nil && !x.Cached {
+		replan = p.notifyObservers(x, actual)
+	}
+	if p.span != nil {
+		p.span.End()
+		p.span.AddOperators(explain.Tree(x.Plan, s.Inspect().Names(x.Catalog), explain.Options{Analyze: true}, actual), p.measures.Periods(actual))
+	}
+	if took := time.Duration(p.elapsed) * time.Microsecond; p.auto != nil && took >= p.auto.MinDuration && !p.failed && !x.Aborted {
+		p.logPlan(s, x, took, actual)
+	}
+	return replan
+}
+
+// logPlan sends the message of auto_explain.
+func (p *Profile) logPlan(s Session, x *Outcome, took time.Duration, actual map[plan.Node]*explain.Actual) {
+	auto := p.auto
+	if !auto.Analyze {
+		actual = nil
+	}
+	var settings [][2]string
+	if auto.Settings {
+		settings = s.Settings().ForExplain()
+	}
+	sql, parameters := cmp.Or(p.sql, x.Message), ""
+	if x.Lifted { // the plan is shared between texts, and its parameters are this one's literals
+		sql = x.Message
+	} else if !x.Variables {
+		parameters = message.Parameters(s.Format(), x.Params, auto.ParameterLength)
+	}
+	tree := explain.Tree(x.Plan, s.Inspect().Names(x.Catalog), auto.Options.Options, actual)
+	_ = message.Send(s.NoticeWithStatement, pgerr.New(pgerr.SuccessfulCompletion, auto.Message(took, sql, parameters, tree, settings)), auto.Level) // never an error
+}
+
+func (p *Profile) notifyObservers(x *Outcome, actual map[plan.Node]*explain.Actual) (replan bool) {
+	e := plan.Execution{Params: x.Params, Duration: time.Duration(p.elapsed) * time.Microsecond,
+		Complete: !p.failed && (x.Ended || x.Satisfied), Cancelled: p.cancelled}
+	if actual != nil && x.Ended {
+		e.Actual = make(map[plan.Node]plan.Actual, len(actual))
+		for n, a := range actual {
+			e.Actual[n] = plan.Actual{Loops: a.Loops, Rows: a.Rows}
+		}
+	}
+	for _, o := range x.Plan.Observers {
+		replan = o.Executed(&e) || replan
+	}
+	return replan
+}

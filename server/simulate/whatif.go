@@ -1,0 +1,135 @@
+package simulate
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/mask"
+	"datapunk/catalog/stat"
+	"datapunk/ext"
+	"datapunk/ext/engine/whatif"
+	"datapunk/internal/pgerr"
+	"datapunk/planner/plan"
+	"datapunk/planner/search"
+	"datapunk/server/guc"
+	"datapunk/server/sqlerror"
+	"datapunk/server/tablestats"
+	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/sql/function"
+	"datapunk/sql/introspect"
+	"datapunk/sql/logical"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Planner is what the functions of this file need of a session.
+type Planner interface {
+	User() *desc.Role
+	Env() *function.Env
+	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
+	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
+	Inspect() introspect.Inspector
+	AsOwner(owner types.OID) (restore func())
+	Statistics(snapshot catalog.Snapshot) tablestats.Provider
+	PlanOptions(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options
+	Settings() *guc.Values
+	// InferringBinder returns a binder that infers the types of further parameters.
+	InferringBinder(sql string, c catalog.Snapshot, params []*types.Type) *bind.Binder
+	Routines() Routines
+	MaskPolicy(snapshot catalog.Snapshot) mask.Policy
+	ExtensionSession() ext.Session
+}
+
+type whatIf struct {
+	ext.Session
+	s Planner
+}
+
+// WhatIf returns the whatif.Session of a session.
+func WhatIf(s Planner) whatif.Session { return whatIf{s.ExtensionSession(), s} }
+
+func (x whatIf) TableStatistics(c catalog.Snapshot) stat.Source { return x.s.Statistics(c) }
+
+func (x whatIf) IndexClauses(c catalog.Snapshot, index *desc.Relation) (string, error) {
+	return x.s.Inspect().Names(c).IndexClauses(index)
+}
+
+func (x whatIf) BindIndexes(c catalog.Snapshot, sql string) ([]*logical.CreateIndex, error) {
+	list, err := parser.Parse(sql)
+	if err != nil {
+		return nil, sqlerror.Within(err, sql)
+	}
+	indexes := make([]*logical.CreateIndex, len(list))
+	for i := range list {
+		if n := list[i].Node.GetIndexStmt(); n != nil {
+			if indexes[i], err = ddlbind.New(x.s.Binder(sql, c)).HypotheticalIndex(n); err != nil {
+				return nil, sqlerror.Within(err, sql)
+			}
+		}
+	}
+	return indexes, nil
+}
+
+func (x whatIf) BindAs(role types.OID, searchPath string, c catalog.Snapshot, sql string) (*logical.Query, error) {
+	list, err := parser.Parse(sql)
+	if err != nil {
+		return nil, err
+	}
+	if len(list) != 1 || !parser.IsQuery(list[0].Node) {
+		return nil, pgerr.New(pgerr.SyntaxError, "expected one query")
+	}
+	defer withoutUserCode(x.s, role)()
+	reset, err := x.s.Settings().Override("search_path=" + searchPath)
+	if err != nil {
+		return nil, err
+	}
+	defer reset()
+	inferring := x.s.InferringBinder(sql, c, nil)
+	if _, err := inferring.Query(list[0].Node); err != nil {
+		return nil, err
+	}
+	params, err := inferring.ParamTypes()
+	if err != nil {
+		return nil, err
+	}
+	return x.s.ParamBinder(sql, c, params).Query(list[0].Node)
+}
+
+func (x whatIf) PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query, params []*vector.Vector) (*plan.Plan, error) {
+	real := c
+	if assumed, ok := c.(*whatif.Catalog); ok {
+		real = assumed.Snapshot
+	}
+	defer withoutUserCode(x.s, role)()
+	if err := x.s.Inspect().CheckPrivileges(real, q.Needs); err != nil {
+		return nil, err
+	}
+	for _, need := range q.Needs { // the query has no masks, so its costs would reveal raw statistics
+		if len(x.s.MaskPolicy(real).For(x.s.User().OID, real.Relation(need.Relation))) > 0 {
+			return nil, pgerr.New(pgerr.InsufficientPrivilege, "a masked role cannot get advice on a table with masks")
+		}
+	}
+	o := x.s.PlanOptions(real, params, len(params) > 0 && search.Custom(real, q))
+	return search.New(c, x.s.Statistics(real), o).Plan(q)
+}
+
+// withoutUserCode switches to a role, and keeps constant folding from calling users' functions: the role has not asked for that.
+func withoutUserCode(s Planner, role types.OID) (restore func()) {
+	leave, usual := s.AsOwner(role), s.Env().Routines
+	s.Env().Routines = refusedRoutines{s.Routines()}
+	return func() {
+		s.Env().Routines = usual
+		leave()
+	}
+}
+
+type refusedRoutines struct{ Routines }
+
+func (refusedRoutines) Call(c *function.Call, _ []*vector.Vector, _ int, _ *vector.Vector) error {
+	return pgerr.Unsupported("calling %s in what-if planning", c.Func.Name)
+}
+
+func (r refusedRoutines) Rows(c *function.Call, args []*vector.Vector) (function.Rows, error) {
+	return nil, r.Call(c, args, 0, nil)
+}

@@ -1,0 +1,186 @@
+// Package snapshots lets a transaction read a snapshot other than its own: one that was exported, or one of the past.
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/server/follower"
+	"datapunk/server/txnmode"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/format"
+)
+
+// Session is what this package needs of a session.
+type Session interface {
+	txnmode.Session
+	PID() int32
+	Database() *desc.Database
+	Setting(name string) string
+	Format() *format.Context
+	Now() datetime.Timestamp
+	DB() kv.DB
+	Txn() kv.Txn
+	Depth() int
+	Catalog() (catalog.Snapshot, error)
+	InBlock() bool
+	PreventInBlock(command string) error
+	Catalogs() *store.Store
+	NodeContext() context.Context
+	Follower() *follower.State
+}
+
+// Exports are the snapshots that other transactions may read too, as the jobs of pg_dump do.
+// Who exports one keeps a view of it open until the transaction's end.
+type Exports struct {
+	mu struct {
+		sync.Mutex
+		last int
+		list map[string]exported
+	}
+}
+
+type exported struct {
+	view       kv.View
+	pid        int32 // of the exporting transaction, or 0
+	database   types.OID
+	catalog    catalog.Snapshot // on a follower, else nil
+	atSnapshot catalog.Snapshot // see follower.State
+}
+
+// Export is pg_export_snapshot.
+func (x *Exports) Export(ctx context.Context, s Session) (string, error) {
+	if s.Depth() > 0 {
+		return "", pgerr.New(pgerr.ActiveSqlTransaction, "cannot export a snapshot from a subtransaction")
+	}
+	before, err := s.Catalog()
+	if err != nil {
+		return "", err
+	}
+	if t := shard.Of(s.Txn()); t != nil {
+		t.SetScope(shard.Global)
+	}
+	view, err := s.Txn().View(ctx)
+	if err != nil {
+		return "", err
+	}
+	return x.add(s.PID(), exported{view, s.PID(), s.Database().OID, s.Follower().Catalog, cmp.Or(s.Follower().AtSnapshot, before)}), nil
+}
+
+// add gives a snapshot of a session's a name.
+func (x *Exports) add(pid int32, e exported) string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.mu.last++
+	name := fmt.Sprintf("%08X-%08X-1", pid, x.mu.last)
+	if x.mu.list == nil {
+		x.mu.list = map[string]exported{}
+	}
+	x.mu.list[name] = e
+	return name
+}
+
+// remove closes some.
+func (x *Exports) remove(meant func(string, exported) bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for name, e := range x.mu.list {
+		if meant(name, e) {
+			e.view.Close()
+			delete(x.mu.list, name)
+		}
+	}
+}
+
+// Import is SET TRANSACTION SNAPSHOT.
+func (x *Exports) Import(ctx context.Context, s Session, name string) error {
+	const late = "SET TRANSACTION SNAPSHOT must be called before any query"
+	if err := txnmode.CheckUnused(s, late, late); err != nil {
+		return err
+	}
+	switch s.Txn().Options().Isolation {
+	case kv.ReadCommitted:
+		return pgerr.New(pgerr.FeatureNotSupported, "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ")
+	case kv.Serializable:
+		return pgerr.Unsupported("SET TRANSACTION SNAPSHOT of a SERIALIZABLE transaction")
+	}
+	x.mu.Lock() // so that it stays open until it is read here
+	defer x.mu.Unlock()
+	e, ok := x.mu.list[name]
+	if !ok {
+		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", name)
+	}
+	if e.database != s.Database().OID {
+		return pgerr.New(pgerr.FeatureNotSupported, "cannot import a snapshot from a different database")
+	}
+	if e.catalog != nil && s.Follower().On {
+		s.Follower().Catalog = e.catalog
+	}
+	if (e.catalog != nil) != s.Follower().On && (s.Follower().Coordinates || shard.SnapshotOf(e.view) != nil) {
+		return pgerr.Unsupported("sharing a snapshot between sessions that differ in reading stale data")
+	}
+	if cut := shard.SnapshotOf(e.view); cut != nil {
+		s.Follower().AtSnapshot = e.atSnapshot
+		return shard.Of(s.Txn()).UseSnapshot(ctx, cut)
+	}
+	return ReadAt(ctx, s.Txn(), e.view.Snapshot())
+}
+
+// ReadAt makes a snapshot the transaction's. Somebody else holds it open meanwhile.
+func ReadAt(ctx context.Context, txn kv.Txn, snapshot kv.Timestamp) error {
+	o := txn.Options()
+	o.Snapshot = snapshot
+	txn.SetOptions(o)
+	view, err := txn.View(ctx)
+	if err != nil {
+		return err
+	}
+	view.Close()
+	return nil
+}
+
+// Withdraw ends what the transaction of a session has exported.
+func (x *Exports) Withdraw(pid int32) {
+	x.remove(func(_ string, e exported) bool { return e.pid == pid })
+}
+
+// Loan is a snapshot that a new slot has exported. It is there until the connection's next command.
+type Loan struct {
+	Name    string
+	session kv.Session
+}
+
+// Lend exports a snapshot that is no transaction's of the session.
+func (x *Exports) Lend(ctx context.Context, s Session, at kv.Timestamp, cut *shard.Snapshot) (*Loan, error) {
+	own := s.DB().NewSession()
+	txn := own.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead, ReadOnly: true, Snapshot: at})
+	if cut != nil {
+		if err := shard.Of(txn).UseSnapshot(ctx, cut); err != nil {
+			own.Close()
+			return nil, err
+		}
+	}
+	view, err := txn.View(ctx)
+	if err != nil {
+		own.Close()
+		return nil, err
+	}
+	return &Loan{x.add(s.PID(), exported{view: view, database: s.Database().OID}), own}, nil
+}
+
+// Return ends a Loan, which may be nil.
+func (x *Exports) Return(l *Loan) {
+	if l != nil {
+		x.remove(func(name string, _ exported) bool { return name == l.Name })
+		l.session.Close()
+	}
+}

@@ -1,0 +1,106 @@
+package systable
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/visible"
+	"datapunk/internal/knob"
+	"datapunk/sql/bind"
+	"datapunk/sql/listing"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// catalogFilter hides rows of a system catalog from the current role.
+type catalogFilter struct {
+	columns []int16
+	shows   func(keys []types.OID) bool // given the values of the columns
+}
+
+// filters returns what hides rows of a system catalog.
+func (t Tables) filters(rel *desc.Relation) (list []*catalogFilter) {
+	for _, f := range []*catalogFilter{t.privilegeFilter(rel), t.listingFilter(rel)} {
+		if f != nil {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// listingFilter returns what hides the internal schemas from a user's query that excludes the system schemas; or nil.
+func (t Tables) listingFilter(rel *desc.Relation) *catalogFilter {
+	column := map[types.OID]string{desc.ClassSchema: "oid", desc.ClassRelation: "relnamespace"}[rel.OID]
+	if column == "" {
+		return nil
+	}
+	x := t.query
+	if x.Statement != nil {
+		x.listsUserObjects = t.s.Calls().Origin().Kind == bind.FromUser && !knob.ListInternalSchemas.In(t.s) &&
+			listing.ExcludesSystemSchemas(x.Statement, x.Env.Params)
+		x.Statement = nil
+	}
+	if !x.listsUserObjects {
+		return nil
+	}
+	number, _ := rel.Column(column)
+	return &catalogFilter{[]int16{number}, func(keys []types.OID) bool {
+		return !listing.Internal(t.snapshot, keys[0]) || rel.OID == desc.ClassSchema && listing.HasColumnType(t.snapshot, keys[0])
+	}}
+}
+
+// privilegeFilter returns what hides the statistics of masked columns, and the objects under datapunk.catalog_visibility; or nil.
+func (t Tables) privilegeFilter(rel *desc.Relation) *catalogFilter {
+	if rel.OID >= desc.FirstUser {
+		return nil
+	}
+	on := func(names []string, shows func([]types.OID) bool) *catalogFilter {
+		f := &catalogFilter{shows: shows}
+		for _, name := range names {
+			number, _ := rel.Column(name)
+			f.columns = append(f.columns, number)
+		}
+		return f
+	}
+	switch {
+	case rel.Name == "pg_statistic" && t.masked():
+		return on([]string{"starelid", "staattnum"}, func(keys []types.OID) bool { return t.unmasked(keys[0], int16(keys[1])) })
+	case rel.Name == "pg_statistic_ext_data" && t.masked():
+		return on([]string{"stxoid"}, func(keys []types.OID) bool {
+			x, ok := t.snapshot.Get(desc.ClassStatisticsObject, keys[0]).(*desc.StatisticsObject)
+			return ok && t.unmasked(x.Relation, 0)
+		})
+	case t.s.OwnCatalogOnly() && visible.Keys(rel.Name) != nil:
+		to := visible.To{Catalog: t.snapshot, Role: t.s.User().OID}
+		return on(visible.Keys(rel.Name), func(keys []types.OID) bool {
+			return !slices.ContainsFunc(keys, func(oid types.OID) bool { return !to.Object(oid) })
+		})
+	}
+	return nil
+}
+
+func (t Tables) masked() bool { return t.s.MaskPolicy(t.snapshot).Masks(t.s.User().OID) }
+
+// unmasked reports whether no mask covers a column, or for an index any column of its table.
+func (t Tables) unmasked(relation types.OID, column int16) bool {
+	rel := t.snapshot.Relation(relation)
+	if rel != nil && rel.Index != nil {
+		rel, column = t.snapshot.Relation(rel.Index.Table), 0
+	}
+	return !t.s.MaskPolicy(t.snapshot).For(t.s.User().OID, rel).Covers(column)
+}
+
+// apply returns those of some rows that are shown.
+func (f *catalogFilter) apply(batch *vector.Batch, rows []int32) []int32 {
+	keys := make([]types.OID, len(f.columns))
+	return slices.DeleteFunc(append([]int32{}, rows...), func(row int32) bool {
+		for k, number := range f.columns {
+			if v := batch.Cols[number-1]; v.Phys() == types.Int16 {
+				keys[k] = types.OID(vector.Of[int16](v)[v.Index(int(row))])
+			} else {
+				keys[k] = types.OID(vector.Of[int64](v)[v.Index(int(row))])
+			}
+		}
+		return !f.shows(keys)
+	})
+}

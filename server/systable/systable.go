@@ -1,0 +1,131 @@
+// Package systable computes the rows of system catalogs, sequences and system functions, as far as the current role may see them.
+package systable
+
+import (
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/mask"
+	"datapunk/catalog/system"
+	"datapunk/executor/op"
+	"datapunk/server/call"
+	"datapunk/server/lo"
+	"datapunk/server/replication/subscriber"
+	"datapunk/server/sequence"
+	"datapunk/server/tablestats"
+	"datapunk/sql/introspect"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Session is what this package needs of a session.
+type Session interface {
+	User() *desc.Role
+	Setting(name string) string
+	System() *system.Catalog
+	Inspect() introspect.Inspector
+	Catalog() (catalog.Snapshot, error)
+	Calls() *call.Stack
+	TableStats() *tablestats.Node
+	LargeObjects() *lo.Descriptors
+	Sequences() *sequence.Cache
+	Subscribers() *subscriber.Workers
+	// OwnCatalogOnly reports whether datapunk.catalog_visibility is own.
+	OwnCatalogOnly() bool
+	// HighestRow returns the highest row number that a storage has allocated.
+	HighestRow(storage uint32) (uint64, error)
+	MaskPolicy(snapshot catalog.Snapshot) mask.Policy
+}
+
+// Tables gives scans the relations that are computed: the catalog's own tables, and
+// the one row of a sequence (scan.Provider).
+type Tables struct {
+	s        Session
+	snapshot catalog.Snapshot
+	query    *Query // nil during planning
+}
+
+// Query is the state of a running query that decides which rows it sees.
+type Query struct {
+	Env *op.Env
+	// Statement is set until a scan of the catalog has derived listsUserObjects from it.
+	Statement        *pg.Node
+	listsUserObjects bool
+}
+
+// New returns the computed relations of a catalog. query is nil during planning.
+func New(s Session, snapshot catalog.Snapshot, query *Query) Tables {
+	return Tables{s, snapshot, query}
+}
+
+// Estimate reports whether a relation is computed, and about how many rows it has.
+func (t Tables) Estimate(rel *desc.Relation) (float64, bool) {
+	switch {
+	case rel.Kind == desc.SequenceKind:
+		return 1, true
+	case rel.OID < desc.FirstUser && rel.Kind == desc.Table:
+		if said := tablestats.Override(t.snapshot, rel.OID); said != nil {
+			return float64(said.Rows), true
+		}
+		return t.s.System().Estimate(t.snapshot, rel.OID), true
+	}
+	return 0, false
+}
+
+// Rows gives a whole table.
+func (t Tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.Batch, error) {
+	switch {
+	case rel.Kind == desc.SequenceKind:
+		return t.sequence(rel)
+	case lo.IsCatalog(rel):
+		return t.s.LargeObjects().CatalogRows(env.Env.Context, rel.OID)
+	case rel.OID == desc.ClassSubscribedTable:
+		return t.s.System().Collect(rel.OID, func(r *system.Rows) error {
+			system.SubscribedTables(r, t.snapshot, t.s.Subscribers().Begun)
+			return nil
+		})
+	}
+	batch := t.s.System().Rows(t.snapshot, rel)
+	for _, f := range t.filters(rel) {
+		all := batch
+		batch = all.Like()
+		batch.AppendRows(all.Cols, f.apply(all, vector.Sequence(nil, all.N)))
+	}
+	return t.s.TableStats().FillSizeColumns(t.snapshot, rel, numbers, batch, nil, t.s.HighestRow)
+}
+
+// Find looks rows up.
+func (t Tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vector.Vector, env *op.Env) (*vector.Batch, []int32, error) {
+	if lo.IsCatalog(rel) || rel.OID == desc.ClassSubscribedTable {
+		batch, err := t.Rows(rel, numbers, env)
+		if err != nil {
+			return nil, nil, err
+		}
+		return batch, vector.Sequence(nil, batch.N), nil
+	}
+	if tablestats.HasSizeColumns(rel, numbers) {
+		numbers = append(slices.Clone(numbers), 1, tablestats.RelPages, tablestats.RelTuples)
+	}
+	filters := t.filters(rel)
+	for _, f := range filters {
+		numbers = slices.Concat(numbers, f.columns)
+	}
+	batch, rows := t.s.System().Find(t.snapshot, rel, numbers, columns, keys)
+	for _, f := range filters {
+		rows = f.apply(batch, rows)
+	}
+	batch, err := t.s.TableStats().FillSizeColumns(t.snapshot, rel, numbers, batch, rows, t.s.HighestRow)
+	return batch, rows, err
+}
+
+// sequence is a sequence's state.
+func (t Tables) sequence(rel *desc.Relation) (*vector.Batch, error) {
+	last, called, ahead, err := t.s.Sequences().Read(rel)
+	if err != nil {
+		return nil, err
+	}
+	return &vector.Batch{N: 1, Cols: []*vector.Vector{vector.Value(types.Int8, last), vector.Value(types.Int8, ahead), vector.Value(types.BoolType, called)}}, nil
+}
