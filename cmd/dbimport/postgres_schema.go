@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 )
 
 // findPgDump returns the oldest installed pg_dump that can read the source.
@@ -77,11 +78,13 @@ type scriptStatement struct{ object, sql string }
 
 // splitScript does not use the SQL parser, which may not know the syntax of the source's version.
 func splitScript(script string) (statements []scriptStatement) {
-	tokens := regexp.MustCompile(`^(?s:--[^\n]*|\\[^\n]*|'[^']*'|"[^"]*"|\$\w*\$|BEGIN ATOMIC|\w[\w$]*|\s+|.)`)
 	header := regexp.MustCompile(`^-- Name: (.*); Type: (.*); Schema: (.*); Owner`)
 	var object string
 	for start, at, depth := 0, 0, 0; at < len(script); {
-		token := tokens.FindString(script[at:])
+		token := script[at:sqlscan.End(script, at)]
+		if token == `\` { // a command of psql
+			token = script[at:sqlscan.LineEnd(script, at)]
+		}
 		between := start == at
 		switch at += len(token); {
 		case between && (token[0] == '-' || token[0] == '\\' || token[0] <= ' '):
@@ -89,10 +92,7 @@ func splitScript(script string) (statements []scriptStatement) {
 				object = strings.ToLower(m[2]) + " " + strings.TrimPrefix(m[3]+".", "-.") + m[1]
 			}
 			start = at
-		case token[0] == '$' && len(token) > 1:
-			_, rest, _ := strings.Cut(script[at:], token)
-			at = len(script) - len(rest)
-		case token == "(" || token == "BEGIN ATOMIC" || token == "CASE":
+		case token == "(" || token == "BEGIN" && strings.HasPrefix(script[at:], " ATOMIC") || token == "CASE":
 			depth++
 		case token == ")" || token == "END":
 			depth--

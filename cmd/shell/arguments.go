@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/sqlscan"
 )
 
 var errUnterminated = errors.New("unterminated quoted argument")
@@ -22,14 +24,14 @@ func (in *source) restOfLine() string {
 func (s *Shell) readArguments(evaluate, pipes bool) (args []string, _ error) {
 	for in := s.input; ; {
 		switch in.rest = strings.TrimLeft(in.rest, " \t\f\v"); {
-		case in.rest == "" || in.rest[0] == '\\' || isSpace(in.rest[0]):
+		case in.rest == "" || in.rest[0] == '\\' || sqlscan.IsSpace(in.rest[0]):
 			in.rest = strings.TrimPrefix(in.rest, `\\`)
 			return args, nil
 		case pipes && in.rest[0] == '|':
 			return append(args, in.restOfLine()), nil
 		}
 		var arg strings.Builder
-		for in.rest != "" && in.rest[0] != '\\' && !isSpace(in.rest[0]) {
+		for in.rest != "" && in.rest[0] != '\\' && !sqlscan.IsSpace(in.rest[0]) {
 			part, rest, err := s.argumentPart(in.rest, evaluate)
 			if err != nil {
 				return nil, err

@@ -3,6 +3,8 @@ package shell
 import (
 	"slices"
 	"strings"
+
+	"datapunk/internal/sqlscan"
 )
 
 // splitter collects lines into statements, and substitutes variables. It keeps its state between lines, so a script is scanned once.
@@ -40,13 +42,9 @@ const (
 
 const spaces = " \t\r\n\f\v"
 
-func isSpace(c byte) bool  { return strings.IndexByte(spaces, c) >= 0 }
-func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' || c >= 0x80 }
-func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
-
 // wordLength measures the leading letters, digits and extra bytes.
 func wordLength(text, extra string) (n int) {
-	for n < len(text) && (isLetter(text[n]) || isDigit(text[n]) || strings.IndexByte(extra, text[n]) >= 0) {
+	for n < len(text) && (sqlscan.IsIdentStart(text[n]) || sqlscan.IsDigit(text[n]) || strings.IndexByte(extra, text[n]) >= 0) {
 		n++
 	}
 	return n
@@ -85,19 +83,12 @@ func (p *splitter) next(variables map[string]string, backslashes bool) event {
 		switch c := p.rest[0]; {
 		case p.quote != "":
 			p.scanQuoted()
-		case strings.HasPrefix(p.rest, "/*"):
-			p.comments++
-			p.advance(2)
-		case p.comments > 0 && strings.HasPrefix(p.rest, "*/"):
-			p.comments--
-			p.advance(2)
-		case p.comments > 0:
-			p.advance(1)
-		case isSpace(c):
-			p.skip(1)
-		case strings.HasPrefix(p.rest, "--"):
-			comment, _ := cutAny(p.rest, "\r\n")
-			p.skip(len(comment))
+		case p.comments > 0 || strings.HasPrefix(p.rest, "/*"):
+			end, open := sqlscan.CommentEnd(p.rest, 0, p.comments)
+			p.comments = open
+			p.advance(end)
+		case sqlscan.IsSpace(c) || strings.HasPrefix(p.rest, "--"):
+			p.skip(sqlscan.End(p.rest, 0))
 		case strings.HasPrefix(p.rest, `\;`), strings.HasPrefix(p.rest, `\:`):
 			p.rest = p.rest[1:]
 			p.token(1)
@@ -124,21 +115,14 @@ func (p *splitter) skip(n int) {
 }
 
 func (p *splitter) scanQuoted() {
-	switch i := strings.IndexAny(p.rest, `\'"$`); {
-	case i < 0:
-		p.advance(len(p.rest))
-	case p.escapes && p.rest[i] == '\\':
-		p.advance(i + 2)
-	case strings.HasPrefix(p.rest[i:], p.quote):
-		p.advance(i + len(p.quote))
+	end, closed := sqlscan.QuoteEnd(p.rest, 0, p.quote, p.escapes)
+	if p.advance(end); closed {
 		p.quote = ""
-	default:
-		p.advance(i + 1)
 	}
 }
 
 func (p *splitter) scanToken(backslashes bool) {
-	n, continued := 1, p.escapes // a doubled quote, or a string on the next line, continues a string with escapes
+	n, continued := 1, p.escapes // a string on the next line continues a string with escapes
 	p.escapes = false
 	switch c := p.rest[0]; {
 	case c == '\'':
@@ -148,11 +132,10 @@ func (p *splitter) scanToken(backslashes bool) {
 	case c == '"':
 		p.quote = `"`
 	case c == '$':
-		if end := 1 + wordLength(p.rest[1:], ""); strings.HasPrefix(p.rest[end:], "$") && !isDigit(p.rest[1]) {
-			p.quote, n = p.rest[:end+1], end+1
-		}
-	case isLetter(c):
-		n = wordLength(p.rest, "$")
+		p.quote = sqlscan.DollarTag(p.rest)
+		n = max(len(p.quote), 1)
+	case sqlscan.IsIdentStart(c):
+		n = sqlscan.End(p.rest, 0)
 	case strings.HasPrefix(p.rest, "::"):
 		n = 2
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/sqlscan"
 )
 
 // special marks the bytes that may start a constant, a parameter, a comment or a quoted name.
@@ -57,23 +59,19 @@ const (
 
 // scan returns the end and kind of the token at a special byte. before is the output so far.
 func scan(sql string, i int, before []byte) (int, tokenKind) {
-	c, next := sql[i], at(sql, i+1)
-	switch {
-	case c == '"':
-		return after(sql, i+1, `"`), verbatim
-	case c == '\'':
-		return stringEnd(sql, i), constant
-	case c == '-' && next == '-':
-		return after(sql, i, "\n"), comment
-	case c == '/' && next == '*':
-		return commentEnd(sql, i), comment
-	case c == '-' && isDigit(next) && expectsOperand(before):
-		return numberEnd(sql, i+1), constant
-	case c == '-' || c == '/' || isWord(at(sql, i-1)):
+	c := sql[i]
+	if sqlscan.IsIdent(c) && sqlscan.IsIdent(at(sql, i-1)) { // within a name
 		return i + 1, verbatim
-	case c == '$' && !isDigit(next):
-		body := after(sql, i+1, "$")
-		return after(sql, body, sql[i:body]), constant
+	}
+	switch kind, end, _ := sqlscan.Next(sql, i); {
+	case kind == sqlscan.String || kind == sqlscan.DollarString:
+		return end, constant
+	case kind == sqlscan.Comment && c == '-':
+		return min(end+1, len(sql)), comment // with its newline
+	case kind == sqlscan.Comment:
+		return end, comment
+	case kind == sqlscan.QuotedName || c == '/' || c == '-' && !(sqlscan.IsDigit(at(sql, i+1)) && expectsOperand(before)):
+		return end, verbatim
 	}
 	return numberEnd(sql, i+1), constant
 }
@@ -85,19 +83,8 @@ func at(sql string, i int) byte {
 	return 0
 }
 
-func isDigit(c byte) bool { return c-'0' < 10 }
-func isWord(c byte) bool  { return (c|0x20)-'a' < 26 || isDigit(c) || c == '_' || c == '$' || c >= 0x80 }
-
-// after returns the offset behind the first delimiter from i on, or the end of the text.
-func after(sql string, i int, delimiter string) int {
-	if n := strings.Index(sql[i:], delimiter); n >= 0 {
-		return i + n + len(delimiter)
-	}
-	return len(sql)
-}
-
 func numberEnd(sql string, i int) int {
-	for i < len(sql) && (isWord(sql[i]) || sql[i] == '.' || (sql[i] == '-' || sql[i] == '+') && sql[i-1]|0x20 == 'e') {
+	for i < len(sql) && (sqlscan.IsIdent(sql[i]) || sql[i] == '.' || (sql[i] == '-' || sql[i] == '+') && sql[i-1]|0x20 == 'e') {
 		i++
 	}
 	return i
@@ -105,33 +92,7 @@ func numberEnd(sql string, i int) int {
 
 // hasPrefixLetter reports whether a single letter, such as the E of an escape string, stands before a quote.
 func hasPrefixLetter(sql string, quote int) bool {
-	return isWord(at(sql, quote-1)) && !isWord(at(sql, quote-2))
-}
-
-func stringEnd(sql string, i int) int {
-	escapes := hasPrefixLetter(sql, i) && sql[i-1]|0x20 == 'e'
-	for i++; i < len(sql); i++ {
-		if sql[i] == '\\' && escapes || sql[i] == '\'' && at(sql, i+1) == '\'' {
-			i++
-		} else if sql[i] == '\'' {
-			return i + 1
-		}
-	}
-	return len(sql)
-}
-
-func commentEnd(sql string, i int) int {
-	for depth := 0; i+1 < len(sql); i++ {
-		switch sql[i : i+2] {
-		case "/*":
-			depth, i = depth+1, i+1
-		case "*/":
-			if depth, i = depth-1, i+1; depth == 0 {
-				return i + 1
-			}
-		}
-	}
-	return len(sql)
+	return sqlscan.IsIdent(at(sql, quote-1)) && !sqlscan.IsIdent(at(sql, quote-2))
 }
 
 // expectsOperand reports whether a minus after the text is certainly a sign.
@@ -149,7 +110,7 @@ func opensList(text []byte) bool {
 	}
 	text = bytes.TrimSpace(text[:last])
 	start := len(text)
-	for start > 0 && isWord(text[start-1]) {
+	for start > 0 && sqlscan.IsIdent(text[start-1]) {
 		start--
 	}
 	return bytes.EqualFold(text[start:], []byte("in")) || bytes.EqualFold(text[start:], []byte("array"))

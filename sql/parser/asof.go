@@ -3,6 +3,8 @@ package parser
 import (
 	"slices"
 	"strings"
+
+	"datapunk/internal/sqlscan"
 )
 
 // AsOfHint says how to write what other systems call ASOF JOIN.
@@ -13,29 +15,7 @@ const AsOfHint = "Write JOIN LATERAL (SELECT … FROM b WHERE b.k = a.k AND b.t 
 // it, as in the views of a dump.
 func AsOfJoin(sql string) int {
 	found, before := -1, ""
-	for i := 0; i < len(sql); {
-		start, c := i, sql[i]
-		switch {
-		case strings.HasPrefix(sql[i:], "--"):
-			i = skipLine(sql, i)
-			continue
-		case strings.HasPrefix(sql[i:], "/*"):
-			i = skipComment(sql, i)
-			continue
-		case blanks(sql, i) > i:
-			i++
-			continue
-		case c == '\'' || c == '"':
-			i = skipQuoted(sql, i)
-		case c == '$':
-			i = skipDollar(sql, i)
-		case isIdentStart(c):
-			for i < len(sql) && isIdent(sql[i]) {
-				i++
-			}
-		default:
-			i++
-		}
+	for start, i := nextToken(sql, 0); start < len(sql); start, i = nextToken(sql, i) {
 		word := strings.ToLower(sql[start:i])
 		if word == `"asof"` || word == "asof" && (before == "as" || !joins(sql[i:])) {
 			return -1
@@ -52,7 +32,7 @@ func AsOfJoin(sql string) int {
 func joins(rest string) bool {
 	rest = strings.TrimLeft(rest, " \t")
 	end := 0
-	for end < len(rest) && isIdent(rest[end]) {
+	for end < len(rest) && sqlscan.IsIdent(rest[end]) {
 		end++
 	}
 	return slices.Contains([]string{"join", "left", "inner", "right", "full"}, strings.ToLower(rest[:end]))

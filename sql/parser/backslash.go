@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 )
 
 // Where standard_conforming_strings is off, a backslash escapes in every string. Such texts are respelled as they come in and go
@@ -20,7 +21,7 @@ func Conforming(sql string) (text string, warnings []*pgerr.Error, err error) {
 	var places Positions
 	done := 0
 	for start, end := range plainStrings(sql, true) {
-		if prefixed(sql, start, "U&") {
+		if sqlscan.Prefixed(sql, start, "U&") {
 			e := pgerr.New(pgerr.FeatureNotSupported, "unsafe use of string constant with Unicode escapes").
 				WithDetail("String constants with Unicode escapes cannot be used when standard_conforming_strings is off.")
 			e.Position = places.Of(sql, start-len("U&"))
@@ -34,10 +35,10 @@ func Conforming(sql string) (text string, warnings []*pgerr.Error, err error) {
 		w.Severity, w.Position = "WARNING", places.Of(sql, start)
 		warnings = append(warnings, w)
 		out.WriteString(sql[done:start])
-		if prefixed(sql, start, "N") {
+		if sqlscan.Prefixed(sql, start, "N") {
 			out.WriteString("CHAR") // N'…' is NCHAR '…'
 		}
-		if start > 0 && isIdent(sql[start-1]) {
+		if start > 0 && sqlscan.IsIdent(sql[start-1]) {
 			out.WriteByte(' ')
 		}
 		out.WriteByte('E')
@@ -74,9 +75,9 @@ func plainStrings(sql string, escapes bool) iter.Seq2[int, int] {
 	return func(yield func(start, end int) bool) {
 		for i := 0; i < len(sql); {
 			start := i
-			if sql[i] != '\'' || prefixed(sql, i, "E") || prefixed(sql, i, "B") || prefixed(sql, i, "X") {
-				i = skipWord(sql, i)
-			} else if i = skipEscaped(sql, i, escapes); !yield(start, i) {
+			if sql[i] != '\'' || sqlscan.Prefixed(sql, i, "E") || sqlscan.Prefixed(sql, i, "B") || sqlscan.Prefixed(sql, i, "X") {
+				i = sqlscan.End(sql, i)
+			} else if i, _ = sqlscan.StringEnd(sql, i, escapes); !yield(start, i) {
 				return
 			}
 		}

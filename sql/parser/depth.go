@@ -1,6 +1,10 @@
 package parser
 
-import "strings"
+import (
+	"strings"
+
+	"datapunk/internal/sqlscan"
+)
 
 // levels estimates how deep the tree of a text is, without parsing it. Brackets nest, and so do operators
 // that follow each other, since a+b+c leans one level on another, and set operations, joins and CASE.
@@ -15,7 +19,7 @@ func levels(sql string) int {
 	for i := 0; i < len(sql); {
 		c := sql[i]
 		end := skipInert(sql, i)
-		if i >= measured && isOperator(c) {
+		if i >= measured && sqlscan.IsOperator(c) {
 			var marks int
 			marks, measured = rescanned(sql, i, end)
 			most = max(most, marks)
@@ -42,8 +46,8 @@ func levels(sql string) int {
 			here.operators = 0
 		case c == ';':
 			here = level{}
-		case isOperator(c):
-			for i+1 < len(sql) && isOperator(sql[i+1]) && skipInert(sql, i+1) == i+1 {
+		case sqlscan.IsOperator(c):
+			for i+1 < len(sql) && sqlscan.IsOperator(sql[i+1]) && skipInert(sql, i+1) == i+1 {
 				i++
 			}
 			here.operators++
@@ -52,9 +56,9 @@ func levels(sql string) int {
 			for i+1 < len(sql) && sql[i+1] == c {
 				i++
 			}
-		case isIdentStart(c):
+		case sqlscan.IsIdentStart(c):
 			start := i
-			for i < len(sql) && isIdent(sql[i]) {
+			for i < len(sql) && sqlscan.IsIdent(sql[i]) {
 				i++
 			}
 			switch word := sql[start:i]; {
@@ -85,9 +89,9 @@ func rescanned(sql string, first, last int) (most, end int) {
 		return 0, last
 	}
 	marks := 0
-	for end = first; end < len(sql) && (end < last || isOperator(sql[end])); end++ {
+	for end = first; end < len(sql) && (end < last || sqlscan.IsOperator(sql[end])); end++ {
 		switch c := sql[end]; {
-		case !isOperator(c):
+		case !sqlscan.IsOperator(c):
 			marks = 0
 		case c == '/' || end >= last && (c == '+' || c == '-'):
 			marks++

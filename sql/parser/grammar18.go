@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/internal/pgerr"
-
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 )
 
 // The grammar is that of PostgreSQL 17. Of the syntax of 18, this file parses the NOT NULL constraints, which pg_dump 18 prints
@@ -81,7 +82,7 @@ func isTableNotNull(list []lexeme, i int) bool {
 	if list[i-2].text == "constraint" {
 		before = list[i-3].text
 	}
-	return list[i].text == "not" && list[i+1].text == "null" && column != "" && (isIdentStart(column[0]) || column[0] == '"') &&
+	return list[i].text == "not" && list[i+1].text == "null" && column != "" && (sqlscan.IsIdentStart(column[0]) || column[0] == '"') &&
 		slices.Contains([]string{"(", ",", "add"}, before) && slices.Contains([]string{"", ",", ")", ";", "no", "not"}, list[i+3].text)
 }
 

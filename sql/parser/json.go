@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	raw "github.com/pganalyze/pg_query_go/v6/parser"
+
+	"datapunk/internal/sqlscan"
 )
 
 // The words of SQL/JSON are ordinary names in PostgreSQL 15, and so they are here (words.c). A text that does not parse that way is
@@ -84,24 +86,12 @@ func startsOperand(token string) bool { return strings.Contains("(,.+-/<>=|", to
 
 // nextToken returns the bounds of the first token at or after offset i.
 func nextToken(sql string, i int) (start, end int) {
-	for i < len(sql) {
-		switch c, rest := sql[i], sql[i:]; {
-		case strings.HasPrefix(rest, "--"):
-			i = skipLine(sql, i)
-		case strings.HasPrefix(rest, "/*"):
-			i = skipComment(sql, i)
-		case c <= ' ':
-			i++
-		case strings.HasPrefix(rest, "::"), strings.HasPrefix(rest, ":="):
+	for ; i < len(sql); i = end {
+		if strings.HasPrefix(sql[i:], "::") || strings.HasPrefix(sql[i:], ":=") {
 			return i, i + 2
-		case c == '\'' || c == '"':
-			return i, min(skipQuoted(sql, i), len(sql))
-		case c == '$':
-			return i, min(skipDollar(sql, i), len(sql))
-		default:
-			for end = i + 1; isIdentStart(c) && end < len(sql) && isIdent(sql[end]); {
-				end++
-			}
+		}
+		var kind sqlscan.Kind
+		if kind, end, _ = sqlscan.Next(sql, i); kind != sqlscan.Comment && sql[i] > ' ' {
 			return i, end
 		}
 	}

@@ -8,6 +8,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"datapunk/internal/sqlscan"
 )
 
 // Lifted is a statement's text with its literals and comments taken out: statements that differ in
@@ -56,15 +58,15 @@ func (l *Lifted) Lift(sql string) bool {
 		}
 		c, start := sql[i], i
 		switch {
-		case isIdentStart(c):
-			for i < len(sql) && (isIdentStart(sql[i]) || isDigit(sql[i])) {
+		case sqlscan.IsIdentStart(c):
+			for i < len(sql) && (sqlscan.IsIdentStart(sql[i]) || sqlscan.IsDigit(sql[i])) {
 				i++
 			}
 			if i < len(sql) && sql[i] == '\'' || i-start > MaxName { // E'', U&'', B'', X'', N''
 				return false
 			}
 			l.Key = append(l.Key, sql[start:i]...)
-		case isDigit(c):
+		case sqlscan.IsDigit(c):
 			i = l.number(sql, i, minus)
 		case c == '\'':
 			i = l.quoted(sql, i)
@@ -77,7 +79,7 @@ func (l *Lifted) Lift(sql string) bool {
 			l.Key = append(l.Key, sql[start:i]...)
 		case c == ';':
 			return gap(sql, i+1) == len(sql)
-		case c == '$' || c == '#' || c < ' ' || c == '&' && prefixed(sql, i, "U"):
+		case c == '$' || c == '#' || c < ' ' || c == '&' && sqlscan.Prefixed(sql, i, "U"):
 			return false
 		default:
 			l.Key, i = append(l.Key, c), i+1
@@ -96,7 +98,7 @@ func gap(sql string, i int) int {
 		case c == ' ' || c == '\n' || c == '\t' || c == '\r':
 			i++
 		case c == '-' && strings.HasPrefix(sql[i:], "--"):
-			i = skipLine(sql, i)
+			i = sqlscan.LineEnd(sql, i)
 		case c == '/' && strings.HasPrefix(sql[i:], "/*"):
 			n := strings.Index(sql[i+2:], "*/")
 			if n < 0 || sql[i+2] == '+' || strings.Contains(sql[i+2:i+3+n], "/*") {
@@ -113,18 +115,18 @@ func gap(sql string, i int) int {
 // number takes out the number at start, and returns the offset behind it or -1.
 func (l *Lifted) number(sql string, start, minus int) int {
 	digits := func(i int) int {
-		for i < len(sql) && isDigit(sql[i]) {
+		for i < len(sql) && sqlscan.IsDigit(sql[i]) {
 			i++
 		}
 		return i
 	}
 	end, kind := digits(start), Decimal
-	if end+1 < len(sql) && sql[end] == '.' && isDigit(sql[end+1]) {
+	if end+1 < len(sql) && sql[end] == '.' && sqlscan.IsDigit(sql[end+1]) {
 		end = digits(end + 1)
 	} else {
 		kind = integerKind(sql[start:end])
 	}
-	if end < len(sql) && (isIdentStart(sql[end]) || sql[end] == '.') || sql[start-1] == '.' {
+	if end < len(sql) && (sqlscan.IsIdentStart(sql[end]) || sql[end] == '.') || sql[start-1] == '.' {
 		return -1
 	}
 	l.add(Literal{Start: start, Text: sql[start:end], Kind: kind, minus: minus})
@@ -133,9 +135,9 @@ func (l *Lifted) number(sql string, start, minus int) int {
 
 // quoted takes out the string at start, and returns the offset behind it or -1.
 func (l *Lifted) quoted(sql string, start int) int {
-	end := skipPiece(sql, start, false)
+	end, _ := sqlscan.QuoteEnd(sql, start+1, "'", false)
 	whole := sql[start:end]
-	if unclosed := strings.Count(whole, "'")%2 != 0; unclosed || strings.Contains(whole, `\`) || continuation(sql, end) >= 0 {
+	if unclosed := strings.Count(whole, "'")%2 != 0; unclosed || strings.Contains(whole, `\`) || sqlscan.Continuation(sql, end) >= 0 {
 		return -1
 	}
 	l.add(Literal{Start: start, Text: strings.ReplaceAll(whole[1:len(whole)-1], "''", "'"), Kind: String, minus: -1})
@@ -155,8 +157,6 @@ func liftable(sql string) bool {
 	}
 	return false
 }
-
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // integerKind is how large an integer literal is.
 func integerKind(digits string) LiteralKind {

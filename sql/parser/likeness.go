@@ -9,6 +9,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"datapunk/internal/sqlscan"
 )
 
 // Likeness finds out what a statement has in common with others, whatever blanks and comments they have and, with constants,
@@ -129,20 +131,20 @@ func constantEnd(sql string, i int) int {
 		i = blanks(sql, i+1)
 	}
 	quote := i
-	for quote < len(sql) && quote < i+2 && (isIdentStart(sql[quote]) || sql[quote] == '&') { // E'…', U&'…'
+	for quote < len(sql) && quote < i+2 && (sqlscan.IsIdentStart(sql[quote]) || sql[quote] == '&') { // E'…', U&'…'
 		quote++
 	}
 	switch {
 	case quote < len(sql) && sql[quote] == '\'':
-		end := skipQuoted(sql, quote)
+		end := sqlscan.End(sql, quote)
 		if next := blanks(sql, end); next < len(sql) && sql[next] == '\'' && strings.Contains(sql[end:next], "\n") {
 			return constantEnd(sql, next)
 		}
 		return end
 	case i < len(sql) && sql[i] == '$':
-		return skipDollar(sql, i)
+		return sqlscan.End(sql, i)
 	}
-	for i < len(sql) && (isIdent(sql[i]) || sql[i] == '.' || (sql[i] == '-' || sql[i] == '+') && exponent(sql, i)) {
+	for i < len(sql) && (sqlscan.IsIdent(sql[i]) || sql[i] == '.' || (sql[i] == '-' || sql[i] == '+') && exponent(sql, i)) {
 		i++
 	}
 	return i
@@ -151,7 +153,7 @@ func constantEnd(sql string, i int) int {
 // exponent tells whether a sign belongs to a number: 1e-5.
 func exponent(sql string, sign int) bool {
 	start := sign - 1
-	for start > 0 && (isIdent(sql[start-1]) || sql[start-1] == '.') {
+	for start > 0 && (sqlscan.IsIdent(sql[start-1]) || sql[start-1] == '.') {
 		start--
 	}
 	return sql[sign-1]|0x20 == 'e' && sql[start] <= '9' && !strings.HasPrefix(strings.ToLower(sql[start:sign]), "0x")

@@ -6,6 +6,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"datapunk/internal/sqlscan"
 )
 
 // Programs insert thousands of rows with one VALUES, and ask for thousands of keys with one IN. The grammar takes far longer
@@ -42,8 +44,8 @@ func shorten(sql string) *shortened {
 			i = end
 		case c == '(' || c == '[':
 			i = s.list(i)
-		case isIdentStart(c):
-			for i < len(sql) && isIdent(sql[i]) {
+		case sqlscan.IsIdentStart(c):
+			for i < len(sql) && sqlscan.IsIdent(sql[i]) {
 				i++
 			}
 		default:
@@ -307,7 +309,7 @@ func (l *literals) literal(sql string, at int) (n *pg.Node, end int) {
 	case c >= '0' && c <= '9' || c == '-':
 		return l.number(sql, at)
 	case c == '$':
-		if end = digits(sql, at+1); end == at+1 || end < len(sql) && isIdent(sql[end]) {
+		if end = digits(sql, at+1); end == at+1 || end < len(sql) && sqlscan.IsIdent(sql[end]) {
 			return nil, 0
 		}
 		number, err := strconv.ParseInt(sql[at+1:end], 10, 32)
@@ -315,8 +317,8 @@ func (l *literals) literal(sql string, at int) (n *pg.Node, end int) {
 			return nil, 0
 		}
 		return &pg.Node{Node: &pg.Node_ParamRef{ParamRef: &pg.ParamRef{Number: int32(number), Location: int32(at)}}}, end
-	case isIdentStart(c):
-		for end = at; end < len(sql) && isIdent(sql[end]); end++ {
+	case sqlscan.IsIdentStart(c):
+		for end = at; end < len(sql) && sqlscan.IsIdent(sql[end]); end++ {
 		}
 		return word(sql[at:end], at), end
 	}
@@ -362,7 +364,7 @@ func (l *literals) number(sql string, at int) (*pg.Node, int) {
 		}
 		end, whole = fraction, false
 	}
-	if end < len(sql) && (isIdent(sql[end]) || sql[end] == '.') { // an exponent, or another system's digits
+	if end < len(sql) && (sqlscan.IsIdent(sql[end]) || sql[end] == '.') { // an exponent, or another system's digits
 		return nil, 0
 	}
 	if whole {

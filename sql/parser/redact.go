@@ -1,6 +1,10 @@
 package parser
 
-import "strings"
+import (
+	"strings"
+
+	"datapunk/internal/sqlscan"
+)
 
 // FindComment returns the offsets of the first comment that contains part and is not a hint. Both are 0 if there is none.
 func FindComment(sql, part string) (start, end int) {
@@ -8,16 +12,13 @@ func FindComment(sql, part string) (start, end int) {
 		return 0, 0
 	}
 	for ; start < len(sql); start = end {
-		end = min(skipWord(sql, start), len(sql))
-		if token := sql[start:end]; isComment(token) && !strings.HasPrefix(token, "/*+") && strings.Contains(token, part) {
+		var kind sqlscan.Kind
+		kind, end, _ = sqlscan.Next(sql, start)
+		if token := sql[start:end]; kind == sqlscan.Comment && !strings.HasPrefix(token, "/*+") && strings.Contains(token, part) {
 			return start, end
 		}
 	}
 	return 0, 0
-}
-
-func isComment(token string) bool {
-	return strings.HasPrefix(token, "/*") || strings.HasPrefix(token, "--")
 }
 
 // Redact replaces each string and number with a question mark, and removes comments. Unlike Pattern it does not parse, so it also
@@ -25,22 +26,24 @@ func isComment(token string) bool {
 func Redact(sql string, backslashes bool, limit int) string {
 	var out []byte
 	for i, end := 0, 0; i < len(sql) && len(out) < limit; i = end {
-		end = min(skipWord(sql, i), len(sql))
+		var kind sqlscan.Kind
+		kind, end, _ = sqlscan.Next(sql, i)
 		token := sql[i:end]
 		switch c := sql[i]; {
-		case isComment(token):
+		case kind == sqlscan.Comment:
 			token = " "
 		case c == '\'' && backslashes:
-			token, end = "?", skipEscaped(sql, i, true)
-		case c == '$' && i+1 < len(sql) && isDigit(sql[i+1]):
-			for end < len(sql) && isDigit(sql[end]) {
+			token = "?"
+			end, _ = sqlscan.StringEnd(sql, i, true)
+		case c == '$' && i+1 < len(sql) && sqlscan.IsDigit(sql[i+1]):
+			for end < len(sql) && sqlscan.IsDigit(sql[end]) {
 				end++
 			}
 			token = sql[i:end]
 		case c == '\'' || c == '$':
 			token = "?"
-		case isDigit(c):
-			for token = "?"; end < len(sql) && (isIdentStart(sql[end]) || isDigit(sql[end]) || sql[end] == '.'); {
+		case sqlscan.IsDigit(c):
+			for token = "?"; end < len(sql) && (sqlscan.IsIdentStart(sql[end]) || sqlscan.IsDigit(sql[end]) || sql[end] == '.'); {
 				end++
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/internal/sqlscan"
 )
 
 // TestSkip: in random texts, the brackets outside of strings and comments are those that the grammar's scanner finds.
@@ -29,7 +31,7 @@ func TestSkip(t *testing.T) {
 				want = append(want, int(token.Start))
 			}
 		}
-		for i := 0; i < len(sql); i = skipWord(sql, i) {
+		for i := 0; i < len(sql); i = sqlscan.End(sql, i) {
 			if sql[i] == '(' {
 				got = append(got, i)
 			}

@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 )
 
 // MaxName is how many bytes of a name count.
@@ -38,15 +39,15 @@ func Truncated(sql string) []*pgerr.Error {
 			}
 		case end > i:
 			i = end
-		case isIdentStart(c):
-			for i < len(sql) && isIdent(sql[i]) {
+		case sqlscan.IsIdentStart(c):
+			for i < len(sql) && sqlscan.IsIdent(sql[i]) {
 				i++
 			}
 			if i-start > MaxName {
-				note(lower(sql[start:i]))
+				note(sqlscan.Fold(sql[start:i]))
 			}
 		case c >= '0' && c <= '9':
-			for i < len(sql) && isIdent(sql[i]) {
+			for i < len(sql) && sqlscan.IsIdent(sql[i]) {
 				i++
 			}
 		default:
@@ -54,14 +55,4 @@ func Truncated(sql string) []*pgerr.Error {
 		}
 	}
 	return list
-}
-
-// lower puts a name in small letters, as far as the grammar does so.
-func lower(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, name)
 }

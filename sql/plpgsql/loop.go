@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 	"datapunk/types"
 )
 
@@ -295,7 +296,7 @@ func (p *parse) cursorArgs(cursor int, until string) (*Expr, error) {
 }
 
 func quoted(name string) string {
-	if name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_0123456789") == "" && !digit(name[0]) {
+	if name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_0123456789") == "" && !sqlscan.IsDigit(name[0]) {
 		return name
 	}
 	return "\"" + strings.ReplaceAll(name, "\"", "\"\"") + "\""

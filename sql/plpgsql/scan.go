@@ -1,11 +1,11 @@
 package plpgsql
 
 import (
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 	"datapunk/sql/parser"
 	"datapunk/types/format"
 )
@@ -95,13 +95,8 @@ func (s *scanner) peek() (token, error) {
 	return t, err
 }
 
-// operators are the characters of which operators are made.
-const operators = "~!@#^&|`?+-*/%<>="
-
 func (s *scanner) simple() (token, error) {
-	if err := s.blanks(); err != nil {
-		return token{}, err
-	}
+	s.blanks()
 	src, i := s.source, s.pos
 	t := token{start: i}
 	done := func(kind tokenKind, end int, text string) (token, error) {
@@ -114,77 +109,38 @@ func (s *scanner) simple() (token, error) {
 	if i >= len(src) {
 		return done(endOfText, i, "")
 	}
-	c := src[i]
-	quoted := func(at int, escapes bool) (token, error) {
-		value, end, ok := quotedText(src, at, escapes)
-		for ok {
-			gap := continuation.FindString(src[end:])
-			if gap == "" {
-				break
-			}
-			var more string
-			more, end, ok = quotedText(src, end+len(gap)-1, escapes)
-			value += more
-		}
-		if !ok {
-			s.last = token{start: i, end: len(src)}
-			return t, s.unexpected("unterminated quoted string")
-		}
-		if escapes && strings.Contains(src[i:end], `\`) { // the grammar knows octal, hexadecimal and Unicode escapes
-			if node, err := parser.ParseExpr(src[i:end]); err == nil {
-				value = parser.ConstText(node)
-			}
-		}
-		return done(text, end, value)
+	c, quote := src[i], i
+	kind, end, closed := sqlscan.Next(src, i)
+	if strings.IndexByte("eEbBxXnN", c) >= 0 && strings.HasPrefix(src[i+1:], "'") {
+		kind, quote = sqlscan.String, i+1
+		end, closed = sqlscan.StringEnd(src, quote, c|0x20 == 'e')
 	}
 	switch {
-	case c == '\'':
-		return quoted(i, false)
-	case (c == 'e' || c == 'E') && i+1 < len(src) && src[i+1] == '\'':
-		return quoted(i+1, true)
-	case strings.IndexByte("bBxXnN", c) >= 0 && i+1 < len(src) && src[i+1] == '\'':
-		return quoted(i+1, false)
-	case c == '"':
-		value, end, ok := quotedText(src, i, false)
-		if !ok {
-			s.last = token{start: i, end: len(src)}
-			return t, s.unexpected("unterminated quoted identifier")
-		}
+	case !closed:
+		s.last = token{start: i, end: end}
+		return t, s.unexpected("unterminated " + kindNames[kind])
+	case kind == sqlscan.String:
+		return done(text, end, stringValue(src[i:end], quote-i))
+	case kind == sqlscan.QuotedName:
 		t.quote = true
-		return done(word, end, format.ClipName(value))
-	case c == '$':
-		if end := i + 1; end < len(src) && digit(src[end]) {
-			for end < len(src) && digit(src[end]) {
-				end++
-			}
-			return done(param, end, src[i:end])
-		}
-		end := i + 1
-		for end < len(src) && (letter(src[end]) || digit(src[end])) {
+		return done(word, end, format.ClipName(strings.ReplaceAll(src[i+1:end-1], `""`, `"`)))
+	case kind == sqlscan.DollarString:
+		tag := len(sqlscan.DollarTag(src[i:]))
+		return done(text, end, src[i+tag:end-tag])
+	case kind == sqlscan.Word:
+		return done(word, end, format.ClipName(sqlscan.Fold(src[i:end])))
+	case c == '$' && end < len(src) && sqlscan.IsDigit(src[end]):
+		for end < len(src) && sqlscan.IsDigit(src[end]) {
 			end++
 		}
-		if end < len(src) && src[end] == '$' {
-			mark := src[i : end+1]
-			stop := strings.Index(src[end+1:], mark)
-			if stop < 0 {
-				s.last = token{start: i, end: len(src)}
-				return t, s.unexpected("unterminated dollar-quoted string")
-			}
-			return done(text, end+1+stop+len(mark), src[end+1:end+1+stop])
-		}
-	case letter(c):
-		end := i + 1
-		for end < len(src) && (letter(src[end]) || digit(src[end]) || src[end] == '$') {
-			end++
-		}
-		return done(word, end, format.ClipName(lower(src[i:end])))
-	case digit(c) || c == '.' && i+1 < len(src) && digit(src[i+1]):
+		return done(param, end, src[i:end])
+	case sqlscan.IsDigit(c) || c == '.' && i+1 < len(src) && sqlscan.IsDigit(src[i+1]):
 		end := i
-		for end < len(src) && (digit(src[end]) || letter(src[end]) || src[end] == '.') {
+		for end < len(src) && (sqlscan.IsDigit(src[end]) || sqlscan.IsIdentStart(src[end]) || src[end] == '.') {
 			if src[end] == '.' && end+1 < len(src) && src[end+1] == '.' {
 				break
 			}
-			if (src[end] == 'e' || src[end] == 'E') && end+2 < len(src) && (src[end+1] == '-' || src[end+1] == '+') && digit(src[end+2]) {
+			if (src[end] == 'e' || src[end] == 'E') && end+2 < len(src) && (src[end+1] == '-' || src[end+1] == '+') && sqlscan.IsDigit(src[end+2]) {
 				end++
 			}
 			end++
@@ -196,12 +152,11 @@ func (s *scanner) simple() (token, error) {
 			return done(sign, i+2, two)
 		}
 	}
-	if strings.IndexByte(operators, c) < 0 {
+	if !sqlscan.IsOperator(c) {
 		_, n := utf8.DecodeRuneInString(src[i:])
 		return done(sign, i+n, src[i:i+n])
 	}
-	end := i + 1
-	for end < len(src) && strings.IndexByte(operators, src[end]) >= 0 && !strings.HasPrefix(src[end:], "--") && !strings.HasPrefix(src[end:], "/*") {
+	for end < len(src) && sqlscan.IsOperator(src[end]) && sqlscan.End(src, end) == end+1 { // a comment ends it
 		end++
 	}
 	for end > i+1 && (src[end-1] == '+' || src[end-1] == '-') && !strings.ContainsAny(src[i:end], "~!@#%^&|`?") {
@@ -210,87 +165,34 @@ func (s *scanner) simple() (token, error) {
 	return done(sign, end, src[i:end])
 }
 
-// blanks goes over blanks and comments.
-func (s *scanner) blanks() error {
-	src := s.source
-	for s.pos < len(src) {
-		switch {
-		case strings.IndexByte(" \t\r\n\f\v", src[s.pos]) >= 0:
-			s.pos++
-		case strings.HasPrefix(src[s.pos:], "--"):
-			end := strings.IndexAny(src[s.pos:], "\r\n")
-			if end < 0 {
-				end = len(src) - s.pos
-			}
-			s.pos += end
-		case strings.HasPrefix(src[s.pos:], "/*"):
-			start, depth := s.pos, 0
-			for {
-				switch {
-				case s.pos >= len(src):
-					s.last = token{start: start, end: len(src)}
-					return s.unexpected("unterminated /* comment")
-				case strings.HasPrefix(src[s.pos:], "/*"):
-					depth++
-					s.pos += 2
-				case strings.HasPrefix(src[s.pos:], "*/"):
-					depth--
-					s.pos += 2
-				default:
-					s.pos++
-				}
-				if depth == 0 {
-					break
-				}
-			}
-		default:
-			return nil
+// blanks skips white space and closed comments.
+func (s *scanner) blanks() {
+	for s.pos < len(s.source) {
+		kind, end, closed := sqlscan.Next(s.source, s.pos)
+		if !closed || kind != sqlscan.Space && kind != sqlscan.Comment {
+			return
+		}
+		s.pos = end
+	}
+}
+
+var kindNames = [...]string{sqlscan.Comment: "/* comment", sqlscan.String: "quoted string", sqlscan.DollarString: "dollar-quoted string",
+	sqlscan.QuotedName: "quoted identifier"}
+
+// stringValue returns the value of a closed string constant whose first quote is at an offset.
+func stringValue(constant string, quote int) string {
+	escapes := constant[0]|0x20 == 'e'
+	if escapes && strings.Contains(constant, `\`) {
+		if node, err := parser.ParseExpr(constant); err == nil {
+			return parser.ConstText(node)
 		}
 	}
-	return nil
-}
-
-// continuation matches from the end of a string constant to the quote that continues it: white space with a newline.
-var continuation = regexp.MustCompile(`^[ \t\f]*(?:--[^\n\r]*)?[\n\r](?:\s|--[^\n\r]*[\n\r])*'`)
-
-// quotedText reads what stands between the quote at a place and the next one like it.
-func quotedText(src string, at int, escapes bool) (value string, end int, ok bool) {
-	quote := src[at]
-	var b strings.Builder
-	for i := at + 1; i < len(src); i++ {
-		switch {
-		case src[i] == quote && i+1 < len(src) && src[i+1] == quote:
-			i++
-			b.WriteByte(quote)
-		case src[i] == quote:
-			return b.String(), i + 1, true
-		case escapes && src[i] == '\\' && i+1 < len(src):
-			i++
-			if at := strings.IndexByte("bfnrt", src[i]); at >= 0 {
-				b.WriteByte("\b\f\n\r\t"[at])
-			} else {
-				b.WriteByte(src[i])
-			}
-		default:
-			b.WriteByte(src[i])
-		}
+	var value strings.Builder
+	for end := 0; quote >= 0; quote = sqlscan.Continuation(constant, end) {
+		end, _ = sqlscan.QuoteEnd(constant, quote+1, "'", escapes)
+		value.WriteString(strings.ReplaceAll(constant[quote+1:end-1], "''", "'"))
 	}
-	return "", 0, false
-}
-
-func letter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
-}
-func digit(c byte) bool { return c >= '0' && c <= '9' }
-
-// lower folds ASCII alone, as PostgreSQL does with names in UTF8.
-func lower(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, s)
+	return value.String()
 }
 
 // line is the line of a place.
