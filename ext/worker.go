@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/sql/redact"
 	"datapunk/types"
 )
@@ -88,7 +89,7 @@ const MaxBackOff = 30 * time.Second
 // BackOff waits exponentially long after a number of consecutive failures. It stops early if wanted, which it calls every second,
 // reports false.
 func BackOff(ctx context.Context, h Host, failures int64, wanted func() bool) {
-	for left := min(time.Second/4<<min(failures, 10), MaxBackOff); left > 0; left -= time.Second {
+	for left := retry.Default.Delay(int(failures)); left > 0; left -= time.Second {
 		if !h.Sleep(ctx, min(left, time.Second)) || !wanted() {
 			return
 		}

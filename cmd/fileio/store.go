@@ -17,6 +17,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/ingest/remote"
+	"datapunk/internal/s3"
 )
 
 // store has the client's files, URLs and standard input. All passes over a URL or a pipe read the same copy.
@@ -36,12 +37,11 @@ func (s *store) start(ctx context.Context) {
 	s.Interrupt, s.Spooler, s.kept = interrupt, temporaryFile, map[string]*format.File{}
 	s.Local = func() (files.Store, error) { return files.Disk{Interrupt: interrupt, Spooler: temporaryFile}, nil }
 	s.HTTP = func() (*http.Client, error) { return client, nil }
-	s.S3 = func(string) (*remote.Endpoint, error) {
+	s.S3 = func(string) (*s3.Endpoint, error) {
 		if s.s3Endpoint == "" {
 			return nil, errors.New("an s3:// URL needs --s3-endpoint, such as https://s3.eu-west-1.amazonaws.com")
 		}
-		return &remote.Endpoint{URL: s.s3Endpoint, Region: os.Getenv("AWS_REGION"), AccessKey: os.Getenv("AWS_ACCESS_KEY_ID"),
-			SecretKey: os.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: os.Getenv("AWS_SESSION_TOKEN"), Client: client}, nil
+		return s3.FromEnvironment(s.s3Endpoint, client), nil
 	}
 }
 

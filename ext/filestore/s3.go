@@ -10,15 +10,15 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/secret"
-	"datapunk/ingest/remote"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/s3"
 	"datapunk/sql/fdw"
 	"datapunk/types"
 )
 
 // FindEndpoint chooses among the servers of s3_fdw that a role may use the one with the longest scope for a URL. Their owner has to be
 // the role or a superuser, so that nobody can divert the data of others by creating a server.
-func FindEndpoint(host ext.Host, s catalog.Snapshot, role types.OID, url string) (*remote.Endpoint, error) {
+func FindEndpoint(host ext.Host, s catalog.Snapshot, role types.OID, url string) (*s3.Endpoint, error) {
 	var best []*desc.ForeignServer
 	longest := 0
 	for o := range s.All(desc.ClassForeignServer) {
@@ -60,7 +60,7 @@ func scopeLength(server fdw.Options, url string) int {
 }
 
 // EndpointOf returns how a role accesses a URL through a server of s3_fdw.
-func EndpointOf(host ext.Host, database string, server *fdw.Server, role types.OID, url string) (e *remote.Endpoint, err error) {
+func EndpointOf(host ext.Host, database string, server *fdw.Server, role types.OID, url string) (e *s3.Endpoint, err error) {
 	if scopeLength(server.Options, url) < 0 {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "\"%s\" is outside the scope of server \"%s\"", url, server.Name)
 	}
@@ -69,7 +69,7 @@ func EndpointOf(host ext.Host, database string, server *fdw.Server, role types.O
 	if err != nil {
 		return nil, err
 	}
-	e = &remote.Endpoint{VirtualHost: style == "vhost"}
+	e = &s3.Endpoint{VirtualHost: style == "vhost"}
 	e.URL, _ = server.Options.Get("endpoint")
 	e.Region, _ = server.Options.Get("region")
 	e.AccessKey, _ = mapping.Get("access_key_id")

@@ -11,6 +11,7 @@ import (
 	"datapunk/ingest/remote"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/s3"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -34,7 +35,7 @@ func ForScan(env *function.Env, r fdw.Request) (*remote.Store, ext.Host, error) 
 	return &remote.Store{Spooler: disk.Spooler, Interrupt: env.Interrupt,
 		Local: func() (files.Store, error) { return disk, nil },
 		HTTP:  func() (*http.Client, error) { return host.HTTPClient(r.Table.Server.Owner) },
-		S3:    func(url string) (*remote.Endpoint, error) { return FindEndpoint(host, snapshot, r.User, url) },
+		S3:    func(url string) (*s3.Endpoint, error) { return FindEndpoint(host, snapshot, r.User, url) },
 	}, host, nil
 }
 

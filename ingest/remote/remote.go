@@ -2,8 +2,8 @@
 package remote
 
 import (
+	"bytes"
 	"context"
-	"encoding/xml"
 	"errors"
 	"io"
 	"net/http"
@@ -16,6 +16,8 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
+	"datapunk/internal/s3"
 )
 
 // Store is a files.Store for paths and URLs. Its functions return errors for what the user may not access.
@@ -24,7 +26,7 @@ import (
 type Store struct {
 	Local     func() (files.Store, error)
 	HTTP      func() (*http.Client, error)
-	S3        func(url string) (*Endpoint, error)
+	S3        func(url string) (*s3.Endpoint, error)
 	Spooler   format.Spooler
 	Interrupt func() error
 
@@ -69,7 +71,7 @@ type resource struct {
 	name     string // without secrets
 	url      url.URL
 	client   *http.Client
-	endpoint *Endpoint // nil for plain HTTP
+	endpoint *s3.Endpoint // nil for plain HTTP
 }
 
 func (s *Store) locate(name string) (r *resource, err error) {
@@ -109,7 +111,7 @@ func (r *resource) do(q request) error {
 		err := r.attempt(q)
 		if t, ok := err.(transient); ok {
 			if err = t.error; attempt < attempts {
-				<-time.After(tick << attempt)
+				<-time.After(retry.Policy{First: tick, Max: time.Second}.Delay(attempt))
 				continue
 			}
 		}
@@ -131,7 +133,17 @@ func (r *resource) attempt(q request) error {
 	}
 	out.Header.Set("Accept-Encoding", "identity")
 	if client.Timeout = 0; r.endpoint != nil {
-		out = r.endpoint.sign(out, q, moved)
+		var body *io.SectionReader
+		if q.method == http.MethodPut || q.body != nil {
+			body = io.NewSectionReader(bytes.NewReader(q.body), 0, int64(len(q.body)))
+		}
+		signed, err := r.endpoint.Sign(out, q.query, body)
+		if err != nil {
+			return err
+		}
+		if out = signed; out.Body != nil {
+			out.Body = io.NopCloser(watched{out.Body, moved})
+		}
 		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
 	ctx, cancel := context.WithCancelCause(out.Context())
@@ -143,8 +155,8 @@ func (r *resource) attempt(q request) error {
 	if err == nil {
 		defer response.Body.Close()
 		response.Body = io.NopCloser(watched{response.Body, moved})
-		if response.StatusCode >= 300 && response.StatusCode != http.StatusRequestedRangeNotSatisfiable {
-			return r.refusal(response)
+		if failure := s3.ErrorOf(response); failure != nil {
+			return r.refusal(response, failure)
 		}
 		err = q.handle(response)
 	}
@@ -190,11 +202,9 @@ func (w watched) Read(p []byte) (int, error) {
 	return w.Reader.Read(p)
 }
 
-func (r *resource) refusal(response *http.Response) error {
-	var s3 struct{ Code string } // its message may quote the request
-	_ = xml.NewDecoder(io.LimitReader(response.Body, 4<<10)).Decode(&s3)
-	e := r.errorf(pgerr.IoError, "the server answered %s", strings.TrimSpace(response.Status+" "+s3.Code))
-	if region := response.Header.Get("X-Amz-Bucket-Region"); region != "" {
+func (r *resource) refusal(response *http.Response, failure *s3.Error) error {
+	e := r.errorf(pgerr.IoError, "the server answered %s", strings.TrimSpace(response.Status+" "+failure.Code))
+	if region := failure.Region; region != "" {
 		e = format.Printable(e.WithDetail("The bucket is in region %s.", region))
 	}
 	switch status := response.StatusCode; {
@@ -202,7 +212,7 @@ func (r *resource) refusal(response *http.Response) error {
 		e.Code = pgerr.UndefinedFile
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		e.Code = pgerr.InsufficientPrivilege
-	case status >= 500 || status == http.StatusTooManyRequests:
+	case failure.Transient():
 		return transient{e}
 	}
 	return e

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/s3"
 )
 
 func TestDownload(t *testing.T) {
@@ -71,7 +72,7 @@ func TestListInPages(t *testing.T) {
 	}))
 	defer server.Close()
 	s := &Store{Interrupt: func() error { return nil },
-		S3: func(string) (*Endpoint, error) { return &Endpoint{URL: server.URL, Client: server.Client()}, nil }}
+		S3: func(string) (*s3.Endpoint, error) { return &s3.Endpoint{URL: server.URL, Client: server.Client()}, nil }}
 	for pattern, want := range map[string]int{"p/*.csv": 1, "p/**/*.csv": 2, "**": 3, "p/[!a].*": 1, "*.csv": 0} {
 		if names, err := s.List("s3://bucket/" + pattern); len(names) != want || err != nil {
 			t.Errorf("%s: %q, %v", pattern, names, err)

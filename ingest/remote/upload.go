@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/ingest/files"
+	"datapunk/internal/s3"
 )
 
 // partBytes is the size of the first parts. It grows by as much every 1,000 parts, of which S3 allows 10,000.
@@ -54,7 +55,7 @@ func (u *upload) sendPart() error {
 			XMLName xml.Name `xml:"InitiateMultipartUploadResult"`
 			ID      string   `xml:"UploadId"`
 		}
-		if err := u.do(request{method: http.MethodPost, query: url.Values{"uploads": {""}}, handle: decodeInto(&result)}); err != nil {
+		if err := u.do(request{method: http.MethodPost, query: url.Values{"uploads": {""}}, handle: s3.DecodeInto(&result)}); err != nil {
 			return err
 		}
 		u.id = result.ID
@@ -90,7 +91,7 @@ func (u *upload) Commit() error {
 	var result struct {
 		XMLName xml.Name `xml:"CompleteMultipartUploadResult"` // an error also has status 200
 	}
-	if err = u.do(request{method: http.MethodPost, query: url.Values{"uploadId": {u.id}}, body: body, handle: decodeInto(&result)}); err == nil {
+	if err = u.do(request{method: http.MethodPost, query: url.Values{"uploadId": {u.id}}, body: body, handle: s3.DecodeInto(&result)}); err == nil {
 		u.id = ""
 	}
 	return err

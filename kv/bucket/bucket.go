@@ -9,58 +9,57 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
-
 	"datapunk/internal/clock"
+	"datapunk/internal/retry"
+	"datapunk/internal/s3"
 )
 
-// The client library retries a request only until the response header arrives, and has no timeout for a body in either
-// direction. So connections time out when they stall, and whole operations are retried here.
 const (
-	s3StallTimeout     = 20 * time.Second // without a byte in either direction
-	s3OperationTimeout = 10 * time.Minute // for one attempt, however steadily bytes trickle
-	s3RequestAttempts  = 3                // by the library
-	s3Attempts         = 5                // of an operation
-	s3RetryWindow      = time.Minute      // no third attempt begins later than this after the first
-	s3FirstBackoff     = 200 * time.Millisecond
+	stallTimeout     = 20 * time.Second // without a byte in either direction
+	operationTimeout = 10 * time.Minute // for one attempt, however steadily bytes trickle
+	maxAttempts      = 10
+	retryWindow      = time.Minute // no third attempt begins later than this after the first
 )
+
+var pauses = retry.Policy{First: 50 * time.Millisecond, Max: time.Second}
 
 // Bucket is a prefix in an S3-compatible store.
 type Bucket struct {
-	client       *minio.Client
+	endpoint     atomic.Pointer[s3.Endpoint] // replaced when its region has been found
 	name, prefix string
 	clock        clock.Clock
 	StallTimeout time.Duration
 }
 
-// Open takes the endpoint and the keys from the environment variables of AWS's own tools. It never asks an instance
-// metadata service.
+// Open takes the endpoint and the keys from the environment variables of AWS's own tools.
 func Open(target string) (*Bucket, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(target, "s3://"), "/")
-	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
-	if err != nil || endpoint.Host == "" || name == "" {
+	address, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), s3.Amazon))
+	if err != nil || address.Host == "" || !s3.ValidBucket(name) {
 		return nil, errors.New("it needs a bucket, and AWS_ENDPOINT_URL has to be a URL")
+	}
+	if address.Scheme != "http" {
+		address.Scheme = "https"
 	}
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
-	b, secure := &Bucket{name: name, prefix: prefix, clock: clock.Wall{}, StallTimeout: s3StallTimeout}, endpoint.Scheme != "http"
-	transport, err := minio.DefaultTransport(secure)
-	if err != nil {
-		return nil, err
-	}
-	transport.DialContext, transport.IdleConnTimeout = b.dial, s3StallTimeout/2
-	b.client, err = minio.New(endpoint.Host, &minio.Options{Creds: credentials.NewEnvAWS(), Secure: secure,
-		Region: os.Getenv("AWS_REGION"), Transport: transport, MaxRetries: s3RequestAttempts})
+	b := &Bucket{name: name, prefix: prefix, clock: clock.Wall{}, StallTimeout: stallTimeout}
+	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: b.dial, MaxIdleConnsPerHost: 16,
+			IdleConnTimeout: stallTimeout / 2, DisableCompression: true}}
+	endpoint, err := s3.FromEnvironment(address.Scheme+"://"+address.Host, client).ForBucket(name)
+	b.endpoint.Store(endpoint)
 	return b, err
 }
 
@@ -92,114 +91,149 @@ func (c stallConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// retry runs an idempotent operation until it succeeds, fails permanently or has used up its attempts.
-func (b *Bucket) retry(ctx context.Context, verb, name string, operation func(context.Context) error) error {
+// request is an idempotent request for an object, or without a key for the bucket.
+type request struct {
+	method, key string
+	query       url.Values
+	header      http.Header
+	body        *io.SectionReader
+	handle      func(*http.Response) error // of a successful response, or nil
+}
+
+// do repeats a request until it succeeds, fails permanently or has used up its attempts.
+func (b *Bucket) do(ctx context.Context, verb string, q request) error {
 	began := b.clock.Now()
 	for attempt := 1; ; attempt++ {
-		limited, cancel := context.WithTimeout(ctx, s3OperationTimeout)
-		err := operation(limited)
-		if cancel(); err == nil {
+		endpoint, err := b.regional(ctx)
+		if err == nil {
+			err = b.send(ctx, endpoint, q)
+		}
+		if err == nil {
 			return nil
 		}
-		spent := attempt == s3Attempts || attempt > 1 && b.clock.Now().Sub(began) > s3RetryWindow
-		if spent || permanent(err) || clock.Sleep(ctx, b.clock, s3FirstBackoff<<(attempt-1)) != nil {
-			if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		failure, refused := errors.AsType[*s3.Error](err)
+		permanent := refused && !failure.Transient() || errors.As(err, new(*tls.CertificateVerificationError))
+		spent := attempt == maxAttempts || attempt > 1 && b.clock.Now().Sub(began) > retryWindow
+		if spent || permanent || clock.Sleep(ctx, b.clock, pauses.Delay(attempt-1)) != nil {
+			if refused && q.key != "" && (failure.Code == "NoSuchKey" || failure.Code == "" && failure.Status == http.StatusNotFound) {
 				err = fs.ErrNotExist
 			}
-			return fmt.Errorf("%s s3://%s/%s%s: %w", verb, b.name, b.prefix, name, err)
+			return fmt.Errorf("%s s3://%s/%s: %w", verb, b.name, cmp.Or(q.key, q.query.Get("prefix")), err)
 		}
 	}
 }
 
-// permanent reports whether another attempt would fail in the same way.
-func permanent(err error) bool {
-	switch r := minio.ToErrorResponse(err); {
-	case r.StatusCode == http.StatusRequestTimeout, r.StatusCode == http.StatusTooManyRequests:
-		return false
-	case r.Code == "RequestTimeout", r.Code == "BadDigest", r.Code == "IncompleteBody":
-		return false
-	case r.Code == "OperationAborted": // 409: another request for the object, such as an abandoned attempt, is in progress
-		return false
-	default:
-		return r.StatusCode >= 300 && r.StatusCode < 500 || errors.As(err, new(*tls.CertificateVerificationError))
+// regional returns the endpoint, and asks for its region unless that is known.
+func (b *Bucket) regional(ctx context.Context) (e *s3.Endpoint, err error) {
+	if e = b.endpoint.Load(); e.Region != "" {
+		return e, nil
 	}
+	found := *e
+	found.Region, err = s3.FindRegion(func(query url.Values, handle func(*http.Response) error) error {
+		return b.send(ctx, e, request{method: http.MethodGet, query: query, handle: handle})
+	})
+	if err != nil {
+		return nil, err
+	}
+	if e, err = found.ForBucket(b.name); err == nil {
+		b.endpoint.Store(e)
+	}
+	return e, err
+}
+
+func (b *Bucket) send(ctx context.Context, e *s3.Endpoint, q request) error {
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+	defer cancel()
+	address, err := e.Locate(b.name, q.key)
+	if err != nil {
+		return err
+	}
+	out := &http.Request{Method: q.method, URL: address, Header: http.Header{}}
+	maps.Copy(out.Header, q.header)
+	if out, err = e.Sign(out, q.query, q.body); err != nil {
+		return err
+	}
+	response, err := e.Client.Do(out.WithContext(ctx))
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if failure := s3.ErrorOf(response); failure != nil {
+		return failure
+	} else if response.StatusCode >= 300 && q.header.Get("Range") == "" {
+		return &s3.Error{Status: response.StatusCode}
+	} else if q.handle == nil {
+		return nil
+	}
+	return q.handle(response)
 }
 
 // Put stores an object whole or not at all. An empty storage class is the default one.
 func (b *Bucket) Put(ctx context.Context, name string, data io.ReaderAt, size int64, class string) error {
-	return b.retry(ctx, "write", name, func(ctx context.Context) error {
-		options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, StorageClass: class}
-		_, err := b.client.PutObject(ctx, b.name, b.prefix+name, io.NewSectionReader(data, 0, size), size, options)
-		return err
-	})
+	header := http.Header{"Content-Type": {"application/octet-stream"}}
+	if class != "" {
+		header.Set("X-Amz-Storage-Class", class)
+	}
+	return b.do(ctx, "write", request{method: http.MethodPut, key: b.prefix + name, header: header, body: io.NewSectionReader(data, 0, size)})
+}
+
+// checkObject keeps a proxy's error page from passing for an object.
+func checkObject(r *http.Response) error {
+	if r.Header.Get("Last-Modified") == "" {
+		return errors.New("the response is not an object")
+	}
+	return nil
 }
 
 // Get returns an object up to a limit. The error for a missing one is fs.ErrNotExist.
 func (b *Bucket) Get(ctx context.Context, name string, limit int64) (data []byte, err error) {
-	err = b.retry(ctx, "read", name, func(ctx context.Context) error {
-		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-		if err != nil {
-			return err
+	err = b.do(ctx, "read", request{method: http.MethodGet, key: b.prefix + name, handle: func(r *http.Response) (err error) {
+		if err = checkObject(r); err == nil {
+			data, err = io.ReadAll(io.LimitReader(r.Body, limit))
 		}
-		defer body.Close()
-		data, err = io.ReadAll(io.LimitReader(body, limit))
 		return err
-	})
+	}})
 	return data, err
 }
 
 // ReadAt fills p from an offset of an object. It returns fewer bytes, and no error, only if the object ends earlier.
 func (b *Bucket) ReadAt(ctx context.Context, name string, p []byte, offset int64) (n int, err error) {
-	var options minio.GetObjectOptions
-	if err := options.SetRange(offset, offset+int64(len(p))-1); err != nil {
-		return 0, err
-	}
-	err = b.retry(ctx, "read", name, func(ctx context.Context) error {
-		n = 0
-		body, info, header, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, options)
-		if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
+	header := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", offset, offset+int64(len(p))-1)}}
+	err = b.do(ctx, "read", request{method: http.MethodGet, key: b.prefix + name, header: header, handle: func(r *http.Response) (err error) {
+		if n = 0; r.StatusCode == http.StatusRequestedRangeNotSatisfiable {
 			return nil
-		} else if err != nil {
-			return err
 		}
-		defer body.Close()
-		// A proxy's error page must not pass for a damaged object.
-		if info.Size < 0 || !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset)) {
+		if r.ContentLength < 0 || !strings.HasPrefix(r.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset)) {
 			return errors.New("the response is not the requested range")
 		}
-		n, err = io.ReadFull(body, p[:min(int64(len(p)), info.Size)])
+		n, err = io.ReadFull(r.Body, p[:min(int64(len(p)), r.ContentLength)])
 		return err
-	})
+	}})
 	return n, err
 }
 
 // Find returns nil if an object exists.
 func (b *Bucket) Find(ctx context.Context, name string) error {
-	return b.retry(ctx, "find", name, func(ctx context.Context) error {
-		_, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
-		return err
-	})
+	return b.do(ctx, "find", request{method: http.MethodHead, key: b.prefix + name, handle: checkObject})
 }
 
 // List returns the names of a folder's objects, in order.
 func (b *Bucket) List(ctx context.Context, folder string) (names []string, err error) {
-	err = b.retry(ctx, "list", folder, func(ctx context.Context) error {
-		names = nil
-		for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
-			if object.Err != nil {
-				return object.Err
-			}
-			names = append(names, strings.TrimPrefix(object.Key, b.prefix))
-		}
-		return ctx.Err() // the iterator ends silently when it is cancelled
+	get := func(query url.Values, handle func(*http.Response) error) error {
+		return b.do(ctx, "list", request{method: http.MethodGet, query: query, handle: handle})
+	}
+	err = s3.List(get, b.prefix+folder+"/", func(key string) error {
+		names = append(names, strings.TrimPrefix(key, b.prefix))
+		return nil
 	})
 	slices.Sort(names)
 	return names, err
 }
 
-// Remove deletes an object.
+// Remove deletes an object. It is no error if there is none.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
-	return b.retry(ctx, "remove", name, func(ctx context.Context) error {
-		return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
-	})
+	if err := b.do(ctx, "remove", request{method: http.MethodDelete, key: b.prefix + name}); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -129,12 +130,12 @@ func (m *mover) run(ctx context.Context, database uint32) error {
 
 // retryingLocks repeats an attempt while it times out on a lock, with exponential backoff.
 func (db *DB) retryingLocks(ctx context.Context, attempt func() error) error {
-	for pause := tick; ; pause = min(2*pause, maxBackoff) {
+	for n := 0; ; n++ {
 		err := attempt()
 		if _, deadlock := errors.AsType[*kv.DeadlockError](err); !deadlock && !errors.Is(err, kv.ErrLockTimeout) {
 			return err
 		}
-		if err := clock.Sleep(ctx, db.node.options.Clock, pause); err != nil {
+		if err := clock.Sleep(ctx, db.node.options.Clock, retry.Policy{First: tick, Max: maxBackoff}.Delay(n)); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"datapunk/ingest/remote"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/s3"
 	"datapunk/server/exthost"
 	"datapunk/server/serverfile"
 	"datapunk/server/transfer"
@@ -197,7 +198,7 @@ func Store(s Session, snapshot catalog.Snapshot, reader string, interrupt func()
 	mayRead := privilege.Inherits(snapshot, role, serverfile.ReadRole)
 	return &remote.Store{Spooler: spooler, Interrupt: interrupt,
 		HTTP: func() (*http.Client, error) { return host.HTTPClient(role) },
-		S3:   func(url string) (*remote.Endpoint, error) { return filestore.FindEndpoint(host, snapshot, role, url) },
+		S3:   func(url string) (*s3.Endpoint, error) { return filestore.FindEndpoint(host, snapshot, role, url) },
 		Local: func() (ingest.Store, error) {
 			if mayRead {
 				return disk, nil

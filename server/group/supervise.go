@@ -9,6 +9,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/rpc"
 	"datapunk/internal/clock"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/group/layout"
@@ -49,8 +50,8 @@ type supervisor struct {
 }
 
 type backoff struct {
-	pause time.Duration
-	until time.Time
+	failures int
+	until    time.Time
 }
 
 // task is a part of a group's repair.
@@ -108,8 +109,9 @@ func (v *supervisor) repair(ctx context.Context, id kv.GroupID, tasks []task) {
 		if err := do(ctx); ctx.Err() != nil {
 			return
 		} else if err != nil {
-			pause := min(2*max(v.backoff(id).pause, v.node.Election), maxBackoffElections*v.node.Election)
-			v.backoffs.Store(id, backoff{pause, v.node.Clock.Now().Add(pause)})
+			failures := v.backoff(id).failures
+			pause := retry.Policy{First: 2 * v.node.Election, Max: maxBackoffElections * v.node.Election}.Delay(failures)
+			v.backoffs.Store(id, backoff{failures + 1, v.node.Clock.Now().Add(pause)})
 			v.node.Log("group %d: a repair failed, and is tried again in %v: %v", id, pause, err)
 			return
 		}

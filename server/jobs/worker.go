@@ -15,6 +15,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/sql/redact"
 )
 
@@ -266,7 +267,7 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 	default:
 		st.Last.Outcome, message = failed, err.Error()
 		if st.Failures < job.Retries && !errors.Is(err, ext.ErrNoRetry) {
-			st.Retry = now.Add(min(time.Second<<min(st.Failures, 16), maxBackoff))
+			st.Retry = now.Add(retry.Policy{First: time.Second, Max: maxBackoff}.Limit(st.Failures))
 		}
 		st.Failures++
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/internal/clock"
 	"datapunk/internal/quarantine"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
@@ -124,7 +125,7 @@ func (m *replica) repairStore(ctx context.Context, cause error) error {
 			m.Log("could not repair this node yet: %v", err)
 		}
 		told = err.Error()
-		pause := m.Election / 4 << min(m.repair.failures, 8)
+		pause := retry.Policy{First: m.Election / 4, Max: 64 * m.Election}.Delay(m.repair.failures)
 		m.repair.failures++
 		m.repair.next = m.Clock.Now().Add(repairEvery*m.Election + pause)
 		if usable || clock.Sleep(ctx, m.Clock, min(pause, m.Patience())) != nil {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -93,7 +92,7 @@ func startS3(t *testing.T) (reads *atomic.Int64) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch data, found := objects.Load(r.URL.Path); {
 		case r.Method == http.MethodPut:
-			body, _ := io.ReadAll(httputil.NewChunkedReader(r.Body)) // AWS's signed chunks
+			body, _ := io.ReadAll(r.Body)
 			objects.Store(r.URL.Path, body)
 		case r.Method == http.MethodDelete:
 			objects.Delete(r.URL.Path)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/proto"
 
 	"datapunk/sql/parser"
 )
@@ -47,7 +47,7 @@ func Classify(sql string) Kind {
 		case isSetup(n, strings.ToLower(s.Text)):
 			setup++
 		case n.GetSelectStmt() != nil:
-			f.collect(n.ProtoReflect())
+			parser.Walk(n, f.collect)
 		case n.GetVariableShowStmt() != nil, n.GetTransactionStmt().GetKind() == pg.TransactionStmtKind_TRANS_STMT_COMMIT:
 		default:
 			return Ordinary
@@ -75,8 +75,8 @@ func isSetup(n *pg.Node, text string) bool {
 // features is what a parse tree does.
 type features struct{ asks, reads, needsLeader bool }
 
-func (f *features) collect(m protoreflect.Message) {
-	switch n := m.Interface().(type) {
+func (f *features) collect(m proto.Message) bool {
+	switch n := m.(type) {
 	case *pg.FuncCall:
 		last := len(n.Funcname) - 1
 		builtin := last == 0 || parser.ConstText(n.Funcname[last-1]) == "pg_catalog"
@@ -94,15 +94,5 @@ func (f *features) collect(m protoreflect.Message) {
 	case *pg.IntoClause, *pg.LockingClause, *pg.InsertStmt, *pg.UpdateStmt, *pg.DeleteStmt, *pg.MergeStmt:
 		f.needsLeader = true
 	}
-	for field, value := range m.Range {
-		switch {
-		case field.Message() == nil:
-		case field.IsList():
-			for i := range value.List().Len() {
-				f.collect(value.List().Get(i).Message())
-			}
-		default:
-			f.collect(value.Message())
-		}
-	}
+	return true
 }

@@ -10,8 +10,8 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/filestore"
 	"datapunk/ingest/files"
-	"datapunk/ingest/remote"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/s3"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -50,7 +50,7 @@ func (wrapper) Validate(_ *function.Env, object fdw.Object, options fdw.Options)
 	case (values["access_key_id"] == "") != (values["secret_access_key"] == ""):
 		return pgerr.New(pgerr.InvalidParameterValue, "options \"access_key_id\" and \"secret_access_key\" must be given together")
 	case object == fdw.OfServer:
-		_, err = remote.ParseEndpoint(values["endpoint"])
+		_, err = s3.ParseEndpoint(values["endpoint"])
 	}
 	return err
 }
@@ -89,7 +89,7 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 		return nil, err
 	}
 	database := s.Database().Name
-	store.S3 = func(url string) (*remote.Endpoint, error) {
+	store.S3 = func(url string) (*s3.Endpoint, error) {
 		return filestore.EndpointOf(host, database, r.Table.Server, r.User, url)
 	}
 	return t.Scan(env, store, r)

@@ -1,0 +1,152 @@
+// Package s3 speaks the S3 protocol for backups, tablespaces and files: addresses, signatures, errors and listings. Its callers supply
+// the HTTP client and the deadlines. It never asks an instance metadata service for keys.
+package s3
+
+import (
+	"cmp"
+	"crypto/md5"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"github.com/minio/minio-go/v7/pkg/signer"
+
+	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
+)
+
+// Endpoint is an S3-compatible service. Without keys, requests are anonymous.
+type Endpoint struct {
+	URL, Region                        string
+	VirtualHost                        bool // the bucket is part of the host name
+	AccessKey, SecretKey, SessionToken string
+	Client                             *http.Client
+}
+
+// ParseEndpoint checks the URL of an Endpoint.
+func ParseEndpoint(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.RawQuery != "" {
+		return nil, pgerr.New(pgerr.InvalidParameterValue, "the S3 endpoint must be a URL such as https://s3.eu-west-1.amazonaws.com")
+	}
+	return u, nil
+}
+
+// FromEnvironment returns an Endpoint with the region and keys in the variables of AWS's own tools.
+func FromEnvironment(address string, client *http.Client) *Endpoint {
+	return &Endpoint{URL: address, Client: client, Region: os.Getenv("AWS_REGION"), SessionToken: os.Getenv("AWS_SESSION_TOKEN"),
+		AccessKey: cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_ACCESS_KEY")),
+		SecretKey: cmp.Or(os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SECRET_KEY"))}
+}
+
+// ValidBucket reports whether a name can be that of a bucket.
+func ValidBucket(name string) bool { return s3utils.CheckValidBucketName(name) == nil }
+
+// Locate returns the URL of an object, or for an empty key that of its bucket.
+func (e *Endpoint) Locate(bucket, key string) (*url.URL, error) {
+	u, err := ParseEndpoint(e.URL)
+	if err != nil {
+		return nil, err
+	}
+	if u.Path = strings.TrimSuffix(u.Path, "/") + "/"; e.VirtualHost {
+		u.Host = bucket + "." + u.Host
+	} else {
+		u.Path += bucket + "/"
+	}
+	u.Path += key
+	u.RawPath = s3utils.EncodePath(u.Path)
+	return u, nil
+}
+
+// Sign returns a request with a query, a body, its checksums and the signature. body may be nil.
+func (e *Endpoint) Sign(r *http.Request, query url.Values, body *io.SectionReader) (*http.Request, error) {
+	digest := sha256.New()
+	if body != nil {
+		checksum := md5.New() // buckets with object locks require it
+		if _, err := io.Copy(io.MultiWriter(digest, checksum), io.NewSectionReader(body.Outer())); err != nil {
+			return nil, err
+		}
+		r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(checksum.Sum(nil)))
+		if r.ContentLength = body.Size(); r.ContentLength > 0 {
+			r.Body = io.NopCloser(io.NewSectionReader(body.Outer()))
+		}
+	}
+	r.URL.RawQuery = s3utils.QueryEncode(query)
+	r.Header.Set("X-Amz-Content-Sha256", hex.EncodeToString(digest.Sum(nil)))
+	return signer.SignV4(*r, e.AccessKey, e.SecretKey, e.SessionToken, cmp.Or(e.Region, defaultRegion)), nil
+}
+
+// Error is a response that reports a failure.
+type Error struct {
+	Status       int `xml:"-"`
+	Code, Region string
+	Message      string // may quote the request
+}
+
+// ErrorOf returns the failure that a response reports, or nil. A range beyond the end of an object is none.
+func ErrorOf(r *http.Response) *Error {
+	if r.StatusCode < 300 || r.StatusCode == http.StatusRequestedRangeNotSatisfiable {
+		return nil
+	}
+	e := &Error{Status: r.StatusCode, Region: r.Header.Get("X-Amz-Bucket-Region")}
+	_ = xml.NewDecoder(io.LimitReader(r.Body, 4<<10)).Decode(e) // the status is enough
+	return e
+}
+
+func (e *Error) Error() string {
+	return cmp.Or(e.Message, e.Code, fmt.Sprintf("%d %s", e.Status, http.StatusText(e.Status)))
+}
+
+// Transient reports whether another attempt may succeed. OperationAborted says that another request for the object is in progress.
+func (e *Error) Transient() bool {
+	return retry.Status(e.Status) ||
+		slices.Contains([]string{"RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody", "OperationAborted", "Throttling"}, e.Code)
+}
+
+// DecodeInto returns a handler for an XML response.
+func DecodeInto(result any) func(*http.Response) error {
+	return func(r *http.Response) error { return xml.NewDecoder(io.LimitReader(r.Body, 16<<20)).Decode(result) }
+}
+
+// Getter sends a GET request for a bucket, and passes each successful response to handle.
+type Getter func(query url.Values, handle func(*http.Response) error) error
+
+// ErrListing reports a server that returns the same page again.
+var ErrListing = errors.New("the server did not continue its listing")
+
+// List visits the keys with a prefix.
+func List(get Getter, prefix string, visit func(key string) error) error {
+	type listing struct {
+		XMLName               xml.Name `xml:"ListBucketResult"`
+		Keys                  []string `xml:"Contents>Key"`
+		IsTruncated           bool
+		NextContinuationToken string
+	}
+	for query := (url.Values{"list-type": {"2"}, "prefix": {prefix}}); ; {
+		var page listing
+		err := get(query, func(r *http.Response) error {
+			page = listing{} // an earlier attempt may have read a part
+			return DecodeInto(&page)(r)
+		})
+		for i := 0; err == nil && i < len(page.Keys); i++ {
+			err = visit(page.Keys[i])
+		}
+		if err != nil || !page.IsTruncated {
+			return err
+		}
+		if next := page.NextContinuationToken; next == "" || next == query.Get("continuation-token") {
+			return ErrListing
+		}
+		query.Set("continuation-token", page.NextContinuationToken)
+	}
+}
