@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/proto"
 
 	"datapunk/catalog"
 	"datapunk/sql/parser"
@@ -26,13 +26,14 @@ var systemName = sync.OnceValue(func() *regexp.Regexp {
 // Datapunk's by name.
 func ExcludesSystemSchemas(statement *pg.Node, params []*vector.Vector) bool {
 	a := analysis{params: params}
-	walk(statement.ProtoReflect(), func(node any) {
+	parser.Walk(statement, func(node proto.Message) bool {
 		switch n := node.(type) {
 		case *pg.SelectStmt:
 			a.condition(n.WhereClause, false)
 		case *pg.JoinExpr:
 			a.condition(n.Quals, false)
 		}
+		return true
 	})
 	return a.excludes && !a.requests
 }
@@ -63,7 +64,7 @@ func (a *analysis) condition(n *pg.Node, negated bool) {
 // schemaNames returns the constants and parameters of a comparison that is about a schema: nspname, table_schema, a regclass.
 func (a *analysis) schemaNames(comparison *pg.A_Expr) (names []string) {
 	aboutSchema := false
-	walk(comparison.ProtoReflect(), func(node any) {
+	parser.Walk(comparison, func(node proto.Message) bool {
 		switch n := node.(type) {
 		case *pg.A_Const:
 			names = append(names, n.GetSval().GetSval())
@@ -76,6 +77,7 @@ func (a *analysis) schemaNames(comparison *pg.A_Expr) (names []string) {
 		case *pg.TypeName:
 			aboutSchema = aboutSchema || mentions(n.Names, "regclass", "regnamespace")
 		}
+		return true
 	})
 	if !aboutSchema {
 		return nil
@@ -87,20 +89,4 @@ func (a *analysis) schemaNames(comparison *pg.A_Expr) (names []string) {
 func mentions(qualified []*pg.Node, words ...string) bool {
 	name := strings.ToLower(parser.ConstText(qualified[len(qualified)-1]))
 	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) })
-}
-
-func walk(m protoreflect.Message, visit func(node any)) {
-	visit(m.Interface())
-	m.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		switch {
-		case field.Message() == nil:
-		case field.IsList():
-			for i := range value.List().Len() {
-				walk(value.List().Get(i).Message(), visit)
-			}
-		default:
-			walk(value.Message(), visit)
-		}
-		return true
-	})
 }

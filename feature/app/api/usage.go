@@ -106,10 +106,12 @@ func (m *meter) flush(ctx context.Context, h ext.Host, database string) error {
 		return nil
 	}
 	err := ext.WithSession(ctx, h, ext.Login{Database: database, Application: application}, func(s ext.Session) error {
-		_, err := s.System(`WITH old AS (DELETE FROM datapunk_api.usage WHERE day < current_date - $2::int)
-			INSERT INTO datapunk_api.usage AS u SELECT * FROM json_populate_recordset(NULL::datapunk_api.usage, $1::json)
+		if err := usageHistory.Expire(s, (usageDays+1)*24*time.Hour); err != nil {
+			return err
+		}
+		_, err := s.System(`INSERT INTO datapunk_api.usage AS u SELECT * FROM json_populate_recordset(NULL::datapunk_api.usage, $1::json)
 			ON CONFLICT (day, key, service) DO UPDATE
-			SET requests = u.requests + excluded.requests, errors = u.errors + excluded.errors, throttled = u.throttled + excluded.throttled`, rows, usageDays)
+			SET requests = u.requests + excluded.requests, errors = u.errors + excluded.errors, throttled = u.throttled + excluded.throttled`, rows)
 		return err
 	})
 	if err != nil {
@@ -173,3 +175,5 @@ var metrics = []ext.MetricSet{{Name: "datapunk_api", Labels: []string{"service"}
 		}
 		return rows, nil
 	}}}
+
+var usageHistory = ext.History{Table: "datapunk_api.usage", Order: "day"}

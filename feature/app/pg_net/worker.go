@@ -78,10 +78,13 @@ func send(ctx context.Context, h ext.Host, database string, queued ext.Row) map[
 }
 
 func prune(s ext.Session) error {
-	_, err := s.System(`WITH copied AS (DELETE FROM net.http_request_queue WHERE database <> $1::oid)
-		DELETE FROM net._http_response
-		WHERE created <= greatest(now() - $2::interval, (SELECT created FROM net._http_response ORDER BY created DESC OFFSET $3 LIMIT 1))`,
-		s.Database().OID, s.Host().Setting(ttlSetting), maxResponses)
+	if err := responses.Expire(s, s.Host().Setting(ttlSetting)); err != nil {
+		return err
+	}
+	if err := responses.Keep(s, maxResponses); err != nil {
+		return err
+	}
+	_, err := s.System("DELETE FROM net.http_request_queue WHERE database <> $1::oid", s.Database().OID) // of a copy
 	return err
 }
 
@@ -108,3 +111,5 @@ func restartWorker(s ext.Session, _ ext.Row) (any, error) {
 	key, err := runningJob(s)
 	return err == nil && s.Host().Jobs().Cancel(key), err
 }
+
+var responses = ext.History{Table: "net._http_response", Order: "created"}

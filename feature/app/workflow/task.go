@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -171,7 +172,7 @@ func (t *task) recordFailure(s ext.Session, cause error) error {
 	if err != nil {
 		return err
 	}
-	delay := max(t.retryDelay, min(min(t.retryDelay, maxRetryDelay)<<min(t.failures, 20), maxRetryDelay))
+	delay := max(t.retryDelay, retry.Policy{First: t.retryDelay, Max: maxRetryDelay}.Limit(int(t.failures)))
 	retry := t.failures < t.retries && !pgerr.Is(cause, pgerr.ProgramLimitExceeded)
 	if e, ok := errors.AsType[*statusError](cause); ok {
 		delay, retry = max(delay, min(e.retryAfter, maxRetryDelay)), retry && e.temporary()

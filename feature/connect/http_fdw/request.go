@@ -9,6 +9,7 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -60,7 +61,7 @@ func (c *Client) Send(ctx context.Context, method, address string, content []byt
 	longest := time.Duration(connector.Int(c.Server.Options, "max_retry_wait", defaultRetryWait)) * time.Second
 	for attempt := 0; ; attempt++ {
 		response, body, err := c.Do(ctx, method, address, content)
-		transient, wait := pgerr.Is(err, pgerr.ConnectionFailure), min(time.Second/4<<attempt, longest)
+		transient, wait := pgerr.Is(err, pgerr.ConnectionFailure), retry.Policy{First: retry.Default.First, Max: longest}.Delay(attempt)
 		if err == nil {
 			status := response.StatusCode
 			if status/100 == 2 {

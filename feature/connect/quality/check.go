@@ -139,9 +139,10 @@ func runCheck(s ext.Session, args ext.Row) (any, error) {
 	if len(result.Text(1)) > maxSample {
 		result[1] = nil
 	}
-	_, err = s.System(`WITH expired AS (DELETE FROM datapunk_quality.results WHERE check_id = $1 AND checked_at <=
-			(SELECT checked_at FROM datapunk_quality.results WHERE check_id = $1 ORDER BY 1 DESC OFFSET $2 - 1 LIMIT 1))
-		INSERT INTO datapunk_quality.results VALUES ($1, clock_timestamp(), $3, $4::bigint, $5::jsonb, $6)`, c.id, maxResults, status, result[0], result[1], message)
+	if err := checkResults.Keep(s, maxResults-1, c.id); err != nil {
+		return nil, err
+	}
+	_, err = s.System(`INSERT INTO datapunk_quality.results VALUES ($1, clock_timestamp(), $2, $3::bigint, $4::jsonb, $5)`, c.id, status, result[0], result[1], message)
 	if err == nil && status != "passed" {
 		err = s.Env().Activity.Notify(extension, args.Text(0))
 	}
@@ -203,3 +204,5 @@ var resultsView = ext.View{OID: 15120, Name: "quality_results", Grantee: ext.Pub
 		return ownResults(s, `SELECT name, checked_at, status, failed_rows, sample, error FROM datapunk_quality.checks
 			JOIN datapunk_quality.results ON check_id = id WHERE `+ownsCheck+` ORDER BY 1, 2`)
 	}}
+
+var checkResults = ext.History{Table: "datapunk_quality.results", Order: "checked_at", Where: "check_id = $2"}

@@ -6,9 +6,7 @@ import (
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protopath"
-	"google.golang.org/protobuf/reflect/protorange"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/proto"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -108,19 +106,17 @@ func overNewRow(condition string) (string, error) {
 		return "", err
 	}
 	var places []int
-	err = protorange.Range(list[0].Node.ProtoReflect(), func(p protopath.Values) error {
-		if m, ok := p.Index(-1).Value.Interface().(protoreflect.Message); ok {
-			if c, ok := m.Interface().(*pg.ColumnRef); ok && len(c.Fields) == 1 {
-				places = append(places, int(c.Location)-len(prefix))
-			}
+	parser.Walk(list[0].Node, func(m proto.Message) bool {
+		if c, ok := m.(*pg.ColumnRef); ok && len(c.Fields) == 1 {
+			places = append(places, int(c.Location)-len(prefix))
 		}
-		return nil
+		return true
 	})
 	slices.Sort(places)
 	for _, at := range slices.Backward(slices.Compact(places)) {
 		condition = condition[:at] + " new." + condition[at:]
 	}
-	return condition, err
+	return condition, nil
 }
 
 func dropExpectation(s ext.Session, args ext.Row) (any, error) {

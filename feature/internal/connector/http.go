@@ -1,16 +1,15 @@
 package connector
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"datapunk/feature/internal/httpsend"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 )
@@ -83,7 +82,7 @@ func (h *HTTP) Do(ctx context.Context, method, address string, content []byte) (
 		return nil, nil, err
 	}
 	if content != nil {
-		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		client.CheckRedirect = httpsend.NoRedirects
 	}
 	a := authorizer{h, client.Transport, client.Transport}
 	if transport, ok := client.Transport.(*http.Transport); ok && h.TLS != nil {
@@ -91,17 +90,9 @@ func (h *HTTP) Do(ctx context.Context, method, address string, content []byte) (
 		transport.TLSClientConfig, a.own = h.TLS, transport
 	}
 	client.Transport, client.Timeout = a, 0 // Call sets the deadline
-	err = h.Call(ctx, func(ctx context.Context) error {
-		request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(content))
-		if err == nil {
-			maps.Copy(request.Header, h.Header)
-			response, err = client.Do(request)
-		}
-		if err != nil {
-			return cmp.Or(errors.Unwrap(err), err)
-		}
-		defer response.Body.Close()
-		if body, err = io.ReadAll(io.LimitReader(response.Body, int64(h.MaxBytes)+1)); len(body) > h.MaxBytes {
+	err = h.Call(ctx, func(ctx context.Context) (err error) {
+		request := httpsend.Request{Method: method, URL: address, Header: h.Header, Body: content}
+		if response, body, err = request.Do(ctx, client, int64(h.MaxBytes)); err == httpsend.ErrTooLarge {
 			return pgerr.Newf(pgerr.ProgramLimitExceeded, "response of server \"%s\" is larger than %d bytes", h.Server.Name, h.MaxBytes)
 		}
 		return err

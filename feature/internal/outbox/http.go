@@ -3,8 +3,6 @@ package outbox
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"mime"
 	"net/http"
 	"net/url"
@@ -13,6 +11,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/httpsend"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -53,39 +52,32 @@ func (r *Request) Send(ctx context.Context, h ext.Host, role types.OID, limit in
 	if err = cmp.Or(err, r.Check()); err != nil {
 		return nil, err
 	}
-	request, err := http.NewRequestWithContext(ctx, strings.ToUpper(r.Method), r.URL, strings.NewReader(r.Body))
-	if err != nil {
-		return nil, err
-	}
+	request := httpsend.Request{Method: strings.ToUpper(r.Method), URL: r.URL, Header: http.Header{}, Body: []byte(r.Body)}
 	for name, value := range r.Headers {
 		request.Header.Set(name, value)
 	}
 	if r.Body != "" && request.Header.Get("Content-Type") == "" {
 		request.Header.Set("Content-Type", "application/json")
 	}
-	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http ignores the header
-	request.Header.Del("Accept-Encoding")                           // net/http decompresses only if it has set this itself
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, errors.Unwrap(err) // a url.Error
+	request.Host = request.Header.Get("Host") // net/http ignores the header
+	request.Header.Del("Accept-Encoding")     // net/http decompresses only if it has set this itself
+	response, body, err := request.Do(ctx, client, limit)
+	if response == nil {
+		return nil, err
+	} else if err == httpsend.ErrTooLarge {
+		body, err = nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "the HTTP response, with status %d, exceeds %d bytes", response.StatusCode, limit)
 	}
-	defer response.Body.Close()
-	body, err := readBody(response, limit)
-	return &Response{response.StatusCode, response.Header, ValidText(string(body))}, err
+	return &Response{response.StatusCode, response.Header, ValidText(string(toUTF8(response, body)))}, err
 }
 
-func readBody(response *http.Response, limit int64) ([]byte, error) {
-	body, err := io.ReadAll(io.LimitReader(response.Body, limit+1))
-	if int64(len(body)) > limit {
-		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "the HTTP response, with status %d, exceeds %d bytes", response.StatusCode, limit)
-	}
+func toUTF8(response *http.Response, body []byte) []byte {
 	_, params, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
-	if set := charset.Find(params["charset"]); err == nil && set != nil && !set.Plain() {
+	if set := charset.Find(params["charset"]); set != nil && !set.Plain() {
 		if decoded, err := set.Decode(body); err == nil { // a mislabelled body must not fail a request that has taken effect
-			return decoded, nil
+			return decoded
 		}
 	}
-	return body, err
+	return body
 }
 
 // ValidText replaces what a value of type text cannot contain, and removes a byte order mark.

@@ -1,20 +1,19 @@
 package alert
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
 	"time"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/httpsend"
+	"datapunk/internal/retry"
 )
 
 const (
@@ -67,7 +66,7 @@ func (w *worker) deliver(ctx context.Context) {
 		w.failedDeliveries = 0
 	} else {
 		message = fmt.Sprintf("could not notify %s: %s", redacted(w.notify), ext.ErrorText(err))
-		wait = min(time.Second/4<<min(w.failedDeliveries, 10), ext.MaxBackOff)
+		wait = retry.Default.Delay(w.failedDeliveries)
 		if w.failedDeliveries++; w.failedDeliveries == 1 && ctx.Err() == nil {
 			w.host.Logf("alert %q in database %q %s", w.name, w.database, message)
 		}
@@ -150,35 +149,5 @@ func latest(start, end time.Time) time.Time {
 
 // post sends JSON with the owner's right to call other servers. Its error has neither the URL nor the response, which may quote that.
 func (w *worker) post(ctx context.Context, value any) error {
-	client, err := w.host.HTTPClient(w.owner.OID)
-	if err != nil {
-		return err
-	}
-	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // most would drop the body
-	client.Timeout = min(client.Timeout, requestTimeout)
-	body, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.notify, bytes.NewReader(body))
-	if err != nil {
-		return withoutURL(err)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	response, err := client.Do(request)
-	if err != nil {
-		return withoutURL(err)
-	}
-	defer response.Body.Close()
-	if code := response.StatusCode; code/100 != 2 {
-		return fmt.Errorf("it answered %d %s", code, http.StatusText(code))
-	}
-	return nil
-}
-
-func withoutURL(err error) error {
-	if wrapper, found := errors.AsType[*url.Error](err); found {
-		return wrapper.Err
-	}
-	return err
+	return httpsend.Webhook{URL: w.notify, Role: w.owner.OID, Timeout: requestTimeout}.Post(ctx, w.host, value)
 }

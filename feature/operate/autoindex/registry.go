@@ -73,9 +73,11 @@ func (e *entry) enter(s ext.Session, state, action, reason string) error {
 	if err := e.save(s); err != nil {
 		return err
 	}
-	_, err := s.System(`WITH added AS (INSERT INTO datapunk_auto_index.log (action, relation, index, ddl, reason)
-			VALUES ($1, $2::oid::regclass::text, $3, $4, $5) RETURNING id)
-		DELETE FROM datapunk_auto_index.log WHERE id <= (SELECT id FROM added) - $6`, action, e.table, e.name, e.ddl, reason, maxLogRows)
+	if err := actionLog.Keep(s, maxLogRows-1); err != nil {
+		return err
+	}
+	_, err := s.System(`INSERT INTO datapunk_auto_index.log (action, relation, index, ddl, reason)
+			VALUES ($1, $2::oid::regclass::text, $3, $4, $5)`, action, e.table, e.name, e.ddl, reason)
 	return err
 }
 
@@ -115,3 +117,5 @@ func (e *entry) owned(c catalog.Snapshot) *desc.Relation {
 	}
 	return x
 }
+
+var actionLog = ext.History{Table: "datapunk_auto_index.log", Order: "id"}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/retry"
 )
 
 const (
@@ -95,7 +96,7 @@ func (e *exporter) deliver(ctx context.Context, batch []ext.Span) int {
 	for attempt := 1; e.host.Setting(endpointSetting) != ""; attempt++ {
 		result, err := e.post(ctx, batch)
 		e.report(err)
-		if !result.retry || attempt == maxAttempts || !e.host.Sleep(ctx, max(result.after, firstRetry<<(attempt-1))) {
+		if !result.retry || attempt == maxAttempts || !e.host.Sleep(ctx, max(result.after, retry.Policy{First: firstRetry, Max: ext.MaxBackOff}.Delay(attempt-1))) {
 			return result.accepted
 		}
 	}

@@ -1,11 +1,9 @@
 package tracing
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/httpsend"
 )
 
 const (
@@ -26,7 +25,7 @@ const (
 
 // newClient returns a client that follows no redirect, which would pass the headers on.
 func newClient() *http.Client {
-	return &http.Client{Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	return &http.Client{Timeout: requestTimeout, CheckRedirect: httpsend.NoRedirects,
 		Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: requestTimeout}).DialContext, TLSHandshakeTimeout: requestTimeout,
 			IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: maxResponseBytes}}
 }
@@ -40,16 +39,14 @@ type outcome struct {
 
 func (e *exporter) post(ctx context.Context, batch []ext.Span) (outcome, error) {
 	codec := encodings[e.host.Setting(protocolSetting)]
-	request, err := e.newRequest(ctx, codec, batch)
+	request, err := e.newRequest(codec, batch)
 	if err != nil {
 		return outcome{}, err
 	}
-	response, err := e.client.Do(request)
-	if err != nil {
-		return outcome{retry: true}, errors.Unwrap(err) // a url.Error, whose URL may hold a secret
+	response, body, err := request.Do(ctx, e.client, maxResponseBytes)
+	if response == nil { // otherwise the status decides
+		return outcome{retry: true}, err
 	}
-	defer response.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes)) // the status decides
 	if code := response.StatusCode; code/100 != 2 {
 		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 		transient := code == http.StatusTooManyRequests || code >= http.StatusBadGateway && code <= http.StatusGatewayTimeout
@@ -62,7 +59,7 @@ func (e *exporter) post(ctx context.Context, batch []ext.Span) (outcome, error) 
 	return outcome{accepted: len(batch)}, nil
 }
 
-func (e *exporter) newRequest(ctx context.Context, codec encoding, batch []ext.Span) (*http.Request, error) {
+func (e *exporter) newRequest(codec encoding, batch []ext.Span) (*httpsend.Request, error) {
 	target, err := url.Parse(e.host.Setting(endpointSetting))
 	if err != nil {
 		return nil, errors.Unwrap(err)
@@ -71,10 +68,7 @@ func (e *exporter) newRequest(ctx context.Context, codec encoding, batch []ext.S
 		target = target.JoinPath(tracesPath)
 	}
 	body := codec.encode(nil, exportRequest(e.resource(), batch))
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target.String(), bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
+	request := &httpsend.Request{Method: http.MethodPost, URL: target.String(), Body: body}
 	if request.Header, err = parseHeaders(e.host.Setting(headersSetting)); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/txn"
@@ -137,12 +138,13 @@ func background(ctx context.Context, h ext.Host) {
 
 // supervise cleans up, and rebalances in automatic mode.
 func (r *Rebalancer) supervise(ctx context.Context) {
-	for pause := checkEvery; r.db.AwaitPlacement(ctx) && r.host.Sleep(ctx, pause); {
+	pauses := retry.Policy{First: checkEvery, Max: maxPause}
+	for failures := 0; r.db.AwaitPlacement(ctx) && r.host.Sleep(ctx, pauses.Delay(failures)); {
 		// A failed sweep must not hold up the repair of its group.
 		swept := r.exclusively(ctx, func() error { return r.cleanUp(ctx) })
 		if err := errors.Join(swept, r.runAutomatically(ctx)); err == nil {
-			pause = checkEvery
-		} else if pause = min(2*pause, maxPause); ctx.Err() == nil {
+			failures = 0
+		} else if failures++; ctx.Err() == nil {
 			r.host.Logf("rebalancer: %v", err)
 		}
 	}

@@ -1,18 +1,16 @@
 package scaling
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/feature/internal/httpsend"
 )
 
 const (
@@ -85,10 +83,12 @@ func (p *policy) saveNotified(ctx context.Context, h ext.Host, database string, 
 
 // record adds a measurement to the average of its period.
 func record(s ext.Session, now time.Time, read, leader float64) error {
-	_, err := s.System(`WITH expired AS (DELETE FROM datapunk_scaling.history WHERE at < $4)
-		INSERT INTO datapunk_scaling.history AS h VALUES ($1, $2, $3) ON CONFLICT (at) DO UPDATE SET samples = h.samples + 1,
+	if err := loadHistory.Expire(s, retention); err != nil {
+		return err
+	}
+	_, err := s.System(`INSERT INTO datapunk_scaling.history AS h VALUES ($1, $2, $3) ON CONFLICT (at) DO UPDATE SET samples = h.samples + 1,
 			read_load = (h.read_load * h.samples + $2) / (h.samples + 1), leader_load = (h.leader_load * h.samples + $3) / (h.samples + 1)`,
-		now.Truncate(period), read, leader, now.Add(-retention))
+		now.Truncate(period), read, leader)
 	return err
 }
 
@@ -123,29 +123,8 @@ func (p *policy) update(s ext.Session, loads []engine.Load, incomplete error) er
 
 // post calls the webhook with the rights of the policy's owner.
 func (p *policy) post(ctx context.Context, h ext.Host, nodes int) error {
-	client, err := h.HTTPClient(p.owner)
-	if err != nil {
-		return err
-	}
-	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	body, err := json.Marshal(map[string]any{"cluster": h.Setting("cluster_name"), "at": h.Now().UTC(), "nodes": nodes, "desired_nodes": p.desired})
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, p.webhook, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	response, err := client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("it answered %d", response.StatusCode)
-	}
-	return nil
+	return httpsend.Webhook{URL: p.webhook, Role: p.owner, Timeout: callTimeout}.Post(ctx, h,
+		map[string]any{"cluster": h.Setting("cluster_name"), "at": h.Now().UTC(), "nodes": nodes, "desired_nodes": p.desired})
 }
+
+var loadHistory = ext.History{Table: "datapunk_scaling.history", Order: "at"}

@@ -11,7 +11,7 @@
 //	graph.go, names.go            traversal, and what a role sees of it
 //	dependents.go                 impact analysis
 //	record.go, writer.go, store.go    executed statements: in the session, after the commit, on disk
-//	openlineage.go, outbox.go     events and their delivery
+//	openlineage.go, outbox*.go    events and their delivery
 package lineage
 
 import (
@@ -106,5 +106,6 @@ var functions = []ext.BuiltinFunction{
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Settings: settings, BuiltinFunctions: functions, Views: []ext.View{eventsView},
-		Start: start, Planner: &ext.PlannerHook{Wants: tracking, Plan: planWrite}, DDL: announceViews, Metrics: []ext.MetricSet{metrics}})
+		Start: start, Background: resumeDelivery, Health: problems,
+		Planner: &ext.PlannerHook{Wants: tracking, Plan: planWrite}, DDL: announceViews, Metrics: []ext.MetricSet{metrics}})
 }

@@ -53,7 +53,10 @@ func (n *state) announce(s ext.Session, r run) error {
 			return err
 		}
 		e, err := withDefinitions(s, func(d *definitions) (*event, error) { return d.event(r) })
-		if e != nil && err == nil {
+		if e == nil || err != nil {
+			return err
+		}
+		if err = e.save(s); err == nil {
 			n.enqueue(e)
 		}
 		return err

@@ -2,23 +2,23 @@ package lineage
 
 import (
 	"bytes"
-	"context"
+	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/httpsend"
+	"datapunk/internal/retry"
 	"datapunk/types"
 )
 
 const (
 	maxEvents     = 1000
 	maxEventBytes = 16 << 20 // of all
-	maxAttempts   = 5
 	sendTimeout   = 10 * time.Second
 )
 
@@ -37,6 +37,7 @@ type event struct {
 	database, role, job string
 	body                []byte
 
+	key                 []byte // of its stored copy; nil if there was no URL
 	delivery, lastError string
 	attempts            int
 }
@@ -47,19 +48,29 @@ type outbox struct {
 	bytes   int
 	lastID  int64
 	sending bool
+
+	finished [][]byte // the keys of stored events that are no longer pending
+	failure  string   // of the last attempt, if that will be repeated
+	lastLoss string
+	lostAt   time.Time
 }
 
 func (n *state) enqueue(e *event) {
-	if e.delivery = unsent; n.host.Setting(urlSetting) != "" {
+	if e.delivery = unsent; e.key != nil {
 		e.delivery = pending
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if e.key != nil && slices.ContainsFunc(n.events, func(queued *event) bool { return bytes.Equal(queued.key, e.key) }) {
+		return
+	}
 	n.lastID++
 	e.id, n.events, n.bytes = n.lastID, append(n.events, e), n.bytes+len(e.body)
 	for len(n.events) > maxEvents || n.bytes > maxEventBytes {
 		if n.events[0].delivery == pending {
 			n.droppedEvents.Add(1)
+			n.lose(n.events[0], "the queue is full")
+			n.finished = append(n.finished, n.events[0].key)
 		}
 		n.bytes -= len(n.events[0].body)
 		n.events = slices.Delete(n.events, 0, 1)
@@ -72,6 +83,7 @@ func (n *state) enqueue(e *event) {
 // send delivers the pending events in order, until there are none.
 func (n *state) send() {
 	for n.ctx.Err() == nil {
+		n.deleteFinished()
 		n.mu.Lock()
 		i := slices.IndexFunc(n.events, func(e *event) bool { return e.delivery == pending })
 		if n.sending = i >= 0; i < 0 {
@@ -80,70 +92,67 @@ func (n *state) send() {
 		}
 		e := n.events[i]
 		n.mu.Unlock()
-		retry, err := n.post(e.body)
-		if wait := n.attempted(e, retry, err); wait > 0 {
+		temporary, err := n.post(e.body)
+		if wait := n.attempted(e, temporary, err); wait > 0 {
 			n.host.Sleep(n.ctx, wait)
 		}
 	}
 }
 
 // attempted notes the outcome of an attempt, and returns how long to wait for the next.
-func (n *state) attempted(e *event, retry bool, err error) (wait time.Duration) {
+func (n *state) attempted(e *event, temporary bool, err error) (wait time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if e.attempts++; err == nil {
+	if e.attempts, n.failure = e.attempts+1, ""; err == nil {
 		e.delivery = sent
 		n.sentEvents.Add(1)
-		return 0
+	} else if e.lastError = ext.ErrorText(err); temporary {
+		n.failure = e.lastError
+		return retry.Default.Delay(e.attempts)
+	} else {
+		e.delivery = failed
+		n.failedEvents.Add(1)
+		n.lose(e, e.lastError)
 	}
-	if e.lastError = ext.ErrorText(err); retry && e.attempts < maxAttempts {
-		return time.Second / 2 << (e.attempts - 1)
-	}
-	e.delivery = failed
-	n.failedEvents.Add(1)
+	n.finished = append(n.finished, e.key)
 	return 0
 }
 
 // post sends one event, and reports whether a failure may be temporary.
-func (n *state) post(body []byte) (retry bool, err error) {
-	address := n.host.Setting(urlSetting)
-	if address == "" {
+func (n *state) post(body []byte) (temporary bool, err error) {
+	hook := httpsend.Webhook{URL: n.host.Setting(urlSetting), Token: n.host.Setting(tokenSetting), Role: desc.Superuser, Timeout: sendTimeout}
+	if hook.URL == "" {
 		return false, errors.New(urlSetting + " is empty")
 	}
-	shared, err := n.host.HTTPClient(desc.Superuser)
-	if err != nil {
-		return false, err
+	err = hook.Post(n.ctx, n.host, json.RawMessage(body))
+	if status, refused := errors.AsType[httpsend.Refusal](err); refused {
+		return retry.Status(int(status)), fmt.Errorf("HTTP %d %s", int(status), http.StatusText(int(status)))
 	}
-	client := *shared
-	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // which would get the token
-	ctx, cancel := context.WithTimeout(n.ctx, sendTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
-	if err != nil {
-		return false, withoutURL(err)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	if token := n.host.Setting(tokenSetting); token != "" {
-		request.Header.Set("Authorization", "Bearer "+token)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return true, withoutURL(err)
-	}
-	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, 64<<10) // lets the connection be reused
-	if code := response.StatusCode; code/100 != 2 {
-		return code/100 == 5 || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout, errors.New("HTTP " + response.Status)
-	}
-	return false, nil
+	return true, err
 }
 
-// withoutURL removes the URL, which may hold a secret, from an error.
-func withoutURL(err error) error {
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		return e.Err
+// lose reports an event that will not be delivered. The caller holds mu.
+func (n *state) lose(e *event, reason string) {
+	n.lastLoss, n.lostAt = fmt.Sprintf("the OpenLineage event of %s was lost: %s", e.job, reason), n.host.Now()
+	n.host.Logf("%s", n.lastLoss)
+}
+
+// problems reports a receiver that fails, and the last event that was lost within a day.
+func problems(s ext.Session) (list []ext.Problem, _ error) {
+	n := stateOf(s.Host())
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	add := func(detail string) {
+		list = append(list, ext.Problem{Kind: "lineage", Name: "OpenLineage", Owner: desc.Superuser, Detail: detail,
+			Hint: "Check the receiver at " + urlSetting + ". datapunk.lineage_events lists the events."})
 	}
-	return err
+	if n.failure != "" {
+		add("events wait for delivery: " + n.failure)
+	}
+	if s.Host().Now().Sub(n.lostAt) < 24*time.Hour {
+		add(n.lastLoss)
+	}
+	return list, nil
 }
 
 var eventsView = ext.View{OID: 15884, Name: "lineage_events", Comment: "The last 1,000 OpenLineage events of this node, as far as they are of the current database.",

@@ -93,3 +93,23 @@ func TestOldestEdgesAreRemoved(t *testing.T) {
 	n.Run("DROP TABLE dropped; SELECT datapunk.prune_lineage(1)")
 	n.Want(walk("'s'"), "1 kept.a<s.a:identity INSERT")
 }
+
+func TestEventsSurviveRestart(t *testing.T) {
+	t.Parallel()
+	var up atomic.Bool
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); !up.Load() && strings.Contains(string(body), "delayed") {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer receiver.Close()
+	n := nodetest.Start(t, "datapunk.track_lineage=on", "datapunk.openlineage_url="+receiver.URL, "datapunk.outbound_allow="+receiver.Listener.Addr().String())
+	n.Run("CREATE TABLE s (a int); CREATE TABLE prompt AS TABLE s")
+	n.Await("SELECT delivery FROM datapunk.lineage_events", "sent")
+	n.Run("CREATE TABLE delayed AS TABLE s")
+	n.Await("SELECT delivery FROM datapunk.lineage_events WHERE attempts > 1", "pending")
+	n.Run("SELECT datapunk.prune_lineage(1)")
+	n.Restart()
+	up.Store(true)
+	n.Await("SELECT job, delivery FROM datapunk.lineage_events", "postgres.public.delayed.insert|sent")
+}

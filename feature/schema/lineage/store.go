@@ -147,7 +147,7 @@ func prune(s ext.Session, keep int) error {
 	var dead [][]byte
 	err = scan(s, prefix(), func(key, value []byte) error {
 		if database := types.OID(binary.BigEndian.Uint32(key[len(prefix()):])); database != s.Database().OID {
-			if snapshot.Get(desc.ClassDatabase, database) == nil {
+			if database != eventDatabase && snapshot.Get(desc.ClassDatabase, database) == nil {
 				dead = append(dead, slices.Clone(key))
 			}
 		} else if e, err := decodeEdge(value); err == nil && exists(snapshot, e.From) && exists(snapshot, e.To) {

@@ -71,6 +71,9 @@ func (n *state) Close() error {
 	}
 	n.mu.Unlock()
 	n.workers.Wait()
+	if len(n.pending) > 0 {
+		n.host.Logf("the lineage of %d writes was not recorded before the shutdown", len(n.pending))
+	}
 	return nil
 }
 
@@ -97,8 +100,8 @@ func (n *state) committed(ctx context.Context, runs []run) {
 		if _, merged := n.pending[r.runKey]; merged || len(n.pending) < maxPendingRuns {
 			r.at = now
 			n.pending[r.runKey] = r
-		} else {
-			n.droppedWrites.Add(1)
+		} else if n.droppedWrites.Add(1)%maxPendingRuns == 1 {
+			n.host.Logf("the lineage of some writes is not recorded: more than %d are waiting", maxPendingRuns)
 		}
 	}
 	n.ensure(&n.flushing, n.flush)
@@ -120,7 +123,7 @@ func (n *state) flush() {
 			byDatabase[r.database] = append(byDatabase[r.database], r)
 		}
 		for database, runs := range byDatabase {
-			if err := n.flushDatabase(database, runs); err != nil && n.ctx.Err() == nil {
+			if err := n.flushDatabase(database, runs); err != nil {
 				n.droppedWrites.Add(int64(len(runs)))
 				n.host.Logf("could not record lineage in database \"%s\": %v", database.Name, err)
 			}
@@ -147,7 +150,7 @@ func (n *state) flushDatabase(database ext.Name, runs []run) error {
 	}
 	n.recordedWrites.Add(int64(len(runs)))
 	for _, r := range runs {
-		if err := conn.Do(n.ctx, func(s ext.Session) error { return n.announce(s, r) }); err != nil && n.ctx.Err() == nil {
+		if err := conn.Do(n.ctx, func(s ext.Session) error { return n.announce(s, r) }); err != nil {
 			n.droppedEvents.Add(1)
 			n.host.Logf("could not make an OpenLineage event in database \"%s\": %v", database.Name, err)
 		}
@@ -187,7 +190,7 @@ var metrics = ext.MetricSet{Name: "datapunk_lineage",
 		ext.Counter.Named("recorded_writes_total", "Writes whose lineage was stored. Repetitions in quick succession count once."),
 		ext.Counter.Named("dropped_writes_total", "Writes whose lineage was not stored."),
 		ext.Counter.Named("sent_events_total", "OpenLineage events that were delivered."),
-		ext.Counter.Named("failed_events_total", "OpenLineage events whose last attempt failed."),
+		ext.Counter.Named("failed_events_total", "OpenLineage events that the receiver has rejected."),
 		ext.Counter.Named("dropped_events_total", "OpenLineage events that could not be made, or were displaced from the queue."),
 	},
 	Rows: func(s ext.Session) ([]ext.Row, error) {

@@ -2,7 +2,6 @@ package pgroll
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,10 +10,11 @@ import (
 	"unicode/utf8"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/proto"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/sql/parser"
 	"datapunk/types/safesql"
 )
@@ -133,7 +133,8 @@ func isLockFailure(err error) bool {
 func withBriefLocks(s ext.Session, searchPath string, fn func(*runner)) error {
 	lockTimeout := time.Duration(integerSetting(s, "pgroll.lock_timeout")) * time.Millisecond
 	deadline := s.Host().Now().Add(time.Duration(integerSetting(s, "pgroll.retry_timeout")) * time.Millisecond)
-	for pause := lockTimeout; ; pause = min(2*pause, 10*lockTimeout) {
+	pauses := retry.Policy{First: 2 * lockTimeout, Max: 20 * lockTimeout}
+	for n := 0; ; n++ {
 		err := s.Try(func() error {
 			r := &runner{s: s}
 			r.withSettings(func() { fn(r) }, "lock_timeout", fmt.Sprint(lockTimeout.Milliseconds()), "search_path", searchPath,
@@ -144,7 +145,7 @@ func withBriefLocks(s ext.Session, searchPath string, fn func(*runner)) error {
 		if !isLockFailure(err) {
 			return err
 		}
-		if s.Host().Now().After(deadline) || !s.Host().Sleep(s.Context(), pause+rand.N(pause)) {
+		if s.Host().Now().After(deadline) || !s.Host().Sleep(s.Context(), pauses.Delay(n)) {
 			return pgerr.New(pgerr.LockNotAvailable, "the migration could not get its locks").
 				WithHint("Look for long transactions in pg_stat_activity, or raise pgroll.retry_timeout.")
 		}
@@ -176,7 +177,7 @@ func parseExpression(text string) (*expression, error) {
 		return nil, invalid("invalid expression %s", literal(text)[1:])
 	}
 	e := &expression{text: safesql.Unchecked(text).String()}
-	walk(list[0].Node.ProtoReflect(), func(node any) {
+	parser.Walk(list[0].Node, func(node proto.Message) bool {
 		switch n := node.(type) {
 		case *pg.ColumnRef:
 			if name := n.Fields[0].GetString_(); name != nil && len(n.Fields) == 1 {
@@ -185,26 +186,11 @@ func parseExpression(text string) (*expression, error) {
 		case *pg.FuncCall:
 			e.functions = append(e.functions, n.Funcname[len(n.Funcname)-1].GetString_().GetSval())
 		}
+		return true
 	})
 	slices.SortFunc(e.columns, func(a, b reference) int { return a.location - b.location })
 	e.columns = slices.Compact(e.columns)
 	return e, nil
-}
-
-func walk(m protoreflect.Message, visit func(any)) {
-	visit(m.Interface())
-	m.Range(func(field protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case field.Message() == nil:
-		case field.IsList():
-			for i := range v.List().Len() {
-				walk(v.List().Get(i).Message(), visit)
-			}
-		default:
-			walk(v.Message(), visit)
-		}
-		return true
-	})
 }
 
 var identifier = regexp.MustCompile(`^(?:(?:[uU]&)?"(?:[^"]|"")*"|[\w$\x{80}-\x{10ffff}]+)`)

@@ -6,9 +6,6 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protopath"
-	"google.golang.org/protobuf/reflect/protorange"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -146,13 +143,15 @@ func CheckExpression(s ext.Session, text string) error {
 	})
 }
 
-func walk(node *pg.Node, visit func(proto.Message) error) error {
-	return protorange.Range(node.ProtoReflect(), func(path protopath.Values) error {
-		if m, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok {
-			return visit(m.Interface())
+// walk visits a parse tree up to the first error.
+func walk(node *pg.Node, visit func(proto.Message) error) (err error) {
+	parser.Walk(node, func(m proto.Message) bool {
+		if err == nil {
+			err = visit(m)
 		}
-		return nil
+		return err == nil
 	})
+	return err
 }
 
 // trusted reports whether all functions of a name are trusted, by their own labels or by their schema's.

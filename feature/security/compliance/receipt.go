@@ -109,8 +109,7 @@ func (g *graph) storeReceipt(key string, deleted, unlinked map[string]int64) (an
 		return nil, err
 	}
 	if rows[0].Int(1) > maxReceipts {
-		_, err = g.s.System(`DELETE FROM datapunk_compliance.receipts
-			WHERE id <= (SELECT id FROM datapunk_compliance.receipts ORDER BY id DESC OFFSET $1 LIMIT 1)`, maxReceipts)
+		err = ext.History{Table: "datapunk_compliance.receipts", Order: "id"}.Keep(g.s, maxReceipts)
 	}
 	return rows[0][0], err
 }

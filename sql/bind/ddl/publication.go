@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -12,10 +15,8 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // createPublication binds CREATE PUBLICATION.
@@ -345,26 +346,17 @@ func mentionsSystem(err error) bool {
 
 func (b *Binder) unpublishable(node *pg.Node, why string) error {
 	at := bind.Location(node)
-	if call := firstCall(node.ProtoReflect()); call != nil {
+	if call := firstCall(node); call != nil {
 		at = bind.Location(call)
 	}
 	return b.Errorf(at, pgerr.FeatureNotSupported, "invalid publication WHERE expression").WithDetail("%s", why)
 }
 
 // firstCall finds a function call or subquery in an expression, or nil.
-func firstCall(m protoreflect.Message) (found *pg.Node) {
-	if n, ok := m.Interface().(*pg.Node); ok && (n.GetFuncCall() != nil || n.GetSubLink() != nil) {
-		return n
-	}
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.Message() == nil:
-		case f.IsList():
-			for i := 0; i < v.List().Len() && found == nil; i++ {
-				found = firstCall(v.List().Get(i).Message())
-			}
-		default:
-			found = firstCall(v.Message())
+func firstCall(node *pg.Node) (found *pg.Node) {
+	parser.Walk(node, func(m proto.Message) bool {
+		if n, _ := m.(*pg.Node); found == nil && (n.GetFuncCall() != nil || n.GetSubLink() != nil) {
+			found = n
 		}
 		return found == nil
 	})

@@ -2,6 +2,7 @@ package llm
 
 import (
 	"context"
+	"time"
 
 	"datapunk/ext"
 	"datapunk/ext/engine"
@@ -55,7 +56,7 @@ func (a account) reserve(ctx context.Context, day string, tokens int64) error {
 				WithDetail("It has used %d of %d tokens, and the request needs about %d.", total-tokens, budget, tokens)
 		}
 		if requests == 1 {
-			return exec(s, "DELETE FROM pgml.token_ledger WHERE day < $1::date - $2::int", day, keptDays)
+			return tokenLedger.Expire(s, (keptDays+1)*24*time.Hour)
 		}
 		return nil
 	})
@@ -67,3 +68,5 @@ func (a account) adjust(ctx context.Context, day string, tokens int64) error {
 		return exec(s, "UPDATE pgml.token_ledger SET tokens = tokens + $3 WHERE role = $1::regrole AND day = $2::date", a.role, day, tokens)
 	})
 }
+
+var tokenLedger = ext.History{Table: "pgml.token_ledger", Order: "day"}

@@ -11,6 +11,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/feature/internal/outbox"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 )
 
 // The SQLSTATEs of requests.
@@ -56,7 +57,7 @@ func (c *client) post(ctx context.Context, content []byte) (body []byte, billed 
 			return body, true, nil
 		}
 		c.counters.failures.Add(1)
-		wait := min(time.Second/4<<attempt, longest)
+		wait := retry.Policy{First: retry.Default.First, Max: longest}.Delay(attempt)
 		var transient bool
 		if err != nil {
 			billed = billed || ctx.Err() != nil || c.Host.Now().Sub(began) >= c.Timeout || response != nil && response.StatusCode == http.StatusOK

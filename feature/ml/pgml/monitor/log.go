@@ -143,8 +143,9 @@ func prune(s ext.Session) error {
 	projects, err := s.System(`SELECT project_id, CASE WHEN project_id IN (SELECT id FROM pgml.projects) THEN $1::bigint ELSE 0 END
 		FROM pgml.predictions GROUP BY 1`, s.Host().Setting(logSizeSetting))
 	for i := 0; err == nil && i < len(projects); i++ {
-		_, err = s.System(`DELETE FROM pgml.predictions
-			WHERE project_id = $1 AND id <= (SELECT id FROM pgml.predictions WHERE project_id = $1 ORDER BY id DESC OFFSET $2 LIMIT 1)`, projects[i]...)
+		err = predictionLog.Keep(s, projects[i].Int(1), projects[i][0])
 	}
 	return err
 }
+
+var predictionLog = ext.History{Table: "pgml.predictions", Order: "id", Where: "project_id = $2"}

@@ -23,8 +23,10 @@ func (p *Project) Deploy(s ext.Session, id int64, strategy string) error {
 	if err := p.lock(s); err != nil {
 		return err
 	}
-	_, err := s.System(`WITH old AS (DELETE FROM pgml.deployments WHERE id IN (SELECT id FROM pgml.deployments WHERE project_id = $1 ORDER BY id DESC OFFSET $5))
-		INSERT INTO pgml.deployments (project_id, model_id, strategy, deployed_by) VALUES ($1, $2, $3, $4)`, p.ID, id, strategy, s.User().Name, maxDeployments-1)
+	if err := deploymentHistory.Keep(s, maxDeployments-1, p.ID); err != nil {
+		return err
+	}
+	_, err := s.System(`INSERT INTO pgml.deployments (project_id, model_id, strategy, deployed_by) VALUES ($1, $2, $3, $4)`, p.ID, id, strategy, s.User().Name)
 	return err
 }
 
@@ -67,3 +69,5 @@ func (p *Project) deployFirst(s ext.Session, strategy, condition string, arg any
 	}
 	return []ext.Row{{p.Name, strategy, rows[0][1]}}, p.Deploy(s, rows[0].Int(0), strategy)
 }
+
+var deploymentHistory = ext.History{Table: "pgml.deployments", Order: "id", Where: "project_id = $2"}
