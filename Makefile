@@ -80,7 +80,7 @@ test-rare:
 		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
 
 test-slow:
-	@$(RUNNER) $(if $(STRICT),-strict) -run '^Test(PrivilegeSweep|Room|ScheduleFuzz)$$'
+	@$(RUNNER) $(if $(STRICT),-strict) -run '^Test(Lifecycle|PrivilegeSweep|Room|ScheduleFuzz)$$'
 
 test-invariants:
 	@$(RUNNER) -short -tags invariants -o bin/invariants -run '^TestLogic(Spread|Merged)?$$' ./server/servertest

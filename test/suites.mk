@@ -4,6 +4,9 @@ coverage: quick ## all tests with their full rounds, and statement coverage by p
 	@bash -c '. test/install.sh && test_programs'
 	@$(RUNNER) -cover -strict -timeout 60m -o bin/coverage
 
+lifecycle: quick ## every kind of object through random sequences of five events
+	@SEED=$${SEED:-$$(date +%s)} SEQUENCES=$${SEQUENCES:-100} DATAPUNK_TEST_BINARY='$(abspath $(BIN))' $(GO) test -vet=off -count=1 -timeout 60m -run Random ./test/lifecycle
+
 build-tags: quick ## a binary without an area refuses the data that needs it
 	@test/tags.sh
 

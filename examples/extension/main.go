@@ -21,12 +21,14 @@ import (
 var files embed.FS
 
 var extension = ext.Extension{
-	Name:      "greet",
-	Files:     files,
-	Functions: function.Table{"greet": ext.Function(greet)},
-	Settings:  []ext.Setting{{Name: "greet.word", Kind: "string", Default: "Hello", About: "The first word of a greeting."}},
-	Start:     func(ext.Host) (any, error) { return new(atomic.Int64), nil },
-	Routes:    []ext.Route{{Pattern: "GET /greet/{name}", Serve: serveGreeting}},
+	Name:       "greet",
+	Files:      files,
+	Functions:  function.Table{"greet": ext.Function(greet), "add_guest_list": ext.Function(addGuestList), "greet_guests": ext.SetFunction(greetGuests)},
+	Migrations: []string{addGuestLists},
+	Kinds:      []ext.ObjectKind{guestList},
+	Settings:   []ext.Setting{{Name: "greet.word", Kind: "string", Default: "Hello", About: "The first word of a greeting."}},
+	Start:      func(ext.Host) (any, error) { return new(atomic.Int64), nil },
+	Routes:     []ext.Route{{Pattern: "GET /greet/{name}", Serve: serveGreeting}},
 }
 
 func main() { datapunk.Main(extension) }

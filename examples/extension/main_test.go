@@ -10,10 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk"
-	"datapunk/ext"
 )
-
-func init() { ext.Register(extension) }
 
 func TestGreet(t *testing.T) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
+	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -25,6 +26,7 @@ type Session interface {
 	User() *desc.Role
 	Database() *desc.Database
 	Superuser() bool
+	ExtensionSession() ext.Session
 	Setting(name string) string
 	Settings() *guc.Values
 	// PathNames returns the schema names of search_path.
@@ -72,6 +74,7 @@ type Reader interface {
 	Simple(ctx context.Context, sql string) error
 	Catalog() (catalog.Snapshot, error)
 	Format() *format.Context
+	Do(context.Context, func(ext.Session) error) error
 	Close()
 }
 

@@ -10,6 +10,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
@@ -110,7 +112,22 @@ func (a *Admin) recreateTable(from Reader, table types.OID, newName string) erro
 			return err
 		}
 	}
-	return nil
+	return m.restoreObjects(r)
+}
+
+// restoreObjects brings back the policies, pipelines and other objects of a table that keeps its name.
+func (m *tableRestore) restoreObjects(table *desc.Relation) error {
+	if m.copies || object.Kinds(m.then) == nil {
+		return nil
+	}
+	return m.from.Do(m.ctx, func(past ext.Session) error {
+		view, err := past.Store().View(m.ctx)
+		if err != nil {
+			return err
+		}
+		defer view.Close()
+		return object.Undrop(m.s.ExtensionSession(), object.Source{Session: past, Catalog: m.then, View: view}, table.OID)
+	})
 }
 
 // checkOwner requires the privileges of the role that owned a table or a part of it, and of the role that has its name now: the

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
@@ -25,6 +26,7 @@ import (
 // Session is what this package needs from the session that it works for.
 type Session interface {
 	Context() context.Context
+	ExtensionSession() ext.Session
 	User() *desc.Role
 	Database() *desc.Database
 	Superuser() bool
@@ -196,13 +198,19 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	}
 	e := &desc.Extension{Name: u.Name, Owner: in.s.User().OID, Schema: schema, Version: steps[0], Settled: !c.Relocatable, Requires: requires,
 		NoRelocate: c.NoRelocate, NoDefaultGrants: true}
+	if object.OnDemand(u.Name) && super {
+		e.Owner = desc.Superuser
+	}
 	if err := in.s.DDL(ctx, w).AddExtension(e, c.Comment); err != nil {
 		return err
 	}
 	if err := in.runScript(ctx, w, c, e, "", steps[0], super); err != nil {
 		return err
 	}
-	return in.updateExtension(ctx, w, c, e.OID, steps[1:])
+	if err := in.updateExtension(ctx, w, c, e.OID, steps[1:]); err != nil {
+		return err
+	}
+	return in.migrate(ctx, w, e.OID)
 }
 
 // targetSchema finds the schema for an extension's objects: the one given, or that of the control file, which is created if need be,
@@ -274,7 +282,7 @@ func (in *Installer) mayInstall(snapshot catalog.Snapshot, c *ext.Control, verb 
 		return false, nil
 	}
 	database, _ := snapshot.Get(desc.ClassDatabase, in.s.Database().OID).(*desc.Database)
-	if c.Trusted && privilege.Database(database).Allows(snapshot, in.s.User().OID, desc.Create) == nil {
+	if (c.Trusted || object.OnDemand(c.Name)) && privilege.Database(database).Allows(snapshot, in.s.User().OID, desc.Create) == nil {
 		return true, nil
 	}
 	e := pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to %s extension \"%s\"", verb, c.Name)
@@ -372,6 +380,10 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 	if err != nil {
 		return err
 	}
+	return in.runText(ctx, w, c, e, text, super)
+}
+
+func (in *Installer) runText(ctx context.Context, w catalog.Writer, c *ext.Control, e *desc.Extension, text string, super bool) error {
 	text = echo.ReplaceAllString(text, "")
 	if breaksQuoting(text, "@extowner@", in.s.User().Name) {
 		return invalidCharacter("owner")

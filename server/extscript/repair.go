@@ -14,24 +14,36 @@ import (
 	"datapunk/types"
 )
 
-// Unrepaired returns the extensions whose internal objects may have received default privileges from an earlier version.
-func Unrepaired(c catalog.Snapshot) (list []*desc.Extension) {
+// Unrepaired returns the extensions that an earlier version has installed, and for which Repair has work.
+func Unrepaired(c catalog.Snapshot, h ext.Host) (list []*desc.Extension) {
 	for o := range c.All(desc.ClassExtension) {
-		if e := o.(*desc.Extension); !e.NoDefaultGrants && privilege.InternalSchema(e, e.Schema, func(desc.ID) bool {
-			return slices.ContainsFunc(e.Members, func(id desc.ID) bool { return id.Class == desc.ClassSchema })
-		}) {
+		if e := o.(*desc.Extension); mayHaveDefaultGrants(e) || needsMigration(c, e) && upgraded(h) {
 			list = append(list, e)
 		}
 	}
 	return list
 }
 
-// Repair revokes those privileges, and returns the names of the objects that had any.
-func (in *Installer) Repair(ctx context.Context, e *desc.Extension) ([]string, error) {
+func mayHaveDefaultGrants(e *desc.Extension) bool {
+	return !e.NoDefaultGrants && privilege.InternalSchema(e, e.Schema, func(desc.ID) bool {
+		return slices.ContainsFunc(e.Members, func(id desc.ID) bool { return id.Class == desc.ClassSchema })
+	})
+}
+
+// Repair revokes the default privileges on an extension's internal objects, and migrates it. It returns the names of the objects
+// that had such privileges.
+func (in *Installer) Repair(ctx context.Context, e *desc.Extension) (revoked []string, err error) {
 	w, err := in.s.CatalogWriter()
+	if err == nil && mayHaveDefaultGrants(e) {
+		revoked, err = in.revokeDefaults(ctx, w, e)
+	}
 	if err != nil {
 		return nil, err
 	}
+	return revoked, in.migrate(ctx, w, e.OID)
+}
+
+func (in *Installer) revokeDefaults(ctx context.Context, w catalog.Writer, e *desc.Extension) ([]string, error) {
 	statements, err := installScripts(e)
 	if err != nil {
 		return nil, err

@@ -40,7 +40,7 @@ func (s *service) tend(ctx context.Context) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
-		s.repairPrivileges(ctx)
+		s.migrateExtensions(ctx)
 		select {
 		case <-ctx.Done():
 			return

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	ddlbind "datapunk/sql/bind/ddl"
 )
 
@@ -42,7 +43,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		mark = 0
 	}
 	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
-		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript()}
+		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript(), Cascade: cascades(node), Background: s.kind == backgroundWorker}
 	if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
 		return tag, nil
 	}
@@ -60,7 +61,14 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 			}
 		}
 	}
-	return tag, nil
+	return tag, object.AfterDDL(extSession{s}, c)
+}
+
+// cascades reports whether a statement has CASCADE.
+func cascades(node *pg.Node) bool {
+	const cascade = pg.DropBehavior_DROP_CASCADE
+	return node.GetDropStmt().GetBehavior() == cascade || node.GetDropOwnedStmt().GetBehavior() == cascade ||
+		slices.ContainsFunc(node.GetAlterTableStmt().GetCmds(), func(c *pg.Node) bool { return c.GetAlterTableCmd().GetBehavior() == cascade })
 }
 
 // commitsOnItsWay reports whether a statement runs in several transactions.

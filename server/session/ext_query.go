@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/procedure"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/server/sqlerror"
 	"datapunk/sql/bind"
@@ -37,6 +38,9 @@ func (x extSession) As(role types.OID, fn func() error) error {
 }
 
 func (x extSession) Install(extension string) error {
+	if _, err := object.LockRole(x, x.s.user.OID); err != nil { // the caller is about to store an object
+		return err
+	}
 	if installed, err := ext.Installed(x, extension); installed || err != nil {
 		return err
 	}

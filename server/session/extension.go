@@ -73,13 +73,16 @@ func (x state) DumpTable(table types.OID, condition string) error {
 	return x.s.scripts.DumpTable(table, condition)
 }
 
-// RepairExtension revokes the default privileges on an extension's internal objects, and returns the names of those that had any.
+// RepairExtension runs extscript.Installer.Repair in a transaction of its own.
 func (e *Engine) RepairExtension(ctx context.Context, database string, extension *desc.Extension) (changed []string, err error) {
-	s, err := e.NewBackground(ext.Login{Database: database, Application: "privilege repair"})
+	s, err := e.NewBackground(ext.Login{Database: database, Application: "extension migration"})
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
+	if err := s.vars.Set("lock_timeout", "2s", false); err != nil {
+		return nil, err
+	}
 	err = s.statement(ctx, func(ctx context.Context) (err error) {
 		s.begin()
 		if changed, err = s.scripts.Repair(ctx, extension); err != nil {

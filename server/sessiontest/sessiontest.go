@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/ext"
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
@@ -214,3 +215,6 @@ type unimplemented struct{ introspect.Session }
 
 // Inspect implements the Session interfaces.
 func (f *Fake) Inspect() introspect.Inspector { return introspect.New(inspected{Fake: f}) }
+
+// ExtensionSession returns nil: the fake has no node.
+func (f *Fake) ExtensionSession() ext.Session { return nil }

@@ -25,8 +25,8 @@ var files embed.FS
 func init() {
 	term.Register("gin_extract_agtype", ginClass())
 	ext.Register(ext.Extension{
-		Name:    "age",
-		Files:   files,
+		Name:  "age",
+		Files: files, Kinds: objectKinds,
 		Symbol:  func(name string) *function.Impl { return loadLibrary().symbols[name] },
 		Start:   func(ext.Host) (any, error) { return &counters{}, nil },
 		Metrics: []ext.MetricSet{metrics},

@@ -11,4 +11,4 @@ import (
 //go:embed *.control *.sql
 var files embed.FS
 
-func init() { ext.Register(ext.Extension{Name: "datapunk_retained", Files: files}) }
+func init() { ext.Register(ext.Extension{Name: "datapunk_retained", Files: files, Kinds: objectKinds}) }

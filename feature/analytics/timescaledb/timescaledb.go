@@ -23,7 +23,7 @@ var files embed.FS
 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
-	ext.Register(ext.Extension{Name: extension, Files: files, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
+	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
 }
 

@@ -13,7 +13,7 @@ import (
 var files embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: "pg_cron", Files: files, Jobs: listJobs,
+	ext.Register(ext.Extension{Name: "pg_cron", Files: files, Kinds: objectKinds, Jobs: listJobs,
 		Functions: function.Table{
 			"cron_schedule":             ext.Function(scheduleUnnamed),
 			"cron_schedule_named":       ext.Function(scheduleNamed),

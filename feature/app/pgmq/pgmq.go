@@ -17,7 +17,7 @@ const extension = "pgmq"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Metrics: metrics, Functions: function.Table{
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Metrics: metrics, Functions: function.Table{
 		"send":           returningRows(send),
 		"send_batch":     returningRows(sendBatch),
 		"read":           returningRows(read),

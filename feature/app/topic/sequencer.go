@@ -133,10 +133,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 			if r := latest.Relation(types.OID(rows[i].Int(0))); r != nil {
 				jobs = append(jobs, ext.Job{ID: int64(r.OID), Name: ext.QualifiedName(latest, r), Owner: latest.Role(r.Owner).Name, Schedule: maintenanceSchedule,
 					Overlap: ext.OverlapSkip, Run: maintenance(h, database, r.OID, rows[i].Int(1))})
-				continue
 			}
-			_, err = s.System(`WITH g AS (DELETE FROM datapunk_topic.groups WHERE topic = $1::oid), p AS (DELETE FROM datapunk_topic.partitions WHERE topic = $1::oid)
-				DELETE FROM datapunk_topic.topics WHERE topic = $1::oid`, rows[i][0])
 		}
 		return err
 	})

@@ -25,7 +25,7 @@ const (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, BuiltinFunctions: functions, Views: views, Metrics: metrics})
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, BuiltinFunctions: functions, Views: views, Metrics: metrics})
 }
 
 var (

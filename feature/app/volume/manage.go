@@ -80,31 +80,12 @@ func create(s ext.Session, args ext.Row) (any, error) {
 		err = s.Install(extension)
 	}
 	if err == nil {
-		err = forgetDropped(s)
-	}
-	if err == nil {
 		_, err = s.System("INSERT INTO datapunk_volume.volumes VALUES ($1::oid, 0)", r.OID)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return grow(&volume{s: s, oid: r.OID, owner: r.Owner, table: table, size: 512}, args)
-}
-
-// forgetDropped removes the rows of dropped tables. It asks the latest catalog too, which has the tables of concurrent transactions.
-func forgetDropped(s ext.Session) error {
-	rows, err := s.System("SELECT volume::oid FROM datapunk_volume.volumes WHERE volume NOT IN (SELECT oid FROM pg_class)")
-	if len(rows) == 0 {
-		return err
-	}
-	latest, err := s.Host().Catalog(s.Database().Name)
-	for _, row := range rows {
-		if err == nil && latest.Relation(types.OID(row.Int(0))) == nil {
-			_, err = s.System(`WITH s AS (DELETE FROM datapunk_volume.snapshots WHERE volume = $1::oid), k AS (DELETE FROM datapunk_volume.keys WHERE volume = $1::oid)
-				DELETE FROM datapunk_volume.volumes WHERE volume = $1::oid`, row[0])
-		}
-	}
-	return err
 }
 
 func grow(v *volume, args ext.Row) (any, error) {

@@ -26,7 +26,7 @@ const (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, BuiltinFunctions: functions, Views: views, Metrics: metrics, Background: listen,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, BuiltinFunctions: functions, Views: views, Metrics: metrics, Background: listen,
 		Start: func(ext.Host) (any, error) { return new(counters), nil },
 		Settings: []ext.Setting{{Name: listenSetting, Kind: "string", Context: "postmaster", Check: checkAddress,
 			About: "Sets the address at which block volumes are served.", More: "An empty string turns NBD off."}}})

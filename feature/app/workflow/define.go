@@ -11,7 +11,6 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/outbox"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -54,15 +53,15 @@ func findWorkflow(s ext.Session, name any) (int64, error) {
 	return findOwn(s, "workflow", "SELECT id, owner::oid FROM datapunk_workflow.workflows WHERE name = $1", name)
 }
 
-// onWorkflow makes the kernel of a function whose first argument is a workflow of the current role.
-func onWorkflow(fn func(s ext.Session, id int64, args ext.Row) (any, error)) function.Impl {
-	return ext.Function(func(s ext.Session, args ext.Row) (any, error) {
+// onWorkflow wraps a function whose first argument is a workflow of the current role.
+func onWorkflow(fn func(s ext.Session, id int64, args ext.Row) (any, error)) func(ext.Session, ext.Row) (any, error) {
+	return func(s ext.Session, args ext.Row) (any, error) {
 		id, err := findWorkflow(s, args[0])
 		if err != nil {
 			return nil, err
 		}
 		return fn(s, id, args)
-	})
+	}
 }
 
 func valueOr[T any](value any, fallback T) T {

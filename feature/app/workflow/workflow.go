@@ -11,6 +11,7 @@ import (
 	"embed"
 
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/feature/internal/outbox"
 	"datapunk/types"
 )
@@ -30,7 +31,7 @@ const (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Views: views, BuiltinFunctions: functions, Metrics: metrics,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Views: views, BuiltinFunctions: functions, Metrics: metrics,
 		Start: outbox.Start, Jobs: outbox.Outbox{Extension: extension, Poll: poll, Prune: prune}.Jobs})
 }
 
@@ -46,7 +47,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "schedule", Type: types.IntervalType, Comment: "Starts a run at this interval, unless one is under way."},
 			{Name: "concurrency", Type: types.Int4, Comment: "How many of its tasks run at once; 4 by default."},
 			{Name: "replace", Type: types.BoolType, Comment: "Redefines an existing workflow. Its runs keep their steps."}}},
-	{OID: 15125, Name: "add_step", Grantee: ext.Public, Impl: onWorkflow(addStep), Comment: "Adds a step to a workflow.",
+	{OID: 15125, Name: "add_step", Grantee: ext.Public, Impl: ext.Function(onWorkflow(addStep)), Comment: "Adds a step to a workflow.",
 		Parameters: []ext.Parameter{
 			{Name: "workflow", Type: types.Text, Required: true, Comment: "The workflow."},
 			{Name: "name", Type: types.Text, Required: true, Comment: "The step."},
@@ -60,13 +61,13 @@ var functions = []ext.BuiltinFunction{
 			{Name: "retries", Type: types.Int4, Comment: "How often a failed attempt is repeated; 2 by default."},
 			{Name: "retry_delay", Type: types.IntervalType, Comment: "The wait before the first retry; 1 second by default."},
 			{Name: "timeout", Type: types.IntervalType, Comment: "The limit for one attempt; 5 minutes by default."}}},
-	{OID: 15126, Name: "drop_workflow", Grantee: ext.Public, Impl: onWorkflow(drop), Comment: "Removes a workflow and its runs.", Parameters: []ext.Parameter{workflowParameter}},
-	{OID: 15127, Name: "pause_workflow", Grantee: ext.Public, Impl: onWorkflow(pause), Comment: "Keeps further tasks from starting.", Parameters: []ext.Parameter{workflowParameter}},
-	{OID: 15128, Name: "resume_workflow", Grantee: ext.Public, Impl: onWorkflow(resume), Comment: "Continues a paused or restored workflow.", Parameters: []ext.Parameter{workflowParameter}},
+	{OID: 15126, Name: "drop_workflow", Grantee: ext.Public, Impl: ext.Function(onWorkflow(drop)), Comment: "Removes a workflow and its runs.", Parameters: []ext.Parameter{workflowParameter}},
+	{OID: 15127, Name: "pause_workflow", Grantee: ext.Public, Impl: ext.Function(object.Operation("workflow", onWorkflow(pause))), Comment: "Keeps further tasks from starting.", Parameters: []ext.Parameter{workflowParameter}},
+	{OID: 15128, Name: "resume_workflow", Grantee: ext.Public, Impl: ext.Function(object.Operation("workflow", onWorkflow(resume))), Comment: "Continues a paused or restored workflow.", Parameters: []ext.Parameter{workflowParameter}},
 	{OID: 15129, Name: "start_workflow", Grantee: ext.Public, Returns: types.Int8, Comment: "Starts a run at commit, and returns its ID.",
-		Impl: onWorkflow(func(s ext.Session, id int64, args ext.Row) (any, error) {
+		Impl: ext.Function(object.Operation("workflow", onWorkflow(func(s ext.Session, id int64, args ext.Row) (any, error) {
 			return startRun(s, id, args.Text(1), args[2])
-		}),
+		}))),
 		Parameters: []ext.Parameter{workflowParameter,
 			{Name: "input", Type: types.JSONB, Comment: "A value for all steps."},
 			{Name: "key", Type: types.Text, Comment: "If a run has this key already, its ID is returned instead."}}},

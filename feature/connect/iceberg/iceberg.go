@@ -18,7 +18,7 @@ const extension = "datapunk_iceberg"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Views: []ext.View{tablesView}, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Views: []ext.View{tablesView}, BuiltinFunctions: functions,
 		Routes: routes, Metrics: metrics})
 }
 

@@ -188,9 +188,6 @@ func unpublish(s ext.Session, args ext.Row) (any, error) {
 
 func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "iceberg launcher"}, func(s ext.Session) error {
-		if _, err := s.System("DELETE FROM datapunk_iceberg.tables WHERE source NOT IN (SELECT oid FROM pg_class)"); err != nil {
-			return err
-		}
 		scheduled, err := list(s, "schedule IS NOT NULL")
 		for _, p := range scheduled {
 			owner, exists := s.Env().Names.RoleName(p.owner)

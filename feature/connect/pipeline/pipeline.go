@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/types"
 )
 
@@ -23,7 +24,7 @@ const extension = "datapunk_pipeline"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
 		BuiltinFunctions: functions, Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
 }
 
@@ -54,9 +55,9 @@ var functions = []ext.BuiltinFunction{
 			alterable, []ext.Parameter{{Name: "cursor_column", Type: types.Text, Comment: "An ascending column by which a relation is polled."}})},
 	{OID: 15521, Name: "alter_pipeline", Grantee: ext.Public, Impl: ext.Function(alter), Comment: "Changes the given properties of a pipeline.",
 		Parameters: append([]ext.Parameter{nameParameter}, alterable...)},
-	{OID: 15522, Name: "pause_pipeline", Grantee: ext.Public, Impl: ext.Function(pause), Comment: "Stops a pipeline at its position.",
+	{OID: 15522, Name: "pause_pipeline", Grantee: ext.Public, Impl: ext.Function(object.Operation("pipeline", pause)), Comment: "Stops a pipeline at its position.",
 		Parameters: []ext.Parameter{nameParameter}},
-	{OID: 15523, Name: "resume_pipeline", Grantee: ext.Public, Impl: ext.Function(resume), Comment: "Continues a paused, failing or restored pipeline.",
+	{OID: 15523, Name: "resume_pipeline", Grantee: ext.Public, Impl: ext.Function(object.Operation("pipeline", resume)), Comment: "Continues a paused, failing or restored pipeline.",
 		Parameters: []ext.Parameter{nameParameter}},
 	{OID: 15524, Name: "replay_pipeline", Grantee: ext.Public, Impl: ext.Function(replay), Comment: "Reads a pipeline's source again.",
 		Parameters: []ext.Parameter{nameParameter,

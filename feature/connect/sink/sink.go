@@ -8,6 +8,7 @@ import (
 	"embed"
 
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/ingest/files"
 	"datapunk/types"
 )
@@ -18,7 +19,7 @@ const extension = "datapunk_sink"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions,
 		Metrics: metrics})
 }
 
@@ -38,9 +39,9 @@ var functions = []ext.BuiltinFunction{
 			{Name: "server", Type: types.Text, Comment: "A server of kafka_fdw or http_fdw, for its options and user mapping."},
 			{Name: "snapshot", Type: types.BoolType, Comment: "Whether the existing rows are sent first; true by default."},
 			{Name: "schedule", Type: types.IntervalType, Comment: "How often changes are sent: 100 ms by default, and 10 seconds for S3."}}},
-	{OID: 15561, Name: "pause_sink", Grantee: ext.Public, Impl: ext.Function(pause), Comment: "Stops a sink. Its changes are retained.",
+	{OID: 15561, Name: "pause_sink", Grantee: ext.Public, Impl: ext.Function(object.Operation("sink", pause)), Comment: "Stops a sink. Its changes are retained.",
 		Parameters: []ext.Parameter{nameParameter}},
-	{OID: 15562, Name: "resume_sink", Grantee: ext.Public, Impl: ext.Function(resume), Comment: "Continues a sink.",
+	{OID: 15562, Name: "resume_sink", Grantee: ext.Public, Impl: ext.Function(resumeOperation), Comment: "Continues a sink.",
 		Parameters: []ext.Parameter{nameParameter, {Name: "restart", Type: types.BoolType, Comment: "Gives up the position and sends a new snapshot."},
 			{Name: "url", Type: types.Text, Comment: "Another destination of the same kind."}}},
 	{OID: 15563, Name: "drop_sink", Grantee: ext.Public, Impl: ext.Function(drop), Comment: "Removes a sink and its replication slot.",

@@ -35,7 +35,7 @@ func init() {
 		return ext.Setting{Name: name, Kind: "integer", Default: value, Min: 1, Max: math.MaxInt32, Context: "superuser", About: about}
 	}
 	ext.Register(ext.Extension{
-		Name: extension, Files: scripts, Routes: routes(),
+		Name: extension, Files: scripts, Kinds: objectKinds, Routes: routes(),
 		Start: func(ext.Host) (any, error) { return new(counters), nil },
 		Functions: function.Table{
 			"request":             ext.Function(dispatch),

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/types"
 )
 
@@ -18,7 +19,7 @@ const extension = "datapunk_alert"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Views: views, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Views: views, BuiltinFunctions: functions,
 		Start: func(ext.Host) (any, error) { return new(sync.Map), nil }})
 }
 
@@ -42,8 +43,8 @@ var functions = []ext.BuiltinFunction{
 			{Name: "summary", Type: types.Text, Comment: "A text for the recipient."}}},
 	{OID: 15632, Name: "drop_alert", Grantee: ext.Public, Impl: ext.Function(drop), Comment: "Removes an alert and its history.",
 		Parameters: []ext.Parameter{nameParameter}},
-	{OID: 15633, Name: "pause_alert", Grantee: ext.Public, Impl: ext.Function(pause), Comment: "Stops an alert's evaluations, and resolves it.",
+	{OID: 15633, Name: "pause_alert", Grantee: ext.Public, Impl: ext.Function(object.Operation("alert", pause)), Comment: "Stops an alert's evaluations, and resolves it.",
 		Parameters: []ext.Parameter{nameParameter}},
-	{OID: 15634, Name: "resume_alert", Grantee: ext.Public, Impl: ext.Function(resume), Comment: "Starts a paused or restored alert.",
+	{OID: 15634, Name: "resume_alert", Grantee: ext.Public, Impl: ext.Function(object.Operation("alert", resume)), Comment: "Starts a paused or restored alert.",
 		Parameters: []ext.Parameter{nameParameter}},
 }

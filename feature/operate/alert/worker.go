@@ -166,7 +166,7 @@ func (w *worker) transaction(ctx context.Context, login ext.Login, mode string, 
 	return err
 }
 
-// refresh reads whether the alert is still wanted, and follows a renaming of its owner.
+// refresh reads whether the alert is still wanted, and follows changes of its owner and its definition.
 func (w *worker) refresh(s ext.Session) error {
 	found, err := list(s, "id <= $1 AND installation = $2 AND name = $3 AND notify = $4 ORDER BY id DESC LIMIT 2",
 		w.id, w.installation, w.name, w.notify)
@@ -178,6 +178,7 @@ func (w *worker) refresh(s ext.Session) error {
 		w.failedDeliveries = 0
 	}
 	w.owner, w.paused, w.dropped, w.restored, w.hasPredecessor = a.owner, a.paused, a.dropped, a.restored, len(found) > 1
+	w.query, w.searchPath, w.summary, w.labels, w.forTime, w.schedule, w.timeout = a.query, a.searchPath, a.summary, a.labels, a.forTime, a.schedule, a.timeout
 	return nil
 }
 

@@ -30,7 +30,7 @@ var (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Start: start, Views: []ext.View{savedQueries},
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Start: start, Views: []ext.View{savedQueries},
 		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction},
 		Routes: []ext.Route{
 			{Pattern: "GET /ui/", Public: serveAsset, Linkable: true},

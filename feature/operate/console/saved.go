@@ -51,9 +51,6 @@ func save(s ext.Session, args ext.Row) (any, error) {
 	if err := s.Install(extension); err != nil {
 		return nil, err
 	}
-	if _, err := s.System("DELETE FROM datapunk_console.queries WHERE owner NOT IN (SELECT oid FROM pg_roles)"); err != nil {
-		return nil, err
-	}
 	saved, err := s.System(`INSERT INTO datapunk_console.queries SELECT $1, $2, $3, nullif($4, '')::jsonb, nullif($5, '')
 		WHERE (SELECT count(*) FROM datapunk_console.queries WHERE owner = $1 AND name <> $2) < $6
 		ON CONFLICT (owner, name) DO UPDATE SET query = $3, chart = excluded.chart, dashboard = excluded.dashboard, saved_at = now() RETURNING 1`,

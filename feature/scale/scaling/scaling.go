@@ -18,7 +18,7 @@ const extension = "datapunk_scaling"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, BuiltinFunctions: functions, Views: views, Jobs: listJobs,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, BuiltinFunctions: functions, Views: views, Jobs: listJobs,
 		Metrics: []ext.MetricSet{{Name: "datapunk_desired", PerDatabase: true,
 			Metrics: []ext.Metric{ext.MaxGauge.Named("nodes", "The number of nodes that the scaling policy asks for.")},
 			Query:   "SELECT desired_nodes FROM pg_datapunk.scaling_status"}}})

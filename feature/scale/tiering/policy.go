@@ -87,8 +87,7 @@ func addPolicy(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	}
 	s.OnCommit(s.Host().Jobs().Reload)
-	rows, err := s.System(`WITH dropped AS (DELETE FROM datapunk_tiering.policies WHERE relation NOT IN (SELECT oid FROM pg_class))
-		INSERT INTO datapunk_tiering.policies (relation, after, tablespace, schedule, owner)
+	rows, err := s.System(`INSERT INTO datapunk_tiering.policies (relation, after, tablespace, schedule, owner)
 		VALUES ($1::oid, justify_hours($2), $3, $4, $5::oid) ON CONFLICT (relation) DO NOTHING RETURNING id`, table.OID, after, space, schedule, s.User().OID)
 	if err == nil && len(rows) == 0 {
 		err = pgerr.Newf(pgerr.DuplicateObject, "table \"%s\" already has a tiering policy", table.Name)

@@ -16,7 +16,7 @@ const extension = "datapunk_tiering"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, BuiltinFunctions: functions,
 		Views: []ext.View{reportView, tablespacesView, policiesView}, Metrics: []ext.MetricSet{metrics},
 		Procedures: []ext.Procedure{{OID: 15672, Name: "sync_tablespaces",
 			Comment: "Waits until this node has moved all committed data to its tablespaces, and deletes expired objects.",

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/internal/pgerr"
 )
@@ -211,7 +212,7 @@ func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error)
 			return err
 		}
 		result = merged
-		return m.apply()
+		return object.Merge(r.objects(m.base), r.objects(m.theirs), m.apply)
 	})
 	return result, err
 }

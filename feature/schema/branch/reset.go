@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/largeobject"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -72,7 +73,7 @@ func (r *repository) restore(target *commit) error {
 		return err
 	}
 	before, mark := r.x.Writer.Snapshot(), r.x.Writer.Mark()
-	if err := p.apply(); err != nil {
+	if err := object.Reset(r.objects(have), r.objects(want), p.apply); err != nil {
 		return err
 	}
 	if err := r.announce("RESET BRANCH", "dolt_reset", before, mark); err != nil || len(p.replaced) == 0 {
@@ -120,6 +121,7 @@ func (p *restoration) plan() (err error) {
 	if p.existing, err = versioned(p.have.catalog); err != nil {
 		return err
 	}
+	p.keepExtensions()
 	all := maps.Clone(p.existing)
 	maps.Copy(all, p.wanted)
 	for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b desc.ID) int {
@@ -141,6 +143,41 @@ func (p *restoration) plan() (err error) {
 		err = pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to reset large objects")
 	}
 	return cmp.Or(err, p.checkTemporary())
+}
+
+// keepExtensions exempts what the server has installed or migrated by itself. Package ext/object resets the rows there.
+func (p *restoration) keepExtensions() {
+	var keep func(catalog.Snapshot, desc.ID)
+	keep = func(c catalog.Snapshot, id desc.ID) {
+		delete(p.wanted, id)
+		delete(p.existing, id)
+		for _, part := range c.Dependents(id) {
+			r := c.Relation(part.OID)
+			if desc.CommentedClass(part.Class) != 0 || id.Class == desc.ClassRelation &&
+				(part.Class == desc.ClassTrigger || part.Class == desc.ClassStatistics || r != nil && r.Index != nil && r.Index.Table == id.OID) {
+				keep(c, part)
+			}
+		}
+	}
+	for o := range p.have.catalog.All(desc.ClassExtension) {
+		have, registered := o.(*desc.Extension), ext.Find(o.Lookup().Name)
+		want, _ := p.want.catalog.Find(have.Lookup()).(*desc.Extension)
+		migrated := registered != nil && len(registered.Kinds)+len(registered.Migrations) > 0 && want != nil && want.OID == have.OID &&
+			want.Version == have.Version && want.Schema == have.Schema && !sameDefinition(want, have)
+		if !migrated && (want != nil || !object.OnDemand(have.Name)) {
+			continue
+		}
+		for c, e := range map[catalog.Snapshot]*desc.Extension{p.have.catalog: have, p.want.catalog: cmp.Or(want, have)} {
+			for _, id := range append([]desc.ID{e.ID()}, e.Members...) {
+				keep(c, id)
+			}
+		}
+	}
+}
+
+// objects returns the objects of features in a state.
+func (r *repository) objects(st state) object.Source {
+	return object.Source{Session: r.s, Catalog: st.catalog, View: st.view}
 }
 
 // sameEntries reports whether an object can keep its storage. Sequences are not rewound, nor are the tables of extensions.

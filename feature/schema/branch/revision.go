@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -285,24 +286,27 @@ func (r *repository) openPair(from, to string) (a, b state, err error) {
 	return a, b, err
 }
 
-// Catalog returns the catalog of a branch, commit, tag or moment of the session's database, or nil if there is no such revision.
-func Catalog(s ext.Session, text string) (catalog.Snapshot, error) {
+// WithRevision calls read with a branch or commit of the session's database. It reports false if the text names none.
+func WithRevision(s ext.Session, text string, read func(object.Source) error) (found bool, err error) {
 	r, err := openRepository(s)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
 	defer r.close()
 	if len(r.databases) == 1 && len(r.commits) == 0 && !momentPattern.MatchString(text) {
-		return nil, nil // the database does not use branches
+		return false, nil // the database does not use branches
 	}
 	rev, err := r.resolve(text)
 	if pgerr.Is(err, pgerr.UndefinedObject) {
-		return nil, nil
+		return false, nil
 	} else if err != nil {
-		return nil, err
+		return false, err
 	}
 	st, err := r.open(rev)
-	return st.catalog, err
+	if err != nil {
+		return false, err
+	}
+	return true, read(r.objects(st))
 }
 
 func hashOf(r *repository, args ext.Row) (any, error) {

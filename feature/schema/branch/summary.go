@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/internal/pgerr"
 )
@@ -86,6 +87,9 @@ func (r *repository) statesDiffer(from, to state) (bool, error) {
 			return differs, err
 		}
 	}
+	if differ, err := object.Differ(r.objects(from), r.objects(to)); differ || err != nil {
+		return differ, err
+	}
 	if same, err := r.sameLargeObjects(from, to); !same || err != nil {
 		return err == nil, err
 	}
@@ -97,6 +101,11 @@ func (r *repository) statesDiffer(from, to state) (bool, error) {
 		return false, err
 	}
 	b, err := schemadiff.Definitions(r.s, to.catalog)
+	for _, definitions := range []map[string]schemadiff.Definition{a, b} { // a reset leaves these installed
+		maps.DeleteFunc(definitions, func(label string, _ schemadiff.Definition) bool {
+			return object.OnDemand(strings.TrimPrefix(label, "extension "))
+		})
+	}
 	return !maps.EqualFunc(a, b, func(a, b schemadiff.Definition) bool { return a.Text == b.Text }), err
 }
 

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/visible"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/ext/object"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
@@ -24,27 +25,48 @@ func diff(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	if s.Setting(visible.Setting) == "own" && !s.Superuser() {
 		return nil, errHidden()
 	}
-	from, err := resolve(s, args.Text(0))
+	var rows []ext.Row
+	err := withSource(s, args.Text(0), func(from object.Source) error {
+		return withSource(s, args.Text(1), func(to object.Source) (err error) { rows, err = diffRows(from, to); return err })
+	})
+	return rows, err
+}
+
+func diffRows(from, to object.Source) (rows []ext.Row, err error) {
+	add := func(name, sql string, destructive bool) {
+		rows = append(rows, ext.Row{len(rows) + 1, ext.NullIf(name, ""), sql + ";", destructive})
+	}
+	steps, err := schemadiff.Diff(from.Session, from.Catalog, to.Catalog)
 	if err != nil {
 		return nil, err
 	}
-	to, err := resolve(s, args.Text(1))
-	if err != nil {
-		return nil, err
+	drops, definitions, err := object.Diff(from, to)
+	for _, step := range drops {
+		add(step.Object, step.SQL, true)
 	}
-	steps, err := schemadiff.Diff(s, from, to)
-	rows := make([]ext.Row, len(steps))
-	for i, step := range steps {
-		rows[i] = ext.Row{i + 1, ext.NullIf(step.Object, ""), step.SQL + ";", step.Destructive}
+	for _, step := range steps {
+		add(step.Object, step.SQL, step.Destructive)
+	}
+	for _, step := range definitions {
+		add(step.Object, step.SQL, false)
 	}
 	return rows, err
 }
 
-// resolve returns the catalog that an argument of schema_diff names, and checks the CONNECT privilege.
-func resolve(s ext.Session, name string) (catalog.Snapshot, error) {
-	if revision, err := branch.Catalog(s, name); revision != nil || err != nil {
-		return revision, err
+// withSource calls read with the revision or the database that an argument of schema_diff names.
+func withSource(s ext.Session, name string, read func(object.Source) error) error {
+	if found, err := branch.WithRevision(s, name, read); found || err != nil {
+		return err
 	}
+	c, err := resolve(s, name)
+	if err != nil {
+		return err
+	}
+	return read(object.Source{Session: s, Catalog: c})
+}
+
+// resolve returns the catalog of a database, and checks the CONNECT privilege.
+func resolve(s ext.Session, name string) (catalog.Snapshot, error) {
 	own, err := s.Catalog()
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/ingest/files"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
@@ -16,52 +16,38 @@ import (
 	"datapunk/types"
 )
 
-// integration is a pipeline, a sink, a job of pg_cron, a workflow or a deployed model.
+// integration is an object of a feature, such as a pipeline or a job.
 type integration struct {
 	typ, name, dependency string
 	*analysis
 }
 
-// integrations returns those whose owners' privileges the role has. It reads them once.
+// integrations returns those that the role may see, except contracts, which have dependencies of their own. It reads them once.
 func (d *definitions) integrations() ([]integration, error) {
 	if d.integrated != nil {
 		return d.integrated, nil
 	}
 	d.integrated = []integration{}
-	for _, kind := range []struct {
-		typ, dependency, extension, query string
-		analyze                           func(*analysis, ext.Row) error
-	}{
-		{"pipeline", "data", "datapunk_pipeline", `SELECT name, target::oid, source::oid, definition->>'files', definition->>'transform',
-			definition->'settings'->>'search_path', owner::oid FROM datapunk_pipeline.pipelines WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1`, d.pipeline},
-		{"sink", "data", "datapunk_sink", `SELECT name, source::oid FROM datapunk_sink.sinks
-			WHERE name IS NOT NULL AND pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1`, d.sink},
-		{"cron job", "body", "pg_cron", `SELECT coalesce(jobname::text, jobid::text), command FROM cron.job JOIN pg_roles r ON rolname = username
-			WHERE database = current_database() AND pg_has_role($1::oid, r.oid, 'USAGE') ORDER BY jobid`, d.job},
-		{"workflow", "body", "datapunk_workflow", `SELECT w.name, jsonb_agg(ARRAY[sql, search_path] ORDER BY position)
-			FROM datapunk_workflow.workflows w JOIN datapunk_workflow.definitions ON workflow = w.id
-			WHERE sql IS NOT NULL AND pg_has_role($1::oid, owner, 'USAGE') GROUP BY 1 ORDER BY 1`, d.workflow},
-		{"model", "data", "pgml", `SELECT name, to_regclass(relation_name)::oid,
-				jsonb_path_query_array(analysis, '$.baseline[*].name') || to_jsonb(coalesce(y_column_name, '{}'))
-			FROM pgml.deployed_models d JOIN pgml.projects USING (name) JOIN pgml.models m ON m.id = d.id JOIN pgml.snapshots s ON s.id = snapshot_id
-			WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1`, d.model},
-	} {
-		if d.catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: kind.extension}) == nil {
+	objects, err := object.List(d.session)
+	slices.SortStableFunc(objects, func(a, b *object.Object) int { return cmp.Compare(a.String(), b.String()) })
+	// These kinds have lineage by column beyond what their references say.
+	analyzers := map[string]func(*analysis, *object.Object) error{"pipeline": d.pipeline, "sink": d.sink, "model": d.model}
+	for _, o := range objects {
+		if elsewhere := o.Kind.Database != "" && o.Row[o.Kind.Database] != d.session.Database().Name; elsewhere || !o.Visible(d.session) || o.Kind.Name == "contract" {
 			continue
 		}
-		rows, err := d.session.System(kind.query, d.visible.Role)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range rows {
-			i := integration{kind.typ, row.Text(0), kind.dependency, newAnalysis()}
-			if err := kind.analyze(i.analysis, row); err != nil {
-				d.incomplete(i.typ+" "+strconv.Quote(i.name), err)
+		i, analyze := integration{o.Kind.Name, o.Name, "data", newAnalysis()}, analyzers[o.Kind.Name]
+		if analyze == nil {
+			if analyze = d.references; o.Scripts() != nil {
+				i.dependency = "body"
 			}
-			d.integrated = append(d.integrated, i)
 		}
+		if err := analyze(i.analysis, o); err != nil {
+			d.incomplete(i.typ+" "+strconv.Quote(i.name), err)
+		}
+		d.integrated = append(d.integrated, i)
 	}
-	return d.integrated, nil
+	return d.integrated, err
 }
 
 // eachColumn visits the columns of a relation that are not dropped.
@@ -73,29 +59,36 @@ func (d *definitions) eachColumn(r *desc.Relation, visit func(n node, c *desc.Co
 	}
 }
 
-func (d *definitions) sink(a *analysis, row ext.Row) error {
-	if r := d.catalog.Relation(types.OID(row.Int(1))); r != nil {
+func (d *definitions) sink(a *analysis, o *object.Object) error {
+	if r := o.Relation("source"); r != nil {
 		d.eachColumn(r, func(n node, c *desc.Column) {
-			a.flows.add(node{Class: sinkClass, Name: row.Text(0), Field: c.Name}, only(n, identity), identity)
+			a.flows.add(node{Class: sinkClass, Name: o.Name, Field: c.Name}, only(n, identity), identity)
 			a.uses[n], a.uses[n.dataset()] = true, true
 		})
 	}
 	return nil
 }
 
-func (d *definitions) job(a *analysis, row ext.Row) error {
-	_, err := d.script(a, row.Text(1), nil)
-	return err
-}
-
-func (d *definitions) workflow(a *analysis, row ext.Row) error {
-	var steps [][2]string
-	err := json.Unmarshal([]byte(row.Text(1)), &steps)
-	for _, step := range steps {
-		err = cmp.Or(err, d.run.Within(&function.Func{Config: []string{"search_path=" + cmp.Or(step[1], `""`)}}, func() error {
-			_, err := d.script(a, step[0], func(o *bind.Options, _ *tracer) { o.Params = []*types.Type{types.JSONB} })
+// references adds the flows of an object's SQL, or else those from the relations that it reads to those that it writes.
+func (d *definitions) references(a *analysis, o *object.Object) (err error) {
+	scripts := o.Scripts()
+	for _, script := range scripts {
+		err = cmp.Or(err, d.run.Within(&function.Func{Config: []string{"search_path=" + cmp.Or(script.SearchPath, `""`)}}, func() error {
+			_, err := d.script(a, script.SQL, func(o *bind.Options, _ *tracer) { o.Params = []*types.Type{types.JSONB} })
 			return err
 		}))
+	}
+	nodes := map[bool][]node{}
+	for _, use := range o.Dependencies() {
+		if r := d.catalog.Relation(use.ID.OID); r != nil {
+			n := columnNode(d.catalog, r, use.ID.Sub)
+			a.uses[n], a.uses[n.dataset()], nodes[use.Writes] = true, true, append(nodes[use.Writes], n)
+		}
+	}
+	for i := 0; scripts == nil && i < len(nodes[true]); i++ {
+		for _, from := range nodes[false] {
+			a.flows.add(nodes[true][i], only(from, transformation), identity)
+		}
 	}
 	return err
 }
@@ -106,13 +99,19 @@ func predictionOf(project string) node {
 }
 
 // model adds the flows from the columns that a model was trained on.
-func (d *definitions) model(a *analysis, row ext.Row) error {
+func (d *definitions) model(a *analysis, o *object.Object) error {
+	rows, err := d.session.System(`SELECT to_regclass(relation_name)::oid,
+			jsonb_path_query_array(analysis, '$.baseline[*].name') || to_jsonb(coalesce(y_column_name, '{}'))
+		FROM pgml.deployed_models d JOIN pgml.models m USING (id) JOIN pgml.snapshots s ON s.id = snapshot_id WHERE name = $1`, o.Name)
+	if rows == nil {
+		return err
+	}
 	var columns []string
-	err := json.Unmarshal([]byte(row.Text(2)), &columns)
-	if r := d.catalog.Relation(types.OID(row.Int(1))); r != nil {
+	err = json.Unmarshal([]byte(rows[0].Text(1)), &columns)
+	if r := d.catalog.Relation(types.OID(rows[0].Int(0))); r != nil {
 		d.eachColumn(r, func(n node, c *desc.Column) {
 			if slices.Contains(columns, c.Name) {
-				a.flows.add(predictionOf(row.Text(0)), only(n, aggregation), identity)
+				a.flows.add(predictionOf(o.Name), only(n, aggregation), identity)
 				a.uses[n], a.uses[n.dataset()] = true, true
 			}
 		})
@@ -133,9 +132,9 @@ func predictedProject(f *function.Func, args []expr.Expr) (name string, found bo
 
 // pipeline adds the flows into a pipeline's target. The columns of files are known only while they are read, so with a transform the
 // files as a whole are the source of each column.
-func (d *definitions) pipeline(a *analysis, row ext.Row) (err error) {
-	target, source := d.catalog.Relation(types.OID(row.Int(1))), d.catalog.Relation(types.OID(row.Int(2)))
-	path, transform := files.Redacted(row.Text(3)), row.Text(4)
+func (d *definitions) pipeline(a *analysis, o *object.Object) (err error) {
+	target, source := o.Relation("target"), o.Relation("source")
+	path, transform := files.Redacted(object.Field(o.Row, "definition.files")), object.Field(o.Row, "definition.transform")
 	switch {
 	case target == nil || source == nil && path == "":
 		return nil
@@ -150,7 +149,7 @@ func (d *definitions) pipeline(a *analysis, row ext.Row) (err error) {
 	case transform == "":
 		d.matchByName(a.flows, target, source)
 	default:
-		err = d.run.Within(&function.Func{Config: []string{"search_path=" + cmp.Or(row.Text(5), `""`)}}, func() error {
+		err = d.run.Within(&function.Func{Config: []string{"search_path=" + cmp.Or(o.Scripts()[0].SearchPath, `""`)}}, func() error {
 			return d.transform(a, transform, target, source)
 		})
 	}

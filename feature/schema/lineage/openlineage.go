@@ -22,10 +22,10 @@ const (
 	specURL  = "https://openlineage.io/spec/"
 )
 
-type object = map[string]any
+type jsonObject = map[string]any
 
 // facet adds the fields that every facet has.
-func facet(version, name string, fields object) object {
+func facet(version, name string, fields jsonObject) jsonObject {
 	fields["_producer"], fields["_schemaURL"] = producer, specURL+"facets/"+version+"/"+name+".json#/$defs/"+name
 	return fields
 }
@@ -37,13 +37,13 @@ type datasetName struct {
 
 type dataset struct {
 	datasetName
-	Facets object `json:"facets"`
+	Facets jsonObject `json:"facets"`
 }
 
 type inputField struct {
 	datasetName
-	Field           string   `json:"field"`
-	Transformations []object `json:"transformations"`
+	Field           string       `json:"field"`
+	Transformations []jsonObject `json:"transformations"`
 }
 
 // announce makes the event of a run, as the role and with the search path of the run, by which the bodies of routines are bound.
@@ -72,16 +72,16 @@ func namespaceOf(host ext.Host) string {
 func (d *definitions) dataset(n node, namespace string) dataset {
 	if n.Class == fileClass {
 		if u, err := url.Parse(n.Name); err == nil && u.Host != "" {
-			return dataset{datasetName{u.Scheme + "://" + u.Host, strings.TrimPrefix(u.Path, "/")}, object{}}
+			return dataset{datasetName{u.Scheme + "://" + u.Host, strings.TrimPrefix(u.Path, "/")}, jsonObject{}}
 		}
-		return dataset{datasetName{"file", n.Name}, object{}}
+		return dataset{datasetName{"file", n.Name}, jsonObject{}}
 	}
-	r, fields := d.catalog.Relation(n.OID), []object{}
+	r, fields := d.catalog.Relation(n.OID), []jsonObject{}
 	d.eachColumn(r, func(_ node, c *desc.Column) {
-		fields = append(fields, object{"name": c.Name, "type": d.names.FormatTypeMod(d.catalog.Type(c.Type), c.Mod)})
+		fields = append(fields, jsonObject{"name": c.Name, "type": d.names.FormatTypeMod(d.catalog.Type(c.Type), c.Mod)})
 	})
 	return dataset{datasetName{namespace, d.session.Database().Name + "." + d.catalog.Schema(r.Schema).Name + "." + r.Name},
-		object{"schema": facet("1-2-0", "SchemaDatasetFacet", object{"fields": fields})}}
+		jsonObject{"schema": facet("1-2-0", "SchemaDatasetFacet", jsonObject{"fields": fields})}}
 }
 
 // event returns the RunEvent of a run, or nil if its objects are gone. It has no SQL text, whose literals may be personal data.
@@ -122,16 +122,16 @@ func (d *definitions) event(r run) (*event, error) {
 	e := &event{at: r.at, database: r.database.Name, role: r.role.Name,
 		job: fmt.Sprintf("%s.%s", outputs[0].Name, strings.ReplaceAll(strings.ToLower(r.write.command), " ", "_"))}
 	var err error
-	e.body, err = json.Marshal(object{"eventType": "COMPLETE", "eventTime": r.at.UTC().Format(time.RFC3339Nano), "producer": producer,
-		"schemaURL": specURL + "2-0-2/OpenLineage.json#/$defs/RunEvent", "run": object{"runId": uuid.Must(uuid.NewV7())},
-		"job": object{"namespace": namespace, "name": e.job, "facets": object{
-			"jobType": facet("2-0-4", "JobTypeJobFacet", object{"processingType": "BATCH", "integration": "DATAPUNK", "jobType": jobType})}},
+	e.body, err = json.Marshal(jsonObject{"eventType": "COMPLETE", "eventTime": r.at.UTC().Format(time.RFC3339Nano), "producer": producer,
+		"schemaURL": specURL + "2-0-2/OpenLineage.json#/$defs/RunEvent", "run": jsonObject{"runId": uuid.Must(uuid.NewV7())},
+		"job": jsonObject{"namespace": namespace, "name": e.job, "facets": jsonObject{
+			"jobType": facet("2-0-4", "JobTypeJobFacet", jsonObject{"processingType": "BATCH", "integration": "DATAPUNK", "jobType": jobType})}},
 		"inputs": append([]dataset{}, inputs...), "outputs": outputs})
 	return e, err
 }
 
 // columnLineageFacet describes the edges into one relation. The facet has no place for sources that are not columns.
-func (d *definitions) columnLineageFacet(edges []edge, names map[node]datasetName) object {
+func (d *definitions) columnLineageFacet(edges []edge, names map[node]datasetName) jsonObject {
 	byColumn := map[string][]inputField{"": {}} // "" is the whole dataset
 	for i, e := range edges {
 		_, _, target := d.describe(e.To)
@@ -139,7 +139,7 @@ func (d *definitions) columnLineageFacet(edges []edge, names map[node]datasetNam
 		if field == "" {
 			continue
 		}
-		step := object{"type": "INDIRECT", "subtype": strings.ToUpper(e.Kind.String())}
+		step := jsonObject{"type": "INDIRECT", "subtype": strings.ToUpper(e.Kind.String())}
 		if e.Kind.direct() {
 			step["type"] = "DIRECT"
 		}
@@ -150,11 +150,11 @@ func (d *definitions) columnLineageFacet(edges []edge, names map[node]datasetNam
 		last := &list[len(list)-1]
 		last.Transformations, byColumn[target] = append(last.Transformations, step), list
 	}
-	fields := object{}
+	fields := jsonObject{}
 	for column, list := range byColumn {
 		if column != "" {
-			fields[column] = object{"inputFields": list}
+			fields[column] = jsonObject{"inputFields": list}
 		}
 	}
-	return facet("1-2-0", "ColumnLineageDatasetFacet", object{"fields": fields, "dataset": byColumn[""]})
+	return facet("1-2-0", "ColumnLineageDatasetFacet", jsonObject{"fields": fields, "dataset": byColumn[""]})
 }

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -228,7 +229,7 @@ func (m *migration) complete(r *runner) {
 		checkTriggers(r, w.Table)
 	}
 	m.dropHelpers(r)
-	runSwaps(r, m.plan.Swaps)
+	r.withSettings(func() { runSwaps(r, m.plan.Swaps) }, object.FollowNames, "off") // the new columns take the old names
 	r.exec(m.plan.Complete...)
 	if m.plan.OnComplete != nil {
 		r.exec(m.plan.OnComplete...)

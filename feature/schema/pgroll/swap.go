@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -163,6 +164,7 @@ func (p *planner) dependentsOnShadows(w swap) (list []dependent) {
 	}
 	undo := pgerr.New(pgerr.TransactionRollback, "the renames are undone")
 	if err := p.s.Try(func() error {
+		p.exec("SET LOCAL " + object.FollowNames + " = off")
 		for i, c := range w.Columns {
 			p.exec(renameColumnSQL(w.Table, c.Shadow, retiredName(i)), renameColumnSQL(w.Table, c.Original, c.Shadow))
 		}

@@ -21,7 +21,7 @@ const extension = "datapunk_compliance"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, DDL: afterDDL,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, DDL: afterDDL,
 		Functions:        function.Table{"enforce_hold": ext.Trigger(enforceHold), "is_held": function.Row(isHeld)},
 		Views:            []ext.View{receiptsView, holdsView, policiesView},
 		BuiltinFunctions: slices.Concat(subjectFunctions, holdFunctions, retentionFunctions, reportFunctions),
@@ -51,9 +51,6 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 		}
 		if before := c.Before.Relation(id.OID); id.Class == desc.ClassRelation && before != nil && isTable(before) {
 			if err := guardHeldTable(s, c, before); err != nil {
-				return err
-			}
-			if err := followPolicyTable(s, before, c.After.Relation(id.OID)); err != nil {
 				return err
 			}
 		}

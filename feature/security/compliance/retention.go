@@ -124,26 +124,6 @@ func removePolicy(s ext.Session, args ext.Row) (any, error) {
 	return nil, noPolicy(r)
 }
 
-// followPolicyTable drops a policy with its table, and keeps it on its column, so that it never applies to another of that name.
-func followPolicyTable(s ext.Session, before, after *desc.Relation) error {
-	if after == nil {
-		_, err := deletePolicy(s, before)
-		return err
-	}
-	for i, column := range after.Columns[:min(len(before.Columns), len(after.Columns))] {
-		if old := before.Columns[i]; old.Name != column.Name || old.Dropped != column.Dropped {
-			rows, err := stored(s, "UPDATE datapunk_compliance.policies SET time_column = $3 WHERE relation = $1::oid AND time_column = $2 RETURNING id",
-				after.OID, old.Name, column.Name)
-			if rows != nil && column.Dropped {
-				return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop column \"%s\" because a retention policy uses it", old.Name)
-			} else if rows != nil || err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // expire deletes a table's expired rows that are not held, or one batch of them, as the table's owner.
 func expire(s ext.Session, regclass string, batch bool) (deleted int64, err error) {
 	r, c, err := ownedTable(s, regclass)

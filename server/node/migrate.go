@@ -3,15 +3,14 @@ package node
 import (
 	"context"
 	"strings"
-	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/server/extscript"
 )
 
-// repairPrivileges revokes the default privileges that earlier versions put on internal objects. It visits all databases each
-// time, since a reset to an old commit brings them back.
-func (s *service) repairPrivileges(ctx context.Context) {
+// migrateExtensions updates what earlier versions have stored for extensions. It visits all databases each time, since a branch of
+// an old commit or a restored database brings the old state back.
+func (s *service) migrateExtensions(ctx context.Context) {
 	shared, err := s.engine.Catalog.Latest(0)
 	if err != nil || s.engine.Follows() {
 		return
@@ -26,13 +25,11 @@ func (s *service) repairDatabase(ctx context.Context, d *desc.Database) {
 	if err != nil {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	for _, e := range extscript.Unrepaired(c) {
-		changed, err := s.engine.RepairExtension(limited, d.Name, e)
+	for _, e := range extscript.Unrepaired(c, s.engine.Host) {
+		changed, err := s.engine.RepairExtension(ctx, d.Name, e)
 		switch {
 		case err != nil && ctx.Err() == nil:
-			s.journal.Printf("repairing the privileges of extension %s in database %s: %v", e.Name, d.Name, err)
+			s.journal.Printf("migrating extension %s in database %s: %v", e.Name, d.Name, err)
 		case err == nil && changed != nil:
 			s.journal.Printf("revoked default privileges on internal objects of extension %s in database %s: %s", e.Name, d.Name, strings.Join(changed, ", "))
 		}

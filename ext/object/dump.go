@@ -1,0 +1,180 @@
+package object
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/safesql"
+	"datapunk/types/vector"
+)
+
+// pg_dump does not read a kind's tables. It reads the table dumped_objects, which is empty, and whose dump condition appends the
+// result of dump_objects(). On a restore, a trigger on that table stores the rows where they belong (docs/format/objects.md).
+
+// batch is a row of dumped_objects: rows of one table, with names instead of OIDs.
+type batch struct {
+	Kind  string       `json:"kind"`
+	Table string       `json:"table"`
+	Rows  []ext.Record `json:"rows"`
+	// Witnesses has a relation of each owner. Whoever owns that after a restore takes the owner's place, as --no-owner demands.
+	Witnesses map[string]string `json:"witnesses,omitempty"`
+}
+
+// supportSchema returns the schema of the tables and functions that this package adds to an extension.
+func supportSchema(extension string) string {
+	return "datapunk_" + strings.TrimPrefix(extension, "datapunk_")
+}
+
+func dumpedKinds(c catalog.Snapshot, extension string) []*Kind {
+	return slices.DeleteFunc(Kinds(c), func(k *Kind) bool { return k.Extension != extension || k.PlainDump || k.Root.Class == ext.LocalState })
+}
+
+// Setup returns the script that adds what an installed extension lacks for its kinds, and the relations that pg_dump must then skip.
+func Setup(c catalog.Snapshot, e *desc.Extension) (script string, replaced []types.OID) {
+	kinds, name := dumpedKinds(c, e.Name), supportSchema(e.Name)
+	schema := safesql.Ident(name)
+	var parts []safesql.SQL
+	if len(kinds) > 0 && !slices.Contains(e.Members, named(c, desc.ClassSchema, name)) {
+		parts = append(parts, safesql.Format("CREATE SCHEMA %s", schema))
+	}
+	if len(kinds) > 0 && memberTable(c, e.Name, name+".dumped_objects") == nil {
+		parts = append(parts, safesql.Format(`GRANT USAGE ON SCHEMA %[1]s TO PUBLIC;
+			CREATE TABLE %[1]s.dumped_objects (batch text CONSTRAINT stored_by_trigger CHECK (false));
+			CREATE FUNCTION %[1]s.dump_objects(extension text) RETURNS SETOF text LANGUAGE c STRICT AS '$libdir/datapunk_objects';
+			CREATE FUNCTION %[1]s.restore_objects() RETURNS trigger LANGUAGE c AS '$libdir/datapunk_objects';
+			CREATE TRIGGER restore BEFORE INSERT ON %[1]s.dumped_objects FOR EACH ROW EXECUTE FUNCTION %[1]s.restore_objects();
+			ALTER TABLE %[1]s.dumped_objects ENABLE ALWAYS TRIGGER restore;
+			GRANT SELECT, INSERT ON %[1]s.dumped_objects TO PUBLIC;
+			SELECT pg_catalog.pg_extension_config_dump(%[2]s::pg_catalog.regclass, %[3]s::pg_catalog.text)`, schema, safesql.Literal(schema.String()+".dumped_objects"),
+			safesql.Literal(safesql.Format("UNION ALL SELECT %s.dump_objects(%s)", schema, safesql.Literal(e.Name)).String())))
+	}
+	for _, k := range kinds {
+		if grants := k.grantsTable().Name; k.hasGrants() && k.table(grants) == nil {
+			parts = append(parts, safesql.Format(`CREATE TABLE %s (object pg_catalog.%s NOT NULL REFERENCES %s ON DELETE CASCADE ON UPDATE CASCADE,
+				grantee regrole, privilege text NOT NULL, UNIQUE NULLS NOT DISTINCT (object, grantee, privilege))`,
+				safesql.Qualified(strings.SplitN(grants, ".", 2)...), safesql.Ident(c.Type(k.root().typeOf(k.root().key()[0])).Name), k.root().sqlName()))
+		}
+		for _, t := range k.tables {
+			_, sequence := t.serial()
+			replaced = append(replaced, t.relation.OID, sequence)
+		}
+	}
+	return safesql.Join(parts, "; ").String(), replaced
+}
+
+// keepRestoring enables the trigger of dumped_objects again after pg_restore --disable-triggers.
+func keepRestoring(s ext.Session, c *ext.DDLCommand) error {
+	for _, id := range c.Changed {
+		t, ok := c.After.Get(id.Class, id.OID).(*desc.TriggerDef)
+		if !ok || t.Enabled == 'A' || t.Name != "restore" {
+			continue
+		}
+		if f, _ := c.After.Get(desc.ClassProc, t.Function).(*desc.Function); f != nil && f.Library == "$libdir/"+library {
+			_, err := s.Run(ext.Query{SQL: safesql.Format("ALTER TABLE %s ENABLE ALWAYS TRIGGER restore", ext.RelationName(c.After, c.After.Relation(t.Table))).String()})
+			return err
+		}
+	}
+	return nil
+}
+
+// dump is a running call of dump_objects.
+type dump struct {
+	Source
+	cursors   []*cursor
+	witnesses map[types.OID]string
+	readsAll  bool
+	granted   map[string]bool
+}
+
+func startDump(call *function.Call, args []*vector.Vector) (function.Rows, error) {
+	s, err := ext.SessionOf(call.Env)
+	if err != nil {
+		return nil, err
+	}
+	d := &dump{witnesses: map[types.OID]string{}, granted: map[string]bool{}}
+	if d.Source, err = Current(s); err != nil {
+		return nil, err
+	}
+	for o := range d.Catalog.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); d.witnesses[r.Owner] == "" && r.Kind == desc.Table && r.OID >= desc.FirstUser && r.Persistence != desc.Temp &&
+			system.ExtensionOf(d.Catalog, r.ID()) == nil {
+			d.witnesses[r.Owner] = ext.QualifiedName(d.Catalog, r)
+		}
+	}
+	d.readsAll = readsAllData(d.Catalog, s.User().OID)
+	for _, k := range dumpedKinds(d.Catalog, args[0].String(0)) {
+		if d.cursors = append(d.cursors, newCursor(k, ext.StatusState)); !k.hasGrants() {
+			continue
+		}
+		objects, err := d.objects(k)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range objects {
+			d.granted[o.identity()] = o.granted(s.User().OID, selectPrivilege)
+		}
+	}
+	return d, nil
+}
+
+// identity is unique within one database.
+func (o *Object) identity() string {
+	values := []string{o.Kind.Name}
+	for _, column := range o.Kind.root().key() {
+		values = append(values, o.Row[column])
+	}
+	return strings.Join(values, "\x00")
+}
+
+// Next implements function.Rows. It returns one batch at a time.
+func (d *dump) Next(out []*vector.Vector, _ int) (_ int, err error) {
+	if d.View, err = d.Session.Store().View(d.Session.Context()); err != nil {
+		return 0, err
+	}
+	defer d.View.Close()
+	b := batch{Witnesses: map[string]string{}}
+	for b.Rows == nil && len(d.cursors) > 0 && err == nil {
+		if err = d.cursors[0].next(d.Source, func(o *Object, r row) error { return d.add(&b, o, r) }); d.cursors[0].done() {
+			d.cursors = d.cursors[1:]
+		}
+	}
+	if b.Rows == nil || err != nil {
+		return 0, err
+	}
+	out[0].SetBytes(0, []byte(toJSON(b)))
+	return 1, nil
+}
+
+// add fails rather than leave out an object that the role may not read, as pg_dump does for a table.
+func (d *dump) add(b *batch, o *Object, r row) error {
+	if o.missingRelation() != "" {
+		return nil
+	}
+	if r.table == o.Kind.root() && !d.readsAll && !d.granted[o.identity()] && o.checkOwner(d.Session) != nil {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to dump a %s of another role", o.Kind.Name).
+			WithHint("Dump as its owner or with pg_read_all_data, or get SELECT on it through datapunk.grant_object.")
+	}
+	values := r.withNames(r.values, d.Catalog)
+	if witness := d.witnesses[r.ownerIn(r.values)]; r.Owner != "" && witness != "" {
+		b.Witnesses[values[r.Owner]] = witness
+	}
+	b.Kind, b.Table, b.Rows = o.Kind.Name, r.Name, append(b.Rows, values)
+	return nil
+}
+
+// missingRelation returns a column whose relation was dropped without the object, as earlier versions allowed.
+func (o *Object) missingRelation() string {
+	for _, c := range o.Kind.root().relation.Columns {
+		if value, set := o.Row[c.Name]; set && c.Type == types.OIDRegclass && o.Kind.catalog.Relation(oidOf(value)) == nil {
+			return c.Name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,186 @@
+package object
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/safesql"
+	"datapunk/types/vector"
+)
+
+// noRole is stored as the owner of an object whose owner was dropped. No role ever has that OID.
+const noRole = "1"
+
+// withOIDs is the inverse of withNames. It returns nil for a grant to a role that does not exist.
+func (t *table) withOIDs(r ext.Record) (ext.Record, error) {
+	out := maps.Clone(r)
+	for column, name := range r {
+		switch t.typeOf(column) {
+		case types.OIDRegclass:
+			relation := relationNamed(t.kind.catalog, name)
+			if relation == nil {
+				return nil, pgerr.Newf(pgerr.UndefinedTable, "relation %s of a %s does not exist", name, t.kind.Name)
+			}
+			out[column] = fmt.Sprint(relation.OID)
+		case types.OIDRegrole:
+			if role := named(t.kind.catalog, desc.ClassRole, name); role.OID != 0 {
+				out[column] = fmt.Sprint(role.OID)
+			} else if out[column] = noRole; column != t.Owner {
+				return nil, nil
+			}
+		}
+	}
+	return out, nil
+}
+
+// checkRestorer requires the right to store rows that no function of their feature has validated.
+func checkRestorer(s ext.Session) error {
+	c, err := s.Catalog()
+	if err == nil && !ownsDatabase(s, c) {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of database %s to restore objects", s.Database().Name)
+	}
+	return err
+}
+
+// restoreBatch is the trigger of dumped_objects.
+func restoreBatch(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
+	s, err := ext.SessionOf(env)
+	if err != nil {
+		return nil, err
+	}
+	src, err := Current(s)
+	if err != nil {
+		return nil, err
+	} else if !privilege.Internal(src.Catalog, f.Relation) { // else a user's table could make a superuser restore
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table of dumped objects", f.Table)
+	} else if err := checkRestorer(s); err != nil {
+		return nil, err
+	}
+	var b batch
+	if err := json.Unmarshal([]byte(ext.RowOf(env.Format, f.New, 0).Text(0)), &b); err != nil {
+		return nil, pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid dump of objects: %v", err)
+	} else if slices.ContainsFunc(b.Rows, func(r ext.Record) bool { return r == nil }) {
+		return nil, pgerr.New(pgerr.InvalidTextRepresentation, "invalid dump of objects: a row is null")
+	}
+	k := kindNamed(src.Catalog, b.Kind)
+	if k == nil || k.table(b.Table) == nil || k.table(b.Table).Class == ext.LocalState {
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "objects of kind \"%s\" have no table \"%s\" in this database", b.Kind, b.Table)
+	}
+	s.OnCommit(s.Host().Jobs().Reload)
+	return nil, b.restore(src, k.table(b.Table))
+}
+
+func (b *batch) restore(src Source, t *table) error {
+	s, allowed := src.Session, map[linkKey]bool{}
+	for _, values := range b.Rows {
+		b.mapOwner(s, row{t, values})
+		values, err := t.withOIDs(values)
+		if err != nil {
+			return err
+		} else if values == nil {
+			notify(s, "WARNING", "a grant of a %s is left out, since its role does not exist", t.kind.Name)
+			continue
+		}
+		r := row{t, values}
+		if t == t.kind.root() {
+			t.kind.prepare(values, "")
+			err = t.kind.newObject(values).checkNew(s)
+		} else if !s.Superuser() {
+			err = r.checkLinks(src, allowed)
+		}
+		if err == nil {
+			err = r.insert(s)
+		}
+		if err == nil {
+			err = r.advance(s)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepare adjusts the root row of a copy.
+func (k *Kind) prepare(r ext.Record, installation string) {
+	if k.Installation != "" {
+		r[k.Installation] = installation
+	}
+	if k.Copied != nil {
+		k.Copied(r)
+	}
+}
+
+// mapOwner gives a row to the restoring role if that has got the owner's tables, or if the owner cannot have it.
+func (b *batch) mapOwner(s ext.Session, r row) {
+	c, name, user := r.kind.catalog, r.values[r.Owner], s.User()
+	if name == "" || name == user.Name {
+		return
+	}
+	owner, witness := named(c, desc.ClassRole, name).OID, relationNamed(c, b.Witnesses[name])
+	if owner != 0 && actsAs(c, user.OID, owner) && (witness == nil || witness.Owner != user.OID) {
+		return
+	}
+	r.values[r.Owner] = user.Name
+	if running := maps.Clone(r.values); r.table == r.kind.root() && r.kind.Pause != nil && s.Superuser() {
+		if r.kind.Pause(r.values); !maps.Equal(running, r.values) {
+			notify(s, "WARNING", "a %s of role \"%s\" now belongs to the superuser \"%s\", and is not scheduled", r.kind.Name, name, user.Name)
+		}
+	}
+}
+
+// checkLinks requires that all rows which a part links to belong to objects of the current role.
+func (r row) checkLinks(src Source, allowed map[linkKey]bool) error {
+	for i, l := range r.Links {
+		to := r.target(l)
+		if _, set := r.values[l.Column]; allowed[to] || !set && i > 0 {
+			continue
+		}
+		o, err := to.object(src.Session)
+		if err != nil {
+			return err
+		} else if o == nil {
+			return pgerr.Newf(pgerr.ForeignKeyViolation, "a row of %s belongs to no %s", r.Name, r.kind.Name)
+		} else if err := o.checkNew(src.Session); err != nil {
+			return err
+		}
+		allowed[to] = true
+	}
+	return nil
+}
+
+// object finds and locks the object that has a key, or returns nil.
+func (to linkKey) object(s ext.Session) (*Object, error) {
+	t := to.table
+	columns := slices.DeleteFunc(slices.Clone(t.relation.Columns), func(c desc.Column) bool { return c.Dropped })
+	texts := safesql.Map(columns, func(c desc.Column) safesql.SQL {
+		if oidClasses[c.Type] != 0 {
+			return safesql.Format("%s::oid::text", safesql.Ident(c.Name))
+		}
+		return safesql.Format("%s::text", safesql.Ident(c.Name))
+	})
+	st := statement{s: s, t: t}
+	rows, err := st.run(safesql.Format("SELECT %s FROM %s WHERE %s FOR SHARE", safesql.Join(texts, ", "), t.sqlName(),
+		st.matching(ext.Record{to.column: to.value}, to.column)))
+	if rows == nil {
+		return nil, err
+	}
+	r := row{t, ext.Record{}}
+	for i, c := range columns {
+		if rows[0][i] != nil {
+			r.values[c.Name] = rows[0].Text(i)
+		}
+	}
+	if t == t.kind.root() {
+		return t.kind.newObject(r.values), nil
+	}
+	return r.target(t.Links[0]).object(s)
+}

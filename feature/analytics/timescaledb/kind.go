@@ -1,0 +1,19 @@
+package timescaledb
+
+import "datapunk/ext"
+
+var objectKinds = []ext.ObjectKind{{
+	Name: "timescaledb policy", NameColumns: []string{"relation", "proc_name"}, Creator: ".add_retention_policy", Pause: pauseUserCode,
+	Is:   func(r ext.Record) bool { return r["relation"] != "" },
+	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}}},
+}, {
+	Name: "timescaledb job", NameColumns: []string{"application_name"}, Creator: ".add_job", Pause: pauseUserCode,
+	Is:   func(r ext.Record) bool { return r["relation"] == "" },
+	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "proc_name", Form: ext.RoutineName, Context: "proc_schema"}}},
+}}
+
+func pauseUserCode(r ext.Record) {
+	if r["proc_schema"] != "_timescaledb_functions" {
+		r["scheduled"] = "f"
+	}
+}

@@ -1,0 +1,34 @@
+package pipeline
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/ext/object"
+	"datapunk/internal/pgerr"
+)
+
+var objectKinds = []ext.ObjectKind{{
+	Name: "pipeline", Creator: "datapunk.create_pipeline", Operable: true, Installation: "installation", Revised: object.NextVersion,
+	Root: ext.ObjectTable{Name: "datapunk_pipeline.pipelines", Owner: "owner", Progress: []string{"position", "loaded", "rejected"},
+		Status: []string{"version", "paused", "lag", "lag_unit", "rate", "last_commit", "failures", "last_error", "last_error_at"},
+		References: []ext.Reference{
+			{Column: "target", Writes: true, Altered: refuseRenamedColumn}, {Column: "source", Altered: refuseRenamedColumn}, {Column: "error_table", Writes: true},
+			{Column: "definition.transform", Form: ext.SQLText, Context: "definition.settings.search_path"},
+			{Column: "definition.cursor_column", Form: ext.ColumnName, Context: "source"}}},
+	Parts: []ext.ObjectTable{{Name: "datapunk_pipeline.files", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}}},
+	Drop:  func(s ext.Session, r ext.Record) error { _, err := drop(s, ext.Row{r["name"], true}); return err },
+}, {
+	Name: "ingest request", Internal: true, Creator: "datapunk.ingest", Root: ext.ObjectTable{Name: "datapunk_pipeline.requests"},
+}}
+
+// refuseRenamedColumn protects a running pipeline, which matches the fields of its source with columns by name.
+func refuseRenamedColumn(r ext.Record, _ catalog.Snapshot, before, after *desc.Relation) error {
+	for i, c := range after.Columns[:min(len(before.Columns), len(after.Columns))] {
+		if old := before.Columns[i].Name; !c.Dropped && c.Name != old && r["paused"] == "f" {
+			return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot rename column %s of %s because pipeline %s matches columns by name", old, after.Name, r["name"]).
+				WithHint("Pause the pipeline, and adapt its source or its transform before you resume it.")
+		}
+	}
+	return nil
+}

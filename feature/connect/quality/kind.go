@@ -1,0 +1,16 @@
+package quality
+
+import (
+	"strconv"
+
+	"datapunk/ext"
+)
+
+var objectKinds = []ext.ObjectKind{{
+	Name: "quality check", Creator: "datapunk.add_quality_check", Pause: func(r ext.Record) { delete(r, "schedule") },
+	Root:  ext.ObjectTable{Name: "datapunk_quality.checks", Owner: "owner", References: []ext.Reference{{Column: "query", Form: ext.SQLText, Context: "search_path"}}},
+	Parts: []ext.ObjectTable{{Name: "datapunk_quality.results", Class: ext.StatusState, Links: []ext.Link{{Column: "check_id", Key: "id"}}}},
+}, {
+	Name: "expectation", Query: `SELECT concat(tgrelid::regclass, ' ', tgname), relowner, pg_get_triggerdef(t.oid), tgrelid
+		FROM pg_trigger t JOIN pg_class c ON c.oid = tgrelid WHERE tgparentid = 0 AND tgfoid = ` + strconv.Itoa(int(triggerFunction)),
+}}

@@ -1,0 +1,9 @@
+package tiering
+
+import "datapunk/ext"
+
+var objectKinds = []ext.ObjectKind{{
+	Name: "tiering policy", NameColumns: []string{"relation"}, Creator: "datapunk.add_tiering_policy",
+	Root: ext.ObjectTable{Name: "datapunk_tiering.policies", Owner: "owner",
+		References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}, {Column: "tablespace", Form: ext.TablespaceName}}},
+}}
