@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/server/admission"
 	ddlbind "datapunk/sql/bind/ddl"
 )
 
@@ -43,7 +44,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		mark = 0
 	}
 	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
-		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript(), Cascade: cascades(node), Background: s.kind == backgroundWorker}
+		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript(), Cascade: cascades(node), Background: s.kind == admission.BackgroundWorker}
 	if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
 		return tag, nil
 	}
