@@ -2,9 +2,12 @@ package object
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
@@ -169,9 +172,7 @@ func (m *merger) write(k *Kind) error {
 				return err
 			}
 		case base.Object == nil:
-			if t.to, err = c.create(values); err == nil {
-				err = t.to.warnIfPaused(m.s)
-			}
+			t.to, err = m.create(c, values)
 		case theirs.redefines(base):
 			return conflict(theirs.Object, "This branch has dropped it, and the other has changed it.")
 		default:
@@ -184,6 +185,20 @@ func (m *merger) write(k *Kind) error {
 		return err
 	}
 	return c.copyParts(m.theirs, transfers)
+}
+
+// create adds an object of theirs. One that was made in a branch starts here, since jobs do not run there.
+func (m *merger) create(c *copier, values ext.Record) (o *Object, err error) {
+	origin, _ := m.theirs.Catalog.Get(desc.ClassDatabase, m.theirs.Catalog.Database()).(*desc.Database)
+	if column := c.kind.Installation; origin != nil && origin.Root != 0 && strings.Contains(values[column], fmt.Sprintf("/%d/", origin.OID)) {
+		if values[column], err = ext.Installation(m.s, c.kind.Extension); err != nil {
+			return nil, err
+		}
+	}
+	if o, err = c.create(values); err != nil {
+		return nil, err
+	}
+	return o, o.warnIfPaused(m.s)
 }
 
 // revise takes the columns that theirs has changed, and empties and returns the parts that it has changed.

@@ -20,6 +20,11 @@ type Daemon struct {
 // StartDaemon runs the command line that command returns for a free port and a temporary directory, until the test ends.
 func StartDaemon(t testing.TB, command func(port, directory string) []string) *Daemon {
 	NeedPeers(t)
+	return StartProcess(t, command)
+}
+
+// StartProcess is StartDaemon for a program that needs no installation, such as the node itself.
+func StartProcess(t testing.TB, command func(port, directory string) []string) *Daemon {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	Must(t, err)
 	d := &Daemon{t: t, Address: listener.Addr().String()}

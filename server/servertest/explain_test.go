@@ -46,6 +46,9 @@ func explain(t *testing.T, source string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !strings.Contains(string(text), "columnar") { // or costs change when segments are built in the background
+		config.RuntimeParams["datapunk.columnar"] = "off"
+	}
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.Severity == "LOG" { // debug_print_parse and its kin
 			log.WriteString("  " + n.Message + "\n" + indent(n.Detail))

@@ -41,6 +41,9 @@ func (x extSession) Install(extension string) error {
 	if _, err := object.LockRole(x, x.s.user.OID); err != nil { // the caller is about to store an object
 		return err
 	}
+	if e := ext.Find(extension); x.s.database.Root != 0 && e != nil && e.Jobs != nil && e.Kinds != nil {
+		x.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "background jobs do not run in a branch"})
+	}
 	if installed, err := ext.Installed(x, extension); installed || err != nil {
 		return err
 	}

@@ -21,21 +21,23 @@ func fails(sql, condition string) string {
 // fixtures returns those of the bundled kinds. url is that of an HTTP server.
 func fixtures(url string) []Fixture {
 	return []Fixture{{
-		Kind: "pipeline", Install: grant("create_pipeline"),
+		Kind: "pipeline", Background: true, Install: grant("create_pipeline"),
 		Create: `CREATE TABLE IF NOT EXISTS public.inbox (id bigint PRIMARY KEY);
 			SELECT datapunk.create_pipeline('p', 'public.inbox', '{table}', cursor_column => 'id', schedule => '200 ms')`,
 		Resume: "SELECT datapunk.resume_pipeline('p')", Exercise: "INSERT INTO inbox VALUES ({n})",
 		Works: "SELECT max(id) = {n} AND count(*) = count(DISTINCT id) FROM {table}",
 	}, {
-		Kind: "sink", Install: grant("create_sink"), Create: "SELECT datapunk.create_sink('s', '{table}', '" + url + "', schedule => '200 ms')",
+		Kind: "sink", Background: true, Install: grant("create_sink"), Create: "SELECT datapunk.create_sink('s', '{table}', '" + url + "', schedule => '200 ms')",
 		Resume:   "SELECT datapunk.resume_sink('s', restart => true)",
-		Exercise: "SELECT set_config('test.sent', sent::text, false) FROM datapunk.sinks\n\n" + insert,
-		Works:    "SELECT sent > current_setting('test.sent')::int FROM datapunk.sinks",
+		Exercise: "SELECT set_config('test.sent', rows_sent::text, false) FROM datapunk.sinks\n\n" + insert,
+		Works:    "SELECT rows_sent > current_setting('test.sent')::int FROM datapunk.sinks",
+		Refuses:  []string{"reset", "reset drop"},
 	}, {
 		Kind: "change feed", Install: grant("track_changes"), Create: "SELECT datapunk.track_changes('{table}')",
 		Resume:   "SELECT datapunk.track_changes('{table}', '0')\n\nSELECT datapunk.track_changes('{table}')",
 		Exercise: insert, Works: "SELECT count(*) = 1 FROM datapunk.changes('{table}') WHERE after->>'id' = '{n}'",
 		Recreate: []string{"dump", "schema dump", "merge", "undrop"},
+		Refuses:  []string{"reset", "reset drop"},
 	}, {
 		Kind: "quality check", Install: grant("add_quality_check"), Create: "SELECT datapunk.add_quality_check('c', '" + newest + "')",
 		Exercise: insert + "\n\nSELECT datapunk.run_quality_check('c')",
@@ -45,23 +47,25 @@ func fixtures(url string) []Fixture {
 		Exercise: insertOld, Works: lacksRow,
 	}, {
 		Kind: "iceberg table", Install: grant("publish_iceberg"), Create: "SELECT datapunk.publish_iceberg('{table}', '{directory}/first')",
-		Resume:   "SELECT datapunk.publish_iceberg('{table}', '{directory}/{n}') FROM datapunk.iceberg_tables WHERE rows IS NULL",
-		Exercise: insert + "\n\nSELECT datapunk.refresh_iceberg('{table}')", Works: "SELECT rows = (SELECT count(*) FROM {table}) FROM datapunk.iceberg_tables",
+		Resume:   "SELECT datapunk.publish_iceberg('{table}', '{directory}/{n}') FROM datapunk.iceberg_tables WHERE row_count IS NULL",
+		Exercise: insert + "\n\nSELECT datapunk.refresh_iceberg('{table}')", Works: "SELECT row_count = (SELECT count(*) FROM {table}) FROM datapunk.iceberg_tables",
 	}, {
 		Kind: "retention policy", Create: "SELECT datapunk.add_retention_policy('{table}', '1 year', '{column}')",
 		Exercise: insertOld + "\n\nSELECT datapunk.run_retention_policy('{table}')", Works: lacksRow,
 	}, {
 		Kind: "legal hold", Superuser: true, Create: "SELECT datapunk.legal_hold('case', '{table}')",
 		Exercise: insert + "\n\n" + fails("DELETE FROM {table}", "object_in_use"), Works: hasRow, Recreate: []string{"schema dump"},
+		Refuses: []string{"owner's dump", "no-owner dump", "merge definition", "clean restore", "reset"},
 	}, {
 		Kind: "contract", Create: `SELECT datapunk.create_contract('c', 'schema: [{name: t, physicalName: "{table}", properties: [{name: {column}}]}]')`,
 		Exercise: fails("ALTER TABLE {table} RENAME {column} TO broken", "dependent_objects_still_exist"),
 		Works:    "SELECT bool_and(status = 'passed') FROM datapunk.test_contract('c')",
+		Refuses:  []string{"clean restore"},
 	}, {
-		Kind: "alert", Install: grant("create_alert"), Create: "SELECT datapunk.create_alert('a', '" + newest + "', schedule => '200 ms')",
-		Resume: "SELECT datapunk.resume_alert('a')", Exercise: insert, Works: "SELECT sample->0->>'id' = '{n}' FROM datapunk.alerts",
+		Kind: "alert", Background: true, Install: grant("create_alert"), Create: "SELECT datapunk.create_alert('a', '" + newest + "', schedule => '200 ms')",
+		Resume: "SELECT datapunk.resume_alert('a')", Exercise: insert, Works: "SELECT rows->0->>'id' = '{n}' FROM datapunk.alerts",
 	}, {
-		Kind: "workflow", Install: grant("create_workflow"),
+		Kind: "workflow", Background: true, Install: grant("create_workflow"),
 		Create: `SELECT datapunk.create_workflow('w'); SELECT datapunk.add_step('w', 'add', $$INSERT INTO {table} (id, {column}) VALUES (($1->>'input')::int, now())$$)`,
 		Resume: "SELECT datapunk.resume_workflow('w')", Exercise: "SELECT datapunk.start_workflow('w', '{n}')", Works: hasRow,
 	}, {
@@ -73,11 +77,12 @@ func fixtures(url string) []Fixture {
 	}, {
 		Kind: "volume", Table: "{schema}.t", Column: "data", Install: grant("create_volume"), Create: "SELECT datapunk.create_volume('{table}', '1MB')",
 		Exercise: "SELECT datapunk.snapshot_volume('{table}', 's{n}'); SELECT datapunk.restore_volume('{table}', 's{n}')",
-		Works:    "SELECT v::text ~ 's{n}' FROM datapunk.volumes v",
+		Works:    "SELECT bool_or(v::text ~ 's{n}') FROM datapunk.volumes v",
 	}, {
 		Kind: "cron job", Unattached: true, Install: "CREATE EXTENSION pg_cron\n\nGRANT USAGE ON SCHEMA cron TO team",
 		Create:   "CREATE TABLE public.chores (id int PRIMARY KEY); SELECT cron.schedule('chores', '1 second', 'DELETE FROM public.chores')",
 		Exercise: "INSERT INTO chores VALUES ({n})", Works: "SELECT count(*) = 0 OR current_database() <> 'shop' FROM chores", // pg_cron has one database
+		Refuses: []string{"owner's dump", "no-owner dump"},
 	}, {
 		Kind: "timescaledb policy", Table: "{schema}.t", Column: "at", Install: "CREATE EXTENSION timescaledb",
 		Create:   ownTable + "SELECT create_hypertable('{table}', 'at'); SELECT add_retention_policy('{table}', interval '1 year')",
@@ -108,31 +113,33 @@ func fixtures(url string) []Fixture {
 		Refill: "SELECT pgml.train('m', 'regression', 'public.samples', 'y')",
 		Works:  "SELECT round(pgml.predict('m', ARRAY[4::real])) = 8",
 	}, {
-		Kind: "embedding column", Install: "CREATE EXTENSION pgml\n\nCREATE SERVER ai FOREIGN DATA WRAPPER pgml_openai OPTIONS (url '" + url + `', models 'm')
+		Kind: "embedding column", Background: true, Install: "CREATE EXTENSION pgml\n\nCREATE SERVER ai FOREIGN DATA WRAPPER pgml_openai OPTIONS (url '" + url + `', models 'm')
 
 			GRANT USAGE ON FOREIGN SERVER ai TO team`,
 		Create: "ALTER TABLE {table} ADD embedding real[]; SELECT pgml.create_embedding('{table}', 'embedding', '{id}', 'm')",
 		Resume: "SELECT pgml.resume_embedding('{table}', 'embedding')", Exercise: insert, Works: "SELECT bool_and(embedding IS NOT NULL) FROM {table}",
 	}, {
 		Kind: "mlflow experiment", Unattached: true, Install: "CREATE EXTENSION mlflow\n\nGRANT USAGE ON SCHEMA mlflow TO team",
-		Create:   `SELECT mlflow.request('experiments/create', '{"name": "e"}')`,
-		Exercise: `SELECT mlflow.request('runs/create', json_build_object('experiment_id', experiment_id::text, 'run_name', 'r{n}')) FROM mlflow.experiments`,
+		Create:   `SELECT mlflow.request('POST experiments/create', '{"name": "e"}')`,
+		Exercise: `SELECT mlflow.request('POST runs/create', json_build_object('experiment_id', experiment_id::text, 'run_name', 'r{n}')) FROM mlflow.experiments`,
 		Works:    "SELECT count(*) = 1 FROM mlflow.runs WHERE run_name = 'r{n}'", Recreate: []string{"schema dump", "merge"},
 	}, {
 		Kind: "mlflow model", Unattached: true, Install: "CREATE EXTENSION mlflow\n\nGRANT USAGE ON SCHEMA mlflow TO team",
-		Create:   `SELECT mlflow.request('registered-models/create', '{"name": "m"}')`,
-		Exercise: `SELECT mlflow.request('registered-models/update', '{"name": "m", "description": "{n}"}')`,
+		Create:   `SELECT mlflow.request('POST registered-models/create', '{"name": "m"}')`,
+		Exercise: `SELECT mlflow.request('PATCH registered-models/update', '{"name": "m", "description": "{n}"}')`,
 		Works:    "SELECT description = '{n}' FROM mlflow.registered_models", Recreate: []string{"schema dump", "merge"},
 	}, {
 		Kind: "saved query", Unattached: true, Create: "SELECT datapunk.save_query('q', 'SELECT 1')", Works: "SELECT query = 'SELECT 1' FROM datapunk.saved_queries",
 	}, {
 		Kind: "api schema", Superuser: true, Unattached: true, Create: "SELECT datapunk.expose_schema('public')", Resume: "SELECT datapunk.expose_schema('public')",
 		Works: "SELECT count(*) = 1 FROM datapunk.api_schemas", Recreate: []string{"schema dump", "merge"},
+		Refuses: []string{"owner's dump", "no-owner dump"},
 	}, {
 		Kind: "api key", Superuser: true, Unattached: true, Create: "SELECT datapunk.create_api_key('k', 'pg_monitor')",
 		Works: "SELECT count(*) = 1 FROM datapunk.api_keys", Recreate: []string{"schema dump", "merge"},
+		Refuses: []string{"owner's dump", "no-owner dump"},
 	}, {
-		Kind: "scaling policy", Superuser: true, Unattached: true, Create: "SELECT datapunk.enable_scaling(1, 3)",
+		Kind: "scaling policy", Background: true, Superuser: true, Unattached: true, Create: "SELECT datapunk.enable_scaling(3, 5)",
 		Works: "SELECT count(*) = 1 FROM datapunk.scaling_status", Recreate: []string{"dump", "schema dump", "merge"},
 	}}
 }

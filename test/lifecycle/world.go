@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"datapunk/server/nodetest"
 )
 
@@ -64,7 +66,7 @@ func (s Suite) start(t *testing.T, fixtures []Fixture, first event) *world {
 }
 
 func (w *world) launch(data func(directory string) string) *nodetest.Daemon {
-	return nodetest.StartDaemon(w.t, func(port, directory string) []string {
+	return nodetest.StartProcess(w.t, func(port, directory string) []string {
 		command := []string{w.Binary, "start", "--data", data(directory), "--listen", "127.0.0.1:" + port, "--socket", ""}
 		for _, setting := range w.Settings {
 			command = append(command, "-c", setting)
@@ -87,8 +89,8 @@ func (w *world) stop() {
 }
 
 func (w *world) createDatabase() {
-	c := nodetest.Connect(w.t, w.url("postgres", "postgres"))
-	c.Run("CREATE ROLE team IN ROLE pg_read_server_files, pg_write_server_files; CREATE ROLE " + w.owner + " LOGIN CREATEDB IN ROLE team")
+	c := w.dial("postgres", "postgres")
+	c.Run("CREATE ROLE datapunk_outbound; CREATE ROLE team IN ROLE datapunk_outbound, pg_read_server_files, pg_write_server_files; CREATE ROLE " + w.owner + " LOGIN CREATEDB IN ROLE team")
 	c.Run("CREATE DATABASE shop OWNER " + w.owner)
 	w.connect("shop")
 }
@@ -105,7 +107,18 @@ func (w *world) connect(database string) {
 	if w.admin != nil {
 		_, _ = w.admin.Close(w.t.Context()), w.user.Close(w.t.Context()) // the node may be gone
 	}
-	w.database, w.admin, w.user = database, nodetest.Connect(w.t, w.url("postgres", database)), nodetest.Connect(w.t, w.url(w.owner, database))
+	w.database, w.admin, w.user = database, w.dial("postgres", database), w.dial(w.owner, database)
+}
+
+// dial waits while the node is starting.
+func (w *world) dial(role, database string) *nodetest.Conn {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		if c, err := pgconn.Connect(w.t.Context(), w.url(role, database)); err == nil {
+			nodetest.Must(w.t, c.Close(w.t.Context()))
+			break
+		}
+	}
+	return nodetest.Connect(w.t, w.url(role, database))
 }
 
 // fresh returns a name that has not been used.
@@ -180,6 +193,8 @@ func (s *subject) create() error {
 	return run(s.session(), s.expand(s.Create))
 }
 
+func (s *subject) idle() bool { return s.Background && strings.Contains(s.w.database, "/") }
+
 func (s *subject) listed() string {
 	return s.w.admin.Run("SELECT owner FROM datapunk.objects WHERE kind = '" + s.Kind + "' ORDER BY name")
 }
@@ -190,6 +205,8 @@ func (w *world) settle(event string) {
 	w.forEach(func(s *subject) error {
 		if slices.Contains(s.Recreate, event) && s.listed() == "" {
 			return s.create()
+		} else if s.idle() {
+			return nil
 		}
 		return run(s.session(), s.expand(s.Resume))
 	})
@@ -205,9 +222,9 @@ func (w *world) check() {
 		}
 		return run(s.session(), s.expand(s.Exercise))
 	})
-	deadline := time.Now().Add(time.Minute)
+	deadline := time.Now().Add(15 * time.Second)
 	w.forEach(func(s *subject) error {
-		for ; ; time.Sleep(50 * time.Millisecond) {
+		for ; !s.idle(); time.Sleep(50 * time.Millisecond) {
 			if got, err := s.session().Try(s.expand(s.Works)); got == "t" {
 				return nil
 			} else if err != nil || time.Now().After(deadline) {
@@ -215,6 +232,7 @@ func (w *world) check() {
 				return fmt.Errorf("%s: %s\n%s", s.expand(s.Works), cmp.Or(nodetest.Describe(err), got), health)
 			}
 		}
+		return nil
 	})
 }
 
