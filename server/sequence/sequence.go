@@ -25,6 +25,7 @@ type Session interface {
 	Txn() kv.Txn
 	// Catalog returns the catalog as the transaction sees it.
 	Catalog() (catalog.Snapshot, error)
+	Catalogs() *store.Store
 	LockRelation(oid types.OID, mode kv.Mode) error
 }
 
@@ -34,6 +35,11 @@ type Cache struct {
 	cached map[types.OID]*cached
 	last   types.OID // the sequence that lastval reads
 	values []int64   // the result of Next, reused
+
+	// family and shared hold for the catalog version familyVersion - 1.
+	family        *family
+	shared        map[types.OID]*shared
+	familyVersion uint64
 }
 
 // New returns an empty Cache.
@@ -164,7 +170,7 @@ func (q *Cache) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 		if own.def == d && own.storage == rel.Storage && own.value != own.taken {
 			own.value += d.Increment
 		} else {
-			fresh, err := q.fetch(rel, key, int64(n))
+			fresh, err := q.fetchUnclaimed(rel, key, int64(n))
 			if err != nil {
 				return q.values, err
 			}
@@ -266,6 +272,13 @@ func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 	d := rel.Sequence
 	if value < d.Min || value > d.Max {
 		return pgerr.Newf(pgerr.NumericValueOutOfRange, "setval: value %d is out of bounds for sequence \"%s\" (%d..%d)", value, rel.Name, d.Min, d.Max)
+	}
+	shared, err := q.share(rel)
+	if shared != nil {
+		err = shared.release(value, called)
+	}
+	if err != nil {
+		return err
 	}
 	own := q.cached[oid]
 	if called {
