@@ -81,7 +81,7 @@ func (m *model) column(r *desc.Relation, number int16, of *object) (o *object, d
 		o.needs = append(o.needs, mentioned(c.Default, r.OID)...)
 		o.definition, definition = o.definition+o.column.generation, definition+o.column.generation
 	case c.Identity != 0:
-		definition += m.identity(o, alter+" ALTER COLUMN "+name)
+		definition += m.identity(o, alter+" ALTER COLUMN "+name, r.OfType == 0 && (r.Bound != nil || !c.Foreign))
 	case c.Default != "" || parentDefault:
 		if clause, early := m.columnDefault(o, r, only+" ALTER COLUMN "+name); early {
 			definition += clause
@@ -227,8 +227,8 @@ func (m *model) sequence(r *desc.Relation) {
 	ownership.needs, ownership.survivesRetype = []desc.ID{*r.Owned}, true
 }
 
-// identity adds the sequence of an identity column, and returns the column's clause.
-func (m *model) identity(column *object, alter string) string {
+// identity adds the sequence of an identity column, and returns the column's clause. listed says that CREATE TABLE has the column.
+func (m *model) identity(column *object, alter string, listed bool) string {
 	r := m.catalog.Relation(column.column.Sequence)
 	if r == nil || r.Owned == nil || *r.Owned != column.id {
 		return ""
@@ -238,7 +238,7 @@ func (m *model) identity(column *object, alter string) string {
 	clause := " " + generated + " AS IDENTITY (SEQUENCE NAME " + m.relationName(r.OID) + " " + options + ")"
 	o.attributes = slices.DeleteFunc(o.attributes, func(a attribute) bool { return a.name == "owner" }) // it has the table's
 	o.setInline("generated", alter+" SET "+generated, "")
-	o.rank, o.with, o.inlined, o.survivesRetype = defaultRank, column.id, true, true
+	o.rank, o.with, o.inlined, o.survivesRetype = defaultRank, column.id, listed, true
 	o.definition, o.create, o.drop = "identity of "+column.key, alter+" ADD"+clause, alter+" DROP IDENTITY"
 	return clause
 }

@@ -150,6 +150,9 @@ func (p *planner) sorted() (order []*action) {
 // steps returns all statements in order. It may be called once.
 func (p *planner) steps() []Step {
 	steps, bodiesChecked := p.renames, true
+	if p.rebuilds {
+		steps = append(steps, Step{SQL: "SET LOCAL datapunk.rebuild_dependents = on"})
+	}
 	var refreshes []Step
 	for _, a := range p.sorted() {
 		label := p.originalLabel(a.object)

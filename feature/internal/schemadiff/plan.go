@@ -17,6 +17,8 @@ type planner struct {
 	dependents map[*object][]*object
 	// dropped are the old objects that are missing in the new model, or are created again. retyped are old columns.
 	dropped, retyped map[*object]bool
+	// rebuilds is set if a column changes its type under a view that keeps the rows of dropped partitions.
+	rebuilds bool
 
 	actions []*action
 	drops   map[*object]*action // by old object
@@ -100,7 +102,9 @@ func (p *planner) drop(o *object) {
 func (p *planner) retype(column *object) {
 	p.retyped[column] = true
 	for _, d := range p.dependents[column] {
-		if !d.survivesRetype && !d.holdsData {
+		if n := p.to.byKey[d.key]; d.rank == viewRank && d.lossy && n != nil && n.id == d.id {
+			p.rebuilds = true
+		} else if !d.survivesRetype && !d.holdsData {
 			p.drop(d)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
+	"datapunk/feature/internal/origin"
 	"datapunk/types"
 )
 
@@ -30,7 +31,7 @@ func compare(from, to *model, related bool) (*planner, error) {
 	}
 	for _, stage := range []func(*object) bool{isContainer, func(o *object) bool { return !isContainer(o) && !isPart(o) }, isPart} {
 		for _, o := range r.from.objects {
-			if n := to.byID[o.id]; stage(o) && n != nil && r.isRenamed(o, n) {
+			if n := r.successor(o); stage(o) && n != nil && r.isRenamed(o, n) {
 				r.rename(o, n)
 			}
 		}
@@ -65,7 +66,21 @@ func (r *renamer) refresh() (changed bool, err error) {
 	return true, err
 }
 
-// isRenamed reports whether two objects of one ID, which no name pairs with others, are the same.
+// successor returns the new object that an old one may have been renamed to, or nil.
+func (r *renamer) successor(o *object) *object {
+	if o.column != nil && r.to.byKey[o.key] == nil {
+		if table := r.to.byKey[r.from.byID[o.with].key]; table != nil && table.rank == tableRank {
+			k := origin.Renamed(o.source.(*desc.Relation), int(o.id.Sub)-1, table.source.(*desc.Relation))
+			if k < 0 {
+				return nil
+			}
+			return r.to.byID[columnID(table.id.OID, int16(k+1))]
+		}
+	}
+	return r.to.byID[o.id]
+}
+
+// isRenamed reports whether an object and its successor, which no name pairs with others, are the same.
 func (r *renamer) isRenamed(o, n *object) bool {
 	if r.to.byKey[o.key] != nil || r.from.byKey[n.key] != nil || o.naming == nil || n.naming == nil ||
 		o.naming.rename == "" || o.naming.evidence != n.naming.evidence {
@@ -169,19 +184,27 @@ func (r *renamer) renameLabels() {
 		if old == nil || old.Labels == nil || n == nil || n.id != o.id {
 			continue
 		}
-		names, kept, taken := map[types.OID]string{}, map[string]bool{}, map[string]bool{}
+		names := map[types.OID]string{}
 		for _, l := range n.source.(*desc.Type).Labels {
-			names[l.OID], kept[l.Name] = l.Name, true
-		}
-		for _, l := range old.Labels {
-			taken[l.Name] = true
+			names[l.OID] = l.Name
 		}
 		renamed, steps := old.Clone(), len(r.steps)
+		rename := func(i int, name string) {
+			r.add(o, "ALTER "+o.target+" RENAME VALUE "+literal(renamed.Labels[i].Name)+" TO "+literal(name))
+			renamed.Labels[i].Name = name
+		}
 		for i, l := range old.Labels {
-			if name, ok := names[l.OID]; ok && !kept[l.Name] && !taken[name] {
-				r.add(o, "ALTER "+o.target+" RENAME VALUE "+literal(l.Name)+" TO "+literal(name))
-				renamed.Labels[i].Name = name
+			name, ok := names[l.OID]
+			if !ok || name == l.Name {
+				continue
 			}
+			if holder := slices.IndexFunc(renamed.Labels, func(other types.Label) bool { return other.Name == name }); holder >= 0 {
+				if _, moves := names[old.Labels[holder].OID]; !moves {
+					continue
+				}
+				rename(holder, fmt.Sprint("renamed_", old.Labels[holder].OID))
+			}
+			rename(i, name)
 		}
 		if len(r.steps) > steps {
 			r.catalog = store.Amend(r.catalog, renamed)

@@ -10,6 +10,7 @@
 package schemadiff
 
 import (
+	"fmt"
 	"strings"
 
 	"datapunk/catalog"
@@ -67,6 +68,8 @@ type Definition struct {
 	Text string
 	// FromParent is set for a partition's counterpart of a constraint or index of its parent.
 	FromParent bool
+	// Shape describes a column that a table defines itself, without the expressions, which may print differently once bound again.
+	Shape string
 }
 
 // Definitions describes each Object of a snapshot. Columns and constraints are objects of their own.
@@ -80,6 +83,9 @@ func Definitions(s ext.Session, of catalog.Snapshot) (map[string]Definition, err
 		d := definitions[o.label]
 		if d.Text += o.fingerprint(); o.key == o.label {
 			d.ID, d.FromParent = o.id, o.column == nil && o.lineage != nil && o.lineage.partition
+		}
+		if c := o.column; c != nil && o.rank == columnRank && o.lineage == nil {
+			d.Shape = fmt.Sprint(c.Mod, c.NotNull, c.Identity, c.Generated, c.Default != "")
 		}
 		definitions[o.label] = d
 	}

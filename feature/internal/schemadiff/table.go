@@ -170,7 +170,7 @@ func (m *model) view(r *desc.Relation) {
 	m.columns(r, o)
 	query := " AS\n" + m.printed("view", r.OID)
 	if r.Kind == desc.MatView {
-		o.definition = o.target + query
+		o.definition, o.lossy = o.target+query, r.KeepsDropped()
 		o.create = "CREATE " + o.target + m.storageClauses(r, o) + query + "\n  WITH NO DATA"
 		return
 	}
