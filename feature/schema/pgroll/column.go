@@ -137,6 +137,7 @@ func (p *planner) shadow(t *table, changes ...shadowing) {
 		if c.generated {
 			p.fail(pgerr.Unsupported("changing generated column \"%s\" in a migration", change.name))
 		}
+		previous := c.physical
 		if c.isNew() { // of an earlier operation
 			if change.typ != "" || c.isShadow() && p.expression(down).over(t.columns) != p.expression(same).over(t.columns) {
 				p.fail(pgerr.Unsupported("converting column \"%s\" twice in one migration", change.name))
@@ -152,6 +153,7 @@ func (p *planner) shadow(t *table, changes ...shadowing) {
 			}
 		}
 		p.addUp(t, p.assignment(c, up, before))
+		p.inheritOrigin(t, previous, c.physical, change.name, up)
 		if change.deflt.present {
 			p.withhold(t, c, "")
 			if change.deflt.value != nil {

@@ -228,10 +228,12 @@ const redefinitions = dependsOnColumns + `
 	FROM pg_policy JOIN dependent ON classid = 'pg_policy'::regclass AND objid = oid
 	UNION ALL
 	SELECT s, NULL FROM pg_trigger JOIN dependent ON classid = 'pg_trigger'::regclass AND objid = oid, unnest(ARRAY[
-		format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass), pg_get_triggerdef(oid),
+		CASE WHEN tgconstraint <> 0 THEN format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass) END,
+		regexp_replace(pg_get_triggerdef(oid), '^CREATE TRIGGER', 'CREATE OR REPLACE TRIGGER'), -- keeps the OID
 		format('COMMENT ON TRIGGER %I ON %s IS %L', tgname, tgrelid::regclass, obj_description(oid, 'pg_trigger')),
 		format('ALTER TABLE %s %s TRIGGER %I', tgrelid::regclass,
 			CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' WHEN 'A' THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END, tgname)]) s
+	WHERE s IS NOT NULL
 	UNION ALL
 	SELECT s, NULL FROM pg_statistic_ext JOIN dependent ON classid = 'pg_statistic_ext'::regclass AND objid = oid,
 		unnest(ARRAY[format('DROP STATISTICS %s.%I', stxnamespace::regnamespace, stxname), pg_get_statisticsobjdef(oid)]) s`

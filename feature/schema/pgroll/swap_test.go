@@ -71,3 +71,10 @@ func TestBackfillInACopy(t *testing.T) {
 	n.Run("CALL pgroll.wait()")
 	n.Want("SELECT pgroll.complete(); SELECT count(a) FROM heap", "50")
 }
+
+func TestViewInAnotherSchema(t *testing.T) {
+	n := startNode(t, "CREATE SCHEMA app CREATE TABLE item (price int); INSERT INTO app.item VALUES (1); CREATE VIEW prices AS TABLE app.item")
+	n.Run(`SELECT pgroll.start('{"name": "v2", "operations": [{"alter_column": {"table": "item", "column": "price", "type": "bigint"}}]}', 'app')`)
+	n.Run("CALL pgroll.wait('app')")
+	n.Want("SELECT pgroll.complete('app'); SELECT pg_typeof(price) FROM prices", "bigint")
+}

@@ -90,6 +90,7 @@ func (p *planner) synchronize(t *table) {
 		return
 	}
 	table := p.physical(t)
+	p.refuseEncrypted(t)
 	p.exec("ALTER TABLE " + table + " ADD " + stateColumn + " pg_catalog.text[]")
 	p.atRollback("ALTER TABLE IF EXISTS " + table + " DROP IF EXISTS " + stateColumn)
 	for _, trigger := range [][2]string{{firstTrigger, t.firstTrigger(p.m.versionSchema)}, {lastTrigger, t.lastTrigger()}} {
@@ -112,6 +113,18 @@ func (p *planner) synchronize(t *table) {
 	p.Steps = append(p.Steps, backfill)
 	name := p.temporaryName("all_rows_filled") // proves R2, and refuses rows that pass by the triggers
 	p.addNotValid(t, name, "CONSTRAINT "+quote(name)+" CHECK ("+stateColumn+" IS NOT NULL)", true)
+}
+
+// refuseEncrypted fails if an expression would read ciphertext, or a shadow column would replace an encrypted one.
+func (p *planner) refuseEncrypted(t *table) {
+	for _, row := range p.catalog(`SELECT attname::text FROM pg_seclabel JOIN pg_attribute ON (attrelid, attnum) = (objoid, objsubid)
+			WHERE objoid = $1::regclass AND provider = 'pgsodium'`, p.physical(t)) {
+		name := row.Text(0)
+		if slices.ContainsFunc(t.ups, func(a assignment) bool { return a.target.original == name }) ||
+			slices.ContainsFunc(slices.Concat(t.ups, t.downs), func(a assignment) bool { return slices.Contains(a.inputs, name) }) {
+			p.fail(pgerr.Unsupported("converting or reading encrypted column \"%s\" in a migration", name))
+		}
+	}
 }
 
 // checkTriggers fails if a table's triggers may have missed a write. ENABLE TRIGGER ALL does not restore ALWAYS, so an earlier

@@ -141,7 +141,8 @@ func (r *rule) conflict(c catalog.Snapshot, t *desc.Relation) string {
 	for _, oid := range t.Triggers {
 		d := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
 		changesRows := d.Type&desc.Before != 0 && d.Type&desc.ForRow != 0 && d.Type&(desc.OnInsert|desc.OnUpdate) != 0
-		if changesRows && d.Name > triggerName && !strings.HasPrefix(d.Name, triggerName) {
+		// The last trigger of a migration sets only its new columns, which are never encrypted.
+		if changesRows && d.Name > triggerName && d.Name != "~pgroll_up" && !strings.HasPrefix(d.Name, triggerName) {
 			return fmt.Sprintf("Trigger \"%s\" could change rows after their encryption. Its name must sort before %s.", d.Name, triggerName)
 		}
 	}
