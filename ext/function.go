@@ -27,6 +27,8 @@ type BuiltinFunction struct {
 	Columns []Column
 	// Pure functions are immutable and parallel safe, so they cannot use the Session, and they handle null arguments themselves.
 	Pure bool
+	// Stable functions return the same result throughout a statement, so that a scan can be narrowed by it.
+	Stable bool
 	// Impl is usually made by Function, SetFunction or Trigger.
 	Impl function.Impl
 }
@@ -57,6 +59,8 @@ func (b *BuiltinFunction) entry(e *Extension) *function.Func {
 	f.Return, f.Impl = cmp.Or(b.Returns, f.Return), &b.Impl
 	if b.Pure {
 		f.Volatility, f.Parallel = function.Immutable, 's'
+	} else if b.Stable {
+		f.Volatility = function.Stable
 	}
 	if b.Columns != nil {
 		f.Return, f.ReturnsSet, f.Rows, f.AllArgs = types.Record, true, 100, slices.Clone(f.Args)

@@ -64,6 +64,8 @@ type Branching interface {
 	CopyRowCount(from, to uint32)
 	// SequenceState returns the state of a sequence of any database.
 	SequenceState(*desc.Relation) (last int64, called bool, err error)
+	// AdvanceSequence sets a sequence unless it is further already. It checks no privilege.
+	AdvanceSequence(rel *desc.Relation, value int64, called bool) error
 	// AsTableOwner is As without row security.
 	AsTableOwner(owner types.OID, fn func() error) error
 	// CheckAfter runs fn, and then the deferred constraint checks that it has queued.

@@ -36,10 +36,14 @@ type projected struct {
 
 func (p projected) Columns() []format.Column { return p.columns }
 
-func (p projected) Read(part int, columns []int, _ []format.Condition) (format.Rows, error) {
+func (p projected) Read(part int, columns []int, conditions []format.Condition) (format.Rows, error) {
 	positions := make([]int, len(columns))
 	for i, c := range columns {
 		positions[i] = p.positions[c]
 	}
-	return p.Table.Read(part, positions, nil)
+	conditions = slices.Clone(conditions)
+	for i, c := range conditions {
+		conditions[i].Column = p.positions[c.Column]
+	}
+	return p.Table.Read(part, positions, conditions)
 }

@@ -40,6 +40,10 @@ func (x extSession) CopyRowCount(from, to uint32) {
 	}
 }
 
+func (x extSession) AdvanceSequence(rel *desc.Relation, value int64, called bool) error {
+	return sequence.Advance(x.Context(), x.s.txn, rel, value, called)
+}
+
 func (x extSession) SequenceState(rel *desc.Relation) (last int64, called bool, err error) {
 	return sequence.Stored(x.s.txn, rel)
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/feature/internal/mergehook"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -24,6 +25,7 @@ var files embed.FS
 
 func init() {
 	term.Register("gin_extract_agtype", ginClass())
+	mergehook.Register(mergehook.Hook{Extension: "age", Finish: checkMergedLabels})
 	ext.Register(ext.Extension{
 		Name:  "age",
 		Files: files, Kinds: objectKinds,

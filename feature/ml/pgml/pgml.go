@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/mergehook"
 	"datapunk/feature/ml/pgml/importer"
 	"datapunk/feature/ml/pgml/llm"
 	"datapunk/feature/ml/pgml/monitor"
@@ -37,6 +38,7 @@ func init() {
 		e.Settings, e.Metrics = append(e.Settings, p.Settings...), append(e.Metrics, p.Metrics...)
 	}
 	e.Jobs = listJobs
+	mergehook.Register(llm.MergeHook)
 	ext.Register(e)
 }
 

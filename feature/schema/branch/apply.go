@@ -6,6 +6,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/internal/pgerr"
@@ -15,27 +17,9 @@ import (
 
 // apply changes the schema, and then the rows. DDL that our old rows do not satisfy, such as a new constraint, is repeated afterwards.
 func (m *merge) apply() error {
-	var postponed []schemadiff.Step
-	for _, step := range m.steps {
-		if strings.HasSuffix(step.SQL, " NOT VALID") { // their rows need not satisfy it
-			postponed = append(postponed, step)
-			continue
-		}
-		err := m.r.s.Try(func() error { return m.runStep(step) })
-		if err == nil {
-			continue
-		}
-		code := pgerr.Of(err).Code // a foreign key may need an index that is not complete yet
-		if code[:2] != "22" && code[:2] != "23" && code != pgerr.InvalidForeignKey && len(postponed) == 0 || m.r.ctx.Err() != nil {
-			return err
-		}
-		if add, constrain, ok := splitNotNull(step); ok && pgerr.Is(err, pgerr.NotNullViolation) {
-			if err := m.runStep(add); err != nil {
-				return err
-			}
-			step = constrain
-		}
-		postponed = append(postponed, step)
+	postponed, err := m.runEarlySteps()
+	if err != nil {
+		return err
 	}
 	if err := m.settleEnums(); err != nil {
 		return err
@@ -54,13 +38,48 @@ func (m *merge) apply() error {
 			return err
 		}
 	}
-	if err := m.completeIndexes(); err != nil {
-		return err
-	}
-	if err := m.checkAdditions(); err != nil {
-		return err
+	for _, finish := range []func() error{m.completeIndexes, m.checkDefinitions, m.mergeOrigins, m.mergeRetained, m.runHooks} {
+		if err := finish(); err != nil {
+			return err
+		}
 	}
 	return m.r.advanceSequences(m.theirs, func(*desc.Relation) bool { return true })
+}
+
+// runEarlySteps returns the steps that have to follow the rows.
+func (m *merge) runEarlySteps() ([]schemadiff.Step, error) {
+	var postponed, refreshes []schemadiff.Step
+	for _, step := range m.steps {
+		if strings.HasPrefix(step.SQL, "REFRESH ") {
+			refreshes = append(refreshes, step)
+			continue
+		}
+		if strings.HasPrefix(step.SQL, "SECURITY LABEL FOR pgsodium ") { // it may name a new key
+			if err := m.mergeConfiguration(); err != nil {
+				return nil, err
+			}
+		}
+		if strings.HasSuffix(step.SQL, " NOT VALID") { // their rows need not satisfy it
+			postponed = append(postponed, step)
+			continue
+		}
+		err := m.r.s.Try(func() error { return m.runStep(step) })
+		if err == nil {
+			continue
+		}
+		code := pgerr.Of(err).Code // a foreign key may need an index that is not complete yet
+		if code[:2] != "22" && code[:2] != "23" && code != pgerr.InvalidForeignKey && len(postponed) == 0 || m.r.ctx.Err() != nil {
+			return nil, err
+		}
+		if add, constrain, ok := splitNotNull(step); ok && pgerr.Is(err, pgerr.NotNullViolation) {
+			if err := m.runStep(add); err != nil {
+				return nil, err
+			}
+			step = constrain
+		}
+		postponed = append(postponed, step)
+	}
+	return append(postponed, refreshes...), nil
 }
 
 // splitNotNull splits ADD COLUMN … NOT NULL in two, so that rows can be filled in between.
@@ -82,7 +101,15 @@ func splitNotNull(step schemadiff.Step) (add, constrain schemadiff.Step, ok bool
 }
 
 func (m *merge) runStep(step schemadiff.Step) error {
-	err := m.r.s.RunDDL(step.SQL)
+	// The server installs its own extensions on first use, which an earlier step may have been.
+	if name := strings.TrimPrefix(step.Object, "extension "); strings.HasPrefix(name, "datapunk_") && ext.Find(name) != nil &&
+		m.ours.catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: name}) == nil {
+		return m.r.s.Install(name)
+	}
+	err := m.prepareAttach(step.SQL)
+	if err == nil {
+		err = m.r.s.RunDDL(step.SQL)
+	}
 	if err != nil {
 		e := pgerr.Of(err)
 		e.Where = strings.TrimPrefix(e.Where+"\nmerge of "+step.Object, "\n")
@@ -105,8 +132,10 @@ func (m *merge) settleEnums() error {
 
 // writeRows applies the edits of all tables. Foreign keys are checked when all are written.
 func (m *merge) writeRows() error {
-	var writers []*tableWriter
-	var tables []*desc.Relation
+	writers, err := m.configurationWriters()
+	if err != nil {
+		return err
+	}
 	for _, t := range m.tables {
 		w, err := m.newTableWriter(t)
 		if err != nil {
@@ -120,9 +149,17 @@ func (m *merge) writeRows() error {
 		if err := m.checkProtection(w); err != nil {
 			return err
 		}
-		writers, tables = append(writers, w), append(tables, w.target)
+		writers = append(writers, w)
 	}
-	originals := withoutSideEffects(m.r.x.Writer.Snapshot(), tables)
+	return m.write(writers)
+}
+
+func (m *merge) write(writers []*tableWriter) error {
+	var tables []*desc.Relation
+	for _, w := range writers {
+		tables = append(tables, w.target)
+	}
+	originals := m.withoutSideEffects(m.r.x.Writer.Snapshot(), tables)
 	for original, passive := range originals {
 		if err := m.r.x.Replace(original.ID(), passive); err != nil {
 			return err
@@ -146,7 +183,7 @@ func (m *merge) writeRows() error {
 
 // withoutSideEffects returns descriptors under which changes to some tables fire no triggers, rules or referential actions, since
 // theirs has the effects of those already. Their foreign keys are deferred instead. The keys of the result are the present descriptors.
-func withoutSideEffects(c catalog.Snapshot, tables []*desc.Relation) map[desc.Object]desc.Object {
+func (m *merge) withoutSideEffects(c catalog.Snapshot, tables []*desc.Relation) map[desc.Object]desc.Object {
 	changed, written := map[desc.Object]desc.Object{}, map[types.OID]bool{}
 	for _, rel := range tables {
 		for written[rel.OID] = true; rel.Bound != nil; written[rel.OID] = true {
@@ -163,8 +200,9 @@ func withoutSideEffects(c catalog.Snapshot, tables []*desc.Relation) map[desc.Ob
 		rel := c.Relation(oid)
 		for _, trigger := range rel.Triggers {
 			original := c.Get(desc.ClassTrigger, trigger).(*desc.TriggerDef)
-			disabled := *original
-			disabled.Enabled, changed[original] = 'D', &disabled
+			if disabled := *original; !m.fires(original) {
+				disabled.Enabled, changed[original] = 'D', &disabled
+			}
 		}
 		for i := range rel.Rules {
 			edit(rel).Rules[i].Enabled = 'D'
@@ -207,10 +245,10 @@ func (r *repository) advanceSequences(other state, selected func(*desc.Relation)
 		if !behind || target < ours.Sequence.Min || target > ours.Sequence.Max {
 			continue
 		}
-		if err := r.s.WithSettings([]string{"search_path=pg_catalog"}, func() error {
-			_, err := r.s.Run(ext.Query{SQL: "SELECT setval($1::oid::regclass, $2, $3)", Args: []any{ours.OID, target, used}})
+		if err := privilege.Relation(ours).Allows(now, r.s.User().OID, desc.Update); err != nil && system.ExtensionOf(now, ours.ID()) == nil {
 			return err
-		}); err != nil {
+		}
+		if err := r.s.AdvanceSequence(ours, target, used); err != nil {
 			return err
 		}
 	}

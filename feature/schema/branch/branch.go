@@ -28,8 +28,8 @@ const (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Views: views, BuiltinFunctions: functions, TableFunctions: findTableFunction,
-		DDL: forgetDropped, Metrics: metrics,
+	ext.Register(ext.Extension{Name: extension, Views: append(views, commitViews...), BuiltinFunctions: functions, TableFunctions: findTableFunction,
+		DDL: afterDDL, Metrics: metrics,
 		Settings: []ext.Setting{{Name: maxCommits, Kind: "integer", Default: "1000", Min: 1, Max: 10000, Context: "sighup",
 			About: "Sets how many commits a database and its branches keep.", More: "Heads, tags and merge bases are kept in any case."}}})
 }
@@ -96,12 +96,12 @@ var functions = []ext.BuiltinFunction{
 			{Name: "fast_forward", Type: types.Int8, Comment: "Always 0: every merge has its own commit."},
 			{Name: "conflicts", Type: types.Int8, Comment: "1 if conflicts have to be resolved; nothing has changed then."},
 			{Name: "message", Type: types.Text, Comment: "The outcome in words."}}},
-	{OID: 15409, Name: "active_branch", Grantee: ext.Public, Returns: types.Text, Comment: "Returns the name of the session's branch.",
+	{OID: 15409, Name: "active_branch", Stable: true, Grantee: ext.Public, Returns: types.Text, Comment: "Returns the name of the session's branch.",
 		Impl: ext.Function(reading(func(r *repository, _ ext.Row) (any, error) { return r.nameOf(r.current), nil }))},
-	{OID: 15410, Name: "dolt_hashof", Grantee: ext.Public, Returns: types.Text, Impl: ext.Function(reading(hashOf)),
+	{OID: 15410, Name: "dolt_hashof", Stable: true, Grantee: ext.Public, Returns: types.Text, Impl: ext.Function(reading(hashOf)),
 		Comment: "Returns the hash of a commit, tag or the head of a branch.", Parameters: []ext.Parameter{{Name: "revision", Type: types.Text, Required: true,
 			Comment: "For example `HEAD~2`."}}},
-	{OID: 15411, Name: "dolt_merge_base", Grantee: ext.Public, Returns: types.Text, Impl: ext.Function(reading(mergeBaseOf)),
+	{OID: 15411, Name: "dolt_merge_base", Stable: true, Grantee: ext.Public, Returns: types.Text, Impl: ext.Function(reading(mergeBaseOf)),
 		Comment: "Returns the newest common ancestor of two revisions.", Parameters: []ext.Parameter{revisionA, revisionB}},
 	{OID: 15412, Name: "dolt_diff_summary", Grantee: ext.Public, Impl: ext.SetFunction(reading(diffSummary)),
 		Comment: "Lists the tables that differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionOrTable, onlyTable},

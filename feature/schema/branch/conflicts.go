@@ -2,6 +2,9 @@ package branch
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
@@ -111,6 +114,8 @@ func (m *merge) conflictTable(name string) (*result, error) {
 			out.add(prefix+"diff_type", types.Text)
 		}
 	}
+	out.add("from_root_ish", types.Text)
+	out.add("dolt_conflict_id", types.Text)
 	out.rows = func(yield func(ext.Row, error) bool) {
 		for _, t := range tables {
 			if m.resolved[t.name] != undecided {
@@ -126,13 +131,19 @@ func (m *merge) conflictTable(name string) (*result, error) {
 					continue
 				}
 				row := append(appendCells(appendCells(nil, root, base, e.base), root, ours, e.ours), diffType(e.base, e.ours))
-				if !yield(append(appendCells(row, root, theirs, e.theirs), diffType(e.base, e.theirs)), nil) {
+				if !yield(append(appendCells(row, root, theirs, e.theirs), diffType(e.base, e.theirs), m.theirs.text, t.conflictID(e)), nil) {
 					return
 				}
 			}
 		}
 	}
 	return out, nil
+}
+
+// conflictID identifies a conflict, whatever becomes of our values.
+func (t *tableMerge) conflictID(e edit) string {
+	sum := sha256.Sum256(fmt.Append(nil, t.name, e.number, e.base, e.theirs))
+	return base64.RawStdEncoding.EncodeToString(sum[:16])
 }
 
 // textWhereRetyped returns a copy of our table in which the columns are text whose type differs between the sides.

@@ -23,6 +23,11 @@ type merge struct {
 	steps  []schemadiff.Step
 	// schemaConflicts names the objects that both sides have changed differently.
 	schemaConflicts []string
+	reasons         map[string]string // for some of them
+	// intended are the objects that the steps have to create, and the columns that they have to change.
+	intended definitions
+	// configured is set once the configuration tables are merged. With overwrites, their rows win there without any check.
+	configured, overwrites bool
 	// additions are the objects that only ours has added. It is empty if there are no steps.
 	additions definitions
 }
@@ -48,7 +53,14 @@ func (m *merge) plan() error {
 	if err := m.planSchema(); err != nil {
 		return err
 	}
-	return m.planTables()
+	m.alignLabels()
+	if err := m.planTables(); err != nil {
+		return err
+	}
+	if err := m.checkIndivisible(); err != nil {
+		return err
+	}
+	return m.checkConversions()
 }
 
 func (m *merge) planTables() error {
@@ -73,7 +85,6 @@ func (m *merge) planTables() error {
 			}
 			if err == nil && !conflict {
 				m.tables = append(m.tables, t)
-				err = m.checkDroppedColumns(t)
 			}
 		}
 		if err != nil {
@@ -183,7 +194,11 @@ var losslessText = []string{"DateStyle=ISO, MDY", "IntervalStyle=postgres", "arr
 
 // runMerge applies a merge to the current branch unless it has conflicts.
 func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error) {
-	err = r.s.WithSettings(losslessText, func() error {
+	settings := append(slices.Clip(losslessText), "datapunk.rebuild_dependents=on")
+	if r.s.Setting("session_replication_role") == "replica" { // which checks no foreign keys
+		settings = append(settings, "session_replication_role=origin")
+	}
+	err = r.s.WithSettings(settings, func() error {
 		m, err := r.newMerge(r.working(), commitRevision(r.commits[pending.Source]))
 		if err != nil {
 			return err

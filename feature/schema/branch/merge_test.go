@@ -34,8 +34,8 @@ func TestMergeRows(t *testing.T) {
 
 func TestMergeConflicts(t *testing.T) {
 	n, f := start(t, "ALTER TABLE event ADD day int DEFAULT 1")
-	f.Run("UPDATE item SET price = 11, note = 'theirs' WHERE id IN (5, 6, 9); DELETE FROM item WHERE id = 7; INSERT INTO item (name) VALUES ('f'); UPDATE event SET what = 'f' WHERE what = 'b'")
-	n.Run("UPDATE item SET price = 12 WHERE id IN (5, 7, 9); DELETE FROM item WHERE id = 6; INSERT INTO item (name) VALUES ('m'); UPDATE event SET what = 'm' WHERE what = 'b'")
+	f.Run("UPDATE item SET price = 11, note = 'theirs' WHERE id IN (5, 6, 9); DELETE FROM item WHERE id = 7; INSERT INTO item VALUES (21, 'f'); UPDATE event SET what = 'f' WHERE what = 'b'")
+	n.Run("UPDATE item SET price = 12 WHERE id IN (5, 7, 9); DELETE FROM item WHERE id = 6; INSERT INTO item VALUES (21, 'm'); UPDATE event SET what = 'm' WHERE what = 'b'")
 	n.Want("SELECT * FROM dolt_preview_merge_conflicts_summary('main', 'f')", "event|1|0", "item|5|0")
 	n.Want(mergeF, "1|conflicts found")
 	n.Want("SELECT count(note) FROM item", "0")

@@ -283,7 +283,7 @@ func (r *repository) databaseOf(name string) *desc.Database {
 	return nil
 }
 
-// forgetDropped is the DDL hook. It removes a dropped database from its repository.
+// forgetDropped removes a dropped database from its repository.
 func forgetDropped(s ext.Session, c *ext.DDLCommand) error {
 	for _, id := range c.Changed {
 		if id.Class != desc.ClassDatabase || c.After.Get(id.Class, id.OID) != nil {

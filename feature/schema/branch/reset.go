@@ -45,8 +45,12 @@ func resetCommand(r *repository, words []string) (any, error) {
 		}
 		return 0, nil
 	}
+	base := r.mergeBase(b.tips(), []string{target.Hash})
 	*b = branchState{Head: target.Hash}
-	return 0, r.restore(target)
+	if err := r.restore(target); err != nil {
+		return nil, err
+	}
+	return 0, r.followConfiguration(base, target)
 }
 
 // restore replaces the objects and rows of the current branch by those of a commit. A relation whose entries differ becomes a fork.

@@ -32,6 +32,8 @@ type state struct {
 	revision
 	catalog catalog.Snapshot
 	view    kv.View
+	// types, if not nil, replaces the catalog for reading values.
+	types catalog.Snapshot
 }
 
 var (

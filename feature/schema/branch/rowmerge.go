@@ -46,17 +46,25 @@ func compose(first, second []int) []int {
 	return out
 }
 
-func (m *merge) newTableMerge(name string, base, ours, theirs *desc.Relation) (t *tableMerge, err error) {
-	t = &tableMerge{name: name}
-	if t.base, err = m.r.openTable(m.base, withRows(base)); err != nil {
+// openVersions opens a table in the three states.
+func (m *merge) openVersions(base, ours, theirs *desc.Relation) (t *tableMerge, err error) {
+	t = &tableMerge{}
+	if t.base, err = m.r.openTable(m.base, base); err != nil {
 		return nil, err
 	}
-	if t.ours, err = m.r.openTable(m.ours, withRows(ours)); err != nil {
+	if t.ours, err = m.r.openTable(m.ours, ours); err != nil {
 		return nil, err
 	}
-	if t.theirs, err = m.r.openTable(m.theirs, theirs); err != nil {
+	t.theirs, err = m.r.openTable(m.theirs, theirs)
+	return t, err
+}
+
+func (m *merge) newTableMerge(name string, base, ours, theirs *desc.Relation) (*tableMerge, error) {
+	t, err := m.openVersions(withRows(base), withRows(ours), theirs)
+	if err != nil {
 		return nil, err
 	}
+	t.name = name
 	if t.changes = m.r.newPair(t.base, t.theirs); t.ours == nil {
 		return t, nil
 	}
@@ -100,7 +108,7 @@ func (t *tableMerge) original(base row, theirs int) cell {
 // ourChange reports whether ours has changed a column of a row of base.
 func (t *tableMerge) ourChange(e *edit, column int) bool {
 	if k := t.baseOfOurs[column]; k >= 0 {
-		return e.ours[column] != e.base[k]
+		return e.ours[column] != e.base[k] || t.ours.Desc.Columns[column].Conversion != t.base.Desc.Columns[k].Conversion
 	}
 	return e.ours[column] != t.ours.missing(column)
 }

@@ -6,9 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/ext"
 	"datapunk/feature/internal/schemadiff"
-	"datapunk/types/format"
 )
 
 // definitions are the objects of a state by name.
@@ -41,11 +39,11 @@ func (m *merge) planSchema() error {
 	}
 	baseNames, ourNames := base.namesByID(), ours.namesByID()
 	for _, step := range steps {
-		if m.lostPartition(step.Partition) {
+		if step.Object == "" || m.lostPartition(step.Partition) { // the merge has its own settings
 			continue
 		}
 		name := step.Object
-		if name == "" || ours[name].Text == base[name].Text {
+		if ours[name].Text == base[name].Text {
 			m.steps = append(m.steps, step)
 			continue
 		}
@@ -54,6 +52,13 @@ func (m *merge) planSchema() error {
 		}
 		if ours[name].Text != theirs[name].Text {
 			m.addConflict(step.Object)
+		}
+	}
+	m.intended = definitions{}
+	for name, d := range theirs {
+		added := !base.has(name) && baseNames[d.ID] == "" && !d.FromParent && (d.ID.Sub == 0 || d.Shape != "")
+		if added && !ours.has(name) || base[name].Shape != "" && ours[name].Shape == base[name].Shape && d.Shape != base[name].Shape {
+			m.intended[name] = d
 		}
 	}
 	m.additions = ours
@@ -69,20 +74,33 @@ func (m *merge) addConflict(object string) {
 	}
 }
 
-func (m *merge) conflictError() error {
-	return errState("cannot merge because both sides have changed %s", m.schemaConflicts[0]).
-		WithDetail("The schema conflicts are: %s.", strings.Join(m.schemaConflicts[:min(len(m.schemaConflicts), 20)], ", ")).
-		WithHint("Make these objects the same on both sides, or undo the change on one.")
+func (m *merge) addConflictBecause(object, reason string) {
+	if m.addConflict(object); m.reasons == nil {
+		m.reasons = map[string]string{}
+	}
+	m.reasons[object] = ": " + reason
 }
 
-// checkAdditions fails if the statements have dropped something that ours added, such as a partition or a policy, with its table.
-func (m *merge) checkAdditions() error {
-	if len(m.additions) == 0 {
+func (m *merge) conflictError() error {
+	return errState("cannot merge because both sides have changed %s%s", m.schemaConflicts[0], m.reasons[m.schemaConflicts[0]]).
+		WithDetail("The schema conflicts are: %s.", strings.Join(m.schemaConflicts[:min(len(m.schemaConflicts), 20)], ", ")).
+		WithHint("Make the same change on both sides, or undo it on one.")
+}
+
+// checkDefinitions fails if the statements have not produced what theirs has, or have dropped something that ours added, such as
+// a partition or a policy, with its table.
+func (m *merge) checkDefinitions() error {
+	if len(m.additions)+len(m.intended) == 0 {
 		return nil
 	}
 	now, err := schemadiff.Definitions(m.r.s, m.r.x.Writer.Snapshot())
 	if err != nil {
 		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.intended)) {
+		if !definitions(now).has(name) || now[name].Shape != m.intended[name].Shape {
+			return errState("cannot merge because %s would not be as the other side has defined it", name).WithHint("Make that change on this side first.")
+		}
 	}
 	names := definitions(now).namesByID()
 	for _, name := range slices.Sorted(maps.Keys(m.additions)) {
@@ -93,47 +111,4 @@ func (m *merge) checkAdditions() error {
 		}
 	}
 	return nil
-}
-
-// checkDroppedColumns records a conflict for a column that one side has dropped, and in which the other has new values.
-func (m *merge) checkDroppedColumns(t *tableMerge) error {
-	if t.base == nil || t.ours == nil {
-		return nil
-	}
-	ours := m.r.newPair(t.base, t.ours)
-	for writer, dropper := range map[*tablePair]*tablePair{ours: t.changes, t.changes: ours} {
-		column, err := writer.writesColumnDroppedBy(dropper)
-		if err != nil {
-			return err
-		} else if column != nil {
-			m.addConflict("column " + ext.QualifiedName(m.base.catalog, t.base.Desc) + "." + format.QuoteIdent(column.Name))
-		}
-	}
-	return nil
-}
-
-// writesColumnDroppedBy returns a column of the common base that p has changed in a row, and that other has dropped, or nil. New rows
-// count only if other has also added a column, to which it may have moved the values.
-func (p *tablePair) writesColumnDroppedBy(other *tablePair) (*desc.Column, error) {
-	var dropped []int // positions in p.to
-	for i, k := range p.source {
-		if k >= 0 && !slices.Contains(other.source, k) && !p.to.Desc.Columns[i].Generated {
-			dropped = append(dropped, i)
-		}
-	}
-	if len(dropped) == 0 {
-		return nil, nil
-	}
-	moved := slices.ContainsFunc(other.to.numbers, func(n int16) bool { return other.source[n-1] < 0 })
-	for c, err := range p.net() {
-		if err != nil {
-			return nil, err
-		}
-		for _, i := range dropped {
-			if k := p.source[i]; c.new != nil && (c.old != nil || moved) && c.new[i] != c.old.at(k) {
-				return &p.from.Desc.Columns[k], nil
-			}
-		}
-	}
-	return nil, nil
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
@@ -15,7 +16,9 @@ import (
 type relationPair struct{ from, to *desc.Relation }
 
 // pairTables matches the tables of two states.
-func pairTables(from, to state) (list []relationPair) {
+func pairTables(from, to state) []relationPair { return pairListed(from, to, tablesOf) }
+
+func pairListed(from, to state, tablesOf func(catalog.Snapshot) []*desc.Relation) (list []relationPair) {
 	if from.catalog != nil {
 		for _, rel := range tablesOf(from.catalog) {
 			list = append(list, relationPair{rel, counterpart(rel, from.catalog, to.catalog)})
@@ -82,7 +85,10 @@ func (r *repository) differ(a, b revision) (bool, error) {
 }
 
 func (r *repository) statesDiffer(from, to state) (bool, error) {
-	for _, p := range pairTables(from, to) {
+	for _, p := range append(pairTables(from, to), pairListed(from, to, configurationTables)...) {
+		if p.redefinesColumn() {
+			return true, nil
+		}
 		if differs, err := r.rowsDiffer(from, to, p); differs || err != nil {
 			return differs, err
 		}

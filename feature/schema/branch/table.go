@@ -3,6 +3,7 @@ package branch
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -10,6 +11,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/table"
 	"datapunk/ext"
+	"datapunk/feature/internal/origin"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -61,8 +63,9 @@ func (r *repository) openTable(st state, rel *desc.Relation) (t *tableState, err
 		return nil, nil
 	}
 	t = &tableState{state: st, r: r, style: r.s.Env().Format.Copy()}
-	t.style.Names, t.style.ExtraFloatDigits = namesIn{t.style.Names, st.catalog}, 1
-	if t.Table, err = table.Open(rel, st.catalog); err != nil {
+	typed := cmp.Or(st.types, st.catalog)
+	t.style.Names, t.style.ExtraFloatDigits = namesIn{t.style.Names, typed}, 1
+	if t.Table, err = table.Open(rel, typed); err != nil {
 		return nil, err
 	}
 	t.values, _ = t.Row()
@@ -108,9 +111,32 @@ func (t *tableState) decode(stored []byte) (row, error) {
 		if err != nil {
 			return nil, err
 		}
-		out[t.numbers[i]-1] = cell{string(text), true}
+		position := int(t.numbers[i]) - 1
+		if out[position] = (cell{string(text), true}); v.Type.OID == regclass.OID {
+			out[position] = t.localRelation(position, out[position])
+		}
 	}
 	return out, nil
+}
+
+var regclass = types.BuiltinNamed("regclass")
+
+// localRelation translates a regclass that the session's database does not know, since a merge has given the relation another OID.
+func (t *tableState) localRelation(position int, c cell) cell {
+	oid, err := strconv.ParseUint(c.text, 10, 32)
+	if err != nil {
+		return c
+	}
+	local := t.r.catalog
+	if t.r.x != nil {
+		local = t.r.x.Writer.Snapshot()
+	}
+	if rel := counterpart(t.state.catalog.Relation(types.OID(oid)), t.state.catalog, local); rel != nil {
+		if named, ok := t.typeAt(position).cast(cell{strconv.Itoa(int(rel.OID)), true}); ok {
+			return named
+		}
+	}
+	return c
 }
 
 // get returns the row of a key without its storage id.
@@ -131,8 +157,8 @@ func (t *tableState) missing(position int) cell {
 	return cell{string(format.AppendText(nil, t.style, v, 0)), true}
 }
 
-// matchColumns returns for each column of a the position of its counterpart in b, or -1. Columns match by name, and the rest of the
-// same table by number, as after a rename. b may be nil.
+// matchColumns returns for each column of a the position of its counterpart in b, or -1. Columns match by name, and the rest by
+// origin, as after a rename. b may be nil.
 func matchColumns(a, b *desc.Relation) []int {
 	positions := slices.Repeat([]int{-1}, len(a.Columns))
 	for i, c := range a.Columns {
@@ -141,10 +167,8 @@ func matchColumns(a, b *desc.Relation) []int {
 		}
 		if number, found := b.Column(c.Name); found != nil {
 			positions[i] = int(number) - 1
-		} else if a.OID == b.OID && i < len(b.Columns) && !b.Columns[i].Dropped {
-			if _, taken := a.Column(b.Columns[i].Name); taken == nil {
-				positions[i] = i
-			}
+		} else {
+			positions[i] = origin.Renamed(a, i, b)
 		}
 	}
 	return positions

@@ -26,6 +26,15 @@ func findTableFunction(name string) *ext.TableFunction {
 		return tableFunction(3, 3, openPreview)
 	case isConflicts && table != "resolve":
 		return tableFunction(0, 0, func(r *repository, _ []string) (*result, error) { return openConflicts(r, pgformat.QuoteIdent(table)) })
+	case name == "dolt_diff_stat", name == "dolt_diff_summary", !strings.HasPrefix(name, "dolt_"):
+		return nil
+	}
+	for prefix, open := range historyTables {
+		if table, found := strings.CutPrefix(name, prefix); found {
+			return tableFunction(0, 0, func(r *repository, _ []string) (*result, error) {
+				return openHistory(r, pgformat.QuoteIdent(table), open)
+			})
+		}
 	}
 	return nil
 }
@@ -58,6 +67,8 @@ type result struct {
 	r       *repository
 	columns []format.Column
 	rows    iter.Seq2[ext.Row, error]
+	// equalities are the values that the query compares text columns with, by position.
+	equalities map[int]string
 }
 
 func (t *result) add(name string, typ *types.Type) {
@@ -93,7 +104,13 @@ func (t *result) Close() error {
 	return nil
 }
 
-func (t *result) Read(_ int, columns []int, _ []format.Condition) (format.Rows, error) {
+func (t *result) Read(_ int, columns []int, conditions []format.Condition) (format.Rows, error) {
+	t.equalities = map[int]string{}
+	for _, c := range conditions {
+		if c.Op == "=" && t.columns[c.Column].Type == types.Text && !c.Value.Null(0) {
+			t.equalities[c.Column] = strings.Clone(c.Value.String(0))
+		}
+	}
 	next, stop := iter.Pull2(t.rows)
 	return &resultRows{t.r.s.Env().Format, columns, next, stop}, nil
 }

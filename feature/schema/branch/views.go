@@ -82,8 +82,7 @@ func branchRows(r *repository, wanted func(string) bool) (rows []ext.Row, err er
 	return rows, nil
 }
 
-// log lists the ancestors of a revision, or with A..B those of B that are none of A. It leaves out automatic commits, except
-// those on which a branch began.
+// log lists the ancestors of a revision, or with A..B those of B that are none of A.
 func (r *repository) log(text string) (rows []ext.Row, err error) {
 	hidden := map[*commit]bool{}
 	if from, to, isRange := strings.Cut(text, ".."); isRange {
@@ -100,14 +99,20 @@ func (r *repository) log(text string) (rows []ext.Row, err error) {
 	if err != nil {
 		return nil, err
 	}
-	head, _ := r.commitOf(rev) // a branch may have none
-	line := r.firstParents(head)
-	for _, c := range slices.Backward(r.ancestors(r.tipsOf(rev)...)) {
-		if !hidden[c] && (!c.Automatic || line[c]) {
+	for _, c := range r.logged(rev) {
+		if !hidden[c] {
 			rows = append(rows, ext.Row{c.Hash, c.Committer, ext.NullIf(c.Email, ""), c.Time, c.Message, strings.Join(c.Parents, ", "), c.Automatic})
 		}
 	}
 	return rows, nil
+}
+
+// logged returns the ancestors of a revision, newest first, without automatic commits other than those on which a branch began.
+func (r *repository) logged(rev revision) []*commit {
+	head, _ := r.commitOf(rev) // a branch may have none
+	line, list := r.firstParents(head), r.ancestors(r.tipsOf(rev)...)
+	slices.Reverse(list)
+	return slices.DeleteFunc(list, func(c *commit) bool { return c.Automatic && !line[c] })
 }
 
 func tagRows(r *repository, _ func(string) bool) (rows []ext.Row, err error) {

@@ -87,7 +87,9 @@ func (w *tableWriter) mapColumns() error {
 	for i := range w.target.Columns {
 		c := targetColumn{Column: &w.target.Columns[i], typ: target.Types[i].Undomained(), ours: -1, theirs: -1}
 		if w.ours != nil && i < len(w.ours.Desc.Columns) {
-			c.ours, c.theirs = i, w.theirsOfOurs[i]
+			if c.ours, c.theirs = i, w.theirsOfOurs[i]; c.Dropped && c.theirs >= 0 && !w.theirs.Desc.Columns[c.theirs].Generated {
+				return errState("cannot merge table %s: column \"%s\" would lose its values", w.tableMerge.name, w.ours.Desc.Columns[i].Name)
+			}
 		} else if number, found := w.theirs.Desc.Column(c.Name); found != nil && !c.Dropped {
 			// The rows that theirs has not written since it added the column need no edit if ours reads the same value there.
 			c.theirs = int(number) - 1

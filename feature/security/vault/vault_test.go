@@ -212,6 +212,24 @@ func TestValuesStayReadable(t *testing.T) {
 	n.Fails("DROP VIEW decrypted_u; ALTER TABLE u DROP id, ADD id int", "cannot rewrite")
 }
 
+func TestMergeAndMigration(t *testing.T) {
+	t.Parallel()
+	n, _ := start(t)
+	n.Run("CREATE EXTENSION pgroll; CREATE TABLE t (id int PRIMARY KEY, x text, n int); INSERT INTO t VALUES (1, 'a'); SELECT vault.create_secret('0', 'base')")
+	n.Run("SELECT dolt_branch('b')")
+	n.Run("SELECT vault.create_secret('1', 'ours'); INSERT INTO t VALUES (2, 'b')")
+	nodetest.Connect(t, n.URL("postgres", "postgres/b")).Run("SELECT vault.create_key('new'), vault.create_secret('2', 'theirs');" + label + "t.x IS 'ENCRYPT WITH KEY new'")
+	n.Want("SELECT dolt_merge('b');"+secrets, "base|0", "ours|1", "theirs|2")
+	migrate := func(column string) string {
+		return `SELECT pgroll.start('{"name": "v2", "operations": [{"alter_column": {"table": "t", "column": "` + column + `", "type": "text"}}]}')`
+	}
+	n.Fails(migrate("x"), "0A000")
+	n.Run(migrate("n"))
+	n.Run("CALL pgroll.wait()")
+	n.Run("INSERT INTO public_v2.t VALUES (3, 'c', '3'); SELECT pgroll.complete()")
+	n.Want("SELECT string_agg(decrypted_x, '' ORDER BY id), bool_and(x <> decrypted_x), max(n) FROM decrypted_t", "abc|t|3")
+}
+
 func TestUndropAndMerge(t *testing.T) {
 	n, _ := start(t, "datapunk.history=1h")
 	n.Run("CREATE TABLE t (id int PRIMARY KEY, x text)")

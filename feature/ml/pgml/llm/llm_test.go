@@ -11,6 +11,8 @@ import (
 
 	_ "datapunk/feature/ml/pgml"
 	_ "datapunk/feature/search/vector"
+	_ "datapunk/feature/schema/branch"
+	_ "datapunk/feature/schema/pgroll"
 	"datapunk/server/nodetest"
 )
 
@@ -176,4 +178,23 @@ func TestOtherTypesAndTriggerThatChangesTheText(t *testing.T) {
 		SELECT pgml.create_embedding('docs', 'e', '{tags,day}', 'm')`)
 	app.Await("SELECT key FROM pgml.embedding_errors", "(2)")
 	app.Want("SELECT day, e FROM docs ORDER BY id", "NULL|{3,1}", "2020-01-01|NULL")
+}
+
+func TestColumnSurvivesMergeAndMigration(t *testing.T) {
+	n, _, _ := start(t)
+	n.Run("CREATE EXTENSION pgroll; CREATE TABLE note (id int PRIMARY KEY, body varchar(9), e vector(2)); INSERT INTO note VALUES (1, 'a')")
+	n.Run("SELECT dolt_branch('b')")
+	branch := nodetest.Connect(t, n.URL("postgres", "postgres/b"))
+	for _, c := range [][2]string{
+		{"SELECT pgml.create_embedding('note', 'e', '{body}', 'm')", "[1,1]"},
+		{"SET datapunk.rebuild_dependents = on; ALTER TABLE note ALTER body TYPE varchar(20); UPDATE note SET body = 'ab'", "[2,1]"},
+	} {
+		branch.Run(c[0])
+		n.Run("SELECT dolt_merge('b')")
+		n.Await("SELECT e FROM note", c[1])
+	}
+	n.Run(`SELECT pgroll.start('{"name": "v2", "operations": [{"alter_column": {"table": "note", "column": "body", "type": "text"}}]}')`)
+	n.Run("CALL pgroll.wait()")
+	n.Run("SELECT pgroll.complete(); UPDATE note SET body = 'abc'")
+	n.Await("SELECT e FROM note", "[3,1]")
 }

@@ -1,0 +1,34 @@
+// Package mergehook lets features take part in merges of branches.
+package mergehook
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+)
+
+// Hook applies in the databases that have an extension. Its functions may be nil.
+type Hook struct {
+	Extension string
+	// Finish is called at the end of a merge that has run DDL. Its error refuses the merge.
+	Finish func(s ext.Session, before, after catalog.Snapshot) error
+	// Invalidates selects triggers that queue rows for a job. They fire in a merge into main, where jobs run.
+	Invalidates func(*desc.TriggerDef) bool
+	// Indivisible lists the OIDs of tables whose rows only one side may change.
+	Indivisible func(ext.Session) ([]ext.Row, error)
+}
+
+var hooks []Hook
+
+// Register adds a hook during initialization.
+func Register(h Hook) { hooks = append(hooks, h) }
+
+// In returns the hooks of a database.
+func In(c catalog.Snapshot) (list []Hook) {
+	for _, h := range hooks {
+		if c.Find(desc.Lookup{Class: desc.ClassExtension, Name: h.Extension}) != nil {
+			list = append(list, h)
+		}
+	}
+	return list
+}
