@@ -11,6 +11,9 @@ import (
 //
 // A job runs on the primary only, and never twice at a time. A run that a crash, a stop or a failover interrupts is resumed:
 // Run is called again, and finds its last checkpoint. In a restored copy, jobs are paused until datapunk.activate().
+//
+// Statements that use the context of Run give way to users' in lock conflicts. If Run returns the resulting error (40P01 or 55P03),
+// the run counts as interrupted.
 type Job struct {
 	// ID identifies the job among those of its extension and database. It must not be reused.
 	ID int64
@@ -82,7 +85,8 @@ type JobRun interface {
 	// not be prepared.
 	SaveCheckpoint(ctx context.Context, conn Conn, data []byte) error
 	// CheckpointOnCommit saves a checkpoint with the first transaction of conn that commits a change, or just before one is
-	// prepared. It is for SQL that the extension does not control, and has to be called outside a transaction.
+	// prepared. It is for SQL that the extension does not control, and has to be called outside a transaction. Such SQL gives way
+	// only in a deadlock, and its run is then resumed only if it has committed nothing.
 	CheckpointOnCommit(conn Conn, data []byte) error
 	// Progress shows how far the run is. total is 0 if it is not known.
 	Progress(done, total int64)
@@ -100,6 +104,12 @@ type JobRunner interface {
 	Trigger(JobKey) bool
 }
 
+// JobLoader is implemented by the node's JobRunner.
+type JobLoader interface {
+	// Unloaded returns the databases and extensions for which the last call of Extension.Jobs has failed.
+	Unloaded() []JobKey
+}
+
 // JobKey identifies a job in a cluster.
 type JobKey struct {
 	Database, Extension uint32 // OIDs
@@ -115,6 +125,10 @@ type JobStatus struct {
 	Done, Total                              int64 // known on the primary only
 	Last                                     JobAttempt
 	History                                  []JobAttempt
+	// Suspended is set if the job is paused only because its owner may not run it.
+	Suspended bool
+	// BlockedFor is how long locks have kept it from its work. It is known on the primary only.
+	BlockedFor time.Duration
 }
 
 // JobAttempt is an entry of a job's history. The runner stores it as JSON.

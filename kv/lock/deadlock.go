@@ -17,7 +17,7 @@ type edge struct {
 
 // blockers calls fn for whom w waits for; every shard must be locked, or w's.
 func (w *waiter) blockers(fn func(edge) bool) {
-	if x := w.owner.outwaits.Load(); x != nil {
+	if x := w.owner.outwaits.Load(); x != nil && x.evicted.Load() == nil {
 		for _, other := range x.list {
 			if !other.over() && !fn(edge{w.owner, other.owner, false}) {
 				return
@@ -39,40 +39,57 @@ func (w *waiter) blockers(fn func(edge) bool) {
 		if q == w {
 			return
 		}
-		if c&(1<<q.mode) != 0 && !fn(edge{w.owner, q.owner, true}) {
+		if c&(1<<q.mode) != 0 && !q.passable && !fn(edge{w.owner, q.owner, true}) {
 			return
 		}
 	}
 }
 
-// detect looks for a cycle through the owner. A cycle that exists only because
-// of the order of a queue is undone by letting a waiter pass; otherwise the
-// owner leaves its queue and the cycle is returned.
-func (t *Table) detect(o *Owner) []kv.LockInfo {
+// lockShards locks all shards until its result is called.
+func (t *Table) lockShards() (unlock func()) {
 	for i := range t.shards {
 		t.shards[i].Lock()
 	}
-	defer func() {
+	return func() {
 		for i := range t.shards {
 			t.shards[i].Unlock()
 		}
-	}()
+	}
+}
+
+// detect looks for cycles through the owner, and resolves them by evicting background work. If that is not enough, the owner
+// leaves its queue and the cycle is returned.
+func (t *Table) detect(o *Owner) []kv.LockInfo {
+	defer t.lockShards()()
 	if !mayDeadlock(o) {
 		return nil
 	}
-	for range softTries {
-		cycle := findCycle(o)
+	for {
+		cycle := findHardCycle(o)
 		if cycle == nil {
 			return nil
 		}
-		if !relax(cycle) {
-			break
+		at := slices.IndexFunc(cycle, func(e edge) bool { return e.from.waitsInBackground() })
+		if at <= 0 {
+			infos := describeCycle(cycle)
+			t.leaveQueue(o)
+			return infos
+		}
+		t.evict(cycle[at].from, describeCycle(slices.Concat(cycle[at:], cycle[:at])))
+	}
+}
+
+// findHardCycle undoes the cycles that exist only because of the order of a queue, and returns one that remains.
+func findHardCycle(o *Owner) []edge {
+	for range softTries {
+		if cycle := findCycle(o); !relax(cycle) {
+			return cycle
 		}
 	}
-	cycle := findCycle(o)
-	if cycle == nil {
-		return nil
-	}
+	return findCycle(o)
+}
+
+func describeCycle(cycle []edge) []kv.LockInfo {
 	infos := make([]kv.LockInfo, len(cycle))
 	for i, e := range cycle {
 		q := &e.from.wait
@@ -83,12 +100,15 @@ func (t *Table) detect(o *Owner) []kv.LockInfo {
 		}
 		q.obj.describe(&infos[i], q.mode)
 	}
+	return infos
+}
+
+func (t *Table) leaveQueue(o *Owner) {
 	if obj := o.wait.obj; obj != nil {
 		obj.remove(&o.wait)
 		obj.wake()
 		t.shard(obj.hash).drop(obj)
 	}
-	return infos
 }
 
 // mayDeadlock rules out a cycle through an owner without reading any queue, whose soft edges are quadratic in its length. All

@@ -2,8 +2,10 @@ package lock
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
+	"datapunk/internal/background"
 	"datapunk/kv"
 )
 
@@ -22,8 +24,10 @@ func (x outwaited) over() bool { return x.owner.era.Load() != x.era }
 
 // outwaiting is what one owner waits for now.
 type outwaiting struct {
-	list  []outwaited
-	since int64
+	list       []outwaited
+	since      int64
+	background bool
+	evicted    *atomic.Pointer[[]kv.LockInfo] // as in waiter
 }
 
 // Polls double from the first to the last.
@@ -78,8 +82,9 @@ func (o *Owner) holds(id kv.ObjectID, hash uint64, key []byte, modes uint16) boo
 
 // outwait waits for those who are busy now until each is not, or in its next
 // transaction.
-func (o *Owner) outwait(ctx context.Context, wait kv.Wait, busy func(*Owner) bool) error {
-	x := &outwaiting{since: o.t.opts.Clock.Now().UnixMilli()}
+func (o *Owner) outwait(ctx context.Context, wait kv.Wait, busy func(*Owner) bool) (err error) {
+	work := background.Of(ctx)
+	x := &outwaiting{since: o.t.opts.Clock.Now().UnixMilli(), background: work != nil, evicted: new(atomic.Pointer[[]kv.LockInfo])}
 	for other := range o.t.all {
 		if era := other.era.Load(); other != o && busy(other) {
 			x.list = append(x.list, outwaited{other, era})
@@ -90,6 +95,10 @@ func (o *Owner) outwait(ctx context.Context, wait kv.Wait, busy func(*Owner) boo
 	}
 	o.outwaits.Store(x)
 	defer o.outwaits.Store(nil)
+	if work != nil {
+		work.BeginWait(o.t.opts.Clock.Now())
+		defer func() { work.EndWait(o.t.opts.Clock.Now(), err == nil) }()
+	}
 	defer beginWait(ctx, kv.TransactionLock).End()
 	var limit <-chan time.Time
 	if wait.Timeout > 0 {
@@ -115,13 +124,20 @@ func (o *Owner) outwait(ctx context.Context, wait kv.Wait, busy func(*Owner) boo
 			if cycle := o.t.detect(o); cycle != nil {
 				return o.victim(cycle)
 			}
+			if work.Yields() && o.blocksUser() {
+				return kv.ErrLockTimeout
+			}
 			told.say(kv.StillWaiting)
 			next, stop = o.t.opts.Clock.After(deadlockMax)
 		case <-poll.C:
+			if cycle := x.evicted.Load(); cycle != nil {
+				return o.victim(*cycle)
+			}
 			for len(x.list) > 0 && (x.list[0].over() || !busy(x.list[0].owner)) {
 				told.say(kv.Acquired)
 				told = o.telling()
-				x = &outwaiting{list: x.list[1:], since: x.since}
+				x = new(*x)
+				x.list = x.list[1:]
 			}
 			if len(x.list) == 0 {
 				return nil

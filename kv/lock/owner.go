@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"datapunk/internal/background"
 	"datapunk/internal/room"
 	"datapunk/kv"
 )
@@ -526,6 +527,7 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 		each := obj.each(o, mode, held)
 		w := &o.wait
 		w.mode, w.granted = mode, false
+		w.work, w.passable, w.evicted = background.Of(ctx), false, nil
 		w.since = o.t.opts.Clock.Now().UnixMilli()
 		obj.insert(w, pos)
 		sh.Unlock()
@@ -558,8 +560,22 @@ func (o *Owner) Deadlocks() int64 { return o.victims }
 const recheckSpacing = 2 * time.Millisecond
 
 // await waits until granted, or leaves the queue; with sure there is a deadlock already.
-func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait, sure bool) error {
+func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait, sure bool) (err error) {
 	w := &o.wait
+	var tick <-chan time.Time
+	ticks, stopTick := 0, func() {}
+	nextTick := func() {
+		c, stop := o.t.opts.Clock.After(backgroundTick)
+		tick, stopTick = c, func() { stop() }
+	}
+	if w.work != nil {
+		w.work.BeginWait(o.t.opts.Clock.Now())
+		nextTick()
+		defer func() {
+			stopTick()
+			w.work.EndWait(o.t.opts.Clock.Now(), err == nil)
+		}()
+	}
 	if sure {
 		if cycle := o.t.detect(o); cycle != nil {
 			return o.victim(cycle)
@@ -577,12 +593,20 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 	pause, told := o.patience, o.telling()
 	check, stop := o.t.opts.Clock.After(pause)
 	for {
-		var err error
 		select {
 		case <-w.ch:
-			stop()
+			if stop(); w.evicted != nil {
+				return o.victim(w.evicted)
+			}
 			told.say(kv.Acquired)
 			return nil
+		case <-tick:
+			if ticks++; !w.work.Yields() || !o.blocksUser() {
+				o.setPassable(sh, !hasTurn(ticks, wait))
+				nextTick()
+				continue
+			}
+			err = kv.ErrLockTimeout
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-limit:
@@ -603,7 +627,9 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 		sh.Lock()
 		if w.granted {
 			sh.Unlock()
-			<-w.ch
+			if <-w.ch; w.evicted != nil {
+				return o.victim(w.evicted)
+			}
 			return nil
 		}
 		obj.remove(w)

@@ -12,7 +12,8 @@
 //	L2  A waiter is passed only by requests that do not conflict with it, or that
 //	    already hold a mode it waits for (it would wait for them anyway); one for a row
 //	    also by requests that conflict with no holder, as PostgreSQL has it: foreign keys
-//	    need not wait for whoever waits to delete what they refer to.
+//	    need not wait for whoever waits to delete what they refer to. Background work
+//	    is passed between its turns (background.go).
 //	L3  Whoever takes a lock over from a committed transaction learns a timestamp
 //	    at or above that commit (the "dependency"); learning a later one is safe.
 //	L4  Lock order: Owner.fast < shard in index order < Table.owners. No waiting
@@ -32,6 +33,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 	"datapunk/kv"
 )
@@ -116,9 +118,13 @@ type waiter struct {
 	owner   *Owner
 	obj     *object // nil if not waiting
 	mode    uint8
-	granted bool
+	granted bool // or evicted: ch has a signal
 	since   int64
 	ch      chan struct{}
+
+	work     *background.Work // nil for a user's request
+	passable bool             // it keeps nobody behind it
+	evicted  []kv.LockInfo    // the deadlock of which another owner has made it the victim
 }
 
 // conflict[kind][m] has the modes that conflict with m. Row strengths are
@@ -331,7 +337,9 @@ func (o *object) wake() {
 			w.ch <- struct{}{}
 			continue
 		}
-		ahead |= 1 << w.mode
+		if !w.passable {
+			ahead |= 1 << w.mode
+		}
 		kept = append(kept, w)
 	}
 	clear(o.queue[len(kept):])
@@ -349,7 +357,9 @@ func (o *object) place(w *Owner, mode uint8, held uint16) (pos int, free bool) {
 			pos = i
 			break
 		}
-		ahead |= 1 << q.mode
+		if !q.passable {
+			ahead |= 1 << q.mode
+		}
 	}
 	if o.kind() == kv.RowLock {
 		ahead = 0

@@ -144,6 +144,7 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 	n.Counters.RemoteCalls.Add(1)
 	defer wait.Begin(ctx, wait.Remote).End()
 	defer b.forwardCancel(ctx)()
+	o.priority = priorityOf(ctx)
 	b.queue.operation(o)
 	err := b.stream.Send(b.queue.data)
 	b.queue.data = reusable(b.queue.data)

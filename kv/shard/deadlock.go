@@ -17,6 +17,7 @@ import (
 const (
 	listWaits  rpc.Method[rpc.None, []edge] = "shard.waits"
 	cancelWait rpc.Method[owner, rpc.None]  = "shard.cancel"
+	evictWait  rpc.Method[edge, rpc.None]   = "shard.evict"
 
 	// A wait is checked this long after the store's own detector has, and then with exponential backoff.
 	detectEvery    = 50 * time.Millisecond
@@ -75,23 +76,27 @@ type edge struct {
 	From, To owner
 	// Since tells one wait from the next. Rank orders the possible victims, and is 0 for a wait that is no lockWait.
 	Since, Rank int64
+	// Background is the waiting session in its store if that is background work, and otherwise 0.
+	Background kv.SessionID
 }
 
 func (n *Node) handleWaits() {
 	listWaits.Handle(n.RPC, func(ctx context.Context, _ rpc.None) (edges []edge, err error) {
 		var mu sync.Mutex
-		n.eachLeader(ctx, func(_ context.Context, l *leader) {
-			if l.group != kv.MetaGroup {
-				mu.Lock()
-				defer mu.Unlock()
-				edges = append(edges, n.edges(l.group, l.store)...)
-			}
-		})
-		_ = n.withDB(ctx, func(_ context.Context, db *DB) error { // a closed store has no waits
-			edges = append(edges, n.edges(kv.MetaGroup, db.store)...)
-			return nil
+		n.eachStore(ctx, func(group kv.GroupID, store *txn.DB) {
+			mu.Lock()
+			defer mu.Unlock()
+			edges = append(edges, n.edges(group, store)...)
 		})
 		return edges, nil
+	})
+	evictWait.Handle(n.RPC, func(ctx context.Context, e edge) (rpc.None, error) {
+		n.eachStore(ctx, func(group kv.GroupID, store *txn.DB) {
+			if slices.Contains(n.edges(group, store), e) {
+				store.Evict(e.Background)
+			}
+		})
+		return rpc.None{}, nil
 	})
 	cancelWait.Handle(n.RPC, func(_ context.Context, o owner) (rpc.None, error) {
 		for _, w := range n.waits.list() {
@@ -100,6 +105,19 @@ func (n *Node) handleWaits() {
 			}
 		}
 		return rpc.None{}, nil
+	})
+}
+
+// eachStore calls fn, possibly concurrently, for the stores in which this node grants locks.
+func (n *Node) eachStore(ctx context.Context, fn func(kv.GroupID, *txn.DB)) {
+	n.eachLeader(ctx, func(_ context.Context, l *leader) {
+		if l.group != kv.MetaGroup {
+			fn(l.group, l.store)
+		}
+	})
+	_ = n.withDB(ctx, func(_ context.Context, db *DB) error { // a closed store has no waits
+		fn(kv.MetaGroup, db.store)
+		return nil
 	})
 }
 
@@ -119,17 +137,21 @@ func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
 		}
 	}
 	ownerOf := func(id kv.SessionID) owner { return cmp.Or(owners[id], owner{n.origin + uint64(group), id}) }
+	inBackground := map[kv.SessionID]kv.SessionID{}
+	for _, id := range store.BackgroundWaiters() {
+		inBackground[id] = id
+	}
 	for _, lock := range store.Locks() {
 		if !lock.Granted {
 			for _, blocker := range store.BlockedBy(lock.Session) {
-				list = append(list, edge{ownerOf(lock.Session), ownerOf(blocker), lock.Since, ranks[lock.Session]})
+				list = append(list, edge{ownerOf(lock.Session), ownerOf(blocker), lock.Since, ranks[lock.Session], inBackground[lock.Session]})
 			}
 		}
 	}
 	return list
 }
 
-// detectDeadlocks cancels this node's waits that are the youngest of a cycle. The graph is no snapshot, so a cycle counts only if
+// detectDeadlocks breaks the cycles whose youngest wait is on this node. The graph is no snapshot, so a cycle counts only if
 // a second reading has the same edges.
 func (n *Node) detectDeadlocks(ctx context.Context) {
 	var graph []edge
@@ -148,10 +170,24 @@ func (n *Node) detectDeadlocks(ctx context.Context) {
 		}
 		if graph = n.waitGraph(ctx); !slices.ContainsFunc(cycle, func(e edge) bool { return !slices.Contains(graph, e) }) {
 			n.Counters.Deadlocks.Add(1)
-			w.cancel(errDeadlock(len(cycle)))
-			graph = slices.DeleteFunc(graph, func(e edge) bool { return e.From == w.owner })
+			victim := n.breakCycle(ctx, w, cycle)
+			graph = slices.DeleteFunc(graph, func(e edge) bool { return e.From == victim })
 		}
 	}
+}
+
+// breakCycle ends a wait of background work if the cycle has one, and otherwise w. It returns the victim.
+func (n *Node) breakCycle(ctx context.Context, w *lockWait, cycle []edge) owner {
+	at := slices.IndexFunc(cycle, func(e edge) bool { return e.Background != 0 })
+	if at < 0 {
+		w.cancel(errDeadlock(len(cycle)))
+		return w.owner
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.options.Election)
+	defer cancel()
+	nodes := n.RPC.Nodes()
+	scheduler{}.Parallel(len(nodes), func(i int) { _, _ = evictWait.Call(ctx, n.RPC, nodes[i], cycle[at]) }) // the next check repeats it
+	return cycle[at].From
 }
 
 // BlockedBy implements kv.DB. It includes waits in other groups for sessions of this node.

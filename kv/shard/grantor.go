@@ -124,6 +124,7 @@ func (g *grantor) outwait(ctx context.Context, r outwaitRequest) error {
 }
 
 func (g *grantor) outwaitHolders(ctx context.Context, r outwaitRequest) error {
+	r.Priority = priorityOf(ctx)
 	return g.broadcast(ctx, func(ctx context.Context, node uint64) error {
 		_, err := outwaitLocal.Call(ctx, g.db.node.RPC, node, r)
 		return err

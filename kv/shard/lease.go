@@ -41,6 +41,7 @@ type outwaitRequest struct {
 	Mode     kv.Mode
 	Snapshot kv.Timestamp
 	Wait     kv.Wait
+	Priority priority
 }
 
 func errLeaseLost() error {
@@ -132,7 +133,7 @@ func (db *DB) outwait(ctx context.Context, r outwaitRequest) error {
 		}
 		return nil
 	}
-	return db.node.blocking(ctx, &lockWait{owner: r.Owner, group: kv.MetaGroup, session: s.ID()}, func(ctx context.Context) error {
+	return db.node.blocking(r.Priority.mark(ctx), &lockWait{owner: r.Owner, group: kv.MetaGroup, session: s.ID()}, func(ctx context.Context) error {
 		if r.Snapshot != 0 {
 			return t.OutwaitSnapshots(ctx, r.Snapshot, r.Wait)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
@@ -120,7 +121,7 @@ func (m *mover) run(ctx context.Context, database uint32) error {
 			}
 		}
 		return m.db.Update(ctx, func(t *Txn) error {
-			if err := m.cutOver(ctx, t, database); err != nil {
+			if err := m.cutOver(background.Mark(ctx), t, database); err != nil {
 				return err
 			}
 			return t.recordCutover(ctx, m.From)
@@ -132,7 +133,7 @@ func (m *mover) run(ctx context.Context, database uint32) error {
 func (db *DB) retryingLocks(ctx context.Context, attempt func() error) error {
 	for n := 0; ; n++ {
 		err := attempt()
-		if _, deadlock := errors.AsType[*kv.DeadlockError](err); !deadlock && !errors.Is(err, kv.ErrLockTimeout) {
+		if _, deadlock := errors.AsType[*kv.DeadlockError](err); !deadlock && !pgerr.Is(err, pgerr.TRDeadlockDetected) && !errors.Is(err, kv.ErrLockTimeout) {
 			return err
 		}
 		if err := clock.Sleep(ctx, db.node.options.Clock, retry.Policy{First: tick, Max: maxBackoff}.Delay(n)); err != nil {

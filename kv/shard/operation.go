@@ -71,9 +71,10 @@ type header struct {
 
 // operation is a call of a kv.Txn method in another store. Each kind uses a few of the fields.
 type operation struct {
-	kind    opKind
-	command uint32 // the coordinator's
-	mark    int    // its last savepoint
+	kind     opKind
+	command  uint32 // the coordinator's
+	mark     int    // its last savepoint
+	priority priority
 
 	key, value []byte // or the bounds of a scan
 	bucket     placement.Bucket

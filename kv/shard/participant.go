@@ -82,7 +82,7 @@ func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
 				return c.err
 			}
 			if err == nil {
-				err = p.execute(ctx, &o, &r)
+				err = p.execute(o.priority.mark(ctx), &o, &r)
 			}
 		}
 		if o.kind.ends() && !errors.Is(err, errFenced) {

@@ -240,6 +240,24 @@ func TestDeadlockAcrossGroups(t *testing.T) {
 	}
 }
 
+func TestBackgroundIsTheVictimAcrossGroups(t *testing.T) {
+	c := newCluster(t)
+	for job := range 4 {
+		var txns []kv.Txn
+		for group := range kv.GroupID(4) {
+			txns = append(txns, c.session().Begin(kv.TxnOptions{DeadlockAfter: 10}))
+			check(add(t.Context(), txns[group], c.keyIn(group), 1))
+		}
+		scheduler{}.Parallel(len(txns), func(i int) {
+			ctx := priority{Background: i == job}.mark(t.Context())
+			if err := add(ctx, txns[i], c.keyIn(kv.GroupID(i+1)%4), 1); (err != nil) != (i == job) {
+				t.Errorf("job %d, transaction %d: %v", job, i, err)
+			}
+			txns[i].Rollback()
+		})
+	}
+}
+
 func TestCancelledWaitKeepsTheTransaction(t *testing.T) {
 	c, ctx := newCluster(t), t.Context()
 	holder, waiter := c.session().Begin(kv.TxnOptions{}), c.session().Begin(kv.TxnOptions{})

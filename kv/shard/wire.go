@@ -122,7 +122,7 @@ func (c *codec) operation(o *operation) {
 	number(c, &o.wait.Timeout)
 	number(c, &o.epoch)
 	number(c, &o.generation)
-	c.flags(&o.view.newest, &o.advisory.Pair)
+	c.flags(&o.view.newest, &o.advisory.Pair, &o.priority.Background, &o.priority.Yields)
 	switch o.kind {
 	case opGetEach, opLockRows:
 		c.batch(&o.keys)

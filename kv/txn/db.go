@@ -382,3 +382,9 @@ func (l *lifetime) Err() error {
 
 // Room is an error if the disk has none for so many bytes more.
 func (db *DB) Room(bytes int) error { return db.store.Room(bytes) }
+
+// BackgroundWaiters lists the sessions in which background work waits for a lock.
+func (db *DB) BackgroundWaiters() []kv.SessionID { return db.locks.BackgroundWaiters() }
+
+// Evict ends the wait of one of them with a deadlock error.
+func (db *DB) Evict(id kv.SessionID) { db.locks.Evict(id) }

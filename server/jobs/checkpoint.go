@@ -46,6 +46,7 @@ func (a *attempt) CheckpointOnCommit(conn ext.Conn, data []byte) error {
 	if err != nil {
 		return err
 	}
+	a.locks.UserSQL.Store(true)
 	session.WrapStore(func(s kv.Session) kv.Session {
 		return &checkpointSession{Session: s, store: a.store, checkpoint: write{keyOf(checkpointTag, a.key), data}}
 	})
@@ -92,3 +93,6 @@ func (t *checkpointTxn) Prepare(ctx context.Context, name string, note []byte) e
 	t.session.saved = true
 	return t.Txn.Prepare(ctx, name, note)
 }
+
+// Unwrap returns the transaction beneath.
+func (t *checkpointTxn) Unwrap() kv.Txn { return t.Txn }

@@ -11,6 +11,7 @@
 //	J3  A checkpoint commits in the job's own transaction, and is removed by the commit that ends its run.
 //	J4  There is no goroutine until a database has an extension with jobs.
 //	J5  No attempt starts while Options.Refusal has a reason. One under way is interrupted, and resumed when the reason is gone.
+//	J6  An attempt that loses a lock conflict is interrupted, not failed, unless it has committed a part of a user's SQL.
 package jobs
 
 import (
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 	"datapunk/kv"
 )
@@ -63,10 +65,11 @@ type Runner struct {
 
 	mu struct {
 		sync.Mutex
-		ctx     context.Context // of the node's time as the primary; nil on a follower
-		started bool
-		workers map[ext.JobKey]*worker
-		slots   map[string]chan struct{} // by extension
+		ctx      context.Context // of the node's time as the primary; nil on a follower
+		started  bool
+		workers  map[ext.JobKey]*worker
+		slots    map[string]chan struct{} // by extension
+		unloaded []ext.JobKey             // without IDs
 	}
 }
 
@@ -182,7 +185,7 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 	for _, source := range sources {
 		key := ext.JobKey{Database: uint32(source.Database.OID), Extension: uint32(source.Extension.OID)}
 		limited, cancel := context.WithTimeout(ctx, loadTimeout)
-		jobs, err := r.Load(limited, source)
+		jobs, err := r.Load(background.Mark(limited), source)
 		if cancel(); err != nil {
 			unknown[key], failure = true, err
 			continue
@@ -194,6 +197,9 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 		}
 		*initial = slices.DeleteFunc(*initial, func(s Source) bool { return s == source })
 	}
+	r.mu.Lock()
+	r.mu.unloaded = slices.Collect(maps.Keys(unknown))
+	r.mu.Unlock()
 	gone := func(k ext.JobKey) bool {
 		return !defined[k] && !unknown[ext.JobKey{Database: k.Database, Extension: k.Extension}]
 	}
@@ -286,7 +292,10 @@ func (r *Runner) Trigger(key ext.JobKey) bool {
 func (r *Runner) Status(ctx context.Context, history bool) (list []ext.JobStatus, err error) {
 	err = r.store.states(ctx, func(key ext.JobKey, st *state) {
 		status := ext.JobStatus{Key: key, Extension: st.Extension, Name: st.Name, Owner: st.Owner, Schedule: st.Schedule,
-			Paused: st.Paused, State: st.String(), Next: cmp.Or(st.Retry, st.Next), Last: st.Last}
+			Paused: st.Paused, State: st.String(), Next: cmp.Or(st.Retry, st.Next), Last: st.Last, Suspended: st.Suspended}
+		if w := r.worker(key); w != nil {
+			status.BlockedFor = w.locks.BlockedFor(w.now())
+		}
 		if a := r.current(key); a != nil {
 			status.Done, status.Total = a.done.Load(), a.total.Load()
 		}
@@ -298,3 +307,12 @@ func (r *Runner) Status(ctx context.Context, history bool) (list []ext.JobStatus
 	}
 	return list, err
 }
+
+// Unloaded implements ext.JobLoader.
+func (r *Runner) Unloaded() []ext.JobKey {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.unloaded
+}
+
+var _ ext.JobLoader = (*Runner)(nil)

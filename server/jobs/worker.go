@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
@@ -34,6 +35,7 @@ const (
 	// maxInterruptions ends a run that gets to no new checkpoint: it may be what crashes the node.
 	maxInterruptions = 5
 	maxBackoff       = 5 * time.Minute
+	maxLockDelay     = 10 * time.Second // before an attempt that gave way is resumed
 	maxMessage       = 1 << 10
 	maxCheckpoint    = 64 << 10
 )
@@ -41,6 +43,7 @@ const (
 var (
 	errCancelled = pgerr.New(pgerr.QueryCanceled, "canceling job due to user request")
 	errSuspended = pgerr.New(pgerr.QueryCanceled, "canceling job because its owner may not log in")
+	errGaveWay   = errors.New("gave way to another transaction")
 	errReplaced  = pgerr.New(pgerr.QueryCanceled, "canceling job because it is due again")
 )
 
@@ -54,6 +57,7 @@ type worker struct {
 	triggered atomic.Bool
 	suspended atomic.Bool // it has paused for a refusal
 	verdict   string      // the last refusal that the supervisor saw
+	locks     background.Work
 	wake      chan struct{}
 	stop      func()
 	stopped   chan struct{}
@@ -76,8 +80,11 @@ func (w *worker) work(ctx context.Context) {
 		job := new(*w.job.Load())
 		reason := w.refusal(job)
 		w.suspended.Store(reason != "")
+		suspended := job.Paused == "" && reason != ""
 		job.Paused = cmp.Or(job.Paused, reason)
-		w.commit(ctx, w.planned(job))
+		st := w.planned(job)
+		st.Suspended = suspended
+		w.commit(ctx, st)
 		if wait := w.untilDue(job); wait > 0 {
 			w.runner.sleep(ctx, wait, w.wake)
 			continue
@@ -196,9 +203,9 @@ func (w *worker) untilDue(job *ext.Job) time.Duration {
 // runAttempt records an attempt (J1), runs it, and records its outcome.
 func (w *worker) runAttempt(ctx context.Context, job *ext.Job) {
 	st, now := w.state, w.now()
-	limited, cancel := context.WithCancelCause(ctx)
+	limited, cancel := context.WithCancelCause(background.With(ctx, &w.locks))
 	defer cancel(nil)
-	a := &attempt{store: w.runner.store, key: w.key, cancel: cancel}
+	a := &attempt{store: w.runner.store, key: w.key, cancel: cancel, locks: &w.locks}
 	w.triggered.Store(false)
 	if st.Retry.IsZero() {
 		st.Last = ext.JobAttempt{Run: st.Last.Run + 1, Due: now}
@@ -218,7 +225,15 @@ func (w *worker) runAttempt(ctx context.Context, job *ext.Job) {
 		return
 	}
 	message, err := w.call(limited, job, a)
-	w.commit(ctx, w.finished(job, message, err, context.Cause(limited))) // does nothing once ctx has ended: the run is resumed
+	cause := context.Cause(limited)
+	if cause == nil && background.GaveWay(limited, err) && (w.locks.Yields() || w.readCheckpoint(ctx, &st) == nil) { // J6
+		cause = errGaveWay
+		w.locks.BeginWait(w.now()) // the wait may have been on another node
+		w.locks.EndWait(w.now(), false)
+	} else {
+		w.locks.Reset()
+	}
+	w.commit(ctx, w.finished(job, message, err, cause)) // does nothing once ctx has ended: the run is resumed
 }
 
 // following returns the time after due that is still to come. Times that were missed meanwhile are left out.
@@ -262,6 +277,9 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 		st.Last.Outcome = succeeded
 	case cause == errSuspended || cause == nil && reason != "":
 		st.Last.Outcome, st.Retry, message = interrupted, now, cmp.Or(reason, errSuspended.Message)
+	case cause == errGaveWay:
+		st.Last.Outcome, message = interrupted, fmt.Sprintf("%v: %v", cause, err)
+		st.Retry = now.Add(min(time.Second+w.locks.BlockedFor(now)/4, maxLockDelay))
 	case cause != nil:
 		st.Last.Outcome, message = cancelled, cause.Error()
 	default:
@@ -283,6 +301,7 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 type attempt struct {
 	store       store
 	key         ext.JobKey
+	locks       *background.Work
 	resumed     bool
 	checkpoint  []byte
 	cancel      context.CancelCauseFunc

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/background"
 	"datapunk/server/maintenance"
 )
 
@@ -51,7 +52,7 @@ func (s *service) mergeRound(ctx context.Context, passes mergePasses) mergePasse
 				break // the database is being dropped
 			}
 			state := passes[index.Storage]
-			if err := own.Maintenance().MergeStep(ctx, index, &state); err != nil && ctx.Err() == nil {
+			if err := own.Maintenance().MergeStep(background.Mark(ctx), index, &state); err != nil && ctx.Err() == nil {
 				s.journal.Printf("merging index %s of database %s: %v", index.Name, d.Name, err)
 			}
 			if own.Close(); !state.Done() {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"datapunk/ext"
+	"datapunk/internal/background"
 	"datapunk/internal/knob"
 	"datapunk/internal/omitted"
 	"datapunk/internal/pgerr"
@@ -195,7 +196,7 @@ func (s *service) startWork() {
 	}
 	for _, e := range ext.All() {
 		if e.Background != nil {
-			s.work.Go(func() { e.Background(ctx, s.extensions) })
+			s.work.Go(func() { e.Background(background.Mark(ctx), s.extensions) })
 		}
 	}
 	s.work.Go(func() { s.watch(ctx) })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/background"
 	"datapunk/internal/knob"
 )
 
@@ -33,6 +34,7 @@ func lull(ctx context.Context, every time.Duration, round <-chan time.Time, busy
 
 // tend is autovacuum: it gathers statistics, and tells of what kv itself has removed.
 func (s *service) tend(ctx context.Context) {
+	ctx = background.Mark(ctx)
 	every := tendEvery
 	if nap := time.Duration(knob.AutovacuumNaptime.In(given(s.options.Settings))) * time.Second; nap < every {
 		every = nap

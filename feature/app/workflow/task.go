@@ -9,6 +9,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/secret"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
 	"datapunk/sql/parser"
@@ -62,7 +63,7 @@ func (t *task) execute(ctx context.Context) error {
 	if err := t.system(ctx, t.load); err != nil || t.run == 0 {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, t.timeout)
+	limited, cancel := context.WithTimeout(background.MarkUserSQL(ctx), t.timeout)
 	defer cancel()
 	var err error
 	if t.isHTTP() {
@@ -79,13 +80,15 @@ func (t *task) execute(ctx context.Context) error {
 			}
 			return t.postpone(s, refusal)
 		})
+	} else if background.GaveWay(limited, err) {
+		return t.system(ctx, func(s ext.Session) error { return t.postpone(s, err) })
 	} else if limited.Err() != nil {
 		err = fmt.Errorf("the attempt exceeded its timeout of %v", t.timeout)
 	}
 	return t.system(ctx, func(s ext.Session) error { return t.recordFailure(s, err) })
 }
 
-// postpone shows why the owner may not run the task, without counting a failure.
+// postpone shows why the task cannot run now, without counting a failure.
 func (t *task) postpone(s ext.Session, reason error) error {
 	if _, err := lockRun(s, t.run); err != nil {
 		return err

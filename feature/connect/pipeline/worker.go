@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/types/vector"
 )
@@ -90,6 +91,8 @@ func run(ctx context.Context, h ext.Host, database, owner string, listed *pipeli
 	}
 	if errors.Is(err, errChanged) || ctx.Err() != nil {
 		return ctx.Err()
+	} else if background.GaveWay(ctx, err) {
+		return err
 	}
 	w.recordError(ctx, err)
 	ext.BackOff(ctx, h, w.failures, func() bool { return w.system(ctx, w.checkVersion) == nil })

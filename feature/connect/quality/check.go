@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -131,6 +132,8 @@ func runCheck(s ext.Session, args ext.Row) (any, error) {
 	switch {
 	case s.Context().Err() != nil:
 		return nil, context.Cause(s.Context())
+	case background.GaveWay(s.Context(), err):
+		return nil, err
 	case err != nil:
 		status, message, result = "error", pgerr.Of(err).Message, ext.Row{nil, nil}
 	case result.Int(0) > 0:

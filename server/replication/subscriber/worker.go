@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
@@ -66,6 +67,7 @@ func (w *worker) live(ctx context.Context) {
 		w.stop, w.status.PID, w.status.Copying = nil, 0, 0
 		close(w.stopped)
 	}()
+	ctx = background.MarkUserSQL(ctx)
 	r := &round{worker: w}
 	if err = r.run(ctx); err == errAgain || ctx.Err() != nil {
 		return
@@ -179,7 +181,9 @@ func (r *round) unsecured(c catalog.Snapshot, table *desc.Relation) error {
 
 // failed logs and counts an error, and disables a subscription that asks for it.
 func (r *round) failed(ctx context.Context, e *pgerr.Error, count func(*Status)) {
-	r.Log(e)
+	if r.Log(e); background.GaveWay(ctx, e) {
+		return
+	}
 	r.note(count)
 	if !r.subscription.DisableOnError {
 		return

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/ml/pgml/registry"
+	"datapunk/internal/background"
 	"datapunk/types"
 )
 
@@ -62,6 +63,8 @@ func (w worker) run(ctx context.Context, _ ext.JobRun) (string, error) {
 		case err == nil:
 			failures = 0
 			w.host.Sleep(ctx, pollInterval)
+		case background.GaveWay(ctx, err):
+			return "", err
 		default:
 			failures++
 			err = asSystem(ctx, w.host, w.database, func(s ext.Session) error { return w.setError(s, ext.ErrorText(err)) })

@@ -1,0 +1,94 @@
+package lock
+
+import (
+	"time"
+
+	"datapunk/kv"
+)
+
+// A request whose context is marked by package background gives way to users in three ways:
+//
+//   - It is the victim of any deadlock that it is part of, whoever detects that.
+//   - It keeps later requests behind it only for short turns, in which the present holders can drain.
+//   - It fails with kv.ErrLockTimeout if a user has waited for yieldAfter for a lock that its owner holds, unless it runs users' SQL.
+
+const (
+	backgroundTick = 100 * time.Millisecond
+	yieldAfter     = 500 * time.Millisecond
+	// A turn doubles from one tick to maxTurn ticks. A round is a turn and a pause, and lasts turnsPerRound times as long as the turn.
+	maxTurn, turnsPerRound = 8, 5
+)
+
+// hasTurn reports whether a background request holds its place in the queue after some ticks. One with a short timeout always does.
+func hasTurn(ticks int, wait kv.Wait) bool {
+	if wait.Timeout > 0 && wait.Timeout <= maxTurn*backgroundTick.Milliseconds() {
+		return true
+	}
+	turn := 1
+	for ; turn < maxTurn && ticks >= turn*turnsPerRound; turn *= 2 {
+		ticks -= turn * turnsPerRound
+	}
+	return ticks%(turn*turnsPerRound) < turn
+}
+
+// setPassable lets other requests pass the owner's, or ends that.
+func (o *Owner) setPassable(sh *shard, passable bool) {
+	sh.Lock()
+	defer sh.Unlock()
+	if w := &o.wait; w.obj != nil && w.passable != passable {
+		w.passable = passable
+		w.obj.wake()
+	}
+}
+
+// blocksUser reports whether a user has waited for yieldAfter for a row or relation that the owner holds.
+func (o *Owner) blocksUser() bool {
+	limit := o.t.opts.Clock.Now().Add(-yieldAfter).UnixMilli()
+	defer o.t.lockShards()()
+	for other := range o.t.all {
+		if w := &other.wait; w.obj != nil && w.work == nil && w.since <= limit && w.obj.kind() != kv.AdvisoryLock {
+			if h := w.obj.holder(o); h != nil && h.mask&conflict[w.obj.kind()][w.mode] != 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// waitsInBackground needs all shards locked.
+func (o *Owner) waitsInBackground() bool {
+	x := o.outwaits.Load()
+	return o.wait.obj != nil && o.wait.work != nil || x != nil && x.background
+}
+
+// evict ends an owner's wait with a deadlock error. All shards are locked.
+func (t *Table) evict(o *Owner, cycle []kv.LockInfo) {
+	if w := &o.wait; w.obj != nil {
+		t.leaveQueue(o)
+		w.granted, w.evicted = true, cycle
+		w.ch <- struct{}{}
+	} else if x := o.outwaits.Load(); x != nil {
+		x.evicted.Store(&cycle)
+	}
+}
+
+// BackgroundWaiters lists the sessions in which background work waits.
+func (t *Table) BackgroundWaiters() (list []kv.SessionID) {
+	defer t.lockShards()()
+	for o := range t.all {
+		if o.waitsInBackground() {
+			list = append(list, o.ID())
+		}
+	}
+	return list
+}
+
+// Evict makes one of them the victim of a deadlock that spans several tables.
+func (t *Table) Evict(id kv.SessionID) {
+	defer t.lockShards()()
+	for o := range t.all {
+		if o.ID() == id && o.waitsInBackground() {
+			t.evict(o, []kv.LockInfo{})
+		}
+	}
+}
