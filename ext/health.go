@@ -6,8 +6,22 @@ import "datapunk/types"
 type Problem struct {
 	// Kind and Name identify the object, as in datapunk.objects.
 	Kind, Name string
-	// Owner is the role that may see the problem, besides superusers.
+	// Owner is the role that may see all of the problem, besides superusers.
 	Owner types.OID
-	// Detail says what is wrong, and Hint what to do.
+	// State completes a sentence about the object, such as "is stale". It must quote no data: pg_read_all_stats sees it, with the name.
+	State string
+	// Detail says more about what is wrong, and Hint what to do.
 	Detail, Hint string
+}
+
+// HealthQuery returns an Extension.Health for a constant query on an extension's tables. Its columns are the Name, Owner (an oid)
+// and State of each problem.
+func HealthQuery(extension, kind, hint, sql string) func(Session) ([]Problem, error) {
+	return func(s Session) (list []Problem, err error) {
+		rows, err := SystemIfInstalled(s, extension, sql)
+		for _, r := range rows {
+			list = append(list, Problem{Kind: kind, Name: r.Text(0), Owner: types.OID(r.Int(1)), State: r.Text(2), Hint: hint})
+		}
+		return list, err
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
 	"datapunk/catalog/privilege"
@@ -92,10 +93,9 @@ func (d declarations) columns() []column {
 
 // inherit passes a rule on to the descendants that have none of their own.
 func (d declarations) inherit(s catalog.Snapshot, from column) {
-	parent := s.Relation(from.relation)
-	for _, child := range append(slices.Clip(parent.Children), parent.Leaving) {
-		to := column{child, from.name}
-		if _, found := d[to]; !found && child != 0 {
+	for _, child := range derived.Children(s, s.Relation(from.relation)) {
+		to := column{child.OID, from.name}
+		if _, found := d[to]; !found {
 			d[to] = d[from]
 			d.inherit(s, to)
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
@@ -35,7 +36,7 @@ const (
 	Tagged              // by a policy for one of its tags
 	ByDefault           // under ByDefaultSetting: it reads as its default
 	Generated           // from a masked column: it is recomputed
-	Materialized        // of a materialized view over a masked column: it reads as null
+	Materialized        // a stored copy of masked data (package derived): it reads as null
 	Exempt              // labelled NOT MASKED
 )
 
@@ -77,7 +78,7 @@ func (p Policy) For(role types.OID, rel *desc.Relation) Rules {
 // Of returns the masks through which any masked role reads a relation.
 func (p Policy) Of(rel *desc.Relation) Rules {
 	rules := Rules{}
-	copies := rel.Kind == desc.MatView && !p.Masks(rel.Owner) && p.readsMasked(rel, map[types.OID]bool{})
+	copies := derived.IsCopy(rel) && !p.Masks(rel.Owner) && slices.ContainsFunc(derived.Upstream(p.Catalog, rel), p.carriesMasked)
 	var generated []int16
 	for i := range rel.Columns {
 		c, n := &rel.Columns[i], int16(i+1)
@@ -87,7 +88,7 @@ func (p Policy) Of(rel *desc.Relation) Rules {
 			rules[n] = r
 		case c.Generated:
 			generated = append(generated, n)
-		case copies:
+		case copies && derived.HasValues(rel, c.Name):
 			rules[n] = Rule{Origin: Materialized, Table: rel}
 		case p.ByDefault && rel.IsTable() && rel.Persistence != desc.Temp:
 			rules[n] = Rule{Origin: ByDefault, Table: rel}
@@ -98,6 +99,7 @@ func (p Policy) Of(rel *desc.Relation) Rules {
 			rules[n] = Rule{Origin: Generated, Table: rel}
 		}
 	}
+	p.followMigration(rel, rules)
 	return rules
 }
 
@@ -139,23 +141,44 @@ func counterpart(rel *desc.Relation, from, in catalog.Snapshot) *desc.Relation {
 	return nil
 }
 
-// readsMasked reports whether a view reads a relation with masks, possibly through other views. It does not go by columns, since
-// dependencies omit those of whole-row references.
-func (p Policy) readsMasked(view *desc.Relation, seen map[types.OID]bool) bool {
-	for _, need := range view.Depends {
-		source := p.Catalog.Relation(need.On.OID)
-		if need.On.Class != desc.ClassRelation || source == nil || source.OID < desc.FirstUser || source.OID == view.OID || seen[source.OID] {
-			continue
-		}
-		seen[source.OID] = true
-		for i := range source.Columns {
-			if r, found := p.declared(source, int16(i+1)); found && r.Origin != Exempt || !found && p.ByDefault {
+// Any reports whether a column of the database may have a mask.
+func (p Policy) Any() bool {
+	declares := func(s catalog.Snapshot) bool {
+		for _, r := range declaredIn(s) {
+			if r.Origin != Exempt {
 				return true
 			}
 		}
-		if source.View != nil && p.readsMasked(source, seen) {
+		return false
+	}
+	return p.ByDefault || declares(p.Catalog) || slices.ContainsFunc(p.Present, declares)
+}
+
+// carriesMasked reports whether the source of an edge has masks. It does not go by columns, which may be generated from masked ones.
+func (p Policy) carriesMasked(e derived.Edge) bool {
+	if e.From == nil {
+		return p.Any()
+	}
+	for i := range e.From.Columns {
+		if r, found := p.declared(e.From, int16(i+1)); found && r.Origin != Exempt || !found && p.ByDefault {
 			return true
 		}
 	}
 	return false
+}
+
+// followMigration extends a table's rules to the columns that a migration computes from masked ones. The new version of a column has
+// the rule of the old one, as it will after the migration.
+func (p Policy) followMigration(rel *desc.Relation, rules Rules) {
+	for _, e := range derived.Columns(p.Catalog, rel) {
+		rule, masked := rules[rel.Number(e.From)]
+		to := rel.Number(e.To)
+		switch _, labelled := p.declared(rel, to); {
+		case masked && e.Replaces && rule.Expression != "":
+			rule.Imposed = true
+			rules[to] = rule
+		case masked && !labelled && !rules.Covers(to):
+			rules[to] = Rule{Origin: Materialized, Table: rel}
+		}
+	}
 }

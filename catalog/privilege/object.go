@@ -102,7 +102,7 @@ func HasColumn(s catalog.Snapshot, role types.OID, r *desc.Relation, column int1
 	held := ByTag(s, role, r.OID, column) &^ desc.Delete
 	if grants := r.ColumnGrants(column); grants != nil {
 		granted, _ := Held(s, role, r.Owner, 'c', grants)
-		held |= granted
+		held |= granted &^ withheld(s, role, r.OID)
 	}
 	return held
 }

@@ -188,6 +188,9 @@ func HeldOn(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc
 			held &^= desc.Trigger
 		}
 	}
+	if class == 'r' && object >= desc.FirstUser && !roles[owner] {
+		held &^= withheld(s, role, object)
+	}
 	if class == 'r' && roles[desc.MaintainRole] {
 		held |= desc.Maintain
 	}

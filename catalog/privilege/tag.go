@@ -45,6 +45,9 @@ func ByTag(s catalog.Snapshot, role, relation types.OID, column int16) (held des
 			held |= g.Privilege
 		}
 	}
+	if held != 0 {
+		held &^= withheld(s, role, relation)
+	}
 	if held&^desc.Select != 0 && Internal(s, relation) {
 		held &= desc.Select
 	}

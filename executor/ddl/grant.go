@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -73,7 +74,10 @@ func (x *Executor) grantOn(id desc.ID, u *logical.Grant) error {
 	}
 	switch o := x.Writer.Snapshot().Get(id.Class, id.OID).(type) {
 	case *desc.Relation:
-		return x.grantRelation(o, u)
+		if err := x.grantRelation(o, u); err != nil || !u.Revoke {
+			return err
+		}
+		return x.revokeDerived(o, u)
 	case *desc.Schema:
 		list, err := x.granting(u, privilege.Schema(o))
 		c := *o
@@ -198,6 +202,11 @@ func (x *Executor) grantRelation(r *desc.Relation, u *logical.Grant) error {
 				return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, r.Name)
 			}
 			columns[n] |= bits
+		}
+	}
+	for _, e := range derived.Columns(x.Writer.Snapshot(), r) {
+		if e.Replaces || u.Revoke && !e.Down {
+			columns[r.Number(e.To)] |= columns[r.Number(e.From)]
 		}
 	}
 	for n := range r.Numbers() {

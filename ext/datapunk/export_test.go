@@ -1,3 +1,5 @@
 package datapunk
 
-func init() { maxTransactionAge, maxPreparedAge = 0, 0 }
+import "time"
+
+func init() { maxTransactionAge, maxPreparedAge, maxBlocked = 0, 0, time.Second }

@@ -54,11 +54,9 @@ var workloadChecks = []workloadCheck{
 				FROM pg_subscription s LEFT JOIN pg_stat_subscription_stats e ON e.subid = s.oid
 				WHERE NOT pg_is_in_recovery() AND (subenabled OR subdisableonerr AND apply_error_count + sync_error_count > 0)
 					AND NOT EXISTS (SELECT FROM pg_stat_subscription w WHERE w.subid = s.oid AND pid IS NOT NULL)
-				UNION ALL SELECT format('%s has had errors, and has not yet copied %s', s.subname, srrelid::regclass)
-				FROM pg_subscription s JOIN pg_stat_subscription_stats e ON e.subid = s.oid JOIN pg_subscription_rel ON srsubid = s.oid
-				WHERE subenabled AND sync_error_count > 0 AND srsubstate IN ('i', 'd') ORDER BY 1`)
+				UNION ALL SELECT subname || ' is starved by locks' FROM pg_stat_subscription JOIN pg_locks USING (pid)
+				WHERE waitstart < clock_timestamp() - $1 ORDER BY 1`, maxBlocked)
 		}},
-	{"jobs", "none is failing", "datapunk.job_runs has the error. Fix its cause, or remove the job.", failingJobs},
 }
 
 func healthRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
@@ -71,6 +69,13 @@ func healthRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 			rows = append(rows, check.run(s))
 		}
 	}
+	objects, err := objectRows(s)
+	if err != nil {
+		return nil, err
+	}
+	rows = append(slices.DeleteFunc(rows, func(check ext.Row) bool {
+		return check[1] == "ok" && slices.ContainsFunc(objects, func(r ext.Row) bool { return r[0] == check[0] })
+	}), objects...)
 	for _, row := range rows {
 		if row[3] == "" {
 			row[3] = "None needed."
@@ -102,28 +107,6 @@ func texts(s ext.Session, sql string, args ...any) (list []string, err error) {
 	rows, err := s.System(sql, args...)
 	for _, r := range rows {
 		list = append(list, r.Text(0))
-	}
-	return list, err
-}
-
-// failingJobs lists the jobs whose latest result is a failure. A continuous job restarts at once after one, so a running job counts
-// as recovered only when it has outlasted a timeout and a back-off.
-func failingJobs(s ext.Session) (list []string, err error) {
-	h := s.Host()
-	undecided := func(j ext.JobStatus) bool {
-		return j.Last.Outcome == "running" && h.Now().Sub(j.Last.Started) < h.Timeout()+ext.MaxBackOff
-	}
-	jobs, err := h.Jobs().Status(s.Context(), false)
-	if slices.ContainsFunc(jobs, undecided) {
-		jobs, err = h.Jobs().Status(s.Context(), true)
-	}
-	for _, j := range jobs {
-		if n := len(j.History); n > 1 && undecided(j) {
-			j.Last = j.History[n-2]
-		}
-		if j.Last.Outcome == "failed" && j.Paused == "" {
-			list = append(list, strings.TrimSpace(fmt.Sprintf("%s job %d %s", j.Extension, j.Key.ID, j.Name))+" failed")
-		}
 	}
 	return list, err
 }

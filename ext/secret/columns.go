@@ -66,6 +66,8 @@ type Sealer interface {
 type Rows interface {
 	// SealerOf returns nil for a table without encrypted columns.
 	SealerOf(ext.Session, *desc.Relation) (Sealer, error)
+	// IsSealed reports whether a value of a column is ciphertext.
+	IsSealed(value []byte) bool
 	// Unseal reverses Sealer.Seal, if the current role has the keys. It returns other texts as they are.
 	Unseal(s ext.Session, text string) (string, error)
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/incremental/dataflow"
+	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -128,6 +129,8 @@ func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot
 			return 0, err
 		} else if feedsOn(w.Snapshot(), d, view) {
 			return 0, cycleError()
+		} else if err := m.s.AuditRead(w.Snapshot(), needsOf(w.Snapshot(), d)); err != nil {
+			return 0, err
 		}
 	}
 	x := m.s.DDL(m.s.Context(), w)
@@ -145,6 +148,18 @@ func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot
 		return 0, err
 	}
 	return rows, m.s.DDL(m.s.Context(), w).Indexed(view, indexes)
+}
+
+// needsOf returns what a view reads of its tables.
+func needsOf(s catalog.Snapshot, d *desc.Dataflow) (needs []*logical.Need) {
+	for _, f := range d.Feeds {
+		need := &logical.Need{Relation: f.Table, Level: s.Level(), Privilege: desc.Select}
+		for _, n := range f.Columns {
+			need.Columns = append(need.Columns, logical.ColumnNeed{Column: n, Privilege: desc.Select})
+		}
+		needs = append(needs, need)
+	}
+	return needs
 }
 
 func cycleError() error {

@@ -49,6 +49,8 @@ type Session interface {
 	InSubtransaction(fn func() error) error
 	// AsViewOwner runs fn in a security-restricted operation with fixed settings, and gives it an environment for operators.
 	AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error
+	// AuditRead reports that the current statement reads tables without a query.
+	AuditRead(snapshot catalog.Snapshot, needs []*logical.Need) error
 	ExtensionSession() ext.Session
 	PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error)
 }

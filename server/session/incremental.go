@@ -106,3 +106,16 @@ func (f facade) PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataf
 		return err
 	}, err
 }
+
+// AuditRead implements incremental.Session.
+func (f facade) AuditRead(snapshot catalog.Snapshot, needs []*logical.Need) error {
+	a := f.s.auditor()
+	if a == nil {
+		return nil
+	}
+	done, err := a.Query(extSession(f), &ext.AuditedQuery{Text: f.s.extensions().audit.text, Needs: needs, Catalog: snapshot, Parameters: func() []string { return nil }})
+	if done == nil || err != nil {
+		return err
+	}
+	return done(0)
+}

@@ -25,7 +25,7 @@ const extension = "datapunk_incremental"
 var files embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: files, Jobs: listJobs, DDL: followDDL, Views: []ext.View{statusView},
+	ext.Register(ext.Extension{Name: extension, Health: health, Files: files, Jobs: listJobs, DDL: followDDL, Views: []ext.View{statusView},
 		BuiltinFunctions: []ext.BuiltinFunction{{OID: 15270, Name: "catch_up", Grantee: ext.Public, Impl: ext.Function(catchUp),
 			Comment:    "Applies the queued changes of a deferred view.",
 			Parameters: []ext.Parameter{{Name: "view", Type: ext.Regclass, Required: true, Comment: "One that the role may refresh."}}}},
@@ -110,5 +110,15 @@ func catchUp(s ext.Session, args ext.Row) (any, error) {
 	if err := privilege.MayMaintain(c, s.User().OID, view); err != nil {
 		return nil, err
 	}
-	return nil, maintainerOf(s).CatchUp(view.OID)
+	if err := maintainerOf(s).CatchUp(view.OID); err != nil {
+		return nil, err
+	}
+	if c, err = s.Catalog(); err != nil {
+		return nil, err
+	}
+	stale, err := staleSource(s, c, view.OID)
+	if stale == 0 || err != nil {
+		return nil, err
+	}
+	return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "materialized view \"%s\" is stale", c.Relation(stale).Name).WithHint(staleHint)
 }

@@ -1,6 +1,7 @@
 package timescaledb
 
 import (
+	"fmt"
 	"math"
 
 	"datapunk/catalog"
@@ -114,7 +115,16 @@ func cutoff(s ext.Session, v *vector.Vector, key *types.Type) (n int64, err erro
 	return partition.Integer(out, 0), err
 }
 
-func showChunks(_ ext.Session, c catalog.Snapshot, x selection, _ ext.Row) ([]ext.Row, error) {
+// showChunks locks the hypertable, so that retention cannot drop the chunks before the caller has used them.
+func showChunks(s ext.Session, c catalog.Snapshot, x selection, _ ext.Row) ([]ext.Row, error) {
+	lock := safesql.Format("LOCK TABLE ONLY %s IN ACCESS SHARE MODE", ext.RelationName(c, x.table)).String()
+	err := s.As(desc.Superuser, func() error { return run(s, lock) })
+	if err == nil {
+		x.table, c, err = hypertable(s, fmt.Sprint(uint32(x.table.OID)))
+	}
+	if err != nil {
+		return nil, err
+	}
 	return x.chunks(c), nil
 }
 

@@ -53,13 +53,13 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "timescaledb launcher"}, func(s ext.Session) error {
 		rows, err := s.System(`SELECT id, application_name, rolname, initial_start,
 				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries, scheduled,
-				_timescaledb_functions.job_command(j)
+				_timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions'
 			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
 		for _, r := range rows {
 			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: 8,
 				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration)},
-				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
-					return runJob(ctx, h, ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
+				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
+					return runJob(ctx, h, run, r.Bool(10), ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
 				}}
 			if !r.Bool(8) {
 				job.Paused = "not scheduled"
@@ -71,7 +71,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	return jobs, err
 }
 
-func runJob(ctx context.Context, h ext.Host, login ext.Login, command string, limit time.Duration) (string, error) {
+func runJob(ctx context.Context, h ext.Host, run ext.JobRun, userDefined bool, login ext.Login, command string, limit time.Duration) (string, error) {
 	if limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
@@ -82,6 +82,11 @@ func runJob(ctx context.Context, h ext.Host, login ext.Login, command string, li
 		return "", err
 	}
 	defer conn.Close()
+	if userDefined {
+		if err := run.CheckpointOnCommit(conn, []byte{1}); err != nil {
+			return "", err
+		}
+	}
 	tag, err := conn.Exec(ctx, command)
 	return tag, secret.RedactError(h, login.Database, command, err)
 }
@@ -145,6 +150,9 @@ func jobStatus(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
 
 // afterDDL removes the policies of dropped relations, and keeps chunks with the owner of their hypertable.
 func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
+	if err := followTables(s, c); err != nil {
+		return err
+	}
 	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
 		return nil
 	}

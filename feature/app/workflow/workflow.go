@@ -31,7 +31,7 @@ const (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Views: views, BuiltinFunctions: functions, Metrics: metrics,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Views: views, BuiltinFunctions: functions, Metrics: metrics,
 		Start: outbox.Start, Jobs: outbox.Outbox{Extension: extension, Poll: poll, Prune: prune}.Jobs})
 }
 

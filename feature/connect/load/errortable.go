@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
@@ -45,13 +46,19 @@ const errorColumns = `run_id bigint, target text, pipeline text, source text, li
 
 // DefaultErrorTable returns the name of a target's error table.
 func DefaultErrorTable(snapshot catalog.Snapshot, target *desc.Relation) string {
-	const suffix, longest = "_errors", 63
-	stem := strings.ToValidUTF8(target.Name[:min(len(target.Name), longest-len(suffix))], "")
-	return ext.QuoteName(snapshot.Schema(target.Schema).Name) + "." + ext.QuoteName(stem+suffix)
+	return ext.QuoteName(snapshot.Schema(target.Schema).Name) + "." + ext.QuoteName(derived.DefaultErrorTable(target))
 }
 
-// EnsureErrorTable is ErrorTable, but creates the table if it does not exist.
+// EnsureErrorTable is ErrorTable, but creates the table if it does not exist, and records its target.
 func EnsureErrorTable(s ext.Session, name string, target *desc.Relation) (*desc.Relation, error) {
+	table, err := findOrCreate(s, name, target)
+	if err != nil {
+		return nil, err
+	}
+	return table, recordTarget(s, table, target)
+}
+
+func findOrCreate(s ext.Session, name string, target *desc.Relation) (*desc.Relation, error) {
 	if table, err := ErrorTable(s, name, target); !pgerr.Is(err, pgerr.UndefinedTable) && !pgerr.Is(err, pgerr.InvalidSchemaName) {
 		return table, err
 	}

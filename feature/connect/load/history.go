@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"datapunk/catalog/derived"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
@@ -15,9 +16,10 @@ import (
 const name = "datapunk_load"
 
 func init() {
-	ext.Register(ext.Extension{Name: name, Views: []ext.View{historyView},
-		Start: func(ext.Host) (any, error) { return &state{}, nil },
-		Copy:  &ext.CopyHook{Options: []string{"error_table", "validate_only"}, Load: loadCopy, Done: recordCopy}})
+	ext.Register(ext.Extension{Name: name, Views: []ext.View{historyView}, DDL: followTargets,
+		LabelProviders: []ext.LabelProvider{{Name: derived.ErrorsProvider, Check: checkTargets}},
+		Start:          func(ext.Host) (any, error) { return &state{}, nil },
+		Copy:           &ext.CopyHook{Options: []string{"error_table", "validate_only"}, Load: loadCopy, Done: recordCopy}})
 }
 
 // maxHistory is the number of loads that a node remembers.

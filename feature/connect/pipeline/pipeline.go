@@ -24,7 +24,7 @@ const extension = "datapunk_pipeline"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
 		BuiltinFunctions: functions, Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
 }
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
@@ -26,7 +27,7 @@ import (
 // to partitions, and a row that meets it calls no function. The trigger's arguments are the severity and the error table.
 // It fires after the write, so that it sees the stored row. Only quarantine, which has to prevent the write, fires before it.
 
-const triggerFunction types.OID = 15530
+const triggerFunction = derived.ExpectationFunction
 
 var (
 	tableParameter       = ext.Parameter{Name: "target", Type: ext.Regclass, Required: true, Comment: "The table."}

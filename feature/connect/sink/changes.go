@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
@@ -62,7 +63,14 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := readable(s, table.OID); err != nil {
+	table, snapshot, err := readable(s, table.OID)
+	if err != nil {
+		return nil, err
+	}
+	p := protectionOf(s, snapshot, table)
+	if p.vault, err = secret.RowsOf(s); err != nil {
+		return nil, err
+	} else if err := p.audit(s); err != nil {
 		return nil, err
 	}
 	if s.Env().Activity.Isolated() {
@@ -76,7 +84,7 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	}
 	for { // the job may have advanced the slot since the statement's snapshot
 		k := found[0]
-		if rows, err = k.readChanges(s, args); errors.Is(err, kv.ErrGone) {
+		if rows, err = k.readChanges(s, p, args); errors.Is(err, kv.ErrGone) {
 			err = errLost()
 		} else if !pgerr.Is(err, errLost().Code) {
 			return rows, err
@@ -91,7 +99,7 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	}
 }
 
-func (k *sink) readChanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
+func (k *sink) readChanges(s ext.Session, p protection, args ext.Row) (rows []ext.Row, err error) {
 	from, err := k.startOf(s, args)
 	if err != nil {
 		return nil, err
@@ -106,6 +114,7 @@ func (k *sink) readChanges(s ext.Session, args ext.Row) (rows []ext.Row, err err
 			if c.Op == gapOp {
 				return errGap().WithHint("Stop and restart datapunk.track_changes, and read the table again.")
 			}
+			p.apply(c)
 			before, after := string(values.row(nil, c.Relation, c.Old, nil)), string(values.row(nil, c.Relation, c.New, nil))
 			rows = append(rows, ext.Row{fmt.Sprintf("%X/%X", c.End>>32, uint32(c.End)), c.XID, c.Time, operations[c.Op],
 				ext.NullIf(before, "null"), ext.NullIf(after, "null")})

@@ -19,7 +19,7 @@ const extension = "datapunk_sink"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions,
 		Metrics: metrics})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/types/vector"
 )
@@ -79,6 +80,8 @@ func run(ctx context.Context, h ext.Host, database, owner string, listed *sink) 
 	}
 	if cleanup := system(dropUnusedSlots); errors.Is(err, errChanged) || ctx.Err() != nil { // after DROP EXTENSION nobody else would
 		return cmp.Or(ctx.Err(), cleanup)
+	} else if background.GaveWay(ctx, err) {
+		return err
 	}
 	recorded := system(func(s ext.Session) error {
 		_, failure := s.System(`UPDATE datapunk_sink.sinks SET failures = failures + 1, last_error = $3, last_error_at = now()
@@ -194,11 +197,13 @@ func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
 	}
 	from := &origin{sink: w.name, database: s.Database().Name, schema: snapshot.Schema(table.Schema).Name, table: table.Name, values: newEncoder(s, true)}
 	var last uint64 // the end of the last transaction with a change
+	p := protectionOf(s, snapshot, table)
 	send := func(c *ext.Change) error {
 		if c.Op == gapOp {
 			return errGap()
 		}
 		w.sent, last = w.sent+1, c.End
+		p.apply(c)
 		return w.to.send(from, c)
 	}
 	if reached = uint64(w.position); w.needsSnapshot {
@@ -209,6 +214,9 @@ func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
 	}
 	if err != nil || w.sent == 0 {
 		return reached, err
+	}
+	if err := p.audit(s); err != nil {
+		return 0, err
 	}
 	if _, files := w.to.(*parquetSink); files {
 		if err := w.storeRoundEnd(s, last); err != nil {

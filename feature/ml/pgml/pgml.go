@@ -32,7 +32,7 @@ var parts = []registry.Part{
 }
 
 func init() {
-	e := ext.Extension{Name: registry.Extension, Files: scripts, Kinds: objectKinds, Start: registry.Start, Functions: function.Table{}, Expand: appendScripts}
+	e := ext.Extension{Name: registry.Extension, Files: scripts, Kinds: objectKinds, Health: health, Start: registry.Start, Functions: function.Table{}, Expand: appendScripts}
 	for _, p := range parts {
 		maps.Copy(e.Functions, p.Functions)
 		e.Settings, e.Metrics = append(e.Settings, p.Settings...), append(e.Metrics, p.Metrics...)

@@ -19,7 +19,7 @@ const extension = "datapunk_alert"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Jobs: listJobs, Views: views, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Views: views, BuiltinFunctions: functions,
 		Start: func(ext.Host) (any, error) { return new(sync.Map), nil }})
 }
 

@@ -201,7 +201,7 @@ func (w *worker) save(ctx context.Context) {
 }
 
 func (w *worker) evaluate(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, w.timeout)
+	limited, cancel := context.WithTimeout(context.WithValue(ctx, evaluationKey{}, true), w.timeout)
 	defer cancel()
 	var rows json.RawMessage
 	login := ext.Login{Database: w.database, Role: w.owner.Name, Application: "alert " + w.name}

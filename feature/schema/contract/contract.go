@@ -69,7 +69,7 @@ var metrics = ext.MetricSet{Name: "datapunk_contracts", PerDatabase: true,
 	}}
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, BuiltinFunctions: functions, Views: []ext.View{contractsView}, DDL: enforce,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, BuiltinFunctions: functions, Views: []ext.View{contractsView}, DDL: enforce,
 		Metrics: []ext.MetricSet{metrics}})
 }
 

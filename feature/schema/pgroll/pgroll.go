@@ -24,7 +24,7 @@ import (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: "pgroll", Files: scripts, Kinds: objectKinds, Jobs: listJobs, Settings: settings, Metrics: metrics,
+	ext.Register(ext.Extension{Name: "pgroll", Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Settings: settings, Metrics: metrics,
 		Functions: function.Table{"pgroll_start": ext.Function(start), "pgroll_complete": ext.Function(complete), "pgroll_rollback": ext.Function(rollback),
 			"pgroll_resume": ext.Function(resume)}})
 }

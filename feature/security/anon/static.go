@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/mask"
 	"datapunk/catalog/privilege"
@@ -119,7 +120,10 @@ func assignments(s ext.Session, table *desc.Relation, rules mask.Rules, column s
 		if !found || c.Generated || column != "" && c.Name != column {
 			continue
 		}
-		if rule.Origin == mask.ByDefault {
+		if rule.Imposed || rule.Origin == mask.Materialized && !derived.IsCopy(table) { // a migration computes it again
+			continue
+		}
+		if rule.Origin == mask.ByDefault || rule.Origin == mask.Materialized {
 			list = append(list, name+" = DEFAULT")
 			continue
 		}

@@ -41,10 +41,8 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 		return nil
 	}
 	for _, id := range c.Changed {
-		if before, ok := c.Before.Get(id.Class, id.OID).(*desc.Type); ok {
-			if err := guardHeldEnum(s, c, before); err != nil {
-				return err
-			}
+		if err := guardDerived(s, c, id); err != nil {
+			return err
 		}
 		if trigger, ok := c.Before.Get(id.Class, id.OID).(*desc.TriggerDef); ok {
 			id = desc.ID{Class: desc.ClassRelation, OID: trigger.Table}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
@@ -194,13 +195,13 @@ func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) err
 	if lists, err := heldColumns(s, root); len(lists) == 0 {
 		return err
 	}
-	sameColumn := func(a, b desc.Column) bool { return a.Name == b.Name && a.Type == b.Type && a.Dropped == b.Dropped }
 	switch {
 	case after == nil, c.Tag == "RESET BRANCH",
 		c.Tag == "ALTER TABLE" && after.Storage != before.Storage,
 		after.Persistence != before.Persistence,
 		!slices.Equal(after.Parents, before.Parents), after.Leaving != 0,
-		!slices.EqualFunc(before.Columns, after.Columns[:min(len(before.Columns), len(after.Columns))], sameColumn),
+		!keepsColumns(before, after),
+		slices.ContainsFunc(after.Columns[len(before.Columns):], derived.IsMigrationColumn), // it could neither be completed nor rolled back
 		!enforces(c.After, after, rowTrigger),
 		enforces(c.Before, before, truncateTrigger) && !enforces(c.After, after, truncateTrigger):
 		return errHeld(c.Tag, before.Name)
@@ -208,24 +209,4 @@ func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) err
 		return setTriggers(s, root, true)
 	}
 	return nil
-}
-
-// guardHeldEnum refuses to rename a value of an enum by which rows are held, since their digests have its name.
-func guardHeldEnum(s ext.Session, c *ext.DDLCommand, before *desc.Type) error {
-	after, _ := c.After.Get(desc.ClassType, before.OID).(*desc.Type)
-	if after == nil || len(after.Labels) != len(before.Labels) ||
-		slices.EqualFunc(before.Labels, after.Labels, func(a, b types.Label) bool { return a.Name == b.Name }) {
-		return nil
-	}
-	if _, err := s.System("SELECT version FROM datapunk_compliance.hold_version FOR SHARE"); err != nil {
-		return err
-	}
-	rows, err := s.System(`SELECT atttypid, relname FROM datapunk_compliance.held_columns JOIN pg_class c ON c.oid = relation
-		JOIN pg_attribute ON attrelid = c.oid AND columns::jsonb ? attname`)
-	for _, r := range rows {
-		if t := c.After.Type(types.OID(r.Int(0))); t != nil && t.Undomained().OID == before.OID {
-			return errHeld(c.Tag, r.Text(1))
-		}
-	}
-	return err
 }

@@ -3,6 +3,7 @@ package compliance
 import (
 	"strings"
 
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -73,7 +74,12 @@ func placeHold(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, holdKeys(s, hold, r, []string{}, [][]byte{whole})
+	for _, table := range append(derived.ErrorTables(c, r), r) {
+		if err := holdKeys(s, hold, table, []string{}, [][]byte{whole}); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
 }
 
 func refuseInheritance(r *desc.Relation) error {

@@ -43,11 +43,10 @@ var probes = []probe{
 		WHERE format('%I.%I', schemaname, tablename)::regclass = ANY ($1::oid[])`, "unknown: it depends on the subscribers"},
 	{"sinks", "possible", `SELECT string_agg(name, ', ' ORDER BY name) FROM pg_datapunk.sinks WHERE source = ANY ($1::oid[])`,
 		"unknown: what was delivered is not recalled"},
+	{"change feeds", "possible", `SELECT string_agg(source::text, ', ') FROM pg_datapunk.sinks WHERE name IS NULL AND source = ANY ($1::oid[])`,
+		"the retention of datapunk.track_changes has passed"},
 	{"iceberg", "possible", `SELECT string_agg(table_name, ', ' ORDER BY table_name) FROM pg_datapunk.iceberg_tables
 		WHERE to_regclass(format('%I.%I', schema_name, table_name)) = ANY ($1::oid[])`, "all snapshots from before the erasure have expired"},
-	{"materialized views", "possible", `SELECT string_agg(oid::regclass::text, ', ' ORDER BY relname) FROM pg_class WHERE relkind = 'm' AND relispopulated
-		AND oid IN (WITH RECURSIVE reads (oid) AS (SELECT unnest($1::oid[]) UNION SELECT oid FROM pg_proc WHERE oid >= 16384
-			UNION SELECT ev_class FROM reads r JOIN pg_depend ON refobjid = r.oid JOIN pg_rewrite w ON w.oid = objid) TABLE reads)`, "each is refreshed"},
 	{"statistics", "possible", `SELECT string_agg(DISTINCT starelid::regclass::text, ', ') FROM pg_statistic WHERE starelid = ANY ($1::oid[])`,
 		"ANALYZE has replaced the sampled values"},
 	{"triggers", "possible", `SELECT 'These may have copied rows: ' || string_agg(DISTINCT tgname, ', ') FROM pg_trigger
@@ -88,7 +87,7 @@ func (g *graph) branchResidue() (residue, error) {
 		Until: "the other branches and the tags are deleted, and dolt_gc has released the earlier commits"}, err
 }
 
-func (g *graph) storeReceipt(key string, deleted, unlinked map[string]int64) (any, error) {
+func (g *graph) storeReceipt(key string, deleted, unlinked map[string]int64, inCopies []residue) (any, error) {
 	var oids []string
 	for _, t := range g.tables { // also those without a row now, whose earlier rows may have been copied
 		for _, p := range withPartitions(g.catalog, t.Relation) {
@@ -100,6 +99,7 @@ func (g *graph) storeReceipt(key string, deleted, unlinked map[string]int64) (an
 	if err = cmp.Or(context.Cause(g.s.Context()), err); err != nil {
 		return nil, err
 	}
+	remains = append(remains, inCopies...)
 	if names := g.notSearched(); len(names) > 0 {
 		remains = append(remains, residue{Place: "not searched", State: "possible", Detail: strings.Join(names, ", "), Until: "unknown"})
 	}

@@ -85,7 +85,11 @@ func eraseSubject(s ext.Session, args ext.Row) (any, error) {
 	if err := g.checkErased(); err != nil {
 		return nil, err
 	}
-	return g.storeReceipt(keyText(args[1]), deleted, unlinked)
+	inCopies, err := g.eraseCopies(deleted)
+	if err != nil {
+		return nil, err
+	}
+	return g.storeReceipt(keyText(args[1]), deleted, unlinked, inCopies)
 }
 
 // unlink removes the references in the rows of others, so that no cascade deletes those.

@@ -57,7 +57,7 @@ func TestExportAndErase(t *testing.T) {
 	n.Want("SELECT erased_by, (SELECT sum(value::int) FROM jsonb_each(deleted)), (SELECT sum(value::int) FROM jsonb_each(unlinked)) FROM datapunk.erasure_receipts", "app|9|3")
 	const remains = " FROM datapunk.erasure_receipts, jsonb_to_recordset(remains) r (place text, state text, detail text, expires_at timestamptz) "
 	n.Want("SELECT state, string_agg(place, ',' ORDER BY place)"+remains+"WHERE place <> 'statistics' OR state = 'unknown' GROUP BY 1 ORDER BY 1",
-		"none|archive,iceberg,publications,replication slots,sinks,triggers", "possible|branches,materialized views", "remains|history,receipt,storage",
+		"none|archive,change feeds,iceberg,publications,replication slots,sinks,triggers", "possible|branches,materialized views", "remains|history,receipt,storage",
 		"unknown|audit,backups,server log,unrelated data")
 	n.Want("SELECT detail"+remains+"WHERE place = 'materialized views'", "public.m")
 	n.Want("SELECT round(extract(epoch FROM expires_at - erased_at) / 3600)"+remains+"WHERE place = 'history'", "1")

@@ -58,8 +58,12 @@ func (c *config) queryRecords(q *ext.AuditedQuery) (list []record) {
 				Object: qualified(q.Catalog, r.Schema, r.Name)})
 			return &list[len(list)-1]
 		}
-		if c.role != "" && (c.watches(q.Catalog, need) || q.Present != nil && c.watches(q.Present, need)) {
+		if c.role != "" && c.watchesUse(q, r, need) {
 			add(typeObject)
+		}
+		for _, source := range c.watchedSources(q, r, need) {
+			added := add(typeObject)
+			added.ObjectType, added.Object = objectTypes[source.Kind], qualified(q.Catalog, source.Schema, source.Name)
 		}
 		if c.relation && c.classes&k != 0 {
 			add(typeSession)

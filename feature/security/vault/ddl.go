@@ -80,6 +80,11 @@ func sealAttached(s ext.Session, c *ext.DDLCommand) error {
 			if err := convertAsOwner(s, c.After, t, nil, r); err != nil {
 				return err
 			}
+			if !restoring(s) {
+				if err := checkCopies(s, c.Before, before, r.column); err != nil {
+					return err
+				}
+			}
 		}
 	}
 	return nil
@@ -156,6 +161,12 @@ func relabel(s ext.Session, c *ext.DDLCommand, t *desc.Relation, column int) err
 	})
 	if err != nil {
 		return err
+	}
+	if before == nil && after != nil && !restoring(s) {
+		if err := convertAsOwner(s, c.After, t, nil, after); err != nil {
+			return err
+		}
+		return checkCopies(s, c.After, t, after.column)
 	}
 	if reflect.DeepEqual(before, after) {
 		before = nil // only plaintext that has got past the trigger is left to encrypt

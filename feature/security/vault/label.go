@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
 	"datapunk/ext"
@@ -137,6 +138,9 @@ func (r *rule) conflict(c catalog.Snapshot, t *desc.Relation) string {
 	number, _ := t.Column(r.column)
 	if t.Partition != nil && slices.ContainsFunc(t.Partition.Keys, func(k desc.PartitionKey) bool { return k.Column == number }) {
 		return "It must not be in a partition key."
+	}
+	if slices.ContainsFunc(derived.Columns(c, t), func(e derived.ColumnEdge) bool { return e.From == r.column || e.To == r.column }) {
+		return "A migration that is under way copies its values."
 	}
 	for _, oid := range t.Triggers {
 		d := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)

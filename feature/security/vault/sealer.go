@@ -70,3 +70,6 @@ func (*rootCache) Unseal(s ext.Session, text string) (string, error) {
 	}
 	return string(data), nil
 }
+
+// IsSealed implements secret.Rows.
+func (*rootCache) IsSealed(value []byte) bool { return parseEnvelope(value) != nil }

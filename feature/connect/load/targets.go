@@ -1,0 +1,104 @@
+package load
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/derived"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/feature/internal/copies"
+	"datapunk/internal/clusterversion"
+	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
+)
+
+// The label of derived.ErrorsProvider links an error table to its targets.
+
+func checkTargets(s ext.Session, _ desc.ID, text *string) error {
+	if text != nil {
+		if _, err := derived.ParseErrorsLabel(*text); err != nil {
+			return pgerr.New(pgerr.InvalidParameterValue, "the targets of an error table must be a JSON array of [schema, name]")
+		}
+	}
+	c, err := s.Catalog()
+	if err != nil {
+		return err
+	}
+	return privilege.CheckUnmasked(c, s.User().OID, "change the targets of an error table")
+}
+
+func hasSource(edges []derived.Edge, target *desc.Relation) bool {
+	return slices.ContainsFunc(edges, func(e derived.Edge) bool { return e.From != nil && e.From.OID == target.OID })
+}
+
+// recordTarget adds a target to the sources of an error table. An unknown source stays while the table has rows of other targets.
+func recordTarget(s ext.Session, table, target *desc.Relation) error {
+	c, err := s.Catalog()
+	if err != nil || derived.KindOf(c, table) != derived.ErrorTable || table.Persistence == desc.Temp || target.Persistence == desc.Temp {
+		return err
+	}
+	edges := slices.Clone(derived.Sources(c, table))
+	if hasSource(edges, target) {
+		return nil
+	}
+	if err := privilege.Relation(table).Allows(c, s.User().OID, desc.Insert); err != nil && privilege.HasColumn(c, s.User().OID, table, table.Number("raw"))&desc.Insert == 0 {
+		return err
+	}
+	others, err := copies.ErrorRows{Table: table}.Exist(s, safesql.Format("target <> %s", safesql.Literal(ext.QualifiedName(c, target))))
+	if err != nil {
+		return err
+	} else if !others {
+		edges = slices.DeleteFunc(edges, func(e derived.Edge) bool { return e.From == nil })
+	}
+	return setTargets(s, c, table, append(edges, derived.Edge{From: target}))
+}
+
+func setTargets(s ext.Session, c catalog.Snapshot, table *desc.Relation, edges []derived.Edge) error {
+	if ext.ClusterVersion(s.Host()).Active < clusterversion.ManagesObjects {
+		return nil
+	}
+	return s.As(desc.Superuser, func() error {
+		_, err := s.Run(ext.Query{SQL: safesql.Format("SECURITY LABEL FOR %s ON TABLE %s IS %s", safesql.Ident(derived.ErrorsProvider),
+			ext.RelationName(c, table), safesql.Literal(derived.ErrorsLabel(c, edges))).String()})
+		return err
+	})
+}
+
+// changesNames reports whether a statement has changed something by which error tables are linked to their targets.
+func changesNames(c *ext.DDLCommand) bool {
+	return slices.ContainsFunc(c.Changed, func(id desc.ID) bool {
+		before, after := c.Before.Get(id.Class, id.OID), c.After.Get(id.Class, id.OID)
+		if t, ok := before.(*desc.TriggerDef); ok {
+			return t.Function == derived.ExpectationFunction
+		}
+		return before != nil && after != nil && before.Lookup() != after.Lookup()
+	})
+}
+
+// followTargets keeps error tables linked to their targets through renames, and when an expectation is dropped.
+func followTargets(s ext.Session, c *ext.DDLCommand) error {
+	if !changesNames(c) {
+		return nil
+	}
+	for _, old := range derived.AllCopies(c.Before) {
+		table := c.After.Relation(old.OID)
+		if derived.KindOf(c.After, table) != derived.ErrorTable {
+			continue
+		}
+		edges, lost := slices.Clone(derived.Sources(c.Before, old)), false
+		for i, e := range edges {
+			if e.From != nil {
+				edges[i].From = c.After.Relation(e.From.OID)
+				lost = lost || edges[i].From != nil && !hasSource(derived.Sources(c.After, table), e.From)
+			}
+		}
+		if lost {
+			if err := setTargets(s, c.After, table, edges); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
