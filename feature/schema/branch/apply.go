@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
@@ -102,7 +103,7 @@ func splitNotNull(step schemadiff.Step) (add, constrain schemadiff.Step, ok bool
 
 func (m *merge) runStep(step schemadiff.Step) error {
 	// The server installs its own extensions on first use, which an earlier step may have been.
-	if name := strings.TrimPrefix(step.Object, "extension "); strings.HasPrefix(name, "datapunk_") && ext.Find(name) != nil &&
+	if name := strings.TrimPrefix(step.Object, "extension "); object.OnDemand(name) &&
 		m.ours.catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: name}) == nil {
 		return m.r.s.Install(name)
 	}
