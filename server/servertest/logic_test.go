@@ -110,6 +110,9 @@ func logicBy(t *testing.T, url string, settings map[string]string, run blockRunn
 		folder := filepath.Base(filepath.Dir(file))
 		if folder == "testdata" {
 			folder = filepath.Base(filepath.Dir(filepath.Dir(filepath.Dir(file)))) // builtin or ext
+			if strings.Contains(filepath.ToSlash(file), "/feature/") {             // the names of schemas do not depend on the area
+				folder = "ext"
+			}
 		}
 		name := folder + "/" + strings.TrimSuffix(filepath.Base(file), ".slt")
 		t.Run(name, func(t *testing.T) {

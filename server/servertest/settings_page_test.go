@@ -39,7 +39,7 @@ func TestSettingsPage(t *testing.T) {
 		case s.Harmless || s.Fixed:
 			continue
 		case s.Extension != "":
-			if extensionFiles(strings.TrimPrefix(s.Extension, "supabase_")) == nil {
+			if strings.HasSuffix(s.Name, ".unused") {
 				continue // registered by a test
 			}
 			section, summary = "Extensions", summaries[s.Name]
