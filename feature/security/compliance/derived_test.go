@@ -152,7 +152,7 @@ func TestProtectionsFollowDerivations(t *testing.T) {
 				name := d.name + "_" + p.name + "_" + suffix
 				t.Run(name, func(t *testing.T) {
 					n.Run("CREATE DATABASE " + name + " TEMPLATE postgres")
-					defer n.Run("DROP DATABASE " + name + " (FORCE)")
+					defer n.Await("DROP DATABASE " + name + " (FORCE)") // a job may connect meanwhile
 					c := cell{d, nodetest.Connect(t, n.URL("postgres", name)), nodetest.Connect(t, n.URL("guest", name))}
 					if order == 1 {
 						if nodetest.Must(t, c.derive()); c.hidden(c.guest) != separate {

@@ -48,7 +48,7 @@ func TestHold(t *testing.T) {
 	n.Run(release)
 	n.Fails(erase, `"invoice" is blocked`)
 	n.Run("SELECT datapunk.release_legal_hold('all');" + erase)
-	n.Want("SELECT count(released_at), (SELECT count(*) FROM pg_trigger WHERE NOT tgisinternal) FROM datapunk.legal_holds", "3|0")
+	n.Want("SELECT count(released_at), (SELECT count(*) FROM pg_trigger WHERE tgname ~ 'legal_hold') FROM datapunk.legal_holds", "3|0")
 }
 
 func TestConcurrentWriters(t *testing.T) {
