@@ -30,7 +30,7 @@ func newCopier(s ext.Session, extension, kind string) (*copier, error) {
 		s.OnCommit(s.Host().Jobs().Reload)
 		return &copier{s, k, map[linkKey]string{}}, nil
 	}
-	return nil, pgerr.Newf(pgerr.UndefinedObject, "a %s needs the extension \"%s\"", kind, extension)
+	return nil, pgerr.Newf(pgerr.UndefinedObject, "%s needs the extension \"%s\"", indefinite(kind), extension)
 }
 
 // create writes a root row that has names for OIDs.
@@ -39,7 +39,7 @@ func (c *copier) create(values ext.Record) (*Object, error) {
 	if err != nil {
 		return nil, err
 	} else if values == nil {
-		return nil, pgerr.Newf(pgerr.UndefinedObject, "the role of a %s does not exist", c.kind.Name)
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "the role of %s does not exist", indefinite(c.kind.Name))
 	}
 	c.kind.prepare(values, values[c.kind.Installation])
 	o := c.kind.newObject(values)
@@ -57,7 +57,7 @@ func (c *copier) create(values ext.Record) (*Object, error) {
 func (c *copier) addPart(o *Object, table string, values ext.Record) (err error) {
 	r := row{table: c.kind.table(table)}
 	if r.table == nil || r.Links == nil {
-		return pgerr.Newf(pgerr.UndefinedObject, "a %s has no part \"%s\" in this database", c.kind.Name, table)
+		return pgerr.Newf(pgerr.UndefinedObject, "%s has no part \"%s\" in this database", indefinite(c.kind.Name), table)
 	} else if r.values, err = r.withOIDs(values); r.values == nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (o *Object) droppedWith(relation types.OID) bool {
 
 func (o *Object) copyTo(s ext.Session, from Source) error {
 	if o.Kind.Root.Class == ext.LocalState {
-		return pgerr.Unsupported("restoring a %s", o.Kind.Name)
+		return pgerr.Unsupported("restoring %s", indefinite(o.Kind.Name))
 	}
 	c, err := newCopier(s, o.Kind.Extension, o.Kind.Name)
 	if err != nil {

@@ -30,7 +30,9 @@ type change struct {
 
 // AfterDDL keeps O1.
 func AfterDDL(s ext.Session, c *ext.DDLCommand) error {
-	if err := followRoles(s, c); err != nil || c.Scripted || Kinds(c.After) == nil {
+	if err := followRoles(s, c); err != nil || c.Scripted || Kinds(c.Before) == nil {
+		return err
+	} else if err := keepTables(c); err != nil {
 		return err
 	}
 	start, err := s.Host().Catalog(s.Database().Name)
@@ -51,6 +53,18 @@ func AfterDDL(s ext.Session, c *ext.DDLCommand) error {
 	}
 	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop %s because other objects depend on it", describe(c.Before, ch.blocked)).
 		WithDetail("%s", strings.Join(ch.blockers, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+}
+
+// keepTables refuses to rename the tables in which objects are stored.
+func keepTables(c *ext.DDLCommand) error {
+	for _, k := range Kinds(c.Before) {
+		for _, t := range k.tables {
+			if c.After.Relation(t.relation.OID) != nil && mention.NameOf(c.After, t.relation.ID()) != mention.NameOf(c.Before, t.relation.ID()) {
+				return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot rename %s because extension %s depends on its name", t.Name, k.Extension)
+			}
+		}
+	}
+	return nil
 }
 
 // matters reports whether the change of a descriptor can affect an object.

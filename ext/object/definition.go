@@ -90,7 +90,7 @@ func (c *copier) defineRoot(definition ext.Record) (*Object, error) {
 	serial, _ := root.serial()
 	for column := range definition {
 		if root.typeOf(column) == 0 || root.classOf(column) != ext.DefinitionState || column == serial {
-			return nil, pgerr.Newf(pgerr.UndefinedColumn, "a %s has no property \"%s\"", c.kind.Name, column)
+			return nil, pgerr.Newf(pgerr.UndefinedColumn, "%s has no property \"%s\"", indefinite(c.kind.Name), column)
 		}
 	}
 	if root.Owner != "" && definition[root.Owner] == "" {
@@ -153,7 +153,7 @@ func (c *copier) defineParts(o *Object, parts map[string][]ext.Record) error {
 		}
 	}
 	if len(parts) > 0 {
-		return pgerr.Newf(pgerr.UndefinedObject, "a %s has no part \"%s\"", c.kind.Name, slices.Sorted(maps.Keys(parts))[0])
+		return pgerr.Newf(pgerr.UndefinedObject, "%s has no part \"%s\"", indefinite(c.kind.Name), slices.Sorted(maps.Keys(parts))[0])
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func Diff(from, to Source) (drops, definitions []Step, err error) {
 		switch {
 		case !o.Kind.definable() || o.Kind.Merge == ext.MergeSkipped:
 		case !o.Visible(from.Session):
-			notify(from.Session, "WARNING", "a %s of another role differs, and is left out", o.Kind.Name)
+			notify(from.Session, "WARNING", "%s of another role differs, and is left out", indefinite(o.Kind.Name))
 		case o.Kind.Merge == ext.MergeRefused:
 			notify(from.Session, "WARNING", "%s differs, and is left out", o)
 		default:

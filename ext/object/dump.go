@@ -158,7 +158,7 @@ func (d *dump) add(b *batch, o *Object, r row) error {
 		return nil
 	}
 	if r.table == o.Kind.root() && !d.readsAll && !d.granted[o.identity()] && o.checkOwner(d.Session) != nil {
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to dump a %s of another role", o.Kind.Name).
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to dump %s of another role", indefinite(o.Kind.Name)).
 			WithHint("Dump as its owner or with pg_read_all_data, or get SELECT on it through datapunk.grant_object.")
 	}
 	values := r.withNames(r.values, d.Catalog)

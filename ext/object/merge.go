@@ -136,9 +136,9 @@ func (m *merger) drop(base, ours, theirs version) error {
 	switch o := cmp.Or(theirs.Object, base.Object); {
 	case ours.equals(theirs):
 	case !m.rewinds && o.Kind.Merge == ext.MergeSkipped:
-		notify(m.s, "WARNING", "the other branch has changed a %s, which is not merged", o.Kind.Name)
+		notify(m.s, "WARNING", "the other branch has changed %s, which is not merged", indefinite(o.Kind.Name))
 	case !m.rewinds && o.Kind.Merge == ext.MergeRefused:
-		return pgerr.Newf(pgerr.FeatureNotSupported, "cannot merge the change of a %s", o.Kind.Name).WithHint("Make the same change in this branch first.")
+		return pgerr.Newf(pgerr.FeatureNotSupported, "cannot merge the change of %s", indefinite(o.Kind.Name)).WithHint("Make the same change in this branch first.")
 	case theirs.Object != nil:
 	case ours.redefines(base):
 		return conflict(o, "This branch has changed it, and the other has dropped it.")

@@ -262,3 +262,11 @@ func notify(s ext.Session, severity, message string, args ...any) {
 	}
 	s.Notice(e)
 }
+
+// indefinite returns the name of a kind with its indefinite article.
+func indefinite(kind string) string {
+	if strings.IndexAny(kind, "aeio") == 0 {
+		return "an " + kind
+	}
+	return "a " + kind
+}

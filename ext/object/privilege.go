@@ -87,7 +87,7 @@ func (k *Kind) checkCreator(s ext.Session) error {
 		WHERE proname = $2 AND ($1 IN (nspname, '') OR $1 = 'datapunk' AND nspname = 'pg_datapunk') AND rolsuper AND has_function_privilege($3::oid, p.oid, 'EXECUTE')
 			AND has_schema_privilege($3::oid, n.oid, 'USAGE')`, schema, name, s.User().OID)
 	if rows == nil && err == nil {
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create a %s", k.Name)
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create %s", indefinite(k.Name))
 	}
 	return err
 }
@@ -132,9 +132,9 @@ func setGrant(s ext.Session, args ext.Row, wanted bool) error {
 	grant := row{k.table(k.grantsTable().Name), ext.Record{"object": o.Row[k.root().key()[0]], "privilege": name}}
 	switch {
 	case !k.hasGrants() || name != selectPrivilege && (name != usagePrivilege || !k.Operable):
-		return pgerr.Newf(pgerr.InvalidGrantOperation, "invalid privilege type %s for a %s", name, k.Name)
+		return pgerr.Newf(pgerr.InvalidGrantOperation, "invalid privilege type %s for %s", name, indefinite(k.Name))
 	case grant.table == nil:
-		return pgerr.Newf(pgerr.FeatureNotSupported, "privileges on a %s cannot be used until all nodes are upgraded", k.Name)
+		return pgerr.Newf(pgerr.FeatureNotSupported, "privileges on %s cannot be used until all nodes are upgraded", indefinite(k.Name))
 	case !strings.EqualFold(args.Text(3), "public"):
 		role, err := roleNamed(k.catalog, args.Text(3))
 		if err != nil {

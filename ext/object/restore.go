@@ -27,7 +27,7 @@ func (t *table) withOIDs(r ext.Record) (ext.Record, error) {
 		case types.OIDRegclass:
 			relation := relationNamed(t.kind.catalog, name)
 			if relation == nil {
-				return nil, pgerr.Newf(pgerr.UndefinedTable, "relation %s of a %s does not exist", name, t.kind.Name)
+				return nil, pgerr.Newf(pgerr.UndefinedTable, "relation %s of %s does not exist", name, indefinite(t.kind.Name))
 			}
 			out[column] = fmt.Sprint(relation.OID)
 		case types.OIDRegrole:
@@ -86,7 +86,7 @@ func (b *batch) restore(src Source, t *table) error {
 		if err != nil {
 			return err
 		} else if values == nil {
-			notify(s, "WARNING", "a grant of a %s is left out, since its role does not exist", t.kind.Name)
+			notify(s, "WARNING", "a grant of %s is left out, since its role does not exist", indefinite(t.kind.Name))
 			continue
 		}
 		r := row{t, values}
@@ -132,7 +132,7 @@ func (b *batch) mapOwner(s ext.Session, r row) {
 	r.values[r.Owner] = user.Name
 	if running := maps.Clone(r.values); r.table == r.kind.root() && r.kind.Pause != nil && s.Superuser() {
 		if r.kind.Pause(r.values); !maps.Equal(running, r.values) {
-			notify(s, "WARNING", "a %s of role \"%s\" now belongs to the superuser \"%s\", and is not scheduled", r.kind.Name, name, user.Name)
+			notify(s, "WARNING", "%s of role \"%s\" now belongs to the superuser \"%s\", and is not scheduled", indefinite(r.kind.Name), name, user.Name)
 		}
 	}
 }

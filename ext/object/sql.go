@@ -169,7 +169,7 @@ func drop(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	} else if o.Kind.Merge == ext.MergeRefused {
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "only its own function can end a %s", o.Kind.Name)
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "only its own function can end %s", indefinite(o.Kind.Name))
 	}
 	return nil, o.Drop(s)
 }
@@ -179,7 +179,7 @@ func alterOwner(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	} else if o.Kind.Root.Owner == "" {
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "a %s has no owner of its own", o.Kind.Name).WithHint("If it has a table, use ALTER TABLE.")
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "%s has no owner of its own", indefinite(o.Kind.Name)).WithHint("If it has a table, use ALTER TABLE.")
 	}
 	owner, err := roleNamed(o.Kind.catalog, args.Text(2))
 	if err != nil {

@@ -29,7 +29,7 @@ func (st *statement) value(r ext.Record, column string) safesql.SQL {
 	text, found := r[column]
 	t := st.t.kind.catalog.Type(st.t.typeOf(column))
 	if t == nil {
-		st.err = pgerr.Newf(pgerr.UndefinedColumn, "a %s has no property \"%s\"", st.t.kind.Name, column)
+		st.err = pgerr.Newf(pgerr.UndefinedColumn, "%s has no property \"%s\"", indefinite(st.t.kind.Name), column)
 	}
 	if !found || st.err != nil {
 		return safesql.Text("NULL")
@@ -89,7 +89,7 @@ func (r row) update(s ext.Session, to ext.Record) error {
 	rows, err := st.run(safesql.Format("UPDATE %s SET %s WHERE %s RETURNING 1", r.sqlName(), safesql.Join(assignments, ", "),
 		st.matching(r.values, append(r.key(), changed...)...)))
 	if rows == nil && err == nil {
-		return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access due to a concurrent change of a %s", r.kind.Name)
+		return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access due to a concurrent change of %s", indefinite(r.kind.Name))
 	}
 	return err
 }

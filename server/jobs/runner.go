@@ -59,9 +59,10 @@ const (
 // Runner implements ext.JobRunner.
 type Runner struct {
 	Options
-	store  store
-	reload chan struct{}
-	wait   sync.WaitGroup
+	store   store
+	reload  chan struct{}
+	wait    sync.WaitGroup
+	vacated sync.Map // database OID → time.Time; see Vacate
 
 	mu struct {
 		sync.Mutex
@@ -266,6 +267,19 @@ func (r *Runner) current(key ext.JobKey) *attempt {
 		return w.current.Load()
 	}
 	return nil
+}
+
+// Vacate interrupts the continuous jobs of a database, and keeps them out for two seconds, so that it can be copied, renamed or dropped.
+func (r *Runner) Vacate(database uint32) {
+	r.vacated.Store(database, r.Clock.Now().Add(2*time.Second))
+	if r.checkOwners() {
+		r.Refresh()
+	}
+}
+
+func (r *Runner) isVacated(database uint32) bool {
+	until, found := r.vacated.Load(database)
+	return found && (r.Clock.Now().Before(until.(time.Time)) || !r.vacated.CompareAndDelete(database, until))
 }
 
 // Cancel implements ext.JobRunner.

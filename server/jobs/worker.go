@@ -67,6 +67,9 @@ func (w *worker) now() time.Time { return w.runner.Clock.Now().UTC() }
 
 // refusal returns why the job's owner may not run it, or "".
 func (w *worker) refusal(job *ext.Job) string {
+	if job.Schedule == ext.Continuous && w.runner.isVacated(w.key.Database) {
+		return "its database is being copied, renamed or dropped"
+	}
 	if job.Owner == "" || w.runner.Refusal == nil {
 		return ""
 	}

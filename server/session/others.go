@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/server/jobs"
 	"datapunk/server/twophase"
 	"datapunk/types"
 )
@@ -40,6 +41,11 @@ func (o others) Count(ctx context.Context, database types.OID) (sessions, prepar
 	remote := e.remoteWriters(ctx, writersRequest{Database: database})
 	err = e.awaitDeparture(ctx, func() bool {
 		sessions, prepared = len(o.in(database)), twophase.Count(e.DB, database)
+		if sessions > 0 && e.Host != nil {
+			if runner, ok := e.Host.Jobs().(*jobs.Runner); ok {
+				runner.Vacate(uint32(database))
+			}
+		}
 		return sessions == 0 && prepared == 0 || remote > 0
 	})
 	return sessions + remote, prepared, cmp.Or(err, ctx.Err())

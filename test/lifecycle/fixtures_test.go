@@ -25,12 +25,13 @@ func fixtures(url string) []Fixture {
 		Create: `CREATE TABLE IF NOT EXISTS public.inbox (id bigint PRIMARY KEY);
 			SELECT datapunk.create_pipeline('p', 'public.inbox', '{table}', cursor_column => 'id', schedule => '200 ms')`,
 		Resume: "SELECT datapunk.resume_pipeline('p')", Exercise: "INSERT INTO inbox VALUES ({n})",
-		Works: "SELECT max(id) = {n} AND count(*) = count(DISTINCT id) FROM {table}",
+		Works:   "SELECT max(id) = {n} AND count(*) = count(DISTINCT id) FROM {table}",
+		Refuses: []string{"rename column"},
 	}, {
 		Kind: "sink", Background: true, Install: grant("create_sink"), Create: "SELECT datapunk.create_sink('s', '{table}', '" + url + "', schedule => '200 ms')",
 		Resume:   "SELECT datapunk.resume_sink('s', restart => true)",
-		Exercise: "SELECT set_config('test.sent', rows_sent::text, false) FROM datapunk.sinks\n\n" + insert,
-		Works:    "SELECT rows_sent > current_setting('test.sent')::int FROM datapunk.sinks",
+		Exercise: "SELECT set_config('test.sent', rows_sent::text, false) FROM datapunk.sinks WHERE name = 's'\n\n" + insert,
+		Works:    "SELECT rows_sent > current_setting('test.sent')::int FROM datapunk.sinks WHERE name = 's'",
 		Refuses:  []string{"reset", "reset drop"},
 	}, {
 		Kind: "change feed", Install: grant("track_changes"), Create: "SELECT datapunk.track_changes('{table}')",
@@ -42,9 +43,11 @@ func fixtures(url string) []Fixture {
 		Kind: "quality check", Install: grant("add_quality_check"), Create: "SELECT datapunk.add_quality_check('c', '" + newest + "')",
 		Exercise: insert + "\n\nSELECT datapunk.run_quality_check('c')",
 		Works:    "SELECT sample->0->>'id' = '{n}' FROM datapunk.quality_results ORDER BY checked_at DESC LIMIT 1",
+		Refuses:  []string{"drop its column"},
 	}, {
 		Kind: "expectation", Create: "SELECT datapunk.add_expectation('{table}', 'recent', $${column} > '2002-01-01'$$, severity => 'quarantine')",
 		Exercise: insertOld, Works: lacksRow,
+		Refuses: []string{"retype column", "drop its column"},
 	}, {
 		Kind: "iceberg table", Install: grant("publish_iceberg"), Create: "SELECT datapunk.publish_iceberg('{table}', '{directory}/first')",
 		Resume:   "SELECT datapunk.publish_iceberg('{table}', '{directory}/{n}') FROM datapunk.iceberg_tables WHERE row_count IS NULL",
@@ -52,32 +55,42 @@ func fixtures(url string) []Fixture {
 	}, {
 		Kind: "retention policy", Create: "SELECT datapunk.add_retention_policy('{table}', '1 year', '{column}')",
 		Exercise: insertOld + "\n\nSELECT datapunk.run_retention_policy('{table}')", Works: lacksRow,
+		Refuses: []string{"drop its column"},
 	}, {
 		Kind: "legal hold", Superuser: true, Create: "SELECT datapunk.legal_hold('case', '{table}')",
 		Exercise: insert + "\n\n" + fails("DELETE FROM {table}", "object_in_use"), Works: hasRow, Recreate: []string{"schema dump"},
-		Refuses: []string{"owner's dump", "no-owner dump", "merge definition", "clean restore", "reset"},
+		Refuses: []string{"owner's dump", "no-owner dump", "merge definition", "clean restore", "reset", "rename column", "retype column",
+			"drop its column", "rollback", "drop and create", "undrop", "restore table", "drop another column", "pgroll",
+			"hypertable", "distribute", "truncate", "attach and detach", "merge rows"},
 	}, {
 		Kind: "contract", Create: `SELECT datapunk.create_contract('c', 'schema: [{name: t, physicalName: "{table}", properties: [{name: {column}}]}]')`,
 		Exercise: fails("ALTER TABLE {table} RENAME {column} TO broken", "dependent_objects_still_exist"),
 		Works:    "SELECT bool_and(status = 'passed') FROM datapunk.test_contract('c')",
-		Refuses:  []string{"clean restore"},
+		Refuses: []string{"clean restore", "rename table", "rename column", "rename schema", "set schema", "drop its column", "pgroll",
+			"rollback", "drop and create", "undrop", "restore table"},
 	}, {
 		Kind: "alert", Background: true, Install: grant("create_alert"), Create: "SELECT datapunk.create_alert('a', '" + newest + "', schedule => '200 ms')",
 		Resume: "SELECT datapunk.resume_alert('a')", Exercise: insert, Works: "SELECT rows->0->>'id' = '{n}' FROM datapunk.alerts",
+		Refuses: []string{"drop its column"},
 	}, {
 		Kind: "workflow", Background: true, Install: grant("create_workflow"),
 		Create: `SELECT datapunk.create_workflow('w'); SELECT datapunk.add_step('w', 'add', $$INSERT INTO {table} (id, {column}) VALUES (($1->>'input')::int, now())$$)`,
 		Resume: "SELECT datapunk.resume_workflow('w')", Exercise: "SELECT datapunk.start_workflow('w', '{n}')", Works: hasRow,
+		Refuses: []string{"drop its column"},
 	}, {
 		Kind: "topic", Table: "{schema}.t", Column: "published", Create: "SELECT datapunk.create_topic('{table}')",
 		Exercise: "INSERT INTO {table} (message) VALUES ('{n}')", Works: "SELECT array_agg(message) = '{{n}}' FROM datapunk.topic_read('{table}', 'readers')",
+		Refuses: []string{"rename column", "retype column", "drop its column", "attach and detach"},
 	}, {
 		Kind: "queue", Table: "pgmq.q_mail", Column: "vt", Install: "CREATE EXTENSION pgmq\n\nALTER SCHEMA pgmq OWNER TO team; GRANT ALL ON pgmq.meta TO team",
 		Create: "SELECT pgmq.create('mail')", Exercise: "SELECT pgmq.send('mail', '{n}')", Works: "SELECT message = '{n}' FROM pgmq.pop('mail')",
+		Refuses: []string{"rename column", "retype column", "drop its column", "rename table", "rename schema", "set schema",
+			"drop another column", "pgroll", "distribute", "attach and detach"},
 	}, {
 		Kind: "volume", Table: "{schema}.t", Column: "data", Install: grant("create_volume"), Create: "SELECT datapunk.create_volume('{table}', '1MB')",
 		Exercise: "SELECT datapunk.snapshot_volume('{table}', 's{n}'); SELECT datapunk.restore_volume('{table}', 's{n}')",
 		Works:    "SELECT bool_or(v::text ~ 's{n}') FROM datapunk.volumes v",
+		Refuses:  []string{"rename column", "retype column", "drop its column", "hypertable", "distribute", "attach and detach"},
 	}, {
 		Kind: "cron job", Unattached: true, Install: "CREATE EXTENSION pg_cron\n\nGRANT USAGE ON SCHEMA cron TO team",
 		Create:   "CREATE TABLE public.chores (id int PRIMARY KEY); SELECT cron.schedule('chores', '1 second', 'DELETE FROM public.chores')",
@@ -88,16 +101,20 @@ func fixtures(url string) []Fixture {
 		Create:   ownTable + "SELECT create_hypertable('{table}', 'at'); SELECT add_retention_policy('{table}', interval '1 year')",
 		Exercise: insertOld + "\n\nDO $$ DECLARE j int = job_id FROM timescaledb_information.jobs WHERE hypertable_name IS NOT NULL; BEGIN CALL run_job(j); END $$",
 		Works:    lacksRow,
+		Refuses:  []string{"pgroll", "retype column", "drop its column"},
 	}, {
 		Kind: "timescaledb job", Install: "CREATE EXTENSION timescaledb",
 		Create: `CREATE PROCEDURE {schema}.expire(job int, config jsonb) BEGIN ATOMIC DELETE FROM {table} WHERE {column} < '2002-01-01'; END;
 			SELECT add_job('{schema}.expire', '300 ms')`,
 		Exercise: insertOld + "\n\nDO $$ DECLARE j int = job_id FROM timescaledb_information.jobs WHERE hypertable_name IS NULL; BEGIN CALL run_job(j); END $$",
 		Works:    lacksRow, Recreate: []string{"undrop"}, // with its procedure
+		Refuses: []string{"pgroll", "retype column", "drop its column"},
 	}, {
 		Kind: "tiering policy", Table: "{schema}.t", Column: "at", Install: "CREATE EXTENSION timescaledb\n\nGRANT CREATE ON TABLESPACE pg_default TO team; " + grant("add_tiering_policy"),
-		Create:   ownTable + "SELECT create_hypertable('{table}', 'at'); SELECT datapunk.add_tiering_policy('{table}', '1 year', 'pg_default')",
+		Create: ownTable + "SELECT create_hypertable('{table}', 'at'); SELECT datapunk.add_tiering_policy('{table}', '1 year', 'pg_default')",
+		// As in PostgreSQL, --clean cannot drop the keys of partitions.
 		Exercise: insertOld, Works: "SELECT count(*) = 1 FROM datapunk.tiering_policies WHERE relation = '{table}'::regclass",
+		Refuses: []string{"pgroll", "retype column", "drop its column", "clean restore"},
 	}, {
 		Kind: "migration", Unattached: true, Install: "CREATE EXTENSION pgroll",
 		Create: `CREATE SCHEMA versioned; SELECT pgroll.start('{"name": "v1", "operations": [{"sql": {"up": "SELECT"}}]}', 'versioned'); SELECT pgroll.complete('versioned')`,
@@ -107,6 +124,7 @@ func fixtures(url string) []Fixture {
 		Create:   "SELECT ag_catalog.create_graph('social'); SELECT ag_catalog.create_vlabel('social', 'person')",
 		Exercise: "SELECT * FROM ag_catalog.cypher('{schema}', $$CREATE (:{name} {number: {n}})$$) AS (v ag_catalog.agtype)",
 		Works:    "SELECT count(*) = 1 FROM ag_catalog.cypher('{schema}', $$MATCH (p {number: {n}}) RETURN p$$) AS (p ag_catalog.agtype)",
+		Refuses:  []string{"rename column", "retype column", "drop its column", "set schema", "pgroll", "hypertable", "attach and detach"},
 	}, {
 		Kind: "model", Unattached: true, Install: "CREATE EXTENSION pgml",
 		Create: `CREATE VIEW public.samples AS SELECT x::real, 2 * x::real AS y FROM generate_series(1, 20) x; SELECT pgml.train('m', 'regression', 'public.samples', 'y')`,

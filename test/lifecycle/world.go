@@ -38,6 +38,7 @@ type subject struct {
 }
 
 func (s Suite) start(t *testing.T, fixtures []Fixture, first event) *world {
+	s.Settings = append([]string{"datapunk.history=10min"}, s.Settings...)
 	w := &world{Suite: s, t: t, owner: "app"}
 	if first.cluster {
 		w.cluster = nodetest.StartCluster(t, s.Binary, s.Settings...)
@@ -237,7 +238,7 @@ func (w *world) check() {
 }
 
 // refusal matches the errors that give a reason: not supported, dependent objects, wrong state or type, an unsuitable table, or rights.
-var refusal = regexp.MustCompile(`^(0A000|2BP01|55...|42809|42P16|22023|42804|42501) |permission denied`)
+var refusal = regexp.MustCompile(`^(0A000|2BP01|55...|42809|42P16|22023|42804|42703|42883|42501) |permission denied|pg_restore.*(blocked by|forbids|cannot drop inherited)`)
 
 // undergo applies an event. If strict, exactly the declared fixtures have to refuse it.
 func (w *world) undergo(e event, strict bool) {

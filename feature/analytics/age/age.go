@@ -28,7 +28,7 @@ func init() {
 	mergehook.Register(mergehook.Hook{Extension: "age", Finish: checkMergedLabels})
 	ext.Register(ext.Extension{
 		Name:  "age",
-		Files: files, Kinds: objectKinds,
+		Files: files, Kinds: objectKinds, DDL: keepLabels,
 		Symbol:  func(name string) *function.Impl { return loadLibrary().symbols[name] },
 		Start:   func(ext.Host) (any, error) { return &counters{}, nil },
 		Metrics: []ext.MetricSet{metrics},

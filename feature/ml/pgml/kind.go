@@ -16,6 +16,8 @@ var objectKinds = []ext.ObjectKind{{
 }, {
 	Name: "token budget", Internal: true, NoReset: true, Root: ext.ObjectTable{Name: "pgml.token_budgets"},
 }, {
+	Name: "embedding job", Internal: true, Root: ext.ObjectTable{Name: "pgml.embedding_jobs", Class: ext.LocalState},
+}, {
 	Name: "embedding column", Query: `SELECT concat(tgrelid::regclass, ' ', tgname), relowner, pg_get_triggerdef(t.oid), tgrelid
 		FROM pg_trigger t JOIN pg_class c ON c.oid = tgrelid WHERE tgparentid = 0 AND starts_with(tgname, 'pgml_embedding_')`,
 }}
