@@ -16,8 +16,8 @@ import (
 // Configuration tables are the tables of extensions whose rows are dumped, and belong to no ext.ObjectKind. Their rows are merged
 // as a whole. A conflict is an error, since either resolution could break the extension's invariants.
 
-// usageTable counts the requests to one database.
-const usageTable = "datapunk_api.usage"
+// logTables record what has happened in one database.
+var logTables = []string{"datapunk_api.usage", "cron.job_run_details"}
 
 func plainName(c catalog.Snapshot, rel *desc.Relation) string {
 	return c.Schema(rel.Schema).Name + "." + rel.Name
@@ -27,7 +27,7 @@ func configurationTables(c catalog.Snapshot) (list []*desc.Relation) {
 	for o := range c.All(desc.ClassExtension) {
 		for _, dumped := range o.(*desc.Extension).Tables {
 			rel := c.Relation(dumped.Relation)
-			if withRows(rel) == nil || rel.Kind != desc.Table || plainName(c, rel) == usageTable {
+			if withRows(rel) == nil || rel.Kind != desc.Table || slices.Contains(logTables, plainName(c, rel)) {
 				continue
 			}
 			if !ext.KindTable(c.Schema(rel.Schema).Name, rel.Name) || plainName(c, rel) == retainedTable {

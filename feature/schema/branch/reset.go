@@ -166,8 +166,8 @@ func (p *restoration) keepExtensions() {
 	for o := range p.have.catalog.All(desc.ClassExtension) {
 		have, registered := o.(*desc.Extension), ext.Find(o.Lookup().Name)
 		want, _ := p.want.catalog.Find(have.Lookup()).(*desc.Extension)
-		migrated := registered != nil && len(registered.Kinds)+len(registered.Migrations) > 0 && want != nil && want.OID == have.OID &&
-			want.Version == have.Version && want.Schema == have.Schema && !sameDefinition(want, have)
+		migrated := registered != nil && want != nil && want.OID == have.OID && want.Version == have.Version && want.Schema == have.Schema &&
+			(want.NoDefaultGrants != have.NoDefaultGrants || len(registered.Kinds)+len(registered.Migrations) > 0 && !sameDefinition(want, have))
 		if !migrated && (want != nil || !object.OnDemand(have.Name)) {
 			continue
 		}
