@@ -42,6 +42,7 @@ type Rows struct {
 	tolerant *Tolerant
 	rejected []ingest.Rejected                              // by tolerate, for the batch that is being read
 	defaults func(int16, *vector.Vector, int) (bool, error) // see Target.Default
+	rewrite  func(*types.Type, string) string
 	table    string
 	total    int // rows given so far
 	now      *parsedBatch
@@ -66,6 +67,8 @@ type Target struct {
 	Tolerant     *Tolerant // an alternative to Rejects
 	// Default is an alternative to DefaultFlags. It stores a column's default in row i and reports whether there is one.
 	Default func(number int16, out *vector.Vector, i int) (bool, error)
+	// Rewrite, if not nil, replaces the text of each value.
+	Rewrite func(t *types.Type, text string) string
 }
 
 // NewRows begins to read what a source sends in a character set. Only Next needs the clock.
@@ -76,7 +79,7 @@ func NewRows(source Source, into Target, layout utility.CopyFormat, values *form
 	}
 	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
 	c.flags, c.rejects, c.defaults = into.DefaultFlags, into.Rejects, into.Default
-	c.tolerant = into.Tolerant
+	c.tolerant, c.rewrite = into.Tolerant, into.Rewrite
 	if layout.Binary {
 		c.binary = utility.NewBinaryReader(source)
 	}
@@ -353,7 +356,11 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 				what = ""
 			}
 		default:
-			if err = format.ParseText(c.format, col.Type, col.Mod, f.String(), cols[k], i); err != nil {
+			text := f.String()
+			if c.rewrite != nil {
+				text = c.rewrite(col.Type, text)
+			}
+			if err = format.ParseText(c.format, col.Type, col.Mod, text, cols[k], i); err != nil {
 				what = ": \"" + short(f.Text) + "\""
 			}
 		}

@@ -19,6 +19,15 @@ import (
 // noRole is stored as the owner of an object whose owner was dropped. No role ever has that OID.
 const noRole = "1"
 
+// WithoutDroppedRole rewrites a value that COPY reads for a kind's table. The dumps of earlier versions have the bare OID of a
+// dropped role, which may be another role's here.
+func WithoutDroppedRole(t *types.Type, text string) string {
+	if t.OID == types.OIDRegrole && oidOf(text) != 0 {
+		return noRole
+	}
+	return text
+}
+
 // withOIDs is the inverse of withNames. It returns nil for a grant to a role that does not exist.
 func (t *table) withOIDs(r ext.Record) (ext.Record, error) {
 	out := maps.Clone(r)

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/spill"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/ingest/files"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
@@ -144,7 +145,11 @@ func copyFrom(ctx context.Context, s Session, sql string, n *pg.CopyStmt, f *tra
 		loaded, err := f.Load(ctx, s.ExtensionSession(), copyEnv(ctx, s, snapshot), query.Change.Table.Relation, cols)
 		return fmt.Sprintf("COPY %d", loaded), err
 	}
-	in, err := f.From(ctx, copyEnv(ctx, s, snapshot), query.Change.Table.Relation, cols)
+	env := copyEnv(ctx, s, snapshot)
+	if table := query.Change.Table.Relation; ext.KindTable(snapshot.Schema(table.Schema).Name, table.Name) {
+		env.Rewrite = object.WithoutDroppedRole
+	}
+	in, err := f.From(ctx, env, query.Change.Table.Relation, cols)
 	if err != nil {
 		return "", err
 	}

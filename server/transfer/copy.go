@@ -32,6 +32,8 @@ type Env struct {
 	Notice   func(*pgerr.Error)
 	// AppendJSON appends a value as to_json converts it.
 	AppendJSON func(dst []byte, v *vector.Vector, row int) ([]byte, error)
+	// Rewrite is copyio.Target.Rewrite.
+	Rewrite func(t *types.Type, text string) string
 }
 
 // Input is the rows of a COPY FROM (plan.Rows).
@@ -102,7 +104,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 		source = countedSource{source, in.copying}
 	}
 	if f.form == nil {
-		target := copyio.Target{Table: table.Name, Columns: cols, Single: in.triggers, DefaultFlags: flags, Rejects: in.rejects}
+		target := copyio.Target{Table: table.Name, Columns: cols, Single: in.triggers, DefaultFlags: flags, Rejects: in.rejects, Rewrite: env.Rewrite}
 		if f.hooked != nil {
 			target.Tolerant = &copyio.Tolerant{Source: f.Source(), Reject: f.hooked.reject}
 		}
