@@ -36,8 +36,20 @@ func dumpedKinds(c catalog.Snapshot, extension string) []*Kind {
 	return slices.DeleteFunc(Kinds(c), func(k *Kind) bool { return k.Extension != extension || k.PlainDump || k.Root.Class == ext.LocalState })
 }
 
+// TakenSchema returns the name of a user's schema that Setup needs for an extension, or "". Until it is renamed, Setup does nothing.
+func TakenSchema(c catalog.Snapshot, e *desc.Extension) string {
+	name := supportSchema(e.Name)
+	if id := named(c, desc.ClassSchema, name); id.OID == 0 || slices.Contains(e.Members, id) || len(dumpedKinds(c, e.Name)) == 0 {
+		return ""
+	}
+	return name
+}
+
 // Setup returns the script that adds what an installed extension lacks for its kinds, and the relations that pg_dump must then skip.
 func Setup(c catalog.Snapshot, e *desc.Extension) (script string, replaced []types.OID) {
+	if TakenSchema(c, e) != "" {
+		return "", nil
+	}
 	kinds, name := dumpedKinds(c, e.Name), supportSchema(e.Name)
 	schema := safesql.Ident(name)
 	var parts []safesql.SQL

@@ -8,15 +8,18 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/internal/clusterversion"
 	"datapunk/types"
 )
 
 // upgraded reports whether all nodes know the migrations of this binary.
-func upgraded(h ext.Host) bool { return h != nil && ext.ClusterVersion(h).Oldest == 0 }
+func upgraded(h ext.Host) bool {
+	return h != nil && ext.ClusterVersion(h).Active >= clusterversion.Current
+}
 
 func needsMigration(c catalog.Snapshot, e *desc.Extension) bool {
 	registered := ext.Find(e.Name)
-	if registered == nil {
+	if registered == nil || len(registered.Migrations)+len(registered.Kinds) == 0 {
 		return false
 	}
 	setup, _ := object.Setup(c, e)

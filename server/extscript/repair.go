@@ -17,7 +17,7 @@ import (
 // Unrepaired returns the extensions that an earlier version has installed, and for which Repair has work.
 func Unrepaired(c catalog.Snapshot, h ext.Host) (list []*desc.Extension) {
 	for o := range c.All(desc.ClassExtension) {
-		if e := o.(*desc.Extension); mayHaveDefaultGrants(e) || needsMigration(c, e) && upgraded(h) {
+		if e := o.(*desc.Extension); mayHaveDefaultGrants(e) || upgraded(h) && needsMigration(c, e) {
 			list = append(list, e)
 		}
 	}
@@ -29,6 +29,10 @@ func mayHaveDefaultGrants(e *desc.Extension) bool {
 		return slices.ContainsFunc(e.Members, func(id desc.ID) bool { return id.Class == desc.ClassSchema })
 	})
 }
+
+// RepairSettings keep the node's configuration and users' event triggers from stopping Repair.
+var RepairSettings = map[string]string{"lock_timeout": "2s", "statement_timeout": "0", "transaction_timeout": "0",
+	"default_transaction_read_only": "off", "event_triggers": "off"}
 
 // Repair revokes the default privileges on an extension's internal objects, and migrates it. It returns the names of the objects
 // that had such privileges.

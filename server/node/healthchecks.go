@@ -82,6 +82,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 		h.addCertificate(certificate, time.Now())
 	}
 	h.addConfiguration(s.configuration)
+	h.addMigrations(s)
 	return h
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"datapunk/ext"
@@ -42,6 +43,7 @@ type service struct {
 	standby     *replay    // nil unless the store was opened as a standby's
 	replayState *txn.ReplayState
 	drilling    sync.Mutex // held through a recovery drill
+	migrations  atomic.Pointer[[]failedMigration]
 
 	cancelWork func()
 	endWork    func() // ends the work in the background, and waits for it

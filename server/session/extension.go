@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/server/extscript"
 	"datapunk/server/setting"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
@@ -80,8 +81,10 @@ func (e *Engine) RepairExtension(ctx context.Context, database string, extension
 		return nil, err
 	}
 	defer s.Close()
-	if err := s.vars.Set("lock_timeout", "2s", false); err != nil {
-		return nil, err
+	for name, value := range extscript.RepairSettings {
+		if err := s.vars.Set(name, value, false); err != nil {
+			return nil, err
+		}
 	}
 	err = s.statement(ctx, func(ctx context.Context) (err error) {
 		s.begin()
