@@ -112,3 +112,15 @@ func (c *Cluster) FailAfter(leader int, delay time.Duration) {
 	c.start(leader, "")
 	c.awaitHealth()
 }
+
+// Replace kills a node, starts it with another binary, and returns when the cluster is healthy.
+func (c *Cluster) Replace(i int, binary string) {
+	c.binary = binary
+	c.FailAfter(i, 0)
+}
+
+// Stop kills a node and returns its data directory. Replace starts it again.
+func (c *Cluster) Stop(i int) string {
+	c.kill(i)
+	return filepath.Join(c.dir, fmt.Sprint(i))
+}

@@ -46,6 +46,8 @@ type Suite struct {
 	Binary   string
 	Settings []string
 	Fixtures []Fixture
+
+	unlisted bool // the binary may be too old to have datapunk.objects
 }
 
 // Run puts all fixtures through each event.

@@ -197,6 +197,9 @@ func (s *subject) create() error {
 func (s *subject) idle() bool { return s.Background && strings.Contains(s.w.database, "/") }
 
 func (s *subject) listed() string {
+	if s.w.unlisted {
+		return s.w.owner
+	}
 	return s.w.admin.Run("SELECT owner FROM datapunk.objects WHERE kind = '" + s.Kind + "' ORDER BY name")
 }
 
@@ -223,7 +226,7 @@ func (w *world) check() {
 		}
 		return run(s.session(), s.expand(s.Exercise))
 	})
-	deadline := time.Now().Add(15 * time.Second)
+	deadline := time.Now().Add(time.Minute)
 	w.forEach(func(s *subject) error {
 		for ; !s.idle(); time.Sleep(50 * time.Millisecond) {
 			if got, err := s.session().Try(s.expand(s.Works)); got == "t" {

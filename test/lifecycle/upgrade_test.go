@@ -1,0 +1,226 @@
+package lifecycle
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"os/exec"
+	"regexp"
+	"syscall"
+	"testing"
+	"time"
+
+	"datapunk/server/nodetest"
+)
+
+// migrated lists the extensions whose objects are dumped by the server.
+const migrated = `SELECT coalesce(string_agg(extname, ' ' ORDER BY extname), '') FROM pg_extension WHERE extcondition::text ~ 'dump_objects'`
+
+// open starts the current binary on a directory.
+func (u *upgrade) open(data string) {
+	u.Binary, u.unlisted = u.current, false
+	u.node = u.launch(func(string) string { return data })
+	u.connect("shop")
+}
+
+// replaceBinary returns the data directory.
+func (u *upgrade) replaceBinary() string {
+	data := u.admin.Run("SHOW data_directory")
+	u.node.Stop(syscall.SIGINT)
+	u.open(data)
+	return data
+}
+
+// awaitMigration waits until the extensions of a database have the members of a new installation.
+func (u *upgrade) awaitMigration(database string) {
+	u.t.Helper()
+	const members = `SELECT extname, cardinality(extconfig), count(*) FROM pg_extension e JOIN pg_depend ON refobjid = e.oid AND deptype = 'e'
+		WHERE extcondition::text ~ 'dump_objects' AND extname <> 'pg_cron' GROUP BY 1, 2 ORDER BY 1` // pg_cron has one database
+	c, name := u.dial("postgres", database), u.fresh("installed")
+	c.Run("CREATE DATABASE " + name)
+	installed := u.dial("postgres", name)
+	installed.Run(c.Run(`SELECT string_agg(format('CREATE EXTENSION IF NOT EXISTS %I CASCADE', extname), '; ') FROM pg_extension WHERE extname <> 'pg_cron'`))
+	installed.Want("SELECT ("+migrated+") <> ''", "t")
+	c.Await(members, installed.Run(members))
+	c.Run("DROP DATABASE " + name + " WITH (FORCE)")
+}
+
+// carryOn checks all that startOld and addDatabases have made, except the template.
+func (u *upgrade) carryOn() {
+	u.t.Helper()
+	for _, database := range []string{"shop", "plant", "ruins"} {
+		u.awaitMigration(database)
+	}
+	u.check()
+	u.checkPlant()
+	u.checkOrphans()
+	u.admin.Await("SELECT detail FROM datapunk.health WHERE name = 'upgrade'")
+}
+
+// checkTemplate requires that the template itself is migrated, without ever accepting connections.
+func (u *upgrade) checkTemplate() {
+	u.t.Helper()
+	u.admin.Run("CREATE DATABASE casting OWNER app TEMPLATE mold")
+	u.dial("postgres", "casting").Want(migrated, "datapunk_compliance timescaledb")
+	u.checkRetention("casting")
+}
+
+func TestUpgradeDirectory(t *testing.T) {
+	u := startOld(t, false)
+	u.addDatabases()
+	u.replaceBinary()
+	u.carryOn()
+	u.checkTemplate()
+	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
+}
+
+func TestUpgradeLetsOwnerDump(t *testing.T) {
+	u := startOld(t, false, "owner's dump")
+	u.replaceBinary()
+	u.awaitMigration("shop")
+	u.undergo(event{name: "owner's dump", all: dumping{byOwner: true}.restore}, true)
+}
+
+func TestUpgradeBackup(t *testing.T) {
+	u := startOld(t, false)
+	u.addDatabases()
+	u.Binary, u.unlisted = u.current, false
+	nodetest.Must(t, backUpAndRestore(u.world))
+	u.carryOn()
+	u.checkTemplate()
+}
+
+func TestUpgradeDump(t *testing.T) {
+	u := startOld(t, false)
+	u.addDatabases()
+	script, err := exec.Command("pg_dumpall", "--dbname", u.url("postgres", "postgres")).Output()
+	nodetest.Must(t, err)
+	// The OID of a dropped role may be anybody's in the new node.
+	orphan := u.dial("postgres", "ruins").Run("SELECT owner::oid FROM _timescaledb_config.bgw_job")
+	u.stop()
+	u.Binary, u.unlisted = u.current, false
+	u.node = u.launch(func(directory string) string { return directory + "/data" })
+	stranger := u.dial("postgres", "postgres").Run("CREATE ROLE stranger LOGIN SUPERUSER; SELECT 'stranger'::regrole::oid")
+	script = bytes.ReplaceAll(script, []byte("\tchore\t"+orphan+"\t"), []byte("\tchore\t"+stranger+"\t"))
+	file := t.TempDir() + "/dump"
+	nodetest.Must(t, os.WriteFile(file, bytes.Replace(script, []byte("CREATE ROLE postgres;"), nil, 1), 0o600))
+	u.restore(file, "postgres")
+	u.connect("shop")
+	u.install()
+	u.settle("dump")
+	u.in("app", "plant", "SELECT datapunk.resume_pipeline('files')")
+	u.carryOn()
+}
+
+// A prepared transaction holds up the migration of one extension after its first statements, so that the kill finds it half done.
+func TestUpgradeKilled(t *testing.T) {
+	u := startOld(t, false)
+	u.addDatabases()
+	u.admin.Run("BEGIN; LOCK datapunk_workflow.workflows IN ROW EXCLUSIVE MODE; PREPARE TRANSACTION 'obstacle'")
+	data := u.replaceBinary()
+	for range 3 {
+		u.admin.Await(`SELECT count(*) FROM pg_stat_activity JOIN pg_locks USING (pid)
+			WHERE application_name = 'extension migration' AND NOT granted AND relation = 'datapunk_workflow.workflows'::regclass`, "1")
+		u.stop()
+		u.open(data)
+	}
+	u.admin.Want("SELECT to_regclass('datapunk_workflow.dumped_objects')", "NULL")
+	u.admin.Await("SELECT count(*) FROM datapunk.health WHERE name = 'upgrade' AND detail ~ 'datapunk_workflow'", "1")
+	u.check()
+	u.admin.Run("ROLLBACK PREPARED 'obstacle'")
+	nodetest.Must(t, crash(u.world))
+	u.carryOn()
+	u.checkTemplate()
+}
+
+func TestUpgradeRolling(t *testing.T) {
+	u := startOld(t, true)
+	u.addDatabases()
+	first := u.cluster.Leader()
+	last := (first + 2) % 3
+	u.cluster.Replace((first+1)%3, u.current)
+	u.checkMixed()
+	u.cluster.Replace(first, u.current)
+	for u.cluster.Leader() == last {
+		u.cluster.Replace(last, u.old)
+	}
+	u.unlisted = false
+	u.checkMixed()
+	u.in("app", "plant", "SELECT datapunk.create_alert('meanwhile', 'SELECT 1 WHERE false')") // installs an extension
+	u.admin.Run("CREATE DATABASE meanwhile")
+	u.restore(u.dump("postgres", "plant"), "meanwhile")
+	u.checkRetention("meanwhile")
+	u.cluster.Stop(last) // it may yet return with the old binary
+	u.checkMixed()
+	u.cluster.Replace(last, u.old)
+
+	u.cluster.Replace(last, u.current)
+	u.connect("shop")
+	u.carryOn()
+	u.checkTemplate()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, u.old, "start", "--data", u.cluster.Stop(last), "--listen", "127.0.0.1:0", "--socket", "").CombinedOutput()
+	if ctx.Err() != nil || !regexp.MustCompile(`format|cluster version`).Match(out) {
+		t.Errorf("the old binary has not refused the directory: %v\n%s", err, out)
+	}
+	u.cluster.Replace(last, u.current)
+}
+
+// checkMixed requires that a cluster with an old node works, and migrates nothing.
+func (u *upgrade) checkMixed() {
+	u.t.Helper()
+	u.connect("shop")
+	u.check()
+	u.checkPlant()
+	u.dump("postgres", "shop")
+	u.admin.Want(migrated, "")
+	u.dial("postgres", "plant").Want(migrated, "")
+	u.admin.Want("SELECT detail FROM datapunk.health WHERE name = 'upgrade'")
+}
+
+func TestUpgradeBranches(t *testing.T) {
+	const (
+		notes = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM notes"
+		clean = "SELECT (SELECT count(*) FROM dolt_status), dirty FROM dolt_branches WHERE name = active_branch()"
+	)
+	u := startOld(t, false, "reset")
+	u.admin.Run("CREATE EXTENSION supabase_vault; SELECT vault.create_secret('s3cr3t', 'crm')")
+	u.user.Run("CREATE TABLE notes (id int PRIMARY KEY)")
+	first := u.user.Run("SELECT * FROM dolt_commit('-m', 'first')")
+	u.in("app", "shop", "SELECT dolt_branch('side')\n\nSELECT dolt_branch('idle')\n\nINSERT INTO notes VALUES (1)\n\nSELECT dolt_commit('-m', 'second')")
+	u.in("app", "shop/side", `INSERT INTO notes VALUES (2); CREATE TABLE log (at timestamptz PRIMARY KEY);
+		SELECT datapunk.add_retention_policy('log', '1 year', 'at')
+
+		SELECT dolt_commit('-m', 'side')`)
+	u.replaceBinary()
+	for _, database := range []string{"shop", "shop/side", "shop/idle"} {
+		u.awaitMigration(database)
+		u.dial("app", database).Want(clean, "0|f")
+	}
+	extensions := u.admin.Run(migrated)
+	u.user.Want("SELECT conflicts FROM dolt_merge('side')", "0")
+	u.user.Want(notes, "1 2")
+	u.checkRetention("shop")
+
+	idle := u.dial("app", "shop/idle")
+	idle.Run("SELECT dolt_reset('--hard', 'main')")
+	idle.Want(notes, "1 2")
+	u.checkRetention("shop/idle")
+
+	u.user.Run("SELECT dolt_branch('past', '" + first + "')")
+	u.in("app", "shop/past", "INSERT INTO notes VALUES (3)\n\nSELECT dolt_commit('-m', 'past')\n\nSELECT dolt_merge('main')")
+	u.user.Want("SELECT conflicts FROM dolt_merge('past')", "0")
+	u.user.Want(notes, "1 2 3")
+	u.awaitMigration("shop/past")
+
+	for _, c := range []*nodetest.Conn{u.dial("app", "shop"), u.admin} {
+		c.Run("SELECT dolt_reset('--hard', '" + first + "')")
+		c.Want(notes, "NULL")
+		c.Want(clean, "0|f")
+		c.Want(migrated, extensions)
+		u.check()
+	}
+	u.admin.Want("SELECT decrypted_secret FROM vault.decrypted_secrets", "s3cr3t")
+	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
+}
