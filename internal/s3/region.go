@@ -8,12 +8,16 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
 // Amazon is the URL that stands for all regions of Amazon's own service.
 const Amazon = "https://s3.amazonaws.com"
 
-const defaultRegion = "us-east-1"
+const (
+	defaultRegion  = "us-east-1"
+	expressService = signer.ServiceTypeS3Express
+)
 
 // ForBucket returns the endpoint with the address style that its provider prefers, and with the region that its URL names.
 func (e Endpoint) ForBucket(bucket string) (*Endpoint, error) {
@@ -22,12 +26,30 @@ func (e Endpoint) ForBucket(bucket string) (*Endpoint, error) {
 		return nil, err
 	}
 	e.VirtualHost, e.Region = s3utils.IsVirtualHostSupported(*u, bucket), cmp.Or(e.Region, s3utils.GetRegionFromURL(*u))
-	if e.Region != "" && u.Host == strings.TrimPrefix(Amazon, "https://") {
-		if e.URL = u.Scheme + "://s3.dualstack." + e.Region + ".amazonaws.com"; strings.HasPrefix(e.Region, "cn-") {
-			e.URL += ".cn"
-		}
+	u.Host = strings.TrimSuffix(u.Host, map[string]string{"http": ":80", "https": ":443"}[u.Scheme]) // a proxy would drop it from the signed Host
+	switch zone := zoneOf(bucket); {
+	case s3utils.IsAmazonOutpostsEndpoint(*u):
+		e.service = signer.ServiceTypeS3Outposts
+	case e.Region == "" || !s3utils.IsAmazonEndpoint(*u) || s3utils.IsAmazonFIPSEndpoint(*u) || s3utils.IsAmazonPrivateLinkEndpoint(*u):
+	case zone != "":
+		e.service, u.Host = expressService, "s3express-"+zone+".dualstack."+e.Region+".amazonaws.com"
+	default:
+		u.Host = amazonHost(e.Region)
 	}
+	e.URL = u.String()
 	return &e, nil
+}
+
+func amazonHost(region string) string {
+	switch {
+	case strings.HasPrefix(region, "us-iso-"):
+		return "s3." + region + ".c2s.ic.gov"
+	case strings.HasPrefix(region, "us-isob-"):
+		return "s3." + region + ".sc2s.sgov.gov"
+	case strings.HasPrefix(region, "cn-"):
+		return "s3.dualstack." + region + ".amazonaws.com.cn"
+	}
+	return "s3.dualstack." + region + ".amazonaws.com"
 }
 
 // FindRegion asks where a bucket is. A refusal often names the region too.

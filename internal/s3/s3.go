@@ -31,6 +31,9 @@ type Endpoint struct {
 	VirtualHost                        bool // the bucket is part of the host name
 	AccessKey, SecretKey, SessionToken string
 	Client                             *http.Client
+
+	service string // in signatures, if not s3
+	session session
 }
 
 // ParseEndpoint checks the URL of an Endpoint.
@@ -83,7 +86,12 @@ func (e *Endpoint) Sign(r *http.Request, query url.Values, body *io.SectionReade
 	}
 	r.URL.RawQuery = s3utils.QueryEncode(query)
 	r.Header.Set("X-Amz-Content-Sha256", hex.EncodeToString(digest.Sum(nil)))
-	return signer.SignV4(*r, e.AccessKey, e.SecretKey, e.SessionToken, cmp.Or(e.Region, defaultRegion)), nil
+	access, secret, token := e.AccessKey, e.SecretKey, e.SessionToken
+	if e.session.Token != "" {
+		access, secret, token = e.session.AccessKey, e.session.SecretKey, ""
+		r.Header.Set("X-Amz-S3session-Token", e.session.Token)
+	}
+	return signer.SignV4WithServiceType(*r, access, secret, token, cmp.Or(e.Region, defaultRegion), cmp.Or(e.service, signer.ServiceTypeS3)), nil
 }
 
 // Error is a response that reports a failure.
@@ -98,8 +106,12 @@ func ErrorOf(r *http.Response) *Error {
 	if r.StatusCode < 300 || r.StatusCode == http.StatusRequestedRangeNotSatisfiable {
 		return nil
 	}
-	e := &Error{Status: r.StatusCode, Region: r.Header.Get("X-Amz-Bucket-Region")}
-	_ = xml.NewDecoder(io.LimitReader(r.Body, 4<<10)).Decode(e) // the status is enough
+	e := &Error{Status: r.StatusCode, Code: r.Header.Get("X-Minio-Error-Code")} // a response to HEAD has no body
+	_ = xml.NewDecoder(io.LimitReader(r.Body, 4<<10)).Decode(e)                 // the status is enough
+	e.Region = cmp.Or(strings.TrimSpace(e.Region), r.Header.Get("X-Amz-Bucket-Region"))
+	if e.Status == http.StatusNotImplemented && r.Header.Get("Server") == "AmazonSnowball" {
+		e.Region = "snowball"
+	}
 	return e
 }
 
@@ -109,9 +121,12 @@ func (e *Error) Error() string {
 
 // Transient reports whether another attempt may succeed. OperationAborted says that another request for the object is in progress.
 func (e *Error) Transient() bool {
-	return retry.Status(e.Status) ||
-		slices.Contains([]string{"RequestTimeout", "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody", "OperationAborted", "Throttling"}, e.Code)
+	const closedByProxy = 499
+	return retry.Status(e.Status) || e.Status == closedByProxy || slices.Contains(transientCodes, e.Code)
 }
+
+var transientCodes = strings.Fields(`RequestTimeout RequestError InternalError BadDigest XAmzContentSHA256Mismatch IncompleteBody OperationAborted
+	Throttling ThrottlingException RequestThrottled RequestLimitExceeded SlowDown SlowDownRead SlowDownWrite`)
 
 // DecodeInto returns a handler for an XML response.
 func DecodeInto(result any) func(*http.Response) error {

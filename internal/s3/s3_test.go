@@ -14,6 +14,9 @@ func TestAddresses(t *testing.T) {
 		{Amazon, "", "shop", "https://shop.s3.amazonaws.com/a%20b%2B"},
 		{Amazon, "eu-west-1", "shop", "https://shop.s3.dualstack.eu-west-1.amazonaws.com/a%20b%2B"},
 		{Amazon, "cn-north-1", "my.shop", "https://s3.dualstack.cn-north-1.amazonaws.com.cn/my.shop/a%20b%2B"},
+		{Amazon, "us-iso-east-1", "shop", "https://shop.s3.us-iso-east-1.c2s.ic.gov/a%20b%2B"},
+		{"https://s3.us-east-1.amazonaws.com:443", "eu-west-1", "shop", "https://shop.s3.dualstack.eu-west-1.amazonaws.com/a%20b%2B"},
+		{"https://s3-fips.us-east-2.amazonaws.com", "", "shop", "https://shop.s3-fips.us-east-2.amazonaws.com/a%20b%2B"},
 		{"http://store:9000/s3/", "eu-west-1", "shop", "http://store:9000/s3/shop/a%20b%2B"},
 	} {
 		e, err := Endpoint{URL: c[0], Region: c[1]}.ForBucket(c[2])

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"slices"
@@ -35,7 +36,8 @@ var pauses = retry.Policy{First: 50 * time.Millisecond, Max: time.Second}
 
 // Bucket is a prefix in an S3-compatible store.
 type Bucket struct {
-	endpoint     atomic.Pointer[s3.Endpoint] // replaced when its region has been found
+	configured   *s3.Endpoint
+	endpoint     atomic.Pointer[s3.Endpoint] // with the region and session in use
 	name, prefix string
 	clock        clock.Clock
 	StallTimeout time.Duration
@@ -54,12 +56,17 @@ func Open(target string) (*Bucket, error) {
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
-	b := &Bucket{name: name, prefix: prefix, clock: clock.Wall{}, StallTimeout: stallTimeout}
-	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	return newBucket(s3.FromEnvironment(address.Scheme+"://"+address.Host, nil), name, prefix)
+}
+
+func newBucket(e *s3.Endpoint, name, prefix string) (b *Bucket, err error) {
+	cookies, _ := cookiejar.New(nil) // load balancers keep a client on one server by them; it never fails
+	b = &Bucket{name: name, prefix: prefix, clock: clock.Wall{}, StallTimeout: stallTimeout}
+	e.Client = &http.Client{Jar: cookies, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: b.dial, MaxIdleConnsPerHost: 16,
 			IdleConnTimeout: stallTimeout / 2, DisableCompression: true}}
-	endpoint, err := s3.FromEnvironment(address.Scheme+"://"+address.Host, client).ForBucket(name)
-	b.endpoint.Store(endpoint)
+	b.configured, err = e.ForBucket(name)
+	b.endpoint.Store(b.configured)
 	return b, err
 }
 
@@ -104,7 +111,7 @@ type request struct {
 func (b *Bucket) do(ctx context.Context, verb string, q request) error {
 	began := b.clock.Now()
 	for attempt := 1; ; attempt++ {
-		endpoint, err := b.regional(ctx)
+		endpoint, err := b.prepare(ctx)
 		if err == nil {
 			err = b.send(ctx, endpoint, q)
 		}
@@ -112,7 +119,8 @@ func (b *Bucket) do(ctx context.Context, verb string, q request) error {
 			return nil
 		}
 		failure, refused := errors.AsType[*s3.Error](err)
-		permanent := refused && !failure.Transient() || errors.As(err, new(*tls.CertificateVerificationError))
+		permanent := refused && !failure.Transient() && !b.correctRegion(endpoint, failure.Region) ||
+			errors.As(err, new(*tls.CertificateVerificationError))
 		spent := attempt == maxAttempts || attempt > 1 && b.clock.Now().Sub(began) > retryWindow
 		if spent || permanent || clock.Sleep(ctx, b.clock, pauses.Delay(attempt-1)) != nil {
 			if refused && q.key != "" && (failure.Code == "NoSuchKey" || failure.Code == "" && failure.Status == http.StatusNotFound) {
@@ -123,22 +131,46 @@ func (b *Bucket) do(ctx context.Context, verb string, q request) error {
 	}
 }
 
-// regional returns the endpoint, and asks for its region unless that is known.
-func (b *Bucket) regional(ctx context.Context) (e *s3.Endpoint, err error) {
-	if e = b.endpoint.Load(); e.Region != "" {
+// prepare returns the endpoint, after asking for its region and a session if it lacks them.
+func (b *Bucket) prepare(ctx context.Context) (*s3.Endpoint, error) {
+	through := func(e *s3.Endpoint) s3.Getter {
+		return func(query url.Values, handle func(*http.Response) error) error {
+			return b.send(ctx, e, request{method: http.MethodGet, query: query, handle: handle})
+		}
+	}
+	if e := b.endpoint.Load(); e.Region == "" {
+		region, err := s3.FindRegion(through(e))
+		if err == nil {
+			err = b.setRegion(region)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	e := b.endpoint.Load()
+	if !e.NeedsSession(b.clock.Now()) {
 		return e, nil
 	}
-	found := *e
-	found.Region, err = s3.FindRegion(func(query url.Values, handle func(*http.Response) error) error {
-		return b.send(ctx, e, request{method: http.MethodGet, query: query, handle: handle})
-	})
-	if err != nil {
-		return nil, err
-	}
-	if e, err = found.ForBucket(b.name); err == nil {
+	e, err := e.WithSession(through)
+	if err == nil {
 		b.endpoint.Store(e)
 	}
 	return e, err
+}
+
+func (b *Bucket) setRegion(region string) error {
+	moved := *b.configured
+	moved.Region = region
+	e, err := moved.ForBucket(b.name)
+	if err == nil {
+		b.endpoint.Store(e)
+	}
+	return err
+}
+
+// correctRegion adopts the region that a refusal names, unless one is configured, and reports whether it differs from the one used.
+func (b *Bucket) correctRegion(used *s3.Endpoint, region string) bool {
+	return b.configured.Region == "" && used != nil && region != "" && region != used.Region && b.setRegion(region) == nil
 }
 
 func (b *Bucket) send(ctx context.Context, e *s3.Endpoint, q request) error {
@@ -160,7 +192,7 @@ func (b *Bucket) send(ctx context.Context, e *s3.Endpoint, q request) error {
 	defer response.Body.Close()
 	if failure := s3.ErrorOf(response); failure != nil {
 		return failure
-	} else if response.StatusCode >= 300 && q.header.Get("Range") == "" {
+	} else if response.StatusCode >= 300 && q.header.Get("Range") == "" || q.method == http.MethodPut && response.StatusCode != http.StatusOK {
 		return &s3.Error{Status: response.StatusCode}
 	} else if q.handle == nil {
 		return nil
