@@ -17,10 +17,17 @@ import (
 // dynamicWords in a routine's text, or as its name, mean that it runs SQL which is computed at run time.
 var dynamicWords = strings.Fields(`execute query_to_xml query_to_xml_and_xmlschema cursor_to_xml table_to_xml table_to_xml_and_xmlschema
 	schema_to_xml schema_to_xml_and_xmlschema database_to_xml database_to_xml_and_xmlschema ts_stat
-	dblink dblink_fetch dblink_get_result crosstab crosstab2 crosstab3 crosstab4 connectby cypher export_subject`)
+	dblink dblink_fetch dblink_get_result crosstab crosstab2 crosstab3 crosstab4 connectby cypher export_subject get_online_features`)
 
 // dynamicBuiltins are the OIDs of the built-in functions among these.
-var dynamicBuiltins = []types.OID{2923, 2924, 2925, 2929, 2930, 2933, 2935, 2936, 2938, 3689, 3690, 15332}
+var dynamicBuiltins = []types.OID{2923, 2924, 2925, 2929, 2930, 2933, 2935, 2936, 2938, 3689, 3690, 15088, 15332}
+
+// revisionReaders begin the names of the table functions that read rows of commits and branches. They have no catalog entry.
+var revisionReaders = strings.Fields("dolt_history_ dolt_diff dolt_commit_diff_ dolt_blame_ dolt_conflicts_ dolt_preview_merge_conflicts")
+
+func readsRevisions(sql string) bool {
+	return slices.ContainsFunc(revisionReaders, func(prefix string) bool { return strings.Contains(sql, prefix) })
+}
 
 // The built-in languages.
 const internalLanguage, cLanguage, sqlLanguage types.OID = 12, 13, 14
@@ -56,6 +63,7 @@ func viewSources(s catalog.Snapshot, view *desc.Relation, kind Kind) (edges []Ed
 
 // bound follows a stored query by its recorded dependencies, which have each relation and the columns that are named.
 func (r *reader) bound(needs []desc.Need, stored string) {
+	r.unknown = r.unknown || readsRevisions(stored)
 	for t := range token.All(stored) {
 		r.unknown = r.unknown || t.Kind == token.Call && slices.Contains(dynamicBuiltins, t.Number)
 	}
@@ -119,7 +127,7 @@ func (r *reader) text(source string) {
 		name = strings.ToLower(name)
 		return words[name] || strings.ContainsFunc(name, separatesWords) && strings.Contains(source, strings.ReplaceAll(name, `"`, `""`))
 	}
-	r.unknown = r.unknown || strings.Contains(source, `u&"`) || slices.ContainsFunc(dynamicWords, mentions)
+	r.unknown = r.unknown || strings.Contains(source, `u&"`) || readsRevisions(source) || slices.ContainsFunc(dynamicWords, mentions)
 	for object := range r.s.Own() {
 		name := ""
 		switch o := object.(type) {

@@ -1,6 +1,10 @@
 package branch_test
 
-import "testing"
+import (
+	"testing"
+
+	_ "datapunk/feature/security/anon"
+)
 
 func TestHistoryTables(t *testing.T) {
 	n, f := start(t, `CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF t DEFAULT;
@@ -33,4 +37,17 @@ func TestHistoryTables(t *testing.T) {
 	reader.Want("SELECT w FROM dolt_history_t", "10", "20")
 	n.Run("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
 	denied()
+}
+
+func TestMasksFollowHistory(t *testing.T) {
+	n, _ := start(t, `CREATE EXTENSION anon CASCADE; CREATE TABLE t (id int PRIMARY KEY, s text); INSERT INTO t VALUES (1, 'secret');
+		CREATE ROLE guest LOGIN IN ROLE pg_read_all_data; SECURITY LABEL FOR anon ON ROLE guest IS 'MASKED';
+		SECURITY LABEL FOR anon ON COLUMN t.s IS 'MASKED WITH VALUE NULL'; SELECT anon.start_dynamic_masking()`, commitBase)
+	n.Run("DELETE FROM t; CREATE FUNCTION past() RETURNS SETOF text LANGUAGE sql AS 'SELECT s FROM dolt_history_t'")
+	guest := n.As("guest")
+	guest.Fails("TABLE dolt_history_t", "masked role")
+	for _, query := range []string{"s FROM dolt_history_t h", "max(to_s) FROM dolt_diff_t", "from_s FROM dolt_diff('HEAD', 'WORKING', 't') d", "past()"} {
+		n.Want("DROP MATERIALIZED VIEW IF EXISTS v; CREATE MATERIALIZED VIEW v AS SELECT "+query+"; TABLE v", "secret")
+		guest.Want("TABLE v", "NULL")
+	}
 }
