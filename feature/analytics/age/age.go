@@ -25,7 +25,7 @@ var files embed.FS
 
 func init() {
 	term.Register("gin_extract_agtype", ginClass())
-	mergehook.Register(mergehook.Hook{Extension: "age", Finish: checkMergedLabels})
+	mergehook.Register(mergehook.Hook{Extension: "age", Finish: checkMergedLabels, Dangling: danglingEdges, Anchor: "_ag_label_edge"})
 	ext.Register(ext.Extension{
 		Name:  "age",
 		Files: files, Kinds: objectKinds, DDL: keepLabels,

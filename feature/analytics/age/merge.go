@@ -5,6 +5,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // checkMergedLabels refuses a merge that gives two labels of a graph one number, and so their vertices or edges the same ids.
@@ -18,4 +19,16 @@ func checkMergedLabels(s ext.Session, before, _ catalog.Snapshot) error {
 		}
 	}
 	return err
+}
+
+// danglingEdges lists the edges of a graph that lack one of their vertices.
+func danglingEdges(s ext.Session, graph string) (edges []string, err error) {
+	schema := safesql.Ident(graph)
+	sql := safesql.Format(`SELECT e.id::text FROM (SELECT id, start_id FROM %s._ag_label_edge UNION ALL SELECT id, end_id FROM %s._ag_label_edge) e (id, vertex)
+		WHERE NOT EXISTS (SELECT FROM %s._ag_label_vertex v WHERE v.id OPERATOR(ag_catalog.=) e.vertex)`, schema, schema, schema)
+	_, err = s.Run(ext.Query{SQL: sql.String(), Each: func(r ext.Row) error {
+		edges = append(edges, "edge "+r.Text(0))
+		return nil
+	}})
+	return edges, err
 }

@@ -12,6 +12,10 @@ type Hook struct {
 	Extension string
 	// Finish is called at the end of a merge that has run DDL. Its error refuses the merge.
 	Finish func(s ext.Session, before, after catalog.Snapshot) error
+	// Dangling lists the rows of a schema that refer to missing ones without a foreign key. A merge that adds to them is refused.
+	// It is called for the schemas that have a relation named Anchor, as the owner of that.
+	Dangling func(s ext.Session, schema string) ([]string, error)
+	Anchor   string
 	// Invalidates selects triggers that queue rows for a job. They fire in a merge into main, where jobs run.
 	Invalidates func(*desc.TriggerDef) bool
 	// Indivisible lists the OIDs of tables whose rows only one side may change.

@@ -64,6 +64,22 @@ func TestMergeOfGraphLabels(t *testing.T) {
 	n.Fails(mergeF, "have the same number")
 }
 
+func TestMergeOfGraphEdges(t *testing.T) {
+	cypher := func(query string) string {
+		return "SELECT FROM ag_catalog.cypher('town', $$" + query + "$$) AS (x ag_catalog.agtype)"
+	}
+	n, f := start(t, "CREATE EXTENSION age; SELECT ag_catalog.create_graph('town')",
+		cypher("CREATE (:a {n: 1})-[:road]->(:lost), (:b {n: 2}), (:a {n: 3})"), "DELETE FROM town.lost", commitBase)
+	link, remove := cypher("MATCH (x {n: 1}), (y:b) CREATE (x)-[:road]->(y)"), cypher("MATCH (y:b) DELETE y")
+	const refused = "would refer to a deleted row"
+	checkBothWays(t, n, f, "SELECT count(*) FROM town.road", []mergeCase{
+		{link, remove, refused, ""},
+		{cypher("MATCH (x {n: 1}), (y:b) CREATE (y)-[:rail]->(x)"), remove, refused, ""},
+		{link, "SELECT ag_catalog.drop_label('town', 'b')", refused, ""},
+		{link, cypher("MATCH (z {n: 3}) DELETE z"), "", "2"},
+	})
+}
+
 func TestMergeOfMigration(t *testing.T) {
 	n, _ := start(t, `CREATE EXTENSION pgroll; CREATE ROLE app LOGIN; ALTER DATABASE postgres OWNER TO app;
 		CREATE SCHEMA app AUTHORIZATION app CREATE TABLE bill (id int PRIMARY KEY, total int); INSERT INTO app.bill VALUES (1, 100)`)

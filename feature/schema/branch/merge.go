@@ -227,7 +227,7 @@ func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error)
 			return err
 		}
 		result = merged
-		return object.Merge(r.objects(m.base), r.objects(m.theirs), m.apply)
+		return object.Merge(r.objects(m.base), r.objects(m.theirs), func() error { return m.keepingReferences(m.apply) })
 	})
 	return result, err
 }
