@@ -93,6 +93,7 @@ type Engine struct {
 	rows    sequence.RowNumbers
 
 	sessionCount  atomic.Int64
+	closing       sync.Map // database OID → the *Session that is dropping it by force
 	notifications notify.Hub
 	exports       snapshots.Exports
 	orphans       tempschema.Orphans

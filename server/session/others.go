@@ -34,6 +34,7 @@ func (e *Engine) sessionsIn(database types.OID) []*Session {
 // Count counts those of a database that are still there after up to 5 s, since one
 // that is about to go is no hindrance, and its prepared transactions.
 func (o others) Count(ctx context.Context, database types.OID) (sessions, prepared int, err error) {
+	defer o.s.engine.closing.CompareAndDelete(database, o.s)
 	if err := o.s.Maintenance().PauseMerges(ctx, database); err != nil {
 		return 0, 0, err
 	}
@@ -62,8 +63,9 @@ func (e *Engine) awaitDeparture(ctx context.Context, done func() bool) (err erro
 // Prepared counts the prepared transactions of a database.
 func (o others) Prepared(database types.OID) int { return twophase.Count(o.s.engine.DB, database) }
 
-// End terminates those of a database.
+// End terminates those of a database, and refuses new ones until Count, which has to follow, returns.
 func (o others) End(database types.OID) {
+	o.s.engine.closing.Store(database, o.s)
 	o.s.engine.remoteWriters(o.s.engine.Context, writersRequest{Database: database, Terminate: true})
 	for _, x := range o.in(database) {
 		x.Terminate()

@@ -273,6 +273,10 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if e.mu.sessions == nil {
 		e.mu.sessions, e.mu.counts = map[int32]*Session{}, map[string]int64{}
 	}
+	if _, closed := e.closing.Load(db.OID); closed {
+		s.kv.Close()
+		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: `database "` + db.Name + `" is being dropped`}
+	}
 	full := admission.NoRoom(s, shared, kind, role, e.mu.counts[kind])
 	if full != "" {
 		s.kv.Close()
