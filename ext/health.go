@@ -1,6 +1,11 @@
 package ext
 
-import "datapunk/types"
+import (
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/types"
+)
 
 // Problem is a line of datapunk.health about one object.
 type Problem struct {
@@ -15,13 +20,31 @@ type Problem struct {
 }
 
 // HealthQuery returns an Extension.Health for a constant query on an extension's tables. Its columns are the Name, Owner (an oid)
-// and State of each problem.
+// and State of each problem. If it has a parameter $1, that is the Installation, and the query is left out in branches, which run no jobs.
 func HealthQuery(extension, kind, hint, sql string) func(Session) ([]Problem, error) {
 	return func(s Session) (list []Problem, err error) {
-		rows, err := SystemIfInstalled(s, extension, sql)
+		rows, err := healthRows(s, extension, sql)
 		for _, r := range rows {
 			list = append(list, Problem{Kind: kind, Name: r.Text(0), Owner: types.OID(r.Int(1)), State: r.Text(2), Hint: hint})
 		}
 		return list, err
 	}
+}
+
+func healthRows(s Session, extension, sql string) ([]Row, error) {
+	if !strings.Contains(sql, "$1") {
+		return SystemIfInstalled(s, extension, sql)
+	}
+	c, err := s.Catalog()
+	if err != nil || c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+		return nil, err
+	}
+	if db, exists := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database); !exists || db.Root != 0 {
+		return nil, nil
+	}
+	here, err := Installation(s, extension)
+	if err != nil {
+		return nil, err
+	}
+	return s.System(sql, here)
 }

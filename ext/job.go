@@ -26,7 +26,9 @@ type Job struct {
 	Schedule Schedule
 	AtStart  bool
 	// Paused, if not empty, is why the job is not to start. A run under way goes on.
-	Paused  string
+	Paused string
+	// Stalled says that nobody has asked for the pause, so datapunk.health reports it.
+	Stalled bool
 	Overlap Overlap
 	// Retries is how often a failed run is repeated, after 1, 2, 4 … seconds and at most 5 minutes.
 	Retries int
@@ -127,6 +129,8 @@ type JobStatus struct {
 	History                                  []JobAttempt
 	// Suspended is set if the job is paused only because its owner may not run it.
 	Suspended bool
+	// Stalled is that of the Job.
+	Stalled bool
 	// BlockedFor is how long locks have kept it from its work. It is known on the primary only.
 	BlockedFor time.Duration
 }

@@ -15,7 +15,7 @@ import (
 // maxBlocked is how long locks may keep background work waiting before that is reported. Tests shorten it.
 var maxBlocked = 30 * time.Second
 
-// jobProblems lists the jobs of all databases that fail, are starved, or are paused because of their owners.
+// jobProblems lists the jobs of all databases that fail, are starved, or are paused although nobody has asked for that.
 func jobProblems(s ext.Session, c catalog.Snapshot) (list []problem) {
 	jobs, err := latestResults(s)
 	if err != nil {
@@ -29,6 +29,8 @@ func jobProblems(s ext.Session, c catalog.Snapshot) (list []problem) {
 		switch {
 		case j.Suspended:
 			p.State, p.Detail, p.Hint = "is paused because of its owner", j.Paused, "Give the owner LOGIN and CONNECT, or use REASSIGN OWNED."
+		case j.Stalled:
+			p.State, p.Detail, p.Hint = "cannot start", j.Paused, "Correct or resume it. If it is not meant to run here, pause or remove it."
 		case j.Paused != "":
 			continue
 		case j.BlockedFor > maxBlocked:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 
 	_ "datapunk/ext/contrib"
@@ -57,4 +58,47 @@ func TestJobsGiveWay(t *testing.T) {
 	}
 	n.Run("ALTER ROLE app NOLOGIN")
 	n.Await("SELECT count(*) FROM datapunk.health WHERE detail ~ 'paused because of its owner'", "2")
+}
+
+func TestHealthOfCopies(t *testing.T) {
+	t.Parallel()
+	var probed atomic.Bool
+	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if probed.Swap(true) {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		fmt.Fprint(w, `{"data": [{"index": 0, "embedding": [1]}]}`)
+	}))
+	defer remote.Close()
+	n := nodetest.Start(t, "datapunk.outbound_allow="+remote.Listener.Addr().String())
+	n.Run(`CREATE EXTENSION pg_cron; CREATE EXTENSION pgml CASCADE; CREATE TABLE t (i int PRIMARY KEY, s text, e real[]); CREATE TABLE inbox (LIKE t INCLUDING ALL);
+		CREATE SERVER ai FOREIGN DATA WRAPPER pgml_openai OPTIONS (url '` + remote.URL + `'); CREATE USER MAPPING FOR PUBLIC SERVER ai OPTIONS (api_key 'k')`)
+	n.Run("SELECT pgml.create_embedding('t', 'e', '{s}', 'small')")
+	n.Run("SELECT datapunk.create_sink('out', 't', '" + remote.URL + "')")
+	n.Run(`SELECT datapunk.create_pipeline('in', 'public.inbox', 't', cursor_column => 'i'), datapunk.create_workflow('flow'),
+		datapunk.create_alert('full', 'TABLE inbox'), cron.schedule('chores', '0 0 1 1 *', 'SELECT');
+		UPDATE cron.job SET schedule = 'never'; INSERT INTO t VALUES (1, 'text')`)
+	in := func(database string) string {
+		return `SELECT regexp_replace(detail, '^.* job \d+ | in database.*', '', 'g') FROM datapunk.health
+			WHERE detail ~ 'in database ` + database + `' AND detail !~ ' failed' ORDER BY 1`
+	}
+	n.Await(in("postgres"), "chores cannot start", "out is stuck", "public.t is failing")
+	n.Run("CREATE DATABASE twin TEMPLATE postgres")
+	n.Await(in("twin"), "chores cannot start", "flow is a copy that has not been resumed", "full cannot start", "in cannot start", "out cannot start", "public.t has no job")
+	nodetest.Connect(t, n.URL("postgres", "twin")).Run(`UPDATE cron.job SET active = false; SELECT datapunk.pause_workflow('flow'),
+		datapunk.pause_alert('full'), datapunk.pause_pipeline('in'), datapunk.pause_sink('out'), pgml.pause_embedding('t', 'e')`)
+	n.Await(in("twin"))
+	n.Run("SELECT dolt_branch('b')")
+	n.Want(in("postgres/b"))
+}
+
+func TestForcedDropWithJobs(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	for range 3 {
+		n.Run("CREATE DATABASE busy")
+		nodetest.Connect(t, n.URL("postgres", "busy")).Run("CREATE EXTENSION pg_cron; SELECT cron.schedule('1 second', 'SELECT pg_sleep(600)') FROM generate_series(1, 16)")
+		n.Await("SELECT count(*) FROM pg_stat_activity WHERE datname = 'busy' AND wait_event = 'PgSleep' AND query_start < now() - interval '1 s'", "16") // due again
+		n.Run("DROP DATABASE busy WITH (FORCE)")
+	}
 }

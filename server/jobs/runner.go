@@ -306,7 +306,7 @@ func (r *Runner) Trigger(key ext.JobKey) bool {
 func (r *Runner) Status(ctx context.Context, history bool) (list []ext.JobStatus, err error) {
 	err = r.store.states(ctx, func(key ext.JobKey, st *state) {
 		status := ext.JobStatus{Key: key, Extension: st.Extension, Name: st.Name, Owner: st.Owner, Schedule: st.Schedule,
-			Paused: st.Paused, State: st.String(), Next: cmp.Or(st.Retry, st.Next), Last: st.Last, Suspended: st.Suspended}
+			Paused: st.Paused, State: st.String(), Next: cmp.Or(st.Retry, st.Next), Last: st.Last, Suspended: st.Suspended, Stalled: st.Stalled}
 		if w := r.worker(key); w != nil {
 			status.BlockedFor = w.locks.BlockedFor(w.now())
 		}

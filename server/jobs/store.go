@@ -35,8 +35,9 @@ type state struct {
 	Schedule  string    `json:"schedule,omitempty"`
 	Paused    string    `json:"paused,omitempty"`
 	Suspended bool      `json:"suspended,omitempty"` // Paused is a refusal of the owner
-	Next      time.Time `json:"next,omitzero"`       // of the next run
-	Retry     time.Time `json:"retry,omitzero"`      // of the next attempt of the last run
+	Stalled   bool      `json:"stalled,omitempty"`
+	Next      time.Time `json:"next,omitzero"`  // of the next run
+	Retry     time.Time `json:"retry,omitzero"` // of the next attempt of the last run
 	// Failures and Interruptions count the attempts of the last run that ended so.
 	Failures      int            `json:"failures,omitempty"`
 	Interruptions int            `json:"interruptions,omitempty"`

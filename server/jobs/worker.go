@@ -65,10 +65,12 @@ type worker struct {
 
 func (w *worker) now() time.Time { return w.runner.Clock.Now().UTC() }
 
+const vacating = "its database is being copied, renamed or dropped"
+
 // refusal returns why the job's owner may not run it, or "".
 func (w *worker) refusal(job *ext.Job) string {
 	if job.Schedule == ext.Continuous && w.runner.isVacated(w.key.Database) {
-		return "its database is being copied, renamed or dropped"
+		return vacating
 	}
 	if job.Owner == "" || w.runner.Refusal == nil {
 		return ""
@@ -83,10 +85,10 @@ func (w *worker) work(ctx context.Context) {
 		job := new(*w.job.Load())
 		reason := w.refusal(job)
 		w.suspended.Store(reason != "")
-		suspended := job.Paused == "" && reason != ""
+		suspended := job.Paused == "" && reason != "" && reason != vacating
 		job.Paused = cmp.Or(job.Paused, reason)
 		st := w.planned(job)
-		st.Suspended = suspended
+		st.Suspended, st.Stalled = suspended, job.Stalled
 		w.commit(ctx, st)
 		if wait := w.untilDue(job); wait > 0 {
 			w.runner.sleep(ctx, wait, w.wake)

@@ -60,6 +60,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (list []ext.Job,
 		case !slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, node) && !strings.HasPrefix(node, "/"):
 			def.Paused = "jobs on other servers (nodename) are not supported"
 		}
+		def.Stalled = def.Paused != "" && j.active && h.Setting("cron.launch_active_jobs") != "off"
 		list = append(list, def)
 		return nil
 	})

@@ -197,7 +197,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 					return runRefresh(ctx, h, ext.Login{Database: database, Role: owner, Application: "iceberg refresh"}, p.source)
 				}}
 			if p.restored || !exists {
-				job.Paused = "the table is part of a copy of its database, or has lost its owner"
+				job.Stalled, job.Paused = true, "the table is part of a copy of its database, or has lost its owner"
 			}
 			jobs = append(jobs, job)
 		}

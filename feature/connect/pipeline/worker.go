@@ -60,9 +60,9 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 			case p.paused:
 				job.Paused = pausedByUser
 			case p.restored:
-				job.Paused = pausedInCopy
+				job.Paused, job.Stalled = pausedInCopy, true
 			case !exists:
-				job.Paused = "the owner was dropped"
+				job.Paused, job.Stalled = "the owner was dropped", true
 			}
 			jobs = append(jobs, job)
 		}

@@ -46,6 +46,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) { return "", run(ctx, h, database, owner, k) }}
 			if k.paused || k.restored || !exists {
 				job.Paused = "the sink is paused, is part of a copy of its database, or has lost its owner"
+				job.Stalled = !k.paused
 			}
 			jobs = append(jobs, job)
 		}

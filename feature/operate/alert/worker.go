@@ -47,7 +47,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 				owner = "" // only its row is left to delete
 			}
 			jobs = append(jobs, ext.Job{ID: a.id, Name: a.name, Owner: owner, Paused: paused, Schedule: ext.Continuous,
-				Overlap: ext.OverlapSkip, MaxRunning: math.MaxInt32, RunsOnFullDisk: true,
+				Overlap: ext.OverlapSkip, MaxRunning: math.MaxInt32, RunsOnFullDisk: true, Stalled: paused != "" && !a.paused,
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
 					return "", (&worker{alert: *a, host: h, database: database}).run(ctx)
 				}})

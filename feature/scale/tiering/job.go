@@ -30,7 +30,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 					return p.run(ctx, h, ext.Login{Database: database, Role: r.Text(4), Maintenance: true, Application: login.Application}, run)
 				}}
 			if job.Owner == "" {
-				job.Paused = "its owner was dropped"
+				job.Paused, job.Stalled = "its owner was dropped", true
 			}
 			jobs = append(jobs, job)
 		}

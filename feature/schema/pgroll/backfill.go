@@ -75,7 +75,8 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 		for _, m := range list {
 			owner, exists := s.Env().Names.RoleName(m.owner)
 			jobs = append(jobs, ext.Job{ID: m.id, Name: m.versionSchema, Owner: owner, Schedule: ext.Continuous, Overlap: ext.OverlapSkip,
-				Paused: cmp.Or(when(!exists, "the migration has lost its owner"), when(m.isPaused(here), "the migration is part of a copy of its database")),
+				Paused:  cmp.Or(when(!exists, "the migration has lost its owner"), when(m.isPaused(here), "the migration is part of a copy of its database")),
+				Stalled: !exists || m.isPaused(here),
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
 					err := runJob(ctx, h, ext.Login{Database: database, Role: owner, Application: "pgroll " + m.name}, m.id, run)
 					if h.Jobs().Reload(); err != nil {

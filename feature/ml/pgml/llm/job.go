@@ -78,7 +78,7 @@ func (w worker) run(ctx context.Context, _ ext.JobRun) (string, error) {
 }
 
 func (w worker) setError(s ext.Session, message any) error {
-	return exec(s, "UPDATE pgml.embedding_jobs SET error = $2 WHERE id = $1::oid AND error IS DISTINCT FROM $2", w.id, message)
+	return exec(s, "UPDATE pgml.embedding_jobs SET error = $2 WHERE id = $1::oid AND installation <> '' AND error IS DISTINCT FROM $2", w.id, message)
 }
 
 // transact runs fn as the table's owner, with the column's current definition and primary key.
@@ -95,7 +95,7 @@ func (w worker) transact(ctx context.Context, fn func(s ext.Session, c *column, 
 		if err := runAll(s, "LOCK "+before.rows()+" IN ACCESS SHARE MODE", "SET CONSTRAINTS ALL IMMEDIATE"); err != nil {
 			return err
 		}
-		active, err := s.System("SELECT id FROM pgml.embedding_jobs WHERE id = $1::oid", w.id)
+		active, err := s.System("SELECT id FROM pgml.embedding_jobs WHERE id = $1::oid AND installation <> ''", w.id)
 		if err != nil {
 			return err
 		}

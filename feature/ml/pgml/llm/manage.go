@@ -140,9 +140,10 @@ func dropEmbedding(s ext.Session, c *column) error {
 			safesql.Ident(c.catalog.Schema(c.table.Schema).Name), safesql.Ident(c.name)).String())
 }
 
+// pause leaves a job of no installation, so that datapunk.health can tell the column from a restored one.
 func pause(s ext.Session, c *column) error {
 	s.OnCommit(s.Host().Jobs().Reload)
-	return exec(s, "DELETE FROM pgml.embedding_jobs WHERE id = $1::oid", c.id)
+	return exec(s, "INSERT INTO pgml.embedding_jobs VALUES ($1::oid, '') ON CONFLICT (id) DO UPDATE SET installation = '', error = NULL", c.id)
 }
 
 // resume also has failed rows tried again.
