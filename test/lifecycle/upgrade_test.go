@@ -6,10 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"datapunk/ext"
 	"datapunk/server/nodetest"
 )
 
@@ -31,18 +34,16 @@ func (u *upgrade) replaceBinary() string {
 	return data
 }
 
-// awaitMigration waits until the extensions of a database have the members of a new installation.
+// awaitMigration waits for all extensions of a database that have objects to dump.
 func (u *upgrade) awaitMigration(database string) {
 	u.t.Helper()
-	const members = `SELECT extname, cardinality(extconfig), count(*) FROM pg_extension e JOIN pg_depend ON refobjid = e.oid AND deptype = 'e'
-		WHERE extcondition::text ~ 'dump_objects' AND extname <> 'pg_cron' GROUP BY 1, 2 ORDER BY 1` // pg_cron has one database
-	c, name := u.dial("postgres", database), u.fresh("installed")
-	c.Run("CREATE DATABASE " + name)
-	installed := u.dial("postgres", name)
-	installed.Run(c.Run(`SELECT string_agg(format('CREATE EXTENSION IF NOT EXISTS %I CASCADE', extname), '; ') FROM pg_extension WHERE extname <> 'pg_cron'`))
-	installed.Want("SELECT ("+migrated+") <> ''", "t")
-	c.Await(members, installed.Run(members))
-	c.Run("DROP DATABASE " + name + " WITH (FORCE)")
+	dumped := func(k ext.ObjectKind) bool { return k.Query == "" && !k.PlainDump && k.Root.Class != ext.LocalState }
+	c := u.dial("postgres", database)
+	for name := range strings.FieldsSeq(c.Run("SELECT extname FROM pg_extension ORDER BY oid")) {
+		if e := ext.Find(name); e != nil && slices.ContainsFunc(e.Kinds, dumped) {
+			c.Await(migrated+" AND extname = '"+name+"'", name)
+		}
+	}
 }
 
 // carryOn checks all that startOld and addDatabases have made, except the template.
@@ -219,8 +220,11 @@ func TestUpgradeBranches(t *testing.T) {
 		c.Want(notes, "NULL")
 		c.Want(clean, "0|f")
 		c.Want(migrated, extensions)
-		u.check()
+		c.Run("INSERT INTO notes VALUES (4)")
 	}
+	u.check()
+	u.user.Run("SELECT dolt_reset('--hard')") // MLflow's objects stay as the check has left them
+	u.check()
 	u.admin.Want("SELECT decrypted_secret FROM vault.decrypted_secrets", "s3cr3t")
 	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
 }
