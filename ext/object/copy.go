@@ -50,7 +50,7 @@ func (c *copier) create(values ext.Record) (*Object, error) {
 	} else if _, err := LockRole(c.s, o.Owner); err != nil {
 		return nil, err
 	}
-	return o, c.insert(row{c.kind.root(), values})
+	return o, c.insert(o, row{c.kind.root(), values})
 }
 
 // addPart writes a row that has names for OIDs, and links it to an object.
@@ -72,13 +72,13 @@ func (c *copier) addPart(o *Object, table string, values ext.Record) (err error)
 	}
 	key := r.key()[0]
 	old := r.values[key]
-	err = c.insert(r)
+	err = c.insert(o, r)
 	c.keys[linkKey{r.table, key, old}] = r.values[key]
 	return err
 }
 
 // insert writes a row, under a new serial key if its own is missing or taken.
-func (c *copier) insert(r row) error {
+func (c *copier) insert(o *Object, r row) error {
 	if column, sequence := r.serial(); sequence != 0 {
 		taken, err := r.exists(c.s)
 		if err != nil {
@@ -89,11 +89,16 @@ func (c *copier) insert(r row) error {
 				return err
 			}
 			r.values[column] = rows[0].Text(0)
-		} else if err := r.advance(c.s); err != nil {
+		} else if n, err := r.number(); err != nil {
+			return err
+		} else if err := r.advance(c.s, n); err != nil {
 			return err
 		}
 	}
-	return r.insert(c.s)
+	if err := o.lockReferences(c.s, r); err != nil {
+		return err
+	}
+	return r.checked(c.s, r.insert)
 }
 
 // transfer is an object whose parts are to be copied: those in some tables, or all.

@@ -26,24 +26,56 @@ type change struct {
 	restoring, byName bool
 	blocked           desc.ID
 	blockers          []string
+	words             wordFilter
+	// announced is the last object of which a notice has said that it follows.
+	announced *Object
+}
+
+// newChange returns nil if a statement cannot affect objects.
+func newChange(s ext.Session, c *ext.DDLCommand) (*change, error) {
+	start, err := s.Host().Catalog(s.Database().Name)
+	ch := &change{DDLCommand: c, s: s, start: start}
+	if err != nil || !slices.ContainsFunc(c.Changed, ch.matters) {
+		return nil, err
+	}
+	ch.restoring = s.Setting("check_function_bodies") == "off" && s.Setting("row_security") == "off"
+	ch.byName, ch.words = s.Setting(FollowNames) == "on" && !ch.restoring, ch.changedWords()
+	return ch, nil
+}
+
+// Renames is for a DDL hook that keeps names of relations outside a kind's tables. It returns nil if all names stay, or else a function
+// that gives the name to use after the statement.
+func Renames(s ext.Session, c *ext.DDLCommand) (func(name string) string, error) {
+	if c.Scripted || strings.HasPrefix(c.Tag, "DROP") {
+		return nil, nil
+	}
+	ch, err := newChange(s, c)
+	if ch == nil || !ch.byName {
+		return nil, err
+	}
+	return func(name string) string {
+		if r := relationNamed(c.Before, name); r != nil {
+			if to := ch.newName(r.ID()); to.Name != "" && to != mention.NameOf(c.Before, r.ID()) {
+				return to.String()
+			}
+		}
+		return name
+	}, nil
 }
 
 // AfterDDL keeps O1.
 func AfterDDL(s ext.Session, c *ext.DDLCommand) error {
-	if err := followRoles(s, c); err != nil || c.Scripted || Kinds(c.Before) == nil {
+	if err := followShared(s, c); err != nil || c.Scripted || Kinds(c.Before) == nil {
 		return err
 	} else if err := keepTables(c); err != nil {
 		return err
-	}
-	start, err := s.Host().Catalog(s.Database().Name)
-	if err != nil {
+	} else if err := keepRestoring(s, c); err != nil {
 		return err
 	}
-	ch := &change{DDLCommand: c, s: s, start: start, restoring: s.Setting("check_function_bodies") == "off" && s.Setting("row_security") == "off"}
-	if err := keepRestoring(s, c); err != nil || !slices.ContainsFunc(c.Changed, ch.matters) {
+	ch, err := newChange(s, c)
+	if ch == nil {
 		return err
 	}
-	ch.byName = s.Setting(FollowNames) == "on" && !ch.restoring
 	all, err := Source{Session: s, Catalog: c.After}.List()
 	for i := 0; i < len(all) && err == nil; i++ {
 		err = ch.apply(all[i])
@@ -51,8 +83,12 @@ func AfterDDL(s ext.Session, c *ext.DDLCommand) error {
 	if err != nil || ch.blockers == nil {
 		return err
 	}
-	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop %s because other objects depend on it", describe(c.Before, ch.blocked)).
-		WithDetail("%s", strings.Join(ch.blockers, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+	e := pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop %s because other objects depend on it", describe(c.Before, ch.blocked)).
+		WithDetail("%s", strings.Join(ch.blockers, "\n"))
+	if ch.blocked.Class == desc.ClassTablespace { // it has no CASCADE
+		return e
+	}
+	return e.WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
 }
 
 // keepTables refuses to rename the tables in which objects are stored.
@@ -92,8 +128,9 @@ func changedColumns(before, after *desc.Relation) (names []string) {
 }
 
 // tracks reports whether the statement affects a reference. Jobs replace their working tables by name.
-func (ch *change) tracks(ref ext.Reference) bool {
-	return ref.Form == ext.RelationOID || ref.Form == ext.Computed || ch.byName && (ref.Form != ext.SQLText || !ch.Background)
+func (ch *change) tracks(ref ext.Reference, r ext.Record) bool {
+	return ref.Form == ext.RelationOID || ref.Form == ext.Computed ||
+		ch.byName && (ref.Form != ext.SQLText || !ch.Background && ch.words.passes(Field(r, ref.Column)))
 }
 
 func (ch *change) apply(o *Object) error {
@@ -119,7 +156,7 @@ func (ch *change) apply(o *Object) error {
 			}
 		}
 		if changed = changed || !maps.Equal(edited, r.values); i > 0 {
-			if err := r.update(ch.s, edited); err != nil {
+			if err := r.saveRenamed(ch.s, edited); err != nil {
 				return err
 			}
 		}
@@ -130,6 +167,14 @@ func (ch *change) apply(o *Object) error {
 	return o.save(ch.s, root)
 }
 
+func (r row) saveRenamed(s ext.Session, to ext.Record) error {
+	renamed := rules[r.Name].Renamed
+	if err := r.update(s, to); err != nil || renamed == nil || maps.Equal(r.values, to) {
+		return err
+	}
+	return renamed(s, r.values, to)
+}
+
 func (ch *change) title(o *Object) string { return o.Kind.Name + " " + o.nameIn(ch.Before) }
 
 // loss returns something that the object has lost, and the rule that prevails.
@@ -137,9 +182,12 @@ func (ch *change) loss(o *Object) (lost desc.ID, rule ext.DropRule) {
 	rule = ext.Keep
 	for _, r := range o.rows() {
 		for _, ref := range r.References {
+			if !ch.tracks(ref, r.values) {
+				continue
+			}
 			for _, m := range o.resolve(ch.Before, ref, r.values) {
 				switch {
-				case !ch.tracks(ref) || mention.NameOf(ch.After, m.ID).Name != "":
+				case mention.NameOf(ch.After, m.ID).Name != "":
 				case m.ID.Sub != 0 && ch.After.Relation(m.ID.OID) == nil: // its relation counts
 				case ref.OnDrop == ext.Automatic:
 					return m.ID, ext.Automatic
@@ -154,7 +202,7 @@ func (ch *change) loss(o *Object) (lost desc.ID, rule ext.DropRule) {
 
 // follow applies the statement to one reference in a row.
 func (ch *change) follow(o *Object, ref ext.Reference, r ext.Record) error {
-	if !ch.tracks(ref) {
+	if !ch.tracks(ref, r) {
 		return nil
 	}
 	found, names := o.resolve(ch.Before, ref, r), map[desc.ID]mention.Name{}
@@ -175,7 +223,8 @@ func (ch *change) follow(o *Object, ref ext.Reference, r ext.Record) error {
 		notify(ch.s, "WARNING", "%s still refers to %s", ch.title(o), what)
 	case !rename(ch.Before, ref, r, found, names), ch.captures(o, ref, r, found):
 		return ch.refuseRename(o, what)
-	case ref.Form == ext.SQLText:
+	case ref.Form == ext.SQLText && ch.announced != o:
+		ch.announced = o
 		notify(ch.s, "NOTICE", "%s follows the new name of %s", ch.title(o), what)
 	}
 	return nil
@@ -216,6 +265,9 @@ func (ch *change) followRelation(o *Object, ref ext.Reference, r ext.Record, id 
 	}
 	if root := o.Kind.root(); ref.Owned && root.Owner != "" && before.Owner != after.Owner && !privilege.Inherits(ch.After, o.Owner, after.Owner) {
 		r[root.Owner] = root.ownerValue(ch.After.Role(after.Owner))
+		if o.Kind.pause(r) {
+			notify(ch.s, "WARNING", "%s runs code of its previous owner, and is no longer scheduled", ch.title(o))
+		}
 	}
 	changed := changedColumns(before, after)
 	if !ch.byName || changed == nil {

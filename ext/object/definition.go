@@ -14,8 +14,8 @@ import (
 // comparable returns the columns of a row up to a class, by name, and without the keys that number or link objects in one database.
 func (r row) comparable(related catalog.Snapshot, upTo ext.StateClass) ext.Record {
 	values := r.withNames(r.values, related)
-	if column, _ := r.serial(); r.table == r.kind.root() {
-		delete(values, column)
+	if r.table == r.kind.root() {
+		delete(values, r.kind.localKey(r.values))
 	}
 	maps.DeleteFunc(values, func(column, _ string) bool {
 		return r.classOf(column) > upTo || slices.ContainsFunc(r.Links, func(l ext.Link) bool { return l.Column == column && l.Table == "" })
@@ -87,7 +87,7 @@ func define(s ext.Session, args ext.Row) (any, error) {
 
 func (c *copier) defineRoot(definition ext.Record) (*Object, error) {
 	root := c.kind.root()
-	serial, _ := root.serial()
+	serial := c.kind.localKey(definition)
 	for column := range definition {
 		if root.typeOf(column) == 0 || root.classOf(column) != ext.DefinitionState || column == serial {
 			return nil, pgerr.Newf(pgerr.UndefinedColumn, "%s has no property \"%s\"", indefinite(c.kind.Name), column)
@@ -101,7 +101,13 @@ func (c *copier) defineRoot(definition ext.Record) (*Object, error) {
 		return nil, err
 	}
 	o, err := find(c.s, c.kind.Name, c.kind.newObject(values).Name)
-	if pgerr.Is(err, pgerr.UndefinedObject) {
+	if err == nil && c.kind.replaces(o.Row, values) {
+		if err := o.dropReplaced(c.s); err != nil {
+			return nil, err
+		}
+		o = nil
+	}
+	if o == nil && (err == nil || pgerr.Is(err, pgerr.UndefinedObject)) {
 		if o, err = c.create(definition); err != nil {
 			return nil, err
 		}
@@ -110,6 +116,15 @@ func (c *copier) defineRoot(definition ext.Record) (*Object, error) {
 		return nil, err
 	}
 	return o, o.revise(c.s, definition, func(column string) bool { return root.classOf(column) == ext.DefinitionState && column != serial })
+}
+
+// dropReplaced makes way for an object of the same name that cannot use this one's progress.
+func (o *Object) dropReplaced(s ext.Session) error {
+	if err := o.checkDrop(s); err != nil {
+		return err
+	}
+	notify(s, "NOTICE", "%s is replaced, along with its progress", o)
+	return o.Drop(s)
 }
 
 // revise gives some columns of the root row the values of a record that has names for OIDs.
@@ -129,8 +144,12 @@ func (o *Object) revise(s ext.Session, from ext.Record, wanted func(column strin
 		return err
 	} else if o.Kind.catalog.Role(revised.Owner) == nil {
 		return pgerr.Newf(pgerr.UndefinedObject, "the owner of %s does not exist", o)
+	} else if _, err := LockRole(s, revised.Owner); err != nil {
+		return err
+	} else if err := revised.lockReferences(s, revised.rows()[0]); err != nil {
+		return err
 	}
-	return o.save(s, values)
+	return revised.rows()[0].checked(s, func(s ext.Session) error { return o.save(s, values) })
 }
 
 func (c *copier) defineParts(o *Object, parts map[string][]ext.Record) error {

@@ -25,6 +25,8 @@ type batch struct {
 	Rows  []ext.Record `json:"rows"`
 	// Witnesses has a relation of each owner. Whoever owns that after a restore takes the owner's place, as --no-owner demands.
 	Witnesses map[string]string `json:"witnesses,omitempty"`
+	// Last is the last value of the table's sequence, so that the numbers of deleted rows are not used again.
+	Last int64 `json:"last,omitempty"`
 }
 
 // supportSchema returns the schema of the tables and functions that this package adds to an extension.
@@ -100,6 +102,7 @@ func keepRestoring(s ext.Session, c *ext.DDLCommand) error {
 type dump struct {
 	Source
 	cursors   []*cursor
+	numbered  []*table // those whose sequences are yet to be dumped
 	witnesses map[types.OID]string
 	readsAll  bool
 	granted   map[string]bool
@@ -122,6 +125,11 @@ func startDump(call *function.Call, args []*vector.Vector) (function.Rows, error
 	}
 	d.readsAll = readsAllData(d.Catalog, s.User().OID)
 	for _, k := range dumpedKinds(d.Catalog, args[0].String(0)) {
+		for _, t := range k.tables {
+			if t.Class != ext.LocalState {
+				d.numbered = append(d.numbered, t)
+			}
+		}
 		if d.cursors = append(d.cursors, newCursor(k, ext.StatusState)); !k.hasGrants() {
 			continue
 		}
@@ -157,11 +165,26 @@ func (d *dump) Next(out []*vector.Vector, _ int) (_ int, err error) {
 			d.cursors = d.cursors[1:]
 		}
 	}
+	for ; b.Rows == nil && len(d.numbered) > 0 && err == nil; d.numbered = d.numbered[1:] {
+		err = d.addSequence(&b, d.numbered[0])
+	}
 	if b.Rows == nil || err != nil {
 		return 0, err
 	}
 	out[0].SetBytes(0, []byte(toJSON(b)))
 	return 1, nil
+}
+
+func (d *dump) addSequence(b *batch, t *table) error {
+	_, sequence := t.serial()
+	if sequence == 0 {
+		return nil
+	}
+	rows, err := d.Session.System("SELECT pg_sequence_last_value($1::oid)", sequence)
+	if err == nil && rows[0][0] != nil {
+		b.Kind, b.Table, b.Rows, b.Last = t.kind.Name, t.Name, []ext.Record{}, rows[0].Int(0)
+	}
+	return err
 }
 
 // add fails rather than leave out an object that the role may not read, as pg_dump does for a table.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/mention"
 	"datapunk/types/safesql"
 )
 
@@ -116,6 +117,7 @@ func (m *merger) each(k *Kind, visit func(base, ours, theirs version) error) err
 		}
 	}
 	ours, theirs, base := sides[0], sides[1], sides[2]
+	matchRenamed(base, ours, theirs)
 	names := slices.AppendSeq(slices.Collect(maps.Keys(base)), maps.Keys(theirs))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -124,6 +126,21 @@ func (m *merger) each(k *Kind, visit func(base, ours, theirs version) error) err
 		}
 	}
 	return err
+}
+
+// matchRenamed finds by their keys the objects that have got a new name in ours only, and lists them under the old one too.
+func matchRenamed(base, ours, theirs map[string]version) {
+	renamed := map[string]version{}
+	for name, v := range ours {
+		if base[name].Object == nil && theirs[name].Object == nil {
+			renamed[v.identity()] = v
+		}
+	}
+	for name, old := range base {
+		if v, found := renamed[old.identity()]; found && ours[name].Object == nil {
+			ours[name] = v
+		}
+	}
 }
 
 func conflict(o *Object, detail string) error {
@@ -154,7 +171,7 @@ func (m *merger) drop(base, ours, theirs version) error {
 // write creates and changes the objects of a kind.
 func (m *merger) write(k *Kind) error {
 	var c *copier
-	transfers := map[string]transfer{}
+	transfers, written := map[string]transfer{}, map[string]bool{}
 	err := m.each(k, func(base, ours, theirs version) (err error) {
 		if theirs.Object == nil && m.rewinds { // its relation has given way to another of that name
 			return ours.Drop(m.s)
@@ -167,7 +184,14 @@ func (m *merger) write(k *Kind) error {
 		}
 		t, values := transfer{to: ours.Object}, theirs.Kind.root().withNames(theirs.Row, c.kind.catalog)
 		switch {
+		case ours.replacedBy(values, c.kind) && (base.Object == nil || base.replacedBy(values, c.kind)):
+			if !ours.equals(base) {
+				return conflict(ours.Object, "This branch has changed or run it, and the other has replaced it.")
+			} else if err = ours.dropReplaced(m.s); err == nil {
+				t.to, err = m.create(c, values)
+			}
 		case ours.Object != nil:
+			written[ours.identity()] = theirs.redefines(base)
 			if t.tables, err = m.revise(base, ours, theirs, values); t.tables == nil {
 				return err
 			}
@@ -178,13 +202,42 @@ func (m *merger) write(k *Kind) error {
 		default:
 			return nil
 		}
-		transfers[theirs.identity()] = t
+		if transfers[theirs.identity()] = t; err == nil && t.to != ours.Object {
+			written[t.to.identity()] = true
+		}
 		return err
 	})
 	if err != nil {
 		return err
+	} else if err := c.copyParts(m.theirs, transfers); err != nil || c == nil || m.rewinds {
+		return err
 	}
-	return c.copyParts(m.theirs, transfers)
+	return Source{Session: m.s, Catalog: c.kind.catalog}.each(c.kind, ext.DefinitionState, func(o *Object, r row) error {
+		if !written[o.identity()] {
+			return nil
+		}
+		return m.checkNames(o, r)
+	})
+}
+
+// checkNames requires that the names in a merged row still mean what they meant in theirs.
+func (m *merger) checkNames(o *Object, r row) error {
+	here, there := o.Kind.catalog, m.theirs.Catalog
+	for _, ref := range r.References {
+		if ref.Form == ext.RelationOID || ref.OnDrop != ext.Restrict {
+			continue
+		}
+		found := o.resolve(here, ref, r.values)
+		for _, meant := range o.resolve(there, ref, r.values) {
+			name := mention.NameOf(there, meant.ID)
+			moved := meant.ID.Sub == 0 && cmp.Or(mention.NameOf(here, meant.ID), name) != name
+			if moved || !slices.ContainsFunc(found, func(f mention.Mention) bool { return mention.NameOf(here, f.ID) == name }) {
+				return pgerr.Of(conflict(o, "It refers to "+describe(there, meant.ID)+", which this branch has renamed or dropped.")).
+					WithHint("Merge this branch into the other one first.")
+			}
+		}
+	}
+	return nil
 }
 
 // create adds an object of theirs. One that was made in a branch starts here, since jobs do not run there.
@@ -203,6 +256,9 @@ func (m *merger) create(c *copier, values ext.Record) (o *Object, err error) {
 
 // revise takes the columns that theirs has changed, and empties and returns the parts that it has changed.
 func (m *merger) revise(base, ours, theirs version, values ext.Record) (names []string, err error) {
+	if base.handsOver(ours, theirs) || base.handsOver(theirs, ours) {
+		return nil, conflict(ours.Object, "One branch has changed its owner, and the other its definition.")
+	}
 	var taken []unit
 	for _, u := range base.changes(theirs) {
 		switch class := ours.Kind.classOf(u); {

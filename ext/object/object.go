@@ -174,26 +174,52 @@ func (k *Kind) newObject(r ext.Record) *Object {
 	o.Name = o.nameIn(k.catalog)
 	if k.Root.Owner != "" {
 		o.Owner = k.root().ownerIn(r)
-	} else if uses := o.Dependencies(); uses != nil && k.catalog.Relation(uses[0].ID.OID) != nil {
-		o.Owner = k.catalog.Relation(uses[0].ID.OID).Owner
+	} else if k.Root.References != nil {
+		if uses := o.resolve(k.catalog, k.Root.References[0], r); uses != nil && k.catalog.Relation(uses[0].ID.OID) != nil {
+			o.Owner = k.catalog.Relation(uses[0].ID.OID).Owner
+		}
 	}
 	return o
 }
 
 // nameIn returns the object's name with the names that its relations have in a related catalog.
 func (o *Object) nameIn(c catalog.Snapshot) string {
-	columns := o.Kind.NameColumns
-	if columns == nil {
-		columns = []string{"name"}
-	}
 	var words []string
 	values := o.Kind.root().withNames(o.Row, c)
-	for _, column := range columns {
+	for _, column := range o.Kind.nameColumns(o.Row) {
 		if value, found := values[column]; found {
 			words = append(words, value)
 		}
 	}
 	return cmp.Or(strings.Join(words, " "), values[o.Kind.root().key()[0]])
+}
+
+// nameColumns returns the columns that identify a root row: the key, if the first of the declared ones is empty.
+func (k *Kind) nameColumns(r ext.Record) []string {
+	columns := k.NameColumns
+	if columns == nil {
+		columns = []string{"name"}
+	}
+	if r[columns[0]] == "" {
+		return k.root().key()
+	}
+	return columns
+}
+
+// localKey returns the serial key of a root row, unless that is part of the name and so of the definition.
+func (k *Kind) localKey(r ext.Record) string {
+	if column, _ := k.root().serial(); !slices.Contains(k.nameColumns(r), column) {
+		return column
+	}
+	return ""
+}
+
+// ShortName is the name without the owner's at its end.
+func (o *Object) ShortName() string {
+	if !slices.Contains(o.Kind.NameColumns, o.Kind.Root.Owner) {
+		return o.Name
+	}
+	return strings.TrimSuffix(o.Name, " "+o.Row[o.Kind.Root.Owner])
 }
 
 func (o *Object) String() string { return o.Kind.Name + " " + o.Name }

@@ -78,6 +78,13 @@ func (o *Object) checkOwner(s ext.Session) error {
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s", o)
 }
 
+func (o *Object) checkDrop(s ext.Session) error {
+	if err := o.checkOwner(s); err != nil || o.Kind.Merge != ext.MergeRefused {
+		return err
+	}
+	return pgerr.Newf(pgerr.WrongObjectType, "only its own function can end %s", indefinite(o.Kind.Name))
+}
+
 func (k *Kind) checkCreator(s ext.Session) error {
 	if s.Superuser() {
 		return nil
@@ -94,7 +101,9 @@ func (k *Kind) checkCreator(s ext.Session) error {
 
 // checkNew keeps O3 for an object that is about to be written.
 func (o *Object) checkNew(s ext.Session) error {
-	if err := o.checkOwner(s); err != nil || s.Superuser() {
+	if o.Kind.Is != nil && !o.Kind.Is(o.Row) {
+		return o.Kind.invalid("It describes an object of another kind.")
+	} else if err := o.checkOwner(s); err != nil || s.Superuser() {
 		return err
 	}
 	for _, ref := range o.Kind.Root.References {

@@ -58,6 +58,14 @@ func searchPath(ref ext.Reference, r ext.Record) string {
 	return Field(r, ref.Context)
 }
 
+func schemasOf(c catalog.Snapshot, searchPath string, user types.OID) []string {
+	path := format.SplitNames(searchPath)
+	if i := slices.Index(path, "$user"); i >= 0 && c.Role(user) != nil {
+		path[i] = c.Role(user).Name
+	}
+	return path
+}
+
 var nameClasses = map[ext.ReferenceForm]types.OID{
 	ext.SchemaName: desc.ClassSchema, ext.ServerName: desc.ClassForeignServer, ext.TablespaceName: desc.ClassTablespace,
 }
@@ -83,11 +91,10 @@ func (o *Object) resolve(c catalog.Snapshot, ref ext.Reference, r ext.Record) (f
 			ids = append(ids, relation.ID())
 		}
 	case ext.SQLText:
-		path := format.SplitNames(searchPath(ref, r))
-		if i := slices.Index(path, "$user"); i >= 0 && c.Role(o.Owner) != nil {
-			path[i] = c.Role(o.Owner).Name
+		if value == "" {
+			return nil
 		}
-		return mention.Find(c, path, value)
+		return mention.Find(c, schemasOf(c, searchPath(ref, r), o.Owner), value)
 	case ext.Computed:
 		ids = ref.Find(c, r)
 	default:

@@ -80,7 +80,7 @@ func restoreBatch(env *function.Env, f *function.Firing) ([]*vector.Vector, erro
 		return nil, pgerr.New(pgerr.InvalidTextRepresentation, "invalid dump of objects: a row is null")
 	}
 	k := kindNamed(src.Catalog, b.Kind)
-	if k == nil || k.table(b.Table) == nil || k.table(b.Table).Class == ext.LocalState {
+	if k == nil || k.PlainDump || k.table(b.Table) == nil || k.table(b.Table).Class == ext.LocalState {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "objects of kind \"%s\" have no table \"%s\" in this database", b.Kind, b.Table)
 	}
 	s.OnCommit(s.Host().Jobs().Reload)
@@ -88,34 +88,69 @@ func restoreBatch(env *function.Env, f *function.Firing) ([]*vector.Vector, erro
 }
 
 func (b *batch) restore(src Source, t *table) error {
-	s, allowed := src.Session, map[linkKey]bool{}
+	s, allowed, warned := src.Session, map[linkKey]bool{}, ""
+	var rows []row
 	for _, values := range b.Rows {
 		b.mapOwner(s, row{t, values})
-		values, err := t.withOIDs(values)
-		if err != nil {
-			return err
-		} else if values == nil {
-			notify(s, "WARNING", "a grant of %s is left out, since its role does not exist", indefinite(t.kind.Name))
+		r, err := t.admit(src, values, allowed)
+		if t.leftOut(err) {
+			if reason := pgerr.Of(err).Message; reason != warned {
+				notify(s, "WARNING", "not restored: %s", reason)
+				warned = reason
+			}
 			continue
+		} else if err != nil {
+			return err
 		}
-		r := row{t, values}
-		if t == t.kind.root() {
-			t.kind.prepare(values, "")
-			err = t.kind.newObject(values).checkNew(s)
-		} else if !s.Superuser() {
-			err = r.checkLinks(src, allowed)
-		}
-		if err == nil {
-			err = r.insert(s)
-		}
-		if err == nil {
-			err = r.advance(s)
-		}
+		number, err := r.number()
 		if err != nil {
 			return err
 		}
+		rows, b.Last = append(rows, r), max(b.Last, number)
 	}
-	return nil
+	err := t.advance(s, b.Last)
+	for i := 0; i < len(rows) && err == nil; i++ {
+		err = rows[i].checked(s, rows[i].insert)
+	}
+	return err
+}
+
+// admit resolves the names in a dumped row, and checks that the current role may restore it.
+func (t *table) admit(src Source, dumped ext.Record, allowed map[linkKey]bool) (r row, err error) {
+	r.table = t
+	switch r.values, err = t.withOIDs(dumped); {
+	case err != nil:
+	case r.values == nil:
+		err = pgerr.Newf(pgerr.InvalidGrantOperation, "a role that %s names does not exist", indefinite(t.kind.Name))
+	case t == t.kind.root():
+		t.kind.prepare(r.values, "")
+		o := t.kind.newObject(r.values)
+		if err = o.checkNew(src.Session); err == nil {
+			err = o.lockReferences(src.Session, r)
+		}
+	case !src.Session.Superuser() || t.kind.needsRelation():
+		err = r.checkLinks(src, allowed)
+	}
+	return r, err
+}
+
+// leftOut reports whether admit has missed a role, a relation or the object of that relation. A dump may exclude those, which must not
+// cost the other objects of the extension.
+func (t *table) leftOut(err error) bool {
+	return pgerr.Is(err, pgerr.InvalidGrantOperation) || pgerr.Is(err, pgerr.UndefinedTable) || pgerr.Is(err, pgerr.ForeignKeyViolation) && t.kind.needsRelation()
+}
+
+func (k *Kind) needsRelation() bool {
+	return slices.ContainsFunc(k.root().relation.Columns, func(c desc.Column) bool { return c.Type == types.OIDRegclass })
+}
+
+// pause reports whether ext.ObjectKind.Pause has changed a root row.
+func (k *Kind) pause(r ext.Record) bool {
+	running := maps.Clone(r)
+	if k.Pause != nil {
+		k.Pause(r)
+	}
+	return !maps.Equal(running, r)
 }
 
 // prepare adjusts the root row of a copy.
@@ -139,10 +174,8 @@ func (b *batch) mapOwner(s ext.Session, r row) {
 		return
 	}
 	r.values[r.Owner] = user.Name
-	if running := maps.Clone(r.values); r.table == r.kind.root() && r.kind.Pause != nil && s.Superuser() {
-		if r.kind.Pause(r.values); !maps.Equal(running, r.values) {
-			notify(s, "WARNING", "%s of role \"%s\" now belongs to the superuser \"%s\", and is not scheduled", indefinite(r.kind.Name), name, user.Name)
-		}
+	if r.table == r.kind.root() && s.Superuser() && r.kind.pause(r.values) {
+		notify(s, "WARNING", "%s of role \"%s\" now belongs to the superuser \"%s\", and is not scheduled", indefinite(r.kind.Name), name, user.Name)
 	}
 }
 
@@ -173,6 +206,8 @@ func (to linkKey) object(s ext.Session) (*Object, error) {
 	texts := safesql.Map(columns, func(c desc.Column) safesql.SQL {
 		if oidClasses[c.Type] != 0 {
 			return safesql.Format("%s::oid::text", safesql.Ident(c.Name))
+		} else if c.Type == types.OIDBool {
+			return safesql.Format("left(%s::text, 1)", safesql.Ident(c.Name))
 		}
 		return safesql.Format("%s::text", safesql.Ident(c.Name))
 	})

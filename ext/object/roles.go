@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -133,44 +134,15 @@ func (x Roles) Controls(e *desc.Extension) bool {
 	if err != nil || !OnDemand(e.Name) || !ownsDatabase(x.Session, src.Catalog) {
 		return false
 	}
-	return !slices.ContainsFunc(Kinds(src.Catalog), func(k *Kind) bool {
-		return k.Extension == e.Name && src.each(k, ext.DefinitionState, func(o *Object, _ row) error { return o.checkOwner(x.Session) }) != nil
-	})
-}
-
-// followRoles renames the owners that are stored by name.
-func followRoles(s ext.Session, c *ext.DDLCommand) error {
-	for _, id := range c.Changed {
-		before, after := c.Before.Role(id.OID), c.After.Role(id.OID)
-		if id.Class != desc.ClassRole || before == nil || after == nil || before.Name == after.Name {
-			continue
-		}
-		for d := range c.After.All(desc.ClassDatabase) {
-			in := c.After
-			if d.ID().OID != in.Database() {
-				var err error
-				if in, err = s.Host().Catalog(d.Lookup().Name); err != nil {
-					continue // it is being created or dropped
-				}
-			}
-			if err := renameOwner(Source{Session: s, Catalog: in}, d.Lookup().Name, before.Name, after.Name); err != nil {
-				return err
+	if ext.Find(e.Name).Kinds == nil { // it works for the relations of all roles
+		for o := range src.Catalog.All(desc.ClassRelation) {
+			if r := o.(*desc.Relation); r.OID >= desc.FirstUser && (r.Kind == desc.Table || r.Kind == desc.MatView) && r.Persistence != desc.Temp &&
+				system.ExtensionOf(src.Catalog, r.ID()) == nil && !privilege.Inherits(src.Catalog, x.Session.User().OID, r.Owner) {
+				return false
 			}
 		}
 	}
-	return nil
-}
-
-func renameOwner(src Source, database, from, to string) error {
-	return src.eachWithRole(func(o *Object, r row) error {
-		if !r.ownerIsName() || r.values[r.Owner] != from {
-			return nil
-		} else if src.Catalog.Database() != src.Session.Database().OID {
-			notify(src.Session, "WARNING", "%s in database \"%s\" still names the role \"%s\"", o, database, from)
-			return nil
-		}
-		values := maps.Clone(r.values)
-		values[r.Owner] = to
-		return r.update(src.Session, values)
+	return !slices.ContainsFunc(Kinds(src.Catalog), func(k *Kind) bool {
+		return k.Extension == e.Name && src.each(k, ext.DefinitionState, func(o *Object, _ row) error { return o.checkDrop(x.Session) }) != nil
 	})
 }

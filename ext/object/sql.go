@@ -165,11 +165,11 @@ func findOwned(s ext.Session, args ext.Row) (*Object, error) {
 }
 
 func drop(s ext.Session, args ext.Row) (any, error) {
-	o, err := findOwned(s, args)
+	o, err := find(s, args.Text(0), args.Text(1))
 	if err != nil {
 		return nil, err
-	} else if o.Kind.Merge == ext.MergeRefused {
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "only its own function can end %s", indefinite(o.Kind.Name))
+	} else if err := o.checkDrop(s); err != nil {
+		return nil, err
 	}
 	return nil, o.Drop(s)
 }
@@ -194,9 +194,9 @@ func orphans(s ext.Session) (problems []ext.Problem, err error) {
 	for _, o := range all {
 		p := ext.Problem{Kind: o.Kind.Name, Name: o.Name, Owner: o.Owner}
 		if o.Kind.catalog.Role(o.Owner) == nil {
-			p.Detail, p.Hint = "its owner does not exist", "Call datapunk.alter_object_owner or datapunk.drop_object."
+			p.State, p.Hint = "has lost its owner", "Call datapunk.alter_object_owner or datapunk.drop_object."
 		} else if column := o.missingRelation(); column != "" {
-			p.Detail, p.Hint = "its "+column+" does not exist", "Call datapunk.drop_object."
+			p.State, p.Hint = "has lost its "+column, "Call datapunk.drop_object."
 		} else {
 			continue
 		}

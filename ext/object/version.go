@@ -91,6 +91,20 @@ func (v version) redefines(other version) bool {
 	return slices.ContainsFunc(v.changes(other), func(u unit) bool { return v.Kind.classOf(u) == ext.DefinitionState })
 }
 
+// handsOver reports whether a merge from this base would let the old owner's edits run with the rights of a new owner.
+func (v version) handsOver(given, edited version) bool {
+	owner := unit{column: given.Kind.Root.Owner}
+	return given.state[owner] != v.state[owner] && edited.state[owner] == v.state[owner] &&
+		slices.ContainsFunc(v.changes(edited), func(u unit) bool {
+			return given.Kind.classOf(u) == ext.DefinitionState && edited.state[u] != given.state[u]
+		})
+}
+
+// replacedBy applies Kind.replaces to a root row that has the names of k's catalog.
+func (v version) replacedBy(r ext.Record, k *Kind) bool {
+	return v.Object != nil && k.replaces(v.Kind.root().withNames(v.Row, k.catalog), r)
+}
+
 // changedKinds returns the versioned kinds whose stored rows may differ between two revisions of a database.
 func changedKinds(a, b Source, upTo ext.StateClass) (list []*Kind, err error) {
 	for _, k := range append(Kinds(a.Catalog), Kinds(b.Catalog)...) {

@@ -2,6 +2,7 @@ package object
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 
@@ -123,12 +124,31 @@ func (t *table) serial() (column string, sequence types.OID) {
 	return "", 0
 }
 
-// advance keeps the table's sequence from generating a row's key.
-func (r row) advance(s ext.Session) (err error) {
-	if column, sequence := r.serial(); sequence != 0 {
-		_, err = s.System("SELECT setval($1::oid, $2::bigint) WHERE $2::bigint > coalesce(pg_sequence_last_value($1::oid), 0)", sequence, r.values[column])
+// advance keeps the table's sequence, if it has one, from generating keys up to a number. Only a superuser may use up more than half
+// of it, since all roles need it.
+func (t *table) advance(s ext.Session, last int64) error {
+	column, sequence := t.serial()
+	if sequence == 0 {
+		return nil
 	}
+	if !s.Superuser() && (last > math.MaxInt64/2 || last > math.MaxInt32/2 && t.typeOf(column) == types.OIDInt4) {
+		return t.kind.invalid("The number %d is too large for %s.", last, t.Name)
+	}
+	_, err := s.System("SELECT setval($1::oid, $2::bigint) WHERE $2::bigint > coalesce(pg_sequence_last_value($1::oid), 0)", sequence, last)
 	return err
+}
+
+// number returns the row's serial key, or 0 if its table has none.
+func (r row) number() (int64, error) {
+	column, _ := r.serial()
+	if column == "" {
+		return 0, nil
+	}
+	n, err := strconv.ParseInt(r.values[column], 10, 64)
+	if err != nil {
+		return 0, r.kind.invalid("A row of %s has no valid %s.", r.Name, column)
+	}
+	return n, nil
 }
 
 // save updates the object's root row, and has its job restarted.

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -104,8 +105,13 @@ func jobChanged(env *function.Env, f *function.Firing) ([]*vector.Vector, error)
 	if min(owner, routine, config) < 0 || f.New[owner].Type.OID != types.OIDRegrole || f.New[owner].Null(0) {
 		return nil, invalid("\"%s\" is not the table of jobs", f.Table)
 	}
-	if err := checkSetRole(s, types.OID(vector.Of[int64](f.New[owner])[0])); err != nil {
+	role := types.OID(vector.Of[int64](f.New[owner])[0])
+	if err := checkSetRole(s, role); err != nil {
 		return nil, err
+	} else if _, exists := env.Names.RoleName(role); exists { // a dump may have a job whose owner was dropped
+		if _, err := object.LockRole(s, role); err != nil {
+			return nil, err
+		}
 	}
 	job := ext.RowOf(env.Format, f.New, 0)
 	if job.Text(routine) == "policy_refresh_continuous_aggregate" && (f.Old == nil || ext.RowOf(env.Format, f.Old, 0).Text(config) != job.Text(config)) {

@@ -7,7 +7,7 @@ var objectKinds = []ext.ObjectKind{{
 	Is:   func(r ext.Record) bool { return r["relation"] != "" },
 	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}}},
 }, {
-	Name: "timescaledb job", NameColumns: []string{"application_name"}, Creator: ".add_job", Pause: pauseUserCode,
+	Name: "timescaledb job", NameColumns: []string{"application_name", "id"}, Creator: ".add_job", Pause: pauseUserCode,
 	Is:   func(r ext.Record) bool { return r["relation"] == "" },
 	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "proc_name", Form: ext.RoutineName, Context: "proc_schema"}}},
 }}

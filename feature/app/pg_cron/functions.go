@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 )
 
@@ -77,7 +78,8 @@ func checkLogin(s ext.Session, database, user string) error {
 	if !reaches(s.Host(), s.Database().Name, database) {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, otherDatabase).WithHint("Create the extension in database \"%s\" and schedule the job there.", database)
 	}
-	return nil
+	_, err = object.LockRole(s, role.OID)
+	return err
 }
 
 // alterJob implements cron.alter_job(job_id, schedule, command, database, username, active).

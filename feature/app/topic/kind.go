@@ -1,6 +1,11 @@
 package topic
 
-import "datapunk/ext"
+import (
+	"fmt"
+
+	"datapunk/ext"
+	"datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "topic", NameColumns: []string{"topic"}, Creator: "datapunk.create_topic",
@@ -10,3 +15,8 @@ var objectKinds = []ext.ObjectKind{{
 		{Name: "datapunk_topic.partitions", Progress: []string{"head"}, Status: []string{"expired"}, Links: []ext.Link{{Column: "topic", Key: "topic"}}},
 		{Name: "datapunk_topic.groups", Class: ext.ProgressState, Owner: "owner", Status: []string{"last_read"}, Links: []ext.Link{{Column: "topic", Key: "topic"}}}},
 }}
+
+func init() {
+	object.SetRules("datapunk_topic.topics", object.Rules{Valid: []string{"retention > '0'", "max_messages > 0"}})
+	object.SetRules("datapunk_topic.partitions", object.Rules{Valid: []string{fmt.Sprint("partition BETWEEN 0 AND ", maxPartitions-1)}})
+}

@@ -1,6 +1,11 @@
 package volume
 
-import "datapunk/ext"
+import (
+	"fmt"
+
+	"datapunk/ext"
+	"datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "volume", NameColumns: []string{"volume"}, Creator: "datapunk.create_volume",
@@ -10,3 +15,7 @@ var objectKinds = []ext.ObjectKind{{
 		{Name: "datapunk_volume.snapshots", Class: ext.ProgressState, Links: []ext.Link{{Column: "volume", Key: "volume"}}},
 		{Name: "datapunk_volume.keys", Class: ext.LocalState, Links: []ext.Link{{Column: "volume", Key: "volume"}}}},
 }}
+
+func init() {
+	object.SetRules("datapunk_volume.volumes", object.Rules{Valid: []string{"size % 512 = 0", fmt.Sprint("size BETWEEN 512 AND ", int64(maxSize))}})
+}

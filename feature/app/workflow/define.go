@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/feature/internal/outbox"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
@@ -148,6 +149,9 @@ func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 		return nil, invalid("a step needs sql, url, request or sleep")
 	case sleep < 0 || delay < 0 || timeout <= 0 || retries < 0 || retries > 1000:
 		return nil, invalid("sleep and retry_delay must not be negative, timeout must be positive, and retries between 0 and 1000")
+	}
+	if err := object.LockMentioned(s, a.sql, a.request); err != nil {
+		return nil, err
 	}
 	if err := exec(s, "UPDATE datapunk_workflow.workflows SET paused = paused WHERE id = $1", id); err != nil { // serializes definitions
 		return nil, err

@@ -1,6 +1,12 @@
 package workflow
 
-import "datapunk/ext"
+import (
+	"fmt"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "workflow", Creator: "datapunk.create_workflow", Operable: true, Installation: "installation",
@@ -27,4 +33,20 @@ func planNextRun(r ext.Record) {
 	} else if r["next_run"] == "" {
 		r["next_run"] = "epoch"
 	}
+}
+
+func init() {
+	object.SetRules("datapunk_workflow.workflows", object.Rules{Valid: []string{object.Duration("schedule", time.Second),
+		fmt.Sprint("concurrency BETWEEN 1 AND ", maxRunning/2), "next_run BETWEEN 'epoch' AND '9999-01-01'"}})
+	object.SetRules("datapunk_workflow.definitions", object.Rules{Renamed: updateRuns, Valid: []string{"name NOT IN ('input', 'item', 'run')",
+		object.Duration("sleep", 0), object.Duration("retry_delay", 0), object.Duration("timeout", 0), "timeout > '0'", "retries BETWEEN 0 AND 1000", "array_ndims(after) = 1"}})
+	object.SetRules("datapunk_workflow.tasks", object.Rules{Valid: []string{"due BETWEEN 'epoch' AND '9999-01-01'"}})
+}
+
+// updateRuns passes a rename on to the runs under way, which have copies of the steps.
+func updateRuns(s ext.Session, before, after ext.Record) error {
+	return exec(s, `UPDATE datapunk_workflow.steps SET sql = nullif($6, ''), request = nullif($7, '')
+		WHERE run IN (SELECT id FROM datapunk_workflow.runs WHERE workflow = $1::bigint AND state <> 'succeeded') AND state <> 'succeeded'
+			AND name = $2 AND search_path = $3 AND coalesce(sql, '') = $4 AND coalesce(request, '') = $5`,
+		before["workflow"], before["name"], before["search_path"], before["sql"], before["request"], after["sql"], after["request"])
 }

@@ -1,6 +1,12 @@
 package iceberg
 
-import "datapunk/ext"
+import (
+	"fmt"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "iceberg table", NameColumns: []string{"source"}, Creator: "datapunk.publish_iceberg", Installation: "installation",
@@ -8,3 +14,9 @@ var objectKinds = []ext.ObjectKind{{
 		References: []ext.Reference{{Column: "source", OnDrop: ext.Automatic, Owned: true}}},
 	Copied: func(r ext.Record) { r["installation"] = "" }, // its files may have changed since
 }}
+
+func init() {
+	object.SetRules("datapunk_iceberg.tables", object.Rules{Fixed: []string{"location"},
+		Check: func(_ ext.Session, r ext.Record) error { _, err := parseLocation(r["location"]); return err },
+		Valid: []string{object.Duration("schedule", time.Second), fmt.Sprint("keep BETWEEN 1 AND ", maxSnapshots)}})
+}

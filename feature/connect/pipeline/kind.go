@@ -32,3 +32,19 @@ func refuseRenamedColumn(r ext.Record, _ catalog.Snapshot, before, after *desc.R
 	}
 	return nil
 }
+
+func init() {
+	object.SetRules("datapunk_pipeline.pipelines", object.Rules{
+		Fixed: []string{"source", "target", "definition.files", "definition.cursor_column"},
+		Valid: []string{"octet_length(name) BETWEEN 1 AND 63"}, Check: checkDefinition})
+}
+
+func checkDefinition(_ ext.Session, r ext.Record) error {
+	var d definition
+	if err := object.Decode(r, "definition", &d); err != nil {
+		return err
+	} else if d.Schedule < minSchedule || d.RateLimit < 0 || d.Settings == nil || (d.Files == "") == (r["source"] == "") {
+		return invalid("a pipeline needs one source, settings, a schedule of at least %s, and no negative rate_limit", minSchedule)
+	}
+	return nil
+}

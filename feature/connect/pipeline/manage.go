@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/feature/connect/load"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -125,11 +126,15 @@ func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
 	if err := p.chooseErrorTable(s, errorTable, target); err != nil {
 		return err
 	}
-	return p.checkSource(s)
+	if err := p.checkSource(s); err != nil {
+		return err
+	}
+	return object.LockRelations(s, p.target, p.source, p.errors)
 }
 
+const minSchedule = 10 * time.Millisecond
+
 func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
-	const minSchedule = 10 * time.Millisecond
 	switch {
 	case p.name == "" || len(p.name) > 63:
 		return invalid("the name of a pipeline must have 1 to 63 bytes")

@@ -2,8 +2,10 @@ package quality
 
 import (
 	"strconv"
+	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/object"
 )
 
 var objectKinds = []ext.ObjectKind{{
@@ -14,3 +16,7 @@ var objectKinds = []ext.ObjectKind{{
 	Name: "expectation", Query: `SELECT concat(tgrelid::regclass, ' ', tgname), relowner, pg_get_triggerdef(t.oid), tgrelid
 		FROM pg_trigger t JOIN pg_class c ON c.oid = tgrelid WHERE tgparentid = 0 AND tgfoid = ` + strconv.Itoa(int(triggerFunction)),
 }}
+
+func init() {
+	object.SetRules("datapunk_quality.checks", object.Rules{Valid: []string{object.Duration("schedule", time.Second)}})
+}

@@ -26,3 +26,7 @@ func resumeOperation(s ext.Session, args ext.Row) (any, error) {
 	}
 	return object.Operation("sink", resume)(s, args)
 }
+
+func init() {
+	object.SetRules("datapunk_sink.sinks", object.Rules{Fixed: []string{"source"}, Valid: []string{object.Duration("schedule", 0)}})
+}

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -119,6 +120,9 @@ func (k *sink) insert(s ext.Session) error {
 	}
 	if s.Setting("transaction_read_only") == "on" {
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot start to capture changes in a read-only transaction")
+	}
+	if err := object.LockRelations(s, table.OID); err != nil {
+		return err
 	}
 	if err := checkLogged(s, table); err != nil {
 		return err

@@ -1,6 +1,9 @@
 package mlflow
 
-import "datapunk/ext"
+import (
+	"datapunk/ext"
+	objects "datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	// The paths of artifacts contain an experiment's number, so it cannot get another in a merge.
@@ -23,3 +26,7 @@ var (
 	toExperiment = []ext.Link{{Column: "experiment_id", Key: "experiment_id"}}
 	toRun        = []ext.Link{{Column: "run_id", Table: "mlflow.runs", Key: "run_id"}}
 )
+
+func init() {
+	objects.SetRules("mlflow.artifacts", objects.Rules{Valid: []string{"starts_with(path, experiment_id || '/')"}})
+}

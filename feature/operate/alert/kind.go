@@ -1,6 +1,12 @@
 package alert
 
-import "datapunk/ext"
+import (
+	"cmp"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "alert", Creator: "datapunk.create_alert", Operable: true, Installation: "installation",
@@ -9,3 +15,13 @@ var objectKinds = []ext.ObjectKind{{
 		References: []ext.Reference{{Column: "query", Form: ext.SQLText, Context: "search_path"}}},
 	Drop: func(s ext.Session, r ext.Record) error { _, err := drop(s, ext.Row{r["name"]}); return err },
 }}
+
+func init() {
+	object.SetRules("datapunk_alert.alerts", object.Rules{Check: checkDefinition, Valid: []string{object.Duration("for_time", 0),
+		object.Duration("schedule", 10*time.Millisecond), object.Duration("timeout", 10*time.Millisecond), "NOT dropped"}})
+}
+
+func checkDefinition(_ ext.Session, r ext.Record) error {
+	a := &alert{query: r["query"]}
+	return cmp.Or(a.parseLabels(r["labels"]), a.parseQuery(), object.Decode(r, "status", &a.status))
+}

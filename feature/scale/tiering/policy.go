@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -82,6 +83,9 @@ func addPolicy(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	} else if !rows[0].Bool(0) || space == "pg_global" {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for tablespace %s", space)
+	}
+	if err := object.LockRelations(s, table.OID); err != nil {
+		return nil, err
 	}
 	if err := s.Install(extension); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	objects "datapunk/ext/object"
 )
 
 var objectKinds = []ext.ObjectKind{{
@@ -24,4 +25,9 @@ func promisedRelations(c catalog.Snapshot, r ext.Record) (list []desc.ID) {
 		}
 	}
 	return list
+}
+
+func init() {
+	objects.SetRules("datapunk_contract.contracts", objects.Rules{
+		Check: func(_ ext.Session, r ext.Record) error { return objects.Decode(r, "promises", &promises{}) }})
 }

@@ -36,7 +36,7 @@ func (d *definitions) integrations() ([]integration, error) {
 		if elsewhere := o.Kind.Database != "" && o.Row[o.Kind.Database] != d.session.Database().Name; elsewhere || !o.Visible(d.session) || o.Kind.Name == "contract" {
 			continue
 		}
-		i, analyze := integration{o.Kind.Name, o.Name, "data", newAnalysis()}, analyzers[o.Kind.Name]
+		i, analyze := integration{o.Kind.Name, o.ShortName(), "data", newAnalysis()}, analyzers[o.Kind.Name]
 		if analyze == nil {
 			if analyze = d.references; o.Scripts() != nil {
 				i.dependency = "body"

@@ -1,9 +1,12 @@
 package compliance
 
 import (
+	"time"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 )
 
@@ -36,4 +39,8 @@ func checkRetyped(r ext.Record, c catalog.Snapshot, before, after *desc.Relation
 		}
 	}
 	return nil
+}
+
+func init() {
+	object.SetRules("datapunk_compliance.policies", object.Rules{Valid: []string{object.Duration("schedule", time.Second), "drop_after > '0'"}})
 }
