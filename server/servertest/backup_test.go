@@ -135,6 +135,7 @@ func TestBackupsKept(t *testing.T) {
 	n.restart()
 	db = n.restart() // the log with the table's descriptor is in a file now
 	db.do("INSERT INTO t VALUES (0)", "CALL datapunk.backup(keep => '1 ms')", "INSERT INTO t SELECT * FROM t")
+	db.comes("SELECT archived_through > '"+db.now()+"' FROM datapunk.archive_status", "t") // a stopping node archives for only 5 s
 	n.restart()
 	list, err := target.Backups(ctx)
 	if err != nil || len(list) != 2 || list[1].Added > list[0].Added/4 {

@@ -94,7 +94,7 @@ func (p *peer) reader() *end {
 
 // anyway is a session that needs no leader.
 func (p *peer) anyway() *end {
-	url := p.url()+"&default_transaction_read_only=on&datapunk.max_staleness=-1"
+	url := p.url() + "&default_transaction_read_only=on&datapunk.max_staleness=-1"
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) { // it may be installing a Raft snapshot
 		if conn, err := pgconn.Connect(p.T.Context(), url); err == nil {
 			conn.Close(p.T.Context())

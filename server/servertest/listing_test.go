@@ -108,7 +108,7 @@ func TestInternalSchemasInClients(t *testing.T) {
 		{[]string{"psql", "-Xc", `\dp datapunk.*`}, "health", true},
 		{[]string{"psql", "-Xc", `\dn`}, "datapunk_pipeline", false},
 		{[]string{"psql", "-Xc", `\dnS`}, "datapunk_pipeline", true},
-		{[]string{"pg_dump"}, "COPY datapunk_pipeline.pipelines", true},
+		{[]string{"pg_dump"}, "COPY datapunk_pipeline.dumped_objects", true},
 	} {
 		out, err := exec.Command(c.command[0], append(c.command[1:], url)...).CombinedOutput()
 		if err != nil || strings.Contains(string(out), c.text) != c.want {

@@ -48,7 +48,7 @@ func TestNestedFuzz(t *testing.T) {
 		g := sqlfuzz.New(seed)
 		s := &side{url: url, schema: "nesting"}
 		s.connect(t)
-		for _, sql := range append([]string{"DROP SCHEMA IF EXISTS nesting CASCADE", "CREATE SCHEMA nesting"}, g.Schema()...) {
+		for _, sql := range append([]string{"SET statement_timeout = 0", "DROP SCHEMA IF EXISTS nesting CASCADE", "CREATE SCHEMA nesting"}, g.Schema()...) {
 			if _, err := s.conn.Exec(ctx, sql).ReadAll(); err != nil {
 				t.Fatalf("%s: %v", sql, err)
 			}

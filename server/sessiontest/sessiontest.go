@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"datapunk/ext"
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
+	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
