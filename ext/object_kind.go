@@ -80,6 +80,20 @@ type ObjectTable struct {
 	Progress, Status []string
 	// References lists the columns that refer to catalog objects.
 	References []Reference
+	Rules      ObjectRules
+}
+
+// ObjectRules are what a feature's own functions ensure for one table of a kind. A dump or a definition bypasses those functions, and one
+// bad row could stop the jobs of all roles.
+type ObjectRules struct {
+	// Valid lists constant SQL conditions on a row. Null passes, as in CHECK.
+	Valid []string
+	// Check is called before a row is written, as the role that writes it.
+	Check func(Session, Record) error
+	// Fixed lists the fields of a root row on which the meaning of its progress depends. A change of one replaces the object.
+	Fixed []string
+	// Renamed is called after a row of a part has followed a rename.
+	Renamed func(s Session, before, after Record) error
 }
 
 // StateClass says how a table or a column of an object is versioned.
@@ -104,7 +118,7 @@ type Reference struct {
 	// Find resolves a Computed reference. It returns only objects that exist.
 	Find   func(catalog.Snapshot, Record) []desc.ID
 	OnDrop DropRule
-	// Owned says that the object's owner has to own the relation. The object then follows ALTER TABLE OWNER.
+	// Owned says that the object's owner has to own the relation. An Automatic one without an Installation follows ALTER TABLE OWNER.
 	Owned bool
 	// Writes makes the relation an output in lineage, instead of an input.
 	Writes bool

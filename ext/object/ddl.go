@@ -168,7 +168,7 @@ func (ch *change) apply(o *Object) error {
 }
 
 func (r row) saveRenamed(s ext.Session, to ext.Record) error {
-	renamed := rules[r.Name].Renamed
+	renamed := r.Rules.Renamed
 	if err := r.update(s, to); err != nil || renamed == nil || maps.Equal(r.values, to) {
 		return err
 	}
@@ -257,13 +257,19 @@ func (ch *change) newName(id desc.ID) mention.Name {
 	return mention.NameOf(ch.After, id)
 }
 
+// followsOwner reports whether an object changes its owner with a relation. One that writes to other systems does not, since its
+// previous owner has chosen where.
+func (k *Kind) followsOwner(ref ext.Reference) bool {
+	return ref.OnDrop == ext.Automatic && k.Root.Owner != "" && k.Installation == ""
+}
+
 // followRelation applies a change of a relation's owner or columns.
 func (ch *change) followRelation(o *Object, ref ext.Reference, r ext.Record, id desc.ID) error {
 	before, after := ch.Before.Relation(id.OID), ch.After.Relation(id.OID)
 	if before == nil || after == nil || id != before.ID() {
 		return nil
 	}
-	if root := o.Kind.root(); ref.Owned && root.Owner != "" && before.Owner != after.Owner && !privilege.Inherits(ch.After, o.Owner, after.Owner) {
+	if root := o.Kind.root(); ref.Owned && o.Kind.followsOwner(ref) && before.Owner != after.Owner && !privilege.Inherits(ch.After, o.Owner, after.Owner) {
 		r[root.Owner] = root.ownerValue(ch.After.Role(after.Owner))
 		if o.Kind.pause(r) {
 			notify(ch.s, "WARNING", "%s runs code of its previous owner, and is no longer scheduled", ch.title(o))

@@ -11,25 +11,7 @@ import (
 	"datapunk/types/safesql"
 )
 
-// Rules are what a feature's own functions ensure for one table of a kind. A dump or a definition bypasses those functions, and one
-// bad row could stop the jobs of all roles.
-type Rules struct {
-	// Valid lists constant SQL conditions on a row. Null passes, as in CHECK.
-	Valid []string
-	// Check is called before a row is written, as the role that writes it.
-	Check func(ext.Session, ext.Record) error
-	// Fixed lists the fields of a root row on which the meaning of its progress depends. A change of one replaces the object.
-	Fixed []string
-	// Renamed is called after a row of a part has followed a rename.
-	Renamed func(s ext.Session, before, after ext.Record) error
-}
-
-var rules = map[string]Rules{}
-
-// SetRules declares the rules of a table, by its ext.ObjectTable.Name. It is for a package's init function.
-func SetRules(table string, r Rules) { rules[table] = r }
-
-// Duration returns a condition for Rules.Valid: an interval column has a minimum, no months, and about the range of a time.Duration.
+// Duration returns a condition for ext.ObjectRules.Valid: an interval column has a minimum, no months, and about the range of a time.Duration.
 func Duration(column string, least time.Duration) string {
 	return fmt.Sprintf("%[1]s BETWEEN '%[2]d ms' AND '110000 days' AND date_trunc('month', %[1]s) = '0' AND extract(day FROM %[1]s) BETWEEN 0 AND 110000",
 		column, least.Milliseconds())
@@ -47,7 +29,7 @@ func Decode(r ext.Record, column string, into any) error {
 
 // checked calls write, which stores the row, and enforces the rules of its table.
 func (r row) checked(s ext.Session, write func(ext.Session) error) error {
-	rule := rules[r.Name]
+	rule := r.Rules
 	if rule.Check != nil {
 		if err := rule.Check(s, r.values); err != nil {
 			return err
@@ -75,5 +57,5 @@ func (k *Kind) invalid(detail string, args ...any) error {
 
 // replaces reports whether two root rows differ in Rules.Fixed.
 func (k *Kind) replaces(a, b ext.Record) bool {
-	return slices.ContainsFunc(rules[k.Root.Name].Fixed, func(path string) bool { return Field(a, path) != Field(b, path) })
+	return slices.ContainsFunc(k.Root.Rules.Fixed, func(path string) bool { return Field(a, path) != Field(b, path) })
 }

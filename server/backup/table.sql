@@ -116,6 +116,8 @@ step (rank, level, kind, owner, statement, source) AS (
       (SELECT string_agg(CASE r WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(r)) END, ', ') FROM unnest(p.polroles) r),
       'USING (' || pg_get_expr(p.polqual, m.oid) || ')', 'WITH CHECK (' || pg_get_expr(p.polwithcheck, m.oid) || ')'), NULL
   FROM own m JOIN pg_policy p ON p.polrelid = m.oid
+  UNION ALL SELECT 13, i.inhseqno, 'o', 0, format('ALTER TABLE %s INHERIT %s', m.name, i.inhparent::regclass), NULL
+  FROM own m JOIN pg_inherits i ON i.inhrelid = m.oid WHERE NOT m.relispartition
   UNION ALL SELECT 12, 0, 'g', 0, oid::text, name FROM own UNION ALL SELECT 12, 0, 'g', 0, seqrelid::text, sequence FROM seq
   UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', coalesce('COLUMN ' || m.name || '.' || c.word, 'TABLE ' || m.name), d.description), NULL
   FROM own m JOIN pg_description d ON d.classoid = 'pg_class'::regclass AND d.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = d.objsubid

@@ -63,7 +63,7 @@ func TestHistory(t *testing.T) {
 					last = time.Duration(1+r.IntN(5)) * time.Second
 				}
 				p.round(r, last, p.rounds%2 == 0)
-				if t.Failed() || time.Since(begun) >= long {
+				if t.Failed() || time.Since(begun) >= long && (p.count[history.Committed] >= 20 || p.rounds >= 20) { // a busy machine needs more rounds
 					break
 				}
 			}

@@ -86,6 +86,7 @@ func TestRead(t *testing.T) {
 			return err
 		}
 		extension := strings.HasPrefix(path, "../../ext/") || strings.HasPrefix(path, "../../feature/") || strings.HasPrefix(path, "../../examples/") // has settings of its own
+		extension = extension || strings.HasPrefix(path, "../../server/provision/")                                                                   // it works through ext.Session
 		text, err := os.ReadFile(path)
 		for _, m := range words.FindAllStringSubmatch(string(text), -1) {
 			if quoted[strings.ToLower(m[2])] = true; m[1] != "" && !extension {

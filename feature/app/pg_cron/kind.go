@@ -2,20 +2,17 @@ package cron
 
 import (
 	"datapunk/ext"
-	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 )
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "cron job", NameColumns: []string{"jobname", "username"}, Creator: "cron.schedule", PlainDump: true, Database: "database",
 	// As in pg_cron, a command means what its names mean when it runs.
-	Root: ext.ObjectTable{Name: "cron.job", Owner: "username", Status: []string{"nodename", "nodeport"},
+	Root: ext.ObjectTable{Name: "cron.job", Rules: jobRules, Owner: "username", Status: []string{"nodename", "nodeport"},
 		References: []ext.Reference{{Column: "command", Form: ext.SQLText, OnDrop: ext.Warn}}},
 }}
 
-func init() {
-	object.SetRules("cron.job", object.Rules{Check: checkDatabase})
-}
+var jobRules = ext.ObjectRules{Check: checkDatabase}
 
 // checkDatabase requires the privilege to schedule a job that would run in another database.
 func checkDatabase(s ext.Session, r ext.Record) error {

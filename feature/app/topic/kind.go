@@ -4,19 +4,17 @@ import (
 	"fmt"
 
 	"datapunk/ext"
-	"datapunk/ext/object"
 )
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "topic", NameColumns: []string{"topic"}, Creator: "datapunk.create_topic",
-	Root: ext.ObjectTable{Name: "datapunk_topic.topics", References: []ext.Reference{{Column: "topic", OnDrop: ext.Automatic,
+	Root: ext.ObjectTable{Name: "datapunk_topic.topics", Rules: topicRules, References: []ext.Reference{{Column: "topic", OnDrop: ext.Automatic,
 		FixedColumns: []string{"message", "key", "published", "partition", "msg_offset", "id"}}}},
 	Parts: []ext.ObjectTable{
-		{Name: "datapunk_topic.partitions", Progress: []string{"head"}, Status: []string{"expired"}, Links: []ext.Link{{Column: "topic", Key: "topic"}}},
+		{Name: "datapunk_topic.partitions", Rules: partitionRules, Progress: []string{"head"}, Status: []string{"expired"}, Links: []ext.Link{{Column: "topic", Key: "topic"}}},
 		{Name: "datapunk_topic.groups", Class: ext.ProgressState, Owner: "owner", Status: []string{"last_read"}, Links: []ext.Link{{Column: "topic", Key: "topic"}}}},
 }}
 
-func init() {
-	object.SetRules("datapunk_topic.topics", object.Rules{Valid: []string{"retention > '0'", "max_messages > 0"}})
-	object.SetRules("datapunk_topic.partitions", object.Rules{Valid: []string{fmt.Sprint("partition BETWEEN 0 AND ", maxPartitions-1)}})
-}
+var topicRules = ext.ObjectRules{Valid: []string{"retention > '0'", "max_messages > 0"}}
+
+var partitionRules = ext.ObjectRules{Valid: []string{fmt.Sprint("partition BETWEEN 0 AND ", maxPartitions-1)}}

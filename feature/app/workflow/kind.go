@@ -10,14 +10,14 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "workflow", Creator: "datapunk.create_workflow", Operable: true, Installation: "installation",
-	Root: ext.ObjectTable{Name: "datapunk_workflow.workflows", Owner: "owner", Status: []string{"next_run", "paused"}},
+	Root: ext.ObjectTable{Name: "datapunk_workflow.workflows", Rules: workflowRules, Owner: "owner", Status: []string{"next_run", "paused"}},
 	Parts: []ext.ObjectTable{
-		{Name: "datapunk_workflow.definitions", Links: []ext.Link{toWorkflow}, References: []ext.Reference{
+		{Name: "datapunk_workflow.definitions", Rules: definitionRules, Links: []ext.Link{toWorkflow}, References: []ext.Reference{
 			{Column: "sql", Form: ext.SQLText, Context: "search_path"}, {Column: "request", Form: ext.SQLText, Context: "search_path"}}},
 		{Name: "datapunk_workflow.runs", Class: ext.StatusState, Links: []ext.Link{toWorkflow}},
 		{Name: "datapunk_workflow.steps", Class: ext.StatusState, Links: []ext.Link{toRun, toWorkflow}},
 		{Name: "datapunk_workflow.outputs", Class: ext.StatusState, Links: []ext.Link{toRun}},
-		{Name: "datapunk_workflow.tasks", Class: ext.StatusState, Links: []ext.Link{toRun, toWorkflow}}},
+		{Name: "datapunk_workflow.tasks", Rules: taskRules, Class: ext.StatusState, Links: []ext.Link{toRun, toWorkflow}}},
 	Copied: planNextRun, Revised: planNextRun,
 }}
 
@@ -35,13 +35,13 @@ func planNextRun(r ext.Record) {
 	}
 }
 
-func init() {
-	object.SetRules("datapunk_workflow.workflows", object.Rules{Valid: []string{object.Duration("schedule", time.Second),
-		fmt.Sprint("concurrency BETWEEN 1 AND ", maxRunning/2), "next_run BETWEEN 'epoch' AND '9999-01-01'"}})
-	object.SetRules("datapunk_workflow.definitions", object.Rules{Renamed: updateRuns, Valid: []string{"name NOT IN ('input', 'item', 'run')",
-		object.Duration("sleep", 0), object.Duration("retry_delay", 0), object.Duration("timeout", 0), "timeout > '0'", "retries BETWEEN 0 AND 1000", "array_ndims(after) = 1"}})
-	object.SetRules("datapunk_workflow.tasks", object.Rules{Valid: []string{"due BETWEEN 'epoch' AND '9999-01-01'"}})
-}
+var workflowRules = ext.ObjectRules{Valid: []string{object.Duration("schedule", time.Second),
+	fmt.Sprint("concurrency BETWEEN 1 AND ", maxRunning/2), "next_run BETWEEN 'epoch' AND '9999-01-01'"}}
+
+var definitionRules = ext.ObjectRules{Renamed: updateRuns, Valid: []string{"name NOT IN ('input', 'item', 'run')",
+	object.Duration("sleep", 0), object.Duration("retry_delay", 0), object.Duration("timeout", 0), "timeout > '0'", "retries BETWEEN 0 AND 1000", "array_ndims(after) = 1"}}
+
+var taskRules = ext.ObjectRules{Valid: []string{"due BETWEEN 'epoch' AND '9999-01-01'"}}
 
 // updateRuns passes a rename on to the runs under way, which have copies of the steps.
 func updateRuns(s ext.Session, before, after ext.Record) error {

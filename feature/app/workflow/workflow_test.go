@@ -110,5 +110,5 @@ func TestPrivileges(t *testing.T) {
 	app.Want("SELECT name, state, steps -> 0 ->> 'name' FROM datapunk.workflows", "w|active|a")
 	app.Run("SELECT datapunk.drop_workflow('w')")
 	n.Want("SELECT run FROM datapunk_workflow.steps UNION SELECT run FROM datapunk_workflow.outputs")
-	n.Want("SELECT conname FROM pg_constraint WHERE contype = 'f'") // a foreign key would break a parallel restore
+	n.Want("SELECT conname FROM pg_constraint WHERE contype = 'f' AND conname !~ '_grants_'") // a foreign key would break a parallel restore of an older dump
 }

@@ -10,13 +10,11 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "iceberg table", NameColumns: []string{"source"}, Creator: "datapunk.publish_iceberg", Installation: "installation",
-	Root: ext.ObjectTable{Name: "datapunk_iceberg.tables", Owner: "owner", Status: []string{"metadata", "state"},
+	Root: ext.ObjectTable{Name: "datapunk_iceberg.tables", Rules: tableRules, Owner: "owner", Status: []string{"metadata", "state"},
 		References: []ext.Reference{{Column: "source", OnDrop: ext.Automatic, Owned: true}}},
 	Copied: func(r ext.Record) { r["installation"] = "" }, // its files may have changed since
 }}
 
-func init() {
-	object.SetRules("datapunk_iceberg.tables", object.Rules{Fixed: []string{"location"},
-		Check: func(_ ext.Session, r ext.Record) error { _, err := parseLocation(r["location"]); return err },
-		Valid: []string{object.Duration("schedule", time.Second), fmt.Sprint("keep BETWEEN 1 AND ", maxSnapshots)}})
-}
+var tableRules = ext.ObjectRules{Fixed: []string{"location"},
+	Check: func(_ ext.Session, r ext.Record) error { _, err := parseLocation(r["location"]); return err },
+	Valid: []string{object.Duration("schedule", time.Second), fmt.Sprint("keep BETWEEN 1 AND ", maxSnapshots)}}

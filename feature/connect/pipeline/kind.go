@@ -10,7 +10,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "pipeline", Creator: "datapunk.create_pipeline", Operable: true, Installation: "installation", Revised: object.NextVersion,
-	Root: ext.ObjectTable{Name: "datapunk_pipeline.pipelines", Owner: "owner", Progress: []string{"position", "loaded", "rejected"},
+	Root: ext.ObjectTable{Name: "datapunk_pipeline.pipelines", Rules: pipelineRules, Owner: "owner", Progress: []string{"position", "loaded", "rejected"},
 		Status: []string{"version", "paused", "lag", "lag_unit", "rate", "last_commit", "failures", "last_error", "last_error_at"},
 		References: []ext.Reference{
 			{Column: "target", Writes: true, Altered: refuseRenamedColumn}, {Column: "source", Altered: refuseRenamedColumn}, {Column: "error_table", Writes: true},
@@ -33,11 +33,9 @@ func refuseRenamedColumn(r ext.Record, _ catalog.Snapshot, before, after *desc.R
 	return nil
 }
 
-func init() {
-	object.SetRules("datapunk_pipeline.pipelines", object.Rules{
-		Fixed: []string{"source", "target", "definition.files", "definition.cursor_column"},
-		Valid: []string{"octet_length(name) BETWEEN 1 AND 63"}, Check: checkDefinition})
-}
+var pipelineRules = ext.ObjectRules{
+	Fixed: []string{"source", "target", "definition.files", "definition.cursor_column"},
+	Valid: []string{"octet_length(name) BETWEEN 1 AND 63"}, Check: checkDefinition}
 
 func checkDefinition(_ ext.Session, r ext.Record) error {
 	var d definition

@@ -8,7 +8,7 @@ import (
 var objectKinds = []ext.ObjectKind{{
 	Name: "sink", Creator: "datapunk.create_sink", Operable: true, Installation: "installation", Revised: object.NextVersion,
 	Is: func(r ext.Record) bool { return r["name"] != "" },
-	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Owner: "owner",
+	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Rules: sinkRules, Owner: "owner",
 		Status:     []string{"version", "paused", "slot", "position", "round_end", "expired", "needs_snapshot", "sent", "last_delivery", "failures", "last_error", "last_error_at"},
 		References: []ext.Reference{{Column: "source"}, {Column: "server", Form: ext.ServerName}}},
 	// A copy has no replication slot, so it has to be restarted.
@@ -16,7 +16,7 @@ var objectKinds = []ext.ObjectKind{{
 }, {
 	Name: "change feed", NameColumns: []string{"source"}, Revised: object.NextVersion,
 	Is:   func(r ext.Record) bool { return r["name"] == "" },
-	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Owner: "owner", Class: ext.LocalState, References: []ext.Reference{{Column: "source", OnDrop: ext.Automatic}}},
+	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Rules: sinkRules, Owner: "owner", Class: ext.LocalState, References: []ext.Reference{{Column: "source", OnDrop: ext.Automatic}}},
 }}
 
 // resumeOperation keeps roles with only USAGE from choosing where the changes go.
@@ -27,6 +27,4 @@ func resumeOperation(s ext.Session, args ext.Row) (any, error) {
 	return object.Operation("sink", resume)(s, args)
 }
 
-func init() {
-	object.SetRules("datapunk_sink.sinks", object.Rules{Fixed: []string{"source"}, Valid: []string{object.Duration("schedule", 0)}})
-}
+var sinkRules = ext.ObjectRules{Fixed: []string{"source"}, Valid: []string{object.Duration("schedule", 0)}}

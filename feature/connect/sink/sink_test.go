@@ -211,6 +211,6 @@ func TestUnreliableWebhook(t *testing.T) {
 	n.Run("SELECT datapunk.resume_sink('s', true, '" + hook.URL + "/stall')")
 	<-stalled
 	n.Run("SELECT datapunk.pause_sink('s')")
-	n.Run("SET lock_timeout = '20s'; DROP TABLE t")
-	n.Want("SELECT name FROM datapunk_sink.sinks " + n.Run("SELECT extcondition[1] FROM pg_extension WHERE extname = 'datapunk_sink'"))
+	n.Run("SET lock_timeout = '20s'; DROP TABLE t CASCADE")
+	n.Want("SELECT name FROM datapunk_sink.sinks")
 }

@@ -2,7 +2,6 @@ package mlflow
 
 import (
 	"datapunk/ext"
-	objects "datapunk/ext/object"
 )
 
 var objectKinds = []ext.ObjectKind{{
@@ -14,7 +13,7 @@ var objectKinds = []ext.ObjectKind{{
 		{Name: "mlflow.metrics", Class: ext.StatusState, Links: toRun},
 		{Name: "mlflow.latest_metrics", Class: ext.StatusState, Links: toRun},
 		{Name: "mlflow.logged_models", Class: ext.StatusState, Links: toExperiment},
-		{Name: "mlflow.artifacts", Class: ext.StatusState, Links: toExperiment},
+		{Name: "mlflow.artifacts", Rules: artifactRules, Class: ext.StatusState, Links: toExperiment},
 		{Name: "mlflow.artifact_parts", Class: ext.StatusState, Links: []ext.Link{{Column: "path", Table: "mlflow.artifacts", Key: "path"}}}},
 }, {
 	Name: "mlflow model", Creator: "mlflow.transfer_model", Merge: ext.MergeSkipped, NoReset: true,
@@ -27,6 +26,4 @@ var (
 	toRun        = []ext.Link{{Column: "run_id", Table: "mlflow.runs", Key: "run_id"}}
 )
 
-func init() {
-	objects.SetRules("mlflow.artifacts", objects.Rules{Valid: []string{"starts_with(path, experiment_id || '/')"}})
-}
+var artifactRules = ext.ObjectRules{Valid: []string{"starts_with(path, experiment_id || '/')"}}

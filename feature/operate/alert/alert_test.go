@@ -94,7 +94,7 @@ func TestWebhook(t *testing.T) {
 	n.Run("INSERT INTO t VALUES (1.5)")
 	h.next("/secret?token=x Basic bWU6cHc=", `"alert":"low"`, `"event":1,"state":"firing"`, `"rows":[{"alert":1.5}]`, `"team":"db"`)
 
-	n.Run("ALTER TABLE t RENAME TO gone")
+	n.Run("SET datapunk.follow_names = off; ALTER TABLE t RENAME TO gone")
 	h.next(`"state":"failing"`, "does not exist")
 	n.Await("SELECT state, last_error FROM datapunk.alerts", `firing|relation "t" does not exist`)
 	h.refusal.Store(http.StatusFound)
@@ -149,8 +149,7 @@ func TestRunsAsOwner(t *testing.T) {
 	n.Run("ALTER ROLE app RENAME TO renamed; DELETE FROM t WHERE v = 'mine'")
 	n.Await(states, "resolved|0")
 	n.Run("DROP OWNED BY renamed; DROP ROLE renamed")
-	n.Want("SELECT state FROM datapunk.alerts", "paused")
-	n.Run("SELECT datapunk.drop_alert('a')")
+	n.Want("SELECT state FROM datapunk.alerts")
 	n.Await("SELECT count(*) FROM datapunk.jobs", "0")
 }
 

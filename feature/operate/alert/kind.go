@@ -11,15 +11,13 @@ import (
 var objectKinds = []ext.ObjectKind{{
 	Name: "alert", Creator: "datapunk.create_alert", Operable: true, Installation: "installation",
 	Is: func(r ext.Record) bool { return r["dropped"] != "t" },
-	Root: ext.ObjectTable{Name: "datapunk_alert.alerts", Owner: "owner", Status: []string{"paused", "dropped", "status"},
+	Root: ext.ObjectTable{Name: "datapunk_alert.alerts", Rules: alertRules, Owner: "owner", Status: []string{"paused", "dropped", "status"},
 		References: []ext.Reference{{Column: "query", Form: ext.SQLText, Context: "search_path"}}},
 	Drop: func(s ext.Session, r ext.Record) error { _, err := drop(s, ext.Row{r["name"]}); return err },
 }}
 
-func init() {
-	object.SetRules("datapunk_alert.alerts", object.Rules{Check: checkDefinition, Valid: []string{object.Duration("for_time", 0),
-		object.Duration("schedule", 10*time.Millisecond), object.Duration("timeout", 10*time.Millisecond), "NOT dropped"}})
-}
+var alertRules = ext.ObjectRules{Check: checkDefinition, Valid: []string{object.Duration("for_time", 0),
+	object.Duration("schedule", 10*time.Millisecond), object.Duration("timeout", 10*time.Millisecond), "NOT dropped"}}
 
 func checkDefinition(_ ext.Session, r ext.Record) error {
 	a := &alert{query: r["query"]}

@@ -105,7 +105,7 @@ func reportRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error) {
 	tables, err := s.System(`SELECT oid, pg_stat_get_live_tuples(oid) FROM pg_class WHERE relkind IN ('r', 'm') ORDER BY oid`)
 	for _, row := range tables {
 		t := snapshot.Relation(types.OID(row.Int(0)))
-		if t != nil && engine.Movable(snapshot, t) && (seesAll || privilege.ReadsAll(snapshot, s.User().OID, t)) {
+		if t != nil && engine.Movable(snapshot, t) && (seesAll || privilege.ReadsAll(snapshot, s.User().OID, t) && !privilege.Internal(snapshot, t.OID)) {
 			rows = append(rows, r.table(t, row.Int(1)))
 		}
 	}

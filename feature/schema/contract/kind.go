@@ -12,7 +12,7 @@ import (
 var objectKinds = []ext.ObjectKind{{
 	Name: "contract", Creator: "datapunk.create_contract",
 	// enforce decides which changes of the relations are allowed.
-	Root: ext.ObjectTable{Name: "datapunk_contract.contracts", Owner: "role", Status: []string{"created_at", "status", "tested_at"},
+	Root: ext.ObjectTable{Name: "datapunk_contract.contracts", Rules: contractRules, Owner: "role", Status: []string{"created_at", "status", "tested_at"},
 		References: []ext.Reference{{Form: ext.Computed, Find: promisedRelations, OnDrop: ext.Keep, Owned: true}}},
 }}
 
@@ -27,7 +27,5 @@ func promisedRelations(c catalog.Snapshot, r ext.Record) (list []desc.ID) {
 	return list
 }
 
-func init() {
-	objects.SetRules("datapunk_contract.contracts", objects.Rules{
-		Check: func(_ ext.Session, r ext.Record) error { return objects.Decode(r, "promises", &promises{}) }})
-}
+var contractRules = ext.ObjectRules{
+	Check: func(_ ext.Session, r ext.Record) error { return objects.Decode(r, "promises", &promises{}) }}

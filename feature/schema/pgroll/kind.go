@@ -10,13 +10,11 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "migration", NameColumns: []string{"schema", "name"}, Creator: "pgroll.start",
-	Root: ext.ObjectTable{Name: "pgroll.migrations", Owner: "owner", Progress: []string{"plan", "last_key"},
+	Root: ext.ObjectTable{Name: "pgroll.migrations", Rules: migrationRules, Owner: "owner", Progress: []string{"plan", "last_key"},
 		Status: []string{"step", "rows_backfilled", "started_at", "ended_at", "error"}},
 }}
 
-func init() {
-	object.SetRules("pgroll.migrations", object.Rules{Check: checkStored, Valid: []string{"starts_with(version_schema, schema || '_')", "step >= 0"}})
-}
+var migrationRules = ext.ObjectRules{Check: checkStored, Valid: []string{"starts_with(version_schema, schema || '_')", "step >= 0"}}
 
 // checkStored keeps a role out of the history of another's schema, whose next migration would drop the version schema that it names.
 func checkStored(s ext.Session, r ext.Record) error {

@@ -12,7 +12,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "retention policy", NameColumns: []string{"relation"}, Creator: "datapunk.add_retention_policy",
-	Root: ext.ObjectTable{Name: "datapunk_compliance.policies", Owner: "owner", Status: []string{"last_run", "deleted_rows"},
+	Root: ext.ObjectTable{Name: "datapunk_compliance.policies", Rules: policyRules, Owner: "owner", Status: []string{"last_run", "deleted_rows"},
 		References: []ext.Reference{{Column: "time_column", Form: ext.ColumnName, Context: "relation"},
 			{Column: "relation", OnDrop: ext.Automatic, Owned: true, Altered: checkRetyped}}},
 }, {
@@ -41,6 +41,4 @@ func checkRetyped(r ext.Record, c catalog.Snapshot, before, after *desc.Relation
 	return nil
 }
 
-func init() {
-	object.SetRules("datapunk_compliance.policies", object.Rules{Valid: []string{object.Duration("schedule", time.Second), "drop_after > '0'"}})
-}
+var policyRules = ext.ObjectRules{Valid: []string{object.Duration("schedule", time.Second), "drop_after > '0'"}}
