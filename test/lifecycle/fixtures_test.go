@@ -157,7 +157,7 @@ func fixtures(url string) []Fixture {
 		Works: "SELECT count(*) = 1 FROM datapunk.api_keys", Recreate: []string{"schema dump", "merge"},
 		Refuses: []string{"owner's dump", "no-owner dump"},
 	}, {
-		Kind: "scaling policy", Background: true, Superuser: true, Unattached: true, Create: "SELECT datapunk.enable_scaling(3, 5)",
+		Kind: "scaling policy", Background: true, Superuser: true, Unattached: true, Create: "SELECT datapunk.enable_scaling(3, 5)", Resume: "SELECT datapunk.enable_scaling(3, 5)",
 		Works: "SELECT count(*) = 1 FROM datapunk.scaling_status", Recreate: []string{"dump", "schema dump", "merge"},
 	}}
 }
