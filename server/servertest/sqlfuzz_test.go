@@ -174,6 +174,8 @@ func (d *duel) ask(sql string, change bool) (ours, theirs []string, kind string)
 	case kind == "" || reasons[kind] != "":
 	case code == "57014" && d.hindered:
 		kind = "a bad plan was asked for"
+	case code == "57014" && testing.Short():
+		kind = "too slow to compare"
 	case code == "57014" || code == "LOST": // perhaps the machine had other work: only what takes long again does
 		return d.askWithin(10*limit, sql, change)
 	}
@@ -258,6 +260,7 @@ func rounded(lines []string, unordered bool) []string {
 // reasons are the differences that are right, by kind.
 var reasons = map[string]string{
 	"PostgreSQL takes too long": "there is nothing to compare with",
+	"too slow to compare":       "make test may share the machine, so only full runs judge speed",
 	"a bad plan was asked for":  "settings have switched the good ones off",
 	"ties of a least value":     "PostgreSQL hands WITH TIES down to the subquery by which it finds min or max, and fails",
 	"nearly equal floats":       "sums in another order differ in their last digits, which are not compared but tell rows apart",

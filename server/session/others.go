@@ -54,7 +54,8 @@ func (o others) Count(ctx context.Context, database types.OID) (sessions, prepar
 
 // awaitDeparture polls for up to 5 s.
 func (e *Engine) awaitDeparture(ctx context.Context, done func() bool) (err error) {
-	for i := 0; i < 500 && err == nil && !done(); i++ {
+	start := e.Now() // on a busy machine the sleeps take longer, and a leader that has asked would stop waiting
+	for i := 0; i < 500 && err == nil && !done() && int64(e.Now()-start) < (5*time.Second).Microseconds(); i++ {
 		err = e.sleep(ctx, int64(10*time.Millisecond/time.Microsecond))
 	}
 	return err
