@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	_ "datapunk/feature/ml/pgml"
-	_ "datapunk/feature/search/vector"
 	_ "datapunk/feature/schema/branch"
 	_ "datapunk/feature/schema/pgroll"
+	_ "datapunk/feature/search/vector"
 	"datapunk/server/nodetest"
 )
 
