@@ -83,11 +83,11 @@ func TestHealthOfCopies(t *testing.T) {
 			WHERE detail ~ 'in database ` + database + `' AND detail !~ ' failed' ORDER BY 1`
 	}
 	n.Await(in("postgres"), "chores cannot start", "out is stuck", "public.t is failing")
-	n.Run("CREATE DATABASE twin TEMPLATE postgres")
-	n.Await(in("twin"), "chores cannot start", "flow is a copy that has not been resumed", "full cannot start", "in cannot start", "out cannot start", "public.t has no job")
-	nodetest.Connect(t, n.URL("postgres", "twin")).Run(`UPDATE cron.job SET active = false; SELECT datapunk.pause_workflow('flow'),
+	n.Run("CREATE DATABASE cloned TEMPLATE postgres")
+	n.Await(in("cloned"), "chores cannot start", "flow is a copy that has not been resumed", "full cannot start", "in cannot start", "out cannot start", "public.t has no job")
+	nodetest.Connect(t, n.URL("postgres", "cloned")).Run(`UPDATE cron.job SET active = false; SELECT datapunk.pause_workflow('flow'),
 		datapunk.pause_alert('full'), datapunk.pause_pipeline('in'), datapunk.pause_sink('out'), pgml.pause_embedding('t', 'e')`)
-	n.Await(in("twin"))
+	n.Await(in("cloned"))
 	n.Run("SELECT dolt_branch('b')")
 	n.Want(in("postgres/b"))
 }

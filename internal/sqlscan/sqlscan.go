@@ -124,7 +124,7 @@ func CommentEnd(sql string, i, depth int) (end, open int) {
 	return len(sql), depth
 }
 
-// Prefixed tells whether a word of its own, such as the E of a string with escapes, ends right before i. prefix is upper case.
+// Prefixed reports whether a word of its own, such as the E of a string with escapes, ends right before i. prefix is upper case.
 func Prefixed(sql string, i int, prefix string) bool {
 	start := i - len(prefix)
 	return start >= 0 && strings.EqualFold(sql[start:i], prefix) && (start == 0 || !IsIdent(sql[start-1]))

@@ -22,7 +22,7 @@ type Debugged interface {
 	ClientMasked() bool
 }
 
-// Stages are what debug_print_parse and its kin put into the log of each statement: the query as it was understood, each
+// Stages are what debug_print_parse and related settings put into the log of each statement: the query as it was understood, each
 // part of it as the planner takes it on, and the plan. PostgreSQL prints its trees there; here it is SQL, and EXPLAIN's text.
 type Stages struct{ parsed, rewritten, planned bool }
 

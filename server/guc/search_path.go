@@ -51,7 +51,7 @@ func (p Path) searched(name string) types.OID {
 	return 0
 }
 
-// TempFirst tells whether search_path names pg_temp before any schema that is searched.
+// TempFirst reports whether search_path names pg_temp before any schema that is searched.
 func (p Path) TempFirst() bool {
 	names := p.Names
 	at := slices.Index(names, "pg_temp")

@@ -27,7 +27,7 @@ type Logging struct {
 	TempFiles int64 // bytes, from which on they are told of; below 0: never
 }
 
-// Times tells whether statements have to be timed or shown.
+// Times reports whether statements have to be timed or shown.
 func (l *Logging) Times() bool {
 	return l.Kind > stmt.None || l.Duration || l.Least >= 0 || l.Sample >= 0 || l.Transactions > 0
 }

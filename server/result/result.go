@@ -36,7 +36,7 @@ func Column(t logical.Target) client.Column {
 	return c
 }
 
-// SameColumn tells whether a client that was told of one column can read the other.
+// SameColumn reports whether a client that was told of one column can read the other.
 func SameColumn(a, b client.Column) bool {
 	return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Mod == b.Mod
 }

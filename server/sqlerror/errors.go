@@ -57,7 +57,7 @@ func NoStatement(name string) error {
 }
 
 // ChangedResult refuses a statement whose columns are no longer those that the client was told of.
-// Drivers know it by the routine, and prepare the statement anew.
+// Drivers know it by the routine, and prepare the statement again.
 func ChangedResult() error {
 	err := pgerr.New(pgerr.FeatureNotSupported, "cached plan must not change result type")
 	err.Routine = "RevalidateCachedQuery"

@@ -97,7 +97,7 @@ func CheckReadOnly(snapshot catalog.Snapshot, query *logical.Query) error {
 	return nil
 }
 
-// Writes tells whether a statement with these needs is such a query.
+// Writes reports whether a statement with these needs is such a query.
 func Writes(snapshot catalog.Snapshot, needs []*logical.Need) bool {
 	return slices.ContainsFunc(needs, func(n *logical.Need) bool {
 		r := snapshot.Relation(n.Relation)

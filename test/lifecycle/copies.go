@@ -70,7 +70,7 @@ func (d dumping) load(w *world) error {
 	return command("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "--output", file+".out", "--file", file, w.url(role, w.database))
 }
 
-// restoreIntoInstalled runs a dump as the owner. Only the schemas and servers that a superuser has prepared may fail.
+// restoreIntoInstalled runs a dump as the owner. It ignores errors about existing or foreign objects, which a superuser has prepared.
 func restoreIntoInstalled(w *world, file string) error {
 	out, err := exec.Command("psql", "-Xq", "--file", file, w.url(w.owner, w.database)).CombinedOutput()
 	for line := range strings.Lines(string(out)) {

@@ -111,7 +111,7 @@ func (u *upgrade) checkOrphans() {
 		u.dial("postgres", database).Want("SELECT count(*), count(r.oid) FROM _timescaledb_config.bgw_job LEFT JOIN pg_roles r ON r.oid = owner AND rolname <> 'app'", "1|0")
 	}
 	c := u.dial("postgres", "ruins")
-	c.Want("SELECT count(*) FROM datapunk.health WHERE name = 'timescaledb job' AND detail ~ 'ruins: its owner does not exist'", "1")
+	c.Want("SELECT count(*) FROM datapunk.health WHERE name = 'timescaledb job' AND detail ~ 'has lost its owner in database ruins'", "1")
 	c.Run("SELECT datapunk.drop_object(kind, name) FROM datapunk.objects WHERE owner IS NULL")
 	u.dump("app", "ruins")
 	c.Run("SELECT datapunk.drop_object(kind, name) FROM datapunk.objects WHERE kind IN ('pipeline', 'topic')")
