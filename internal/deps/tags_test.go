@@ -24,7 +24,9 @@ var areaLibraries = map[string][]string{
 
 func dependencies(t *testing.T, args ...string) []string {
 	t.Helper()
-	out, err := exec.Command("go", append([]string{"list", "-deps"}, args...)...).Output()
+	list := exec.Command("go", append([]string{"list", "-deps"}, args...)...)
+	list.Stderr = t.Output()
+	out, err := list.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/sqlerror"
 	"datapunk/server/stats"
+	"datapunk/sql/function"
 )
 
 // Session is what this package needs of a session.
@@ -19,6 +20,7 @@ type Session interface {
 	User() *desc.Role
 	Warn(message string, args ...any)
 	DB() kv.DB
+	Env() *function.Env
 	Catalog() (catalog.Snapshot, error)
 	Backends() []*stats.Backend
 	// BackendOf returns the status of a session, or nil.
@@ -71,6 +73,26 @@ func (a Signals) Terminate(pid int32) (bool, error) {
 	a.s.TerminateBackend(pid)
 	if pid == a.s.PID() {
 		return true, sqlerror.Terminated()
+	}
+	return true, nil
+}
+
+func (a Signals) AwaitExit(pid int32, timeout int64) (bool, error) {
+	const pollMillis = 5
+	env := a.s.Env()
+	for start := env.Clock.Now(); a.s.BackendOf(pid) != nil; {
+		remaining := timeout - (env.Clock.Now()-start)/1000
+		if remaining <= 0 {
+			unit := "milliseconds"
+			if timeout == 1 {
+				unit = "millisecond"
+			}
+			a.s.Warn("backend with PID %d did not terminate within %d %s", pid, timeout, unit)
+			return false, nil
+		}
+		if err := env.Clock.Sleep(env.Context, min(remaining, pollMillis)*1000); err != nil {
+			return false, err
+		}
 	}
 	return true, nil
 }

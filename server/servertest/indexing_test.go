@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"datapunk/server/nodetest"
 )
@@ -167,14 +168,16 @@ func TestAutoIndexTakesBack(t *testing.T) {
 	n := startAutoIndexing(t, "slower", "ignored")
 	const sleepy = "SELECT pg_sleep(current_setting('test.sleep')::float8) FROM slower WHERE code = #"
 	n.Run("SET test.sleep = 0; SET enable_indexscan = off; SET enable_bitmapscan = off")
+	start := time.Now()
 	runTimes(n.Conn, 9, sleepy)
+	longer := max(0.03, time.Since(start).Seconds()/4) // than the mean so far, also on a busy machine
 	n.search("ignored", 9)
 	n.awaitLog("slower", "created")
 	n.awaitLog("ignored", "created")
 	n.awaitRound()
 	n.search("ignored", 20)
 	n.awaitLog("ignored", "dropped: not used")
-	n.Run("RESET ALL; SET test.sleep = 0.03")
+	n.Run(fmt.Sprint("RESET ALL; SET test.sleep = ", longer))
 	runTimes(n.Conn, 10, sleepy)
 	n.awaitLog("slower", "dropped: did not help")
 	n.Restart()

@@ -3,6 +3,7 @@ package servertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/server/config"
+	"datapunk/server/nodetest"
 )
 
 func run(t *testing.T, conn *pgx.Conn, list ...string) {
@@ -71,6 +73,20 @@ func TestDeferredUndone(t *testing.T) {
 }
 
 // TestTerminate ends an idle session with 57P01, and a busy one too.
+// A session cannot exit before it has dropped its temporary tables, which another session's lock delays here.
+func TestTerminateTimeout(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	victim := n.As("postgres")
+	victim.Run("CREATE TEMP TABLE t (a int)")
+	n.Run("BEGIN; LOCK " + victim.Run("SELECT pg_my_temp_schema()::regnamespace") + ".t")
+	n.Want(fmt.Sprintf("SELECT pg_terminate_backend(%d, 20)", victim.PID()), "f")
+	n.Run("COMMIT")
+	victim = n.As("postgres")
+	victim.Run("CREATE TEMP TABLE t (a int); SELECT pg_advisory_lock(2)")
+	n.Want(fmt.Sprintf("SELECT pg_terminate_backend(%d, 60000) AND pg_try_advisory_lock(2)", victim.PID()), "t")
+}
+
 func TestTerminate(t *testing.T) {
 	ctx := context.Background()
 	url := Start(t)

@@ -178,6 +178,8 @@ type Activity interface {
 	PID() int32
 	Cancel(pid int32) (bool, error)
 	Terminate(pid int32) (bool, error)
+	// AwaitExit reports whether a session ends within the given milliseconds, and warns if not.
+	AwaitExit(pid int32, timeout int64) (bool, error)
 	BlockedBy(pid int32) []int32
 	// XID is the transaction's number; assign allots one if there is none (else 0).
 	XID(assign bool) uint64

@@ -160,7 +160,10 @@ func sessions(t function.Table) {
 		if timeout < 0 {
 			return false, pgerr.New(pgerr.NumericValueOutOfRange, "\"timeout\" must not be negative")
 		}
-		return c.Env.Activity.Terminate(pid)
+		if signaled, err := c.Env.Activity.Terminate(pid); !signaled || err != nil || timeout == 0 {
+			return signaled, err
+		}
+		return c.Env.Activity.AwaitExit(pid, timeout)
 	})
 	t["pg_blocking_pids"] = function.Row(pids)
 	t["pg_isolation_test_session_is_blocked"] = function.Row(blockedByAny)
