@@ -37,6 +37,7 @@ func (f folder) list() (names []string) {
 }
 
 // ParsePath reads a list of directories, with colons between them. $system stands for what is built in.
+// Files may be in a directory itself or, as in PostgreSQL, in its subdirectory "extension".
 func ParsePath(text string) Path {
 	var p Path
 	for _, name := range filepath.SplitList(text) {
@@ -45,7 +46,7 @@ func ParsePath(text string) Path {
 		case "$system":
 			p = append(p, builtIn{})
 		default:
-			p = append(p, folder(name))
+			p = append(p, folder(name), folder(filepath.Join(name, "extension")))
 		}
 	}
 	return p
