@@ -172,7 +172,9 @@ func failed(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	row := format.Rejected{Fields: load.FieldsOf(s, f.Columns, f.New, 0), Err: e}
 	return result, s.As(table.Owner, func() error {
 		errors, err := load.ErrorTable(s, f.Args[1], table)
-		if err != nil {
+		if pgerr.Is(err, pgerr.UndefinedTable) {
+			return pgerr.Newf(pgerr.UndefinedTable, "%s, whose error table %s does not exist", e.Message, f.Args[1]).WithHint(recreateHint)
+		} else if err != nil {
 			return err
 		}
 		l := load.New(s, load.Options{Target: table, Errors: errors, Tolerant: true})

@@ -14,7 +14,7 @@ const extension = "datapunk_quality"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, DDL: followErrorTables, Health: health, Jobs: listJobs,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, DDL: afterDDL, Health: health, Jobs: listJobs,
 		Views:            []ext.View{expectationsView, checksView, resultsView},
 		BuiltinFunctions: slices.Concat(expectationFunctions, checkFunctions, []ext.BuiltinFunction{profileFunction})})
 }

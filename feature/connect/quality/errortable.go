@@ -7,8 +7,32 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
 )
+
+const recreateHint = "Drop the expectation and add it again, which creates the error table."
+
+func afterDDL(s ext.Session, c *ext.DDLCommand) error {
+	for _, id := range c.Changed {
+		if old, ok := c.Before.Get(id.Class, id.OID).(*desc.Relation); ok && c.After.Relation(id.OID) == nil && old.Number("raw") != 0 {
+			warnOfDrop(s, c.After, ext.QualifiedName(c.Before, old))
+		}
+	}
+	return followErrorTables(s, c)
+}
+
+// warnOfDrop names the expectations that remain after their error table was dropped.
+func warnOfDrop(s ext.Session, c catalog.Snapshot, errorTable string) {
+	for o := range c.All(desc.ClassTrigger) {
+		if t := o.(*desc.TriggerDef); t.Function == triggerFunction && t.Parent == 0 && len(t.Args) == 2 && t.Args[1] == errorTable {
+			e := pgerr.Newf(pgerr.Warning, "expectation \"%s\" of table %s has lost its error table, and now rejects the rows that fail it",
+				t.Name, ext.QualifiedName(c, c.Relation(t.Table))).WithHint(recreateHint)
+			e.Severity = "WARNING"
+			s.Notice(e)
+		}
+	}
+}
 
 // followErrorTables gives the triggers of expectations the new names of their error tables.
 func followErrorTables(s ext.Session, c *ext.DDLCommand) error {
