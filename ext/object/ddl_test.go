@@ -1,6 +1,7 @@
 package object_test
 
 import (
+	"slices"
 	"testing"
 
 	"datapunk/server/nodetest"
@@ -59,4 +60,29 @@ func TestCreationHoldsOffDrops(t *testing.T) {
 	}
 	creator.Run("BEGIN; DROP TABLE t")
 	n.Fails("SELECT datapunk.add_step('w', 's', 'TABLE t')", "lock timeout")
+}
+
+func TestExpectationWithoutErrorTable(t *testing.T) {
+	_, app := start(t)
+	app.Run("SELECT datapunk.add_expectation('u', 'positive', 'x > 0', 'quarantine'), datapunk.add_expectation('u', 'small', 'x < 9', 'warn'); DROP TABLE u_errors")
+	if !slices.Contains(app.Notices, `expectation "positive" of table public.u has lost its error table, and now rejects the rows that fail it`) {
+		t.Errorf("no warning among %q", app.Notices)
+	}
+	app.Fails("INSERT INTO u VALUES (1, 0)", `violates expectation "positive", whose error table public.u_errors does not exist`)
+	app.Fails("INSERT INTO u VALUES (1, 9)", `violates expectation "small", whose error table`)
+	app.Want("INSERT INTO u VALUES (1, 1); TABLE u", "1|1")
+}
+
+func TestInsertsOfEarlierDump(t *testing.T) {
+	n, app := start(t)
+	n.Run("CREATE EXTENSION timescaledb")
+	app.Run(jobProcedure + "; SELECT datapunk.create_topic('news'); CREATE TABLE own (r regrole)")
+	stranger := "'" + n.Run("SELECT 'other'::regrole::oid") + "'"
+	for _, name := range []string{"'a'", "'b'", "'c'", "'d'"} { // a repeated statement gets a cached plan
+		n.Run("INSERT INTO datapunk_topic.groups VALUES ('public.news', " + name + ", 0, " + stranger + ", 0, NULL), ('public.news', " + name + ", 1, 'app', 0, NULL)")
+		n.Run("INSERT INTO _timescaledb_config.bgw_job (application_name, owner, schedule_interval, proc_schema, proc_name, scheduled, initial_start) VALUES (" + name + ", " + stranger + ", '1 h', 'public', 'p', false, now())")
+	}
+	n.Want("SELECT DISTINCT partition, owner FROM datapunk_topic.groups ORDER BY 1", "0|1", "1|app")
+	n.Want("SELECT DISTINCT owner FROM _timescaledb_config.bgw_job", "1")
+	n.Want("INSERT INTO own VALUES ("+stranger+") RETURNING r", "other")
 }

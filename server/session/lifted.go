@@ -262,6 +262,9 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 	}
 	out.result = s.analyzeForCache(p, snapshot, query, nil)
 	for _, t := range p.Params {
+		if t.OID == types.OIDRegrole && query.Change != nil { // copycmd.ReplaceDroppedRoles needs the literal
+			return out, nil
+		}
 		v := vector.New(t, 1)
 		v.Const = true
 		out.params = append(out.params, v)

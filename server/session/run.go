@@ -18,6 +18,7 @@ import (
 	"datapunk/planner/search"
 	"datapunk/server/admission"
 	"datapunk/server/client"
+	"datapunk/server/copycmd"
 	"datapunk/server/filesource"
 	"datapunk/server/guc"
 	"datapunk/server/hinting"
@@ -161,6 +162,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		if query, err = b.Statement(node); err != nil {
 			return nil, err
 		}
+		copycmd.ReplaceDroppedRoles(snapshot, node, query)
 		if err := s.checkRelationOwners(snapshot, query.Uses); err != nil {
 			return nil, err
 		}
