@@ -54,7 +54,8 @@ var events = []event{
 	{name: "drop and create", each: dropAndCreate},
 	{name: "pgroll", each: migrate},
 	{name: "hypertable", each: withExtension("timescaledb", "SELECT create_hypertable('{table}', '{column}', migrate_data => true, if_not_exists => true)")},
-	{name: "distribute", each: withExtension("citus", "SELECT create_distributed_table('{table}', 'id', shard_count => 2)")},
+	{name: "distribute", each: withExtension("citus", `SELECT create_distributed_table('{table}', shard_count => 2, distribution_column =>
+		(SELECT attname FROM pg_attribute WHERE attrelid = '{table}'::regclass AND attnum > 0 ORDER BY attname <> 'id', attnum LIMIT 1))`)},
 
 	{name: "truncate", each: script("TRUNCATE {table}")},
 	{name: "attach and detach", first: true, partitioning: " PARTITION BY RANGE ({column}); CREATE TABLE {schema}.rest PARTITION OF {table} DEFAULT", each: attachAndDetach},

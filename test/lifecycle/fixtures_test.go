@@ -85,12 +85,12 @@ func fixtures(url string) []Fixture {
 		Kind: "queue", Table: "pgmq.q_mail", Column: "vt", Install: "CREATE EXTENSION pgmq\n\nALTER SCHEMA pgmq OWNER TO team; GRANT ALL ON pgmq.meta TO team",
 		Create: "SELECT pgmq.create('mail')", Exercise: "SELECT pgmq.send('mail', '{n}')", Works: "SELECT message = '{n}' FROM pgmq.pop('mail')",
 		Refuses: []string{"rename column", "retype column", "drop its column", "rename table", "rename schema", "set schema",
-			"drop another column", "pgroll", "distribute", "attach and detach"},
+			"drop another column", "pgroll", "attach and detach"},
 	}, {
 		Kind: "volume", Table: "{schema}.t", Column: "data", Install: grant("create_volume"), Create: "SELECT datapunk.create_volume('{table}', '1MB')",
 		Exercise: "SELECT datapunk.snapshot_volume('{table}', 's{n}'); SELECT datapunk.restore_volume('{table}', 's{n}')",
 		Works:    "SELECT bool_or(v::text ~ 's{n}') FROM datapunk.volumes v",
-		Refuses:  []string{"rename column", "retype column", "drop its column", "hypertable", "distribute", "attach and detach"},
+		Refuses:  []string{"rename column", "retype column", "drop its column", "hypertable", "attach and detach"},
 	}, {
 		Kind: "cron job", Unattached: true, Install: "CREATE EXTENSION pg_cron\n\nGRANT USAGE ON SCHEMA cron TO team",
 		Create:   "CREATE TABLE public.chores (id int PRIMARY KEY); SELECT cron.schedule('chores', '1 second', 'DELETE FROM public.chores')",

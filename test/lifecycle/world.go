@@ -241,7 +241,9 @@ func (w *world) check() {
 }
 
 // refusal matches the errors that give a reason: not supported, dependent objects, wrong state or type, an unsuitable table, or rights.
-var refusal = regexp.MustCompile(`^(0A000|2BP01|55...|42809|42P16|22023|42804|42703|42883|42501) |permission denied|pg_restore.*(blocked by|forbids|cannot drop inherited)`)
+// An undefined column or function is a fault, except where a volume's CHECK constraint rejects a new type.
+var refusal = regexp.MustCompile(`^(0A000|2BP01|55...|42809|42P16|22023|42804|42501) |` +
+	`^42883 function length\(timestamp|permission denied|pg_restore.*(blocked by|forbids|cannot drop inherited)`)
 
 // undergo applies an event. If strict, exactly the declared fixtures have to refuse it.
 func (w *world) undergo(e event, strict bool) {
