@@ -69,3 +69,47 @@ func TestNewSourceHasNewProgress(t *testing.T) {
 	main.Run(script + script + "SELECT datapunk.resume_pipeline('p')")
 	main.Await("SELECT id FROM copy ORDER BY 1", "1", "9")
 }
+
+func TestMergeAfterReuseOfColumnName(t *testing.T) {
+	const reuse = "ALTER TABLE t RENAME day TO created; ALTER TABLE t ADD day date"
+	for name, create := range map[string]string{
+		"policy":      "SELECT datapunk.add_retention_policy('t', '1 day', 'day')",
+		"check":       "SELECT datapunk.add_quality_check('c', 'SELECT day FROM t')",
+		"expectation": "SELECT datapunk.add_expectation('t', 'e', 'day IS NOT NULL')",
+		"constraint":  "ALTER TABLE t ADD CHECK (day IS NOT NULL)",
+		"index":       "CREATE UNIQUE INDEX ON t (day)",
+		"row policy":  "CREATE POLICY p ON t USING (day IS NULL)",
+		"view":        "CREATE VIEW v AS SELECT day FROM t",
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, main := start(t)
+			main.Run("SELECT datapunk.add_quality_check('older', 'SELECT day FROM t')")
+			b := branch(t, n, main)
+			main.Run(reuse)
+			b.Run("BEGIN; SELECT dolt_merge('main'); ROLLBACK")
+			b.Run(create)
+			main.Fails(merge, "its name to another column")
+			b.Fails("SELECT dolt_merge('main')", "its name to another column")
+			b.Run(reuse)
+			main.Run(merge)
+		})
+	}
+}
+
+func TestMergeEnforcesExpectations(t *testing.T) {
+	n, main := start(t)
+	main.Run(`CREATE TABLE p (id int PRIMARY KEY, low int, high int) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
+		INSERT INTO p VALUES (1, 0, 9); SELECT datapunk.add_expectation('p', 'ordered', 'low < high'), datapunk.add_expectation('p', 'shared', 'id = 1', 'warn')`)
+	b := branch(t, n, main)
+	b.Run("CREATE TABLE p2 PARTITION OF p DEFAULT; INSERT INTO p VALUES (2, -1, 0); SELECT datapunk.add_expectation('p', 'later', 'id < 2')")
+	for _, severity := range []string{"reject", "quarantine"} {
+		main.Run("SELECT datapunk.add_expectation('p', 'positive', 'low >= 0', '" + severity + "')")
+		main.Fails(merge, `violates expectation "positive"`)
+		main.Run("SELECT datapunk.drop_expectation('p', 'positive')")
+	}
+	main.Run("SELECT datapunk.add_expectation('p', 'positive', 'low >= 0', 'warn'), datapunk.add_expectation('p', 'off', 'false'); ALTER TABLE p DISABLE TRIGGER off")
+	main.Want(merge+"; SELECT constraint_name FROM p_errors ORDER BY 1", "positive", "shared")
+	main.Run("UPDATE p1 SET low = 6")
+	b.Run("UPDATE p1 SET high = 3")
+	main.Fails(merge, `violates expectation "ordered"`)
+}

@@ -228,3 +228,27 @@ func TestUpgradeBranches(t *testing.T) {
 	u.admin.Want("SELECT decrypted_secret FROM vault.decrypted_secrets", "s3cr3t")
 	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
 }
+
+func TestUpgradeConversions(t *testing.T) {
+	u := startOld(t, false, "reset")
+	u.user.Run("CREATE TABLE bill (id int PRIMARY KEY, total int); INSERT INTO bill VALUES (1, 100); CREATE TABLE empty (LIKE bill)")
+	for name, sql := range map[string]string{
+		"euros":  "ALTER TABLE bill ALTER total TYPE int USING total / 100\n\nSELECT dolt_branch('nested')",
+		"unseen": "ALTER TABLE empty ALTER total TYPE int USING total / 100",
+		"benign": "ALTER TABLE bill ALTER total TYPE int USING abs(total)\n\nINSERT INTO bill VALUES (3, 300)",
+		"plain":  "INSERT INTO bill VALUES (4, 400)",
+	} {
+		u.user.Run("SELECT dolt_branch('" + name + "')")
+		u.in("app", "shop/"+name, sql)
+	}
+	u.user.Run("INSERT INTO bill VALUES (2, 200); INSERT INTO empty VALUES (2, 200)")
+	u.replaceBinary()
+	for _, name := range []string{"euros", "nested", "unseen", "benign"} {
+		u.dial("app", "shop/"+name).Fails("SELECT dolt_merge('main')", "may have converted")
+		if name != "unseen" { // which has nothing to merge
+			u.user.Fails("SELECT dolt_merge('"+name+"')", "may have converted")
+		}
+	}
+	u.user.Run("SELECT dolt_merge('plain')")
+	u.user.Want("SET datapunk.merge_unverified = on; SELECT dolt_merge('benign'); SELECT sum(total) FROM bill", "1000")
+}

@@ -201,9 +201,7 @@ func (m *merge) withoutSideEffects(c catalog.Snapshot, tables []*desc.Relation) 
 		rel := c.Relation(oid)
 		for _, trigger := range rel.Triggers {
 			original := c.Get(desc.ClassTrigger, trigger).(*desc.TriggerDef)
-			if disabled := *original; !m.fires(original) {
-				disabled.Enabled, changed[original] = 'D', &disabled
-			}
+			changed[original] = m.duringMerge(c, original)
 		}
 		for i := range rel.Rules {
 			edit(rel).Rules[i].Enabled = 'D'

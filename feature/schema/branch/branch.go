@@ -31,7 +31,8 @@ func init() {
 	ext.Register(ext.Extension{Name: extension, Views: append(views, commitViews...), BuiltinFunctions: functions, TableFunctions: findTableFunction,
 		DDL: afterDDL, Metrics: metrics,
 		Settings: []ext.Setting{{Name: maxCommits, Kind: "integer", Default: "1000", Min: 1, Max: 10000, Context: "sighup",
-			About: "Sets how many commits a database and its branches keep.", More: "Heads, tags and merge bases are kept in any case."}}})
+			About: "Sets how many commits a database and its branches keep.", More: "Heads, tags and merge bases are kept in any case."},
+			{Name: mergeUnverified, Kind: "bool", Default: "off", Context: "user", About: "Merges rows of tables whose columns an earlier release may have converted."}}})
 }
 
 var (

@@ -34,7 +34,7 @@ func (r *repository) newCommit(database types.OID, parents []string, message str
 	id := make([]byte, 20)
 	r.s.Env().Random.Bytes(id)
 	c := &commit{Hash: strings.ToLower(base32.HexEncoding.EncodeToString(id)), Parents: parents, Database: database, Committer: r.s.User().Name,
-		Time: r.s.Host().Now().UTC().Truncate(time.Microsecond), Message: message}
+		Time: r.s.Host().Now().UTC().Truncate(time.Microsecond), Message: message, RecordsConversions: r.recordsOrigins()}
 	for _, hash := range parents {
 		if parent := r.commits[hash]; parent != nil && !c.Time.After(parent.Time) {
 			c.Time = parent.Time.Add(time.Microsecond)

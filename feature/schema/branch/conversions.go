@@ -67,6 +67,14 @@ func (m *merge) checkConversion(base *tableState, i int, changer, writer descend
 	case changed == nil || changed.Generated:
 		return m.checkDroppedColumn(base, i, changer, writer)
 	}
+	if changer.replaces(base, i) && !writer.replaces(base, i) {
+		if err := m.checkNewUsers(base, i, writer); err != nil {
+			return err
+		}
+	}
+	if err := m.checkUnrecorded(base, i, changer, writer); err != nil {
+		return err
+	}
 	converted := changer.redefines(base, i)
 	if converted && writer.redefines(base, i) && changed.Conversion == written.Conversion && origin.Find(base.Desc, changed) == origin.Find(base.Desc, written) {
 		return nil // both have run the same migration
@@ -128,10 +136,13 @@ func (p *tablePair) identifiesBy(position int) bool {
 
 // redefines reports whether the catalog shows that a column of the base was converted, or that another has taken its name.
 func (d descendant) redefines(base *tableState, i int) bool {
+	return base.Desc.Columns[i].Conversion != d.column(i).Conversion || reshaped(base.typeAt(i), d.typeAt(d.positions[i])) || d.replaces(base, i)
+}
+
+// replaces reports whether another column has taken the name of a column of the base.
+func (d descendant) replaces(base *tableState, i int) bool {
 	old, now := &base.Desc.Columns[i], d.column(i)
 	switch {
-	case old.Conversion != now.Conversion, reshaped(base.typeAt(i), d.typeAt(d.positions[i])):
-		return true
 	case base.Desc.OID != d.Desc.OID && (d.state.catalog.Relation(base.Desc.OID) != nil || base.state.catalog.Relation(d.Desc.OID) != nil):
 		return true // another table has the name
 	case old.Origin+now.Origin == "": // an earlier release has recorded nothing

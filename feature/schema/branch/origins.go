@@ -34,7 +34,7 @@ func recordOrigins(s ext.Session, c *ext.DDLCommand) error {
 	}
 	r := newRepository(s)
 	used, err := r.inUse()
-	if !used || err != nil || ext.ClusterVersion(s.Host()).Active < clusterversion.ManagesObjects {
+	if !used || err != nil || !r.recordsOrigins() {
 		return err
 	}
 	if r.x, err = r.s.DDL(); err != nil {
@@ -60,6 +60,10 @@ func recordOrigins(s ext.Session, c *ext.DDLCommand) error {
 		}
 	}
 	return nil
+}
+
+func (r *repository) recordsOrigins() bool {
+	return ext.ClusterVersion(r.s.Host()).Active >= clusterversion.ManagesObjects
 }
 
 // inUse reports whether the session's database has branches or commits.

@@ -46,6 +46,8 @@ type commit struct {
 	Automatic bool `json:"automatic,omitempty"`
 	// Orphan is set if Parents[0] is not the previous head of the branch.
 	Orphan bool `json:"orphan,omitempty"`
+	// RecordsConversions is set if all later conversions of columns are in the catalog. Its absence only makes merges stricter.
+	RecordsConversions bool `json:"conversions,omitempty"`
 }
 
 // branchState is the position of a branch in the commit graph.
