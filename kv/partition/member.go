@@ -235,6 +235,7 @@ func (s *Set) awaitAll() error {
 		return err
 	}
 	s.Agreed(at)
+	s.Oracle.Durable(at)
 	return nil
 }
 

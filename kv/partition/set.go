@@ -524,12 +524,19 @@ func (s *Set) Wait(c *Command) error {
 	return nil
 }
 
-// SyncLog waits until everything applied so far is durable: here, and in a cluster that this set leads.
+// SyncLog waits until everything applied so far is durable: here, and in a cluster that this set leads. Commits become visible
+// before the stream releases them, since its readers may query their rows.
 func (s *Set) SyncLog() error {
 	cells := s.cells.written.Load()
+	s.mu.Lock()
 	end, _ := s.Stream.Ends()
+	applied, alone := s.Oracle.NewestApplied(), !s.InCluster()
+	s.mu.Unlock()
 	if err := s.syncStore(); err != nil {
 		return err
+	}
+	if alone {
+		s.Oracle.Durable(applied)
 	}
 	if err := s.awaitAll(); err != nil {
 		return err

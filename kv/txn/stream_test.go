@@ -233,3 +233,20 @@ func TestStreamLeavesOut(t *testing.T) {
 		t.Errorf("the stream has %q", got)
 	}
 }
+
+// A reader of the stream may query the rows of a commit whose own goroutine has not yet seen the sync.
+func TestStreamedCommitIsVisible(t *testing.T) {
+	db := openMem(t, nil)
+	defer db.Close()
+	must(db.Stream().Hold(t.Context(), "reader", nil, nil))
+	s := db.NewSession()
+	defer s.Close()
+	tx := s.Begin(kv.TxnOptions{}).(*txn)
+	sure(tx.Put(kvtest.Key(5, "a"), nil))
+	sure(tx.apply(t.Context(), &tx.cmd))
+	sure(db.Stream().Flush())
+	if _, durable := db.Stream().Ends(); durable < tx.cmd.Entry.End || db.Visible() < tx.cmd.TS {
+		t.Errorf("durable to %d of %d, visible to %d of %d", durable, tx.cmd.Entry.End, db.Visible(), tx.cmd.TS)
+	}
+	sure(tx.awaitDurable(t.Context(), &tx.cmd))
+}
