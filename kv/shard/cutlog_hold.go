@@ -29,7 +29,11 @@ func (n *Node) handleStreamHolds() {
 			}
 		}
 		defer l.holding.Unlock()
-		if _, err := l.store.Stream().Hold(ctx, cutHold, nil, nil); err != nil && !errors.Is(err, kv.ErrHeld) {
+		err := kv.ErrNotHeld
+		for errors.Is(err, kv.ErrNotHeld) { // releaseOthers may come between, since the group is in no cut yet
+			_, err = l.store.Stream().Hold(ctx, cutHold, nil, nil)
+		}
+		if err != nil && !errors.Is(err, kv.ErrHeld) {
 			return 0, err
 		}
 		end, err := durableEnd(l.store.Stream())

@@ -8,9 +8,11 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"testing"
 
+	"datapunk/cluster/rpc"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -86,6 +88,27 @@ func TestMergedStream(t *testing.T) {
 		if holds := store.Stream().Holds(); holds != nil {
 			t.Errorf("left behind: %v", holds)
 		}
+	}
+}
+
+func TestSweepDuringHold(t *testing.T) {
+	c, ctx := newCluster(t), t.Context()
+	session := c.stores[0].NewSession()
+	defer session.Close()
+	writer := session.Begin(kv.TxnOptions{}) // for which the hold waits
+	check(writer.Put(c.key(0), nil))
+	held := make(chan error)
+	go func() {
+		_, err := holdStream.Call(ctx, c.node, 1, rpc.None{})
+		held <- err
+	}()
+	for !hasCutHold(c.stores[0].Stream()) {
+		runtime.Gosched()
+	}
+	must(trimStream.Call(ctx, c.node, 1, 0))
+	writer.Rollback()
+	if err := <-held; err != nil || !hasCutHold(c.stores[0].Stream()) {
+		t.Errorf("the stream is not held: %v", err)
 	}
 }
 
