@@ -200,31 +200,46 @@ var totalOrder = regexp.MustCompile(` ORDER BY 1[A-Z0-9, ]*$|` + sqlfuzz.InOrder
 
 // answer runs a statement; one that changes tables with their contents behind it, and undone.
 func (s *side) answer(limit time.Duration, sql string, change bool, contents string) []string {
-	ctx, cancel := context.WithTimeout(context.Background(), limit+patience/2)
-	defer cancel()
-	if limit != patience {
-		s.conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", limit.Milliseconds())).ReadAll()
-		defer func() { s.conn.Exec(context.Background(), "RESET statement_timeout").ReadAll() }()
-	}
 	b := Block{Head: "statement", SQL: sql, Unordered: !totalOrder.MatchString(sql)}
-	begin, undo := "BEGIN", "ROLLBACK"
 	if change {
 		b.SQL += "\n;" + contents
 	}
-	within := s.conn.TxStatus() == 'T' // of a transaction that no error may end
-	if within {
-		begin, undo = "SAVEPOINT asked", "ROLLBACK TO asked; RELEASE asked"
+	var begin, undo []string
+	switch {
+	case s.conn.TxStatus() == 'T': // no error may end the transaction, so the limit is set within the savepoint
+		begin, undo = []string{"SAVEPOINT asked"}, []string{"ROLLBACK TO asked", "RELEASE asked"}
+	case change:
+		begin, undo = []string{"BEGIN"}, []string{"ROLLBACK"}
 	}
-	if change || within {
-		if _, err := s.conn.Exec(ctx, begin).ReadAll(); err != nil { // else the change would stay
-			return []string{"LOST " + err.Error()}
-		}
-		defer func() { s.conn.Exec(context.Background(), undo).ReadAll() }()
+	if limit != patience {
+		begin, undo = append(begin, fmt.Sprintf("SET statement_timeout = %d", limit.Milliseconds())), append(undo, "RESET statement_timeout")
 	}
+	if err := s.insist(begin); err != nil { // else the change would stay
+		return []string{"LOST " + err.Error()}
+	}
+	defer s.insist(undo)
+	grace := patience / 2
+	if testing.Short() { // other tests run at the same time
+		grace *= 20
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), limit+grace)
+	defer cancel()
 	began := time.Now()
 	lines := b.Run(ctx, s.conn, &s.notices)
 	s.took = time.Since(began)
 	return rounded(lines, b.Unordered)
+}
+
+// insist runs short statements, and repeats those that time out on a busy machine.
+func (s *side) insist(statements []string) error {
+	for len(statements) > 0 {
+		if err := s.conn.Exec(context.Background(), statements[0]).Close(); err == nil {
+			statements = statements[1:]
+		} else if code(err) != "57014" {
+			return err
+		}
+	}
+	return nil
 }
 
 // rounded leaves the digits of floats that do not depend on the order of a sum.
