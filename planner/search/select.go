@@ -120,7 +120,7 @@ func (s *Search) selectFrom(q *logical.Query, node plan.Node) (plan.Node, error)
 	if node, err = s.windows(node, windows, targets); err != nil {
 		return nil, err
 	}
-	if !q.Grouped && len(q.Windows) == 0 && !q.Distinct && len(q.On) == 0 {
+	if !q.Distinct && len(q.On) == 0 {
 		if n, ok, err := s.sortFirst(q, node, targets); ok || err != nil {
 			return n, err
 		}
@@ -147,9 +147,14 @@ func worthPostponing(target expr.Expr, keys []plan.SortKey) bool {
 }
 
 // sortFirst orders and cuts before the select list is computed, where that saves
-// calls that are expensive or have effects, or where an index gives the order.
+// expensive calls or an index gives the order. As in PostgreSQL, volatile functions always run in the order of the result.
 func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, bool, error) {
 	if len(q.OrderBy) == 0 || q.SetReturning {
+		return nil, false, nil
+	}
+	plain := !q.Grouped && len(q.Windows) == 0
+	effects := slices.ContainsFunc(targets, func(t logical.Target) bool { return volatile(t.Expr) })
+	if !plain && !effects {
 		return nil, false, nil
 	}
 	keys, err := s.sortKeys(q, targets)
@@ -159,10 +164,13 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 	keys = slices.DeleteFunc(keys, func(k plan.SortKey) bool { return same(node, k.Expr) })
 	expensive := false
 	for _, t := range targets {
-		expensive = expensive || volatile(t.Expr) || expr.HasSubquery(t.Expr) || worthPostponing(t.Expr, keys)
+		expensive = expensive || expr.HasSubquery(t.Expr) || worthPostponing(t.Expr, keys)
 	}
-	ordered := s.ordered(node, keys, q)
-	if ordered == nil && !(expensive && q.Limit != nil) {
+	var ordered plan.Node
+	if plain || len(keys) == 0 {
+		ordered = s.ordered(node, keys, q)
+	}
+	if ordered == nil && !effects && !(expensive && q.Limit != nil) {
 		return nil, false, nil
 	}
 	if ordered != nil {
