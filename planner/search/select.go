@@ -147,7 +147,7 @@ func worthPostponing(target expr.Expr, keys []plan.SortKey) bool {
 }
 
 // sortFirst orders and cuts before the select list is computed, where that saves
-// expensive calls or an index gives the order. As in PostgreSQL, volatile functions always run in the order of the result.
+// expensive calls or an index gives the order. It also does so for volatile targets, unless a sort key is volatile too.
 func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, bool, error) {
 	if len(q.OrderBy) == 0 || q.SetReturning {
 		return nil, false, nil
@@ -178,8 +178,8 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 	} else {
 		node = s.sort(node, keys, q)
 	}
-	if !q.WithTies {
-		// The limit goes below the projection.
+	if !q.WithTies && !(effects && q.Offset != nil) {
+		// The limit goes below the projection, unless OFFSET would skip effects.
 		bare := *q
 		bare.Targets = nil
 		var err error
@@ -194,8 +194,12 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 	if node, err = s.project(node, targets); err != nil {
 		return nil, false, err
 	}
-	n, err := s.finish(q, node)
-	return n, true, err
+	if q.WithTies {
+		node, err = s.finish(q, node)
+	} else if node, err = s.limit(q, node, nil); err == nil {
+		node = trim(node, q.Targets)
+	}
+	return node, true, err
 }
 
 // same tells whether an expression has one value for all rows of a node, as those of an outer query's row do.
