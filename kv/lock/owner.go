@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"hash/maphash"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,7 @@ type Owner struct {
 	reads      func() kv.Timestamp // the oldest snapshot it reads, 0 for none
 	era        atomic.Uint64       // transactions that have ended
 	outwaits   atomic.Pointer[outwaiting]
+	releasing  atomic.Bool // during RollbackTo
 
 	fast struct {
 		sync.Mutex
@@ -419,6 +421,7 @@ func (o *Owner) ReleaseAll(dep kv.Timestamp) {
 
 // RollbackTo releases what was gained after a mark.
 func (o *Owner) RollbackTo(mark int, dep kv.Timestamp) {
+	o.releasing.Store(true)
 	n := len(o.grants)
 	for ; n > 0 && o.grants[n-1].position >= mark; n-- {
 		o.release(o.grants[n-1], dep)
@@ -426,6 +429,17 @@ func (o *Owner) RollbackTo(mark int, dep kv.Timestamp) {
 	}
 	o.grants = o.grants[:n]
 	o.unshelve(mark, dep)
+	o.releasing.Store(false)
+}
+
+// releasingHolder returns a holder of a conflicting mode that is releasing locks, or nil.
+func (o *object) releasingHolder(mode uint8) *Owner {
+	for _, h := range o.holders {
+		if h.mask&conflict[o.kind()][mode] != 0 && h.owner.releasing.Load() {
+			return h.owner
+		}
+	}
+	return nil
 }
 
 func (o *Owner) release(g grant, dep kv.Timestamp) {
@@ -516,8 +530,15 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 	} else {
 		switch wait.Policy {
 		case kv.NoWait, kv.Skip:
+			holder := obj.releasingHolder(mode)
 			sh.drop(obj)
 			sh.Unlock()
+			if holder != nil { // Locks are released one by one, which must appear atomic.
+				for holder.releasing.Load() {
+					runtime.Gosched()
+				}
+				return o.acquire(ctx, hash, key, mode, note, wait, log)
+			}
 			o.owed += objectBytes // the object stays with its holder
 			if wait.Policy == kv.Skip {
 				return 0, kv.ErrSkipped
