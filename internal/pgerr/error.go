@@ -184,8 +184,8 @@ func Of(err error) *Error {
 
 // Is tells whether err is an *Error with the code.
 func Is(err error, code Code) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Code == code
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Code == code
 }
 
 func sprintf(format string, args []any) string {
