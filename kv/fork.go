@@ -21,6 +21,8 @@ type Forks interface {
 	Pinned(ctx context.Context, pin StorageID) (View, error)
 	// Depth returns the number of a storage's ancestors, which is 0 unless it is a fork.
 	Depth(StorageID) int
+	// Root returns a fork's oldest ancestor, and any other storage itself.
+	Root(StorageID) StorageID
 	// Compare returns the keys whose values differ. It costs about what has changed if the storages are the same or have a common
 	// ancestor, and otherwise reads both. In overflow storages it sees only committed writes.
 	Compare(from, to Revision) (Differences, error)

@@ -103,6 +103,11 @@ func (t *txn) hasRetainers() bool {
 
 func (f forks) Depth(id kv.StorageID) int { return len(f.t.db().ancestry(mvcc.Point{Storage: id})) - 1 }
 
+func (f forks) Root(id kv.StorageID) kv.StorageID {
+	list := f.t.db().ancestry(mvcc.Point{Storage: id})
+	return list[len(list)-1].Storage
+}
+
 // ancestry returns a point and the origins of it and its ancestors.
 func (db *DB) ancestry(p mvcc.Point) (list []mvcc.Point) {
 	for ok := true; ok; p, ok = db.set.Retention.Origin(p.Storage) {

@@ -235,7 +235,7 @@ func TestUpgradeConversions(t *testing.T) {
 	for name, sql := range map[string]string{
 		"euros":  "ALTER TABLE bill ALTER total TYPE int USING total / 100\n\nSELECT dolt_branch('nested')",
 		"unseen": "ALTER TABLE empty ALTER total TYPE int USING total / 100",
-		"benign": "ALTER TABLE bill ALTER total TYPE int USING abs(total)\n\nINSERT INTO bill VALUES (3, 300)",
+		"benign": "ALTER TABLE bill ALTER total TYPE int USING abs(total)\n\nINSERT INTO bill VALUES (3, 300)\n\nSELECT dolt_branch('heir')",
 		"plain":  "INSERT INTO bill VALUES (4, 400)",
 	} {
 		u.user.Run("SELECT dolt_branch('" + name + "')")
@@ -243,7 +243,7 @@ func TestUpgradeConversions(t *testing.T) {
 	}
 	u.user.Run("INSERT INTO bill VALUES (2, 200); INSERT INTO empty VALUES (2, 200)")
 	u.replaceBinary()
-	for _, name := range []string{"euros", "nested", "unseen", "benign"} {
+	for _, name := range []string{"euros", "nested", "unseen", "benign", "heir"} {
 		u.dial("app", "shop/"+name).Fails("SELECT dolt_merge('main')", "may have converted")
 		if name != "unseen" { // which has nothing to merge
 			u.user.Fails("SELECT dolt_merge('"+name+"')", "may have converted")

@@ -18,7 +18,7 @@ func (m *merge) checkUnrecorded(base *tableState, i int, changer, writer descend
 		suspect = c.old == nil || c.new != nil && c.new[k] != c.old.at(p.source[k]) || p.identifiesBy(k)
 		return !suspect
 	})
-	// A fork does not show whether its parent was rewritten.
+	// A conversion that came by a merge has only changed rows.
 	if err == nil && suspect && !rewritten && changer.typeAt(changer.positions[i]).same(base.typeAt(i)) {
 		suspect, err = changer.hasOtherValues(base, i)
 	}
@@ -29,13 +29,13 @@ func (m *merge) checkUnrecorded(base *tableState, i int, changer, writer descend
 	return err
 }
 
-// storageChanges reports whether a table or one of its partitions has another storage than in the base, and whether that is newer
-// than the base without being a fork. Every conversion makes such a storage.
+// storageChanges reports whether a table or one of its partitions has another storage than in the base, and whether the two
+// lack a common ancestor, as after every conversion.
 func (m *merge) storageChanges(d descendant) (moved, rewritten bool) {
 	for _, member := range d.Desc.Family(d.state.catalog) {
 		if old := counterpart(member, d.state.catalog, m.base.catalog); withRows(member) != nil && old != nil && old.Storage != member.Storage {
-			id := kv.StorageID(member.Storage)
-			moved, rewritten = true, rewritten || id > m.base.commit.Pin && m.r.txn.Forks().Depth(id) == 0
+			root := m.r.txn.Forks().Root
+			moved, rewritten = true, rewritten || root(kv.StorageID(member.Storage)) != root(kv.StorageID(old.Storage))
 		}
 	}
 	return moved, rewritten
