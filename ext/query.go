@@ -21,6 +21,8 @@ type Query struct {
 	// UserSQL is for a statement that the current role wrote, which then means what it would in a client's session. Otherwise other
 	// roles' objects cannot shadow built-in ones, and for a superuser their routines run as their owners.
 	UserSQL bool
+	// UserTables is for generated DDL whose tables are the user's own. They follow datapunk.default_organization; others are in key order.
+	UserTables bool
 	// IgnoreJSONCasts keeps to_json and similar functions from calling other roles' casts. It also affects views and constraints.
 	IgnoreJSONCasts bool
 	// Integrity checks need two options that foreign keys have: Newest reads all that is committed, at any isolation level,

@@ -85,6 +85,8 @@ type Relation struct {
 	Depends     []Need          `json:"needs,omitempty"`
 	// OwnedInternally marks a sequence whose dependency on Owned a superuser has made internal in pg_depend.
 	OwnedInternally bool `json:"ownedinternally,omitempty"`
+	// ByInsertion says that a table's rows are stored by row number even if it has a primary key. Primary is then 0.
+	ByInsertion bool `json:"byinsertion,omitempty"`
 	// Since is the commit that gave the relation its storage, Pending until then, if older
 	// versions of its rows are missing there; Before is where a table's are. They are kept
 	// in memory, since no snapshot outlives the server.

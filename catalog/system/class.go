@@ -120,7 +120,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, FileNode(s, c), tablespace, pages, rows, allVisible(s, c), toastOf(s, c),
 		len(c.Indexes) > 0, shared, byte(orElse(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
 		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || len(c.ForeignKeys) > 0 || len(c.References) > 0 || rechecked(c), hasSubclass(s, c), c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
-		frozenXID, minMXID, aclOf(s, c.Grants), portable(c.Options), bound)
+		frozenXID, minMXID, aclOf(s, c.Grants), PortableOptions(c.Options), bound)
 }
 
 // hasSubclass tells whether a table has children, or an index is attached to an index.
@@ -292,11 +292,11 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 	return keys
 }
 
-// portable are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
-// incremental views, partitioning and distribution stay, since a restored relation would otherwise behave differently.
-func portable(options []string) (out []string) {
+// PortableOptions are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
+// incremental views, partitioning, organization and distribution stay, since a restored relation would otherwise behave differently.
+func PortableOptions(options []string) (out []string) {
 	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter,
-		"datapunk.distribution_column", "datapunk.colocation", "datapunk.shard_count", "datapunk.reference"}
+		desc.OrganizationParameter, "datapunk.distribution_column", "datapunk.colocation", "datapunk.shard_count", "datapunk.reference"}
 	for _, o := range options {
 		name, _, _ := strings.Cut(o, "=")
 		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") || slices.Contains(kept, name) {

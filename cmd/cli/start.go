@@ -61,6 +61,8 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags.Func("http", "HOST:PORT for HTTP instead of the SQL port, or off; the health probes stay", func(text string) error { return o.Set("datapunk.http=" + text) })
 	flags.Func("postgres", "compatibility level: the major version of PostgreSQL that clients see, 15 or 17 (15)",
 		func(text string) error { return o.Set("datapunk.compatibility=" + text) })
+	flags.Func("organization", "the order in which new tables store their rows: key or insertion (key)",
+		func(text string) error { return o.Set("datapunk.default_organization=" + text) })
 	flags.StringVar(&g.profiles, "pprof", "", "loopback HOST:PORT at which go tool pprof finds profiles")
 	return flags
 }

@@ -133,10 +133,10 @@ func (b *builder) duplicate(x *Runner, err error, to *desc.Relation) error {
 	e.Constraint = b.rel.Name
 	x.TableError(to, e)
 	var d *kv.DuplicateKeyError
-	if !errors.As(err, &d) {
+	if !errors.As(err, &d) || b.index == nil {
 		return e
 	}
-	if def := b.rel.Index; def.Primary && def.Immediate { // the value is that of a row
+	if b.primary { // the value is that of a row
 		d.Value = nil
 	}
 	values, ok := b.index.KeyValues(d.Key, d.Value)

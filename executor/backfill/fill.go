@@ -27,6 +27,7 @@ func (x *Runner) BuildIndexes(old, r *desc.Relation, indexes []types.OID) error 
 
 // fill reads the rows of from and loads the given indexes of to. With rows it also loads the table, with the changes applied and
 // with new row numbers in the order of reading: that of the index whose key prefix is order, or else storage order.
+// A conversion to insertion order keeps the numbers, which record that order.
 func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, how *Changes, order []byte) error {
 	snapshot := x.Writer.Snapshot()
 	source, err := table.Open(from, snapshot)
@@ -105,7 +106,8 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	}
 	var written, rowKey []byte
 	read, all := make([][]byte, 0, readRows), make([]int32, 0, readRows)
-	total := 0
+	total, highest := 0, uint64(0)
+	keepsNumbers := to.ByInsertion && from.Primary != 0
 	for {
 		batch, err := next()
 		if err != nil {
@@ -140,7 +142,11 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 				return err
 			}
 			if rows {
-				h.Number = numbering.Number(number+uint64(k), values, k)
+				counter := number + uint64(k)
+				if keepsNumbers {
+					counter, highest = h.Number, max(highest, h.Number)
+				}
+				h.Number = numbering.Number(counter, values, k)
 				if how != nil {
 					written = target.Codec.Encode(written[:0], h, values, k)
 				} else {
@@ -167,6 +173,11 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 					return err
 				}
 			}
+		}
+	}
+	if highest > uint64(total) {
+		if _, err := x.Counters.NextRow(x.Context, to.Storage, highest-uint64(total)); err != nil {
+			return err
 		}
 	}
 	if rows {

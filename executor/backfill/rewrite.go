@@ -43,7 +43,9 @@ func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) e
 		if oid == r.Primary {
 			index.Storage = r.Storage
 		} else {
-			x.Txn.DropStorage(kv.StorageID(index.Storage))
+			if index.Storage != old.Storage {
+				x.Txn.DropStorage(kv.StorageID(index.Storage))
+			}
 			if storage, err = x.Txn.CreateStorage(x.Context); err != nil {
 				return err
 			}

@@ -122,7 +122,7 @@ func strength(r *desc.Relation, a logical.Action) kv.Mode {
 	case *logical.SetOptions:
 		exclusive := func(option string) bool {
 			name, _, _ := strings.Cut(option, "=")
-			return slices.Contains(exclusiveOptions, name) || distribution.IsParameter(name)
+			return slices.Contains(exclusiveOptions, name) || distribution.IsParameter(name) || isOrganization(name)
 		}
 		if r.Kind != desc.ViewKind && !slices.ContainsFunc(a.Options, exclusive) {
 			return kv.ShareUpdateExclusive
@@ -279,7 +279,10 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 		if err := cmp.Or(invalid, err); err != nil {
 			return err
 		}
-		return x.applyDistribution(r)
+		if err := x.applyDistribution(r); err != nil || !slices.ContainsFunc(a.Options, isOrganization) {
+			return err
+		}
+		return x.applyOrganization(oid)
 	case *logical.EnableTriggers:
 		return x.enableTriggers(r, a)
 	case *logical.SetMark:

@@ -90,12 +90,15 @@ func (x *Executor) partitionBy(r *desc.Relation, column string) error {
 	}); err != nil {
 		return err
 	}
+	kept := []string{partition.GlobalParameter + "=on"}
 	for _, o := range r.Options {
-		if !strings.HasPrefix(o, partition.ByParameter) && !distribution.IsParameter(o) {
+		if isOrganization(o) {
+			kept = append(kept, o)
+		} else if !strings.HasPrefix(o, partition.ByParameter) && !distribution.IsParameter(o) {
 			x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", o)
 		}
 	}
-	r.Options = distribution.SpecOf(r).Apply([]string{partition.GlobalParameter + "=on"})
+	r.Options = distribution.SpecOf(r).Apply(kept)
 	r.Partition = &desc.PartitionDef{Strategy: 'r', Keys: []desc.PartitionKey{{Column: number, Type: col.Type, Collation: col.Collation, OpClass: class}}}
 	for _, oid := range r.References {
 		for _, f := range c.Relation(oid).ForeignKeys {

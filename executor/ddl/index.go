@@ -81,7 +81,7 @@ func (x *Executor) newIndex(u *logical.CreateIndex, mode kv.Mode) (r *desc.Relat
 	return r, name, nil
 }
 
-// addIndex makes an index and fills it, unless it is fresh. The primary key of a table, unless it is
+// addIndex makes an index and fills it, unless it is fresh. The primary key of a table in key order, unless it is
 // deferrable, becomes the key of its rows: they are written again, with all other indexes, since entries name
 // rows by their key. excludes, if not nil, is the EXCLUDE constraint that the index is to keep.
 func (x *Executor) addIndex(r *desc.Relation, name string, def desc.IndexDef, options []string, space types.OID, fresh bool, excludes *desc.Unique) (types.OID, error) {
@@ -110,7 +110,7 @@ func (x *Executor) addIndex(r *desc.Relation, name string, def desc.IndexDef, op
 	if err := x.Writer.Put(x.Context, index); err != nil {
 		return 0, err
 	}
-	if !def.Primary || !def.Immediate {
+	if !def.Primary || !def.Immediate || r.ByInsertion {
 		r.Indexes = append(r.Indexes, index.OID)
 		if excludes != nil {
 			excludes.Index = index.OID

@@ -76,6 +76,9 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 	if err := x.applyPartitioning(r); err != nil {
 		return err
 	}
+	if r.ByInsertion, err = x.wantsInsertionOrder(r); err != nil {
+		return err
+	}
 	if err := x.inheritDistribution(r); err != nil {
 		return err
 	}
@@ -409,7 +412,7 @@ func (x *Executor) usingIndex(r *desc.Relation, c *logical.Constraint, numbers [
 	}
 	old := r.Clone()
 	index.Index = &def
-	rebuilt := c.Deferrable || def.Primary
+	rebuilt := c.Deferrable || def.Primary && !r.ByInsertion
 	if rebuilt {
 		x.Txn.DropStorage(kv.StorageID(index.Storage))
 	}
@@ -424,7 +427,7 @@ func (x *Executor) usingIndex(r *desc.Relation, c *logical.Constraint, numbers [
 		for _, n := range numbers {
 			r.Columns[n-1].NotNull = true
 		}
-		if !c.Deferrable {
+		if !c.Deferrable && !r.ByInsertion {
 			r.Primary = index.OID
 		}
 	}
@@ -435,11 +438,14 @@ func (x *Executor) usingIndex(r *desc.Relation, c *logical.Constraint, numbers [
 	switch {
 	case r.Primary == index.OID:
 		return x.backfill().Rewrite(old, r, nil, nil)
-	case !rebuilt:
+	case !rebuilt && !slices.ContainsFunc(numbers, func(n int16) bool { return def.Primary && !old.Columns[n-1].NotNull }):
 		return x.Writer.Put(x.Context, r)
 	}
 	if err := x.Writer.Put(x.Context, r); err != nil {
 		return err
+	}
+	if !rebuilt {
+		return x.backfill().BuildIndexes(old, r, nil) // checks for nulls
 	}
 	return x.backfill().BuildIndexes(old, r, []types.OID{index.OID})
 }

@@ -156,12 +156,12 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 			return err
 		}
 	}
-	err = txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Policy: kv.Skip})
+	err = k.target.lock(key, kv.Wait{Policy: kv.Skip})
 	if errors.Is(err, kv.ErrSkipped) { // what becomes of the row counts only if it was there before the wait
 		if seen, err = k.sees(key); err == nil && seen == nil {
 			return k.missing(vals)
 		} else if err == nil {
-			err = txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Timeout: k.env.LockTimeout})
+			err = k.target.lock(key, kv.Wait{Timeout: k.env.LockTimeout})
 		}
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/keycodec"
@@ -123,6 +124,22 @@ func (k *targetKey) findOnce(vals []*vector.Vector) ([]byte, error) {
 		key = keycodec.Append(key, c.Column, row[k.def.Keys[slices.Index(p.numbers, c.Number)]-1], 0)
 	}
 	return key, nil
+}
+
+// lock takes the KeyShare lock of the last key. For an entry of a secondary index it first locks the row, in the order of writers,
+// so that the check conflicts with SELECT FOR UPDATE.
+func (k *targetKey) lock(key []byte, wait kv.Wait) error {
+	ctx, txn := k.env.Context, k.env.Txn
+	if !bytes.HasPrefix(key, k.asked.rows) {
+		entry, err := txn.Latest(ctx, key)
+		if err == nil && entry.Found {
+			err = txn.LockRow(ctx, k.rowKey(key, entry.Value), kv.KeyShare, wait)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return txn.LockRow(ctx, key, kv.KeyShare, wait)
 }
 
 // rowKey is the key of the row that the last key leads to, with the value that it has.

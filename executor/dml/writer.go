@@ -644,7 +644,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	wait := kv.Wait{Timeout: w.env.LockTimeout}
 	rowKey := key[len(w.Table.Prefix):]
 	if !w.numbering.Fits(number, cols, i) {
-		return pgerr.Unsupported("changing the distribution column of a table without a primary key").WithHint("Delete the row and insert it again.")
+		return pgerr.Unsupported("changing the distribution column of a table in insertion order or without a primary key").WithHint("Delete the row and insert it again.")
 	}
 	newKey := w.Table.RowKey(nil, cols, i, number)
 	if !bytes.Equal(rowKey, newKey) {
@@ -659,11 +659,13 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 		_, err := w.put(cols, i, number, old, nil, false)
 		return err
 	}
-	spared := true // no index needed a change
+	spared := true   // no index needed a change
+	rekeyed := false // the primary key, which is a secondary index, changes
 	for _, x := range w.Table.Indexes {
 		if w.spares(x, old, cols, i) {
 			continue
 		}
+		rekeyed = rekeyed || x.Unique && x.Desc.Index.Primary
 		wasIn, err := w.oldEntry(x, old, i, rowKey)
 		if err != nil {
 			return err
@@ -741,7 +743,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	} else if err := w.mayIndex(); err != nil {
 		return err
 	}
-	if err := w.remember(key, false); err != nil {
+	if err := w.remember(key, rekeyed); err != nil {
 		return err
 	}
 	if err := w.putRow(key, old, cols, i, number); err != nil {

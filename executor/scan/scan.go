@@ -460,6 +460,8 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				}
 			} else if s.spare != nil && s.spare.Again(s.spans[0]) {
 				s.scanner, s.spare = s.spare, nil
+			} else if s.looksUpEntries() {
+				s.scanner = &entryLookup{s.env, s.spans[0].Start}
 			} else {
 				s.scanner = s.env.View.Scan(s.spans[0], kv.ScanOptions{Reverse: s.node.Reverse, Limit: budget})
 				if local, ok := s.scanner.(interface{ WithPeers() kv.Scanner }); ok {

@@ -3,7 +3,7 @@
 //
 // A row's primary entry has the key storage prefix · row key and the row's bytes as
 // value. The row key is the primary key's columns (keycodec), or the row number as
-// 8 bytes for a table without one. The entries of indexes are made by their kind (package
+// 8 bytes for a table without one or in insertion order. The entries of indexes are made by their kind (package
 // index); docs/format/index.md has them all.
 package table
 
@@ -35,7 +35,7 @@ type Table struct {
 	Prefix  []byte
 	Key     []KeyColumn // of the primary key, none if rows go by number
 	Indexes []*Index    // secondary ones, being built included
-	Primary *Index      // the primary key's definition, or nil
+	Primary *Index      // the primary key if it is the row key, or nil
 	// Deferred lists columns whose large values are not fetched, but decoded as empty (plan.Scan.Deferred).
 	Deferred []int16
 

@@ -20,9 +20,11 @@ const (
 	GatesCatalog Version = 6
 	// ManagesObjects: it migrates the state of extensions, and dumps the objects that they declare.
 	ManagesObjects Version = 7
+	// OrdersByInsertion: it maintains a primary key that is a secondary index.
+	OrdersByInsertion Version = 8
 
 	// Current is the version of this binary.
-	Current = ManagesObjects
+	Current = OrdersByInsertion
 )
 
 // Status is what one node knows of its cluster.

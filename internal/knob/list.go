@@ -30,6 +30,9 @@ var (
 	CachePolicy                     = Text{"datapunk.cache_policy"}
 	Columnar                        = Flag{"datapunk.columnar"}
 	Compatibility                   = Text{"datapunk.compatibility"}
+	DefaultOrganization             = Text{"datapunk.default_organization"}
+	ShowOrganization                = Text{"datapunk.show_organization"}
+	SynchronizeSeqscans             = Flag{"synchronize_seqscans"}
 	Distribute                      = Text{"datapunk.distribute"}
 	ElectionTimeout                 = Whole{"datapunk.election_timeout"}
 	History                         = Whole{"datapunk.history"}

@@ -21,7 +21,8 @@ import (
 )
 
 // restoreSettings hold while a table is recreated, so that its definition and values are read as they were written.
-var restoreSettings = []string{"search_path=pg_catalog, pg_temp", "array_nulls=on", "standard_conforming_strings=on", "xmloption=content"}
+var restoreSettings = []string{"search_path=pg_catalog, pg_temp", "array_nulls=on", "standard_conforming_strings=on", "xmloption=content",
+	"datapunk.default_organization=key"}
 
 // tableRestore is the state of recreateTable.
 type tableRestore struct {
@@ -67,7 +68,8 @@ func (a *Admin) recreateTable(from Reader, table types.OID, newName string) erro
 		}
 	}
 	from.Format().Later = m.laterTypes(r)
-	steps, err := queryTexts(a.ctx, from, `SET search_path = ''; BEGIN ISOLATION LEVEL REPEATABLE READ; `+backup.TableSteps(table, newName))
+	steps, err := queryTexts(a.ctx, from, `SET search_path = ''; SET datapunk.show_organization = always; SET datapunk.default_organization = key;
+		BEGIN ISOLATION LEVEL REPEATABLE READ; `+backup.TableSteps(table, newName))
 	if err != nil {
 		return err
 	}

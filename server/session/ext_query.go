@@ -111,7 +111,7 @@ func (x extSession) originOf(q ext.Query) bind.Origin {
 	case q.IgnoreJSONCasts:
 		return bind.Origin{Kind: bind.FromExtension, Role: x.s.user.OID}
 	}
-	return bind.Origin{Kind: bind.FromServer, Role: x.s.user.OID}
+	return bind.Origin{Kind: bind.FromServer, Role: x.s.user.OID, UserTables: q.UserTables}
 }
 
 // start starts a statement with the snapshot and row security that q asks for.

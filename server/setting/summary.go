@@ -51,4 +51,6 @@ var summaries = map[string]string{
 	"session_authorization":       "The session user.",
 
 	"datapunk.list_internal_schemas": "Shows the built-in and internal schemas to catalog queries that exclude the system schemas.",
+	"datapunk.default_organization":  "Whether new tables store their rows in primary key order or in insertion order.",
+	"datapunk.show_organization":     "When pg_class.reloptions shows an organization that a table has by default.",
 }

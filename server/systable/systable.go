@@ -94,6 +94,9 @@ func (t Tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 		batch = all.Like()
 		batch.AppendRows(all.Cols, f.apply(all, vector.Sequence(nil, all.N)))
 	}
+	if column := t.optionsColumn(rel, numbers); column != 0 {
+		batch = t.showOrganization(batch, vector.Sequence(nil, batch.N), column)
+	}
 	return t.s.TableStats().FillSizeColumns(t.snapshot, rel, numbers, batch, nil, t.s.HighestRow)
 }
 
@@ -109,6 +112,10 @@ func (t Tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	if tablestats.HasSizeColumns(rel, numbers) {
 		numbers = append(slices.Clone(numbers), 1, tablestats.RelPages, tablestats.RelTuples)
 	}
+	options := t.optionsColumn(rel, numbers)
+	if options != 0 {
+		numbers = append(slices.Clone(numbers), 1)
+	}
 	filters := t.filters(rel)
 	for _, f := range filters {
 		numbers = slices.Concat(numbers, f.columns)
@@ -116,6 +123,9 @@ func (t Tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	batch, rows := t.s.System().Find(t.snapshot, rel, numbers, columns, keys)
 	for _, f := range filters {
 		rows = f.apply(batch, rows)
+	}
+	if options != 0 && len(rows) > 0 {
+		batch = t.showOrganization(batch, rows, options)
 	}
 	batch, err := t.s.TableStats().FillSizeColumns(t.snapshot, rel, numbers, batch, rows, t.s.HighestRow)
 	return batch, rows, err

@@ -17,6 +17,8 @@ type Origin struct {
 	Kind OriginKind
 	// Role is trusted besides the superusers.
 	Role types.OID
+	// UserTables says that the tables which a generated statement creates are the user's, and get the default organization.
+	UserTables bool
 }
 
 // OriginKind is a source of SQL. Each is stricter than the one before.

@@ -20,9 +20,9 @@ import (
 )
 
 var indexView = ext.View{OID: 15820, Name: "index_advice", Grantee: ext.Public, Rows: indexRows,
-	Comment: "Indexes that can go, and foreign keys that lack one. All rows can be applied together. A role sees its own tables; pg_read_all_stats sees all.",
+	Comment: "Indexes that can go, foreign keys that lack one, and primary keys that scatter rows. All rows can be applied together. A role sees its own tables; pg_read_all_stats sees all.",
 	Columns: []ext.Column{
-		{Name: "kind", Type: types.Text, Comment: "duplicate, covered, unused or unindexed_foreign_key."},
+		{Name: "kind", Type: types.Text, Comment: "duplicate, covered, unused, random_key or unindexed_foreign_key."},
 		{Name: "relation", Type: types.Text, Comment: "The table, qualified and quoted."},
 		{Name: "name", Type: types.Text, Comment: "The index or the foreign key."},
 		{Name: "reason", Type: types.Text, Comment: "The evidence."},
@@ -95,6 +95,7 @@ func (a *indexAdvisor) check(table *desc.Relation) {
 			a.drop(table, index, "unused", fmt.Sprintf("no scan on %d of %[1]d nodes in %.1f days", a.usage.Nodes, a.usage.Period.Hours()/24))
 		}
 	}
+	a.checkOrganization(table, remaining)
 	a.checkForeignKeys(table, remaining)
 }
 

@@ -214,7 +214,8 @@ func sameSlot(a, b desc.Column) bool { return a.Type == b.Type && a.Dropped == b
 
 // sharesAlike reports whether an index shares the storage of its table in both states or in neither.
 func (p *restoration) sharesAlike(want, have *desc.Relation) bool {
-	return want.Index == nil || want.Index.Primary == have.Index.Primary
+	return want.Index == nil ||
+		(p.want.catalog.Relation(want.Index.Table).Primary == want.OID) == (p.have.catalog.Relation(have.Index.Table).Primary == have.OID)
 }
 
 // extensionState reports whether a relation belongs to a table of an extension that has not changed.

@@ -118,6 +118,8 @@ func (p *tablePair) all() changes {
 			if err = p.compare(p.from, nil, emit); err == nil && more {
 				err = p.compare(nil, p.to, emit)
 			}
+		case p.from != nil && p.to != nil && (p.from.keyIndex != nil || p.to.keyIndex != nil) && p.sameLayout() && !p.whole:
+			err = p.compareByKey(emit)
 		case p.sameLayout() && !p.whole || p.from == nil || p.to == nil:
 			err = p.compare(p.from, p.to, emit)
 		default:
@@ -194,6 +196,9 @@ func (t *tableState) find(stored []byte, other row, positions []int) (row, error
 		if format.ParseText(t.style, v.Type.Undomained(), -1, other.at(positions[k.Number-1]).text, v, 0) != nil {
 			return nil, nil // no row can have that key
 		}
+	}
+	if t.keyIndex != nil {
+		return t.getByIndex()
 	}
 	return t.get(t.RowKey(nil, t.values, 0, 0))
 }

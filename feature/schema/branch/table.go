@@ -39,6 +39,10 @@ func (r row) at(position int) cell {
 // tableState is a table in a state. A nil one stands for a table that the state lacks.
 type tableState struct {
 	*table.Table
+	// Key is the primary key in either organization. keyIndex is its index if the table is in insertion order, or else nil.
+	Key      []table.KeyColumn
+	keyIndex *table.Index
+
 	state   state
 	r       *repository
 	style   *format.Context
@@ -67,6 +71,12 @@ func (r *repository) openTable(st state, rel *desc.Relation) (t *tableState, err
 	t.style.Names, t.style.ExtraFloatDigits = namesIn{t.style.Names, typed}, 1
 	if t.Table, err = table.Open(rel, typed); err != nil {
 		return nil, err
+	}
+	t.Key = t.Table.Key
+	for _, x := range t.Indexes {
+		if x.Unique && x.Desc.Index.Primary {
+			t.Key, t.keyIndex = x.Keys, x
+		}
 	}
 	t.values, _ = t.Row()
 	for i, c := range rel.Columns {

@@ -95,12 +95,8 @@ func (t *target) resolve(c catalog.Snapshot) (err error) {
 // A deferrable key may find two rows within a transaction, so the whole row is better.
 func (t *target) findKey(names []string) error {
 	own, _ := system.Identity(t.catalog, t.table)
-	if own == nil && t.table.Primary != 0 {
-		if primary := t.catalog.Relation(t.table.Primary).Index; primary.Immediate || !t.remote.Full {
-			for _, k := range primary.Keys {
-				own = append(own, k.Column)
-			}
-		}
+	if key := t.table.ImmediateKey(); own == nil && key != nil {
+		own = key.Columns
 	}
 	t.key, t.unique = nil, own != nil
 	for _, n := range own {

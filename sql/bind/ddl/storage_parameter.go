@@ -52,6 +52,8 @@ var parameters = []parameter{
 	{'t', "autovacuum_analyze_scale_factor", false, 0, 100},
 	{'t', columnar, false, 0, 0},
 	{'t', cachePolicy, false, 0, 0},
+	{'t', desc.OrganizationParameter, false, 0, 0},
+	{'p', desc.OrganizationParameter, false, 0, 0},
 	{'t', desc.IncrementalParameter, true, 0, 0},
 	{'t', desc.KeepDroppedParameter, true, 0, 0},
 	{'i', "fillfactor", false, 10, 100},
@@ -229,6 +231,13 @@ func (p *parameter) check(value string) error {
 		return nil
 	}
 	if p.name == desc.IncrementalParameter && strings.EqualFold(value, "deferred") {
+		return nil
+	}
+	if p.name == desc.OrganizationParameter {
+		if !strings.EqualFold(value, desc.KeyOrder) && !strings.EqualFold(value, desc.InsertionOrder) {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
+				WithDetail("Valid values are \"key\" and \"insertion\".")
+		}
 		return nil
 	}
 	if p.name == cachePolicy {

@@ -1,0 +1,28 @@
+package desc
+
+// OrganizationParameter is the storage parameter that chooses Relation.ByInsertion. Options has it only if a statement named it.
+const OrganizationParameter = "datapunk.organization"
+
+// Its values.
+const (
+	KeyOrder       = "key"
+	InsertionOrder = "insertion"
+)
+
+// Organization returns the order in which a table with a primary key stores its rows.
+func (r *Relation) Organization() string {
+	if r.ByInsertion {
+		return InsertionOrder
+	}
+	return KeyOrder
+}
+
+// ImmediateKey returns the primary key unless it is deferrable, or nil. It identifies a row in either organization.
+func (r *Relation) ImmediateKey() *Unique {
+	for i := range r.Uniques {
+		if u := &r.Uniques[i]; u.Primary && !u.Deferrable {
+			return u
+		}
+	}
+	return nil
+}

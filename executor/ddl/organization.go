@@ -1,0 +1,83 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/bind"
+	"datapunk/types"
+)
+
+// isOrganization reports whether a name, or a name=value, is desc.OrganizationParameter.
+func isOrganization(option string) bool {
+	name, _, _ := strings.Cut(option, "=")
+	return name == desc.OrganizationParameter
+}
+
+// wantsInsertionOrder decides the organization of a relation: by its parameter, its partitioned table, or the setting.
+// The tables of extensions and features ignore the setting.
+func (x *Executor) wantsInsertionOrder(r *desc.Relation) (bool, error) {
+	c, named := x.Writer.Snapshot(), partition.Parameter(r.Options, desc.OrganizationParameter)
+	switch {
+	case r.Kind != desc.Table && named != "":
+		return false, pgerr.Unsupported("parameter \"%s\" for a %s", desc.OrganizationParameter, words[r.Kind])
+	case r.Kind != desc.Table || named != "":
+		return strings.EqualFold(named, desc.InsertionOrder), nil
+	case r.Bound != nil:
+		return c.Relation(r.Parents[0]).ByInsertion, nil
+	case x.Extension != 0 || knob.DefaultOrganization.In(x.Env.Settings) != desc.InsertionOrder:
+		return false, nil
+	}
+	origin := x.Bind("", c, nil, false).Origin
+	return origin.Kind == bind.FromUser || origin.UserTables, nil
+}
+
+// applyOrganization follows SET or RESET of the parameter. Partitions lose their own, and follow their table.
+func (x *Executor) applyOrganization(oid types.OID) error {
+	r := x.Writer.Snapshot().Relation(oid)
+	byInsertion, err := x.wantsInsertionOrder(r)
+	if err == nil && byInsertion != r.ByInsertion {
+		err = x.reorganize(r, byInsertion)
+	}
+	if err != nil || r.Partition == nil {
+		return err
+	}
+	for _, oid := range r.Children {
+		if err := x.lock(oid, kv.AccessExclusive); err != nil {
+			return err
+		}
+		child := x.Writer.Snapshot().Relation(oid)
+		if child == nil {
+			continue
+		}
+		if err := x.owns(child); err != nil {
+			return err
+		}
+		if err := x.change(oid, func(c *desc.Relation) { c.Options = slices.DeleteFunc(c.Options, isOrganization) }); err != nil {
+			return err
+		}
+		if err := x.applyOrganization(oid); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reorganize converts a locked table. Without a primary key its rows are in insertion order either way.
+func (x *Executor) reorganize(old *desc.Relation, byInsertion bool) error {
+	r, key := old.Clone(), old.ImmediateKey()
+	r.ByInsertion, r.Primary = byInsertion, 0
+	if key == nil {
+		return x.Writer.Put(x.Context, r)
+	}
+	if !byInsertion {
+		r.Primary = key.Index
+		x.Txn.DropStorage(kv.StorageID(x.Writer.Snapshot().Relation(key.Index).Storage))
+	}
+	return x.backfill().Rewrite(old, r, nil, nil)
+}

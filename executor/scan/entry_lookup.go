@@ -1,0 +1,40 @@
+package scan
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/executor/op"
+	"datapunk/kv"
+)
+
+// entryLookup is a kv.Scanner for a span whose start is its only possible key. Unlike a scan, it reads through the row cache.
+type entryLookup struct {
+	env *op.Env
+	key []byte // nil once it was read
+}
+
+// looksUpEntries reports whether each span is a whole primary key of a table in insertion order.
+func (s *Table) looksUpEntries() bool {
+	return s.index != nil && s.index.Unique && s.index.Desc.Index.Primary && s.node.Heads == 0 && !s.node.Parallel &&
+		!slices.ContainsFunc(s.ranges, func(l limits) bool { return l.equal() != len(s.index.Keys) })
+}
+
+func (l *entryLookup) Next(ctx context.Context, batch *kv.Batch, _ int) error {
+	if batch.Reset(); l.key == nil {
+		return nil
+	}
+	value, found, err := l.env.View.Get(ctx, l.key)
+	if found {
+		batch.Append(l.key, value)
+	}
+	l.key = nil
+	return err
+}
+
+func (l *entryLookup) Again(span kv.Span) bool {
+	l.key = span.Start
+	return true
+}
+
+func (*entryLookup) Close() {}
