@@ -3,6 +3,7 @@ package ext
 import (
 	"time"
 
+	"datapunk/internal/meter"
 	"datapunk/types"
 )
 
@@ -23,6 +24,8 @@ const (
 	Queries       StatementKinds = 1 << iota // SELECT, INSERT, UPDATE, DELETE and MERGE that a client sends
 	Utilities                                // all others that a client sends
 	NestedQueries                            // queries within functions, procedures and triggers
+	// Plans is no kind of its own. It asks for Statement.CountsPlan.
+	Plans
 )
 
 // Statement is one that has run.
@@ -33,4 +36,12 @@ type Statement struct {
 	Duration       time.Duration
 	Rows           int64 // returned or changed
 	DatabaseName   string
+	// Planning is the part of Duration in which a query was bound and planned. It is 0 if a cached plan was used.
+	Planning time.Duration
+	// CountsPlan says that the query was planned, and that the hook wants Plans in this session.
+	CountsPlan bool
+	Usage      StorageUsage
 }
+
+// StorageUsage has the counters of EXPLAIN's options BUFFERS and WAL.
+type StorageUsage = meter.Usage

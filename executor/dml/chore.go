@@ -17,6 +17,7 @@ import (
 type chore struct {
 	env   *op.Env
 	on    op.Constraint
+	name  op.InternalTrigger
 	run   func(head []byte, vals []*vector.Vector) error
 	duty  *op.Duty
 	types []*types.Type // of the values in the duty's notes
@@ -30,7 +31,7 @@ func (c *chore) put(head []byte, cols []*vector.Vector, i int) error {
 		for k, v := range cols {
 			list[k] = v.Type
 		}
-		c.types, c.duty = list, &op.Duty{Constraint: c.on, Env: c.env, Run: func(note []byte) error { return c.do(list, note) }}
+		c.types, c.duty = list, &op.Duty{Constraint: c.on, Internal: c.name, Env: c.env, Run: func(note []byte) error { return c.do(list, note) }}
 	}
 	c.note = appendBytes(c.note[:0], head)
 	for _, v := range cols {
@@ -83,6 +84,7 @@ func (w *Writer) checkLater(x *table.Index, doubtful bool, e index.Entry, keys [
 	c := w.entryChecks[name]
 	if c == nil {
 		c = &chore{env: w.env, on: op.Constraint{OID: x.Later.OID, Deferrable: true, Deferred: x.Later.Deferred}}
+		c.name = op.InternalTrigger{Table: w.Table.Desc, Constraint: x.Later.Name, OID: x.Later.OID}
 		c.run = func(head []byte, vals []*vector.Vector) error {
 			e := index.Entry{Bare: int(binary.LittleEndian.Uint32(head))}
 			if e.Key, e.Value = cutBytes(head[4:]); x.Excludes != nil {

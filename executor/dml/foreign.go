@@ -44,6 +44,7 @@ func newForeignKey(env *op.Env, catalog Catalog, from *table.Table, def *desc.Fo
 	to, err := newTargetKey(env, catalog, def)
 	k := &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}
 	k.later = chore{env: env, on: ofForeign(def, from), run: k.verify}
+	k.later.name = op.InternalTrigger{Table: from.Desc, Constraint: def.Name, OID: def.OID, Which: desc.KeyInserted}
 	return k, err
 }
 
@@ -156,12 +157,12 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 			return err
 		}
 	}
-	err = k.target.lock(key, kv.Wait{Policy: kv.Skip})
+	err = k.target.lockKey(key, kv.Wait{Policy: kv.Skip})
 	if errors.Is(err, kv.ErrSkipped) { // what becomes of the row counts only if it was there before the wait
 		if seen, err = k.sees(key); err == nil && seen == nil {
 			return k.missing(vals)
 		} else if err == nil {
-			err = k.target.lock(key, kv.Wait{Timeout: k.env.LockTimeout})
+			err = k.target.lockKey(key, kv.Wait{Timeout: k.env.LockTimeout})
 		}
 	}
 	if err != nil {

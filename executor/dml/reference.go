@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
@@ -89,9 +90,9 @@ type actionOf struct {
 
 // newAction makes its chore, whose values are the new key, if there is one, and then the old one.
 func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bool) *chore {
-	action := def.OnDelete
+	action, which := def.OnDelete, desc.TargetDeleted
 	if update {
-		action = def.OnUpdate
+		action, which = def.OnUpdate, desc.TargetUpdated
 	}
 	if action == 0 {
 		action = 'a'
@@ -147,7 +148,7 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bo
 		e.Constraint = def.Name
 		return e
 	}
-	c := &chore{env: w.env, run: check}
+	c := &chore{env: w.env, run: check, name: op.InternalTrigger{Table: w.Table.Desc, Constraint: def.Name, OID: def.OID, Which: which}}
 	var set []string
 	switch {
 	case action == 'a':

@@ -126,9 +126,9 @@ func (k *targetKey) findOnce(vals []*vector.Vector) ([]byte, error) {
 	return key, nil
 }
 
-// lock takes the KeyShare lock of the last key. For an entry of a secondary index it first locks the row, in the order of writers,
+// lockKey takes the KeyShare lock of the last key. For an entry of a secondary index it first locks the row, in the order of writers,
 // so that the check conflicts with SELECT FOR UPDATE.
-func (k *targetKey) lock(key []byte, wait kv.Wait) error {
+func (k *targetKey) lockKey(key []byte, wait kv.Wait) error {
 	ctx, txn := k.env.Context, k.env.Txn
 	if !bytes.HasPrefix(key, k.asked.rows) {
 		entry, err := txn.Latest(ctx, key)

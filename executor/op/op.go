@@ -170,6 +170,16 @@ type Duty struct {
 	Run        func(note []byte) error
 	// Confined is the session's variant of the duty for the server's own statements, once it has needed one.
 	Confined *Duty
+	// Internal describes a duty that is an internal trigger in PostgreSQL, and is zero for others.
+	Internal InternalTrigger
+}
+
+// InternalTrigger names a check or an action of a constraint for EXPLAIN.
+type InternalTrigger struct {
+	Table      *desc.Relation // whose change causes it
+	Constraint string
+	OID        types.OID // of the constraint
+	Which      int       // of a foreign key: desc.KeyInserted or one of its siblings
 }
 
 // Constraint is what decides when a constraint is checked.

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/index"
 	"datapunk/index/ranked"
+	"datapunk/internal/meter"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -421,6 +422,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 			}
 			s.read(n)
 			s.giveWay(n)
+			s.env.Space.Count(meter.Hits, max(len(s.node.Numbers), 1))
 			if s.reset(n); s.node.Extremes && budget > 1 {
 				if done, err := s.extremes(); done || err != nil {
 					return s.batch, err

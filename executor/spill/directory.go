@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"datapunk/internal/crypt"
+	"datapunk/internal/meter"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
 )
@@ -88,6 +89,8 @@ type Files struct {
 	used      atomic.Int64
 	// Removed, if not nil, hears of each file that is removed, and how large it was.
 	Removed func(path string, bytes int64)
+	// Work is the session's meter, once it has needed one.
+	Work atomic.Pointer[meter.Meter]
 }
 
 // take counts n more bytes.
@@ -122,4 +125,11 @@ func world(verb, what string, err error) error {
 		return pgerr.Newf(pgerr.DiskFull, "could not %s %s: %s", verb, what, "No space left on device")
 	}
 	return fmt.Errorf("%s %s: %w", verb, what, err)
+}
+
+// Count adds to the session's meter, if it has one.
+func (s *Space) Count(c meter.Counter, n int) {
+	if s != nil && s.Files != nil {
+		s.Files.Work.Load().Add(c, int64(n))
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/internal/crypt"
+	"datapunk/internal/meter"
 	"datapunk/internal/wait"
 )
 
@@ -49,6 +50,7 @@ func (f *File) append(b []byte) (int64, error) {
 	}
 	f.size += int64(len(b))
 	f.space.blocks.Add(1)
+	f.space.Count(meter.TempWriteBytes, len(b))
 	f.meter.add(0, int64(len(b)))
 	defer f.space.Files.Waits.Begin(wait.TempWrite).End()
 	_, err := f.f.WriteAt(b, at)

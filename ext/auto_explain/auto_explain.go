@@ -18,7 +18,7 @@ func init() {
 		{Name: "log_timing", Kind: "bool", Default: "on", About: "Times each plan node, with log_analyze."},
 		{Name: "log_buffers", Kind: "bool", Default: "off", About: "As EXPLAIN's option BUFFERS, with log_analyze."},
 		{Name: "log_wal", Kind: "bool", Default: "off", About: "As EXPLAIN's option WAL, with log_analyze."},
-		{Name: "log_triggers", Kind: "bool", Default: "off", About: "Adds EXPLAIN's list Triggers, which is empty, with log_analyze."},
+		{Name: "log_triggers", Kind: "bool", Default: "off", About: "Adds the calls and times of triggers, with log_analyze."},
 		{Name: "log_verbose", Kind: "bool", Default: "off", About: "As EXPLAIN's option VERBOSE."},
 		{Name: "log_settings", Kind: "bool", Default: "off", About: "As EXPLAIN's option SETTINGS."},
 		{Name: "log_nested_statements", Kind: "bool", Default: "off", About: "Also logs queries that run within another query."},

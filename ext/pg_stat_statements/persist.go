@@ -25,6 +25,8 @@ type savedEntry struct {
 	Calls, Rows                    int64
 	Total, Min, Max, Mean, Squares float64
 	Since, MinMaxSince             time.Time
+	Planning                       timing
+	Usage                          ext.StorageUsage
 }
 
 func (t *table) snapshot() saved {
@@ -32,8 +34,9 @@ func (t *table) snapshot() saved {
 	defer t.mu.Unlock()
 	s := saved{Evictions: t.mu.evictions, Reset: t.mu.reset}
 	for k, e := range t.mu.entries {
+		x := e.execution
 		s.Entries = append(s.Entries, savedEntry{k.user, k.database, k.id, k.topLevel,
-			e.text, e.calls, e.rows, e.total, e.min, e.max, e.mean, e.squares, e.since, e.minMaxSince})
+			e.text, x.Count, e.rows, x.Total, x.Min, x.Max, x.Mean, x.Squares, e.since, e.minMaxSince, e.planning, e.usage})
 	}
 	return s
 }
@@ -44,7 +47,7 @@ func (t *table) restore(s *saved) {
 	t.mu.evictions, t.mu.reset = s.Evictions, s.Reset
 	for _, e := range s.Entries {
 		k := key{e.User, e.Database, e.ID, e.TopLevel}
-		t.mu.entries[k] = &entry{e.Text, e.Calls, e.Rows, e.Total, e.Min, e.Max, e.Mean, e.Squares, e.Since, e.MinMaxSince}
+		t.mu.entries[k] = &entry{e.Text, e.Rows, e.Planning, timing{e.Calls, e.Total, e.Min, e.Max, e.Mean, e.Squares}, e.Usage, e.Since, e.MinMaxSince}
 	}
 	for len(t.mu.entries) > t.capacity {
 		t.evict()

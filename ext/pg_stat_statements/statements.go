@@ -1,9 +1,10 @@
-// Package statements is pg_stat_statements: calls, times and rows for each normalized statement. It counts while
+// Package statements is pg_stat_statements: calls, times, rows and blocks for each normalized statement. It counts while
 // shared_preload_libraries names it.
 package statements
 
 import (
 	"embed"
+	"slices"
 	"strings"
 
 	"datapunk/catalog/privilege"
@@ -49,6 +50,9 @@ func wants(setting func(string) string) ext.StatementKinds {
 	}
 	if setting(name+".track_utility") == "on" {
 		kinds |= ext.Utilities
+	}
+	if setting(name+".track_planning") == "on" {
+		kinds |= ext.Plans
 	}
 	return kinds
 }
@@ -104,12 +108,12 @@ func reset(s ext.Session, args ext.Row) (any, error) {
 	return now, err
 }
 
-// listOld is list for version 1.10. Its columns differ only among those that are 0, and at the end.
+// listOld is list for version 1.10, which lacks the times of local blocks and the last columns.
 func listOld(s ext.Session, args ext.Row) ([]ext.Row, error) {
-	const columns = 43
+	const columns, localTimes = 43, 30
 	rows, err := list(s, args)
 	for i := range rows {
-		rows[i] = rows[i][:columns]
+		rows[i] = slices.Delete(rows[i], localTimes, localTimes+2)[:columns]
 	}
 	return rows, err
 }

@@ -3,8 +3,8 @@ package statements
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -40,12 +40,12 @@ type key struct {
 	topLevel       bool
 }
 
-// entry has times in milliseconds. squares is the sum of squared deviations of Welford's algorithm.
 type entry struct {
-	text                           string
-	calls, rows                    int64
-	total, min, max, mean, squares float64
-	since, minMaxSince             time.Time
+	text                string
+	rows                int64
+	planning, execution timing
+	usage               ext.StorageUsage
+	since, minMaxSince  time.Time
 }
 
 // maxCached is the longest text whose normalized form is cached.
@@ -83,21 +83,21 @@ func (t *table) add(s ext.Statement, now func() time.Time) {
 		if len(t.mu.entries) >= t.capacity {
 			t.evict()
 		}
-		e = &entry{text: n.text, min: math.Inf(1), since: now()}
+		e = &entry{text: n.text, since: now()}
 		e.minMaxSince = e.since
 		t.mu.entries[k] = e
 	}
-	ms := float64(s.Duration) / float64(time.Millisecond)
-	e.calls, e.rows, e.total, e.min, e.max = e.calls+1, e.rows+s.Rows, e.total+ms, min(e.min, ms), max(e.max, ms)
-	deviation := ms - e.mean
-	e.mean += deviation / float64(e.calls)
-	e.squares += deviation * (ms - e.mean)
+	e.rows, e.usage = e.rows+s.Rows, e.usage.Plus(s.Usage)
+	e.execution.add(max(s.Duration-s.Planning, 0))
+	if s.CountsPlan {
+		e.planning.add(s.Planning)
+	}
 }
 
 // evict removes the 5 % of the entries that have the fewest calls. The caller holds mu.
 func (t *table) evict() {
 	entries := t.mu.entries
-	keys := slices.SortedFunc(maps.Keys(entries), func(a, b key) int { return cmp.Compare(entries[a].calls, entries[b].calls) })
+	keys := slices.SortedFunc(maps.Keys(entries), func(a, b key) int { return cmp.Compare(entries[a].execution.Count, entries[b].execution.Count) })
 	for _, k := range keys[:max(len(keys)/20, 1)] {
 		delete(entries, k)
 	}
@@ -106,13 +106,16 @@ func (t *table) evict() {
 
 // rows returns the rows of the view. visible reports whether the reader may see a user's statements.
 func (t *table) rows(texts bool, visible func(user types.OID) bool) (list []ext.Row) {
-	const columns = 49 // those on plans, buffers, WAL and JIT are 0
+	const columns = 49 // those on local buffers, write times and JIT are 0
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for k, e := range t.mu.entries {
 		row := slices.Repeat(ext.Row{"0"}, columns)
 		copy(row, ext.Row{k.user, k.database, k.topLevel, k.id, e.text})
-		copy(row[11:], ext.Row{e.calls, e.total, min(e.min, e.max), e.max, e.mean, math.Sqrt(e.squares / float64(e.calls)), e.rows})
+		u := e.usage
+		copy(row[5:], slices.Concat(e.planning.columns(), e.execution.columns(), ext.Row{e.rows, u.Hit, u.Read, u.Dirtied, u.Written}))
+		copy(row[26:], ext.Row{u.TempRead, u.TempWritten, milliseconds(u.ReadTime)})
+		copy(row[34:], ext.Row{u.WALRecords, "0", strconv.FormatInt(u.WALBytes, 10)})
 		copy(row[columns-2:], ext.Row{e.since, e.minMaxSince})
 		if !visible(k.user) {
 			row[3], row[4] = nil, "<insufficient privilege>"
@@ -138,7 +141,9 @@ func (t *table) reset(user, database types.OID, id int64, minMaxOnly bool, now t
 	maps.DeleteFunc(t.mu.entries, func(k key, e *entry) bool {
 		matches := (user == 0 || user == k.user) && (database == 0 || database == k.database) && (id == 0 || id == k.id)
 		if matches && minMaxOnly {
-			e.min, e.max, e.minMaxSince = math.Inf(1), 0, now
+			e.planning.resetMinMax()
+			e.execution.resetMinMax()
+			e.minMaxSince = now
 		}
 		return matches && !minMaxOnly
 	})

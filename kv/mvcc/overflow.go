@@ -10,7 +10,7 @@ func (r *Reader) ReadOverflow(key []byte, use func([]byte) error) (found bool, e
 	}
 	storage := storageOf(key)
 	defer func() {
-		r.touched.note(it, storage.Owner(), true)
+		r.countLookup(it, storage.Owner())
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storage, e)
 		}

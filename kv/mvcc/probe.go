@@ -13,6 +13,7 @@ type Probe struct {
 	reader  *Reader
 	it      *pebble.Iterator
 	bare    []byte
+	metered metered
 	storage kv.StorageID // to which its reading is put down
 }
 
@@ -28,11 +29,13 @@ func (r *Reader) NewProbe(key []byte) (*Probe, error) {
 // Has tells whether there is a version of a key, whoever may see it.
 func (p *Probe) Has(key []byte) (bool, error) {
 	p.bare = store.AppendBare(p.bare[:0], key)
-	return p.it.SeekPrefixGE(p.bare), store.WrapRead(storageOf(key), p.it.Error())
+	found := p.it.SeekPrefixGE(p.bare)
+	p.metered.update(p.reader.Meter, p.it)
+	return found, store.WrapRead(storageOf(key), p.it.Error())
 }
 
 // Close ends it. Has has told of any error.
 func (p *Probe) Close() {
-	p.reader.touched.note(p.it, p.storage, true)
+	p.reader.totals().note(p.it, p.storage, true)
 	_ = p.it.Close()
 }

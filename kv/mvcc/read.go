@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"datapunk/internal/meter"
 	"datapunk/kv"
 	"datapunk/kv/store"
 
@@ -29,7 +30,9 @@ type Reader struct {
 	Runs      *Runs
 	Retention *Retention
 	Slots     *Slots
+	Meter     *meter.Meter // or nil
 
+	parent  *Reader // of one with a Meter
 	touched touched
 }
 
@@ -62,7 +65,7 @@ func (r *Reader) Get(key []byte, sight Sight) (f Found, err error) {
 		return f, err
 	}
 	defer func() {
-		r.touched.note(it, storageOf(key), true)
+		r.countLookup(it, storageOf(key))
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storageOf(key), e)
 		}
@@ -104,7 +107,7 @@ func (r *Reader) Chain(key []byte, snap kv.Timestamp) (chain []Version, floor kv
 		return nil, 0, false, err
 	}
 	defer func() {
-		r.touched.note(it, storageOf(key), true)
+		r.countLookup(it, storageOf(key))
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storageOf(key), e)
 		}
@@ -120,7 +123,7 @@ func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chai
 		return err
 	}
 	defer func() {
-		r.touched.note(it, storageOf(keys[0]), true)
+		r.countLookup(it, storageOf(keys[0]))
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storageOf(keys[0]), e)
 		}
@@ -259,7 +262,7 @@ func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, fl
 	if more && it.Error() == nil {
 		give(0)
 	}
-	r.touched.note(it, storageOf(key), true)
+	r.countLookup(it, storageOf(key))
 	return steps(it), store.WrapRead(storageOf(key), it.Close())
 }
 
@@ -339,6 +342,7 @@ type Iter struct {
 	// Context, if not nil, ends a move that passes many dead versions.
 	Context context.Context
 	moves   int
+	metered metered
 	storage kv.StorageID
 }
 
@@ -432,7 +436,8 @@ func (i *Iter) Again(span kv.Span) {
 
 // Close closes the iterator.
 func (i *Iter) Close() error {
-	i.r.touched.note(i.it, i.storage, false)
+	i.UpdateMeter()
+	i.r.totals().note(i.it, i.storage, false)
 	err := store.WrapRead(i.storage, i.it.Close())
 	if i.overlay != nil {
 		err = errors.Join(err, i.overlay.parent.Close())

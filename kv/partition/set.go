@@ -272,7 +272,7 @@ func (s *Set) GetOwn(key []byte, sight mvcc.Sight, misses *Misses) (f mvcc.Found
 			return f, err
 		}
 		if !sure {
-			return s.Reader.Get(key, sight)
+			return s.ReaderFor(misses).Get(key, sight)
 		}
 	}
 	return mvcc.Found{OK: ok, Flags: v.Flags, Value: v.Value, TS: v.TS}, nil
@@ -284,13 +284,13 @@ func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp, misses *Misses) 
 		return v, false, false, err
 	}
 	if !p.Cache.Marked(key) { // that a new key is not there yet is no reason to begin with its storage
-		chain, _, sure, err := s.Reader.Chain(key, snap)
+		chain, _, sure, err := s.ReaderFor(misses).Chain(key, snap)
 		if err != nil || len(chain) == 0 {
 			return v, false, sure, err
 		}
 	}
 	begun := p.Cache.Begin(key)
-	chain, floor, sure, err := s.Reader.Chain(key, snap)
+	chain, floor, sure, err := s.ReaderFor(misses).Chain(key, snap)
 	if err != nil {
 		return v, false, false, err
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"datapunk/internal/meter"
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 )
@@ -26,6 +27,8 @@ const (
 type Misses struct {
 	n    atomic.Int64
 	debt atomic.Int32 // for the last warming; a miss pays 1
+	// Metered is the reader of a session that counts its work, or nil.
+	Metered atomic.Pointer[mvcc.Reader]
 }
 
 const (
@@ -33,7 +36,24 @@ const (
 	hitPays  = 4
 )
 
+// Meter returns the session's meter, or nil.
+func (m *Misses) Meter() *meter.Meter {
+	if r := m.Metered.Load(); r != nil {
+		return r.Meter
+	}
+	return nil
+}
+
+// ReaderFor returns the reader that a statement has to use.
+func (s *Set) ReaderFor(m *Misses) *mvcc.Reader {
+	if r := m.Metered.Load(); r != nil {
+		return r
+	}
+	return &s.Reader
+}
+
 func (m *Misses) hit() {
+	m.Meter().Add(meter.Hits, 1)
 	if m.debt.Load() > 0 {
 		m.debt.Add(-hitPays)
 	}
@@ -79,7 +99,7 @@ func (s *Set) Expect(keys [][]byte, snap kv.Timestamp, misses *Misses) error {
 			parts[i] = s.Find(key)
 			begun[i] = parts[i].Cache.Begin(key)
 		}
-		err := s.Reader.Chains(keys, snap, func(i int, chain []mvcc.Version, floor kv.Timestamp) {
+		err := s.ReaderFor(misses).Chains(keys, snap, func(i int, chain []mvcc.Version, floor kv.Timestamp) {
 			if !s.young.has(keys[i]) {
 				parts[i].Cache.FillExpected(keys[i], begun[i], chain, floor)
 			}

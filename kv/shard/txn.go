@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"datapunk/internal/meter"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/shard/placement"
@@ -20,6 +21,13 @@ type Session struct {
 
 	epoch commit.Epoch // the least of its next commit (commit C2)
 	txn   Txn
+}
+
+// SetMeter implements meter.Source for the work in the meta group.
+func (s *Session) SetMeter(m *meter.Meter) {
+	if source, ok := s.Session.(meter.Source); ok {
+		source.SetMeter(m)
+	}
 }
 
 // NewSession implements kv.DB. The result is a *Session.

@@ -145,7 +145,7 @@ func (*pinnedView) Unchanged([]byte) bool                 { return false }
 func (v *pinnedView) Changed(l kv.Latest) bool            { return l.Own || l.Version > v.at }
 
 func (v *pinnedView) Get(_ context.Context, key []byte) ([]byte, bool, error) {
-	f, err := v.t.db().set.Reader.Get(key, mvcc.Sight{Snapshot: v.at})
+	f, err := v.t.reader().Get(key, mvcc.Sight{Snapshot: v.at})
 	if err != nil || !f.OK || f.Flags&mvcc.Deleted != 0 {
 		return nil, false, err
 	}

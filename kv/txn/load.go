@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"datapunk/internal/meter"
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/store"
@@ -91,6 +92,7 @@ func (l *load) Add(ctx context.Context, key, value []byte, version kv.Timestamp)
 		l.last = append(l.last[:0], key...)
 	}
 	l.rows.add(key, value, version)
+	l.t.misses.Meter().Add(meter.LoadBytes, int64(len(key)+len(value)))
 	if l.err != nil || l.rows.size() < listBytes {
 		return l.err
 	}

@@ -20,7 +20,7 @@ func (t *txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
 	case t.fault != nil:
 		return false, t.fault
 	}
-	return t.db().set.Reader.ReadOverflow(key, use)
+	return t.reader().ReadOverflow(key, use)
 }
 
 func (t *txn) HasOverflow(id kv.StorageID) bool { return t.db().set.HasOverflow(id) }

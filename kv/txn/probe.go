@@ -32,7 +32,7 @@ func (p *probing) lacks(t *txn, key []byte) (bool, error) {
 	if written := t.s.db.set.Written(key); p.probe == nil || written > p.writes {
 		p.close()
 		var err error
-		if p.probe, err = t.s.db.set.Reader.NewProbe(key); err != nil {
+		if p.probe, err = t.reader().NewProbe(key); err != nil {
 			return false, err
 		}
 		p.writes = max(p.writes, written)

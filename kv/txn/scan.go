@@ -55,9 +55,9 @@ func (s *scanner) open() (err error) {
 		span.Start = s.t.s.db.set.Past(span, s.snap)
 	}
 	if s.opts.Since != 0 {
-		s.it, err = s.t.s.db.set.Reader.Since(span, sight, s.opts.Since)
+		s.it, err = s.t.reader().Since(span, sight, s.opts.Since)
 	} else {
-		s.it, err = s.t.s.db.set.Reader.NewIter(span, sight, s.opts.Reverse)
+		s.it, err = s.t.reader().NewIter(span, sight, s.opts.Reverse)
 	}
 	return err
 }
@@ -78,6 +78,9 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 		s.err = s.fillMerged(batch, limit)
 	} else {
 		s.done, s.err = s.fill(batch, limit)
+	}
+	if s.err == nil {
+		s.it.UpdateMeter()
 	}
 	if s.err == nil && s.it.Before > manyGone && s.runs == 0 && s.opts.Since == 0 {
 		s.it.Before = 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"datapunk/internal/meter"
 	"datapunk/kv"
 	"datapunk/kv/lock"
 	"datapunk/kv/mvcc"
@@ -64,6 +65,11 @@ func (s *session) UnlockAdvisory(id kv.AdvisoryID, shared bool) bool {
 }
 
 func (s *session) Deadlocks() int64 { return s.owner.Deadlocks() }
+
+// SetMeter implements meter.Source.
+func (s *session) SetMeter(m *meter.Meter) { s.txn.misses.Metered.Store(s.db.set.Reader.WithMeter(m)) }
+
+func (t *txn) reader() *mvcc.Reader { return t.s.db.set.ReaderFor(&t.misses) }
 
 func (s *session) OnLongWait(fn func(kv.LongWait)) { s.owner.OnLongWait(fn) }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"datapunk/internal/meter"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/lock"
@@ -318,6 +319,10 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 	}
 	if t.gap.has(t, key) {
 		f |= mvcc.First
+	}
+	if m := t.misses.Meter(); m != nil {
+		m.Add(meter.Writes, 1)
+		m.Add(meter.WriteBytes, int64(len(key)+len(payload)))
 	}
 	t.gap.narrow(key)
 	t.buf.put(key, f, payload, t.command)

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/budget"
+	"datapunk/internal/meter"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/deparse"
@@ -22,7 +23,7 @@ import (
 // Options are those of EXPLAIN.
 type Options struct {
 	Analyze, Verbose, Costs, Timing bool
-	Buffers, WAL                    bool // counters that are 0 here
+	Buffers, WAL                    bool
 	// Kept are the partitions that the statement's values leave of those that an Append may prune; nil shows them all.
 	Kept func(*plan.Append) []types.OID
 	// Below gives the tree of what makes the rows that a node reads, or nil. It may be nil itself.
@@ -36,6 +37,7 @@ type Actual struct {
 	Startup time.Duration // until the first row or the end, of all runs
 	Total   time.Duration
 	Usage   budget.Usage
+	Work    meter.Counts
 	Workers int // goroutines that did parts of the work
 }
 
@@ -244,6 +246,7 @@ func (m *maker) node(p plan.Node) *Node {
 	case *plan.Project:
 		if !x.Sets {
 			in := m.node(x.Input)
+			in.includeWork(m.actual[x])
 			m.computed(x.Out, x.Exprs)
 			in.Est.Width = plan.Width(x.Out)
 			m.output(in, x.Out)
@@ -259,6 +262,7 @@ func (m *maker) node(p plan.Node) *Node {
 			break
 		}
 		in := m.node(x.Input)
+		in.includeWork(m.actual[x])
 		in.add("Filter", m.conds(x.Conds))
 		in.Children = append(in.Children, m.subnodes()...)
 		in.Est.Rows, in.Est.Total = x.Est.Rows, x.Est.Total

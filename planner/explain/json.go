@@ -7,10 +7,6 @@ import (
 	"strings"
 )
 
-// BufferCounters are the names under which PostgreSQL counts its buffers.
-var BufferCounters = []string{"Shared Hit Blocks", "Shared Read Blocks", "Shared Dirtied Blocks", "Shared Written Blocks",
-	"Local Hit Blocks", "Local Read Blocks", "Local Dirtied Blocks", "Local Written Blocks", "Temp Read Blocks", "Temp Written Blocks"}
-
 // Decimal is a number with so many places, zeros too.
 func Decimal(x float64, places int) json.RawMessage {
 	return json.RawMessage(strconv.FormatFloat(x, 'f', places, 64))
@@ -85,14 +81,15 @@ func write(b *strings.Builder, n *Node, o Options, depth int) {
 		}
 	}
 	if o.Buffers {
-		for _, name := range BufferCounters {
-			put(name, 0)
+		for i, value := range BufferValues(n.work().Usage()) {
+			put(BufferCounters[i], value)
 		}
 	}
 	if o.WAL {
-		for _, name := range []string{"WAL Records", "WAL FPI", "WAL Bytes"} {
-			put(name, 0)
-		}
+		u := n.work().Usage()
+		put("WAL Records", u.WALRecords)
+		put("WAL FPI", 0)
+		put("WAL Bytes", u.WALBytes)
 	}
 	if len(n.Children) > 0 {
 		b.WriteString(",\n" + in + `  "Plans": [`)

@@ -62,6 +62,9 @@ func (t *text) node(n *Node, indent int, root bool) {
 			t.lines = append(t.lines, strings.Repeat(" ", indent+2)+p.Name+": "+p.text)
 		}
 	}
+	for _, line := range n.workText(t.options) {
+		t.lines = append(t.lines, strings.Repeat(" ", indent+2)+line)
+	}
 	for _, c := range n.Children {
 		t.node(c, indent+2, false)
 	}

@@ -45,12 +45,12 @@ func ReadAuto(setting func(name string) string) *Auto {
 }
 
 // Message returns the log message for a plan. parameters may be empty.
-func (a *Auto) Message(took time.Duration, sql, parameters string, tree *explain.Node, settings [][2]string) string {
+func (a *Auto) Message(took time.Duration, sql, parameters string, tree *explain.Node, settings [][2]string, triggers *Triggers) string {
 	header := [][2]string{{"Query Text", sql}}
 	if parameters != "" {
 		header = append(header, [2]string{"Query Parameters", parameters})
 	}
-	message, out := fmt.Sprintf("duration: %.3f ms  plan:\n", float64(took.Microseconds())/1000), &Output{Options: a.Options}
+	message, out := fmt.Sprintf("duration: %.3f ms  plan:\n", float64(took.Microseconds())/1000), &Output{Options: a.Options, Triggers: triggers}
 	if a.format == "text" {
 		for _, h := range header {
 			message += h[0] + ": " + h[1] + "\n"

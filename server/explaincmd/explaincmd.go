@@ -45,7 +45,7 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 			o.Verbose = on
 		case "costs":
 			o.Costs = on
-		case "buffers": // there are none: the counters are 0, and not shown as text
+		case "buffers":
 			o.Buffers = on
 		case "wal":
 			if o.WAL = on; on {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"datapunk/executor/op"
+	"datapunk/internal/meter"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/types/datetime"
@@ -16,8 +17,10 @@ import (
 type Instrumentation struct {
 	Now    func() datetime.Timestamp
 	Timing bool
+	Meter  *meter.Meter // nil unless storage work is measured
 	mu     sync.Mutex
 	list   []*instrumented
+	work   map[plan.Node]*nodeWork
 	paused bool // only per-worker clones are counted meanwhile
 }
 
@@ -29,6 +32,7 @@ func (m *Instrumentation) add(n plan.Node, in op.Operator, clone bool) *instrume
 	m.mu.Lock() // partitions are built when they are first read, by whichever goroutine does
 	defer m.mu.Unlock()
 	m.list = append(m.list, o)
+	o.work = m.workOf(n)
 	return o
 }
 
@@ -42,7 +46,7 @@ func (m *Instrumentation) Actual() map[plan.Node]*explain.Actual {
 	for _, o := range m.list {
 		a := all[o.node]
 		if a == nil {
-			a = &explain.Actual{}
+			a = &explain.Actual{Work: o.work.total()}
 			all[o.node] = a
 		}
 		a.Loops, a.Rows = a.Loops+o.Loops, a.Rows+o.Rows
@@ -87,6 +91,7 @@ type instrumented struct {
 	before time.Duration // Total when the run began
 	clone  bool
 	period Period
+	work   *nodeWork
 }
 
 func (m *instrumented) clock() datetime.Timestamp {
@@ -103,6 +108,7 @@ func (m *instrumented) elapsed(since datetime.Timestamp) time.Duration {
 
 // Open begins a run.
 func (m *instrumented) Open() error {
+	defer m.work.enter().leave()
 	if m.all.paused {
 		return m.in.Open()
 	}
@@ -117,6 +123,7 @@ func (m *instrumented) Open() error {
 
 // Next counts rows.
 func (m *instrumented) Next(budget int) (*vector.Batch, error) {
+	defer m.work.enter().leave()
 	if !m.clone && m.all.paused {
 		return m.in.Next(budget)
 	}
@@ -157,6 +164,7 @@ func (m *instrumented) Close() { m.in.Close() }
 
 // Divide implements op.Divisible.
 func (m *instrumented) Divide(ask op.Ask) (*op.Parts, error) {
+	defer m.work.enter().leave()
 	if in, ok := m.in.(op.Divisible); ok {
 		return in.Divide(ask)
 	}

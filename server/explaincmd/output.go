@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/internal/meter"
 	"datapunk/planner/explain"
 	"datapunk/server/client"
 	"datapunk/types/vector"
@@ -62,12 +63,11 @@ func explainText(tree *explain.Node, o *Output, settings [][2]string, planning, 
 		}
 		lines = append(lines, "Settings: "+strings.Join(text, ", "))
 	}
-	if o.memory {
-		lines = append(lines, "Planning:", fmt.Sprintf("  Memory: used=%dkB  allocated=%[1]dkB", kilobytes(o.usage.planning)))
-	}
+	lines = append(lines, o.planningText()...)
 	if o.summary {
 		lines = append(lines, fmt.Sprintf("Planning Time: %.3f ms", planning))
 	}
+	lines = append(lines, o.triggersText()...)
 	if o.serialize != "" {
 		lines = append(lines, o.serializationText())
 	}
@@ -109,7 +109,7 @@ func explainJSON(tree *explain.Node, o *Output, settings [][2]string, planning, 
 		number("Planning Time", planning)
 	}
 	if o.Analyze && !o.noTriggers {
-		b.WriteString(",\n    \"Triggers\": [\n    ]")
+		b.WriteString(",\n    \"Triggers\": [" + o.triggersJSON() + "\n    ]")
 	}
 	object("Serialization", o.serializationJSON())
 	if o.summary && o.Analyze {
@@ -124,6 +124,10 @@ type Output struct {
 	Options
 	// ResultCache is the status shown with the next plan, or empty.
 	ResultCache string
+	// Triggers are those of the next plan, or nil.
+	Triggers *Triggers
+	// Meter is the session's, with the options BUFFERS or WAL.
+	Meter *meter.Meter
 
 	usage      usage
 	statements [][]string // for each statement its lines of text, or one element of a JSON array

@@ -4,18 +4,21 @@ import (
 	"fmt"
 	"runtime"
 
+	"datapunk/internal/meter"
 	"datapunk/planner/explain"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// usage holds what the options MEMORY and SERIALIZE measure for one statement.
+// usage holds what the options BUFFERS, MEMORY and SERIALIZE measure for one statement.
 type usage struct {
-	heapStart   uint64
-	planning    uint64  // bytes allocated
-	output      uint64  // bytes
-	serializing float64 // milliseconds
+	heapStart    uint64
+	workStart    meter.Counts
+	planningWork meter.Usage
+	planning     uint64  // bytes allocated
+	output       uint64  // bytes
+	serializing  float64 // milliseconds
 }
 
 // heapAllocated returns the bytes that the process has allocated so far, if the option MEMORY is on. Go has no count per goroutine.
@@ -28,10 +31,14 @@ func (e *Output) heapAllocated() uint64 {
 }
 
 // StartPlanning begins the measurements for a statement.
-func (e *Output) StartPlanning() { e.usage = usage{heapStart: e.heapAllocated()} }
+func (e *Output) StartPlanning() {
+	e.usage = usage{heapStart: e.heapAllocated(), workStart: e.Meter.Read()}
+}
 
-// EndPlanning records the memory allocated since StartPlanning.
-func (e *Output) EndPlanning() { e.usage.planning = e.heapAllocated() - e.usage.heapStart }
+// EndPlanning records the memory allocated and the blocks read since StartPlanning.
+func (e *Output) EndPlanning() {
+	e.usage.planning, e.usage.planningWork = e.heapAllocated()-e.usage.heapStart, e.Meter.Since(e.usage.workStart).Usage()
+}
 
 // Receiver returns the function that consumes the rows of EXPLAIN ANALYZE. With SERIALIZE it encodes them as for a client.
 func (e *Output) Receiver(values *format.Context, columns int, now func() datetime.Timestamp) func(*vector.Batch) error {
@@ -82,21 +89,35 @@ func (e *Output) serializationJSON() (members []string) {
 		members = append(members, fmt.Sprintf(`"Time": %.3f`, e.usage.serializing))
 	}
 	members = append(members, fmt.Sprintf(`"Output Volume": %d`, kilobytes(e.usage.output)), `"Format": "`+e.serialize+`"`)
-	return append(members, e.buffersJSON()...)
+	return append(members, e.buffersJSON(meter.Usage{})...) // scans have fetched the large values
+}
+
+func (e *Output) planningText() []string {
+	lines := []string{"Planning:"}
+	if text := explain.BuffersText(e.usage.planningWork); e.Buffers && text != "" {
+		lines = append(lines, "  "+text)
+	}
+	if e.memory {
+		lines = append(lines, fmt.Sprintf("  Memory: used=%dkB  allocated=%[1]dkB", kilobytes(e.usage.planning)))
+	}
+	if len(lines) == 1 {
+		return nil
+	}
+	return lines
 }
 
 // planningJSON returns the members of the object "Planning".
 func (e *Output) planningJSON() []string {
 	if kB := kilobytes(e.usage.planning); e.memory {
-		return append(e.buffersJSON(), fmt.Sprintf(`"Memory Used": %d`, kB), fmt.Sprintf(`"Memory Allocated": %d`, kB))
+		return append(e.buffersJSON(e.usage.planningWork), fmt.Sprintf(`"Memory Used": %d`, kB), fmt.Sprintf(`"Memory Allocated": %d`, kB))
 	}
-	return e.buffersJSON()
+	return e.buffersJSON(e.usage.planningWork)
 }
 
-func (e *Output) buffersJSON() (members []string) {
+func (e *Output) buffersJSON(u meter.Usage) (members []string) {
 	if e.Buffers {
-		for _, name := range explain.BufferCounters {
-			members = append(members, `"`+name+`": 0`)
+		for i, n := range explain.BufferValues(u) {
+			members = append(members, fmt.Sprintf("%q: %d", explain.BufferCounters[i], n))
 		}
 	}
 	return members

@@ -47,8 +47,12 @@ func Wanted(s Session) (h Set) {
 
 // Report passes a finished statement to the hooks that want its kind.
 func (h Set) Report(host ext.Host, st ext.Statement) {
+	if st.Kind == ext.Utilities {
+		st.Planning = 0
+	}
 	for _, hook := range h.list {
 		if hook.kinds&st.Kind != 0 {
+			st.CountsPlan = hook.kinds&ext.Plans != 0 && st.Planning > 0
 			hook.done(host, st)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/compat"
 	"datapunk/internal/knob"
+	"datapunk/internal/meter"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
@@ -120,6 +121,8 @@ type Options struct {
 	Outer  *Profile         // of the running query that this one is nested in, or nil
 	Nested bool             // it is run by a trigger, or by the server itself
 	Traced bool
+	// Meter returns the session's meter, and starts it if necessary.
+	Meter func() *meter.Meter
 }
 
 // New returns the profile of an execution that is about to be built.
@@ -137,6 +140,9 @@ func New(s Session, sql string, of *plan.Plan, o Options) *Profile {
 	}
 	if o.Traced || p.auto != nil && p.auto.Analyze {
 		p.measures.Now, p.measures.Timing = s.Now, o.Traced || p.auto.Timing
+		if p.auto != nil && (p.auto.Buffers || p.auto.WAL) {
+			p.measures.Meter = o.Meter()
+		}
 	} else if slices.ContainsFunc(of.Observers, plan.Observer.CountsRows) {
 		p.measures.Now = s.Now
 	}
@@ -154,10 +160,11 @@ type Outcome struct {
 	Plan      *plan.Plan
 	Catalog   catalog.Snapshot
 	Params    []*vector.Vector
-	Cached    bool // the result cache has answered
-	Ended     bool // all rows were read
-	Satisfied bool // its caller wanted no more
-	Aborted   bool // the transaction has failed
+	Triggers  *explaincmd.Triggers // or nil
+	Cached    bool                 // the result cache has answered
+	Ended     bool                 // all rows were read
+	Satisfied bool                 // its caller wanted no more
+	Aborted   bool                 // the transaction has failed
 	// Message is the text of the client's message. Lifted says that Params are its literals, and Variables that they are a routine's.
 	Message           string
 	Lifted, Variables bool
@@ -173,8 +180,13 @@ func (p *Profile) Finish(s Session, x *Outcome) (replan bool) {
 		p.span.End()
 		p.span.AddOperators(explain.Tree(x.Plan, s.Inspect().Names(x.Catalog), explain.Options{Analyze: true}, actual), p.measures.Periods(actual))
 	}
-	if took := time.Duration(p.elapsed) * time.Microsecond; p.auto != nil && took >= p.auto.MinDuration && !p.failed && !x.Aborted {
-		p.logPlan(s, x, took, actual)
+	if p.auto != nil && !p.failed && !x.Aborted {
+		outcome := *x
+		x.Triggers.WhenDone(func(late datetime.Timestamp) {
+			if took := time.Duration(p.elapsed+late) * time.Microsecond; took >= p.auto.MinDuration {
+				p.logPlan(s, &outcome, took, actual)
+			}
+		})
 	}
 	return replan
 }
@@ -196,7 +208,7 @@ func (p *Profile) logPlan(s Session, x *Outcome, took time.Duration, actual map[
 		parameters = message.Parameters(s.Format(), x.Params, auto.ParameterLength)
 	}
 	tree := explain.Tree(x.Plan, s.Inspect().Names(x.Catalog), auto.Options.Options, actual)
-	_ = message.Send(s.NoticeWithStatement, pgerr.New(pgerr.SuccessfulCompletion, auto.Message(took, sql, parameters, tree, settings)), auto.Level) // never an error
+	_ = message.Send(s.NoticeWithStatement, pgerr.New(pgerr.SuccessfulCompletion, auto.Message(took, sql, parameters, tree, settings, x.Triggers)), auto.Level) // never an error
 }
 
 func (p *Profile) notifyObservers(x *Outcome, actual map[plan.Node]*explain.Actual) (replan bool) {

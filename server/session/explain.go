@@ -38,9 +38,12 @@ type explaining struct {
 func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) error {
 	e := &explaining{s: s, answer: explaincmd.Column(sql, n), start: s.engine.Now()}
 	e.Options, e.wrong = explaincmd.ParseOptions(sql, n.Options)
+	if e.Buffers || e.WAL {
+		e.Meter = s.meter()
+	}
 	e.StartPlanning()
 	e.fragments.Options = e.Options.Options
-	if e.measures = (&explaincmd.Instrumentation{Timing: e.Timing}); e.Analyze {
+	if e.measures = (&explaincmd.Instrumentation{Timing: e.Timing, Meter: e.Meter}); e.Analyze {
 		e.measures.Now, e.wrap = s.engine.Now, e.measures.Wrap
 	}
 	sql, node, err := s.executed(ctx, sql, stmt.SelectInto(n.Query))
@@ -210,7 +213,10 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 		if !x.result.access.Hit() {
 			x.root.Close()
 		}
-		running = float64(s.engine.Now()-x.planned) / 1000
+		if err := s.checks.EndStatement(); err != nil {
+			return err
+		}
+		e.Triggers, running = x.triggers, float64(s.engine.Now()-x.planned)/1000
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {

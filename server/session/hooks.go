@@ -7,10 +7,10 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/ext"
+	"datapunk/internal/meter"
 	"datapunk/server/hooks"
 	"datapunk/server/result"
 	"datapunk/sql/parser"
-	"datapunk/types"
 	"datapunk/types/datetime"
 )
 
@@ -30,15 +30,20 @@ func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)
 	} else if node != nil && node.GetSelectStmt() == nil && !parser.IsQuery(node) {
 		kind = ext.Utilities
 	}
-	user, began := s.user.OID, s.engine.Now()
+	user, began, before := s.user.OID, s.engine.Now(), s.meter().Read()
 	tag, err := s.admitted(node, run)
+	if s.passOn(); err == nil {
+		err = s.checks.EndStatement() // AFTER triggers are part of the statement
+	}
 	if err != nil {
 		return tag, err
 	}
 	if n := node.GetPrepareStmt(); n != nil {
 		s.statements[n.Name].statement.Text = sql // for its executions
 	} else {
-		s.report(hooks, kind, sql, user, began, result.Count(tag))
+		work := s.meter().Since(before)
+		s.report(hooks, ext.Statement{Kind: kind, Text: sql, User: user, Rows: result.Count(tag), Duration: s.since(began),
+			Planning: time.Duration(work[meter.PlanNanoseconds]), Usage: work.Usage()})
 	}
 	return tag, nil
 }
@@ -46,15 +51,35 @@ func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)
 // observeNested reports a query that a routine has run to its end.
 func (x *execution) observeNested(p *Prepared) {
 	s, rows := x.session, x.rows
-	if hooks := s.current().hooks; hooks.Kinds&ext.NestedQueries != 0 && p.statement != nil {
+	if hooks := s.current().hooks; x.metered != nil && p.statement != nil {
 		if writes(x.plan.Command) {
 			rows = x.env.Changed
 		}
-		s.report(hooks, ext.NestedQueries, cmp.Or(p.statement.Text, p.sql), s.user.OID, x.began, rows)
+		s.report(hooks, ext.Statement{Kind: ext.NestedQueries, Text: cmp.Or(p.statement.Text, p.sql), User: s.user.OID, Rows: rows,
+			Duration: x.planning + s.since(x.began), Planning: x.planning, Usage: s.meter().Since(*x.metered).Usage()})
 	}
 }
 
-func (s *Session) report(h hooks.Set, kind ext.StatementKinds, sql string, user types.OID, began datetime.Timestamp, rows int64) {
-	took := time.Duration(max(s.engine.Now()-began, 0)) * time.Microsecond
-	h.Report(s.engine.Host, ext.Statement{DatabaseName: s.database.Name, Kind: kind, Text: sql, User: user, Database: s.database.OID, Duration: took, Rows: rows})
+// timePlanning is untilStill, timed for the hooks.
+func (s *Session) timePlanning(prepare func() (*execution, error)) (*execution, error) {
+	if s.current().hooks.Kinds == 0 {
+		return untilStill(prepare)
+	}
+	start := s.engine.Now()
+	x, err := untilStill(prepare)
+	if err == nil {
+		if x.planning = max(s.since(start), 1); !s.calls.Inside() && !s.newest {
+			s.meter().Add(meter.PlanNanoseconds, int64(x.planning))
+		}
+	}
+	return x, err
+}
+
+func (s *Session) since(start datetime.Timestamp) time.Duration {
+	return time.Duration(max(s.engine.Now()-start, 0)) * time.Microsecond
+}
+
+func (s *Session) report(h hooks.Set, st ext.Statement) {
+	st.Database, st.DatabaseName = s.database.OID, s.database.Name
+	h.Report(s.engine.Host, st)
 }

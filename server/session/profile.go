@@ -3,6 +3,7 @@ package session
 import (
 	"slices"
 
+	"datapunk/internal/meter"
 	"datapunk/planner/plan"
 	"datapunk/server/profile"
 )
@@ -14,7 +15,7 @@ func (s *Session) newProfile(sql string, of *plan.Plan) *profile.Profile {
 		return nil
 	}
 	// s.newest marks the server's own queries, such as checks of foreign keys.
-	o := profile.Options{Auto: auto, Nested: s.calls.Triggers() > 0 || s.newest, Traced: s.log.trace.Trace != nil && !(s.calls.Inside() && s.log.trace.Full())}
+	o := profile.Options{Auto: auto, Meter: s.meter, Nested: s.calls.Triggers() > 0 || s.newest, Traced: s.log.trace.Trace != nil && !(s.calls.Inside() && s.log.trace.Full())}
 	if outer := slices.IndexFunc(s.active, func(x *execution) bool { return x.profile.Running() }); outer >= 0 {
 		o.Outer = s.active[outer].profile
 	}
@@ -30,7 +31,7 @@ func (x *execution) endProfile() {
 	cached := x.result.access.Hit()
 	x.shut()
 	outcome := profile.Outcome{Plan: x.plan, Catalog: x.catalog, Params: x.env.Params, Cached: cached, Ended: x.ended, Satisfied: x.stopped && x.env.Whole,
-		Aborted: s.failed, Message: s.log.sql, Lifted: s.log.phase == byWord && !s.calls.Inside(), Variables: x.of != nil && x.of.variables != nil}
+		Triggers: x.triggers, Aborted: s.failed, Message: s.log.sql, Lifted: s.log.phase == byWord && !s.calls.Inside(), Variables: x.of != nil && x.of.variables != nil}
 	if p.Finish(facade{s}, &outcome) && x.of != nil && x.of.cached != nil && x.of.cached.plan == x.plan {
 		x.of.cached.left = 0
 	}
@@ -38,3 +39,14 @@ func (x *execution) endProfile() {
 
 // HidesStatement reports whether the message that is being logged contains its statement already.
 func (s *Session) HidesStatement() bool { return s.log.hideStatement }
+
+// meter returns the session's meter, which counts from the first call on.
+func (s *Session) meter() *meter.Meter {
+	if s.files.Work.Load() == nil {
+		s.files.Work.Store(new(meter.Meter))
+		if source, ok := s.kv.(meter.Source); ok {
+			source.SetMeter(s.files.Work.Load())
+		}
+	}
+	return s.files.Work.Load()
+}

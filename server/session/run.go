@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"slices"
+	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -10,7 +11,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/build"
 	"datapunk/executor/op"
+	"datapunk/ext"
 	"datapunk/internal/knob"
+	"datapunk/internal/meter"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/hint"
@@ -19,6 +22,7 @@ import (
 	"datapunk/server/admission"
 	"datapunk/server/client"
 	"datapunk/server/copycmd"
+	"datapunk/server/explaincmd"
 	"datapunk/server/filesource"
 	"datapunk/server/guc"
 	"datapunk/server/hinting"
@@ -130,6 +134,9 @@ type execution struct {
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 	listing    systable.Query
+	triggers   *explaincmd.Triggers // nil unless they are measured
+	metered    *meter.Counts        // the meter before it ran, if hooks observe nested queries
+	planning   time.Duration        // for those hooks
 }
 
 // prepareIn prepares a query that may stand in the body of a function.
@@ -147,7 +154,7 @@ func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, par
 func (s *Session) prepareWith(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
 	s.begin()
 	defer s.startSpan("plan").Set("datapunk.plan.cached", false).Enter().End()
-	return untilStill(func() (*execution, error) { return s.prepareOnce(ctx, p, node, params, adjust) })
+	return s.timePlanning(func() (*execution, error) { return s.prepareOnce(ctx, p, node, params, adjust) })
 }
 
 func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
@@ -350,6 +357,9 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	if p.Asked != nil {
 		x.env.Session = steered{operators{s}, p.Asked}
 	}
+	if wrap != nil {
+		x.triggers = explaincmd.MeasureTriggers(x.env, p, s.engine.Now)
+	}
 	if err := x.prepare(ctx, params); err != nil {
 		return nil, err
 	}
@@ -390,6 +400,9 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	x.env.ReadCommitted, x.env.LockTimeout = s.txn.Options().Isolation == kv.ReadCommitted, s.current().lockTimeout
 	x.env.Replica = s.current().replica
 	x.view, x.rows, x.ended, x.stopped, x.opened = view, 0, false, false, false
+	if x.metered = nil; s.current().hooks.Kinds&ext.NestedQueries != 0 {
+		x.metered, x.planning = new(s.meter().Read()), 0
+	}
 	s.queried, s.active = true, append(s.active, x)
 	if s.txn.Options().Isolation == kv.Serializable {
 		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err != nil {

@@ -48,7 +48,7 @@ func (o Origin) Inside(c catalog.Snapshot, f *function.Func) Origin {
 	case o.Kind == FromSystem || f.OID == 0: // a DO block is part of its statement
 		return o
 	case privilege.Provided(c, desc.ClassProc, f.OID):
-		return Origin{FromExtension, f.Owner}
+		return Origin{Kind: FromExtension, Role: f.Owner}
 	}
 	return Origin{}
 }

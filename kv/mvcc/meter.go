@@ -1,0 +1,54 @@
+package mvcc
+
+import (
+	"cmp"
+	"math"
+
+	"datapunk/internal/meter"
+	"datapunk/kv"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// WithMeter returns a reader of the same store that also counts its work in m.
+func (r *Reader) WithMeter(m *meter.Meter) *Reader {
+	return &Reader{Store: r.Store, Runs: r.Runs, Retention: r.Retention, Slots: r.Slots, Meter: m, parent: r}
+}
+
+// totals returns the node's counts by storage.
+func (r *Reader) totals() *touched { return &cmp.Or(r.parent, r).touched }
+
+// countLookup counts the work of an iterator for point reads before it is closed.
+func (r *Reader) countLookup(it *pebble.Iterator, id kv.StorageID) {
+	r.totals().note(it, id, true)
+	new(metered).update(r.Meter, it)
+}
+
+// metered is the work of an iterator that has been counted.
+type metered struct{ hits, reads, nanoseconds int64 }
+
+// update counts the rest in m, which may be nil. Pebble's block bytes omit memtables and include whole index and filter blocks. Hits
+// are therefore the size of the entries passed, at least a block for each seek, times the share of block bytes that were cached.
+func (done *metered) update(m *meter.Meter, it *pebble.Iterator) {
+	if m == nil {
+		return
+	}
+	all := it.Stats()
+	s, seeks := &all.InternalStats, all.ForwardSeekCount[pebble.InterfaceCall]+all.ReverseSeekCount[pebble.InterfaceCall]
+	hits := max(meter.Blocks(int64(s.KeyBytes+s.ValueBytes)), int64(seeks))
+	if s.BlockBytes > 0 {
+		hits = int64(math.Round(float64(hits) * float64(s.BlockBytesInCache) / float64(s.BlockBytes)))
+	}
+	now := metered{max(hits, done.hits), meter.Blocks(int64(s.BlockBytes - s.BlockBytesInCache)), int64(s.BlockReadDuration)}
+	m.Add(meter.Hits, now.hits-done.hits)
+	m.Add(meter.Reads, now.reads-done.reads)
+	m.Add(meter.ReadNanoseconds, now.nanoseconds-done.nanoseconds)
+	*done = now
+}
+
+// UpdateMeter counts the iterator's work so far.
+func (i *Iter) UpdateMeter() {
+	if i.metered.update(i.r.Meter, i.it); i.overlay != nil {
+		i.overlay.parent.UpdateMeter()
+	}
+}
