@@ -6,6 +6,7 @@
 # every acknowledged transaction be there, and every batch whole or absent. With
 # ONLY=segments there are pgbench and the making of column segments alone, and rounds are short.
 # With TIER_LOCATION (make crash TIERS=1) tables also move between S3, another directory and the data directory.
+# ORGANIZATION=insertion stores the tables in insertion order.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bin=${DATAPUNK:-bin/datapunk}
@@ -21,7 +22,7 @@ export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres PGDATABASE=postgres PGSSLMO
 up() {
   local from
   from=$(date +%s%N)
-  (ulimit -n 200; exec "$bin" start --data "$dir/disk/data" --listen "127.0.0.1:$port" --socket "" \
+  (ulimit -n 200; exec "$bin" start --data "$dir/disk/data" --listen "127.0.0.1:$port" --socket "" ${ORGANIZATION:+--organization "$ORGANIZATION"} \
     -c datapunk.tablespace_retention=0 -c datapunk.tablespace_cache_size=16MB 2>>"$dir/log") &
   node=$!
   for _ in $(seq 200); do

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Runs the tests of postgrest-js against the REST API, and fails if fewer pass than docs/guide/rest.md says. Needs Node.js.
-# SOURCE is a checkout of supabase/postgrest-js; without it one is cloned. INSERTION_ORDER=1 changes their schema: see below.
+# SOURCE is a checkout of supabase/postgrest-js; without it one is cloned.
+# Many tests expect insertion order without asking for an order. ORGANIZATION=insertion, or INSERTION_ORDER=1, provides it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+[ -z "${INSERTION_ORDER:-}" ] || export ORGANIZATION=insertion
 dir=$(mktemp -d) port=${PORT:-5663}
-"${DATAPUNK:-bin/datapunk}" start --data "$dir/data" --listen "127.0.0.1:$port" 2>"$dir/log" &
+"${DATAPUNK:-bin/datapunk}" start --data "$dir/data" --listen "127.0.0.1:$port" --organization "${ORGANIZATION:-key}" 2>"$dir/log" &
 node=$!
 trap 'kill $node; wait $node; rm -rf "$dir"' EXIT
 git clone -q "${SOURCE:-https://github.com/supabase/postgrest-js}" "$dir/source"
@@ -14,8 +16,6 @@ touch reordered.txt
 git checkout -q 63c5d9a61a403c8b9b1af683fb259ff84a98ed39
 if [ -d "${SOURCE:-.}/node_modules" ]; then ln -s "$SOURCE/node_modules" .; else npm ci --silent --ignore-scripts; fi
 sed -i -E "s|http://localhost:300[01]|http://127.0.0.1:$port/rest/v1|" test/*.test.ts
-# Many tests expect users in insertion order without asking for an order. Here only a table without a primary key has that order.
-[ -z "${INSERTION_ORDER:-}" ] || sed -i -E 's/username text primary key/username text unique not null/; s/REFERENCES (public.)?users\b( ?\(username\))?/REFERENCES users(username)/I' test/db/00-schema.sql
 
 export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres
 for _ in $(seq 200); do pg_isready -q && break; sleep 0.1; done
@@ -37,5 +37,5 @@ const exact = files.flatMap(file => file.assertionResults.filter(test => test.st
   .filter((test, i) => test.status == "passed" && !reordered.includes(`${file.name}:${i + 1}`))).length
 const share = n => `${n} of ${passed + failed} (${(100 * n / (passed + failed)).toFixed(1)} %)`
 console.log(`exact: ${share(exact)}\nignoring row order where the request asks for none: ${share(passed)}`)
-const [leastExact, leastPassed] = process.env.INSERTION_ORDER ? [189, 201] : [141, 172]
+const [leastExact, leastPassed] = process.env.ORGANIZATION == "insertion" ? [189, 201] : [141, 172]
 process.exit(broken || exact < leastExact || passed < leastPassed ? 1 : 0)'

@@ -192,6 +192,11 @@ fuzz: ## every fuzzer for FUZZTIME (10m) each: wire, key and row codecs, types' 
 sqlfuzz: ## COUNT (20000) random statements of SEED, and broken ones, and values' texts, against a scratch PostgreSQL 15 too; differences without a reason fail
 	@test/sqlfuzz.sh
 
+insertion-order: ## the logic and isolation tests, sqlfuzz, schedules, crash and postgrest-js with ORGANIZATION=insertion
+	ORGANIZATION=insertion $(GO) test ./server/servertest -count=1 -timeout 60m -run '^Test(Logic|LogicNewer|Isolation)$$'
+	@ORGANIZATION=insertion ONLY='(SQL|Ways|Changes)' $(MAKE) sqlfuzz
+	@ORGANIZATION=insertion $(MAKE) schedules crash postgrest-js
+
 result-cache: ## the logic tests with the result cache on, each cacheable query repeated
 	go test ./server/servertest -count=1 -run TestLogicResultCache -args -result-cache
 

@@ -34,8 +34,10 @@ const (
 	FormatGroups = 5
 	// FormatGatedCatalog marks a member's catalog that needs cluster version 6 or later.
 	FormatGatedCatalog = 6
+	// FormatInsertionOrder adds tables in insertion order, whose primary keys older programs would not merge or replicate correctly.
+	FormatInsertionOrder = 7
 	// FormatVersion is the latest.
-	FormatVersion = FormatGatedCatalog
+	FormatVersion = FormatInsertionOrder
 )
 
 func exists(fs vfs.FS, path string) bool {

@@ -138,7 +138,7 @@ func TestDirectories(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	write("a/FORMAT", "datapunk kv 7\n")
+	write("a/FORMAT", "datapunk kv 99\n")
 	_, err = open("a")
 	want(err, kv.ErrFormat)
 	_, err = open("a") // the lock was given back

@@ -33,6 +33,9 @@ func (c gatedCluster) Require(v clusterversion.Version) error {
 	for old := c.s.required.Load(); old < int64(v); old = c.s.required.Load() {
 		c.s.required.CompareAndSwap(old, int64(v))
 	}
+	if v >= clusterversion.OrdersByInsertion {
+		return c.s.db.UpgradeFormat(store.FormatInsertionOrder)
+	}
 	if v < clusterversion.GatesCatalog {
 		return c.s.db.UpgradeFormat(store.FormatGroups)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"strings"
@@ -27,10 +28,20 @@ type Node struct {
 	stop    func() error
 }
 
+// WithOrganization adds the default organization of tables that the variable ORGANIZATION names, for make insertion-order.
+func WithOrganization(settings map[string]string) map[string]string {
+	if os.Getenv("ORGANIZATION") == "" {
+		return settings
+	}
+	all := map[string]string{"datapunk.default_organization": os.Getenv("ORGANIZATION")}
+	maps.Copy(all, settings)
+	return all
+}
+
 // Start starts a node on an empty directory. settings are written name=value.
 func Start(t testing.TB, settings ...string) *Node {
 	t.Helper()
-	n := &Node{options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard}}
+	n := &Node{options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard, Settings: WithOrganization(nil)}}
 	for _, s := range settings {
 		Must(t, n.options.Set(s))
 	}

@@ -10,6 +10,7 @@ import (
 	_ "datapunk/ext/contrib" // the extensions that every server has
 	"datapunk/server/config"
 	"datapunk/server/node"
+	"datapunk/server/nodetest"
 )
 
 // Start starts a node on a fresh directory and a free port, stopped when the test
@@ -42,6 +43,7 @@ func StartNode(t testing.TB, o config.Options) *node.Node {
 	if o.Log == nil {
 		o.Log = io.Discard
 	}
+	o.Settings = nodetest.WithOrganization(o.Settings)
 	n, err := node.Start(context.Background(), o)
 	if err != nil {
 		t.Fatal(err)

@@ -67,7 +67,7 @@ func (g *Gate) unused(o desc.Object) (list []Feature) {
 func (g *Gate) Admit(ctx context.Context, o desc.Object) error {
 	features := g.unused(o)
 	if features == nil {
-		return nil
+		return g.use(g.formatFeatures(o))
 	}
 	status := g.Cluster.Version(ctx)
 	for _, f := range features {
@@ -81,7 +81,15 @@ func (g *Gate) Admit(ctx context.Context, o desc.Object) error {
 }
 
 // Observe implements store.Gate.
-func (g *Gate) Observe(o desc.Object) { g.observe(g.unused(o)) }
+func (g *Gate) Observe(o desc.Object) { g.observe(append(g.unused(o), g.formatFeatures(o)...)) }
+
+// formatFeatures returns those that keep older binaries from the directory of a single node too.
+func (g *Gate) formatFeatures(o desc.Object) []Feature {
+	if r, ok := o.(*desc.Relation); ok && r.ByInsertion && !g.started.Load() {
+		return []Feature{{"field", "Relation.ByInsertion"}}
+	}
+	return nil
+}
 
 // observe ignores a full disk, which must not stop a follower. The next such descriptor or the next start tries again.
 func (g *Gate) observe(features []Feature) { _ = g.use(features) }

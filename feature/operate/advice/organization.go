@@ -42,6 +42,7 @@ func isScatteredTime(k desc.IndexKey, statistics *desc.Statistics) bool {
 	if k.Column == 0 || k.Type != types.OIDTimestamp && k.Type != types.OIDTimestamptz {
 		return false
 	}
-	c := statistics.Column(k.Column)
-	return c != nil && c.Correlation != nil && math.Abs(*c.Correlation) < maxScatteredCorrelation
+	return slices.ContainsFunc(statistics.Columns, func(c desc.ColumnStatistics) bool {
+		return c.Column == k.Column && c.Correlation != nil && math.Abs(*c.Correlation) < maxScatteredCorrelation
+	})
 }

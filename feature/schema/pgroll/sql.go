@@ -69,7 +69,7 @@ func (r *runner) fail(err error) {
 func (r *runner) exec(statements ...string) {
 	for _, sql := range statements {
 		if r.err == nil {
-			_, r.err = r.s.Run(ext.Query{SQL: sql})
+			_, r.err = r.s.Run(ext.Query{SQL: sql, UserTables: true})
 		}
 	}
 }
