@@ -37,5 +37,5 @@ const exact = files.flatMap(file => file.assertionResults.filter(test => test.st
   .filter((test, i) => test.status == "passed" && !reordered.includes(`${file.name}:${i + 1}`))).length
 const share = n => `${n} of ${passed + failed} (${(100 * n / (passed + failed)).toFixed(1)} %)`
 console.log(`exact: ${share(exact)}\nignoring row order where the request asks for none: ${share(passed)}`)
-const [leastExact, leastPassed] = process.env.ORGANIZATION == "insertion" ? [189, 201] : [141, 172]
+const [leastExact, leastPassed] = process.env.ORGANIZATION == "insertion" ? [193, 201] : [141, 172]
 process.exit(broken || exact < leastExact || passed < leastPassed ? 1 : 0)'

@@ -2,7 +2,6 @@ package scan
 
 import (
 	"context"
-	"slices"
 
 	"datapunk/executor/op"
 	"datapunk/kv"
@@ -14,10 +13,11 @@ type entryLookup struct {
 	key []byte // nil once it was read
 }
 
-// looksUpEntries reports whether each span is a whole primary key of a table in insertion order.
+// looksUpEntries reports whether each span is a whole primary key of a table in insertion order. With several ranges, the spans of
+// adjacent keys are merged.
 func (s *Table) looksUpEntries() bool {
 	return s.index != nil && s.index.Unique && s.index.Desc.Index.Primary && s.node.Heads == 0 && !s.node.Parallel &&
-		!slices.ContainsFunc(s.ranges, func(l limits) bool { return l.equal() != len(s.index.Keys) })
+		len(s.ranges) == 1 && s.ranges[0].equal() == len(s.index.Keys)
 }
 
 func (l *entryLookup) Next(ctx context.Context, batch *kv.Batch, _ int) error {
