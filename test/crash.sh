@@ -158,7 +158,7 @@ for round in $(seq "$rounds"); do
   "$bin" check "$dir/disk/data" >"$dir/check" 2>&1 || { echo "round $round: the directory is not sound:"; head -20 "$dir/check"; exit 1; }
   acknowledged=$(cat "$dir"/r*  2>/dev/null | wc -l)
   up
-  read -r a b t h n < <(psql -qAtF' ' -c "select (select sum(abalance) from pgbench_accounts), (select sum(bbalance) from pgbench_branches), (select sum(tbalance) from pgbench_tellers), (select sum(delta) from pgbench_history), (select count(*) from pgbench_history)")
+  read -r a b t h n < <(psql -qAtF' ' -c "select (select sum(abalance) from pgbench_accounts), (select sum(bbalance) from pgbench_branches), (select sum(tbalance) from pgbench_tellers), (select coalesce(sum(delta), 0) from pgbench_history), (select count(*) from pgbench_history)")
   [ "$a" = "$b" ] && [ "$a" = "$t" ] && [ "$a" = "$h" ] || { echo "the books do not balance: $a $b $t $h"; exit 1; }
   [ "$n" -ge "$acknowledged" ] || { echo "acknowledged transactions are lost"; exit 1; }
   broken=$(one "select count(*) from (select batch, count(*) as c from bulk group by batch) b full join ledger l using (batch) where c is distinct from l.n")

@@ -193,7 +193,7 @@ sqlfuzz: ## COUNT (20000) random statements of SEED, and broken ones, and values
 	@test/sqlfuzz.sh
 
 insertion-order: ## the logic and isolation tests, sqlfuzz, schedules, crash and postgrest-js with ORGANIZATION=insertion
-	ORGANIZATION=insertion $(GO) test ./server/servertest -count=1 -timeout 60m -run '^Test(Logic|LogicNewer|Isolation)$$'
+	ORGANIZATION=insertion $(GO) test ./server/servertest -count=1 -timeout 60m -run '^Test(Logic|LogicNewer|LogicInterleaved)$$'
 	@ORGANIZATION=insertion ONLY='(SQL|Ways|Changes)' $(MAKE) sqlfuzz
 	@ORGANIZATION=insertion $(MAKE) schedules crash postgrest-js
 
