@@ -89,7 +89,7 @@ type Set interface {
 // Eval computes one expression.
 type Eval struct {
 	root       step
-	single     single // root, if it can be computed as one value
+	scalar     scalar // root, once First was called
 	volatile   bool
 	acts       bool // it calls functions that may do something, or see what others did
 	row        [1]int32
@@ -129,8 +129,7 @@ func (c *compiler) whole(e expr.Expr) (*Eval, error) {
 	if err != nil {
 		return nil, err
 	}
-	one, _ := singly(root)
-	out := &Eval{root: root, single: one, subqueries: c.subqueries}
+	out := &Eval{root: root, subqueries: c.subqueries}
 	if Volatile(e) {
 		out.volatile, out.acts = !alone(e), expr.Calls(e, (*function.Func).Acts)
 	}
@@ -194,16 +193,6 @@ func (e *Eval) Value() (*vector.Vector, error) {
 		return v, nil
 	}
 	return vector.NewConst(v, 0), nil
-}
-
-// First is Value without a copy: the value is row 0 of the vector, until the next run.
-func (e *Eval) First() (*vector.Vector, error) {
-	if e.single != nil {
-		v, err := e.single.one()
-		return v, plainError(err)
-	}
-	v, err := e.root.eval(&oneRow, oneSel)
-	return v, plainError(err)
 }
 
 var (

@@ -1,11 +1,16 @@
 package eval_test
 
 import (
+	"fmt"
+	"math"
 	"testing"
 
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/sql/sqltest"
+	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/vector"
 )
 
 // TestValues computes the expressions of testdata/values.txt, which need no row.
@@ -29,4 +34,66 @@ func TestValues(t *testing.T) {
 		}
 		return string(format.AppendText(nil, w.Env.Format, v, 0))
 	})
+}
+
+// TestScalars compares First with the evaluation of a batch, at the values where unboxed arithmetic has to give up.
+func TestScalars(t *testing.T) {
+	t.Parallel()
+	w := sqltest.New(t)
+	show := func(v *vector.Vector, err error) string {
+		if err != nil || v.Null(0) {
+			return fmt.Sprint(err)
+		}
+		return v.Type.Name + " " + string(format.AppendText(nil, w.Env.Format, v, 0))
+	}
+	for _, values := range [][]*vector.Vector{
+		constants[int16](types.Int2, 0, -1, 7, math.MaxInt16, math.MinInt16),
+		constants[int32](types.Int4, 0, -1, 7, math.MaxInt32, math.MinInt32),
+		constants[int64](types.Int8, 0, -1, 7, math.MaxInt64, math.MinInt64),
+		constants(types.Float8, 0, -1.5, 1e-300, 1e308, math.Inf(1), math.NaN()),
+	} {
+		for _, text := range []string{"X + Y", "X - Y", "X * Y", "X / Y", "X::int2 + Y::int4 % 3", "X::float8 * 0.5 + Y::int8",
+			"(X < Y)::int + (X >= Y)::int * 2", "(X IS DISTINCT FROM Y) = (X IS NOT DISTINCT FROM 7)", "X IS DISTINCT FROM Y", "X IS NULL OR NOT X <= Y",
+			"Y <> 0 AND X / Y > 0", "coalesce(X, Y / X)", "CASE X WHEN 0 THEN Y WHEN 7 THEN X / Y END", "X::text::varchar || nullif(Y, 0)"} {
+			cast := "::" + values[0].Type.Name
+			q, err := w.Bind("SELECT " + text + " FROM (VALUES (0" + cast + ", 0" + cast + ")) v (x, y)")
+			if err != nil {
+				t.Fatal(err)
+			}
+			env := &eval.Env{Env: w.Env}
+			e, err := eval.Compile(expr.Rewrite(q.Targets[0].Expr, columnToParam), nil, env)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i := range len(values) * len(values) {
+				env.Params = []*vector.Vector{values[i/len(values)], values[i%len(values)]}
+				want, got := show(e.Value()), show(e.First())
+				if unboxed := e.Unboxed(); unboxed != nil && got == want {
+					if word, ok := unboxed(); ok {
+						v := vector.New(q.Targets[0].Expr.Type(), 1)
+						eval.Box(v, word)
+						got = show(v, nil)
+					}
+				}
+				if got != want {
+					t.Errorf("%s of %s and %s: %s, want %s", text, show(env.Params[0], nil), show(env.Params[1], nil), got, want)
+				}
+			}
+		}
+	}
+}
+
+func constants[T any](t *types.Type, values ...T) []*vector.Vector {
+	list := []*vector.Vector{vector.NullConst(t)}
+	for _, x := range values {
+		list = append(list, vector.Value(t, x))
+	}
+	return list
+}
+
+func columnToParam(e expr.Expr) expr.Expr {
+	if c, ok := e.(*expr.Column); ok {
+		return &expr.Param{Typing: c.Typing, N: 1 + int(c.Name[len(c.Name)-1]-'x')}
+	}
+	return e
 }
