@@ -91,6 +91,8 @@ func (n *Nearest) find(want int64) error {
 		switch {
 		case large == 0 && found > 0 && n.node.Farthest == 0: // rows that lie as close in a plane
 			radius *= min(math.Sqrt(spare*float64(want)/float64(found)), growth)
+		case large == 0 && n.radius > 0 && tries < 2 && n.node.Farthest == 0: // the last search's radius is seldom far off
+			radius *= 2
 		case large == 0:
 			radius = n.larger(radius)
 		case small == 0:

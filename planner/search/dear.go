@@ -52,7 +52,7 @@ func (s *Search) price(e expr.Expr) float64 {
 
 // testing is what it costs to test conditions on a row: each about the same, but for subqueries that run for it.
 func (s *Search) testing(conds []expr.Expr) float64 {
-	each := s.cost.FilterRow * float64(len(conds))
+	each := s.cost.FilterRow*float64(len(conds)) + s.spatialTests(conds)
 	s.running(conds, func(p *plan.Subplan) {
 		if p.Set == nil {
 			each += p.Root.Estimate().Total

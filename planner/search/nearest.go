@@ -53,9 +53,14 @@ func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) 
 	meet := max(sortedRows(all), 1)
 	// A few circles are looked into, and the last has some times the rows that are wanted, and those among them that do not meet the
 	// query's other conditions.
-	const tries, extra = 6, 4
+	const extra = 4
+	tries, distance := 6.0, s.replace(q.Targets[first.Target].Expr)
+	if movingCentre(distance, t) {
+		tries = 1.5 // each search begins with the radius of the last
+	}
+	saved := max(meet-extra*want, 0) * s.distanceCost(distance)
 	total := tries*s.cost.Extents + extra*want*max(rows/meet, 1)*(s.cost.FetchFar+s.cost.IndexRow)
-	if want > meet || total > all.Estimate().Total || !bounded(within, t.Relation, int(max(leastRead, rows/20, 20*want))) {
+	if want > meet || total > all.Estimate().Total+saved || !bounded(within, t.Relation, int(max(leastRead, rows/20, 20*want))) {
 		s.plan.Subplans = before
 		return all, nil
 	}
@@ -68,6 +73,17 @@ func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) 
 	}
 	n.Within, n.All, n.Out = within, all, all.Output()
 	return n, nil
+}
+
+// movingCentre reports whether a distance depends on columns of other relations than t.
+func movingCentre(distance expr.Expr, t *logical.TableRef) bool {
+	named := map[expr.ColumnID]bool{}
+	expr.Columns(distance, named)
+	for _, c := range t.Cols {
+		delete(named, c.ID)
+	}
+	_, direct := distance.(*expr.Call)
+	return direct && len(named) > 0
 }
 
 // belowLocks puts n into the plan all, between its sort and its locks, and tells whether that could be done. A circle is read

@@ -137,6 +137,8 @@ func (s *Search) rerank(q *logical.Query, o *ordering, node plan.Node) (plan.Nod
 	}
 	est := *node.Estimate()
 	if o.ranking.bounded {
+		var thresholds []expr.Expr
+		node, thresholds = s.liftThresholds(node, o.keys[0].Expr)
 		count, err := s.expression(s.candidates(q))
 		if err != nil {
 			return nil, err
@@ -148,7 +150,9 @@ func (s *Search) rerank(q *logical.Query, o *ordering, node plan.Node) (plan.Nod
 		if len(o.keys) > 1 || len(q.Windows) > 0 { // further keys and window frames need all rows at the last distance
 			limit.Ties = o.keys[:1:1]
 		}
-		node = limit
+		if node = limit; thresholds != nil {
+			node = &plan.Filter{Unary: plan.Unary{Base: plan.Base{Out: node.Output(), Est: est}, Input: node}, Conds: thresholds}
+		}
 	}
 	est.Total += s.sortCost(est.Rows, 0)
 	est.Startup = est.Total

@@ -22,7 +22,7 @@ func (seqPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) er
 	if columnar && ranges == 0 {
 		tests -= secondBounds(predicates)
 	}
-	rel.seqCost = s.throughout(f, read, len(rel.numbers), tests)
+	rel.seqCost = s.throughout(f, read, len(rel.numbers), tests) + read*s.spatialTests(predicates)
 	if columnar {
 		rel.seqCost += s.textTests(rel.rows, predicates, predicates)
 	}
