@@ -24,6 +24,7 @@ type buffer struct {
 	head  [maxHeight]int32
 	seed  uint32
 	epoch uint32 // raised when nodes vanish
+	rows  bool   // some operation is no deletion
 	large bool   // enlarged
 	room  int    // for a size of so many bytes
 	loose
@@ -111,7 +112,7 @@ func (b *buffer) clear() {
 		b.seed = 0x9e3779b9
 	}
 	b.epoch++
-	if b.large {
+	if b.rows = false; b.large {
 		b.enlist()
 	}
 }
@@ -238,6 +239,7 @@ func (b *buffer) put(key []byte, f mvcc.Flags, payload []byte, command uint32) {
 	} else {
 		n = b.insert(key)
 	}
+	b.rows = b.rows || f&mvcc.Deleted == 0
 	x := &b.nodes[n]
 	b.ops = append(b.ops, op{node: n, older: x.newest, command: command, flags: f, from: len(b.data), len: len(payload)})
 	b.data = append(b.data, payload...)

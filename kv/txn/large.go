@@ -193,14 +193,15 @@ func (p *spilling) newFile() (*store.Run, error) {
 	return p.db.set.Store.NewRun(false)
 }
 
-// earlyRuns is how many of a transaction's first runs may be small.
-const earlyRuns = 32
+// earlyRuns is how many of a transaction's first runs may be small, and earlyDeletions how many if they overlap.
+const earlyRuns, earlyDeletions = 32, 4
 
 // full tells that a buffer of a size is to go to a run. Keys that come in order go sooner: their runs do not meet, more of them are
-// written beside the transaction, and less memory is touched.
+// written beside the transaction, and less memory is touched. So do deletions, which the transaction rarely reads again.
 func (t *txn) full(size int) bool {
 	most := t.db().opts.MaxBuffer
-	return size > most || size > most/4 && t.buf.large && !t.buf.mixed && len(t.runs) < earlyRuns && t.db().store.RoomForRun()
+	early := !t.buf.mixed && len(t.runs) < earlyRuns || !t.buf.rows && len(t.runs) < earlyDeletions
+	return size > most || size > most/4 && t.buf.large && early && t.db().store.RoomForRun()
 }
 
 // lastRun sends a large buffer to a run before the commit. A batch would write each row to the log, into a memtable and from
