@@ -111,7 +111,7 @@ func (w *Writer) load(cols []*vector.Vector, i int, number uint64) error {
 			return err
 		}
 		if w.bulk.entry = e; e.Pending {
-			w.wakeMerger()
+			w.countPending(e)
 		}
 		if err := e.Each(func(key []byte) error { return w.bulk.indexes[k].Add(ctx, key, e.Value, 0) }); err != nil {
 			return err

@@ -234,7 +234,7 @@ func (c *Change) changeForeign(oid types.OID, b *vector.Batch, i int) error {
 	if c.update {
 		return c.updateForeign(w, row, id, old)
 	}
-	if _, _, skip, err := w.fires.before(&change{event: desc.OnDelete, old: rowAt(old, 0)}); skip || err != nil {
+	if skip, err := w.fires.beforeDelete(old, 0); skip || err != nil {
 		return err
 	}
 	if old, err = c.targets.writeForeign(w, desc.OnDelete, id, old, 0, c.changed); old == nil {
@@ -256,7 +256,7 @@ func (c *Change) updateForeign(w *target, row *vector.Batch, id []string, old []
 		}
 		fresh[w.member.Number(c.change.Columns[k])-1].Set(0, v, 0)
 	}
-	fresh, skip, err := w.beforeUpdate(old, fresh, c.change.Columns, 0)
+	skip, err := w.beforeUpdate(old, fresh, c.change.Columns, 0)
 	if skip || err != nil {
 		return err
 	}

@@ -424,7 +424,7 @@ func (n *Insert) update(t *target, hit *conflict, i int) (again bool, err error)
 		fresh[t.member.Number(a.Column)-1].Set(0, v, 0)
 	}
 	h, _ := rowcodec.ReadHeader(latest.Value)
-	fresh, skip, err := t.beforeUpdate(old, fresh, k.columns, h.Number)
+	skip, err := t.beforeUpdate(old, fresh, k.columns, h.Number)
 	if skip || err != nil {
 		return false, err
 	}

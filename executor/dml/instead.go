@@ -197,6 +197,7 @@ func (n *Instead) row(in *vector.Batch) error {
 			return err
 		}
 		if c.event != desc.OnDelete {
+			row = rowAt(row, 0) // the function reuses its memory
 			c.new = row
 		}
 	}

@@ -2,9 +2,11 @@ package dml
 
 import (
 	"bytes"
+	"slices"
 
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/index/ranked"
 	"datapunk/kv"
 )
 
@@ -14,7 +16,7 @@ func (w *Writer) putPending(e index.Entry) error {
 	if err := txn.LockRow(w.env.Context, e.Key, kv.Exclusive, kv.Wait{Timeout: w.env.LockTimeout}); err != nil {
 		return err
 	}
-	w.wakeMerger()
+	w.countPending(e)
 	return txn.Put(e.Key, e.Value)
 }
 
@@ -29,10 +31,20 @@ func (w *Writer) replacePending(x *table.Index, old, next index.Entry, rowKey []
 	return true, w.putPending(next)
 }
 
-// wakeMerger has the commit start a merge. If a rollback to a savepoint drops the hook, the periodic round finds the entries.
-func (w *Writer) wakeMerger() {
-	if xid := w.env.Txn.XID(); xid != w.wakesMerger && w.env.WakeMerger != nil {
-		w.wakesMerger = xid
-		w.env.Txn.OnCommit(w.env.WakeMerger)
+// countPending has the commit report an entry to the merger. If a rollback to a savepoint drops the hook, the periodic round finds it.
+func (w *Writer) countPending(e index.Entry) {
+	backlog, indexes := w.env.Backlog, w.Table.Indexes
+	if backlog == nil {
+		return
 	}
+	if w.pending == nil {
+		w.pending = make([]*ranked.Writes, len(indexes))
+	}
+	i := slices.IndexFunc(indexes, func(x *table.Index) bool { return x.Ranked != nil && bytes.HasPrefix(e.Key, x.Prefix) })
+	if xid := w.env.Txn.XID(); w.pending[i] == nil || w.pending[i].XID != xid {
+		writes := &ranked.Writes{XID: xid, Storage: indexes[i].Desc.Storage, Limit: indexes[i].Ranked.PendingLimit(w.env.Settings.Setting)}
+		w.env.Txn.OnCommit(func(kv.Timestamp) { backlog.Add(*writes) })
+		w.pending[i] = writes
+	}
+	w.pending[i].Count(e)
 }

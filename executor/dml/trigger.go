@@ -24,6 +24,14 @@ type triggers struct {
 	early   bool
 	waiting []func() error
 	capture *capturing // or nil
+	// afterRow says that some fire after a row is changed.
+	afterRow bool
+	// Memory that each row reuses.
+	old, new eval.Registers
+	firing   op.Firing
+	both     vector.Batch
+	columns  []int16
+	oid      *vector.Vector
 }
 
 type trigger struct {
@@ -43,7 +51,7 @@ func newTriggers(env *op.Env, catalog Catalog, table *desc.Relation) (*triggers,
 	if len(table.Triggers) == 0 {
 		return nil, nil
 	}
-	t := &triggers{env: env, table: table}
+	t := &triggers{env: env, table: table, oid: vector.Value(types.Oid, int64(table.OID))}
 	for _, oid := range table.Triggers {
 		def := catalog.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
 		switch {
@@ -70,6 +78,7 @@ func newTriggers(env *op.Env, catalog Catalog, table *desc.Relation) (*triggers,
 			}
 		}
 		t.list = append(t.list, one)
+		t.afterRow = t.afterRow || def.Type&(desc.ForRow|desc.Before) == desc.ForRow
 		t.early = t.early || def.Type&(desc.ForRow|desc.Before) == desc.ForRow && def.Name < keyTriggers
 	}
 	if t.list == nil {
@@ -89,6 +98,8 @@ type change struct {
 	stays func(*trigger, []*vector.Vector) error
 }
 
+var noValue, firstRow = vector.NullConst(types.Unknown), []int32{0}
+
 // fits tells whether a trigger of a kind fires for a change.
 func (t *triggers) fits(one *trigger, kind desc.Fires, c *change) (bool, error) {
 	if !one.On(kind | c.event) {
@@ -100,54 +111,64 @@ func (t *triggers) fits(one *trigger, kind desc.Fires, c *change) (bool, error) 
 	if one.when == nil {
 		return true, nil
 	}
-	b := &vector.Batch{N: 1}
+	b := &t.both
+	b.N, b.Cols = 1, b.Cols[:0]
 	for _, row := range [][]*vector.Vector{c.new, c.old} {
 		for i := range t.table.Columns {
 			if row != nil {
 				b.Cols = append(b.Cols, row[i])
 			} else {
-				b.Cols = append(b.Cols, vector.NullConst(types.Unknown))
+				b.Cols = append(b.Cols, noValue)
 			}
 		}
-		b.Cols = append(b.Cols, vector.Value(types.Oid, int64(t.table.OID)))
+		b.Cols = append(b.Cols, t.oid)
 	}
-	v, err := one.when.Run(b, []int32{0})
+	v, err := one.when.Run(b, firstRow)
 	if err != nil {
 		return false, plain(err)
 	}
 	return !v.Null(0) && vector.Of[bool](v)[v.Index(0)], nil
 }
 
-// before fires the triggers before a row is changed, which may give it other values; skip is true
+// before fires the triggers before a row is changed. They may change c.new, which must be the row of t.new. skip is true
 // if one of them says that the row is to stay as it is.
-func (t *triggers) before(c *change) (row []*vector.Vector, changed, skip bool, err error) {
-	if t == nil {
-		return c.new, false, false, nil
-	}
+func (t *triggers) before(c *change) (changed, skip bool, err error) {
 	for _, one := range t.list {
 		ok, err := t.fits(one, desc.ForRow|desc.Before, c)
 		if err != nil {
-			return nil, false, false, err
+			return false, false, err
 		}
 		if !ok {
 			continue
 		}
-		row, err := t.env.Session.Fire(&op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns, Old: c.old, New: c.new, Number: c.number})
-		if err != nil {
-			return nil, false, false, err
+		t.firing = op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns, Old: c.old, New: c.new, Number: c.number}
+		row, err := t.env.Session.Fire(&t.firing)
+		if row == nil || err != nil {
+			return false, err == nil, err
 		}
-		if row == nil {
-			return nil, false, true, nil
+		if c.event == desc.OnDelete || slices.Equal(row, c.new) {
+			continue
 		}
-		if c.event != desc.OnDelete && !slices.Equal(row, c.new) {
-			if c.new, changed = row, true; c.stays != nil {
-				if err := c.stays(one, row); err != nil {
-					return nil, false, false, err
-				}
+		for k, v := range row {
+			if v != c.new[k] {
+				t.new.Replace(k, v)
+			}
+		}
+		if changed = true; c.stays != nil {
+			if err := c.stays(one, c.new); err != nil {
+				return false, false, err
 			}
 		}
 	}
-	return c.new, changed, false, nil
+	return changed, false, nil
+}
+
+// beforeDelete fires the triggers for a row.
+func (t *triggers) beforeDelete(old []*vector.Vector, number uint64) (skip bool, err error) {
+	if t != nil {
+		_, skip, err = t.before(&change{event: desc.OnDelete, old: t.old.Load(old, 0), number: number})
+	}
+	return skip, err
 }
 
 // after has the triggers fire that do so after a row was changed, at the end of the statement.
@@ -170,7 +191,8 @@ func (t *triggers) after(c *change, tables *transition) error {
 		}
 		var number [8]byte
 		binary.LittleEndian.PutUint64(number[:], c.number)
-		if err := t.afterRows(one, c, tables).put(number[:], slices.Concat(c.old, c.new), 0); err != nil {
+		t.both.Cols = append(append(t.both.Cols[:0], c.old...), c.new...)
+		if err := t.afterRows(one, c, tables).put(number[:], t.both.Cols, 0); err != nil {
 			return err
 		}
 	}
@@ -189,6 +211,7 @@ func (t *triggers) afterRows(one *trigger, c *change, tables *transition) *chore
 			return l.chore
 		}
 	}
+	like.Columns = slices.Clone(like.Columns)
 	return t.newRowChore(one, like, len(c.old))
 }
 
@@ -391,11 +414,12 @@ func (t *target) beforeInsert(cols []*vector.Vector, i int) (skip bool, err erro
 	if t.fires == nil || t.fires.list == nil {
 		return false, nil
 	}
-	c := &change{event: desc.OnInsert, new: t.computed(rowAt(cols, i))}
+	c := &change{event: desc.OnInsert, new: t.computed(t.fires.new.Load(cols, i))}
 	if t.within != nil {
 		c.stays = t.stays
 	}
-	row, changed, skip, err := t.fires.before(c)
+	row := c.new
+	changed, skip, err := t.fires.before(c)
 	if !changed || skip || err != nil {
 		return skip, err
 	}
@@ -421,17 +445,30 @@ func (t *target) stays(one *trigger, row []*vector.Vector) error {
 		WithDetail("Before executing trigger \"%s\", the row was to be in partition \"%s.%s\".", one.Name, t.schemaName(), t.Table.Desc.Name)
 }
 
-// beforeUpdate fires the triggers for a row, and gives what they make of it.
-func (t *target) beforeUpdate(old, fresh []*vector.Vector, columns []int16, number uint64) (row []*vector.Vector, skip bool, err error) {
-	if t.fires == nil {
-		return fresh, false, nil
+// beforeUpdate fires the triggers for a row, and writes what they make of it to fresh.
+func (t *target) beforeUpdate(old, fresh []*vector.Vector, columns []int16, number uint64) (skip bool, err error) {
+	if t.fires == nil || t.fires.list == nil {
+		return false, nil
 	}
-	own := make([]int16, len(columns))
-	for i, n := range columns {
-		own[i] = t.member.Number(n)
+	c := t.rowChange(desc.OnUpdate, old, fresh, 0, number, columns)
+	t.computed(c.new)
+	changed, skip, err := t.fires.before(&c)
+	if changed {
+		for k, v := range c.new {
+			fresh[k].Set(0, v, 0)
+		}
 	}
-	row, _, skip, err = t.fires.before(&change{event: desc.OnUpdate, old: rowAt(old, 0), new: t.computed(rowAt(fresh, 0)), columns: own, number: number})
-	return row, skip, err
+	return skip, err
+}
+
+// rowChange describes the change of row i, until the next call; columns are those of the named table.
+func (t *target) rowChange(event desc.Fires, old, fresh []*vector.Vector, i int, number uint64, columns []int16) change {
+	f := t.fires
+	f.columns = f.columns[:0]
+	for _, n := range columns {
+		f.columns = append(f.columns, t.member.Number(n))
+	}
+	return change{event: event, old: f.old.Load(old, i), new: f.new.Load(fresh, i), columns: f.columns, number: number}
 }
 
 // told tells triggers of a row that was changed, by its number; columns are those of the named table.
@@ -448,18 +485,9 @@ func (t *target) told(event desc.Fires, old, fresh []*vector.Vector, i int, numb
 			return err
 		}
 	}
-	if t.fires == nil || t.fires.list == nil {
+	if t.fires == nil || !t.fires.afterRow {
 		return nil
 	}
-	c := &change{event: event, number: number}
-	if old != nil {
-		c.old = rowAt(old, i)
-	}
-	if fresh != nil {
-		c.new = rowAt(fresh, i)
-	}
-	for _, n := range columns {
-		c.columns = append(c.columns, t.member.Number(n))
-	}
-	return t.fires.after(c, tables)
+	c := t.rowChange(event, old, fresh, i, number, columns)
+	return t.fires.after(&c, tables)
 }

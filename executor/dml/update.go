@@ -70,7 +70,7 @@ func NewUpdate(env *op.Env, node *plan.Update, in op.Operator, catalog Catalog) 
 	}
 	c.strong = c.writer.strong(node.Change.Columns)
 	c.patient = c.strong
-	c.brief = !c.patient && c.writer.fires == nil
+	c.brief = !c.patient && (c.writer.fires == nil || c.writer.keepsNoRows())
 	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input)
 	return c, err
 }
@@ -82,9 +82,14 @@ func NewDelete(env *op.Env, node *plan.Delete, in op.Operator, catalog Catalog) 
 		return nil, err
 	}
 	c.strong = true
-	c.brief = c.writer.fires == nil && len(c.writer.Table.Desc.References) == 0
+	c.brief = c.writer.keepsNoRows()
 	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input)
 	return c, err
+}
+
+// keepsNoRows reports whether nothing refers to the vectors of a row once it is changed. Triggers get copies.
+func (w *Writer) keepsNoRows() bool {
+	return len(w.Table.Desc.References) == 0 && (w.fires == nil || w.fires.capture == nil)
 }
 
 // unmarked is the error for a plan whose rows do not say which rows of the table they are. Only one that has no rows may do without.
@@ -188,7 +193,11 @@ func (c *Change) Next(int) (*vector.Batch, error) {
 		if err := c.prelock(b); err != nil {
 			return nil, err
 		}
-		for k := range b.Rows() {
+		removed, err := c.removeUncontended(b)
+		if err != nil {
+			return nil, err
+		}
+		for k := removed; k < b.Rows(); k++ {
 			if err := c.row(b, b.Row(k)); err != nil {
 				return nil, err
 			}
@@ -476,7 +485,7 @@ func (c *Change) remove(row *vector.Batch, h held) error {
 		return err
 	}
 	if w.fires != nil {
-		_, _, skip, err := w.fires.before(&change{event: desc.OnDelete, old: rowAt(old, 0), number: h.number})
+		skip, err := w.fires.beforeDelete(old, h.number)
 		if skip || err != nil {
 			return err
 		}
@@ -512,19 +521,15 @@ func (c *Change) replace(row *vector.Batch, h held, columns []int16, values []*e
 		own = &c.fresh
 	}
 	fresh := again(own, old, 0)
-	one := []int32{0}
 	for k, e := range values {
-		v, err := e.Run(row, one)
+		v, err := e.Run(row, firstRow)
 		if err != nil {
 			return plain(err)
 		}
 		fresh[w.member.Number(columns[k])-1].Set(0, v, 0)
 	}
-	if w.fires != nil {
-		var skip bool
-		if fresh, skip, err = w.beforeUpdate(old, fresh, columns, h.number); skip || err != nil {
-			return err
-		}
+	if skip, err := w.beforeUpdate(old, fresh, columns, h.number); skip || err != nil {
+		return err
 	}
 	if err := c.untouched(h.key); err != nil {
 		return err
@@ -605,7 +610,7 @@ func (c *Change) move(from *target, row *vector.Batch, h held, old, fresh []*vec
 	if err != nil {
 		return nil, err
 	}
-	_, _, skip, err := from.fires.before(&change{event: desc.OnDelete, old: rowAt(old, 0), number: h.number})
+	skip, err := from.fires.beforeDelete(old, h.number)
 	if skip || err != nil {
 		return nil, err
 	}

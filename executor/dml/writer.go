@@ -23,6 +23,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/index"
+	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -78,7 +79,7 @@ type Writer struct {
 	// What is left to the end of the statement or transaction, made when the first row needs it.
 	entryChecks map[entryCheck]*chore
 	actions     map[actionOf]*chore
-	wakesMerger kv.XID // the transaction that has the hook of wakeMerger
+	pending     []*ranked.Writes // by index, of the last transaction that wrote to it
 	// For the stream: the row that is being changed, as it was, and the memory of notes.
 	former, noted []byte
 	previous      []byte // the same row if it has pointers to large values, else nil

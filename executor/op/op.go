@@ -20,6 +20,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
 	"datapunk/index/column"
+	"datapunk/index/ranked"
 	"datapunk/ingest/format"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
@@ -67,8 +68,10 @@ type Env struct {
 	Resting *Resting
 	// Tally counts what happens to tables and indexes; nil if nobody asks.
 	Tally *tally.Session
-	// WakeMerger is the commit hook of a transaction that writes to a ranked index, or nil.
-	WakeMerger func(kv.Timestamp)
+	// Backlog is told of commits that write to a ranked index. It may be nil.
+	Backlog *ranked.Backlog
+	// IndexCache is for searches of ranked indexes. It may be nil.
+	IndexCache ranked.Cache
 	// Changed counts changed rows, for the command tag.
 	Changed int64
 	// Row is that of its input that an INSERT or a filter failed at: COPY tells the line.

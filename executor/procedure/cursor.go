@@ -170,25 +170,35 @@ func (f *frame) fetch(s *lang.Fetch) error {
 		}
 		count = int64(vector.Of[int32](v)[0])
 	}
-	found := s.Move
-	var wrong error // with the target, which is no fault of the cursor's
-	n, err := c.Move(s.Direction, count, func(b *vector.Batch) error {
-		if !found && b.Rows() > 0 {
-			var row []*vector.Vector
-			for _, col := range b.Cols {
-				row = append(row, vector.NewConst(col, b.Row(0)))
-			}
-			found, wrong = true, f.setRow(s.Into, row, c.Columns())
-		}
-		return nil
-	})
-	if !found && err == nil {
-		wrong = f.setRow(s.Into, nil, c.Columns())
+	x := &f.fetching
+	if x.receive == nil {
+		x.receive = f.receive
 	}
-	if err = cmp.Or(err, wrong); err != nil {
+	x.into, x.columns, x.done, x.err = s.Into, c.Columns(), s.Move, nil
+	n, err := c.Move(s.Direction, count, x.receive)
+	if !x.done && err == nil {
+		x.err = f.setRow(s.Into, nil, 0, x.columns)
+	}
+	if err = cmp.Or(err, x.err); err != nil {
 		return err
 	}
 	f.count = n
 	f.found(n > 0)
+	return nil
+}
+
+// fetching is the state of the FETCH under way. It lies in the frame, so that a row needs no closure.
+type fetching struct {
+	into    int
+	columns []types.Field
+	done    bool
+	err     error // of the assignment, which does not fail the cursor
+	receive func(*vector.Batch) error
+}
+
+func (f *frame) receive(b *vector.Batch) error {
+	if x := &f.fetching; !x.done && b.Rows() > 0 {
+		x.done, x.err = true, f.setRow(x.into, b.Cols, b.Row(0), x.columns)
+	}
 	return nil
 }

@@ -26,11 +26,13 @@ type prepared struct {
 	records   []bound
 	bare      expr.Expr
 	idle      []*compiled
-	fixed     bool    // the variables stay in the same vectors
-	target    int     // the parameter that stands for what is assigned to, from 1
-	change    *change // done instead of computing bare, or nil
+	unboxed   *compiled // one with that form, or nil. It calls no routine, so R3 does not apply.
+	fixed     bool      // the variables stay in the same vectors
+	target    int       // the parameter that stands for what is assigned to, from 1
+	change    *change   // done instead of computing bare, or nil
 	statement Statement
 	restate   func() // makes the statement anew
+	context   string // of errors in the statement, once it has run
 	late      bool   // the statement itself computes parts of arrays
 }
 
@@ -68,6 +70,7 @@ type bound struct {
 type compiled struct {
 	snapshot bool // see NeedsSnapshot
 	eval     *eval.Eval
+	unboxed  eval.Unboxed
 	env      eval.Env
 	own      bool   // see eval.Own
 	of       *frame // whose variables the parameters are
@@ -415,11 +418,10 @@ func (f *frame) computed(p *prepared) (*vector.Vector, error) {
 		c, p.idle = p.idle[n-1], p.idle[:n-1]
 	} else if c, err = f.compile(p.bare, p.uses); err != nil {
 		return nil, f.within(p.expr, err)
+	} else if c.unboxed = c.eval.Unboxed(); c.unboxed != nil {
+		p.unboxed = c
 	}
-	if c.of != f || !p.fixed {
-		f.fillParams(p.uses, &c.env)
-		c.of = f
-	}
+	f.supply(p, c)
 	var v *vector.Vector
 	if c.snapshot {
 		v, err = f.session.WithSnapshot(c.eval)
@@ -429,6 +431,24 @@ func (f *frame) computed(p *prepared) (*vector.Vector, error) {
 	p.idle = append(p.idle, c)
 	f.own = c.own
 	return v, err
+}
+
+// supply points the parameters of c at the frame's variables.
+func (f *frame) supply(p *prepared, c *compiled) {
+	if c.of != f || !p.fixed {
+		f.fillParams(p.uses, &c.env)
+		c.of = f
+	}
+}
+
+// word tries to compute an expression of a type without vectors.
+func (f *frame) word(p *prepared, t *types.Type) (int64, bool) {
+	c := p.unboxed
+	if c == nil || p.bare.Type() != t {
+		return 0, false
+	}
+	f.supply(p, c)
+	return c.unboxed()
 }
 
 // selected is the value of an expression that needs a plan.
@@ -496,7 +516,14 @@ func (f *frame) cast(v *vector.Vector, i int, from, to *types.Type, mod int32) (
 
 // boolean computes a condition.
 func (f *frame) boolean(e *lang.Expr) (yes, null bool, err error) {
-	v, err := f.value(e)
+	p, err := f.prepare(e)
+	if err != nil {
+		return false, false, err
+	}
+	if word, ok := f.word(p, types.BoolType); ok {
+		return word != 0, false, nil
+	}
+	v, err := f.computed(p)
 	if err != nil {
 		return false, false, err
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/internal/pgerr"
+	"datapunk/sql/eval"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
 	"datapunk/types/record"
@@ -26,8 +27,9 @@ type frame struct {
 	ticks    uint32
 	own      bool // the value computed last may be taken (variable.take)
 	loops    []Cursor
-	extra    *extra // once asked for
-	fired    *Trigger
+	extra    *extra  // once asked for
+	fired    Trigger // the last one
+	fetching fetching
 }
 
 // variable is the value of a Datum: one for a scalar, fields for a record.
@@ -45,6 +47,7 @@ type row struct {
 	fields  []*vector.Vector
 	apart   []*apart         // for fields as for variables, or nil
 	lent    []*vector.Vector // fields of a trigger's row, which are the caller's: they are copied before they change
+	memory  []eval.Register  // of fields, or nil
 	present bool             // false: null
 }
 
@@ -85,6 +88,9 @@ func (s *shape) same(o *shape) bool {
 	}
 	if s == nil || o == nil || len(s.fields) != len(o.fields) || s.of != o.of {
 		return false
+	}
+	if len(s.fields) > 0 && &s.fields[0] == &o.fields[0] {
+		return true
 	}
 	for i := range s.fields {
 		if s.fields[i].Name != o.fields[i].Name || s.fields[i].Type != o.fields[i].Type {
@@ -179,9 +185,9 @@ func (f *frame) set(n int, src *vector.Vector, i int, t *types.Type, mod int32) 
 			if err != nil {
 				return err
 			}
-			return f.setRow(n, cols, fields)
+			return f.setRow(n, cols, 0, fields)
 		}
-		return f.setRow(n, []*vector.Vector{vector.NewConst(src, i)}, []types.Field{{Type: t, Mod: mod}})
+		return f.setRow(n, []*vector.Vector{vector.NewConst(src, i)}, 0, []types.Field{{Type: t, Mod: mod}})
 	}
 	if src.Null(i) {
 		if d.NotNull {
@@ -201,7 +207,7 @@ func (f *frame) set(n int, src *vector.Vector, i int, t *types.Type, mod int32) 
 	if d.Type != types.Record {
 		s = shapeOf(d.Type)
 	}
-	return f.fill(n, s, cols, fields)
+	return f.fill(n, s, cols, 0, fields)
 }
 
 // decode takes a composite value apart.
@@ -227,10 +233,10 @@ func (f *frame) decode(b []byte, t *types.Type) ([]*vector.Vector, []types.Field
 	return cols, fields, nil
 }
 
-// setRow puts constants, which belong to the variable from then on, into it: each into one of a list, or
+// setRow copies row i of some columns, which share no memory with a variable, into one: each into one of a list, or
 // all into a record. Those that are missing are null, and further ones are left out. Without any the
 // target becomes null.
-func (f *frame) setRow(n int, cols []*vector.Vector, fields []types.Field) error {
+func (f *frame) setRow(n int, cols []*vector.Vector, i int, fields []types.Field) error {
 	d := f.Data[n]
 	if err := f.counted(d, cols); err != nil {
 		return err
@@ -244,49 +250,70 @@ func (f *frame) setRow(n int, cols []*vector.Vector, fields []types.Field) error
 				}
 				continue
 			}
-			if err := f.set(part, cols[k], 0, fields[k].Type, fields[k].Mod); err != nil {
+			if err := f.set(part, cols[k], i, fields[k].Type, fields[k].Mod); err != nil {
 				return err
 			}
 		}
 		return nil
 	case lang.Record:
-		if d.Type != types.Record {
-			return f.fill(n, shapeOf(d.Type), cols, fields)
-		}
-		s := f.vars[n].row.shape
-		if made := (&shape{fields: fields, of: types.Record}); !made.same(s) {
-			s = made
-		}
-		return f.fill(n, s, cols, fields)
+		return f.fill(n, f.vars[n].row.shapeFor(d.Type, fields), cols, i, fields)
 	}
 	if len(cols) == 0 {
 		return f.null(n)
 	}
-	return f.set(n, cols[0], 0, fields[0].Type, fields[0].Mod)
+	return f.set(n, cols[0], i, fields[0].Type, fields[0].Mod)
 }
 
-// fill gives a record of a shape constants; without any all fields are null.
-func (f *frame) fill(n int, s *shape, cols []*vector.Vector, fields []types.Field) error {
-	r := f.vars[n].row
-	made := row{shape: s, present: true, fields: make([]*vector.Vector, len(s.fields))}
-	for k := range s.fields {
-		to := &s.fields[k]
-		if k >= len(cols) {
-			made.fields[k] = vector.NullConst(to.Type)
-			continue
-		}
-		if from := fields[k]; from.Type != to.Type || to.Mod >= 0 && to.Mod != from.Mod {
-			v, err := f.cast(cols[k], 0, from.Type, to.Type, to.Mod)
+// shapeFor returns the shape of a record of a type that is assigned some columns: its present one, if possible.
+func (r *row) shapeFor(t *types.Type, fields []types.Field) *shape {
+	if t != types.Record {
+		fields = t.Root().Fields
+	}
+	if r.shape.same(&shape{fields: fields, of: t}) {
+		return r.shape
+	}
+	return &shape{fields: fields, of: t}
+}
+
+// fill gives a record a shape, and row i of some columns; missing fields are null. After an error the record is unchanged.
+func (f *frame) fill(n int, s *shape, cols []*vector.Vector, i int, fields []types.Field) error {
+	var converted []*vector.Vector
+	for k := range min(len(cols), len(s.fields)) {
+		if from, to := &fields[k], &s.fields[k]; from.Type != to.Type || to.Mod >= 0 && to.Mod != from.Mod {
+			v, err := f.cast(cols[k], i, from.Type, to.Type, to.Mod)
 			if err != nil {
 				return err
 			}
-			made.fields[k] = vector.NewConst(v, 0)
-			continue
+			if converted == nil {
+				converted = slices.Clone(cols)
+			}
+			converted[k] = vector.NewConst(v, 0)
 		}
-		made.fields[k] = cols[k]
 	}
-	*r = made
+	if converted != nil {
+		cols = converted
+	}
+	r := f.vars[n].row
+	r.shape, r.present, r.apart, r.lent = s, true, nil, nil
+	if r.fields == nil || len(r.fields) != len(s.fields) {
+		r.fields = make([]*vector.Vector, len(s.fields))
+	}
+	for k := range r.fields {
+		if k < len(cols) {
+			r.store(k, cols[k], i)
+		} else {
+			r.fields[k] = s.blank()[k]
+		}
+	}
 	return nil
+}
+
+// store copies row i of a vector into field k.
+func (r *row) store(k int, src *vector.Vector, i int) {
+	if k >= len(r.memory) {
+		r.memory = make([]eval.Register, len(r.fields))
+	}
+	r.fields[k] = r.memory[k].Load(src, i)
 }
 
 // null makes a variable null.
@@ -327,7 +354,8 @@ func (f *frame) setField(d *lang.Datum, src *vector.Vector, i int, t *types.Type
 		}
 		i = 0
 	}
-	r.fields[k], r.present = vector.NewConst(src, i), true
+	r.store(k, src, i)
+	r.present = true
 	if r.apart != nil {
 		r.apart[k] = nil
 	}

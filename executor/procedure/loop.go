@@ -120,37 +120,34 @@ func (f *frame) over(c Cursor, named bool, target int, label string, list []lang
 		}
 	}()
 	found, fields := false, c.Columns()
-	columns := typesOf(fields)
-	values, row := make([][]vector.Vector, len(fields)), make([]*vector.Vector, len(fields))
+	kept := vector.NewBatch(typesOf(fields), 1)
+	keep := func(b *vector.Batch) error {
+		kept.AppendRows(b.Cols, b.Selection(nil))
+		return nil
+	}
 	for size := int64(10); ; size = 50 {
 		if named {
 			size = 1
 		}
-		kept := vector.NewBatch(columns, int(size))
-		n, err := c.Move(pg.FetchDirection_FETCH_FORWARD, size, func(b *vector.Batch) error {
-			kept.AppendRows(b.Cols, b.Selection(nil))
-			return nil
-		})
+		kept.N = 0
+		for _, v := range kept.Cols {
+			v.Init(v.Type, int(size))
+		}
+		n, err := c.Move(pg.FetchDirection_FETCH_FORWARD, size, keep)
 		if err != nil {
 			return next, err
 		}
 		if n == 0 {
 			if !found {
-				if err := f.setRow(target, nil, fields); err != nil {
+				if err := f.setRow(target, nil, 0, fields); err != nil {
 					return next, err
 				}
 			}
 			break
 		}
-		for k, col := range kept.Cols {
-			values[k] = vector.Consts(col, int(n))
-		}
 		for i := range int(n) {
 			f.at, found = around, true
-			for k := range row {
-				row[k] = &values[k][i]
-			}
-			if err := f.setRow(target, row, fields); err != nil {
+			if err := f.setRow(target, kept.Cols, i, fields); err != nil {
 				return next, err
 			}
 			again := true

@@ -139,7 +139,8 @@ type Program struct {
 	session Session
 	stamp   Stamp
 	env     function.Env
-	exprs   []*prepared // by number
+	source  *function.Env // the session's, of which env is a copy
+	exprs   []*prepared   // by number
 	casts   map[cast]*compiled
 	texts   map[string]*dynamic // that EXECUTE ran last
 	free    []*frame
@@ -157,7 +158,7 @@ type Rows interface {
 	Add(cols []*vector.Vector, rows []int32) error
 }
 
-// Call runs a function: args are vectors whose row i counts. It returns the value, as a constant;
+// Call runs a function: args are vectors whose row i counts. It returns the value in row 0, until the next call;
 // nil for null, for a set, and for no value.
 func (p *Program) Call(args []*vector.Vector, i int, rows Rows) (*vector.Vector, error) {
 	f, around, err := p.enter(rows)
@@ -194,9 +195,15 @@ func (p *Program) enter(rows Rows) (*frame, Context, error) {
 		clear(p.exprs)
 		clear(p.casts)
 		clear(p.texts)
-		p.stamp = stamp
+		p.stamp, p.source = stamp, nil
 	}
-	p.env = *p.session.Env()
+	functions := p.env.Functions
+	if p.source == nil || stamp.Changes != 0 {
+		p.source = p.session.Env() // looks the functions up
+		functions = p.source.Functions
+	}
+	p.env = *p.source
+	p.env.Functions = functions
 	var f *frame
 	if n := len(p.free); n > 0 {
 		f, p.free = p.free[n-1], p.free[:n-1]

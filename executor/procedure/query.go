@@ -23,7 +23,10 @@ func (r *running) where() string { return r.text }
 
 // start begins a statement.
 func (f *frame) start(p *prepared) (*running, error) {
-	r := &running{text: called(p.expr)}
+	if p.context == "" {
+		p.context = called(p.expr)
+	}
+	r := &running{text: p.context}
 	f.query = r
 	var err error
 	r.Running, err = p.statement.Start(nil)
@@ -90,7 +93,7 @@ func (f *frame) into(n int, strict bool, first []*vector.Vector, columns []types
 	case strict && rows > 1:
 		e = pgerr.New(pgerr.TooManyRows, "query returned more than one row")
 	default:
-		return f.setRow(n, first, columns)
+		return f.setRow(n, first, 0, columns)
 	}
 	if f.Strict {
 		e.Detail = detail()

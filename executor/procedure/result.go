@@ -39,8 +39,8 @@ func (f *frame) returnValue() (*vector.Vector, error) {
 				v.v = v.row.whole()[0]
 			}
 		}
-		if v.v == nil {
-			return nil, nil
+		if v.v == nil || v.v.Type == f.Return {
+			return v.v, nil
 		}
 		return f.cast(v.v, 0, v.v.Type, f.Return, -1)
 	}

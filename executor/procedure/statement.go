@@ -4,6 +4,7 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/eval"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -37,26 +38,7 @@ func (f *frame) statement(s lang.Stmt) (flow, error) {
 	f.at = s
 	switch s := s.(type) {
 	case *lang.Assign:
-		p, err := f.prepare(s.Expr)
-		if err != nil {
-			return next, err
-		}
-		if p.change != nil {
-			return next, f.change(p)
-		}
-		v, err := f.computed(p)
-		if err != nil {
-			return next, err
-		}
-		if d := f.Data[s.Target]; d.Kind == lang.Scalar && v.Type == d.Type && !d.NotNull {
-			if f.own && d.Type.Phys == types.Bytes {
-				f.vars[s.Target].take(v)
-				return next, nil
-			}
-			f.vars[s.Target].put(v, 0)
-			return next, nil
-		}
-		return next, f.set(s.Target, v, 0, v.Type, -1)
+		return next, f.assign(s)
 	case *lang.If:
 		for i := range s.Arms {
 			yes, _, err := f.boolean(s.Arms[i].Cond)
@@ -129,6 +111,34 @@ func (f *frame) statement(s lang.Stmt) (flow, error) {
 		return next, f.session.End(s.Rollback, s.Chain)
 	}
 	return next, pgerr.Internal("cannot run %T", s)
+}
+
+func (f *frame) assign(s *lang.Assign) error {
+	p, err := f.prepare(s.Expr)
+	if err != nil {
+		return err
+	}
+	if p.change != nil {
+		return f.change(p)
+	}
+	d, target := f.Data[s.Target], &f.vars[s.Target]
+	if d.Kind == lang.Scalar {
+		if word, ok := f.word(p, d.Type); ok {
+			eval.Box(target.now, word)
+			return nil
+		}
+	}
+	switch v, err := f.computed(p); {
+	case err != nil:
+		return err
+	case d.Kind != lang.Scalar || v.Type != d.Type || d.NotNull:
+		return f.set(s.Target, v, 0, v.Type, -1)
+	case f.own && d.Type.Phys == types.Bytes:
+		target.take(v)
+	default:
+		target.put(v, 0)
+	}
+	return nil
 }
 
 // block runs BEGIN … END; with handlers, in a subtransaction.

@@ -23,7 +23,7 @@ type Trigger struct {
 	XID                      uint32
 }
 
-// Fire runs a trigger function. It returns the row that RETURN gives, nil for null.
+// Fire runs a trigger function. It returns the row that RETURN gives, nil for null, which is valid until the next call.
 func (p *Program) Fire(t *Trigger) ([]*vector.Vector, error) {
 	f, _, err := p.enter(nil)
 	if err != nil {
@@ -67,18 +67,21 @@ func (p *Program) Announce(event, tag string) error {
 
 // told sets the variables of a trigger function.
 func (f *frame) told(t *Trigger) {
-	before := f.fired
-	f.fired = t
+	announced := f.fired.announces(t)
+	f.fired = *t
 	d := f.Trigger
 	for i, list := range [2][]*vector.Vector{t.Old, t.New} {
-		r := &row{shape: f.tableShape(t.Row), fields: list, present: list != nil}
-		if list == nil {
-			r.fields = r.shape.blank()
+		r := f.vars[[2]int{d.Old, d.New}[i]].row
+		if r.shape, r.present, r.apart = f.tableShape(t.Row), list != nil, nil; list == nil {
+			list = r.shape.blank()
 		}
-		r.lent, r.fields = r.fields, slices.Clone(r.fields) // the function may assign to them
-		f.vars[[2]int{d.Old, d.New}[i]].row = r
+		if r.fields == nil || len(r.fields) != len(list) {
+			r.fields = make([]*vector.Vector, len(list))
+		}
+		r.lent = list
+		copy(r.fields, list) // the function may assign to them
 	}
-	if before != nil && before.announces(t) && !f.meddles() {
+	if announced && !f.meddles() {
 		return
 	}
 	for _, v := range [7]struct {
@@ -125,7 +128,7 @@ var hidden = map[string]struct {
 
 // hiddenValue is a system column of a record of the trigger. A new row has none before it is there.
 func (f *frame) hiddenValue(datum, field int) *vector.Vector {
-	t, fresh := f.fired, datum == f.Trigger.New
+	t, fresh := &f.fired, datum == f.Trigger.New
 	later := fresh && t.When == "BEFORE"
 	const nowhere = 0xffffffff << 16
 	switch {

@@ -46,6 +46,7 @@ type Table struct {
 	span      kv.Span             // that the scanner reads
 	scanner   kv.Scanner
 	spare     kv.Scanner // for the next span
+	prober    *prober    // lives as long as there is a scanner or a spare
 	opened    int        // how often
 	resting   bool       // the spare scanner outlives Close (op.Resting)
 	rows      kv.Batch
@@ -305,7 +306,7 @@ func (s *Table) ask() error {
 // search reads the entries that may meet them, nil if there are none.
 func (s *Table) search() kv.Scanner {
 	return s.searched.Search(index.Reading{
-		Open: s.env.View.Scan, Rows: s.table.Prefix, Back: s.node.Reverse,
+		Open: s.opener(), Rows: s.table.Prefix, Back: s.node.Reverse,
 		Each: s.env.Txn.Options().Isolation == kv.Serializable, Setting: s.env.Settings.Setting,
 	}, s.asked)
 }
@@ -407,7 +408,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 		return s.lookup(budget)
 	}
 	if budget < min(few, vector.Size) && s.segments.table != nil {
-		if err := s.fewer(budget); err != nil {
+		if err := s.fewer(); err != nil {
 			return nil, err
 		}
 	} else if budget > 1 && s.seen > many {
@@ -431,6 +432,9 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 			if err = s.narrow(n, nil); err != nil {
 				return nil, err
 			}
+			if err = s.windowKeys(); err != nil {
+				return nil, err
+			}
 			if b, err := s.keep(budget, &size); b != nil || err != nil {
 				return b, err
 			}
@@ -449,7 +453,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				return nil, nil
 			}
 			if s.node.Ranking != nil {
-				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env, Memory: s.env.Space.WorkMem}
+				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env, Memory: s.env.Space.WorkMem, Cache: s.env.IndexCache}
 				scanner, err := s.index.Ranked.Scan(env, s.env.View, s.asked[0][0])
 				if err != nil {
 					return nil, err
@@ -646,7 +650,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 	s.batch.N, s.sel = n, vector.Sequence(nil, n)
 	r := &s.sieve
 	if m := s.bitmaps; m != nil && s.segments.table != nil && m.used {
-		if r = &m.rest; len(r.filter) == 0 && r.late.numbers == nil && s.keyed == nil { // rows are only counted
+		if r = &m.rest; len(r.filter) == 0 && r.late.numbers == nil && s.keyed == nil && !s.node.RowMark { // rows are only counted
 			from, _ := s.segments.scan.From()
 			s.batch.N = m.rows.Count(from, n)
 			s.sel = vector.Sequence(nil, s.batch.N)
@@ -694,7 +698,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 			}
 		}
 	}
-	if s.node.RowMark {
+	if s.node.RowMark && key != nil {
 		for _, i := range s.sel {
 			s.batch.Cols[len(s.node.Numbers)].SetBytes(int(i), key(int(i)))
 		}
@@ -857,4 +861,6 @@ func (s *Table) release() {
 		s.spare = nil
 	}
 	s.fetching.run.close()
+	s.prober.close()
+	s.prober = nil
 }

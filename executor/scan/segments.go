@@ -35,7 +35,7 @@ type segments struct {
 func (s *Table) columnar() (err error) {
 	n := s.node
 	s.segments.table, s.segments.later, s.segments.begun, s.segments.foresight = nil, nil, false, foresight{}
-	if s.index != nil || s.points || len(s.spans) != 1 || n.RowMark || n.Reverse || n.Cursor != "" ||
+	if s.index != nil || s.points || len(s.spans) != 1 || n.RowMark && !s.marksFromSegments() || n.Reverse || n.Cursor != "" ||
 		slices.ContainsFunc(n.Numbers, func(n int16) bool { return n < 0 }) {
 		return nil
 	}
@@ -73,17 +73,22 @@ func (s *Table) columnar() (err error) {
 	return nil
 }
 
+// marksFromSegments reports whether a scan with row marks may read segments. These have large values that a change would leave
+// unread, and a queue's FOR UPDATE would pass all recent deletions in them.
+func (s *Table) marksFromSegments() bool {
+	return s.node.Ref != nil && s.node.Ref.Target && !s.env.Txn.HasOverflow(s.table.Storage())
+}
+
 // few rows at once are a page of a list. Whoever has read many so wants them all.
 const (
 	few  = 256
 	many = 8 * vector.Size
 )
 
-// fewer goes on with the rows themselves where few are asked for: segments cost too much for a page of a list, and a cursor has to
-// know the key of the one row that it is at (Current).
-func (s *Table) fewer(wanted int) error {
+// fewer goes on with the rows themselves where few are asked for: segments cost too much for a page of a list.
+func (s *Table) fewer() error {
 	g := &s.segments
-	if g.begun && (wanted > 1 || s.eager) {
+	if g.begun {
 		return nil
 	}
 	span, some, err := g.left(s)
@@ -129,6 +134,7 @@ func (s *Table) window(limit int) (int, error) {
 				return 0, err
 			}
 		}
+		g.scan.WithKeys = s.node.RowMark || limit == 1
 		if err := g.scan.Next(s.env.Context, limit); err != nil {
 			return 0, err
 		}
@@ -145,6 +151,22 @@ func (s *Table) window(limit int) (int, error) {
 			return 0, err
 		}
 	}
+}
+
+// windowKeys sets the row marks of the selected rows of a window, and the current row of a cursor.
+func (s *Table) windowKeys() (err error) {
+	if !s.segments.scan.WithKeys {
+		return nil
+	}
+	for _, i := range s.sel {
+		if s.last, err = s.segments.scan.AppendKey(s.env.Context, s.last[:0], int(i)); err != nil {
+			return err
+		}
+		if s.node.RowMark {
+			s.batch.Cols[len(s.node.Numbers)].SetBytes(int(i), s.last)
+		}
+	}
+	return nil
 }
 
 // passes tells whether no row of the window is wanted, as far as is known without reading it.

@@ -69,15 +69,39 @@ func (c *Cache) put(name columnName, value any, bytes int) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.mu.of[name] == nil && size <= c.Limit/4 {
+		c.insert(name, value, size)
+	}
+}
+
+// insert needs the lock.
+func (c *Cache) insert(name columnName, value any, size int64) {
 	if c.mu.of == nil {
 		c.mu.of = map[columnName]*cached{}
-	}
-	if c.mu.of[name] != nil || size > c.Limit/4 {
-		return
 	}
 	c.evictTo(c.Limit - size)
 	c.mu.of[name] = &cached{value: value, size: size}
 	c.mu.size += size
+}
+
+// noSegment is in the names of Shared's values, which stay until they are idle or evicted.
+const noSegment = -1
+
+// Shared implements ranked.Cache. It grants a quarter more than is wanted, so that a growing index seldom starts over.
+func (c *Cache) Shared(storage kv.StorageID, wanted int, create func(bytes int) any) any {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	name, most := columnName{storage: storage, segment: noSegment}, c.Limit/2
+	if found := c.mu.of[name]; found != nil && found.size >= min(int64(wanted), most) {
+		found.idle = 0
+		return found.value
+	} else if found != nil {
+		c.forget(name)
+	}
+	size := min(int64(wanted+wanted/4), most)
+	value := create(int(size))
+	c.insert(name, value, size)
+	return value
 }
 
 func (c *Cache) limit() int64 {
@@ -115,7 +139,7 @@ func (c *Cache) age(live func(columnName) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, found := range c.mu.of {
-		if found.idle++; found.idle > mostIdle || !live(name) {
+		if found.idle++; found.idle > mostIdle || name.segment != noSegment && !live(name) {
 			c.forget(name)
 		}
 	}

@@ -20,6 +20,8 @@ type Scan struct {
 	Window
 	// WithPeers allows columns from the caches of other nodes.
 	WithPeers bool
+	// WithKeys allows AppendKey for the next windows.
+	WithKeys bool
 
 	table  *Table
 	view   kv.View
@@ -43,6 +45,7 @@ type Scan struct {
 	mixed        []int32
 	unpacked     []int64  // for Between
 	ends         []int    // of the changed rows in the arena
+	keys         kv.Batch // of the changed rows, by their places in the window, with WithKeys
 	rowsAt       [][]byte // the memory of Changed
 }
 
@@ -175,7 +178,7 @@ func (s *Scan) Left(ctx context.Context) (span kv.Span, some bool, err error) {
 		if err != nil {
 			return span, false, err
 		}
-		next = keys.key(s.row)
+		next = keys.appendKey(nil, s.row)
 	case s.segment+1 < s.end:
 		next = s.table.Segments[s.segment+1].First
 	}
@@ -269,6 +272,7 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 		return err
 	}
 	s.mixed, s.arena, s.ends = s.mixed[:0], s.arena[:0], s.ends[:0]
+	s.keys.Reset()
 	merged, expanded := 0, 0
 	for len(s.mixed) < limit {
 		key, err := s.changed(ctx)
@@ -291,6 +295,12 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 			s.row++
 		}
 		if value := s.batch.Value(s.change); len(value) > 0 {
+			if s.WithKeys {
+				for s.keys.Len() < len(s.mixed) {
+					s.keys.Append(nil, nil)
+				}
+				s.keys.Append(key, nil)
+			}
 			s.arena = append(s.arena, value...)
 			if s.Expansion != nil {
 				expanded += s.Expansion(value)
@@ -313,6 +323,22 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 		}
 	}
 	return nil
+}
+
+// AppendKey appends the key of row i of the window.
+func (s *Scan) AppendKey(ctx context.Context, dst []byte, i int) ([]byte, error) {
+	dst = append(dst, s.prefix...)
+	row := s.at.From + i
+	if s.at.List != nil {
+		if row = int(s.at.List[i]); row < 0 {
+			return append(dst, s.keys.Key(i)...), nil
+		}
+	}
+	keys, err := s.open(ctx, 0, keyType(s.table))
+	if err != nil {
+		return nil, err
+	}
+	return keys.appendKey(dst, row), nil
 }
 
 // open gives a column of the segment at hand.
@@ -382,13 +408,13 @@ func (c *Column) find(key []byte, from, rows int) (int, bool) {
 	return from, from < rows && c.order(from, key) == 0
 }
 
-// key is the key of a row.
-func (c *Column) key(row int) []byte {
+// appendKey appends the key of a row.
+func (c *Column) appendKey(dst []byte, row int) []byte {
 	if c.t.Phys == types.Int64 {
-		return binary.BigEndian.AppendUint64(nil, uint64(c.packed.at(row)))
+		return binary.BigEndian.AppendUint64(dst, uint64(c.packed.at(row)))
 	}
 	start, end := piece(&c.packed, row, len(c.bytes))
-	return c.bytes[start:end]
+	return append(dst, c.bytes[start:end]...)
 }
 
 // order compares the key of a row with another.

@@ -3,6 +3,7 @@ package ranked
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"datapunk/index"
 	"datapunk/internal/pgerr"
@@ -76,6 +77,14 @@ func (x *Index) Removal(rowKey []byte) index.Entry {
 	return x.entry(index.Entry{}, rowKey, markRemoved, nil)
 }
 
+// PendingLimit returns the value of Method.PendingLimit, or 0 for no limit.
+func (x *Index) PendingLimit(setting func(name string) string) (limit int) {
+	if name := x.method.PendingLimit; name != "" {
+		limit, _ = strconv.Atoi(setting(name))
+	}
+	return limit
+}
+
 // Place implements index.Index.
 func (*Index) Place(int) index.Place { return index.Nowhere }
 
@@ -91,6 +100,9 @@ func (x *Index) At(ctx context.Context, view kv.View) Snapshot { return Snapshot
 
 // Scan returns entries without keys, in the order of the operator of c.
 func (x *Index) Scan(env *Env, view kv.View, c index.Condition) (kv.Scanner, error) {
+	if v, ok := view.(interface{ Local(key []byte) bool }); ok && !v.Local(x.def.Prefix) {
+		env.Cache = nil // another store may roll back unreplicated commits while the cache lives on
+	}
 	s, err := x.Structure(env)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ package ranked
 
 import (
 	"context"
+	"encoding/binary"
 
 	"datapunk/kv"
 	"datapunk/types"
@@ -25,6 +26,8 @@ type Method struct {
 	Open func(*Env, *Def) (Structure, error)
 	// Approximate says that a Cursor's order may differ from the operator's. The plan then reads extra rows and sorts them.
 	Approximate bool
+	// PendingLimit names the setting for the number of pending entries beyond which writers wait for the merger. It may be empty.
+	PendingLimit string
 	// Costs in microseconds: of the first row, of each further one, and of evaluating the operator once.
 	StartupCost, RowCost, OperatorCost float64
 }
@@ -39,6 +42,9 @@ type Def struct {
 	Class   string // the name of the operator class
 	Options Options
 }
+
+// Storage returns that of the index.
+func (d *Def) Storage() kv.StorageID { return kv.StorageID(binary.BigEndian.Uint32(d.Prefix)) }
 
 // Key returns a new key of the structure.
 func (d *Def) Key(tag byte, rest ...byte) []byte {
@@ -59,6 +65,14 @@ type Env struct {
 	// Memory, in bytes, and Workers limit an Updater. In a scan, Memory is work_mem.
 	Memory  int64
 	Workers int
+	// Cache is nil outside scans, and may be in them.
+	Cache Cache
+}
+
+// Cache keeps a value for each index within a memory budget, which concurrent searches share.
+type Cache interface {
+	// Shared returns the value of a storage. If it has none, or one that is too small, create makes it for the bytes that are granted.
+	Shared(storage kv.StorageID, wanted int, create func(bytes int) any) any
 }
 
 // Structure is the method's part of an index. An empty storage is an empty index. Values are passed in their stored form, and are

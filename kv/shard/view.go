@@ -263,6 +263,9 @@ func (v *view) Changed(l kv.Latest) bool {
 // isLocal reports whether a storage is read from the node's own store.
 func (t *Txn) isLocal(id kv.StorageID) bool { return !t.remote && t.lookUp(id).rule == nil }
 
+// Local reports whether a key is read from the node's own store.
+func (v *view) Local(key []byte) bool { return v.t.isLocal(storageOf(key)) }
+
 func (v *view) Unchanged(key []byte) bool {
 	return v.t.isLocal(storageOf(key)) && v.View.Unchanged(key)
 }

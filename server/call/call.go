@@ -79,6 +79,7 @@ type Stack struct {
 	session Session
 	frame
 	snapshot snapshot
+	entered  entry
 	triggers int                      // how many are under way
 	contexts []procedure.Context      // the outermost first
 	bodies   map[types.OID][]*body    // of SQL functions, by function
@@ -93,6 +94,13 @@ type frame struct {
 	transitions *transitions // of a trigger, or nil
 	origin      bind.Origin  // of its statements
 	confined    bool         // it, or a caller, runs as its owner instead of a superuser
+}
+
+// entry is the last result of bind.Origin.Inside with its arguments. A query calls the same routine for each row.
+type entry struct {
+	catalog         catalog.Snapshot
+	routine         *function.Func
+	outside, inside bind.Origin
 }
 
 // maxDepth bounds functions that call functions.
@@ -205,7 +213,10 @@ func (s *Stack) within(f *function.Func, caller Caller, run func() error) error 
 			s.confined, s.ending = true, false
 		}
 	}
-	s.origin = s.origin.Inside(c, f)
+	if e := &s.entered; e.routine != f || e.catalog != c || e.outside != s.origin {
+		*e = entry{c, f, s.origin, s.origin.Inside(c, f)}
+	}
+	s.origin = s.entered.inside
 	leave, err := s.session.Assume(f)
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func (s *Stack) Fire(fn *function.Func, f *op.Firing, t *procedure.Trigger) (row
 	err = s.trigger(fn, func() error {
 		s.transitions = s.transitionsOf(f, t.Row)
 		if hasHandler(fn) {
-			row, err = s.fireHandler(fn, t)
+			row, err = s.fireHandler(fn, new(*t)) // only the copy escapes
 			return err
 		}
 		p, err := s.program(&function.Call{Func: fn, Return: types.Trigger}, f.Table.OID)

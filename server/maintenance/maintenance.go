@@ -21,6 +21,7 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/executor/spill"
 	"datapunk/index/column"
+	"datapunk/index/ranked"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -95,8 +96,8 @@ type Node struct {
 	Follows func() bool
 	// Loads is signalled, without blocking, after a commit has added many rows to a table.
 	Loads chan struct{}
-	// Pending is signalled when a ranked index may have pending entries. Merged counts those merged since the start.
-	Pending chan struct{}
+	// Backlog counts the pending entries of ranked indexes. Merged counts those merged since the start.
+	Backlog *ranked.Backlog
 	Merged  atomic.Int64
 	// Segmented builds segments for every table as soon as it has rows, for tests.
 	Segmented bool

@@ -14,14 +14,6 @@ import (
 	"datapunk/types/datetime"
 )
 
-// WakeMerger signals Pending without blocking.
-func (e *Node) WakeMerger(kv.Timestamp) {
-	select {
-	case e.Pending <- struct{}{}:
-	default:
-	}
-}
-
 // Unmerged returns the ranked indexes of a database that have pending entries.
 func (e *Node) Unmerged(ctx context.Context, database types.OID) (list []*desc.Relation) {
 	snapshot, err := e.Catalog.Latest(database)
@@ -122,7 +114,9 @@ func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState)
 	}
 	restore := m.s.ForMaintenance(rel.Owner)
 	env := m.backfill(ctx).RankedEnv()
-	env.Workers = max(env.Workers-1, 1)
+	if !m.node.Backlog.Throttling() { // else a writer's processor is idle
+		env.Workers = max(env.Workers-1, 1)
+	}
 	merged, next, err := index.Merge(env, txn, from, state.rows, noWait)
 	restore()
 	if err == nil {

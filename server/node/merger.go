@@ -14,17 +14,7 @@ const mergeDelay = 200 * time.Millisecond
 
 // mergeIndexes merges the pending entries of ranked indexes whenever it is woken.
 func (s *service) mergeIndexes(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.engine.Maintenance.Pending:
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(mergeDelay):
-		}
+	for s.engine.Maintenance.Backlog.Await(ctx, mergeDelay) {
 		for passes := s.mergeRound(ctx, nil); len(passes) > 0 && ctx.Err() == nil; {
 			passes = s.mergeRound(ctx, passes)
 		}
@@ -34,13 +24,20 @@ func (s *service) mergeIndexes(ctx context.Context) {
 // mergePasses are unfinished passes, by the storage of the index.
 type mergePasses map[uint32]maintenance.MergeState
 
+func (p mergePasses) has(storage uint32) bool {
+	_, found := p[storage]
+	return found
+}
+
 // mergeRound takes one step for each index, so that the backlog of one does not hold up the others.
 func (s *service) mergeRound(ctx context.Context, passes mergePasses) mergePasses {
+	unfinished := mergePasses{}
+	s.engine.Maintenance.Backlog.BeginPasses(passes.has)
+	defer s.engine.Maintenance.Backlog.EndPasses(unfinished.has)
 	shared, err := s.engine.Catalog.Latest(0)
 	if err != nil {
 		return nil
 	}
-	unfinished := mergePasses{}
 	for o := range shared.All(desc.ClassDatabase) {
 		d := o.(*desc.Database)
 		if d.NoConnect {

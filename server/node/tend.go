@@ -48,7 +48,7 @@ func (s *service) tend(ctx context.Context) {
 			return
 		case <-tick.C:
 			s.engine.Maintenance.EvictSegments()
-			s.engine.Maintenance.WakeMerger(0)
+			s.engine.Maintenance.Backlog.Wake()
 		case <-s.engine.Maintenance.Loads:
 			if !lull(ctx, afterLoad, tick.C, s.engine.Busy) {
 				return

@@ -89,3 +89,36 @@ func TestMerger(t *testing.T) {
 		t.Errorf("the merger's lock is held as %q", got)
 	}
 }
+
+// TestDistanceThresholds checks that an upper bound on the distance ends a scan, and that other conditions on it do not.
+func TestDistanceThresholds(t *testing.T) {
+	t.Parallel()
+	db := dialEnd(t, Start(t))
+	db.do("CREATE EXTENSION vector", "CREATE TABLE t (id int PRIMARY KEY, v vector(1))", "CREATE INDEX ON t USING hnsw (v vector_l2_ops)",
+		"INSERT INTO t SELECT g, ARRAY[g] FROM generate_series(1, 500) g", "ANALYZE t", "CREATE SEQUENCE tested", "SET enable_seqscan = off",
+		"CREATE FUNCTION counted(int) RETURNS bool LANGUAGE plpgsql COST 1 AS $$BEGIN RETURN nextval('tested') > 0; END$$")
+	const first = "(SELECT v FROM t WHERE id = 1)"
+	for _, c := range []struct {
+		where, operand, want string
+		ends                 bool
+	}{
+		{"v <-> '[0]' < 3", "'[0]'", "1 2", true},
+		{"-2 < 1 - (v <-> '[0]')", "'[0]'", "1 2", true},
+		{"(v <-> '[0]') * -1 >= -2", "'[0]'", "1 2", true},
+		{"v <-> " + first + " < 2", first, "1 2", true},
+		{"v <-> '[0]' > 400", "'[0]'", "401 402 403", false},
+		{"1 - (v <-> '[0]') < -399", "'[0]'", "401 402 403", false},
+		{"v <-> '[400]' < 1", "'[0]'", "400", false},
+		{"v <-> '[0]' < 2 * id - 400", "'[0]'", "401 402 403", false},
+	} {
+		got := db.do("SELECT setval('tested', 1)", "SELECT id FROM t WHERE counted(id) AND "+c.where+" ORDER BY v <-> "+c.operand+" LIMIT 3")
+		if ends := db.do("SELECT currval('tested') < 50") == "t"; got != c.want || ends != c.ends {
+			t.Errorf("%s: %s, want %s; ended early: %v", c.where, got, c.want, ends)
+		}
+	}
+	db.do("CREATE ROLE reader", "GRANT ALL ON t, tested TO reader", "ALTER TABLE t ENABLE ROW LEVEL SECURITY",
+		"CREATE POLICY near ON t USING (v <-> '[0]' < 3)", "SET ROLE reader", "SELECT setval('tested', 1)")
+	if got := db.do("SELECT id FROM t WHERE counted(id) ORDER BY v <-> '[0]' LIMIT 3", "SELECT currval('tested') - 1"); got != "2" {
+		t.Errorf("a function saw %s rows, and the policy allows 2", got)
+	}
+}

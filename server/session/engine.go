@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/ext"
+	"datapunk/index/ranked"
 	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/server/admin"
@@ -128,7 +129,7 @@ func (e *Engine) Init() *Engine {
 	e.tables = tablestats.Node{DB: e.DB, Catalog: e.Catalog}
 	e.stats = stats.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Now: e.Now, Start: e.Start}
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,
-		Follows: e.Follows, Loads: make(chan struct{}, 1), Pending: make(chan struct{}, 1)}
+		Follows: e.Follows, Loads: make(chan struct{}, 1), Backlog: ranked.NewBacklog()}
 	e.DistSQL = distsql.Node{Context: e.Context, DB: e.DB, Catalog: e.Catalog, Entropy: e.Entropy, RunWorker: e.runWorker}
 	e.Replication = replication.Node{DB: e.DB, Catalog: e.Catalog, Start: e.Start, Now: e.Now, Follows: e.Follows, SystemID: e.SystemID,
 		Backends: e.Backends, Peers: e.peers}

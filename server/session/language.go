@@ -330,7 +330,9 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if err != nil {
 		return nil, err
 	}
-	c.Watch(x.plan.Root)
+	if name != "" || scroll != 'n' { // a loop has no current row
+		c.Watch(x.plan.Root)
+	}
 	switch locks := cursor.LocksRows(x.plan.Root); {
 	case scroll == 's' && locks:
 		x.close()

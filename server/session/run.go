@@ -353,7 +353,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
 	x.calls = routines{s, caller{x}}
 	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Resting: new(op.Resting),
-		WakeMerger: s.engine.Maintenance.WakeMerger}
+		Backlog: s.engine.Maintenance.Backlog, IndexCache: &s.engine.Maintenance.Segments.Cache}
 	if p.Asked != nil {
 		x.env.Session = steered{operators{s}, p.Asked}
 	}

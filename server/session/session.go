@@ -539,6 +539,18 @@ func (s *Session) windUp(ctx context.Context) error {
 	return nil
 }
 
+// throttle waits for the merger after a commit. A cancel or statement_timeout ends the wait without an error.
+func (s *Session) throttle(ctx context.Context, xid kv.XID) {
+	if _, within := ctx.(*interrupt.Context); !within {
+		i := s.statementContext(ctx)
+		ctx = i
+		defer s.limit(i)()
+		s.enter(i)
+		defer s.exit(i)
+	}
+	s.engine.Maintenance.Backlog.Throttle(ctx, xid)
+}
+
 // enter lets others cancel what the session does from now on, until exit.
 func (s *Session) enter(i *interrupt.Context) {
 	s.mu.Lock()

@@ -147,10 +147,14 @@ func (s *Session) commit(ctx context.Context) error {
 	if s.log.trace.Trace != nil {
 		span = s.startSpan("commit").Enter()
 	}
+	xid := s.txn.Assigned()
 	err := s.tryCommit(s.withWaits(ctx))
 	span.End()
 	wrote := len(s.counts) > 0
 	s.end()
+	if xid != 0 && s.engine.Maintenance.Backlog.Throttling() {
+		s.throttle(ctx, xid)
+	}
 	if err == nil && wrote && s.engine.Maintenance.Segmented {
 		return s.Maintenance().RefreshSegments(ctx)
 	}

@@ -23,6 +23,8 @@ var methods = map[string]*ranked.Method{
 		ranked.Option{Name: "lists", Kind: "integer", Default: "100", Min: 1, Max: maxLists}),
 }
 
+const aboutPendingLimit = "The number of unmerged vectors beyond which a commit waits for the index; 0 never waits."
+
 var settings = []ext.Setting{
 	{Name: "hnsw.ef_search", Kind: "integer", Default: "40", Min: 1, Max: 1000, About: "The number of candidates that a search keeps."},
 	{Name: "hnsw.max_scan_tuples", Kind: "integer", Default: "20000", Min: 1, Max: math.MaxInt32,
@@ -31,6 +33,8 @@ var settings = []ext.Setting{
 		About: "Whether a scan goes on after hnsw.ef_search candidates, until the query has its rows."},
 	{Name: "hnsw.scan_mem_multiplier", Kind: "real", Default: "1", Min: 1, Max: 1000,
 		About: "The multiple of work_mem for the candidates of one pass over all vectors."},
+	{Name: "hnsw.pending_limit", Kind: "integer", Default: "200", Min: 0, Max: math.MaxInt32, About: aboutPendingLimit},
+	{Name: "ivfflat.pending_limit", Kind: "integer", Default: "200", Min: 0, Max: math.MaxInt32, About: aboutPendingLimit},
 	{Name: "ivfflat.probes", Kind: "integer", Default: "1", Min: 1, Max: maxLists, About: "The number of lists that a search reads at a time."},
 	{Name: "ivfflat.max_probes", Kind: "integer", Default: "32768", Min: 1, Max: maxLists, About: "The number of lists after which a scan ends."},
 	{Name: "ivfflat.iterative_scan", Kind: "enum", Default: "relaxed_order", Options: []string{"off", "relaxed_order"},
@@ -43,7 +47,7 @@ var maxIndexedDims = map[string]int32{"vector": 2000, "halfvec": 4000, "bit": 64
 type opener func(*ranked.Env, *ranked.Def, space.Space) (ranked.Structure, error)
 
 func method(name string, open opener, startupCost float64, options ...ranked.Option) *ranked.Method {
-	return &ranked.Method{Options: options, Approximate: true, StartupCost: startupCost, RowCost: 2, OperatorCost: 1.5,
+	return &ranked.Method{Options: options, Approximate: true, PendingLimit: name + ".pending_limit", StartupCost: startupCost, RowCost: 2, OperatorCost: 1.5,
 		Open: func(env *ranked.Env, def *ranked.Def) (ranked.Structure, error) {
 			typ, _, _ := strings.Cut(def.Class, "_")
 			switch limit := maxIndexedDims[typ]; {

@@ -2,6 +2,7 @@ package vector
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"datapunk/feature/search/vector/value"
 	"datapunk/index"
+	segments "datapunk/index/column"
 	"datapunk/index/ranked"
 	"datapunk/internal/simd/distance"
 	"datapunk/kv"
@@ -126,7 +128,8 @@ func newModel(t *testing.T, method *ranked.Method) *model {
 	def := index.Def{Prefix: kv.StoragePrefix(nil, kv.FirstStorage), Options: []string{"lists=10"},
 		Keys: []index.Key{{Column: keycodec.Column{Type: types.Bytea}, Class: "vector_l2_ops", Mod: testDims}}}
 	return &model{T: t, index: ranked.Kind{Method: method}.Open(def).(*ranked.Index), rows: map[string][]float32{}, random: rand.New(rand.NewPCG(1, 2)),
-		env: &ranked.Env{Context: t.Context(), Setting: func(name string) string { return given[name] }, Memory: 150_000, Workers: 2},
+		env: &ranked.Env{Context: t.Context(), Setting: func(name string) string { return given[name] }, Memory: 150_000, Workers: 2,
+			Cache: &segments.Cache{Limit: 1 << 20}},
 		txn: kvtest.New().NewSession().Begin(kv.TxnOptions{}), settings: given}
 }
 
@@ -173,10 +176,41 @@ func TestDuplicates(t *testing.T) {
 	}
 }
 
-// countingView counts scans.
+// countingView counts scans and lookups.
 type countingView struct {
 	kv.View
-	scans int
+	scans, keys int
+}
+
+func (v *countingView) GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) error {
+	v.keys += len(keys)
+	return v.View.GetEach(ctx, keys, found)
+}
+
+// TestCodeCache checks that the cache saves lookups, and that each snapshot gets a full beam of its own rows from it.
+func TestCodeCache(t *testing.T) {
+	t.Parallel()
+	m := newModel(t, methods["hnsw"])
+	m.settings["hnsw.iterative_scan"], m.settings["hnsw.ef_search"], m.env.Memory = "off", "10", 1<<24
+	for row := range 600 {
+		m.set(strconv.Itoa(row), m.vector(0))
+	}
+	m.merge(600)
+	q, cold, warm := m.vector(0), &countingView{View: m.view()}, &countingView{View: m.view()}
+	first := m.search(cold, q)
+	if again := m.search(warm, q); !slices.Equal(again, first) || warm.keys >= cold.keys {
+		t.Errorf("%v in %d lookups, then %v in %d", first, cold.keys, again, warm.keys)
+	}
+	for _, row := range first {
+		m.set(row, nil)
+	}
+	m.merge(600)
+	if got := m.search(m.view(), q); len(got) != 10 || slices.ContainsFunc(got, func(row string) bool { return m.rows[row] == nil }) {
+		t.Errorf("after the deletion of %v: %v", first, got)
+	}
+	if old := m.search(cold, q); !slices.Equal(old, first) {
+		t.Errorf("the old snapshot has %v, want %v", old, first)
+	}
 }
 
 func (v *countingView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {

@@ -39,6 +39,7 @@ func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	s.width, _ = strconv.Atoi(x.env.Setting("hnsw.ef_search"))
 	s.maxRows, _ = strconv.Atoi(x.env.Setting("hnsw.max_scan_tuples"))
 	if s.Round = s.compareAll; rows.Point != nil && g.entry != nil {
+		s.cache = x.sharedCodes(g.lastID, len(g.entry.code))
 		s.descend(g.entry.id, x.levelsOf(g.entry.id), s.width)
 		s.queue, s.Round = s.next(0, s.width), s.addNext
 	}

@@ -20,8 +20,8 @@ type batchReader interface {
 type vertex struct {
 	id        uint64
 	duplicate uint64 // the next one, or 0; known once expanded
-	keyEnd    int    // of its row key in traversal.rowKeys
-	expanded  int    // the last level at which it was, or -1
+	key       int32  // the position of its row key in traversal.keyEnds, or 0 if it has not been read
+	expanded  int32  // the last level at which it was, or -1
 }
 
 // traversal is a query's resumable beam search. It visits each node once, so it works on the stored form and builds no graph. It
@@ -29,12 +29,14 @@ type vertex struct {
 type traversal struct {
 	*structure
 	reader batchReader
+	cache  codeCache
 	point  *space.Point
 	err    error
 
 	seen     idSet
 	vertices []vertex
 	rowKeys  []byte
+	keyEnds  []int
 	beam     beam[int32]       // of positions in vertices
 	reserve  space.Heap[int32] // those that are neither in the beam nor returned
 
@@ -48,7 +50,7 @@ type traversal struct {
 func newTraversal(x *structure, r batchReader, p *space.Point) *traversal {
 	const usualNodes, usualBatch = 768, 128
 	t := &traversal{structure: x, reader: r, point: p, seen: newIDSet(), vertices: make([]vertex, 0, usualNodes),
-		rowKeys: make([]byte, 0, 8*usualNodes), reserve: make(space.Heap[int32], 0, usualNodes)}
+		rowKeys: make([]byte, 0, 8*usualBatch), keyEnds: make([]int, 1, usualBatch), reserve: make(space.Heap[int32], 0, usualNodes)}
 	t.ids, t.keyBytes = make([]uint64, 0, usualBatch), make([]byte, 0, usualBatch*(len(x.Prefix)+9))
 	t.keys, t.values = make([][]byte, 0, usualBatch), make([][]byte, 0, usualBatch)
 	t.collect = func(key, value []byte) {
@@ -77,6 +79,46 @@ const maxBatch = 16
 
 // next returns the nearest nodes that it has not returned yet, at most width, in ascending order.
 func (t *traversal) next(level, width int) []space.Scored[int32] {
+	for {
+		found := t.converge(level, width)
+		existing := t.confirm(found)
+		if len(existing) == len(found) || t.err != nil {
+			return existing
+		}
+		for _, c := range existing { // fill the places of the deleted ones
+			t.reserve.Push(c.Distance, c.Item)
+		}
+	}
+}
+
+// confirm reads the nodes that were scored from the cache, and removes those that the snapshot lacks.
+func (t *traversal) confirm(found []space.Scored[int32]) []space.Scored[int32] {
+	t.ids = t.ids[:0]
+	for _, c := range found {
+		if v := &t.vertices[c.Item]; v.key == 0 {
+			t.ids = append(t.ids, v.id)
+		}
+	}
+	values, existing := t.read(tagNode), found[:0]
+	for _, c := range found {
+		v := &t.vertices[c.Item]
+		if v.key == 0 && len(values) > 0 {
+			if rowKey, _, exists := index.RowKeyOf(values[0]); exists {
+				v.key = t.keepKey(rowKey)
+			}
+			values = values[1:]
+		}
+		if v.key == 0 {
+			t.cache.evict(v.id)
+		} else {
+			existing = append(existing, c)
+		}
+	}
+	return existing
+}
+
+// converge is next for nodes that may be deleted.
+func (t *traversal) converge(level, width int) []space.Scored[int32] {
 	for t.beam.width = width; len(t.reserve) > 0 && len(t.beam.nearest) < width; {
 		t.beam.offer(t.reserve.Pop())
 	}
@@ -84,8 +126,8 @@ func (t *traversal) next(level, width int) []space.Scored[int32] {
 	for t.err == nil && !t.beam.converged() {
 		batch := make([]*vertex, 0, maxBatch)
 		for len(batch) < size && !t.beam.converged() {
-			if v := &t.vertices[t.beam.frontier.Pop().Item]; v.expanded != level {
-				v.expanded, batch = level, append(batch, v)
+			if v := &t.vertices[t.beam.frontier.Pop().Item]; int(v.expanded) != level {
+				v.expanded, batch = int32(level), append(batch, v)
 			}
 		}
 		t.expand(batch, level)
@@ -102,7 +144,7 @@ func (t *traversal) read(tag byte) [][]byte {
 		buffer = t.appendKey(buffer, tag, id)
 		keys = append(keys, buffer[start:])
 	}
-	if t.keyBytes, t.keys, t.values = buffer, keys, t.values[:0]; t.err == nil {
+	if t.keyBytes, t.keys, t.values = buffer, keys, t.values[:0]; t.err == nil && len(keys) > 0 {
 		t.err = t.reader.GetEach(keys, t.collect)
 	}
 	return t.values
@@ -143,33 +185,58 @@ func (t *traversal) addUnseen(edges []byte, level int) {
 
 // score offers the nodes t.ids to the beam, unless they are deleted.
 func (t *traversal) score() {
-	values := t.read(tagNode)
-	if len(t.vertices)+len(values) > cap(t.vertices) { // append would grow it by only a quarter
+	if len(t.vertices)+len(t.ids) > cap(t.vertices) { // append would grow it by only a quarter
 		t.vertices = slices.Grow(t.vertices, cap(t.vertices))
 	}
+	t.scoreCached()
+	values := t.read(tagNode)
 	for i, value := range values {
 		if i+1 < len(values) {
 			distance.Prefetch(values[i+1])
 		}
-		rowKey, code, exists := index.RowKeyOf(value)
-		if !exists {
-			continue
-		}
-		c := space.Scored[int32]{Distance: t.space.Distance(t.point, code), Item: int32(len(t.vertices))}
-		t.rowKeys = append(t.rowKeys, rowKey...)
-		t.vertices = append(t.vertices, vertex{id: t.ids[i], keyEnd: len(t.rowKeys), expanded: -1})
-		if dropped, full := t.beam.offer(c); full {
-			t.reserve.Push(dropped.Distance, dropped.Item)
+		if rowKey, code, exists := index.RowKeyOf(value); exists {
+			t.cache.put(t.ids[i], code)
+			t.offer(t.ids[i], t.keepKey(rowKey), code)
 		}
 	}
 }
 
-func (t *traversal) rowKey(position int32) []byte {
-	start := 0
-	if position > 0 {
-		start = t.vertices[position-1].keyEnd
+// scoreCached offers the nodes whose codes are cached, and leaves the others in t.ids.
+func (t *traversal) scoreCached() {
+	codes, missing := t.values[:0], t.ids[:0]
+	for _, id := range t.ids {
+		codes = append(codes, t.cache.get(id))
 	}
-	return t.rowKeys[start:t.vertices[position].keyEnd]
+	for i, id := range t.ids {
+		if ahead := i + 2; ahead < len(codes) {
+			distance.Prefetch(codes[ahead])
+		}
+		if codes[i] == nil {
+			missing = append(missing, id)
+		} else {
+			t.offer(id, 0, codes[i])
+		}
+	}
+	t.values, t.ids = codes, missing
+}
+
+func (t *traversal) offer(id uint64, key int32, code []byte) {
+	c := space.Scored[int32]{Distance: t.space.Distance(t.point, code), Item: int32(len(t.vertices))}
+	t.vertices = append(t.vertices, vertex{id: id, key: key, expanded: -1})
+	if dropped, full := t.beam.offer(c); full {
+		t.reserve.Push(dropped.Distance, dropped.Item)
+	}
+}
+
+func (t *traversal) keepKey(rowKey []byte) int32 {
+	t.rowKeys = append(t.rowKeys, rowKey...)
+	t.keyEnds = append(t.keyEnds, len(t.rowKeys))
+	return int32(len(t.keyEnds) - 1)
+}
+
+func (t *traversal) rowKey(position int32) []byte {
+	key := t.vertices[position].key
+	return t.rowKeys[t.keyEnds[key-1]:t.keyEnds[key]]
 }
 
 func (t *traversal) corrupt() { t.err = cmp.Or(t.err, kv.ErrCorrupt) }

@@ -47,6 +47,22 @@ func (s *dense) exact(v []byte) []byte {
 	return value.Bytes(x)
 }
 
+// exactDistance is Distance from a query to a value. Quantizing or normalizing the value would cost far more.
+func (s *dense) exactDistance(p *Point, v []byte) (d float32, ok bool) {
+	if x := s.t.Floats(&p.buffer, v); s.normalize && len(x) == s.dims {
+		const smallest, closest = 1e-20, 1e-3 // beyond these, float32 loses too much
+		square := distance.Dot.Floats(x, x)
+		d = 2 - 2*distance.Dot.Floats(p.floats, x)/float32(math.Sqrt(float64(square)))
+		if square > smallest && square < 1/smallest && d > closest {
+			return d, true
+		}
+	}
+	if code := s.exact(v); code != nil {
+		return s.Distance(p, code), true
+	}
+	return 0, false
+}
+
 func quantize(x []float32) []byte {
 	low, high, n := x[0], x[0], float64(len(x))
 	var mean, deviation float64

@@ -22,20 +22,27 @@ func NewScan(space Space, q *ranked.Query) (s *Scan, err error) {
 			return nil, err
 		}
 	}
-	encode := space.Encode
-	if d, ok := space.(*dense); ok { // quantizing costs far more than one distance
-		encode = d.exact
-	}
 	return s, q.Pending(func(rowKey, value []byte, live bool) error {
 		row := string(rowKey)
 		if s.excluded[row] = true; !live {
 			return nil
 		}
-		if code := encode(value); code != nil {
-			return s.pending.PushChecked(s.Distance(code), row)
+		if distance, ok := s.pendingDistance(value); ok {
+			return s.pending.PushChecked(distance, row)
 		}
 		return nil
 	})
+}
+
+// pendingDistance returns the distance of a value from the operand, unless the value cannot be indexed.
+func (s *Scan) pendingDistance(value []byte) (distance float32, ok bool) {
+	if d, is := s.space.(*dense); is && s.Point != nil {
+		return d.exactDistance(s.Point, value)
+	}
+	if code := s.space.Encode(value); code != nil {
+		return s.Distance(code), true
+	}
+	return 0, false
 }
 
 // Distance returns that of a code from the operand.

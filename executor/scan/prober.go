@@ -1,0 +1,131 @@
+package scan
+
+import (
+	"bytes"
+	"context"
+	"sort"
+
+	"datapunk/executor/spill"
+	"datapunk/kv"
+	"datapunk/types/keycodec"
+)
+
+// prober serves the repeated searches of a gist index in a join, each of which seeks several times. It reuses one scanner of the
+// store. With each search it also copies a few more entries to memory, where it searches once it has all.
+type prober struct {
+	view kv.View
+	idle kv.Scanner // or nil
+
+	loader        kv.Scanner // nil once the copy is complete or given up
+	complete      bool
+	entries, part kv.Batch
+	memory        *spill.Memory
+}
+
+const (
+	// entriesPerProbe are copied in a fraction of the time of a search.
+	entriesPerProbe = 32
+	// Beyond these, the copy is given up.
+	maxCopiedEntries, maxCopiedBytes = 1 << 15, 1 << 30
+)
+
+// opener returns how a search reads the index. A SERIALIZABLE transaction must read no more than it asks for.
+func (s *Table) opener() func(kv.Span, kv.ScanOptions) kv.Scanner {
+	view := s.env.View
+	if s.prober == nil {
+		const leastProbes = 8
+		if s.spare == nil || s.opened < leastProbes || s.index.Several || s.env.Txn.Options().Isolation == kv.Serializable {
+			return view.Scan
+		}
+		all := kv.Span{Start: s.index.Prefix, End: keycodec.Successor(s.index.Prefix)}
+		s.prober = &prober{view: view, loader: view.Scan(all, kv.ScanOptions{}), memory: s.env.Space.Hashing()}
+	}
+	s.spare.Close() // returns its scanner to the prober
+	s.prober.load(s.env.Context)
+	return s.prober.open
+}
+
+// load copies the next entries. It leaves an error to the search that needs them.
+func (p *prober) load(ctx context.Context) {
+	if p.loader == nil {
+		return
+	}
+	err := p.loader.Next(ctx, &p.part, entriesPerProbe)
+	for i := range p.part.Len() {
+		p.entries.Append(p.part.Key(i), p.part.Value(i))
+	}
+	n, size := p.entries.Len(), int64(cap(p.entries.Keys)+cap(p.entries.Values))
+	if err != nil || n > maxCopiedEntries || size > maxCopiedBytes || p.memory.Full(n, size) || p.memory.Hold(size) != nil {
+		p.entries = kv.Batch{}
+		_ = p.memory.Hold(0)
+	} else if p.complete = p.part.Len() == 0; !p.complete {
+		return
+	}
+	p.loader.Close()
+	p.loader = nil
+}
+
+func (p *prober) open(span kv.Span, opts kv.ScanOptions) kv.Scanner {
+	if p.complete {
+		s := &copyScanner{entries: &p.entries}
+		s.Again(span)
+		return s
+	}
+	if s := p.idle; s != nil && s.Again(span) {
+		p.idle = nil
+		return lentScanner{s, p}
+	}
+	return lentScanner{p.view.Scan(span, opts), p}
+}
+
+func (p *prober) close() {
+	if p == nil {
+		return
+	}
+	for _, s := range []kv.Scanner{p.idle, p.loader} {
+		if s != nil {
+			s.Close()
+		}
+	}
+	p.memory.Close()
+}
+
+// lentScanner goes back to its prober when it is closed.
+type lentScanner struct {
+	kv.Scanner
+	owner *prober
+}
+
+func (s lentScanner) Close() {
+	if s.owner.idle != nil {
+		s.owner.idle.Close()
+	}
+	s.owner.idle = s.Scanner
+}
+
+// copyScanner is a kv.Scanner of sorted entries in memory.
+type copyScanner struct {
+	entries   *kv.Batch
+	next, end int
+}
+
+func (s *copyScanner) seek(key []byte) int {
+	return sort.Search(s.entries.Len(), func(i int) bool { return bytes.Compare(s.entries.Key(i), key) >= 0 })
+}
+
+func (s *copyScanner) Again(span kv.Span) bool {
+	s.next, s.end = s.seek(span.Start), s.entries.Len()
+	if span.End != nil && s.end > 0 && bytes.Compare(s.entries.Key(s.end-1), span.End) >= 0 {
+		s.end = s.seek(span.End)
+	}
+	return true
+}
+
+func (s *copyScanner) Next(_ context.Context, batch *kv.Batch, limit int) error {
+	for batch.Reset(); s.next < s.end && !batch.Full(limit); s.next++ {
+		batch.Append(s.entries.Key(s.next), s.entries.Value(s.next))
+	}
+	return nil
+}
+
+func (*copyScanner) Close() {}
