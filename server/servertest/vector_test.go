@@ -111,8 +111,11 @@ func TestDistanceThresholds(t *testing.T) {
 		{"v <-> '[400]' < 1", "'[0]'", "400", false},
 		{"v <-> '[0]' < 2 * id - 400", "'[0]'", "401 402 403", false},
 	} {
-		got := db.do("SELECT setval('tested', 1)", "SELECT id FROM t WHERE counted(id) AND "+c.where+" ORDER BY v <-> "+c.operand+" LIMIT 3")
-		if ends := db.do("SELECT currval('tested') < 50") == "t"; got != c.want || ends != c.ends {
+		const read = "SELECT pg_stat_get_xact_tuples_returned('t_v_idx'::regclass)"
+		before := db.do("BEGIN", read)
+		got := db.do("SELECT id FROM t WHERE " + c.where + " ORDER BY v <-> " + c.operand + " LIMIT 3")
+		ends := db.do(read+" < 50 + "+before) == "t"
+		if db.do("COMMIT"); got != c.want || ends != c.ends {
 			t.Errorf("%s: %s, want %s; ended early: %v", c.where, got, c.want, ends)
 		}
 	}
