@@ -321,7 +321,6 @@ type Iter struct {
 	sight   Sight
 	reverse bool
 	started bool
-	again   bool   // not in its first span
 	placed  bool   // forward: already on the first candidate
 	bare    []byte // buffer of seeks
 	bounds  []byte
@@ -332,7 +331,6 @@ type Iter struct {
 	key    []byte
 	row    Found
 	newest kv.Timestamp // that Fill has come by
-	Before int          // entries of the store that were passed before the first row, in the first span
 	TooNew int          // versions that were passed, going forward, because they came after the snapshot
 
 	since      kv.Timestamp // only what is newer, deleted rows too; 0: all that is there
@@ -427,7 +425,7 @@ func (i *Iter) Again(span kv.Span) {
 		low = i.bounds[:len(low):len(low)]
 	}
 	i.it.SetBounds(low, high) // copies them
-	i.started, i.placed, i.again = false, false, true
+	i.started, i.placed = false, false
 	if o := i.overlay; o != nil {
 		o.parent.Again(rekeySpan(span, o.parent.storage))
 		o.restart()
@@ -465,9 +463,6 @@ func (i *Iter) nextOwn() (bool, error) {
 	if !i.started {
 		i.started = true
 		ok = i.it.First()
-		if !i.again {
-			defer func() { i.Before = i.it.Stats().ForwardStepCount[pebble.InternalIterCall] }()
-		}
 	} else if i.placed {
 		i.placed = false
 		ok = i.it.Valid()

@@ -2,223 +2,218 @@ package partition
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"encoding/binary"
-	"errors"
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 
 	"datapunk/kv"
-	"datapunk/kv/mvcc"
-	"datapunk/kv/store"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
-// holes are known stretches of keys without rows where scans begin: what a queue leaves, whose first row is
-// always the next to go. The store keeps what hides such rows until a compaction, and whoever looks for the first
-// one left would step over all of it each time.
+// hole is a key span that has tombstones but no rows, such as a queue leaves behind. Scans skip it instead of stepping over the
+// tombstones until a compaction drops them (decision 013). A hole is immutable.
 //
-// Invariant: no snapshot from an end's timestamp on sees a row between the hole's start and that end. A commit that
-// writes a key there moves the end to it, under the commit mutex and before a snapshot can have it.
-type holes struct {
-	some  [writeCounters]atomic.Int32 // by storage: holes, and diggers at work
-	mu    sync.RWMutex
-	list  []*hole
-	tries atomic.Uint64 // to begin one, by which age is counted
-}
-
+// Invariant: no snapshot at or after since sees a row in the span. A commit that writes a key there cuts the hole, under the
+// commit mutex and before a snapshot can include it.
 type hole struct {
-	start []byte
-	ends  []holeEnd // rising in both; what is gone for a snapshot may be there for an older one
-	// dug is how far a digger's answer will count, nil if none is at work.
-	dug  []byte
-	used atomic.Uint64 // last, in tries
+	kv.Span
+	since   kv.Timestamp
+	credit  int    // the entries that it saves; each cut costs one, so that a hole does not slow writers forever
+	changed uint64 // holeSlot.digs when it was found or last cut
+	// At most one end borders on a write. Later writes trim that end, since a split for each would leave useless slivers.
+	cutLow, cutHigh bool
 }
 
-type holeEnd struct {
-	since kv.Timestamp
-	key   []byte
-}
+// Holes is an immutable list of disjoint holes in key order.
+type Holes []*hole
 
 const (
-	mostHoles = 64
-	holeRests = 16 * mostHoles // tries after which a hole that nobody uses makes room
-	mostEnds  = 8
+	maxHoles     = 256  // in a slot
+	maxDigWrites = 1024 // keys written into the span of a running dig, before its result is discarded
+	maxDigPause  = 64   // requests that are ignored after a dig without success
+	// mergeAge is the number of digs after which adjacent holes merge. Until then older snapshots can still use the older one.
+	mergeAge = 8
 )
 
-// Past gives the first key of a span where a snapshot may see a row, or its end.
-func (s *Set) Past(span kv.Span, snap kv.Timestamp) []byte {
-	h, past := &s.holes, span.Start
-	if len(past) < kv.StorageLen || h.some[counterOf(past)].Load() == 0 {
-		return past
-	}
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	if x := h.at(past); x != nil {
-		if now := h.tries.Load(); x.used.Load() != now {
-			x.used.Store(now)
-		}
-		for _, e := range x.ends {
-			if e.since <= snap {
-				past = e.key
-			}
-		}
-	}
-	if span.End != nil && bytes.Compare(past, span.End) > 0 {
-		return span.End
-	}
-	return past
+// holes has the holes of all storages.
+type holes struct {
+	mu    sync.Mutex // serializes changes; readers only load holeSlot.list
+	slots [writeCounters]holeSlot
 }
 
-// Dig looks how far there is no row behind the start of a span, and remembers it. The caller has a view open,
-// which keeps the entries of aborted runs: without them their versions would count.
-func (s *Set) Dig(ctx context.Context, span kv.Span) error {
-	if len(span.Start) < kv.StorageLen || span.End == nil {
-		return nil
-	}
-	if next := mvcc.NextStorage(span.Start); bytes.Compare(next, span.End) < 0 {
-		span.End = next // commits look for holes in their keys' storages
-	}
-	x, known := s.holes.dig(span)
-	if x == nil {
-		return nil
-	}
-	// Commits from here on tell the hole; the iterator sees those before.
-	end, err := s.emptyUpTo(ctx, known, span.End)
-	if err == nil && s.Retention.IsFork(storageOf(span.Start)) {
-		end, err = s.emptyInFork(ctx, known.key, end)
-	}
-	s.holes.dugTo(x, end, err == nil)
-	return unlessDamage(err)
+// holeSlot serves the storages that have the same counterOf.
+type holeSlot struct {
+	list  atomic.Pointer[Holes]
+	dig   atomic.Pointer[dig]
+	pause atomic.Int32
+	digs  uint64
+
+	lastPause int32
 }
 
-// emptyUpTo goes on from the end of a hole to the next row.
-func (s *Set) emptyUpTo(ctx context.Context, from holeEnd, end []byte) (holeEnd, error) {
-	to := holeEnd{from.since, end}
-	it, err := s.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
-		LowerBound: store.AppendBare(nil, from.key), UpperBound: store.AppendBare(nil, end)})
-	if err != nil {
-		return to, store.Wrap("open iterator", err)
-	}
-	defer it.Close()
-	n := 0
-	for ok := it.First(); ok; {
-		if n++; n%stopEvery == 0 && ctx.Err() != nil {
-			return to, ctx.Err()
-		}
-		full := it.Key()
-		ts, kind, versioned := store.Version(full)
-		at, fate := s.Runs.Fate(ts, kind)
-		if !versioned || fate == mvcc.Aborted {
-			ok = it.Next()
-			continue
-		}
-		stored, err := it.ValueAndErr()
-		if err != nil {
-			return to, store.Wrap("read value", err)
-		}
-		flags, _, _, err := mvcc.ParseValue(stored)
-		if err != nil {
-			return to, err
-		}
-		if fate == mvcc.InProgress || flags&mvcc.Deleted == 0 {
-			to.key = bytes.Clone(full[:store.Split(full)-1])
-			break
-		}
-		to.since = max(to.since, at)
-		ok = it.NextPrefix()
-	}
-	return to, store.Wrap("read", it.Error())
+// backOff ignores the next requests to dig. Their number varies, so that a useless request does not always precede a useful one.
+func (s *holeSlot) backOff() {
+	s.lastPause = (s.lastPause + 1) % maxDigPause
+	s.pause.Store(s.lastPause)
 }
 
-// emptyInFork lowers the end of a hole to the first inherited row.
-func (s *Set) emptyInFork(ctx context.Context, from []byte, end holeEnd) (holeEnd, error) {
-	it, err := s.Reader.NewIter(kv.Span{Start: from, End: end.key}, mvcc.Sight{Snapshot: max(end.since, s.Slots.Safe())}, false)
-	if err != nil {
-		return end, err
-	}
-	it.Context = ctx
-	found, err := it.Next()
-	if found {
-		key, _ := it.Row()
-		end.key = bytes.Clone(key)
-	}
-	return end, errors.Join(err, it.Close())
+// dig is a running search for holes.
+type dig struct {
+	span    kv.Span
+	known   Holes    // at its start; they can only shrink until it ends
+	written [][]byte // keys in span that were committed meanwhile
+	void    bool
 }
 
 func counterOf(key []byte) uint32 { return binary.BigEndian.Uint32(key) % writeCounters }
 
-func (h *holes) at(start []byte) *hole {
-	for _, x := range h.list {
-		if bytes.Equal(x.start, start) {
-			return x
-		}
+// Holes returns a list that includes the holes of a key's storage. It is valid for the snapshots that exist now.
+func (s *Set) Holes(key []byte) Holes { return s.holes.slots[counterOf(key)].load() }
+
+func (s *holeSlot) load() Holes {
+	if list := s.list.Load(); list != nil {
+		return *list
 	}
 	return nil
 }
 
-// dig begins a hole or goes on with one, from its last end; nil if somebody is at it, or all there can be
-// are in use.
-func (h *holes) dig(span kv.Span) (*hole, holeEnd) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	x := h.at(span.Start)
-	switch {
-	case x == nil:
-		now := h.tries.Add(1)
-		if len(h.list) == mostHoles {
-			i := slices.IndexFunc(h.list, func(x *hole) bool { return x.dug == nil && now-x.used.Load() > holeRests })
-			if i < 0 {
-				return nil, holeEnd{}
-			}
-			h.drop(i)
-		}
-		x = &hole{start: bytes.Clone(span.Start)}
-		x.used.Store(now)
-		h.list = append(h.list, x)
-		h.some[counterOf(x.start)].Add(1)
-	case x.dug != nil:
-		return nil, holeEnd{}
-	}
-	x.dug = bytes.Clone(span.End)
-	if n := len(x.ends); n > 0 {
-		return x, x.ends[n-1]
-	}
-	return x, holeEnd{key: x.start}
+// endingAfter returns the index of the first hole whose end is above a key.
+func (l Holes) endingAfter(key []byte) int {
+	return sort.Search(len(l), func(i int) bool { return bytes.Compare(l[i].End, key) > 0 })
 }
 
-// dugTo gives a hole the end that was found, or a commit's since.
-func (h *holes) dugTo(x *hole, end holeEnd, good bool) {
+// First splits a bounded span into its first part in which a snapshot may see rows, and the rest after that. Either is the zero
+// span if there is none.
+func (l Holes) First(span kv.Span, snap kv.Timestamp) (part, rest kv.Span) {
+	for _, x := range l[l.endingAfter(span.Start):] {
+		if bytes.Compare(x.Start, span.End) >= 0 {
+			break
+		}
+		if x.since > snap {
+			continue
+		}
+		if bytes.Compare(x.Start, span.Start) > 0 {
+			return kv.Span{Start: span.Start, End: x.Start}, nonEmpty(x.End, span.End)
+		}
+		span.Start = x.End
+	}
+	return nonEmpty(span.Start, span.End), kv.Span{}
+}
+
+// Last is First for a reverse scan.
+func (l Holes) Last(span kv.Span, snap kv.Timestamp) (part, rest kv.Span) {
+	n := sort.Search(len(l), func(i int) bool { return bytes.Compare(l[i].Start, span.End) >= 0 })
+	for _, x := range slices.Backward(l[:n]) {
+		if bytes.Compare(x.End, span.Start) <= 0 {
+			break
+		}
+		if x.since > snap {
+			continue
+		}
+		if bytes.Compare(x.End, span.End) < 0 {
+			return kv.Span{Start: x.End, End: span.End}, nonEmpty(span.Start, x.Start)
+		}
+		span.End = x.Start
+	}
+	return nonEmpty(span.Start, span.End), kv.Span{}
+}
+
+func nonEmpty(start, end []byte) kv.Span {
+	if bytes.Compare(start, end) >= 0 {
+		return kv.Span{}
+	}
+	return kv.Span{Start: start, End: end}
+}
+
+// containing returns the index of the hole in which a key lies, or -1.
+func (l Holes) containing(key []byte) int {
+	if i := l.endingAfter(key); i < len(l) && bytes.Compare(l[i].Start, key) <= 0 {
+		return i
+	}
+	return -1
+}
+
+// without returns a list in which no hole contains a key.
+func (l Holes) without(key []byte, now uint64) Holes {
+	i := l.containing(key)
+	if i < 0 {
+		return l
+	}
+	x, next := l[i], keyAfter(key)
+	out := append(make(Holes, 0, len(l)+1), l[:i]...)
+	if x.credit > 0 && !x.cutLow && bytes.Compare(x.Start, key) < 0 {
+		out = append(out, &hole{Span: kv.Span{Start: x.Start, End: next[:len(key):len(key)]}, since: x.since, credit: x.credit - 1, changed: now, cutHigh: true})
+	}
+	if x.credit > 0 && !x.cutHigh && bytes.Compare(next, x.End) < 0 {
+		out = append(out, &hole{Span: kv.Span{Start: next, End: x.End}, since: x.since, credit: x.credit - 1, changed: now, cutLow: true})
+	}
+	return append(out, l[i+1:]...)
+}
+
+// keyAfter returns the least key above another, in new memory.
+func keyAfter(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
+
+// with returns a list with more holes, in which old neighbours are merged.
+func (l Holes) with(found Holes, now uint64) (out Holes) {
+	all := slices.Concat(l, found)
+	slices.SortFunc(all, func(a, b *hole) int { return bytes.Compare(a.Start, b.Start) })
+	for _, x := range all {
+		if n := len(out) - 1; n >= 0 && bytes.Equal(out[n].End, x.Start) && now-max(out[n].changed, x.changed) >= mergeAge {
+			before := out[n]
+			out[n] = &hole{Span: kv.Span{Start: before.Start, End: x.End}, since: max(before.since, x.since),
+				credit: min(before.credit+x.credit, 1<<24), changed: max(before.changed, x.changed)}
+		} else {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// begin registers a dig. It returns nil if another is running, or if a recent one was in vain.
+func (h *holes) begin(span kv.Span) *dig {
+	slot := &h.slots[counterOf(span.Start)]
+	if slot.pause.Load() > 0 {
+		slot.pause.Add(-1)
+		return nil
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if bytes.Compare(x.dug, end.key) < 0 {
-		end.key = x.dug
+	d := &dig{span: span, known: slot.load()}
+	if !slot.dig.CompareAndSwap(nil, d) {
+		return nil
 	}
-	x.dug = nil
-	if i := slices.Index(h.list, x); i >= 0 && len(x.ends) == 0 && (!good || bytes.Equal(end.key, x.start)) {
-		h.drop(i) // it begins with a row
+	return d
+}
+
+// end publishes the holes that a dig has found, without the keys written meanwhile.
+func (h *holes) end(d *dig, found Holes) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	slot := &h.slots[counterOf(d.span.Start)]
+	defer slot.dig.Store(nil) // last: a commit that sees no dig must see the new list
+	if len(found) == 0 || d.void {
+		slot.backOff()
 		return
 	}
-	n := len(x.ends)
-	switch {
-	case !good || n > 0 && bytes.Compare(end.key, x.ends[n-1].key) <= 0:
-	case n > 0 && x.ends[n-1].since == end.since:
-		x.ends[n-1] = end
-	case n == mostEnds:
-		x.ends = append(slices.Delete(x.ends, 0, 1), end)
-	default:
-		x.ends = append(x.ends, end)
+	slot.digs++
+	for _, x := range found {
+		x.changed = slot.digs
 	}
+	for _, key := range d.written {
+		found = found.without(key, slot.digs)
+	}
+	list := slot.load().with(found, slot.digs)
+	for len(list) > maxHoles {
+		i := slices.Index(list, slices.MinFunc(list, func(a, b *hole) int { return cmp.Compare(a.changed, b.changed) }))
+		list = slices.Delete(list, i, i+1)
+		slot.backOff()
+	}
+	slot.list.Store(&list)
 }
 
-func (h *holes) drop(i int) {
-	h.some[counterOf(h.list[i].start)].Add(-1)
-	h.list = slices.Delete(h.list, i, i+1)
-}
-
-// fill tells of what a commit has written.
+// fill removes the keys that a commit has written from the holes.
 func (h *holes) fill(c *Command) {
 	if len(c.Runs) > 0 {
 		h.clear()
@@ -226,36 +221,33 @@ func (h *holes) fill(c *Command) {
 	}
 	for i := range c.Installs {
 		key := c.Installs[i].Key
-		if h.some[counterOf(key)].Load() == 0 {
-			continue
+		if slot := &h.slots[counterOf(key)]; slot.dig.Load() != nil || slot.load().containing(key) >= 0 {
+			h.mu.Lock()
+			slot.fill(key)
+			h.mu.Unlock()
 		}
-		h.mu.Lock()
-		for _, x := range h.list {
-			if bytes.Compare(x.start, key) <= 0 {
-				x.fill(key)
-			}
-		}
-		h.mu.Unlock()
 	}
 }
 
-// fill ends a hole at a key, which the caller may write again.
-func (x *hole) fill(key []byte) {
-	for k := range x.ends {
-		if e := &x.ends[k]; bytes.Compare(e.key, key) > 0 {
-			e.key = bytes.Clone(key)
-		}
-	}
-	if bytes.Compare(x.dug, key) > 0 {
-		x.dug = bytes.Clone(key)
+func (s *holeSlot) fill(key []byte) {
+	s.list.Store(new(s.load().without(key, s.digs)))
+	if d := s.dig.Load(); d != nil && !d.void && bytes.Compare(d.span.Start, key) <= 0 && bytes.Compare(key, d.span.End) < 0 {
+		d.written = append(d.written, bytes.Clone(key))
+		d.void = len(d.written) > maxDigWrites
 	}
 }
 
-// clear forgets all holes. Who digs one keeps it to himself.
+// clear forgets all holes, and the results of running digs.
 func (h *holes) clear() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for len(h.list) > 0 {
-		h.drop(len(h.list) - 1)
+	for i := range h.slots {
+		slot := &h.slots[i]
+		if slot.list.Load() != nil {
+			slot.list.Store(nil)
+		}
+		if d := slot.dig.Load(); d != nil {
+			d.void = true
+		}
 	}
 }

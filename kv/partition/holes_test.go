@@ -2,96 +2,92 @@ package partition
 
 import (
 	"bytes"
-	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"datapunk/kv"
 )
 
-// TestHoles digs holes among random writes, of which some come while it digs, and compares what a snapshot is
-// spared with the rows that it sees.
-func TestHoles(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	key := func(i int) []byte { return fmt.Appendf(kv.StoragePrefix(nil, 7), "%03d", i) }
-	const keys = 60
-	spared := 0
-	for round := range 200 {
-		h := &holes{}
-		type version struct {
-			ts   kv.Timestamp
-			gone bool
-		}
-		var rows [keys][]version // the newest last
-		write := func(ts kv.Timestamp, i int, delete bool) {
-			rows[i] = append(rows[i], version{ts, delete})
-			h.fill(&Command{Installs: []Install{{Key: key(i)}}})
-		}
-		for ts := kv.Timestamp(1); ts < 150; ts++ {
-			if random.IntN(4) > 0 {
-				write(ts, random.IntN(keys), random.IntN(8) > 0)
-				continue
-			}
-			start := random.IntN(2) * 10
-			x, from := h.dig(kv.Span{Start: key(start), End: key(keys)})
-			if x == nil {
-				t.Fatal("nobody else digs")
-			}
-			to := holeEnd{from.since, key(keys)}
-			for i := range keys {
-				if bytes.Compare(key(i), from.key) < 0 || rows[i] == nil {
-					continue
-				}
-				newest := rows[i][len(rows[i])-1]
-				if !newest.gone {
-					to.key = key(i)
-					break
-				}
-				to.since = max(to.since, newest.ts)
-			}
-			if random.IntN(2) > 0 {
-				ts++
-				write(ts, random.IntN(keys), false)
-			}
-			h.dugTo(x, to, true)
-		}
-		s := &Set{}
-		s.holes.list = h.list
-		s.holes.some[counterOf(key(0))].Store(1)
-		for _, start := range []int{0, 10} {
-			for snap := kv.Timestamp(1); snap <= 151; snap++ {
-				past := s.Past(kv.Span{Start: key(start), End: key(keys)}, snap)
-				for i := start; i < keys && bytes.Compare(key(i), past) < 0; i++ {
-					there := false
-					for _, v := range rows[i] {
-						if v.ts <= snap {
-							there = !v.gone
-						}
-					}
-					if there {
-						t.Fatalf("round %d: row %d is there at %d, but in the hole from %d to %s", round, i, snap, start, past)
-					}
-					spared++
-				}
+func holeKey(i int) []byte { return []byte{0, 0, 0, 9, byte(i >> 8), byte(i)} }
+
+func holeSpan(from, to int) kv.Span { return kv.Span{Start: holeKey(from), End: holeKey(to)} }
+
+// scanned lists the keys in [from, to) that a scan does not skip.
+func scanned(split func(kv.Span, kv.Timestamp) (kv.Span, kv.Span), from, to int, snap kv.Timestamp) (keys []int) {
+	for rest := holeSpan(from, to); rest.Start != nil; {
+		var part kv.Span
+		part, rest = split(rest, snap)
+		for i := from; i < to; i++ {
+			if bytes.Compare(part.Start, holeKey(i)) <= 0 && bytes.Compare(holeKey(i), part.End) < 0 {
+				keys = append(keys, i)
 			}
 		}
 	}
-	if spared < 10_000 {
-		t.Errorf("only %d keys were spared", spared)
+	slices.Sort(keys)
+	return keys
+}
+
+// TestHoles digs holes among random writes, of which some come during a dig, and checks that no snapshot skips a row that it sees.
+func TestHoles(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	const keys, commits = 60, 150
+	skipped := 0
+	for round := range 100 {
+		s := new(Set)
+		var exists [commits + 1][keys]bool // by snapshot
+		var written [keys]kv.Timestamp
+		for ts := kv.Timestamp(1); ts <= commits; ts++ {
+			var found Holes
+			from := random.IntN(keys)
+			to := min(from+1+random.IntN(10), keys)
+			s.holes.slots[9].pause.Store(0)
+			d := s.holes.begin(holeSpan(from, to))
+			for i := from; i < to; i++ {
+				if part, _ := d.known.First(holeSpan(i, i+1), commits); !exists[ts-1][i] && bytes.Equal(part.Start, holeKey(i)) {
+					found = append(found, &hole{Span: part, since: written[i], credit: 3})
+				}
+			}
+			i := random.IntN(keys)
+			exists[ts] = exists[ts-1]
+			exists[ts][i], written[i] = random.IntN(4) == 0, ts
+			s.holes.fill(&Command{Installs: []Install{{Key: holeKey(i)}}})
+			s.holes.end(d, found)
+		}
+		list := s.Holes(holeKey(0))
+		for snap := range kv.Timestamp(commits + 1) {
+			from, to := random.IntN(10), keys-random.IntN(10)
+			read := scanned(list.First, from, to, snap)
+			if back := scanned(list.Last, from, to, snap); !slices.Equal(read, back) {
+				t.Fatalf("round %d: %v forwards, %v backwards", round, read, back)
+			}
+			for i := from; i < to; i++ {
+				if exists[snap][i] && !slices.Contains(read, i) {
+					t.Fatalf("round %d: snapshot %d skips row %d", round, snap, i)
+				}
+			}
+			skipped += to - from - len(read)
+		}
+	}
+	if skipped < 10_000 {
+		t.Errorf("only %d keys were skipped", skipped)
 	}
 }
 
-// A queue that is drained in large batches would otherwise rescan all its deleted rows after each.
+// A queue would otherwise rescan its deleted rows after each batch of new ones.
 func TestHoleSurvivesManyWrites(t *testing.T) {
-	key := func(i int) []byte { return []byte{0, 0, 0, 9, byte(i >> 8), byte(i)} }
-	s, span := new(Set), kv.Span{Start: key(0), End: key(5000)}
-	x, _ := s.holes.dig(span)
-	s.holes.dugTo(x, holeEnd{key: key(2000)}, true)
-	var c Command
-	for i := range 1000 {
-		c.Installs = append(c.Installs, Install{Key: key(2500 - i)})
-	}
-	if s.holes.fill(&c); string(s.Past(span, 1)) != string(key(1501)) {
-		t.Errorf("the scan starts at %x, want %x", s.Past(span, 1), key(1501))
+	t.Parallel()
+	for _, step := range []int{1, -1} {
+		s := new(Set)
+		s.holes.end(s.holes.begin(holeSpan(0, 5000)), Holes{{Span: holeSpan(0, 5000), credit: 5000}})
+		var c Command
+		for i := range 1000 {
+			c.Installs = append(c.Installs, Install{Key: holeKey(2500 + step*i)})
+		}
+		s.holes.fill(&c)
+		if list := s.Holes(holeKey(0)); len(list) != 2 || len(scanned(list.First, 0, 5000, 1)) != 1000 {
+			t.Errorf("step %d: %d holes leave %d keys, want 2 and 1000", step, len(list), len(scanned(list.First, 0, 5000, 1)))
+		}
 	}
 }

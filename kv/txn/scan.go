@@ -35,6 +35,7 @@ type scanner struct {
 
 	rows  int  // given
 	again bool // not in its first span
+	skip  skipping
 }
 
 func newScanner(t *txn, span kv.Span, opts kv.ScanOptions, snap kv.Timestamp, command uint32) *scanner {
@@ -48,12 +49,10 @@ func newScanner(t *txn, span kv.Span, opts kv.ScanOptions, snap kv.Timestamp, co
 
 func (s *scanner) open() (err error) {
 	sight := mvcc.Sight{Snapshot: s.snap, Command: s.command}
-	span := s.span
 	if s.runs = len(s.t.runs); s.runs > 0 {
 		sight.Owner = s.t.owner()
-	} else if !s.opts.Reverse && s.opts.Since == 0 {
-		span.Start = s.t.s.db.set.Past(span, s.snap)
 	}
+	span := s.firstPart()
 	if s.opts.Since != 0 {
 		s.it, err = s.t.reader().Since(span, sight, s.opts.Since)
 	} else {
@@ -61,9 +60,6 @@ func (s *scanner) open() (err error) {
 	}
 	return err
 }
-
-// manyGone is how many entries of the store before the first row are worth to be remembered. Tests lower it.
-var manyGone = 64
 
 func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 	batch.Reset()
@@ -79,15 +75,12 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 	} else {
 		s.done, s.err = s.fill(batch, limit)
 	}
-	if s.err == nil {
-		s.it.UpdateMeter()
-	}
-	if s.err == nil && s.it.Before > manyGone && s.runs == 0 && s.opts.Since == 0 {
-		s.it.Before = 0
-		s.err = s.t.s.db.set.Dig(ctx, s.span)
-	}
 	if s.rows += batch.Len(); s.err == nil && batch.Len() == 0 {
 		s.done = true
+	}
+	if s.err == nil {
+		s.it.UpdateMeter()
+		s.err = s.dig(ctx)
 	}
 	if s.err == nil && s.serial != nil {
 		s.err = s.tell(batch)
@@ -123,11 +116,14 @@ func (s *scanner) tell(batch *kv.Batch) error {
 func (s *scanner) fill(batch *kv.Batch, limit int) (end bool, err error) {
 	if !s.opts.Reverse && !s.opts.KeysOnly && !s.opts.Versions && s.opts.Since == 0 {
 		end, err = s.it.Fill(batch, limit)
+		for end && err == nil && s.nextPart() {
+			end, err = s.it.Fill(batch, limit)
+		}
 		s.newest = max(s.newest, s.it.Newest())
 		return end, err
 	}
 	for !batch.Full(limit) {
-		ok, err := s.it.Next()
+		ok, err := s.nextStored()
 		if err != nil || !ok {
 			return !ok, err
 		}
@@ -235,7 +231,7 @@ func (s *scanner) fillMerged(batch *kv.Batch, limit int) error {
 	}
 	for !batch.Full(limit) {
 		if !s.row && !s.end {
-			ok, err := s.it.Next()
+			ok, err := s.nextStored()
 			if err != nil {
 				return err
 			}
@@ -290,7 +286,8 @@ func (s *scanner) Again(span kv.Span) bool {
 		return false
 	}
 	s.span, s.done, s.read, s.again = span, false, nil, true
-	s.it.Again(span)
+	s.skip.dead, s.skip.rows = s.skip.passed, s.rows
+	s.it.Again(s.firstPart())
 	return true
 }
 

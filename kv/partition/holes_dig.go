@@ -1,0 +1,113 @@
+package partition
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Dig looks for holes in a bounded span of one storage, and remembers those that have more than minEntries entries or extend a
+// known one. The caller has a view open, which keeps the entries of aborted runs: without them their versions would count.
+func (s *Set) Dig(ctx context.Context, span kv.Span, minEntries int) error {
+	d := s.holes.begin(span)
+	if d == nil {
+		return nil
+	}
+	// Commits from here on are noted in d; the iterator sees those before.
+	found, err := s.findHoles(ctx, d, minEntries)
+	if err == nil && s.Retention.IsFork(storageOf(span.Start)) {
+		for _, x := range found {
+			err = errors.Join(err, s.endAtInherited(ctx, x))
+		}
+		found = slices.DeleteFunc(found, func(x *hole) bool { return bytes.Equal(x.Start, x.End) })
+	}
+	if err != nil {
+		found = nil
+	}
+	s.holes.end(d, found)
+	return unlessDamage(err)
+}
+
+// findHoles reads the parts of a dig's span between the known holes.
+func (s *Set) findHoles(ctx context.Context, d *dig, minEntries int) (found Holes, err error) {
+	it, err := s.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly})
+	if err != nil {
+		return nil, store.Wrap("open iterator", err)
+	}
+	defer it.Close()
+	for rest := d.span; rest.Start != nil && err == nil; {
+		var part kv.Span
+		if part, rest = d.known.First(rest, mvcc.All); part.Start == nil {
+			break
+		}
+		err = s.eachGap(ctx, it, part, func(gap kv.Span, since kv.Timestamp, entries int) {
+			extends := bytes.Equal(gap.Start, part.Start) && !bytes.Equal(gap.Start, d.span.Start) || d.known.containing(gap.End) >= 0
+			if (entries > minEntries || extends && entries > 1) && len(found) < maxHoles && bytes.Compare(gap.Start, gap.End) < 0 {
+				found = append(found, &hole{Span: kv.Span{Start: bytes.Clone(gap.Start), End: bytes.Clone(gap.End)}, since: since, credit: entries})
+			}
+		})
+	}
+	return found, err
+}
+
+// eachGap reports the gaps before, between and after the rows of a span, with the time of the last deletion in each and its
+// number of entries. The keys are valid during the call.
+func (s *Set) eachGap(ctx context.Context, it *pebble.Iterator, span kv.Span, report func(gap kv.Span, since kv.Timestamp, entries int)) error {
+	it.SetBounds(store.AppendBare(nil, span.Start), store.AppendBare(nil, span.End))
+	steps := func() int { return it.Stats().ForwardStepCount[pebble.InternalIterCall] }
+	start, since, before, n := bytes.Clone(span.Start), kv.Timestamp(0), steps(), 0
+	for ok := it.First(); ok; {
+		if n++; n%stopEvery == 0 && ctx.Err() != nil {
+			return ctx.Err()
+		}
+		ts, kind, versioned := store.Version(it.Key())
+		at, fate := s.Runs.Fate(ts, kind)
+		if !versioned || fate == mvcc.Aborted {
+			ok = it.Next()
+			continue
+		}
+		stored, err := it.ValueAndErr()
+		if err != nil {
+			return store.Wrap("read value", err)
+		}
+		flags, _, _, err := mvcc.ParseValue(stored)
+		if err != nil {
+			return err
+		}
+		if fate == mvcc.InProgress || flags&mvcc.Deleted == 0 {
+			key, now := store.UserKey(it.Key()), steps()
+			report(kv.Span{Start: start, End: key}, since, now-before)
+			start, since, before = append(append(start[:0], key...), 0), 0, now
+		} else {
+			since = max(since, at)
+		}
+		ok = it.NextPrefix()
+	}
+	if err := it.Error(); err != nil {
+		return store.Wrap("read", err)
+	}
+	report(kv.Span{Start: start, End: span.End}, since, steps()-before)
+	return nil
+}
+
+// endAtInherited lowers the end of a new hole in a fork to the first inherited row.
+func (s *Set) endAtInherited(ctx context.Context, x *hole) error {
+	it, err := s.Reader.NewIter(x.Span, mvcc.Sight{Snapshot: max(x.since, s.Slots.Safe())}, false)
+	if err != nil {
+		return err
+	}
+	it.Context = ctx
+	found, err := it.Next()
+	if found {
+		key, _ := it.Row()
+		x.End = bytes.Clone(key)
+	}
+	return errors.Join(err, it.Close())
+}
