@@ -63,7 +63,7 @@ func (k *with) Part(n int) (*spill.Rows, error) {
 	}
 	if n == len(k.parts) && k.running {
 		k.begin()
-		if _, err := k.More(n); err != nil {
+		if _, err := k.More(n, vector.Size); err != nil {
 			return nil, err
 		}
 	}
@@ -128,7 +128,7 @@ func (k *with) start() (err error) {
 		if !k.open {
 			k.begin()
 		}
-		if err := k.pull(); err != nil {
+		if err := k.pull(vector.Size); err != nil {
 			return err
 		}
 	}
@@ -136,22 +136,22 @@ func (k *with) start() (err error) {
 }
 
 // More runs the query on; false if the part is whole.
-func (k *with) More(n int) (bool, error) {
+func (k *with) More(n, budget int) (bool, error) {
 	if k.err != nil || n < len(k.parts)-1 || !k.open {
 		return false, k.err
 	}
 	part := k.parts[n]
 	before := part.Len()
 	for k.open && (part.Len() == before || part.Spilled()) && k.err == nil {
-		k.err = k.pull()
+		k.err = k.pull(min(max(budget, k.rows+part.Len()), vector.Size)) // doubling, since a LIMIT above may stop soon
 	}
 	return k.err == nil && part.Len() > before, k.err
 }
 
 // pull adds one batch to the last part.
-func (k *with) pull() error {
+func (k *with) pull(budget int) error {
 	changed := k.b.Env.Changed
-	batch, err := k.in.Next(vector.Size)
+	batch, err := k.in.Next(budget)
 	k.b.Env.Changed = changed // the tag counts the main statement's rows only
 	if err != nil {
 		return err

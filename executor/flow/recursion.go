@@ -53,7 +53,7 @@ func (r *Recursion) Part(n int) (*spill.Rows, error) {
 }
 
 // More is false: a round is whole when it is read.
-func (r *Recursion) More(int) (bool, error) { return false, nil }
+func (r *Recursion) More(_, _ int) (bool, error) { return false, nil }
 
 // Open starts with the first term.
 func (r *Recursion) Open() error {

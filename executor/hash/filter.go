@@ -21,6 +21,9 @@ type Filter struct {
 	words     []uint64
 	mask      uint64
 	collation types.OID // by which keys are equal
+
+	// IDs are the keys by row, if they are of type tid or oid and all in memory. A null has any value.
+	IDs []int64
 }
 
 // keysPerWord is how many keys share a word: with two bits each some 4 % of others pass.
@@ -62,6 +65,9 @@ func NewFilterOf(v *vector.Vector, n int, asked float64, collation types.OID) *F
 	if !f.numbers {
 		f = NewFilter(n, collation)
 		f.Add(v, n, vector.Sequence(nil, n))
+	}
+	if v.Type == types.Tid || v.Type == types.Oid {
+		f.IDs = vector.Of[int64](v)[:n]
 	}
 	return f
 }

@@ -96,3 +96,25 @@ func (t *Table) linkWithin(from, to uint64) (used int, left []int32) {
 	}
 	return used, left
 }
+
+// OldestFirst makes a sealed table find equal keys in the order in which they were added, instead of the reverse.
+func (t *Table) OldestFirst() {
+	reverse := func(row int32) int32 {
+		head := int32(-1)
+		for row >= 0 {
+			next := t.next[row]
+			t.next[row], head = head, row
+			row = next
+		}
+		return head
+	}
+	if t.dense != nil {
+		for i, row := range t.dense.heads {
+			t.dense.heads[i] = reverse(row)
+		}
+		return
+	}
+	for i, e := range t.slots {
+		t.slots[i] = e>>32<<32 | uint64(uint32(reverse(int32(uint32(e))-1)+1))
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -51,6 +52,9 @@ const mostListed = 1 << 14
 // built ends the adding.
 func (h *Hash) built() {
 	h.seal()
+	if t := h.build.table; !t.Distinct() && plan.OfCatalogs(h.node.Right) { // as PostgreSQL's index lookups return them
+		t.OldestFirst()
+	}
 	if h.build.listed = nil; h.build.rows.N <= mostListed {
 		h.build.listed = &vector.Dictionary{Len: h.build.rows.N}
 	}

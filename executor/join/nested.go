@@ -18,6 +18,7 @@ type Nested struct {
 	node        *plan.Join
 	left, right op.Operator
 	on          []*eval.Eval
+	guards      []*eval.Eval // of an anti-join: leading conditions on the left row alone, which may spare the right side
 	params      []param
 	// another makes another right side; nil: the join is not to be divided.
 	another func(*op.Env) (op.Operator, error)
@@ -60,6 +61,13 @@ func NewNested(env *op.Env, node *plan.Join, left, right op.Operator, another fu
 	both := append(append([]plan.Column(nil), node.Left.Output()...), node.Right.Output()...)
 	var err error
 	n.on, err = op.Compile(node.On, plan.Layout(both), env)
+	if err != nil {
+		return nil, err
+	}
+	if node.Kind == logical.Anti {
+		k := leadingGuards(node)
+		n.guards, n.on = n.on[:k], n.on[k:]
+	}
 	n.out, n.pair = op.NewBatch(both, 1), &vector.Batch{Cols: make([]*vector.Vector, len(both))}
 	needed := map[expr.ColumnID]bool{}
 	for _, e := range node.On {
@@ -70,7 +78,25 @@ func NewNested(env *op.Env, node *plan.Join, left, right op.Operator, another fu
 			n.asked = append(n.asked, i)
 		}
 	}
-	return n, err
+	return n, nil
+}
+
+// leadingGuards counts the first conditions of a join that cannot fail, and do not mention its right side.
+func leadingGuards(node *plan.Join) (n int) {
+	right := func(id expr.ColumnID) bool { return plan.HasColumn(node.Right, id) }
+	for n < len(node.On) && eval.Quiet(node.On[n]) && !expr.Mentions(node.On[n], right) {
+		n++
+	}
+	return n
+}
+
+// mayMatch tests the guards on a left row.
+func (n *Nested) mayMatch(row int) (bool, error) {
+	for _, k := range n.asked {
+		n.pair.Cols[k] = vector.NewConst(n.batch.Cols[k], row)
+	}
+	n.pair.N, n.pair.Sel = 1, nil
+	return passes(n.guards, n.pair)
 }
 
 // Open opens the left side. The right one is read when there is a left row, if it is the
@@ -160,6 +186,15 @@ func (n *Nested) Next(budget int) (*vector.Batch, error) {
 // step joins the left row at hand with the next right rows, no more than budget.
 func (n *Nested) step(budget int) error {
 	row, kind := n.batch.Row(n.at), n.node.Kind
+	if !n.running && len(n.guards) > 0 {
+		if may, err := n.mayMatch(row); err != nil {
+			return err
+		} else if !may {
+			n.add(row, nil, nil)
+			n.at++
+			return nil
+		}
+	}
 	if !n.running {
 		if err := n.start(row); err != nil {
 			return err

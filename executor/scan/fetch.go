@@ -113,7 +113,7 @@ func (s *Table) decodePending(budget int) error {
 
 func (s *Table) decodeFound() error {
 	f := &s.fetching
-	if len(f.rows) >= several || s.node.Paths != nil {
+	if len(f.rows) >= several || s.node.Paths != nil || s.tids != nil && len(f.rows) > 0 {
 		s.raw = append(s.raw[:0], f.rows...)
 		return s.narrow(len(f.rows), func(i int) []byte { return f.keys[i] })
 	}

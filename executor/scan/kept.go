@@ -9,8 +9,8 @@ import (
 type Keeper interface {
 	// Part gives part n, nil if there is none.
 	Part(n int) (*spill.Rows, error)
-	// More adds to part n; false if nothing comes any more.
-	More(n int) (bool, error)
+	// More adds to part n, for a reader that wants budget rows; false if nothing comes any more.
+	More(n, budget int) (bool, error)
 }
 
 // Kept gives the rows of a WITH query or a work table, which are in memory or on disk.
@@ -62,7 +62,7 @@ func (k *Kept) Next(budget int) (*vector.Batch, error) {
 		if b != nil || err != nil {
 			return b, err
 		}
-		more, err := k.keeper.More(k.part)
+		more, err := k.keeper.More(k.part, budget)
 		if err == nil && !more {
 			more, err = k.open(k.part + 1)
 		}

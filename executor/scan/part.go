@@ -124,7 +124,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 		conds = s.settled
 		s.lendSets(env.Env)
 	}
-	w := &Table{env: env, node: s.node, table: s.table, conds: conds, steady: s.steady, batch: s.newBatch(),
+	w := &Table{env: env, node: s.node, table: s.table, conds: conds, steady: s.steady, tids: s.tids, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
 	w.segments.table, w.segments.needles, w.segments.bounds = s.segments.table, s.segments.needles, s.segments.bounds
 	w.segments.worst, w.segments.foresight, w.yielding = s.segments.worst, s.segments.foresight, s.yields()

@@ -81,6 +81,7 @@ type Table struct {
 	counting
 	settled  []expr.Expr                     // the conditions of twins, unless they are steady
 	sets     map[*expr.Subquery]eval.Subplan // that these look into
+	tids     *tidLookup                      // nil unless the ctid of a table with a primary key is read
 	pace     pace
 	yielding bool // of a twin: what yields tells of the scan that it helps
 }
@@ -174,6 +175,9 @@ func newTable(env *op.Env, node *plan.Scan, t *table.Table, found op.Operator) (
 	if s.entries, err = newEntries(env, node, t, s.index); err != nil {
 		return nil, err
 	}
+	if s.tids, err = newTIDLookup(env, node); err != nil {
+		return nil, err
+	}
 	s.batch = vector.NewBatch(cols, 1)
 	needed := map[expr.ColumnID]bool{}
 	for _, e := range node.Filter {
@@ -253,6 +257,11 @@ func (s *Table) Open() error {
 	if s.found != nil {
 		s.points = true
 		return s.find()
+	}
+	if s.node.Index == nil && s.tids != nil {
+		if done, err := s.byCachedTIDs(); done || err != nil {
+			return err
+		}
 	}
 	if s.node.Index == nil {
 		s.spans = append(s.spans, kv.Span{Start: prefix, End: keycodec.Successor(prefix)})
@@ -697,6 +706,9 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 				return err
 			}
 		}
+	}
+	if s.tids != nil && key != nil {
+		s.cacheTIDs(s.raw, key)
 	}
 	if s.node.RowMark && key != nil {
 		for _, i := range s.sel {

@@ -118,8 +118,8 @@ func Selectivity(e expr.Expr, find Lookup) float64 {
 		return s
 	case *expr.Param:
 		return 0.5
-	case *expr.RowCompare: // the first columns decide nearly always
-		return Selectivity(n.Calls[0], find)
+	case *expr.RowCompare:
+		return rowComparison(n.Calls, n.Equals, find)
 	case *expr.Call:
 		return call(n, find)
 	case *expr.AnyAll:
@@ -134,6 +134,19 @@ func Selectivity(e expr.Expr, find Lookup) float64 {
 		return 1 - s
 	}
 	return DefaultRange
+}
+
+// rowComparison is the selectivity of (a, b) > (x, y): that of a > x, and of b > y among the rows with a = x.
+func rowComparison(calls, equals []*expr.Call, find Lookup) float64 {
+	first := call(calls[0], find)
+	if len(calls) == 1 || len(equals) == 0 {
+		return first
+	}
+	tied := call(equals[0], find)
+	if op := Comparison(calls[0]); op == "<=" || op == ">=" {
+		first = max(first-tied, 0)
+	}
+	return min(first+tied*rowComparison(calls[1:], equals[1:], find), 1)
 }
 
 // flagged is the share of rows for which a boolean has a value.
@@ -228,7 +241,7 @@ func call(n *expr.Call, find Lookup) float64 {
 			if k.Asked > 0 {
 				return 1 / max(Distinct(k)*k.Asked, 1)
 			}
-			return 1 / max(Distinct(k), 1)
+			return k.joinable() / max(Distinct(k), 1)
 		}
 		return fallback(op)
 	}

@@ -143,11 +143,19 @@ func joined(a, b Column, find Lookup) float64 {
 	return min(paired(a, b)*crowding(a, b, find), 1)
 }
 
+// joinable is the share of a column's rows that are not null. Those of a unique column count among its distinct values already.
+func (c Column) joinable() float64 {
+	if c.Stats == nil || c.Unique {
+		return 1
+	}
+	return max(1-c.Stats.NullFraction, 1/max(c.Rows, 1))
+}
+
 func paired(a, b Column) float64 {
 	even := 1 / max(Distinct(a), Distinct(b), 1)
 	x, y := a.Stats, b.Stats
 	if a.Unique || b.Unique || x == nil || y == nil || x.N == 0 || y.N == 0 || x.Common.Phys() != y.Common.Phys() || a.Of == b.Of {
-		return even
+		return even * a.joinable() * b.joinable()
 	}
 	first, second := ordered(x), ordered(y)
 	compare := kernel.Comparer(x.Common.Type, 0)

@@ -34,6 +34,7 @@ var List = []Pass{
 	{Name: "parallel", run: (*Context).parallelize},
 	{Name: "column-pruning", run: (*Context).pruneColumns},
 	{Name: "predicate-transfer", run: (*Context).predicateTransfer}, // refers to column positions, which pruning changes
+	{Name: "tid-join", run: (*Context).tidJoins},
 	{Name: "adaptive-lookup", run: (*Context).adaptiveLookups},
 	{Name: "parallel-hints", run: (*Context).parallelHints},
 	{Name: "row-at-a-time", Required: true, run: (*Context).rowAtATime},
@@ -78,6 +79,7 @@ type Context struct {
 	AllRows     bool    // the client reads the whole result
 	Modifies    bool    // rows that are read will be updated or deleted
 	Partitioned bool    // a partitioned table is read
+	TIDs        bool    // the ctid of a table with a primary key is read
 
 	// The enable_* settings, negated.
 	NoSeqScan, NoIndexOnlyScan, NoHashJoin, NoMaterial, NoGatherMerge, NoParallelAppend, NoParallelHash bool

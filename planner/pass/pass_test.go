@@ -44,6 +44,7 @@ func TestPasses(t *testing.T) {
 		"parallel":           {"SELECT * FROM t WHERE a > 1", has(func(n *plan.Scan) bool { return n.Parallel })},
 		"column-pruning":     {"SELECT count(*) FROM t JOIN u USING (c) WHERE t.b > 1", has(func(n *plan.Scan) bool { return n.Hidden == 1 })},
 		"predicate-transfer": {"SELECT * FROM t JOIN u USING (c)", has(func(n *plan.Scan) bool { return len(n.Narrow) == 1 })},
+		"tid-join":           {"SELECT k.a FROM k JOIN (SELECT ctid FROM k LIMIT 9) s ON s.ctid = k.ctid", has(func(n *plan.Scan) bool { return n.TIDs != nil })},
 		"adaptive-lookup":    {"SELECT * FROM (SELECT a FROM t LIMIT 2) s JOIN v USING (a)", has(func(n *plan.Scan) bool { return n.Whole != nil })},
 		"parallel-hints":     {"SELECT * FROM t", func(p *plan.Plan) bool { return len(p.Asked.Workers) == 1 }},
 		"row-at-a-time": {"SELECT set_config('a.b', a::text, true), current_setting('a.b') FROM t",
@@ -52,7 +53,9 @@ func TestPasses(t *testing.T) {
 		"partition-locks": {"SELECT * FROM p", func(p *plan.Plan) bool { return len(p.Parts) == 1 }},
 	}
 	w := sqltest.New(t, "t(a int4, b int4, c int4)", "u(a int4, b int4, c int4)", "index u_ab(a, b)", "v(a int4, b int4, j jsonb)", "unique v_a(a)",
-		"p(a int4)", "p1(a int4)")
+		"p(a int4)", "p1(a int4)", "k(a int4)", "unique k_a(a)")
+	keyed := w.Snapshot.RelationNamed(types.Public, "k")
+	keyed.Primary = keyed.Indexes[0]
 	parent, child := w.Snapshot.RelationNamed(types.Public, "p"), w.Snapshot.RelationNamed(types.Public, "p1")
 	parent.Partition = &desc.PartitionDef{Strategy: 'l', Keys: []desc.PartitionKey{{Column: 1, Type: types.Int4.OID}}}
 	parent.Children, child.Parents, child.Bound = []types.OID{child.OID}, []types.OID{parent.OID}, &desc.PartitionBound{Default: true}

@@ -329,6 +329,10 @@ type (
 		Extremes bool
 		// Narrow are the filters that joins above have for columns of the scan.
 		Narrow []Narrowed
+		// TIDRange repeats what Filter says about ctid. TIDs has the ctids of a join above, and TIDTables the tableoid of each, if that
+		// is a join key too. A sequential scan may use them to skip other rows.
+		TIDRange        *Range
+		TIDs, TIDTables *KeyFilter
 		// Most, if set, is how many rows may be read; then the scan fails (op.ErrMany).
 		Most int
 		// Cursor, if set, is the open cursor whose current row alone is read; CursorBy has its name, if a variable does.

@@ -88,3 +88,17 @@ func HasColumn(n Node, column expr.ColumnID) bool {
 
 // SwappedKind maps a kind of join to the one that results from swapping its sides.
 var SwappedKind = map[logical.JoinKind]logical.JoinKind{logical.Left: logical.Right, logical.Semi: logical.RightSemi, logical.Anti: logical.RightAnti}
+
+// OfCatalogs reports whether a tree reads system catalogs, and no stored table.
+func OfCatalogs(root Node) bool {
+	catalogs, tables := false, false
+	Walk(root, func(n Node) {
+		switch n.(type) {
+		case *SystemScan:
+			catalogs = true
+		case *Scan:
+			tables = true
+		}
+	})
+	return catalogs && !tables
+}

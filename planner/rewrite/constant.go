@@ -4,6 +4,7 @@ import (
 	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/types"
 )
 
 // ConstantEqualities returns, by column, the conditions that equate a column with a constant.
@@ -15,7 +16,7 @@ func ConstantEqualities(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
 			continue
 		}
 		for k, a := range call.Args {
-			if col, ok := a.(*expr.Column); ok && RowIndependent(call.Args[1-k]) && call.Args[1-k].Type() == col.T {
+			if col, ok := relabelled(a); ok && RowIndependent(call.Args[1-k]) && call.Args[1-k].Type() == a.Type() {
 				if found == nil {
 					found = map[expr.ColumnID]*expr.Call{}
 				}
@@ -52,20 +53,20 @@ func PropagateConstants(env *function.Env, conds []expr.Expr, equal map[expr.Col
 		if !ok || len(call.Args) != 2 || estimate.Operator(call) != "=" {
 			continue
 		}
-		a, aok := call.Args[0].(*expr.Column)
-		b, bok := call.Args[1].(*expr.Column)
-		if !aok || !bok || a.T != b.T || a.C != b.C {
+		a, aok := relabelled(call.Args[0])
+		b, bok := relabelled(call.Args[1])
+		if !aok || !bok || call.Args[0].Type() != call.Args[1].Type() || call.Args[0].Collation() != call.Args[1].Collation() {
 			continue
 		}
-		known, other := equal[a.ID], b
+		known, other, operand := equal[a.ID], b, call.Args[1]
 		if known == nil {
-			known, other = equal[b.ID], a
+			known, other, operand = equal[b.ID], a, call.Args[0]
 		}
 		if known == nil || known.Operator != call.Operator {
 			continue
 		}
 		k := *call
-		k.Args = []expr.Expr{other, Comparand(known)}
+		k.Args = []expr.Expr{operand, Comparand(known)}
 		if too := equal[other.ID]; too != nil { // of a = b, a = 5 and b = 7 is left that 7 = 5
 			if too.Operator != call.Operator {
 				continue
@@ -81,8 +82,19 @@ func PropagateConstants(env *function.Env, conds []expr.Expr, equal map[expr.Col
 
 // Comparand returns the value with which a column is compared.
 func Comparand(n *expr.Call) expr.Expr {
-	if _, isColumn := n.Args[0].(*expr.Column); isColumn {
+	if _, isColumn := relabelled(n.Args[0]); isColumn {
 		return n.Args[1]
 	}
 	return n.Args[0]
+}
+
+// relabelled returns a column that an operator sees as it is, or as its base type: a domain, or varchar as text.
+func relabelled(e expr.Expr) (*expr.Column, bool) {
+	if c, ok := e.(*expr.Cast); ok && c.Method == expr.Relabel && c.C == c.Arg.Collation() {
+		if base := c.Arg.Type().Root(); base == c.T || base == types.Varchar && c.T == types.Text {
+			e = c.Arg
+		}
+	}
+	c, ok := e.(*expr.Column)
+	return c, ok
 }

@@ -33,6 +33,23 @@ func soon(q *logical.Query, first logical.Soon) *logical.Query {
 	return &c
 }
 
+// filteredRows is how many rows of a WITH query are expected to be read for each that passes its reader's conditions.
+const filteredRows = 10
+
+// fastStart asks for the first rows of a materialized WITH query soon, if its only reader stops early. It is run only as far as it
+// is read.
+//
+//	WITH due AS MATERIALIZED (SELECT id FROM job ORDER BY at) SELECT id FROM due WHERE pg_try_advisory_lock(id) LIMIT 1
+func (s *Search) fastStart(body *logical.Query, c *logical.CTE, reader *logical.Query) *logical.Query {
+	if c.References != 1 || c.Changes || len(reader.From) != 1 || reader.Grouped || reader.Distinct || len(reader.OrderBy)+len(reader.On)+len(reader.Windows) > 0 {
+		return body
+	}
+	if ref, ok := reader.From[0].(*logical.CTERef); !ok || ref.CTE != c {
+		return body
+	}
+	return soon(body, logical.Soon{Rows: filteredRows * s.firstRows(reader)})
+}
+
 // early plans a subquery once more, so that it gives its rows as the query around it wants them, the first ones soon; nil if that is
 // not wanted, or cannot be done.
 func (s *Search) early(r *relation) (plan.Node, error) {

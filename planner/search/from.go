@@ -19,7 +19,6 @@ import (
 // relation is one leaf of a join: something that gives rows by itself.
 type relation struct {
 	item  logical.FromItem
-	cols  map[expr.ColumnID]bool
 	conds []expr.Expr // over this relation (and outer columns) alone
 	deps  uint64      // relations whose columns a LATERAL item mentions
 	best  best
@@ -278,12 +277,18 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	rels := make([]*relation, len(leaves))
 	home := make(map[expr.ColumnID]int, width(leaves...))
 	for i, item := range leaves {
-		r := &relation{item: item, cols: make(map[expr.ColumnID]bool, width(item))}
-		s.leafColumns(item, r.cols)
-		for id := range r.cols {
+		rels[i] = &relation{item: item}
+		if t, ok := item.(*logical.TableRef); ok {
+			for k := range t.Cols {
+				home[t.Cols[k].ID] = i
+			}
+			continue
+		}
+		cols := make(map[expr.ColumnID]bool, width(item))
+		s.leafColumns(item, cols)
+		for id := range cols {
 			home[id] = i
 		}
-		rels[i] = r
 	}
 	reach := func(e expr.Expr) uint64 {
 		var mask uint64
@@ -307,12 +312,7 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	var joins []condition
 	var late, once []expr.Expr // those that are volatile, and those over no relation at all
 	var equal classes
-	conds = s.settled(s.present(conds, leaves))
-	for before := 0; before < len(rewrite.ConstantEqualities(conds)); { // each that becomes known may make another known
-		known := rewrite.ConstantEqualities(conds)
-		before, conds = len(known), rewrite.PropagateConstants(s.opts.Env, conds, known)
-	}
-	conds = slices.DeleteFunc(conds, expr.IsTrue)
+	conds = slices.DeleteFunc(s.propagated(s.settled(s.present(conds, leaves))), expr.IsTrue)
 	more := s.follow(conds, conds, func(id expr.ColumnID) bool { _, ok := home[id]; return ok })
 	conds = append(conds, more.conds...)
 	if slices.ContainsFunc(conds, never) || s.contradict(conds) {
@@ -428,6 +428,18 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	b, err = s.joinOptional(b, rest, conds)
 	b.once = once
 	return b, err
+}
+
+// propagated propagates constants through equalities, until no further column becomes known.
+func (s *Search) propagated(conds []expr.Expr) []expr.Expr {
+	for before := 0; len(conds) > 1; {
+		known := rewrite.ConstantEqualities(conds)
+		if len(known) <= before {
+			break
+		}
+		before, conds = len(known), rewrite.PropagateConstants(s.opts.Env, conds, known)
+	}
+	return conds
 }
 
 func (s *Search) find(id expr.ColumnID) (estimate.Column, bool) {

@@ -15,12 +15,16 @@ import (
 // given; the select list is computed of the locked rows. As in PostgreSQL, a row that
 // changed meanwhile keeps the place of its old values.
 func (s *Search) lockedQuery(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, error) {
+	node, err := s.volatileKeys(q, node, targets)
+	if err != nil {
+		return nil, err
+	}
 	keys, err := s.sortKeys(q, targets)
 	if err != nil {
 		return nil, err
 	}
 	if len(q.OrderBy) > 0 && keys == nil {
-		return nil, pgerr.Unsupported("row locking with ORDER BY a volatile expression")
+		return nil, pgerr.Unsupported("row locking with ORDER BY a volatile output column that depends on the row")
 	}
 	if len(keys) > 0 {
 		if ordered := s.ordered(node, keys, q); ordered != nil {
@@ -44,6 +48,24 @@ func (s *Search) lockedQuery(q *logical.Query, node plan.Node, targets []logical
 		return node, nil
 	}
 	return trim(node, q.Targets), nil
+}
+
+// volatileKeys computes volatile sort keys, such as random(), once below the sort, and puts their columns into targets. It leaves
+// those that a recheck would have to compute again.
+func (s *Search) volatileKeys(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, error) {
+	var keys []logical.Target
+	for _, o := range q.OrderBy {
+		t := &targets[o.Target]
+		if !volatile(t.Expr) || hasSet(t.Expr) || !t.Junk && mentionsAny(t.Expr, s.columnsOf(node)) {
+			continue
+		}
+		if err := s.subplans(t.Expr); err != nil {
+			return nil, err
+		}
+		key := logical.Target{ID: s.newID(), Name: t.Name, Expr: t.Expr}
+		keys, t.Expr = append(keys, key), &expr.Column{Typing: typing(t.Expr), ID: key.ID, Name: key.Name}
+	}
+	return s.computing(node, keys), nil
 }
 
 // lockRows locks the rows of FOR UPDATE tables: their scans give row marks.

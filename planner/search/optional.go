@@ -77,7 +77,7 @@ func (s *Search) free(o optional, leaves []logical.FromItem, own int, conds []ex
 // outerHalves plans the right sides of left joins that are put in order with relations and semi-joins, and returns the others, which
 // come last. known are conditions that the relations meet.
 func (s *Search) outerHalves(list []optional, rels []*relation, halves []*half, known []expr.Expr) (joined []*half, last []optional, err error) {
-	if len(rels)+len(halves)+len(list) > min(s.opts.CollapseLimit, mostOptional) {
+	if len(list) == 0 || len(rels)+len(halves)+len(list) > min(s.opts.CollapseLimit, mostOptional) {
 		return halves, list, nil
 	}
 	left := map[expr.ColumnID]bool{}

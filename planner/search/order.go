@@ -505,6 +505,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		if !known {
 			share = 0.9
 		}
+		if s.limited() && s.hasResidual(on, leftCols, rightCols) { // equal keys alone make no match
+			share /= 2
+		}
 		rows = l.Rows - math.Min(rows, l.Rows*share)
 	}
 	ask := s.askedOf(left, right)
@@ -560,7 +563,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 			joining := s.cost.HashJoin(r.Rows, l.Rows, rows, dropped)
 			hash.Est.Total = l.Total + r.Total + joining - unread*(r.Total+joining)
 			keep(hash)
-			if turned, ok := plan.SwappedKind[kind]; ok {
+			if turned, ok := plan.SwappedKind[kind]; ok && !s.keepsCatalogOrder(left, right) {
 				keep(s.turn(hash, turned, met))
 			}
 		}
@@ -651,6 +654,13 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		if node = cheaper(node, pass); pass != nil && s.wants(pass) {
 			ordered = s.sooner(ordered, pass)
 		}
+	}
+	if kind == logical.Anti && !lateral {
+		probes, err := s.antiProbes(left, on, in, rows)
+		if err != nil {
+			return nil, nil, err
+		}
+		ordered = s.sooner(ordered, probes)
 	}
 	parts, err := s.joinParts(kind, left, right, on, in, rows)
 	if parts != nil && parts.Est.Total < node.Estimate().Total*worthParting {

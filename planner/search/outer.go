@@ -4,8 +4,10 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
@@ -57,7 +59,7 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 				}
 			}
 		}
-		rightConds, keep, more = s.sidesOf(on, leftConds, leftCols, rightCols)
+		rightConds, keep, more = s.sidesOf(on, s.heldBy(left, leftConds), leftCols, rightCols)
 	} else {
 		rest, keep = conds, on
 		leftConds, rightConds = merging(on, conds, leftCols, rightCols)
@@ -95,6 +97,37 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 		return best{}, err
 	}
 	return s.filtered(b, s.cheapFirst(rest)), nil
+}
+
+// heldBy adds to the conditions on an item the equalities with constants that its inner joins state or imply.
+func (s *Search) heldBy(item logical.FromItem, conds []expr.Expr) []expr.Expr {
+	all := s.appendInnerConditions(slices.Clip(conds), item)
+	if len(all) == len(conds) {
+		return conds
+	}
+	return s.propagated(all)
+}
+
+// appendInnerConditions appends the conditions of the inner joins that no outer join within an item extends with nulls.
+func (s *Search) appendInnerConditions(list []expr.Expr, item logical.FromItem) []expr.Expr {
+	j, ok := item.(*logical.Join)
+	if !ok {
+		return list
+	}
+	switch j.Kind {
+	case logical.Inner:
+		for _, c := range expr.Conjuncts(j.On) {
+			if call, ok := c.(*expr.Call); ok && estimate.Operator(call) == "=" && eval.Quiet(c) {
+				list = append(list, s.replace(c))
+			}
+		}
+		return s.appendInnerConditions(s.appendInnerConditions(list, j.Left), j.Right)
+	case logical.Left, logical.Anti:
+		return s.appendInnerConditions(list, j.Left)
+	case logical.Right:
+		return s.appendInnerConditions(list, j.Right)
+	}
+	return list
 }
 
 // sidesOf parts what an outer join is made by: conditions on the side that may be missing alone, which it can be read under, also

@@ -31,8 +31,21 @@ func (seqPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) er
 	}
 	if rel.outer == nil {
 		n := rel.newScan(predicates)
-		n.Filter, n.Est.Total = predicates, rel.seqCost
+		n.Filter, n.Est.Total, n.TIDRange = predicates, rel.seqCost, rel.tidRange(predicates)
 		rel.add(n)
+	}
+	return nil
+}
+
+// tidRange returns the ctids that predicates ask of a table with a primary key, or nil.
+func (r *baseRel) tidRange(predicates []expr.Expr) *plan.Range {
+	s := r.search
+	if r.table.Primary == 0 || s.opts.NoTidScan || !slices.Contains(r.numbers, -1) {
+		return nil
+	}
+	s.tids = true
+	if a := s.bind(r.table, plan.ByPlace.Index, []expr.Expr{columnOf(r.ref.Cols, -1)}, predicates, r.own); a.Bounded() {
+		return &a.Range
 	}
 	return nil
 }

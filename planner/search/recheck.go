@@ -10,10 +10,9 @@ import (
 
 // recheck is how a row of a table is looked at again under a query's conditions.
 func (s *Search) recheck(q *logical.Query, t *logical.TableRef) (*plan.Recheck, error) {
-	r := &plan.Recheck{}
-	own := map[expr.ColumnID]bool{}
+	r := &plan.Recheck{Columns: make([]plan.Column, 0, len(t.Cols)), Numbers: make([]int16, 0, len(t.Cols))}
+	own := s.ownColumns(t)
 	for _, col := range t.Cols {
-		own[col.ID] = true
 		r.Columns = append(r.Columns, column(col))
 		r.Numbers = append(r.Numbers, col.Number)
 	}
@@ -21,6 +20,9 @@ func (s *Search) recheck(q *logical.Query, t *logical.TableRef) (*plan.Recheck, 
 		r.Conds = append(r.Conds, s.replace(e))
 	}
 	s.recheckRows(r, q, own)
+	if !q.Barred { // a job that another worker has taken fails a plain condition, and need not run a subquery
+		subqueriesLast(r.Conds[len(t.Secure):])
+	}
 	all := r.Conds
 	for _, side := range r.Outer {
 		all = append(all[:len(all):len(all)], side.On...)
@@ -31,6 +33,19 @@ func (s *Search) recheck(q *logical.Query, t *logical.TableRef) (*plan.Recheck, 
 		}
 	}
 	return r, nil
+}
+
+func subqueriesLast(conds []expr.Expr) {
+	var last []expr.Expr
+	first := conds[:0]
+	for _, c := range conds {
+		if expr.HasSubquery(c) || volatile(c) {
+			last = append(last, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	copy(conds[len(first):], last)
 }
 
 // recheckRows adds the conditions that hold for every row of a query's FROM and WHERE.

@@ -125,6 +125,8 @@ type Search struct {
 	readers     map[expr.ColumnID]*logical.Query // cache of materialized; nil for a repeatable subquery
 	ranking     bool                             // subqueries are planned to put them in order
 	divided     bool                             // the query reads partitioned tables
+	tids        bool                             // and the ctid of a table with a primary key
+	catalogs    bool                             // and system catalogs
 	nullable    int                              // outer joins whose nullable side is being planned
 	pulled      map[*logical.Query]bool          // the subqueries that were pulled up
 	copies      map[expr.ColumnID]usage          // how columns stand in what replaces others, unless once and alone
@@ -407,7 +409,7 @@ func (s *Search) with(q *logical.Query) error {
 		if c.Recursive {
 			root, err = s.recursive(c)
 		} else {
-			root, err = s.query(rewrite.Wanted(c, q))
+			root, err = s.query(s.fastStart(rewrite.Wanted(c, q), c, q))
 		}
 		if err != nil {
 			return err
@@ -545,19 +547,14 @@ func (s *Search) project(in plan.Node, targets []logical.Target) (plan.Node, err
 	if sets {
 		in, _ = s.sets(in, exprs, true)
 	}
-	p := &plan.Project{Unary: plan.Unary{Input: in}, Sets: sets}
-	layout := plan.Layout(in.Output())
+	p := &plan.Project{Unary: plan.Unary{Input: in}, Exprs: exprs, Sets: sets}
+	p.Out = make([]plan.Column, 0, len(targets))
 	identity := len(targets) == len(in.Output())
 	for i, t := range targets {
 		e := exprs[i]
-		p.Exprs = append(p.Exprs, e)
 		p.Out = append(p.Out, plan.Column{ID: t.ID, Typing: typing(e), Name: t.Name})
 		c, ok := e.(*expr.Column)
-		place, in := -1, false
-		if ok {
-			place, in = layout[c.ID]
-		}
-		identity = identity && in && place == i && c.ID == t.ID
+		identity = identity && ok && c.ID == t.ID && in.Output()[i].ID == c.ID
 		if ok && c.ID != t.ID {
 			if k, known := s.columns[c.ID]; known {
 				s.columns[t.ID] = k
@@ -596,6 +593,9 @@ func (s *Search) finish(q *logical.Query, node plan.Node) (plan.Node, error) {
 	return s.limit(q, node, keys)
 }
 
+// usualClaim is how many rows a locking query is expected to return at most, if the value of its LIMIT is not known.
+const usualClaim = 100
+
 func (s *Search) limit(q *logical.Query, node plan.Node, keys []plan.SortKey) (plan.Node, error) {
 	if q.Limit != nil || q.Offset != nil {
 		l := &plan.Limit{Unary: plan.Unary{Input: node}}
@@ -611,7 +611,11 @@ func (s *Search) limit(q *logical.Query, node plan.Node, keys []plan.SortKey) (p
 		}
 		l.Out = node.Output()
 		est := *node.Estimate()
-		if n, ok := s.count(l.Count); ok && n < est.Rows {
+		n, ok := s.count(l.Count)
+		if _, constant := l.Count.(*expr.Const); !ok && !constant && l.Count != nil && len(q.Locks) > 0 {
+			n, ok = max(min(est.Rows*unknownLimit, usualClaim), 1), true
+		}
+		if ok && n < est.Rows {
 			est.Total = est.Startup + (est.Total-est.Startup)*n/math.Max(est.Rows, 1)
 			est.Rows = n
 		}

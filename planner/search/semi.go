@@ -380,7 +380,7 @@ const worthListing = 200
 // halves plans the right sides of those semi-joins that are put in order with the relations that they test, and returns the
 // others, which are joined last.
 func (s *Search) halves(list []semi, rels []*relation, equal []class) (joined []*half, last []semi, err error) {
-	if len(rels)+len(list) > s.opts.CollapseLimit || s.opts.CollapseLimit == 1 {
+	if len(list) == 0 || len(rels)+len(list) > s.opts.CollapseLimit || s.opts.CollapseLimit == 1 {
 		return nil, list, nil
 	}
 	left := map[expr.ColumnID]bool{}

@@ -60,14 +60,9 @@ var usualNumbers = func() *vector.Vector {
 // leaves the fewest rows, or all of it. outer are columns that a nested loop provides.
 func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[expr.ColumnID]bool, rows float64) *plan.SystemScan {
 	n := &plan.SystemScan{Table: f.Relation, Alias: f.Alias, Filter: conds}
-	own, byNumber := map[expr.ColumnID]bool{}, map[int16]logical.Col{}
-	for _, c := range f.Cols {
-		own[c.ID], byNumber[c.Number] = true, c
-		if s.needed[c.ID] {
-			n.Out = append(n.Out, column(c))
-			n.Numbers = append(n.Numbers, c.Number)
-		}
-	}
+	s.catalogs = true
+	own := s.ownColumns(f)
+	n.Out, n.Numbers = s.readColumns(f)
 	n.Est = plan.Estimate{Rows: s.selected(rows, conds), Total: rows * s.cost.SystemRow}
 	h := s.scanHint(f)
 	if h == nil && s.opts.NoIndexScan || h != nil && h.Ways&(hint.IndexScan|hint.BitmapScan) == 0 {
@@ -85,8 +80,10 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		var in expr.Expr
 		used, matched := []int(nil), rows
 		for _, k := range index.Index.Keys {
-			c := byNumber[k.Column]
-			key := &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+			key := columnOf(f.Cols, k.Column)
+			if key == nil {
+				break
+			}
 			k.Collation = 0 // the order does not matter
 			i, value := findEqual(conds, used, key, own, &k)
 			if i < 0 {
@@ -153,6 +150,15 @@ func (s *Search) ofCatalog(rels []*relation) bool {
 		}
 	}
 	return len(rels) > mostOfCatalog && 2*n > len(rels)
+}
+
+// fewCatalogRows is up to how many rows of system catalogs keep their order through an outer join or a semi-join.
+const fewCatalogRows = 100
+
+// keepsCatalogOrder reports whether the left side of a join must not become the build side. PostgreSQL joins a few rows of its
+// catalogs by nested loops, and schema tools rely on the resulting order.
+func (s *Search) keepsCatalogOrder(left, right plan.Node) bool {
+	return s.catalogs && left.Estimate().Rows <= fewCatalogRows && plan.OfCatalogs(left) && plan.OfCatalogs(right)
 }
 
 // usesOuter tells whether a lookup's keys mention the outer side of a loop.

@@ -149,7 +149,7 @@ func (s *Search) describe(f *logical.TableRef, conds []expr.Expr) {
 		if c.Number < 0 && !s.needed[c.ID] { // system columns outnumber those of many tables, and few queries name one
 			continue
 		}
-		k := estimate.Column{Rows: rows, Unique: c.Number > 0 && slices.Contains(unique, c.Number), Keys: keys, Table: t, Of: f, Number: c.Number, Env: s.opts.Env, Given: given, ID: c.ID}
+		k := estimate.Column{Rows: rows, Unique: c.Number == -1 || c.Number > 0 && slices.Contains(unique, c.Number), Keys: keys, Table: t, Of: f, Number: c.Number, Env: s.opts.Env, Given: given, ID: c.ID}
 		if t != nil && c.Number > 0 {
 			k.Stats = t.Columns[c.Number]
 		}

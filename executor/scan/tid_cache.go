@@ -1,0 +1,65 @@
+package scan
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sync"
+
+	"datapunk/kv"
+)
+
+// tidCache maps row numbers to the primary keys under which scans last saw them. It is a set-associative cache of hints: a
+// reader fetches the row under its own snapshot and checks the number, so entries need no invalidation. Its 16 MB are
+// touched only as they are used.
+var tidCache struct {
+	locks [64]sync.Mutex
+	sets  [tidCacheRows / tidWays][tidWays]tidEntry // the newest first
+}
+
+const tidCacheRows, tidWays = 1 << 18, 4
+
+type tidEntry struct {
+	number uint64
+	length uint8
+	key    [55]byte
+}
+
+func (e *tidEntry) is(storage []byte, number uint64) bool {
+	return e.number == number && bytes.Equal(e.key[:kv.StorageLen], storage[:kv.StorageLen])
+}
+
+// lockTIDSet locks the set of a row. Consecutive numbers have consecutive sets.
+func lockTIDSet(storage []byte, number uint64) (*[tidWays]tidEntry, *sync.Mutex) {
+	i := (number + uint64(binary.BigEndian.Uint32(storage))*40503) % uint64(len(tidCache.sets))
+	mu := &tidCache.locks[i*uint64(len(tidCache.locks))/uint64(len(tidCache.sets))]
+	mu.Lock()
+	return &tidCache.sets[i], mu
+}
+
+// cacheTID records the key of a row, unless it is too long.
+func cacheTID(number uint64, key []byte) {
+	e := tidEntry{number: number, length: uint8(len(key))}
+	if copy(e.key[:], key) < len(key) {
+		return
+	}
+	set, mu := lockTIDSet(key, number)
+	defer mu.Unlock()
+	old := 0
+	for old < tidWays-1 && !set[old].is(key, number) {
+		old++
+	}
+	copy(set[1:], set[:old])
+	set[0] = e
+}
+
+// cachedTID returns a copy of the key that a row probably has, or nil.
+func cachedTID(storage []byte, number uint64, room *arena) []byte {
+	set, mu := lockTIDSet(storage, number)
+	defer mu.Unlock()
+	for i := range set {
+		if e := &set[i]; e.is(storage, number) {
+			return room.copy(e.key[:e.length])
+		}
+	}
+	return nil
+}

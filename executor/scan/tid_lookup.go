@@ -1,0 +1,133 @@
+package scan
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"datapunk/executor/op"
+	"datapunk/executor/table"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/types/rowcodec"
+)
+
+// A ctid is a row's number, which says nothing about its place in a table with a primary key. But statements mostly ask for ctids
+// that a scan has returned shortly before. So scans that read ctid fill tidCache, and a sequential scan for certain ctids fetches
+// their rows by key if it finds all of them there.
+
+// maxTIDLookups is the most rows that are fetched in this way.
+const maxTIDLookups = tidCacheRows / tidWays
+
+// tidLookup is the state of a scan that reads the ctid of a table with a primary key.
+type tidLookup struct {
+	wanted *limits // of plan.Scan.TIDRange, or nil
+	// After a miss the scan caches all rows with numbers in [from, to), since the next statement is likely to want them.
+	from, to uint64
+}
+
+func newTIDLookup(env *op.Env, node *plan.Scan) (*tidLookup, error) {
+	if node.Table.Primary == 0 || !slices.Contains(node.Numbers, -1) {
+		return nil, nil
+	}
+	if node.TIDRange == nil {
+		return &tidLookup{}, nil
+	}
+	l, err := newLimits(node.TIDRange, env)
+	return &tidLookup{wanted: &l}, err
+}
+
+// cacheTIDs caches the keys of the rows that have passed the filter.
+func (s *Table) cacheTIDs(rows [][]byte, key func(int) []byte) {
+	if t := s.tids; t.from < t.to {
+		for i, row := range rows {
+			if h, ok := rowcodec.ReadHeader(row); ok && t.from <= h.Number && h.Number < t.to {
+				cacheTID(h.Number, key(i))
+			}
+		}
+	}
+	for _, i := range s.sel {
+		if h, ok := rowcodec.ReadHeader(rows[i]); ok {
+			cacheTID(h.Number, key(int(i)))
+		}
+	}
+}
+
+// byCachedTIDs turns the scan into key lookups, and reports whether that was possible.
+func (s *Table) byCachedTIDs() (bool, error) {
+	s.tids.from, s.tids.to = 0, 0
+	numbers, known, err := s.wantedNumbers()
+	if !known || err != nil {
+		return false, err
+	}
+	var room arena
+	var keys [][]byte
+	for _, n := range numbers {
+		key := cachedTID(s.table.Prefix, n, &room)
+		if key == nil {
+			s.tids.from = n - n%tidCacheRows
+			s.tids.to = s.tids.from + tidCacheRows
+			return false, nil
+		}
+		keys = append(keys, key)
+	}
+	keys = sorted(keys)
+	found := 0
+	err = s.env.View.GetEach(s.env.Context, keys, func(_, row []byte) {
+		h, ok := rowcodec.ReadHeader(row)
+		if _, wanted := slices.BinarySearch(numbers, h.Number); ok && wanted {
+			found++
+		}
+	})
+	if found < len(numbers) || err != nil { // a missing row may have another key now
+		return false, err
+	}
+	for _, key := range keys {
+		s.spans = append(s.spans, kv.Span{Start: key})
+	}
+	s.points = true
+	return true, nil
+}
+
+// wantedNumbers returns the sorted, distinct row numbers that the join above or the conditions ask for, if they are few.
+func (s *Table) wantedNumbers() (numbers []uint64, known bool, err error) {
+	switch f := s.env.KeyFilters[s.node.TIDs]; {
+	case f != nil && f.IDs != nil && len(f.IDs) <= maxTIDLookups:
+		tables := s.env.KeyFilters[s.node.TIDTables]
+		for i, tid := range f.IDs {
+			if tables == nil || tables.IDs == nil || tables.IDs[i] == int64(s.node.Table.OID) {
+				numbers = append(numbers, table.RowFrom(tid, false))
+			}
+		}
+	case s.tids.wanted != nil:
+		if numbers, known, err = s.numbersIn(s.tids.wanted); !known {
+			return nil, false, err
+		}
+	default:
+		return nil, false, nil
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers), true, nil
+}
+
+// numbersIn lists the numbers in the spans that a table without a primary key would read for a range.
+func (s *Table) numbersIn(l *limits) (numbers []uint64, few bool, err error) {
+	s.points = true
+	defer func() { s.points, s.spans = false, s.spans[:0] }()
+	if err := s.placed(l); err != nil {
+		return nil, false, err
+	}
+	for _, span := range s.spans {
+		from := max(binary.BigEndian.Uint64(span.Start[len(s.table.Prefix):]), 1)
+		to := from + 1
+		if span.End != nil {
+			to = binary.BigEndian.Uint64(span.End[len(s.table.Prefix):])
+		}
+		if to-from > uint64(maxTIDLookups-len(numbers)) {
+			return nil, false, nil
+		}
+		for n := from; n < to; n++ {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers, true, nil
+}
