@@ -96,7 +96,7 @@ bench-autoindex: build ## the same queries with automatic indexes against the de
 bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL 15 and Datapunk in turn: ratios
 	@bench/everyday.sh
 
-bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
+bench-forms: build ## COUNT (3000) random statements that read, lock or change few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
 	@bench/forms.sh
 
 bench-caches: ## hit ratios of the row cache: by policy, predicted against measured, and cold against warmed

@@ -1,7 +1,7 @@
 // Command forms looks for holes in the planner. It asks two servers random questions, each through views, joins and partitions and with
 // its values written in one of several ways. It prints those that take the second server much longer, and fails if an answer differs.
 //
-//	go run ./bench/forms [-grammar few] [-seed 1] [-count 3000] [-rows 60000] [-loaded] POSTGRESQL_URL DATAPUNK_URL
+//	go run ./bench/forms [-grammar few] [-seed 1] [-count 3000] [-rows 60000] [-loaded] [-churn] POSTGRESQL_URL DATAPUNK_URL
 package main
 
 import (
@@ -25,15 +25,18 @@ import (
 var (
 	//go:embed schema.sql
 	schema string
+	//go:embed churn.sql
+	changes string
 	//go:embed *.txt
 	grammars embed.FS
 
-	which  = flag.String("grammar", "few", "few.txt has questions for their times, layers.txt for their answers")
+	which  = flag.String("grammar", "few", "few.txt and writes.txt have questions for their times, layers.txt for their answers")
 	runs   = flag.Int("runs", 8, "how often each is asked; the last two count, since both servers plan otherwise after five")
 	seed   = flag.Uint64("seed", 1, "which questions are asked")
 	count  = flag.Int("count", 3000, "how many")
 	rows   = flag.Int("rows", 60000, "of each table; with a few thousand, more answers are compared and no time tells much")
 	loaded = flag.Bool("loaded", false, "the tables are there from an earlier run")
+	churn  = flag.Bool("churn", false, "delete and update many rows first, without VACUUM or ANALYZE")
 )
 
 // A question is slow if it takes so many times as long, and so much longer: to read a table whole takes more than that.
@@ -52,6 +55,9 @@ func main() {
 		if *loaded {
 			setup = setup[2:]
 		}
+		if *churn {
+			setup = append(setup, "set statement_timeout = 0", strings.ReplaceAll(changes, ":rows", strconv.Itoa(*rows)), "set statement_timeout = '2s'")
+		}
 		for _, sql := range setup {
 			if err := c.Exec(ctx, sql).Close(); err != nil {
 				log.Fatal(err)
@@ -62,7 +68,9 @@ func main() {
 	if len(servers) != 2 {
 		log.Fatal("two URLs are needed")
 	}
-	g := readGrammar(rand.New(rand.NewPCG(*seed, 0)))
+	g := grammar{rand.New(rand.NewPCG(*seed, 0)), map[string][]string{}}
+	g.read("few")
+	g.read(*which)
 	logs, compared, slow, different := 0.0, 0, 0, 0
 	for range *count {
 		q := g.question()
@@ -94,12 +102,13 @@ type grammar struct {
 	lines map[string][]string
 }
 
-func readGrammar(r *rand.Rand) grammar {
-	forms, err := grammars.ReadFile(*which + ".txt")
+// read adds the names of a file, in place of earlier definitions.
+func (g grammar) read(file string) {
+	forms, err := grammars.ReadFile(file + ".txt")
 	if err != nil {
 		log.Fatal(err)
 	}
-	g, name := grammar{r, map[string][]string{}}, ""
+	name := ""
 	for line := range strings.Lines(string(forms)) {
 		switch text := strings.TrimSpace(line); {
 		case text == "" || text[0] == '#':
@@ -111,10 +120,9 @@ func readGrammar(r *rand.Rand) grammar {
 			}
 			g.lines[name] = append(g.lines[name], slices.Repeat([]string{text}, times)...)
 		default:
-			name = text
+			name, g.lines[text] = text, nil
 		}
 	}
-	return g
 }
 
 var (
