@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
-	"datapunk/server/nodetest"
 	"datapunk/server/servertest/schedulefuzz"
 )
 
@@ -26,7 +25,7 @@ func TestScheduleFuzz(t *testing.T) {
 		t.Run(string(part.layout), func(t *testing.T) {
 			url := *scheduleTarget
 			if url == "" && part.layout == schedulefuzz.Distributed {
-				leader, _, _ := three(t, nodetest.WithOrganization(map[string]string{"datapunk.election_timeout": "5s"}), "CREATE EXTENSION citus")
+				leader, _, _ := three(t, map[string]string{"datapunk.election_timeout": "5s"}, "CREATE EXTENSION citus")
 				url = leader.url()
 			} else if url == "" {
 				url = Start(t)

@@ -217,7 +217,7 @@ var table = []Setting{
 	{Name: "session_replication_role", Kind: Enum, Default: "origin", Context: Superuser, Options: []string{"origin", "replica", "local"}},
 	{Name: "statement_timeout", Kind: Int, Default: "0", Context: User, Unit: "ms", Max: math.MaxInt32},
 	{Name: "superuser_reserved_connections", Kind: Int, Default: "3", Context: Reload, Max: 262143},
-	{Name: "synchronize_seqscans", Kind: Bool, Default: "on", Context: User, Harmless: true},
+	{Name: "synchronize_seqscans", Kind: Bool, Default: "on", Context: User},
 	{Name: "synchronous_commit", Kind: Enum, Default: "on", Context: User, Options: []string{"local", "remote_write", "remote_apply", "on", "off"}},
 	{Name: "temp_buffers", Kind: Int, Default: "1024", Context: User, Unit: "8kB", Min: 100, Max: 1073741823, Harmless: true},
 	{Name: "temp_file_limit", Kind: Int, Default: "-1", Context: Superuser, Unit: "kB", Min: -1, Max: math.MaxInt32},
