@@ -39,7 +39,7 @@ func (c *Conn) secure() error {
 	if _, err := c.net.Write([]byte{'S'}); err != nil {
 		return err
 	}
-	return c.handshake(c.net, cert)
+	return c.handshake(c.wire, cert)
 }
 
 // handshake switches the connection to TLS over conn.
@@ -56,7 +56,7 @@ func (c *Conn) handshake(conn net.Conn, cert *tls.Certificate) error {
 	if err := secured.Handshake(); err != nil {
 		return errDone
 	}
-	c.tls, c.net, c.in = cert, secured, bufio.NewReaderSize(secured, readBuffer)
+	c.tls, c.net, c.wire, c.in = cert, secured, secured, bufio.NewReaderSize(secured, readBuffer)
 	return nil
 }
 

@@ -11,7 +11,7 @@ import (
 // 55.2.6). It is a query of the function alone, whose value goes out in a message of its own.
 func (c *Conn) call(ctx context.Context, r *reader) error {
 	oid, ok1 := r.int32()
-	formats, ok2 := r.int16s()
+	formats, ok2 := r.formats()
 	if !ok1 || !ok2 {
 		return c.session.Refuse(ctx, errMalformed)
 	}

@@ -34,7 +34,7 @@ type Far struct {
 
 // Greet opens a session at the other end of a link, which asks for no password. A refusal there is a *pgerr.Error.
 func Greet(link net.Conn, user, database string, options map[string]string) (*Far, error) {
-	c := &Conn{net: link, in: bufio.NewReaderSize(link, readBuffer), out: make([]byte, 4)}
+	c := &Conn{net: link, wire: link, in: bufio.NewReaderSize(link, readBuffer), out: make([]byte, 4)}
 	c.int32(protocol3)
 	for name, value := range options {
 		c.string(settingPrefix + name)
@@ -117,7 +117,7 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		}
 		_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
 		if m.between() && m.last != 'E' {
-			last := &Conn{net: c.net}
+			last := &Conn{net: c.net, wire: c.net}
 			last.report('E', fatal(pgerr.ConnectionFailure, "terminating connection because %s is gone", far.Node).
 				WithDetail("A COMMIT that was under way may or may not have taken effect.").WithHint("Connect again: any node of the cluster takes the session."))
 			last.flush()

@@ -125,6 +125,7 @@ var errMalformed = pgerr.New(pgerr.ProtocolViolation, "insufficient data left in
 // Conn is one connection.
 type Conn struct {
 	net            net.Conn
+	wire           net.Conn // net, for the session's own reads and writes
 	backend        Backend
 	session        Session
 	user, database string           // as asked for
@@ -134,6 +135,7 @@ type Conn struct {
 	dismissed      bool             // the client has been sent a FATAL error
 	midway         bool             // the client has spoken since the last ReadyForQuery, so it does not count as idle
 	in             *bufio.Reader
+	length         [4]byte // of message
 	message        []byte
 	refused        error    // why the last message was read without being kept, or nil
 	values         [][]byte // of the Bind at hand, within message
@@ -169,7 +171,8 @@ func (c *Conn) initSession(ctx context.Context) error {
 
 // Serve talks to one client until it goes.
 func Serve(ctx context.Context, c net.Conn, backend Backend) error {
-	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, readBuffer), told: map[string]string{}}
+	wire := unannounced(c)
+	conn := &Conn{net: c, wire: wire, backend: backend, in: bufio.NewReaderSize(wire, readBuffer), told: map[string]string{}}
 	defer c.Close()
 	c.SetReadDeadline(time.Now().Add(backend.Terms().Startup))
 	if err := conn.startup(); err != nil {
@@ -346,11 +349,10 @@ func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	var head [4]byte
-	if err := c.fill(head[:]); err != nil {
+	if err := c.fill(c.length[:]); err != nil {
 		return 0, nil, err
 	}
-	n := int(int32(binary.BigEndian.Uint32(head[:]))) - 4
+	n := int(int32(binary.BigEndian.Uint32(c.length[:]))) - 4
 	if n < 0 || n > limit {
 		return 0, nil, fatal(pgerr.ProtocolViolation, "invalid message length")
 	}
@@ -392,12 +394,12 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 	}
 	switch kind {
 	case 'Q':
-		sql, ok := r.string()
+		sql, ok := r.text()
 		if !ok {
 			return c.violation("invalid string in message")
 		}
 		c.current = nil
-		text, err := c.session.Encoding().Decode([]byte(sql))
+		text, err := c.session.Encoding().Decode(sql)
 		if err != nil {
 			err = c.session.Refuse(ctx, err)
 		} else {
@@ -473,7 +475,7 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 	switch kind {
 	case 'P':
 		name, ok1 := r.string()
-		sql, ok2 := r.string()
+		sql, ok2 := r.text()
 		n, ok3 := r.int16()
 		if !ok1 || !ok2 || !ok3 {
 			return c.session.Refuse(ctx, errMalformed)
@@ -486,7 +488,7 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 			}
 			params[i] = types.OID(uint32(v))
 		}
-		text, err := c.session.Encoding().Decode([]byte(sql))
+		text, err := c.session.Encoding().Decode(sql)
 		if err != nil {
 			return c.session.Refuse(ctx, err)
 		}
@@ -500,7 +502,7 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		if !ok1 || !ok2 {
 			return c.session.Refuse(ctx, errMalformed)
 		}
-		formats, ok := r.int16s()
+		formats, ok := r.formats()
 		if !ok {
 			return c.session.Refuse(ctx, errMalformed)
 		}
@@ -509,7 +511,7 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 			return c.session.Refuse(ctx, errMalformed)
 		}
 		c.values = values
-		results, ok := r.int16s()
+		results, ok := r.formats()
 		if !ok {
 			return c.session.Refuse(ctx, errMalformed)
 		}

@@ -47,5 +47,5 @@ func (c *Conn) secureDirectly() error {
 	if _, unix := c.net.(*net.UnixConn); cert == nil || unix {
 		return errDone
 	}
-	return c.handshake(redirected{c.net, c.in, c.net}, cert)
+	return c.handshake(redirected{c.net, c.in, c.wire}, cert)
 }

@@ -36,10 +36,15 @@ func (r *reader) int32() (int32, bool) {
 	return int32(v), true
 }
 
-func (r *reader) int16s() ([]int16, bool) {
+// formats reads a list of format codes.
+func (r *reader) formats() ([]int16, bool) {
 	n, ok := r.int16()
 	if !ok || len(r.b) < 2*n {
 		return nil, false
+	}
+	if n == 1 && r.b[0]|r.b[1] == 0 { // all in text format, which no codes mean too
+		r.b = r.b[2:]
+		return nil, true
 	}
 	out := make([]int16, n)
 	for i := range out {
@@ -59,11 +64,17 @@ func (r *reader) bytes(n int) ([]byte, bool) {
 }
 
 func (r *reader) string() (string, bool) {
+	v, ok := r.text()
+	return string(v), ok
+}
+
+// text is string without a copy.
+func (r *reader) text() ([]byte, bool) {
 	n := bytes.IndexByte(r.b, 0)
 	if n < 0 {
-		return "", false
+		return nil, false
 	}
-	v := string(r.b[:n])
+	v := r.b[:n]
 	r.b = r.b[n+1:]
 	return v, true
 }

@@ -259,7 +259,7 @@ func (c *Conn) flush() {
 		return
 	}
 	defer c.waits.Begin(wait.ClientWrite).End()
-	_, c.err = c.net.Write(c.out)
+	_, c.err = c.wire.Write(c.out)
 	if c.out = c.out[:0]; cap(c.out) > 1<<20 {
 		c.out = nil
 	}
