@@ -57,9 +57,9 @@ type spare struct {
 
 const (
 	spareCount    = 2
-	spareGrowth   = 4       // faster than the memtables', so that spares are ahead
-	firstLogBytes = 1 << 20 // Pebble's first memtable has 256 KB, then it doubles
-	zeroChunk     = 256 << 10
+	spareGrowth   = 4        // faster than the memtables', so that spares are ahead
+	firstLogBytes = 1 << 20  // Pebble's first memtable has 256 KB, then it doubles
+	zeroChunk     = 16 << 10 // larger writes create large folios in the page cache, each of which a sync has to walk
 	sparePrefix   = "spare-"
 	logSuffix     = ".log"
 	tableSuffix   = ".sst"
