@@ -12,6 +12,9 @@ bench: ## Go benchmarks
 bench-oltp: build ## pgbench against PostgreSQL 15 and Datapunk, interleaved: ratios, and server CPU per transaction
 	@bench/oltp.sh
 
+bench-transactional: build ## pgbench, job queues, PL/pgSQL, deletes, vector and spatial search against PostgreSQL 15: ratios (needs micromamba)
+	@bench/transactional.sh
+
 bench-rows: build ## rows with large values, four GIN indexes or uuid keys, on PostgreSQL 15 and Datapunk: equal answers, and ratios
 	@bench/rows.sh
 
