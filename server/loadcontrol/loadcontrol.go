@@ -1,0 +1,146 @@
+// Package loadcontrol limits the transactions that are open at once while most of them wait for row locks. More would only
+// lengthen the lock queues, and their snapshots would keep every version of the contended rows.
+//
+// The limit follows the half-and-half rule (Carey, Krishnamurthi and Livny, 1990): it falls while more than half of the admitted
+// transactions are blocked, and rises otherwise. It also rises while none ends, and a long transaction gives its place back, so
+// the queue always moves and cannot be part of a deadlock.
+package loadcontrol
+
+import (
+	"container/list"
+	"context"
+	"sync"
+
+	"datapunk/internal/wait"
+	"datapunk/types"
+)
+
+const (
+	minLimit   = 32
+	tickMillis = 10
+	// leaseTicks is how long a transaction counts against the limit while others queue.
+	leaseTicks = 10
+)
+
+// Controller has a queue for each database with open transactions.
+type Controller struct {
+	// After calls a function after some milliseconds.
+	After func(millis int64, f func()) (stop func() bool)
+
+	mu     sync.Mutex
+	queues map[types.OID]*queue
+}
+
+type queue struct {
+	database          types.OID
+	limit             int
+	admitted, waiting list.List // of *Ticket, oldest first
+	tickets           int       // including those whose lease has expired
+	ticks             int
+	ticking           bool
+	progressed        bool // a transaction has ended since the last tick
+}
+
+// Ticket is the admission of one transaction.
+type Ticket struct {
+	queue   *queue
+	waits   *wait.Tracker
+	element *list.Element
+	since   int           // the tick of its admission
+	granted chan struct{} // nil unless it has queued
+}
+
+// Enter waits until a transaction may start. Leave must follow unless there is an error.
+func (c *Controller) Enter(ctx context.Context, database types.OID, waits *wait.Tracker) (*Ticket, error) {
+	t := c.enqueue(database, waits)
+	if t.granted == nil {
+		return t, nil
+	}
+	defer waits.Begin(wait.Admission).End()
+	select {
+	case <-t.granted:
+		return t, nil
+	case <-ctx.Done():
+		c.Leave(t)
+		return nil, ctx.Err()
+	}
+}
+
+func (c *Controller) enqueue(database types.OID, waits *wait.Tracker) *Ticket {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := c.queues[database]
+	if q == nil {
+		if q = (&queue{database: database, limit: minLimit}); c.queues == nil {
+			c.queues = map[types.OID]*queue{}
+		}
+		c.queues[database] = q
+	}
+	t := &Ticket{queue: q, waits: waits}
+	if q.tickets++; q.admitted.Len() < q.limit {
+		q.admit(t)
+		return t
+	}
+	t.element, t.granted = q.waiting.PushBack(t), make(chan struct{})
+	if !q.ticking {
+		c.schedule(q)
+	}
+	return t
+}
+
+// Leave ends a transaction.
+func (c *Controller) Leave(t *Ticket) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := t.queue
+	q.admitted.Remove(t.element) // a list ignores elements that it does not have
+	q.waiting.Remove(t.element)
+	q.progressed = true
+	q.fill()
+	if q.tickets--; q.tickets == 0 {
+		delete(c.queues, q.database)
+	}
+}
+
+// schedule adjusts the limit periodically for as long as transactions queue.
+func (c *Controller) schedule(q *queue) {
+	if q.ticking = q.waiting.Len() > 0; !q.ticking {
+		return
+	}
+	c.After(tickMillis, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		q.adjust()
+		q.fill()
+		c.schedule(q)
+	})
+}
+
+func (q *queue) adjust() {
+	blocked := 0
+	for e := q.admitted.Front(); e != nil; e = e.Next() {
+		if event, waits := e.Value.(*Ticket).waits.Current(); waits && event == wait.RowLock {
+			blocked++
+		}
+	}
+	switch {
+	case q.progressed && 2*blocked > q.admitted.Len():
+		q.limit = max(minLimit, q.limit-q.limit/4)
+	case q.waiting.Len() > 0:
+		q.limit += q.limit / 4
+	}
+	q.ticks, q.progressed = q.ticks+1, false
+	for e := q.admitted.Front(); e != nil && q.ticks-e.Value.(*Ticket).since >= leaseTicks; e = q.admitted.Front() {
+		q.admitted.Remove(e)
+	}
+}
+
+func (q *queue) admit(t *Ticket) { t.element, t.since = q.admitted.PushBack(t), q.ticks }
+
+func (q *queue) fill() {
+	for q.waiting.Len() > 0 && q.admitted.Len() < q.limit {
+		t := q.waiting.Remove(q.waiting.Front()).(*Ticket)
+		q.admit(t)
+		close(t.granted)
+	}
+}
