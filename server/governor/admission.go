@@ -65,6 +65,17 @@ func (t *Task) Admit(s Statement) error {
 	return nil
 }
 
+// Queue marks a wait in a queue that precedes Admit, until end is called.
+func (t *Task) Queue() (end func()) {
+	t.unadmitted.Store(0)
+	t.unwatch()
+	t.Pause()
+	return func() {
+		t.resume()
+		t.watch(t.binding.Load())
+	}
+}
+
 // awaitRate takes a token from one pool after the other, so that the backlog of a narrow pool does not occupy a wider one.
 func (t *Task) awaitRate(b *binding, pools []*pool, s Statement) error {
 	for _, p := range pools {

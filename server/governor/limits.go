@@ -30,6 +30,7 @@ const (
 
 // The settings of the node, and Priority, which is a session's.
 const (
+	LoadControl      = "datapunk.load_control_sessions"
 	MaxActive        = "datapunk.max_active_statements"
 	AdmissionTimeout = "datapunk.admission_timeout"
 	BackgroundShare  = "datapunk.background_cpu_share"

@@ -129,6 +129,17 @@ func (g *Values) Version() int { return g.version }
 // Epoch is a hash of the settings that a cached plan may depend on.
 func (g *Values) Epoch() int { return g.epoch }
 
+// Fingerprint is like Epoch, but comparable between sessions. It also covers custom settings, which a function that is wrongly
+// declared IMMUTABLE may read.
+func (g *Values) Fingerprint() (hash uint64) {
+	for key, value := range g.values {
+		if d := setting.Find(key); d == nil || !d.Aside() {
+			hash ^= maphash.Comparable(markSeed, hashedValue{key, value, true})
+		}
+	}
+	return hash
+}
+
 // Invalidate changes Version and Epoch, and so invalidates everything derived from the settings.
 func (g *Values) Invalidate() { g.version, g.epoch = g.version+1, g.epoch+1 }
 

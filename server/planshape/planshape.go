@@ -100,8 +100,11 @@ func Constant(n plan.Node) bool {
 	case *plan.Result:
 		exprs = n.Exprs
 	case *plan.Project:
-		exprs = n.Exprs
+		if exprs = n.Exprs; !Constant(n.Input) {
+			return false
+		}
 	case *plan.Filter:
+		return Constant(n.Input)
 	default:
 		return false
 	}
@@ -116,11 +119,6 @@ func Constant(n plan.Node) bool {
 			return fixed
 		})
 		if !fixed {
-			return false
-		}
-	}
-	for _, in := range n.Inputs() {
-		if !Constant(in) {
 			return false
 		}
 	}
@@ -160,4 +158,9 @@ func Reopenable(p *plan.Plan) bool {
 		}
 	}
 	return each(p.Root)
+}
+
+// Shareable reports whether other sessions may run a plan. It must not have been chosen for one session's parameter values or hints.
+func Shareable(p *plan.Plan) bool {
+	return p.Asked == nil && p.Observers == nil && StableEstimates(p) && Reopenable(p) && (len(p.Weighed) == 0 || ParamIndependent(p))
 }

@@ -75,15 +75,21 @@ func Count(tag string) (rows int64) {
 
 // Tag returns the command tag of a query.
 func Tag(command logical.Command, changed, returned int64) string {
+	one, rows := "SELECT 1", changed
 	switch command {
 	case logical.Insert:
-		return "INSERT 0 " + strconv.FormatInt(changed, 10)
+		one = "INSERT 0 1"
 	case logical.Update:
-		return "UPDATE " + strconv.FormatInt(changed, 10)
+		one = "UPDATE 1"
 	case logical.Delete:
-		return "DELETE " + strconv.FormatInt(changed, 10)
+		one = "DELETE 1"
 	case logical.Merge:
-		return "MERGE " + strconv.FormatInt(changed, 10)
+		one = "MERGE 1"
+	default:
+		rows = returned
 	}
-	return "SELECT " + strconv.FormatInt(returned, 10)
+	if rows == 1 {
+		return one
+	}
+	return one[:len(one)-1] + strconv.FormatInt(rows, 10)
 }

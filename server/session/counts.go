@@ -6,9 +6,12 @@ import (
 	"datapunk/server/tablestats"
 )
 
+// recentCounts is how many tables may be written in turn without lengthening the list of counts.
+const recentCounts = 16
+
 // count notes rows that the transaction has written.
 func (s *Session) count(more tablestats.Delta) {
-	floor := max(0, len(s.counts)-16) // a few tables in turn are found again
+	floor := max(0, len(s.counts)-recentCounts)
 	if k := len(s.savepoints); k > 0 {
 		floor = max(floor, s.savepoints[k-1].counts) // what a savepoint may go back to is not added to
 	}

@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/catalog/mask"
@@ -52,6 +53,7 @@ type current struct {
 	stages            explaincmd.Stages
 	hintTable         bool // hints are looked for in hint_plan.hints
 	hooks             hooks.Set
+	loadControl       int64 // the sessions above which it applies, or 0
 	priority          string
 	trace             tracer.Hook
 	autoExplain       *explaincmd.Auto // nil if disabled
@@ -81,6 +83,7 @@ func (s *Session) current() *current {
 	c.unmasked, c.maskByDefault = s.Setting(mask.EnabledSetting) == "off", s.Setting(mask.ByDefaultSetting) == "on"
 	c.ownCatalog = s.Setting(visible.Setting) == "own"
 	c.priority = s.Setting(governor.Priority)
+	c.loadControl, _ = strconv.ParseInt(s.Setting(governor.LoadControl), 10, 64)
 	c.hooks = hooks.Wanted(facade{s})
 	if s.engine.Host != nil && (s.kind == admission.ClientBackend || s.kind == admission.BackgroundWorker) {
 		c.trace = tracer.WantedHook(s)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/store"
@@ -22,9 +23,11 @@ import (
 	"datapunk/server/governor"
 	"datapunk/server/guc"
 	"datapunk/server/identity"
+	"datapunk/server/loadcontrol"
 	"datapunk/server/maintenance"
 	"datapunk/server/notify"
 	"datapunk/server/parallel"
+	"datapunk/server/plancache"
 	"datapunk/server/replication"
 	"datapunk/server/resultcache"
 	"datapunk/server/sequence"
@@ -87,6 +90,8 @@ type Engine struct {
 	Workers     parallel.Pool
 	tables      tablestats.Node
 	stats       stats.Node
+	load        loadcontrol.Controller
+	plans       plancache.Cache[sharedStatement]
 
 	dryRun  *simulate.Run // set in the private engine of one
 	role    role
@@ -126,6 +131,8 @@ func (e *Engine) DropOrphans(ctx context.Context) error { return e.orphans.Drop(
 
 // Init connects the node-wide state of the feature packages and returns e. Context, DB, Catalog, Entropy, Now and Start must be set.
 func (e *Engine) Init() *Engine {
+	e.load.After = e.after
+	e.plans.Now = func() time.Time { return time.UnixMicro(int64(e.Now())) } // only differences matter
 	e.tables = tablestats.Node{DB: e.DB, Catalog: e.Catalog}
 	e.stats = stats.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Now: e.Now, Start: e.Start}
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,

@@ -9,6 +9,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
 	"datapunk/server/explaincmd"
+	"datapunk/server/plancache"
 	"datapunk/server/planshape"
 	"datapunk/server/replication"
 	"datapunk/server/resultcache"
@@ -90,7 +91,7 @@ func (s *Session) lifted(sql string) *lift {
 	if err != nil || s.writer != nil && s.writer.Dirty() {
 		return nil
 	}
-	found := s.lifts.known[string(l.Key)]
+	found := s.findLift(l.Key, snapshot.Version())
 	switch {
 	case found == nil || found.epoch != s.vars.Epoch():
 		found = &lift{epoch: s.vars.Epoch()}
@@ -103,7 +104,7 @@ func (s *Session) lifted(sql string) *lift {
 		found = s.study(sql, l)
 	case found.prepared != nil && found.prepared.version != snapshot.Version(): // the types of the parameters are those of columns
 		made, more := s.learn(sql, l, make([]bool, len(l.Literals)))
-		if made.known = true; more != nil {
+		if more != nil {
 			made = s.study(sql, l)
 		}
 		s.keepLift(l.Key, made)
@@ -119,10 +120,23 @@ func (s *Session) lifted(sql string) *lift {
 }
 
 func (s *Session) keepLift(key []byte, l *lift) {
-	if s.lifts.known == nil || len(s.lifts.known) >= maxLifts {
-		s.lifts.known = map[string]*lift{}
+	s.lifts.put(key, l)
+	s.share(plancache.Key{Text: string(key), Normalized: true}, *l)
+}
+
+func (l *lifts) put(key []byte, entry *lift) {
+	if l.known == nil || len(l.known) >= maxLifts {
+		l.known = map[string]*lift{}
 	}
-	s.lifts.known[string(key)] = l
+	l.known[string(key)] = entry
+}
+
+func (l *lift) makeParams(of []*types.Type) {
+	for _, t := range of {
+		v := vector.New(t, 1)
+		v.Const = true
+		l.params = append(l.params, v)
+	}
 }
 
 // study finds out which literals of a text have to stay.
@@ -186,7 +200,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 // particular finds the statement for the values of those literals that stay.
 func (s *Session) particular(sql string, l *parser.Lifted, of *lift, version uint64) *lift {
 	key := of.particular(l)
-	found := s.lifts.known[string(key)]
+	found := s.findLift(key, version)
 	if found != nil && found.epoch == s.vars.Epoch() && (found.prepared == nil || found.prepared.version == version) {
 		of.used++
 		return found
@@ -217,7 +231,7 @@ func (l *lift) particular(of *parser.Lifted) []byte {
 // learn prepares a statement whose literals are parameters but those that stay. If others have to, it gives all that do.
 func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, more []bool) {
 	defer s.learning(func() { out.prepared = nil })()
-	out = &lift{epoch: s.vars.Epoch()}
+	out = &lift{epoch: s.vars.Epoch(), known: true}
 	list, err := parser.ParseAt(sql, s.Format().Level)
 	if err != nil || len(list) != 1 || !parser.IsQuery(list[0].Node) {
 		return out, nil
@@ -265,10 +279,8 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		if t.OID == types.OIDRegrole && query.Change != nil { // copycmd.ReplaceDroppedRoles needs the literal
 			return out, nil
 		}
-		v := vector.New(t, 1)
-		v.Const = true
-		out.params = append(out.params, v)
 	}
+	out.makeParams(p.Params)
 	params, valued := out.params, out.set(s, l.Literals)
 	if !valued {
 		params = nil

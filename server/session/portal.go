@@ -47,7 +47,8 @@ type Prepared struct {
 	Columns   []client.Column  // nil: no result
 	reading   *rebind.Settings // of a query that a client has prepared, else nil
 	cached    *cachedPlan
-	others    []*cachedPlan // for other users or settings
+	others    []*cachedPlan    // for other users or settings
+	shared    *sharedStatement // its entry in the node's cache, or nil
 	customs   customs
 	anyValues bool          // it is planned without a look at its parameters
 	call      callcmd.Cache // of a CALL in PL/pgSQL, while it does not run
@@ -148,7 +149,8 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		if err != nil {
 			return err
 		}
-		if p := s.parsedBefore(name, sql, declared); p != nil {
+		key := keyOf(sql, declared)
+		if p := s.parsedBefore(name, key); p != nil {
 			p.setText(sql)
 			s.log.trace.Describe(p.statement.Text, p.statement.Node)
 			return s.keep(name, p)
@@ -179,8 +181,9 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		if err := s.keep(name, p); err != nil {
 			return err
 		}
-		if cut == nil && !s.lifts.momentary {
-			s.rememberParsed(name, declared, p)
+		if cut == nil && !s.lifts.momentary && p.statement != nil && parser.IsQuery(p.statement.Node) {
+			s.rememberParsed(name, key, p)
+			s.shareParsed(key, p)
 		}
 		return nil
 	})
@@ -212,33 +215,31 @@ func keyOf(sql string, declared []types.OID) parsedKey {
 	return parsedKey{tracer.MaskComment(sql), string(list)}
 }
 
-// parsedBefore finds the unnamed statement that a client prepares again and again, if
-// nothing has changed since that it may depend on.
-func (s *Session) parsedBefore(name, sql string, declared []types.OID) *Prepared {
-	if name != "" || s.failed || len(s.lifts.parsed) == 0 {
-		return nil
+// parsedBefore finds a statement that this session or another has prepared, if nothing has changed that it may depend on.
+func (s *Session) parsedBefore(name string, key parsedKey) *Prepared {
+	if p := s.lifts.parsed[key]; p != nil && name == "" && !s.failed && p.epoch == s.vars.Epoch() {
+		s.begin()
+		if snapshot, err := s.snapshot(); err == nil && snapshot.Version() == p.version && (s.writer == nil || !s.writer.Dirty()) {
+			return p
+		}
 	}
-	p := s.lifts.parsed[keyOf(sql, declared)]
-	if p == nil || p.epoch != s.vars.Epoch() {
-		return nil
-	}
-	s.begin()
-	if snapshot, err := s.snapshot(); err != nil || snapshot.Version() != p.version || s.writer != nil && s.writer.Dirty() {
-		return nil
+	p := s.parsedElsewhere(key)
+	if p != nil {
+		s.rememberParsed(name, key, p)
 	}
 	return p
 }
 
 // rememberParsed keeps an unnamed query for parsedBefore.
-func (s *Session) rememberParsed(name string, declared []types.OID, p *Prepared) {
-	if name != "" || p.statement == nil || !parser.IsQuery(p.statement.Node) || len(p.sql) > 4096 || s.writer != nil && s.writer.Dirty() {
+func (s *Session) rememberParsed(name string, key parsedKey, p *Prepared) {
+	if name != "" || len(p.sql) > 4096 || s.writer != nil && s.writer.Dirty() {
 		return
 	}
 	if s.lifts.parsed == nil || len(s.lifts.parsed) >= maxLifts {
 		s.lifts.parsed = map[parsedKey]*Prepared{}
 	}
 	p.epoch = s.vars.Epoch()
-	s.lifts.parsed[keyOf(p.sql, declared)] = p
+	s.lifts.parsed[key] = p
 }
 
 // analyze finds a statement's parameter types and result columns.
@@ -547,6 +548,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 	if !planshape.ParamIndependent(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
+	s.sharePlan(p)
 }
 
 // rerun runs a statement by its kept plan. The error is errMoved if another one is to be made.

@@ -42,6 +42,9 @@ func (s *Session) govern(i *interrupt.Context) *governor.Task {
 
 // admitted runs a statement once its limits allow it. node is nil for a query that was not parsed, and for an extension's work.
 func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, error) {
+	if err := s.controlLoad(node); err != nil {
+		return "", err
+	}
 	t := s.task()
 	if !t.Running() || s.failed {
 		return run()
@@ -49,7 +52,7 @@ func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, e
 	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.worksForRole(), Unqueued: s.kind == admission.MaintenanceWorker,
 		Reclaims: node.GetVacuumStmt() != nil || node.GetClusterStmt() != nil || node.GetReindexStmt() != nil}
 	if n := node.GetTransactionStmt(); n != nil {
-		if statement.Begins = n.Kind == pg.TransactionStmtKind_TRANS_STMT_BEGIN || n.Kind == pg.TransactionStmtKind_TRANS_STMT_START; !statement.Begins {
+		if statement.Begins = begins(n); !statement.Begins {
 			return run()
 		}
 	}
@@ -62,6 +65,24 @@ func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, e
 		err = t.Finish()
 	}
 	return tag, err
+}
+
+func begins(n *pg.TransactionStmt) bool {
+	return n.GetKind() == pg.TransactionStmtKind_TRANS_STMT_BEGIN || n.GetKind() == pg.TransactionStmtKind_TRANS_STMT_START
+}
+
+// controlLoad queues the start of a transaction block on a node with many sessions.
+func (s *Session) controlLoad(node *pg.Node) (err error) {
+	if s.block || s.queried || s.ticket != nil || !begins(node.GetTransactionStmt()) || s.kind != admission.ClientBackend {
+		return nil
+	}
+	if from := s.current().loadControl; from > 0 && s.engine.sessionCount.Load() > from {
+		if t := s.task(); t.Running() {
+			defer t.Queue()()
+		}
+		s.ticket, err = s.engine.load.Enter(s.env.Context, s.database.OID, s.Waits())
+	}
+	return err
 }
 
 // isBulk reports whether a statement has low priority by default. Those that lock readers out do not.

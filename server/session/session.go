@@ -142,9 +142,9 @@ type Session struct {
 
 	mu struct {
 		sync.Mutex
-		cancel func(error) // of the running statement
-		ended  error       // why the session must go, or nil
-		wake   func()      // interrupts the connection's reading
+		running *interrupt.Context // of the running statement, or nil
+		ended   error              // why the session must go, or nil
+		wake    func()             // interrupts the connection's reading
 	}
 }
 
@@ -310,15 +310,15 @@ func (e *Engine) Cancel(pid int32) bool {
 func (s *Session) Busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.mu.cancel != nil
+	return s.mu.running != nil
 }
 
 // Interrupt ends the running statement with an error.
 func (s *Session) Interrupt(cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.cancel != nil {
-		s.mu.cancel(cause)
+	if s.mu.running != nil {
+		s.mu.running.Cancel(cause)
 	}
 	s.interrupted.Store(&cause)
 }
@@ -554,7 +554,7 @@ func (s *Session) throttle(ctx context.Context, xid kv.XID) {
 // enter lets others cancel what the session does from now on, until exit.
 func (s *Session) enter(i *interrupt.Context) {
 	s.mu.Lock()
-	s.mu.cancel = i.Cancel
+	s.mu.running = i
 	s.mu.Unlock()
 	s.env.Context = i
 }
@@ -562,7 +562,7 @@ func (s *Session) enter(i *interrupt.Context) {
 func (s *Session) exit(i *interrupt.Context) {
 	s.env.Context = i.Context // what comes between statements is not cancelled with this one
 	s.mu.Lock()
-	s.mu.cancel = nil
+	s.mu.running = nil
 	s.mu.Unlock()
 }
 

@@ -3,6 +3,7 @@ package session
 import (
 	"testing"
 
+	"datapunk/server/interrupt"
 	"datapunk/server/replication/sender"
 )
 
@@ -10,7 +11,7 @@ import (
 func TestEngineBusy(t *testing.T) {
 	var e Engine
 	idle, sending, running := &Session{}, &Session{}, &Session{}
-	sending.mu.cancel, running.mu.cancel = func(error) {}, func(error) {}
+	sending.mu.running, running.mu.running = new(interrupt.Context), new(interrupt.Context)
 	sending.backend.Sender.Store(&sender.Sender{})
 	e.mu.sessions = map[int32]*Session{1: idle, 2: sending}
 	if e.Busy() {

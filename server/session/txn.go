@@ -10,12 +10,13 @@ import (
 	"datapunk/server/admission"
 	"datapunk/server/deferred"
 	"datapunk/server/guc"
+	"datapunk/server/loadcontrol"
 	"datapunk/server/notify"
 	"datapunk/server/tablestats"
 	"datapunk/server/tracer"
 )
 
-// txnState is the state of the open transaction. It is zero between transactions.
+// txnState is the state of the open transaction. It is empty between transactions.
 type txnState struct {
 	txn        kv.Txn         // nil when idle
 	writer     catalog.Writer // nil until the catalog is changed
@@ -27,9 +28,10 @@ type txnState struct {
 	exports    bool // it has exported a snapshot
 	savepoints []savepoint
 	counts     []tablestats.Delta
-	spoiled    map[string]bool // portals that were open when the block failed
-	held       []string        // WITH HOLD cursors materialized for the commit
-	stopTimer  func() bool     // stops transaction_timeout; nil if it is not running
+	spoiled    map[string]bool     // portals that were open when the block failed
+	held       []string            // WITH HOLD cursors materialized for the commit
+	ticket     *loadcontrol.Ticket // nil without load control
+	stopTimer  func() bool         // stops transaction_timeout; nil if it is not running
 }
 
 // savepoint holds the state of the store and of each participant.
@@ -198,7 +200,13 @@ func (s *Session) end() {
 		}
 	}
 	s.setTxnTimeout(0)
-	s.txnState = txnState{}
+	if s.ticket != nil {
+		s.engine.load.Leave(s.ticket)
+	}
+	counts := s.counts[:0]
+	if s.txnState = (txnState{}); cap(counts) <= recentCounts {
+		s.counts = counts
+	}
 }
 
 // transactionTimeout is a SQLSTATE of PostgreSQL 17.

@@ -21,6 +21,7 @@ type RowCounts struct {
 	mu struct {
 		sync.RWMutex
 		of         map[uint32]entry
+		changing   entry // scratch space, since a local variable would escape
 		unreported map[uint32]Delta
 	}
 }
@@ -94,9 +95,9 @@ func (c *RowCounts) change(storage uint32, fn func(*entry)) {
 	if c.mu.of == nil {
 		c.mu.of = map[uint32]entry{}
 	}
-	k := c.mu.of[storage]
-	fn(&k)
-	c.mu.of[storage] = k
+	c.mu.changing = c.mu.of[storage]
+	fn(&c.mu.changing)
+	c.mu.of[storage] = c.mu.changing
 }
 
 // Stale reports whether a storage needs ANALYZE. New statistics invalidate all plans, so it waits for nap unless the table has

@@ -35,6 +35,8 @@ var settings = []ext.Setting{
 	{Name: governor.MaxStorage, Kind: "integer", Unit: "MB", Default: "-1", Min: -1, Max: math.MaxInt32, Context: stored,
 		About: "Size of a database, or of the tables that a role owns; -1 is no limit."},
 
+	{Name: governor.LoadControl, Kind: "integer", Default: "200", Max: math.MaxInt32, Context: "sighup",
+		About: "With more sessions than this, BEGIN queues while most open transactions wait for row locks; 0 turns that off."},
 	{Name: governor.MaxActive, Kind: "integer", Default: "0", Max: math.MaxInt32, Context: "sighup",
 		About: "Statements of clients that run at once on this node, while the others queue; 0 is no limit."},
 	{Name: governor.AdmissionTimeout, Kind: "integer", Unit: "ms", Default: "60000", Max: math.MaxInt32, Context: "sighup",

@@ -1,0 +1,139 @@
+package session
+
+import (
+	"sync/atomic"
+
+	"google.golang.org/protobuf/proto"
+
+	"datapunk/server/admission"
+	"datapunk/server/explaincmd"
+	"datapunk/server/plancache"
+	"datapunk/server/planshape"
+	"datapunk/server/rebind"
+	"datapunk/sql/parser"
+)
+
+// sharedStatement is an entry of the node's plan cache. Sessions run copies of it.
+type sharedStatement struct {
+	scope    plancache.Scope
+	lift     lift      // of a simple query, without its statement and parameters
+	prepared *Prepared // nil if the text has come only once, or its literals cannot be parameters
+	plan     atomic.Pointer[cachedPlan]
+}
+
+// sharingScope reports whether the session's statements now mean what they do in other sessions with the same scope.
+func (s *Session) sharingScope() (_ plancache.Scope, ok bool) {
+	c := s.current()
+	if s.kind != admission.ClientBackend || s.failed || s.unforced || s.calls.Inside() || len(s.extensions().libraries) > 0 || s.hinting.Loaded ||
+		c.hooks.Planners != nil || c.hintTable || c.stages != (explaincmd.Stages{}) || s.standby.On && s.standby.Due {
+		return
+	}
+	snapshot, err := s.snapshot()
+	if err != nil || snapshot.Version() != s.engine.Catalog.Version() || s.past.At != 0 || s.temp.Find(snapshot.Schema) != 0 {
+		return
+	}
+	return plancache.Scope{Catalog: snapshot.Version(), Settings: s.vars.Fingerprint(), Database: s.database.OID, Login: s.login.OID, User: s.user.OID}, true
+}
+
+// findShared returns the entry for a key, to which it adds the scope, or nil.
+func (s *Session) findShared(key plancache.Key) *sharedStatement {
+	ok := false
+	if key.Scope, ok = s.sharingScope(); !ok || len(key.Text) > plancache.MaxText {
+		return nil
+	}
+	return s.engine.plans.Get(key)
+}
+
+// share offers other sessions a statement that has just been analyzed.
+func (s *Session) share(key plancache.Key, l lift) {
+	p, ok, bytes := l.prepared, false, 0
+	if key.Scope, ok = s.sharingScope(); !ok || len(key.Text) > plancache.MaxText || p != nil && (p.version != key.Catalog || len(p.sql) > plancache.MaxText) {
+		return
+	}
+	e := &sharedStatement{scope: key.Scope, lift: lift{negative: l.negative, literals: l.literals, known: l.known, stay: l.stay}}
+	if p != nil {
+		e.prepared, p.shared, bytes = p.analyzedCopy(), e, 2*(preparedBytes+parser.TreeBytes*len(p.sql))
+		s.sharePlan(p)
+	}
+	s.engine.plans.Put(key, e, bytes)
+}
+
+// shareParsed shares a prepared statement when its text comes for the second time, which that of many never does.
+func (s *Session) shareParsed(parsed parsedKey, p *Prepared) {
+	key := plancache.Key{Text: parsed.sql, Declared: parsed.declared}
+	switch e := s.findShared(key); {
+	case e == nil:
+		s.share(key, lift{})
+	case e.prepared == nil:
+		s.share(key, lift{prepared: p})
+	case e.scope.Catalog == p.version:
+		p.shared = e
+	}
+}
+
+// sharePlan offers other sessions the plan that a statement has just got.
+func (s *Session) sharePlan(p *Prepared) {
+	k := p.cached
+	if p.shared == nil || k == nil || k.result != nil || !planshape.Shareable(k.plan) {
+		return
+	}
+	if scope, ok := s.sharingScope(); ok && scope == p.shared.scope && k.version == scope.Catalog {
+		p.shared.plan.Store(new(*k))
+	}
+}
+
+// analyzedCopy returns the statement as it was after its analysis. The binder may write to a parse tree, so each copy has its own.
+func (p *Prepared) analyzedCopy() *Prepared {
+	statement := *p.statement
+	statement.Node = proto.CloneOf(statement.Node)
+	return &Prepared{sql: p.sql, statement: &statement, Params: p.Params, Columns: p.Columns, answers: p.answers, told: p.told, many: p.many, version: p.version}
+}
+
+// adopt returns the session's copy of a shared statement.
+func (s *Session) adopt(e *sharedStatement) *Prepared {
+	p := e.prepared.analyzedCopy()
+	p.shared, p.made = e, s.stmtTime
+	if k := e.plan.Load(); k != nil {
+		p.cached = new(*k)
+		p.cached.epoch = s.vars.Epoch()
+	}
+	return p
+}
+
+// parsedElsewhere returns a statement that some session has prepared and planned, or nil.
+func (s *Session) parsedElsewhere(key parsedKey) *Prepared {
+	if s.lifts.blocks[key.sql] != nil {
+		return nil
+	}
+	e := s.findShared(plancache.Key{Text: key.sql, Declared: key.declared})
+	if e == nil || e.plan.Load() == nil {
+		return nil
+	}
+	s.begin()
+	snapshot, err := s.snapshot()
+	if err != nil || snapshot.Version() != e.scope.Catalog {
+		return nil
+	}
+	p := s.adopt(e)
+	p.reading = rebind.Capture(facade{s}, snapshot, p.cached.plan.Uses)
+	return p
+}
+
+// findLift returns what the session, or else the node, knows of a normalized simple query. It may be nil or outdated.
+func (s *Session) findLift(key []byte, version uint64) *lift {
+	own := s.lifts.known[string(key)]
+	if own != nil && own.known && own.epoch == s.vars.Epoch() && (own.prepared == nil || own.prepared.version == version) {
+		return own
+	}
+	e := s.findShared(plancache.Key{Text: string(key), Normalized: true})
+	if e == nil {
+		return own
+	}
+	l := new(e.lift)
+	if l.epoch = s.vars.Epoch(); e.prepared != nil {
+		l.prepared = s.adopt(e)
+		l.makeParams(l.prepared.Params)
+	}
+	s.lifts.put(key, l)
+	return l
+}
