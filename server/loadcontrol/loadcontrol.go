@@ -2,7 +2,7 @@
 // lengthen the lock queues, and their snapshots would keep every version of the contended rows.
 //
 // The limit follows the half-and-half rule (Carey, Krishnamurthi and Livny, 1990): it falls while more than half of the admitted
-// transactions are blocked, and rises otherwise. It also rises while none ends, and a long transaction gives its place back, so
+// transactions are blocked, and rises otherwise. A long transaction gives its place back, and all do if none ends for a while, so
 // the queue always moves and cannot be part of a deadlock.
 package loadcontrol
 
@@ -19,7 +19,12 @@ const (
 	minLimit   = 32
 	tickMillis = 10
 	// leaseTicks is how long a transaction counts against the limit while others queue.
-	leaseTicks = 10
+	leaseTicks = 100
+	// After stallTicks in which no transaction has ended, all leases expire and the limit doubles.
+	stallTicks = 10
+	// For cautionTicks after contention the limit rises linearly. On a saturated node, new transactions take several ticks to reach
+	// their locks, in which an exponential rise would admit the whole queue.
+	cautionTicks = 50
 )
 
 // Controller has a queue for each database with open transactions.
@@ -38,7 +43,8 @@ type queue struct {
 	tickets           int       // including those whose lease has expired
 	ticks             int
 	ticking           bool
-	progressed        bool // a transaction has ended since the last tick
+	stalled           int // ticks since a transaction has ended
+	cautiousUntil     int
 }
 
 // Ticket is the admission of one transaction.
@@ -95,7 +101,7 @@ func (c *Controller) Leave(t *Ticket) {
 	q := t.queue
 	q.admitted.Remove(t.element) // a list ignores elements that it does not have
 	q.waiting.Remove(t.element)
-	q.progressed = true
+	q.stalled = 0
 	q.fill()
 	if q.tickets--; q.tickets == 0 {
 		delete(c.queues, q.database)
@@ -123,14 +129,22 @@ func (q *queue) adjust() {
 			blocked++
 		}
 	}
-	switch {
-	case q.progressed && 2*blocked > q.admitted.Len():
-		q.limit = max(minLimit, q.limit-q.limit/4)
-	case q.waiting.Len() > 0:
+	lease := leaseTicks
+	q.ticks++
+	switch q.stalled++; {
+	case q.stalled%stallTicks == 0:
+		q.limit, lease = 2*q.limit, 0
+	case 2*blocked > q.admitted.Len():
+		if q.cautiousUntil = q.ticks + cautionTicks; q.stalled == 1 {
+			q.limit -= q.limit / 4
+		}
+	case q.ticks < q.cautiousUntil:
+		q.limit++
+	default:
 		q.limit += q.limit / 4
 	}
-	q.ticks, q.progressed = q.ticks+1, false
-	for e := q.admitted.Front(); e != nil && q.ticks-e.Value.(*Ticket).since >= leaseTicks; e = q.admitted.Front() {
+	q.limit = max(minLimit, min(q.limit, 2*q.tickets))
+	for e := q.admitted.Front(); e != nil && q.ticks-e.Value.(*Ticket).since >= lease; e = q.admitted.Front() {
 		q.admitted.Remove(e)
 	}
 }

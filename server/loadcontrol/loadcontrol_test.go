@@ -9,7 +9,7 @@ import (
 
 func TestLimit(t *testing.T) {
 	t.Parallel()
-	const clients, ticks = 1000, 30
+	const clients, ticks = 1000, 120
 	for name, c := range map[string]struct{ blocked, progress, queues bool }{
 		"contended":        {blocked: true, progress: true, queues: true},
 		"slow clients":     {progress: true},
@@ -33,7 +33,7 @@ func TestLimit(t *testing.T) {
 			tick()
 		}
 		waiting := controller.queues[1].waiting.Len()
-		if c.queues && (waiting < clients/2 || waiting > clients-ticks-2*minLimit) || !c.queues && waiting > 0 {
+		if c.queues && (waiting < clients/2 || waiting > clients-ticks-minLimit) || !c.queues && waiting > 0 {
 			t.Errorf("%s: %d transactions wait", name, waiting)
 		}
 		cancelled, cancel := context.WithCancel(t.Context())
@@ -52,5 +52,29 @@ func TestLimit(t *testing.T) {
 		if len(controller.queues) > 0 {
 			t.Errorf("%s: a queue is left", name)
 		}
+	}
+}
+
+// On a saturated node, several ticks pass between commits, and before a new transaction blocks.
+func TestSaturation(t *testing.T) {
+	t.Parallel()
+	var tick func()
+	controller := Controller{After: func(_ int64, f func()) func() bool { tick = f; return nil }}
+	var waits wait.Tracker
+	var open []*Ticket
+	for range 1000 {
+		open = append(open, controller.enqueue(1, &waits))
+	}
+	for _, ticket := range open[:40] {
+		controller.Leave(ticket)
+		blocked := waits.Begin(wait.RowLock)
+		tick()
+		blocked.End()
+		for range 4 {
+			tick()
+		}
+	}
+	if q := controller.queues[1]; q.tickets-q.waiting.Len() > 4*minLimit {
+		t.Errorf("%d transactions are open", q.tickets-q.waiting.Len())
 	}
 }
