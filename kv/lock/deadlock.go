@@ -259,18 +259,17 @@ func (t *Table) BlockedBy(id kv.SessionID) []kv.SessionID {
 		if o.ID() != id {
 			continue
 		}
-		for i := range t.shards {
-			t.shards[i].Lock()
-		}
+		unlock, hard := t.lockShards(), 0
 		o.wait.blockers(func(e edge) bool {
-			if !slices.Contains(out, e.to.ID()) {
+			if !slices.Contains(out[:hard], e.to.ID()) { // soft edges come last, and a queue has no duplicates
 				out = append(out, e.to.ID())
+			}
+			if !e.soft {
+				hard = len(out)
 			}
 			return true
 		})
-		for i := range t.shards {
-			t.shards[i].Unlock()
-		}
+		unlock()
 	}
 	return out
 }
