@@ -71,6 +71,7 @@ func (s *Search) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []pair,
 		}
 		add(written)
 	}
+	wanted := s.wantedOrder(lefts, rights)
 	for _, side := range []struct {
 		node  plan.Node
 		exprs []expr.Expr
@@ -81,8 +82,10 @@ func (s *Search) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []pair,
 				add(scanRuns(n, side.exprs))
 			}
 		}
+		if hashed && wanted == nil && len(orders) == 0 && !sortedByAny(left, lefts) { // the left side would need a sort
+			return
+		}
 	}
-	wanted := s.wantedOrder(lefts, rights)
 	add(wanted)
 	for _, o := range orders {
 		if hashed && len(o) < len(pairs) && slices.ContainsFunc(o, func(k mergeKey) bool { return !s.counted(pairs[k.pair]) }) {
@@ -223,6 +226,13 @@ func (s *Search) wantedOrder(lefts, rights []expr.Expr) []mergeKey {
 		}
 	}
 	return out
+}
+
+// sortedByAny reports whether a node's rows are ordered by one of the expressions, in either direction.
+func sortedByAny(node plan.Node, exprs []expr.Expr) bool {
+	return slices.ContainsFunc(exprs, func(e expr.Expr) bool {
+		return sorted(node, []plan.SortKey{{Expr: e}}, false) || sorted(node, []plan.SortKey{{Expr: e, Desc: true}}, false)
+	})
 }
 
 // runs tells how far a node's rows come in an order of some of the expressions.
