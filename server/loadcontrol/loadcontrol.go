@@ -85,9 +85,9 @@ func (c *Controller) enqueue(database types.OID, waits *wait.Tracker) *Ticket {
 	t := &Ticket{queue: q, waits: waits}
 	if q.tickets++; q.admitted.Len() < q.limit {
 		q.admit(t)
-		return t
+	} else {
+		t.element, t.granted = q.waiting.PushBack(t), make(chan struct{})
 	}
-	t.element, t.granted = q.waiting.PushBack(t), make(chan struct{})
 	if !q.ticking {
 		c.schedule(q)
 	}
@@ -108,9 +108,9 @@ func (c *Controller) Leave(t *Ticket) {
 	}
 }
 
-// schedule adjusts the limit periodically for as long as transactions queue.
+// schedule adjusts the limit periodically while there are more transactions than it always admits.
 func (c *Controller) schedule(q *queue) {
-	if q.ticking = q.waiting.Len() > 0; !q.ticking {
+	if q.ticking = q.tickets > minLimit; !q.ticking {
 		return
 	}
 	c.After(tickMillis, func() {
@@ -132,7 +132,7 @@ func (q *queue) adjust() {
 	lease := leaseTicks
 	q.ticks++
 	switch q.stalled++; {
-	case q.stalled%stallTicks == 0:
+	case q.stalled%stallTicks == 0 && q.waiting.Len() > 0:
 		q.limit, lease = 2*q.limit, 0
 	case 2*blocked > q.admitted.Len():
 		if q.cautiousUntil = q.ticks + cautionTicks; q.stalled == 1 {

@@ -78,3 +78,31 @@ func TestSaturation(t *testing.T) {
 		t.Errorf("%d transactions are open", q.tickets-q.waiting.Len())
 	}
 }
+
+func TestContentionAfterAllWereAdmitted(t *testing.T) {
+	t.Parallel()
+	var pending func()
+	controller := Controller{After: func(_ int64, f func()) func() bool { pending = f; return nil }}
+	var waits wait.Tracker
+	var open []*Ticket
+	for range 1000 {
+		open = append(open, controller.enqueue(1, &waits))
+	}
+	queued := func() int {
+		for range 30 {
+			controller.Leave(open[0])
+			open = append(open[1:], controller.enqueue(1, &waits))
+			if tick := pending; tick != nil {
+				pending = nil
+				tick()
+			}
+		}
+		return controller.queues[1].waiting.Len()
+	}
+	if n := queued(); n > 0 {
+		t.Fatalf("%d transactions queue without contention", n)
+	}
+	if waits.Begin(wait.RowLock); queued() == 0 {
+		t.Error("no transaction queues under contention")
+	}
+}
