@@ -2,6 +2,7 @@ package partition
 
 import (
 	"slices"
+	"sort"
 	"sync"
 
 	"datapunk/kv"
@@ -141,17 +142,10 @@ func (p *progress) fate(x kv.XID, visible kv.Timestamp) kv.Fate {
 func (p *progress) at(snap kv.Timestamp, own kv.XID) *kv.Progress {
 	p.Lock()
 	defer p.Unlock()
-	out := &kv.Progress{}
-	if n := len(p.coarse); n > 0 && snap < p.coarse[n-1].ts {
-		for _, e := range p.coarse {
-			if e.ts <= snap {
-				out.Next = e.xid
-			}
-		}
-		out.Min = out.Next
-		return out
+	if x, ok := p.coarseAt(snap); ok {
+		return &kv.Progress{Min: x, Next: x}
 	}
-	out.Next = p.last + 1
+	out := &kv.Progress{Next: p.last + 1}
 	for _, e := range p.commits {
 		if e.ts <= snap {
 			out.Next = max(out.Next, e.xid+1)
@@ -178,6 +172,49 @@ func (p *progress) at(snap kv.Timestamp, own kv.XID) *kv.Progress {
 		out.Min = min(out.Min, own)
 	}
 	return out
+}
+
+// coarseAt returns a number below which all transactions had ended, if a snapshot is older than the commits that are kept.
+func (p *progress) coarseAt(snap kv.Timestamp) (x kv.XID, ok bool) {
+	for _, e := range p.coarse {
+		if e.ts > snap {
+			return x, true
+		}
+		x = e.xid
+	}
+	return 0, false
+}
+
+// xmins returns at(snapshot, 0).Min for many sessions, in one pass over the transactions.
+func (p *progress) xmins(snapshots map[kv.SessionID]kv.Timestamp) map[kv.SessionID]kv.XID {
+	p.Lock()
+	defer p.Unlock()
+	n := len(p.commits)
+	xmin := make([]kv.XID, n+1) // by the number of commits that a snapshot sees
+	xmin[0] = p.last + 1
+	for i, e := range p.commits {
+		xmin[i+1] = max(xmin[i], e.xid+1)
+	}
+	for x := range p.active {
+		xmin[n] = min(xmin[n], x)
+	}
+	for i, e := range slices.Backward(p.commits) {
+		xmin[i] = min(xmin[i], xmin[i+1], e.xid)
+	}
+	out := make(map[kv.SessionID]kv.XID, len(snapshots))
+	for id, snap := range snapshots {
+		x, ok := p.coarseAt(snap)
+		if !ok {
+			x = xmin[sort.Search(n, func(i int) bool { return p.commits[i].ts > snap })]
+		}
+		out[id] = x
+	}
+	return out
+}
+
+// Xmins returns the oldest transaction that is in progress for each session's snapshot.
+func (s *Set) Xmins(snapshots map[kv.SessionID]kv.Timestamp) map[kv.SessionID]kv.XID {
+	return s.progress.xmins(snapshots)
 }
 
 // EndXID notes how a transaction ended of which Apply does not know: it has changed nothing.

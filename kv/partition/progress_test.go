@@ -90,3 +90,30 @@ func TestProgress(t *testing.T) {
 		t.Errorf("%d exact answers, %d rough ones", exact, rough)
 	}
 }
+
+func TestXmins(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var p progress
+	p.open(10)
+	var open []kv.XID
+	snapshots := map[kv.SessionID]kv.Timestamp{}
+	for ts := kv.Timestamp(1); ts < 200; ts++ {
+		for len(open) == 0 || random.IntN(3) == 0 {
+			open = append(open, p.next)
+			p.begin(p.next)
+		}
+		i := random.IntN(len(open))
+		if random.IntN(4) == 0 {
+			p.end(open[i], kv.Aborted)
+		} else {
+			p.commit(open[i], ts, 0)
+		}
+		open, snapshots[kv.SessionID(ts)] = slices.Delete(open, i, i+1), ts
+		got := p.xmins(snapshots)
+		for id, snap := range snapshots {
+			if want := p.at(snap, 0).Min; got[id] != want {
+				t.Fatalf("snapshot %d at %d: xmin %d, want %d", snap, ts, got[id], want)
+			}
+		}
+	}
+}

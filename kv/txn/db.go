@@ -257,13 +257,7 @@ func (db *DB) BlockedBy(id kv.SessionID) []kv.SessionID {
 }
 
 // Snapshots tells who reads one.
-func (db *DB) Snapshots() map[kv.SessionID]kv.XID {
-	out := map[kv.SessionID]kv.XID{}
-	for id, snap := range db.locks.Snapshots() {
-		out[id] = db.set.Progress(snap, 0).Min
-	}
-	return out
-}
+func (db *DB) Snapshots() map[kv.SessionID]kv.XID { return db.set.Xmins(db.locks.Snapshots()) }
 
 // Horizon is the oldest snapshot a view may read.
 func (db *DB) Horizon() kv.Timestamp { return db.set.Slots.Horizon() }
