@@ -134,7 +134,7 @@ func (h heapState) idleGarbage(previous heapState) bool {
 func (s *service) giveBack(ctx context.Context) {
 	tick := time.NewTicker(giveBackEvery)
 	defer tick.Stop()
-	for previous := readHeap(); ; {
+	for previous, wasBusy := readHeap(), false; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -143,11 +143,14 @@ func (s *service) giveBack(ctx context.Context) {
 		heap, share := readHeap(), s.budget().all/giveBackShare
 		_, borrowed := s.caches.Growth()
 		cached := borrowed + s.engine.Results.Stats().Bytes
+		busy := heap.allocated-previous.allocated > share
 		if (heap.reclaimable > share || heap.idleGarbage(previous)) && s.engine.Memory.Used()-cached < share {
-			debug.FreeOSMemory()
+			if !busy || !wasBusy { // a steady load would fault the pages in again
+				debug.FreeOSMemory()
+			}
 			trimC()
 		}
-		previous = heap
+		previous, wasBusy = heap, busy
 	}
 }
 
