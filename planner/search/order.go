@@ -426,6 +426,9 @@ func (s *Search) greedy(rels []*relation, joins []condition) (plan.Node, error) 
 					if !cross && !connected(joins, parts[i].set, parts[j].set) && parts[j].deps&parts[i].set == 0 && !s.led(parts[i].node, parts[j].node) {
 						continue
 					}
+					if !cross && s.catalogs && precedesPositions(rels, joins, parts[i].set|parts[j].set) {
+						continue
+					}
 					pair := [2]uint64{parts[i].set, parts[j].set}
 					node, known := tried[pair]
 					if !known {
@@ -527,6 +530,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		}
 		j.Est.Rows = rows
 		s.punish(ask, j)
+		if kind == logical.Inner && s.reordersList(j) {
+			j.Est.Total += reorderPenalty
+		}
 		node = cheaper(node, j)
 		if s.wants(j) {
 			ordered = s.sooner(ordered, j)

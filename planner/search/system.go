@@ -152,15 +152,6 @@ func (s *Search) ofCatalog(rels []*relation) bool {
 	return len(rels) > mostOfCatalog && 2*n > len(rels)
 }
 
-// fewCatalogRows is up to how many rows of system catalogs keep their order through an outer join or a semi-join.
-const fewCatalogRows = 100
-
-// keepsCatalogOrder reports whether the left side of a join must not become the build side. PostgreSQL joins a few rows of its
-// catalogs by nested loops, and schema tools rely on the resulting order.
-func (s *Search) keepsCatalogOrder(left, right plan.Node) bool {
-	return s.catalogs && left.Estimate().Rows <= fewCatalogRows && plan.OfCatalogs(left) && plan.OfCatalogs(right)
-}
-
 // usesOuter tells whether a lookup's keys mention the outer side of a loop.
 func (s *Search) usesOuter(n *plan.SystemScan, outer map[expr.ColumnID]bool) bool {
 	for _, k := range append([]expr.Expr{n.In}, n.Keys...) {
