@@ -294,6 +294,8 @@ func call(n *expr.Call, find Lookup) float64 {
 		guess := DefaultMatch
 		if op[0] == '!' {
 			guess = 1 - DefaultMatch
+		} else if matchesAll(op, n.Args[1]) {
+			guess = 1
 		}
 		if constant && k.Stats != nil && left == n.Args[0] {
 			if s, ok := matching(k.Env, k.Stats, n, value.Value, guess); ok {
@@ -303,6 +305,21 @@ func call(n *expr.Call, find Lookup) float64 {
 		return guess
 	}
 	return fallback(op)
+}
+
+// matchesAll recognizes the patterns that tools send when their user has given no filter.
+func matchesAll(op string, pattern expr.Expr) bool {
+	c, ok := pattern.(*expr.Const)
+	if !ok || c.T != types.Text || c.Value.Null(0) {
+		return false
+	}
+	switch c.Value.String(0) {
+	case "%":
+		return op == "~~" || op == "~~*"
+	case "", "^", ".*":
+		return op == "~" || op == "~*"
+	}
+	return false
 }
 
 func physOf(s *stat.Column) types.Phys {
