@@ -1,6 +1,8 @@
 package system
 
 import (
+	"strings"
+
 	"datapunk/catalog/desc"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -98,6 +100,22 @@ func definitions(t function.Table) {
 	})
 }
 
+// catalogNamed returns the OID of a system catalog. The call remembers the last one, since each row asks for the same.
+func catalogNamed(c *function.Call, name string) (types.OID, bool, error) {
+	type named struct {
+		name string
+		oid  types.OID
+	}
+	if last, ok := c.State.(named); ok && last.name == name {
+		return last.oid, true, nil
+	}
+	n, ok, err := lookup(c, "SELECT oid::int8 FROM pg_catalog.pg_class WHERE relnamespace = 11 AND relname = $1", textParam(name))
+	if ok && err == nil {
+		c.State = named{strings.Clone(name), types.OID(n)}
+	}
+	return types.OID(n), ok, err
+}
+
 func descriptions(t function.Table) {
 	comment := func(c *function.Call, catalog, object types.OID, sub int32) (string, bool, error) {
 		s, ok := c.Env.Names.Comment(catalog, object, sub)
@@ -105,11 +123,11 @@ func descriptions(t function.Table) {
 	}
 	byCatalog := func(shared bool) function.Impl {
 		return maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-			catalog, ok, err := lookup(c, "SELECT oid::int8 FROM pg_catalog.pg_class WHERE relnamespace = 11 AND relname = $1", textParam(args[1].String(i)))
-			if !ok || err != nil || desc.SharesComments(types.OID(catalog)) != shared {
+			catalog, ok, err := catalogNamed(c, args[1].String(i))
+			if !ok || err != nil || desc.SharesComments(catalog) != shared {
 				return "", false, err
 			}
-			return comment(c, types.OID(catalog), oid(args[0], i), 0)
+			return comment(c, catalog, oid(args[0], i), 0)
 		})
 	}
 	t["obj_description(oid,name)"], t["shobj_description(oid,name)"] = byCatalog(false), byCatalog(true)
