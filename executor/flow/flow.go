@@ -306,6 +306,9 @@ type Sets struct {
 	exprs []*eval.Eval
 	batch *vector.Batch
 	out   *vector.Batch
+	// leading is how many expressions are evaluated for the first row before the sets start: those up to the last volatile one that
+	// precedes all sets. The sets may depend on its effects.
+	leading int
 }
 
 // NewSets opens a set projection. A call within a larger expression is computed
@@ -351,8 +354,35 @@ func NewSets(env *op.Env, node *plan.Project, in op.Operator) (*Sets, error) {
 			return nil, err
 		}
 		s.exprs = append(s.exprs, x)
+		if len(s.calls) == 0 && eval.Volatile(e) {
+			s.leading = len(s.exprs)
+		}
 	}
 	return s, nil
+}
+
+// evaluate computes a range of the output columns.
+func (s *Sets) evaluate(rows *vector.Batch, from, to int) error {
+	sel := vector.Sequence(nil, rows.N)
+	for i := from; i < to; i++ {
+		v, err := s.exprs[i].Run(rows, sel)
+		if re, ok := err.(*vector.RowError); ok {
+			return re.Err
+		} else if err != nil {
+			return err
+		}
+		s.out.Cols[i] = v
+	}
+	return nil
+}
+
+// repeated returns the input row n times, as constants.
+func (s *Sets) repeated(n int) *vector.Batch {
+	rows := &vector.Batch{N: n}
+	for _, c := range s.batch.Cols {
+		rows.Cols = append(rows.Cols, vector.NewConst(c, s.batch.Row(0)))
+	}
+	return rows
 }
 
 // Open opens the input.
@@ -365,12 +395,19 @@ func (s *Sets) Open() error {
 func (s *Sets) Next(budget int) (*vector.Batch, error) {
 	budget = min(budget, vector.Size)
 	for {
+		ask, evaluated := budget, 0
 		if s.batch == nil {
 			b, err := s.in.Next(1)
 			if b == nil || err != nil {
 				return nil, err
 			}
 			s.batch = b
+			if s.leading > 0 {
+				if err := s.evaluate(s.repeated(1), 0, s.leading); err != nil {
+					return nil, err
+				}
+				ask, evaluated = 1, s.leading
+			}
 			for _, c := range s.calls {
 				if err := c.Start(b, int32(b.Row(0))); err != nil {
 					return nil, err
@@ -379,7 +416,6 @@ func (s *Sets) Next(budget int) (*vector.Batch, error) {
 		}
 		n := 0
 		parts := make([]*vector.Batch, len(s.calls))
-		ask := budget
 		if len(s.calls) > 1 {
 			ask = 1 // keep several sets in step
 		}
@@ -398,11 +434,7 @@ func (s *Sets) Next(budget int) (*vector.Batch, error) {
 			}
 			continue
 		}
-		// The input row as constants beside the sets' values.
-		row := vector.Batch{N: n}
-		for _, c := range s.batch.Cols {
-			row.Cols = append(row.Cols, vector.NewConst(c, s.batch.Row(0)))
-		}
+		row := s.repeated(n)
 		for i := range s.calls {
 			v := parts[i].Cols[0]
 			if parts[i].N < n {
@@ -417,16 +449,8 @@ func (s *Sets) Next(budget int) (*vector.Batch, error) {
 			}
 			row.Cols = append(row.Cols, v)
 		}
-		sel := vector.Sequence(nil, n)
-		for i, e := range s.exprs {
-			v, err := e.Run(&row, sel)
-			if err != nil {
-				if re, ok := err.(*vector.RowError); ok {
-					return nil, re.Err
-				}
-				return nil, err
-			}
-			s.out.Cols[i] = v
+		if err := s.evaluate(row, evaluated, len(s.exprs)); err != nil {
+			return nil, err
 		}
 		s.out.N, s.out.Sel = n, nil
 		return s.out, nil
