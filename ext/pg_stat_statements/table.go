@@ -19,19 +19,13 @@ import (
 type table struct {
 	capacity int
 	host     ext.Host // nil in tests
+	ids      *idCache
 	mu       struct {
 		sync.Mutex
-		normalized map[string]normalized // a cache, by text
-		entries    map[key]*entry
-		evictions  int64
-		reset      time.Time
+		entries   map[key]*entry
+		evictions int64
+		reset     time.Time
 	}
-}
-
-// normalized is a statement without its constants.
-type normalized struct {
-	id   int64
-	text string
 }
 
 type key struct {
@@ -48,42 +42,39 @@ type entry struct {
 	since, minMaxSince  time.Time
 }
 
-// maxCached is the longest text whose normalized form is cached.
-const maxCached = 4 << 10
-
 func newTable(capacity int, now time.Time) *table {
-	t := &table{capacity: capacity}
-	t.mu.normalized, t.mu.entries, t.mu.reset = map[string]normalized{}, map[key]*entry{}, now
+	t := &table{capacity: capacity, ids: newIDCache(capacity)}
+	t.mu.entries, t.mu.reset = map[key]*entry{}, now
 	return t
 }
 
+// redacted returns the text to show for a statement. normalized may be empty.
+func (t *table) redacted(s ext.Statement, normalized string) string {
+	if normalized == "" {
+		normalized, _ = parser.Likeness(s.Text, s.Kind != ext.Utilities)
+	}
+	if s.Kind == ext.Utilities && t.host != nil { // they keep their constants
+		return secret.RedactStatement(t.host, s.DatabaseName, normalized)
+	}
+	return redact.Statement(normalized)
+}
+
 func (t *table) add(s ext.Statement, now func() time.Time) {
+	id, text := t.ids.identify(s.Text, s.Kind != ext.Utilities)
+	k := key{s.User, s.Database, id, s.Kind != ext.NestedQueries}
 	t.mu.Lock()
-	n, cached := t.mu.normalized[s.Text]
-	t.mu.Unlock()
-	if !cached {
-		n.text, n.id = parser.Likeness(s.Text, s.Kind != ext.Utilities)
-		if s.Kind == ext.Utilities && t.host != nil { // they keep their constants
-			n.text = secret.RedactStatement(t.host, s.DatabaseName, n.text)
-		} else {
-			n.text = redact.Statement(n.text)
-		}
+	if t.mu.entries[k] == nil {
+		t.mu.Unlock()
+		text = t.redacted(s, text)
+		t.mu.Lock()
 	}
-	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !cached && len(s.Text) <= maxCached {
-		if len(t.mu.normalized) >= t.capacity {
-			clear(t.mu.normalized)
-		}
-		t.mu.normalized[s.Text] = n
-	}
-	k := key{s.User, s.Database, n.id, s.Kind != ext.NestedQueries}
 	e := t.mu.entries[k]
 	if e == nil {
 		if len(t.mu.entries) >= t.capacity {
 			t.evict()
 		}
-		e = &entry{text: n.text, since: now()}
+		e = &entry{text: text, since: now()}
 		e.minMaxSince = e.since
 		t.mu.entries[k] = e
 	}
