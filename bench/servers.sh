@@ -17,7 +17,7 @@ sql() { PGOPTIONS='' psql -X -q -v ON_ERROR_STOP=1 -h "$dir" -p "$1" -U postgres
 name() { [ "$1" = "$pg_port" ] && echo PostgreSQL || echo Datapunk; }
 "${as[@]}" "$pg/initdb" -D "$dir/pg" -A trust --no-locale -E UTF8 >/dev/null
 "${as[@]}" "$pg/pg_ctl" -D "$dir/pg" -w -l "$dir/pg.log" -o "-p $pg_port -k $dir -c listen_addresses= -c max_connections=200 ${pg_options:-}" start >/dev/null
-cp bin/datapunk "$dir/datapunk"
+cp "${DATAPUNK:-bin/datapunk}" "$dir/datapunk"
 "${as[@]}" "$dir/datapunk" start --data "$dir/dp" --listen "127.0.0.1:$dp_port" --socket "$dir" ${options[@]+"${options[@]}"} 2>"$dir/dp.log" &
 for _ in $(seq 100); do sql "$dp_port" -c '' 2>/dev/null && break; sleep 0.05; done
 node=$(pgrep -f "$dir/datapunk start" | tail -1)

@@ -17,3 +17,14 @@ conda() {
   fi
   echo "$prefix/bin"
 }
+
+# unpacked PACKAGE...: unpacks Debian packages below PEERS, once, without their dependencies and services, and prints the directory.
+unpacked() {
+  local prefix=${PEERS:-/var/tmp/datapunk-peers-$(id -u)}/$1 archive
+  if [ ! -d "$prefix/root" ]; then
+    mkdir -p "$prefix" && (cd "$prefix" && apt-get download -q "$@") >&2 || return
+    for archive in "$prefix"/*.deb; do dpkg -x "$archive" "$prefix/partial" && rm "$archive" || return; done
+    mv "$prefix/partial" "$prefix/root"
+  fi
+  echo "$prefix/root"
+}

@@ -85,6 +85,9 @@ pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless 
 vector-clients: quick ## pgvector's clients for Go and Node.js, and dumps to and from the real pgvector (needs micromamba)
 	@test/vector-clients/run.sh
 
+applications: $(if $(filter file,$(origin BIN)),build) ## five programs on PostgreSQL 15 and on Datapunk: equal responses, and server CPU time; ONLY=name for one, BIN=a built binary (needs micromamba)
+	@DATAPUNK=$(abspath $(BIN)) test/applications/run.sh
+
 levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibility levels, beside real servers (needs micromamba)
 	@test/levels.sh
 
