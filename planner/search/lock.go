@@ -36,6 +36,12 @@ func (s *Search) lockedQuery(q *logical.Query, node plan.Node, targets []logical
 	if node, err = s.lockRows(q, node); err != nil {
 		return nil, err
 	}
+	if q.Offset != nil && slices.ContainsFunc(targets, func(t logical.Target) bool { return volatile(t.Expr) }) { // skipped rows have effects too
+		if node, err = s.project(node, targets); err != nil {
+			return nil, err
+		}
+		return s.limit(q, node, orderKeys(q))
+	}
 	bare := *q
 	bare.Targets = nil
 	if node, err = s.limit(&bare, node, keys); err != nil {

@@ -125,7 +125,7 @@ func (s *Search) selectFrom(q *logical.Query, node plan.Node) (plan.Node, error)
 			return n, err
 		}
 	}
-	if n, ok, err := s.setsLast(q, node, targets); ok || err != nil {
+	if n, err := s.splitProjection(q, node, targets); n != nil || err != nil {
 		return n, err
 	}
 	if node, err = s.project(node, targets); err != nil {

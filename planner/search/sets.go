@@ -85,63 +85,6 @@ func passing(node plan.Node) *plan.Project {
 // setSize is how many rows a set-returning call is taken to give.
 const setSize = 10
 
-// setsLast plans a select list whose sets neither ORDER BY nor DISTINCT ON name: they run
-// over the rows that are ordered and chosen. False if the query is not of that kind.
-func (s *Search) setsLast(q *logical.Query, node plan.Node, targets []logical.Target) (plan.Node, bool, error) {
-	if !q.SetReturning || q.Distinct || len(q.OrderBy) == 0 {
-		return nil, false, nil
-	}
-	chosen := map[expr.ColumnID]bool{}
-	for _, o := range q.OrderBy {
-		chosen[targets[o.Target].ID] = true
-	}
-	for _, e := range q.On {
-		chosen[e.(*expr.Column).ID] = true
-	}
-	p := passing(node)
-	rest := append([]logical.Target(nil), targets...)
-	for i, t := range targets {
-		if hasSet(t.Expr) {
-			if chosen[t.ID] {
-				return nil, false, nil
-			}
-			continue
-		}
-		e, err := s.expression(t.Expr)
-		if err != nil {
-			return nil, false, err
-		}
-		p.Out = append(p.Out, plan.Column{ID: t.ID, Typing: typing(e), Name: t.Name})
-		p.Exprs = append(p.Exprs, e)
-		rest[i].Expr = &expr.Column{Typing: typing(e), ID: t.ID, Name: t.Name}
-	}
-	inOrder := false
-	if orderedFirst(q) {
-		by, err := s.sortKeys(q, targets)
-		if err != nil {
-			return nil, false, err
-		}
-		if n := s.ordered(node, by, q); by != nil && n != nil {
-			p.Input, inOrder = n, true
-		}
-	}
-	p.Est = *p.Input.Estimate()
-	node = p
-	keys := orderKeys(q)
-	switch {
-	case len(q.On) > 0:
-		node = s.distinctOn(q, node)
-	case !inOrder:
-		node = s.sort(node, keys, nil)
-	}
-	node, err := s.project(node, rest)
-	if err != nil {
-		return nil, false, err
-	}
-	node, err = s.limit(q, node, keys)
-	return node, true, err
-}
-
 // orderedFirst tells a query whose rows are ordered as FROM gives them, before its sets run.
 func orderedFirst(q *logical.Query) bool {
 	return !q.Grouped && !q.Distinct && len(q.On)+len(q.Windows) == 0 &&
