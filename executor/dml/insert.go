@@ -364,7 +364,7 @@ func (n *Insert) ignored(key []byte) error {
 // update is DO UPDATE of a conflicting row; again means that it conflicts no more.
 func (n *Insert) update(t *target, hit *conflict, i int) (again bool, err error) {
 	ctx, key := n.env.Context, hit.key
-	strength := lockStrength(n.writer.strong(n.conflict.columns))
+	strength := lockStrength(slices.ContainsFunc(n.conflict.columns, n.writer.isKey))
 	if n.conflict.where != nil {
 		strength &^= kv.Writing
 	}

@@ -57,7 +57,11 @@ func NewMerge(env *op.Env, node *plan.Merge, in op.Operator, catalog Catalog) (*
 	}
 	for i := range m.whens {
 		w := &m.whens[i]
-		w.strong = w.Command == logical.Delete || c.writer.strong(w.columns)
+		if w.Command == logical.Update {
+			for k, a := range w.Set {
+				w.keys = c.appendIfKey(w.keys, a.Column, a.Expr, w.values[k])
+			}
+		}
 		if w.asked, err = newGuards(env, c.writer.Table.Desc, w.Guards, c.layout); err != nil {
 			return nil, err
 		}
@@ -147,12 +151,13 @@ func (m *Merge) changeTarget(row *vector.Batch, matched bool) (bool, error) {
 		if err := w.asked.pass(row, 0); err != nil {
 			return matched, err
 		}
+		strong := w.Command == logical.Delete || w.keys.mayChange(row)
 		if h.state == newer { // the lock is there already, but may be too weak
-			if w.strong {
+			if strong {
 				err = m.env.Txn.LockRow(m.env.Context, h.key, kv.Exclusive|kv.Writing, kv.Wait{Timeout: m.env.LockTimeout})
 			}
 		} else {
-			h, err = m.hold(row, w.strong)
+			h, err = m.hold(row, strong)
 			switch {
 			case err != nil || h.state == same:
 			case h.state == newer:

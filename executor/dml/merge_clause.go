@@ -21,7 +21,7 @@ type when struct {
 	cond    *eval.Eval
 	columns []int16
 	values  []*eval.Eval
-	strong  bool
+	keys    keyAssignments
 	asked   *guards
 }
 

@@ -74,10 +74,12 @@ func lockStrength(changesKey bool) kv.Strength {
 // locksWhatItReads reports whether a change's input is one lookup by a unique key, which returns the row if it finds one.
 func locksWhatItReads(input plan.Node) bool {
 	s, ok := input.(*plan.Scan)
-	mayRead := func(e expr.Expr) bool {
-		return expr.HasSubquery(e) || expr.Calls(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser })
-	}
 	return ok && s.Unique && len(s.Filter)+len(s.Ranges) == 0 && !slices.ContainsFunc(s.Conds, mayRead)
+}
+
+// mayRead reports whether an expression may run a query.
+func mayRead(e expr.Expr) bool {
+	return expr.HasSubquery(e) || expr.Calls(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser })
 }
 
 // nextInput returns the next rows to change. A lookup in another store locks its row in the same call.

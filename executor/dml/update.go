@@ -40,8 +40,9 @@ type Change struct {
 	layout    eval.Layout
 	returning *returning
 	done      bool
-	strong    bool // an updated column belongs to a key
-	patient   bool // so that a row may wait for another to free its new key
+	keys      keyAssignments
+	strong    bool // it deletes, or SET names a key column
+	patient   bool // a row may wait for another to free its new key
 	waiting   []updated
 	ended     bool        // the input is
 	started   uint32      // the command that this is
@@ -68,8 +69,10 @@ func NewUpdate(env *op.Env, node *plan.Update, in op.Operator, catalog Catalog) 
 	if c.values, err = eval.CompileRow(node.Change.Values, c.layout, env.Env); err != nil {
 		return nil, err
 	}
-	c.strong = c.writer.strong(node.Change.Columns)
-	c.patient = c.strong
+	for k, column := range node.Change.Columns {
+		c.keys = c.appendIfKey(c.keys, column, node.Change.Values[k], c.values[k])
+	}
+	c.strong, c.patient = c.keys != nil, slices.ContainsFunc(node.Change.Columns, c.writer.mayCollide)
 	c.brief = !c.patient && (c.writer.fires == nil || c.writer.keepsNoRows())
 	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input)
 	return c, err
@@ -215,21 +218,6 @@ func (c *Change) Next(int) (*vector.Batch, error) {
 	return nil, nil
 }
 
-// strong tells whether one of the columns belongs to a key.
-func (w *Writer) strong(columns []int16) bool {
-	for _, k := range w.Table.Key {
-		if slices.Contains(columns, k.Number) {
-			return true
-		}
-	}
-	for _, x := range w.Table.Indexes {
-		if x.Unique && slices.ContainsFunc(x.Keys, func(k table.KeyColumn) bool { return k.Number == 0 || slices.Contains(columns, k.Number) }) {
-			return true
-		}
-	}
-	return false
-}
-
 // row changes one row.
 func (c *Change) row(b *vector.Batch, i int) error {
 	if c.mark < 0 {
@@ -254,7 +242,7 @@ func (c *Change) row(b *vector.Batch, i int) error {
 	default:
 		row = table.Constants(b, i)
 	}
-	h, err := c.hold(row, c.strong)
+	h, err := c.hold(row, !c.update || c.keys.mayChange(row))
 	if err != nil || h.state == gone || h.state == changedHere {
 		return err
 	}
@@ -622,6 +610,9 @@ func (c *Change) move(from *target, row *vector.Batch, h held, old, fresh []*vec
 		if err := to.complete(cols, 0, c.targets.updated); err != nil {
 			return nil, err
 		}
+	}
+	if err := from.lockForKeyChange(h.key); err != nil {
+		return nil, err
 	}
 	if err := from.remove(h.key, old, 0, to.Table.Prefix); err != nil {
 		return nil, err

@@ -649,8 +649,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	}
 	newKey := w.Table.RowKey(nil, cols, i, number)
 	if !bytes.Equal(rowKey, newKey) {
-		// A trigger may have changed the key of a row that was locked for less.
-		if err := w.env.Txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
+		if err := w.lockForKeyChange(key); err != nil {
 			return err
 		}
 		full := append(append([]byte(nil), w.Table.Prefix...), newKey...)
@@ -705,6 +704,11 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 		if same && bytes.Equal(oldEntry.Value, entry.Value) {
 			continue
 		}
+		if !same && referenceable(x) {
+			if err := w.lockForKeyChange(key); err != nil {
+				return err
+			}
+		}
 		spared = spared && !wasIn && !isIn
 		same = same && !(x.Unique && x.Desc.Index.Invalid) && x.Excludes == nil // the key may be another row's
 		if isIn && x.Excludes != nil && x.Later == nil {
@@ -720,7 +724,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 		if isIn {
 			if same {
 				if x.Desc.Index.Unique {
-					if err := w.env.Txn.LockRow(ctx, entry.Key, kv.Exclusive, wait); err != nil {
+					if err := w.env.Txn.LockRow(ctx, entry.Key, kv.NoKeyExclusive, wait); err != nil {
 						return err
 					}
 				}

@@ -1,0 +1,75 @@
+package dml
+
+import (
+	"slices"
+
+	"datapunk/executor/table"
+	"datapunk/kv"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/types/vector"
+)
+
+// An update conflicts with the checks of foreign keys only if it changes the value of a key. The strength of its row lock is
+// predicted from the row as it was read, and raised later if a recheck, a trigger or a generated column changes a key after all.
+// Always starting with the weak lock would deadlock with a transaction that references the row and then updates it.
+
+// referenceable reports whether a foreign key could use an index.
+func referenceable(x *table.Index) bool {
+	return x.Unique && x.Desc.Index.Predicate == "" && !hasKeyColumn(x.Keys, 0)
+}
+
+// hasKeyColumn takes 0 for any expression.
+func hasKeyColumn(keys []table.KeyColumn, column int16) bool {
+	return slices.ContainsFunc(keys, func(k table.KeyColumn) bool { return k.Number == column })
+}
+
+// isKey reports whether a foreign key could reference a column.
+func (w *Writer) isKey(column int16) bool {
+	return hasKeyColumn(w.Table.Key, column) ||
+		slices.ContainsFunc(w.Table.Indexes, func(x *table.Index) bool { return referenceable(x) && hasKeyColumn(x.Keys, column) })
+}
+
+// mayCollide reports whether an update of a column can violate a unique index.
+func (w *Writer) mayCollide(column int16) bool {
+	return hasKeyColumn(w.Table.Key, column) || slices.ContainsFunc(w.Table.Indexes, func(x *table.Index) bool {
+		return x.Unique && (hasKeyColumn(x.Keys, column) || hasKeyColumn(x.Keys, 0))
+	})
+}
+
+// keyAssignment is an item of SET that names a key column.
+type keyAssignment struct {
+	old   int        // the column's position in the input
+	value *eval.Eval // nil if it must not be evaluated in advance
+}
+
+type keyAssignments []keyAssignment
+
+// appendIfKey adds an item of SET to a list if its column is a key.
+func (c *Change) appendIfKey(list keyAssignments, column int16, e expr.Expr, value *eval.Eval) keyAssignments {
+	if !c.writer.isKey(column) {
+		return list
+	}
+	if c.old[column-1] < 0 || eval.Volatile(e) || mayRead(e) {
+		value = nil
+	}
+	return append(list, keyAssignment{c.old[column-1], value})
+}
+
+// mayChange predicts whether an input row gets another key. It leaves errors to the evaluation under the lock.
+func (list keyAssignments) mayChange(row *vector.Batch) bool {
+	for _, a := range list {
+		if a.value == nil {
+			return true
+		}
+		if v, err := a.value.Run(row, firstRow); err != nil || !sameDatum(v, 0, row.Cols[a.old], 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// lockForKeyChange raises the lock of a row that is being updated.
+func (w *Writer) lockForKeyChange(key []byte) error {
+	return w.env.Txn.LockRow(w.env.Context, key, kv.Exclusive, kv.Wait{Timeout: w.env.LockTimeout})
+}
