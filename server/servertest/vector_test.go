@@ -2,7 +2,11 @@ package servertest
 
 import (
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+
+	"datapunk/server/nodetest"
 )
 
 // TestVectorIndexes covers what pgvector answers otherwise, and merges under an old snapshot and across a failover.
@@ -88,6 +92,26 @@ func TestMerger(t *testing.T) {
 	if got != "ShareLock" {
 		t.Errorf("the merger's lock is held as %q", got)
 	}
+}
+
+func TestMergeWaitIsVisible(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION vector; CREATE TABLE t (v vector(2)); CREATE INDEX ON t USING hnsw (v vector_l2_ops)")
+	writer := n.As("postgres")
+	var done atomic.Bool
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer done.Store(true)
+	writing.Go(func() {
+		for !done.Load() {
+			if _, err := writer.Try("INSERT INTO t SELECT ARRAY[random(), random()] FROM generate_series(1, 500)"); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	n.Await("SELECT wait_event FROM pg_stat_activity WHERE query LIKE 'INSERT%'", "Admission")
 }
 
 // TestDistanceThresholds checks that an upper bound on the distance ends a scan, and that other conditions on it do not.

@@ -30,6 +30,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
+	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/server/admission"
 	"datapunk/server/call"
@@ -548,6 +549,7 @@ func (s *Session) throttle(ctx context.Context, xid kv.XID) {
 		s.enter(i)
 		defer s.exit(i)
 	}
+	defer s.Waits().Begin(wait.Admission).End()
 	s.engine.Maintenance.Backlog.Throttle(ctx, xid)
 }
 
