@@ -144,6 +144,29 @@ func TestFormat6(t *testing.T) {
 	})
 }
 
+// TestFormat7 has tables in insertion order: by default, converted and partitioned, in sstables and in the WAL.
+func TestFormat7(t *testing.T) {
+	testFixture(t, "testdata/format-7.tar.gz", []string{
+		"CREATE TABLE converted (id int PRIMARY KEY, note text UNIQUE)",
+		"INSERT INTO converted VALUES (3, 'c'), (1, 'a'), (2, 'b')",
+		"ALTER TABLE converted SET (datapunk.organization = insertion)",
+		"SET datapunk.default_organization = insertion",
+		"CREATE TABLE member (name text PRIMARY KEY, team int REFERENCES converted ON DELETE CASCADE)",
+		"INSERT INTO member VALUES ('Zoe', 1), ('Max', 2), ('Ada', 3)",
+		"CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id)",
+		"CHECKPOINT",
+		"UPDATE member SET name = 'Eve' WHERE team = 1",
+	}, [][2]string{
+		{"SELECT pg_read_file('FORMAT')", "datapunk kv 7\n"},
+		{"INSERT INTO converted VALUES (1), (0) ON CONFLICT (id) DO NOTHING RETURNING id::text", "0"},
+		{"SELECT string_agg(concat(id, note), ' ') FROM converted", "3c 1a 2b 0"},
+		{"DELETE FROM converted WHERE note = 'b' RETURNING id::text", "2"},
+		{"SELECT string_agg(name || team, ' ') FROM member", "Eve1 Ada3"},
+		{"SELECT set_config('datapunk.show_organization', 'always', false)", "always"},
+		{"SELECT reloptions::text FROM pg_class WHERE relname = 'parted'", "{datapunk.organization=insertion}"},
+	})
+}
+
 func testEncrypted(t *testing.T, fixture string) {
 	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, fixture, []string{
 		"CREATE TABLE doc AS SELECT g AS id, md5(g::text) AS body FROM generate_series(1, 100) g",
