@@ -5,6 +5,7 @@ import (
 	"flag"
 	"io"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,15 +16,20 @@ import (
 	"datapunk/internal/testsize"
 	"datapunk/server/config"
 	"datapunk/server/node"
+	"datapunk/server/nodetest"
 )
 
 var seriesCount = flag.Int("series", 10, "how many series of changes TestChangesFuzz makes")
+
+// partitionedExclusion matches constraints that PostgreSQL accepts only from version 17.
+var partitionedExclusion = regexp.MustCompile(`constraint p2?_\w exclude`)
 
 // TestChangesFuzz makes series of random changes to tables that have rows, here and on PostgreSQL. Each change must fail on both or
 // on neither, and both must have the same afterwards, also when the node has been started again. In every other series the tables
 // have segments.
 func TestChangesFuzz(t *testing.T) {
 	c := &comparison{workshop: workshop{t: t}, oracle: postgres(t), options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard}}
+	c.options.Settings = nodetest.WithOrganization(nil)
 	c.start()
 	defer func() { c.node.Stop() }()
 	r := rand.New(rand.NewPCG(*fuzzSeed, 2))
@@ -32,6 +38,7 @@ func TestChangesFuzz(t *testing.T) {
 		for range 6 {
 			series = slices.Insert(series, r.IntN(len(series)), []string{"commit; begin;", "commit; begin;", "set enable_seqscan = off;", "rollback; begin;"}[r.IntN(4)])
 		}
+		series = slices.DeleteFunc(series, partitionedExclusion.MatchString)
 		fault := c.compare(series)
 		for step := 8; step > 0 && fault != ""; step /= 2 {
 			for i := len(series) - step; i >= 0; i -= step {

@@ -18,6 +18,7 @@ import (
 	"datapunk/server/backup"
 	"datapunk/server/config"
 	"datapunk/server/node"
+	"datapunk/server/nodetest"
 )
 
 // peer is a node of a cluster inside a test. It keeps its directory and its port over a restart.
@@ -47,7 +48,7 @@ func (s *said) String() string {
 }
 
 func newPeer(t *testing.T, settings map[string]string) *peer {
-	p := &peer{T: t, options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: settings}}
+	p := &peer{T: t, options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: nodetest.WithOrganization(settings)}}
 	p.options.Log = &p.said
 	t.Cleanup(func() {
 		if p.stop(); t.Failed() {

@@ -166,7 +166,8 @@ func drop(t *testing.T, url, schema string) {
 		if err == nil {
 			return
 		}
-		if e := (*pgconn.PgError)(nil); try == 3 || errors.As(err, &e) && e.Severity != "FATAL" {
+		// The file's session may still be dropping its temporary objects, which can deadlock with this.
+		if e := (*pgconn.PgError)(nil); try == 3 || errors.As(err, &e) && e.Severity != "FATAL" && e.Code != "40P01" {
 			t.Fatalf("%s stays: %v", schema, err)
 		}
 	}

@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"flag"
+	"os"
 	"testing"
 
 	"datapunk/internal/testsize"
@@ -35,6 +36,7 @@ func TestScheduleFuzz(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer f.Close(t.Context())
+			f.FixedKeys = part.layout == schedulefuzz.Distributed && os.Getenv("ORGANIZATION") == "insertion"
 			for range max(*scheduleCount*part.tenths/10, 1) {
 				if err := f.Run(t.Context(), seed); err != nil {
 					t.Fatal(err)

@@ -49,13 +49,17 @@ type generator struct {
 	savepoints                   [3]int  // by session
 }
 
-func newGenerator(r *rand.Rand, layout Layout) *generator {
+func newGenerator(r *rand.Rand, layout Layout, fixedKeys bool) *generator {
 	g := &generator{Rand: r, layout: layout, sessions: 2 + r.IntN(2), steps: 20 + r.IntN(30), keys: 2 + r.IntN(4)}
 	for who := range g.sessions {
 		g.prepared[who] = r.IntN(3) == 0
 	}
 	for range 3 + r.IntN(5) {
-		g.templates = append(g.templates, g.expand("@statement"))
+		template := g.expand("@statement")
+		for fixedKeys && strings.Contains(template, "SET id ") {
+			template = g.expand("@statement")
+		}
+		g.templates = append(g.templates, template)
 	}
 	return g
 }

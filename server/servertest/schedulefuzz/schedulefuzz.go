@@ -33,6 +33,8 @@ type Stats struct{ Schedules, Statements, Waits, Errors int }
 // Fuzzer compares two servers. It replaces the schema "schedule" in both.
 type Fuzzer struct {
 	Stats
+	// FixedKeys omits updates of the primary key, which a distributed table in insertion order refuses.
+	FixedKeys         bool
 	layout            Layout
 	reference, tested *server
 }
@@ -58,7 +60,7 @@ func (f *Fuzzer) Close(ctx context.Context) {
 
 // Run plays the schedule of a seed. The error has the schedule up to the first difference.
 func (f *Fuzzer) Run(ctx context.Context, seed uint64) error {
-	s := &schedule{Fuzzer: f, generator: newGenerator(rand.New(rand.NewPCG(seed, 0)), f.layout)}
+	s := &schedule{Fuzzer: f, generator: newGenerator(rand.New(rand.NewPCG(seed, 0)), f.layout, f.FixedKeys)}
 	err := errors.Join(s.play(ctx), f.reference.abort(ctx), f.tested.abort(ctx))
 	f.tested.disconnect(ctx) // so that no cached plan depends on earlier seeds
 	if f.Schedules++; err != nil {
