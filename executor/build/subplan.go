@@ -21,7 +21,7 @@ type subplan struct {
 	// keeps: every run gives the same rows, which are compared one by one; they are kept.
 	keeps bool
 	types []*types.Type
-	space *spill.Space
+	env   *op.Env
 	kept  *spill.Rows
 }
 
@@ -35,7 +35,7 @@ func (b *Builder) subplan(sub *expr.Subquery) (eval.Subplan, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &subplan{in: in, limit: vector.Size, space: b.Env.Space, keeps: len(p.Outer) == 0 && (sub.Kind == expr.Any || sub.Kind == expr.All)}
+	s := &subplan{in: in, limit: vector.Size, env: b.Env, keeps: len(p.Outer) == 0 && (sub.Kind == expr.Any || sub.Kind == expr.All)}
 	if sub.Kind == expr.Exists {
 		s.limit = 1
 	}
@@ -69,7 +69,7 @@ func (s *subplan) Run(fn func(*vector.Batch) (bool, error)) error {
 		return s.run(fn)
 	}
 	if s.kept == nil {
-		kept := s.space.NewRows(spill.Kept, s.types)
+		kept := s.env.Space.NewRows(spill.Kept, s.types)
 		err := s.run(func(b *vector.Batch) (bool, error) { return true, kept.Add(b.Cols, b.Selection(nil)) })
 		if err == nil {
 			err = kept.Finish()
@@ -78,6 +78,7 @@ func (s *subplan) Run(fn func(*vector.Batch) (bool, error)) error {
 			return err
 		}
 		s.kept = kept
+		s.env.Resting.Rest(s)
 	}
 	for scan, size := s.kept.Scan(), 16; ; size = min(4*size, vector.Size) { // the first rows decide often
 		b, err := scan.Next(min(size, vector.Size))
@@ -88,6 +89,12 @@ func (s *subplan) Run(fn func(*vector.Batch) (bool, error)) error {
 			return err
 		}
 	}
+}
+
+// Release implements op.Releaser.
+func (s *subplan) Release() {
+	s.kept.Close()
+	s.kept = nil
 }
 
 func (s *subplan) run(fn func(*vector.Batch) (bool, error)) error {
@@ -111,6 +118,7 @@ func (s *subplan) run(fn func(*vector.Batch) (bool, error)) error {
 type set struct {
 	b      *Builder
 	node   *plan.Set
+	in     op.Operator // of node.Root, once it is built
 	table  *hash.Table
 	memory *spill.Memory
 	nulls  bool
@@ -157,15 +165,26 @@ func (s *set) Nulls() bool { return s.nulls }
 // Empty tells whether the set has no rows at all.
 func (s *set) Empty() bool { return s.table.Len() == 0 && !s.nulls }
 
+// Release implements op.Releaser.
+func (s *set) Release() {
+	s.memory.Close()
+	s.table, s.memory, s.values = nil, nil, nil
+}
+
 func (s *set) Make() error {
 	if s.table != nil {
 		return nil
 	}
-	in, err := s.b.Build(s.node.Root)
-	if err != nil {
-		return err
+	if s.in == nil {
+		in, err := s.b.Build(s.node.Root)
+		if err != nil {
+			return err
+		}
+		s.in = in
 	}
+	in := s.in
 	defer in.Close()
+	s.nulls = false
 	var keys []*types.Type
 	var collations []types.OID
 	out := s.node.Root.Output()
@@ -188,6 +207,7 @@ func (s *set) Make() error {
 		}
 		if b == nil {
 			s.table, s.memory = table.Sealed(), memory
+			s.b.Env.Resting.Rest(s)
 			return nil
 		}
 		s.sel = s.sel[:0]

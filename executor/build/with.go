@@ -53,6 +53,14 @@ func (k *with) close() {
 	}
 }
 
+// Release implements op.Releaser: the next execution runs the query again.
+func (k *with) Release() {
+	for _, p := range k.parts {
+		p.Close()
+	}
+	k.parts, k.rows, k.err = nil, 0, nil
+}
+
 // Part gives part n of a run for the values at hand.
 func (k *with) Part(n int) (*spill.Rows, error) {
 	if n == 0 && k.err == nil && (k.parts == nil || !k.stays()) {
@@ -101,16 +109,15 @@ func (k *with) stays() bool {
 }
 
 func (k *with) start() (err error) {
-	k.close()
+	if k.close(); k.parts == nil {
+		k.b.Env.Resting.Rest(k)
+	}
 	if k.in == nil {
 		if k.in, err = k.b.Build(k.node.Root); err != nil {
 			return err
 		}
 	}
-	for _, p := range k.parts {
-		p.Close()
-	}
-	k.parts, k.rows = nil, 0
+	k.Release()
 	k.begin()
 	k.outer = k.outer[:0]
 	for _, id := range k.node.Outer {

@@ -33,7 +33,8 @@ type Sort struct {
 	top    *eval.Eval
 	skip   *eval.Eval
 	sorter *Sorter
-	pieces *pieces // nil: the whole input is sorted at once
+	spare  *vector.Batch // of the last sorter, or nil
+	pieces *pieces       // nil: the whole input is sorted at once
 	node   *plan.Sort
 	usage  budget.Usage
 	out    vector.Batch
@@ -88,7 +89,7 @@ func (s *Sort) Open() error {
 			limit = -1 // more than there can be
 		}
 	}
-	s.sorter = NewSorter(s.env.Space, s.types, s.keys, s.places, int(limit))
+	s.sorter, s.spare = newSorter(s.env.Space, s.types, s.keys, s.places, int(limit), s.spare), nil
 	s.sorter.Interrupt = s.env.Interrupt
 	if s.node.Best != nil {
 		if s.env.Worst == nil {
@@ -210,6 +211,7 @@ func (s *Sort) Close() {
 
 func (s *Sort) close() {
 	if s.sorter != nil {
+		s.spare = s.sorter.spare()
 		s.sorter.Close()
 		s.sorter = nil
 	}

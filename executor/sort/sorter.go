@@ -50,7 +50,29 @@ type Sorter struct {
 // NewSorter makes a sorter of rows of the given types, of which the columns at places
 // are the keys.
 func NewSorter(space *spill.Space, columns []*types.Type, keys []Key, places []int, limit int) *Sorter {
-	return &Sorter{space: space, memory: space.Sorting(), types: columns, keys: keys, places: places, limit: limit, rows: vector.NewBatch(columns, 1)}
+	return newSorter(space, columns, keys, places, limit, nil)
+}
+
+// newSorter is NewSorter with a batch whose memory it reuses, or nil.
+func newSorter(space *spill.Space, columns []*types.Type, keys []Key, places []int, limit int, rows *vector.Batch) *Sorter {
+	if rows == nil {
+		rows = vector.NewBatch(columns, 1)
+	} else {
+		for i, v := range rows.Cols {
+			v.Init(columns[i], 1)
+		}
+		rows.N = 0
+	}
+	return &Sorter{space: space, memory: space.Sorting(), types: columns, keys: keys, places: places, limit: limit, rows: rows}
+}
+
+// spare returns the batch of a small sort, for the next one; else nil.
+func (s *Sorter) spare() *vector.Batch {
+	const maxBytes = 48 << 10
+	if s.onDisk || s.rows == nil || spill.Size(s.rows) > maxBytes {
+		return nil
+	}
+	return s.rows
 }
 
 // Add copies rows.

@@ -48,6 +48,7 @@ type Space struct {
 	meter *Meter
 
 	blocks atomic.Int64 // written so far
+	large  atomic.Bool  // see WasLarge
 
 	opened sync.Mutex // several goroutines of a statement may make files
 	open   map[*File]bool
@@ -56,8 +57,14 @@ type Space struct {
 const blocksPerRow = 256
 
 func (s *Space) memory(limit int64) *Memory {
-	return &Memory{lease: s.Memory.Lease(limit).Spare(s.Spare), rows: s.Rows, blocks: &cmp.Or(s.whole, s).blocks, meter: s.meter}
+	return &Memory{lease: s.Memory.Lease(limit).Spare(s.Spare), rows: s.Rows, statement: cmp.Or(s.whole, s), meter: s.meter}
 }
+
+const largeBytes = 512 << 10
+
+// WasLarge reports whether an operator has held more than largeBytes. Closed operators may still refer to those rows, which no budget
+// counts, so they should not be kept for another execution.
+func (s *Space) WasLarge() bool { return s != nil && s.large.Load() }
 
 // Sorting is the memory of an operator that sorts or keeps rows.
 func (s *Space) Sorting() *Memory {
@@ -96,11 +103,11 @@ func (s *Space) Close() {
 
 // Memory is what one operator holds.
 type Memory struct {
-	lease   budget.Lease
-	rows    int
-	blocks  *atomic.Int64 // of the statement
-	meter   *Meter        // or nil
-	metered int64
+	lease     budget.Lease
+	rows      int
+	statement *Space // or nil
+	meter     *Meter // or nil
+	metered   int64
 }
 
 // Full tells whether so many rows, or bytes, are more than the operator should hold.
@@ -108,7 +115,7 @@ func (m *Memory) Full(rows int, bytes int64) bool {
 	return m.rows > 0 && rows > m.mostRows() || m.lease.Over(bytes)
 }
 
-func (m *Memory) mostRows() int { return m.rows + int(m.blocks.Load()/blocksPerRow) }
+func (m *Memory) mostRows() int { return m.rows + int(m.statement.blocks.Load()/blocksPerRow) }
 
 // Chunk is how many of n rows to take at once, so that Full is asked in time.
 func (m *Memory) Chunk(n int) int {
@@ -120,7 +127,9 @@ func (m *Memory) Chunk(n int) int {
 
 // Hold says how many bytes are held now; an error is that of the statement (53200).
 func (m *Memory) Hold(bytes int64) error {
-	m.count(bytes)
+	if m.count(bytes); bytes > largeBytes && m.statement != nil && !m.statement.large.Load() {
+		m.statement.large.Store(true)
+	}
 	err := m.lease.Set(bytes)
 	var e *budget.Exceeded
 	if errors.As(err, &e) {

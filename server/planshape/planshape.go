@@ -127,37 +127,24 @@ func Constant(n plan.Node) bool {
 
 // Reopenable reports whether Open resets all operator state, so that an execution can be reused with other parameters.
 func Reopenable(p *plan.Plan) bool {
-	if len(p.CTEs) > 0 || p.Routes { // it knows partitions as they were when it met them
-		return false
+	ok := !p.Routes // it knows partitions as they were when it met them
+	for _, tree := range p.Trees() {
+		plan.Walk(tree, func(n plan.Node) { ok = ok && reopenable(p, n) })
 	}
-	var each func(n plan.Node) bool
-	each = func(n plan.Node) bool {
-		if insert, ok := n.(*plan.Insert); ok && insert.Change.Table.Relation.Source != nil {
-			return false
-		}
-		switch n.(type) {
-		case *plan.Scan, *plan.RowKeys, *plan.Result, *plan.Values, *plan.Project, *plan.Filter, *plan.Limit, *plan.Insert, *plan.Update, *plan.Delete,
-			*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate, *plan.Nearest:
-		case *plan.Append:
-			if p.Command != logical.Select {
-				return false
-			}
-		default:
-			return false
-		}
-		for _, in := range n.Inputs() {
-			if !each(in) {
-				return false
-			}
-		}
+	return ok
+}
+
+func reopenable(p *plan.Plan, n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Scan, *plan.RowKeys, *plan.Result, *plan.Values, *plan.Project, *plan.Filter, *plan.Limit, *plan.Update, *plan.Delete,
+		*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate, *plan.Nearest, *plan.CTEScan, *plan.Distinct, *plan.Unique, *plan.Window, *plan.Memo:
 		return true
+	case *plan.Insert:
+		return n.Change.Table.Relation.Source == nil
+	case *plan.Append:
+		return p.Command == logical.Select && !p.Changes()
 	}
-	for q, sub := range p.Subplans {
-		if sub.Set != nil || q.Kind == expr.Any || q.Kind == expr.All || !each(sub.Root) {
-			return false // these keep rows
-		}
-	}
-	return each(p.Root)
+	return false
 }
 
 // Shareable reports whether other sessions may run a plan. It must not have been chosen for one session's parameter values or hints.

@@ -600,7 +600,7 @@ func (x *execution) close() {
 		p.slow, p = x.env.Params, nil
 	}
 	if k := x.keeper; k != nil {
-		if x.keeper = nil; (x.ended || x.stopped) && k.idle == nil {
+		if x.keeper = nil; (x.ended || x.stopped) && k.idle == nil && !x.env.Space.WasLarge() {
 			if k.many {
 				x.session.lifts.rest(k)
 			}

@@ -24,6 +24,7 @@ type subquery struct {
 	during uint64 // the execution that value is of
 	tests  []*Eval
 	layout Layout
+	opened uint64 // the execution that set, runs and none belong to
 	set    Set
 	left   []*Eval // of the set
 	runs   int
@@ -167,6 +168,9 @@ func (a *assigned) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 
 func (s *subquery) open() error {
 	if s.plan != nil {
+		if s.opened != s.env.Execution {
+			s.opened, s.set, s.runs, s.none = s.env.Execution, s.plan.Set(), 0, nil
+		}
 		return nil
 	}
 	if s.env.Subplan == nil {
@@ -176,7 +180,7 @@ func (s *subquery) open() error {
 	if err != nil {
 		return err
 	}
-	s.plan = plan
+	s.plan, s.opened = plan, s.env.Execution
 	if s.n.Kind == expr.Any || s.n.Kind == expr.All {
 		layout := Layout{}
 		for i, id := range plan.Columns() {
