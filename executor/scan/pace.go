@@ -7,8 +7,9 @@ import (
 
 // pace lets a long scan, and all that is done to its rows, give way to short transactions.
 type pace struct {
-	rows  int                // read since the session was last asked
-	since datetime.Timestamp // op.Session.GiveWay's
+	execution uint64             // many short executions of a prepared statement are no long scan
+	rows      int                // read since the session was last asked
+	since     datetime.Timestamp // op.Session.GiveWay's
 }
 
 // paceRows is after how many rows the session is asked.
@@ -17,6 +18,9 @@ const paceRows = 2 * vector.Size
 // giveWay counts rows that were read, and may wait.
 func (s *Table) giveWay(rows int) {
 	p := &s.pace
+	if p.execution != s.env.Execution {
+		*p = pace{execution: s.env.Execution}
+	}
 	if p.rows += rows; p.rows < paceRows {
 		return
 	}

@@ -1,0 +1,38 @@
+package scan
+
+import (
+	"context"
+	"testing"
+
+	"datapunk/executor/op"
+	"datapunk/sql/eval"
+	"datapunk/sql/function"
+	"datapunk/types/datetime"
+)
+
+type throttlingSession struct {
+	op.Session
+	calls int
+}
+
+func (s *throttlingSession) GiveWay(context.Context, datetime.Timestamp) datetime.Timestamp {
+	s.calls++
+	return 1
+}
+
+func TestShortExecutionsAreNotThrottled(t *testing.T) {
+	t.Parallel()
+	session := &throttlingSession{}
+	s := &Table{env: &op.Env{Env: &eval.Env{Env: &function.Env{}}, Session: session}, yielding: true}
+	s.whole = &s.counting
+	for range 10 {
+		s.env.Execution++
+		s.giveWay(paceRows - 1)
+	}
+	if session.calls != 0 {
+		t.Errorf("short executions gave way %d times", session.calls)
+	}
+	if s.giveWay(1); session.calls != 1 {
+		t.Errorf("a long execution gave way %d times", session.calls)
+	}
+}
