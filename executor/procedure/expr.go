@@ -184,7 +184,7 @@ func (f *frame) fillParams(uses []use, env *eval.Env) {
 		case v.row.apart != nil:
 			out[i] = v.row.place(u.field).whole()
 		default:
-			out[i] = v.row.fields[u.field]
+			out[i] = v.row.field(u.field)
 		}
 	}
 }

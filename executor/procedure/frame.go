@@ -43,8 +43,10 @@ type variable struct {
 
 // row is the value of a record.
 type row struct {
-	shape   *shape // nil: not assigned yet
-	fields  []*vector.Vector
+	shape   *shape           // nil: not assigned yet
+	fields  []*vector.Vector // nil for one that is still in source
+	source  []*vector.Vector // the batch of a FOR loop, or nil
+	at      int              // the record's row in source
 	apart   []*apart         // for fields as for variables, or nil
 	lent    []*vector.Vector // fields of a trigger's row, which are the caller's: they are copied before they change
 	memory  []eval.Register  // of fields, or nil
@@ -279,7 +281,7 @@ func (r *row) shapeFor(t *types.Type, fields []types.Field) *shape {
 func (f *frame) fill(n int, s *shape, cols []*vector.Vector, i int, fields []types.Field) error {
 	var converted []*vector.Vector
 	for k := range min(len(cols), len(s.fields)) {
-		if from, to := &fields[k], &s.fields[k]; from.Type != to.Type || to.Mod >= 0 && to.Mod != from.Mod {
+		if from, to := &fields[k], &s.fields[k]; !assignable(from, to) {
 			v, err := f.cast(cols[k], i, from.Type, to.Type, to.Mod)
 			if err != nil {
 				return err
@@ -306,6 +308,42 @@ func (f *frame) fill(n int, s *shape, cols []*vector.Vector, i int, fields []typ
 		}
 	}
 	return nil
+}
+
+// assignable reports whether a value needs no cast.
+func assignable(from, to *types.Field) bool {
+	return from.Type == to.Type && (to.Mod < 0 || to.Mod == from.Mod)
+}
+
+// accepts reports whether rows of some columns have the shape without a conversion.
+func (s *shape) accepts(fields []types.Field) bool {
+	return slices.EqualFunc(fields, s.fields, func(from, to types.Field) bool { return assignable(&from, &to) })
+}
+
+// refer assigns row i of columns that the record's shape accepts. Fields are copied at their first use, so the columns must not
+// change before detach.
+func (r *row) refer(cols []*vector.Vector, i int) {
+	r.source, r.at, r.present, r.apart = cols, i, true, nil
+	clear(r.fields)
+}
+
+// field returns field k, without the changes in r.apart.
+func (r *row) field(k int) *vector.Vector {
+	if r.fields[k] == nil {
+		r.store(k, r.source[k], r.at)
+	}
+	return r.fields[k]
+}
+
+// detach copies the fields that are still in the source. r may be nil.
+func (r *row) detach() {
+	if r == nil || r.source == nil {
+		return
+	}
+	for k := range r.fields {
+		r.field(k)
+	}
+	r.source = nil
 }
 
 // store copies row i of a vector into field k.

@@ -115,6 +115,7 @@ func (f *frame) over(c Cursor, named bool, target int, label string, list []lang
 	c.Pin()
 	f.loops = append(f.loops, c)
 	defer func() {
+		f.vars[target].row.detach()
 		if n := len(f.loops); n > 0 && f.loops[n-1] == c {
 			f.loops = f.loops[:n-1]
 		}
@@ -125,10 +126,12 @@ func (f *frame) over(c Cursor, named bool, target int, label string, list []lang
 		kept.AppendRows(b.Cols, b.Selection(nil))
 		return nil
 	}
+	var direct *shape // of the target, if that is a record that needs no casts
 	for size := int64(10); ; size = 50 {
 		if named {
 			size = 1
 		}
+		f.vars[target].row.detach()
 		kept.N = 0
 		for _, v := range kept.Cols {
 			v.Init(v.Type, int(size))
@@ -147,8 +150,12 @@ func (f *frame) over(c Cursor, named bool, target int, label string, list []lang
 		}
 		for i := range int(n) {
 			f.at, found = around, true
-			if err := f.setRow(target, kept.Cols, i, fields); err != nil {
+			if r := f.vars[target].row; direct != nil && r.shape == direct {
+				r.refer(kept.Cols, i)
+			} else if err := f.setRow(target, kept.Cols, i, fields); err != nil {
 				return next, err
+			} else if r != nil && r.shape.accepts(fields) {
+				direct = r.shape
 			}
 			again := true
 			if again, how, err = f.body(label, list); !again {

@@ -34,6 +34,7 @@ func (r *row) place(k int) place {
 	if r.apart == nil {
 		r.apart = make([]*apart, len(r.fields))
 	}
+	r.field(k)
 	return place{&r.fields[k], &r.apart[k]}
 }
 
@@ -58,6 +59,7 @@ func (v *variable) whole() *vector.Vector {
 
 // whole is the values of all fields.
 func (r *row) whole() []*vector.Vector {
+	r.detach()
 	for k, a := range r.apart {
 		if a != nil {
 			r.place(k).whole()

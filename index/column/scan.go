@@ -393,7 +393,12 @@ func (s *Scan) fetch(ctx context.Context, segment *Segment, t *types.Type) (*Col
 
 // find is the first row from one on whose key is not before another, and whether it is that.
 func (c *Column) find(key []byte, from, rows int) (int, bool) {
-	step := 1
+	for near := min(from+2, rows); from < near; from++ { // after a bulk update
+		if order := c.order(from, key); order >= 0 {
+			return from, order == 0
+		}
+	}
+	step := 2
 	for from+step < rows && c.order(from+step-1, key) < 0 { // what is changed often lies together
 		from, step = from+step, 2*step
 	}
