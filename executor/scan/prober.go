@@ -23,8 +23,8 @@ type prober struct {
 }
 
 const (
-	// entriesPerProbe are copied in a fraction of the time of a search.
-	entriesPerProbe = 32
+	// entriesPerProbe are copied in about the time of a search.
+	entriesPerProbe = 96
 	// Beyond these, the copy is given up.
 	maxCopiedEntries, maxCopiedBytes = 1 << 15, 1 << 30
 )
@@ -126,6 +126,13 @@ func (s *copyScanner) Next(_ context.Context, batch *kv.Batch, limit int) error 
 		batch.Append(s.entries.Key(s.next), s.entries.Value(s.next))
 	}
 	return nil
+}
+
+// Lend is Next without a copy.
+func (s *copyScanner) Lend(limit int) (entries *kv.Batch, from, to int) {
+	from = s.next
+	s.next = max(from, min(from+limit, s.end))
+	return s.entries, from, s.next
 }
 
 func (*copyScanner) Close() {}

@@ -3,6 +3,7 @@ package extent
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"datapunk/kv"
 	"datapunk/types/extent"
@@ -18,7 +19,7 @@ type skipScan struct {
 	rest   kv.Span
 	ahead  int // entries to read next, 0 before a seek
 	done   bool
-	rows   kv.Batch
+	rows   *kv.Batch // from batches, or nil
 }
 
 // How many entries are read at once. A seek costs about as much as the fewest.
@@ -32,16 +33,17 @@ func (s *skipScan) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 		if s.ahead == 0 {
 			s.seek()
 		}
-		if err := s.in.Next(ctx, &s.rows, min(s.ahead, limit-batch.Len())); err != nil {
+		rows, from, to, err := s.read(ctx, min(s.ahead, limit-batch.Len()))
+		if err != nil {
 			return err
 		}
 		var form []byte
 		inside := false
-		for i := range s.rows.Len() {
-			form = s.rows.Key(i)[len(s.prefix):]
+		for i := from; i < to; i++ {
+			form = rows.Key(i)[len(s.prefix):]
 			if inside = s.region.Has(form); inside {
-				batch.Append(s.rows.Key(i), s.rows.Value(i))
-				size += len(s.rows.Value(i))
+				batch.Append(rows.Key(i), rows.Value(i))
+				size += len(rows.Value(i))
 			}
 		}
 		switch {
@@ -55,6 +57,27 @@ func (s *skipScan) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 		}
 	}
 	return nil
+}
+
+// lender is a scanner of entries in memory. Lend is Next without a copy.
+type lender interface {
+	Lend(limit int) (entries *kv.Batch, from, to int)
+}
+
+// batches are reused, since a join makes a skipScan for each row, and entries may hold large shapes.
+var batches = sync.Pool{New: func() any { return new(kv.Batch) }}
+
+// read returns the next entries as a part of a batch.
+func (s *skipScan) read(ctx context.Context, limit int) (rows *kv.Batch, from, to int, err error) {
+	if l, ok := s.in.(lender); ok {
+		rows, from, to = l.Lend(limit)
+		return rows, from, to, nil
+	}
+	if s.rows == nil {
+		s.rows = batches.Get().(*kv.Batch)
+	}
+	err = s.in.Next(ctx, s.rows, limit)
+	return s.rows, 0, s.rows.Len(), err
 }
 
 func (s *skipScan) seek() {
@@ -75,5 +98,9 @@ func (s *skipScan) Close() {
 	if s.in != nil {
 		s.in.Close()
 		s.in = nil
+	}
+	if s.rows != nil {
+		batches.Put(s.rows)
+		s.rows = nil
 	}
 }
