@@ -129,7 +129,7 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 	for limit = min(limit, max(firstRows, s.returned/4)); s.cursor != nil && batch.Len() < limit; s.returned++ {
 		rowKey, err := s.cursor.Next()
 		if rowKey == nil || err != nil {
-			s.cursor = nil
+			s.Close()
 			return err
 		}
 		s.entry = index.AppendRowKey(s.entry[:0], rowKey)
@@ -139,4 +139,10 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 }
 
 func (*scanner) Again(kv.Span) bool { return false }
-func (s *scanner) Close()           { s.cursor = nil }
+
+func (s *scanner) Close() {
+	if c, ok := s.cursor.(interface{ Release() }); ok {
+		c.Release()
+	}
+	s.cursor = nil
+}

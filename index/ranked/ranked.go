@@ -108,7 +108,8 @@ type Query struct {
 	Null  bool
 }
 
-// Cursor returns the rows of a search. It keeps no scanner open between calls.
+// Cursor returns the rows of a search. It keeps no scanner open between calls. If it has a method Release(), that is
+// called after its last use.
 type Cursor interface {
 	// Next returns the key of the next row, or nil after the last. No row comes twice.
 	Next() ([]byte, error)

@@ -1,6 +1,7 @@
 package hnsw
 
 import (
+	"encoding/binary"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -79,7 +80,7 @@ func BenchmarkNavigation(b *testing.B) {
 		const queries = 1600
 		lost, visited := 0, 0
 		for q := range queries {
-			s, entry := newTraversal(x, store, must(x.space.Query(vector(q)))), openGraph(x, store).entry.id
+			s, entry := newTraversal(x, store, must(x.space.Query(vector(q))), 100), openGraph(x, store).entry.id
 			s.descend(entry, x.levelsOf(entry), 40)
 			if must(strconv.Atoi(string(s.rowKey(s.reserve[0].Item))))%clusters != q%clusters {
 				lost++
@@ -88,5 +89,25 @@ func BenchmarkNavigation(b *testing.B) {
 		}
 		b.ReportMetric(100*float64(lost)/queries, "%lost-"+name)
 		b.ReportMetric(float64(visited)/queries, "nodes-"+name)
+	}
+}
+
+func TestAddUnseenDecodesIDsOfAllLengths(t *testing.T) {
+	t.Parallel()
+	var want []uint64
+	var edges []byte
+	for bit := 1; bit < 64; bit++ {
+		want = append(want, 1<<bit-1, 1<<bit)
+	}
+	for _, id := range slices.Concat(want, want, want[:3]) {
+		edges = binary.AppendUvarint(edges, id)
+	}
+	var s traversal
+	for range 2 {
+		s.seen.reset(1 << 40)
+		s.ids = nil
+		if s.addUnseen(edges, 0); s.err != nil || !slices.Equal(s.ids, want) {
+			t.Fatalf("got %v, %v; want %v", s.ids, s.err, want)
+		}
 	}
 }

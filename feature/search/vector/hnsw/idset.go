@@ -1,8 +1,9 @@
 package hnsw
 
-// idSet is a sparse bitmap of node ids: a hash table of 64-bit words, with linear probing. A search tests each edge against one,
-// which takes several times as long with a map.
+// idSet is a bitmap of node ids: an array for the first ones, and a hash table of 64-bit words with linear probing for the rest. A search
+// tests each edge against one, which takes several times as long with a map.
 type idSet struct {
+	dense []uint64
 	words []idWord // a power of two, at most half used
 	used  int
 }
@@ -11,6 +12,15 @@ type idSet struct {
 type idWord struct{ index, bits uint64 }
 
 func newIDSet() idSet { return idSet{words: make([]idWord, 1024)} }
+
+// reset empties the set, and prepares it for ids up to about last.
+func (s *idSet) reset(last uint64) {
+	const maxDenseWords = 1 << 14
+	if s.used > 0 || s.words == nil {
+		s.words, s.used = newIDSet().words, 0
+	}
+	s.dense = append(s.dense[:0], make([]uint64, min(last/64+1, maxDenseWords))...)
+}
 
 func (s *idSet) find(index uint64) *idWord {
 	const fibonacci = 0x9e3779b97f4a7c15
@@ -21,9 +31,18 @@ func (s *idSet) find(index uint64) *idWord {
 	}
 }
 
-func (s *idSet) has(id uint64) bool { return s.find(id/64).bits&(1<<(id%64)) != 0 }
+func (s *idSet) has(id uint64) bool {
+	if id/64 < uint64(len(s.dense)) {
+		return s.dense[id/64]&(1<<(id%64)) != 0
+	}
+	return s.find(id/64).bits&(1<<(id%64)) != 0
+}
 
 func (s *idSet) add(id uint64) {
+	if id/64 < uint64(len(s.dense)) {
+		s.dense[id/64] |= 1 << (id % 64)
+		return
+	}
 	w := s.find(id / 64)
 	if w.bits == 0 {
 		s.used++

@@ -34,7 +34,7 @@ func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 		return nil, err
 	}
 	g := openGraph(x, q)
-	s := &scan{Scan: rows, traversal: newTraversal(x, q, rows.Point), query: q,
+	s := &scan{Scan: rows, traversal: newTraversal(x, q, rows.Point, g.lastID), query: q,
 		iterative: x.env.Setting("hnsw.iterative_scan") != "off", maxVisited: int(g.lastID / lookupCost)}
 	s.width, _ = strconv.Atoi(x.env.Setting("hnsw.ef_search"))
 	s.maxRows, _ = strconv.Atoi(x.env.Setting("hnsw.max_scan_tuples"))
@@ -43,7 +43,13 @@ func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 		s.descend(g.entry.id, x.levelsOf(g.entry.id), s.width)
 		s.queue, s.Round = s.next(0, s.width), s.addNext
 	}
-	return rows, cmp.Or(g.err, s.err)
+	return s, cmp.Or(g.err, s.err)
+}
+
+// Release is the optional method of a ranked.Cursor.
+func (s *scan) Release() {
+	s.traversal.release()
+	s.traversal = nil
 }
 
 // addNext adds the next row from the graph.

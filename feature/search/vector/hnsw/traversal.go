@@ -3,7 +3,9 @@ package hnsw
 import (
 	"cmp"
 	"encoding/binary"
+	"math/bits"
 	"slices"
+	"sync"
 
 	"datapunk/feature/search/vector/space"
 	"datapunk/index"
@@ -47,12 +49,9 @@ type traversal struct {
 	collect      func(key, value []byte)
 }
 
-func newTraversal(x *structure, r batchReader, p *space.Point) *traversal {
-	const usualNodes, usualBatch = 768, 128
-	t := &traversal{structure: x, reader: r, point: p, seen: newIDSet(), vertices: make([]vertex, 0, usualNodes),
-		rowKeys: make([]byte, 0, 8*usualBatch), keyEnds: make([]int, 1, usualBatch), reserve: make(space.Heap[int32], 0, usualNodes)}
-	t.ids, t.keyBytes = make([]uint64, 0, usualBatch), make([]byte, 0, usualBatch*(len(x.Prefix)+9))
-	t.keys, t.values = make([][]byte, 0, usualBatch), make([][]byte, 0, usualBatch)
+// traversals keeps the buffers of finished searches.
+var traversals = sync.Pool{New: func() any {
+	t := &traversal{}
 	t.collect = func(key, value []byte) {
 		for t.ids[len(t.values)] != idOf(key) {
 			t.values = append(t.values, nil)
@@ -60,6 +59,25 @@ func newTraversal(x *structure, r batchReader, p *space.Point) *traversal {
 		t.values = append(t.values, value)
 	}
 	return t
+}}
+
+// newTraversal begins the search of a graph with ids up to lastID.
+func newTraversal(x *structure, r batchReader, p *space.Point, lastID uint64) *traversal {
+	t := traversals.Get().(*traversal)
+	t.structure, t.reader, t.point, t.err = x, r, p, nil
+	t.vertices, t.rowKeys, t.keyEnds, t.reserve = t.vertices[:0], t.rowKeys[:0], append(t.keyEnds[:0], 0), t.reserve[:0]
+	t.beam.nearest, t.beam.frontier = t.beam.nearest[:0], t.beam.frontier[:0]
+	t.seen.reset(lastID)
+	return t
+}
+
+// release ends the use of a traversal.
+func (t *traversal) release() {
+	const maxPooledNodes = 1 << 14
+	if t.structure, t.reader, t.point, t.cache = nil, nil, nil, (codeCache{}); cap(t.vertices) <= maxPooledNodes {
+		clear(t.values[:cap(t.values)])
+		traversals.Put(t)
+	}
 }
 
 // descend searches the levels above 0. Every node that it visits remains a candidate for the levels below.
@@ -167,20 +185,41 @@ func (t *traversal) expand(batch []*vertex, level int) {
 }
 
 // addUnseen follows the edges of a level and of those above it. The latter lead a resumed search to other clusters.
+// The processor cannot predict the length of an id or whether it is new, so the usual case branches on neither.
 func (t *traversal) addUnseen(edges []byte, level int) {
+	n, dense := len(t.ids), t.seen.dense
+	ids := slices.Grow(t.ids, len(edges))[:n+len(edges)]
 	for len(edges) > 0 {
-		id, size := binary.Uvarint(edges)
-		if size <= 0 {
-			t.corrupt()
-			return
+		id, size := uint64(0), 5
+		if len(edges) >= 4 {
+			id, size = shortUvarint(binary.LittleEndian.Uint32(edges))
 		}
-		if edges = edges[size:]; id == 0 {
+		if size > 4 {
+			if id, size = binary.Uvarint(edges); size <= 0 {
+				t.corrupt()
+				return
+			}
+		}
+		switch edges, ids[n] = edges[size:], id; {
+		case id == 0:
 			level--
-		} else if level <= 0 && !t.seen.has(id) {
+		case level > 0:
+		case id/64 < uint64(len(dense)):
+			n += int(^dense[id/64] >> (id % 64) & 1)
+			dense[id/64] |= 1 << (id % 64)
+		case !t.seen.has(id):
 			t.seen.add(id)
-			t.ids = append(t.ids, id)
+			n++
 		}
 	}
+	t.ids = ids[:n]
+}
+
+// shortUvarint decodes a uvarint from its first four bytes, in little-endian order. The size is 5 if it has more.
+func shortUvarint(x uint32) (value uint64, size int) {
+	last := ^x & 0x80808080
+	x &= last ^ (last - 1)
+	return uint64(x&0x7f | x>>1&0x3f80 | x>>2&0x1fc000 | x>>3&0xfe00000), bits.TrailingZeros32(last)/8 + 1
 }
 
 // score offers the nodes t.ids to the beam, unless they are deleted.
