@@ -34,7 +34,7 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	} else if slices.ContainsFunc(o.Order, foreign) {
 		return nil
 	}
-	quiet := !slices.ContainsFunc(o.Order, loud)
+	quiet := !slices.ContainsFunc(o.Order, loud) || s.wanted.sortsWholeScan() && !slices.ContainsFunc(a.List, s.hasRankedPath)
 	o.List = slices.Clone(a.List)
 	for i, n := range o.List {
 		if ordered := s.orderedLeaf(n); ordered != nil {

@@ -32,6 +32,16 @@ type ordering struct {
 	replaced int
 	ranking  ranking
 	from     []logical.FromItem
+	where    expr.Expr // or nil
+}
+
+// sortsWholeScan reports whether the query computes the keys for every row that the scan of its one table returns.
+func (o *ordering) sortsWholeScan() bool {
+	if len(o.from) != 1 || o.where != nil && (expr.HasSubquery(o.where) || volatile(o.where)) {
+		return false
+	}
+	t, ok := o.from[0].(*logical.TableRef)
+	return ok && len(t.Secure) == 0
 }
 
 // unknownLimit is the share of the rows that a LIMIT is thought to take whose value is not known, as in PostgreSQL.
@@ -42,7 +52,7 @@ func (s *Search) want(q *logical.Query) *ordering {
 	if len(q.From) == 0 || q.SetReturning && !orderedFirst(q) {
 		return nil
 	}
-	o := &ordering{top: s.firstRows(q), share: q.Soon.Share, from: q.From}
+	o := &ordering{top: s.firstRows(q), share: q.Soon.Share, from: q.From, where: q.Where}
 	if o.on = len(q.On); o.on > 0 && (o.on > len(q.OrderBy) || q.Grouped || len(q.Windows) > 0) {
 		o.top = 0
 	}

@@ -25,3 +25,11 @@ EXPLAIN SELECT * FROM feed ORDER BY film LIMIT ('1' || '0')::int;
 -- The columns of a union have the statistics of its larger side.
 EXPLAIN SELECT * FROM feed f JOIN credit c ON c.id = f.id WHERE c.film = 3;
 EXPLAIN SELECT film, count(*) FROM feed GROUP BY film;
+-- A key that may fail is computed for a parent without an index, unless a join may leave its rows out.
+CREATE TABLE base (id int, code text);
+CREATE TABLE derived () INHERITS (base);
+INSERT INTO derived SELECT g, g FROM generate_series(1, 5000) g;
+CREATE INDEX ON derived ((code::int));
+ANALYZE base, derived;
+EXPLAIN SELECT id FROM base ORDER BY code::int LIMIT 3;
+EXPLAIN SELECT id FROM base WHERE id IN (SELECT id FROM credit) ORDER BY code::int LIMIT 3;
