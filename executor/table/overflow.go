@@ -8,6 +8,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/types"
 	"datapunk/types/rowcodec"
 	"datapunk/types/vector"
 
@@ -69,6 +70,7 @@ func (t *Table) ValueKey(id kv.ValueID) []byte {
 
 // Expansion returns the kv.Batch.Expansion of a reader of some columns.
 func (t *Table) Expansion(columns []int16) func(row []byte) int {
+	columns = slices.DeleteFunc(slices.Clone(columns), func(n int16) bool { return n <= 0 || t.Types[n-1].Phys != types.Bytes })
 	return func(row []byte) (size int) {
 		if !rowcodec.HasPointers(row) {
 			return 0

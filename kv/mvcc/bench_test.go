@@ -94,7 +94,12 @@ func BenchmarkPrefetch(b *testing.B) {
 					keys[i] = append(keys[i][:0], numberedKey(rand.IntN(rows))...)
 				}
 				if prefetch {
-					c.Prefetch(keys)
+					var found [PrefetchKeys]Lookup
+					c.GetBatch(keys, All, &found)
+					for _, f := range found {
+						copy(row, f.Value)
+					}
+					continue
 				}
 				for _, key := range keys {
 					v, _, _ := c.Get(key, All)

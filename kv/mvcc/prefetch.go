@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"runtime"
 	"sync/atomic"
+
+	"datapunk/kv"
 )
 
 const (
@@ -15,28 +17,44 @@ const (
 	lineBytes          = 64
 )
 
-// Prefetch loads the records of the first PrefetchKeys keys into the processor's cache. Get waits for memory several times
-// per key; here the waits overlap. Taking a lock would serialize them, so all locks are taken first, in ascending order.
-func (c *Cache) Prefetch(keys [][]byte) {
-	first, _ := c.shard(keys[0])
-	first.RLock()
-	small := first.size < prefetchShardBytes
-	first.RUnlock()
-	if small {
-		return
-	}
+// Lookup is what the cache knows of a key.
+type Lookup struct {
+	Value       []byte
+	Known, Live bool
+}
+
+// GetBatch is Get for at most PrefetchKeys keys. Get waits for memory several times per key; here the waits overlap. Taking a lock
+// would serialize them, so all locks are taken first, in ascending order.
+func (c *Cache) GetBatch(keys [][]byte, snap kv.Timestamp, out *[PrefetchKeys]Lookup) {
 	hashes := make([]uint64, 0, PrefetchKeys)
-	var shards uint64 // a bit for each
-	for _, key := range keys[:min(len(keys), PrefetchKeys)] {
+	var shards, hits uint64 // a bit for each shard, and for each key
+	for _, key := range keys {
 		_, hash := c.shard(key)
 		hashes, shards = append(hashes, hash), shards|1<<(hash%cacheShards)
 	}
 	for rest := shards; rest != 0; rest &= rest - 1 {
 		c.shards[bits.TrailingZeros64(rest)].RLock()
 	}
-	runtime.KeepAlive(c.touch(hashes))
+	first := &c.shards[hashes[0]%cacheShards]
+	if first.size >= prefetchShardBytes {
+		runtime.KeepAlive(c.touch(hashes))
+	}
+	for k, hash := range hashes {
+		s := &c.shards[hash%cacheShards]
+		i, place := s.find(keys[k], hash)
+		v, found, known := s.visible(place, snap)
+		if out[k] = (Lookup{v.Value, known, found && v.Flags&Deleted == 0}); known && !s.use(i) {
+			hits |= 1 << k
+		}
+	}
 	for rest := shards; rest != 0; rest &= rest - 1 {
 		c.shards[bits.TrailingZeros64(rest)].RUnlock()
+	}
+	first.hits.Add(int64(bits.OnesCount64(hits))) // only the sum over all shards is read
+	for ; hits != 0; hits &= hits - 1 {
+		if k := bits.TrailingZeros64(hits); c.trace.samples(hashes[k]) {
+			c.sample(accessHit, keys[k], hashes[k], len(out[k].Value))
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"datapunk/internal/meter"
 	"datapunk/kv"
@@ -392,17 +393,12 @@ func (r *Reader) open(span kv.Span, sight Sight, reverse bool, since kv.Timestam
 	if since != 0 {
 		opts.PointKeyFilters = store.Between(since+1, All)
 	}
-	if span.Start != nil {
-		opts.LowerBound = store.AppendBare(nil, span.Start)
-	}
-	if span.End != nil {
-		opts.UpperBound = store.AppendBare(nil, span.End)
-	}
-	it, err := r.Store.NewIter(&opts)
-	if err != nil {
+	i := &Iter{r: r, sight: sight, reverse: reverse, since: since, tombstones: since != 0, storage: storageOf(span.Start)}
+	opts.LowerBound, opts.UpperBound = i.encodeBounds(span)
+	var err error
+	if i.it, err = r.Store.NewIter(&opts); err != nil {
 		return nil, store.Wrap("open iterator", err)
 	}
-	i := &Iter{r: r, it: it, sight: sight, reverse: reverse, since: since, tombstones: since != 0, storage: storageOf(span.Start)}
 	if origin, ok := r.Retention.Origin(i.storage); ok && since == 0 {
 		if err := i.openOverlay(span, origin); err != nil {
 			return nil, errors.Join(err, i.Close())
@@ -411,10 +407,9 @@ func (r *Reader) open(span kv.Span, sight Sight, reverse bool, since kv.Timestam
 	return i, nil
 }
 
-// Again stands before the first row of another span.
-func (i *Iter) Again(span kv.Span) {
-	var low, high []byte
-	i.bounds = i.bounds[:0]
+// encodeBounds returns bounds that are valid until the next call. Pebble copies them.
+func (i *Iter) encodeBounds(span kv.Span) (low, high []byte) {
+	i.bounds = slices.Grow(i.bounds[:0], len(span.Start)+len(span.End)+2)
 	if span.Start != nil {
 		i.bounds = store.AppendBare(i.bounds, span.Start)
 		low = i.bounds
@@ -422,9 +417,13 @@ func (i *Iter) Again(span kv.Span) {
 	if n := len(i.bounds); span.End != nil {
 		i.bounds = store.AppendBare(i.bounds, span.End)
 		high = i.bounds[n:]
-		low = i.bounds[:len(low):len(low)]
 	}
-	i.it.SetBounds(low, high) // copies them
+	return slices.Clip(low), high
+}
+
+// Again stands before the first row of another span.
+func (i *Iter) Again(span kv.Span) {
+	i.it.SetBounds(i.encodeBounds(span))
 	i.started, i.placed = false, false
 	if o := i.overlay; o != nil {
 		o.parent.Again(rekeySpan(span, o.parent.storage))

@@ -11,10 +11,10 @@ const (
 	preloadSlots = 64
 	// preloadAfter is the number of misses in a storage before a pass begins.
 	preloadAfter = 2048
-	// A miss pays for this much sequential reading, which takes about twice as long as the miss did.
-	preloadRows, preloadBytes = 32, 8 << 10
+	// A miss pays for this much sequential reading, which takes about four times as long as the miss did.
+	preloadRows, preloadBytes = 64, 16 << 10
 	// The bounds of a step, in misses. The lower one ends a pass when misses have become rare; the upper one limits latency.
-	minPreloadStep, maxPreloadStep = 16, 64
+	minPreloadStep, maxPreloadStep = 16, 48
 )
 
 // preloader is the state of a sequential pass that copies a storage into the row cache.

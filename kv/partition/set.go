@@ -253,7 +253,7 @@ func (s *Set) Get(key []byte, snap kv.Timestamp, misses *Misses) (f mvcc.Flags, 
 	p := s.Find(key)
 	v, ok, known := p.Cache.Get(key, snap)
 	if known {
-		misses.hit()
+		misses.Hit()
 	} else {
 		v, ok, _, err = s.fill(p, key, snap, misses)
 	}
@@ -265,7 +265,7 @@ func (s *Set) GetOwn(key []byte, sight mvcc.Sight, misses *Misses) (f mvcc.Found
 	p := s.Find(key)
 	v, ok, known := p.Cache.Get(key, sight.Snapshot)
 	if known {
-		misses.hit()
+		misses.Hit()
 	} else {
 		var sure bool
 		if v, ok, sure, err = s.fill(p, key, sight.Snapshot, misses); err != nil {

@@ -52,7 +52,8 @@ func (s *Set) ReaderFor(m *Misses) *mvcc.Reader {
 	return &s.Reader
 }
 
-func (m *Misses) hit() {
+// Hit counts a row that the cache had.
+func (m *Misses) Hit() {
 	m.Meter().Add(meter.Hits, 1)
 	if m.debt.Load() > 0 {
 		m.debt.Add(-hitPays)

@@ -85,12 +85,21 @@ func Version(encoded []byte) (ts kv.Timestamp, kind Kind, ok bool) {
 // compared word by word, without a call.
 func compare(a, b []byte) int {
 	const word, short = 8, 64
+	at := 0
+	// These bytes are in both prefixes. Split would wait for the last byte, which is often in another cache line.
+	for sure := min(len(a), len(b), short) - SuffixLen; at+word <= sure; at += word {
+		if x, y := binary.BigEndian.Uint64(a[at:at+word]), binary.BigEndian.Uint64(b[at:at+word]); x < y {
+			return -1
+		} else if x > y {
+			return 1
+		}
+	}
 	i, j := Split(a), Split(b)
 	n := min(i, j)
 	if n < word || n > short {
 		return compareBytes(a, b)
 	}
-	for at := 0; at < n; at += word {
+	for ; at < n; at += word {
 		p := min(at, n-word) // the last word overlaps the previous one
 		if x, y := binary.BigEndian.Uint64(a[p:p+word]), binary.BigEndian.Uint64(b[p:p+word]); x < y {
 			return -1

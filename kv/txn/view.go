@@ -76,16 +76,27 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 const worthExpecting = 4
 
 func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) error {
-	before, expected := v.t.misses.Count(), false
+	t := v.t
+	before, expected := t.misses.Count(), false
+	var cached [mvcc.PrefetchKeys]mvcc.Lookup
 	for i, key := range keys {
-		if !expected && len(keys)-i >= worthExpecting && v.t.misses.Count() != before {
-			if err := v.t.s.db.set.Expect(keys[i:], v.snap, &v.t.misses); err != nil {
+		if !expected && len(keys)-i >= worthExpecting && t.misses.Count() != before {
+			if err := t.s.db.set.Expect(keys[i:], v.snap, &t.misses); err != nil {
 				return err
 			}
 			expected = true
 		}
-		if !expected && i%mvcc.PrefetchKeys == 0 && len(keys)-i >= worthExpecting {
-			v.t.s.db.set.Find(key).Cache.Prefetch(keys[i:])
+		if i%len(cached) == 0 && len(keys)-i >= worthExpecting && t.serial == nil && !t.busy && t.fault == nil {
+			t.s.db.set.Find(key).Cache.GetBatch(keys[i:min(i+len(cached), len(keys))], v.snap, &cached)
+		}
+		if c := &cached[i%len(cached)]; c.Known {
+			c.Known = false
+			if _, own := t.written(key, v.command); own == nil {
+				if t.misses.Hit(); c.Live {
+					found(key, c.Value)
+				}
+				continue
+			}
 		}
 		value, ok, err := v.Get(ctx, key)
 		if err != nil {
