@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes cmd/datapunk/cpu.pprof anew, by which `make build` inlines and lays out what runs often
-# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, TPC-H, dashboard queries and planning, SECONDS_EACH (20) of each;
+# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, job queues, PL/pgSQL, TPC-H, dashboard queries and planning, SECONDS_EACH (20) of each;
 # DATA: a directory with rows of TPC-H made before; BIN: a binary that was built with -trimpath.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -62,6 +62,9 @@ done
 profile tpch tpch
 profile planning planning
 profile tpcc tpcc -time "${seconds}s" -seed 1 run
+psql -q -v jobs=100000 -f bench/transactional/dequeue/schema.sql -f bench/transactional/loops.sql
+profile queues pgbench -n -M prepared -c 4 -T "$seconds" --file=bench/transactional/dequeue/{advisory,mutex,composite,scheduler}.sql
+profile loops pgbench -n -T "$seconds" -f - <<<'SELECT over_rows(), branches(), fetches(), lookups(), arithmetic(), calls(), triggers()'
 psql -q -f bench/events/schema.sql
 "${GO:-go}" run ./bench/events -rows 1000000 | psql -q -c 'copy events from stdin'
 psql -q -c 'alter table events set (datapunk.columnar = on)' -c 'vacuum analyze events'
