@@ -121,6 +121,9 @@ check-console: $(UI)/node_modules ## lint, type-check and test the console's sou
 check-notes: examples/notes/node_modules
 	cd examples/notes && npm run -s check
 
+check-applications: test/applications/node_modules
+	cd test/applications && npx tsc
+
 env: ## print the flags with which go shares make's build cache
 	@echo "export GOFLAGS='$(GOFLAGS)' CGO_CFLAGS='$(CGO_CFLAGS)'"
 

@@ -11,7 +11,6 @@ PATH=$PATH:$(conda gitea gitea=1.25)
 . bench/servers.sh
 cd test/applications
 [ node_modules -nt package-lock.json ] || npm ci --silent --ignore-scripts
-npx tsc
 export PATH=$pg:$PATH MEDIAWIKI PGHOST=$dir PGUSER=postgres WORK=$dir/work
 
 # drive PROGRAM PORT: runs a program in a new database and directory, and sets used[PORT] to the server's CPU ticks.
