@@ -50,7 +50,10 @@ async function call(method: string, path: string, body?: object, user = "chief")
   const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) });
   const text = await response.text();
   assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
-  record(`${method} ${path}`, { status: response.status, total: response.headers.get("x-total-count"), body: text && JSON.parse(text) });
+  const result = text && JSON.parse(text);
+  // PostgreSQL returns this list in varying order.
+  if (path === `${repo}/times`) result.sort((a: { id: number }, b: { id: number }) => a.id - b.id);
+  record(`${method} ${path}`, { status: response.status, total: response.headers.get("x-total-count"), body: result });
 }
 
 async function createProject() {
