@@ -58,6 +58,11 @@ func (c *Cache) GetBatch(keys [][]byte, snap kv.Timestamp, out *[PrefetchKeys]Lo
 	}
 }
 
+// Prefetch loads the records of the first PrefetchKeys keys into the processor's cache. It counts as a use of them.
+func (c *Cache) Prefetch(keys [][]byte) {
+	c.GetBatch(keys[:min(len(keys), PrefetchKeys)], All, new([PrefetchKeys]Lookup))
+}
+
 // touch reads the slots of some hashes, then their records. The sum keeps the compiler from removing the loads.
 func (c *Cache) touch(hashes []uint64) (sum uint64) {
 	for _, hash := range hashes {
