@@ -65,6 +65,8 @@ func appendBinary(dst []byte, ctx *Context, v *vector.Vector, i int) ([]byte, er
 	case types.Int64:
 		n := vector.Of[int64](v)[i]
 		switch {
+		case t.OID == types.OIDTid && n>>16 > math.MaxUint32:
+			return dst, pgerr.Newf(pgerr.ProgramLimitExceeded, "block number %d is out of range for type tid", n>>16)
 		case t.OID == types.OIDTid:
 			return big.AppendUint16(big.AppendUint32(dst, uint32(n>>16)), uint16(n)), nil
 		case t.Len == 4:
