@@ -153,6 +153,22 @@ func (x *Executor) dropInheritedDefaults(r *desc.Relation, column string, lost m
 	if n, _ := r.Column(column); n == 0 {
 		return nil
 	}
+	return x.eachChild(r, func(child *desc.Relation) error {
+		n, c := child.Column(column)
+		if lost[child.OID]++; n == 0 || !c.Foreign || c.Inherited != lost[child.OID] {
+			return nil
+		}
+		if token.Relations(c.Default) != nil && !c.Generated {
+			if err := x.setDefault(child, &logical.SetDefault{Column: n}); err != nil {
+				return err
+			}
+		}
+		return x.dropInheritedDefaults(child, column, lost)
+	})
+}
+
+// eachChild locks each child table exclusively, and visits it unless it was dropped meanwhile.
+func (x *Executor) eachChild(r *desc.Relation, visit func(child *desc.Relation) error) error {
 	for _, oid := range r.Children {
 		if err := x.lock(oid, kv.AccessExclusive); err != nil {
 			return err
@@ -161,16 +177,7 @@ func (x *Executor) dropInheritedDefaults(r *desc.Relation, column string, lost m
 		if child == nil {
 			continue
 		}
-		n, c := child.Column(column)
-		if lost[oid]++; n == 0 || !c.Foreign || c.Inherited != lost[oid] {
-			continue
-		}
-		if token.Relations(c.Default) != nil && !c.Generated {
-			if err := x.setDefault(child, &logical.SetDefault{Column: n}); err != nil {
-				return err
-			}
-		}
-		if err := x.dropInheritedDefaults(child, column, lost); err != nil {
+		if err := visit(child); err != nil {
 			return err
 		}
 	}

@@ -47,25 +47,15 @@ func (x *Executor) applyOrganization(oid types.OID) error {
 	if err != nil || r.Partition == nil {
 		return err
 	}
-	for _, oid := range r.Children {
-		if err := x.lock(oid, kv.AccessExclusive); err != nil {
-			return err
-		}
-		child := x.Writer.Snapshot().Relation(oid)
-		if child == nil {
-			continue
-		}
+	return x.eachChild(r, func(child *desc.Relation) error {
 		if err := x.owns(child); err != nil {
 			return err
 		}
-		if err := x.change(oid, func(c *desc.Relation) { c.Options = slices.DeleteFunc(c.Options, isOrganization) }); err != nil {
+		if err := x.change(child.OID, func(c *desc.Relation) { c.Options = slices.DeleteFunc(c.Options, isOrganization) }); err != nil {
 			return err
 		}
-		if err := x.applyOrganization(oid); err != nil {
-			return err
-		}
-	}
-	return nil
+		return x.applyOrganization(child.OID)
+	})
 }
 
 // reorganize converts a locked table. Without a primary key its rows are in insertion order either way.
