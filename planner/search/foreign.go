@@ -121,7 +121,7 @@ func (foreignPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64
 	n.Explain = func(n *plan.ForeignScan, costs bool) []fdw.Property { return explainForeign(env, n, costs) }
 	perRow := t.estimate.PerRow + float64(len(predicates))*s.cost.FilterRow
 	n.Est = plan.Estimate{Rows: s.selected(rel.rows, predicates), Startup: t.estimate.Startup,
-		Total: t.estimate.Startup + rel.rows*perRow + s.dear(rel.rows, predicates)}
+		Total: t.estimate.Startup + rel.rows*perRow + s.subqueryCost(rel.rows, predicates)}
 	if rel.outer != nil {
 		n.Est.Total = t.estimate.Startup + n.Est.Rows*perRow
 	}

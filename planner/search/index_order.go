@@ -94,6 +94,6 @@ func (s *Search) orderPath(scan *plan.Scan, index *desc.Relation) *plan.Scan {
 	if err != nil || n == nil || byRow && !ok {
 		return nil
 	}
-	n.Est.Total += s.dear(rows, scan.Given)
+	n.Est.Total += s.subqueryCost(rows, scan.Given)
 	return n
 }

@@ -107,7 +107,7 @@ func (s *Search) accessPaths(f *logical.TableRef, predicates []expr.Expr, outer 
 		})
 		rel.ordered = s.allowed(rel.hint, rel.ordered, false)
 	}
-	if subqueries := s.dear(rel.rows, predicates); subqueries > 0 {
+	if subqueries := s.subqueryCost(rel.rows, predicates); subqueries > 0 {
 		for _, n := range rel.paths {
 			n.Estimate().Total += subqueries
 		}

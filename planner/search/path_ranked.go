@@ -67,7 +67,7 @@ func (s *Search) rankedPath(scan *plan.Scan) *plan.Scan {
 		n.Filter = slices.DeleteFunc(slices.Clone(scan.Given), func(e expr.Expr) bool { return slices.Contains(known, e) })
 		rows := s.selected(s.rows(scan.Table), known)
 		n.Est = plan.Estimate{Rows: scan.Est.Rows, Startup: method.StartupCost}
-		n.Est.Total = n.Est.Startup + rows*(method.RowCost+s.cost.FetchFar) + s.dear(rows, n.Filter)
+		n.Est.Total = n.Est.Startup + rows*(method.RowCost+s.cost.FetchFar) + s.subqueryCost(rows, n.Filter)
 		if len(s.allowed(s.scanHint(scan.Ref), []*plan.Scan{n}, false)) > 0 && (best == nil || n.Est.Total < best.Est.Total) {
 			best, r.operatorCost, r.approximate = n, method.OperatorCost, r.approximate || method.Approximate
 		}

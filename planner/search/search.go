@@ -146,7 +146,7 @@ type Search struct {
 	substitutes []substitute
 	bindings    map[storedKey]expr.Expr     // storedOf, kept
 	latest      map[*logical.Query]*latest  // latestOf, kept
-	dearest     float64                     // the most that a SELECT of the statement costs
+	maxCost     float64                     // the most that a SELECT of the statement costs
 	changing    bool                        // rows that are read will be changed
 	named       map[plan.Node][]string      // namesOf, kept
 	rel         baseRel                     // whose paths are being collected

@@ -23,7 +23,7 @@ func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.dearest = max(s.dearest, node.Estimate().Total)
+		s.maxCost = max(s.maxCost, node.Estimate().Total)
 		if s.foreign != nil && onOneServer(node) { // which decides itself when to aggregate
 			return node, nil
 		}

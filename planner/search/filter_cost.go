@@ -133,9 +133,9 @@ func (s *Search) running(conds []expr.Expr, fn func(p *plan.Subplan)) {
 	}
 }
 
-// dear is what the subqueries in a table's conditions cost. They run for the rows that meet the other conditions, however these
+// subqueryCost is what the subqueries in a table's conditions cost. They run for the rows that meet the other conditions, however these
 // are found, until it is worth while to answer them for all rows at once.
-func (s *Search) dear(rows float64, conds []expr.Expr) (total float64) {
+func (s *Search) subqueryCost(rows float64, conds []expr.Expr) (total float64) {
 	var cheap []expr.Expr
 	for _, c := range conds {
 		dear := false
