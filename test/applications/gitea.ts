@@ -47,7 +47,7 @@ function gitea(...args: string[]): string {
 
 async function call(method: string, path: string, body?: object, user = "chief") {
   const headers = { authorization: `Basic ${btoa(`${user}:${password}`)}`, "content-type": "application/json" };
-  const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) });
+  const response = await fetch(url + path, { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(60_000) });
   const text = await response.text();
   assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
   const result = text && JSON.parse(text);

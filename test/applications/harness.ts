@@ -57,7 +57,7 @@ export function write(name: string, text: string): string {
 
 /** Runs a command, checks its exit status, and returns its output. */
 export function run(command: string, args: string[], options: SpawnOptions = {}, status = 0): string {
-  const result = spawnSync(command, args, { cwd: work, ...options, encoding: "utf8" });
+  const result = spawnSync(command, args, { cwd: work, timeout: 300_000, ...options, encoding: "utf8" });
   assert.ifError(result.error);
   const output = result.stdout + result.stderr;
   assert.equal(result.status, status, `${command} ${args.join(" ")}\n${output}`);
@@ -77,13 +77,17 @@ export async function serving(url: string, command: string, args: string[], opti
   const child = spawn(command, args, { cwd: work, ...options, stdio: "ignore" });
   const exited = once(child, "exit");
   try {
-    while (!(await fetch(url, { method: "HEAD", redirect: "manual" }).catch(() => null))) {
+    const deadline = Date.now() + 120_000;
+    while (!(await fetch(url, { method: "HEAD", redirect: "manual", signal: AbortSignal.timeout(30_000) }).catch(() => null))) {
+      assert.ok(Date.now() < deadline, `${command} does not answer`);
       assert.equal(child.exitCode, null, `${command} has exited`);
       await sleep(100);
     }
     await use();
   } finally {
     child.kill();
+    const timer = setTimeout(() => child.kill("SIGKILL"), 30_000);
     await exited;
+    clearTimeout(timer);
   }
 }
