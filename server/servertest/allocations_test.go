@@ -76,7 +76,7 @@ func replayer(t testing.TB, c *nodetest.Conn, protocol string, statements []stri
 
 func TestAllocations(t *testing.T) {
 	if invariant.Enabled || invariant.Race {
-		t.Skip("make test")
+		t.Skip("make test") // instrumented builds allocate more
 	}
 	n := startAccounts(t)
 	for _, c := range shortTransactions {
