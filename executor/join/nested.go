@@ -1,6 +1,8 @@
 package join
 
 import (
+	"cmp"
+
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/planner/plan"
@@ -30,6 +32,7 @@ type Nested struct {
 	hit     bool
 	few     int         // right rows to look at, where one match is enough
 	kept    *spill.Rows // the right rows, where they do not depend on the left
+	partial bool        // the right side is open, and may have more rows for kept
 	scan    *spill.Scan // of kept, for the current left row
 	base    int         // number of the first row that scan gave last
 	matched []bool
@@ -102,10 +105,13 @@ func (n *Nested) mayMatch(row int) (bool, error) {
 // Open opens the left side. The right one is read when there is a left row, if it is the
 // same for all; for a FULL join in any case.
 func (n *Nested) Open() error {
+	if n.partial {
+		n.right.Close()
+	}
 	n.forget()
 	n.batch, n.running, n.ended, n.held, n.lefts = nil, false, false, nil, n.lefts[:0]
 	if n.node.Kind == logical.Full {
-		if err := n.keep(); err != nil {
+		if err := n.keep(vector.Size); err != nil {
 			return err
 		}
 		n.matched = make([]bool, n.kept.Len())
@@ -113,8 +119,8 @@ func (n *Nested) Open() error {
 	return n.left.Open()
 }
 
-// keep reads the right side.
-func (n *Nested) keep() error {
+// keep starts to materialize the right side.
+func (n *Nested) keep(budget int) error {
 	var columns []*types.Type
 	for _, c := range n.node.Right.Output() {
 		columns = append(columns, c.T)
@@ -123,20 +129,32 @@ func (n *Nested) keep() error {
 	if err := n.right.Open(); err != nil {
 		return err
 	}
-	if err := op.Drain(n.right, func(b *vector.Batch) error {
-		if err := n.env.Interrupt(); err != nil {
+	n.scan, n.partial = n.kept.Scan(), true
+	return n.keepMore(budget)
+}
+
+// keepMore materializes further right rows. While few are wanted, as by EXISTS or LIMIT, it reads only those, and otherwise all.
+func (n *Nested) keepMore(budget int) error {
+	for {
+		if n.kept.Len()+budget >= vector.Size || n.kept.Spilled() {
+			budget = vector.Size
+		}
+		b, err := n.right.Next(budget)
+		if err != nil {
+			return err
+		} else if b == nil {
+			break
+		}
+		if err := cmp.Or(n.env.Interrupt(), n.kept.Add(b.Cols, b.Selection(nil))); err != nil {
 			return err
 		}
-		return n.kept.Add(b.Cols, b.Selection(nil))
-	}); err != nil {
-		return err
+		if budget < vector.Size && b.Rows() > 0 && !n.kept.Spilled() {
+			return nil
+		}
 	}
-	if err := n.kept.Finish(); err != nil {
-		return err
-	}
-	n.scan = n.kept.Scan()
+	n.partial = false
 	n.right.Close()
-	return nil
+	return n.kept.Finish()
 }
 
 // Next gives joined rows.
@@ -196,7 +214,7 @@ func (n *Nested) step(budget int) error {
 		}
 	}
 	if !n.running {
-		if err := n.start(row); err != nil {
+		if err := n.start(row, budget); err != nil {
 			return err
 		}
 	}
@@ -235,10 +253,13 @@ func (n *Nested) step(budget int) error {
 }
 
 // start opens the right side for a left row.
-func (n *Nested) start(row int) error {
+func (n *Nested) start(row, budget int) error {
 	n.running, n.hit, n.few = true, false, 1
 	if len(n.params) == 0 && n.kept == nil {
-		if err := n.keep(); err != nil {
+		if kind := n.node.Kind; kind == logical.Semi || kind == logical.Anti {
+			budget = n.few
+		}
+		if err := n.keep(budget); err != nil {
 			return err
 		}
 		if kind := n.node.Kind; n.kept.Len() == 0 && (kind == logical.Inner || kind == logical.Semi) {
@@ -273,7 +294,11 @@ func (n *Nested) inner(budget int) (*vector.Batch, error) {
 		}
 		return n.right.Next(budget)
 	}
-	n.base = n.scan.At()
+	if n.base = n.scan.At(); n.partial && n.base == n.kept.Len() {
+		if err := n.keepMore(max(budget, n.base)); err != nil {
+			return nil, err
+		}
+	}
 	return n.scan.Next(budget)
 }
 
@@ -412,5 +437,5 @@ func (n *Nested) forget() {
 	if n.kept != nil {
 		n.kept.Close()
 	}
-	n.batch, n.kept, n.scan, n.rest, n.matched = nil, nil, nil, nil, nil
+	n.batch, n.kept, n.scan, n.rest, n.matched, n.partial = nil, nil, nil, nil, nil, false
 }

@@ -21,3 +21,5 @@ EXPLAIN (COSTS OFF) SELECT * FROM (SELECT *, row_number() OVER (ORDER BY seconds
 EXPLAIN (COSTS OFF) SELECT * FROM (SELECT *, rank() OVER (ORDER BY seconds) AS n FROM race) r WHERE n < 4 AND id > 7;
 EXPLAIN (COSTS OFF) SELECT s.id, name FROM sale s JOIN item i ON i.id = s.item ORDER BY s.item % 7 LIMIT 20;
 EXPLAIN (COSTS OFF) SELECT s.id, name FROM sale s JOIN item i ON i.id = s.item ORDER BY 7 / s.item LIMIT 20;
+-- A nested loop materializes only as much of its inner side as is read.
+EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) SELECT * FROM generate_series(1, 2) g LEFT JOIN race ON seconds <> g LIMIT 1;
