@@ -80,11 +80,23 @@ func (s *Search) early(r *relation) (plan.Node, error) {
 	if s.hurried--; err != nil || !s.wants(first) {
 		return nil, err
 	}
+	if s.wanted.sortsOneRelation() && s.wanted.from[0] == r.item && !filtersAfterSort(first) {
+		return first, nil
+	}
 	// A key that may fail is not computed for rows that a join leaves out, unless indexes show that it does not.
 	if slices.ContainsFunc(q.Targets[len(f.Query.Targets):], func(t logical.Target) bool { return !eval.Quiet(t.Expr) }) && sortedRows(first) > 0 {
 		return nil, nil
 	}
 	return first, nil
+}
+
+// filtersAfterSort reports whether a plan removes rows for which it has computed sort keys.
+func filtersAfterSort(node plan.Node) (found bool) {
+	plan.Walk(node, func(n plan.Node) {
+		_, filters := n.(*plan.Filter)
+		found = found || filters && sortedRows(n) > 0
+	})
+	return found
 }
 
 // wantedOf is the wanted order as an ORDER BY of a subquery, as far as its keys are the subquery's columns. A UNION ALL is

@@ -35,9 +35,14 @@ type ordering struct {
 	where    expr.Expr // or nil
 }
 
+// sortsOneRelation reports whether nothing but the conditions on a single relation removes rows before the keys are computed.
+func (o *ordering) sortsOneRelation() bool {
+	return len(o.from) == 1 && (o.where == nil || !expr.HasSubquery(o.where) && !volatile(o.where))
+}
+
 // sortsWholeScan reports whether the query computes the keys for every row that the scan of its one table returns.
 func (o *ordering) sortsWholeScan() bool {
-	if len(o.from) != 1 || o.where != nil && (expr.HasSubquery(o.where) || volatile(o.where)) {
+	if !o.sortsOneRelation() {
 		return false
 	}
 	t, ok := o.from[0].(*logical.TableRef)

@@ -33,3 +33,7 @@ CREATE INDEX ON derived ((code::int));
 ANALYZE base, derived;
 EXPLAIN SELECT id FROM base ORDER BY code::int LIMIT 3;
 EXPLAIN SELECT id FROM base WHERE id IN (SELECT id FROM credit) ORDER BY code::int LIMIT 3;
+-- The same holds for a side of a union.
+CREATE TABLE spare (id int, film int);
+EXPLAIN (COSTS OFF) SELECT id FROM (SELECT id, film FROM credit UNION ALL TABLE spare) u WHERE id <> 3 ORDER BY abs(film) LIMIT 5;
+EXPLAIN (COSTS OFF) SELECT id FROM (SELECT id, film FROM credit UNION ALL TABLE spare) u WHERE random() < id ORDER BY abs(film) LIMIT 5;
