@@ -33,6 +33,13 @@ type Record struct {
 	Op     Op
 	Fields []Field
 	Err    *pgerr.Error // why it could not be decoded, or nil
+
+	// Table is set for a change of a table, as opposed to a message.
+	Table *Table
+	// Old is the row before an Upsert or Update, or its key. It may be nil if the key is unchanged.
+	Old []Field
+	// Unchecked means that the source has neither checked foreign keys nor run their actions.
+	Unchecked bool
 }
 
 // Kind says how a field's text is written.

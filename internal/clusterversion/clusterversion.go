@@ -22,9 +22,11 @@ const (
 	ManagesObjects Version = 7
 	// OrdersByInsertion: it maintains a primary key that is a secondary index.
 	OrdersByInsertion Version = 8
+	// AccountsRecords: its pipelines keep a ledger, know files by their content, and carry several tables.
+	AccountsRecords Version = 9
 
 	// Current is the version of this binary.
-	Current = OrdersByInsertion
+	Current = AccountsRecords
 )
 
 // Status is what one node knows of its cluster.

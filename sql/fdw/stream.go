@@ -53,4 +53,8 @@ type StreamBatch struct {
 	// Lag is how much the source has beyond this batch, in LagUnit, such as "records" or "bytes". Without a unit it is unknown.
 	Lag     int64
 	LagUnit string
+	// States has the new ChangeTable.State of some tables, by index. They commit with the next position.
+	States map[int]string
+	// End reports that ChangeRequest.Until is reached. The batch has that position, or an equivalent one.
+	End bool
 }

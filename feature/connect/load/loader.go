@@ -33,6 +33,16 @@ type Options struct {
 	// Pipeline and Dialect are recorded with failures, for Retry.
 	Pipeline string
 	Dialect  format.Options
+	// Write, if not nil, replaces the statement for some rows of a batch, which input has. It runs in a subtransaction, and a batch is
+	// bisected in order if it fails because of its data.
+	Write func(b *Batch, rows []int32, input *ext.Input) (Written, error)
+}
+
+// Written is the result of Options.Write.
+type Written struct {
+	Rows      int64 // of the target
+	Filtered  int64 // records for which the transform has returned no row
+	Postponed int64 // records that are not counted, since the caller will load them again
 }
 
 // Loader is one load. Its methods have to be called within a statement of its session.
@@ -67,6 +77,7 @@ type Batch struct {
 	Values  []*vector.Vector
 	Rows    []int32
 	Origin  func(row int) format.Origin
+	Records []*record.Record // by row, if the batch comes from Loader.Records
 }
 
 // Apply writes a batch to the target, and the failures so far to the error table.
@@ -75,7 +86,7 @@ func (l *Loader) Apply(b Batch) error {
 		b.Op = record.Upsert
 	}
 	l.Describe(b.Columns)
-	run, err := l.statement(b.Op, b.Columns)
+	run, err := l.writer(&b)
 	if err != nil {
 		return err
 	}
@@ -88,15 +99,25 @@ func (l *Loader) Apply(b Batch) error {
 	return l.Flush()
 }
 
-func (l *Loader) bisect(run func() (int64, error), b *Batch, rows []int32) error {
+// writer returns the function that writes the current window of a batch.
+func (l *Loader) writer(b *Batch) (func() (Written, error), error) {
+	if l.Write != nil {
+		input := l.input(b.Columns)
+		return func() (Written, error) { return l.Write(b, l.window.rows, input) }, nil
+	}
+	run, err := l.statement(b.Op, b.Columns)
+	return func() (w Written, err error) { w.Rows, err = run(); return w, err }, err
+}
+
+func (l *Loader) bisect(run func() (Written, error), b *Batch, rows []int32) error {
 	if len(rows) == 0 {
 		return nil
 	}
 	l.window = window{b.Values, rows}
 	err := l.s.Try(func() error {
-		n, err := run()
+		w, err := run()
 		if err == nil {
-			l.Rows, l.Read = l.Rows+n, l.Read+int64(len(rows))
+			l.Rows, l.Read = l.Rows+w.Rows, l.Read+int64(len(rows))-w.Postponed
 		}
 		return err
 	})

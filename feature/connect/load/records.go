@@ -47,7 +47,7 @@ type batcher struct {
 	batch   Batch
 	written []int // the columns of the batch
 	scratch []int // reused by makeRoom
-	origins []*format.Origin
+	records []*record.Record
 	keys    map[string]bool // a statement can change a row only once
 }
 
@@ -119,7 +119,7 @@ func (b *batcher) add(r *record.Record) error {
 	if err := b.makeRoom(r.Op); err != nil {
 		return err
 	}
-	row := len(b.origins)
+	row := len(b.records)
 	for k, place := range b.written {
 		f := b.fields[place]
 		if f == nil {
@@ -133,7 +133,7 @@ func (b *batcher) add(r *record.Record) error {
 			return err
 		}
 	}
-	b.origins = append(b.origins, &r.Origin)
+	b.records = append(b.records, r)
 	return nil
 }
 
@@ -165,7 +165,7 @@ func (b *batcher) writes(op record.Op, place int) bool {
 	case op == record.Truncate:
 		return false
 	case op == record.Delete:
-		return b.fields[place] != nil && slices.Contains(b.key, place)
+		return b.fields[place] != nil && (b.Write != nil || slices.Contains(b.key, place))
 	case b.fields[place] != nil || b.Transform != "":
 		return true
 	}
@@ -187,7 +187,7 @@ func (b *batcher) makeRoom(op record.Op) error {
 			key.WriteString(f.Text + "\x00")
 		}
 	}
-	if b.batch.Values == nil || op != b.batch.Op || !slices.Equal(written, b.written) || len(b.origins) == vector.Size || b.keys[key.String()] {
+	if b.batch.Values == nil || op != b.batch.Op || !slices.Equal(written, b.written) || len(b.records) == vector.Size || b.keys[key.String()] {
 		if err := b.apply(); err != nil {
 			return err
 		}
@@ -212,12 +212,13 @@ func (b *batcher) buffer(place int) *vector.Vector {
 }
 
 func (b *batcher) apply() error {
-	batch, origins := b.batch, b.origins
-	b.batch, b.origins = Batch{}, nil
-	if clear(b.keys); origins == nil {
+	batch, records := b.batch, b.records
+	b.batch, b.records = Batch{}, nil
+	if clear(b.keys); records == nil {
 		return nil
 	}
-	batch.Rows, batch.Origin = vector.Sequence(nil, len(origins)), func(row int) format.Origin { return *origins[row] }
+	batch.Rows, batch.Origin = vector.Sequence(nil, len(records)), func(row int) format.Origin { return records[row].Origin }
+	batch.Records = records
 	defer func(all *layout) { b.layout = all }(b.layout)
 	return b.Apply(batch)
 }
