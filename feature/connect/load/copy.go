@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 // recordCopy implements ext.CopyHook.Done.
 func recordCopy(s ext.Session, c *ext.Copy, rows, skipped int64, err error) {
 	l := New(s, Options{Target: c.Table})
-	l.Started, l.Rows, l.Rejected = c.Started, rows, skipped
+	l.Started, l.Ledger = c.Started, Ledger{Read: rows + skipped, Loaded: rows, Rejected: skipped, Rows: rows}
 	l.Record(c.Source, err)
 }
 
@@ -32,7 +33,7 @@ func loadCopy(s ext.Session, c *ext.Copy) (rows int64, err error) {
 		l.OnReject = l.report
 	}
 	if err = l.copy(c); err == nil && l.Rejected > 0 && verbosity != "silent" {
-		l.notice("%d of %d rows were rejected", l.Rejected, l.Rows+l.Rejected)
+		l.notice("%d of %d rows were rejected", l.Rejected, l.Read)
 	}
 	return l.Rows, err
 }
@@ -66,7 +67,7 @@ func (l *Loader) copy(c *ext.Copy) error {
 			return err
 		}
 		if b == nil {
-			return l.Flush()
+			return cmp.Or(l.Flush(), l.Balance())
 		}
 		selection = vector.Sequence(selection, b.N)
 		if err := l.Apply(Batch{Columns: c.Columns, Values: b.Cols, Rows: selection, Origin: rows.Origins()}); err != nil {
@@ -111,7 +112,7 @@ func (l *Loader) validate(c *ext.Copy) error {
 	case !finished:
 		return err
 	case l.Rejected > 0 && !lenient:
-		return pgerr.Newf(pgerr.DataException, "%d of %d rows are invalid", l.Rejected, l.Rows+l.Rejected)
+		return pgerr.Newf(pgerr.DataException, "%d of %d rows are invalid", l.Rejected, l.Read)
 	}
 	l.notice("%d rows are valid and %d invalid; nothing was loaded", l.Rows, l.Rejected)
 	if errors == nil {

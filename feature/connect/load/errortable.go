@@ -1,8 +1,6 @@
 package load
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -101,102 +99,45 @@ func errorColumnNames() (names []string) {
 }
 
 // Describe sets the columns of the rows that are rejected from now on.
-func (l *Loader) Describe(columns []format.Column) {
-	l.layout = &layout{Columns: format.Names(columns), Dialect: l.Dialect}
-	for _, c := range columns {
-		name := pgformat.TypeName(c.Type, c.Mod)
-		if c.Type.Schema != types.PgCatalog {
-			schema, _ := l.s.Env().Names.SchemaName(c.Type.Schema)
-			name = ext.QuoteName(schema) + "." + ext.QuoteName(c.Type.Name)
-		}
-		l.layout.Types = append(l.layout.Types, name)
+func (l *Loader) Describe(columns []format.Column) { l.described, l.layout = columns, nil }
+
+// currentLayout omits what Retry can take from the target and from the fields.
+func (l *Loader) currentLayout() *layout {
+	if l.layout != nil {
+		return l.layout
 	}
+	if l.layout = (&layout{Dialect: l.Dialect}); l.Transform != "" || l.Dialect != nil {
+		l.layout.Columns = format.Names(l.described)
+	}
+	for i := 0; l.Transform != "" && i < len(l.described); i++ {
+		l.layout.Types = append(l.layout.Types, l.storedType(l.described[i]))
+	}
+	return l.layout
+}
+
+// storedType returns a name for a column's type that means the same in any session.
+func (l *Loader) storedType(c format.Column) string {
+	if c.Type.Schema != types.PgCatalog {
+		return l.typeName(c.Type).String()
+	}
+	return pgformat.TypeName(c.Type, c.Mod)
 }
 
 // FieldsOf returns a row as texts that mean the same in any session. It omits columns without a name.
 func FieldsOf(s ext.Session, names []string, values []*vector.Vector, row int) map[string]*string {
-	style, fields := (&format.Request{Values: s.Env().Format}).Neutral(), map[string]*string{}
+	style, fields := (&format.Request{Values: s.Env().Format}).Neutral(), make(map[string]*string, len(names))
+	texts, buffer := make([]string, len(names)), make([]byte, 0, 64)
 	for k, name := range names {
-		if name == "" {
-			continue
-		}
-		if fields[name] = nil; !values[k].Null(row) {
-			fields[name] = new(string(pgformat.AppendText(nil, style, values[k], values[k].Index(row))))
+		switch {
+		case name == "":
+		case values[k].Null(row):
+			fields[name] = nil
+		default:
+			buffer = pgformat.AppendText(buffer[:0], style, values[k], values[k].Index(row))
+			texts[k], fields[name] = string(buffer), &texts[k]
 		}
 	}
 	return fields
-}
-
-// Flush writes the pending failures to the error table.
-func (l *Loader) Flush() error {
-	if len(l.pending) == 0 {
-		return nil
-	}
-	snapshot, err := l.s.Catalog()
-	if err != nil {
-		return err
-	}
-	sealer, err := l.sealer()
-	if err != nil {
-		return err
-	}
-	rows := make([]map[string]any, len(l.pending))
-	for i, f := range l.pending {
-		if rows[i] = l.errorRow(f, ext.QualifiedName(snapshot, l.Target)); sealer != nil {
-			if err := l.seal(sealer, rows[i], f.Err); err != nil {
-				return err
-			}
-		}
-	}
-	l.pending = nil
-	data, err := json.Marshal(rows)
-	if err != nil {
-		return err
-	}
-	_, err = l.s.Run(ext.Query{Args: []any{string(data)}, SQL: fmt.Sprintf(
-		"INSERT INTO %s (%s) SELECT * FROM pg_catalog.jsonb_to_recordset($1::pg_catalog.jsonb) AS r (%s)",
-		ext.QualifiedName(snapshot, l.Errors), each(errorColumnNames(), ", ", "%s"), errorColumns)})
-	return err
-}
-
-func (l *Loader) errorRow(f Failure, target string) map[string]any {
-	stored := *cmp.Or(f.layout, &layout{})
-	if l.Transform == "" { // the target has the types, and the fields have the names
-		if stored.Types = nil; stored.Dialect == nil {
-			stored.Columns = nil
-		}
-	}
-	data := func(text string) string {
-		escaped := Printable(text)
-		stored.Escaped = stored.Escaped || escaped != text
-		return escaped
-	}
-	var fields map[string]*string
-	if f.Fields != nil {
-		fields = map[string]*string{}
-	}
-	for name, value := range f.Fields {
-		if value != nil {
-			value = new(data(*value))
-		}
-		fields[data(name)] = value
-	}
-	row := map[string]any{"run_id": f.runID, "line_no": f.Line, "raw": data(f.Text), "fields": fields, "layout": &stored}
-	if l.retried != nil {
-		row["fields"], row["layout"] = l.retried.fields, new(l.retried.layout)
-	}
-	op := operations[f.op]
-	if l.dryRun {
-		op = "validate" // which is not retried
-	}
-	if f.Source == "" {
-		row["line_no"] = nil
-	}
-	for column, text := range map[string]string{"target": target, "pipeline": l.Pipeline, "source": f.Source, "col": f.Column,
-		"sqlstate": string(f.Err.Code), "msg": f.Err.Message, "detail": f.Err.Detail, "constraint_name": f.Err.Constraint, "operation": op} {
-		row[column] = ext.NullIf(Printable(text), "")
-	}
-	return row
 }
 
 // escapeMark precedes the hexadecimal digits of a byte that text cannot hold.
@@ -204,6 +145,9 @@ const escapeMark = "\ufffd"
 
 // Printable replaces NUL and each byte that is not UTF-8 by U+FFFD and its hexadecimal digits.
 func Printable(text string) string {
+	if utf8.ValidString(text) && strings.IndexByte(text, 0) < 0 {
+		return text
+	}
 	var b strings.Builder
 	for len(text) > 0 {
 		c, size := utf8.DecodeRuneInString(text)

@@ -181,6 +181,7 @@ func (f *File) dropUnknown(l *Loader, b *Batch) error {
 		if l.NewColumns == Refuse {
 			return e
 		}
+		l.Read++
 		if err := l.rejectRow(b, int(row), e); err != nil {
 			return err
 		}

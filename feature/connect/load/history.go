@@ -80,11 +80,17 @@ func (l *Loader) Record(source string, err error) {
 	}
 	row := ext.Row{l.RunID, l.Started, l.s.Host().Now().Sub(l.Started), l.s.User().Name, l.Target.OID, Printable(source), ext.NullIf(l.Pipeline, ""),
 		status, rows, l.Rejected, ext.NullIf(code, ""), ext.NullIf(message, "")}
+	if row = append(row, nil, nil, nil); err == nil {
+		copy(row[errorColumn+1:], ext.Row{l.Read, l.Loaded, l.Filtered})
+	}
 	n := l.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.history = append(n.history[max(len(n.history)+1-maxHistory, 0):], entry{l.s.Database().OID, l.s.User().OID, row})
 }
+
+// errorColumn is the index of the column "error" of historyView.
+const errorColumn = 11
 
 var historyView = ext.View{OID: 15100, Name: "copy_history", Grantee: ext.Public, Rows: historyRows,
 	Comment: "This node's last 1,000 COPY FROM statements, ingest requests and pipeline batches since it started, in the current database. " +
@@ -102,6 +108,9 @@ var historyView = ext.View{OID: 15100, Name: "copy_history", Grantee: ext.Public
 		{Name: "rejected", Type: types.Int8, Comment: "The rows skipped."},
 		{Name: "sqlstate", Type: types.Text, Comment: "Of the failure."},
 		{Name: "error", Type: types.Text, Comment: "Its message."},
+		{Name: "records_read", Type: types.Int8, Comment: "The sum of records_loaded, rejected and records_filtered. Null if it failed."},
+		{Name: "records_loaded", Type: types.Int8, Comment: "Records that took effect."},
+		{Name: "records_filtered", Type: types.Int8, Comment: "Records dropped by a transform, WHERE or a trigger."},
 	}}
 
 func historyRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
@@ -120,7 +129,7 @@ func historyRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error)
 		}
 		row := slices.Clone(e.row)
 		if !own {
-			row[len(row)-1] = nil // a message may quote data
+			row[errorColumn] = nil // a message may quote data
 		}
 		rows = append(rows, row)
 	}

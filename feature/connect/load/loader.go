@@ -1,11 +1,13 @@
 // Package load inserts rows so that a bad row costs one row. It implements COPY's error_table and validate_only and
 // datapunk.copy_history, and serves pipelines and expectations.
 //
-// Each batch is one INSERT in a subtransaction, so privileges, policies, triggers and constraints apply as usual. If it fails
-// because of its data, the batch is bisected until the failing rows are found.
+// Each batch is one INSERT in a subtransaction, so privileges, policies, triggers and constraints apply as usual. The executor
+// skips the rows that violate constraints where it can. If the statement still fails because of its data, the batch is bisected until
+// the failing rows are found. A Ledger accounts for every record.
 package load
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -48,26 +51,33 @@ type Written struct {
 // Loader is one load. Its methods have to be called within a statement of its session.
 type Loader struct {
 	Options
-	RunID          int64
-	Started        time.Time
-	Rows, Rejected int64
-	Read           int64 // records, of which a transform may make any number of rows
+	Ledger
+	RunID   int64
+	Started time.Time
 
 	s          ext.Session
 	node       *state
-	layout     *layout
-	statements map[string]func() (int64, error)
+	statements map[string]writer
 	window     window
-	buffers    []*vector.Vector // of Records, by column
-	retried    *retried         // the row that Retry is loading, or nil
-	dryRun     bool             // it will be rolled back
-	pending    []Failure        // not yet in Errors
+	violations []violation // of the running statement
+	batcher    *batcher    // of the last call of Records
+	retried    *retried    // the row that Retry is loading, or nil
+	dryRun     bool        // it will be rolled back
+
+	described    []format.Column // see Describe
+	layout       *layout         // of those, or nil until a row is rejected
+	pending      []Failure       // not yet in Errors
+	pendingBytes int
+	errors       *errorWriter
 }
+
+// A writer writes the current window of a batch.
+type writer func() (Written, error)
 
 // New begins a load.
 func New(s ext.Session, o Options) *Loader {
 	node, now := stateOf(s), s.Host().Now()
-	return &Loader{Options: o, RunID: node.nextRunID(now), Started: now, s: s, node: node, statements: map[string]func() (int64, error){}}
+	return &Loader{Options: o, RunID: node.nextRunID(now), Started: now, s: s, node: node, statements: map[string]writer{}}
 }
 
 // Batch is rows that have the same operation.
@@ -78,10 +88,19 @@ type Batch struct {
 	Rows    []int32
 	Origin  func(row int) format.Origin
 	Records []*record.Record // by row, if the batch comes from Loader.Records
+
+	// optional lists the columns in which some rows take the default. For each, Values has a further vector that is true in those rows.
+	optional []int
 }
 
 // Apply writes a batch to the target, and the failures so far to the error table.
 func (l *Loader) Apply(b Batch) error {
+	l.Read += int64(len(b.Rows))
+	return l.write(b)
+}
+
+// write is Apply for records that their reader has counted.
+func (l *Loader) write(b Batch) error {
 	if b.Op == record.Insert && l.Upsert {
 		b.Op = record.Upsert
 	}
@@ -99,30 +118,32 @@ func (l *Loader) Apply(b Batch) error {
 	return l.Flush()
 }
 
-// writer returns the function that writes the current window of a batch.
-func (l *Loader) writer(b *Batch) (func() (Written, error), error) {
-	if l.Write != nil {
-		input := l.input(b.Columns)
-		return func() (Written, error) { return l.Write(b, l.window.rows, input) }, nil
+func (l *Loader) writer(b *Batch) (writer, error) {
+	if l.Write == nil {
+		return l.statement(b)
 	}
-	run, err := l.statement(b.Op, b.Columns)
-	return func() (w Written, err error) { w.Rows, err = run(); return w, err }, err
+	input := l.input(b.Columns)
+	return func() (Written, error) { return l.Write(b, l.window.rows, input) }, nil
 }
 
-func (l *Loader) bisect(run func() (Written, error), b *Batch, rows []int32) error {
+func (l *Loader) bisect(run writer, b *Batch, rows []int32) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	l.window = window{b.Values, rows}
-	err := l.s.Try(func() error {
-		w, err := run()
-		if err == nil {
-			l.Rows, l.Read = l.Rows+w.Rows, l.Read+int64(len(rows))-w.Postponed
-		}
+	var written Written
+	l.window, l.violations = window{b.Values, rows}, l.violations[:0]
+	err := l.s.Try(func() (err error) {
+		written, err = run()
 		return err
 	})
 	switch {
-	case err == nil || !causedByRow(pgerr.Of(err)):
+	case err == nil:
+		l.settle(len(rows)-len(l.violations), written)
+		for i := 0; i < len(l.violations) && err == nil; i++ {
+			err = l.rejectRow(b, int(l.violations[i].row), l.violations[i].err)
+		}
+		return err
+	case !causedByRow(pgerr.Of(err)) && !l.causedByValue(pgerr.Of(err)):
 		return err
 	case len(rows) == 1:
 		return l.rejectRow(b, int(rows[0]), pgerr.Of(err))
@@ -142,22 +163,37 @@ func causedByRow(e *pgerr.Error) bool {
 	return e.Code == pgerr.InsufficientPrivilege && strings.Contains(e.Message, "violates row-level security policy")
 }
 
+// causedByValue recognizes the errors of types such as geometry, hstore and ltree, which as in PostgreSQL are no data exceptions.
+func (l *Loader) causedByValue(e *pgerr.Error) bool {
+	if e.Code != pgerr.InternalError && e.Code != pgerr.SyntaxError || format.Interrupted(e) || e.Position+e.InternalPosition > 0 {
+		return false
+	}
+	return l.Transform != "" || slices.ContainsFunc(l.Target.Columns, func(c desc.Column) bool { return c.Type >= types.FirstUser })
+}
+
 func (l *Loader) rejectRow(b *Batch, row int, e *pgerr.Error) error {
 	r := format.Rejected{Origin: b.Origin(row), Column: e.Column, Err: e}
 	if l.Dialect == nil {
 		r.Fields = FieldsOf(l.s, format.Names(b.Columns), b.Values, row)
+		for i, k := range b.optional {
+			if vector.Of[bool](b.Values[len(b.Columns)+i])[row] {
+				delete(r.Fields, b.Columns[k].Name)
+			}
+		}
 	}
 	return l.reject(b.Op, r)
 }
 
 // Reject records a row that could not be read. Flush or Apply has to follow.
-func (l *Loader) Reject(r format.Rejected) error { return l.reject(record.Insert, r) }
+func (l *Loader) Reject(r format.Rejected) error {
+	l.Read++
+	return l.reject(record.Insert, r)
+}
 
 func (l *Loader) reject(op record.Op, r format.Rejected) error {
 	if !l.Tolerant {
 		return r.Err.WithWhere("line %d of %s", r.Line, r.Source)
 	}
-	l.Read++
 	if l.Rejected++; l.RejectLimit > 0 && l.Rejected > l.RejectLimit {
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "skipped more than REJECT_LIMIT (%d) rows", l.RejectLimit).
 			WithDetail("The last was line %d of %s: %s.", r.Line, r.Source, r.Err.Message)
@@ -165,15 +201,15 @@ func (l *Loader) reject(op record.Op, r format.Rejected) error {
 	if r.Column == "" {
 		r.Column = l.constraintColumns(r.Err)
 	}
-	f := Failure{Rejected: r, runID: l.RunID, op: op, layout: l.layout}
+	f := Failure{Rejected: r, runID: l.RunID, op: op, layout: l.currentLayout()}
 	if l.OnReject != nil {
 		l.OnReject(f)
 	}
 	if l.Errors == nil {
 		return nil
 	}
-	const maxPending = 256
-	if l.pending = append(l.pending, f); len(l.pending) >= maxPending || len(r.Text) > vector.MaxBytes/maxPending {
+	l.pending, l.pendingBytes = append(l.pending, f), l.pendingBytes+1000+3*len(r.Text)
+	if l.pendingBytes >= vector.MaxBytes {
 		return l.Flush()
 	}
 	return nil

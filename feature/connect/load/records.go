@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/tolerate"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -15,10 +17,21 @@ import (
 // Records loads self-describing records in order. declared are the source's columns: a transform sees those, and without one they may be
 // missing from the target.
 func (l *Loader) Records(declared []format.Column, records []record.Record) error {
-	b := &batcher{Loader: l, declared: declared, style: l.s.Env().Format, keys: map[string]bool{}}
-	if err := b.resolve(); err != nil {
-		return err
+	l.Read += int64(len(records))
+	return l.writeRecords(declared, records)
+}
+
+// writeRecords is Records for records that their reader has counted.
+func (l *Loader) writeRecords(declared []format.Column, records []record.Record) error {
+	b := l.batcher
+	if l.batcher = nil; b == nil || b.resolved != l.Target || !slices.Equal(b.declared, declared) {
+		b = &batcher{Loader: l, declared: slices.Clone(declared), keys: map[string]bool{}}
+		if err := b.resolve(); err != nil {
+			return err
+		}
 	}
+	b.style = l.s.Env().Format
+	l.Describe(b.columns)
 	for i := range records {
 		if err := b.add(&records[i]); err != nil {
 			return err
@@ -27,6 +40,7 @@ func (l *Loader) Records(declared []format.Column, records []record.Record) erro
 	if err := b.apply(); err != nil {
 		return err
 	}
+	l.batcher = b
 	return l.Flush()
 }
 
@@ -36,11 +50,13 @@ type batcher struct {
 	declared []format.Column
 	style    *pgformat.Context
 
+	resolved  *desc.Relation // the target from which the following are derived
 	columns   []format.Column
 	names     []string
-	places    map[string]int
-	omitted   []string // fields that are dropped without being new
-	defaulted []bool   // by column: a missing field is not the same as null
+	places    map[string]int // by a field's name; -1 if it has no column
+	omitted   []string       // fields that are dropped without being new
+	defaulted []bool         // by column: a missing field is not the same as null
+	inlined   []bool         // by column: the INSERT computes its default, so that a missing field does not end the batch
 	key       []int
 
 	fields  []*record.Field // of the current record, by column
@@ -48,7 +64,9 @@ type batcher struct {
 	written []int // the columns of the batch
 	scratch []int // reused by makeRoom
 	records []*record.Record
-	keys    map[string]bool // a statement can change a row only once
+	buffers []*vector.Vector // by column
+	missing [][]int32        // by column: the rows that take an inlined default
+	keys    map[string]bool  // a statement can change a row only once
 }
 
 // resolve determines the columns from the target as it is now.
@@ -62,13 +80,15 @@ func (b *batcher) resolve() (err error) {
 	b.Describe(b.columns)
 	b.names, b.places, b.key = format.Names(b.columns), map[string]int{}, nil
 	b.fields, b.defaulted = make([]*record.Field, len(b.columns)), make([]bool, len(b.columns))
+	b.resolved, b.inlined, b.missing = b.Target, make([]bool, len(b.columns)), make([][]int32, len(b.columns))
 	key := PrimaryKey(b.Target)
 	for i, c := range b.columns {
 		if b.places[c.Name] = i; slices.Contains(key, c.Name) {
 			b.key = append(b.key, i)
 		}
 		if _, d := b.Target.Column(c.Name); b.Transform == "" {
-			b.defaulted[i] = d.Default != "" || d.Identity != 0 || c.Type.Kind == types.Domain || b.Target.View != nil
+			b.defaulted[i] = d.Default != "" || d.Identity != 0 || c.Type.Kind == types.Domain || b.Target.View != nil || b.Target.Bound != nil && d.NotNull
+			b.inlined[i] = d.Default != "" && types.Builtin(d.Type) != nil && b.Write == nil
 		}
 	}
 	return nil
@@ -83,12 +103,9 @@ func (b *batcher) match(r *record.Record) (unknown *record.Field) {
 			b.fields[i] = f
 			continue
 		}
-		place, exact := b.places[f.Name]
-		if !exact {
-			place = format.Find(b.names, f.Name)
-			exact = place >= 0 && !slices.ContainsFunc(r.Fields, func(other record.Field) bool { return other.Name == b.names[place] })
-		}
-		if exact {
+		place := b.place(f.Name)
+		exact := func(other record.Field) bool { return other.Name == b.names[place] }
+		if place >= 0 && (exact(*f) || !slices.ContainsFunc(r.Fields, exact)) {
 			b.fields[place] = f
 		} else if unknown == nil && f.Kind != record.Null && r.Op != record.Delete && !slices.Contains(b.omitted, f.Name) {
 			unknown = f
@@ -97,8 +114,21 @@ func (b *batcher) match(r *record.Record) (unknown *record.Field) {
 	return unknown
 }
 
+// place returns the column of a field's name, which may differ in case, or -1.
+func (b *batcher) place(name string) int {
+	place, known := b.places[name]
+	if !known {
+		if place = format.Find(b.names, name); len(b.places) < 2*maxFields && addable(name) {
+			b.places[strings.Clone(name)] = place
+		}
+	}
+	return place
+}
+
+// maxFields is a table's limit of columns.
+const maxFields = 1600
+
 func (b *batcher) add(r *record.Record) error {
-	const maxFields = 1600 // a table's limit of columns
 	if len(r.Fields) > maxFields {
 		r.Err = pgerr.Newf(pgerr.TooManyColumns, "a record can have at most %d fields", maxFields)
 	}
@@ -127,10 +157,15 @@ func (b *batcher) add(r *record.Record) error {
 		}
 		b.batch.Values[k].Grow(row + 1)
 		if err := f.Store(b.style, b.columns[place].Mod, b.batch.Values[k], row); err != nil {
-			if e := pgerr.Of(err); causedByRow(e) || e.Code == pgerr.SyntaxError {
+			if e := pgerr.Of(err); tolerate.Skippable(err) && e.Code != pgerr.InsufficientPrivilege {
 				return b.rejectRecord(r, b.names[place], e)
 			}
 			return err
+		}
+	}
+	for _, place := range b.written {
+		if b.inlined[place] && b.fields[place] == nil {
+			b.missing[place] = append(b.missing[place], int32(row))
 		}
 	}
 	b.records = append(b.records, r)
@@ -169,7 +204,7 @@ func (b *batcher) writes(op record.Op, place int) bool {
 	case b.fields[place] != nil || b.Transform != "":
 		return true
 	}
-	return op == record.Insert && !b.Upsert && !b.defaulted[place]
+	return op == record.Insert && !b.Upsert && (!b.defaulted[place] || b.inlined[place])
 }
 
 // makeRoom starts another batch unless the current record fits this one.
@@ -219,8 +254,30 @@ func (b *batcher) apply() error {
 	}
 	batch.Rows, batch.Origin = vector.Sequence(nil, len(records)), func(row int) format.Origin { return records[row].Origin }
 	batch.Records = records
-	defer func(all *layout) { b.layout = all }(b.layout)
-	return b.Apply(batch)
+	b.markDefaults(&batch)
+	defer b.Describe(b.columns)
+	return b.write(batch)
+}
+
+// markDefaults removes the columns in which all rows take the default, and flags the rows that do so in others.
+func (b *batcher) markDefaults(batch *Batch) {
+	k := 0
+	for _, place := range b.written {
+		missing := b.missing[place]
+		if b.missing[place] = missing[:0]; len(missing) == len(batch.Rows) {
+			batch.Columns, batch.Values = slices.Delete(batch.Columns, k, k+1), slices.Delete(batch.Values, k, k+1)
+			continue
+		}
+		if len(missing) > 0 {
+			flags := vector.New(types.BoolType, len(batch.Rows))
+			clear(vector.Of[bool](flags))
+			for _, row := range missing {
+				vector.Of[bool](flags)[row] = true
+			}
+			batch.optional, batch.Values = append(batch.optional, k), append(batch.Values, flags)
+		}
+		k++
+	}
 }
 
 func (b *batcher) rejectRecord(r *record.Record, column string, e *pgerr.Error) error {

@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/types/jsonb"
 )
 
 // Retry loads the target's rows in o.Errors again: those of one run, or of all if runID is nil. Rows that fail again remain, with their new
@@ -39,7 +40,7 @@ func Retry(s ext.Session, o Options, runID any, transformOf func(pipeline string
 			after, err = page[i].Int(0), l.retry(page[i], transformOf)
 		}
 	}
-	return l.Rows, l.Rejected, err
+	return l.Rows, l.Rejected, cmp.Or(err, l.Balance())
 }
 
 // retry loads one row of the error table.
@@ -55,7 +56,7 @@ func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (e
 		}
 	}
 	if transform != l.Transform {
-		l.Transform = transform
+		l.Transform, l.batcher = transform, nil
 		clear(l.statements)
 	}
 	var declared []format.Column
@@ -75,14 +76,18 @@ func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (e
 	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: raw}}
 	previous := pgerr.New(pgerr.Code(row.Text(8)), message)
 	r.Fields, r.Err = stored.read(r.Text, fields, previous)
-	l.retried = &retried{stored, json.RawMessage(cmp.Or(fields, "null"))}
+	if l.retried = (&retried{layout: stored}); fields != "" {
+		if l.retried.fields, err = jsonb.Parse(fields); err != nil {
+			return err
+		}
+	}
 	return l.Records(declared, []record.Record{r})
 }
 
 // retried is what a row keeps if it fails again.
 type retried struct {
 	layout layout
-	fields json.RawMessage
+	fields []byte // jsonb, or nil
 }
 
 // read returns the values of a failed row: from fields if there are any, and otherwise from raw.

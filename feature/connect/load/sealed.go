@@ -3,10 +3,11 @@ package load
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
+	"slices"
 
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
+	"datapunk/types/jsonb"
 )
 
 // sealedRow is what the column raw has, as encrypted JSON, if the target has encrypted columns.
@@ -28,27 +29,27 @@ func (l *Loader) sealer() (secret.Sealer, error) {
 
 // seal moves all that may be plaintext of an encrypted column into a sealedRow. The fields of other columns stay readable if they
 // are known to be in their places: the row has passed no transform, and has failed only a constraint.
-func (l *Loader) seal(sealer secret.Sealer, row map[string]any, cause *pgerr.Error) error {
-	var content sealedRow
-	data, err := json.Marshal(row)
-	if err = cmp.Or(err, json.Unmarshal(data, &content)); err != nil {
+func (l *Loader) seal(sealer secret.Sealer, row *errorRow, cause *pgerr.Error) error {
+	content, fields := sealedRow{Raw: row.raw, Message: row.message, Detail: row.detail}, row.fields
+	if fields != nil {
+		if err := json.Unmarshal(jsonb.AppendText(nil, fields), &content.Fields); err != nil {
+			return err
+		}
+	}
+	data, err := json.Marshal(content)
+	if err != nil {
 		return err
 	}
-	if data, err = json.Marshal(content); err != nil {
-		return err
-	}
-	row["fields"], row["detail"] = nil, nil
+	row.fields, row.detail, row.sealed = nil, "", true
 	if class := cause.Code[:2]; class != "23" && class != "01" {
-		row["msg"] = "the message is encrypted in column raw"
-	} else if l.Transform == "" {
-		maps.DeleteFunc(content.Fields, func(name string, _ json.RawMessage) bool {
-			n, _ := l.Target.Column(name)
-			return n == 0 || sealer.Encrypts(name)
-		})
-		row["fields"] = content.Fields
+		row.message = "the message is encrypted in column raw"
+	} else if l.Transform == "" && content.Fields != nil {
+		row.fields = jsonb.NewObject(slices.DeleteFunc(jsonb.Pairs(fields), func(p jsonb.Pair) bool {
+			n, _ := l.Target.Column(p.Key)
+			return n == 0 || sealer.Encrypts(p.Key)
+		}))
 	}
-	row["layout"].(*layout).Sealed = true
-	row["raw"], err = sealer.Seal(string(data))
+	row.raw, err = sealer.Seal(string(data))
 	return err
 }
 

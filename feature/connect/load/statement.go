@@ -1,6 +1,7 @@
 package load
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,22 +40,41 @@ func (l *Loader) input(columns []format.Column) *ext.Input {
 	return in
 }
 
-// statement returns the prepared statement for an operation on batches with the given columns.
-func (l *Loader) statement(op record.Op, columns []format.Column) (run func() (int64, error), err error) {
+// statement returns the prepared statement for batches like b.
+func (l *Loader) statement(b *Batch) (run writer, err error) {
 	const maxStatements = 64
-	key := fmt.Sprint(op, l.layout.Columns, l.layout.Types)
-	if run := l.statements[key]; run != nil {
-		return run, nil
+	key := fmt.Append(nil, b.Op, b.optional)
+	for _, c := range b.Columns {
+		key = binary.BigEndian.AppendUint64(append(append(key, c.Name...), 0), uint64(c.Type.OID)<<32|uint64(uint32(c.Mod)))
 	}
-	sql, err := l.text(op, columns)
+	switch run = l.statements[string(key)]; {
+	case run != nil:
+		return run, nil
+	case b.Op != record.Insert && (b.Op != record.Upsert || !l.Upsert):
+		run, err = l.prepareChange(b)
+	case l.Transform != "":
+		run, err = l.prepareTransform(b.Op, b.Columns)
+	default:
+		run, err = l.prepareDirect(b)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if len(l.statements) == maxStatements {
 		clear(l.statements)
 	}
-	l.statements[key], err = l.s.Prepare(ext.Query{SQL: sql, UserSQL: l.Transform != "", Input: l.input(columns)})
-	return l.statements[key], err
+	l.statements[string(key)] = run
+	return run, nil
+}
+
+// prepareChange prepares the statement for a batch of a change stream.
+func (l *Loader) prepareChange(b *Batch) (writer, error) {
+	sql, err := l.text(b.Op, b.Columns)
+	if err != nil {
+		return nil, err
+	}
+	run, err := l.s.Prepare(ext.Query{SQL: sql, UserSQL: l.Transform != "", Input: l.input(b.Columns)})
+	return func() (w Written, err error) { w.Rows, err = run(); return w, err }, err
 }
 
 // Check reports the errors that the transform has for any batch with the given columns.
@@ -108,9 +128,6 @@ func (l *Loader) text(op record.Op, columns []format.Column) (string, error) {
 	insert := "INSERT INTO " + target + " (" + each(names, ", ", "%s") + ") OVERRIDING SYSTEM VALUE "
 	if len(names) == 0 {
 		return "INSERT INTO " + target + " SELECT FROM batch", nil
-	}
-	if op == record.Insert {
-		return insert + source, nil
 	}
 	if others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(key, name) }); len(others) > 0 {
 		names = others

@@ -226,7 +226,7 @@ func (x *fileSource) load(s ext.Session, l *load.Loader, limit int, more func() 
 	if p.position = p.name; x.done {
 		p.lag--
 	}
-	_, err = s.System(`INSERT INTO datapunk_pipeline.files VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (pipeline, path)
+	_, err = s.System(`INSERT INTO datapunk_pipeline.files VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT ON CONSTRAINT files_pkey
 		DO UPDATE SET size = $3, fingerprint = $4, line = $5, done = $6, loaded_at = now()`, x.id, f.path, f.seen.size, f.seen.fingerprint, x.open.Line, x.done)
 	return p, err
 }

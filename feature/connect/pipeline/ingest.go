@@ -63,6 +63,8 @@ const maxReported = 1000
 // answer is the result of datapunk.ingest.
 type answer struct {
 	RunID    int64      `json:"run_id"`
+	Read     int64      `json:"read"`
+	Filtered int64      `json:"filtered"`
 	Rows     int64      `json:"rows"`
 	Rejected int64      `json:"rejected"`
 	Errors   []rejected `json:"errors"`
@@ -149,7 +151,10 @@ func loadContent(s ext.Session, o load.Options, spec load.FileSpec) (_ string, e
 			return "", err
 		}
 	}
-	a.RunID, a.Rows, a.Rejected = l.RunID, l.Rows, l.Rejected
+	if err := l.Balance(); err != nil {
+		return "", err
+	}
+	a.RunID, a.Read, a.Rows, a.Rejected, a.Filtered = l.RunID, l.Read, l.Rows, l.Rejected, l.Filtered
 	text, err := json.Marshal(a)
 	return string(text), err
 }

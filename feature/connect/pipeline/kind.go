@@ -10,8 +10,9 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "pipeline", Creator: "datapunk.create_pipeline", Operable: true, Installation: "installation", Revised: object.NextVersion,
-	Root: ext.ObjectTable{Name: "datapunk_pipeline.pipelines", Rules: pipelineRules, Owner: "owner", Progress: []string{"position", "loaded", "rejected"},
-		Status: []string{"version", "paused", "lag", "lag_unit", "rate", "last_commit", "failures", "last_error", "last_error_at"},
+	Root: ext.ObjectTable{Name: "datapunk_pipeline.pipelines", Rules: pipelineRules, Owner: "owner",
+		Progress: []string{"position", "loaded", "rejected", "records_read", "records_loaded", "records_filtered", "batch_types"},
+		Status:   []string{"version", "paused", "lag", "lag_unit", "rate", "last_commit", "failures", "last_error", "last_error_at"},
 		References: []ext.Reference{
 			{Column: "target", Writes: true, Altered: refuseRenamedColumn}, {Column: "source", Altered: refuseRenamedColumn}, {Column: "error_table", Writes: true},
 			{Column: "definition.transform", Form: ext.SQLText, Context: "definition.settings.search_path"},

@@ -7,6 +7,7 @@
 //	P1  Rows, rejected rows and the source's position commit in one transaction, so each record takes effect once.
 //	P2  That transaction checks the definition's version, so nothing is loaded after a pause, replay or drop has committed.
 //	P3  A source is acknowledged only after the commit is durable, and read only as fast as rows commit.
+//	P4  A transaction commits only if its ledger balances: records read = loaded + rejected + filtered.
 package pipeline
 
 import (
@@ -24,7 +25,8 @@ const extension = "datapunk_pipeline"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: migrations, Kinds: objectKinds, Health: health, Jobs: listJobs,
+		Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
 		BuiltinFunctions: functions, Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
 }
 

@@ -5,6 +5,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -27,6 +28,9 @@ var pipelinesView = ext.View{OID: 15104, Name: "pipelines", Grantee: ext.Public,
 		{Name: "last_error_at", Type: types.Timestamptz, Comment: "Its time."},
 		{Name: "error_table", Type: ext.Regclass, Comment: "Where rejected rows go."},
 		{Name: "definition", Type: types.JSONB, Comment: "The transform and the other properties."},
+		{Name: "records_read", Type: types.Int8, Comment: "The sum of records_loaded, rows_rejected and records_filtered."},
+		{Name: "records_loaded", Type: types.Int8, Comment: "Records that took effect. A transform may make several rows of one."},
+		{Name: "records_filtered", Type: types.Int8, Comment: "Records dropped by the transform or a trigger."},
 	}}
 
 func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
@@ -37,13 +41,19 @@ func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.System(`SELECT name, pg_get_userbyid(owner), definition->>'files', target::oid,
+	ledger := safesql.Text("loaded + rejected, loaded, 0::bigint")
+	if stored, err := migrated(s); err != nil {
+		return nil, err
+	} else if stored {
+		ledger = safesql.Text("coalesce(records_read, loaded + rejected), coalesce(records_loaded, loaded), records_filtered")
+	}
+	rows, err := s.System(safesql.Format(`SELECT name, pg_get_userbyid(owner), definition->>'files', target::oid,
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' ELSE 'running' END,
 			position, loaded, rejected, CASE WHEN lag_unit IS NOT NULL THEN lag END, lag_unit,
 			CASE WHEN last_commit > clock_timestamp() - $3 THEN round(rate::numeric, 1) ELSE 0 END, last_commit,
-			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN definition - 'files' END, source::oid
+			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN definition - 'files' END, %s, source::oid
 		FROM datapunk_pipeline.pipelines, pg_has_role($1::oid, owner, 'USAGE') own
-		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here, rateWindow)
+		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, ledger).String(), s.User().OID, here, rateWindow)
 	if err != nil {
 		return nil, err
 	}

@@ -220,10 +220,16 @@ func (w *worker) pace(ctx context.Context, l *load.Loader) func() bool {
 	}
 }
 
-// advance stores the position in the transaction of the rows (P1, P2).
+// advance stores the position in the transaction of the rows (P1, P2, P4).
 func (w *worker) advance(s ext.Session, l *load.Loader, now progress) error {
+	if err := l.Balance(); err != nil {
+		return err
+	}
 	if l.Read == 0 && now == w.last {
 		return w.checkVersion(s)
+	}
+	if err := w.addToLedger(s, l.Ledger); err != nil {
+		return err
 	}
 	rows, err := s.System(`UPDATE datapunk_pipeline.pipelines SET position = coalesce(nullif($3, ''), position), loaded = loaded + $4,
 			rejected = rejected + $5, lag = $6, lag_unit = nullif($7, ''), rate = $8, failures = CASE WHEN $9 THEN failures ELSE 0 END,
@@ -233,6 +239,16 @@ func (w *worker) advance(s ext.Session, l *load.Loader, now progress) error {
 	if err == nil && rows == nil {
 		return errChanged
 	}
+	return err
+}
+
+// addToLedger has to precede the update of loaded and rejected, from which a ledger starts.
+func (w *worker) addToLedger(s ext.Session, l load.Ledger) error {
+	if stored, err := migrated(s); !stored || l.Read == 0 {
+		return err
+	}
+	_, err := s.System(`UPDATE datapunk_pipeline.pipelines SET records_read = coalesce(records_read, loaded + rejected) + $2,
+		records_loaded = coalesce(records_loaded, loaded) + $3, records_filtered = records_filtered + $4 WHERE id = $1`, w.id, l.Read, l.Loaded, l.Filtered)
 	return err
 }
 

@@ -1,0 +1,26 @@
+package pipeline
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+)
+
+var migrations = []string{addLedger}
+
+// addLedger stores the ledgers of pipelines and files, and lets several files have had one path. Where a pipeline's records_read and
+// records_loaded are null, each row that it has loaded counts as a record.
+const addLedger = `
+ALTER TABLE datapunk_pipeline.pipelines ADD records_read bigint, ADD records_loaded bigint,
+  ADD records_filtered bigint NOT NULL DEFAULT 0, ADD batch_types jsonb;
+ALTER TABLE datapunk_pipeline.files ADD generation bigint NOT NULL DEFAULT 0, ADD state jsonb, DROP CONSTRAINT files_pkey;
+ALTER TABLE datapunk_pipeline.files ADD PRIMARY KEY (pipeline, path, generation);`
+
+// migrated reports whether the migrations have run. They wait for the last node of a rolling upgrade.
+func migrated(s ext.Session) (bool, error) {
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	e, _ := snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension)
+	return e != nil && e.Migrations >= len(migrations), nil
+}
