@@ -100,7 +100,7 @@ func (k *foreignKey) verify(head []byte, vals []*vector.Vector) error {
 		}
 	}
 	err := k.look(vals)
-	if err == nil && !k.def.Deferrable {
+	if err == nil && !k.def.Deferrable && !k.env.Session.IsDeferred(k.later.on) {
 		k.last = now
 	}
 	return err

@@ -72,29 +72,33 @@ func (w *Writer) action(child *desc.Relation, def *desc.ForeignKey, old, cols []
 			}
 		}
 	}
-	name := actionOf{def, cols != nil}
+	on := op.Constraint{OID: def.OID, Action: op.OnDelete}
+	if cols != nil {
+		on.Action = op.OnUpdate
+	}
+	name := actionOf{def, cols != nil, w.env.Session.IsDeferred(on)}
 	if w.actions[name] == nil {
 		if w.actions == nil {
 			w.actions = map[actionOf]*chore{}
 		}
-		w.actions[name] = w.newAction(child, def, name.update)
+		w.actions[name] = w.newAction(child, def, name.update, name.suppressed)
 	}
 	return w.actions[name].put(nil, vals, i)
 }
 
 // actionOf names what a foreign key does ON DELETE or ON UPDATE.
 type actionOf struct {
-	def    *desc.ForeignKey
-	update bool
+	def                *desc.ForeignKey
+	update, suppressed bool
 }
 
 // newAction makes its chore, whose values are the new key, if there is one, and then the old one.
-func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bool) *chore {
+func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update, suppressed bool) *chore {
 	action, which := def.OnDelete, desc.TargetDeleted
 	if update {
 		action, which = def.OnUpdate, desc.TargetUpdated
 	}
-	if action == 0 {
+	if action == 0 || suppressed {
 		action = 'a'
 	}
 	// The statements are those of PostgreSQL, which errors show.

@@ -191,7 +191,18 @@ type Constraint struct {
 	Table      types.OID // that may not be altered before
 	Deferrable bool
 	Deferred   bool // unless SET CONSTRAINTS says otherwise
+	// Action, if not 0, stands for that action of a foreign key. If it is deferred, it becomes NO ACTION.
+	Action Actions
 }
+
+// Actions is a set of the referential actions of a foreign key.
+type Actions uint8
+
+// The actions.
+const (
+	OnDelete Actions = 1 << iota
+	OnUpdate
+)
 
 // Cut handles the error of an evaluation over a batch: the rows of sel before the
 // error's are kept, and the error is held for the next call. It returns the rows,

@@ -6,6 +6,7 @@ package engine
 import (
 	"context"
 
+	"datapunk/executor/op"
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
@@ -37,6 +38,11 @@ type Session interface {
 	OnRestoredCopy(object types.OID) (bool, error)
 	// LockResourceGroups serializes changes of resource groups in all databases, until the transaction ends.
 	LockResourceGroups() error
+	// Replay prepares the transaction for another database's changes. It defers the constraints, even foreign keys that are not
+	// deferrable, and turns the given actions into NO ACTION. UPDATE may then set identity columns.
+	Replay(constraints map[types.OID]op.Actions)
+	// CheckDeferred runs the deferred checks now. They are pending again if a subtransaction around it is rolled back.
+	CheckDeferred() error
 	Maintainer() Maintainer
 	WhatIf() whatif.Session
 }

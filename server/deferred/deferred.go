@@ -83,13 +83,17 @@ func (d *Checks) EndTxn() {
 
 // timing is the state of SET CONSTRAINTS. It is copied on write, so that savepoints can share it.
 type timing struct {
-	set  bool // ALL
-	all  bool // deferred
-	each map[types.OID]bool
+	set    bool // ALL
+	all    bool // deferred
+	each   map[types.OID]bool
+	replay map[types.OID]op.Actions // see Replay
 }
 
 // IsDeferred reports whether a constraint's checks wait for the end of the transaction.
 func (d *Checks) IsDeferred(c op.Constraint) bool {
+	if suppressed, ok := d.timing.replay[c.OID]; ok {
+		return suppressed&c.Action == c.Action
+	}
 	if !c.Deferrable {
 		return false
 	}
@@ -106,7 +110,7 @@ func (d *Checks) IsDeferred(c op.Constraint) bool {
 func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
 	case !d.IsDeferred(duty.Constraint):
-	case d.s.Restricted() && (d.s.Replica() || d.within): // a subscription defers the keys of a table while it acts as its owner
+	case d.s.Restricted() && (d.s.Replica() || d.within || d.Replaying()): // a subscription defers the keys of a table while it acts as its owner
 		return d.AddAsOwner(duty, note)
 	case d.s.Restricted(): // it would run for whoever ends the transaction
 		duty = &op.Duty{Env: duty.Env, Run: func([]byte) error {
@@ -216,6 +220,9 @@ func (d *Checks) CheckNotInUse(change logical.Utility, inUse func(types.OID) *de
 		}
 	}
 	for duty := range d.deferred.Duties() {
+		if _, replayed := d.timing.replay[duty.Constraint.OID]; replayed && addsColumn(change) {
+			continue
+		}
 		if duty.Constraint.Table != 0 && slices.Contains(tables, duty.Constraint.Table) {
 			name := ""
 			if snapshot, err := d.s.Catalog(); err != nil {
@@ -292,7 +299,7 @@ func (d *Checks) SetConstraints(n *pg.ConstraintsSetStmt) error {
 	}
 	d.s.Begin()
 	if len(n.Constraints) == 0 {
-		d.timing = timing{set: true, all: n.Deferred}
+		d.timing = timing{set: true, all: n.Deferred, replay: d.timing.replay}
 	} else {
 		snapshot, err := d.s.Catalog()
 		if err != nil {

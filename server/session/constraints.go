@@ -49,3 +49,6 @@ func (s *Session) Defer(constraints []types.OID) { s.checks.Defer(constraints) }
 
 // DiscardChecks implements subscriber.Session.
 func (s *Session) DiscardChecks(constraints []types.OID) error { return s.checks.Discard(constraints) }
+
+func (x extSession) Replay(constraints map[types.OID]op.Actions) { x.s.checks.Replay(constraints) }
+func (x extSession) CheckDeferred() error                        { return x.s.checks.PreCommit() }

@@ -67,7 +67,7 @@ func (l language) Confine(c catalog.Snapshot, f *function.Func) (leave func(), e
 
 // keepOrigin confines a trigger of the server's statement even if it is deferred beyond that statement.
 func (s *Session) keepOrigin(duty *op.Duty) *op.Duty {
-	if !duty.Constraint.Deferrable || s.calls.Origin().Kind == bind.FromUser {
+	if !duty.Constraint.Deferrable && !s.checks.Replaying() || s.calls.Origin().Kind == bind.FromUser {
 		return duty
 	}
 	if duty.Confined == nil {

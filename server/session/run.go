@@ -87,7 +87,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		NamesCatalog: func() bool { return slices.Contains(s.path(snapshot).Schemas(false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.path(snapshot).TempFirst() },
 		TempSchema:   s.temp.Find(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == admission.ApplyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: (s.kind == admission.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s, Masking: facade{s}})
 }
 
