@@ -27,8 +27,8 @@ import (
 //     column with a value. To rescan, as for a correlated subquery, the executor closes the rows and calls Scan with the new values.
 //
 // A wrapper may also implement [ForeignExplainer], [ForeignAnalyzer] and the other interfaces of package fdw: [fdw.Filterer] or
-// [fdw.SQLSource] for pushdown, [fdw.Importer], [fdw.Modifier], [fdw.Truncater] and [fdw.Streamer]. Connections and remote
-// transactions belong in a [Participant].
+// [fdw.SQLSource] for pushdown, [fdw.Importer], [fdw.Modifier], [fdw.Truncater], [fdw.Streamer] and [fdw.ChangeSource].
+// Connections and remote transactions belong in a [Participant].
 //
 // A foreign table can be a partition or an inheritance child; a pruned one is not scanned. The executor supplies system columns.
 // Writes and IMPORT FOREIGN SCHEMA fail with PostgreSQL's errors for a wrapper that lacks them.

@@ -46,7 +46,7 @@ func capabilities(w fdw.Wrapper) ext.Row {
 		filters, limits = f.Pushdown()
 	}
 	return ext.Row{filters, limits, sql, sql, sql, modifies, modifies && sql, implements[fdw.Truncater](w), implements[fdw.Importer](w),
-		implements[fdw.Analyzer](w), implements[fdw.Streamer](w)}
+		implements[fdw.Analyzer](w), implements[fdw.Streamer](w) || implements[fdw.ChangeSource](w)}
 }
 
 func implements[T any](w fdw.Wrapper) bool {

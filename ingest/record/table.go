@@ -10,6 +10,8 @@ type Table struct {
 	Key []string
 	// WholeOld means that Record.Old and the fields of a deletion have all columns, and that every update has Old.
 	WholeOld bool
+	// Replays means that the target may already have a change, or a later version of another row.
+	Replays bool
 	// Cascades lists this table's foreign keys whose actions change it without a record, as in MySQL.
 	Cascades []Cascade
 }

@@ -14,8 +14,8 @@ import (
 // To copy or verify tables, a pipeline opens a Snapshot, reads the changes up to its position, and then reads its rows. env is valid
 // only during a call, and the results outlive the transaction. Every record has its Table.
 type ChangeSource interface {
-	// Describe returns the tables as they are now. others are the names of the further tables in the first one's remote schema.
-	Describe(env *function.Env, r ChangeRequest) (tables []*record.Table, others []string, err error)
+	// DescribeTables returns the tables as they are now. others are the names of the further tables in the first one's remote schema.
+	DescribeTables(env *function.Env, r ChangeRequest) (tables []*record.Table, others []string, err error)
 	// Snapshot checks the source's settings, and has it log the tables. Without a position, it replaces what the source keeps for the
 	// consumer. No Stream of the consumer is open during the call, but one may be while the snapshot is read.
 	Snapshot(env *function.Env, r ChangeRequest) (Snapshot, error)
@@ -42,6 +42,8 @@ type ChangeTable struct {
 	State string
 	// Skip makes Changes ignore its rows and its DDL, since it is about to be copied.
 	Skip bool
+	// DeclaredOnly means that the pipeline ignores the columns which the foreign table lacks.
+	DeclaredOnly bool
 }
 
 // Snapshot is the state of tables at one position of the log. A source without snapshots may return later versions of rows, if the

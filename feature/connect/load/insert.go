@@ -31,7 +31,7 @@ func (w *screened) Skip(row int, e *pgerr.Error) {
 // prepareDirect prepares to insert batches like b without a transform.
 func (l *Loader) prepareDirect(b *Batch) (writer, error) {
 	in := l.input(b.Columns)
-	if l.Tolerant {
+	if l.Tolerant && l.Write == nil {
 		in.Scan = func() function.Rows { return &screened{l.window, l} }
 	}
 	run, err := l.prepareInsert(b.Op, in, b.optional)
@@ -64,7 +64,7 @@ func (l *Loader) prepareInsert(op record.Op, in *ext.Input, optional []int) (fun
 	}
 	target := ext.RelationName(snapshot, l.Target)
 	sql := safesql.Format("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM batch", target, safesql.Idents(names), safesql.Join(values, ", "))
-	switch key := PrimaryKey(l.Target); {
+	switch key := l.upsertKey(); {
 	case op == record.Upsert && key == nil:
 		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "upsert needs a primary key on \"%s\"", l.Target.Name)
 	case names == nil:

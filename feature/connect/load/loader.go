@@ -25,8 +25,9 @@ type Options struct {
 	Target *desc.Relation
 	// Transform is a query over the relation "batch" whose columns are named like the target's, or empty.
 	Transform string
-	// Upsert makes a row replace the one with its primary key.
+	// Upsert makes a row replace the one with its Key, by default the primary key.
 	Upsert     bool
+	Key        []string
 	NewColumns NewColumns
 	// Tolerant skips bad rows: RejectLimit of them, or any number if that is 0. They go to Errors and OnReject, which are optional.
 	Tolerant    bool

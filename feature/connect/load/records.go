@@ -81,7 +81,7 @@ func (b *batcher) resolve() (err error) {
 	b.names, b.places, b.key = format.Names(b.columns), map[string]int{}, nil
 	b.fields, b.defaulted = make([]*record.Field, len(b.columns)), make([]bool, len(b.columns))
 	b.resolved, b.inlined, b.missing = b.Target, make([]bool, len(b.columns)), make([][]int32, len(b.columns))
-	key := PrimaryKey(b.Target)
+	key := b.upsertKey()
 	for i, c := range b.columns {
 		if b.places[c.Name] = i; slices.Contains(key, c.Name) {
 			b.key = append(b.key, i)
@@ -200,7 +200,7 @@ func (b *batcher) writes(op record.Op, place int) bool {
 	case op == record.Truncate:
 		return false
 	case op == record.Delete:
-		return b.fields[place] != nil && (b.Write != nil || slices.Contains(b.key, place))
+		return b.fields[place] != nil
 	case b.fields[place] != nil || b.Transform != "":
 		return true
 	}

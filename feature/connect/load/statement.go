@@ -3,7 +3,6 @@ package load
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -50,8 +49,6 @@ func (l *Loader) statement(b *Batch) (run writer, err error) {
 	switch run = l.statements[string(key)]; {
 	case run != nil:
 		return run, nil
-	case b.Op != record.Insert && (b.Op != record.Upsert || !l.Upsert):
-		run, err = l.prepareChange(b)
 	case l.Transform != "":
 		run, err = l.prepareTransform(b.Op, b.Columns)
 	default:
@@ -67,14 +64,33 @@ func (l *Loader) statement(b *Batch) (run writer, err error) {
 	return run, nil
 }
 
-// prepareChange prepares the statement for a batch of a change stream.
-func (l *Loader) prepareChange(b *Batch) (writer, error) {
-	sql, err := l.text(b.Op, b.Columns)
+// Store is for Options.Write. It inserts or upserts the rows of that call, through the transform.
+func (l *Loader) Store(b *Batch, op record.Op) (Written, error) {
+	changed, current := *b, l.window
+	changed.Op = op
+	run, err := l.statement(&changed)
 	if err != nil {
-		return nil, err
+		return Written{}, err
 	}
-	run, err := l.s.Prepare(ext.Query{SQL: sql, UserSQL: l.Transform != "", Input: l.input(b.Columns)})
-	return func() (w Written, err error) { w.Rows, err = run(); return w, err }, err
+	l.window = current
+	return run()
+}
+
+// Skip accounts for postponed records that later ones have replaced.
+func (l *Loader) Skip(records int64) { l.Add(Ledger{Read: records, Filtered: records}) }
+
+// Source returns the query over "batch" for the rows to write, and the names of its columns.
+func (l *Loader) Source(columns []format.Column) (safesql.SQL, []string, error) {
+	query, names, err := l.source(columns)
+	return safesql.Unchecked(query), names, err
+}
+
+// upsertKey returns the columns by which a row replaces another.
+func (l *Loader) upsertKey() []string {
+	if l.Key != nil {
+		return l.Key
+	}
+	return PrimaryKey(l.Target)
 }
 
 // Check reports the errors that the transform has for any batch with the given columns.
@@ -100,47 +116,6 @@ func (l *Loader) source(columns []format.Column) (query string, names []string, 
 		return nil
 	}})
 	return query, names, err
-}
-
-func (l *Loader) text(op record.Op, columns []format.Column) (string, error) {
-	snapshot, err := l.s.Catalog()
-	if err != nil {
-		return "", err
-	}
-	target, key := ext.QualifiedName(snapshot, l.Target), PrimaryKey(l.Target)
-	keyed := key != nil && !slices.ContainsFunc(key, func(name string) bool { return !slices.Contains(format.Names(columns), name) })
-	matches := each(key, " AND ", "t.%[1]s = b.%[1]s")
-	switch {
-	case op == record.Truncate:
-		return "DELETE FROM " + target + " WHERE true", nil // as datapunk.safe_updates requires
-	case op == record.Upsert && key == nil, (op == record.Update || op == record.Delete) && !keyed:
-		return "", pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "table \"%s\" needs the primary key of its source", l.Target.Name).
-			WithDetail("Updates and deletions find their rows by it.")
-	case op == record.Delete:
-		return "DELETE FROM " + target + " t USING batch b WHERE " + matches, nil
-	case op == record.Update && l.Transform != "":
-		return "", pgerr.Unsupported("a transform of partial rows").WithHint("Have the source log whole rows, as by REPLICA IDENTITY FULL.")
-	}
-	source, names, err := l.source(columns)
-	if err != nil {
-		return "", err
-	}
-	insert := "INSERT INTO " + target + " (" + each(names, ", ", "%s") + ") OVERRIDING SYSTEM VALUE "
-	if len(names) == 0 {
-		return "INSERT INTO " + target + " SELECT FROM batch", nil
-	}
-	if others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(key, name) }); len(others) > 0 {
-		names = others
-	}
-	if op == record.Update {
-		return "UPDATE " + target + " t SET " + each(names, ", ", "%[1]s = b.%[1]s") + " FROM batch b WHERE " + matches, nil
-	}
-	if l.Transform != "" && keyed && !l.Upsert { // a changed row that the transform filters out has to leave the target
-		insert = "WITH kept AS " + source + ", filtered AS (DELETE FROM " + target + " t USING batch b WHERE " + matches +
-			" AND NOT EXISTS (SELECT FROM kept b WHERE " + matches + ")) " + insert
-		source = "TABLE kept"
-	}
-	return insert + source + " ON CONFLICT (" + each(key, ", ", "%s") + ") DO UPDATE SET " + each(names, ", ", "%[1]s = excluded.%[1]s"), nil
 }
 
 // each formats a pattern with each quoted name, and joins the results.

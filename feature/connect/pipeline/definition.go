@@ -30,6 +30,10 @@ type definition struct {
 	Upsert     bool            `json:"upsert,omitempty"`
 	Format     string          `json:"format,omitempty"`
 	Options    string          `json:"options,omitempty"`
+	Scope      string          `json:"scope,omitempty"`
+	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
+	AddsTables bool     `json:"adds_tables,omitempty"`
+	Ignored    []string `json:"ignored_tables,omitempty"`
 	// Settings are those of the creating session on which the meaning of the transform and of the data depends.
 	Settings map[string]string `json:"settings"`
 }
@@ -75,6 +79,15 @@ func relation(s ext.Session, oid types.OID, role string) (*desc.Relation, error)
 		return r, nil
 	}
 	return nil, pgerr.Newf(pgerr.UndefinedTable, "the pipeline's %s was dropped", role)
+}
+
+func (p *pipeline) applySettings(s ext.Session) error {
+	for name, value := range p.Settings {
+		if err := s.Env().Settings.Set(name, value, false); err != nil {
+			return err
+		}
+	}
+	return s.Env().Settings.Set("extra_float_digits", "3", false) // rows are compared as text
 }
 
 // loader begins a load by the current definitions of the tables.

@@ -17,8 +17,11 @@ var objectKinds = []ext.ObjectKind{{
 			{Column: "target", Writes: true, Altered: refuseRenamedColumn}, {Column: "source", Altered: refuseRenamedColumn}, {Column: "error_table", Writes: true},
 			{Column: "definition.transform", Form: ext.SQLText, Context: "definition.settings.search_path"},
 			{Column: "definition.cursor_column", Form: ext.ColumnName, Context: "source"}}},
-	Parts: []ext.ObjectTable{{Name: "datapunk_pipeline.files", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}}},
-	Drop:  func(s ext.Session, r ext.Record) error { _, err := drop(s, ext.Row{r["name"], true}); return err },
+	Parts: []ext.ObjectTable{{Name: "datapunk_pipeline.files", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}},
+		{Name: "datapunk_pipeline.tables", Links: []ext.Link{{Column: "pipeline", Key: "id"}}, References: []ext.Reference{
+			{Column: "target", Writes: true}, {Column: "source"}, {Column: "transform", Form: ext.SQLText, Context: "search_path"}}},
+		{Name: "datapunk_pipeline.table_states", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}}},
+	Drop: func(s ext.Session, r ext.Record) error { _, err := drop(s, ext.Row{r["name"], true}); return err },
 }, {
 	Name: "ingest request", Internal: true, Creator: "datapunk.ingest", Root: ext.ObjectTable{Name: "datapunk_pipeline.requests"},
 }}

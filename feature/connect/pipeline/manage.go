@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,15 +15,14 @@ import (
 	"datapunk/ext/object"
 	"datapunk/feature/connect/load"
 	"datapunk/internal/pgerr"
-	"datapunk/types"
 	"datapunk/types/safesql"
 )
 
 // maxPipelines limits the pipelines of a database, and those that run on a node. Each holds a session.
 const maxPipelines = 1000
 
-func create(s ext.Session, args ext.Row) (any, error) {
-	target, snapshot, err := ext.Relation(s, args.Text(2))
+func newPipeline(s ext.Session, name string) (*pipeline, error) {
+	snapshot, err := s.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -31,11 +31,24 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	}
 	unique := make([]byte, 10)
 	s.Env().Random.Bytes(unique)
-	p := &pipeline{name: args.Text(0), owner: s.User().OID, target: target.OID, definition: definition{Schedule: time.Second,
-		NewColumns: load.Refuse, Cursor: args.Text(len(args) - 1), Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
+	p := &pipeline{name: name, owner: s.User().OID, definition: definition{Schedule: time.Second,
+		NewColumns: load.Refuse, Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
 	for _, name := range []string{"search_path", "timezone", "datestyle"} {
 		p.Settings[name] = s.Setting(name)
 	}
+	return p, nil
+}
+
+func create(s ext.Session, args ext.Row) (any, error) {
+	target, _, err := ext.Relation(s, args.Text(2))
+	if err != nil {
+		return nil, err
+	}
+	p, err := newPipeline(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	p.target, p.Cursor = target.OID, args.Text(len(args)-1)
 	if source := args.Text(1); strings.Contains(source, "/") && !strings.HasSuffix(source, `"`) {
 		p.Files = source
 	} else if r, _, err := ext.Relation(s, source); err != nil {
@@ -213,27 +226,33 @@ func (p *pipeline) checkSource(s ext.Session) error {
 	return l.Check(r.columns)
 }
 
-// owned locks and returns a pipeline that the current role may manage.
-func owned(s ext.Session, name string) (*pipeline, error) {
+// find returns a pipeline that the current role may manage.
+func find(s ext.Session, name string) (*pipeline, error) {
 	snapshot, err := s.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	for locked := false; ; locked = true {
-		switch found, err := list(s, name); {
-		case err != nil:
-			return nil, err
-		case found == nil:
-			return nil, pgerr.Newf(pgerr.UndefinedObject, "pipeline \"%s\" does not exist", name)
-		case !privilege.Inherits(snapshot, s.User().OID, found[0].owner):
-			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of pipeline %s", name)
-		case locked:
-			return found[0], nil
-		}
-		if _, err := s.System("SELECT FROM datapunk_pipeline.pipelines WHERE name = $1 FOR UPDATE", name); err != nil {
-			return nil, err
-		}
+	found, err := list(s, name)
+	switch {
+	case err != nil:
+		return nil, err
+	case found == nil:
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "pipeline \"%s\" does not exist", name)
+	case !privilege.Inherits(snapshot, s.User().OID, found[0].owner):
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of pipeline %s", name)
 	}
+	return found[0], nil
+}
+
+// owned is find with a lock.
+func owned(s ext.Session, name string) (*pipeline, error) {
+	if _, err := find(s, name); err != nil {
+		return nil, err
+	}
+	if _, err := s.System("SELECT FROM datapunk_pipeline.pipelines WHERE name = $1 FOR UPDATE", name); err != nil {
+		return nil, err
+	}
+	return find(s, name)
 }
 
 // change applies an edit to the pipeline that the first argument names.
@@ -250,10 +269,17 @@ func change(s ext.Session, args ext.Row, edit func(*pipeline) error) (any, error
 
 func alter(s ext.Session, args ext.Row) (any, error) {
 	return change(s, args, func(p *pipeline) error {
-		if may, _, err := s.Env().Names.Has(s.User().OID, "role", p.owner, 0, "SET"); !may { // the transform runs as the owner
-			return cmp.Or[error](err, pgerr.Newf(pgerr.InsufficientPrivilege, "must be able to SET ROLE to the owner of pipeline %s", p.name))
+		if err := p.mayActAsOwner(s); err != nil {
+			return err
 		}
-		return p.configure(s, args[1:])
+		if err := p.configure(s, args[1:]); err != nil {
+			return err
+		}
+		members, err := p.members(s)
+		for i := 1; err == nil && i < len(members); i++ {
+			err = members[i].validate(s)
+		}
+		return err
 	})
 }
 
@@ -278,7 +304,7 @@ func replay(s ext.Session, args ext.Row) (any, error) {
 	return change(s, args, func(p *pipeline) error {
 		if p.Files == "" {
 			p.position = args.Text(1)
-			return nil
+			return p.forgetDefinitions(s)
 		}
 		p.position = ""
 		rows, err := s.System(`WITH forgotten AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND ($2 IS NULL OR path = $2) RETURNING 1)
@@ -297,11 +323,14 @@ func drop(s ext.Session, args ext.Row) (any, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	if err := p.forgetTables(s); err != nil {
+		return nil, err
+	}
 	_, err = s.System(`WITH files AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1)
 		DELETE FROM datapunk_pipeline.pipelines WHERE id = $1`, p.id)
 	ctx, host, database := context.WithoutCancel(s.Context()), s.Host(), s.Database().Name
 	s.OnCommit(host.Jobs().Reload)
-	if p.source == 0 || p.Cursor != "" || p.restored { // a copy must leave the original's consumer alone
+	if !p.isStream() || p.restored { // a copy must leave the original's consumer alone
 		return nil, err
 	}
 	if r, missing := p.sourceRelation(s); missing == nil {
@@ -322,7 +351,7 @@ func (p *pipeline) release(ctx context.Context, host ext.Host, database string, 
 	if err == nil {
 		defer conn.Close()
 		for host.Sleep(ctx, 300*time.Millisecond) {
-			if err = conn.Do(ctx, func(s ext.Session) error { return r.streamer.DropStream(s.Env(), r.request) }); err == nil {
+			if err = conn.Do(ctx, r.release); err == nil {
 				return
 			}
 		}
@@ -344,17 +373,19 @@ func retryErrors(s ext.Session, args ext.Row) ([]ext.Row, error) {
 		return nil, err
 	}
 	loaded, rejected, err := load.Retry(s, load.Options{Target: target, Errors: errors}, args[2], func(name string) (string, error) {
-		return transformOf(all, name, s.User().OID)
+		return transformOf(s, all, name, target)
 	})
 	return []ext.Row{{loaded, rejected}}, err
 }
 
 // transformOf returns the transform of a pipeline. It is its owner's code, so no other role runs it.
-func transformOf(all []*pipeline, name string, user types.OID) (string, error) {
-	for _, p := range all {
-		if p.name == name && p.owner == user {
-			return p.Transform, nil
+func transformOf(s ext.Session, all []*pipeline, name string, target *desc.Relation) (string, error) {
+	if i := slices.IndexFunc(all, func(p *pipeline) bool { return p.name == name && p.owner == s.User().OID }); i >= 0 {
+		members, err := all[i].members(s)
+		if members = slices.DeleteFunc(members, func(m *member) bool { return m.target != target.OID }); err != nil || len(members) != 1 {
+			return "", cmp.Or[error](err, invalid("pipeline \"%s\" has no single transform for \"%s\"", name, target.Name).WithHint("Use datapunk.resync_pipeline."))
 		}
+		return members[0].Transform, nil
 	}
 	return "", pgerr.Newf(pgerr.UndefinedObject, "the current role has no pipeline \"%s\", whose transform these rows need", name).
 		WithHint("SET ROLE to its owner.")

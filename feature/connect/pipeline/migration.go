@@ -5,7 +5,7 @@ import (
 	"datapunk/ext"
 )
 
-var migrations = []string{addLedger}
+var migrations = []string{addLedger, addTables}
 
 // addLedger stores the ledgers of pipelines and files, and lets several files have had one path. Where a pipeline's records_read and
 // records_loaded are null, each row that it has loaded counts as a record.
@@ -14,6 +14,14 @@ ALTER TABLE datapunk_pipeline.pipelines ADD records_read bigint, ADD records_loa
   ADD records_filtered bigint NOT NULL DEFAULT 0, ADD batch_types jsonb;
 ALTER TABLE datapunk_pipeline.files ADD generation bigint NOT NULL DEFAULT 0, ADD state jsonb, DROP CONSTRAINT files_pkey;
 ALTER TABLE datapunk_pipeline.files ADD PRIMARY KEY (pipeline, path, generation);`
+
+// addTables adds the tables after a pipeline's first, and what a pipeline remembers of each.
+const addTables = `
+CREATE TABLE datapunk_pipeline.tables (pipeline bigint, source regclass, target regclass NOT NULL, transform text, scope text, search_path text NOT NULL,
+  PRIMARY KEY (pipeline, source));
+CREATE TABLE datapunk_pipeline.table_states (pipeline bigint, source regclass, state jsonb NOT NULL, PRIMARY KEY (pipeline, source));
+ALTER TABLE datapunk_pipeline.tables ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_pipeline.table_states ENABLE ROW LEVEL SECURITY`
 
 // migrated reports whether the migrations have run. They wait for the last node of a rolling upgrade.
 func migrated(s ext.Session) (bool, error) {

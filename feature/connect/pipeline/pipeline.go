@@ -26,8 +26,8 @@ var scripts embed.FS
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: migrations, Kinds: objectKinds, Health: health, Jobs: listJobs,
-		Metrics: metrics, Views: []ext.View{pipelinesView, filesView},
-		BuiltinFunctions: functions, Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
+		Metrics: metrics, Views: []ext.View{pipelinesView, filesView, tablesView}, Start: start,
+		BuiltinFunctions: slices.Concat(functions, tableFunctions), Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
 }
 
 var (

@@ -2,118 +2,171 @@ package pipeline
 
 import (
 	"context"
-	"reflect"
+	"time"
 
-	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
-	"datapunk/ingest/format"
-	"datapunk/internal/pgerr"
+	"datapunk/ingest/record"
 	"datapunk/sql/fdw"
 )
 
-// sourceRelation is a source that is a relation.
-type sourceRelation struct {
-	name     string // qualified
-	columns  []format.Column
-	streamer fdw.Streamer // nil if it is polled
-	request  fdw.StreamRequest
-}
+const (
+	// conflictWait is how long a transaction reads on for the change that resolves a unique conflict.
+	conflictWait = 30 * time.Second
+	// newTablesInterval is how often a remote schema is listed.
+	newTablesInterval = 5 * time.Second
+)
 
-// sourceRelation describes the source as it is now, and checks that the current role may read it.
-func (p *pipeline) sourceRelation(s ext.Session) (*sourceRelation, error) {
-	r, err := relation(s, p.source, "source")
-	if err != nil {
-		return nil, err
-	}
-	snapshot, err := s.Catalog()
-	if err != nil {
-		return nil, err
-	}
-	out := &sourceRelation{name: ext.QualifiedName(snapshot, r)}
-	for _, c := range r.Columns {
-		if !c.Dropped {
-			out.columns = append(out.columns, format.Column{Name: c.Name, Type: snapshot.Type(c.Type), Mod: c.Mod})
-		}
-	}
-	if r.Source != nil && p.Cursor == "" {
-		wrapper, table, err := fdw.Open(snapshot, r)
-		if err != nil {
-			return nil, err
-		}
-		// SELECT is not enough: a stream also exposes fields that the foreign table does not declare.
-		if may, _, _ := s.Env().Names.Has(s.User().OID, "server", table.Server.OID, 0, "USAGE"); !may {
-			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for foreign server %s", table.Server.Name)
-		}
-		out.streamer, _ = wrapper.(fdw.Streamer)
-		out.request = fdw.StreamRequest{Table: table, User: p.owner, Consumer: p.Consumer, Position: p.position}
-	}
-	switch cursor, _ := r.Column(p.Cursor); {
-	case r.Persistence == desc.Temp || r.OID == p.target:
-		return nil, invalid("the source of a pipeline cannot be temporary or its own target")
-	case p.Cursor != "" && cursor == 0:
-		return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", p.Cursor, r.Name)
-	case p.Cursor == "" && out.streamer == nil:
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a stream", r.Name).WithHint("Name an ascending column as cursor_column.")
-	}
-	return out, needPrivilege(s, r, "SELECT")
-}
-
-// streamSource follows a foreign table whose wrapper is a fdw.Streamer.
+// streamSource follows the foreign table of a broker, or some of a database.
 type streamSource struct {
 	*pipeline
-	relation   *sourceRelation
-	stream     fdw.Stream
-	batch      fdw.StreamBatch
-	prefetcher fdw.Prefetcher // nil if each batch is committed by itself
+	members   []*member
+	relations []*sourceRelation // of the members, when it was opened
+	stream    fdw.Stream        // of a database, nil while a snapshot is due
+	batch     fdw.StreamBatch
+	// merges says whether a transaction takes the batches that are ready. A retry has to commit those before the one that fails.
+	merges     bool
+	finishTime time.Duration // of the last transaction that has scanned a table
+
+	database     *database       // nil for a broker
+	described    []*record.Table // of the members
+	listed       time.Time       // when the remote schema last was
+	requests     <-chan *verification
+	unregister   func()
+	verification *verification // being served, or nil
 }
 
-func openStream(s ext.Session, p *pipeline) (source, error) {
-	r, err := p.sourceRelation(s)
-	if err != nil {
+func openStream(s ext.Session, p *pipeline) (_ source, err error) {
+	x := &streamSource{pipeline: p, merges: p.failures == 0 && p.RateLimit == 0, unregister: func() {}}
+	if x.members, err = p.members(s); err != nil {
 		return nil, err
 	}
-	stream, err := r.streamer.Stream(s.Env(), r.request)
-	x := &streamSource{pipeline: p, relation: r, stream: stream}
-	if p.failures == 0 && p.RateLimit == 0 { // a retry has to commit the batches before the one that fails
-		x.prefetcher, _ = stream.(fdw.Prefetcher)
+	if x.relations, err = sourceRelations(s, x.members); err != nil {
+		return nil, err
 	}
-	return x, err
+	if r := x.relations[0]; r.changes == nil && len(x.members) == 1 {
+		x.described = []*record.Table{nil}
+		x.stream, err = r.streamer.Stream(s.Env(), r.request)
+		return x, err
+	}
+	if x.database, err = changeSource(s, x.members); err != nil {
+		return nil, err
+	}
+	if x.described, _, err = x.database.DescribeTables(s.Env(), x.changeRequest()); err != nil {
+		return nil, err
+	}
+	x.requests, x.unregister = verifiersOf(s).register(s, p)
+	return x, nil
 }
 
 func (x *streamSource) wait(ctx context.Context, limit int) (_ bool, err error) {
+	if x.stream == nil {
+		return true, nil
+	}
+	select {
+	case x.verification = <-x.requests:
+		x.closeStream()
+		return true, nil
+	default:
+	}
 	x.batch, err = x.stream.Next(ctx, limit)
-	return len(x.batch.Records) > 0 || x.batch.Position != "", err
+	return len(x.batch.Records)+len(x.batch.States) > 0 || x.batch.Position != "", err
 }
 
-func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func() bool) (progress, error) {
-	p := progress{name: x.relation.name}
-	now, err := x.sourceRelation(s)
+func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func() bool) (p progress, err error) {
+	p.name = x.relations[0].name
+	t, err := x.begin(s, l, more)
 	if err != nil {
 		return p, err
 	}
-	if !reflect.DeepEqual(now.request.Table, x.relation.request.Table) {
-		return p, errChanged
+	defer t.Close()
+	switch {
+	case x.stream != nil:
+		err = x.follow(t, limit)
+	case x.needsSnapshot():
+		err = x.synchronize(t, limit)
+	default:
+		if err = x.openChanges(t, "", limit); err == nil {
+			err = x.follow(t, limit)
+		}
 	}
+	if err == nil {
+		err = t.finish()
+	}
+	p.position, p.lag, p.lagUnit, p.recorded = x.batch.Position, x.batch.Lag, x.batch.LagUnit, err == nil
+	return p, err
+}
+
+// follow applies the current batch, and further ones up to a position at which the transaction may commit.
+func (x *streamSource) follow(t *transaction, limit int) error {
 	for {
-		if err := l.Records(now.columns, x.batch.Records); err != nil {
-			return p, err
+		goOn, err := t.apply(x.batch)
+		if err != nil {
+			return err
 		}
-		if goOn := more() && x.prefetcher != nil && x.prefetcher.Ready(); !goOn && x.batch.Position != "" {
-			p.position, p.lag, p.lagUnit = x.batch.Position, x.batch.Lag, x.batch.LagUnit
-			return p, nil
+		if x.batch.Position != "" {
+			if goOn, err = x.continues(t, goOn); err != nil || !goOn {
+				return err
+			}
 		}
-		if x.batch, err = x.stream.Next(s.Context(), limit); err != nil {
-			return p, err
+		if x.batch, err = x.stream.Next(t.s.Context(), limit); err != nil {
+			return err
 		}
 	}
+}
+
+// continues reports whether a transaction that could commit takes another batch.
+func (x *streamSource) continues(t *transaction, inTime bool) (bool, error) {
+	age := t.s.Host().Now().Sub(t.total.Started)
+	prefetcher, _ := x.stream.(fdw.Prefetcher)
+	switch {
+	case len(x.batch.Records) == 0:
+		return false, nil
+	case x.merges && inTime && prefetcher != nil && prefetcher.Ready():
+		return true, nil
+	case x.merges && t.Scans() && age < 2*x.finishTime: // so that scans take at most a third of a backlog's time
+		return true, nil
+	}
+	conflicts, err := t.Conflicts()
+	return conflicts && age < conflictWait, err
 }
 
 func (x *streamSource) finish(ctx context.Context, p progress, err error) error {
-	if err != nil {
+	if v := x.verification; v != nil {
+		x.verification = nil
+		v.handOver(ctx, x, err)
+	}
+	if err != nil || x.stream == nil {
 		return err
 	}
+	x.merges = x.merges || x.RateLimit == 0 && len(x.batch.Records) == 0
 	return x.stream.Ack(ctx, p.position)
 }
 
-func (x *streamSource) close() { x.stream.Close() }
+// maintain runs between transactions, and ends the worker if it has changed the pipeline.
+func (x *streamSource) maintain(ctx context.Context, w *worker) error {
+	if x.database == nil || !x.AddsTables || w.host.Now().Sub(x.listed) < newTablesInterval {
+		return nil
+	}
+	var added bool
+	err := w.conn.Do(ctx, func(s ext.Session) (err error) { added, err = x.addNewTables(s); return err })
+	if x.listed = w.host.Now(); err == nil && added {
+		return errChanged
+	}
+	return err
+}
+
+func (x *streamSource) closeStream() {
+	if x.stream != nil {
+		x.stream.Close()
+	}
+	x.stream = nil
+}
+
+func (x *streamSource) close() {
+	x.closeStream()
+	x.unregister()
+	if v := x.verification; v != nil {
+		v.reply(errChanged)
+	}
+}

@@ -31,6 +31,7 @@ type progress struct {
 	lag            int64
 	lagUnit        string
 	failing        bool // a part of the source has an error that did not stop the rest
+	recorded       bool // the source has added the load to the history
 }
 
 const (
@@ -132,10 +133,8 @@ func (w *worker) open(ctx context.Context) (from source, err error) {
 			return cmp.Or[error](err, errChanged)
 		}
 		w.pipeline = found[0]
-		for name, value := range w.Settings {
-			if err := s.Env().Settings.Set(name, value, false); err != nil {
-				return err
-			}
+		if err := w.applySettings(s); err != nil {
+			return err
 		}
 		switch {
 		case w.Files != "":
@@ -162,6 +161,11 @@ func (w *worker) follow(ctx context.Context) error {
 	}
 	w.last.failing = true // so that the first step is recorded
 	for err == nil {
+		if x, ok := from.(*streamSource); ok {
+			if err := x.maintain(ctx, w); err != nil {
+				return err
+			}
+		}
 		var ready bool
 		if ready, err = from.wait(ctx, limit); ready && err == nil {
 			err = w.step(ctx, from, limit)
@@ -186,7 +190,7 @@ func (w *worker) step(ctx context.Context, from source, limit int) error {
 		if now, err = from.load(s, l, limit, w.pace(s.Context(), l)); err == nil {
 			err = w.advance(s, l, now)
 		}
-		if !errors.Is(err, errChanged) && (err != nil || l.Read > 0) {
+		if !errors.Is(err, errChanged) && (err != nil || l.Read > 0 && !now.recorded) {
 			l.Record(now.name, err)
 		}
 		return err

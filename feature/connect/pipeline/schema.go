@@ -1,0 +1,142 @@
+package pipeline
+
+import (
+	"cmp"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/safesql"
+)
+
+var schemaFunction = ext.BuiltinFunction{OID: 15547, Name: "create_schema_pipeline", Grantee: ext.Public, Impl: ext.Function(createForSchema),
+	Comment: "Creates one pipeline for all foreign tables of a schema, and the targets that are missing.",
+	Parameters: []ext.Parameter{nameParameter,
+		{Name: "source", Type: types.Text, Required: true, Comment: "A schema with foreign tables of one database."},
+		{Name: "target", Type: types.Text, Required: true, Comment: "The schema of the targets, which have the same names."},
+		{Name: "new_tables", Type: types.Text, Comment: "`add` (default) or `ignore` the tables that the remote schema gets later."}}}
+
+func createForSchema(s ext.Session, args ext.Row) (any, error) {
+	policy, err := choice("new_tables", args.Text(3), "add", "ignore")
+	if err != nil {
+		return nil, err
+	}
+	p, err := newPipeline(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.System("SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relkind = 'f' ORDER BY relname", args.Text(1))
+	if err != nil || rows == nil {
+		return nil, cmp.Or[error](err, invalid("schema \"%s\" has no foreign tables", args.Text(1)).WithHint("Use IMPORT FOREIGN SCHEMA first."))
+	}
+	var members []*member
+	for _, r := range rows {
+		members = append(members, p.member(types.OID(r.Int(0)), 0, "", ""))
+	}
+	others, err := createTargets(s, members, args.Text(2))
+	if err != nil {
+		return nil, err
+	}
+	if p.source, p.target, p.AddsTables = members[0].source, members[0].target, policy == "add"; p.AddsTables {
+		p.Ignored = others
+	}
+	properties := make(ext.Row, len(alterable))
+	properties[slices.IndexFunc(alterable, func(a ext.Parameter) bool { return a.Name == errorsParameter.Name })] = safesql.Qualified(args.Text(2), p.name+"_errors").String()
+	if err := p.configure(s, properties); err != nil {
+		return nil, err
+	}
+	if err := p.insert(s); err != nil {
+		return nil, err
+	}
+	return changeTables(s, args, func(p *pipeline, _ []*member) error { return p.addAll(s, members[1:]) })
+}
+
+func (p *pipeline) addAll(s ext.Session, members []*member) error {
+	for _, m := range members {
+		if err := p.add(s, p.member(m.source, m.target, "", "")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createTargets finds or creates the targets of foreign tables. It returns the other tables of their remote schema.
+func createTargets(s ext.Session, members []*member, schema string) ([]string, error) {
+	source, err := changeSource(s, members)
+	if err != nil {
+		return nil, err
+	}
+	tables, others, err := source.DescribeTables(s.Env(), source.request)
+	for i := 0; err == nil && i < len(members); i++ {
+		from := source.request.Tables[i]
+		members[i].target, err = createTarget(s, safesql.Qualified(schema, from.Name), safesql.Qualified(from.Schema, from.Name), tables[i])
+	}
+	return others, err
+}
+
+func createTarget(s ext.Session, name, foreign safesql.SQL, remote *record.Table) (types.OID, error) {
+	target, _, err := ext.Relation(s, name.String())
+	if pgerr.Is(err, pgerr.UndefinedTable) {
+		columns := safesql.Format("LIKE %s INCLUDING GENERATED", foreign)
+		if remote.Key != nil {
+			columns = safesql.Format("%s, PRIMARY KEY (%s)", columns, safesql.Idents(remote.Key))
+		}
+		if _, err = s.Run(ext.Query{SQL: safesql.Format("CREATE TABLE %s (%s)", name, columns).String(), UserTables: true}); err == nil {
+			target, _, err = ext.Relation(s, name.String())
+		}
+	}
+	if err != nil {
+		return 0, err
+	}
+	return target.OID, nil
+}
+
+// addNewTables imports the remote schema's new tables beside the first source, and gives them targets beside its target.
+func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
+	tables, names, err := x.database.DescribeTables(s.Env(), x.database.request)
+	if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(x.Ignored, name) }); err != nil || len(names) == 0 {
+		return false, err
+	}
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	first := x.database.request.Tables[0]
+	_, err = changeTables(s, ext.Row{x.name}, func(p *pipeline, _ []*member) error {
+		if p.id != x.id || p.version != x.version {
+			return errChanged
+		}
+		var members []*member
+		for _, name := range names {
+			source, err := importTable(s, first.Server.Name, tables[0].Schema, first.Schema, name)
+			if err != nil {
+				return err
+			}
+			members = append(members, p.member(source.OID, 0, "", ""))
+		}
+		if _, err := createTargets(s, members, snapshot.Schema(snapshot.Relation(p.target).Schema).Name); err != nil {
+			return err
+		}
+		return p.addAll(s, members)
+	})
+	if err != nil && err != errChanged {
+		return false, pgerr.Newf(pgerr.Of(err).Code, "could not add the source's new tables %q: %s", names, pgerr.Of(err).Message)
+	}
+	return true, err
+}
+
+func importTable(s ext.Session, server, remoteSchema, schema, name string) (*desc.Relation, error) {
+	r, _, err := ext.Relation(s, safesql.Qualified(schema, name).String())
+	if !pgerr.Is(err, pgerr.UndefinedTable) {
+		return r, err
+	}
+	_, err = s.Run(ext.Query{SQL: safesql.Format("IMPORT FOREIGN SCHEMA %s LIMIT TO (%s) FROM SERVER %s INTO %s",
+		safesql.Ident(remoteSchema), safesql.Ident(name), safesql.Ident(server), safesql.Ident(schema)).String()})
+	if err == nil {
+		r, _, err = ext.Relation(s, safesql.Qualified(schema, name).String())
+	}
+	return r, err
+}

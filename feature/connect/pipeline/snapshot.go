@@ -1,0 +1,114 @@
+package pipeline
+
+import (
+	"cmp"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/ingest/record"
+	"datapunk/sql/fdw"
+)
+
+func copies(m *member) bool { return m.state.Copy != "" }
+
+func (x *streamSource) needsSnapshot() bool {
+	return x.verification != nil || slices.ContainsFunc(x.members, copies)
+}
+
+// changeRequest has no position if all tables are copied, since the log may be lost then.
+func (x *streamSource) changeRequest() fdw.ChangeRequest {
+	r := x.database.request
+	r.Tables = slices.Clone(r.Tables)
+	for i, m := range x.members {
+		if r.Tables[i].Skip = copies(m); !copies(m) && x.position != "" {
+			r.Tables[i].State, r.Position = m.state.Source, x.position
+		}
+	}
+	return r
+}
+
+// chooseCopies completes the set of tables to copy. Skipping a table's changes also skips their cascades, so those tables join it.
+func (x *streamSource) chooseCopies(s ext.Session) error {
+	snapshot, err := s.Catalog()
+	if err != nil || x.database == nil || x.stream != nil {
+		return err
+	}
+	copied := func(f desc.ForeignKey) bool {
+		return slices.ContainsFunc(x.members, func(m *member) bool { return m.target == f.Target && copies(m) })
+	}
+	for changed := true; changed; {
+		changed = false
+		for i, m := range x.members {
+			if x.position == "" {
+				m.state.Copy = cmp.Or(m.state.Copy, firstCopy)
+			}
+			if r := snapshot.Relation(m.target); r != nil && !copies(m) && len(x.described[i].Cascades) > 0 && slices.ContainsFunc(r.ForeignKeys, copied) {
+				m.state.Copy, changed = resyncCopy, true
+			}
+			if copies(m) {
+				m.state.Filled, m.state.Omitted = nil, nil
+			}
+		}
+	}
+	return nil
+}
+
+// openChanges opens the stream of a database and reads its first batch.
+func (x *streamSource) openChanges(t *transaction, until string, limit int) error {
+	r := x.changeRequest()
+	r.Until = until
+	stream, err := x.database.Changes(t.s.Env(), r)
+	if err == nil {
+		x.stream = stream
+		x.batch, err = stream.Next(t.s.Context(), limit)
+	}
+	return err
+}
+
+// synchronize brings all tables to the position of a new snapshot: some by their changes, and the others by copying them.
+func (x *streamSource) synchronize(t *transaction, limit int) error {
+	r := x.changeRequest()
+	snapshot, err := x.database.Snapshot(t.s.Env(), r)
+	if err != nil {
+		return err
+	}
+	if x.verification != nil {
+		x.verification.snapshot = snapshot
+	} else {
+		defer snapshot.Close()
+	}
+	if x.batch = (fdw.StreamBatch{Position: snapshot.Position()}); r.Position != "" {
+		if err := x.catchUp(t, snapshot.Position(), limit); err != nil {
+			return err
+		}
+	}
+	for i, m := range x.members {
+		if !copies(m) {
+			continue
+		}
+		err := t.Copy(snapshot.Table(i), func() ([]record.Record, error) {
+			t.pace()
+			records, err := snapshot.Read(t.s.Context(), i, limit)
+			t.observe(records)
+			return records, err
+		}, m.state.Copy == resyncCopy)
+		if err != nil {
+			return err
+		}
+		x.described[i], m.state.Source, m.state.Copy = snapshot.Table(i), snapshot.State(i), ""
+	}
+	return nil
+}
+
+func (x *streamSource) catchUp(t *transaction, until string, limit int) error {
+	defer x.closeStream()
+	err := x.openChanges(t, until, limit)
+	for err == nil {
+		if _, err := t.apply(x.batch); err != nil || x.batch.End {
+			return err
+		}
+		x.batch, err = x.stream.Next(t.s.Context(), limit)
+	}
+	return err
+}
