@@ -1,11 +1,9 @@
 package postgres_fdw
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -14,7 +12,6 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/connector"
 	"datapunk/feature/internal/remote/pgclient"
-	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/replication/logicalrep"
@@ -26,17 +23,15 @@ import (
 
 // feed is the state of a stream while it receives changes by the streaming replication protocol.
 type feed struct {
-	relations     map[types.OID]*logicalrep.Relation
+	relations     map[types.OID]*relation
 	message       logicalrep.Message
 	inTransaction bool
+	xid           uint32
 	silence       time.Duration // for how long the server has not answered
 }
 
 // linger is how long a batch waits for further transactions.
 const linger = 100 * time.Millisecond
-
-// checkInterval is how often a stream checks that its table is still published.
-const checkInterval = 2 * time.Second
 
 func errProtocol() error {
 	return pgerr.New(pgerr.ProtocolViolation, "invalid replication message from the remote server")
@@ -48,7 +43,7 @@ func (x *stream) post(ctx context.Context, m pgproto3.FrontendMessage) error {
 }
 
 func (x *stream) startFeed(ctx context.Context) error {
-	command := fmt.Sprintf("START_REPLICATION SLOT %[1]s LOGICAL %[2]v (proto_version '1', publication_names '%[1]s')", ext.QuoteName(x.slot), x.position)
+	command := fmt.Sprintf("START_REPLICATION SLOT %[1]s LOGICAL %[2]v (proto_version '1', publication_names '%[1]s')", ext.QuoteName(x.request.Consumer), x.position)
 	if err := x.post(ctx, &pgproto3.Query{String: command}); err != nil {
 		return err
 	}
@@ -91,12 +86,13 @@ func (x *stream) sendStatus(ctx context.Context) error {
 	return x.post(ctx, &pgproto3.CopyData{Data: append(status, 1)})
 }
 
-func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBatch, err error) {
+// Next implements fdw.Stream.
+func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, err error) {
 	if err := x.sendStatus(ctx); err != nil {
 		return batch, err
 	}
-	if !x.inTransaction && x.host.Now().Sub(x.checked) >= checkInterval {
-		if err := x.checkSlot(ctx); err != nil {
+	if !x.inTransaction && x.host.Now().After(x.nextCheck) {
+		if err := x.checkTables(ctx); err != nil {
 			return batch, err
 		}
 	}
@@ -104,7 +100,7 @@ func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBa
 	defer stop()
 	waiting, continued := idle, x.inTransaction
 	x.silence += connector.IdleWait
-	for size := 0; len(batch.Records) < limit && size < connector.BatchBytes && (x.inTransaction || !continued); {
+	for size := 0; len(batch.Records) < limit && size < connector.BatchBytes && (x.inTransaction || !continued && !x.ended()); {
 		data, err := x.receive(waiting)
 		if pgconn.Timeout(err) && ctx.Err() == nil && x.silence <= x.Timeout() {
 			break
@@ -112,7 +108,7 @@ func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBa
 			return batch, pgclient.Error(err)
 		}
 		x.silence, size = 0, size+len(data)
-		if err := x.decode(&batch, data); err != nil {
+		if err := x.decode(ctx, &batch, data); err != nil {
 			return batch, err
 		}
 		if waiting == idle && batch.Records != nil {
@@ -121,13 +117,20 @@ func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBa
 		}
 	}
 	if !x.inTransaction {
+		if batch.End = x.ended(); batch.End {
+			x.position = x.until
+		}
 		batch.Position, batch.LagUnit = x.position.String(), "seconds"
+		batch.States, x.states = x.states, map[int]string{}
+		err = x.checkEvidence()
 	}
-	return batch, nil
+	return batch, err
 }
 
+func (x *stream) ended() bool { return x.until != 0 && x.position >= x.until }
+
 // decode adds a keepalive or a message of pgoutput to a batch.
-func (x *stream) decode(batch *fdw.StreamBatch, data []byte) error {
+func (x *stream) decode(ctx context.Context, batch *fdw.StreamBatch, data []byte) (err error) {
 	const keepaliveSize, headerSize, sendTime = 18, 25, 17
 	if len(data) == keepaliveSize && data[0] == 'k' {
 		if !x.inTransaction {
@@ -139,60 +142,21 @@ func (x *stream) decode(batch *fdw.StreamBatch, data []byte) error {
 	if len(data) <= headerSize || data[0] != 'w' || m.Read(data[headerSize:]) != nil {
 		return errProtocol()
 	}
-	r := record.Record{Op: record.Truncate}
-	r.Source, r.Line = x.table, int64(binary.BigEndian.Uint64(data[1:]))
-	switch m.Kind {
+	switch line := int64(binary.BigEndian.Uint64(data[1:])); m.Kind {
 	case logicalrep.KindBegin:
-		x.inTransaction = true
+		if x.xid, x.inTransaction = m.XID, x.until == 0 || m.Commit < x.until; !x.inTransaction {
+			x.position = x.until
+		}
 	case logicalrep.KindCommit:
 		x.inTransaction, x.position, batch.Lag = false, m.End, (int64(binary.BigEndian.Uint64(data[sendTime:]))-m.Time)/1e6
 	case logicalrep.KindRelation:
-		x.relations[m.Relation.OID] = m.Relation
+		err = x.addRelation(ctx, m.Relation)
 	case logicalrep.KindTruncate:
-		batch.Records = append(batch.Records, r)
+		if err = x.checkTables(ctx); err == nil { // so that its new files are known
+			batch.Records, err = x.appendTruncation(batch.Records, line)
+		}
 	case logicalrep.KindInsert, logicalrep.KindUpdate, logicalrep.KindDelete:
-		t := x.relations[m.Table]
-		if t == nil || len(m.Old) > 0 && len(m.Old) != len(t.Columns) || m.Kind != logicalrep.KindDelete && len(m.New) != len(t.Columns) {
-			return errProtocol()
-		}
-		records, err := x.change(r, t)
-		batch.Records = append(batch.Records, records...)
-		return err
+		batch.Records, err = x.appendChange(batch.Records, line)
 	}
-	return nil
-}
-
-// change converts the current message. A changed key becomes a deletion and an insertion.
-func (x *stream) change(r record.Record, t *logicalrep.Relation) ([]record.Record, error) {
-	m, deleted, moved := &x.message, r, false
-	deleted.Op, r.Op = record.Delete, record.Upsert
-	for i, old := range m.Old {
-		deleted.Fields = x.appendField(deleted.Fields, t.Columns[i].Name, old.Data)
-	}
-	for i, value := range m.New {
-		c := t.Columns[i]
-		if c.Key && len(m.Old) > 0 {
-			if value.Kind == logicalrep.ValueUnchanged {
-				value = m.Old[i]
-			}
-			moved = moved || (x.key == nil || slices.Contains(x.key, c.Name)) && !bytes.Equal(value.Data, m.Old[i].Data)
-		}
-		if value.Kind == logicalrep.ValueUnchanged {
-			r.Op = record.Update
-		} else {
-			r.Fields = x.appendField(r.Fields, c.Name, value.Data)
-		}
-	}
-	switch {
-	case m.Kind == logicalrep.KindInsert:
-		r.Op = x.insertOp()
-	case m.Kind == logicalrep.KindDelete:
-		return []record.Record{deleted}, nil
-	case moved && r.Op == record.Update:
-		return nil, pgerr.Unsupported("a change of the key of a row with TOASTed values").
-			WithHint("Set REPLICA IDENTITY FULL on the source, empty the target, and replay the pipeline.")
-	case moved:
-		return []record.Record{deleted, r}, nil
-	}
-	return []record.Record{r}, nil
+	return err
 }

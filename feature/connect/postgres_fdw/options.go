@@ -78,5 +78,10 @@ func quote(name string) string { return remotesql.QuoteName(fdw.PostgreSQL, name
 
 // tableName returns the qualified remote name of a table.
 func tableName(t *fdw.Table) string {
-	return quote(t.Options.Or("schema_name", t.Schema)) + "." + quote(t.Options.Or("table_name", t.Name))
+	schema, name := remoteName(t)
+	return quote(schema) + "." + quote(name)
+}
+
+func remoteName(t *fdw.Table) (schema, name string) {
+	return t.Options.Or("schema_name", t.Schema), t.Options.Or("table_name", t.Name)
 }

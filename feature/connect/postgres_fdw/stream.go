@@ -3,195 +3,74 @@ package postgres_fdw
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
 	"datapunk/feature/internal/connector"
-	"datapunk/feature/internal/remote"
-	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/replication/logicalrep"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/safesql"
 )
 
-// stream reads a table in the snapshot of a new replication slot, and then the slot's changes. Its position is an LSN. The slot and the
-// publication are named after the consumer.
+// stream reads the changes of a replication slot, and watches the definitions of their tables.
 type stream struct {
 	*connection
-	side        *connection // for queries while the first connection streams
-	checked     time.Time   // when checkSlot last ran
-	host        ext.Host
-	slot, table string
-	columns     map[string]fdw.Column // by remote name
-	key         []string              // the remote primary key, or nil
+	side    *connection // for queries while the first connection streams
+	host    ext.Host
+	request fdw.ChangeRequest // with the latest states
 
-	fetchSize int   // of the snapshot's next batch; 0 after its end
-	count     int64 // rows of the snapshot
+	tables    []*followed
+	owners    map[types.OID][]int // the tables to which a relation belongs
+	states    map[int]string      // that have changed since the last batch
+	counted   map[[2]int]int64    // rows of evidence, by table and partition
+	nextCheck time.Time
 
 	position, acknowledged kv.Position
+	until                  kv.Position // or 0
 	feed
 }
 
-func dialReplication(env *function.Env, r fdw.StreamRequest) (*stream, error) {
+func parseLSN(text string) (kv.Position, error) {
+	var high, low uint32
+	if _, err := fmt.Sscanf(text, "%X/%X\n", &high, &low); err != nil {
+		return 0, connector.BadPosition(text, "an LSN")
+	}
+	return kv.Position(high)<<32 | kv.Position(low), nil
+}
+
+// Changes implements fdw.ChangeSource.
+func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, err error) {
 	s, err := ext.SessionOf(env)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := dial(env.Context, s, r.Table.Server, r.User, func(c *pgconn.Config) { c.RuntimeParams["replication"] = "database" })
-	if err != nil {
+	r.Tables = slices.Clone(r.Tables)
+	x := &stream{host: s.Host(), request: r, states: map[int]string{}, counted: map[[2]int]int64{}, feed: feed{relations: map[types.OID]*relation{}}}
+	if x.position, err = parseLSN(r.Position); err == nil && r.Until != "" {
+		x.until, err = parseLSN(r.Until)
+	}
+	if x.acknowledged = x.position; err != nil {
 		return nil, err
 	}
-	side, err := dial(env.Context, s, r.Table.Server, r.User, func(*pgconn.Config) {})
-	if err != nil {
-		conn.Close()
+	if x.side, err = dialSource(env, r, false); err != nil {
 		return nil, err
 	}
-	return &stream{connection: &connection{Conn: conn}, side: &connection{Conn: side}, host: s.Host(), slot: r.Consumer, table: tableName(r.Table),
-		columns: map[string]fdw.Column{}, feed: feed{relations: map[types.OID]*logicalrep.Relation{}}}, nil
-}
-
-// Stream implements fdw.Streamer.
-func (wrapper) Stream(env *function.Env, r fdw.StreamRequest) (fdw.Stream, error) {
-	x, err := dialReplication(env, r)
-	if err != nil {
+	if x.connection, err = dialSource(env, r, true); err != nil {
+		x.side.Close()
 		return nil, err
 	}
-	for _, c := range r.Table.Columns {
-		x.columns[remote.ColumnName(c)] = c
-	}
-	if err = x.describe(env.Context); err == nil && r.Position == "" {
-		err = x.beginSnapshot(env.Context)
-	} else if err == nil {
-		err = x.resume(env.Context, r.Position)
-	}
-	if err != nil {
-		x.Close()
-		return nil, err
+	for _, step := range []func(context.Context) error{x.checkSlot, x.checkTables, x.trimPublication, x.startFeed} {
+		if err := step(env.Context); err != nil {
+			x.Close()
+			return nil, err
+		}
 	}
 	return x, nil
-}
-
-// DropStream implements fdw.Streamer.
-func (wrapper) DropStream(env *function.Env, r fdw.StreamRequest) error {
-	x, err := dialReplication(env, r)
-	if err != nil {
-		return err
-	}
-	defer x.Close()
-	return x.drop(env.Context)
-}
-
-func (x *stream) drop(ctx context.Context) error {
-	if err := x.Exec(ctx, "DROP_REPLICATION_SLOT "+ext.QuoteName(x.slot)+" WAIT"); err != nil && !pgerr.Is(err, pgerr.UndefinedObject) {
-		return err
-	}
-	return x.Exec(ctx, safesql.Format("DROP PUBLICATION IF EXISTS %s", safesql.Ident(x.slot)).String())
-}
-
-// describe checks that publishing the table neither breaks its updates nor omits a column.
-func (x *stream) describe(ctx context.Context) error {
-	table := ext.QuoteLiteral(x.table) + "::regclass"
-	facts, err := x.row(ctx, 3, `SELECT bool_or(relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid)),
-			bool_and(relreplident = 'f' OR relreplident = 'd' AND keyed),
-			bool_or(EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate))
-		FROM pg_class c, LATERAL (SELECT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate)) k(keyed)
-		WHERE c.oid = `+table+` OR c.oid IN (SELECT relid FROM pg_partition_tree(`+table+`))`)
-	if err != nil {
-		return err
-	}
-	if facts[2] == "t" { // two rows can have one key within a transaction
-		return pgerr.Unsupported("streaming a table with a deferrable primary key")
-	}
-	if facts[1] != "t" {
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "remote relation %s needs a primary key as its replica identity, or REPLICA IDENTITY FULL", x.table).
-			WithHint("A pipeline can poll it with cursor_column instead.")
-	}
-	if facts[0] == "t" {
-		return pgerr.Unsupported("streaming a table with inheritance children")
-	}
-	columns, err := x.query(ctx, `SELECT attname, attgenerated <> '', attnum = ANY (conkey) FROM pg_attribute
-		LEFT JOIN pg_constraint ON conrelid = attrelid AND contype = 'p' WHERE attrelid = `+table)
-	for _, row := range columns.Rows {
-		name, generated, inKey := string(row[0]), string(row[1]) == "t", string(row[2]) == "t"
-		if c, declared := x.columns[name]; generated && declared && !c.Generated {
-			return pgerr.Unsupported("streaming the generated column \"%s\"", c.Name).WithHint("Drop it from the foreign table, and generate it in the target.")
-		} else if generated {
-			x.columns[name] = fdw.Column{Generated: true}
-		}
-		if inKey {
-			x.key = append(x.key, name)
-		}
-	}
-	return err
-}
-
-// insertOp makes a replay harmless where there is a key.
-func (x *stream) insertOp() record.Op {
-	if x.key == nil {
-		return record.Insert
-	}
-	return record.Upsert
-}
-
-func (x *stream) setPosition(text string) error {
-	var high, low uint32
-	if _, err := fmt.Sscanf(text, "%X/%X\n", &high, &low); err != nil {
-		return connector.BadPosition(text, "an LSN")
-	}
-	x.position = kv.Position(high)<<32 | kv.Position(low)
-	x.acknowledged = x.position
-	return nil
-}
-
-// beginSnapshot replaces what an interrupted snapshot has left.
-func (x *stream) beginSnapshot(ctx context.Context) error {
-	slot := ext.QuoteName(x.slot)
-	err := x.drop(ctx)
-	for _, sql := range []string{"CREATE PUBLICATION " + slot + " FOR TABLE " + x.table + " WITH (publish_via_partition_root)",
-		"SET row_security = off", "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"} {
-		if err == nil {
-			err = x.Exec(ctx, sql)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	created, err := x.row(ctx, 2, "CREATE_REPLICATION_SLOT "+slot+" LOGICAL pgoutput USE_SNAPSHOT")
-	if err != nil {
-		return err
-	}
-	x.fetchSize = 1
-	return cmp.Or(x.setPosition(created[1]), x.Exec(ctx, "DECLARE snapshot NO SCROLL CURSOR FOR TABLE "+x.table))
-}
-
-// resume checks the slot first, since START_REPLICATION silently skips to a slot that is further.
-func (x *stream) resume(ctx context.Context, position string) error {
-	if err := x.setPosition(position); err != nil {
-		return err
-	}
-	if err := x.checkSlot(ctx); err != nil {
-		return err
-	}
-	return x.startFeed(ctx)
-}
-
-// checkSlot also notices a table that was replaced by another of its name, whose changes are not published.
-func (x *stream) checkSlot(ctx context.Context) error {
-	x.checked = x.host.Now()
-	intact, err := x.side.row(ctx, 1, fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_replication_slots, pg_publication p, pg_publication_rel
-		WHERE slot_name = %[1]s AND confirmed_flush_lsn <= '%[2]v' AND pubname = %[1]s AND prpubid = p.oid AND prrelid = %[3]s::regclass)`,
-		ext.QuoteLiteral(x.slot), x.position, ext.QuoteLiteral(x.table)))
-	if err != nil || intact[0] != "t" {
-		return cmp.Or(err, connector.Lost("the slot and publication \"%s\" no longer have the changes of %s after %v", x.slot, x.table, x.position))
-	}
-	return nil
 }
 
 // Close implements fdw.Stream.
@@ -200,41 +79,91 @@ func (x *stream) Close() {
 	x.connection.Close()
 }
 
-// appendField adds a remote column's value, which is nil for null.
-func (x *stream) appendField(fields []record.Field, name string, value []byte) []record.Field {
-	c := x.columns[name]
-	switch name = cmp.Or(c.Name, name); {
-	case c.Generated:
-		return fields
-	case value == nil:
-		return append(fields, record.Field{Name: name})
+// checkSlot is needed because START_REPLICATION silently skips to a slot that is further. It also waits a moment for the sender of
+// the previous stream to end.
+func (x *stream) checkSlot(ctx context.Context) error {
+	for pause := 10 * time.Millisecond; ; pause *= 2 {
+		active, err := x.side.row(ctx, 1, fmt.Sprintf(`SELECT bool_or(active) FROM pg_replication_slots, pg_publication
+			WHERE slot_name = %[1]s AND confirmed_flush_lsn <= '%[2]v' AND wal_status IS DISTINCT FROM 'lost' AND pubname = %[1]s`,
+			ext.QuoteLiteral(x.request.Consumer), x.position))
+		if err != nil || active[0] == "" {
+			return cmp.Or[error](err, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the slot and publication \"%s\" no longer have the changes after %v",
+				x.request.Consumer, x.position).WithHint("Copy the tables again with datapunk.resync_pipeline."))
+		} else if active[0] == "f" || pause > 2*time.Second || !x.host.Sleep(ctx, pause) {
+			return nil
+		}
 	}
-	return append(fields, record.Field{Name: name, Text: string(value), Kind: record.Input})
 }
 
-// Next implements fdw.Stream.
-func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, err error) {
-	if x.fetchSize == 0 {
-		return x.nextChanges(ctx, limit)
+// trimPublication removes the tables that are no longer followed. It also has partitions published as themselves, since otherwise
+// PostgreSQL does not send their truncation.
+func (x *stream) trimPublication(ctx context.Context) error {
+	name := x.request.Consumer
+	row, err := x.side.row(ctx, 2, fmt.Sprintf(`SELECT pubviaroot, (SELECT string_agg('ONLY ' || prrelid::regclass::text, ', ') FROM pg_publication_rel
+		WHERE prpubid = p.oid AND prrelid NOT IN (%s)) FROM pg_publication p WHERE pubname = %s`, oidList(x.tables), ext.QuoteLiteral(name)))
+	if err == nil && row[0] == "t" {
+		err = x.side.Exec(ctx, "ALTER PUBLICATION "+ext.QuoteName(name)+" SET (publish_via_partition_root = false)")
 	}
-	result, err := x.query(ctx, fmt.Sprintf("FETCH %d snapshot", min(limit, x.fetchSize)))
-	if err != nil {
-		return batch, err
+	if err == nil && row[1] != "" {
+		_, err = x.side.query(ctx, "ALTER PUBLICATION "+ext.QuoteName(name)+" DROP TABLE "+row[1])
 	}
-	size := 1
-	for _, row := range result.Rows {
-		x.count++
-		r := record.Record{Op: x.insertOp()}
-		r.Source, r.Line = x.table, x.count
-		for i, value := range row {
-			r.Fields, size = x.appendField(r.Fields, result.FieldDescriptions[i].Name, value), size+len(value)
+	return err
+}
+
+// checkInterval is the least time between two checks of the tables. They take at most a twentieth of the time.
+const checkInterval = 2 * time.Second
+
+// checkTables reads the definitions, and compares them with the last ones.
+func (x *stream) checkTables(ctx context.Context) (err error) {
+	start := x.host.Now()
+	x.tables, err = x.side.describe(ctx, x.request, func(t *followed) error {
+		if t.request.Skip {
+			return nil
 		}
-		batch.Records = append(batch.Records, r)
+		var old definition
+		if json.Unmarshal([]byte(t.request.State), &old) != nil { // there is none
+			old = t.definition
+		}
+		t.Strangers = old.Strangers
+		return cmp.Or(t.compare(ctx, x.side, &old), t.checkUsable())
+	})
+	if err != nil {
+		return err
 	}
-	if n := len(result.Rows); n > 0 {
-		x.fetchSize = min(2*n, n*connector.BatchBytes/size+1)
-		return batch, nil
+	x.owners = map[types.OID][]int{}
+	for i, t := range x.tables {
+		for _, l := range t.Leaves {
+			x.owners[l.OID] = append(x.owners[l.OID], i)
+		}
+		if t.Kind == "p" {
+			x.owners[t.OID] = append(x.owners[t.OID], i)
+		}
 	}
-	x.fetchSize, batch.Position = 0, x.position.String()
-	return batch, cmp.Or(x.Exec(ctx, "COMMIT"), x.startFeed(ctx))
+	for _, t := range x.tables {
+		x.noteStrangers(t)
+		x.remember(t)
+	}
+	x.nextCheck = start.Add(max(checkInterval, 20*x.host.Now().Sub(start)))
+	return nil
+}
+
+// remember has a table's definition stored with the next position.
+func (x *stream) remember(t *followed) {
+	if i, state := t.table.Index, t.encode(); state != x.request.Tables[i].State && !t.request.Skip {
+		x.request.Tables[i].State, x.states[i] = state, state
+	}
+}
+
+// noteStrangers lets a partitioned table tell a removed table's changes from those of a partition that has come and gone.
+func (x *stream) noteStrangers(t *followed) {
+	if t.Kind != "p" {
+		return
+	}
+	for oid, owners := range x.owners {
+		if !slices.Contains(owners, t.table.Index) {
+			t.Strangers = append(t.Strangers, oid)
+		}
+	}
+	slices.Sort(t.Strangers)
+	t.Strangers = slices.Compact(t.Strangers)
 }

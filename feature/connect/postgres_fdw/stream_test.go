@@ -1,7 +1,6 @@
 package postgres_fdw_test
 
 import (
-	"strings"
 	"testing"
 
 	_ "datapunk/feature/connect/pipeline"
@@ -20,7 +19,7 @@ func TestStream(t *testing.T) {
 		n.Await(differences)
 
 		n.Run("SELECT datapunk.pause_pipeline('p')")
-		far.Run("TRUNCATE t; ALTER TABLE t ADD extra text; INSERT INTO t (id, extra) VALUES (7, 'new')")
+		far.Run("DELETE FROM t; ALTER TABLE t ADD extra text; INSERT INTO t (id, extra) VALUES (7, 'new')")
 		n.Run("SELECT datapunk.resume_pipeline('p')")
 		n.Await("SELECT id, extra FROM copy", "7|new")
 
@@ -32,7 +31,7 @@ func TestStream(t *testing.T) {
 		n.Run("SELECT datapunk.replay_pipeline('p')")
 		n.Await("SELECT id, extra FROM copy", "7|missed")
 		far.Run("ALTER TABLE t RENAME TO old; CREATE TABLE t (LIKE old INCLUDING ALL)")
-		n.AwaitFailure("no longer have the changes")
+		n.AwaitFailure("replaced")
 		n.Run("SELECT datapunk.drop_pipeline('p')")
 		far.Await("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication")
 	})
@@ -40,15 +39,12 @@ func TestStream(t *testing.T) {
 
 // Only PostgreSQL omits a value that has not changed.
 func TestStreamMovesToastedRow(t *testing.T) {
-	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+	withRemotes(t, func(_ *testing.T, n *nodetest.Node, far *nodetest.Conn) {
 		far.Run("CREATE TABLE t (id int PRIMARY KEY, v text); ALTER TABLE t ALTER v SET STORAGE external; INSERT INTO t VALUES (1, repeat('x', 9000))")
 		n.Run(importAll + "CREATE TABLE copy (LIKE t, PRIMARY KEY (id)); SELECT datapunk.create_pipeline('p', 't', 'copy')")
 		n.Await("SELECT id FROM copy", "1")
-		if far.Run("UPDATE t SET id = 2"); strings.HasSuffix(t.Name(), "postgres") {
-			n.AwaitFailure("TOASTed")
-		} else {
-			n.Await("SELECT id, length(v) FROM copy", "2|9000")
-		}
+		far.Run("UPDATE t SET id = 2")
+		n.Await("SELECT id, length(v) FROM copy", "2|9000")
 	})
 }
 

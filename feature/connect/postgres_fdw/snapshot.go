@@ -1,0 +1,103 @@
+package postgres_fdw
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"datapunk/ext"
+	"datapunk/feature/internal/connector"
+	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
+	"datapunk/sql/function"
+)
+
+// snapshot reads tables in the snapshot of a new replication slot: the consumer's, or a temporary one.
+type snapshot struct {
+	*connection
+	tables   []*followed
+	position string
+
+	fetchSize int   // of the next batch; 0 between tables
+	count     int64 // rows of the current table
+}
+
+// Snapshot implements fdw.ChangeSource.
+func (wrapper) Snapshot(env *function.Env, r fdw.ChangeRequest) (fdw.Snapshot, error) {
+	c, err := dialSource(env, r, true)
+	if err != nil {
+		return nil, err
+	}
+	x := &snapshot{connection: c}
+	if err := x.begin(env.Context, r); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return x, nil
+}
+
+func (x *snapshot) begin(ctx context.Context, r fdw.ChangeRequest) (err error) {
+	if x.tables, err = x.describe(ctx, r, (*followed).checkUsable); err != nil {
+		return err
+	}
+	if level, err := x.row(ctx, 1, "SHOW wal_level"); err != nil {
+		return err
+	} else if level[0] != "logical" {
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the source needs wal_level = logical, but has %s", level[0])
+	}
+	name := ext.QuoteName(r.Consumer)
+	slot, publish := ext.QuoteName(fmt.Sprint(r.Consumer, "_", x.PID()))+" TEMPORARY", "ALTER PUBLICATION "+name+" ADD TABLE "
+	if r.Position == "" { // replace what an interrupted copy has left
+		slot, publish, err = name, "CREATE PUBLICATION "+name+" FOR TABLE ", x.release(ctx, r.Consumer)
+	}
+	var added []string
+	for _, t := range x.tables {
+		if r.Position == "" || t.Published == 0 && t.request.Skip {
+			added = append(added, t.name)
+		}
+	}
+	if err == nil && added != nil {
+		err = x.Exec(ctx, publish+strings.Join(added, ", "))
+	}
+	for _, sql := range []string{"SET row_security = off", "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"} {
+		if err == nil {
+			err = x.Exec(ctx, sql)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	created, err := x.row(ctx, 2, "CREATE_REPLICATION_SLOT "+slot+" LOGICAL pgoutput USE_SNAPSHOT")
+	if err == nil {
+		x.position = created[1]
+		x.tables, err = x.describe(ctx, r, (*followed).checkUsable)
+	}
+	return err
+}
+
+func (x *snapshot) Position() string              { return x.position }
+func (x *snapshot) Table(index int) *record.Table { return x.tables[index].table }
+func (x *snapshot) State(index int) string        { return x.tables[index].encode() }
+
+func (x *snapshot) Read(ctx context.Context, index, limit int) (records []record.Record, err error) {
+	t, declare := x.tables[index], ""
+	if x.fetchSize == 0 {
+		x.fetchSize, x.count, declare = 1, 0, "CLOSE ALL; DECLARE snapshot NO SCROLL CURSOR FOR TABLE "+t.name+"; "
+	}
+	result, err := x.query(ctx, fmt.Sprintf("%sFETCH %d snapshot", declare, min(limit, x.fetchSize)))
+	if err != nil {
+		return nil, err
+	}
+	size, n := 1, len(result.Rows)
+	for _, row := range result.Rows {
+		x.count++
+		r := t.record(t.table, x.count)
+		for i, value := range row {
+			r.Fields, size = t.appendField(r.Fields, result.FieldDescriptions[i].Name, value), size+len(value)
+		}
+		records = append(records, r)
+	}
+	x.fetchSize = min(4*n, n*connector.BatchBytes/size+1)
+	return records, nil
+}
