@@ -17,16 +17,24 @@ import (
 type Column struct {
 	Source       string
 	Name         string // quoted
+	Unquoted     string
 	Type         mysqltype.Type
 	NotNull, Key bool
 	Generated    string // the expression, if the target computes the values
 
 	autoIncrement, ignoresCase bool
+	collation                  string
+	zeroFill                   int // the width to which its text is padded
 	labels                     []string
 }
 
 var typeAliases = map[string]string{"bool": "tinyint", "boolean": "tinyint", "dec": "decimal", "fixed": "decimal", "nvarchar": "varchar",
 	"nchar": "char", "character": "char", "int4": "int", "int8": "bigint"}
+
+var displayWidths = map[string]int{"tinyint": 3, "year": 4, "smallint": 5, "mediumint": 8, "bigint": 20}
+
+// defaultCollation stands for that of a character set, which ignores case in all versions.
+func defaultCollation(charset string) string { return charset + "_general_ci" }
 
 // Changed reports how a column's meaning changes.
 func (t *Table) Changed(c *Column, how string) {
@@ -36,6 +44,7 @@ func (t *Table) Changed(c *Column, how string) {
 // declare reads a column's name, type and collation, of which the parser knows too few, and returns its other attributes.
 func (t *Table) declare(item mysqllex.Tokens) (c *Column, attributes mysqllex.Tokens) {
 	c = &Column{Source: item.Value(0), Name: columnName(item.Value(0))}
+	c.Unquoted = strings.ReplaceAll(c.Name[1:len(c.Name)-1], `""`, `"`)
 	name, collation := strings.ToLower(item.Value(1)), t.collation
 	arguments, rest := item.From(2).Skip("PRECISION", "VARYING").Group()
 	if name == "serial" {
@@ -43,19 +52,25 @@ func (t *Table) declare(item mysqllex.Tokens) (c *Column, attributes mysqllex.To
 	}
 	c.Type = mysqltype.Parse(cmp.Or(typeAliases[name], name) + "(" + strings.Join(strings.Fields(arguments.String()), "") + ")")
 	c.Type.Unsigned, c.labels = rest.Find("UNSIGNED", "ZEROFILL") >= 0, arguments.Values()
+	if rest.Find("ZEROFILL") >= 0 || name == "year" {
+		c.zeroFill = cmp.Or(c.Type.Length, displayWidths[c.Type.Name], 10)
+	}
 	for {
 		i, n := rest.Find("UNSIGNED", "SIGNED", "ZEROFILL", "INVISIBLE", "COMPRESSED", "PERSISTENT", "BINARY",
 			"CHARACTER", "CHARSET", "COLLATE", "SRID"), 1
 		switch word := strings.ToUpper(rest.Value(i)); word {
 		case "":
-			c.ignoresCase = c.Type.Kind == mysqltype.String && (collation == "" || strings.HasSuffix(collation, "_ci"))
+			c.collation = strings.ToLower(collation)
+			c.ignoresCase = c.Type.Kind == mysqltype.String && c.term().ignoresCase()
 			return c, rest
 		case "CHARACTER":
-			collation, n = "", 3
-		case "CHARSET", "SRID":
-			collation, n = "", 2
+			collation, n = defaultCollation(rest.Value(i+2)), 3
+		case "CHARSET":
+			collation, n = defaultCollation(rest.Value(i+1)), 2
+		case "SRID":
+			n = 2
 		case "BINARY":
-			collation = "binary"
+			collation += "_bin"
 		case "COLLATE":
 			collation, n = rest.Value(i+1), 2
 		case "ZEROFILL", "INVISIBLE":
@@ -120,7 +135,7 @@ func (t *Table) columnOption(c *Column, o *ast.ColumnOption) {
 	case ast.ColumnOptionComment:
 		t.step(Indexes, "comment on "+c.Source, "COMMENT ON COLUMN %s.%s IS %s", t.Name, c.Name, Literal(o.Expr.(ast.ValueExpr).GetString()))
 	case ast.ColumnOptionGenerated:
-		if sql, ok := t.translate("expression of generated column "+c.Source, (*translator).value, o.Expr); ok {
+		if sql, ok := t.translate("expression of generated column "+c.Source, c.generatedValue, o.Expr); ok {
 			c.Generated = sql
 		}
 	}
@@ -154,17 +169,22 @@ func (t *Table) setDefault(c *Column, expression mysqllex.Tokens) {
 	}
 }
 
+func (c *Column) generatedValue(x *translator, e ast.ExprNode) string {
+	x.stored = true
+	return x.assign(c, x.term(e))
+}
+
 func (c *Column) defaultValue(x *translator, e ast.ExprNode) string {
 	constant, ok := unparen(e).(*test_driver.ValueExpr)
 	if !ok {
-		return x.value(e)
+		return x.assign(c, x.term(e))
 	}
 	raw := constant.GetBytes()
 	switch kind := constant.Kind(); {
 	case kind == test_driver.KindInt64 && c.Type.Kind == mysqltype.Bit:
 		raw = binary.BigEndian.AppendUint64(nil, constant.GetUint64())
 	case kind != test_driver.KindString && kind != test_driver.KindBinaryLiteral:
-		return x.value(e)
+		return x.assign(c, x.term(e))
 	}
 	text, err := c.Type.AppendInput(nil, raw)
 	if err != nil {

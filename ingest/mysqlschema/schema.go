@@ -47,6 +47,8 @@ type Schema struct {
 	taken   map[string]bool          // qualified names of relations
 	tables  map[mysqllex.Name]*Table
 	views   map[mysqllex.Name]mysqllex.Tokens
+
+	translated map[mysqllex.Name]*translatedView
 }
 
 // New returns an empty Schema.

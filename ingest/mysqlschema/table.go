@@ -38,7 +38,7 @@ func (s *Schema) CreateTable(database string, statement mysqllex.Tokens) (*Table
 	} else if s.tables[name] != nil {
 		return nil, fmt.Errorf("table %s is defined twice", name.Table)
 	}
-	t := &Table{Source: name, Name: s.relation(name), schema: s}
+	t := &Table{Source: name, Name: s.relation(name), schema: s, collation: defaultCollation("utf8mb4")}
 	s.Tables, s.tables[name] = append(s.Tables, t), t
 	t.options(options)
 	var columns, constraints []mysqllex.Tokens
@@ -72,6 +72,9 @@ func (t *Table) options(options mysqllex.Tokens) {
 		return ""
 	}
 	next, _ := strconv.ParseUint(value("AUTO_INCREMENT"), 10, 64)
+	if charset := cmp.Or(value("CHARSET"), value("SET")); charset != "" {
+		t.collation = defaultCollation(charset)
+	}
 	t.NextValue, t.collation = max(t.NextValue, next), cmp.Or(value("COLLATE"), t.collation)
 	if comment := value("COMMENT"); comment != "" {
 		t.step(Indexes, "comment", "COMMENT ON TABLE %s IS %s", t.Name, Literal(comment))
@@ -145,7 +148,7 @@ func (t *Table) SetSequence() string {
 		if c.autoIncrement {
 			return fmt.Sprintf(`SELECT setval(seqrelid::regclass, least(n, seqmax)::bigint, n > seqmax)
 				FROM pg_sequence, (SELECT greatest(max(%s) + 1.0, %d, 1) AS n FROM %s) x WHERE seqrelid = pg_get_serial_sequence(%s, %s)::regclass`,
-				c.Name, t.NextValue, t.Name, Literal(t.Name), Literal(strings.ReplaceAll(c.Name[1:len(c.Name)-1], `""`, `"`)))
+				c.Name, t.NextValue, t.Name, Literal(t.Name), Literal(c.Unquoted))
 		}
 	}
 	return ""
@@ -167,7 +170,7 @@ func (t *Table) parseItem(item string) *ast.CreateTableStmt {
 
 // translate returns an expression on the table's columns, or reports the part that has it as omitted.
 func (t *Table) translate(part string, as func(*translator, ast.ExprNode) string, e ast.ExprNode) (string, bool) {
-	x := &translator{schema: t.schema, database: t.Source.Database, tables: []*Table{t}}
+	x := &translator{schema: t.schema, database: t.Source.Database, scope: t.fields()}
 	sql := as(x, e)
 	return sql, x.finish(t.Source.Table + ": " + part)
 }

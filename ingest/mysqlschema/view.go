@@ -3,6 +3,7 @@ package mysqlschema
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/pingcap/tidb/pkg/parser/ast"
@@ -18,50 +19,81 @@ func (s *Schema) CreateView(database string, statement mysqllex.Tokens) {
 	s.views[name] = statement
 }
 
+// translatedView is the result of Schema.view.
+type translatedView struct {
+	sql    string // empty if it is omitted
+	fields []field
+}
+
 func (s *Schema) translateViews() (steps []Step) {
-	for name, statement := range s.views {
-		object, check := "view "+name.Table, ""
-		_, rest := statement.Object()
-		if i := rest.Find("CHECK"); i > 2 {
-			check = " WITH " + when(rest.Is(i-1, "LOCAL"), "LOCAL ") + "CHECK OPTION"
-			rest = rest[:i-2+rest[i-2:].Find("WITH")]
-		}
-		node, _ := s.parse("CREATE VIEW " + rest.String())
-		view, ok := node.(*ast.CreateViewStmt)
-		if !ok {
-			s.report.Omitted(object, unknownSyntax)
-			continue
-		}
-		x := &translator{schema: s, database: name.Database}
-		columns := join(view.Cols, ", ", func(c ast.CIStr) string { return columnName(c.O) })
-		sql := "CREATE VIEW " + s.relation(name) + when(columns != "", " ("+columns+")") +
-			when(statement.Is(statement.Find("SECURITY")+1, "INVOKER"), " WITH (security_invoker)") + " AS " + x.query(view.Select) + check
-		if x.finish(object) {
-			steps = append(steps, Step{Views, object, sql})
+	s.translated = map[mysqllex.Name]*translatedView{}
+	for name := range s.views {
+		if sql := s.view(name).sql; sql != "" {
+			steps = append(steps, Step{Views, "view " + name.Table, sql})
 		}
 	}
 	slices.SortFunc(steps, func(a, b Step) int { return strings.Compare(a.Object, b.Object) })
 	return steps
 }
 
-func (x *translator) query(node ast.Node) string {
-	switch q := node.(type) {
-	case *ast.SelectStmt:
-		if q.With == nil && q.Kind == ast.SelectStmtKindSelect && (q.GroupBy == nil || !q.GroupBy.Rollup) {
-			return x.selection(q) + x.orderBy(q.OrderBy) + x.limit(q.Limit)
-		}
-	case *ast.SetOprStmt:
-		if q.With == nil {
-			return x.query(q.SelectList) + x.orderBy(q.OrderBy) + x.limit(q.Limit)
-		}
-	case *ast.SetOprSelectList:
-		if q.With == nil {
-			return join(q.Selects, " ", x.operand) + x.orderBy(q.OrderBy) + x.limit(q.Limit)
-		}
+// view translates a view once. Those that use it need the types of its columns.
+func (s *Schema) view(name mysqllex.Name) *translatedView {
+	if known := s.translated[name]; known != nil {
+		return known
 	}
-	return x.refuse("WITH, ROLLUP or VALUES")
+	out, statement, object, check := &translatedView{}, s.views[name], "view "+name.Table, ""
+	s.translated[name] = out
+	_, rest := statement.Object()
+	if i := rest.Find("CHECK"); i > 2 {
+		check = " WITH " + when(rest.Is(i-1, "LOCAL"), "LOCAL ") + "CHECK OPTION"
+		rest = rest[:i-2+rest[i-2:].Find("WITH")]
+	}
+	node, _ := s.parse("CREATE VIEW " + rest.String())
+	view, ok := node.(*ast.CreateViewStmt)
+	if !ok {
+		s.report.Omitted(object, unknownSyntax)
+		return out
+	}
+	x := &translator{schema: s, database: name.Database}
+	query, fields := x.query(view.Select)
+	for i := range min(len(view.Cols), len(fields)) {
+		fields[i].name = view.Cols[i].O
+	}
+	if out.fields = fields; x.finish(object) {
+		columns := join(view.Cols, ", ", func(c ast.CIStr) string { return columnName(c.O) })
+		out.sql = "CREATE VIEW " + s.relation(name) + when(columns != "", " ("+columns+")") +
+			when(statement.Is(statement.Find("SECURITY")+1, "INVOKER"), " WITH (security_invoker)") + " AS " + query + check
+	}
+	return out
 }
 
+func (x *translator) query(node ast.Node) (sql string, _ []field) {
+	defer func(scope, result []field) { x.scope, x.result = scope, result }(x.scope, x.result)
+	x.scope, x.result = slices.Clone(x.scope), nil
+	var order *ast.OrderByClause
+	var limit *ast.Limit
+	switch q := node.(type) {
+	case *ast.SelectStmt:
+		if order, limit = q.OrderBy, q.Limit; q.With == nil && q.Kind == ast.SelectStmtKindSelect && (q.GroupBy == nil || !q.GroupBy.Rollup) {
+			sql = x.selection(q)
+		}
+	case *ast.SetOprStmt:
+		if order, limit = q.OrderBy, q.Limit; q.With == nil {
+			sql, x.result = x.query(q.SelectList)
+		}
+	case *ast.SetOprSelectList:
+		if order, limit = q.OrderBy, q.Limit; q.With == nil {
+			sql = join(q.Selects, " ", x.operand)
+		}
+	}
+	if sql == "" {
+		return x.refuse("WITH, ROLLUP or VALUES"), nil
+	}
+	x.enter("", x.result)
+	return sql + x.orderBy(order) + x.limit(limit), x.result
+}
+
+// operand translates a side of a set operation, and merges its types into the result.
 func (x *translator) operand(node ast.Node) string {
 	var operator *ast.SetOprType
 	switch q := node.(type) {
@@ -70,35 +102,69 @@ func (x *translator) operand(node ast.Node) string {
 	case *ast.SetOprSelectList:
 		operator = q.AfterSetOperator
 	}
+	sql, fields := x.query(node)
 	if operator == nil {
-		return "(" + x.query(node) + ")"
+		x.result = fields
+		return "(" + sql + ")"
 	}
-	return operator.String() + " (" + x.query(node) + ")"
+	for i := range min(len(fields), len(x.result)) {
+		if x.result[i].term = x.common([]term{x.result[i].term, fields[i].term}); *operator != ast.UnionAll {
+			x.compare(equality, x.result[i].term)
+		}
+	}
+	return operator.String() + " (" + sql + ")"
 }
 
 func (x *translator) selection(q *ast.SelectStmt) (sql string) {
+	outer := len(x.scope)
 	if q.From != nil {
 		sql = " FROM " + x.source(q.From.TableRefs)
 	}
 	if q.Where != nil {
 		sql += " WHERE " + x.condition(q.Where)
 	}
+	list := join(q.Fields.Fields, ", ", func(f *ast.SelectField) string { return x.output(f, x.scope[outer:]) })
+	x.scope = slices.Insert(x.scope, outer, x.result...) // for grouping, columns hide aliases
 	if q.GroupBy != nil {
-		sql += " GROUP BY " + join(q.GroupBy.Items, ", ", func(item *ast.ByItem) string { return x.compared(item.Expr) })
+		sql += " GROUP BY " + join(q.GroupBy.Items, ", ", func(item *ast.ByItem) string { return x.sortKey(equality, item.Expr) })
 	}
 	if q.Having != nil {
 		sql += " HAVING " + x.condition(q.Having.Expr)
 	}
-	value := x.value
-	if q.Distinct {
-		value = x.compared
+	for i := 0; q.Distinct && i < len(x.result); i++ {
+		x.compare(equality, x.result[i].term)
 	}
-	return "SELECT " + when(q.Distinct, "DISTINCT ") + join(q.Fields.Fields, ", ", func(f *ast.SelectField) string {
-		if f.WildCard != nil {
-			return when(f.WildCard.Table.O != "", identifier(f.WildCard.Table.O)+".") + "*"
-		}
-		return value(f.Expr) + when(f.AsName.O != "", " AS "+columnName(f.AsName.O))
-	}) + sql
+	return "SELECT " + when(q.Distinct, "DISTINCT ") + list + sql
+}
+
+// output translates an item of a select list, and adds it to the result.
+func (x *translator) output(f *ast.SelectField, from []field) string {
+	if f.WildCard != nil {
+		x.result = append(x.result, slices.DeleteFunc(slices.Clone(from), func(c field) bool { return !c.belongsTo(f.WildCard.Table) })...)
+		return when(f.WildCard.Table.O != "", identifier(f.WildCard.Table.O)+".") + "*"
+	}
+	out := field{name: f.AsName.O, term: x.term(f.Expr)}
+	if c, ok := unparen(f.Expr).(*ast.ColumnNameExpr); ok {
+		out.name = cmp.Or(out.name, c.Name.Name.O)
+	} else {
+		out.term = shown(out.term)
+	}
+	out.rounded = out.digits > out.scale
+	x.result = append(x.result, out)
+	return out.sql + when(f.AsName.O != "", " AS "+columnName(f.AsName.O))
+}
+
+// sortKey translates an item of GROUP BY or ORDER BY, which has to be written as in the select list.
+func (x *translator) sortKey(how comparison, e ast.ExprNode) string {
+	if p, ok := e.(*ast.PositionExpr); ok && p.N >= 1 && p.N <= len(x.result) {
+		x.compare(how, x.result[p.N-1].term)
+		return strconv.Itoa(p.N)
+	}
+	t := x.compare(how, x.term(e))[0]
+	if _, named := unparen(e).(*ast.ColumnNameExpr); named {
+		return t.sql
+	}
+	return shown(t).sql
 }
 
 func (x *translator) source(node ast.ResultSetNode) string {
@@ -107,12 +173,13 @@ func (x *translator) source(node ast.ResultSetNode) string {
 		return x.join(n)
 	case *ast.TableSource:
 		if table, ok := n.Source.(*ast.TableName); ok && len(table.PartitionNames) == 0 {
-			if t := x.schema.Table(mysqllex.Name{Database: cmp.Or(table.Schema.O, x.database), Table: table.Name.O}); t != nil {
-				x.tables = append(x.tables, t)
-			}
-			return x.schema.reference(x.database, table) + " AS " + identifier(cmp.Or(n.AsName.O, table.Name.O))
+			alias := cmp.Or(n.AsName.O, table.Name.O)
+			x.enter(alias, x.schema.fields(mysqllex.Name{Database: cmp.Or(table.Schema.O, x.database), Table: table.Name.O}))
+			return x.schema.reference(x.database, table) + " AS " + identifier(alias)
 		} else if !ok && len(n.ColumnNames) == 0 {
-			return when(n.Lateral, "LATERAL ") + "(" + x.query(n.Source) + ") AS " + identifier(n.AsName.O)
+			sql, fields := x.query(n.Source)
+			x.enter(n.AsName.O, fields)
+			return when(n.Lateral, "LATERAL ") + "(" + sql + ") AS " + identifier(n.AsName.O)
 		}
 	}
 	return x.refuseNode(node)
@@ -140,7 +207,7 @@ func (x *translator) orderBy(order *ast.OrderByClause) string {
 		return ""
 	}
 	return " ORDER BY " + join(order.Items, ", ", func(item *ast.ByItem) string {
-		return x.compared(item.Expr) + cmp.Or(when(item.Desc, " DESC NULLS LAST"), " NULLS FIRST")
+		return x.sortKey(ordering, item.Expr) + cmp.Or(when(item.Desc, " DESC NULLS LAST"), " NULLS FIRST")
 	})
 }
 
