@@ -27,12 +27,13 @@ type Config struct {
 
 // Conn is a session in UTF-8 and UTC. Its methods without a context can be interrupted through Watch.
 type Conn struct {
-	config  Config
-	socket  net.Conn
-	client  *client.Conn
-	mariaDB bool
-	packet  []byte
-	row     Row
+	config   Config
+	socket   net.Conn
+	client   *client.Conn
+	mariaDB  bool
+	settings settings // as last read
+	packet   []byte
+	row      Row
 }
 
 // Row has the values of a row as mysqltype.Type.AppendInput takes them, and nil for null.

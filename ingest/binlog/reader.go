@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -17,10 +18,15 @@ import (
 
 // Request says what to follow.
 type Request struct {
-	Tables     []mysqllex.Name
-	From       Position
-	Consumer   string // unique among the source's readers
-	NewColumns bool   // accept a nullable column that is appended to a table without a default
+	Tables []mysqllex.Name
+	// States has the definitions at From: Table.State for a snapshot, updated by Batch.States. It may lack tables.
+	States map[mysqllex.Name]string
+	// Needed has the columns that must exist. One may still be missing while the log has yet to add it.
+	Needed       map[mysqllex.Name][]string
+	From         Position
+	Until        Position // where to stop, if set
+	Consumer     string   // unique among the source's readers
+	AlterColumns bool     // accept columns that are added, dropped or widened, if no value changes
 }
 
 // Change is an insertion (After), a deletion (Before), an update (both) or a truncation (neither).
@@ -36,6 +42,11 @@ type Batch struct {
 	Partial  bool     // it ends within a transaction
 	Position Position // after the last complete transaction
 	Lag      int64    // in bytes of the log
+	End      bool     // Request.Until is reached
+	// States has the definitions that changed up to the position.
+	States map[mysqllex.Name]string
+	// Created reports that some table may have been created or renamed.
+	Created bool
 }
 
 // Reader follows the log. After an error it can only be closed.
@@ -46,8 +57,13 @@ type Reader struct {
 	request      Request
 	control, log *Conn
 	parser       *replication.BinlogParser
-	tables       map[mysqllex.Name]*Table
-	foldsNames   bool // lower_case_table_names
+	tables       map[mysqllex.Name]*followed // by folded name
+	ordered      []*followed
+	unconfirmed  map[*followed]*catalogEntry // nil until the catalog is read
+	audited      time.Time
+	characters   map[character]string
+	states       map[mysqllex.Name]string // for the next batch
+	created      bool                     // likewise
 	position     Position
 	transaction  transaction
 	unpacked     []*replication.BinlogEvent // the rest of a compressed transaction
@@ -61,16 +77,20 @@ const batchBytes = 4 << 20
 
 // Open starts to read the log.
 func Open(ctx context.Context, config Config, request Request) (_ *Reader, err error) {
-	r := &Reader{request: request, position: request.From}
+	r := &Reader{request: request, position: request.From, tables: map[mysqllex.Name]*followed{},
+		unconfirmed: map[*followed]*catalogEntry{}, states: map[mysqllex.Name]string{}}
 	if r.control, err = Connect(ctx, config); err != nil {
 		return nil, err
 	}
 	defer r.control.Watch(ctx)()
 	if _, err = r.control.Head(request.Tables); err == nil {
-		err = r.describe()
+		err = r.loadTables()
 	}
 	if err == nil {
 		err = r.seek(ctx)
+	}
+	if err == nil {
+		err = cmp.Or(r.audit(), r.checkCurrent())
 	}
 	if err != nil {
 		r.Close()
@@ -94,39 +114,6 @@ func (r *Reader) closeLog() {
 	r.log, r.parser, r.unpacked = nil, nil, nil
 }
 
-func (r *Reader) fold(name mysqllex.Name) mysqllex.Name {
-	if r.foldsNames {
-		return mysqllex.Name{Database: strings.ToLower(name.Database), Table: strings.ToLower(name.Table)}
-	}
-	return name
-}
-
-// describe reads the current definitions, which must extend those at the position.
-func (r *Reader) describe() error {
-	rows, err := r.control.Query("SELECT @@lower_case_table_names")
-	if err != nil {
-		return err
-	}
-	r.foldsNames, r.tables = rows[0][0] != "0", map[mysqllex.Name]*Table{}
-	var list []*Table
-	var width uint32
-	for _, name := range r.request.Tables {
-		t, err := r.control.Describe(name)
-		if err == nil {
-			err = t.checkFollowable()
-		}
-		if err != nil {
-			return err
-		}
-		r.tables[r.fold(name)], list, width = t, append(list, t), max(width, uint32(len(t.Columns)))
-	}
-	if p := r.position; p.width != 0 && (layout(list, p.width) != p.layout || width != p.width && !r.request.NewColumns) {
-		return lost("the definition of a followed table changed after position %s:%d", p.File, p.Offset)
-	}
-	r.position.width, r.position.layout = width, layout(list, width)
-	return nil
-}
-
 // seek has the log sent from the position, and reads the header of its file.
 func (r *Reader) seek(ctx context.Context) (err error) {
 	r.closeLog()
@@ -145,10 +132,10 @@ func (r *Reader) seek(ctx context.Context) (err error) {
 	for err = r.log.send(mysql.COM_BINLOG_DUMP, append(body, r.position.File...)); err == nil; {
 		var e *replication.BinlogEvent
 		if e, err = r.event(); err == nil && e.Header.EventType == replication.FORMAT_DESCRIPTION_EVENT {
-			if r.position.created != 0 && r.position.created != e.Header.Timestamp {
+			if p := r.position; p.created != 0 && p.created != e.Header.Timestamp || p.server != 0 && p.server != e.Header.ServerID {
 				return lost("the binary log was reset, or is that of another server: %s is a different file", r.position.File)
 			}
-			r.position.created = e.Header.Timestamp
+			r.position.created, r.position.server = e.Header.Timestamp, e.Header.ServerID
 			break
 		}
 	}
@@ -173,8 +160,8 @@ func (r *Reader) newParser() {
 	})
 }
 
-func (r *Reader) tableOf(e *replication.RowsEvent) *Table {
-	return r.tables[r.fold(mysqllex.Name{Database: string(e.Table.Schema), Table: string(e.Table.Table)})]
+func (r *Reader) tableOf(e *replication.RowsEvent) *followed {
+	return r.tables[r.control.settings.fold(mysqllex.Name{Database: string(e.Table.Schema), Table: string(e.Table.Table)})]
 }
 
 func (r *Reader) event() (e *replication.BinlogEvent, err error) {
@@ -211,12 +198,22 @@ func (r *Reader) Next(ctx context.Context, limit int) (b Batch, _ error) {
 		defer r.log.Watch(ctx)()
 		files, r.err = r.fill(limit)
 	}
+	if r.err == nil {
+		r.err = r.audit()
+	}
+	if r.err == nil {
+		r.err = r.confirm()
+	}
 	if ctx.Err() != nil {
 		return b, context.Cause(ctx)
 	} else if r.err != nil && r.ready == nil {
 		return b, r.err
 	}
 	b = Batch{Changes: r.ready, Position: r.position, Partial: r.transaction.rereading && r.transaction.events > 0}
+	b.End, b.Created, r.created = r.atEnd() && r.err == nil, r.created, false
+	if len(r.states) > 0 && !b.Partial {
+		b.States, r.states = r.states, map[mysqllex.Name]string{}
+	}
 	for _, end := range files {
 		if end.File == r.position.File {
 			b.Lag += max(int64(end.Offset)-int64(r.position.Offset), 0)
@@ -227,9 +224,13 @@ func (r *Reader) Next(ctx context.Context, limit int) (b Batch, _ error) {
 	return b, nil
 }
 
+func (r *Reader) atEnd() bool {
+	return r.request.Until.File != "" && !r.position.Before(r.request.Until)
+}
+
 // fill reads a batch, and returns the end of each file as of its first event.
 func (r *Reader) fill(limit int) (files []Position, _ error) {
-	for started := r.clock; len(r.ready) < limit && r.bytes < batchBytes && r.log != nil; {
+	for started := r.clock; len(r.ready) < limit && r.bytes < batchBytes && r.log != nil && !r.atEnd(); {
 		e, err := r.event()
 		if err != nil {
 			return files, r.skipTornEvent(err)
@@ -243,10 +244,11 @@ func (r *Reader) fill(limit int) (files []Position, _ error) {
 			}
 		}
 		r.bytes, r.clock = r.bytes+len(e.RawData), e.Header.Timestamp
-		if err := r.handle(e); err != nil {
+		partial := r.transaction.rereading
+		if err := r.handle(e); err != nil || partial && !r.transaction.rereading {
 			return files, err
 		}
-		if !r.position.Before(files[len(files)-1]) && (r.ready != nil || r.clock != started) {
+		if !r.position.Before(files[len(files)-1]) && (r.ready != nil || r.created || r.clock != started) {
 			break
 		}
 	}
@@ -264,7 +266,7 @@ func (r *Reader) files() (ends []Position, _ error) {
 // skipTornEvent moves to the next file if the source crashed while writing an event, whose transaction it has then rolled back.
 // A position that a user chose could cause the same error.
 func (r *Reader) skipTornEvent(cause error) error {
-	trusted := r.request.From.width != 0 || r.request.From.Before(r.position)
+	trusted := r.request.From.created != 0 || r.request.From.Before(r.position)
 	if !strings.Contains(cause.Error(), "truncated in the middle of event") || !trusted || r.transaction.rereading {
 		return cause
 	}

@@ -10,19 +10,18 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqltype"
 	"datapunk/internal/pgerr"
 )
 
 func (r *Reader) changes(t *Table, e *replication.RowsEvent) (changes []Change, err error) {
 	switch {
-	case int(e.ColumnCount) > len(t.Columns)+t.hidden:
-		return nil, lost("the definition of a followed table changed: the log has %d columns of %s", e.ColumnCount, t.Name)
+	case int(e.ColumnCount) > len(t.Columns)+t.Hidden, int(e.ColumnCount) < len(t.Columns) && !t.Assumed:
+		return nil, t.drift("its definition changed: the log has %d columns instead of %d", e.ColumnCount, len(t.Columns))
 	case e.Type() == replication.EnumRowsEventTypeUnknown:
-		return nil, lost("the log has a partial JSON update of %s; every session needs binlog_row_value_options = ''", t.Name)
+		return nil, t.drift("the log has a partial JSON update; every session needs binlog_row_value_options = ''")
 	case slices.ContainsFunc(e.SkippedColumns, func(skipped []int) bool { return len(skipped) > 0 && skipped[0] < len(t.Columns) }):
-		return nil, lost("the log has an incomplete row of %s; every session needs binlog_row_image = FULL", t.Name)
+		return nil, t.drift("the log has an incomplete row; every session needs binlog_row_image = FULL")
 	}
 	const noForeignKeyChecks = 2
 	for n, values := range e.Rows {
@@ -70,7 +69,7 @@ func (r *Reader) value(c *Column, value any) ([]byte, error) {
 
 func (c *Column) integer(n int64, bits int) ([]byte, error) {
 	switch {
-	case c.labels != nil:
+	case c.Labels != nil:
 		return c.label(n)
 	case c.Type.Kind == mysqltype.Bit:
 		return binary.BigEndian.AppendUint64(nil, uint64(n))[8-(c.Type.Length+7)/8:], nil
@@ -82,13 +81,13 @@ func (c *Column) integer(n int64, bits int) ([]byte, error) {
 
 func (c *Column) label(n int64) ([]byte, error) {
 	var members []string
-	for i, label := range c.labels {
+	for i, label := range c.Labels {
 		if c.Type.Name == "enum" && n == int64(i+1) || c.Type.Name == "set" && n>>i&1 != 0 {
 			members = append(members, label)
 		}
 	}
 	text := strings.Join(members, ",")
-	if c.charset == "utf8mb4" && strings.Contains(text, "?") {
+	if c.Charset == "utf8mb4" && strings.Contains(text, "?") {
 		return nil, pgerr.Unsupported(fmt.Sprintf("following the label \"%s\" of column \"%s\"", text, c.Name)).
 			WithDetail("The source's catalog shows a question mark for any character beyond U+FFFF.")
 	}
@@ -115,12 +114,5 @@ func (r *Reader) text(c *Column, raw []byte) ([]byte, error) {
 	if c.Type.Kind != mysqltype.String || len(raw) == 0 {
 		return raw, nil
 	}
-	if text, err := mysqltype.ToUTF8(c.charset, raw); err == nil {
-		return text, nil
-	}
-	rows, err := r.control.Query(fmt.Sprintf("SELECT CONVERT(X'%x' USING %s)", raw, mysqllex.Quote(c.charset)))
-	if err != nil {
-		return nil, err
-	}
-	return []byte(rows[0][0]), nil
+	return r.toUTF8(c.Charset, raw)
 }

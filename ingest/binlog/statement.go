@@ -1,7 +1,6 @@
 package binlog
 
 import (
-	"slices"
 	"strings"
 
 	"datapunk/ingest/mysqllex"
@@ -29,89 +28,79 @@ func (r *Reader) statement(database, sql string, end uint32) error {
 		*t = transaction{}
 	case s.Is(0, "TRUNCATE"):
 		if table, _ := r.named(s[1:].Skip("TABLE"), database); table != nil && t.open {
-			t.events, t.held = t.events+1, append(t.held, []Change{{Table: table}})
+			t.events, t.held = t.events+1, append(t.held, []Change{{Table: table.Table, Unchecked: true}})
 		} else if table != nil {
-			r.ready = append(r.ready, Change{Table: table})
+			r.ready = append(r.ready, Change{Table: table.Table, Unchecked: true})
 		}
-	case s.Is(0, "INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT", "WITH", "DO") && r.mayWrite(s, database):
-		return lost("a change was logged as a statement; every session needs binlog_format = ROW").
-			WithDetail("The statement ends at %s:%d.", r.position.File, end)
-	case s.Is(0, "ALTER", "DROP", "RENAME", "CREATE") && !s.Is(1, "TEMPORARY"):
-		if table, harmless := r.redefined(s, database); harmless {
-			return r.describe()
-		} else if table != nil {
-			return lost("the definition of a followed table changed: %s of %s", strings.ToUpper(s.Value(0)), table.Name).
-				WithDetail("The statement ends at %s:%d.", r.position.File, end)
+	case s.Is(0, "INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT", "WITH", "DO"):
+		if table := r.mayWrite(s, database); table != nil {
+			return table.drift("a change in its database was logged as a statement, which ends at %s:%d; every session needs binlog_format = ROW",
+				r.position.File, end)
 		}
+	case s.Is(0, "ALTER", "DROP", "RENAME", "CREATE") && !s.From(1).Skip("OR", "REPLACE").Is(0, "TEMPORARY"):
+		return r.define(s, database)
 	}
 	return nil
 }
 
-func (r *Reader) named(s mysqllex.Tokens, database string) (*Table, mysqllex.Tokens) {
+func (r *Reader) named(s mysqllex.Tokens, database string) (*followed, mysqllex.Tokens) {
 	name, rest := s.Name(database)
-	return r.tables[r.fold(name)], rest
+	return r.tables[r.control.settings.fold(name)], rest
 }
 
-// anyIn returns a followed table of a database, or nil.
-func (r *Reader) anyIn(database string) *Table {
-	database = r.fold(mysqllex.Name{Database: database}).Database
-	for name, t := range r.tables {
-		if name.Database == database {
+// anyIn returns the first followed table of a database, or nil.
+func (r *Reader) anyIn(database string) *followed {
+	fold := r.control.settings.fold
+	for _, t := range r.ordered {
+		if fold(t.Name).Database == fold(mysqllex.Name{Database: database}).Database {
 			return t
 		}
 	}
 	return nil
 }
 
-// mayWrite reports whether a statement uses a followed database, where a trigger or view could lead to any table.
-func (r *Reader) mayWrite(s mysqllex.Tokens, database string) bool {
+// mayWrite returns a followed table that a statement names, or else one in a database that it uses, since a trigger or view could lead there.
+func (r *Reader) mayWrite(s mysqllex.Tokens, database string) *followed {
+	indirect := r.anyIn(database)
 	for i := range s {
-		if s.Is(i+1, ".") && r.anyIn(s.Value(i)) != nil {
-			return true
+		if t, _ := r.named(s[i:], database); t != nil {
+			return t
+		} else if indirect == nil && s.Is(i+1, ".") {
+			indirect = r.anyIn(s.Value(i))
 		}
 	}
-	return r.anyIn(database) != nil
+	return indirect
 }
 
-// redefined returns the followed table that DDL affects, if any, and whether its rows stay the same.
-func (r *Reader) redefined(s mysqllex.Tokens, database string) (_ *Table, harmless bool) {
+// define handles DDL.
+func (r *Reader) define(s mysqllex.Tokens, database string) error {
 	kind, rest := s.Object()
+	r.created = r.created || kind == "table" && s.Find("CREATE", "RENAME") >= 0
+	var affected *followed
 	switch replaces := s.Is(2, "REPLACE"); {
 	case kind == "database" && (s.Is(0, "DROP") || replaces):
-		return r.anyIn(rest.Value(0)), false
+		affected = r.anyIn(rest.Value(0))
 	case kind == "index":
-		t, _ := r.named(rest[rest.Find("ON")+1:], database)
-		return t, t != nil
-	case kind != "table", s.Is(0, "CREATE") && !replaces:
-		return nil, false
-	}
-	if t, actions := r.named(rest, database); t != nil {
-		return t, s.Is(0, "ALTER") && s.Find("IGNORE") < 0 && !slices.ContainsFunc(actions.List(), r.changesRows)
-	}
-	for i := range rest {
-		if rest.Is(i, "TABLE") || s.Is(0, "DROP", "RENAME") && rest.Is(i, ",", "TO") { // TABLE is in EXCHANGE PARTITION
-			if t, _ := r.named(rest[i+1:], database); t != nil {
-				return t, false
+		verb := "ADD"
+		if s.Is(0, "DROP") || replaces {
+			verb = "DROP"
+		}
+		if t, _ := r.named(rest[rest.Find("ON")+1:], database); t != nil {
+			return r.alter(t, mysqllex.Scan(verb+" INDEX "+mysqllex.Quote(rest.Value(0))).List())
+		}
+	case kind == "table" && (!s.Is(0, "CREATE") || replaces):
+		var actions mysqllex.Tokens
+		if affected, actions = r.named(rest, database); affected != nil && s.Is(0, "ALTER") && s.Find("IGNORE") < 0 {
+			return r.alter(affected, actions.List())
+		}
+		for i := 0; i < len(rest) && affected == nil; i++ {
+			if rest.Is(i, "TABLE") || s.Is(0, "DROP", "RENAME") && rest.Is(i, ",", "TO") { // TABLE is in EXCHANGE PARTITION
+				affected, _ = r.named(rest[i+1:], database)
 			}
 		}
 	}
-	return nil, false
-}
-
-// changesRows reports whether an action of ALTER TABLE may change values, or how they are logged.
-func (r *Reader) changesRows(action mysqllex.Tokens) bool {
-	switch {
-	case action.Is(0, "ALGORITHM", "LOCK", "COMMENT", "AUTO_INCREMENT", "FORCE", "ENABLE", "DISABLE", "ALTER", "ROW_FORMAT"),
-		action.Is(0, "ENGINE") && action.Find("InnoDB") > 0, action.Is(0, "ADD") && action.Is(1, "PARTITION"):
-		return false
-	case action.Is(0, "ADD", "DROP", "RENAME") && action.Is(1, "INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "CHECK", "CONSTRAINT", "FOREIGN"):
-		return action.Find("PRIMARY", "CASCADE", "NULL") >= 0
-	case !action.Is(0, "ADD") || !r.request.NewColumns:
-		return true
+	if affected == nil {
+		return nil
 	}
-	column := action[1:].Skip("COLUMN", "IF", "NOT", "EXISTS")
-	if i := column.Find("DEFAULT"); i >= 0 && !column.Is(i+1, "NULL") {
-		return true
-	}
-	return column.Is(0, "(") || column.Find("NOT", "AS", "PRIMARY", "AUTO_INCREMENT", "SERIAL", "REFERENCES", "FIRST", "AFTER") >= 0
+	return affected.drift("its definition changed by %s", strings.ToUpper(s.Value(0)+" "+kind))
 }

@@ -1,95 +1,219 @@
 package binlog
 
 import (
+	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqltype"
+	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 )
 
-// Table describes a table of the source.
+// Table describes a table of the source. It is immutable. Consumers store its JSON form, so the fields must keep their names.
 type Table struct {
-	mysqllex.Name
-	Definition    string // its CREATE TABLE
+	mysqllex.Name `json:"-"`
+	Definition    string `json:"-"` // its CREATE TABLE, if it comes from the catalog
 	Columns       []Column
-	Key           []int // the primary key, as indexes into Columns
-	Transactional bool  // if not, a snapshot may contain later changes
-	Cascades      bool  // whether a foreign key changes its rows, which the log omits
+	Key           []string // the columns of the primary key, or else of a unique key without nulls
+	KeyName       string
+	Charset       string           // the default for columns
+	Transactional bool             // if not, a snapshot may contain later changes
+	Cascades      []record.Cascade `json:",omitempty"`
+	// Hidden is an upper bound on the columns for unique hashes and expression indexes, which follow the others in the log.
+	Hidden int `json:",omitempty"`
+	// Dropped names, in lower case, the columns that were dropped since the copy. The target may still have their values.
+	Dropped []string `json:",omitempty"`
+	// Assumed means that the definition may be newer than the reader's position.
+	Assumed bool `json:",omitempty"`
 
 	obstacle string // why it cannot be followed
-	hidden   int    // columns for unique hashes and expression indexes, which follow the others in the log
 }
 
 // Column describes a column.
 type Column struct {
-	Name string
-	Type mysqltype.Type
+	Name      string
+	Type      mysqltype.Type
+	Charset   string   `json:",omitempty"`
+	Labels    []string `json:",omitempty"` // of an enum or set
+	NotNull   bool     `json:",omitempty"`
+	Automatic bool     `json:",omitempty"` // generated or AUTO_INCREMENT
 
-	declared, charset string
-	labels            []string // of an enum or set
+	declared, declaredCharset string // as the catalog has them
 }
 
-// Describe returns a table's current definition. Within a snapshot it also blocks DDL on the table.
-func (c *Conn) Describe(name mysqllex.Name) (*Table, error) {
-	if err := c.Exec("SELECT 1 FROM " + name.String() + " LIMIT 0"); err != nil {
-		return nil, err
+func newColumn(name, declared, collation string) Column {
+	c := Column{Name: name, Type: mysqltype.Parse(declared), declared: declared}
+	c.declaredCharset, _, _ = strings.Cut(strings.ToLower(collation), "_")
+	switch c.Type.Kind {
+	case mysqltype.String:
+		c.Charset = strings.TrimSuffix(c.declaredCharset, "mb3")
+	case mysqltype.Integer:
+		c.Type.Length = 0 // only a display width
 	}
+	if c.Type.Name == "enum" || c.Type.Name == "set" {
+		arguments, _ := mysqllex.Scan(declared).From(1).Group()
+		c.Labels = arguments.Values()
+	}
+	return c
+}
+
+func sameColumn(a, b Column) bool {
+	return a.Name == b.Name && a.Type == b.Type && a.Charset == b.Charset && a.NotNull == b.NotNull && slices.Equal(a.Labels, b.Labels)
+}
+
+func (t *Table) sameDefinition(u *Table) bool {
+	return slices.EqualFunc(t.Columns, u.Columns, sameColumn) && t.sameCascades(u) && t.obstacle == u.obstacle &&
+		slices.Equal(slices.Sorted(slices.Values(t.Key)), slices.Sorted(slices.Values(u.Key)))
+}
+
+func (t *Table) sameCascades(u *Table) bool { return reflect.DeepEqual(t.Cascades, u.Cascades) }
+
+func (t *Table) hasCascade(name string) bool {
+	return slices.ContainsFunc(t.Cascades, func(c record.Cascade) bool { return strings.EqualFold(c.Name, name) })
+}
+
+// Column returns the index of a column, or -1.
+func (t *Table) Column(name string) int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return strings.EqualFold(c.Name, name) })
+}
+
+// State returns the definition for Request.States.
+func (t *Table) State() string {
+	text, _ := json.Marshal(t) // it has only strings and integers
+	return string(text)
+}
+
+// States returns Request.States for tables.
+func States(tables []*Table) map[mysqllex.Name]string {
+	states := map[mysqllex.Name]string{}
+	for _, t := range tables {
+		states[t.Name] = t.State()
+	}
+	return states
+}
+
+// parseState returns nil for an empty state.
+func parseState(name mysqllex.Name, state string) (*Table, error) {
+	if state == "" {
+		return nil, nil
+	}
+	t := &Table{Name: name}
+	if err := json.Unmarshal([]byte(state), t); err != nil {
+		return nil, t.drift("its stored definition is invalid: %v", err)
+	}
+	return t, nil
+}
+
+// Record returns the description for records whose fields have other names than the columns.
+func (t *Table) Record(index int, fieldName func(column string) string) *record.Table {
+	fields := func(columns []string) (names []string) {
+		for _, column := range columns {
+			names = append(names, fieldName(column))
+		}
+		return names
+	}
+	out := &record.Table{Index: index, Schema: t.Database, Name: t.Table, Key: fields(t.Key), WholeOld: true, Replays: !t.Transactional}
+	for _, c := range t.Cascades {
+		c.Columns = fields(c.Columns)
+		out.Cascades = append(out.Cascades, c)
+	}
+	return out
+}
+
+// DescribeAll calls Describe for each table.
+func (c *Conn) DescribeAll(names []mysqllex.Name) (tables []*Table, _ error) {
+	for _, name := range names {
+		t, err := c.Describe(name)
+		if err != nil {
+			return nil, err
+		}
+		tables = append(tables, t)
+	}
+	return tables, nil
+}
+
+// Describe returns a table's current definition. It does not queue behind DDL that waits for a snapshot.
+func (c *Conn) Describe(name mysqllex.Name) (*Table, error) {
 	created, err := c.Query("SHOW CREATE TABLE " + name.String())
+	if err == nil && c.settings == nil {
+		err = c.readSettings()
+	}
 	if err != nil {
 		return nil, err
 	}
 	t := &Table{Name: name, Definition: created[0][1]}
 	rows, err := c.Query("SHOW FULL COLUMNS FROM " + name.String())
-	for i, row := range rows {
-		column := Column{Name: row[0], Type: mysqltype.Parse(row[1]), declared: row[1]}
-		column.charset, _, _ = strings.Cut(row[2], "_")
-		arguments, attributes := mysqllex.Scan(row[1]).From(1).Group()
-		if column.Type.Name == "enum" || column.Type.Name == "set" {
-			column.labels = arguments.Values()
-		}
-		if attributes.Find("COMPRESSED") >= 0 {
+	for _, row := range rows {
+		column := newColumn(row[0], row[1], row[2])
+		column.NotNull, column.Automatic = row[3] == "NO", strings.Contains(row[6], "auto_increment") || strings.Contains(row[6], " GENERATED")
+		if mysqllex.Scan(row[1]).Find("COMPRESSED") >= 0 {
 			t.obstacle = "has a compressed column"
 		}
 		if t.Columns = append(t.Columns, column); row[4] == "PRI" {
-			t.Key = append(t.Key, i)
+			t.Key = append(t.Key, column.Name)
 		}
 	}
-	t.inspect()
+	if t.inspect(); c.settings.logsCascades() {
+		t.Cascades = nil
+	}
 	return t, err
 }
 
 func (t *Table) inspect() {
 	kind, rest := mysqllex.Scan(t.Definition).Object()
 	body, options := rest.From(1).Group()
-	t.Transactional = options.Is(options.Find("ENGINE")+2, "InnoDB", "RocksDB")
+	engine := options.Find("ENGINE") + 2
+	t.Transactional, t.Charset = options.Is(engine, "InnoDB", "RocksDB"), options.Value(options.Find("CHARSET")+2)
 	for _, item := range body.List() {
-		t.Cascades = t.Cascades || item.Find("REFERENCES") >= 0 && item.Find("CASCADE", "NULL") >= 0
-		if item.Is(0, "UNIQUE") && item.Find("HASH") >= 0 || item.Find("KEY") >= 0 && strings.Contains(item.String(), "((") {
-			t.hidden++
-		}
+		t.inspectItem(item)
 	}
 	switch {
 	case kind != "table":
 		t.obstacle = "is a view"
 	case options.Find("VERSIONING") >= 0:
 		t.obstacle = "is system-versioned"
+	case options.Is(engine, "MRG_MyISAM", "FEDERATED", "CONNECT", "SPIDER"):
+		t.obstacle = "has its rows in other tables"
 	case !t.Transactional && t.Key == nil:
 		t.obstacle = "has neither transactions nor a primary key"
 	}
 }
 
-func (t *Table) checkFollowable() error {
+func (t *Table) inspectItem(item mysqllex.Tokens) {
+	if item.Is(0, "UNIQUE") && item.Find("HASH") >= 0 || item.Find("KEY") >= 0 && strings.Contains(item.String(), "((") {
+		t.Hidden++
+	}
+	action := func(event string) byte {
+		if i := item.Find(event); i >= 0 && item.Is(i+1, "CASCADE") {
+			return 'c'
+		} else if i >= 0 && item.Is(i+2, "NULL") {
+			return 'n'
+		}
+		return 0
+	}
+	switch {
+	case item.Is(0, "PRIMARY"):
+		t.KeyName = "PRIMARY"
+	case item.Is(0, "UNIQUE") && t.Key != nil && t.KeyName == "": // the server lists the best key first
+		t.KeyName = item.Value(2)
+	case item.Is(2, "FOREIGN") && action("DELETE")|action("UPDATE") != 0:
+		columns, _ := item.From(4).Group()
+		t.Cascades = append(t.Cascades,
+			record.Cascade{Name: item.Value(1), Columns: columns.Values(), OnDelete: action("DELETE"), OnUpdate: action("UPDATE")})
+	}
+}
+
+func (t *Table) checkFollowable(s settings) error {
 	if t.obstacle != "" {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "cannot follow %s, which %s", t.Name, t.obstacle)
 	}
+	if s["binlog_row_value_options"] != "" && slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Name == "json" }) {
+		return unsuitable("the source needs binlog_row_value_options = '', since %s has a JSON column", t.Name)
+	}
 	return nil
-}
-
-// SameKey reports whether two rows have the same primary key.
-func (t *Table) SameKey(a, b Row) bool {
-	return !slices.ContainsFunc(t.Key, func(i int) bool { return string(a[i]) != string(b[i]) })
 }
 
 // Scan starts to read all rows of a table, which NextRow returns.

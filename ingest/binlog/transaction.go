@@ -14,6 +14,7 @@ type transaction struct {
 	open, rereading bool
 	events, bytes   int        // of followed tables
 	held            [][]Change // by event
+	table           *Table     // one that it has changed
 	savepoints      map[string]int
 	undone          [][2]int // ranges of events
 }
@@ -29,10 +30,13 @@ func (t *transaction) isUndone(event int) bool {
 func (r *Reader) handle(event *replication.BinlogEvent) (err error) {
 	switch e := event.Event.(type) {
 	case *replication.RotateEvent:
+		if next := (Position{File: string(e.NextLogName), Offset: 4}); next.Before(r.position) {
+			return lost("the binary log was reset: %s follows %s", next.File, r.position.File)
+		}
 		r.rotate(string(e.NextLogName))
 		return nil
 	case *replication.FormatDescriptionEvent:
-		r.position.created = event.Header.Timestamp
+		r.position.created, r.position.server = event.Header.Timestamp, event.Header.ServerID
 	case *replication.TransactionPayloadEvent:
 		r.unpacked = e.Events
 		return nil
@@ -50,7 +54,7 @@ func (r *Reader) handle(event *replication.BinlogEvent) (err error) {
 	case *replication.QueryEvent:
 		err = r.statement(string(e.Schema), string(e.Query), event.Header.LogPos)
 	case *replication.ExecuteLoadQueryEvent:
-		err = lost("a LOAD DATA was logged as a statement; every session needs binlog_format = ROW")
+		err = r.driftAll("a session without binlog_format = ROW has logged LOAD DATA as a statement")
 	case *replication.GenericEvent:
 		err = r.other(event.Header.EventType, e.Data)
 	}
@@ -66,16 +70,16 @@ func (r *Reader) handle(event *replication.BinlogEvent) (err error) {
 // rotate discards an open transaction, which a crash has cut short.
 func (r *Reader) rotate(file string) {
 	r.transaction = transaction{}
-	r.position.File, r.position.Offset, r.position.created = file, 4, 0
+	r.position = Position{File: file, Offset: 4}
 }
 
 func (r *Reader) other(kind replication.EventType, data []byte) error {
 	switch kind {
 	case replication.INCIDENT_EVENT:
-		return lost("the source reports that changes are missing from its binary log")
+		return r.driftAll("the source reports that changes are missing from its binary log")
 	case replication.XA_PREPARE_LOG_EVENT:
-		if onePhase := len(data) > 0 && data[0] != 0; !onePhase && r.transaction.events > 0 {
-			return pgerr.Unsupported("following a prepared XA transaction")
+		if onePhase := len(data) > 0 && data[0] != 0; !onePhase && r.transaction.table != nil {
+			return r.transaction.table.drift("a prepared XA transaction has changed it")
 		}
 		r.commit()
 	}
@@ -87,11 +91,17 @@ func (r *Reader) rows(e *replication.RowsEvent, size int) error {
 	if table == nil {
 		return nil
 	}
+	if table.id != 0 && table.id != e.TableID {
+		if _, pending := r.unconfirmed[table]; !pending {
+			r.unconfirmed[table] = nil
+		}
+	}
+	table.id, t.table = e.TableID, table.Table
 	if t.events, t.bytes = t.events+1, t.bytes+size; t.skimming() {
 		t.held = nil
 		return nil
 	}
-	changes, err := r.changes(table, e)
+	changes, err := r.changes(table.Table, e)
 	if !t.rereading {
 		t.held = append(t.held, changes)
 	} else if !t.isUndone(t.events - 1) {

@@ -11,7 +11,7 @@ import (
 // Kind is a family of types.
 type Kind uint8
 
-// The kinds.
+// The kinds. Their numbers are stored with the definitions of followed tables.
 const (
 	Other   Kind = iota // read as text
 	Integer             // also year
@@ -55,8 +55,8 @@ func Parse(text string) Type {
 	}
 	if arguments, _, ok := strings.Cut(text[len(t.Name):], ")"); ok && !strings.Contains(arguments, "'") {
 		length, scale, _ := strings.Cut(strings.TrimPrefix(arguments, "("), ",")
-		t.Length, _ = strconv.Atoi(length)
-		t.Scale, _ = strconv.Atoi(scale)
+		t.Length, _ = strconv.Atoi(strings.TrimSpace(length))
+		t.Scale, _ = strconv.Atoi(strings.TrimSpace(scale))
 	}
 	return t
 }
@@ -102,8 +102,8 @@ func (t Type) Select(column string) string {
 	switch {
 	case t.Kind == Bit:
 		return fmt.Sprintf("LPAD(BIN(%s + 0), %d, '0')", column, max(t.Length, 1))
-	case t.Kind == Spatial:
-		return "ST_AsText(" + column + ")"
+	case t.Kind == Spatial: // in the stored order of the axes, which is also that of PostGIS
+		return "ST_AsText(" + column + " /*!80001 , 'axis-order=long-lat' */)"
 	case t.Name == "float": // which is printed with six digits
 		return "(" + column + " + 0e0)"
 	}

@@ -63,8 +63,10 @@ func ToUTF8(charset string, raw []byte) ([]byte, error) {
 		out := make([]byte, 0, len(raw))
 		for _, b := range raw {
 			r := e.DecodeByte(b)
-			if r == utf8.RuneError { // latin1 has control characters in the gaps of its code page
+			if r == utf8.RuneError && charset == "latin1" { // latin1 has control characters in the gaps of its code page
 				r = rune(b)
+			} else if r == utf8.RuneError {
+				r = '?'
 			}
 			out = utf8.AppendRune(out, r)
 		}
