@@ -36,13 +36,13 @@ func columnOf(c fdw.Column) column {
 type decoder struct {
 	source  string
 	columns []column
-	stream  bool // records also get the document's text and its undeclared fields
 	count   int64
+	table   *record.Table // set for a pipeline, whose records also get the document's text and its undeclared fields
 }
 
 func (d *decoder) decode(document bson.Raw, op record.Op) record.Record {
 	d.count++
-	r := record.Record{Op: op}
+	r := record.Record{Op: op, Table: d.table}
 	r.Source, r.Line = d.source, d.count
 	add := func(name string, t *types.Type, value bson.RawValue) {
 		converted, err := convert(value, t)
@@ -58,7 +58,7 @@ func (d *decoder) decode(document bson.Raw, op record.Op) record.Record {
 			add(c.Name, c.Type, value)
 		}
 	}
-	if d.stream {
+	if d.table != nil {
 		r.Text = document.String()
 		elements, _ := document.Elements() // the driver has validated it
 		for _, e := range elements {

@@ -20,6 +20,8 @@ func init() {
 
 type wrapper struct{ *connector.Spec }
 
+var _ fdw.ChangeSource = wrapper{}
+
 var spec = &connector.Spec{
 	Server: connector.ServerOptions.With(connector.Checks{"address": nil, "port": connector.Between(1, 65535), "ssl": connector.Boolean,
 		"authentication_database": nil, "replica_set": nil,

@@ -3,146 +3,233 @@ package mongo_fdw
 import (
 	"context"
 	"errors"
-	"io"
+	"math"
+	"slices"
+	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
-	"go.mongodb.org/mongo-driver/v2/mongo/options"
-	"go.mongodb.org/mongo-driver/v2/mongo/readconcern"
-	"go.mongodb.org/mongo-driver/v2/mongo/readpref"
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
 
-// stream copies a collection and then follows its change stream from a point before the copy. Every record is a whole document or a
-// deletion, so applying a change that the copy has already seen does no harm.
+// stream follows a change stream. No event marks the end of a transaction, so records are held until a later time shows.
 type stream struct {
-	*scan   // its cursor is nil after the copy
+	*source // without the skipped collections
 	changes *mongo.ChangeStream
-	token   string // where the change stream resumes
-	// undeclared are the undeclared fields that were loaded, for which the target may have columns.
-	undeclared map[string]bool
+	sharded bool
+
+	start, until clusterTime
+	done         clusterTime     // all events up to it have been read
+	latest       clusterTime     // of the last event
+	ready, held  []record.Record // up to done, and after it
+	bytes        int             // of the events since the last batch
+	partial      bool            // records after done were returned
+	lag          int64
+	missing      error // for a collection that is gone, in case no event says so
+	drift        error // follows the ready records
 }
 
-func (wrapper) Stream(env *function.Env, r fdw.StreamRequest) (fdw.Stream, error) {
-	token, undeclared, err := parsePosition(r.Position)
-	if err != nil {
-		return nil, connector.BadPosition(r.Position, "the _data of a resume token")
+const batchBytes = 4 << 20
+
+func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, err error) {
+	s := &stream{until: math.MaxUint64}
+	var undeclared []string
+	if r.Until != "" {
+		s.until, _, err = parsePosition(r.Until)
 	}
-	from, err := open(env, r.Table, r.User)
+	if r.Until != "" && !slices.ContainsFunc(r.Tables, func(t fdw.ChangeTable) bool { return !t.Skip }) { // the oplog may be gone
+		s.done = s.until
+	} else if err == nil {
+		s.done, undeclared, err = parsePosition(r.Position)
+	}
+	if err == nil {
+		s.source, err = openSource(env, r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range r.Table.Columns {
-		from.columns = append(from.columns, columnOf(c))
+	for _, name := range undeclared {
+		s.collections[0].state.Undeclared[name], s.collections[0].stateChanged = true, true
 	}
-	from.stream = true
-	from.collection = from.collection.Clone(options.Collection().SetReadConcern(readconcern.Majority()).SetReadPreference(readpref.Primary()))
-	return &stream{scan: from, token: token, undeclared: undeclared}, nil
+	s.start, s.collections = s.done, slices.DeleteFunc(s.collections, func(c *collection) bool { return c.foreign.Skip })
+	if err := s.Call(env.Context, s.check); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
-func (wrapper) DropStream(*function.Env, fdw.StreamRequest) error { return nil }
-
-func (*stream) Ack(context.Context, string) error { return nil }
-
-func (s *stream) Close() {
-	if s.changes != nil {
-		s.release(s.changes.Close)
+// check verifies that the server and its collections are those of the position.
+func (s *stream) check(ctx context.Context) error {
+	if len(s.collections) == 0 && s.done < s.until {
+		return errors.New("there is no collection to follow")
 	}
-	s.scan.Close()
-}
-
-// startCopy takes a token and opens the cursor. They share a causally consistent session, so that the cursor sees every write that
-// precedes the token, including those that a majority did not yet have.
-func (s *stream) startCopy(ctx context.Context) error {
-	session, err := s.driver.StartSession() // it expires on the server
+	hello, err := s.database("admin").RunCommand(ctx, bson.M{"hello": 1}).Raw()
 	if err != nil {
 		return err
 	}
-	ctx = mongo.NewSessionContext(ctx, session)
-	if err := s.checkExists(ctx); err != nil { // also gives the session the time of the latest write
-		return err
+	kind, _ := hello.Lookup("msg").StringValueOK()
+	s.sharded = kind == "isdbgrid"
+	if seconds, increment, ok := hello.Lookup("operationTime").TimestampOK(); ok && !s.sharded && timeOf(seconds, increment) < s.done {
+		return s.lost("ends before")
 	}
-	changes, err := s.collection.Watch(ctx, bson.A{}, options.ChangeStream().SetBatchSize(0).SetStartAtOperationTime(session.OperationTime()))
-	if err != nil {
-		return err
-	}
-	defer s.release(changes.Close)
-	if err := s.takeToken(changes); err != nil {
-		return err
-	}
-	return s.find(ctx, query{Filter: bson.M{}}, 0)
-}
-
-func (s *stream) takeToken(changes *mongo.ChangeStream) error {
-	if s.token, _ = changes.ResumeToken().Lookup("_data").StringValueOK(); s.token == "" {
-		return errors.New("the change stream has no resume token")
+	for _, c := range s.collections {
+		switch uuid, err := c.identify(ctx); {
+		case pgerr.Is(err, pgerr.FdwTableNotFound):
+			s.missing = c.dropped()
+		case err != nil:
+			return err
+		case uuid == "" || uuid == c.state.UUID:
+		case c.state.UUID != "":
+			return fdw.Drift(c.foreign.Table, "collection \"%s\" was dropped or renamed, and another one has its name", c.source)
+		default:
+			c.state.UUID, c.stateChanged = uuid, true
+		}
 	}
 	return nil
 }
 
-func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err error) {
-	if s.token == "" {
-		if err := s.Call(ctx, s.startCopy); err != nil {
-			return b, err
-		}
+func (s *stream) lost(how string) error {
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the oplog of server \"%s\" %s the pipeline's position", s.Server.Name, how).
+		WithHint("Copy all tables again with datapunk.resync_pipeline.")
+}
+
+func (c *collection) dropped() error {
+	return fdw.Drift(c.foreign.Table, "collection \"%s\" was dropped or renamed", c.source)
+}
+
+func (*stream) Ack(context.Context, string) error { return nil }
+
+func (s *stream) Close() {
+	s.closeChanges()
+	s.source.Close()
+}
+
+func (s *stream) closeChanges() {
+	if s.changes != nil {
+		s.release(s.changes.Close)
+		s.changes = nil
 	}
-	if s.cursor != nil {
-		if b.Records, err = s.Read(ctx, limit); err == io.EOF {
-			s.cursor, b.Position, err = nil, s.position(), nil
-		}
-		for _, r := range b.Records {
-			s.remember(r)
-		}
-		return b, err
-	}
-	err = s.Call(ctx, func(ctx context.Context) error {
+}
+
+func (s *stream) Next(ctx context.Context, limit int) (fdw.StreamBatch, error) {
+	before := s.done
+	err := s.Call(ctx, func(ctx context.Context) error {
 		const fatalError, historyLost = 280, 286
-		if b, err = s.readChanges(ctx, limit); hasCode(err, fatalError, historyLost) {
-			return connector.Lost("the oplog of server \"%s\" no longer has the pipeline's position", s.Server.Name)
+		err := s.fill(ctx, limit)
+		if hasCode(err, fatalError, historyLost) {
+			return s.lost("no longer has")
+		}
+		for i := 0; i < len(s.collections) && err == nil; i++ {
+			err = s.collections[i].checkTwins(ctx)
 		}
 		return err
 	})
-	return b, err
+	if err == nil && s.done == before {
+		err = s.drift
+	}
+	if err != nil {
+		return fdw.StreamBatch{}, err
+	}
+	return s.batch(s.done > before), nil
 }
 
-func (s *stream) readChanges(ctx context.Context, limit int) (b fdw.StreamBatch, err error) {
-	if s.changes == nil {
-		o := options.ChangeStream().SetResumeAfter(bson.M{"_data": s.token}).SetFullDocument(options.UpdateLookup).
-			SetBatchSize(batchSize).SetMaxAwaitTime(min(connector.IdleWait, s.Timeout/4))
-		// With the updated fields, an event could exceed the size limit of BSON.
-		if s.changes, err = s.collection.Watch(ctx, bson.A{bson.M{"$unset": "updateDescription.updatedFields"}}, o); err != nil {
-			s.changes = nil
-			return b, err
+// batch returns the complete transactions, or else a part of the open one.
+func (s *stream) batch(advanced bool) fdw.StreamBatch {
+	b := fdw.StreamBatch{Lag: s.lag, LagUnit: "seconds", States: map[int]string{}}
+	if s.bytes = 0; !advanced && (s.partial || s.held != nil) {
+		b.Records, s.held, s.partial = s.held, nil, true
+		return b
+	}
+	b.Records, s.ready, s.partial = s.ready, nil, false
+	b.Position, b.End = s.done.String(), s.done >= s.until
+	for _, c := range s.collections {
+		if c.stateChanged {
+			b.States[c.table.Index], c.stateChanged = c.state.String(), false
 		}
 	}
-	for more := true; more && s.changes.TryNext(ctx); more = len(b.Records) < limit && s.changes.RemainingBatchLength() > 0 {
-		event := s.changes.Current
+	return b
+}
+
+func (s *stream) fill(ctx context.Context, limit int) (err error) {
+	deadline := time.Now().Add(min(connector.IdleWait, s.Timeout/4))
+	for more := true; more && s.drift == nil && s.done < s.until; {
+		if s.changes == nil {
+			if s.changes, err = s.watch(ctx, s.start); err != nil {
+				return err
+			}
+		}
+		if s.changes.TryNext(ctx) {
+			s.handle(s.changes.Current)
+		} else if err := s.caughtUp(); err != nil {
+			return err
+		}
+		buffered := s.changes != nil && s.changes.RemainingBatchLength() > 0
+		more = len(s.ready)+len(s.held) < limit && s.bytes < batchBytes && (buffered || s.ready == nil && time.Now().Before(deadline))
+	}
+	return nil
+}
+
+// advance notes that there are no further events up to a time.
+func (s *stream) advance(to clusterTime) {
+	if s.done = max(s.done, min(to, s.until)); s.done >= s.latest {
+		s.ready, s.held = append(s.ready, s.held...), nil
+	}
+}
+
+// caughtUp handles an empty reply, whose resume token says how far the server has read.
+func (s *stream) caughtUp() error {
+	if err := s.changes.Err(); err != nil {
+		return err
+	}
+	token, _ := s.changes.ResumeToken().Lookup("_data").StringValueOK()
+	at, ok := tokenTime(token)
+	if !ok || s.changes.ID() == 0 {
+		return errors.New("the change stream has ended, or has no resume token")
+	}
+	if s.sharded || at == s.start && at != s.latest { // another shard may have events at that time, or it has not come yet
+		at--
+	}
+	s.advance(at)
+	s.lag, s.drift = 0, s.missing
+	return nil
+}
+
+func (s *stream) handle(event bson.Raw) {
+	text := func(path ...string) string {
+		value, _ := event.Lookup(path...).StringValueOK()
+		return value
+	}
+	seconds, increment, _ := event.Lookup("clusterTime").TimestampOK()
+	at, operation := timeOf(seconds, increment), text("operationType")
+	if s.advance(at - 1); at <= s.done && operation == "invalidate" {
+		s.closeChanges()
+		s.start = at + 1
+	}
+	if at <= s.done || at > s.until {
+		return
+	}
+	s.latest, s.bytes, s.lag = at, s.bytes+len(event), max(s.Host.Now().Unix()-int64(seconds), 0)
+	from, to := text("ns", "db")+"."+text("ns", "coll"), text("to", "db")+"."+text("to", "coll")
+	for _, c := range s.collections {
+		if c.source != from && c.source != to && operation != "invalidate" {
+			continue
+		}
 		key, isChange := event.Lookup("documentKey").DocumentOK()
-		if !isChange && b.Records != nil { // commit the earlier changes, and then read this event again
-			s.release(s.changes.Close)
-			s.changes, b.Position = nil, s.position()
-			return b, nil
-		} else if !isChange {
-			return b, connector.Lost("collection \"%s\" was dropped or renamed", s.source)
+		if !isChange {
+			s.drift = c.dropped()
+			return
 		}
+		c.noteTwins(key.Lookup("_id"))
 		if document, exists := event.Lookup("fullDocument").DocumentOK(); exists {
-			b.Records = append(b.Records, s.complete(s.decode(document, record.Upsert), event))
-		} else if operation, _ := event.Lookup("operationType").StringValueOK(); operation == "delete" {
-			b.Records = append(b.Records, s.decode(key, record.Delete))
-		}
-		seconds, _, _ := event.Lookup("clusterTime").TimestampOK()
-		b.Lag = max(s.Host.Now().Unix()-int64(seconds), 0)
-		if err := s.takeToken(s.changes); err != nil {
-			return b, err
+			s.held = append(s.held, c.complete(c.decode(document, record.Upsert), event))
+		} else if operation == "delete" {
+			s.held = append(s.held, c.decode(key, record.Delete))
 		}
 	}
-	if err = s.changes.Err(); err == nil {
-		err = s.takeToken(s.changes)
-	}
-	b.Position, b.LagUnit = s.position(), "seconds"
-	return b, err
 }

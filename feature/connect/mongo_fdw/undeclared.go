@@ -1,9 +1,6 @@
 package mongo_fdw
 
 import (
-	"cmp"
-	"encoding/hex"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -14,47 +11,25 @@ import (
 	"datapunk/types/format"
 )
 
-// maxUndeclared limits the field names in a position.
+// maxUndeclared limits the field names in a collection's state.
 const maxUndeclared = 1000
 
-// position returns the resume token, followed by any undeclared fields as a JSON array.
-func (s *stream) position() string {
-	if len(s.undeclared) == 0 {
-		return s.token
-	}
-	names, _ := json.Marshal(slices.Sorted(maps.Keys(s.undeclared)))
-	return s.token + " " + string(names)
-}
-
-func parsePosition(position string) (token string, undeclared map[string]bool, err error) {
-	token, list, _ := strings.Cut(position, " ")
-	var names []string
-	if _, err = hex.DecodeString(token); err == nil {
-		err = json.Unmarshal([]byte(cmp.Or(list, "[]")), &names)
-	}
-	undeclared = map[string]bool{}
-	for _, name := range names {
-		undeclared[name] = true
-	}
-	return token, undeclared, err
-}
-
 // remember notes the undeclared fields of a whole document that can be columns.
-func (s *stream) remember(r record.Record) {
-	for _, f := range r.Fields[len(s.columns):] {
-		if len(s.undeclared) < maxUndeclared && format.ClipName(f.Name) == f.Name {
-			s.undeclared[f.Name] = true
+func (c *collection) remember(r record.Record) {
+	for _, f := range r.Fields[len(c.columns):] {
+		if !c.state.Undeclared[f.Name] && len(c.state.Undeclared) < maxUndeclared && format.ClipName(f.Name) == f.Name {
+			c.state.Undeclared[f.Name], c.stateChanged = true, true
 		}
 	}
 }
 
 // complete adds nulls for the undeclared fields that an event removed. A replacement does not name them, so all that are known count.
 // Columns that only the target has keep their values.
-func (s *stream) complete(r record.Record, event bson.Raw) record.Record {
-	s.remember(r)
+func (c *collection) complete(r record.Record, event bson.Raw) record.Record {
+	c.remember(r)
 	var removed []string
 	if operation, _ := event.Lookup("operationType").StringValueOK(); operation == "replace" {
-		removed = slices.Collect(maps.Keys(s.undeclared))
+		removed = slices.Collect(maps.Keys(c.state.Undeclared))
 	} else if operation == "update" {
 		_ = event.Lookup("updateDescription", "removedFields").Unmarshal(&removed) // an array of strings
 	}

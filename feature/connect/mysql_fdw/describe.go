@@ -109,6 +109,10 @@ func (c column) as(local fdw.Column) fdw.RemoteColumn {
 		r.Fetch, r.Value, r.Indexed = "(@ <> 0)", "(@ <> 0)", false
 	case integer && (c.Kind == mysqltype.Bit || c.Name == "year"): // a year takes 24 for 2024
 		r.Fetch, r.Value, r.Indexed = "(@ + 0)", "(@ + 0)", false
+	case integer && c.Kind == mysqltype.Integer && c.Unsigned: // arithmetic on it would be unsigned, and fail for a negative result
+		if r.Value, r.Lookup = "CAST(@ AS SIGNED)", remote.SameComparison; c.Name == "bigint" {
+			r.Value = "CAST(@ AS DECIMAL(20))"
+		}
 	case integer && c.Kind == mysqltype.Integer, sameScale && c.Kind == mysqltype.Decimal, t == types.Float8 && c.Name == "double" && c.Length == 0:
 	case sameScale && c.Kind == mysqltype.Integer && c.Name != "year":
 		r.Value, r.Lookup = "CAST(@ AS DECIMAL(20))", remote.SameComparison

@@ -30,7 +30,7 @@ var _ interface {
 	fdw.Importer
 	fdw.Modifier
 	fdw.Truncater
-	fdw.Streamer
+	fdw.ChangeSource
 } = wrapper{}
 
 func (wrapper) Validate(_ *function.Env, object fdw.Object, options fdw.Options) error {

@@ -1,0 +1,87 @@
+package mysql_fdw
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+
+	"datapunk/ext"
+	"datapunk/feature/internal/remote"
+	"datapunk/ingest/binlog"
+	"datapunk/ingest/mysqllex"
+	"datapunk/ingest/record"
+	"datapunk/sql/fdw"
+	"datapunk/sql/function"
+)
+
+// source is a pipeline's tables and the way to their server. It does not refer to the session.
+type source struct {
+	config  binlog.Config
+	tables  []fdw.ChangeTable
+	names   []mysqllex.Name // of the tables
+	seesAll bool            // including the columns that the foreign tables lack
+}
+
+func newSource(env *function.Env, r fdw.ChangeRequest) (*source, error) {
+	session, err := ext.SessionOf(env)
+	if err != nil {
+		return nil, err
+	}
+	server := r.Tables[0].Server
+	c, err := configure(session, server, r.User)
+	if err != nil {
+		return nil, err
+	}
+	var watchdog remote.Watchdog
+	watchdog.Configure(session, name)
+	s := &source{tables: r.Tables, seesAll: r.User == server.Owner || remote.Superuser(session, r.User)}
+	s.config = binlog.Config{User: c.User, Password: c.Passwd, TLS: c.TLS, TLSOptional: c.AllowFallbackToPlaintext,
+		Timeout: watchdog.Timeout(), InitCommand: server.Options.Or("init_command", ""),
+		Dial: func(ctx context.Context) (net.Conn, error) { return c.DialFunc(ctx, c.Net, c.Addr) }}
+	for _, t := range r.Tables {
+		database, table := remoteNames(t.Table)
+		s.names = append(s.names, mysqllex.Name{Database: database, Table: table})
+	}
+	return s, nil
+}
+
+// explain names the foreign table in an error that a new copy resolves.
+func (s *source) explain(err error) error {
+	if drift, ok := errors.AsType[*binlog.Drift](err); ok {
+		return fdw.Drift(s.tables[slices.Index(s.names, drift.Table)].Table, "%v", drift)
+	}
+	return err
+}
+
+func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []*record.Table, others []string, _ error) {
+	s, err := newSource(env, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx := function.Pinned(env.Context)
+	conn, err := binlog.Connect(ctx, s.config)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer conn.Close()
+	defer conn.Watch(ctx)()
+	definitions, err := conn.DescribeAll(s.names)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i, t := range definitions {
+		tables = append(tables, s.newConverter(i, t).table)
+	}
+	database := s.names[0].Database
+	rows, err := conn.Query("SHOW FULL TABLES FROM " + quote(database) + " WHERE Table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')")
+	for _, row := range rows {
+		if !slices.Contains(s.names, mysqllex.Name{Database: database, Table: row[0]}) {
+			others = append(others, row[0])
+		}
+	}
+	return tables, others, err
+}
+
+// Release has nothing to do, since the server keeps its log regardless of readers.
+func (wrapper) Release(*function.Env, fdw.ChangeRequest) error { return nil }
