@@ -33,6 +33,8 @@ type Import struct {
 	status     string
 	statusAt   time.Time
 	committing bool
+
+	untranslated []string // generated columns that failed verification
 }
 
 // Accepts reports whether an operand names a database or a dump.

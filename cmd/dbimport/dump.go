@@ -33,6 +33,10 @@ type dump struct {
 }
 
 func (x *Import) importDump(path string) error {
+	return x.retryUntranslated(func() error { return x.loadDump(path) })
+}
+
+func (x *Import) loadDump(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err

@@ -30,7 +30,7 @@ func (x *Import) importMySQL(a address) error {
 	if err := m.configure(a); err != nil {
 		return err
 	} else if !x.follow && !x.cutover && !x.abandon {
-		return m.withSource(m.copyDatabase)
+		return m.copyAll()
 	}
 	following, err := m.takeOver()
 	switch {
@@ -42,12 +42,12 @@ func (x *Import) importMySQL(a address) error {
 	case x.cutover:
 		return m.withSource(m.cutOver)
 	case !following:
-		err = m.withSource(m.copyDatabase)
+		err = m.copyAll()
 	}
 	if err != nil {
 		return err
 	}
-	if err = x.persist(func() error { return m.applyLog(nil) }); err == errTakenOver {
+	if err = x.persist(func() error { return m.applyLog(binlog.Position{}) }); err == errTakenOver {
 		x.printf("%v", err)
 		return nil
 	}
@@ -97,19 +97,17 @@ func (m *mysqlImport) list(source *binlog.Conn, types ...string) (names []mysqll
 var tableTypes = []string{"BASE TABLE", "SYSTEM VERSIONED"}
 
 // describe adds tables to a translation, in order.
-func (m *mysqlImport) describe(source *binlog.Conn, names []mysqllex.Name, to *mysqlschema.Schema) (tables []*binlog.Table, _ error) {
+func (m *mysqlImport) describe(source *binlog.Conn, names []mysqllex.Name, to *mysqlschema.Schema) ([]*binlog.Table, error) {
 	to.Place(m.database, m.schema)
-	for _, name := range names {
-		t, err := source.Describe(name)
-		if err == nil {
-			_, err = to.CreateTable(m.database, mysqllex.Scan(t.Definition))
-		}
-		if err != nil {
-			return nil, err
-		}
-		tables = append(tables, t)
+	tables, err := source.Lock(names)
+	for i := 0; err == nil && i < len(tables); i++ {
+		_, err = to.CreateTable(m.database, mysqllex.Scan(tables[i].Definition))
 	}
-	return tables, nil
+	return tables, err
+}
+
+func (m *mysqlImport) copyAll() error {
+	return m.retryUntranslated(func() error { return m.withSource(m.copyDatabase) })
 }
 
 func (m *mysqlImport) copyDatabase(source *binlog.Conn) error {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"datapunk/ingest/binlog"
@@ -40,17 +41,45 @@ func (m *mysqlImport) state(format string, args ...string) ([]string, error) {
 	return rows[0], nil
 }
 
+// storedTable is an element of the state's column "tables".
+type storedTable struct {
+	mysqllex.Name
+	State string
+}
+
+func storedTables(r binlog.Request) string {
+	var list []storedTable
+	for _, name := range r.Tables {
+		list = append(list, storedTable{name, r.States[name]})
+	}
+	text, _ := json.Marshal(list)
+	return string(text)
+}
+
 func (m *mysqlImport) startFollowing(source *binlog.Conn, names []mysqllex.Name) error {
-	position, err := source.Snapshot(m.ctx, binlog.Request{Tables: names, Consumer: m.runID})
+	request := binlog.Request{Tables: names, Consumer: m.runID}
+	position, tables, err := source.Snapshot(m.ctx, request)
 	if err != nil {
 		return err
 	}
-	err = cmp.Or(m.createSchema(mysqlschema.Quote(m.schema)),
-		m.target.exec("CREATE TABLE IF NOT EXISTS "+m.stateTable()+" (run text, database text PRIMARY KEY, position text, tables json)"))
-	if tables, _ := json.Marshal(names); err == nil {
-		_, err = m.state("INSERT INTO %s VALUES ($1, $2, $3, $4) RETURNING run", m.database, position.String(), string(tables))
+	request.States = binlog.States(tables)
+	hashes, err := definitionHashes(source, tables)
+	err = cmp.Or(err, m.createSchema(mysqlschema.Quote(m.schema)), m.createStateTable())
+	if objects, _ := json.Marshal(hashes); err == nil {
+		_, err = m.state("INSERT INTO %s (run, database, position, tables, objects) VALUES ($1, $2, $3, $4, $5) RETURNING run",
+			m.database, position.String(), storedTables(request), string(objects))
 	}
 	return err
+}
+
+// createStateTable also extends that of an earlier version. A needless ALTER TABLE would block other imports during the copy.
+func (m *mysqlImport) createStateTable() error {
+	found, err := m.target.value("SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = 'objects'", m.stateTable())
+	if err != nil || found != "" {
+		return err
+	}
+	return m.target.exec("CREATE TABLE IF NOT EXISTS "+m.stateTable()+" (run text, database text PRIMARY KEY, position text, tables json)",
+		"ALTER TABLE "+m.stateTable()+" ADD objects json")
 }
 
 func (m *mysqlImport) forget() error {
@@ -66,6 +95,7 @@ type followed struct {
 	request    binlog.Request
 	tables     []*binlog.Table
 	converters map[mysqllex.Name]*converter
+	newTables  bool   // the source may have some
 	report     report // on values; that on the schema was printed by the initial copy
 }
 
@@ -74,23 +104,27 @@ func (m *mysqlImport) recall(source *binlog.Conn) (*followed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &followed{request: binlog.Request{Consumer: m.runID}, converters: map[mysqllex.Name]*converter{}}
+	f := &followed{request: binlog.Request{Consumer: m.runID, States: map[mysqllex.Name]string{}}, converters: map[mysqllex.Name]*converter{}}
+	var stored []storedTable
 	f.request.From, err = binlog.ParsePosition(row[0])
-	if err := cmp.Or(err, json.Unmarshal([]byte(row[1]), &f.request.Tables)); err != nil {
+	if err := cmp.Or(err, json.Unmarshal([]byte(row[1]), &stored)); err != nil {
 		return nil, err
+	}
+	for _, t := range stored {
+		f.request.Tables, f.request.States[t.Name] = append(f.request.Tables, t.Name), t.State
 	}
 	translation := mysqlschema.New(&f.report)
 	if f.tables, err = m.describe(source, f.request.Tables, translation); err != nil {
 		return nil, err
 	}
 	for i, t := range translation.Tables {
-		generates, err := m.target.value("SELECT 1 FROM pg_attribute WHERE attrelid = $1::regclass AND attgenerated <> ''", t.Name)
+		generated, err := m.target.query("SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attgenerated <> ''", t.Name)
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range t.Columns {
-			if generates == "" { // see loader.create
-				c.Generated = ""
+		for _, c := range t.Columns { // the initial copy has decided which expressions to keep
+			if c.Generated = ""; slices.Contains(slices.Concat(generated...), c.Unquoted) {
+				c.Generated = "DEFAULT"
 			}
 		}
 		f.converters[f.tables[i].Name] = newConverter(t, t.Columns)
@@ -99,28 +133,29 @@ func (m *mysqlImport) recall(source *binlog.Conn) (*followed, error) {
 	return f, nil
 }
 
-// applyLog applies changes up to a position, or without end.
-func (m *mysqlImport) applyLog(until *binlog.Position) error {
+// applyLog applies changes up to a position, or without end if that is zero.
+func (m *mysqlImport) applyLog(until binlog.Position) error {
 	var f *followed
 	if err := m.withSource(func(source *binlog.Conn) (err error) { f, err = m.recall(source); return err }); err != nil {
 		return err
 	}
+	f.request.Until, f.newTables = until, true
 	reader, err := binlog.Open(m.ctx, m.config, f.request)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
-	a := &applier{target: m.target, converters: f.converters, prepared: map[string]string{}}
-	for at := f.request.From; until == nil || at.Before(*until); {
-		batch, err := m.applyBatch(reader, a)
-		if err != nil {
-			return err
+	s, err := newStage(m.target, f)
+	for b := (binlog.Batch{}); err == nil && !b.End; {
+		if b, err = m.applyBatches(reader, s, f); err != nil {
+			break
 		}
-		at = batch.Position
-		m.showStatus("at %s:%d, lag %d bytes", at.File, at.Offset, batch.Lag)
-		m.printNew(f.report.changed)
+		m.showStatus("at %s:%d, lag %d bytes", b.Position.File, b.Position.Offset, b.Lag)
+		if m.printNew(f.report.changed); f.newTables {
+			f.newTables, err = false, m.withSource(func(source *binlog.Conn) error { return m.reportNewTables(source, f) })
+		}
 	}
-	return nil
+	return err
 }
 
 func (m *mysqlImport) printNew(changed findings) {
@@ -134,20 +169,29 @@ func (m *mysqlImport) printNew(changed findings) {
 	}
 }
 
-// applyBatch commits whole transactions of the source together with the position after them.
-func (m *mysqlImport) applyBatch(reader *binlog.Reader, a *applier) (b binlog.Batch, err error) {
-	const batchRows = 2000
-	if b, err = reader.Next(m.ctx, batchRows); err == nil {
+// The limits of a chunk of changes, and of a backlog that is applied at once. A table without a key is scanned once for each backlog.
+const chunkRows, backlogBytes = 2000, 32 << 20
+
+// applyBatches commits whole transactions of the source together with the position after them, and returns the last batch.
+func (m *mysqlImport) applyBatches(reader *binlog.Reader, s *stage, f *followed) (b binlog.Batch, err error) {
+	if b, err = reader.Next(m.ctx, chunkRows); err == nil {
 		err = m.target.exec("BEGIN")
 	}
 	if err == nil {
 		_, err = m.state("SELECT run FROM %s WHERE run = $1 FOR UPDATE")
 	}
 	for err == nil {
-		if err = a.apply(b.Changes); err != nil || !b.Partial {
+		if err = m.stageBatch(b, s, f); err != nil || !b.Partial && (b.Lag == 0 || b.End || s.bytes == 0 || s.bytes >= backlogBytes) {
 			break
 		}
-		b, err = reader.Next(m.ctx, batchRows)
+		next, readError := reader.Next(m.ctx, chunkRows)
+		if readError != nil && !b.Partial { // the reader repeats it after this commit
+			break
+		}
+		b, err = next, readError
+	}
+	if err == nil {
+		err = s.apply()
 	}
 	if err == nil {
 		_, err = m.state("UPDATE %s SET position = $2 WHERE run = $1 RETURNING run", b.Position.String())
@@ -158,10 +202,20 @@ func (m *mysqlImport) applyBatch(reader *binlog.Reader, a *applier) (b binlog.Ba
 	return b, m.target.exec("COMMIT")
 }
 
+func (m *mysqlImport) stageBatch(b binlog.Batch, s *stage, f *followed) error {
+	if f.newTables = f.newTables || b.Created; b.States != nil {
+		maps.Copy(f.request.States, b.States)
+		if _, err := m.state("UPDATE %s SET tables = $2 WHERE run = $1 RETURNING run", storedTables(f.request)); err != nil {
+			return err
+		}
+	}
+	return s.add(b.Changes)
+}
+
 func (m *mysqlImport) cutOver(source *binlog.Conn) error {
 	head, err := source.Head(nil)
 	if err == nil {
-		err = m.applyLog(&head)
+		err = m.applyLog(head)
 	}
 	if err == nil {
 		err = cmp.Or(source.Begin(), m.target.exec("BEGIN"))
@@ -181,13 +235,7 @@ func (m *mysqlImport) cutOver(source *binlog.Conn) error {
 	if err != nil {
 		return cutoverFailed(err)
 	}
-	names, err := m.list(source, tableTypes...)
-	for _, name := range names {
-		if !slices.Contains(f.request.Tables, name) {
-			m.report.Omitted("table "+name.Table, "it was created after the initial copy")
-		}
-	}
-	if err := cmp.Or(err, m.forget()); err != nil {
+	if err := cmp.Or(m.reportNewTables(source, f), m.reportRedefined(source, f), m.forget()); err != nil {
 		return err
 	}
 	return m.commit(len(f.tables))
@@ -206,7 +254,7 @@ func (m *mysqlImport) compare(source *binlog.Conn, t *binlog.Table, c *converter
 	if err != nil {
 		return err
 	}
-	return m.verify(t.Table, c.query(), &c.sum)
+	return m.verifyConverted(c)
 }
 
 // checkQuiet fails if the tables have changed since the request's position.

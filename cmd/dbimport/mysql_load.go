@@ -42,12 +42,12 @@ func (l *loader) create(t *mysqlschema.Table) error {
 	if err := l.createSchema(l.translation.Namespace(t.Source.Database)); err != nil {
 		return err
 	}
+	l.dropUntranslated(t)
 	refusal, err := l.target.attempt(t.Create())
 	if refusal != nil && err == nil {
 		for _, c := range t.Columns {
 			if c.Generated != "" {
-				c.Generated = ""
-				l.report.Omitted(t.Source.Table+": expression of generated column "+c.Source, refusal.Message)
+				l.dropExpression(t, c, refusal.Message)
 			}
 		}
 		err = l.target.exec(t.Create())
@@ -128,7 +128,7 @@ func (l *loader) verifyTable(t *mysqlschema.Table) error {
 	}
 	list := l.converters[t]
 	if len(list) == 1 {
-		return l.verify(t.Source.Table, list[0].query(), &list[0].sum)
+		return l.verifyConverted(list[0])
 	}
 	var count checksum
 	for _, c := range list {

@@ -20,6 +20,7 @@ type converter struct {
 	stored      []int                 // those that the target does not generate
 	names       string                // of the stored columns
 	sum         checksum
+	generated   []*generatedCheck
 	relax       []string // statements that must run before the converted rows are written
 	value, line []byte
 }
@@ -34,6 +35,7 @@ func newConverter(t *mysqlschema.Table, columns []*mysqlschema.Column) *converte
 		}
 	}
 	c.names = strings.Join(names, ", ")
+	c.addGeneratedChecks()
 	return c
 }
 
@@ -84,7 +86,7 @@ func (c *converter) replaceDate(column *mysqlschema.Column) []byte {
 }
 
 // encode sets c.line to a row in COPY's text format.
-func (c *converter) encode(row binlog.Row) error {
+func (c *converter) encode(row binlog.Row) (err error) {
 	if len(row) != len(c.columns) {
 		return fmt.Errorf("a row of %s has %d values for %d columns", c.table.Source.Table, len(row), len(c.columns))
 	}
@@ -93,14 +95,19 @@ func (c *converter) encode(row binlog.Row) error {
 		if n > 0 {
 			line = append(line, '\t')
 		}
-		if text, err := c.convert(c.columns[i], row[i]); err != nil {
+		if line, err = c.appendValue(line, row, i); err != nil {
 			return err
-		} else if text == nil {
-			line = append(line, `\N`...)
-		} else {
-			line = appendEscaped(line, text)
 		}
 	}
+	err = c.sumGenerated(line, row)
 	c.line = append(line, '\n')
-	return nil
+	return err
+}
+
+func (c *converter) appendValue(line []byte, row binlog.Row, i int) ([]byte, error) {
+	text, err := c.convert(c.columns[i], row[i])
+	if text == nil {
+		return append(line, `\N`...), err
+	}
+	return appendEscaped(line, text), err
 }
