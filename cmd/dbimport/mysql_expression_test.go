@@ -1,6 +1,7 @@
 package dbimport_test
 
 import (
+	"database/sql"
 	"fmt"
 	"math/big"
 	"math/rand/v2"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	_ "github.com/go-sql-driver/mysql"
 
 	"datapunk/server/nodetest"
 )
@@ -46,22 +49,44 @@ func sameNumber(a, b string) bool {
 	return a == b || okX && okY && x.Cmp(y) == 0
 }
 
+func sourceValues(source *sql.DB, query string) (string, error) {
+	rows, err := source.Query(query)
+	if err != nil {
+		return "", err
+	}
+	defer rows.Close()
+	var values []string
+	for rows.Next() {
+		var value sql.NullString
+		if err := rows.Scan(&value); err != nil {
+			return "", err
+		} else if !value.Valid {
+			value.String = "NULL"
+		}
+		values = append(values, value.String)
+	}
+	return strings.Join(values, "\n"), rows.Err()
+}
+
 // A random expression gives the source's values, in a view and in a generated column, unless the report lists it.
 func TestRandomExpressions(t *testing.T) {
 	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
-		const count = 400
+		const count = 600
 		r := rand.New(rand.NewPCG(1, 1))
 		m.Run("CREATE DATABASE x; USE x; CREATE TABLE t (" + operandColumns + "); INSERT INTO t VALUES " + operandRows)
+		source, err := sql.Open("mysql", "root@tcp("+m.Address+")/x?multiStatements=true")
+		nodetest.Must(t, err)
+		defer source.Close()
 		expressions, want := map[string]string{}, map[string]string{}
 		for i := range count {
 			kind := []string{"N", "S"}[i%2]
 			e, name := randomExpression(r, kind, 1+r.IntN(3)), fmt.Sprintf("%s%04d", strings.ToLower(kind), i)
 			create := "CREATE VIEW " + name + " AS SELECT id, " + e + " AS x FROM t"
-			if i%8 < 2 {
+			if i%16 < 2 {
 				create = fmt.Sprintf("CREATE TABLE %s (%s, x %s AS (%s) STORED); INSERT INTO %[1]s (id,i,z,n,w,f,g,y,s,c,l,e,d,t,u) SELECT * FROM t",
 					name, operandColumns, map[string]string{"N": "decimal(60, 8)", "S": "text"}[kind], e)
 			}
-			if rows, err := m.Try("USE x; " + create + "; SELECT x FROM " + name + " ORDER BY id"); err == nil {
+			if rows, err := sourceValues(source, create+"; SELECT x FROM "+name+" ORDER BY id"); err == nil {
 				expressions[name], want[name] = e, rows
 			}
 		}
@@ -72,9 +97,9 @@ func TestRandomExpressions(t *testing.T) {
 				continue
 			}
 			compared++
-			got := d.Run("SELECT x FROM " + name + " ORDER BY id")
-			if got != want[name] && (name[0] == 's' || !slices.EqualFunc(strings.Fields(got), strings.Fields(want[name]), sameNumber)) {
-				t.Errorf("%s: %s gives %q, want %q", name, e, got, want[name])
+			got, err := d.Try("SELECT x FROM " + name + " ORDER BY id")
+			if err != nil || got != want[name] && (name[0] == 's' || !slices.EqualFunc(strings.Fields(got), strings.Fields(want[name]), sameNumber)) {
+				t.Errorf("%s: %s gives %q (%v), want %q", name, e, got, err, want[name])
 			}
 		}
 		if compared < count/2 {

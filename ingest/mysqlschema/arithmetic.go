@@ -57,7 +57,7 @@ func (x *translator) divide(a, b term) term {
 	groups := func(digits int) int { return (digits + 8) / 9 * 9 }
 	out := term{class: decimalClass, scale: a.scale + quotientScale}
 	out.digits = max(groups(a.digits)+groups(b.digits), groups(a.digits+b.digits+quotientScale))
-	if (a.irregular || b.irregular) && out.digits > 9 { // the operands' digits vary by row
+	if (a.irregular || b.irregular || a.digits > a.scale || b.digits > b.scale) && out.digits > 9 { // the operands' digits vary by row
 		x.settled(out)
 	}
 	return out.with("(div(%s * 1e%[3]d, nullif(%[2]s, 0)) * 1e-%[3]d)", a.sql, b.sql, out.digits)

@@ -26,7 +26,7 @@ var functions = map[string]function{
 	"ltrim/1":          {"t", "ltrim(%s)", textClass},
 	"rtrim/1":          {"t", "rtrim(%s)", textClass},
 	"reverse/1":        {"t", "reverse(%s)", textClass},
-	"replace/3":        {"ttt", "replace(%s, %s, %s)", textClass},
+	"replace/3":        {"ttr", "replace(%s, %s, %s)", textClass},
 	"left/2":           {"ti", "left(%[1]s, %[2]s * (%[2]s > 0)::integer)", textClass},
 	"right/2":          {"ti", "right(%[1]s, %[2]s * (%[2]s > 0)::integer)", textClass},
 	"substr/2":         {"tp", "substr(%s, %s)", textClass},
@@ -62,6 +62,11 @@ func (x *translator) argument(parameter byte, t term) term {
 	case 'n':
 		return x.settled(x.number(t))
 	case 't':
+		return x.text(t)
+	case 'r': // a replacement, which MariaDB ignores unless there is a match
+		if t.constant == nil && (t.column == nil || !t.column.NotNull) {
+			x.differs("replace() with a null replacement is always null")
+		}
 		return x.text(t)
 	case 'b': // bytes
 		if t.collation != "" && !strings.HasPrefix(t.collation, "utf8") && !strings.HasPrefix(t.collation, "ascii") {

@@ -202,11 +202,18 @@ func (x *translator) alternatives(list []term) term {
 	for i, t := range list {
 		if anyText {
 			list[i] = x.text(t)
-		} else if t.class == floatClass {
-			list[i] = x.number(t)
+		} else if t.class == floatClass && slices.ContainsFunc(list, exceedsReal) {
+			if list[i] = x.number(t); !exceedsReal(t) {
+				x.differs("a float that is mixed with other numbers shows more digits")
+			}
 		}
 	}
 	return x.common(list)
+}
+
+// exceedsReal reports whether a value may need more than single precision.
+func exceedsReal(t term) bool {
+	return t.class != nullClass && t.sql != "0" && (t.column == nil || t.column.Type.Name != "float")
 }
 
 // comparison is what a comparison depends on.

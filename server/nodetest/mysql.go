@@ -28,7 +28,8 @@ func EachMySQL(t *testing.T, test func(*testing.T, MariaDB)) {
 	for name, start := range map[string]func(testing.TB, ...string) MariaDB{"MariaDB": StartMariaDB, "MySQL": StartMySQL} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, start(t, "--log-bin=log", "--binlog-format=ROW", "--character-set-server=utf8mb4", "--default-time-zone=+05:30"))
+			test(t, start(t, "--log-bin=log", "--binlog-format=ROW", "--character-set-server=utf8mb4", "--default-time-zone=+05:30",
+				"--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2"))
 		})
 	}
 }
