@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -79,4 +80,23 @@ func TestFollowMariaDB(t *testing.T) {
 	m.Run("UPDATE shop.plain SET v = 1")
 	d.reports(d.imports(url, "--cutover"), "table late")
 	d.Want("INSERT INTO customer DEFAULT VALUES RETURNING id, to_regclass('datapunk_import')", "91|NULL")
+}
+
+// A backlog with a table without a key, and with objects that are not followed.
+func TestCutoverMySQL(t *testing.T) {
+	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
+		m.Run(`CREATE DATABASE shop; USE shop; CREATE TABLE bag (n int, s text CHARSET cp1250, j json, twice int AS (n * 2) STORED);
+			INSERT INTO bag (n, s, j) VALUES (1, x'81', '[1.0]'), (1, x'81', '[1.0]'); CREATE TABLE coded (n int NOT NULL UNIQUE, v int);
+			CREATE VIEW kept AS SELECT 1 AS a; CREATE VIEW edited AS SELECT 1 AS a; CREATE VIEW gone AS SELECT 1 AS a`)
+		d, url := newTarget(t, nodetest.Start(t), "d"), "mysql://root@"+m.Address+"/shop"
+		d.follow(url, "bag")()
+		m.Run("USE shop;" + strings.Repeat("INSERT INTO bag (n, s, j) SELECT n + 1, s, j FROM bag;", 11) + `UPDATE bag SET n = -n;
+			DELETE FROM bag LIMIT 1; INSERT INTO coded VALUES (1, 1); UPDATE coded SET n = 2; CREATE INDEX i ON coded (v);
+			ALTER VIEW edited AS SELECT 2 AS a; DROP VIEW gone; CREATE PROCEDURE added() DO 0; CREATE TRIGGER noted BEFORE UPDATE ON bag FOR EACH ROW DO 0`)
+		out := d.imports(url, "--cutover")
+		d.reports(out, "bag: 4095 rows", "view edited", "view gone", "procedure added", "trigger noted", "constraint of coded")
+		if strings.Contains(out, "kept") || strings.Contains(out, "of bag") {
+			t.Error(out)
+		}
+	})
 }

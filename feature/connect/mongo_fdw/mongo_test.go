@@ -24,11 +24,11 @@ type fixture struct {
 	client *mongo.Client
 }
 
-func start(t *testing.T) *fixture {
+func start(t *testing.T, flags ...string) *fixture {
 	t.Parallel()
 	f := &fixture{t: t, server: nodetest.StartDaemon(t, func(port, directory string) []string {
-		return []string{"mongod", "--bind_ip", "127.0.0.1", "--port", port, "--dbpath", directory, "--replSet", "rs", "--nounixsocket",
-			"--wiredTigerCacheSizeGB", "0.256", "--oplogSize", "50"}
+		return append([]string{"mongod", "--bind_ip", "127.0.0.1", "--port", port, "--dbpath", directory, "--replSet", "rs", "--nounixsocket",
+			"--wiredTigerCacheSizeGB", "0.256", "--oplogSize", "50"}, flags...)
 	})}
 	f.connect(true)
 	nodetest.Must(t, f.client.Database("admin").RunCommand(t.Context(), bson.M{"replSetInitiate": bson.M{}}).Err())
@@ -39,8 +39,8 @@ func start(t *testing.T) *fixture {
 	return f
 }
 
-func (f *fixture) connect(direct bool) {
-	client, err := mongo.Connect(options.Client().SetHosts([]string{f.server.Address}).SetDirect(direct))
+func (f *fixture) connect(direct bool, more ...*options.ClientOptions) {
+	client, err := mongo.Connect(append(more, options.Client().SetHosts([]string{f.server.Address}).SetDirect(direct))...)
 	nodetest.Must(f.t, err)
 	f.t.Cleanup(func() { _ = client.Disconnect(context.WithoutCancel(f.t.Context())) })
 	f.client = client

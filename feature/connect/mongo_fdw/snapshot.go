@@ -69,7 +69,7 @@ func (s *snapshot) Read(ctx context.Context, index, limit int) (out []record.Rec
 			}
 		}
 		for (out == nil || len(out) < limit && c.cursor.RemainingBatchLength() > 0) && c.cursor.Next(ctx) {
-			out = append(out, c.decode(c.cursor.Current, record.Upsert))
+			out = append(out, withNulls(c.decode(c.cursor.Current, record.Upsert), c.loadedBefore))
 			c.remember(out[len(out)-1])
 			if id := c.cursor.Current.Lookup("_id"); id.Type == bson.TypeString { // one of two twins is
 				c.noteTwins(id)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,7 @@ type collection struct {
 	scan
 	foreign      fdw.ChangeTable
 	state        state
+	loadedBefore []string // the undeclared fields of the stored state
 	stateChanged bool
 	twins        bson.A // see noteTwins
 }
@@ -73,6 +75,7 @@ func openSource(env *function.Env, r fdw.ChangeRequest) (_ *source, err error) {
 			s.Close()
 			return nil, err
 		}
+		c.loadedBefore = slices.Sorted(maps.Keys(c.state.Undeclared))
 		s.collections = append(s.collections, c)
 	}
 	return s, nil

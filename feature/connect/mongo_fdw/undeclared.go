@@ -33,8 +33,13 @@ func (c *collection) complete(r record.Record, event bson.Raw) record.Record {
 	} else if operation == "update" {
 		_ = event.Lookup("updateDescription", "removedFields").Unmarshal(&removed) // an array of strings
 	}
+	return withNulls(r, removed)
+}
+
+// withNulls adds nulls for the named fields that a record lacks.
+func withNulls(r record.Record, names []string) record.Record {
 	present := r.Fields
-	for _, name := range removed {
+	for _, name := range names {
 		if !slices.ContainsFunc(present, func(f record.Field) bool { return strings.EqualFold(f.Name, name) }) {
 			r.Fields = append(r.Fields, record.Field{Name: name})
 		}

@@ -11,6 +11,7 @@ import (
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -66,11 +67,13 @@ func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []
 	}
 	defer conn.Close()
 	defer conn.Watch(ctx)()
-	definitions, err := conn.DescribeAll(s.names)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i, t := range definitions {
+	for i, name := range s.names {
+		t, err := conn.Describe(name)
+		if pgerr.Is(err, pgerr.FdwError) {
+			return nil, nil, fdw.Drift(s.tables[i].Table, "cannot follow %s: %s", name, pgerr.Of(err).Message)
+		} else if err != nil {
+			return nil, nil, err
+		}
 		tables = append(tables, s.newConverter(i, t).table)
 	}
 	database := s.names[0].Database
