@@ -23,6 +23,8 @@ func (x *streamSource) changeRequest() fdw.ChangeRequest {
 	for i, m := range x.members {
 		if r.Tables[i].Skip = copies(m); !copies(m) && x.position != "" {
 			r.Tables[i].State, r.Position = m.state.Source, x.position
+		} else if m.state.Copy == resyncCopy { // it may name columns that the copy has to clear
+			r.Tables[i].State = m.state.Source
 		}
 	}
 	return r
