@@ -32,6 +32,9 @@ func (x *Import) importMySQL(a address) error {
 	} else if !x.follow && !x.cutover && !x.abandon {
 		return m.copyAll()
 	}
+	if found, err := m.target.value("SELECT to_regproc('datapunk.apply_changes')"); err != nil || found == "" && !x.abandon {
+		return cmp.Or(err, errors.New("the target cannot apply changes: it is older than this command, or was built without connectors"))
+	}
 	following, err := m.takeOver()
 	switch {
 	case err != nil:

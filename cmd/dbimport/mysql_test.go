@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	_ "datapunk/feature/connect/pipeline"
 	"datapunk/server/nodetest"
 )
 

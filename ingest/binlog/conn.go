@@ -109,7 +109,7 @@ func sourceError(err error) error {
 }
 
 func lost(format string, args ...any) *pgerr.Error {
-	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, format, args...).WithHint("Start again from a new copy.")
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, format, args...).WithHint("Start again from a new copy. For a pipeline, call datapunk.resync_pipeline.")
 }
 
 // Watch closes the connection if ctx ends before stop is called.

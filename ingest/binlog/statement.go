@@ -6,8 +6,8 @@ import (
 	"datapunk/ingest/mysqllex"
 )
 
-// statement handles an event that has SQL text and ends at an offset.
-func (r *Reader) statement(database, sql string, end uint32) error {
+// statement handles an event that has SQL text.
+func (r *Reader) statement(database, sql string) error {
 	s, t := mysqllex.Scan(sql), &r.transaction
 	if s.Is(0, "SET") && s.Is(1, "STATEMENT") {
 		s = s[s.Find("FOR")+1:]
@@ -34,8 +34,7 @@ func (r *Reader) statement(database, sql string, end uint32) error {
 		}
 	case s.Is(0, "INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT", "WITH", "DO"):
 		if table := r.mayWrite(s, database); table != nil {
-			return table.drift("a change in its database was logged as a statement, which ends at %s:%d; every session needs binlog_format = ROW",
-				r.position.File, end)
+			return table.drift("a change in its database was logged as a statement; every session needs binlog_format = ROW")
 		}
 	case s.Is(0, "ALTER", "DROP", "RENAME", "CREATE") && !s.From(1).Skip("OR", "REPLACE").Is(0, "TEMPORARY"):
 		return r.define(s, database)

@@ -1,6 +1,8 @@
 package binlog
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -52,7 +54,10 @@ func (r *Reader) handle(event *replication.BinlogEvent) (err error) {
 	case *replication.XIDEvent:
 		r.commit()
 	case *replication.QueryEvent:
-		err = r.statement(string(e.Schema), string(e.Query), event.Header.LogPos)
+		err = r.statement(string(e.Schema), string(e.Query))
+		if drift, ok := errors.AsType[*Drift](err); ok {
+			drift.Cause += fmt.Sprintf(" (the statement ends at %s:%d)", r.position.File, event.Header.LogPos)
+		}
 	case *replication.ExecuteLoadQueryEvent:
 		err = r.driftAll("a session without binlog_format = ROW has logged LOAD DATA as a statement")
 	case *replication.GenericEvent:

@@ -64,6 +64,7 @@ func TestCollections(t *testing.T) {
 	other := f.client.Database("other").Collection("c")
 	nodetest.Must(t, other.Database().CreateCollection(t.Context(), "c"))
 	f.Run(`CREATE FOREIGN TABLE src.c (__doc jsonb) SERVER m OPTIONS (database 'other'); CREATE TABLE c (id text PRIMARY KEY);
+		SELECT datapunk.alter_pipeline('p', new_columns => 'ignore');
 		SELECT datapunk.add_pipeline_table('p', 'src.c', 'c', $$SELECT __doc->>'_id' AS id FROM batch$$, 'true')`)
 	f.verified()
 	_, err = other.InsertMany(t.Context(), documents[:2])
