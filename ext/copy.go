@@ -23,6 +23,8 @@ type Copy struct {
 	Table   *desc.Relation
 	Source  string // a file name or URL without secrets, "stdin" or "program"
 	Started time.Time
+	// Read is the number of records in the input, including skipped ones. It is set for Done, after a COPY that has succeeded.
+	Read int64
 	// The other fields are set for Load only.
 	Columns []format.Column
 	// Options has the hook's options, and on_error, reject_limit and log_verbosity, which Load has to implement.

@@ -37,6 +37,8 @@ type Builder struct {
 	unions  map[*plan.RecursiveUnion]*flow.Recursion
 	// Wrap, if set, sees every operator, and may stand around it (EXPLAIN ANALYZE).
 	Wrap func(plan.Node, op.Operator) op.Operator
+
+	lastFunction *scan.Function // see insert
 }
 
 // New makes a builder for a plan, and lets expressions open its subqueries.
@@ -132,7 +134,8 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.SystemScan:
 		return scan.NewSystem(b.Env, n, b.System)
 	case *plan.FunctionScan:
-		return scan.NewFunction(b.Env, n)
+		b.lastFunction, err = scan.NewFunction(b.Env, n)
+		return b.lastFunction, err
 	case *plan.ForeignScan:
 		if r := cmp.Or(n.Remote, n.Fallback); r != nil {
 			return b.remote(r, n.Out)
@@ -197,7 +200,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.LockRows:
 		return flow.NewLockRows(b.Env, n, in, b.Catalog)
 	case *plan.Insert:
-		return dml.NewInsert(b.Env, b.plan, n, in, b.Catalog)
+		return b.insert(n, in)
 	case *plan.Update:
 		return dml.NewUpdate(b.Env, n, in, b.Catalog)
 	case *plan.Delete:

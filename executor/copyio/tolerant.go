@@ -20,9 +20,10 @@ type Tolerant struct {
 }
 
 // tolerate returns errSkipped if the current line is rejected for an error, and otherwise the error that ends the COPY.
+// The input functions of some extensions raise XX000.
 func (c *Rows) tolerate(err error, column string) error {
 	var e *pgerr.Error
-	if c.tolerant == nil || !errors.As(err, &e) || !invalidInput(e) && e.Code != pgerr.ProgramLimitExceeded {
+	if c.tolerant == nil || !errors.As(err, &e) || !invalidInput(e) && e.Code != pgerr.ProgramLimitExceeded && (e.Code != pgerr.InternalError || column == "") {
 		return err
 	}
 	line, whole := c.reader.Consumed()

@@ -30,6 +30,9 @@ type foreignKey struct {
 	last    reference // that was found last, unless the key can be deferred
 
 	inserts, updates bool // are checked
+
+	eager bool             // a row is checked before it is written
+	probe []*vector.Vector // the values of that check
 }
 
 // reference is what a row points to, and when it was found there. Rows that are inserted together often point to the same,
@@ -82,6 +85,9 @@ func (k *foreignKey) check(cols []*vector.Vector, i int, key []byte) error {
 			return k.at(e)
 		}
 		return nil
+	}
+	if k.eager {
+		return k.checkNow(i)
 	}
 	k.head = append(binary.LittleEndian.AppendUint32(k.head[:0], k.env.Txn.Command()), key...)
 	return k.later.put(k.head, k.cols, i)

@@ -12,6 +12,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/rowcodec"
@@ -34,6 +35,12 @@ type Insert struct {
 	started   uint32 // the command that this is
 	// newRows and changedRows are those that triggers read as tables, or nil.
 	newRows, changedRows *transition
+
+	// Source, if not nil, returns the set whose rows the input has one for one.
+	Source    func() function.Rows
+	screen    Screened // or nil
+	seen      int      // rows of earlier batches
+	skippable bool     // there is a screen, and the current row has had no effect
 }
 
 // onConflict is what ON CONFLICT DO UPDATE computes with.
@@ -126,7 +133,11 @@ func (n *Insert) Open() error {
 	if n.writer.bulk = nil; n.mayLoad() {
 		n.writer.startBulk()
 	}
-	return n.in.Open()
+	err := n.in.Open()
+	if n.screen, n.seen = nil, 0; err == nil && n.Source != nil && n.writer.fires == nil {
+		n.screen, _ = n.Source().(Screened)
+	}
+	return err
 }
 
 // updates tells whether rows that are there may be updated.
@@ -210,16 +221,18 @@ func (n *Insert) batch(b *vector.Batch) error {
 		return err
 	}
 	for i, r := range sel {
-		if err := n.row(i); err != nil {
+		if err := n.row(i); err != nil && !n.skip(i, err) {
 			n.env.Row = int(r)
 			return err
 		}
 	}
+	n.seen += len(sel)
 	return n.flushForeign()
 }
 
 // row inserts row i of the new ones.
 func (n *Insert) row(i int) error {
+	n.skippable = false
 	t, err := n.targets.place(n.cols, i)
 	if err != nil {
 		return err
@@ -231,12 +244,17 @@ func (n *Insert) row(i int) error {
 	if skip, err := t.beforeInsert(cols, i); skip || err != nil {
 		return err
 	}
+	n.skippable = n.screen != nil && t.fires == nil
 	if err := t.complete(cols, i, n.targets.inserted); err != nil {
 		return err
 	}
 	// In the partitions below the named table a row belongs by the way it came.
 	if err := n.targets.named.belongs(n.cols, i); err != nil {
 		return err
+	}
+	n.skippable = n.skippable && n.checksFirst(t)
+	for _, k := range t.keys {
+		k.eager = n.skippable
 	}
 	if t.isForeign() {
 		return n.insertForeign(t, cols, i)
@@ -247,6 +265,7 @@ func (n *Insert) row(i int) error {
 	if _, err := t.insert(cols, i, nil, false); err != nil {
 		return err
 	}
+	n.skippable = false
 	return n.inserted(t, cols, i)
 }
 

@@ -248,6 +248,14 @@ func NewFunction(env *op.Env, node *plan.FunctionScan) (*Function, error) {
 	return f, err
 }
 
+// PassesAll reports whether the scan is that of a node, and returns all rows of a single call.
+func (f *Function) PassesAll(node plan.Node) bool {
+	return node == plan.Node(f.node) && len(f.calls) == 1 && len(f.filter) == 0
+}
+
+// Rows returns the running set of the first call, or nil.
+func (f *Function) Rows() function.Rows { return f.calls[0].rows }
+
 // Open starts every call.
 func (f *Function) Open() error {
 	f.count, f.held = 0, nil

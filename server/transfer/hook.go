@@ -123,6 +123,7 @@ func (f *Copy) Observe(s ext.Session, table *desc.Relation, in *Input) func(rows
 	}
 	c := &ext.Copy{Table: table, Source: f.Source(), Started: s.Host().Now()}
 	return func(rows int64, err error) {
+		c.Read = in.given + in.rejects.Count()
 		for _, e := range ext.All() {
 			if e.Copy != nil && e.Copy.Done != nil {
 				e.Copy.Done(s, c, rows, in.rejects.Count(), err)
