@@ -86,3 +86,17 @@ func (t *table) partitionType(key string) *types.Type {
 	}
 	return kinds.Type()
 }
+
+// PartitionValues returns the keys of the key=value folders in one path, with their inferred types, and their values. nil is null.
+func PartitionValues(name string) (columns []format.Column, values []*string) {
+	folders := partitions(name)
+	t := &table{members: []*member{{partition: folders}}}
+	for _, key := range slices.Sorted(maps.Keys(folders)) {
+		var value *string
+		if !nullPartition(folders[key]) {
+			value = new(unescape(folders[key]))
+		}
+		columns, values = append(columns, format.Column{Name: key, Type: t.partitionType(key), Mod: -1}), append(values, value)
+	}
+	return columns, values
+}

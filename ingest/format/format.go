@@ -73,6 +73,8 @@ type Request struct {
 	// Reject, if set, is called by Rows.Next for a record that cannot be read, which is skipped unless Reject returns an error. The
 	// parts must then be read in order. Damage that hides where the next record starts remains an error.
 	Reject func(Rejected) error
+	// Cursor, if set together with Reject, resumes a text format. JSON that is read for no columns is then only split into records.
+	Cursor *Cursor
 }
 
 // Inferred reports whether the type of one of Columns was inferred from files, and not chosen by the user.

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/json"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
@@ -107,10 +108,25 @@ func (f Field) Store(style *pgformat.Context, mod int32, out *vector.Vector, i i
 	if f.Kind == Null {
 		return pgformat.SetNull(style, out.Type, out, i)
 	}
+	if out.Nulls.Clear(i); mod < 0 && f.storePlain(out, i) {
+		return nil
+	}
 	text, err := f.InputText(out.Type)
 	if err != nil {
 		return err
 	}
-	out.Nulls.Clear(i)
 	return pgformat.ParseText(style, out.Type, mod, text, out, i)
+}
+
+// storePlain is a shortcut for JSON numbers and short strings. It reports whether it has stored the field.
+func (f Field) storePlain(out *vector.Vector, i int) bool {
+	switch t := out.Type; {
+	case len(f.Text) >= room.Large:
+	case f.Kind == JSON && (t == types.Int8 || t == types.NumericType):
+		return guess.Read(t, '.', unsafe.Slice(unsafe.StringData(f.Text), len(f.Text)), out, i)
+	case f.Kind != JSON && t == types.Text && pgformat.CheckText(f.Text) == nil:
+		out.SetString(i, f.Text)
+		return true
+	}
+	return false
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/lines"
 	"datapunk/ingest/format/tolerate"
+	"datapunk/internal/pgerr"
 	"datapunk/types/vector"
 )
 
@@ -19,6 +20,14 @@ func (r *rows) traceBlock() {
 	if r.t.tracer.Block(r.block, r.start); r.t.backslashes || bytes.IndexByte(r.block, r.t.escape) >= 0 {
 		r.block = append(make([]byte, 0, len(r.block)+lines.Room), r.block...)
 	}
+}
+
+// finishLine skips the line end of the record after which reading resumes, and rejects any text before it.
+func (r *rows) finishLine() error {
+	if r.at = bytes.IndexByte(r.block, r.t.end) + 1; len(bytes.Trim(r.block[:r.at], "\r\n\x1a\x1e")) == 0 {
+		return nil
+	}
+	return r.t.tracer.Reject(0, r.at, format.Rejected{}, pgerr.New(pgerr.BadCopyFileFormat, "the previous line was continued after it had been loaded"))
 }
 
 // tracedRecord is like record, but rejects a record that cannot be read.
@@ -50,14 +59,14 @@ func (r *rows) tracedRecord(out []*vector.Vector, i int) (bool, error) {
 
 // inputTexts returns the values of the current record as the input functions of their types take them.
 func (r *rows) inputTexts() map[string]*string {
-	texts := make(map[string]*string, len(r.asked))
+	texts, values := make(map[string]*string, len(r.asked)), make([]string, len(r.asked))
 	for place, c := range r.asked {
 		f := r.fields[place]
 		text := string(r.block[f.from:f.to])
 		if r.t.point == ',' && c.Type.Category == 'N' {
 			text = swapSeparators.Replace(text)
 		}
-		if texts[c.Name] = &text; f.null || text == "" && c.Type.Category != 'S' {
+		if values[place], texts[c.Name] = text, &values[place]; f.null || text == "" && c.Type.Category != 'S' {
 			texts[c.Name] = nil
 		}
 	}

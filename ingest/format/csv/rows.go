@@ -70,6 +70,7 @@ func (r *rows) Close() { r.blocks.Close() }
 
 // Next reads records into vectors. Long texts stay in the block.
 func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
+	defer r.t.tracer.Save()
 	for n == 0 && r.held == nil {
 		if r.at >= len(r.block) {
 			if r.block, r.start, err = r.blocks.Next(); err != nil || r.block == nil {
@@ -81,6 +82,9 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 			r.at, r.plain = 0, len(r.texts) > 0 && lines.Text(r.block)
 			if err := r.t.request.Interrupt(); err != nil {
 				return 0, err
+			}
+			if r.t.tracer != nil && r.t.tracer.Resumes(r.start) {
+				r.held = r.finishLine()
 			}
 		}
 		for _, i := range r.texts {
@@ -119,6 +123,10 @@ func (r *rows) record(out []*vector.Vector, i int) (bool, error) {
 		value, q, next := t.value(b, at)
 		if q == stray {
 			if r.at = next + 1; value == nil {
+				if c := t.request.Cursor; c != nil && c.Growing && r.blocks.AtEnd() {
+					c.Held, r.at = true, len(b)
+					return false, nil
+				}
 				return false, t.lines.Errorf(r.start+int64(at), pgerr.BadCopyFileFormat, "a value starts with a quote that is not closed")
 			}
 			return false, t.strayQuote(r.start + int64(at))
@@ -244,7 +252,7 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 		out.SetNull(i)
 		return nil
 	}
-	if guess.Read(c.Type, r.t.point, value, out, i) && c.Mod < 0 {
+	if c.Mod < 0 && guess.Read(c.Type, r.t.point, value, out, i) {
 		return nil
 	}
 	if c.found {

@@ -85,7 +85,12 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 		t.sniffLines(sample[start:])
 	}
 	s := sampler{table: t, most: most, whole: all}
-	more, err := s.visit(sample[start:], t.lines.Offset(start))
+	more := true
+	if r.Cursor != nil && r.Cursor.Offset > 0 { // only the records after it count
+		all = false
+	} else {
+		more, err = s.visit(sample[start:], t.lines.Offset(start))
+	}
 	if err == nil && more && !all && (explicit || s.records == 0) {
 		if s = (sampler{table: t, most: most, whole: true}); !explicit { // the first record is longer than the sample
 			s.mostBytes = 4 * lines.SampleBytes

@@ -13,7 +13,7 @@ func Members(data []byte, visit func(name, value []byte, quoted bool)) *pgerr.Er
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid JSON object at \"%s\"", short(bytes.ReplaceAll(data[at:], []byte{0}, []byte("?"))))
 	}
 	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff")))
-	if len(data) == 0 || data[0] != '{' || end(data, 0) != len(data) {
+	if len(data) == 0 || data[0] != '{' || data[len(data)-1] != '}' {
 		return invalid(0)
 	}
 	at, err := each(data, func(key, value []byte) error {

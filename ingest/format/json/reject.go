@@ -91,7 +91,7 @@ func (r *rows) tracedRecord(out []*vector.Vector, i, stop int, broken bool) (rea
 		err = t.invalid(0, r.block[start:stop])
 	case t.objects && r.block[start] != '{':
 		err = pgerr.Newf(pgerr.InvalidTextRepresentation, "%s is not a JSON object", short(r.block[start:stop]))
-	default:
+	case len(out) > 0 || t.request.Cursor == nil:
 		err = r.record(out, i, stop)
 	}
 	if t.lines.Unlocated, r.at = false, stop; err == nil {

@@ -50,6 +50,7 @@ func (r *rows) Close() { r.blocks.Close() }
 
 // Next reads records into vectors.
 func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
+	defer r.t.tracer.Save()
 	if r.held != nil {
 		return 0, r.held
 	}

@@ -201,7 +201,7 @@ func unit(b []byte) (rune, bool) {
 // wrong, or -1.
 func each(b []byte, member func(key, value []byte) error) (at int, err error) {
 	object, i := b[0] == '{', skipSpace(b, 1)
-	if b[i] == b[0]+2 { // the closing bracket
+	if b[i] == b[0]+2 && i == len(b)-1 { // the closing bracket
 		return -1, nil
 	}
 	for {
@@ -221,7 +221,7 @@ func each(b []byte, member func(key, value []byte) error) (at int, err error) {
 			i = skipSpace(b, i+1)
 		}
 		stop := end(b, i)
-		if stop < 0 {
+		if stop < 0 || stop == len(b) {
 			return i, nil
 		}
 		if err := member(key, b[i:stop]); err != nil {

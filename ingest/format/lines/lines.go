@@ -51,6 +51,7 @@ type Source struct {
 	end      int64 // of a plain file, without empty lines
 	stop     byte  // that ends a line
 	cut      Cut
+	resume   format.Cursor // where reading starts
 	mu       struct {
 		sync.Mutex
 		starts []int64 // of the blocks of a plain file, as far as they are known
@@ -80,7 +81,7 @@ func Open(f *format.File, encoding string) (*Source, error) {
 
 // Begin says where the records begin in the sample, what ends a line, and how records are cut.
 func (s *Source) Begin(at int, stop byte, cut Cut) error {
-	s.start = s.Offset(at)
+	s.start = max(s.Offset(at), s.resume.Offset)
 	s.stop, s.cut, s.plain, s.end = stop, cut, s.decode == nil && !s.file.Packed(), s.file.Size
 	s.mu.starts = []int64{s.start}
 	var tail [512]byte

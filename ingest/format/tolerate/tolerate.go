@@ -2,6 +2,7 @@
 package tolerate
 
 import (
+	"errors"
 	"strings"
 
 	"datapunk/ingest/format"
@@ -11,10 +12,11 @@ import (
 	"datapunk/types/vector"
 )
 
-// Skippable reports whether an error is the fault of one record, and not of the node or the session.
+// Skippable reports whether an error is the fault of one record, and not of the node or the session. As in PostgreSQL,
+// the input functions of geometry and hstore raise XX000.
 func Skippable(err error) bool {
-	code := string(pgerr.Of(err).Code)
-	return !format.Interrupted(err) && !strings.Contains("08 25 40 53 55 57 58 XX", code[:2])
+	e, ok := errors.AsType[*pgerr.Error](err)
+	return ok && !format.Interrupted(err) && (e.Code == pgerr.InternalError || !strings.Contains("08 25 40 53 55 57 58 XX", string(e.Code[:2])))
 }
 
 // Reject passes a record to r.Reject if there is one and the cause is skippable. Otherwise it returns the cause.
