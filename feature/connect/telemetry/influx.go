@@ -61,7 +61,7 @@ func (r *request) readPoints(precision time.Duration) (map[string][]*wire.Point,
 		if err := r.memory.Add(128 + 96*(len(p.Tags)+len(p.Fields))); err != nil {
 			return nil, err
 		}
-		if invalid == nil {
+		if r.Read++; invalid == nil {
 			invalid = flatten(&p)
 		}
 		if invalid != nil {
@@ -85,14 +85,16 @@ func (r *request) writeMeasurement(table string, points []*wire.Point) error {
 	}
 	sql := l.upsertStatement(table)
 	write := func(batch []*wire.Point) error {
-		err := r.upsert(sql, l.arrays(batch)...)
+		err := r.upsert(len(batch), sql, l.arrays(batch)...)
 		// A retry adds a column that was dropped meanwhile. The same error from within a trigger would last.
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42703" && e.Where == "" {
 			return refuse(http.StatusServiceUnavailable, "%v", e)
 		}
 		return err
 	}
-	for batch := range slices.Chunk(mergeDuplicates(l.points), min(batchRows, batchValues/(len(l.used)+1))) {
+	merged := mergeDuplicates(l.points)
+	r.Filtered += int64(len(l.points) - len(merged))
+	for batch := range slices.Chunk(merged, min(batchRows, batchValues/(len(l.used)+1))) {
 		if err := writeBatch(r, batch, write, lineOf); err != nil {
 			return err
 		}

@@ -65,7 +65,7 @@ func writeSamples(r *request) error {
 func (r *request) validSamples(list []*wire.Series) ([]sample, error) {
 	count := 0
 	for _, s := range list {
-		count += len(s.Samples)
+		count, r.Read = count+len(s.Samples), r.Read+int64(len(s.Samples)+s.Histograms)
 	}
 	if err := r.memory.Add(24 * count); err != nil {
 		return nil, err
@@ -126,7 +126,7 @@ func (r *request) tryInsertSamples(samples []sample) error {
 	for i, s := range samples {
 		times[i], ids[i], values[i] = time.UnixMilli(s.Time), pgtype.UUID{Bytes: s.series.ID, Valid: true}, pgtype.Float8{Float64: s.Value, Valid: !s.Stale()}
 	}
-	return r.upsert(`INSERT INTO prometheus_samples (time, series_id, value) SELECT * FROM unnest($1::timestamptz[], $2::uuid[], $3::float8[])
+	return r.upsert(len(samples), `INSERT INTO prometheus_samples (time, series_id, value) SELECT * FROM unnest($1::timestamptz[], $2::uuid[], $3::float8[])
 		ON CONFLICT DO NOTHING`, times, ids, values)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
+	"datapunk/feature/connect/load"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 )
@@ -26,13 +27,11 @@ type endpoint struct {
 // request is an authenticated write.
 type request struct {
 	*http.Request
-	conn     *pgx.Conn
-	host     ext.Host
-	counters *counters
-	memory   room.Growing
-	rejected int
-	isolated int      // rejections by the database
-	reasons  []string // of the first rejections
+	load.Ledger
+	conn    *pgx.Conn
+	host    ext.Host
+	memory  room.Growing
+	reasons []string // of the first rejections
 }
 
 func (e endpoint) serve(w http.ResponseWriter, r *http.Request, gate ext.Gate) error {
@@ -45,7 +44,9 @@ func (e endpoint) serve(w http.ResponseWriter, r *http.Request, gate ext.Gate) e
 		return err
 	}
 	c.requests.Add(1)
-	if err := e.run(&request{Request: r, host: host, counters: c, memory: room.Growing{Stop: r.Context().Err}}, gate); err != nil {
+	write := &request{Request: r, host: host, memory: room.Growing{Stop: r.Context().Err}}
+	err = e.run(write, gate)
+	if c.add(write.Ledger); err != nil {
 		c.failures.Add(1)
 		return writeError(w, err)
 	}
@@ -66,17 +67,19 @@ func (e endpoint) run(r *request, gate ext.Gate) (err error) {
 		return err
 	}
 	defer r.conn.Close(r.Context())
-	if err := e.write(r); err != nil || r.rejected == 0 {
+	if err := e.write(r); err != nil {
 		return err
 	}
-	return refuse(http.StatusBadRequest, "partial write: %s dropped=%d", strings.Join(r.reasons, "; "), r.rejected)
+	if err := r.Balance(); err != nil || r.Rejected == 0 {
+		return err
+	}
+	return refuse(http.StatusBadRequest, "partial write: %s dropped=%d", strings.Join(r.reasons, "; "), r.Rejected)
 }
 
 // reject notes lines or samples that a retry would not store either. The others are still written, because senders drop a refused batch.
 func (r *request) reject(count int, where string, reason error) {
 	const maxReasons = 10
-	r.counters.rejected.Add(int64(count))
-	if r.rejected += count; len(r.reasons) < maxReasons {
+	if r.Rejected += int64(count); len(r.reasons) < maxReasons {
 		r.reasons = append(r.reasons, fmt.Sprintf("%.100s: %.300s", where, reason))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"datapunk/ext"
+	"datapunk/feature/connect/load"
 )
 
 // batchRows is the most rows in one statement.
@@ -55,17 +56,14 @@ func (r *request) createTable(table, definition string) error {
 	return r.exec("SELECT "+schema+".create_hypertable($1::text::regclass, 'time'::name)", ext.QuoteName(table))
 }
 
-// upsert runs a statement that writes rows, and counts them.
-func (r *request) upsert(sql string, args ...any) error {
+// upsert runs a statement that writes a row for each of some records, and counts them.
+func (r *request) upsert(records int, sql string, args ...any) error {
 	tag, err := r.conn.Exec(r.Context(), sql, args...)
 	if err == nil {
-		r.counters.rows.Add(tag.RowsAffected())
+		r.Add(load.Ledger{Loaded: tag.RowsAffected(), Filtered: int64(records) - tag.RowsAffected()})
 	}
 	return err
 }
-
-// maxIsolated is the number of rejections after which a request no longer searches a refused batch for the rows at fault.
-const maxIsolated = 100
 
 // writeBatch writes rows. If a constraint or trigger refuses some, it finds them by bisection and rejects only those.
 func writeBatch[T any](r *request, rows []T, write func([]T) error, describe func(T) string) error {
@@ -73,8 +71,7 @@ func writeBatch[T any](r *request, rows []T, write func([]T) error, describe fun
 	if err == nil || statusOf(err) != http.StatusBadRequest {
 		return err
 	}
-	if class := sqlState(err)[:2]; len(rows) == 1 || class == "42" || class == "0A" || r.isolated >= maxIsolated {
-		r.isolated++
+	if class := sqlState(err)[:2]; len(rows) == 1 || class == "42" || class == "0A" {
 		r.reject(len(rows), describe(rows[0]), err)
 		return nil
 	}

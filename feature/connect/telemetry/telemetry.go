@@ -9,13 +9,21 @@ import (
 	"sync/atomic"
 
 	"datapunk/ext"
+	"datapunk/feature/connect/load"
 	"datapunk/types"
 )
 
 const extension = "datapunk_telemetry"
 
 // counters are those of one protocol on a node.
-type counters struct{ requests, failures, rows, rejected atomic.Int64 }
+type counters struct{ requests, failures, rows, rejected, read, filtered atomic.Int64 }
+
+func (c *counters) add(l load.Ledger) {
+	c.read.Add(l.Read)
+	c.rows.Add(l.Loaded)
+	c.rejected.Add(l.Rejected)
+	c.filtered.Add(l.Filtered)
+}
 
 // statistics is the extension's state, by protocol.
 type statistics map[string]*counters
@@ -39,11 +47,14 @@ func init() {
 				{Name: "requests", Type: types.Int8, Comment: "requests received"},
 				{Name: "failures", Type: types.Int8, Comment: "those answered with an error"},
 				{Name: "written", Type: types.Int8, Comment: "rows inserted or updated"},
-				{Name: "rejected", Type: types.Int8, Comment: "lines or samples that could not be stored"}},
+				{Name: "rejected", Type: types.Int8, Comment: "lines or samples that could not be stored"},
+				{Name: "read", Type: types.Int8, Comment: "lines or samples received: those written, rejected and filtered, and the rest of requests that failed"},
+				{Name: "filtered", Type: types.Int8, Comment: "those merged with a duplicate, stored before, or dropped by a trigger"}},
 			Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) { return report(s) }}},
 		Metrics: []ext.MetricSet{{Name: extension, Labels: []string{"protocol"}, Rows: report, Metrics: []ext.Metric{
 			ext.Counter.Named("requests_total", "Write requests received."), ext.Counter.Named("failures_total", "Write requests answered with an error."),
-			ext.Counter.Named("written_total", "Rows inserted or updated."), ext.Counter.Named("rejected_total", "Lines or samples that could not be stored.")}}},
+			ext.Counter.Named("written_total", "Rows inserted or updated."), ext.Counter.Named("rejected_total", "Lines or samples that could not be stored."),
+			ext.Counter.Named("read_total", "Lines or samples received."), ext.Counter.Named("filtered_total", "Duplicates, and lines or samples that a trigger dropped.")}}},
 	})
 }
 
@@ -61,7 +72,7 @@ func report(s ext.Session) (rows []ext.Row, err error) {
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, ext.Row{protocol, c.requests.Load(), c.failures.Load(), c.rows.Load(), c.rejected.Load()})
+		rows = append(rows, ext.Row{protocol, c.requests.Load(), c.failures.Load(), c.rows.Load(), c.rejected.Load(), c.read.Load(), c.filtered.Load()})
 	}
 	return rows, nil
 }

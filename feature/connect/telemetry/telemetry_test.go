@@ -66,7 +66,7 @@ func TestLineProtocol(t *testing.T) {
 	r.post("/write", "cpu load=7 1\ncpu unused=1,n=1.5 2\nbad\ncpu load=-1 3\ncpu load=8 4\npg_class x=1\ncpu xmin=1", 400, "dropped=5")
 	r.Want("SELECT sum(load) FROM cpu WHERE host IS NULL", "15")
 	r.Fails("SELECT unused FROM cpu", "42703")
-	r.Want("SELECT * FROM datapunk.telemetry_writes WHERE requests > 0", "influxdb|5|2|7|5")
+	r.Want("SELECT protocol, requests, failures, written, rejected, read - filtered FROM datapunk.telemetry_writes WHERE requests > 0", "influxdb|5|2|7|5|12")
 }
 
 func TestColumnDroppedDuringWrite(t *testing.T) {
