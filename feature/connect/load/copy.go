@@ -14,7 +14,7 @@ import (
 // recordCopy implements ext.CopyHook.Done.
 func recordCopy(s ext.Session, c *ext.Copy, rows, skipped int64, err error) {
 	l := New(s, Options{Target: c.Table})
-	l.Started, l.Ledger = c.Started, Ledger{Read: rows + skipped, Loaded: rows, Rejected: skipped, Rows: rows}
+	l.Started, l.Ledger = c.Started, Ledger{Read: c.Read, Loaded: rows, Rejected: skipped, Filtered: max(c.Read-rows-skipped, 0), Rows: rows}
 	l.Record(c.Source, err)
 }
 

@@ -24,7 +24,8 @@ type errorRow struct {
 type errorWriter struct {
 	table  types.OID
 	insert func() (int64, error)
-	window // with the columns of errorColumns
+	window        // with the columns of errorColumns
+	texts  []byte // the values of pairs
 	pairs  []jsonb.Pair
 
 	layoutOf layoutKey
@@ -98,13 +99,15 @@ func (w *errorWriter) rowOf(r *format.Rejected) (row errorRow) {
 		return escaped
 	}
 	row.raw, row.message, row.detail = data(r.Text), Printable(r.Err.Message), Printable(r.Err.Detail)
-	if w.pairs = w.pairs[:0]; r.Fields == nil {
+	if w.pairs, w.texts = w.pairs[:0], w.texts[:0]; r.Fields == nil {
 		return row
 	}
 	for name, value := range r.Fields {
 		pair := jsonb.Pair{Key: data(name), Value: jsonNull}
 		if value != nil {
-			pair.Value = jsonb.NewString(data(*value))
+			start := len(w.texts)
+			w.texts = append(append(w.texts, byte(jsonb.String)), data(*value)...)
+			pair.Value = w.texts[start:]
 		}
 		w.pairs = append(w.pairs, pair)
 	}

@@ -32,6 +32,7 @@ type layout struct {
 	Columns []string       `json:"columns,omitempty"`
 	Types   []string       `json:"types,omitempty"`
 	Dialect format.Options `json:"copy,omitempty"`
+	Line    *lineLayout    `json:"line,omitempty"`
 	Escaped bool           `json:"escaped,omitempty"` // raw or fields had bytes that text cannot hold
 	Sealed  bool           `json:"sealed,omitempty"`  // raw is a sealedRow
 }
@@ -106,7 +107,7 @@ func (l *Loader) currentLayout() *layout {
 	if l.layout != nil {
 		return l.layout
 	}
-	if l.layout = (&layout{Dialect: l.Dialect}); l.Transform != "" || l.Dialect != nil {
+	if l.layout = (&layout{Dialect: l.Dialect, Line: l.line}); l.Transform != "" || l.Dialect != nil {
 		l.layout.Columns = format.Names(l.described)
 	}
 	for i := 0; l.Transform != "" && i < len(l.described); i++ {

@@ -3,15 +3,13 @@ package load
 import (
 	"cmp"
 	"context"
+	"io"
 	"maps"
 	"slices"
-	"sort"
-	"strconv"
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
-	"datapunk/internal/pgerr"
-	"datapunk/types"
+	"datapunk/ingest/record"
 	"datapunk/types/vector"
 )
 
@@ -22,18 +20,28 @@ type FileSpec struct {
 	Format  string // empty to detect it
 	Options format.Options
 	Types   []format.Column // override the inferred types that a transform sees
+	Earlier []format.Column // those that it has seen in other files
+	From    Position
+}
+
+// Position is how far a file is loaded, and what has to be read in the same way from there on.
+type Position struct {
+	format.Cursor
+	Format string `json:"format,omitempty"`
+	Header string `json:"header,omitempty"` // the value of that option
 }
 
 // File is a file that is being loaded, by one Loader or by several in turn.
 type File struct {
-	// Line is the last line that was loaded or rejected. Set before the first Load, it skips the lines up to there.
-	Line int64
+	Position
+	// Types has the types of the columns that the transform sees, as far as the file has values in them.
+	Types map[string]string
 
-	reader     *reader
-	columns    []format.Column // named as the target's, followed by those that it lacks
-	known      int             // how many are the target's
-	sampledAll bool            // a column without a type has no value in the whole file
-	rest       chunk
+	reader    *reader
+	columns   []format.Column  // the constants, the other columns that are loaded, and those that the target lacks
+	known     int              // how many are loaded
+	constants []*vector.Vector // from the path, or null
+	line      *lineLayout
 }
 
 // literal makes a store's names stand for themselves.
@@ -41,128 +49,129 @@ type literal struct{ files.Store }
 
 func (literal) List(name string) ([]string, error) { return []string{name}, nil }
 
-// OpenFile opens a file and matches its columns to the target's by name. The file can be read until ctx ends.
-func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err error) {
-	if spec.Format == "" || spec.Format == "auto" {
-		if spec.Format, err = files.Detect(spec.Store, spec.Name); err != nil {
-			return nil, err
+// Opened is a store that has one open file under any name. It does not close the file.
+type Opened struct{ File format.File }
+
+// List implements files.Store.
+func (Opened) List(name string) ([]string, error) { return []string{name}, nil }
+
+// Open implements files.Store.
+func (o Opened) Open(string) (*format.File, error) {
+	o.File.Closer = io.NopCloser(nil)
+	return &o.File, nil
+}
+
+// ResolveFormat returns the name of a file's format. All aliases of csv and json become those.
+func (spec FileSpec) ResolveFormat() (string, error) {
+	for _, name := range []string{"csv", "json"} {
+		if files.Reader("read_"+spec.Format) == files.Formats[name] {
+			return name, nil
 		}
 	}
-	f, style := &File{reader: &reader{}}, *l.s.Env().Format
-	style.Interrupt = func() error { return context.Cause(ctx) }
-	r := format.Request{Options: format.Options{"hive_partitioning": "false"}, Types: spec.Types, Values: &style, Interrupt: style.Interrupt,
-		Reject: f.reader.reject, Partial: true}
-	if files.Reader("read_"+spec.Format) == files.Formats["json"] {
-		r.Options["sample_size"] = "-1" // any record may bring a new key
+	switch {
+	case spec.Format != "" && spec.Format != "auto":
+		return spec.Format, nil
+	case spec.From.Last > 0 && spec.From.Format != "":
+		return spec.From.Format, nil
 	}
-	maps.Copy(r.Options, spec.Options)
-	f.sampledAll = r.Options["sample_size"] == "-1"
-	open := func() (format.Table, error) {
-		return files.Open(literal{spec.Store}, "read_"+spec.Format, []string{spec.Name}, r)
+	return files.Detect(spec.Store, spec.Name)
+}
+
+// opener matches a file's columns to those of a load.
+type opener struct {
+	*Loader
+	file      *File
+	spec      FileSpec
+	request   format.Request
+	target    []format.Column
+	generated []string
+	path      []pathColumn
+}
+
+// OpenFile opens a file and matches its columns to the target's by name. The file can be read until ctx ends.
+func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err error) {
+	f, style := &File{Position: spec.From, reader: &reader{cursor: spec.From.Cursor}}, *l.s.Env().Format
+	if f.Format, err = spec.ResolveFormat(); err != nil {
+		return nil, err
+	}
+	if f.reader.stable, f.reader.cursor.Records, f.reader.cursor.Held = f.Format == "csv", 0, false; f.Offset == 0 {
+		f.reader.skip = f.Last
+	}
+	style.Datetime = new(*style.Datetime) // the session restores its own whenever a batch is rolled back
+	style.Interrupt = func() error { return context.Cause(ctx) }
+	o := &opener{Loader: l, file: f, spec: spec, request: format.Request{Options: format.Options{}, Types: spec.Types, Values: &style,
+		Interrupt: style.Interrupt, Reject: f.reader.reject, Partial: true, Cursor: &f.reader.cursor}}
+	maps.Copy(o.request.Options, spec.Options)
+	if o.target, o.generated, err = l.targetColumns(); err != nil {
+		return nil, err
+	}
+	if err := o.findPathColumns(); err != nil {
+		return nil, err
+	}
+	open := o.openTable
+	if f.Format == "json" {
+		open = o.openJSON
 	}
 	table, err := open()
 	if err != nil {
 		return nil, err
 	}
-	if f.columns, f.known = table.Columns(), len(table.Columns()); l.Transform == "" && f.known > 0 {
-		table.Close()
-		if r.Columns, err = l.matchFile(f); err != nil {
-			return nil, err
-		}
-		r.Partial = false
-		delete(r.Options, "sample_size")
-		if table, err = open(); err != nil {
-			return nil, err
-		}
-	}
 	f.reader.start(table)
 	return f, nil
 }
 
-// matchFile replaces the file's inferred columns by the target's, and returns them under the file's names.
-func (l *Loader) matchFile(f *File) (request []format.Column, err error) {
-	target, generated, err := l.targetColumns()
+// open opens the file with defaults for some options.
+func (o *opener) open(defaults format.Options) (format.Table, error) {
+	r := o.request
+	r.Options = defaults
+	maps.Copy(r.Options, o.request.Options)
+	return files.Open(literal{o.spec.Store}, "read_"+o.file.Format, []string{o.spec.Name}, r)
+}
+
+// infer returns the columns that the file has by itself.
+func (o *opener) infer(defaults format.Options) ([]format.Column, error) {
+	table, err := o.open(defaults)
 	if err != nil {
 		return nil, err
 	}
-	found, last := f.columns, len(f.columns)-1
-	if last < len(target) && found[0].Name == "column0" && found[last].Name == "column"+strconv.Itoa(last) { // no header
-		f.columns = target[:len(found)]
-		return f.columns, nil
-	}
-	var unknown []format.Column
-	f.columns = nil
-	for _, c := range found {
-		as := format.Column{Name: c.Name, Type: c.Type, Mod: -1}
-		switch i := format.Find(format.Names(target), c.Name); {
-		case i >= 0 && (target[i].Name == c.Name || !slices.Contains(format.Names(found), target[i].Name)):
-			as = target[i]
-		case l.NewColumns == Ignore || slices.Contains(generated, c.Name):
-			continue
-		case l.NewColumns == Add && addable(c.Name) && !(c.Untyped && f.sampledAll):
-			if err := l.addColumn(c.Name, c.Type); err != nil {
-				return nil, err
-			}
-		default:
-			unknown = append(unknown, format.Column{Name: c.Name, Type: types.Text, Mod: -1})
-			continue
-		}
-		f.columns, request = append(f.columns, as), append(request, format.Column{Name: c.Name, Type: as.Type, Mod: as.Mod})
-	}
-	if len(f.columns) == 0 {
-		return nil, pgerr.Newf(pgerr.UndefinedColumn, "none of the columns %q belongs to \"%s\"", format.Names(found[:min(len(found), 5)]), l.Target.Name).
-			WithHint("Columns are matched by name. For a CSV file without a header, set the option header to false.")
-	}
-	f.known, f.columns = len(f.columns), append(f.columns, unknown...)
-	return append(request, unknown...), nil
+	return table.Columns(), table.Close()
 }
 
-// advance reads the next chunk, without the rows up to f.Line. It returns the last line that it had to reject early, or 0.
-func (f *File) advance(l *Loader) (rejected int64, err error) {
-	for f.rest = f.reader.next(); f.rest.overflow; f.rest = f.reader.next() {
-		for _, r := range f.rest.rejected {
-			if r.Line <= f.Line {
-				continue
-			}
-			if rejected, err = r.Line, l.Reject(r); err != nil {
-				return 0, err
-			}
-		}
-	}
-	if c := &f.rest; len(c.rows) > 0 && f.Line > 0 && c.origin(0).Line <= f.Line {
-		c.rows = c.rows[sort.Search(len(c.rows), func(i int) bool { return c.origin(i).Line > f.Line }):]
-	}
-	return rejected, f.rest.err
-}
-
-// Load loads about limit further rows, and reports whether the file has ended.
+// Load loads further records, and reports whether the file has ended. The first call's limit bounds the valid records of each.
 func (f *File) Load(l *Loader, limit int) (done bool, err error) {
+	if f.reader.size == 0 {
+		f.reader.size = min(limit, vector.Size)
+	}
+	l.line = f.line
 	l.Describe(f.columns)
-	c, before := &f.rest, f.Line
-	if len(c.rows) == 0 {
-		rejected, err := f.advance(l)
-		if err != nil {
+	c := chunk{overflow: true}
+	for c.overflow {
+		c = f.reader.next()
+		for i := 0; i < len(c.rejected) && err == nil; i++ {
+			err = l.reject(record.Insert, f.withConstants(l, c.rejected[i]))
+		}
+		if err = cmp.Or(err, c.err); err != nil {
 			return false, err
 		}
-		if rejected > 0 { // Line must not pass rows that are not loaded yet
-			f.Line, limit = rejected, len(c.rows)
-		}
 	}
-	b := Batch{Columns: f.columns, Values: c.values, Rows: c.rows[:min(limit, len(c.rows))], Origin: c.origin}
-	if c.rows = c.rows[len(b.Rows):]; len(b.Rows) > 0 {
-		f.Line = max(f.Line, c.origin(int(b.Rows[len(b.Rows)-1])).Line)
+	if l.Read += c.read; c.end.Last >= f.Last {
+		f.Cursor = c.end
 	}
-	for ; len(c.rejected) > 0 && (len(c.rows) == 0 || c.rejected[0].Line <= f.Line); c.rejected = c.rejected[1:] {
-		if r := c.rejected[0]; r.Line > before {
-			if f.Line, err = max(f.Line, r.Line), l.Reject(r); err != nil {
-				return false, err
-			}
-		}
+	if len(c.records) > 0 {
+		return false, l.writeRecords(f.columns, c.records)
 	}
+	b := Batch{Columns: f.columns, Values: slices.Concat(f.constants, c.values), Rows: c.rows, Origin: c.origin}
 	if err := f.dropUnknown(l, &b); err != nil || len(b.Rows) == 0 {
 		return c.last, cmp.Or(err, l.Flush())
 	}
-	return false, l.Apply(b)
+	return false, l.write(b)
+}
+
+func (f *File) withConstants(l *Loader, r format.Rejected) format.Rejected {
+	if r.Fields != nil && f.constants != nil {
+		maps.Copy(r.Fields, FieldsOf(l.s, format.Names(f.columns[:len(f.constants)]), f.constants, 0))
+	}
+	return r
 }
 
 // dropUnknown removes the columns that the target lacks from a batch, and the rows that have values in them.
@@ -181,7 +190,6 @@ func (f *File) dropUnknown(l *Loader, b *Batch) error {
 		if l.NewColumns == Refuse {
 			return e
 		}
-		l.Read++
 		if err := l.rejectRow(b, int(row), e); err != nil {
 			return err
 		}

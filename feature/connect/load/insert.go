@@ -31,7 +31,7 @@ func (w *screened) Skip(row int, e *pgerr.Error) {
 // prepareDirect prepares to insert batches like b without a transform.
 func (l *Loader) prepareDirect(b *Batch) (writer, error) {
 	in := l.input(b.Columns)
-	if l.Tolerant && l.Write == nil {
+	if l.Tolerant && l.Write == nil && l.Target.View == nil && len(l.Target.Rules) == 0 { // the action of a rule would still see a skipped row
 		in.Scan = func() function.Rows { return &screened{l.window, l} }
 	}
 	run, err := l.prepareInsert(b.Op, in, b.optional)
@@ -50,17 +50,14 @@ func (l *Loader) prepareInsert(op record.Op, in *ext.Input, optional []int) (fun
 	names := fieldNames(in.Columns)
 	values := safesql.Map(names, safesql.Ident)
 	for _, k := range optional {
-		number, _ := l.Target.Column(names[k])
-		rows, err := l.s.System("SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = $1 AND adnum = $2", l.Target.OID, int64(number))
+		value, err := l.defaultOf(names[k])
 		if err != nil {
 			return nil, err
-		} else if rows == nil {
-			return nil, pgerr.Newf(pgerr.TRSerializationFailure, "the default of column \"%s\" was dropped during the load", names[k])
 		}
 		flag := format.UniqueNames(append(fieldNames(in.Columns), "missing"))[len(in.Columns)]
 		in.Columns = append(in.Columns, types.Field{Name: flag, Type: types.BoolType, Mod: -1})
 		values[k] = safesql.Format("CASE WHEN %s THEN (%s)::%s ELSE %s END",
-			safesql.Ident(flag), safesql.Unchecked(rows[0].Text(0)), l.typeName(in.Columns[k].Type), values[k])
+			safesql.Ident(flag), value, l.typeName(in.Columns[k].Type), values[k])
 	}
 	target := ext.RelationName(snapshot, l.Target)
 	sql := safesql.Format("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM batch", target, safesql.Idents(names), safesql.Join(values, ", "))
@@ -73,6 +70,15 @@ func (l *Loader) prepareInsert(op record.Op, in *ext.Input, optional []int) (fun
 		sql = safesql.Format("%s %s", sql, onConflict(key, names))
 	}
 	return l.s.Prepare(ext.Query{SQL: sql.String(), UserSQL: l.Transform != "", Input: in})
+}
+
+// defaultOf returns the default expression of a column of the target.
+func (l *Loader) defaultOf(column string) (safesql.SQL, error) {
+	rows, err := l.s.System("SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = $1 AND adnum = $2", l.Target.OID, int64(l.Target.Number(column)))
+	if len(rows) == 0 {
+		return safesql.Text("NULL"), err
+	}
+	return safesql.Unchecked(rows[0].Text(0)), nil
 }
 
 func fieldNames(fields []types.Field) (names []string) {

@@ -4,11 +4,11 @@ import "datapunk/internal/pgerr"
 
 // Ledger accounts for the records of a load. Read is counted where they enter, and the others where their results are known.
 type Ledger struct {
-	Read     int64
-	Loaded   int64 // records that have taken effect
-	Rejected int64
-	Filtered int64 // records of which a transform, WHERE, a trigger or a rule has left no row
-	Rows     int64 // of the target: a transform may make several of a record
+	Read     int64 `json:"read"`
+	Loaded   int64 `json:"loaded"` // records that have taken effect
+	Rejected int64 `json:"rejected"`
+	Filtered int64 `json:"filtered"` // records of which a transform, WHERE, a trigger or a rule has left no row
+	Rows     int64 `json:"rows"`     // of the target: a transform may make several of a record
 }
 
 // Add adds the counts of another load.

@@ -94,3 +94,17 @@ func TestBatchesOfBadLines(t *testing.T) {
 	copies(t, n.Conn, "error_table e", data, "COPY 2")
 	n.Want("SELECT count(*), count(DISTINCT line_no), max(line_no) FROM e", "7001|7001|7003")
 }
+
+// A constraint violation does not repeat the other rows, which would use up further values of the sequence. A rule sees only loaded rows.
+func TestViolationsAreSkipped(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(schema + "; ALTER TABLE t ADD attempt serial, ADD UNIQUE (name); CREATE TABLE log (id int)")
+	const copy, data = "COPY t (id, name, n, parent) FROM STDIN (FORMAT csv, error_table e)", "1,a,1,1\n2,a,1,1\n2,b,0,1\n2,b,1,2\n2,b,1,1\n"
+	n.Copy(copy, data)
+	n.Want("SELECT id, attempt FROM t ORDER BY 1", "1|1", "2|5")
+	n.Want("SELECT line_no, sqlstate FROM e ORDER BY 1", "2|23505", "3|23514", "4|23503")
+	n.Run("TRUNCATE t; CREATE RULE r AS ON INSERT TO t DO ALSO INSERT INTO log VALUES (new.id)")
+	n.Copy(copy, data)
+	n.Want("TABLE log ORDER BY 1", "1", "2")
+}

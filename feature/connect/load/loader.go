@@ -67,6 +67,7 @@ type Loader struct {
 
 	described    []format.Column // see Describe
 	layout       *layout         // of those, or nil until a row is rejected
+	line         *lineLayout     // of the current file, or nil
 	pending      []Failure       // not yet in Errors
 	pendingBytes int
 	errors       *errorWriter
@@ -185,6 +186,9 @@ func (l *Loader) rejectRow(b *Batch, row int, e *pgerr.Error) error {
 	return l.reject(b.Op, r)
 }
 
+// maxPendingBytes keeps the rows for the error table within the processor's cache.
+const maxPendingBytes = 512 << 10
+
 // Reject records a row that could not be read. Flush or Apply has to follow.
 func (l *Loader) Reject(r format.Rejected) error {
 	l.Read++
@@ -210,7 +214,7 @@ func (l *Loader) reject(op record.Op, r format.Rejected) error {
 		return nil
 	}
 	l.pending, l.pendingBytes = append(l.pending, f), l.pendingBytes+1000+3*len(r.Text)
-	if l.pendingBytes >= vector.MaxBytes {
+	if l.pendingBytes >= maxPendingBytes {
 		return l.Flush()
 	}
 	return nil

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"strings"
+	"sort"
 	"sync"
 	"sync/atomic"
 
+	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
@@ -17,11 +19,14 @@ import (
 
 // chunk is consecutive records of a file.
 type chunk struct {
+	read     int64         // how many
+	end      format.Cursor // after them
 	values   []*vector.Vector
 	rows     []int32
 	origin   func(row int) format.Origin
+	records  []record.Record // of JSON, instead of rows
 	rejected []format.Rejected
-	// overflow marks rejected records that were too many to hold. They may follow rows of the next chunk.
+	// overflow marks rejected records that were too many to hold. They belong to the next chunk without this mark.
 	overflow bool
 	last     bool
 	err      error
@@ -32,9 +37,17 @@ type reader struct {
 	next  func() chunk // whose values are valid until the following call
 	close func()
 
+	size    int // of a chunk, in rows
+	cursor  format.Cursor
+	skip    int64    // the last line that was loaded before, if the cursor cannot start there
+	stable  bool     // the format does not reuse the memory to which vectors point
+	objects *objects // nil unless the file is JSON
+
 	yield    func(chunk) bool
 	rejected []format.Rejected
 	bytes    int // of rejected
+	// Since the last chunk: the records that the format has returned or rejected, and those that were loaded before.
+	passed, skipped int64
 }
 
 var errStopped = errors.New("the load has stopped")
@@ -94,73 +107,77 @@ const readAhead = 2
 
 func (r *reader) send(c chunk) bool {
 	c.rejected, r.rejected, r.bytes = r.rejected, nil, 0
+	if !c.overflow {
+		if c.read, c.end = r.cursor.Records-r.skipped, r.cursor; c.end.Offset == 0 { // a binary format has no count of its own
+			c.read = r.passed - r.skipped
+		}
+		r.cursor.Records, r.passed, r.skipped = 0, 0, 0
+	}
 	return r.yield(c)
 }
 
 // reject implements format.Request.Reject.
 func (r *reader) reject(bad format.Rejected) error {
-	bad.Text = strings.Clone(bad.Text)
-	r.rejected, r.bytes = append(r.rejected, bad), r.bytes+1000+2*len(bad.Text)
+	if r.passed, r.cursor.Last = r.passed+1, max(r.cursor.Last, bad.Line); bad.Line <= r.skip {
+		r.skipped++
+		return nil
+	}
+	r.rejected, r.bytes = append(r.rejected, bad), r.bytes+2000+2*len(bad.Text)
 	if r.bytes > vector.MaxBytes && !r.send(chunk{overflow: true}) {
 		return errStopped
 	}
 	return nil
 }
 
-func (r *reader) read(table format.Table) error {
-	var places []int
-	var list []*types.Type
-	for i, c := range table.Columns() {
-		places, list = append(places, i), append(list, c.Type)
-	}
-	if list == nil { // an empty file
-		return nil
-	}
-	buffers := &ring{parsed: vector.NewBatch(list, 0), all: vector.Sequence(nil, vector.Size)}
-	for part := range table.Parts() {
-		rows, err := table.Read(part, places, nil)
-		if err == nil {
-			err = r.readPart(rows, buffers)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// slot is the memory of a chunk in flight.
+type slot struct {
+	batch   *vector.Batch
+	records []record.Record
+	fields  []record.Field
 }
 
-func (r *reader) readPart(rows format.Rows, buffers *ring) error {
-	defer rows.Close()
-	for {
-		for _, v := range buffers.parsed.Cols {
-			v.Init(v.Type, vector.Size)
-		}
-		n, err := rows.Next(buffers.parsed.Cols, vector.Size)
+func (r *reader) read(table format.Table) error {
+	scanner, all := files.Scan(table), vector.Sequence(nil, r.size)
+	defer scanner.Close()
+	var slots [readAhead + 2]slot
+	for turn := 0; ; turn++ {
+		s := &slots[turn%len(slots)]
+		n, err := r.fill(s, scanner, all)
 		if n == 0 || err != nil {
 			return err
 		}
-		if !r.send(chunk{values: buffers.keep(n), rows: buffers.all[:n], origin: rows.(format.Traced).Origins()}) {
+		c := chunk{values: s.batch.Cols, origin: scanner.Origins()}
+		old := sort.Search(n, func(i int) bool { return r.skip == 0 || c.origin(i).Line > r.skip })
+		r.passed, r.skipped, r.cursor.Last = r.passed+int64(n), r.skipped+int64(old), max(r.cursor.Last, c.origin(n-1).Line)
+		if c.rows = all[old:n]; r.objects != nil {
+			c.records, c.rows = r.objects.decode(s, c), nil
+		}
+		if !r.send(c) {
 			return errStopped
 		}
 	}
 }
 
-// ring holds copies of the batches in flight, since a format's vectors may point into buffers that it reuses.
-type ring struct {
-	parsed *vector.Batch
-	all    []int32
-	copies [readAhead + 2]*vector.Batch
-	turn   int
-}
-
-func (r *ring) keep(n int) []*vector.Vector {
-	if r.turn = (r.turn + 1) % len(r.copies); r.copies[r.turn] == nil {
-		r.copies[r.turn] = r.parsed.Like()
+// fill reads the next rows into a slot.
+func (r *reader) fill(s *slot, scanner *files.Scanner, all []int32) (int, error) {
+	if s.batch == nil {
+		s.batch = &vector.Batch{}
+		for _, c := range scanner.Table.Columns() {
+			s.batch.Cols = append(s.batch.Cols, vector.New(c.Type, r.size))
+		}
 	}
-	columns := r.copies[r.turn].Cols
-	for k, v := range columns {
-		v.Init(v.Type, n)
-		v.Gather(0, r.parsed.Cols[k], r.all[:n])
+	for _, v := range s.batch.Cols {
+		v.Init(v.Type, r.size)
 	}
-	return columns
+	if r.stable {
+		return scanner.Next(s.batch.Cols, r.size)
+	}
+	parsed, err := scanner.Batch(r.size)
+	if parsed == nil {
+		return 0, err
+	}
+	for k, v := range s.batch.Cols {
+		v.Gather(0, parsed.Cols[k], all[:parsed.N])
+	}
+	return parsed.N, nil
 }

@@ -209,6 +209,9 @@ func (b *batcher) writes(op record.Op, place int) bool {
 
 // makeRoom starts another batch unless the current record fits this one.
 func (b *batcher) makeRoom(op record.Op) error {
+	if op == record.Insert && op == b.batch.Op && !b.Upsert && len(b.records)%vector.Size > 0 && len(b.written) == len(b.fields) && !slices.Contains(b.fields, nil) {
+		return nil
+	}
 	written := b.scratch[:0]
 	for place := range b.columns {
 		if b.writes(op, place) {

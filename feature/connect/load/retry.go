@@ -75,7 +75,7 @@ func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (e
 	}
 	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: raw}}
 	previous := pgerr.New(pgerr.Code(row.Text(8)), message)
-	r.Fields, r.Err = stored.read(r.Text, fields, previous)
+	r.Fields, r.Err = l.readFailure(stored, declared, r.Text, fields, previous)
 	if l.retried = (&retried{layout: stored}); fields != "" {
 		if l.retried.fields, err = jsonb.Parse(fields); err != nil {
 			return err
@@ -90,8 +90,8 @@ type retried struct {
 	fields []byte // jsonb, or nil
 }
 
-// read returns the values of a failed row: from fields if there are any, and otherwise from raw.
-func (stored layout) read(raw, fields string, previous *pgerr.Error) (list []record.Field, e *pgerr.Error) {
+// readFailure returns the values of a failed row: from fields if there are any, and otherwise from raw.
+func (l *Loader) readFailure(stored layout, declared []format.Column, raw, fields string, previous *pgerr.Error) (list []record.Field, e *pgerr.Error) {
 	switch {
 	case stored.Escaped && strings.Contains(cmp.Or(fields, raw), escapeMark):
 		return nil, previous
@@ -103,11 +103,14 @@ func (stored layout) read(raw, fields string, previous *pgerr.Error) (list []rec
 			}
 		}
 		return list, e
+	case stored.Line != nil && stored.Line.CSV != nil:
+		list, e = l.splitLine(stored.Line, declared, raw)
+		return stored.Line.withPath(list), e
 	case stored.Dialect == nil:
 		if list, e = record.FromJSON(nil, []byte(raw)); e != nil {
 			return nil, previous
 		}
-		return list, nil
+		return stored.Line.withPath(list), nil
 	}
 	values, err := copyio.SplitLine(raw, stored.Columns, stored.Dialect)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// transformer evaluates the transform for each record by a lateral join, and inserts the result. So no record can influence the rows of
+// transformer evaluates the transform for each record by itself, and inserts the result. So no record can influence the rows of
 // another, and each row is known by its record.
 type transformer struct {
 	output window
@@ -39,7 +39,7 @@ func (w *numbered) Next(out []*vector.Vector, limit int) (int, error) {
 }
 
 func (l *Loader) prepareTransform(op record.Op, columns []format.Column) (writer, error) {
-	query, err := l.lateralQuery(columns)
+	query, err := l.numberedQuery(columns)
 	if err != nil {
 		return nil, err
 	}
@@ -79,35 +79,51 @@ func (t *transformer) write(b *vector.Batch) error {
 	return err
 }
 
-// lateralQuery returns the query for the transform's rows, each preceded by the number of its record.
-func (l *Loader) lateralQuery(columns []format.Column) (ext.Query, error) {
-	_, names, err := l.source(columns)
+// numberedQuery returns the query for the transform's rows, each preceded by the number of its record.
+func (l *Loader) numberedQuery(columns []format.Column) (ext.Query, error) {
+	results, err := l.resultList(columns)
 	if err != nil {
 		return ext.Query{}, err
 	}
-	snapshot, err := l.s.Catalog()
-	if err != nil {
-		return ext.Query{}, err
+	q, text := ext.Query{UserSQL: true, Input: l.input(columns)}, strings.TrimRight(l.Transform, "; \t\r\n")
+	q.Input.Columns = slices.Insert(q.Input.Columns, 0, types.Field{Name: "#record", Type: types.Int4, Mod: -1})
+	q.Input.Scan = func() function.Rows { return &numbered{l.window} }
+	if rowwise(text) {
+		q.SQL = safesql.Format("SELECT \"#number\", %s FROM (SELECT \"#record\" AS \"#number\", %s\n) q",
+			results, safesql.Unchecked(selectKeyword.ReplaceAllString(text, ""))).String()
+		l.window = window{}
+		if err := l.s.Try(func() error { _, err := l.s.Run(q); return err }); err == nil || pgerr.Of(err).Code[:2] != "42" {
+			return q, err
+		}
 	}
-	in := &ext.Input{Name: "#records", Columns: []types.Field{{Name: "#", Type: types.Int4, Mod: -1}},
-		Scan: func() function.Rows { return &numbered{l.window} }}
 	var fields []safesql.SQL
 	for i, c := range columns {
 		hidden := "#" + strconv.Itoa(i)
-		in.Columns = append(in.Columns, types.Field{Name: hidden, Type: c.Type, Mod: c.Mod})
-		fields = append(fields, safesql.Format("%s AS %s", safesql.Ident(hidden), safesql.Ident(c.Name)))
+		q.Input.Columns[i+1].Name, fields = hidden, append(fields, safesql.Format("%s AS %s", safesql.Ident(hidden), safesql.Ident(c.Name)))
 	}
-	results, literals := []safesql.SQL{safesql.Ident("#")}, literalColumns(l.Transform)
-	for _, name := range names {
-		value := safesql.Qualified("q", name)
+	q.Input.Name = "#records"
+	q.SQL = safesql.Format("SELECT \"#record\", %s FROM \"#records\", LATERAL (WITH batch AS NOT MATERIALIZED (SELECT %s) SELECT * FROM (%s\n) q) q",
+		results, safesql.Join(fields, ", "), safesql.Unchecked(text)).String()
+	return q, nil
+}
+
+// resultList returns a select list with the columns of the transform, as a subquery q.
+func (l *Loader) resultList(columns []format.Column) (list safesql.SQL, err error) {
+	_, names, err := l.source(columns)
+	if err != nil {
+		return list, err
+	}
+	snapshot, err := l.s.Catalog()
+	if err != nil {
+		return list, err
+	}
+	literals := literalColumns(l.Transform)
+	return safesql.Join(safesql.Map(names, func(name string) safesql.SQL {
 		if _, c := l.Target.Column(name); slices.Contains(literals, name) {
-			value = safesql.Format("%s::%s", value, l.typeName(snapshot.Type(c.Type).Undomained()))
+			return safesql.Format("q.%s::%s", safesql.Ident(name), l.typeName(snapshot.Type(c.Type).Undomained()))
 		}
-		results = append(results, value)
-	}
-	return ext.Query{UserSQL: true, Input: in, SQL: safesql.Format(
-		"SELECT %s FROM \"#records\", LATERAL (WITH batch AS NOT MATERIALIZED (SELECT %s) SELECT * FROM (%s\n) q) q",
-		safesql.Join(results, ", "), safesql.Join(fields, ", "), safesql.Unchecked(strings.TrimRight(l.Transform, "; \t\r\n"))).String()}, nil
+		return safesql.Qualified("q", name)
+	}), ", "), nil
 }
 
 // literalColumns returns the columns of a query that are untyped literals. As in INSERT, they take the target's types.

@@ -54,10 +54,10 @@ func TestFiles(t *testing.T) {
 	s.put("c.csv", "8,g\n9,h\n")
 	s.put("broken.parquet", "PAR1 and no more")
 	n.Run("COPY (SELECT 10 id) TO '" + s.dir + "/d.parquet' (FORMAT parquet)")
-	n.Await(counts, "failing|7|3|2")
+	n.Await(counts, "failing|9|3|1")
 	nodetest.Must(t, os.Remove(s.dir+"/broken.parquet"))
 	n.Run("SELECT datapunk.replay_pipeline('p', '" + s.dir + "/c.csv')")
-	n.Await(counts, "running|9|3|0")
+	n.Await(counts, "running|11|3|0")
 	n.Run(`UPDATE t_errors SET fields = fields || '{"ID": 11}' WHERE raw = 'b;x'`)
 	n.Want("SELECT * FROM datapunk.retry_errors('t')", "1|2")
 }

@@ -77,15 +77,6 @@ type rejected struct {
 	Message string     `json:"message"`
 }
 
-// content is a store with one file in memory.
-type content []byte
-
-func (content) List(name string) ([]string, error) { return []string{name}, nil }
-
-func (c content) Open(name string) (*format.File, error) {
-	return &format.File{ReaderAt: bytes.NewReader(c), Closer: io.NopCloser(nil), Name: name, Size: int64(len(c))}, nil
-}
-
 func ingest(s ext.Session, args ext.Row) (any, error) {
 	o, err := ingestOptions(s, args)
 	if err != nil {
@@ -99,7 +90,7 @@ func ingest(s ext.Session, args ext.Row) (any, error) {
 		return nil, invalid("option \"types\" applies only with a transform")
 	}
 	body := args[1].([]byte)
-	spec.Store, spec.Name = content(body), "request"
+	spec.Store, spec.Name = load.Opened{File: format.File{ReaderAt: bytes.NewReader(body), Name: "request", Size: int64(len(body))}}, "request"
 	if args.Text(7) == "" {
 		return loadContent(s, o, spec)
 	}

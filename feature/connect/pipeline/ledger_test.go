@@ -1,7 +1,14 @@
 package pipeline_test
 
 import (
+	"fmt"
+	"os"
 	"testing"
+
+	"datapunk/ext"
+	_ "datapunk/ext/hstore"
+	"datapunk/feature/connect/load"
+	"datapunk/server/nodetest"
 )
 
 const ledger = "SELECT records_read, records_loaded, rows_rejected, records_filtered, rows_loaded FROM datapunk.pipelines"
@@ -16,4 +23,93 @@ func TestLedgerOfExpandingTransform(t *testing.T) {
 	n.Await(ledger, "6|3|1|2|5")
 	n.Want("SELECT records_read, records_loaded, rejected, records_filtered, rows FROM datapunk.copy_history", "6|3|1|2|5")
 	n.Want("SELECT array_agg(id ORDER BY id), min(day) FROM t", "{1,2,3,4,6}|2026-01-31")
+}
+
+func TestLedgerOfRequestsAndCopy(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION hstore; CREATE TABLE t (id int, tags hstore);" + skipSevens)
+	const lines = "1,a=>b\n2,a=\n7,\n"
+	for _, body := range []string{lines, `[{"id": 1}, {"tags": "a="}, {"id": 7}]`} {
+		n.Want("SELECT datapunk.ingest('t', '"+body+"') - 'run_id' - 'errors'", `{"read": 3, "rows": 1, "filtered": 1, "rejected": 1}`)
+	}
+	n.Copy("COPY t FROM STDIN (FORMAT csv, error_table e)", lines)
+	n.Copy("COPY t FROM STDIN (FORMAT csv, on_error ignore) WHERE id < 2", "1,\n2,\nx,\n")
+	n.Want("SELECT records_read, records_loaded, rejected, records_filtered, count(*) FROM datapunk.copy_history GROUP BY 1, 2, 3, 4", "3|1|1|1|4")
+}
+
+func TestLinesWithoutHeader(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY, a int, b int); CREATE TABLE u (id serial, a int, b int)")
+	n.Want("SELECT datapunk.ingest('t', 'x,5\n10,20\n')->'rejected'", "1")
+	n.Want("TABLE t", "1|10|20")
+	n.Fails("SELECT datapunk.ingest('t', '10')", "not clear")
+	n.Fails("SELECT datapunk.ingest('u', '10,20')", "not clear")
+}
+
+func TestPartitionFoldersAndRetry(t *testing.T) {
+	t.Parallel()
+	n, s := nodetest.Start(t), spool{t, t.TempDir() + "/other=1/year=2024"}
+	nodetest.Must(t, os.MkdirAll(s.dir, 0o700))
+	s.put("a.csv", "n;id\n1;1\n2\nx;3\n")
+	s.put("b.json", "{\"id\": 4, \"year\": 1999}\n{\"id\": 5}\n")
+	s.put("c.json", "{\"id\": 6},\n")
+	n.Run(`CREATE TABLE t (id int, n int, year int); CREATE TABLE u (LIKE t); SELECT datapunk.create_pipeline('p', '` + s.dir + `/', 't'),
+		datapunk.create_pipeline('q', '` + s.dir + `/', 'u', 'SELECT id, n + 1 AS n, year FROM batch')`)
+	n.Await(ledger, "6|3|3|0|3", "6|3|3|0|3")
+	for _, table := range []string{"t", "u"} {
+		n.Run("UPDATE " + table + `_errors SET raw = CASE raw WHEN '2' THEN '2;2' ELSE rtrim(raw, ',') END, fields = fields || '{"n": 3}'`)
+		n.Want("SELECT * FROM datapunk.retry_errors('"+table+"')", "3|0")
+		n.Want("SELECT array_agg(id ORDER BY id) FROM "+table+" WHERE year = 2024", "{1,2,3,5,6}")
+	}
+}
+
+func TestTypesOfEarlierFiles(t *testing.T) {
+	n, s := startFiles(t, ", transform => 'SELECT a + coalesce(b, 0) AS id FROM batch'")
+	s.put("a.json", `{"a": 1, "b": 1}`)
+	n.Await(ids, "{2}|0")
+	s.put("b.json", `[{"a": 3}, {"a": "x"}]`)
+	n.Await(ledger, "3|2|1|0|2")
+}
+
+func TestUnbalancedLedger(t *testing.T) {
+	if (load.Ledger{Read: 3, Loaded: 1, Rejected: 1}).Balance() == nil {
+		t.Error("a record without a result was not noticed")
+	}
+}
+
+func TestTransformSeesOneRecord(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.put("a.csv", "id\n1\n1\n2\n")
+	for i, c := range [][2]string{
+		{"SELECT * FROM batch WHERE id > 1", "{2}"},
+		{"SELECT DISTINCT id FROM batch LIMIT 1", "{1,1,2}"},
+		{"SELECT sum(id * k) AS id FROM batch, generate_series(1, 2) k", "{3,3,6}"},
+		{"SELECT count(*) OVER () AS id FROM batch", "{1,1,1}"},
+		{"SELECT b::text AS id FROM batch b", "{(1),(1),(2)}"},
+		{"WITH w AS (TABLE batch) TABLE w UNION SELECT 1", "{1,1,1,2}"},
+	} {
+		n.Run(fmt.Sprintf("CREATE TABLE t%d (id text); SELECT datapunk.create_pipeline('p%[1]d', '%s/', 't%[1]d', '%[3]s')", i, s.dir, c[0]))
+		defer n.Await(fmt.Sprint("SELECT array_agg(id ORDER BY id) FROM t", i), c[1])
+	}
+}
+
+// During a rolling upgrade, pipelines run on the tables of the released script.
+func TestBeforeMigration(t *testing.T) {
+	e := ext.Find("datapunk_pipeline")
+	all := e.Migrations
+	defer func() { e.Migrations = all }()
+	e.Migrations = nil
+	t.Run("node", func(t *testing.T) {
+		n, s := nodetest.Start(t), spool{t, t.TempDir()}
+		s.append("log", "1,a\n")
+		n.Run("CREATE TABLE t (id int, name text); SELECT datapunk.create_pipeline('p', '" + s.dir + "/', 't', schedule => '10ms')")
+		n.Await(ids, "{1}|0")
+		s.rotate("log", "log.1")
+		s.append("log", "2,b\n")
+		n.Await(ids, "{1,2}|0")
+		n.Want(ledger, "2|2|0|0|2")
+		n.Want("SELECT done, records_read FROM datapunk.pipeline_files", "t|NULL", "t|NULL")
+	})
 }

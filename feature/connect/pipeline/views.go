@@ -85,12 +85,24 @@ var filesView = ext.View{OID: 15108, Name: "pipeline_files", Grantee: ext.Public
 		{Name: "line", Type: types.Int8, Comment: "The last line that is committed."},
 		{Name: "done", Type: types.BoolType, Comment: "Whether that is its end, so that the file can be removed."},
 		{Name: "loaded_at", Type: types.Timestamptz, Comment: "The time of that transaction."},
+		{Name: "records_read", Type: types.Int8, Comment: "The sum of the next three columns."},
+		{Name: "records_loaded", Type: types.Int8, Comment: "Records that took effect."},
+		{Name: "records_rejected", Type: types.Int8, Comment: "Records sent to the error table."},
+		{Name: "records_filtered", Type: types.Int8, Comment: "Records dropped by the transform or a trigger."},
+		{Name: "replaced", Type: types.BoolType, Comment: "Whether another file has taken its path. Then done is null."},
 	}}
 
 func fileRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	if installed, err := ext.Installed(s, extension); !installed {
 		return nil, err
 	}
-	return s.System(`SELECT name, path, size, line, done, loaded_at FROM datapunk_pipeline.pipelines p JOIN datapunk_pipeline.files ON pipeline = p.id
-		WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 2`, s.User().OID)
+	table, err := filesTable(s)
+	if err != nil {
+		return nil, err
+	}
+	return s.System(safesql.Format(`SELECT name, path, size, line, CASE WHEN NOT replaced THEN done END, loaded_at,
+			l.read, l.loaded, l.rejected, l.filtered, replaced
+		FROM datapunk_pipeline.pipelines p JOIN %s f ON pipeline = p.id, coalesce(f.state ? 'replaced', false) replaced,
+			jsonb_to_record(coalesce(f.state->'ledger', '{}')) l (read bigint, loaded bigint, rejected bigint, filtered bigint)
+		WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 2, generation`, table).String(), s.User().OID)
 }

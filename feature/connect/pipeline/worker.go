@@ -201,7 +201,7 @@ func (w *worker) step(ctx context.Context, from source, limit int) error {
 	if err == nil {
 		w.last, w.position, w.failures = now, cmp.Or(now.position, w.position), 0
 	}
-	if fatal := from.finish(ctx, now, err); fatal != nil || err == nil {
+	if fatal := from.finish(ctx, now, err); fatal != nil || err == nil || errors.Is(err, errFileChanged) {
 		return fatal
 	}
 	w.recordError(ctx, err)

@@ -1,0 +1,215 @@
+package pipeline
+
+import (
+	"encoding/json"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/feature/connect/load"
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
+)
+
+const (
+	// retention is how long after its last load a file that is gone is remembered.
+	retention = 64 * 24 * time.Hour
+	// maxReplaced is the number of replaced files that a pipeline remembers.
+	maxReplaced = 1000
+)
+
+// fileKey is the key of datapunk_pipeline.files within a pipeline. Generations ascend.
+type fileKey struct {
+	path       string
+	generation int64
+}
+
+// entry is a row of datapunk_pipeline.files. Its exported fields are the column state, which rows of earlier versions lack.
+type entry struct {
+	fileKey
+	stored    fileKey     // where the table has it; zero if nowhere
+	version   fingerprint // of the bytes that were given to the reader
+	done      bool
+	loadedAt  time.Time
+	forgotten bool
+
+	load.Position
+	Ledger   load.Ledger `json:"ledger,omitzero"`
+	Identity string      `json:"identity,omitempty"`
+	Modified time.Time   `json:"modified,omitzero"`
+	// Head is that of the decompressed content when its first records were loaded. Any later copy begins with it.
+	Head fingerprint `json:"head,omitzero"`
+	// Start covers editBytes, if the file has that many.
+	Start    fingerprint `json:"start,omitzero"`
+	Packed   bool        `json:"packed,omitempty"`
+	Grown    bool        `json:"grown,omitempty"`
+	Followed bool        `json:"followed,omitempty"` // it was rotated to a name outside the pattern
+	Replaced bool        `json:"replaced,omitempty"` // its path has other content now
+}
+
+// editBytes is how much of its start a rewritten file has to keep to count as edited, and not as another one.
+const editBytes = 16 << 10
+
+// describe makes an entry that of a file, which is the watched one or its beginning.
+func (e *entry) describe(f *format.File, w *watch) (err error) {
+	e.Identity, e.Modified, e.Packed, e.Grown = w.identity, w.modified, w.packed, w.grown
+	if e.Last == 0 || e.Head.Size == 0 {
+		head := headOf(f)
+		e.Head = fingerprint{int64(len(head)), int64(crc32.ChecksumIEEE(head))}
+	}
+	if e.version, err = fingerprintOf(rawBytes(f), f.Size); err == nil && f.Size >= editBytes {
+		e.Start, err = fingerprintOf(rawBytes(f), editBytes)
+	}
+	return err
+}
+
+// registry has the files that a pipeline has read. Its changes are stored together by the next transaction.
+type registry struct {
+	pipeline   int64
+	current    map[string]*entry // by path
+	replaced   []*entry          // oldest first
+	generation int64             // the last one
+	changed    map[*entry]bool
+	migrated   bool // at the last call of save
+}
+
+// filesTable returns datapunk_pipeline.files with the columns that its migration adds.
+func filesTable(s ext.Session) (safesql.SQL, error) {
+	if stored, err := migrated(s); stored || err != nil {
+		return safesql.Text("datapunk_pipeline.files"), err
+	}
+	return safesql.Text(`(SELECT pipeline, path, size, fingerprint, line, done, loaded_at, 0::bigint AS generation, NULL::jsonb AS state
+		FROM datapunk_pipeline.files)`), nil
+}
+
+func readRegistry(s ext.Session, pipeline int64) (*registry, error) {
+	table, err := filesTable(s)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := s.System(safesql.Format(`SELECT path, generation, size, fingerprint, line, done, loaded_at, coalesce(state, '{}')
+		FROM %s f WHERE pipeline = $1 ORDER BY generation`, table).String(), pipeline)
+	g := &registry{pipeline: pipeline, current: map[string]*entry{}, changed: map[*entry]bool{}}
+	for _, r := range rows {
+		e := &entry{fileKey: fileKey{r.Text(0), r.Int(1)}, version: fingerprint{r.Int(2), r.Int(3)}, done: r.Bool(5)}
+		if json.Unmarshal([]byte(r.Text(7)), e) != nil || min(e.version.Size, e.Start.Size, e.Offset) < 0 {
+			return nil, pgerr.Newf(pgerr.DataCorrupted, "the state of a pipeline's file is invalid")
+		}
+		e.loadedAt, _ = r[6].(time.Time)
+		if e.stored, e.Last, g.generation = e.fileKey, r.Int(4), e.generation; e.Replaced {
+			g.replaced = append(g.replaced, e)
+		} else {
+			g.current[e.path] = e
+		}
+	}
+	return g, err
+}
+
+// entryAt returns a copy of the entry of a path, or a new one.
+func (g *registry) entryAt(path string) entry {
+	if e := g.current[path]; e != nil {
+		return *e
+	}
+	g.generation++
+	return entry{fileKey: fileKey{path, g.generation}}
+}
+
+func (g *registry) all() []*entry {
+	return slices.AppendSeq(slices.Clone(g.replaced), maps.Values(g.current))
+}
+
+func (g *registry) detach(e *entry) {
+	if g.changed[e] = true; e.Replaced {
+		g.replaced = slices.DeleteFunc(g.replaced, func(other *entry) bool { return other == e })
+	} else {
+		delete(g.current, e.path)
+	}
+}
+
+// vacate marks the file at a path as replaced, if there is one.
+func (g *registry) vacate(path string) {
+	if e := g.current[path]; e != nil {
+		g.detach(e)
+		e.Replaced, g.replaced = true, append(g.replaced, e)
+	}
+}
+
+func (g *registry) move(e *entry, path string) {
+	g.detach(e)
+	g.vacate(path)
+	g.generation++
+	e.fileKey, e.Replaced, g.current[path] = fileKey{path, g.generation}, false, e
+}
+
+func (g *registry) forget(e *entry) {
+	g.detach(e)
+	e.forgotten = true
+}
+
+// save writes the changed entries. loading, unless it is nil, supersedes the one at its path.
+func (g *registry) save(s ext.Session, loading *entry) (err error) {
+	if g.migrated, err = migrated(s); err != nil {
+		return err
+	}
+	list := slices.Collect(maps.Keys(g.changed))
+	if loading != nil {
+		list = append(slices.DeleteFunc(list, func(e *entry) bool { return e == g.current[loading.path] }), loading)
+	}
+	for _, step := range []func(ext.Session, *entry) error{g.deleteRow, g.insertRow} { // files may have exchanged their paths
+		for i := 0; i < len(list) && err == nil; i++ {
+			err = step(s, list[i])
+		}
+	}
+	return err
+}
+
+// keyOf returns where an entry is stored. Before the migration, replaced files and the column state exist only in memory.
+func (g *registry) keyOf(e *entry) fileKey {
+	switch {
+	case e.forgotten || e.Replaced && !g.migrated:
+		return fileKey{}
+	case !g.migrated:
+		return fileKey{path: e.path}
+	}
+	return e.fileKey
+}
+
+func (g *registry) deleteRow(s ext.Session, e *entry) (err error) {
+	const byPath = "DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND path = $2"
+	switch {
+	case e.stored.path == "":
+	case g.migrated:
+		_, err = s.System(byPath+" AND generation = $3", g.pipeline, e.stored.path, e.stored.generation)
+	default:
+		_, err = s.System(byPath, g.pipeline, e.stored.path)
+	}
+	return err
+}
+
+func (g *registry) insertRow(s ext.Session, e *entry) error {
+	const insert = "INSERT INTO datapunk_pipeline.files VALUES ($1, $2, $3, $4, $5, $6, $7"
+	args := []any{g.pipeline, e.path, e.version.Size, e.version.Sum, e.Last, e.done, e.loadedAt}
+	state, err := json.Marshal(e)
+	switch {
+	case err != nil || g.keyOf(e).path == "":
+	case g.migrated:
+		_, err = s.System(insert+", $8, $9::jsonb)", append(args, e.generation, string(state))...)
+	default:
+		_, err = s.System(insert+")", args...)
+	}
+	return err
+}
+
+// committed is called after a transaction has saved the changes, with the same argument.
+func (g *registry) committed(loading *entry) {
+	for e := range g.changed {
+		e.stored = g.keyOf(e)
+	}
+	if clear(g.changed); loading != nil {
+		loading.stored = g.keyOf(loading)
+		g.current[loading.path] = new(*loading)
+	}
+}

@@ -1,0 +1,241 @@
+package pipeline
+
+import (
+	"cmp"
+	"io"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"datapunk/ingest/files"
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+)
+
+const (
+	// settleTime is how long a new file has to stay the same before it is read. A text file is read after quietTime even if it never does.
+	settleTime = 250 * time.Millisecond
+	// maxRecheck is how rarely a loaded file is checked for changes. The interval grows up to this, or for a local file that has grown
+	// up to maxLogRecheck.
+	maxRecheck, maxLogRecheck = 5 * time.Minute, 5 * time.Second
+	// maxChecks is the number of loaded files that one scan checks.
+	maxChecks = 1000
+)
+
+// watch is what was last seen at a path, and when to look again.
+type watch struct {
+	path     string
+	identity string
+	version  fingerprint
+	modified time.Time
+	packed   bool
+	err      error
+	// continues is the path's entry if the file begins with that entry's bytes.
+	continues *entry
+
+	appeared, changed time.Time
+	grown             bool // since a part of it was loaded
+	held              bool // this version is loaded but for an incomplete last record
+	failed            bool
+	next              time.Time
+	backoff           time.Duration
+}
+
+func (w *watch) postpone(now time.Time, longest time.Duration) {
+	w.backoff = min(w.backoff*3/2+settleTime, longest)
+	w.next = now.Add(w.backoff)
+}
+
+func (w *watch) missing() bool { return pgerr.Is(w.err, pgerr.UndefinedFile) }
+
+// scan is one poll. It finds out which files the paths have now, and queues those with unread content.
+type scan struct {
+	*fileSource
+	now       time.Time
+	listed    map[string]bool
+	seen      map[string]*watch
+	strangers []*watch            // whose files are not simply those of their paths' entries
+	rotations map[string][]string // the files of the folders that were searched, by logOf
+}
+
+func (x *fileSource) scan(paths []string) {
+	c := &scan{fileSource: x, now: x.poll.host.Now(), listed: map[string]bool{}, seen: map[string]*watch{}, rotations: map[string][]string{}}
+	for _, path := range paths {
+		c.listed[path] = true
+	}
+	rechecks := 0
+	for _, path := range append(paths, c.checkUnlisted()...) {
+		w, e := x.watches[path], x.registry.current[path]
+		if w != nil && c.now.Before(w.next) {
+			continue
+		}
+		if e != nil && e.done {
+			if rechecks++; rechecks > maxChecks {
+				continue
+			}
+		}
+		c.look(path)
+	}
+	undecided := c.recognize()
+	x.waiting, x.failing = 0, false
+	for path, w := range x.watches {
+		c.schedule(w, undecided[w], c.seen[path] != nil)
+	}
+	c.sortQueue()
+}
+
+// checkUnlisted handles the entries whose paths the pattern does not have, and returns those that are followed nevertheless.
+func (c *scan) checkUnlisted() (followed []string) {
+	g := c.registry
+	for len(g.replaced) > maxReplaced || len(g.replaced) > 0 && c.now.Sub(g.replaced[0].loadedAt) > retention {
+		g.forget(g.replaced[0])
+	}
+	for path, e := range g.current {
+		switch {
+		case c.listed[path]:
+		case c.now.Sub(e.loadedAt) > retention:
+			g.forget(e)
+		case e.Followed:
+			followed = append(followed, path)
+		case c.watches[path] != nil: // it has just gone
+			c.lookAround(path)
+		}
+	}
+	return followed
+}
+
+// read calls fn with the file at a path, and keeps an error for the load to report.
+func (c *scan) read(w *watch, fn func(*format.File) error) {
+	if w.err != nil {
+		return
+	}
+	var f *format.File
+	if f, w.err = c.spec.Store.Open(w.path); w.err == nil {
+		defer f.Close()
+		w.err = fn(f)
+	}
+}
+
+// look observes a path, once in a scan.
+func (c *scan) look(path string) *watch {
+	if w := c.seen[path]; w != nil {
+		return w
+	}
+	w, e := cmp.Or(c.watches[path], &watch{path: path}), c.registry.current[path]
+	continued := w.continues != nil
+	c.watches[path], c.seen[path], w.err, w.continues = w, w, nil, nil
+	c.read(w, func(f *format.File) error { return c.observe(w, f, e) })
+	if continued && w.continues == nil {
+		w.appeared = c.now
+	}
+	if w.err == nil && (w.continues == nil || e.Identity != w.identity || e.Head.Size == 0 && e.Last > 0) {
+		c.strangers = append(c.strangers, w)
+	}
+	if e != nil && (w.missing() || w.err == nil && (w.continues == nil || e.Identity != "" && e.Identity != w.identity)) {
+		c.lookAround(path)
+	}
+	return w
+}
+
+func (c *scan) observe(w *watch, f *format.File, e *entry) error {
+	if !utf8.ValidString(w.path) {
+		return f.Errorf(pgerr.CharacterNotInRepertoire, "its name is not valid UTF-8")
+	}
+	version, err := fingerprintOf(rawBytes(f), f.Size)
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return errFileChanged
+	} else if err != nil {
+		return err
+	}
+	if identity := identityOf(f); identity != w.identity || version != w.version || w.changed.IsZero() {
+		if identity != w.identity || version.Size <= w.version.Size || w.version.Size == 0 {
+			w.appeared, w.grown = c.now, false
+		}
+		w.identity, w.version, w.packed, w.changed, w.held, w.backoff, w.next = identity, version, f.Packed(), c.now, false, 0, c.now
+	}
+	if w.modified = f.Modified; e == nil {
+		return nil
+	}
+	if e.version != version {
+		if err := e.version.verify(f); err == errFileChanged {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	w.continues, w.grown = e, e.Grown || version.Size > e.version.Size && !w.modified.Equal(e.Modified)
+	return nil
+}
+
+// settled reports whether a file may be read. Only text can be while it is written.
+func (c *scan) settled(w *watch) bool {
+	if c.now.Sub(w.changed) >= settleTime {
+		return true
+	}
+	if !w.packed && (w.continues != nil || c.now.Sub(w.appeared) >= quietTime) {
+		spec := c.spec
+		if spec.Name = w.path; w.continues != nil {
+			spec.From = w.continues.Position
+		}
+		name, _ := spec.ResolveFormat() // the load reports an error
+		return name == "csv" || name == "json"
+	}
+	return false
+}
+
+// schedule queues a file, or decides when to look at it again.
+func (c *scan) schedule(w *watch, undecided, seen bool) {
+	e := c.registry.current[w.path]
+	if e != nil && e.Followed && w.missing() {
+		e.Followed, c.registry.changed[e] = false, true
+	}
+	// A path that has vanished since it was listed is no error, unless it is listed again.
+	if !c.listed[w.path] && (e == nil || !e.Followed) || w.missing() && !w.changed.IsZero() {
+		delete(c.watches, w.path)
+		return
+	}
+	switch {
+	case !seen:
+		if w.failed {
+			c.waiting++
+		}
+	case w.err != nil:
+		c.queue = append(c.queue, w)
+	case !undecided && (e == nil && w.version.Size == 0 || e != nil && e.done && e.version == w.version):
+		if w.failed = false; w.identity != "" && (w.grown || e == nil) {
+			w.postpone(c.now, maxLogRecheck)
+		} else {
+			w.postpone(c.now, maxRecheck)
+		}
+	case undecided || !c.settled(w):
+		if c.waiting++; c.poll.next.After(c.now.Add(settleTime)) {
+			c.poll.next = c.now.Add(settleTime)
+		}
+	case w.held && !c.hasFinished(w):
+		c.waiting++
+	default:
+		c.queue = append(c.queue, w)
+	}
+	c.failing = c.failing || w.failed
+}
+
+func (c *scan) hasFinished(w *watch) (finished bool) {
+	c.read(w, func(f *format.File) error {
+		finished = w.finished(f, c.now)
+		return nil
+	})
+	return finished
+}
+
+// sortQueue orders files by name, but the rotations of a log by age and before the log itself.
+func (c *scan) sortQueue() {
+	logs := map[*watch]string{}
+	for _, w := range c.queue {
+		if logs[w] = w.path; c.listed[logOf(w.path)] && files.Scheme(w.path) == "" {
+			logs[w] = logOf(w.path)
+		}
+	}
+	slices.SortFunc(c.queue, func(a, b *watch) int {
+		return cmp.Or(cmp.Compare(logs[a], logs[b]), a.modified.Compare(b.modified), len(b.path)-len(a.path), cmp.Compare(b.path, a.path))
+	})
+}

@@ -1,0 +1,154 @@
+package pipeline_test
+
+import (
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"datapunk/server/nodetest"
+)
+
+func (s spool) open(name string) *os.File {
+	f, err := os.OpenFile(s.dir+"/"+name, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	nodetest.Must(s.t, err)
+	return f
+}
+
+func (s spool) write(to io.Writer, text string) {
+	_, err := io.WriteString(to, text)
+	nodetest.Must(s.t, err)
+}
+
+func (s spool) append(name, text string) {
+	f := s.open(name)
+	s.write(f, text)
+	nodetest.Must(s.t, f.Close())
+}
+
+func (s spool) content(name string) string {
+	data, err := os.ReadFile(s.dir + "/" + name)
+	nodetest.Must(s.t, err)
+	return string(data)
+}
+
+func (s spool) remove(name string) { nodetest.Must(s.t, os.Remove(s.dir+"/"+name)) }
+
+func (s spool) rotate(from, to string) {
+	nodetest.Must(s.t, os.Rename(s.dir+"/"+from, s.dir+"/"+to))
+	s.append(from, "")
+}
+
+func (s spool) copyTruncate(from, to string) {
+	s.append(to, s.content(from))
+	nodetest.Must(s.t, os.Truncate(s.dir+"/"+from, 0))
+}
+
+func (s spool) compress(name string) {
+	var packed strings.Builder
+	w := gzip.NewWriter(&packed)
+	s.write(w, s.content(name))
+	nodetest.Must(s.t, w.Close())
+	s.append(name+".gz", packed.String())
+	s.remove(name)
+}
+
+var rotations = []func(s spool, from, to string){spool.rotate, spool.copyTruncate,
+	func(s spool, from, to string) { s.rotate(from, to); s.compress(to) },
+	func(s spool, from, to string) { s.copyTruncate(from, to); s.compress(to) }}
+
+const ids = "SELECT array_agg(id ORDER BY id), (SELECT lag FROM datapunk.pipelines) FROM t"
+
+func TestEqualContent(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.append("part-1.csv", "id\n1\n")
+	s.append("part-2.csv", "id\n1\n")
+	n.Await(ids, "{1,1}|0")
+	s.remove("part-1.csv")
+	s.append("part-3.csv", "id\n1\n") // may get the same inode
+	n.Await(ids, "{1,1,1}|0")
+	s.rotate("part-3.csv", "monday.csv")
+	s.append("part-3.csv", "id\n1\n2\n")
+	n.Await(ids, "{1,1,1,1,2}|0")
+	nodetest.Must(t, os.WriteFile(s.dir+"/part-3.csv", []byte("id\n1\n3\n"), 0o600))
+	n.Await(ids, "{1,1,1,1,1,2,3}|0")
+	n.Want("SELECT done, records_read, replaced FROM datapunk.pipeline_files WHERE path LIKE '%-3.csv'", "NULL|2|t", "t|2|f")
+}
+
+func TestRotationsWhilePaused(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.append("log", "1,a\n")
+	n.Await(ids, "{1}|0")
+	n.Run("SELECT datapunk.pause_pipeline('p')")
+	s.append("log", "2,b\n")
+	s.rotate("log", "log.2")
+	s.compress("log.2")
+	s.append("log.1", "3,c\n")
+	s.append("log", "4,d\n")
+	n.Run("SELECT datapunk.resume_pipeline('p')")
+	n.Await(ids, "{1,2,3,4}|0")
+	n.Want("SELECT array_agg(id) FROM t", "{1,2,3,4}")
+
+	s.append(".copy", s.content("log")) // copytruncate misses a line that the pipeline reads
+	s.append("log", "5,e\n")
+	n.Await(ids, "{1,2,3,4,5}|0")
+	s.put("log", "6,f\n")
+	s.rotate(".copy", "log.0")
+	n.Await("SELECT records_read FROM datapunk.pipeline_files WHERE path LIKE '%/log.0'", "2")
+	n.Await(ids, "{1,2,3,4,5,6}|0")
+}
+
+func TestLastLineWithoutEnd(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.append(".a", "name,id\na,1\nb,2")
+	nodetest.Must(t, os.Chtimes(s.dir+"/.a", time.Time{}, time.Now().Add(-time.Hour)))
+	s.rotate(".a", "a.csv")
+	n.Await(ids, "{1,2}|0")
+	s.append("a.csv", "5\nc,3\n")
+	n.Await(ids, "{1,2,3}|0")
+	n.Want("SELECT raw, msg FROM t_errors", "5|the previous line was continued after it had been loaded")
+}
+
+func TestEditedFile(t *testing.T) {
+	n, s := startFiles(t, "")
+	start := strings.Repeat("1,"+strings.Repeat("a", 200)+"\n", 100)
+	s.put("a.csv", start+"2,b\n")
+	n.Await(counts, "running|101|0|0")
+	s.put("a.csv", start+"2,c\n")
+	n.Await(counts, "failing|101|0|1")
+}
+
+func TestFileRowsOfEarlierVersion(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.append("a.csv", "id,name\n1,a\nx,b\n")
+	s.append("b.json", "{\"id\": 2}\n")
+	n.Await(ids, "{1,2}|0")
+	n.Run(`SELECT datapunk.pause_pipeline('p'); UPDATE datapunk_pipeline.files SET state = NULL, generation = 0;
+		UPDATE datapunk_pipeline.pipelines SET records_read = NULL, records_loaded = NULL`)
+	s.append("a.csv", "3,c\n")
+	s.rotate("b.json", "b.json.1")
+	s.append("b.json", "{\"id\": 4}\n")
+	n.Run("SELECT datapunk.resume_pipeline('p')")
+	n.Await(ids, "{1,2,3,4}|0")
+	n.Want(ledger, "5|4|1|0|4")
+}
+
+// After an append, the middle of a file is not parsed again: here it has other line ends by then.
+func TestAppendOverHTTP(t *testing.T) {
+	t.Parallel()
+	n, s := nodetest.Start(t, "datapunk.outbound_allow=127.0.0.1"), spool{t, t.TempDir()}
+	server := httptest.NewServer(http.FileServer(http.Dir(s.dir)))
+	defer server.Close()
+	long := fmt.Sprintf("{\"id\": 1, \"name\": \"%070000d\"}\n", 0)
+	s.put("a.json", long+"\n\n\n"+long)
+	n.Run("CREATE TABLE t (id int, name text); SELECT datapunk.create_pipeline('p', '" + server.URL + "/a.json', 't', schedule => '10ms')")
+	n.Await(ids, "{1,1}|0")
+	s.put("a.json", long+"   "+long+"{\"id\": 2}\nx\n")
+	n.Await(ids, "{1,1,2}|0")
+	n.Want("SELECT line_no FROM t_errors", "7")
+}
