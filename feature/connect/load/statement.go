@@ -118,15 +118,6 @@ func (l *Loader) source(columns []format.Column) (query string, names []string, 
 	return query, names, err
 }
 
-// each formats a pattern with each quoted name, and joins the results.
-func each(names []string, separator, pattern string) string {
-	parts := make([]string, len(names))
-	for i, name := range names {
-		parts[i] = fmt.Sprintf(pattern, ext.QuoteName(name))
-	}
-	return strings.Join(parts, separator)
-}
-
 // PrimaryKey returns the names of the columns of a table's primary key, or nil.
 func PrimaryKey(table *desc.Relation) (names []string) {
 	for _, u := range table.Uniques {
