@@ -11,6 +11,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
@@ -67,7 +68,7 @@ func (m *mysqlImport) configure(a address) error {
 	if err != nil || len(a.options) > 0 {
 		return cmp.Or(err, errors.New("the options of a MySQL URL are ssl-mode, ssl-ca, ssl-cert and ssl-key"))
 	}
-	m.config = binlog.Config{User: a.user, Password: a.password, TLS: secure, TLSOptional: optional, Timeout: m.timeout,
+	m.config = binlog.Config{User: a.user, Password: a.password, TLS: secure, TLSOptional: optional, Timeout: m.timeout, Now: time.Now,
 		Dial: func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, network, where) }}
 	return nil
 }

@@ -22,6 +22,7 @@ type Config struct {
 	TLS            *tls.Config
 	TLSOptional    bool
 	Timeout        time.Duration // of each wait for the server
+	Now            func() time.Time
 	InitCommand    string
 }
 

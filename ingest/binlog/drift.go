@@ -95,7 +95,7 @@ func (r *Reader) audit() error {
 			read = append(read, r.unconfirmed[f])
 		}
 	}
-	if read == nil && time.Since(r.audited) < auditInterval {
+	if read == nil && r.control.config.Now().Sub(r.audited) < auditInterval {
 		return nil
 	}
 	head, err := r.control.Head(r.request.Tables)
@@ -105,7 +105,7 @@ func (r *Reader) audit() error {
 	for _, entry := range read {
 		entry.at = head
 	}
-	r.audited = time.Now()
+	r.audited = r.control.config.Now()
 	return err
 }
 

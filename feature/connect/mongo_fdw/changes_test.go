@@ -111,4 +111,25 @@ func TestResumeTokenWithFewPrivileges(t *testing.T) {
 	f.Run("UPDATE t SET extra = 'old'; DELETE FROM t WHERE _id = 2; SELECT datapunk.replay_pipeline('p', '" +
 		changes.ResumeToken().Lookup("_data").StringValue() + ` ["extra"]')`)
 	f.Await("TABLE t ORDER BY 1", "1|NULL", "2|NULL")
+	f.Run("SELECT datapunk.replay_pipeline('p', '4000000000:1')")
+	f.AwaitFailure("ends before")
+}
+
+func TestRouter(t *testing.T) {
+	f := start(t, "--configsvr", "--setParameter", "periodicNoopIntervalSecs=1")
+	f.server = nodetest.StartDaemon(t, func(port, _ string) []string {
+		return []string{"mongos", "--bind_ip", "127.0.0.1", "--port", port, "--nounixsocket", "--configdb", "rs/" + f.server.Address}
+	})
+	f.connect(false)
+	for _, command := range []bson.D{{{Key: "transitionFromDedicatedConfigServer", Value: 1}},
+		{{Key: "shardCollection", Value: "test.c"}, {Key: "key", Value: bson.M{"n": 1}}}} {
+		nodetest.Must(t, f.client.Database("admin").RunCommand(t.Context(), command).Err())
+	}
+	f.insert("c", `{"_id": 1, "n": 1}`)
+	f.Run("ALTER SERVER m OPTIONS (SET port '" + f.server.Port + `'); CREATE FOREIGN TABLE c (_id int, n int) SERVER m;
+		CREATE TABLE t (LIKE c, PRIMARY KEY (_id)); SELECT datapunk.create_pipeline('p', 'c', 't')`)
+	f.verified()
+	f.insert("c", `{"_id": 2, "n": 2}`)
+	f.command(`{"delete": "c", "deletes": [{"q": {"_id": 1}, "limit": 0}]}`)
+	f.Await("TABLE t", "2|2")
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"time"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -157,7 +156,7 @@ func (s *stream) batch(advanced bool) fdw.StreamBatch {
 }
 
 func (s *stream) fill(ctx context.Context, limit int) (err error) {
-	deadline := time.Now().Add(min(connector.IdleWait, s.Timeout/4))
+	deadline := s.Host.Now().Add(min(connector.IdleWait, s.Timeout/4))
 	for more := true; more && s.drift == nil && s.done < s.until; {
 		if s.changes == nil {
 			if s.changes, err = s.watch(ctx, s.start); err != nil {
@@ -170,7 +169,7 @@ func (s *stream) fill(ctx context.Context, limit int) (err error) {
 			return err
 		}
 		buffered := s.changes != nil && s.changes.RemainingBatchLength() > 0
-		more = len(s.ready)+len(s.held) < limit && s.bytes < batchBytes && (buffered || s.ready == nil && time.Now().Before(deadline))
+		more = len(s.ready)+len(s.held) < limit && s.bytes < batchBytes && (buffered || s.ready == nil && s.Host.Now().Before(deadline))
 	}
 	return nil
 }

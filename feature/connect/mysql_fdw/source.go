@@ -38,7 +38,7 @@ func newSource(env *function.Env, r fdw.ChangeRequest) (*source, error) {
 	watchdog.Configure(session, name)
 	s := &source{tables: r.Tables, seesAll: r.User == server.Owner || remote.Superuser(session, r.User)}
 	s.config = binlog.Config{User: c.User, Password: c.Passwd, TLS: c.TLS, TLSOptional: c.AllowFallbackToPlaintext,
-		Timeout: watchdog.Timeout(), InitCommand: server.Options.Or("init_command", ""),
+		Timeout: watchdog.Timeout(), Now: session.Host().Now, InitCommand: server.Options.Or("init_command", ""),
 		Dial: func(ctx context.Context) (net.Conn, error) { return c.DialFunc(ctx, c.Net, c.Addr) }}
 	for _, t := range r.Tables {
 		database, table := remoteNames(t.Table)

@@ -1,4 +1,4 @@
-package binlog_test
+package mysql_fdw_test
 
 import (
 	"context"
@@ -27,7 +27,7 @@ type replica struct {
 
 func newReplica(t *testing.T, m nodetest.MariaDB, setup string) *replica {
 	m.Run("DROP DATABASE IF EXISTS d; CREATE DATABASE d; USE d; SET sql_mode = '';" + setup)
-	r := &replica{t: t, source: m, config: binlog.Config{User: "root", Timeout: time.Minute,
+	r := &replica{t: t, source: m, config: binlog.Config{User: "root", Timeout: time.Minute, Now: time.Now,
 		Dial: func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", m.Address) }}}
 	r.request = binlog.Request{Tables: []mysqllex.Name{{Database: "d", Table: "t"}}, AlterColumns: true}
 	r.request.From, r.request.States, r.rows = r.snapshot()
@@ -129,7 +129,7 @@ func isMariaDB(m nodetest.MariaDB) bool {
 	return strings.Contains(m.Run("SELECT version()"), "MariaDB")
 }
 
-func TestReader(t *testing.T) {
+func TestLogReader(t *testing.T) {
 	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
 		for name, test := range map[string]func(*testing.T, nodetest.MariaDB){"DDL": testDDL, "Drift": testDrift, "Settings": testSettings,
 			"Charsets": testCharsets, "Compression": testCompression, "OldPosition": testOldPosition, "Reset": testReset} {
