@@ -31,7 +31,7 @@ var spec = &connector.Spec{
 		"retries": connector.Between(0, 20), "max_retry_wait": connector.Between(0, 3600)}),
 	Mapping: connector.MappingOptions.With(connector.Checks{"token": nil, "headers": checkHeaders}),
 	Table: connector.Checks{"url": checkReference, "path": checkPath, "on_error": connector.OnError, "next": checkPath,
-		"cursor_parameter": nil, "page_parameter": nil, "offset_parameter": nil,
+		"items_path": checkPath, "cursor_parameter": nil, "page_parameter": nil, "offset_parameter": nil,
 		"max_pages": connector.Between(1, math.MaxInt32), "max_page_bytes": connector.Between(1, 256<<20)},
 	Column: connector.ColumnOptions().With(connector.Checks{"parameter": nil, "optional": connector.Boolean}),
 }

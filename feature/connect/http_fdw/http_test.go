@@ -55,6 +55,10 @@ func TestPaging(t *testing.T) {
 	n.Fails("SELECT id FROM f WHERE q IN ('x', 'y')", "needs an equality")
 	n.Want("SELECT echo FROM unnest('{x,y}'::text[]) v, LATERAL (SELECT echo FROM f WHERE q = v AND id = 0 OFFSET 0) s", "x", "y")
 	n.Want(table(path+"url '?q=fixed'") + "SELECT echo FROM f WHERE q = 'other'")
+	for _, selective := range []string{`'$.items[*] ? (@.id == 2)'`, `'$."items" ? (@.id > 1.5)'`, `'$ ? (@.next != "a.b").items ? (@.id == 2)'`,
+		`'strict $.** ? (@.id == 2)', items_path '$.items[*]'`} {
+		n.Want(table("offset_parameter 'at', path "+selective)+"SELECT id FROM f", "2")
+	}
 	n.Fails(table(path+"page_parameter 'wrong'")+"TABLE f", "paging loop")
 	n.Fails(table(path+"next '$.cursor', cursor_parameter 'wrong'")+"TABLE f", "paging loop")
 	n.Fails(table(path+"max_pages '2'")+"TABLE f", "more than 2 pages")

@@ -31,6 +31,9 @@ func newPaging(t *fdw.Table) (p paging, err error) {
 	if p.next+p.page+p.offset != cmp.Or(p.next, p.page, p.offset) {
 		return p, connector.Invalid("only one of the options \"next\", \"page_parameter\" and \"offset_parameter\" can be set")
 	}
+	if connector.Text(t.Options, "items_path") != "" && !p.counted() {
+		return p, connector.Invalid("option \"items_path\" needs option \"page_parameter\" or \"offset_parameter\"")
+	}
 	if p.url, err = tableURL(t); err != nil || !p.counted() {
 		return p, err
 	}

@@ -57,6 +57,7 @@ func newClient(remote *connector.Remote, t *fdw.Table) (*Client, error) {
 }
 
 // Send makes a request, and retries transient failures. A POST has no waiting user, so max_retry_wait shortens its wait instead of failing.
+// The error for a status comes with its response.
 func (c *Client) Send(ctx context.Context, method, address string, content []byte) (*http.Response, []byte, error) {
 	longest := time.Duration(connector.Int(c.Server.Options, "max_retry_wait", defaultRetryWait)) * time.Second
 	for attempt := 0; ; attempt++ {
@@ -75,7 +76,7 @@ func (c *Client) Send(ctx context.Context, method, address string, content []byt
 		}
 		switch {
 		case !transient || attempt == connector.Int(c.Server.Options, "retries", defaultRetries):
-			return nil, nil, err
+			return response, nil, err
 		case wait > longest && method == http.MethodGet:
 			return nil, nil, pgerr.Of(err).WithDetail("Its Retry-After of %v exceeds option max_retry_wait.", wait.Round(time.Second))
 		case !c.Host.Sleep(ctx, min(wait, longest)):

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 
 	"datapunk/feature/internal/connector"
@@ -83,20 +84,20 @@ func (s *scan) readPage(ctx context.Context) error {
 		s.url = nil
 		return err
 	}
-	link, err := s.parse(bytes.TrimPrefix(body, []byte("\ufeff")))
+	listed, link, err := s.parse(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if err != nil {
 		return err
 	}
 	identity := []byte(s.url.String())
 	if s.counted() { // an API that ignores the parameter returns the same items for ever
-		identity = bytes.Join(s.items, nil)
+		identity = bytes.Join(listed, nil)
 	}
 	hash := sha256.Sum256(identity)
 	if s.seen[hash] {
 		return pgerr.New(pgerr.FdwError, "paging loop: the API repeated an earlier page").WithHint("Check the table's paging options.")
 	}
 	s.seen[hash] = true
-	if err := s.advance(response, len(s.items), link); err != nil {
+	if err := s.advance(response, len(listed), link); err != nil {
 		return err
 	}
 	if limit := connector.Int(s.options, "max_pages", defaultPages); len(s.seen) > limit && (s.url != nil || len(s.items) > 0) {
@@ -105,22 +106,63 @@ func (s *scan) readPage(ctx context.Context) error {
 	return nil
 }
 
-// parse finds a page's items, and returns its link or cursor.
-func (s *scan) parse(body []byte) (link string, err error) {
+// parse finds a page's rows. It returns the API's items if pages are counted, and else the link or cursor.
+func (s *scan) parse(body []byte) (listed [][]byte, link string, err error) {
 	if err := cmp.Or(pgformat.CheckText(body), room.For(int64(format.ParseCost(len(body))))); err != nil {
-		return "", err
+		return nil, "", err
 	}
 	document, err := jsonb.Parse(string(body))
 	if err != nil {
-		return "", err
+		return nil, "", err
 	}
-	s.items, err = s.paths.Query(cmp.Or(connector.Text(s.options, "path"), "$[*]"), document, jsonpath.Options{})
-	if len(s.items) == 1 && jsonb.KindOf(s.items[0]) == jsonb.Null { // how many APIs write an empty list
-		s.items = nil
+	path := cmp.Or(connector.Text(s.options, "path"), "$[*]")
+	switch s.items, err = s.list(path, document); {
+	case err != nil:
+	case s.counted():
+		listed, err = s.pageItems(path, document)
+	case s.next != "":
+		link, err = s.link(document)
 	}
-	if s.items = slices.Clone(s.items); err != nil || s.next == "" {
-		return "", err
+	return listed, link, err
+}
+
+func (s *scan) list(path string, document []byte) ([][]byte, error) {
+	items, err := s.paths.Query(path, document, jsonpath.Options{})
+	if len(items) == 1 && jsonb.KindOf(items[0]) == jsonb.Null { // how many APIs write an empty list
+		items = nil
 	}
+	return slices.Clone(items), err
+}
+
+// pathStep matches what may begin an accessor, other than a single subscript. The text before a false match is not a path.
+var pathStep = regexp.MustCompile(`\.\*+|[.?]|\[\s*(\*|\d+\s*(,|to))`)
+
+// pageItems returns the items that the API has counted: those of the first list that a path iterates over. The path itself may
+// select fewer or more rows.
+func (s *scan) pageItems(path string, document []byte) ([][]byte, error) {
+	if given := connector.Text(s.options, "items_path"); given != "" {
+		return s.list(given, document)
+	}
+	for _, at := range pathStep.FindAllStringIndex(path, -1) {
+		prefix, step := path[:at[0]], path[at[0]:at[1]]
+		if checkPath(prefix) != nil {
+			continue
+		}
+		switch found, err := s.list(prefix, document); {
+		case err != nil || len(found) != 1:
+			return found, err
+		case jsonb.KindOf(found[0]) == jsonb.Array:
+			return s.list(prefix+"[*]", document)
+		case step == ".*":
+			return s.list(prefix+step, document)
+		case step == ".**":
+			return nil, connector.Invalid("counting pages by a path with .** needs option \"items_path\"")
+		}
+	}
+	return s.items, nil
+}
+
+func (s *scan) link(document []byte) (string, error) {
 	found, err := s.paths.Query(s.next, document, jsonpath.Options{})
 	if err != nil || len(found) == 0 || bytes.Equal(found[0], jsonb.Bool(false)) {
 		return "", err
