@@ -75,3 +75,10 @@ func TestUnusualColumns(t *testing.T) {
 		"1|(1,2)|ff000000-0000-0000-0000-000000000001|2019-12-31 23:00:00.5|2020-01-01 08:00:00+00")
 	n.Fails("ALTER TABLE t ALTER u TYPE text[]; TABLE t", "22021")
 }
+
+func TestCollidingNames(t *testing.T) {
+	n, _, write := start(t)
+	long := n.Run("SELECT repeat('é', 40)")
+	write("CREATE TABLE t (" + long + "a INT, " + long + "b INT, xmin INT, xmin_ INT); INSERT INTO t VALUES (1, 2, 3, 4)")
+	n.Want("IMPORT FOREIGN SCHEMA main FROM SERVER s INTO public; TABLE t", "1|2|3|4")
+}

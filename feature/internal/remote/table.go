@@ -3,10 +3,12 @@ package remote
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sqlscan"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types/format"
@@ -60,13 +62,34 @@ func ColumnDefinition(name, typ string, notNull bool) string {
 	return sql
 }
 
+// distinctColumns numbers the columns whose local names collide. One without options keeps its name, which is also the remote one.
+func distinctColumns(definitions []string) []string {
+	definitions, taken := slices.Clone(definitions), map[string]bool{}
+	for _, renamable := range []bool{false, true} {
+		for i, d := range definitions {
+			end := sqlscan.End(d, 0)
+			if strings.Contains(d[end:], " OPTIONS (") != renamable {
+				continue
+			}
+			name := strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(d[:end], `"`), `"`), `""`, `"`)
+			const maxStem = 58 // leaves room for the number
+			for n, stem := 2, strings.ToValidUTF8(name[:min(len(name), maxStem)], ""); renamable && taken[name]; n++ {
+				name = stem + "_" + strconv.Itoa(n)
+				definitions[i] = ext.QuoteName(name) + d[end:]
+			}
+			taken[name] = true
+		}
+	}
+	return definitions
+}
+
 // CreateTable returns a statement for fdw.Importer.
 func CreateTable(server *fdw.Server, name string, columns []string, options fdw.Options) string {
 	var list []string
 	for _, o := range options {
 		list = append(list, ext.QuoteName(o.Name)+" "+ext.QuoteLiteral(o.Value))
 	}
-	return "CREATE FOREIGN TABLE " + ext.QuoteName(name) + " (\n  " + strings.Join(columns, ",\n  ") + "\n) SERVER " +
+	return "CREATE FOREIGN TABLE " + ext.QuoteName(name) + " (\n  " + strings.Join(distinctColumns(columns), ",\n  ") + "\n) SERVER " +
 		ext.QuoteName(server.Name) + " OPTIONS (" + strings.Join(list, ", ") + ")"
 }
 
