@@ -94,6 +94,23 @@ func (e *encoder) row(dst []byte, table *desc.Relation, values []*vector.Vector,
 type origin struct {
 	sink, database, schema, table string
 	values                        *encoder
+	rejects                       *rejections
+	change                        int64 // the number of the current one
+}
+
+// identify gives an event an ID that only its repetitions share. The rows of a snapshot have one LSN, and another attempt may read others.
+func (o *origin) identify(c *ext.Change) identity {
+	event := identity{id: fmt.Sprint(c.LSN, debeziumOps[c.Op]), op: c.Op, lsn: c.LSN, change: o.change}
+	if c.Op == snapshotOp {
+		event.id += fmt.Sprint(c.Time.UnixMicro(), "-", o.change)
+	}
+	o.values.err = nil
+	if primary := keyColumns(c.Relation); primary != nil && current(c) != nil {
+		if key := o.values.row(nil, c.Relation, current(c), primary); o.values.err == nil {
+			event.key = string(key)
+		}
+	}
+	return event
 }
 
 // split returns a change as it is, or as a deletion and an insertion if it changes the primary key.
@@ -118,17 +135,15 @@ func current(c *ext.Change) []*vector.Vector {
 var debeziumOps = map[byte]string{snapshotOp: "r", 'I': "c", 'U': "u", 'D': "d", 'T': "t"}
 
 // event returns the key, which may be nil, and the value of a change in Debezium's envelope.
-func (o *origin) event(c *ext.Change, now int64, withSchema bool) (key, value []byte, err error) {
+func (o *origin) event(c *ext.Change, event identity, now int64, withSchema bool) (key, value []byte, err error) {
 	e, primary := o.values, keyColumns(c.Relation)
 	value = e.row([]byte(`{"before":`), c.Relation, c.Old, nil)
 	value = e.row(append(value, `,"after":`...), c.Relation, c.New, nil)
 	value = appendJSON(append(value, `,"source":`...), sourceBlock{"datapunk", "postgresql", o.sink, c.Time.UnixMilli(),
-		fmt.Sprint(c.Op == snapshotOp), o.database, o.schema, o.table, c.XID, c.LSN})
+		fmt.Sprint(c.Op == snapshotOp), o.database, o.schema, o.table, c.XID, c.LSN, event.id})
 	value = fmt.Appendf(value, `,"op":"%s","ts_ms":%d,"transaction":null}`, debeziumOps[c.Op], now)
 	if primary != nil {
-		if key = e.row(nil, c.Relation, current(c), primary); current(c) == nil {
-			key = []byte("{}") // a compacted topic refuses a message without a key
-		}
+		key = []byte(cmp.Or(event.key, "{}")) // a compacted topic refuses a message without a key
 		if withSchema {
 			key = wrap(o.rowSchema(c, "Key", primary), key)
 		}
@@ -150,6 +165,7 @@ type sourceBlock struct {
 	Table     string `json:"table"`
 	XID       uint64 `json:"txId"`
 	LSN       uint64 `json:"lsn"`
+	EventID   string `json:"event_id"`
 }
 
 func wrap(schema map[string]any, payload []byte) []byte {
@@ -179,7 +195,7 @@ func (o *origin) envelopeSchema(c *ext.Change) map[string]any {
 	text := func(name string) map[string]any { return field(name, connectSchema(types.Text)) }
 	number := func(name string) map[string]any { return field(name, connectSchema(types.Int8)) }
 	source := structSchema("io.debezium.connector.postgresql.Source", text("version"), text("connector"), text("name"), number("ts_ms"),
-		text("snapshot"), text("db"), text("schema"), text("table"), number("txId"), number("lsn"))
+		text("snapshot"), text("db"), text("schema"), text("table"), number("txId"), number("lsn"), text("event_id"))
 	return structSchema(o.sink+"."+o.schema+"."+o.table+".Envelope", field("before", o.rowSchema(c, "Value", nil)),
 		field("after", o.rowSchema(c, "Value", nil)), field("source", source), text("op"), number("ts_ms"), field("transaction", structSchema("event.block")))
 }

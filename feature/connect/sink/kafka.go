@@ -1,10 +1,14 @@
 package sink
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/url"
 	"strings"
+	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"datapunk/ext"
@@ -14,11 +18,8 @@ import (
 
 // kafkaSink produces with acks=all, partitioned by key as Java's client does.
 type kafkaSink struct {
-	ctx     context.Context
-	client  *kafka_fdw.Client
-	schemas bool
-	pending []*kgo.Record
-	bytes   int
+	ctx    context.Context
+	client *kafka_fdw.Client
 }
 
 const (
@@ -43,41 +44,51 @@ func (k *sink) openKafka(ctx context.Context, s ext.Session, u *url.URL) (destin
 	if err != nil {
 		return nil, err
 	}
-	return &kafkaSink{ctx: ctx, client: client, schemas: k.format == withSchemas}, nil
+	return &batcher{transport: &kafkaSink{ctx, client}, host: s.Host(), maxBytes: kafkaBatchBytes, schemas: k.format == withSchemas}, nil
 }
 
-func (k *kafkaSink) send(from *origin, change *ext.Change) error {
-	for _, c := range from.split(change) {
-		key, value, err := from.event(c, k.client.Remote.Host.Now().UnixMilli(), k.schemas)
-		if err == nil && k.bytes+len(value) > kafkaBatchBytes {
-			err = k.flush()
+func (k *kafkaSink) post(batch []*message) error {
+	var cause error
+	err := k.client.Remote.Call(k.ctx, func(ctx context.Context) error {
+		cause = k.produce(ctx, batch)
+		return cause
+	})
+	tooLarge := errors.Is(cause, kerr.MessageTooLarge) || errors.Is(cause, kerr.RecordListTooLarge)
+	if tooLarge || errors.Is(cause, kerr.InvalidRecord) {
+		return refusal{err, tooLarge}
+	}
+	return err
+}
+
+// produce does not use ProduceSync, which ignores its deadline while an idempotent request is unanswered.
+func (k *kafkaSink) produce(ctx context.Context, batch []*message) (first error) {
+	results := make([][2]error, len(batch))
+	var answered sync.WaitGroup
+	for i, m := range batch {
+		values := [][]byte{m.value}
+		if m.event.op == 'D' && m.key != nil { // a tombstone, for log compaction
+			values = append(values, nil)
 		}
-		if err != nil {
-			return err
-		}
-		k.pending, k.bytes = append(k.pending, &kgo.Record{Key: key, Value: value}), k.bytes+2*len(key)+len(value)
-		if c.Op == 'D' && key != nil { // a tombstone, for log compaction
-			k.pending = append(k.pending, &kgo.Record{Key: key})
+		for n, value := range values {
+			answered.Add(1)
+			k.client.Produce(ctx, &kgo.Record{Key: m.key, Value: value}, func(_ *kgo.Record, err error) {
+				results[i][n] = err
+				answered.Done()
+			})
 		}
 	}
-	return nil
-}
-
-// flush does not use ProduceSync, which ignores its deadline while an idempotent request is unanswered.
-func (k *kafkaSink) flush() error {
-	records := k.pending
-	k.pending, k.bytes = nil, 0
-	return k.client.Remote.Call(k.ctx, func(ctx context.Context) error {
-		results := make(chan error, len(records))
-		for _, r := range records {
-			k.client.Produce(ctx, r, func(_ *kgo.Record, err error) { results <- err })
-		}
-		err := k.client.Flush(ctx)
-		for i := 0; i < len(records) && err == nil; i++ {
-			err = <-results
-		}
+	if err := k.client.Flush(ctx); err != nil {
 		return err
-	})
+	}
+	answered.Wait()
+	failed := map[string]bool{} // the later events of such a key are repeated too, to keep their order
+	for i, m := range batch {
+		if err := cmp.Or(results[i][:]...); err != nil {
+			first, failed[string(m.key)] = cmp.Or(first, err), true
+		}
+		m.acknowledged = !failed[string(m.key)]
+	}
+	return first
 }
 
 func (k *kafkaSink) close() { k.client.Close() }

@@ -9,8 +9,10 @@ var objectKinds = []ext.ObjectKind{{
 	Name: "sink", Creator: "datapunk.create_sink", Operable: true, Installation: "installation", Revised: object.NextVersion,
 	Is: func(r ext.Record) bool { return r["name"] != "" },
 	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Rules: sinkRules, Owner: "owner",
-		Status:     []string{"version", "paused", "slot", "position", "round_end", "expired", "needs_snapshot", "sent", "last_delivery", "failures", "last_error", "last_error_at"},
+		Status: []string{"version", "paused", "slot", "position", "round_end", "expired", "needs_snapshot", "sent",
+			"rejected", "last_delivery", "failures", "last_error", "last_error_at"},
 		References: []ext.Reference{{Column: "source"}, {Column: "server", Form: ext.ServerName}}},
+	Parts: []ext.ObjectTable{{Name: "datapunk_sink.errors", Class: ext.LocalState, Links: []ext.Link{{Column: "sink", Key: "id"}}}},
 	// A copy has no replication slot, so it has to be restarted.
 	Copied: func(r ext.Record) { r["installation"], r["slot"], r["needs_snapshot"] = "", "", "t" },
 }, {

@@ -29,6 +29,7 @@ type parquetSink struct {
 	parts   int // of the snapshot
 	name    string
 	columns []format.Column
+	checks  []func(*vector.Vector, int) error // by column
 	batch   *vector.Batch
 	bytes   int
 	file    bytes.Buffer
@@ -57,7 +58,7 @@ func (p *parquetSink) send(from *origin, change *ext.Change) error {
 		}
 	}
 	for _, c := range from.split(change) {
-		if err := p.add(c, numbers); err != nil {
+		if err := p.add(from, c, numbers); err != nil {
 			return err
 		}
 	}
@@ -90,16 +91,22 @@ func (p *parquetSink) begin(first *ext.Change, columns []format.Column) (err err
 		p.parts++
 		p.name = fmt.Sprintf("%016X-snapshot-%06d.parquet", first.LSN, p.parts)
 	}
-	p.columns, p.batch, p.bytes = columns, &vector.Batch{}, 0
+	p.columns, p.checks, p.batch, p.bytes = columns, nil, &vector.Batch{}, 0
 	for _, c := range columns {
+		p.checks = append(p.checks, parquet.Checker(c, p.style))
 		p.batch.Cols = append(p.batch.Cols, vector.New(c.Type, vector.Size))
 	}
 	p.writer, err = parquet.Format{}.Write(&p.file, columns, &format.Request{Values: p.style, Interrupt: p.style.Interrupt})
 	return err
 }
 
-func (p *parquetSink) add(c *ext.Change, numbers []int16) error {
+func (p *parquetSink) add(from *origin, c *ext.Change, numbers []int16) error {
 	b, row := p.batch, current(c)
+	for i := 0; row != nil && i < len(numbers); i++ {
+		if err := p.checks[len(metadata)+i](row[numbers[i]-1], 0); err != nil && causedByValue(err) {
+			return from.rejects.add(from.identify(c), c.Relation.ColumnName(numbers[i]), err)
+		}
+	}
 	b.Cols[0].SetString(b.N, debeziumOps[c.Op])
 	vector.Of[int64](b.Cols[1])[b.N] = int64(c.LSN)
 	vector.Of[int64](b.Cols[2])[b.N] = int64(datetime.TimestampOf(c.Time))

@@ -6,6 +6,7 @@ package sink
 
 import (
 	"embed"
+	"slices"
 
 	"datapunk/ext"
 	"datapunk/ext/object"
@@ -19,8 +20,8 @@ const extension = "datapunk_sink"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions,
-		Metrics: metrics})
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Metrics: metrics,
+		Views: []ext.View{sinksView, errorsView}, BuiltinFunctions: slices.Concat(functions, errorFunctions), Migrations: []string{errorsMigration}})
 }
 
 const trackFunction types.OID = 15564
@@ -76,6 +77,8 @@ var sinksView = ext.View{OID: 15180, Name: "sinks", Grantee: ext.Public, Rows: s
 		{Name: "last_error", Type: types.Text, Comment: "The last failure, which may be over."},
 		{Name: "last_error_at", Type: types.Timestamptz, Comment: "Its time."},
 		{Name: "slot_name", Type: types.Text, Comment: "As in pg_replication_slots."},
+		{Name: "rows_rejected", Type: types.Int8, Comment: "The changes that went to `datapunk.sink_errors` instead."},
+		{Name: "max_errors", Type: types.Int8, Comment: "How many events that holds before the sink stops."},
 	}}
 
 func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
@@ -90,14 +93,15 @@ func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' WHEN name IS NULL THEN 'tracking'
 				WHEN needs_snapshot OR position IS NULL THEN 'snapshot' ELSE 'running' END, pg_lsn(position),
 			CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - pg_lsn(position),
-			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot, owner::oid
-		FROM datapunk_sink.sinks, pg_has_role($1::oid, owner, 'USAGE') own
+			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot,
+			coalesce(migrated->>'rejected', '0')::bigint, coalesce(migrated->>'max_errors', '0')::bigint, owner::oid
+		FROM datapunk_sink.sinks k, to_jsonb(k) migrated, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here)
 	for i, r := range rows {
-		if refusal := ext.CheckOwner(s.Host(), s.Database().Name, types.OID(r.Int(13))); refusal != nil {
+		if refusal := ext.CheckOwner(s.Host(), s.Database().Name, types.OID(r.Int(15))); refusal != nil {
 			r[5], r[10] = "paused", ext.ErrorText(refusal)
 		}
-		rows[i] = r[:13]
+		rows[i] = r[:15]
 		r[3] = ext.NullIf(files.Redacted(r.Text(3)), "")
 	}
 	return rows, err

@@ -16,11 +16,9 @@ const webhookBatchBytes = 64 << 10
 
 // webhookSink posts JSON arrays of events, one request at a time.
 type webhookSink struct {
-	ctx     context.Context
-	client  *http_fdw.Client
-	url     string
-	schemas bool
-	body    []byte
+	ctx    context.Context
+	client *http_fdw.Client
+	url    string
 }
 
 func (k *sink) openWebhook(ctx context.Context, s ext.Session, u *url.URL) (destination, error) {
@@ -39,31 +37,24 @@ func (k *sink) openWebhook(ctx context.Context, s ext.Session, u *url.URL) (dest
 		return nil, err
 	}
 	client.Header.Set("Content-Type", "application/json")
-	return &webhookSink{ctx: ctx, client: client, url: k.url, schemas: k.format == withSchemas}, nil
+	return &batcher{transport: &webhookSink{ctx, client, k.url}, host: s.Host(), maxBytes: webhookBatchBytes, schemas: k.format == withSchemas}, nil
 }
 
-func (w *webhookSink) send(from *origin, change *ext.Change) error {
-	for _, c := range from.split(change) {
-		_, event, err := from.event(c, w.client.Host.Now().UnixMilli(), w.schemas)
-		if err == nil && len(w.body)+len(event) > webhookBatchBytes {
-			err = w.flush()
-		}
-		if err != nil {
-			return err
-		}
-		w.body = append(append(w.body, ','), event...)
+// post retries its request, since a failure would repeat the whole round.
+func (w *webhookSink) post(batch []*message) error {
+	var body []byte
+	for _, m := range batch {
+		body = append(append(body, ','), m.value...)
 	}
-	return nil
-}
-
-// flush retries its request, since a failure would repeat the whole round.
-func (w *webhookSink) flush() error {
-	if w.body == nil {
-		return nil
+	body[0] = '['
+	response, _, err := w.client.Send(w.ctx, http.MethodPost, w.url, append(body, ']'))
+	if err == nil || response == nil || response.Header.Get("Retry-After") != "" {
+		return err
 	}
-	body := append(w.body, ']')
-	body[0], w.body = '[', nil
-	_, _, err := w.client.Send(w.ctx, http.MethodPost, w.url, body)
+	switch status := response.StatusCode; status {
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return refusal{err, status == http.StatusRequestEntityTooLarge}
+	}
 	return err
 }
 

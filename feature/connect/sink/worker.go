@@ -171,7 +171,12 @@ func (w *worker) round(s ext.Session) error {
 	w.sent = 0
 	w.began.Store(new(w.host.Now()))
 	defer w.began.Store(nil)
-	reached, err := w.deliver(s)
+	rejects := &rejections{session: s, sink: w.id}
+	reached, err := w.deliver(s, rejects)
+	if err != nil {
+		return err
+	}
+	rejected, err := rejects.store()
 	if err != nil {
 		return err
 	}
@@ -181,11 +186,11 @@ func (w *worker) round(s ext.Session) error {
 	}
 	w.stored, w.failures = now, 0
 	_, err = s.System(`UPDATE datapunk_sink.sinks SET position = $3, needs_snapshot = false, failures = 0, sent = sent + $4, expired = $5,
-		last_delivery = CASE WHEN $4 > 0 THEN clock_timestamp() ELSE last_delivery END WHERE id = $1 AND slot = $2`, w.id, w.slot, w.position, w.sent, w.expired)
+		last_delivery = CASE WHEN $4 > 0 THEN clock_timestamp() ELSE last_delivery END WHERE id = $1 AND slot = $2`, w.id, w.slot, w.position, w.sent-rejected, w.expired)
 	return err
 }
 
-func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
+func (w *worker) deliver(s ext.Session, rejects *rejections) (reached uint64, err error) {
 	table, snapshot, err := readable(s, w.source)
 	if err != nil && w.to != nil {
 		return 0, err
@@ -196,7 +201,8 @@ func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
 	if w.to == nil {
 		return w.expire(s)
 	}
-	from := &origin{sink: w.name, database: s.Database().Name, schema: snapshot.Schema(table.Schema).Name, table: table.Name, values: newEncoder(s, true)}
+	from := &origin{sink: w.name, database: s.Database().Name, schema: snapshot.Schema(table.Schema).Name, table: table.Name,
+		values: newEncoder(s, true), rejects: rejects}
 	var last uint64 // the end of the last transaction with a change
 	p := protectionOf(s, snapshot, table)
 	send := func(c *ext.Change) error {
@@ -204,6 +210,7 @@ func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
 			return errGap()
 		}
 		w.sent, last = w.sent+1, c.End
+		from.change = w.sent
 		p.apply(c)
 		return w.to.send(from, c)
 	}
