@@ -70,6 +70,14 @@ func TestImport(t *testing.T) {
 		{"", "a,b\n1,2\n,\na,b\n", "--filename file", "repeating the header", "1|2|stdin"},
 		{"a int, b int, file text", "1,2\n", "--filename file", "loaded", "1|2|stdin"},
 		{"a int", "a\n10.0\n2.5\n", "", "rejected 1 line", "10"},
+		{"", "ip,code,zip,d,f\n192.168.100.101,12E3,00042,Jan 1 2000,12E3\n192.168.100.102,1234,7,March 12 2001,1.5\n", "", "loaded",
+			"192.168.100.101|12E3|00042|2000-01-01|12000\n192.168.100.102|1234|7|2001-03-12|1.5"},
+		{"", `{"n": 12E3}`, "", "loaded", "12000"},
+		{"", "1,NA,3.5\n2,20,4.5\n", "", "loaded 2 rows", "1|NULL|3.5\n2|20|4.5"},
+		{"", "ann,NULL\nbob,20\n", "", "loaded 2 rows", "ann|NULL\nbob|20"},
+		{"", "NA,EU\n1,2\n", "", `"NA" bigint`, "1|2"},
+		{"", "-- MySQL dump 10.13\nUSE a;\n", "", "a database or a dump", ""},
+		{"a int NOT NULL, b int", "a,b\n1,2\nx,y\n3\n,\n", "", "read 4 = 1 loaded + 2 rejected + 1 skipped + 0 filtered", "1|2"},
 		{"a int", "a,b\n1,2\n", "", `no column "b"`, ""},
 		{"a int", "a\n1\nx\n", "--max-errors 0", "Nothing was loaded", ""},
 		{"a int[], j jsonb, s text", `[{"a":[1,2],"j":"x","s":"2024-01-01T10:00:00"}]`, "", "loaded", `{1,2}|"x"|2024-01-01T10:00:00`},
@@ -135,4 +143,40 @@ func TestS3Endpoint(t *testing.T) {
 	says("needs --s3-endpoint", "import", large)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
 	says("SignatureDoesNotMatch", "import", large, endpoint)
+}
+
+func TestFilesHaveOwnSpellings(t *testing.T) {
+	n, dir := start(t), t.TempDir()
+	nodetest.Must(t, os.WriteFile(dir+"/de.csv", []byte("day;amount\n31.01.2024;1,5\n"), 0o600))
+	for _, c := range [][2]string{{"", "ambiguous"}, {"12/31/2024,2.5\n", "loaded 3 rows"}} {
+		nodetest.Must(t, os.WriteFile(dir+"/us.csv", []byte("day,amount\n03/04/2024,\"1,500\"\n"+c[0]), 0o600))
+		if said := run(t, n, "", "import", dir, "--table=t"); !strings.Contains(said, c[1]) {
+			t.Error(said)
+		}
+	}
+	n.Want("TABLE t ORDER BY 1", "2024-01-31|1.5", "2024-03-04|1500", "2024-12-31|2.5")
+}
+
+func TestFilteredRows(t *testing.T) {
+	n := start(t)
+	n.Run(`CREATE TABLE t (a int); CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+		CREATE TRIGGER skip BEFORE INSERT ON t FOR EACH ROW WHEN (new.a = 2) EXECUTE FUNCTION skip()`)
+	if said := run(t, n, "1\n2\n", "import", "-", "--table=t"); !strings.Contains(said, "read 2 = 1 loaded + 0 rejected + 0 skipped + 1 filtered") {
+		t.Error(said)
+	}
+}
+
+func TestEscapeFormulas(t *testing.T) {
+	got := run(t, start(t), "", "export", `SELECT '=1+1' AS "@a", -1 AS n, NULL AS z, 'a-b' AS s`, "-", "--escape-formulas")
+	if got != "'@a,n,z,s\n\"'=1+1\",\"-1\",,\"a-b\"\n" {
+		t.Error(got)
+	}
+}
+
+func TestEmptySheet(t *testing.T) {
+	n, name := start(t), t.TempDir()+"/t.xlsx"
+	said := run(t, n, "", "export", "SELECT 1 WHERE false", name, "--header=false") + run(t, n, "", "import", name)
+	if !strings.Contains(said, "is empty") {
+		t.Error(said)
+	}
 }

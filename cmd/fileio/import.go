@@ -48,5 +48,8 @@ func (x *Import) Run(ctx context.Context, conn *pgconn.PgConn, operands []string
 	if x.Rejected > 0 {
 		fmt.Fprintf(x.Stdout, "rejected %s\n", clientcopy.Counted(x.Rejected, "line"))
 	}
+	if x.Read > x.Loaded {
+		fmt.Fprintf(x.Stdout, "read %d = %d loaded + %d rejected + %d skipped + %d filtered by the table\n", x.Read, x.Loaded, x.Rejected, x.Skipped, x.Filtered)
+	}
 	return nil
 }

@@ -62,6 +62,8 @@ type Request struct {
 	Partial bool
 	// ByName is set if Columns are those of several files together, so that their positions mean nothing.
 	ByName bool
+	// Verbatim says that a CSV file has no padding at its end. In a file of one column, the last empty lines are then nulls.
+	Verbatim bool
 	// Types are those that found columns are to have, by their names.
 	Types   []Column
 	Options Options

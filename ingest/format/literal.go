@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"strings"
 
 	"datapunk/types"
@@ -22,29 +23,54 @@ func Literal(t *types.Type, value []byte) string {
 				list = append(list, "NULL")
 				return true
 			}
-			nested := jsonb.KindOf(element) == jsonb.Array && !root.Elem.Undomained().IsArray()
+			nested := jsonb.KindOf(element) == jsonb.Array && !root.Elem.Undomained().IsArray() && !isJSON(root.Elem)
 			of := root.Elem
 			if nested { // another dimension
 				of = root
 			}
-			text := Literal(of, element)
+			text := memberLiteral(of, element)
 			if !nested {
 				text = quote(text, `\"`)
 			}
 			list = append(list, text)
 			return true
 		})
-		return "{" + strings.Join(list, ",") + "}"
+		return "{" + strings.Join(list, string(cmp.Or(root.Elem.Delim, ','))) + "}"
+	case kind == jsonb.Object && root.Name == "hstore":
+		return hstoreLiteral(value)
 	case kind == jsonb.Object && root.Kind == types.Composite:
 		fields := make([]string, len(root.Fields))
 		for i, f := range root.Fields {
 			if member, ok := jsonb.Lookup(value, f.Name); ok && jsonb.KindOf(member) != jsonb.Null {
-				fields[i] = quote(Literal(f.Type, member), `""`)
+				fields[i] = quote(memberLiteral(f.Type, member), `""`)
 			}
 		}
 		return "(" + strings.Join(fields, ",") + ")"
 	}
 	return string(jsonb.AppendText(nil, value))
+}
+
+func isJSON(t *types.Type) bool { return t.Undomained() == types.JSON || t.Undomained() == types.JSONB }
+
+// memberLiteral is Literal for an element or a field. One of type json keeps the quotes of a string.
+func memberLiteral(t *types.Type, value []byte) string {
+	if isJSON(t) {
+		return string(jsonb.AppendText(nil, value))
+	}
+	return Literal(t, value)
+}
+
+func hstoreLiteral(object []byte) string {
+	var pairs []string
+	jsonb.Each(object, func(_ int, key string, value []byte) bool {
+		text := "NULL"
+		if jsonb.KindOf(value) != jsonb.Null {
+			text = quote(Literal(types.Text, value), `\"`)
+		}
+		pairs = append(pairs, quote(key, `\"`)+"=>"+text)
+		return true
+	})
+	return strings.Join(pairs, ",")
 }
 
 // quote puts a text in quotes; those within become what is given.

@@ -25,6 +25,7 @@ type Export struct {
 	Rows   int64
 
 	source, format string
+	escape         bool
 	options        format.Options
 	session
 }
@@ -43,6 +44,7 @@ func (x *Export) Flags(flags *flag.FlagSet) {
 	flags.StringVar(&x.source, "table", "", "the table or view, instead of the first operand")
 	flags.StringVar(&x.source, "query", "", "the query, instead of the first operand")
 	flags.StringVar(&x.format, "format", "", "csv, tsv, ndjson, parquet, arrow, avro or xlsx (default: by the file's extension)")
+	flags.BoolVar(&x.escape, "escape-formulas", false, "keep formulas as text in CSV for spreadsheets: put ' before texts that begin with =, +, - or @")
 	x.options = defineOptions(flags, writeFlags)
 }
 
@@ -94,6 +96,12 @@ func (x *Export) statement(name string) (string, error) {
 	if tableName.MatchString(query) {
 		query, err = x.qualified(query)
 		query = "TABLE " + query
+	}
+	if x.escape && options["format"] != "csv" {
+		return "", errors.New("--escape-formulas applies only to CSV; a workbook's texts are never formulas")
+	} else if x.escape && err == nil {
+		query, err = x.escapeFormulas(query)
+		list = append(list, "force_quote *") // a spreadsheet may also split at other delimiters
 	}
 	return "COPY (" + query + "\n) TO STDOUT (" + strings.Join(list, ", ") + ")", err
 }

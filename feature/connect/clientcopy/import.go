@@ -36,23 +36,27 @@ type Import struct {
 	// Resolve, if not nil, converts an operand to a pattern of Store.
 	Resolve func(operand string) (string, error)
 
-	Table            string // quoted, after Inspect
-	Exists           bool   // the table was there before
-	Loaded, Rejected int64
+	Table  string // quoted, after Inspect
+	Exists bool   // the table was there before
+	// Read is the sum of the others. Skipped lines are not data, and Filtered rows were dropped by the table's triggers.
+	Read, Loaded, Rejected, Skipped, Filtered int64
 
-	format, types               string
-	decimalSeparator, dateOrder string
-	allText, keepLines          bool
-	options                     format.Options
-	excluded                    []int64
+	format, types                string
+	decimalSeparator, dateOrder  string
+	allText, keepLines, unescape bool
+	options                      format.Options
+	excluded                     []int64
 
 	session
 	rejects
-	patterns              []string
-	source                format.Table
-	total                 float64 // rows, perhaps estimated
-	semicolons, hasHeader bool
-	columns               []*column
+	patterns, names                   []string
+	source                            format.Table
+	total                             float64 // rows, perhaps estimated
+	hasHeader, keepNullRows, verbatim bool
+	profiles                          map[string][]profile // by file and column
+	file                              string               // whose profiles the columns have
+	columns                           []*column
+	emptyColumns                      []format.Column // stand in for those of an export without rows
 }
 
 var readFlags = []optionFlag{
@@ -80,6 +84,7 @@ func (x *Import) Flags(flags *flag.FlagSet) {
 	flags.StringVar(&x.types, "types", "", `the types of some columns of a new table, as in '{"zip": "text"}'`)
 	flags.BoolVar(&x.allText, "all-varchar", false, "infer no types, and load texts as they are")
 	flags.BoolVar(&x.keepLines, "keep-lines", false, "load lines that have no values or repeat the header")
+	flags.BoolVar(&x.unescape, "unescape-formulas", false, "remove the apostrophes that export --escape-formulas has added")
 	flags.StringVar(&x.decimalSeparator, "decimal-separator", "", ". or , where 1,234 is ambiguous")
 	flags.StringVar(&x.dateOrder, "date-order", "", "dmy or mdy where 01/02/2024 is ambiguous")
 	flags.Int64Var(&x.maxErrors, "max-errors", -1, "load nothing if more lines are rejected; -1 is no limit")
@@ -91,11 +96,14 @@ func (x *Import) Flags(flags *flag.FlagSet) {
 
 // Inspect reads the files to decide on the table and its columns. It changes nothing.
 func (x *Import) Inspect(ctx context.Context, conn *pgconn.PgConn, operands []string) (err error) {
-	x.session = session{ctx, conn}
+	x.session, x.profiles = session{ctx, conn}, map[string][]profile{}
 	if err := x.nameTable(operands); err != nil {
 		return err
 	}
 	if err := x.findFiles(operands); err != nil {
+		return err
+	}
+	if err := x.recognizeExport(); err != nil {
 		return err
 	}
 	x.Exists, err = x.chooseColumns()
@@ -142,12 +150,15 @@ func (x *Import) findFiles(operands []string) (err error) {
 		}
 		for i := 0; i < len(names) && x.format == "auto"; i++ {
 			name, err := files.Detect(x.Store, names[i])
+			if err == nil && name == "csv" {
+				err = x.refuseDatabase(names[i])
+			}
 			if err != nil {
 				return err
 			}
 			detected[name] = files.Redacted(names[i])
 		}
-		x.patterns = append(x.patterns, pattern)
+		x.patterns, x.names = append(x.patterns, pattern), append(x.names, names...)
 	}
 	if len(detected) > 1 {
 		return fmt.Errorf("the files %q have different formats", slices.Sorted(maps.Values(detected)))
@@ -167,28 +178,34 @@ func (x *Import) checkFlags() error {
 		return errors.New("--decimal-separator takes a point or a comma")
 	case x.dateOrder != "" && x.dateOrder != "dmy" && x.dateOrder != "mdy":
 		return errors.New("--date-order takes dmy or mdy")
+	case x.unescape && x.format != "csv":
+		return errors.New("--unescape-formulas applies only to CSV")
 	case x.decimalSeparator+x.dateOrder != "" && (!x.tabular() || x.allText):
 		return errors.New("--decimal-separator and --date-order apply only to CSV and xlsx, without --all-varchar")
 	}
 	return x.options.Check("format "+x.format, files.OptionsOf(files.Formats[x.format]))
 }
 
-func (x *Import) open(columns []format.Column) (err error) {
-	r := format.Request{Columns: columns, Options: maps.Clone(x.options), Interrupt: x.interrupt, Reject: x.reject}
+func (x *Import) request(columns []format.Column) format.Request {
+	r := format.Request{Columns: columns, Options: maps.Clone(x.options), Interrupt: x.interrupt, Reject: x.reject, Verbatim: x.verbatim}
 	if r.Options["union_by_name"] = "true"; x.tabular() {
 		r.Options["all_varchar"] = "true"
 	} else if x.format == "json" && columns == nil {
 		r.Options["sample_size"] = "-1"
 	}
-	if x.source, err = files.Open(x.Store, "read_"+x.format, x.patterns, r); err == nil && len(x.source.Columns()) == 0 {
-		return errors.New("no record with columns could be read")
+	return r
+}
+
+func (x *Import) open(columns []format.Column) (err error) {
+	if x.source, err = files.Open(x.Store, "read_"+x.format, x.patterns, x.request(columns)); err == nil && len(x.source.Columns()) == 0 {
+		return errors.New("no record with columns could be read; the file is empty, or has only invalid records")
 	}
 	return err
 }
 
 // chooseColumns decides on the columns and their types, and reports whether the table exists.
 func (x *Import) chooseColumns() (exists bool, err error) {
-	if err := x.open(nil); err != nil {
+	if err := x.open(x.emptyColumns); err != nil {
 		return false, err
 	}
 	x.total = x.source.Rows()
@@ -212,7 +229,7 @@ func (x *Import) jsonColumns() []format.Column {
 		switch read := &columns[c.index]; {
 		case c.sqlType == "json" || c.sqlType == "jsonb":
 			read.Type = types.JSON
-		case c.category == "A":
+		case c.nested != nil:
 			read.Type = types.JSONB
 		default:
 			read.Type = types.Text

@@ -3,6 +3,7 @@ package clientcopy
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -31,7 +32,6 @@ type loader struct {
 	*Import
 	scanner      *files.Scanner
 	sent         []sentBatch // in the current COPY
-	read         int64
 	done         bool
 	skipped      map[string]int64 // lines, by the reason
 	buffer, text []byte
@@ -60,7 +60,20 @@ func (x *Import) load() error {
 	if x.Loaded == 0 && x.Rejected > 0 {
 		return errors.New("all lines were rejected")
 	}
-	return nil
+	return x.balance()
+}
+
+// balance checks that every record is accounted for. Only the table's own code may drop a row without rejecting it.
+func (x *Import) balance() error {
+	if x.Filtered = x.Read - x.Loaded - x.Rejected - x.Skipped; x.Filtered == 0 {
+		return nil
+	}
+	filters, err := x.query(`SELECT 1 FROM pg_class c WHERE (oid = $1::regclass OR oid IN (SELECT relid FROM pg_partition_tree($1::regclass)))
+		AND (relkind = 'f' OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgconstraint = 0))`, x.Table)
+	if err == nil && (filters == nil || x.Filtered < 0) {
+		err = fmt.Errorf("the counts do not add up: read %d, loaded %d, rejected %d, skipped %d", x.Read, x.Loaded, x.Rejected, x.Skipped)
+	}
+	return err
 }
 
 func (l *loader) copyChunk() error {
@@ -88,10 +101,12 @@ func (l *loader) writeChunk(out io.Writer) error {
 			return err
 		}
 		sent := sentBatch{before: lines, origin: l.scanner.Origins()}
+		l.enterFile(sent.origin)
 		l.buffer = l.buffer[:0]
 		for row := range b.N {
 			if why := l.notData(b, row, sent.origin); why != "" {
 				l.skipped[why]++
+				l.Skipped++
 				continue
 			}
 			if sent.rows, err = append(sent.rows, int32(row)), l.appendRow(b, row); err != nil {
@@ -101,8 +116,8 @@ func (l *loader) writeChunk(out io.Writer) error {
 		if _, err := out.Write(l.buffer); err != nil {
 			return err
 		}
-		l.sent, lines, l.read = append(l.sent, sent), lines+len(sent.rows), l.read+int64(b.N)
-		l.Reporter.Progress("loading ", l.read, l.total)
+		l.sent, lines, l.Read = append(l.sent, sent), lines+len(sent.rows), l.Read+int64(b.N)
+		l.Reporter.Progress("loading ", l.Read, l.total)
 	}
 	return nil
 }
@@ -115,15 +130,19 @@ func (l *loader) value(c *column, v *vector.Vector, row int) (text []byte, null 
 		text = c.normalize(v.Bytes(row))
 		null = text == nil
 	case v.Type == types.Text:
-		text = v.Bytes(row)
-		null = len(text) == 0 && l.tabular() && c.category != "" && c.category != "S"
-	case v.Type == types.JSONB && c.category == "A":
-		text = []byte(format.Literal(types.TextArray, v.Bytes(row)))
+		if text = v.Bytes(row); l.unescape {
+			text = []byte(l.unescaped(string(text)))
+		}
+		null = len(text) == 0 && l.tabular() && !c.hasEmpty
+	case v.Type == types.JSONB && c.nested != nil:
+		text = []byte(format.Literal(c.nested, v.Bytes(row)))
 	default:
 		if l.text, err = pgformat.Text(l.text[:0], nil, v, row); err != nil {
 			return nil, false, err
 		}
-		text = l.text
+		if text = l.text; v.Type.IsArray() && c.nested != nil && c.nested.IsArray() {
+			replaceDelimiter(text, c.nested.Elem.Delim)
+		}
 	}
 	return text, null, nil
 }

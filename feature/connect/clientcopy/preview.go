@@ -24,6 +24,7 @@ func (x *Import) Sample(limit int) (rows [][]*string, _ error) {
 		if b == nil {
 			return rows, err
 		}
+		x.enterFile(l.scanner.Origins())
 		for i := range b.N {
 			if l.notData(b, i, l.scanner.Origins()) != "" {
 				continue

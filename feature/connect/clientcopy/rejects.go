@@ -21,7 +21,13 @@ type rejects struct {
 
 // reject implements format.Request.Reject. A wrong encoding is the fault of the file, and not of a line.
 func (x *Import) reject(bad format.Rejected) error {
+	if x.loading {
+		x.Read++
+	}
 	if slices.Contains(x.excluded, bad.Line) {
+		if x.loading {
+			x.Skipped++
+		}
 		return nil
 	}
 	if bad.Err.Code == pgerr.CharacterNotInRepertoire && x.options["encoding"] == "" && strings.ToValidUTF8(bad.Text, "") != bad.Text {

@@ -81,7 +81,9 @@ var (
 	numericDate = regexp.MustCompile(`^(\d\d?)[-./](\d\d?)[-./](\d{4}|\d\d)$`)
 	shortYear   = regexp.MustCompile(`^(\d\d?/\d\d?/|\d\d[-.]\d\d[-.])\d\d\b`)
 	dayOrMonth  = regexp.MustCompile(`^((0?[1-9]|1[0-2])[-./ ]+){2}\d\d`)
-	dateLayouts = []string{"2006-1-2", "2006/1/2", "2006.01.02", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006"}
+	dateLayouts = []string{"2006-1-2", "2006/1/2", "2006.01.02", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006",
+		"Jan 2 2006", "January 2 2006", "Jan. 2, 2006", "Jan. 2 2006", "Jan-2-2006", "2/Jan/2006", "2006-Jan-2", "2 Jan, 2006", "2 January, 2006",
+		"Mon Jan 2 2006", "Mon, Jan 2, 2006", "Mon, 2 Jan 2006", "Monday, January 2, 2006", "Monday, 2 January 2006"}
 )
 
 // date converts a date, a time, or both.
@@ -109,13 +111,4 @@ func (s spelling) date(text string) []byte {
 		}
 	}
 	return nil
-}
-
-// meansNull reports whether a trimmed text is a usual way to leave out a number or date.
-func meansNull(text []byte) bool {
-	switch string(text) {
-	case "", "NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", `\N`, "-", "–", "—":
-		return true
-	}
-	return false
 }

@@ -26,10 +26,12 @@ type column struct {
 	sqlType  string
 	category string // typcategory, or "" if the type is inferred
 
-	profile  *profile // of a text that may be a number, date or Boolean
-	typed    bool     // it is one
-	spelling spelling
-	integer  bool // the type is given, and is an integer
+	profile *profile // of a text that may be a number, date or Boolean, in the current file
+	typed   bool     // it is one
+	integer bool     // the type is given, and is an integer
+
+	nested   *types.Type // the structure of a given type that files have as lists or objects
+	hasEmpty bool        // the empty string is a value of the given type
 }
 
 func isInteger(name string) bool { return name == "smallint" || name == "integer" || name == "bigint" }
@@ -73,6 +75,9 @@ func (x *Import) findColumns() (exists bool, err error) {
 		if x.tabular() && x.source.Columns()[c.index].Type == types.Text && strings.Contains("NDB", c.category) && !x.allText {
 			c.profile = &profile{}
 		}
+		if err == nil {
+			err = x.describeType(c)
+		}
 	}
 	return exists, err
 }
@@ -88,7 +93,7 @@ func (x *Import) newColumns() error {
 			x.notef("%q is the name of a system column, and becomes %q", c.Name, c.Name+"_")
 			c.Name += "_"
 		}
-		if x.allText {
+		if c.Name = x.unescaped(c.Name); x.allText {
 			c.Type, c.Mod = types.Text, -1
 		}
 		x.columns = append(x.columns, &column{index: i, name: c.Name, sqlType: pgformat.TypeName(c.Type, c.Mod)})

@@ -31,10 +31,14 @@ func (t *table) headerEvidence(list []record) evidence {
 	for _, r := range list[1:] {
 		t.narrow(below, r)
 	}
-	names, irregular, seen := list[0].filled() > 0, false, map[string]bool{}
+	names, irregular, nullWord, seen := list[0].filled() > 0, false, false, map[string]bool{}
 	for c, v := range first {
 		name, kinds, typed := string(bytes.TrimSpace(v.text)), guess.Of(v.text, t.point), below[c] != guess.Any && below[c] != 0
 		null := t.null(v.text, v.quoting != bare)
+		if typed && name != "" && guess.MeansNull([]byte(name)) { // other columns decide; NA may also be a name
+			nullWord = true
+			continue
+		}
 		if typed && !null && kinds&below[c] == 0 && (name != "" || c == 0) {
 			return sureHeader
 		}
@@ -43,7 +47,7 @@ func (t *table) headerEvidence(list []record) evidence {
 		irregular = irregular || name == "" || seen[name]
 		seen[name] = true
 	}
-	if !names || irregular && matches == 0 && (t.request.Columns != nil && !t.request.Partial || recurs(list)) {
+	if !names || nullWord && matches == 0 || irregular && matches == 0 && (t.request.Columns != nil && !t.request.Partial || recurs(list)) {
 		return noHeader
 	}
 	return likelyHeader

@@ -43,6 +43,9 @@ func (o *opener) open() (format.Table, error) {
 	if o.lines, err = lines.Open(f, r.Options["encoding"]); err != nil {
 		return nil, err
 	}
+	if r.Verbatim {
+		o.lines.Padding = ""
+	}
 	o.tracer = o.lines.Trace(r)
 	for size, given := lines.SampleBytes, o.dialect; len(o.head) < 2 && !o.all; size *= 2 {
 		o.dialect = given
@@ -118,7 +121,7 @@ func (o *opener) empty() error {
 		o.advance(bytes.IndexByte(o.sample, o.end) + 1)
 	}
 	switch {
-	case len(bytes.TrimSpace(o.sample)) > 0:
+	case len(bytes.TrimSpace(bytes.Trim(o.sample, string(o.end)))) > 0:
 		return o.lines.Errorf(o.lines.Offset(o.offset), pgerr.BadCopyFileFormat, "a value from here on has no end")
 	case o.request.Partial:
 	case o.request.Columns == nil:

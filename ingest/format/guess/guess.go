@@ -1,5 +1,6 @@
 // Package guess finds the types that texts of a file have, and reads them. It takes what means the same to everybody: numbers
-// with a point, ISO dates, true and false. Anything else is text, also numbers that begin with a zero, as postal codes do.
+// with a point, ISO dates, true and false. Anything else is text, also numbers that begin with a zero, as postal codes do,
+// and codes such as 12E3, unless another number of the column has a point or a sign.
 //
 // Invariant: Read reads a text as a type if, and only if, Of says that it may have that type. So a column is the same whichever
 // of its values were looked at first.
@@ -28,6 +29,9 @@ const (
 	Timestamp
 	TimestampTZ
 	decimal // a number that people write; not one with an exponent, or with all digits of a double
+	// Code is a number without point or sign, which may as well be an identifier. Clear it where the format says that it is a number.
+	Code
+	usual // a number that is not like 12E3
 	// Any is the set before a text was seen.
 	Any = 1<<iota - 1
 )
@@ -37,7 +41,7 @@ var byKind = []*types.Type{types.BoolType, types.Int8, types.NumericType, types.
 // Type is the best type for texts, which is text if they have no other in common, or if there are none. Numbers keep all their digits.
 func (k Kinds) Type() *types.Type {
 	switch {
-	case k == Any:
+	case k == Any, k&(Code|usual) == Code:
 		return types.Text
 	case k&(Float|decimal) == Float:
 		return types.Float8
@@ -66,7 +70,10 @@ func Of(text []byte, point byte) Kinds {
 		return 0
 	}
 	if n, ok := scan(text, point); ok {
-		return n.kinds(text, point)
+		if k := n.kinds(text, point); k != 0 {
+			return k | n.shape(text)
+		}
+		return 0
 	}
 	if _, ok := date(text); ok {
 		return Date | Timestamp
@@ -144,4 +151,13 @@ func truth(text []byte) (value, ok bool) {
 		return false, bytes.EqualFold(text, []byte("false"))
 	}
 	return false, false
+}
+
+// MeansNull reports whether a trimmed text is a usual way to leave out a number or date.
+func MeansNull(text []byte) bool {
+	switch string(text) {
+	case "", "NA", "N/A", "n/a", "#N/A", "NULL", "null", "None", `\N`, "-", "–", "—":
+		return true
+	}
+	return false
 }

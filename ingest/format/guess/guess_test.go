@@ -15,6 +15,7 @@ func TestTypes(t *testing.T) {
 		"0": types.Int8, "-7": types.Int8, " 12 ": types.Int8, "9223372036854775807": types.Int8, "9223372036854775808": types.NumericType,
 		"1.50": types.NumericType, ".5": types.NumericType, "0.1234567890123456789": types.NumericType,
 		"1e5": types.Float8, "1e99999": types.Text, "0.30000000000000004": types.Float8, "nan": types.Float8, "-Infinity": types.Float8,
+		"12E3": types.Text, "0e12": types.Text, "1.2E3": types.Float8, "12E+3": types.Float8,
 		"true": types.BoolType, "False": types.BoolType, "t": types.Text, "yes": types.Text,
 		"2024-02-29": types.Date, "2023-02-29": types.Text, "31.01.2024": types.Text, "01/02/2024": types.Text,
 		"12:30": types.Time, "12:30:01.5": types.Time, "25:00": types.Text,

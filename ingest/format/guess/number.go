@@ -122,6 +122,17 @@ func (n number) kinds(text []byte, point byte) Kinds {
 	return k
 }
 
+// shape tells codes from scientific notation, which has a point, a sign, or the form 1e5.
+func (n number) shape(text []byte) Kinds {
+	switch {
+	case n.fraction > 0 || text[0] == '-' || n.exponent && bytes.ContainsAny(text, "+-"):
+		return usual
+	case n.exponent && (text[1] != 'e' || text[0] == '0'):
+		return Code
+	}
+	return Code | usual
+}
+
 // special tells the numbers that are none.
 func special(text []byte) bool {
 	negative := len(text) > 0 && text[0] == '-'

@@ -229,7 +229,7 @@ func (s *seen) note(value []byte) {
 		s.kinds &= guess.Of(content, '.') & moments
 	default:
 		s.bare = true
-		s.kinds &= guess.Of(value, '.') &^ moments
+		s.kinds &= guess.Of(value, '.') &^ (moments | guess.Code)
 	}
 }
 

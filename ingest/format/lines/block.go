@@ -157,7 +157,7 @@ func (b *Blocks) following() ([]byte, int64, error) {
 			if text = bytes.TrimRight(text, b.s.Padding); len(text) == 0 {
 				return nil, 0, nil
 			}
-			text = append(text, b.s.stop)
+			text = append(bytes.TrimSuffix(text, []byte{b.s.stop}), b.s.stop)
 			if at, ok := b.s.cut(text, 0, len(text)); !ok && !b.s.Tolerant {
 				return nil, 0, b.s.unclosed(b.at + int64(at))
 			}

@@ -35,7 +35,7 @@ type Cut func(text []byte, from, limit int) (next int, ok bool)
 type Source struct {
 	// BlockSize is how much is read at once; tests have small blocks.
 	BlockSize int64
-	// Padding has the bytes that are ignored at the end of the file.
+	// Padding has the bytes that are ignored at the end of the file. Without any, the file is read as a stream.
 	Padding string
 	// Tolerant passes a value without an end on to the reader, which rejects its line.
 	Tolerant bool
@@ -82,7 +82,7 @@ func Open(f *format.File, encoding string) (*Source, error) {
 // Begin says where the records begin in the sample, what ends a line, and how records are cut.
 func (s *Source) Begin(at int, stop byte, cut Cut) error {
 	s.start = max(s.Offset(at), s.resume.Offset)
-	s.stop, s.cut, s.plain, s.end = stop, cut, s.decode == nil && !s.file.Packed(), s.file.Size
+	s.stop, s.cut, s.plain, s.end = stop, cut, s.decode == nil && !s.file.Packed() && s.Padding != "", s.file.Size
 	s.mu.starts = []int64{s.start}
 	var tail [512]byte
 	for s.plain && s.end > s.start {

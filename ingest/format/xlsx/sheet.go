@@ -85,7 +85,9 @@ func (s *sheet) nextRow() bool {
 			decode.Failf("row %d follows row %d", row, s.row)
 		}
 		s.row = row
-		s.readCells()
+		if s.readCells(); s.exported {
+			return true
+		}
 	}
 	return len(s.cells) > 0
 }
@@ -102,7 +104,7 @@ func (s *sheet) readCells() {
 		if previous = column; !s.area.has(column, s.row) {
 			continue
 		}
-		if text := s.readCell(column); text != "" {
+		if text := s.readCell(column); text != "" || s.exported {
 			s.cells, size = append(s.cells, cell{column, text}), size+len(text)
 		}
 	}
@@ -169,10 +171,14 @@ func (s *sheet) writeRow() {
 				WithHint("Choose the columns, as in range => '%s:%s'.", columnName(s.area.left), columnName(s.area.right)))
 		}
 		s.out.WriteString(strings.Repeat(",", c.column-column))
-		if column = c.column; strings.ContainsAny(c.text, "\",\r\n\x1a\x1e") {
+		if column = c.column; c.text == "" || strings.ContainsAny(c.text, "\",\r\n\x1a\x1e") {
 			c.text = `"` + strings.ReplaceAll(c.text, `"`, `""`) + `"`
 		}
 		s.out.WriteString(c.text)
 	}
 	s.out.WriteString(strings.Repeat(",", s.area.right-column))
+	if s.exported { // the last row may be a single null
+		s.out.WriteByte(lines.RecordSeparator)
+		s.written++
+	}
 }

@@ -90,7 +90,7 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (f
 		names[i] = vector.New(types.Text, 1)
 		names[i].SetString(0, c.Name)
 	}
-	return w, w.writeRow(names, 0)
+	return w, cmp.Or(w.archive.SetComment(exportComment), w.writeRow(names, 0))
 }
 
 func (w *writer) Write(b *vector.Batch) (err error) {

@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"cmp"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -27,15 +28,16 @@ func (Format) Options() []string {
 }
 
 type workbook struct {
-	file    *format.File
-	request *format.Request
-	archive *zip.Reader
-	sheet   string // the name of its part
-	area    area
-	epoch04 bool // dates count from 1904
-	styles  []style
-	strings format.Buffer
-	ends    []int32 // of the shared strings, after a 0
+	file     *format.File
+	request  *format.Request
+	archive  *zip.Reader
+	sheet    string // the name of its part
+	area     area
+	exported bool // see IsExport
+	epoch04  bool // dates count from 1904
+	styles   []style
+	strings  format.Buffer
+	ends     []int32 // of the shared strings, after a 0
 }
 
 // Open implements format.Format.
@@ -58,12 +60,26 @@ func (Format) Open(f *format.File, r *format.Request) (_ format.Table, err error
 	if w.archive, err = f.Archive(); err != nil {
 		return nil, err
 	}
+	if w.exported = w.archive.Comment == exportComment && r.Options["header"]+r.Options["skip"]+r.Options["range"] == ""; w.exported {
+		r = new(*r)
+		r.Options = format.Options{"header": "true", "skip": "0"}
+		maps.Copy(r.Options, w.request.Options)
+	}
 	if err := decode.Catch(w.load); err != nil {
 		return nil, f.Wrap(err)
 	}
 	records := *f
 	records.Generate = func() (io.ReadCloser, error) { return io.NopCloser(&sheet{workbook: w}), nil }
 	return csv.OpenRecords(&records, r)
+}
+
+// exportComment is the ZIP comment of a workbook that Write has given a header. Spreadsheet programs drop it when they save.
+const exportComment = "Datapunk table"
+
+// IsExport reports whether a workbook is as Write has left it. Its empty strings and rows without values are data.
+func IsExport(f *format.File) bool {
+	archive, err := f.Archive()
+	return err == nil && archive.Comment == exportComment
 }
 
 // scan opens a part. It holds nothing but memory, and need not be closed.
@@ -100,35 +116,48 @@ func (w *workbook) load() {
 		decode.Must(pgerr.Unsupported("the xlsb format"))
 	}
 	parts := w.relationships(main)
-	w.chooseSheet(w.scan(main), parts)
+	sheets := w.listSheets(w.scan(main), parts)
 	if name := parts["/styles"]; name != "" {
 		w.styles = readStyles(w.scan(name))
 	}
 	if name := parts["/sharedStrings"]; name != "" {
 		w.readStrings(w.scan(name))
 	}
-	if !w.area.given {
+	if w.chooseSheet(sheets); !w.area.given {
 		w.findColumns()
 	}
 }
 
-// chooseSheet selects the requested sheet, or the first visible one.
-func (w *workbook) chooseSheet(s *scanner, parts map[string]string) {
-	wanted := w.request.Options["sheet"]
-	var visible []string
+type sheetEntry struct {
+	name, part string
+	visible    bool
+}
+
+func (w *workbook) listSheets(s *scanner, parts map[string]string) (sheets []sheetEntry) {
 	for s.next() {
 		if s.starts("workbookPr") && slices.Contains([]string{"1", "true"}, s.attribute("date1904")) {
 			w.epoch04 = true
 		}
-		name, part := s.attribute("name"), parts[s.attribute("id")]
-		if !s.starts("sheet") || strings.Contains(part, "chartsheets/") {
-			continue
+		if part := parts[s.attribute("id")]; s.starts("sheet") && !strings.Contains(part, "chartsheets/") {
+			sheets = append(sheets, sheetEntry{s.attribute("name"), part, cmp.Or(s.attribute("state"), "visible") == "visible"})
 		}
-		if cmp.Or(s.attribute("state"), "visible") == "visible" {
-			visible = append(visible, name)
+	}
+	return sheets
+}
+
+// chooseSheet selects the requested sheet, or the first visible one that has values.
+func (w *workbook) chooseSheet(sheets []sheetEntry) {
+	wanted, found := w.request.Options["sheet"], false
+	var visible, empty []string
+	for _, s := range sheets {
+		if s.visible {
+			visible = append(visible, s.name)
 		}
-		if w.sheet == "" && (strings.EqualFold(name, wanted) || wanted == "" && visible != nil) {
-			w.sheet = part
+		if !found && (strings.EqualFold(s.name, wanted) || wanted == "" && s.visible) {
+			w.sheet = s.part
+			if found = w.area.given || (&sheet{workbook: w}).nextRow(); !found {
+				empty = append(empty, s.name)
+			}
 		}
 	}
 	switch {
@@ -136,8 +165,10 @@ func (w *workbook) chooseSheet(s *scanner, parts map[string]string) {
 		decode.Failf("it has no visible sheet")
 	case w.sheet == "":
 		decode.Must(pgerr.Newf(pgerr.UndefinedObject, "there is no sheet \"%s\"", wanted).WithDetail("Its sheets are %q.", visible))
-	case wanted == "" && len(visible) > 1 && w.request.Notice != nil:
-		w.request.Notice(w.file.Errorf(pgerr.SuccessfulCompletion, "only the first of the sheets %q is read", visible).
+	case !found && w.request.Columns == nil && !w.request.Partial:
+		decode.Failf("sheet \"%s\" is empty", empty[0])
+	case wanted == "" && len(visible) > len(empty)+1 && w.request.Notice != nil:
+		w.request.Notice(w.file.Errorf(pgerr.SuccessfulCompletion, "only the first of the sheets %q is read", visible[len(empty):]).
 			WithHint("Choose one with sheet => 'name'."))
 	}
 }
@@ -160,7 +191,9 @@ func (w *workbook) findColumns() {
 	const sampleRows = 1000
 	left, right := maxColumns, 0
 	for s, n := (&sheet{workbook: w}), 0; n < sampleRows && s.nextRow(); n++ {
-		left, right = min(left, s.cells[0].column), max(right, s.cells[len(s.cells)-1].column)
+		if len(s.cells) > 0 {
+			left, right = min(left, s.cells[0].column), max(right, s.cells[len(s.cells)-1].column)
+		}
 	}
 	w.area.left, w.area.right = left, right
 }
