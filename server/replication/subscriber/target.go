@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
@@ -191,7 +192,7 @@ func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 	default:
 		return "INSERT INTO " + t.name.sql() + " (" + strings.Join(names, ", ") + ") OVERRIDING SYSTEM VALUE VALUES (" + strings.Join(values, ", ") + ")", params
 	}
-	conditions := []string{"true"}
+	conditions, sought := []string{"true"}, map[string]string{}
 	for _, place := range t.key {
 		c := t.columns[place]
 		name, value := format.QuoteIdent(c.Name), param(c)
@@ -199,8 +200,9 @@ func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 		if !t.unique && !c.NotNull {
 			equal = "(" + equal + " OR " + name + " IS NOT DISTINCT FROM NULL AND " + value + " IS NOT DISTINCT FROM NULL)"
 		}
-		conditions = append(conditions, equal)
+		conditions, sought[c.Name] = append(conditions, equal), value
 	}
+	conditions = append(conditions, t.rowHashConditions(sought)...)
 	where := strings.Join(conditions, " AND ")
 	switch { // of several rows that are alike, the publisher has changed one
 	case t.unique:
@@ -210,6 +212,28 @@ func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 		where = "ctid = (SELECT ctid FROM " + t.only() + " WHERE " + where + " LIMIT 1)"
 	}
 	return sql + " WHERE " + where, params
+}
+
+// rowHashPrefix begins the name of an index on hash_record_extended(ROW(…), 0). It finds the rows
+// of a table without a key, whatever their nulls and sizes. datapunk import creates such indexes.
+const rowHashPrefix = "datapunk_row_hash_"
+
+// rowHashConditions returns the condition for a row hash index, given the parameters by column name.
+func (t *target) rowHashConditions(sought map[string]string) []string {
+	for _, oid := range t.table.Indexes {
+		index := t.catalog.Relation(oid)
+		if t.unique || !strings.HasPrefix(index.Name, rowHashPrefix) {
+			continue
+		}
+		var names, values []string
+		for _, n := range token.Columns(index.Index.Keys[0].Expr) {
+			if c := &t.table.Columns[max(n, 1)-1]; sought[c.Name] != "" {
+				names, values = append(names, format.QuoteIdent(c.Name)), append(values, sought[c.Name])
+			}
+		}
+		return []string{fmt.Sprintf("hash_record_extended(ROW(%s), 0) = hash_record_extended(ROW(%s), 0)", strings.Join(names, ", "), strings.Join(values, ", "))}
+	}
+	return nil
 }
 
 // equal is the condition that a column has a value.

@@ -137,6 +137,7 @@ func (r *round) open() (Session, error) {
 		return nil, errAgain
 	}
 	s, err := r.Open(owner, database, map[string]string{"session_replication_role": "replica", "search_path": `""`, "row_security": "off",
+		"enable_seqscan":     "off", // a plan that was made for an empty table must still use its index
 		"synchronous_commit": cmp.Or(r.subscription.Commit, "off"), "client_encoding": "UTF8", "statement_timeout": "0",
 		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 	if err == nil {
