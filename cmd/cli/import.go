@@ -6,43 +6,25 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"datapunk/cmd/dbimport"
 	"datapunk/cmd/fileio"
 	"datapunk/feature/connect/clientcopy"
 )
 
-// importer imports a kind of source other than data files. It parses all arguments itself.
-type importer struct {
-	accepts func(source string) bool
-	run     func(args []string) error
-}
-
-var importers = []importer{{dbimport.Accepts, importDatabase}}
-
 // exitRejected is the status of an import that has committed, but without some rows.
 const exitRejected = 3
 
-// importCommand chooses the importer by the first argument that is not a flag or the value of --url.
 func importCommand(args []string) error {
-	for i, arg := range args {
-		if strings.HasPrefix(arg, "-") || i > 0 && strings.TrimLeft(args[i-1], "-") == "url" {
-			continue
-		}
-		if k := slices.IndexFunc(importers, func(x importer) bool { return x.accepts(arg) }); k >= 0 {
-			return importers[k].run(args)
-		}
+	if namesDatabase(args) {
+		return importDatabase(args)
 	}
 	x := &fileio.Import{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
 	err := runFileCommand("import for files", args, x)
 	if request, ok := errors.AsType[helpRequest](err); ok {
-		for _, other := range importers {
-			request.sets = append(request.sets, flagSets(other.run)...)
-		}
+		request.sets = append(request.sets, flagSets(importDatabase)...)
 		return request
 	}
 	if err == nil && x.Rejected > 0 {

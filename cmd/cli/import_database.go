@@ -2,8 +2,11 @@ package cli
 
 import (
 	"errors"
+	"flag"
 	"fmt"
+	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"datapunk/cmd/dbimport"
@@ -11,9 +14,28 @@ import (
 	"datapunk/feature/connect/clientcopy"
 )
 
+// namesDatabase reports whether the source is a database or a dump. Standard input is one unless there is a flag for files, such as --table.
+func namesDatabase(args []string) bool {
+	flags := flag.NewFlagSet("", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.String("url", "", "")
+	new(dbimport.Import).Flags(flags)
+	if operands, err := fileio.ParseFlags(flags, args); err == nil {
+		return slices.Equal(operands, []string{"-"}) || slices.ContainsFunc(operands, dbimport.Accepts)
+	}
+	found := false
+	for i, arg := range args {
+		if name, _, _ := strings.Cut(arg, "="); name == "--format" || name == "-format" {
+			return false
+		}
+		found = found || !strings.HasPrefix(arg, "-") && (i == 0 || strings.TrimLeft(args[i-1], "-") != "url") && dbimport.Accepts(arg)
+	}
+	return found
+}
+
 func importDatabase(args []string) error {
-	x := &dbimport.Import{Out: os.Stdout}
-	flags := newFlags("import for postgres://…, mysql://… and FILE.sql[.gz]")
+	x := &dbimport.Import{In: os.Stdin, Out: os.Stdout}
+	flags := newFlags("import for postgres://…, mysql://…, dumps and SQLite files")
 	flags.StringVar(&x.Target, "url", nearby(), "the node and database, as psql would find them")
 	x.Flags(flags)
 	operands, err := fileio.ParseFlags(flags, args)

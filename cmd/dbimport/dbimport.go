@@ -1,4 +1,4 @@
-// Package dbimport is datapunk import for whole databases: PostgreSQL, MySQL and MariaDB servers, and files of mysqldump.
+// Package dbimport is datapunk import for whole databases: PostgreSQL, MySQL and MariaDB servers, SQLite files, and files of mysqldump.
 // It is an ordinary client of both sides, and makes the initial copy in one transaction of the target.
 package dbimport
 
@@ -20,12 +20,14 @@ import (
 
 // Import is one run of the command.
 type Import struct {
-	Target string // a connection string
+	Target string    // a connection string
+	In     io.Reader // for the source "-"
 	Out    io.Writer
 
 	follow, cutover, abandon, noVerify bool
 	schema, pgDump, subscribeTo        string
 	timeout                            time.Duration
+	filter                             filter
 
 	ctx        context.Context
 	target     *session
@@ -39,16 +41,18 @@ type Import struct {
 
 // Accepts reports whether an operand names a database or a dump.
 func Accepts(source string) bool {
-	return regexp.MustCompile(`^(postgres|postgresql|mysql|mariadb)://|(?i)\.sql(\.gz)?$`).MatchString(source) || hasDumpHeader(source)
+	return regexp.MustCompile(`^(postgres|postgresql|mysql|mariadb)://|(?i)\.sql(\.(gz|zst|bz2|xz|lz4|zip))?$`).MatchString(source) ||
+		isDatabaseFile(source)
 }
 
 // Flags defines the options.
 func (x *Import) Flags(f *flag.FlagSet) {
+	x.filter.flags(f)
 	f.BoolVar(&x.follow, "follow", false, "keep applying the source's changes after the copy, or resume that")
 	f.BoolVar(&x.cutover, "cutover", false, "end --follow: catch up, set sequences, verify and clean up")
 	f.BoolVar(&x.abandon, "abandon", false, "end --follow without catching up")
 	f.BoolVar(&x.noVerify, "no-verify", false, "do not compare row counts and checksums")
-	f.StringVar(&x.schema, "schema", "public", "the schema for the tables of MySQL")
+	f.StringVar(&x.schema, "schema", "public", "the schema for the tables of MySQL or SQLite")
 	f.StringVar(&x.pgDump, "pg-dump", "", "the pg_dump `program` (default: an installed one that is recent enough)")
 	f.StringVar(&x.subscribeTo, "source-address", "", "the `HOST:PORT` at which the node reaches PostgreSQL, if not that of the URL")
 	f.DurationVar(&x.timeout, "timeout", time.Minute, "the longest wait for a connection, a lock, an answer of MySQL, or progress in --cutover")
@@ -79,7 +83,7 @@ func (x *Import) Run(ctx context.Context, source string) error {
 	}
 	defer func() { x.target.close() }()
 	if !isServer {
-		return x.importDump(source)
+		return x.importFile(source)
 	}
 	u, err := parseSource(source)
 	if err != nil {

@@ -16,19 +16,19 @@ import (
 // target is a database to import into.
 type target struct {
 	*nodetest.Conn
-	t   *testing.T
-	url string
+	t          *testing.T
+	url, stdin string
 }
 
 func newTarget(t *testing.T, n *nodetest.Node, database string) target {
 	n.Run("CREATE DATABASE " + database)
 	url := n.URL("postgres", database)
-	return target{nodetest.Connect(t, url+"&timezone=UTC"), t, url}
+	return target{nodetest.Connect(t, url+"&timezone=UTC"), t, url, ""}
 }
 
 func (d target) try(ctx context.Context, source string, args ...string) (string, error) {
 	var out strings.Builder
-	x, flags := &dbimport.Import{Target: d.url, Out: &out}, flag.NewFlagSet("", flag.PanicOnError)
+	x, flags := &dbimport.Import{Target: d.url, In: strings.NewReader(d.stdin), Out: &out}, flag.NewFlagSet("", flag.PanicOnError)
 	x.Flags(flags)
 	_ = flags.Parse(args)
 	err := x.Run(ctx, source)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/ingest/binlog"
+	"datapunk/ingest/format"
 	"datapunk/ingest/mysqldump"
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqlschema"
@@ -32,20 +32,16 @@ type dump struct {
 	sequences               []mysqllex.Name
 }
 
-func (x *Import) importDump(path string) error {
-	return x.retryUntranslated(func() error { return x.loadDump(path) })
+func (x *Import) importDump(file *format.File) error {
+	return x.retryUntranslated(func() error { return x.loadDump(file) })
 }
 
-func (x *Import) loadDump(path string) error {
-	file, err := os.Open(path)
+func (x *Import) loadDump(file *format.File) error {
+	in, err := file.Stream()
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	in, err := decompress(file)
-	if err != nil {
-		return err
-	}
+	defer in.Close()
 	d := &dump{loader: x.newLoader(), in: mysqldump.NewReader(in)}
 	d.translation.Place("", x.schema)
 	for err = x.target.exec("BEGIN"); err == nil; {
@@ -58,9 +54,11 @@ func (x *Import) loadDump(path string) error {
 		err = fmt.Errorf("%w\n  Dump with --default-character-set=utf8mb4, or begin the file with SET NAMES", err)
 	}
 	if err != nil {
-		return fmt.Errorf("%s, at or before line %d: %w", path, d.in.Line, err)
+		return fmt.Errorf("%s, at or before line %d: %w", file.Name, d.in.Line, err)
+	} else if err := x.filter.check(len(d.translation.Tables)); err != nil {
+		return err
 	} else if len(d.translation.Tables) == 0 {
-		return fmt.Errorf("%s has no CREATE TABLE of MySQL", path)
+		return fmt.Errorf("%s has no CREATE TABLE of MySQL", file.Name)
 	}
 	if err := d.finish(); err != nil {
 		return err
@@ -141,6 +139,7 @@ func (d *dump) define(s mysqllex.Tokens) error {
 	}
 	name, actions := rest.Name(d.database)
 	switch command, t := strings.ToLower(s.Value(0))+" "+kind, d.translation.Table(name); {
+	case d.leavesOut(kind, name, actions):
 	case command == "create table":
 		t, err := d.translation.CreateTable(d.database, s)
 		if err != nil {
@@ -166,11 +165,25 @@ func (d *dump) define(s mysqllex.Tokens) error {
 	return nil
 }
 
+// leavesOut reports whether a definition is of a table or view that the filter does not select.
+func (d *dump) leavesOut(kind string, name mysqllex.Name, rest mysqllex.Tokens) bool {
+	switch kind {
+	case "view":
+		return !d.filter.wantsView(name.Database, name.Table)
+	case "index", "trigger":
+		name, _ = rest.From(rest.Find("ON") + 1).Name(d.database)
+		fallthrough
+	case "table":
+		return !d.filter.wantsTable(name.Database, name.Table)
+	}
+	return false
+}
+
 // destination returns the converter for the rows of an INSERT, or nil if they are skipped.
 func (d *dump) destination(s mysqllex.Tokens) (*converter, error) {
 	name, rest := s[1:].Skip("IGNORE", "DELAYED", "LOW_PRIORITY", "INTO").Name(d.database)
 	t := d.translation.Table(name)
-	if d.inSystemDatabase() || slices.Contains(d.sequences, name) {
+	if d.inSystemDatabase() || slices.Contains(d.sequences, name) || !d.filter.wantsTable(name.Database, name.Table) {
 		return nil, nil
 	} else if t == nil {
 		return nil, fmt.Errorf("the dump has rows for table %s, but no CREATE TABLE", name.Table)

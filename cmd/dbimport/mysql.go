@@ -37,6 +37,9 @@ func (x *Import) importMySQL(a address) error {
 		return cmp.Or(err, errors.New("the target cannot apply changes: it is older than this command, or was built without connectors"))
 	}
 	following, err := m.takeOver()
+	if following && err == nil {
+		err = m.resumeFilter()
+	}
 	switch {
 	case err != nil:
 	case !following && !x.follow:
@@ -91,7 +94,7 @@ func (m *mysqlImport) list(source *binlog.Conn, types ...string) (names []mysqll
 	rows, err := source.Query("SHOW FULL TABLES")
 	slices.SortFunc(rows, slices.Compare)
 	for _, row := range rows {
-		if slices.Contains(types, row[1]) {
+		if m.selects(row[0], row[1]) && slices.Contains(types, row[1]) {
 			names = append(names, mysqllex.Name{Database: m.database, Table: row[0]})
 		}
 	}
@@ -116,13 +119,13 @@ func (m *mysqlImport) copyAll() error {
 
 func (m *mysqlImport) copyDatabase(source *binlog.Conn) error {
 	names, err := m.list(source, tableTypes...)
-	if err != nil {
+	if err := cmp.Or(err, m.filter.check(len(names))); err != nil {
 		return err
 	} else if names == nil {
 		return fmt.Errorf("database %s has no tables that this user may see", m.database)
 	}
 	if err = m.target.exec("BEGIN"); err == nil && m.follow {
-		err = m.startFollowing(source, names)
+		err = cmp.Or(m.startFollowing(source, names), m.storeFilter(source))
 	} else if err == nil {
 		err = source.Begin()
 	}
@@ -180,11 +183,13 @@ func (m *mysqlImport) readOtherObjects(source *binlog.Conn, to *mysqlschema.Sche
 	for _, name := range sequences {
 		m.report.Omitted("sequence "+name.Table, sequenceReason)
 	}
-	programs, programError := source.Query(`SELECT 'trigger', trigger_name FROM information_schema.triggers WHERE trigger_schema = DATABASE()
-		UNION ALL SELECT routine_type, routine_name FROM information_schema.routines WHERE routine_schema = DATABASE()
-		UNION ALL SELECT 'event', event_name FROM information_schema.events WHERE event_schema = DATABASE()`)
+	programs, programError := source.Query(`SELECT 'trigger', trigger_name, event_object_table FROM information_schema.triggers WHERE trigger_schema = DATABASE()
+		UNION ALL SELECT routine_type, routine_name, '' FROM information_schema.routines WHERE routine_schema = DATABASE()
+		UNION ALL SELECT 'event', event_name, '' FROM information_schema.events WHERE event_schema = DATABASE()`)
 	for _, row := range programs {
-		m.report.Omitted(strings.ToLower(row[0])+" "+row[1], routineReason)
+		if row[2] == "" || m.filter.wantsTable(m.database, row[2]) {
+			m.report.Omitted(strings.ToLower(row[0])+" "+row[1], routineReason)
+		}
 	}
 	rows, grantError := source.Query("SHOW GRANTS")
 	grants := fmt.Sprint(rows)

@@ -2,9 +2,14 @@
 
 package dbimport
 
-import "errors"
+import (
+	"errors"
 
-var errNoMySQL = errors.New("this binary was built with no_connect, and cannot import MySQL databases or dump files")
+	"datapunk/ingest/format"
+)
 
-func (x *Import) importDump(string) error   { return errNoMySQL }
-func (x *Import) importMySQL(address) error { return errNoMySQL }
+var errNoConnect = errors.New("this binary was built with no_connect, and cannot import MySQL or SQLite databases, or dump files")
+
+func (x *Import) importDump(*format.File) error  { return errNoConnect }
+func (x *Import) importSQLite(_, _ string) error { return errNoConnect }
+func (x *Import) importMySQL(address) error      { return errNoConnect }

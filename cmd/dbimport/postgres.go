@@ -18,6 +18,9 @@ type postgresImport struct {
 	address
 	source *session
 	name   string // of the publication, the slot and the subscription
+
+	excluded map[string]bool // the relations that the filter leaves out
+	baseline baseline
 }
 
 func (x *Import) importPostgres(a address) error {
@@ -90,6 +93,9 @@ const userRelations = ` FROM pg_class c JOIN pg_namespace n ON n.oid = c.relname
 		OR NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')) `
 
 func (p *postgresImport) tables() (tables []pgTable, _ error) {
+	if err := p.applyFilter(); err != nil {
+		return nil, err
+	}
 	rows, err := p.source.query(`SELECT format('%I.%I', nspname, relname),
 		(SELECT string_agg('"' || replace(attname, '"', '""') || '"', ', ' ORDER BY attnum) FROM pg_attribute
 			WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
@@ -104,7 +110,9 @@ func (p *postgresImport) tables() (tables []pgTable, _ error) {
 				AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND attnum = ANY (indkey))))` +
 		userRelations + "AND relkind = 'r' ORDER BY 1")
 	for _, row := range rows {
-		tables = append(tables, pgTable{row[0], row[1], row[2], row[3] == "t"})
+		if !p.excluded[row[0]] {
+			tables = append(tables, pgTable{row[0], row[1], row[2], row[3] == "t"})
+		}
 	}
 	return tables, err
 }
@@ -129,10 +137,14 @@ func inOrder(steps ...func() error) (err error) {
 // copyDatabase copies the source's current snapshot, and commits it together with the last steps.
 func (p *postgresImport) copyDatabase(last ...func() error) error {
 	tables, err := p.lockTables()
-	if err != nil {
+	if err := cmp.Or(err, p.filter.check(len(tables))); err != nil {
 		return err
 	}
 	before, after, err := p.dumpSchema()
+	if err == nil && p.follow {
+		p.baseline.Objects = hashObjects(slices.Concat(before, after))
+		p.baseline.Shapes, err = p.shapes(p.source, publicationFeed)
+	}
 	if err != nil {
 		return err
 	}
@@ -182,6 +194,9 @@ func (p *postgresImport) copyTable(t pgTable) error {
 func (p *postgresImport) copySequences() error {
 	rows, err := p.source.query("SELECT format('%I.%I', nspname, relname)" + userRelations + "AND relkind = 'S'")
 	for _, row := range rows {
+		if p.excluded[row[0]] {
+			continue
+		}
 		sql, err := p.source.value("SELECT format('SELECT setval(%L, %L, %L)', $1::text, last_value, is_called) FROM "+row[0], row[0])
 		if err := cmp.Or(err, p.optional("value of sequence "+row[0], sql)); err != nil {
 			return err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"datapunk/internal/pgerr"
@@ -32,14 +31,19 @@ func (p *postgresImport) replicate() (err error) {
 	case err != nil:
 		return err
 	case p.abandon && subscribed:
-		return inOrder(func() error { return p.target.exec("BEGIN") }, p.unsubscribe, func() error { return p.target.exec("COMMIT") }, p.cleanSource)
+		return inOrder(p.loadBaseline, p.applyFilter,
+			func() error { return p.target.exec("BEGIN") }, p.unsubscribe, func() error { return p.target.exec("COMMIT") }, p.cleanSource)
 	case p.abandon:
 		return p.cleanSource()
 	case p.cutover && !subscribed:
 		return cmp.Or(p.cleanSource(), errNotFollowing)
 	case p.cutover:
-		return p.cutOver()
-	case !subscribed:
+		return inOrder(p.loadBaseline, p.cutOver)
+	case subscribed:
+		if err := p.loadBaseline(); err != nil {
+			return err
+		}
+	default:
 		if err := p.subscribe(); err != nil {
 			return p.undo(err)
 		}
@@ -59,7 +63,7 @@ func (p *postgresImport) subscribed() (bool, error) {
 // unsubscribe runs in a transaction of the target, and so leaves the slot.
 func (p *postgresImport) unsubscribe() error {
 	const drop = "ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %[1]s SET (slot_name = NONE); DROP SUBSCRIPTION %[1]s"
-	return cmp.Or(p.target.exec(fmt.Sprintf(drop, p.name)), p.setReplicaTriggers(true))
+	return cmp.Or(p.target.exec(fmt.Sprintf(drop, p.name)), p.dropRowHashes(), p.setReplicaTriggers(true))
 }
 
 // cleanSource removes the slot and the publication, if they exist.
@@ -131,7 +135,7 @@ func (p *postgresImport) subscribe() (err error) {
 	sender.close()
 	create := fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, copy_data = false)",
 		p.name, format.QuoteLiteral(fromNode.conninfo(p.password)))
-	return p.copyDatabase(func() error { return cmp.Or(p.setReplicaTriggers(false), p.target.exec(create)) })
+	return p.copyDatabase(func() error { return cmp.Or(p.setReplicaTriggers(false), p.target.exec(create)) }, p.addRowHashes, p.storeBaseline)
 }
 
 // setReplicaTriggers disables the triggers that fire in a subscription, or restores their modes from the source. The source's changes
@@ -142,20 +146,22 @@ func (p *postgresImport) setReplicaTriggers(enabled bool) error {
 		FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid WHERE tgenabled IN ('A', 'R') AND relkind = 'r' AND relpersistence <> 't'`, fmt.Sprint(enabled))
 	for i := 0; err == nil && i < len(rows); i++ {
 		table, trigger, action := rows[i][0], rows[i][1], rows[i][2]
-		err = p.optional("mode of trigger "+trigger+" on "+table, "ALTER TABLE "+table+" "+action+" TRIGGER "+trigger)
+		if !p.excluded[table] {
+			err = p.optional("mode of trigger "+trigger+" on "+table, "ALTER TABLE "+table+" "+action+" TRIGGER "+trigger)
+		}
 	}
 	return err
 }
 
 // lag shows and returns how many bytes the target is behind a position, or behind the end of the WAL.
-func (p *postgresImport) lag(position string) (string, error) {
+func (p *postgresImport) lag(position string, d *drift) (string, error) {
 	rows, err := p.source.query(`SELECT greatest(coalesce(nullif($2, '')::pg_lsn, pg_current_wal_flush_lsn()) - confirmed_flush_lsn, 0),
 		CASE WHEN NOT active THEN '; the subscription is not connected (the node''s log has any error)' END
 		FROM pg_replication_slots WHERE slot_name = $1 AND wal_status IS DISTINCT FROM 'lost'`, p.name, position)
 	if rows == nil {
 		return "", cmp.Or(err, errors.New("the source has lost the replication slot; run --abandon and import into an empty database"))
 	}
-	p.showStatus("lag %s bytes%s", rows[0][0], rows[0][1])
+	p.showStatus("%s", d.describe(rows[0][0]+" bytes"+rows[0][1]))
 	return rows[0][0], nil
 }
 
@@ -163,8 +169,11 @@ func (p *postgresImport) watch() error {
 	if err := p.connectSource(); err != nil {
 		return err
 	}
-	for ; ; p.pause(time.Second) {
-		_, lagError := p.lag("")
+	const restFactor = 20 // bounds the load that comparing a large catalog causes
+	for rest := time.Duration(0); ; p.pause(max(time.Second, rest)) {
+		began := time.Now()
+		lagError := p.poll()
+		rest = min(restFactor*time.Since(began), 10*time.Second)
 		if subscribed, err := p.subscribed(); !subscribed {
 			return err
 		} else if lagError != nil {
@@ -173,8 +182,23 @@ func (p *postgresImport) watch() error {
 	}
 }
 
+// poll shows the drift and the lag, unless --cutover or --abandon is running. Dropping a column also drops a row hash index.
+func (p *postgresImport) poll() error {
+	if free, err := p.target.value("SELECT pg_try_advisory_lock(hashtext($1))", p.name); free != "t" {
+		return err
+	}
+	d, err := p.findDrift()
+	if err == nil {
+		_, err = p.lag("", &d)
+	} else if hasCode(err, pgerr.InternalError) || hasCode(err, pgerr.UndefinedTable) { // DDL ran while the catalog was read
+		p.showStatus("retrying: %v", err)
+		err = nil
+	}
+	return cmp.Or(err, p.addRowHashes(), p.target.exec("SELECT pg_advisory_unlock_all()"))
+}
+
 // catchUp waits until the target has all that the source has committed so far.
-func (p *postgresImport) catchUp() error {
+func (p *postgresImport) catchUp(d *drift) error {
 	// The message flushes asynchronous commits.
 	err := p.source.exec("SET synchronous_commit = local", "SELECT pg_logical_emit_message(true, 'datapunk', '')")
 	end, endError := p.source.value("SELECT pg_current_wal_flush_lsn()")
@@ -182,52 +206,11 @@ func (p *postgresImport) catchUp() error {
 		return err
 	}
 	for last, since := "", time.Now(); time.Since(since) < p.timeout; p.pause(50 * time.Millisecond) {
-		if lag, err := p.lag(end); err != nil || lag == "0" {
+		if lag, err := p.lag(end, d); err != nil || lag == "0" {
 			return err
 		} else if lag != last {
 			last, since = lag, time.Now()
 		}
 	}
 	return fmt.Errorf("the subscription has made no progress for %s; the node's log has any error", p.timeout)
-}
-
-func (p *postgresImport) cutOver() error {
-	var tables []pgTable
-	err := inOrder(p.catchUp,
-		func() error { return cmp.Or(p.source.exec(beginSnapshot), p.target.exec("BEGIN")) },
-		func() (err error) { tables, err = p.lockTables(); return err },
-		func() (err error) { tables, err = p.existing(tables); return err },
-		func() error { return p.reconcile(tables) },
-		p.copySequences, p.copyLargeObjects, p.refreshViews,
-		func() error { return p.source.exec("COMMIT") },
-		p.unsubscribe)
-	if err != nil {
-		return cutoverFailed(err)
-	}
-	return inOrder(func() error { return p.commit(len(tables)) }, p.cleanSource)
-}
-
-// reconcile verifies the published tables, and copies the others again.
-func (p *postgresImport) reconcile(tables []pgTable) error {
-	rows, err := p.source.query("SELECT format('%I.%I', schemaname, tablename) FROM pg_publication_tables WHERE pubname = $1", p.name)
-	published := slices.Concat(rows...)
-	err = cmp.Or(err, p.target.exec("SET LOCAL session_replication_role = replica"))
-	for i := 0; err == nil && i < len(tables); i++ {
-		var sum checksum
-		if t := tables[i]; !slices.Contains(published, t.name) {
-			err = cmp.Or(p.target.exec("DELETE FROM ONLY "+t.name+" "+t.condition), p.copyTable(t))
-		} else if !p.noVerify {
-			err = cmp.Or(p.source.copyOut(&sum, t.query()), p.verify(t.name, t.query(), &sum))
-		}
-	}
-	return err
-}
-
-// refreshViews goes by OID, which is the order of their dependencies since the import created them.
-func (p *postgresImport) refreshViews() error {
-	rows, err := p.target.query("SELECT oid::regclass FROM pg_class c WHERE relkind = 'm' AND relispopulated ORDER BY c.oid")
-	for i := 0; err == nil && i < len(rows); i++ {
-		err = p.optional("rows of "+rows[i][0], "REFRESH MATERIALIZED VIEW "+rows[i][0])
-	}
-	return err
 }

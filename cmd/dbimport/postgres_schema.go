@@ -42,10 +42,10 @@ func (p *postgresImport) findPgDump() (best string, _ error) {
 }
 
 // dumpSchema returns the scripts to run before and after the data, as of the source's snapshot.
-func (p *postgresImport) dumpSchema() (before, after string, err error) {
+func (p *postgresImport) dumpSchema() (before, after []scriptStatement, err error) {
 	program, err := p.findPgDump()
 	if err != nil {
-		return "", "", err
+		return nil, nil, err
 	}
 	snapshot, err := p.source.value("SELECT pg_export_snapshot()")
 	if err == nil {
@@ -57,10 +57,13 @@ func (p *postgresImport) dumpSchema() (before, after string, err error) {
 	return before, after, err
 }
 
-func (p *postgresImport) runPgDump(program, snapshot, section string) (string, error) {
+func (p *postgresImport) runPgDump(program, snapshot, section string) ([]scriptStatement, error) {
 	command := exec.CommandContext(p.ctx, program, "--section="+section, "--snapshot="+snapshot, "--encoding=UTF8", "--no-password",
 		"--no-blobs", "--no-publications", "--no-subscriptions", "--no-tablespaces", fmt.Sprint("--lock-wait-timeout=", p.timeout.Milliseconds()),
 		"--dbname="+p.conninfo(""))
+	for name := range p.excluded {
+		command.Args = append(command.Args, "--exclude-table="+name)
+	}
 	command.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") }),
 		"PGPASSWORD="+p.password, "HOME=/nonexistent", fmt.Sprintf("PGCONNECT_TIMEOUT=%.0f", p.timeout.Seconds()),
 		"PGOPTIONS=-c standard_conforming_strings=on")
@@ -68,9 +71,9 @@ func (p *postgresImport) runPgDump(program, snapshot, section string) (string, e
 	command.Stderr = &messages
 	script, err := command.Output()
 	if err != nil {
-		return "", fmt.Errorf("pg_dump failed: %w\n%s", err, &messages)
+		return nil, fmt.Errorf("pg_dump failed: %w\n%s", err, &messages)
 	}
-	return string(script), nil
+	return splitScript(string(script)), nil
 }
 
 // scriptStatement is a statement of pg_dump, with the object that the comment above it names.
@@ -123,9 +126,9 @@ func storeGenerated(sql string) string {
 }
 
 // restore runs a script, and reports the objects that the target refuses.
-func (p *postgresImport) restore(script string) error {
+func (p *postgresImport) restore(script []scriptStatement) error {
 	failed := "" // the object whose other statements are skipped
-	for _, s := range splitScript(script) {
+	for _, s := range script {
 		if s.object == failed && failed != "" {
 			continue
 		}
@@ -137,6 +140,8 @@ func (p *postgresImport) restore(script string) error {
 		case err != nil:
 			return err
 		case refusal == nil || s.object == "" || refusal.Code == string(pgerr.DuplicateSchema): // the settings at the top vary
+		case p.cutover && slices.Contains([]pgerr.Code{pgerr.DuplicateTable, pgerr.DuplicateObject}, pgerr.Code(refusal.Code)):
+			p.report.Changed(s.object, "the target has an object of this name, which is kept")
 		case refusal.Code == string(pgerr.DuplicateTable):
 			return fmt.Errorf("cannot create %s: %s\n  Import into an empty database", s.object, refusal.Message)
 		case strings.HasPrefix(s.sql, "CREATE"):

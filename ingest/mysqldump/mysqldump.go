@@ -21,6 +21,7 @@ type Reader struct {
 	err        error
 	delimiter  string
 	unfinished bool // mysqldump's first line was seen, but not its last
+	versioned  bool // within a version comment of an INSERT
 	rows       int  // of the current INSERT
 	row        []Value
 	data       []byte

@@ -3,6 +3,7 @@ package mysqldump
 import (
 	"encoding/hex"
 	"math/big"
+	"regexp"
 	"strings"
 
 	"datapunk/ingest/mysqllex"
@@ -16,19 +17,19 @@ type Value struct {
 
 // Row returns the next row of an INSERT, which is valid until the next call, or nil after the last.
 func (r *Reader) Row() ([]Value, error) {
-	if r.space(); r.rows > 0 && r.accept(r.delimiter) {
+	if r.rowSpace(); r.rows > 0 && r.accept(r.delimiter) {
 		return nil, nil
 	} else if r.rows > 0 && !r.accept(",") {
 		return nil, r.fail("expected another row or the end of the INSERT")
 	}
-	if r.space(); !r.accept("(") {
+	if r.rowSpace(); !r.accept("(") {
 		return nil, r.fail("expected a row")
 	}
 	r.rows, r.row, r.data = r.rows+1, r.row[:0], r.data[:0]
 	for {
-		r.space()
+		r.rowSpace()
 		v, ok := r.value()
-		r.space()
+		r.rowSpace()
 		if r.row = append(r.row, v); ok && r.accept(")") {
 			return r.row, nil
 		} else if !ok || !r.accept(",") {
@@ -36,6 +37,23 @@ func (r *Reader) Row() ([]Value, error) {
 		}
 	}
 }
+
+// rowSpace is space that also skips the marks of version comments, whose content counts as it does in a definition.
+func (r *Reader) rowSpace() {
+	for r.space(); r.more() && (r.window[0] == '/' || r.window[0] == '*'); r.space() {
+		switch {
+		case r.accept("/*!") || r.accept("/*M!"):
+			digits := len(versionNumber.Find(r.peek(6)))
+			r.window, r.versioned = r.window[digits:], true
+		case r.versioned && r.accept("*/"):
+			r.versioned = false
+		default:
+			return
+		}
+	}
+}
+
+var versionNumber = regexp.MustCompile(`^\d{5,6}`)
 
 func (r *Reader) value() (v Value, ok bool) {
 	start := len(r.data)
@@ -65,7 +83,7 @@ func (r *Reader) value() (v Value, ok bool) {
 	case "false":
 		return Value{[]byte("0"), true}, true
 	case "n", "_binary", "_utf8", "_utf8mb3", "_utf8mb4":
-		if r.space(); r.at("0x") {
+		if r.rowSpace(); r.at("0x") {
 			return r.value()
 		}
 		return r.quoted()

@@ -1,0 +1,169 @@
+package dbimport
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// pgCutover is one run of --cutover.
+type pgCutover struct {
+	*postgresImport
+	drift         drift
+	stored        []pgTable
+	before, after []scriptStatement // for the objects that are new or replaced
+}
+
+func (p *postgresImport) cutOver() error {
+	c := &pgCutover{postgresImport: p}
+	err := inOrder(c.checkDrift,
+		func() error { return p.catchUp(&c.drift) },
+		func() error {
+			return cmp.Or(p.source.exec(beginSnapshot), p.target.exec("BEGIN; SET LOCAL session_replication_role = replica"))
+		},
+		func() (err error) { c.stored, err = p.lockTables(); return err },
+		c.checkDrift, c.compareSchemas, p.createRoles, c.detachPartitions,
+		func() error { return p.restore(c.before) },
+		func() (err error) { c.stored, err = p.existing(c.stored); return err },
+		c.reconcile, p.copySequences, p.copyLargeObjects, c.finishSchema, c.refreshViews,
+		func() error { return p.source.exec("COMMIT") },
+		p.unsubscribe)
+	if err != nil {
+		return cutoverFailed(err)
+	}
+	return inOrder(func() error { return p.commit(len(c.stored)) }, p.cleanSource)
+}
+
+func (c *pgCutover) checkDrift() (err error) {
+	if c.drift, err = c.findDrift(); err == nil && c.drift.manual != nil {
+		return fmt.Errorf("the schemas differ:\n    %s", strings.Join(c.drift.manual, "\n    "))
+	}
+	return err
+}
+
+// hashObjects leaves out the settings between objects.
+func hashObjects(script []scriptStatement) map[string]uint64 {
+	hashes := map[string]uint64{}
+	for _, s := range script {
+		if s.object != "" && !strings.HasPrefix(s.sql, "SET ") && !strings.HasPrefix(s.object, "table attach ") {
+			hashes[s.object] += xxhash.Sum64String(s.sql)
+		}
+	}
+	return hashes
+}
+
+var (
+	replaceable     = regexp.MustCompile(`^(function|procedure|view|trigger|rule|comment|default) `)
+	createStatement = regexp.MustCompile(`^CREATE (FUNCTION|PROCEDURE|VIEW|TRIGGER|RULE) `)
+	attachStatement = regexp.MustCompile(`^ALTER TABLE .* ATTACH PARTITION `)
+)
+
+// compareSchemas selects the statements for the objects that are new or can be replaced, and reports other changes.
+func (c *pgCutover) compareSchemas() error {
+	then := c.baseline.Objects
+	if then == nil {
+		c.report.Changed("all objects", "an earlier release began to follow, so only the definitions of tables were compared")
+		return nil
+	}
+	before, after, err := c.dumpSchema()
+	now := hashObjects(slices.Concat(before, after))
+	c.before, c.after = c.changedStatements(before, now), c.changedStatements(after, now)
+	for object := range then {
+		if _, exists := now[object]; !exists {
+			c.report.Changed(object, "dropped in the source after the initial copy; drop it if the target still has it")
+		}
+	}
+	return err
+}
+
+func (c *pgCutover) changedStatements(script []scriptStatement, now map[string]uint64) (changed []scriptStatement) {
+	repeated := c.repeatedObjects()
+	for _, s := range script {
+		switch then, existed := c.baseline.Objects[s.object]; {
+		case s.object == "":
+			changed = append(changed, s)
+		case then == now[s.object] || repeated[s.object] || attachStatement.MatchString(s.sql):
+		case !existed || replaceable.MatchString(s.object) && !strings.HasPrefix(s.object, "default acl "):
+			c.report.Changed(s.object, "created or replaced in the source after the initial copy")
+			changed = append(changed, scriptStatement{s.object, createStatement.ReplaceAllString(s.sql, "CREATE OR REPLACE $1 ")})
+		default:
+			c.report.Omitted(s.object, "changed in the source after the initial copy; make the same change in the target")
+		}
+	}
+	return changed
+}
+
+// repeatedObjects returns the tables and enums whose changes the user has made in the target too.
+func (c *pgCutover) repeatedObjects() map[string]bool {
+	repeated := map[string]bool{}
+	for name, now := range c.drift.source {
+		then, here := c.baseline.Shapes[name], c.drift.target[name]
+		if definition := now.Columns + now.Details; definition != then.Columns+then.Details && definition == here.Columns+here.Details {
+			name = strings.ReplaceAll(name, `"`, "")
+			repeated["table "+name], repeated["type "+name] = true, true
+		}
+	}
+	return repeated
+}
+
+// movedPartitions returns the tables whose parent or bounds differ between the sides.
+func (c *pgCutover) movedPartitions() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.drift.stale)), func(name string) bool {
+		now, here := c.drift.source[name], c.drift.target[name]
+		return now.Parent == here.Parent && now.Bound == here.Bound
+	})
+}
+
+func (c *pgCutover) detachPartitions() (err error) {
+	for _, name := range c.movedPartitions() {
+		if parent := c.drift.target[name].Parent; parent != "" && err == nil {
+			err = c.target.exec("ALTER TABLE " + parent + " DETACH PARTITION " + name)
+		}
+	}
+	return err
+}
+
+// finishSchema attaches partitions after their own indexes, which attaching would otherwise create, and before foreign keys.
+func (c *pgCutover) finishSchema() error {
+	var first, last []scriptStatement
+	for _, s := range c.after {
+		if strings.HasPrefix(s.object, "constraint ") || strings.HasPrefix(s.object, "index ") && !strings.HasPrefix(s.object, "index attach ") {
+			first = append(first, s)
+		} else {
+			last = append(last, s)
+		}
+	}
+	for _, name := range c.movedPartitions() {
+		if now := c.drift.source[name]; now.Parent != "" {
+			first = append(first, scriptStatement{"partition " + name, "ALTER TABLE " + now.Parent + " ATTACH PARTITION " + name + " " + now.Bound})
+		}
+	}
+	return c.restore(append(first, last...))
+}
+
+// reconcile verifies the followed tables, and copies the others again.
+func (c *pgCutover) reconcile() (err error) {
+	for i := 0; err == nil && i < len(c.stored); i++ {
+		var sum checksum
+		if t := c.stored[i]; c.drift.stale[t.name] || c.drift.source[t.name].Feed == "" {
+			err = cmp.Or(c.target.exec("DELETE FROM ONLY "+t.name+" "+t.condition), c.copyTable(t))
+		} else if !c.noVerify {
+			err = cmp.Or(c.source.copyOut(&sum, t.query()), c.verify(t.name, t.query(), &sum))
+		}
+	}
+	return err
+}
+
+// refreshViews goes by OID, which is the order of their dependencies since the import created them.
+func (c *pgCutover) refreshViews() error {
+	rows, err := c.target.query("SELECT oid::regclass FROM pg_class c WHERE relkind = 'm' AND relispopulated ORDER BY c.oid")
+	for i := 0; err == nil && i < len(rows); i++ {
+		err = c.optional("rows of "+rows[i][0], "REFRESH MATERIALIZED VIEW "+rows[i][0])
+	}
+	return err
+}
