@@ -2,13 +2,17 @@ package fileio
 
 import (
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	_ "datapunk/ext/hstore"
+	"datapunk/server/nodetest"
 )
 
 // samples are awkward values by type. Texts are concatenated at random.
@@ -95,6 +99,23 @@ func TestRoundTrip(t *testing.T) {
 			if got != want || strings.Contains(said, "ERROR") {
 				t.Errorf("seed %d, %s: got %q, want %q after %q", seed, suffix, got, want, said)
 			}
+		}
+	}
+}
+
+func TestLossyExportWarns(t *testing.T) {
+	config, err := pgconn.ParseConfig(start(t).URL("ann", "postgres"))
+	nodetest.Must(t, err)
+	var warned string
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warned += strings.Split(n.Message, `"`)[1] }
+	conn, err := pgconn.ConnectConfig(t.Context(), config)
+	nodetest.Must(t, err)
+	defer conn.Close(t.Context())
+	const query = "SELECT 'null'::jsonb AS j, '[0:0]={1}'::int[] AS a, ARRAY[i] AS b, NULL::json AS c FROM generate_series(1, 3) i"
+	for format, want := range map[string]string{"json": "ja", "parquet": "a", "csv": ""} {
+		warned = ""
+		if _, err := conn.CopyTo(t.Context(), io.Discard, "COPY ("+query+") TO STDOUT (FORMAT "+format+")"); err != nil || warned != want {
+			t.Errorf("%s: warnings for %q, %v", format, warned, err)
 		}
 	}
 }
