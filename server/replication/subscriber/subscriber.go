@@ -113,7 +113,7 @@ func (all *Workers) Run(ctx context.Context) {
 		all.mu.Lock()
 		for s, database := range enabled {
 			if w := all.worker(s.OID); w.stop == nil && (s != w.began || !all.Clock.Now().Before(w.notBefore)) {
-				if all.Paused != nil && all.Paused(s.OID) {
+				if all.Clock.Now().Before(w.haltedUntil) || all.Paused != nil && all.Paused(s.OID) {
 					continue
 				}
 				own, stop := context.WithCancel(ctx)
@@ -167,6 +167,7 @@ func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
 	all.mu.Lock()
 	w := all.worker(s.OID)
 	w.began, w.notBefore = s, all.Clock.Now().Add(time.Duration(knob.WALRetrieveRetryInterval.In(all.Settings))*time.Millisecond)
+	w.haltedUntil = w.notBefore // s may be an uncommitted version, which Run would take for a change
 	stop, stopped := w.stop, w.stopped
 	all.mu.Unlock()
 	if stop == nil {

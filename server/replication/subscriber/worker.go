@@ -34,8 +34,9 @@ type worker struct {
 	status   Status
 	begun    map[types.OID]bool // the desc.SubscribedTables of which it has begun a copy
 	// After an error the worker rests until notBefore, unless the subscription is another than it began with.
-	began     *desc.Subscription
-	notBefore time.Time
+	began       *desc.Subscription
+	notBefore   time.Time
+	haltedUntil time.Time // see Halt
 }
 
 // errAgain ends a round after which the next may begin at once.
