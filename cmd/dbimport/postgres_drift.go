@@ -32,7 +32,9 @@ type shape struct {
 }
 
 const (
-	publicationFeed = `SELECT concat_ws(' ', r.oid, p.xmin, pubinsert, pubupdate, pubdelete, pubtruncate)
+	// The xmin shows a change that was undone since. In a source that is Datapunk all catalog rows share one, which means nothing.
+	publicationFeed = `SELECT concat_ws(' ', r.oid, nullif(p.xmin::text, (SELECT xmin::text FROM pg_am WHERE amname = 'btree')),
+			pubinsert, pubupdate, pubdelete, pubtruncate)
 		FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid WHERE pubname = $1 AND prrelid = c.oid`
 	subscriptionFeed = `SELECT subname::text FROM pg_subscription_rel JOIN pg_subscription s ON s.oid = srsubid WHERE subname = $1 AND srrelid = c.oid`
 )

@@ -87,3 +87,15 @@ func TestPostgresDrift(t *testing.T) {
 	d.refuses("lost the replication slot", url, "--follow")
 	d.refuses("lost the replication slot", url, "--cutover")
 }
+
+func TestFollowDatapunk(t *testing.T) {
+	t.Parallel()
+	nodetest.NeedPeers(t) // for pg_dump
+	source, d := nodetest.Start(t), newTarget(t, nodetest.Start(t), "d")
+	url := source.URL("postgres", "postgres")
+	source.Run("CREATE TABLE t (id int PRIMARY KEY)")
+	d.status(url)
+	source.Run("INSERT INTO t VALUES (1)")
+	d.reports(d.status(url), "\nlag ")
+	d.reports(d.imports(url, "--cutover"), "public.t: 1 rows")
+}
