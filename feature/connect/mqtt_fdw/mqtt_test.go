@@ -106,6 +106,7 @@ func TestTLS(t *testing.T) {
 		CREATE USER MAPPING FOR PUBLIC SERVER s OPTIONS (username 'u', password 'wrong');
 		CREATE FOREIGN TABLE f (v text) SERVER s OPTIONS (topic '$SYS/broker/version', format 'text')`)
 	n.ConfigureTLS(server, client, "TABLE f")
+	n.Fails("ALTER SERVER s OPTIONS (SET broker 'localhost:"+d.Port+"'); TABLE f", "match localhost")
 	n.Fails("TABLE f", "not Authorized")
 	n.Want("ALTER USER MAPPING FOR PUBLIC SERVER s OPTIONS (SET password 'secret'); SELECT left(v, 9) FROM f", "mosquitto")
 	n.Run("CREATE TABLE t (v text); SELECT datapunk.create_pipeline('p', 'f', 't')")

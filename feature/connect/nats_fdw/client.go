@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
@@ -58,7 +59,11 @@ func connect(env *function.Env, t *fdw.Table, user types.OID) (c *client, err er
 		nats.FlusherTimeout(c.Timeout), nats.UserInfo(c.Username, c.Password), nats.Token(connector.Text(c.Mapping, "token")),
 		nats.PermissionErrOnSubscribe(true), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})} // the default prints
 	if jwt, seed := connector.Text(c.Mapping, "jwt"), connector.Text(c.Mapping, "seed"); jwt+seed != "" {
-		options = append(options, nats.UserJWTAndSeed(jwt, seed))
+		option, err := keyOption(jwt, seed)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, option)
 	}
 	if c.TLS != nil {
 		options = append(options, nats.Secure(c.TLS))
@@ -71,6 +76,18 @@ func connect(env *function.Env, t *fdw.Table, user types.OID) (c *client, err er
 		d.stop()
 		return nil
 	})
+}
+
+// keyOption authenticates by an NKey, with or without a JWT.
+func keyOption(jwt, seed string) (nats.Option, error) {
+	pair, err := nkeys.FromSeed([]byte(seed))
+	if err != nil {
+		return nil, connector.Invalid("option \"seed\" must be the seed of an NKey")
+	} else if jwt != "" {
+		return nats.UserJWTAndSeed(jwt, seed), nil
+	}
+	public, err := pair.PublicKey()
+	return nats.Nkey(public, pair.Sign), err
 }
 
 func (c *client) Close() { c.conn.Close() }

@@ -122,6 +122,7 @@ func TestTLS(t *testing.T) {
 	n.Run(`CREATE EXTENSION nats_fdw; CREATE SERVER s FOREIGN DATA WRAPPER nats_fdw OPTIONS (servers '` + d.Address + `');
 		CREATE USER MAPPING FOR PUBLIC SERVER s; CREATE FOREIGN TABLE f (id int) SERVER s OPTIONS (stream 'S')`)
 	n.ConfigureTLS(server, client, "TABLE f")
+	n.Fails("ALTER SERVER s OPTIONS (SET servers 'localhost:"+d.Port+"'); TABLE f", "match localhost")
 	n.Fails("TABLE f", "Authorization")
 	n.Fails("ALTER USER MAPPING FOR PUBLIC SERVER s OPTIONS (username 'u', password 'secret'); TABLE f", `stream "S" does not exist`)
 }
@@ -132,4 +133,39 @@ func TestStalledServerInList(t *testing.T) {
 	for range 5 { // they are tried in random order
 		f.Want("TABLE source")
 	}
+}
+
+func TestSubjectLimit(t *testing.T) {
+	for _, first := range []string{"e.a", "e.b"} { // the gap is at the start of the stream, or in its middle
+		t.Run(first, func(t *testing.T) {
+			f := start(t)
+			f.request("$JS.API.STREAM.DELETE.S", "")
+			f.request("$JS.API.STREAM.CREATE.S", `{"name": "S", "subjects": ["e.>"], "max_msgs_per_subject": 1}`)
+			for _, subject := range []string{first, "e.a", "e.a"} { // what is gone before the pipeline exists is no loss
+				f.request(subject, `{"id": 0}`)
+			}
+			f.Run("SELECT datapunk.create_pipeline('p', 'source', 't')")
+			f.Await(status, "running|1|0")
+			f.Run("SELECT datapunk.pause_pipeline('p')")
+			for id := range 3 {
+				f.request("e.a", fmt.Sprintf(`{"id": %d}`, id))
+			}
+			f.request("e.c", "junk")
+			f.Run("SELECT datapunk.resume_pipeline('p')")
+			f.Await(status, "running|2|0")
+			f.Want("SELECT e::text LIKE '%sequences 4 to 5%' FROM t_errors e", "t")
+		})
+	}
+}
+
+func TestDeletedMessages(t *testing.T) {
+	f := start(t)
+	f.send(0, 1)
+	f.Run("SELECT datapunk.create_pipeline('p', 'source', 't')")
+	f.Await(status, "running|1|0")
+	f.Run("SELECT datapunk.pause_pipeline('p')")
+	f.request("e.a", "{}")
+	f.request("$JS.API.STREAM.MSG.DELETE.S", `{"seq": 3}`)
+	f.Run("SELECT datapunk.resume_pipeline('p')")
+	f.Await("SELECT e::text LIKE '%sequences 3 to 3%' FROM t_errors e", "t")
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -34,6 +35,10 @@ type reader struct {
 	*client
 	at, end   position
 	following bool // messages beyond end are returned too
+	// unfiltered has the server send all subjects, since a filter would hide which sequences are missing.
+	unfiltered bool
+	preceding  int64 // the last sequence that may have been removed before the pipeline began
+	skipped    bool  // at has passed sequences that were not delivered
 
 	consumer  string
 	delivered uint64 // by the consumer
@@ -67,18 +72,25 @@ type streamState struct {
 	Last      int64     `json:"last_seq"`
 	FirstTime time.Time `json:"first_ts"`
 	LastTime  time.Time `json:"last_ts"`
+	Deleted   int64     `json:"num_deleted"`
+
+	replaces bool // a message may remove earlier ones of its subject
 }
 
 func (r *reader) state(ctx context.Context) (streamState, error) {
 	var info struct {
-		Config struct{ Retention string }
-		State  streamState
+		Config struct {
+			Retention  string
+			PerSubject int64 `json:"max_msgs_per_subject"`
+		}
+		State streamState
 	}
 	err := r.Call(ctx, func(ctx context.Context) error { return r.request(ctx, "STREAM.INFO", nil, &info) })
 	if err == nil && info.Config.Retention != "limits" {
 		err = pgerr.Newf(pgerr.FeatureNotSupported, "streams with %s retention are not supported", info.Config.Retention).
 			WithDetail("Reading them would remove messages.")
 	}
+	info.State.replaces = info.Config.PerSubject > 0
 	return info.State, err
 }
 
@@ -87,13 +99,14 @@ func (r *reader) Read(ctx context.Context, limit int) (out []record.Record, err 
 		return nil, io.EOF
 	}
 	err = r.Call(ctx, func(ctx context.Context) error {
-		for {
-			if out, err = r.pull(ctx, limit); err != nil || out != nil || r.at.sequence >= r.end.sequence {
+		for start := r.at.sequence; ; {
+			if out, err = r.pull(ctx, limit); err != nil || r.at.sequence > start {
 				return err
 			}
 			// A consumer learns of messages late, so only the stream can confirm that none is left.
-			next := map[string]any{"seq": r.at.sequence + 1, "next_by_subj": cmp.Or(r.subject, ">")}
+			next := map[string]any{"seq": r.at.sequence + 1, "next_by_subj": cmp.Or(r.filter(), ">")}
 			if err := r.request(ctx, "STREAM.MSG.GET", next, &struct{}{}); err == errNoMessage {
+				out = r.appendGap(out, r.end.sequence)
 				r.at = r.end
 				return nil
 			} else if err != nil {
@@ -105,6 +118,35 @@ func (r *reader) Read(ctx context.Context, limit int) (out []record.Record, err 
 	return out, err
 }
 
+func (r *reader) filter() string {
+	if r.unfiltered {
+		return ""
+	}
+	return r.subject
+}
+
+// matches reports whether a filter selects a subject.
+func matches(filter, subject string) bool {
+	wanted, tokens := strings.Split(filter, "."), strings.Split(subject, ".")
+	for i, token := range wanted[:min(len(wanted), len(tokens))] {
+		if token != "*" && token != tokens[i] || token == ">" {
+			return token == ">"
+		}
+	}
+	return len(wanted) == len(tokens)
+}
+
+// appendGap gives a pipeline a bad record for the sequences after at and up to last, if there are any.
+func (r *reader) appendGap(out []record.Record, last int64) []record.Record {
+	first := max(r.at.sequence, r.preceding) + 1
+	if r.skipped = r.skipped || last > r.at.sequence; !r.following || r.filter() != "" || first > last {
+		return out
+	}
+	gap := record.Record{Err: pgerr.Newf(pgerr.DataException, "sequences %d to %d were removed from stream \"%s\" before they were read", first, last, r.stream)}
+	gap.Source, gap.Line = r.stream, first
+	return append(out, gap)
+}
+
 // ensureConsumer creates a consumer unless there is one that cannot have expired.
 func (r *reader) ensureConsumer(ctx context.Context) error {
 	previous := r.used
@@ -114,7 +156,7 @@ func (r *reader) ensureConsumer(ctx context.Context) error {
 	r.dropConsumer()
 	var created struct{ Name string }
 	err := r.request(ctx, "CONSUMER.CREATE", map[string]any{"stream_name": r.stream, "config": map[string]any{
-		"deliver_policy": "by_start_sequence", "opt_start_seq": r.at.sequence + 1, "filter_subject": r.subject, "ack_policy": "none",
+		"deliver_policy": "by_start_sequence", "opt_start_seq": r.at.sequence + 1, "filter_subject": r.filter(), "ack_policy": "none",
 		"inactive_threshold": int64(consumerLifetime), "mem_storage": true, "num_replicas": 1}}, &created)
 	r.consumer, r.delivered = created.Name, 0
 	return err
@@ -146,7 +188,7 @@ func (r *reader) pull(ctx context.Context, limit int) (out []record.Record, err 
 	if err := r.conn.PublishRequest(apiPrefix+"CONSUMER.MSG.NEXT."+r.stream+"."+r.consumer, inbox.Subject, request); err != nil {
 		return nil, err
 	}
-	for len(out) < limit && budget > 0 {
+	for ; limit > 0 && budget > 0; limit-- {
 		m, err := inbox.NextMsgWithContext(ctx)
 		if err != nil || m.Reply == "" { // a status ends the batch
 			return out, err
@@ -155,10 +197,13 @@ func (r *reader) pull(ctx context.Context, limit int) (out []record.Record, err 
 		if r.delivered++; err != nil || meta.Sequence.Consumer != r.delivered || int64(meta.Sequence.Stream) <= r.at.sequence {
 			return nil, cmp.Or(err, errors.New("messages arrived out of sequence"))
 		}
+		out = r.appendGap(out, int64(meta.Sequence.Stream)-1)
 		if r.at = (position{int64(meta.Sequence.Stream), meta.Timestamp}); !r.following && r.at.sequence > r.end.sequence {
 			break
 		}
-		out, budget = append(out, r.decode(m, r.at)), budget-m.Size()
+		if budget -= m.Size(); !r.unfiltered || matches(r.subject, m.Subject) {
+			out = append(out, r.decode(m, r.at))
+		}
 	}
 	return out, nil
 }

@@ -21,6 +21,7 @@ func follow(ctx context.Context, c *client, from string) (fdw.Stream, error) {
 	if from == "" {
 		state, err := s.state(ctx)
 		s.at.sequence, s.end = max(state.First, 1)-1, position{state.Last, state.LastTime}
+		s.preceding = state.Last
 		return connector.Prefetch(s), err
 	}
 	number, stamp, stamped := strings.Cut(from, "@")
@@ -42,8 +43,11 @@ func (s *stream) refresh(ctx context.Context, at position) error {
 		return err
 	case state.Last < at.sequence || at.time.Unix() > 0 && state.First <= at.sequence && state.FirstTime.After(at.time):
 		return connector.Lost("stream \"%s\" was recreated or has lost messages", s.stream)
-	case state.First > at.sequence+1:
+	case state.First > at.sequence+1 && !state.replaces:
 		return connector.Lost("stream \"%s\" no longer has sequence %d", s.stream, at.sequence+1)
+	}
+	if s.filter() != "" && (state.replaces || state.Deleted > 0) {
+		s.unfiltered, s.used = true, time.Time{} // which replaces the consumer
 	}
 	s.end = position{state.Last, state.LastTime}
 	return nil
@@ -51,18 +55,22 @@ func (s *stream) refresh(ctx context.Context, at position) error {
 
 func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err error) {
 	for i := time.Duration(0); i < connector.IdleWait && b.Records == nil; i += pollInterval {
-		check := s.at
+		start, check, filter := s.at, s.at, s.filter()
+		s.skipped = false
 		if b.Records, err = s.Read(ctx, limit); err == io.EOF {
 			s.Host.Sleep(ctx, pollInterval)
 		} else if err != nil {
 			return b, err
 		}
 		// A consumer skips expired messages silently, so after a gap the stream must still reach back to the batch's start.
-		if s.at.sequence-check.sequence == int64(len(b.Records)) {
+		if !s.skipped {
 			check = s.at
 		}
 		if err := s.refresh(ctx, check); err != nil {
 			return b, err
+		}
+		if s.filter() != filter { // the batch may hide a gap
+			s.at, b.Records = start, nil
 		}
 	}
 	b.Position, b.Lag, b.LagUnit = strconv.FormatInt(s.at.sequence, 10), s.end.sequence-s.at.sequence, "records"
