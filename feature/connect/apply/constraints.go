@@ -180,6 +180,26 @@ func (t *table) checkCascades(writers map[types.OID]*table) error {
 	return nil
 }
 
+// Dangling reports whether rows violate a foreign key between the targets, which later changes may satisfy. Finish would fail.
+func (a *Applier) Dangling() (bool, error) {
+	if a.constraints == nil || len(a.constraints.byMode[following]) == 0 {
+		return false, nil
+	}
+	for _, t := range a.tables {
+		if err := t.flushDeletions(); err != nil {
+			return false, err
+		}
+	}
+	if err := a.setMode(replacing); err != nil {
+		return false, err
+	}
+	err := a.s.Try(engine.SessionOf(a.s).CheckDeferred)
+	if pgerr.Is(err, pgerr.ForeignKeyViolation) {
+		return !slices.Contains(a.constraints.related, pgerr.Of(err).Constraint), a.setMode(following)
+	}
+	return false, cmp.Or(err, a.setMode(following))
+}
+
 // relatedWait is how long a transaction waits for the rows of a related table.
 const relatedWait = 5 * time.Second
 

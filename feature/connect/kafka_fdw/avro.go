@@ -15,16 +15,21 @@ import (
 	pgformat "datapunk/types/format"
 )
 
-type avroCodec struct{ schema *avro.Schema }
+type avroCodec struct {
+	schema  *avro.Schema
+	connect *connectSchema
+}
 
 func compileAvro(schemas []*schema) (c avroCodec, err error) {
 	var cache avro.SchemaCache
+	named := avroNames{}
 	for _, s := range schemas {
 		if c.schema, err = cache.Parse(s.Schema, avro.WithLaxNames(nil)); err != nil {
-			break
+			return c, err
 		}
+		c.connect = named.describe(*c.schema.Root(), "")
 	}
-	return c, err
+	return c, nil
 }
 
 func (c avroCodec) toJSON(payload []byte) ([]byte, error) {
@@ -62,17 +67,70 @@ func avroValue(value any) any {
 
 // avroTypes maps types, and the first words of logical types, to SQL types.
 var avroTypes = map[string]string{"boolean": "bool", "int": "int4", "long": "int8", "float": "float4", "double": "float8", "string": "text",
-	"enum": "text", "bytes": "bytea", "fixed": "bytea", "decimal": "numeric", "big": "numeric", "uuid": "uuid", "date": "date", "time": "time",
+	"enum": "text", "bytes": "bytea", "decimal": "numeric", "big": "numeric", "uuid": "uuid", "date": "date", "time": "time",
 	"timestamp": "timestamptz", "local": "timestamp", "duration": "interval"}
 
 func (c avroCodec) columns() (columns []string) {
-	for _, f := range c.schema.Root().Fields {
-		t := f.Type
-		if others := slices.DeleteFunc(slices.Clone(t.Branches), func(b avro.SchemaNode) bool { return b.Type == "null" }); len(others) == 1 {
-			t = others[0]
-		}
-		logical, _, _ := strings.Cut(t.LogicalType, "-")
-		columns = append(columns, connector.ColumnDefinition(f.Name, cmp.Or(avroTypes[logical], avroTypes[t.Type], "jsonb"), "field"))
+	for _, f := range c.connect.Fields {
+		columns = append(columns, connector.ColumnDefinition(f.Field, cmp.Or(avroTypes[f.Type], "jsonb"), "field"))
 	}
 	return columns
+}
+
+// avroNames has the named types by their full names.
+type avroNames map[string]*connectSchema
+
+func fullName(namespace, name string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return name
+	}
+	return namespace + "." + name
+}
+
+// describe resolves names and optional types. Type is a key of avroTypes if one applies.
+func (named avroNames) describe(t avro.SchemaNode, namespace string) *connectSchema {
+	var branches []*connectSchema
+	for _, b := range t.Branches {
+		if b.Type != "null" {
+			branches = append(branches, named.describe(b, namespace))
+		}
+	}
+	if len(branches) == 1 {
+		return branches[0]
+	} else if s := cmp.Or(named[fullName(namespace, t.Type)], named[t.Type]); s != nil {
+		return s
+	}
+	s := scalarSchema(t)
+	if slices.Contains([]string{"record", "enum", "fixed"}, t.Type) {
+		name := fullName(t.Namespace, t.Name)
+		named[name], namespace = s, name[:max(strings.LastIndexByte(name, '.'), 0)]
+	}
+	for _, f := range t.Fields {
+		field := *named.describe(f.Type, namespace)
+		field.Field = f.Name
+		s.Fields = append(s.Fields, &field)
+	}
+	if t.Items != nil {
+		s.Items = named.describe(*t.Items, namespace)
+	}
+	if t.Values != nil {
+		s.Values = named.describe(*t.Values, namespace)
+	}
+	return s
+}
+
+// scalarSchema describes a type without those that it contains.
+func scalarSchema(t avro.SchemaNode) *connectSchema {
+	s := &connectSchema{Type: t.Type, Parameters: map[string]string{}}
+	if logical, _, _ := strings.Cut(t.LogicalType, "-"); avroTypes[logical] != "" {
+		s.Type = logical
+	} else if t.Type == "fixed" {
+		s.Type = "bytes"
+	}
+	s.Name, _ = t.Props["connect.name"].(string)
+	parameters, _ := t.Props["connect.parameters"].(map[string]any)
+	for name, value := range parameters {
+		s.Parameters[name] = fmt.Sprint(value)
+	}
+	return s
 }

@@ -26,7 +26,7 @@ func (wrapper) Import(env *function.Env, r fdw.ImportRequest) (statements []stri
 		return nil, err
 	}
 	defer client.Close()
-	schemas, err := newRegistry(client.Remote, &fdw.Table{Server: r.Server, Owner: r.User, Options: r.Options})
+	schemas, err := newRegistry(client.Remote, &fdw.Table{Server: r.Server, Owner: r.User, Options: r.Options}, connector.Text(r.Options, "format"))
 	if err != nil {
 		return nil, err
 	}

@@ -22,8 +22,11 @@ var spec = &connector.Spec{
 		"sasl_mechanism": connector.OneOf("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"), "registry": connector.HTTPURL}),
 	Mapping: connector.MappingOptions.With(connector.Checks{"registry_username": nil, "registry_password": nil}),
 	Table: connector.PayloadOptions("avro", "json_schema", "protobuf").With(connector.Checks{"topic": nil, "registry": connector.HTTPURL,
-		"isolation_level": connector.OneOf("read_committed", "read_uncommitted")}),
-	Column:   connector.ColumnOptions("topic", "partition", "offset", "timestamp", "key", "headers"),
+		"isolation_level": connector.OneOf("read_committed", "read_uncommitted"), "transaction_topic": nil,
+		"envelope":   connector.OneOf(upsertEnvelope, debeziumEnvelope, mongoEnvelope),
+		"key_format": connector.OneOf("plain", "json", "avro", "json_schema", "protobuf")}),
+	Column: connector.ColumnOptions("topic", "partition", "offset", "timestamp", "key", "headers", "operation").
+		With(connector.Checks{"logical_type": checkLogicalType}),
 	Required: []string{"brokers", "topic"},
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -35,9 +36,14 @@ type reader struct {
 	partitions []*partition
 	times      connector.Range
 	turn       int // the partition that the next fetch prefers
+
+	envelope *envelope // or nil
+	// rejectsTombstones is set for a pipeline in whose rows a tombstone could not be recognized.
+	rejectsTombstones bool
 }
 
-func newReader(env *function.Env, t *fdw.Table, user types.OID) (*reader, error) {
+// newReader makes a client unless it is given one.
+func newReader(env *function.Env, t *fdw.Table, user types.OID, client *Client) (*reader, error) {
 	remote, err := spec.OpenTable(env, t, user)
 	if err != nil {
 		return nil, err
@@ -47,16 +53,21 @@ func newReader(env *function.Env, t *fdw.Table, user types.OID) (*reader, error)
 	if r.decoder, err = connector.NewDecoder(t); err != nil {
 		return nil, err
 	}
-	if r.registry, err = newRegistry(remote, t); err != nil {
+	if r.registry, err = newRegistry(remote, t, connector.Text(t.Options, "format")); err != nil {
 		return nil, err
 	}
-	r.Client, err = newClient(remote)
+	if r.envelope, err = newEnvelope(remote, t, r); err != nil {
+		return nil, err
+	}
+	if r.Client = client; client == nil {
+		r.Client, err = newClient(remote)
+	}
 	return r, err
 }
 
 // Scan seeks by the lower bound of the timestamp only, since timestamps need not ascend.
 func (wrapper) Scan(env *function.Env, request fdw.Request) (fdw.Rows, error) {
-	r, err := newReader(env, request.Table, request.User)
+	r, err := newReader(env, request.Table, request.User, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +135,17 @@ func (r *reader) Read(ctx context.Context, limit int) ([]record.Record, error) {
 
 // decode fails only if the registry does. An invalid message becomes a record with an error.
 func (r *reader) decode(ctx context.Context, p *partition, m *kgo.Record) (out record.Record, err error) {
+	if r.envelope != nil {
+		e := newEvent(p, m)
+		err = r.envelope.decode(ctx, e)
+		return e.Record, err
+	}
 	payload := m.Value
+	if payload == nil && r.rejectsTombstones {
+		out.Source, out.Line, out.Text = p.source, m.Offset, connector.Printable(m.Key)
+		out.Err = pgerr.New(pgerr.DataException, "a tombstone needs option \"envelope\" or a column with metadata 'key'")
+		return out, nil
+	}
 	if r.registry != nil && payload != nil {
 		if payload, out.Err, err = r.registry.toJSON(ctx, payload); err != nil || out.Err != nil {
 			out.Source, out.Line, out.Text = p.source, m.Offset, connector.Printable(m.Value)

@@ -55,16 +55,16 @@ type registry struct {
 	codecs      map[uint32]codec
 }
 
-// newRegistry returns nil if the table's format has no schemas.
-func newRegistry(remote *connector.Remote, t *fdw.Table) (*registry, error) {
+// newRegistry returns nil if the format, of the table's keys or values, has no schemas.
+func newRegistry(remote *connector.Remote, t *fdw.Table, format string) (*registry, error) {
 	table := t.Options
 	ofServer, ofTable := connector.Text(remote.Server.Options, "registry"), connector.Text(table, "registry")
-	r := &registry{url: strings.TrimRight(cmp.Or(ofTable, ofServer), "/"), format: connector.Text(table, "format"), codecs: map[uint32]codec{}}
+	r := &registry{url: strings.TrimRight(cmp.Or(ofTable, ofServer), "/"), format: format, codecs: map[uint32]codec{}}
 	r.Remote, r.MaxBytes = remote, maxSchemaBytes
 	r.Origin = connector.TrustedURL(t, "registry")
 	r.Secret = connector.BasicAuth(connector.Text(remote.Mapping, "registry_username"), connector.Text(remote.Mapping, "registry_password"))
 	switch {
-	case schemaTypes[r.format] == "" && ofTable != "":
+	case schemaTypes[connector.Text(table, "format")]+schemaTypes[connector.Text(table, "key_format")] == "" && ofTable != "":
 		return nil, connector.Invalid("option \"registry\" needs format avro, json_schema or protobuf")
 	case schemaTypes[r.format] == "":
 		return nil, nil
@@ -138,6 +138,12 @@ func (r *registry) load(ctx context.Context, path string) (c codec, err error) {
 		return nil, pgerr.Newf(pgerr.FdwError, "could not compile schema %s%s: %v", r.url, path, err)
 	}
 	return c, nil
+}
+
+// connectSchema returns the schema of the message that toJSON has just decoded, if it is in Avro.
+func (r *registry) connectSchema(message []byte) *connectSchema {
+	c, _ := r.codecs[binary.BigEndian.Uint32(message[1:])].(avroCodec)
+	return c.connect
 }
 
 // toJSON decodes a message that starts with a zero byte and a schema ID. invalid is a fault of the message, and err one of the registry.

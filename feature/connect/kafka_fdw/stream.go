@@ -11,7 +11,6 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/sql/fdw"
-	"datapunk/sql/function"
 )
 
 // pollInterval is how often a stream looks for new records and partitions.
@@ -24,21 +23,6 @@ type stream struct {
 	complete  bool            // all partitions were known once, so that any other is new and has to be read from offset 0
 	refreshed time.Time
 }
-
-func (wrapper) Stream(env *function.Env, request fdw.StreamRequest) (fdw.Stream, error) {
-	r, err := newReader(env, request.Table, request.User)
-	if err != nil {
-		return nil, err
-	}
-	s := &stream{reader: r, resume: map[int32]int64{}}
-	if request.Position != "" && !s.parse(request.Position) {
-		r.Close()
-		return nil, connector.BadPosition(request.Position, "a list of PARTITION:OFFSET, such as 0:120,1:98")
-	}
-	return connector.Prefetch(s), nil
-}
-
-func (wrapper) DropStream(*function.Env, fdw.StreamRequest) error { return nil }
 
 // parse reads PARTITION:OFFSET,...[@TOPIC_ID], and reports whether it is valid.
 func (s *stream) parse(position string) bool {
@@ -102,10 +86,16 @@ func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err er
 			return b, context.Cause(ctx)
 		}
 	}
+	b.Position, b.Lag = s.position(func(p *partition) int64 { return p.next })
+	b.LagUnit = "records"
+	return b, nil
+}
+
+// position returns what parse reads, and the lag, given the next offset of each partition.
+func (s *stream) position(next func(*partition) int64) (_ string, lag int64) {
 	var offsets []string
 	for _, p := range s.partitions {
-		offsets, b.Lag = append(offsets, fmt.Sprintf("%d:%d", p.number, p.next)), b.Lag+p.end-p.next
+		offsets, lag = append(offsets, fmt.Sprintf("%d:%d", p.number, next(p))), lag+p.end-next(p)
 	}
-	b.Position, b.LagUnit = fmt.Sprintf("%s@%x", strings.Join(offsets, ","), s.id), "records"
-	return b, nil
+	return fmt.Sprintf("%s@%x", strings.Join(offsets, ","), s.id), lag
 }

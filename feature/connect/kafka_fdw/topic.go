@@ -1,6 +1,7 @@
 package kafka_fdw
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,8 @@ type topic struct {
 	id        [16]byte // zero until it is known, and before Kafka 2.8
 	committed bool
 	leaders   []int32 // by partition
+
+	partitionBytes int32 // replaces fetchBytes unless it is 0
 }
 
 // call runs requests, and repeats them with new metadata while partitions are moving between brokers.
@@ -144,7 +147,7 @@ func (t *topic) fetch(ctx context.Context, partitions []*partition) error {
 	for _, p := range partitions {
 		if t.leaders[p.number] == leader {
 			part := kmsg.NewFetchRequestTopicPartition()
-			part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.number, p.next, fetchBytes
+			part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.number, p.next, cmp.Or(t.partitionBytes, fetchBytes)
 			wanted.Partitions, asked[p.number] = append(wanted.Partitions, part), p
 		}
 	}

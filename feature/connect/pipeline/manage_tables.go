@@ -81,7 +81,11 @@ func (p *pipeline) add(s ext.Session, m *member) error {
 	if err := m.validate(s); err != nil {
 		return err
 	}
-	r, err := changeSource(s, []*member{{pipeline: p}, m})
+	relations, err := sourceRelations(s, []*member{{pipeline: p}, m})
+	if err != nil {
+		return err
+	}
+	tables, err := streamTables(relations)
 	if err != nil {
 		return err
 	}
@@ -91,7 +95,7 @@ func (p *pipeline) add(s ext.Session, m *member) error {
 	case err != nil:
 		return err
 	case rows == nil || m.source == p.source:
-		return pgerr.Newf(pgerr.DuplicateObject, "pipeline \"%s\" already carries \"%s\"", p.name, r.request.Tables[1].Name)
+		return pgerr.Newf(pgerr.DuplicateObject, "pipeline \"%s\" already carries \"%s\"", p.name, tables[1].Name)
 	case rows[0].Int(0)+2 > maxTables:
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a pipeline can carry at most %d tables", maxTables)
 	}

@@ -4,6 +4,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/feature/internal/connector"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
@@ -66,6 +67,19 @@ func sourceRelations(s ext.Session, members []*member) (list []*sourceRelation, 
 	return list, err
 }
 
+// streamTables checks that one stream can carry some relations, and returns their foreign tables.
+func streamTables(relations []*sourceRelation) (tables []*fdw.Table, _ error) {
+	for _, r := range relations {
+		if _, multi := r.streamer.(connector.MultiStreamer); len(relations) > 1 && r.changes == nil && !multi {
+			return nil, pgerr.Newf(pgerr.WrongObjectType, "%s is not a table of a database with a log, or of Kafka", r.name)
+		} else if server := relations[0].request.Table.Server; r.request.Table.Server.OID != server.OID {
+			return nil, invalid("%s is not on the pipeline's server \"%s\"", r.name, server.Name)
+		}
+		tables = append(tables, r.request.Table)
+	}
+	return tables, nil
+}
+
 // release removes what the source keeps for the pipeline.
 func (r *sourceRelation) release(s ext.Session) error {
 	if r.changes == nil {
@@ -94,12 +108,11 @@ func changeSource(s ext.Session, members []*member) (*database, error) {
 	for _, r := range relations {
 		if r.changes == nil {
 			return nil, pgerr.Newf(pgerr.WrongObjectType, "%s is not a table of a database with a log", r.name)
-		} else if server := relations[0].request.Table.Server; r.request.Table.Server.OID != server.OID {
-			return nil, invalid("%s is not on the pipeline's server \"%s\"", r.name, server.Name)
 		}
 		d.request.Tables = append(d.request.Tables, fdw.ChangeTable{Table: r.request.Table, DeclaredOnly: p.NewColumns == load.Ignore})
 	}
-	return d, nil
+	_, err = streamTables(relations)
+	return d, err
 }
 
 func (p *pipeline) errNoStream() error {

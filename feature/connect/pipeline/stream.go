@@ -2,22 +2,24 @@ package pipeline
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/sql/fdw"
 )
 
 const (
-	// conflictWait is how long a transaction reads on for the change that resolves a unique conflict.
+	// conflictWait is how long a transaction reads on for the change that resolves a unique conflict or satisfies a foreign key.
 	conflictWait = 30 * time.Second
 	// newTablesInterval is how often a remote schema is listed.
 	newTablesInterval = 5 * time.Second
 )
 
-// streamSource follows the foreign table of a broker, or some of a database.
+// streamSource follows foreign tables of a broker or a database.
 type streamSource struct {
 	*pipeline
 	members   []*member
@@ -44,10 +46,8 @@ func openStream(s ext.Session, p *pipeline) (_ source, err error) {
 	if x.relations, err = sourceRelations(s, x.members); err != nil {
 		return nil, err
 	}
-	if r := x.relations[0]; r.changes == nil && len(x.members) == 1 {
-		x.described = []*record.Table{nil}
-		x.stream, err = r.streamer.Stream(s.Env(), r.request)
-		return x, err
+	if x.relations[0].changes == nil {
+		return x, x.openBroker(s)
 	}
 	if x.database, err = changeSource(s, x.members); err != nil {
 		return nil, err
@@ -57,6 +57,24 @@ func openStream(s ext.Session, p *pipeline) (_ source, err error) {
 	}
 	x.requests, x.unregister = verifiersOf(s).register(s, p)
 	return x, nil
+}
+
+func (x *streamSource) openBroker(s ext.Session) error {
+	tables, err := streamTables(x.relations)
+	if err != nil {
+		return err
+	}
+	x.described = make([]*record.Table, len(tables))
+	for _, m := range x.members {
+		m.state.Copy = "" // a broker has no snapshot
+	}
+	r := x.relations[0]
+	if multi, ok := r.streamer.(connector.MultiStreamer); ok {
+		x.stream, err = multi.StreamTables(s.Env(), r.request, tables)
+	} else {
+		x.stream, err = r.streamer.Stream(s.Env(), r.request)
+	}
+	return err
 }
 
 func (x *streamSource) wait(ctx context.Context, limit int) (_ bool, err error) {
@@ -99,13 +117,18 @@ func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func(
 
 // follow applies the current batch, and further ones up to a position at which the transaction may commit.
 func (x *streamSource) follow(t *transaction, limit int) error {
+	var related relatedRows
 	for {
-		goOn, err := t.apply(x.batch)
+		goOn, err := t.apply(t.withoutRedundant(x.batch))
 		if err != nil {
 			return err
 		}
 		if x.batch.Position != "" {
-			if goOn, err = x.continues(t, goOn); err != nil || !goOn {
+			related.caughtUp = related.caughtUp || x.batch.Lag == 0 || len(x.batch.Records) == 0
+			if goOn, err = x.continues(t, goOn); err == nil && !goOn && x.database == nil {
+				goOn, err = related.awaited(t)
+			}
+			if err != nil || !goOn {
 				return err
 			}
 		}
@@ -113,6 +136,36 @@ func (x *streamSource) follow(t *transaction, limit int) error {
 			return err
 		}
 	}
+}
+
+// withoutRedundant counts the records that a broker has marked as filtered, and removes them.
+func (t *transaction) withoutRedundant(b fdw.StreamBatch) fdw.StreamBatch {
+	b.Records = slices.DeleteFunc(b.Records, func(r record.Record) bool {
+		if r.Err == connector.ErrRedundant {
+			t.targets[r.Table.Index].Loader.Skip(1)
+		}
+		return r.Err == connector.ErrRedundant
+	})
+	return b
+}
+
+// relatedRows is a transaction's wait for rows that a broker delivers out of order.
+type relatedRows struct {
+	caughtUp  bool
+	nextCheck time.Time // so that checks take at most a fifth of a backlog's time
+}
+
+// awaited reports whether a foreign key is violated that further messages may satisfy.
+func (r *relatedRows) awaited(t *transaction) (bool, error) {
+	start := t.s.Host().Now()
+	if r.caughtUp && start.Sub(t.total.Started) >= conflictWait {
+		return false, nil
+	} else if start.Before(r.nextCheck) {
+		return true, nil
+	}
+	dangling, err := t.Dangling()
+	r.nextCheck = start.Add(5 * t.s.Host().Now().Sub(start))
+	return dangling, err
 }
 
 // continues reports whether a transaction that could commit takes another batch.

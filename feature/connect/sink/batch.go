@@ -11,6 +11,7 @@ import (
 type message struct {
 	event        identity
 	key, value   []byte
+	otherKey     string // of the other half of a key update
 	acknowledged bool
 }
 
@@ -33,6 +34,8 @@ type batcher struct {
 	host     ext.Host
 	maxBytes int
 	schemas  bool
+	// partitioned means that a batch arrives in any order, so a truncation is sent alone.
+	partitioned bool
 
 	rejects *rejections // of the round
 	pending []*message
@@ -41,20 +44,26 @@ type batcher struct {
 
 func (b *batcher) send(from *origin, change *ext.Change) error {
 	b.rejects = from.rejects
-	for _, c := range from.split(change) {
-		if err := b.add(from, c); err != nil {
+	halves := from.split(change)
+	for i, c := range halves {
+		otherKey := ""
+		if len(halves) == 2 {
+			otherKey = from.identify(halves[1-i]).key
+		}
+		if err := b.add(from, c, otherKey); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b *batcher) add(from *origin, c *ext.Change) (err error) {
-	m := &message{event: from.identify(c)}
+func (b *batcher) add(from *origin, c *ext.Change, otherKey string) (err error) {
+	m := &message{event: from.identify(c), otherKey: otherKey}
 	if m.key, m.value, err = from.event(c, m.event, b.host.Now().UnixMilli(), b.schemas); err != nil && causedByValue(err) {
 		return b.rejects.add(m.event, "", err)
 	}
-	if err == nil && b.bytes+len(m.value) > b.maxBytes {
+	barrier := b.partitioned && len(b.pending) > 0 && (c.Op == 'T' || b.pending[0].event.op == 'T')
+	if err == nil && (barrier || b.bytes+len(m.value) > b.maxBytes) {
 		err = b.flush()
 	}
 	b.pending, b.bytes = append(b.pending, m), b.bytes+2*len(m.key)+len(m.value)

@@ -44,7 +44,7 @@ func (k *sink) openKafka(ctx context.Context, s ext.Session, u *url.URL) (destin
 	if err != nil {
 		return nil, err
 	}
-	return &batcher{transport: &kafkaSink{ctx, client}, host: s.Host(), maxBytes: kafkaBatchBytes, schemas: k.format == withSchemas}, nil
+	return &batcher{transport: &kafkaSink{ctx, client}, host: s.Host(), maxBytes: kafkaBatchBytes, schemas: k.format == withSchemas, partitioned: true}, nil
 }
 
 func (k *kafkaSink) post(batch []*message) error {
@@ -71,7 +71,7 @@ func (k *kafkaSink) produce(ctx context.Context, batch []*message) (first error)
 		}
 		for n, value := range values {
 			answered.Add(1)
-			k.client.Produce(ctx, &kgo.Record{Key: m.key, Value: value}, func(_ *kgo.Record, err error) {
+			k.client.Produce(ctx, &kgo.Record{Key: m.key, Value: value, Headers: m.headers()}, func(_ *kgo.Record, err error) {
 				results[i][n] = err
 				answered.Done()
 			})
@@ -89,6 +89,17 @@ func (k *kafkaSink) produce(ctx context.Context, batch []*message) (first error)
 		m.acknowledged = !failed[string(m.key)]
 	}
 	return first
+}
+
+// headers link the halves of a key update, as Debezium does.
+func (m *message) headers() []kgo.RecordHeader {
+	switch {
+	case m.otherKey == "":
+		return nil
+	case m.event.op == 'D':
+		return []kgo.RecordHeader{{Key: kafka_fdw.NewKeyHeader, Value: []byte(m.otherKey)}}
+	}
+	return []kgo.RecordHeader{{Key: kafka_fdw.OldKeyHeader, Value: []byte(m.otherKey)}}
 }
 
 func (k *kafkaSink) close() { k.client.Close() }

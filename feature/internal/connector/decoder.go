@@ -81,7 +81,7 @@ func (d *Decoder) Decode(source string, line int64, payload []byte, metadata fun
 	switch {
 	case payload == nil || len(d.plain) == 0 && (d.whole || d.unstructured()):
 	case d.unstructured():
-		r.Fields = append(r.Fields, bytesField(d.plain[0], payload))
+		r.Fields = append(r.Fields, BytesField(d.plain[0], payload))
 	case d.format == "csv":
 		r.Fields, r.Err = d.splitCSV(r.Fields, string(payload))
 	default:
@@ -97,11 +97,11 @@ func (d *Decoder) Decode(source string, line int64, payload []byte, metadata fun
 	for _, c := range d.derived {
 		switch {
 		case c.metadata == "value":
-			r.Fields = append(r.Fields, bytesField(c.Column, payload))
+			r.Fields = append(r.Fields, BytesField(c.Column, payload))
 		case c.metadata != "":
 			value := metadata(c.metadata)
 			if b, ok := value.([]byte); ok {
-				r.Fields = append(r.Fields, bytesField(c.Column, b))
+				r.Fields = append(r.Fields, BytesField(c.Column, b))
 			} else {
 				r.Fields = append(r.Fields, Field(c.Name, value))
 			}
@@ -141,8 +141,8 @@ func (c derivedColumn) appendNested(fields []record.Field, document []byte) []re
 	return append(fields, record.Field{Name: c.Name, Kind: record.JSON, Text: string(jsonb.AppendText(nil, value))})
 }
 
-// bytesField gives a bytea column the bytes themselves, and any other column their text.
-func bytesField(c fdw.Column, b []byte) record.Field {
+// BytesField gives a bytea column the bytes themselves, and any other column their text.
+func BytesField(c fdw.Column, b []byte) record.Field {
 	switch {
 	case b == nil:
 		return Field(c.Name, nil)
