@@ -246,3 +246,19 @@ func TestKcat(t *testing.T) {
 	f.Await(status, "running|200000|0|0")
 	f.Want("SELECT count(*), count(DISTINCT id) FROM source", "200000|40000")
 }
+
+func TestDecompressionIsBounded(t *testing.T) {
+	f := start(t)
+	f.connect(kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	for range 25 {
+		f.send(0, `{"id": 1}`+strings.Repeat(" ", 900_000))
+	}
+	var fetches atomic.Int32
+	f.cluster.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		fetches.Add(1)
+		return nil, nil, false
+	})
+	if f.Want("SELECT sum(id), count(DISTINCT o) FROM source", "25|25"); fetches.Load() < 2 {
+		t.Error("all batches were decompressed at once")
+	}
+}

@@ -176,10 +176,33 @@ func (t *topic) fetch(ctx context.Context, partitions []*partition) error {
 	return kerr.OffsetNotAvailable
 }
 
+// maxExpansion limits what is decompressed of a partition's fetch, as a multiple of its size. The library limits only single batches.
+const maxExpansion = 16
+
+var errEnough = errors.New("enough batches are decompressed")
+
+type boundedDecompressor struct {
+	kgo.Decompressor
+	left int
+}
+
+func (d *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if d.left <= 0 {
+		return nil, errEnough
+	}
+	out, err := d.Decompressor.Decompress(src, codec)
+	d.left -= len(out)
+	return out, err
+}
+
 func (t *topic) unpack(p *partition, data *kmsg.FetchResponseTopicPartition) error {
 	options := kgo.ProcessFetchPartitionOpts{Topic: t.name, Partition: p.number, Offset: p.next}
 	_, options.IsolationLevel = t.isolation()
-	result, next := kgo.ProcessFetchPartition(options, data, t.OptValue(kgo.WithDecompressor).(kgo.Decompressor), nil)
+	bounded := &boundedDecompressor{t.OptValue(kgo.WithDecompressor).(kgo.Decompressor), maxExpansion * int(cmp.Or(t.partitionBytes, fetchBytes))}
+	result, next := kgo.ProcessFetchPartition(options, data, bounded, nil)
+	if errors.Is(result.Err, errEnough) { // the rest is fetched again
+		result.Err = nil
+	}
 	if errors.Is(result.Err, kerr.OffsetOutOfRange) {
 		return p.lost()
 	}

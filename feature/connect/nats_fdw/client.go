@@ -20,6 +20,7 @@ import (
 type client struct {
 	*connector.Remote
 	conn            *nats.Conn
+	closed          <-chan nats.Status
 	decoder         *connector.Decoder
 	stream, subject string
 }
@@ -74,6 +75,7 @@ func connect(env *function.Env, t *fdw.Table, user types.OID) (c *client, err er
 			return cmp.Or(ctx.Err(), err)
 		}
 		d.stop()
+		c.closed = c.conn.StatusChanged(nats.CLOSED)
 		return nil
 	})
 }

@@ -169,3 +169,10 @@ func TestDeletedMessages(t *testing.T) {
 	f.Run("SELECT datapunk.resume_pipeline('p')")
 	f.Await("SELECT e::text LIKE '%sequences 3 to 3%' FROM t_errors e", "t")
 }
+
+func TestStatusHeader(t *testing.T) {
+	f := start(t)
+	_, err := f.conn.RequestMsg(&nats.Msg{Subject: "e.a", Header: nats.Header{"Status": {"503"}}}, time.Minute)
+	nodetest.Must(t, err)
+	f.Want("ALTER FOREIGN TABLE source OPTIONS (format 'text'); SELECT seq FROM source", "1")
+}

@@ -173,12 +173,27 @@ func (r *reader) Close() {
 	r.client.Close()
 }
 
+func (r *reader) receive(ctx context.Context, messages <-chan *nats.Msg) (*nats.Msg, error) {
+	select {
+	case m := <-messages:
+		if m.Reply == "" && m.Header.Get("Status") == "503" {
+			return nil, nats.ErrNoResponders
+		}
+		return m, nil
+	case <-r.closed:
+		return nil, nats.ErrConnectionClosed
+	case <-ctx.Done():
+		return nil, cmp.Or(r.conn.LastError(), ctx.Err())
+	}
+}
+
 // pull returns the messages that the consumer has now.
 func (r *reader) pull(ctx context.Context, limit int) (out []record.Record, err error) {
 	if err := r.ensureConsumer(ctx); err != nil {
 		return nil, err
 	}
-	inbox, err := r.conn.SubscribeSync(r.conn.NewInbox())
+	messages := make(chan *nats.Msg, limit+1) // NextMsg would take a stored message with the header "Status: 503" for an error
+	inbox, err := r.conn.ChanSubscribe(r.conn.NewInbox(), messages)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +204,7 @@ func (r *reader) pull(ctx context.Context, limit int) (out []record.Record, err 
 		return nil, err
 	}
 	for ; limit > 0 && budget > 0; limit-- {
-		m, err := inbox.NextMsgWithContext(ctx)
+		m, err := r.receive(ctx, messages)
 		if err != nil || m.Reply == "" { // a status ends the batch
 			return out, err
 		}
