@@ -29,6 +29,8 @@ type Target struct {
 	// Scope is a condition on the target's rows that come from this source, or empty. Shared means that other sources write to it.
 	Scope  string
 	Shared bool
+	// KeepsVersions makes an update replace only the row with its new key, where the target has another key than the source.
+	KeepsVersions bool
 	// Incomplete means that rows have been rejected before.
 	Incomplete bool
 	// IgnoreCascades lets the target's foreign keys act as they are defined, whatever the source has.

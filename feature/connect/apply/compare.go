@@ -85,7 +85,7 @@ func (t *table) compared(fields []record.Field) (names []string) {
 }
 
 func (t *table) rangeKey() []string {
-	if t.mapping.method == insertOnly {
+	if t.mapping.method == insertOnly || t.generatesKey() {
 		return nil
 	}
 	return t.mapping.key

@@ -36,7 +36,7 @@ func (a *Applier) Copy(source *record.Table, next Rows, prune bool) error {
 	defer func() { t.copying = false }()
 	switch m := t.mapping.method; {
 	case !prune:
-	case m != byValue && m != insertOnly && source.Key != nil:
+	case m != byValue && m != insertOnly && source.Key != nil && !t.generatesKey():
 		return t.replace(next)
 	default:
 		if _, err := t.deleteAll(); err != nil {
@@ -69,7 +69,7 @@ func (t *table) replace(next Rows) error {
 	if t.Loader.Write = t.write; err == nil && keys.stored == nil {
 		_, err = t.deleteAll()
 	} else if err == nil {
-		_, err = t.run(safesql.Format("DELETE FROM %s t WHERE %s AND NOT EXISTS (SELECT FROM batch b WHERE %s)", t.name, scope, equal("t", "b", m.key)), keys.rows(), nil)
+		_, err = t.remove(removal{where: safesql.Format("%s AND NOT EXISTS (SELECT FROM batch b WHERE %s)", scope, equal("t", "b", m.key))}, keys.rows())
 	}
 	if err != nil {
 		return err

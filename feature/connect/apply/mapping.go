@@ -22,6 +22,7 @@ const (
 	byKey                    // both tables have the same key
 	byLocator                // expressions of the source's key give the target's key, or a part of it
 	byOldRow                 // the transform of the old row gives the target's key
+	byVersion                // like byOldRow, but the target has a longer key, and keeps the earlier versions of a row
 	byValue                  // there is no key: it finds one row that equals the old one
 )
 
@@ -93,7 +94,9 @@ func (t *table) findMapping() (m *mapping, err error) {
 		m.method, m.sourceKey, m.key = byValue, nil, nil
 	case !subset(m.key, m.written):
 	case !keyless && m.deriveLocator(t.Loader.Transform, format.Names(t.Declared)):
-		m.method = byLocator
+		if m.method = byLocator; t.KeepsVersions && len(m.located) < len(m.key) {
+			m.method, m.locator, m.located = byVersion, m.query, m.key
+		}
 	case wholeOld || keyless:
 		m.method, m.locator, m.computed = byOldRow, m.query, t.Loader.Transform != ""
 	case sameSet(m.sourceKey, m.key) && subset(m.key, format.Names(t.Declared)): // each write checks that the transform keeps the key
@@ -209,6 +212,11 @@ func columnsOf(value *pg.Node, alias string) (columns []string, ok bool) {
 		})
 	}
 	return columns, ok && (columns != nil || uncast(value).GetAConst() != nil)
+}
+
+// generatesKey reports whether the target's key has a generated column, which no batch has.
+func (t *table) generatesKey() bool {
+	return slices.ContainsFunc(t.Loader.Target.Columns, func(c desc.Column) bool { return c.Generated && slices.Contains(t.mapping.key, c.Name) })
 }
 
 func (t *table) errNoKey() error {

@@ -139,17 +139,26 @@ func (t *table) query(sql safesql.SQL, in rows) ext.Query {
 	return ext.Query{SQL: sql.String(), UserSQL: t.Loader.Transform != "", Input: &ext.Input{Name: "batch", Columns: in.columns, Scan: in.scan}}
 }
 
-// typeOf returns the type of a column of the target, without a domain's constraints.
-func (t *table) typeOf(column string) safesql.SQL {
+// cast converts a value to the type of a column of the target, without a domain's constraints. A string that is too long stays so,
+// since an assignment refuses it.
+func (t *table) cast(value safesql.SQL, column string) safesql.SQL {
 	_, c := t.Loader.Target.Column(column)
 	base, mod := t.catalog.Type(c.Type), c.Mod
 	for ; base.Kind == types.Domain; base = base.Base {
 		mod = max(mod, base.BaseMod)
 	}
-	if base.Schema != types.PgCatalog || mod < 0 || base == types.Varchar { // a cast would truncate what an assignment refuses
-		return safesql.Qualified(t.catalog.Schema(base.Schema).Name, base.Name)
+	plain := safesql.Format("%s::%s", value, safesql.Qualified(t.catalog.Schema(base.Schema).Name, base.Name))
+	if base.Schema != types.PgCatalog || mod < 0 || base == types.Varchar {
+		return plain
 	}
-	return safesql.Unchecked(pgformat.TypeName(base, mod))
+	sized := safesql.Format("%s::%s", value, safesql.Unchecked(pgformat.TypeName(base, mod)))
+	if base.IsArray() {
+		base = base.Elem
+	}
+	if base.Category != 'S' && base.Category != 'V' {
+		return sized
+	}
+	return safesql.Format("CASE WHEN %[1]s = %[2]s THEN %[1]s ELSE %[2]s END", sized, plain)
 }
 
 // project returns a query for columns of another query in the target's types. Those that are not available are null.
@@ -159,7 +168,7 @@ func (t *table) project(query safesql.SQL, columns, available []string) safesql.
 		if format.Find(available, name) >= 0 {
 			value = safesql.Qualified("q", name)
 		}
-		return safesql.Format("%s::%s AS %s", value, t.typeOf(name), safesql.Ident(name))
+		return safesql.Format("%s AS %s", t.cast(value, name), safesql.Ident(name))
 	}), ", "), query)
 }
 

@@ -153,5 +153,5 @@ func (t *table) deleteAll() (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return t.run(safesql.Format("DELETE FROM %s t WHERE %s", t.name, scope), rows{}, nil)
+	return t.remove(removal{where: scope}, rows{})
 }

@@ -38,6 +38,9 @@ func (t *table) write(b *load.Batch, selected []int32, input *ext.Input) (w load
 		return t.Loader.Store(b, b.Op)
 	case m.method == insertOnly:
 		return t.insertOnly(c)
+	case b.Op == record.Delete && m.method == byVersion && !t.Source.WholeOld && (t.Loader.Transform != "" || !subset(m.key, c.names())):
+		err = pgerr.Newf(pgerr.NullValueNotAllowed, "the deletion does not say which version of a row to remove from \"%s\"", t.Loader.Target.Name).
+			WithHint("To keep only the current versions, call datapunk.alter_pipeline with upsert => false.")
 	case b.Op == record.Delete:
 		if w.Rows, err = t.delete(c.rows, nil, nil); err == nil && w.Rows < int64(c.count) && t.Strict && !t.Source.Replays {
 			err = t.errMissing()
@@ -56,7 +59,7 @@ func (t *table) errMissing() *pgerr.Error {
 
 // insertOnly also takes an update if the target's key is the source's and further columns with defaults.
 func (t *table) insertOnly(c changes) (load.Written, error) {
-	keyed := t.Loader.Transform == "" && subset(t.mapping.sourceKey, t.mapping.key)
+	keyed := t.KeepsVersions || t.Loader.Transform == "" && subset(t.mapping.sourceKey, t.mapping.key)
 	if c.batch.Op != record.Upsert || t.mapping.key == nil ||
 		slices.ContainsFunc(c.records, func(r *record.Record) bool { return r.Old != nil && !keyed || t.changesKey(r) }) {
 		return load.Written{}, t.errNoKey()
@@ -83,11 +86,7 @@ func (t *table) delete(old rows, columns []string, out *spool) (int64, error) {
 	if !t.hasKey(old) {
 		return 0, t.errNoKey()
 	}
-	sql := safesql.Format("DELETE FROM %s t USING (%s) b WHERE %s", t.name, t.locate(old), equal("t", "b", t.mapping.located))
-	if out != nil {
-		sql = safesql.Format("%s RETURNING %s", sql, safesql.Join(safesql.Map(columns, func(name string) safesql.SQL { return safesql.Qualified("t", name) }), ", "))
-	}
-	return t.run(sql, old, out)
+	return t.remove(removal{safesql.Format("(%s) b", t.locate(old)), equal("t", "b", t.mapping.located), columns, out}, old)
 }
 
 // update applies changes that may lack columns, so that their rows have to exist.
@@ -122,7 +121,7 @@ func (t *table) updateBy(key []string, fresh rows) (int64, error) {
 // oldRows converts the old rows like the new ones. One that cannot be converted was rejected in its time, and is left out.
 func (t *table) oldRows(c changes) rows {
 	old, style := vector.NewBatch(typesOf(c.columns), c.count), t.s.Env().Format
-	whole := t.mapping.method == byOldRow || t.mapping.method == byValue
+	whole := t.mapping.method == byOldRow || t.mapping.method == byVersion || t.mapping.method == byValue
 	old.N = 0
 	for _, r := range c.records {
 		valid := r.Old != nil
@@ -209,9 +208,11 @@ func (t *table) deleteObsolete(old, fresh rows, check bool) error {
 			return err
 		} else if strays > 0 {
 			return t.errNoKey()
+		} else if t.KeepsVersions && t.Loader.Upsert {
+			return nil
 		}
 	}
-	_, err = t.run(safesql.Format(`DELETE FROM %s t USING %s o WHERE NOT o."is new" AND %s AND NOT EXISTS (SELECT FROM batch n WHERE n."is new" AND %s)`,
-		t.name, keys.rows().limited(), equal("t", "o", m.located), equal("t", "n", m.key)), keys.rows(), nil)
+	_, err = t.remove(removal{using: safesql.Format("%s o", keys.rows().limited()), where: safesql.Format(
+		`NOT o."is new" AND %s AND NOT EXISTS (SELECT FROM batch n WHERE n."is new" AND %s)`, equal("t", "o", m.located), equal("t", "n", m.key))}, keys.rows())
 	return err
 }

@@ -82,6 +82,10 @@ func (l *Loader) Skip(records int64) { l.Add(Ledger{Read: records, Filtered: rec
 // Source returns the query over "batch" for the rows to write, and the names of its columns.
 func (l *Loader) Source(columns []format.Column) (safesql.SQL, []string, error) {
 	query, names, err := l.source(columns)
+	if l.Transform != "" && !rowwise(strings.TrimRight(l.Transform, "; \t\r\n")) { // it sees one record at a time, as in Store
+		return safesql.Format(`(SELECT q.* FROM batch "#record", LATERAL (WITH batch AS NOT MATERIALIZED (SELECT "#record".*) SELECT * FROM %s q) q)`,
+			safesql.Unchecked(query)), names, err
+	}
 	return safesql.Unchecked(query), names, err
 }
 
