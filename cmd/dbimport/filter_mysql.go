@@ -5,10 +5,7 @@ package dbimport
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 
-	"datapunk/ingest/binlog"
-	"datapunk/ingest/mysqllex"
 	"datapunk/types/format"
 )
 
@@ -32,12 +29,12 @@ func (m *mysqlImport) resumeFilter() error {
 	return cmp.Or(err, m.filter.resume(filters[m.database]))
 }
 
-func (m *mysqlImport) storeFilter(source *binlog.Conn) error {
+func (m *mysqlImport) storeFilter() error {
 	filters, err := m.storedFilters()
 	if _, stale := filters[m.database]; err != nil || !stale && !m.filter.active() {
 		return err
 	}
-	if err := cmp.Or(m.checkCascades(source), m.target.exec("LOCK "+m.stateTable()+" IN SHARE UPDATE EXCLUSIVE MODE")); err != nil {
+	if err := m.target.exec("LOCK " + m.stateTable() + " IN SHARE UPDATE EXCLUSIVE MODE"); err != nil {
 		return err
 	}
 	if filters, err = m.storedFilters(); err != nil { // another import may have committed meanwhile
@@ -46,25 +43,4 @@ func (m *mysqlImport) storeFilter(source *binlog.Conn) error {
 	filters[m.database] = m.filter
 	text, err := json.Marshal(filters)
 	return cmp.Or(err, m.target.exec("COMMENT ON TABLE "+m.stateTable()+" IS "+format.QuoteLiteral(string(text))))
-}
-
-// checkCascades refuses to follow a table without one whose changes cascade to it, since the log omits cascaded changes.
-func (m *mysqlImport) checkCascades(source *binlog.Conn) error {
-	names, err := m.list(source, tableTypes...)
-	for _, name := range names {
-		rows, err := source.Query("SHOW CREATE TABLE " + name.String()) // information_schema hides the rules from a user with only SELECT
-		if err != nil {
-			return err
-		}
-		_, rest := mysqllex.Scan(rows[0][1]).Object()
-		items, _ := rest.From(1).Group()
-		for _, item := range items.List() {
-			at := item.Find("REFERENCES")
-			parent, rules := item.From(at + 1).Name(m.database)
-			if at >= 0 && rules.Find("CASCADE", "SET") >= 0 && !m.filter.wantsTable(parent.Database, parent.Table) {
-				return fmt.Errorf("table %s cannot be followed without %s, whose changes cascade to it but are not logged", name.Table, parent.Table)
-			}
-		}
-	}
-	return err
 }

@@ -125,7 +125,7 @@ func (m *mysqlImport) copyDatabase(source *binlog.Conn) error {
 		return fmt.Errorf("database %s has no tables that this user may see", m.database)
 	}
 	if err = m.target.exec("BEGIN"); err == nil && m.follow {
-		err = cmp.Or(m.startFollowing(source, names), m.storeFilter(source))
+		err = cmp.Or(m.startFollowing(source, names), m.storeFilter())
 	} else if err == nil {
 		err = source.Begin()
 	}

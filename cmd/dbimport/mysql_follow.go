@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
@@ -59,7 +60,7 @@ func storedTables(r binlog.Request) string {
 func (m *mysqlImport) startFollowing(source *binlog.Conn, names []mysqllex.Name) error {
 	request := binlog.Request{Tables: names, Consumer: m.runID}
 	position, tables, err := source.Snapshot(m.ctx, request)
-	if err != nil {
+	if err := cmp.Or(err, checkCascades(tables, names)); err != nil {
 		return err
 	}
 	request.States = binlog.States(tables)
@@ -70,6 +71,18 @@ func (m *mysqlImport) startFollowing(source *binlog.Conn, names []mysqllex.Name)
 			m.database, position.String(), storedTables(request), string(objects))
 	}
 	return err
+}
+
+// checkCascades refuses to follow a table without one whose changes cascade to it, since the log omits cascaded changes.
+func checkCascades(tables []*binlog.Table, followed []mysqllex.Name) error {
+	for _, t := range tables {
+		for _, parent := range t.Parents {
+			if !slices.ContainsFunc(followed, func(name mysqllex.Name) bool { return strings.EqualFold(name.String(), parent.Table.String()) }) {
+				return fmt.Errorf("table %s cannot be followed without %s, whose changes cascade to it but are not logged", t.Table, parent.Table.Table)
+			}
+		}
+	}
+	return nil
 }
 
 // createStateTable also extends that of an earlier version. A needless ALTER TABLE would block other imports during the copy.

@@ -22,6 +22,11 @@ func (r *Reader) alter(f *followed, actions []mysqllex.Tokens) error {
 			return t.drift("its definition changed by ALTER TABLE %.200s", strings.ToValidUTF8(action.String(), "?"))
 		}
 	}
+	for _, c := range t.Columns {
+		if i := f.Column(c.Name); i >= 0 && c.scale() > f.Columns[i].scale() && r.request.Rounds != nil && r.request.Rounds(t.Name, c.Name, c.scale()) {
+			return t.drift("column \"%s\" now has more fractional digits than in the foreign table", c.Name)
+		}
+	}
 	r.redefine(f, &t)
 	r.unconfirmed[f] = nil
 	return nil
@@ -118,6 +123,14 @@ func (t *Table) modifyColumn(definition mysqllex.Tokens, mariaDB bool) bool {
 	}
 	t.Columns = slices.Delete(t.Columns, i, i+1)
 	return t.insertColumn(c, i, attributes)
+}
+
+// scale returns the fractional digits of a number or of seconds.
+func (c Column) scale() int {
+	if c.Type.Kind == mysqltype.Temporal {
+		return c.Type.Length
+	}
+	return c.Type.Scale
 }
 
 // widenings lists types that hold all values of those before them.

@@ -27,6 +27,8 @@ type Request struct {
 	Until        Position // where to stop, if set
 	Consumer     string   // unique among the source's readers
 	AlterColumns bool     // accept columns that are added, dropped or widened, if no value changes
+	// Rounds, if not nil, reports whether the consumer would round a column that is widened to some fractional digits.
+	Rounds func(table mysqllex.Name, column string, scale int) bool
 }
 
 // Change is an insertion (After), a deletion (Before), an update (both) or a truncation (neither).

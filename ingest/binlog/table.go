@@ -29,7 +29,25 @@ type Table struct {
 	// Assumed means that the definition may be newer than the reader's position.
 	Assumed bool `json:",omitempty"`
 
+	// The rest is known only if it comes from the catalog.
+	View     bool        `json:"-"`
+	Parents  []Reference `json:"-"` // of the Cascades
+	uniques  [][]string
 	obstacle string // why it cannot be followed
+}
+
+// Reference is what a foreign key refers to.
+type Reference struct {
+	Table   mysqllex.Name
+	Columns []string
+}
+
+// IsUnique reports whether some columns include a unique key. Those that a foreign key refers to need not.
+func (t *Table) IsUnique(columns []string) bool {
+	missing := func(name string) bool {
+		return !slices.ContainsFunc(columns, func(c string) bool { return strings.EqualFold(c, name) })
+	}
+	return slices.ContainsFunc(t.uniques, func(key []string) bool { return key != nil && !slices.ContainsFunc(key, missing) })
 }
 
 // Column describes a column.
@@ -138,6 +156,9 @@ func (c *Conn) DescribeAll(names []mysqllex.Name) (tables []*Table, _ error) {
 // Describe returns a table's current definition. It does not queue behind DDL that waits for a snapshot.
 func (c *Conn) Describe(name mysqllex.Name) (*Table, error) {
 	created, err := c.Query("SHOW CREATE TABLE " + name.String())
+	if pgerr.Is(err, pgerr.FdwError) && strings.Contains(err.Error(), "SHOW VIEW") { // a privilege that only views need
+		created, err = [][]string{{name.Table, "CREATE VIEW " + name.String()}}, nil
+	}
 	if err == nil && c.settings == nil {
 		err = c.readSettings()
 	}
@@ -157,7 +178,7 @@ func (c *Conn) Describe(name mysqllex.Name) (*Table, error) {
 		}
 	}
 	if t.inspect(); c.settings.logsCascades() {
-		t.Cascades = nil
+		t.Cascades, t.Parents = nil, nil
 	}
 	return t, err
 }
@@ -172,7 +193,7 @@ func (t *Table) inspect() {
 	}
 	switch {
 	case kind != "table":
-		t.obstacle = "is a view"
+		t.View, t.obstacle = true, "is a view"
 	case options.Find("VERSIONING") >= 0:
 		t.obstacle = "is system-versioned"
 	case options.Is(engine, "MRG_MyISAM", "FEDERATED", "CONNECT", "SPIDER"):
@@ -186,6 +207,10 @@ func (t *Table) inspectItem(item mysqllex.Tokens) {
 	if item.Is(0, "UNIQUE") && item.Find("HASH") >= 0 || item.Find("KEY") >= 0 && strings.Contains(item.String(), "((") {
 		t.Hidden++
 	}
+	if item.Is(0, "UNIQUE") {
+		columns, _ := item.From(3).Group()
+		t.uniques = append(t.uniques, columns.Values())
+	}
 	action := func(event string) byte {
 		if i := item.Find(event); i >= 0 && item.Is(i+1, "CASCADE") {
 			return 'c'
@@ -196,11 +221,14 @@ func (t *Table) inspectItem(item mysqllex.Tokens) {
 	}
 	switch {
 	case item.Is(0, "PRIMARY"):
-		t.KeyName = "PRIMARY"
+		t.KeyName, t.uniques = "PRIMARY", append(t.uniques, t.Key)
 	case item.Is(0, "UNIQUE") && t.Key != nil && t.KeyName == "": // the server lists the best key first
 		t.KeyName = item.Value(2)
 	case item.Is(2, "FOREIGN") && action("DELETE")|action("UPDATE") != 0:
-		columns, _ := item.From(4).Group()
+		columns, rest := item.From(4).Group()
+		parent, rest := rest.From(1).Name(t.Database)
+		referenced, _ := rest.Group()
+		t.Parents = append(t.Parents, Reference{parent, referenced.Values()})
 		t.Cascades = append(t.Cascades,
 			record.Cascade{Name: item.Value(1), Columns: columns.Values(), OnDelete: action("DELETE"), OnUpdate: action("UPDATE")})
 	}

@@ -31,6 +31,7 @@ func TestCollections(t *testing.T) {
 	f := start(t)
 	f.insert("a", `{"_id": -1, "u": 1}`, `{"_id": -2, "u": 2}`)
 	f.insert("b", `{"_id": -1}`)
+	f.command(`{"create": "skipped", "viewOn": "a", "pipeline": []}`)
 	f.Run(`CREATE SCHEMA src; IMPORT FOREIGN SCHEMA test FROM SERVER m INTO src; CREATE TABLE a (_id int8 PRIMARY KEY, u int8 UNIQUE);
 		SELECT datapunk.create_schema_pipeline('p', 'src', 'public', 'ignore'); SELECT datapunk.alter_pipeline('p', new_columns => 'add')`)
 	f.verified()

@@ -106,6 +106,24 @@ func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []
 	return tables, others, err
 }
 
+// ReadSchema implements connector.SchemaReader.
+func (wrapper) ReadSchema(env *function.Env, r fdw.ChangeRequest) (relations []connector.Relation, _ error) {
+	s, err := openSource(env, r)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	for i := 0; err == nil && i < len(s.collections); i++ {
+		c := s.collections[i].collection
+		err = s.Call(env.Context, func(ctx context.Context) error {
+			views, err := collections(ctx, c.Database(), bson.M{"name": c.Name(), "type": "view"})
+			relations = append(relations, connector.Relation{View: len(views) > 0})
+			return err
+		})
+	}
+	return relations, err
+}
+
 // Release has nothing to do, since the server keeps its oplog regardless of readers.
 func (wrapper) Release(*function.Env, fdw.ChangeRequest) error { return nil }
 

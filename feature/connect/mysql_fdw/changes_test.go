@@ -26,7 +26,9 @@ func verified(n *nodetest.Node) {
 func TestChanges(t *testing.T) {
 	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
 		t.Run("RelatedTables", func(t *testing.T) { testRelatedTables(t, m) })
+		t.Run("CreatedCascades", func(t *testing.T) { testCreatedCascades(t, m) })
 		t.Run("Resync", func(t *testing.T) { testResync(t, m) })
+		t.Run("LargerScale", func(t *testing.T) { testLargerScale(t, m) })
 		t.Run("Values", func(t *testing.T) { testValues(t, m) })
 	})
 }
@@ -45,6 +47,17 @@ func testRelatedTables(t *testing.T, m nodetest.MariaDB) {
 	n.Want("TABLE note ORDER BY n", "1|0", "NULL|1")
 }
 
+func testCreatedCascades(t *testing.T, m nodetest.MariaDB) {
+	n := mirror(t, m, `CREATE TABLE item (id int PRIMARY KEY, Code char(1) UNIQUE); CREATE VIEW a AS SELECT id FROM item;
+		CREATE TABLE box (id int PRIMARY KEY, code char(1), FOREIGN KEY (code) REFERENCES item (code) ON UPDATE CASCADE ON DELETE SET NULL);
+		INSERT INTO item VALUES (1, 'a'), (2, 'b'); INSERT INTO box VALUES (1, 'a'), (2, 'b')`, "")
+	m.Run("USE d; CREATE TABLE note (item int PRIMARY KEY, FOREIGN KEY (item) REFERENCES item (id) ON DELETE CASCADE); INSERT INTO note VALUES (1), (2)")
+	n.Await("TABLE note ORDER BY 1", "1", "2")
+	m.Run("USE d; DELETE FROM item WHERE id = 2; UPDATE item SET code = 'c'")
+	verified(n)
+	n.Want("SELECT indexname FROM pg_indexes WHERE tablename IN ('box', 'note') ORDER BY 1", "box_code_idx", "box_pkey", "note_pkey")
+}
+
 func testResync(t *testing.T, m nodetest.MariaDB) {
 	n := mirror(t, m, "CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int); INSERT INTO a VALUES (1, 1)", "")
 	m.Run("USE d; INSERT INTO b VALUES (1); ALTER TABLE a DROP v; UPDATE a SET id = 2; INSERT INTO b VALUES (2)")
@@ -59,6 +72,14 @@ func testResync(t *testing.T, m nodetest.MariaDB) {
 	m.Run("CREATE TABLE d.c SELECT 1 AS id")
 	n.Await("SELECT to_regclass('c')", "c")
 	n.Await("TABLE c", "1")
+}
+
+func testLargerScale(t *testing.T, m nodetest.MariaDB) {
+	n := mirror(t, m, "CREATE TABLE t (n decimal(5,2))", "")
+	m.Run("USE d; ALTER TABLE t MODIFY n decimal(9,4); INSERT INTO t VALUES (1.2345)")
+	n.AwaitFailure("more fractional digits")
+	n.Run("ALTER TABLE t ALTER n TYPE numeric; ALTER TABLE src.t ALTER n TYPE numeric(9,4)")
+	n.Await("TABLE t", "1.2345")
 }
 
 func testValues(t *testing.T, m nodetest.MariaDB) {

@@ -23,6 +23,8 @@ type converter struct {
 	fields  []recordField
 	missing error // set if the remote table lacks a column of the foreign table
 	buffer  []byte
+
+	fieldName func(column string) string
 }
 
 type recordField struct {
@@ -56,7 +58,8 @@ func (s *source) newConverter(index int, t *binlog.Table) *converter {
 			c.fields = append(c.fields, recordField{name: column.Name, column: i})
 		}
 	}
-	c.table = t.Record(index, func(column string) string { return names[t.Column(column)] })
+	c.fieldName = func(column string) string { return names[t.Column(column)] }
+	c.table = t.Record(index, c.fieldName)
 	return c
 }
 

@@ -55,34 +55,46 @@ func (s *source) explain(err error) error {
 	return err
 }
 
-func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []*record.Table, others []string, _ error) {
+// describeSource calls use with the current definitions of a request's tables.
+func describeSource(env *function.Env, r fdw.ChangeRequest, use func(*binlog.Conn, []*converter) error) error {
 	s, err := newSource(env, r)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	ctx := function.Pinned(env.Context)
 	conn, err := binlog.Connect(ctx, s.config)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	defer conn.Close()
 	defer conn.Watch(ctx)()
+	var tables []*converter
 	for i, name := range s.names {
 		t, err := conn.Describe(name)
 		if pgerr.Is(err, pgerr.FdwError) {
-			return nil, nil, fdw.Drift(s.tables[i].Table, "cannot follow %s: %s", name, pgerr.Of(err).Message)
+			return fdw.Drift(s.tables[i].Table, "cannot follow %s: %s", name, pgerr.Of(err).Message)
 		} else if err != nil {
-			return nil, nil, err
+			return err
 		}
-		tables = append(tables, s.newConverter(i, t).table)
+		tables = append(tables, s.newConverter(i, t))
 	}
-	database := s.names[0].Database
-	rows, err := conn.Query("SHOW FULL TABLES FROM " + quote(database) + " WHERE Table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')")
-	for _, row := range rows {
-		if !slices.Contains(s.names, mysqllex.Name{Database: database, Table: row[0]}) {
-			others = append(others, row[0])
+	return use(conn, tables)
+}
+
+func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []*record.Table, others []string, err error) {
+	err = describeSource(env, r, func(conn *binlog.Conn, described []*converter) error {
+		known, database := map[mysqllex.Name]bool{}, described[0].remote.Database
+		for _, c := range described {
+			tables, known[c.remote.Name] = append(tables, c.table), true
 		}
-	}
+		rows, err := conn.Query("SHOW FULL TABLES FROM " + quote(database) + " WHERE Table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')")
+		for _, row := range rows {
+			if !known[mysqllex.Name{Database: database, Table: row[0]}] {
+				others = append(others, row[0])
+			}
+		}
+		return err
+	})
 	return tables, others, err
 }
 

@@ -31,6 +31,8 @@ type definition struct {
 	Format     string          `json:"format,omitempty"`
 	Options    string          `json:"options,omitempty"`
 	Scope      string          `json:"scope,omitempty"`
+	// ReplacesVersions is unset in a stream's pipeline from a release in which an update never removed a row under another key.
+	ReplacesVersions bool `json:"replaces_versions,omitempty"`
 	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
 	AddsTables bool     `json:"adds_tables,omitempty"`
 	Ignored    []string `json:"ignored_tables,omitempty"`

@@ -81,7 +81,7 @@ func (p *pipeline) insert(s ext.Session) error {
 	case rows[0].Int(1) >= maxPipelines:
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a database can have at most %d pipelines", maxPipelines)
 	}
-	p.id = rows[0].Int(0)
+	p.id, p.ReplacesVersions = rows[0].Int(0), p.isStream()
 	return p.save(s)
 }
 
@@ -119,7 +119,7 @@ func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
 		case "rate_limit":
 			p.RateLimit = args.Int(i)
 		case "upsert":
-			p.Upsert = args.Bool(i)
+			p.Upsert, p.ReplacesVersions = args.Bool(i), p.isStream()
 		case "format":
 			p.Format = text
 		case "options":

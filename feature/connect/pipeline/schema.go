@@ -6,7 +6,6 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -36,6 +35,9 @@ func createForSchema(s ext.Session, args ext.Row) (any, error) {
 	for _, r := range rows {
 		members = append(members, p.member(types.OID(r.Int(0)), 0, "", ""))
 	}
+	if members, err = withoutViews(s, members); err != nil {
+		return nil, err
+	}
 	others, err := createTargets(s, members, args.Text(2))
 	if err != nil {
 		return nil, err
@@ -63,37 +65,6 @@ func (p *pipeline) addAll(s ext.Session, members []*member) error {
 	return nil
 }
 
-// createTargets finds or creates the targets of foreign tables. It returns the other tables of their remote schema.
-func createTargets(s ext.Session, members []*member, schema string) ([]string, error) {
-	source, err := changeSource(s, members)
-	if err != nil {
-		return nil, err
-	}
-	tables, others, err := source.DescribeTables(s.Env(), source.request)
-	for i := 0; err == nil && i < len(members); i++ {
-		from := source.request.Tables[i]
-		members[i].target, err = createTarget(s, safesql.Qualified(schema, from.Name), safesql.Qualified(from.Schema, from.Name), tables[i])
-	}
-	return others, err
-}
-
-func createTarget(s ext.Session, name, foreign safesql.SQL, remote *record.Table) (types.OID, error) {
-	target, _, err := ext.Relation(s, name.String())
-	if pgerr.Is(err, pgerr.UndefinedTable) {
-		columns := safesql.Format("LIKE %s INCLUDING GENERATED", foreign)
-		if remote.Key != nil {
-			columns = safesql.Format("%s, PRIMARY KEY (%s)", columns, safesql.Idents(remote.Key))
-		}
-		if _, err = s.Run(ext.Query{SQL: safesql.Format("CREATE TABLE %s (%s)", name, columns).String(), UserTables: true}); err == nil {
-			target, _, err = ext.Relation(s, name.String())
-		}
-	}
-	if err != nil {
-		return 0, err
-	}
-	return target.OID, nil
-}
-
 // addNewTables imports the remote schema's new tables beside the first source, and gives them targets beside its target.
 func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 	tables, names, err := x.database.DescribeTables(s.Env(), x.database.request)
@@ -105,25 +76,30 @@ func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 		return false, err
 	}
 	first := x.database.request.Tables[0]
-	_, err = changeTables(s, ext.Row{x.name}, func(p *pipeline, _ []*member) error {
+	_, err = changeTables(s, ext.Row{x.name}, func(p *pipeline, carried []*member) error {
 		if p.id != x.id || p.version != x.version {
 			return errChanged
 		}
 		var members []*member
+		schema := snapshot.Schema(snapshot.Relation(p.target).Schema).Name
 		for _, name := range names {
+			if err := checkUnused(s, safesql.Qualified(schema, name)); err != nil {
+				return err
+			}
 			source, err := importTable(s, first.Server.Name, tables[0].Schema, first.Schema, name)
 			if err != nil {
 				return err
 			}
 			members = append(members, p.member(source.OID, 0, "", ""))
 		}
-		if _, err := createTargets(s, members, snapshot.Schema(snapshot.Relation(p.target).Schema).Name); err != nil {
+		if _, err := createTargets(s, slices.Concat(carried, members), schema); err != nil {
 			return err
 		}
 		return p.addAll(s, members)
 	})
 	if err != nil && err != errChanged {
-		return false, pgerr.Newf(pgerr.Of(err).Code, "could not add the source's new tables %q: %s", names, pgerr.Of(err).Message)
+		e := pgerr.Of(err)
+		return false, pgerr.Newf(e.Code, "could not add the source's new tables %q: %s", names, e.Message).WithHint("%s", e.Hint)
 	}
 	return true, err
 }

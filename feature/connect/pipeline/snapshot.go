@@ -2,12 +2,14 @@ package pipeline
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ingest/record"
 	"datapunk/sql/fdw"
+	"datapunk/sql/function"
 )
 
 func copies(m *member) bool { return m.state.Copy != "" }
@@ -68,10 +70,32 @@ func (x *streamSource) openChanges(t *transaction, until string, limit int) erro
 	return err
 }
 
+// takeSnapshot may wait for the source's open transactions. If a verification is cancelled or gets no snapshot, the pipeline goes on.
+func (x *streamSource) takeSnapshot(s ext.Session, r fdw.ChangeRequest) (fdw.Snapshot, error) {
+	v := x.verification
+	if v == nil {
+		return x.database.Snapshot(s.Env(), r)
+	}
+	ctx, cancel := context.WithCancel(function.Pinned(s.Context()))
+	defer cancel()
+	defer context.AfterFunc(v.caller, cancel)()
+	env := *s.Env()
+	env.Context = ctx
+	snapshot, err := x.database.Snapshot(&env, r)
+	if err != nil && ctx.Err() == nil {
+		x.verification = nil
+		v.reply(err)
+	}
+	if err != nil {
+		return nil, errChanged
+	}
+	return snapshot, nil
+}
+
 // synchronize brings all tables to the position of a new snapshot: some by their changes, and the others by copying them.
 func (x *streamSource) synchronize(t *transaction, limit int) error {
 	r := x.changeRequest()
-	snapshot, err := x.database.Snapshot(t.s.Env(), r)
+	snapshot, err := x.takeSnapshot(t.s, r)
 	if err != nil {
 		return err
 	}

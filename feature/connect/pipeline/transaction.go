@@ -42,7 +42,8 @@ func newApplier(s ext.Session, members []*member, relations []*sourceRelation, d
 			return m.Transform == "" && !hasColumn(l, c.Name) && slices.Contains(m.state.Filled, c.Name)
 		})
 		targets[i] = apply.Target{Loader: l, Declared: declared, Source: described[i], Scope: m.Scope, Shared: sources[m.target] > 1,
-			Incomplete: m.state.Rejected > 0, IgnoreCascades: remote.Bool(relations[i].request.Table.Options, "ignore_cascades", false)}
+			KeepsVersions: relations[i].changes != nil && (m.Upsert || !m.ReplacesVersions),
+			Incomplete:    m.state.Rejected > 0, IgnoreCascades: remote.Bool(relations[i].request.Table.Options, "ignore_cascades", false)}
 	}
 	a := apply.New(s, targets)
 	a.Related = streamed

@@ -14,6 +14,7 @@ import (
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
+	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -32,10 +33,10 @@ var verifyFunction = ext.BuiltinFunction{OID: 15548, Name: "verify_pipeline", Gr
 
 // verification asks a worker for snapshots of both sides at one position. The worker goes on while the caller compares them.
 type verification struct {
-	host      ext.Host
-	login     ext.Login
-	done      chan error
-	abandoned <-chan struct{}
+	host   ext.Host
+	login  ext.Login
+	done   chan error
+	caller context.Context // ends when nobody waits any longer
 
 	snapshot fdw.Snapshot
 	conn     ext.Conn // the owner's, in a repeatable read transaction
@@ -79,7 +80,7 @@ func (v *verification) handOver(ctx context.Context, x *streamSource, err error)
 func (v *verification) reply(err error) {
 	select {
 	case v.done <- err:
-	case <-v.abandoned:
+	case <-v.caller.Done():
 		v.close()
 	}
 }
@@ -110,9 +111,9 @@ func verify(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 }
 
 func verifyOnce(s ext.Session, args ext.Row) (rows []ext.Row, again bool, err error) {
-	abandoned := make(chan struct{})
-	defer close(abandoned)
-	v := &verification{host: s.Host(), done: make(chan error), abandoned: abandoned}
+	caller, abandon := context.WithCancel(function.Pinned(s.Context()))
+	defer abandon()
+	v := &verification{host: s.Host(), done: make(chan error), caller: caller}
 	var members []*member
 	var chosen []int
 	for sent := false; !sent; {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
@@ -40,6 +41,7 @@ func (x *stream) resolve(described *logicalrep.Relation) (*relation, error) {
 			continue
 		}
 		for _, c := range r.Columns {
+			x.mayRound = x.mayRound || t.declaredScale(c.Name) != connector.AnyScale
 			if t.column(c.Name) == nil && t.loads(c.Name) && !slices.Contains(t.FormerNames, c.Name) {
 				return nil, t.drift("column \"%s\" was renamed or dropped", c.Name)
 			} else if !c.Key && t.leaf(r.OID) != nil && (t.Key == nil || slices.Contains(t.Key, c.Name)) {
@@ -89,6 +91,9 @@ func (x *stream) appendChange(records []record.Record, line int64) ([]record.Rec
 	}
 	for _, table := range r.tables {
 		t := x.tables[table.Index]
+		if len(m.Old) > 0 && slices.ContainsFunc(t.Key, func(name string) bool { return slices.Contains(t.generated, name) }) {
+			return nil, t.drift("a row was updated or deleted, and the log omits the generated column of its key")
+		}
 		if m.Kind != logicalrep.KindDelete {
 			x.countRow(t, t.leaf(r.OID))
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -34,10 +35,14 @@ type definition struct {
 
 type remoteColumn struct {
 	Number             int
+	Type               types.OID
+	Mod                int32
 	Name, Version      string
 	Generated, Missing bool     // Missing: it was added with a default
 	Labels             []string // of an enum, with their OIDs
 }
+
+func (c remoteColumn) scale() int { return connector.Scale(types.Builtin(c.Type), c.Mod) }
 
 type leaf struct {
 	OID, File      types.OID
@@ -60,7 +65,7 @@ const definitionsSQL = `WITH RECURSIVE root AS (
 		'deferrable', EXISTS (SELECT FROM pg_index WHERE indrelid = r.oid AND indisprimary AND NOT indimmediate),
 		'key', (SELECT json_agg(attname ORDER BY k) FROM pg_index, unnest(indkey::int2[]) WITH ORDINALITY u (number, k), pg_attribute WHERE indrelid = r.oid
 			AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END AND k <= indnkeyatts AND attrelid = r.oid AND attnum = number),
-		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname,
+		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'mod', atttypmod,
 				'version', concat_ws(' ', CASE WHEN versioned THEN a.xmin END, atttypid, atttypmod),
 				'generated', attgenerated <> '', 'missing', atthasmissing OR relkind = 'p' AND EXISTS (SELECT FROM tree JOIN pg_attribute p ON p.attrelid = tree.oid
 					WHERE tree.place = r.place AND p.attname = a.attname AND p.atthasmissing),
@@ -158,6 +163,10 @@ func (t *followed) loads(name string) bool {
 	return declared || !t.request.DeclaredOnly
 }
 
+func (t *followed) declaredScale(name string) int {
+	return connector.Scale(t.declared[name].Type, t.declared[name].Mod)
+}
+
 // compare fails if rows may have changed without a message since an earlier definition.
 func (t *followed) compare(ctx context.Context, side *connection, old *definition) (err error) {
 	switch {
@@ -206,6 +215,8 @@ func (t *followed) compareColumns(old *definition, rewritten bool) error {
 			return t.drift("column \"%s\" was renamed to \"%s\"", before.Name, c.Name)
 		case c.Version != before.Version && rewritten || c.Generated != before.Generated:
 			return t.drift("column \"%s\" was altered, and the table rewritten", c.Name)
+		case c.scale() > max(before.scale(), t.declaredScale(c.Name)):
+			return t.drift("column \"%s\" now has more fractional digits than in the foreign table", c.Name)
 		case slices.ContainsFunc(before.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
 			return t.drift("a label of column \"%s\" was renamed", c.Name)
 		}

@@ -116,7 +116,10 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 			defer stop()
 		}
 	}
-	if !x.inTransaction {
+	if !x.inTransaction && x.mayRound {
+		err = x.checkTables(ctx)
+	}
+	if !x.inTransaction && err == nil {
 		if batch.End = x.ended(); batch.End {
 			x.position = x.until
 		}

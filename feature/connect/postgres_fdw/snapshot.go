@@ -25,16 +25,19 @@ type snapshot struct {
 
 // Snapshot implements fdw.ChangeSource.
 func (wrapper) Snapshot(env *function.Env, r fdw.ChangeRequest) (fdw.Snapshot, error) {
-	c, err := dialSource(env, r, true)
-	if err != nil {
-		return nil, err
+	for attempts := 3; ; attempts-- {
+		c, err := dialSource(env, r, true)
+		if err != nil {
+			return nil, err
+		}
+		x := &snapshot{connection: c}
+		if err = x.begin(env.Context, r); err == nil {
+			return x, nil
+		}
+		if c.Close(); attempts == 1 || !pgerr.Is(err, pgerr.TRSerializationFailure) {
+			return nil, err
+		}
 	}
-	x := &snapshot{connection: c}
-	if err := x.begin(env.Context, r); err != nil {
-		c.Close()
-		return nil, err
-	}
-	return x, nil
 }
 
 func (x *snapshot) begin(ctx context.Context, r fdw.ChangeRequest) (err error) {
@@ -72,6 +75,27 @@ func (x *snapshot) begin(ctx context.Context, r fdw.ChangeRequest) (err error) {
 	if err == nil {
 		x.position = created[1]
 		x.tables, err = x.describe(ctx, r, (*followed).checkUsable)
+	}
+	if err != nil || !x.tables[0].Versioned {
+		return err
+	}
+	return x.lock(ctx)
+}
+
+// lock blocks DDL until the snapshot ends, as pg_dump does. A table that PostgreSQL rewrites or truncates looks empty to older snapshots.
+func (x *snapshot) lock(ctx context.Context) error {
+	var names []string
+	leaves := []string{"0"}
+	for _, t := range x.tables {
+		names = append(names, t.name)
+		for _, l := range t.Leaves {
+			leaves = append(leaves, fmt.Sprint(uint32(l.OID)))
+		}
+	}
+	row, err := x.row(ctx, 1, fmt.Sprintf(`LOCK %s IN ACCESS SHARE MODE; SELECT min(relname::text) FROM pg_class
+		WHERE oid IN (%s) AND relfilenode IS DISTINCT FROM pg_relation_filenode(oid)`, strings.Join(names, ", "), strings.Join(leaves, ", ")))
+	if err == nil && row[0] != "" {
+		return pgerr.Newf(pgerr.TRSerializationFailure, "could not take a snapshot of the source, since \"%s\" is being rewritten", row[0])
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/connector"
 	"datapunk/feature/internal/remote"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
@@ -125,6 +126,20 @@ func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []
 		others = append(others, string(slices.Concat(row...)))
 	}
 	return tables, others, err
+}
+
+// ReadSchema implements connector.SchemaReader.
+func (wrapper) ReadSchema(env *function.Env, r fdw.ChangeRequest) (relations []connector.Relation, _ error) {
+	c, err := dialSource(env, r, false)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	definitions, err := c.definitions(env.Context, r)
+	for _, d := range definitions {
+		relations = append(relations, connector.Relation{View: d.Kind == "v" || d.Kind == "m" || d.Kind == "f"})
+	}
+	return relations, err
 }
 
 // Release implements fdw.ChangeSource.

@@ -29,6 +29,7 @@ type stream struct {
 	states    map[int]string      // that have changed since the last batch
 	counted   map[[2]int]int64    // rows of evidence, by table and partition
 	nextCheck time.Time
+	mayRound  bool // a column may have outgrown its declared scale, so a check has to precede the next position
 
 	position, acknowledged kv.Position
 	until                  kv.Position // or 0
@@ -143,7 +144,7 @@ func (x *stream) checkTables(ctx context.Context) (err error) {
 		x.noteStrangers(t)
 		x.remember(t)
 	}
-	x.nextCheck = start.Add(max(checkInterval, 20*x.host.Now().Sub(start)))
+	x.nextCheck, x.mayRound = start.Add(max(checkInterval, 20*x.host.Now().Sub(start))), false
 	return nil
 }
 
