@@ -113,7 +113,10 @@ graphs: quick ## graph algorithms against networkx's results on GRAPHS (40) rand
 	@test/graphs.sh
 
 pipelines: quick ## KILLS (200) kills of nodes and sources under pipelines and sinks: each record takes effect once (needs micromamba)
-	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v ./test/pipelines
+	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v -run TestKills ./test/pipelines
+
+change-streams: quick ## RUNS (500) random schemas, changes and kills on PostgreSQL, MariaDB, MySQL and MongoDB: the targets are equal (needs micromamba)
+	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v -run TestModel ./test/pipelines
 
 cliffs: ## ten times the work may not take much more than ten times as long, or as much memory (testdata/cliffs); ONLY=text for some
 	CLIFFS=$${ONLY:-1} $(GO) test -count=1 -timeout 60m -v -run 'TestCliffs$$' ./server/servertest
