@@ -30,6 +30,11 @@ func (f Feature) Since() clusterversion.Version { return declared()[f] }
 // Extension returns the feature of one version of an extension. It can be installed once Since is at most the cluster version.
 func Extension(name, version string) Feature { return Feature{"extension", name + "--" + version} }
 
+// Migration returns the feature of an extension whose first migrations have run.
+func Migration(name string, count int) Feature {
+	return Feature{"migration", name + "--" + strconv.Itoa(count)}
+}
+
 var wholeRow = Feature{"syntax", "whole-row"}
 
 //go:embed features.txt
@@ -67,6 +72,9 @@ func (visit visitor) descriptor(o desc.Object) {
 		}
 	case *desc.Extension:
 		visit(Extension(o.Name, o.Version))
+		if o.Migrations > 0 {
+			visit(Migration(o.Name, o.Migrations))
+		}
 	case *desc.Function:
 		if f := (Feature{"library", o.Library}); f.Since() != 0 {
 			visit(f)

@@ -58,6 +58,9 @@ func TestFeaturesAreDeclared(t *testing.T) {
 		for _, version := range c.Versions() {
 			all[upgrade.Extension(c.Name, version)] = true
 		}
+		for i := 0; ext.Find(c.Name) != nil && i < len(ext.Find(c.Name).Migrations); i++ {
+			all[upgrade.Migration(c.Name, i+1)] = true
+		}
 	}
 	n := nodetest.Start(t)
 	for kind, query := range map[string]string{
