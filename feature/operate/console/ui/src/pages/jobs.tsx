@@ -11,11 +11,14 @@ const commands = `SELECT pid, command, relid::regclass AS relation, phase, coale
     UNION ALL SELECT pid, datname, relid, 'ANALYZE', phase, sample_blks_scanned, sample_blks_total FROM pg_stat_progress_analyze
   ) p (pid, datname, relid, command, phase, done, total) WHERE datname = current_database() ORDER BY pid`;
 
-const pipelines = `SELECT name, concat(source, ' → ', target) AS route, state, rows_loaded, rows_rejected, round(rows_per_second) AS rate,
-    lag || ' ' || lag_unit AS lag, CASE state WHEN 'failing' THEN last_error END AS error,
+const pipelines = `SELECT name, concat(source, ' → ', target) AS route, state, records_read, records_loaded, rows_rejected, records_filtered,
+    round(rows_per_second) AS rate, lag || ' ' || lag_unit AS lag, CASE state WHEN 'failing' THEN last_error END AS error,
     CASE WHEN state <> 'running' THEN NULL WHEN lag = 0 THEN 1 WHEN lag_unit = 'records' THEN rows_loaded::float8 / (rows_loaded + lag)
       WHEN lag > 0 THEN -1 END AS done
   FROM pg_datapunk.pipelines ORDER BY name`;
+
+const tables = `SELECT pipeline, concat(source, ' → ', target) AS route, state, records_read, records_rejected
+  FROM pg_datapunk.pipeline_tables ORDER BY 1, 2`;
 
 const sinks = `SELECT name, concat(source, ' → ', url) AS route, state, rows_sent, lag_bytes, CASE state WHEN 'failing' THEN last_error END AS error
   FROM pg_datapunk.sinks WHERE name IS NOT NULL ORDER BY name`;
@@ -59,9 +62,24 @@ export function JobsPage() {
           error: null,
           done: ["Progress", progress],
           lag: "Lag",
-          rows_loaded: ["Loaded", number],
+          records_read: ["Read", number],
+          records_loaded: ["Loaded", number],
           rows_rejected: ["Rejected", number],
+          records_filtered: ["Filtered", number],
           rate: ["Rows/s", number],
+        }}
+      />
+      <Report
+        title="Followed tables"
+        sql={tables}
+        every={5}
+        empty="None. datapunk.create_schema_pipeline follows the tables of another database."
+        columns={{
+          pipeline: "Pipeline",
+          route: "Source and target",
+          state: "State",
+          records_read: ["Read", number],
+          records_rejected: ["Rejected", number],
         }}
       />
       <Report
