@@ -36,6 +36,8 @@ type definition struct {
 	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
 	AddsTables bool     `json:"adds_tables,omitempty"`
 	Ignored    []string `json:"ignored_tables,omitempty"`
+	// Removed names the last targets that it has stopped following. Their rows are stale if they are added again.
+	Removed []string `json:"removed_targets,omitempty"`
 	// Settings are those of the creating session on which the meaning of the transform and of the data depends.
 	Settings map[string]string `json:"settings"`
 }

@@ -347,11 +347,18 @@ func drop(s ext.Session, args ext.Row) (any, error) {
 func (p *pipeline) release(ctx context.Context, host ext.Host, database string, r *sourceRelation) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
+	release := func(s ext.Session) error {
+		all, err := list(s, nil)
+		if err != nil || slices.ContainsFunc(all, func(other *pipeline) bool { return other.Consumer == p.Consumer }) { // defined again
+			return err
+		}
+		return r.release(s)
+	}
 	conn, err := host.Connect(ext.Login{Database: database, Application: "pipeline " + p.name})
 	if err == nil {
 		defer conn.Close()
 		for host.Sleep(ctx, 300*time.Millisecond) {
-			if err = conn.Do(ctx, r.release); err == nil {
+			if err = conn.Do(ctx, release); err == nil {
 				return
 			}
 		}

@@ -69,11 +69,15 @@ func addTable(s ext.Session, args ext.Row) (any, error) {
 		if err != nil {
 			return err
 		}
-		target, _, err := ext.Relation(s, args.Text(2))
+		target, snapshot, err := ext.Relation(s, args.Text(2))
 		if err != nil {
 			return err
 		}
-		return p.add(s, p.member(source.OID, target.OID, strings.TrimSpace(args.Text(3)), strings.TrimSpace(args.Text(4))))
+		m := p.member(source.OID, target.OID, strings.TrimSpace(args.Text(3)), strings.TrimSpace(args.Text(4)))
+		if i := slices.Index(p.Removed, ext.QualifiedName(snapshot, target)); i >= 0 {
+			m.state.Copy, p.Removed = resyncCopy, slices.Delete(p.Removed, i, i+1)
+		}
+		return p.add(s, m)
 	})
 }
 
@@ -171,6 +175,9 @@ func removeTable(s ext.Session, args ext.Row) (any, error) {
 		}
 		if source, err := relation(s, m.source, "source"); err == nil && p.AddsTables {
 			p.Ignored = append(p.Ignored, source.Name)
+		}
+		if snapshot, err := s.Catalog(); err == nil && m.state.Read > 0 && snapshot.Relation(m.target) != nil {
+			p.Removed = append(p.Removed[max(len(p.Removed)+1-maxTables, 0):], ext.QualifiedName(snapshot, snapshot.Relation(m.target)))
 		}
 		first := slices.DeleteFunc(members, func(other *member) bool { return other == m })[0]
 		p.Transform, p.Scope = first.Transform, first.Scope

@@ -97,6 +97,8 @@ func (v *verification) close() {
 func verify(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	if engine.SessionOf(s).Uncommitted() { // the worker could wait for its locks
 		return nil, pgerr.New(pgerr.ActiveSqlTransaction, "a pipeline cannot be verified in a transaction that has written")
+	} else if s.Setting("transaction_read_only") == "on" {
+		return nil, pgerr.New(pgerr.ReadOnlySqlTransaction, "a pipeline cannot be verified in a read-only transaction")
 	}
 	if _, err := ext.SystemIfInstalled(s, extension, "DELETE FROM datapunk_pipeline.pipelines WHERE false"); err != nil { // moves it to the primary
 		return nil, err

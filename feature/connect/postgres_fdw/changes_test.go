@@ -102,6 +102,12 @@ func TestKeylessAndNewTables(t *testing.T) {
 		n.AwaitFailure("lacks a row of bag")
 		n.Run("SELECT datapunk.resync_pipeline('p', 'bag')")
 		verified(t, n)
+		n.Run("SELECT datapunk.remove_pipeline_table('p', 'bag'), datapunk.add_pipeline_table('p', 'src.bag', 'bag')")
+		verified(t, n)
+
+		n.Fails("DROP TABLE bag", "pipeline p depends")
+		n.Want("DROP TABLE bag CASCADE; SELECT pipeline FROM datapunk_pipeline.tables UNION SELECT pipeline FROM datapunk_pipeline.table_states")
+		far.Await("SELECT slot_name FROM pg_replication_slots")
 	})
 }
 
