@@ -28,11 +28,12 @@ const (
 // event is a decoded message.
 type event struct {
 	record.Record
-	message   *kgo.Record
-	key       []record.Field // by the names of columns
-	rawKey    record.Field
-	tombstone bool
-	blocked   time.Time // since when it has waited for another message
+	message    *kgo.Record
+	key        []record.Field // by the names of columns
+	rawKey     record.Field
+	tombstone  bool
+	blocked    time.Time // since when it has waited for another message
+	undeclared string    // a field whose encoding is unknown
 	provenance
 }
 
@@ -80,6 +81,7 @@ type envelope struct {
 	keys, values        *deserializer // nil unless the format converts to JSON
 	decoder, keyDecoder *connector.Decoder
 	columns             []fdw.Column        // without those of metadata
+	declared            map[string]bool     // the names of all columns, in lower case
 	encodings           map[string]encoding // by the name of a field, and by that in lower case
 	keyColumn           *fdw.Column         // with metadata 'key'
 	table               *record.Table       // of the last message
@@ -100,6 +102,8 @@ func newEnvelope(remote *connector.Remote, t *fdw.Table, r *reader) (v *envelope
 		return nil, connector.Invalid("option \"key_format\" needs option \"envelope\"")
 	case !v.isDebezium() && connector.Text(t.Options, "transaction_topic") != "":
 		return nil, connector.Invalid("option \"transaction_topic\" needs an envelope of Debezium")
+	case !v.isDebezium() && connector.Text(t.Options, "on_incomplete") != "":
+		return nil, connector.Invalid("option \"on_incomplete\" needs an envelope of Debezium")
 	case v.kind == "":
 		return nil, nil
 	case v.isDebezium() && (v.values == nil || format == "protobuf"):
@@ -120,7 +124,9 @@ func newEnvelope(remote *connector.Remote, t *fdw.Table, r *reader) (v *envelope
 func (v *envelope) isDebezium() bool { return v.kind == debeziumEnvelope || v.kind == mongoEnvelope }
 
 func (v *envelope) describe(t *fdw.Table) error {
+	v.declared = map[string]bool{}
 	for _, c := range t.Columns {
+		v.declared[strings.ToLower(c.Name)] = true
 		switch metadata, logical := connector.Text(c.Options, "metadata"), connector.Text(c.Options, "logical_type"); {
 		case logical != "" && (metadata != "" || v.values == nil || v.kind == "" || v.kind == mongoEnvelope):
 			return connector.Invalid("option \"logical_type\" of column \"%s\" needs a field in envelope upsert or debezium", c.Name)
@@ -253,7 +259,11 @@ func (v *envelope) row(e *event, decoder *connector.Decoder, d datum) ([]record.
 		}
 	}
 	fields, err := e.fields(decoder, members.encode())
+	untyped := v.kind == debeziumEnvelope && d.schema == nil && !v.textual && !e.tombstone
 	for i, f := range fields {
+		if untyped && f.Kind != record.Null && !v.declared[strings.ToLower(f.Name)] {
+			e.undeclared = f.Name
+		}
 		if f.Kind == record.String && (v.kind == debeziumEnvelope || d.schema.member(f.Name).logicalType() == "Json") {
 			fields[i].Kind = record.Input // JSON documents arrive as strings
 		}

@@ -198,3 +198,21 @@ func TestLostTombstones(t *testing.T) {
 	f.Run("SELECT datapunk.replay_pipeline('p', '0:0/0.0.0/0.0.0/60')") // it last had no lag in 1970
 	f.AwaitFailure("may have lost tombstones")
 }
+
+func TestUndeclaredField(t *testing.T) {
+	f := start(t)
+	f.produce(keyed(`{"id": 1}`, `{"op": "c", "after": {"id": 1, "unused": null, "price": "1234"}}`))
+	f.Run(`ALTER FOREIGN TABLE source OPTIONS (envelope 'debezium'); ALTER TABLE t ADD PRIMARY KEY (id), ADD price numeric;
+		SELECT datapunk.create_pipeline('p', 'source', 't')`)
+	f.AwaitFailure(`field "price"`)
+	f.Want("SELECT id FROM source", "1")
+	f.Run("ALTER FOREIGN TABLE source ADD price numeric OPTIONS (logical_type 'Decimal(2)')")
+	f.Await("SELECT id, price FROM t", "1|-26588.24")
+}
+
+func TestTombstoneWithoutKey(t *testing.T) {
+	f := start(t)
+	f.produce(keyed("", `{"op": "c", "after": {"a": 1}}`), keyed("", `{"op": "d", "before": {"a": 1}}`), keyed("", ""))
+	f.follow("a int", "envelope 'debezium'", "")
+	f.Await(ledger, "3|1|0")
+}

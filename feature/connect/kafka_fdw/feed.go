@@ -42,7 +42,7 @@ func (f *feed) restore(state string) error {
 	return err
 }
 
-// progress returns TOPIC=OFFSETS@ID[/STATE] and the lag.
+// progress returns TOPIC=OFFSETS@ID[#EPOCHS][/STATE] and the lag.
 func (f *feed) progress() (string, int64) {
 	position, lag := f.position(func(p *partition) int64 {
 		if queue := f.cursors[p.number].queue; len(queue) > 0 {
@@ -93,7 +93,9 @@ func (c *cursor) decodeNext(ctx context.Context) (err error) {
 	c.records, c.next, c.queue = c.records[1:], e.Line+1, append(c.queue, e)
 	switch {
 	case f.envelope != nil:
-		if err = f.envelope.decode(ctx, e); e.tombstone && c.deleted != nil && bytes.Equal(c.deleted, e.message.Key) {
+		err = f.envelope.decode(ctx, e)
+		keyless := e.message.Key == nil && f.envelope.isDebezium() // its deletion may be in any partition
+		if e.tombstone && (keyless || c.deleted != nil && bytes.Equal(c.deleted, e.message.Key)) {
 			e.Err = connector.ErrRedundant
 		}
 		if c.deleted = nil; e.Op == record.Delete && e.Err == nil {

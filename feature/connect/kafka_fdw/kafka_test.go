@@ -149,6 +149,38 @@ func TestLostRecords(t *testing.T) {
 	f.AwaitFailure("recreated")
 }
 
+// TestUncleanElection has a new leader whose log diverges at offset 2, and has grown past the position.
+func TestUncleanElection(t *testing.T) {
+	f := start(t)
+	f.send(0, numbered(3)...)
+	f.Run("SELECT datapunk.create_pipeline('p', 'source', 't')")
+	f.Await(status, "running|3|0|0")
+	f.Restart()
+	f.cluster.ControlKey(int16(kmsg.OffsetForLeaderEpoch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		f.cluster.KeepControl()
+		response := r.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+		response.Topics = []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: "events", Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{EndOffset: 2}}}}
+		return response, nil, true
+	})
+	f.cluster.ShufflePartitionLeaders()
+	f.connect()
+	f.send(0, "{}")
+	f.AwaitFailure("truncated at offset 2")
+	f.Run("SELECT datapunk.replay_pipeline('p', '0:2')")
+	f.Await("SELECT count(*) FROM t", "5")
+}
+
+func TestCleanElection(t *testing.T) {
+	f := start(t)
+	f.follow("id int", "envelope 'upsert'", "id")
+	for i, key := range numbered(3) {
+		f.cluster.ShufflePartitionLeaders()
+		f.connect()
+		f.produce(keyed(key, "{}"))
+		f.Await("SELECT max(id) FROM r", fmt.Sprint(i))
+	}
+}
+
 func TestStalledBroker(t *testing.T) {
 	f := start(t)
 	f.send(0, "{}")

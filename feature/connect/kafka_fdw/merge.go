@@ -9,6 +9,7 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 )
 
@@ -27,6 +28,8 @@ type merged struct {
 	transactions *transactions // or nil
 	active       []*cursor     // those that may have events
 	refreshed    time.Time
+
+	acceptsIncomplete bool // an overdue wait ends without an error
 
 	out   []record.Record
 	bytes int
@@ -136,10 +139,39 @@ func (m *merged) step(ctx context.Context) (bool, error) {
 			unpaired = cmp.Or(unpaired, c)
 		}
 	}
-	if unpaired != nil && unpaired.queue[0].overdue(m.refreshed) {
+	return m.giveUp(unpaired)
+}
+
+// giveUp ends an overdue wait for half of a key update, or else for a transaction. It reports whether it has made progress.
+func (m *merged) giveUp(unpaired *cursor) (bool, error) {
+	if unpaired != nil {
+		if e := unpaired.queue[0]; !e.overdue(m.refreshed) {
+			return false, nil
+		} else if !m.acceptsIncomplete {
+			return false, m.incomplete("the key update at offset %d of %s lacks its other half", e.Line, e.Source)
+		}
 		return true, m.take(unpaired)
 	}
-	return unpaired == nil && m.transactions.giveUp(m.active, m.refreshed), nil
+	switch id := m.transactions.overdue(m.active, m.refreshed); {
+	case id == "":
+		return false, nil
+	case m.acceptsIncomplete:
+		m.transactions.finish(id)
+		return true, nil
+	case id == m.transactions.id:
+		return false, m.incomplete("source transaction %s lacks events that its END counts", id)
+	default:
+		return false, m.incomplete("source transaction %s lacks its END in topic \"%s\"", id, m.transactions.topic.name)
+	}
+}
+
+// incomplete returns the error for missing messages, once those before them have been returned.
+func (m *merged) incomplete(format string, args ...any) error {
+	if m.out != nil {
+		return nil
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, format, args...).
+		WithHint("If the missing messages have expired or were compacted, set the foreign table's option on_incomplete to 'continue'.")
 }
 
 // overdue reports whether a blocked event has waited long enough, given when the end offsets were read.
@@ -152,6 +184,10 @@ func (e *event) overdue(now time.Time) bool {
 
 func (m *merged) take(c *cursor) error {
 	e := c.pop()
+	if e.undeclared != "" && e.Err == nil {
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "field \"%s\" at offset %d of %s has neither a schema nor a column", e.undeclared, e.Line, e.Source).
+			WithHint("Add it to the foreign table with its real type.")
+	}
 	err := c.feed.admit(e)
 	m.out, m.bytes = append(m.out, e.Record), m.bytes+len(e.Text)+len(e.message.Key)
 	m.transactions.count(c.feed, e)

@@ -68,6 +68,36 @@ func settled(m *kgo.Record) *kgo.Record {
 
 const lag = "SELECT lag, last_error FROM datapunk.pipelines"
 
+const acceptIncomplete = "ALTER FOREIGN TABLE parents OPTIONS (on_incomplete 'continue')"
+
+func TestLateEvent(t *testing.T) {
+	f := startFamily(t, "envelope 'debezium', transaction_topic 'x.transaction'")
+	first, second := change{table: "parent", op: "c", id: 1, lsn: 1, xid: 1, order: 1}, change{table: "parent", op: "c", id: 2, lsn: 2, xid: 1, order: 2}
+	f.produce(first.message(), settled(end(1, 2, 0)))
+	f.AwaitFailure("transaction 1 lacks events")
+	f.Want("TABLE parent")
+	f.emit(second)
+	f.Await(ledger, "2|0|0")
+	f.Restart()
+	f.emit(first, second) // as a restarted connector does
+	f.Await(ledger, "4|0|0")
+	f.produce(settled(end(1, 2, 0)), change{table: "parent", op: "d", id: 1, lsn: 3, xid: 2, order: 1}.message(), end(2, 1, 0))
+	f.Await("SELECT id FROM parent", "2")
+}
+
+func TestOrderByBinaryLog(t *testing.T) {
+	f := start(t)
+	for i, at := range [][3]int{{999999, 90, 0}, {999999, 100, 9}, {999999, 100, 10}, {1000000, 4, 0}} {
+		m := keyed(fmt.Sprintf(`{"id": %d}`, i), fmt.Sprintf(`{"op": "c", "after": {},
+			"source": {"connector": "mysql", "file": "a.b-bin.%d", "pos": %d, "row": %d}}`, at[0], at[1], at[2]))
+		m.Partition, m.Timestamp = int32(1-i%2), time.Now().Add(-time.Duration(i)*time.Minute)
+		f.produce(m)
+	}
+	f.Run(`ALTER FOREIGN TABLE source OPTIONS (envelope 'debezium'); ALTER TABLE t ADD PRIMARY KEY (id), ADD n serial;
+		SELECT datapunk.create_pipeline('p', 'source', 't')`)
+	f.Await("SELECT id FROM t ORDER BY n", "0", "1", "2", "3")
+}
+
 func TestKeyUpdates(t *testing.T) {
 	f := startFamily(t, "envelope 'debezium'")
 	f.emit(change{table: "parent", op: "c", id: 2, v: 2, other: 1}) // it overtakes the other partition
@@ -79,6 +109,9 @@ func TestKeyUpdates(t *testing.T) {
 	f.Await(ledger, "7|4|0")
 	f.Want("TABLE parent", "4|0|1")
 	f.produce(settled(change{table: "parent", op: "d", id: 4, other: 5}.message())) // the other half was compacted
+	f.AwaitFailure("lacks its other half")
+	f.Want("TABLE parent", "4|0|1")
+	f.Run(acceptIncomplete)
 	f.Await("SELECT count(*) FROM parent", "0")
 }
 
@@ -138,7 +171,10 @@ func TestSourceTransactions(t *testing.T) {
 	f.Restart()
 	f.Want("SELECT count(*) FROM child", "2")
 	f.produce(settled(end(30, 1, 0)), end(31, 0, 1), end(31, 0, 1)) // one whose event has expired, and a repetition
-	f.Await(lag, "0|NULL")
+	f.AwaitFailure("transaction 30 lacks events")
+	f.Want("SELECT count(*) FROM child", "2")
+	f.Run(acceptIncomplete)
+	f.Await("SELECT state, lag FROM datapunk.pipelines", "running|0")
 	f.Want("TABLE child", "1|41")
 }
 

@@ -62,6 +62,7 @@ func (m *merged) addTable(r *reader, t *fdw.Table, index int) error {
 	} else if m.find(r.name) >= 0 {
 		return connector.Invalid("a pipeline cannot read topic \"%s\" twice", r.name)
 	}
+	m.acceptsIncomplete = m.acceptsIncomplete || connector.Text(t.Options, "on_incomplete") == "continue"
 	r.rejectsTombstones = !slices.ContainsFunc(t.Columns, func(c fdw.Column) bool {
 		return slices.Contains([]string{"key", "value"}, connector.Text(c.Options, "metadata"))
 	})
@@ -74,7 +75,7 @@ func (m *merged) addTable(r *reader, t *fdw.Table, index int) error {
 	return nil
 }
 
-// seek reads [TOPIC=]OFFSETS[@ID[/STATE]];..., and reports whether it is valid.
+// seek reads [TOPIC=]OFFSETS[@ID[#EPOCHS][/STATE]];..., and reports whether it is valid.
 func (m *merged) seek(position, defaultTopic string) bool {
 	for item := range strings.SplitSeq(position, ";") {
 		name, rest, named := strings.Cut(item, "=")

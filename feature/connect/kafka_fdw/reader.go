@@ -22,6 +22,9 @@ type partition struct {
 	next, end int64         // the offsets that remain to be returned
 	records   []*kgo.Record // those from next up to fetched
 	fetched   int64
+
+	last         epochEnd
+	checkedEpoch int32 // of the latest leader that is known to have the last record
 }
 
 func (p *partition) lost() error {

@@ -19,13 +19,23 @@ const pollInterval = 200 * time.Millisecond
 // stream is a reader whose end offsets follow the topic's. It joins no consumer group: the pipeline stores the position.
 type stream struct {
 	*reader
-	resume    map[int32]int64 // the offsets of the initial position
-	complete  bool            // all partitions were known once, so that any other is new and has to be read from offset 0
-	refreshed time.Time
+	resume       map[int32]int64 // the offsets of the initial position
+	resumeEpochs map[int32]epochEnd
+	complete     bool // all partitions were known once, so that any other is new and has to be read from offset 0
+	refreshed    time.Time
 }
 
-// parse reads PARTITION:OFFSET,...[@TOPIC_ID], and reports whether it is valid.
+// parse reads PARTITION:OFFSET,...[@TOPIC_ID[#EPOCHS]], and reports whether it is valid.
 func (s *stream) parse(position string) bool {
+	position, epochs, _ := strings.Cut(position, "#")
+	s.resumeEpochs = map[int32]epochEnd{}
+	for item := range strings.FieldsFuncSeq(epochs, func(c rune) bool { return c == ',' }) {
+		number, last := int32(0), epochEnd{}
+		if _, err := fmt.Sscanf(item, epochFormat, &number, &last.epoch, &last.offset); err != nil {
+			return false
+		}
+		s.resumeEpochs[number] = last
+	}
 	offsets, id, complete := strings.Cut(position, "@")
 	for _, item := range connector.List(offsets) {
 		before, after, _ := strings.Cut(item, ":")
@@ -57,7 +67,7 @@ func (s *stream) refresh(ctx context.Context) error {
 		if i == len(s.partitions) {
 			s.partitions = append(s.partitions, new(*now))
 			if offset, listed := s.resume[now.number]; listed || s.complete {
-				s.partitions[i].next = offset
+				s.partitions[i].next, s.partitions[i].last = offset, s.resumeEpochs[now.number]
 			}
 		}
 		p := s.partitions[i]
@@ -93,9 +103,10 @@ func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err er
 
 // position returns what parse reads, and the lag, given the next offset of each partition.
 func (s *stream) position(next func(*partition) int64) (_ string, lag int64) {
-	var offsets []string
+	var offsets, epochs []string
 	for _, p := range s.partitions {
 		offsets, lag = append(offsets, fmt.Sprintf("%d:%d", p.number, next(p))), lag+p.end-next(p)
+		epochs = append(epochs, fmt.Sprintf(epochFormat, p.number, p.last.epoch, p.last.offset))
 	}
-	return fmt.Sprintf("%s@%x", strings.Join(offsets, ","), s.id), lag
+	return fmt.Sprintf("%s@%x#%s", strings.Join(offsets, ","), s.id, strings.Join(epochs, ",")), lag
 }

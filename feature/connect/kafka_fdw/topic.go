@@ -31,6 +31,7 @@ type topic struct {
 	id        [16]byte // zero until it is known, and before Kafka 2.8
 	committed bool
 	leaders   []int32 // by partition
+	epochs    []int32 // of the leaders, or -1 before Kafka 2.1
 
 	partitionBytes int32 // replaces fetchBytes unless it is 0
 }
@@ -65,14 +66,14 @@ func (t *topic) describe(ctx context.Context) error {
 	if t.id != [16]byte{} && t.id != found.TopicID || len(found.Partitions) < len(t.leaders) {
 		return connector.Lost("topic \"%s\" was recreated or replaced", t.name)
 	}
-	leaders := make([]int32, len(found.Partitions))
+	leaders, epochs := make([]int32, len(found.Partitions)), make([]int32, len(found.Partitions))
 	for _, p := range found.Partitions {
 		if p.Leader < 0 || uint(p.Partition) >= uint(len(leaders)) {
 			return fmt.Errorf("partition %d: %w", p.Partition, kerr.LeaderNotAvailable)
 		}
-		leaders[p.Partition] = p.Leader
+		leaders[p.Partition], epochs[p.Partition] = p.Leader, p.LeaderEpoch
 	}
-	t.id, t.leaders = found.TopicID, leaders
+	t.id, t.leaders, t.epochs = found.TopicID, leaders, epochs
 	return nil
 }
 
@@ -88,7 +89,7 @@ func (t *topic) offsets(ctx context.Context, timestamp int64) (map[int32]int64, 
 	byLeader := map[int32][]kmsg.ListOffsetsRequestTopicPartition{}
 	for number, leader := range t.leaders {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp = int32(number), timestamp
+		p.Partition, p.Timestamp, p.CurrentLeaderEpoch = int32(number), timestamp, t.epochs[number]
 		byLeader[leader] = append(byLeader[leader], p)
 	}
 	offsets := map[int32]int64{}
@@ -146,7 +147,11 @@ func (t *topic) fetch(ctx context.Context, partitions []*partition) error {
 	wanted := kmsg.FetchRequestTopic{Topic: t.name, TopicID: t.id}
 	for _, p := range partitions {
 		if t.leaders[p.number] == leader {
+			if err := t.checkEpoch(ctx, p); err != nil {
+				return err
+			}
 			part := kmsg.NewFetchRequestTopicPartition()
+			part.CurrentLeaderEpoch = t.epochs[p.number]
 			part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.number, p.next, cmp.Or(t.partitionBytes, fetchBytes)
 			wanted.Partitions, asked[p.number] = append(wanted.Partitions, part), p
 		}
@@ -208,6 +213,9 @@ func (t *topic) unpack(p *partition, data *kmsg.FetchResponseTopicPartition) err
 	}
 	if result.Err == nil {
 		p.records, p.fetched = result.Records, next
+		if n := len(p.records); n > 0 {
+			p.last = epochEnd{p.records[n-1].LeaderEpoch, p.records[n-1].Offset + 1}
+		}
 	}
 	return result.Err
 }

@@ -113,7 +113,10 @@ func (t *transactions) allows(c *cursor) bool {
 
 // count notes a returned event.
 func (t *transactions) count(f *feed, e *event) {
-	if t == nil || t.id == "" || e.transaction != t.id {
+	if t == nil || e.transaction == "" || t.isFinished(e.transaction) {
+		return
+	} else if e.transaction != t.id { // a repetition, whose END must not wait for it again
+		t.finish(e.transaction)
 		return
 	}
 	t.topic.cursors[0].queue[0].blocked, t.highest = time.Time{}, e.position
@@ -135,20 +138,16 @@ func (t *transactions) finish(id string) {
 	}
 }
 
-// giveUp ends an overdue wait, and reports whether it has. It releases an earlier transaction whose END is missing, or else the
-// current one, whose events have expired or were compacted.
-func (t *transactions) giveUp(heads []*cursor, now time.Time) bool {
+// overdue returns the transaction that has waited too long, or "": an earlier one whose END is missing, or else the current one.
+func (t *transactions) overdue(heads []*cursor, now time.Time) string {
 	if t == nil || t.id == "" {
-		return false
+		return ""
 	}
-	end := t.topic.cursors[0].queue[0]
-	switch {
+	switch end := t.topic.cursors[0].queue[0]; {
 	case !end.overdue(now):
-		return false
+		return ""
 	case len(heads) > 0 && heads[0].queue[0].message.Timestamp.Before(end.message.Timestamp):
-		t.finish(heads[0].queue[0].transaction)
-	default:
-		t.finish(t.id)
+		return heads[0].queue[0].transaction
 	}
-	return true
+	return t.id
 }
