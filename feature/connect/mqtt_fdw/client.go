@@ -67,11 +67,22 @@ func (c *client) exchange(ctx context.Context, fn func() error) error {
 
 // connect replaces the connection, and reports whether the broker had a session. With clean it removes that.
 func (c *client) connect(ctx context.Context, clean bool) (present bool, err error) {
+	if err := c.dial(ctx); err != nil {
+		return false, err
+	}
+	return c.handshake(ctx, clean)
+}
+
+func (c *client) dial(ctx context.Context) (err error) {
 	c.Close()
 	if c.conn, err = c.DialContext(ctx, "tcp", connector.Text(c.Server.Options, "broker")); err != nil {
-		return false, c.Error(ctx, err)
+		return c.Error(ctx, err)
 	}
 	c.in = bufio.NewReaderSize(c.conn, 64<<10)
+	return nil
+}
+
+func (c *client) handshake(ctx context.Context, clean bool) (present bool, err error) {
 	hello := packets.NewControlPacket(packets.Connect).(*packets.ConnectPacket)
 	hello.ProtocolName, hello.ProtocolVersion, hello.Keepalive = "MQTT", 4, keepAliveSeconds
 	hello.ClientIdentifier, hello.CleanSession = c.id, clean

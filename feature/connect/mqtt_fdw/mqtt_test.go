@@ -72,6 +72,7 @@ func TestPipeline(t *testing.T) {
 	n.Fails("SET statement_timeout = 50; TABLE source", "57014")
 	n.AwaitFailure("did not answer")
 	broker.Signal(syscall.SIGCONT)
+	publish(t, broker, 600, 601, false)
 	n.Await("SELECT state FROM datapunk.pipelines", "running")
 }
 
@@ -87,6 +88,48 @@ func TestLostSession(t *testing.T) {
 	publish(t, broker, 0, 5, false)
 	publish(t, broker, 0, 6, false)
 	n.Await("SELECT (SELECT count(*) FROM t), rows_rejected FROM datapunk.pipelines", "6|0")
+}
+
+// breakHandshakes returns an address that passes CONNECT on to the broker, and drops the answer.
+func breakHandshakes(t *testing.T, broker *nodetest.Daemon) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	nodetest.Must(t, err)
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for from, err := listener.Accept(); err == nil; from, err = listener.Accept() {
+			if to, err := net.Dial("tcp", broker.Address); err == nil {
+				if hello, err := packets.ReadPacket(from); err == nil && hello.Write(to) == nil {
+					_, _ = packets.ReadPacket(to)
+				}
+				to.Close()
+			}
+			from.Close()
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func TestBrokenHandshake(t *testing.T) {
+	for name, survives := range map[string]bool{"kept": true, "lost": false} {
+		t.Run(name, func(t *testing.T) {
+			n, broker := start(t, survives)
+			n.Run("SELECT datapunk.create_pipeline('p', 'source', 't')")
+			n.Await("SELECT position FROM datapunk.pipelines", "live")
+			n.Run("SELECT datapunk.pause_pipeline('p'); ALTER SERVER m OPTIONS (SET broker '" + breakHandshakes(t, broker) + "')")
+			n.Restart()
+			broker.Stop(syscall.SIGTERM)
+			broker.Start()
+			publish(t, broker, 0, 1, true)
+			n.Run("SELECT datapunk.resume_pipeline('p')")
+			n.AwaitFailure(`server "m"`)
+			n.Run("ALTER SERVER m OPTIONS (SET broker '" + broker.Address + "')")
+			if n.Restart(); !survives {
+				n.AwaitFailure("may have lost the session")
+				n.Run("SELECT datapunk.replay_pipeline('p')")
+			}
+			n.Await("SELECT position, (SELECT count(*) FROM t) FROM datapunk.pipelines", "live|1")
+		})
+	}
 }
 
 func TestTLS(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/eclipse/paho.mqtt.golang/packets"
 
@@ -19,35 +20,53 @@ const (
 	live     = "live"
 )
 
+// connecting is appended to the position, and committed, before a handshake. Only one handshake reports a lost session, since it also
+// creates a new one. If its outcome is unknown, the stream does not subscribe until a message proves that the session is the old one.
+const connecting = ", connecting"
+
 // stream is a persistent session at QoS 1.
 type stream struct {
 	*client
 	position     string
+	needsSession bool // its loss is an error
+	announcing   bool // the handshake waits for the commit of connecting
+	unproven     bool // the session may stem from a broken handshake
 	skipRetained bool
 	acks         bytes.Buffer // to be sent after the commit
 }
 
 func (wrapper) Stream(env *function.Env, r fdw.StreamRequest) (fdw.Stream, error) {
-	if r.Position != "" && r.Position != retained && r.Position != live {
+	position, interrupted := strings.CutSuffix(cmp.Or(r.Position, retained), connecting)
+	if position != retained && position != live {
 		return nil, connector.BadPosition(r.Position, "retained or live")
 	}
 	c, err := newClient(env, r.Table, r.User, r.Consumer)
 	if err != nil {
 		return nil, err
 	}
-	present, err := c.connect(env.Context, false)
-	if err == nil && !present && r.Position != "" && connector.Text(r.Table.Options, "on_session_loss") != "continue" {
-		_, err = c.connect(env.Context, true) // or the next attempt would take the new session for the old one
-		err = cmp.Or(err, connector.Lost("server \"%s\" has lost the session and any messages in it", c.Server.Name))
-	}
-	if err == nil {
-		err = c.subscribe(env.Context, 1)
+	needed := r.Position != "" && connector.Text(r.Table.Options, "on_session_loss") != "continue"
+	s := &stream{client: c, position: position, needsSession: needed, announcing: needed && !interrupted, unproven: needed && interrupted}
+	if err = c.dial(env.Context); err == nil && !s.announcing {
+		err = s.resume(env.Context)
 	}
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
-	return &stream{client: c, position: cmp.Or(r.Position, retained), skipRetained: present && r.Position == live}, nil
+	return s, nil
+}
+
+// resume makes the handshake, and subscribes unless the session is unproven.
+func (s *stream) resume(ctx context.Context) error {
+	present, err := s.handshake(ctx, false)
+	if err == nil && !present && s.needsSession {
+		_, err = s.connect(ctx, true) // so that the next attempt finds none either
+		return cmp.Or(err, connector.Lost("server \"%s\" has lost the session and any messages in it", s.Server.Name))
+	}
+	if s.skipRetained = present && s.position == live; err != nil || s.unproven {
+		return err
+	}
+	return s.subscribe(ctx, 1)
 }
 
 func (wrapper) DropStream(env *function.Env, r fdw.StreamRequest) error {
@@ -60,8 +79,17 @@ func (wrapper) DropStream(env *function.Env, r fdw.StreamRequest) error {
 }
 
 func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, _ error) {
+	if s.announcing {
+		return fdw.StreamBatch{Position: s.position + connecting}, nil
+	}
 	subscribed := s.unanswered == 0
 	messages, err := s.receive(ctx, connector.IdleWait, limit)
+	if s.unproven && err == nil {
+		if messages == nil {
+			return b, connector.Lost("server \"%s\" may have lost the session: a handshake failed, and no message has come since", s.Server.Name)
+		}
+		s.unproven, err = false, s.subscribe(ctx, 1)
+	}
 	if subscribed && messages == nil {
 		s.position = live
 	}
@@ -82,6 +110,10 @@ func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, _ erro
 }
 
 func (s *stream) Ack(ctx context.Context, _ string) error {
+	if s.announcing {
+		s.announcing = false
+		return s.resume(ctx)
+	}
 	return s.exchange(ctx, func() error {
 		_, err := s.acks.WriteTo(s.conn)
 		return err
