@@ -2,6 +2,7 @@ package nats_fdw_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,10 +22,10 @@ type fixture struct {
 	conn   *nats.Conn
 }
 
-func start(t *testing.T) *fixture {
+func start(t *testing.T, flags ...string) *fixture {
 	t.Parallel()
 	f := &fixture{t: t, server: nodetest.StartDaemon(t, func(port, directory string) []string {
-		return []string{"nats-server", "-a", "127.0.0.1", "-p", port, "-js", "-sd", directory, "--auth", "secret"}
+		return append([]string{"nats-server", "-a", "127.0.0.1", "-p", port, "-js", "-sd", directory, "--auth", "secret"}, flags...)
 	})}
 	conn, err := nats.Connect(f.server.Address, nats.Token("secret"), nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
 	nodetest.Must(t, err)
@@ -70,6 +71,14 @@ func TestSelect(t *testing.T) {
 	f.Fails("TABLE source", "record 5001 of S")
 	f.Fails("ALTER FOREIGN TABLE source OPTIONS (SET stream 'none'); TABLE source", "HV00R")
 	f.Fails("DROP USER MAPPING FOR PUBLIC SERVER n; TABLE source", "Authorization")
+}
+
+func TestLimitedPulls(t *testing.T) {
+	config := t.TempDir() + "/conf"
+	nodetest.Must(t, os.WriteFile(config, []byte("jetstream { limits { max_request_batch: 7 } }"), 0o600))
+	f := start(t, "-c", config)
+	f.send(0, 20)
+	f.Want("SELECT count(*) FROM source", "20")
 }
 
 func TestJetStream(t *testing.T) {

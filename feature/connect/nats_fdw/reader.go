@@ -42,6 +42,7 @@ type reader struct {
 
 	consumer  string
 	delivered uint64 // by the consumer
+	maxBatch  int    // the server's limit for a pull, or 0
 	used      time.Time
 }
 
@@ -154,11 +155,16 @@ func (r *reader) ensureConsumer(ctx context.Context) error {
 		return nil
 	}
 	r.dropConsumer()
-	var created struct{ Name string }
+	var created struct {
+		Name   string
+		Config struct {
+			MaxBatch int `json:"max_batch"`
+		}
+	}
 	err := r.request(ctx, "CONSUMER.CREATE", map[string]any{"stream_name": r.stream, "config": map[string]any{
 		"deliver_policy": "by_start_sequence", "opt_start_seq": r.at.sequence + 1, "filter_subject": r.filter(), "ack_policy": "none",
 		"inactive_threshold": int64(consumerLifetime), "mem_storage": true, "num_replicas": 1}}, &created)
-	r.consumer, r.delivered = created.Name, 0
+	r.consumer, r.delivered, r.maxBatch = created.Name, 0, created.Config.MaxBatch
 	return err
 }
 
@@ -191,6 +197,9 @@ func (r *reader) receive(ctx context.Context, messages <-chan *nats.Msg) (*nats.
 func (r *reader) pull(ctx context.Context, limit int) (out []record.Record, err error) {
 	if err := r.ensureConsumer(ctx); err != nil {
 		return nil, err
+	}
+	if r.maxBatch > 0 {
+		limit = min(limit, r.maxBatch)
 	}
 	messages := make(chan *nats.Msg, limit+1) // NextMsg would take a stored message with the header "Status: 503" for an error
 	inbox, err := r.conn.ChanSubscribe(r.conn.NewInbox(), messages)
