@@ -172,3 +172,24 @@ func TestTLS(t *testing.T) {
 	n.Fails("TABLE f", "Unauthorized")
 	n.Want("ALTER SERVER s OPTIONS (authentication_database '$external'); TABLE f", "$external.CN=client")
 }
+
+func TestShardKeyUpdate(t *testing.T) {
+	f := start(t, "--configsvr", "--setParameter", "periodicNoopIntervalSecs=1")
+	f.server = nodetest.StartDaemon(t, func(port, _ string) []string {
+		return []string{"mongos", "--bind_ip", "127.0.0.1", "--port", port, "--nounixsocket", "--configdb", "rs/" + f.server.Address}
+	})
+	f.connect(false)
+	for _, command := range []bson.D{{{Key: "transitionFromDedicatedConfigServer", Value: 1}},
+		{{Key: "shardCollection", Value: "test.c"}, {Key: "key", Value: bson.M{"region": 1}}}} {
+		nodetest.Must(t, f.client.Database("admin").RunCommand(t.Context(), command).Err())
+	}
+	f.insert("c", `{"_id": 1, "region": 1}`)
+	f.Run(`ALTER SERVER m OPTIONS (SET port '` + f.server.Port + `'); CREATE FOREIGN TABLE c (_id int, region int) SERVER m;
+		CREATE TABLE t (_id int PRIMARY KEY, region int); SELECT datapunk.create_pipeline('p', 'c', 't')`)
+	f.Await("TABLE t", "1|1")
+	_, err := f.client.Database("test").Collection("c").UpdateOne(t.Context(), bson.M{"region": 1}, bson.M{"$set": bson.M{"region": 2}})
+	nodetest.Must(t, err)
+	f.insert("c", `{"_id": 2, "region": 3}`)
+	f.Await("SELECT count(*) FROM t", "2")
+	f.Want("TABLE t ORDER BY 1", "1|2", "2|3")
+}

@@ -164,8 +164,11 @@ func (s *stream) fill(ctx context.Context, limit int) (err error) {
 			}
 		}
 		if s.changes.TryNext(ctx) {
-			s.handle(s.changes.Current)
-		} else if err := s.caughtUp(); err != nil {
+			err = s.handle(ctx, s.changes.Current)
+		} else {
+			err = s.caughtUp()
+		}
+		if err != nil {
 			return err
 		}
 		buffered := s.changes != nil && s.changes.RemainingBatchLength() > 0
@@ -199,7 +202,7 @@ func (s *stream) caughtUp() error {
 	return nil
 }
 
-func (s *stream) handle(event bson.Raw) {
+func (s *stream) handle(ctx context.Context, event bson.Raw) error {
 	text := func(path ...string) string {
 		value, _ := event.Lookup(path...).StringValueOK()
 		return value
@@ -211,7 +214,7 @@ func (s *stream) handle(event bson.Raw) {
 		s.start = at + 1
 	}
 	if at <= s.done || at > s.until {
-		return
+		return nil
 	}
 	s.latest, s.bytes, s.lag = at, s.bytes+len(event), max(s.Host.Now().Unix()-int64(seconds), 0)
 	from, to := text("ns", "db")+"."+text("ns", "coll"), text("to", "db")+"."+text("to", "coll")
@@ -222,13 +225,22 @@ func (s *stream) handle(event bson.Raw) {
 		key, isChange := event.Lookup("documentKey").DocumentOK()
 		if !isChange {
 			s.drift = c.dropped()
-			return
+			return nil
 		}
 		c.noteTwins(key.Lookup("_id"))
-		if document, exists := event.Lookup("fullDocument").DocumentOK(); exists {
+		document, exists := event.Lookup("fullDocument").DocumentOK()
+		if !exists && s.sharded && operation == "update" { // the server has looked for the old shard key
+			found, err := c.collection.FindOne(ctx, bson.M{"_id": bson.M{"$eq": key.Lookup("_id")}}).Raw()
+			if err != nil && !errors.Is(err, mongo.ErrNoDocuments) {
+				return err
+			}
+			document, exists, s.bytes = found, err == nil, s.bytes+len(found)
+		}
+		if exists {
 			s.held = append(s.held, c.complete(c.decode(document, record.Upsert), event))
 		} else if operation == "delete" {
 			s.held = append(s.held, c.decode(key, record.Delete))
 		}
 	}
+	return nil
 }
