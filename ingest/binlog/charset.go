@@ -1,10 +1,13 @@
 package binlog
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/go-mysql-org/go-mysql/replication"
 
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqltype"
@@ -29,6 +32,38 @@ func (r *Reader) toUTF8(charset string, raw []byte) ([]byte, error) {
 		out = append(out, text...)
 	}
 	return out, nil
+}
+
+// statementText returns a statement in UTF-8. The log has it in the character set of its client.
+func (r *Reader) statementText(e *replication.QueryEvent) ([]byte, error) {
+	if !slices.ContainsFunc(e.Query, func(b byte) bool { return b >= utf8.RuneSelf }) {
+		return e.Query, nil
+	}
+	rows, err := r.control.Query(fmt.Sprint("SELECT character_set_name FROM information_schema.collations WHERE id = ", clientCollation(e.StatusVars)))
+	if err != nil || rows == nil || rows[0][0] == "binary" || strings.HasPrefix(rows[0][0], "utf8") {
+		return e.Query, err
+	}
+	return r.toUTF8(rows[0][0], e.Query)
+}
+
+// clientCollation returns the ID in a statement's status variables, or 0. It skips only the variables that servers write before it.
+func clientCollation(status []byte) uint16 {
+	const flags, sqlMode, autoIncrement, charset, catalog = 0, 1, 3, 4, 6
+	for size := 0; len(status) > 2; status = status[min(1+size, len(status)):] {
+		switch status[0] {
+		case flags, autoIncrement:
+			size = 4
+		case sqlMode:
+			size = 8
+		case catalog:
+			size = 1 + int(status[1])
+		case charset:
+			return binary.LittleEndian.Uint16(status[1:])
+		default:
+			return 0
+		}
+	}
+	return 0
 }
 
 // characterSize returns the length in bytes of the first character.

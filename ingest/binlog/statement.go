@@ -32,7 +32,7 @@ func (r *Reader) statement(database, sql string) error {
 		} else if table != nil {
 			r.ready = append(r.ready, Change{Table: table.Table, Unchecked: true})
 		}
-	case s.Is(0, "INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT", "WITH", "DO"):
+	case s.Is(0, "INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT", "WITH", "DO"), s.Is(0, "ANALYZE") && s.Find("TABLE", "TABLES") < 0:
 		if table := r.mayWrite(s, database); table != nil {
 			return table.drift("a change in its database was logged as a statement; every session needs binlog_format = ROW")
 		}

@@ -54,14 +54,17 @@ func (r *Reader) handle(event *replication.BinlogEvent) (err error) {
 	case *replication.XIDEvent:
 		r.commit()
 	case *replication.QueryEvent:
-		err = r.statement(string(e.Schema), string(e.Query))
+		var sql []byte
+		if sql, err = r.statementText(e); err == nil {
+			err = r.statement(string(e.Schema), string(sql))
+		}
 		if drift, ok := errors.AsType[*Drift](err); ok {
 			drift.Cause += fmt.Sprintf(" (the statement ends at %s:%d)", r.position.File, event.Header.LogPos)
 		}
 	case *replication.ExecuteLoadQueryEvent:
 		err = r.driftAll("a session without binlog_format = ROW has logged LOAD DATA as a statement")
 	case *replication.GenericEvent:
-		err = r.other(event.Header.EventType, e.Data)
+		err = r.other(event.Header, e.Data)
 	}
 	if end := event.Header.LogPos; err == nil && !r.transaction.open && end != 0 {
 		if end < r.position.Offset && event.Header.EventType == replication.XID_EVENT {
@@ -78,8 +81,9 @@ func (r *Reader) rotate(file string) {
 	r.position = Position{File: file, Offset: 4}
 }
 
-func (r *Reader) other(kind replication.EventType, data []byte) error {
-	switch kind {
+// other handles the events that the library does not decode. Like a replica, it skips an unknown one only if its header allows that.
+func (r *Reader) other(header *replication.EventHeader, data []byte) error {
+	switch header.EventType {
 	case replication.INCIDENT_EVENT:
 		return r.driftAll("the source reports that changes are missing from its binary log")
 	case replication.XA_PREPARE_LOG_EVENT:
@@ -87,6 +91,12 @@ func (r *Reader) other(kind replication.EventType, data []byte) error {
 			return r.transaction.table.drift("a prepared XA transaction has changed it")
 		}
 		r.commit()
+	case replication.STOP_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT, replication.APPEND_BLOCK_EVENT, replication.DELETE_FILE_EVENT,
+		replication.IGNORABLE_EVENT, replication.TRANSACTION_CONTEXT_EVENT, replication.VIEW_CHANGE_EVENT, replication.MARIADB_START_ENCRYPTION_EVENT:
+	default:
+		if header.Flags&replication.LOG_EVENT_IGNORABLE_F == 0 {
+			return lost("the binary log has an event of the unknown type %d after %s:%d", header.EventType, r.position.File, r.position.Offset)
+		}
 	}
 	return nil
 }

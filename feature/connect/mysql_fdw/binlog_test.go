@@ -132,7 +132,7 @@ func isMariaDB(m nodetest.MariaDB) bool {
 func TestLogReader(t *testing.T) {
 	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
 		for name, test := range map[string]func(*testing.T, nodetest.MariaDB){"DDL": testDDL, "Drift": testDrift, "Settings": testSettings,
-			"Charsets": testCharsets, "Compression": testCompression, "OldPosition": testOldPosition, "Reset": testReset} {
+			"Charsets": testCharsets, "Compression": testCompression, "OldPosition": testOldPosition, "Reset": testReset, "Statements": testStatements} {
 			t.Run(name, func(t *testing.T) { test(t, m) })
 		}
 	})
@@ -186,6 +186,19 @@ func testDrift(t *testing.T, m nodetest.MariaDB) {
 		t.Error("a snapshot was taken despite a prepared transaction")
 	}
 	m.Run("XA ROLLBACK 'x'")
+}
+
+func testStatements(t *testing.T, m nodetest.MariaDB) {
+	r := newReplica(t, m, "CREATE TABLE t (id int); CREATE TABLE é (id int)")
+	r.request.Tables[0].Table = "é"
+	r.request.From, r.request.States, r.rows = r.snapshot()
+	r.stops("SET NAMES latin1, auto_increment_increment = 2; RENAME TABLE `\xe9` TO x, t TO `\xe9`", "RENAME TABLE")
+	r.request.From, r.request.States, r.rows = r.snapshot()
+	r.stops("SET NAMES latin1; DROP TABLE `\xe9`; CREATE TABLE `\xe9` (id int)", "DROP TABLE") // the server rewrites it
+	if isMariaDB(m) {
+		newReplica(t, m, tables).stops("SET binlog_format = STATEMENT; ANALYZE FORMAT = JSON DELETE FROM t WHERE id = 1", "logged as a statement")
+	}
+	newReplica(t, m, tables).follows("ANALYZE TABLE t")
 }
 
 func testSettings(t *testing.T, m nodetest.MariaDB) {
