@@ -65,7 +65,7 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 		x.side.Close()
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{x.checkSlot, x.checkTables, x.trimPublication, x.startFeed} {
+	for _, step := range []func(context.Context) error{x.checkSlot, x.checkLogEnd, x.checkTables, x.trimPublication, x.startFeed} {
 		if err := step(env.Context); err != nil {
 			x.Close()
 			return nil, err
@@ -94,6 +94,16 @@ func (x *stream) checkSlot(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// checkLogEnd is needed because START_REPLICATION accepts a position in the future, and omits the changes up to it.
+func (x *stream) checkLogEnd(ctx context.Context) error {
+	row, err := x.side.row(ctx, 1, fmt.Sprintf("SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn() < '%v' END", x.position))
+	if err == nil && row[0] == "t" {
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the log of the source ends before position %v, as it does after a restore", x.position).
+			WithHint("Copy the tables again with datapunk.resync_pipeline.")
+	}
+	return err
 }
 
 // trimPublication removes the tables that are no longer followed. It also has partitions published as themselves, since otherwise

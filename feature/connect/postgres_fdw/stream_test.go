@@ -59,3 +59,17 @@ func TestStreamNeedsIdentity(t *testing.T) {
 		n.AwaitFailure("deferrable")
 	})
 }
+
+// A source that is restored from a copy of its files has the slot, but its log ends before the position.
+func TestStreamBeyondLog(t *testing.T) {
+	withRemotes(t, func(_ *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+		n.Run(importAll + "CREATE TABLE copy (id int PRIMARY KEY); SELECT datapunk.create_pipeline('p', 't', 'copy')")
+		n.Await("TABLE copy", "1")
+		n.Run("SELECT datapunk.replay_pipeline('p', '7FFFFFFF/0')")
+		n.AwaitFailure("ends before")
+		far.Run("UPDATE t SET id = 2")
+		n.Run("SELECT datapunk.resync_pipeline('p')")
+		n.Await("TABLE copy", "2")
+	})
+}
