@@ -111,8 +111,11 @@ func TestLossyExportWarns(t *testing.T) {
 	conn, err := pgconn.ConnectConfig(t.Context(), config)
 	nodetest.Must(t, err)
 	defer conn.Close(t.Context())
-	const query = "SELECT 'null'::jsonb AS j, '[0:0]={1}'::int[] AS a, ARRAY[i] AS b, NULL::json AS c FROM generate_series(1, 3) i"
-	for format, want := range map[string]string{"json": "ja", "parquet": "a", "csv": ""} {
+	_, err = conn.Exec(t.Context(), "CREATE TEMP TABLE pair (j jsonb, a int[])").ReadAll()
+	nodetest.Must(t, err)
+	const query = `SELECT 'null'::jsonb AS j, '[0:0]={1}'::int[] AS a, ARRAY[i] AS b, NULL::json AS c, ARRAY['null'::jsonb] AS d,
+		('null', NULL)::pair AS e, ARRAY[('1', '[0:0]={1}')::pair] AS f FROM generate_series(1, 3) i`
+	for format, want := range map[string]string{"json": "jadef", "parquet": "aef", "csv": ""} {
 		warned = ""
 		if _, err := conn.CopyTo(t.Context(), io.Discard, "COPY ("+query+") TO STDOUT (FORMAT "+format+")"); err != nil || warned != want {
 			t.Errorf("%s: warnings for %q, %v", format, warned, err)

@@ -8,6 +8,7 @@ import (
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/jsonb"
+	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
@@ -18,7 +19,7 @@ func warnOfLosses(env *Env, q Query, asJSON bool) Query {
 		err := run(func(b *vector.Batch) error {
 			for i := range losses {
 				if losses[i] == "" {
-					losses[i] = lossIn(b, b.Cols[i], asJSON)
+					losses[i] = lossIn(env, b, b.Cols[i], asJSON)
 				}
 			}
 			return out(b)
@@ -35,21 +36,40 @@ func warnOfLosses(env *Env, q Query, asJSON bool) Query {
 	return q
 }
 
-func lossIn(b *vector.Batch, v *vector.Vector, asJSON bool) string {
-	t := v.Type.Undomained()
-	if !t.IsArray() && (!asJSON || t != types.JSON && t != types.JSONB) {
-		return ""
+func lossIn(env *Env, b *vector.Batch, v *vector.Vector, asJSON bool) (loss string) {
+	for k := 0; k < b.Rows() && loss == "" && mayLose(v.Type); k++ {
+		loss = lossAt(env, v, b.Row(k), asJSON)
 	}
-	for k := range b.Rows() {
-		switch row := b.Row(k); {
-		case v.Null(row):
-		case t.IsArray():
-			if _, dims, _ := array.Header(v.Bytes(row)); slices.ContainsFunc(dims, func(d array.Dim) bool { return d.Lower != 1 }) {
-				return "an array whose lower bound the format does not keep"
-			}
-		case t == types.JSONB && jsonb.KindOf(v.Bytes(row)) == jsonb.Null, t == types.JSON && string(bytes.TrimSpace(v.Bytes(row))) == "null":
-			return "a JSON null, which the format does not distinguish from NULL"
+	return loss
+}
+
+func mayLose(t *types.Type) bool {
+	t = t.Undomained()
+	return t.IsArray() || t.Kind == types.Composite || t == types.JSON || t == types.JSONB
+}
+
+// lossAt describes what a value loses, or returns "". The writer reports one that cannot be decoded.
+func lossAt(env *Env, v *vector.Vector, row int, asJSON bool) (loss string) {
+	switch t := v.Type.Undomained(); {
+	case v.Null(row):
+	case t.IsArray():
+		if _, dims, _ := array.Header(v.Bytes(row)); slices.ContainsFunc(dims, func(d array.Dim) bool { return d.Lower != 1 }) {
+			return "an array whose lower bound the format does not keep"
 		}
+		if mayLose(t.Elem) {
+			a, err := array.Decode(v.Bytes(row), t.Elem)
+			for i := 0; err == nil && i < a.N && loss == ""; i++ {
+				loss = lossAt(env, a.Elems, i, asJSON)
+			}
+		}
+	case t.Kind == types.Composite:
+		fields, err := record.Decode(v.Bytes(row), env.Values.Names.TypeByOID)
+		for i := 0; err == nil && i < len(fields) && loss == ""; i++ {
+			loss = lossAt(env, fields[i], 0, true) // Parquet's structures are read as JSON
+		}
+	case !asJSON:
+	case t == types.JSONB && jsonb.KindOf(v.Bytes(row)) == jsonb.Null, t == types.JSON && string(bytes.TrimSpace(v.Bytes(row))) == "null":
+		return "a JSON null, which the format does not distinguish from NULL"
 	}
-	return ""
+	return loss
 }
