@@ -61,13 +61,14 @@ func (l *Loader) copy(c *ext.Copy) error {
 		return err
 	}
 	var selection []int32
+	l.orphans.untilDone = true
 	for {
 		b, err := rows.Next(vector.Size)
 		if err != nil {
 			return err
 		}
 		if b == nil {
-			return cmp.Or(l.Flush(), l.Balance())
+			return cmp.Or(l.Settle(), l.Balance())
 		}
 		selection = vector.Sequence(selection, b.N)
 		if err := l.Apply(Batch{Columns: c.Columns, Values: b.Cols, Rows: selection, Origin: rows.Origins()}); err != nil {

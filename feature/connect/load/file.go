@@ -42,6 +42,7 @@ type File struct {
 	known     int              // how many are loaded
 	constants []*vector.Vector // from the path, or null
 	line      *lineLayout
+	passed    []string // see passedKeys
 }
 
 // literal makes a store's names stand for themselves.
@@ -138,11 +139,12 @@ func (o *opener) infer(defaults format.Options) ([]format.Column, error) {
 }
 
 // Load loads further records, and reports whether the file has ended. The first call's limit bounds the valid records of each.
+// To commit before the end, call Loader.Settle.
 func (f *File) Load(l *Loader, limit int) (done bool, err error) {
 	if f.reader.size == 0 {
 		f.reader.size = min(limit, vector.Size)
 	}
-	l.line = f.line
+	l.line, l.passed, l.orphans.untilDone = f.line, f.passed, true
 	l.Describe(f.columns)
 	c := chunk{overflow: true}
 	for c.overflow {
@@ -157,12 +159,15 @@ func (f *File) Load(l *Loader, limit int) (done bool, err error) {
 	if l.Read += c.read; c.end.Last >= f.Last {
 		f.Cursor = c.end
 	}
+	if c.last {
+		return true, l.Settle()
+	}
 	if len(c.records) > 0 {
 		return false, l.writeRecords(f.columns, c.records)
 	}
 	b := Batch{Columns: f.columns, Values: slices.Concat(f.constants, c.values), Rows: c.rows, Origin: c.origin}
 	if err := f.dropUnknown(l, &b); err != nil || len(b.Rows) == 0 {
-		return c.last, cmp.Or(err, l.Flush())
+		return false, cmp.Or(err, l.Flush())
 	}
 	return false, l.write(b)
 }

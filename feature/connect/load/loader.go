@@ -61,9 +61,11 @@ type Loader struct {
 	statements map[string]writer
 	window     window
 	violations []violation // of the running statement
-	batcher    *batcher    // of the last call of Records
-	retried    *retried    // the row that Retry is loading, or nil
-	dryRun     bool        // it will be rolled back
+	orphans    orphans
+	passed     []string // of the current file
+	batcher    *batcher // of the last call of Records
+	retried    *retried // the row that Retry is loading, or nil
+	dryRun     bool     // it will be rolled back
 
 	described    []format.Column // see Describe
 	layout       *layout         // of those, or nil until a row is rejected
@@ -117,6 +119,9 @@ func (l *Loader) write(b Batch) error {
 	if err := l.bisect(run, &b, b.Rows); err != nil {
 		return err
 	}
+	if !l.orphans.untilDone || l.orphans.bytes > maxHeld {
+		return l.settleOrphans()
+	}
 	return l.Flush()
 }
 
@@ -147,6 +152,9 @@ func (l *Loader) bisect(run writer, b *Batch, rows []int32) error {
 		return err
 	case !causedByRow(pgerr.Of(err)) && !l.causedByValue(pgerr.Of(err)):
 		return err
+	case len(rows) == 1 && l.awaitsParent(b, pgerr.Of(err)):
+		l.orphans.add(b, rows[0], pgerr.Of(err))
+		return nil
 	case len(rows) == 1:
 		return l.rejectRow(b, int(rows[0]), pgerr.Of(err))
 	}

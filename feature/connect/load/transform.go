@@ -89,7 +89,7 @@ func (l *Loader) numberedQuery(columns []format.Column) (ext.Query, error) {
 	q.Input.Columns = slices.Insert(q.Input.Columns, 0, types.Field{Name: "#record", Type: types.Int4, Mod: -1})
 	q.Input.Scan = func() function.Rows { return &numbered{l.window} }
 	if rowwise(text) {
-		q.SQL = safesql.Format("SELECT \"#number\", %s FROM (SELECT \"#record\" AS \"#number\", %s\n) q",
+		q.SQL = safesql.Format("SELECT \"#number\"%s FROM (SELECT \"#record\" AS \"#number\", %s\n) q",
 			results, safesql.Unchecked(selectKeyword.ReplaceAllString(text, ""))).String()
 		l.window = window{}
 		if err := l.s.Try(func() error { _, err := l.s.Run(q); return err }); err == nil || pgerr.Of(err).Code[:2] != "42" {
@@ -102,12 +102,12 @@ func (l *Loader) numberedQuery(columns []format.Column) (ext.Query, error) {
 		q.Input.Columns[i+1].Name, fields = hidden, append(fields, safesql.Format("%s AS %s", safesql.Ident(hidden), safesql.Ident(c.Name)))
 	}
 	q.Input.Name = "#records"
-	q.SQL = safesql.Format("SELECT \"#record\", %s FROM \"#records\", LATERAL (WITH batch AS NOT MATERIALIZED (SELECT %s) SELECT * FROM (%s\n) q) q",
+	q.SQL = safesql.Format("SELECT \"#record\"%s FROM \"#records\", LATERAL (WITH batch AS NOT MATERIALIZED (SELECT %s) SELECT * FROM (%s\n) q) q",
 		results, safesql.Join(fields, ", "), safesql.Unchecked(text)).String()
 	return q, nil
 }
 
-// resultList returns a select list with the columns of the transform, as a subquery q.
+// resultList returns the rest of a select list with the columns of the transform, as a subquery q.
 func (l *Loader) resultList(columns []format.Column) (list safesql.SQL, err error) {
 	_, names, err := l.source(columns)
 	if err != nil {
@@ -120,10 +120,10 @@ func (l *Loader) resultList(columns []format.Column) (list safesql.SQL, err erro
 	literals := literalColumns(l.Transform)
 	return safesql.Join(safesql.Map(names, func(name string) safesql.SQL {
 		if _, c := l.Target.Column(name); slices.Contains(literals, name) {
-			return safesql.Format("q.%s::%s", safesql.Ident(name), l.typeName(snapshot.Type(c.Type).Undomained()))
+			return safesql.Format(", q.%s::%s", safesql.Ident(name), l.typeName(snapshot.Type(c.Type).Undomained()))
 		}
-		return safesql.Qualified("q", name)
-	}), ", "), nil
+		return safesql.Format(", q.%s", safesql.Ident(name))
+	}), ""), nil
 }
 
 // literalColumns returns the columns of a query that are untyped literals. As in INSERT, they take the target's types.

@@ -113,3 +113,33 @@ func TestBeforeMigration(t *testing.T) {
 		n.Want("SELECT done, records_read FROM datapunk.pipeline_files", "t|NULL", "t|NULL")
 	})
 }
+
+func TestMissingKeyUnderStar(t *testing.T) {
+	n, s := startFiles(t, ", transform => 'SELECT * FROM batch'")
+	s.put("a.json", `[{"id": 1}, {"id": 2, "name": null}, {"id": 3, "name": "c"}, {}]`)
+	s.put("b.json", `[{"id": 4}]`)
+	s.put("c.json", `[{"name": "e"}, {}]`)
+	n.Await("TABLE t ORDER BY 1, 2", "1|none", "2|NULL", "3|c", "4|none", "NULL|e", "NULL|none", "NULL|none")
+}
+
+func TestForwardReferences(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t, name text)")
+	n.Want("SELECT datapunk.ingest('t', 'id,parent\n1,2\n9,99\n2,3\n3,4\n8,9\n4,\n')->'rejected'", "2")
+	n.Want("SELECT array_agg(id ORDER BY id) FROM t", "{1,2,3,4}")
+
+	var lines []byte // the first refers to the last, many batches later
+	for id := 2; id <= 12000; id++ {
+		lines = fmt.Appendf(lines, "%d,,the name of another row\n", id)
+	}
+	text, s := "1,12000,the name of the first row\n0,-1,bad\n"+string(lines), spool{t, t.TempDir()}
+	const loaded, want = "SELECT count(*), min(name) FILTER (WHERE id = 1) FROM t", "12000|the name of the first row"
+	n.Run("TRUNCATE t")
+	n.Copy("COPY t FROM STDIN (FORMAT csv, error_table e)", text)
+	n.Want(loaded, want)
+	n.Want("SELECT line_no, raw FROM e", "2|0,-1,bad")
+	s.put("a.csv", text)
+	n.Run("TRUNCATE t; SELECT datapunk.create_pipeline('p', '" + s.dir + "/', 't')")
+	n.Await(loaded, want)
+}
