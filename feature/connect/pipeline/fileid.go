@@ -84,13 +84,15 @@ func (p fingerprint) matchesContent(f *format.File) (bool, error) {
 // headBytes is the length of the start by which the copies of a file are found.
 const headBytes = 4 << 10
 
-// headOf returns the start of a file's decompressed content. The load reports if it cannot be decompressed.
-func headOf(f *format.File) []byte {
+func headOf(f *format.File) []byte { return startOf(f, headBytes) }
+
+// startOf returns the start of a file's decompressed content. The load reports if it cannot be decompressed.
+func startOf(f *format.File, size int64) []byte {
 	in, err := f.Stream()
 	if err != nil {
 		return nil
 	}
 	defer in.Close()
-	head, _ := io.ReadAll(io.LimitReader(in, headBytes))
+	head, _ := io.ReadAll(io.LimitReader(in, size))
 	return head
 }

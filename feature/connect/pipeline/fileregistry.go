@@ -41,16 +41,17 @@ type entry struct {
 	Identity string      `json:"identity,omitempty"`
 	Modified time.Time   `json:"modified,omitzero"`
 	// Head is that of the decompressed content when its first records were loaded. Any later copy begins with it.
-	Head fingerprint `json:"head,omitzero"`
-	// Start covers editBytes, if the file has that many.
-	Start    fingerprint `json:"start,omitzero"`
+	Head     fingerprint `json:"head,omitzero"`
+	Samples  []uint32    `json:"samples,omitempty"` // see sampleLines
+	ETag     string      `json:"etag,omitempty"`
+	Gone     time.Time   `json:"gone,omitzero"` // when an S3 object was first missed
 	Packed   bool        `json:"packed,omitempty"`
 	Grown    bool        `json:"grown,omitempty"`
 	Followed bool        `json:"followed,omitempty"` // it was rotated to a name outside the pattern
 	Replaced bool        `json:"replaced,omitempty"` // its path has other content now
 }
 
-// editBytes is how much of its start a rewritten file has to keep to count as edited, and not as another one.
+// editBytes is how much of a rewritten file is searched for lines that it had before.
 const editBytes = 16 << 10
 
 // describe makes an entry that of a file, which is the watched one or its beginning.
@@ -60,9 +61,8 @@ func (e *entry) describe(f *format.File, w *watch) (err error) {
 		head := headOf(f)
 		e.Head = fingerprint{int64(len(head)), int64(crc32.ChecksumIEEE(head))}
 	}
-	if e.version, err = fingerprintOf(rawBytes(f), f.Size); err == nil && f.Size >= editBytes {
-		e.Start, err = fingerprintOf(rawBytes(f), editBytes)
-	}
+	e.ETag, e.Gone = f.ETag, time.Time{}
+	e.version, err = fingerprintOf(rawBytes(f), f.Size)
 	return err
 }
 
@@ -95,7 +95,7 @@ func readRegistry(s ext.Session, pipeline int64) (*registry, error) {
 	g := &registry{pipeline: pipeline, current: map[string]*entry{}, changed: map[*entry]bool{}}
 	for _, r := range rows {
 		e := &entry{fileKey: fileKey{r.Text(0), r.Int(1)}, version: fingerprint{r.Int(2), r.Int(3)}, done: r.Bool(5)}
-		if json.Unmarshal([]byte(r.Text(7)), e) != nil || min(e.version.Size, e.Start.Size, e.Offset) < 0 {
+		if json.Unmarshal([]byte(r.Text(7)), e) != nil || min(e.version.Size, e.Offset) < 0 {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "the state of a pipeline's file is invalid")
 		}
 		e.loadedAt, _ = r[6].(time.Time)

@@ -32,19 +32,26 @@ func related(copy, original string) bool {
 		strings.HasPrefix(path.Base(copy), stem(log))
 }
 
-// lookAround observes the rotations of a local log whose file has left its path, also those outside the pattern.
-func (c *scan) lookAround(name string) {
-	folder, log := path.Dir(name)+"/", logOf(path.Clean(name))
-	if files.Scheme(name) != "" {
-		return
-	}
+// indexFolder adds the files beside one to c.rotations, once in a scan.
+func (c *scan) indexFolder(name string) {
+	folder := path.Dir(name) + "/"
 	if _, indexed := c.rotations[folder]; !indexed {
 		names, _ := c.spec.Store.List(folder + "*") // a single file can be read without the right to list its folder
 		c.rotations[folder] = nil
 		for _, other := range names {
-			c.rotations[logOf(other)] = append(c.rotations[logOf(other)], other)
+			log := logOf(other)
+			c.rotations[log] = append(c.rotations[log], other)
 		}
 	}
+}
+
+// lookAround observes the rotations of a local log whose file has left its path, also those outside the pattern.
+func (c *scan) lookAround(name string) {
+	log := logOf(path.Clean(name))
+	if files.Scheme(name) != "" {
+		return
+	}
+	c.indexFolder(name)
 	numbered := !c.listed[log] && log != path.Clean(name) // as in a spool folder, where they are many and unrelated
 	others := c.rotations[log]
 	if numbered {
@@ -63,19 +70,21 @@ func (c *scan) lookAround(name string) {
 // suspect is a file that is not known yet, and the entries that it may belong to.
 type suspect struct {
 	*watch
-	sameIdentity, sameHead []*entry
+	sameIdentity, sameHead, sameObject []*entry
 }
 
 // suspects finds the candidates of all strangers. Looking at a candidate's path may add a stranger.
 func (c *scan) suspects() (list []suspect) {
-	byIdentity, byHead := map[string][]*entry{}, map[fingerprint][]*entry{}
+	byIdentity, byHead, objects := map[string][]*entry{}, map[fingerprint][]*entry{}, map[fingerprint][]*entry{}
 	for _, e := range c.registry.all() {
 		if byHead[e.Head] = append(byHead[e.Head], e); e.Identity != "" {
 			byIdentity[e.Identity] = append(byIdentity[e.Identity], e)
+		} else if files.Scheme(e.path) == "s3" && !e.Replaced {
+			objects[e.version] = append(objects[e.version], e)
 		}
 	}
 	for i := 0; i < len(c.strangers); i++ {
-		s := suspect{watch: c.strangers[i], sameIdentity: byIdentity[c.strangers[i].identity]}
+		s := suspect{watch: c.strangers[i], sameIdentity: byIdentity[c.strangers[i].identity], sameObject: objects[c.strangers[i].version]}
 		if len(byHead) > 0 {
 			s.sameHead = c.withHeadOf(s.watch, byHead)
 		}
@@ -130,7 +139,7 @@ func (c *scan) recognize() map[*watch]bool {
 		return nil
 	}
 	list, undecided := c.suspects(), map[*watch]bool{}
-	for _, rule := range []func(suspect) bool{c.renamed, c.rewritten, c.copied, c.copiedEarly, c.fresh} {
+	for _, rule := range []func(suspect) bool{c.renamed, c.rewritten, c.renamedObject, c.copied, c.copiedEarly, c.rotatedUnread, c.fresh} {
 		list = slices.DeleteFunc(list, func(s suspect) bool { return s.err != nil || rule(s) })
 	}
 	for _, s := range list {
@@ -196,6 +205,16 @@ func (c *scan) rewritten(s suspect) bool {
 	return s.continues != nil && c.now.Sub(s.appeared) >= settleTime && c.assign(s.watch, s.continues)
 }
 
+// renamedObject recognizes an S3 object that was copied and then deleted. An equal one that appears after the deletion is another delivery.
+func (c *scan) renamedObject(s suspect) bool {
+	for _, e := range s.sameObject {
+		if s.continues == nil && c.gone(e) && !s.appeared.After(e.Gone) && (e.ETag == s.etag || e.version.Size <= 2*sampleBytes) {
+			return c.assign(s.watch, e)
+		}
+	}
+	return false
+}
+
 // derives reports whether a file's name or compression says that it was made from an entry's file.
 func (s suspect) derives(e *entry) bool {
 	return s.packed && !e.Packed || strings.HasPrefix(s.path, e.path+".") || logOf(s.path) == e.path
@@ -237,13 +256,12 @@ func (c *scan) fresh(s suspect) bool {
 		}
 		return e.Last > 0 && (s.derives(e) || e.Grown) && logOf(e.path) != s.path && !c.displaced(e) && !c.gone(e) && c.now.Sub(since) < quietTime
 	}
-	if s.continues != nil || !c.settled(s.watch) || slices.ContainsFunc(s.sameHead, copying) {
+	renaming := s.sameObject != nil && c.now.Sub(s.appeared) < quietTime
+	if s.continues != nil || renaming || !c.settled(s.watch) || slices.ContainsFunc(s.sameHead, copying) {
 		return false
 	}
-	if e := c.registry.current[s.path]; e != nil && e.Start.Size > 0 && e.Format != "blob" && e.Format != "text" {
-		if edited, _ := c.compare(s.watch, e.Start); edited {
-			s.err = errEdited(s.path)
-		}
+	if c.listed[s.path] && c.edited(s.watch) {
+		s.err = errEdited(s.path)
 	}
 	if s.grown = false; s.err == nil {
 		c.registry.vacate(s.path)

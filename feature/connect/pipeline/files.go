@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
@@ -84,6 +85,9 @@ func (x *fileSource) wait(ctx context.Context, _ int) (bool, error) {
 	return true, nil
 }
 
+// maxUnsettled is how long a transaction goes on for rows that refer to later ones.
+const maxUnsettled = time.Minute
+
 func (x *fileSource) load(s ext.Session, l *load.Loader, limit int, more func() bool) (p progress, err error) {
 	p = progress{lag: x.waiting + int64(len(x.queue)), lagUnit: "files", failing: x.failing}
 	if x.spec.Store, err = s.Files(x.ctx); err != nil { // with the privileges of now
@@ -98,8 +102,12 @@ func (x *fileSource) load(s ext.Session, l *load.Loader, limit int, more func() 
 		}
 	}
 	f := x.open
-	for going := true; going && err == nil; going = more() && !f.ended {
+	unsettled := func() bool { return l.Unsettled() && x.poll.host.Now().Sub(l.Started) < maxUnsettled }
+	for going := true; going && err == nil; going = (more() || unsettled()) && !f.ended {
 		f.ended, err = f.Load(l, limit)
+	}
+	if err == nil {
+		err = l.Settle()
 	}
 	if files.Scheme(f.entry.path) == "" { // it may have been truncated meanwhile
 		err = cmp.Or(f.entry.version.verify(f.raw), err)
@@ -154,7 +162,9 @@ func (x *fileSource) openNext(s ext.Session, l *load.Loader) (err error) {
 	if spec.Earlier, err = x.batchTypes(s); err != nil {
 		return err
 	}
-	f.File, err = l.OpenFile(x.ctx, spec)
+	if f.File, err = l.OpenFile(x.ctx, spec); err == nil {
+		f.entry.Samples = sampleLines(&view, f.Position)
+	}
 	return err
 }
 

@@ -28,10 +28,14 @@ type watch struct {
 	identity string
 	version  fingerprint
 	modified time.Time
+	etag     string
 	packed   bool
 	err      error
 	// continues is the path's entry if the file begins with that entry's bytes.
 	continues *entry
+	// Of a log: the time from which on its rotations count, and the file that it had when it was first seen.
+	since         time.Time
+	firstIdentity string
 
 	appeared, changed time.Time
 	grown             bool // since a part of it was loaded
@@ -56,10 +60,14 @@ type scan struct {
 	seen      map[string]*watch
 	strangers []*watch            // whose files are not simply those of their paths' entries
 	rotations map[string][]string // the files of the folders that were searched, by logOf
+
+	logs        map[string]*watch    // those that may have unread rotations
+	lastRotated map[string]time.Time // by log: when the latest of its followed rotations was modified
 }
 
 func (x *fileSource) scan(paths []string) {
-	c := &scan{fileSource: x, now: x.poll.host.Now(), listed: map[string]bool{}, seen: map[string]*watch{}, rotations: map[string][]string{}}
+	c := &scan{fileSource: x, now: x.poll.host.Now(), listed: map[string]bool{}, seen: map[string]*watch{}, rotations: map[string][]string{},
+		logs: map[string]*watch{}, lastRotated: map[string]time.Time{}}
 	for _, path := range paths {
 		c.listed[path] = true
 	}
@@ -96,7 +104,11 @@ func (c *scan) checkUnlisted() (followed []string) {
 		case c.now.Sub(e.loadedAt) > retention:
 			g.forget(e)
 		case e.Followed:
-			followed = append(followed, path)
+			if followed = append(followed, path); e.Modified.After(c.lastRotated[logOf(path)]) {
+				c.lastRotated[logOf(path)] = e.Modified
+			}
+		case e.Gone.IsZero() && files.Scheme(path) == "s3":
+			e.Gone, g.changed[e] = c.now, true
 		case c.watches[path] != nil: // it has just gone
 			c.lookAround(path)
 		}
@@ -130,6 +142,7 @@ func (c *scan) look(path string) *watch {
 	}
 	if w.err == nil && (w.continues == nil || e.Identity != w.identity || e.Head.Size == 0 && e.Last > 0) {
 		c.strangers = append(c.strangers, w)
+		c.lookForUnread(w, e)
 	}
 	if e != nil && (w.missing() || w.err == nil && (w.continues == nil || e.Identity != "" && e.Identity != w.identity)) {
 		c.lookAround(path)
@@ -153,7 +166,7 @@ func (c *scan) observe(w *watch, f *format.File, e *entry) error {
 		}
 		w.identity, w.version, w.packed, w.changed, w.held, w.backoff, w.next = identity, version, f.Packed(), c.now, false, 0, c.now
 	}
-	if w.modified = f.Modified; e == nil {
+	if w.modified, w.etag = f.Modified, f.ETag; e == nil {
 		return nil
 	}
 	if e.version != version {

@@ -119,6 +119,6 @@ func (e *entry) checkLastLine(f *format.File, formatName string) error {
 
 func errEdited(name string) error {
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "file \"%s\" has changed since it was read", files.Redacted(name)).
-		WithDetail("It begins as before, but records that were loaded have been edited or removed.").
+		WithDetail("Loading it from its start could repeat records.").
 		WithHint("Call datapunk.replay_pipeline with its path to load all of it again.")
 }

@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
+	_ "datapunk/feature/connect/s3_fdw"
 	"datapunk/server/nodetest"
 )
 
@@ -75,8 +77,8 @@ func TestEqualContent(t *testing.T) {
 	s.rotate("part-3.csv", "monday.csv")
 	s.append("part-3.csv", "id\n1\n2\n")
 	n.Await(ids, "{1,1,1,1,2}|0")
-	nodetest.Must(t, os.WriteFile(s.dir+"/part-3.csv", []byte("id\n1\n3\n"), 0o600))
-	n.Await(ids, "{1,1,1,1,1,2,3}|0")
+	nodetest.Must(t, os.WriteFile(s.dir+"/part-3.csv", []byte("id\n3\n4\n"), 0o600))
+	n.Await(ids, "{1,1,1,1,2,3,4}|0")
 	n.Want("SELECT done, records_read, replaced FROM datapunk.pipeline_files WHERE path LIKE '%-3.csv'", "NULL|2|t", "t|2|f")
 }
 
@@ -121,6 +123,60 @@ func TestEditedFile(t *testing.T) {
 	n.Await(counts, "running|101|0|0")
 	s.put("a.csv", start+"2,c\n")
 	n.Await(counts, "failing|101|0|1")
+	s.put("b.csv", "id\n3\n4\n")
+	s.put("c.json", `[{"id": 5}, {"id": 6}]`)
+	s.put("d.csv", "7,a\n8,b\n")
+	n.Await(counts, "failing|107|0|1")
+	s.put("b.csv", "id\n30\n4\n")
+	s.put("c.json", `[{"id": 5}, {"id": 60}]`)
+	s.put("d.csv", "")
+	n.Await("SELECT count(*) FROM datapunk.pipeline_files WHERE replaced", "1")
+	s.put("d.csv", "7,a\n80,b\n")
+	s.put("e.csv", "9,a\n")
+	n.Await(counts, "failing|108|0|4")
+	n.Run("SELECT datapunk.replay_pipeline('p', '" + s.dir + "/d.csv')")
+	n.Await(counts, "failing|110|0|3")
+}
+
+func TestUnreadRotationsOutsidePattern(t *testing.T) {
+	t.Parallel()
+	n, s := nodetest.Start(t), spool{t, t.TempDir()}
+	s.append("app.csv.9", "90,older\n")
+	nodetest.Must(t, os.Chtimes(s.dir+"/app.csv.9", time.Time{}, time.Now().Add(-time.Hour)))
+	s.append("app.csv", "1,a\n")
+	n.Run("CREATE TABLE t (id int, name text); SELECT datapunk.create_pipeline('p', '" + s.dir + "/app.csv', 't', schedule => '10ms')")
+	n.Await(ids, "{1}|0")
+	n.Run("SELECT datapunk.pause_pipeline('p')")
+	s.append("app-2.csv", "91,another log\n")
+	for i, rotate := range rotations {
+		rotate(s, "app.csv", fmt.Sprint("app.csv.", i))
+		s.append("app.csv", fmt.Sprint(i+2, ",a\n"))
+	}
+	n.Run("SELECT datapunk.resume_pipeline('p')")
+	n.Await(ids, "{1,2,3,4,5}|0")
+}
+
+func TestRenamedObject(t *testing.T) {
+	t.Parallel()
+	store, n := nodetest.StartS3(t), nodetest.Start(t, "datapunk.outbound_allow=127.0.0.1")
+	put := func(name, id string) {
+		n.Run("COPY (SELECT " + id + " AS id) TO 's3://bucket/" + name + "' (FORMAT csv, HEADER)")
+	}
+	n.Run(fmt.Sprintf(`CREATE EXTENSION s3_fdw; CREATE SERVER lake FOREIGN DATA WRAPPER s3_fdw OPTIONS (endpoint 'http://%s');
+		CREATE USER MAPPING FOR postgres SERVER lake OPTIONS (access_key_id '%s', secret_access_key '%s'); CREATE TABLE t (id int)`,
+		store.Address, nodetest.S3AccessKey, nodetest.S3SecretKey))
+	put("a.csv", "1")
+	n.Run("SELECT datapunk.create_pipeline('p', 's3://bucket/*.csv', 't', schedule => '50ms')")
+	n.Await(ids, "{1}|0")
+	n.Run("SELECT datapunk.pause_pipeline('p')")
+	put("b.csv", "1")
+	nodetest.Must(t, exec.Command("curl", "-sf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "-X", "DELETE", "-u",
+		nodetest.S3AccessKey+":"+nodetest.S3SecretKey, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "http://"+store.Address+"/bucket/a.csv").Run())
+	put("c.csv", "2")
+	n.Run("SELECT datapunk.resume_pipeline('p')")
+	n.Await(ids, "{1,2}|0")
+	put("d.csv", "2")
+	n.Await(ids, "{1,2,2}|0")
 }
 
 func TestFileRowsOfEarlierVersion(t *testing.T) {
