@@ -127,10 +127,27 @@ func (k *foreignKey) still(key []byte, vals []*vector.Vector) (bool, error) {
 	for n, c := range k.def.Columns {
 		now[n] = vector.New(k.from.Types[c-1], 1)
 	}
-	if err := k.from.Decode(k.env.Txn, latest.Value, k.def.Columns, now, 0); err != nil {
+	if err := k.decode(latest.Value, now); err != nil {
 		return false, err
 	}
 	return sameData(now, vals), nil
+}
+
+// decode reads the referencing columns of a row. The applier of a change stream may have added a column since the check was queued.
+func (k *foreignKey) decode(row []byte, out []*vector.Vector) error {
+	if k.from.Decode(k.env.Txn, row, k.def.Columns, out, 0) == nil {
+		return nil
+	}
+	catalog, err := k.env.Session.LockReferenced(k.from.Desc.OID)
+	if err != nil {
+		return err
+	}
+	wider, err := table.Open(catalog.Relation(k.from.Desc.OID), catalog)
+	if err != nil {
+		return err
+	}
+	k.from = wider
+	return wider.Decode(k.env.Txn, row, k.def.Columns, out, 0)
 }
 
 // sameData tells whether the first values of some vectors are those of others.

@@ -13,7 +13,7 @@ func (d *Checks) Replay(constraints map[types.OID]op.Actions) { d.timing.replay 
 // Replaying reports whether Replay is in effect.
 func (d *Checks) Replaying() bool { return d.timing.replay != nil }
 
-// addsColumn reports whether a statement only adds a column of nulls, which no pending check can notice.
+// addsColumn reports whether a statement only adds a column of nulls, which changes the result of no pending check.
 func addsColumn(change logical.Utility) bool {
 	alter, ok := change.(*logical.Alter)
 	if !ok || len(alter.Actions) != 1 {

@@ -31,10 +31,11 @@ func TestRelatedTables(t *testing.T) {
 		verified(t, n)
 		n.Run("INSERT INTO note VALUES (1), (2); UPDATE parent SET own = code")
 		far.Run(`INSERT INTO child VALUES (4, 1); INSERT INTO parent VALUES (4, 'd'); UPDATE parent SET id = 9 WHERE id = 1; DELETE FROM parent WHERE id = 2;
-			SET CONSTRAINTS ALL IMMEDIATE; ALTER TABLE child ADD extra text; INSERT INTO child VALUES (4, 2, 'x')`)
+			SET CONSTRAINTS ALL IMMEDIATE; ALTER TABLE child ADD extra text; UPDATE child SET extra = 'x' WHERE parent = 4;
+			ALTER TABLE parent ADD extra text; UPDATE parent SET extra = 'y' WHERE id = 4`)
 		verified(t, n)
 		n.Want("TABLE note", "9")
-		n.Want("TABLE child ORDER BY 1, 2", "3|1|NULL", "4|1|NULL", "4|2|x", "9|1|NULL")
+		n.Want("TABLE child ORDER BY 1, 2", "3|1|NULL", "4|1|x", "9|1|NULL")
 
 		n.Run(`UPDATE parent SET code = upper(code); UPDATE parent SET code = translate(code, 'ACD', 'caz'); INSERT INTO parent OVERRIDING SYSTEM VALUE VALUES (5, 'd')`)
 		n.Want("SELECT equal, differences FROM datapunk.verify_pipeline('p', 'parent')", `f|[{"to": "(9)", "from": "(3)", "source_rows": 3, "target_rows": 4}]`)
@@ -42,9 +43,9 @@ func TestRelatedTables(t *testing.T) {
 		far.Run("INSERT INTO parent VALUES (6, 'e'); INSERT INTO child VALUES (6, 1)")
 		n.Run("SELECT datapunk.resume_pipeline('p')")
 		verified(t, n)
-		n.Want("TABLE parent ORDER BY 1", "3|c|c", "4|d|NULL", "6|e|NULL", "9|a|a")
+		n.Want("SELECT id, code, own FROM parent ORDER BY 1", "3|c|c", "4|d|NULL", "6|e|NULL", "9|a|a")
 		n.Want("TABLE note", "9")
-		n.Want("SELECT target, state, records_read, records_loaded FROM datapunk.pipeline_tables", "child|following|8|8", "parent|following|10|10")
+		n.Want("SELECT target, state, records_read, records_loaded FROM datapunk.pipeline_tables", "child|following|8|8", "parent|following|11|11")
 
 		far.Run("ALTER TABLE child DROP CONSTRAINT child_parent_fkey; DELETE FROM parent WHERE id = 3")
 		n.AwaitFailure("child_parent_fkey")
