@@ -111,7 +111,6 @@ func (c *Conn) snapshotByStatus() (p Position, err error) {
 }
 
 // snapshotByLock keeps the tables' writers out for a moment, since MySQL does not report the position of a snapshot.
-// The lock also waits for prepared transactions.
 func (c *Conn) snapshotByLock(ctx context.Context, tables []mysqllex.Name) (Position, error) {
 	locker, err := Connect(ctx, c.config)
 	if err != nil {
@@ -119,12 +118,24 @@ func (c *Conn) snapshotByLock(ctx context.Context, tables []mysqllex.Name) (Posi
 	}
 	defer locker.Close()
 	defer locker.Watch(ctx)()
+	if err := cmp.Or(locker.blockCommits(tables), c.Begin()); err != nil {
+		return Position{}, err
+	}
+	return locker.Head(tables)
+}
+
+// blockCommits prefers the global lock for several tables, which needs RELOAD and XA_RECOVER_ADMIN. LOCK TABLES holds one table while it
+// waits for the next, and the server resolves such a deadlock by aborting the application's transaction.
+func (c *Conn) blockCommits(tables []mysqllex.Name) error {
+	if err := c.Exec("SET lock_wait_timeout = 3"); err != nil {
+		return err
+	}
+	if len(tables) > 1 && c.Exec("FLUSH TABLES WITH READ LOCK") == nil && c.checkNotPrepared() == nil {
+		return nil
+	}
 	var locks []string
 	for _, t := range tables {
 		locks = append(locks, t.String()+" READ")
 	}
-	if err := cmp.Or(locker.Exec("SET lock_wait_timeout = 3", "LOCK TABLES "+strings.Join(locks, ", ")), c.Begin()); err != nil {
-		return Position{}, err
-	}
-	return locker.Head(tables)
+	return c.Exec("UNLOCK TABLES", "LOCK TABLES "+strings.Join(locks, ", ")) // which waits for prepared transactions
 }
