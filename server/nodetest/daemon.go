@@ -38,6 +38,12 @@ func StartProcess(t testing.TB, command func(port, directory string) []string) *
 
 // Start starts a stopped server and waits until it listens.
 func (d *Daemon) Start() {
+	for end := time.Now().Add(2 * patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) { // a client may have got its port
+		if listener, err := net.Listen("tcp", d.Address); err == nil {
+			Must(d.t, listener.Close())
+			break
+		}
+	}
 	process := exec.Command(d.command[0], d.command[1:]...)
 	Must(d.t, process.Start())
 	d.process = process

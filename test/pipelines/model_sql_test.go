@@ -42,13 +42,15 @@ func connect(t *testing.T, daemon *nodetest.Daemon, driver, url string) peer {
 	db, err := sql.Open(driver, url)
 	nodetest.Must(t, err)
 	t.Cleanup(func() { _ = db.Close() })
-	db.SetMaxOpenConns(1)
+	db.SetMaxOpenConns(8)
 	p := &sqlPeer{t, daemon, db, driver == "pgx"}
 	p.await()
 	return p
 }
 
 func (p *sqlPeer) await() {
+	p.db.SetMaxIdleConns(0) // closes the broken ones
+	p.db.SetMaxIdleConns(8)
 	for tries := 0; tries < 600 && p.db.Ping() != nil; tries++ {
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -139,7 +141,9 @@ func (p *sqlPeer) write(r *run) {
 			"UPDATE @.$ SET id = id - 1 WHERE n > ?", "UPDATE @.$ SET ref = ? WHERE n > ?", "UPDATE @.$ SET u = u + 100; UPDATE @.$ SET u = 111 - u",
 			"UPDATE @.$ SET "+pick(r, t.columns[1:]...)+" = ? WHERE id > ?", "UPDATE @.$ SET v = repeat('?', 3000) WHERE id = ?"), "$", t.name))
 		if _, err := conn.ExecContext(p.t.Context(), "SAVEPOINT s; "+sql); err != nil {
-			must("ROLLBACK TO SAVEPOINT s")
+			if _, lost := conn.ExecContext(p.t.Context(), "ROLLBACK TO SAVEPOINT s"); lost != nil {
+				p.t.Fatalf("the source has aborted a transaction: %v", err)
+			}
 		} else {
 			done = append(done, sql)
 		}

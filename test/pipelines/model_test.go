@@ -76,7 +76,7 @@ func TestModel(t *testing.T) {
 			m := &model{system: &system{t: t}, peer: start(t), causes: map[string]int{}}
 			m.startNodes(1)
 			m.run(m.server())
-			for done := 0; done < runs && !t.Failed(); done += together {
+			for done := 0; done < runs; done += together {
 				m.round(seed*1000+done, min(together, runs-done))
 			}
 			t.Logf("%d runs, %d kills; stopped, and equal after a resync: %v", runs, m.kills, m.causes)
@@ -88,44 +88,48 @@ type model struct {
 	*system
 	peer
 	kills  int
+	mu     sync.Mutex
 	causes map[string]int
 }
 
 func (m *model) round(seed, count int) {
-	const steps = 40
+	const kills, steps = 4, 10
 	var runs []*run
 	for i := range count {
 		r := &run{Rand: rand.New(rand.NewPCG(uint64(seed+i), uint64(len(m.t.Name())))), name: fmt.Sprint("r", seed+i)}
+		runs = append(runs, r)
+	}
+	each := func(do func(*run)) {
+		var all sync.WaitGroup
+		for _, r := range runs {
+			all.Go(func() { do(r) })
+		}
+		if all.Wait(); m.t.Failed() {
+			m.t.FailNow()
+		}
+	}
+	each(func(r *run) {
 		targets := m.create(r)
 		for range 10 {
 			m.write(r)
 		}
 		m.local(r, "CREATE SCHEMA @; CREATE SCHEMA #;"+targets+
 			"SELECT datapunk.create_schema_pipeline('@', '#', '@'), datapunk.alter_pipeline('@', new_columns => 'add')")
-		runs = append(runs, r)
+	})
+	for range kills {
+		each(func(r *run) {
+			for range steps {
+				time.Sleep(100 * time.Millisecond)
+				m.step(r)
+			}
+		})
+		m.kill(runs[0].chance(2))
 	}
-	for step := range steps {
-		for _, r := range runs {
-			m.step(r)
-		}
-		if step%10 == 9 {
-			m.kill(runs[0].chance(2))
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	var checks sync.WaitGroup
-	stops := make([]string, count)
-	for i, r := range runs {
+	each(func(r *run) {
 		m.local(r, "SELECT datapunk.resume_pipeline('@')")
-		checks.Go(func() { stops[i] = m.settle(r) })
-	}
-	checks.Wait()
-	for i, r := range runs {
-		m.check(r, stops[i])
-	}
-	for _, r := range runs {
+		m.check(r, m.settle(r))
 		m.local(r, "SELECT datapunk.drop_pipeline('@')")
-	}
+	})
 }
 
 // local runs statements on the node. DDL may deadlock with a pipeline.
@@ -183,15 +187,18 @@ func (m *model) settle(r *run) (stop string) {
 
 var (
 	namesTable  = regexp.MustCompile(`\bt\d`)
+	namesCause  = regexp.MustCompile(`^(remote table|cannot follow|collection|column .* does not exist|.* violates foreign key)`)
 	violatedKey = regexp.MustCompile(`t\d_key`)
 	digits      = regexp.MustCompile(`\d+`)
 )
 
 // check compares the tables by the peer's own client.
 func (m *model) check(r *run, stop string) {
-	if r.drifts && namesTable.MatchString(stop) && strings.Contains(r.repair, violatedKey.FindString(stop)) && !strings.HasPrefix(stop, "verification") {
+	if r.drifts && namesTable.MatchString(stop) && strings.Contains(r.repair, violatedKey.FindString(stop)) && namesCause.MatchString(stop) {
 		cause, _, _ := strings.Cut(stop, "\n")
+		m.mu.Lock()
 		m.causes[digits.ReplaceAllString(fmt.Sprintf("\n%.110s", cause), "")]++
+		m.mu.Unlock()
 		m.local(r, r.repair+"SELECT datapunk.resync_pipeline('@')")
 		stop = m.settle(r)
 	}
