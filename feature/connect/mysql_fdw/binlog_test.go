@@ -76,6 +76,9 @@ func (r *replica) follow(sql string) (err error) {
 		return err
 	}
 	reader, err := binlog.Open(r.t.Context(), r.config, r.request)
+	if err != nil {
+		return err
+	}
 	defer reader.Close()
 	for b := (binlog.Batch{}); err == nil && !b.End; {
 		if b, err = reader.Next(r.t.Context(), 100); err == nil {
