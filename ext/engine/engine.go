@@ -6,10 +6,10 @@ package engine
 import (
 	"context"
 
-	"datapunk/executor/op"
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
+	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/ext/engine/whatif"
 	"datapunk/internal/budget"
