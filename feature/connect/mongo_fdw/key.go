@@ -38,35 +38,35 @@ func keyFields(columns []column) []string {
 	return parts
 }
 
-// noteTwins collects the twins of an _id: the values of other BSON types that become the same key, unless its column is JSON.
-func (c *collection) noteTwins(id bson.RawValue) {
+// noteCollidingIDs collects the IDs that would collide with an _id: the values of other BSON types that become the same key, unless its column is JSON.
+func (c *collection) noteCollidingIDs(id bson.RawValue) {
 	if slices.ContainsFunc(c.columns, func(k column) bool { return k.Name == c.table.Key[0] && connector.IsJSON(k.Type.Undomained()) }) {
 		return
 	}
 	text, isString := id.StringValueOK()
 	if !isString {
 		if value, err := convert(id, types.Text); err == nil {
-			c.twins = append(c.twins, connector.Field("", value).Text)
+			c.collidingIDs = append(c.collidingIDs, connector.Field("", value).Text)
 		}
 		return
 	}
 	if object, err := bson.ObjectIDFromHex(text); err == nil && object.Hex() == text {
-		c.twins = append(c.twins, object)
+		c.collidingIDs = append(c.collidingIDs, object)
 	}
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
-		c.twins = append(c.twins, n)
+		c.collidingIDs = append(c.collidingIDs, n)
 	} else if f, err := strconv.ParseFloat(text, 64); err == nil && connector.Field("", f).Text == text {
-		c.twins = append(c.twins, f)
+		c.collidingIDs = append(c.collidingIDs, f)
 	}
 	if data, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && len(text) == 36 && len(data) == 16 {
-		c.twins = append(c.twins, bson.Binary{Subtype: bson.TypeBinaryUUID, Data: data})
+		c.collidingIDs = append(c.collidingIDs, bson.Binary{Subtype: bson.TypeBinaryUUID, Data: data})
 	}
 }
 
-// checkTwins fails if one of the collected twins exists, whose row a record would overwrite or delete.
-func (c *collection) checkTwins(ctx context.Context) error {
-	for twins := range slices.Chunk(c.twins, batchSize) {
-		found, err := c.collection.FindOne(ctx, bson.M{"_id": bson.M{"$in": twins}}, options.FindOne().SetProjection(bson.M{"_id": 1})).Raw()
+// checkCollidingIDs fails if one of the collected IDs exists, whose row a record would overwrite or delete.
+func (c *collection) checkCollidingIDs(ctx context.Context) error {
+	for ids := range slices.Chunk(c.collidingIDs, batchSize) {
+		found, err := c.collection.FindOne(ctx, bson.M{"_id": bson.M{"$in": ids}}, options.FindOne().SetProjection(bson.M{"_id": 1})).Raw()
 		if err == nil {
 			return fdw.Drift(c.foreign.Table, "two documents of collection \"%s\" get the same key, since their _id differs only in its type", c.source).
 				WithDetail("One is %s. A column of type jsonb distinguishes them.", found)
@@ -74,6 +74,6 @@ func (c *collection) checkTwins(ctx context.Context) error {
 			return err
 		}
 	}
-	c.twins = nil
+	c.collidingIDs = nil
 	return nil
 }

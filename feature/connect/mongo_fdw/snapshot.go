@@ -71,11 +71,11 @@ func (s *snapshot) Read(ctx context.Context, index, limit int) (out []record.Rec
 		for (out == nil || len(out) < limit && c.cursor.RemainingBatchLength() > 0) && c.cursor.Next(ctx) {
 			out = append(out, withNulls(c.decode(c.cursor.Current, record.Upsert), c.loadedBefore))
 			c.remember(out[len(out)-1])
-			if id := c.cursor.Current.Lookup("_id"); id.Type == bson.TypeString { // one of two twins is
-				c.noteTwins(id)
+			if id := c.cursor.Current.Lookup("_id"); id.Type == bson.TypeString { // one of two colliding IDs is
+				c.noteCollidingIDs(id)
 			}
 		}
-		return cmp.Or(c.cursor.Err(), c.checkTwins(ctx))
+		return cmp.Or(c.cursor.Err(), c.checkCollidingIDs(ctx))
 	})
 	return out, err
 }

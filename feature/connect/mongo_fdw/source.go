@@ -36,7 +36,7 @@ type collection struct {
 	state        state
 	loadedBefore []string // the undeclared fields of the stored state
 	stateChanged bool
-	twins        bson.A // see noteTwins
+	collidingIDs bson.A // see noteCollidingIDs
 }
 
 // state is stored as fdw.ChangeTable.State.

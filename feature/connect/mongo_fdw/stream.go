@@ -125,7 +125,7 @@ func (s *stream) Next(ctx context.Context, limit int) (fdw.StreamBatch, error) {
 			return s.lost("no longer has")
 		}
 		for i := 0; i < len(s.collections) && err == nil; i++ {
-			err = s.collections[i].checkTwins(ctx)
+			err = s.collections[i].checkCollidingIDs(ctx)
 		}
 		return err
 	})
@@ -227,7 +227,7 @@ func (s *stream) handle(ctx context.Context, event bson.Raw) error {
 			s.drift = c.dropped()
 			return nil
 		}
-		c.noteTwins(key.Lookup("_id"))
+		c.noteCollidingIDs(key.Lookup("_id"))
 		document, exists := event.Lookup("fullDocument").DocumentOK()
 		if !exists && s.sharded && operation == "update" { // the server has looked for the old shard key
 			found, err := c.collection.FindOne(ctx, bson.M{"_id": bson.M{"$eq": key.Lookup("_id")}}).Raw()
