@@ -2,17 +2,13 @@ package fileio
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	_ "datapunk/ext/hstore"
-	"datapunk/server/nodetest"
 )
 
 // samples are awkward values by type. Texts are concatenated at random.
@@ -103,22 +99,28 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-func TestLossyExportWarns(t *testing.T) {
-	config, err := pgconn.ParseConfig(start(t).URL("ann", "postgres"))
-	nodetest.Must(t, err)
-	var warned string
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { warned += strings.Split(n.Message, `"`)[1] }
-	conn, err := pgconn.ConnectConfig(t.Context(), config)
-	nodetest.Must(t, err)
-	defer conn.Close(t.Context())
-	_, err = conn.Exec(t.Context(), "CREATE TEMP TABLE pair (j jsonb, a int[])").ReadAll()
-	nodetest.Must(t, err)
-	const query = `SELECT 'null'::jsonb AS j, '[0:0]={1}'::int[] AS a, ARRAY[i] AS b, NULL::json AS c, ARRAY['null'::jsonb] AS d,
-		('null', NULL)::pair AS e, ARRAY[('1', '[0:0]={1}')::pair] AS f FROM generate_series(1, 3) i`
-	for format, want := range map[string]string{"json": "jadef", "parquet": "aef", "csv": ""} {
-		warned = ""
-		if _, err := conn.CopyTo(t.Context(), io.Discard, "COPY ("+query+") TO STDOUT (FORMAT "+format+")"); err != nil || warned != want {
-			t.Errorf("%s: warnings for %q, %v", format, warned, err)
+// A value that a format has no form for is kept as text or refused, and what the hint recommends keeps it.
+func TestNoLossyExport(t *testing.T) {
+	n, dir := start(t), t.TempDir()
+	n.Run("CREATE TYPE pair AS (j jsonb, a int[])")
+	for value, refusedBy := range map[string]string{
+		"'null'::jsonb": "ndjson", "' null'::json": "ndjson", "ARRAY['null'::jsonb, NULL]": "", "'[0:0]={2024-01-02}'::date[]": "parquet",
+		"('null', NULL)::pair": "parquet", "ARRAY[('1', '[0:0]={1}')::pair]": "parquet", "'{{1},{2}}'::jsonb[]": "parquet",
+	} {
+		n.Run("DROP TABLE IF EXISTS original, copied; CREATE TABLE original (v) AS VALUES (" + value + "), (NULL); CREATE TABLE copied (LIKE original)")
+		for _, suffix := range []string{"ndjson", "parquet", "csv"} {
+			name := dir + "/t." + suffix
+			said := run(t, n, "", "export", "original", name)
+			if refused := strings.Contains(said, `ERROR`); refused != (suffix == refusedBy) {
+				t.Errorf("%s as %s: %s", value, suffix, said)
+			} else if refused && suffix == "ndjson" {
+				continue
+			} else if refused {
+				n.Run("DROP TABLE IF EXISTS texts; CREATE TABLE texts AS SELECT v::text FROM original")
+				run(t, n, "", "export", "texts", name)
+			}
+			run(t, n, "", "import", name, "--table=copied")
+			n.Want("WITH r AS (DELETE FROM copied RETURNING *) SELECT r::text FROM r ORDER BY 1", n.Run("SELECT r::text FROM original r ORDER BY 1"))
 		}
 	}
 }

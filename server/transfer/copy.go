@@ -218,9 +218,9 @@ func (f *Copy) To(ctx context.Context, env *Env, q Query) error {
 	defer end()
 	out = &countedSink{Sink: out, copying: progress, rows: q.Rows}
 	if f.form == ingest.Formats[jsonFormat] {
-		return writeJSON(env, warnOfLosses(env, q, true), out)
+		return writeJSON(env, q, out)
 	} else if f.form == ingest.Formats["parquet"] {
-		q = warnOfLosses(env, q, false)
+		q = refuseLosses(env, q)
 	}
 	if f.form != nil {
 		return f.writeForm(env, q, out)

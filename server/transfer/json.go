@@ -26,7 +26,7 @@ func writeJSON(env *Env, q Query, out Sink) (err error) {
 					line = append(line, ',')
 				}
 				line = append(append(line, key...), ':')
-				if line, err = env.AppendJSON(line, b.Cols[i], b.Row(k)); err != nil {
+				if line, err = appendLossless(line, env, q.Columns[i].Name, b.Cols[i], b.Row(k)); err != nil {
 					return err
 				}
 			}

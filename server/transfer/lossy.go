@@ -4,57 +4,73 @@ import (
 	"bytes"
 	"slices"
 
+	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/array"
+	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
-// warnOfLosses wraps a query that is written as JSON or Parquet. It warns once for each column with a value that would not be read back equal.
-func warnOfLosses(env *Env, q Query, asJSON bool) Query {
-	run, losses := q.Run, make([]string, len(q.Columns))
+// refuseLosses wraps a query that is written as Parquet. It fails at a value that would not be read back equal.
+func refuseLosses(env *Env, q Query) Query {
+	run := q.Run
 	q.Run = func(out func(*vector.Batch) error) error {
-		err := run(func(b *vector.Batch) error {
-			for i := range losses {
-				if losses[i] == "" {
-					losses[i] = lossIn(env, b, b.Cols[i], asJSON)
+		return run(func(b *vector.Batch) error {
+			for i, c := range q.Columns {
+				for k := 0; k < b.Rows() && mayLose(b.Cols[i].Type); k++ {
+					if loss := lossAt(env, b.Cols[i], b.Row(k), false); loss != "" {
+						return errLoss(c.Name, loss).WithHint("Cast the column to text, or use CSV or NDJSON.")
+					}
 				}
 			}
 			return out(b)
 		})
-		for i, loss := range losses {
-			if loss != "" && err == nil {
-				e := pgerr.Newf(pgerr.Warning, "column \"%s\" has %s", q.Columns[i].Name, loss).WithHint("CSV, Arrow and Avro keep such values.")
-				e.Severity = "WARNING"
-				env.Notice(e)
-			}
-		}
-		return err
 	}
 	return q
 }
 
-func lossIn(env *Env, b *vector.Batch, v *vector.Vector, asJSON bool) (loss string) {
-	for k := 0; k < b.Rows() && loss == "" && mayLose(v.Type); k++ {
-		loss = lossAt(env, v, b.Row(k), asJSON)
-	}
-	return loss
+func errLoss(column, loss string) *pgerr.Error {
+	return pgerr.Newf(pgerr.FeatureNotSupported, "column \"%s\" has %s", column, loss)
 }
+
+// appendLossless appends a value as JSON. An array or composite value that this would change becomes a string with its text form.
+func appendLossless(line []byte, env *Env, column string, v *vector.Vector, row int) ([]byte, error) {
+	loss := lossAt(env, v, row, true)
+	if loss == "" {
+		return env.AppendJSON(line, v, row)
+	}
+	if isJSON(v.Type) {
+		return nil, errLoss(column, loss).WithHint("Use CSV or Parquet, which keep it. To write it as NULL, select nullif(value::jsonb, 'null').")
+	}
+	text, err := pgformat.Text(nil, (&format.Request{Values: env.Values}).Neutral(), v, row)
+	if err != nil {
+		return nil, err
+	}
+	literal := vector.New(types.Text, 1)
+	literal.SetBytes(0, text)
+	return env.AppendJSON(line, literal, 0)
+}
+
+func isJSON(t *types.Type) bool { return t.Undomained() == types.JSON || t.Undomained() == types.JSONB }
 
 func mayLose(t *types.Type) bool {
 	t = t.Undomained()
-	return t.IsArray() || t.Kind == types.Composite || t == types.JSON || t == types.JSONB
+	return t.IsArray() || t.Kind == types.Composite || isJSON(t)
 }
 
 // lossAt describes what a value loses, or returns "". The writer reports one that cannot be decoded.
 func lossAt(env *Env, v *vector.Vector, row int, asJSON bool) (loss string) {
 	switch t := v.Type.Undomained(); {
 	case v.Null(row):
+	case t.Name == "int2vector" || t.Name == "oidvector": // their lower bound is always 0
 	case t.IsArray():
 		if _, dims, _ := array.Header(v.Bytes(row)); slices.ContainsFunc(dims, func(d array.Dim) bool { return d.Lower != 1 }) {
 			return "an array whose lower bound the format does not keep"
+		} else if asJSON && len(dims) > 1 && (isJSON(t.Elem) || t.Elem.Undomained().IsArray()) {
+			return "an array whose dimensions the format does not distinguish from its elements"
 		}
 		if mayLose(t.Elem) {
 			a, err := array.Decode(v.Bytes(row), t.Elem)
