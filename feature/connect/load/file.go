@@ -21,6 +21,7 @@ type FileSpec struct {
 	Options format.Options
 	Types   []format.Column // override the inferred types that a transform sees
 	Earlier []format.Column // those that it has seen in other files
+	Width   *Width          // of a pipeline's earlier files; nil outside a pipeline
 	From    Position
 }
 
@@ -29,6 +30,7 @@ type Position struct {
 	format.Cursor
 	Format string `json:"format,omitempty"`
 	Header string `json:"header,omitempty"` // the value of that option
+	Width  Width  `json:"width,omitzero"`
 }
 
 // File is a file that is being loaded, by one Loader or by several in turn.
@@ -42,7 +44,7 @@ type File struct {
 	known     int              // how many are loaded
 	constants []*vector.Vector // from the path, or null
 	line      *lineLayout
-	passed    []string // see passedKeys
+	passed    passedKeys
 }
 
 // literal makes a store's names stand for themselves.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
@@ -27,9 +28,17 @@ type orphans struct {
 	untilDone bool // the caller of write calls Settle
 }
 
+// refersBackward reports whether the rows of a batch may refer only to earlier ones, and so are written one by one. A file's upserts
+// must keep their order, and a broker's messages have no end to wait for. In one statement they would see the later rows of their batch.
+func (l *Loader) refersBackward(b *Batch) bool {
+	ordered := l.Endless || l.orphans.untilDone && b.Op == record.Upsert
+	return ordered && l.Write == nil &&
+		slices.ContainsFunc(l.Target.ForeignKeys, func(k desc.ForeignKey) bool { return k.Target == l.Target.OID && !k.Deferred })
+}
+
 // awaitsParent reports whether a row has failed as an orphan, and may be written out of order.
 func (l *Loader) awaitsParent(b *Batch, e *pgerr.Error) bool {
-	if e.Code != pgerr.ForeignKeyViolation || b.Op != record.Insert || l.Write != nil {
+	if e.Code != pgerr.ForeignKeyViolation || b.Op != record.Insert || l.Write != nil || l.refersBackward(b) {
 		return false
 	}
 	for _, k := range l.Target.ForeignKeys {
@@ -78,6 +87,10 @@ func (l *Loader) settleOrphans() error {
 	}
 	left := l.orphans.take()
 	slices.SortFunc(left, func(a, b orphan) int { return cmp.Compare(a.batch.Origin(0).Line, b.batch.Origin(0).Line) })
+	left, err := l.loadCycles(left)
+	if err != nil {
+		return err
+	}
 	for _, o := range left {
 		l.Describe(o.batch.Columns)
 		if err := l.rejectRow(&o.batch, 0, o.cause); err != nil {
@@ -85,6 +98,55 @@ func (l *Loader) settleOrphans() error {
 		}
 	}
 	return l.Flush()
+}
+
+// loadCycles writes the orphans that refer to each other in one statement, and returns the rest. Each attempt that fails names a
+// missing key, whose rows the next one leaves out.
+func (l *Loader) loadCycles(list []orphan) (rest []orphan, _ error) {
+	if len(list) < 2 {
+		return list, nil
+	}
+	b := mergeOrphans(list)
+	l.Describe(b.Columns)
+	run, err := l.writer(&b)
+	if err != nil {
+		return nil, err
+	}
+	for pass, before := 0, 0; pass < maxPasses && len(b.Rows) > 1 && len(b.Rows) != before; pass++ {
+		written, err := l.attempt(run, &b, b.Rows)
+		if err == nil {
+			for i, o := range list {
+				if _, loaded := slices.BinarySearch(b.Rows, int32(i)); !loaded {
+					rest = append(rest, o)
+				}
+			}
+			return rest, l.account(&b, b.Rows, written)
+		}
+		e := pgerr.Of(err)
+		if before = len(b.Rows); !causedByRow(e) {
+			return nil, err
+		}
+		b.Rows = slices.DeleteFunc(b.Rows, func(row int32) bool { return list[row].cause.Detail == e.Detail })
+	}
+	return list, nil
+}
+
+// mergeOrphans returns a batch of those with the same columns as the first. Its rows are their indexes.
+func mergeOrphans(list []orphan) Batch {
+	b := list[0].batch
+	b.Values, b.Rows, b.Origin = nil, nil, func(row int) format.Origin { return list[row].batch.Origin(0) }
+	for _, v := range list[0].batch.Values {
+		b.Values = append(b.Values, vector.New(v.Type, len(list)))
+	}
+	for i, o := range list {
+		if slices.Equal(o.batch.Columns, b.Columns) && slices.Equal(o.batch.optional, b.optional) {
+			b.Rows = append(b.Rows, int32(i))
+			for k, v := range o.batch.Values {
+				b.Values[k].Gather(i, v, o.batch.Rows)
+			}
+		}
+	}
+	return b
 }
 
 func (o *orphans) take() (list []orphan) {

@@ -3,7 +3,6 @@ package load
 import (
 	"regexp"
 	"slices"
-	"strings"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
@@ -45,8 +44,9 @@ func (o *opener) inferKeys() ([]format.Column, error) {
 		found = nil
 	}
 	if found = o.withPath(found); o.Transform != "" {
-		o.file.columns, err = o.batchColumns(found, true)
-		o.file.passed = o.passedKeys()
+		if o.file.columns, err = o.batchColumns(found, true); err == nil {
+			o.file.passed, err = o.findPassedKeys()
+		}
 		return o.file.columns, err
 	}
 	for _, c := range found {
@@ -59,20 +59,6 @@ func (o *opener) inferKeys() ([]format.Column, error) {
 		o.target = append(o.target, c)
 	}
 	return o.target, nil
-}
-
-// passedKeys returns the keys that reach the target only through a * of the transform. A record that lacks one has no such column in
-// batch, as it would not in a file of its own.
-func (o *opener) passedKeys() (keys []string) {
-	if text := strings.TrimRight(o.Transform, "; \t\r\n"); rowwise(text) {
-		star, named := columnUses(text)
-		for _, c := range o.file.columns {
-			if star && find(o.target, c.Name) >= 0 && find(o.spec.Types, c.Name) < 0 && !named[c.Name] {
-				keys = append(keys, c.Name)
-			}
-		}
-	}
-	return keys
 }
 
 var mentionsValues = regexp.MustCompile(`(?i)\b` + valueColumn + `\b`)

@@ -41,7 +41,7 @@ func (o *opener) keepDialect(table format.Table, names []string) error {
 	maps.Copy(dialect, o.request.Options)
 	maps.DeleteFunc(dialect, func(name, value string) bool {
 		return !slices.Contains(files.Formats["csv"].Options(), name) || value == `"` && dialect["quote"] == `"` && name == "escape" ||
-			slices.Contains([]string{"header", "skip", "encoding", "sample_size", "delim", "sep"}, name)
+			slices.Contains([]string{"header", "skip", "encoding", "sample_size", "delim", "sep", "width"}, name)
 	})
 	if dialect["delimiter"] == "" {
 		dialect["delimiter"] = ","

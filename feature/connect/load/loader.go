@@ -29,6 +29,8 @@ type Options struct {
 	Upsert     bool
 	Key        []string
 	NewColumns NewColumns
+	// Endless is set for a stream, in which a row cannot wait for a later one that it refers to.
+	Endless bool
 	// Tolerant skips bad rows: RejectLimit of them, or any number if that is 0. They go to Errors and OnReject, which are optional.
 	Tolerant    bool
 	RejectLimit int64
@@ -62,10 +64,10 @@ type Loader struct {
 	window     window
 	violations []violation // of the running statement
 	orphans    orphans
-	passed     []string // of the current file
-	batcher    *batcher // of the last call of Records
-	retried    *retried // the row that Retry is loading, or nil
-	dryRun     bool     // it will be rolled back
+	passed     passedKeys // of the current file
+	batcher    *batcher   // of the last call of Records
+	retried    *retried   // the row that Retry is loading, or nil
+	dryRun     bool       // it will be rolled back
 
 	described    []format.Column // see Describe
 	layout       *layout         // of those, or nil until a row is rejected
@@ -116,8 +118,14 @@ func (l *Loader) write(b Batch) error {
 	if l.Errors != nil || l.dryRun {
 		defer l.node.enter(l.s, l.Target.OID)()
 	}
-	if err := l.bisect(run, &b, b.Rows); err != nil {
-		return err
+	size := max(len(b.Rows), 1)
+	if l.refersBackward(&b) {
+		size = 1
+	}
+	for rows := range slices.Chunk(b.Rows, size) {
+		if err := l.bisect(run, &b, rows); err != nil {
+			return err
+		}
 	}
 	if !l.orphans.untilDone || l.orphans.bytes > maxHeld {
 		return l.settleOrphans()
@@ -133,23 +141,33 @@ func (l *Loader) writer(b *Batch) (writer, error) {
 	return func() (Written, error) { return l.Write(b, l.window.rows, input) }, nil
 }
 
+// attempt writes some rows of a batch in a subtransaction.
+func (l *Loader) attempt(run writer, b *Batch, rows []int32) (written Written, err error) {
+	l.window, l.violations = window{b.Values, rows}, l.violations[:0]
+	err = l.s.Try(func() (err error) {
+		written, err = run()
+		return err
+	})
+	return written, err
+}
+
+// account enters the result of a successful attempt.
+func (l *Loader) account(b *Batch, rows []int32, written Written) (err error) {
+	l.settle(len(rows)-len(l.violations), written)
+	for i := 0; i < len(l.violations) && err == nil; i++ {
+		err = l.rejectRow(b, int(l.violations[i].row), l.violations[i].err)
+	}
+	return err
+}
+
 func (l *Loader) bisect(run writer, b *Batch, rows []int32) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	var written Written
-	l.window, l.violations = window{b.Values, rows}, l.violations[:0]
-	err := l.s.Try(func() (err error) {
-		written, err = run()
-		return err
-	})
+	written, err := l.attempt(run, b, rows)
 	switch {
 	case err == nil:
-		l.settle(len(rows)-len(l.violations), written)
-		for i := 0; i < len(l.violations) && err == nil; i++ {
-			err = l.rejectRow(b, int(l.violations[i].row), l.violations[i].err)
-		}
-		return err
+		return l.account(b, rows, written)
 	case !causedByRow(pgerr.Of(err)) && !l.causedByValue(pgerr.Of(err)):
 		return err
 	case len(rows) == 1 && l.awaitsParent(b, pgerr.Of(err)):

@@ -19,6 +19,9 @@ func (o *opener) openTable() (format.Table, error) {
 		infer = o.inferHeader
 	}
 	found, err := infer(format.Options{})
+	if err == nil && o.file.Format == "csv" && unnamed(found) {
+		found, err = o.fixWidth(found)
+	}
 	if err != nil {
 		return nil, err
 	}

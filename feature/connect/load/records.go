@@ -86,7 +86,9 @@ func (b *batcher) resolve() (err error) {
 		if b.places[c.Name] = i; slices.Contains(key, c.Name) {
 			b.key = append(b.key, i)
 		}
-		if _, d := b.Target.Column(c.Name); b.Transform == "" || d != nil && slices.Contains(b.passed, c.Name) {
+		if _, d := b.Target.Column(c.Name); b.passed.wholeRow {
+			b.defaulted[i] = true
+		} else if b.Transform == "" || d != nil && slices.Contains(b.passed.names, c.Name) {
 			b.defaulted[i] = d.Default != "" || d.Identity != 0 || c.Type.Kind == types.Domain || b.Target.View != nil || b.Target.Bound != nil && d.NotNull
 			b.inlined[i] = d.Default != "" && types.Builtin(d.Type) != nil && b.Write == nil && b.Transform == ""
 		}
@@ -201,7 +203,7 @@ func (b *batcher) writes(op record.Op, place int) bool {
 		return false
 	case op == record.Delete:
 		return b.fields[place] != nil
-	case b.fields[place] != nil || b.Transform != "" && !slices.Contains(b.passed, b.names[place]):
+	case b.fields[place] != nil || b.Transform != "" && !slices.Contains(b.passed.names, b.names[place]):
 		return true
 	}
 	return op == record.Insert && !b.Upsert && (!b.defaulted[place] || b.inlined[place])

@@ -50,23 +50,3 @@ func readsOnlyColumns(s *pg.SelectStmt, batch *pg.RangeVar) bool {
 	})
 	return plain
 }
-
-// columnUses returns whether a valid query has a * and no natural join, and the identifiers that may be columns.
-func columnUses(query string) (star bool, named map[string]bool) {
-	statements, _ := parser.Parse(query)
-	named, natural := map[string]bool{}, false
-	parser.Walk(statements[0].Node, func(m proto.Message) bool {
-		switch n := m.(type) {
-		case *pg.ColumnRef:
-			last := n.Fields[len(n.Fields)-1]
-			named[last.GetString_().GetSval()], star = true, star || last.GetAStar() != nil
-		case *pg.JoinExpr:
-			natural = natural || n.IsNatural
-			for _, column := range n.UsingClause {
-				named[column.GetString_().GetSval()] = true
-			}
-		}
-		return true
-	})
-	return star && !natural, named
-}

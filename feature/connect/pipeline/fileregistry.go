@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"encoding/json"
 	"hash/crc32"
 	"maps"
@@ -49,6 +50,10 @@ type entry struct {
 	Grown    bool        `json:"grown,omitempty"`
 	Followed bool        `json:"followed,omitempty"` // it was rotated to a name outside the pattern
 	Replaced bool        `json:"replaced,omitempty"` // its path has other content now
+
+	// Of S3 objects:
+	Digest      digest `json:"digest,omitzero"`
+	RenamedFrom string `json:"renamed_from,omitempty"`
 }
 
 // editBytes is how much of a rewritten file is searched for lines that it had before.
@@ -73,7 +78,8 @@ type registry struct {
 	replaced   []*entry          // oldest first
 	generation int64             // the last one
 	changed    map[*entry]bool
-	migrated   bool // at the last call of save
+	migrated   bool       // at the last call of save
+	width      load.Width // of the last file without a header
 }
 
 // filesTable returns datapunk_pipeline.files with the columns that its migration adds.
@@ -93,12 +99,16 @@ func readRegistry(s ext.Session, pipeline int64) (*registry, error) {
 	rows, err := s.System(safesql.Format(`SELECT path, generation, size, fingerprint, line, done, loaded_at, coalesce(state, '{}')
 		FROM %s f WHERE pipeline = $1 ORDER BY generation`, table).String(), pipeline)
 	g := &registry{pipeline: pipeline, current: map[string]*entry{}, changed: map[*entry]bool{}}
+	var latest time.Time
 	for _, r := range rows {
 		e := &entry{fileKey: fileKey{r.Text(0), r.Int(1)}, version: fingerprint{r.Int(2), r.Int(3)}, done: r.Bool(5)}
-		if json.Unmarshal([]byte(r.Text(7)), e) != nil || min(e.version.Size, e.Offset) < 0 {
+		if json.Unmarshal([]byte(r.Text(7)), e) != nil || min(e.version.Size, e.Offset, e.Digest.Size) < 0 {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "the state of a pipeline's file is invalid")
 		}
 		e.loadedAt, _ = r[6].(time.Time)
+		if e.Width.Values > 0 && !e.loadedAt.Before(latest) {
+			g.width, latest = e.Width, e.loadedAt
+		}
 		if e.stored, e.Last, g.generation = e.fileKey, r.Int(4), e.generation; e.Replaced {
 			g.replaced = append(g.replaced, e)
 		} else {
@@ -211,5 +221,6 @@ func (g *registry) committed(loading *entry) {
 	if clear(g.changed); loading != nil {
 		loading.stored = g.keyOf(loading)
 		g.current[loading.path] = new(*loading)
+		g.width = cmp.Or(loading.Width, g.width)
 	}
 }

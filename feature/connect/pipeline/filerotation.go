@@ -205,16 +205,6 @@ func (c *scan) rewritten(s suspect) bool {
 	return s.continues != nil && c.now.Sub(s.appeared) >= settleTime && c.assign(s.watch, s.continues)
 }
 
-// renamedObject recognizes an S3 object that was copied and then deleted. An equal one that appears after the deletion is another delivery.
-func (c *scan) renamedObject(s suspect) bool {
-	for _, e := range s.sameObject {
-		if s.continues == nil && c.gone(e) && !s.appeared.After(e.Gone) && (e.ETag == s.etag || e.version.Size <= 2*sampleBytes) {
-			return c.assign(s.watch, e)
-		}
-	}
-	return false
-}
-
 // derives reports whether a file's name or compression says that it was made from an entry's file.
 func (s suspect) derives(e *entry) bool {
 	return s.packed && !e.Packed || strings.HasPrefix(s.path, e.path+".") || logOf(s.path) == e.path

@@ -29,6 +29,8 @@ type fileSource struct {
 	waiting int64    // files that are settling, unfinished or failing
 	failing bool
 	open    *openFile // of queue[0], or nil
+
+	lateRename string // a message for the next transaction to store
 }
 
 // openFile is a file that is being loaded.
@@ -38,6 +40,8 @@ type openFile struct {
 	entry   entry // as it is once the transaction commits
 	partial bool  // its last line is left for later
 	ended   bool
+
+	digester *digester // nil unless it is an S3 object
 }
 
 func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err error) {
@@ -109,6 +113,9 @@ func (x *fileSource) load(s ext.Session, l *load.Loader, limit int, more func() 
 	if err == nil {
 		err = l.Settle()
 	}
+	if err == nil {
+		err = f.updateDigest()
+	}
 	if files.Scheme(f.entry.path) == "" { // it may have been truncated meanwhile
 		err = cmp.Or(f.entry.version.verify(f.raw), err)
 	}
@@ -144,7 +151,11 @@ func (x *fileSource) openNext(s ext.Session, l *load.Loader) (err error) {
 	}
 	f.entry = x.registry.entryAt(w.path)
 	view := *f.raw
-	view.Size = w.version.Size
+	if view.Size = w.version.Size; files.Scheme(w.path) == "s3" {
+		f.digester = &digester{ReaderAt: view.ReaderAt, digest: f.entry.Digest}
+		view.ReaderAt = f.digester
+	}
+	spec.Width = &x.registry.width
 	spec.Name, spec.Store, spec.From = w.path, load.Opened{File: view}, f.entry.Position
 	if spec.Format, err = spec.ResolveFormat(); err != nil {
 		return err
@@ -177,6 +188,9 @@ func (x *fileSource) saveFiles(s ext.Session, f *openFile) error {
 	if _, err := s.System("SELECT FROM datapunk_pipeline.pipelines WHERE id = $1 FOR NO KEY UPDATE", x.id); err != nil {
 		return err
 	}
+	if err := x.reportLateRename(s); err != nil {
+		return err
+	}
 	if f == nil {
 		return x.registry.save(s, nil)
 	}
@@ -187,6 +201,9 @@ func (x *fileSource) saveFiles(s ext.Session, f *openFile) error {
 }
 
 func (x *fileSource) finish(_ context.Context, p progress, err error) error {
+	if err == nil {
+		x.lateRename = ""
+	}
 	if err == nil && x.open != nil {
 		x.registry.committed(&x.open.entry)
 	} else if err == nil {

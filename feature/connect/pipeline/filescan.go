@@ -29,6 +29,7 @@ type watch struct {
 	version  fingerprint
 	modified time.Time
 	etag     string
+	digest   digest // see equalObject
 	packed   bool
 	err      error
 	// continues is the path's entry if the file begins with that entry's bytes.
@@ -59,6 +60,7 @@ type scan struct {
 	listed    map[string]bool
 	seen      map[string]*watch
 	strangers []*watch            // whose files are not simply those of their paths' entries
+	missed    []*entry            // the S3 objects that have just gone
 	rotations map[string][]string // the files of the folders that were searched, by logOf
 
 	logs        map[string]*watch    // those that may have unread rotations
@@ -85,6 +87,7 @@ func (x *fileSource) scan(paths []string) {
 		c.look(path)
 	}
 	undecided := c.recognize()
+	c.findLateRename()
 	x.waiting, x.failing = 0, false
 	for path, w := range x.watches {
 		c.schedule(w, undecided[w], c.seen[path] != nil)
@@ -108,7 +111,7 @@ func (c *scan) checkUnlisted() (followed []string) {
 				c.lastRotated[logOf(path)] = e.Modified
 			}
 		case e.Gone.IsZero() && files.Scheme(path) == "s3":
-			e.Gone, g.changed[e] = c.now, true
+			e.Gone, g.changed[e], c.missed = c.now, true, append(c.missed, e)
 		case c.watches[path] != nil: // it has just gone
 			c.lookAround(path)
 		}
@@ -165,6 +168,9 @@ func (c *scan) observe(w *watch, f *format.File, e *entry) error {
 			w.appeared, w.grown = c.now, false
 		}
 		w.identity, w.version, w.packed, w.changed, w.held, w.backoff, w.next = identity, version, f.Packed(), c.now, false, 0, c.now
+	}
+	if w.etag != f.ETag {
+		w.digest = digest{}
 	}
 	if w.modified, w.etag = f.Modified, f.ETag; e == nil {
 		return nil

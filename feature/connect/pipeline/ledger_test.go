@@ -143,3 +143,66 @@ func TestForwardReferences(t *testing.T) {
 	n.Run("TRUNCATE t; SELECT datapunk.create_pipeline('p', '" + s.dir + "/', 't')")
 	n.Await(loaded, want)
 }
+
+func TestCycleAcrossBatches(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t)")
+	n.Want("SELECT datapunk.ingest('t', 'id,parent\n1,2\n8,9\n9,99\n2,3\n4,1\n3,1\n')->'rejected'", "2") // the bad rows split the batch
+	n.Want("SELECT array_agg(id ORDER BY id) FROM t", "{1,2,3,4}")
+}
+
+func TestUpsertsReferBackward(t *testing.T) {
+	t.Parallel()
+	n, s := nodetest.Start(t), spool{t, t.TempDir()}
+	s.put("a.csv", "id,parent\n1,2\n2,2\n3,2\n")
+	n.Run("CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t); SELECT datapunk.create_pipeline('p', '" + s.dir + "/', 't', upsert => true)")
+	n.Await(ids, "{2,3}|0")
+	n.Want("SELECT * FROM datapunk.retry_errors('t')", "1|0")
+}
+
+func TestMissingKeyInSubquery(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.put("a.json", `[{"id": 1}, {"id": 2, "name": "b"}, {}]`)
+	for i, c := range [][2]string{
+		{"WITH w AS (TABLE batch) SELECT * FROM w", "none b none"},
+		{"SELECT DISTINCT * FROM (TABLE batch UNION ALL TABLE batch) u", "none b none"},
+		{"SELECT b.* FROM batch b, (SELECT 1 AS name) o WHERE o.name = 1", "none b none"},
+		{"WITH w (id, name) AS (TABLE batch) TABLE w", "b"},
+		{"SELECT id, to_jsonb(b) - $$id$$ AS name FROM batch b", `{} {"name": "b"} {}`},
+	} {
+		n.Run(fmt.Sprintf("CREATE TABLE t%d (LIKE t INCLUDING ALL); SELECT datapunk.create_pipeline('p%[1]d', '%s/', 't%[1]d', '%[3]s')", i, s.dir, c[0]))
+		n.Await(fmt.Sprint("SELECT string_agg(name, ' ' ORDER BY id) FROM t", i), c[1])
+	}
+}
+
+func TestWidthWithoutHeader(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.put("a.csv", "1,a\n91\n92\n")
+	n.Await(ids, "{1}|0")
+	n.Run("SELECT datapunk.resume_pipeline('p')")
+	s.put("b.csv", "93\n")
+	s.put("c.csv", "94,a,b\n95,a,b\n2,b\n")
+	n.Await(counts, "running|2|5|0")
+	n.Run("ALTER TABLE t ADD n int")
+	s.put("d.csv", "3,c\n")
+	s.put("e.csv", "4,d,1\n")
+	n.Await(ids, "{1,2,3,4}|0")
+}
+
+func TestUnclearWidth(t *testing.T) {
+	n, s := startFiles(t, "")
+	s.put("a.csv", "91\n1,a\n2,b\n")
+	n.Await("SELECT state, last_error LIKE '%width%' FROM datapunk.pipelines", "failing|t")
+	n.Run(`SELECT datapunk.alter_pipeline('p', options => '{"width": 2}')`)
+	n.Await(counts, "running|2|1|0")
+	n.Fails("SELECT * FROM read_csv('"+s.dir+"/a.csv', width => 0)", "width")
+	n.Fails("SELECT * FROM read_csv('"+s.dir+"/a.csv', width => 1000000000)", "columns")
+}
+
+func TestMessagesReferBackward(t *testing.T) {
+	n, q := startStream(t)
+	q.send(`{"id": 1, "parent": 2}`, `{"id": 2, "parent": 2}`, `{"id": 3, "parent": 2}`)
+	n.Run("ALTER TABLE t ADD parent int REFERENCES t; SELECT datapunk.create_pipeline('p', 'source', 't')")
+	n.Await(ids, "{2,3}|0")
+}

@@ -7,12 +7,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
-	_ "datapunk/feature/connect/s3_fdw"
 	"datapunk/server/nodetest"
 )
 
@@ -154,29 +152,6 @@ func TestUnreadRotationsOutsidePattern(t *testing.T) {
 	}
 	n.Run("SELECT datapunk.resume_pipeline('p')")
 	n.Await(ids, "{1,2,3,4,5}|0")
-}
-
-func TestRenamedObject(t *testing.T) {
-	t.Parallel()
-	store, n := nodetest.StartS3(t), nodetest.Start(t, "datapunk.outbound_allow=127.0.0.1")
-	put := func(name, id string) {
-		n.Run("COPY (SELECT " + id + " AS id) TO 's3://bucket/" + name + "' (FORMAT csv, HEADER)")
-	}
-	n.Run(fmt.Sprintf(`CREATE EXTENSION s3_fdw; CREATE SERVER lake FOREIGN DATA WRAPPER s3_fdw OPTIONS (endpoint 'http://%s');
-		CREATE USER MAPPING FOR postgres SERVER lake OPTIONS (access_key_id '%s', secret_access_key '%s'); CREATE TABLE t (id int)`,
-		store.Address, nodetest.S3AccessKey, nodetest.S3SecretKey))
-	put("a.csv", "1")
-	n.Run("SELECT datapunk.create_pipeline('p', 's3://bucket/*.csv', 't', schedule => '50ms')")
-	n.Await(ids, "{1}|0")
-	n.Run("SELECT datapunk.pause_pipeline('p')")
-	put("b.csv", "1")
-	nodetest.Must(t, exec.Command("curl", "-sf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "-X", "DELETE", "-u",
-		nodetest.S3AccessKey+":"+nodetest.S3SecretKey, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "http://"+store.Address+"/bucket/a.csv").Run())
-	put("c.csv", "2")
-	n.Run("SELECT datapunk.resume_pipeline('p')")
-	n.Await(ids, "{1,2}|0")
-	put("d.csv", "2")
-	n.Await(ids, "{1,2,2}|0")
 }
 
 func TestFileRowsOfEarlierVersion(t *testing.T) {

@@ -15,9 +15,25 @@ type splitCase struct{ extension, options, setUp string }
 
 const expand = `, transform => 'SELECT id * 3 + k AS id, upper(name) AS name, n + 0 AS n FROM batch, generate_series(1, id % 3) k'`
 
+// headerless is the extension of CSV files without a header.
+const headerless = "txt"
+
 var splitCases = []splitCase{
 	{"json", "", ""}, {"csv", "", ""}, {"json", ", upsert => true", ""}, {"csv", ", upsert => true", skipSevens},
-	{"json", expand, skipSevens}, {"csv", expand, ""},
+	{"json", expand, skipSevens}, {"csv", expand, ""}, {headerless, "", ""},
+	{"json", ", transform => 'WITH w AS (SELECT * FROM batch) SELECT * FROM w'", ""},
+	{"csv", ", upsert => true", selfReference},
+}
+
+const selfReference = "ALTER TABLE t ADD parent int REFERENCES t"
+
+// linkedRecords returns lines that refer to nearby ones, before and after them.
+func linkedRecords(random *rand.Rand) (header string, lines []string) {
+	const last = 150
+	for id := 1; id <= last; id++ {
+		lines = append(lines, fmt.Sprintf("%d,%d\n", id, min(max(id+random.IntN(5)-2, 1), last)))
+	}
+	return "id,parent\n", lines
 }
 
 // randomRecords returns lines with repeated keys, missing keys, bad values, violations and broken syntax.
@@ -25,7 +41,7 @@ func randomRecords(random *rand.Rand, extension string) (header string, lines []
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	for i := range 150 {
 		id, n := fmt.Sprint(random.IntN(200)-5), pick("1", "1", "2", "2", "2", "3", `"x"`)
-		if extension == "csv" {
+		if extension != "json" {
 			line := id + "," + pick("a", "", `"b,""c"""`, "\"two\nlines\"", "é") + "," + n
 			header, lines = "id,name,n\n", append(lines, pick(line, line, line, line, line, line, id+",short", line+",long")+pick("\n", "\r\n"))
 			continue
@@ -33,13 +49,16 @@ func randomRecords(random *rand.Rand, extension string) (header string, lines []
 		line := `{"id": ` + id + pick("", `, "name": null`, `, "name": "é}"`, fmt.Sprintf(`, "name": "%d"`, i)) + pick("", `, "n": `+n) + "}"
 		lines = append(lines, pick(line, line, line, line, line, line, line, line+",", line[:len(line)-1], id)+"\n")
 	}
+	if extension == headerless {
+		return "", append([]string{"200,first,1\n"}, lines...)
+	}
 	return header, lines
 }
 
 // The same records give the same rows, rejects and ledger, however they are split into files, appends, rotations and batches.
 func TestAnySplit(t *testing.T) {
 	t.Parallel()
-	n, rounds := nodetest.Start(t), 8
+	n, rounds := nodetest.Start(t), 6
 	if testing.Short() {
 		rounds = 1
 	}
@@ -48,6 +67,9 @@ func TestAnySplit(t *testing.T) {
 			t.Parallel()
 			random, c := rand.New(rand.NewPCG(uint64(seed), 76)), splitCases[seed%len(splitCases)]
 			header, lines := randomRecords(random, c.extension)
+			if c.setUp == selfReference {
+				header, lines = linkedRecords(random)
+			}
 			whole := startLog(t, n, fmt.Sprint("whole", seed), c, "*")
 			whole.put(whole.name, header+strings.Join(lines, ""))
 			c.options += fmt.Sprint(", rate_limit => ", []int{0, 100, 300}[random.IntN(3)]) // which sets the size of a batch

@@ -90,6 +90,8 @@ var filesView = ext.View{OID: 15108, Name: "pipeline_files", Grantee: ext.Public
 		{Name: "records_rejected", Type: types.Int8, Comment: "Records sent to the error table."},
 		{Name: "records_filtered", Type: types.Int8, Comment: "Records dropped by the transform or a trigger."},
 		{Name: "replaced", Type: types.BoolType, Comment: "Whether another file has taken its path. Then done is null."},
+		{Name: "renamed_from", Type: types.Text, Comment: "The previous path of an S3 object that was taken for renamed, and not loaded again."},
+		{Name: "duplicate_of", Type: types.Text, Comment: "An earlier S3 object with the same content. Both were loaded."},
 	}}
 
 func fileRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
@@ -101,7 +103,8 @@ func fileRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 		return nil, err
 	}
 	return s.System(safesql.Format(`SELECT name, path, size, line, CASE WHEN NOT replaced THEN done END, loaded_at,
-			l.read, l.loaded, l.rejected, l.filtered, replaced
+			l.read, l.loaded, l.rejected, l.filtered, replaced, f.state->>'renamed_from',
+			CASE WHEN f.state ? 'digest' AND done THEN lag(path) OVER (PARTITION BY pipeline, f.state->'digest' ORDER BY loaded_at, generation) END
 		FROM datapunk_pipeline.pipelines p JOIN %s f ON pipeline = p.id, coalesce(f.state ? 'replaced', false) replaced,
 			jsonb_to_record(coalesce(f.state->'ledger', '{}')) l (read bigint, loaded bigint, rejected bigint, filtered bigint)
 		WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 2, generation`, table).String(), s.User().OID)

@@ -20,7 +20,7 @@ type Format struct{}
 // Options are those of DuckDB and of COPY that make sense here.
 func (Format) Options() []string {
 	return []string{"all_varchar", "comment", "decimal_separator", "delim", "delimiter", "encoding", "escape", "header", "null",
-		"null_padding", "nullstr", "quote", "sample_size", "sep", "skip", backslashOption}
+		"null_padding", "nullstr", "quote", "sample_size", "sep", "skip", "width", backslashOption}
 }
 
 // column is a column, and where its values stand.

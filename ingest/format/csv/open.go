@@ -143,7 +143,10 @@ func (o *opener) findHeader(declared *bool) error {
 	}
 	first := o.head[0]
 	o.top = o.lines.Offset(o.offset + first.at)
-	if o.width, _ = usual(o.head); max(o.width, len(first.values)) > format.MaxColumns {
+	if err := o.findWidth(); err != nil {
+		return err
+	}
+	if max(o.width, len(first.values)) > format.MaxColumns {
 		return o.file.TooWide()
 	}
 	if declared == nil {
@@ -169,6 +172,15 @@ func (o *opener) findHeader(declared *bool) error {
 		return nil
 	}
 	return o.lines.Check(line, at)
+}
+
+// findWidth sets the number of values that a line must have if there is no header.
+func (o *opener) findWidth() (err error) {
+	if o.width = len(o.head[0].values); o.request.Options["width"] != "first" {
+		most, _ := usual(o.head)
+		o.width, err = o.request.Options.Int("width", most, 1)
+	}
+	return err
 }
 
 // inferTypes returns the candidate types of each column, and estimates the number of rows.

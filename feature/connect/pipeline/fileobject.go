@@ -1,0 +1,113 @@
+package pipeline
+
+import (
+	"fmt"
+	"hash/crc64"
+	"io"
+	"sync"
+
+	"datapunk/ext"
+	"datapunk/ingest/files"
+	"datapunk/ingest/format"
+)
+
+// digest is the checksum of all of the first Size bytes of an S3 object. An ETag also depends on how the object was uploaded and encrypted.
+type digest struct {
+	Size int64  `json:"size"`
+	Sum  uint64 `json:"sum"`
+}
+
+// digester extends a digest by the bytes that are read in order, which saves downloading them again.
+type digester struct {
+	io.ReaderAt
+	mu     sync.Mutex
+	digest digest
+}
+
+func (d *digester) ReadAt(p []byte, at int64) (int, error) {
+	n, err := d.ReaderAt.ReadAt(p, at)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if known := d.digest.Size - at; 0 <= known && known < int64(n) {
+		d.digest = digest{at + int64(n), crc64.Update(d.digest.Sum, crc64.MakeTable(crc64.ECMA), p[known:n])}
+	}
+	return n, err
+}
+
+func (d *digester) current() digest {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.digest
+}
+
+// upTo reads what is missing of the first size bytes.
+func (d *digester) upTo(size int64) (digest, error) {
+	from := d.current().Size
+	_, err := io.Copy(io.Discard, io.NewSectionReader(d, from, max(size-from, 0)))
+	return d.current(), err
+}
+
+func (f *openFile) updateDigest() (err error) {
+	if f.digester == nil {
+		return nil
+	}
+	if f.entry.Digest = f.digester.current(); f.ended {
+		f.entry.Digest, err = f.digester.upTo(f.entry.version.Size)
+	}
+	return err
+}
+
+// renamedObject recognizes an S3 object that was copied and then deleted. An equal one that appears after the deletion is another delivery.
+func (c *scan) renamedObject(s suspect) bool {
+	for _, e := range s.sameObject {
+		if from := e.path; s.continues == nil && c.gone(e) && !s.appeared.After(e.Gone) && c.equalObject(s.watch, e) {
+			if c.assign(s.watch, e); s.err == nil {
+				e.RenamedFrom = from
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// equalObject reports whether an object with the fingerprint of an entry also has its content.
+func (c *scan) equalObject(w *watch, e *entry) bool {
+	if e.ETag == w.etag || e.version.Size <= 2*sampleBytes {
+		return true
+	}
+	if w.digest.Size != e.Digest.Size {
+		c.read(w, func(f *format.File) (err error) {
+			w.digest, err = (&digester{ReaderAt: f}).upTo(e.Digest.Size)
+			return err
+		})
+	}
+	return e.Digest.Size > 0 && w.digest == e.Digest
+}
+
+// findLateRename looks for an object that has just been deleted after an equal one was loaded too.
+func (c *scan) findLateRename() {
+	deleted := map[digest]string{}
+	for _, e := range c.missed {
+		if c.gone(e) && e.done && e.Digest.Size > 0 && e.Ledger.Loaded > 0 {
+			deleted[e.Digest] = e.path
+		}
+	}
+	if len(deleted) == 0 {
+		return
+	}
+	for path, e := range c.registry.current {
+		if original := deleted[e.Digest]; original != "" && c.listed[path] && e.Ledger.Loaded > 0 {
+			c.lateRename = fmt.Sprintf(`"%s" was deleted and the equal object "%s" remains: if that was a rename, its records were loaded twice`+
+				" (see duplicate_of in datapunk.pipeline_files)", files.Redacted(original), files.Redacted(path))
+			return
+		}
+	}
+}
+
+// reportLateRename does not fail the pipeline, since the objects may have been two deliveries.
+func (x *fileSource) reportLateRename(s ext.Session) (err error) {
+	if x.lateRename != "" {
+		_, err = s.System("UPDATE datapunk_pipeline.pipelines SET last_error = $2, last_error_at = now() WHERE id = $1", x.id, x.lateRename)
+	}
+	return err
+}
