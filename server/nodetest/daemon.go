@@ -56,8 +56,13 @@ func (d *Daemon) Start() {
 	d.t.Fatalf("%v does not listen", d.command)
 }
 
-// Signal sends a signal, such as SIGSTOP to stall the server.
-func (d *Daemon) Signal(signal syscall.Signal) { Must(d.t, d.process.Process.Signal(signal)) }
+// Signal sends a signal, such as SIGSTOP to stall the server. It waits for that one to take effect, since threads answer until then.
+func (d *Daemon) Signal(signal syscall.Signal) {
+	if Must(d.t, d.process.Process.Signal(signal)); signal == syscall.SIGSTOP {
+		_, err := syscall.Wait4(d.process.Process.Pid, nil, syscall.WUNTRACED, nil)
+		Must(d.t, err)
+	}
+}
 
 // Stop sends a signal and waits for the server to exit.
 func (d *Daemon) Stop(signal syscall.Signal) {

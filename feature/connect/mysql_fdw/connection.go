@@ -34,6 +34,7 @@ type connection struct {
 	quiet   context.Context     // for the driver, which would close the connection on a cancel
 	reading *result             // the result that occupies the connection, or nil
 	tables  map[string][]column // described in this transaction
+	wrote   bool                // this transaction has changed rows
 }
 
 // sortBytes is how much of a value the server sorts by.
@@ -159,8 +160,12 @@ func (c *connection) modify(ctx context.Context, sql string) (n int64, err error
 		}
 		return err
 	})
+	c.wrote = c.wrote || n > 0
 	return n, err
 }
+
+// Wrote implements remote.WriteTracker.
+func (c *connection) Wrote() bool { return c.wrote }
 
 func (c *connection) Exec(ctx context.Context, sql string) error {
 	_, err := c.modify(ctx, sql)
@@ -169,6 +174,7 @@ func (c *connection) Exec(ctx context.Context, sql string) error {
 
 func (c *connection) Begin(ctx context.Context, serializable bool) error {
 	clear(c.tables)
+	c.wrote = false
 	level := "REPEATABLE READ"
 	if serializable {
 		level = "SERIALIZABLE"

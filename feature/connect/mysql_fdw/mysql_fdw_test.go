@@ -85,6 +85,26 @@ func TestWritesAndFailures(t *testing.T) {
 	n.Want("SELECT count(*) FROM heap", "0")
 }
 
+func TestStallAtTransactionEnd(t *testing.T) {
+	n, m := start(t)
+	m.Run("CREATE TABLE d.t (i int)")
+	n.Run("IMPORT FOREIGN SCHEMA d FROM SERVER s INTO public; SELECT pg_advisory_lock(1)")
+	committing, aborting, done := n.As("postgres"), n.As("postgres"), make(chan struct{})
+	aborting.Run("BEGIN; SET mysql_fdw.timeout = 70; INSERT INTO t VALUES (1); SET LOCAL statement_timeout = '5s'; TABLE t")
+	go func() {
+		defer close(done)
+		committing.Fails("TABLE t; SELECT pg_advisory_lock(1); SET statement_timeout = 200", "57014")
+	}()
+	n.Await("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
+	m.Signal(syscall.SIGSTOP)
+	n.Run("SELECT pg_advisory_unlock(1)")
+	aborting.Fails("SET statement_timeout = 200; SELECT pg_sleep(600)", "57014")
+	<-done
+	aborting.Run("ROLLBACK")
+	m.Signal(syscall.SIGCONT)
+	aborting.Want("TABLE t")
+}
+
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	server, client := nodetest.NewCertificate(t, "server"), nodetest.NewCertificate(t, "client")

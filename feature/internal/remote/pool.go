@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -42,6 +44,8 @@ type Pool[C Conn] struct {
 	Session ext.Session
 	Entries []*Entry[C]
 	kind    *Kind[C]
+	// timeout is statement_timeout at the last use, since an error undoes SET LOCAL before the remote rollback.
+	timeout int64
 }
 
 // Entry is a connection in a Pool.
@@ -107,6 +111,7 @@ func SameOptions(a, b *fdw.Server, user types.OID) bool {
 }
 
 func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID) (*Entry[C], error) {
+	p.timeout = knob.StatementTimeout.In(p.Session)
 	start := func(e *Entry[C]) error {
 		e.InUse, e.began, e.savepoints = true, p.Session.Depth(), nil
 		return e.Conn.Begin(ctx, p.Session.Setting("transaction_isolation") == "serializable")
@@ -168,6 +173,17 @@ func (p *Pool[C]) finish(parallel string, end func(*Entry[C]) error) error {
 	return cmp.Or(errs...)
 }
 
+// withStatementTimeout limits the end of remote transactions, during which the session's timer does not run.
+func (p *Pool[C]) withStatementTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if slices.ContainsFunc(p.Entries, func(e *Entry[C]) bool { return e.InUse }) {
+		if ms := cmp.Or(knob.StatementTimeout.In(p.Session), p.timeout); ms > 0 {
+			return context.WithTimeoutCause(function.Pinned(ctx), max(time.Duration(ms)*time.Millisecond, Grace),
+				pgerr.New(pgerr.QueryCanceled, "canceling statement due to statement timeout"))
+		}
+	}
+	return ctx, func() {}
+}
+
 // PreCommit implements ext.Participant.
 func (p *Pool[C]) PreCommit(ctx context.Context) error {
 	for _, e := range p.Entries {
@@ -175,7 +191,13 @@ func (p *Pool[C]) PreCommit(ctx context.Context) error {
 			return err
 		}
 	}
+	limited, cancel := p.withStatementTimeout(ctx)
+	defer cancel()
 	err := p.finish("parallel_commit", func(e *Entry[C]) error {
+		ctx := ctx
+		if c, ok := any(e.Conn).(WriteTracker); ok && !c.Wrote() { // giving up on a write would leave its outcome unknown
+			ctx = limited
+		}
 		e.InUse, e.lost = false, e.Conn.Commit(ctx)
 		return e.lost
 	})
@@ -211,12 +233,14 @@ func (e *Entry[C]) release(ctx context.Context, depth int) {
 
 // RollbackTo implements ext.Participant. A remote transaction that began within the subtransaction ends with it.
 func (p *Pool[C]) RollbackTo(ctx context.Context, depth int) {
+	limited, cancel := p.withStatementTimeout(ctx)
+	defer cancel()
 	_ = p.finish("parallel_abort", func(e *Entry[C]) error {
 		at := depth - e.began
 		switch e.InUse = at >= 0; {
 		case e.lost != nil:
 		case at < 0:
-			e.lost = e.Conn.Rollback(ctx, "")
+			e.lost = e.Conn.Rollback(limited, "") // closing the connection also rolls back
 		case at < len(e.savepoints):
 			e.lost = e.Conn.Rollback(ctx, e.savepoints[at])
 			e.release(ctx, depth)
@@ -253,3 +277,6 @@ func (p *Pool[C]) Shareable() {}
 
 // Configurable is implemented by connections that depend on the settings of the session that uses them.
 type Configurable interface{ Configure(ext.Session, string) }
+
+// WriteTracker is implemented by connections that know whether their transaction has modified a table.
+type WriteTracker interface{ Wrote() bool }
