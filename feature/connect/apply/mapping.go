@@ -39,6 +39,8 @@ type mapping struct {
 	located []string
 	// computed means that the keys may differ from the source's, as where several sources share a target.
 	computed bool
+	// extendsKey means that a part of the target's key is computed from the whole key of the source.
+	extendsKey bool
 }
 
 var wholeBatch = safesql.Text("(TABLE batch)")
@@ -136,7 +138,8 @@ func (m *mapping) deriveLocator(transform string, declared []string) bool {
 			}
 		}
 	}
-	if !subset(m.sourceKey, copied) && (len(located) < len(m.key) || !subset(m.sourceKey, used)) {
+	m.extendsKey = subset(m.sourceKey, used)
+	if !subset(m.sourceKey, copied) && (len(located) < len(m.key) || !m.extendsKey) {
 		return false
 	}
 	tree, err := pg.Parse("SELECT") // it has the version that Deparse asserts
@@ -224,6 +227,8 @@ func (t *table) errNoKey() error {
 		WithDetail("Updates and deletions find their rows by it.")
 	if t.Loader.Transform != "" {
 		e.WithHint("Compute the key from the source's key alone, in the outermost SELECT of the transform, or have the source log whole old rows.")
+	} else {
+		e.WithHint("A unique index on those columns is enough.")
 	}
 	return e
 }

@@ -74,7 +74,7 @@ func (t *table) keyOf(fields []record.Field) (key string) {
 }
 
 func (t *table) changesKey(r *record.Record) bool {
-	return r.Old != nil && t.keyOf(r.Old) != t.keyOf(r.Fields)
+	return r.Old != nil && !t.documents() && t.keyOf(r.Old) != t.keyOf(r.Fields)
 }
 
 // alone reports whether a change needs statements of its own.
@@ -97,6 +97,9 @@ func (t *table) runLength(records []record.Record) int {
 		r := &records[i]
 		if r.Table != first.Table || r.Unchecked != first.Unchecked || t.alone(r) {
 			return max(i, 1)
+		}
+		if t.mapping.method == insertOnly && isUpdate(r) != isUpdate(first) { // updates are checked against the rows before them
+			return i
 		}
 		if t.mapping.method == byLocator || t.mapping.sourceKey != nil && t.postpones() {
 			key := t.keyOf(r.Fields)

@@ -1,8 +1,6 @@
 package apply
 
 import (
-	"slices"
-
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
@@ -29,7 +27,11 @@ func changesOf(b *load.Batch, selected []int32, input *ext.Input) changes {
 
 // write implements load.Options.Write.
 func (t *table) write(b *load.Batch, selected []int32, input *ext.Input) (w load.Written, err error) {
-	switch c, m := changesOf(b, selected, input), t.mapping; {
+	c := changesOf(b, selected, input)
+	if err := t.checkDocumentKey(c); err != nil {
+		return w, err
+	}
+	switch m := t.mapping; {
 	case b.Op == record.Truncate:
 		w.Rows, err = t.deleteAll()
 	case m.method == byValue:
@@ -55,16 +57,6 @@ func (t *table) write(b *load.Batch, selected []int32, input *ext.Input) (w load
 
 func (t *table) errMissing() *pgerr.Error {
 	return pgerr.Newf(pgerr.NoDataFound, "the target lacks a row of %s that the source has changed", t.Loader.Target.Name)
-}
-
-// insertOnly also takes an update if the target's key is the source's and further columns with defaults.
-func (t *table) insertOnly(c changes) (load.Written, error) {
-	keyed := t.KeepsVersions || t.Loader.Transform == "" && subset(t.mapping.sourceKey, t.mapping.key)
-	if c.batch.Op != record.Upsert || t.mapping.key == nil ||
-		slices.ContainsFunc(c.records, func(r *record.Record) bool { return r.Old != nil && !keyed || t.changesKey(r) }) {
-		return load.Written{}, t.errNoKey()
-	}
-	return t.Loader.Store(c.batch, record.Upsert)
 }
 
 // locate returns a query for the located columns of the old rows in "batch".

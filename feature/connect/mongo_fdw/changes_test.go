@@ -134,3 +134,30 @@ func TestRouter(t *testing.T) {
 	f.command(`{"delete": "c", "deletes": [{"q": {"_id": 1}, "limit": 0}]}`)
 	f.Await("TABLE t", "2|2")
 }
+
+func TestTargetWithAnotherKey(t *testing.T) {
+	f := start(t)
+	set := func(fields string) {
+		f.command(`{"update": "c", "updates": [{"q": {"_id": 1}, "u": {"$set": ` + fields + `}}]}`)
+	}
+	f.insert("c", `{"_id": 1, "code": "a", "n": 1}`)
+	f.Run(`CREATE FOREIGN TABLE c (_id int, code text, n int) SERVER m; CREATE TABLE t (code text PRIMARY KEY, n int);
+		SELECT datapunk.create_pipeline('p', 'c', 't', 'SELECT code, n FROM batch')`)
+	f.verified()
+	set(`{"n": 2}`)
+	f.Await("TABLE t", "a|2")
+	set(`{"code": "b"}`)
+	f.AwaitFailure("needs the primary key of its source")
+	f.Want("TABLE t", "a|2")
+
+	f.Run(`SELECT datapunk.drop_pipeline('p'); TRUNCATE t; CREATE FOREIGN TABLE whole (__doc jsonb) SERVER m OPTIONS (collection 'c');
+		SELECT datapunk.create_pipeline('p', 'whole', 't', $$SELECT __doc->>'code' AS code FROM batch$$)`)
+	f.Await("SELECT code FROM t", "b")
+	set(`{"code": "c"}`)
+	f.AwaitFailure("needs the primary key of its source")
+	f.Run(`TRUNCATE t; SELECT datapunk.alter_pipeline('p', transform => $$SELECT __doc->>'_id' AS code FROM batch$$)`)
+	f.Await("SELECT code FROM t", "1")
+	f.Run(`SELECT datapunk.alter_pipeline('p', transform => $$SELECT __doc->>'code' AS code FROM batch$$)`)
+	f.command(`{"delete": "c", "deletes": [{"q": {"_id": 1}, "limit": 0}]}`)
+	f.AwaitFailure("needs the primary key of its source")
+}

@@ -237,7 +237,12 @@ func (s *stream) handle(ctx context.Context, event bson.Raw) error {
 			document, exists, s.bytes = found, err == nil, s.bytes+len(found)
 		}
 		if exists {
-			s.held = append(s.held, c.complete(c.decode(document, record.Upsert), event))
+			r := c.complete(c.decode(document, record.Upsert), event)
+			if operation != "insert" {
+				uncounted := c.decoder
+				r.Old = uncounted.decode(key, record.Delete).Fields
+			}
+			s.held = append(s.held, r)
 		} else if operation == "delete" {
 			s.held = append(s.held, c.decode(key, record.Delete))
 		}

@@ -96,3 +96,17 @@ func TestSnapshotBesideOtherSessions(t *testing.T) {
 	n.Await("TABLE b ORDER BY 1", "1", "3")
 	n.Want("SELECT last_error FROM datapunk.pipelines", "NULL")
 }
+
+func TestUpsertByAnotherKey(t *testing.T) {
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, code text, v int); INSERT INTO t VALUES (1, 'a', 1)")
+		n.Run(importSource + "CREATE TABLE t (LIKE src.t, PRIMARY KEY (code)); SELECT datapunk.create_pipeline('p', 'src.t', 't', upsert => true)")
+		verified(t, n)
+		far.Run("INSERT INTO t VALUES (2, 'b', 1); UPDATE t SET v = 2")
+		verified(t, n)
+		far.Run("UPDATE t SET code = 'c' WHERE id = 1")
+		n.AwaitFailure("needs the primary key of its source")
+		n.Run("CREATE UNIQUE INDEX ON t (id); SELECT datapunk.resume_pipeline('p')")
+		n.Await("TABLE t ORDER BY 1", "1|c|2", "2|b|2")
+	})
+}
