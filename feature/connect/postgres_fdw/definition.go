@@ -31,6 +31,7 @@ type definition struct {
 	FormerNames []string // of dropped columns
 	// Strangers are the other relations that the publication has had, if the table is partitioned.
 	Strangers []types.OID
+	Witness   witness `json:",omitzero"`
 }
 
 type remoteColumn struct {

@@ -48,7 +48,7 @@ func expectRows(ctx context.Context, side *connection, l *leaf) (*evidence, erro
 
 // countRow is called for a row that the current transaction has written to a partition.
 func (x *stream) countRow(t *followed, l *leaf) {
-	if l == nil || l.Expected == nil || l.Expected.XID != x.xid {
+	if l == nil || l.Expected == nil || l.Expected.XID != x.current.XID {
 		return
 	}
 	key := [2]int{t.table.Index, int(l.OID)}

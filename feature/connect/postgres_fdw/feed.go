@@ -26,7 +26,8 @@ type feed struct {
 	relations     map[types.OID]*relation
 	message       logicalrep.Message
 	inTransaction bool
-	xid           uint32
+	current       witness // the transaction that has begun last
+	witness       witness
 	silence       time.Duration // for how long the server has not answered
 }
 
@@ -124,6 +125,9 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 			x.position = x.until
 		}
 		batch.Position, batch.LagUnit = x.position.String(), "seconds"
+		if x.witnessTable >= 0 {
+			x.remember(x.tables[x.witnessTable])
+		}
 		batch.States, x.states = x.states, map[int]string{}
 		err = x.checkEvidence()
 	}
@@ -132,22 +136,40 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 
 func (x *stream) ended() bool { return x.until != 0 && x.position >= x.until }
 
+const keepaliveSize, headerSize, sendTime = 18, 25, 17
+
+func isKeepalive(data []byte) bool { return len(data) == keepaliveSize && data[0] == 'k' }
+
+// readMessage parses a message of pgoutput, notes its transaction, and reports whether it is valid.
+func (f *feed) readMessage(data []byte) bool {
+	m := &f.message
+	if len(data) <= headerSize || data[0] != 'w' || m.Read(data[headerSize:]) != nil {
+		return false
+	}
+	switch m.Kind {
+	case logicalrep.KindBegin:
+		f.current = witness{m.Commit, m.XID, m.Time}
+	case logicalrep.KindInsert, logicalrep.KindUpdate, logicalrep.KindDelete, logicalrep.KindTruncate:
+		f.witness = f.current
+	}
+	return true
+}
+
 // decode adds a keepalive or a message of pgoutput to a batch.
 func (x *stream) decode(ctx context.Context, batch *fdw.StreamBatch, data []byte) (err error) {
-	const keepaliveSize, headerSize, sendTime = 18, 25, 17
-	if len(data) == keepaliveSize && data[0] == 'k' {
+	if isKeepalive(data) {
 		if !x.inTransaction {
 			x.position = max(x.position, kv.Position(binary.BigEndian.Uint64(data[1:])))
 		}
 		return nil
 	}
 	m := &x.message
-	if len(data) <= headerSize || data[0] != 'w' || m.Read(data[headerSize:]) != nil {
+	if !x.readMessage(data) {
 		return errProtocol()
 	}
 	switch line := int64(binary.BigEndian.Uint64(data[1:])); m.Kind {
 	case logicalrep.KindBegin:
-		if x.xid, x.inTransaction = m.XID, x.until == 0 || m.Commit < x.until; !x.inTransaction {
+		if x.inTransaction = x.until == 0 || m.Commit < x.until; !x.inTransaction {
 			x.position = x.until
 		}
 	case logicalrep.KindCommit:

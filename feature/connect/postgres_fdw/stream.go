@@ -33,6 +33,7 @@ type stream struct {
 
 	position, acknowledged kv.Position
 	until                  kv.Position // or 0
+	witnessTable           int         // whose state has the witness, or -1
 	feed
 }
 
@@ -58,6 +59,7 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 	if x.acknowledged = x.position; err != nil {
 		return nil, err
 	}
+	x.witness, x.witnessTable = storedWitness(r.Tables, x.position), slices.IndexFunc(r.Tables, func(t fdw.ChangeTable) bool { return !t.Skip })
 	if x.side, err = dialSource(env, r, false); err != nil {
 		return nil, err
 	}
@@ -65,7 +67,8 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 		x.side.Close()
 		return nil, err
 	}
-	for _, step := range []func(context.Context) error{x.checkSlot, x.checkLogEnd, x.checkTables, x.trimPublication, x.startFeed} {
+	checkHistory := func(context.Context) error { return x.checkHistory(env) }
+	for _, step := range []func(context.Context) error{x.checkSlot, x.checkLogEnd, x.checkTables, checkHistory, x.trimPublication, x.startFeed} {
 		if err := step(env.Context); err != nil {
 			x.Close()
 			return nil, err
@@ -160,6 +163,9 @@ func (x *stream) checkTables(ctx context.Context) (err error) {
 
 // remember has a table's definition stored with the next position.
 func (x *stream) remember(t *followed) {
+	if t.table.Index == x.witnessTable {
+		t.Witness = x.witness
+	}
 	if i, state := t.table.Index, t.encode(); state != x.request.Tables[i].State && !t.request.Skip {
 		x.request.Tables[i].State, x.states[i] = state, state
 	}
