@@ -17,10 +17,7 @@ func (r row) comparable(related catalog.Snapshot, upTo ext.StateClass) ext.Recor
 	if r.table == r.kind.root() {
 		delete(values, r.kind.localKey(r.values))
 	}
-	maps.DeleteFunc(values, func(column, value string) bool {
-		if _, c := r.relation.Column(column); value == "0" && c != nil && c.NotNull && r.classOf(column) > ext.DefinitionState {
-			return true // a counter that a migration has added is no progress since an older commit
-		}
+	maps.DeleteFunc(values, func(column, _ string) bool {
 		return r.classOf(column) > upTo || slices.ContainsFunc(r.Links, func(l ext.Link) bool { return l.Column == column && l.Table == "" })
 	})
 	return values

@@ -113,3 +113,15 @@ func TestMergeEnforcesExpectations(t *testing.T) {
 	b.Run("UPDATE p1 SET high = 3")
 	main.Fails(merge, `violates expectation "ordered"`)
 }
+
+func TestMigratedColumnIsNoChange(t *testing.T) {
+	n, main := start(t)
+	main.Run("SELECT datapunk.add_quality_check('c', 'TABLE u')")
+	b := branch(t, n, main)
+	b.Run("SELECT datapunk.drop_quality_check('c')")
+	const migration = "ALTER TABLE datapunk_quality.checks ADD tolerance bigint NOT NULL DEFAULT 1000"
+	n.Run(migration)
+	nodetest.Connect(t, n.URL("postgres", "postgres%2Fb")).Run(migration)
+	n.Run(merge)
+	n.Want("SELECT count(*) FROM datapunk_quality.checks", "0")
+}

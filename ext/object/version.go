@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"maps"
+	"regexp"
 	"slices"
 
 	"datapunk/catalog"
@@ -47,6 +48,20 @@ func (k *Kind) classOf(u unit) (class ext.StateClass) {
 	return class
 }
 
+// withoutDefaults is comparable without the NOT NULL columns that have their literal default. A column that a migration has added is
+// then no change since an older commit.
+func (r row) withoutDefaults(related catalog.Snapshot, upTo ext.StateClass) ext.Record {
+	values := r.comparable(related, upTo)
+	maps.DeleteFunc(values, func(column, value string) bool {
+		_, c := r.relation.Column(column)
+		return c != nil && c.NotNull && c.Default != "" && literal.ReplaceAllString(c.Default, "$1") == value
+	})
+	return values
+}
+
+// literal matches the stored form of a constant, also under an implicit cast.
+var literal = regexp.MustCompile(`^(?:"@i\d+"\()?CAST\('([^']*)' AS "@t\d+"\)\)?$`)
+
 // versions returns the objects of a kind by their names in a related catalog. Parts count up to a class.
 func (src Source) versions(kind string, related catalog.Snapshot, upTo ext.StateClass) (map[string]version, error) {
 	k := kindNamed(src.Catalog, kind)
@@ -57,14 +72,14 @@ func (src Source) versions(kind string, related catalog.Snapshot, upTo ext.State
 	all, states := map[string]version{}, map[string]map[unit]string{}
 	for name, o := range byName(objects, related) {
 		v := version{o, map[unit]string{}}
-		for column, value := range o.rows()[0].comparable(related, ext.ProgressState) {
+		for column, value := range o.rows()[0].withoutDefaults(related, ext.ProgressState) {
 			v.state[unit{column: column}] = "=" + value
 		}
 		all[name], states[o.identity()] = v, v.state
 	}
 	return all, src.each(k, upTo, func(o *Object, r row) error {
 		if state := states[o.identity()]; state != nil && r.table != k.root() {
-			u, digest := unit{group: r.group()}, sha256.Sum256([]byte(r.Name+toJSON(r.comparable(related, upTo))))
+			u, digest := unit{group: r.group()}, sha256.Sum256([]byte(r.Name+toJSON(r.withoutDefaults(related, upTo))))
 			subtle.XORBytes(digest[:], digest[:], []byte(state[u]))
 			state[u] = string(digest[:])
 		}
