@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -52,13 +53,30 @@ func (p *Publisher) start(ctx context.Context, s *desc.Subscription, from kv.Pos
 	}
 	f := &feed{taken.Conn, pgproto3.NewFrontend(taken.Conn, taken.Conn)}
 	context.AfterFunc(ctx, func() { _ = f.conn.Close() })
-	if err = f.send(&pgproto3.Query{String: command + ")"}); err == nil {
-		_, err = f.receive()
-	}
-	if err != nil {
+	if err = f.begin(command + ")"); err != nil {
 		return nil, remote(ctx, pgerr.ProtocolViolation, err, "could not start WAL streaming")
 	}
 	return f, nil
+}
+
+// slotRelease is how long the publisher may take to notice that a restarted worker has closed its previous connection.
+const slotRelease = 3 * time.Second
+
+// begin sends the command that starts the feed, and repeats it for a while if the slot is active.
+func (f *feed) begin(command string) error {
+	for deadline := time.Now().Add(slotRelease); ; time.Sleep(slotRelease / 15) {
+		if err := f.send(&pgproto3.Query{String: command}); err != nil {
+			return err
+		}
+		_, err := f.receive()
+		var refusal *pgconn.PgError
+		if !errors.As(err, &refusal) || refusal.Code != string(pgerr.ObjectInUse) || time.Now().After(deadline) {
+			return err
+		}
+		if _, lost := f.in.Receive(); lost != nil { // ReadyForQuery
+			return err
+		}
+	}
 }
 
 func (f *feed) send(m pgproto3.FrontendMessage) error {
