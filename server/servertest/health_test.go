@@ -25,8 +25,8 @@ func TestHealthThroughFailover(t *testing.T) {
 	db.do("SELECT datapunk.settings_revert(id)" + change)
 	c.reader().comes("SHOW datapunk.replace_after", "1min")
 
+	c.stop() // before b can hand over to it: a former leader needs a majority to serve
 	b.stop()
-	c.stop() // it may have become the leader
 	db = c.start().anyway()
 	db.comes(quorum, "failing")
 	db.comes("SELECT count(*) FROM datapunk.health WHERE detail LIKE 'could not be checked%'", "0")
