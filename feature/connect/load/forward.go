@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog/desc"
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
@@ -28,17 +27,9 @@ type orphans struct {
 	untilDone bool // the caller of write calls Settle
 }
 
-// refersBackward reports whether the rows of a batch may refer only to earlier ones, and so are written one by one. A file's upserts
-// must keep their order, and a broker's messages have no end to wait for. In one statement they would see the later rows of their batch.
-func (l *Loader) refersBackward(b *Batch) bool {
-	ordered := l.Endless || l.orphans.untilDone && b.Op == record.Upsert
-	return ordered && l.Write == nil &&
-		slices.ContainsFunc(l.Target.ForeignKeys, func(k desc.ForeignKey) bool { return k.Target == l.Target.OID && !k.Deferred })
-}
-
 // awaitsParent reports whether a row has failed as an orphan, and may be written out of order.
 func (l *Loader) awaitsParent(b *Batch, e *pgerr.Error) bool {
-	if e.Code != pgerr.ForeignKeyViolation || b.Op != record.Insert || l.Write != nil || l.refersBackward(b) {
+	if e.Code != pgerr.ForeignKeyViolation || b.Op != record.Insert || l.Write != nil {
 		return false
 	}
 	for _, k := range l.Target.ForeignKeys {

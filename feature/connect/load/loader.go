@@ -29,8 +29,6 @@ type Options struct {
 	Upsert     bool
 	Key        []string
 	NewColumns NewColumns
-	// Endless is set for a stream, in which a row cannot wait for a later one that it refers to.
-	Endless bool
 	// Tolerant skips bad rows: RejectLimit of them, or any number if that is 0. They go to Errors and OnReject, which are optional.
 	Tolerant    bool
 	RejectLimit int64
@@ -118,14 +116,8 @@ func (l *Loader) write(b Batch) error {
 	if l.Errors != nil || l.dryRun {
 		defer l.node.enter(l.s, l.Target.OID)()
 	}
-	size := max(len(b.Rows), 1)
-	if l.refersBackward(&b) {
-		size = 1
-	}
-	for rows := range slices.Chunk(b.Rows, size) {
-		if err := l.bisect(run, &b, rows); err != nil {
-			return err
-		}
+	if err := l.bisect(run, &b, b.Rows); err != nil {
+		return err
 	}
 	if !l.orphans.untilDone || l.orphans.bytes > maxHeld {
 		return l.settleOrphans()

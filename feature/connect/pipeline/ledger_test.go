@@ -152,15 +152,6 @@ func TestCycleAcrossBatches(t *testing.T) {
 	n.Want("SELECT array_agg(id ORDER BY id) FROM t", "{1,2,3,4}")
 }
 
-func TestUpsertsReferBackward(t *testing.T) {
-	t.Parallel()
-	n, s := nodetest.Start(t), spool{t, t.TempDir()}
-	s.put("a.csv", "id,parent\n1,2\n2,2\n3,2\n")
-	n.Run("CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t); SELECT datapunk.create_pipeline('p', '" + s.dir + "/', 't', upsert => true)")
-	n.Await(ids, "{2,3}|0")
-	n.Want("SELECT * FROM datapunk.retry_errors('t')", "1|0")
-}
-
 func TestMissingKeyInSubquery(t *testing.T) {
 	n, s := startFiles(t, "")
 	s.put("a.json", `[{"id": 1}, {"id": 2, "name": "b"}, {}]`)

@@ -22,18 +22,6 @@ var splitCases = []splitCase{
 	{"json", "", ""}, {"csv", "", ""}, {"json", ", upsert => true", ""}, {"csv", ", upsert => true", skipSevens},
 	{"json", expand, skipSevens}, {"csv", expand, ""}, {headerless, "", ""},
 	{"json", ", transform => 'WITH w AS (SELECT * FROM batch) SELECT * FROM w'", ""},
-	{"csv", ", upsert => true", selfReference},
-}
-
-const selfReference = "ALTER TABLE t ADD parent int REFERENCES t"
-
-// linkedRecords returns lines that refer to nearby ones, before and after them.
-func linkedRecords(random *rand.Rand) (header string, lines []string) {
-	const last = 150
-	for id := 1; id <= last; id++ {
-		lines = append(lines, fmt.Sprintf("%d,%d\n", id, min(max(id+random.IntN(5)-2, 1), last)))
-	}
-	return "id,parent\n", lines
 }
 
 // randomRecords returns lines with repeated keys, missing keys, bad values, violations and broken syntax.
@@ -67,9 +55,6 @@ func TestAnySplit(t *testing.T) {
 			t.Parallel()
 			random, c := rand.New(rand.NewPCG(uint64(seed), 76)), splitCases[seed%len(splitCases)]
 			header, lines := randomRecords(random, c.extension)
-			if c.setUp == selfReference {
-				header, lines = linkedRecords(random)
-			}
 			whole := startLog(t, n, fmt.Sprint("whole", seed), c, "*")
 			whole.put(whole.name, header+strings.Join(lines, ""))
 			c.options += fmt.Sprint(", rate_limit => ", []int{0, 100, 300}[random.IntN(3)]) // which sets the size of a batch

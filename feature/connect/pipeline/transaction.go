@@ -38,7 +38,6 @@ func newApplier(s ext.Session, members []*member, relations []*sourceRelation, d
 		if err != nil {
 			return nil, nil, err
 		}
-		l.Endless = relations[i].changes == nil
 		declared := slices.DeleteFunc(slices.Clone(relations[i].columns), func(c format.Column) bool { // one that the target has lost is new to it
 			return m.Transform == "" && !hasColumn(l, c.Name) && slices.Contains(m.state.Filled, c.Name)
 		})
