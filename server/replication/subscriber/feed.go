@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/replication/sender"
@@ -53,27 +54,27 @@ func (p *Publisher) start(ctx context.Context, s *desc.Subscription, from kv.Pos
 	}
 	f := &feed{taken.Conn, pgproto3.NewFrontend(taken.Conn, taken.Conn)}
 	context.AfterFunc(ctx, func() { _ = f.conn.Close() })
-	if err = f.begin(command + ")"); err != nil {
+	if err = f.begin(ctx, command+")"); err != nil {
 		return nil, remote(ctx, pgerr.ProtocolViolation, err, "could not start WAL streaming")
 	}
 	return f, nil
 }
 
-// slotRelease is how long the publisher may take to notice that a restarted worker has closed its previous connection.
-const slotRelease = 3 * time.Second
+// The publisher may take a moment to notice that a restarted worker has closed its previous connection.
+const slotAttempts, slotDelay = 15, 200 * time.Millisecond
 
 // begin sends the command that starts the feed, and repeats it for a while if the slot is active.
-func (f *feed) begin(command string) error {
-	for deadline := time.Now().Add(slotRelease); ; time.Sleep(slotRelease / 15) {
+func (f *feed) begin(ctx context.Context, command string) error {
+	for attempt := 1; ; attempt++ {
 		if err := f.send(&pgproto3.Query{String: command}); err != nil {
 			return err
 		}
 		_, err := f.receive()
 		var refusal *pgconn.PgError
-		if !errors.As(err, &refusal) || refusal.Code != string(pgerr.ObjectInUse) || time.Now().After(deadline) {
+		if !errors.As(err, &refusal) || refusal.Code != string(pgerr.ObjectInUse) || attempt == slotAttempts {
 			return err
 		}
-		if _, lost := f.in.Receive(); lost != nil { // ReadyForQuery
+		if _, lost := f.in.Receive(); lost != nil || clock.Sleep(ctx, clock.Wall{}, slotDelay) != nil { // after ReadyForQuery
 			return err
 		}
 	}
