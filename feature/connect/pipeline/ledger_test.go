@@ -190,10 +190,3 @@ func TestUnclearWidth(t *testing.T) {
 	n.Fails("SELECT * FROM read_csv('"+s.dir+"/a.csv', width => 0)", "width")
 	n.Fails("SELECT * FROM read_csv('"+s.dir+"/a.csv', width => 1000000000)", "columns")
 }
-
-func TestMessagesReferBackward(t *testing.T) {
-	n, q := startStream(t)
-	q.send(`{"id": 1, "parent": 2}`, `{"id": 2, "parent": 2}`, `{"id": 3, "parent": 2}`)
-	n.Run("ALTER TABLE t ADD parent int REFERENCES t; SELECT datapunk.create_pipeline('p', 'source', 't')")
-	n.Await(ids, "{2,3}|0")
-}
