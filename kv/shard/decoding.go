@@ -156,9 +156,12 @@ func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen 
 		if err = cmp.Or(err, db.node.ConfirmSnapshot(ctx, s)); err == nil {
 			err = seen(s)
 		}
+		if err == nil {
+			err = stream.Advance(hold, x.End, nil)
+		}
 		if err != nil {
 			return err
 		}
-		return stream.Advance(hold, x.End, nil)
+		return stream.Flush() // a crash must not move the slot before its snapshot
 	})
 }

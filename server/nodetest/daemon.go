@@ -36,14 +36,19 @@ func StartProcess(t testing.TB, command func(port, directory string) []string) *
 	return d
 }
 
-// Start starts a stopped server and waits until it listens.
-func (d *Daemon) Start() {
-	for end := time.Now().Add(2 * patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) { // a client may have got its port
-		if listener, err := net.Listen("tcp", d.Address); err == nil {
-			Must(d.t, listener.Close())
-			break
+// awaitFree waits until a stopped server can listen again, since a client may have got its port.
+func awaitFree(t testing.TB, address string) {
+	for end := time.Now().Add(2 * patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		if listener, err := net.Listen("tcp", address); err == nil {
+			Must(t, listener.Close())
+			return
 		}
 	}
+}
+
+// Start starts a stopped server and waits until it listens.
+func (d *Daemon) Start() {
+	awaitFree(d.t, d.Address)
 	process := exec.Command(d.command[0], d.command[1:]...)
 	Must(d.t, process.Start())
 	d.process = process

@@ -65,6 +65,16 @@ func (n *Node) Restart() {
 	n.start(n.t)
 }
 
+// RestartAfter stops the node, calls whileDown, and starts the node on the same directory and port.
+func (n *Node) RestartAfter(whileDown func()) {
+	Must(n.t, n.stop())
+	whileDown()
+	awaitFree(n.t, n.Address)
+	n.options.Listen = n.Address
+	n.start(n.t)
+	n.options.Listen = "127.0.0.1:0"
+}
+
 // URL returns a connection string for the node.
 func (n *Node) URL(role, database string) string {
 	return "postgres://" + role + "@" + n.Address + "/" + database + "?sslmode=disable"

@@ -33,6 +33,14 @@ type ChangeRequest struct {
 	Consumer, Position string
 	// Until, if not empty, is the position of a snapshot. The stream stops there, with a batch that has StreamBatch.End.
 	Until string
+	// Log is empty if all tables are copied.
+	Log LogState
+}
+
+// LogState lets a source recognize its log, so that it can detect a restore. It belongs to no table, and survives a replay.
+type LogState struct {
+	Origin string `json:"origin,omitempty"` // the position at which all tables were last copied, if known
+	State  string `json:"state,omitempty"`  // the last StreamBatch.LogState
 }
 
 // ChangeTable is a table of a ChangeRequest.

@@ -55,6 +55,8 @@ type StreamBatch struct {
 	LagUnit string
 	// States has the new ChangeTable.State of some tables, by index. They commit with the next position.
 	States map[int]string
+	// LogState, if not empty, is the new LogState.State. It commits with the batch's position.
+	LogState string
 	// End reports that ChangeRequest.Until is reached. The batch has that position, or an equivalent one.
 	End bool
 }

@@ -179,8 +179,9 @@ func removeTable(s ext.Session, args ext.Row) (any, error) {
 		if snapshot, err := s.Catalog(); err == nil && m.state.Read > 0 && snapshot.Relation(m.target) != nil {
 			p.Removed = append(p.Removed[max(len(p.Removed)+1-maxTables, 0):], ext.QualifiedName(snapshot, snapshot.Relation(m.target)))
 		}
+		log := members[0].state.Log
 		first := slices.DeleteFunc(members, func(other *member) bool { return other == m })[0]
-		p.Transform, p.Scope = first.Transform, first.Scope
+		p.Transform, p.Scope, first.state.Log = first.Transform, first.Scope, log
 		_, err = s.System(`WITH states AS (DELETE FROM datapunk_pipeline.table_states WHERE pipeline = $1 AND source = $2::oid),
 				tables AS (DELETE FROM datapunk_pipeline.tables WHERE pipeline = $1 AND source IN ($2::oid, $3::oid))
 			UPDATE datapunk_pipeline.pipelines SET source = $3, target = $4 WHERE id = $1`, p.id, m.source, first.source, first.target)

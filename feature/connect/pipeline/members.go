@@ -9,6 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 	"datapunk/types"
 )
 
@@ -29,6 +30,8 @@ type tableState struct {
 	// Filled are the declared columns that the target has had, and Omitted those of which it has missed a value.
 	Filled  []string `json:"filled,omitempty"`
 	Omitted []string `json:"omitted,omitempty"`
+	// Log belongs to the whole pipeline. The first member stores it.
+	Log fdw.LogState `json:"log,omitzero"`
 
 	Read     int64 `json:"read"`
 	Loaded   int64 `json:"loaded"`

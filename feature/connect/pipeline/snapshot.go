@@ -24,7 +24,7 @@ func (x *streamSource) changeRequest() fdw.ChangeRequest {
 	r.Tables = slices.Clone(r.Tables)
 	for i, m := range x.members {
 		if r.Tables[i].Skip = copies(m); !copies(m) && x.position != "" {
-			r.Tables[i].State, r.Position = m.state.Source, x.position
+			r.Tables[i].State, r.Position, r.Log = m.state.Source, x.position, x.members[0].state.Log
 		} else if m.state.Copy == resyncCopy { // it may name columns that the copy has to clear
 			r.Tables[i].State = m.state.Source
 		}
@@ -108,6 +108,8 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 		if err := x.catchUp(t, snapshot.Position(), limit); err != nil {
 			return err
 		}
+	} else {
+		x.members[0].state.Log = fdw.LogState{Origin: snapshot.Position()}
 	}
 	for i, m := range x.members {
 		if !copies(m) {

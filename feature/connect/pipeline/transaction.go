@@ -114,6 +114,9 @@ func (t *transaction) apply(b fdw.StreamBatch) (bool, error) {
 	for table, state := range b.States {
 		t.source.members[table].state.Source = state
 	}
+	if b.LogState != "" {
+		t.source.members[0].state.Log.State = b.LogState
+	}
 	t.observe(b.Records)
 	err := t.Apply(b.Records)
 	return err == nil && t.pace(), err

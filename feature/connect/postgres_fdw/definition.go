@@ -31,7 +31,6 @@ type definition struct {
 	FormerNames []string // of dropped columns
 	// Strangers are the other relations that the publication has had, if the table is partitioned.
 	Strangers []types.OID
-	Witness   witness `json:",omitzero"`
 }
 
 type remoteColumn struct {

@@ -125,9 +125,7 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 			x.position = x.until
 		}
 		batch.Position, batch.LagUnit = x.position.String(), "seconds"
-		if x.witnessTable >= 0 {
-			x.remember(x.tables[x.witnessTable])
-		}
+		batch.LogState = history{x.witness, x.position}.encode()
 		batch.States, x.states = x.states, map[int]string{}
 		err = x.checkEvidence()
 	}

@@ -33,7 +33,6 @@ type stream struct {
 
 	position, acknowledged kv.Position
 	until                  kv.Position // or 0
-	witnessTable           int         // whose state has the witness, or -1
 	feed
 }
 
@@ -59,7 +58,6 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 	if x.acknowledged = x.position; err != nil {
 		return nil, err
 	}
-	x.witness, x.witnessTable = storedWitness(r.Tables, x.position), slices.IndexFunc(r.Tables, func(t fdw.ChangeTable) bool { return !t.Skip })
 	if x.side, err = dialSource(env, r, false); err != nil {
 		return nil, err
 	}
@@ -68,7 +66,7 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 		return nil, err
 	}
 	checkHistory := func(context.Context) error { return x.checkHistory(env) }
-	for _, step := range []func(context.Context) error{x.checkSlot, x.checkLogEnd, x.checkTables, checkHistory, x.trimPublication, x.startFeed} {
+	for _, step := range []func(context.Context) error{x.checkSlot, checkHistory, x.checkTables, x.trimPublication, x.startFeed} {
 		if err := step(env.Context); err != nil {
 			x.Close()
 			return nil, err
@@ -97,16 +95,6 @@ func (x *stream) checkSlot(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-// checkLogEnd is needed because START_REPLICATION accepts a position in the future, and omits the changes up to it.
-func (x *stream) checkLogEnd(ctx context.Context) error {
-	row, err := x.side.row(ctx, 1, fmt.Sprintf("SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn() < '%v' END", x.position))
-	if err == nil && row[0] == "t" {
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the log of the source ends before position %v, as it does after a restore", x.position).
-			WithHint("Copy the tables again with datapunk.resync_pipeline.")
-	}
-	return err
 }
 
 // trimPublication removes the tables that are no longer followed. It also has partitions published as themselves, since otherwise
@@ -163,9 +151,6 @@ func (x *stream) checkTables(ctx context.Context) (err error) {
 
 // remember has a table's definition stored with the next position.
 func (x *stream) remember(t *followed) {
-	if t.table.Index == x.witnessTable {
-		t.Witness = x.witness
-	}
 	if i, state := t.table.Index, t.encode(); state != x.request.Tables[i].State && !t.request.Skip {
 		x.request.Tables[i].State, x.states[i] = state, state
 	}

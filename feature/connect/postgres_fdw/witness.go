@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -14,48 +15,69 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/replication/logicalrep"
-	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
 
-// witness is the last transaction with changes before the stream's position. If XID is 0, it only says that there is none from
-// Commit on. It is stored in the state of the first table that is not being copied.
+// witness is the last transaction with changes before a position. If XID is 0, it only says that there is none from Commit on.
 type witness struct {
 	Commit kv.Position
 	XID    uint32
 	Time   int64
 }
 
-func storedWitness(tables []fdw.ChangeTable, position kv.Position) witness {
-	for _, t := range tables {
-		var state struct{ Witness witness }
-		if json.Unmarshal([]byte(t.State), &state) == nil && state.Witness.Commit != 0 {
-			return state.Witness
-		}
-	}
-	return witness{Commit: position}
+// history is the fdw.LogState.State. Its position differs from the stream's after datapunk.replay_pipeline.
+type history struct {
+	Witness  witness
+	Position kv.Position
 }
 
-// checkHistory detects a PostgreSQL server that was restored from a copy of its files. Such a server shares the original's log up to
-// its slot's confirmed position. A crash also moves that back, so the rest is decoded again and compared with the witness.
+func (h history) encode() string {
+	text, _ := json.Marshal(h) // every field has an encoding
+	return string(text)
+}
+
+func errRestored(format string, position kv.Position) error {
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, format+", as it does after a restore", position).
+		WithHint("Copy all tables again with datapunk.resync_pipeline.")
+}
+
+// checkHistory detects a server that was restored from a copy of its files, and sets the stream's witness. Such a server shares the
+// original's log up to its slot's confirmed position. A crash also moves that back, so the rest is decoded again and compared.
 func (x *stream) checkHistory(env *function.Env) error {
 	ctx := env.Context
-	if !x.tables[0].Versioned || x.witness.Commit >= x.position {
-		return nil
+	var applied history
+	if json.Unmarshal([]byte(x.request.Log.State), &applied) != nil { // there is none
+		applied = history{witness{Commit: x.position}, x.position}
+	}
+	end := max(applied.Position, x.position)
+	if err := x.checkLogEnd(ctx, end); err != nil {
+		return err
 	}
 	confirmed, err := x.confirmedPosition(ctx)
-	if err != nil || confirmed >= x.position {
+	if err != nil {
 		return err
 	}
-	replay := &stream{host: x.host, request: x.request, position: x.witness.Commit} // it acknowledges nothing until the logs agree
-	if replay.connection, err = dialSource(env, x.request, true); err != nil {
-		return err
+	if origin, unknown := parseLSN(x.request.Log.Origin); unknown == nil && confirmed < origin {
+		return errRestored("the slot of the source dates from before the copy at position %v", origin)
 	}
-	err = x.compareHistory(ctx, replay)
-	if replay.connection.Close(); err != nil {
-		return err
+	if x.witness = applied.Witness; confirmed < end && x.witness.Commit < end {
+		err = x.decodeAgain(env, applied)
+	} else if applied.Position < x.position { // the skipped transactions cannot be read
+		x.witness = witness{Commit: x.position}
 	}
-	return x.checkSlot(ctx)
+	if x.witness.Commit >= x.position {
+		x.witness = witness{Commit: x.position}
+	}
+	return err
+}
+
+// checkLogEnd is needed because START_REPLICATION accepts a position in the future, and omits the changes up to it.
+func (x *stream) checkLogEnd(ctx context.Context, position kv.Position) error {
+	row, err := x.side.row(ctx, 1, fmt.Sprintf("SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_insert_lsn() < '%v' END", position))
+	if err == nil && row[0] == "t" {
+		return errRestored("the log of the source ends before position %v", position)
+	}
+	return err
 }
 
 func (x *stream) confirmedPosition(ctx context.Context) (kv.Position, error) {
@@ -66,8 +88,21 @@ func (x *stream) confirmedPosition(ctx context.Context) (kv.Position, error) {
 	return parseLSN(row[0])
 }
 
-func (x *stream) compareHistory(ctx context.Context, replay *stream) error {
-	if err := replay.startFeed(ctx); err != nil {
+// decodeAgain runs compareHistory on a connection of its own.
+func (x *stream) decodeAgain(env *function.Env, applied history) (err error) {
+	again := &stream{host: x.host, request: x.request, position: applied.Witness.Commit} // it acknowledges nothing until the logs agree
+	if again.connection, err = dialSource(env, x.request, true); err != nil {
+		return err
+	}
+	err = x.compareHistory(env.Context, again, applied)
+	if again.connection.Close(); err != nil {
+		return err
+	}
+	return x.checkSlot(env.Context)
+}
+
+func (x *stream) compareHistory(ctx context.Context, again *stream, applied history) error {
+	if err := again.startFeed(ctx); err != nil {
 		return err
 	}
 	confirmed, err := x.confirmedPosition(ctx) // an earlier sender can no longer advance it
@@ -75,16 +110,22 @@ func (x *stream) compareHistory(ctx context.Context, replay *stream) error {
 		return err
 	}
 	var want witness
-	if x.witness.XID != 0 && x.witness.Commit >= confirmed {
-		want = x.witness
+	if applied.Witness.XID != 0 && applied.Witness.Commit >= confirmed {
+		want = applied.Witness
 	}
-	if got, err := replay.lastBefore(ctx, x.position); err != nil || got != want {
-		return cmp.Or[error](err, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState,
-			"the log of the source has other transactions before position %v than were applied, as it does after a restore", x.position).
-			WithHint("Copy all tables again with datapunk.resync_pipeline."))
+	if got, err := again.lastBefore(ctx, applied.Position); err != nil || got != want {
+		return cmp.Or(err, errRestored("the log of the source has other transactions before position %v than were applied", applied.Position))
 	}
-	replay.acknowledged = x.position
-	return replay.sendStatus(ctx)
+	skipped, err := again.lastBefore(ctx, x.position)
+	if err != nil {
+		return err
+	} else if skipped != want {
+		x.witness = skipped
+	} else if confirmed > applied.Position {
+		x.witness = witness{Commit: confirmed}
+	}
+	again.acknowledged = x.position
+	return again.sendStatus(ctx)
 }
 
 // lastBefore reads the feed up to a position, and returns its last transaction with changes, if there is one.
