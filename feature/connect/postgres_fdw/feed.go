@@ -28,6 +28,7 @@ type feed struct {
 	inTransaction bool
 	current       witness // the transaction that has begun last
 	witness       witness
+	earlier       *history      // see history.Earlier
 	silence       time.Duration // for how long the server has not answered
 }
 
@@ -125,7 +126,7 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 			x.position = x.until
 		}
 		batch.Position, batch.LagUnit = x.position.String(), "seconds"
-		batch.LogState = history{x.witness, x.position}.encode()
+		batch.LogState = x.history().encode()
 		batch.States, x.states = x.states, map[int]string{}
 		err = x.checkEvidence()
 	}

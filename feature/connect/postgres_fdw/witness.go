@@ -29,6 +29,18 @@ type witness struct {
 type history struct {
 	Witness  witness
 	Position kv.Position
+	// Earlier is the history before transactions that the slot no longer had. It is kept until there is a later transaction.
+	Earlier *history `json:",omitempty"`
+}
+
+// start is where the log has to be read from for a comparison.
+func (h history) start() kv.Position { return cmp.Or(h.Earlier, &h).Witness.Commit }
+
+func (x *stream) history() history {
+	if x.witness.XID != 0 {
+		x.earlier = nil
+	}
+	return history{x.witness, x.position, x.earlier}
 }
 
 func (h history) encode() string {
@@ -47,7 +59,7 @@ func (x *stream) checkHistory(env *function.Env) error {
 	ctx := env.Context
 	var applied history
 	if json.Unmarshal([]byte(x.request.Log.State), &applied) != nil { // there is none
-		applied = history{witness{Commit: x.position}, x.position}
+		applied = history{Witness: witness{Commit: x.position}, Position: x.position}
 	}
 	end := max(applied.Position, x.position)
 	if err := x.checkLogEnd(ctx, end); err != nil {
@@ -60,13 +72,18 @@ func (x *stream) checkHistory(env *function.Env) error {
 	if origin, unknown := parseLSN(x.request.Log.Origin); unknown == nil && confirmed < origin {
 		return errRestored("the slot of the source dates from before the copy at position %v", origin)
 	}
-	if x.witness = applied.Witness; confirmed < end && x.witness.Commit < end {
+	if x.witness = applied.Witness; confirmed < end && applied.start() < end {
 		err = x.decodeAgain(env, applied)
 	} else if applied.Position < x.position { // the skipped transactions cannot be read
 		x.witness = witness{Commit: x.position}
 	}
 	if x.witness.Commit >= x.position {
 		x.witness = witness{Commit: x.position}
+	}
+	if x.earlier = applied.Earlier; x.earlier == nil && x.witness.Commit > applied.Witness.Commit {
+		x.earlier = &applied
+	} else if x.earlier != nil && x.earlier.Position > x.position {
+		x.earlier = nil
 	}
 	return err
 }
@@ -90,7 +107,7 @@ func (x *stream) confirmedPosition(ctx context.Context) (kv.Position, error) {
 
 // decodeAgain runs compareHistory on a connection of its own.
 func (x *stream) decodeAgain(env *function.Env, applied history) (err error) {
-	again := &stream{host: x.host, request: x.request, position: applied.Witness.Commit} // it acknowledges nothing until the logs agree
+	again := &stream{host: x.host, request: x.request, position: applied.start()} // it acknowledges nothing until the logs agree
 	if again.connection, err = dialSource(env, x.request, true); err != nil {
 		return err
 	}
@@ -109,23 +126,40 @@ func (x *stream) compareHistory(ctx context.Context, again *stream, applied hist
 	if err != nil {
 		return err
 	}
-	var want witness
-	if applied.Witness.XID != 0 && applied.Witness.Commit >= confirmed {
-		want = applied.Witness
+	if err := again.expect(ctx, applied, confirmed); err != nil {
+		return err
 	}
-	if got, err := again.lastBefore(ctx, applied.Position); err != nil || got != want {
-		return cmp.Or(err, errRestored("the log of the source has other transactions before position %v than were applied", applied.Position))
-	}
+	last := again.witness
 	skipped, err := again.lastBefore(ctx, x.position)
 	if err != nil {
 		return err
-	} else if skipped != want {
+	} else if skipped != last {
 		x.witness = skipped
 	} else if confirmed > applied.Position {
 		x.witness = witness{Commit: confirmed}
 	}
 	again.acknowledged = x.position
 	return again.sendStatus(ctx)
+}
+
+// expect reads the feed up to the position of a history, and fails unless they agree from the slot's confirmed position on.
+func (x *stream) expect(ctx context.Context, h history, confirmed kv.Position) error {
+	if h.Earlier != nil {
+		if err := x.expect(ctx, *h.Earlier, confirmed); err != nil {
+			return err
+		} else if _, err := x.lastBefore(ctx, h.Witness.Commit); err != nil {
+			return err
+		}
+		x.witness = witness{}
+	}
+	var want witness
+	if h.Witness.XID != 0 && h.Witness.Commit >= confirmed {
+		want = h.Witness
+	}
+	if got, err := x.lastBefore(ctx, h.Position); err != nil || got != want {
+		return cmp.Or(err, errRestored("the log of the source has other transactions before position %v than were applied", h.Position))
+	}
+	return nil
 }
 
 // lastBefore reads the feed up to a position, and returns its last transaction with changes, if there is one.

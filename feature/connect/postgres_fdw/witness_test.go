@@ -83,6 +83,26 @@ func checkRestores(t *testing.T, source restorable) {
 		verified(t, n)
 	}
 
+	// A replay to a slot that was advanced keeps the last applied transaction, and a crash after it is no restore.
+	restart(backUp, "INSERT INTO b VALUES (-8)", "")
+	verified(t, n)
+	for range 2 {
+		n.Run("SELECT datapunk.pause_pipeline('p')")
+		n.Await("SELECT state FROM datapunk.jobs", "paused")
+		far.Await("SELECT count(*) FROM pg_replication_slots WHERE active", "0")
+		far.Run("INSERT INTO b VALUES (-9)")
+		far.Run("DELETE FROM b WHERE id = -9")
+		end := far.Run("SELECT (pg_replication_slot_advance(slot_name, pg_current_wal_lsn())).end_lsn FROM pg_replication_slots")
+		n.Run("SELECT datapunk.replay_pipeline('p', '" + end + "'), datapunk.resume_pipeline('p')")
+		verified(t, n)
+	}
+	restart(func() {}, advance, "")
+	verified(t, n)
+	restart(restore, strings.Repeat(advance, 30), "") // a restart of Datapunk also advances its log
+	n.AwaitFailure("has other transactions")
+	n.Run("SELECT datapunk.resync_pipeline('p')")
+	verified(t, n)
+
 	// A replay that skips a transaction is no restore, not even when a crash has moved the slot back.
 	n.Run("SELECT datapunk.pause_pipeline('p')")
 	n.Await("SELECT state FROM datapunk.jobs", "paused")
