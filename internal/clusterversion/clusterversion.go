@@ -24,9 +24,11 @@ const (
 	OrdersByInsertion Version = 8
 	// AccountsRecords: its pipelines keep a ledger, know files by their content, and carry several tables.
 	AccountsRecords Version = 9
+	// CompressesTables: it reads rows that exist only in column segments, and stores the buckets of continuous aggregates.
+	CompressesTables Version = 10
 
 	// Current is the version of this binary.
-	Current = AccountsRecords
+	Current = CompressesTables
 )
 
 // Status is what one node knows of its cluster.
