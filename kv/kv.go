@@ -129,6 +129,9 @@ type DB interface {
 	// Fate tells how a transaction ended.
 	Fate(XID) Fate
 
+	// Decoder returns what reads compressed storages, or nil.
+	Decoder() Decoder
+
 	// Stream is the commits in their order; nil if the store keeps none.
 	Stream() Stream
 
@@ -316,6 +319,7 @@ type Txn interface {
 	// NewLoad fills a storage created by this transaction, past the buffer:
 	// sorted runs ingested into the store.
 	NewLoad(StorageID) Load
+	NewSorter() Sorter
 	// Fresh reports, once, that a NewLoad of a storage is equivalent to a Put of each row: the transaction has created it since
 	// its last savepoint and not written to it, and of the views opened since, only the caller's is still open.
 	Fresh(StorageID) bool

@@ -209,6 +209,8 @@ func (m *memory) Image(string) error { return errors.ErrUnsupported }
 // Stream is nil: this store keeps none.
 func (m *memory) Stream() kv.Stream { return nil }
 
+func (m *memory) Decoder() kv.Decoder { return nil }
+
 func (m *memory) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

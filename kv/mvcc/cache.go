@@ -543,7 +543,7 @@ func (c *Cache) Garbage(dst []Stored, key []byte, safe kv.Timestamp, retention *
 			switch flags := recordFlags(r); {
 			case flags&unresolved != 0:
 				all = false
-			case recordTS(r) == Inherited && retention.IsFork(storageOf(key)):
+			case recordTS(r) == Inherited && retention.Inherits(storageOf(key)):
 			case retention.Moments(storageOf(key)).Needs(recordTS(r), successor):
 			case flags&provisional != 0:
 				dst = append(dst, Stored{recordTS(r), store.Provisional})

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 
@@ -12,7 +13,34 @@ import (
 )
 
 // A fork is an overlay: its own versions, tombstones included, hide the rows that its parent had at the fork's origin.
-// Readers get those rows under the fork's keys, as versions with the timestamp Inherited.
+// Readers get those rows under the fork's keys, as versions with the timestamp Inherited. A compressed storage is an overlay on its segments.
+
+// base iterates over the rows below an overlay.
+type base interface {
+	Next() (bool, error)
+	Row() (key []byte, row *Found)
+	Fill(b *kv.Batch, limit int) (end bool, err error)
+	Again(kv.Span)
+	SeekAfter(key []byte)
+	Passed() int
+	UpdateMeter()
+	Close() error
+	setContext(context.Context)
+}
+
+func (i *Iter) setContext(ctx context.Context) { i.Context = ctx }
+
+// openBase returns the base of a span in a storage that Inherits, and the storage that its keys have.
+func (r *Reader) openBase(span kv.Span, reverse bool) (base, kv.StorageID, error) {
+	id := storageOf(span.Start)
+	if s := r.Retention.Segments(id); s != nil {
+		it, err := newSegmentIter(s, span, reverse)
+		return it, id, err
+	}
+	origin, _ := r.Retention.Origin(id)
+	it, err := r.NewIter(rekeySpan(span, origin.Storage), Sight{Snapshot: origin.At}, reverse)
+	return it, origin.Storage, err
+}
 
 // Rekey appends a key with another storage id.
 func Rekey(dst, key []byte, id kv.StorageID) []byte {
@@ -28,8 +56,11 @@ func rekeySpan(span kv.Span, id kv.StorageID) kv.Span {
 	return out
 }
 
-// GetInherited returns the row that the parent of a key's storage has. It finds nothing if the storage is no fork.
+// GetInherited returns the row that the parent or the segments of a key's storage have, if it has either.
 func (r *Reader) GetInherited(key []byte) (Found, error) {
+	if s := r.Retention.Segments(storageOf(key)); s != nil {
+		return getCompressed(s, key)
+	}
 	origin, ok := r.Retention.Origin(storageOf(key))
 	if !ok {
 		return Found{}, nil
@@ -41,8 +72,8 @@ func (r *Reader) GetInherited(key []byte) (Found, error) {
 	return Found{OK: true, Value: f.Value, TS: Inherited}, nil
 }
 
-// inheritedBehind is Behind for a fork. It gives the inherited rows of which the fork has no version.
-func (r *Reader) inheritedBehind(key []byte, origin Point, most int, add func([]byte, Version, kv.Timestamp) bool) (passed int, err error) {
+// inheritedBehind is Behind for an overlay. It gives the inherited rows of which that has no version.
+func (r *Reader) inheritedBehind(key []byte, most int, add func([]byte, Version, kv.Timestamp) bool) (passed int, err error) {
 	id := storageOf(key)
 	span := kv.Span{Start: append(bytes.Clone(key), 0), End: NextStorage(key)}
 	own, err := r.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
@@ -51,7 +82,7 @@ func (r *Reader) inheritedBehind(key []byte, origin Point, most int, add func([]
 		return 0, store.Wrap("open iterator", err)
 	}
 	defer func() { err = errors.Join(err, store.WrapRead(id, own.Close())) }()
-	base, err := r.NewIter(rekeySpan(span, origin.Storage), Sight{Snapshot: origin.At}, false)
+	base, _, err := r.openBase(span, false)
 	if err != nil {
 		return 0, err
 	}
@@ -80,8 +111,20 @@ func (r *Reader) inheritedBehind(key []byte, origin Point, most int, add func([]
 	return base.Passed(), nil
 }
 
-// inheritedAfter lowers first, the result of After in a fork itself, to the first key of which an ancestor has a version.
-func (r *Reader) inheritedAfter(first, key []byte, origin Point) ([]byte, int, error) {
+// inheritedAfter lowers first, the result of After in an overlay itself, to the first key of its segments or its ancestors.
+func (r *Reader) inheritedAfter(first, key []byte) ([]byte, int, error) {
+	if s := r.Retention.Segments(storageOf(key)); s != nil {
+		it, err := newSegmentIter(s, kv.Span{Start: key, End: first}, false)
+		if err != nil {
+			return nil, 0, err
+		}
+		_, found, err := it.nextKey()
+		if found {
+			first = append(first[:0], it.key...)
+		}
+		return first, 0, err
+	}
+	origin, _ := r.Retention.Origin(storageOf(key))
 	span := rekeySpan(kv.Span{Start: key, End: first}, origin.Storage)
 	found, passed, err := r.After(nil, span.Start, span.End)
 	if err == nil && !bytes.Equal(found, span.End) {
@@ -90,9 +133,10 @@ func (r *Reader) inheritedAfter(first, key []byte, origin Point) ([]byte, int, e
 	return first, passed, err
 }
 
-// overlay is the state of an Iter that merges a fork with its parent.
+// overlay is the state of an Iter that merges a storage with its base.
 type overlay struct {
-	parent         *Iter
+	parent         base
+	storage        kv.StorageID // of the parent's keys
 	own, inherited mergeInput
 	key            []byte // of the inherited row, in the fork
 }
@@ -104,11 +148,11 @@ type mergeInput struct {
 	row      Found
 }
 
-// openOverlay makes a new iterator over a fork give the inherited rows too.
-func (i *Iter) openOverlay(span kv.Span, origin Point) error {
-	parent, err := i.r.NewIter(rekeySpan(span, origin.Storage), Sight{Snapshot: origin.At}, i.reverse)
+// openOverlay makes a new iterator give the inherited rows too.
+func (i *Iter) openOverlay(span kv.Span) error {
+	parent, storage, err := i.r.openBase(span, i.reverse)
 	if err == nil {
-		i.overlay, i.tombstones = &overlay{parent: parent}, true
+		i.overlay, i.tombstones = &overlay{parent: parent, storage: storage}, true
 	}
 	return err
 }
@@ -125,16 +169,17 @@ func (i *Iter) advance() (err error) {
 		o.own.read, o.own.key, o.own.row = true, i.key, i.row
 	}
 	if !o.inherited.read {
-		o.parent.Context = i.Context
+		o.parent.setContext(i.Context)
 		if o.inherited.ok, err = o.parent.Next(); err != nil {
 			return err
 		}
-		o.inherited.read, o.inherited.key = true, o.parent.key
+		key, row := o.parent.Row()
+		o.inherited.read, o.inherited.key, o.inherited.row.Value = true, key, row.Value
 	}
 	return nil
 }
 
-// nextMerged is Next for a fork.
+// nextMerged is Next for an overlay.
 func (i *Iter) nextMerged() (bool, error) {
 	for o := i.overlay; ; {
 		if err := i.advance(); err != nil || !o.own.ok && !o.inherited.ok {
@@ -152,7 +197,7 @@ func (i *Iter) nextMerged() (bool, error) {
 		switch {
 		case order > 0:
 			o.key = Rekey(o.key[:0], o.inherited.key, i.storage)
-			i.key, i.row = o.key, Found{OK: true, Value: o.parent.row.Value, TS: Inherited}
+			i.key, i.row = o.key, Found{OK: true, Value: o.inherited.row.Value, TS: Inherited}
 			return true, nil
 		case o.own.row.Flags&Deleted == 0:
 			i.key, i.row = o.own.key, o.own.row
@@ -161,14 +206,14 @@ func (i *Iter) nextMerged() (bool, error) {
 	}
 }
 
-// fillMerged is Fill for a fork. Past the fork's last own key it uses the parent's fast path.
+// fillMerged is Fill for an overlay. Past its last own key it uses the parent's fast path.
 func (i *Iter) fillMerged(b *kv.Batch, limit int) (end bool, err error) {
 	o := i.overlay
 	for !b.Full(limit) {
 		if o.own.read && !o.own.ok && !o.inherited.read {
 			first := len(b.Keys)
 			rows := b.Len()
-			o.parent.Context = i.Context
+			o.parent.setContext(i.Context)
 			end, err = o.parent.Fill(b, limit)
 			for _, next := range b.KeyEnds[rows:] {
 				binary.BigEndian.PutUint32(b.Keys[first:], uint32(i.storage))
@@ -188,8 +233,8 @@ func (i *Iter) fillMerged(b *kv.Batch, limit int) (end bool, err error) {
 	return false, nil
 }
 
-// CanMove reports whether Again accepts a span. An iterator cannot move into or out of a fork.
+// CanMove reports whether Again accepts a span. An iterator cannot move into or out of an overlay.
 func (i *Iter) CanMove(span kv.Span) bool {
 	id := storageOf(span.Start)
-	return id == i.storage || i.overlay == nil && !i.r.Retention.IsFork(id)
+	return id == i.storage || i.overlay == nil && !i.compressed && !i.r.Retention.Inherits(id)
 }

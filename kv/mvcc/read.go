@@ -195,7 +195,7 @@ func (r *Reader) floor(it *pebble.Iterator, id kv.StorageID, at kv.Timestamp) kv
 		if older, _, _ := store.Version(it.Key()); passed && r.Retention.Moments(id).Needs(older, at) {
 			return 0
 		}
-	} else if it.Error() == nil && (passed || !r.Retention.IsFork(id)) {
+	} else if it.Error() == nil && (passed || !r.Retention.Inherits(id)) {
 		return 0
 	}
 	return at
@@ -208,8 +208,8 @@ func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, fl
 	if err := r.Store.Failed(); err != nil {
 		return 0, err
 	}
-	if origin, ok := r.Retention.Origin(storageOf(key)); ok {
-		return r.inheritedBehind(key, origin, most, add)
+	if r.Retention.Inherits(storageOf(key)) {
+		return r.inheritedBehind(key, most, add)
 	}
 	it, err := r.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
 		LowerBound: store.AppendBare(nil, key), UpperBound: store.AppendBare(nil, NextStorage(key))})
@@ -302,8 +302,8 @@ func (r *Reader) After(dst, key, end []byte) (first []byte, passed int, err erro
 		dst = append(dst, end...)
 	}
 	passed, err = steps(it), store.WrapRead(storageOf(key), it.Close())
-	if origin, ok := r.Retention.Origin(storageOf(key)); ok && err == nil {
-		dst, more, err := r.inheritedAfter(dst, key, origin)
+	if err == nil && r.Retention.Inherits(storageOf(key)) {
+		dst, more, err := r.inheritedAfter(dst, key)
 		return dst, passed + more, err
 	}
 	return dst, passed, err
@@ -336,7 +336,8 @@ type Iter struct {
 
 	since      kv.Timestamp // only what is newer, deleted rows too; 0: all that is there
 	tombstones bool         // nextOwn stops at them
-	overlay    *overlay     // of a fork, unless since is set
+	overlay    *overlay     // of a storage that inherits, unless since is set
+	compressed bool         // the bounds leave out the storage's segments
 
 	// Context, if not nil, ends a move that passes many dead versions.
 	Context context.Context
@@ -394,13 +395,14 @@ func (r *Reader) open(span kv.Span, sight Sight, reverse bool, since kv.Timestam
 		opts.PointKeyFilters = store.Between(since+1, All)
 	}
 	i := &Iter{r: r, sight: sight, reverse: reverse, since: since, tombstones: since != 0, storage: storageOf(span.Start)}
+	i.compressed = r.Retention.Segments(i.storage) != nil
 	opts.LowerBound, opts.UpperBound = i.encodeBounds(span)
 	var err error
 	if i.it, err = r.Store.NewIter(&opts); err != nil {
 		return nil, store.Wrap("open iterator", err)
 	}
-	if origin, ok := r.Retention.Origin(i.storage); ok && since == 0 {
-		if err := i.openOverlay(span, origin); err != nil {
+	if since == 0 && r.Retention.Inherits(i.storage) {
+		if err := i.openOverlay(span); err != nil {
 			return nil, errors.Join(err, i.Close())
 		}
 	}
@@ -409,6 +411,9 @@ func (r *Reader) open(span kv.Span, sight Sight, reverse bool, since kv.Timestam
 
 // encodeBounds returns bounds that are valid until the next call. Pebble copies them.
 func (i *Iter) encodeBounds(span kv.Span) (low, high []byte) {
+	if i.compressed {
+		span = belowSegments(span)
+	}
 	i.bounds = slices.Grow(i.bounds[:0], len(span.Start)+len(span.End)+2)
 	if span.Start != nil {
 		i.bounds = store.AppendBare(i.bounds, span.Start)
@@ -426,7 +431,7 @@ func (i *Iter) Again(span kv.Span) {
 	i.it.SetBounds(i.encodeBounds(span))
 	i.started, i.placed = false, false
 	if o := i.overlay; o != nil {
-		o.parent.Again(rekeySpan(span, o.parent.storage))
+		o.parent.Again(rekeySpan(span, o.storage))
 		o.restart()
 	}
 }
@@ -665,7 +670,7 @@ func (i *Iter) prev() (bool, error) {
 // SeekAfter puts the iterator behind a key in its direction, for the next Next.
 func (i *Iter) SeekAfter(key []byte) {
 	if o := i.overlay; o != nil {
-		o.parent.SeekAfter(Rekey(nil, key, o.parent.storage))
+		o.parent.SeekAfter(Rekey(nil, key, o.storage))
 		o.restart()
 	}
 	i.bare = store.AppendBare(i.bare[:0], key)

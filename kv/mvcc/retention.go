@@ -8,7 +8,7 @@ import (
 	"datapunk/kv"
 )
 
-// Inherited is the timestamp of the rows that a fork shares with its parent. Every snapshot sees it.
+// Inherited is the timestamp of the rows that a fork shares with its parent, and of those in segments. Every snapshot sees it.
 const Inherited kv.Timestamp = 1
 
 // Point is a storage at a timestamp.
@@ -17,7 +17,8 @@ type Point struct {
 	At      kv.Timestamp
 }
 
-// Retention records the points that pins and forks keep readable, and the origin of each fork. An overflow storage follows its owner.
+// Retention records the points that pins and forks keep readable, the origin of each fork, and the segments of each compressed
+// storage. An overflow storage has the points and the origin of its owner.
 //
 // Invariant: a point is retained before the horizon can pass it, or while it is retained already. Garbage collection therefore
 // has to read the horizon first.
@@ -25,6 +26,9 @@ type Retention struct {
 	used    atomic.Bool
 	origins sync.Map // kv.StorageID → Point
 	moments sync.Map // kv.StorageID → Moments
+
+	compressed atomic.Bool
+	segments   sync.Map // kv.StorageID → kv.Segments
 
 	mu struct {
 		sync.Mutex
@@ -64,10 +68,10 @@ func (r *Retention) Origin(id kv.StorageID) (p Point, ok bool) {
 	return p, ok
 }
 
-// IsFork reports whether a storage is a fork.
-func (r *Retention) IsFork(id kv.StorageID) bool {
+// Inherits reports whether a storage may have rows without a version of its own: it is a fork, or compressed.
+func (r *Retention) Inherits(id kv.StorageID) bool {
 	_, ok := r.Origin(id)
-	return ok
+	return ok || r.Segments(id) != nil
 }
 
 // SetOrigin makes a storage a fork of a retained point.

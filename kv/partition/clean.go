@@ -157,6 +157,9 @@ func (c *cleaner) key() (more bool, err error) {
 // removeTombstone removes the newest version of a key, unless it hides an inherited row. If it may hide a retained version, the
 // decision is left to removePending.
 func (c *cleaner) removeTombstone(version []byte, mayHide bool) error {
+	if c.set.Retention.Segments(storageOf(version)) != nil { // scans of its segments have to find every deletion
+		return nil
+	}
 	inherited, err := c.set.Reader.GetInherited(store.UserKey(version))
 	switch {
 	case err != nil || inherited.OK:

@@ -124,6 +124,8 @@ func RaiseCeilings(st *store.Store, newest kv.Timestamp, storages map[kv.Storage
 			if err := st.Set(storageKey(tagOverflow, id), nil, pebble.NoSync); err != nil {
 				return err
 			}
+		} else if err := restoreSegmentsRecord(st, id); err != nil {
+			return err
 		}
 	}
 	for tag, skip := range map[byte]uint64{tagTime: 1, tagXID: lostXIDs, tagStorage: lostStorages, tagLocal: lostStorages} {

@@ -22,7 +22,7 @@ func (s *Set) Dig(ctx context.Context, span kv.Span, minEntries int) error {
 	}
 	// Commits from here on are noted in d; the iterator sees those before.
 	found, err := s.findHoles(ctx, d, minEntries)
-	if err == nil && s.Retention.IsFork(storageOf(span.Start)) {
+	if err == nil && s.Retention.Inherits(storageOf(span.Start)) {
 		for _, x := range found {
 			err = errors.Join(err, s.endAtInherited(ctx, x))
 		}
@@ -97,7 +97,7 @@ func (s *Set) eachGap(ctx context.Context, it *pebble.Iterator, span kv.Span, re
 	return nil
 }
 
-// endAtInherited lowers the end of a new hole in a fork to the first inherited row.
+// endAtInherited lowers the end of a new hole in an overlay to the first inherited row.
 func (s *Set) endAtInherited(ctx context.Context, x *hole) error {
 	it, err := s.Reader.NewIter(x.Span, mvcc.Sight{Snapshot: max(x.since, s.Slots.Safe())}, false)
 	if err != nil {

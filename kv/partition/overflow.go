@@ -108,7 +108,7 @@ func (s *Set) purge(tag byte, ids []kv.StorageID) error {
 	overflows := s.takeOverflows(ids)
 	defer func() { s.freed.add(s.clock.Now(), storageSpans(slices.Concat(ids, overflows))...) }()
 	return s.write(func(b *pebble.Batch) error {
-		if err := errors.Join(removeStorages(b, tag, ids), s.release(b, ids)); err != nil {
+		if err := errors.Join(removeStorages(b, tag, ids), s.release(b, ids), s.detachSegments(b, ids)); err != nil {
 			return err
 		}
 		return removeStorages(b, tagOverflow, overflows)

@@ -48,6 +48,7 @@ const (
 	tagOverflow = 'o' // overflow storages in use
 	tagUndo     = 'u' // what a leader's commits have replaced
 	tagRetainer = 'h' // pins and forks
+	tagSegments = 'z' // compressed storages
 	// Package stream has 'l'.
 )
 
@@ -76,6 +77,7 @@ type Set struct {
 	Runs      *mvcc.Runs
 	Reader    mvcc.Reader
 	Retention mvcc.Retention
+	decoder   kv.Decoder
 	Stream    *stream.Stream
 	clock     clock.Clock
 	table     atomic.Pointer[router.Table[*Partition]]
@@ -130,6 +132,7 @@ type Set struct {
 
 // Options of a set.
 type Options struct {
+	Decoder       kv.Decoder // or nil
 	Store         *store.Store
 	Clock         clock.Clock
 	RowCacheBytes int64
@@ -140,7 +143,7 @@ type Options struct {
 
 // Open reads the node's own keys and cleans up after a crash.
 func Open(o Options) (*Set, error) {
-	s := &Set{Store: o.Store, clock: o.Clock, cacheBytes: o.RowCacheBytes, Runs: mvcc.NewRuns()}
+	s := &Set{Store: o.Store, clock: o.Clock, decoder: o.Decoder, cacheBytes: o.RowCacheBytes, Runs: mvcc.NewRuns()}
 	ceiling, err := s.readMeta(tagTime)
 	if err != nil {
 		return nil, err
@@ -172,6 +175,9 @@ func Open(o Options) (*Set, error) {
 		return nil, err
 	}
 	if err := s.recoverOverflows(); err != nil {
+		return nil, err
+	}
+	if err := s.recoverSegments(); err != nil {
 		return nil, err
 	}
 	if err := s.recoverRetainers(); err != nil {

@@ -140,7 +140,7 @@ func (s *Set) Dead(id kv.StorageID) int64 { return s.trash.count(id) + s.worn.co
 // Noticed is told by a scan that it passed more dead versions than rows in a span of one storage.
 func (s *Set) Noticed(span kv.Span) {
 	w, id, now := &s.worn, storageOf(span.Start), s.clock.Now()
-	if s.Retention.Moments(id) != nil || s.Retention.IsFork(id) { // those versions are likely to stay
+	if s.Retention.Moments(id) != nil || s.Retention.Inherits(id) { // those versions are likely to stay
 		return
 	}
 	w.Lock()

@@ -36,8 +36,10 @@ const (
 	FormatGatedCatalog = 6
 	// FormatInsertionOrder adds tables in insertion order, whose primary keys older programs would not merge or replicate correctly.
 	FormatInsertionOrder = 7
+	// FormatCompression adds compressed storages.
+	FormatCompression = 8
 	// FormatVersion is the latest.
-	FormatVersion = FormatInsertionOrder
+	FormatVersion = FormatCompression
 )
 
 func exists(fs vfs.FS, path string) bool {

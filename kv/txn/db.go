@@ -72,6 +72,8 @@ type Options struct {
 	// Waiting, if not nil, is given what makes images while Join waits for the log, and nil when that is over. The log may not
 	// get on before another member has an image.
 	Waiting func(image func(dir string) error)
+	// Decoder reads compressed storages. It must not serve another store.
+	Decoder kv.Decoder
 	Logger  store.Logger
 	OnFlush func(kv.Flush) // see store.Options
 	// OnFatal is called once when a write or sync failed: the process should end.
@@ -138,7 +140,7 @@ func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
 		err = partition.Leave(st)
 	}
 	if err == nil {
-		db.set, err = partition.Open(partition.Options{Store: st, Clock: o.Clock, RowCacheBytes: o.RowCacheBytes, Follows: o.Member, End: db.rejoined.End})
+		db.set, err = partition.Open(partition.Options{Store: st, Clock: o.Clock, Decoder: o.Decoder, RowCacheBytes: o.RowCacheBytes, Follows: o.Member, End: db.rejoined.End})
 	}
 	if err != nil {
 		_ = st.Close()
@@ -161,6 +163,9 @@ func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
 	go db.reclaim()
 	return db, nil
 }
+
+// Decoder implements kv.DB.
+func (db *DB) Decoder() kv.Decoder { return db.opts.Decoder }
 
 // lockFile makes a file for the row locks of a large transaction.
 func (db *DB) lockFile() (lock.File, error) {

@@ -28,6 +28,7 @@ type load struct {
 	sorting  *sorting
 	squeezed bool
 	streamed bool
+	segments bool // it has a kv.DirectoryKey
 	redone   bool // it repeats a commit, in which an earlier version may have accepted keys above store.MaxKey
 	over     bool
 	err      error
@@ -80,7 +81,7 @@ func (l *load) Add(ctx context.Context, key, value []byte, version kv.Timestamp)
 	if l.err != nil {
 		return l.err
 	}
-	if version == 0 {
+	if l.segments = l.segments || kv.IsDirectoryKey(key); version == 0 {
 		version = l.at
 	}
 	inOrder := l.last != nil || l.rows.len() == 0 && l.sorting == nil
@@ -128,6 +129,11 @@ func (l *load) leaveStraight() (err error) {
 func (l *load) Finish(ctx context.Context) error {
 	if l.err == nil && l.over {
 		l.err = kv.ErrClosed
+	}
+	if l.err == nil && l.segments {
+		if l.err = l.t.db().set.UseSegments(l.id); l.err == nil {
+			defer l.t.db().set.AttachSegments(l.id) // also after a failure, so that the rollback removes the record
+		}
 	}
 	if l.err == nil {
 		l.err = l.finish(ctx)

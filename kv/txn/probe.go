@@ -26,7 +26,7 @@ func (p *probing) lacks(t *txn, key []byte) (bool, error) {
 	if p.streak < probeAfter || t.pinned == 0 { // the end of the statement's view is that of the probe
 		return false, nil
 	}
-	if t.db().set.Retention.IsFork(kv.StorageID(binary.BigEndian.Uint32(key))) {
+	if t.db().set.Retention.Inherits(kv.StorageID(binary.BigEndian.Uint32(key))) {
 		return false, nil
 	}
 	if written := t.s.db.set.Written(key); p.probe == nil || written > p.writes {

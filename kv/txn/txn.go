@@ -42,6 +42,7 @@ type txn struct {
 	spilling spilling
 	fresh    map[kv.StorageID]uint32 // storages that are empty and newer than the last savepoint, with the command that created them
 	loads    []*load
+	sorters  []*sorter
 	loading  map[kv.StorageID]*load // the latest of each storage
 	cells    bool                   // a cell was changed, and the log not synced since
 	ids      []kv.StorageID
@@ -485,7 +486,10 @@ func (t *txn) end(f kv.Fate) {
 	t.open, t.xid, t.fixed, t.pinned, t.seen, t.base, t.cells = false, 0, 0, 0, 0, 0, false
 	clear(t.events)
 	t.events, t.runs, t.fresh, t.met = t.events[:0], t.runs[:0], nil, t.met[:0]
-	t.loads, t.loading, t.redone, t.also, t.stamps = t.loads[:0], nil, nil, nil, t.stamps[:0]
+	for _, s := range t.sorters {
+		s.Close()
+	}
+	t.sorters, t.loads, t.loading, t.redone, t.also, t.stamps = nil, t.loads[:0], nil, nil, nil, t.stamps[:0]
 	t.s.db.set.Slots.Leave(t.s.slot)
 }
 

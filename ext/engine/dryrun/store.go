@@ -51,6 +51,7 @@ func (*Store) Prepared() []kv.Prepared                   { return nil }
 func (*Store) Snapshots() map[kv.SessionID]kv.XID        { return nil }
 func (*Store) Touched() map[kv.StorageID]kv.Touched      { return nil }
 func (*Store) Metrics() kv.Metrics                       { return kv.Metrics{} }
+func (*Store) Decoder() kv.Decoder                       { return nil }
 func (*Store) ApproximateSize(kv.Span) int64             { return 0 }
 func (*Store) Dead(kv.StorageID) int64                   { return 0 }
 func (*Store) Checkpoint() error                         { return nil }
@@ -166,10 +167,17 @@ func (*txn) Decoded() bool                       { return false }
 func (*txn) Note([]byte, bool) error             { return nil }
 func (*txn) DropStorage(kv.StorageID)            {}
 func (*txn) NewLoad(kv.StorageID) kv.Load        { return load{} }
+func (*txn) NewSorter() kv.Sorter                { return sorter{} }
 func (*txn) Fresh(kv.StorageID) bool             { return false }
 func (*txn) HasOverflow(kv.StorageID) bool       { return false }
 func (*txn) CanOverflow(kv.StorageID) bool       { return true }
 func (*txn) NewValueID() kv.ValueID              { return kv.ValueID{} }
+
+type sorter struct{}
+
+func (sorter) Add(_, _ []byte) error        { return nil }
+func (sorter) Next() (_, _ []byte, _ error) { return nil, nil, nil }
+func (sorter) Close()                       {}
 
 // view does not record its scans: only sampling and the planner's estimates use it.
 type view struct{}

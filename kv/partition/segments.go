@@ -1,0 +1,71 @@
+package partition
+
+import (
+	"errors"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Each node lists its compressed storages under tagSegments, so that a start need not look into every storage.
+
+// UseSegments must be called before a load of segments is ingested. The record precedes that in the WAL.
+func (s *Set) UseSegments(id kv.StorageID) error {
+	if err := s.Store.UpgradeFormat(store.FormatCompression); err != nil {
+		return err
+	}
+	return s.write(func(b *pebble.Batch) error { return b.Set(storageKey(tagSegments, id), nil, nil) })
+}
+
+// AttachSegments makes a storage's segments visible to readers.
+func (s *Set) AttachSegments(id kv.StorageID) {
+	if s.decoder == nil {
+		s.Retention.SetSegments(id, undecodable{})
+	} else {
+		s.Retention.SetSegments(id, s.decoder.Attach(id, &s.Reader))
+	}
+}
+
+// undecodable keeps a store without a kv.Decoder from taking a compressed storage for an empty one.
+type undecodable struct{}
+
+func (undecodable) NewCursor() (kv.SegmentCursor, error) {
+	return nil, errors.New("kv: the store was opened without a decoder for compressed storages")
+}
+
+func (s *Set) recoverSegments() error {
+	return s.scanMeta(tagSegments, func(key, _ []byte) error {
+		s.AttachSegments(storageOf(key[len(key)-kv.StorageLen:]))
+		return s.Store.UpgradeFormat(store.FormatCompression) // of a salvaged copy
+	})
+}
+
+// detachSegments is for storages that a batch removes.
+func (s *Set) detachSegments(b *pebble.Batch, ids []kv.StorageID) error {
+	for _, id := range ids {
+		if !s.Retention.ForgetSegments(id) {
+			continue
+		}
+		if s.decoder != nil {
+			s.decoder.Detach(id)
+		}
+		if err := b.Delete(storageKey(tagSegments, id), nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreSegmentsRecord lists a storage of a salvaged store again if it has a directory.
+func restoreSegmentsRecord(st *store.Store, id kv.StorageID) error {
+	it, err := st.NewIter(nil)
+	if err != nil {
+		return err
+	}
+	if it.SeekPrefixGE(store.AppendBare(nil, kv.DirectoryKey(id))) {
+		err = st.Set(storageKey(tagSegments, id), nil, pebble.NoSync)
+	}
+	return errors.Join(err, it.Close())
+}

@@ -1,0 +1,52 @@
+package kv
+
+import "bytes"
+
+// A compressed storage has immutable segments below its rows (decision 073). They are values of the storage itself, under keys that
+// begin with 0xff, which no scan returns and ReadOverflow reads. A key without a version of its own has the value that the segments
+// give it, and deletions are kept as by DB.Remember. A Load makes its storage a compressed one
+// by adding the DirectoryKey.
+
+const directorySuffix = "\xffdirectory"
+
+// SegmentPrefix appends what the keys of a storage's segments begin with. The keys of its rows are below that.
+func SegmentPrefix(dst []byte, id StorageID) []byte { return append(StoragePrefix(dst, id), 0xff) }
+
+// DirectoryKey returns the key of the list of a storage's segments.
+func DirectoryKey(id StorageID) []byte { return append(StoragePrefix(nil, id), directorySuffix...) }
+
+// IsDirectoryKey reports whether a key is a DirectoryKey.
+func IsDirectoryKey(key []byte) bool {
+	return len(key) == StorageLen+len(directorySuffix) && bytes.HasSuffix(key, []byte(directorySuffix))
+}
+
+// Decoder reads the segments of one store, whose format kv does not know.
+type Decoder interface {
+	// Attach is called when a compressed storage is loaded, or found at a start. It must not read yet.
+	Attach(id StorageID, values OverflowReader) Segments
+	// Detach is called when the storage is removed.
+	Detach(id StorageID)
+}
+
+// Segments are the rows of a compressed storage, numbered from 0 in key order.
+type Segments interface {
+	NewCursor() (SegmentCursor, error)
+}
+
+// SegmentCursor reads Segments in one goroutine. Its keys lack the storage id, and its results are valid until its next call.
+type SegmentCursor interface {
+	Len() int64
+	// Search returns the number of rows before a key, and whether the next one has that key.
+	Search(key []byte) (row int64, found bool, err error)
+	AppendKey(dst []byte, row int64) ([]byte, error)
+	Value(row int64) ([]byte, error)
+}
+
+// Sorter is an external merge sort that stores nothing. Keys begin with one storage id. Its transaction's end closes it too.
+type Sorter interface {
+	// Add copies a row. It may not follow Next.
+	Add(key, value []byte) error
+	// Next returns the next row in key order, which is valid until the next call, or a nil key at the end.
+	Next() (key, value []byte, err error)
+	Close()
+}
