@@ -9,9 +9,9 @@ const (
 	InsertionOrder = "insertion"
 )
 
-// Organization returns the order in which a table with a primary key stores its rows.
+// Organization returns the order in which a table with a primary key stores its rows, unless they are compressed.
 func (r *Relation) Organization() string {
-	if r.ByInsertion {
+	if r.ByInsertion && !r.Reordered {
 		return InsertionOrder
 	}
 	return KeyOrder

@@ -87,6 +87,8 @@ type Relation struct {
 	OwnedInternally bool `json:"ownedinternally,omitempty"`
 	// ByInsertion says that a table's rows are stored by row number even if it has a primary key. Primary is then 0.
 	ByInsertion bool `json:"byinsertion,omitempty"`
+	// Reordered says that ByInsertion is set only because compression has sorted the rows otherwise than by their key.
+	Reordered bool `json:"reordered,omitempty"`
 	// Since is the commit that gave the relation its storage, Pending until then, if older
 	// versions of its rows are missing there; Before is where a table's are. They are kept
 	// in memory, since no snapshot outlives the server.

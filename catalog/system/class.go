@@ -293,9 +293,11 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 }
 
 // PortableOptions are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
-// incremental views, partitioning, organization and distribution stay, since a restored relation would otherwise behave differently.
+// incremental views, partitioning, compression, organization and distribution stay, since a restored relation would otherwise behave
+// differently.
 func PortableOptions(options []string) (out []string) {
 	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter,
+		desc.CompressedParameter, desc.SegmentByParameter, desc.OrderByParameter,
 		desc.OrganizationParameter, "datapunk.distribution_column", "datapunk.colocation", "datapunk.shard_count", "datapunk.reference"}
 	for _, o := range options {
 		name, _, _ := strings.Cut(o, "=")

@@ -26,7 +26,8 @@ func (x *Runner) BuildIndexes(old, r *desc.Relation, indexes []types.OID) error 
 }
 
 // fill reads the rows of from and loads the given indexes of to. With rows it also loads the table, with the changes applied and
-// with new row numbers in the order of reading: that of the index whose key prefix is order, or else storage order.
+// with new row numbers in the order of reading: that of the index whose key prefix is order, the layout of a compressed table, or else
+// storage order.
 // A conversion to insertion order keeps the numbers, which record that order.
 func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, how *Changes, order []byte) error {
 	snapshot := x.Writer.Snapshot()
@@ -49,8 +50,18 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 			b.load.Abandon()
 		}
 	}()
+	view, err := x.Txn.View(x.Context)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
 	if rows {
-		b := &builder{rel: to, primary: true, index: target.Primary, load: target.NewLoad(x.Txn)}
+		b := &builder{rel: to, primary: true, index: target.Primary}
+		if to.Compressed() {
+			b.load = target.NewCompressingLoad(x.Txn, view.Snapshot())
+		} else {
+			b.load = target.NewLoad(x.Txn)
+		}
 		if to.Primary != 0 {
 			b.rel = snapshot.Relation(to.Primary)
 		}
@@ -67,7 +78,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 				b.index = i
 			}
 		}
-		if b.load, err = x.newLoad(b.index); err != nil {
+		if b.load, err = x.newLoad(target, b.index); err != nil {
 			return err
 		}
 		builds = append(builds, b)
@@ -78,11 +89,6 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	if how == nil { // once, since a change of the search path for each row would invalidate cached plans
 		defer x.ForOwner(to.Owner)()
 	}
-	view, err := x.Txn.View(x.Context)
-	if err != nil {
-		return err
-	}
-	defer view.Close()
 	changed, err := x.converter(source, target, how, env)
 	if err != nil {
 		return err
@@ -92,7 +98,10 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	if at, found := slices.BinarySearch(numbers, numbering.Column); numbering.Column != 0 && !found {
 		numbers = slices.Insert(numbers, at, numbering.Column)
 	}
-	next, done := x.reader(source, order, numbers)
+	next, done, err := x.orderedReader(source, to, rows && how == nil, order, numbers)
+	if err != nil {
+		return err
+	}
 	// Expressions, large values, shards and ranked indexes use the transaction, which rules out a reader in another goroutine.
 	if how == nil && !x.Txn.HasOverflow(source.Storage()) && !distribution.Placed(x.Txn, from) &&
 		!slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && (b.entries.hasExprs || b.index.Ranked != nil) }) {
@@ -107,7 +116,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	var written, rowKey []byte
 	read, all := make([][]byte, 0, readRows), make([]int32, 0, readRows)
 	total, highest := 0, uint64(0)
-	keepsNumbers := to.ByInsertion && from.Primary != 0
+	keepsNumbers := to.ByInsertion && from.Primary != 0 && !to.Compressed()
 	for {
 		batch, err := next()
 		if err != nil {
@@ -198,6 +207,20 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 		}
 	}
 	return nil
+}
+
+// orderedReader sorts unchanged rows by the layout of a compressed table, unless an index or the primary key decides their order.
+func (x *Runner) orderedReader(source *table.Table, to *desc.Relation, unchanged bool, order []byte, columns []int16) (next func() (*kv.Batch, error), done func(), err error) {
+	if unchanged && order == nil && to.Primary == 0 && to.Compressed() {
+		layout, err := table.Layout(to, x.Writer.Snapshot())
+		if err != nil {
+			return nil, nil, err
+		} else if layout != nil {
+			return x.sortedReader(source, layout, columns)
+		}
+	}
+	next, done = x.reader(source, order, columns)
+	return next, done, nil
 }
 
 // finish completes the load and checks the constraints of the index.

@@ -20,11 +20,11 @@ func (x *Runner) RankedEnv() *ranked.Env {
 }
 
 // newLoad returns the load of an empty index.
-func (x *Runner) newLoad(index *table.Index) (kv.Load, error) {
+func (x *Runner) newLoad(t *table.Table, index *table.Index) (kv.Load, error) {
 	if index.Ranked != nil {
 		return index.Ranked.Build(x.RankedEnv(), x.Txn)
 	}
-	return x.Txn.NewLoad(kv.StorageID(index.Desc.Storage)), nil
+	return t.NewIndexLoad(x.Txn, index, t.Desc.Compressed()), nil
 }
 
 // ValidateRanked lets the method of a ranked index check its definition, and records in rel the text search configuration that it uses.

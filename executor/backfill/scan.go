@@ -8,6 +8,7 @@ import (
 	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/index/column"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
@@ -45,7 +46,30 @@ func (x *Runner) CopyStorage(source kv.Txn, from, to kv.StorageID) error {
 			return err
 		}
 	}
+	if forks := source.Forks(); distribution.MapOf(source).Rule(from) == nil && (forks == nil || forks.Depth(from) == 0) {
+		if compressed, err := x.copyCompressed(source, from, to); compressed || err != nil {
+			return err
+		}
+	}
 	return x.copyEntries(source, from, to)
+}
+
+// copyCompressed copies the segments of a storage, if it has any, and then the changes to them.
+func (x *Runner) copyCompressed(source kv.Txn, from, to kv.StorageID) (compressed bool, err error) {
+	load := x.Txn.NewLoad(to)
+	defer load.Abandon()
+	compressed, err = column.CopySegments(source, from, to, func(key, value []byte) error { return load.Add(x.Context, key, value, 0) })
+	if !compressed || err != nil {
+		return compressed, err
+	} else if err := load.Finish(x.Context); err != nil {
+		return true, err
+	}
+	return true, x.ForEach(source.LatestScan(from.Span(), kv.ScanOptions{Since: column.SinceCompression}), func(key, value []byte) error {
+		if key = append(kv.StoragePrefix(nil, to), key[kv.StorageLen:]...); len(value) == 0 {
+			return x.Txn.Delete(key, nil)
+		}
+		return x.Txn.Put(key, value)
+	})
 }
 
 func (x *Runner) copyEntries(source kv.Txn, from, to kv.StorageID) error {
@@ -87,15 +111,7 @@ func (x *Runner) reader(t *table.Table, order []byte, columns []int16) (next fun
 		prefix = order
 	}
 	scan := x.Txn.LatestScan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{})
-	var given int
-	var batches [readAhead + 2]kv.Batch // one is read, one is looked at, the others wait
-	for i := range batches {
-		batches[i].Expansion = t.Expansion(columns)
-	}
-	free := func() *kv.Batch {
-		given++
-		return &batches[given%len(batches)]
-	}
+	free := batchRing(t, columns)
 	if order == nil {
 		return func() (*kv.Batch, error) {
 			b := free()
@@ -130,6 +146,19 @@ func (x *Runner) reader(t *table.Table, order []byte, columns []int16) (next fun
 		}
 		return b, nil
 	}, scan.Close
+}
+
+// batchRing returns a function that hands out a reader's batches in turn.
+func batchRing(t *table.Table, columns []int16) func() *kv.Batch {
+	var given int
+	var batches [readAhead + 2]kv.Batch // one is read, one is looked at, the others wait
+	for i := range batches {
+		batches[i].Expansion = t.Expansion(columns)
+	}
+	return func() *kv.Batch {
+		given++
+		return &batches[given%len(batches)]
+	}
 }
 
 // prefetch runs a reader in a goroutine, up to readAhead batches ahead.

@@ -125,6 +125,9 @@ func strength(r *desc.Relation, a logical.Action) kv.Mode {
 			return slices.Contains(exclusiveOptions, name) || distribution.IsParameter(name) || isOrganization(name)
 		}
 		if r.Kind != desc.ViewKind && !slices.ContainsFunc(a.Options, exclusive) {
+			if slices.ContainsFunc(a.Options, isCompressed) {
+				return kv.ExclusiveMode
+			}
 			return kv.ShareUpdateExclusive
 		}
 	case *logical.SetMark:
@@ -279,10 +282,13 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 		if err := cmp.Or(invalid, err); err != nil {
 			return err
 		}
-		if err := x.applyDistribution(r); err != nil || !slices.ContainsFunc(a.Options, isOrganization) {
+		if err = x.applyDistribution(r); err == nil && slices.ContainsFunc(a.Options, isOrganization) {
+			err = x.applyOrganization(oid)
+		}
+		if err != nil || r.Index != nil {
 			return err
 		}
-		return x.applyOrganization(oid)
+		return x.applyCompression(r, a.Options)
 	case *logical.EnableTriggers:
 		return x.enableTriggers(r, a)
 	case *logical.SetMark:

@@ -92,7 +92,7 @@ func (x *Executor) partitionBy(r *desc.Relation, column string) error {
 	}
 	kept := []string{partition.GlobalParameter + "=on"}
 	for _, o := range r.Options {
-		if isOrganization(o) {
+		if isOrganization(o) || isLayout(o) {
 			kept = append(kept, o)
 		} else if !strings.HasPrefix(o, partition.ByParameter) && !distribution.IsParameter(o) {
 			x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", o)

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/executor/backfill"
+	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -254,9 +255,9 @@ func (x *Executor) dropColumn(r *desc.Relation, a *logical.DropColumn) error {
 }
 
 // removeColumn marks a column dropped, after what is made of it is gone.
-func (x *Executor) removeColumn(table types.OID, n int16) error {
+func (x *Executor) removeColumn(oid types.OID, n int16) error {
 	snapshot := x.Writer.Snapshot()
-	r := snapshot.Relation(table)
+	r := snapshot.Relation(oid)
 	if r == nil || r.Columns[n-1].Dropped {
 		return nil
 	}
@@ -289,6 +290,7 @@ func (x *Executor) removeColumn(table types.OID, n int16) error {
 	}
 	if err := x.change(r.OID, func(r *desc.Relation) {
 		c := &r.Columns[n-1]
+		r.Options = table.RenameInLayout(r.Options, c.Name, "")
 		// Its place in old rows stays, also when its type goes.
 		shape := x.Writer.Snapshot().Type(c.Type).Shape().OID
 		*c = desc.Column{Name: "........pg.dropped." + strconv.Itoa(int(n)) + "........", Type: shape, Mod: c.Mod, Dropped: true}

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/distribution"
+	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -125,5 +126,6 @@ func setColumnName(r *desc.Relation, column int16, name string) {
 		spec.Column = name
 		r.Options = spec.Apply(r.Options)
 	}
+	r.Options = table.RenameInLayout(r.Options, r.Columns[column-1].Name, name)
 	r.Columns[column-1].Name = name
 }

@@ -41,7 +41,11 @@ func (x *Executor) wantsInsertionOrder(r *desc.Relation) (bool, error) {
 func (x *Executor) applyOrganization(oid types.OID) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	byInsertion, err := x.wantsInsertionOrder(r)
-	if err == nil && byInsertion != r.ByInsertion {
+	switch {
+	case err != nil || byInsertion == (r.Organization() == desc.InsertionOrder):
+	case r.Reordered:
+		err = x.change(oid, func(r *desc.Relation) { r.Reordered = false })
+	default:
 		err = x.reorganize(r, byInsertion)
 	}
 	if err != nil || r.Partition == nil {
@@ -60,14 +64,18 @@ func (x *Executor) applyOrganization(oid types.OID) error {
 
 // reorganize converts a locked table. Without a primary key its rows are in insertion order either way.
 func (x *Executor) reorganize(old *desc.Relation, byInsertion bool) error {
-	r, key := old.Clone(), old.ImmediateKey()
-	r.ByInsertion, r.Primary = byInsertion, 0
-	if key == nil {
+	r := old.Clone()
+	if x.setOrganization(r, byInsertion); r.ImmediateKey() == nil {
 		return x.Writer.Put(x.Context, r)
 	}
-	if !byInsertion {
+	return x.backfill().Rewrite(old, r, nil, nil)
+}
+
+// setOrganization changes a descriptor that is about to be rewritten.
+func (x *Executor) setOrganization(r *desc.Relation, byInsertion bool) {
+	r.ByInsertion, r.Primary = byInsertion, 0
+	if key := r.ImmediateKey(); key != nil && !byInsertion {
 		r.Primary = key.Index
 		x.Txn.DropStorage(kv.StorageID(x.Writer.Snapshot().Relation(key.Index).Storage))
 	}
-	return x.backfill().Rewrite(old, r, nil, nil)
 }

@@ -95,6 +95,9 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 	if u.Temp {
 		r.Persistence, r.OnCommit = desc.Temp, u.OnCommit
 	}
+	if err := x.checkCompression(r); err != nil {
+		return err
+	}
 	space := u.Space
 	if space == 0 && u.Bound != nil {
 		space = u.Parents[0].Space

@@ -19,6 +19,8 @@ func Obstacle(c catalog.Snapshot, r *desc.Relation) string {
 		return "a relation that is not a table"
 	case r.Persistence == desc.Temp:
 		return "a temporary table"
+	case r.Compressed():
+		return "a compressed table"
 	case strings.EqualFold(partition.Parameter(r.Options, "datapunk.columnar"), "on"):
 		return "a columnar table"
 	case partition.Parameter(r.Options, "datapunk.cache_policy") != "":

@@ -23,6 +23,8 @@ type bulk struct {
 	rows    kv.Load
 	indexes []kv.Load
 	entry   index.Entry // the last one's memory
+
+	compressed bool
 }
 
 // mayLoad is the whole precondition of a bulk load: the table is new and empty, no row needs more than its own checks, and nothing
@@ -79,9 +81,15 @@ func mayRunQueries(e expr.Expr) bool {
 
 // startBulk opens the loads of the table and its indexes.
 func (w *Writer) startBulk() {
-	w.bulk = &bulk{rows: w.Table.NewLoad(w.env.Txn)}
+	txn := w.env.Txn
+	w.bulk = &bulk{compressed: w.Table.Desc.Compressed() && !txn.Decoded()} // logical decoding needs the rows in the stream
+	if w.bulk.compressed {
+		w.bulk.rows = w.Table.NewCompressingLoad(txn, w.env.View.Snapshot())
+	} else {
+		w.bulk.rows = w.Table.NewLoad(txn)
+	}
 	for _, x := range w.Table.Indexes {
-		w.bulk.indexes = append(w.bulk.indexes, w.env.Txn.NewLoad(kv.StorageID(x.Desc.Storage)))
+		w.bulk.indexes = append(w.bulk.indexes, w.Table.NewIndexLoad(txn, x, w.bulk.compressed))
 	}
 }
 
@@ -95,7 +103,11 @@ func (w *Writer) load(cols []*vector.Vector, i int, number uint64) error {
 	if err := w.mayIndex(); err != nil {
 		return err
 	}
-	if err := w.note(note.Inserted, w.bulk.rows.Add(ctx, w.buffer[:n], w.buffer[n:], 0)); err != nil {
+	err := w.bulk.rows.Add(ctx, w.buffer[:n], w.buffer[n:], 0)
+	if !w.bulk.compressed {
+		err = w.note(note.Inserted, err)
+	}
+	if err != nil {
 		return err
 	}
 	for k, x := range w.Table.Indexes {

@@ -25,7 +25,7 @@ func (c *pathChecker) firstDifference(ctx context.Context, scan *column.Scan, nu
 		if !slices.ContainsFunc(columns, func(v *vector.Vector) bool { return v.Type == types.JSONB }) {
 			return -1, nil
 		}
-		err := c.table.Segments[at].Forms(ctx, c.view, func(p column.Path, _ int, _ string) {
+		err := c.table.Forms(ctx, c.view, at, func(p column.Path, _ int, _ string) {
 			if p.Keys != nil && slices.Contains(numbers, int16(p.Column)) {
 				c.paths = append(c.paths, p)
 			}

@@ -48,6 +48,7 @@ type Admin interface {
 	RepairIndex(name string) error
 	Corruption() ([]ext.Row, error)
 	Segments(wanted func(column string) bool) ([]ext.Row, error)
+	Compression(relation types.OID) ([]ext.Row, error)
 }
 
 // Restore has the arguments of a point-in-time recovery.

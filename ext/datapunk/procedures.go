@@ -147,4 +147,23 @@ var functions = []ext.BuiltinFunction{{
 	Comment:    "Restores and applies the value that a setting had before a change. It needs the ALTER SYSTEM privilege on the setting.",
 	Parameters: []ext.Parameter{required("id", types.Int8, "The change in settings_history.")},
 	Impl:       ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, admin(s).RevertSetting(args.Int(0)) }),
+}, {
+	OID: 15514, Name: "compression", Grantee: ext.Public,
+	Comment:    "Describes the compressed rows of a table. It returns no row if there are none, or the current role may not read all rows.",
+	Parameters: []ext.Parameter{required("relation", ext.Regclass, "A table, a partition or a materialized view.")},
+	Columns: []ext.Column{
+		column("compressed_rows", types.Int8, "The number of rows in its segments."),
+		column("changed_rows", types.Int8, "The number of rows inserted, updated or deleted since, counted up to 100,000."),
+		column("table_bytes_before", types.Int8, "The size of the compressed rows before their compression."),
+		column("index_bytes_before", types.Int8, "The same for the compressed entries of its indexes."),
+		column("table_bytes", types.Int8, "Its size on disk, changed rows included."),
+		column("index_bytes", types.Int8, "The size of its indexes on disk."),
+	},
+	Impl: ext.SetFunction(func(s ext.Session, args ext.Row) ([]ext.Row, error) {
+		r, _, err := ext.Relation(s, args.Text(0))
+		if err != nil {
+			return nil, err
+		}
+		return admin(s).Compression(r.OID)
+	}),
 }}

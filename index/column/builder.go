@@ -129,10 +129,19 @@ func (b *Builder) decimals(v *vector.Vector, n int) bool {
 	return true
 }
 
-// Append appends the column.
-func (b *Builder) Append(dst []byte) []byte {
+func (b *Builder) addNumber(x int64) { b.numbers, b.count = append(b.numbers, x), b.count+1 }
+
+// numeric reports whether the values are held as numbers.
+func (b *Builder) numeric() bool { return len(b.ends) == 0 && !b.loose }
+
+// appendHead appends what precedes the packed numbers, with the form numbers.
+func (b *Builder) appendHead(dst []byte) []byte {
 	head := len(dst)
-	dst = append(dst, make([]byte, 8)...)
+	dst = append(dst, byte(numbers), 0, 0, 0, 0, 0, 0, 0)
+	if b.numeric() && b.t.Phys == types.Numeric {
+		dst[head+2] = 1
+		binary.LittleEndian.PutUint16(dst[head+3:], uint16(max(b.scale, 0)))
+	}
 	if b.nulls.Any() {
 		dst[head+1] = 1
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(b.nulls)))
@@ -140,13 +149,14 @@ func (b *Builder) Append(dst []byte) []byte {
 			dst = binary.LittleEndian.AppendUint64(dst, w)
 		}
 	}
-	how, whole := datums, b.t.Phys != types.Numeric || !b.loose
-	switch {
-	case len(b.ends) == 0 && whole:
-		if b.t.Phys == types.Numeric {
-			dst[head+2] = 1
-			binary.LittleEndian.PutUint16(dst[head+3:], uint16(max(b.scale, 0)))
-		}
+	return dst
+}
+
+// Append appends the column.
+func (b *Builder) Append(dst []byte) []byte {
+	head, how := len(dst), datums
+	switch dst = b.appendHead(dst); {
+	case b.numeric():
 		if places, list := b.chosen(); list != nil {
 			how = choice
 			dst = appendPacked(appendPlaces(dst, places), list)

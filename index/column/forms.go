@@ -9,12 +9,16 @@ import (
 
 // Span is where the segment's columns lie.
 func (s *Segment) Span() kv.Span {
-	next := Segment{Storage: s.Storage, Number: s.Number + 1}
+	next := Segment{Storage: s.Storage, Number: s.Number + 1, compressed: s.compressed}
 	return kv.Span{Start: s.place(nil, 0), End: next.place(nil, 0)}
 }
 
-// Forms reads the segment, and tells of each column and stored path how many bytes it has and how it is encoded. Column 0 is the keys of the rows.
-func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(p Path, bytes int, encoding string)) error {
+// Forms reads a segment, and tells of each column and stored path how many bytes it has and how it is encoded. Column 0 is the keys of the rows.
+func (t *Table) Forms(ctx context.Context, view kv.View, segment int, tell func(p Path, bytes int, encoding string)) error {
+	s := &t.Segments[segment]
+	if t.source != nil {
+		return t.source.forms(s, tell)
+	}
 	scan := view.Scan(s.Span(), kv.ScanOptions{})
 	defer scan.Close()
 	var batch kv.Batch
@@ -30,6 +34,33 @@ func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(p Path, byt
 		}
 		tell(p, len(value), c.encoding())
 	}
+}
+
+func (c *compressed) forms(s *Segment, tell func(p Path, bytes int, encoding string)) error {
+	d, err := c.directory()
+	if err != nil {
+		return err
+	}
+	for _, block := range d.blocks() {
+		err := s.readBlock(c.values, block, func(value []byte) error {
+			if block == 0 || block > s.Columns {
+				tell(Path{}, len(value), "")
+				return nil
+			} else if len(value) > 0 && value[0] == coldPlanes {
+				tell(Path{Column: block}, len(value), "byte planes")
+				return nil
+			}
+			column, err := (&coldReader{rest: value}).column(d.columns[block-1], s.Rows)
+			if err == nil {
+				tell(Path{Column: block}, len(value), column.encoding())
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // encoding is the column's form as other databases call it.

@@ -89,7 +89,12 @@ func (t *Table) stale(ctx context.Context, view kv.View, prefix []byte) ([]bool,
 
 // Changes counts the rows of a segment's keys that were written or deleted since it was made, up to a number.
 func (t *Table) Changes(ctx context.Context, view kv.View, prefix []byte, segment, most int) (n int, err error) {
-	scan := view.Scan(t.Span(prefix, segment, segment+1), kv.ScanOptions{Since: t.Since, KeysOnly: true})
+	return CountChanges(ctx, view, t.Span(prefix, segment, segment+1), t.Since, most)
+}
+
+// CountChanges counts the rows of a span that were written or deleted after a timestamp, up to a number.
+func CountChanges(ctx context.Context, view kv.View, span kv.Span, since kv.Timestamp, most int) (n int, err error) {
+	scan := view.Scan(span, kv.ScanOptions{Since: since, KeysOnly: true})
 	defer scan.Close()
 	var batch kv.Batch
 	for n < most {

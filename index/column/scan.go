@@ -351,6 +351,13 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 		return o.column, nil
 	}
 	segment := &s.table.Segments[s.segment]
+	if source := s.table.source; source != nil {
+		c, err := source.column(segment, column)
+		if err == nil {
+			*o = opened{s.segment, c}
+		}
+		return c, err
+	}
 	name := segment.name(column, none)
 	c, _ := s.table.cache.get(name).(*Column)
 	if c == nil {

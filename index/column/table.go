@@ -27,8 +27,9 @@ type Table struct {
 	// Merged counts the changed rows that scans have put among those of the segments.
 	Merged atomic.Int64
 
-	older atomic.Pointer[Table] // for the snapshots before Since
-	cache *Cache                // nil: there is none
+	older  atomic.Pointer[Table] // for the snapshots before Since
+	cache  *Cache                // nil: there is none
+	source *compressed           // if the rows exist only in the segments
 }
 
 // Segment is some rows that follow each other. It answers for all keys up to the first one of the next segment.
@@ -39,6 +40,8 @@ type Segment struct {
 	Number  int // in the storage
 	Among   int // how many were written into the storage
 	Columns int // of the table then, dropped ones included
+
+	compressed bool // Storage is that of the rows
 }
 
 // Storages lists where the segments are.
@@ -136,7 +139,12 @@ func Decode(src []byte) (*Table, error) {
 
 // place is the key of a column of a segment; column 0 is the keys of the rows.
 func (s *Segment) place(dst []byte, column int) []byte {
-	dst = binary.BigEndian.AppendUint32(kv.StoragePrefix(dst, s.Storage), uint32(s.Number))
+	if s.compressed {
+		dst = kv.SegmentPrefix(dst, s.Storage)
+	} else {
+		dst = kv.StoragePrefix(dst, s.Storage)
+	}
+	dst = binary.BigEndian.AppendUint32(dst, uint32(s.Number))
 	return binary.BigEndian.AppendUint16(dst, uint16(column))
 }
 

@@ -8,7 +8,8 @@ import (
 
 // Tables is what a node knows of the Directory.
 type Tables struct {
-	Cache Cache
+	Cache   Cache
+	decoder *Decoder // or nil
 
 	mu   sync.RWMutex
 	of   map[kv.StorageID]*Table
@@ -69,7 +70,7 @@ func (t *Tables) Tidy(oldest kv.Timestamp) {
 		}
 	}
 	t.mu.RUnlock()
-	t.Cache.age(func(c columnName) bool { return live[name{c.storage, c.segment}] })
+	t.Cache.age(func(c columnName) bool { return live[name{c.storage, c.segment}] || t.IsCompressed(c.storage) })
 }
 
 // Unread tells whether no snapshot from the oldest one on can be reading segments of a table that has none, and forgets it then.

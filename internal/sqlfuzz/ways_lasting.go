@@ -15,6 +15,8 @@ func (w *Ways) Lasting() []string {
 		some = fmt.Sprintf(" WHERE id BETWEEN %d AND %d", from, from+t.rows/10)
 	}
 	switch n := w.r.IntN(100); {
+	case w.chance(15):
+		return []string{w.compress(pick(&w.Generator, t.leaves), pick(&w.Generator, []string{"on", "on", "off"}))}
 	case n < 25:
 		return []string{w.block()}
 	case n < 50:

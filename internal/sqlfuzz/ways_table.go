@@ -8,9 +8,10 @@ import (
 
 // kept is a table of Ways. All have the same columns, and differ in their rows, keys, partitions and indexes.
 type kept struct {
-	name string
-	rows int      // the largest id that it has had
-	made []string // the statements that make and fill it
+	leaves []string
+	name   string
+	rows   int      // the largest id that it has had
+	made   []string // the statements that make and fill it
 }
 
 // keptColumns have kinds in the place of types: "many" are whole numbers up to the rows of the largest table, "few" those up to 7.
@@ -69,6 +70,12 @@ func ours(sql string) string {
 	return "DO $$BEGIN " + sql + "; EXCEPTION WHEN invalid_parameter_value OR undefined_object THEN END$$"
 }
 
+// compress compresses a table by some layout, or decompresses it.
+func (w *Ways) compress(table, on string) string {
+	return ours(fmt.Sprintf("ALTER TABLE %s SET (datapunk.compressed = %s, datapunk.segmentby = '%s', datapunk.orderby = '%s')", table, on,
+		pick(&w.Generator, []string{"", "", "c", "f, t"}), pick(&w.Generator, []string{"", "id DESC", "d, b NULLS FIRST"})))
+}
+
 func (w *Ways) keep(number, rows int) *kept {
 	t := &kept{name: fmt.Sprintf("w%d", number), rows: rows + rows/50}
 	do := func(format string, args ...any) { t.made = append(t.made, fmt.Sprintf(format, args...)) }
@@ -116,6 +123,9 @@ func (w *Ways) keep(number, rows int) *kept {
 	for _, leaf := range leaves {
 		if columnar && w.chance(85) {
 			t.made = append(t.made, ours("ALTER TABLE "+leaf+" SET (datapunk.columnar = on)"))
+		}
+		if t.leaves = append(t.leaves, leaf); w.chance(25) {
+			t.made = append(t.made, w.compress(leaf, "on"))
 		}
 		if w.chance(10) {
 			t.made = append(t.made, ours("CREATE INDEX ON "+leaf+" USING bitmap ("+pick(&w.Generator, []string{"a", "c", "f"})+")"))

@@ -277,6 +277,15 @@ func (s *Search) byColumns(f *logical.TableRef) bool {
 	return s.opts.Columnar != nil && !f.Target && s.opts.Columnar(f.Relation)
 }
 
+// expansions is the further cost of fetching scattered rows of a compressed table: all columns of each segment after the first.
+func (s *Search) expansions(f *logical.TableRef, rows, fetched float64) float64 {
+	const compressedRows, slowdown = segmentRows / 2, 3
+	if !f.Relation.Compressed() {
+		return 0
+	}
+	return max(min(fetched, rows/compressedRows)-1, 0) * slowdown * s.cost.Columns(compressedRows, len(f.Relation.Columns), 0)
+}
+
 // segmentRows is how many rows a column segment has at most.
 const segmentRows = 1 << 16
 
@@ -369,7 +378,7 @@ func (s *Search) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.Sc
 		case alone:
 			return s.cost.Index(found, filters)
 		}
-		return s.cost.Index(found, entries) + s.cost.Fetch(fetched, s.lies(f.Relation, def), filters)
+		return s.cost.Index(found, entries) + s.cost.Fetch(fetched, s.lies(f.Relation, def), filters) + s.expansions(f, rows, fetched)
 	}
 	a := s.bind(f.Relation, def, keys, conds, own)
 	if !enough(def, &a) {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/index/column"
 	"datapunk/kv"
+	"datapunk/types"
 )
 
 // Segments implements datapunk.Admin.
@@ -40,7 +42,9 @@ func (a *Admin) Segments(wanted func(column string) bool) (rows []ext.Row, err e
 // segmentRows adds the rows of one table. Columns that cost I/O are computed only if they are wanted.
 func (a *Admin) segmentRows(view kv.View, snapshot catalog.Snapshot, r *desc.Relation, wanted func(string) bool, add func(...any)) error {
 	segments := a.node.Maintenance.Segments.Of(kv.StorageID(r.Storage), view.Snapshot())
-	if segments == nil {
+	if compressed, err := a.node.Maintenance.Segments.Compressed(kv.StorageID(r.Storage)); err != nil {
+		return err
+	} else if segments = cmp.Or(compressed, segments); segments == nil {
 		return nil
 	}
 	t, err := table.Open(r, snapshot)
@@ -57,7 +61,7 @@ func (a *Admin) segmentRows(view kv.View, snapshot catalog.Snapshot, r *desc.Rel
 			}
 		}
 		if wanted("bytes") || wanted("encodings") {
-			err := segment.Forms(a.ctx, view, func(p column.Path, bytes int, form string) {
+			err := segments.Forms(a.ctx, view, i, func(p column.Path, bytes int, form string) {
 				if size += bytes; p.Column > 0 && !r.Columns[p.Column-1].Dropped {
 					name := append([]string{r.Columns[p.Column-1].Name}, p.Keys...)
 					encodings = append(encodings, strings.Join(name, "->")+": "+form)
@@ -71,4 +75,45 @@ func (a *Admin) segmentRows(view kv.View, snapshot catalog.Snapshot, r *desc.Rel
 			int64(size), a.node.DB.ApproximateSize(segment.Span()), strings.Join(encodings, ", "))
 	}
 	return nil
+}
+
+// maxCountedChanges bounds the work of Compression.
+const maxCountedChanges = 100_000
+
+// Compression implements datapunk.Admin.
+func (a *Admin) Compression(relation types.OID) ([]ext.Row, error) {
+	snapshot, err := a.s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	txn, r := a.s.Txn(), snapshot.Relation(relation)
+	if r == nil || !r.HasRows() || r.Storage == 0 || !r.Compressed() || !privilege.ReadsAll(snapshot, a.s.User().OID, r) {
+		return nil, nil
+	}
+	view, err := txn.Newest(a.ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	id := kv.StorageID(r.Storage)
+	rows, err := column.ReadSummary(txn, id)
+	if err != nil || rows.Rows == 0 {
+		return nil, err
+	}
+	changed, err := column.CountChanges(a.ctx, view, id.Span(), column.SinceCompression, maxCountedChanges)
+	var indexBefore, indexBytes int64
+	for _, oid := range r.Indexes {
+		if x := snapshot.Relation(oid); err == nil && x != nil && oid != r.Primary {
+			var entries column.Summary
+			entries, err = column.ReadSummary(txn, kv.StorageID(x.Storage))
+			indexBefore, indexBytes = indexBefore+entries.RawBytes, indexBytes+a.storedBytes(kv.StorageID(x.Storage), entries)
+		}
+	}
+	size := a.storedBytes(id, rows) + a.node.DB.ApproximateSize(id.Overflow().Span())
+	return []ext.Row{{rows.Rows, int64(changed), rows.RawBytes, indexBefore, size, indexBytes}}, err
+}
+
+// storedBytes counts segments also while they are in the WAL, or belong to the parent of a branch.
+func (a *Admin) storedBytes(id kv.StorageID, segments column.Summary) int64 {
+	return max(a.node.DB.ApproximateSize(id.Span()), segments.Bytes)
 }

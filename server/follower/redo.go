@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/note"
 	"datapunk/catalog/store"
+	"datapunk/index/column"
 	"datapunk/kv"
 	"datapunk/server/distsql"
 	"datapunk/server/maintenance"
@@ -59,7 +60,7 @@ func (r *redone) Step(step *kv.Step) (err error) {
 		r.forks = append(r.forks, uint32(step.Storage()))
 	case kv.StepLoad:
 		if !kv.IsOverflow(step.Key) {
-			add(step.Storage(), 1)
+			add(step.Storage(), column.LoadedRows(step.Key, step.Value))
 		}
 	case kv.StepNote:
 		switch kind, body := note.Split(step.Value); kind {

@@ -29,7 +29,8 @@ func (e *Node) HasSegments(on bool) func(*desc.Relation) bool {
 		return nil
 	}
 	return func(r *desc.Relation) bool {
-		return e.Segments.Newest(kv.StorageID(r.Storage)) != nil && !distribution.Placed(e.DB, r)
+		rows := kv.StorageID(r.Storage)
+		return (e.Segments.Newest(rows) != nil || e.Segments.IsCompressed(rows)) && !distribution.Placed(e.DB, r)
 	}
 }
 
@@ -242,6 +243,8 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	switch {
 	case wanted == "off" || rows == 0 || have != nil && int64(e.Now()) < have.Rests:
 		return false
+	case have == nil && e.Segments.IsCompressed(kv.StorageID(r.Storage)):
+		return e.outgrewCompression(kv.StorageID(r.Storage))
 	case have == nil:
 		d, _ := snapshot.Get(desc.ClassDatabase, snapshot.Database()).(*desc.Database)
 		eager := d != nil && d.Root == 0 // a branch takes no disk space for the tables that nobody scans there
@@ -251,6 +254,13 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	}
 	written := e.Tables.Rows.Written(r.Storage)
 	return float64(written) > segmentStale*rows || have.Merged.Load() > segmentMerged || written > 0 && int64(e.Now()) > have.Old
+}
+
+// outgrewCompression reports whether the changed rows of a compressed table take more space than a second copy of its segments would.
+func (e *Node) outgrewCompression(id kv.StorageID) bool {
+	const leastBytes = 2 << 20
+	span, border := id.Span(), kv.SegmentPrefix(nil, id)
+	return e.DB.ApproximateSize(kv.Span{Start: span.Start, End: border}) > max(leastBytes, 2*e.DB.ApproximateSize(kv.Span{Start: border, End: span.End}))
 }
 
 // scanned returns how many rows of a table sequential scans have read.
@@ -396,6 +406,9 @@ func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.
 // SegmentsToScan returns the segments of a table at a snapshot, or nil, and counts the scan.
 func (e *Node) SegmentsToScan(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
 	found := e.Segments.Of(kv.StorageID(t.Storage), snapshot)
+	if found == nil {
+		found, _ = e.Segments.Compressed(kv.StorageID(t.Storage)) // after an error the rows are read, which reports it
+	}
 	if found != nil {
 		e.segmentScans.Add(1)
 	}

@@ -130,6 +130,11 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			continue
 		}
 		if n.IsVacuumcmd && given["process_main"] {
+			if t.full && rel.Compressed() {
+				if snapshot, rel, err = m.recompress(ctx, rel); err != nil {
+					return "", err
+				}
+			}
 			if err := t.reportVacuum(snapshot, rel, func() (kv.VacuumStats, error) { return m.vacuumTable(ctx, snapshot, rel, t.full) }); err != nil {
 				return "", err
 			}
@@ -246,8 +251,11 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 	if t.skip {
 		wait = kv.Wait{Policy: kv.NoWait}
 	}
-	why := "lock not available"
-	err := s.Txn().LockRelation(ctx, s.LockID(rel), kv.ShareUpdateExclusive, wait)
+	why, mode := "lock not available", kv.ShareUpdateExclusive
+	if t.full && rel.Compressed() {
+		mode = kv.ExclusiveMode
+	}
+	err := s.Txn().LockRelation(ctx, s.LockID(rel), mode, wait)
 	if err == nil {
 		snapshot, err := s.Catalog()
 		if err != nil || snapshot.Relation(rel.OID) != nil {
@@ -266,6 +274,18 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 // mayVacuum reports whether the user may maintain the table or owns the database.
 func (m Runner) mayVacuum(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	return privilege.MayMaintain(snapshot, m.s.User().OID, r) == nil || privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner)
+}
+
+// recompress rewrites a compressed table, which is the only way to remove its deleted rows, and returns it as it is then.
+func (m Runner) recompress(ctx context.Context, rel *desc.Relation) (catalog.Snapshot, *desc.Relation, error) {
+	w, err := m.s.CatalogWriter()
+	if err == nil {
+		err = m.s.DDL(ctx, w).Recompress(rel.OID)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return w.Snapshot(), w.Snapshot().Relation(rel.OID), nil
 }
 
 // vacuumTable removes dead row versions. Only with full does it wait for compaction to free the space.
@@ -290,11 +310,6 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 	if id := kv.StorageID(rel.Storage); m.s.Txn().HasOverflow(id) {
 		spans = append(spans, id.Overflow().Span())
 	}
-	if state := catalog.DataflowState(snapshot, rel.OID); state != nil {
-		if err := m.vacuumState(ctx, whole(state.Storage), full); err != nil {
-			return found, err
-		}
-	}
 	if found, err = m.node.DB.Vacuum(ctx, spans[0]); err != nil {
 		return found, err
 	}
@@ -315,15 +330,6 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 		return found, w.Put(ctx, stored.Recounted(rel.OID, m.s.Statistics(snapshot).LiveRows(rel.OID)))
 	}
 	return found, nil
-}
-
-// vacuumState cleans the state of an incremental view. It frees the space at once if most of it is dead, as after dropped partitions.
-func (m Runner) vacuumState(ctx context.Context, span kv.Span, full bool) error {
-	found, err := m.node.DB.Vacuum(ctx, span)
-	if err != nil || !full && found.Removed <= found.Rows {
-		return err
-	}
-	return m.node.DB.Compact(ctx, span)
 }
 
 // updateCounters changes a table's cumulative statistics.

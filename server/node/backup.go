@@ -112,6 +112,7 @@ func (s *service) restoreNode(ctx context.Context, t *backup.Target, at backup.M
 		return restored, r, nil, err
 	}
 	then.Memory, then.Temporary = s.engine.Memory, s.engine.Temporary
+	then.Maintenance.CacheColumns(memoryOf(config.Options{Settings: map[string]string{"datapunk.memory": besideMemory}}).columns)
 	return then.Store(), r, remove, nil
 }
 

@@ -113,8 +113,8 @@ func (v *salvage) finish(ctx context.Context) (err error) {
 		}
 	}
 	for _, o := range v.tables {
-		if err := v.pruneLargeValues(ctx, db, engine, o); err != nil {
-			inconsistent("the large values of %s could not be checked: %v", o.Qualified(), err)
+		if err := v.prune(ctx, db, engine, o); err != nil {
+			inconsistent("the segments and large values of %s could not be checked: %v", o.Qualified(), err)
 		}
 	}
 	for _, o := range stale {
@@ -195,7 +195,8 @@ func (v *salvage) reportBlock(objects integrity.Objects, b store.LostBlock) (aff
 	return affected
 }
 
-func (v *salvage) pruneLargeValues(ctx context.Context, db kv.DB, engine *session.Engine, o integrity.Object) error {
+// prune removes the rows of a damaged table that cannot be read whole.
+func (v *salvage) prune(ctx context.Context, db kv.DB, engine *session.Engine, o integrity.Object) error {
 	shared, err := engine.Catalog.Latest(0)
 	if err != nil {
 		return err
@@ -212,6 +213,14 @@ func (v *salvage) pruneLargeValues(ctx context.Context, db kv.DB, engine *sessio
 	defer s.Close()
 	tx := s.Begin(kv.TxnOptions{})
 	defer tx.Rollback()
+	switch lost, err := engine.Maintenance.Segments.Salvage(tx, o.Storage); {
+	case err != nil:
+		return err
+	case lost < 0:
+		v.report("lost: all compressed rows of %s", o.Qualified())
+	case lost > 0:
+		v.report("lost: %d compressed rows of %s", lost, o.Qualified())
+	}
 	rows, err := verify.PruneLargeValues(ctx, tx, t)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 	"strconv"
 
+	"datapunk/index/column"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
 	"datapunk/server/config"
@@ -19,5 +20,5 @@ func storeOptions(o config.Options, fatal func(error), logger store.Logger) txn.
 	}
 	prepared, _ := strconv.Atoi(o.Settings["max_prepared_transactions"])
 	return txn.Options{MaxPrepared: prepared, Dir: o.Data, CacheBytes: m.blocks, RowCacheBytes: m.rows, MemtableBytes: uint64(m.memtable),
-		MaxBuffer: int(m.buffer), SortBytes: int(m.sorting), OnFatal: fatal, Logger: logger}
+		MaxBuffer: int(m.buffer), SortBytes: int(m.sorting), OnFatal: fatal, Logger: logger, Decoder: new(column.Decoder)}
 }

@@ -3,6 +3,7 @@ package servertest
 import (
 	"context"
 	"flag"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"regexp"
@@ -24,9 +25,15 @@ var seriesCount = flag.Int("series", 10, "how many series of changes TestChanges
 // partitionedExclusion matches constraints that PostgreSQL accepts only from version 17.
 var partitionedExclusion = regexp.MustCompile(`constraint p2?_\w exclude`)
 
+// compressAll does nothing on PostgreSQL, nor to a table with pending trigger events.
+const compressAll = `do $$declare r regclass; begin
+	for r in select oid from pg_class where relkind in ('r', 'm') and relpersistence <> 't' and relnamespace = 'public'::regnamespace loop
+		begin execute format('alter table %%s set (datapunk.compressed = %v)', r); exception when invalid_parameter_value or object_in_use then end;
+	end loop; end$$;`
+
 // TestChangesFuzz makes series of random changes to tables that have rows, here and on PostgreSQL. Each change must fail on both or
 // on neither, and both must have the same afterwards, also when the node has been started again. In every other series the tables
-// have segments.
+// have segments, and in two of three they are compressed and decompressed now and then.
 func TestChangesFuzz(t *testing.T) {
 	c := &comparison{workshop: workshop{t: t}, oracle: postgres(t), options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard}}
 	c.options.Settings = nodetest.WithOrganization(nil)
@@ -37,6 +44,9 @@ func TestChangesFuzz(t *testing.T) {
 		series := sqlfuzz.Changes(r, 30)
 		for range 6 {
 			series = slices.Insert(series, r.IntN(len(series)), []string{"commit; begin;", "commit; begin;", "set enable_seqscan = off;", "rollback; begin;"}[r.IntN(4)])
+		}
+		for range 2 * (n % 3) {
+			series = slices.Insert(series, r.IntN(len(series)), fmt.Sprintf(compressAll, r.IntN(4) > 0))
 		}
 		series = slices.DeleteFunc(series, partitionedExclusion.MatchString)
 		fault := c.compare(series)

@@ -54,7 +54,7 @@ func (t Tables) shownOptions(table *desc.Relation) []string {
 	switch {
 	case knob.ShowOrganization.In(t.s) == "never":
 		return slices.DeleteFunc(options, isOrganization)
-	case slices.ContainsFunc(options, isOrganization), !table.ByInsertion && knob.DefaultOrganization.In(t.s) == desc.KeyOrder:
+	case slices.ContainsFunc(options, isOrganization), table.Organization() == desc.KeyOrder && knob.DefaultOrganization.In(t.s) == desc.KeyOrder:
 		return options
 	}
 	return append(options, prefix+table.Organization())

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/distribution"
 	"datapunk/ext"
+	"datapunk/index/column"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -86,7 +87,11 @@ func LastWrite(s ext.Session, snapshot catalog.Snapshot, r *desc.Relation) (time
 		if distribution.Placed(s.Store(), leaf) { // loads and moves do not keep commit times
 			return time.Time{}, pgerr.Unsupported("the time of the last write to a distributed table")
 		}
-		if newest, err = newestVersion(s, view, kv.StorageID(leaf.Storage), newest); err != nil {
+		compressed, err := column.ReadSummary(s.Store(), kv.StorageID(leaf.Storage))
+		if err != nil {
+			return time.Time{}, err
+		}
+		if newest, err = newestVersion(s, view, kv.StorageID(leaf.Storage), max(newest, compressed.Made)); err != nil {
 			return time.Time{}, err
 		}
 	}

@@ -16,8 +16,13 @@ import (
 
 // eraseCopies deletes the subject's rows in error tables, adds them to deleted, and returns the copies that may still have its data.
 func (g *graph) eraseCopies(deleted map[string]int64) ([]residue, error) {
-	var views, retained, errorTables []string
+	var views, retained, errorTables, compressed []string
 	for _, t := range g.tables {
+		for _, r := range t.Relation.Family(g.catalog) {
+			if r.Compressed() {
+				compressed = append(compressed, ext.QualifiedName(g.catalog, r))
+			}
+		}
 		for _, r := range derived.Copies(g.catalog, t.Relation, "") {
 			name := ext.QualifiedName(g.catalog, r)
 			if r.View == nil {
@@ -39,6 +44,9 @@ func (g *graph) eraseCopies(deleted map[string]int64) ([]residue, error) {
 		list = append(list, residueIn("contributions of dropped chunks", retained,
 			"each view's parameter "+desc.KeepDroppedParameter+" is reset, which deletes its rows in datapunk_retained.contributions, and it is refreshed"))
 		g.s.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "not erased from what these views keep of dropped chunks: " + list[1].Detail})
+	}
+	if compressed != nil {
+		list = append(list, residueIn("compressed tables", compressed, "VACUUM FULL compresses each again"))
 	}
 	if errorTables != nil {
 		list = append(list, residueIn("error tables", errorTables, "the rejected rows whose keys could not be matched are deleted"))

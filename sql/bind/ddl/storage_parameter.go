@@ -54,6 +54,12 @@ var parameters = []parameter{
 	{'t', cachePolicy, false, 0, 0},
 	{'t', desc.OrganizationParameter, false, 0, 0},
 	{'p', desc.OrganizationParameter, false, 0, 0},
+	{'t', desc.CompressedParameter, true, 0, 0},
+	{'p', desc.CompressedParameter, true, 0, 0}, // the executor refuses it, with a hint
+	{'t', desc.SegmentByParameter, false, 0, 0},
+	{'p', desc.SegmentByParameter, false, 0, 0},
+	{'t', desc.OrderByParameter, false, 0, 0},
+	{'p', desc.OrderByParameter, false, 0, 0},
 	{'t', desc.IncrementalParameter, true, 0, 0},
 	{'t', desc.KeepDroppedParameter, true, 0, 0},
 	{'i', "fillfactor", false, 10, 100},
@@ -219,7 +225,8 @@ func (p *parameter) check(value string) error {
 	if p.name == storageClass {
 		return nil // see checkStorageClass
 	}
-	if value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter || p.name == distributionColumn || p.name == colocation) {
+	if p.name == desc.SegmentByParameter || p.name == desc.OrderByParameter ||
+		value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter || p.name == distributionColumn || p.name == colocation) {
 		return nil // the executor checks them against the table
 	}
 	booleans := []string{"true", "false", "on", "off", "yes", "no", "1", "0"}

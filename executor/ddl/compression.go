@@ -1,0 +1,81 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// isCompressed reports whether a name, or a name=value, is desc.CompressedParameter.
+func isCompressed(option string) bool {
+	name, _, _ := strings.Cut(option, "=")
+	return name == desc.CompressedParameter
+}
+
+// isLayout is the same for the parameters that order compressed rows.
+func isLayout(option string) bool {
+	name, _, _ := strings.Cut(option, "=")
+	return name == desc.SegmentByParameter || name == desc.OrderByParameter
+}
+
+// checkCompression validates the parameters of compression in a new or changed descriptor.
+func (x *Executor) checkCompression(r *desc.Relation) error {
+	switch {
+	case !r.Compressed():
+	case r.Partition != nil:
+		return pgerr.Unsupported("compressing a partitioned table").WithHint("Compress its partitions.")
+	case r.Persistence == desc.Temp:
+		return pgerr.Unsupported("compressing a temporary table")
+	case r.Maintenance() != desc.Manual: // its state has the numbers of its rows
+		return pgerr.Unsupported("compressing an incremental materialized view")
+	case strings.EqualFold(partition.Parameter(r.Options, "datapunk.columnar"), "off"):
+		return pgerr.New(pgerr.InvalidParameterValue, "a compressed table cannot have datapunk.columnar = off")
+	}
+	if !slices.ContainsFunc(r.Options, isLayout) {
+		return nil
+	}
+	_, err := table.Layout(r, x.Writer.Snapshot())
+	return err
+}
+
+// applyCompression follows SET or RESET of storage parameters. old is the table before that.
+func (x *Executor) applyCompression(old *desc.Relation, options []string) error {
+	r := x.Writer.Snapshot().Relation(old.OID)
+	if err := x.checkCompression(r); err != nil || !slices.ContainsFunc(options, isCompressed) || !r.Compressed() && !old.Compressed() {
+		return err
+	}
+	return x.Recompress(r.OID)
+}
+
+// Recompress rewrites a table as its parameters of compression say. Readers go on until the new rows are written.
+func (x *Executor) Recompress(oid types.OID) error {
+	if err := x.lock(oid, kv.ExclusiveMode); err != nil {
+		return err
+	}
+	old := x.Writer.Snapshot().Relation(oid)
+	if old == nil {
+		return nil
+	}
+	r, key, reorder := old.Clone(), old.ImmediateKey(), false
+	if r.Compressed() && key != nil && r.Organization() == desc.KeyOrder {
+		layout, err := table.Layout(r, x.Writer.Snapshot())
+		if err != nil {
+			return err
+		}
+		reorder = len(layout) > len(key.Columns) || !slices.EqualFunc(layout, key.Columns[:len(layout)], func(k table.KeyColumn, n int16) bool { return k.Number == n })
+	}
+	if reorder != r.Reordered {
+		r.Reordered = reorder
+		x.setOrganization(r, reorder)
+	}
+	if err := x.backfill().Rewrite(old, r, nil, nil); err != nil {
+		return err
+	}
+	return x.lock(oid, kv.AccessExclusive)
+}
