@@ -167,6 +167,34 @@ func TestFormat7(t *testing.T) {
 	})
 }
 
+// TestFormat8 has compressed tables with every layout of a column and every kind of field, and changes to them.
+func TestFormat8(t *testing.T) {
+	testFixture(t, "testdata/format-8.tar.gz", []string{
+		"CREATE TABLE reading (device text, at timestamp, v float8, r real, ok bool, s smallint, n numeric, i interval, z timetz, gone int, " +
+			"noise bigint, PRIMARY KEY (device, at))",
+		"CREATE INDEX ON reading (at DESC) INCLUDE (s)",
+		"INSERT INTO reading SELECT 'd' || g % 3, timestamp '2020-01-01' + g * interval '1 s', hashint4(g) % 9000 / 100.0, g % 700 / 10.0, g % 2 = 0, " +
+			"nullif(g % 9, 0), g / 7.0, g * interval '1 day', '12:00+02', g, hashint4(g) % 1000 * 1000 FROM generate_series(1, 3000) g",
+		"ALTER TABLE reading DROP gone",
+		"ALTER TABLE reading SET (datapunk.compressed)",
+		"CREATE TABLE sorted (id int PRIMARY KEY, k int) WITH (datapunk.segmentby = k, datapunk.orderby = 'id DESC')",
+		"INSERT INTO sorted SELECT g, g % 2 FROM generate_series(1, 6) g",
+		"ALTER TABLE sorted SET (datapunk.compressed)",
+		"CHECKPOINT",
+		"DELETE FROM sorted WHERE id = 4",
+		"UPDATE reading SET s = 100 WHERE at = '2020-01-01 00:00:02'",
+	}, [][2]string{
+		{"SELECT pg_read_file('FORMAT')", "datapunk kv 8\n"},
+		{"SELECT string_agg(id::text, ' ') FROM sorted", "6 2 5 3 1"},
+		{"INSERT INTO sorted VALUES (2), (4) ON CONFLICT DO NOTHING RETURNING id::text", "4"},
+		{"SELECT compressed_rows || ' ' || changed_rows FROM datapunk.compression('reading')", "3000 1"},
+		{"SELECT s::text FROM reading WHERE at > '2020-01-01 00:00:01' ORDER BY at LIMIT 1", "100"},
+		{"SELECT count(*)::text FROM reading JOIN generate_series(1, 3000) g ON (device, at) = ('d' || g % 3, timestamp '2020-01-01' + g * interval '1 s') " +
+			"WHERE (v, r, ok, n, i, z, noise) = ((hashint4(g) % 9000 / 100.0)::float8, (g % 700 / 10.0)::real, g % 2 = 0, g / 7.0, g * interval '1 day', '12:00+02'::timetz, " +
+			"hashint4(g) % 1000 * 1000)", "3000"},
+	})
+}
+
 func testEncrypted(t *testing.T, fixture string) {
 	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, fixture, []string{
 		"CREATE TABLE doc AS SELECT g AS id, md5(g::text) AS body FROM generate_series(1, 100) g",
