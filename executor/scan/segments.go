@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/budget"
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/types/vector"
 )
 
@@ -46,6 +47,9 @@ func (s *Table) columnar() (err error) {
 	if !t.Worth(s.table.Prefix, s.spans[0]) {
 		return s.byStretches(t)
 	}
+	if t, err = s.patched(t); err != nil {
+		return err
+	}
 	skips := skipping(t, s.conds)
 	s.segments.table, s.segments.needles, s.segments.asked = t, s.needles(t), 0
 	if s.segments.worst = nil; n.Best != nil && numbered(n.Out[n.Best.Place].T) && skips {
@@ -71,6 +75,16 @@ func (s *Table) columnar() (err error) {
 		counts.Now().Scans++
 	}
 	return nil
+}
+
+// patched returns segments that have as many of the changed rows as is worth it. A SERIALIZABLE transaction makes none, since it would
+// depend on the whole table.
+func (s *Table) patched(t *column.Table) (*column.Table, error) {
+	var decode column.DecodeFunc
+	if txn := s.env.Txn; txn.Assigned() == 0 && txn.Options().Isolation != kv.Serializable && t.Stays(2*plan.Width(s.node.Out)) {
+		decode = s.table.DecodeColumn
+	}
+	return t.Patched(s.env.Context, s.env.View, s.table.Prefix, len(s.table.Types), decode)
 }
 
 // marksFromSegments reports whether a scan with row marks may read segments. These have large values that a change would leave

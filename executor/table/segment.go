@@ -40,3 +40,8 @@ func (t *Table) addMissing(number int16, out *vector.Vector, sel []int32) {
 		}
 	}
 }
+
+// DecodeColumn is the column.DecodeFunc of rows without large values.
+func (t *Table) DecodeColumn(rows [][]byte, sel []int32, number int, out *vector.Vector) error {
+	return t.DecodeRows(nil, rows, sel, []int16{int16(number)}, []*vector.Vector{out})
+}

@@ -13,6 +13,8 @@ type Cache struct {
 	Limit int64
 	// Peers may be set before the first scan.
 	Peers Peers
+	// PatchEagerly makes a scan patch a table after any merged row, for tests.
+	PatchEagerly bool
 
 	mu struct {
 		sync.Mutex
@@ -27,13 +29,18 @@ type columnName struct {
 	segment int
 	column  int
 	kind    Derivation
+	patch   uint64 // its serial number, or 0
 	path    string // the joined keys of a Path
 
 	sortedBy, chunk int // of clusteredValues
 }
 
 func (s *Segment) name(column int, kind Derivation) columnName {
-	return columnName{storage: s.Storage, segment: s.Number, column: column, kind: kind}
+	name := columnName{storage: s.Storage, segment: s.Number, column: column, kind: kind}
+	if s.patch != nil {
+		name.patch = s.patch.serial
+	}
+	return name
 }
 
 type cached struct {
@@ -84,7 +91,7 @@ func (c *Cache) insert(name columnName, value any, size int64) {
 	c.mu.size += size
 }
 
-// noSegment is in the names of Shared's values, which stay until they are idle or evicted.
+// noSegment is in the names of Shared's values and of patched tables, which stay until they are idle or evicted.
 const noSegment = -1
 
 // Shared implements ranked.Cache. It grants a quarter more than is wanted, so that a growing index seldom starts over.

@@ -18,6 +18,7 @@ const (
 	clusteredValues
 	pathValues
 	pathTexts
+	patchedTable
 )
 
 // Derived gives what derive makes of a column of the segment at hand, and keeps it as columns are kept. derive tells its bytes too.

@@ -149,7 +149,7 @@ func (s *Scan) openPath(ctx context.Context, p *Path) (*Column, error) {
 
 // loadPath builds that column from the stored path if there is one, and otherwise from the documents.
 func (s *Scan) loadPath(ctx context.Context, p Path, name string) (source *Column, err error) {
-	if segment := &s.table.Segments[s.segment]; len(name) <= maxPathName && !segment.compressed {
+	if segment := &s.table.Segments[s.segment]; len(name) <= maxPathName && !segment.compressed && segment.patch == nil {
 		s.place = segment.pathKey(s.place[:0], p.Column, name)
 		if source, err = s.fetch(ctx, segment, types.JSONB); err != nil || source != nil && !p.Text {
 			return source, err

@@ -28,7 +28,7 @@ type Peers interface {
 
 // fromPeers returns a column of the current segment, or nil.
 func (s *Scan) fromPeers(ctx context.Context, column int, t *types.Type) (c *Column) {
-	if !s.WithPeers || s.table.cache == nil || s.table.cache.Peers == nil {
+	if !s.WithPeers || s.table.base != nil || s.table.cache == nil || s.table.cache.Peers == nil {
 		return nil
 	}
 	peers, segment := s.table.cache.Peers, &s.table.Segments[s.segment]

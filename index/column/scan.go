@@ -350,28 +350,39 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 	if o.segment == s.segment {
 		return o.column, nil
 	}
-	segment := &s.table.Segments[s.segment]
-	if source := s.table.source; source != nil {
-		c, err := source.column(segment, column)
-		if err == nil {
-			*o = opened{s.segment, c}
-		}
-		return c, err
+	c, err := s.load(ctx, &s.table.Segments[s.segment], column, t)
+	if err == nil {
+		*o = opened{s.segment, c}
+	}
+	return c, err
+}
+
+// load returns a column from the cache, or puts it there.
+func (s *Scan) load(ctx context.Context, segment *Segment, column int, t *types.Type) (c *Column, err error) {
+	if segment.compressed && segment.patch == nil {
+		return s.table.source.column(segment, column)
 	}
 	name := segment.name(column, none)
-	c, _ := s.table.cache.get(name).(*Column)
-	if c == nil {
-		var err error
-		s.place = segment.place(s.place[:0], column)
-		if c = s.fromPeers(ctx, column, t); c == nil {
-			c, err = s.fetch(ctx, segment, t)
-		}
-		if c == nil {
-			return nil, cmp.Or(err, error(kv.ErrCorrupt))
-		}
-		s.table.cache.put(name, c, c.size)
+	if c, _ = s.table.cache.get(name).(*Column); c != nil {
+		return c, nil
 	}
-	*o = opened{s.segment, c}
+	if p := segment.patch; p != nil {
+		var encoded []byte
+		if c, err = s.load(ctx, p.base, column, t); err == nil {
+			encoded, err = p.apply(c, column, segment.Rows, t)
+		}
+		if err != nil {
+			return nil, err
+		}
+		c, err = Open(t, bytes.Clone(encoded))
+	} else if c = s.fromPeers(ctx, column, t); c == nil {
+		s.place = segment.place(s.place[:0], column)
+		c, err = s.fetch(ctx, segment, t)
+	}
+	if c == nil {
+		return nil, cmp.Or(err, error(kv.ErrCorrupt))
+	}
+	s.table.cache.put(name, c, c.size)
 	return c, nil
 }
 

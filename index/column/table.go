@@ -30,6 +30,11 @@ type Table struct {
 	older  atomic.Pointer[Table] // for the snapshots before Since
 	cache  *Cache                // nil: there is none
 	source *compressed           // if the rows exist only in the segments
+
+	base       *Table       // of a patched table
+	held       int          // changed rows in its patches
+	patching   atomic.Bool  // a scan is patching this one
+	patchAfter atomic.Int64 // Merged, after that has failed
 }
 
 // Segment is some rows that follow each other. It answers for all keys up to the first one of the next segment.
@@ -41,7 +46,8 @@ type Segment struct {
 	Among   int // how many were written into the storage
 	Columns int // of the table then, dropped ones included
 
-	compressed bool // Storage is that of the rows
+	compressed bool   // Storage is that of the rows
+	patch      *patch // or nil
 }
 
 // Storages lists where the segments are.

@@ -103,12 +103,14 @@ const (
 	scannedRows, scannedTimes = 8 << 10, 4
 	// segmentStale is the fraction of changed rows that triggers a rebuild.
 	segmentStale = 0.1
+	// segmentVacuumed is the same for VACUUM.
+	segmentVacuumed = 0.01
 	// segmentCooldown is the minimum interval between builds, in multiples of the build time. It limits a busy table to 5 % of a CPU.
 	segmentCooldown = 20
 	// After segmentOld times the build time, and at least segmentAge µs, any change triggers a rebuild, so that deleted rows can be
 	// collected.
 	segmentOld, segmentAge = 200, 600e6
-	// segmentMerged is the number of changed rows merged by scans that triggers a rebuild.
+	// segmentMerged is the number of changed rows merged by scans that triggers a rebuild, unless they patch the segments first.
 	segmentMerged = column.Rows
 	// One segment may take 1/segmentMemoryDivisor of the statement memory, within these bounds.
 	segmentMemoryDivisor, minSegmentBytes, maxSegmentBytes = 32, 4 << 20, 128 << 20
@@ -253,7 +255,7 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 		return float64(e.Tables.Rows.Written(r.Storage)) > 2*rows
 	}
 	written := e.Tables.Rows.Written(r.Storage)
-	return float64(written) > segmentStale*rows || have.Merged.Load() > segmentMerged || written > 0 && int64(e.Now()) > have.Old
+	return float64(written) > segmentStale*rows || have.Merged.Load() > max(segmentMerged, 4*have.PatchCost()) || written > 0 && int64(e.Now()) > have.Old
 }
 
 // outgrewCompression reports whether the changed rows of a compressed table take more space than a second copy of its segments would.
@@ -268,13 +270,20 @@ func (e *Node) scanned(snapshot catalog.Snapshot, r *desc.Relation) float64 {
 	return float64(e.Stats.Tally.Relation(tally.ID{Database: snapshot.Database(), Relation: r.OID}).Read)
 }
 
-// vacuumsSegments reports whether VACUUM is to bring a table's segments up to date, as it does where they were asked for.
+// vacuumsSegments reports whether VACUUM is to build a table's segments, or bring them up to date. Unless they were asked for, a few
+// changes are not worth that.
 func (e *Node) vacuumsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
-	wanted, have := columnarMode(snapshot, r), e.Segments.Newest(kv.StorageID(r.Storage))
+	have := e.Segments.Newest(kv.StorageID(r.Storage))
 	if have == nil {
-		return wanted == "on" && e.wantsSegments(snapshot, r)
+		return e.wantsSegments(snapshot, r)
 	}
-	return wanted == "on" && (e.Tables.Rows.Written(r.Storage) > 0 || have.Merged.Load() > 0)
+	switch written := e.Tables.Rows.Written(r.Storage); columnarMode(snapshot, r) {
+	case "on":
+		return written > 0 || have.Merged.Load() > 0
+	case "auto":
+		return float64(written) > segmentVacuumed*float64(have.Rows())
+	}
+	return false
 }
 
 // staleSegments lists the tables of a database whose segments are missing or stale.

@@ -93,6 +93,7 @@ func (s *service) limits(o config.Options) (err error) {
 	}
 	s.engine.Memory, s.engine.SpillRows, s.engine.Parts, s.engine.Maintenance.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
 	s.engine.Maintenance.CacheColumns(memoryOf(o).columns)
+	s.engine.Maintenance.Segments.Cache.PatchEagerly = o.Segments
 	s.engine.Results = resultcache.New(s.engine.Memory, time.Now)
 	if s.engine.Temporary, err = spill.OpenDirectory(filepath.Join(o.Data, "temporary")); err != nil {
 		return err
