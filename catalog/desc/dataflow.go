@@ -14,6 +14,8 @@ type Dataflow struct {
 	Feeds       []Feed    `json:"feeds,omitempty"`
 	Fingerprint string    `json:"fingerprint"`
 	Deferred    bool      `json:"deferred,omitempty"`
+	// RetainsStates is set once the state has partial aggregates in place of the rows of dropped partitions.
+	RetainsStates bool `json:"retains_states,omitempty"`
 }
 
 // Feed is one reference of the view's query to a table.

@@ -107,7 +107,7 @@ func (m Maintainer) run(viewOID types.OID, feed func(*dataflow.Circuit) error) (
 	if err != nil || staleReason(header.Value) != "" {
 		return 0, err
 	}
-	view := snapshot.Relation(viewOID)
+	view, retains := snapshot.Relation(viewOID), false
 	err = m.s.AsViewOwner(snapshot, view.Owner, func(env *op.Env) error {
 		if !env.ReadCommitted && header.Found && !header.Own && env.View.Changed(header) { // the transaction would see a mix of versions
 			return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access due to concurrent maintenance of materialized view \"%s\"", view.Name)
@@ -127,11 +127,14 @@ func (m Maintainer) run(viewOID types.OID, feed func(*dataflow.Circuit) error) (
 		if err = feed(c); err == nil {
 			err = c.Flush()
 		}
-		if inserted = rows.Inserted; err != nil {
+		if inserted, retains = rows.Inserted, c.RetainsStates; err != nil {
 			return within(err, view)
 		}
 		return cmp.Or(m.putHeader(state, ""), rows.Close())
 	})
+	if retains && !state.Dataflow.RetainsStates && err == nil {
+		err = m.markRetainsStates(state)
+	}
 	return inserted, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/ext"
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/incremental/dataflow"
@@ -60,20 +61,18 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 		}
 		return err
 	}
-	summarized := false
-	err = m.s.InSubtransaction(func() error {
-		return m.s.AsViewOwner(s, view.Owner, func(env *op.Env) error {
-			c, err := m.compile(s, view, env)
-			if summarized = err == nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize(); !summarized {
-				return err
-			}
-			return c.Summarize(func() error {
+	// Freeing runs the circuit over queued changes, which may fail. The rows then stay in the state.
+	for _, free := range []bool{true, false} {
+		summarized := false
+		err = m.s.InSubtransaction(func() (err error) {
+			summarized, err = m.summarize(view.OID, free, func(c *dataflow.Circuit) error {
 				return m.eachRow(before, table, taps[0], func(row []byte) error { return c.Push(0, row, 1) })
 			}, save)
+			return err
 		})
-	})
-	if err == nil && summarized || err != nil && isTransient(err) {
-		return err
+		if err == nil && summarized || err != nil && isTransient(err) {
+			return err
+		}
 	}
 	// Saving the rows needs no query, so a broken view does not prevent the statement.
 	return m.s.AsViewOwner(s, view.Owner, func(env *op.Env) (err error) {
@@ -82,6 +81,52 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 		}
 		return err
 	})
+}
+
+// summarize saves partial aggregates of the rows that push supplies, and reports whether it could. With free, they also replace the
+// rows in the state.
+func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circuit) error, save func(*dataflow.Contribution) error) (done bool, err error) {
+	s, err := m.s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	view, state, possible := s.Relation(oid), catalog.DataflowState(s, oid), false
+	err = m.s.AsViewOwner(s, view.Owner, func(env *op.Env) error {
+		c, err := m.compile(s, view, env)
+		possible = err == nil && state != nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize() && (!c.HasPartialStates() || m.mayRetainStates())
+		if !possible || free && c.StoresRows() {
+			return err
+		}
+		done = true
+		return c.Summarize(false, func() error { return push(c) }, save)
+	})
+	if done || !possible || err != nil {
+		return done, err
+	}
+	if err := m.CatchUp(oid); err != nil {
+		return false, err
+	}
+	_, err = m.run(oid, func(c *dataflow.Circuit) error {
+		done = true
+		return c.Summarize(true, func() error { return push(c) }, save)
+	})
+	return done, err
+}
+
+// mayRetainStates reports whether all nodes read partial states in place of rows.
+func (m Maintainer) mayRetainStates() bool {
+	return ext.ClusterVersion(m.s.ExtensionSession().Host()).Active >= clusterversion.CompressesTables
+}
+
+// markRetainsStates keeps releases out that would ignore the partial states of a view.
+func (m Maintainer) markRetainsStates(state *desc.Relation) error {
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	d := *state.Dataflow
+	d.RetainsStates = true
+	return m.s.DDL(m.s.Context(), w).SetDataflow(d.View, &d, false)
 }
 
 func (m Maintainer) retainRows(s catalog.Snapshot, env *op.Env, table *desc.Relation, t tap, save func(*dataflow.Contribution) error) error {

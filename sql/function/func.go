@@ -289,6 +289,18 @@ type Orderless interface {
 	Orderless() bool
 }
 
+// Storable is an Orderless aggregator whose partial state can be stored as a row of values, and merged later. Incremental views
+// keep such states on disk, so their meaning must not change between releases.
+type Storable interface {
+	Aggregator
+	// StateTypes returns the columns of a state, or nil if this aggregate has none.
+	StateTypes() []*types.Type
+	// SaveState writes the state of a group to row 0 of new vectors.
+	SaveState(group int, out []*vector.Vector)
+	// MergeState adds the state in row 0 to a group.
+	MergeState(group int, state []*vector.Vector) error
+}
+
 // ErrStartAgain says that a row could not be taken out.
 var ErrStartAgain = errors.New("function: the aggregate is to start again")
 

@@ -7,6 +7,7 @@ import (
 	"datapunk/feature/analytics/analytic/sketch"
 	"datapunk/internal/room"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -93,6 +94,33 @@ func (a *aggregator[S, P]) Merge(other function.Aggregator, from, to int) error 
 		return a.update(to, func(s P) error { return s.Merge(o) })
 	}
 	return nil
+}
+
+// StateTypes implements function.Storable for the aggregates whose state is a summary.
+func (a *aggregator[S, P]) StateTypes() []*types.Type {
+	if _, ok := any(P(nil)).(sketch.Summary); !ok {
+		return nil
+	}
+	return []*types.Type{types.Builtin(types.OIDBytea)}
+}
+
+func (a *aggregator[S, P]) SaveState(group int, out []*vector.Vector) {
+	if s := a.groups[group]; s == nil {
+		out[0].SetNull(0)
+	} else {
+		out[0].SetBytes(0, sketch.EncodeState(any(s).(sketch.Summary)))
+	}
+}
+
+func (a *aggregator[S, P]) MergeState(group int, state []*vector.Vector) error {
+	if state[0].Null(0) {
+		return nil
+	}
+	other := P(new(S))
+	if err := sketch.DecodeState(state[0].Bytes(0), any(other).(sketch.Summary)); err != nil {
+		return err
+	}
+	return a.update(group, func(s P) error { return s.Merge(other) })
 }
 
 func (a *aggregator[S, P]) Result(first, n int, out *vector.Vector) (err error) {

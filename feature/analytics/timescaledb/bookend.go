@@ -155,5 +155,27 @@ func (b *bookend) Result(first, n int, out *vector.Vector) error {
 	return nil
 }
 
+// StateTypes implements function.Storable. A state is the winning row.
+func (b *bookend) StateTypes() []*types.Type {
+	return []*types.Type{b.values.fixed.Type, b.keys.fixed.Type}
+}
+
+func (b *bookend) SaveState(group int, out []*vector.Vector) {
+	for k, from := range []*cells{&b.values, &b.keys} {
+		switch value, at := from.get(group); {
+		case !b.seen[group] || value.Null(at):
+			out[k].SetNull(0)
+		case from.long != nil:
+			out[k].SetBytes(0, value.Bytes(at))
+		default:
+			out[k].Set(0, value, at)
+		}
+	}
+}
+
+func (b *bookend) MergeState(group int, state []*vector.Vector) error {
+	return b.Add([]int32{int32(group)}, state, []int32{0})
+}
+
 func (b *bookend) Size() int       { return 49*len(b.seen) + b.values.size + b.keys.size }
 func (b *bookend) Orderless() bool { return true }

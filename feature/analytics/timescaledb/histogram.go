@@ -1,12 +1,14 @@
 package timescaledb
 
 import (
+	"encoding/binary"
 	"math"
 	"strconv"
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -68,7 +70,36 @@ func (h *histogram) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 }
 
 func (h *histogram) Merge(other function.Aggregator, from, to int) error {
-	counts := other.(*histogram).counts[from]
+	return h.addCounts(to, other.(*histogram).counts[from])
+}
+
+// StateTypes implements function.Storable. A state has the counters as varints.
+func (h *histogram) StateTypes() []*types.Type { return []*types.Type{types.Builtin(types.OIDBytea)} }
+
+func (h *histogram) SaveState(group int, out []*vector.Vector) {
+	var state []byte
+	for _, count := range h.counts[group] {
+		state = binary.AppendVarint(state, count)
+	}
+	out[0].SetBytes(0, state)
+}
+
+func (h *histogram) MergeState(group int, state []*vector.Vector) error {
+	if state[0].Null(0) {
+		return nil
+	}
+	var counts []int64
+	for rest := state[0].Bytes(0); len(rest) > 0; {
+		count, n := binary.Varint(rest)
+		if n <= 0 {
+			return pgerr.New(pgerr.DataCorrupted, "the state of a histogram is damaged")
+		}
+		counts, rest = append(counts, count), rest[n:]
+	}
+	return h.addCounts(group, counts)
+}
+
+func (h *histogram) addCounts(to int, counts []int64) error {
 	if counts == nil {
 		return nil
 	}

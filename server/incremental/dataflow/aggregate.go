@@ -18,7 +18,7 @@ import (
 type method uint8
 
 const (
-	recomputed method = iota // from the stored rows of its group
+	recomputed method = iota // from the stored rows of its group, or from a partial state
 	counted
 	summed
 	averaged
@@ -64,6 +64,7 @@ type aggregation struct {
 	spellings    *multiset // the keys as the rows of each group have them; nil if equal keys are identical
 	rows         multiset  // by group, if recompute is not nil
 	recompute    delegated
+	partials     *partials // replaces recompute, if it is not nil
 	// copies returns how often a group is emitted.
 	copies func(*group) int64
 	dirty  map[string]*group
@@ -80,6 +81,9 @@ type group struct {
 	output change
 	// spellings has the changes of aggregation.spellings since the last flush.
 	spellings map[string]int64
+	// partial is the encoded state of aggregation.partials, or "" if it has to be rebuilt. It lacks the rows of inserted.
+	partial  string
+	inserted []change
 }
 
 // aggregate groups a stream. The Expr of each of aggregates is an *expr.Aggregate.
@@ -101,6 +105,7 @@ func (c *Circuit) aggregate(in *stream, keys, aggregates []logical.Target) *aggr
 	}
 	if more, _ := split(others.Targets); more != nil {
 		cols, a.rows, a.recompute = append(cols, more...), c.newMultiset(), c.delegate(in.cols, others, nil)
+		a.partials = c.newPartials(in.cols, others.Targets)
 	}
 	for _, e := range list {
 		a.inputs = append(a.inputs, e.Type())
@@ -135,22 +140,36 @@ func (a *aggregation) addAccumulator(c *Circuit, call *expr.Aggregate) expr.Expr
 		acc.format[0].Desc = acc.method == largest
 	}
 	a.accumulators = append(a.accumulators, acc)
-	if call.Filter == nil {
-		return input
-	}
-	return &expr.Case{Typing: expr.Typing{T: input.Type(), M: -1, C: input.Collation()},
-		Whens: []expr.When{{Cond: call.Filter, Result: input}}, Else: expr.NullConst(input.Type())}
+	return filtered(input, call.Filter)
 }
 
 func (a *aggregation) add(ch change, values []*vector.Vector, i int) error {
 	if a.summarizer != nil {
-		return a.summarizer.add(ch.weight, values, i)
+		return a.summarizer.add(ch, values, i)
 	}
 	key := identity(a.keys.encode(values, i))
 	g, err := a.load(values[:len(a.keys)], i, key)
+	if err == nil {
+		err = a.accumulate(key, g, ch.weight, values, i)
+	}
+	if a.recompute != nil && err == nil {
+		err = a.addRow(key, g, ch)
+	}
 	if err != nil {
 		return err
 	}
+	return a.flushIfFull()
+}
+
+func (a *aggregation) flushIfFull() error {
+	if a.bytes <= bufferBytes {
+		return nil
+	}
+	return a.flush()
+}
+
+// accumulate adds a row to the count, the keys and the accumulators of a group.
+func (a *aggregation) accumulate(key string, g *group, weight int64, values []*vector.Vector, i int) (err error) {
 	if a.spellings != nil {
 		if g.spellings == nil {
 			g.spellings = map[string]int64{}
@@ -159,19 +178,13 @@ func (a *aggregation) add(ch change, values []*vector.Vector, i int) error {
 		if g.spellings[keys] == 0 {
 			a.bytes += len(keys) + 250
 		}
-		g.spellings[keys] += ch.weight
+		g.spellings[keys] += weight
 	}
-	g.count += ch.weight
+	g.count += weight
 	for k := 0; k < len(a.accumulators) && err == nil; k++ {
 		if input := values[len(a.keys)+k:][:1]; !input[0].Null(i) {
-			err = a.accumulators[k].add(key, &g.sums[k], input, i, ch.weight)
+			err = a.accumulators[k].add(key, &g.sums[k], input, i, weight)
 		}
-	}
-	if a.recompute != nil && err == nil {
-		err = a.rows.adjust(key+identity(ch.row), ch, 0)
-	}
-	if a.bytes > bufferBytes && err == nil {
-		return a.flush()
 	}
 	return err
 }
@@ -227,7 +240,9 @@ func (a *aggregation) load(keys []*vector.Vector, i int, key string) (*group, er
 		for k := range g.sums {
 			g.sums[k].read(&r)
 		}
-		err = r.err
+		if err = r.err; a.partials != nil {
+			g.partial = string(r.rest)
+		}
 	}
 	a.dirty[key], a.bytes = g, a.bytes+len(e.row)+len(g.keys)+150*(1+len(g.sums))
 	return g, err
@@ -239,8 +254,8 @@ func (a *aggregation) store(key string, g *group) error {
 	for k := range g.sums {
 		value, used = g.sums[k].append(value), used || !g.sums[k].empty()
 	}
-	if used {
-		e.change = change{string(value), 1}
+	if used { // a release that does not know the partial state drops it here, so it is never outdated
+		e.change = change{string(value) + g.partial, 1}
 	}
 	return a.groups.put(e)
 }
@@ -270,6 +285,7 @@ func (a *aggregation) flush() error {
 func (a *aggregation) result(key string, g *group) (change, error) {
 	now := change{g.keys, a.copies(g)}
 	if now.weight == 0 {
+		g.partial = ""
 		return change{}, nil
 	}
 	for k := range a.accumulators {
@@ -280,6 +296,9 @@ func (a *aggregation) result(key string, g *group) (change, error) {
 	}
 	if a.recompute == nil {
 		return now, nil
+	} else if a.partials != nil {
+		rest, err := a.partialResults(key, g)
+		return change{now.row + rest, now.weight}, err
 	}
 	rest := strings.Repeat(null, len(a.out.cols)-len(a.keys)-len(a.accumulators))
 	err := a.recompute(func() rowSource { return a.rows.scan(key).next }, func(values []*vector.Vector, i int) error {

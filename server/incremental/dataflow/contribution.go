@@ -2,7 +2,6 @@ package dataflow
 
 import (
 	"fmt"
-	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -26,6 +25,8 @@ type Partial struct {
 	Values []*string `json:"values"`
 	Count  int64     `json:"count"`
 	Sums   []byte    `json:"sums"`
+	// States has the partial states of the other aggregates.
+	States []*string `json:"states,omitempty"`
 }
 
 // ContributionBytes is about the most that a Contribution should hold.
@@ -77,86 +78,18 @@ func (c *Circuit) parseRow(columns []*types.Type, texts []*string) ([]*vector.Ve
 	return values, nil
 }
 
-// CanSummarize reports whether the only feed leads, without any state in between, to aggregates whose parts can be merged.
-func (c *Circuit) CanSummarize() bool {
-	return len(c.Feeds) == 1 && c.leading != nil && c.leading.recompute == nil &&
-		!slices.ContainsFunc(c.leading.accumulators, func(acc accumulator) bool { return acc.Distinct })
-}
-
-// Summarize reduces the rows that push passes to Push to partial aggregates. It needs CanSummarize, and does not use the state.
-func (c *Circuit) Summarize(push func() error, save func(*Contribution) error) error {
-	z := &summarizer{of: c.leading, style: c.env.Eval.Format, save: save, groups: map[string]*partialGroup{}}
-	c.leading.summarizer = z
-	defer func() { c.leading.summarizer = nil }()
-	return inTurn([]func() error{push, c.Propagate, z.flush})
-}
-
-// summarizer takes the input of an aggregation in its place.
-type summarizer struct {
-	of     *aggregation
-	style  *format.Context
-	save   func(*Contribution) error
-	groups map[string]*partialGroup
-	bytes  int
-}
-
-type partialGroup struct {
-	Partial
-	sums     []sum
-	extremes []string // the sort keys of the minima and maxima
-}
-
-func (z *summarizer) add(weight int64, values []*vector.Vector, i int) error {
-	keys, inputs := values[:len(z.of.keys)], values[len(z.of.keys):]
-	key := encode(keys, i)
-	g := z.groups[key]
-	if g == nil {
-		g = &partialGroup{Partial{Values: make([]*string, len(values))}, make([]sum, len(inputs)), make([]string, len(inputs))}
-		for n, v := range keys {
-			g.Values[n] = textOf(z.style, v, i)
-		}
-		z.groups[key], z.bytes = g, z.bytes+len(key)+20*(1+len(inputs))
-	}
-	g.Count += weight
-	for n := range z.of.accumulators {
-		switch acc, input := &z.of.accumulators[n], inputs[n:n+1]; {
-		case input[0].Null(i):
-		case acc.method < smallest:
-			if err := acc.add("", &g.sums[n], input, i, weight); err != nil {
-				return err
-			}
-		default:
-			if order := acc.format.encode(input, i); g.Values[len(keys)+n] == nil || order < g.extremes[n] {
-				z.bytes += len(order) - len(g.extremes[n])
-				g.extremes[n], g.Values[len(keys)+n] = order, textOf(z.style, input[0], i)
-			}
-		}
-	}
-	if z.bytes < ContributionBytes {
-		return nil
-	}
-	return z.flush()
-}
-
-func (z *summarizer) flush() error {
-	k := &Contribution{Layout: z.of.layout()}
-	for _, g := range z.groups {
-		for n := range g.sums {
-			g.Sums = g.sums[n].append(g.Sums)
-		}
-		k.Groups = append(k.Groups, g.Partial)
-	}
-	clear(z.groups)
-	z.bytes = 0
-	return z.save(k)
-}
-
-// layout has the number of keys, and for each accumulator its method, with an f if it computes in floating point.
+// layout has the number of keys, and for each accumulator its method, with an f if it computes in floating point. The names of
+// the aggregates with partial states follow.
 func (a *aggregation) layout() string {
 	text := fmt.Sprint(len(a.keys))
 	for _, acc := range a.accumulators {
 		if text += fmt.Sprint(" ", acc.method); acc.T.Phys == types.Float32 || acc.T.Phys == types.Float64 {
 			text += "f"
+		}
+	}
+	if a.partials != nil {
+		for _, call := range a.partials.calls {
+			text += " " + call.Func.Name
 		}
 	}
 	return text
@@ -194,15 +127,31 @@ func (c *Circuit) Merge(k *Contribution) error {
 
 // merge adds the sums of a partial aggregate to its group, and its keys and extremes as a row with the weight of all its rows.
 func (a *aggregation) merge(p Partial, values []*vector.Vector) error {
-	g, err := a.load(values[:len(a.keys)], 0, identity(a.keys.encode(values, 0)))
+	key := identity(a.keys.encode(values, 0))
+	g, err := a.load(values[:len(a.keys)], 0, key)
+	r := reader{rest: p.Sums}
+	for n := 0; n < len(g.sums) && err == nil; n++ {
+		err = g.sums[n].merge(&r)
+	}
+	if err == nil {
+		err = a.accumulate(key, g, p.Count, values, 0)
+	}
+	if g.partial, g.inserted = "", nil; err == nil {
+		err = a.retainStates(key, p)
+	}
 	if err != nil {
 		return err
 	}
-	r := reader{rest: p.Sums}
-	for n := range g.sums {
-		if err := g.sums[n].merge(&r); err != nil {
-			return err
-		}
+	return a.flushIfFull()
+}
+
+func (a *aggregation) retainStates(key string, p Partial) error {
+	if a.partials == nil {
+		return nil
 	}
-	return a.add(change{weight: p.Count}, values, 0)
+	state, err := a.rows.c.parseRow(a.partials.columns, p.States)
+	if err != nil {
+		return err
+	}
+	return a.partials.retain(key, state)
 }

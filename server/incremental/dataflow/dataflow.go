@@ -58,6 +58,8 @@ type Circuit struct {
 	Feeds   []desc.Feed
 	Storage kv.StorageID
 	Output  Output
+	// RetainsStates is set when partial states have been stored in place of rows.
+	RetainsStates bool
 
 	env      Env
 	inputs   []*stream      // by feed

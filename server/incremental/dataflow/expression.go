@@ -122,11 +122,23 @@ func (c *Circuit) evaluator(cols []logical.Col, list ...expr.Expr) evaluator {
 		for i := 0; i < len(compiled) && err == nil; i++ {
 			values[i], err = compiled[i].Run(batch, sel)
 		}
-		if row, ok := err.(*vector.RowError); ok {
-			err = row.Err
-		}
-		return values, err
+		return values, withoutRow(err)
 	}
+}
+
+func withoutRow(err error) error {
+	if row, ok := err.(*vector.RowError); ok {
+		return row.Err
+	}
+	return err
+}
+
+// filtered returns an expression that is null unless a condition, which may be nil, holds.
+func filtered(e, condition expr.Expr) expr.Expr {
+	if condition == nil {
+		return e
+	}
+	return &expr.Case{Typing: expr.Typing{T: e.Type(), M: -1, C: e.Collation()}, Whens: []expr.When{{Cond: condition, Result: e}}, Else: expr.NullConst(e.Type())}
 }
 
 func isTrue(v *vector.Vector, i int) bool { return !v.Null(i) && vector.Of[bool](v)[v.Index(i)] }

@@ -16,6 +16,9 @@ const (
 	QueueSection  = 1
 )
 
+// retainedSection belongs to the leading aggregation. It has a fixed number, so that states without it remain valid.
+const retainedSection = 0xFFFF
+
 var errCorrupt = fmt.Errorf("%w: the state of an incremental view", kv.ErrCorrupt)
 
 // Prefix returns the start of a section's keys.

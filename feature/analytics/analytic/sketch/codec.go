@@ -24,18 +24,28 @@ type Summary interface {
 }
 
 // Encode returns the stored form.
-func Encode(s Summary) []byte {
-	c := codec{data: append(make([]byte, 0, 128), version)}
+func Encode(s Summary) []byte { return encode(s, false) }
+
+// EncodeState is Encode without rounding, for a summary to which more values will be added.
+func EncodeState(s Summary) []byte { return encode(s, true) }
+
+func encode(s Summary, exact bool) []byte {
+	c := codec{data: append(make([]byte, 0, 128), version), exact: exact}
 	s.transfer(&c)
 	return c.data
 }
 
 // Decode validates a stored form and reads it into an empty summary.
-func Decode(data []byte, s Summary) error {
+func Decode(data []byte, s Summary) error { return decode(data, s, false) }
+
+// DecodeState is Decode for the result of EncodeState.
+func DecodeState(data []byte, s Summary) error { return decode(data, s, true) }
+
+func decode(data []byte, s Summary, exact bool) error {
 	if err := room.For(24 * int64(len(data))); err != nil {
 		return err
 	}
-	c := codec{data: data, decoding: true}
+	c := codec{data: data, decoding: true, exact: exact}
 	c.tag(version)
 	if s.transfer(&c); c.invalid || len(c.data) > 0 {
 		return pgerr.New(pgerr.InvalidBinaryRepresentation, "the summary is damaged, or of another type or version")
@@ -47,6 +57,7 @@ func Decode(data []byte, s Summary) error {
 type codec struct {
 	data              []byte
 	decoding, invalid bool
+	exact             bool // sums keep all their bits
 }
 
 // require makes decoding fail unless a condition holds, and reports whether to go on.

@@ -28,12 +28,24 @@ func (t *total) addScaled(factor float64, o *total) {
 
 func (c *codec) totals(list ...*total) {
 	for _, t := range list {
+		if c.exact {
+			c.exactTotal(t)
+			continue
+		}
 		high, low := t.split()
 		c.float(&high)
 		if c.float(&low); c.decoding {
 			t.Add(high)
 			t.Add(low)
 		}
+	}
+}
+
+func (c *codec) exactTotal(t *total) {
+	if !c.decoding {
+		c.data = t.Append(c.data)
+	} else if rest, ok := t.MergeEncoded(c.data); c.require(ok) {
+		c.data = rest
 	}
 }
 
