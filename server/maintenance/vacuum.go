@@ -310,6 +310,11 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 	if id := kv.StorageID(rel.Storage); m.s.Txn().HasOverflow(id) {
 		spans = append(spans, id.Overflow().Span())
 	}
+	if state := catalog.DataflowState(snapshot, rel.OID); state != nil {
+		if err := m.vacuumState(ctx, whole(state.Storage), full); err != nil {
+			return found, err
+		}
+	}
 	if found, err = m.node.DB.Vacuum(ctx, spans[0]); err != nil {
 		return found, err
 	}
@@ -330,6 +335,15 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 		return found, w.Put(ctx, stored.Recounted(rel.OID, m.s.Statistics(snapshot).LiveRows(rel.OID)))
 	}
 	return found, nil
+}
+
+// vacuumState cleans the state of an incremental view. It frees the space at once if most of it is dead, as after dropped partitions.
+func (m Runner) vacuumState(ctx context.Context, span kv.Span, full bool) error {
+	found, err := m.node.DB.Vacuum(ctx, span)
+	if err != nil || !full && found.Removed <= found.Rows {
+		return err
+	}
+	return m.node.DB.Compact(ctx, span)
 }
 
 // updateCounters changes a table's cumulative statistics.

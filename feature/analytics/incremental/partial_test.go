@@ -56,7 +56,7 @@ func TestDroppedPartitionFreesState(t *testing.T) {
 	n := startPartitioned(t)
 	n.Run("INSERT INTO t (g, x) SELECT 1, random() FROM generate_series(1, 20000);" + view("v", "on, datapunk.keep_dropped", "SELECT g, min(x), last(x, id) FROM t GROUP BY g"))
 	want := n.Run("TABLE v")
-	for _, statement := range []string{"CHECKPOINT", "DROP TABLE rest", "CHECKPOINT", "VACUUM"} {
+	for _, statement := range []string{"CHECKPOINT", "DROP TABLE rest", "CHECKPOINT", "VACUUM FULL v"} {
 		n.Run(statement)
 	}
 	n.Want("TABLE v", want)
