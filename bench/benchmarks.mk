@@ -42,6 +42,12 @@ bench-resources: build ## the accuracy of a rate limit, and the p99 of pgbench b
 bench-incremental: build ## the cost of a one-row change under incremental views, over 1 and 10 million rows
 	@bench/incremental.sh
 
+bench-view-writers: build ## 16 writers under an immediate view with sums, against a summary trigger on PostgreSQL 15: ratios
+	@bench/view-writers.sh
+
+bench-load: build ## COPY of the files in DATA into the tables of SCHEMA, and VACUUM ANALYZE, against PostgreSQL 15: the ratio
+	@bench/load.sh
+
 bench-encryption: build ## pgbench with encryption at rest, and with audited writes, against a plain node: ratios
 	@bench/encryption.sh
 

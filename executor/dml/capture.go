@@ -10,12 +10,14 @@ import (
 
 // Capture receives the changes of a table for its incremental views.
 type Capture interface {
-	// Lock is called before a statement locks rows, so that writers queue up instead of deadlocking.
+	// Lock is called before a statement locks rows, so that it holds none while it waits for DDL on a view.
 	Lock() error
 	// Add reports row i, with vectors by column number. before is nil for an insertion, and after for a deletion.
 	Add(before, after []*vector.Vector, i int) error
 	// Flush is called at the end of the statement.
 	Flush() error
+	// Immediate reports whether the transaction sees its changes in a view.
+	Immediate() bool
 	// Fork returns an empty Capture for the same views.
 	Fork() Capture
 }
@@ -72,6 +74,23 @@ func (w *Writer) capture(before, after []*vector.Vector, i int) error {
 	return c.Add(before, after, i)
 }
 
+// checkHidden refuses a new row whose key has an older row in the snapshot, which a concurrent transaction has deleted. The new row
+// would hide that one in the table, but not in its immediate views.
+func (w *Writer) checkHidden(key []byte) error {
+	env := w.env
+	if env.ReadCommitted || w.fires == nil || w.fires.capture == nil || w.Table.Primary == nil || !w.fires.capture.Immediate() {
+		return nil
+	}
+	if latest, err := env.Txn.Latest(env.Context, key); latest.Own || err != nil || !env.View.Changed(latest) {
+		return err
+	}
+	_, found, err := env.View.Get(env.Context, key)
+	if found && err == nil {
+		return kv.ErrWriteConflict
+	}
+	return err
+}
+
 // RowWriter changes single rows of a materialized view, outside a statement of its own.
 type RowWriter struct {
 	// Inserted counts the rows inserted less those deleted.
@@ -86,10 +105,29 @@ func NewRowWriter(env *op.Env, catalog Catalog, view *desc.Relation) (*RowWriter
 		return nil, err
 	}
 	w, err := NewWriter(env, catalog, change, change.NewRow, indexes)
-	if err == nil && w.fires != nil {
-		w.fires.capture.execution = env.Execution // Close flushes
+	if err != nil {
+		return nil, err
 	}
-	return &RowWriter{w: w}, err
+	r := &RowWriter{w: w}
+	r.Reopen()
+	return r, nil
+}
+
+// Reopen follows Close, once the environment has been prepared for another execution under the same catalog.
+func (r *RowWriter) Reopen() {
+	if r.Inserted = 0; r.w.fires != nil {
+		r.w.fires.capture.execution = r.w.env.Execution // Close flushes
+	}
+}
+
+// HasExpressions reports whether an index has expressions or a predicate.
+func (r *RowWriter) HasExpressions() bool {
+	for _, x := range r.w.exprs {
+		if len(x.keys) > 0 || x.predicate != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // Insert stores row i, and returns its number.

@@ -445,6 +445,8 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 	}
 	if taken != nil {
 		return nil, taken
+	} else if err := w.checkHidden(key); err != nil {
+		return nil, err
 	}
 	for _, k := range w.keys {
 		if !k.concerns(old, cols, i) {

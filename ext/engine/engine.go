@@ -94,6 +94,8 @@ type Indexes interface {
 
 // Maintainer maintains incremental views.
 type Maintainer interface {
+	// Apply applies the transaction's changes to immediate views now, and not at its commit.
+	Apply() error
 	CatchUp(view types.OID) error
 	Invalidate(view types.OID, cause error) error
 	Status(state *desc.Relation) (maintained, oldest datetime.Timestamp, stale string, err error)

@@ -49,6 +49,8 @@ var grammar = map[string][]string{
 		"SELECT a, g b, c FROM <input> x LEFT JOIN LATERAL generate_series(1, least(x.b, 2)) g ON g <> a",
 		"SELECT unnest(ARRAY[a, v]) a, b, c FROM <input> x JOIN (VALUES (1), (2)) k (v) ON v = b",
 		"WITH w AS (SELECT * FROM <input> x) SELECT x.a, y.b, x.c FROM w x JOIN w y ON <on>"},
+	"level":  {"READ COMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"},
+	"undo":   {"ROLLBACK TO", "RELEASE"},
 	"not":    {"", "NOT"},
 	"int":    {"0", "1", "2", "3", "NULL::int"},
 	"row":    {"(<int>, <int>, 0.5)", "(<int>, <int>, 1.25)", "(<int>, <int>, <int>)"},
@@ -100,6 +102,20 @@ func Transaction(r *rand.Rand) string {
 		return derive(r, "<rare>", 0, 0)
 	}
 	return derive(r, "<transaction>", 0, 0)
+}
+
+// Check returns a statement that fails if view N is immediate and differs from its query in the statement's snapshot.
+func Check(n int) string {
+	return fmt.Sprintf(`DO $$BEGIN ASSERT NOT EXISTS ((TABLE v%d EXCEPT ALL TABLE q%[1]d) UNION ALL (TABLE q%[1]d EXCEPT ALL TABLE v%[1]d))
+		OR EXISTS (SELECT FROM pg_class WHERE relname = 'v%[1]d' AND 'datapunk.incremental=deferred' = ANY (reloptions)), 'v%[1]d is wrong'; END$$`, n)
+}
+
+// CheckedTransaction returns one that changes the tables, and in between checks some of so many views. Its lock
+// excludes TRUNCATE and the like, which an older snapshot would see in the tables and not in the views.
+func CheckedTransaction(r *rand.Rand, views int) string {
+	check := func() string { return Check(r.IntN(views)) }
+	return fmt.Sprintf(derive(r, "BEGIN ISOLATION LEVEL <level>; LOCK r, s, p IN ROW EXCLUSIVE MODE; "+
+		"<change>; %s; SAVEPOINT s; <change>; %s; <undo> s; <change>; %s; COMMIT", 0, 0), check(), check(), check())
 }
 
 // Difference returns statements that bring view N up to date, and select the rows that are wrong or missing.

@@ -52,7 +52,7 @@ func membersOf(s catalog.Snapshot, f desc.Feed) []*desc.Relation {
 
 // describe compiles a view, and returns the definition of its state.
 func (m Maintainer) describe(s catalog.Snapshot, view *desc.Relation) (d *desc.Dataflow, err error) {
-	err = m.s.AsViewOwner(s, view.Owner, func(env *op.Env) error {
+	err = m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
 		c, err := m.compile(s, view, env)
 		if err == nil {
 			d = &desc.Dataflow{View: view.OID, Feeds: c.Feeds, Fingerprint: c.Fingerprint(), Deferred: view.Maintenance() == desc.Deferred}
@@ -116,6 +116,19 @@ func (m Maintainer) Refresh(view types.OID, empty bool) (rows int64, err error) 
 		}
 		return m.mergeRetained(s, s.Relation(view), c)
 	})
+}
+
+// RefreshStatement runs REFRESH MATERIALIZED VIEW. CONCURRENTLY only applies what is queued, unless the view is stale.
+func (m Maintainer) RefreshStatement(s catalog.Snapshot, view types.OID, empty, concurrently bool) error {
+	if state := catalog.DataflowState(s, view); concurrently && state != nil {
+		if err := m.CatchUp(view); err != nil {
+			return err
+		} else if _, _, stale, err := m.Status(state); stale == "" || err != nil {
+			return err
+		}
+	}
+	_, err := m.Refresh(view, empty)
+	return err
 }
 
 func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot, *dataflow.Circuit) error) (rows int64, err error) {

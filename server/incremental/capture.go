@@ -71,7 +71,7 @@ type subscriber struct {
 type capture struct {
 	m             Maintainer
 	subscribers   []subscriber
-	affected      []types.OID // the immediate views that a change can reach, in the order in which they are locked
+	affected      []types.OID // the immediate views that a change can reach
 	before, after []byte
 }
 
@@ -106,12 +106,14 @@ func findAffected(s catalog.Snapshot, table *desc.Relation, found map[types.OID]
 
 func (c *capture) Lock() error {
 	for _, view := range c.affected {
-		if _, _, err := c.m.lock(view); err != nil {
+		if err := c.m.s.LockRelation(view, kv.RowExclusive); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func (c *capture) Immediate() bool { return len(c.affected) > 0 }
 
 func (c *capture) Fork() dml.Capture {
 	fork := &capture{m: c.m, subscribers: slices.Clone(c.subscribers), affected: c.affected}
@@ -147,7 +149,10 @@ func (c *capture) Flush() (err error) {
 	for i := 0; i < len(c.subscribers) && err == nil; i++ {
 		err = c.subscribers[i].deliver(c.m)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return c.m.check()
 }
 
 func (s *subscriber) deliverIfFull(m Maintainer) error {
@@ -162,7 +167,11 @@ func (s *subscriber) deliver(m Maintainer) error {
 	if s.pending = nil; len(changes) == 0 {
 		return nil
 	}
-	if err := m.s.LockRelation(view, kv.AccessShare); err != nil { // against DROP
+	mode := kv.RowExclusive
+	if s.state.Dataflow.Deferred {
+		mode = kv.AccessShare
+	}
+	if err := m.s.LockRelation(view, mode); err != nil { // against DROP
 		return err
 	}
 	snapshot, err := m.s.Catalog()
@@ -175,8 +184,8 @@ func (s *subscriber) deliver(m Maintainer) error {
 	case state.Storage != s.state.Storage:
 		return pgerr.Newf(pgerr.ObjectInUse, "materialized view \"%s\" was refreshed within a statement that changes its tables", snapshot.Relation(view).Name)
 	case state.Dataflow.Deferred:
-		return m.enqueue(state, changes)
+		return m.s.Txn().Put(m.queueKey(state), changes)
+	default:
+		return m.postpone(state, changes)
 	}
-	_, err = m.run(view, changes.push)
-	return err
 }

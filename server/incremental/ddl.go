@@ -127,10 +127,15 @@ func (m Maintainer) followParameters(s catalog.Snapshot, r *desc.Relation) error
 		_, err := m.Refresh(r.OID, false)
 		return err
 	case mode == desc.Manual:
+		if err := m.ApplyFor(r.OID); err != nil {
+			return err
+		}
 	case state.Dataflow.Deferred == (mode == desc.Deferred):
 		return nil
 	default:
 		if _, err := m.excludeWriters(r.OID); err != nil {
+			return err
+		} else if err := m.ApplyFor(r.OID); err != nil {
 			return err
 		} else if err := m.CatchUp(r.OID); err != nil {
 			return err

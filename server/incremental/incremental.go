@@ -1,11 +1,15 @@
 // Package incremental maintains materialized views that have the parameter datapunk.incremental (decision 051). Writers capture
-// the changes of a view's tables, and either run its circuit (package dataflow) at once, or queue them for a worker.
+// the changes of a view's tables, and either keep them pending until they commit, or queue them for a worker. A view's circuit
+// (package dataflow) then applies them. A transaction that reads a view before that sees a preview.
 //
 // Invariants:
 //
-//	M1  A populated incremental view has a state relation. Unless the view is stale, the state plus its queue reflects the tables.
-//	M2  Whoever runs a circuit holds EXCLUSIVE on the state relation until the transaction ends. Queueing needs no lock on it.
+//	M1  A populated incremental view has a state relation. Unless the view is stale, the state plus its queue and the
+//	    transaction's pending changes reflects the tables.
+//	M2  Whoever runs a circuit holds EXCLUSIVE on the state relation until the transaction ends. Queueing and previews do not.
 //	M3  A state is created or changes its mode only under SHARE locks on the tables, so no writer has an outdated list of views.
+//	M4  Pending changes are applied under the locks of all views that they reach, taken in the order of OIDs. A transaction that
+//	    takes them at its commit waits for no row of a table while it holds them.
 package incremental
 
 import (
@@ -47,19 +51,38 @@ type Session interface {
 	RelationInUse(oid types.OID) bool
 	// InSubtransaction rolls the work of fn back if it fails.
 	InSubtransaction(fn func() error) error
-	// AsViewOwner runs fn in a security-restricted operation with fixed settings, and gives it an environment for operators.
-	AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error
+	ViewOwner(snapshot catalog.Snapshot, owner types.OID) AsOwner
+	Local() *Local
 	// AuditRead reports that the current statement reads tables without a query.
 	AuditRead(snapshot catalog.Snapshot, needs []*logical.Need) error
 	ExtensionSession() ext.Session
 	PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error)
 }
 
+// AsOwner runs fn in a security-restricted operation, and gives it an environment for operators, which is the same in each
+// call. With fixSettings, it applies FixedSettings.
+type AsOwner func(fixSettings bool, fn func(*op.Env) error) error
+
+// FixedSettings returns, as name=value, those on which immutable functions still depend and that have another value now.
+func FixedSettings(current func(name string) string) (list []string) {
+	for _, s := range [...][2]string{{"search_path", "pg_catalog, pg_temp"}, {"extra_float_digits", "1"}, {"bytea_output", "hex"},
+		{"TimeZone", "UTC"}, {"DateStyle", "ISO, MDY"}, {"IntervalStyle", "postgres"}, {"xmlbinary", "base64"}, {"quote_all_identifiers", "off"}} {
+		if current(s[0]) != s[1] {
+			list = append(list, s[0]+"="+s[1])
+		}
+	}
+	return list
+}
+
 // Maintainer maintains views in the current transaction of a session.
-type Maintainer struct{ s Session }
+type Maintainer struct {
+	s      Session
+	locked bool // it only applies pending changes, and has the locks of their views or needs none
+	final  bool // the transaction's snapshot will not see the writes
+}
 
 // New returns the Maintainer of a session.
-func New(s Session) Maintainer { return Maintainer{s} }
+func New(s Session) Maintainer { return Maintainer{s: s} }
 
 // compile binds a view's query for its owner, who must be the current role.
 func (m Maintainer) compile(snapshot catalog.Snapshot, view *desc.Relation, env *op.Env) (*dataflow.Circuit, error) {
@@ -107,41 +130,69 @@ func (m Maintainer) run(viewOID types.OID, feed func(*dataflow.Circuit) error) (
 	if err != nil || staleReason(header.Value) != "" {
 		return 0, err
 	}
-	view, retains := snapshot.Relation(viewOID), false
-	err = m.s.AsViewOwner(snapshot, view.Owner, func(env *op.Env) error {
-		if !env.ReadCommitted && header.Found && !header.Own && env.View.Changed(header) { // the transaction would see a mix of versions
-			return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access due to concurrent maintenance of materialized view \"%s\"", view.Name)
+	view, l := snapshot.Relation(viewOID), m.s.Local()
+	k := l.circuits.take(snapshot, viewOID)
+	if k == nil {
+		k = &compiled{asOwner: m.s.ViewOwner(snapshot, view.Owner)}
+	}
+	l.running++
+	defer func() { l.running-- }()
+	err = k.asOwner(!m.locked || k.circuit == nil || k.circuit.ReadsSettings || k.rows.HasExpressions(), func(env *op.Env) error {
+		if !m.final && !env.ReadCommitted && header.Found && !header.Own && env.View.Changed(header) { // the transaction would see a mix of versions
+			return concurrentMaintenance(view)
 		}
-		c, err := m.compile(snapshot, view, env)
-		if err == nil && c.Fingerprint() != state.Dataflow.Fingerprint {
-			err = errRedefined
-		}
-		if err != nil {
-			return m.Invalidate(viewOID, err)
-		}
-		rows, err := dml.NewRowWriter(env, snapshot, view)
-		if err != nil {
+		if err := m.prepare(k, snapshot, state, env); err != nil || k.circuit == nil {
 			return err
 		}
-		c.Storage, c.Output = kv.StorageID(state.Storage), rows
-		if err = feed(c); err == nil {
-			err = c.Flush()
+		err := feed(k.circuit)
+		if err == nil {
+			err = k.circuit.Flush()
 		}
-		if inserted, retains = rows.Inserted, c.RetainsStates; err != nil {
+		if inserted = k.rows.Inserted; err != nil {
 			return within(err, view)
 		}
-		return cmp.Or(m.putHeader(state, ""), rows.Close())
+		return cmp.Or(m.putHeader(state, ""), k.rows.Close())
 	})
-	if retains && !state.Dataflow.RetainsStates && err == nil {
-		err = m.markRetainsStates(state)
+	if err != nil {
+		return 0, err
+	} else if k.circuit != nil && k.circuit.RetainsStates && !state.Dataflow.RetainsStates {
+		return inserted, m.markRetainsStates(state)
 	}
-	return inserted, err
+	l.circuits.put(snapshot, viewOID, k)
+	return inserted, nil
+}
+
+// prepare readies a circuit and its output for a run. If the query no longer fits the state, it makes the view stale instead.
+func (m Maintainer) prepare(k *compiled, snapshot catalog.Snapshot, state *desc.Relation, env *op.Env) error {
+	if k.circuit != nil {
+		k.circuit.Reuse(env.Txn, env.Space)
+		k.rows.Reopen()
+		return nil
+	}
+	view := snapshot.Relation(state.Dataflow.View)
+	c, err := m.compile(snapshot, view, env)
+	if err == nil && c.Fingerprint() != state.Dataflow.Fingerprint {
+		err = errRedefined
+	}
+	if err != nil {
+		return m.Invalidate(view.OID, err)
+	}
+	if k.rows, err = dml.NewRowWriter(env, snapshot, view); err == nil {
+		k.circuit, c.Storage, c.Output = c, kv.StorageID(state.Storage), k.rows
+	}
+	return err
+}
+
+func concurrentMaintenance(view *desc.Relation) error {
+	return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access due to concurrent maintenance of materialized view \"%s\"", view.Name)
 }
 
 // lock locks a view for maintenance (M2), and returns its state relation, which may be nil.
 func (m Maintainer) lock(view types.OID) (catalog.Snapshot, *desc.Relation, error) {
-	if err := m.s.LockRelation(view, kv.RowExclusive); err != nil {
-		return nil, nil, err
+	if !m.locked {
+		if err := m.s.LockRelation(view, kv.RowExclusive); err != nil {
+			return nil, nil, err
+		}
 	}
 	for locked := types.OID(0); ; {
 		snapshot, err := m.s.Catalog()
@@ -149,7 +200,7 @@ func (m Maintainer) lock(view types.OID) (catalog.Snapshot, *desc.Relation, erro
 			return nil, nil, err
 		}
 		state := catalog.DataflowState(snapshot, view)
-		if state == nil || state.OID == locked {
+		if state == nil || state.OID == locked || m.locked {
 			return snapshot, state, nil
 		}
 		locked = state.OID

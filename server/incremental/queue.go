@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/kv"
 	"datapunk/server/incremental/dataflow"
@@ -43,16 +44,28 @@ func queueSpan(state *desc.Relation) kv.Span {
 // sequence distinguishes the chunks that a transaction queues at one time.
 var sequence atomic.Uint64
 
-func (m Maintainer) enqueue(state *desc.Relation, changes chunk) error {
+// queueKey returns an unused key at the end of a view's queue.
+func (m Maintainer) queueKey(state *desc.Relation) []byte {
 	key := queueSpan(state).Start
 	for _, part := range []uint64{uint64(m.s.Now()), uint64(m.s.Txn().XID()), sequence.Add(1)} {
 		key = binary.BigEndian.AppendUint64(key, part)
 	}
-	return m.s.Txn().Put(key, changes)
+	return key
 }
 
 // CatchUp applies the changes that are queued in one snapshot, so the view shows whole transactions. A stale view discards them.
 func (m Maintainer) CatchUp(view types.OID) error {
+	if err := m.s.LockRelation(view, kv.RowExclusive); err != nil { // against a change of its mode
+		return err
+	}
+	s, err := m.s.Catalog()
+	if err != nil {
+		return err
+	} else if state := catalog.DataflowState(s, view); state == nil || !state.Dataflow.Deferred {
+		return nil
+	} else if err := m.ApplyFor(view); err != nil {
+		return err
+	}
 	_, state, err := m.lock(view)
 	if state == nil || !state.Dataflow.Deferred || err != nil {
 		return err

@@ -75,7 +75,7 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 		}
 	}
 	// Saving the rows needs no query, so a broken view does not prevent the statement.
-	return m.s.AsViewOwner(s, view.Owner, func(env *op.Env) (err error) {
+	return m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) (err error) {
 		for i := 0; i < len(taps) && err == nil; i++ {
 			err = m.retainRows(before, env, table, taps[i], save)
 		}
@@ -91,7 +91,7 @@ func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circ
 		return false, err
 	}
 	view, state, possible := s.Relation(oid), catalog.DataflowState(s, oid), false
-	err = m.s.AsViewOwner(s, view.Owner, func(env *op.Env) error {
+	err = m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
 		c, err := m.compile(s, view, env)
 		possible = err == nil && state != nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize() && (!c.HasPartialStates() || m.mayRetainStates())
 		if !possible || free && c.StoresRows() {
@@ -103,7 +103,9 @@ func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circ
 	if done || !possible || err != nil {
 		return done, err
 	}
-	if err := m.CatchUp(oid); err != nil {
+	if err := m.ApplyFor(oid); err != nil {
+		return false, err
+	} else if err := m.CatchUp(oid); err != nil {
 		return false, err
 	}
 	_, err = m.run(oid, func(c *dataflow.Circuit) error {

@@ -29,14 +29,14 @@ func (x extSession) Execution(env *function.Env) uint64 {
 // WithView calls read with the snapshot of that run, or else with a new one.
 func (x extSession) WithView(env *function.Env, read func(kv.View) error) error {
 	if running := x.s.executionOf(env); running != nil && running.view != nil {
-		return read(running.view)
+		return x.s.incremental().WithView(running.view, read)
 	}
 	view, err := x.s.txn.View(env.Context)
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	return read(view)
+	return x.s.incremental().WithView(x.s.extensions().views.Attach(view), read)
 }
 
 // MergePending merges the committed pending entries of a ranked index, and returns their number.

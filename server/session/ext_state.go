@@ -6,6 +6,7 @@ import (
 	"datapunk/ext"
 	"datapunk/kv"
 	"datapunk/server/hooks"
+	"datapunk/server/incremental"
 	"datapunk/types"
 )
 
@@ -15,6 +16,7 @@ type extensions struct {
 	states     hooks.States
 	audit      auditFrame
 	unreported []*op.Duty // see afterTriggers
+	views      incremental.Local
 
 	libraries     []string           // that LOAD has named
 	authenticator string             // see SetAuthenticator

@@ -240,7 +240,6 @@ func (f facade) ImportSnapshot(ctx context.Context, name string) error {
 func (f facade) NodeSettings() knob.Source { return f.s.engine.Configuration }
 
 func (f facade) CreateTempSchema(ctx context.Context) (types.OID, error) { return f.s.temp.Create(ctx) }
-func (f facade) CheckNotInUse(u logical.Utility) error                   { return f.s.checks.CheckNotInUse(u, f.s.inUse) }
 
 func (f facade) ResetPlanner() { f.s.plans.epoch = 0 }
 func (f facade) Steer(a *plan.Asked) {

@@ -1,12 +1,15 @@
 package session
 
 import (
+	"cmp"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/dml"
 	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/planner/plan"
 	"datapunk/server/incremental"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/sql/bind"
@@ -30,26 +33,13 @@ func (o operators) Capture(table *desc.Relation) (dml.Capture, error) {
 // Maintainer implements engine.Session.
 func (x extSession) Maintainer() engine.Maintainer { return x.s.incremental() }
 
-// RefreshIncremental implements matview.Incremental. CONCURRENTLY only applies what is queued, unless the view is stale.
+// RefreshIncremental implements matview.Incremental.
 func (f facade) RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error) {
 	if !f.s.maintains(view) || concurrently && view.View.Empty {
 		return false, nil
 	}
-	m := f.s.incremental()
-	if state := catalog.DataflowState(snapshot, view.OID); concurrently && state != nil {
-		if err := m.CatchUp(view.OID); err != nil {
-			return true, err
-		} else if _, _, stale, err := m.Status(state); stale == "" || err != nil {
-			return true, err
-		}
-	}
-	_, err := m.Refresh(view.OID, empty)
-	return true, err
+	return true, f.s.incremental().RefreshStatement(snapshot, view.OID, empty, concurrently)
 }
-
-// maintenanceSettings are those on which immutable functions still depend.
-var maintenanceSettings = [][2]string{{"search_path", "pg_catalog, pg_temp"}, {"extra_float_digits", "1"}, {"bytea_output", "hex"},
-	{"TimeZone", "UTC"}, {"DateStyle", "ISO, MDY"}, {"IntervalStyle", "postgres"}, {"xmlbinary", "base64"}, {"quote_all_identifiers", "off"}}
 
 // RelationInUse implements incremental.Session.
 func (f facade) RelationInUse(oid types.OID) bool { return f.s.inUse(oid) != nil }
@@ -60,30 +50,39 @@ func (f facade) ExtensionSession() ext.Session { return extSession(f) }
 // InSubtransaction implements incremental.Session.
 func (f facade) InSubtransaction(fn func() error) error { return extSession(f).Try(fn) }
 
-// AsViewOwner implements incremental.Session.
-func (f facade) AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error {
+// Local implements incremental.Session.
+func (f facade) Local() *incremental.Local { return &f.s.extensions().views }
+
+// ViewOwner implements incremental.Session.
+func (f facade) ViewOwner(snapshot catalog.Snapshot, owner types.OID) incremental.AsOwner {
 	s := f.s
-	defer s.forOwner(owner)()
-	defer s.calls.SetOrigin(s.calls.SetOrigin(bind.Origin{})) // the owner wrote the query, and its fingerprint must not depend on the caller
-	for _, setting := range maintenanceSettings {
-		if s.Setting(setting[0]) != setting[1] {
-			reset, err := s.vars.Override(setting[0] + "=" + setting[1])
+	var x *execution
+	return func(fixSettings bool, fn func(*op.Env) error) (err error) {
+		defer s.forOwner(owner)()
+		defer s.calls.SetOrigin(s.calls.SetOrigin(bind.Origin{})) // the owner wrote the query, and its fingerprint must not depend on the caller
+		if fixSettings {
+			reset, err := s.vars.OverrideAll(incremental.FixedSettings(s.Setting), nil)
 			if err != nil {
 				return err
 			}
 			defer reset()
 		}
+		var p *plan.Plan
+		if x != nil {
+			err = x.prepare(s.env.Context, nil)
+		} else if p, err = s.planQuery(snapshot, &logical.Query{}, nil, false); err == nil {
+			x, err = s.execute(s.env.Context, snapshot, p, nil, nil)
+		}
+		if err != nil {
+			return err
+		}
+		defer x.close()
+		return fn(x.env)
 	}
-	p, err := s.planQuery(snapshot, &logical.Query{}, nil, false)
-	if err != nil {
-		return err
-	}
-	x, err := s.execute(s.env.Context, snapshot, p, nil, nil)
-	if err != nil {
-		return err
-	}
-	defer x.close()
-	return fn(x.env)
+}
+
+func (f facade) CheckNotInUse(u logical.Utility) error {
+	return cmp.Or(f.s.checks.CheckNotInUse(u, f.s.inUse), f.s.incremental().BeforeDDL(u))
 }
 
 // PlanFragment implements incremental.Session. A fragment is no statement: it is not audited, and ends no command.

@@ -32,6 +32,12 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		{ // ON COMMIT of temporary tables.
 			preCommit: func(s *Session, ctx context.Context) error { return s.temp.PreCommit(ctx) },
 		},
+		{ // Incremental views follow all who may change tables.
+			preCommit:  func(s *Session, _ context.Context) error { return s.incremental().Commit() },
+			end:        func(s *Session) { s.extensions().views.EndTxn() },
+			savepoint:  func(s *Session, sp *savepoint) { sp.views = s.extensions().views.Mark() },
+			rollbackTo: func(s *Session, sp *savepoint) { s.extensions().views.RollbackTo(sp.views) },
+		},
 		{ // LISTEN and NOTIFY.
 			preCommit:  func(s *Session, ctx context.Context) error { return s.notify.PreCommit(ctx) },
 			end:        func(s *Session) { s.notify.EndTxn() },

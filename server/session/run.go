@@ -26,6 +26,7 @@ import (
 	"datapunk/server/filesource"
 	"datapunk/server/guc"
 	"datapunk/server/hinting"
+	"datapunk/server/incremental"
 	"datapunk/server/partitions"
 	"datapunk/server/planshape"
 	"datapunk/server/profile"
@@ -389,12 +390,16 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error {
 	s := x.session
 	view, err := x.takeView(ctx)
+	read := view
+	if from, pending := view.(*incremental.Snapshot); pending && err == nil {
+		view, read, err = s.incremental().Open(from, x.catalog, x.plan.Uses, x.lent, func() (kv.View, error) { return x.takeView(ctx) })
+	}
 	if err != nil {
 		return err
 	}
 	*x.env.Env.Env = s.env
 	x.env.Env.Env.Context, x.env.Env.Env.Functions, x.env.Env.Env.Routines = ctx, s.functions(x.catalog), &x.calls
-	x.env.Params, x.env.Txn, x.env.View, x.env.Changed, x.env.Touched = params, s.txn, view, 0, nil
+	x.env.Params, x.env.Txn, x.env.View, x.env.Changed, x.env.Touched = params, s.txn, read, 0, nil
 	x.env.Space = s.space()
 	x.env.Execution++
 	x.env.ReadCommitted, x.env.LockTimeout = s.txn.Options().Isolation == kv.ReadCommitted, s.current().lockTimeout
@@ -405,7 +410,10 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	}
 	s.queried, s.active = true, append(s.active, x)
 	if s.txn.Options().Isolation == kv.Serializable {
-		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err != nil {
+		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err == nil {
+			err = incremental.ReadHeaders(ctx, x.catalog, x.plan.Uses, x.view)
+		}
+		if err != nil {
 			x.close()
 		}
 	}

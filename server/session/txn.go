@@ -10,6 +10,7 @@ import (
 	"datapunk/server/admission"
 	"datapunk/server/deferred"
 	"datapunk/server/guc"
+	"datapunk/server/incremental"
 	"datapunk/server/loadcontrol"
 	"datapunk/server/notify"
 	"datapunk/server/tablestats"
@@ -44,6 +45,7 @@ type savepoint struct {
 	catalog  catalog.Snapshot // with the transaction's changes, nil without any
 	counts   int
 	checks   deferred.Mark
+	views    incremental.Mark
 	notify   notify.Mark
 	vars     guc.Mark
 }

@@ -11,15 +11,17 @@ import (
 )
 
 // takeView returns the snapshot for a run: that of the caller within a function that is not volatile, and else a new one.
-func (x *execution) takeView(ctx context.Context) (kv.View, error) {
+func (x *execution) takeView(ctx context.Context) (view kv.View, err error) {
 	s := x.session
 	if x.lent = s.calls.Borrows() && !s.newest; x.lent {
 		return s.calls.View()
 	}
 	if s.setScope(shard.Scope(x.plan.Scope)); s.newest {
-		return s.txn.Newest(ctx)
+		view, err = s.txn.Newest(ctx)
+	} else {
+		view, err = s.txn.View(ctx)
 	}
-	return s.txn.View(ctx)
+	return s.extensions().views.Attach(view), err
 }
 
 // completeView returns the execution's view, or nil if that covers only the groups that the plan itself reads.
@@ -56,7 +58,8 @@ func (l language) OpenView() (kv.View, error) {
 		l.s.txn.NextCommand()
 	}
 	l.s.setScope(shard.Global)
-	return l.s.txn.View(l.s.env.Context)
+	view, err := l.s.txn.View(l.s.env.Context)
+	return l.s.extensions().views.Attach(view), err
 }
 
 // CloseView implements call.Session. A cursor that has borrowed the view becomes its owner.

@@ -146,6 +146,9 @@ func TestWriterSettings(t *testing.T) {
 	n := start(t)
 	n.Run("CREATE TABLE e AS SELECT now() at, bytea 'a' b;" + view("v", "on", "SELECT xmlelement(NAME e, at, b), quote_ident(encode(b, 'escape')) FROM e"))
 	n.Run("SET timezone = 'Asia/Tokyo'; SET xmlbinary = hex; SET quote_all_identifiers = on")
+	for range 2 { // the second one uses the compiled circuit again
+		n.Run("INSERT INTO e VALUES (now(), 'b')")
+	}
 	n.Want("DELETE FROM e; SELECT count(*), current_setting('timezone') FROM v", "0|Asia/Tokyo")
 }
 

@@ -23,14 +23,17 @@ func TestRandomViews(t *testing.T) {
 		r, database := rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("world", seed)
 		n.Run("CREATE DATABASE " + database)
 		t.Run(database, func(t *testing.T) {
-			writers := []*nodetest.Conn{nodetest.Connect(t, n.URL("postgres", database)), nodetest.Connect(t, n.URL("postgres", database))}
+			var writers []*nodetest.Conn
+			for range 4 {
+				writers = append(writers, nodetest.Connect(t, n.URL("postgres", database)))
+			}
 			c, views := nodetest.Connect(t, n.URL("postgres", database)), []string{}
 			c.Run(viewfuzz.Schema)
 			for range 12 {
 				var running sync.WaitGroup
 				for _, w := range writers {
 					own := rand.New(rand.NewPCG(seed, r.Uint64()))
-					running.Go(func() { write(t, w, own) })
+					running.Go(func() { write(t, w, own, len(views)) })
 				}
 				create := viewfuzz.View(r, len(views))
 				_, err := c.Try(create)
@@ -49,9 +52,12 @@ func TestRandomViews(t *testing.T) {
 	}
 }
 
-func write(t *testing.T, c *nodetest.Conn, r *rand.Rand) {
-	for range 4 {
+func write(t *testing.T, c *nodetest.Conn, r *rand.Rand, views int) {
+	for range 3 {
 		sql := viewfuzz.Transaction(r)
+		if views > 0 && r.IntN(2) == 0 {
+			sql = viewfuzz.CheckedTransaction(r, views)
+		}
 		if _, err := c.Try(sql); err != nil {
 			if _, _ = c.Try("ROLLBACK"); !conflict.MatchString(err.Error()) {
 				t.Errorf("%s: %s", sql, nodetest.Describe(err))

@@ -81,7 +81,13 @@ func poll(ctx context.Context, host ext.Host, login ext.Login, view types.OID) e
 	}
 	defer conn.Close()
 	return conn.Do(ctx, func(s ext.Session) error {
-		if err := s.Try(func() error { return maintainerOf(s).CatchUp(view) }); err != nil {
+		err := s.Try(func() error {
+			if err := maintainerOf(s).CatchUp(view); err != nil {
+				return err
+			}
+			return maintainerOf(s).Apply() // an immediate view over this one may fail too
+		})
+		if err != nil {
 			return maintainerOf(s).Invalidate(view, err)
 		}
 		return nil

@@ -146,6 +146,9 @@ func lockRepository(s ext.Session, command string) (*repository, error) {
 	if err := r.lock(); err != nil {
 		return nil, err
 	}
+	if err := r.s.Maintainer().Apply(); err != nil { // a command compares and replaces views as they are stored
+		return nil, err
+	}
 	if err := r.locate(s.Database().OID); err != nil { // after the wait
 		return nil, err
 	}

@@ -116,6 +116,9 @@ func (c *Circuit) aggregate(in *stream, keys, aggregates []logical.Target) *aggr
 	c.forEach(in, list, a.add)
 	c.flushes = append(c.flushes, a.flush)
 	a.out = c.newStream(cols)
+	for a.out.unique = true; len(a.out.key) < len(keys); {
+		a.out.key = append(a.out.key, len(a.out.key))
+	}
 	return a
 }
 

@@ -58,6 +58,8 @@ type Circuit struct {
 	Feeds   []desc.Feed
 	Storage kv.StorageID
 	Output  Output
+	// ReadsSettings is false if no expression can depend on the search path or on output formats.
+	ReadsSettings bool
 	// RetainsStates is set when partial states have been stored in place of rows.
 	RetainsStates bool
 
@@ -66,6 +68,8 @@ type Circuit struct {
 	starts   []func() error // see Start
 	flushes  []func() error // in topological order
 	streams  []func() error // those of flushes that belong to streams
+	resets   []func()       // forget what was read from the state
+	emitted  int            // bytes that have passed the streams in this run
 	bulk     *bulkLoad      // after Start
 	sections uint16
 	shape    hash.Hash
@@ -93,6 +97,17 @@ func (c *Circuit) Fingerprint() string { return hex.EncodeToString(c.shape.Sum(n
 func (c *Circuit) Start() error {
 	c.bulk = newBulkLoad()
 	return inTurn(c.starts)
+}
+
+// Reusable reports whether a circuit that has been flushed holds so little memory that it is worth keeping for Reuse.
+func (c *Circuit) Reusable() bool { return c.bulk == nil && c.emitted < bufferBytes/64 }
+
+// Reuse prepares a circuit that has been flushed for another run, which may be in another transaction.
+func (c *Circuit) Reuse(txn kv.Txn, space *spill.Space) {
+	c.env.Txn, c.env.Space, c.emitted = txn, space, 0
+	for _, reset := range c.resets {
+		reset()
+	}
 }
 
 // Push adds a change of a feed. The row has the feed's columns, as AppendValue writes them.

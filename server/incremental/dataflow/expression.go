@@ -82,6 +82,7 @@ func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 	var mutable string
 	expr.Walk(e, func(e expr.Expr) bool {
 		c.describeNode(e, cols)
+		c.ReadsSettings = c.ReadsSettings || readsSettings(e)
 		expr.CallsItself(e, func(f *function.Func) bool {
 			if c.describeFunction(f); f.Volatility != function.Immutable {
 				mutable = f.Name
@@ -96,6 +97,24 @@ func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 			refusal.WithDetail("Function %s is not. If it depends on the time zone, convert its argument by AT TIME ZONE.", mutable)
 		}
 	}
+}
+
+// readsSettings reports whether a node may run a user's code or format a value.
+func readsSettings(e expr.Expr) bool {
+	foreign := func(f *function.Func) bool { return !f.Own() || f.HasBody() }
+	switch e := e.(type) {
+	case *expr.Column, *expr.Const, *expr.Case:
+		return false
+	case *expr.XML, *expr.JSON, *expr.Window:
+		return true
+	case *expr.Cast:
+		return e.Method != expr.Relabel
+	case *expr.Aggregate:
+		if foreign(e.Func) {
+			return true
+		}
+	}
+	return e.Type().Phys == types.Bytes || expr.CallsItself(e, foreign)
 }
 
 // evaluator computes expressions for a batch of changes. The vectors are valid until its next call.

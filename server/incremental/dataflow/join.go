@@ -84,6 +84,10 @@ func equiKeys(condition expr.Expr, left, right []logical.Col) (a, b expr.Expr) {
 func (s *joinSide) connect(c *Circuit, in *stream, keys []expr.Expr) {
 	compute, format := c.evaluator(in.cols, keys...), c.keyFormat(keys...)
 	s.rows, s.cache = c.newMultiset(), map[string][]entry{}
+	c.resets = append(c.resets, func() {
+		clear(s.cache)
+		s.cacheBytes = 0
+	})
 	in.consume = func(changes []change) error {
 		values, err := compute(changes)
 		var order []string

@@ -38,6 +38,7 @@ func (c *Circuit) filter(in *stream, conditions []expr.Expr) *stream {
 		return in
 	}
 	out := c.newStream(in.cols)
+	out.unique, out.key = in.unique, in.key
 	c.forEach(in, []expr.Expr{expr.Conjoin(conditions)}, func(ch change, values []*vector.Vector, i int) error {
 		if !isTrue(values[0], i) {
 			return nil
@@ -54,6 +55,12 @@ func (c *Circuit) project(in *stream, targets []logical.Target) *stream {
 		return in
 	}
 	out := c.newStream(cols)
+	for _, at := range in.key {
+		out.key = append(out.key, slices.IndexFunc(list, func(e expr.Expr) bool { r, ok := e.(*expr.Column); return ok && r.ID == in.cols[at].ID }))
+	}
+	if out.unique = in.unique && !slices.Contains(out.key, -1); !out.unique {
+		out.key = nil
+	}
 	c.forEach(in, list, func(ch change, values []*vector.Vector, i int) error { return out.emit(encode(values, i), ch.weight) })
 	return out
 }

@@ -13,7 +13,7 @@ func (c *Circuit) materialize(in *stream) {
 	pending := &consolidator{drain: func(changes []change) error {
 		batch, err := decodeAll(in.cols, changes)
 		for i := 0; i < len(changes) && err == nil; i++ {
-			err = c.adjustCopies(rows, changes[i], batch.Cols, i)
+			err = c.adjustCopies(rows, changes[i], in.unique, batch.Cols, i)
 		}
 		return err
 	}}
@@ -26,8 +26,11 @@ func (c *Circuit) materialize(in *stream) {
 	c.flushes = append(c.flushes, pending.flush)
 }
 
-func (c *Circuit) adjustCopies(rows multiset, ch change, cols []*vector.Vector, i int) error {
-	first, err := rows.get(identity(ch.row))
+func (c *Circuit) adjustCopies(rows multiset, ch change, unique bool, cols []*vector.Vector, i int) (err error) {
+	first := entry{key: identity(ch.row)}
+	if !unique || ch.weight < 0 { // otherwise it is new, and looking for an absent key is slow
+		first, err = rows.get(first.key)
+	}
 	copyKey := func(n int64) string { return string(binary.BigEndian.AppendUint64([]byte(first.key), uint64(n))) }
 	insert := func(n int64) error {
 		number, err := c.Output.Insert(cols, i)

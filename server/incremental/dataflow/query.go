@@ -204,6 +204,7 @@ func (c *Circuit) setOperation(op *logical.SetOp, cols []logical.Col) *stream {
 	const countOID = 2147
 	count := &expr.Aggregate{Typing: expr.Of(types.Int8), Func: c.env.Eval.Functions.Func(countOID), Args: references(both.cols[len(cols):])}
 	a := c.aggregate(both, targetsOf(cols), []logical.Target{{ID: c.env.NewColumn(), Expr: count}})
+	a.out.unique = false
 	a.copies = func(g *group) int64 {
 		inLeft, inRight := max(g.count-g.sums[0].count, 0), max(g.sums[0].count, 0)
 		if !op.All {

@@ -66,11 +66,15 @@ func decodeAll(cols []logical.Col, changes []change) (*vector.Batch, error) {
 
 // stream carries batches of changes from one operator to the next.
 type stream struct {
-	cols      []logical.Col
+	cols []logical.Col
+	// If unique, no row has a weight other than 0 or 1, and the rows differ in the columns at the positions of key.
+	unique    bool
+	key       []int
 	consume   func([]change) error
 	interrupt func() error
 	pending   []change
 	bytes     int
+	emitted   *int // Circuit.emitted
 }
 
 func (c *Circuit) newStream(cols []logical.Col) *stream {
@@ -81,7 +85,7 @@ func (c *Circuit) newStream(cols []logical.Col) *stream {
 	for _, col := range cols {
 		c.describeType(col.Type)
 	}
-	s := &stream{cols: cols, interrupt: c.env.Eval.Interrupt}
+	s := &stream{cols: cols, interrupt: c.env.Eval.Interrupt, emitted: &c.emitted}
 	c.flushes, c.streams = append(c.flushes, s.flush), append(c.streams, s.flush)
 	return s
 }
@@ -108,6 +112,7 @@ func (s *stream) emitAll(changes []change) error {
 
 func (s *stream) flush() error {
 	batch := s.pending
+	*s.emitted += s.bytes + 32*len(batch)
 	s.pending, s.bytes = batch[:0], 0
 	if err := s.interrupt(); err != nil || len(batch) == 0 {
 		return err

@@ -1,0 +1,207 @@
+package incremental
+
+import (
+	"maps"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/server/incremental/dataflow"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// maxPendingBytes is the memory for a transaction's pending changes. The rest is written to the queues of their views.
+const maxPendingBytes = 4 << 20
+
+// Local is what a session keeps for incremental views. The zero value is ready for use.
+type Local struct {
+	pending  *delta
+	circuits circuitCache
+	preview  *preview
+	// running counts the circuits that are running.
+	running int
+}
+
+// delta is a chunk of changes that an immediate view has yet to apply, and the head of an immutable list of earlier ones.
+type delta struct {
+	previous *delta
+	view     types.OID
+	storage  uint32 // of the state. A refresh replaces that, and has read the changed tables.
+	changes  chunk
+	key      []byte // in the queue, instead of changes
+	// bytes and views summarize the list.
+	bytes int
+	views []types.OID
+}
+
+// Mark is the state of the pending changes at a savepoint.
+type Mark struct{ pending *delta }
+
+// Mark returns the current state.
+func (l *Local) Mark() Mark { return Mark{l.pending} }
+
+// RollbackTo restores the state of a savepoint.
+func (l *Local) RollbackTo(m Mark) {
+	if l.pending != m.pending { // sessions without extensions share a Local, which is never written
+		l.pending = m.pending
+	}
+}
+
+// EndTxn discards the pending changes.
+func (l *Local) EndTxn() {
+	if l.RollbackTo(Mark{}); l.preview != nil {
+		l.preview.reset()
+	}
+}
+
+// postpone adds changes to the pending ones.
+func (m Maintainer) postpone(state *desc.Relation, changes chunk) error {
+	l := m.s.Local()
+	d := &delta{previous: l.pending, view: state.Dataflow.View, storage: state.Storage, changes: changes, bytes: len(changes)}
+	if d.previous != nil {
+		d.bytes, d.views = d.bytes+d.previous.bytes, d.previous.views
+	}
+	if !slices.Contains(d.views, d.view) {
+		d.views = append(slices.Clip(d.views), d.view)
+	}
+	if d.bytes > maxPendingBytes && !m.previews() {
+		d.key, d.changes = m.queueKey(state), nil
+		if err := m.s.Txn().Put(d.key, changes); err != nil {
+			return err
+		}
+	}
+	l.pending = d
+	return nil
+}
+
+// reached returns the views that the changes of a list can reach without passing a queue, in the order in which they are locked.
+func (d *delta) reached(s catalog.Snapshot) []types.OID {
+	if len(d.views) == 1 && len(catalog.DataflowStates(s)) == 1 {
+		return d.views
+	}
+	found := map[types.OID]bool{}
+	for _, view := range d.views {
+		found[view] = true
+		findAffected(s, s.Relation(view), found)
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+// Commit applies the pending changes as the last step of a transaction. Nothing is read afterwards, so it may build on versions of
+// the views that its snapshot does not include.
+func (m Maintainer) Commit() error {
+	m.final = true
+	return m.Apply()
+}
+
+// Apply applies the pending changes. Other writers of these views then wait at their commit until the transaction ends.
+func (m Maintainer) Apply() error {
+	l := m.s.Local()
+	if l.pending == nil {
+		return nil
+	}
+	s, err := m.s.Catalog()
+	if err != nil {
+		return err
+	}
+	for _, view := range l.pending.reached(s) {
+		if _, _, err := m.lock(view); err != nil {
+			return err
+		}
+	}
+	m.locked = true
+	defer m.s.Txn().NextCommand()
+	return m.applyAfter(s, nil)
+}
+
+// ApplyFor is Apply if the pending changes concern a view.
+func (m Maintainer) ApplyFor(view types.OID) error {
+	pending := m.s.Local().pending
+	if pending == nil {
+		return nil
+	}
+	s, err := m.s.Catalog()
+	if err != nil {
+		return err
+	}
+	state := catalog.DataflowState(s, view)
+	if state == nil || !slices.ContainsFunc(pending.views, func(v types.OID) bool { return v == view || feedsOn(s, state.Dataflow, v) }) {
+		return nil
+	}
+	return m.Apply()
+}
+
+// BeforeDDL applies the pending changes of a view that gets an index, which must not be built on rows that are gone.
+func (m Maintainer) BeforeDDL(u logical.Utility) error {
+	if index, ok := u.(*logical.CreateIndex); ok {
+		return m.ApplyFor(index.Table)
+	}
+	return nil
+}
+
+// applyAfter runs the circuits over the pending changes that are later than applied, and over those that this causes in further
+// views. Each view runs after all that it reads.
+func (m Maintainer) applyAfter(s catalog.Snapshot, applied *delta) error {
+	l := m.s.Local()
+	var waiting []*delta
+	for ; ; applied = nil {
+		known := len(waiting)
+		for d := l.pending; d != applied; d = d.previous {
+			waiting = append(waiting, d)
+		}
+		if l.pending = nil; len(waiting) == 0 {
+			return nil
+		}
+		slices.Reverse(waiting[known:])
+		view := waiting[0].view
+		for _, d := range waiting {
+			if d.view != view && height(s, d.view) < height(s, view) {
+				view = d.view
+			}
+		}
+		isOther := func(d *delta) bool { return d.view != view }
+		if err := m.applyTo(s, view, slices.DeleteFunc(slices.Clone(waiting), isOther)); err != nil {
+			return err
+		}
+		waiting = slices.DeleteFunc(waiting, func(d *delta) bool { return !isOther(d) })
+	}
+}
+
+// height is the length of the longest chain of incremental views that ends in a relation.
+func height(s catalog.Snapshot, relation types.OID) (n int) {
+	if state := catalog.DataflowState(s, relation); state != nil {
+		for _, f := range state.Dataflow.Feeds {
+			n = max(n, 1+height(s, f.Table))
+		}
+	}
+	return n
+}
+
+func (m Maintainer) applyTo(s catalog.Snapshot, view types.OID, deltas []*delta) error {
+	state := catalog.DataflowState(s, view)
+	if deltas = slices.DeleteFunc(deltas, func(d *delta) bool { return state == nil || d.storage != state.Storage }); len(deltas) == 0 {
+		return nil
+	}
+	_, err := m.run(view, func(c *dataflow.Circuit) error {
+		for _, d := range deltas {
+			changes := d.changes
+			if d.key != nil {
+				stored, err := m.s.Txn().Latest(m.s.Context(), d.key)
+				if changes = stored.Value; err != nil {
+					return err
+				}
+			}
+			if err := changes.push(c); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	for _, d := range deltas {
+		if d.key != nil && err == nil {
+			err = m.s.Txn().Delete(d.key, nil)
+		}
+	}
+	return err
+}
