@@ -56,7 +56,6 @@ func (t *txn) addRun(r run) {
 		}
 	}
 	t.runs = append(t.runs, r)
-	t.probing.close()
 }
 
 // reaches tells whether the run may have a key.
@@ -179,6 +178,7 @@ func (t *txn) settle() error {
 	p.done.Wait()
 	if p.err == nil {
 		t.addRun(p.run)
+		t.probing.noteRun(&p.buf, t.db().opts.MaxBuffer/2)
 	} else if t.fault == nil && p.err != errUnwanted {
 		t.fault = p.err
 	}

@@ -10,12 +10,13 @@ import (
 // probing is for a statement that inserts many rows whose keys come in no order. Each key has to be looked for in the store, and to
 // open an iterator costs several times as much as the look. So the statement keeps one.
 //
-// That iterator shows the store as it was. Like a gap it is good for a storage until a commit writes there, and until the transaction's
-// own writes go from its buffer to the store.
+// That iterator shows the store as it was. Like a gap it is good for a storage until a commit writes there. The keys that go
+// from the transaction's own buffer to the store meanwhile are in a Bloom filter, which spares a search in each of its runs.
 type probing struct {
-	probe  *mvcc.Probe  // or nil
-	writes kv.Timestamp // no later commit is sure to be seen
-	streak int          // keys in a row that were not there
+	probe   *mvcc.Probe  // or nil
+	writes  kv.Timestamp // no later commit is sure to be seen
+	spilled keyFilter
+	streak  int // keys in a row that were not there
 }
 
 // probeAfter is the streak from which on an iterator is kept.
@@ -37,14 +38,28 @@ func (p *probing) lacks(t *txn, key []byte) (bool, error) {
 		}
 		p.writes = max(p.writes, written)
 	}
+	if p.spilled.mayHave(key) {
+		return false, nil
+	}
 	has, err := p.probe.Has(key)
 	return !has && err == nil, err
+}
+
+// noteRun is told of a buffer that has gone to the store. The filter takes up to size bytes.
+func (p *probing) noteRun(b *buffer, size int) {
+	if p.probe == nil || !b.mixed || !p.spilled.reserve(len(b.nodes), size) {
+		p.close()
+		return
+	}
+	for n := range int32(len(b.nodes)) {
+		p.spilled.add(b.key(n))
+	}
 }
 
 func (p *probing) close() {
 	if p.probe != nil {
 		p.probe.Close()
-		p.probe = nil
+		p.probe, p.spilled = nil, keyFilter{}
 	}
 }
 
