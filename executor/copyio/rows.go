@@ -37,6 +37,7 @@ type Rows struct {
 	reader   *utility.CopyReader
 	binary   *utility.BinaryReader // instead, or nil
 	cols     []logical.Col
+	numbers  []plainNumber // by column
 	flags    []logical.Col // see Target.DefaultFlags
 	rejects  *Rejects
 	tolerant *Tolerant
@@ -80,6 +81,9 @@ func NewRows(source Source, into Target, layout utility.CopyFormat, values *form
 	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
 	c.flags, c.rejects, c.defaults = into.DefaultFlags, into.Rejects, into.Default
 	c.tolerant, c.rewrite = into.Tolerant, into.Rewrite
+	for _, col := range c.cols {
+		c.numbers = append(c.numbers, plainNumberOf(col))
+	}
 	if layout.Binary {
 		c.binary = utility.NewBinaryReader(source)
 	}
@@ -325,7 +329,8 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 		return c.tolerate(c.broken("extra data after last expected column"), "")
 	}
 	flag := 0
-	for k, col := range c.cols {
+	for k := range c.cols {
+		col := &c.cols[k]
 		if k >= len(fields) {
 			return c.tolerate(c.broken("missing data for column \""+col.Name+"\""), col.Name)
 		}
@@ -355,6 +360,7 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 			if err = format.ParseBinary(c.format, col.Type, col.Mod, f.Text, cols[k], i); err != nil {
 				what = ""
 			}
+		case c.rewrite == nil && c.numbers[k].parse(f.Text, cols[k], i):
 		default:
 			text := f.String()
 			if c.rewrite != nil {

@@ -1,0 +1,78 @@
+package copyio
+
+import (
+	"math"
+
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/numeric"
+	"datapunk/types/vector"
+)
+
+// maxPlainDigits is how many digits always fit an int64.
+const maxPlainDigits = 18
+
+// plainNumber parses the usual spelling of integers and numerics, -123.45, without the general input function. Its zero value parses
+// nothing.
+type plainNumber struct {
+	of types.OID
+	// whole and scale are the most digits before and after the point. With fixed, a value gets that scale.
+	whole, scale int
+	fixed        bool
+}
+
+func plainNumberOf(col logical.Col) plainNumber {
+	switch col.Type.OID {
+	case types.OIDInt4, types.OIDInt8:
+		return plainNumber{of: col.Type.OID, whole: maxPlainDigits}
+	case types.OIDNumeric:
+		if precision, scale, limited := numeric.SplitTypmod(col.Mod); !limited {
+			return plainNumber{of: col.Type.OID, whole: maxPlainDigits, scale: maxPlainDigits}
+		} else if scale >= 0 && scale <= min(precision, maxPlainDigits) {
+			return plainNumber{of: col.Type.OID, whole: min(precision, maxPlainDigits) - scale, scale: scale, fixed: true}
+		}
+	}
+	return plainNumber{}
+}
+
+// parse stores a value in row i. It reports false for other spellings, and for values that have to be rounded or rejected.
+func (p *plainNumber) parse(text []byte, out *vector.Vector, i int) bool {
+	if p.of == 0 || len(text) == 0 {
+		return false
+	}
+	negative := text[0] == '-'
+	if negative {
+		text = text[1:]
+	}
+	value, whole, scale := int64(0), len(text), 0
+	for k, c := range text {
+		if digit := c - '0'; digit <= 9 {
+			value = 10*value + int64(digit)
+		} else if c == '.' && whole == len(text) && k < len(text)-1 {
+			whole, scale = k, len(text)-1-k
+		} else {
+			return false
+		}
+	}
+	if whole == 0 || whole > p.whole || scale > p.scale || whole+scale > maxPlainDigits {
+		return false
+	}
+	for ; p.fixed && scale < p.scale; scale++ {
+		value *= 10
+	}
+	if negative {
+		value = -value
+	}
+	switch {
+	case p.of == types.OIDNumeric:
+		vector.Of[numeric.Decimal](out)[i] = numeric.FromScaled(value, scale)
+	case p.of == types.OIDInt8:
+		vector.Of[int64](out)[i] = value
+	case value < math.MinInt32 || value > math.MaxInt32:
+		return false
+	default:
+		vector.Of[int32](out)[i] = int32(value)
+	}
+	out.Nulls.Clear(i)
+	return true
+}
