@@ -48,6 +48,9 @@ func (l *Local) RollbackTo(m Mark) {
 	}
 }
 
+// Pending reports whether the transaction has changes that its views have yet to apply.
+func (l *Local) Pending() bool { return l.pending != nil }
+
 // EndTxn discards the pending changes.
 func (l *Local) EndTxn() {
 	if l.RollbackTo(Mark{}); l.preview != nil {

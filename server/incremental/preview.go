@@ -42,16 +42,23 @@ type preview struct {
 	Session
 	local Local
 	txn   overlay.Txn
-	// The overlay has the effect of applied, under a version of the catalog and on the versions of some states.
-	applied *delta
-	catalog uint64
-	states  map[uint32]kv.Timestamp
+	// latest and previous are the last results, the second for a statement that is rolled back. They hold under a version of the
+	// catalog, and on the versions of some states.
+	latest, previous checkpoint
+	catalog          uint64
+	states           map[uint32]kv.Timestamp
 	// repeated is the size of the changes in the overlays that the transaction has had to discard.
 	repeated int
 }
 
+// checkpoint is an overlay with the effect of a list of changes.
+type checkpoint struct {
+	txn     overlay.Txn
+	applied *delta
+}
+
 func (p *preview) reset() {
-	p.txn, p.local.pending, p.applied, p.states, p.repeated = overlay.Txn{}, nil, nil, nil, 0
+	*p = preview{Session: p.Session, local: Local{circuits: p.local.circuits}}
 }
 
 func (p *preview) Txn() kv.Txn                         { return &p.txn }
@@ -141,16 +148,17 @@ func (m Maintainer) read(from *Snapshot, s catalog.Snapshot, limited bool) (kv.V
 			return nil, errTooLarge
 		}
 	}
-	applied := p.applied
-	l.pending, p.local.pending, p.applied = nil, from.pending, nil
-	err := Maintainer{s: p, locked: true, final: true}.applyAfter(s, applied)
+	l.pending, p.local.pending = nil, from.pending
+	err := Maintainer{s: p, locked: true, final: true}.applyAfter(s, p.latest.applied)
 	if l.pending = pending; errors.Is(err, overlay.ErrFull) {
 		p.repeated += maxPreviewBytes + 1
 		return nil, errTooLarge
 	} else if err != nil {
 		return nil, err
 	}
-	p.applied = from.pending
+	if p.latest.applied != from.pending {
+		p.previous, p.latest = p.latest, checkpoint{p.txn, from.pending}
+	}
 	return p.txn.Overlaid(), nil
 }
 
@@ -159,10 +167,11 @@ func isMatView(s catalog.Snapshot, oid types.OID) bool {
 	return r != nil && r.Kind == desc.MatView
 }
 
-// rebase empties the overlay, unless it has a part of a snapshot's pending changes on the same versions of the views.
+// rebase continues from a checkpoint that has a part of a snapshot's pending changes on the same versions of the views, or else from
+// an empty overlay.
 func (p *preview) rebase(from *Snapshot, s catalog.Snapshot) error {
 	d := from.pending
-	for d != nil && d != p.applied {
+	for d != nil && d != p.latest.applied && d != p.previous.applied {
 		d = d.previous
 	}
 	valid, states := d != nil && p.catalog == s.Version(), map[uint32]kv.Timestamp{}
@@ -183,11 +192,14 @@ func (p *preview) rebase(from *Snapshot, s catalog.Snapshot) error {
 		states[state.Storage] = version
 	}
 	if p.catalog, p.states = s.Version(), states; !valid {
-		if p.applied != nil {
-			p.repeated += p.applied.bytes
+		if p.latest.applied != nil {
+			p.repeated += p.latest.applied.bytes
 		}
-		p.txn, p.applied = overlay.Txn{}, nil
+		p.latest, p.previous = checkpoint{}, checkpoint{}
+	} else if d != p.latest.applied {
+		p.latest, p.previous = p.previous, checkpoint{}
 	}
+	p.txn = p.latest.txn
 	return nil
 }
 

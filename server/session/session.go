@@ -519,7 +519,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 // windUp does what an implicit transaction has left to its end. That may take long, so it can be cancelled. As in PostgreSQL,
 // statement_timeout does not count it.
 func (s *Session) windUp(ctx context.Context) error {
-	if !s.checks.Pending() && !s.mustHold() {
+	if !s.checks.Pending() && !s.mustHold() && !s.extensions().views.Pending() {
 		return nil
 	}
 	if _, within := ctx.(*interrupt.Context); !within { // else a COMMIT is under way
@@ -535,6 +535,8 @@ func (s *Session) windUp(ctx context.Context) error {
 		return s.translate(ctx, err)
 	}
 	if err := s.holdCursors(ctx); err != nil {
+		return s.translate(ctx, err)
+	} else if err := s.incremental().Commit(); err != nil { // here its wait for a lock can be cancelled
 		return s.translate(ctx, err)
 	}
 	return nil

@@ -3,8 +3,11 @@ package incremental_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/server/nodetest"
 )
@@ -137,4 +140,32 @@ func TestInsertOverConcurrentDeletion(t *testing.T) {
 	a.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t")
 	b.Run("DELETE FROM t WHERE id = 1")
 	a.Fails("INSERT INTO t VALUES (1, 1, 5)", "40001")
+}
+
+// A preview that began again after each rollback would soon reach its limit, and leave the error to the commit.
+func TestManyCaughtErrors(t *testing.T) {
+	n, a, _ := startWriters(t)
+	n.Run("CREATE TABLE e (n int, body text);" + view("quotient", "on", "SELECT sum(length(body) / n) FROM e"))
+	a.Run(`DO $$BEGIN FOR i IN 1..300 LOOP
+		BEGIN INSERT INTO e VALUES (1, repeat('x', 5000)); EXCEPTION WHEN division_by_zero THEN END;
+		BEGIN INSERT INTO e VALUES (1, 'undone'); RAISE 'undo'; EXCEPTION WHEN raise_exception THEN END;
+		BEGIN INSERT INTO e VALUES (0, ''); EXCEPTION WHEN division_by_zero THEN END;
+	END LOOP; END$$`)
+	n.Want("TABLE quotient", "1500000")
+}
+
+func TestWaitAtCommitCanBeCancelled(t *testing.T) {
+	n, a, _ := startWriters(t)
+	a.Run("BEGIN; INSERT INTO t VALUES (3, 3, 3); PREPARE TRANSACTION 'a'")
+	conn, err := pgconn.Connect(t.Context(), n.URL("postgres", "postgres"))
+	nodetest.Must(t, err)
+	defer conn.Close(t.Context())
+	result := make(chan error)
+	go func() {
+		result <- conn.ExecParams(t.Context(), "INSERT INTO t VALUES (4, 4, 4)", nil, nil, nil, nil).Read().Err
+	}()
+	n.Await("SELECT pg_cancel_backend(pid) FROM pg_locks WHERE NOT granted", "t")
+	if err := <-result; err == nil || !strings.Contains(err.Error(), "57014") {
+		t.Errorf("got %v", err)
+	}
 }
