@@ -81,10 +81,10 @@ func (s *Table) columnar() (err error) {
 // depend on the whole table.
 func (s *Table) patched(t *column.Table) (*column.Table, error) {
 	var decode column.DecodeFunc
-	if txn := s.env.Txn; txn.Assigned() == 0 && txn.Options().Isolation != kv.Serializable && t.Stays(2*plan.Width(s.node.Out)) {
+	if txn := s.env.Txn; txn.Assigned() == 0 && txn.Options().Isolation != kv.Serializable {
 		decode = s.table.DecodeColumn
 	}
-	return t.Patched(s.env.Context, s.env.View, s.table.Prefix, len(s.table.Types), decode)
+	return t.Patched(s.env.Context, s.env.View, s.table.Prefix, len(s.table.Types), plan.Width(s.node.Out), decode)
 }
 
 // marksFromSegments reports whether a scan with row marks may read segments. These have large values that a change would leave

@@ -7,7 +7,8 @@ import (
 )
 
 // Cache keeps opened columns, so that a query neither copies them out of the store nor makes their lists again. When it is full, it
-// forgets columns at random: scans go round and round, and would find nothing of a table a little too large if the oldest went first.
+// forgets idle columns, or else random ones: scans go round and round, and would find nothing of a table a little too
+// large if the oldest went first.
 type Cache struct {
 	// Limit is the most bytes that it holds. After the first scan, only Resize may change it.
 	Limit int64
@@ -127,11 +128,36 @@ func (c *Cache) Resize(limit int64) {
 
 // evictTo needs the lock.
 func (c *Cache) evictTo(size int64) {
-	for name := range c.mu.of { // from a random start
-		if c.mu.size <= size {
-			return
+	for c.mu.size > size && len(c.mu.of) > 0 {
+		c.forget(c.victim())
+	}
+}
+
+// victim returns the longest unused of a few random entries. A patched table, whose loss makes its columns useless, comes last.
+func (c *Cache) victim() (victim columnName) {
+	const samples = 8
+	seen, worst := 0, -2
+	for name, entry := range c.mu.of { // from a random start
+		idle := entry.idle
+		if name.kind == patchedTable && idle == 0 {
+			idle = -1
 		}
-		c.forget(name)
+		if idle > worst {
+			victim, worst = name, idle
+		}
+		if seen++; seen == samples {
+			break
+		}
+	}
+	return victim
+}
+
+// demote makes an entry one of the first to be evicted, unless it is used again.
+func (c *Cache) demote(name columnName) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if found := c.mu.of[name]; found != nil {
+		found.idle++
 	}
 }
 

@@ -70,15 +70,19 @@ func TestColdRoundTrip(t *testing.T) {
 
 // sampleFields has a field of each kind, and the columns that they refer to.
 func sampleFields(rows int) ([]field, []*Builder) {
-	r, fields := rand.New(rand.NewPCG(3, 4)), make([]field, 7)
+	r, fields := rand.New(rand.NewPCG(3, 4)), make([]field, 8)
 	number, text := NewBuilder(types.Int8), NewBuilder(types.Bytea)
+	var series [20]uint64
 	for i := range rows {
+		s := r.IntN(len(series))
+		series[s]--
 		own, word := r.Uint64(), bytes.Repeat([]byte{byte(i % 3)}, i%5)
 		number.addNumber(r.Int64())
 		text.bytes = append(text.bytes, word...)
 		text.ends, text.count = append(text.ends, int64(len(text.bytes))), text.count+1
 		for k, part := range [][]byte{word, binary.BigEndian.AppendUint64([]byte{1}, own), word, binary.BigEndian.AppendUint64(nil, ^own),
-			binary.BigEndian.AppendUint64([]byte{1}, uint64(number.numbers[i])^1<<63), appendEscaped(nil, word), nil} {
+			binary.BigEndian.AppendUint64([]byte{1}, uint64(number.numbers[i])^1<<63), appendEscaped(nil, word), nil,
+			binary.BigEndian.AppendUint64(nil, uint64(s)*77777+series[s])} {
 			fields[k].add(part)
 		}
 	}
@@ -90,7 +94,7 @@ func TestFieldsRoundTrip(t *testing.T) {
 	fields, columns := sampleFields(rows)
 	open := func(n int) (*Column, error) { return Open(columns[n-1].t, columns[n-1].Append(nil)) }
 	var decoded []field
-	for i, want := range []byte{fieldBytes, fieldNumbers, fieldSame, fieldOfField, fieldOfColumn, fieldEscapedText, fieldNumbers} {
+	for i, want := range []byte{fieldBytes, fieldNumbers, fieldSame, fieldOfField, fieldOfColumn, fieldEscapedText, fieldNumbers, fieldInterleaved} {
 		stored := newColdEncoder().appendField(nil, fields[:i+1], columns)
 		f, err := (&coldReader{rest: stored}).field(decoded, rows, open)
 		if decoded = append(decoded, f); err != nil || stored[0] != want || !bytes.Equal(f.bytes, fields[i].bytes) || !slices.Equal(f.ends, fields[i].ends) {

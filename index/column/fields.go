@@ -32,6 +32,7 @@ const (
 	fieldOfField            // its numbers are a constant plus or minus those of an earlier field,
 	fieldOfColumn           // or those of a column
 	fieldEscapedText        // it is the ascending key form of a column of bytes
+	fieldInterleaved        // as interleaved sequences
 )
 
 func (f *field) add(part []byte) {
@@ -141,7 +142,15 @@ func (e *coldEncoder) appendField(dst []byte, fields []field, columns []*Builder
 			return binary.AppendUvarint(append(numeric(kind, to), byte(sign)), uint64(constant))
 		}
 	}
-	return e.appendNumbers(numeric(fieldNumbers, 0), f.numbers)
+	start := len(dst)
+	if dst = e.appendNumbers(numeric(fieldNumbers, 0), f.numbers); len(dst)-start > len(f.numbers)/8 {
+		planes := dst
+		dst = dst[:start:start]
+		if dst = e.appendInterleaved(numeric(fieldInterleaved, 0), f.numbers, len(planes)); dst == nil {
+			return planes
+		}
+	}
+	return dst
 }
 
 // field reads what appendField wrote of so many rows. open returns a column of the segment by its number.
@@ -149,7 +158,7 @@ func (r *coldReader) field(earlier []field, rows int, open func(int) (*Column, e
 	kind, to := r.byte(), int(min(r.number(), math.MaxUint16))
 	var c *Column
 	switch {
-	case r.bad || kind > fieldEscapedText || (kind == fieldSame || kind == fieldOfField) && to >= len(earlier):
+	case r.bad || kind > fieldInterleaved || (kind == fieldSame || kind == fieldOfField) && to >= len(earlier):
 		return f, kv.ErrCorrupt
 	case kind == fieldSame:
 		return earlier[to], nil
@@ -169,12 +178,14 @@ func (r *coldReader) field(earlier []field, rows int, open func(int) (*Column, e
 	switch kind {
 	case fieldNumbers:
 		f.numbers = r.numbers(rows)
+	case fieldInterleaved:
+		f.numbers = r.interleaved(rows)
 	case fieldOfField:
 		f.numbers = slices.Clone(earlier[to].numbers)
 	default:
 		f.numbers = c.allNumbers()
 	}
-	if kind != fieldNumbers {
+	if kind == fieldOfField || kind == fieldOfColumn {
 		sign, constant := int64(int8(r.byte())), int64(r.number())
 		for i, x := range f.numbers {
 			f.numbers[i] = constant + sign*x

@@ -51,8 +51,8 @@ func (t *Table) PatchCost() int64 {
 }
 
 // Patched returns the newest state of stored segments that a view may read: a patched table, or t. With decode it may make one, so the
-// view must have no writes of its own. columns is how many the table has now.
-func (t *Table) Patched(ctx context.Context, view kv.View, prefix []byte, columns int, decode DecodeFunc) (*Table, error) {
+// view must have no writes of its own. columns is how many the table has now, and width about how many bytes of a row are read.
+func (t *Table) Patched(ctx context.Context, view kv.View, prefix []byte, columns, width int, decode DecodeFunc) (*Table, error) {
 	current := t
 	if p, _ := t.cache.get(patchedName(prefix)).(*Table); p != nil && p.Since > view.Snapshot() {
 		return t, nil
@@ -66,8 +66,10 @@ func (t *Table) Patched(ctx context.Context, view kv.View, prefix []byte, column
 	defer t.patching.Store(false)
 	b := patcher{scan: Scan{table: t, view: view, prefix: prefix}, columns: columns, decode: decode, room: int(t.cache.limit() / 4),
 		made: &Table{Since: view.Snapshot(), Numbered: t.Numbered, cache: t.cache, source: t.source, base: t}}
+	// Columns that do not stay in the cache are patched by every scan, which pays only for dense changes.
+	stay := t.Stays(2*width) || t.cache.Size() < t.cache.limit()/2
 	switch err := b.run(ctx); {
-	case errors.Is(err, errUnpatchable) || err == nil && b.made.Segments == nil:
+	case errors.Is(err, errUnpatchable) || err == nil && (b.made.Segments == nil || !stay && 2*b.made.held < mergedPerSegment*b.patched):
 		if t.patchAfter.Store(4 * merged); current != t {
 			t.Merged.Add(merged) // so that the segments are rebuilt
 		}
@@ -122,6 +124,7 @@ type patcher struct {
 	decode     DecodeFunc
 	made       *Table
 	size, room int
+	patched    int  // stored segments that have changes
 	open       bool // the last segment of made takes more rows
 }
 
@@ -148,6 +151,7 @@ func (b *patcher) addSegment(ctx context.Context, base *Segment) error {
 	}
 	keys, err := s.open(ctx, 0, keyType(s.table))
 	row := 0
+	b.patched++
 	for b.open = false; key != nil && err == nil; key, err = s.changed(ctx) {
 		to, replaced := keys.find(key, row, base.Rows)
 		if b.keep(base, keys, row, to); replaced {

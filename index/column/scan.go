@@ -374,6 +374,7 @@ func (s *Scan) load(ctx context.Context, segment *Segment, column int, t *types.
 		if err != nil {
 			return nil, err
 		}
+		s.table.cache.demote(p.base.name(column, none))
 		c, err = Open(t, bytes.Clone(encoded))
 	} else if c = s.fromPeers(ctx, column, t); c == nil {
 		s.place = segment.place(s.place[:0], column)
