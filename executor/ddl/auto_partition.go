@@ -98,7 +98,7 @@ func (x *Executor) partitionBy(r *desc.Relation, column string) error {
 			x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", o)
 		}
 	}
-	r.Options = distribution.SpecOf(r).Apply(kept)
+	r.Options, r.Reordered = distribution.SpecOf(r).Apply(kept), false
 	r.Partition = &desc.PartitionDef{Strategy: 'r', Keys: []desc.PartitionKey{{Column: number, Type: col.Type, Collation: col.Collation, OpClass: class}}}
 	for _, oid := range r.References {
 		for _, f := range c.Relation(oid).ForeignKeys {

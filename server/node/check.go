@@ -213,6 +213,10 @@ func strays(ctx context.Context, db *txn.DB, known map[kv.StorageID]string, repo
 	t := s.Begin(kv.TxnOptions{ReadOnly: true})
 	defer t.Rollback()
 	for next := kv.FirstStorage; next != 0; {
+		if _, ok := known[next]; ok { // if it is compressed, it may be damaged, and a scan would end with it
+			next++
+			continue
+		}
 		scan := t.LatestScan(kv.Span{Start: kv.StoragePrefix(nil, next)}, kv.ScanOptions{Limit: 1})
 		var b kv.Batch
 		err := scan.Next(ctx, &b, 1)

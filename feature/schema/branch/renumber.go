@@ -3,6 +3,7 @@ package branch
 import (
 	"slices"
 
+	"datapunk/executor/table"
 	"datapunk/internal/room"
 )
 
@@ -25,6 +26,10 @@ func (w *tableWriter) renumber() error {
 	now, err := w.r.open(w.r.working())
 	if err != nil {
 		return err
+	}
+	if layout, _ := table.Layout(w.target, now.catalog); layout != nil && w.target.Compressed() {
+		return errState("cannot merge changes to the rows of table %s, which has no primary key, together with its compression", w.tableMerge.name).
+			WithHint("Give it the same storage parameters and columns on this branch first.")
 	}
 	rewritten, err := w.r.openTable(now, w.target)
 	if err != nil {

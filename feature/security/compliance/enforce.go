@@ -183,6 +183,11 @@ func setTriggers(s ext.Session, root types.OID, wanted bool) error {
 	return administer(s, statements...)
 }
 
+// onlyCompressed reports whether a table was rewritten once, with its rows unchanged, and was or is compressed.
+func onlyCompressed(before, after *desc.Relation) bool {
+	return (before.Compressed() || after.Compressed()) && after.Before != nil && after.Before.Storage == before.Storage
+}
+
 // guardHeldTable refuses DDL that would lose held rows or their protection.
 func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) error {
 	if !enforces(c.Before, before, rowTrigger) {
@@ -197,7 +202,7 @@ func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) err
 	}
 	switch {
 	case after == nil, c.Tag == "RESET BRANCH",
-		c.Tag == "ALTER TABLE" && after.Storage != before.Storage,
+		c.Tag == "ALTER TABLE" && after.Storage != before.Storage && !onlyCompressed(before, after),
 		after.Persistence != before.Persistence,
 		!slices.Equal(after.Parents, before.Parents), after.Leaving != 0,
 		!keepsColumns(before, after),
