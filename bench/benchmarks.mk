@@ -57,6 +57,9 @@ bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid k
 bench-timeseries: build ## a hypertable of ROWS (2000000): COPY against partitioned PostgreSQL 15, bucket queries against DuckDB: ratios
 	@bench/timeseries.sh
 
+bench-compression: build ## compressed readings against Parquet, a GROUP BY over changed rows, and 100 million readings in 1 GB; PARTS=size for one
+	@bench/compression.sh
+
 bench-queues: build ## send, read and delete against pgmq on PostgreSQL 15
 	@bench/queues.sh
 

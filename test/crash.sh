@@ -4,7 +4,7 @@
 # run out, clients stall. The node has to outlive that, and serve again within seconds. After
 # each kill the stopped directory is checked, and after the restart the books must balance,
 # every acknowledged transaction be there, and every batch whole or absent. With
-# ONLY=segments there are pgbench and the making of column segments alone, and rounds are short.
+# ONLY=segments there are pgbench, compression and the making of column segments alone, and rounds are short.
 # With TIER_LOCATION (make crash TIERS=1) tables also move between S3, another directory and the data directory.
 # ORGANIZATION=insertion stores the tables in insertion order.
 set -euo pipefail
@@ -76,6 +76,17 @@ segments() {
     psql -qc "vacuum pgbench_accounts" -c "vacuum pgbench_history" -c "vacuum bulk" || alive || return 0
   done
 }
+# Tables that the others write are compressed, with and without another order, and decompressed.
+compressions() {
+  local tables=(pgbench_history pgbench_tellers bulk document) orders=(delta tbalance n sum) how=(on on on off)
+  while alive; do
+    local i=$((RANDOM % 4)) order=
+    [ $((RANDOM % 2)) = 0 ] || order=${orders[i]}
+    psql -qc "set lock_timeout = 300" -c "alter table ${tables[i]} set (datapunk.compressed = ${how[RANDOM % 4]}, datapunk.orderby = '$order')" &&
+      echo >>"$dir/compressions" || true
+    sleep 0.1
+  done
+}
 # Values of 5 kB to 1 MB are inserted, replaced, kept while another column changes, and deleted. The ledger counts the changes.
 documents() {
   for i in $(seq 100000); do
@@ -132,10 +143,11 @@ if [ -n "${TIER_LOCATION:-}" ]; then
   one "alter table all in tablespace pg_default set tablespace cold; alter index bulk_batch_idx set tablespace cold"
   one "call datapunk.sync_tablespaces()"
 fi
-touch "$dir/batches"
+touch "$dir/batches" "$dir/compressions"
 for round in $(seq "$rounds"); do
   while alive; do "$pgbench" -n -c 8 -T 60 --log --log-prefix="$dir/r$round" || sleep 0.1; done >/dev/null 2>&1 & loads=$!
   segments >/dev/null 2>&1 & loads="$loads $!"
+  compressions >/dev/null 2>&1 & loads="$loads $!"
   distress= seconds=0
   if [ "${ONLY:-}" != segments ]; then
     ddl >/dev/null 2>&1 & loads="$loads $!"
@@ -171,7 +183,7 @@ for round in $(seq "$rounds"); do
     same=$(one "set enable_seqscan = off; select array(select id from searched order by id) = array(select * from (select id from searched $scan limit 9999) s order by id)")
     [ "$same" = t ] || { echo "an index has other rows than its table: $scan"; exit 1; }
   done
-  echo "round $round: $n transactions ($acknowledged acknowledged), $(one 'select count(*) from ledger') batches, $(one 'select count(*) from document') large values, $(one 'select count(*) from searched') searched rows, ${TIER_LOCATION:+$(one 'select sum(files) from datapunk.tablespaces') files in tablespaces, }balance $a, $(du -sm "$dir/disk" | cut -f1) MB, up in $restart ms${distress:+, in distress: $(met 'No space left') times without room, $(met 'too many open files') without descriptors, $(met 'terminating connection') clients ended}"
+  echo "round $round: $n transactions ($acknowledged acknowledged), $(one 'select count(*) from ledger') batches, $(one 'select count(*) from document') large values, $(one 'select count(*) from searched') searched rows, $(wc -l <"$dir/compressions") compressions, ${TIER_LOCATION:+$(one 'select sum(files) from datapunk.tablespaces') files in tablespaces, }balance $a, $(du -sm "$dir/disk" | cut -f1) MB, up in $restart ms${distress:+, in distress: $(met 'No space left') times without room, $(met 'too many open files') without descriptors, $(met 'terminating connection') clients ended}"
   one "truncate bulk, ledger; $(one "select 'drop table ' || quote_ident(relname) || ';' from pg_class where relname ~ '^d[0-9]+$' and relkind = 'r'" | tr '\n' ' ')"
   : >"$dir/batches"
 done

@@ -26,7 +26,7 @@ const examining = `create extension amcheck; create function rows_of(r regclass)
 
 // schemaLines says what a database has, by names alone. It fails if an index and its table disagree.
 const schemaLines = `
-select format('%s %s %s %s %s %s %s', oid::regclass, relkind, relpersistence, relacl, reloptions, relrowsecurity, pg_get_expr(relpartbound, oid)) from pg_class where oid >= 16384 and oid::regclass::text !~ '^pg_toast'
+select format('%s %s %s %s %s %s %s', oid::regclass, relkind, relpersistence, relacl, (select array_agg(o) from unnest(reloptions) o where o !~ '^datapunk'), relrowsecurity, pg_get_expr(relpartbound, oid)) from pg_class where oid >= 16384 and oid::regclass::text !~ '^pg_toast'
 union all select format('%s.%s %s %s %s %s %s', attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attacl, attstattarget, attinhcount)
 	from pg_attribute join pg_class c on c.oid = attrelid where attrelid >= 16384 and relkind not in ('i', 'I', 't') and attnum > 0 and not attisdropped
 union all select format('%s default %s', adrelid::regclass, pg_get_expr(adbin, adrelid)) from pg_attrdef

@@ -188,4 +188,46 @@ func TestCompressionOnBranches(t *testing.T) {
 	}
 	n.Run("SELECT dolt_merge('b')")
 	n.Want("SELECT count(*), sum(id), max(k) FROM t UNION SELECT count(*), sum(id), max(k) FROM bag", "80|4040|7")
+
+	n.Run("CREATE TABLE later WITH (datapunk.segmentby = k) AS SELECT g AS id, g % 3 AS k FROM generate_series(1, 9) g")
+	n.Run("SELECT dolt_branch('c')")
+	nodetest.Connect(t, n.URL("postgres", "postgres%2Fc")).Run("DELETE FROM later WHERE id = 2; ALTER TABLE later" + compress)
+	n.Fails("SELECT dolt_merge('c')", "together with its compression")
+	n.Run("ALTER TABLE later" + compress)
+	n.Run("SELECT dolt_merge('c')")
+	wantOrder(n.Conn, "later", "3 6 9 1 4 7 5 8")
+}
+
+func TestCompressionInCluster(t *testing.T) {
+	t.Parallel()
+	a, b, c := three(t, nil, "CREATE TABLE t (id int PRIMARY KEY, k int) WITH (datapunk.segmentby = k)",
+		"INSERT INTO t SELECT g, g % 7 FROM generate_series(1, 40000) g", "ALTER TABLE t"+compress)
+	const state = "SELECT count(*), sum(hashtext(t::text)), (SELECT k FROM t WHERE id = 77), (SELECT compressed_rows FROM datapunk.compression('t')) FROM t"
+	db := a.writer()
+	for _, sql := range []string{"UPDATE t SET k = 9 WHERE id % 77 = 0", "VACUUM FULL t", "BEGIN; DELETE FROM t WHERE id > 39000; ALTER TABLE t" + compress + "; PREPARE TRANSACTION 'p'; COMMIT PREPARED 'p'",
+		"CREATE TABLE loaded WITH (datapunk.compressed) AS TABLE t"} {
+		for statement := range strings.SplitSeq(sql, "; ") {
+			db.do(statement)
+		}
+		sameOn(db, state, b, c)
+	}
+	sameOn(db, "EXPLAIN SELECT id FROM loaded", b)
+	before := db.do(state)
+	if got := b.lead().do(state); got != before {
+		t.Errorf("after a failover: %s, want %s", got, before)
+	}
+	b.check()
+}
+
+func TestCompressionInArchive(t *testing.T) {
+	t.Parallel()
+	_, db, target := archiving(t)
+	db.do("CREATE TABLE c (id int PRIMARY KEY)", "INSERT INTO c SELECT generate_series(1, 40000)", "ALTER TABLE c"+compress, "DELETE FROM c WHERE id > 30000")
+	moment := db.now()
+	db.do("DROP TABLE c", "CALL datapunk.undrop('c')")
+	for _, e := range []*end{db, restoredAt(t, target, moment)} {
+		if got := e.do("SELECT count(*) || ' ' || max(id) FROM c"); got != "30000 30000" {
+			t.Error(got)
+		}
+	}
 }

@@ -54,13 +54,14 @@ func TestCorruption(t *testing.T) {
 	binary = servertest.Binary(t)
 	f, counts := buildFixtures(t), &tally{rows: map[string]map[string]int{}}
 	rounds, first := envInt("ROUNDS", 8), envInt("SEED", 1)
-	clustered, others := make(chan func(), rounds+1), make(chan func(), rounds+2)
+	clustered, others := make(chan func(), rounds+1), make(chan func(), rounds+3)
 	if tierLocation != "" {
 		scenarios = append(scenarios, "object", "object", "object", "object")
 	} else { // these choose files by their local size
 		clustered <- func() { t.Run("members", f.repairsMembers) }
 		others <- func() { t.Run("derived", f.repairsDerivedData) }
 		others <- func() { t.Run("salvage", f.salvagesTable) }
+		others <- func() { t.Run("compressed", salvagesCompressedRows) }
 	}
 	for seed := first; seed < first+rounds; seed++ {
 		scenario, queue := cmp.Or(os.Getenv("ONLY"), scenarios[uint(seed)%uint(len(scenarios))]), others

@@ -28,6 +28,8 @@ var queries = []string{
 	byRows + "SELECT count(*), sum(id), sum(hashtext(tag)) FROM event",
 	"SELECT count(*), sum(id), sum(hashtext(body)) FROM note",
 	"SELECT count(*), sum(n), sum(hashtext(body)), bool_and(md5(body) = sum) FROM document",
+	"SELECT count(*), sum(id), sum(hashtext(tag)) FROM cold",
+	byRows + "SET enable_seqscan = off; SELECT count(*), sum(hashtext(c::text)) FROM cold c WHERE id > 39000",
 }
 
 // writeDocuments inserts or replaces values of 5 kB to 1 MB. Those with an even id are incompressible.
@@ -58,6 +60,8 @@ func buildFixtures(t *testing.T) *fixtures {
 		"CREATE TABLE note (id serial PRIMARY KEY, body text)", "CREATE TABLE scratch (a int)", "ALTER SYSTEM SET work_mem = '8MB'", "CHECKPOINT",
 		"INSERT INTO account SELECT g, md5(g::text), g FROM generate_series(1, 6000) g", "CHECKPOINT",
 		"INSERT INTO event SELECT g, md5(g::text) FROM generate_series(1, 9000) g", "CHECKPOINT")
+	n.run("CREATE TABLE cold (id int PRIMARY KEY, tag text)", "INSERT INTO cold SELECT g, hashint4(g) % 50 FROM generate_series(1, 40000) g",
+		"ALTER TABLE cold SET (datapunk.compressed = on, datapunk.segmentby = tag)", "CHECKPOINT", "DELETE FROM cold WHERE id % 1000 = 0")
 	n.run("CREATE TABLE document (id int PRIMARY KEY, n int, sum text, body text)", writeDocuments(1, 7))
 	n.run("UPDATE account SET balance = -balance WHERE id % 3 = 0", "DELETE FROM account WHERE id % 50 = 0", "CHECKPOINT",
 		"SELECT pg_create_logical_replication_slot('s', 'test_decoding')",

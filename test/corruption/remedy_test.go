@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -74,6 +76,25 @@ func (f *fixtures) salvagesTable(t *testing.T) {
 	d := f.largest(t, dir, "sstable")
 	wantText(t, f.salvage(t, dir), d.name, "row versions of table public.", "rebuilt: ")
 	mustCommand(t, "check", dir+"-salvaged")
+}
+
+// salvagesCompressedRows: a damaged segment is an error, and a salvage keeps the others and the later changes.
+func salvagesCompressedRows(t *testing.T) {
+	f := &fixtures{root: t.TempDir()}
+	n := start(t, f.dir("node"), "-c", "autovacuum=off")
+	n.run("CREATE TABLE cold WITH (datapunk.compressed) AS SELECT g AS id, md5(g::text) FROM generate_series(1, 7 * 32768) g",
+		"CREATE INDEX ON cold (id)", "CHECKPOINT", "DELETE FROM cold WHERE id = 1")
+	n.end(syscall.SIGTERM)
+	f.largest(t, n.dir, "sstable")
+	n = start(t, n.dir)
+	_, err := n.query("", "SELECT max(md5) FROM cold")
+	wantText(t, err, "XX001", "table public.cold")
+	n.end(syscall.SIGTERM)
+	out, _ := command(t, "salvage", n.dir, "--to", f.dir("salvaged"))
+	wantText(t, out, " compressed rows of table public.cold", "rebuilt: index")
+	lost := strings.TrimSuffix(regexp.MustCompile(`\d+ compressed`).FindString(out), "compressed")
+	mustCommand(t, "check", f.dir("salvaged"))
+	wantText(t, start(t, f.dir("salvaged")).run("SELECT count(md5) + "+lost+", min(id), max(id) FROM cold"), "[[229375 2 229376]]")
 }
 
 // repairsMembers damages a member's Raft log before the start, and then an sstable of the running leader.

@@ -40,6 +40,14 @@ func (s *subject) rename(name *string, sql string) error {
 
 func renameTable(s *subject) error { return s.rename(&s.name, "ALTER TABLE {table} RENAME TO {new}") }
 
+// setCompressed applies to a table or its partitions, and sorts the rows otherwise than by their key.
+func setCompressed(value string) string {
+	return `DO $$ DECLARE leaf regclass; BEGIN
+		FOR leaf IN SELECT relid FROM pg_partition_tree('{table}') WHERE isleaf UNION SELECT oid FROM pg_class WHERE oid = '{table}'::regclass AND relkind = 'r' LOOP
+			EXECUTE format('ALTER TABLE %s SET (datapunk.compressed = ` + value + `, datapunk.orderby = {column})', leaf);
+		END LOOP; END $$`
+}
+
 var events = []event{
 	{name: "rename table", each: renameTable},
 	{name: "rename column", each: func(s *subject) error { return s.rename(&s.column, "ALTER TABLE {table} RENAME {column} TO {new}") }},
@@ -56,6 +64,8 @@ var events = []event{
 	{name: "hypertable", each: withExtension("timescaledb", "SELECT create_hypertable('{table}', '{column}', migrate_data => true, if_not_exists => true)")},
 	{name: "distribute", each: withExtension("citus", `SELECT create_distributed_table('{table}', shard_count => 2, distribution_column =>
 		(SELECT attname FROM pg_attribute WHERE attrelid = '{table}'::regclass AND attnum > 0 ORDER BY attname <> 'id', attnum LIMIT 1))`)},
+	{name: "compress", each: script(setCompressed("on"))},
+	{name: "decompress", each: script(setCompressed("on") + "\n\n" + setCompressed("off"))},
 
 	{name: "truncate", each: script("TRUNCATE {table}")},
 	{name: "attach and detach", first: true, partitioning: " PARTITION BY RANGE ({column}); CREATE TABLE {schema}.rest PARTITION OF {table} DEFAULT", each: attachAndDetach},
