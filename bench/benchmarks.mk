@@ -30,6 +30,9 @@ bench-tpch: build ## TPC-H (SF=1) against PostgreSQL 15 and Datapunk: equal answ
 bench-duckdb: build ## the same against DuckDB with two threads: ratios; SUITE=operators runs a query for each kind of operator
 	@bench/duckdb.sh
 
+bench-folder: build ## the schema, data and queries in FOLDER, such as TPC-DS, against DuckDB with two threads: ratios
+	@SUITE=folder bench/duckdb.sh
+
 bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet file, against DuckDB: ratios
 	@bench/files.sh
 

@@ -2,6 +2,7 @@
 # DuckDB, which is asked inside a program of its own with two threads, against Datapunk, through psql: each query of one, then
 # of the other. Both have the tables in memory after the first time; the answers must be equal. SUITE is tpch, operators (other
 # questions about its tables), clicks: a wide log (bench/clicks) of ROWS (5000000), or events: dashboards (bench/events) over ROWS (3000000).
+# SUITE=folder runs any other suite, such as TPC-DS: FOLDER has schema.sql, data/TABLE.tsv in COPY's text format, and queries/NAME.sql.
 # SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,8 +13,11 @@ apart() { # each question of a file gets a file of its own
   mkdir "${queries:=$dir/queries}"
   awk -v RS= -v to="$queries" '/SELECT/ { print > sprintf("%s/%02d.sql", to, ++n) }' "$1"
 }
-queries=
-if [ "${SUITE:-tpch}" = clicks ]; then
+queries='' derived=''
+if [ "${SUITE:-}" = folder ]; then
+  schema=${FOLDER:?}/schema.sql rows=$FOLDER/data queries=$FOLDER/queries
+  tables=$(basename -s .tsv "$rows"/*.tsv) kept=$tables
+elif [ "${SUITE:-}" = clicks ]; then
   schema=$dir/schema.sql tables=hits kept=hits
   go build -o "$dir/clicks" ./bench/clicks
   "$dir/clicks" -schema >"$schema"
@@ -29,12 +33,17 @@ elif [ "${SUITE:-}" = timeseries ]; then # see bench/timeseries.sh, which makes 
   apart bench/timeseries/queries.sql
 else
   schema=bench/tpch/schema.sql kept='part partsupp customer orders lineitem'
-  if [ "${SUITE:-}" = operators ]; then apart bench/tpch/operators.sql; else queries=bench/tpch/queries; fi
   tables="region nation supplier $kept"
+  if [ "${SUITE:-}" = operators ]; then
+    apart bench/tpch/operators.sql
+    derived=bench/tpch/derived.sql kept="$kept accounts payments"
+  else
+    queries=bench/tpch/queries
+  fi
   [ -e "$rows/region.tsv" ] || (cd bench/tpch && go run . -sf "${SF:-1}" "$rows" >/dev/null)
 fi
 (cd bench/duckdb && go build -o "$dir/duckdb" .)
-coproc duck { "$dir/duckdb" -schema "$schema" -rows "$rows"; }
+coproc duck { "$dir/duckdb" -schema "$schema" -rows "$rows" -derived "$derived"; }
 # shellcheck disable=SC2154 # coproc sets it
 trap 'kill "$duck_PID" 2>/dev/null || true; stop' EXIT # which waits for all children
 read -r loaded <&"${duck[0]}"
@@ -42,6 +51,7 @@ start=$(date +%s%N)
 sql 5492 -f "$schema"
 [ "${SUITE:-}" != timeseries ] || sql 5492 -f bench/timeseries/hypertable.sql >/dev/null
 for t in $tables; do sql 5492 -c "\\copy $t from '$rows/$t.tsv'"; done
+[ -z "$derived" ] || sql 5492 -f "$derived"
 sql 5492 -c 'vacuum analyze' -c checkpoint
 for t in $kept; do sql 5492 -c "alter table $t set (datapunk.columnar = on)" -c "vacuum $t"; done
 echo "loaded in ms: DuckDB $loaded, Datapunk $((($(date +%s%N) - start) / 1000000))"

@@ -25,9 +25,10 @@ import (
 func main() {
 	schema := flag.String("schema", "", "file that makes the tables")
 	rows := flag.String("rows", "", "directory with a file for each table")
+	derived := flag.String("derived", "", "file with statements to run after loading")
 	threads := flag.Int("threads", 2, "threads of DuckDB")
 	flag.Parse()
-	if err := run(*schema, *rows, *threads); err != nil {
+	if err := run(*schema, *rows, *derived, *threads); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -36,7 +37,7 @@ func main() {
 const prelude = `CREATE TYPE jsonb AS json; CREATE MACRO date_bin(stride, t, origin) AS time_bucket(stride, t, origin);
 	CREATE MACRO first(v, t) AS arg_min(v, t); CREATE MACRO last(v, t) AS arg_max(v, t);`
 
-func run(schema, rows string, threads int) error {
+func run(schema, rows, derived string, threads int) error {
 	db, err := sql.Open("duckdb", fmt.Sprintf("?threads=%d", threads))
 	if err != nil {
 		return err
@@ -53,6 +54,15 @@ func run(schema, rows string, threads int) error {
 	for _, m := range regexp.MustCompile(`(?i)create table (\w+)`).FindAllStringSubmatch(string(text), -1) {
 		if _, err := db.Exec(fmt.Sprintf("copy %s from '%s' (delimiter '\t', header false, quote '', nullstr '\\N')", m[1], filepath.Join(rows, m[1]+".tsv"))); err != nil {
 			return fmt.Errorf("%s: %w", m[1], err)
+		}
+	}
+	if derived != "" {
+		statements, err := os.ReadFile(derived)
+		if err != nil {
+			return err
+		}
+		if _, err := db.Exec(string(statements)); err != nil {
+			return fmt.Errorf("%s: %w", derived, err)
 		}
 	}
 	fmt.Println(time.Since(begun).Milliseconds())

@@ -71,3 +71,21 @@ SELECT count(*), sum(q) FROM (SELECT sum(l_quantity) q FROM lineitem GROUP BY RO
 
 -- 24: DISTINCT ON
 SELECT count(*), sum(l_orderkey) FROM (SELECT DISTINCT ON (l_partkey) l_orderkey FROM lineitem ORDER BY l_partkey, l_shipdate DESC, l_orderkey) d;
+
+-- 25: many groups with float sums
+SELECT count(*), max(s)::bigint, max(a)::bigint FROM (SELECT account, sum(amount) s, avg(amount) a FROM payments GROUP BY 1) g;
+
+-- 26: a million groups with float sums
+SELECT count(*), max(s)::bigint FROM (SELECT l_partkey, l_suppkey, sum(l_extendedprice::float8) s FROM lineitem GROUP BY 1, 2) g;
+
+-- 27: many groups with standard deviations
+SELECT count(*), max(s)::bigint FROM (SELECT l_partkey, stddev_samp(l_suppkey) s FROM lineitem GROUP BY 1) g;
+
+-- 28: DISTINCT ON a uuid
+SELECT count(*), max(amount) FROM (SELECT DISTINCT ON (account) amount FROM payments ORDER BY account, paid DESC, id) d;
+
+-- 29: a uuid join with a small build side
+SELECT nation, count(*), max(amount) FROM payments p JOIN accounts a ON a.id = p.account GROUP BY 1 ORDER BY 1;
+
+-- 30: a uuid join with a large build side
+SELECT count(*), max(a.amount - b.amount) FROM payments a JOIN payments b ON a.id = b.id;
