@@ -158,6 +158,11 @@ func quoTo(a, b Decimal, scale int, round bool) (Decimal, error) {
 			}
 		}
 	}
+	if a.big == nil && b.big == nil && shift >= 0 {
+		if q, ok := shortQuotient(a.i128(), b.i128(), shift, round); ok {
+			return from128(q, scale), nil
+		}
+	}
 	x, y := a.coef(), b.coef()
 	if shift >= 0 {
 		x = new(big.Int).Mul(x, pow10(shift))

@@ -146,12 +146,16 @@ func (m *Moments) spread(sample, variance bool) (Decimal, bool, error) {
 	if z.Sign() <= 0 {
 		return Zero, true, nil
 	}
-	num := fromOwned(z, s)
-	k := m.sum.n
+	return finishSpread(fromOwned(z, s), m.sum.n, sample, variance)
+}
+
+// finishSpread computes the variance or its root from num, which is n times the sum of squares less the square of the sum.
+func finishSpread(num Decimal, n int64, sample, variance bool) (Decimal, bool, error) {
+	k := n
 	if sample {
 		k--
 	}
-	den, err := n.Mul(FromInt64(k))
+	den, err := FromInt64(n).Mul(FromInt64(k))
 	if err != nil {
 		return Decimal{}, false, err
 	}

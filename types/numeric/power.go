@@ -153,6 +153,9 @@ func (d Decimal) Sqrt() (Decimal, error) {
 }
 
 func (d Decimal) sqrtTo(s int) Decimal {
+	if r, ok := d.shortRoot(2*s - int(d.scale)); ok {
+		return from128(r, s)
+	}
 	// one digit more, cut, then rounded
 	shift := 2*(s+1) - int(d.scale)
 	z := new(big.Int)
