@@ -40,14 +40,19 @@ func between(conds []*Eval, b *vector.Batch, sel, out []int32) (left []int32, do
 	case all.low > all.high:
 		return out[:0], done
 	case of.Phys() == types.Int16:
-		return inSpan(vector.Of[int16](of), all, sel, out), done
+		left = inSpan(vector.Of[int16](of), all, sel, out)
 	case of.Phys() == types.Int32:
-		return inSpan(vector.Of[int32](of), all, sel, out), done
+		left = inSpan(vector.Of[int32](of), all, sel, out)
+	default:
+		left = inSpan(vector.Of[int64](of), all, sel, out)
 	}
-	return inSpan(vector.Of[int64](of), all, sel, out), done
+	if len(of.Nulls) > 0 {
+		left = of.Nulls.Without(left, left)
+	}
+	return left, done
 }
 
-// bound gives the column of a condition and the values that meet it, or nil if it is no such bound or meets a null.
+// bound gives the column of a condition and the values that meet it, or nil if it is no such bound.
 func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
 	c, ok := cond.(*call)
 	if !ok || len(c.args) != 2 || c.fn.OID >= desc.FirstUser || c.fn.Return != types.BoolType || len(c.fn.Args) != 2 || !alikeInOrder(c.fn.Args[0], c.fn.Args[1]) {
@@ -65,7 +70,7 @@ func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
 		value = s.v // nil before its first row
 	}
 	v := b.Cols[col.place]
-	if value == nil || !value.Const || value.Null(0) || v.Const || len(v.Nulls) > 0 {
+	if value == nil || !value.Const || value.Null(0) || v.Const {
 		return nil, none
 	}
 	x := integer(value, 0)

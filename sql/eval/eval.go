@@ -246,7 +246,7 @@ func whereTrue(v *vector.Vector, sel []int32, out []int32) []int32 {
 		return out
 	}
 	values, mask := vector.Of[bool](v), v.Mask()
-	if len(v.Nulls) == 0 && !v.Const && cap(out) >= len(sel) {
+	if !v.Const && cap(out) >= len(sel) {
 		// Without a branch, which would be guessed wrong half of the time. out may be in the memory of sel, of which it has no more.
 		ones, n := vector.Of[uint8](v), 0
 		if out = out[:len(sel)]; vector.IsSequence(sel) {
@@ -255,7 +255,10 @@ func whereTrue(v *vector.Vector, sel []int32, out []int32) []int32 {
 		}
 		for _, i := range sel {
 			out[n] = i
-			n += int(ones[i])
+			n += int(ones[i] & 1)
+		}
+		if len(v.Nulls) > 0 {
+			return v.Nulls.Without(out[:n], out)
 		}
 		return out[:n]
 	}

@@ -36,6 +36,8 @@ func (s *logic) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		kept := s.open[:0]
 		if len(open) > 0 && len(v.Nulls)+len(s.out.Nulls) == 0 && !v.Const {
 			kept = s.decide(v, open)
+		} else if len(open) > 0 && !v.Const {
+			kept = s.decideNullable(v, open)
 		} else if len(open) > 0 {
 			got, mask := vector.Of[bool](v), v.Mask()
 			for _, i := range open {
@@ -68,6 +70,28 @@ func (s *logic) decide(v *vector.Vector, open []int32) []int32 {
 	for _, i := range open {
 		values[i], kept[n] = got[i], i
 		n += int(got[i] ^ decisive)
+	}
+	return kept[:n]
+}
+
+// decideNullable is decide where the operand or the result so far has nulls.
+func (s *logic) decideNullable(v *vector.Vector, open []int32) []int32 {
+	got, values, decisive := vector.Of[uint8](v), vector.Of[uint8](&s.out), uint8(0)
+	if s.or {
+		decisive = 1
+	}
+	for len(s.out.Nulls) < len(v.Nulls) {
+		s.out.Nulls = append(s.out.Nulls, 0)
+	}
+	kept, nulls, n := slices.Grow(s.open[:0], len(open))[:len(open)], s.out.Nulls, 0
+	for _, i := range open {
+		null := uint8(v.Nulls.Bit(int(i)))
+		undecided := (got[i]^decisive)&1 | null
+		values[i], kept[n] = undecided^decisive, i
+		n += int(undecided)
+		if word := uint(i) / 64; word < uint(len(nulls)) {
+			nulls[word] = nulls[word]&^(uint64(undecided^1)<<(i&63)) | uint64(null)<<(i&63)
+		}
 	}
 	return kept[:n]
 }
@@ -112,6 +136,13 @@ func (s *isNull) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	}
 	s.out.Init(types.BoolType, rowsFor(b, sel))
 	values := vector.Of[bool](&s.out)
+	if !s.row && len(sel) > 0 {
+		nulls, mask := v.Nulls, v.Mask()
+		for _, i := range sel {
+			values[i] = nulls.Bit(int(i)&mask) != 0 != s.not
+		}
+		return result(&s.out, failed)
+	}
 	for _, i := range sel {
 		null := v.Null(int(i))
 		if s.row && !null {
@@ -284,10 +315,10 @@ func (s *caseStep) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 }
 
 type coalesce struct {
-	args []step
-	t    *types.Type
-	out  vector.Vector
-	open []int32
+	args        []step
+	t           *types.Type
+	out         vector.Vector
+	open, found []int32
 }
 
 func (s *coalesce) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
@@ -302,15 +333,17 @@ func (s *coalesce) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		if err != nil {
 			return nil, err
 		}
-		rest := open[:0]
+		rest, found := open[:0], s.found[:0]
 		for _, i := range open {
 			if v.Null(int(i)) {
 				rest = append(rest, i)
 			} else {
-				s.out.Set(int(i), v, int(i))
+				found = append(found, i)
 			}
 		}
-		open = rest
+		if open, s.found = rest, found; len(found) > 0 {
+			s.out.SetRows(v, found)
+		}
 	}
 	for _, i := range open {
 		s.out.SetNull(int(i))

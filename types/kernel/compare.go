@@ -8,7 +8,6 @@ package kernel
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"math"
 	"slices"
 	"strings"
@@ -257,20 +256,11 @@ func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation 
 			put(i, mix(h))
 		}
 	case types.Int16:
-		values := vector.Of[int16](v)
-		for _, i := range sel {
-			put(i, mix(uint64(int64(values[int(i)&mask]))))
-		}
+		hashWords[int16](v, sel, hashes, first)
 	case types.Int32:
-		values := vector.Of[int32](v)
-		for _, i := range hashIntegers[int32](v, sel, hashes, first) {
-			put(i, mix(uint64(int64(values[int(i)&mask]))))
-		}
+		hashWords[int32](v, hashIntegers[int32](v, sel, hashes, first), hashes, first)
 	case types.Int64:
-		values := vector.Of[int64](v)
-		for _, i := range hashIntegers[int64](v, sel, hashes, first) {
-			put(i, mix(uint64(values[int(i)&mask])))
-		}
+		hashWords[int64](v, hashIntegers[int64](v, sel, hashes, first), hashes, first)
 	case types.Float32:
 		values := vector.Of[float32](v)
 		for _, i := range sel {
@@ -355,9 +345,7 @@ func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation 
 				}
 				return
 			}
-			for _, i := range sel {
-				put(i, hashString(v.String(int(i))))
-			}
+			hashViews(v, sel, hashes, first)
 		}
 	default:
 		for _, i := range sel {
@@ -383,19 +371,6 @@ func hashFloat(f float64) uint64 {
 		return mix(0x7ff8)
 	}
 	return mix(math.Float64bits(f))
-}
-
-func hashString(s string) uint64 {
-	h := uint64(len(s)) * 0x9e3779b97f4a7c15
-	for len(s) >= 8 {
-		h = mix(h ^ binary.LittleEndian.Uint64([]byte(s[:8])))
-		s = s[8:]
-	}
-	var tail uint64
-	for i := range len(s) {
-		tail |= uint64(s[i]) << (8 * i)
-	}
-	return mix(h ^ tail)
 }
 
 // hashLoose is the same for texts that a nondeterministic collation calls equal.

@@ -1,6 +1,9 @@
 package vector
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // Bitmap is a set of rows; beyond its length no bit is set.
 type Bitmap []uint64
@@ -61,5 +64,38 @@ func (b *Bitmap) Or(c Bitmap) {
 	}
 	for i, word := range c {
 		(*b)[i] |= word
+	}
+}
+
+// Without returns the rows of sel whose bit is clear, in the memory of out, which may be that of sel.
+func (b Bitmap) Without(sel, out []int32) []int32 {
+	out, n := slices.Grow(out[:0], len(sel))[:len(sel)], 0
+	for _, i := range sel {
+		out[n] = i
+		n += 1 - b.Bit(int(i))
+	}
+	return out[:n]
+}
+
+// gather makes bit at+k that of row rows[k]&mask of src, or 1 if the row is negative. The map grows only for bits that are set.
+func (b *Bitmap) gather(at int, src Bitmap, rows []int32, mask int) {
+	for len(rows) > 0 {
+		n, word := min(64-at&63, len(rows)), uint64(0)
+		for k := n - 1; k >= 0; k-- {
+			word = word<<1 | uint64(src.Bit(int(rows[k])&mask)) | uint64(uint32(rows[k])>>31)
+		}
+		if b.clearRange(at, n); word != 0 {
+			b.Set(at + bits.TrailingZeros64(word))
+			(*b)[at>>6] |= word << (at & 63)
+		}
+		at, rows = at+n, rows[n:]
+	}
+}
+
+// clearRange clears n bits.
+func (b Bitmap) clearRange(at, n int) {
+	for end := min(at+n, 64*len(b)); at < end; at += n {
+		n = min(64-at&63, end-at)
+		b[at>>6] &^= (1<<n - 1) << (at & 63)
 	}
 }

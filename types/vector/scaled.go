@@ -78,12 +78,7 @@ func (v *Vector) gatherNumbers(at int, src *Vector, rows []int32, mask int) {
 		if v.form == open {
 			v.Scale(int(src.scale))
 		}
-		to := v.short[at : at+len(rows)]
-		for k, r := range rows {
-			if r >= 0 {
-				to[k] = src.short[int(r)&mask]
-			}
-		}
+		gatherValues(v.short[at:], src.short, rows, mask)
 	default:
 		to := Of[numeric.Decimal](v)[at : at+len(rows)]
 		for k, r := range rows {

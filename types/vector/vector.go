@@ -140,7 +140,9 @@ func (v *Vector) Init(t *types.Type, n int) {
 	}
 }
 
-func allocate[T any](n int) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(make([]T, n))) }
+func allocate[T any](n int) unsafe.Pointer {
+	return unsafe.Pointer(unsafe.SliceData(make([]T, n)))
+}
 
 // Phys is the layout of the values.
 func (v *Vector) Phys() types.Phys { return v.phys }
@@ -377,28 +379,11 @@ func (v *Vector) Set(i int, src *Vector, j int) {
 // Gather copies the rows of src named by rows to v's rows at, at+1, …. A row of
 // -1 gives a null. v must have room.
 func (v *Vector) Gather(at int, src *Vector, rows []int32) {
-	anyNull := len(src.Nulls) > 0
 	mask := src.Mask()
-	if !anyNull {
-		for _, r := range rows {
-			if r < 0 {
-				anyNull = true
-				break
-			}
-		}
-	}
-	if anyNull {
-		for k, r := range rows {
-			if r < 0 || src.Nulls.Get(int(r)&mask) {
-				v.Nulls.Set(at + k)
-			} else if len(v.Nulls) > 0 {
-				v.Nulls.Clear(at + k)
-			}
-		}
+	if len(src.Nulls) > 0 || !IsSequence(rows) && anyBelowZero(rows) {
+		v.Nulls.gather(at, src.Nulls, rows, mask)
 	} else if len(v.Nulls) > 0 {
-		for k := range rows {
-			v.Nulls.Clear(at + k)
-		}
+		v.Nulls.clearRange(at, len(rows))
 	}
 	switch v.phys {
 	case types.Bool:
@@ -418,7 +403,7 @@ func (v *Vector) Gather(at int, src *Vector, rows []int32) {
 	case types.Bytes:
 		views, from := Of[View](v), Of[View](src)
 		for k, r := range rows {
-			if r < 0 || src.Nulls.Get(int(r)&mask) {
+			if r < 0 || len(src.Nulls) > 0 && src.Nulls.Get(int(r)&mask) {
 				views[at+k] = View{}
 				continue
 			}
@@ -436,7 +421,14 @@ func (v *Vector) Gather(at int, src *Vector, rows []int32) {
 }
 
 func gather[T any](v *Vector, at int, src *Vector, rows []int32, mask int) {
-	to, from := Of[T](v)[at:at+len(rows)], Of[T](src)
+	gatherValues(Of[T](v)[at:], Of[T](src), rows, mask)
+}
+
+func gatherValues[T any](to, from []T, rows []int32, mask int) {
+	if to = to[:len(rows)]; mask != 0 && IsSequence(rows) {
+		copy(to, from[:len(rows)])
+		return
+	}
 	for k, r := range rows {
 		if r >= 0 {
 			to[k] = from[int(r)&mask]
@@ -446,20 +438,32 @@ func gather[T any](v *Vector, at int, src *Vector, rows []int32, mask int) {
 
 // SetRows is Set for some rows, each of which takes the value that it has in src.
 func (v *Vector) SetRows(src *Vector, rows []int32) {
-	switch plain := len(src.Nulls) == 0 && len(v.Nulls) == 0; {
+	switch {
 	case src.Const && src.Null(0):
 		for _, i := range rows {
 			v.Nulls.Set(int(i))
 		}
-	case plain && v.phys == types.Int32:
+		return
+	case v.phys == types.Int32:
 		setRows(Of[int32](v), Of[int32](src), rows, src.Mask())
-	case plain && v.phys == types.Int64:
+	case v.phys == types.Int64 || v.phys == types.Float64:
 		setRows(Of[int64](v), Of[int64](src), rows, src.Mask())
-	case plain && src.form == scaled && v.Scale(int(src.scale)) != nil:
+	case src.form == scaled && v.Scale(int(src.scale)) != nil:
 		setRows(v.short, src.short, rows, src.Mask())
 	default:
 		for _, i := range rows {
 			v.Set(int(i), src, int(i))
+		}
+		return
+	}
+	if len(src.Nulls)+len(v.Nulls) == 0 {
+		return
+	}
+	for _, i := range rows {
+		if src.Null(int(i)) {
+			v.Nulls.Set(int(i))
+		} else {
+			v.Nulls.Clear(int(i))
 		}
 	}
 }

@@ -29,6 +29,14 @@ func (v *View) Words() (a, b uint64) {
 	return uint64(v.Len) | uint64(binary.LittleEndian.Uint32(v.Prefix[:]))<<32, uint64(v.Buffer) | uint64(v.Offset)<<32
 }
 
+// Prefetch loads the first byte of a long value, so that the cache misses of several rows overlap. The caller must use the result.
+func (v *Vector) Prefetch(view *View) byte {
+	if view.Len <= inline {
+		return 0
+	}
+	return v.heap.buffers[view.Buffer][view.Offset]
+}
+
 // Heap owns the bytes of long views.
 type Heap struct {
 	buffers [][]byte
@@ -74,8 +82,13 @@ func (h *Heap) put(v *View, b []byte) {
 		v.hold(b)
 		return
 	}
-	copy(h.reserve(v, len(b)), b)
-	v.Prefix = [4]byte(b)
+	prefix := [4]byte(b)
+	if place := h.reserve(v, len(b)); len(b) == 16 { // a uuid, without a call
+		*(*[16]byte)(place) = [16]byte(b)
+	} else {
+		copy(place, b)
+	}
+	v.Prefix = prefix
 }
 
 // hold makes v a view of bytes that fit into it. They are moved as words, which may overlap: a call to copy so few takes longer.
