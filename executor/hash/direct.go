@@ -3,6 +3,7 @@ package hash
 import (
 	"math"
 	"math/bits"
+	"slices"
 
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -28,6 +29,8 @@ type axis struct {
 	step  uint64 // between neighbouring numbers, such as the length of a time bucket
 	scale int    // of numerics
 	size  int    // places; of numbers, NULL has the last one
+	// twin is one more than an earlier key with the same codes, such as another column of a joined table; or 0. The axis has one place.
+	twin int
 }
 
 const (
@@ -90,6 +93,8 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 		of, codes := v.Codes()
 		ok := false
 		switch {
+		case a.twin > 0:
+			ok = sameCodes(v, keys[a.twin-1], sel)
 		case a.of != nil:
 			if ok = of == a.of; ok {
 				alongCodes(codes, sel, d.at, before)
@@ -112,6 +117,20 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 		}
 	}
 	return true
+}
+
+// sameCodes reports whether rows of two columns have the same codes in one dictionary.
+func sameCodes(a, b *vector.Vector, sel []int32) bool {
+	of, x := a.Codes()
+	other, y := b.Codes()
+	if of == nil || of != other {
+		return false
+	}
+	differ := int32(0)
+	for _, i := range sel {
+		differ |= x[i] ^ y[i]
+	}
+	return differ == 0
 }
 
 // alongCodes is along for dictionary codes.
@@ -191,6 +210,11 @@ func (d *direct) lay(keys []*vector.Vector, sel []int32, most int) bool {
 			var old *axis
 			if wide && d.axes != nil {
 				old = &d.axes[k]
+			}
+			if twin := slices.IndexFunc(keys[:k], func(other *vector.Vector) bool { return sameCodes(v, other, sel) }); twin >= 0 {
+				of, _ := v.Codes()
+				axes[k] = axis{of: of, size: 1, twin: twin + 1}
+				continue
 			}
 			if axes[k] = axisOf(v, sel, old); axes[k].size > most/places {
 				places = 0

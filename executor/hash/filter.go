@@ -16,6 +16,7 @@ import (
 // have a bit each instead.
 type Filter struct {
 	numbers   bool
+	gapless   bool // all numbers of the span are there
 	least     int64
 	span      uint64 // the greatest number is least + span
 	words     []uint64
@@ -91,6 +92,7 @@ func number[T int16 | int32 | int64](f *Filter, values []T, v *vector.Vector, n 
 			f.words[d/64] |= 1 << (d % 64)
 		}
 	}
+	f.gapless = uint64(vector.Bitmap(f.words).Count()) == span+1
 }
 
 // keepNumbers is Keep without a branch for each row: which of them stay cannot be foretold.
@@ -98,7 +100,10 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 	values, mask := vector.Of[T](v), v.Mask()
 	least, beyond, words, n := uint64(f.least), f.span+1, f.words, 0
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
-	if vector.IsSequence(sel) && !v.Const {
+	if vector.IsSequence(sel) && !v.Const && f.gapless {
+		done, selected := simd.SelectRange(out, values[:len(sel)], f.least, f.least+int64(f.span))
+		sel, n = sel[done:], selected
+	} else if vector.IsSequence(sel) && !v.Const {
 		done, selected := simd.SelectMembers(out, values[:len(sel)], words, f.least, beyond)
 		sel, n = sel[done:], selected
 	}
@@ -132,16 +137,46 @@ func oneSided[T int16 | int32 | int64](values []T, least, beyond uint64) bool {
 	return within <= 1 || within >= len(values)-1
 }
 
+// Exact reports whether the filter has a bit for each number.
+func (f *Filter) Exact() bool { return f.numbers }
+
+// Range returns the least and the greatest number of an exact filter.
+func (f *Filter) Range() (low, high int64) { return f.least, f.least + int64(f.span) }
+
+// Excludes reports whether an exact filter is known to have no number from low to high.
+func (f *Filter) Excludes(low, high int64) bool {
+	const maxWords = 32
+	if low, high = max(low, f.least), min(high, f.least+int64(f.span)); low > high {
+		return true
+	}
+	from, to := uint64(low-f.least), uint64(high-f.least)
+	if to-from > 64*maxWords {
+		return false
+	}
+	for at := from; at <= to; at += 64 - at%64 {
+		if word := f.words[at/64] >> (at % 64); word != 0 {
+			return at+uint64(bits.TrailingZeros64(word)) > to
+		}
+	}
+	return true
+}
+
 // Add adds rows of a column.
 func (f *Filter) Add(v *vector.Vector, n int, sel []int32) {
 	hashes := make([]uint64, n)
 	kernel.Hash(v, sel, hashes, true, f.collation)
 	for _, i := range sel {
-		f.words[hashes[i]>>32&f.mask] |= twoBits(hashes[i])
+		f.set(hashes[i])
 	}
 }
 
-func twoBits(h uint64) uint64 { return 1<<(h&63) | 1<<(h>>6&63) }
+func (f *Filter) set(h uint64) { f.words[h>>32&f.mask] |= 1<<(h&63) | 1<<(h>>6&63) }
+
+// bit is 1 if a hash may have been set, else 0.
+func (f *Filter) bit(h uint64) int {
+	word := f.words[h>>32&f.mask]
+	return int(word >> (h & 63) & (word >> (h >> 6 & 63)) & 1)
+}
 
 // Keep writes those of sel's rows of v to out whose value may be there; out may be sel's memory.
 // hashes is scratch, with room for all rows of v.
@@ -156,13 +191,12 @@ func (f *Filter) Keep(v *vector.Vector, sel []int32, hashes []uint64, out []int3
 		return keepNumbers[int64](f, v, sel, out)
 	}
 	kernel.Hash(v, sel, hashes, true, f.collation)
+	out, n := slices.Grow(out[:0], len(sel))[:len(sel)], 0
 	for _, i := range sel {
-		h := hashes[i]
-		if b := twoBits(h); f.words[h>>32&f.mask]&b == b {
-			out = append(out, i)
-		}
+		out[n] = i
+		n += f.bit(hashes[i])
 	}
-	return out
+	return out[:n]
 }
 
 // Size is the bytes held.

@@ -18,11 +18,7 @@ const cachedSlots = 1 << 16
 // cache each look is a wait for memory. They are made in loops that do little else, so that the waits overlap.
 func (t *Table) Firsts(keys []*vector.Vector, sel []int32, hashes []uint64, out []int32) []int32 {
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
-	if len(t.slots) > cachedSlots { // this loop only asks for their memory: it has no branch that could be foretold wrongly
-		for k, i := range sel {
-			out[k] = int32(t.slots[hashes[i]&t.mask])
-		}
-	}
+	t.prefetch(sel, hashes, out)
 	for k, i := range sel {
 		out[k] = t.head(hashes[i])
 	}
@@ -37,15 +33,25 @@ func (t *Table) Firsts(keys []*vector.Vector, sel []int32, hashes []uint64, out 
 	return out
 }
 
+// prefetch loads the slots of rows in a loop without branches, if the table exceeds the cache. It overwrites out.
+func (t *Table) prefetch(sel []int32, hashes []uint64, out []int32) {
+	if slots, mask := t.slots, t.mask; len(slots) > cachedSlots {
+		out = out[:len(sel)]
+		for k, i := range sel {
+			out[k] = int32(slots[hashes[i]&mask])
+		}
+	}
+}
+
 // compareBits makes rows unsure whose key in a column does not lie in memory as the given one does. Those that do are equal.
 func (t *Table) compareBits(v, in *vector.Vector, sel, out []int32) {
 	if v.Const {
 		doubt(out)
 		return
 	}
-	if len(v.Nulls) > 0 || len(in.Nulls) > 0 {
+	if a, b := v.Nulls, in.Nulls; len(a)+len(b) > 0 {
 		for k, i := range sel {
-			if row := out[k]; row >= 0 && (v.Null(int(i)) || in.Null(int(row))) {
+			if row := out[k]; (a.Bit(int(i))|b.Bit(int(row))) != 0 && row >= 0 {
 				out[k] = unsure
 			}
 		}
@@ -60,17 +66,7 @@ func (t *Table) compareBits(v, in *vector.Vector, sel, out []int32) {
 	case types.Int64, types.Float64:
 		compareWords[uint64](v, in, sel, out)
 	case types.Bytes:
-		x, y := vector.Of[vector.View](v), vector.Of[vector.View](in)
-		for k, i := range sel {
-			row := out[k]
-			if row < 0 {
-				continue
-			}
-			a, b := &x[i], &y[row]
-			if a.Len != b.Len || a.Prefix != b.Prefix || a.Len > 4 && !bytes.Equal(v.Bytes(int(i)), in.Bytes(int(row))) {
-				out[k] = unsure
-			}
-		}
+		compareViews(v, in, sel, out, len(t.slots) > cachedSlots/4)
 	case types.Numeric:
 		x, s, ok := v.Scaled()
 		y, t, and := in.Scaled()
@@ -95,6 +91,45 @@ func compareWords[T uint8 | uint16 | uint32 | uint64](v, in *vector.Vector, sel,
 			out[k] = unsure
 		}
 	}
+}
+
+// compareViews is compareWords for byte strings. In a large table it first loads the views, and then the bytes that they refer to. The
+// result only keeps these loads from being optimized away.
+//
+//go:noinline
+func compareViews(v, in *vector.Vector, sel, out []int32, large bool) (loaded uint32) {
+	x, y, out := vector.Of[vector.View](v), vector.Of[vector.View](in), out[:len(sel)]
+	if large && in.HeapBytes() > 0 {
+		for _, row := range out {
+			loaded += y[max(row, 0)].Len
+		}
+		for _, row := range out {
+			if row >= 0 {
+				loaded += uint32(in.Prefetch(&y[row]))
+			}
+		}
+	}
+	for k, i := range sel {
+		row := out[k]
+		if row < 0 {
+			continue
+		}
+		head, tail := x[i].Words()
+		if otherHead, otherTail := y[row].Words(); head != otherHead {
+			out[k] = unsure
+		} else if x[i].Inline() {
+			if tail != otherTail {
+				out[k] = unsure
+			}
+		} else if a, b := v.Bytes(int(i)), in.Bytes(int(row)); len(a) == 16 {
+			if [16]byte(a) != [16]byte(b) {
+				out[k] = unsure
+			}
+		} else if !bytes.Equal(a, b) {
+			out[k] = unsure
+		}
+	}
+	return loaded
 }
 
 func doubt(out []int32) {

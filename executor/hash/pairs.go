@@ -10,12 +10,12 @@ import (
 // themselves, so that a look is one wait for memory. They are divided by their values into parts, each a table of its own: two sets are
 // joined part by part, within the processor's cache.
 type Pairs struct {
-	parts [PairParts]pairPart
-	seed  uint64
-	n     int
-	slots int
-	homes []uint64
-	sink  int32
+	parts   [PairParts]pairPart
+	seed    uint64
+	n       int
+	slots   int
+	differ  []uint64 // scratch
+	missing []int32
 }
 
 const pairBits = 4
@@ -61,21 +61,29 @@ func (p *Pairs) Size() int64 { return 16 * int64(p.slots) }
 
 // Add adds the pairs that are not there yet.
 func (p *Pairs) Add(groups []int32, values []uint64) {
-	// The first loop asks for the memory of all slots, so that the waits overlap.
-	p.homes = p.homes[:0]
+	// The first loop loads the home slots, without a branch so that its cache misses overlap. Most known pairs lie there.
+	p.missing = slices.Grow(p.missing[:0], len(values))[:len(values)]
+	p.differ = slices.Grow(p.differ[:0], len(values))[:len(values)]
 	for k, value := range values {
-		h := p.home(pair{value, groups[k] + 1})
+		x := pair{value, groups[k] + 1}
+		p.differ[k] = 1
 		if slots := p.part(value).slots; len(slots) > 0 {
-			p.sink += slots[h&uint64(len(slots)-1)].group
+			slot := &slots[p.home(x)&uint64(len(slots)-1)]
+			p.differ[k] = slot.value ^ x.value | uint64(slot.group^x.group)
 		}
-		p.homes = append(p.homes, h)
 	}
-	for k, value := range values {
-		part := p.part(value)
+	n := 0
+	for k, d := range p.differ {
+		p.missing[n] = int32(k)
+		n += int((d | -d) >> 63)
+	}
+	for _, k := range p.missing[:n] {
+		x := pair{values[k], groups[k] + 1}
+		part := p.part(x.value)
 		if 2*part.used >= len(part.slots) {
 			p.grow(part)
 		}
-		if part.put(pair{value, groups[k] + 1}, p.homes[k]) {
+		if part.put(x, p.home(x)) {
 			part.used++
 			p.n++
 		}

@@ -2,6 +2,7 @@ package hash
 
 import (
 	"math/bits"
+	"slices"
 
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
@@ -18,15 +19,15 @@ func (t *Table) Seal() { t.SealBy(1, func(_ int, work func(int)) { work(0) }) }
 func (t *Table) SealBy(workers int, crew Crew) {
 	n := t.Len()
 	t.next = make([]int32, n)
-	if len(t.Keys.Cols) == 1 {
-		if t.dense = newDense(t.Keys.Cols[0], n, t.next); t.dense != nil {
-			return
-		}
+	if t.dense = newDense(t.Keys.Cols, n, t.next); t.dense != nil {
+		t.pure = true
+		return
 	}
 	size := 2 << bits.Len(uint(max(n, 1)-1))
 	if workers < 2 {
 		t.Hashes()
 		t.resize(size)
+		t.pure = t.Distinct() || t.pureChains(0, n)
 		return
 	}
 	t.hashes, t.slots, t.mask, t.used = make([]uint64, n), make([]uint64, size), uint64(size-1), 0
@@ -39,14 +40,39 @@ func (t *Table) SealBy(workers int, crew Crew) {
 			t.link(row, t.hashes[row])
 		}
 	}
+	if t.pure = t.Distinct(); !t.pure {
+		pure := make([]bool, workers)
+		crew(workers, func(i int) { pure[i] = t.pureChains(n*i/workers, n*(i+1)/workers) })
+		t.pure = !slices.Contains(pure, false)
+	}
+}
+
+// pureChains reports whether each row from one up to another has the key of the next row of its chain.
+func (t *Table) pureChains(from, to int) bool {
+	var sel, next [256]int32
+	for ; from < to; from += len(sel) {
+		n := copy(next[:], t.next[from:to])
+		for k := range n {
+			sel[k] = int32(from + k)
+		}
+		for _, v := range t.Keys.Cols {
+			t.compareBits(v, v, sel[:n], next[:n])
+		}
+		for k, row := range next[:n] {
+			if row == unsure && !t.equal(t.Keys.Cols, from+k, int(t.next[from+k])) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // Sealed is Seal for a table that Groups has filled. That has its slots already, but its keys may be dense.
 func (t *Table) Sealed() *Table {
 	if len(t.Keys.Cols) == 1 && t.Len() > 0 {
 		next := make([]int32, t.Len())
-		if t.dense = newDense(t.Keys.Cols[0], t.Len(), next); t.dense != nil {
-			t.next, t.slots, t.hashes = next, nil, nil
+		if t.dense = newDense(t.Keys.Cols, t.Len(), next); t.dense != nil {
+			t.next, t.slots, t.hashes, t.pure = next, nil, nil, true
 		}
 	}
 	return t
@@ -71,6 +97,7 @@ func (t *Table) hashRows(from, to int) {
 func (t *Table) linkWithin(from, to uint64) (used int, left []int32) {
 	slots := t.slots[:to]
 	var own [256]int32
+	var loaded [len(own)]uint64
 	for first := 0; first < len(t.hashes); first += len(own) {
 		n := 0
 		for k, h := range t.hashes[first:min(first+len(own), len(t.hashes))] {
@@ -78,9 +105,15 @@ func (t *Table) linkWithin(from, to uint64) (used int, left []int32) {
 				n++
 			}
 		}
-		for _, row := range own[:n] {
+		for k, row := range own[:n] { // their cache misses overlap
+			loaded[k] = slots[t.hashes[row]&t.mask]
+		}
+		for k, row := range own[:n] {
 			h := t.hashes[row]
 			i := h & t.mask
+			if loaded[k] != 0 && loaded[k]>>32 != tag(h)>>32 {
+				i++
+			}
 			for i < to && slots[i] != 0 && slots[i]>>32 != tag(h)>>32 {
 				i++
 			}

@@ -19,20 +19,24 @@ import (
 
 // Table maps keys to row numbers.
 type Table struct {
-	Keys    *vector.Batch // of each row
-	compare []kernel.Compare
-	under   []types.OID // the collations of the keys
-	slots   []uint64    // the tag, and one more than the row; 0: none
-	used    int         // slots
-	mask    uint64
-	next    []int32
-	hashes  []uint64
-	scratch []uint64
-	found   []int32
-	grouped int     // rows that Groups was asked for
-	dense   *dense  // in place of slots, of a sealed table
-	direct  *direct // nil: they are few yet
-	recent  *recent // nil: they are few yet, or their keys too long
+	Keys      *vector.Batch // of each row
+	compare   []kernel.Compare
+	under     []types.OID // the collations of the keys
+	slots     []uint64    // the tag, and one more than the row; 0: none
+	used      int         // slots
+	mask      uint64
+	next      []int32
+	hashes    []uint64
+	scratch   []uint64
+	found     []int32
+	pending   pending
+	lookups   lookups
+	prefilter *prefilter // nil: not looked into yet, or of no use
+	pure      bool       // the rows of each chain have equal keys
+	grouped   int        // rows that Groups was asked for
+	dense     *dense     // in place of slots, of a sealed table
+	direct    *direct    // nil: they are few yet
+	recent    *recent    // nil: they are few yet, or their keys too long
 }
 
 // firstKeys is how many keys a new table has room for: a small limit is not met by room.
@@ -52,8 +56,10 @@ func New(keys []*types.Type, collations []types.OID) *Table {
 
 // Reader is the same table for another goroutine, while nothing is added.
 func (t *Table) Reader() *Table {
+	t.sharePrefilter()
 	r := *t
 	r.scratch, r.found, r.recent, r.direct = nil, nil, nil, nil
+	r.pending, r.lookups = pending{}, lookups{}
 	return &r
 }
 
@@ -65,7 +71,7 @@ const entryBytes = 8 + 4 + 16
 
 // Size estimates the bytes held.
 func (t *Table) Size() int64 {
-	return int64(len(t.slots))*8 + int64(cap(t.next))*4 + int64(cap(t.hashes))*8 + spill.Size(t.Keys) + t.direct.size() + t.dense.size()
+	return int64(len(t.slots))*8 + int64(cap(t.next))*4 + int64(cap(t.hashes))*8 + spill.Size(t.Keys) + t.direct.size() + t.dense.size() + t.prefilter.size()
 }
 
 // Grown estimates the bytes held after n more rows.
@@ -108,8 +114,8 @@ func (t *Table) resize(n int) {
 	}
 }
 
-// tag is the bits of a hash that its slot has, in their place: neither those that find the slot nor those that tell partitions apart.
-func tag(h uint64) uint64 { return h >> 16 << 32 }
+// tag is the bits of a hash that its slot has, in their place: mostly neither those that find the slot nor those that choose a partition.
+func tag(h uint64) uint64 { return h >> 24 << 32 }
 
 // slot is where a hash has its slot, or would have it.
 func (t *Table) slot(h uint64) uint64 {
@@ -198,37 +204,16 @@ func (t *Table) Groups(keys []*vector.Vector, n int, sel []int32, out []int32) [
 	return out
 }
 
-// findOrAdd is Groups by the hashes of the keys.
-func (t *Table) findOrAdd(keys []*vector.Vector, n int, sel, out []int32) []int32 {
-	hashes := t.Hash(keys, n, sel)
-	out = t.Firsts(keys, sel, hashes, out)
-	for k, i := range sel {
-		if out[k] >= 0 {
-			continue
-		}
-		if out[k] = t.First(keys, int(i), hashes[i]); out[k] >= 0 { // it has come with these keys
-			continue
-		}
-		for c, v := range t.Keys.Cols {
-			v.Grow(t.Keys.N + 1)
-			v.Set(t.Keys.N, keys[c], int(i))
-		}
-		t.Keys.N++
-		out[k] = t.insert(hashes[i])
-	}
-	return out
-}
-
 // Lookup writes the row of each of sel's keys to out, -1 for a key that is not there.
 // The hashes, by row of keys, live until the next call. A sealed table may give none, and any row for a null.
 func (t *Table) Lookup(keys []*vector.Vector, n int, sel []int32, out []int32) (rows []int32, hashes []uint64) {
 	if t.dense != nil {
 		out = slices.Grow(out[:0], len(sel))[:len(sel)]
-		t.dense.firsts(keys[0], sel, out)
+		t.scratch = t.dense.firsts(keys, sel, out, t.scratch)
 		return out, nil
 	}
 	hashes = t.Hash(keys, n, sel)
-	return t.Firsts(keys, sel, hashes, out), hashes
+	return t.filteredFirsts(keys, sel, hashes, out), hashes
 }
 
 // Common finds n rows of another table, from one on, in this one, and writes their rows here to out, or -1. Both tables have
@@ -244,18 +229,6 @@ func (t *Table) Common(other *Table, from, n int, out []int32) []int32 {
 // Add adds rows without looking for equal ones (the build side of a join). They are found once the table is sealed.
 func (t *Table) Add(keys []*vector.Vector, sel []int32) { t.Keys.AppendRows(keys, sel) }
 
-func (t *Table) insert(h uint64) int32 {
-	row := int32(len(t.hashes))
-	if len(t.hashes) == cap(t.hashes) { // append would add only a quarter, and copy five times as much
-		t.hashes, t.next = slices.Grow(t.hashes, len(t.hashes)), slices.Grow(t.next, len(t.next))
-	}
-	t.hashes, t.next = append(t.hashes, h), append(t.next, 0)
-	if t.link(row, h); 2*t.used > len(t.slots) {
-		t.resize(2 * len(t.slots))
-	}
-	return row
-}
-
 // First finds the first row equal to row i of keys, -1 if there is none; hash is
 // from Hash.
 func (t *Table) First(keys []*vector.Vector, i int, hash uint64) int32 {
@@ -264,10 +237,18 @@ func (t *Table) First(keys []*vector.Vector, i int, hash uint64) int32 {
 
 // Next finds the next equal row after one.
 func (t *Table) Next(keys []*vector.Vector, i int, row int32) int32 {
-	if t.dense != nil {
+	if t.pure {
 		return t.next[row]
 	}
 	return t.find(keys, i, t.next[row])
+}
+
+// Chains returns, for each row of a sealed table, the next row with the same key or -1. It is nil if Next has to compare keys.
+func (t *Table) Chains() []int32 {
+	if !t.pure {
+		return nil
+	}
+	return t.next
 }
 
 func (t *Table) find(keys []*vector.Vector, i int, row int32) int32 {

@@ -1,0 +1,127 @@
+package hash
+
+import (
+	"slices"
+
+	"datapunk/types/vector"
+)
+
+// Keys are inserted optimistically. One loop finds or claims a slot for each row by its tag alone, the new keys are appended column by
+// column, and then the other rows are compared column by column. If two different keys turn out to share a tag, which is rare, the
+// claims are undone and these rows are inserted one by one. Either way groups are numbered in order of first appearance.
+
+// pending holds the rows of a batch between these steps.
+type pending struct {
+	fresh []int32 // rows that have claimed a slot
+	old   []int32 // the other rows,
+	found []int32 // and the table's rows with their tags
+}
+
+// minOptimistic is the number of rows from which that is faster than single insertions.
+const minOptimistic = 16
+
+// findOrAdd is Groups by the hashes of the keys.
+func (t *Table) findOrAdd(keys []*vector.Vector, n int, sel, out []int32) []int32 {
+	hashes := t.Hash(keys, n, sel)
+	out = slices.Grow(out[:0], len(sel))[:len(sel)]
+	if len(sel) < minOptimistic || len(keys) == 0 {
+		t.addSingly(keys, sel, hashes, out)
+		return out
+	}
+	for from := 0; from < len(sel); {
+		t.prefetch(sel[from:], hashes, out[from:])
+		before := t.Len()
+		to := from + t.claim(sel[from:], hashes, out[from:])
+		t.Keys.AppendRows(keys, t.pending.fresh)
+		if !t.verify(keys) {
+			t.truncate(before)
+			t.addSingly(keys, sel[from:to], hashes, out[from:to])
+		}
+		if from = to; 2*t.used > len(t.slots) {
+			t.resize(2 * len(t.slots))
+		}
+	}
+	return out
+}
+
+// claim finds or takes the slots of rows, until the table has to grow. It returns the number of rows done.
+func (t *Table) claim(sel []int32, hashes []uint64, out []int32) (done int) {
+	p := &t.pending
+	p.fresh, p.old, p.found = slices.Grow(p.fresh[:0], len(sel)), slices.Grow(p.old[:0], len(sel)), slices.Grow(p.found[:0], len(sel))
+	fresh, old, found := p.fresh[:len(sel)], p.old[:len(sel)], p.found[:len(sel)]
+	slots, mask, first, room, added := t.slots, t.mask, t.Len(), len(t.slots)/2+1-t.used, 0
+	for ; done < len(sel) && added < room; done++ {
+		i := sel[done]
+		at, tag := hashes[i]&mask, tag(hashes[i])
+		e := slots[at]
+		for e != 0 && e>>32 != tag>>32 {
+			at = (at + 1) & mask
+			e = slots[at]
+		}
+		if e == 0 {
+			fresh[added] = i
+			added++
+			slots[at], out[done] = tag|uint64(first+added), int32(first+added-1)
+		} else {
+			row := int32(uint32(e)) - 1
+			out[done], old[done-added], found[done-added] = row, i, row
+		}
+	}
+	p.fresh, p.old, p.found = fresh[:added], old[:done-added], found[:done-added]
+	t.used += added
+	t.reserve(added)
+	for _, i := range p.fresh {
+		t.hashes, t.next = append(t.hashes, hashes[i]), append(t.next, -1)
+	}
+	return done
+}
+
+// reserve makes room for the hashes and links of n more rows.
+func (t *Table) reserve(n int) {
+	if rows := len(t.hashes); rows+n > cap(t.hashes) { // append would add only a quarter, and copy five times as much
+		t.hashes, t.next = slices.Grow(t.hashes, max(n, rows)), slices.Grow(t.next, max(n, rows))
+	}
+}
+
+// verify reports whether each row that found its tag has the key of that slot.
+func (t *Table) verify(keys []*vector.Vector) bool {
+	p := &t.pending
+	for c, v := range keys {
+		t.compareBits(v, t.Keys.Cols[c], p.old, p.found)
+	}
+	for k, row := range p.found {
+		if i := p.old[k]; row == unsure && !t.equal(keys, int(i), int(t.head(t.scratch[i]))) {
+			return false
+		}
+	}
+	return true
+}
+
+// truncate undoes the claims of the rows from n on. In reverse order, that leaves the slots as they were.
+func (t *Table) truncate(n int) {
+	for _, h := range slices.Backward(t.hashes[n:]) {
+		t.slots[t.slot(h)] = 0
+		t.used--
+	}
+	t.Keys.N, t.hashes, t.next = n, t.hashes[:n], t.next[:n]
+}
+
+// addSingly finds or adds the rows one by one.
+func (t *Table) addSingly(keys []*vector.Vector, sel []int32, hashes []uint64, out []int32) {
+	for k, i := range sel {
+		if out[k] = t.First(keys, int(i), hashes[i]); out[k] >= 0 {
+			continue
+		}
+		for c, v := range t.Keys.Cols {
+			v.Grow(t.Keys.N + 1)
+			v.Set(t.Keys.N, keys[c], int(i))
+		}
+		out[k] = int32(t.Keys.N)
+		t.Keys.N++
+		t.reserve(1)
+		t.hashes, t.next = append(t.hashes, hashes[i]), append(t.next, 0)
+		if t.link(out[k], hashes[i]); 2*t.used > len(t.slots) {
+			t.resize(2 * len(t.slots))
+		}
+	}
+}
