@@ -67,15 +67,16 @@ type Aggregate struct {
 
 // call is one aggregate call.
 type call struct {
-	node   *expr.Aggregate
-	args   []*eval.Eval
-	direct []*eval.Eval
-	inSets [][]*eval.Eval // the direct arguments in each grouping set, nil if there are none
-	filter *eval.Eval
-	order  []sort.Key
-	orders []*eval.Eval
-	run    function.Call
-	vals   []*vector.Vector
+	node     *expr.Aggregate
+	args     []*eval.Eval
+	direct   []*eval.Eval
+	inSets   [][]*eval.Eval // the direct arguments in each grouping set, nil if there are none
+	filter   *eval.Eval
+	branches *branches // of the argument, or nil
+	order    []sort.Key
+	orders   []*eval.Eval
+	run      function.Call
+	vals     []*vector.Vector
 	// What the filter has left of the rows at hand.
 	rows, groups []int32
 }
@@ -116,6 +117,9 @@ func New(env *op.Env, node *plan.Aggregate, in op.Operator) (*Aggregate, error) 
 			if c.filter, err = eval.Compile(n.Filter, layout, env.Env); err != nil {
 				return nil, err
 			}
+		}
+		if c.branches, err = newBranches(n, layout, env); err != nil {
+			return nil, err
 		}
 		var order []function.Order
 		for _, o := range n.Order {
@@ -418,6 +422,9 @@ func (c *call) add(b *vector.Batch, sel, groups []int32, g function.Aggregator, 
 	if len(sel) == 0 {
 		return nil
 	}
+	if c.branches.apply(g, sel) {
+		return plain(c.branches.add(b, sel, groups, g))
+	}
 	for i, e := range c.args {
 		v, err := e.Run(b, sel)
 		if err != nil {
@@ -442,9 +449,7 @@ func (c *call) filtered(b *vector.Batch, sel, groups []int32) (rows, of []int32,
 	ones, mask, n := vector.Of[uint8](v), v.Mask(), 0
 	for k, i := range sel {
 		rows[n], of[n] = i, groups[k]
-		if j := int(i) & mask; len(v.Nulls) == 0 || !v.Nulls.Get(j) {
-			n += int(ones[j])
-		}
+		n += int(ones[int(i)&mask]&1) &^ v.Nulls.Bit(int(i)&mask)
 	}
 	return rows[:n], of[:n], nil
 }

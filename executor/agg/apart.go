@@ -1,6 +1,7 @@
 package agg
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/executor/op"
@@ -8,14 +9,15 @@ import (
 )
 
 // Where goroutines have made many groups, putting them into one table would take as long as making them did. So they stay in the
-// shares. Each goroutine looks for its groups in the tables of the others; a group that several have is given by the one that met it
+// shares. The goroutines look for the groups of each share in the tables of the others; a group that several have is given by the one that met it
 // first, to which the others add theirs.
 
 // apart is groups that are given from the shares that made them.
 type apart struct {
-	shares []*share
-	turns  []turn // still to be given
-	sel    []int32
+	shares  []*share
+	turns   []turn // still to be given
+	divided []turn // those that twins give
+	sel     []int32
 }
 
 // turn is the groups that first appeared to a share in one part.
@@ -24,8 +26,10 @@ type turn struct {
 	from, to int32
 }
 
-// double says that a group is also one of another share, which met it earlier.
-type double struct{ group, share, other int32 }
+// double is a group that two shares have, in the order in which they met it.
+type double struct{ earlier, later groupOf }
+
+type groupOf struct{ share, group int32 }
 
 // manyApart is from how many groups on they stay apart.
 const manyApart = 4 * vector.Size
@@ -60,47 +64,67 @@ func (a *Aggregate) settle(shares []*share, parts int) error {
 		a.buckets = max(a.buckets, s.buckets)
 	}
 	doubles := make([][]double, len(shares))
-	op.Together(len(shares), func(i int) { doubles[i] = shares[i].doubles(shares) })
-	for i, s := range shares {
-		if err := a.env.Interrupt(); err != nil {
-			return err
+	op.Together(len(shares), func(i int) { doubles[i] = findDoubles(shares, i) })
+	if err := a.env.Interrupt(); err != nil {
+		return err
+	}
+	for _, list := range doubles {
+		for _, d := range list {
+			shares[d.later.share].taken.Set(int(d.later.group))
 		}
-		for k, from := range s.sets[0].aggs {
-			for _, d := range doubles[i] {
-				if err := shares[d.share].sets[0].aggs[k].Merge(from, int(d.group), int(d.other)); err != nil {
+	}
+	merge := func(call int) error {
+		for _, list := range doubles {
+			for _, d := range list {
+				to, from := shares[d.earlier.share], shares[d.later.share]
+				if len(shares) > 2 && to.taken.Get(int(d.earlier.group)) { // a third share met it first
+					continue
+				}
+				if err := to.sets[0].aggs[call].Merge(from.sets[0].aggs[call], int(d.later.group), int(d.earlier.group)); err != nil {
 					return plain(err)
 				}
 			}
 		}
-		for _, d := range doubles[i] {
-			s.taken.Set(int(d.group))
-		}
+		return nil
 	}
-	return nil
+	failed, workers := make([]error, len(a.calls)), 1
+	if a.sets[0].concurrent() {
+		workers = min(len(shares), len(a.calls))
+	}
+	op.Together(workers, func(w int) {
+		for call := w; call < len(failed); call += workers {
+			failed[call] = merge(call)
+		}
+	})
+	return cmp.Or(failed...)
 }
 
-// doubles lists the groups of a share that another one has met before it, each with the first of those.
-func (s *share) doubles(shares []*share) (list []double) {
-	own := s.sets[0].table
-	var found, first []int32
-	var best []double
-	for from := 0; from < own.Len() && s.env.Interrupt() == nil; from += vector.Size {
-		n := min(vector.Size, own.Len()-from)
-		first, best = append(first[:0], s.parts[from:from+n]...), append(best[:0], make([]double, n)...)
-		for i, other := range shares {
-			if other == s {
-				continue
+// findDoubles lists the groups that two shares have in common, for one worker's stretch of the smaller share of each pair.
+func findDoubles(shares []*share, worker int) (list []double) {
+	var found []int32
+	for i := range shares {
+		for j := range i {
+			small, large := i, j
+			if len(shares[i].parts) > len(shares[j].parts) {
+				small, large = j, i
 			}
-			found = other.sets[0].table.Common(own, from, n, found)
-			for k, g := range found {
-				if g >= 0 && other.parts[g] < first[k] {
-					first[k], best[k] = other.parts[g], double{int32(from + k), int32(i), g}
+			s, l := shares[small], shares[large]
+			from, to := len(s.parts)*worker/len(shares), len(s.parts)*(worker+1)/len(shares)
+			for ; from < to && shares[worker].env.Interrupt() == nil; from += vector.Size {
+				found = l.sets[0].table.Common(s.sets[0].table, from, min(vector.Size, to-from), found)
+				if len(list)+len(found) > cap(list) {
+					list = slices.Grow(list, len(list)+len(found))
 				}
-			}
-		}
-		for k, part := range first {
-			if part < s.parts[from+k] {
-				list = append(list, best[k])
+				for k, g := range found {
+					if g < 0 {
+						continue
+					}
+					d := double{groupOf{int32(small), int32(from + k)}, groupOf{int32(large), g}}
+					if l.parts[g] < s.parts[from+k] {
+						d.earlier, d.later = d.later, d.earlier
+					}
+					list = append(list, d)
+				}
 			}
 		}
 	}

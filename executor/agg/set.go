@@ -153,6 +153,16 @@ func (s *set) keep(extra []*vector.Vector, rows, groups []int32, before int) {
 	s.extra.AppendRows(extra, s.firsts)
 }
 
+// concurrent reports whether all aggregates are function.ConcurrentResults.
+func (s *set) concurrent() bool {
+	for _, g := range s.aggs {
+		if _, ok := g.(function.ConcurrentResults); !ok {
+			return false
+		}
+	}
+	return true
+}
+
 // close forgets the rows of the collectors.
 func (s *set) close() {
 	for _, h := range s.held {

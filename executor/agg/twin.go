@@ -13,6 +13,9 @@ var _ op.Divisible = (*Aggregate)(nil)
 
 // Divide is op.Divisible's.
 func (a *Aggregate) Divide(ask op.Ask) (*op.Parts, error) {
+	if a.apart != nil {
+		return a.divideResults(ask), nil
+	}
 	in, ok := a.in.(op.Divisible)
 	if !ok || a.node.Together == 0 || a.stream == nil || a.stream.enough > 0 {
 		return nil, nil
@@ -22,6 +25,12 @@ func (a *Aggregate) Divide(ask op.Ask) (*op.Parts, error) {
 
 // Twin is op.Divisible's.
 func (a *Aggregate) Twin(env *op.Env) (op.Twin, error) {
+	if a.apart != nil {
+		return a.newResultTwin(), nil
+	}
+	if a.node.Together == 0 {
+		return nil, nil
+	}
 	from, err := a.in.(op.Divisible).Twin(env)
 	if from == nil || err != nil {
 		return nil, err

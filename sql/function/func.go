@@ -301,6 +301,10 @@ type Storable interface {
 	MergeState(group int, state []*vector.Vector) error
 }
 
+// ConcurrentResults is an Aggregator whose Result several goroutines may call at once, for different groups. It shares no state with
+// other aggregators.
+type ConcurrentResults interface{ ConcurrentResults() }
+
 // ErrStartAgain says that a row could not be taken out.
 var ErrStartAgain = errors.New("function: the aggregate is to start again")
 

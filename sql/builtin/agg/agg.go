@@ -42,6 +42,11 @@ type orderless struct{}
 
 func (orderless) Orderless() bool { return true }
 
+// concurrent is part of aggregators that implement function.ConcurrentResults.
+type concurrent struct{}
+
+func (concurrent) ConcurrentResults() {}
+
 // grow extends a slice to n elements.
 func grow[T any](s []T, n int) []T {
 	if n <= len(s) {

@@ -8,6 +8,7 @@ import (
 // count counts rows, or values that are not null.
 type count struct {
 	orderless
+	concurrent
 	star bool
 	n    []int64
 }
@@ -25,10 +26,9 @@ func (a *count) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 		}
 		return nil
 	}
+	nulls, mask := args[0].Nulls, args[0].Mask()
 	for k, i := range sel {
-		if !args[0].Null(int(i)) {
-			a.n[groups[k]]++
-		}
+		a.n[groups[k]] += int64(1 - nulls.Bit(int(i)&mask))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/numeric"
 	"datapunk/types/vector"
 )
 
@@ -27,64 +26,6 @@ func deviations(t function.Table) {
 	t["avg(float4)"] = agg(func(*function.Call) function.Aggregator { return &floatSpread{avg: true} })
 	t["avg(float8)"] = t["avg(float4)"]
 }
-
-// exactSpread is variance and its root of exact numbers.
-type exactSpread struct {
-	orderless
-	want  spread
-	state []numeric.Moments
-}
-
-func (a *exactSpread) Grow(n int) { a.state = grow(a.state, n) }
-
-func decimalAt(v *vector.Vector, i int) numeric.Decimal {
-	switch v.Phys() {
-	case types.Int16:
-		return numeric.FromInt64(int64(loop.At[int16](v, i)))
-	case types.Int32:
-		return numeric.FromInt64(int64(loop.At[int32](v, i)))
-	case types.Int64:
-		return numeric.FromInt64(loop.At[int64](v, i))
-	}
-	return loop.At[numeric.Decimal](v, i)
-}
-
-func (a *exactSpread) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	for k, i := range sel {
-		if !args[0].Null(int(i)) {
-			a.state[groups[k]].Add(decimalAt(args[0], int(i)))
-		}
-	}
-	return nil
-}
-
-func (a *exactSpread) Merge(other function.Aggregator, from, to int) error {
-	a.state[to].Merge(&other.(*exactSpread).state[from])
-	return nil
-}
-
-func (a *exactSpread) Result(first, n int, out *vector.Vector) error {
-	for i := range n {
-		m := &a.state[first+i]
-		d, ok, err := numeric.Decimal{}, false, error(nil)
-		if a.want.root {
-			d, ok, err = m.StdDev(a.want.sample)
-		} else {
-			d, ok, err = m.Variance(a.want.sample)
-		}
-		if err != nil {
-			return err
-		}
-		if !ok {
-			out.SetNull(i)
-		} else {
-			loop.Put(out, i, d)
-		}
-	}
-	return nil
-}
-
-func (a *exactSpread) Size() int { return 128 * len(a.state) }
 
 // floatSpread keeps count, sum and sum of squared differences by the method of
 // Youngs and Cramer (1971), as PostgreSQL does.

@@ -14,11 +14,15 @@ import (
 // just two words for as long as its values have one scale and their sum fits.
 type sumNumeric struct {
 	orderless
+	concurrent
 	avg    bool
 	short  []shortSum
 	scale  int // of short, if scaled
 	scaled bool
 	long   []numeric.Sum // what does not go into short; empty until there is some
+	// second takes the values of a second scale, such as the zeros of CASE … ELSE 0. It has no second itself.
+	second *sumNumeric
+	nested bool
 }
 
 // shortSum is the sum of some integers, and their number.
@@ -27,7 +31,11 @@ type shortSum struct{ sum, n int64 }
 // smallSum is below what values a batch of them cannot overflow.
 const smallSum = math.MaxInt64 / vector.Size
 
-func (a *sumNumeric) Grow(n int) { a.short = grow(a.short, n) }
+func (a *sumNumeric) Grow(n int) {
+	if a.short = grow(a.short, n); a.second != nil {
+		a.second.Grow(n)
+	}
+}
 
 func (a *sumNumeric) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	switch v := args[0]; v.Phys() {
@@ -43,6 +51,10 @@ func (a *sumNumeric) Add(groups []int32, args []*vector.Vector, sel []int32) err
 			return nil
 		}
 		values, mask := vector.Of[numeric.Decimal](v), v.Mask()
+		if x, scale, ok := values[0].Scaled(); ok && v.Const && len(sel) > 1 {
+			addInts(a, groups, []int64{x}, v, scale, sel)
+			return nil
+		}
 		for k, i := range sel {
 			if j := int(i) & mask; !v.Nulls.Get(j) {
 				a.addDecimal(groups[k], values[j])
@@ -55,6 +67,13 @@ func (a *sumNumeric) Add(groups []int32, args []*vector.Vector, sel []int32) err
 // addInts adds integers, times ten to the power of -scale.
 func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T, v *vector.Vector, scale int, sel []int32) {
 	nulls, mask := v.Nulls, v.Mask()
+	if v.Const && nulls.Get(0) {
+		return
+	}
+	if a = a.forScale(scale); len(nulls) > 0 && !v.Const && a.takes(scale) {
+		done := addShortNullable(a.short, groups, values, nulls, sel)
+		groups, sel = groups[done:], sel[done:]
+	}
 	if len(nulls) > 0 || !a.takes(scale) {
 		for k, i := range sel {
 			if j := int(i) & mask; !nulls.Get(j) {
@@ -101,9 +120,39 @@ func addShort[T int16 | int32 | int64](sums []shortSum, groups []int32, values [
 	return len(sel)
 }
 
+// addShortNullable is addShort for a column with nulls.
+//
+//go:noinline
+func addShortNullable[T int16 | int32 | int64](sums []shortSum, groups []int32, values []T, nulls vector.Bitmap, sel []int32) int {
+	groups = groups[:len(sel)]
+	for k, i := range sel {
+		one, p := int64(1-nulls.Bit(int(i))), &sums[groups[k]]
+		x := int64(values[i]) & -one
+		sum := p.sum + x
+		if (sum^x)&(sum^p.sum) < 0 {
+			return k
+		}
+		p.sum = sum
+		p.n += one
+	}
+	return len(sel)
+}
+
+// forScale returns the aggregator that adds values of a scale fastest.
+func (a *sumNumeric) forScale(scale int) *sumNumeric {
+	if a.takes(scale) || a.nested {
+		return a
+	}
+	if a.second == nil {
+		a.second = &sumNumeric{nested: true}
+		a.second.Grow(len(a.short))
+	}
+	return a.second
+}
+
 func (a *sumNumeric) addDecimal(g int32, d numeric.Decimal) {
-	if x, scale, ok := d.Scaled(); ok && a.takes(scale) {
-		a.add(g, shortSum{x, 1}, scale)
+	if x, scale, ok := d.Scaled(); ok {
+		a.forScale(scale).add(g, shortSum{x, 1}, scale)
 	} else {
 		a.whole(g).Add(d)
 	}
@@ -142,28 +191,28 @@ func (a *sumNumeric) whole(g int32) *numeric.Sum {
 func (a *sumNumeric) Merge(other function.Aggregator, from, to int) error {
 	o := other.(*sumNumeric)
 	if o.short[from].n > 0 {
-		a.add(int32(to), o.short[from], o.scale)
+		a.forScale(o.scale).add(int32(to), o.short[from], o.scale)
 	}
 	if from < len(o.long) && o.long[from].Count() > 0 {
 		a.whole(int32(to)).Merge(&o.long[from])
+	}
+	if o.second != nil {
+		return a.Merge(o.second, from, to)
 	}
 	return nil
 }
 
 func (a *sumNumeric) Result(first, n int, out *vector.Vector) error {
 	for i := range n {
-		g, s := first+i, new(numeric.Sum)
-		switch p := a.short[g]; {
-		case g < len(a.long) && a.long[g].Count() > 0:
-			s = a.whole(int32(g))
-		case p.n == 0:
-			out.SetNull(i)
-			continue
-		case !a.avg:
+		g := first + i
+		if p := a.short[g]; !a.avg && p.n > 0 && len(a.long) == 0 && a.second == nil {
 			out.SetScaled(i, p.sum, a.scale)
 			continue
-		default:
-			s.AddScaledSum(p.sum, p.n, a.scale)
+		}
+		var s numeric.Sum
+		if a.addTo(&s, g); s.Count() == 0 {
+			out.SetNull(i)
+			continue
 		}
 		var d numeric.Decimal
 		var err error
@@ -175,12 +224,35 @@ func (a *sumNumeric) Result(first, n int, out *vector.Vector) error {
 		if err != nil {
 			return err
 		}
-		vector.Of[numeric.Decimal](out)[i] = d
+		if x, scale, ok := d.Scaled(); ok && !a.avg {
+			out.SetScaled(i, x, scale)
+		} else {
+			vector.Of[numeric.Decimal](out)[i] = d
+		}
 	}
 	return nil
 }
 
-func (a *sumNumeric) Size() int { return 16*len(a.short) + 64*len(a.long) }
+// addTo adds all values of a group to s.
+func (a *sumNumeric) addTo(s *numeric.Sum, g int) {
+	if p := a.short[g]; p.n > 0 {
+		s.AddScaledSum(p.sum, p.n, a.scale)
+	}
+	if g < len(a.long) {
+		s.Merge(&a.long[g])
+	}
+	if a.second != nil {
+		a.second.addTo(s, g)
+	}
+}
+
+func (a *sumNumeric) Size() int {
+	size := 16*len(a.short) + 64*len(a.long)
+	if a.second != nil {
+		size += a.second.Size()
+	}
+	return size
+}
 
 // Remove takes a row out while all have one scale. Else nobody knows which scale the rest has.
 func (a *sumNumeric) Remove(group int32, args []*vector.Vector, row int32) error {
@@ -196,7 +268,7 @@ func (a *sumNumeric) Remove(group int32, args []*vector.Vector, row int32) error
 	}
 	p := &a.short[group]
 	rest := p.sum - x
-	if len(a.long) > 0 || (p.sum^x)&(p.sum^rest) < 0 {
+	if len(a.long) > 0 || a.second != nil || (p.sum^x)&(p.sum^rest) < 0 {
 		return function.ErrStartAgain
 	}
 	p.sum, p.n = rest, p.n-1

@@ -109,6 +109,7 @@ func compareZeros(a, b float64) int {
 // extremeOf is min (-1) and max (1) of numbers.
 type extremeOf[T int16 | int32 | int64 | uint64 | float32 | float64] struct {
 	orderless
+	concurrent
 	want    int
 	zeros   bool // there are two
 	compare func(a, b T) int

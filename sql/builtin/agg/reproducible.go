@@ -53,6 +53,7 @@ func (a *regression) Reproducible() (function.Aggregator, types.OID) {
 // reproducible computes a float aggregate from exact sums (decision 034). Its input is floats, or encoded states as bytea.
 type reproducible struct {
 	orderless
+	concurrent
 	final    func(*line) (float64, bool) // nil: the result is the encoded state
 	plainSum bool
 	n        []int64
@@ -225,9 +226,8 @@ func (a *reproducible) mergeEncoded(groups []int32, states *vector.Vector, sel [
 	return nil
 }
 
-// round sets line to the rounded sums of a group, and reports whether one overflows.
-func (a *reproducible) round(g int) (overflow bool) {
-	s := &a.line
+// round sets s to the rounded sums of a group, and reports whether one overflows.
+func (a *reproducible) round(g int, s *line) (overflow bool) {
 	if *s = (line{n: float64(a.n[g])}); s.n == 0 {
 		return false
 	}
@@ -250,6 +250,10 @@ func (a *reproducible) round(g int) (overflow bool) {
 
 func (a *reproducible) Result(first, n int, out *vector.Vector) error {
 	var state []byte
+	s := &a.line // a window asks for each row's result alone
+	if len(a.n) > 1 {
+		s = new(line)
+	}
 	for i := range n {
 		if a.final == nil {
 			state = a.appendState(state[:0], first+i)
@@ -260,10 +264,10 @@ func (a *reproducible) Result(first, n int, out *vector.Vector) error {
 			vector.Of[int64](out)[i] = a.n[first+i]
 			continue
 		}
-		if a.round(first + i) {
+		if a.round(first+i, s) {
 			return loop.Overflow()
 		}
-		switch r, ok := a.final(&a.line); {
+		switch r, ok := a.final(s); {
 		case !ok:
 			out.SetNull(i)
 		case out.Phys() == types.Float64:

@@ -28,6 +28,7 @@ func sums(t function.Table) {
 // sumInt sums int2 and int4 into int8, which the number of rows cannot overflow.
 type sumInt[T int16 | int32 | int64] struct {
 	orderless
+	concurrent
 	sum []int64
 	n   []int64
 }
@@ -50,10 +51,9 @@ func (a *sumInt[T]) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 		return nil
 	}
 	for k, i := range sel {
-		if j := int(i) & mask; !nulls.Get(j) {
-			a.sum[groups[k]] += int64(v[j])
-			a.n[groups[k]]++
-		}
+		one := int64(1 - nulls.Bit(int(i)&mask))
+		a.sum[groups[k]] += int64(v[int(i)&mask]) & -one
+		a.n[groups[k]] += one
 	}
 	return nil
 }
