@@ -1,6 +1,8 @@
 package join
 
 import (
+	"slices"
+
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -13,11 +15,11 @@ import (
 
 // build is the right rows in memory.
 type build struct {
-	table *hash.Table
-	rows  *vector.Batch
-	// listed stands for the rows, whose numbers are their codes; nil if they are too many for that to be of use.
-	listed  *vector.Dictionary
-	matched marks // the rows that have met a match, where that matters
+	table   *hash.Table
+	rows    *vector.Batch
+	listed  *vector.Dictionary // of the text columns, or nil
+	codes   []int32            // by row; nil: its number
+	matched marks              // the rows that have met a match, where that matters
 }
 
 // fresh makes an empty build.
@@ -29,6 +31,11 @@ func (h *Hash) fresh() {
 		collations = append(collations, h.node.Equals[i].Under())
 	}
 	h.build = build{table: hash.New(keys, collations), rows: op.NewBatch(h.node.Right.Output(), 1)}
+	for k, place := range h.right.places { // a key that is a plain column is stored once
+		if place < h.right.width && h.build.rows.Cols[place].Type == keys[k] {
+			h.build.rows.Cols[place] = h.build.table.Keys.Cols[k]
+		}
+	}
 	h.rest = 0
 }
 
@@ -41,13 +48,17 @@ func (h *Hash) fits(n int) bool {
 // add copies right rows.
 func (h *Hash) add(cols, keys []*vector.Vector, sel []int32) error {
 	h.build.table.Add(keys, sel)
-	h.build.rows.AppendRows(cols, sel)
+	rows := h.build.rows
+	for place, v := range rows.Cols {
+		if !slices.Contains(h.build.table.Keys.Cols, v) {
+			v.Grow(rows.N + len(sel))
+			v.Gather(rows.N, cols[place], sel)
+		}
+	}
+	rows.N += len(sel)
 	h.buckets = max(h.buckets, h.build.table.Buckets())
 	return h.memory.Hold(h.build.table.Grown(0) + spill.Size(h.build.rows))
 }
-
-// mostListed is up to how many right rows have codes.
-const mostListed = 1 << 14
 
 // built ends the adding.
 func (h *Hash) built() {
@@ -55,9 +66,7 @@ func (h *Hash) built() {
 	if t := h.build.table; !t.Distinct() && plan.OfCatalogs(h.node.Right) { // as PostgreSQL's index lookups return them
 		t.OldestFirst()
 	}
-	if h.build.listed = nil; h.build.rows.N <= mostListed {
-		h.build.listed = &vector.Dictionary{Len: h.build.rows.N}
-	}
+	h.encode()
 	if h.lonely() || h.node.Kind == logical.RightSemi {
 		h.build.matched = make(marks, h.build.rows.N/32+1)
 	}

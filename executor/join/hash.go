@@ -40,12 +40,14 @@ type Hash struct {
 	ended  bool  // the left side is at its end
 	rest   int   // FULL: next right row without match
 
-	pairL, pairR []int32
-	pair, out    *vector.Batch
-	through      vector.Batch // left columns as they came, and right ones of out
-	places       []int32      // by left row, its right one
-	handed       bool         // out is read after the next left rows are
-	looked       []int        // columns of a pair that the other conditions look at
+	pairL, pairR                 []int32
+	pair, out                    *vector.Batch
+	through                      vector.Batch // left columns as they came, and right ones of out
+	places                       []int32      // by left row, its right one
+	handed                       bool         // out is read after the next left rows are
+	repeatable                   bool         // the other conditions have no side effects
+	matches, open, passed, codes []int32      // scratch
+	looked                       []int        // columns of a pair that the other conditions look at
 
 	// Of a plan.Join that is Kept: the table is there for the next run, with its filters.
 	kept    bool
@@ -88,6 +90,7 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 	if h.on, err = op.Compile(node.On, plan.Layout(both), env); err != nil {
 		return nil, err
 	}
+	h.repeatable = !slices.ContainsFunc(node.On, observable)
 	h.pair, h.looked = op.NewBatch(both, 1), looked(node.On, both)
 	return h, nil
 }
@@ -120,13 +123,10 @@ func (h *Hash) Open() error {
 		if keys, err = h.right.keys(b, all); err != nil {
 			return nil, nil, nil, nil, err
 		}
-		sel = sel[:0]
-		for _, i := range all {
-			if h.lonely() || !anyNull(keys, int(i)) {
-				sel = append(sel, i)
-			}
+		if !h.lonely() {
+			all = withoutNulls(keys, all, &sel)
 		}
-		return b, b.Cols[:h.right.width], keys, sel, nil
+		return b, b.Cols[:h.right.width], keys, all, nil
 	}
 	for {
 		b, cols, keys, sel, err := next()
@@ -270,6 +270,7 @@ func (h *Hash) read() error {
 	h.batch, h.sel, h.at, h.chain, h.hit = b, sel, 0, -2, false
 	h.first, _ = h.build.table.Lookup(h.keys, b.N, sel, h.first)
 	h.unique = h.build.table.Distinct()
+	h.unmatchNulls()
 	return nil
 }
 
@@ -289,8 +290,16 @@ func (h *Hash) probe(budget int) (*vector.Batch, error) {
 	chunked := h.pass != nil && h.pass.met != nil
 	outer := h.outer() && (!chunked || h.pass.last)
 	table := h.build.table
-	if h.at == 0 && h.chain == -2 && h.unique && !chunked && len(h.sel) <= budget && (together || simple && kind == logical.Semi) && !h.nullKeys() {
+	switch whole := h.at == 0 && h.chain == -2 && len(h.sel) <= budget; {
+	case chunked:
+	case together && h.unique && whole:
 		h.pairFirsts()
+	case together:
+		h.pairChains(budget)
+	case whole && h.single():
+		if err := h.pairSingles(); err != nil {
+			return nil, err
+		}
 	}
 	for h.at < len(h.sel) && len(h.pairL) < budget {
 		i := h.sel[h.at]
@@ -301,9 +310,7 @@ func (h *Hash) probe(budget int) (*vector.Batch, error) {
 				h.next()
 				continue
 			}
-			if row = h.first[h.at]; row >= 0 && anyNull(h.keys, int(i)) {
-				row = -1
-			}
+			row = h.first[h.at]
 		} else if h.chain >= 0 && !h.unique {
 			row = table.Next(h.keys, int(i), h.chain)
 		}

@@ -121,6 +121,19 @@ func anyNull(vals []*vector.Vector, i int) bool {
 	return false
 }
 
+// withoutNulls returns the rows of sel that have no null key, in buffer unless they are all.
+func withoutNulls(keys []*vector.Vector, sel []int32, buffer *[]int32) []int32 {
+	for _, v := range keys {
+		if v.Const && v.Null(0) {
+			return nil
+		} else if !v.Const && len(v.Nulls) > 0 {
+			sel = v.Nulls.Without(sel, *buffer)
+			*buffer = sel
+		}
+	}
+	return sel
+}
+
 func passes(conds []*eval.Eval, b *vector.Batch) (bool, error) {
 	sel, err := eval.Filter(conds, b, vector.Sequence(nil, 1), make([]int32, 0, 1))
 	if err != nil {

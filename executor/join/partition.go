@@ -110,13 +110,10 @@ func (h *Hash) spill(first func() (*vector.Batch, []*vector.Vector, []*vector.Ve
 		if err != nil {
 			return err
 		}
-		sel = sel[:0]
-		for _, i := range all {
-			if outer || !anyNull(keys, int(i)) {
-				sel = append(sel, i)
-			}
+		if !outer {
+			all = withoutNulls(keys, all, &sel)
 		}
-		if err := left.Add(h.left.row(b.Cols, keys), h.build.table.Hash(keys, b.N, sel), sel); err != nil {
+		if err := left.Add(h.left.row(b.Cols, keys), h.build.table.Hash(keys, b.N, all), all); err != nil {
 			return err
 		}
 		return h.env.Interrupt()

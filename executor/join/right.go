@@ -1,6 +1,7 @@
 package join
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"datapunk/executor/op"
@@ -56,25 +57,11 @@ func looked(on []expr.Expr, cols []plan.Column) (places []int) {
 
 // keep drops the pairs at hand that fail the other conditions.
 func (h *Hash) keep() error {
-	n := len(h.pairL)
-	if len(h.on) == 0 || n == 0 {
+	if len(h.on) == 0 || len(h.pairL) == 0 {
 		return nil
 	}
-	for _, k := range h.looked {
-		c := h.pair.Cols[k]
-		c.Init(c.Type, n)
-		if k < h.left.width {
-			c.Gather(0, h.batch.Cols[k], h.pairL)
-		} else {
-			c.Gather(0, h.build.rows.Cols[k-h.left.width], h.pairR)
-		}
-	}
-	h.pair.N = n
-	kept, err := eval.Filter(h.on, h.pair, vector.Sequence(nil, n), make([]int32, 0, n))
+	kept, err := h.passing()
 	if err != nil {
-		if re, ok := err.(*vector.RowError); ok {
-			return re.Err
-		}
 		return err
 	}
 	for i, k := range kept {
@@ -84,13 +71,33 @@ func (h *Hash) keep() error {
 	return nil
 }
 
+// passing returns the positions of the pairs at hand that meet the other conditions.
+func (h *Hash) passing() ([]int32, error) {
+	n := len(h.pairL)
+	for _, k := range h.looked {
+		c := h.pair.Cols[k]
+		c.Init(c.Type, n)
+		if k < h.left.width {
+			c.Gather(0, h.batch.Cols[k], h.pairL)
+		} else {
+			c.Take(h.build.rows.Cols[k-h.left.width], h.pairR, true)
+		}
+	}
+	h.pair.N, h.passed = n, slices.Grow(h.passed[:0], n)
+	kept, err := eval.Filter(h.on, h.pair, vector.Sequence(nil, n), h.passed)
+	if re, ok := err.(*vector.RowError); ok {
+		return nil, re.Err
+	}
+	return kept, err
+}
+
 // mark marks the right rows that the left rows at hand meet.
 func (h *Hash) mark() error {
 	table, met, simple := h.build.table, h.build.matched, len(h.on) == 0
 	h.pairL, h.pairR = h.pairL[:0], h.pairR[:0]
 	for k, i := range h.sel {
 		row := h.first[k]
-		if row < 0 || anyNull(h.keys, int(i)) || simple && met.get(row) { // and so are the others of its key
+		if row < 0 || simple && met.get(row) { // and so are the others of its key
 			continue
 		}
 		for ; row >= 0; row = table.Next(h.keys, int(i), row) {

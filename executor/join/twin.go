@@ -81,7 +81,8 @@ func (h *Hash) Twin(env *op.Env) (op.Twin, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.build = build{table: h.build.table.Reader(), rows: h.build.rows, matched: h.build.matched, listed: h.build.listed}
+	t.build = h.build
+	t.build.table = h.build.table.Reader()
 	t.helps = true
 	return &hashTwin{t, left}, nil
 }

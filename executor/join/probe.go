@@ -1,0 +1,133 @@
+package join
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+)
+
+// These loops pair a whole batch of left rows. The row-by-row loop of Hash.probe does whatever they leave.
+
+// unmatchNulls takes the matches from the left rows that have a null key.
+func (h *Hash) unmatchNulls() {
+	for _, v := range h.keys {
+		if nulls, mask := v.Nulls, v.Mask(); len(nulls) > 0 {
+			for k, i := range h.sel {
+				h.first[k] |= -int32(nulls.Bit(int(i) & mask))
+			}
+		}
+	}
+}
+
+// single reports whether each left row at hand yields one row at most.
+func (h *Hash) single() bool {
+	return h.unique || h.node.Kind == logical.Semi || h.node.Kind == logical.Anti
+}
+
+// pairFirsts pairs the left rows with their first matches, and leaves out those that have none.
+func (h *Hash) pairFirsts() { h.pairWhere(1) }
+
+// pairWhere pairs the left rows that have a match if matched is 1, and the others if it is 0.
+func (h *Hash) pairWhere(matched int) {
+	left, right := slices.Grow(h.pairL, len(h.sel))[:len(h.sel)], slices.Grow(h.pairR, len(h.sel))[:len(h.sel)]
+	n := 0
+	for k, i := range h.sel {
+		row := h.first[k]
+		left[n], right[n] = i, row
+		n += int(uint32(row)>>31) ^ matched // without a branch, which would often be mispredicted
+	}
+	h.pairL, h.pairR, h.at = left[:n], right[:n], len(h.sel)
+}
+
+// pairChains pairs left rows with all their matches, up to budget pairs.
+func (h *Hash) pairChains(budget int) {
+	next := h.build.table.Chains()
+	if next == nil {
+		return
+	}
+	left, right, at, chain := h.pairL, h.pairR, h.at, h.chain
+	for at < len(h.sel) && len(left) < budget {
+		i, row := h.sel[at], h.first[at]
+		if chain != -2 {
+			row = next[chain]
+		}
+		for ; row >= 0 && len(left) < budget; row = next[row] {
+			left, right, chain = append(left, i), append(right, row), row
+		}
+		if row < 0 {
+			at, chain = at+1, -2
+		}
+	}
+	h.pairL, h.pairR, h.at, h.chain = left, right, at, chain
+}
+
+// pairSingles pairs the left rows of a semi-join, an anti-join, or an outer join on unique keys.
+func (h *Hash) pairSingles() error {
+	if len(h.on) > 0 {
+		if done, err := h.resolve(); !done {
+			return err
+		}
+	}
+	switch h.node.Kind {
+	case logical.Semi:
+		h.pairWhere(1)
+	case logical.Anti:
+		h.pairWhere(0)
+	default:
+		h.pairL, h.pairR, h.at = append(h.pairL, h.sel...), append(h.pairR, h.first...), len(h.sel)
+		if h.build.matched == nil {
+			return nil
+		}
+		for _, row := range h.pairR {
+			if row >= 0 {
+				h.build.matched.set(row)
+			}
+		}
+	}
+	return nil
+}
+
+// resolve replaces each left row's first match by the first that meets the other conditions. Each round tests the next match of the
+// rows that are still open. If a condition fails with an error, nothing is done: the rows before the one at fault are still due.
+func (h *Hash) resolve() (done bool, err error) {
+	if !h.repeatable {
+		return false, nil
+	}
+	defer func() { h.pairL, h.pairR = h.pairL[:0], h.pairR[:0] }()
+	h.matches, h.open = append(h.matches[:0], h.first...), h.open[:0]
+	for k, row := range h.matches {
+		if row >= 0 {
+			h.open = append(h.open, int32(k))
+		}
+	}
+	for open := h.open; len(open) > 0; {
+		h.pairL, h.pairR = h.pairL[:0], h.pairR[:0]
+		for _, k := range open {
+			h.emit(h.sel[k], h.matches[k])
+		}
+		passed, failure := h.passing()
+		if err := h.env.Interrupt(); err != nil || failure != nil {
+			return false, err
+		}
+		rest := open[:0]
+		for at, k := range open {
+			if len(passed) > 0 && int(passed[0]) == at {
+				passed = passed[1:]
+			} else if h.matches[k] = h.build.table.Next(h.keys, int(h.sel[k]), h.matches[k]); h.matches[k] >= 0 {
+				rest = append(rest, k)
+			}
+		}
+		open = rest
+	}
+	h.first, h.matches = h.matches, h.first
+	return true, nil
+}
+
+// observable reports whether a user could tell how often, or in which order, a condition is evaluated.
+func observable(e expr.Expr) bool {
+	return expr.HasSubquery(e) || eval.Volatile(e) || expr.Calls(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser })
+}
