@@ -81,6 +81,14 @@ func (k *with) Part(n int) (*spill.Rows, error) {
 	return k.parts[n], nil
 }
 
+// All implements scan.Complete.
+func (k *with) All() *vector.Batch {
+	if k.running || k.err != nil || len(k.parts) != 1 {
+		return nil
+	}
+	return k.parts[0].InMemory()
+}
+
 // begin begins a part.
 func (k *with) begin() {
 	if n := len(k.parts); n > 0 {
@@ -182,5 +190,5 @@ func (b *Builder) cteScan(n *plan.CTEScan) (op.Operator, error) {
 	if k == nil {
 		return nil, pgerr.Internal("WITH query %s is not part of the plan", n.CTE.Name)
 	}
-	return scan.NewKept(k), nil
+	return scan.NewKeptParallel(b.Env, k), nil
 }

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/types/vector"
 )
@@ -16,6 +17,10 @@ type Keeper interface {
 // Kept gives the rows of a WITH query or a work table, which are in memory or on disk.
 type Kept struct {
 	keeper Keeper
+	env    *op.Env
+	source Complete      // the keeper, if it is one
+	all    *vector.Batch // the rows, once twins read them
+	begun  bool
 	part   int
 	parts  []keptPart
 	out    vector.Batch
@@ -31,6 +36,7 @@ func NewKept(keeper Keeper) *Kept { return &Kept{keeper: keeper} }
 
 // Open starts at the first row.
 func (k *Kept) Open() error {
+	k.all, k.begun = nil, false
 	_, err := k.open(0)
 	return err
 }
@@ -54,6 +60,9 @@ func (k *Kept) open(n int) (bool, error) {
 
 // Next passes rows on.
 func (k *Kept) Next(budget int) (*vector.Batch, error) {
+	if k.begun = true; k.all != nil {
+		return nil, nil
+	}
 	for {
 		b, err := k.parts[k.part].scan.Next(budget)
 		if b != nil && b.N > vector.Size {
@@ -80,11 +89,11 @@ func (k *Kept) copied(b *vector.Batch) *vector.Batch {
 			k.out.Cols = append(k.out.Cols, vector.New(c.Type, len(b.Sel)))
 		}
 		k.out.Cols[i].Init(c.Type, len(b.Sel))
-		k.out.Cols[i].Gather(0, c, b.Sel)
+		k.out.Cols[i].Take(c, b.Sel, k.source != nil)
 	}
 	k.out.N = len(b.Sel)
 	return &k.out
 }
 
-// Close does nothing: the rows are somebody else's.
-func (k *Kept) Close() {}
+// Close leaves the rows to their keeper.
+func (k *Kept) Close() { k.all = nil }

@@ -149,7 +149,7 @@ func (s *Table) confine() {
 	}
 	key, t := s.table.Key[0], s.segments.table
 	from, to := 0, len(t.Segments)
-	for _, b := range s.bounded {
+	for _, b := range s.withKeyBounds(s.bounded) {
 		if !b.known || b.value == nil || b.number != key.Number || key.Desc || key.As != nil {
 			continue
 		}
@@ -187,7 +187,7 @@ func (s *Table) against(b *bound) (least, greatest int, ok bool, err error) {
 	return cmp.Compare(low, b.x), cmp.Compare(high, b.x), ok, err
 }
 
-// hopeless tells whether no row of the window can meet all conditions.
+// hopeless tells whether no row of the window can meet all conditions and key filters.
 func (s *Table) hopeless() (bool, error) {
 	for i := range s.segments.bounds {
 		b := &s.segments.bounds[i]
@@ -196,7 +196,7 @@ func (s *Table) hopeless() (bool, error) {
 			return err == nil, err
 		}
 	}
-	return false, nil
+	return s.unmatched()
 }
 
 // allMatch reports whether every selected row of the window meets the conditions of a test, as those in the middle of a long range do.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
-	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
@@ -97,18 +96,6 @@ type columns struct {
 type fixed struct {
 	place int // in the output
 	value *vector.Vector
-}
-
-// keyed is a column whose rows a join above may drop by its keys.
-type keyed struct {
-	columns
-	place  int // in the output
-	from   *plan.KeyFilter
-	filter *hash.Filter // nil: the join has none, or it is no use
-	early  bool         // conditions need the column
-	few    bool         // it keeps few rows, as far as is known
-	in     int
-	kept   int
 }
 
 // of chooses the columns' vectors of a batch.
@@ -647,6 +634,9 @@ func (s *Table) lookup(budget int) (*vector.Batch, error) {
 
 // storedColumns reads columns of the rows at hand that sel names: those of raw, or of a window of a segment.
 func (s *Table) storedColumns(sel []int32, numbers []int16, out []*vector.Vector) error {
+	if s.segments.table != nil && len(sel) == 0 { // the segment's columns need not even be fetched
+		return nil
+	}
 	if s.segments.table != nil {
 		return s.table.DecodeWindow(s.env.Context, s.env.Txn, s.segments.scan, sel, numbers, out)
 	}
@@ -670,6 +660,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 	}
 	s.dropOutOfRange(buffer)
 	s.dropBeaten(buffer)
+	s.orderKeyFilters()
 	if err := s.sift(true, buffer); err != nil {
 		return err
 	}
@@ -716,50 +707,6 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 		}
 	}
 	return s.columnsOf(s.sel, r.late.numbers, r.late.of(s.batch))
-}
-
-// sift drops the rows that no join above has a key for: before the conditions if there are few keys,
-// else behind them.
-func (s *Table) sift(before bool, buffer []int32) error {
-	for n := range s.keyed {
-		k := &s.keyed[n]
-		if before && (k.early || k.few) || !before && !k.early && !k.few {
-			if err := s.columnsOf(s.sel, k.numbers, k.of(s.batch)); err != nil {
-				return err
-			}
-		}
-		if k.filter == nil || k.few != before || len(s.sel) == 0 {
-			continue
-		}
-		if len(s.hashes) < s.batch.N {
-			s.hashes = make([]uint64, vector.Size)
-		}
-		in, out := len(s.sel), s.sel[:0]
-		if s.batch.Sel == nil { // sel is everybody's
-			out = writable(buffer)
-		}
-		s.sel = k.filter.Keep(s.batch.Cols[k.place], s.sel, s.hashes, out)
-		s.batch.Sel = s.sel
-		if k.in, k.kept = k.in+in, k.kept+len(s.sel); k.in > enough {
-			if k.kept > k.in/8*7 {
-				k.filter = nil
-			}
-			k.few = k.kept < k.in/4
-		}
-	}
-	return nil
-}
-
-// enough rows tell whether a filter drops some.
-const enough = 8 * vector.Size
-
-// listen looks what the joins above have to say.
-func (s *Table) listen() {
-	for n := range s.keyed {
-		k := &s.keyed[n]
-		k.filter, k.in, k.kept = s.env.KeyFilters[k.from], 0, 0
-		k.few = k.filter != nil
-	}
 }
 
 // cursor is the name of the cursor whose current row is read.

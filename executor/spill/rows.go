@@ -34,6 +34,9 @@ func (r *Rows) Len() int { return r.n }
 // Spilled tells whether rows go to disk.
 func (r *Rows) Spilled() bool { return r.writer != nil || r.run != nil }
 
+// InMemory returns the rows, or nil if they have spilled.
+func (r *Rows) InMemory() *vector.Batch { return r.rows }
+
 // Add copies rows to the end.
 func (r *Rows) Add(cols []*vector.Vector, sel []int32) error {
 	r.n += len(sel)

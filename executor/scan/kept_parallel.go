@@ -1,0 +1,88 @@
+package scan
+
+import (
+	"datapunk/executor/op"
+	"datapunk/kv"
+	"datapunk/types/vector"
+)
+
+// Complete is a Keeper that never overwrites its rows.
+type Complete interface {
+	Keeper
+	// All returns the rows if no more come and they are all in memory, else nil.
+	All() *vector.Batch
+}
+
+// NewKeptParallel is NewKept for rows that workers may read.
+func NewKeptParallel(env *op.Env, keeper Complete) *Kept {
+	return &Kept{keeper: keeper, env: env, source: keeper}
+}
+
+var _ op.Divisible = (*Kept)(nil)
+
+const keptMorselRows = 4 * vector.Size
+
+// Divide implements op.Divisible, for rows that an earlier reader has had computed.
+func (k *Kept) Divide(ask op.Ask) (*op.Parts, error) {
+	if k.source == nil || k.begun || ask.Together > 0 || ask.Parts > 0 {
+		return nil, nil
+	}
+	all := k.source.All()
+	if all == nil || all.N < 2*keptMorselRows {
+		return nil, nil
+	}
+	_, workers, release := k.env.Session.Spread(kv.Span{}, ask.Cost)
+	if workers == 0 {
+		return nil, nil
+	}
+	parts := &op.Parts{Workers: workers, Release: release}
+	for from := 0; from < all.N; from += keptMorselRows {
+		parts.Spans = append(parts.Spans, op.Stretch(from, min(from+keptMorselRows, all.N)))
+	}
+	k.all, k.begun = all, true
+	return parts, nil
+}
+
+// Twin implements op.Divisible.
+func (k *Kept) Twin(*op.Env) (op.Twin, error) {
+	if k.all == nil {
+		return nil, nil
+	}
+	return &keptTwin{all: k.all, out: k.all.Like()}, nil
+}
+
+// keptTwin returns copies of the rows of one morsel after another.
+type keptTwin struct {
+	all, out *vector.Batch
+	from, to int
+	rows     []int32
+}
+
+func (t *keptTwin) Take(part kv.Span) { t.from, t.to = op.Ends(part) }
+
+func (t *keptTwin) Into(b *vector.Batch) *vector.Batch {
+	if b == nil {
+		b = t.all.Like()
+	}
+	t.out = b
+	return b
+}
+
+func (t *keptTwin) Next(budget int) (*vector.Batch, error) {
+	n := vector.Fit(min(budget, vector.Size, t.to-t.from), t.all)
+	if n == 0 {
+		return nil, nil
+	}
+	for t.rows = t.rows[:0]; len(t.rows) < n; t.from++ {
+		t.rows = append(t.rows, int32(t.from))
+	}
+	for c, v := range t.out.Cols {
+		v.Init(v.Type, n)
+		v.Take(t.all.Cols[c], t.rows, true)
+	}
+	t.out.N = n
+	return t.out, nil
+}
+
+func (*keptTwin) Open() error { return nil }
+func (*keptTwin) Close()      {}
