@@ -91,6 +91,9 @@ func (s *Sort) Open() error {
 	}
 	s.sorter, s.spare = newSorter(s.env.Space, s.types, s.keys, s.places, int(limit), s.spare), nil
 	s.sorter.Interrupt = s.env.Interrupt
+	if rows := min(s.node.Input.Estimate().Rows, 1<<30); s.pieces == nil && s.node.Firsts == nil && (limit < 0 || float64(4*limit) > rows) {
+		s.sorter.Expected = int(rows)
+	}
 	if s.node.Best != nil {
 		if s.env.Worst == nil {
 			s.env.Worst = map[*plan.Best]*op.Worst{}

@@ -19,6 +19,8 @@ type Sorter struct {
 	Interrupt func() error
 	// Drained: the rows are read without a pause, so that hired goroutines may be kept until Close.
 	Drained bool
+	// Expected is the estimated number of rows, or 0.
+	Expected int
 
 	space  *spill.Space
 	memory *spill.Memory
@@ -91,6 +93,7 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 				return err
 			}
 		}
+		s.reserve(n)
 		s.rows.AppendRows(cols, sel[:n])
 		sel = sel[n:]
 		if s.limit >= 0 && s.rows.N > 4*s.limit && (s.rows.N > s.slack() || s.worst != nil && s.rows.N > cutoffRows) {
@@ -100,6 +103,24 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 		}
 	}
 	return s.hold()
+}
+
+// reserve grows a large batch in few steps toward the expected size. Doubling would clear and copy more, and overshoot.
+func (s *Sorter) reserve(n int) {
+	const minRows, maxFactor = 16 * vector.Size, 8
+	need := s.rows.N + n
+	if need < minRows || need > s.Expected || len(s.rows.Cols) == 0 || need <= s.rows.Cols[0].Cap() {
+		return
+	}
+	target := s.Expected + s.Expected/32
+	for target > maxFactor*need {
+		target /= maxFactor / 2
+	}
+	if !s.full(target - s.rows.N) {
+		for _, v := range s.rows.Cols {
+			v.Grow(target)
+		}
+	}
 }
 
 func (s *Sorter) hold() error { return s.memory.Hold(spill.Size(s.rows) + int64(s.rows.N)*orderBytes) }

@@ -19,7 +19,11 @@ type input struct {
 	left  []int32          // rows of cols that belong to no partition yet
 	last  []*vector.Vector // keys of the row before them, where a batch ended
 	ended bool
-	ask   int // rows to be read at once, which grow: a few may be all that is wanted
+	// With compact, rows that are scattered over the large batch of a sort are copied to own.
+	compact bool
+	own     *vector.Batch
+	n       int // rows of cols
+	ask     int // rows to be read at once, which grow: a few may be all that is wanted
 }
 
 func newInput(env *op.Env, node *plan.Window, in op.Operator, computed []expr.Expr) (*input, error) {
@@ -76,7 +80,10 @@ func (p *input) read() error {
 			p.ended = true
 			return nil
 		}
-		p.left = b.Selection(nil)
+		if p.compact && b.N > vector.Size {
+			b = p.compacted(b)
+		}
+		p.left, p.n = b.Selection(nil), b.N
 		p.cols = append(p.cols[:0], b.Cols...)
 		for _, e := range p.exprs {
 			v, err := e.Run(b, p.left)
@@ -90,4 +97,16 @@ func (p *input) read() error {
 		}
 	}
 	return nil
+}
+
+func (p *input) compacted(b *vector.Batch) *vector.Batch {
+	if p.own == nil {
+		p.own = b.Like()
+	}
+	for k, v := range p.own.Cols {
+		v.Init(b.Cols[k].Type, b.Rows())
+	}
+	p.own.N = 0
+	p.own.AppendRows(b.Cols, b.Selection(nil))
+	return p.own
 }

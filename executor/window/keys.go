@@ -82,3 +82,30 @@ func leading[T comparable](values []T, sel []int32) []int32 {
 	}
 	return sel
 }
+
+// markChanges sets changed[k] where row sel[k] differs from the row before it.
+func (k *keys) markChanges(cols []*vector.Vector, sel []int32, changed []bool) {
+	for n, compare := range k.compare {
+		switch v := cols[k.first+n]; {
+		case v.Const:
+		case len(v.Nulls) == 0 && v.Phys() == types.Int32:
+			markChanges(vector.Of[int32](v), sel, changed)
+		case len(v.Nulls) == 0 && v.Phys() == types.Int64:
+			markChanges(vector.Of[int64](v), sel, changed)
+		default:
+			for at := 1; at < len(sel); at++ {
+				if i, j := int(sel[at-1]), int(sel[at]); !changed[at] {
+					a, b := v.Nulls.Get(i), v.Nulls.Get(j)
+					changed[at] = a != b || !a && compare(v, i, v, j) != 0
+				}
+			}
+		}
+	}
+}
+
+func markChanges[T comparable](values []T, sel []int32, changed []bool) {
+	for k := 1; k < len(sel); k++ {
+		differs := values[sel[k]] != values[sel[k-1]]
+		changed[k] = changed[k] || differs
+	}
+}

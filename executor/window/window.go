@@ -2,6 +2,8 @@
 //
 //	input ──▶ partition: rows in memory or on disk ──▶ a value of each call for each row
 //
+// Partitions that lie within one batch of the input skip that, if the calls allow it (batched.go).
+//
 // Invariants:
 //
 //	W1  A partition is whole before the first of its rows is given, unless nothing looks at rows behind those that
@@ -37,6 +39,7 @@ type Window struct {
 	start   *eval.Eval // offsets of the frame
 	end     *eval.Eval
 	cursors []*spill.Cursor
+	batched *batched // nil: all rows are computed one by one
 
 	rows    *spill.Rows // of the partition
 	current *spill.Cursor
@@ -98,6 +101,8 @@ func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 		return nil, err
 	}
 	w.start, w.end = bounds[0], bounds[1]
+	w.batched = newBatched(w)
+	w.input.compact = w.batched != nil
 	return w, nil
 }
 
@@ -130,6 +135,11 @@ func (w *Window) Next(budget int) (*vector.Batch, error) {
 		var err error
 		if w.frames, err = newFrames(w); err != nil {
 			return nil, err
+		}
+	}
+	if w.done >= w.there && w.whole && w.batched != nil {
+		if b, err := w.batched.next(budget); b != nil || err != nil {
+			return b, err
 		}
 	}
 	if w.done >= w.there {

@@ -1,0 +1,203 @@
+package window
+
+import (
+	"slices"
+
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// batched computes all partitions that lie within a batch of the input at once, call by call, and copies no rows. It knows rankings,
+// lag and lead by a constant, and aggregates over whole partitions or up to the current row. To an aggregate, each distinct frame is
+// a group.
+type batched struct {
+	w       *Window
+	methods []func(c *call, out *vector.Vector) error // by call
+
+	sel               []int32 // the rows of whole partitions
+	begins, newPeers  []bool  // by position in sel: the row is the first of its partition, or of its peers
+	groups, positions []int32
+	values            vector.Vector
+}
+
+// newBatched returns nil unless all calls have a method.
+func newBatched(w *Window) *batched {
+	if len(w.node.Partition) == 0 {
+		return nil
+	}
+	b := &batched{w: w}
+	for _, c := range w.calls {
+		method := b.method(c)
+		if method == nil {
+			return nil
+		}
+		b.methods = append(b.methods, method)
+	}
+	return b
+}
+
+func (b *batched) method(c *call) func(*call, *vector.Vector) error {
+	n, frame := c.node, &b.w.node.Frame
+	if !n.Func.Own() || n.Filter != nil || frame.StartValue != nil || frame.EndValue != nil {
+		return nil
+	}
+	a, ok := c.run.(*aggregate)
+	switch name := n.Func.Name; {
+	case !ok && (name == "row_number" || name == "rank" || name == "dense_rank"):
+		return b.rank
+	case !ok && (name == "lag" || name == "lead"):
+		if _, ok := distance(n); ok {
+			return b.shift
+		}
+	}
+	if !ok || frame.Start != logical.UnboundedPreceding || frame.Exclude != logical.ExcludeNone || n.T.Phys == types.Bytes {
+		return nil
+	}
+	if b.wholeFrames() {
+		return b.aggregate
+	}
+	// A running aggregate is a prefix sum of states. Those of these aggregates are small, and exact in any order.
+	state, err := a.fresh(0)
+	_, small := state.(function.ConcurrentResults)
+	if o, ok := state.(function.Orderless); err == nil && small && ok && o.Orderless() {
+		return b.aggregate
+	}
+	return nil
+}
+
+// wholeFrames reports whether each frame that starts with its partition also ends with it.
+func (b *batched) wholeFrames() bool {
+	node := b.w.node
+	return node.Frame.End == logical.UnboundedFollowing || len(node.Order) == 0 && node.Frame.Mode != logical.RowsMode
+}
+
+// distance returns how many rows lag or lead looks ahead, if that is a constant and the default is NULL.
+func distance(n *expr.Window) (rows int, ok bool) {
+	rows = 1
+	if len(n.Args) > 1 {
+		c, ok := n.Args[1].(*expr.Const)
+		if !ok || c.Value.Null(0) || len(n.Args) > 2 {
+			return 0, false
+		}
+		rows = int(vector.Of[int32](c.Value)[0])
+	}
+	if n.Func.Name == "lag" {
+		rows = -rows
+	}
+	return rows, true
+}
+
+// next returns the whole partitions among the next budget rows of the input, or nil if there are none.
+func (b *batched) next(budget int) (*vector.Batch, error) {
+	w, in := b.w, b.w.input
+	if !in.ended {
+		if err := in.read(); err != nil {
+			return nil, err
+		}
+	}
+	sel := in.left[:min(len(in.left), min(budget, vector.Size)+1)]
+	if len(sel) < 2 {
+		return nil, nil
+	}
+	b.begins = slices.Grow(b.begins[:0], len(sel))[:len(sel)]
+	clear(b.begins)
+	in.keys.markChanges(in.cols, sel, b.begins)
+	n := len(sel) - 1
+	for n > 0 && !b.begins[n] {
+		n--
+	}
+	if n == 0 {
+		return nil, nil
+	}
+	b.sel, b.begins[0] = sel[:n:n], true
+	b.newPeers = append(b.newPeers[:0], b.begins[:n]...)
+	w.frames.keys.markChanges(in.cols, b.sel, b.newPeers)
+	b.positions = slices.Grow(b.positions[:0], in.n)[:in.n]
+	for k, c := range w.calls {
+		if w.results[k].Init(c.node.T, in.n); b.methods[k](c, w.results[k]) != nil {
+			w.batched = nil // row by row, the error is raised after the rows before it
+			return nil, nil
+		}
+	}
+	in.left = in.left[n:]
+	w.out = vector.Batch{Cols: append(append(w.out.Cols[:0], in.cols[:w.layout.input]...), w.results...), N: in.n, Sel: b.sel}
+	return &w.out, nil
+}
+
+func (b *batched) rank(c *call, out *vector.Vector) error {
+	values, numbers, dense := vector.Of[int64](out), c.node.Func.Name == "row_number", c.node.Func.Name == "dense_rank"
+	var number, rank int64
+	for k, i := range b.sel {
+		if b.begins[k] {
+			number, rank = 0, 0
+		}
+		if number++; dense && b.newPeers[k] {
+			rank++
+		} else if numbers || b.newPeers[k] {
+			rank = number
+		}
+		values[i] = rank
+	}
+	return nil
+}
+
+func (b *batched) shift(c *call, out *vector.Vector) error {
+	by, _ := distance(c.node)
+	b.number(b.begins)
+	for i := range b.positions {
+		b.positions[i] = -1
+	}
+	for k, i := range b.sel {
+		if other := k + by; other >= 0 && other < len(b.sel) && b.groups[other] == b.groups[k] {
+			b.positions[i] = b.sel[other]
+		}
+	}
+	out.Gather(0, b.w.input.cols[c.first], b.positions)
+	return nil
+}
+
+// number puts the rows into groups, which begin where starts says so, or at each row if it is nil. It returns their number.
+func (b *batched) number(starts []bool) int {
+	b.groups = slices.Grow(b.groups[:0], len(b.sel))[:len(b.sel)]
+	group := int32(-1)
+	for k := range b.groups {
+		if starts == nil || starts[k] {
+			group++
+		}
+		b.groups[k] = group
+	}
+	return int(group) + 1
+}
+
+func (b *batched) aggregate(c *call, out *vector.Vector) error {
+	starts := b.newPeers
+	if b.wholeFrames() {
+		starts = b.begins
+	} else if b.w.node.Frame.Mode == logical.RowsMode {
+		starts = nil
+	}
+	groups := b.number(starts)
+	state, err := c.run.(*aggregate).fresh(groups)
+	if err != nil {
+		return err
+	}
+	if err := state.Add(b.groups, b.w.input.cols[c.first:][:len(c.node.Args)], b.sel); err != nil {
+		return err
+	}
+	for k, g := range b.groups {
+		if b.positions[b.sel[k]] = g; !b.begins[k] && g != b.groups[k-1] {
+			if err := state.Merge(state, int(g-1), int(g)); err != nil {
+				return err
+			}
+		}
+	}
+	b.values.Init(c.node.T, groups)
+	if err := state.Result(0, groups, &b.values); err != nil {
+		return err
+	}
+	out.Choose(&b.values, b.sel, b.positions)
+	return nil
+}
