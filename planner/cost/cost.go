@@ -110,6 +110,9 @@ func (m *Model) Columns(rows float64, columns, conds int) float64 {
 	return m.IndexSeek + rows*(float64(columns+1)*m.ColumnRow+float64(conds)*m.ColumnTest)
 }
 
+// KeyFilter tests the integer keys of a hash join on all rows of a table's segments.
+func (m *Model) KeyFilter(rows float64) float64 { return 50*m.IndexSeek + rows*m.ColumnRow }
+
 // Key reads one row by its whole key.
 func (m *Model) Key(conds int) float64 {
 	return m.KeySeek + m.ScanRow + float64(conds)*m.FilterRow

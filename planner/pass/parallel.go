@@ -63,6 +63,9 @@ func (x *Context) parallelize() {
 // minParallelDistinct is the input size from which a parallel DISTINCT may pay off.
 const minParallelDistinct = 10_000
 
+// minParallelRows is the number of groups, or of rows of a CTE, from which workers may run the nodes above them.
+const minParallelRows = 10_000
+
 // markDrained records that all rows of a node will be read.
 func markDrained(n plan.Node) {
 	switch n := n.(type) {
@@ -80,6 +83,9 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 	case *plan.Scan:
 		serial = serial || x.NoGatherMerge && n.Index != nil
 		n.Parallel = !serial && n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && ParallelSafe(x.withoutInitPlans(n.Filter))
+		return n.Parallel
+	case *plan.CTEScan:
+		n.Parallel = !serial && n.Est.Rows >= minParallelRows && len(n.CTE.Outer)+len(n.CTE.Rounds) == 0
 		return n.Parallel
 	case *plan.FileScan:
 		n.Parallel = ParallelSafe(n.Filter) && !parsesInSession(n)
@@ -123,9 +129,9 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 	case *plan.Distinct:
 		if n.Drained {
 			n.Shared = x.markParallel(n.Input, serial)
-		} else {
-			x.markPartialDistinct(n.Input, serial)
+			return n.Shared && n.Est.Rows >= minParallelRows
 		}
+		x.markPartialDistinct(n.Input, serial)
 		return false
 	case *plan.SetOp:
 		if n.All {
@@ -153,6 +159,10 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 		if parallel && len(n.Sorted) == len(n.Keys) && parallelSafeNode(n) {
 			n.Together = groupedKeyPrefix(n, n.Input)
 			n.Parallel = n.Together > 0
+		}
+		if n.Shared && n.Sets == nil && len(n.Keys) > 0 && n.Est.Rows >= minParallelRows {
+			n.Parallel = true
+			return true
 		}
 	}
 	return false

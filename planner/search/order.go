@@ -342,6 +342,9 @@ func (s *Search) hopeless(t *best, left plan.Node) bool {
 		return false
 	}
 	est := t.node.Estimate()
+	if least, ok := s.columnScan(left); ok && least < est.Total { // the keys of a hash join may spare most of it
+		return false
+	}
 	if s.wanted != nil && len(s.wanted.keys) == 0 {
 		return left.Estimate().Total >= est.Total && s.part(left) >= s.part(t.ordered)
 	}
@@ -357,6 +360,9 @@ func (s *Search) beaten(t *best, left, right plan.Node) bool {
 		return false
 	}
 	l, r := left.Estimate(), right.Estimate()
+	if least, ok := s.columnScan(left); ok {
+		return least+r.Total > t.node.Estimate().Total
+	}
 	least := r.Total + min(r.Rows*s.cost.HashBuild, (l.Rows+r.Rows)*s.cost.MergeRow, l.Rows*(s.cost.KeptStart+r.Rows*s.cost.KeptRow))
 	if l.Rows <= 1 && r.Total > worthDoubt {
 		least *= 1 - perhapsUnread
@@ -567,6 +573,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 				dropped = math.Max(0, l.Rows-rows)
 			}
 			joining := s.cost.HashJoin(r.Rows, l.Rows, rows, dropped)
+			joining -= s.vectorizedSaving(left, hash.LeftKeys, kind, rows)
 			hash.Est.Total = l.Total + r.Total + joining - unread*(r.Total+joining)
 			keep(hash)
 			if turned, ok := plan.SwappedKind[kind]; ok && !s.keepsCatalogOrder(left, right) {
