@@ -1,0 +1,48 @@
+package servertest
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestKeyFilterPruning compares joins whose keys prune segments and blocks with joins on the row store, also after changes.
+func TestKeyFilterPruning(t *testing.T) {
+	t.Parallel()
+	db := startWithSettings(t, "", nil)
+	db.do("CREATE TABLE stock (day int, item int, week int8, PRIMARY KEY (day, item)) USING columnar",
+		"INSERT INTO stock SELECT g / 1000, g % 1000, nullif(g / 70, 1001) FROM generate_series(0, 139999) g",
+		"CREATE TABLE wanted AS SELECT day, day * 14::int8 + 7 AS week FROM unnest('{70, 71, 72, 99}'::int[]) day",
+		"VACUUM ANALYZE", "SET enable_nestloop = off", "SET enable_mergejoin = off")
+	for _, change := range []string{"SELECT", "UPDATE stock SET week = 987 WHERE day = 3 AND item < 5", "INSERT INTO stock VALUES (71, -1, 0), (500, 1, 987)",
+		"INSERT INTO wanted VALUES (500, 5), (-1, NULL)"} {
+		db.do(change)
+		for _, key := range []string{"day", "week"} {
+			sql := "SELECT count(*) || ' ' || sum(item) FROM stock JOIN wanted USING (" + key + ")"
+			db.do("SET datapunk.columnar = off")
+			want := db.do(sql)
+			db.do("RESET datapunk.columnar")
+			if got := db.do(sql); got != want {
+				t.Errorf("by %s after %s: %s, want %s", key, change, got, want)
+			}
+			if plan := db.do("EXPLAIN (ANALYZE, FORMAT JSON) " + sql); change == "SELECT" && !strings.Contains(plan, `"Segments Pruned": 2`) {
+				t.Errorf("by %s, two segments are not pruned: %s", key, plan)
+			}
+		}
+	}
+}
+
+// TestGroupsOfManyWorkers compares many groups, each of which several workers have, with those of a serial plan.
+func TestGroupsOfManyWorkers(t *testing.T) {
+	t.Parallel()
+	db := startWithSettings(t, "", nil)
+	db.do("CREATE TABLE t AS SELECT hashint4(g) % 15000 AS k, g AS v FROM generate_series(1, 120000) g", "ANALYZE t", "SET parallel_setup_cost = 10")
+	const sql = "SELECT md5(string_agg(g::text, ' ')) FROM (SELECT k, count(*), sum(v), stddev(v) FROM t GROUP BY k HAVING max(v) % 3 > 0) g"
+	db.do("SET max_parallel_workers_per_gather = 0")
+	want := db.do(sql)
+	for _, workers := range []string{"2", "5"} {
+		db.do("SET max_parallel_workers_per_gather = " + workers)
+		if got := db.do(sql); got != want {
+			t.Errorf("%s workers: %s, want %s", workers, got, want)
+		}
+	}
+}
