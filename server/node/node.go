@@ -299,7 +299,8 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 			return auth.IteratedVerifier(role, password, iterations, rand.Reader)
 		},
 		System: system.New(append(system.Tables(), functionTables(functions)...)...)}
-	return e.Init(), nil
+	e.Init().Maintenance.Segments.Use(db.Decoder())
+	return e, nil
 }
 
 // moment is the time, in µs since 2000-01-01.

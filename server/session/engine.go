@@ -137,7 +137,6 @@ func (e *Engine) Init() *Engine {
 	e.stats = stats.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Now: e.Now, Start: e.Start}
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,
 		Follows: e.Follows, Loads: make(chan struct{}, 1), Backlog: ranked.NewBacklog()}
-	e.Maintenance.Segments.Use(e.DB.Decoder())
 	e.DistSQL = distsql.Node{Context: e.Context, DB: e.DB, Catalog: e.Catalog, Entropy: e.Entropy, RunWorker: e.runWorker}
 	e.Replication = replication.Node{DB: e.DB, Catalog: e.Catalog, Start: e.Start, Now: e.Now, Follows: e.Follows, SystemID: e.SystemID,
 		Backends: e.Backends, Peers: e.peers}
