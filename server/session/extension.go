@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/server/client"
 	"datapunk/server/extscript"
 	"datapunk/server/setting"
 	"datapunk/sql/bind"
@@ -81,6 +82,7 @@ func (e *Engine) RepairExtension(ctx context.Context, database string, extension
 		return nil, err
 	}
 	defer s.Close()
+	s.Attach(&client.Local{}) // for notices and changed settings
 	for name, value := range extscript.RepairSettings {
 		if err := s.vars.Set(name, value, false); err != nil {
 			return nil, err
