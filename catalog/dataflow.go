@@ -25,7 +25,7 @@ func DataflowStates(s Snapshot) []*desc.Relation {
 	return s.Memo(dataflowsKey{}, func() any {
 		var list []*desc.Relation
 		for _, id := range s.Dependents(desc.ID{Class: desc.ClassSchema, OID: types.PgToast}) {
-			if r := s.Relation(id.OID); id.Class == desc.ClassRelation && r != nil && r.Dataflow != nil {
+			if r := s.Relation(id.OID); id.Class == desc.ClassRelation && r != nil && r.Dataflow != nil && !r.Dataflow.Log {
 				list = append(list, r)
 			}
 		}

@@ -10,6 +10,8 @@ import (
 // Dataflow describes the state of an incremental materialized view. The state is a relation of StateKind in pg_toast, so that it
 // is copied, branched and dropped like any storage, but neither dumped nor readable.
 type Dataflow struct {
+	// Log marks the invalidation log of a windowed aggregate, which has no circuit.
+	Log         bool      `json:"log,omitempty"`
 	View        types.OID `json:"view"`
 	Feeds       []Feed    `json:"feeds,omitempty"`
 	Fingerprint string    `json:"fingerprint"`

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 	"strconv"
@@ -19,6 +20,15 @@ const (
 	AutoParameter   = "datapunk.auto_partition" // the width of the partitions that are created on demand
 	GlobalParameter = "datapunk.global_unique"  // unique keys may lack the partition key
 	ByParameter     = "datapunk.partition_by"   // partitions an empty table by a column; never stored
+	// Each new automatic partition is divided by the hash of a column.
+	HashColumnParameter = "datapunk.hash_column"
+	HashCountParameter  = "datapunk.hash_partitions"
+)
+
+// The storage parameters that only the extension timescaledb reads.
+const (
+	IntegerNowParameter   = "datapunk.integer_now"  // the function that returns the present value of an integer key
+	CompressibleParameter = "datapunk.compressible" // whether chunks may be compressed
 )
 
 // Parameter returns the value of a storage parameter, or "".
@@ -36,7 +46,28 @@ func Automatic(r *desc.Relation) bool {
 	return r.Partition != nil && Parameter(r.Options, AutoParameter) != ""
 }
 
+// HashDimension returns the column by which new automatic partitions are divided, and into how many parts; or "" and 0.
+func HashDimension(r *desc.Relation) (column string, count int) {
+	count, _ = strconv.Atoi(Parameter(r.Options, HashCountParameter))
+	return Parameter(r.Options, HashColumnParameter), count
+}
+
 const day = 86400e6
+
+// The key of a UUID is the timestamp in its first 48 bits, which count milliseconds from 1970.
+const (
+	epochDays = 10957
+	firstUUID = -epochDays * day
+	lastUUID  = firstUUID + (1<<48-1)*1000
+)
+
+// CheckKey refuses a value that is not fit to create a partition: random UUIDs would each have their own.
+func CheckKey(v *vector.Vector, i int) error {
+	if v.Type == types.UUID && v.Bytes(v.Index(i))[6]>>4 != 7 {
+		return pgerr.New(pgerr.InvalidParameterValue, "the partition key is not a version 7 UUID")
+	}
+	return nil
+}
 
 // Width is the size of automatic partitions: calendar months in UTC, or else units of the key (microseconds, days or integers).
 type Width struct {
@@ -56,7 +87,7 @@ func WidthOf(r *desc.Relation) (Width, error) {
 		if n, err := strconv.ParseInt(text, 10, 62); err == nil {
 			w.Units = n
 		}
-	case types.Date, types.Timestamp, types.Timestamptz:
+	case types.Date, types.Timestamp, types.Timestamptz, types.UUID:
 		v, err := datetime.ParseInterval(text, -1, &datetime.Style{})
 		if err != nil || v.Months > 1e5 || v.Days > 1e7 || v.Days < 0 || v.Micros > 1e7*day {
 			break
@@ -64,9 +95,11 @@ func WidthOf(r *desc.Relation) (Width, error) {
 		w.Months, w.Units = int64(v.Months), int64(v.Days)*day+v.Micros
 		if w.Type == types.Date && w.Units > 0 {
 			w.Units = (w.Units + day - 1) / day
+		} else if w.Type == types.UUID && w.Units > 0 {
+			w.Units = (w.Units + 999) / 1000 * 1000
 		}
 	default:
-		return w, pgerr.New(pgerr.InvalidParameterValue, "automatic partitions need range partitioning by one column of an integer, date or timestamp type")
+		return w, pgerr.New(pgerr.InvalidParameterValue, "automatic partitions need range partitioning by one column of an integer, date, timestamp or UUID type")
 	}
 	if min(w.Months, w.Units) != 0 || max(w.Months, w.Units) == 0 {
 		return w, pgerr.Newf(pgerr.InvalidParameterValue, "invalid partition width \"%s\"", text).
@@ -75,24 +108,29 @@ func WidthOf(r *desc.Relation) (Width, error) {
 	return w, nil
 }
 
-// Integer returns row i of a vector of integers, dates or timestamps as it is stored.
+// Integer returns row i of a vector of integers, dates or timestamps as it is stored, or the timestamp of a UUID.
 func Integer(v *vector.Vector, i int) int64 {
 	switch i = v.Index(i); v.Type.Phys {
 	case types.Int2.Phys:
 		return int64(vector.Of[int16](v)[i])
 	case types.Int4.Phys:
 		return int64(vector.Of[int32](v)[i])
+	case types.Bytes:
+		return firstUUID + int64(binary.BigEndian.Uint64(v.Bytes(i))>>16)*1000
 	}
 	return vector.Of[int64](v)[i]
 }
 
-// SetInteger is the inverse of Integer.
+// SetInteger is the inverse of Integer. A UUID becomes the least one that is not earlier.
 func SetInteger(v *vector.Vector, i int, n int64) {
 	switch v.Type.Phys {
 	case types.Int2.Phys:
 		vector.Of[int16](v)[i] = int16(n)
 	case types.Int4.Phys:
 		vector.Of[int32](v)[i] = int32(n)
+	case types.Bytes:
+		milliseconds := (min(max(n, firstUUID), lastUUID) - firstUUID + 999) / 1000
+		v.SetBytes(i, append(binary.BigEndian.AppendUint64(nil, uint64(milliseconds)<<16), make([]byte, 8)...))
 	default:
 		vector.Of[int64](v)[i] = n
 	}
@@ -110,6 +148,8 @@ func Limits(t *types.Type) (least, greatest int64) {
 		return math.MinInt64, math.MaxInt64
 	case types.Date:
 		return firstDay, endDay - 1
+	case types.UUID:
+		return firstUUID, lastUUID
 	}
 	return firstDay * day, endDay*day - 1
 }
@@ -131,6 +171,24 @@ func RangeOf(t *types.Type, b *desc.PartitionBound) Range {
 	return r
 }
 
+// Descends reports whether a table, which may be nil, is another or one of its partitions at any depth.
+func Descends(c catalog.Snapshot, table *desc.Relation, ancestor types.OID) bool {
+	for table != nil && table.OID != ancestor && table.Bound != nil {
+		table = c.Relation(table.Parents[0])
+	}
+	return table != nil && table.OID == ancestor
+}
+
+// RangeWithin returns the keys of an ancestor with automatic partitions that a table can have.
+func RangeWithin(c catalog.Snapshot, table *desc.Relation, ancestor types.OID) Range {
+	for ; table.OID != ancestor && table.Bound != nil; table = c.Relation(table.Parents[0]) {
+		if parent := c.Relation(ancestor); table.Parents[0] == ancestor && Automatic(parent) && !table.Bound.Default {
+			return RangeOf(types.Builtin(parent.Partition.Keys[0].Type), table.Bound)
+		}
+	}
+	return AllKeys
+}
+
 // aligned returns the range of full width around a key. Fixed widths count from the Unix epoch.
 func (w Width) aligned(key int64) Range {
 	least, greatest := Limits(w.Type)
@@ -138,7 +196,7 @@ func (w Width) aligned(key int64) Range {
 	var perDay, before, after int64
 	if w.Type == types.Date {
 		perDay = 1
-	} else if w.Type.Category == 'D' {
+	} else if w.Type.Category != 'N' {
 		perDay = day
 	}
 	mod := func(a, b int64) int64 { return (a%b + b) % b }
@@ -149,7 +207,6 @@ func (w Width) aligned(key int64) Range {
 		before = (today.Unix()-start.Unix())/86400*perDay + within
 		after = (start.AddDate(0, int(w.Months), 0).Unix()-today.Unix())/86400*perDay - within - 1
 	} else {
-		const epochDays = 10957
 		before = mod(key%w.Units+epochDays*perDay, w.Units)
 		after = w.Units - before - 1
 	}
@@ -191,7 +248,7 @@ func (w Width) Suffix(r Range) string {
 		return "pmin"
 	case w.Type == types.Date:
 		r.First *= day
-	case w.Type.Category != 'D':
+	case w.Type.Category == 'N':
 		return "p" + strings.Replace(strconv.FormatInt(r.First, 10), "-", "m", 1)
 	}
 	return "p" + strings.TrimSuffix(datetime.Timestamp(r.First).GoTime().UTC().Format("20060102_150405"), "_000000")

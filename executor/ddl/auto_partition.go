@@ -54,8 +54,36 @@ func (x *Executor) applyPartitioning(r *desc.Relation) error {
 	if !partition.Automatic(r) {
 		return nil
 	}
-	_, err := partition.WidthOf(r)
-	return err
+	if _, err := partition.WidthOf(r); err != nil {
+		return err
+	}
+	return x.checkHashDimension(r)
+}
+
+// checkHashDimension refuses parameters with which no partition could be created.
+func (x *Executor) checkHashDimension(r *desc.Relation) error {
+	name, count := partition.HashDimension(r)
+	switch _, column := r.Column(name); {
+	case name == "" && count == 0:
+	case name == "" || count == 0:
+		return pgerr.Newf(pgerr.InvalidParameterValue, "parameters \"%s\" and \"%s\" must be set together", partition.HashColumnParameter, partition.HashCountParameter)
+	case column == nil:
+		return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
+	case column.Generated || system.OperatorClass(system.AccessMethod("hash"), x.Writer.Snapshot().Type(column.Type), "") == 0:
+		return pgerr.Newf(pgerr.InvalidParameterValue, "cannot partition by the hash of column \"%s\"", name).
+			WithDetail("It is generated, or its type has no built-in hash function.")
+	}
+	return nil
+}
+
+// coversHashDimension refuses a unique index that the future partitions of a table could not have.
+func coversHashDimension(r *desc.Relation, def *desc.IndexDef) error {
+	name, _ := partition.HashDimension(r)
+	number, column := r.Column(name)
+	if column == nil || !def.Unique || slices.ContainsFunc(def.Keys, func(k desc.IndexKey) bool { return k.Column == number }) {
+		return nil
+	}
+	return pgerr.Newf(pgerr.FeatureNotSupported, "cannot create a unique index without the column \"%s\" (used in partitioning)", name)
 }
 
 // partitionBy turns an empty table into one that is partitioned by range. It keeps its OID, and so its views, grants and policies.

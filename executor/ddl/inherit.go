@@ -407,6 +407,9 @@ func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) er
 
 // coversPartitionKey refuses a unique constraint that could not be kept by the partitions alone.
 func coversPartitionKey(r *desc.Relation, def *desc.IndexDef) error {
+	if err := coversHashDimension(r, def); err != nil {
+		return err
+	}
 	if r.Partition == nil || !def.Unique || def.Immediate && r.Bound == nil && partition.AllowsGlobal(r) {
 		return nil
 	}

@@ -63,7 +63,8 @@ func newTargets(env *op.Env, catalog Catalog, named *Writer) (*targets, error) {
 func (t *targets) add(w *Writer, m *table.Member) (*target, error) {
 	out := &target{Writer: w, member: m}
 	t.list[m.Desc.OID] = out
-	if parent, b := t.family.Named.Desc, m.Desc.Bound; b != nil && !b.Default && m.Desc.Parents[0] == parent.OID && partition.Automatic(parent) {
+	if parent, b := t.family.Named.Desc, m.Desc.Bound; b != nil && !b.Default && m.Desc.Parents[0] == parent.OID && partition.Automatic(parent) &&
+		parent.Partition.Keys[0].Type != types.OIDUUID { // a range of UUIDs may end within a millisecond
 		bounds := partition.RangeOf(types.Builtin(parent.Partition.Keys[0].Type), b)
 		out.bounds = &bounds
 	}

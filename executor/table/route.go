@@ -91,6 +91,9 @@ func (r *Route) FindOrCreate(cols []*vector.Vector, i int) (leaf, at *desc.Relat
 		if leaf != nil || err != nil || r.entered == nil || !partition.Automatic(at) || r.Values(at)[0].Null(i) {
 			return leaf, at, err
 		}
+		if err := partition.CheckKey(r.Values(at)[0], i); err != nil {
+			return nil, at, err
+		}
 		searched := r.levels[at.OID].scheme
 		if err := r.entered.Extend(at, partition.Integer(r.Values(at)[0], i)); err != nil || partition.Of(r.catalog, at) == searched {
 			return nil, at, err

@@ -15,8 +15,10 @@ import (
 	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/planner/plan"
+	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
+	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -92,8 +94,20 @@ type Indexes interface {
 	MergePending(index *desc.Relation) (int, error)
 }
 
+// Aggregates serves continuous aggregates.
+type Aggregates interface {
+	// LockRelation checks no privilege.
+	LockRelation(oid types.OID, mode kv.Mode) error
+	// ViewQuery binds the query of a view without expanding the views that it reads, and checks no privilege.
+	ViewQuery(catalog.Snapshot, *desc.Relation) (*logical.Query, error)
+	// Materialize runs a statement that may write to a materialized view, as its owner and with the settings of incremental views. If
+	// window is not nil, the view's name in FROM stands for its query over those times.
+	Materialize(view *desc.Relation, window *bind.TimeWindow, q ext.Query) (rows int64, err error)
+}
+
 // Maintainer maintains incremental views.
 type Maintainer interface {
+	Aggregates
 	// Apply applies the transaction's changes to immediate views now, and not at its commit.
 	Apply() error
 	CatchUp(view types.OID) error

@@ -94,19 +94,31 @@ func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
 	if table.Persistence == desc.Temp {
 		schema = "pg_temp"
 	}
-	sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %[1]s.%[3]s FOR VALUES FROM (%s) TO (%s)",
-		schema, ext.QuoteName(x.PartitionName(table, width.Suffix(keys))), ext.QuoteName(table.Name), from, to)
-	list, err := parser.Parse(sql)
-	if err != nil {
+	create := func(name, parent, bounds string) error {
+		sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %[1]s.%[3]s FOR VALUES %s", schema, ext.QuoteName(name), ext.QuoteName(parent), bounds)
+		list, err := parser.Parse(sql)
+		if err != nil {
+			return err
+		}
+		_, err = s.WithDDLHooks(ctx, sql, list[0].Node, func() (string, error) {
+			change, err := ddlbind.New(s.Binder(sql, w.Snapshot())).Bind(list[0].Node)
+			if err != nil {
+				return "", err
+			}
+			return change.Tag(), x.Run(change)
+		})
 		return err
 	}
-	_, err = s.WithDDLHooks(ctx, sql, list[0].Node, func() (string, error) {
-		change, err := ddlbind.New(s.Binder(sql, c)).Bind(list[0].Node)
-		if err != nil {
-			return "", err
-		}
-		return change.Tag(), x.Run(change)
-	})
+	suffix, bounds := width.Suffix(keys), fmt.Sprintf("FROM (%s) TO (%s)", from, to)
+	name := x.PartitionName(table, suffix)
+	column, count := partition.HashDimension(table)
+	if count > 0 {
+		bounds += " PARTITION BY HASH (" + ext.QuoteName(column) + ")"
+	}
+	err = create(name, table.Name, bounds)
+	for i := 0; i < count && err == nil; i++ {
+		err = create(x.PartitionName(table, fmt.Sprint(suffix, "_h", i)), name, fmt.Sprintf("WITH (MODULUS %d, REMAINDER %d)", count, i))
+	}
 	return err
 }
 
@@ -138,9 +150,15 @@ func ReadFuture(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, vi
 
 func (e *Router) touchMarker(child types.OID) error {
 	txn, r := e.s.Txn(), e.Relation(child)
-	if txn.Options().Isolation != kv.Serializable || r.Bound == nil || !partition.Automatic(e.Relation(r.Parents[0])) {
+	if txn.Options().Isolation != kv.Serializable {
+		return nil
+	}
+	for r.Bound != nil && !partition.Automatic(e.Relation(r.Parents[0])) { // a part of a hash dimension
+		r = e.Relation(r.Parents[0])
+	}
+	if r.Bound == nil {
 		return nil
 	}
 	mark := txn.Savepoint()
-	return errors.Join(txn.Put(partitionMarker(e.Relation(r.Parents[0]), child), nil), txn.RollbackTo(mark))
+	return errors.Join(txn.Put(partitionMarker(e.Relation(r.Parents[0]), r.OID), nil), txn.RollbackTo(mark))
 }

@@ -13,6 +13,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/server/admission"
 	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/sql/stmt"
 )
 
 // runDDL runs a statement that may change the catalog, with its event triggers and the DDL hooks of extensions.
@@ -30,7 +31,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		mark = writer.Mark()
 	}
 	var start catalog.Snapshot
-	if commitsOnItsWay(node) {
+	if stmt.CommitsOnItsWay(node) {
 		var err error
 		if start, err = s.snapshot(); err != nil {
 			return "", err
@@ -44,7 +45,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		mark = 0
 	}
 	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
-		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript(), Cascade: cascades(node), Background: s.kind == admission.BackgroundWorker}
+		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript(), Cascade: stmt.Cascades(node), Background: s.kind == admission.BackgroundWorker}
 	if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
 		return tag, nil
 	}
@@ -63,21 +64,6 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		}
 	}
 	return tag, object.AfterDDL(extSession{s}, c)
-}
-
-// cascades reports whether a statement has CASCADE.
-func cascades(node *pg.Node) bool {
-	const cascade = pg.DropBehavior_DROP_CASCADE
-	return node.GetDropStmt().GetBehavior() == cascade || node.GetDropOwnedStmt().GetBehavior() == cascade ||
-		slices.ContainsFunc(node.GetAlterTableStmt().GetCmds(), func(c *pg.Node) bool { return c.GetAlterTableCmd().GetBehavior() == cascade })
-}
-
-// commitsOnItsWay reports whether a statement runs in several transactions.
-func commitsOnItsWay(node *pg.Node) bool {
-	return node.GetIndexStmt().GetConcurrent() || node.GetDropStmt().GetConcurrent() ||
-		slices.ContainsFunc(node.GetAlterTableStmt().GetCmds(), func(c *pg.Node) bool {
-			return c.GetAlterTableCmd().GetDef().GetPartitionCmd().GetConcurrent()
-		})
 }
 
 // withIndexedTables adds the tables of changed indexes, which an earlier transaction of the statement has changed.

@@ -65,6 +65,11 @@ func (x extSession) Run(q ext.Query) (int64, error) {
 }
 
 func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
+	return x.PrepareAdjusted(q, nil)
+}
+
+// PrepareAdjusted implements incremental.Adjuster. An Input replaces adjust.
+func (x extSession) PrepareAdjusted(q ext.Query, adjust func(*bind.Binder)) (func() (int64, error), error) {
 	list, err := parser.Parse(q.SQL)
 	if err != nil {
 		return nil, sqlerror.Within(err, q.SQL)
@@ -76,7 +81,7 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 	if err != nil {
 		return nil, err
 	}
-	statement := &inner{s: x.s, p: &Prepared{sql: q.SQL, statement: &list[0]}}
+	statement := &inner{s: x.s, p: &Prepared{sql: q.SQL, statement: &list[0], adjust: adjust}}
 	if q.Input != nil {
 		inputs := map[string]*function.Func{q.Input.Name: inputFunction(q.Input)}
 		statement.p.adjust = func(b *bind.Binder) { b.Transitions, b.VersionsOf = inputs, q.Input.Table }

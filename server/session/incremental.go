@@ -27,7 +27,7 @@ func (s *Session) maintains(view *desc.Relation) bool {
 
 // Capture implements dml.Capturer.
 func (o operators) Capture(table *desc.Relation) (dml.Capture, error) {
-	return o.s.incremental().Capture(table)
+	return o.s.incremental().CaptureAll(table)
 }
 
 // Maintainer implements engine.Session.
@@ -35,10 +35,10 @@ func (x extSession) Maintainer() engine.Maintainer { return x.s.incremental() }
 
 // RefreshIncremental implements matview.Incremental.
 func (f facade) RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error) {
-	if !f.s.maintains(view) || concurrently && view.View.Empty {
+	if !f.s.maintains(view) && (!view.Windowed() || f.s.engine.dryRun != nil) || concurrently && view.View.Empty {
 		return false, nil
 	}
-	return true, f.s.incremental().RefreshStatement(snapshot, view.OID, empty, concurrently)
+	return true, f.s.incremental().RefreshAny(snapshot, view, empty, concurrently)
 }
 
 // RelationInUse implements incremental.Session.

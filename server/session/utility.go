@@ -134,7 +134,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 			return err
 		},
 		StoredObject: governor.DescribeGroup,
-		Emptying:     s.incremental().Retract,
+		Emptying:     s.incremental().RetractAll,
 		CheckLabel:   s.checkLabel,
 		PinSequence:  s.sequences.Pin,
 		CopyCells:    func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()

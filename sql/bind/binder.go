@@ -84,6 +84,10 @@ type Options struct {
 	// Fills is the relation that the statement may write to without privileges, a materialized
 	// view too; Expands is a materialized view whose query is to stand for it.
 	Fills, Expands types.OID
+	// Window, if not nil, restricts the source rows of the continuous aggregate that Expands names.
+	Window *TimeWindow
+	// StoredBuckets makes real-time aggregates stand for their stored rows, whose changes are the ones that are captured.
+	StoredBuckets bool
 	// Replica: session_replication_role is replica, which decides which rules hold.
 	Replica bool
 	// Applying: the statement repeats a publisher's change, which may give any value to an identity column.

@@ -106,7 +106,7 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 		}
 		return nil, err
 	}
-	if rel.Kind == desc.ViewKind || rel.OID == b.Expands && b.viewDepth == 0 {
+	if rel.Kind == desc.ViewKind || rel.OID == b.Expands && b.viewDepth == 0 || n.Inh && b.readsRealTime(rel) {
 		return b.viewRef(s, rel, n)
 	}
 	switch rel.Kind {
@@ -313,10 +313,22 @@ func (b *Binder) ViewQuery(rel *desc.Relation) (*logical.Query, error) {
 	if b.outline {
 		return b.outlineOf(rel), nil
 	}
+	if rel.BucketColumn() > 0 {
+		return b.openAggregate(rel)
+	}
 	return b.openView(rel)
 }
 
 func (b *Binder) openView(rel *desc.Relation) (*logical.Query, error) {
+	statement, err := parseStored(rel.View.Query)
+	if err != nil {
+		return nil, err
+	}
+	return b.openViewAs(rel, statement)
+}
+
+// openViewAs binds a statement in stored form as the query of a view.
+func (b *Binder) openViewAs(rel *desc.Relation, statement *pg.Node) (*logical.Query, error) {
 	if slices.Contains(b.views, rel.OID) {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "infinite recursion detected in rules for relation \"%s\"", rel.Name)
 	}
@@ -339,10 +351,6 @@ func (b *Binder) openView(rel *desc.Relation) (*logical.Query, error) {
 		}
 	}
 	inner.params, inner.Infer, inner.Routine, inner.Variables = nil, false, nil, nil
-	statement, err := parseStored(rel.View.Query)
-	if err != nil {
-		return nil, err
-	}
 	query, err := inner.statement(statement, nil)
 	b.nextID, b.useList = inner.nextID, inner.useList
 	return query, err

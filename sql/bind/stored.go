@@ -111,7 +111,7 @@ func (b *Binder) ViewDefinition(node *pg.Node) (*logical.Query, error) {
 
 // MaintainedQuery binds the query of an incremental view to be run, with the privileges that it needs.
 func (b *Binder) MaintainedQuery(view *desc.Relation) (*logical.Query, error) {
-	b.Inline, b.needs.query = true, true
+	b.Inline, b.needs.query, b.StoredBuckets = true, true, true
 	q, err := b.openView(view)
 	if err == nil {
 		q.Needs = b.needed()

@@ -18,6 +18,25 @@ func fails(sql, condition string) string {
 	return "DO $$ BEGIN " + sql + "; RAISE 'no error'; EXCEPTION WHEN " + condition + " THEN END $$"
 }
 
+// aggregate returns the fixture of a continuous aggregate, with one bucket whose chunk is dropped.
+func aggregate(kind, name, data, parameters string, refuses ...string) Fixture {
+	view := "public." + name
+	refresh := "CALL refresh_continuous_aggregate('" + view + "', NULL, NULL)"
+	return Fixture{
+		Kind: kind, Table: "{schema}.t", Column: "at", Install: "CREATE EXTENSION timescaledb",
+		Owner: "SELECT matviewowner FROM pg_matviews WHERE matviewname = '" + name + "'",
+		Create: "CREATE TABLE IF NOT EXISTS {table} (id bigint, {column} timestamptz DEFAULT now(), PRIMARY KEY (id, {column})); " +
+			"SELECT create_hypertable('{table}', '{column}', chunk_time_interval => interval '1 year', if_not_exists => true); " + insertOld + "; CREATE MATERIALIZED VIEW " + view +
+			" WITH (timescaledb.continuous" + parameters + ") AS SELECT time_bucket('1 day', {column}) AS day, count(*), max(id) FROM {table} GROUP BY 1" + data +
+			"; " + refresh + "; SELECT drop_chunks('{table}', timestamptz '2010-01-01')",
+		Refill:   "REFRESH MATERIALIZED VIEW " + view + "; " + insertOld + "; " + refresh + "; SELECT drop_chunks('{table}', timestamptz '2010-01-01')",
+		Exercise: insert + "\n\n" + refresh,
+		Works:    "SELECT max(max) = {n} AND sum(count) = 1 + (SELECT count(*) FROM {table}) FROM ONLY " + view,
+		Recreate: []string{"undrop"},
+		Refuses:  append(refuses, "pgroll", "retype column", "drop its column", "clean restore"),
+	}
+}
+
 // fixtures returns those of the bundled kinds. url is that of an HTTP server.
 func fixtures(url string) []Fixture {
 	return []Fixture{{
@@ -109,7 +128,7 @@ func fixtures(url string) []Fixture {
 		Exercise: insertOld + "\n\nDO $$ DECLARE j int = job_id FROM timescaledb_information.jobs WHERE hypertable_name IS NULL; BEGIN CALL run_job(j); END $$",
 		Works:    lacksRow, Recreate: []string{"undrop"}, // with its procedure
 		Refuses: []string{"pgroll", "retype column", "drop its column"},
-	}, {
+	}, aggregate("following aggregate", "following", "", ""), aggregate("windowed aggregate", "windowed", " WITH NO DATA", ", timescaledb.materialized_only = false", "merge definition"), {
 		Kind: "tiering policy", Table: "{schema}.t", Column: "at", Install: "CREATE EXTENSION timescaledb\n\nGRANT CREATE ON TABLESPACE pg_default TO team; " + grant("add_tiering_policy"),
 		Create: ownTable + "SELECT create_hypertable('{table}', 'at'); SELECT datapunk.add_tiering_policy('{table}', '1 year', 'pg_default')",
 		// As in PostgreSQL, --clean cannot drop the keys of partitions.

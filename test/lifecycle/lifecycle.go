@@ -22,6 +22,8 @@ import (
 // The table is (id bigint, {column} timestamptz DEFAULT now(), spare int). All owners are members of the role team.
 type Fixture struct {
 	Kind string
+	// Owner is a query for the owner of an object that datapunk.objects does not list.
+	Owner string
 	// Install runs as a superuser, once in a new database, and again if privileges were lost.
 	Install string
 	// Create makes one object. Resume starts it in a copy of the database, and Refill gives it data after a dump of the schema.

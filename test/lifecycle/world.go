@@ -199,6 +199,8 @@ func (s *subject) idle() bool { return s.Background && strings.Contains(s.w.data
 func (s *subject) listed() string {
 	if s.w.unlisted {
 		return s.w.owner
+	} else if s.Owner != "" {
+		return s.w.admin.Run(s.Owner)
 	}
 	return s.w.admin.Run("SELECT owner FROM datapunk.objects WHERE kind = '" + s.Kind + "' ORDER BY name")
 }

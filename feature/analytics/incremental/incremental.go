@@ -43,7 +43,7 @@ var statusView = ext.View{OID: 15266, Name: "incremental_views", Grantee: ext.Pu
 	Comment: "The incremental materialized views on which the role has a privilege.",
 	Columns: []ext.Column{
 		{Name: "view", Type: ext.Regclass, Comment: "The materialized view."},
-		{Name: "mode", Type: types.Text, Comment: "immediate or deferred."},
+		{Name: "mode", Type: types.Text, Comment: "immediate, deferred, or windowed for a continuous aggregate with an invalidation log."},
 		{Name: "state", Type: types.Text, Comment: "current, behind, stale or unpopulated."},
 		{Name: "lag", Type: types.IntervalType, Comment: "The age of the oldest committed change that is not applied; if stale, since when."},
 		{Name: "maintained_at", Type: types.Timestamptz, Comment: "When changes were last applied."},
@@ -58,12 +58,17 @@ func statusRows(s ext.Session, wanted func(string) bool) (rows []ext.Row, _ erro
 	role := s.User().OID
 	for o := range c.All(desc.ClassRelation) {
 		view := o.(*desc.Relation)
-		if view.Maintenance() == desc.Manual || !(visible.To{Catalog: c, Role: role}).Column(view, 0) && !privilege.Inherits(c, role, system.ReadAllStats) {
+		if view.Maintenance() == desc.Manual && !view.Windowed() || !(visible.To{Catalog: c, Role: role}).Column(view, 0) && !privilege.Inherits(c, role, system.ReadAllStats) {
 			continue
 		}
 		row := ext.Row{view.OID, "immediate", "unpopulated", nil, nil, 0, nil}
 		if rows = append(rows, row); view.Maintenance() == desc.Deferred {
 			row[1] = "deferred"
+		}
+		if view.Windowed() {
+			if err := describeWindowed(s, c, view, row, wanted); err != nil {
+				return nil, err
+			}
 		}
 		state := catalog.DataflowState(c, view.OID)
 		if state == nil {
@@ -102,6 +107,8 @@ func catchUp(s ext.Session, args ext.Row) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case view.Windowed():
+		return nil, catchUpWindowed(s, c, view)
 	case view.Maintenance() == desc.Manual:
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not an incremental materialized view", view.Name)
 	case s.Setting("transaction_read_only") == "on":

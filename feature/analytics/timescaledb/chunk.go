@@ -17,28 +17,27 @@ import (
 	"datapunk/types/vector"
 )
 
-// chunkRanges lists the chunks of a hypertable with their bounds, as timestamps and as integers (null at an open end), and whether
-// they are columnar.
+// chunkRanges lists the chunks of a hypertable or an aggregate with their bounds, as timestamps and as integers (null at an open
+// end), and whether they are compressed.
 func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	c, err := s.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	r := c.Relation(types.OID(args.Int(0)))
-	if r == nil || !partition.Automatic(r) {
+	if r == nil {
 		return nil, nil
 	}
-	g := grid{t: keyType(r)}
-	for _, oid := range partition.Of(c, r).Ranges() {
-		row := ext.Row{oid, nil, nil, nil, nil, isCompressed(c.Relation(oid))}
-		keys := partition.RangeOf(g.t, c.Relation(oid).Bound)
+	for _, chunk := range chunksOf(c, r) {
+		row := ext.Row{chunk.OID, nil, nil, nil, nil, isCompressed(chunk)}
+		keys := partition.RangeWithin(c, chunk, r.OID)
 		for k, n := range []int64{keys.First, keys.Last + 1} {
 			switch {
 			case n == math.MinInt64:
-			case isTime(g.t):
-				row[1+k] = string(datetime.AppendJSONTimestampTZ(nil, datetime.Timestamp(n*g.unit()), datetime.FixedZone(0)))
-			default:
+			case isInteger(keyType(r)):
 				row[3+k] = n
+			default:
+				row[1+k] = string(datetime.AppendJSONTimestampTZ(nil, datetime.Timestamp(n*(&grid{t: keyType(r)}).unit()), datetime.FixedZone(0)))
 			}
 		}
 		rows = append(rows, row)
@@ -46,21 +45,27 @@ func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	return rows, nil
 }
 
-func isCompressed(chunk *desc.Relation) bool {
-	return partition.Parameter(chunk.Options, "datapunk.columnar") == "on"
-}
-
-// selection is the chunks of a hypertable that lie entirely within some keys.
+// selection is the chunks of a hypertable, or the buckets of an aggregate, that lie entirely within some keys.
 type selection struct {
 	table   *desc.Relation
 	keys    partition.Range
 	bounded bool
 }
 
-func (x selection) chunks(c catalog.Snapshot) (names []ext.Row) {
+// partitions returns those by time. With a hash dimension, the chunks are their partitions.
+func (x selection) partitions(c catalog.Snapshot) (list []*desc.Relation) {
 	for _, oid := range partition.Of(c, x.table).Ranges() {
 		if keys := partition.RangeOf(keyType(x.table), c.Relation(oid).Bound); x.keys.First <= keys.First && keys.Last <= x.keys.Last {
-			names = append(names, ext.Row{ext.QualifiedName(c, c.Relation(oid))})
+			list = append(list, c.Relation(oid))
+		}
+	}
+	return list
+}
+
+func (x selection) chunks(c catalog.Snapshot) (names []ext.Row) {
+	for _, part := range x.partitions(c) {
+		for _, chunk := range partition.Under(c, part).Leaves {
+			names = append(names, ext.Row{ext.QualifiedName(c, chunk)})
 		}
 	}
 	return names
@@ -73,18 +78,22 @@ func withCutoffs(fn func(ext.Session, catalog.Snapshot, selection, ext.Row) ([]e
 			if row[len(row)-2] != nil || row[len(row)-1] != nil {
 				return nil, pgerr.Unsupported("selecting chunks by created_before or created_after")
 			}
-			r, c, err := hypertable(s, row.Text(0))
+			r, c, err := timeSeries(s, row.Text(0))
 			if err != nil {
 				return nil, err
 			}
-			x := selection{r, partition.Range{First: math.MinInt64, Last: math.MaxInt64}, row[1] != nil || row[2] != nil}
+			t, err := timeType(s, c, r)
+			if err != nil {
+				return nil, err
+			}
+			x := selection{r, partition.AllKeys, row[1] != nil || row[2] != nil}
 			if row[1] != nil {
-				x.keys.Last, err = cutoff(s, args[1], keyType(r))
+				x.keys.Last, err = cutoff(s, args[1], t)
 				x.keys.Last = max(x.keys.Last, math.MinInt64+1) - 1
 			}
 			if row[2] != nil && err == nil {
-				x.keys.First, err = cutoff(s, args[2], keyType(r))
-				if keyType(r) == types.Date && afterMidnight(s.Env(), args[2]) {
+				x.keys.First, err = cutoff(s, args[2], t)
+				if t == types.Date && afterMidnight(s.Env(), args[2]) {
 					x.keys.First++
 				}
 			}
@@ -117,6 +126,9 @@ func cutoff(s ext.Session, v *vector.Vector, key *types.Type) (n int64, err erro
 
 // showChunks locks the hypertable, so that retention cannot drop the chunks before the caller has used them.
 func showChunks(s ext.Session, c catalog.Snapshot, x selection, _ ext.Row) ([]ext.Row, error) {
+	if isAggregate(x.table) {
+		return showBuckets(s, c, x)
+	}
 	lock := safesql.Format("LOCK TABLE ONLY %s IN ACCESS SHARE MODE", ext.RelationName(c, x.table)).String()
 	err := s.As(desc.Superuser, func() error { return run(s, lock) })
 	if err == nil {
@@ -132,18 +144,24 @@ func dropChunks(s ext.Session, c catalog.Snapshot, x selection, args ext.Row) (n
 	if !x.bounded {
 		return nil, invalid("invalid time range for dropping chunks").WithHint("Pass older_than or newer_than.")
 	}
-	if len(x.chunks(c)) == 0 { // most runs of a policy need no lock
+	if isAggregate(x.table) {
+		return dropBuckets(s, c, x)
+	}
+	if len(x.partitions(c)) == 0 { // most runs of a policy need no lock
 		return nil, privilege.Relation(x.table).Owned(c, s.User().OID)
 	}
 	if x.table, c, err = lockOwned(s, c, x.table); err != nil {
 		return nil, err
 	}
+	if err := followAll(s, c, x.table); err != nil {
+		return nil, err
+	}
 	names = x.chunks(c)
-	for _, name := range names {
-		if args.Bool(3) {
-			notice(s, "dropping chunk %s", name.Text(0))
-		}
-		chunk := safesql.Unchecked(name.Text(0)).String()
+	for i := 0; i < len(names) && args.Bool(3); i++ {
+		notice(s, "dropping chunk %s", names[i].Text(0))
+	}
+	for _, part := range x.partitions(c) {
+		chunk := ext.RelationName(c, part).String()
 		steps := []string{"ALTER TABLE " + ext.QualifiedName(c, x.table) + " DETACH PARTITION " + chunk, "DROP TABLE " + chunk}
 		if len(x.table.References) == 0 { // otherwise DETACH checks that no row is referenced
 			steps = steps[1:]

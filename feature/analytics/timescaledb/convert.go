@@ -2,6 +2,7 @@ package timescaledb
 
 import (
 	"datapunk/catalog/partition"
+	"datapunk/ext"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -24,13 +25,26 @@ func timeAs(env *function.Env, v *vector.Vector, i int, to *types.Type) (int64, 
 	if !(isTime(from) && isTime(to)) && from != types.Text && from != types.Unknown {
 		return 0, invalid("invalid time argument type \"%s\"", from.Name).WithHint("Cast the argument to \"%s\".", to.Name)
 	}
+	out := vector.New(to, 1)
+	err := format.ParseText(env.Format, to, -1, string(format.AppendText(nil, isoStyle(env), v, v.Index(i))), out, 0)
+	return partition.Integer(out, 0), err
+}
+
+// isoStyle returns the session's format with the only date style that always reads back as the same time.
+func isoStyle(env *function.Env) *format.Context {
 	iso := env.Format.Copy()
-	if iso.Datetime != nil { // other styles can read back as a different time
+	if iso.Datetime != nil {
 		iso.Datetime.DateStyle = datetime.StyleISO
 	}
-	out := vector.New(to, 1)
-	err := format.ParseText(env.Format, to, -1, string(format.AppendText(nil, iso, v, v.Index(i))), out, 0)
-	return partition.Integer(out, 0), err
+	return iso
+}
+
+// keyText returns the literal of a key in the type of a time column.
+func keyText(s ext.Session, t *types.Type, key int64) string {
+	v := vector.New(t, 1)
+	least, greatest := partition.Limits(t)
+	partition.SetInteger(v, 0, min(max(key, least), greatest))
+	return string(format.AppendText(nil, isoStyle(s.Env()), v, 0))
 }
 
 // afterMidnight reports whether the first row is a time that the conversion to a date rounds down.

@@ -32,6 +32,28 @@ func hypertable(s ext.Session, regclass string) (*desc.Relation, catalog.Snapsho
 	return r, c, err
 }
 
+// timeSeries is hypertable that also accepts a continuous aggregate.
+func timeSeries(s ext.Session, regclass string) (*desc.Relation, catalog.Snapshot, error) {
+	r, c, err := hypertable(s, regclass)
+	if r != nil && isAggregate(r) {
+		err = nil
+	}
+	return r, c, err
+}
+
+// hasRows looks as the superuser, so that no policy hides a row.
+func hasRows(s ext.Session, c catalog.Snapshot, r *desc.Relation) (found bool, err error) {
+	if r.View != nil && r.View.Empty {
+		return false, nil
+	}
+	err = s.As(desc.Superuser, func() error {
+		rows, err := s.Run(ext.Query{SQL: safesql.Format("SELECT FROM ONLY %s LIMIT 1", ext.RelationName(c, r)).String()})
+		found = rows > 0
+		return err
+	})
+	return found, err
+}
+
 // lockOwned locks a table of the current role exclusively, and returns it as it is then.
 func lockOwned(s ext.Session, c catalog.Snapshot, r *desc.Relation) (*desc.Relation, catalog.Snapshot, error) {
 	if err := privilege.Relation(r).Owned(c, s.User().OID); err != nil {
@@ -44,7 +66,8 @@ func lockOwned(s ext.Session, c catalog.Snapshot, r *desc.Relation) (*desc.Relat
 }
 
 type hypertableOptions struct {
-	column, width               string
+	column, width, hashColumn   string
+	hashCount                   int64
 	index, ifNotExists, migrate bool
 }
 
@@ -74,8 +97,8 @@ func createHypertable(s ext.Session, regclass string, o hypertableOptions) (bool
 			WithHint("Set %s on a table that is partitioned by range.", partition.AutoParameter)
 	case column == nil:
 		return false, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" does not exist", o.column)
-	case !isTime(c.Type(column.Type)) && !isInteger(c.Type(column.Type)):
-		return false, invalid("invalid type for dimension \"%s\"", o.column).WithHint("Use an integer, date or timestamp column.")
+	case !isTime(c.Type(column.Type)) && !isInteger(c.Type(column.Type)) && column.Type != types.OIDUUID:
+		return false, invalid("invalid type for dimension \"%s\"", o.column).WithHint("Use an integer, date, timestamp or UUID column.")
 	}
 	table := ext.QualifiedName(c, r)
 	steps := []string{
@@ -86,15 +109,17 @@ func createHypertable(s ext.Session, regclass string, o hypertableOptions) (bool
 	if o.index && !slices.ContainsFunc(r.Indexes, func(oid types.OID) bool { return c.Relation(oid).Index.Keys[0].Column == number }) {
 		steps = append(steps, fmt.Sprintf("CREATE INDEX ON %s (%s DESC)", table, ext.QuoteName(o.column)))
 	}
-	var rows int64
-	err = s.As(desc.Superuser, func() (err error) {
-		rows, err = s.Run(ext.Query{SQL: "SELECT FROM " + table + " LIMIT 1"})
-		return err
-	})
-	switch {
+	if o.hashColumn != "" {
+		hash := []string{partition.HashColumnParameter + "=" + o.hashColumn, fmt.Sprint(partition.HashCountParameter, "=", o.hashCount)}
+		steps = append(steps, safesql.Format("ALTER TABLE %s SET (%s)", ext.RelationName(c, r), safesql.Options(hash)).String())
+		if o.index {
+			steps = append(steps, fmt.Sprintf("CREATE INDEX ON %s (%s, %s DESC)", table, ext.QuoteName(o.hashColumn), ext.QuoteName(o.column)))
+		}
+	}
+	switch found, err := hasRows(s, c, r); {
 	case err != nil:
 		return false, err
-	case rows == 0:
+	case !found:
 		return true, run(s, steps...)
 	case !o.migrate:
 		return false, pgerr.Newf(pgerr.FeatureNotSupported, "table \"%s\" is not empty", r.Name).WithHint("Pass migrate_data => true to move its rows into chunks.")
@@ -145,7 +170,7 @@ func migrate(s ext.Session, c catalog.Snapshot, r *desc.Relation, steps []string
 
 // widthStatement returns the statement that sets a chunk interval, or the default one. For times, a number means microseconds.
 func widthStatement(table string, key *types.Type, width string) string {
-	if micros, err := strconv.ParseInt(width, 10, 64); err == nil && isTime(key) {
+	if micros, err := strconv.ParseInt(width, 10, 64); err == nil && !isInteger(key) {
 		if width += " microseconds"; micros%day == 0 {
 			width = fmt.Sprint(micros/day, " days")
 		}
@@ -160,9 +185,11 @@ func setChunkInterval(s ext.Session, regclass, width string) error {
 	if width == "" {
 		return invalid("interval cannot be NULL")
 	}
-	r, c, err := hypertable(s, regclass)
+	r, c, err := timeSeries(s, regclass)
 	if err != nil {
 		return err
+	} else if isAggregate(r) {
+		return pgerr.Unsupported("a chunk interval for a continuous aggregate")
 	}
 	return run(s, widthStatement(ext.QualifiedName(c, r), keyType(r), width))
 }

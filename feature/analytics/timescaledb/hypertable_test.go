@@ -172,17 +172,17 @@ func TestLegalHold(t *testing.T) {
 func TestContinuousAggregates(t *testing.T) {
 	n, _ := start(t)
 	c := n.As("alice")
-	const daily = "SELECT time_bucket('1 day', ts) AS day, count(*), avg(v), last(v, ts) FROM m GROUP BY 1"
+	const perDay = "SELECT time_bucket('1 day', ts) AS day, count(*), avg(v), last(v, ts) FROM m GROUP BY 1"
 	c.Run("CREATE TABLE m (id serial PRIMARY KEY, ts timestamp, v int) WITH (tsdb.hypertable)")
-	c.Run("CREATE MATERIALIZED VIEW lazy WITH (timescaledb.continuous) AS " + daily + " WITH NO DATA")
-	c.Run("CREATE MATERIALIZED VIEW live WITH (timescaledb.continuous, timescaledb.materialized_only = false) AS " + daily)
+	c.Run("CREATE MATERIALIZED VIEW lazy WITH (timescaledb.continuous) AS " + perDay + " WITH NO DATA")
+	c.Run("CREATE MATERIALIZED VIEW live WITH (timescaledb.continuous, timescaledb.materialized_only = false) AS " + perDay)
 	c.Run("CALL run_job(" + c.Run("SELECT add_continuous_aggregate_policy('lazy', NULL, interval '1 hour', '1 hour')") + ")")
 	change := func(c *nodetest.Conn) {
 		c.Run("INSERT INTO m (ts, v) SELECT timestamp '2024-01-01' + random() * interval '90 days', g FROM generate_series(1, 20) g")
 		c.Run("UPDATE m SET ts = ts - interval '20 days' WHERE random() < 0.1; DELETE FROM m WHERE random() < 0.1")
-		c.Run("CALL refresh_continuous_aggregate('lazy', NULL, '2025-01-01')")
 		for _, view := range []string{"lazy", "live"} {
-			c.Want("TABLE "+view+" ORDER BY 1", c.Run(daily+" ORDER BY 1"))
+			c.Run("CALL refresh_continuous_aggregate('" + view + "', NULL, '2025-01-01')")
+			c.Want("TABLE "+view+" ORDER BY 1", c.Run(perDay+" ORDER BY 1"))
 		}
 	}
 	for range 3 {

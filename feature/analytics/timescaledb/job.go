@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/object"
@@ -50,6 +51,13 @@ func (s schedule) String() string {
 	return fmt.Sprintf("every %s from %s", s.every, s.start.Format(time.RFC3339))
 }
 
+// The workers of aggregates always run, so the scheduled jobs have a limit of their own.
+const maxJobs, maxScheduledJobs = 1000, 8
+
+type jobSlots chan struct{}
+
+func newJobSlots(ext.Host) (any, error) { return make(jobSlots, maxScheduledJobs), nil }
+
 func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "timescaledb launcher"}, func(s ext.Session) error {
 		rows, err := s.System(`SELECT id, application_name, rolname, initial_start,
@@ -57,7 +65,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 				_timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions'
 			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
 		for _, r := range rows {
-			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: 8,
+			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: maxJobs,
 				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration)},
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
 					return runJob(ctx, h, run, r.Bool(10), ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
@@ -67,12 +75,29 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 			}
 			jobs = append(jobs, job)
 		}
+		if err != nil {
+			return err
+		}
+		c, err := s.Catalog()
+		if err == nil {
+			jobs = append(jobs, workers(h, database, c)...)
+		}
 		return err
 	})
 	return jobs, err
 }
 
 func runJob(ctx context.Context, h ext.Host, run ext.JobRun, userDefined bool, login ext.Login, command string, limit time.Duration) (string, error) {
+	slots, err := h.State(extension)
+	if err != nil {
+		return "", err
+	}
+	select {
+	case slots.(jobSlots) <- struct{}{}:
+		defer func() { <-slots.(jobSlots) }()
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
 	if limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
@@ -84,9 +109,12 @@ func runJob(ctx context.Context, h ext.Host, run ext.JobRun, userDefined bool, l
 	}
 	defer conn.Close()
 	if userDefined {
-		if err := run.CheckpointOnCommit(conn, []byte{1}); err != nil {
-			return "", err
-		}
+		err = run.CheckpointOnCommit(conn, []byte{1})
+	} else {
+		_, err = conn.Exec(ctx, ext.WorkerSettings+"; SET timescaledb_job.may_commit = on")
+	}
+	if err != nil {
+		return "", err
 	}
 	tag, err := conn.Exec(ctx, command)
 	return tag, secret.RedactError(h, login.Database, command, err)
@@ -115,7 +143,11 @@ func jobChanged(env *function.Env, f *function.Firing) ([]*vector.Vector, error)
 	}
 	job := ext.RowOf(env.Format, f.New, 0)
 	if job.Text(routine) == "policy_refresh_continuous_aggregate" && (f.Old == nil || ext.RowOf(env.Format, f.Old, 0).Text(config) != job.Text(config)) {
-		warnOfWindow(s, job.Text(config))
+		if at := slices.Index(f.Columns, "relation"); at >= 0 && f.New[at].Type == ext.Regclass && !f.New[at].Null(0) {
+			if view, _, err := aggregateByOID(s, types.OID(partition.Integer(f.New[at], 0))); err == nil && view.BucketColumn() == 0 {
+				warnOfWindow(s, job.Text(config))
+			}
+		}
 	}
 	return nil, nil
 }
@@ -157,6 +189,9 @@ func jobStatus(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
 // afterDDL removes the policies of dropped relations, and keeps chunks with the owner of their hypertable.
 func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
 	if err := followTables(s, c); err != nil {
+		return err
+	}
+	if err := followAggregates(s, c); err != nil {
 		return err
 	}
 	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {

@@ -7,7 +7,7 @@ import (
 )
 
 var metrics = ext.MetricSet{Name: "datapunk_hypertable", Labels: []string{"schemaname", "relname"}, PerDatabase: true, Ranked: true, Rows: metricRows,
-	Metrics: []ext.Metric{ext.Gauge.Named("chunks", "Chunks of a hypertable."), ext.Gauge.Named("compressed_chunks", "Chunks that are switched to column segments.")}}
+	Metrics: []ext.Metric{ext.Gauge.Named("chunks", "Chunks of a hypertable."), ext.Gauge.Named("compressed_chunks", "Chunks that are compressed.")}}
 
 func metricRows(s ext.Session) (rows []ext.Row, _ error) {
 	c, err := s.Catalog()
@@ -20,8 +20,8 @@ func metricRows(s ext.Session) (rows []ext.Row, _ error) {
 			continue
 		}
 		var chunks, compressed int64
-		for _, oid := range partition.Of(c, r).Ranges() {
-			if chunks++; isCompressed(c.Relation(oid)) {
+		for _, chunk := range chunksOf(c, r) {
+			if chunks++; isCompressed(chunk) {
 				compressed++
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -76,14 +77,46 @@ func (p *parameters) flag(usual bool, names ...string) bool {
 	return at == 0 && usual || at%2 == 1
 }
 
-// finish takes the parameters of compression, which needs no setup here, and rejects any that remain.
-func (p *parameters) finish(s ext.Session) error {
-	if !p.flag(true, "compress", "enable_columnstore", "columnstore") {
-		notice(s, "compression cannot be disabled; remove the policy instead")
+// optional is text that tells an empty value from none.
+func (p *parameters) optional(names ...string) *string {
+	if !slices.ContainsFunc(names, func(name string) bool { return p.rest[name] != nil }) {
+		return nil
 	}
-	if p.text("compress_segmentby", "segmentby", "segment_by")+p.text("compress_orderby", "orderby", "order_by") != "" {
-		notice(s, "segmentby and orderby have no effect: column segments follow the primary key")
+	return new(p.text(names...))
+}
+
+// compression takes the parameters of compression, and returns the function that applies them. Without any, that enables compression
+// only if byDefault.
+func (p *parameters) compression(s ext.Session, byDefault bool) func(regclass string) error {
+	before := len(p.rest)
+	o := compressionOptions{enabled: p.flag(true, "compress", "enable_columnstore", "columnstore"),
+		segmentBy: p.optional("compress_segmentby", "segmentby", "segment_by"), orderBy: p.optional("compress_orderby", "orderby", "order_by")}
+	given := len(p.rest) < before
+	return func(regclass string) error {
+		if !given && !byDefault {
+			return nil
+		}
+		r, c, err := timeSeries(s, regclass)
+		if err != nil {
+			return err
+		} else if err := checkMigrated(c, "setting up compression"); err != nil && given {
+			return err
+		} else if err != nil {
+			return nil
+		}
+		if isAggregate(r) && o.enabled {
+			if err := adopt(s, c, r); err != nil {
+				return err
+			} else if r, c, err = timeSeries(s, regclass); err != nil {
+				return err
+			}
+		}
+		return o.apply(s, c, r)
 	}
+}
+
+// finish rejects the parameters that remain.
+func (p *parameters) finish() error {
 	if len(p.rest) > 0 {
 		return pgerr.Unsupported("parameter \"timescaledb.%s\" in this statement", slices.Sorted(maps.Keys(p.rest))[0])
 	}
@@ -103,21 +136,16 @@ func runWithParameters(s ext.Session, n *pg.Node, next func(*pg.Node) (string, e
 		}
 	}
 	*list = slices.DeleteFunc(*list, isOurs)
-	after := func() error { return nil }
-	switch alter := n.GetAlterTableStmt(); {
+	var after func() error
+	switch {
 	case n.GetCreateStmt() != nil:
 		after = p.createTable(s, n.GetCreateStmt())
-	case alter == nil:
-		if p.flag(false, "continuous") {
-			*list = append(*list, p.maintenance(), ownParameter("keep_dropped", "on"))
-			n.GetCreateTableAsStmt().Into.SkipData = false
-		}
-	case alter.Objtype != pg.ObjectType_OBJECT_MATVIEW:
-		after = p.alterTable(s, alter)
-	case p.rest["materialized_only"] != nil:
-		*list = append(*list, p.maintenance())
+	case n.GetAlterTableStmt() != nil:
+		after = p.alter(s, n.GetAlterTableStmt())
+	default:
+		after = p.createView(s, n.GetCreateTableAsStmt())
 	}
-	if err := p.finish(s); err != nil {
+	if err := p.finish(); err != nil {
 		return "", err
 	}
 	tag, err := next(n)
@@ -131,19 +159,22 @@ func ownParameter(name, value string) *pg.Node {
 	return &pg.Node{Node: &pg.Node_DefElem{DefElem: &pg.DefElem{Defnamespace: "datapunk", Defname: name, Arg: pg.MakeStrNode(value), Location: -1}}}
 }
 
-// maintenance translates materialized_only. A real-time aggregate is maintained in the writing transaction.
-func (p *parameters) maintenance() *pg.Node {
-	if p.flag(true, "materialized_only") {
-		return ownParameter("incremental", "deferred")
-	}
-	return ownParameter("incremental", "on")
-}
-
 func regclassOf(v *pg.RangeVar) string {
 	if v.Schemaname == "" {
 		return ext.QuoteName(v.Relname)
 	}
 	return ext.QuoteName(v.Schemaname) + "." + ext.QuoteName(v.Relname)
+}
+
+// created returns the relation that a statement has created since a snapshot, or nil if it has skipped an existing one.
+func created(s ext.Session, before catalog.Snapshot, name *pg.RangeVar, ifNotExists bool) (*desc.Relation, catalog.Snapshot, error) {
+	r, c, err := ext.Relation(s, regclassOf(name))
+	if err != nil || before.Relation(r.OID) != nil && ifNotExists {
+		return nil, nil, err
+	} else if before.Relation(r.OID) != nil {
+		return nil, nil, invalid("another table hides \"%s\"; qualify the name", r.Name)
+	}
+	return r, c, nil
 }
 
 // createTable reads the parameters of CREATE TABLE, and returns what is to be done after it.
@@ -153,32 +184,82 @@ func (p *parameters) createTable(s ext.Session, n *pg.CreateStmt) func() error {
 		return func() error { return err }
 	}
 	o := hypertableOptions{column: p.text("partition_column", "partitioning_column"), width: p.text("chunk_interval"), index: p.flag(true, "create_default_indexes")}
+	compress := p.compression(s, true)
 	return func() error {
-		r, _, err := ext.Relation(s, regclassOf(n.Relation))
-		if err != nil || before.Relation(r.OID) != nil && n.IfNotExists {
+		r, _, err := created(s, before, n.Relation, n.IfNotExists)
+		if r == nil {
 			return err
-		} else if before.Relation(r.OID) != nil {
-			return invalid("another table hides \"%s\"; qualify the name", r.Name)
 		}
 		if at := slices.IndexFunc(r.Columns, func(c desc.Column) bool { return c.Type == types.OIDTimestamptz || c.Type == types.Timestamp.OID }); at >= 0 {
 			o.column = cmp.Or(o.column, r.Columns[at].Name)
 		} else if o.column == "" {
 			return invalid("a hypertable without a timestamp column needs timescaledb.partition_column")
 		}
-		_, err = createHypertable(s, regclassOf(n.Relation), o)
-		return err
+		if _, err = createHypertable(s, regclassOf(n.Relation), o); err != nil {
+			return err
+		}
+		return compress(regclassOf(n.Relation))
 	}
 }
 
-// alterTable is createTable for ALTER TABLE.
-func (p *parameters) alterTable(s ext.Session, n *pg.AlterTableStmt) func() error {
-	width := p.text("chunk_interval")
+// createView is createTable for CREATE MATERIALIZED VIEW, whose parameters it completes.
+func (p *parameters) createView(s ext.Session, n *pg.CreateTableAsStmt) func() error {
+	before, err := s.Catalog()
+	if !p.flag(false, "continuous") || err != nil {
+		return func() error { return err }
+	}
+	if !p.flag(true, "finalized") {
+		p.err = pgerr.Unsupported("timescaledb.finalized = false")
+	}
+	o := aggregateOptions{realTime: !p.flag(true, "materialized_only"), groupIndexes: p.flag(true, "create_group_indexes")}
+	compress := p.compression(s, false)
+	n.Into.Options = append(n.Into.Options, ownParameter("incremental", "deferred"), ownParameter("keep_dropped", "on"))
 	return func() error {
-		if _, _, err := hypertable(s, regclassOf(n.Relation)); n.MissingOk && pgerr.Is(err, pgerr.UndefinedTable) {
-			return nil
-		} else if err != nil || width == "" {
+		view, c, err := created(s, before, n.Into.Rel, n.IfNotExists)
+		if view == nil {
 			return err
 		}
-		return setChunkInterval(s, regclassOf(n.Relation), width)
+		if checkMigrated(c, "") == nil {
+			err = finishAggregate(s, c, view, o)
+		} else if err = setRealTime(s, c, view, o.realTime); err == nil && view.View.Empty {
+			err = catchUp(s, c, view, true)
+		}
+		if err != nil {
+			return err
+		}
+		return compress(regclassOf(n.Into.Rel))
+	}
+}
+
+// alter is createTable for ALTER TABLE and ALTER MATERIALIZED VIEW.
+func (p *parameters) alter(s ext.Session, n *pg.AlterTableStmt) func() error {
+	name, width, compress := regclassOf(n.Relation), p.text("chunk_interval"), p.compression(s, false)
+	adopts, setsRealTime := p.rest["continuous"] != nil, p.rest["materialized_only"] != nil
+	if !p.flag(true, "continuous") {
+		p.err = pgerr.Unsupported("disabling a continuous aggregate")
+	}
+	realTime := !p.flag(true, "materialized_only")
+	return func() error {
+		r, c, err := timeSeries(s, name)
+		if n.MissingOk && pgerr.Is(err, pgerr.UndefinedTable) {
+			return nil
+		} else if r != nil && (adopts || setsRealTime) && !isAggregate(r) {
+			return invalid("relation \"%s\" is not a continuous aggregate", r.Name)
+		}
+		if err == nil && adopts {
+			if err = cmp.Or(checkMigrated(c, "timescaledb.continuous in ALTER"), adopt(s, c, r)); err == nil {
+				r, c, err = timeSeries(s, name)
+			}
+		}
+		if err == nil && setsRealTime {
+			err = setRealTime(s, c, r, realTime)
+		}
+		if err == nil && width != "" {
+			err = setChunkInterval(s, name, width)
+		}
+		if err != nil {
+			return err
+		}
+		return compress(name)
 	}
 }

@@ -1,13 +1,15 @@
 // Package timescaledb provides TimescaleDB's SQL interface.
 //
-// A hypertable is a table with automatic range partitions (catalog/partition), and a continuous aggregate is an incremental
-// materialized view. Storage parameters describe both, so the only table of the extension is that of its jobs.
+// A hypertable is a table with automatic range partitions (catalog/partition). A continuous aggregate is a materialized view that is
+// either incremental, or refreshed in windows from an invalidation log (decision 074). Storage parameters describe all of them.
 package timescaledb
 
 import (
 	"embed"
 	"fmt"
 
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -21,9 +23,17 @@ const extension, internalSchema = "timescaledb", "_timescaledb_functions"
 //go:embed *.control *.sql
 var files embed.FS
 
+//go:embed migration/1.sql
+var firstMigration string
+
+// Applications such as Zabbix read it to learn whether compression is available.
+var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: "timescale", Context: "internal",
+	About: "Names the edition of TimescaleDB whose functions are available. It says nothing about Datapunk's license."}
+
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
+		Migrations: []string{firstMigration}, Settings: []ext.Setting{license}, Health: health, Start: newJobSlots,
 		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
 }
 
@@ -50,7 +60,11 @@ func symbol(name string) *function.Impl {
 		impl = ext.Uncallable
 	case "ts_create_hypertable":
 		impl = ext.Function(func(s ext.Session, a ext.Row) (any, error) {
-			return createHypertable(s, a.Text(0), hypertableOptions{column: a.Text(1), width: a.Text(2), index: a.Bool(3), ifNotExists: a.Bool(4), migrate: a.Bool(5)})
+			o := hypertableOptions{column: a.Text(1), width: a.Text(2), index: a.Bool(3), ifNotExists: a.Bool(4), migrate: a.Bool(5)}
+			if len(a) > 6 {
+				o.hashColumn, o.hashCount = a.Text(6), a.Int(7)
+			}
+			return createHypertable(s, a.Text(0), o)
 		})
 	case "ts_set_chunk_interval":
 		impl = ext.Function(func(s ext.Session, a ext.Row) (any, error) { return nil, setChunkInterval(s, a.Text(0), a.Text(1)) })
@@ -67,7 +81,25 @@ func symbol(name string) *function.Impl {
 	case "ts_run_job":
 		impl = ext.Function(runJobNow)
 	case "ts_refresh":
-		impl = ext.Function(refreshAggregate)
+		impl = function.Row(refreshAggregate)
+	case "ts_refresh_view":
+		impl = ext.Function(refreshView)
+	case "ts_begin_refresh_policy":
+		impl = ext.Function(beginRefreshPolicy)
+	case "ts_run_refresh_policy":
+		impl = ext.Function(runRefreshPolicy)
+	case "ts_watermark":
+		impl = function.Row(watermark)
+	case "ts_dump_state":
+		impl = ext.Function(dumpState)
+	case "ts_divert_buckets":
+		impl = ext.Trigger(divertBuckets)
+	case "ts_cutoff":
+		impl = ext.Function(cutoffText)
+	case "ts_set_compressed":
+		impl = ext.Function(compressChunk)
+	case "ts_layout_columns":
+		impl = ext.SetFunction(layoutColumns)
 	default:
 		return nil
 	}
@@ -81,6 +113,19 @@ func invalid(format string, args ...any) *pgerr.Error {
 
 func notice(s ext.Session, format string, args ...any) {
 	s.Notice(&ext.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: fmt.Sprintf(format, args...)})
+}
+
+func warn(s ext.Session, warning *pgerr.Error) {
+	warning.Severity = "WARNING"
+	s.Notice(warning)
+}
+
+// checkMigrated refuses a feature until the extension's migration has run, which waits for the last node of a rolling upgrade.
+func checkMigrated(c catalog.Snapshot, feature string) error {
+	if e, ok := c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension); ok && e.Migrations > 0 {
+		return nil
+	}
+	return pgerr.Unsupported("%s before all nodes and the extension timescaledb are upgraded", feature)
 }
 
 // run runs statements as the current role.

@@ -61,7 +61,7 @@ func readable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapshot, e
 	switch may, _, _ := names.Has(s.User().OID, "table", oid, 0, "SELECT"); {
 	case table == nil:
 		err = pgerr.New(pgerr.UndefinedTable, "the sink's table was dropped")
-	case table.Kind != desc.Table && table.Maintenance() == desc.Manual || table.Persistence != desc.Permanent || oid < desc.FirstUser:
+	case table.Kind != desc.Table && table.Maintenance() == desc.Manual && !table.Windowed() || table.Persistence != desc.Permanent || oid < desc.FirstUser:
 		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a permanent user table", table.Name)
 	case !may:
 		err = pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for table %s", table.Name)

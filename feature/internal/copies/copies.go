@@ -9,10 +9,12 @@ import (
 	"datapunk/types/safesql"
 )
 
-// Retained reports whether a view has saved contributions of dropped chunks.
+// Retained reports whether a view has saved contributions or buckets of dropped chunks.
 func Retained(s ext.Session, c catalog.Snapshot, view *desc.Relation) (bool, error) {
 	if !view.KeepsDropped() {
 		return false, nil
+	} else if view.Windowed() {
+		return view.HasDroppedRanges(), nil
 	}
 	rows, err := ext.SystemIfInstalled(s, "datapunk_retained", "SELECT 1 FROM datapunk_retained.contributions WHERE view = $1 LIMIT 1", ext.QualifiedName(c, view))
 	return rows != nil, err

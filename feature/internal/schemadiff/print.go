@@ -135,8 +135,11 @@ func (m *model) storageParameters(o *object, alter string, options []string, inl
 	var all []string
 	for _, option := range options {
 		name, value, _ := strings.Cut(option, "=")
+		state := name == desc.DroppedRangesParameter // the server changes it, as it does rows
 		name = m.dotted(name)
-		all = append(all, name+" = "+literal(value))
+		if all = append(all, name+" = "+literal(value)); state {
+			continue
+		}
 		o.attributes = append(o.attributes, attribute{name: "parameter " + name, inlined: inlined,
 			set: alter + " SET (" + all[len(all)-1] + ")", reset: alter + " RESET (" + name + ")"})
 	}

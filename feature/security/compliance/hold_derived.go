@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/internal/copies"
 	"datapunk/types"
@@ -20,7 +21,7 @@ func guardDerived(s ext.Session, c *ext.DDLCommand, id desc.ID) error {
 		}
 	case *desc.Relation:
 		after := c.After.Relation(id.OID)
-		if before.KeepsDropped() && (after == nil || !after.KeepsDropped()) {
+		if before.KeepsDropped() && (after == nil || !after.KeepsDropped() || forgetsDropped(before, after)) {
 			return guardRetained(s, c, before)
 		} else if after != nil && before.RowType != 0 && !keepsColumns(before, after) {
 			return guardHeldType(s, c, before.RowType)
@@ -33,6 +34,13 @@ func guardDerived(s ext.Session, c *ext.DDLCommand, id desc.ID) error {
 		return holdErrorTable(s, c.After, r)
 	}
 	return nil
+}
+
+// forgetsDropped reports whether a continuous aggregate has replaced or removed buckets of dropped chunks.
+func forgetsDropped(before, after *desc.Relation) bool {
+	had, _ := partition.ParseRanges(partition.Parameter(before.Options, desc.DroppedRangesParameter))
+	has, _ := partition.ParseRanges(partition.Parameter(after.Options, desc.DroppedRangesParameter))
+	return had.Minus(has) != nil
 }
 
 func keepsLabels(before, after *desc.Type) bool {

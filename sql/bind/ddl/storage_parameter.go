@@ -83,6 +83,14 @@ var parameters = []parameter{
 	{'t', partition.ByParameter, false, 0, 0},
 	{'p', partition.AutoParameter, false, 0, 0},
 	{'p', partition.GlobalParameter, true, 0, 0},
+	{'p', partition.HashColumnParameter, false, 0, 0},
+	{'p', partition.HashCountParameter, false, 1, 1024},
+	{'p', partition.IntegerNowParameter, false, 0, 0},
+	{'p', partition.CompressibleParameter, true, 0, 0},
+	{'t', partition.CompressibleParameter, true, 0, 0},
+	{'t', desc.BucketColumnParameter, false, 1, 1600},
+	{'t', desc.RealTimeParameter, true, 0, 0},
+	{'t', desc.DroppedRangesParameter, false, 0, 0},
 	{'t', distributionColumn, false, 0, 0},
 	{'t', colocation, false, 0, 0},
 	{'t', "datapunk.shard_count", false, 1, 1024},
@@ -228,6 +236,15 @@ func (p *parameter) check(value string) error {
 	if p.name == desc.SegmentByParameter || p.name == desc.OrderByParameter ||
 		value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter || p.name == distributionColumn || p.name == colocation) {
 		return nil // the executor checks them against the table
+	}
+	if value != "" && (p.name == partition.HashColumnParameter || p.name == partition.IntegerNowParameter) {
+		return nil
+	}
+	if p.name == desc.DroppedRangesParameter {
+		if _, ok := partition.ParseRanges(value); !ok {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for option \"%s\": %s", p.name, value)
+		}
+		return nil
 	}
 	booleans := []string{"true", "false", "on", "off", "yes", "no", "1", "0"}
 	if p.name == buffering || p.name == columnar || p.name == cleanup {

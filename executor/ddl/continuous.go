@@ -1,0 +1,46 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// CreateInvalidationLog gives a view an empty log of the changes of a feed. The caller has to exclude the writers of that.
+func (x *Executor) CreateInvalidationLog(view types.OID, feed desc.Feed) error {
+	log, err := x.relation(types.PgToast, catalog.InvalidationLogName(view), desc.StateKind)
+	if err != nil {
+		return err
+	}
+	log.Owner, log.Replica, log.Dataflow = desc.Superuser, 'n', &desc.Dataflow{View: view, Feeds: []desc.Feed{feed}, Log: true}
+	log.Depends = []desc.Need{{On: desc.ID{Class: desc.ClassRelation, OID: view}, Kind: desc.Internal}}
+	return x.Writer.Put(x.Context, log)
+}
+
+// DropInvalidationLog drops a log once its writers have ended.
+func (x *Executor) DropInvalidationLog(log *desc.Relation) error {
+	if err := x.lock(log.OID, kv.AccessExclusive); err != nil {
+		return err
+	}
+	return x.erase(log.ID())
+}
+
+// UpdateParameter replaces a storage parameter that only the server reads by a function of its latest value. "" stands for none.
+// It checks nothing, and locks only the descriptor.
+func (x *Executor) UpdateParameter(relation types.OID, name string, update func(value string) string) error {
+	return x.change(relation, func(r *desc.Relation) {
+		var value string
+		r.Options = slices.Clone(r.Options)
+		if at := slices.IndexFunc(r.Options, func(o string) bool { return strings.HasPrefix(o, name+"=") }); at >= 0 {
+			value = r.Options[at][len(name)+1:]
+			r.Options = slices.Delete(r.Options, at, at+1)
+		}
+		if value = update(value); value != "" {
+			r.Options = append(r.Options, name+"="+value)
+		}
+	})
+}

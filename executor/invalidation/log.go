@@ -1,0 +1,158 @@
+// Package invalidation records which times of a table have changed, for the continuous aggregates that are refreshed in windows
+// (decision 074). A log is a storage with a queue, to which writers append, and a State, into which its reader folds the queue.
+//
+// Invariants:
+//
+//	L1  A transaction that changes rows of the source queues a range that has their old and new times. Each entry has a key of
+//	    its own, so writers wait neither for each other nor for a refresh.
+//	L2  Whoever drains the queue or saves the State holds EXCLUSIVE on the log. It deletes only the entries that it has read, and
+//	    reads the source afterwards with the newest snapshot, so a recomputed bucket has every change whose entry is gone.
+//	L3  A log is created under SHARE locks on the source, so no writer has an outdated list of logs.
+package invalidation
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"sync/atomic"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// MaxRanges is the most ranges that a set keeps. Beyond that, the buckets in the narrowest gaps are recomputed needlessly.
+const MaxRanges = 1000
+
+// State says which times of an aggregate are out of date. Dumps contain it as JSON.
+type State struct {
+	// Invalid waits for a refresh.
+	Invalid partition.Ranges `json:"invalid,omitempty"`
+	// Covered is the union of the windows that have been refreshed.
+	Covered partition.Ranges `json:"covered,omitempty"`
+	// Due has changed within Covered while there was no policy, and is recomputed in the background.
+	Due partition.Ranges `json:"due,omitempty"`
+	// Held is the part of Invalid that was due, but whose buckets count rows that have been dropped.
+	Held partition.Ranges `json:"held,omitempty"`
+	// Since is when Due last became non-empty, and Refreshed when buckets were last recomputed.
+	Since     datetime.Timestamp `json:"since,omitempty"`
+	Refreshed datetime.Timestamp `json:"refreshed,omitempty"`
+	// Error is why Due could not be recomputed.
+	Error string `json:"error,omitempty"`
+}
+
+// The sections of a log's storage.
+const (
+	stateSection   = iota // State as JSON
+	versionSection        // written whenever the aggregate's rows are
+	queueSection          // by time, transaction and sequence number: the first and last key of a range
+)
+
+// Log is an invalidation log as a transaction sees it.
+type Log struct {
+	Context  context.Context
+	Txn      kv.Txn
+	Relation *desc.Relation
+}
+
+func (l Log) key(section byte) []byte {
+	return append(kv.StoragePrefix(nil, kv.StorageID(l.Relation.Storage)), section)
+}
+
+// sequence distinguishes the entries that a transaction queues at one time.
+var sequence atomic.Uint64
+
+// Append queues a range.
+func (l Log) Append(now datetime.Timestamp, r partition.Range) error {
+	key := l.key(queueSection)
+	for _, part := range []uint64{uint64(now), uint64(l.Txn.XID()), sequence.Add(1)} {
+		key = binary.BigEndian.AppendUint64(key, part)
+	}
+	return l.Txn.Put(key, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(r.First)), uint64(r.Last)))
+}
+
+// Queue summarizes the entries of a queue.
+type Queue struct {
+	Ranges partition.Ranges
+	Oldest datetime.Timestamp
+}
+
+// Read returns the log in the transaction's snapshot. It needs no lock.
+func (l Log) Read() (State, Queue, error) { return l.read(l.Txn.View, false) }
+
+// Drain returns the latest state, and removes the committed entries and the transaction's own from the queue (L2).
+func (l Log) Drain() (State, Queue, error) { return l.read(l.Txn.Newest, true) }
+
+func (l Log) read(snapshot func(context.Context) (kv.View, error), remove bool) (s State, q Queue, _ error) {
+	l.Txn.NextCommand()
+	view, err := snapshot(l.Context)
+	if err != nil {
+		return s, q, err
+	}
+	defer view.Close()
+	corrupt := fmt.Errorf("%w: the invalidation log of a continuous aggregate", kv.ErrCorrupt)
+	if value, found, err := view.Get(l.Context, l.key(stateSection)); err != nil {
+		return s, q, err
+	} else if found && json.Unmarshal(value, &s) != nil {
+		return s, q, corrupt
+	}
+	start := l.key(queueSection)
+	scanner := view.Scan(kv.Span{Start: start, End: l.key(queueSection + 1)}, kv.ScanOptions{})
+	defer scanner.Close()
+	for b := new(kv.Batch); ; {
+		if err := scanner.Next(l.Context, b, vector.Size); err != nil || b.Len() == 0 {
+			return s, q, err
+		}
+		for i := range b.Len() {
+			key, value := b.Key(i), b.Value(i)
+			if len(value) != 16 || len(key) < len(start)+8 {
+				return s, q, corrupt
+			}
+			if q.Oldest == 0 {
+				q.Oldest = datetime.Timestamp(binary.BigEndian.Uint64(key[len(start):]))
+			}
+			q.Ranges = append(q.Ranges, partition.Range{First: int64(binary.BigEndian.Uint64(value)), Last: int64(binary.BigEndian.Uint64(value[8:]))})
+			if remove {
+				if err := l.Txn.Delete(key, nil); err != nil {
+					return s, q, err
+				}
+			}
+		}
+		q.Ranges = q.Ranges.Union().Coarsen(MaxRanges)
+	}
+}
+
+// Save stores the state.
+func (l Log) Save(s State) error {
+	for _, set := range []*partition.Ranges{&s.Invalid, &s.Covered, &s.Due, &s.Held} {
+		*set = set.Union().Coarsen(MaxRanges)
+	}
+	value, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return l.Txn.Put(l.key(stateSection), value)
+}
+
+// BeginRewrite is called before the aggregate's rows are changed. It fails if the transaction's snapshot lacks an earlier change,
+// since the transaction would then see two versions of a bucket.
+func (l Log) BeginRewrite(name string) error {
+	key := l.key(versionSection)
+	if l.Txn.Options().Isolation != kv.ReadCommitted {
+		view, err := l.Txn.View(l.Context)
+		if err != nil {
+			return err
+		}
+		defer view.Close()
+		if latest, err := l.Txn.Latest(l.Context, key); err != nil {
+			return err
+		} else if latest.Found && !latest.Own && view.Changed(latest) {
+			return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access due to concurrent refresh of continuous aggregate \"%s\"", name)
+		}
+	}
+	return l.Txn.Put(key, []byte{1})
+}

@@ -1,0 +1,30 @@
+package timescaledb
+
+import (
+	"testing"
+
+	"datapunk/ext"
+)
+
+// Until its migration has run, the extension makes what earlier releases made.
+func TestMigration(t *testing.T) {
+	e := ext.Find(extension)
+	migrations := e.Migrations
+	e.Migrations = nil
+	t.Cleanup(func() { e.Migrations = migrations })
+	n, c := start(t)
+	c.Run(sales + daily + " WITH NO DATA; SELECT drop_chunks('sale', date '2024-01-02'), compress_chunk('sale_p20240102');" + idlePolicy)
+	job := c.Run("SELECT add_compression_policy('sale', interval '1 day', initial_start => now() + '1 day')")
+	c.Fails("ALTER TABLE sale SET (timescaledb.segmentby = 'amount')", "0A000")
+	c.Run("ALTER SYSTEM SET timezone = 'Asia/Tokyo'") // the migration checks the aggregate in UTC, and has no client to tell
+	n.RestartAfter(func() { e.Migrations = migrations })
+
+	c = n.As("postgres")
+	c.Await("SELECT to_regproc('set_integer_now_func') IS NOT NULL", "t")
+	c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")
+	c.Await(sums, "11 2 4 8")
+	c.Want("SELECT count(*) FROM timescaledb_information.chunks WHERE is_compressed", "1")
+	c.Want("CALL run_job("+job+"); SELECT sum(compressed_rows) FROM show_chunks('sale') c, datapunk.compression(c)", "4")
+	c.Run("CREATE MATERIALIZED VIEW later WITH (tsdb.continuous)" + dailyQuery + " WITH NO DATA")
+	c.Want("SELECT view, mode FROM datapunk.incremental_views ORDER BY view::text", "daily|deferred", "later|windowed")
+}

@@ -1,0 +1,109 @@
+package bind
+
+import (
+	"fmt"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/logical"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+// TimeWindow has the literals of the first time and of the first one after it; "" is an open end.
+type TimeWindow struct{ From, To string }
+
+// readsRealTime reports whether a reference to a continuous aggregate also computes the buckets above its watermark. A masked role
+// reads the stored rows, since its masks would apply both before and after the aggregation.
+func (b *Binder) readsRealTime(rel *desc.Relation) bool {
+	if !rel.RealTime() || rel.View.Empty || !b.Inline || b.outline || b.StoredBuckets || slices.Contains(b.views, rel.OID) {
+		return false
+	}
+	return b.Masking == nil || !b.Masking.MaskPolicy(b.Catalog).Masks(b.caller) && !b.Masking.MaskPolicy(b.Catalog).Masks(b.User)
+}
+
+// openAggregate binds the query of a continuous aggregate within the binder's Window, or else as a real-time query.
+func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
+	expands := rel.OID == b.Expands && b.viewDepth == 0
+	if expands && b.Window == nil || !expands && !rel.RealTime() {
+		return b.openView(rel)
+	}
+	statement, err := parseStored(rel.View.Query)
+	if err != nil {
+		return nil, err
+	}
+	statement = proto.CloneOf(statement)
+	query := statement.GetSelectStmt()
+	time, timeType := b.bucketedTime(query, rel.BucketColumn())
+	if time == nil {
+		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "column %d of \"%s\" is not a time bucket", rel.BucketColumn(), rel.Name)
+	}
+	restrict := func(operator string, bound *pg.Node) {
+		test := pg.MakeAExprNode(pg.A_Expr_Kind_AEXPR_OP, []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode(operator)}, time, bound, -1)
+		if query.WhereClause != nil {
+			test = pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, []*pg.Node{query.WhereClause, test}, -1)
+		}
+		query.WhereClause = test
+	}
+	if expands {
+		if b.Window.From != "" {
+			restrict(">=", pg.MakeAConstStrNode(b.Window.From, -1))
+		}
+		if b.Window.To != "" {
+			restrict("<", pg.MakeAConstStrNode(b.Window.To, -1))
+		}
+		return b.openViewAs(rel, statement)
+	}
+	var watermark types.OID
+	for _, f := range b.Functions.NamedIn(b.FindSchema("_timescaledb_functions"), "watermark") {
+		if f.Source == "ts_watermark" {
+			watermark = f.OID
+		}
+	}
+	if watermark == 0 {
+		return nil, pgerr.Newf(pgerr.UndefinedFunction, "real-time aggregate \"%s\" needs the current extension timescaledb", rel.Name)
+	}
+	// Both parts read the watermark from the stored rows in the statement's snapshot, so they agree.
+	table, bucket := token.Relation.Text(rel.OID), token.ColumnText(rel.BucketColumn())
+	watermarkAs := func(t types.OID) string {
+		return fmt.Sprintf("(SELECT %s(%d, pg_catalog.max(%s), CAST(NULL AS %s)) FROM %s)", token.Call.Text(watermark), rel.OID, bucket, token.Type.Text(t), table)
+	}
+	stored, err := parseStored(fmt.Sprintf("SELECT * FROM %s WHERE %s OPERATOR(pg_catalog.<) %s", table, bucket, watermarkAs(rel.Columns[rel.BucketColumn()-1].Type)))
+	if err != nil {
+		return nil, err
+	}
+	bound, err := parser.StoredExpr(watermarkAs(timeType))
+	if err != nil {
+		return nil, err
+	}
+	restrict(">=", bound)
+	union := &pg.SelectStmt{Op: pg.SetOperation_SETOP_UNION, All: true, Larg: stored.GetSelectStmt(), Rarg: query}
+	return b.openViewAs(rel, &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: union}})
+}
+
+// bucketedTime returns the time argument of the call of time_bucket in a column of a stored query, with its type; or nil.
+func (b *Binder) bucketedTime(query *pg.SelectStmt, column int16) (*pg.Node, types.OID) {
+	if int(column) > len(query.GetTargetList()) {
+		return nil, 0
+	}
+	call := query.TargetList[column-1].GetResTarget().GetVal().GetFuncCall()
+	if len(call.GetArgs()) < 2 {
+		return nil, 0
+	}
+	oid, _, _ := callToken(Names(call.Funcname)[0])
+	f, time := b.Functions.Func(oid), call.Args[1]
+	for _, arg := range call.Args {
+		if named := arg.GetNamedArgExpr(); named.GetName() == "ts" {
+			time = named.Arg
+		}
+	}
+	if f == nil || len(f.Args) < 2 {
+		return nil, 0
+	}
+	return time, f.Args[1].OID
+}
