@@ -232,6 +232,9 @@ func (p *restoration) checkOwner(id desc.ID) error {
 		return nil
 	}
 	for c, o := range map[catalog.Snapshot]desc.Object{p.want.catalog: p.wanted[id], p.have.catalog: p.existing[id]} {
+		if state, ok := o.(*desc.Relation); ok && state.Dataflow != nil { // it is a part of its view
+			o = c.Relation(state.Dataflow.View)
+		}
 		if o != nil && !privilege.Inherits(p.have.catalog, p.r.s.User().OID, ownerOf(c, o)) {
 			return pgerr.New(pgerr.InsufficientPrivilege, "must be owner of every object that the reset changes").
 				WithDetail("Object %d of class %d, \"%s\", belongs to another role.", id.OID, id.Class, o.Lookup().Name)
