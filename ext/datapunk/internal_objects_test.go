@@ -71,7 +71,7 @@ func TestInternalTables(t *testing.T) {
 	n.Want(`SELECT relname FROM pg_class WHERE relacl::text ~ 'app=' UNION ALL SELECT nspname FROM pg_namespace WHERE nspacl::text ~ 'app='
 		UNION ALL SELECT proname FROM pg_proc WHERE proacl::text ~ 'app=' AND pronamespace <> 'public'::regnamespace`, "plain")
 	etl := n.As("etl")
-	etl.Want("SELECT relname FROM pg_class WHERE relkind = 'r' AND oid >= 16384 AND has_table_privilege(oid, 'INSERT, UPDATE') AND relname <> 'dumped_objects'", "plain")
+	etl.Want("SELECT relname FROM pg_class WHERE relkind = 'r' AND oid >= 16384 AND has_table_privilege(oid, 'INSERT, UPDATE') AND relname NOT IN ('dumped_objects', 'dumped_buckets')", "plain")
 	etl.Fails("INSERT INTO datapunk_quality.dumped_objects VALUES ('{}')", "must be owner of database")
 	etl.Fails("DELETE FROM datapunk_quality.checks", "permission denied")
 	etl.Fails("DELETE FROM pgml.token_ledger", "permission denied")
