@@ -24,6 +24,7 @@ func (m Maintainer) Retract(s catalog.Snapshot, table *desc.Relation) error {
 
 func (m Maintainer) deliverTable(s catalog.Snapshot, state, table *desc.Relation, taps []tap, weight int64) error {
 	to := subscriber{state: state}
+	m.latest = true
 	for _, t := range taps {
 		err := m.eachRow(s, table, t, func(row []byte) error {
 			to.pending = to.pending.append(t.feed, row, weight)

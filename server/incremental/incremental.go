@@ -79,6 +79,7 @@ type Maintainer struct {
 	s      Session
 	locked bool // it only applies pending changes, and has the locks of their views or needs none
 	final  bool // the transaction's snapshot will not see the writes
+	latest bool // it delivers the latest rows of a table, whatever the snapshot has
 }
 
 // New returns the Maintainer of a session.

@@ -30,9 +30,10 @@ type delta struct {
 	storage  uint32 // of the state. A refresh replaces that, and has read the changed tables.
 	changes  chunk
 	key      []byte // in the queue, instead of changes
-	// bytes and views summarize the list.
-	bytes int
-	views []types.OID
+	// These summarize the list. With latest it may delete rows that the transaction's snapshot lacks.
+	bytes  int
+	views  []types.OID
+	latest bool
 }
 
 // Mark is the state of the pending changes at a savepoint.
@@ -61,9 +62,9 @@ func (l *Local) EndTxn() {
 // postpone adds changes to the pending ones.
 func (m Maintainer) postpone(state *desc.Relation, changes chunk) error {
 	l := m.s.Local()
-	d := &delta{previous: l.pending, view: state.Dataflow.View, storage: state.Storage, changes: changes, bytes: len(changes)}
+	d := &delta{previous: l.pending, view: state.Dataflow.View, storage: state.Storage, changes: changes, bytes: len(changes), latest: m.latest}
 	if d.previous != nil {
-		d.bytes, d.views = d.bytes+d.previous.bytes, d.previous.views
+		d.bytes, d.views, d.latest = d.bytes+d.previous.bytes, d.previous.views, d.latest || d.previous.latest
 	}
 	if !slices.Contains(d.views, d.view) {
 		d.views = append(slices.Clip(d.views), d.view)

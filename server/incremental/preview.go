@@ -140,13 +140,16 @@ func (m Maintainer) read(from *Snapshot, s catalog.Snapshot, limited bool) (kv.V
 	if p.local.running > 0 { // a function of a view's query reads a view, although it is marked immutable
 		return from.View, nil
 	}
-	if err := p.rebase(from, s); err != nil {
+	if limited && (from.pending.bytes > maxPendingBytes || p.repeated > maxPreviewBytes) { // first, since rebase walks the new changes
+		return nil, errTooLarge
+	}
+	if err := m.checkSnapshot(from, s); err != nil {
+		return nil, err
+	} else if err := p.rebase(from, s); err != nil {
 		return nil, err
 	}
 	if p.txn.Txn, p.txn.Base, p.txn.Limit = m.s.Txn(), from.View, 0; limited {
-		if p.txn.Limit = maxPreviewBytes; from.pending.bytes > maxPendingBytes || p.repeated > maxPreviewBytes {
-			return nil, errTooLarge
-		}
+		p.txn.Limit = maxPreviewBytes
 	}
 	l.pending, p.local.pending = nil, from.pending
 	err := Maintainer{s: p, locked: true, final: true}.applyAfter(s, p.latest.applied)
@@ -160,6 +163,25 @@ func (m Maintainer) read(from *Snapshot, s catalog.Snapshot, limited bool) (kv.V
 		p.previous, p.latest = p.latest, checkpoint{p.txn, from.pending}
 	}
 	return p.txn.Overlaid(), nil
+}
+
+// checkSnapshot refuses to subtract the latest rows of a table, as after TRUNCATE, from an older version of a view.
+func (m Maintainer) checkSnapshot(from *Snapshot, s catalog.Snapshot) error {
+	if !from.pending.latest || m.s.Txn().Options().Isolation == kv.ReadCommitted {
+		return nil
+	}
+	for _, view := range from.pending.views {
+		state := catalog.DataflowState(s, view)
+		if state == nil {
+			continue
+		}
+		if header, err := m.s.Txn().Latest(m.s.Context(), headerKey(state)); err != nil {
+			return err
+		} else if header.Found && !header.Own && from.Changed(header) {
+			return concurrentMaintenance(s.Relation(view))
+		}
+	}
+	return nil
 }
 
 func isMatView(s catalog.Snapshot, oid types.OID) bool {

@@ -3,6 +3,7 @@ package incremental_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -168,4 +169,38 @@ func TestWaitAtCommitCanBeCancelled(t *testing.T) {
 	if err := <-result; err == nil || !strings.Contains(err.Error(), "57014") {
 		t.Errorf("got %v", err)
 	}
+}
+
+func TestRemovingRowsNewerThanSnapshot(t *testing.T) {
+	for _, remove := range []string{"TRUNCATE p1", "ALTER TABLE p DETACH PARTITION p1", "DROP TABLE p1"} {
+		n, a, b := startWriters(t)
+		n.Run(`CREATE TABLE p (k int, n int) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
+			CREATE TABLE p2 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1, 1), (2, 2);` + view("s", "on", "SELECT sum(n), count(*) FROM p"))
+		a.Want("BEGIN ISOLATION LEVEL REPEATABLE READ;"+remove+"; TABLE s", "2|1")
+		a.Run("ROLLBACK")
+		a.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+		b.Run("INSERT INTO p VALUES (1, 100)")
+		a.Run(remove + "; INSERT INTO p VALUES (2, 5); SAVEPOINT s")
+		a.Fails("TABLE s", "concurrent maintenance")
+		a.Run("ROLLBACK TO s; COMMIT")
+		n.Want("TABLE s", "7|2")
+	}
+}
+
+func TestSubtransactionsAfterLargeChangeTakeLinearTime(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (s text);" + view("v", "on", "SELECT count(*), sum(length(s)) FROM t"))
+	n.Run(`CREATE FUNCTION seconds(rows int) RETURNS float8 LANGUAGE plpgsql AS $$ DECLARE start timestamptz := clock_timestamp(); BEGIN
+		FOR i IN 1..rows LOOP BEGIN INSERT INTO t VALUES ('x'); EXCEPTION WHEN division_by_zero THEN END; END LOOP;
+		RETURN extract(epoch FROM clock_timestamp() - start); END $$`)
+	const fastest = "(SELECT min(seconds(500)) FROM generate_series(1, 8))"
+	n.Run("BEGIN; INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 5000)")
+	early := n.Run("SELECT " + fastest)
+	n.Run("DO $$ BEGIN FOR i IN 1..100000 LOOP INSERT INTO t VALUES ('x'); END LOOP; END $$")
+	if slowdown, _ := strconv.ParseFloat(n.Run("SELECT "+fastest+" / "+early), 64); slowdown > 25 {
+		t.Errorf("later statements are %.0f times slower", slowdown)
+	} else {
+		t.Log(slowdown)
+	}
+	n.Want("COMMIT; TABLE v", "113000|5108000")
 }
