@@ -134,12 +134,13 @@ func (c *Cache) evictTo(size int64) {
 }
 
 // victim returns the longest unused of a few random entries. A patched table, whose loss makes its columns useless, comes last.
+// So does a key filter, which is small and costs an expansion.
 func (c *Cache) victim() (victim columnName) {
 	const samples = 8
 	seen, worst := 0, -2
 	for name, entry := range c.mu.of { // from a random start
 		idle := entry.idle
-		if name.kind == patchedTable && idle == 0 {
+		if (name.kind == patchedTable || name.kind == filteredKeys) && idle == 0 {
 			idle = -1
 		}
 		if idle > worst {

@@ -68,8 +68,13 @@ func (c *cursor) openKeys() (err error) {
 	return err
 }
 
+// reaching returns the first segment that does not end before a key, or their number.
+func (c *cursor) reaching(key []byte) int {
+	return sort.Search(len(c.last), func(i int) bool { return bytes.Compare(c.last[i], key) >= 0 })
+}
+
 func (c *cursor) Search(key []byte) (row int64, found bool, err error) {
-	i := sort.Search(len(c.last), func(i int) bool { return bytes.Compare(c.last[i], key) >= 0 })
+	i := c.reaching(key)
 	if i == len(c.last) {
 		return c.Rows, false, nil
 	} else if order := bytes.Compare(key, c.segments[i].First); order <= 0 {

@@ -19,6 +19,7 @@ const (
 	pathValues
 	pathTexts
 	patchedTable
+	filteredKeys
 )
 
 // Derived gives what derive makes of a column of the segment at hand, and keeps it as columns are kept. derive tells its bytes too.

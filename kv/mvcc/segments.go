@@ -42,13 +42,23 @@ func belowSegments(span kv.Span) kv.Span {
 	return span
 }
 
+// Finder is a kv.SegmentCursor that can rule out a key faster than it finds its place.
+type Finder interface {
+	// Find is Search, but its row is valid only if the key is found.
+	Find(key []byte) (row int64, found bool, err error)
+}
+
 // getCompressed returns the row that segments have for a key.
 func getCompressed(s kv.Segments, key []byte) (f Found, err error) {
 	c, err := s.NewCursor()
 	if err != nil {
 		return f, err
 	}
-	row, found, err := c.Search(key[kv.StorageLen:])
+	search := c.Search
+	if finder, ok := c.(Finder); ok {
+		search = finder.Find
+	}
+	row, found, err := search(key[kv.StorageLen:])
 	if found {
 		f.Value, err = c.Value(row)
 	}
