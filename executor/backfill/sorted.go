@@ -1,16 +1,20 @@
 package backfill
 
 import (
+	"bytes"
+	"encoding/binary"
+
 	"datapunk/executor/table"
+	"datapunk/index"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
 )
 
-// sortedReader is reader in the order of some columns, and among equal rows in storage order. Its keys are not those of the rows.
-func (x *Runner) sortedReader(t *table.Table, layout []table.KeyColumn, columns []int16) (next func() (*kv.Batch, error), done func(), err error) {
+// sortedReader is reader for the rows that add gives to a sorter. Its keys are not those of the rows.
+func (x *Runner) sortedReader(t *table.Table, columns []int16, add func(kv.Sorter) error) (next func() (*kv.Batch, error), done func(), err error) {
 	sorter := x.Txn.NewSorter()
-	if err := x.sort(sorter, t, layout); err != nil {
+	if err := add(sorter); err != nil {
 		sorter.Close()
 		return nil, nil, err
 	}
@@ -28,6 +32,7 @@ func (x *Runner) sortedReader(t *table.Table, layout []table.KeyColumn, columns 
 	}, sorter.Close, nil
 }
 
+// sort adds the rows in the order of some columns, and among equal rows in storage order.
 func (x *Runner) sort(sorter kv.Sorter, t *table.Table, layout []table.KeyColumn) error {
 	var numbers []int16
 	var values []*vector.Vector
@@ -65,4 +70,33 @@ func (x *Runner) sort(sorter kv.Sorter, t *table.Table, layout []table.KeyColumn
 			}
 		}
 	}
+}
+
+// sortByIndex adds the rows in the order of the index with a key prefix. It joins them with their places in the index by merging.
+func (x *Runner) sortByIndex(sorter kv.Sorter, t *table.Table, prefix []byte) error {
+	places := x.Txn.NewSorter()
+	defer places.Close()
+	var key, place []byte
+	var entries uint64
+	err := x.ForEach(x.Txn.LatestScan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{}), func(_, entry []byte) error {
+		rowKey, _, ok := index.RowKeyOf(entry)
+		if !ok {
+			return kv.ErrCorrupt
+		}
+		entries++
+		key, place = append(append(key[:0], t.Prefix...), rowKey...), binary.BigEndian.AppendUint64(append(place[:0], t.Prefix...), entries)
+		return places.Add(key, place)
+	})
+	if err != nil {
+		return err
+	}
+	return x.ForEach(x.Txn.LatestScan(t.Storage().Span(), kv.ScanOptions{}), func(key, row []byte) error {
+		indexed, place, err := places.Next()
+		if err != nil {
+			return err
+		} else if !bytes.Equal(indexed, key) {
+			return kv.ErrCorrupt
+		}
+		return sorter.Add(place, row)
+	})
 }

@@ -371,6 +371,8 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 	col.Type, col.Mod, col.Collation = a.Type, a.Mod, a.Collation
 	if err := x.retype(old, r, a); err != nil {
 		return err
+	} else if err := x.checkCompression(r); err != nil {
+		return err
 	}
 	return x.Writer.Put(x.Context, r)
 }

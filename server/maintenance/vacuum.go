@@ -253,7 +253,9 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 	}
 	why, mode := "lock not available", kv.ShareUpdateExclusive
 	if t.full && rel.Compressed() {
-		mode = kv.ExclusiveMode
+		if mode = kv.ExclusiveMode; t.skip { // otherwise the rewrite would wait for readers at its end
+			mode = kv.AccessExclusive
+		}
 	}
 	err := s.Txn().LockRelation(ctx, s.LockID(rel), mode, wait)
 	if err == nil {

@@ -231,3 +231,53 @@ func TestCompressionInArchive(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterOfCompressedTable(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "datapunk.memory=256MB", "statement_timeout=2min") // the table exceeds the column cache
+	n.Run(`CREATE TABLE t (id int PRIMARY KEY, k int, v text) WITH (datapunk.segmentby = k);
+		INSERT INTO t SELECT g, g % 10, repeat(md5(g::text), 20) FROM generate_series(1, 60000) g`)
+	n.Run("ALTER TABLE t" + compress)
+	n.Run("DELETE FROM t WHERE id = 2; UPDATE t SET id = 0, v = repeat(v, 1000) WHERE id = 5")
+	const digest = "SELECT count(*), sum(hashtext(t::text)) FROM t"
+	before := n.Run(digest)
+	n.Run("CLUSTER t USING t_pkey")
+	n.Want(digest, before)
+	n.Want("SELECT id FROM t ORDER BY ctid LIMIT 5", "0", "1", "3", "4", "6")
+	wantCompressed(n.Conn, "t", "59999|0")
+}
+
+func TestVacuumSkipsCompressedTableInUse(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "lock_timeout=5s")
+	n.Run("CREATE TABLE t WITH (datapunk.compressed) AS SELECT generate_series(1, 3) AS id")
+	n.Run("DELETE FROM t WHERE id = 1")
+	reader := n.As("postgres")
+	reader.Run("BEGIN; TABLE t")
+	n.Run("VACUUM (FULL, SKIP_LOCKED) t")
+	wantCompressed(n.Conn, "t", "3|1")
+	reader.Run("COMMIT")
+}
+
+func TestLayoutColumnsStaySortable(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE TABLE t (a int, b int) WITH (datapunk.compressed, datapunk.segmentby = b);
+		CREATE TABLE p (a int, b int) PARTITION BY LIST (a) WITH (datapunk.orderby = b); CREATE TABLE p1 PARTITION OF p DEFAULT WITH (datapunk.compressed)`)
+	for _, table := range []string{"t", "p"} {
+		n.Fails("ALTER TABLE "+table+" ALTER b TYPE json USING to_json(b)", "cannot be sorted")
+		n.Run("ALTER TABLE " + table + " ALTER b TYPE text")
+		n.Run("VACUUM FULL " + table)
+	}
+}
+
+func TestUniqueChecksThroughKeyFilters(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (id int PRIMARY KEY, u text UNIQUE); INSERT INTO t SELECT 2 * g, md5(g::text) FROM generate_series(1, 34000) g")
+	n.Run("ALTER TABLE t" + compress)
+	const insert = "WITH i AS (INSERT INTO t SELECT %s FROM generate_series(1, 34000) g ORDER BY hashint4(g) %s ON CONFLICT DO NOTHING RETURNING 1) SELECT count(*) FROM i"
+	n.Want(fmt.Sprintf(insert, "2 * g + 1, md5('new' || g)", "LIMIT 500"), "500")
+	n.Want(fmt.Sprintf(insert, "2 * g, 'other' || g", ""), "0")
+	n.Want(fmt.Sprintf(insert, "-g, md5(g::text)", ""), "0")
+}
