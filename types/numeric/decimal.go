@@ -180,12 +180,12 @@ func (d Decimal) numDigits() int {
 	if hi == 0 {
 		return digitsU64(lo)
 	}
-	q, qlo, _ := divModMag(hi, lo, 1e19)
-	if q != 0 {
-		_, q2, _ := divModMag(q, qlo, 1e19)
-		return 38 + digitsU64(q2)
+	n := (64 + bits.Len64(hi)) * 1233 >> 12 // as in digitsU64
+	powerHi, powerLo := bits.Mul64(1e19, pow10u[n-19])
+	if hi > powerHi || hi == powerHi && lo >= powerLo {
+		return n + 1
 	}
-	return 19 + digitsU64(qlo)
+	return n
 }
 
 // topExponent is the power of ten of the first significant digit.
@@ -204,12 +204,15 @@ func (d Decimal) topDigits(n int) (weight int, value uint64, groups int) {
 	e := nd - 1 - int(d.scale)
 	weight = floorDiv4(e)
 	want := e - 4*weight + 1 + 4*(n-1) // decimal digits to take
-	// Each division asks for the first digit of a small number.
-	if hi, lo := d.i128().abs(); n == 1 && d.big == nil && hi == 0 {
-		if nd >= want {
-			return weight, lo / pow10u[nd-want], 1
+	if n == 1 && d.big == nil {        // each division asks for this
+		hi, lo := d.i128().abs()
+		if nd <= want {
+			return weight, lo * pow10u[want-nd], 1
 		}
-		return weight, lo * pow10u[want-nd], 1
+		for drop := nd - want; drop > 0; drop -= len(pow10u) - 1 {
+			hi, lo, _ = divModMag(hi, lo, pow10u[min(drop, len(pow10u)-1)])
+		}
+		return weight, lo, 1
 	}
 	var text [48]byte
 	var digits []byte

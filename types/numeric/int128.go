@@ -113,7 +113,9 @@ func (a int128) mul(b int128) (int128, bool) {
 
 // divModMag divides an unsigned 128-bit magnitude by d.
 func divModMag(hi, lo, d uint64) (qhi, qlo, r uint64) {
-	qhi, r = hi/d, hi%d
+	if r = hi; hi >= d {
+		qhi, r = hi/d, hi%d
+	}
 	qlo, r = bits.Div64(r, lo, d)
 	return
 }

@@ -3,6 +3,7 @@ package numeric
 import (
 	"math/big"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 )
 
@@ -62,6 +63,28 @@ func TestShortMoments(t *testing.T) {
 		got, some, _ := short.Spread(scale, sample, variance)
 		if want, ok, _ := long.spread(sample, variance); some != ok || got.String() != want.String() {
 			t.Fatalf("%+v at scale %d: %v, not %v", short, scale, got, want)
+		}
+	}
+}
+
+// TestLeadingDigits compares the number of digits, and the first base-10000 digit, with those of the text.
+func TestLeadingDigits(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	var values []*big.Int
+	for n := range 127 {
+		for _, z := range []*big.Int{pow10(min(n, 38)), new(big.Int).Lsh(big.NewInt(1), uint(n))} {
+			values = append(values, z, new(big.Int).Sub(z, big.NewInt(1)))
+		}
+		values = append(values, random128(r).big(), random128(r).big())
+	}
+	for _, z := range values {
+		x, _ := int128FromBig(z)
+		for scale := 0; scale < 4 && z.Sign() != 0; scale++ {
+			d, text := from128(x, scale), new(big.Int).Abs(z).String()
+			want := (text + "000")[:(len(text)-1-scale)&3+1]
+			if _, got, _ := d.topDigits(1); d.numDigits() != len(text) || strconv.FormatUint(got, 10) != want {
+				t.Errorf("%s at scale %d: %d digits, beginning with %d", text, scale, d.numDigits(), got)
+			}
 		}
 	}
 }
