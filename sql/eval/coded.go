@@ -17,7 +17,7 @@ type byCode struct {
 	period    uint64  // in which the results were computed, see call.period
 	constants []byte  // the step's other arguments
 	places    []int32 // by code: where values has the result, or unknown
-	truths    []uint8 // by code: 0 or 1 for a result that is false or true, else undecided
+	truths    []uint8 // by code: 0 or 1 for a result that is false or true, else undecided or nullTruth
 	values    *vector.Vector
 	n         int                // of them
 	own       *vector.Dictionary // of the results, whose codes are their places
@@ -29,6 +29,7 @@ type byCode struct {
 const (
 	unknown   = -1
 	undecided = 2
+	nullTruth = 4
 )
 
 // never stands for the memory of a step that is not to remember.
@@ -145,9 +146,9 @@ func (m *byCode) turnTo(d *vector.Dictionary, args []*vector.Vector) {
 	m.spent += d.Len
 }
 
-// recall answers a condition in one pass, or is false if a row's result is new. It does not try while new codes keep coming, or after a null.
+// recall answers a condition in one pass, or is false if a row's result is new. It does not try while new codes keep coming.
 func (m *byCode) recall(codes, sel []int32, n int, out *vector.Vector) bool {
-	if len(m.truths) == 0 || len(m.fresh)+len(m.values.Nulls) > 0 {
+	if len(m.truths) == 0 || len(m.fresh) > 0 {
 		return false
 	}
 	out.Init(m.values.Type, n)
@@ -156,7 +157,17 @@ func (m *byCode) recall(codes, sel []int32, n int, out *vector.Vector) bool {
 		truth := truths[codes[i]]
 		to[i], all = truth&1, all|truth
 	}
-	return all < undecided
+	if all&undecided != 0 {
+		return false
+	}
+	if all&nullTruth != 0 {
+		for _, i := range sel {
+			if truths[codes[i]] == nullTruth {
+				out.Nulls.Set(int(i))
+			}
+		}
+	}
+	return true
 }
 
 // look finds the place of each row's result, and lists the rows whose results are still to be put there.
@@ -191,6 +202,8 @@ func (m *byCode) keep(results *vector.Vector, codes []int32) {
 		m.truths = append(m.truths, undecided)
 	}
 	for _, i := range m.fresh {
-		m.truths[codes[i]] = vector.Of[uint8](results)[results.Index(int(i))]
+		if m.truths[codes[i]] = nullTruth; !results.Null(int(i)) {
+			m.truths[codes[i]] = vector.Of[uint8](results)[results.Index(int(i))]
+		}
 	}
 }

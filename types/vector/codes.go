@@ -43,9 +43,9 @@ func (v *Vector) Uncode() {
 // Choose sets each row i of sel to row at[i] of src. v is empty (Init). src is no constant and is never emptied: the two share
 // their bytes.
 func (v *Vector) Choose(src *Vector, sel, at []int32) {
-	if len(src.Nulls) > 0 {
+	if nulls := src.Nulls; len(nulls) > 0 {
 		for _, i := range sel {
-			if src.Nulls.Get(int(at[i])) {
+			if nulls.Bit(int(at[i])) != 0 {
 				v.Nulls.Set(int(i))
 			}
 		}
