@@ -22,9 +22,7 @@ func (t *Table) Firsts(keys []*vector.Vector, sel []int32, hashes []uint64, out 
 	for k, i := range sel {
 		out[k] = t.head(hashes[i])
 	}
-	for c, v := range keys {
-		t.compareBits(v, t.Keys.Cols[c], sel, out)
-	}
+	t.compareKeys(keys, sel, out)
 	for k, i := range sel {
 		if out[k] == unsure {
 			out[k] = t.First(keys, int(i), hashes[i])
@@ -49,13 +47,7 @@ func (t *Table) compareBits(v, in *vector.Vector, sel, out []int32) {
 		doubt(out)
 		return
 	}
-	if a, b := v.Nulls, in.Nulls; len(a)+len(b) > 0 {
-		for k, i := range sel {
-			if row := out[k]; (a.Bit(int(i))|b.Bit(int(row))) != 0 && row >= 0 {
-				out[k] = unsure
-			}
-		}
-	}
+	doubtNulls(v, in, sel, out)
 	switch v.Phys() {
 	case types.Bool:
 		compareWords[uint8](v, in, sel, out)
@@ -136,6 +128,17 @@ func doubt(out []int32) {
 	for k, row := range out {
 		if row >= 0 {
 			out[k] = unsure
+		}
+	}
+}
+
+// doubtNulls makes rows unsure where either key is null.
+func doubtNulls(v, in *vector.Vector, sel, out []int32) {
+	if a, b := v.Nulls, in.Nulls; len(a)+len(b) > 0 {
+		for k, i := range sel {
+			if row := out[k]; (a.Bit(int(i))|b.Bit(int(row))) != 0 && row >= 0 {
+				out[k] = unsure
+			}
 		}
 	}
 }

@@ -86,9 +86,8 @@ func (t *Table) reserve(n int) {
 // verify reports whether each row that found its tag has the key of that slot.
 func (t *Table) verify(keys []*vector.Vector) bool {
 	p := &t.pending
-	for c, v := range keys {
-		t.compareBits(v, t.Keys.Cols[c], p.old, p.found)
-	}
+	t.copyUUIDs()
+	t.compareKeys(keys, p.old, p.found)
 	for k, row := range p.found {
 		if i := p.old[k]; row == unsure && !t.equal(keys, int(i), int(t.head(t.scratch[i]))) {
 			return false
@@ -104,6 +103,7 @@ func (t *Table) truncate(n int) {
 		t.used--
 	}
 	t.Keys.N, t.hashes, t.next = n, t.hashes[:n], t.next[:n]
+	t.uuids = t.uuids[:min(n, len(t.uuids))]
 }
 
 // addSingly finds or adds the rows one by one.

@@ -27,6 +27,7 @@ type Table struct {
 	mask      uint64
 	next      []int32
 	hashes    []uint64
+	uuids     []uuid // a copy of the first keys, or nil
 	scratch   []uint64
 	found     []int32
 	pending   pending
@@ -71,12 +72,13 @@ const entryBytes = 8 + 4 + 16
 
 // Size estimates the bytes held.
 func (t *Table) Size() int64 {
-	return int64(len(t.slots))*8 + int64(cap(t.next))*4 + int64(cap(t.hashes))*8 + spill.Size(t.Keys) + t.direct.size() + t.dense.size() + t.prefilter.size()
+	return int64(len(t.slots))*8 + int64(cap(t.next))*4 + int64(cap(t.hashes))*8 + spill.Size(t.Keys) + t.direct.size() + t.dense.size() + t.prefilter.size() +
+		int64(cap(t.uuids))*16
 }
 
 // Grown estimates the bytes held after n more rows.
 func (t *Table) Grown(n int) int64 {
-	return max(int64(len(t.slots))*8, int64(t.Len()+n)*entryBytes) + spill.Grown(t.Keys, n)
+	return max(int64(len(t.slots))*8, int64(t.Len()+n)*entryBytes) + spill.Grown(t.Keys, n) + int64(cap(t.uuids))*16
 }
 
 // Hashes are those of all rows.

@@ -1,0 +1,63 @@
+package hash
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// A uuid is too long for its view, so a comparison with a key of a large table misses the processor's cache twice. A table of groups
+// by one uuid therefore keeps a second copy of its keys in a flat array.
+
+type uuid [2]uint64
+
+// uuidOf returns any value for a null.
+func uuidOf(b []byte) uuid {
+	if len(b) < 16 {
+		return uuid{}
+	}
+	return uuid{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}
+}
+
+// copyUUIDs brings the array up to date, if the table is to have one.
+func (t *Table) copyUUIDs() {
+	if len(t.slots) <= cachedSlots/4 || len(t.Keys.Cols) != 1 || t.Keys.Cols[0].Type != types.UUID {
+		return
+	}
+	if t.Len() > cap(t.uuids) {
+		t.uuids = slices.Grow(t.uuids, max(cap(t.hashes), t.Len())-len(t.uuids))
+	}
+	for v, row := t.Keys.Cols[0], len(t.uuids); row < t.Len(); row++ {
+		t.uuids = append(t.uuids, uuidOf(v.Bytes(row)))
+	}
+}
+
+// compareKeys is compareBits for all columns.
+func (t *Table) compareKeys(keys []*vector.Vector, sel, out []int32) {
+	if len(t.uuids) > 0 && len(t.uuids) == t.Len() && !keys[0].Const {
+		doubtNulls(keys[0], t.Keys.Cols[0], sel, out)
+		compareUUIDs(keys[0], t.uuids, sel, out)
+		return
+	}
+	for c, v := range keys {
+		t.compareBits(v, t.Keys.Cols[c], sel, out)
+	}
+}
+
+// compareUUIDs is compareViews for the array.
+//
+//go:noinline
+func compareUUIDs(v *vector.Vector, in []uuid, sel, out []int32) (loaded uint64) {
+	out = out[:len(sel)]
+	for _, row := range out {
+		loaded += in[max(row, 0)][0]
+	}
+	for k, i := range sel {
+		if row := out[k]; row >= 0 && uuidOf(v.Bytes(int(i))) != in[row] {
+			out[k] = unsure
+		}
+	}
+	return loaded
+}
