@@ -79,7 +79,7 @@ func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func
 		}
 		return err
 	}
-	found, err := utility.Analyze(ctx, m.s.Txn(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.s)), m.s.Random(), &m.s.Backend().Progress)
+	found, err := m.gather(ctx, t, computed, objects)
 	if err != nil {
 		return err
 	}
@@ -94,6 +94,25 @@ func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func
 		m.updateCounters(rel, func(t *tally.Total) { t.Analyzed(noted(t), now) })
 	})
 	return nil
+}
+
+// sparseSample is how many rows a table has for each one of the sample, at least, if looking those up is faster than reading all.
+const sparseSample = 30
+
+// gather samples a table by its column segments if that pays. Above READ COMMITTED their scan would count as the transaction's read.
+func (m Runner) gather(ctx context.Context, t *table.Table, computed []utility.Computed, objects []*desc.StatisticsObject) (*desc.Statistics, error) {
+	txn, target, progress := m.s.Txn(), int(knob.DefaultStatisticsTarget.In(m.s)), &m.s.Backend().Progress
+	if txn.Options().Isolation == kv.ReadCommitted && m.node.HasSegments(true)(t.Desc) {
+		view, err := txn.Newest(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer view.Close()
+		if segments := m.node.segmentsAt(t.Storage(), view.Snapshot()); segments != nil && segments.Rows() >= sparseSample*utility.SampleSize(t.Desc, target) {
+			return utility.AnalyzeSegments(ctx, txn, view, t, segments, computed, objects, target, m.s.Random(), progress)
+		}
+	}
+	return utility.Analyze(ctx, txn, t, computed, objects, target, m.s.Random(), progress)
 }
 
 // statisticsExprs returns the expressions of which ANALYZE gathers statistics: the keys of a table's indexes, and those that

@@ -414,12 +414,17 @@ func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.
 
 // SegmentsToScan returns the segments of a table at a snapshot, or nil, and counts the scan.
 func (e *Node) SegmentsToScan(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
-	found := e.Segments.Of(kv.StorageID(t.Storage), snapshot)
-	if found == nil {
-		found, _ = e.Segments.Compressed(kv.StorageID(t.Storage)) // after an error the rows are read, which reports it
-	}
+	found := e.segmentsAt(kv.StorageID(t.Storage), snapshot)
 	if found != nil {
 		e.segmentScans.Add(1)
+	}
+	return found
+}
+
+func (e *Node) segmentsAt(rows kv.StorageID, snapshot kv.Timestamp) *column.Table {
+	found := e.Segments.Of(rows, snapshot)
+	if found == nil {
+		found, _ = e.Segments.Compressed(rows) // after an error the rows are read, which reports it
 	}
 	return found
 }

@@ -144,6 +144,8 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			if m.node.vacuumsSegments(snapshot, rel) {
 				if err := m.BuildSegments(ctx, rel); err != nil {
 					return "", err
+				} else if err := m.InNewTxn(ctx, func(*ddl.Executor) error { return nil }); err != nil { // so that ANALYZE finds them
+					return "", err
 				}
 			}
 		}

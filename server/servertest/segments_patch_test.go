@@ -61,3 +61,16 @@ func TestVacuumBuildsSegments(t *testing.T) {
 	n.Run("VACUUM ANALYZE t")
 	n.Want(changed, "133000|0")
 }
+
+func TestAnalyzeBySegments(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "autovacuum=off", "default_statistics_target=5")
+	for _, how := range []string{"USING columnar", "WITH (datapunk.compressed)"} {
+		n.Run("CREATE TABLE t (id int PRIMARY KEY, k int) " + how + "; INSERT INTO t SELECT g, g % 3 FROM generate_series(1, 60000) g")
+		n.Run("VACUUM t")
+		n.Run("DELETE FROM t WHERE k = 0; UPDATE t SET k = 7 WHERE k = 1; ANALYZE t")
+		n.Want("SELECT reltuples FROM pg_class WHERE relname = 't'", "40000")
+		n.Want("SELECT n_distinct, most_common_vals::text::int[] <@ '{2,7}', correlation > 0.99 FROM pg_stats WHERE tablename = 't' ORDER BY attname", "-1|NULL|t", "2|t|f")
+		n.Run("DROP TABLE t")
+	}
+}

@@ -1,0 +1,85 @@
+package utility
+
+import (
+	"cmp"
+	"bytes"
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/executor/tally"
+	"datapunk/index/column"
+	"datapunk/kv"
+	"datapunk/types/vector"
+)
+
+// AnalyzeSegments is Analyze for a table with column segments, which give the number of rows and the keys of the sample. It reads only
+// those rows.
+func AnalyzeSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table, segments *column.Table, computed []Computed,
+	objects []*desc.StatisticsObject, target int, random *rand.Rand, progress *tally.Progress) (*desc.Statistics, error) {
+	s := &sample{}
+	keys, err := s.chooseKeys(ctx, column.NewScan(segments, view, t.Prefix, t.Storage().Span()), SampleSize(t.Desc, target), random, func() {
+		progress.Note(t.Desc.OID, func(w *tally.Work) { w.Rows = s.rows })
+	})
+	if err == nil {
+		progress.Note(t.Desc.OID, func(w *tally.Work) { w.Read = true })
+		err = s.fetch(ctx, view, keys)
+	}
+	if err == nil {
+		err = s.decode(txn, t, objects)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.statistics(t, computed, objects, target)
+}
+
+// chooseKeys is take for keys. It closes the scan.
+func (s *sample) chooseKeys(ctx context.Context, scan *column.Scan, most int, random *rand.Rand, report func()) (keys [][]byte, err error) {
+	defer scan.Close()
+	for scan.WithKeys = true; ; report() {
+		if err := cmp.Or(ctx.Err(), scan.Next(ctx, vector.Size)); err != nil || scan.N == 0 {
+			slices.SortFunc(keys, bytes.Compare)
+			return keys, err
+		}
+		for i := range scan.N {
+			at := len(keys)
+			if at < most {
+				keys = append(keys, nil)
+			} else {
+				at = int(random.Int64N(s.rows + 1))
+			}
+			if s.rows++; at >= most {
+				continue
+			} else if keys[at], err = scan.AppendKey(ctx, keys[at][:0], i); err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// fetch reads rows by a scan, since lookups would fill the row cache.
+func (s *sample) fetch(ctx context.Context, view kv.View, keys [][]byte) error {
+	var scan kv.Scanner
+	var batch kv.Batch
+	closeScan := func() {
+		if scan != nil {
+			scan.Close()
+		}
+	}
+	defer closeScan()
+	for _, key := range keys {
+		if span := (kv.Span{Start: key, End: append(slices.Clip(key), 0)}); scan == nil || !scan.Again(span) {
+			closeScan()
+			scan = view.Scan(span, kv.ScanOptions{Limit: 1})
+		}
+		if err := scan.Next(ctx, &batch, 1); err != nil {
+			return err
+		} else if batch.Len() > 0 {
+			s.stored, s.size = append(s.stored, bytes.Clone(batch.Value(0))), s.size+1
+		}
+	}
+	return nil
+}
