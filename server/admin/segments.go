@@ -106,14 +106,20 @@ func (a *Admin) Compression(relation types.OID) ([]ext.Row, error) {
 		if x := snapshot.Relation(oid); err == nil && x != nil && oid != r.Primary {
 			var entries column.Summary
 			entries, err = column.ReadSummary(txn, kv.StorageID(x.Storage))
-			indexBefore, indexBytes = indexBefore+entries.RawBytes, indexBytes+a.storedBytes(kv.StorageID(x.Storage), entries)
+			indexBefore, indexBytes = indexBefore+entries.RawBytes, indexBytes+a.storedBytes(kv.StorageID(x.Storage), entries, changed > 0)
 		}
 	}
-	size := a.storedBytes(id, rows) + a.node.DB.ApproximateSize(id.Overflow().Span())
+	size := a.storedBytes(id, rows, changed > 0) + a.node.DB.ApproximateSize(id.Overflow().Span())
 	return []ext.Row{{rows.Rows, int64(changed), rows.RawBytes, indexBefore, size, indexBytes}}, err
 }
 
-// storedBytes counts segments also while they are in the WAL, or belong to the parent of a branch.
-func (a *Admin) storedBytes(id kv.StorageID, segments column.Summary) int64 {
-	return max(a.node.DB.ApproximateSize(id.Span()), segments.Bytes)
+// storedBytes takes the size of segments from their directory, since the store's estimate rounds to blocks and omits the WAL.
+func (a *Admin) storedBytes(id kv.StorageID, segments column.Summary, changed bool) int64 {
+	span := id.Span()
+	if segments.Rows > 0 && !changed {
+		return segments.Bytes
+	} else if segments.Rows > 0 {
+		span.End = kv.SegmentPrefix(nil, id)
+	}
+	return segments.Bytes + a.node.DB.ApproximateSize(span)
 }
