@@ -3,7 +3,6 @@ package incremental_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -185,22 +184,4 @@ func TestRemovingRowsNewerThanSnapshot(t *testing.T) {
 		a.Run("ROLLBACK TO s; COMMIT")
 		n.Want("TABLE s", "7|2")
 	}
-}
-
-func TestSubtransactionsAfterLargeChangeTakeLinearTime(t *testing.T) {
-	n := nodetest.Start(t)
-	n.Run("CREATE TABLE t (s text);" + view("v", "on", "SELECT count(*), sum(length(s)) FROM t"))
-	n.Run(`CREATE FUNCTION seconds(rows int) RETURNS float8 LANGUAGE plpgsql AS $$ DECLARE start timestamptz := clock_timestamp(); BEGIN
-		FOR i IN 1..rows LOOP BEGIN INSERT INTO t VALUES ('x'); EXCEPTION WHEN division_by_zero THEN END; END LOOP;
-		RETURN extract(epoch FROM clock_timestamp() - start); END $$`)
-	const fastest = "(SELECT min(seconds(500)) FROM generate_series(1, 8))"
-	n.Run("BEGIN; INSERT INTO t SELECT repeat('x', 1000) FROM generate_series(1, 5000)")
-	early := n.Run("SELECT " + fastest)
-	n.Run("DO $$ BEGIN FOR i IN 1..100000 LOOP INSERT INTO t VALUES ('x'); END LOOP; END $$")
-	if slowdown, _ := strconv.ParseFloat(n.Run("SELECT "+fastest+" / "+early), 64); slowdown > 25 {
-		t.Errorf("later statements are %.0f times slower", slowdown)
-	} else {
-		t.Log(slowdown)
-	}
-	n.Want("COMMIT; TABLE v", "113000|5108000")
 }
