@@ -3,6 +3,7 @@ package bind
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -13,6 +14,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/format"
 )
 
 // TimeWindow has the literals of the first time and of the first one after it; "" is an open end.
@@ -69,7 +71,7 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 		return nil, pgerr.Newf(pgerr.UndefinedFunction, "real-time aggregate \"%s\" needs the current extension timescaledb", rel.Name)
 	}
 	// Both parts read the watermark from the stored rows in the statement's snapshot, so they agree.
-	table, bucket := token.Relation.Text(rel.OID), token.ColumnText(rel.BucketColumn())
+	table, bucket := storedItem(rel), format.QuoteIdent(token.Unnamed(rel.Name))+"."+format.QuoteIdent(rel.Columns[rel.BucketColumn()-1].Name)
 	watermarkAs := func(t types.OID) string {
 		return fmt.Sprintf("(SELECT %s(%d, pg_catalog.max(%s), CAST(NULL AS %s)) FROM %s)", token.Call.Text(watermark), rel.OID, bucket, token.Type.Text(t), table)
 	}
@@ -84,6 +86,26 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 	restrict(">=", bound)
 	union := &pg.SelectStmt{Op: pg.SetOperation_SETOP_UNION, All: true, Larg: stored.GetSelectStmt(), Rarg: query}
 	return b.openViewAs(rel, &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: union}})
+}
+
+// storedItem returns a materialized view as an item of FROM in stored form, whose alias names the columns.
+func storedItem(rel *desc.Relation) string {
+	columns := make([]string, len(rel.Columns))
+	for i, c := range rel.Columns {
+		columns[i] = format.QuoteIdent(token.ColumnAlias(int16(i+1), c.Name, false))
+	}
+	return fmt.Sprintf("%s AS %s(%s)", token.Relation.Text(rel.OID), format.QuoteIdent(token.Unnamed(rel.Name)), strings.Join(columns, ", "))
+}
+
+// hidesRows reports whether a real-time aggregate needs a security barrier: its query may leave out source rows, which the
+// conditions of a reader other than its owner must not see.
+func (b *Binder) hidesRows(rel *desc.Relation) bool {
+	if !rel.RealTime() || rel.OID == b.Expands || b.caller == rel.Owner {
+		return false
+	}
+	statement, err := parseStored(rel.View.Query)
+	query := statement.GetSelectStmt()
+	return err != nil || query.GetWhereClause() != nil || query.GetHavingClause() != nil || len(query.GetFromClause()) != 1 || query.FromClause[0].GetRangeVar() == nil
 }
 
 // bucketedTime returns the time argument of the call of time_bucket in a column of a stored query, with its type; or nil.

@@ -245,7 +245,7 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 	if err != nil {
 		return nil, err
 	}
-	ref := &logical.SubqueryRef{Query: query, Alias: rel.Name, View: rel, Barrier: set(rel, "security_barrier")}
+	ref := &logical.SubqueryRef{Query: query, Alias: rel.Name, View: rel, Barrier: set(rel, "security_barrier") || b.hidesRows(rel)}
 	var aliases []string
 	if n.Alias != nil {
 		ref.Alias, aliases, ref.Aliased = n.Alias.Aliasname, Names(n.Alias.Colnames), true

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/catalog/token"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
@@ -47,6 +48,9 @@ func aggregateOf(s ext.Session, c catalog.Snapshot, view *desc.Relation) (*aggre
 			return err
 		}
 		a, reason := analyze(s, c, q)
+		if a != nil && countReads(c, view, a.source.OID, map[types.OID]int{}) > 1 {
+			a, reason = nil, "It reads its source again in a subquery, through a view or by the name of a chunk."
+		}
 		if a == nil {
 			return pgerr.Unsupported("refreshing \"%s\" bucket by bucket", view.Name).WithDetail("%s", reason)
 		}
@@ -110,6 +114,25 @@ func analyze(s ext.Session, c catalog.Snapshot, q *logical.Query) (_ *aggregate,
 	return a, ""
 }
 
+// countReads returns 0, 1 or 2 for how often the query of a view names a source or its chunks, including through plain views.
+func countReads(c catalog.Snapshot, view *desc.Relation, source types.OID, known map[types.OID]int) (n int) {
+	if count, found := known[view.OID]; found {
+		return count
+	}
+	known[view.OID] = 0 // views can form a cycle
+	for t := range token.All(view.View.Query) {
+		switch r := c.Relation(t.Number); {
+		case t.Kind != token.Relation || r == nil:
+		case partition.Descends(c, r, source):
+			n++
+		case r.Kind == desc.ViewKind:
+			n += countReads(c, r, source, known)
+		}
+	}
+	known[view.OID] = min(n, 2)
+	return min(n, 2)
+}
+
 // timeColumn returns the number of the column by which a hypertable or an aggregate is divided, or 0.
 func timeColumn(c catalog.Snapshot, r *desc.Relation) int16 {
 	if !partition.Automatic(r) {
@@ -165,8 +188,14 @@ func aggregatesOver(s ext.Session, c catalog.Snapshot, r *desc.Relation) (list [
 }
 
 // start returns the first time of the bucket of a key. Near the ends of the type, it and end widen the bucket to be open.
+// They treat buckets that interleave at a change of the clock as one.
 func (a *aggregate) start(key int64) int64 {
 	start, err := a.grid.bucket(min(key, a.grid.greatest))
+	for err == nil && (start > key && a.grid.zone != nil || !a.grid.separates(start)) {
+		before := start - 1
+		start, err = a.grid.bucket(before)
+		start = min(start, before)
+	}
 	if err != nil || key <= a.grid.least || start <= a.grid.least {
 		return math.MinInt64
 	}
@@ -177,6 +206,9 @@ func (a *aggregate) start(key int64) int64 {
 func (a *aggregate) end(key int64) int64 {
 	next, err := a.grid.bucket(min(max(key, a.grid.least), a.grid.greatest))
 	if err == nil {
+		next, err = a.grid.after(next)
+	}
+	for err == nil && next != math.MaxInt64 && (next <= key || !a.grid.separates(next)) {
 		next, err = a.grid.after(next)
 	}
 	if err != nil || next > a.grid.greatest || next == math.MaxInt64 {
@@ -239,7 +271,8 @@ func (a *aggregate) forgetDropped(s ext.Session, c catalog.Snapshot, times parti
 }
 
 // watermark is the kernel of watermark(view, newest stored bucket, type of the result). A real-time query computes the buckets from
-// there on. While an aggregate follows every commit, its newest bucket is still being filled, and is computed too.
+// there on. While an aggregate follows every commit, its newest bucket is still being filled, and is computed too. The same holds
+// over a real-time source, whose own watermark may lie within that bucket.
 func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 	s, err := ext.SessionOf(call.Env)
 	if err != nil {
@@ -261,8 +294,10 @@ func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Ve
 	case !args[1].Null(i):
 		key = partition.Integer(args[1], i)
 		last := a.end(key)
-		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
+		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() && !a.source.RealTime() || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
 			key = last + 1
+		} else if !a.grid.separates(key) {
+			key = a.start(key)
 		}
 	case a.grid.t == types.Date:
 		key = math.MinInt32

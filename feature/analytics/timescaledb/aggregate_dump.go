@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -54,9 +55,69 @@ func divertBuckets(env *function.Env, f *function.Firing) ([]*vector.Vector, err
 		return nil, invalid("\"%s\" is not the table of dumped buckets", f.Table)
 	}
 	row := ext.RowOf(env.Format, f.New, 0)
-	// An aggregate may not exist yet, so the role is checked when its rows are used.
+	if admitted, err := admitBuckets(s, row.Text(0), row[1] != nil); !admitted || err != nil {
+		return nil, err
+	}
 	_, err = s.System("INSERT INTO _timescaledb_config.restored_buckets (view, state, buckets, restorer) VALUES ($1, $2, $3, $4::oid)", row[0], row[1], row[2], s.User().OID)
 	return nil, err
+}
+
+// maxAwaitedViews is how many aggregates that do not exist yet a role may be restoring.
+const maxAwaitedViews = 100
+
+// admitBuckets checks that the current role may restore an aggregate, and reports whether that awaits rows. A dump creates some views
+// after the data, so for a missing one it is enough that the role could create it; populate checks the role again.
+// The first row of an aggregate removes those of the role's earlier attempt, and all that have waited for a week.
+func admitBuckets(s ext.Session, name string, first bool) (bool, error) {
+	c, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	parts, err := s.System("SELECT p[1], p[2] FROM parse_ident($1) p WHERE cardinality(p) = 2", name)
+	if err != nil {
+		return false, err
+	} else if parts == nil {
+		return false, invalid("\"%s\" is not the qualified name of a continuous aggregate", name)
+	}
+	schema, exists := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: parts[0].Text(0)}).(*desc.Schema)
+	role := s.User().OID
+	var view *desc.Relation
+	if exists {
+		view = c.RelationNamed(schema.OID, parts[0].Text(1))
+	}
+	switch {
+	case !exists: // it was left out of the dump
+		return false, nil
+	case view == nil:
+		err = privilege.Schema(schema).Allows(c, role, desc.Create)
+	default:
+		err = privilege.MayMaintain(c, role, view)
+	}
+	if err != nil {
+		return false, err
+	} else if view != nil && !(view.Windowed() && view.View.Empty) {
+		if first {
+			warn(s, pgerr.Newf(pgerr.Warning, "the dumped buckets of %s are not restored, because it is not an unpopulated windowed aggregate", name))
+		}
+		return false, nil
+	}
+	if first {
+		if _, err := s.System("DELETE FROM _timescaledb_config.restored_buckets WHERE view = $1 AND restorer = $2::oid OR added < now() - interval '7 days'", name, role); err != nil {
+			return false, err
+		}
+	}
+	if !first { // populate ignores rows without a state
+		state, err := s.System("SELECT 1 FROM _timescaledb_config.restored_buckets WHERE view = $1 AND restorer = $2::oid LIMIT 1", name, role)
+		return state != nil, err
+	} else if view != nil {
+		return true, nil
+	}
+	awaited, err := s.System(`SELECT count(*) FROM _timescaledb_config.restored_buckets WHERE restorer = $1::oid AND state IS NOT NULL
+		AND NOT EXISTS (SELECT FROM pg_matviews WHERE format('%I.%I', schemaname, matviewname) = view)`, role)
+	if err == nil && awaited[0].Int(0) >= maxAwaitedViews {
+		err = pgerr.Newf(pgerr.ProgramLimitExceeded, "cannot restore the buckets of more than %d continuous aggregates that do not exist yet", maxAwaitedViews)
+	}
+	return err == nil, err
 }
 
 // populate makes a windowed aggregate readable. It is empty unless a restore has brought its rows, which populate reports.

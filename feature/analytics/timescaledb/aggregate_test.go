@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"datapunk/server/nodetest"
+
+	_ "datapunk/feature/security/anon"
 )
 
 const (
@@ -190,7 +192,7 @@ func TestAggregateRunsAsOwner(t *testing.T) {
 
 	// Another role cannot supply the rows of a restore.
 	c.Run("GRANT SELECT ON sale TO alice; REFRESH MATERIALIZED VIEW daily WITH NO DATA")
-	n.As("bob").Run(`INSERT INTO _timescaledb_config.dumped_buckets VALUES ('public.daily', '{}', NULL), ('public.daily', NULL, '{"(2020-01-01,666)"}')`)
+	n.As("bob").Fails(`INSERT INTO _timescaledb_config.dumped_buckets VALUES ('public.daily', '{}', NULL), ('public.daily', NULL, '{"(2020-01-01,666)"}')`, "must be owner")
 	c.Want("REFRESH MATERIALIZED VIEW daily;"+sums, "2 4 8")
 }
 
@@ -205,4 +207,107 @@ func TestRefreshInOldSnapshot(t *testing.T) {
 	other.Run("INSERT INTO sale VALUES ('2024-01-01', 10);" + refreshAll + "; INSERT INTO sale VALUES ('2024-01-01', 10)")
 	c.Fails(refreshAll, "40001")
 	c.Want("ROLLBACK;"+refreshAll+";"+sums, "31 2 4 8 5")
+}
+
+func TestRestoredBucketsAreBounded(t *testing.T) {
+	n, c := start(t)
+	alice := n.As("alice")
+	const insert, count = "INSERT INTO _timescaledb_config.dumped_buckets ", "SELECT count(*) FROM _timescaledb_config.restored_buckets"
+	const attempt = insert + `VALUES ('public.daily', '{}', NULL), ('public.daily', NULL, '{"(2020-01-01,666)"}');`
+	n.As("bob").Fails(attempt, "permission denied for schema public")
+	alice.Fails(insert+"SELECT 'public.v' || g, '{}' FROM generate_series(0, 100) g", "more than 100")
+	alice.Run(attempt + attempt + insert + "VALUES ('public.stateless', NULL, '{}')")
+	c.Want(count, "2")
+
+	// Another role's aggregate of that name does not take the rows.
+	c.Run(sales + daily + " WITH NO DATA; REFRESH MATERIALIZED VIEW daily WITH NO DATA")
+	c.Want("REFRESH MATERIALIZED VIEW daily;"+sums, "1 2 4 8")
+	wantNotice(t, c, attempt, "not restored")
+	c.Want(count, "0")
+	c.Want("REFRESH MATERIALIZED VIEW daily WITH NO DATA;"+attempt+"DROP MATERIALIZED VIEW daily;"+count, "0")
+	alice.Run(attempt)
+	c.Want("UPDATE _timescaledb_config.restored_buckets SET added = now() - interval '8 days';"+insert+"VALUES ('public.other', '{}');"+count, "1")
+}
+
+// Where the clock changes within a bucket, the times of two buckets can interleave.
+func TestBucketsAcrossClockChanges(t *testing.T) {
+	_, c := start(t)
+	c.Run(`CREATE TABLE m (ts timestamptz NOT NULL, v int) WITH (tsdb.hypertable);
+		INSERT INTO m SELECT d + g * interval '10 min', 1 FROM unnest('{2024-03-30 23:00Z,2024-10-26 23:00Z}'::timestamptz[]) d, generate_series(0, 24) g`)
+	for _, arguments := range []string{"'45 min', ts, 'Europe/Berlin'", "'1 hour', ts, 'Europe/Berlin'", "'1 day', ts, 'Europe/Berlin', origin => '2000-01-01 02:30+01'",
+		`'45 min', ts, 'Europe/Berlin', "offset" => '10 min'`} {
+		query := "SELECT time_bucket(" + arguments + ") b, sum(v) FROM m GROUP BY 1"
+		differences := "SELECT count(*) FROM ((TABLE a EXCEPT ALL " + query + ") UNION ALL (" + query + " EXCEPT ALL TABLE a)) d"
+		c.Run("CREATE MATERIALIZED VIEW a WITH (tsdb.continuous, tsdb.materialized_only = false) AS " + query + " WITH NO DATA")
+		c.Run("SELECT add_continuous_aggregate_policy('a', NULL, NULL, '1 day', initial_start => now() + '1 day')")
+		times := []string{"2024-03-31 00:40Z", "2024-03-31 01:10Z", "2024-03-31 01:40Z", "2024-10-27 00:20Z", "2024-10-27 01:00Z", "2024-10-27 01:10Z", "2024-10-27 01:40Z"}
+		for _, ts := range times {
+			c.Want("CALL refresh_continuous_aggregate('a', NULL, timestamptz '"+ts+"');"+differences, "0")
+		}
+		for _, ts := range times {
+			c.Want("UPDATE m SET v = v + 1 WHERE ts = '"+ts+"'; CALL refresh_continuous_aggregate('a', NULL, NULL);"+differences, "0")
+		}
+		c.Run("DROP MATERIALIZED VIEW a")
+	}
+}
+
+// A change in one bucket then changes others.
+func TestSourceReadTwice(t *testing.T) {
+	_, c := start(t)
+	c.Run(sales + "CREATE VIEW top AS SELECT max(amount) FROM sale")
+	for _, rest := range []string{", top WHERE amount = max", " s WHERE NOT EXISTS (SELECT FROM sale o WHERE o.amount / 2 = s.amount)"} {
+		c.Run("CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('1 day', ts) AS day, sum(amount) FROM sale" + rest + " GROUP BY 1 WITH NO DATA")
+		c.Want(refreshAll+";"+sums, "8")
+		c.Run("INSERT INTO sale VALUES ('2024-02-01', 16)")
+		c.Want(refreshAll+";"+sums, "16")
+		c.Run("DROP MATERIALIZED VIEW daily; DELETE FROM sale WHERE amount = 16")
+	}
+}
+
+func TestOtherRolesPolicyIsIgnored(t *testing.T) {
+	n, c := start(t)
+	c.Run(sales + daily + " WITH NO DATA;" + refreshAll)
+	n.As("bob").Run(`INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, scheduled, initial_start, relation)
+		VALUES ('x', '1 day', '_timescaledb_functions', 'policy_refresh_continuous_aggregate', false, now(), 'daily')`)
+	c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")
+	c.Await(sums, "11 2 4 8")
+}
+
+func TestRealTimeHidesRows(t *testing.T) {
+	n, c := start(t)
+	bob := n.As("bob")
+	c.Run(sales + `CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous, tsdb.materialized_only = false) AS
+		SELECT time_bucket('1 day', ts) AS day, amount, sum(amount) FROM sale GROUP BY 1, 2 HAVING sum(amount) <> 4 WITH NO DATA;
+		GRANT SELECT ON daily TO bob;` + idlePolicy + "; CALL refresh_continuous_aggregate('daily', NULL, '2024-01-02')")
+	bob.Want("SELECT sum(sum) FROM daily WHERE 1 / (amount - 4) < 9", "11")
+	if plan := bob.Run("EXPLAIN (VERBOSE) TABLE daily"); strings.Contains(plan, "@") {
+		t.Errorf("the plan has stored names:\n%s", plan)
+	}
+
+	// A masked role reads the stored buckets alone, also through a view and in a statement that it has prepared before.
+	c.Run("CREATE VIEW v AS TABLE daily; GRANT SELECT ON v TO bob")
+	bob.Want("PREPARE p AS SELECT count(*), (SELECT count(*) FROM v) FROM daily; EXECUTE p", "3|3")
+	c.Run("CREATE EXTENSION anon; SECURITY LABEL FOR anon ON COLUMN sale.amount IS 'MASKED WITH VALUE 0'; SECURITY LABEL FOR anon ON ROLE bob IS 'MASKED'")
+	bob.Want("EXECUTE p", "1|1")
+	bob.Want("SELECT sum FROM daily", "NULL")
+}
+
+func TestIntegerNowFollowsFunction(t *testing.T) {
+	_, c := start(t)
+	const cutoff = "SELECT _timescaledb_functions.cutoff('m', '10')"
+	c.Run(`CREATE TABLE m (t int NOT NULL); SELECT create_hypertable('m', by_range('t', 10)); CREATE SCHEMA s;
+		CREATE FUNCTION present() RETURNS int STABLE RETURN 100; CREATE FUNCTION present(int) RETURNS int RETURN 0; SELECT set_integer_now_func('m', 'present()'::regprocedure::regproc)`)
+	for _, sql := range []string{"DROP FUNCTION present(int)", `ALTER FUNCTION present RENAME TO "Now"`, `ALTER FUNCTION "Now" SET SCHEMA s`, "ALTER SCHEMA s RENAME TO z"} {
+		c.Want(sql+";"+cutoff, "90")
+	}
+	wantNotice(t, c, `DROP FUNCTION z."Now"`, "has lost")
+	c.Fails(`CREATE FUNCTION z."Now"() RETURNS int STABLE RETURN 0;`+cutoff, "not set")
+}
+
+func TestRealTimeOverRealTime(t *testing.T) {
+	_, c := start(t)
+	const realTime = " WITH (tsdb.continuous, tsdb.materialized_only = false)"
+	c.Run(sales + "CREATE MATERIALIZED VIEW daily" + realTime + dailyQuery + " WITH NO DATA; CALL refresh_continuous_aggregate('daily', NULL, '2024-01-03')")
+	c.Run("CREATE MATERIALIZED VIEW weekly" + realTime + " AS SELECT time_bucket('7 days', day), sum(sum) FROM daily GROUP BY 1 WITH NO DATA")
+	c.Want("CALL refresh_continuous_aggregate('weekly', NULL, NULL); SELECT sum FROM weekly", "15")
 }

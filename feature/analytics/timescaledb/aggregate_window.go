@@ -2,10 +2,12 @@ package timescaledb
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/catalog/privilege"
 	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/ext/engine"
@@ -72,9 +74,14 @@ func logOf(s ext.Session, c catalog.Snapshot, view *desc.Relation) invalidation.
 	return invalidation.Log{Context: s.Context(), Txn: s.Store(), Relation: catalog.InvalidationLog(c, view.OID)}
 }
 
+// hasRefreshPolicy ignores the jobs of roles that cannot refresh the aggregate, since any role can add a row to the table of jobs.
 func hasRefreshPolicy(s ext.Session, view *desc.Relation) (bool, error) {
-	rows, err := s.System("SELECT 1 FROM _timescaledb_config.bgw_job WHERE relation = $1::oid::regclass AND proc_name = 'policy_refresh_continuous_aggregate'", view.OID)
-	return rows != nil, err
+	rows, err := s.System("SELECT owner::oid FROM _timescaledb_config.bgw_job WHERE relation = $1::oid::regclass AND proc_name = 'policy_refresh_continuous_aggregate'", view.OID)
+	if err != nil {
+		return false, err
+	}
+	c, err := s.Catalog()
+	return err == nil && slices.ContainsFunc(rows, func(job ext.Row) bool { return privilege.MayMaintain(c, types.OID(job.Int(0)), view) == nil }), err
 }
 
 func (r *refresher) drain() error {

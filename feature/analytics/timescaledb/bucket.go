@@ -206,6 +206,36 @@ func (g *grid) after(start int64) (int64, error) {
 	return math.MaxInt64, nil
 }
 
+// separates reports whether all earlier times have an earlier bucket than a time, and no other time has. That can fail for the start
+// of a bucket near a change of the clock. Buckets ascend on either side of the change, so it is enough to test the ends of both sides.
+func (g *grid) separates(start int64) bool {
+	const reach = day + 3600e6 // more than any change
+	if g.zone == nil || start < g.least+2*reach || start > g.greatest-2*reach {
+		return true
+	}
+	east := func(n int64) int64 {
+		local, _ := g.local(n - g.offset.Micros)
+		return local - n
+	}
+	before, after := start-reach, start+reach
+	if east(before) == east(after) {
+		return true
+	}
+	for first := east(before); before+1 < after; {
+		if middle := before + (after-before)/2; east(middle) == first {
+			before = middle
+		} else {
+			after = middle
+		}
+	}
+	for _, n := range []int64{start - 1, start, before, after} {
+		if bucket, err := g.bucket(n); err == nil && (bucket < start) != (n < start) {
+			return false
+		}
+	}
+	return true
+}
+
 // plainBuckets computes leading rows of a batch of 64-bit values, and returns the others. It divides only where the bucket changes.
 func (g *grid) plainBuckets(values, out []int64, sel []int32) []int32 {
 	var start int64

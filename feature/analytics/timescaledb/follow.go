@@ -1,12 +1,16 @@
 package timescaledb
 
 import (
+	"slices"
+
+	"datapunk/catalog"
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/types/format"
 	"datapunk/types/safesql"
 )
 
@@ -59,6 +63,58 @@ func followTables(s ext.Session, c *ext.DDLCommand) error {
 			if err := run(s, safesql.Format("ALTER TABLE %s %s", ext.RelationName(c.After, chunk), action).String()); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// routineName returns the name of a function without arguments as set_integer_now_func stores it, or "".
+func routineName(c catalog.Snapshot, o desc.Object) string {
+	f, ok := o.(*desc.Function)
+	if !ok || f == nil || slices.ContainsFunc(f.Args, func(a desc.Argument) bool { return a.Mode != 'o' }) || c.Schema(f.Schema) == nil {
+		return ""
+	}
+	return format.QuoteIdent(c.Schema(f.Schema).Name) + "." + format.QuoteIdent(f.Name)
+}
+
+// followIntegerNow keeps the parameter of set_integer_now_func with its function. It is removed with the function, or else another
+// role could take the name and be called as the owner of the hypertable.
+func followIntegerNow(s ext.Session, c *ext.DDLCommand) error {
+	if c.Tag == "RESET BRANCH" { // it brings back the parameters too
+		return nil
+	}
+	renamed := map[string]string{}
+	for _, id := range c.Changed {
+		routines := []desc.ID{id}
+		if id.Class == desc.ClassSchema && c.Before.Schema(id.OID) != nil {
+			routines = c.Before.Dependents(id)
+		}
+		for _, routine := range routines {
+			if routine.Class != desc.ClassProc {
+				continue
+			}
+			before, after := routineName(c.Before, c.Before.Get(routine.Class, routine.OID)), routineName(c.After, c.After.Get(routine.Class, routine.OID))
+			if before != "" && before != after {
+				renamed[before] = after
+			}
+		}
+	}
+	if len(renamed) == 0 {
+		return nil
+	}
+	for o := range c.After.All(desc.ClassRelation) {
+		table := o.(*desc.Relation)
+		name, found := renamed[partition.Parameter(table.Options, partition.IntegerNowParameter)]
+		if !found {
+			continue
+		} else if name == "" {
+			warn(s, pgerr.Newf(pgerr.Warning, "hypertable \"%s\" has lost its integer_now function", table.Name).WithHint("Call set_integer_now_func again."))
+		}
+		x, err := engine.SessionOf(s).DDL()
+		if err != nil {
+			return err
+		} else if err := x.UpdateParameter(table.OID, partition.IntegerNowParameter, func(string) string { return name }); err != nil {
+			return err
 		}
 	}
 	return nil

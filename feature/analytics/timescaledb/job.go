@@ -194,6 +194,9 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
 	if err := followAggregates(s, c); err != nil {
 		return err
 	}
+	if err := followIntegerNow(s, c); err != nil {
+		return err
+	}
 	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
 		return nil
 	}

@@ -16,6 +16,9 @@ func TestMigration(t *testing.T) {
 	c.Run(sales + daily + " WITH NO DATA; SELECT drop_chunks('sale', date '2024-01-02'), compress_chunk('sale_p20240102');" + idlePolicy)
 	job := c.Run("SELECT add_compression_policy('sale', interval '1 day', initial_start => now() + '1 day')")
 	c.Fails("ALTER TABLE sale SET (timescaledb.segmentby = 'amount')", "0A000")
+	c.Run(`CREATE FUNCTION squeeze(c regclass) RETURNS regclass RETURN compress_chunk(c);
+		CREATE VIEW retain AS SELECT add_retention_policy('sale', interval '100 years');
+		REVOKE EXECUTE ON FUNCTION compress_chunk FROM PUBLIC; GRANT EXECUTE ON FUNCTION compress_chunk TO alice`)
 	c.Run("ALTER SYSTEM SET timezone = 'Asia/Tokyo'") // the migration checks the aggregate in UTC, and has no client to tell
 	n.RestartAfter(func() { e.Migrations = migrations })
 
@@ -27,4 +30,11 @@ func TestMigration(t *testing.T) {
 	c.Want("CALL run_job("+job+"); SELECT sum(compressed_rows) FROM show_chunks('sale') c, datapunk.compression(c)", "4")
 	c.Run("CREATE MATERIALIZED VIEW later WITH (tsdb.continuous)" + dailyQuery + " WITH NO DATA")
 	c.Want("SELECT view, mode FROM datapunk.incremental_views ORDER BY view::text", "daily|deferred", "later|windowed")
+	const mayCompress = "SELECT has_function_privilege(r, 'compress_chunk'::regproc::oid, 'EXECUTE') FROM unnest('{alice,bob}'::name[]) r"
+	c.Want(mayCompress, "t", "f")
+	c.Run("INSERT INTO sale VALUES ('2024-02-01', 1); TABLE retain; SELECT squeeze('sale_p20240201')")
+	c.Want("SELECT compressed_rows FROM datapunk.compression('sale_p20240201')", "1")
+	t.Run("restored", func(t *testing.T) {
+		restore(t, n, "postgres").Want("SELECT squeeze('sale_p20240201')", "sale_p20240201")
+	})
 }

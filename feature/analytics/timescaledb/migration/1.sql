@@ -10,6 +10,17 @@ BEGIN
   IF NOT FOUND THEN RAISE 'table "%" is not a hypertable', relation USING ERRCODE = 'TS001'; END IF;
 END $$;
 
+-- These get other signatures. Users' views and routines may depend on the old ones, which therefore only leave the search path.
+ALTER FUNCTION @extschema@.add_dimension(regclass, _timescaledb_functions.dimension_info, bool) SET SCHEMA _timescaledb_functions;
+ALTER FUNCTION @extschema@.add_dimension(regclass, name, int, anyelement, regproc, bool) SET SCHEMA _timescaledb_functions;
+ALTER FUNCTION @extschema@.compress_chunk(regclass, bool) SET SCHEMA _timescaledb_functions;
+ALTER PROCEDURE @extschema@.convert_to_columnstore(regclass, bool) SET SCHEMA _timescaledb_functions;
+ALTER FUNCTION @extschema@.add_retention_policy(regclass, interval, bool, interval, timestamptz, text) SET SCHEMA _timescaledb_functions;
+ALTER FUNCTION @extschema@.add_compression_policy(regclass, interval, bool, interval, timestamptz, text) SET SCHEMA _timescaledb_functions;
+ALTER PROCEDURE @extschema@.add_columnstore_policy(regclass, interval, bool, interval, timestamptz, text) SET SCHEMA _timescaledb_functions;
+ALTER FUNCTION @extschema@.add_continuous_aggregate_policy(regclass, anycompatible, anycompatible, interval, bool, timestamptz, text) SET SCHEMA _timescaledb_functions;
+ALTER FUNCTION _timescaledb_functions.policy_compression(int, jsonb) RENAME TO compress_old_chunks;
+
 -- Dimensions
 
 ALTER TYPE _timescaledb_functions.dimension_info ADD ATTRIBUTE partitions int;
@@ -23,8 +34,6 @@ CREATE OR REPLACE FUNCTION @extschema@.by_hash(column_name name, number_partitio
 RETURNS _timescaledb_functions.dimension_info LANGUAGE sql AS $$
   SELECT _timescaledb_functions.refuse($3 IS NOT NULL, 'partition_func');
   SELECT $1, NULL::text, coalesce($2, 0) $$;
-
-DROP FUNCTION @extschema@.add_dimension(regclass, _timescaledb_functions.dimension_info, bool), @extschema@.add_dimension(regclass, name, int, anyelement, regproc, bool);
 
 CREATE FUNCTION @extschema@.add_dimension(hypertable regclass, dimension _timescaledb_functions.dimension_info, if_not_exists bool = false)
 RETURNS TABLE (dimension_id int, created bool) LANGUAGE plpgsql AS $$
@@ -126,7 +135,7 @@ CREATE FUNCTION _timescaledb_functions.run_refresh_policy(oid, text, text) RETUR
 -- See aggregate_dump.go.
 CREATE TABLE _timescaledb_config.dumped_buckets (view text CONSTRAINT stored_by_trigger CHECK (false), state text, buckets text);
 CREATE TABLE _timescaledb_config.restored_buckets (view text COLLATE "C", id bigint GENERATED ALWAYS AS IDENTITY, state text, buckets text, restorer oid NOT NULL,
-  PRIMARY KEY (view, id));
+  added timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (view, id));
 CREATE FUNCTION _timescaledb_functions.divert_buckets() RETURNS trigger AS 'MODULE_PATHNAME', 'ts_divert_buckets' LANGUAGE C;
 CREATE TRIGGER restore BEFORE INSERT ON _timescaledb_config.dumped_buckets FOR EACH ROW EXECUTE FUNCTION _timescaledb_functions.divert_buckets();
 ALTER TABLE _timescaledb_config.dumped_buckets ENABLE ALWAYS TRIGGER restore;
@@ -159,8 +168,8 @@ CREATE FUNCTION _timescaledb_functions.layout_columns(oid)
 RETURNS TABLE (attname name, segmentby_column_index smallint, orderby_column_index smallint, orderby_asc bool, orderby_nullsfirst bool)
   AS 'MODULE_PATHNAME', 'ts_layout_columns' LANGUAGE C STABLE STRICT;
 
-DROP FUNCTION @extschema@.compress_chunk(regclass, bool);
-DROP PROCEDURE @extschema@.convert_to_columnstore(regclass, bool);
+CREATE OR REPLACE FUNCTION _timescaledb_functions.set_columnar(chunk regclass, wanted bool, lenient bool) RETURNS regclass
+LANGUAGE sql STRICT AS $$ SELECT _timescaledb_functions.set_compressed($1, $2, CASE WHEN $3 THEN 'notice' ELSE 'error' END, false) $$;
 CREATE FUNCTION @extschema@.compress_chunk(uncompressed_chunk regclass, if_not_compressed bool = true, recompress bool = false) RETURNS regclass
 LANGUAGE sql AS $$ SELECT _timescaledb_functions.set_compressed($1, true, CASE WHEN $2 THEN 'notice' ELSE 'error' END, $3) $$;
 CREATE OR REPLACE FUNCTION @extschema@.decompress_chunk(uncompressed_chunk regclass, if_compressed bool = true) RETURNS regclass
@@ -218,7 +227,6 @@ CREATE OR REPLACE FUNCTION _timescaledb_functions.policy_retention(job_id int, c
   SELECT count(*) FROM _timescaledb_functions.job($1) j, @extschema@.drop_chunks(j.relation, _timescaledb_functions.cutoff(j.relation, $2->>'drop_after')) $$;
 
 -- In the background it commits after each chunk, since readers wait for a compressed chunk until then.
-DROP FUNCTION _timescaledb_functions.policy_compression(int, jsonb), _timescaledb_functions.set_columnar(regclass, bool, bool);
 CREATE PROCEDURE _timescaledb_functions.policy_compression(job_id int, config jsonb) LANGUAGE plpgsql AS $$
 DECLARE
   target regclass := (_timescaledb_functions.job(job_id)).relation;
@@ -273,11 +281,6 @@ END $$;
 CREATE FUNCTION _timescaledb_functions.age(age anycompatible) RETURNS jsonb LANGUAGE sql STABLE AS $$
   SELECT CASE WHEN $1::text ~ '^-?\d+$' AND pg_typeof($1) <> 'interval'::regtype THEN to_jsonb($1::text::bigint) ELSE to_jsonb($1::text::interval) END $$;
 
-DROP FUNCTION @extschema@.add_retention_policy(regclass, interval, bool, interval, timestamptz, text),
-  @extschema@.add_compression_policy(regclass, interval, bool, interval, timestamptz, text),
-  @extschema@.add_continuous_aggregate_policy(regclass, anycompatible, anycompatible, interval, bool, timestamptz, text);
-DROP PROCEDURE @extschema@.add_columnstore_policy(regclass, interval, bool, interval, timestamptz, text);
-
 CREATE FUNCTION @extschema@.add_retention_policy(relation regclass, drop_after anycompatible = NULL::text, if_not_exists bool = false, schedule_interval interval = NULL,
   initial_start timestamptz = NULL, timezone text = NULL, drop_created_before interval = NULL) RETURNS int LANGUAGE sql AS $$
   SELECT _timescaledb_functions.refuse($7 IS NOT NULL, 'drop_created_before');
@@ -297,6 +300,26 @@ CREATE FUNCTION @extschema@.add_continuous_aggregate_policy(continuous_aggregate
     _timescaledb_functions.refuse($10 <> 0, 'max_batches_per_execution'), _timescaledb_functions.refuse($11 IS NOT NULL, 'refresh_newest_first');
   SELECT _timescaledb_functions.add_policy('refresh_continuous_aggregate', $1,
     jsonb_build_object('start_offset', _timescaledb_functions.age($2), 'end_offset', _timescaledb_functions.age($3)), $5, $4, $6, $7) $$;
+
+-- The new signatures take over the privileges of the old ones. They are not members of the extension until this script ends.
+DO $$
+DECLARE
+  r record;
+  g record;
+BEGIN
+  FOR r IN SELECT successor.oid::regprocedure AS routine, moved.proacl FROM pg_extension e, pg_proc moved, pg_proc successor
+    WHERE extname = 'timescaledb' AND moved.pronamespace = '_timescaledb_functions'::regnamespace AND moved.proacl IS NOT NULL
+      AND successor.pronamespace = extnamespace AND successor.proname = moved.proname
+      AND (moved.proname <> 'add_dimension' OR successor.proargtypes = moved.proargtypes)
+      AND successor.oid > '_timescaledb_functions.check_hypertable(regclass)'::regprocedure::oid AND successor.proowner = quote_ident(CURRENT_USER)::regrole::oid
+  LOOP
+    EXECUTE format('REVOKE ALL ON ROUTINE %s FROM PUBLIC', r.routine);
+    FOR g IN SELECT * FROM aclexplode(r.proacl) LOOP
+      EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %s%s', r.routine, CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE g.grantee::regrole::text END,
+        CASE WHEN g.is_grantable THEN ' WITH GRANT OPTION' END);
+    END LOOP;
+  END LOOP;
+END $$;
 
 -- These say that they are missing.
 
