@@ -1,8 +1,8 @@
 package utility
 
 import (
-	"cmp"
 	"bytes"
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
