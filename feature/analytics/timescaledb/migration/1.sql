@@ -307,7 +307,8 @@ DECLARE
   r record;
   g record;
 BEGIN
-  FOR r IN SELECT successor.oid::regprocedure AS routine, moved.proacl FROM pg_extension e, pg_proc moved, pg_proc successor
+  FOR r IN SELECT successor.oid::regprocedure AS routine, moved.oid::regprocedure AS old, moved.proacl, moved.proowner
+    FROM pg_extension e, pg_proc moved, pg_proc successor
     WHERE extname = 'timescaledb' AND moved.pronamespace = '_timescaledb_functions'::regnamespace AND moved.proacl IS NOT NULL
       AND successor.pronamespace = extnamespace AND successor.proname = moved.proname
       AND (moved.proname <> 'add_dimension' OR successor.proargtypes = moved.proargtypes)
@@ -317,6 +318,10 @@ BEGIN
     FOR g IN SELECT * FROM aclexplode(r.proacl) LOOP
       EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %s%s', r.routine, CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE g.grantee::regrole::text END,
         CASE WHEN g.is_grantable THEN ' WITH GRANT OPTION' END);
+      -- An internal routine keeps only the grants that dependent objects need.
+      IF g.grantee NOT IN (0, r.proowner) AND has_function_privilege('public', r.old::oid, 'EXECUTE') THEN
+        EXECUTE format('REVOKE ALL ON ROUTINE %s FROM %s CASCADE', r.old, g.grantee::regrole);
+      END IF;
     END LOOP;
   END LOOP;
 END $$;
