@@ -16,7 +16,7 @@ import (
 type apart struct {
 	shares  []*share
 	turns   []turn // still to be given
-	divided []turn // those that twins give
+	divided []turn // returned by the per-worker operator clones
 	sel     []int32
 }
 

@@ -29,8 +29,8 @@ type axis struct {
 	step  uint64 // between neighbouring numbers, such as the length of a time bucket
 	scale int    // of numerics
 	size  int    // places; of numbers, NULL has the last one
-	// twin is one more than an earlier key with the same codes, such as another column of a joined table; or 0. The axis has one place.
-	twin int
+	// sameAs is the 1-based index of an earlier key with the same dictionary codes, or 0. An axis that repeats a key has size 1.
+	sameAs int
 }
 
 const (
@@ -93,8 +93,8 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 		of, codes := v.Codes()
 		ok := false
 		switch {
-		case a.twin > 0:
-			ok = sameCodes(v, keys[a.twin-1], sel)
+		case a.sameAs > 0:
+			ok = sameCodes(v, keys[a.sameAs-1], sel)
 		case a.of != nil:
 			if ok = of == a.of; ok {
 				alongCodes(codes, sel, d.at, before)
@@ -211,9 +211,9 @@ func (d *direct) lay(keys []*vector.Vector, sel []int32, most int) bool {
 			if wide && d.axes != nil {
 				old = &d.axes[k]
 			}
-			if twin := slices.IndexFunc(keys[:k], func(other *vector.Vector) bool { return sameCodes(v, other, sel) }); twin >= 0 {
+			if earlier := slices.IndexFunc(keys[:k], func(other *vector.Vector) bool { return sameCodes(v, other, sel) }); earlier >= 0 {
 				of, _ := v.Codes()
-				axes[k] = axis{of: of, size: 1, twin: twin + 1}
+				axes[k] = axis{of: of, size: 1, sameAs: earlier + 1}
 				continue
 			}
 			if axes[k] = axisOf(v, sel, old); axes[k].size > most/places {

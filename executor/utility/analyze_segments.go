@@ -36,7 +36,7 @@ func AnalyzeSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Tab
 	return s.statistics(t, computed, objects, target)
 }
 
-// chooseKeys is take for keys. It closes the scan.
+// chooseKeys returns the sorted keys of a reservoir sample (Algorithm R). It closes the scan.
 func (s *sample) chooseKeys(ctx context.Context, scan *column.Scan, most int, random *rand.Rand, report func()) (keys [][]byte, err error) {
 	defer scan.Close()
 	for scan.WithKeys = true; ; report() {

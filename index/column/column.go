@@ -1,5 +1,6 @@
 // Package column keeps tables column by column, so that a query over many rows reads the columns that it asks for and
-// nothing else.
+// nothing else. The segments of an ordinary table are a copy of its rows. Those of a compressed table and its btree indexes
+// are primary data (decision 073).
 //
 // A segment has up to 65,536 rows, in the order of their keys. Each of its columns is one value of kv, in whichever of
 // these forms is the shortest; numbers in them are packed (packed.go):

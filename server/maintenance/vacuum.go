@@ -255,7 +255,8 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 	}
 	why, mode := "lock not available", kv.ShareUpdateExclusive
 	if t.full && rel.Compressed() {
-		if mode = kv.ExclusiveMode; t.skip { // otherwise the rewrite would wait for readers at its end
+		mode = kv.ExclusiveMode
+		if t.skip { // SKIP_LOCKED must not wait for readers when the rewrite upgrades its lock
 			mode = kv.AccessExclusive
 		}
 	}
