@@ -123,7 +123,7 @@ func (h *Hash) Open() error {
 		if keys, err = h.right.keys(b, all); err != nil {
 			return nil, nil, nil, nil, err
 		}
-		if !h.lonely() {
+		if !h.lonely() && !h.node.NullsEqual {
 			all = withoutNulls(keys, all, &sel)
 		}
 		return b, b.Cols[:h.right.width], keys, all, nil
@@ -268,9 +268,12 @@ func (h *Hash) read() error {
 		return err
 	}
 	h.batch, h.sel, h.at, h.chain, h.hit = b, sel, 0, -2, false
-	h.first, _ = h.build.table.Lookup(h.keys, b.N, sel, h.first)
+	var hashes []uint64
+	h.first, hashes = h.build.table.Lookup(h.keys, b.N, sel, h.first)
 	h.unique = h.build.table.Distinct()
-	h.unmatchNulls()
+	if !h.node.NullsEqual || hashes == nil { // a perfect hash has no null key
+		h.unmatchNulls()
+	}
 	return nil
 }
 

@@ -110,7 +110,7 @@ func (h *Hash) spill(first func() (*vector.Batch, []*vector.Vector, []*vector.Ve
 		if err != nil {
 			return err
 		}
-		if !outer {
+		if !outer && !h.node.NullsEqual {
 			all = withoutNulls(keys, all, &sel)
 		}
 		if err := left.Add(h.left.row(b.Cols, keys), h.build.table.Hash(keys, b.N, all), all); err != nil {

@@ -702,6 +702,9 @@ func (m *maker) join(n *Node, x *plan.Join) {
 	kind := [...]string{logical.Inner: "", logical.Left: " Left", logical.Right: " Right", logical.Full: " Full", logical.Semi: " Semi", logical.Anti: " Anti",
 		logical.RightSemi: " Right Semi", logical.RightAnti: " Right Anti"}[x.Kind]
 	keys := func() string {
+		if x.NullsEqual {
+			return "((" + strings.Join(m.texts(x.LeftKeys), ", ") + ") IS NOT DISTINCT FROM (" + strings.Join(m.texts(x.RightKeys), ", ") + "))"
+		}
 		var list []expr.Expr
 		for i := range x.LeftKeys {
 			call := *x.Equals[i]

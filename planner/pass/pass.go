@@ -21,11 +21,12 @@ type Pass struct {
 	run      func(*Context)
 }
 
-// List has the passes in order. The first four add or replace nodes; the others annotate them.
+// List has the passes in order. The first five add or replace nodes; the others annotate them.
 var List = []Pass{
 	{Name: "common-subplans", run: (*Context).commonSubplans},
 	{Name: "subplan-memoization", run: (*Context).memoizeSubplans},
 	{Name: "loop-invariants", run: (*Context).loopInvariants},
+	{Name: "window-join", run: (*Context).windowJoins},
 	{Name: "jsonb-paths", run: (*Context).pushPaths},
 	{Name: "group-limit", run: (*Context).groupLimits},
 	{Name: "top-n", run: (*Context).topN},
@@ -82,7 +83,7 @@ type Context struct {
 	TIDs        bool    // the ctid of a table with a primary key is read
 
 	// The enable_* settings, negated.
-	NoSeqScan, NoIndexOnlyScan, NoHashJoin, NoMaterial, NoGatherMerge, NoParallelAppend, NoParallelHash bool
+	NoSeqScan, NoIndexOnlyScan, NoHashJoin, NoHashAgg, NoMaterial, NoGatherMerge, NoParallelAppend, NoParallelHash bool
 
 	part     readOnlyPart
 	analyzed bool

@@ -36,6 +36,7 @@ func TestPasses(t *testing.T) {
 		"subplan-memoization": {"SELECT (SELECT max(s + u.b) FROM " + grouped + " g) FROM u", has(func(*plan.Memo) bool { return true })},
 		"loop-invariants": {"WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT b FROM r JOIN t ON a = n) TABLE r",
 			has(func(n *plan.Join) bool { return n.Kept })},
+		"window-join":        {"SELECT max(s) FROM (SELECT sum(b) OVER (PARTITION BY a) s FROM t) w", has(func(n *plan.Join) bool { return n.NullsEqual })},
 		"group-limit":        {"SELECT DISTINCT ON (a) * FROM t ORDER BY a, b", has(func(n *plan.Sort) bool { return n.Firsts != nil })},
 		"jsonb-paths":        {"SELECT j->'a'->>'b' FROM v", has(func(n *plan.Scan) bool { return len(n.Paths) == 1 && len(n.Out) == 1 })},
 		"top-n":              {"SELECT * FROM t ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Best != nil })},

@@ -15,7 +15,7 @@ func (x *Context) reproducibleSums() {
 	}
 	for _, tree := range x.Plan.Trees() {
 		plan.Walk(tree, func(n plan.Node) {
-			if a, ok := n.(*plan.Aggregate); ok {
+			if a, ok := n.(*plan.Aggregate); ok && !a.InputOrder {
 				a.Reproducible = x.scannedRows(a.Input) >= function.ReproducibleRows
 			}
 		})

@@ -514,6 +514,8 @@ type (
 		Together int
 		// Reproducible makes float aggregates without ORDER BY use exact sums.
 		Reproducible bool
+		// InputOrder rules that out: floats are added in the order of the input, as a window adds them.
+		InputOrder bool
 	}
 
 	// Window computes window functions of one window over a sorted input.
@@ -538,6 +540,8 @@ type (
 		// Kept tells that a hash join runs several times, and that its right side gives the same rows each time.
 		Kept   bool
 		Equals []*expr.Call
+		// NullsEqual makes a hash join compare its keys as GROUP BY does. Equals then have arguments but no function.
+		NullsEqual bool
 		// Desc are the keys by which a merge join's inputs descend; where nulls come does
 		// not matter to it.
 		Desc []bool

@@ -24,7 +24,7 @@ func (s *Search) runPasses() {
 	}
 	x := pass.Context{Planner: services{s}, Plan: s.plan, Catalog: s.catalog, Cost: s.cost, Hints: o.Hints, Columnar: o.Columnar,
 		MaxCost: s.maxCost, Rounds: o.Rounds, Columns: len(s.needed), AllRows: o.Fraction == 0, Modifies: s.changing, Partitioned: s.divided, TIDs: s.tids,
-		NoSeqScan: o.NoSeqScan, NoIndexOnlyScan: o.NoIndexOnlyScan, NoHashJoin: o.NoHashJoin, NoMaterial: o.NoMaterial,
+		NoSeqScan: o.NoSeqScan, NoIndexOnlyScan: o.NoIndexOnlyScan, NoHashJoin: o.NoHashJoin, NoHashAgg: o.NoHashAgg, NoMaterial: o.NoMaterial,
 		NoGatherMerge: o.NoGatherMerge, NoParallelAppend: o.NoParallelAppend, NoParallelHash: o.NoParallelHash}
 	x.Run(o.Disabled)
 }
