@@ -15,7 +15,7 @@ var _ op.Divisible = (*Table)(nil)
 
 // Divide is op.Divisible's. Only the rows of a table in their own order are read in parts.
 func (s *Table) Divide(ask op.Ask) (*op.Parts, error) {
-	if s.index != nil || s.points || s.held != nil || !s.env.View.Shared(s.env.Still) {
+	if s.index != nil || s.points || s.held != nil || len(s.ahead) > 0 || !s.env.View.Shared(s.env.Still) {
 		return nil, nil
 	}
 	s.resume()
