@@ -44,7 +44,7 @@ func (a Decimal) Add(b Decimal) (Decimal, error) {
 	if a.big == nil && b.big == nil {
 		if x, y, ok := align128(a, b); ok {
 			if r, ok := x.add(y); ok && r.hi != math.MinInt64 {
-				return Decimal{hi: r.hi, lo: r.lo, scale: max(a.scale, b.scale)}, nil
+				return Decimal{hi: r.hi, lo: r.lo, header: header{scale: max(a.scale, b.scale)}}, nil
 			}
 		}
 	}
@@ -65,7 +65,7 @@ func (d Decimal) Neg() Decimal {
 	case d.kind == kindNaN:
 		return d
 	case d.big != nil:
-		return Decimal{big: new(big.Int).Neg(d.big), scale: d.scale}
+		return Decimal{big: new(big.Int).Neg(d.big), header: header{scale: d.scale}}
 	}
 	r, _ := int128{}.sub(d.i128())
 	return from128(r, int(d.scale))
@@ -126,8 +126,8 @@ var bigOne = big.NewInt(1)
 // divScale is PostgreSQL's choice of the result scale of a quotient: at least
 // 16 significant digits, counted in groups of four.
 func divScale(a, b Decimal) int {
-	w1, f1, _ := a.topDigits(1)
-	w2, f2, _ := b.topDigits(1)
+	w1, f1 := a.firstGroup()
+	w2, f2 := b.firstGroup()
 	qw := w1 - w2
 	if f1 <= f2 {
 		qw--
@@ -259,7 +259,7 @@ func (a Decimal) Lcm(b Decimal) (Decimal, error) {
 	}
 	x, y, s := alignBig(a, b)
 	if x.Sign() == 0 || y.Sign() == 0 {
-		return Decimal{scale: uint16(s)}, nil
+		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
 	g := new(big.Int).GCD(nil, nil, new(big.Int).Abs(x), new(big.Int).Abs(y))
 	z := new(big.Int).Quo(x, g)

@@ -41,11 +41,15 @@ const (
 	kindNegInf
 )
 
-// Decimal is one numeric value, immutable, 32 bytes.
+// Decimal is one numeric value, immutable, 32 bytes. The compiler keeps a struct in registers only if it has at most four fields.
 type Decimal struct {
-	big   *big.Int
-	hi    int64
-	lo    uint64
+	big *big.Int
+	hi  int64
+	lo  uint64
+	header
+}
+
+type header struct {
 	scale uint16
 	kind  uint8
 }
@@ -54,9 +58,9 @@ type Decimal struct {
 var (
 	Zero   = Decimal{}
 	One    = FromInt64(1)
-	NaN    = Decimal{kind: kindNaN}
-	PosInf = Decimal{kind: kindPosInf}
-	NegInf = Decimal{kind: kindNegInf}
+	NaN    = Decimal{header: header{kind: kindNaN}}
+	PosInf = Decimal{header: header{kind: kindPosInf}}
+	NegInf = Decimal{header: header{kind: kindNegInf}}
 )
 
 func overflow() *pgerr.Error {
@@ -72,7 +76,7 @@ func FromInt64(v int64) Decimal { return Decimal{hi: v >> 63, lo: uint64(v)} }
 
 // FromScaled returns v / 10^scale, displayed with scale digits; 0 <= scale <= 16383.
 func FromScaled(v int64, scale int) Decimal {
-	return Decimal{hi: v >> 63, lo: uint64(v), scale: uint16(scale)}
+	return Decimal{hi: v >> 63, lo: uint64(v), header: header{scale: uint16(scale)}}
 }
 
 // Scaled returns d as value / 10^scale; ok is false if the value does not fit.
@@ -86,7 +90,7 @@ func FromBig(z *big.Int, scale int) (Decimal, error) {
 }
 
 func from128(v int128, scale int) Decimal {
-	return Decimal{hi: v.hi, lo: v.lo, scale: uint16(scale)}
+	return Decimal{hi: v.hi, lo: v.lo, header: header{scale: uint16(scale)}}
 }
 
 // fromOwned takes z over without a check of the limits.
@@ -94,7 +98,7 @@ func fromOwned(z *big.Int, scale int) Decimal {
 	if v, ok := int128FromBig(z); ok {
 		return from128(v, scale)
 	}
-	return Decimal{big: z, scale: uint16(scale)}
+	return Decimal{big: z, header: header{scale: uint16(scale)}}
 }
 
 // makeBig takes z over, with the check of the limits.
@@ -193,6 +197,30 @@ func (d Decimal) topExponent() int { return d.numDigits() - 1 - int(d.scale) }
 
 func floorDiv4(v int) int { return v >> 2 }
 
+// firstGroup is topDigits(1), which each division needs, without formatting digits.
+func (d Decimal) firstGroup() (weight int, value uint64) {
+	if d.big != nil {
+		weight, value, _ = d.topDigits(1)
+		return weight, value
+	}
+	hi, lo := d.i128().abs()
+	digits := digitsU64(lo)
+	if hi != 0 {
+		digits = d.numDigits()
+	} else if lo == 0 {
+		return 0, 0
+	}
+	exponent := digits - 1 - int(d.scale)
+	drop := digits - exponent&3 - 1
+	if drop <= 0 {
+		return floorDiv4(exponent), lo * pow10u[-drop]
+	}
+	for ; drop > 0; drop -= len(pow10u) - 1 {
+		hi, lo, _ = divModMag(hi, lo, pow10u[min(drop, len(pow10u)-1)])
+	}
+	return floorDiv4(exponent), lo
+}
+
 // topDigits returns PostgreSQL's weight and the first base-10000 digits as one
 // integer of up to n groups, with the number of groups that the normalised
 // value has (at most n). A zero gives 0, 0, 0.
@@ -204,16 +232,6 @@ func (d Decimal) topDigits(n int) (weight int, value uint64, groups int) {
 	e := nd - 1 - int(d.scale)
 	weight = floorDiv4(e)
 	want := e - 4*weight + 1 + 4*(n-1) // decimal digits to take
-	if n == 1 && d.big == nil {        // each division asks for this
-		hi, lo := d.i128().abs()
-		if nd <= want {
-			return weight, lo * pow10u[want-nd], 1
-		}
-		for drop := nd - want; drop > 0; drop -= len(pow10u) - 1 {
-			hi, lo, _ = divModMag(hi, lo, pow10u[min(drop, len(pow10u)-1)])
-		}
-		return weight, lo, 1
-	}
 	var text [48]byte
 	var digits []byte
 	if d.big != nil {

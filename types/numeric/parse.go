@@ -91,7 +91,7 @@ func Parse(s string) (Decimal, error) {
 		return Decimal{}, overflow()
 	}
 	if nd == 0 {
-		return Decimal{scale: uint16(dscale)}, nil
+		return Decimal{header: header{scale: uint16(dscale)}}, nil
 	}
 	if !nonSmall {
 		v, _ := fromMag(neg, 0, small)

@@ -199,7 +199,7 @@ func (d Decimal) Exp() (Decimal, error) {
 		if x > 0 {
 			return Decimal{}, overflow()
 		}
-		return Decimal{scale: uint16(s)}, nil
+		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
 	prec := bitsFor(s + 12)
 	if x > 0 {
@@ -331,7 +331,7 @@ func Power(base, exp Decimal) (Decimal, error) {
 		}
 	}
 	if sb == 0 {
-		return Decimal{scale: minSigDigits}, nil
+		return Decimal{header: header{scale: minSigDigits}}, nil
 	}
 	neg := sb < 0 && exp.isOdd()
 	base = base.Abs()
@@ -344,7 +344,7 @@ func Power(base, exp Decimal) (Decimal, error) {
 		if v > 0 {
 			return Decimal{}, overflow()
 		}
-		return Decimal{scale: maxDisplayScale}, nil
+		return Decimal{header: header{scale: maxDisplayScale}}, nil
 	}
 	s := minSigDigits - int(v*log10e)
 	s = min(max(s, int(base.scale), int(exp.scale), 0), maxDisplayScale)
@@ -352,7 +352,7 @@ func Power(base, exp Decimal) (Decimal, error) {
 		if v > 0 {
 			return Decimal{}, overflow()
 		}
-		return Decimal{scale: uint16(s)}, nil
+		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
 	prec = bitsFor(s+24) + int(math.Max(v, 0)*1.4427)
 	lp := prec + exp.coef().BitLen()
@@ -403,14 +403,14 @@ func powerInt(base Decimal, n, s int) (Decimal, error) {
 		}
 	}
 	if base.IsZero() {
-		return Decimal{scale: uint16(s)}, nil
+		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
 	f := base.powerWeight(n)
 	if f > 3*32767*4 || f > maxIntDigits+1 {
 		return Decimal{}, overflow()
 	}
 	if f+1 < -float64(s) || f+1 < -maxDisplayScale {
-		return Decimal{scale: uint16(s)}, nil
+		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
 	e := n
 	if e < 0 {

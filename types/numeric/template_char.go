@@ -198,7 +198,7 @@ func (d Decimal) science(t *template) string {
 	if e >= 0 {
 		p = fromOwned(pow10(e), 0)
 	} else {
-		p = Decimal{lo: 1, scale: uint16(-e)}
+		p = Decimal{lo: 1, header: header{scale: uint16(-e)}}
 	}
 	q, _ := quoTo(d, p, t.post, true)
 	s := fmt.Sprintf("%se%+03d", q, e)

@@ -125,7 +125,7 @@ func DecodeBinary(b []byte) (Decimal, error) {
 		return NegInf, nil
 	}
 	if n == 0 {
-		return Decimal{scale: uint16(scale)}, nil
+		return Decimal{header: header{scale: uint16(scale)}}, nil
 	}
 	z, _ := new(big.Int).SetString(string(text), 10)
 	have := 4 * (n - 1 - weight) // scale of z
