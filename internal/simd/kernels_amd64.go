@@ -12,6 +12,12 @@ func selectRange32(dst *byte, src *byte, table *byte, n int, low uint64, span ui
 func testRange32(dst *byte, src *byte, table *byte, n int, low uint64, span uint64, flip uint64)
 
 //go:noescape
+func greater32(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+
+//go:noescape
+func equal32(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+
+//go:noescape
 func unpack64(dst *byte, src *byte, layout *byte, n int, width int, mask uint64, base uint64)
 
 //go:noescape
@@ -19,6 +25,12 @@ func selectRange64(dst *byte, src *byte, table *byte, n int, low uint64, span ui
 
 //go:noescape
 func testRange64(dst *byte, src *byte, table *byte, n int, low uint64, span uint64, flip uint64)
+
+//go:noescape
+func greater64(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+
+//go:noescape
+func equal64(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
 
 //go:noescape
 func selectTrue(dst *byte, src *byte, table *byte, n int) int
@@ -46,3 +58,9 @@ func combineHashes(dst *byte, src *byte, n int)
 
 //go:noescape
 func addThree(a *byte, b *byte, c *byte, x *byte, y *byte, z *byte, groups *byte, n int, size int, stride int) int
+
+//go:noescape
+func findPair(x *byte, y *byte, n int, first uint64, last uint64) int
+
+//go:noescape
+func prefetchRows(array *byte, rows *byte, n int, stride int)

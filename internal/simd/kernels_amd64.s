@@ -106,6 +106,58 @@ loop:
 	VZEROUPPER
 	RET
 
+// func greater32(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+// Requires: AVX, AVX2
+TEXT ·greater32(SB), NOSPLIT, $0-48
+	MOVQ dst+0(FP), AX
+	MOVQ x+8(FP), CX
+	MOVQ y+16(FP), DX
+	MOVQ table+24(FP), BX
+	MOVQ flip+40(FP), SI
+	MOVQ n+32(FP), DI
+
+loop:
+	MOVQ      SI, R8
+	VMOVDQU   (CX), Y0
+	VPCMPGTD  (DX), Y0, Y0
+	VMOVMSKPS Y0, R9
+	XORQ      R9, R8
+	MOVQ      (BX)(R8*8), R8
+	MOVQ      R8, (AX)
+	ADDQ      $0x20, CX
+	ADDQ      $0x20, DX
+	ADDQ      $0x08, AX
+	DECQ      DI
+	JNZ       loop
+	VZEROUPPER
+	RET
+
+// func equal32(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+// Requires: AVX, AVX2
+TEXT ·equal32(SB), NOSPLIT, $0-48
+	MOVQ dst+0(FP), AX
+	MOVQ x+8(FP), CX
+	MOVQ y+16(FP), DX
+	MOVQ table+24(FP), BX
+	MOVQ flip+40(FP), SI
+	MOVQ n+32(FP), DI
+
+loop:
+	MOVQ      SI, R8
+	VMOVDQU   (CX), Y0
+	VPCMPEQD  (DX), Y0, Y0
+	VMOVMSKPS Y0, R9
+	XORQ      R9, R8
+	MOVQ      (BX)(R8*8), R8
+	MOVQ      R8, (AX)
+	ADDQ      $0x20, CX
+	ADDQ      $0x20, DX
+	ADDQ      $0x08, AX
+	DECQ      DI
+	JNZ       loop
+	VZEROUPPER
+	RET
+
 // func unpack64(dst *byte, src *byte, layout *byte, n int, width int, mask uint64, base uint64)
 // Requires: AVX, AVX2, MMX+
 TEXT ·unpack64(SB), NOSPLIT, $0-56
@@ -227,6 +279,68 @@ loop:
 	MOVQ      DI, (AX)
 	ADDQ      $0x08, AX
 	DECQ      SI
+	JNZ       loop
+	VZEROUPPER
+	RET
+
+// func greater64(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+// Requires: AVX, AVX2
+TEXT ·greater64(SB), NOSPLIT, $0-48
+	MOVQ dst+0(FP), AX
+	MOVQ x+8(FP), CX
+	MOVQ y+16(FP), DX
+	MOVQ table+24(FP), BX
+	MOVQ flip+40(FP), SI
+	MOVQ n+32(FP), DI
+
+loop:
+	MOVQ      SI, R8
+	VMOVDQU   (CX), Y0
+	VPCMPGTQ  (DX), Y0, Y0
+	VMOVMSKPD Y0, R9
+	XORQ      R9, R8
+	VMOVDQU   32(CX), Y0
+	VPCMPGTQ  32(DX), Y0, Y0
+	VMOVMSKPD Y0, R9
+	SHLQ      $0x04, R9
+	XORQ      R9, R8
+	MOVQ      (BX)(R8*8), R8
+	MOVQ      R8, (AX)
+	ADDQ      $0x40, CX
+	ADDQ      $0x40, DX
+	ADDQ      $0x08, AX
+	DECQ      DI
+	JNZ       loop
+	VZEROUPPER
+	RET
+
+// func equal64(dst *byte, x *byte, y *byte, table *byte, n int, flip uint64)
+// Requires: AVX, AVX2
+TEXT ·equal64(SB), NOSPLIT, $0-48
+	MOVQ dst+0(FP), AX
+	MOVQ x+8(FP), CX
+	MOVQ y+16(FP), DX
+	MOVQ table+24(FP), BX
+	MOVQ flip+40(FP), SI
+	MOVQ n+32(FP), DI
+
+loop:
+	MOVQ      SI, R8
+	VMOVDQU   (CX), Y0
+	VPCMPEQQ  (DX), Y0, Y0
+	VMOVMSKPD Y0, R9
+	XORQ      R9, R8
+	VMOVDQU   32(CX), Y0
+	VPCMPEQQ  32(DX), Y0, Y0
+	VMOVMSKPD Y0, R9
+	SHLQ      $0x04, R9
+	XORQ      R9, R8
+	MOVQ      (BX)(R8*8), R8
+	MOVQ      R8, (AX)
+	ADDQ      $0x40, CX
+	ADDQ      $0x40, DX
+	ADDQ      $0x08, AX
+	DECQ      DI
 	JNZ       loop
 	VZEROUPPER
 	RET
@@ -732,4 +846,54 @@ loop:
 done:
 	MOVQ R11, ret+80(FP)
 	VZEROUPPER
+	RET
+
+// func findPair(x *byte, y *byte, n int, first uint64, last uint64) int
+// Requires: AVX, AVX2, MMX+
+TEXT ·findPair(SB), NOSPLIT, $0-48
+	MOVQ         x+0(FP), AX
+	MOVQ         y+8(FP), CX
+	MOVQ         first+24(FP), DX
+	VMOVQ        DX, X0
+	VPBROADCASTB X0, Y0
+	MOVQ         last+32(FP), DX
+	VMOVQ        DX, X1
+	VPBROADCASTB X1, Y1
+	XORQ         DX, DX
+	MOVQ         n+16(FP), SI
+
+loop:
+	PREFETCHT0 1024(AX)(DX*1)
+	VPCMPEQB   (AX)(DX*1), Y0, Y2
+	VPCMPEQB   (CX)(DX*1), Y1, Y3
+	VPAND      Y2, Y3, Y2
+	VPMOVMSKB  Y2, BX
+	BSFQ       BX, BX
+	JNZ        found
+	ADDQ       $0x20, DX
+	DECQ       SI
+	JNZ        loop
+	XORQ       BX, BX
+
+found:
+	ADDQ BX, DX
+	MOVQ DX, ret+40(FP)
+	VZEROUPPER
+	RET
+
+// func prefetchRows(array *byte, rows *byte, n int, stride int)
+// Requires: MMX+
+TEXT ·prefetchRows(SB), NOSPLIT, $0-32
+	MOVQ array+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ stride+24(FP), DX
+	MOVQ n+16(FP), BX
+
+loop:
+	MOVLQSX    (CX), SI
+	ADDQ       $0x04, CX
+	IMULQ      DX, SI
+	PREFETCHT0 (AX)(SI*1)
+	DECQ       BX
+	JNZ        loop
 	RET

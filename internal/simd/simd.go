@@ -10,3 +10,6 @@ package simd
 type Integer interface {
 	~uint8 | ~int16 | ~int32 | ~int64 | ~uint64
 }
+
+// CacheLine is the number of bytes that a processor loads at once.
+const CacheLine = 64

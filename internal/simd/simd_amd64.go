@@ -24,6 +24,7 @@ var (
 	layouts64 [65]layout
 	// By a mask of eight bits: the positions of those that are set, and each bit as a byte.
 	positions, booleans [256][8]byte
+	lines               [256]int32 // 0, 1, 2 …
 )
 
 func init() {
@@ -33,6 +34,7 @@ func init() {
 		}
 	}
 	for mask := range positions {
+		lines[mask] = int32(mask)
 		set := positions[mask][:0]
 		for bit := range byte(8) {
 			if mask>>bit&1 == 1 {
@@ -194,4 +196,52 @@ func ExactAddThree[S any](a, b, c []S, groups []int32, x, y, z []float64) (done 
 	}
 	return addThree(address(a), address(b), address(c), address(x), address(y[:n]), address(z[:n]), address(groups[:n]),
 		n, min(len(a), len(b), len(c)), int(unsafe.Sizeof(a[0])))
+}
+
+// Compare writes whether x[i] > y[i], or with equal whether x[i] == y[i], or the negation.
+func Compare[T Integer](dst []bool, x, y []T, equal, negate bool) (done int) {
+	var flip uint64
+	if negate {
+		flip = 0xff
+	}
+	size, n := unsafe.Sizeof(T(0)), len(x)/8
+	if !Enabled || size < 4 || n == 0 {
+		return 0
+	}
+	kernel := greater64
+	switch {
+	case equal && size == 4:
+		kernel = equal32
+	case equal:
+		kernel = equal64
+	case size == 4:
+		kernel = greater32
+	}
+	kernel(address(dst[:8*n]), address(x), address(y[:8*n]), address(booleans[:]), n, flip)
+	return 8 * n
+}
+
+// SkipUnlike returns how many of the first positions of a text cannot start a needle, judging by its first and last byte.
+func SkipUnlike(text []byte, needle string) (done int) {
+	last := len(needle) - 1
+	n := (len(text) - last) / 32
+	if !Enabled || n <= 0 || last < 0 {
+		return 0
+	}
+	return findPair(address(text), address(text[last:]), n, uint64(needle[0]), uint64(needle[last]))
+}
+
+// Prefetch asks the processor to load some elements of an array that exceeds its cache. Rows outside the array are harmless.
+func Prefetch[T any](array []T, rows []int32) {
+	const cachedBytes = 256 << 10
+	if size := int(unsafe.Sizeof(array[0])); len(array)*size > cachedBytes && len(rows) > 1 {
+		prefetchRows(address(array), address(rows), len(rows), size)
+	}
+}
+
+// PrefetchBytes asks the processor to load some memory, up to 16 kB.
+func PrefetchBytes(b []byte) {
+	if n := min(len(b)/CacheLine, len(lines)); n > 0 {
+		prefetchRows(address(b), address(lines[:]), n, CacheLine)
+	}
 }

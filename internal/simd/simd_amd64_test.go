@@ -17,6 +17,8 @@ func TestKernels(t *testing.T) {
 		checkUnpack[int64](t, r, widest64)
 		checkRange[int32](t, r)
 		checkRange[int64](t, r)
+		checkCompare[int32](t, r)
+		checkCompare[int64](t, r)
 		checkMembers(t, r)
 		checkRamp(t, r)
 	}
@@ -42,14 +44,11 @@ func checkUnpack[T Integer](t *testing.T, r *rand.Rand, widest int) {
 }
 
 func checkRange[T Integer](t *testing.T, r *rand.Rand) {
-	edge := func() int64 {
-		return []int64{0, math.MinInt32, math.MaxInt32, math.MaxInt64}[r.IntN(4)] + r.Int64N(5) - 2
-	}
-	src, low, high, negate := make([]T, r.IntN(70)), edge(), edge(), r.IntN(2) == 0
+	src, low, high, negate := make([]T, r.IntN(70)), edge(r), edge(r), r.IntN(2) == 0
 	inside, tested, got := make([]bool, len(src)), make([]bool, len(src)), make([]int32, len(src))
 	var want []int32
 	for i := range src {
-		src[i] = T(edge())
+		src[i] = T(edge(r))
 		if inside[i] = low <= int64(src[i]) && int64(src[i]) <= high; inside[i] && i < len(src)&^7 {
 			want = append(want, int32(i))
 		}
@@ -88,4 +87,25 @@ func checkRamp(t *testing.T, r *rand.Rand) {
 			t.Fatalf("AddRamp(%d, %d) = %v", first, slope, got)
 		}
 	}
+}
+
+func checkCompare[T Integer](t *testing.T, r *rand.Rand) {
+	n, equal, negate := r.IntN(70), r.IntN(2) == 0, r.IntN(2) == 0
+	x, y, got := make([]T, n), make([]T, n), make([]bool, n)
+	for i := range n {
+		x[i], y[i] = T(edge(r)), T(edge(r))
+	}
+	if done := Compare(got, x, y, equal, negate); done != n&^7 {
+		t.Fatalf("Compare handled %d of %d values", done, n)
+	}
+	for i := range n &^ 7 {
+		if want := equal && x[i] == y[i] || !equal && x[i] > y[i]; got[i] != (want != negate) {
+			t.Fatalf("Compare(%d, %d, %v, %v) = %v", x[i], y[i], equal, negate, got[i])
+		}
+	}
+}
+
+// edge returns a number near a limit of a type.
+func edge(r *rand.Rand) int64 {
+	return []int64{0, math.MinInt32, math.MaxInt32, math.MaxInt64}[r.IntN(4)] + r.Int64N(5) - 2
 }

@@ -19,3 +19,7 @@ func SelectMembers[T Integer](dst []int32, src []T, set []uint64, low int64, siz
 }
 func Hash[T int32 | int64](dst []uint64, src []T, combine bool) (done int)           { return 0 }
 func ExactAddThree[S any](a, b, c []S, groups []int32, x, y, z []float64) (done int) { return 0 }
+func Compare[T Integer](dst []bool, x, y []T, equal, negate bool) (done int)         { return 0 }
+func SkipUnlike(text []byte, needle string) (done int)                               { return 0 }
+func Prefetch[T any](array []T, rows []int32)                                        {}
+func PrefetchBytes(b []byte)                                                         {}

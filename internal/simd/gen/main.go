@@ -13,17 +13,17 @@ import (
 
 // lanes has the instructions for integers of one size.
 type lanes struct {
-	bits                                int
-	broadcast, add, sub, greater, shift func(...Op)
-	signs                               func(Op, Op)
+	bits                                       int
+	broadcast, add, sub, greater, equal, shift func(...Op)
+	signs                                      func(Op, Op)
 }
 
 // vectors is the number of registers that eight values fill.
 func (l lanes) vectors() int { return l.bits / 32 }
 
 var (
-	narrow = lanes{32, VPBROADCASTD, VPADDD, VPSUBD, VPCMPGTD, VPSRLVD, VMOVMSKPS}
-	wide   = lanes{64, VPBROADCASTQ, VPADDQ, VPSUBQ, VPCMPGTQ, VPSRLVQ, VMOVMSKPD}
+	narrow = lanes{32, VPBROADCASTD, VPADDD, VPSUBD, VPCMPGTD, VPCMPEQD, VPSRLVD, VMOVMSKPS}
+	wide   = lanes{64, VPBROADCASTQ, VPADDQ, VPSUBQ, VPCMPGTQ, VPCMPEQQ, VPSRLVQ, VMOVMSKPD}
 )
 
 func main() {
@@ -31,6 +31,8 @@ func main() {
 		l.unpack()
 		l.selectRange()
 		l.testRange()
+		l.compare("greater", l.greater)
+		l.compare("equal", l.equal)
 	}
 	selectTrue()
 	selectMembers()
@@ -39,6 +41,8 @@ func main() {
 	twoProduct()
 	hashes()
 	addThree()
+	findPair()
+	prefetchRows()
 	Generate()
 }
 
@@ -164,6 +168,70 @@ func (l lanes) testRange() {
 		ADDQ(U8(8), dst.Base)
 	})
 	finish()
+}
+
+// compare writes the results of a comparison of x with y as bytes, inverted by the bits of flip.
+func (l lanes) compare(name string, test func(...Op)) {
+	function(fmt.Sprint(name, l.bits), "func(dst, x, y, table *byte, n int, flip uint64)")
+	dst, x, y, table, flip := pointer("dst"), pointer("x"), pointer("y"), pointer("table"), Load(Param("flip"), GP64())
+	loop(func() {
+		all := GP64()
+		MOVQ(flip, all)
+		for k := range l.vectors() {
+			v, bits := YMM(), GP64()
+			VMOVDQU(x.Offset(32*k), v)
+			test(y.Offset(32*k), v, v)
+			l.signs(v, bits.As32())
+			if k > 0 {
+				SHLQ(U8(4), bits)
+			}
+			XORQ(bits, all)
+		}
+		MOVQ(table.Idx(all, 8), all)
+		MOVQ(all, dst)
+		ADDQ(U8(l.bits), x.Base)
+		ADDQ(U8(l.bits), y.Base)
+		ADDQ(U8(8), dst.Base)
+	})
+	finish()
+}
+
+// findPair returns the first of 32*n positions at which x has the byte first and y the byte last, or 32*n.
+func findPair() {
+	function("findPair", "func(x, y *byte, n int, first, last uint64) int")
+	bytes := lanes{broadcast: VPBROADCASTB}
+	x, y, first, last, at, bits := pointer("x"), pointer("y"), bytes.splat("first"), bytes.splat("last"), GP64(), GP64()
+	XORQ(at, at)
+	loop(func() {
+		a, b := YMM(), YMM()
+		PREFETCHT0(x.Idx(at, 1).Offset(1024))
+		VPCMPEQB(x.Idx(at, 1), first, a)
+		VPCMPEQB(y.Idx(at, 1), last, b)
+		VPAND(a, b, a)
+		VPMOVMSKB(a, bits.As32())
+		BSFQ(bits, bits)
+		JNZ(LabelRef("found"))
+		ADDQ(U8(32), at)
+	})
+	XORQ(bits, bits)
+	Label("found")
+	ADDQ(bits, at)
+	Store(at, ReturnIndex(0))
+	finish()
+}
+
+// prefetchRows requests n single elements of an array.
+func prefetchRows() {
+	function("prefetchRows", "func(array, rows *byte, n, stride int)")
+	array, rows, stride := pointer("array"), pointer("rows"), Load(Param("stride"), GP64())
+	loop(func() {
+		at := GP64()
+		MOVLQSX(rows, at)
+		ADDQ(U8(4), rows.Base)
+		IMULQ(stride, at)
+		PREFETCHT0(array.Idx(at, 1))
+	})
+	RET()
 }
 
 func selectTrue() {
