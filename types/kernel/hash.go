@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"encoding/binary"
+	"math"
 	"math/bits"
 
 	"datapunk/types/vector"
@@ -32,6 +33,9 @@ func hashViews(v *vector.Vector, sel []int32, hashes []uint64, first bool) {
 		if view := &views[int(i)&mask]; view.Inline() {
 			a, b := view.Words()
 			h = fold(fold(a^salt0, b^salt1), salt2)
+		} else if s := v.Bytes(int(i)); len(s) == 16 { // a uuid: hashString without a call
+			const start = 16*nullHash&math.MaxUint64 ^ salt1
+			h = fold(fold(binary.LittleEndian.Uint64(s)^salt0, binary.LittleEndian.Uint64(s[8:])^start)+start, salt2)
 		} else {
 			h = hashString(v.String(int(i)))
 		}

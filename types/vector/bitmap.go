@@ -99,3 +99,14 @@ func (b Bitmap) clearRange(at, n int) {
 		b[at>>6] &^= (1<<n - 1) << (at & 63)
 	}
 }
+
+// copyRange sets the bits from at on that src has from one row up to another.
+func (b *Bitmap) copyRange(at int, src Bitmap, from, to int) {
+	for w := from >> 6; w < min(len(src), (to+63)>>6); w++ {
+		for word := src[w]; word != 0; word &= word - 1 {
+			if row := w<<6 + bits.TrailingZeros64(word); row >= from && row < to {
+				b.Set(at + row - from)
+			}
+		}
+	}
+}

@@ -88,6 +88,23 @@ func choose[T any](v, src *Vector, sel, at []int32) {
 	}
 }
 
+// fewCodes is the size of a dictionary up to which Gather copies each of its values only once.
+const fewCodes = 64
+
+func (v *Vector) gatherCoded(to []View, src *Vector, codes, rows []int32) {
+	var copied [fewCodes]View
+	from := Of[View](src)
+	for k, r := range rows {
+		view := &from[r]
+		if !view.Inline() {
+			if view = &copied[codes[r]]; view.Len == 0 {
+				v.heap.put(view, src.heap.bytes(&from[r]))
+			}
+		}
+		to[k] = *view
+	}
+}
+
 // beside is how many bytes of a view lie in a heap.
 func (v *View) beside() int {
 	if v.Len <= inline {

@@ -402,6 +402,10 @@ func (v *Vector) Gather(at int, src *Vector, rows []int32) {
 		gather[datetime.TimeTZ](v, at, src, rows, mask)
 	case types.Bytes:
 		views, from := Of[View](v), Of[View](src)
+		if d, codes := src.Codes(); d != nil && d.Len <= fewCodes && len(rows) > d.Len && len(src.Nulls) == 0 && !anyBelowZero(rows) {
+			v.gatherCoded(views[at:], src, codes, rows)
+			return
+		}
 		for k, r := range rows {
 			if r < 0 || len(src.Nulls) > 0 && src.Nulls.Get(int(r)&mask) {
 				views[at+k] = View{}
