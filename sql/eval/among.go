@@ -5,6 +5,7 @@ import (
 
 	"datapunk/types"
 	"datapunk/types/array"
+	"datapunk/types/collate"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
 )
@@ -19,11 +20,45 @@ type among struct {
 	hash  []uint64
 	nulls bool
 	equal kernel.Compare
-	under types.OID // the collation by which values are equal
+	under types.OID   // the collation by which values are equal
+	words [][2]uint64 // the views of few short texts, or nil
+}
+
+// maxScanned is the number of items up to which comparing with all of them is faster than hashing.
+const maxScanned = 12
+
+// inlineWords returns the views of some texts, if they are few and short, and equal only if their bytes are.
+func inlineWords(items *array.Array, collation types.OID) (words [][2]uint64) {
+	v := items.Elems
+	if items.N > maxScanned || v.Phys() != types.Bytes || !kernel.Bytewise(v.Type) || collate.Loose(uint32(collation)) || v.Nulls.Any() {
+		return nil
+	}
+	for _, view := range vector.Of[vector.View](v)[:items.N] {
+		if !view.Inline() {
+			return nil
+		}
+		head, tail := view.Words()
+		words = append(words, [2]uint64{head, tail})
+	}
+	return words
+}
+
+// scan is look by words. It has no branch that depends on the values.
+func (s *anyAll) scan(left *vector.Vector, sel []int32) {
+	values, views := vector.Of[bool](&s.out), vector.Of[vector.View](left)
+	for _, i := range sel {
+		head, tail := views[i].Words()
+		difference := ^uint64(0)
+		for _, item := range s.among.words {
+			difference = min(difference, (item[0]^head)|(item[1]^tail))
+		}
+		values[i] = (difference == 0) != s.all
+	}
+	s.out.Nulls.Or(left.Nulls)
 }
 
 func newAmong(items *array.Array, equal kernel.Compare, collation types.OID, env *Env) (*among, error) {
-	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation}
+	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation, words: inlineWords(items, collation)}
 	size := 2
 	for size < 2*items.N {
 		size *= 2
@@ -87,6 +122,10 @@ func (a *among) find(v *vector.Vector, i int, hash uint64) (at uint64, found boo
 
 // look sets the results of rows: whether they are among the items, or not where that is asked.
 func (s *anyAll) look(left *vector.Vector, sel []int32, rows int) {
+	if s.among.words != nil && !left.Const {
+		s.scan(left, sel)
+		return
+	}
 	values := vector.Of[bool](&s.out)
 	if cap(s.hashes) < rows {
 		s.hashes = make([]uint64, rows)

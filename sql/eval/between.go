@@ -7,10 +7,11 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/simd"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
-// Conditions that bound one column of whole numbers or times, and follow each other, are tested in one pass over its rows:
+// Conditions that bound one column of integers, fixed-point numbers or times, and follow each other, are tested in one pass over its rows:
 //
 //	day >= '2026-01-01' AND day < $1
 
@@ -43,6 +44,9 @@ func between(conds []*Eval, b *vector.Batch, sel, out []int32) (left []int32, do
 		left = inSpan(vector.Of[int16](of), all, sel, out)
 	case of.Phys() == types.Int32:
 		left = inSpan(vector.Of[int32](of), all, sel, out)
+	case of.Phys() == types.Numeric:
+		values, _, _ := of.Scaled()
+		left = inSpan(values, all, sel, out)
 	default:
 		left = inSpan(vector.Of[int64](of), all, sel, out)
 	}
@@ -55,7 +59,7 @@ func between(conds []*Eval, b *vector.Batch, sel, out []int32) (left []int32, do
 // bound gives the column of a condition and the values that meet it, or nil if it is no such bound.
 func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
 	c, ok := cond.(*call)
-	if !ok || len(c.args) != 2 || c.fn.OID >= desc.FirstUser || c.fn.Return != types.BoolType || len(c.fn.Args) != 2 || !alikeInOrder(c.fn.Args[0], c.fn.Args[1]) {
+	if !ok || len(c.args) != 2 || c.fn.OID >= desc.FirstUser || c.fn.Return != types.BoolType || len(c.fn.Args) != 2 {
 		return nil, none
 	}
 	col, ok := c.args[0].(*column)
@@ -73,23 +77,46 @@ func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
 	if value == nil || !value.Const || value.Null(0) || v.Const {
 		return nil, none
 	}
-	x := integer(value, 0)
-	switch name := c.fn.Name; { // int48ge, date_lt
+	floor, ceiling, ok := inUnits(v, value, c.fn.Args[0], c.fn.Args[1])
+	switch name := strings.TrimSuffix(c.fn.Name, "_timestamp"); { // int48ge, date_lt, date_lt_timestamp
+	case !ok:
 	case strings.HasSuffix(name, "ge"):
-		return v, span{x, math.MaxInt64}
+		return v, span{ceiling, math.MaxInt64}
 	case strings.HasSuffix(name, "le"):
-		return v, span{math.MinInt64, x}
-	case strings.HasSuffix(name, "gt") && x < math.MaxInt64:
-		return v, span{x + 1, math.MaxInt64}
-	case strings.HasSuffix(name, "lt") && x > math.MinInt64:
-		return v, span{math.MinInt64, x - 1}
+		return v, span{math.MinInt64, floor}
+	case strings.HasSuffix(name, "gt") && floor < math.MaxInt64:
+		return v, span{floor + 1, math.MaxInt64}
+	case strings.HasSuffix(name, "lt") && ceiling > math.MinInt64:
+		return v, span{math.MinInt64, ceiling - 1}
 	}
 	return nil, none
 }
 
-// alikeInOrder tells two types whose values compare as the integers that they are stored as.
-func alikeInOrder(a, b *types.Type) bool {
-	return whole(a) && whole(b) || a == b && (a == types.Date || a == types.Timestamp || a == types.Timestamptz)
+// inUnits converts a constant of type b to the integers that a column of type a is stored as, rounding down and up.
+func inUnits(column, constant *vector.Vector, a, b *types.Type) (floor, ceiling int64, ok bool) {
+	switch {
+	case whole(a) && whole(b), a == b && (a == types.Date || a == types.Timestamp || a == types.Timestamptz):
+		x := integer(constant, 0)
+		return x, x, true
+	case a == types.Date && b == types.Timestamp:
+		const day = 24 * 3600 * 1_000_000
+		x := integer(constant, 0)
+		floor, ceiling = x/day, x/day
+		if x%day < 0 {
+			floor--
+		} else if x%day > 0 {
+			ceiling++
+		}
+		return floor, ceiling, datetime.Timestamp(x).IsFinite()
+	case a == types.NumericType && a == b:
+		_, want, scaled := column.Scaled()
+		x, scale, fits := constant.Number(0).Scaled()
+		for ; scaled && scale < want && x < math.MaxInt64/10 && x > math.MinInt64/10; scale++ {
+			x *= 10
+		}
+		return x, x, scaled && fits && scale == want
+	}
+	return 0, 0, false
 }
 
 // inSpan puts the rows whose values lie in a span into out, which may share sel's memory. It has no branch, which would be guessed wrong often.

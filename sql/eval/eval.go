@@ -603,6 +603,7 @@ func (s *call) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 // rows calls the function for some of n rows whose arguments are there. failed is the error of a later row.
 func (s *call) rows(b *vector.Batch, sel []int32, n int, constant bool, failed *vector.RowError) (*vector.Vector, error) {
 	s.out.Init(s.run.Return, n)
+	all := s.speculates(sel, n)
 	if s.fn.Strict {
 		nulls := false
 		for _, v := range s.vals {
@@ -624,15 +625,13 @@ func (s *call) rows(b *vector.Batch, sel []int32, n int, constant bool, failed *
 				nulls = true
 			}
 		}
-		if nulls {
-			s.sel = s.sel[:0]
-			for _, i := range sel {
-				if !s.out.Nulls.Get(int(i)) {
-					s.sel = append(s.sel, i)
-				}
-			}
+		if nulls && !all {
+			s.sel = s.out.Nulls.Without(sel, s.sel)
 			sel = s.sel
 		}
+	}
+	if all {
+		sel = vector.Sequence(nil, n)
 	}
 	if err := s.compute(sel); err != nil {
 		e, ok := err.(*vector.RowError)
@@ -646,6 +645,16 @@ func (s *call) rows(b *vector.Batch, sel []int32, n int, constant bool, failed *
 	}
 	s.out.Const = constant
 	return result(&s.out, failed)
+}
+
+// speculates reports whether computing all n rows is faster than computing the selected ones.
+func (s *call) speculates(sel []int32, n int) bool {
+	const speedup = 6
+	if !s.fn.Impl.Speculative || len(sel) < leastBetween || speedup*len(sel) < n || n > vector.Size {
+		return false
+	}
+	a, b := s.vals[0], s.vals[len(s.vals)-1]
+	return !a.Const && a.Cap() >= n && (b.Const || b.Phys() == a.Phys() && b.Cap() >= n) && len(s.vals) <= 2
 }
 
 // long tells the types whose values have any length.

@@ -178,6 +178,9 @@ type Impl struct {
 	Foldable bool
 	// Concurrent lets parallel workers run an extension's function, or the aggregates of its transition function. It must not use the session.
 	Concurrent bool
+	// Speculative says that Eval accepts any bits as arguments and has no effects, and that it is several times faster for all rows of
+	// a batch than for selected ones. It may then be given rows that are null or not selected.
+	Speculative bool
 }
 
 // Table is kernels by pg_proc.prosrc, or by signature such as "sum(int4)" for
@@ -304,6 +307,9 @@ type Storable interface {
 // ConcurrentResults is an Aggregator whose Result several goroutines may call at once, for different groups. It shares no state with
 // other aggregators.
 type ConcurrentResults interface{ ConcurrentResults() }
+
+// Prefetcher is an Aggregator that can have the states of some groups loaded into the processor's cache, before Add or Merge uses them.
+type Prefetcher interface{ Prefetch(groups []int32) }
 
 // ErrStartAgain says that a row could not be taken out.
 var ErrStartAgain = errors.New("function: the aggregate is to start again")

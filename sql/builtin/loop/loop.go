@@ -11,6 +11,7 @@ package loop
 import (
 	"cmp"
 	"math"
+	"unsafe"
 
 	"datapunk/internal/simd"
 	"datapunk/sql/function"
@@ -64,6 +65,13 @@ func Ints[A, B Integer](op Op) function.Impl {
 			Against(op, a, int64(b[0]), sel, r)
 			return nil
 		}
+		if same, ok := any(b).([]A); ok && ma&mb != 0 && vector.IsSequence(sel) {
+			x, y := a[:len(sel)], same[:len(sel)]
+			if op == LT || op == GE {
+				x, y = y, x
+			}
+			sel = sel[simd.Compare(r, x, y, op == EQ || op == NE, op == NE || op == LE || op == GE):]
+		}
 		switch op {
 		case EQ:
 			for _, i := range sel {
@@ -92,7 +100,7 @@ func Ints[A, B Integer](op Op) function.Impl {
 		}
 		return nil
 	}
-	return function.Impl{Eval: run, Whole: func(a, b int64) (int64, bool) {
+	return function.Impl{Eval: run, Speculative: simd.Enabled && unsafe.Sizeof(A(0)) >= 4 && unsafe.Sizeof(B(0)) >= 4, Whole: func(a, b int64) (int64, bool) {
 		if op.Holds(cmp.Compare(a, b)) {
 			return 1, true
 		}

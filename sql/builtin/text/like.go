@@ -2,6 +2,7 @@ package text
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -183,6 +184,13 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 					r[i] = negate
 				}
 				last.rows = mayBegin(last.rows[:0], args[0], sel, p.parts[0])
+				sel = last.rows
+			} else if !fold && p.simple && !p.exact && len(p.parts) > 0 && len(sel) > 1 && !args[0].Const {
+				longest := slices.MaxFunc(p.parts, func(a, b string) int { return len(a) - len(b) })
+				for _, i := range sel {
+					r[i] = negate
+				}
+				last.rows = args[0].MayContain(last.rows[:0], sel, longest)
 				sel = last.rows
 			}
 		}
