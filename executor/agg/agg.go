@@ -422,6 +422,9 @@ func (c *call) add(b *vector.Batch, sel, groups []int32, g function.Aggregator, 
 	if len(sel) == 0 {
 		return nil
 	}
+	if len(sel) > 1 {
+		prefetch(g, groups)
+	}
 	if c.branches.apply(g, sel) {
 		return plain(c.branches.add(b, sel, groups, g))
 	}
@@ -632,4 +635,10 @@ func (a *Aggregate) forget() {
 // resultSize is about what the results of some groups take while they are made, beside the aggregate itself.
 func resultSize(g function.Aggregator, some, all int) int64 {
 	return 2 * int64(g.Size()) * int64(some) / int64(max(all, 1))
+}
+
+func prefetch(g function.Aggregator, groups []int32) {
+	if p, ok := g.(function.Prefetcher); ok {
+		p.Prefetch(groups)
+	}
 }

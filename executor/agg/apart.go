@@ -74,8 +74,12 @@ func (a *Aggregate) settle(shares []*share, parts int) error {
 		}
 	}
 	merge := func(call int) error {
+		buffer := make([]int32, 0, 2*prefetchedDoubles)
 		for _, list := range doubles {
-			for _, d := range list {
+			for i, d := range list {
+				if i%prefetchedDoubles == 0 {
+					prefetchDoubles(shares, call, list[i:min(i+prefetchedDoubles, len(list))], buffer)
+				}
 				to, from := shares[d.earlier.share], shares[d.later.share]
 				if len(shares) > 2 && to.taken.Get(int(d.earlier.group)) { // a third share met it first
 					continue
@@ -97,6 +101,23 @@ func (a *Aggregate) settle(shares []*share, parts int) error {
 		}
 	})
 	return cmp.Or(failed...)
+}
+
+const prefetchedDoubles = 256
+
+// prefetchDoubles requests the states of one call that merging some doubles needs.
+func prefetchDoubles(shares []*share, call int, list []double, buffer []int32) {
+	for i, s := range shares {
+		groups := buffer[:0]
+		for _, d := range list {
+			if int(d.earlier.share) == i {
+				groups = append(groups, d.earlier.group)
+			} else if int(d.later.share) == i {
+				groups = append(groups, d.later.group)
+			}
+		}
+		prefetch(s.sets[0].aggs[call], groups)
+	}
 }
 
 // findDoubles lists the groups that two shares have in common, for one worker's stretch of the smaller share of each pair.

@@ -80,17 +80,23 @@ func (t *stream) assign(s *set, keys []*vector.Vector, sel []int32) []int32 {
 	if cap(s.into) < len(sel) {
 		s.into = make([]int32, max(len(sel), min(2*cap(s.into), vector.Size)))
 	}
-	s.into, t.first = s.into[:len(sel)], t.first[:0]
-	at := int32(groups.N - 1)
-	for k, i := range sel {
-		if t.differ[k] {
-			at++
-			t.first = append(t.first, i)
-		}
-		s.into[k] = at
+	into, first, differ := s.into[:len(sel)], slices.Grow(t.first[:0], len(sel))[:len(sel)], t.differ[:len(sel)]
+	last, n := int32(groups.N-1), 0
+	for k, i := range sel { // without a branch, since the ends of groups cannot be predicted
+		first[n] = i
+		n += one(differ[k])
+		into[k] = last + int32(n)
 	}
+	s.into, t.first = into, first[:n]
 	groups.AppendRows(keys, t.first)
 	return s.into
+}
+
+func one(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 // compareNear marks the rows whose value is another than that of the row before.
@@ -121,9 +127,7 @@ func compareWords[T int16 | int32 | int64](v *vector.Vector, sel []int32, differ
 	last := values[sel[0]]
 	for k, i := range sel[1:] {
 		x := values[i]
-		if x != last {
-			differ[k+1] = true
-		}
+		differ[k+1] = one(differ[k+1])|one(x != last) != 0
 		last = x
 	}
 }

@@ -46,7 +46,7 @@ func NewFilter(keys int, collation types.OID) *Filter {
 // going to be asked for: clearing them must not take long beside that.
 const (
 	mostBits   = 64 * mostWords
-	bitsPerKey = 64
+	bitsPerKey = 256
 	bitsPerRow = 4
 	cachedBits = 1 << 20 // so many stay in the processor's cache, and a row is worth as many of these as a key
 )

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"datapunk/internal/simd"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -31,13 +32,14 @@ func (t *Table) Firsts(keys []*vector.Vector, sel []int32, hashes []uint64, out 
 	return out
 }
 
-// prefetch loads the slots of rows in a loop without branches, if the table exceeds the cache. It overwrites out.
+// prefetch requests the slots of rows, if the table exceeds the cache. It overwrites out.
 func (t *Table) prefetch(sel []int32, hashes []uint64, out []int32) {
 	if slots, mask := t.slots, t.mask; len(slots) > cachedSlots {
 		out = out[:len(sel)]
 		for k, i := range sel {
-			out[k] = int32(slots[hashes[i]&mask])
+			out[k] = int32(hashes[i] & mask)
 		}
+		simd.Prefetch(slots, out)
 	}
 }
 
@@ -78,6 +80,7 @@ func (t *Table) compareBits(v, in *vector.Vector, sel, out []int32) {
 
 func compareWords[T uint8 | uint16 | uint32 | uint64](v, in *vector.Vector, sel, out []int32) {
 	x, y := vector.Of[T](v), vector.Of[T](in)
+	simd.Prefetch(y, out[:len(sel)])
 	for k, i := range sel {
 		if row := out[k]; row >= 0 && x[i] != y[row] {
 			out[k] = unsure

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"datapunk/internal/simd"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -47,17 +48,12 @@ func (t *Table) compareKeys(keys []*vector.Vector, sel, out []int32) {
 }
 
 // compareUUIDs is compareViews for the array.
-//
-//go:noinline
-func compareUUIDs(v *vector.Vector, in []uuid, sel, out []int32) (loaded uint64) {
+func compareUUIDs(v *vector.Vector, in []uuid, sel, out []int32) {
 	out = out[:len(sel)]
-	for _, row := range out {
-		loaded += in[max(row, 0)][0]
-	}
+	simd.Prefetch(in, out)
 	for k, i := range sel {
 		if row := out[k]; row >= 0 && uuidOf(v.Bytes(int(i))) != in[row] {
 			out[k] = unsure
 		}
 	}
-	return loaded
 }

@@ -46,6 +46,9 @@ func AddProducts(high, low []Sum, groups []int32, x, y []float64) {
 	}
 }
 
+// cachedSums is about how many sums fit in the processor's cache.
+const cachedSums = 1 << 14
+
 // AddMoments is AddGrouped of x to sums and AddProducts of its squares, in one pass where the processor allows.
 func AddMoments(sums, high, low []Sum, groups []int32, x []float64) {
 	var squares, errs [256]float64

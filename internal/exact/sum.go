@@ -63,9 +63,7 @@ func AddGrouped(sums []Sum, groups []int32, values []float64) {
 			values = values[done:]
 		}
 	}
-	if groups = groups[:len(values)]; len(sums) > cachedSums {
-		prefetch(sums, groups)
-	}
+	groups = groups[:len(values)]
 	for i := 0; i < len(values); i++ {
 		if i += addFitting(sums, groups[i:], values[i:]); i < len(values) {
 			sums[groups[i]].Add(values[i])
@@ -86,19 +84,6 @@ func addFitting(sums []Sum, groups []int32, values []float64) int {
 		s.hi, s.lo = hi, lo
 	}
 	return len(values)
-}
-
-// cachedSums is about how many sums fit in the processor's cache.
-const cachedSums = 1 << 14
-
-// prefetch loads sums in a short loop, whose cache misses overlap. The result only keeps the loads from being optimized away.
-//
-//go:noinline
-func prefetch(sums []Sum, groups []int32) (bits uint64) {
-	for _, g := range groups {
-		bits |= math.Float64bits(sums[g].hi)
-	}
-	return bits
 }
 
 // flush moves the two terms to the remainder.

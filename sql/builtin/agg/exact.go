@@ -88,6 +88,9 @@ func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T,
 			return
 		}
 	}
+	if mask != 0 && addStriped(a, groups, values, sel) {
+		return
+	}
 	if mask != 0 {
 		done := addShort(a.short, groups, values, sel)
 		groups, sel = groups[done:], sel[done:]
@@ -101,6 +104,32 @@ func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T,
 			a.whole(groups[k]).AddScaled(x, scale)
 		}
 	}
+}
+
+// addStriped adds a batch of small values to few groups, or does nothing and returns false. Adding to one place again and again waits
+// for the previous store each time, so each group has four partial sums. Their low bits count the rows.
+func addStriped[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T, sel []int32) bool {
+	const maxGroups, countBits, valueBits = 32, 12, 38
+	if len(a.short) > maxGroups || len(sel) < 8*len(a.short) || len(sel) >= 1<<countBits {
+		return false
+	}
+	var stripes [maxGroups][4]int64
+	var bits int64
+	groups = groups[:len(sel)]
+	for k, i := range sel {
+		x := int64(values[i])
+		stripes[groups[k]&(maxGroups-1)][k&3] += x<<countBits + 1
+		bits |= x + 1<<valueBits
+	}
+	if bits>>(valueBits+1) != 0 {
+		return false
+	}
+	for g, s := range stripes[:len(a.short)] {
+		if all := s[0] + s[1] + s[2] + s[3]; all != 0 {
+			a.add(int32(g), shortSum{all >> countBits, all & (1<<countBits - 1)}, a.scale)
+		}
+	}
+	return true
 }
 
 // addShort adds rows until one overflows, and returns their number. A loop without calls keeps its variables in registers.
