@@ -237,3 +237,15 @@ func pick[T number](b *packedBlock, at, n int, sel []int32, out []T) {
 		*to = T(least + slope*int64(at+int(i))>>slopeBits + int64(load(unsafe.Add(data, bit/8))>>(bit%8)&mask))
 	}
 }
+
+// prefetchAfter requests the block after one of which some rows are picked, if these touch a good part of its cache lines. The processor
+// does not recognize reads with gaps as sequential.
+func (p *packed) prefetchAfter(block, picked int) {
+	if block+1 == len(p.blocks) {
+		return
+	}
+	b := &p.blocks[block+1]
+	if size := int(b.width) * blockRows / 8; picked*4*simd.CacheLine >= size {
+		simd.PrefetchBytes(b.data[:min(size, len(b.data))])
+	}
+}

@@ -125,6 +125,7 @@ func some[T number](p *packed, out []T, at Place, n int, sel []int32, dense bool
 	case dense, at.List == nil && unsafe.Sizeof(T(0)) >= 4 && simd.Enabled && worthUnpacking*len(sel) >= n:
 		read(p, at.From, out[:n])
 	case at.List == nil && at.From/blockRows == (at.From+n-1)/blockRows:
+		p.prefetchAfter(at.From/blockRows, len(sel))
 		pick(&p.blocks[at.From/blockRows], at.From%blockRows, n, sel, out)
 	case at.List != nil && worthAll*len(sel) >= n:
 		stretches(p, out, at.List, sel)
