@@ -171,3 +171,16 @@ func (s *Search) first(q *logical.Query) (float64, bool) {
 	}
 	return n, ok
 }
+
+// undistinct returns the input of a UNION that is the left side of another, if the outer one removes the same duplicates.
+func undistinct(side plan.Node, out []plan.Column) plan.Node {
+	d, ok := side.(*plan.Distinct)
+	if !ok {
+		return side
+	}
+	in, ok := d.Input.(*plan.Append)
+	if !ok || in.Family || in.Prune != nil || in.Order != nil || !slices.EqualFunc(in.Out, out, func(a, b plan.Column) bool { return a.T == b.T && a.C == b.C }) {
+		return side
+	}
+	return in
+}

@@ -503,6 +503,10 @@ func (s *Search) setOp(q *logical.Query) (plan.Node, error) {
 	l, r := left.Estimate(), right.Estimate()
 	if op.Kind == logical.Union {
 		s.united(op, out, left, right)
+		if !op.All {
+			left = undistinct(left, out)
+			l = left.Estimate()
+		}
 		a := &plan.Append{List: []plan.Node{left, right}}
 		// Nested UNION ALLs become one list.
 		if inner, ok := left.(*plan.Append); ok && (inner.Order != nil) == merged {
