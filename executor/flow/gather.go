@@ -19,12 +19,17 @@ type Gather struct {
 	// Rest: the input has rows of its own to give when all parts are done.
 	Rest bool
 
-	env   *op.Env
-	in    op.Divisible
-	cost  float64 // of the input
-	tried bool    // whether others are to help has been decided
-	team  *team
+	env     *op.Env
+	in      op.Divisible
+	cost    float64 // of the input
+	tried   bool    // whether others are to help has been decided
+	retries int     // left of retryBatches
+	team    *team
 }
+
+// retryBatches is for how many batches a Gather keeps asking an input that it has read in small steps. Such an input is in the middle
+// of its own batch, and can only be divided once that is used up.
+const retryBatches = 64
 
 // NewGather opens one over an operator of a cost.
 func NewGather(env *op.Env, in op.Divisible, cost float64) *Gather {
@@ -39,11 +44,15 @@ func (g *Gather) Open() error {
 
 // Next gives the next rows.
 func (g *Gather) Next(budget int) (*vector.Batch, error) {
-	if !g.tried && budget >= vector.Size && g.env.Whole { // fewer may be all that is wanted
-		g.tried = true
+	switch {
+	case g.tried || !g.env.Whole:
+	case budget < vector.Size: // so few may be all that is wanted
+		g.retries = retryBatches
+	default:
 		if err := g.assemble(); err != nil {
 			return nil, err
 		}
+		g.tried, g.retries = g.team != nil || g.retries == 0, g.retries-1
 	}
 	if g.team != nil {
 		if b, err := g.team.next(budget); b != nil || err != nil || !g.Rest {
@@ -81,7 +90,7 @@ func (g *Gather) Unseen(run func() error) error {
 }
 
 func (g *Gather) dismiss() {
-	g.tried = false
+	g.tried, g.retries = false, 0
 	if g.team != nil {
 		g.team.close()
 		for _, counted := range g.team.counted {

@@ -72,13 +72,31 @@ func (h *Hash) built() {
 	}
 }
 
+// builtWithFilters is built and filters, which run side by side after a large parallel build. Reading a numeric column may change
+// its layout, so that cannot be shared.
+func (h *Hash) builtWithFilters(parallel bool) (list []*hash.Filter) {
+	keys := h.build.table.Keys
+	if !parallel || keys.N < minParallelCopy || len(h.node.Filters) == 0 ||
+		slices.ContainsFunc(keys.Cols, func(v *vector.Vector) bool { return v.Phys() == types.Numeric }) {
+		h.built()
+		return h.filters(0)
+	}
+	wait := op.Aside(func() error {
+		list = h.filters(0)
+		return nil
+	})
+	h.built()
+	_ = wait() // it cannot fail
+	return list
+}
+
 // sealCost is about what it costs to find a slot for a row, as the planner counts.
 const sealCost = 0.5
 
 // seal has several goroutines seal the table, if it is worth it. A pair of partitions is one goroutine's.
 func (h *Hash) seal() {
 	t := h.build.table
-	if (h.node.Parallel || h.node.Shared) && !h.spilled && h.env.Session != nil {
+	if (h.node.Parallel || h.node.Shared || h.node.ParallelBuild) && !h.spilled && h.env.Session != nil {
 		if _, workers, release := h.env.Session.Spread(kv.Span{}, sealCost*float64(t.Len())); workers > 0 {
 			defer release()
 			t.SealBy(workers, op.Together)

@@ -15,19 +15,20 @@ import (
 
 // Hash builds a table from the right side and probes it with the left.
 type Hash struct {
-	env         *op.Env
-	node        *plan.Join
-	left, right *side
-	look        func() (some bool, err error) // whether the left side has rows; nil: they are not looked for first
-	on          []*eval.Eval
-	own         int   // columns that come from the left side
-	from        []int // for each column, its place in its side
-	memory      *spill.Memory
-	build       build
-	parts       []*part // to be joined, the next one last
-	divided     []*part // that twins join
-	helps       bool    // it probes the table of another join
-	pass        *pass   // nil: the left side itself is read
+	env           *op.Env
+	node          *plan.Join
+	left, right   *side
+	look          func() (some bool, err error) // whether the left side has rows; nil: they are not looked for first
+	on            []*eval.Eval
+	own           int   // columns that come from the left side
+	from          []int // for each column, its place in its side
+	memory        *spill.Memory
+	build         build
+	parts         []*part // to be joined, the next one last
+	divided       []*part // that twins join
+	resultMorsels bool    // workers return the marked right rows
+	helps         bool    // it probes the table of another join
+	pass          *pass   // nil: the left side itself is read
 
 	batch  *vector.Batch // left rows being probed
 	keys   []*vector.Vector
@@ -98,7 +99,7 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 // Open builds the table.
 func (h *Hash) Open() error {
 	if h.kept {
-		h.batch, h.ended = nil, false
+		h.batch, h.ended, h.resultMorsels = nil, false, false
 		return h.openLeft(h.keptFor)
 	}
 	h.forget()
@@ -114,21 +115,17 @@ func (h *Hash) Open() error {
 	if err := h.right.in.Open(); err != nil {
 		return err
 	}
-	var sel []int32
-	next := func() (b *vector.Batch, cols, keys []*vector.Vector, rows []int32, err error) {
-		if b, err = h.right.in.Next(vector.Size); b == nil || err != nil {
-			return nil, nil, nil, nil, err
+	next, parallel := h.right.read(h.right.in, h.keepsNullKeys()), false
+	if c, err := h.collect(); err != nil {
+		return err
+	} else if c != nil {
+		defer c.close()
+		if parallel, err = h.concatenate(c); err != nil {
+			return err
 		}
-		all := b.Selection(nil)
-		if keys, err = h.right.keys(b, all); err != nil {
-			return nil, nil, nil, nil, err
-		}
-		if !h.lonely() && !h.node.NullsEqual {
-			all = withoutNulls(keys, all, &sel)
-		}
-		return b, b.Cols[:h.right.width], keys, all, nil
+		next = c.replay(h.right)
 	}
-	for {
+	for !parallel {
 		b, cols, keys, sel, err := next()
 		if err != nil {
 			return err
@@ -155,13 +152,18 @@ func (h *Hash) Open() error {
 		}
 	}
 	h.right.in.Close()
-	h.built()
-	filters := h.filters(0)
+	filters := h.builtWithFilters(parallel)
 	if h.node.Kept && h.env.Resting.Rest(h) {
 		h.kept, h.keptFor = true, filters
 	}
 	return h.openLeft(filters)
 }
+
+// source yields the rows of one batch after another, with their columns and keys. The batch is nil at the end.
+type source = func() (b *vector.Batch, cols, keys []*vector.Vector, sel []int32, err error)
+
+// keepsNullKeys reports whether right rows with a null key matter.
+func (h *Hash) keepsNullKeys() bool { return h.lonely() || h.node.NullsEqual }
 
 // openLeft begins with the left side, once the table is whole.
 func (h *Hash) openLeft(filters []*hash.Filter) error {
@@ -210,11 +212,11 @@ func (h *Hash) Next(budget int) (*vector.Batch, error) {
 				h.ended = true
 			}
 			if h.ended || h.spilled && h.pass == nil {
-				if h.ended && h.helps {
+				if h.ended && (h.helps || h.resultMorsels) {
 					return nil, nil
 				}
 				if h.ended {
-					if out := h.remaining(budget); out != nil {
+					if out := h.remaining(budget, h.build.rows.N); out != nil {
 						return out, nil
 					}
 				}
@@ -439,7 +441,7 @@ func (h *Hash) forget() {
 	for _, p := range append(h.parts, h.divided...) {
 		p.release()
 	}
-	h.divided = nil
+	h.divided, h.resultMorsels = nil, false
 	h.parts, h.pass, h.build, h.batch = nil, nil, build{}, nil
 	if h.memory != nil {
 		h.memory.Close()

@@ -72,6 +72,24 @@ func (s *side) keys(b *vector.Batch, sel []int32) ([]*vector.Vector, error) {
 	return values(s.exprs, b, sel)
 }
 
+// read returns the rows of an input of this side. Those with a null key are left out, unless they are wanted.
+func (s *side) read(in op.Operator, nullKeys bool) source {
+	var buffer []int32
+	return func() (b *vector.Batch, cols, keys []*vector.Vector, sel []int32, err error) {
+		if b, err = in.Next(vector.Size); b == nil || err != nil {
+			return nil, nil, nil, nil, err
+		}
+		sel = b.Selection(nil)
+		if keys, err = s.keys(b, sel); err != nil {
+			return nil, nil, nil, nil, err
+		}
+		if !nullKeys {
+			sel = withoutNulls(keys, sel, &buffer)
+		}
+		return b, b.Cols[:s.width], keys, sel, nil
+	}
+}
+
 // row is the columns of a row on disk.
 func (s *side) row(cols, keys []*vector.Vector) []*vector.Vector {
 	if len(s.types) == s.width {

@@ -1,6 +1,8 @@
 package join
 
 import (
+	"cmp"
+	"math/bits"
 	"slices"
 	"sync/atomic"
 
@@ -26,6 +28,13 @@ func (m marks) set(row int32) {
 }
 
 func (m marks) get(row int32) bool { return m[row>>5].Load()>>(row&31)&1 == 1 }
+
+func (m marks) count() (n int) {
+	for i := range m {
+		n += bits.OnesCount32(m[i].Load())
+	}
+	return n
+}
 
 // lonely tells whether right rows without a match are wanted.
 func (h *Hash) lonely() bool {
@@ -168,14 +177,15 @@ func (m *marker) Do(_ int, part kv.Span) error {
 	}
 }
 
-// remaining gives right rows whose turn comes when all left rows have been read: those without a match, or with one.
-func (h *Hash) remaining(budget int) *vector.Batch {
+// remaining gives right rows whose turn comes when all left rows have been read: those without a match, or with one. It stops
+// before the row end.
+func (h *Hash) remaining(budget, end int) *vector.Batch {
 	if h.build.matched == nil {
 		return nil
 	}
 	h.pairR = h.pairR[:0]
 	budget = vector.Fit(budget, h.build.rows)
-	for ; h.rest < h.build.rows.N && len(h.pairR) < budget; h.rest++ {
+	for ; h.rest < end && len(h.pairR) < budget; h.rest++ {
 		if h.build.matched.get(int32(h.rest)) == (h.node.Kind == logical.RightSemi) {
 			h.pairR = append(h.pairR, int32(h.rest))
 		}
@@ -196,4 +206,61 @@ func (h *Hash) remaining(budget int) *vector.Batch {
 	}
 	h.out.N = n
 	return h.out
+}
+
+// divideResults marks the right rows of a semi-join or an anti-join, and then makes morsels of them.
+func (h *Hash) divideResults(ask op.Ask) (*op.Parts, error) {
+	if h.spilled || h.rest > 0 || h.resultMorsels || h.build.matched == nil || h.build.rows.N < 2 || ask.Parts > 0 || ask.Together > 0 {
+		return nil, nil
+	}
+	if done, err := h.markApart(); err != nil {
+		return nil, err
+	} else if done {
+		h.ended = true
+	}
+	for !h.ended {
+		if err := h.read(); err != nil {
+			return nil, err
+		}
+		if h.ended = h.batch == nil; !h.ended {
+			if err := cmp.Or(h.mark(), h.env.Interrupt()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	const morselsPerWorker = 8
+	rows, wanted := h.build.rows.N, h.build.matched.count()
+	if h.node.Kind == logical.RightAnti {
+		wanted = rows - wanted
+	}
+	costPerRow := (ask.Cost - h.node.Est.Work()) / max(h.node.Est.Rows, 1) // of the operators above
+	_, workers, release := h.env.Session.Spread(kv.Span{}, costPerRow*float64(wanted))
+	if workers == 0 {
+		return nil, nil
+	}
+	parts := &op.Parts{Workers: workers, Release: release}
+	for from, size := 0, rows/(morselsPerWorker*workers)+1; from < rows; from += size {
+		parts.Spans = append(parts.Spans, op.Stretch(from, min(from+size, rows)))
+	}
+	h.resultMorsels = true
+	return parts, nil
+}
+
+// resultWorker returns the marked or unmarked right rows of one morsel after another.
+type resultWorker struct {
+	join Hash // has only what remaining needs
+	end  int
+}
+
+func (h *Hash) newResultWorker() *resultWorker {
+	return &resultWorker{join: Hash{node: h.node, from: h.from, build: h.build, out: op.NewBatch(h.node.Out, 1)}}
+}
+
+func (w *resultWorker) Take(part kv.Span)                  { w.join.rest, w.end = op.Ends(part) }
+func (w *resultWorker) Into(b *vector.Batch) *vector.Batch { return w.join.into(b) }
+func (*resultWorker) Open() error                          { return nil }
+func (*resultWorker) Close()                               {}
+
+func (w *resultWorker) Next(budget int) (*vector.Batch, error) {
+	return w.join.remaining(min(budget, vector.Size), w.end), nil
 }

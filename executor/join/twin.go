@@ -13,6 +13,8 @@ var _, _ op.Divisible = (*Hash)(nil), (*Nested)(nil)
 func (h *Hash) Divide(ask op.Ask) (*op.Parts, error) {
 	left, ok := h.left.in.(op.Divisible)
 	switch {
+	case h.marksOnly() && h.batch == nil:
+		return h.divideResults(ask)
 	case h.batch != nil || h.ended || h.pass != nil:
 		return nil, nil
 	case h.spilled:
@@ -65,6 +67,9 @@ func (h *Hash) into(b *vector.Batch) *vector.Batch {
 
 // Twin is op.Divisible's.
 func (h *Hash) Twin(env *op.Env) (op.Twin, error) {
+	if h.resultMorsels {
+		return h.newResultWorker(), nil
+	}
 	if h.spilled {
 		t, err := NewHash(env, h.node, nil, nil)
 		if err != nil {

@@ -62,6 +62,17 @@ func (r *Rows) Add(cols []*vector.Vector, sel []int32) error {
 	return r.memory.Hold(Size(r.rows))
 }
 
+// Reserve makes room for n rows in all, if these would stay in memory.
+func (r *Rows) Reserve(n int) error {
+	if r.rows == nil || n <= r.n || r.memory.Full(n, Grown(r.rows, n-r.n)) {
+		return nil
+	}
+	for _, v := range r.rows.Cols {
+		v.Grow(n)
+	}
+	return r.memory.Hold(Size(r.rows))
+}
+
 // hold counts the blocks of a list on disk: those being written, and one for each reader.
 func (r *Rows) hold() error { return r.memory.Hold(int64(2+r.readers) * r.memory.Block()) }
 

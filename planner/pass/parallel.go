@@ -97,7 +97,7 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 		left := x.markParallel(n.Left, serial)
 		rescanned := n.Method == plan.NestLoop && len(n.Params) > 0
 		if !rescanned {
-			x.markParallel(n.Right, serial)
+			n.ParallelBuild = x.markParallel(n.Right, serial) && !x.NoParallelHash && ParallelSafe(n.RightKeys)
 		}
 		switch {
 		case rescanned:
@@ -108,8 +108,9 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 			case logical.Full, logical.Right: // its unmatched rows belong to no morsel
 				n.Parallel = parallel
 				return false
-			case logical.RightSemi, logical.RightAnti:
+			case logical.RightSemi, logical.RightAnti: // the morsels are ranges of the build side
 				n.Shared = parallel
+				return parallel
 			default:
 				n.Parallel = parallel
 			}

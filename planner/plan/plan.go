@@ -537,6 +537,8 @@ type (
 		LeftKeys, RightKeys []expr.Expr
 		// Shared tells that several goroutines may each look for the matches of a part of the left rows, of which none come out.
 		Shared bool
+		// ParallelBuild tells that workers may read the right side of a hash join and compute its keys.
+		ParallelBuild bool
 		// Kept tells that a hash join runs several times, and that its right side gives the same rows each time.
 		Kept   bool
 		Equals []*expr.Call
