@@ -134,7 +134,7 @@ type rowCompressor struct {
 }
 
 func (w *rowCompressor) add(ctx context.Context, key, row []byte) error {
-	if w.batch.Append(key, row); w.batch.Full(vector.Size) {
+	if w.batch.Append(key, row); column.EndsBatch(&w.batch) {
 		return w.flush(ctx)
 	}
 	return nil

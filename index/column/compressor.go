@@ -14,6 +14,10 @@ import (
 // The limits of a compressed segment. They are below those of others, since a lookup expands all its columns.
 const compressedRows, compressedBytes = 32 << 10, 8 << 20
 
+// A segment also ends once its rows of more than largeRow bytes have largeRowBytes. A few of them would otherwise make each lookup
+// expand megabytes, which the cache seldom keeps.
+const largeRow, largeRowBytes = 2 << 10, 256 << 10
+
 // Splitter appends the fields of a key, or of an index entry's value, to a list. They are always as many, and joined they are the
 // whole. Where it cuts affects only the compression.
 type Splitter func(fields [][]byte, whole []byte) [][]byte
@@ -30,6 +34,7 @@ type Compressor struct {
 
 	// The current segment.
 	rows, size   int
+	large        int // the part of size that is in large rows
 	first, final []byte
 	builders     []*Builder // by column; nil if it is dropped
 	xmin, number *Builder
@@ -66,6 +71,11 @@ func NewIndexCompressor(txn kv.Txn, storage kv.StorageID, splitKey, splitValue S
 	return c
 }
 
+// EndsBatch reports whether a batch for AddRows should end with its last row, so that a segment can end there.
+func EndsBatch(rows *kv.Batch) bool {
+	return rows.Full(vector.Size) || rows.Size() >= largeRowBytes && len(rows.Value(rows.Len()-1)) > largeRow
+}
+
 // AddRows adds at most vector.Size rows with their decoded columns. The keys of the batch have the storage id.
 func (c *Compressor) AddRows(ctx context.Context, rows *kv.Batch, columns []*vector.Vector) error {
 	if err := c.makeRoom(ctx, rows.Len()); err != nil {
@@ -97,7 +107,7 @@ func (c *Compressor) AddEntry(ctx context.Context, key, value []byte) error {
 }
 
 func (c *Compressor) makeRoom(ctx context.Context, rows int) error {
-	if c.rows+rows > compressedRows || c.size > compressedBytes {
+	if c.rows+rows > compressedRows || c.size > compressedBytes || c.large >= largeRowBytes {
 		return c.flush(ctx)
 	}
 	return nil
@@ -108,6 +118,9 @@ func (c *Compressor) add(key, value []byte) {
 		c.first = bytes.Clone(key)
 	}
 	c.rows, c.size, c.final = c.rows+1, c.size+len(key)+len(value), append(c.final[:0], key...)
+	if len(value) > largeRow {
+		c.large += len(value)
+	}
 	if c.splitKey == nil {
 		return
 	}
@@ -155,7 +168,7 @@ func (c *Compressor) flush(ctx context.Context) error {
 		}
 	}
 	c.directory.add(s, bytes.Clone(c.final))
-	c.rows, c.size, c.RawBytes = 0, 0, c.RawBytes+int64(c.size)
+	c.rows, c.size, c.large, c.RawBytes = 0, 0, 0, c.RawBytes+int64(c.size)
 	for _, b := range append([]*Builder{c.xmin, c.number}, c.builders...) {
 		if b != nil {
 			b.Reset()

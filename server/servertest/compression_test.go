@@ -40,6 +40,16 @@ func TestCompressionKeepsValues(t *testing.T) {
 	n.Want("SELECT * FROM datapunk.compression('t')")
 }
 
+// A lookup expands a whole segment, so large values must make it short.
+func TestCompressionOfLargeRows(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE TABLE t (id int PRIMARY KEY, body text);
+		INSERT INTO t SELECT g, repeat(md5(g::text), CASE WHEN g <= 100 THEN 1000 ELSE 1 END) FROM generate_series(1, 30000) g; ALTER TABLE t` + compress)
+	n.Want("SELECT count(*) FILTER (WHERE rows < 10), count(*) FROM datapunk.segments WHERE relname = 't'", "11|12")
+	n.Want("SELECT count(*), (SELECT length(body) FROM t WHERE id = 50) FROM t WHERE starts_with(body, md5(id::text))", "30000|32000")
+}
+
 // TestCompressionAgainstRows makes the same random changes to a compressed table and to an ordinary one, beside an old snapshot.
 func TestCompressionAgainstRows(t *testing.T) {
 	t.Parallel()
