@@ -25,6 +25,9 @@ const (
 	HashCountParameter  = "datapunk.hash_partitions"
 )
 
+// MaxHashCount is the greatest value of HashCountParameter.
+const MaxHashCount = 1024
+
 // The storage parameters that only the extension timescaledb reads.
 const (
 	IntegerNowParameter   = "datapunk.integer_now"  // the function that returns the present value of an integer key
@@ -50,6 +53,30 @@ func Automatic(r *desc.Relation) bool {
 func HashDimension(r *desc.Relation) (column string, count int) {
 	count, _ = strconv.Atoi(Parameter(r.Options, HashCountParameter))
 	return Parameter(r.Options, HashColumnParameter), count
+}
+
+// Divided reports whether a table is a partition that its parent's hash dimension divides. It gets back the parts that it has lost on demand.
+func Divided(c catalog.Snapshot, r *desc.Relation) bool {
+	if r.Partition == nil || r.Partition.Strategy != 'h' || r.Bound == nil {
+		return false
+	}
+	parent := c.Relation(r.Parents[0])
+	_, count := HashDimension(parent)
+	return Automatic(parent) && count > 0
+}
+
+// MissingParts returns the bounds of the parts that a Divided table lacks.
+func MissingParts(c catalog.Snapshot, r *desc.Relation) (modulus int, remainders []int) {
+	s := WithLeaving(c, r)
+	if _, modulus = HashDimension(c.Relation(r.Parents[0])); len(s.moduli) > 0 {
+		modulus = int(s.moduli[len(s.moduli)-1])
+	}
+	for i := range min(modulus, MaxHashCount) {
+		if s.hashed(uint64(i)) == 0 {
+			remainders = append(remainders, i)
+		}
+	}
+	return modulus, remainders
 }
 
 const day = 86400e6

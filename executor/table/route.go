@@ -20,7 +20,8 @@ type Stored func(text string, table *desc.Relation) (expr.Expr, []logical.Col, e
 // and from then on seen as its last holder left it: then the catalog has moved on.
 type Entered interface {
 	Enter(partition types.OID) (moved bool, err error)
-	// Extend creates the automatic partition of a table for a key, and moves on to a catalog that has it.
+	// Extend creates the automatic partition of a table for a key, and moves on to a catalog that has it. For a table that is
+	// partition.Divided it creates all missing parts, and ignores the key.
 	Extend(table *desc.Relation, key int64) error
 }
 
@@ -88,14 +89,20 @@ func (r *Route) Find(cols []*vector.Vector, i int) (leaf, at *desc.Relation, err
 func (r *Route) FindOrCreate(cols []*vector.Vector, i int) (leaf, at *desc.Relation, err error) {
 	for {
 		leaf, at, err = r.Find(cols, i)
-		if leaf != nil || err != nil || r.entered == nil || !partition.Automatic(at) || r.Values(at)[0].Null(i) {
+		if leaf != nil || err != nil || r.entered == nil {
 			return leaf, at, err
 		}
-		if err := partition.CheckKey(r.Values(at)[0], i); err != nil {
-			return nil, at, err
+		var key int64
+		if value := r.Values(at)[0]; partition.Automatic(at) && !value.Null(i) {
+			if err := partition.CheckKey(value, i); err != nil {
+				return nil, at, err
+			}
+			key = partition.Integer(value, i)
+		} else if !partition.Divided(r.catalog, at) {
+			return nil, at, nil
 		}
 		searched := r.levels[at.OID].scheme
-		if err := r.entered.Extend(at, partition.Integer(r.Values(at)[0], i)); err != nil || partition.Of(r.catalog, at) == searched {
+		if err := r.entered.Extend(at, key); err != nil || partition.Of(r.catalog, at) == searched {
 			return nil, at, err
 		}
 		clear(r.levels)

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -36,52 +37,100 @@ func (e *Router) Extend(table *desc.Relation, key int64) error {
 	return err
 }
 
+// automaticTable returns the table with automatic partitions that a relation is, or whose hash dimension divides it; or nil.
+func automaticTable(c catalog.Snapshot, oid types.OID) *desc.Relation {
+	switch r := c.Relation(oid); {
+	case r == nil:
+	case partition.Automatic(r):
+		return r
+	case partition.Divided(c, r):
+		return c.Relation(r.Parents[0])
+	}
+	return nil
+}
+
+// newestPartition returns the greatest OID among the partitions of a table, including the parts of its hash dimension.
+func newestPartition(c catalog.Snapshot, table *desc.Relation) (newest types.OID) {
+	_, count := partition.HashDimension(table)
+	for _, child := range table.Children {
+		if newest = max(newest, child); count > 0 {
+			for _, part := range c.Relation(child).Children {
+				newest = max(newest, part)
+			}
+		}
+	}
+	return newest
+}
+
 // Missed reports whether a table has got an automatic partition between planning and taking the snapshot. The statement
 // would then see only a part of the transaction that wrote there.
 func Missed(s Session, snapshot catalog.Snapshot, p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Uses, func(u logical.Use) bool {
-		planned := snapshot.Relation(u.Relation)
-		if planned == nil || !partition.Automatic(planned) {
+		planned := automaticTable(snapshot, u.Relation)
+		if planned == nil {
 			return false
 		}
 		now, err := s.Catalog()
-		return err == nil && now.Relation(u.Relation) != nil && len(now.Relation(u.Relation).Children) > len(planned.Children)
+		if err != nil {
+			return false
+		}
+		table := now.Relation(planned.OID)
+		return table != nil && (len(table.Children) > len(planned.Children) || newestPartition(now, table) > newestPartition(snapshot, planned))
 	})
 }
 
-// Create creates the partition for a key, unless it exists by now. DDL hooks see that, and event triggers do not.
+// Create creates the partition for a key, or the missing parts of a table that is partition.Divided, unless they exist by now.
+// DDL hooks see that, and event triggers do not.
 func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
 	w, err := s.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	if w.Snapshot().Relation(oid) == nil { // the coordinator that asks has lost its locks
+	root := automaticTable(w.Snapshot(), oid)
+	if root == nil { // the coordinator that asks has lost its locks
 		return pgerr.New(pgerr.TRSerializationFailure, "the table was dropped concurrently")
 	}
 	defer s.AsTableOwner(desc.Superuser)()
-	x := s.DDL(ctx, w)
-	if err := x.BeginPartition(w.Snapshot().Relation(oid)); err != nil {
-		return err
+	x := creator{ctx, s, s.DDL(ctx, w)}
+	// Locking the root for parts too makes all of its partitions commit in the order of their OIDs.
+	if err = x.ddl.BeginPartition(root); err == nil && root.OID != oid {
+		err = x.ddl.BeginPartition(w.Snapshot().Relation(oid))
 	}
-	c := w.Snapshot()
-	table := c.Relation(oid)
-	width, err := partition.WidthOf(table)
 	if err != nil {
 		return err
-	}
-	keys, missing := width.Missing(c, table, key)
-	if !missing {
-		return nil
 	}
 	reset, err := s.Settings().OverrideAll([]string{"DateStyle=ISO", "default_tablespace="}, nil)
 	if err != nil {
 		return err
 	}
 	defer reset()
+	table := w.Snapshot().Relation(oid)
+	if root.OID != oid {
+		return x.createParts(table)
+	}
+	return x.createRange(table, key)
+}
+
+// creator runs the statements of Create.
+type creator struct {
+	ctx context.Context
+	s   Session
+	ddl *ddl.Executor
+}
+
+func (x creator) createRange(table *desc.Relation, key int64) error {
+	width, err := partition.WidthOf(table)
+	if err != nil {
+		return err
+	}
+	keys, missing := width.Missing(x.ddl.Writer.Snapshot(), table, key)
+	if !missing {
+		return nil
+	}
 	literal := func(n int64) string {
 		v := vector.New(width.Type, 1)
 		partition.SetInteger(v, 0, n)
-		return "'" + string(format.AppendText(nil, s.Format(), v, 0)) + "'"
+		return "'" + string(format.AppendText(nil, x.s.Format(), v, 0)) + "'"
 	}
 	from, to := "MINVALUE", "MAXVALUE"
 	if keys.First != math.MinInt64 {
@@ -90,40 +139,49 @@ func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
 	if keys.Last != math.MaxInt64 {
 		to = literal(keys.Last + 1)
 	}
-	schema := ext.QuoteName(c.Schema(table.Schema).Name)
-	if table.Persistence == desc.Temp {
-		schema = "pg_temp"
-	}
-	create := func(name, parent, bounds string) error {
-		sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %[1]s.%[3]s FOR VALUES %s", schema, ext.QuoteName(name), ext.QuoteName(parent), bounds)
-		list, err := parser.Parse(sql)
-		if err != nil {
-			return err
-		}
-		_, err = s.WithDDLHooks(ctx, sql, list[0].Node, func() (string, error) {
-			change, err := ddlbind.New(s.Binder(sql, w.Snapshot())).Bind(list[0].Node)
-			if err != nil {
-				return "", err
-			}
-			return change.Tag(), x.Run(change)
-		})
+	name, bounds := x.ddl.PartitionName(table, width.Suffix(keys)), fmt.Sprintf("FROM (%s) TO (%s)", from, to)
+	column, count := partition.HashDimension(table)
+	if count == 0 {
+		return x.create(table, name, bounds)
+	} else if err := x.create(table, name, bounds+" PARTITION BY HASH ("+ext.QuoteName(column)+")"); err != nil {
 		return err
 	}
-	suffix, bounds := width.Suffix(keys), fmt.Sprintf("FROM (%s) TO (%s)", from, to)
-	name := x.PartitionName(table, suffix)
-	column, count := partition.HashDimension(table)
-	if count > 0 {
-		bounds += " PARTITION BY HASH (" + ext.QuoteName(column) + ")"
+	return x.createParts(x.ddl.Writer.Snapshot().RelationNamed(table.Schema, name))
+}
+
+func (x creator) createParts(table *desc.Relation) error {
+	modulus, remainders := partition.MissingParts(x.ddl.Writer.Snapshot(), table)
+	for _, i := range remainders {
+		if err := x.create(table, x.ddl.PartitionName(table, fmt.Sprint("h", i)), fmt.Sprintf("WITH (MODULUS %d, REMAINDER %d)", modulus, i)); err != nil {
+			return err
+		}
 	}
-	err = create(name, table.Name, bounds)
-	for i := 0; i < count && err == nil; i++ {
-		err = create(x.PartitionName(table, fmt.Sprint(suffix, "_h", i)), name, fmt.Sprintf("WITH (MODULUS %d, REMAINDER %d)", count, i))
+	return nil
+}
+
+func (x creator) create(parent *desc.Relation, name, bounds string) error {
+	w := x.ddl.Writer
+	schema := ext.QuoteName(w.Snapshot().Schema(parent.Schema).Name)
+	if parent.Persistence == desc.Temp {
+		schema = "pg_temp"
 	}
+	sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %[1]s.%[3]s FOR VALUES %s", schema, ext.QuoteName(name), ext.QuoteName(parent.Name), bounds)
+	list, err := parser.Parse(sql)
+	if err != nil {
+		return err
+	}
+	_, err = x.s.WithDDLHooks(x.ctx, sql, list[0].Node, func() (string, error) {
+		change, err := ddlbind.New(x.s.Binder(sql, w.Snapshot())).Bind(list[0].Node)
+		if err != nil {
+			return "", err
+		}
+		return change.Tag(), x.ddl.Run(change)
+	})
 	return err
 }
 
 // A SERIALIZABLE reader has also read the partitions that do not exist yet. Each partition has a marker key in the empty storage
-// of its parent: a statement reads those after the newest partition, and a writer touches that of its partition.
+// of its table: a statement reads those after the newest partition, and a writer touches that of its partition.
 func partitionMarker(parent *desc.Relation, child types.OID) []byte {
 	return binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, kv.StorageID(parent.Storage)), uint32(child))
 }
@@ -131,14 +189,11 @@ func partitionMarker(parent *desc.Relation, child types.OID) []byte {
 // ReadFuture takes the predicate locks for the partitions that do not exist yet.
 func ReadFuture(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, view kv.View) error {
 	for _, u := range p.Uses {
-		r := snapshot.Relation(u.Relation)
-		if r == nil || !partition.Automatic(r) {
+		r := automaticTable(snapshot, u.Relation)
+		if r == nil {
 			continue
 		}
-		var newest types.OID
-		for _, child := range r.Children {
-			newest = max(newest, child)
-		}
+		newest := newestPartition(snapshot, r)
 		scan := view.Scan(kv.Span{Start: partitionMarker(r, newest+1), End: partitionMarker(r, math.MaxUint32)}, kv.ScanOptions{})
 		err := scan.Next(ctx, new(kv.Batch), 1)
 		if scan.Close(); err != nil {
@@ -160,5 +215,5 @@ func (e *Router) touchMarker(child types.OID) error {
 		return nil
 	}
 	mark := txn.Savepoint()
-	return errors.Join(txn.Put(partitionMarker(e.Relation(r.Parents[0]), r.OID), nil), txn.RollbackTo(mark))
+	return errors.Join(txn.Put(partitionMarker(e.Relation(r.Parents[0]), child), nil), txn.RollbackTo(mark))
 }

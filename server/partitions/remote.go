@@ -47,12 +47,13 @@ func awaitPartition(ctx context.Context, s Session, oid types.OID, key int64) er
 		if err != nil {
 			return err
 		}
-		table := c.Relation(oid)
-		width, err := partition.WidthOf(table)
-		if err != nil {
+		if table := c.Relation(oid); partition.Divided(c, table) {
+			if _, missing := partition.MissingParts(c, table); missing == nil {
+				return nil
+			}
+		} else if width, err := partition.WidthOf(table); err != nil {
 			return err
-		}
-		if _, missing := width.Missing(c, table, key); !missing {
+		} else if _, missing := width.Missing(c, table, key); !missing {
 			return nil
 		}
 		if err := clock.Sleep(ctx, clock.Wall{}, 5*time.Millisecond); err != nil {

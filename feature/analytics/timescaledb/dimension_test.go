@@ -60,3 +60,35 @@ func TestHashDimension(t *testing.T) {
 	c.Fails("INSERT INTO p VALUES ('2025-01-01', 1)", "23505")
 	restore(t, n, "postgres").Want("INSERT INTO m VALUES ('2025-01-01', 1); SELECT count(*) FROM show_chunks('m')", "6")
 }
+
+func TestDroppedHashPartReturns(t *testing.T) {
+	n, c := start(t)
+	alice, bob := n.As("alice"), n.As("bob")
+	const insert = "INSERT INTO m SELECT '2024-01-04', g FROM generate_series(1, 20) g ON CONFLICT DO NOTHING;"
+	const counts = "SELECT count(*), count(DISTINCT tableoid) FROM m"
+	alice.Run(`CREATE TABLE device AS SELECT generate_series(1, 20) k; ALTER TABLE device ADD PRIMARY KEY (k);
+		CREATE TABLE m (ts timestamp, k int REFERENCES device, UNIQUE (k, ts)); SELECT create_hypertable('m', 'ts', 'k', 2); GRANT INSERT ON m TO bob;` + insert)
+	alice.Run("SELECT set_number_partitions('m', 3); DROP TABLE m_p20240104_h0")
+	c.Run("BEGIN; TABLE m")
+	bob.Run(insert)
+	c.Want("COMMIT;"+counts, "20|2")
+	alice.Want("SELECT show_chunks('m')", "m_p20240104_h0", "m_p20240104_h1")
+	alice.Want("ALTER TABLE m_p20240104 DETACH PARTITION m_p20240104_h1;"+insert+counts, "20|2")
+	alice.Want("DROP TABLE m_p20240104_h0, m_p20240104_h11;"+insert+counts, "20|3")
+
+	alice.Run("CREATE TABLE ref (k int, ts timestamp, FOREIGN KEY (k, ts) REFERENCES m (k, ts)); ALTER TABLE m_p20240104 DETACH PARTITION m_p20240104_h0")
+	bob.Run(insert)
+	alice.Run("INSERT INTO ref SELECT k, ts FROM m")
+	alice.Fails("DELETE FROM m_p20240104_h01", "23503")
+}
+
+func TestSerializableSeesNewHashParts(t *testing.T) {
+	n, a := start(t)
+	b := n.As("postgres")
+	a.Run(`CREATE TABLE m (ts timestamp, k int); SELECT create_hypertable('m', 'ts', 'k', 1); INSERT INTO m VALUES ('2024-01-04', 1), ('2024-01-11', 1);
+		DROP TABLE m_p20240104_h0, m_p20240111_h0`)
+	a.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE m")
+	b.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE m")
+	a.Run("INSERT INTO m VALUES ('2024-01-04', 1); COMMIT")
+	b.Fails("INSERT INTO m VALUES ('2024-01-11', 1); COMMIT", "40001")
+}

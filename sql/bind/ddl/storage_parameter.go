@@ -84,7 +84,7 @@ var parameters = []parameter{
 	{'p', partition.AutoParameter, false, 0, 0},
 	{'p', partition.GlobalParameter, true, 0, 0},
 	{'p', partition.HashColumnParameter, false, 0, 0},
-	{'p', partition.HashCountParameter, false, 1, 1024},
+	{'p', partition.HashCountParameter, false, 1, partition.MaxHashCount},
 	{'p', partition.IntegerNowParameter, false, 0, 0},
 	{'p', partition.CompressibleParameter, true, 0, 0},
 	{'t', partition.CompressibleParameter, true, 0, 0},
