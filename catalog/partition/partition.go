@@ -271,6 +271,16 @@ func (s *Scheme) Order() []types.OID {
 	return order
 }
 
+// Position returns the OID of a table's root, and then the place of each level in the Order of its parent.
+func Position(c catalog.Snapshot, table *desc.Relation) []int {
+	if table.Bound == nil {
+		return []int{int(table.OID)}
+	}
+	parent := c.Relation(table.Parents[0])
+	_, places := Of(c, parent).arrange()
+	return append(Position(c, parent), places[table.OID])
+}
+
 // arranged puts the partitions in order, and tells the place of each.
 func (s *Scheme) arranged() (order []types.OID, places map[types.OID]int) {
 	places = map[types.OID]int{}

@@ -1,17 +1,18 @@
 package pass
 
 import (
-	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
 // partitionLocks lists the partitions that a plan reads, and their ancestors. The binder locks only the named table, since pruning
-// comes later. The list is sorted to avoid deadlocks.
+// comes later. To avoid deadlocks the list is in the order of the bounds, as are the partitions that are pruned at run time and the
+// chunks that show_chunks returns.
 func (x *Context) partitionLocks() {
 	if !x.Partitioned {
 		return
@@ -60,5 +61,12 @@ func (x *Context) partitionLocks() {
 	for _, n := range p.Trees() {
 		visit(n)
 	}
-	slices.SortFunc(p.Parts, func(a, b logical.Use) int { return cmp.Compare(a.Relation, b.Relation) })
+	if len(p.Parts) < 2 {
+		return
+	}
+	positions := make(map[types.OID][]int, len(p.Parts))
+	for _, u := range p.Parts {
+		positions[u.Relation] = partition.Position(x.Catalog, x.Catalog.Relation(u.Relation))
+	}
+	slices.SortFunc(p.Parts, func(a, b logical.Use) int { return slices.Compare(positions[a.Relation], positions[b.Relation]) })
 }
