@@ -89,11 +89,15 @@ func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 			return hidden
 		}
 		if fixed != "" {
-			return pgerr.Newf(pgerr.WrongObjectType, "cannot lock rows in materialized view \"%s\"", fixed)
+			return unlockableView(fixed)
 		}
 		q.out.Locks = append(q.out.Locks, l)
 	}
 	return nil
+}
+
+func unlockableView(name string) error {
+	return pgerr.Newf(pgerr.WrongObjectType, "cannot lock rows in materialized view \"%s\"", name)
 }
 
 // unlockable is the error for a query whose rows are not those of tables.
@@ -128,7 +132,11 @@ func (b *Binder) lockedTables(item logical.FromItem, text string, l *logical.Loc
 			l.Views = append(l.Views, f)
 			b.UseRelation(f.View.OID, kv.RowShare)
 		}
-		if q := f.Query; failed == nil {
+		switch q := f.Query; {
+		case failed != nil:
+		case f.View != nil && f.View.RealTime():
+			failed = unlockableView(f.View.Name)
+		default:
 			failed = unlockable(q, q.Aggregates, q.SetReturning, text)
 		}
 	})

@@ -29,7 +29,11 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		if r := n.Relation.GetRangeVar(); r != nil {
 			at = r.Location
 		}
-		return nil, b.Errorf(at, pgerr.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables and materialized views")
+		err := b.Errorf(at, pgerr.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables and materialized views")
+		if ref, ok := item.(*logical.SubqueryRef); ok && ref.View != nil && ref.View.RealTime() {
+			err = err.WithDetail("\"%s\" is a real-time aggregate, which is read like a view.", ref.View.Name).WithHint("Use FROM ONLY to sample its stored buckets.")
+		}
+		return nil, err
 	}
 	method := strings.Join(Names(n.Method), ".")
 	if t.Sample, err = b.sampleMethod(n); err != nil {
