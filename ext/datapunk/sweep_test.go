@@ -156,7 +156,7 @@ var jobFixtures = map[string]struct{ create, done string }{
 	"timescaledb": {create: `CREATE TABLE reading (at timestamptz NOT NULL) WITH (timescaledb.hypertable); INSERT INTO reading VALUES ('2000-01-01');
 		CREATE MATERIALIZED VIEW daily WITH (timescaledb.continuous) AS SELECT time_bucket('1 day', at), count(*) FROM reading GROUP BY 1;
 		CREATE PROCEDURE idle(int, jsonb) LANGUAGE sql AS '';
-		SELECT add_retention_policy('reading', drop_after => '100 years'), add_compression_policy('reading', compress_after => '1 day'), add_job('idle', '1 day'),
+		SELECT add_retention_policy('reading', '100 years'), add_compression_policy('reading', '1 day'), add_job('idle', '1 day'),
 			add_continuous_aggregate_policy('daily', NULL::bigint, NULL::bigint, '1 day')`,
 		done: "count(*) >= 4 FROM pg_datapunk.jobs WHERE extension = 'timescaledb' AND schedule <> 'continuous'"},
 }

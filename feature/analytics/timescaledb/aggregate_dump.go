@@ -2,6 +2,8 @@ package timescaledb
 
 import (
 	"encoding/json"
+	"math"
+	"strconv"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -46,6 +48,23 @@ func dumpState(s ext.Session, args ext.Row) (any, error) {
 	return string(text), err
 }
 
+// keepDiverting enables the trigger of dumped_buckets again, since pg_restore --disable-triggers would lose the buckets.
+func keepDiverting(s ext.Session, c *ext.DDLCommand) error {
+	schema, ok := c.After.Find(desc.Lookup{Class: desc.ClassSchema, Name: "_timescaledb_config"}).(*desc.Schema)
+	if !ok || c.Tag != "ALTER TABLE" {
+		return nil
+	}
+	table := c.After.RelationNamed(schema.OID, "dumped_buckets")
+	for i := 0; table != nil && i < len(table.Triggers); i++ {
+		if t := c.After.Get(desc.ClassTrigger, table.Triggers[i]).(*desc.TriggerDef); t.Name == "restore" && t.Enabled != 'A' {
+			return s.As(table.Owner, func() error {
+				return run(s, "ALTER TABLE _timescaledb_config.dumped_buckets ENABLE ALWAYS TRIGGER restore")
+			})
+		}
+	}
+	return nil
+}
+
 // divertBuckets is the trigger of dumped_buckets.
 func divertBuckets(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	s, err := ext.SessionOf(env)
@@ -58,8 +77,31 @@ func divertBuckets(env *function.Env, f *function.Firing) ([]*vector.Vector, err
 	if admitted, err := admitBuckets(s, row.Text(0), row[1] != nil); !admitted || err != nil {
 		return nil, err
 	}
-	_, err = s.System("INSERT INTO _timescaledb_config.restored_buckets (view, state, buckets, restorer) VALUES ($1, $2, $3, $4::oid)", row[0], row[1], row[2], s.User().OID)
-	return nil, err
+	return nil, storeBuckets(s, row)
+}
+
+var maxRestoreSize = ext.Setting{Name: "timescaledb.max_restore_size", Kind: "integer", Default: "1048576", Unit: "kB", Min: 1, Max: math.MaxInt32, Context: "superuser",
+	About: "Limits the dumped buckets of one continuous aggregate that a role other than a superuser restores."}
+
+// storeBuckets adds a row of a dump to restored_buckets, with the size of the role's rows for its view so far.
+func storeBuckets(s ext.Session, row ext.Row) error {
+	const rowOverhead = 100
+	size := int64(rowOverhead + len(row.Text(0)) + len(row.Text(1)) + len(row.Text(2)))
+	if row[1] == nil {
+		last, err := s.System("SELECT total_bytes FROM _timescaledb_config.restored_buckets WHERE view = $1 AND restorer = $2::oid ORDER BY view DESC, id DESC LIMIT 1", row[0], s.User().OID)
+		if last == nil || err != nil { // populate ignores rows without a state
+			return err
+		}
+		size += last[0].Int(0)
+	}
+	if limit, err := strconv.ParseInt(s.Setting(maxRestoreSize.Name), 10, 64); err != nil {
+		return err
+	} else if size > limit<<10 && !s.Superuser() {
+		return pgerr.Newf(pgerr.ProgramLimitExceeded, "the dumped buckets of %s exceed %s", row.Text(0), maxRestoreSize.Name).
+			WithHint("Have a superuser raise that setting or restore the dump.")
+	}
+	_, err := s.System("INSERT INTO _timescaledb_config.restored_buckets (view, state, buckets, restorer, total_bytes) VALUES ($1, $2, $3, $4::oid, $5)", row[0], row[1], row[2], s.User().OID, size)
+	return err
 }
 
 // maxAwaitedViews is how many aggregates that do not exist yet a role may be restoring.
@@ -106,10 +148,7 @@ func admitBuckets(s ext.Session, name string, first bool) (bool, error) {
 			return false, err
 		}
 	}
-	if !first { // populate ignores rows without a state
-		state, err := s.System("SELECT 1 FROM _timescaledb_config.restored_buckets WHERE view = $1 AND restorer = $2::oid LIMIT 1", name, role)
-		return state != nil, err
-	} else if view != nil {
+	if !first || view != nil {
 		return true, nil
 	}
 	awaited, err := s.System(`SELECT count(*) FROM _timescaledb_config.restored_buckets WHERE restorer = $1::oid AND state IS NOT NULL

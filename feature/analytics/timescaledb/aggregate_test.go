@@ -104,6 +104,14 @@ func TestRealTime(t *testing.T) {
 	if plan := c.Run("EXPLAIN (ANALYZE, COSTS OFF) TABLE daily"); strings.Contains(plan, "sale_p20240101 ") && !strings.Contains(plan, "never executed") {
 		t.Errorf("a chunk below the watermark is read:\n%s", plan)
 	}
+	for _, from := range []string{"daily FOR UPDATE", "v FOR SHARE", "sale, daily d FOR KEY SHARE OF d", "ONLY daily FOR UPDATE"} {
+		c.Fails("SELECT FROM "+from, `cannot lock rows in materialized view "daily"`)
+	}
+	c.Run("SELECT FROM sale, daily FOR UPDATE OF sale")
+	if _, err := c.Try("SELECT FROM daily TABLESAMPLE system (100)"); !strings.Contains(fmt.Sprintf("%#v", err), "FROM ONLY") {
+		t.Errorf("TABLESAMPLE fails without a hint: %v", err)
+	}
+	c.Want("SELECT count(*) FROM ONLY daily TABLESAMPLE system (100)", "2")
 	c.Want("ALTER MATERIALIZED VIEW daily SET (tsdb.materialized_only = true);"+sums, "1 2")
 
 	// Without a policy the newest bucket is computed too. Writers wait neither for each other nor for a refresh.
@@ -111,6 +119,10 @@ func TestRealTime(t *testing.T) {
 	c.Run("BEGIN; INSERT INTO sale VALUES ('2024-01-04', 1);" + refreshAll)
 	other.Want("SET lock_timeout = '5s'; INSERT INTO sale VALUES ('2024-01-04', 2); SELECT max(sum) FROM live", "82")
 	c.Want("COMMIT;"+refreshAll+";"+sums, "10 20 40 83")
+
+	// A late row lies below the watermark. It appears with the next refresh, which without a policy needs no call.
+	c.Want("INSERT INTO sale VALUES ('2024-01-01', 5);"+sums, "10 20 40 83")
+	c.Await("SELECT min(sum) FROM live", "15")
 }
 
 func TestDroppedChunksKeepBuckets(t *testing.T) {
@@ -227,6 +239,27 @@ func TestRestoredBucketsAreBounded(t *testing.T) {
 	c.Want("REFRESH MATERIALIZED VIEW daily WITH NO DATA;"+attempt+"DROP MATERIALIZED VIEW daily;"+count, "0")
 	alice.Run(attempt)
 	c.Want("UPDATE _timescaledb_config.restored_buckets SET added = now() - interval '8 days';"+insert+"VALUES ('public.other', '{}');"+count, "1")
+
+	const batches = insert + "SELECT 'public.daily', NULL, repeat('x', 1000) FROM generate_series(1, 6);"
+	c.Run("ALTER ROLE alice SET timescaledb.max_restore_size = '10kB'; SET timescaledb.max_restore_size = '10kB'")
+	alice = n.As("alice")
+	alice.Run(attempt + batches)
+	alice.Fails(batches, "exceed timescaledb.max_restore_size")
+	alice.Fails("SET timescaledb.max_restore_size = '1GB'", "permission denied")
+	alice.Run(attempt + batches)
+	c.Run(attempt + batches + batches)
+}
+
+func TestRestoreWithoutTriggers(t *testing.T) {
+	nodetest.Need(t, "pg_dump")
+	n, c := start(t)
+	c.Run(sales + daily + ";" + idlePolicy + "; SELECT drop_chunks('sale', date '2024-01-03')")
+	c.Run("CREATE DATABASE copy")
+	const script = `(pg_dump -s "$0" && pg_dump -a --disable-triggers "$0") | psql -Xq -v ON_ERROR_STOP=1 "$1"`
+	if out, err := exec.Command("sh", "-c", script, n.URL("postgres", "postgres"), n.URL("postgres", "copy")).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	nodetest.Connect(t, n.URL("postgres", "copy")).Want("REFRESH MATERIALIZED VIEW daily;"+sums, "1 2 4 8")
 }
 
 // Where the clock changes within a bucket, the times of two buckets can interleave.

@@ -1,6 +1,10 @@
 package timescaledb
 
-import "testing"
+import (
+	"testing"
+
+	"datapunk/server/nodetest"
+)
 
 func TestCompression(t *testing.T) {
 	n, _ := start(t)
@@ -44,4 +48,33 @@ func TestCompressedAggregate(t *testing.T) {
 	c.Want(sums, "11 2 4 8")
 	c.Want("SELECT compress_chunk(c) FROM show_chunks('daily') c;"+refreshAll+";"+sums, "11 2 4 8")
 	restore(t, n, "postgres").Want(sums, "11 2 4 8")
+}
+
+func TestParametersInOtherClauses(t *testing.T) {
+	_, c := start(t)
+	const layout = "SELECT segmentby, orderby FROM timescaledb_information.hypertable_compression_settings WHERE hypertable = 'sale'::regclass"
+	c.Run(sales + daily + "; ALTER MATERIALIZED VIEW daily SET (tsdb.materialized_only = false)")
+	c.Want("ALTER TABLE sale SET (tsdb.segmentby = amount), SET (tsdb.orderby = ts);"+layout, "amount|ts")
+	c.Want("ALTER TABLE sale RESET (tsdb.segmentby, timescaledb.compress_orderby);"+layout, "NULL|ts DESC")
+	c.Want("ALTER MATERIALIZED VIEW daily RESET (tsdb.materialized_only); SELECT materialized_only FROM timescaledb_information.continuous_aggregates", "t")
+	for _, sql := range []string{"ALTER TABLE sale RESET (tsdb.compress)", "CREATE INDEX ON sale (amount) WITH (timescaledb.transaction_per_chunk)",
+		"CREATE TABLE t WITH (tsdb.hypertable) AS TABLE sale"} {
+		c.Fails(sql, "0A000")
+	}
+}
+
+// Readers lock chunks in the order of show_chunks, also if the older ones were created later.
+func TestCompressingAllChunksUnderReaders(t *testing.T) {
+	n, c := start(t)
+	reader := n.As("postgres")
+	c.Run("CREATE TABLE m (ts timestamp) WITH (tsdb.hypertable); INSERT INTO m VALUES ('2024-01-11'); INSERT INTO m VALUES ('2024-01-04')")
+	c.Run("BEGIN; SELECT compress_chunk(c) FROM (SELECT show_chunks('m') LIMIT 1) oldest (c)")
+	done := make(chan error)
+	go func() {
+		_, err := reader.Try("TABLE m")
+		done <- err
+	}()
+	n.Await("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
+	c.Run("SELECT compress_chunk(c) FROM show_chunks('m') c; COMMIT")
+	nodetest.Must(t, <-done)
 }

@@ -212,7 +212,7 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
 			return err
 		}
 	}
-	return nil
+	return keepDiverting(s, c)
 }
 
 // runJobNow is run_job, which runs a job as its owner in the caller's transaction.

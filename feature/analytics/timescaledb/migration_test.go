@@ -18,7 +18,8 @@ func TestMigration(t *testing.T) {
 	c.Fails("ALTER TABLE sale SET (timescaledb.segmentby = 'amount')", "0A000")
 	c.Run(`CREATE FUNCTION squeeze(c regclass) RETURNS regclass RETURN compress_chunk(c);
 		CREATE VIEW retain AS SELECT add_retention_policy('sale', interval '100 years');
-		REVOKE EXECUTE ON FUNCTION compress_chunk FROM PUBLIC; GRANT EXECUTE ON FUNCTION compress_chunk TO alice`)
+		REVOKE EXECUTE ON FUNCTION compress_chunk FROM PUBLIC; GRANT EXECUTE ON FUNCTION compress_chunk TO alice;
+		REVOKE EXECUTE ON FUNCTION add_retention_policy FROM PUBLIC; GRANT EXECUTE ON FUNCTION add_retention_policy TO alice`)
 	c.Run("ALTER SYSTEM SET timezone = 'Asia/Tokyo'") // the migration checks the aggregate in UTC, and has no client to tell
 	n.RestartAfter(func() { e.Migrations = migrations })
 
@@ -32,6 +33,8 @@ func TestMigration(t *testing.T) {
 	c.Want("SELECT view, mode FROM datapunk.incremental_views ORDER BY view::text", "daily|deferred", "later|windowed")
 	const mayCompress = "SELECT has_function_privilege(r, 'compress_chunk'::regproc::oid, 'EXECUTE') FROM unnest('{alice,bob}'::name[]) r"
 	c.Want(mayCompress, "t", "f")
+	c.Want(`SELECT r, count(*) FROM unnest('{alice,bob}'::name[]) r, pg_proc
+		WHERE proname = 'add_retention_policy' AND pronamespace = 'public'::regnamespace AND has_function_privilege(r, oid, 'EXECUTE') GROUP BY r`, "alice|5")
 	c.Run("INSERT INTO sale VALUES ('2024-02-01', 1); TABLE retain; SELECT squeeze('sale_p20240201')")
 	c.Want("SELECT compressed_rows FROM datapunk.compression('sale_p20240201')", "1")
 	t.Run("restored", func(t *testing.T) {

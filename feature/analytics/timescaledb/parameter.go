@@ -22,31 +22,63 @@ func isOurs(n *pg.Node) bool {
 	return namespace == extension || namespace == "tsdb"
 }
 
-// parameterList returns the storage parameters of a statement that may have ours, or nil.
-func parameterList(n *pg.Node) *[]*pg.Node {
-	if create := n.GetCreateStmt(); create != nil {
-		return &create.Options
-	}
-	if create := n.GetCreateTableAsStmt(); create.GetObjtype() == pg.ObjectType_OBJECT_MATVIEW {
-		return &create.Into.Options
+// parameterList is a list of storage parameters in a statement.
+type parameterList struct {
+	items *[]*pg.Node
+	reset bool
+}
+
+// parameterLists returns those of a statement that may have ours.
+func parameterLists(n *pg.Node) (lists []parameterList) {
+	switch {
+	case n.GetCreateStmt() != nil:
+		return []parameterList{{items: &n.GetCreateStmt().Options}}
+	case n.GetCreateTableAsStmt() != nil:
+		return []parameterList{{items: &n.GetCreateTableAsStmt().Into.Options}}
+	case n.GetIndexStmt() != nil:
+		return []parameterList{{items: &n.GetIndexStmt().Options}}
 	}
 	for _, c := range n.GetAlterTableStmt().GetCmds() {
-		if c := c.GetAlterTableCmd(); c.GetSubtype() == pg.AlterTableType_AT_SetRelOptions {
-			return &c.Def.GetList().Items
+		if kind := c.GetAlterTableCmd().GetSubtype(); kind == pg.AlterTableType_AT_SetRelOptions || kind == pg.AlterTableType_AT_ResetRelOptions {
+			lists = append(lists, parameterList{&c.GetAlterTableCmd().Def.GetList().Items, kind == pg.AlterTableType_AT_ResetRelOptions})
 		}
 	}
-	return nil
+	return lists
 }
 
 func hasParameters(n *pg.Node) bool {
-	list := parameterList(n)
-	return list != nil && slices.ContainsFunc(*list, isOurs)
+	return slices.ContainsFunc(parameterLists(n), func(l parameterList) bool { return slices.ContainsFunc(*l.items, isOurs) })
 }
+
+// resetValues has the defaults of the parameters that RESET can name.
+var resetValues = map[string]string{"materialized_only": "true", "compress_segmentby": "", "segmentby": "", "segment_by": "", "compress_orderby": "", "orderby": "", "order_by": ""}
 
 // parameters are those of a statement that have not been read yet, and the first error in reading them.
 type parameters struct {
 	rest map[string]*pg.DefElem
 	err  error
+}
+
+// take moves our parameters out of a list.
+func (p *parameters) take(list parameterList) error {
+	for _, item := range *list.items {
+		if !isOurs(item) {
+			continue
+		}
+		d := item.GetDefElem()
+		if p.rest[d.Defname] = d; !list.reset {
+			continue
+		}
+		value, known := resetValues[d.Defname]
+		if !known {
+			return pgerr.Unsupported("RESET of parameter \"timescaledb.%s\"", d.Defname)
+		} else if d.Arg != nil {
+			return pgerr.New(pgerr.SyntaxError, "RESET must not include values for parameters")
+		}
+		d.Arg = pg.MakeStrNode(value)
+	}
+	*list.items = slices.DeleteFunc(*list.items, isOurs)
+	return nil
 }
 
 // text takes the parameter with one of some synonymous names, or returns "".
@@ -129,20 +161,19 @@ func runWithParameters(s ext.Session, n *pg.Node, next func(*pg.Node) (string, e
 		return next(n)
 	}
 	n = proto.Clone(n).(*pg.Node)
-	list, p := parameterList(n), &parameters{rest: map[string]*pg.DefElem{}}
-	for _, item := range *list {
-		if isOurs(item) {
-			p.rest[item.GetDefElem().Defname] = item.GetDefElem()
+	p := &parameters{rest: map[string]*pg.DefElem{}}
+	for _, list := range parameterLists(n) {
+		if err := p.take(list); err != nil {
+			return "", err
 		}
 	}
-	*list = slices.DeleteFunc(*list, isOurs)
 	var after func() error
 	switch {
 	case n.GetCreateStmt() != nil:
 		after = p.createTable(s, n.GetCreateStmt())
 	case n.GetAlterTableStmt() != nil:
 		after = p.alter(s, n.GetAlterTableStmt())
-	default:
+	case n.GetCreateTableAsStmt().GetObjtype() == pg.ObjectType_OBJECT_MATVIEW: // other statements have no parameter that finish accepts
 		after = p.createView(s, n.GetCreateTableAsStmt())
 	}
 	if err := p.finish(); err != nil {

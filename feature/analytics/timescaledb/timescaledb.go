@@ -26,6 +26,9 @@ var files embed.FS
 //go:embed migration/1.sql
 var firstMigration string
 
+//go:embed migration/2.sql
+var secondMigration string
+
 // Applications such as Zabbix read it to learn whether compression is available.
 var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: "timescale", Context: "internal",
 	About: "Names the edition of TimescaleDB whose functions are available. It says nothing about Datapunk's license."}
@@ -33,7 +36,7 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
-		Migrations: []string{firstMigration}, Settings: []ext.Setting{license}, Health: health, Start: newJobSlots,
+		Migrations: []string{firstMigration, secondMigration}, Settings: []ext.Setting{license, maxRestoreSize}, Health: health, Start: newJobSlots,
 		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
 }
 
