@@ -41,8 +41,8 @@ func (e *Pool) Acquire(db kv.DB, span kv.Span, cost float64, l Limits) (morsels,
 			morsels = max(morsels, int(db.ApproximateSize(span)/morselBytes))
 		}
 	}
-	want := min(l.PerGather, int64(morsels)/2)
-	if want <= 0 {
+	want := min(l.PerGather, max(2, int64(morsels)/2)) // the session mostly waits, so one worker gains little
+	if want <= 0 || morsels < 2 {
 		return 0, 0, nil
 	}
 	if free := l.Total - e.active.Add(want); free < 0 {
