@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes cmd/datapunk/cpu.pprof anew, by which `make build` inlines and lays out what runs often
-# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, job queues, PL/pgSQL, TPC-H, dashboard queries and planning, SECONDS_EACH (20) of each;
+# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, job queues, PL/pgSQL, TPC-H, the operator suite, dashboard queries and planning, SECONDS_EACH (20) of each;
 # DATA: a directory with rows of TPC-H made before; BIN: a binary that was built with -trimpath.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -38,6 +38,10 @@ tpch() {
     for q in bench/tpch/queries/*.sql; do psql -qAt -f "$q"; done
   done
 }
+operators() {
+  local end=$((SECONDS + seconds))
+  while [ $SECONDS -lt $end ]; do psql -qAt -f bench/tpch/operators.sql; done
+}
 events() {
   local end=$((SECONDS + seconds))
   while [ $SECONDS -lt $end ]; do PGTZ=UTC psql -qAt -f bench/events/queries.sql; done
@@ -61,6 +65,8 @@ for mode in simple extended prepared; do
 done
 profile tpch tpch
 profile planning planning
+psql -q -f bench/tpch/derived.sql -c 'vacuum analyze accounts, payments'
+profile operators operators
 profile tpcc tpcc -time "${seconds}s" -seed 1 run
 psql -q -v jobs=100000 -f bench/transactional/dequeue/schema.sql -f bench/transactional/loops.sql
 profile queues pgbench -n -M prepared -c 4 -T "$seconds" --file=bench/transactional/dequeue/{advisory,mutex,composite,scheduler}.sql
