@@ -65,7 +65,7 @@ func (p *plainNumber) parse(text []byte, out *vector.Vector, i int) bool {
 	}
 	switch {
 	case p.of == types.OIDNumeric:
-		vector.Of[numeric.Decimal](out)[i] = numeric.FromScaled(value, scale)
+		out.SetScaled(i, value, scale)
 	case p.of == types.OIDInt8:
 		vector.Of[int64](out)[i] = value
 	case value < math.MinInt32 || value > math.MaxInt32:

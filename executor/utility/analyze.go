@@ -7,11 +7,13 @@ import (
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
+	"datapunk/internal/parallel"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -85,14 +87,9 @@ func (s *sample) statistics(t *table.Table, computed []Computed, objects []*desc
 	if s.size == 0 {
 		return out, nil
 	}
-	for i, typ := range t.Types {
-		c := &t.Desc.Columns[i]
-		if c.Dropped || columnTarget(c, target) == 0 {
-			continue
-		}
-		k := s.column(s.cols[i], typ, c.Collation, columnTarget(c, target))
-		k.Column = int16(i + 1)
-		out.Columns = append(out.Columns, k)
+	var err error
+	if out.Columns, err = s.columns(t, target); err != nil {
+		return nil, err
 	}
 	expressions := map[types.OID]map[int16]observed{}
 	for i := range computed {
@@ -130,6 +127,34 @@ func (s *sample) statistics(t *table.Table, computed []Computed, objects []*desc
 		}))
 	}
 	return out, nil
+}
+
+// A sample of parallelSample rows has its columns sorted by up to maxSampleWorkers goroutines.
+const parallelSample, maxSampleWorkers = 10_000, 4
+
+// columns computes the statistics of a table's columns.
+func (s *sample) columns(t *table.Table, target int) ([]desc.ColumnStatistics, error) {
+	var list []desc.ColumnStatistics
+	shared := s.size >= parallelSample
+	for i, typ := range t.Types {
+		if c := &t.Desc.Columns[i]; !c.Dropped && columnTarget(c, target) != 0 {
+			list = append(list, desc.ColumnStatistics{Column: int16(i + 1)})
+			shared = shared && types.Builtin(typ.OID) != nil
+		}
+	}
+	compute := func(_, k int) {
+		number := list[k].Column
+		c := &t.Desc.Columns[number-1]
+		list[k] = s.column(s.cols[number-1], t.Types[number-1], c.Collation, columnTarget(c, target))
+		list[k].Column = number
+	}
+	if shared {
+		return list, parallel.For(context.Background(), min(runtime.GOMAXPROCS(0), maxSampleWorkers), len(list), compute)
+	}
+	for k := range list {
+		compute(0, k)
+	}
+	return list, nil
 }
 
 // columnTarget is the target of a column: its own, or the given one.
@@ -309,13 +334,17 @@ func sortRows(rows []int32, v *vector.Vector, c keycodec.Column, compare func(a 
 	}
 	list := make([]entry, len(rows))
 	var key []byte
+	whole := true // all keys fit their heads
 	for i, row := range rows {
 		key = append(keycodec.Append(key[:0], c, v, int(row)), make([]byte, 8)...)
+		whole = whole && len(key) <= 1+8+8
 		list[i] = entry{binary.BigEndian.Uint64(key[1:]), row} // behind the byte that says that there is a value
 	}
 	slices.SortFunc(list, func(a, b entry) int {
 		if a.head != b.head {
 			return cmp.Compare(a.head, b.head)
+		} else if whole {
+			return int(a.row - b.row)
 		}
 		return cmp.Or(compare(v, int(a.row), v, int(b.row)), int(a.row-b.row))
 	})

@@ -4,7 +4,9 @@ package utility
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
+	"math/bits"
 	"slices"
 	"unsafe"
 
@@ -263,17 +265,49 @@ func (r *CopyReader) mixed(c byte) error {
 	return pgerr.Newf(pgerr.BadCopyFileFormat, "literal %s found in data", word).WithHint("Use \"%s\" to represent %s.", escape, word)
 }
 
+// splitPlain cuts a line without escapes and quotes at its delimiters. Most fields are too short for a call of bytes.IndexByte.
+func (r *CopyReader) splitPlain(line []byte) []Field {
+	const ones, low = 0x0101010101010101, 0x7f7f7f7f7f7f7f7f
+	fields, start, i := r.fields[:0], 0, 0
+	for pattern := ones * uint64(r.format.Delimiter); i+8 <= len(line); i += 8 {
+		x := binary.LittleEndian.Uint64(line[i:]) ^ pattern
+		for found := ^(x&low + low | x | low); found != 0; found &= found - 1 { // the top bit of each zero byte
+			end := i + bits.TrailingZeros64(found)/8
+			fields, start = append(fields, Field{Text: line[start:end:end]}), end+1
+		}
+	}
+	for ; i < len(line); i++ {
+		if line[i] == r.format.Delimiter {
+			fields, start = append(fields, Field{Text: line[start:i:i]}), i+1
+		}
+	}
+	r.fields = append(fields, Field{Text: slices.Clip(line[start:])})
+	for k := range r.fields {
+		f := &r.fields[k]
+		f.Null = string(f.Text) == r.format.Null && !r.format.ForceValue[k]
+		f.Default = r.format.isDefault(f.Text)
+	}
+	return r.fields
+}
+
+// onlyMarkers reports whether a line of the text format has no backslash, except within fields that are the null marker.
+func onlyMarkers(line []byte, fields []Field) bool {
+	n := bytes.Count(line, []byte{'\\'})
+	for k := 0; k < len(fields) && n > 0; k++ {
+		if f := &fields[k]; f.Null && len(f.Text) == 2 && f.Text[0] == '\\' && f.Text[1] != '\\' {
+			n--
+		}
+	}
+	return n == 0
+}
+
 func (r *CopyReader) splitText(line []byte) ([]Field, error) {
+	if fields := r.splitPlain(line); onlyMarkers(line, fields) {
+		return fields, nil
+	}
 	r.fields = r.fields[:0]
 	start := 0
-	plain := bytes.IndexByte(line, '\\') < 0
 	for i := 0; ; i++ {
-		if plain {
-			next := bytes.IndexByte(line[i:], r.format.Delimiter)
-			if i += next; next < 0 {
-				i = len(line)
-			}
-		}
 		if i < len(line) && line[i] == '\\' {
 			i++
 			continue
@@ -287,8 +321,6 @@ func (r *CopyReader) splitText(line []byte) ([]Field, error) {
 			r.fields = append(r.fields, Field{Null: true})
 		} else if r.format.isDefault(raw) {
 			r.fields = append(r.fields, Field{Text: raw, Default: true})
-		} else if plain {
-			r.fields = append(r.fields, Field{Text: raw})
 		} else {
 			text := unescape(raw)
 			if len(text) < len(raw) {
@@ -353,24 +385,12 @@ func unescape(raw []byte) []byte {
 }
 
 func (r *CopyReader) splitCSV(line []byte) ([]Field, error) {
+	if bytes.IndexByte(line, r.format.Quote) < 0 {
+		return r.splitPlain(line), nil
+	}
 	r.fields = r.fields[:0]
-	plain := bytes.IndexByte(line, r.format.Quote) < 0
 	i := 0
 	for {
-		if plain {
-			end := len(line)
-			if next := bytes.IndexByte(line[i:], r.format.Delimiter); next >= 0 {
-				end = i + next
-			}
-			text := line[i:end:end]
-			null := string(text) == r.format.Null && !r.format.ForceValue[len(r.fields)]
-			r.fields = append(r.fields, Field{Text: text, Null: null, Default: r.format.isDefault(text)})
-			if end == len(line) {
-				return r.fields, nil
-			}
-			i = end + 1
-			continue
-		}
 		if cap(r.quoted)-len(r.quoted) < len(line) {
 			r.quoted = make([]byte, 0, max(quotedChunk, len(line)))
 		}

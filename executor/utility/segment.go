@@ -40,34 +40,25 @@ func (s *Segmenting) Run(ctx context.Context) (*column.Table, error) {
 	made := &column.Table{Since: s.View.Snapshot(), Numbered: len(t.Key) == 0}
 	w := column.NewWriter(made, s.Storage, load, kept)
 	w.MostBytes = s.MostBytes
-	batch := kv.Batch{Expansion: t.Expansion(some)}
 	rows := make([][]byte, 0, vector.Size)
-	err := made.Renew(ctx, s.Old, s.View, t.Prefix, w, func(span kv.Span) error {
-		scan := s.View.Scan(span, kv.ScanOptions{})
-		defer scan.Close()
-		for {
-			if err := scan.Next(ctx, &batch, vector.Size); err != nil || batch.Len() == 0 {
-				return err
-			}
-			n := batch.Len()
-			if err := s.Memory.Hold(w.Held() + copies*int64(batch.Size())); err != nil {
-				return err
-			}
-			rows = rows[:0]
-			for i := range n {
-				rows = append(rows, batch.Value(i))
-			}
-			for _, v := range read {
-				v.Init(v.Type, n)
-			}
-			if err := t.DecodeRows(s.Txn, rows, vector.Sequence(nil, n), some, read); err != nil {
-				return err
-			}
-			if err := w.Add(ctx, cols, n, func(i int) []byte { return batch.Key(i)[len(t.Prefix):] }); err != nil {
-				return err
-			}
+	add := func(batch *kv.Batch) error {
+		n := batch.Len()
+		if err := s.Memory.Hold(w.Held() + (copies+batchesAhead)*int64(batch.Size())); err != nil {
+			return err
 		}
-	})
+		rows = rows[:0]
+		for i := range n {
+			rows = append(rows, batch.Value(i))
+		}
+		for _, v := range read {
+			v.Init(v.Type, n)
+		}
+		if err := t.DecodeRows(s.Txn, rows, vector.Sequence(nil, n), some, read); err != nil {
+			return err
+		}
+		return w.Add(ctx, cols, n, func(i int) []byte { return batch.Key(i)[len(t.Prefix):] })
+	}
+	err := made.Renew(ctx, s.Old, s.View, t.Prefix, w, func(span kv.Span) error { return eachBatch(ctx, s.View, span, t.Expansion(some), add) })
 	if err != nil {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func (c *Codec) Encode(dst []byte, h Header, cols []*vector.Vector, i int) []byt
 		if slot < 0 {
 			if !null {
 				if v.Phys() == types.Numeric {
-					dst = vector.Of[numeric.Decimal](v)[v.Index(i)].AppendStorage(dst)
+					dst = v.Number(i).AppendStorage(dst)
 				} else {
 					dst = append(dst, v.Bytes(i)...)
 				}

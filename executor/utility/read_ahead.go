@@ -1,0 +1,57 @@
+package utility
+
+import (
+	"context"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types/vector"
+)
+
+// eachBatch gives the rows of a span to use. If the view allows it, a worker reads the next batch meanwhile.
+func eachBatch(ctx context.Context, view kv.View, span kv.Span, expansion func([]byte) int, use func(*kv.Batch) error) error {
+	ahead := view.Shared(true)
+	scan := view.Scan(span, kv.ScanOptions{})
+	defer scan.Close()
+	if !ahead {
+		for batch := (&kv.Batch{Expansion: expansion}); ; {
+			if err := scan.Next(ctx, batch, vector.Size); err != nil || batch.Len() == 0 {
+				return err
+			} else if err := use(batch); err != nil {
+				return err
+			}
+		}
+	}
+	full, free := make(chan *kv.Batch, batchesAhead+1), make(chan *kv.Batch, batchesAhead+1)
+	for range cap(free) {
+		free <- &kv.Batch{Expansion: expansion}
+	}
+	var failure error // of the worker, once full is closed
+	go func() {
+		defer close(full)
+		failure = pgerr.Guard(func() error {
+			for batch := range free {
+				if err := scan.Next(ctx, batch, vector.Size); err != nil || batch.Len() == 0 {
+					return err
+				}
+				full <- batch
+			}
+			return nil
+		})
+	}()
+	defer func() {
+		close(free)
+		for range full { // until the worker has left the scan
+		}
+	}()
+	for batch := range full {
+		if err := use(batch); err != nil {
+			return err
+		}
+		free <- batch
+	}
+	return failure
+}
+
+// batchesAhead is how many batches may wait for their use.
+const batchesAhead = 2
