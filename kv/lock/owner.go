@@ -27,6 +27,7 @@ type Owner struct {
 	position   int     // of the next grant
 	lastRow    int     // the position before the last LockRow
 	thin       int     // how many of grants are thin
+	upgraded   bool    // one of these was locked again with kv.Writing
 	storages   uint64  // has the storageBit of each of these
 	shelves    []*shelf
 	unshelved  bool          // a shelf could not be made, so the transaction keeps as many thin grants as it may

@@ -100,7 +100,7 @@ func (s *shelf) namesAt() int64 { return s.at + int64(s.buckets[len(s.buckets)-1
 // shelved finds the owner, other than asker, who has a row on shelves. No two have: the second one made an object.
 func (t *Table) shelved(asker *Owner, hash uint64, key []byte) (owner *Owner, mask uint16, err error) {
 	list := t.shelves.list.Load()
-	if list == nil {
+	if list == nil || (*list)[0].owner == asker && (*list)[len(*list)-1].owner == asker { // those of an owner lie together
 		return nil, 0, nil
 	}
 	storage := storageBit(key)
@@ -161,7 +161,7 @@ func (o *Owner) shelve() (err error) {
 	o.publish()
 	o.leaveThin()
 	o.grants = slices.DeleteFunc(o.grants, func(g grant) bool { return g.kind == thinGrant })
-	if o.thin, o.storages = 0, 0; o.names != nil {
+	if o.thin, o.storages, o.upgraded = 0, 0, false; o.names != nil {
 		*o.names = names{}
 	}
 	return nil
@@ -235,6 +235,8 @@ func (o *Owner) writing(g grant) uint16 {
 	}
 	if g.writing {
 		return writes
+	} else if !o.upgraded {
+		return 0
 	}
 	sh := o.t.shard(g.hash)
 	sh.Lock()

@@ -119,6 +119,7 @@ func (s *shard) lockThin(o *Owner, hash uint64, key []byte, mode uint8, note uin
 			l.mask |= 1 << mode
 		}
 		l.mask |= uint32(note)
+		o.upgraded = o.upgraded || note != 0
 		return nil, gained, nil
 	}
 	h, err := o.t.lone(o, l, hash, key)
