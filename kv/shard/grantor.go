@@ -66,6 +66,10 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 // broadcast calls all lease holders. One that cannot be reached loses its lease, whose end awaitExpiry waits for.
 func (g *grantor) broadcast(ctx context.Context, call func(ctx context.Context, node uint64) error) error {
 	g.mu.Lock()
+	if len(g.holders) == 0 {
+		g.mu.Unlock()
+		return nil
+	}
 	nodes := slices.Collect(maps.Keys(g.holders))
 	g.mu.Unlock()
 	return each(ctx, nodes, func(ctx context.Context, node uint64) error {
