@@ -96,6 +96,8 @@ type RowWriter struct {
 	// Inserted counts the rows inserted less those deleted.
 	Inserted int64
 	w        *Writer
+	// freed has the numbers of deleted rows, which new rows take. A changed row then is a new version of one key, and leaves no tombstone.
+	freed []uint64
 }
 
 // NewRowWriter opens a view that the transaction has locked.
@@ -115,7 +117,7 @@ func NewRowWriter(env *op.Env, catalog Catalog, view *desc.Relation) (*RowWriter
 
 // Reopen follows Close, once the environment has been prepared for another execution under the same catalog.
 func (r *RowWriter) Reopen() {
-	if r.Inserted = 0; r.w.fires != nil {
+	if r.Inserted, r.freed = 0, nil; r.w.fires != nil {
 		r.w.fires.capture.execution = r.w.env.Execution // Close flushes
 	}
 }
@@ -135,7 +137,13 @@ func (r *RowWriter) Insert(cols []*vector.Vector, i int) (uint64, error) {
 	if err := r.w.env.Interrupt(); err != nil {
 		return 0, err
 	}
-	_, err := r.w.insert(cols, i, nil, false)
+	var err error
+	if len(r.freed) > 0 && r.w.numbering.Fits(r.freed[0], cols, i) {
+		r.w.last, r.freed = r.freed[0], r.freed[1:]
+		_, err = r.w.put(cols, i, r.w.last, nil, nil, false)
+	} else {
+		_, err = r.w.insert(cols, i, nil, false)
+	}
 	r.w.counted(1, 0, 0)
 	r.Inserted++
 	return r.w.last, err
@@ -154,7 +162,9 @@ func (r *RowWriter) Delete(number uint64, cols []*vector.Vector, i int) error {
 		return pgerr.Newf(pgerr.DataCorrupted, "materialized view \"%s\" has lost a row", w.Table.Desc.Name).WithHint("Use REFRESH MATERIALIZED VIEW.")
 	}
 	w.counted(0, 0, 1)
-	r.Inserted--
+	if r.Inserted--; len(r.freed) < vector.Size && len(w.Table.Key) == 0 && !w.Table.Desc.Compressed() {
+		r.freed = append(r.freed, number)
+	}
 	return w.remove(key, cols, i, nil)
 }
 
