@@ -51,7 +51,9 @@ func (e *SerializationError) Is(target error) bool { return target == ErrSeriali
 // DuplicateKeyError carries the key of an ErrDuplicateKey.
 type DuplicateKeyError struct {
 	Key   []byte
-	Value []byte // of one of the two, if known
+	Value []byte // of one of the two, if known; from a BulkInsert, the row at Position
+	// Position is that of the row of a BulkInsert that repeated the key.
+	Position int64
 }
 
 func (e *DuplicateKeyError) Error() string { return ErrDuplicateKey.Error() }

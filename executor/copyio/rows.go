@@ -393,8 +393,14 @@ func (c *Rows) Where() string {
 	return c.where(c.now.N-1, true)
 }
 
+// Line returns the line of a row of the last batch.
+func (c *Rows) Line(row int) int { return c.now.lines[row] }
+
+// WhereLine is the context of an error in a line whose text is gone.
+func (c *Rows) WhereLine(line int) string { return fmt.Sprintf("COPY %s, line %d", c.table, line) }
+
 func (c *Rows) where(row int, whole bool) string {
-	text := fmt.Sprintf("COPY %s, line %d", c.table, c.now.lines[row])
+	text := c.WhereLine(c.Line(row))
 	if whole && c.binary == nil {
 		text += ": \"" + short(c.now.texts[row]) + "\""
 	}

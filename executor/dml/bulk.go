@@ -27,17 +27,25 @@ type bulk struct {
 	compressed bool
 }
 
-// mayLoad is the whole precondition of a bulk load: the table is new and empty, no row needs more than its own checks, and nothing
-// else uses the table until the statement ends.
+// mayLoad is the whole precondition of a bulk load: the table is new and empty, and the statement only stores rows.
 func (n *Insert) mayLoad() bool {
 	w, txn := n.writer, n.env.Txn
 	if n.targets.route != nil || w.isForeign() || !txn.Fresh(w.Table.Storage()) {
 		return false
 	}
 	for _, x := range w.Table.Indexes {
-		if !txn.Fresh(kv.StorageID(x.Desc.Storage)) || x.Later != nil || x.Excludes != nil {
+		if !txn.Fresh(kv.StorageID(x.Desc.Storage)) {
 			return false
 		}
+	}
+	return n.onlyStores()
+}
+
+// onlyStores reports whether no row needs more than its own checks, and nothing else uses the table until the statement ends.
+func (n *Insert) onlyStores() bool {
+	w := n.writer
+	if n.targets.route != nil || w.isForeign() || slices.ContainsFunc(w.Table.Indexes, func(x *table.Index) bool { return x.Later != nil || x.Excludes != nil }) {
+		return false
 	}
 	if w.globals != nil || w.fires != nil || len(w.keys) > 0 || len(w.Table.Desc.References) > 0 || w.change.Conflict != nil || len(w.change.Returning) > 0 {
 		return false

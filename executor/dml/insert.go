@@ -41,6 +41,9 @@ type Insert struct {
 	screen    Screened // or nil
 	seen      int      // rows of earlier batches
 	skippable bool     // there is a screen, and the current row has had no effect
+
+	bulkInsert kv.BulkInsert // or nil
+	origin     positioned    // of its rows, or nil
 }
 
 // onConflict is what ON CONFLICT DO UPDATE computes with.
@@ -165,11 +168,11 @@ func (n *Insert) Next(int) (*vector.Batch, error) {
 	for !n.done {
 		b, err := n.in.Next(vector.Size)
 		if err != nil {
-			return nil, err
+			return nil, n.endBulkInsert(err)
 		}
 		if b == nil {
 			n.done = true
-			if err := n.writer.finishBulk(); err != nil {
+			if err := n.endBulkInsert(n.writer.finishBulk()); err != nil {
 				return nil, err
 			}
 			if err := n.end(); err != nil {
@@ -178,10 +181,10 @@ func (n *Insert) Next(int) (*vector.Batch, error) {
 			break
 		}
 		if err := n.batch(b); err != nil {
-			return nil, err
+			return nil, n.endBulkInsert(err)
 		}
 		if err := n.env.Interrupt(); err != nil {
-			return nil, err
+			return nil, n.endBulkInsert(err)
 		}
 		if out := n.returning.take(); out != nil {
 			return out, nil
@@ -196,8 +199,10 @@ func (n *Insert) batch(b *vector.Batch) error {
 	sel := b.Selection(nil)
 	for i, t := range n.writer.Table.Types {
 		n.cols[i].Init(t, len(sel))
-		for k := range sel {
-			n.cols[i].SetNull(k)
+		if !slices.ContainsFunc(n.node.Change.Full, func(a logical.Assign) bool { return int(a.Column) == i+1 }) {
+			for k := range sel {
+				n.cols[i].SetNull(k)
+			}
 		}
 	}
 	step := len(sel)
@@ -211,16 +216,21 @@ func (n *Insert) batch(b *vector.Batch) error {
 			if err != nil {
 				return plain(err)
 			}
-			col := n.cols[a.Column-1]
-			for k, r := range rows {
-				col.Set(from+k, v, int(r))
-			}
+			n.cols[a.Column-1].Gather(from, v, rows)
 		}
 	}
 	if err := n.prelock(len(sel)); err != nil {
 		return err
 	}
+	if n.seen < vector.Size && n.seen+len(sel) >= vector.Size {
+		n.beginBulkInsert()
+	}
 	for i, r := range sel {
+		if n.bulkInsert != nil {
+			if err := n.nextBulkRow(i, int(r)); err != nil {
+				return err
+			}
+		}
 		if err := n.row(i); err != nil && !n.skip(i, err) {
 			n.env.Row = int(r)
 			return err
@@ -527,4 +537,10 @@ func (n *Insert) returned(t *target, cols []*vector.Vector, i int, number uint64
 }
 
 // Close closes the input.
-func (n *Insert) Close() { n.in.Close() }
+func (n *Insert) Close() {
+	if n.bulkInsert != nil {
+		n.bulkInsert.Abandon()
+		n.bulkInsert = nil
+	}
+	n.in.Close()
+}

@@ -46,6 +46,7 @@ type Writer struct {
 	exprs   map[types.OID]*indexExprs
 	unasked []plan.IndexExprs // of which nobody has asked yet whether the user may run them
 	layout  eval.Layout       // of the new row's columns
+	notNull []int             // places of the columns that are
 	checks  []*eval.Eval
 	change  *logical.Change
 	shown   shown
@@ -108,6 +109,12 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 	for _, c := range cols {
 		if c.Number > 0 {
 			w.layout[c.ID] = int(c.Number) - 1
+		}
+	}
+	w.notNull = make([]int, 0, len(t.Desc.Columns))
+	for k := range t.Desc.Columns {
+		if c := &t.Desc.Columns[k]; c.NotNull && !c.Dropped {
+			w.notNull = append(w.notNull, k)
 		}
 	}
 	for _, x := range indexes {
@@ -222,8 +229,9 @@ func (w *Writer) compute(cols []*vector.Vector, i int, except ...int16) error {
 func (w *Writer) check(cols []*vector.Vector, i int) error {
 	b, sel := w.one(cols, i)
 	rel := w.Table.Desc
-	for k := range rel.Columns {
-		if c := &rel.Columns[k]; c.NotNull && !c.Dropped && cols[k].Null(i) {
+	for _, k := range w.notNull {
+		if cols[k].Null(i) {
+			c := &rel.Columns[k]
 			e := pgerr.Newf(pgerr.NotNullViolation, "null value in column \"%s\" of relation \"%s\" violates not-null constraint", c.Name, rel.Name).On(w.schemaName(), rel.Name)
 			e.Column = c.Name
 			return w.failing(e, cols, i)

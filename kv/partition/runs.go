@@ -60,6 +60,21 @@ func (s *Set) IngestRun(ctx context.Context, e mvcc.RunEntry, files []*store.Run
 	return nil
 }
 
+// AbandonRun ends a run that could not be written. Only one with spans has been given to IngestRun.
+func (s *Set) AbandonRun(e mvcc.RunEntry) {
+	if e.State = mvcc.Aborted; e.Spans == nil {
+		s.Runs.Change([]kv.Timestamp{e.First}, nil)
+		return
+	}
+	_ = s.ChangeRuns(&RunChanges{Entries: []mvcc.RunEntry{e}}) // a failed store does it at its next start
+}
+
+// Cached reports whether the row cache may have keys of a storage.
+func (s *Set) Cached(id kv.StorageID) bool {
+	prefix := kv.StoragePrefix(nil, id)
+	return slices.ContainsFunc(s.table.Load().Parts(), func(p *Partition) bool { return p.Cache.Marked(prefix) })
+}
+
 // IngestLoad takes loaded files into a storage of a transaction in progress.
 func (s *Set) IngestLoad(ctx context.Context, files []*store.Run) error {
 	// The note that the storage is nobody's must be durable first.

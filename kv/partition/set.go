@@ -85,6 +85,7 @@ type Set struct {
 	// writes is, by storage, the timestamp of the last commit that wrote to it, once it is applied;
 	// the last one is of runs, of any storage.
 	writes [writeCounters + 1]atomic.Uint64
+	bounds [writeCounters]keyBound
 	// openedAt and openedEnd bound the commits that writes does not count.
 	openedAt  kv.Timestamp
 	openedEnd kv.Position
@@ -455,11 +456,10 @@ func (s *Set) countWrites(c *Command) {
 	if len(c.Runs) > 0 {
 		s.writes[writeCounters].Store(uint64(c.TS))
 	}
-	last := uint32(0)
-	for i := range c.Installs {
-		if id := binary.BigEndian.Uint32(c.Installs[i].Key); id != last {
-			last = id
-			s.raiseVersion(kv.StorageID(id), c.TS)
+	for i := range c.Installs { // in the order of their keys
+		if key := c.Installs[i].Key; i+1 == len(c.Installs) || storageOf(c.Installs[i+1].Key) != storageOf(key) {
+			s.moveBound(c, key)
+			s.raiseVersion(storageOf(key), c.TS)
 		}
 	}
 }

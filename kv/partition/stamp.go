@@ -2,6 +2,7 @@ package partition
 
 import (
 	"datapunk/kv"
+	"datapunk/kv/mvcc"
 	"datapunk/kv/store"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -60,10 +61,16 @@ func (c *Command) firstTimestamp() kv.Timestamp {
 	return c.Redone[0]
 }
 
-// Reserve reserves n provisional timestamps for a run, and makes the ceiling they need durable with the next sync.
-func (s *Set) Reserve(n int) (first kv.Timestamp, err error) {
+// BeginRun reserves n provisional timestamps for a run, and makes the ceiling they need durable with the next sync. The run is in the
+// map before a snapshot can be above them, so that no such view counts as Settled. IngestRun or AbandonRun follows.
+func (s *Set) BeginRun(n int, owner uint64) (mvcc.RunEntry, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first = s.Oracle.Next(s.earliest(0), n)
-	return first, s.write(s.writeCeiling)
+	first := s.Oracle.Next(s.earliest(0), n)
+	e := mvcc.RunEntry{First: first, Last: first + kv.Timestamp(n-1), State: mvcc.InProgress, Owner: owner}
+	if err := s.write(s.writeCeiling); err != nil {
+		return e, err
+	}
+	s.Runs.Update(e)
+	return e, nil
 }

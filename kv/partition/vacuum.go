@@ -119,6 +119,15 @@ func (v *vacuumed) add(id kv.StorageID, x vacuumedStorage) {
 	v.list[id] = x
 }
 
+// WithoutGarbage returns nil unless all versions below a run in progress are final. Otherwise the caller knows that a storage has
+// none of them and that the run has one version of each of its rows, and calls the result at the commit. Vacuum then skips them.
+func (s *Set) WithoutGarbage(id kv.StorageID, run mvcc.RunEntry, rows int64) func(kv.Timestamp) {
+	if s.settled(run.First) != run.First-1 {
+		return nil
+	}
+	return func(kv.Timestamp) { s.vacuumed.add(id, vacuumedStorage{run.Last, rows}) }
+}
+
 // forget has a storage read as a whole the next time.
 func (v *vacuumed) forget(id kv.StorageID) {
 	v.Lock()

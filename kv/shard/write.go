@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"context"
 
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
@@ -21,6 +22,14 @@ func (t *Txn) Delete(key, moved []byte) error {
 		return err
 	}
 	return t.Txn.Delete(key, moved)
+}
+
+// BeginBulkInsert implements kv.BulkInserter for storages in the node's own store.
+func (t *Txn) BeginBulkInsert(ctx context.Context, rows kv.StorageID, storages []kv.StorageID) kv.BulkInsert {
+	if !t.isLocal(rows) {
+		return nil
+	}
+	return t.local.BeginBulkInsert(ctx, rows, storages)
 }
 
 // write sends a write to its branch, unless the key is in the node's own store.

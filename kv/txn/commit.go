@@ -222,7 +222,7 @@ func (t *txn) addMerged(c *partition.Command, o *op, large bool, left *traces) e
 func (t *txn) writes() int {
 	n := len(t.buf.ops)
 	for i := range t.runs {
-		n += int(t.runs[i].entry.Last-t.runs[i].entry.First) + 1
+		n += int(t.runs[i].entry.Last-t.runs[i].entry.First) + 1 + t.runs[i].extraWrites
 	}
 	return n
 }

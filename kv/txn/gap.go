@@ -107,6 +107,10 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	if t.fault != nil {
 		return l, t.fault
 	}
+	committedOnly := !t.busy && len(t.runs) == 0 && len(t.loads) == 0 // the store has nothing of this transaction
+	if committedOnly && t.db().set.AboveAll(key) {
+		return l, t.gap.missed(t, key)
+	}
 	if lacks, err := t.probing.lacks(t, key); err != nil {
 		return l, err
 	} else if lacks {
@@ -122,7 +126,9 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 		return l, err
 	}
 	if !f.OK {
-		t.probing.streak++
+		if t.probing.streak++; committedOnly {
+			t.db().set.NoteAbsent(key)
+		}
 		return l, t.gap.missed(t, key)
 	}
 	t.probing.streak = 0

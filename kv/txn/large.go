@@ -28,6 +28,8 @@ type run struct {
 	spans  []kv.Span // of its keys, one for each storage, in order
 	// ends has, for each storage, what is after all keys of this run and of those before it.
 	ends map[kv.StorageID][]byte
+	// extraWrites is how many more writes than timestamps the run of a bulk insert has.
+	extraWrites int
 }
 
 // inRuns tells whether a run may have a key. A statement that goes through a table is past all of them, however many they are.
@@ -219,16 +221,15 @@ func (t *txn) lastRun() error {
 func (p *spilling) write() (err error) {
 	buf, set := &p.buf, p.db.set
 	buf.arrange(noLimit)
-	first, err := set.Reserve(len(buf.ops))
+	entry, err := set.BeginRun(len(buf.ops), p.owner)
 	if err != nil {
 		return err
 	}
 	var files []*store.Run
 	defer func() {
 		if err != nil {
-			for _, f := range files {
-				f.Abandon()
-			}
+			abandonRuns(files)
+			set.AbandonRun(entry)
 		}
 	}()
 	var out *store.Run
@@ -260,7 +261,7 @@ func (p *spilling) write() (err error) {
 		left.add(last, buf.ops[buf.nodes[n].newest].flags)
 		for i := buf.nodes[n].newest; i >= 0; i = buf.ops[i].older {
 			o := &buf.ops[i]
-			key = store.AppendVersion(key[:0], last, first+kv.Timestamp(i), store.Provisional)
+			key = store.AppendVersion(key[:0], last, entry.First+kv.Timestamp(i), store.Provisional)
 			value = mvcc.AppendRunValue(value[:0], o.flags, o.command, buf.value(o))
 			if err = out.Set(key, value); err != nil {
 				return store.Wrap("write run", err)
@@ -271,8 +272,7 @@ func (p *spilling) write() (err error) {
 		return err
 	}
 	spans[len(spans)-1].End = append(slices.Clone(last), 0)
-	entry := mvcc.RunEntry{First: first, Last: first + kv.Timestamp(len(buf.ops)-1), State: mvcc.InProgress, Owner: p.owner,
-		Spans: coalesce(spans)}
+	entry.Spans = coalesce(spans)
 	p.run = run{from: p.base, entry: entry, worn: left.end(), spans: spans}
 	for i := range p.run.worn {
 		p.run.worn[i].From, p.run.worn[i].To = entry.First, entry.Last

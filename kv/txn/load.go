@@ -165,15 +165,15 @@ func (l *load) finish(ctx context.Context) (err error) {
 		}
 		l.sorting.finish()
 		if l.sorting.sort(l.rows); l.sorting.err == nil {
-			runs, err = l.merge(ctx)
+			var out runWriter
+			out, err = l.sorting.writeRuns(ctx, l.written, runWriter{store: l.t.s.db.store})
+			runs = out.runs
 		} else {
 			err = l.sorting.err
 		}
 	}
 	if err != nil {
-		for _, r := range runs {
-			r.Abandon()
-		}
+		abandonRuns(runs)
 		return err
 	}
 	if len(runs) == 0 {
@@ -189,11 +189,9 @@ func (l *load) finish(ctx context.Context) (err error) {
 func (l *load) finishSmall() error {
 	sorted := &rowList{}
 	l.rows.sorted(sorted, nil)
-	for i := 1; i < sorted.len(); i++ {
-		before, _, _ := sorted.row(i - 1)
-		if key, value, _ := sorted.row(i); bytes.Equal(key, before) {
-			return &kv.DuplicateKeyError{Key: slices.Clone(key), Value: slices.Clone(value)}
-		}
+	if i := sorted.duplicate(); i >= 0 {
+		key, value, _ := sorted.row(i)
+		return &kv.DuplicateKeyError{Key: slices.Clone(key), Value: slices.Clone(value)}
 	}
 	if sorted.len() == 0 {
 		return nil
@@ -212,31 +210,40 @@ func (l *load) Abandon() {
 	if l.leaveStraight() != nil {
 		l.written = nil
 	}
-	for _, r := range l.written {
-		r.Abandon()
-	}
+	abandonRuns(l.written)
 	l.written = nil
 	if s := l.sorting; s != nil {
 		l.sorting = nil
-		s.finish()
-		for _, f := range s.files {
-			s.store.RemoveSpill(f.path)
-		}
+		s.discard()
+	}
+}
+
+func abandonRuns(runs []*store.Run) {
+	for _, r := range runs {
+		r.Abandon()
 	}
 }
 
 // runWriter writes rows in order to as many runs as they fill.
 type runWriter struct {
-	store      *store.Store
-	squeezed   bool
-	runs       []*store.Run
-	last       []byte
-	key, value []byte
+	store    *store.Store
+	squeezed bool
+	// provisional, if not 0, replaces the versions of the rows, which become writes of a command.
+	provisional kv.Timestamp
+	command     uint32
+
+	runs        []*store.Run
+	count       int64
+	first, last []byte
+	key, value  []byte
 }
 
 func (w *runWriter) set(key, value []byte, version kv.Timestamp) error {
 	if w.last != nil && bytes.Equal(key, w.last) {
 		return &kv.DuplicateKeyError{Key: slices.Clone(key), Value: slices.Clone(value)}
+	}
+	if w.count++; w.count == 1 {
+		w.first = slices.Clone(key)
 	}
 	w.last = append(w.last[:0], key...)
 	if n := len(w.runs); n == 0 || w.runs[n-1].Full() {
@@ -249,8 +256,13 @@ func (w *runWriter) set(key, value []byte, version kv.Timestamp) error {
 		}
 		w.runs = append(w.runs, run)
 	}
-	w.key = store.AppendVersion(w.key[:0], key, version, store.Committed)
-	w.value = mvcc.AppendValue(w.value[:0], 0, value)
+	if w.provisional != 0 {
+		w.key = store.AppendVersion(w.key[:0], key, w.provisional, store.Provisional)
+		w.value = mvcc.AppendRunValue(w.value[:0], 0, w.command, value)
+	} else {
+		w.key = store.AppendVersion(w.key[:0], key, version, store.Committed)
+		w.value = mvcc.AppendValue(w.value[:0], 0, value)
+	}
 	return store.Wrap("write run", w.runs[len(w.runs)-1].Set(w.key, w.value))
 }
 
@@ -313,9 +325,7 @@ func (w *writing) finish() ([]*store.Run, error) {
 	close(w.lists)
 	w.done.Wait()
 	if w.err != nil {
-		for _, r := range w.out.runs {
-			r.Abandon()
-		}
+		abandonRuns(w.out.runs)
 		return nil, w.err
 	}
 	return w.out.runs, nil

@@ -3,10 +3,12 @@ package txn
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -20,6 +22,7 @@ type source struct {
 	key, value []byte
 	version    kv.Timestamp
 	head       uint64 // of the key, behind the storage id
+	long       []byte // memory for a row that is not in a buffer
 	// advance moves to the next row; ok is false at the end.
 	advance func(*source) (ok bool, err error)
 	close   func() error
@@ -67,27 +70,45 @@ func (f spilledRows) source(st *store.Store, from []byte) (*source, error) {
 	r := bufio.NewReaderSize(io.NewSectionReader(file, offset, 1<<62-offset), spillBuffer)
 	return &source{close: file.Close, advance: func(s *source) (bool, error) {
 		for {
-			k, err := binary.ReadUvarint(r)
-			if err == io.EOF {
-				return false, nil
-			}
-			v, err2 := binary.ReadUvarint(r)
-			ts, err3 := binary.ReadUvarint(r)
-			if err := errors.Join(err, err2, err3); err != nil {
-				return false, store.Wrap("merge load", err)
-			}
-			s.key = slices.Grow(s.key[:0], int(k))[:k]
-			s.value = slices.Grow(s.value[:0], int(v))[:v]
-			s.version = kv.Timestamp(ts)
-			_, err = io.ReadFull(r, s.key)
-			if err == nil {
-				_, err = io.ReadFull(r, s.value)
-			}
-			if err != nil || bytes.Compare(s.key, from) >= 0 {
-				return err == nil, store.Wrap("merge load", err)
+			if ok, err := s.read(r); !ok || bytes.Compare(s.key, from) >= 0 {
+				from = nil
+				return ok, store.Wrap("merge load", err)
 			}
 		}
 	}}, nil
+}
+
+// read takes the next row of a file. It stays in the reader's buffer, unless it is too long for that.
+func (s *source) read(r *bufio.Reader) (ok bool, err error) {
+	start, err := r.Peek(3 * binary.MaxVarintLen64)
+	if err != nil && err != io.EOF {
+		return false, err
+	} else if len(start) == 0 {
+		return false, nil
+	}
+	var numbers [3]uint64 // the lengths of key and value, and the version
+	at := 0
+	for i := range numbers {
+		x, n := binary.Uvarint(start[at:])
+		if n <= 0 {
+			return false, io.ErrUnexpectedEOF
+		}
+		numbers[i], at = x, at+n
+	}
+	var record []byte
+	if size := at + int(numbers[0]+numbers[1]); size > r.Size() {
+		s.long = slices.Grow(s.long[:0], size)[:size]
+		record = s.long
+		_, err = io.ReadFull(r, record)
+	} else if record, err = r.Peek(size); err == nil {
+		_, err = r.Discard(size)
+	}
+	if err != nil {
+		return false, err
+	}
+	middle := at + int(numbers[0])
+	s.key, s.value, s.version = record[at:middle], record[middle:], kv.Timestamp(numbers[2])
+	return true, nil
 }
 
 // runSource reads a finished run again, from a key on.
@@ -171,67 +192,111 @@ func (m *merger) sink() {
 	}
 }
 
-// merge writes what is sorted to runs, one half of the keys beside the other.
-func (l *load) merge(ctx context.Context) ([]*store.Run, error) {
-	middle := l.middle()
-	first, second := runWriter{store: l.t.s.db.store}, runWriter{store: l.t.s.db.store}
-	var firstErr error
-	var beside sync.WaitGroup
-	if middle != nil {
-		beside.Go(func() { firstErr = l.mergeRange(ctx, &first, nil, middle) })
+// maxMergeWorkers bounds the goroutines that write the runs of one storage. Each has a buffer for every file.
+const maxMergeWorkers = 4
+
+// writeRuns merges what is sorted with earlier runs, and writes ranges of the keys in parallel by copies of a writer. It returns
+// these writers joined, after an error too.
+func (s *sorting) writeRuns(ctx context.Context, earlier []*store.Run, all runWriter) (runWriter, error) {
+	bounds := slices.Concat([][]byte{nil}, s.cuts(min(runtime.GOMAXPROCS(0), maxMergeWorkers)), [][]byte{nil})
+	parts, errs := make([]*runWriter, len(bounds)-1), make([]error, len(bounds)-1)
+	var workers sync.WaitGroup
+	for i := range parts {
+		out := new(all)
+		parts[i] = out
+		workers.Go(func() {
+			errs[i] = s.merge(ctx, earlier, bounds[i], bounds[i+1], func(row *source) error { return out.set(row.key, row.value, row.version) })
+			if errs[i] == nil {
+				errs[i] = out.finish()
+			}
+		})
 	}
-	err := l.mergeRange(ctx, &second, middle, nil)
-	beside.Wait()
-	return append(first.runs, second.runs...), errors.Join(firstErr, err)
+	workers.Wait()
+	for _, part := range parts {
+		if all.count == 0 {
+			all.first = part.first
+		}
+		if part.count > 0 {
+			all.runs, all.count, all.last = append(all.runs, part.runs...), all.count+part.count, part.last
+		}
+	}
+	return all, cmp.Or(errs...)
 }
 
-// middle is a key that about as many rows are before as behind, or nil if they are few.
-func (l *load) middle() []byte {
-	const every = 1000
-	var some [][]byte
-	for _, list := range l.sorting.sorted {
-		for i := every / 2; i < list.len(); i += every {
+// cuts returns the keys that divide the rows into up to n ranges of about equal size.
+func (s *sorting) cuts(n int) (cuts [][]byte) {
+	const leastMarks = 10 // of a range
+	var marks [][]byte
+	for k, list := range s.sorted {
+		every := max(list.len()*markBytes/max(list.size(), 1), 1)
+		for i := every * (k % 8) / 8; i < list.len(); i += every { // the lists may all have the same distribution
 			key, _, _ := list.row(i)
-			some = append(some, key)
+			marks = append(marks, key)
 		}
 	}
-	for _, f := range l.sorting.files {
+	for _, f := range s.files {
 		for _, m := range f.marks {
-			some = append(some, m.key)
+			marks = append(marks, m.key)
 		}
 	}
-	if len(some) < 20 {
-		return nil
+	slices.SortFunc(marks, bytes.Compare)
+	n = min(n, len(marks)/leastMarks)
+	for i := 1; i < n; i++ {
+		cuts = append(cuts, marks[i*len(marks)/n])
 	}
-	slices.SortFunc(some, bytes.Compare)
-	return some[len(some)/2]
+	return cuts
 }
 
-// mergeRange writes the rows with keys from one on and before another.
-func (l *load) mergeRange(ctx context.Context, out *runWriter, from, to []byte) (err error) {
-	var m merger
-	var open []*source
-	defer func() {
-		for _, s := range open {
-			err = errors.Join(err, s.close())
+// each gives all rows in no order.
+func (s *sorting) each(use func(*source)) error {
+	read := func(rows *source) error {
+		for {
+			if ok, err := rows.advance(rows); !ok {
+				return errors.Join(err, rows.close())
+			}
+			use(rows)
 		}
-	}()
-	take := func(s *source, err error) error {
+	}
+	for _, list := range s.sorted {
+		_ = read(list.source(0)) // it is in memory
+	}
+	for _, f := range s.files {
+		rows, err := f.source(s.store, nil)
 		if err == nil {
-			open = append(open, s)
-			m.add(s)
+			err = read(rows)
 		}
-		return err
-	}
-	for _, list := range l.sorting.sorted {
-		_ = take(list.source(list.find(from)), nil)
-	}
-	for _, f := range l.sorting.files {
-		if err := take(f.source(l.t.s.db.store, from)); err != nil {
+		if err != nil {
 			return err
 		}
 	}
-	for _, run := range l.written {
+	return nil
+}
+
+// merge gives the rows, and those of earlier runs, in order from one key on and before another. nil is no bound.
+func (s *sorting) merge(ctx context.Context, earlier []*store.Run, from, to []byte, use func(*source) error) (err error) {
+	var m merger
+	var open []*source
+	defer func() {
+		for _, rows := range open {
+			err = cmp.Or(err, rows.close())
+		}
+	}()
+	take := func(rows *source, err error) error {
+		if err == nil {
+			open = append(open, rows)
+			m.add(rows)
+		}
+		return err
+	}
+	for _, list := range s.sorted {
+		_ = take(list.source(list.find(from)), nil)
+	}
+	for _, f := range s.files {
+		if err := take(f.source(s.store, from)); err != nil {
+			return err
+		}
+	}
+	for _, run := range earlier {
 		if err := take(runSource(ctx, run, from)); err != nil {
 			return err
 		}
@@ -240,14 +305,11 @@ func (l *load) mergeRange(ctx context.Context, out *runWriter, from, to []byte) 
 		if n%4096 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		s, err := m.next()
-		if err != nil {
+		row, err := m.next()
+		if row == nil || to != nil && bytes.Compare(row.key, to) >= 0 {
 			return err
 		}
-		if s == nil || to != nil && bytes.Compare(s.key, to) >= 0 {
-			return out.finish()
-		}
-		if err := out.set(s.key, s.value, s.version); err != nil {
+		if err := use(row); err != nil {
 			return err
 		}
 	}

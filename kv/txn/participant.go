@@ -11,6 +11,7 @@ import (
 // Participant is a transaction as a part of one that spans several stores. All transactions of a DB implement it.
 type Participant interface {
 	kv.Txn
+	kv.BulkInserter
 	// SetCommand adopts the coordinator's command number, which only rises.
 	SetCommand(uint32)
 	// ViewAt opens a view of a snapshot that the caller keeps from garbage collection, with the writes before a command.

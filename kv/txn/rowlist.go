@@ -47,6 +47,19 @@ func (l *rowList) find(key []byte) int {
 	})
 }
 
+// duplicate returns the first of sorted rows that has the key of the one before, or -1.
+func (l *rowList) duplicate() int {
+	var last []byte
+	for i := range l.rows {
+		key, _, _ := l.row(i)
+		if i > 0 && bytes.Equal(key, last) {
+			return i
+		}
+		last = key
+	}
+	return -1
+}
+
 // head is eight bytes of a key, from a place on, as a number of the same order.
 func head(key []byte, from int) uint64 {
 	if len(key) >= from+8 {

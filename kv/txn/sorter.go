@@ -62,8 +62,6 @@ func (s *sorter) Close() {
 	for _, f := range s.files {
 		_ = f.close() // it was only read
 	}
-	for _, f := range s.sorting.files {
-		s.sorting.store.RemoveSpill(f.path)
-	}
+	s.sorting.discard()
 	*s = sorter{merger: merger{err: kv.ErrClosed}}
 }

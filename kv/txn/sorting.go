@@ -2,10 +2,12 @@ package txn
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"datapunk/kv/store"
 )
@@ -18,6 +20,8 @@ type sorting struct {
 	lists chan *rowList // nil: no goroutine
 	free  chan *rowList
 	done  sync.WaitGroup
+	// duplicate, if not nil, is set when equal keys meet in a list or file.
+	duplicate *atomic.Bool
 
 	// The goroutine's until it is done.
 	sorted []*rowList
@@ -58,7 +62,10 @@ func (s *sorting) start() {
 // sort takes the rows of a list and empties it.
 func (s *sorting) sort(l *rowList) {
 	if s.err == nil {
-		s.order = l.sorted(s.keep(), s.order)
+		sorted := s.keep()
+		if s.order = l.sorted(sorted, s.order); s.duplicate != nil && sorted.duplicate() >= 0 {
+			s.duplicate.Store(true)
+		}
 		if s.size += l.size(); s.size > s.limit {
 			s.err = s.spill()
 		}
@@ -96,6 +103,15 @@ func (s *sorting) finish() {
 	}
 }
 
+// discard ends the goroutine and removes the files.
+func (s *sorting) discard() {
+	s.finish()
+	for _, f := range s.files {
+		s.store.RemoveSpill(f.path)
+	}
+	s.files = nil
+}
+
 // spill merges the lists in memory to a file.
 func (s *sorting) spill() (err error) {
 	file, path, err := s.store.Spill()
@@ -109,7 +125,7 @@ func (s *sorting) spill() (err error) {
 		m.add(l.source(0))
 	}
 	w := bufio.NewWriterSize(file, spillBuffer)
-	var start []byte
+	var last []byte // in one of the lists
 	at, next := int64(0), int64(markBytes)
 	for {
 		r, err := m.next()
@@ -122,13 +138,17 @@ func (s *sorting) spill() (err error) {
 		if at >= next {
 			out.marks, next = append(out.marks, mark{slices.Clone(r.key), at}), at+markBytes
 		}
-		start = binary.AppendUvarint(start[:0], uint64(len(r.key)))
-		start = binary.AppendUvarint(start, uint64(len(r.value)))
-		start = binary.AppendUvarint(start, uint64(r.version))
-		_, _ = w.Write(start) // Flush tells
-		_, _ = w.Write(r.key)
+		if s.duplicate != nil && bytes.Equal(r.key, last) {
+			s.duplicate.Store(true)
+		}
+		last = r.key
+		record := binary.AppendUvarint(w.AvailableBuffer(), uint64(len(r.key)))
+		record = binary.AppendUvarint(record, uint64(len(r.value)))
+		record = binary.AppendUvarint(record, uint64(r.version))
+		record = append(record, r.key...)
+		_, _ = w.Write(record) // Flush tells
 		_, _ = w.Write(r.value)
-		at += int64(len(start) + len(r.key) + len(r.value))
+		at += int64(len(record) + len(r.value))
 	}
 	s.files[len(s.files)-1] = out
 	for _, l := range s.sorted {

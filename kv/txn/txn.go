@@ -42,6 +42,7 @@ type txn struct {
 	spilling spilling
 	fresh    map[kv.StorageID]uint32 // storages that are empty and newer than the last savepoint, with the command that created them
 	loads    []*load
+	bulk     *bulkInsert // or nil
 	sorters  []*sorter
 	loading  map[kv.StorageID]*load // the latest of each storage
 	cells    bool                   // a cell was changed, and the log not synced since
@@ -238,6 +239,9 @@ func (t *txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, wait kv.Wai
 }
 
 func (t *txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
+	if s := t.bulk.storage(key); s != nil && s.stillEmpty(t.db().set) {
+		return kv.Latest{}, nil
+	}
 	if b, o := t.written(key, noLimit); o != nil {
 		return latest(o.flags, cloneBytes(b.value(o)), 0, true, o.command), nil
 	}
@@ -318,12 +322,23 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 			return err
 		}
 	}
-	if t.gap.has(t, key) {
-		f |= mvcc.First
-	}
 	if m := t.misses.Meter(); m != nil {
 		m.Add(meter.Writes, 1)
 		m.Add(meter.WriteBytes, int64(len(key)+len(payload)))
+	}
+	if s := t.bulk.storage(key); s != nil {
+		if f != 0 {
+			return pgerr.Unsupported("deleting from a table while a statement of the same transaction is bulk loading it")
+		}
+		t.bulk.add(s, key, payload)
+		return nil
+	}
+	return t.bufferWrite(key, f, payload)
+}
+
+func (t *txn) bufferWrite(key []byte, f mvcc.Flags, payload []byte) error {
+	if t.gap.has(t, key) {
+		f |= mvcc.First
 	}
 	t.gap.narrow(key)
 	t.buf.put(key, f, payload, t.command)
@@ -474,6 +489,9 @@ func (t *txn) end(f kv.Fate) {
 	if t.serial != nil {
 		t.serial.Abort() // nothing after a commit
 		t.serial = nil
+	}
+	if t.bulk != nil {
+		t.bulk.Abandon()
 	}
 	t.fault, t.spilling.buf = nil, buffer{}
 	t.probing.reset()

@@ -52,6 +52,7 @@ type Input struct {
 	triggers bool
 	copying  *copying
 	given    int64
+	before   int64 // rows given before the last batch
 	skipped  int64 // passed to a hook
 	closers  []func()
 }
@@ -131,7 +132,7 @@ func (in *Input) Next(max int) (*vector.Batch, error) {
 	})
 	b, err := in.rows.Next(max)
 	if b != nil {
-		in.given += int64(b.Rows())
+		in.before, in.given = in.given, in.given+int64(b.Rows())
 	}
 	return b, err
 }
@@ -145,6 +146,22 @@ func (in *Input) Context() *copyio.Rows {
 		return nil
 	}
 	return in.lines
+}
+
+// Position returns the line of a row of the last batch, or its number if the format has no lines.
+func (in *Input) Position(row int) int64 {
+	if in.lines == nil {
+		return in.before + int64(row)
+	}
+	return int64(in.lines.Line(row))
+}
+
+// Where returns the context of a unique violation at a Position.
+func (in *Input) Where(position int64) string {
+	if in.lines == nil {
+		return ""
+	}
+	return in.lines.WhereLine(int(position))
 }
 
 // Locate adds its line to the error that came of a row of the last batch.

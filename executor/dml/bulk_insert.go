@@ -1,0 +1,126 @@
+package dml
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+
+	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+)
+
+// A statement that inserts many rows into a table that others can see lets the transaction sort them (kv.BulkInsert). Each row is
+// still locked and checked against the table when it comes. Only duplicates among the statement's own rows show later.
+
+// positioned is implemented by plan.Rows that can say where a row came from.
+type positioned interface {
+	// Position is that of a row of the last batch. Later rows have greater ones.
+	Position(row int) int64
+	// Where is the context of an error at a position, or "".
+	Where(position int64) string
+}
+
+// beginBulkInsert starts one if nothing reads the new rows before the statement ends.
+func (n *Insert) beginBulkInsert() {
+	t := n.writer.Table
+	txn, ok := kv.As[kv.BulkInserter](n.env.Txn)
+	if !ok || n.writer.bulk != nil || n.screen != nil || !n.onlyStores() || t.Primary == nil && len(t.Indexes) == 0 { // row numbers come in order
+		return
+	}
+	indexes := n.writer.allIndexes()
+	if slices.ContainsFunc(indexes, func(x *table.Index) bool {
+		d := x.Desc.Index
+		return d.Method != "btree" || d.Unready || d.Invalid
+	}) {
+		return
+	}
+	slices.SortFunc(indexes, func(a, b *table.Index) int {
+		return cmp.Or(cmp.Compare(rank(a.Unique), rank(b.Unique)), cmp.Compare(a.Desc.OID, b.Desc.OID))
+	})
+	var storages []kv.StorageID
+	for _, x := range indexes {
+		storages = append(storages, kv.StorageID(x.Desc.Storage))
+	}
+	if t.Primary == nil {
+		storages = append(storages, t.Storage())
+	}
+	n.bulkInsert, n.origin = txn.BeginBulkInsert(n.env.Context, t.Storage(), storages), nil
+	plan.Walk(n.node.Input, func(node plan.Node) {
+		if source, ok := node.(*plan.Source); ok {
+			n.origin, _ = source.Rows.(positioned)
+		}
+	})
+}
+
+// allIndexes returns the secondary indexes, and the primary one if it holds the rows.
+func (w *Writer) allIndexes() []*table.Index {
+	list := slices.Clone(w.Table.Indexes)
+	if w.Table.Primary != nil {
+		list = append(list, w.Table.Primary)
+	}
+	return list
+}
+
+// nextBulkRow precedes row i of the new ones, which is row r of the input's batch.
+func (n *Insert) nextBulkRow(i, r int) error {
+	if n.origin != nil {
+		return n.bulkInsert.NextRow(n.origin.Position(r))
+	}
+	return n.bulkInsert.NextRow(int64(n.seen + i))
+}
+
+// endBulkInsert writes the rows, unless the statement has failed. Then an earlier duplicate takes the place of its error.
+func (n *Insert) endBulkInsert(err error) error {
+	b := n.bulkInsert
+	if b == nil {
+		return err
+	}
+	n.bulkInsert = nil
+	defer b.Abandon()
+	if err == nil {
+		err = b.Finish()
+	} else if causedByData(err) {
+		if earlier := b.Check(); errors.Is(earlier, kv.ErrDuplicateKey) {
+			err = earlier
+		}
+	}
+	d, ok := errors.AsType[*kv.DuplicateKeyError](err)
+	if !ok {
+		return err
+	}
+	n.env.Row, err = -1, n.writer.bulkDuplicate(d)
+	if e, ok := err.(*pgerr.Error); ok && n.origin != nil && n.origin.Where(d.Position) != "" {
+		e.WithWhere("%s", n.origin.Where(d.Position))
+	}
+	return err
+}
+
+// causedByData reports whether an error is a data exception or a constraint violation.
+func causedByData(err error) bool {
+	e, ok := errors.AsType[*pgerr.Error](err)
+	return ok && (e.Code[:2] == "22" || e.Code[:2] == "23")
+}
+
+// bulkDuplicate returns the unique violation of the row that an error carries.
+func (w *Writer) bulkDuplicate(d *kv.DuplicateKeyError) error {
+	cols, numbers := w.Table.Row()
+	for k, v := range cols {
+		v.Init(w.Table.Types[k], 1)
+	}
+	if err := w.Table.Decode(w.env.Txn, d.Value, numbers, cols, 0); err != nil {
+		return err
+	}
+	for _, x := range w.allIndexes() {
+		if bytes.HasPrefix(d.Key, kv.StoragePrefix(nil, kv.StorageID(x.Desc.Storage))) {
+			keys, _, err := w.indexKeys(x, cols, 0)
+			if err != nil {
+				return err
+			}
+			return w.duplicate(x, keys, cols, 0)
+		}
+	}
+	return d
+}

@@ -1,0 +1,285 @@
+package txn
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+	"datapunk/kv/partition"
+	"datapunk/kv/store"
+)
+
+// bulkInsert implements kv.BulkInsert. Rows in no order would leave the write buffer as many overlapping runs, which each later key is
+// looked for in and which compactions write again. Here they are sorted first, and become one run of files that do not overlap.
+//
+// The run has one timestamp and counts as one operation, since no savepoint lies within a statement. It is reserved when all keys are
+// locked, so it is above all their versions.
+type bulkInsert struct {
+	t        *txn
+	ctx      context.Context
+	rows     *bulkStorage
+	storages []*bulkStorage
+	position int64
+	count    int // of the keys that wait
+	bytes    int // with their values
+	// duplicate is set by a sorting goroutine that has met one, so that the statement need not go on to its end.
+	duplicate atomic.Bool
+}
+
+// bulkStorage is the keys that wait for one storage. The version of each is the position of its row.
+type bulkStorage struct {
+	id      kv.StorageID
+	prefix  []byte
+	list    *rowList // not yet handed to sorting
+	sorting *sorting
+	// empty: the store had no key of the storage when writes was its last commit, and the transaction had written none.
+	empty  bool
+	writes kv.Timestamp
+}
+
+// maxSortFiles is about how many files a bulk insert merges into one run. It bounds memory and temporary disk space.
+const maxSortFiles = 64
+
+// BeginBulkInsert implements kv.BulkInserter. A serializable transaction reports a duplicate by what it has read, row by row.
+func (t *txn) BeginBulkInsert(ctx context.Context, rows kv.StorageID, storages []kv.StorageID) kv.BulkInsert {
+	if t.bulk != nil || t.options.Isolation == kv.Serializable || t.writable() != nil || t.settle() != nil {
+		return nil
+	}
+	b := &bulkInsert{t: t, ctx: ctx}
+	for _, id := range storages {
+		s := &bulkStorage{id: id, prefix: kv.StoragePrefix(nil, id), list: &rowList{}}
+		end := mvcc.NextStorage(s.prefix)
+		s.empty = bytes.Equal(t.buf.cut(slices.Clone(end), s.prefix), end) && s.lookEmpty(t.db().set)
+		if b.storages = append(b.storages, s); id == rows {
+			b.rows = s
+		}
+	}
+	b.reset()
+	t.bulk = b
+	return b
+}
+
+// reset forgets the keys that wait.
+func (b *bulkInsert) reset() {
+	db := b.t.db()
+	for _, s := range b.storages {
+		if s.sorting != nil {
+			s.sorting.discard()
+		}
+		s.list.reset()
+		s.sorting = &sorting{store: db.store, limit: db.opts.SortBytes / len(b.storages), duplicate: &b.duplicate}
+	}
+	b.count, b.bytes = 0, 0
+}
+
+// storage returns nil unless a key's storage is taken over. b may be nil.
+func (b *bulkInsert) storage(key []byte) *bulkStorage {
+	if b != nil {
+		for _, s := range b.storages {
+			if s.id == kv.StorageID(binary.BigEndian.Uint32(key)) {
+				return s
+			}
+		}
+	}
+	return nil
+}
+
+func (s *bulkStorage) lookEmpty(set *partition.Set) bool {
+	s.writes = set.Written(s.prefix)
+	first, err := set.After(nil, s.prefix)
+	return err == nil && bytes.Equal(first, mvcc.NextStorage(s.prefix))
+}
+
+// stillEmpty is good for a key that the transaction has locked, as a gap is.
+func (s *bulkStorage) stillEmpty(set *partition.Set) bool {
+	if s.empty && set.Written(s.prefix) != s.writes {
+		s.empty = s.lookEmpty(set)
+	}
+	return s.empty
+}
+
+func (b *bulkInsert) add(s *bulkStorage, key, value []byte) {
+	b.count, b.bytes = b.count+1, b.bytes+len(key)+len(value)+loadRowBytes
+	if s.list.add(key, value, kv.Timestamp(b.position)); s.list.size() >= listBytes {
+		if s.sorting.lists == nil {
+			s.sorting.start()
+		}
+		s.list = s.sorting.hand(s.list)
+	}
+}
+
+// NextRow writes a run only here, between rows: the keys of the last one were looked for before.
+func (b *bulkInsert) NextRow(position int64) error {
+	b.position = position
+	if b.bytes > maxSortFiles*b.t.db().opts.SortBytes/len(b.storages) || b.duplicate.Load() {
+		return b.flush()
+	}
+	return nil
+}
+
+func (b *bulkInsert) Finish() error {
+	defer b.Abandon()
+	return b.flush()
+}
+
+func (b *bulkInsert) Check() error {
+	defer b.Abandon()
+	if err := b.finishSorting(); err != nil {
+		return err
+	}
+	return b.firstDuplicate()
+}
+
+func (b *bulkInsert) Abandon() {
+	if b.t.bulk == b {
+		b.t.bulk = nil
+		b.reset()
+	}
+}
+
+func (b *bulkInsert) finishSorting() (err error) {
+	for _, s := range b.storages {
+		s.sorting.finish()
+		s.sorting.sort(s.list)
+		err = cmp.Or(err, s.sorting.err)
+	}
+	return err
+}
+
+// flush writes the keys that wait.
+func (b *bulkInsert) flush() error {
+	defer b.reset()
+	t, err := b.t, b.finishSorting()
+	switch {
+	case err != nil || b.count == 0:
+		return err
+	case b.duplicate.Load():
+		err = kv.ErrDuplicateKey
+	case b.bytes <= t.db().opts.MaxBuffer/4:
+		err = b.writeBuffer()
+	default:
+		err = b.writeRun()
+	}
+	for _, s := range b.storages {
+		s.empty = false
+	}
+	if errors.Is(err, kv.ErrDuplicateKey) {
+		return cmp.Or(b.firstDuplicate(), err)
+	}
+	return err
+}
+
+// byID returns the storages in the order of their keys.
+func (b *bulkInsert) byID() []*bulkStorage {
+	return slices.SortedFunc(slices.Values(b.storages), func(x, y *bulkStorage) int { return cmp.Compare(x.id, y.id) })
+}
+
+// writeBuffer is for rows that are not worth files of their own.
+func (b *bulkInsert) writeBuffer() error {
+	for _, s := range b.byID() {
+		var flags mvcc.Flags
+		if s.stillEmpty(b.t.db().set) {
+			flags = mvcc.First
+		}
+		var last []byte
+		err := s.sorting.merge(b.ctx, nil, nil, nil, func(row *source) error {
+			if bytes.Equal(row.key, last) {
+				return kv.ErrDuplicateKey
+			}
+			last = append(last[:0], row.key...)
+			return b.t.bufferWrite(row.key, flags, row.value)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bulkInsert) writeRun() (err error) {
+	t, set := b.t, b.t.db().set
+	if err := cmp.Or(t.spill(), t.settle()); err != nil { // earlier writes get earlier timestamps
+		return err
+	}
+	r := run{from: t.base, extraWrites: b.count - 1}
+	if r.entry, err = set.BeginRun(1, t.owner()); err != nil {
+		return err
+	}
+	var files []*store.Run
+	defer func() {
+		if err != nil {
+			abandonRuns(files)
+			set.AbandonRun(r.entry)
+		}
+	}()
+	for _, s := range b.byID() {
+		out, err := s.sorting.writeRuns(b.ctx, nil, runWriter{store: set.Store, provisional: r.entry.First, command: t.command})
+		if files = append(files, out.runs...); err != nil {
+			return err
+		} else if out.count == 0 {
+			continue
+		}
+		if hook := set.WithoutGarbage(s.id, r.entry, out.count); hook != nil && s.stillEmpty(set) {
+			t.OnCommit(hook)
+		}
+		span := kv.Span{Start: out.first, End: append(out.last, 0)}
+		if r.spans = append(r.spans, span); slices.Contains(t.met, s.id) {
+			r.worn = append(r.worn, partition.Stretch{Span: span, From: r.entry.First, To: r.entry.Last, Rows: out.count})
+		}
+	}
+	r.entry.Spans = coalesce(r.spans)
+	t.gap.reset()
+	t.probing.close()
+	var unread error
+	err = set.IngestRun(b.ctx, r.entry, files, func(yield func([]byte) bool) {
+		for _, s := range b.storages {
+			if set.Cached(s.id) {
+				unread = cmp.Or(unread, s.sorting.each(func(row *source) { yield(row.key) }))
+			}
+		}
+	})
+	if err = cmp.Or(err, unread); err == nil {
+		t.addRun(r)
+		t.base++
+	}
+	return err
+}
+
+// firstDuplicate returns the error of the first row that repeats a key, or nil.
+func (b *bulkInsert) firstDuplicate() error {
+	var found *kv.DuplicateKeyError
+	for _, s := range b.storages {
+		var key []byte
+		var least int64 // of the positions of key so far
+		err := s.sorting.merge(b.ctx, nil, nil, nil, func(row *source) error {
+			position := int64(row.version)
+			if !bytes.Equal(row.key, key) {
+				key, least = append(key[:0], row.key...), position
+				return nil
+			}
+			if later := max(least, position); found == nil || later < found.Position {
+				found = &kv.DuplicateKeyError{Key: slices.Clone(key), Position: later}
+			}
+			least = min(least, position)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	err := b.rows.sorting.each(func(row *source) {
+		if int64(row.version) == found.Position {
+			found.Value = slices.Clone(row.value)
+		}
+	})
+	return cmp.Or(err, error(found))
+}

@@ -1,0 +1,90 @@
+package servertest
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/pgerr"
+)
+
+// bulkLines returns n lines whose keys come in no order, of which some are replaced. Lines count from 1.
+func bulkLines(n int, replaced map[int]string) io.Reader {
+	var b strings.Builder
+	for line := 1; line <= n; line++ {
+		if text, ok := replaced[line]; ok {
+			fmt.Fprintln(&b, text)
+		} else {
+			fmt.Fprintf(&b, "%d\tName%d\t%d\t%s\n", line*7919%n, line, line%10, strings.Repeat("x", 200))
+		}
+	}
+	return strings.NewReader(b.String())
+}
+
+const bulkTable = `CREATE TABLE bulk (id numeric PRIMARY KEY, name text, kind int NOT NULL, filler text);
+	CREATE UNIQUE INDEX bulk_name ON bulk (lower(name)); CREATE INDEX ON bulk (kind)`
+
+// A large COPY into a table that others can see reports its first error, as a small one does.
+func TestBulkCopyErrors(t *testing.T) {
+	conn := connect(t, Start(t))
+	run(t, conn, bulkTable)
+	for _, n := range []int{5_000, 50_000} {
+		const key, name = "Key (id)=(7919.0) already exists.", "Key (lower(name))=(name2) already exists."
+		for _, c := range []struct {
+			replaced      map[int]string
+			line          int
+			code          pgerr.Code
+			index, detail string
+		}{
+			{map[int]string{1: "7919\ta\t1\t", n: "7919.0\tb\t1\t"}, n, pgerr.UniqueViolation, "bulk_pkey", key},
+			{map[int]string{1: "7919\ta\t1\t", n: "7919.0\ta\t1\t"}, n, pgerr.UniqueViolation, "bulk_pkey", key},
+			{map[int]string{1: "7919\ta\t1\t", n - 1: "-1\tNAME2\t1\t", n: "7919\tb\t1\t"}, n - 1, pgerr.UniqueViolation, "bulk_name", name},
+			{map[int]string{9: "-1\tNAME2\t1\t", n: "wrong\ta\t1\t"}, 9, pgerr.UniqueViolation, "bulk_name", name},
+			{map[int]string{9: "-1\tNAME2\t1\t", n: "-2\ta\t\\N\t"}, 9, pgerr.UniqueViolation, "bulk_name", name},
+			{map[int]string{n - 1: "wrong\ta\t1\t"}, n - 1, pgerr.InvalidTextRepresentation, "", ""},
+		} {
+			_, err := conn.PgConn().CopyFrom(t.Context(), bulkLines(n, c.replaced), "COPY bulk FROM STDIN")
+			e, ok := errors.AsType[*pgconn.PgError](err)
+			if !ok {
+				t.Fatalf("%v: %v", c.replaced, err)
+			}
+			if where, _, _ := strings.Cut(e.Where, ", column"); e.Code != string(c.code) || e.ConstraintName != c.index || e.Detail != c.detail ||
+				where != fmt.Sprint("COPY bulk, line ", c.line) {
+				t.Errorf("%v: %v, %s, %s", c.replaced, e, e.Detail, e.Where)
+			}
+		}
+	}
+	wantOutput(t, conn, "SELECT count(*) FROM bulk", "0")
+}
+
+func TestBulkCopyInTransaction(t *testing.T) {
+	url := Start(t)
+	conn, other, watch := connect(t, url), connect(t, url), connect(t, url)
+	load := func() {
+		t.Helper()
+		if _, err := conn.PgConn().CopyFrom(t.Context(), bulkLines(50_000, nil), "COPY bulk FROM STDIN"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run(t, conn, bulkTable, "BEGIN", "SAVEPOINT a")
+	load()
+	run(t, conn, "ROLLBACK TO a")
+	wantOutput(t, conn, "SELECT count(*) FROM bulk", "0")
+	load()
+	wantOutput(t, conn, "SELECT count(*) FROM bulk WHERE kind = 3", "5000")
+	run(t, other, "INSERT INTO bulk VALUES (-1, 'other', 1)")
+	wantOutput(t, other, "SELECT count(*) FROM bulk", "1")
+	waiting := pending(t, other, watch, "INSERT INTO bulk VALUES (5, 'five', 1)")
+	run(t, conn, "COMMIT")
+	if err := <-waiting; code(err) != string(pgerr.UniqueViolation) {
+		t.Fatalf("the second insert of a key: %v", err)
+	}
+	refused(t, conn, pgerr.UniqueViolation, "INSERT INTO bulk SELECT i, i, 1 FROM generate_series(60000, 49999, -1) i")
+	run(t, conn, "INSERT INTO bulk SELECT i, i, 3 FROM generate_series(59999, 50000, -1) i", "VACUUM ANALYZE bulk", "SET enable_seqscan = off")
+	wantOutput(t, conn, "SELECT count(*) FROM bulk WHERE kind = 3", "15000")
+	wantOutput(t, conn, "SELECT id::int FROM bulk WHERE lower(name) = 'name1'", "7919")
+}
