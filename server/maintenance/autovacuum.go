@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -96,9 +97,13 @@ func (m Runner) Autovacuum(ctx context.Context, around func(table *Report, do fu
 	if err != nil {
 		return nil // dropped
 	}
+	var unbuilt error // the first error of segments, which does not keep tables from their statistics
 	for _, r := range m.node.Stale(m.s.Database().OID) {
 		if snapshot.Relation(r.OID) == nil {
 			continue
+		}
+		if m.segmentsComeFirst(snapshot, r) {
+			unbuilt = cmp.Or(unbuilt, m.s.RunStatement(ctx, func(ctx context.Context) error { return m.refreshSegments(ctx, r) }))
 		}
 		what := m.node.newReport(m.s.Database(), snapshot, r)
 		err := around(what, func() error { return m.autoAnalyze(ctx, r, what) })
@@ -113,7 +118,7 @@ func (m Runner) Autovacuum(ctx context.Context, around func(table *Report, do fu
 			return err
 		}
 	}
-	return m.s.RunStatement(ctx, m.RefreshSegments)
+	return cmp.Or(unbuilt, m.s.RunStatement(ctx, m.RefreshSegments))
 }
 
 func (m Runner) autoAnalyze(ctx context.Context, r *desc.Relation, what *Report) error {

@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
 	"datapunk/index/column"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -302,8 +303,19 @@ func (e *Node) staleSegments(database types.OID) (list []*desc.Relation) {
 
 // RefreshSegments builds the segments of the session's database that are missing or stale, each table's in a transaction of its own.
 func (m Runner) RefreshSegments(ctx context.Context) error {
+	return m.refreshSegments(ctx, m.node.staleSegments(m.s.Database().OID)...)
+}
+
+// segmentsComeFirst reports whether a table is about to get its first segments, by which ANALYZE need not read all of its rows.
+func (m Runner) segmentsComeFirst(snapshot catalog.Snapshot, r *desc.Relation) bool {
+	e, sample := m.node, utility.SampleSize(r, int(knob.DefaultStatisticsTarget.In(m.s)))
+	return e.Segments.Newest(kv.StorageID(r.Storage)) == nil && e.wantsSegments(snapshot, r) && e.Now() >= e.Tables.Rows.RetryAt(r.Storage) &&
+		e.Tables.Provider(snapshot, nil).Rows(r.OID) >= float64(sparseSample*sample)
+}
+
+func (m Runner) refreshSegments(ctx context.Context, tables ...*desc.Relation) error {
 	loaded := false
-	for _, r := range m.node.staleSegments(m.s.Database().OID) {
+	for _, r := range tables {
 		before := m.node.Segments.Newest(kv.StorageID(r.Storage))
 		if err := m.buildSegmentsInTxn(ctx, r); err != nil {
 			return err
