@@ -3,6 +3,7 @@ package numeric
 import (
 	"encoding/binary"
 	"math/big"
+	"math/bits"
 
 	"datapunk/internal/pgerr"
 )
@@ -106,6 +107,17 @@ func DecodeStorage(b []byte) (d Decimal, n int, err error) {
 		z.Neg(z)
 	}
 	return fromOwned(z, int(scale)), n + int(size), nil
+}
+
+// AppendScaled is AppendStorage of value / 10^scale. Most take no branch that depends on their length.
+func AppendScaled(dst []byte, value int64, scale int) []byte {
+	u := uint64(value<<1 ^ value>>63)
+	if u >= 1<<28 || scale >= 256-int(storeSmall) {
+		return FromScaled(value, scale).AppendStorage(dst)
+	}
+	more := (bits.Len64(u|1) - 1) / 7 // bytes of the varint that another follows
+	varint := u&0x7f | u<<1&0x7f00 | u<<2&0x7f0000 | u<<3&0x7f000000 | 0x808080>>(24-8*more)
+	return binary.LittleEndian.AppendUint64(dst, varint<<8|uint64(storeSmall)+uint64(scale))[:len(dst)+2+more]
 }
 
 // DecodeScaled reads what is most of what AppendStorage writes, a number of 64 bits: value /

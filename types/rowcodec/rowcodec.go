@@ -77,10 +77,12 @@ func (c *Codec) Encode(dst []byte, h Header, cols []*vector.Vector, i int) []byt
 		}
 		if slot < 0 {
 			if !null {
-				if v.Phys() == types.Numeric {
-					dst = v.Number(i).AppendStorage(dst)
-				} else {
+				if v.Phys() != types.Numeric {
 					dst = append(dst, v.Bytes(i)...)
+				} else if values, scale, ok := v.Scaled(); ok {
+					dst = numeric.AppendScaled(dst, values[v.Index(i)], scale)
+				} else {
+					dst = v.Number(i).AppendStorage(dst)
 				}
 			}
 			binary.LittleEndian.PutUint32(dst[ends+4*(^slot):], uint32(len(dst)-body))
