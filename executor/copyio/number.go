@@ -1,6 +1,7 @@
 package copyio
 
 import (
+	"encoding/binary"
 	"math"
 
 	"datapunk/sql/logical"
@@ -44,13 +45,9 @@ func (p *plainNumber) parse(text []byte, out *vector.Vector, i int) bool {
 	if negative {
 		text = text[1:]
 	}
-	value, whole, scale := int64(0), len(text), 0
-	for k, c := range text {
-		if digit := c - '0'; digit <= 9 {
-			value = 10*value + int64(digit)
-		} else if c == '.' && whole == len(text) && k < len(text)-1 {
-			whole, scale = k, len(text)-1-k
-		} else {
+	value, whole, scale, ok := p.short(text)
+	if !ok {
+		if value, whole, scale, ok = digits(text); !ok {
 			return false
 		}
 	}
@@ -75,4 +72,40 @@ func (p *plainNumber) parse(text []byte, out *vector.Vector, i int) bool {
 	}
 	out.Nulls.Clear(i)
 	return true
+}
+
+// digits reads digits with at most one point, and tells how many are before and after it.
+func digits(text []byte) (value int64, whole, scale int, ok bool) {
+	whole = len(text)
+	for k, c := range text {
+		if digit := c - '0'; digit <= 9 {
+			value = 10*value + int64(digit)
+		} else if c == '.' && whole == len(text) && k < len(text)-1 {
+			whole, scale = k, len(text)-1-k
+		} else {
+			return 0, 0, 0, false
+		}
+	}
+	return value, whole, scale, true
+}
+
+// short is digits for up to eight bytes with the column's own scale, in one word: a loop would mispredict its end for each value.
+func (p *plainNumber) short(text []byte) (value int64, whole, scale int, ok bool) {
+	const ones = 0x0101010101010101
+	if whole = len(text); whole == 0 || whole > 8 || cap(text) < 8 {
+		return 0, 0, 0, false
+	}
+	x := (binary.LittleEndian.Uint64(text[:8]) ^ '0'*ones) << (8 * (8 - whole)) // the last digit is the top byte
+	if p.fixed && p.scale > 0 {
+		scale, whole = p.scale, whole-p.scale-1
+		point := uint(8 * (7 - scale))
+		if whole < 1 || byte(x>>point) != '.'^'0' {
+			return 0, 0, 0, false
+		}
+		x = x>>(point+8)<<(point+8) | x&(1<<point-1)<<8
+	}
+	ok = (x+(0x80-10)*ones|x)&(0x80*ones) == 0
+	x = (x*10 + x>>8) & 0x00ff00ff00ff00ff
+	x = (x*100 + x>>16) & 0x0000ffff0000ffff
+	return int64(uint32(x*10000 + x>>32)), whole, scale, ok
 }

@@ -325,7 +325,7 @@ func (s *sample) column(v *vector.Vector, t *types.Type, collation types.OID, ta
 	return out
 }
 
-// sortRows sorts rows by a column's values, equal ones by their place. Most are told apart by the first
+// sortRows sorts ascending rows by a column's values, equal ones by their place. Most are told apart by the first
 // eight bytes of their keys.
 func sortRows(rows []int32, v *vector.Vector, c keycodec.Column, compare func(a *vector.Vector, i int, b *vector.Vector, k int) int) {
 	type entry struct {
@@ -334,20 +334,38 @@ func sortRows(rows []int32, v *vector.Vector, c keycodec.Column, compare func(a 
 	}
 	list := make([]entry, len(rows))
 	var key []byte
-	whole := true // all keys fit their heads
+	whole := true      // all keys fit their heads
+	var varying uint64 // the bits in which heads differ
 	for i, row := range rows {
 		key = append(keycodec.Append(key[:0], c, v, int(row)), make([]byte, 8)...)
 		whole = whole && len(key) <= 1+8+8
 		list[i] = entry{binary.BigEndian.Uint64(key[1:]), row} // behind the byte that says that there is a value
+		varying |= list[i].head ^ list[0].head
 	}
-	slices.SortFunc(list, func(a, b entry) int {
-		if a.head != b.head {
-			return cmp.Compare(a.head, b.head)
-		} else if whole {
-			return int(a.row - b.row)
+	spare := make([]entry, len(list))
+	for shift := 0; shift < 64; shift += 8 { // a stable radix sort
+		if byte(varying>>shift) == 0 {
+			continue
 		}
-		return cmp.Or(compare(v, int(a.row), v, int(b.row)), int(a.row-b.row))
-	})
+		var next [256 + 1]int32
+		for _, e := range list {
+			next[e.head>>shift&0xff+1]++
+		}
+		for digit := range 256 {
+			next[digit+1] += next[digit]
+		}
+		for _, e := range list {
+			spare[next[e.head>>shift&0xff]] = e
+			next[e.head>>shift&0xff]++
+		}
+		list, spare = spare, list
+	}
+	for from, to := 0, 0; !whole && from < len(list); from = to {
+		for to < len(list) && list[to].head == list[from].head {
+			to++
+		}
+		slices.SortFunc(list[from:to], func(a, b entry) int { return cmp.Or(compare(v, int(a.row), v, int(b.row)), int(a.row-b.row)) })
+	}
 	for i := range list {
 		rows[i] = list[i].row
 	}

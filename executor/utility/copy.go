@@ -273,15 +273,15 @@ func (r *CopyReader) splitPlain(line []byte) []Field {
 		x := binary.LittleEndian.Uint64(line[i:]) ^ pattern
 		for found := ^(x&low + low | x | low); found != 0; found &= found - 1 { // the top bit of each zero byte
 			end := i + bits.TrailingZeros64(found)/8
-			fields, start = append(fields, Field{Text: line[start:end:end]}), end+1
+			fields, start = append(fields, Field{Text: line[start:end]}), end+1
 		}
 	}
 	for ; i < len(line); i++ {
 		if line[i] == r.format.Delimiter {
-			fields, start = append(fields, Field{Text: line[start:i:i]}), i+1
+			fields, start = append(fields, Field{Text: line[start:i]}), i+1
 		}
 	}
-	r.fields = append(fields, Field{Text: slices.Clip(line[start:])})
+	r.fields = append(fields, Field{Text: line[start:]})
 	for k := range r.fields {
 		f := &r.fields[k]
 		f.Null = string(f.Text) == r.format.Null && !r.format.ForceValue[k]
