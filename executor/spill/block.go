@@ -60,15 +60,16 @@ func Encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
 		v.Gather(0, c, rows)
 		plain.Cols = append(plain.Cols, v)
 	}
-	return encode(dst, plain, mayScale)
+	return encode(dst, plain, nil, mayScale)
 }
 
 // Decode fills b, whose columns have their types, with the n rows of a block.
 func Decode(b *vector.Batch, n int, block []byte) error { return decode(b, n, block) }
 
-// encode appends the rows of a batch, which has no selection. Numerics of one scale stay integers if they may.
-func encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
-	for _, v := range b.Cols {
+// encode appends the rows of a batch, which has no selection. Numerics of one scale stay integers if they may. Unless texts is
+// nil it has the values of the columns of bytes, and the batch only their nulls.
+func encode(dst []byte, b *vector.Batch, texts []encodedText, mayScale bool) []byte {
+	for k, v := range b.Cols {
 		digits, scale, scaled := v.Scaled()
 		first := byte(0)
 		if scaled = scaled && mayScale; scaled {
@@ -88,6 +89,10 @@ func encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
 		}
 		switch v.Phys() {
 		case types.Bytes:
+			if texts != nil {
+				dst = append(append(dst, texts[k].lengths...), texts[k].data...)
+				break
+			}
 			views := vector.Of[vector.View](v)
 			for i := range b.N {
 				n := views[i].Len
@@ -118,6 +123,24 @@ func encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
 	return dst
 }
 
+// encodedText is the values of a column of bytes, as a block has them.
+type encodedText struct{ lengths, data []byte }
+
+// add appends rows of a column. It marks their nulls in a bitmap.
+func (t *encodedText) add(v *vector.Vector, sel []int32, nulls *vector.Bitmap) {
+	lengths, data := t.lengths, t.data
+	for _, i := range sel {
+		var value []byte
+		if len(v.Nulls) > 0 && v.Null(int(i)) {
+			nulls.Set(len(lengths) / 4)
+		} else {
+			value = v.Bytes(int(i))
+		}
+		lengths, data = binary.LittleEndian.AppendUint32(lengths, uint32(len(value))), append(data, value...)
+	}
+	t.lengths, t.data = lengths, data
+}
+
 // decode fills b, whose columns have their types, with n rows.
 func decode(b *vector.Batch, n int, src []byte) error {
 	b.N, b.Sel = n, nil
@@ -143,15 +166,9 @@ func decode(b *vector.Batch, n int, src []byte) error {
 			if len(src) < 4*n {
 				return errCut
 			}
-			lengths := src[:4*n]
-			src = src[4*n:]
-			for i := range n {
-				length := int(binary.LittleEndian.Uint32(lengths[4*i:]))
-				if len(src) < length {
-					return errCut
-				}
-				v.SetBytes(i, src[:length])
-				src = src[length:]
+			var ok bool
+			if src, ok = v.SetInTurn(src[:4*n], src[4*n:]); !ok {
+				return errCut
 			}
 		case types.Numeric:
 			if scaled {

@@ -40,6 +40,10 @@ func (c *Cursor) move(row int) (place int, err error) {
 	if r.writer != nil {
 		run = r.writer.run
 	}
+	if run == nil && r.shared {
+		c.slice(row)
+		return row - c.First, nil
+	}
 	if run == nil {
 		c.Block, c.First, c.End = r.rows, 0, r.n
 		return row, nil
@@ -62,6 +66,23 @@ func (c *Cursor) move(row int) (place int, err error) {
 	}
 	c.End += c.Block.N
 	return row - c.First, nil
+}
+
+// sliceRows is the size of the blocks of a shared list in memory: whole words of a bitmap.
+const sliceRows = max(64, 4*vector.Size)
+
+// slice makes the block of a row from a shared list in memory. The vectors are the cursor's own, since reading may convert numerics.
+func (c *Cursor) slice(row int) {
+	all := c.rows.rows
+	if c.Block == nil {
+		c.Block = all.Like()
+	}
+	c.First = row - row%sliceRows
+	c.End = min(c.First+sliceRows, all.N)
+	c.Block.N = c.End - c.First
+	for k, v := range c.Block.Cols {
+		*v = all.Cols[k].Slice(c.First, c.End)
+	}
 }
 
 // Scan is a place in a list that is read in order.

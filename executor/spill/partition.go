@@ -1,6 +1,9 @@
 package spill
 
 import (
+	"cmp"
+	"slices"
+
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -20,6 +23,7 @@ type Partitions struct {
 	file    *File
 	writers []*Writer
 	rows    [][]int32
+	forks   []*Partitions
 }
 
 // NewPartitions divides rows by the bits of their hashes after the first used ones.
@@ -34,6 +38,29 @@ func (s *Space) NewPartitions(k Kind, columns []*types.Type, m *Memory, used, bi
 		p.writers[i] = p.file.NewWriter(columns, m)
 	}
 	return p, nil
+}
+
+// Fork returns partitions for a worker, which calls EndMorsel after each of its morsels. p itself gets no rows then. Its Finish returns
+// those of all forks, in the order of the morsels.
+func (p *Partitions) Fork(m *Memory) (*Partitions, error) {
+	fork, err := p.space.NewPartitions(p.kind, p.columns, m, p.used, p.bits)
+	if err == nil {
+		p.forks = append(p.forks, fork)
+	}
+	return fork, err
+}
+
+// EndMorsel writes the rows that were added since the last call, as those of the morsel with this number.
+func (p *Partitions) EndMorsel(number int) error {
+	for _, w := range p.writers {
+		if err := w.flush(); err != nil {
+			return err
+		}
+		for i := len(w.run.blocks) - 1; i >= 0 && w.run.blocks[i].morsel == 0; i-- {
+			w.run.blocks[i].morsel = int32(number + 1)
+		}
+	}
+	return nil
 }
 
 // CanDivide tells whether rows whose hashes are equal in the first used bits may be
@@ -70,12 +97,39 @@ func (p *Partitions) Finish() ([]*Run, error) {
 		if out[k], err = w.Finish(); err != nil {
 			return nil, err
 		}
+		if len(p.forks) > 0 {
+			p.combine(out[k], k)
+		}
 	}
 	return out, nil
 }
 
+// combine moves the blocks of one partition from the forks to an empty run.
+func (p *Partitions) combine(run *Run, partition int) {
+	for _, fork := range p.forks {
+		piece := fork.writers[partition].run
+		run.blocks, run.Bytes, run.pieces = append(run.blocks, piece.blocks...), run.Bytes+piece.Bytes, append(run.pieces, piece)
+		piece.blocks = nil
+	}
+	slices.SortStableFunc(run.blocks, func(a, b block) int { return cmp.Compare(a.morsel, b.morsel) })
+	for i := range run.blocks {
+		run.blocks[i].first, run.Rows = run.Rows, run.Rows+int64(run.blocks[i].rows)
+	}
+}
+
 // Size is the bytes written.
-func (p *Partitions) Size() int64 { return p.file.Size() }
+func (p *Partitions) Size() int64 {
+	size := p.file.Size()
+	for _, fork := range p.forks {
+		size += fork.Size()
+	}
+	return size
+}
 
 // Remove forgets all the rows.
-func (p *Partitions) Remove() { p.file.remove() }
+func (p *Partitions) Remove() {
+	p.file.remove()
+	for _, fork := range p.forks {
+		fork.Remove()
+	}
+}

@@ -16,8 +16,9 @@ type Rows struct {
 	writer  *Writer // once there were too many
 	run     *Run
 	n       int
-	readers int // that hold a block
-	age     int // how often the list was emptied
+	readers int  // that hold a block
+	age     int  // how often the list was emptied
+	shared  bool // rows and run are those of another list
 }
 
 // NewRows begins a list.
@@ -27,6 +28,11 @@ func (s *Space) NewRows(k Kind, columns []*types.Type) *Rows {
 
 // RowsOf is a list of rows that are in memory, and in no account.
 func RowsOf(b *vector.Batch) *Rows { return &Rows{memory: &Memory{}, rows: b, n: b.N} }
+
+// Shared returns the finished list for another goroutine to read. That is to be closed first.
+func (r *Rows) Shared() *Rows {
+	return &Rows{memory: r.space.Sorting(), rows: r.rows, run: r.run, n: r.n, shared: true}
+}
 
 // Len is the number of rows.
 func (r *Rows) Len() int { return r.n }
@@ -49,6 +55,7 @@ func (r *Rows) Add(cols []*vector.Vector, sel []int32) error {
 			return err
 		}
 		r.writer = f.NewWriter(r.types, r.memory)
+		r.writer.texts = nil // cursors read its batch
 		if err := r.writer.Add(r.rows.Cols, vector.Sequence(nil, r.rows.N)); err != nil {
 			return err
 		}
@@ -103,7 +110,7 @@ func (r *Rows) forget() {
 	if r.writer != nil {
 		r.writer.run.Release()
 	}
-	if r.run != nil {
+	if r.run != nil && !r.shared {
 		r.run.Release()
 	}
 	r.writer, r.run, r.n, r.readers = nil, nil, 0, 0

@@ -15,13 +15,16 @@ type Run struct {
 	file   *File
 	types  []*types.Type
 	blocks []block
+	pieces []*Run // that keep the files of blocks which workers wrote
 }
 
 type block struct {
-	at    int64
-	first int64 // number of its first row
-	size  int32
-	rows  int32
+	file   *File
+	at     int64
+	first  int64 // number of its first row
+	size   int32
+	rows   int32
+	morsel int32 // its number from 1, if a worker wrote it
 }
 
 // Release forgets the rows.
@@ -30,12 +33,16 @@ func (r *Run) Release() {
 		r.file.release()
 		r.file = nil
 	}
+	for _, piece := range r.pieces {
+		piece.Release()
+	}
 }
 
 // Writer makes a run.
 type Writer struct {
 	run    *Run
 	batch  *vector.Batch
+	texts  []encodedText // by column, in place of the batch's values of bytes; or nil
 	target int64
 	rows   int // at most, of a block
 	buf    *[]byte
@@ -44,7 +51,8 @@ type Writer struct {
 // NewWriter begins a run of rows of the given types.
 func (f *File) NewWriter(columns []*types.Type, m *Memory) *Writer {
 	f.runs.Add(1)
-	return &Writer{run: &Run{file: f, types: columns}, batch: vector.NewBatch(columns, 1), target: m.Block(), rows: m.Chunk(vector.Size), buf: &f.buf}
+	return &Writer{run: &Run{file: f, types: columns}, batch: vector.NewBatch(columns, 1), texts: make([]encodedText, len(columns)),
+		target: m.Block(), rows: m.Chunk(vector.Size), buf: &f.buf}
 }
 
 // NewRunWriter begins one that is to be merged with others.
@@ -58,9 +66,16 @@ func (f *File) NewRunWriter(columns []*types.Type, m *Memory) *Writer {
 func (w *Writer) Add(cols []*vector.Vector, sel []int32) error {
 	for len(sel) > 0 {
 		n := min(len(sel), w.rows-w.batch.N)
-		w.batch.AppendRows(cols, sel[:n])
-		sel = sel[n:]
-		if w.batch.N >= w.rows || Filled(w.batch) >= w.target {
+		for k, v := range w.batch.Cols {
+			if w.texts != nil && v.Phys() == types.Bytes {
+				w.texts[k].add(cols[k], sel[:n], &v.Nulls)
+			} else {
+				v.Grow(w.batch.N + n)
+				v.Gather(w.batch.N, cols[k], sel[:n])
+			}
+		}
+		w.batch.N, sel = w.batch.N+n, sel[n:]
+		if w.batch.N >= w.rows || w.filled() >= w.target {
 			if err := w.flush(); err != nil {
 				return err
 			}
@@ -69,19 +84,34 @@ func (w *Writer) Add(cols []*vector.Vector, sel []int32) error {
 	return nil
 }
 
+// filled is about how many bytes the rows of the block need in memory.
+func (w *Writer) filled() int64 {
+	n := Filled(w.batch)
+	for k := range w.texts {
+		n += int64(len(w.texts[k].data))
+	}
+	return n
+}
+
 func (w *Writer) flush() error {
 	b := w.batch
 	if b.N == 0 {
 		return nil
 	}
-	*w.buf = encode((*w.buf)[:0], b, true)
+	*w.buf = encode((*w.buf)[:0], b, w.texts, true)
 	at, err := w.run.file.append(*w.buf)
 	if err != nil {
 		return err
 	}
-	w.run.blocks = append(w.run.blocks, block{at, w.run.Rows, int32(len(*w.buf)), int32(b.N)})
+	w.run.blocks = append(w.run.blocks, block{file: w.run.file, at: at, first: w.run.Rows, size: int32(len(*w.buf)), rows: int32(b.N)})
 	w.run.Rows += int64(b.N)
-	w.run.Bytes += Filled(b)
+	w.run.Bytes += w.filled()
+	for k := range w.texts {
+		t := &w.texts[k]
+		if t.lengths, t.data = t.lengths[:0], t.data[:0]; int64(cap(t.data)) > 4*w.target { // it had a large value
+			t.data = nil
+		}
+	}
 	for _, v := range b.Cols {
 		v.Init(v.Type, 1)
 	}
@@ -92,7 +122,7 @@ func (w *Writer) flush() error {
 // Finish ends the run.
 func (w *Writer) Finish() (*Run, error) {
 	err := w.flush()
-	w.batch = nil
+	w.batch, w.texts = nil, nil
 	return w.run, err
 }
 
@@ -113,7 +143,7 @@ func (r *Reader) Next() (*vector.Batch, error) {
 	}
 	b := r.run.blocks[r.next]
 	r.next++
-	return r.batch, r.run.file.read(b.at, int(b.size), func(src []byte) error { return decode(r.batch, int(b.rows), src) })
+	return r.batch, b.file.read(b.at, int(b.size), func(src []byte) error { return decode(r.batch, int(b.rows), src) })
 }
 
 // Seek makes Next give the block that has a row, and says which row is its first.

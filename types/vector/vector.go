@@ -316,6 +316,20 @@ func Consts(v *Vector, n int) []Vector {
 	return out
 }
 
+// Slice returns rows of a flat vector, from a multiple of 64 on. It shares their memory, and must not be written or emptied.
+func (v *Vector) Slice(from, to int) Vector {
+	s := Vector{Type: v.Type, phys: v.phys, form: v.form, scale: v.scale, cap: to - from, heap: v.heap}
+	s.Nulls = v.Nulls[min(from/64, len(v.Nulls)):min((to+63)/64, len(v.Nulls))]
+	s.heap.size = v.heap.size / v.cap * s.cap
+	switch v.form {
+	case decimals:
+		s.data = unsafe.Add(v.data, uintptr(from)*widths[v.phys])
+	case scaled:
+		s.short = v.short[from:to]
+	}
+	return s
+}
+
 // widths are the bytes of a value in each layout.
 var widths = [...]uintptr{types.Void: 1, types.Bool: 1, types.Int16: 2, types.Int32: 4, types.Int64: 8, types.Float32: 4, types.Float64: 8,
 	types.Numeric: unsafe.Sizeof(numeric.Decimal{}), types.Interval: unsafe.Sizeof(datetime.Interval{}), types.TimeTZ: unsafe.Sizeof(datetime.TimeTZ{}),

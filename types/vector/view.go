@@ -195,6 +195,34 @@ func LentInTurn(views []View, buffer []byte, start int64, ends []int64) {
 	}
 }
 
+// SetInTurn copies values that follow each other in data to the first rows, all at once. Each has its length in four bytes of lengths,
+// little-endian. It returns the rest of data, or false if that is too short.
+func (v *Vector) SetInTurn(lengths, data []byte) (rest []byte, ok bool) {
+	views, total, longest := Of[View](v)[:len(lengths)/4], 0, uint32(0)
+	for i := range views {
+		n := binary.LittleEndian.Uint32(lengths[4*i:])
+		total, longest = total+int(n), max(longest, n)
+	}
+	if total > len(data) {
+		return nil, false
+	}
+	var all View
+	if longest > inline {
+		copy(v.heap.reserve(&all, total), data)
+	}
+	at := 0
+	for i := range views {
+		view, n := &views[i], int(binary.LittleEndian.Uint32(lengths[4*i:]))
+		if n <= inline {
+			view.hold(data[at : at+n])
+		} else {
+			view.Len, view.Prefix, view.Buffer, view.Offset = uint32(n), [4]byte(data[at:]), all.Buffer, all.Offset+uint32(at)
+		}
+		at += n
+	}
+	return data[total:], true
+}
+
 // extend puts b behind the bytes of a view if they are the last of their buffer and there is room.
 func (h *Heap) extend(v *View, b []byte) bool {
 	if v.Len <= inline {
