@@ -235,3 +235,34 @@ func drain(b *testing.B, o op.Operator) {
 	}
 	o.Close()
 }
+
+// TestParallelPartitioning expects the rows of a serial spilled join, in the same order, when workers write the partitions.
+func TestParallelPartitioning(t *testing.T) {
+	for name, kind := range kinds {
+		for seed := range uint64(4) {
+			r := rand.New(rand.NewPCG(seed, uint64(kind)))
+			left, right := optest.Random(r, 1+r.IntN(600), 3000, 1), optest.Random(r, 1500, 3000, 101)
+			n := node(t, kind, left, right, [][]int{{0}, {2}, {2, 0}}[r.IntN(3)], false)
+			n.Right = &plan.Scan{Base: plan.Base{Out: right.Out, Est: plan.Estimate{Rows: 1e6}, Parallel: true}}
+			n.Shared = true
+			var want []string
+			for _, helpers := range []int{0, 3} {
+				env, _ := optest.Env(t, optest.Limits{Bytes: 16 << 10, Helpers: helpers})
+				if helpers == 0 {
+					env.Space.HashMem *= 4 // as much as the workers bring
+				}
+				env.Space.Helpers = helpers
+				h, err := NewHash(env, n, &optest.Morsels{Input: left, Env: env, Size: 1 + r.IntN(200)}, &optest.Morsels{Input: right, Env: env, Size: 1 + r.IntN(200)})
+				if err != nil {
+					t.Fatal(err)
+				}
+				got := optest.Run(t, h, r)
+				if helpers == 0 {
+					want = got
+				} else if !slices.Equal(got, want) || optest.Hired(env) == 0 {
+					t.Fatalf("%s, seed %d: %d rows differ from %d; workers were hired %d times", name, seed, len(got), len(want), optest.Hired(env))
+				}
+			}
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package join
 
 import (
-	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
@@ -79,49 +78,41 @@ func (h *Hash) spill(first func() (*vector.Batch, []*vector.Vector, []*vector.Ve
 	if h.node.Parallel && h.env.Whole { // each goroutine joins its pairs within what one may hold
 		est *= float64(1 + h.env.Space.Helpers)
 	}
-	bits := h.memory.Bits(int64(min(est, 1<<50)))
+	bits := max(h.memory.Bits(int64(min(est, 1<<50))), h.memory.Bits(0))
 	filters := h.filters(max(4*h.build.rows.N, int(min(2*h.node.Right.Estimate().Rows, 1<<30))))
-	right, err := h.divide(0, max(bits, h.memory.Bits(0)), func() (b *vector.Batch, cols, keys []*vector.Vector, sel []int32, err error) {
-		b, cols, keys, sel, err = first()
+	observe := func(keys []*vector.Vector, n int, sel []int32) {
 		for i, f := range filters {
-			if b != nil && err == nil {
-				f.Add(keys[h.node.Filters[i].Key], b.N, sel)
-			}
+			f.Add(keys[h.node.Filters[i].Key], n, sel)
 		}
-		return b, cols, keys, sel, err
-	})
+	}
+	var right *spill.Partitions
+	var err error
+	if h.worthRereading() {
+		h.right.in.Close()
+		h.fresh()
+		if err := h.memory.Hold(h.memory.Block() << bits); err != nil {
+			return err
+		}
+		right, err = h.partitionSide(h.right, &partitioning{node: h.node.Right, keys: h.node.RightKeys, parallel: true, bits: bits,
+			keepNulls: h.keepsNullKeys(), observe: observe})
+	} else {
+		right, err = h.divide(0, bits, func() (b *vector.Batch, cols, keys []*vector.Vector, sel []int32, err error) {
+			if b, cols, keys, sel, err = first(); b != nil && err == nil {
+				observe(keys, b.N, sel)
+			}
+			return b, cols, keys, sel, err
+		})
+		h.right.in.Close()
+	}
 	if err != nil {
 		return err
 	}
 	h.tell(filters)
-	h.right.in.Close()
-	left, err := h.env.Space.NewPartitions(spill.Join, h.left.types, h.memory, 0, max(bits, h.memory.Bits(0)))
+	left, err := h.partitionSide(h.left, &partitioning{node: h.node.Left, keys: h.node.LeftKeys, parallel: h.node.Parallel || h.node.Shared, bits: bits,
+		keepNulls: h.outer() || h.node.NullsEqual})
 	if err != nil {
 		return err
 	}
-	if err := h.left.in.Open(); err != nil {
-		return err
-	}
-	outer := h.outer()
-	var sel []int32
-	err = op.Drain(h.left.in, func(b *vector.Batch) error {
-		all := b.Selection(nil)
-		keys, err := h.left.keys(b, all)
-		if err != nil {
-			return err
-		}
-		if !outer && !h.node.NullsEqual {
-			all = withoutNulls(keys, all, &sel)
-		}
-		if err := left.Add(h.left.row(b.Cols, keys), h.build.table.Hash(keys, b.N, all), all); err != nil {
-			return err
-		}
-		return h.env.Interrupt()
-	})
-	if err != nil {
-		return err
-	}
-	h.left.in.Close()
 	return h.queue(left, right, -1)
 }
 

@@ -1,0 +1,126 @@
+package join
+
+import (
+	"sync"
+
+	"datapunk/executor/hash"
+	"datapunk/executor/op"
+	"datapunk/executor/spill"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/types/vector"
+)
+
+// partitioning describes how the rows of one side go to disk.
+type partitioning struct {
+	node      plan.Node
+	keys      []expr.Expr
+	parallel  bool // workers may read the side and compute its keys
+	bits      uint
+	keepNulls bool
+	observe   func(keys []*vector.Vector, n int, sel []int32) // is called for all rows, by one goroutine at a time; or nil
+	observing sync.Mutex
+}
+
+// partitionCost is about what it costs to hash a row and write it, as the planner counts.
+const partitionCost = 0.1
+
+// partitionSide opens a side and writes all its rows. Each partition has them in the order of the input, also if workers write them.
+func (h *Hash) partitionSide(s *side, p *partitioning) (*spill.Partitions, error) {
+	to, err := h.env.Space.NewPartitions(spill.Join, s.types, h.memory, 0, p.bits)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.in.Open(); err != nil {
+		return nil, err
+	}
+	defer s.in.Close()
+	var parts *op.Parts
+	in, ok := s.in.(op.Divisible)
+	if est := p.node.Estimate(); ok && p.parallel && h.env.Whole {
+		if parts, err = in.Divide(op.Ask{Cost: est.Work() + partitionCost*est.Rows}); err != nil {
+			return nil, err
+		}
+	}
+	if parts == nil {
+		w := partitioner{partitioning: p, env: h.env, side: s, hasher: h.build.table, to: to}
+		return to, op.Drain(s.in, w.add)
+	}
+	return to, parts.Each(h.env, func(env *op.Env) (op.Worker, error) {
+		from, err := in.Twin(env)
+		if err != nil {
+			return nil, err
+		}
+		w := &partitioner{partitioning: p, env: env, hasher: h.build.table.Reader(), from: from, memory: env.Space.Hashing()}
+		if w.side, err = newSide(env, p.node, from, p.keys); err != nil {
+			return nil, err
+		}
+		w.to, err = to.Fork(w.memory)
+		return w, err
+	})
+}
+
+// partitioner writes rows of one side.
+type partitioner struct {
+	*partitioning
+	env    *op.Env
+	side   *side
+	hasher *hash.Table
+	to     *spill.Partitions
+	sel    []int32
+	// Of a worker:
+	from   op.Twin
+	memory *spill.Memory
+}
+
+// Do implements op.Worker.
+func (w *partitioner) Do(number int, morsel kv.Span) error {
+	if err := w.memory.Hold(w.memory.Block() << w.bits); err != nil {
+		return err
+	}
+	w.from.Take(morsel)
+	if err := op.Drain(w.from, w.add); err != nil {
+		return err
+	}
+	return w.to.EndMorsel(number)
+}
+
+// Close implements op.Worker.
+func (w *partitioner) Close() {
+	w.from.Close()
+	w.memory.Close()
+}
+
+func (w *partitioner) add(b *vector.Batch) error {
+	sel := b.Selection(nil)
+	keys, err := w.side.keys(b, sel)
+	if err != nil {
+		return err
+	}
+	if !w.keepNulls {
+		sel = withoutNulls(keys, sel, &w.sel)
+	}
+	if w.observe != nil {
+		w.report(keys, b.N, sel)
+	}
+	if err := w.to.Add(w.side.row(b.Cols, keys), w.hasher.Hash(keys, b.N, sel), sel); err != nil {
+		return err
+	}
+	return w.env.Interrupt()
+}
+
+func (p *partitioning) report(keys []*vector.Vector, n int, sel []int32) {
+	p.observing.Lock()
+	defer p.observing.Unlock()
+	p.observe(keys, n, sel)
+}
+
+// worthRereading reports whether workers should read the right side again from its start, since they cannot take over halfway: it is
+// a plain scan, of which a small share has been read.
+func (h *Hash) worthRereading() bool {
+	const maxShare = 0.25
+	scan, ok := h.node.Right.(*plan.Scan)
+	return ok && scan.Parallel && h.env.Whole && h.env.Space.Helpers > 1 && len(h.right.types) == h.right.width &&
+		float64(h.build.rows.N) < maxShare*scan.Est.Rows
+}
