@@ -1,6 +1,7 @@
 package hash
 
 import (
+	"math/bits"
 	"slices"
 
 	"datapunk/types/vector"
@@ -74,6 +75,17 @@ func (t *Table) claim(sel []int32, hashes []uint64, out []int32) (done int) {
 		t.hashes, t.next = append(t.hashes, hashes[i]), append(t.next, -1)
 	}
 	return done
+}
+
+// Expect makes room for Groups to fill the table up to n rows without growing.
+func (t *Table) Expect(n int) {
+	t.reserve(n - len(t.hashes))
+	for _, v := range t.Keys.Cols {
+		v.Grow(n)
+	}
+	if size := 2 << bits.Len(uint(n-1)); size > len(t.slots) {
+		t.resize(size)
+	}
 }
 
 // reserve makes room for the hashes and links of n more rows.

@@ -75,8 +75,10 @@ func (m *matcher) rows(cols []*vector.Vector, n int, sel []int32) error {
 		if row < 0 {
 			continue
 		}
-		if n := &s.counts[row][1]; s.node.All || atomic.LoadInt64(n) == 0 {
-			atomic.AddInt64(n, 1)
+		if s.node.All {
+			atomic.AddInt64(&s.counts[row][1], 1)
+		} else if word, bit := &s.matched[row>>6], uint64(1)<<(row&63); atomic.LoadUint64(word)&bit == 0 {
+			atomic.OrUint64(word, bit)
 		}
 	}
 	return m.env.Interrupt()

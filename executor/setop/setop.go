@@ -28,7 +28,9 @@ type SetOp struct {
 	others          *flow.Rounds   // who count the rows on disk, or nil
 	later           bool           // the rows in memory are of a portion
 	full            bool
-	counts          [][2]int64 // of each row on both sides; then, of those that remain, how often
+	counts          [][2]int64    // with ALL: of each row on both sides; then, of those that remain, how often
+	matched         vector.Bitmap // without: the rows that the right side has too
+	added           int           // rows of the left side
 	at              int
 	groups, missing []int32
 	out             vector.Batch
@@ -92,11 +94,12 @@ func (s *SetOp) read(in op.Operator, right bool) error {
 // reset begins a round.
 func (s *SetOp) reset() {
 	s.table, s.full, s.counts, s.at = hash.New(s.keys, s.collations), false, s.counts[:0], 0
+	s.matched, s.added = s.matched[:0], 0
 }
 
 // add counts rows of the left side. mark is false for each of them.
 func (s *SetOp) add(cols []*vector.Vector, n int, mark *vector.Vector, sel []int32) error {
-	if !s.full && s.table.Len() > 0 && s.over.Possible() && s.memory.Full(s.table.Len()+len(sel), s.table.Grown(len(sel))+20*int64(s.table.Len())) {
+	if !s.full && s.table.Len() > 0 && s.over.Possible() && s.memory.Full(s.table.Len()+len(sel), s.table.Grown(len(sel))+20*int64(len(s.counts))) {
 		s.full = true
 	}
 	if s.full {
@@ -108,6 +111,13 @@ func (s *SetOp) add(cols []*vector.Vector, n int, mark *vector.Vector, sel []int
 		}
 	} else {
 		s.groups = s.table.Groups(cols, n, sel, s.groups)
+		s.presize(len(sel))
+	}
+	if !s.node.All {
+		for 64*len(s.matched) < s.table.Len() {
+			s.matched = append(s.matched, 0)
+		}
+		return s.memory.Hold(s.table.Size() + int64(cap(s.matched))*8)
 	}
 	for len(s.counts) < s.table.Len() {
 		s.counts = append(s.counts, [2]int64{})
@@ -120,22 +130,28 @@ func (s *SetOp) add(cols []*vector.Vector, n int, mark *vector.Vector, sel []int
 	return s.memory.Hold(s.table.Size() + int64(cap(s.counts))*16)
 }
 
-// choose decides how often each row remains.
+// presize grows the table at once if its first rows have almost no duplicates. Then there are many times as many different ones.
+func (s *SetOp) presize(rows int) {
+	const sample, maxFactor = 32 * vector.Size, 32
+	before := s.added
+	if s.added += rows; s.later || before >= sample || s.added < sample || s.table.Len() < s.added-s.added/100 {
+		return
+	}
+	n := int(min(s.node.Left.Estimate().Rows*1.05, maxFactor*sample))
+	if n > 2*s.added && !s.memory.Full(n, 2*s.table.Grown(n)) {
+		s.table.Expect(n)
+	}
+}
+
+// choose decides how often each row remains, with ALL.
 func (s *SetOp) choose() {
 	for row := range s.counts {
 		l, r := s.counts[row][0], s.counts[row][1]
-		n := int64(0)
-		switch {
-		case s.node.Kind == logical.Intersect && s.node.All:
-			n = min(l, r)
-		case s.node.Kind == logical.Intersect:
-			n = min(l, r, 1)
-		case s.node.All:
-			n = max(l-r, 0)
-		case l > 0 && r == 0:
-			n = 1
+		if s.node.Kind == logical.Intersect {
+			s.counts[row][0] = min(l, r)
+		} else {
+			s.counts[row][0] = max(l-r, 0)
 		}
-		s.counts[row][0] = n
 	}
 }
 
@@ -145,6 +161,11 @@ func (s *SetOp) Next(budget int) (*vector.Batch, error) {
 	for s.others == nil {
 		s.sel = s.sel[:0]
 		repeated := false
+		for wanted := s.node.Kind == logical.Intersect; !s.node.All && len(s.sel) < budget && s.at < s.table.Len(); s.at++ {
+			if s.matched.Get(s.at) == wanted {
+				s.sel = append(s.sel, int32(s.at))
+			}
+		}
 		for len(s.sel) < budget && s.at < len(s.counts) {
 			if s.counts[s.at][0] == 0 {
 				s.at++

@@ -9,6 +9,7 @@ import (
 	"datapunk/executor/optest"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
+	"datapunk/types/vector"
 )
 
 var limits = []optest.Limits{{}, {Rows: 1}, {Rows: 4}, {Rows: 50}, {Bytes: 20 << 10}, {Rows: 4, Helpers: 3}}
@@ -55,5 +56,25 @@ func TestSpilled(t *testing.T) {
 	}
 	if spilled < 100 || helped < 20 {
 		t.Errorf("only %d spilled, and %d had help", spilled, helped)
+	}
+}
+
+// TestPresized checks a table that grows to the estimate at once, after its first rows have proved distinct.
+func TestPresized(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 6))
+	left, right := narrow(optest.Random(r, 150_000, 1<<30, 1), 1), narrow(optest.Random(r, 10, 5, 101), 1)
+	left.Rows.Cols[0].Nulls, left.Batch = nil, 0
+	values := vector.Of[int32](left.Rows.Cols[0])
+	for i := range left.Rows.N {
+		values[i] = int32(i%100_000 - 10)
+	}
+	var rows [2][]string
+	for i, estimate := range []float64{0, 400_000} {
+		env, _ := optest.Env(t, optest.Limits{})
+		left.Est.Rows = estimate
+		rows[i] = optest.Run(t, NewSetOp(env, &plan.SetOp{Base: plan.Base{Out: left.Out}, Kind: logical.Except, Left: left, Right: right}, left, right), r)
+	}
+	if !slices.Equal(rows[0], rows[1]) || len(rows[0]) < 99_995 || len(rows[0]) >= 100_000 {
+		t.Errorf("%d and %d rows", len(rows[0]), len(rows[1]))
 	}
 }
