@@ -28,9 +28,17 @@ type crew struct {
 
 // orderedApart is ordered for many rows.
 func orderedApart(out []int32, n int, keys []Key, cols []*vector.Vector, scratch *[]entry, c *crew) ([]int32, error) {
-	*scratch = slices.Grow((*scratch)[:0], n)[:n]
-	list, p := *scratch, newPacking(keys, cols, n)
-	out = slices.Grow(out[:0], n)[:n]
+	var p packing
+	steps := []func(){
+		func() { *scratch = slices.Grow((*scratch)[:0], n)[:n] }, // to clear the memory takes as long as the rest
+		func() { p, out = newPacking(keys, cols, n), slices.Grow(out[:0], n)[:n] },
+	}
+	op.Together(min(c.workers, len(steps)), func(w int) {
+		for i := w; i < len(steps); i += c.workers {
+			steps[i]()
+		}
+	})
+	list := *scratch
 	fill := func(some []entry, from int) {
 		if p.fill(some, from); len(p) == 0 && len(keys) > 0 {
 			keys[0].fill(some, cols[0], 0)

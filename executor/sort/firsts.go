@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"datapunk/executor/hash"
-	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/planner/plan"
 	"datapunk/types"
@@ -15,130 +14,155 @@ import (
 // firsts stands before a sort of which only the first rows of each group are read, as for the newest order of each customer. It
 // drops a row once enough rows of its group have a smaller prefix of the next key. Rows that tie stay, in their order: the sort
 // gives the same first rows as it would without.
+//
+// When memory runs out, rows no longer wait, and then the table takes no further groups.
 type firsts struct {
 	plan.Firsts
-	sort   *Sort
+	key    *Key  // that orders the rows of a group
+	places []int // of the sort's keys
+	emit   func(cols []*vector.Vector, sel []int32) error
 	table  *hash.Table
+	frozen bool     // rows of groups that the table lacks are all kept
 	least  []uint64 // the smallest prefixes of each group, Rows of them in order
 	memory *spill.Memory
 
-	// Rows wait here, since better ones may follow. When there are due of them they are looked at again.
+	// Rows wait here, unless it is nil, since better ones may follow. When there are due of them they are looked at again.
 	waiting  *vector.Batch
 	spare    *vector.Batch
 	groups   []int32
 	prefixes []uint64
 	due      int
 
-	keys       []*vector.Vector
-	found, sel []int32
+	keys                   []*vector.Vector
+	found, candidates, sel []int32
+	shorts                 []uint64
 }
 
 // leastDue is how many rows may wait in any case.
 const leastDue = 16 * vector.Size
 
-// newFirsts gives nil if all rows are wanted, or the key that orders the rows of a group has no prefixes.
-func newFirsts(s *Sort) *firsts {
+// newFirsts makes one for rows of the given types. It passes the rows that may be among the first to emit.
+func newFirsts(s *Sort, columns []*types.Type, emit func([]*vector.Vector, []int32) error) *firsts {
 	node := s.node
-	if node.Firsts == nil || s.keys[node.Firsts.Keys].prefix == nil {
-		return nil
-	}
 	var keys []*types.Type
 	var collations []types.OID
 	for _, k := range node.Keys[:node.Firsts.Keys] {
 		keys, collations = append(keys, k.Expr.Type()), append(collations, k.Expr.Collation())
 	}
-	return &firsts{Firsts: *node.Firsts, sort: s, table: hash.New(keys, collations), memory: s.env.Space.Hashing(),
-		waiting: vector.NewBatch(s.types, 1), spare: vector.NewBatch(s.types, 1), due: leastDue}
+	return &firsts{Firsts: *node.Firsts, key: &s.keys[node.Firsts.Keys], places: s.places, emit: emit, table: hash.New(keys, collations),
+		memory: s.env.Space.Hashing(), waiting: vector.NewBatch(columns, 1), spare: vector.NewBatch(columns, 1), due: leastDue}
 }
 
-// read gives the sorter those rows of the input that may be among the first.
-func (f *firsts) read() error {
-	defer f.memory.Close()
-	err := op.Drain(f.sort.in, func(b *vector.Batch) error {
-		cols, sel, err := f.sort.columns(b)
-		switch {
-		case err != nil:
-			return err
-		case f.table == nil:
-			return f.sort.sorter.Add(cols, sel)
-		}
-		f.add(cols, b.N, sel)
-		if f.waiting.N >= f.due || f.full() {
-			f.sift()
-			if f.due = max(leastDue, 2*f.waiting.N); f.memory.Full(f.due, 2*f.size()) { // the sorter can go to disk
-				return f.yield()
-			}
-		}
-		return f.memory.Hold(f.size())
-	})
-	if err != nil || f.table == nil {
-		return err
-	}
-	f.sift()
-	return f.yield()
-}
-
-func (f *firsts) add(cols []*vector.Vector, n int, sel []int32) {
+// add takes rows sel of columns of n rows.
+func (f *firsts) add(cols []*vector.Vector, n int, sel []int32) error {
 	f.keys = f.keys[:0]
-	for _, place := range f.sort.places[:f.Keys] {
+	for _, place := range f.places[:f.Keys] {
 		f.keys = append(f.keys, cols[place])
 	}
-	f.found = f.table.Groups(f.keys, n, sel, f.found)
+	if f.frozen {
+		f.found, _ = f.table.Lookup(f.keys, n, sel, f.found)
+	} else {
+		f.found = f.table.Groups(f.keys, n, sel, f.found)
+	}
 	for len(f.least) < f.table.Len()*f.Rows {
 		f.least = append(f.least, math.MaxUint64)
 	}
-	key, values := &f.sort.keys[f.Keys], cols[f.sort.places[f.Keys]]
-	f.sel = f.sel[:0]
-	for k, g := range f.found {
-		p, least := key.short(values, int(sel[k])), f.least[int(g)*f.Rows:][:f.Rows]
-		at := f.Rows - 1
-		if p > least[at] {
-			continue
+	f.shorts = f.key.Prefixes(f.shorts, cols[f.places[f.Keys]], sel)
+	f.choose(sel)
+	if f.waiting == nil {
+		groups := f.table.Len() + len(sel)
+		f.frozen = f.frozen || f.table.Len() > 0 && f.memory.Full(groups, f.table.Grown(len(sel))+int64(8*max(cap(f.least), groups*f.Rows)))
+		if err := f.emit(cols, f.sel); err != nil {
+			return err
 		}
-		for ; at > 0 && least[at-1] > p; at-- {
-			least[at] = least[at-1]
-		}
-		least[at] = p
-		f.sel, f.groups, f.prefixes = append(f.sel, sel[k]), append(f.groups, g), append(f.prefixes, p)
+		return f.memory.Hold(f.size())
 	}
 	f.waiting.AppendRows(cols, f.sel)
-}
-
-// sift drops the waiting rows that others have beaten since they came.
-func (f *firsts) sift() {
-	f.sel = f.sel[:0]
-	for row, g := range f.groups {
-		if p := f.prefixes[row]; p <= f.least[(int(g)+1)*f.Rows-1] {
-			f.groups[len(f.sel)], f.prefixes[len(f.sel)] = g, p
-			f.sel = append(f.sel, int32(row))
+	if f.waiting.N >= f.due || f.memory.Full(f.waiting.N, f.size()) {
+		f.sift()
+		if f.due = max(leastDue, 2*f.waiting.N); f.memory.Full(f.due, 2*f.size()) { // the sorter can go to disk
+			return f.flush()
 		}
 	}
-	f.groups, f.prefixes = f.groups[:len(f.sel)], f.prefixes[:len(f.sel)]
+	return f.memory.Hold(f.size())
+}
+
+// choose selects the rows that no earlier ones have beaten, and notes their prefixes.
+func (f *firsts) choose(sel []int32) {
+	if len(sel) == 0 {
+		f.sel = f.sel[:0]
+		return
+	}
+	// Most rows fail this test. Without a branch, its cache misses overlap.
+	candidates, n := slices.Grow(f.candidates[:0], len(sel))[:len(sel)], 0
+	for k, g := range f.found {
+		candidates[n] = int32(k)
+		n += 1 - below(f.least[(int(max(g, 0))+1)*f.Rows-1]|uint64(g>>31), f.shorts[k])
+	}
+	f.candidates, f.sel = candidates, f.sel[:0]
+	for _, k := range candidates[:n] {
+		g, p := f.found[k], f.shorts[k]
+		if g >= 0 {
+			least, at := f.least[int(g)*f.Rows:][:f.Rows], f.Rows-1
+			if p > least[at] {
+				continue
+			}
+			for ; at > 0 && least[at-1] > p; at-- {
+				least[at] = least[at-1]
+			}
+			least[at] = p
+		}
+		if f.sel = append(f.sel, sel[k]); f.waiting != nil {
+			f.groups, f.prefixes = append(f.groups, g), append(f.prefixes, p)
+		}
+	}
+}
+
+// survivors selects the waiting rows that no others have beaten since they came.
+func (f *firsts) survivors() []int32 {
+	sel, n := slices.Grow(f.sel[:0], len(f.groups))[:len(f.groups)], 0
+	for row, g := range f.groups {
+		p := f.prefixes[row]
+		f.groups[n], f.prefixes[n], sel[n] = g, p, int32(row)
+		n += 1 - below(f.least[(int(g)+1)*f.Rows-1], p)
+	}
+	f.groups, f.prefixes, f.sel = f.groups[:n], f.prefixes[:n], sel[:n]
+	return f.sel
+}
+
+// sift drops the others.
+func (f *firsts) sift() {
+	sel := f.survivors()
 	for _, v := range f.spare.Cols {
-		v.Init(v.Type, len(f.sel))
+		v.Init(v.Type, len(sel))
 	}
 	f.spare.N = 0
-	f.spare.AppendRows(f.waiting.Cols, f.sel)
+	f.spare.AppendRows(f.waiting.Cols, sel)
 	f.waiting, f.spare = f.spare, f.waiting
 }
 
-// yield gives the waiting rows to the sorter, and forgets all.
-func (f *firsts) yield() error {
-	rows := f.waiting
-	*f = firsts{sort: f.sort, memory: f.memory}
-	if err := f.memory.Hold(0); err != nil {
+// flush emits the waiting rows. Later ones do not wait.
+func (f *firsts) flush() error {
+	if f.waiting == nil {
+		return nil
+	}
+	rows, all := f.waiting, f.survivors()
+	f.waiting, f.spare, f.groups, f.prefixes, f.sel = nil, nil, nil, nil, nil
+	if err := f.memory.Hold(f.size()); err != nil {
 		return err
 	}
-	for sel := range slices.Chunk(vector.Sequence(nil, rows.N), vector.Size) {
-		if err := f.sort.sorter.Add(rows.Cols, sel); err != nil {
+	for sel := range slices.Chunk(all, vector.Size) {
+		if err := f.emit(rows.Cols, sel); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *firsts) full() bool { return f.memory.Full(f.waiting.N, f.size()) }
-
 func (f *firsts) size() int64 {
-	return f.table.Size() + int64(8*cap(f.least)+16*cap(f.groups)) + spill.Size(f.waiting) + spill.Size(f.spare)
+	size := f.table.Size() + int64(8*cap(f.least)+16*cap(f.groups))
+	if f.waiting != nil {
+		size += spill.Size(f.waiting) + spill.Size(f.spare)
+	}
+	return size
 }

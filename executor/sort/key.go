@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"datapunk/types"
 	"datapunk/types/collate"
@@ -117,13 +118,32 @@ const floatDigits = 15
 // Exact tells whether two values, neither null, are equal where their prefixes are.
 func (k *Key) Exact() bool { return k.exact }
 
-// Prefixes writes the prefixes of rows of a column, of which none should be null, to out.
+// Prefixes writes the prefixes of rows of a column to out. That of a null is also that of some value.
 func (k *Key) Prefixes(out []uint64, v *vector.Vector, rows []int32) []uint64 {
-	out = out[:0]
-	for _, i := range rows {
-		out = append(out, k.short(v, int(i)))
+	out = slices.Grow(out[:0], len(rows))[:len(rows)]
+	turn, plain := uint64(sign), k.signed && !v.Const && len(v.Nulls) == 0
+	if k.desc {
+		turn = ^turn
+	}
+	switch {
+	case !v.Const && vector.IsSequence(rows):
+		k.shorts(out, v)
+	case plain && v.Phys() == types.Int32:
+		selectUnsigned(out, vector.Of[int32](v), rows, turn)
+	case plain && v.Phys() == types.Int64:
+		selectUnsigned(out, vector.Of[int64](v), rows, turn)
+	default:
+		for at, i := range rows {
+			out[at] = k.short(v, int(i))
+		}
 	}
 	return out
+}
+
+func selectUnsigned[T int32 | int64](out []uint64, values []T, rows []int32, turn uint64) {
+	for at, i := range rows {
+		out[at] = uint64(values[i]) ^ turn
+	}
 }
 
 const sign = 1 << 63

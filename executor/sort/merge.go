@@ -2,6 +2,7 @@ package sort
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/executor/spill"
 	"datapunk/types"
@@ -48,8 +49,23 @@ type cursor struct {
 	block  *vector.Batch // nil: the source is at its end
 	keys   []*vector.Vector
 	at     int
-	shorts []uint64 // of the first key, by row
-	exact  bool     // rows of two such blocks agree in the first key where their prefixes do
+	shorts []prefixes // of the first keys; further ones are added when rows tie
+}
+
+// prefixes are those of one key in a block.
+type prefixes struct {
+	of    []uint64 // by row
+	exact bool     // rows of two such blocks agree in the key where their prefixes do
+}
+
+// addPrefixes computes those of the next key.
+func (m *merge) addPrefixes(c *cursor) {
+	k := len(c.shorts)
+	c.shorts = slices.Grow(c.shorts, 1)[:k+1]
+	p := &c.shorts[k]
+	if p.of = slices.Grow(p.of[:0], c.block.N)[:c.block.N]; k < len(m.keys) {
+		p.exact = m.keys[k].shorts(p.of, c.keys[k])
+	}
 }
 
 func newMerge(s *Sorter, sources []source) (*merge, error) {
@@ -83,16 +99,14 @@ func (m *merge) load(c *cursor) (err error) {
 	for i, p := range m.places {
 		c.keys[i] = c.block.Cols[p]
 	}
-	c.at, c.shorts = 0, append(c.shorts[:0], make([]uint64, c.block.N)...)
-	if len(m.keys) > 0 {
-		c.exact = m.keys[0].shorts(c.shorts, c.keys[0])
-	}
+	c.at, c.shorts = 0, c.shorts[:0]
+	m.addPrefixes(c)
 	return nil
 }
 
 func (m *merge) player(i int32) player {
 	if c := &m.cursors[i]; c.block != nil {
-		return player{c.shorts[c.at], i}
+		return player{c.shorts[0].of[c.at], i}
 	}
 	return player{math.MaxUint64, i}
 }
@@ -104,8 +118,19 @@ func (m *merge) before(i, j int32) bool {
 		return a.block != nil
 	}
 	k := 0
-	if a.exact && b.exact {
-		k = 1
+	for k < len(m.keys) && a.shorts[k].exact && b.shorts[k].exact {
+		if k++; k == len(m.keys) {
+			break
+		}
+		if k == len(a.shorts) {
+			m.addPrefixes(a)
+		}
+		if k == len(b.shorts) {
+			m.addPrefixes(b)
+		}
+		if x, y := a.shorts[k].of[a.at], b.shorts[k].of[b.at]; x != y {
+			return x < y
+		}
 	}
 	for ; k < len(m.keys); k++ {
 		if c := m.keys[k].Between(a.keys[k], a.at, b.keys[k], b.at); c != 0 {

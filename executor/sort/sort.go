@@ -120,8 +120,8 @@ func (s *Sort) Open() error {
 
 // read gives the input to the sorter.
 func (s *Sort) read() error {
-	if f := newFirsts(s); f != nil {
-		return f.read()
+	if f := s.node.Firsts; f != nil && s.keys[f.Keys].prefix != nil {
+		return s.readFirsts()
 	}
 	return op.Drain(s.in, func(b *vector.Batch) error {
 		cols, sel, err := s.columns(b)
@@ -214,7 +214,9 @@ func (s *Sort) Close() {
 
 func (s *Sort) close() {
 	if s.sorter != nil {
-		s.spare = s.sorter.spare()
+		if len(s.sorter.types) == len(s.types) {
+			s.spare = s.sorter.spare()
+		}
 		s.sorter.Close()
 		s.sorter = nil
 	}

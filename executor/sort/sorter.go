@@ -32,7 +32,7 @@ type Sorter struct {
 	rows    *vector.Batch
 	order   []int32
 	scratch []entry
-	at      int
+	at      int // in order; of a merge, how many batches were read
 	left    int // rows still wanted
 	cut     bool
 	best    bool // the first rows, as many as are wanted, are the best so far, in order
@@ -41,7 +41,8 @@ type Sorter struct {
 	file    *spill.File
 	runs    []*spill.Run
 	merge   *merge
-	disk    int64 // of all files
+	shared  *sharedMerge // workers read the merge, or nil
+	disk    int64        // of all files
 	onDisk  bool
 	helpers []*helper
 	turn    int // runs that helpers were given
@@ -327,9 +328,10 @@ func (s *Sorter) Next(n int) (*vector.Batch, error) {
 		if s.left >= 0 {
 			n = min(n, s.left)
 		}
-		if n <= 0 {
+		if n <= 0 || s.shared != nil {
 			return nil, nil
 		}
+		s.at++
 		b, err := s.merge.next(n)
 		if b != nil && s.left >= 0 {
 			s.left -= b.N

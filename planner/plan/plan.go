@@ -472,6 +472,8 @@ type (
 		Given  int
 		Best   *Best   // or nil
 		Firsts *Firsts // or nil
+		// Shared lets workers each filter some morsels of the input by Firsts.
+		Shared bool
 	}
 
 	// Firsts says that only so many Rows are read of those that agree in a sort's first Keys, and those that tie with the last.
@@ -525,6 +527,8 @@ type (
 		Order     []expr.Order
 		Frame     logical.Frame
 		Calls     []*expr.Window
+		// Drained: all rows will be read.
+		Drained bool
 	}
 
 	// Join joins by one of three methods.

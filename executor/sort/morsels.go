@@ -10,19 +10,22 @@ import (
 
 var _ op.Divisible = (*Sort)(nil)
 
-// Divide is op.Divisible's, for rows that were sorted in memory and are not given yet. Rows that agree in the first keys
-// are in one part.
+// Divide implements op.Divisible, before the first row is read. Rows that agree in the first keys are in one morsel.
 func (s *Sort) Divide(ask op.Ask) (*op.Parts, error) {
 	t := s.sorter
-	if t == nil || s.pieces != nil || t.merge != nil || t.at > 0 || ask.Together > len(s.keys) {
+	if t == nil || s.pieces != nil || t.limit >= 0 || t.shared != nil || t.at > 0 || ask.Together == 0 || ask.Together > len(s.keys) {
 		return nil, nil
 	}
 	n, workers, release := s.env.Session.Spread(kv.Span{}, ask.Cost)
 	if workers == 0 {
 		return nil, nil
 	}
-	keys, cols := s.keys[:ask.Together], t.keyColumns(t.rows)
 	p := &op.Parts{Workers: workers, Release: release}
+	if t.merge != nil {
+		p.Spans = s.divideMerge(ask.Together, n)
+		return p, nil
+	}
+	keys, cols := s.keys[:ask.Together], t.keyColumns(t.rows)
 	for from, rows := 0, len(t.order); from < rows; {
 		last := t.order[min(from+max(rows/n, 1), rows)-1]
 		behind, _ := slices.BinarySearchFunc(t.order[from:], last, func(row, last int32) int {
@@ -43,26 +46,29 @@ func (s *Sort) Divide(ask op.Ask) (*op.Parts, error) {
 	return p, nil
 }
 
-// Twin is op.Divisible's.
-func (s *Sort) Twin(*op.Env) (op.Twin, error) {
-	t := &twin{rows: &vector.Batch{Cols: s.sorter.rows.Cols[:s.width], N: s.sorter.rows.N}, order: s.sorter.order}
+// Twin implements op.Divisible.
+func (s *Sort) Twin(env *op.Env) (op.Twin, error) {
+	if m := s.sorter.shared; m != nil {
+		return &mergeClone{Handing: op.NewHanding(s.node.Out), from: m, width: s.width, memory: env.Space.Sorting()}, nil
+	}
+	t := &clone{rows: &vector.Batch{Cols: s.sorter.rows.Cols[:s.width], N: s.sorter.rows.N}, order: s.sorter.order}
 	t.Into(nil)
 	return t, nil
 }
 
-// twin gives copies of sorted rows, which the others read too.
-type twin struct {
+// clone gives copies of sorted rows, which the others read too.
+type clone struct {
 	rows        *vector.Batch
 	order, left []int32
 	out         *vector.Batch
 }
 
-func (t *twin) Take(part kv.Span) {
+func (t *clone) Take(part kv.Span) {
 	from, to := op.Ends(part)
 	t.left = t.order[from:to]
 }
 
-func (t *twin) Into(b *vector.Batch) *vector.Batch {
+func (t *clone) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
 		b = t.rows.Like()
 	}
@@ -70,7 +76,7 @@ func (t *twin) Into(b *vector.Batch) *vector.Batch {
 	return b
 }
 
-func (t *twin) Next(budget int) (*vector.Batch, error) {
+func (t *clone) Next(budget int) (*vector.Batch, error) {
 	n := vector.Fit(min(budget, vector.Size, len(t.left)), t.rows)
 	if n == 0 {
 		return nil, nil
@@ -83,5 +89,5 @@ func (t *twin) Next(budget int) (*vector.Batch, error) {
 	return t.out, nil
 }
 
-func (*twin) Open() error { return nil }
-func (*twin) Close()      {}
+func (*clone) Open() error { return nil }
+func (*clone) Close()      {}
