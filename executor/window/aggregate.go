@@ -5,6 +5,7 @@ import (
 	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -53,6 +54,17 @@ func (a *aggregate) fresh(groups int) (function.Aggregator, error) {
 		state.Grow(groups)
 	}
 	return state, err
+}
+
+// smallAndExact reports whether states are cheap to merge, and exact in any order.
+func (a *aggregate) smallAndExact() bool {
+	if n := a.call.node; !n.Func.Own() || n.T.Phys == types.Bytes {
+		return false
+	}
+	state, err := a.fresh(0)
+	_, small := state.(function.ConcurrentResults)
+	o, ok := state.(function.Orderless)
+	return err == nil && small && ok && o.Orderless()
 }
 
 // Row gives the aggregate over a row's frame.

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"datapunk/sql/expr"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -59,10 +58,7 @@ func (b *batched) method(c *call) func(*call, *vector.Vector) error {
 	if b.wholeFrames() {
 		return b.aggregate
 	}
-	// A running aggregate is a prefix sum of states. Those of these aggregates are small, and exact in any order.
-	state, err := a.fresh(0)
-	_, small := state.(function.ConcurrentResults)
-	if o, ok := state.(function.Orderless); err == nil && small && ok && o.Orderless() {
+	if a.smallAndExact() { // a running aggregate is a prefix sum of states
 		return b.aggregate
 	}
 	return nil

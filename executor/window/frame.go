@@ -97,6 +97,19 @@ func (f *frames) begin() {
 	}
 }
 
+// skipTo makes a later row the next one.
+func (f *frames) skipTo(row int) error {
+	for _, e := range []*edge{f.startValue, f.endValue} {
+		if e != nil {
+			e.far = true
+		}
+	}
+	if f.noPeers {
+		return nil
+	}
+	return f.peers.skipBefore(row)
+}
+
 // last is the first of the last row's peers.
 func (f *frames) last() (int, error) {
 	row := f.w.rows.Len() - 1
@@ -115,7 +128,7 @@ func (f *frames) last() (int, error) {
 func (f *frames) of(row int) (*function.Frame, error) {
 	f.Row = row
 	frame, n := &f.w.node.Frame, f.w.rows.Len()
-	fresh := row == f.peers.end && !f.noPeers
+	fresh := row >= f.peers.end && !f.noPeers
 	if fresh {
 		if _, err := f.peers.next(); err != nil {
 			return nil, err

@@ -1,6 +1,11 @@
 package window
 
-import "datapunk/executor/spill"
+import (
+	"slices"
+
+	"datapunk/executor/spill"
+	"datapunk/types/vector"
+)
 
 // group walks over the peer groups of a partition.
 type group struct {
@@ -9,6 +14,8 @@ type group struct {
 	head, look *spill.Cursor // on the group's first row, and on the row looked at
 	number     int
 	first, end int
+	sel        []int32 // scratch
+	changed    []bool
 }
 
 func newGroup(w *Window, k *keys) *group {
@@ -44,6 +51,39 @@ func (g *group) next() (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+// skipBefore counts and skips groups, a batch of rows at a time, so that next goes to the group of a row. It does nothing if that is
+// the current one.
+func (g *group) skipBefore(row int) error {
+	for g.end < row {
+		at, err := g.look.At(g.end)
+		if err != nil {
+			return err
+		}
+		n := min(row+1, g.look.End, g.end+vector.Size) - g.end
+		g.sel, g.changed = g.sel[:0], slices.Grow(g.changed[:0], n)[:n]
+		for i := range n {
+			g.sel = append(g.sel, int32(at+i))
+		}
+		clear(g.changed)
+		g.keys.markChanges(g.look.Block.Cols, g.sel, g.changed)
+		from := g.end
+		for i, changed := range g.changed {
+			if changed {
+				g.number, g.end = g.number+1, from+i
+			}
+		}
+		// The last of these groups may go on in further batches.
+		if _, err := g.next(); err != nil {
+			return err
+		}
+		if g.end > row {
+			g.number, g.end = g.number-1, g.first
+			break
+		}
+	}
+	return nil
 }
 
 // to goes on to a group that is not before this one, and tells whether there is one.

@@ -24,6 +24,9 @@ type edge struct {
 	// With fixed, the bound is shift microseconds from a timestamp, and less asks for values up to it.
 	fixed, less bool
 	shift       int64
+	// monotonic: a later row never has an earlier bound, as it may where months or days differ in length.
+	monotonic bool
+	far       bool // rows were skipped since the last one
 }
 
 func newEdge(w *Window, offset *vector.Vector, start bool) (*edge, error) {
@@ -55,6 +58,9 @@ func newEdge(w *Window, offset *vector.Vector, start bool) (*edge, error) {
 			e.shift = -e.shift
 		}
 	}
+	if e.monotonic = fn.Own(); fn.Args[2].Phys == types.Interval && !e.fixed {
+		e.monotonic = e.monotonic && fn.Args[0] != types.Timestamptz && vector.Of[datetime.Interval](offset)[0].Months == 0
+	}
 	var err error
 	e.run, err = eval.Compile(call, layout, w.env.Env)
 	return e, err
@@ -82,14 +88,26 @@ func (e *edge) of(row int) (int, error) {
 		return 0, err
 	}
 	key := e.w.current.Block.Cols[e.w.layout.partition]
-	for n := e.w.rows.Len(); e.at < n; e.at++ {
-		i, err := e.look.At(e.at)
+	// After skipped rows this is a binary search.
+	bisect := e.far
+	e.far = false
+	for end := e.w.rows.Len(); e.at < end; {
+		probe := e.at
+		if bisect {
+			probe += (end - e.at) / 2
+		}
+		i, err := e.look.At(probe)
 		if err != nil {
 			return 0, err
 		}
 		passed, err := e.passed(e.look.Block.Cols[e.w.layout.partition], i, key, current)
-		if passed || err != nil {
-			return e.at, err
+		if err != nil {
+			return 0, err
+		}
+		if passed {
+			end = probe
+		} else {
+			e.at = probe + 1
 		}
 	}
 	return e.at, nil

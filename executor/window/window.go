@@ -39,7 +39,9 @@ type Window struct {
 	start   *eval.Eval // offsets of the frame
 	end     *eval.Eval
 	cursors []*spill.Cursor
-	batched *batched // nil: all rows are computed one by one
+	// Each is nil unless the calls allow it.
+	batched    *batched
+	vectorized *vectorized
 
 	rows    *spill.Rows // of the partition
 	current *spill.Cursor
@@ -51,6 +53,8 @@ type Window struct {
 	done    int  // rows given
 	results []*vector.Vector
 	held    error
+	loadErr error // follows the rows that are there
+	divided bool  // workers compute the rows
 	out     vector.Batch
 	sel     []int32
 	zeros   []int32
@@ -101,22 +105,27 @@ func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 		return nil, err
 	}
 	w.start, w.end = bounds[0], bounds[1]
-	w.batched = newBatched(w)
+	w.batched, w.vectorized = newBatched(w), newVectorized(w)
 	w.input.compact = w.batched != nil
 	return w, nil
 }
 
 // Open opens the input.
 func (w *Window) Open() error {
+	w.reset(w.env.Space.NewRows(spill.Window, w.types))
+	w.input.reset()
+	return w.in.Open()
+}
+
+// reset starts again with a list for the rows of partitions.
+func (w *Window) reset(rows *spill.Rows) {
 	w.forget()
-	w.rows = w.env.Space.NewRows(spill.Window, w.types)
-	w.cursors, w.frames, w.done, w.there, w.whole, w.held = nil, nil, 0, 0, true, nil
+	w.rows, w.cursors, w.frames, w.done, w.there, w.whole = rows, nil, nil, 0, 0, true
+	w.held, w.loadErr, w.divided = nil, nil, false
 	w.current = w.cursor()
 	for _, c := range w.calls {
 		c.open(w)
 	}
-	w.input.reset()
-	return w.in.Open()
 }
 
 // cursor makes a cursor on the partitions' rows.
@@ -128,7 +137,7 @@ func (w *Window) cursor() *spill.Cursor {
 
 // Next gives rows of a partition with their values.
 func (w *Window) Next(budget int) (*vector.Batch, error) {
-	if w.held != nil {
+	if w.held != nil || w.divided {
 		return nil, w.held
 	}
 	if w.frames == nil {
@@ -156,14 +165,27 @@ func (w *Window) Next(budget int) (*vector.Batch, error) {
 		w.results[i].Init(c.node.T, block.N)
 	}
 	n := min(budget, vector.Size, w.current.End-w.done, w.there-w.done)
-	w.sel = w.sel[:0]
+	if w.sel = w.sel[:0]; w.vectorized != nil && n >= minVectorized {
+		n, w.held = w.vectorized.compute(first, n)
+		for i := range n {
+			w.sel = append(w.sel, int32(first+i))
+		}
+		w.done += n
+	} else {
+		w.held = w.computeRows(first, n)
+	}
+	if w.held != nil && len(w.sel) == 0 {
+		return nil, w.held
+	}
+	w.out = vector.Batch{Cols: append(append(w.out.Cols[:0], block.Cols[:w.layout.input]...), w.results...), N: block.N, Sel: w.sel}
+	return &w.out, w.env.Interrupt()
+}
+
+// computeRows computes and selects up to n rows one by one, from a place of the current block on.
+func (w *Window) computeRows(first, n int) error {
 	for i := first; i < first+n; i++ {
 		if err := w.compute(i); err != nil {
-			if i == first {
-				return nil, err
-			}
-			w.held = err
-			break
+			return err
 		}
 		w.sel = append(w.sel, int32(i))
 		if w.done++; w.alike {
@@ -173,8 +195,7 @@ func (w *Window) Next(budget int) (*vector.Batch, error) {
 			break
 		}
 	}
-	w.out = vector.Batch{Cols: append(append(w.out.Cols[:0], block.Cols[:w.layout.input]...), w.results...), N: block.N, Sel: w.sel}
-	return &w.out, w.env.Interrupt()
+	return nil
 }
 
 // repeat gives so many rows, from a place of the current block on, the values of the row before them.
@@ -220,6 +241,9 @@ const firstPiece = 64
 
 // load reads on in the partition, or drops it if all of it was given and begins the next one.
 func (w *Window) load() (bool, error) {
+	if w.loadErr != nil {
+		return false, w.loadErr
+	}
 	fresh := w.whole
 	if fresh {
 		w.rows.Reset()
@@ -249,12 +273,17 @@ func (w *Window) load() (bool, error) {
 	if !fresh || w.there == 0 {
 		return w.there > w.done, nil
 	}
+	return true, w.beginCalls()
+}
+
+// beginCalls tells the calls that a partition begins.
+func (w *Window) beginCalls() error {
 	for _, c := range w.calls {
 		if err := c.run.Partition(c); err != nil {
-			return false, err
+			return err
 		}
 	}
-	return true, nil
+	return nil
 }
 
 func plain(err error) error {

@@ -66,11 +66,17 @@ const minParallelDistinct = 10_000
 // minParallelRows is the number of groups, or of rows of a CTE, from which workers may run the nodes above them.
 const minParallelRows = 10_000
 
+// minParallelReduction is how many rows a group limit must drop for each that it keeps, for workers to pay off: each has all groups.
+const minParallelReduction = 50
+
 // markDrained records that all rows of a node will be read.
 func markDrained(n plan.Node) {
 	switch n := n.(type) {
 	case *plan.Project, *plan.Filter:
 		markDrained(n.Inputs()[0])
+	case *plan.Window:
+		n.Drained = true
+		markDrained(n.Input)
 	case *plan.Distinct:
 		n.Drained = n.Input.Estimate().Rows >= minParallelDistinct
 	}
@@ -149,6 +155,10 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 	parallel := true
 	for _, in := range n.Inputs() {
 		parallel = x.markParallel(in, serial) && parallel
+	}
+	if n, ok := n.(*plan.Sort); ok && n.Firsts != nil {
+		kept := x.Groups(n.Keys[:n.Firsts.Keys], n.Est.Rows) * float64(n.Firsts.Rows)
+		n.Shared = parallel && kept*minParallelReduction <= n.Est.Rows && parallelSafeNode(n)
 	}
 	if n, ok := n.(*plan.Window); ok {
 		n.Parallel = parallelWindow(n)
@@ -260,10 +270,18 @@ func (x *Context) markPartialDistinct(n plan.Node, serial bool) {
 	x.markParallel(n, serial)
 }
 
-// parallelWindow reports whether workers can compute a window per partition, from a sort directly below it.
+// parallelWindow reports whether workers can compute a window: whole partitions of a sort below it, or ranges of rows of its only
+// partition. That is read first, which must not delay rows that are wanted early.
 func parallelWindow(n *plan.Window) bool {
-	sort, ok := n.Input.(*plan.Sort)
-	if !ok || len(n.Partition) == 0 || len(sort.Keys) < len(n.Partition) || sort.Top != nil {
+	if len(n.Partition) == 0 {
+		return len(n.Order) > 0 && (n.Drained || blocking(n.Input)) && parallelSafeNode(n)
+	}
+	in := n.Input
+	for w, ok := in.(*plan.Window); ok && w.Parallel && len(w.Partition) >= len(n.Partition); w, ok = in.(*plan.Window) {
+		in = w.Input
+	}
+	sort, ok := in.(*plan.Sort)
+	if !ok || len(sort.Keys) < len(n.Partition) || sort.Top != nil {
 		return false
 	}
 	for _, k := range sort.Keys[:len(n.Partition)] {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/internal/testsize"
 	"datapunk/server/config"
 )
 
@@ -44,5 +45,37 @@ func TestWindowJoin(t *testing.T) {
 	const window = "(select id, sum(amount) over (partition by site) s from reading order by site) w"
 	for _, sql := range []string{"select * from " + window, "select string_agg(s::text, '') from " + window, "select sum(s) from (select * from " + window + " limit 9) l"} {
 		c.want("WindowAgg", "reset all", "explain "+sql) // the order shows
+	}
+}
+
+// TestParallelWindows compares random windows and DISTINCT ON with and without workers, in memory and on disk.
+func TestParallelWindows(t *testing.T) {
+	c := newColumnClient(t, config.Options{ScanParts: 12})
+	createReadings(c, 9000)
+	for seed := range uint64(testsize.Rounds(60)) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		call := func() string {
+			return pick(r, "sum(price)", "sum(level)", "stddev(level)", "avg(amount)", "min(price)", "max(tag)", "count(*) filter (where level > 0)", "rank()", "dense_rank()",
+				"cume_dist()", "ntile(7)", "lag(tag, 900)", "lead(price, site)", "last_value(id)", "sum(amount::money)", "nth_value(id, case id when 7000 then 0 else 2 end)")
+		}
+		window := pick(r, "order by day", "order by price, tag", "order by level rows 5 preceding", "order by day rows between 700 preceding and 9 following",
+			"order by day desc range between '9 days' preceding and '2 days' following", "order by day range '1 month' preceding", "order by level range 5e3 preceding",
+			"order by amount groups between 2 preceding and 1 following exclude ties", "order by id rows unbounded preceding")
+		sql := fmt.Sprintf("select id, %s over w, %s over w from reading window w as (%s)", call(), call(), window)
+		switch keys := pick(r, "site", "tag", "tag, price"); r.IntN(5) {
+		case 0:
+			sql = fmt.Sprintf("select id, %s over (partition by %s %s), %s over (partition by %[2]s) from reading", call(), keys, window, call())
+		case 1:
+			sql = fmt.Sprintf("select distinct on (%s) id, price from reading order by %[1]s, %s", keys, pick(r, "amount desc", "day", "price nulls first", "1 / (id - 8000)"))
+		}
+		want := c.ask("reset all", "set max_parallel_workers_per_gather = 0", sql)
+		if strings.Contains(want, "SQLSTATE 42") {
+			t.Fatalf("%s: %s", sql, want)
+		}
+		for _, setting := range []string{"max_parallel_workers_per_gather = 3", "work_mem = '64kB'"} {
+			if got := c.ask("set "+setting, sql); got != want {
+				t.Fatalf("seed %d, %s: %s differs: %.300s", seed, setting, sql, got)
+			}
+		}
 	}
 }

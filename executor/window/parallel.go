@@ -1,0 +1,191 @@
+package window
+
+import (
+	"slices"
+
+	"datapunk/executor/op"
+	"datapunk/kv"
+	"datapunk/sql/function"
+	"datapunk/types/vector"
+)
+
+// With PARTITION BY, a morsel is some whole partitions of the sort below.
+//
+// Without, the only partition is loaded first, and a morsel is a range of its rows. Each worker sees the whole partition and takes its
+// morsels in order, so it computes as the serial operator does, but skips rows. A running aggregate adds the skipped rows in batches,
+// in their order, which costs a small fraction of computing their results.
+
+var _ op.Divisible = (*Window)(nil)
+
+// maxMorselRows is as many rows as a worker may have ready before their turn.
+const maxMorselRows = 16 * vector.Size
+
+// Divide implements op.Divisible.
+func (w *Window) Divide(ask op.Ask) (*op.Parts, error) {
+	partition := len(w.node.Partition)
+	if w.frames != nil || ask.Parts > 0 || ask.Together > partition {
+		return nil, nil
+	}
+	if partition == 0 {
+		return w.divideRows(ask.Cost)
+	}
+	in, ok := w.in.(op.Divisible)
+	if !ok {
+		return nil, nil
+	}
+	if ask.Together == 0 { // else a window above has larger partitions
+		ask.Together = partition
+	}
+	return in.Divide(ask)
+}
+
+// divideRows loads the only partition and cuts it into morsels.
+func (w *Window) divideRows(cost float64) (_ *op.Parts, err error) {
+	if !w.node.Parallel {
+		return nil, nil
+	}
+	if w.frames, err = newFrames(w); err != nil || !w.canSkip() {
+		return nil, err
+	}
+	w.loadAll()
+	rows := w.there
+	if w.loadErr != nil || rows < 2 {
+		return nil, nil
+	}
+	morsels, workers, release := w.env.Session.Spread(kv.Span{}, cost)
+	if workers == 0 {
+		return nil, nil
+	}
+	parts := &op.Parts{Workers: workers, Release: release}
+	for from, size := 0, min(rows/morsels+1, maxMorselRows); from < rows; from += size {
+		parts.Spans = append(parts.Spans, op.Stretch(from, min(from+size, rows)))
+	}
+	w.divided = true
+	return parts, nil
+}
+
+// canSkip reports whether the results of a row are the same whichever rows were computed before it.
+func (w *Window) canSkip() bool {
+	for _, e := range []*edge{w.frames.startValue, w.frames.endValue} {
+		if e != nil && !e.monotonic {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(w.calls, func(c *call) bool {
+		a, ok := c.run.(*aggregate)
+		if !ok || !c.site.Moving {
+			return false
+		}
+		state, err := a.fresh(0)
+		_, removes := state.(function.Retractor)
+		exact, ok := state.(function.Orderless)
+		return err != nil || removes && (!ok || !exact.Orderless())
+	})
+}
+
+// loadAll reads the first partition to its end. An error waits until the rows before it have been returned.
+func (w *Window) loadAll() {
+	for more := true; more; more = !w.whole {
+		w.done = w.there
+		if _, w.loadErr = w.load(); w.loadErr != nil {
+			w.there = w.done
+			break
+		}
+	}
+	w.done = 0
+}
+
+// Twin implements op.Divisible.
+func (w *Window) Twin(env *op.Env) (op.Twin, error) {
+	if len(w.node.Partition) == 0 {
+		return w.newRangeClone(env)
+	}
+	from, err := w.in.(op.Divisible).Twin(env)
+	if from == nil || err != nil {
+		return nil, err
+	}
+	other, err := New(env, w.node, from)
+	if err != nil {
+		return nil, err
+	}
+	c := &partitionClone{Window: other, from: from}
+	c.Into(nil)
+	return c, nil
+}
+
+// partitionClone computes the partitions of one morsel after another, and returns the rows of several at once.
+type partitionClone struct {
+	*Window
+	from op.Twin
+	into *vector.Batch
+	err  error // follows the rows that were returned
+}
+
+func (c *partitionClone) Take(morsel kv.Span) {
+	c.from.Take(morsel)
+	c.err = c.Open()
+}
+
+func (c *partitionClone) Into(b *vector.Batch) *vector.Batch {
+	if b == nil {
+		b = op.NewBatch(c.node.Out, 1)
+	}
+	c.into = b
+	return b
+}
+
+func (c *partitionClone) Next(budget int) (*vector.Batch, error) {
+	out, budget := c.into, min(budget, vector.Size)
+	for _, v := range out.Cols {
+		v.Init(v.Type, budget)
+	}
+	for out.N = 0; c.err == nil && out.N < budget && out.HeapBytes() < vector.MaxBytes; {
+		var b *vector.Batch
+		if b, c.err = c.Window.Next(budget - out.N); b == nil {
+			break
+		}
+		out.AppendRows(b.Cols, b.Sel)
+	}
+	if out.N == 0 {
+		return nil, c.err
+	}
+	return out, nil
+}
+
+// rangeClone computes ranges of rows of the partition that another window has loaded.
+type rangeClone struct {
+	*Window
+	op.Handing
+}
+
+func (w *Window) newRangeClone(env *op.Env) (op.Twin, error) {
+	if !w.divided {
+		return nil, nil
+	}
+	other, err := New(env, w.node, nil)
+	if err != nil {
+		return nil, err
+	}
+	other.reset(w.rows.Shared())
+	if other.frames, err = newFrames(other); err != nil {
+		return nil, err
+	}
+	other.frames.begin()
+	return &rangeClone{other, op.NewHanding(w.node.Out)}, other.beginCalls()
+}
+
+func (c *rangeClone) Take(morsel kv.Span) {
+	if c.done, c.there = op.Ends(morsel); c.held == nil {
+		c.held = c.frames.skipTo(c.done)
+	}
+}
+
+func (c *rangeClone) Next(budget int) (*vector.Batch, error) {
+	if c.done >= c.there {
+		return nil, c.held
+	}
+	b, err := c.Window.Next(budget)
+	return c.Hand(b), err
+}
+
+func (c *rangeClone) Close() { c.forget() }
