@@ -60,7 +60,7 @@ func (o *Owner) crowded() bool {
 	if o.t.opts.NewFile == nil {
 		return false
 	}
-	return o.thin >= o.t.opts.MaxThin || !o.unshelved && o.thin >= fewThin<<min(len(o.shelves)/16, 16)
+	return o.thin >= o.t.opts.MaxThin || !o.unshelved && o.thin >= fewThin<<min(len(o.shelves)/64, 16)
 }
 
 // storageBit sorts the keys of rows into 64 classes, by their storages.

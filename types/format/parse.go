@@ -228,7 +228,16 @@ func ParseText(ctx *Context, t *types.Type, mod int32, text string, out *vector.
 
 // CheckText tells whether text may be stored: valid UTF-8 without NUL (22021).
 func CheckText[T string | []byte](text T) error {
-	for i := 0; i < len(text); i++ {
+	const ones = 0x0101010101010101
+	i := 0
+	for ; i+8 <= len(text); i += 8 {
+		b := text[i : i+8]
+		x := uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16 | uint64(b[3])<<24 | uint64(b[4])<<32 | uint64(b[5])<<40 | uint64(b[6])<<48 | uint64(b[7])<<56
+		if (x-ones|x)&(0x80*ones) != 0 { // a byte is zero or not ASCII
+			return checkText(text)
+		}
+	}
+	for ; i < len(text); i++ {
 		if c := text[i]; c == 0 || c >= utf8.RuneSelf {
 			return checkText(text)
 		}
