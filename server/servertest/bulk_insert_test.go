@@ -88,3 +88,14 @@ func TestBulkCopyInTransaction(t *testing.T) {
 	wantOutput(t, conn, "SELECT count(*) FROM bulk WHERE kind = 3", "15000")
 	wantOutput(t, conn, "SELECT id::int FROM bulk WHERE lower(name) = 'name1'", "7919")
 }
+
+// Followers get the rows of a bulk insert, also of one that was prepared.
+func TestBulkInsertInCluster(t *testing.T) {
+	t.Parallel()
+	a, b, c := three(t, nil, bulkTable)
+	const insert = "INSERT INTO bulk SELECT %d + i * 7919 %% 40000, %[1]d + i, i %% 10, repeat('x', 200) FROM generate_series(1, 40000) i"
+	db := a.writer()
+	db.do(fmt.Sprintf(insert, 0), "BEGIN", fmt.Sprintf(insert, 40000), "PREPARE TRANSACTION 'bulk'", "COMMIT PREPARED 'bulk'")
+	db.returns("SELECT count(*) FROM bulk", "80000")
+	sameOn(db, "SELECT count(*), sum(id * kind), max(name) FROM bulk", b, c)
+}
