@@ -225,6 +225,8 @@ func (f *frames) exclude() {
 
 func (f *frames) part(from, to int) {
 	if from < to {
-		f.Parts = append(f.Parts, [2]int{from, to})
+		n := len(f.Parts)
+		f.Parts = f.Parts[:n+1]
+		f.Parts[n][0], f.Parts[n][1] = from, to // an array literal would be copied through memory
 	}
 }

@@ -15,12 +15,15 @@ import (
 // of a suffix of the rows before the pivot and a prefix of those behind it (van Herk, 1992).
 type vectorized struct {
 	w              *Window
-	frames         [][2]int
-	positions      []int32  // by row, its frame
-	before, behind [][2]int // by frame, the rows on either side of the pivot that its neighbour lacks
-	pivots         []bool   // by frame: it is the first with its pivot
+	frames         []span
+	positions      []int32 // by row, its frame
+	before, behind []span  // by frame, the rows on either side of the pivot that its neighbour lacks
+	pivots         []bool  // by frame: it is the first with its pivot
 	values         []vector.Vector
 }
+
+// span is the rows from one up to another.
+type span struct{ from, to int }
 
 const (
 	// minVectorized is the number of rows from which that is faster than single rows.
@@ -60,30 +63,31 @@ func (v *vectorized) compute(at, n int) (rows int, err error) {
 }
 
 // findFrames lists the frames of the next n rows, up to an error.
-func (v *vectorized) findFrames(n int) error {
+func (v *vectorized) findFrames(n int) (err error) {
 	w := v.w
-	v.frames, v.positions = v.frames[:0], v.positions[:0]
-	for len(v.positions) < n {
-		f, err := w.frames.of(w.done + len(v.positions))
-		if err != nil {
-			return err
+	frames, positions := slices.Grow(v.frames[:0], n), slices.Grow(v.positions[:0], n)
+	for len(positions) < n {
+		var f *function.Frame
+		if f, err = w.frames.of(w.done + len(positions)); err != nil {
+			break
 		}
 		rows := 1
 		if w.alike {
-			rows = min(f.PeerEnd-f.Row, n-len(v.positions))
+			rows = min(f.PeerEnd-f.Row, n-len(positions))
 		}
 		for range rows {
-			v.positions = append(v.positions, int32(len(v.frames)))
+			positions = append(positions, int32(len(frames)))
 		}
-		v.frames = append(v.frames, [2]int{f.Start, f.End})
+		frames = append(frames, span{f.Start, f.End})
 	}
-	return nil
+	v.frames, v.positions = frames, positions
+	return err
 }
 
 // computeAll reports whether it has computed the values of all frames.
 func (v *vectorized) computeAll() bool {
 	running := v.w.node.Frame.Start == logical.UnboundedPreceding
-	if first := v.frames[0]; len(v.frames) == 1 || !running && first[1]-first[0] > maxPivotFrame {
+	if first := v.frames[0]; len(v.frames) == 1 || !running && first.to-first.from > maxPivotFrame {
 		return false
 	}
 	v.split(running)
@@ -101,7 +105,7 @@ func (v *vectorized) computeAll() bool {
 func (v *vectorized) computeSingly() (int, error) {
 	for i, c := range v.w.calls {
 		a := c.run.(*aggregate)
-		if v.values[i].Init(c.node.T, len(v.frames)); a.to > v.frames[0][1] { // computeAll has gone ahead
+		if v.values[i].Init(c.node.T, len(v.frames)); a.to > v.frames[0].to { // computeAll has gone ahead
 			if err := a.Partition(c); err != nil {
 				return 0, err
 			}
@@ -109,7 +113,7 @@ func (v *vectorized) computeSingly() (int, error) {
 	}
 	var f function.Frame
 	for k, frame := range v.frames {
-		f.Start, f.End = frame[0], frame[1]
+		f.Start, f.End = frame.from, frame.to
 		for i, c := range v.w.calls {
 			if err := c.run.Row(&f, &v.values[i], k); err != nil {
 				return k, plain(err)
@@ -121,18 +125,19 @@ func (v *vectorized) computeSingly() (int, error) {
 
 // split chooses the pivots.
 func (v *vectorized) split(running bool) {
-	v.before, v.behind, v.pivots = v.before[:0], v.behind[:0], v.pivots[:0]
-	pivot := 0
+	n := len(v.frames)
+	before, behind, pivots := slices.Grow(v.before[:0], n)[:n], slices.Grow(v.behind[:0], n)[:n], slices.Grow(v.pivots[:0], n)[:n]
+	pivot, end := 0, 0
 	for k, f := range v.frames {
-		fresh := k == 0 || !running && f[0] >= pivot
-		behind := [2]int{}
+		fresh := k == 0 || !running && f.from >= pivot
 		if fresh {
-			pivot = f[1]
+			pivot, end = f.to, f.to
 		} else {
-			v.before[k-1][1], behind = f[0], [2]int{v.frames[k-1][1], f[1]}
+			before[k-1].to = f.from
 		}
-		v.before, v.behind, v.pivots = append(v.before, [2]int{f[0], pivot}), append(v.behind, behind), append(v.pivots, fresh)
+		before[k], behind[k], pivots[k], end = span{f.from, pivot}, span{end, f.to}, fresh, f.to
 	}
+	v.before, v.behind, v.pivots = before, behind, pivots
 }
 
 // states returns those of all frames.
@@ -140,11 +145,11 @@ func (v *vectorized) states(a *aggregate, running bool) (function.Aggregator, er
 	last := len(v.frames) - 1
 	var first function.Aggregator // of the rows of a running frame before the pivot
 	if running {
-		if err := a.add(a.state, 0, a.entering, a.to, v.frames[0][1]); err != nil {
+		if err := a.add(a.state, 0, a.entering, a.to, v.frames[0].to); err != nil {
 			a.to = a.call.Len() + 1 // to start again
 			return nil, err
 		}
-		first, a.to = a.state, v.frames[0][1]
+		first, a.to = a.state, v.frames[0].to
 	}
 	prefixes, err := a.grouped(a.entering, v.behind)
 	if err == nil && running {
@@ -162,7 +167,7 @@ func (v *vectorized) states(a *aggregate, running bool) (function.Aggregator, er
 		if err = a.restart(0); err == nil {
 			err = a.state.Merge(prefixes, last, 0)
 		}
-		a.to = v.frames[last][1]
+		a.to = v.frames[last].to
 		return prefixes, err
 	}
 	suffixes, err := a.grouped(a.leaving, v.before)
@@ -175,37 +180,42 @@ func (v *vectorized) states(a *aggregate, running bool) (function.Aggregator, er
 }
 
 // grouped returns new states, each with a range of rows. The ranges ascend.
-func (a *aggregate) grouped(rows *spill.Cursor, ranges [][2]int) (function.Aggregator, error) {
+func (a *aggregate) grouped(rows *spill.Cursor, ranges []span) (function.Aggregator, error) {
 	state, err := a.fresh(len(ranges))
 	if err != nil {
 		return nil, err
 	}
-	a.sel, a.groups = a.sel[:0], a.groups[:0]
-	flush := func() error {
-		if len(a.sel) > 0 {
-			if err := state.Add(a.groups, a.call.args(rows), a.sel); err != nil {
-				return err
+	a.sel, a.groups = slices.Grow(a.sel[:0], vector.Size), slices.Grow(a.groups[:0], vector.Size)
+	sel, groups, filtered := a.sel[:vector.Size], a.groups[:vector.Size], a.call.node.Filter != nil
+	for group, row := 0, 0; group < len(ranges); {
+		if row = max(row, ranges[group].from); row >= ranges[group].to {
+			group++
+			continue
+		}
+		if _, err := rows.At(row); err != nil {
+			return nil, err
+		}
+		n, first, end := 0, rows.First, min(rows.End, row+vector.Size)
+		for ; group < len(ranges); group++ {
+			r := ranges[group]
+			for row = max(row, r.from); row < min(r.to, end); row++ {
+				if !filtered || a.wanted(rows, row-first) {
+					sel[n], groups[n] = int32(row-first), int32(group)
+					n++
+				}
+			}
+			if row < r.to {
+				break
 			}
 		}
-		a.sel, a.groups = a.sel[:0], a.groups[:0]
-		return a.call.w.env.Interrupt()
-	}
-	end := 0 // of the rows that may be listed before a flush
-	for group, r := range ranges {
-		for row := r[0]; row < r[1]; row++ {
-			if row >= end {
-				if err := flush(); err != nil {
-					return nil, err
-				}
-				if _, err := rows.At(row); err != nil {
-					return nil, err
-				}
-				end = min(rows.End, row+vector.Size)
-			}
-			if i := row - rows.First; a.call.node.Filter == nil || a.wanted(rows, i) {
-				a.sel, a.groups = append(a.sel, int32(i)), append(a.groups, int32(group))
+		if n > 0 {
+			if err := state.Add(groups[:n], a.call.args(rows), sel[:n]); err != nil {
+				return nil, err
 			}
 		}
+		if err := a.call.w.env.Interrupt(); err != nil {
+			return nil, err
+		}
 	}
-	return state, flush()
+	return state, nil
 }
