@@ -24,9 +24,14 @@ type tails struct {
 
 // slides tells whether a frame is better put together than added up.
 func (a *aggregate) slides(f *function.Frame) bool {
-	_, retracts := a.state.(function.Retractor)
-	o, merges := a.state.(function.Orderless)
-	return f.End-f.Start >= leastSlid && f.Start > 0 && (!retracts || a.refused) && merges && o.Orderless()
+	if _, retracts := a.state.(function.Retractor); f.End-f.Start < leastSlid || f.Start == 0 || retracts && !a.refused {
+		return false
+	}
+	if s, ok := a.state.(function.Associative); ok && s.Associative() { // slide merges in the order of the rows
+		return true
+	}
+	o, ok := a.state.(function.Orderless)
+	return ok && o.Orderless()
 }
 
 // slide gives the state of a frame. a.state holds the rows behind the tails then.

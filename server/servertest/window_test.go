@@ -79,3 +79,13 @@ func TestParallelWindows(t *testing.T) {
 		}
 	}
 }
+
+// TestMovingExtremes expects the first of equal values, as from frames that are computed anew for each row, which EXCLUDE forces.
+func TestMovingExtremes(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	createReadings(c, 2000)
+	const sql = "select min(price) over w, max(price) over w, max(tag::char(30)) over w from reading window w as (order by id rows between 90 preceding and 7 following %s)"
+	if got := c.ask(fmt.Sprintf(sql, "")); got != c.ask(fmt.Sprintf(sql, "exclude ties")) || !strings.Contains(got, "|12.00|") {
+		t.Errorf("the results differ: %.300s", got)
+	}
+}

@@ -292,6 +292,9 @@ type Orderless interface {
 	Orderless() bool
 }
 
+// Associative is an Aggregator that may say that Merge is exact, provided that the rows of the merged group come after the others.
+type Associative interface{ Associative() bool }
+
 // Storable is an Orderless aggregator whose partial state can be stored as a row of values, and merged later. Incremental views
 // keep such states on disk, so their meaning must not change between releases.
 type Storable interface {

@@ -94,7 +94,7 @@ func newExtreme(c *function.Call, want int) function.Aggregator {
 		return &extremeOf[float64]{want: want, zeros: true, compare: compareZeros}
 	}
 	return &extreme{same: t.Phys == types.Bool || t == types.Bytea || t == types.Text && !collate.Loose(uint32(c.Collation)),
-		want: want, compare: kernel.Comparer(c.Args[0], c.Collation),
+		total: true, want: want, compare: kernel.Comparer(c.Args[0], c.Collation),
 		undecided: c.Collation == types.NoCollation, best: vector.New(c.Args[0], 1), limit: firstLimit}
 }
 
@@ -170,6 +170,7 @@ const firstLimit = 1 << 20
 // until it passes limit.
 type extreme struct {
 	same      bool // equal values look alike
+	total     bool // compare cannot fail
 	undecided bool // there is no collation, so that a second value is an error
 	want      int
 	compare   kernel.Compare
@@ -181,6 +182,9 @@ type extreme struct {
 
 // Orderless tells whether it does not matter which of equal values is kept.
 func (a *extreme) Orderless() bool { return a.same }
+
+// Associative implements function.Associative: Add and Merge both keep the first of equal values.
+func (a *extreme) Associative() bool { return a.total }
 
 func (a *extreme) Grow(n int) {
 	if n <= a.n {
