@@ -73,7 +73,10 @@ func (w *Window) canSkip() bool {
 	}
 	return !slices.ContainsFunc(w.calls, func(c *call) bool {
 		a, ok := c.run.(*aggregate)
-		if !ok || !c.site.Moving {
+		if !ok {
+			return !c.node.Func.Own() // function.Windower promises all rows
+		}
+		if !c.site.Moving {
 			return false
 		}
 		state, err := a.fresh(0)

@@ -2,6 +2,7 @@ package window
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -13,7 +14,10 @@ import (
 	"datapunk/internal/testsize"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // TestParallel compares workers with the serial operator, above sorts in memory and on disk.
@@ -115,5 +119,50 @@ func TestLoadError(t *testing.T) {
 	}
 	if rows[0] == 0 || rows[0] != rows[1] {
 		t.Errorf("rows before the error: %v", rows)
+	}
+}
+
+// counter is a window function whose result depends on the calls before.
+type counter struct{ calls int64 }
+
+func (*counter) Partition(function.Partition) error { return nil }
+
+func (c *counter) Row(_ *function.Frame, out *vector.Vector, at int) error {
+	c.calls++
+	vector.Of[int64](out)[at] = c.calls
+	return nil
+}
+
+// TestExtensionSeesAllRows expects no worker to skip rows for an extension's window function.
+func TestExtensionSeesAllRows(t *testing.T) {
+	registry := optest.Functions(t)
+	r := rand.New(rand.NewPCG(1, 9))
+	in := sorted(r, 50_000, 1000)
+	n := node(t, registry, r, in)
+	n.Partition, n.Order, n.Frame = nil, []expr.Order{{Expr: in.Column(3)}}, logical.Frame{Mode: logical.RowsMode, End: logical.CurrentRow}
+	n.Calls, n.Out, n.Parallel = n.Calls[:1], n.Out[:len(in.Out)+1], true
+	n.Calls[0].Func = &function.Func{OID: types.FirstUser, Return: types.Int8, Impl: &function.Impl{Concurrent: true,
+		Window: func(*function.Call) (function.Windower, error) { return &counter{}, nil }}}
+	env, _ := optest.Env(t, optest.Limits{Helpers: 3})
+	w, err := New(env, n, in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	spy := &divideSpy{Window: w}
+	g := flow.NewGather(env, spy, 0)
+	defer g.Close()
+	if err := g.Open(); err != nil {
+		t.Fatal(err)
+	}
+	want := int64(0)
+	if err := op.Drain(g, func(b *vector.Batch) error {
+		for _, i := range b.Selection(nil) {
+			if want++; vector.Of[int64](b.Cols[len(in.Out)])[i] != want {
+				return fmt.Errorf("rows before row %d were skipped", want)
+			}
+		}
+		return nil
+	}); err != nil || spy.divided {
+		t.Errorf("divided: %v, error: %v", spy.divided, err)
 	}
 }
