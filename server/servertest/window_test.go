@@ -89,3 +89,9 @@ func TestMovingExtremes(t *testing.T) {
 		t.Errorf("the results differ: %.300s", got)
 	}
 }
+
+// TestNtileAfterNulls checks that buckets begin at the first argument that is not null, as in PostgreSQL.
+func TestNtileAfterNulls(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	c.want("{NULL,NULL,1,1,1,2,2}", "select array_agg(n) from (select ntile(case when g > 2 then g end) over (order by g) n from generate_series(1, 7) g) w")
+}

@@ -56,7 +56,10 @@ func Table() function.Table {
 type kernel func(p *partition, f *function.Frame, out *vector.Vector, at int) error
 
 // partition is the rows that a window function sees.
-type partition struct{ function.Partition }
+type partition struct {
+	function.Partition
+	leadingNulls int // rows found so far that precede the first argument of ntile that is not null
+}
 
 // windower calls a kernel for each row.
 type windower struct {
@@ -70,7 +73,7 @@ func impl(row kernel) function.Impl {
 
 // Partition begins a partition.
 func (w *windower) Partition(p function.Partition) error {
-	w.partition = partition{p}
+	w.partition = partition{Partition: p}
 	return nil
 }
 
@@ -95,14 +98,19 @@ func int4(v *vector.Vector, i int) (n int32, ok bool) {
 }
 
 func ntile(p *partition, f *function.Frame, out *vector.Vector, at int) error {
-	args, i, err := p.Args(0)
-	if err != nil {
-		return err
-	}
-	buckets, ok := int4(args[0], i)
-	if !ok {
-		out.SetNull(at)
-		return nil
+	var buckets int32
+	for ok := false; !ok; {
+		if p.leadingNulls > f.Row {
+			out.SetNull(at)
+			return nil
+		}
+		args, i, err := p.Args(p.leadingNulls)
+		if err != nil {
+			return err
+		}
+		if buckets, ok = int4(args[0], i); !ok {
+			p.leadingNulls++
+		}
 	}
 	if buckets <= 0 {
 		return pgerr.New(pgerr.InvalidArgumentForNtile, "argument of ntile must be greater than zero")
@@ -110,10 +118,10 @@ func ntile(p *partition, f *function.Frame, out *vector.Vector, at int) error {
 	// The first n mod buckets ones are a row larger.
 	size, large := p.Len()/int(buckets), p.Len()%int(buckets)
 	var bucket int
-	if edge := large * (size + 1); f.Row < edge {
-		bucket = f.Row / (size + 1)
+	if row, edge := f.Row-p.leadingNulls, large*(size+1); row < edge {
+		bucket = row / (size + 1)
 	} else {
-		bucket = large + (f.Row-edge)/max(size, 1)
+		bucket = large + (row-edge)/max(size, 1)
 	}
 	if out.Phys() == types.Int32 {
 		vector.Of[int32](out)[at] = int32(bucket + 1)
