@@ -78,17 +78,17 @@ func Analyze(ctx context.Context, txn kv.Txn, t *table.Table, computed []Compute
 	if err != nil {
 		return nil, err
 	}
-	return s.statistics(t, computed, objects, target)
+	return s.statistics(ctx, t, computed, objects, target)
 }
 
 // statistics computes what Analyze returns from the sample.
-func (s *sample) statistics(t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int) (*desc.Statistics, error) {
+func (s *sample) statistics(ctx context.Context, t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int) (*desc.Statistics, error) {
 	out := &desc.Statistics{Relation: t.Desc.OID, Rows: float64(s.rows)}
 	if s.size == 0 {
 		return out, nil
 	}
 	var err error
-	if out.Columns, err = s.columns(t, target); err != nil {
+	if out.Columns, err = s.columns(ctx, t, target); err != nil {
 		return nil, err
 	}
 	expressions := map[types.OID]map[int16]observed{}
@@ -133,7 +133,7 @@ func (s *sample) statistics(t *table.Table, computed []Computed, objects []*desc
 const parallelSample, maxSampleWorkers = 10_000, 4
 
 // columns computes the statistics of a table's columns.
-func (s *sample) columns(t *table.Table, target int) ([]desc.ColumnStatistics, error) {
+func (s *sample) columns(ctx context.Context, t *table.Table, target int) ([]desc.ColumnStatistics, error) {
 	var list []desc.ColumnStatistics
 	shared := s.size >= parallelSample
 	for i, typ := range t.Types {
@@ -149,7 +149,7 @@ func (s *sample) columns(t *table.Table, target int) ([]desc.ColumnStatistics, e
 		list[k].Column = number
 	}
 	if shared {
-		return list, parallel.For(context.Background(), min(runtime.GOMAXPROCS(0), maxSampleWorkers), len(list), compute)
+		return list, parallel.For(ctx, min(runtime.GOMAXPROCS(0), maxSampleWorkers), len(list), compute)
 	}
 	for k := range list {
 		compute(0, k)

@@ -30,7 +30,7 @@ func AnalyzeForeign(env *function.Env, snapshot catalog.Snapshot, t *table.Table
 	if err != nil {
 		return nil, err
 	}
-	stats, err := s.statistics(t, computed, objects, target)
+	stats, err := s.statistics(env.Context, t, computed, objects, target)
 	if err != nil {
 		return nil, err
 	}

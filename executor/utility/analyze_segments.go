@@ -33,7 +33,7 @@ func AnalyzeSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Tab
 	if err != nil {
 		return nil, err
 	}
-	return s.statistics(t, computed, objects, target)
+	return s.statistics(ctx, t, computed, objects, target)
 }
 
 // chooseKeys returns the sorted keys of a reservoir sample (Algorithm R). It closes the scan.

@@ -3,7 +3,7 @@ package utility
 import (
 	"context"
 
-	"datapunk/internal/pgerr"
+	"datapunk/executor/op"
 	"datapunk/kv"
 	"datapunk/types/vector"
 )
@@ -26,19 +26,16 @@ func eachBatch(ctx context.Context, view kv.View, span kv.Span, expansion func([
 	for range cap(free) {
 		free <- &kv.Batch{Expansion: expansion}
 	}
-	var failure error // of the worker, once full is closed
-	go func() {
+	wait := op.Aside(func() error {
 		defer close(full)
-		failure = pgerr.Guard(func() error {
-			for batch := range free {
-				if err := scan.Next(ctx, batch, vector.Size); err != nil || batch.Len() == 0 {
-					return err
-				}
-				full <- batch
+		for batch := range free {
+			if err := scan.Next(ctx, batch, vector.Size); err != nil || batch.Len() == 0 {
+				return err
 			}
-			return nil
-		})
-	}()
+			full <- batch
+		}
+		return nil
+	})
 	defer func() {
 		close(free)
 		for range full { // until the worker has left the scan
@@ -50,7 +47,7 @@ func eachBatch(ctx context.Context, view kv.View, span kv.Span, expansion func([
 		}
 		free <- batch
 	}
-	return failure
+	return wait()
 }
 
 // batchesAhead is how many batches may wait for their use.
