@@ -5,6 +5,7 @@ import (
 
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -120,7 +121,7 @@ func without(n plan.Node) plan.Node {
 func (s *Search) untied(q *logical.Query) (free *logical.Query, left []expr.Expr) {
 	outer := idSet(q.Outer)
 	var right, rest []expr.Expr
-	for _, c := range expr.Conjuncts(q.Where) {
+	for _, c := range rewrite.FactorOr(expr.Conjuncts(q.Where)) {
 		own := map[expr.ColumnID]bool{}
 		expr.Columns(c, own)
 		tied := false
