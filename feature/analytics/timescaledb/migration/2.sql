@@ -18,7 +18,7 @@ DECLARE
   age_type text;
   routine text;
 BEGIN
-  FOR r IN SELECT p.oid::regprocedure::text AS signature, pg_get_functiondef(p.oid) AS definition, proacl
+  FOR r IN SELECT p.oid::regprocedure::text AS signature, pg_get_functiondef(p.oid) AS definition, proacl, proowner, p.oid
     FROM pg_extension e JOIN pg_depend ON refclassid = 'pg_extension'::regclass AND refobjid = e.oid AND classid = 'pg_proc'::regclass AND deptype = 'e'
       JOIN pg_proc p ON p.oid = objid AND pronamespace = extnamespace
     WHERE extname = 'timescaledb' AND proname IN ('add_retention_policy', 'add_compression_policy', 'add_columnstore_policy') ORDER BY proname
@@ -34,6 +34,10 @@ BEGIN
         EXECUTE format('GRANT EXECUTE ON ROUTINE %s TO %s%s', routine, CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE g.grantee::regrole::text END,
           CASE WHEN g.is_grantable THEN ' WITH GRANT OPTION' END);
       END LOOP;
+    END LOOP;
+    -- An internal routine keeps only the grants that dependent objects need.
+    FOR g IN SELECT DISTINCT grantee FROM aclexplode(r.proacl) WHERE grantee NOT IN (0, r.proowner) AND has_function_privilege('public', r.oid, 'EXECUTE') LOOP
+      EXECUTE format('REVOKE ALL ON ROUTINE %s FROM %s CASCADE', r.oid::regprocedure, g.grantee::regrole);
     END LOOP;
   END LOOP;
 END $$;
