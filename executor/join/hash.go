@@ -25,7 +25,7 @@ type Hash struct {
 	memory        *spill.Memory
 	build         build
 	parts         []*part // to be joined, the next one last
-	divided       []*part // that twins join
+	divided       []*part // that workers join
 	resultMorsels bool    // workers return the marked right rows
 	helps         bool    // it probes the table of another join
 	pass          *pass   // nil: the left side itself is read
