@@ -26,9 +26,11 @@ const (
 	AccountsRecords Version = 9
 	// CompressesTables: it reads rows that exist only in column segments, and stores the buckets of continuous aggregates.
 	CompressesTables Version = 10
+	// ServesApplications: it signs users in, and stores their files.
+	ServesApplications Version = 11
 
 	// Current is the version of this binary.
-	Current = CompressesTables
+	Current = ServesApplications
 )
 
 // Status is what one node knows of its cluster.

@@ -19,6 +19,11 @@ type Service struct {
 	Root string
 	// Serve answers an authenticated request. An error is sent as ErrorOf describes it, unless the response has begun.
 	Serve func(http.ResponseWriter, *Request) error
+	// Public, if not nil, selects the requests that carry their own proof or need none, such as a link in a mail. They are accepted
+	// from any origin, their credentials are not checked, and their Identity is zero.
+	Public func(method, path string) bool
+	// WriteError, if not nil, sends errors in another format than that of PostgREST. cause is the error that e describes.
+	WriteError func(w http.ResponseWriter, r *http.Request, e *Error, cause error)
 }
 
 // Request is an authenticated request to a Service.
@@ -55,28 +60,46 @@ func (s Service) handle(w http.ResponseWriter, r *http.Request, gate ext.Gate) e
 	// A function may return HTML, which must not run in the origin of the console.
 	w.Header().Set("Content-Security-Policy", "sandbox")
 	endpoint, err := Open(r.Context(), host, cmp.Or(r.PathValue("database"), host.Setting(databaseSetting)))
-	if err == nil {
+	path, method := "/"+r.PathValue("path"), r.Method
+	preflight := method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != ""
+	if preflight {
+		method = r.Header.Get("Access-Control-Request-Method")
+	}
+	public := s.Public != nil && s.Public(method, path)
+	if public {
+		err = cmp.Or(err, allowOrigin(w.Header(), r, []string{"*"}))
+	} else if err == nil {
 		err = allowOrigin(w.Header(), r, endpoint.Config.Origins)
 	}
 	switch {
 	case err != nil:
-		ErrorOf(err, Identity{}).write(w)
-	case r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "":
+		s.writeError(w, r, ErrorOf(err, Identity{}), err)
+	case preflight:
 		answerPreflight(w, r)
 	default:
-		return s.serveMetered(&response{ResponseWriter: w}, &Request{Endpoint: endpoint, HTTP: r, Gate: gate, Path: "/" + r.PathValue("path")})
+		return s.serveMetered(&response{ResponseWriter: w}, &Request{Endpoint: endpoint, HTTP: r, Gate: gate, Path: path}, public)
 	}
 	return nil
 }
 
-func (s Service) serveMetered(w *response, r *Request) error {
+func (s Service) writeError(w http.ResponseWriter, r *http.Request, e *Error, cause error) {
+	if s.WriteError != nil {
+		s.WriteError(w, r, e, cause)
+	} else {
+		e.write(w)
+	}
+}
+
+func (s Service) serveMetered(w *response, r *Request, public bool) (err error) {
 	w.begin = func(status int) {
 		r.meter.count(r.Host.Now(), r.Identity.key.name, s.Name, status)
 		r.meter.flushSoon(r.HTTP.Context(), r.Host, r.Database)
 	}
 	r.Memory, r.fanOutTime = Buffers(r.Host), new(time.Duration)
 	defer r.Memory.Close()
-	err := r.admit()
+	if !public {
+		err = r.admit()
+	}
 	if err == nil {
 		err = s.Serve(w, r)
 	}
@@ -91,7 +114,7 @@ func (s Service) serveMetered(w *response, r *Request) error {
 	if e.Code == string(pgerr.InternalError) && r.HTTP.Context().Err() == nil {
 		r.Host.Logf("data API: %s request in database %q failed: %q", s.Name, r.Database, e.Message)
 	}
-	e.write(w)
+	s.writeError(w, r.HTTP, e, err)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/types/safesql"
 )
@@ -32,12 +33,23 @@ type TxOptions struct {
 	Schemas []string
 	// Settings are set locally before the first statement, such as transaction_isolation.
 	Settings map[string]string
+	// ServiceRole, if not empty, runs the transaction as that role instead of the client's, and without the request hooks. It is for a
+	// service's own statements.
+	ServiceRole string
 }
 
 // Begin starts a transaction with the settings request.jwt.claims, request.method, request.path, request.headers and request.cookies,
 // and calls the request hooks. A long-lived connection can use a copy of its Request with a newer Endpoint and Identity.
 func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
-	s, err := r.pool.acquire(ctx, r.Endpoint, r.Identity.Role)
+	role := r.Identity.Role
+	if o.ServiceRole != "" {
+		account, _ := r.Catalog.Find(desc.Lookup{Class: desc.ClassRole, Name: o.ServiceRole}).(*desc.Role)
+		if account == nil {
+			return nil, NotPrepared("role " + o.ServiceRole)
+		}
+		role = ext.Name{OID: account.OID, Name: account.Name}
+	}
+	s, err := r.pool.acquire(ctx, r.Endpoint, role)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +102,7 @@ func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
 		err = cmp.Or(err, set(name, value))
 	}
 	for _, hook := range r.Config.Hooks {
-		if err == nil {
+		if err == nil && o.ServiceRole == "" {
 			_, err = tx.Query(safesql.Format("SELECT %s", safesql.Unchecked(hook)).String())
 		}
 	}

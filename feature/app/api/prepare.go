@@ -1,0 +1,30 @@
+package api
+
+import (
+	"net/http"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/types/safesql"
+)
+
+// RunScript runs the constant statements with which a service prepares a database. Unlike an extension's script it creates ordinary
+// objects, so that pg_dump includes the triggers and policies that users add to them.
+func RunScript(s ext.Session, script string) error {
+	block := safesql.Format("BEGIN EXECUTE %s; END", safesql.Literal(script))
+	_, err := s.Run(ext.Query{SQL: safesql.Format("DO %s", safesql.Literal(block.String())).String(), UserSQL: true})
+	return err
+}
+
+// Require fails unless the database has the extension of a service.
+func (e *Endpoint) Require(extension string) error {
+	if e.Catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+		return NotPrepared("extension " + extension)
+	}
+	return nil
+}
+
+// NotPrepared returns the error of a service that lacks an object.
+func NotPrepared(object string) *Error {
+	return Errorf(http.StatusNotFound, "55000", "%s does not exist: run datapunk app init to prepare the database", object)
+}

@@ -1,0 +1,27 @@
+DO $$
+DECLARE
+  r record;
+BEGIN
+  -- Roles belong to the cluster, so one that exists is left as it is.
+  FOR r IN SELECT * FROM (VALUES
+      ('anon', '', '3s'), ('authenticated', '', '8s'), ('service_role', 'BYPASSRLS', NULL), ('authenticator', '', NULL),
+      ('supabase_auth_admin', '', NULL), ('supabase_storage_admin', '', NULL), ('supabase_realtime_admin', '', NULL),
+      ('supabase_admin', '', NULL), ('dashboard_user', '', NULL)) v (name, attributes, timeout)
+    WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = name)
+  LOOP
+    EXECUTE format('CREATE ROLE %I NOINHERIT %s', r.name, r.attributes);
+    IF r.timeout IS NOT NULL THEN
+      EXECUTE format('ALTER ROLE %I SET statement_timeout = %L', r.name, r.timeout);
+    END IF;
+  END LOOP;
+  IF NOT (SELECT rolbypassrls FROM pg_roles WHERE rolname = 'service_role') THEN
+    RAISE 'role "service_role" exists without BYPASSRLS' USING ERRCODE = '55000', HINT = 'Rename the role, or give it that attribute.';
+  END IF;
+  EXECUTE format('GRANT CONNECT ON DATABASE %I TO anon, authenticated, service_role, supabase_auth_admin, supabase_storage_admin', current_database());
+END $$;
+
+CREATE SCHEMA IF NOT EXISTS public;
+CREATE SCHEMA IF NOT EXISTS extensions;
+GRANT USAGE ON SCHEMA public, extensions TO anon, authenticated, service_role;
+CREATE EXTENSION IF NOT EXISTS "uuid-ossp" SCHEMA extensions;
+CREATE EXTENSION IF NOT EXISTS pgcrypto SCHEMA extensions;

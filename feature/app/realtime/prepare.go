@@ -1,0 +1,14 @@
+package realtime
+
+import (
+	_ "embed"
+
+	"datapunk/ext"
+	"datapunk/feature/app/api"
+)
+
+//go:embed schema.sql
+var schema string
+
+// Prepare creates the publication and what is missing of the schema realtime.
+func Prepare(s ext.Session) error { return api.RunScript(s, schema) }
