@@ -8,6 +8,7 @@ import (
 	_ "datapunk/feature/app/backend"
 	_ "datapunk/feature/app/pg_graphql"
 	_ "datapunk/feature/app/pg_net"
+	_ "datapunk/feature/app/pgjwt"
 	_ "datapunk/feature/app/pgmq"
 	_ "datapunk/feature/app/realtime"
 	_ "datapunk/feature/app/rest"
