@@ -304,3 +304,16 @@ func FuzzParseValue(f *testing.F) {
 		}
 	})
 }
+
+func TestTimestampsFollowTheClockAfterCrashes(t *testing.T) {
+	c := clock.NewManual(time.UnixMilli(1_000_000))
+	var ceiling kv.Timestamp
+	for range 3 {
+		o := NewOracle(c, ceiling)
+		if ts := o.Next(o.Now(), 1); ts != o.Now() {
+			t.Fatalf("a commit is dated %d ms after the clock", (ts-o.Now())>>logicalBits)
+		}
+		ceiling = o.Ceiling(false)
+		c.Advance(5 * time.Millisecond)
+	}
+}

@@ -12,8 +12,9 @@ import (
 // logicalBits is the counter's part of a timestamp.
 const logicalBits = 16
 
-// ceilingAhead is how far ahead of use the ceiling is persisted.
-const ceilingAhead = kv.Timestamp(10_000) << logicalBits
+// ceilingAhead is how far ahead of use the ceiling is persisted, in milliseconds. It is less than any restart takes: otherwise commits
+// after a crash would be dated later than they happened, and a read or restore by time would miss them.
+const ceilingAhead = kv.Timestamp(4) << logicalBits
 
 // Oracle hands out timestamps and knows which commits are visible.
 //

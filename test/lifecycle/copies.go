@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"datapunk/server/nodetest"
 )
@@ -186,7 +185,6 @@ func crash(w *world) error {
 		w.node.Start()
 	}
 	w.connect(w.database)
-	w.recovered()
 	return nil
 }
 
@@ -197,13 +195,7 @@ func backUpAndRestore(w *world) error {
 	nodetest.Must(w.t, command(w.Binary, "restore", "--data", data, target))
 	w.node, w.cluster = w.launch(func(string) string { return data }), nil
 	w.connect(w.database)
-	w.recovered()
 	w.admin.Run("CALL datapunk.activate()")
 	w.settle("copy")
 	return nil
-}
-
-// recovered notes a start without a clean stop, which moves commit timestamps up to ten seconds ahead.
-func (w *world) recovered() {
-	w.caughtUp = time.Now().Add(max(time.Until(w.caughtUp), 0) + 10*time.Second)
 }

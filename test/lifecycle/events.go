@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 )
 
 // event happens to each subject's table, or to all at once. If it fails, it leaves the world usable.
@@ -96,7 +95,6 @@ var events = []event{
 
 	{name: "undrop", each: func(s *subject) error { return s.recover("CALL datapunk.undrop('{table}')") }},
 	{name: "restore table", each: func(s *subject) error {
-		time.Sleep(time.Until(s.w.caughtUp))
 		return s.recover("CALL datapunk.restore_table('{table}', as_of => '" + s.w.user.Run("SELECT clock_timestamp()") + "')")
 	}},
 	{name: "kill", all: crash},

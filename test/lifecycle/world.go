@@ -25,7 +25,6 @@ type world struct {
 	owner    string
 	subjects []*subject
 	counter  int
-	caughtUp time.Time // until then, commit timestamps may be ahead of the clock
 
 	admin, user *nodetest.Conn
 }
