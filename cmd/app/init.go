@@ -1,0 +1,77 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"net/url"
+	"strconv"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Addresses are those that browsers use. An empty one keeps its value, or gets a default.
+type Addresses struct{ Site, API string }
+
+// Init prepares the database in one transaction. It writes the URL and new keys to out as environment variables, and remarks to log.
+func (p *Project) Init(ctx context.Context, config *pgx.ConnConfig, addresses Addresses, out, log io.Writer) error {
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	var anon, service *string
+	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		if addresses.API == "" {
+			if addresses.API, err = defaultURL(ctx, conn); err != nil {
+				return err
+			}
+		}
+		return tx.QueryRow(ctx, "SELECT anon_key, service_key FROM pg_datapunk.prepare_app($1, $2)", addresses.Site, addresses.API).Scan(&anon, &service)
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "SUPABASE_URL=%s\n", addresses.API)
+	for _, k := range []struct {
+		variable, name string
+		key            *string
+	}{{"SUPABASE_ANON_KEY", "anon", anon}, {"SUPABASE_SERVICE_ROLE_KEY", "service_role", service}} {
+		if k.key != nil {
+			fmt.Fprintf(out, "%s=%s\n", k.variable, *k.key)
+		} else {
+			fmt.Fprintf(log, "the key %s exists and cannot be shown again: SELECT datapunk.rotate_api_key('%[1]s') replaces it\n", k.name)
+		}
+	}
+	return nil
+}
+
+// defaultURL returns the address of the API under the name by which the connection has reached the node.
+func defaultURL(ctx context.Context, conn *pgx.Conn) (string, error) {
+	var listen, usual, database string
+	if err := conn.QueryRow(ctx, "SELECT current_setting('datapunk.http'), current_setting('datapunk.api_database'), current_database()").
+		Scan(&listen, &usual, &database); err != nil {
+		return "", err
+	}
+	host, port := "localhost", strconv.Itoa(int(conn.Config().Port))
+	if remote, ok := conn.PgConn().Conn().RemoteAddr().(*net.TCPAddr); ok && !remote.IP.IsLoopback() {
+		host = conn.Config().Host
+	} else if address, err := netip.ParseAddr(conn.Config().Host); err == nil {
+		host = address.String()
+	}
+	if listen == "off" {
+		return "", fmt.Errorf("the node serves no HTTP: start it without --http off")
+	}
+	_, ownPort, _ := net.SplitHostPort(listen)
+	u := url.URL{Scheme: "https", Host: net.JoinHostPort(host, cmp.Or(ownPort, port))}
+	if address, _ := netip.ParseAddr(host); host == "localhost" || address.IsLoopback() {
+		u.Scheme = "http"
+	}
+	if database != usual {
+		u.Path, u.RawPath = "/db/"+database, "/db/"+url.PathEscape(database)
+	}
+	return u.String(), nil
+}

@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/cmd/app"
+)
+
+func appCommand(args []string) error {
+	return cmp.Or[error](parseFlags(newFlags("app"), args), usageError{errors.New("app needs a command: init or migrate\n  See datapunk help app")})
+}
+
+// appProject parses the flags on both sides of the project's path, which is the current directory by default.
+func appProject(flags *flag.FlagSet, args []string) (*app.Project, *pgx.ConnConfig, error) {
+	url := flags.String("url", nearby(), "the node, role and database, as psql would find them")
+	err := parseFlags(flags, args)
+	path := flags.Arg(0)
+	if err == nil && flags.NArg() > 0 {
+		err = parseFlags(flags, flags.Args()[1:])
+	}
+	if err != nil {
+		return nil, nil, err
+	} else if flags.NArg() > 0 {
+		return nil, nil, fmt.Errorf("%s takes one folder, not also %q", flags.Name(), flags.Arg(0))
+	}
+	config, err := pgx.ParseConfig(*url)
+	if err != nil {
+		return nil, nil, err
+	}
+	project, err := app.Open(cmp.Or(path, "."))
+	return project, config, err
+}
+
+func appInit(args []string) error {
+	flags := newFlags("app init")
+	var addresses app.Addresses
+	flags.StringVar(&addresses.Site, "site-url", "", "the application's `URL`, to which links in mails lead; at first http://localhost:3000")
+	flags.StringVar(&addresses.API, "api-url", "", "the `URL` at which browsers reach the API; at first derived from --url")
+	project, config, err := appProject(flags, args)
+	if err != nil {
+		return err
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	err = project.Init(ctx, config, addresses, os.Stdout, os.Stderr)
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Detail+e.Hint != "" {
+		return fmt.Errorf("%w\n  %s", err, strings.TrimSpace(e.Detail+" "+e.Hint))
+	}
+	return err
+}
+
+func appMigrate(args []string) error {
+	flags := newFlags("app migrate")
+	noSeed := flags.Bool("no-seed", false, "apply only the migrations, as for production")
+	project, config, err := appProject(flags, args)
+	if err != nil {
+		return err
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	return project.Migrate(ctx, config, !*noSeed, os.Stdout)
+}
