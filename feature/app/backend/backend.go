@@ -1,4 +1,4 @@
-// Package backend prepares a database as the back end of an application that was written for Supabase, and applies its migrations.
+// Package backend prepares a database as the back end of an application that was written for Supabase.
 package backend
 
 import (
@@ -16,6 +16,10 @@ import (
 var (
 	//go:embed base.sql
 	baseScript string
+	//go:embed webhook.sql
+	webhookScript string
+	// firstScript is not repeated, since it would undo what an administrator has revoked.
+	//
 	//go:embed first.sql
 	firstScript string
 )
@@ -36,19 +40,24 @@ func prepare(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	if !s.Superuser() {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to prepare a database for an application")
 	}
-	if err := api.RunScript(s, baseScript+firstScript+`SELECT datapunk.expose_schema('public');
-		SELECT datapunk.configure_api(jwt_roles => '{anon,authenticated,service_role}', extra_search_path => '{public,extensions}', max_rows => 1000,
-			origins => '{http://localhost:3000}')`); err != nil {
+	prepared, err := ext.Installed(s, "datapunk_auth")
+	if err != nil {
 		return nil, err
 	}
-	if err := auth.Prepare(s, args.Text(0), args.Text(1)); err != nil {
-		return nil, err
+	script := baseScript + webhookScript
+	if !prepared {
+		script += firstScript
 	}
-	if err := storage.Prepare(s); err != nil {
-		return nil, err
+	for _, step := range []func(ext.Session) error{
+		func(s ext.Session) error { return api.RunScript(s, script) },
+		func(s ext.Session) error { return auth.Prepare(s, args.Text(0), args.Text(1)) },
+		storage.Prepare, realtime.Prepare,
+	} {
+		if err := step(s); err != nil {
+			return nil, err
+		}
 	}
-	if err := realtime.Prepare(s); err != nil {
-		return nil, err
-	}
-	return s.System("SELECT datapunk.create_api_key('anon', 'anon'), datapunk.create_api_key('service_role', 'service_role')")
+	return s.System(`SELECT (SELECT pg_datapunk.create_api_key('anon', 'anon') WHERE 'anon' <> ALL (keys)),
+		(SELECT pg_datapunk.create_api_key('service_role', 'service_role') WHERE 'service_role' <> ALL (keys))
+		FROM (SELECT ARRAY(SELECT name FROM datapunk_api.keys)) k (keys)`)
 }

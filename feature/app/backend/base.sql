@@ -22,6 +22,23 @@ END $$;
 
 CREATE SCHEMA IF NOT EXISTS public;
 CREATE SCHEMA IF NOT EXISTS extensions;
-GRANT USAGE ON SCHEMA public, extensions TO anon, authenticated, service_role;
-CREATE EXTENSION IF NOT EXISTS "uuid-ossp" SCHEMA extensions;
-CREATE EXTENSION IF NOT EXISTS pgcrypto SCHEMA extensions;
+
+DO $$
+DECLARE
+  r record;
+BEGIN
+  FOR r IN SELECT * FROM (VALUES ('uuid-ossp', 'SCHEMA extensions'), ('pgcrypto', 'SCHEMA extensions'), ('pgjwt', 'SCHEMA extensions'),
+      ('pg_graphql', ''), ('supabase_vault', '')) v (name, place) JOIN pg_available_extensions USING (name) WHERE installed_version IS NULL
+  LOOP
+    EXECUTE format('CREATE EXTENSION %I %s CASCADE', r.name, r.place);
+  END LOOP;
+
+  FOR r IN SELECT * FROM (VALUES ('search_path', '"$user", public, extensions'), ('datapunk.default_organization', 'insertion')) v (name, value)
+    WHERE NOT EXISTS (SELECT FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) setting
+      WHERE datname = current_database() AND setrole = 0 AND starts_with(setting, name || '='))
+  LOOP
+    EXECUTE format('ALTER DATABASE %I SET %s = %s', current_database(), r.name, r.value);
+  END LOOP;
+END $$;
+
+SELECT pg_datapunk.expose_schema('public') WHERE NOT EXISTS (SELECT FROM pg_datapunk.api_schemas WHERE name = 'public' AND exposed);

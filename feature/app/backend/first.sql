@@ -2,8 +2,15 @@
 ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon, authenticated, service_role;
 ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON SEQUENCES TO anon, authenticated, service_role;
 ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON ROUTINES TO anon, authenticated, service_role;
+-- There another role installs extensions, so a migration that revokes the usual default does not affect them.
+ALTER DEFAULT PRIVILEGES IN SCHEMA extensions GRANT EXECUTE ON ROUTINES TO PUBLIC;
+GRANT USAGE ON SCHEMA public, extensions TO anon, authenticated, service_role;
 
-DO $$ BEGIN
-  EXECUTE format('ALTER DATABASE %I SET search_path = "$user", public, extensions', current_database());
-  EXECUTE format('ALTER DATABASE %I SET datapunk.default_organization = insertion', current_database());
-END $$;
+-- Adds to what the API may have been configured with. Any origin is safe only if each request needs a credential.
+WITH o AS (SELECT coalesce(jsonb_object_agg(name, value), '{}') AS old FROM pg_datapunk.api_options)
+SELECT pg_datapunk.configure_api(
+    jwt_roles => ARRAY(SELECT jsonb_array_elements_text(old -> 'jwt_roles') UNION SELECT unnest('{anon,authenticated,service_role}'::text[])),
+    extra_search_path => CASE WHEN NOT old ? 'extra_search_path' THEN '{public,extensions}'::text[] END,
+    origins => CASE WHEN NOT old ?| '{origins,anon_role}' THEN '{*}'::text[] END,
+    max_rows => CASE WHEN NOT old ? 'max_rows' THEN 1000 END)
+  FROM o;

@@ -1,0 +1,90 @@
+package backend_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	_ "datapunk/ext/datapunk"
+	_ "datapunk/ext/pgcrypto"
+	_ "datapunk/feature/app/backend"
+	_ "datapunk/feature/app/pg_net"
+	_ "datapunk/feature/app/rest"
+	"datapunk/server/nodetest"
+)
+
+func get(t *testing.T, n *nodetest.Node, path string) string {
+	response, err := http.Get("http://" + n.Address + path)
+	nodetest.Must(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	nodetest.Must(t, err)
+	return fmt.Sprint(response.StatusCode, " ", strings.TrimSpace(string(body)))
+}
+
+func TestPrepare(t *testing.T) {
+	n := nodetest.Start(t)
+	want := func(path, prefix string) {
+		t.Helper()
+		if got := get(t, n, path); !strings.HasPrefix(got, prefix) {
+			t.Errorf("%s: got %s, want %s", path, got, prefix)
+		}
+	}
+	n.Run("CREATE TABLE earlier (n int); CREATE ROLE other LOGIN; GRANT EXECUTE ON FUNCTION datapunk.prepare_app TO other")
+	want("/rest/v1/earlier", "404")
+	n.As("other").Fails("SELECT datapunk.prepare_app()", "must be superuser")
+	n.Run("CREATE ROLE service_role")
+	n.Fails("SELECT datapunk.prepare_app()", "without BYPASSRLS")
+	n.Run("DROP ROLE service_role")
+	anon, service, _ := strings.Cut(n.Run("SELECT * FROM datapunk.prepare_app()"), "|")
+
+	owner := n.As("postgres")
+	owner.Run("CREATE TABLE t (id text PRIMARY KEY, v uuid DEFAULT uuid_generate_v4()); INSERT INTO t VALUES ('b'), ('a')")
+	want("/rest/v1/t", "401")
+	want("/rest/v1/earlier?apikey="+anon, "403")
+	want("/rest/v1/t?select=id&apikey="+anon, `200 [{"id":"b"},`)
+	const warnings = "SELECT detail FROM datapunk.health WHERE name = 'exposed table' AND state = 'warning'"
+	if got := n.Run(warnings); !strings.Contains(got, "public.t") || !strings.Contains(got, "open to anon, authenticated") || strings.Contains(got, "earlier") {
+		t.Errorf("the warnings are %q", got)
+	}
+	owner.Run("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+	n.Want(warnings)
+	want("/rest/v1/t?apikey="+anon, "200 []")
+	want("/rest/v1/t?select=id&apikey="+service, `200 [{"id":"b"},`)
+
+	// A repetition keeps the keys, and what an administrator has changed.
+	n.Run(`ALTER DEFAULT PRIVILEGES IN SCHEMA public REVOKE ALL ON TABLES FROM anon; SELECT datapunk.configure_api(origins => '{}');
+		ALTER DATABASE postgres SET datapunk.default_organization = key; SELECT datapunk.revoke_api_key('service_role')`)
+	n.Want("SELECT anon_key IS NULL, service_key IS NULL FROM datapunk.prepare_app()", "t|f")
+	n.Want("CREATE TABLE later (); SELECT has_table_privilege('anon', 'later', 'SELECT'), value FROM datapunk.api_options WHERE name = 'origins'", "f|[]")
+	n.As("postgres").Want("SHOW datapunk.default_organization", "key")
+	want("/rest/v1/t?apikey="+anon, "200 []")
+}
+
+func TestPrepareKeepsAnEarlierConfiguration(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE ROLE guest; CREATE ROLE member; SELECT datapunk.configure_api(anon_role => 'guest', jwt_roles => '{member}', max_rows => 5)")
+	n.Run("SELECT datapunk.prepare_app()")
+	n.Want("SELECT name, value FROM datapunk.api_options WHERE name IN ('anon_role', 'jwt_roles', 'max_rows', 'origins')",
+		`anon_role|"guest"`, `jwt_roles|["member", "anon", "authenticated", "service_role"]`, "max_rows|5")
+}
+
+func TestWebhook(t *testing.T) {
+	bodies := make(chan string, 1)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		bodies <- string(body)
+	}))
+	defer receiver.Close()
+	n := nodetest.Start(t, "datapunk.outbound_allow="+receiver.Listener.Addr().String())
+	n.Run(`SELECT datapunk.prepare_app(); CREATE EXTENSION pg_net; CREATE TABLE t (n int);
+		CREATE TRIGGER hook AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION supabase_functions.http_request('` + receiver.URL + `', 'POST')`)
+	n.Run("SET ROLE authenticated; INSERT INTO t VALUES (1); RESET ROLE")
+	if got := <-bodies; got != `{"type": "INSERT", "table": "t", "record": {"n": 1}, "schema": "public", "old_record": null}` {
+		t.Error(got)
+	}
+	n.Want("SELECT has_function_privilege('authenticated', 'supabase_functions.http_request()', 'EXECUTE')", "f")
+}
