@@ -11,7 +11,7 @@ import (
 
 // ChangeReader reads the committed changes of a table in commit order (logical decoding).
 type ChangeReader struct {
-	// Table includes the partitions that it had at each change. 0 reads the inserts, updates and deletes of all tables.
+	// Table includes the partitions that it had at each change. 0 reads the inserts, updates and deletes of all tables, with whole deleted rows.
 	Table types.OID
 	// From is an LSN that a replication slot retains.
 	From uint64
@@ -25,7 +25,7 @@ type Change struct {
 	Op       byte           // 'I', 'U', 'D', 'T' for TRUNCATE, or 'G' for a gap in which the table was unlogged
 	Relation *desc.Relation // the table or partition as it was then
 	// Old and New have a vector of one value for each of its columns, or are nil. If the replica identity is the primary key, Old has that
-	// and nulls, and is nil for an update that keeps it. Otherwise Old is the whole row, if that was logged.
+	// and nulls, and is nil for an update that keeps it. Otherwise Old is the whole row, if that was logged; a large value that was not is nil.
 	Old, New []*vector.Vector
 	// LSN ascends with each change. End is that of its transaction, from where reading can resume.
 	LSN, End, XID uint64

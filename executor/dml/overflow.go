@@ -41,7 +41,8 @@ func (w *Writer) releaseValues(kept map[int16]table.Pointer) error {
 	}
 	t, txn := w.Table, w.env.Txn
 	decoded := w.streamed() && txn.Decoded()
-	wholeOldRow := w.former != nil && (t.Desc.Replica == 'f' || t.Desc.Replica == 'i' || t.Primary == nil || t.Primary.Later != nil)
+	wholeOldRow := w.former != nil && (t.Desc.Replica == 'f' || t.Desc.Replica == 'i' || t.Primary == nil || t.Primary.Later != nil ||
+		kept == nil && (t.Desc.Secured || t.Desc.Bound != nil)) // row policies, which may be the root's, decide who hears of a delete
 	for n, p := range t.Pointers(w.previous) {
 		_, keep := kept[n]
 		if decoded && (keep || wholeOldRow) {

@@ -21,7 +21,7 @@ func (b *Backend) ReadChanges(ctx context.Context, r ext.ChangeReader) (reached 
 	if err != nil {
 		return 0, err
 	}
-	d.WholeRows = true
+	d.WholeRows, d.WholeDeletes = true, r.Table == 0
 	d.Done = func(t *decode.Transaction) error {
 		if !r.Committed(uint64(t.End), t.Time) {
 			return errEnoughChanges

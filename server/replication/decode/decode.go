@@ -25,6 +25,8 @@ type Decoder struct {
 	From kv.Position
 	// WholeRows reports all that is logged of an old row, unless the replica identity is the primary key. It includes incremental views.
 	WholeRows bool
+	// WholeDeletes reports all that is logged of a deleted row, whatever the replica identity is. A large value that is not logged is nil.
+	WholeDeletes bool
 	// Pulse, if not nil, is called now and then, also while nothing is put out.
 	Pulse func() error
 	// Done, if not nil, is called after each transaction that the Output heard of. Its error ends Run.
@@ -188,7 +190,12 @@ func (d *Decoder) note(kind note.Kind, body []byte) error {
 		if t == nil {
 			return err
 		}
-		if err := t.change(&d.change, kind, body, d.written); err != nil {
+		if kind == note.Deleted && d.WholeDeletes && len(body) > 0 {
+			err = t.wholeDelete(&d.change, body)
+		} else {
+			err = t.change(&d.change, kind, body, d.written)
+		}
+		if err != nil {
 			return err
 		}
 		if err := d.begin(); err != nil {

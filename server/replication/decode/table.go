@@ -83,3 +83,23 @@ func (t *Table) change(c *Change, kind note.Kind, before, after []byte) (err err
 	}
 	return nil
 }
+
+// wholeDelete makes c of a deleted row's bytes, without the large values that the stream lacks.
+func (t *Table) wholeDelete(c *Change, before []byte) (err error) {
+	var missing []int16
+	for n, p := range t.opened.Pointers(before) {
+		if _, logged := t.values.stored[p.ID]; !logged {
+			missing = append(missing, n)
+		}
+	}
+	*c = Change{Kind: note.Deleted, Table: t}
+	if missing == nil {
+		c.Old, err = t.read(t.old, before, t.live)
+		return err
+	}
+	c.Old, err = t.read(slices.Clone(t.old), before, slices.DeleteFunc(slices.Clone(t.live), func(n int16) bool { return slices.Contains(missing, n) }))
+	for _, n := range missing {
+		c.Old[n-1] = nil
+	}
+	return err
+}
