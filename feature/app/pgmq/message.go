@@ -22,14 +22,19 @@ const (
 // oldestVisible returns a condition for the first visible messages that are not locked, and appends the time to the arguments.
 // A constant limit keeps one cached plan good, and the planner would not use clock_timestamp() within an index condition.
 func (c *call) oldestVisible(limit *vector.Vector, filter string) string {
-	now, count := vector.New(types.Timestamptz, 1), "ALL"
-	vector.Of[int64](now)[0], now.Const = c.s.Env().Clock.Now(), true
-	if c.args = append(c.args, now); !limit.Null(0) {
+	count := "ALL"
+	if c.args = append(c.args, c.now()); !limit.Null(0) {
 		count = fmt.Sprint(integer(limit))
 	}
 	// The index on vt would need a sort of all visible messages; coalesce hides it.
 	return fmt.Sprintf(" WHERE msg_id = ANY (ARRAY(SELECT msg_id FROM %%[1]s WHERE coalesce(vt <= $%d, false) %s ORDER BY msg_id LIMIT %s FOR UPDATE SKIP LOCKED))",
 		len(c.args), filter, count)
+}
+
+func (q queue) now() *vector.Vector {
+	now := vector.New(types.Timestamptz, 1)
+	vector.Of[int64](now)[0], now.Const = q.s.Env().Clock.Now(), true
+	return now
 }
 
 func pop(c call) (rows, error) {
@@ -97,31 +102,37 @@ func integer(v *vector.Vector) int64 {
 	return vector.Of[int64](v)[0]
 }
 
-// read returns nothing only if no message is visible, but dead letters may leave it with fewer than were asked for.
-func read(c call) (rows, error) {
-	for {
-		claimed, err := claim(c)
-		if err != nil || len(claimed) == 0 {
-			return nil, err
-		}
-		if live, err := c.divertDeadLetters(claimed); err != nil || len(live) > 0 {
-			return live, err
+// reading makes a read of a way to claim messages. It returns nothing only if no message is visible, but dead letters may leave it with
+// fewer than were asked for.
+func reading(claim func(call) (rows, error)) func(call) (rows, error) {
+	return func(c call) (rows, error) {
+		for {
+			claimed, err := claim(c)
+			if err != nil || len(claimed) == 0 {
+				return nil, err
+			}
+			if live, err := c.divertDeadLetters(claimed); err != nil || len(live) > 0 {
+				return live, err
+			}
 		}
 	}
 }
 
-func readWithPoll(c call) (rows, error) {
-	host, ctx := c.s.Host(), c.s.Context()
-	deadline, interval := host.Now().Add(time.Duration(integer(c.args[3]))*time.Second), time.Duration(max(integer(c.args[4]), 1))*time.Millisecond
-	c.args = append(c.args[:3], c.args[5])
-	for {
-		messages, err := read(c)
-		left := deadline.Sub(host.Now())
-		if err != nil || len(messages) > 0 || left <= 0 {
-			return messages, err
-		}
-		if !host.Sleep(ctx, min(interval, left)) {
-			return nil, context.Cause(ctx)
+// polling repeats a read until it has a message. The fourth and fifth arguments are for that, and the others are the read's.
+func polling(read func(call) (rows, error)) func(call) (rows, error) {
+	return func(c call) (rows, error) {
+		host, ctx := c.s.Host(), c.s.Context()
+		deadline, interval := host.Now().Add(time.Duration(integer(c.args[3]))*time.Second), time.Duration(max(integer(c.args[4]), 1))*time.Millisecond
+		c.args = append(c.args[:3], c.args[5:]...)
+		for {
+			messages, err := read(c)
+			left := deadline.Sub(host.Now())
+			if err != nil || len(messages) > 0 || left <= 0 {
+				return messages, err
+			}
+			if !host.Sleep(ctx, min(interval, left)) {
+				return nil, context.Cause(ctx)
+			}
 		}
 	}
 }

@@ -47,9 +47,11 @@ func (q queue) archive() string { return "pgmq." + ext.QuoteName("a_"+q.folded) 
 
 func (q queue) archiveIndex() string { return ext.QuoteName("archived_at_idx_" + q.folded) }
 
-func (q queue) exists(prefix string) (found bool) {
+func (q queue) exists(prefix string) bool { return q.hasRelation(prefix + q.folded) }
+
+func (q queue) hasRelation(name string) (found bool) {
 	if snapshot, schema := schemaOf(q.s); schema != nil {
-		found = snapshot.RelationNamed(schema.OID, prefix+q.folded) != nil
+		found = snapshot.RelationNamed(schema.OID, name) != nil
 	}
 	return found
 }

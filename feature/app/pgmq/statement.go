@@ -47,14 +47,22 @@ func constants(columns []*vector.Vector, i int) values {
 	return row
 }
 
+// returningRows sorts the rows by msg_id.
 func returningRows(fn func(call) (rows, error)) function.Impl {
+	return returningInOrder(func(c call) (rows, error) {
+		result, err := fn(c)
+		slices.SortFunc(result, func(a, b values) int { return cmp.Compare(integer(a[0]), integer(b[0])) })
+		return result, err
+	})
+}
+
+func returningInOrder(fn func(call) (rows, error)) function.Impl {
 	return function.Impl{CanRaise: true, Set: func(f *function.Call, args []*vector.Vector) (function.Rows, error) {
 		c, err := newCall(f, args, 0)
 		if err != nil {
 			return nil, err
 		}
 		result, err := fn(c)
-		slices.SortFunc(result, func(a, b values) int { return cmp.Compare(integer(a[0]), integer(b[0])) }) // by msg_id
 		return &result, err
 	}}
 }
