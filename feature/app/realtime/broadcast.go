@@ -10,20 +10,26 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// serveBroadcast sends the messages of an HTTP request. path is empty for a list, or /TOPIC/events/EVENT for one.
+// addressed is a message with the kind of its topic.
+type addressed struct {
+	*message
+	private bool
+}
+
+// serveBroadcast sends all messages of an HTTP request, or none. path is empty for a list, or /TOPIC/events/EVENT for one.
 func (h *hub) serveBroadcast(w http.ResponseWriter, r *api.Request, path string) error {
 	body, err := r.Memory.ReadAll(http.MaxBytesReader(w, r.HTTP.Body, maxMessage))
 	if err != nil {
 		return err
 	}
-	messages := make([]*message, 1)
+	var messages []addressed
+	private := r.HTTP.URL.Query().Get("private") == "true"
 	switch topic, event, single := strings.Cut(path, "/events/"); {
-	case r.HTTP.URL.Query().Get("private") == "true":
-		err = errPrivate()
 	case single && strings.HasPrefix(topic, "/"):
-		messages[0], err = newBroadcast(topicPrefix+topic[1:], event, body, r.HTTP.Header.Get("Content-Type") != "application/octet-stream")
+		messages = []addressed{{private: private}}
+		messages[0].message, err = newBroadcast(topicPrefix+topic[1:], event, body, r.HTTP.Header.Get("Content-Type") != "application/octet-stream")
 	case path == "":
-		messages, err = decodeBroadcasts(body)
+		messages, err = decodeBroadcasts(body, private)
 	default:
 		err = errMalformed
 	}
@@ -32,14 +38,17 @@ func (h *hub) serveBroadcast(w http.ResponseWriter, r *api.Request, path string)
 	} else if err != nil {
 		return err
 	}
+	if err := h.authorizeSender(r, messages); err != nil {
+		return err
+	}
 	for _, m := range messages {
-		h.broadcast(r.Catalog.Database(), m, nil)
+		h.broadcast(topicKey{r.Catalog.Database(), m.Topic, m.private}, m.message, nil)
 	}
 	w.WriteHeader(http.StatusAccepted)
 	return nil
 }
 
-func decodeBroadcasts(body []byte) (messages []*message, err error) {
+func decodeBroadcasts(body []byte, private bool) (messages []addressed, err error) {
 	var list struct {
 		Messages []struct {
 			Topic, Event string
@@ -51,14 +60,11 @@ func decodeBroadcasts(body []byte) (messages []*message, err error) {
 		return nil, errMalformed
 	}
 	for _, entry := range list.Messages {
-		if entry.Private {
-			return nil, errPrivate()
-		}
 		m, err := newBroadcast(topicPrefix+entry.Topic, entry.Event, entry.Payload, true)
 		if err != nil {
 			return nil, err
 		}
-		messages = append(messages, m)
+		messages = append(messages, addressed{m, private || entry.Private})
 	}
 	return messages, nil
 }

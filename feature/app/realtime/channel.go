@@ -8,28 +8,34 @@ import (
 	"strings"
 
 	"datapunk/feature/app/api"
-	"datapunk/internal/pgerr"
 )
 
 const topicPrefix = "realtime:"
 
-// channel is a socket's membership of a topic. Other goroutines read only topic and config, which do not change after the join.
+// channel is a socket's membership of a topic. Other goroutines read topic and config, which do not change after the join, and the
+// fields that are under hub.mu.
 type channel struct {
-	socket  *socket
-	topic   string
-	config  config
-	joinRef json.RawMessage
-	token   string
-	bytes   int    // charged for its configuration and presence
-	feed    *feed  // nil without bindings
-	from    uint64 // the LSN at the join
+	socket   *socket
+	topic    string
+	config   config
+	joinRef  json.RawMessage
+	token    string
+	bytes    int             // charged for its configuration and presence
+	feed     *feed           // nil without bindings and realtime.messages
+	from     uint64          // the LSN at the join
+	replayed map[string]bool // the IDs of messages
+
+	// These are under hub.mu.
+	may    access // changed only by the socket's goroutine
+	reader *reader
+	posted uint64 // the LSN of the last change in its batches
 }
 
 type config struct {
 	Private   bool
 	Broadcast struct {
 		Self, Ack        bool
-		Replay           any
+		Replay           *replay
 		ReplicationReady bool `json:"replication_ready"`
 	}
 	Presence struct {
@@ -42,8 +48,6 @@ type config struct {
 type credentials struct {
 	Token string `json:"access_token"`
 }
-
-func errPrivate() error { return pgerr.Unsupported("a private channel") }
 
 func (s *socket) newChannel(m *message) (*channel, error) {
 	var p struct {
@@ -60,10 +64,8 @@ func (s *socket) newChannel(m *message) (*channel, error) {
 		return nil, fmt.Errorf("a join can have at most %d bytes", maxJoin)
 	case json.Unmarshal(m.Payload, &p) != nil, len(p.Config.Presence.Key) > maxName:
 		return nil, errMalformed
-	case p.Config.Private:
-		return nil, errPrivate()
-	case p.Config.Broadcast.Replay != nil, p.Config.Broadcast.ReplicationReady:
-		return nil, pgerr.Unsupported("broadcast from the database (replay, replication_ready)")
+	case p.Config.Broadcast.Replay != nil && !p.Config.Private:
+		return nil, errors.New("replay needs a private channel")
 	case len(p.Config.Bindings) > maxBindings:
 		return nil, fmt.Errorf("a channel can have at most %d postgres_changes", maxBindings)
 	}
@@ -83,10 +85,7 @@ func (s *socket) join(m *message) error {
 	if err := s.request.Memory.Charge(c.bytes); err != nil {
 		return err
 	}
-	r, err := s.authenticate(c.token)
-	if err == nil && len(c.config.Bindings) > 0 {
-		err = c.subscribe(r)
-	}
+	history, err := c.open()
 	if err != nil {
 		s.request.Memory.Release(int64(c.bytes))
 		return err
@@ -94,10 +93,51 @@ func (s *socket) join(m *message) error {
 	s.channels[c.topic] = c
 	s.hub.enter(c)
 	s.reply(m, "ok", object{"postgres_changes": append([]binding{}, c.config.Bindings...)})
-	if c.feed != nil {
+	if len(c.config.Bindings) > 0 {
 		c.notify("postgres_changes", "ok", "Subscribed to PostgreSQL")
 	}
+	if c.config.Broadcast.ReplicationReady {
+		c.notify("system", "ok", "Replication connection established")
+	}
+	for _, old := range history {
+		s.write(old)
+	}
 	return nil
+}
+
+// open authorizes a new channel, subscribes it to the database, and returns the messages to replay.
+func (c *channel) open() (history []*message, err error) {
+	r, err := c.socket.authenticate(c.token)
+	if err != nil {
+		return nil, err
+	}
+	if c.may, err = c.authorize(r); err != nil {
+		return nil, err
+	}
+	if err = c.subscribe(r); err == nil && c.config.Broadcast.Replay != nil {
+		history, err = c.replay(r)
+	}
+	if err != nil && c.feed != nil {
+		c.feed.remove(c)
+	}
+	return history, err
+}
+
+// changeToken ends the channel and reports false if the token does not admit to it.
+func (c *channel) changeToken(token string) bool {
+	c.token = cmp.Or(token, c.socket.request.Bearer)
+	r := c.authenticate()
+	if r == nil {
+		return false
+	}
+	may, err := c.authorize(r)
+	if err != nil {
+		c.notify("system", "error", messageOf(err))
+		c.end("phx_close")
+		return false
+	}
+	c.socket.hub.setAccess(c, may)
+	return true
 }
 
 func (c *channel) handle(m *message) (err error) {
@@ -109,14 +149,17 @@ func (c *channel) handle(m *message) (err error) {
 		if len(m.Payload) > maxJoin || json.Unmarshal(m.Payload, &p) != nil {
 			return errMalformed
 		}
-		if c.token = cmp.Or(p.Token, c.socket.request.Bearer); c.authenticate() == nil {
+		if !c.changeToken(p.Token) {
 			return nil
 		}
 	case "broadcast":
 		if m.binary == nil && !isObject(m.Payload) {
 			return errMalformed
 		}
-		if c.socket.hub.broadcast(c.socket.database, m, c); !c.config.Broadcast.Ack {
+		if !c.may.broadcast.write {
+			return errDenied("broadcast to", c.topic)
+		}
+		if c.socket.hub.broadcast(c.key(), m, c); !c.config.Broadcast.Ack {
 			return nil
 		}
 	case "presence":

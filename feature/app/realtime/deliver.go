@@ -29,15 +29,23 @@ func operationOf(c *ext.Change) (string, desc.Privilege) {
 	return "DELETE", desc.Delete
 }
 
-// deliver sends the changes that the client may see. It holds no session while it writes.
-func (c *channel) deliver(b *batch) {
+// deliver sends what the client may see of a batch beyond an LSN. It holds no session while it writes.
+func (c *channel) deliver(b *batch, after uint64) {
 	r := c.authenticate()
 	if r == nil {
 		return
 	}
+	for _, m := range b.broadcasts {
+		if m.Topic == c.topic && m.private == c.config.Private && c.may.broadcast.read && m.lsn > after && m.end > c.from && !c.replayed[m.id] {
+			c.socket.write(m.message)
+		}
+	}
+	if len(b.changes) == 0 || len(c.config.Bindings) == 0 {
+		return
+	}
 	var events []event
-	err := c.socket.query(r, func(s ext.Session, snapshot catalog.Snapshot) (err error) {
-		events, err = c.events(s, snapshot, r.Config.Schemas, b)
+	err := c.socket.query(r, readOnly, func(s ext.Session, snapshot catalog.Snapshot) (err error) {
+		events, err = c.events(s, snapshot, r.Config.Schemas, b, after)
 		return err
 	})
 	if err != nil {
@@ -59,7 +67,7 @@ func (c *channel) deliver(b *batch) {
 }
 
 // events runs one query for each table or partition of a batch.
-func (c *channel) events(s ext.Session, snapshot catalog.Snapshot, exposed []string, b *batch) (events []event, err error) {
+func (c *channel) events(s ext.Session, snapshot catalog.Snapshot, exposed []string, b *batch, after uint64) (events []event, err error) {
 	views := map[types.OID]*view{}
 	for i := range b.changes {
 		change := &b.changes[i]
@@ -72,25 +80,26 @@ func (c *channel) events(s ext.Session, snapshot catalog.Snapshot, exposed []str
 			}
 			views[change.Relation.OID] = v
 		}
-		if _, operation := operationOf(change); v == nil || change.End <= c.from || v.without&operation != 0 {
+		if _, operation := operationOf(change); v == nil || change.End <= c.from || change.LSN <= after || v.without&operation != 0 {
 			continue
 		}
 		e := event{change, v, v.addVersion(change, true), v.addVersion(change, false)}
-		if e.after == nil && e.New != nil || e.before == nil && e.Old != nil && loggedColumns(change.Relation) == nil {
+		if e.after == nil && e.New != nil || e.before == nil && e.Old != nil && (e.Op == 'D' || keyIdentity(change.Relation) == nil) {
 			return nil, pgerr.Newf(pgerr.TRSerializationFailure, "the columns of table %q have changed since the commit", v.table.Name)
 		}
 		events = append(events, e)
 	}
 	for _, v := range views {
 		if v != nil && err == nil {
-			err = v.evaluate(s)
+			err = v.evaluate(s, b.catalog)
 		}
 	}
 	return events, err
 }
 
-// loggedColumns returns the columns that ext.Change.Old has, or nil for all.
-func loggedColumns(table *desc.Relation) []int16 {
+// keyIdentity returns the columns of a table's replica identity if that is its primary key. Clients then get no other old values, and an
+// update has no others.
+func keyIdentity(table *desc.Relation) []int16 {
 	for _, u := range table.Uniques {
 		if u.Primary && table.Replica != 'f' && table.Replica != 'i' {
 			return u.Columns
@@ -110,14 +119,17 @@ func (e event) data(index int) object {
 		return nil
 	}
 	columns, record, old := []object{}, object{}, object{}
+	wholeOld := keyIdentity(e.Relation) == nil
 	for _, i := range e.view.readable {
 		c := e.view.columns[i]
-		if len(b.Select) > 0 && !slices.Contains(b.Select, c.Name) {
+		if len(b.Select) > 0 && !slices.Contains(b.Select, c.Name) && !slices.Contains(e.view.primary, c.Name) {
 			continue
 		}
 		columns = append(columns, object{"name": c.Name, "type": c.Type.Name})
 		e.after.copyTo(record, c.Name)
-		e.before.copyTo(old, c.Name)
+		if wholeOld || slices.Contains(e.view.primary, c.Name) {
+			e.before.copyTo(old, c.Name)
+		}
 		if e.Old == nil && slices.Contains(e.view.key, c.Name) { // the update kept the key
 			e.after.copyTo(old, c.Name)
 		}

@@ -3,55 +3,37 @@ package realtime
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
+	"math"
 	"time"
 
-	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/types"
-	"datapunk/types/vector"
 )
 
 const (
 	pollInterval    = 50 * time.Millisecond
 	advanceInterval = time.Second
-	batchBytes      = 1 << 20
+	// maxDelay is how long a batch may stay in a mailbox, where it keeps the slot and old row versions.
+	maxDelay = 5 * time.Minute
 )
 
-// batch is a sequence of changes. It is immutable once posted.
-type batch struct {
-	changes []ext.Change
-	bytes   int
-}
-
-func (b *batch) add(c ext.Change) {
-	c.Old, c.New = b.keep(c.Old), b.keep(c.New)
-	b.changes, b.bytes = append(b.changes, c), b.bytes+valueOverhead
-}
-
-// valueOverhead estimates the memory of a vector or an ext.Change.
-const valueOverhead = 200
-
-func (b *batch) keep(row []*vector.Vector) []*vector.Vector {
-	row = slices.Clone(row)
-	for i, v := range row {
-		row[i] = vector.NewConst(v, 0)
-		b.bytes += valueOverhead + row[i].HeapBytes()
-	}
-	return row
-}
-
-// feed reads the commits of a database.
+// feed has the subscribers of a database, and keeps the commits and snapshots that they still need.
 type feed struct {
-	hub         *hub
-	database    types.OID
-	name        string
-	subscribers map[*channel]bool // under hub.mu
-	ready       chan struct{}     // closed when the slot exists
-	cancel      context.CancelFunc
+	hub      *hub
+	database types.OID
+	name     string
+	ready    chan struct{} // closed when the slot exists
+	db       kv.DB         // set by then
+	ctx      context.Context
+	cancel   context.CancelFunc
+
+	// These are under hub.mu.
+	subscribers map[*channel]bool
+	byTopic     map[topicKey]map[*channel]bool
+	readers     [readerCount]*reader // nil while not needed, except the first
 }
 
 // follow adds a subscriber to its database's feed, which it starts if necessary.
@@ -60,33 +42,60 @@ func (h *hub) follow(c *channel) *feed {
 	defer h.mu.Unlock()
 	f := h.feeds[c.socket.database]
 	if f == nil {
-		ctx, cancel := context.WithCancel(context.WithoutCancel(c.socket.ctx))
-		f = &feed{h, c.socket.database, c.socket.request.Database, map[*channel]bool{}, make(chan struct{}), cancel}
-		h.feeds[f.database] = f
+		f = &feed{hub: h, database: c.socket.database, name: c.socket.request.Database, ready: make(chan struct{}),
+			subscribers: map[*channel]bool{}, byTopic: map[topicKey]map[*channel]bool{}}
+		f.ctx, f.cancel = context.WithCancel(context.WithoutCancel(c.socket.ctx))
+		h.feeds[f.database], f.readers[0] = f, &reader{feed: f}
 		if h.closed {
 			c.socket.stop(nil)
 		} else {
-			h.running.Go(func() { f.fail(pgerr.Guard(func() error { return f.run(ctx) })) })
+			f.start(f.run)
 		}
 	}
-	f.subscribers[c] = true
+	if f.byTopic[c.key()] == nil {
+		f.byTopic[c.key()] = map[*channel]bool{}
+	}
+	f.subscribers[c], f.byTopic[c.key()][c] = true, true
+	c.moveTo(f.readers[0])
 	return f
 }
 
 func (f *feed) remove(c *channel) {
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
+	c.moveTo(nil)
+	if delete(f.byTopic[c.key()], c); len(f.byTopic[c.key()]) == 0 {
+		delete(f.byTopic, c.key())
+	}
 	if delete(f.subscribers, c); len(f.subscribers) == 0 {
 		f.retire()
 	}
 }
 
+// start calls run with a session of its own. An error ends the feed.
+func (f *feed) start(run func(ext.Conn) error) {
+	f.hub.running.Go(func() {
+		err := pgerr.Guard(func() error {
+			conn, err := ext.ConnectWorker(f.ctx, f.hub.host, ext.Login{Database: f.name, Application: extension})
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			return run(conn)
+		})
+		if err != nil {
+			f.fail(err)
+		}
+	})
+}
+
 func (f *feed) fail(err error) {
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
-	if f.retire(); len(f.subscribers) > 0 {
+	if f.ctx.Err() == nil {
 		f.hub.host.Logf("realtime: stopped reading the changes of database %q: %v", f.name, err)
 	}
+	f.retire()
 	for c := range f.subscribers {
 		c.socket.stop(err)
 	}
@@ -98,80 +107,69 @@ func (f *feed) retire() {
 	}
 }
 
-func (f *feed) run(ctx context.Context) error {
-	host := f.hub.host
-	conn, err := ext.ConnectWorker(ctx, host, ext.Login{Database: f.name, Application: extension})
+// run owns the slot and the snapshots, and drives the first reader.
+func (f *feed) run(conn ext.Conn) error {
+	host, first, slot := f.hub.host, f.readers[0], fmt.Sprint("datapunk_realtime_", conn.PID())
+	var retained uint64
+	err := conn.Query(f.ctx, "SELECT (lsn - '0/0')::bigint FROM pg_create_logical_replication_slot($1::name, 'pgoutput', true)",
+		func(row ext.Row) error { retained = uint64(row.Int(0)); return nil }, slot)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	var position uint64
-	slot := fmt.Sprint("datapunk_realtime_", conn.PID())
-	err = conn.Query(ctx, "SELECT (lsn - '0/0')::bigint FROM pg_create_logical_replication_slot($1::name, 'pgoutput', true)",
-		func(row ext.Row) error { position = uint64(row.Int(0)); return nil }, slot)
-	if err != nil {
+	var held heldSnapshots
+	defer held.close()
+	if err := conn.Do(f.ctx, func(s ext.Session) error { return f.begin(s, retained, &held) }); err != nil {
 		return err
 	}
 	close(f.ready)
-	for retained, advanced := position, host.Now(); err == nil && host.Sleep(ctx, pollInterval); {
-		err = conn.Do(ctx, func(s ext.Session) (err error) {
-			position, err = f.read(s, position)
-			return err
-		})
-		if err == nil && position != retained && host.Now().Sub(advanced) > advanceInterval {
-			retained, advanced = position, host.Now()
-			_, err = conn.Exec(ctx, "SELECT pg_replication_slot_advance($1::name, pg_lsn($2::numeric))", slot, position)
+	for advanced := host.Now(); err == nil && host.Sleep(f.ctx, pollInterval); {
+		if err = first.readAll(conn); err != nil || host.Now().Sub(advanced) < advanceInterval {
+			continue
+		}
+		needed := f.oldestNeeded()
+		if advanced, err = host.Now(), held.advance(f.ctx, f.db, needed); err == nil && needed > retained {
+			retained = needed
+			_, err = conn.Exec(f.ctx, "SELECT pg_replication_slot_advance($1::name, pg_lsn($2::numeric))", slot, needed)
 		}
 	}
 	return err
 }
 
-// read posts the changes since a position, and returns the next.
-func (f *feed) read(s ext.Session, from uint64) (uint64, error) {
-	pending, audiences := new(batch), map[types.OID][]*channel{}
-	flush := func() {
-		posted := map[*channel]bool{}
-		for _, c := range slices.Concat(slices.Collect(maps.Values(audiences))...) {
-			if !posted[c] {
-				posted[c] = true
-				c.socket.post(item{to: c, batch: pending})
-			}
-		}
-		pending = new(batch)
-		clear(audiences)
+// begin takes the first snapshot, and puts the first reader after the commits that are in it.
+func (f *feed) begin(s ext.Session, slotPosition uint64, held *heldSnapshots) error {
+	before, err := f.hub.host.Catalog(f.name)
+	if err != nil {
+		return err
 	}
-	defer flush()
-	return s.ReadChanges(ext.ChangeReader{From: from, Committed: func(uint64, time.Time) bool { return true },
-		Each: func(c *ext.Change) error {
-			if _, known := audiences[c.Relation.OID]; !known {
-				snapshot, err := f.hub.host.Catalog(f.name)
-				if err != nil {
-					return err
-				}
-				audiences[c.Relation.OID] = f.audience(snapshot, publishedAs(snapshot, c.Relation.OID))
-			}
-			if audiences[c.Relation.OID] != nil {
-				pending.add(*c)
-			}
-			if pending.bytes > batchBytes {
-				flush()
-			}
-			return nil
-		}})
+	f.db, _ = engine.SessionOf(s).Node()
+	if err := held.advance(f.ctx, f.db, slotPosition); err != nil {
+		return err
+	}
+	f.readers[0].reach(mark{max(slotPosition, held.newer.position), before})
+	return nil
 }
 
-// audience returns the subscribers that have asked for a table, which may be nil.
-func (f *feed) audience(snapshot catalog.Snapshot, table *desc.Relation) (list []*channel) {
-	if table == nil {
-		return nil
-	}
-	schema := snapshot.Schema(table.Schema).Name
+// oldestNeeded returns the position before which all subscribers have judged the commits. It closes the sockets that exceed maxDelay.
+func (f *feed) oldestNeeded() uint64 {
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
-	for c := range f.subscribers {
-		if slices.ContainsFunc(c.config.Bindings, func(b binding) bool { return b.covers(schema, table.Name) }) {
-			list = append(list, c)
+	needed, now := uint64(math.MaxUint64), f.hub.host.Now()
+	for _, r := range f.readers {
+		if r != nil {
+			needed = min(needed, r.position)
 		}
 	}
-	return list
+	for c := range f.subscribers {
+		needed = min(needed, c.socket.checkDelay(now))
+	}
+	return needed
+}
+
+// checkDelay closes a socket that exceeds maxDelay, and returns the least position of its batches.
+func (s *socket) checkDelay(now time.Time) uint64 {
+	position, posted := s.mailbox.oldest(math.MaxUint64, now)
+	if now.Sub(posted) > maxDelay {
+		s.stop(errSlow)
+	}
+	return position
 }

@@ -2,35 +2,34 @@ package realtime
 
 import (
 	"sync"
+	"time"
 
 	"datapunk/feature/app/api"
 )
 
-// A socket may fall behind by maxBacklog bytes of changes, which all subscribers share, or by a sixteenth of that in messages.
-const (
-	maxBacklog    = 64 << 20
-	messageWeight = 16
-)
+// A mailbox holds about this many bytes of messages, and as many of batches.
+const maxBacklog = 4 << 20
 
-// item is a message or a batch for a channel.
-type item struct {
-	to      *channel
+// content is a message or a batch, which many mailboxes may share.
+type content struct {
 	message *message
 	batch   *batch
 }
 
-func (i item) size() int {
-	if i.batch != nil {
-		return i.batch.bytes
+func (c content) size() int {
+	if c.batch != nil {
+		return c.batch.bytes
 	}
-	return i.message.size()
+	return c.message.size()
 }
 
-func (i item) weight() int {
-	if i.batch != nil {
-		return i.size()
-	}
-	return messageWeight * i.size()
+// item is an entry of a mailbox.
+type item struct {
+	content
+	to *channel
+	// These are for a batch. The channel has had its changes up to the LSN after.
+	after  uint64
+	posted time.Time
 }
 
 // backlog charges the contents of all mailboxes to the memory budget. What several of them share counts once.
@@ -38,79 +37,117 @@ type backlog struct {
 	memory api.Memory
 
 	mu      sync.Mutex
-	holders map[item]int // by items without their channel
+	holders map[content]int
 }
 
-func (b *backlog) hold(i item) error {
+// hold reports with an error whether others hold memory, so that waiting may help.
+func (b *backlog) hold(c content) (shared bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if i.to = nil; b.holders[i] == 0 {
-		if err := b.memory.Charge(i.size()); err != nil {
-			return err
+	if b.holders[c] == 0 {
+		if err := b.memory.Charge(c.size()); err != nil {
+			return len(b.holders) > 0, err
 		}
 	}
-	b.holders[i]++
-	return nil
+	b.holders[c]++
+	return false, nil
 }
 
-func (b *backlog) release(i item) {
+func (b *backlog) release(c content) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	i.to = nil
-	if b.holders[i]--; b.holders[i] == 0 {
-		delete(b.holders, i)
-		b.memory.Release(int64(i.size()))
+	if b.holders[c]--; b.holders[c] == 0 {
+		delete(b.holders, c)
+		b.memory.Release(int64(c.size()))
 	}
 }
 
-// mailbox is a socket's queue.
+// mailbox is a socket's queue. An item stays in it until it has been delivered.
 type mailbox struct {
 	backlog *backlog
 	ready   chan struct{} // has a value if there may be items
 
-	mu     sync.Mutex
-	items  []item
-	bytes  int
-	closed bool
+	mu                       sync.Mutex
+	items                    []item
+	messageBytes, batchBytes int
+	closed                   bool
 }
 
-// put fails if the mailbox or the memory budget is full.
-func (m *mailbox) put(i item) error {
+func (m *mailbox) bytesOf(i item) *int {
+	if i.batch != nil {
+		return &m.batchBytes
+	}
+	return &m.messageBytes
+}
+
+// put fails if the mailbox or the memory budget is full. It then reports whether that may pass.
+func (m *mailbox) put(i item) (temporary bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.bytes > maxBacklog || m.closed {
-		return errSlow
+	if *m.bytesOf(i) > maxBacklog || m.closed {
+		return !m.closed, errSlow
 	}
-	if err := m.backlog.hold(i); err != nil {
-		return err
+	if temporary, err := m.backlog.hold(i.content); err != nil {
+		return temporary, err
 	}
-	m.items, m.bytes = append(m.items, i), m.bytes+i.weight()
+	m.items = append(m.items, i)
+	*m.bytesOf(i) += i.size()
 	m.signal()
-	return nil
+	return false, nil
 }
 
 func (m *mailbox) close() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, i := range m.items {
-		m.backlog.release(i)
+		m.backlog.release(i.content)
 	}
 	m.items, m.closed = nil, true
 }
 
-func (m *mailbox) take() (item, bool) {
+func (m *mailbox) first() (item, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.items) == 0 {
-		m.items = nil
 		return item{}, false
 	}
-	first := m.items[0]
+	return m.items[0], true
+}
+
+// pop removes the first item.
+func (m *mailbox) pop() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	*m.bytesOf(m.items[0]) -= m.items[0].size()
+	m.backlog.release(m.items[0].content)
 	m.items[0] = item{}
-	m.items, m.bytes = m.items[1:], m.bytes-first.weight()
-	m.backlog.release(first)
-	m.signal()
-	return first, true
+	if m.items = m.items[1:]; len(m.items) == 0 {
+		m.items = nil
+	} else {
+		m.signal()
+	}
+}
+
+// idle reports whether the socket has no batch to deliver.
+func (m *mailbox) idle() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.batchBytes == 0
+}
+
+// oldest returns the least of position and those of the batches, and the earliest of now and the times at which they were posted.
+func (m *mailbox) oldest(position uint64, now time.Time) (uint64, time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, i := range m.items {
+		if i.batch == nil {
+			continue
+		}
+		if position = min(position, i.batch.position); i.posted.Before(now) {
+			now = i.posted
+		}
+	}
+	return position, now
 }
 
 func (m *mailbox) signal() {

@@ -21,6 +21,7 @@ type message struct {
 type binaryBroadcast struct {
 	event string
 	data  []byte
+	meta  json.RawMessage
 }
 
 type object = map[string]any
@@ -103,15 +104,15 @@ func newBroadcast(topic, event string, payload []byte, isJSON bool) (*message, e
 	case isJSON:
 		m.Payload = toJSON(object{"type": "broadcast", "event": event, "payload": json.RawMessage(payload)})
 	default:
-		m.binary = &binaryBroadcast{event, payload}
+		m.binary = &binaryBroadcast{event: event, data: payload}
 	}
 	return m, nil
 }
 
 func (m *message) encode(arrays bool) []byte {
 	if b := m.binary; b != nil {
-		frame := []byte{broadcastKind, byte(len(m.Topic)), byte(len(b.event)), 0, rawEncoding}
-		return append(append(frame, m.Topic+b.event...), b.data...)
+		frame := []byte{broadcastKind, byte(len(m.Topic)), byte(len(b.event)), byte(len(b.meta)), rawEncoding}
+		return append(append(frame, m.Topic+b.event+string(b.meta)...), b.data...)
 	}
 	if arrays {
 		return toJSON(m.array())

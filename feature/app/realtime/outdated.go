@@ -6,30 +6,106 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 )
 
-// restrictOutdated handles versions that the policies have passed on the strength of tables which changed later, at the timestamp read.
-// Such a version may have been hidden for as long as it existed. An old one is reduced to its primary key, and a new one is replaced by the
-// row that the subscriber can read now.
-func (v *view) restrictOutdated(s ext.Session, read kv.Timestamp) error {
-	key := v.readableKey()
-	var reread []*version
-	for _, x := range v.versions {
-		switch {
-		case x.record == nil:
-		case x.old && read >= x.commit:
-			v.reduce(x, key)
-		case !x.old && read > x.commit:
-			x.record, x.matches, reread = nil, nil, append(reread, x)
-		}
-	}
-	if v.versions = reread; reread == nil {
+// elsewhere is the result of ReadVersion after a read of a foreign or distributed table, whose past is out of reach.
+const elsewhere = ^kv.Timestamp(0)
+
+// judgeOutdated decides again on the versions whose commits are not later than read, when the tables that the policies use last changed.
+// Each is replaced by its row as the subscriber could read it at the time: just before the commit if it is old, and else just after it.
+func (v *view) judgeOutdated(s ext.Session, read kv.Timestamp, before catalog.Snapshot) error {
+	outdated := slices.DeleteFunc(v.versions, func(x *version) bool { return x.commit > read })
+	if len(outdated) == 0 {
 		return nil
 	}
+	if read == elsewhere {
+		return v.restrict(s, outdated)
+	}
+	bySnapshot := map[kv.Timestamp][]*version{}
+	for _, x := range outdated {
+		at := x.commit
+		if x.old {
+			at--
+		}
+		bySnapshot[at] = append(bySnapshot[at], x)
+	}
+	for at, versions := range bySnapshot {
+		if err := evaluateAt(s, at, func() error { return v.reread(s, versions) }); err != nil {
+			return err
+		}
+	}
+	if replaced, err := usesReplacedStorage(s, before, v.snapshot); err != nil || !replaced {
+		return err
+	}
+	if slices.ContainsFunc(outdated, func(x *version) bool { return x.deleted }) {
+		return pgerr.Newf(pgerr.TRSerializationFailure, "a table that the policies of %q use was truncated, rewritten or indexed since the commit", v.table.Name)
+	}
+	return v.restrict(s, outdated)
+}
+
+// evaluateAt makes the statements of fn read a snapshot that the feed keeps (R4).
+func evaluateAt(s ext.Session, at kv.Timestamp, fn func() error) error {
+	txn := s.Store()
+	present, past := txn.Options(), txn.Options()
+	past.Snapshot = at
+	txn.SetOptions(past)
+	defer txn.SetOptions(present)
+	return fn()
+}
+
+// usesReplacedStorage reports whether the transaction has read a table whose storage, or that of an index, is not the same in both
+// catalogs. An older snapshot finds nothing in a new storage.
+func usesReplacedStorage(s ext.Session, before, now catalog.Snapshot) (bool, error) {
+	if before.Version() == now.Version() {
+		return false, nil
+	}
+	locked, err := s.System("SELECT relation FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'relation'")
+	for o := range now.All(desc.ClassRelation) {
+		r := o.(*desc.Relation)
+		if old := before.Relation(r.OID); r.Storage == 0 || old != nil && old.Storage == r.Storage {
+			continue
+		}
+		table := r.OID
+		if r.Index != nil {
+			table = r.Index.Table
+		}
+		if slices.ContainsFunc(locked, func(row ext.Row) bool { return row.Int(0) == int64(table) }) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+// restrict is for versions that can be judged only by the present. A deleted one is reduced to its primary key, the old one of an update
+// is withheld, and a new one is replaced by the row that the subscriber can read now.
+func (v *view) restrict(s ext.Session, versions []*version) error {
+	var current []*version
+	for _, x := range versions {
+		switch {
+		case !x.old:
+			current = append(current, x)
+		case x.deleted && x.record != nil && v.primary != nil:
+			v.reduce(x)
+		default:
+			x.record = nil
+		}
+	}
+	return v.reread(s, current)
+}
+
+// reread replaces versions by the rows of the table that have their keys.
+func (v *view) reread(s ext.Session, versions []*version) error {
+	for _, x := range versions {
+		x.record, x.matches = nil, nil
+	}
+	v.versions = versions
 	table := ext.QualifiedName(v.snapshot, v.table) + " present"
-	if list := quoteNames(key); key != nil {
+	if list := quoteNames(v.primary); v.primary != nil {
 		return v.query(s, "(SELECT "+ordinal+", "+list+" FROM versions) versions JOIN "+table+" USING ("+list+")")
 	}
 	var all []string
@@ -41,13 +117,10 @@ func (v *view) restrictOutdated(s ext.Session, read kv.Timestamp) error {
 }
 
 // reduce leaves a version only its key. Filters on other columns match, since their outcome would reveal values.
-func (v *view) reduce(x *version, key []string) {
-	if key == nil {
-		x.record = nil
-	}
-	maps.DeleteFunc(x.record, func(name string, _ json.RawMessage) bool { return !slices.Contains(key, name) })
+func (v *view) reduce(x *version) {
+	maps.DeleteFunc(x.record, func(name string, _ json.RawMessage) bool { return !slices.Contains(v.primary, name) })
 	for i, b := range v.bindings {
-		x.matches[i] = x.matches[i] || slices.ContainsFunc(b.conditions, func(c condition) bool { return !slices.Contains(key, c.column) })
+		x.matches[i] = x.matches[i] || slices.ContainsFunc(b.conditions, func(c condition) bool { return !slices.Contains(v.primary, c.column) })
 	}
 }
 

@@ -11,4 +11,10 @@ import (
 var schema string
 
 // Prepare creates the publication and what is missing of the schema realtime.
-func Prepare(s ext.Session) error { return api.RunScript(s, schema) }
+func Prepare(s ext.Session) error {
+	if err := api.RunScript(s, schema); err != nil {
+		return err
+	}
+	s.OnCommit(s.Host().Jobs().Reload)
+	return s.Install(historyExtension)
+}

@@ -1,13 +1,14 @@
 // Package realtime serves Supabase Realtime's protocol at /realtime/v1: table changes, broadcast and presence.
 //
-// A database with subscribers has one feed, which reads commits and posts them to the sockets' mailboxes. Each socket's goroutine
+// A database with subscribers has one feed, whose readers post its commits to the sockets' mailboxes. Each socket's goroutine
 // filters them in a session of its own role, and writes to its client.
 //
 // Invariants:
 //
 //	R1  A row version reaches a client only as the result of a query of that client's role (ext.Input.Table).
-//	R2  Posting never waits. A socket whose mailbox is full is closed.
+//	R2  Posting a message never waits: a socket whose mailbox is full is closed. Changes stay in the slot until there is room.
 //	R3  A feed, with its temporary slot, ends with its last subscriber. If it fails, it closes their sockets.
+//	R4  The store keeps the snapshot before each change until all subscribers have judged it.
 package realtime
 
 import (
@@ -60,7 +61,7 @@ type hub struct {
 	serial  atomic.Int64   // for the IDs of bindings and presences
 	running sync.WaitGroup // the feeds
 
-	sockets, channels, sent, slow atomic.Int64
+	sockets, channels, sent, slow, lagging atomic.Int64
 
 	mu     sync.Mutex
 	closed bool
@@ -70,7 +71,7 @@ type hub struct {
 
 func start(host ext.Host) (any, error) {
 	h := &hub{host: host, topics: map[topicKey]members{}, feeds: map[types.OID]*feed{}}
-	h.backlog.memory, h.backlog.holders = api.Buffers(host), map[item]int{}
+	h.backlog.memory, h.backlog.holders = api.Buffers(host), map[content]int{}
 	h.queries = newLanes(max(1, h.setting("datapunk.api_pool_size")/4))
 	return h, nil
 }
@@ -114,9 +115,10 @@ var metrics = []ext.MetricSet{{Name: "datapunk_realtime",
 	Metrics: []ext.Metric{
 		ext.Gauge.Named("sockets", "Open WebSockets."),
 		ext.Gauge.Named("channels", "Channels that they have joined."),
+		ext.Gauge.Named("lagging_channels", "Channels that have fallen behind the others, and are catching up."),
 		ext.Counter.Named("messages_total", "Messages sent to clients."),
 		ext.Counter.Named("slow_consumers_total", "Clients disconnected because they fell behind.")},
 	Rows: func(s ext.Session) ([]ext.Row, error) {
 		h := hubOf(s.Host())
-		return []ext.Row{{h.sockets.Load(), h.channels.Load(), h.sent.Load(), h.slow.Load()}}, nil
+		return []ext.Row{{h.sockets.Load(), h.channels.Load(), h.lagging.Load(), h.sent.Load(), h.slow.Load()}}, nil
 	}}}

@@ -124,9 +124,9 @@ func TestPolicies(t *testing.T) {
 	a.got(">{body:x,id:1}", "{body:x,id:1}>{body:y,id:1}")
 	b.got("{}>{body:z,id:1}", "{body:z,id:1}>")
 
-	// An old row that has only its key would pass "owner IS NULL".
+	// An old row that had only its key would pass "owner IS NULL".
 	s.Run("ALTER TABLE notes REPLICA IDENTITY DEFAULT; INSERT INTO notes VALUES (2, 'a', 'x'); UPDATE notes SET body = 'y'; DELETE FROM notes")
-	a.got(">{body:x,id:2}", "{id:2}>{body:y,id:2}")
+	a.got(">{body:x,id:2}", "{id:2}>{body:y,id:2}", "{id:2}>")
 	b.got()
 
 	s.Run(`CREATE TABLE blocked AS SELECT 4 AS id; GRANT SELECT ON blocked TO member; CREATE FUNCTION id_of(notes) RETURNS int RETURN $1.id;
@@ -213,7 +213,7 @@ func TestBroadcastAndPresence(t *testing.T) {
 		t.Errorf("a third socket: %v", err)
 	}
 	a.send("phx_join", `{"config": {"private": true}}`)
-	a.await("private channel")
+	a.await("realtime.messages does not exist")
 	a.send("phx_join", `{"config": {"presence": {"key": "a"}}}`)
 	a.send("presence", `{"event": "track", "payload": {"at": 1}}`)
 	a.await("presence_diff")

@@ -33,18 +33,23 @@ func TestPolicyOnChangedTable(t *testing.T) {
 			c.got(">{body:x,id:4}", "{body:x,id:4}>")
 			guess.got()
 			s.Run("DELETE FROM notes WHERE id = 1")
-			c.got("{id:1}>")
-			guess.got("{id:1}>")
+			c.got()
+			guess.got()
 			s.Run("UPDATE notes SET body = 'x' WHERE id = 2; DELETE FROM hidden WHERE note = 2")
-			c.got("{id:2}>{body:x,id:2}")
+			c.got("{}>{body:x,id:2}")
 			s.Run("UPDATE notes SET body = 'x' WHERE id = 3; TRUNCATE hidden")
-			c.got("{id:3}>{body:x,id:3}")
+			c.got("{}>{body:x,id:3}")
 
 			// The subscriber judges the inserts only after the next commit.
 			s.Run("SELECT pg_advisory_lock(1); INSERT INTO notes SELECT generate_series(5, 6), 'a', 'private'; INSERT INTO hidden VALUES (5), (6)")
 			s.Run("DELETE FROM notes WHERE id = 5; UPDATE notes SET body = 'x' WHERE id = 6; DELETE FROM hidden")
 			s.Run("SELECT pg_advisory_unlock(1)")
-			c.got(">{body:x,id:6}", "{id:5}>", "{id:6}>{body:x,id:6}")
+			c.got("{}>{body:x,id:6}")
+
+			// A version that lasts only within a transaction.
+			s.Run("INSERT INTO notes VALUES (9, 'a', 'private'); INSERT INTO hidden VALUES (9)")
+			s.Run("UPDATE notes SET body = 'still private' WHERE id = 9; DELETE FROM notes WHERE id = 9")
+			c.got()
 
 			// The same without a readable key.
 			s.Run(`SELECT pg_advisory_lock(1); REVOKE SELECT (id) ON notes FROM member;

@@ -113,14 +113,21 @@ func (s *socket) run(inbound <-chan *message) {
 		case <-ticker.C:
 			s.checkCredentials()
 		case <-s.mailbox.ready:
-			switch i, found := s.mailbox.take(); {
-			case !found || s.channels[i.to.topic] != i.to:
-			case i.batch != nil:
-				i.to.deliver(i.batch)
-			default:
-				s.write(i.message)
+			if i, found := s.mailbox.first(); found {
+				s.deliver(i)
+				s.mailbox.pop()
 			}
 		}
+	}
+}
+
+func (s *socket) deliver(i item) {
+	switch {
+	case s.channels[i.to.topic] != i.to:
+	case i.batch != nil:
+		i.to.deliver(i.batch, i.after)
+	default:
+		s.write(i.message)
 	}
 }
 
@@ -149,7 +156,7 @@ func messageOf(err error) string {
 }
 
 func (s *socket) post(i item) {
-	if err := s.mailbox.put(i); err != nil {
+	if _, err := s.mailbox.put(i); err != nil {
 		s.stop(err)
 	}
 }

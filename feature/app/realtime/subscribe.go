@@ -12,8 +12,41 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// subscribe checks the channel's bindings. It gets all changes that commit after subscribe has returned.
+// publicJoinWait is how long a public channel without bindings waits for the slot. It can do its main work without one.
+const publicJoinWait = time.Second
+
+// subscribe makes the channel get the changes and broadcasts that commit after it has returned.
 func (c *channel) subscribe(r *api.Request) error {
+	switch {
+	case c.config.Broadcast.ReplicationReady && messagesTable(r.Catalog) == nil:
+		return errNoMessages
+	case len(c.config.Bindings) > 0:
+		if err := c.checkBindings(r); err != nil {
+			return err
+		}
+	case messagesTable(r.Catalog) == nil:
+		return nil
+	}
+	wait, needed := timeout, len(c.config.Bindings) > 0 || c.config.Private || c.config.Broadcast.ReplicationReady
+	if !needed {
+		wait = publicJoinWait
+	}
+	c.feed = c.socket.hub.follow(c)
+	select {
+	case <-c.feed.ready:
+		_, durable := c.feed.db.Stream().Ends()
+		c.from = uint64(durable)
+		return nil
+	case <-c.socket.ctx.Done():
+	case <-time.After(wait):
+	}
+	if needed {
+		return errors.New("the replication slot is waiting for older transactions")
+	}
+	return nil
+}
+
+func (c *channel) checkBindings(r *api.Request) error {
 	for i := range c.config.Bindings {
 		b := &c.config.Bindings[i]
 		if err := b.parse(); err != nil {
@@ -21,30 +54,14 @@ func (c *channel) subscribe(r *api.Request) error {
 		}
 		b.ID = c.socket.hub.serial.Add(1)
 	}
-	err := c.socket.query(r, func(s ext.Session, snapshot catalog.Snapshot) error {
+	return c.socket.query(r, readOnly, func(s ext.Session, snapshot catalog.Snapshot) error {
 		for _, b := range c.config.Bindings {
 			if err := b.check(s, snapshot, r.Config.Schemas); err != nil {
 				return err
 			}
 		}
-		rows, err := s.System("SELECT (pg_current_wal_lsn() - '0/0')::bigint")
-		if err == nil {
-			c.from = uint64(rows[0].Int(0))
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	c.feed = c.socket.hub.follow(c)
-	select {
-	case <-c.feed.ready:
 		return nil
-	case <-c.socket.ctx.Done():
-	case <-time.After(timeout):
-	}
-	c.feed.remove(c)
-	return errors.New("the replication slot is waiting for older transactions")
+	})
 }
 
 // check fails unless the binding is valid for at least one table. It does not reveal whether others exist.
@@ -54,23 +71,28 @@ func (b binding) check(s ext.Session, snapshot catalog.Snapshot, exposed []strin
 			if v, err := newView(snapshot, s.User().OID, exposed, t.Relation, []binding{b}); err != nil {
 				return err
 			} else if v != nil {
-				return v.evaluate(s)
+				return v.query(s, "versions")
 			}
 		}
 	}
 	return pgerr.Newf(pgerr.UndefinedTable, "publication %s has no table %s.%s that is exposed and readable", publication, b.Schema, b.table)
 }
 
-// query runs fn in a read-only transaction of the client. It may cancel fn and run it again.
-func (s *socket) query(r *api.Request, fn func(ext.Session, catalog.Snapshot) error) (err error) {
-	s.wasSlow, err = s.hub.queries.run(s.ctx, s.wasSlow, func(ctx context.Context) error { return transact(ctx, r, fn) })
+// readOnly takes a snapshot for each statement, whatever the role's default is, so that evaluateAt can choose it.
+var readOnly = api.TxOptions{ReadOnly: true, Settings: map[string]string{"transaction_isolation": "read committed"}}
+
+// query runs fn in a transaction of the client. It may cancel fn and run it again.
+func (s *socket) query(r *api.Request, o api.TxOptions, fn func(ext.Session, catalog.Snapshot) error) (err error) {
+	s.wasSlow, err = s.hub.queries.run(s.ctx, s.wasSlow, func(ctx context.Context) error { return transact(ctx, r, o, fn) })
 	return err
 }
 
-func transact(ctx context.Context, r *api.Request, fn func(ext.Session, catalog.Snapshot) error) error {
+// transact rolls back a transaction that may write.
+func transact(ctx context.Context, r *api.Request, o api.TxOptions, fn func(ext.Session, catalog.Snapshot) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	tx, err := r.Begin(ctx, api.TxOptions{ReadOnly: true, Schemas: r.Config.Schemas})
+	o.Schemas = r.Config.Schemas
+	tx, err := r.Begin(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -82,7 +104,7 @@ func transact(ctx context.Context, r *api.Request, fn func(ext.Session, catalog.
 		}
 		return fn(session, snapshot)
 	})
-	if err != nil {
+	if err != nil || !o.ReadOnly {
 		return err
 	}
 	return tx.Commit()

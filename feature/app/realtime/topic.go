@@ -7,9 +7,11 @@ import (
 	"datapunk/types"
 )
 
+// topicKey identifies a topic. A private one has nothing in common with the public one of its name.
 type topicKey struct {
 	database types.OID
 	name     string
+	private  bool
 }
 
 // members are the channels of a topic, with the presence that each tracks, or nil.
@@ -29,8 +31,10 @@ func (p presences) add(c *channel, state json.RawMessage) presences {
 	return p
 }
 
-func (c *channel) key() topicKey   { return topicKey{c.socket.database, c.topic} }
-func (c *channel) post(m *message) { c.socket.post(item{to: c, message: m}) }
+func (c *channel) key() topicKey   { return topicKey{c.socket.database, c.topic, c.config.Private} }
+func (c *channel) post(m *message) { c.socket.post(item{to: c, content: content{message: m}}) }
+
+func (c *channel) watchesPresence() bool { return c.config.Presence.Enabled && c.may.presence.read }
 
 func (h *hub) enter(c *channel) {
 	h.mu.Lock()
@@ -40,7 +44,7 @@ func (h *hub) enter(c *channel) {
 		h.topics[c.key()] = members{}
 	}
 	all := h.topics[c.key()]
-	if all[c] = nil; c.config.Presence.Enabled {
+	if all[c] = nil; c.watchesPresence() {
 		all.sendState(c)
 	}
 }
@@ -56,14 +60,27 @@ func (h *hub) exit(c *channel) {
 	}
 }
 
+// setAccess applies a member's new permissions.
+func (h *hub) setAccess(c *channel, may access) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all, watched := h.topics[c.key()], c.watchesPresence()
+	if c.may = may; !may.presence.write {
+		all.track(c, nil)
+	}
+	if c.watchesPresence() && !watched {
+		all.sendState(c)
+	}
+}
+
 // broadcast posts a message to the members of its topic. sender may be nil.
-func (h *hub) broadcast(database types.OID, m *message, sender *channel) {
+func (h *hub) broadcast(topic topicKey, m *message, sender *channel) {
 	out := new(*m)
 	out.JoinRef, out.Ref = nil, nil
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for c := range h.topics[topicKey{database, m.Topic}] {
-		if c != sender || c.config.Broadcast.Self {
+	for c := range h.topics[topic] {
+		if c.may.broadcast.read && (c != sender || c.config.Broadcast.Self) {
 			c.post(out)
 		}
 	}
@@ -78,6 +95,8 @@ func (c *channel) updatePresence(payload json.RawMessage) error {
 	switch {
 	case json.Unmarshal(payload, &p) != nil:
 		return errMalformed
+	case p.Event == "track" && !c.may.presence.write:
+		return errDenied("track presence on", c.topic)
 	case p.Event == "track" && p.Payload != nil:
 		p.Payload["phx_ref"] = toJSON(c.socket.hub.newRef())
 		if state = toJSON(p.Payload); len(state) > maxPresence {
@@ -109,7 +128,7 @@ func (all members) track(c *channel, state json.RawMessage) {
 	diff := c.message("presence_diff", object{"joins": presences{}.add(c, state), "leaves": presences{}.add(c, all[c])})
 	all[c] = state
 	for member := range all {
-		if member.config.Presence.Enabled {
+		if member.watchesPresence() {
 			member.post(diff)
 		}
 	}

@@ -39,15 +39,16 @@ type view struct {
 	columns      []types.Field  // that are not dropped
 	readable     []int          // indexes of columns
 	key          []string       // the replica identity
+	primary      []string       // the primary key, if it is readable
 	bindings     []binding
 	versions     []*version
 }
 
 // version is a row before or after a change.
 type version struct {
-	values []*vector.Vector // by the view's columns; nil where unknown
-	commit kv.Timestamp
-	old    bool
+	values       []*vector.Vector // by the view's columns; nil where unknown
+	commit       kv.Timestamp
+	old, deleted bool
 
 	// evaluate sets these if the subscriber may see the row.
 	record  map[string]json.RawMessage
@@ -84,6 +85,7 @@ func newView(snapshot catalog.Snapshot, role types.OID, exposed []string, publis
 	if len(v.bindings) == 0 || v.readable == nil {
 		return nil, nil
 	}
+	v.primary = v.readableKey()
 	if entry != nil && entry.Where != "" {
 		return nil, pgerr.Unsupported("a row filter in publication " + publication)
 	}
@@ -95,17 +97,22 @@ func newView(snapshot catalog.Snapshot, role types.OID, exposed []string, publis
 func (v *view) addVersion(c *ext.Change, old bool) *version {
 	then, row, logged := c.Relation, c.New, []int16(nil)
 	if old {
-		row, logged = c.Old, loggedColumns(then)
+		row = c.Old
+	}
+	if old && c.Op == 'U' {
+		logged = keyIdentity(then)
 	}
 	if row == nil {
 		return nil
 	}
-	now, added := v.snapshot.Relation(then.OID), &version{values: make([]*vector.Vector, len(v.columns)), commit: c.Commit, old: old}
+	keyOnly := c.Op == 'D' && !v.secured && keyIdentity(then) != nil // no other value is sent, and no policy needs any
+	now, added := v.snapshot.Relation(then.OID), &version{values: make([]*vector.Vector, len(v.columns)), commit: c.Commit, old: old, deleted: c.Op == 'D'}
 	for i, c := range v.columns {
 		n, _ := now.Column(c.Name)
 		if n > 0 && int(n) <= len(row) && then.Columns[n-1].Type == c.Type.OID && (logged == nil || slices.Contains(logged, int16(n))) {
 			added.values[i] = row[n-1]
-		} else if v.guarded {
+		}
+		if added.values[i] == nil && v.guarded && !keyOnly {
 			return nil
 		}
 	}
@@ -116,8 +123,8 @@ func (v *view) addVersion(c *ext.Change, old bool) *version {
 // ordinal is the column that numbers the versions. It has the name of a system column, which no table can use.
 const ordinal = "cmin"
 
-// evaluate applies privileges, policies, masks and filters to the versions.
-func (v *view) evaluate(s ext.Session) error {
+// evaluate applies privileges, policies, masks and filters to the versions. before is a catalog from before their commits.
+func (v *view) evaluate(s ext.Session, before catalog.Snapshot) error {
 	run := func() error { return v.query(s, "versions") }
 	if !v.secured {
 		return run()
@@ -126,7 +133,7 @@ func (v *view) evaluate(s ext.Session) error {
 	if err != nil {
 		return err
 	}
-	return v.restrictOutdated(s, read)
+	return v.judgeOutdated(s, read, before)
 }
 
 // query passes the rows of a FROM clause to accept. The clause must have an item called versions.
@@ -216,7 +223,7 @@ func (v *view) scan() function.Rows {
 // accept stores a row of the result of query.
 func (v *view) accept(row ext.Row) error {
 	visible, values, matches := v.versions[row.Int(0)], row[1:], row[1+len(v.readable):]
-	visible.record = map[string]json.RawMessage{}
+	visible.record, visible.matches = map[string]json.RawMessage{}, nil
 	for k, i := range v.readable {
 		if visible.values[i] != nil {
 			visible.record[v.columns[i].Name] = json.RawMessage(values.Text(k))
@@ -224,7 +231,11 @@ func (v *view) accept(row ext.Row) error {
 	}
 	unknown := func(c condition) bool { return visible.record[c.column] == nil }
 	for k, b := range v.bindings {
-		visible.matches = append(visible.matches, matches.Bool(k) && !slices.ContainsFunc(b.conditions, unknown))
+		if slices.ContainsFunc(b.conditions, unknown) { // a needless delete does no harm
+			visible.matches = append(visible.matches, visible.deleted)
+		} else {
+			visible.matches = append(visible.matches, matches.Bool(k))
+		}
 	}
 	return nil
 }

@@ -1,0 +1,1 @@
+-- The extension has no objects. A database that has it gets the job that prunes realtime.messages.

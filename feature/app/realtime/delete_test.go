@@ -1,0 +1,53 @@
+package realtime
+
+import "testing"
+
+func TestDeletesUnderPolicies(t *testing.T) {
+	t.Parallel()
+	for _, organization := range []string{"key", "insertion"} {
+		t.Run(organization, func(t *testing.T) {
+			s := startServer(t)
+			s.Run(`SET datapunk.default_organization = ` + organization + `;
+				CREATE FUNCTION me() RETURNS text STABLE RETURN current_setting('request.jwt.claims')::json ->> 'sub';
+				CREATE TABLE cards (id int PRIMARY KEY, readers text[], title text);
+				CREATE TABLE teams (id int PRIMARY KEY); CREATE TABLE members (team int REFERENCES teams ON DELETE CASCADE, who text);
+				CREATE TABLE tasks (id int PRIMARY KEY, team int REFERENCES teams ON DELETE CASCADE, title text);
+				ALTER TABLE cards ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON cards USING (me() = ANY (readers) OR readers IS NULL);
+				ALTER TABLE tasks ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON tasks USING (team IN (SELECT team FROM members WHERE who = me()));
+				INSERT INTO cards VALUES (1, '{a}', 'x'), (2, '{b}', 'x'), (3, ARRAY(SELECT md5(i::text) FROM generate_series(1, 20000) i) || '{a}', 'y');
+				INSERT INTO teams VALUES (1), (2), (3); INSERT INTO members VALUES (1, 'a'), (2, 'b'), (3, 'a'); INSERT INTO tasks SELECT 10 * id, id FROM teams;
+				GRANT SELECT ON cards, tasks, members TO member; ALTER PUBLICATION supabase_realtime ADD TABLE cards, tasks`)
+			a, b := s.subscriber("a", `"table": "*"`), s.subscriber("b", `"table": "*"`)
+			filtered := s.subscriber("a", `"table": "cards", "filter": "title=eq.y"`)
+			s.Run("DELETE FROM cards")
+			a.got("{id:1}>", "{id:3}>")
+			b.got("{id:2}>")
+			filtered.got("{id:3}>")
+
+			// The cascade also removes the rows that made the tasks visible.
+			s.Run("DELETE FROM teams WHERE id < 3")
+			a.got("{id:10}>")
+			b.got("{id:20}>")
+
+			// Nothing tells what a truncated table had.
+			s.Run("DELETE FROM tasks; TRUNCATE members")
+			a.await("changes were lost")
+		})
+	}
+}
+
+func TestDeleteOfLargeRow(t *testing.T) {
+	s := startServer(t)
+	s.Run(`ALTER TABLE notes DISABLE ROW LEVEL SECURITY, REPLICA IDENTITY DEFAULT;
+		INSERT INTO notes SELECT 1, 'a', string_agg(md5(i::text), '') FROM generate_series(1, 20000) i`)
+	c := s.subscriber("a", notes)
+	s.Run("DELETE FROM notes")
+	c.got("{id:1}>")
+}
+
+func TestSelectIncludesKey(t *testing.T) {
+	s := startServer(t)
+	c := s.subscriber("a", notes+`, "select": ["body"]`)
+	s.Run("INSERT INTO notes VALUES (1, 'a', 'x')")
+	c.got(">{body:x,id:1}")
+}
