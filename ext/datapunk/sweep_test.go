@@ -137,6 +137,7 @@ var jobFixtures = map[string]struct{ create, done string }{
 		INSERT INTO counted VALUES (1)`, "count = 1 FROM total"},
 	"datapunk_pipeline": {"SELECT pg_datapunk.create_pipeline('sample', '$DIR/*.csv', 'sample')", "rows_loaded > 0 FROM pg_datapunk.pipelines"},
 	"datapunk_quality":  {create: "SELECT pg_datapunk.add_quality_check('sample', 'SELECT 1 AS a', schedule => '1 day')"},
+	"datapunk_realtime": {create: "SELECT pg_datapunk.prepare_app()"},
 	"datapunk_scaling":  {create: "SELECT pg_datapunk.enable_scaling(1, 2)"},
 	"datapunk_sink":     {"SELECT pg_datapunk.create_sink('sample', 'sample', '$URL')", "rows_sent > 0 FROM pg_datapunk.sinks"},
 	"datapunk_tiering": {create: `CREATE TABLE aged (at date) PARTITION BY RANGE (at); CREATE TABLE aged_1 PARTITION OF aged FOR VALUES FROM ('2000-01-01') TO ('2001-01-01');
