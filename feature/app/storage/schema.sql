@@ -53,7 +53,8 @@ CREATE TABLE IF NOT EXISTS storage.contents (
   object_id uuid UNIQUE, -- null during the upload, and after the object was replaced or deleted
   source uuid NOT NULL,  -- the row that has the chunks: this one, unless it is a copy
   uploading_in oid,      -- the database of an unfinished upload
-  size bigint,
+  resumable jsonb,       -- what the client has declared of a resumable upload
+  size bigint NOT NULL,
   etag text,
   mimetype text,
   cache_control text,
@@ -156,7 +157,7 @@ BEGIN
     END LOOP;
     CLOSE page;
     EXIT WHEN fetched = 0;
-    batch := CASE WHEN id IS NULL THEN fetched ELSE least(4 * batch, 1024) END;
+    batch := CASE WHEN FOUND THEN fetched ELSE least(4 * batch, 1024) END; -- a folder has cut the batch short
   END LOOP;
 END $$;
 

@@ -1,0 +1,36 @@
+package storage
+
+import (
+	"fmt"
+
+	"datapunk/ext"
+)
+
+var metrics = []ext.MetricSet{{Name: "datapunk_files",
+	Rows: func(s ext.Session) ([]ext.Row, error) {
+		n := nodeOf(s.Host())
+		return []ext.Row{{n.uploaded.Load(), n.downloaded.Load()}}, nil
+	},
+	Metrics: []ext.Metric{
+		ext.Counter.Named("uploaded_bytes_total", "Bytes of files that /storage/v1 has received."),
+		ext.Counter.Named("downloaded_bytes_total", "Bytes of files that /storage/v1 has sent.")}}}
+
+func health(s ext.Session) (problems []ext.Problem, err error) {
+	c, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	if installed, _ := ext.Installed(s, extension); installed && findAdmin(c) == 0 {
+		return []ext.Problem{{Kind: "schema", Name: "storage", State: "lacks a table, a foreign key or its owner, and serves no files", Hint: "Run datapunk app init."}}, nil
+	}
+	err = withAdmin(s, func(s adminSession) error {
+		rows, _, err := s.run(`SELECT bucket_id, count(*) FROM storage.objects o
+			WHERE NOT EXISTS (SELECT FROM storage.contents c WHERE c.object_id = o.id) GROUP BY 1 ORDER BY 1 LIMIT 100`)
+		for _, row := range rows {
+			problems = append(problems, ext.Problem{Kind: "bucket", Name: row.Text(0), Owner: s.role, State: fmt.Sprintf("has %d objects without content", row.Int(1)),
+				Detail: "Their rows were inserted by SQL or restored alone.", Hint: "Upload the files with upsert, or delete the rows."})
+		}
+		return err
+	})
+	return problems, err
+}

@@ -1,0 +1,111 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/types"
+)
+
+// sweepBatch is about the most rows that a transaction of the sweep deletes.
+const sweepBatch = 256
+
+const unattached = "NOT EXISTS (SELECT FROM storage.contents a WHERE a.source = $1::uuid AND a.object_id IS NOT NULL)"
+
+func listJobs(_ context.Context, h ext.Host, database string) ([]ext.Job, error) {
+	c, err := h.Catalog(database)
+	if err != nil {
+		return nil, err
+	}
+	return []ext.Job{{ID: 1, Name: "sweep file storage", Owner: c.Role(desc.Superuser).Name, Schedule: ext.Every(time.Minute), Overlap: ext.OverlapSkip,
+		Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
+			freed, err := sweep(ctx, h, database)
+			return fmt.Sprintf("freed %d files", freed), err
+		}}}, nil
+}
+
+func sweepNow(s ext.Session, _ ext.Row) error {
+	_, err := sweep(s.Context(), s.Host(), s.Database().Name)
+	return err
+}
+
+// sweeper deletes the contents that neither an object nor a transfer has.
+type sweeper struct {
+	node  *node
+	after string   // the last ID that it has looked at
+	queue []string // contents to delete
+	freed int
+}
+
+func sweep(ctx context.Context, h ext.Host, database string) (freed int, err error) {
+	conn, err := ext.ConnectWorker(ctx, h, ext.Login{Database: database, Application: "file storage"})
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	w := &sweeper{node: nodeOf(h), after: "00000000-0000-0000-0000-000000000000"}
+	for more := true; more && err == nil; {
+		more = false
+		err = conn.Do(ctx, func(s ext.Session) error {
+			return withAdmin(s, func(s adminSession) (err error) {
+				if more = len(w.queue) > 0; more {
+					return w.deleteBatch(s)
+				}
+				more, err = w.findGarbage(s)
+				return err
+			})
+		})
+	}
+	return w.freed, err
+}
+
+// findGarbage fills the queue, and reports false at the end of the table.
+func (w *sweeper) findGarbage(s adminSession) (bool, error) {
+	c, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	rows, _, err := s.run(`WITH detached AS MATERIALIZED (SELECT id, source, uploading_in, resumable FROM storage.contents WHERE object_id IS NULL)
+		SELECT id, uploading_in FROM detached d
+		WHERE id > $1::uuid AND (uploading_in IS NULL OR coalesce((resumable->>'expires')::bigint, 0) <= $2)
+			AND NOT EXISTS (SELECT FROM storage.contents a WHERE a.source = d.id AND a.object_id IS NOT NULL)
+		ORDER BY id LIMIT 10000`, w.after, s.Host().Now().Unix())
+	for _, row := range rows {
+		if w.after = row.Text(0); !w.node.pinned(w.after) && !isOtherBranch(c, types.OID(row.Int(1))) {
+			w.queue = append(w.queue, w.after)
+		}
+	}
+	return len(rows) > 0, err
+}
+
+// isOtherBranch reports whether a database can be merged with this one. Its uploads may finish there, and a merge would then delete their
+// first chunks if this side had.
+func isOtherBranch(c catalog.Snapshot, database types.OID) bool {
+	other, exists := c.Get(desc.ClassDatabase, database).(*desc.Database)
+	own, _ := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database)
+	return exists && own != nil && other.OID != own.OID && cmp.Or(other.Root, other.OID) == cmp.Or(own.Root, own.OID)
+}
+
+// deleteBatch checks each content again: its upload may have finished, or a reset or merge may have attached it.
+func (w *sweeper) deleteBatch(s adminSession) error {
+	if _, _, err := s.run("LOCK storage.contents IN ROW EXCLUSIVE MODE"); err != nil { // waits for a merge
+		return err
+	}
+	for deleted := int64(0); deleted < sweepBatch && len(w.queue) > 0; deleted++ {
+		_, count, err := s.run(`DELETE FROM storage.chunks WHERE content_id = $1::uuid
+			AND number < (SELECT min(number) + $2::int FROM storage.chunks WHERE content_id = $1::uuid) AND `+unattached, w.queue[0], sweepBatch)
+		if deleted += count; err != nil || count == sweepBatch {
+			return err
+		}
+		if _, count, err = s.run("DELETE FROM storage.contents WHERE id = $1::uuid AND object_id IS NULL AND "+unattached, w.queue[0]); err != nil {
+			return err
+		}
+		w.queue, w.freed = w.queue[1:], w.freed+int(count)
+	}
+	return nil
+}
