@@ -60,3 +60,26 @@ func TestForward(t *testing.T) {
 	down.Store(true)
 	want(follower, "", 503, "may have taken effect")
 }
+
+// TestExtendOutlastsTimeout sends a response that takes longer than the timeout, as a download does. Its status is the first that it writes.
+func TestExtendOutlastsTimeout(t *testing.T) {
+	slow := func(w http.ResponseWriter, _ *http.Request, gate ext.Gate) error {
+		select {
+		case <-gate.Extend(0).Context().Done():
+			return errors.New("cancelled")
+		case <-time.After(2500 * time.Millisecond):
+			w.WriteHeader(http.StatusNoContent)
+			return nil
+		}
+	}
+	s := httptest.NewServer(New(Options{Clock: clock.Wall{}, Probes: http.NotFoundHandler(), Logf: t.Logf, Routes: []ext.Route{{Pattern: "/slow", Public: slow}},
+		Limits: func() Limits { return Limits{Rate: 100, Timeout: 300 * time.Millisecond} }}).routes)
+	defer s.Close()
+	response, err := s.Client().Get(s.URL + "/slow")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if response.Body.Close(); response.StatusCode != http.StatusNoContent {
+		t.Errorf("got %s", response.Status)
+	}
+}

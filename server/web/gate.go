@@ -59,6 +59,9 @@ func (g *gate) Extend(maxBody int64) *http.Request {
 	deadline := func() time.Time { return g.server.Clock.Now().Add(g.limits.Timeout) }
 	g.response.beforeWrite = func() { _ = control.SetWriteDeadline(deadline()) }
 	r := g.request.WithContext(g.request.Context())
+	if r.Body == http.NoBody { // as at the end of a pacedBody
+		_ = control.SetReadDeadline(time.Time{})
+	}
 	r.Body = &pacedBody{ReadCloser: http.MaxBytesReader(g.response.ResponseWriter, r.Body, maxBody), control: control, deadline: deadline}
 	return r
 }

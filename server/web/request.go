@@ -155,15 +155,19 @@ type response struct {
 }
 
 func (r *response) WriteHeader(status int) {
-	r.begun = true
+	r.beginWrite()
 	r.ResponseWriter.WriteHeader(status)
 }
 
 func (r *response) Write(p []byte) (int, error) {
+	r.beginWrite()
+	return r.ResponseWriter.Write(p)
+}
+
+func (r *response) beginWrite() {
 	if r.begun = true; r.beforeWrite != nil {
 		r.beforeWrite()
 	}
-	return r.ResponseWriter.Write(p)
 }
 
 // Unwrap is for http.ResponseController.
