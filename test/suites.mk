@@ -66,6 +66,13 @@ postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones
 	DATAPUNK=$(abspath $(BIN)) $(GO) test ./feature/app/rest -count=1 -run Follower
 	@test/postgrest-js.sh
 
+storage-js: quick ## the tests of storage-js against /storage/v1, and files on SeaweedFS; it clones them unless SOURCE is a checkout
+	@bash -c '. test/install.sh; PATH=$$PATH:$$(conda seaweedfs seaweedfs) DATAPUNK_PEERS=1 $(GO) test ./feature/app/storage -count=1 -run S3'
+	@test/storage-js.sh
+
+large-file: quick ## a 2 GB file through /storage/v1 on a node with 512 MB, and interrupted uploads
+	@test/large-file.sh
+
 pgmq: quick ## the tests of pgmq 1.5.1, which it clones unless SOURCE is a checkout
 	@test/pgmq.sh
 

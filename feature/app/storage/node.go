@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 )
 
 // sweepDelay lets one sweep serve many requests.
@@ -66,6 +67,6 @@ func (r *request) sweepSoon() {
 		n.mu.Unlock()
 		ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
 		defer cancel()
-		_, _ = sweep(ctx, host, database) // the next one continues, and the job reports errors
+		_ = pgerr.Guard(func() error { _, err := sweep(ctx, host, database); return err }) // the next one continues, and the job reports errors
 	})
 }
