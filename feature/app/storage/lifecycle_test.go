@@ -198,7 +198,7 @@ func TestS3Tablespace(t *testing.T) {
 	n.Run("CREATE TABLESPACE files LOCATION 's3://bucket/files'")
 	n.Run("ALTER TABLE storage.chunks SET TABLESPACE files")
 	u.ann.want("200", "POST /object/docs/after", after)
-	n.Run("CALL datapunk.sync_tablespaces()")
+	n.Await("CALL datapunk.sync_tablespaces()") // SeaweedFS may still be creating its volumes
 	n.Want("SELECT local_bytes < 1e6, cold_bytes > 16e6, pending_bytes FROM datapunk.storage_report WHERE relation::text = 'storage.chunks'", "t|t|0")
 	n.Restart() // empties the caches
 	u = signIn(t, n.Conn, n.Address, "postgres")

@@ -21,6 +21,9 @@ type file struct {
 
 // validate also fills in the defaults.
 func (f *file) validate() error {
+	if f.Type == "undefined" { // from uploadToSignedUrl of storage-js without a type
+		f.Type = ""
+	}
 	f.Type, f.CacheControl, f.Metadata = cmp.Or(f.Type, "application/octet-stream"), cmp.Or(f.CacheControl, "no-cache"), cmp.Or(f.Metadata, "{}")
 	switch {
 	case !validText(f.Bucket):
