@@ -12,7 +12,9 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +31,8 @@ const (
 var (
 	address  = flag.String("address", "", "the node's host and port")
 	key      = flag.String("key", "", "an API key")
+	token    = flag.String("token", "", "a bearer token, if any")
+	node     = flag.Int("node", 0, "the node's process ID")
 	clients  = flag.Int("clients", 8, "connections")
 	duration = flag.Duration("duration", 10*time.Second, "time for each protocol")
 )
@@ -38,49 +42,69 @@ type reader func(id string)
 
 func main() {
 	flag.Parse()
-	var rest, unnamed, prepared float64
-	byREST := connect(connectREST)
-	byText, byName := connect(func() reader { return connectWire(false) }), connect(func() reader { return connectWire(true) })
-	rounds := max(1, int(*duration/turn))
-	for range rounds {
-		rest += rate(byREST) / float64(rounds)
-		unnamed += rate(byText) / float64(rounds)
-		prepared += rate(byName) / float64(rounds)
+	rest, unnamed, prepared := connect(connectREST), connect(func() reader { return connectWire(false) }), connect(func() reader { return connectWire(true) })
+	for range max(1, int(*duration/turn)) {
+		rest.run()
+		unnamed.run()
+		prepared.run()
 	}
-	fmt.Printf("REST            %7.0f reads/s\n", rest)
-	fmt.Printf("wire, unnamed   %7.0f reads/s, REST has %.2f of that\n", unnamed, rest/unnamed)
-	fmt.Printf("wire, prepared  %7.0f reads/s, REST has %.2f of that\n", prepared, rest/prepared)
+	fmt.Printf("REST            %s\n", rest)
+	fmt.Printf("wire, unnamed   %s; REST has %.2f of that rate\n", unnamed, rest.rate()/unnamed.rate())
+	fmt.Printf("wire, prepared  %s; REST has %.2f of that rate\n", prepared, rest.rate()/prepared.rate())
 }
 
-func connect(one func() reader) (readers []reader) {
+// protocol has the connections of one kind, and the sums of their turns.
+type protocol struct {
+	readers       []reader
+	reads         atomic.Int64
+	elapsed, busy time.Duration
+}
+
+func connect(one func() reader) *protocol {
+	warm := new(protocol)
 	for range *clients {
-		readers = append(readers, one())
+		warm.readers = append(warm.readers, one())
 	}
-	rate(readers) // warms up
-	return readers
+	warm.run()
+	return &protocol{readers: warm.readers}
 }
 
-func rate(readers []reader) float64 {
-	var reads atomic.Int64
+func (p *protocol) run() {
 	var group sync.WaitGroup
-	start := time.Now()
-	for _, read := range readers {
+	start, busy := time.Now(), nodeTime()
+	for _, read := range p.readers {
 		group.Go(func() {
 			for time.Since(start) < turn {
 				read(strconv.Itoa(rand.IntN(rows)))
-				reads.Add(1)
+				p.reads.Add(1)
 			}
 		})
 	}
 	group.Wait()
-	return float64(reads.Load()) / time.Since(start).Seconds()
+	p.elapsed, p.busy = p.elapsed+time.Since(start), p.busy+nodeTime()-busy
+}
+
+func (p *protocol) rate() float64 { return float64(p.reads.Load()) / p.elapsed.Seconds() }
+
+func (p *protocol) String() string {
+	return fmt.Sprintf("%7.0f reads/s, %5.1f µs of the node's CPU time each", p.rate(), p.busy.Seconds()*1e6/float64(p.reads.Load()))
+}
+
+// nodeTime returns the CPU time that the node has used.
+func nodeTime() time.Duration {
+	const user, system, tick = 13, 14, 10 * time.Millisecond
+	fields := strings.Fields(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", *node)))))
+	return time.Duration(must(strconv.Atoi(fields[user]))+must(strconv.Atoi(fields[system]))) * tick
 }
 
 func connectREST() reader {
 	conn := must(net.Dial("tcp", *address))
-	in := bufio.NewReader(conn)
+	in, headers := bufio.NewReader(conn), "Host: "+*address+"\r\nApikey: "+*key+"\r\n"
+	if *token != "" {
+		headers += "Authorization: Bearer " + *token + "\r\n"
+	}
 	return func(id string) {
-		must(fmt.Fprintf(conn, "GET /rest/v1/items?id=eq.%s HTTP/1.1\r\nHost: %s\r\nApikey: %s\r\n\r\n", id, *address, *key))
+		must(fmt.Fprintf(conn, "GET /rest/v1/items?id=eq.%s HTTP/1.1\r\n%s\r\n", id, headers))
 		if body := must(io.ReadAll(must(http.ReadResponse(in, nil)).Body)); !bytes.HasPrefix(body, []byte(`[{"id":`+id+",")) {
 			log.Fatalf("row %s: %s", id, body)
 		}
