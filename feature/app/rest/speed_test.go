@@ -1,0 +1,28 @@
+package rest_test
+
+import (
+	"bytes"
+	"net"
+	"testing"
+
+	"datapunk/server/nodetest"
+)
+
+// BenchmarkPointRead has a client that allocates nothing, so that the allocations are the server's.
+func BenchmarkPointRead(b *testing.B) {
+	n := nodetest.Start(b, "datapunk.http_rate_limit=100000000")
+	n.Run(`CREATE TABLE items (id int PRIMARY KEY, name text, price numeric, added timestamptz);
+		INSERT INTO items SELECT i, md5(i::text), i * 0.01, now() FROM generate_series(1, 1000) i;
+		CREATE ROLE reader; GRANT SELECT ON items TO reader; SELECT datapunk.expose_schema('public')`)
+	request := []byte("GET /rest/v1/items?id=eq.500 HTTP/1.1\r\nHost: localhost\r\nApikey: " + n.Run("SELECT datapunk.create_api_key('k', 'reader')") + "\r\n\r\n")
+	conn, err := net.Dial("tcp", n.Address)
+	nodetest.Must(b, err)
+	defer conn.Close()
+	b.ReportAllocs()
+	for response := make([]byte, 4096); b.Loop(); {
+		_, _ = conn.Write(request) // the read reports a failure
+		if size, err := conn.Read(response); !bytes.HasSuffix(response[:size], []byte("}]")) {
+			b.Fatalf("%s, %v", response[:size], err)
+		}
+	}
+}
