@@ -96,6 +96,10 @@ func (s *nullIf) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		return nil, err
 	}
 	s.out.Init(s.t, rowsFor(b, sel))
+	constant := len(sel) > 0 && v.Const && same.Const
+	if constant {
+		sel = oneSel
+	}
 	for _, i := range sel {
 		k := same.Index(int(i))
 		if !same.Nulls.Get(k) && vector.Of[bool](same)[k] {
@@ -104,6 +108,7 @@ func (s *nullIf) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 			s.out.Set(int(i), v, int(i))
 		}
 	}
+	s.out.Const = constant
 	return result(&s.out, failed)
 }
 

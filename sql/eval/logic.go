@@ -325,13 +325,19 @@ func (s *coalesce) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	s.out.Init(s.t, rowsFor(b, sel))
 	open := append(s.open[:0], sel...)
 	var failed *vector.RowError
-	for _, a := range s.args {
+	constant := true // so far, which lets stable functions of the result run once
+	for k, a := range s.args {
 		if len(open) == 0 {
 			break
 		}
 		v, err := upTo(a, b, &open, &failed)
 		if err != nil {
 			return nil, err
+		}
+		if constant = constant && len(open) > 0 && v.Const; constant && (!v.Null(0) || k == len(s.args)-1) {
+			s.out.Set(0, v, 0)
+			s.out.Const, s.open = true, open[:0]
+			return result(&s.out, failed)
 		}
 		rest, found := open[:0], s.found[:0]
 		for _, i := range open {

@@ -26,3 +26,15 @@ func BenchmarkPointRead(b *testing.B) {
 		}
 	}
 }
+
+// auth.uid() has this form, and parses the claims where counted stands.
+func TestPolicyReadsClaimsOncePerBatch(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run(`CREATE SEQUENCE calls; CREATE FUNCTION counted(claims text) RETURNS text STABLE LANGUAGE plpgsql AS $$ BEGIN PERFORM nextval('calls'); RETURN claims; END $$;
+		CREATE TABLE items AS SELECT i::text AS owner FROM generate_series(1, 5000) i; ALTER TABLE items ENABLE ROW LEVEL SECURITY;
+		CREATE POLICY own ON items USING (owner = counted(coalesce(nullif(current_setting('a.old', true), ''), nullif(current_setting('a.new', true), ''))));
+		CREATE ROLE reader; GRANT ALL ON items, calls TO reader; SET ROLE reader`)
+	n.Want("TABLE items")
+	n.Want("SET a.new = 7; TABLE items", "7")
+	n.Want("SELECT last_value < 100 FROM calls", "t")
+}
