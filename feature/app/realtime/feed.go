@@ -1,6 +1,7 @@
 package realtime
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -132,7 +133,7 @@ func (f *feed) run(conn ext.Conn) error {
 			_, err = conn.Exec(f.ctx, "SELECT pg_replication_slot_advance($1::name, pg_lsn($2::numeric))", slot, needed)
 		}
 	}
-	return err
+	return cmp.Or(err, f.ctx.Err())
 }
 
 // begin takes the first snapshot, and puts the first reader after the commits that are in it.

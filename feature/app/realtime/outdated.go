@@ -35,7 +35,14 @@ func (v *view) judgeOutdated(s ext.Session, read kv.Timestamp, before catalog.Sn
 		bySnapshot[at] = append(bySnapshot[at], x)
 	}
 	for at, versions := range bySnapshot {
-		if err := evaluateAt(s, at, func() error { return v.reread(s, versions) }); err != nil {
+		err := evaluateAt(s, at, func() error { return v.reread(s, versions) })
+		if pgerr.Is(err, pgerr.FeatureNotSupported) { // the table itself is distributed
+			v.versions = outdated
+			if err = v.query(s, "versions"); err == nil {
+				err = v.restrict(s, outdated)
+			}
+			return err
+		} else if err != nil {
 			return err
 		}
 	}
@@ -55,7 +62,7 @@ func evaluateAt(s ext.Session, at kv.Timestamp, fn func() error) error {
 	past.Snapshot = at
 	txn.SetOptions(past)
 	defer txn.SetOptions(present)
-	return fn()
+	return s.Try(fn)
 }
 
 // usesReplacedStorage reports whether the transaction has read a table whose storage, or that of an index, is not the same in both

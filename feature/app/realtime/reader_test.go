@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+func init() { writeTimeout = maxDelay } // TestBulkLoad pauses a client for as long as others take
+
 func TestBulkLoad(t *testing.T) {
 	s := startServer(t, "datapunk.memory=256")
 	const rows = 70000

@@ -38,7 +38,7 @@ const (
 	maxJoin     = 32 << 10
 	maxPresence = 4 << 10
 
-	// timeout bounds a write to a client, and the queries for one join or batch.
+	// timeout bounds the queries for one join or batch.
 	timeout = 10 * time.Second
 	// silenceTimeout allows for browsers, which send the heartbeats of a hidden page once a minute.
 	silenceTimeout = 90 * time.Second

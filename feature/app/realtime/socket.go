@@ -16,6 +16,8 @@ import (
 	"datapunk/types"
 )
 
+var writeTimeout = 10 * time.Second
+
 var (
 	errSlow = errors.New("the client has fallen too far behind")
 	errRate = errors.New("the client exceeded " + rateSetting)
@@ -175,7 +177,7 @@ func (s *socket) write(m *message) {
 		return
 	}
 	defer s.request.Memory.Release(int64(len(frame)))
-	stalled := time.AfterFunc(timeout, func() { s.stop(errSlow) })
+	stalled := time.AfterFunc(writeTimeout, func() { s.stop(errSlow) })
 	defer stalled.Stop()
 	if err := s.conn.Write(s.ctx, kind, frame); err != nil {
 		s.stop(err)
