@@ -16,6 +16,8 @@ import (
 const (
 	readerCount   = 3
 	retryInterval = 10 * time.Millisecond
+	// patience is how long a reader after the first waits for a full mailbox, so that only slow clients come to share the last one.
+	patience = time.Second
 )
 
 // reader posts the commits of a feed to some of its subscribers, which share the decoding and the batches.
@@ -200,7 +202,7 @@ func (p *pending) wantsTopic(topic topicKey) bool {
 
 // flush returns when each channel of the audience has the batch, or has moved to the next reader.
 func (p *pending) flush() error {
-	for ctx := p.session.Context(); p.batch != nil && !p.offer(); {
+	for ctx, since := p.session.Context(), p.feed.hub.host.Now(); p.batch != nil && !p.offer(since); {
 		if !p.feed.hub.host.Sleep(ctx, retryInterval) {
 			return context.Cause(ctx)
 		}
@@ -210,7 +212,7 @@ func (p *pending) flush() error {
 }
 
 // offer posts the batch to the mailboxes that have room, and reports whether no channel is left.
-func (p *pending) offer() bool {
+func (p *pending) offer(since time.Time) bool {
 	f, now := p.feed, p.feed.hub.host.Now()
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
@@ -230,7 +232,7 @@ func (p *pending) offer() bool {
 		}
 		return true
 	})
-	if len(p.audience) == 0 || p.rank == readerCount-1 || !p.hasIdleSubscriber() {
+	if len(p.audience) == 0 || p.rank == readerCount-1 || p.rank > 0 && now.Sub(since) < patience || !p.hasIdleSubscriber() {
 		return len(p.audience) == 0
 	}
 	next := f.readers[p.rank+1]
