@@ -4,7 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d) port=${PORT:-5666} mb=${MB:-2048}
-export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres
+export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres PGOPTIONS=--client-min-messages=warning
+unset GOGC GOMEMLIMIT
 start() {
   "${DATAPUNK:-bin/datapunk}" start --data "$dir/data" --listen "127.0.0.1:$port" --socket '' --memory 512MB 2>>"$dir/log" &
   node=$!

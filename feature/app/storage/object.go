@@ -114,7 +114,7 @@ func moveObject(r *request) error {
 		return err
 	}
 	owner, ownerID := r.owner()
-	if err := r.transact(writing, func(tx transaction) error {
+	if err := r.rewrite(func(tx transaction) error {
 		if _, err := tx.checkLimits(t.DestinationBucket, "", 0); err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func copyObject(r *request) error {
 		return err
 	}
 	var id string
-	if err := r.transact(writing, func(tx transaction) error {
+	if err := r.rewrite(func(tx transaction) error {
 		o, err := tx.lockSource(t.BucketID, t.SourceKey)
 		if err != nil {
 			return err
@@ -194,7 +194,7 @@ const objectColumns = "id, bucket_id, name, owner, owner_id, version, created_at
 // remove returns the objects that the client's policies let it delete.
 func (r *request) remove(names []string) (removed []record, err error) {
 	defer r.sweepSoon()
-	err = r.transact(writing, func(tx transaction) (err error) {
+	err = r.rewrite(func(tx transaction) (err error) {
 		removed, err = tx.records(objectColumns, "DELETE FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2) RETURNING "+objectColumns, r.bucket, textArray(names))
 		return err
 	})

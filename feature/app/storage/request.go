@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/app/api"
+	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
 
@@ -113,6 +114,16 @@ func (r *request) transact(m mode, fn func(transaction) error) error {
 		return err
 	}
 	return tx.Commit()
+}
+
+// rewrite is transact for a change of several objects, which can deadlock with another. fn may then be called again.
+func (r *request) rewrite(fn func(transaction) error) error {
+	const attempts = 5
+	for i := 1; ; i++ {
+		if err := r.transact(writing, fn); i == attempts || !pgerr.Is(err, pgerr.TRDeadlockDetected) {
+			return err
+		}
+	}
 }
 
 // change runs a statement as the client, and reports whether it has changed a row. Unlike RETURNING, that needs no policy for SELECT.

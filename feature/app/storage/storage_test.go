@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/url"
 	"strings"
+	"sync"
 	"testing"
 
 	"datapunk/server/nodetest"
@@ -292,5 +294,62 @@ func TestDownloadDuringReplacement(t *testing.T) {
 	n.Run("DELETE FROM storage.chunks")
 	if a := u.ann.try("GET /object/docs/a", nil); a.status == 200 {
 		t.Errorf("a lost chunk gave a whole response: %q", a.body)
+	}
+}
+
+func TestSweepInBatches(t *testing.T) {
+	t.Parallel()
+	n, _ := start(t)
+	n.Run(`INSERT INTO storage.contents (id, source, size) SELECT id, id, CASE WHEN i % 300 = 0 THEN 600 ELSE 2 END * 262144
+			FROM (SELECT i, gen_random_uuid() id FROM generate_series(1, 700) i) c;
+		INSERT INTO storage.chunks SELECT id, generate_series(0, size / 262144 - 1), '' FROM storage.contents`)
+	n.Run("CALL datapunk.sweep_storage()")
+	n.Want(stored, "0|0")
+}
+
+// TestConcurrentRequests replaces, copies, moves and deletes a few files while the sweep runs. Each file repeats one byte.
+func TestConcurrentRequests(t *testing.T) {
+	t.Parallel()
+	n, u := start(t)
+	const size = 300_000
+	whole := func(a answer) bool { return len(a.body) == size && strings.Count(a.body, a.body[:1]) == size }
+	var workers sync.WaitGroup
+	for range 4 {
+		conn := n.As("postgres")
+		workers.Go(func() {
+			for i := range 100 {
+				from, to := fmt.Sprint("docs/", rand.IntN(3)), fmt.Sprint("docs/", rand.IntN(3))
+				var a answer
+				switch rand.IntN(7) {
+				case 0, 1:
+					a = u.ann.try("PUT /object/"+to, strings.NewReader(strings.Repeat(string(rune('!'+i%90)), size)))
+				case 2:
+					a = u.ann.try("POST /object/copy", strings.NewReader(transfer(from, to)), "X-Upsert: true")
+				case 3:
+					a = u.ann.try("POST /object/move", strings.NewReader(transfer(from, to)))
+				case 4:
+					a = u.ann.try("DELETE /object/"+from, nil)
+				case 5:
+					_, err := conn.Try("CALL datapunk.sweep_storage()")
+					if err != nil {
+						t.Error(err)
+					}
+				case 6:
+					if a = u.ann.try("GET /object/"+from, nil); a.status == 200 && !whole(a) {
+						t.Error("a download has mixed bytes")
+					}
+				}
+				if a.status >= 500 || strings.Contains(a.body, "not uploaded") {
+					t.Error(a.body)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	n.Await("CALL datapunk.sweep_storage(); SELECT count(*) = 2 * (SELECT count(DISTINCT source) FROM storage.contents WHERE object_id IS NOT NULL) FROM storage.chunks", "t")
+	for name := range strings.FieldsSeq(n.Run("SELECT name FROM storage.objects")) {
+		if !whole(u.ann.try("GET /object/docs/"+name, nil)) {
+			t.Errorf("%s is damaged", name)
+		}
 	}
 }

@@ -12,10 +12,11 @@ import (
 	"datapunk/types"
 )
 
-// sweepBatch is about the most rows that a transaction of the sweep deletes.
+// sweepBatch is the most chunks, and the most contents, that a transaction of the sweep deletes.
 const sweepBatch = 256
 
-const unattached = "NOT EXISTS (SELECT FROM storage.contents a WHERE a.source = $1::uuid AND a.object_id IS NOT NULL)"
+// unreferenced is a condition on the content c.
+const unreferenced = "NOT EXISTS (SELECT FROM storage.contents a WHERE a.source = c.id AND a.object_id IS NOT NULL)"
 
 func listJobs(_ context.Context, h ext.Host, database string) ([]ext.Job, error) {
 	c, err := h.Catalog(database)
@@ -37,12 +38,17 @@ func sweepNow(s ext.Session, _ ext.Row) error {
 // sweeper deletes the contents that neither an object nor a transfer has.
 type sweeper struct {
 	node  *node
-	after string   // the last ID that it has looked at
-	queue []string // contents to delete
-	freed int
+	after string // the last ID that it has looked at
+	queue []garbage
+	freed int64
 }
 
-func sweep(ctx context.Context, h ext.Host, database string) (freed int, err error) {
+type garbage struct {
+	id     string
+	chunks int64 // at most
+}
+
+func sweep(ctx context.Context, h ext.Host, database string) (freed int64, err error) {
 	conn, err := ext.ConnectWorker(ctx, h, ext.Login{Database: database, Application: "file storage"})
 	if err != nil {
 		return 0, err
@@ -70,14 +76,13 @@ func (w *sweeper) findGarbage(s adminSession) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	rows, _, err := s.run(`WITH detached AS MATERIALIZED (SELECT id, source, uploading_in, resumable FROM storage.contents WHERE object_id IS NULL)
-		SELECT id, uploading_in FROM detached d
-		WHERE id > $1::uuid AND (uploading_in IS NULL OR coalesce((resumable->>'expires')::bigint, 0) <= $2)
-			AND NOT EXISTS (SELECT FROM storage.contents a WHERE a.source = d.id AND a.object_id IS NOT NULL)
+	rows, _, err := s.run(`WITH detached AS MATERIALIZED (SELECT id, size, uploading_in, resumable FROM storage.contents WHERE object_id IS NULL)
+		SELECT id, uploading_in, size FROM detached c
+		WHERE id > $1::uuid AND (uploading_in IS NULL OR coalesce((resumable->>'expires')::bigint, 0) <= $2) AND `+unreferenced+`
 		ORDER BY id LIMIT 10000`, w.after, s.Host().Now().Unix())
 	for _, row := range rows {
 		if w.after = row.Text(0); !w.node.pinned(w.after) && !isOtherBranch(c, types.OID(row.Int(1))) {
-			w.queue = append(w.queue, w.after)
+			w.queue = append(w.queue, garbage{w.after, row.Int(2)/chunkSize + 1})
 		}
 	}
 	return len(rows) > 0, err
@@ -96,16 +101,24 @@ func (w *sweeper) deleteBatch(s adminSession) error {
 	if _, _, err := s.run("LOCK storage.contents IN ROW EXCLUSIVE MODE"); err != nil { // waits for a merge
 		return err
 	}
-	for deleted := int64(0); deleted < sweepBatch && len(w.queue) > 0; deleted++ {
-		_, count, err := s.run(`DELETE FROM storage.chunks WHERE content_id = $1::uuid
-			AND number < (SELECT min(number) + $2::int FROM storage.chunks WHERE content_id = $1::uuid) AND `+unattached, w.queue[0], sweepBatch)
-		if deleted += count; err != nil || count == sweepBatch {
-			return err
+	var ids []string
+	for total := int64(0); len(ids) < len(w.queue); {
+		next := w.queue[len(ids)]
+		if total += next.chunks; total > sweepBatch && len(ids) > 0 {
+			break
 		}
-		if _, count, err = s.run("DELETE FROM storage.contents WHERE id = $1::uuid AND object_id IS NULL AND "+unattached, w.queue[0]); err != nil {
-			return err
-		}
-		w.queue, w.freed = w.queue[1:], w.freed+int(count)
+		ids = append(ids, next.id)
 	}
-	return nil
+	rows, _, err := s.run("SELECT ARRAY(SELECT id FROM storage.contents c WHERE id = ANY ($1::uuid[]) AND object_id IS NULL AND "+unreferenced+")", textArray(ids))
+	if err != nil {
+		return err
+	}
+	kept := max(0, w.queue[0].chunks-sweepBatch) // a large content is alone in its batch, and loses its last chunks
+	if _, _, err = s.run("DELETE FROM storage.chunks WHERE content_id = ANY ($1::uuid[]) AND number >= $2::int", rows[0][0], kept); err != nil || kept > 0 {
+		w.queue[0].chunks = kept
+		return err
+	}
+	_, count, err := s.run("DELETE FROM storage.contents WHERE id = ANY ($1::uuid[])", rows[0][0])
+	w.queue, w.freed = w.queue[len(ids):], w.freed+count
+	return err
 }
