@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/server/nodetest"
 	"datapunk/server/servertest"
@@ -148,7 +151,15 @@ func TestBackup(t *testing.T) {
 		run(t, binary, "restore", backup, "--data", data)
 		return []string{binary, "start", "--data", data, "--listen", "127.0.0.1:" + port, "--socket", ""}
 	})
-	conn := nodetest.Connect(t, "postgres://postgres@"+restored.Address+"/postgres?sslmode=disable")
+	address := "postgres://postgres@" + restored.Address + "/postgres?sslmode=disable"
+	for range 600 { // it listens before it has started
+		if probe, err := pgconn.Connect(t.Context(), address); err == nil {
+			probe.Close(t.Context())
+			break
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	conn := nodetest.Connect(t, address)
 	conn.Run("SELECT datapunk.expose_schema('public')")
 	u = signIn(t, conn, restored.Address, "postgres")
 	u.ann.has("/object/docs/a", content)
