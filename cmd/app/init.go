@@ -1,6 +1,7 @@
 package app
 
 import (
+	"errors"
 	"cmp"
 	"context"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 type Addresses struct{ Site, API string }
 
 // Init prepares the database in one transaction. It writes the URL and new keys to out as environment variables, and remarks to log.
-func (p *Project) Init(ctx context.Context, config *pgx.ConnConfig, addresses Addresses, out, log io.Writer) error {
+func Init(ctx context.Context, config *pgx.ConnConfig, addresses Addresses, out, log io.Writer) error {
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return err
@@ -25,12 +26,23 @@ func (p *Project) Init(ctx context.Context, config *pgx.ConnConfig, addresses Ad
 	defer conn.Close(ctx)
 	var anon, service *string
 	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if addresses.API == "" {
+		var offered, serving bool // a copy of a database has the original's address, and serves nothing
+		if err := tx.QueryRow(ctx, `SELECT to_regproc('pg_datapunk.prepare_app') IS NOT NULL, EXISTS (SELECT FROM pg_extension WHERE extname = 'datapunk_auth')`).
+			Scan(&offered, &serving); err != nil || !offered {
+			return cmp.Or(err, errors.New("the server is not a Datapunk node that can serve applications"))
+		}
+		if err := tx.QueryRow(ctx, "SELECT $1 AND EXISTS (SELECT FROM pg_datapunk.api_schemas WHERE exposed)", serving).Scan(&serving); err != nil {
+			return err
+		}
+		if addresses.API == "" && !serving {
 			if addresses.API, err = defaultURL(ctx, conn); err != nil {
 				return err
 			}
 		}
-		return tx.QueryRow(ctx, "SELECT anon_key, service_key FROM pg_datapunk.prepare_app($1, $2)", addresses.Site, addresses.API).Scan(&anon, &service)
+		if err := tx.QueryRow(ctx, "SELECT anon_key, service_key FROM pg_datapunk.prepare_app($1, $2)", addresses.Site, addresses.API).Scan(&anon, &service); err != nil {
+			return err
+		}
+		return tx.QueryRow(ctx, "SELECT value #>> '{}' FROM pg_datapunk.auth_options WHERE name = 'api_url'").Scan(&addresses.API)
 	})
 	if err != nil {
 		return err
@@ -63,7 +75,7 @@ func defaultURL(ctx context.Context, conn *pgx.Conn) (string, error) {
 		host = address.String()
 	}
 	if listen == "off" {
-		return "", fmt.Errorf("the node serves no HTTP: start it without --http off")
+		return "", errors.New("the node serves no HTTP: start it without --http off")
 	}
 	_, ownPort, _ := net.SplitHostPort(listen)
 	u := url.URL{Scheme: "https", Host: net.JoinHostPort(host, cmp.Or(ownPort, port))}

@@ -11,11 +11,18 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
+const configFile = "config.toml"
+
 // Project is a folder that may have config.toml, migrations and seeds.
 type Project struct {
 	folder, migrations string
-	config             config
-	parsed             toml.MetaData
+	config             string // the text of config.toml
+	seed               seedOptions
+}
+
+type seedOptions struct {
+	Enabled *bool
+	Paths   []string `toml:"sql_paths"`
 }
 
 // Open accepts a project's root, its folder supabase, or any folder of migrations.
@@ -40,7 +47,9 @@ func Open(path string) (*Project, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if p.parsed, err = toml.Decode(text, &p.config); err != nil {
+	var file struct{ DB struct{ Seed *seedOptions } }
+	p.config, file.DB.Seed = text, &p.seed
+	if _, err = toml.Decode(text, &file); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(p.folder, configFile), err)
 	}
 	return p, nil
@@ -60,7 +69,7 @@ func (p *Project) scripts(withSeeds bool) ([]*script, error) {
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%s has no migrations, which are named like 20270101120000_create_tables.sql", p.migrations)
 	}
-	seed := p.config.DB.Seed
+	seed := p.seed
 	if !withSeeds || seed.Enabled != nil && !*seed.Enabled {
 		return list, nil
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 func appCommand(args []string) error {
-	return cmp.Or[error](parseFlags(newFlags("app"), args), usageError{errors.New("app needs a command: init or migrate\n  See datapunk help app")})
+	return cmp.Or[error](parseFlags(newFlags("app"), args), usageError{errors.New("app needs a command: init, migrate or configure\n  See datapunk help app")})
 }
 
 // appProject parses the flags on both sides of the project's path, which is the current directory by default.
@@ -44,17 +44,36 @@ func appInit(args []string) error {
 	var addresses app.Addresses
 	flags.StringVar(&addresses.Site, "site-url", "", "the application's `URL`, to which links in mails lead; at first http://localhost:3000")
 	flags.StringVar(&addresses.API, "api-url", "", "the `URL` at which browsers reach the API; at first derived from --url")
-	project, config, err := appProject(flags, args)
+	url := flags.String("url", nearby(), "the node, role and database, as psql would find them")
+	if err := parseFlags(flags, args); err != nil {
+		return err
+	} else if flags.NArg() > 0 {
+		return fmt.Errorf("app init takes no argument %q", flags.Arg(0))
+	}
+	config, err := pgx.ParseConfig(*url)
 	if err != nil {
 		return err
 	}
 	ctx, stop := interruptible()
 	defer stop()
-	err = project.Init(ctx, config, addresses, os.Stdout, os.Stderr)
+	return withHint(app.Init(ctx, config, addresses, os.Stdout, os.Stderr))
+}
+
+func withHint(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Detail+e.Hint != "" {
 		return fmt.Errorf("%w\n  %s", err, strings.TrimSpace(e.Detail+" "+e.Hint))
 	}
 	return err
+}
+
+func appConfigure(args []string) error {
+	project, config, err := appProject(newFlags("app configure"), args)
+	if err != nil {
+		return err
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	return withHint(project.Configure(ctx, config, os.Stdout))
 }
 
 func appMigrate(args []string) error {

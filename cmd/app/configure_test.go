@@ -1,0 +1,80 @@
+package app_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"datapunk/cmd/app"
+	_ "datapunk/feature/app/backend"
+	"datapunk/server/nodetest"
+)
+
+func (p *project) init(database string, addresses app.Addresses) string {
+	var out strings.Builder
+	config, _ := pgx.ParseConfig(p.URL("postgres", database))
+	nodetest.Must(p.t, app.Init(p.t.Context(), config, addresses, &out, &out))
+	return regexp.MustCompile(`dp_.*|127.0.0.1:\d+| and cannot.*`).ReplaceAllString(out.String(), "_")
+}
+
+func TestInitPrintsTheURLAndNewKeys(t *testing.T) {
+	p := newProject(t)
+	p.Run(`CREATE DATABASE "a b"`)
+	const keys, kept = "SUPABASE_ANON_KEY=_\nSUPABASE_SERVICE_ROLE_KEY=_\n", "the key anon exists_\nthe key service_role exists_\n"
+	for _, step := range [][3]string{
+		{"postgres", "", "http://_\n" + keys}, {"a%20b", "", "http://_/db/a%20b\n" + keys},
+		{"postgres", "https://api.example.com/", "https://api.example.com\n" + kept}, {"postgres", "", "https://api.example.com\n" + kept},
+	} {
+		if got := p.init(step[0], app.Addresses{API: step[1]}); got != "SUPABASE_URL="+step[2] {
+			t.Errorf("%v: got\n%s", step, got)
+		}
+	}
+}
+
+func TestConfigure(t *testing.T) {
+	p := newProject(t)
+	p.init("postgres", app.Addresses{})
+	configure := func() string {
+		return p.command(func(a *app.Project, config *pgx.ConnConfig, out *strings.Builder) error {
+			return a.Configure(t.Context(), config, out)
+		})
+	}
+	p.write("supabase/invite.html", "<a href='{{ .ConfirmationURL }}'>Join</a>", "supabase/config.toml", `
+		api = {port = 54321, schemas = ["public", "graphql_public", "shop"], max_rows = 7}
+		storage.buckets."a.b" = {public = true, file_size_limit = "2MiB", allowed_mime_types = ["image/png"]}
+		[auth]
+		site_url = "env(DATAPUNK_TEST_SITE)"
+		additional_redirect_urls = ["https://example.com/**"]
+		jwt_expiry = 600
+		enable_refresh_token_rotation = false
+		sessions.timebox = "24h"
+		hook.custom_access_token = {enabled = true, uri = "pg-functions://postgres/shop/Hook"}
+		external.apple = {enabled = false, secret = "env(NOT_SET_EITHER)"}
+		external.github = {enabled = true, client_id = "id", secret = "secret", url = ""}
+		email.template.invite = {subject = "Join", content_path = "./supabase/invite.html"}
+		email.smtp = {enabled = true, host = "127.0.0.1", port = 25, admin_email = "shop@example.com", sender_name = "The, shop"}
+		captcha.enabled = true`)
+	if got := configure(); !strings.Contains(got, "auth.site_url needs the environment variable DATAPUNK_TEST_SITE") {
+		t.Error(got)
+	}
+	nodetest.Must(t, os.Setenv("DATAPUNK_TEST_SITE", "https://example.com"))
+	defer os.Unsetenv("DATAPUNK_TEST_SITE")
+	if got := configure(); !strings.Contains(got, `api.schemas: ERROR: schema "shop" does not exist`) {
+		t.Error(got)
+	}
+	p.Want("SELECT value FROM datapunk.api_options WHERE name = 'max_rows'", "1000")
+	p.Run(`CREATE SCHEMA shop; CREATE FUNCTION shop."Hook"(jsonb) RETURNS jsonb RETURN $1`)
+	const unsupported = " is not supported, and was not applied\n"
+	if got := configure(); got != "applied supabase/config.toml\nwarning: auth.captcha.enabled"+unsupported+"warning: auth.enable_refresh_token_rotation"+unsupported {
+		t.Error(got)
+	}
+	p.Want(`SELECT name, coalesce(value ->> 'sender', value ->> 'subject', value ->> 'client_id', value #>> '{}') FROM datapunk.auth_options
+		WHERE name ~ 'url$|urls|claims|token_l|session_l|smtp|[.]' AND name <> 'api_url' ORDER BY 1`,
+		`claims_hook|shop."Hook"`, "provider.github|id", `redirect_urls|["https://example.com/**"]`, "session_lifetime|86400", "site_url|https://example.com",
+		`smtp|"The, shop" <shop@example.com>`, "template.invite|Join", "token_lifetime|600")
+	p.Want("SELECT id, public, file_size_limit, allowed_mime_types FROM storage.buckets", "a.b|t|2097152|{image/png}")
+	p.Want("SELECT name FROM datapunk.api_schemas", "public", "shop")
+}
