@@ -9,11 +9,13 @@ import (
 )
 
 // RunScript runs the constant statements with which a service prepares a database. Unlike an extension's script it creates ordinary
-// objects, so that pg_dump includes the triggers and policies that users add to them.
+// objects, so that pg_dump includes the triggers and policies that users add to them. The search path is pg_catalog.
 func RunScript(s ext.Session, script string) error {
 	block := safesql.Format("BEGIN EXECUTE %s; END", safesql.Literal(script))
-	_, err := s.Run(ext.Query{SQL: safesql.Format("DO %s", safesql.Literal(block.String())).String(), UserSQL: true})
-	return err
+	return s.As(s.User().OID, func() error {
+		_, err := s.Run(ext.Query{SQL: safesql.Format("DO %s", safesql.Literal(block.String())).String()})
+		return err
+	})
 }
 
 // Require fails unless the database has the extension of a service.

@@ -20,13 +20,14 @@ BEGIN
   EXECUTE format('GRANT CONNECT ON DATABASE %I TO anon, authenticated, service_role, supabase_auth_admin, supabase_storage_admin', current_database());
 END $$;
 
-CREATE SCHEMA IF NOT EXISTS public;
-CREATE SCHEMA IF NOT EXISTS extensions;
-
 DO $$
 DECLARE
   r record;
 BEGIN
+  FOR r IN SELECT name FROM unnest('{public,extensions}'::text[]) name WHERE to_regnamespace(name) IS NULL LOOP
+    EXECUTE format('CREATE SCHEMA %I', r.name);
+  END LOOP;
+
   FOR r IN SELECT * FROM (VALUES ('uuid-ossp', 'SCHEMA extensions'), ('pgcrypto', 'SCHEMA extensions'), ('pgjwt', 'SCHEMA extensions'),
       ('pg_graphql', ''), ('supabase_vault', '')) v (name, place) JOIN pg_available_extensions USING (name) WHERE installed_version IS NULL
   LOOP
