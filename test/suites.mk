@@ -22,7 +22,7 @@ apidiff: ## the public Go packages against those of each release
 vulncheck: ## known vulnerabilities in the code that the command reaches
 	@test/vulncheck.sh
 
-example-notes: quick examples/notes/node_modules ## two users of supabase-js on a scratch cluster, by REST, GraphQL and WebSocket
+example-notes: quick examples/notes/node_modules ## the example application on a scratch cluster, in Chromium and through a failover
 	@examples/notes/run.sh
 
 browser: quick $(UI)/node_modules ## use every page of the console in Chromium, which it installs; SCREENSHOTS=/a/folder for pictures

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# Starts a scratch cluster of three nodes on PORT and the next two ports, and runs the example against it.
+# Starts a scratch cluster of three nodes on PORT and the next two ports, serves the page on the fourth, and tests both.
 set -euo pipefail
 cd "$(dirname "$0")"
-npm run -s build
+. ../../test/install.sh && debian chromium
 datapunk=${DATAPUNK:-../../bin/datapunk} port=${PORT:-5681} dir=$(mktemp -d) nodes=() urls=()
 trap 'kill "${nodes[@]}" 2>/dev/null || true; wait; rm -rf "$dir"' EXIT
 
 url() { echo "postgres://postgres@127.0.0.1:$1/postgres"; }
-sql() { psql -XAtq -v ON_ERROR_STOP=1 "$(url "$port")" "$@"; }
 start() { # PORT FLAGS
   "$datapunk" start --data "$dir/$1" --listen "127.0.0.1:$1" "${@:2}" 2>>"$dir/log" &
   nodes+=($!) urls+=("http://127.0.0.1:$1")
@@ -23,8 +22,8 @@ disown # the example kills it
 token=$(retry "$datapunk" token --url "$(url "$port")")
 for follower in $((port + 1)) $((port + 2)); do DATAPUNK_TOKEN=$token start $follower --join "127.0.0.1:$port"; done
 for follower in $((port + 1)) $((port + 2)); do retry "$datapunk" status --url "$(url $follower)" >/dev/null; done
-sql -f schema.sql >/dev/null
 
-sign() { sql -c "SELECT datapunk.sign_jwt(jsonb_build_object('role', 'authenticated', 'sub', '$1'))"; }
-API_KEY=$(sql -c "SELECT datapunk.create_api_key('notes', 'anon')") TOKEN_A=$(sign a) TOKEN_B=$(sign b) URLS=${urls[*]} LEADER_PID=${nodes[0]} \
-  node dist/main.js
+"$datapunk" app init --url "$(url "$port")" --site-url "http://localhost:$((port + 3))" >"$dir/env"
+"$datapunk" app migrate --url "$(url "$port")"
+DATABASE_URL=$(url "$port") SITE_PORT=$((port + 3)) npx tsx --env-file="$dir/env" test/browser.ts
+URLS=${urls[*]} LEADER_PID=${nodes[0]} npx tsx --env-file="$dir/env" test/cluster.ts

@@ -1,45 +1,34 @@
-import { createClient, type RealtimeChannel, type RealtimePostgresChangesPayload, type SupabaseClient } from '@supabase/supabase-js'
-import type { WebSocketLikeConstructor } from '@supabase/supabase-js'
-import ws from 'ws'
+import type { RealtimeChannel, RealtimePostgresChangesPayload, SupabaseClient } from '@supabase/supabase-js'
 
-// For Node.js 20. A browser needs no transport.
-const transport = ws as unknown as WebSocketLikeConstructor
-
-export type Note = { id: number; owner: string; body: string }
+export type Note = { id: number; owner: string; body: string; attachment: string | null }
 export type Change = RealtimePostgresChangesPayload<Note>
 
-/** One user's notes. No request names the owner: the table's row policy decides. */
+/** The notes of the user who is signed in. No query names the owner: the row policies decide. */
 export class Notebook {
-  readonly client: SupabaseClient
+  constructor(readonly client: SupabaseClient) {}
 
-  constructor(private url: string, private key: string, private token: string, vsn = '2.0.0') {
-    this.client = createClient(url, key, { accessToken: async () => token, realtime: { vsn, transport } })
+  get files() {
+    return this.client.storage.from('attachments')
   }
 
   async list(): Promise<Note[]> {
     return (await this.client.from('notes').select().order('id').throwOnError()).data
   }
 
-  async add(body: string): Promise<Note> {
-    return (await this.client.from('notes').insert({ body }).select().single().throwOnError()).data
+  async add(body: string, file?: File): Promise<Note> {
+    const attachment = file ? await this.upload(file) : null
+    return (await this.client.from('notes').insert({ body, attachment }).select().single().throwOnError()).data
   }
 
   async remove(id: number): Promise<Note[]> {
-    return (await this.client.from('notes').delete().eq('id', id).select().throwOnError()).data
+    const removed: Note[] = (await this.client.from('notes').delete().eq('id', id).select().throwOnError()).data
+    for (const { attachment } of removed) if (attachment) unwrap(await this.files.remove([attachment]))
+    return removed
   }
 
-  async search(pattern: string): Promise<Note[]> {
-    const { edges } = await this.graphql<{ edges: { node: Note }[] }>(
-      'query($pattern: String) { result: notesCollection(filter: {body: {ilike: $pattern}}) { edges { node { id owner body } } } }',
-      { pattern })
-    return edges.map(edge => edge.node)
-  }
-
-  async edit(id: number, body: string): Promise<Note[]> {
-    const { records } = await this.graphql<{ records: Note[] }>(
-      'mutation($id: Int, $body: String) { result: updatenotesCollection(set: {body: $body}, filter: {id: {eq: $id}}) { records { id owner body } } }',
-      { id, body })
-    return records
+  /** Returns a URL that works for a minute without credentials. */
+  async link(attachment: string): Promise<string> {
+    return unwrap(await this.files.createSignedUrl(attachment, 60, { download: true })).signedUrl
   }
 
   /** Calls onSubscribed again after each reconnection, when changes may have been missed. */
@@ -50,14 +39,15 @@ export class Notebook {
       .subscribe(status => status === 'SUBSCRIBED' && onSubscribed())
   }
 
-  private async graphql<T>(query: string, variables: object): Promise<T> {
-    const response = await fetch(`${this.url}/graphql/v1`, {
-      method: 'POST',
-      headers: { apikey: this.key, authorization: `Bearer ${this.token}`, 'content-type': 'application/json' },
-      body: JSON.stringify({ query, variables }),
-    })
-    const body = await response.json()
-    if (!response.ok || body.errors) throw new Error(JSON.stringify(body))
-    return body.data.result
+  private async upload(file: File): Promise<string> {
+    const { session } = (await this.client.auth.getSession()).data
+    const name = file.name.replace(/[^\w. -]/g, '_') // supabase-js does not escape names in URLs
+    return unwrap(await this.files.upload(`${session?.user.id}/${crypto.randomUUID()}/${name}`, file)).path
   }
+}
+
+/** Returns the data of a result of supabase-js, or throws its error. */
+export function unwrap<R extends { data: unknown; error: Error | null }>(result: R): Extract<R, { error: null }>['data'] {
+  if (result.error) throw result.error
+  return result.data
 }
