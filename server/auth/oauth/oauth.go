@@ -3,23 +3,36 @@ package oauth
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
-	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"datapunk/server/auth/oidc"
+	"datapunk/server/hba"
 )
 
-// leeway allows for the difference between the provider's clock and ours.
-const leeway = 30 * time.Second
+// Validator validates the tokens for one rule.
+type Validator struct {
+	options   *hba.OAuth
+	now       func() time.Time
+	transport *http.Transport
+	issuer    *oidc.Issuer
+}
 
-// algorithms are all asymmetric: with HMAC, a public key could serve as the secret.
-var algorithms = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA}
+// New returns a validator. It fetches nothing before the first token.
+func New(o *hba.OAuth, now func() time.Time) *Validator {
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: o.Roots},
+		TLSHandshakeTimeout: oidc.Timeout, DisableKeepAlives: true}
+	return &Validator{o, now, transport, oidc.New(o.Issuer, o.Discovery, transport, now)}
+}
 
 // identityScopes ask for information and grant nothing. Many providers leave them out of access tokens.
 var identityScopes = []string{"openid", "profile", "email", "offline_access"}
@@ -45,27 +58,11 @@ func (v *Validator) ValidateID(ctx context.Context, token string) (Identity, err
 }
 
 func (v *Validator) validate(ctx context.Context, token string, isID bool) (Identity, error) {
-	parsed, err := jwt.ParseSigned(token, algorithms)
-	if err != nil {
-		return Identity{}, errors.New("the token is not a JWT with an RSA, ECDSA or EdDSA signature")
-	}
-	header := parsed.Headers[0]
-	var standard jwt.Claims
-	var all map[string]any
-	signed := func(key jose.JSONWebKey) bool {
-		return (key.Algorithm == "" || key.Algorithm == header.Algorithm) && parsed.Claims(key.Key, &standard, &all) == nil
-	}
-	if slices.ContainsFunc(v.cache.Load().find(header.KeyID, v.now()), signed) {
-		return v.checkClaims(standard, all, isID)
-	}
-	keys, err := v.refresh(ctx, header.KeyID) // a new key may have no ID, or that of the old one
+	standard, all, err := v.issuer.Verify(ctx, token)
 	if err != nil {
 		return Identity{}, err
 	}
-	if slices.ContainsFunc(keys, signed) {
-		return v.checkClaims(standard, all, isID)
-	}
-	return Identity{}, errors.New("the token is not signed by a key of the issuer, or its claims are malformed")
+	return v.checkClaims(standard, all, isID)
 }
 
 func (v *Validator) checkClaims(standard jwt.Claims, all map[string]any, isID bool) (Identity, error) {
@@ -79,7 +76,7 @@ func (v *Validator) checkClaims(standard jwt.Claims, all map[string]any, isID bo
 	if standard.Expiry == nil {
 		return Identity{}, errors.New("the token has no expiration time")
 	}
-	if err := standard.ValidateWithLeeway(jwt.Expected{Issuer: o.Issuer, AnyAudience: jwt.Audience{o.Audience}, Time: v.now()}, leeway); err != nil {
+	if err := standard.ValidateWithLeeway(jwt.Expected{Issuer: o.Issuer, AnyAudience: jwt.Audience{o.Audience}, Time: v.now()}, oidc.Leeway); err != nil {
 		return Identity{}, err
 	}
 	if err := checkScopes(o.Scope, strings.Join(append(texts(all["scope"]), texts(all["scp"])...), " ")); err != nil {

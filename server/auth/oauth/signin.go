@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"datapunk/server/hba"
+	"datapunk/server/auth/oidc"
 )
 
 // The authorization code flow of OpenID Connect, for the console. The browser keeps the PKCE verifier, and state and nonce are
@@ -21,16 +21,11 @@ func stateOf(verifier string) string { return oauth2.S256ChallengeFromVerifier("
 func nonceOf(verifier string) string { return oauth2.S256ChallengeFromVerifier("nonce " + verifier) }
 
 func (v *Validator) client(ctx context.Context, redirect string) (*oauth2.Config, error) {
-	// A failed fetch is cached, so a browser that leaves must not cancel it.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), fetchTimeout)
-	defer cancel()
-	if _, err := v.keysFor(ctx, ""); err != nil {
+	m, err := v.issuer.Endpoints(ctx)
+	if err != nil {
 		return nil, err
 	}
-	o, m := v.options, v.cache.Load().metadata
-	if !hba.SecureURL(m.Authorization) || !hba.SecureURL(m.Token) {
-		return nil, errors.New("the issuer's authorization_endpoint and token_endpoint must use HTTPS")
-	}
+	o := v.options
 	c := &oauth2.Config{ClientID: o.ClientID, ClientSecret: o.ClientSecret, RedirectURL: redirect, Scopes: strings.Fields(o.Scope),
 		Endpoint: oauth2.Endpoint{AuthURL: m.Authorization, TokenURL: m.Token}}
 	if o.ClientSecret == "" {
@@ -44,7 +39,7 @@ func (v *Validator) client(ctx context.Context, redirect string) (*oauth2.Config
 
 // withHTTP gives the package oauth2 a client with the rule's roots, a timeout, and no redirects.
 func (v *Validator) withHTTP(ctx context.Context) context.Context {
-	return context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: v.transport(), Timeout: fetchTimeout,
+	return context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: v.transport, Timeout: oidc.Timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }})
 }
 
