@@ -54,10 +54,16 @@ var functions = []ext.BuiltinFunction{
 		Parameters: []ext.Parameter{
 			{Name: "secret", Type: types.Text, Required: true, Comment: "At least 32 bytes for HMAC, a JSON Web Key or Key Set, or empty to accept no token."},
 			{Name: "audience", Type: types.Text, Comment: "What the claim `aud` has to contain."}}},
-	{OID: 15066, Name: "sign_jwt", Impl: ext.Function(signToken), Returns: types.Text, Comment: "Returns a token for the data API, signed with HS256.",
+	{OID: 15066, Name: "sign_jwt", Impl: ext.Function(signToken), Returns: types.Text, Comment: "Returns a token for the data API, signed with the signing key, or else the HMAC secret.",
 		Parameters: []ext.Parameter{
 			{Name: "claims", Type: types.JSONB, Required: true, Comment: "An object with a `role` of which the caller is a member."},
 			{Name: "lifetime", Type: types.IntervalType, Comment: "One hour by default, unless there is a claim `exp`."}}},
+	{OID: 15656, Name: "rotate_signing_key", Impl: changing(rotateSigningKey), Returns: types.Text, Comment: "Creates the key that signs tokens from now on, and returns its ID.",
+		Parameters: []ext.Parameter{
+			{Name: "grace", Type: types.IntervalType, Comment: "How long tokens of the previous key stay valid; one day by default."},
+			{Name: "algorithm", Type: types.Text, Comment: "ES256, RS256, or HS256 with the secret of `set_jwt_secret`; by default that of the previous key."}}},
+	{OID: 15657, Name: "revoke_signing_key", Impl: bySuperuser(revokeSigningKey), Comment: "Ends the grace period of a signing key.",
+		Parameters: []ext.Parameter{{Name: "id", Type: types.Text, Required: true, Comment: "The key's ID."}}},
 	{OID: 15067, Name: "create_api_key", Impl: changing(createKey), Returns: types.Text, Comment: "Returns a new API key. Only its hash is stored.",
 		Parameters: []ext.Parameter{keyParameter,
 			{Name: "role_name", Type: types.Text, Required: true, Comment: "The role of its requests, of which the caller is a member."},

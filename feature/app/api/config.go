@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"datapunk/ext"
@@ -24,6 +25,7 @@ type Config struct {
 	tokenRoles   []types.OID
 	keys         map[keyHash]key
 	verifier     *verifier
+	attached     *sync.Map // service → its configuration
 }
 
 // Options are those of datapunk.configure_api and datapunk.set_jwt_secret.
@@ -37,6 +39,18 @@ type Options struct {
 	PreRequest      string   `json:"pre_request"` // a qualified and quoted call
 	Secret          string   `json:"jwt_secret"`
 	Audience        string   `json:"jwt_audience"`
+}
+
+// Attached returns a service's own configuration, which lasts as long as c. The service calls InvalidateAtEnd when that changes.
+func Attached[T any](c *Config, service string, load func() (T, error)) (T, error) {
+	if value, found := c.attached.Load(service); found {
+		return value.(T), nil
+	}
+	value, err := load()
+	if err == nil {
+		c.attached.Store(service, value)
+	}
+	return value, err
 }
 
 // AnnounceDeprecation adds the headers Deprecation (RFC 9745) and Sunset (RFC 8594) if a schema is deprecated.
@@ -67,7 +81,8 @@ func (c *Config) load(s ext.Session) (err error) {
 	if c.PreRequest != "" {
 		c.Hooks = []string{c.PreRequest}
 	}
-	if c.verifier, err = newVerifier(c.Secret, c.Audience); err != nil {
+	c.attached = new(sync.Map)
+	if c.verifier, err = loadVerifier(s, c.Options); err != nil {
 		return err
 	}
 	if c.keys, err = loadKeys(s); err != nil {
@@ -100,8 +115,8 @@ func (c *Config) loadSchemas(s ext.Session) error {
 	return err
 }
 
-// invalidateAtEnd discards the cached configurations when the session's transaction ends, before its client hears of that.
-func invalidateAtEnd(s ext.Session) {
+// InvalidateAtEnd discards the cached configurations when the session's transaction ends, before its client hears of that.
+func InvalidateAtEnd(s ext.Session) {
 	if s.Host() == nil { // a dry run
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -60,20 +59,39 @@ func parseSecret(secret string) ([]jose.JSONWebKey, error) {
 type verifier struct {
 	keys     []jose.JSONWebKey
 	audience string
+	// own are the valid signing keys. current, if not nil, is the one that signs.
+	own            []jose.JSONWebKey
+	current        *jose.JSONWebKey
+	hasSigningKeys bool
 
 	mu    sync.Mutex
 	cache map[[sha256.Size]byte]*claims
 }
 
-func newVerifier(secret, audience string) (*verifier, error) {
-	keys, err := parseSecret(secret)
-	return &verifier{keys: keys, audience: audience, cache: map[[sha256.Size]byte]*claims{}}, err
+func loadVerifier(s ext.Session, o Options) (*verifier, error) {
+	keys, err := parseSecret(o.Secret)
+	if err != nil {
+		return nil, err
+	}
+	v := &verifier{keys: keys, audience: o.Audience, cache: map[[sha256.Size]byte]*claims{}}
+	return v, v.loadSigningKeys(s)
+}
+
+// sharedKey returns the HMAC secret, or nil.
+func (v *verifier) sharedKey() []byte {
+	for _, k := range v.keys {
+		if shared, symmetric := k.Key.([]byte); symmetric {
+			return shared
+		}
+	}
+	return nil
 }
 
 type claims struct {
 	text, role                 string
 	audience                   jwt.Audience
 	expires, notBefore, issued float64 // Unix seconds
+	own                        bool    // a signing key has signed them
 }
 
 func (v *verifier) verify(token string, now time.Time) (*claims, error) {
@@ -86,7 +104,7 @@ func (v *verifier) verify(token string, now time.Time) (*claims, error) {
 		return nil, unauthorized("PGRST303", "JWT not yet valid")
 	case float64(now.Unix()+clockSkew) < c.issued:
 		return nil, unauthorized("PGRST303", "JWT issued at future")
-	case v.audience != "" && !c.audience.Contains(v.audience):
+	case v.audience != "" && !c.own && !c.audience.Contains(v.audience):
 		return nil, unauthorized("PGRST303", "JWT not in audience")
 	default:
 		return c, nil
@@ -101,13 +119,14 @@ func (v *verifier) signedClaims(token string) (*claims, error) {
 	if c != nil {
 		return c, nil
 	}
-	payload, err := v.signedPayload(token)
+	payload, own, err := v.signedPayload(token)
 	if err != nil {
 		return nil, err
 	}
 	if c, err = parseClaims(payload); err != nil {
 		return nil, unauthorized("PGRST303", "Parsing claims failed: "+err.Error())
 	}
+	c.own = own
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.cache) < maxCachedTokens { // the cache ends with its configuration
@@ -116,29 +135,33 @@ func (v *verifier) signedClaims(token string) (*claims, error) {
 	return c, nil
 }
 
-func (v *verifier) signedPayload(token string) ([]byte, error) {
+func (v *verifier) signedPayload(token string) (payload []byte, own bool, err error) {
 	switch parts := strings.Count(token, ".") + 1; {
 	case parts != 3:
-		return nil, unauthorized("PGRST301", fmt.Sprint("Expected 3 parts in JWT; got ", parts))
+		return nil, false, unauthorized("PGRST301", fmt.Sprint("Expected 3 parts in JWT; got ", parts))
 	case len(token) > maxTokenBytes:
-		return nil, unauthorized("PGRST301", "JWT is too long")
-	case len(v.keys) == 0:
-		return nil, unauthorized("PGRST300", "Server lacks JWT secret")
+		return nil, false, unauthorized("PGRST301", "JWT is too long")
+	case len(v.keys)+len(v.own) == 0:
+		return nil, false, unauthorized("PGRST300", "Server lacks JWT secret")
 	}
 	signed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
-		return nil, unauthorized("PGRST301", "Wrong or unsupported encoding algorithm")
+		return nil, false, unauthorized("PGRST301", "Wrong or unsupported encoding algorithm")
 	}
 	header := signed.Signatures[0].Header
 	agree := func(a, b string) bool { return a == b || a == "" || b == "" }
-	for _, k := range v.keys {
+	keys := v.keys
+	if own = strings.HasPrefix(header.KeyID, signingKeyPrefix); own { // the HMAC secret alone would admit the tokens of a copy
+		keys = v.own
+	}
+	for _, k := range keys {
 		if agree(k.KeyID, header.KeyID) && agree(k.Algorithm, header.Algorithm) && agree(k.Use, "sig") {
 			if payload, err := signed.Verify(k.Key); err == nil {
-				return payload, nil
+				return payload, own, nil
 			}
 		}
 	}
-	return nil, unauthorized("PGRST301", "No suitable key or wrong key type")
+	return nil, false, unauthorized("PGRST301", "No suitable key or wrong key type")
 }
 
 // parseClaims avoids a struct, whose fields encoding/json would match in any case.
@@ -168,7 +191,7 @@ func signToken(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	signer, err := newSigner(options.Secret)
+	v, err := loadVerifier(s, options)
 	if err != nil {
 		return nil, err
 	}
@@ -178,21 +201,37 @@ func signToken(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	signed, err := signer.Sign([]byte(rows[0].Text(0)))
-	if err != nil {
-		return nil, err
-	}
-	return signed.CompactSerialize()
+	return v.sign([]byte(rows[0].Text(0)))
 }
 
-func newSigner(secret string) (jose.Signer, error) {
-	keys, err := parseSecret(secret)
+// Sign returns a token with the claims, which are a JSON object.
+func (c *Config) Sign(claims []byte) (string, error) { return c.verifier.sign(claims) }
+
+// sign uses the HMAC secret in a database that has never had a signing key.
+func (v *verifier) sign(claims []byte) (string, error) {
+	key := v.current
+	if shared := v.sharedKey(); !v.hasSigningKeys && shared != nil {
+		key = &jose.JSONWebKey{Key: shared, Algorithm: string(jose.HS256)}
+	}
+	if key == nil {
+		return "", pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the data API has no HMAC secret or signing key to sign with").
+			WithHint("Call datapunk.set_jwt_secret or datapunk.rotate_signing_key.")
+	}
+	options := new(jose.SignerOptions).WithType("JWT")
+	if key.KeyID != "" {
+		options.WithHeader("kid", key.KeyID)
+	}
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(key.Algorithm), Key: key.Key}, options)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	at := slices.IndexFunc(keys, func(k jose.JSONWebKey) bool { _, symmetric := k.Key.([]byte); return symmetric })
-	if at < 0 {
-		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the data API has no HMAC secret").WithHint("Call datapunk.set_jwt_secret.")
+	signed, err := signer.Sign(claims)
+	if err != nil {
+		return "", err
 	}
-	return jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: keys[at].Key}, new(jose.SignerOptions).WithType("JWT"))
+	token, err := signed.CompactSerialize()
+	if len(token) > maxTokenBytes {
+		return "", pgerr.Newf(pgerr.ProgramLimitExceeded, "a token can have at most %d bytes", maxTokenBytes)
+	}
+	return token, err
 }

@@ -19,7 +19,7 @@ func changing(run func(ext.Session, ext.Row) (any, error)) function.Impl {
 		if err := s.Install(extension); err != nil {
 			return nil, err
 		}
-		invalidateAtEnd(s)
+		InvalidateAtEnd(s)
 		return run(s, args)
 	})
 }
@@ -51,7 +51,10 @@ func exposeSchema(s ext.Session, args ext.Row) error {
 			CASE WHEN isfinite($3::timestamptz) THEN now() END, $3::timestamptz, $4 FROM datapunk_api.schemas
 		ON CONFLICT (name) DO UPDATE SET position = least(s.position, excluded.position), deprecated = excluded.deprecated,
 			sunset = excluded.sunset, installation = excluded.installation`, name, args.Bool(1), asText(args[2]), installation)
-	return err
+	if err != nil {
+		return err
+	}
+	return renewCopiedSigningKey(s)
 }
 
 // asText gives an argument the same type whether or not it is null.

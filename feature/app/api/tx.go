@@ -41,15 +41,17 @@ type TxOptions struct {
 // Begin starts a transaction with the settings request.jwt.claims, request.method, request.path, request.headers and request.cookies,
 // and calls the request hooks. A long-lived connection can use a copy of its Request with a newer Endpoint and Identity.
 func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
-	role := r.Identity.Role
+	role, endpoint := r.Identity.Role, r.Endpoint
 	if o.ServiceRole != "" {
 		account, _ := r.Catalog.Find(desc.Lookup{Class: desc.ClassRole, Name: o.ServiceRole}).(*desc.Role)
 		if account == nil {
 			return nil, NotPrepared("role " + o.ServiceRole)
 		}
 		role = ext.Name{OID: account.OID, Name: account.Name}
+		endpoint = new(*endpoint)
+		endpoint.authenticator = "" // triggers take that session_user for a client's request
 	}
-	s, err := r.pool.acquire(ctx, r.Endpoint, role)
+	s, err := r.pool.acquire(ctx, endpoint, role)
 	if err != nil {
 		return nil, err
 	}

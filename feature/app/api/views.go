@@ -14,7 +14,7 @@ var views = []ext.View{
 			{Name: "deprecated", Type: types.Timestamptz, Comment: "When it was deprecated."},
 			{Name: "sunset", Type: types.Timestamptz, Comment: "Its announced end."}}},
 	{OID: 15074, Name: "api_options", Comment: "The options of the data API that have been set, without the JWT secret.",
-		Rows: selecting(`SELECT name, value FROM datapunk_api.options WHERE name <> 'jwt_secret' UNION ALL
+		Rows: selecting(`SELECT name, value FROM datapunk_api.options WHERE name NOT IN ('jwt_secret', 'signing_keys') UNION ALL
 			SELECT 'anon_role', to_jsonb(role) FROM datapunk_api.roles WHERE anonymous UNION ALL
 			SELECT 'jwt_roles', jsonb_agg(role ORDER BY role) FROM datapunk_api.roles WHERE NOT anonymous HAVING count(*) > 0 ORDER BY 1`),
 		Columns: []ext.Column{
@@ -29,6 +29,12 @@ var views = []ext.View{
 			{Name: "created", Type: types.Timestamptz, Comment: "When it was created or last rotated."},
 			{Name: "expires", Type: types.Timestamptz, Comment: "When it expires."},
 			{Name: "previous_expires", Type: types.Timestamptz, Comment: "When the key from before the last rotation expires."}}},
+	{OID: 15652, Name: "signing_keys", Grantee: ext.ReadAllStats, Rows: signingKeyRows, Comment: "The keys that sign the data API's tokens, without their private parts.",
+		Columns: []ext.Column{
+			{Name: "id", Type: types.Text, Comment: "The `kid` of its tokens."},
+			{Name: "algorithm", Type: types.Text, Comment: "ES256, RS256 or HS256."},
+			{Name: "created", Type: types.Timestamptz, Comment: "When it was created."},
+			{Name: "expires", Type: types.Timestamptz, Comment: "When its tokens stop being accepted; null for the key that signs."}}},
 	{OID: 15082, Name: "api_usage", Grantee: ext.ReadAllStats, Rows: usageRows, Comment: "The requests to the data API of the last 90 days.",
 		Columns: []ext.Column{
 			{Name: "day", Type: types.BuiltinNamed("date"), Comment: "The day in UTC."},
