@@ -21,7 +21,7 @@ var levels = map[string]int{
 var featureLists = []string{"ext/contrib", "server/servertest"}
 
 // serverForFeatures are the packages of the server that a feature may import. It reaches the others through ext and ext/engine.
-var serverForFeatures = []string{"server/cachecontrol", "server/governor", "server/provision", "server/replication/logicalrep"}
+var serverForFeatures = []string{"server/auth/oidc", "server/cachecontrol", "server/governor", "server/provision", "server/replication/logicalrep"}
 
 func levelOf(path string) int {
 	if matches(featureLists, path) {
@@ -106,6 +106,7 @@ var foreign = map[string][]string{
 	"gonum.org/v1/gonum":                  {"feature/ml/pgml/"},
 	"github.com/dop251/goja":              {"feature/language/plv8"},
 	"github.com/tetratelabs/wazero":       {"feature/language/wasm"},
+	"github.com/wneessen/go-mail":         {"feature/app/auth"},
 	"storj.io/drpc":                       {"cluster/rpc"},
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},

@@ -161,6 +161,8 @@ CREATE TABLE IF NOT EXISTS auth.flow_state (
   linking_target_id uuid,
   email_optional boolean NOT NULL DEFAULT false
 );
+-- Dumps of Supabase from before 2026 lack these.
+ALTER TABLE auth.flow_state ADD COLUMN IF NOT EXISTS referrer text, ADD COLUMN IF NOT EXISTS linking_target_id uuid;
 CREATE INDEX IF NOT EXISTS idx_auth_code ON auth.flow_state (auth_code);
 CREATE INDEX IF NOT EXISTS idx_user_id_auth_method ON auth.flow_state (user_id, authentication_method);
 

@@ -9,8 +9,8 @@ import(require.resolve("oidc-provider")).then(({ default: Provider }) => {
       { client_id: "ann", client_secret: "hidden", grant_types: ["client_credentials"], response_types: [] },
     ],
     pkce: { required: () => true },
-    claims: { openid: ["sub", "groups"] },
-    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: ["Sales"] }) }),
+    claims: { openid: ["sub", "groups"], email: ["email", "email_verified"] },
+    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: ["Sales"], email: "ann@example.com", email_verified: true }) }),
     features: {
       devInteractions: { enabled: false },
       clientCredentials: { enabled: true },
@@ -28,7 +28,7 @@ import(require.resolve("oidc-provider")).then(({ default: Provider }) => {
     if (!context.path.startsWith("/interaction/")) return next();
     const { params } = await provider.interactionDetails(context.req, context.res);
     const grant = new provider.Grant({ accountId: "ann", clientId: params.client_id });
-    grant.addOIDCScope("openid");
+    grant.addOIDCScope("openid email");
     const result = { login: { accountId: "ann" }, consent: { grantId: await grant.save() } };
     context.redirect(await provider.interactionResult(context.req, context.res, result));
   });

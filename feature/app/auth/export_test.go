@@ -1,0 +1,27 @@
+package auth
+
+import (
+	"context"
+
+	"datapunk/ext"
+)
+
+const UnknownHash = unknownHash
+
+// CleanUp is the hourly job.
+func CleanUp(ctx context.Context, h ext.Host, database string) error {
+	return cleanUp(ctx, h, database)
+}
+
+// OccupyHasher fills the queue of password hashing until release is called.
+func OccupyHasher(h ext.Host) (release func()) {
+	queue := nodeOf(h).hasher.queue
+	for range cap(queue) {
+		queue <- struct{}{}
+	}
+	return func() {
+		for range cap(queue) {
+			<-queue
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package auth
+
+import (
+	"context"
+	"net/http"
+	"runtime"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"datapunk/ext"
+	"datapunk/feature/app/api"
+)
+
+const (
+	maxPasswordBytes = 72 // bcrypt ignores the rest
+	hashCost         = bcrypt.DefaultCost
+	maxHashCost      = 14 // about a second
+	queuePerWorker   = 32
+	// unknownHash is compared when there is no password, which then takes as long as a wrong one.
+	unknownHash = "$2a$10$......................0000000000000000000000000000000"
+)
+
+// hasher confines bcrypt to half of the cores, so that a flood of sign-ins leaves the others to SQL.
+type hasher struct {
+	host           ext.Host
+	queue, workers chan struct{}
+}
+
+func newHasher(h ext.Host) *hasher {
+	workers := max(1, runtime.GOMAXPROCS(0)/2)
+	return &hasher{h, make(chan struct{}, workers*queuePerWorker), make(chan struct{}, workers)}
+}
+
+// checkRoom lets a request give up before it has cost a query.
+func (h *hasher) checkRoom() error {
+	if len(h.queue) == cap(h.queue) {
+		return tooMany(time.Second)
+	}
+	return nil
+}
+
+func (h *hasher) run(ctx context.Context, work func()) error {
+	select {
+	case h.queue <- struct{}{}:
+		defer func() { <-h.queue }()
+	default:
+		return tooMany(time.Second)
+	}
+	select {
+	case h.workers <- struct{}{}:
+		defer func() { <-h.workers }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	began := h.host.Now()
+	if work(); runtime.GOMAXPROCS(0) == 1 {
+		h.host.Sleep(context.WithoutCancel(ctx), h.host.Now().Sub(began))
+	}
+	return nil
+}
+
+func (c *call) hash(password string) (string, error) {
+	var hash []byte
+	var failure error
+	if err := c.node.hasher.run(c.ctx, func() { hash, failure = bcrypt.GenerateFromPassword([]byte(password), hashCost) }); err != nil {
+		return "", err
+	}
+	return string(hash), failure
+}
+
+// hashNew checks a password that is being set, and hashes it.
+func (c *call) hashNew(password string) (string, error) {
+	if len(password) > maxPasswordBytes {
+		return "", badRequest("Password cannot be longer than %d bytes", maxPasswordBytes)
+	}
+	if utf8.RuneCountInString(password) < c.config.MinPasswordLength {
+		return "", api.Errorf(http.StatusUnprocessableEntity, weakPassword, "Password should be at least %d characters.", c.config.MinPasswordLength)
+	}
+	return c.hash(password)
+}
+
+// costOf returns 0 for a hash that cannot be verified.
+func costOf(hash string) int {
+	if cost, err := bcrypt.Cost([]byte(hash)); err == nil && cost <= maxHashCost {
+		return cost
+	}
+	return 0
+}
+
+func (c *call) matches(hash, password string) (same bool, err error) {
+	usable := costOf(hash) > 0
+	if !usable {
+		if hash != "" {
+			c.logf("a user's password hash is not supported: it must be bcrypt with a cost of at most %d", maxHashCost)
+		}
+		hash = unknownHash
+	}
+	err = c.node.hasher.run(c.ctx, func() { same = bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil && usable })
+	return same, err
+}
+
+// checkPassword compares a password with the hash that find returns, under the account's limits.
+func (c *call) checkPassword(email, password string, find func() (hash string, err error)) error {
+	if err := c.node.hasher.checkRoom(); err != nil {
+		return err
+	}
+	return c.guess(passwordsHere, email+" "+c.network(), func() error {
+		return c.guess(passwordsAnywhere, email, func() error {
+			hash, err := find()
+			if err != nil {
+				return err
+			}
+			same, err := c.matches(hash, password)
+			if err == nil && !same {
+				return errCredentials
+			}
+			return err
+		})
+	})
+}

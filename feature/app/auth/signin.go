@@ -1,0 +1,141 @@
+package auth
+
+import (
+	"cmp"
+	"net/http"
+
+	"datapunk/feature/app/api"
+)
+
+func (c *call) token() (any, error) {
+	kind := c.query.Get("grant_type")
+	if kind == "refresh_token" { // a server may refresh for all its users, and the token cannot be guessed
+		return c.refresh()
+	}
+	if err := c.limitAddress(); err != nil {
+		return nil, err
+	}
+	switch kind {
+	case "password":
+		return c.signInWithPassword()
+	case "pkce":
+		return c.exchangeCode()
+	case "id_token":
+		return c.signInWithIDToken()
+	case "web3":
+		return nil, errWeb3
+	}
+	return nil, api.Errorf(http.StatusBadRequest, "invalid_credentials", "unsupported_grant_type")
+}
+
+func (c *call) storedHash(email string) (string, error) {
+	return read(c, func(t *tx) (string, error) {
+		if row := t.row("SELECT encrypted_password"+byEmail, email); row != nil {
+			return row.Text(0), nil
+		}
+		return "", nil
+	})
+}
+
+func (c *call) signInWithPassword() (any, error) {
+	email, password := c.in.Email, c.in.Password
+	switch {
+	case !c.config.EmailSignIn:
+		return nil, errEmailDisabled
+	case email == "" || password == nil:
+		return nil, badRequest("missing email or password")
+	}
+	var hash, stronger string
+	err := c.checkPassword(email, *password, func() (_ string, err error) { hash, err = c.storedHash(email); return hash, err })
+	if err != nil {
+		return nil, err
+	}
+	if costOf(hash) < hashCost {
+		stronger, _ = c.hash(*password) // after a failure, the next sign-in tries again
+	}
+	signIn := func(t *tx) (*grant, error) {
+		u := t.lockByEmail(email)
+		switch {
+		case u == nil || u.passwordHash() != hash:
+			return nil, errCredentials
+		case !u.confirmed():
+			return nil, api.Errorf(http.StatusBadRequest, "email_not_confirmed", "Email not confirmed")
+		case stronger != "":
+			t.exec("UPDATE auth.users SET encrypted_password = $2 WHERE id = $1", u.ID, stronger)
+		}
+		return t.signIn(u, "password")
+	}
+	g, err := transact(c, signIn)
+	if err == errCredentials && stronger != "" { // a concurrent sign-in may have replaced the hash first
+		return c.signInWithPassword()
+	}
+	return g, err
+}
+
+// checkMailRequest is for requests that make the service write to the address in the body.
+func (c *call) checkMailRequest(kind string) error {
+	if !c.config.EmailSignIn {
+		return errEmailDisabled
+	}
+	if err := cmp.Or(checkEmail(c.in.Email), c.checkChallenge()); err != nil {
+		return err
+	}
+	return c.allowMail(kind, c.in.Email)
+}
+
+func (c *call) magicLink() (any, error) {
+	if err := c.checkMailRequest("magic link"); err != nil {
+		return nil, err
+	}
+	return transact(c, func(t *tx) (object, error) {
+		u := t.lockByEmail(c.in.Email)
+		switch {
+		case u == nil && c.in.CreateUser != nil && !*c.in.CreateUser:
+			return nil, unprocessable("otp_disabled", "Signups not allowed for otp")
+		case u == nil && !c.config.SignUp:
+			return nil, errSignUp
+		case u == nil:
+			u = t.createWithEmail(&user{Email: c.in.Email, UserMetadata: c.in.Data}, "")
+			t.audit("user_confirmation_requested", u, nil)
+		}
+		// A confirmation would keep a password that somebody else may have chosen.
+		if !u.confirmed() && u.passwordHash() == "" && c.config.ConfirmEmail {
+			t.send(confirmation, u, u.Email)
+		} else {
+			t.send(magicLink, u, u.Email)
+		}
+		return object{}, nil
+	})
+}
+
+func (c *call) recoverPassword() (any, error) {
+	if err := c.checkMailRequest("recovery"); err != nil {
+		return nil, err
+	}
+	return transact(c, func(t *tx) (object, error) {
+		if u := t.lockByEmail(c.in.Email); u != nil {
+			t.audit("user_recovery_requested", u, nil)
+			t.send(recovery, u, u.Email)
+		}
+		return object{}, nil
+	})
+}
+
+func (c *call) resend() (any, error) {
+	if c.in.Type != "signup" && c.in.Type != "email_change" {
+		return nil, badRequest("The type must be signup or email_change")
+	}
+	if err := c.checkMailRequest(c.in.Type); err != nil {
+		return nil, err
+	}
+	return transact(c, func(t *tx) (object, error) {
+		switch u := t.lockByEmail(c.in.Email); {
+		case u == nil:
+		case c.in.Type == "signup" && !u.confirmed():
+			t.send(confirmation, u, u.Email)
+		case c.in.Type == "email_change" && u.NewEmail != "":
+			t.requestEmailChange(u, u.NewEmail)
+		}
+		return object{}, nil
+	})
+}

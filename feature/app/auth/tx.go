@@ -1,0 +1,110 @@
+package auth
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+
+	"datapunk/ext"
+	"datapunk/feature/app/api"
+	"datapunk/internal/pgerr"
+)
+
+// tx is a transaction of the service's role. After the first error its statements do nothing and return no rows, and transact
+// returns that error, whatever the caller has concluded from the missing rows.
+type tx struct {
+	*call
+	inner    *api.Tx
+	err      error
+	signedIn bool
+}
+
+// txSettings give triggers what they get in Supabase: no client's claims, and a search path on which no other role can create objects.
+var txSettings = map[string]string{"search_path": "auth", "request.jwt.claims": "", "request.headers": "", "request.cookies": "",
+	"transaction_isolation": "read committed"}
+
+// transact commits unless fn fails. It repeats fn after a conflict, such as two sign-ups with one address.
+func transact[T any](c *call, fn func(*tx) (T, error)) (result T, err error) {
+	for range 3 {
+		result, err = attempt(c, false, fn)
+		e, _ := errors.AsType[*pgerr.Error](err)
+		if e == nil || e.Code != pgerr.TRDeadlockDetected && (e.Code != pgerr.UniqueViolation || e.Schema != "auth") {
+			break
+		}
+	}
+	return result, err
+}
+
+// read is transact for a function that changes and locks nothing.
+func read[T any](c *call, fn func(*tx) (T, error)) (T, error) { return attempt(c, true, fn) }
+
+func attempt[T any](c *call, readOnly bool, fn func(*tx) (T, error)) (result T, err error) {
+	inner, err := c.Begin(c.ctx, api.TxOptions{ReadOnly: readOnly, ServiceRole: serviceRole, Settings: txSettings})
+	if err != nil {
+		return result, err
+	}
+	defer inner.Close()
+	t := &tx{call: c, inner: inner}
+	result, err = fn(t)
+	if err = cmp.Or(t.err, err); err == nil {
+		err = inner.Commit()
+	}
+	if err == nil && t.signedIn {
+		c.counters().signIns.Add(1)
+	}
+	return result, err
+}
+
+func (t *tx) rows(sql string, args ...any) (rows []ext.Row) {
+	if t.err == nil {
+		rows, t.err = t.inner.Query(sql, args...)
+	}
+	return rows
+}
+
+func (t *tx) exec(sql string, args ...any) { t.rows(sql, args...) }
+
+// row returns the first row, or nil.
+func (t *tx) row(sql string, args ...any) ext.Row {
+	if rows := t.rows(sql, args...); len(rows) > 0 {
+		return rows[0]
+	}
+	return nil
+}
+
+// do is for the extension's own tables.
+func (t *tx) do(fn func(ext.Session) error) {
+	if t.err == nil {
+		t.err = t.inner.Conn.Do(t.ctx, fn)
+	}
+}
+
+func (t *tx) random(n int) []byte {
+	b := make([]byte, n)
+	t.do(func(s ext.Session) error { s.Env().Random.Bytes(b); return nil })
+	return b
+}
+
+// secret returns 224 random bits.
+func (t *tx) secret() string { return hex.EncodeToString(t.random(28)) }
+
+func (t *tx) uuid() string { return uuidOf(t.secret()) }
+
+// uuidOf makes a UUID of version 4 from at least 30 hexadecimal digits.
+func uuidOf(digits string) string {
+	return digits[:8] + "-" + digits[8:12] + "-4" + digits[12:15] + "-8" + digits[15:18] + "-" + digits[18:30]
+}
+
+// audit records an action of a user, or of an administrator on that user.
+func (t *tx) audit(action string, u *user, traits object) {
+	payload := object{"action": action, "actor_id": u.ID, "actor_username": u.Email, "actor_via_sso": false}
+	if t.byAdmin {
+		payload["actor_id"], payload["actor_username"] = nilUUID, t.Identity.Role.Name
+		traits = traits.with(object{"user_id": u.ID, "user_email": u.Email})
+	}
+	if traits != nil {
+		payload["traits"] = traits
+	}
+	t.exec("INSERT INTO auth.audit_log_entries (instance_id, id, payload, created_at, ip_address) VALUES ($1, gen_random_uuid(), $2, clock_timestamp(), $3)",
+		nilUUID, payload, t.address())
+}
