@@ -6,6 +6,9 @@ bench-ml-predict: build ## batch prediction of ROWS (1000000) rows against Light
 bench-rest: build ## a point read by REST against the same read over the wire protocol: the ratio
 	@bench/rest.sh
 
+bench-sign-in: build ## pgbench alone and during a flood of sign-ins
+	@bench/sign-in-flood.sh
+
 bench: ## Go benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 

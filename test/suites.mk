@@ -66,6 +66,9 @@ postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones
 	DATAPUNK=$(abspath $(BIN)) $(GO) test ./feature/app/rest -count=1 -run Follower
 	@test/postgrest-js.sh
 
+auth-js: quick ## the tests of auth-js against /auth/v1, and sign-in with aiosmtpd and oidc-provider; it clones them unless SOURCE is a checkout
+	@test/auth-js.sh
+
 storage-js: quick ## the tests of storage-js against /storage/v1, and files on SeaweedFS; it clones them unless SOURCE is a checkout
 	@bash -c '. test/install.sh; PATH=$$PATH:$$(conda seaweedfs seaweedfs) DATAPUNK_PEERS=1 $(GO) test ./feature/app/storage -count=1 -run S3'
 	@test/storage-js.sh
