@@ -130,6 +130,7 @@ func (s *sweep) check(during string) {
 // need a condition that holds once they have done some work.
 var jobFixtures = map[string]struct{ create, done string }{
 	"datapunk_alert":      {"SELECT pg_datapunk.create_alert('sample', 'SELECT 1')", "state = 'firing' FROM pg_datapunk.alerts"},
+	"datapunk_auth":       {create: "SELECT pg_datapunk.prepare_app()"},
 	"datapunk_auto_index": {},
 	"datapunk_compliance": {create: "SELECT pg_datapunk.add_retention_policy('sample', '1 year', 'at')"},
 	"datapunk_iceberg":    {create: "SELECT pg_datapunk.publish_iceberg('sample', '$DIR/lake', schedule => '1 day')"},
@@ -140,6 +141,7 @@ var jobFixtures = map[string]struct{ create, done string }{
 	"datapunk_realtime": {create: "SELECT pg_datapunk.prepare_app()"},
 	"datapunk_scaling":  {create: "SELECT pg_datapunk.enable_scaling(1, 2)"},
 	"datapunk_sink":     {"SELECT pg_datapunk.create_sink('sample', 'sample', '$URL')", "rows_sent > 0 FROM pg_datapunk.sinks"},
+	"datapunk_storage":  {create: "SELECT pg_datapunk.prepare_app()"},
 	"datapunk_tiering": {create: `CREATE TABLE aged (at date) PARTITION BY RANGE (at); CREATE TABLE aged_1 PARTITION OF aged FOR VALUES FROM ('2000-01-01') TO ('2001-01-01');
 		SELECT pg_datapunk.add_tiering_policy('aged', '1 day', 'sample')`},
 	"datapunk_topic": {create: "SELECT pg_datapunk.create_topic('topic')"},

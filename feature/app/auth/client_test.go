@@ -230,7 +230,7 @@ type factor struct{ id, secret string }
 
 func (a *app) enroll(session answer) factor {
 	a.t.Helper()
-	r := a.want("200 svg", "POST /factors", session.token(), object{"factor_type": "totp"})
+	r := a.want("200 svg h1v1", "POST /factors", session.token(), object{"factor_type": "totp"})
 	return factor{r.get("id"), r.get("totp.secret")}
 }
 
