@@ -60,6 +60,15 @@ func (e *Endpoint) Authenticate(apiKey, bearer string) (Identity, error) {
 	return id, nil
 }
 
+// Claims returns those of a valid token, whatever role it names.
+func (e *Endpoint) Claims(token string) (string, error) {
+	c, err := e.Config.verifier.verify(token, e.Host.Now())
+	if err != nil {
+		return "", err
+	}
+	return c.text, nil
+}
+
 func (e *Endpoint) findKey(text string) (key, error) {
 	switch k, found := e.Config.keys[sha256.Sum256([]byte(text))]; {
 	case !found || e.Catalog.Role(k.role) == nil:

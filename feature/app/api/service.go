@@ -22,6 +22,8 @@ type Service struct {
 	// Public, if not nil, selects the requests that carry their own proof or need none, such as a link in a mail. They are accepted
 	// from any origin, their credentials are not checked, and their Identity is zero.
 	Public func(method, path string) bool
+	// ChecksBearer admits a request by its API key alone if its bearer token is refused. Serve has to heed Request.BearerError.
+	ChecksBearer bool
 	// WriteError, if not nil, sends errors in another format than that of PostgREST. cause is the error that e describes.
 	WriteError func(w http.ResponseWriter, r *http.Request, e *Error, cause error)
 }
@@ -34,6 +36,8 @@ type Request struct {
 	Identity Identity
 	// APIKey and Bearer are the arguments of Authenticate. The key is the header or query parameter apikey.
 	APIKey, Bearer string
+	// BearerError is why the token was refused, if Service.ChecksBearer has admitted the request. Identity is then the key's.
+	BearerError error
 	// Path is the unescaped rest of the path, beginning with a slash.
 	Path string
 	// Memory is for the body and the response. It is closed when Serve has returned.
@@ -98,7 +102,7 @@ func (s Service) serveMetered(w *response, r *Request, public bool) (err error) 
 	r.Memory, r.fanOutTime = Buffers(r.Host), new(time.Duration)
 	defer r.Memory.Close()
 	if !public {
-		err = r.admit()
+		err = r.admit(s.ChecksBearer)
 	}
 	if err == nil {
 		err = s.Serve(w, r)
@@ -119,14 +123,19 @@ func (s Service) serveMetered(w *response, r *Request, public bool) (err error) 
 }
 
 // admit authenticates the request and applies its key's rate limit.
-func (r *Request) admit() (err error) {
+func (r *Request) admit(checksBearer bool) (err error) {
 	if r.APIKey = r.HTTP.Header.Get("Apikey"); r.APIKey == "" && strings.Contains(r.HTTP.URL.RawQuery, "apikey=") {
 		r.APIKey = r.HTTP.URL.Query().Get("apikey")
 	}
 	if scheme, token, _ := strings.Cut(r.HTTP.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		r.Bearer = strings.TrimSpace(token)
 	}
-	if r.Identity, err = r.Authenticate(r.APIKey, r.Bearer); err != nil {
+	r.Identity, err = r.Authenticate(r.APIKey, r.Bearer)
+	if err != nil && checksBearer && r.APIKey != "" {
+		r.BearerError = err
+		r.Identity, err = r.Authenticate(r.APIKey, "")
+	}
+	if err != nil {
 		return err
 	}
 	if !r.meter.allow(r.Host.Now(), r.Identity.key) {

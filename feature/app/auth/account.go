@@ -25,6 +25,10 @@ func (c *call) updateUser() (any, error) {
 	}
 	c.failure = "Error updating user"
 	oldHash, newHash, err := c.prepareUpdate()
+	same := false
+	if err == nil && oldHash != "" && newHash != "" {
+		same, err = c.matches(oldHash, *c.in.Password)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -33,19 +37,22 @@ func (c *call) updateUser() (any, error) {
 		if err := requireAAL2(u, s); err != nil && (changesEmail || newHash != "") {
 			return nil, err
 		}
+		if c.in.CurrentPassword != nil && u.passwordHash() != oldHash {
+			return nil, errCredentials
+		}
 		if newHash != "" {
-			if c.in.CurrentPassword != nil && u.passwordHash() != oldHash {
-				return nil, errCredentials
-			}
 			if err := t.changePassword(u, s, newHash); err != nil {
 				return nil, err
 			}
 		}
-		t.setMetadata(u, c.in.Data, nil)
+		t.changeMetadata(u, c.in.Data, nil)
 		if changesEmail {
 			if err := t.changeEmail(u); err != nil {
 				return nil, err
 			}
+		}
+		if same { // last, so that a request which fails anyway cannot test a password
+			return nil, unprocessable("same_password", "New password should be different from the old password.")
 		}
 		t.audit("user_modified", u, nil)
 		return t.reload(u), nil
@@ -54,7 +61,7 @@ func (c *call) updateUser() (any, error) {
 
 // prepareUpdate does what must not hold a session: it checks and hashes passwords, and counts the mail of a new address.
 func (c *call) prepareUpdate() (oldHash, newHash string, err error) {
-	if c.in.Password == nil && c.in.Email == "" {
+	if c.in.Password == nil && c.in.CurrentPassword == nil && c.in.Email == "" {
 		return "", "", nil
 	}
 	u, err := read(c, func(t *tx) (*user, error) {
@@ -68,7 +75,7 @@ func (c *call) prepareUpdate() (oldHash, newHash string, err error) {
 		return "", "", err
 	}
 	changesEmail := c.in.Email != "" && c.in.Email != u.Email
-	if changesEmail || c.in.Password != nil {
+	if changesEmail || c.in.Password != nil || c.in.CurrentPassword != nil {
 		err = c.limitAddress()
 	}
 	if err == nil && changesEmail {
@@ -79,21 +86,12 @@ func (c *call) prepareUpdate() (oldHash, newHash string, err error) {
 			}
 		}
 	}
-	if err != nil || c.in.Password == nil {
-		return "", "", err
-	}
 	oldHash = u.passwordHash()
-	if c.in.CurrentPassword != nil {
-		if err := c.checkPassword(u.Email, *c.in.CurrentPassword, func() (string, error) { return oldHash, nil }); err != nil {
-			return "", "", err
-		}
+	if err == nil && c.in.CurrentPassword != nil {
+		err = c.checkPassword(u.Email, *c.in.CurrentPassword, func() (string, error) { return oldHash, nil })
 	}
-	if newHash, err = c.hashNew(*c.in.Password); err != nil || oldHash == "" {
-		return oldHash, newHash, err
-	}
-	same, err := c.matches(oldHash, *c.in.Password)
-	if same {
-		err = unprocessable("same_password", "New password should be different from the old password.")
+	if err == nil && c.in.Password != nil {
+		newHash, err = c.hashNew(*c.in.Password)
 	}
 	return oldHash, newHash, err
 }

@@ -163,6 +163,9 @@ func (c *call) adminUpdate() (any, error) {
 		return nil, err
 	}
 	hash, err := c.adminHash()
+	if err == nil && hash == "" && c.in.Password != nil { // the caller must not think that the old password is gone
+		err = c.checkStrength("")
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +182,7 @@ func (c *call) adminUpdate() (any, error) {
 		if c.in.Role != "" {
 			t.exec("UPDATE auth.users SET role = $2, updated_at = now() WHERE id = $1", u.ID, c.in.Role)
 		}
-		t.setMetadata(t.reload(u), c.in.UserMetadata, c.in.AppMetadata)
+		t.changeMetadata(t.reload(u), c.in.UserMetadata, c.in.AppMetadata)
 		t.audit("user_modified", u, nil)
 		return u, t.setStatus(u)
 	})

@@ -28,7 +28,7 @@ const (
 var scripts embed.FS
 
 func init() {
-	service := api.Service{Name: "auth", Root: root, Serve: serve, Public: isPublic, WriteError: writeError}
+	service := api.Service{Name: "auth", Root: root, Serve: serve, Public: isPublic, ChecksBearer: true, WriteError: writeError}
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Routes: service.Routes(), BuiltinFunctions: functions, Views: views,
 		Start: outbox.Start, Jobs: jobs, Metrics: metrics, Health: health})
 }

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/app/api"
+	"datapunk/internal/pgerr"
 )
 
 const weakPassword = "weak_password"
@@ -60,13 +61,21 @@ func (c *call) describe(err error) *api.Error {
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return e
 	}
-	switch e := api.ErrorOf(err, c.Identity); {
+	e := api.ErrorOf(err, c.Identity)
+	// Clients keep their session and repeat a refresh only after the statuses 502 to 504.
+	switch {
 	case e.Status == http.StatusRequestEntityTooLarge || c.ctx.Err() != nil:
 		return e
 	case strings.HasPrefix(e.Code, "53") || strings.HasPrefix(e.Code, "57P"):
-		return api.Errorf(e.Status, "unexpected_failure", "%s", e.Message)
+		return api.Errorf(http.StatusServiceUnavailable, "unexpected_failure", "%s", e.Message)
 	}
 	c.logf("%s failed: %q", c.pattern, ext.ErrorText(err))
+	switch code := pgerr.Code(e.Code); {
+	case code == pgerr.QueryCanceled:
+		return api.Errorf(http.StatusGatewayTimeout, "request_timeout", "The request took too long: try again")
+	case strings.HasPrefix(e.Code, "08") || strings.HasPrefix(e.Code, "40") || code == pgerr.LockNotAvailable || code == pgerr.ReadOnlySqlTransaction:
+		return api.Errorf(http.StatusServiceUnavailable, "unexpected_failure", "The database is busy: try again")
+	}
 	return api.Errorf(http.StatusInternalServerError, "unexpected_failure", "%s", cmp.Or(c.failure, "Unexpected failure: see the server's log"))
 }
 

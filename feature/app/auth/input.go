@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/mail"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"datapunk/feature/app/api"
@@ -120,14 +121,36 @@ func (c *call) readInput() error {
 }
 
 func checkMetadata(objects ...object) error {
-	size := 0
-	for _, o := range objects {
-		size += len(o.String())
-	}
-	if size > maxMetadataBytes {
+	if storedSize(objects...) > maxMetadataBytes {
 		return badRequest("A user's metadata can have at most %d bytes", maxMetadataBytes)
 	}
 	return nil
+}
+
+// storedSize allows for jsonb, which writes 1e1000 with all of its digits.
+func storedSize(objects ...object) (size int) {
+	for _, o := range objects {
+		size += len(o.String()) + exponents(map[string]any(o))
+	}
+	return size
+}
+
+func exponents(value any) (sum int) {
+	switch value := value.(type) {
+	case json.Number:
+		_, exponent, _ := strings.Cut(strings.ToLower(string(value)), "e")
+		digits, _ := strconv.ParseUint(strings.TrimLeft(exponent, "+-"), 10, 16) // 0 without one; at most 65535
+		return int(digits)
+	case []any:
+		for _, element := range value {
+			sum += exponents(element)
+		}
+	case map[string]any:
+		for _, member := range value {
+			sum += exponents(member)
+		}
+	}
+	return sum
 }
 
 // cleanText removes what a value of type text cannot contain.

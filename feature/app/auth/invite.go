@@ -28,7 +28,7 @@ func (t *tx) invitee(hash string) (*user, error) {
 		if t.disown(u); hash != "" {
 			t.setPassword(u, hash, "")
 		}
-		t.setMetadata(u, t.in.Data, nil)
+		t.changeMetadata(u, t.in.Data, nil)
 		return u, nil
 	}
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -52,10 +53,9 @@ func cleanUp(ctx context.Context, h ext.Host, database string) error {
 		return err
 	}
 	defer conn.Close()
-	remove := func(sql string, args ...any) {
-		if err == nil {
-			_, err = conn.Exec(ctx, sql, args...)
-		}
+	remove := func(sql string, args ...any) { // a user's foreign key or trigger on one table must not let the others grow
+		_, failure := conn.Exec(ctx, sql, args...)
+		err = cmp.Or(err, failure)
 	}
 	remove("DELETE FROM auth.sessions WHERE "+expiredSession, c.SessionTimeout.duration(), c.SessionLifetime.duration())
 	remove("DELETE FROM auth.refresh_tokens WHERE (revoked OR session_id IS NULL) AND updated_at < now() - $1::interval", tokenRetention)

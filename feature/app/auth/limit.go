@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -121,8 +122,14 @@ func (c *call) allowMail(kind, recipient string) error {
 	return nil
 }
 
-// address is the client's, or the loopback address for a Unix socket.
+// address is the client's, or the loopback address for a Unix socket. An application's server can name its own client.
 func (c *call) address() netip.Addr {
+	first, _, _ := strings.Cut(c.HTTP.Header.Get("Sb-Forwarded-For"), ",")
+	if a, err := netip.ParseAddr(strings.TrimSpace(first)); err == nil && c.APIKey != "" {
+		if id, err := c.Authenticate(c.APIKey, ""); err == nil && isAdmin(id) {
+			return a.Unmap().WithZone("")
+		}
+	}
 	if a, err := netip.ParseAddrPort(c.HTTP.RemoteAddr); err == nil {
 		return a.Addr().Unmap().WithZone("")
 	}

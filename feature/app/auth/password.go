@@ -70,13 +70,20 @@ func (c *call) hash(password string) (string, error) {
 	return string(hash), failure
 }
 
-// hashNew checks a password that is being set, and hashes it.
-func (c *call) hashNew(password string) (string, error) {
+func (c *call) checkStrength(password string) error {
 	if len(password) > maxPasswordBytes {
-		return "", badRequest("Password cannot be longer than %d bytes", maxPasswordBytes)
+		return badRequest("Password cannot be longer than %d bytes", maxPasswordBytes)
 	}
 	if utf8.RuneCountInString(password) < c.config.MinPasswordLength {
-		return "", api.Errorf(http.StatusUnprocessableEntity, weakPassword, "Password should be at least %d characters.", c.config.MinPasswordLength)
+		return api.Errorf(http.StatusUnprocessableEntity, weakPassword, "Password should be at least %d characters.", c.config.MinPasswordLength)
+	}
+	return nil
+}
+
+// hashNew checks a password that is being set, and hashes it.
+func (c *call) hashNew(password string) (string, error) {
+	if err := c.checkStrength(password); err != nil {
+		return "", err
 	}
 	return c.hash(password)
 }

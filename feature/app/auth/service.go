@@ -117,7 +117,10 @@ func (c *call) run() (any, error) {
 		return nil, err
 	}
 	c.byAdmin = r.flags&admin != 0
-	if role := c.Identity.Role.Name; c.byAdmin && role != "service_role" && role != "supabase_admin" {
+	if c.byAdmin && c.BearerError != nil {
+		return nil, c.BearerError
+	}
+	if c.byAdmin && !isAdmin(c.Identity) {
 		return nil, api.Errorf(http.StatusForbidden, "not_admin", "User not allowed")
 	}
 	if r.flags&limited != 0 {
@@ -129,6 +132,10 @@ func (c *call) run() (any, error) {
 		return nil, err
 	}
 	return r.serve(c)
+}
+
+func isAdmin(id api.Identity) bool {
+	return id.Role.Name == "service_role" || id.Role.Name == "supabase_admin"
 }
 
 func (c *call) findRoute() (route, error) {

@@ -164,7 +164,13 @@ func (c *call) claims() (claims object, err error) {
 	if c.Bearer == "" {
 		return nil, api.Errorf(http.StatusUnauthorized, "no_authorization", "This endpoint requires a valid Bearer token")
 	}
-	if err := decode(c.Identity.Claims, &claims); err != nil || !isUUID(claims.text("sub")) {
+	text := c.Identity.Claims
+	if c.BearerError != nil { // a user whose role the data API does not accept can still sign out
+		if text, err = c.Claims(c.Bearer); err != nil {
+			return nil, err
+		}
+	}
+	if err := decode(text, &claims); err != nil || !isUUID(claims.text("sub")) {
 		return nil, api.Errorf(http.StatusForbidden, "bad_jwt", "invalid claim: missing sub claim")
 	}
 	return claims, nil
@@ -241,10 +247,11 @@ func (c *call) refresh() (any, error) {
 }
 
 // rotate replaces a refresh token. The successor is derived from it, so that a request which is repeated within reuse_interval gets the
-// current token although only hashes are stored. Any other reuse ends the session, and returns nil.
+// current token although only hashes are stored. Any other reuse ends the session, and returns nil. Waiting for the user's
+// lock does not count against the interval.
 func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 	state := func(token string) ext.Row {
-		return t.row("SELECT revoked, updated_at > clock_timestamp() - $2::interval FROM auth.refresh_tokens WHERE token = $1", digest(token), t.config.ReuseInterval.duration())
+		return t.row("SELECT revoked, updated_at > now() - $2::interval FROM auth.refresh_tokens WHERE token = $1", digest(token), t.config.ReuseInterval.duration())
 	}
 	switch row := state(token); {
 	case row == nil:
@@ -253,7 +260,7 @@ func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 		if _, refused := t.take(refreshes, session); refused != nil {
 			return nil, refused
 		}
-		t.exec("UPDATE auth.refresh_tokens SET revoked = true, updated_at = now() WHERE token = $1", digest(token))
+		t.exec("UPDATE auth.refresh_tokens SET revoked = true, updated_at = clock_timestamp() WHERE token = $1", digest(token))
 		t.exec("UPDATE auth.sessions SET updated_at = now(), refreshed_at = now() AT TIME ZONE 'UTC', ip = $2 WHERE id = $1", session, t.address())
 		return t.grant(u, session, t.addRefreshToken(u, session, t.config.keys.mac("refresh", token), digest(token)), "token_refresh")
 	case row.Bool(1):

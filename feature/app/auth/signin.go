@@ -53,10 +53,11 @@ func (c *call) signInWithPassword() (any, error) {
 	if costOf(hash) < hashCost {
 		stronger, _ = c.hash(*password) // after a failure, the next sign-in tries again
 	}
+	replaced := false
 	signIn := func(t *tx) (*grant, error) {
 		u := t.lockByEmail(email)
-		switch {
-		case u == nil || u.passwordHash() != hash:
+		switch replaced = u != nil && u.passwordHash() != hash; {
+		case u == nil || replaced:
 			return nil, errCredentials
 		case !u.confirmed():
 			return nil, api.Errorf(http.StatusBadRequest, "email_not_confirmed", "Email not confirmed")
@@ -66,7 +67,7 @@ func (c *call) signInWithPassword() (any, error) {
 		return t.signIn(u, "password")
 	}
 	g, err := transact(c, signIn)
-	if err == errCredentials && stronger != "" { // a concurrent sign-in may have replaced the hash first
+	if replaced && stronger != "" { // a concurrent sign-in may have replaced the hash first
 		return c.signInWithPassword()
 	}
 	return g, err

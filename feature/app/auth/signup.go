@@ -107,7 +107,7 @@ func (t *tx) signUpUnconfirmed(hash, repeatedHash string) *user {
 		sent, _ := time.Parse(time.RFC3339, max(u.ConfirmationSentAt, u.RecoverySentAt))
 		if t.disown(u); t.Host.Now().Sub(sent) > t.config.LinkLifetime.duration() {
 			t.setPassword(u, hash, "")
-			t.setMetadata(u, t.in.Data, nil)
+			t.changeMetadata(u, t.in.Data, nil)
 		}
 	}
 	t.send(confirmation, u, u.Email)

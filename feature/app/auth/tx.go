@@ -23,6 +23,9 @@ type tx struct {
 var txSettings = map[string]string{"search_path": "auth", "request.jwt.claims": "", "request.headers": "", "request.cookies": "",
 	"transaction_isolation": "read committed"}
 
+// defaultTimeout keeps a slow hook or trigger from holding the sessions that all services share.
+const defaultTimeout = "10s"
+
 // transact commits unless fn fails. It repeats fn after a conflict, such as two sign-ups with one address.
 func transact[T any](c *call, fn func(*tx) (T, error)) (result T, err error) {
 	for range 3 {
@@ -45,6 +48,9 @@ func attempt[T any](c *call, readOnly bool, fn func(*tx) (T, error)) (result T, 
 	}
 	defer inner.Close()
 	t := &tx{call: c, inner: inner}
+	if inner.Conn.Current("statement_timeout") == "0" {
+		t.err = inner.Conn.SetLocal("statement_timeout", defaultTimeout)
+	}
 	result, err = fn(t)
 	if err = cmp.Or(t.err, err); err == nil {
 		err = inner.Commit()

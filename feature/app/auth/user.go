@@ -70,6 +70,10 @@ type factor struct {
 func (u *user) passwordHash() string { return u.columns.text("encrypted_password") }
 func (u *user) confirmed() bool      { return u.EmailConfirmedAt != "" }
 
+func (u *user) hasEmailIdentity() bool {
+	return slices.ContainsFunc(u.Identities, func(i identity) bool { return i.Provider == "email" })
+}
+
 func (u *user) hasSecondFactor() bool {
 	return slices.ContainsFunc(u.Factors, func(f factor) bool { return f.Status == "verified" })
 }
@@ -150,6 +154,9 @@ func providedBy(provider string) object {
 
 // createWithEmail is create with the identity of the provider email.
 func (t *tx) createWithEmail(u *user, passwordHash string) *user {
+	if t.row("SELECT 1 FROM auth.users WHERE lower(email) = $1 AND NOT is_sso_user AND deleted_at IS NOT NULL", u.Email) != nil {
+		t.err = errEmailExists // SQL has marked a user as deleted, and left the address
+	}
 	u.AppMetadata = providedBy("email").with(u.AppMetadata)
 	t.create(u, passwordHash)
 	t.setEmailIdentity(u, object{"email_verified": false})
@@ -183,13 +190,20 @@ func (t *tx) listProviders(u *user) {
 	}
 }
 
+// changeMetadata is setMetadata for a request's own changes. Metadata that is over the limit, as after an import, may still shrink.
+func (t *tx) changeMetadata(u *user, own, app object) {
+	if own, app := u.UserMetadata.with(own), u.AppMetadata.with(app); storedSize(own, app) > storedSize(u.UserMetadata, u.AppMetadata) {
+		t.err = cmp.Or(t.err, checkMetadata(own, app))
+	}
+	t.setMetadata(u, own, app)
+}
+
 // setMetadata merges changes, and writes only if there are any.
 func (t *tx) setMetadata(u *user, own, app object) {
 	own, app = u.UserMetadata.with(own), u.AppMetadata.with(app)
 	if own.String() == u.UserMetadata.String() && app.String() == u.AppMetadata.String() {
 		return
 	}
-	t.err = cmp.Or(t.err, checkMetadata(own, app))
 	t.exec("UPDATE auth.users SET raw_user_meta_data = $2, raw_app_meta_data = $3, updated_at = now() WHERE id = $1", u.ID, own, app)
 	t.reload(u)
 }
@@ -200,7 +214,7 @@ func (t *tx) confirm(u *user, proven bool) {
 		t.exec("UPDATE auth.users SET email_confirmed_at = now(), is_anonymous = false, updated_at = now() WHERE id = $1", u.ID)
 		t.reload(u)
 	}
-	if slices.ContainsFunc(u.Identities, func(i identity) bool { return i.Provider == "email" }) {
+	if u.hasEmailIdentity() {
 		t.setEmailIdentity(u, object{"email_verified": true}.with(object{"autoconfirmed": ext.NullIf(!proven, false)}))
 	}
 	if u.UserMetadata["email_verified"] == false {
@@ -237,6 +251,9 @@ func (t *tx) setPassword(u *user, hash, keptSession string) {
 	t.exec("UPDATE auth.users SET encrypted_password = $2, updated_at = now() WHERE id = $1", u.ID, hash)
 	t.endSessions(u, keptSession)
 	t.cancelLinks(u)
+	if hash != "" && u.confirmed() && u.Email != "" && !u.hasEmailIdentity() { // so that a provider can be unlinked
+		t.setEmailIdentity(u, object{"email_verified": true})
+	}
 }
 
 // setEmail changes the address at once. The links that were sent before end.
