@@ -1,6 +1,14 @@
 package realtime
 
-import "testing"
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	_ "datapunk/feature/connect/file_fdw"
+	"datapunk/server/nodetest"
+)
 
 func TestDeletesUnderPolicies(t *testing.T) {
 	t.Parallel()
@@ -50,4 +58,21 @@ func TestSelectIncludesKey(t *testing.T) {
 	c := s.subscriber("a", notes+`, "select": ["body"]`)
 	s.Run("INSERT INTO notes VALUES (1, 'a', 'x')")
 	c.got(">{body:x,id:1}")
+}
+
+// The present of a foreign table does not tell who could see a row before its deletion.
+func TestDeleteUnderForeignPolicy(t *testing.T) {
+	s, file := startServer(t), filepath.Join(t.TempDir(), "blocked")
+	nodetest.Must(t, os.WriteFile(file, []byte("1\n"), 0o644))
+	s.Run(`CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw;
+		CREATE FOREIGN TABLE blocked (id int) SERVER files OPTIONS (filename '` + file + `'); GRANT SELECT ON blocked TO member;
+		CREATE POLICY unblocked ON notes AS RESTRICTIVE USING (id NOT IN (SELECT id FROM blocked)); INSERT INTO notes VALUES (1, 'a', 'x')`)
+	all, inserts := s.subscriber("a", notes), s.subscriber("a", notes+`, "event": "INSERT"`)
+	s.Run("BEGIN; DELETE FROM notes")
+	nodetest.Must(t, os.WriteFile(file, nil, 0o644))
+	s.Run("COMMIT; INSERT INTO notes VALUES (2, 'a', 'y')")
+	inserts.got(">{body:y,id:2}")
+	if frame, err := all.read(); !strings.Contains(frame, "changes were lost") {
+		t.Errorf("got %s, %v", frame, err)
+	}
 }

@@ -29,6 +29,10 @@ func operationOf(c *ext.Change) (string, desc.Privilege) {
 	return "DELETE", desc.Delete
 }
 
+func (b binding) wants(operation string) bool {
+	return b.Event == "*" || strings.EqualFold(b.Event, operation)
+}
+
 // deliver sends what the client may see of a batch beyond an LSN. It holds no session while it writes.
 func (c *channel) deliver(b *batch, after uint64) {
 	r := c.authenticate()
@@ -115,7 +119,7 @@ func (e event) data(index int) object {
 		subject = e.before
 	}
 	operation, _ := operationOf(e.Change)
-	if subject == nil || subject.record == nil || !subject.matches[index] || b.Event != "*" && !strings.EqualFold(b.Event, operation) {
+	if subject == nil || subject.record == nil || !subject.matches[index] || !b.wants(operation) {
 		return nil
 	}
 	columns, record, old := []object{}, object{}, object{}

@@ -111,9 +111,7 @@ func (f *feed) retire() {
 // run owns the slot and the snapshots, and drives the first reader.
 func (f *feed) run(conn ext.Conn) error {
 	host, first, slot := f.hub.host, f.readers[0], fmt.Sprint("datapunk_realtime_", conn.PID())
-	var retained uint64
-	err := conn.Query(f.ctx, "SELECT (lsn - '0/0')::bigint FROM pg_create_logical_replication_slot($1::name, 'pgoutput', true)",
-		func(row ext.Row) error { retained = uint64(row.Int(0)); return nil }, slot)
+	retained, err := f.createSlot(conn, slot)
 	if err != nil {
 		return err
 	}
@@ -134,6 +132,23 @@ func (f *feed) run(conn ext.Conn) error {
 		}
 	}
 	return cmp.Or(err, f.ctx.Err())
+}
+
+// createSlot returns the slot's position. It waits while all slots are in use, so that public channels can work without one.
+func (f *feed) createSlot(conn ext.Conn, name string) (position uint64, err error) {
+	for first := true; ; first = false {
+		err = conn.Query(f.ctx, "SELECT (lsn - '0/0')::bigint FROM pg_create_logical_replication_slot($1::name, 'pgoutput', true)",
+			func(row ext.Row) error { position = uint64(row.Int(0)); return nil }, name)
+		if !pgerr.Is(err, pgerr.ConfigurationLimitExceeded) {
+			return position, err
+		}
+		if first {
+			f.hub.host.Logf("realtime: waiting for a replication slot for database %q: free one or increase max_replication_slots", f.name)
+		}
+		if !f.hub.host.Sleep(f.ctx, advanceInterval) {
+			return 0, f.ctx.Err()
+		}
+	}
 }
 
 // begin takes the first snapshot, and puts the first reader after the commits that are in it.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/feature/app/api"
 )
 
 const (
@@ -20,16 +21,25 @@ var scripts embed.FS
 
 func init() { ext.Register(ext.Extension{Name: historyExtension, Files: scripts, Jobs: listJobs}) }
 
-func listJobs(_ context.Context, h ext.Host, database string) ([]ext.Job, error) {
+func listJobs(ctx context.Context, h ext.Host, database string) ([]ext.Job, error) {
 	snapshot, err := h.Catalog(database)
 	if err != nil || messagesTable(snapshot) == nil {
 		return nil, err
 	}
 	table := messagesTable(snapshot)
+	connect := func(ctx context.Context) (ext.Conn, error) {
+		return ext.ConnectMaintainer(ctx, h, ext.Login{Database: database, Application: historyExtension}, table.OID, "row_security=off")
+	}
+	var used bool
+	conn, err := connect(ctx)
+	if err == nil {
+		defer conn.Close()
+		err = conn.Query(ctx, "SELECT FROM realtime.messages LIMIT 1", func(ext.Row) error { used = true; return nil })
+	}
 	return []ext.Job{{ID: int64(table.OID), Name: "retention of realtime.messages", Owner: snapshot.Role(table.Owner).Name,
-		Schedule: ext.Every(time.Minute), Overlap: ext.OverlapSkip, RunsOnFullDisk: true,
+		Schedule: api.EveryIf(time.Minute, used || err != nil), Overlap: ext.OverlapSkip, RunsOnFullDisk: true, // the run reports the error
 		Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
-			conn, err := ext.ConnectMaintainer(ctx, h, ext.Login{Database: database, Application: historyExtension}, table.OID, "row_security=off")
+			conn, err := connect(ctx)
 			if err != nil {
 				return "", err
 			}

@@ -1,8 +1,6 @@
 package realtime
 
 import (
-	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 
@@ -37,20 +35,13 @@ func (v *view) judgeOutdated(s ext.Session, read kv.Timestamp, before catalog.Sn
 	for at, versions := range bySnapshot {
 		err := evaluateAt(s, at, func() error { return v.reread(s, versions) })
 		if pgerr.Is(err, pgerr.FeatureNotSupported) { // the table itself is distributed
-			v.versions = outdated
-			if err = v.query(s, "versions"); err == nil {
-				err = v.restrict(s, outdated)
-			}
-			return err
+			return v.restrict(s, outdated)
 		} else if err != nil {
 			return err
 		}
 	}
 	if replaced, err := usesReplacedStorage(s, before, v.snapshot); err != nil || !replaced {
 		return err
-	}
-	if slices.ContainsFunc(outdated, func(x *version) bool { return x.deleted }) {
-		return pgerr.Newf(pgerr.TRSerializationFailure, "a table that the policies of %q use was truncated, rewritten or indexed since the commit", v.table.Name)
 	}
 	return v.restrict(s, outdated)
 }
@@ -88,16 +79,17 @@ func usesReplacedStorage(s ext.Session, before, now catalog.Snapshot) (bool, err
 	return false, err
 }
 
-// restrict is for versions that can be judged only by the present. A deleted one is reduced to its primary key, the old one of an update
-// is withheld, and a new one is replaced by the row that the subscriber can read now.
+// restrict is for versions that can be judged only by the present. The old one of an update is withheld, and a new one is replaced by the
+// row that the subscriber can read now. A deleted one is an error: to send it could reveal it, and to withhold it could lose it.
 func (v *view) restrict(s ext.Session, versions []*version) error {
 	var current []*version
 	for _, x := range versions {
 		switch {
 		case !x.old:
 			current = append(current, x)
-		case x.deleted && x.record != nil && v.primary != nil:
-			v.reduce(x)
+		case x.deleted && slices.ContainsFunc(v.bindings, func(b binding) bool { return b.wants("DELETE") }):
+			return pgerr.Newf(pgerr.TRSerializationFailure, "cannot tell who could see a deleted row of %q: a table that its policies use is foreign or "+
+				"distributed, or was truncated, rewritten or indexed since the commit", v.table.Name)
 		default:
 			x.record = nil
 		}
@@ -121,14 +113,6 @@ func (v *view) reread(s ext.Session, versions []*version) error {
 	}
 	row := "ROW(" + quoteNames(all) + ")::pg_catalog.text"
 	return v.query(s, "versions WHERE "+row+" IN (SELECT "+row+" FROM "+table+")")
-}
-
-// reduce leaves a version only its key. Filters on other columns match, since their outcome would reveal values.
-func (v *view) reduce(x *version) {
-	maps.DeleteFunc(x.record, func(name string, _ json.RawMessage) bool { return !slices.Contains(v.primary, name) })
-	for i, b := range v.bindings {
-		x.matches[i] = x.matches[i] || slices.ContainsFunc(b.conditions, func(c condition) bool { return !slices.Contains(v.primary, c.column) })
-	}
 }
 
 // readableKey returns the columns of the primary key, or nil unless the subscriber may read them all.

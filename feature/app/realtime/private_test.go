@@ -138,3 +138,16 @@ func TestRetention(t *testing.T) {
 	s.Run(prune)
 	s.Await("SELECT count(*), min(inserted_at) > now() - interval '1 day' FROM realtime.messages", fmt.Sprint(historyRows, "|t"))
 }
+
+func TestPublicChannelNeedsNoFreeSlot(t *testing.T) {
+	s := startRooms(t)
+	s.Run("SELECT pg_create_logical_replication_slot('s' || i, 'pgoutput') FROM generate_series(1, current_setting('max_replication_slots')::int) i")
+	c := s.member("a", `"broadcast": {"self": true}`)
+	c.send("broadcast", `{"type": "broadcast", "event": "e", "payload": "from the client"}`)
+	c.await("from the client")
+
+	s.Run("SELECT pg_drop_replication_slot('s1')")
+	s.member("a", `"private": true`) // waits for the slot
+	s.Run(`SELECT realtime.send('"from SQL"', 'e', 't', false)`)
+	c.await("from SQL")
+}

@@ -41,7 +41,7 @@ func (c *channel) subscribe(r *api.Request) error {
 	case <-time.After(wait):
 	}
 	if needed {
-		return errors.New("the replication slot is waiting for older transactions")
+		return errors.New("the replication slot is waiting for older transactions, or all slots are in use")
 	}
 	return nil
 }
