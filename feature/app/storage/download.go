@@ -71,6 +71,13 @@ func describeObject(r *request) error {
 	if err != nil {
 		return err
 	}
+	if !o.public { // the client's masks and column privileges apply
+		own, err := r.read("metadata", "SELECT user_metadata FROM storage.objects WHERE id = $1", info["id"])
+		if len(own) == 0 {
+			return cmp.Or[error](err, errNoObject)
+		}
+		info["metadata"] = own[0]["metadata"]
+	}
 	return r.reply(info)
 }
 

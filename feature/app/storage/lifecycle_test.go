@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	_ "datapunk/feature/security/anon"
 	"datapunk/server/nodetest"
 	"datapunk/server/servertest"
 )
@@ -105,6 +106,50 @@ func TestUndrop(t *testing.T) {
 	n.Want("SELECT count(*) FROM datapunk.health h WHERE h::text ~ 'serves no files'", "1")
 	n.Run("SELECT FROM datapunk.prepare_app()")
 	u.ann.has("/object/docs/a", "kept")
+}
+
+// Foreign keys do nothing under the role replica, or with disabled triggers.
+func TestDeleteWithoutForeignKeys(t *testing.T) {
+	t.Parallel()
+	n, u := start(t)
+	for _, name := range []string{"a", "b", "c"} {
+		u.ann.want("200", "POST /object/docs/"+name, name)
+	}
+	n.Run("BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM storage.objects WHERE name = 'a'; COMMIT")
+	wantStored(n.Conn, "2|2")
+	n.Run("ALTER TABLE storage.objects DISABLE TRIGGER ALL; DELETE FROM storage.objects WHERE name = 'b'; ALTER TABLE storage.objects ENABLE TRIGGER ALL")
+	n.Want("SELECT count(*) FROM datapunk.health h WHERE h::text ~ 'content of 1 deleted'", "1")
+	n.Run("SELECT FROM datapunk.prepare_app()")
+	wantStored(n.Conn, "1|1")
+	u.ann.has("/object/docs/c", "c")
+}
+
+func TestForcedRowSecurity(t *testing.T) {
+	t.Parallel()
+	n, u := start(t)
+	u.ann.want("200", "POST /object/docs/a", "kept")
+	n.Run("ALTER TABLE storage.objects FORCE ROW LEVEL SECURITY")
+	u.ann.want("404 | app init", "GET /object/docs/a", "")
+	n.Run("SELECT FROM datapunk.prepare_app()")
+	u.ann.has("/object/docs/a", "kept")
+}
+
+func TestMaskedMetadata(t *testing.T) {
+	t.Parallel()
+	n, u := start(t)
+	u.ann.want("200", "POST /object/docs/a", "x")
+	n.Run(`UPDATE storage.objects SET user_metadata = '{"place": "home"}'; CREATE EXTENSION anon; SECURITY LABEL FOR anon ON ROLE authenticated IS 'MASKED';
+		SECURITY LABEL FOR anon ON COLUMN storage.objects.user_metadata IS 'MASKED WITH VALUE NULL'`)
+	u.ann.want(`200 | "metadata":null`, "GET /object/info/docs/a", "")
+	u.service.want("200 | home", "GET /object/info/docs/a", "")
+}
+
+func TestOlderSupabaseSchema(t *testing.T) {
+	t.Parallel()
+	n, u := start(t)
+	n.Run("ALTER TABLE storage.buckets DROP type, DROP owner_id; ALTER TABLE storage.objects DROP user_metadata, DROP owner_id; SELECT FROM datapunk.prepare_app()")
+	u.ann.want("200", "POST /object/docs/a", "x")
+	u.service.want("200", "POST /bucket", `{"name": "new"}`)
 }
 
 func run(t *testing.T, program string, args ...string) {

@@ -21,7 +21,7 @@ func health(s ext.Session) (problems []ext.Problem, err error) {
 		return nil, err
 	}
 	if installed, _ := ext.Installed(s, extension); installed && findAdmin(c) == 0 {
-		return []ext.Problem{{Kind: "schema", Name: "storage", State: "lacks a table, a foreign key or its owner, and serves no files", Hint: "Run datapunk app init."}}, nil
+		return []ext.Problem{{Kind: "schema", Name: "storage", State: "lacks a table, a foreign key or its owner, or has forced row security, and serves no files", Hint: "Run datapunk app init."}}, nil
 	}
 	err = withAdmin(s, func(s adminSession) error {
 		rows, _, err := s.run(`SELECT bucket_id, count(*) FROM storage.objects o
@@ -29,6 +29,14 @@ func health(s ext.Session) (problems []ext.Problem, err error) {
 		for _, row := range rows {
 			problems = append(problems, ext.Problem{Kind: "bucket", Name: row.Text(0), Owner: s.role, State: fmt.Sprintf("has %d objects without content", row.Int(1)),
 				Detail: "Their rows were inserted by SQL or restored alone.", Hint: "Upload the files with upsert, or delete the rows."})
+		}
+		if err != nil {
+			return err
+		}
+		rows, _, err = s.run("SELECT count(*) FROM storage.contents c WHERE object_id IS NOT NULL AND NOT EXISTS (SELECT FROM storage.objects o WHERE o.id = c.object_id)")
+		if err == nil && rows[0].Int(0) > 0 {
+			problems = append(problems, ext.Problem{Kind: "schema", Name: "storage", Owner: s.role, State: fmt.Sprintf("keeps the content of %d deleted objects", rows[0].Int(0)),
+				Detail: "They were deleted while triggers were disabled.", Hint: "Run datapunk app init to free it."})
 		}
 		return err
 	})

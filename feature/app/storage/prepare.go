@@ -27,7 +27,7 @@ func Prepare(s ext.Session) error {
 }
 
 // findAdmin returns the owner of the contents, or 0 unless the schema is complete. S1 does not hold without the foreign key, which is
-// missing during pg_restore and after an undrop.
+// missing during pg_restore and after an undrop. Forced row security would hide all rows from the owner.
 func findAdmin(c catalog.Snapshot) types.OID {
 	schema := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: "storage"})
 	if schema == nil || c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
@@ -36,6 +36,9 @@ func findAdmin(c catalog.Snapshot) types.OID {
 	table := func(name string) *desc.Relation { return c.RelationNamed(schema.ID().OID, name) }
 	objects, contents, chunks := table("objects"), table("contents"), table("chunks")
 	if !references(contents, objects) || !references(chunks, contents) || c.Role(contents.Owner).Name != adminRole {
+		return 0
+	}
+	if slices.ContainsFunc([]*desc.Relation{table("buckets"), objects, contents, chunks}, func(t *desc.Relation) bool { return t == nil || t.Forced }) {
 		return 0
 	}
 	return contents.Owner

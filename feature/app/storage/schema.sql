@@ -36,6 +36,9 @@ CREATE TABLE IF NOT EXISTS storage.objects (
   owner_id text,
   user_metadata jsonb
 );
+-- An older Supabase project lacks these.
+ALTER TABLE storage.buckets ADD IF NOT EXISTS owner_id text, ADD IF NOT EXISTS type storage.buckettype NOT NULL DEFAULT 'STANDARD';
+ALTER TABLE storage.objects ADD IF NOT EXISTS owner_id text, ADD IF NOT EXISTS user_metadata jsonb;
 CREATE UNIQUE INDEX IF NOT EXISTS bucketid_objname ON storage.objects (bucket_id, name);
 CREATE INDEX IF NOT EXISTS idx_objects_bucket_id_name ON storage.objects (bucket_id, name COLLATE "C");
 
@@ -69,10 +72,17 @@ CREATE TABLE IF NOT EXISTS storage.chunks (
   PRIMARY KEY (content_id, number)
 ) WITH (datapunk.organization = key);
 
+-- The service reads these as their owner.
+ALTER TABLE storage.buckets NO FORCE ROW LEVEL SECURITY;
+ALTER TABLE storage.objects NO FORCE ROW LEVEL SECURITY;
+ALTER TABLE storage.contents NO FORCE ROW LEVEL SECURITY;
+ALTER TABLE storage.chunks NO FORCE ROW LEVEL SECURITY;
+
+UPDATE storage.contents c SET object_id = NULL WHERE object_id IS NOT NULL AND NOT EXISTS (SELECT FROM storage.objects o WHERE o.id = c.object_id);
+
 -- A table that was dropped and restored has lost the foreign keys to it.
 DO $$ BEGIN
   IF NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = 'storage.contents'::regclass AND conname = 'contents_object_id_fkey') THEN
-    UPDATE storage.contents c SET object_id = NULL WHERE object_id IS NOT NULL AND NOT EXISTS (SELECT FROM storage.objects o WHERE o.id = c.object_id);
     ALTER TABLE storage.contents ADD CONSTRAINT contents_object_id_fkey FOREIGN KEY (object_id) REFERENCES storage.objects ON UPDATE CASCADE ON DELETE SET NULL;
   END IF;
   IF NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = 'storage.chunks'::regclass AND conname = 'chunks_content_id_fkey') THEN
@@ -183,6 +193,14 @@ END $$;
 CREATE OR REPLACE FUNCTION storage.update_updated_at_column() RETURNS trigger LANGUAGE plpgsql
   AS $$ BEGIN NEW.updated_at := now(); RETURN NEW; END $$;
 CREATE OR REPLACE TRIGGER update_objects_updated_at BEFORE UPDATE ON storage.objects FOR EACH ROW EXECUTE FUNCTION storage.update_updated_at_column();
+
+-- Foreign keys do nothing under session_replication_role = replica, which scripts set to get past Supabase's guard against deletions.
+CREATE OR REPLACE FUNCTION storage.detach_content() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+  AS $$ BEGIN UPDATE storage.contents SET object_id = NULL WHERE object_id = OLD.id; RETURN NULL; END $$;
+REVOKE ALL ON FUNCTION storage.detach_content() FROM PUBLIC;
+ALTER FUNCTION storage.detach_content() OWNER TO supabase_storage_admin;
+CREATE OR REPLACE TRIGGER detach_content AFTER DELETE ON storage.objects FOR EACH ROW EXECUTE FUNCTION storage.detach_content();
+ALTER TABLE storage.objects ENABLE REPLICA TRIGGER detach_content;
 
 GRANT ALL ON SCHEMA storage TO supabase_storage_admin;
 ALTER TYPE storage.buckettype OWNER TO supabase_storage_admin;

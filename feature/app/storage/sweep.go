@@ -9,8 +9,11 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/app/api"
 	"datapunk/types"
 )
+
+const application = "file storage"
 
 // sweepBatch is the most chunks, and the most contents, that a transaction of the sweep deletes.
 const sweepBatch = 256
@@ -18,12 +21,23 @@ const sweepBatch = 256
 // unreferenced is a condition on the content c.
 const unreferenced = "NOT EXISTS (SELECT FROM storage.contents a WHERE a.source = c.id AND a.object_id IS NOT NULL)"
 
-func listJobs(_ context.Context, h ext.Host, database string) ([]ext.Job, error) {
+func listJobs(ctx context.Context, h ext.Host, database string) ([]ext.Job, error) {
 	c, err := h.Catalog(database)
 	if err != nil {
 		return nil, err
 	}
-	return []ext.Job{{ID: 1, Name: "sweep file storage", Owner: c.Role(desc.Superuser).Name, Schedule: ext.Every(time.Minute), Overlap: ext.OverlapSkip,
+	var work bool
+	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: application}, func(s ext.Session) error {
+		return withAdmin(s, func(s adminSession) (err error) {
+			w := newSweeper(h)
+			for more := true; more && !work; work = len(w.queue) > 0 {
+				more, err = w.findGarbage(s)
+			}
+			return err
+		})
+	})
+	return []ext.Job{{ID: 1, Name: "sweep file storage", Owner: c.Role(desc.Superuser).Name,
+		Schedule: api.EveryIf(time.Minute, work || err != nil), Overlap: ext.OverlapSkip, // the run reports the error
 		Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
 			freed, err := sweep(ctx, h, database)
 			return fmt.Sprintf("freed %d files", freed), err
@@ -43,18 +57,22 @@ type sweeper struct {
 	freed int64
 }
 
+func newSweeper(h ext.Host) *sweeper {
+	return &sweeper{node: nodeOf(h), after: "00000000-0000-0000-0000-000000000000"}
+}
+
 type garbage struct {
 	id     string
 	chunks int64 // at most
 }
 
 func sweep(ctx context.Context, h ext.Host, database string) (freed int64, err error) {
-	conn, err := ext.ConnectWorker(ctx, h, ext.Login{Database: database, Application: "file storage"})
+	conn, err := ext.ConnectWorker(ctx, h, ext.Login{Database: database, Application: application})
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	w := &sweeper{node: nodeOf(h), after: "00000000-0000-0000-0000-000000000000"}
+	w := newSweeper(h)
 	for more := true; more && err == nil; {
 		more = false
 		err = conn.Do(ctx, func(s ext.Session) error {
