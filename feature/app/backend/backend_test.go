@@ -72,6 +72,31 @@ func TestPrepareKeepsAnEarlierConfiguration(t *testing.T) {
 		`anon_role|"guest"`, `jwt_roles|["member", "anon", "authenticated", "service_role"]`, "max_rows|5")
 }
 
+func TestRepetitionKeepsPublicHidden(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE DATABASE shop")
+	shop := nodetest.Connect(t, n.URL("postgres", "shop"))
+	shop.Run(`SELECT datapunk.prepare_app(); CREATE SCHEMA api; SELECT datapunk.expose_schema('api'), datapunk.hide_schema('public')`)
+	nodetest.Must(t, shop.Close(t.Context()))
+	n.Run("CREATE DATABASE copy TEMPLATE shop")
+	for _, database := range []string{"shop", "copy"} {
+		conn := nodetest.Connect(t, n.URL("postgres", database))
+		conn.Run("SELECT datapunk.prepare_app()")
+		conn.Want("SELECT name, exposed FROM datapunk.api_schemas", "api|t")
+	}
+}
+
+// Each run of a job is recorded, so an unused database would keep writing.
+func TestJobsWaitForWork(t *testing.T) {
+	n := nodetest.Start(t)
+	const scheduled = "SELECT count(*), count(next_run) FROM datapunk.jobs WHERE extension IN ('datapunk_storage', 'datapunk_realtime')"
+	n.Run("SELECT datapunk.prepare_app()")
+	n.Await(scheduled, "2|0")
+	n.Run(`SELECT realtime.send('{}', 'e', 't'); INSERT INTO storage.contents (id, source, size) SELECT id, id, 0 FROM uuidv7() id;
+		SELECT datapunk.prepare_app()`) // reloads the jobs, as happens each minute
+	n.Await(scheduled, "2|2")
+}
+
 func TestWebhook(t *testing.T) {
 	bodies := make(chan string, 1)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

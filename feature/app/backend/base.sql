@@ -42,4 +42,7 @@ BEGIN
   END LOOP;
 END $$;
 
-SELECT pg_datapunk.expose_schema('public') WHERE NOT EXISTS (SELECT FROM pg_datapunk.api_schemas WHERE name = 'public' AND exposed);
+-- A copy of a database gets the schemas that its original has. A project may have hidden public in favor of another.
+SELECT pg_datapunk.expose_schema(name, sunset => sunset) FROM pg_datapunk.api_schemas
+  WHERE name IN (SELECT nspname FROM pg_namespace) AND NOT EXISTS (SELECT FROM pg_datapunk.api_schemas WHERE exposed);
+SELECT pg_datapunk.expose_schema('public') WHERE NOT EXISTS (SELECT FROM pg_datapunk.api_schemas WHERE exposed);

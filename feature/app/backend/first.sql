@@ -1,3 +1,5 @@
+SELECT pg_datapunk.expose_schema('public') WHERE NOT EXISTS (SELECT FROM pg_datapunk.api_schemas WHERE name = 'public' AND exposed);
+
 -- Migrations written for Supabase rely on these privileges, and restrict access by row security.
 ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon, authenticated, service_role;
 ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON SEQUENCES TO anon, authenticated, service_role;
