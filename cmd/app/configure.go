@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/BurntSushi/toml"
@@ -87,6 +88,8 @@ func (c *configuration) flatten(key string, value any) {
 	case value == nil:
 	case !isTable:
 		c.settings[key] = value
+	case len(table) == 0 && strings.HasPrefix(key, "storage.buckets."):
+		c.settings[key+".public"] = false
 	case table["enabled"] == false:
 		c.settings[key+".enabled"] = false
 	default:
@@ -111,6 +114,19 @@ func (c *configuration) take(key string) any {
 		return list
 	}
 	return c.expand(key, value)
+}
+
+// takeEnabled removes the key enabled of a table, and returns true, false or nil.
+func (c *configuration) takeEnabled(table string) any {
+	value := c.take(table + ".enabled")
+	if value == nil {
+		return nil
+	}
+	enabled, err := strconv.ParseBool(fmt.Sprint(value))
+	if err != nil && c.err == nil {
+		c.err = fmt.Errorf("%s.enabled must be true or false", table)
+	}
+	return enabled
 }
 
 func (c *configuration) expand(key string, value any) string {
@@ -148,8 +164,7 @@ func (c *configuration) plan() {
 			c.add(key, safesql.Format("SELECT pg_datapunk.%s(%s => $1)", safesql.Ident("configure_"+service), safesql.Ident(options[key])).String(), value)
 		}
 	}
-	// GraphQL is served at /graphql/v1 without a schema of its own.
-	c.add("api.schemas", "SELECT pg_datapunk.expose_schema(s) FROM unnest($1::text[]) s WHERE s <> 'graphql_public'", c.take("api.schemas"))
+	c.planSchemas()
 	c.planSignIn()
 	for _, name := range c.members("storage.buckets.") {
 		key := "storage.buckets." + name
@@ -169,6 +184,21 @@ func (c *configuration) plan() {
 	})
 }
 
+// planSchemas exposes only the listed schemas, the first as the default. GraphQL is served at /graphql/v1 without a schema of its own.
+func (c *configuration) planSchemas() {
+	const key = "api.schemas"
+	switch list := c.take(key).(type) {
+	case string:
+		c.err = fmt.Errorf("%s must be a list", key)
+	case []string:
+		list = slices.DeleteFunc(list, func(name string) bool { return name == "graphql_public" })
+		for i, name := range list {
+			c.add(key, "SELECT pg_datapunk.expose_schema($1, $2)", name, i == 0)
+		}
+		c.add(key, "SELECT pg_datapunk.hide_schema(name) FROM pg_datapunk.api_schemas WHERE name <> ALL ($1::text[])", list)
+	}
+}
+
 func (c *configuration) planSignIn() {
 	const hook, smtp = "auth.hook.custom_access_token", "auth.email.smtp"
 	switch uri, _ := c.settings[hook+".uri"].(string); {
@@ -177,13 +207,20 @@ func (c *configuration) planSignIn() {
 	case strings.HasPrefix(uri, "pg-functions://") && c.take(hook+".enabled") == "true":
 		c.add(hook, `SELECT pg_datapunk.configure_auth(claims_hook => format('%I.%I', split_part($1, '/', 4), split_part($1, '/', 5)))`, c.take(hook+".uri"))
 	}
-	if c.settings[smtp+".host"] != nil {
-		c.take(smtp + ".enabled")
+	switch enabled := c.takeEnabled(smtp); {
+	case enabled == false:
+		c.add(smtp, "SELECT pg_datapunk.configure_smtp('')")
+	case enabled == true && c.settings[smtp+".host"] == nil:
+		c.err = fmt.Errorf("%s is enabled, but has no host", smtp)
+	case c.settings[smtp+".host"] != nil:
 		c.add(smtp, `SELECT pg_datapunk.configure_smtp($1, coalesce(to_json($2::text) || ' ', '') || '<' || $3 || '>', $4, username => $5, password => $6)`,
 			c.take(smtp+".host"), c.take(smtp+".sender_name"), c.take(smtp+".admin_email"), c.take(smtp+".port"), c.take(smtp+".user"), c.take(smtp+".pass"))
 	}
 	for _, name := range c.members("auth.external.") {
-		if key := "auth.external." + name; c.take(key+".enabled") == "true" {
+		switch key := "auth.external." + name; c.takeEnabled(key) {
+		case false:
+			c.add(key, "SELECT pg_datapunk.drop_auth_provider($1) FROM pg_datapunk.auth_options WHERE name = 'provider.' || $1", name)
+		case true:
 			c.add(key, "SELECT pg_datapunk.set_auth_provider($1, $2, nullif($3, ''), client_secret => $4)", name, c.take(key+".client_id"), c.take(key+".url"), c.take(key+".secret"))
 		}
 	}

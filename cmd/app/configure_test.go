@@ -71,10 +71,25 @@ func TestConfigure(t *testing.T) {
 	if got := configure(); got != "applied supabase/config.toml\nwarning: auth.captcha.enabled"+unsupported+"warning: auth.enable_refresh_token_rotation"+unsupported {
 		t.Error(got)
 	}
-	p.Want(`SELECT name, coalesce(value ->> 'sender', value ->> 'subject', value ->> 'client_id', value #>> '{}') FROM datapunk.auth_options
+	p.Want(`SELECT name, coalesce(value ->> 'sender', value ->> 'subject', value #>> '{client_ids,0}', value #>> '{}') FROM datapunk.auth_options
 		WHERE name ~ 'url$|urls|claims|token_l|session_l|smtp|[.]' AND name <> 'api_url' ORDER BY 1`,
 		`claims_hook|shop."Hook"`, "provider.github|id", `redirect_urls|["https://example.com/**"]`, "session_lifetime|86400", "site_url|https://example.com",
 		`smtp|"The, shop" <shop@example.com>`, "template.invite|Join", "token_lifetime|600")
 	p.Want("SELECT id, public, file_size_limit, allowed_mime_types FROM storage.buckets", "a.b|t|2097152|{image/png}")
 	p.Want("SELECT name FROM datapunk.api_schemas", "public", "shop")
+
+	// What a file takes back is taken back.
+	p.write("supabase/config.toml", `
+		api.schemas = ["graphql_public", "shop"]
+		auth = {external.github.enabled = false, email.smtp.enabled = false}
+		[storage.buckets.plain]`)
+	if got := configure(); got != "applied supabase/config.toml\n" {
+		t.Error(got)
+	}
+	p.Want("SELECT name FROM datapunk.api_schemas", "shop")
+	p.Want("SELECT name FROM datapunk.auth_options WHERE name ~ 'provider|smtp'")
+	p.Want("SELECT id, public FROM storage.buckets ORDER BY 1", "a.b|t", "plain|f")
+	p.write("supabase/config.toml", `api.schemas = ["public", "shop"]`)
+	configure()
+	p.Want("SELECT name FROM datapunk.api_schemas WHERE is_default", "public")
 }

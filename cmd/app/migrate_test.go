@@ -115,17 +115,31 @@ func TestScriptContinuesAfterWhatItCommitted(t *testing.T) {
 	p.Want("SELECT string_agg(v::text, ',' ORDER BY id), min(id), (SELECT count(*) FROM supabase_migrations.unfinished) FROM s.t", "b,a|1|0")
 }
 
+func TestDivisionCannotEndLocalSettings(t *testing.T) {
+	p := newProject(t)
+	const rest = "; CREATE TABLE t (n int); CREATE INDEX CONCURRENTLY ON s.t (n); CREATE TABLE u ()"
+	for _, local := range []string{"SET /* now */ LOCAL search_path = s", "SELECT set_config('search_path', 's', true)"} {
+		p.write("1.sql", "CREATE SCHEMA s;\n"+local+rest)
+		p.wantMigrate("would end the local setting of line 2")
+	}
+	p.write("1.sql", "CREATE SCHEMA s; SET LOCAL lock_timeout = '1min'; COMMIT; SELECT set_config('search_path', 's', false)"+rest+"; CREATE ROLE r; SET SESSION AUTHORIZATION r")
+	p.wantMigrate("applied 1.sql")
+	p.Want("SELECT count(*) FROM s.u", "0")
+}
+
 func TestUnclearFoldersAreRefused(t *testing.T) {
 	p := newProject(t)
 	for want, files := range map[string][]string{
-		"has no migrations":           {"notes.txt", ""},
-		"tables.sql has no version":   {"tables.sql", ""},
-		"have the same version":       {"1_b.sql", ""},
-		"must be directly in":         {"2_b/migration.sql", ""},
-		`2.sql:2: \i is a command`:    {"2.sql", "SELECT 1;\n\\i other.sql"},
-		"2.sql is not text in UTF-8":  {"2.sql", "SELECT 'caf\xe9'"},
-		`matches "./seeds/*.sql"`:     {"config.toml", "[db.seed]\nsql_paths = ['./seeds/*.sql']", "migrations/1.sql", ""},
-		"config.toml: toml: line 1: ": {"config.toml", "[db"},
+		"has no migrations":              {"notes.txt", ""},
+		"tables.sql has no version":      {"tables.sql", ""},
+		"have the same version":          {"1_b.sql", ""},
+		"2.sql:3: a section that undoes": {"2.sql", "-- migrate:up\nCREATE TABLE u ();\n-- migrate:down\nDROP TABLE u;"},
+		"2.sql:1: a section that undoes": {"2.sql", "-- +goose Down\r\nDROP TABLE u;"},
+		"must be directly in":            {"2_b/migration.sql", ""},
+		`2.sql:2: \i is a command`:       {"2.sql", "SELECT 1;\n\\i other.sql"},
+		"2.sql is not text in UTF-8":     {"2.sql", "SELECT 'caf\xe9'"},
+		`matches "./seeds/*.sql"`:        {"config.toml", "[db.seed]\nsql_paths = ['./seeds/*.sql']", "migrations/1.sql", ""},
+		"config.toml: toml: line 1: ":    {"config.toml", "[db"},
 	} {
 		if p.folder = t.TempDir(); files[0] != "notes.txt" {
 			p.write("1_a.sql", "CREATE TABLE t ()")

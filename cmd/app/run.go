@@ -23,6 +23,7 @@ type run struct {
 	*script
 	conn      *pgx.Conn
 	committed int // statements
+	localLine int // of a setting that ends with the transaction, or 0
 }
 
 // apply gives each script a new session, so that its settings do not reach the next.
@@ -49,7 +50,10 @@ func apply(ctx context.Context, config *pgx.ConnConfig, s *script, out io.Writer
 	return err
 }
 
-var sessionSetting = regexp.MustCompile(`(?is)^\s*select\s+(pg_catalog\.)?set_config\s*\(`)
+var (
+	sessionSetting = regexp.MustCompile(`(?is)^\s*select\s+(pg_catalog\.)?set_config\s*\(`)
+	localSetting   = regexp.MustCompile(`(?is)^(\s|/\*.*?\*/|--[^\n]*\n)*(set(\s|/\*.*?\*/)+local\s|select\s+(pg_catalog\.)?set_config\s*\(.*,\s*true\s*\))`)
+)
 
 // resume skips the statements that an earlier run has committed, except for those that change settings.
 func (r *run) resume(ctx context.Context) error {
@@ -81,6 +85,9 @@ func (r *run) complete(ctx context.Context) (err error) {
 		s := r.statements[at]
 		if err := r.begin(ctx); err != nil {
 			return err
+		}
+		if localSetting.MatchString(s.SQL) {
+			r.localLine = s.Line
 		}
 		switch s.Keyword {
 		case "commit", "end":
@@ -122,6 +129,9 @@ func (r *run) executeOrSeparate(ctx context.Context, at int) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || !slices.Contains(needsNoBlock, pgerr.Code(e.Code)) {
 		return err
 	}
+	if r.localLine > 0 {
+		return fmt.Errorf("%w\n  A commit here would end the local setting of line %d: make that one for the session, or write COMMIT before this statement", err, r.localLine)
+	}
 	if _, err := r.conn.Exec(ctx, "ROLLBACK TO migration"); err != nil {
 		return err
 	}
@@ -159,7 +169,7 @@ func (r *run) commit(ctx context.Context, count int, command string) error {
 	}
 	err := r.begin(ctx)
 	if err == nil { // deferred triggers run as the script's role, which may not write the history
-		_, err = r.conn.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL ROLE NONE")
+		_, err = r.conn.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE NONE")
 	}
 	if err == nil {
 		err = r.conn.SendBatch(ctx, batch).Close()
@@ -170,7 +180,7 @@ func (r *run) commit(ctx context.Context, count int, command string) error {
 	if err != nil {
 		return fmt.Errorf("%s: at commit: %w", r.path, err)
 	}
-	r.committed = count
+	r.committed, r.localLine = count, 0
 	return nil
 }
 

@@ -93,6 +93,9 @@ func readSeeds(folder string, patterns []string) (list []*script, err error) {
 	return list, nil
 }
 
+// downSection matches the comments with which dbmate, goose and sql-migrate begin the statements that undo a migration.
+var downSection = regexp.MustCompile(`(?im)^--[ \t]*(migrate:down|\+goose down|\+migrate down)\b`)
+
 func (s *script) read() error {
 	data, text, err := readText(s.path)
 	if err != nil {
@@ -101,6 +104,11 @@ func (s *script) read() error {
 	s.hash = fmt.Sprintf("%x", sha256.Sum256(data))
 	if s.statements, err = shell.Split(text); err != nil {
 		return fmt.Errorf("%s:%w", s.path, err)
+	}
+	if at := downSection.FindStringIndex(text); at != nil {
+		if line := 1 + strings.Count(text[:at[0]], "\n"); slices.ContainsFunc(s.statements, func(s shell.Statement) bool { return s.Line > line }) {
+			return fmt.Errorf("%s:%d: a section that undoes the migration would run too: move it to a file ending in .down.sql", s.path, line)
+		}
 	}
 	return nil
 }
