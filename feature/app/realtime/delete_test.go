@@ -76,3 +76,12 @@ func TestDeleteUnderForeignPolicy(t *testing.T) {
 		t.Errorf("got %s, %v", frame, err)
 	}
 }
+
+func TestRecreatedPublication(t *testing.T) {
+	s := startServer(t)
+	c := s.subscriber("a", notes)
+	s.Run("INSERT INTO notes VALUES (1, 'a', 'x')")
+	s.Run("BEGIN; DROP PUBLICATION supabase_realtime; CREATE PUBLICATION supabase_realtime FOR ALL TABLES; COMMIT")
+	s.Run("DELETE FROM notes")
+	c.got(">{body:x,id:1}", "{body:x,id:1}>")
+}
