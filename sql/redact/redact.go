@@ -17,7 +17,7 @@ const Mark = "<REDACTED>"
 
 // keywords occur in every text that the patterns match, and are much faster to find.
 var keywords = []string{"passw", "pwd", "secret", "token", "credential", "_key", ".key", "apikey", "api-key", "authorization", "crypt", "pgp_", "hmac", "://",
-	"salt", "headers", "conninfo", "mapping", "subscription", "execute", `u&"`}
+	"salt", "headers", "conninfo", "mapping", "subscription", "execute", `u&"`, "_smtp", "_provider"}
 
 const (
 	space       = `(?:\s|/\*(?s:.*?)\*/|--.*)`
@@ -36,7 +36,7 @@ var (
 		`|\bpassword` + space + `+["%]|(?:host|dbname|user)\s*=[^']*\bpassword\s*=` +
 		`|'authorization'|"authorization"|://[^/\s]*@|://[^\s']*\?|` + settingName + `'` +
 		`|\b(?:(?:en|de)?crypt(?:_iv)?|pgp_\w+|hmac)"?` + space + `*\(` +
-		`|(?:create|update|set_jwt)_secret|decrypted_|vault"?` + space + `*\.` + space + `*"?secrets` +
+		`|(?:create|update|set_jwt)_secret|configure_smtp|set_auth_provider|decrypted_|vault"?` + space + `*\.` + space + `*"?secrets` +
 		`|\buser` + space + `+mapping\b(?s:.*)\boptions\b|\bsubscription\b(?s:.*)\bconnection` + space + `*e?['$]` +
 		`|\b(?:explain\b[^;']*|as\s+)\bexecute\s+[\w"]+\s*\(` + // the prepared statement could be any
 		`|u&"`) // an escaped name could be any

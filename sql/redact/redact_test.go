@@ -1,6 +1,9 @@
 package redact
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestMessage(t *testing.T) {
 	for text, want := range map[string]string{
@@ -11,6 +14,14 @@ func TestMessage(t *testing.T) {
 	} {
 		if got := Message(text); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestPositionalSecretsOfSignIn(t *testing.T) {
+	for _, sql := range []string{"SELECT datapunk.configure_smtp('h', 's', 25, 'tls', 'u', 'hunter2')", "SELECT set_auth_provider('github', 'id', NULL, NULL, NULL, 'hunter2')"} {
+		if got := Statement(sql); strings.Contains(got, "hunter2") {
+			t.Error(got)
 		}
 	}
 }

@@ -49,7 +49,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "port", Type: types.Int4, Comment: "587 by default."},
 			{Name: "encryption", Type: types.Text, Comment: "starttls, tls or none; by default tls on port 465, and otherwise starttls."},
 			{Name: "username", Type: types.Text, Comment: "The login, if the server needs one."},
-			{Name: "password", Type: types.Text, Comment: "Its password. Pass it by name, which keeps it out of the logs."}}},
+			{Name: "password", Type: types.Text, Comment: "Its password."}}},
 	{OID: 15660, Name: "set_mail_template", Impl: bySuperuser(setTemplate), Comment: "Replaces the text of a mail of sign-in.",
 		Parameters: []ext.Parameter{
 			{Name: "name", Type: types.Text, Required: true, Comment: "confirmation, invite, magic_link, recovery, email_change or reauthentication."},
@@ -61,7 +61,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "url", Type: types.Text, Comment: "The issuer, or a GitHub Enterprise server. Well-known providers have a default."},
 			{Name: "scopes", Type: types.Text, Comment: "Further scopes, separated by spaces."},
 			{Name: "trust_email", Type: types.BoolType, Comment: "Takes addresses as verified although the provider does not say so."},
-			{Name: "client_secret", Type: types.Text, Comment: "The client's secret. Pass it by name, which keeps it out of the logs."}}},
+			{Name: "client_secret", Type: types.Text, Comment: "The client's secret."}}},
 	{OID: 15662, Name: "drop_auth_provider", Impl: bySuperuser(dropProvider), Comment: "Ends sign-in with a provider. Its users' identities remain.",
 		Parameters: []ext.Parameter{providerParameter}},
 }
