@@ -10,6 +10,7 @@
 package web
 
 import (
+	"slices"
 	"context"
 	"crypto/tls"
 	"io"
@@ -78,7 +79,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{Options: o, routes: http.NewServeMux(), connections: make(chan struct{}, maxConnections)}
 	s.toLeader = newLeaderTransport(o.DialLeader)
-	s.routes.Handle("/", o.Probes)
+	s.routes.HandleFunc("/", s.serveUnrouted)
 	for _, route := range append([]ext.Route{{Pattern: "POST /sql", Serve: serveSQL}}, o.Routes...) {
 		s.routes.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { s.serveRoute(w, r, route) })
 	}
@@ -121,4 +122,16 @@ func (s *Server) serveBusy(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	writeError(w, pgerr.New(pgerr.TooManyConnections, "too many HTTP connections"))
+}
+
+// serveUnrouted sends a browser from / to the console, if there is one. Load balancers probe the same path, and may accept HTML too, but
+// only a browser that navigates sends Upgrade-Insecure-Requests.
+func (s *Server) serveUnrouted(w http.ResponseWriter, r *http.Request) {
+	const console = "/ui/"
+	if r.URL.Path == "/" && r.Header.Get("Upgrade-Insecure-Requests") != "" &&
+		slices.ContainsFunc(s.Routes, func(route ext.Route) bool { return route.Pattern == "GET "+console }) {
+		http.Redirect(w, r, console, http.StatusFound)
+		return
+	}
+	s.Probes.ServeHTTP(w, r)
 }

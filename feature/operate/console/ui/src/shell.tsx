@@ -5,8 +5,9 @@ import { DialogHost } from "./components/dialog";
 import { Select } from "./components/input";
 import { Empty, Problem } from "./components/layout";
 import { useRows } from "./hooks";
-import { menu } from "./pages";
+import { menu, type Page, pageLink } from "./pages";
 import { chosenFile } from "./pages/import";
+import { openPalette, usePaletteKey } from "./palette";
 import { mayLeaveSession } from "./query/session";
 import { database, login, route, theme } from "./state";
 import { useStore } from "./store";
@@ -35,18 +36,23 @@ function Boundary({ children }: { children: ComponentChildren }) {
   return error ? <Problem error={asError(error)} /> : children;
 }
 
-function TopBar({ user }: { user: string }) {
+function DatabaseChoice() {
   const current = useStore(database);
-  const other = useStore(theme) === "dark" ? "light" : "dark";
   const names = useRows<"datname">({ sql: databases, mode: "node", database: login.value?.database }).data?.map((row) => row.datname) ?? [];
   return (
-    <div class="row">
-      <Select
-        label="Database"
-        value={current}
-        options={[...new Set([...names, current])]}
-        onChange={(name) => mayLeaveSession() && database.set(name)}
-      />
+    <Select
+      label="Database"
+      value={current}
+      options={[...new Set([...names, current])]}
+      onChange={(name) => mayLeaveSession() && database.set(name)}
+    />
+  );
+}
+
+function Account({ user }: { user: string }) {
+  const other = useStore(theme) === "dark" ? "light" : "dark";
+  return (
+    <div class="account">
       <button type="button" onClick={() => theme.set(other)}>
         {other === "dark" ? "Dark" : "Light"} theme
       </button>
@@ -57,15 +63,28 @@ function TopBar({ user }: { user: string }) {
   );
 }
 
+function Links({ label, links }: { label: string; links: { text: string; page?: Page; current: boolean }[] }) {
+  return (
+    <nav aria-label={label} class={label.toLowerCase()}>
+      {links.map(({ text, page, current }) => (
+        <a key={text} href={page && pageLink(page)} aria-current={current ? "page" : undefined}>
+          {text}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
 export function Shell({ user }: { user: string }) {
   const path = useStore(route);
-  const [, name, argument = ""] = path.split("/");
-  const page = Object.values(menu)
-    .flat()
-    .find((p) => encodeURI(p.title.toLowerCase()) === (name || "query"));
+  const [, name, ...rest] = path.split("/");
+  const named = (p: Page) => encodeURI(p.title.toLowerCase()) === (name || "overview");
+  const [section, siblings = []] = Object.entries(menu).find(([, pages]) => pages.some(named)) ?? [];
+  const page = siblings.find(named);
   const title = page?.title ?? "Not found";
   const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
+  usePaletteKey();
   useEffect(() => {
     document.title = `${title} · Datapunk`;
     setMenuOpen(false);
@@ -73,31 +92,27 @@ export function Shell({ user }: { user: string }) {
   }, [path, title]);
   return (
     <div class="shell" onDragOverCapture={acceptFile} onDropCapture={acceptFile}>
-      <nav aria-label="Pages" data-open={menuOpen}>
+      <aside aria-label="Menu" data-open={menuOpen}>
         <div class="brand">
           <img src="icon.svg" alt="" /> Datapunk
           <button type="button" aria-expanded={menuOpen} onClick={() => setMenuOpen(!menuOpen)}>
             Menu
           </button>
         </div>
-        {Object.entries(menu).map(([group, pages]) => (
-          <div key={group} class="group">
-            <span>{group}</span>
-            {pages.map((p) => (
-              <a key={p.title} href={`#/${p.title.toLowerCase()}`} aria-current={p === page ? "page" : undefined}>
-                {p.title}
-              </a>
-            ))}
-          </div>
-        ))}
-      </nav>
+        <button type="button" class="find" onClick={openPalette}>
+          Go to… <kbd>Ctrl K</kbd>
+        </button>
+        <Links label="Sections" links={Object.entries(menu).map(([text, [page]]) => ({ text, page, current: text === section }))} />
+        <Account user={user} />
+      </aside>
       <header>
-        <h1>{title}</h1>
-        <TopBar user={user} />
+        <h1 class={siblings.length > 1 ? "unseen" : undefined}>{title}</h1>
+        {siblings.length > 1 && <Links label="Pages" links={siblings.map((p) => ({ text: p.title, page: p, current: p === page }))} />}
+        <DatabaseChoice />
       </header>
       <main ref={main} tabIndex={-1}>
         <Boundary key={`${useStore(database)} ${path}`}>
-          {page ? <page.View argument={argument} /> : <Empty>This page does not exist. Choose one from the menu.</Empty>}
+          {page ? <page.View argument={rest.join("/")} /> : <Empty>This page does not exist. Choose one from the menu.</Empty>}
           <DialogHost />
         </Boundary>
       </main>

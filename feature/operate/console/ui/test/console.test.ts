@@ -241,6 +241,8 @@ test("a used link is refused, and a role has only its privileges", async () => {
   await guest.see("this link has been used");
   await guest.inspect("login");
   await guest.submit({ Role: markup, Password: "it's secret" });
+  await guest.page.getByRole("heading", { name: "Overview" }).waitFor();
+  await guest.visit("Query");
   await guest.run("TABLE sales");
   await guest.see("permission denied for table sales");
   await user.act("Grant", { Table: "sales" }, markup);

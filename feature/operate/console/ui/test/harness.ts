@@ -1,5 +1,5 @@
 // Starts a node and Chromium. DATAPUNK names the binary, CHROMIUM the browser, and SCREENSHOTS a folder for pictures of the pages.
-// PATIENCE is how many seconds a step may take.
+// PATIENCE is how many seconds a step may take. DIST is a folder from npm run build, which replaces the console that the binary has.
 import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -76,8 +76,12 @@ export class User {
     page.on("console", (m) => m.type() === "error" && !/status of (40[013]|503)/.test(m.text()) && user.faults.push(m.text()));
     page.on("request", (request) => new URL(request.url()).origin !== new URL(url).origin && user.faults.push(request.url()));
     page.on("dialog", (dialog) => dialog.accept());
+    if (process.env.DIST)
+      await page.route(/\/ui\/(console\.js|style\.css)$/, (route) =>
+        route.fulfill({ path: `${process.env.DIST}/${route.request().url().replace(/.*\//, "")}` }),
+      );
     await page.goto(url);
-    await page.locator("h1").waitFor();
+    await page.locator("h1").waitFor({ state: "attached" });
     return user;
   }
 
@@ -85,12 +89,22 @@ export class User {
   see = (text: string | RegExp) => this.page.locator("main").getByText(text).first().waitFor();
   row = (hasText: string | RegExp) => this.page.getByRole("row").filter({ hasText }).first();
   settle = () => this.page.waitForFunction(() => !document.querySelector("[aria-busy=true]"));
-  pages = () => this.page.locator("nav a").allTextContents();
+
+  /** Returns the titles of all pages, as the command palette lists them. */
+  async pages() {
+    await this.page.keyboard.press("Control+k");
+    await this.page.getByRole("dialog").waitFor();
+    const titles = await this.page.locator("[role=option][data-kind=page] b").allTextContents();
+    await this.page.keyboard.press("Escape");
+    return titles;
+  }
 
   async visit(name: string) {
-    if (await this.page.getByRole("button", { name: "Menu" }).isVisible()) await this.click("Menu");
-    await this.page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
+    await this.page.keyboard.press("Escape");
+    await this.page.keyboard.press("Control+k");
+    await this.page.locator("[role=option][data-kind=page] b").getByText(name, { exact: true }).click();
     await this.page.getByRole("heading", { name, level: 1 }).waitFor();
+    await this.page.getByRole("dialog").waitFor({ state: "detached" });
     await this.settle();
   }
 

@@ -1,10 +1,11 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useId, useState } from "preact/hooks";
 import { type Message, type Mode, type Row, run } from "../api";
 import { useTask } from "../hooks";
 import { verifier } from "../scram";
 import { refresh } from "../state";
 import { closeDialog, DialogButtons, openDialog } from "./dialog";
+import { Checkbox } from "./input";
 import { Notice, Problem } from "./layout";
 
 export interface Field {
@@ -13,7 +14,12 @@ export interface Field {
   placeholder?: string;
   required?: boolean;
   options?: string[];
-  type?: "password" | "lines";
+  /** Offered while typing; other values are allowed too. */
+  suggestions?: string[];
+  /** A checkbox has the value "true" or "". */
+  type?: "password" | "lines" | "checkbox";
+  /** Shown below the input. */
+  hint?: string;
 }
 
 export interface ActionProps<K extends string> {
@@ -31,7 +37,9 @@ export interface ActionProps<K extends string> {
 }
 
 export function FieldInput({ field, value, onChange }: { field: Field; value: string; onChange: (value: string) => void }) {
-  const { label, required, placeholder, options, type } = field;
+  const { label, required, placeholder, options, suggestions, type } = field;
+  const list = useId();
+  if (type === "checkbox") return <Checkbox label={label} checked={!!value} onChange={(checked) => onChange(checked ? "true" : "")} />;
   const shared = {
     value,
     required,
@@ -49,10 +57,33 @@ export function FieldInput({ field, value, onChange }: { field: Field; value: st
       </select>
     );
   if (type === "lines") return <textarea {...shared} placeholder={placeholder} rows={4} spellcheck={false} />;
-  return type ? <input {...shared} type="password" autocomplete="new-password" /> : <input {...shared} placeholder={placeholder} />;
+  if (type) return <input {...shared} type="password" autocomplete="new-password" />;
+  if (!suggestions) return <input {...shared} placeholder={placeholder} />;
+  return (
+    <>
+      <input {...shared} placeholder={placeholder} list={list} />
+      <datalist id={list}>
+        {suggestions.map((text) => (
+          <option key={text} value={text} />
+        ))}
+      </datalist>
+    </>
+  );
 }
 
-function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = "catalog", resultHint, onDone }: ActionProps<K>) {
+/** An input with its label and hint. */
+export function LabelledField(props: Parameters<typeof FieldInput>[0]) {
+  const { label, type, hint } = props.field;
+  return (
+    <div class="field">
+      {type !== "checkbox" && label}
+      <FieldInput {...props} />
+      {hint && <small>{hint}</small>}
+    </div>
+  );
+}
+
+export function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = "catalog", resultHint, onDone }: ActionProps<K>) {
   const entries = Object.entries(fields ?? {}) as [K, Field][];
   const [values, setValues] = useState(Object.fromEntries(entries.map(([key, f]) => [key, f.value ?? f.options?.[0] ?? ""])) as Row<K>);
   const [notices, setNotices] = useState<Message[]>([]);
@@ -85,10 +116,7 @@ function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = 
     >
       {about && <p>{about}</p>}
       {entries.map(([key, field]) => (
-        <div key={key} class="field">
-          {field.label}
-          <FieldInput field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
-        </div>
+        <LabelledField key={key} field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
       ))}
       <pre>{sql(secret ? { ...values, [secret]: "••••••" } : values)}</pre>
       {task.busy && <p class="muted">Closing this dialog cancels the statement, unless it has committed.</p>}

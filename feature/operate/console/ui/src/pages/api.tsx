@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { Action, type Field, FieldInput } from "../components/action";
+import { Action, type Field, LabelledField } from "../components/action";
 import { badge, flag, number, time } from "../components/cells";
 import { Tabs } from "../components/input";
 import { Card, Problem, Scroll } from "../components/layout";
@@ -70,10 +70,7 @@ function Explorer() {
       >
         <div class="fields">
           {(Object.entries(fields[protocol]) as [keyof Values, Field][]).map(([key, field]) => (
-            <div key={key} class="field">
-              {field.label}
-              <FieldInput field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
-            </div>
+            <LabelledField key={key} field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
           ))}
         </div>
         <div class="row">

@@ -4,13 +4,15 @@ import type { Row } from "../api";
 import { Search } from "../components/input";
 import { Await, Card, Empty, Scroll } from "../components/layout";
 import { useRows } from "../hooks";
-import { userSchema } from "../sql";
+import { InternalSwitch, useShown } from "../internal";
 
 const [maxTables, maxColumns, boxWidth, lineHeight] = [40, 12, 230, 22];
 
 /** The tables with the OID $1 or with $2 in their name, and their neighbors. */
-const tables = `WITH candidates AS (SELECT c.oid, CASE nspname WHEN 'public' THEN '' ELSE nspname || '.' END || relname AS name
-      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p') AND NOT relispartition AND ${userSchema}),
+const tables = (
+  shown: string,
+) => `WITH candidates AS (SELECT c.oid, CASE nspname WHEN 'public' THEN '' ELSE nspname || '.' END || relname AS name
+      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p') AND NOT relispartition AND ${shown}),
     keys AS MATERIALIZED (SELECT conrelid, confrelid, contype, conkey FROM pg_constraint WHERE contype IN ('p', 'f')),
     found AS (SELECT oid FROM candidates WHERE $1 IN ('', oid::text) AND strpos(lower(name), lower($2)) > 0 ORDER BY oid LIMIT ${maxTables}),
     shown AS (SELECT * FROM candidates WHERE oid IN (TABLE found UNION SELECT confrelid FROM keys JOIN found ON oid = conrelid
@@ -126,13 +128,22 @@ function Drawing({ rows }: { rows: Table[] }) {
 
 export function DiagramPage({ argument }: { argument: string }) {
   const [filter, setFilter] = useState("");
-  const loaded = useRows<keyof Table>({ sql: tables, params: [filter ? "" : argument, filter] });
+  const loaded = useRows<keyof Table>({ sql: tables(useShown().relation), params: [filter ? "" : argument, filter] });
   const about =
     loaded.data?.length === maxTables
       ? `At most ${maxTables} tables are shown. Search for one to see it with its neighbors.`
       : "An arrow leads from a foreign key to the table that it references.";
   return (
-    <Card title="Keys" about={about} tools={<Search lazy label="Find a table" onChange={setFilter} />}>
+    <Card
+      title="Keys"
+      about={about}
+      tools={
+        <>
+          <InternalSwitch />
+          <Search lazy label="Find a table" onChange={setFilter} />
+        </>
+      }
+    >
       <Await value={loaded}>{(rows) => (rows.length ? <Drawing rows={rows} /> : <Empty>No table was found.</Empty>)}</Await>
     </Card>
   );

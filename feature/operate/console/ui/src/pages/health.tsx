@@ -16,9 +16,13 @@ export interface Metric {
   unit?: (value: number) => string;
 }
 
-const metrics: Metric[] = [
+export const workload: Metric[] = [
   { title: "Transactions per second", series: { commits_per_second: "commits", rollbacks_per_second: "rollbacks" } },
   { title: "Statement latency", series: { latency_p50_ms: "median", latency_p99_ms: "99th percentile" }, unit: milliseconds },
+];
+
+const metrics: Metric[] = [
+  ...workload,
   { title: "Sessions", series: { sessions: "all", active_sessions: "active", waiting_sessions: "waiting" } },
   { title: "Rows per second", series: { rows_read_per_second: "read", rows_written_per_second: "written" } },
   { title: "CPU", series: { cpu_cores: "cores" } },

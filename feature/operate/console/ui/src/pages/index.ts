@@ -18,6 +18,7 @@ import { LineagePage } from "./lineage";
 import { LogPage } from "./log";
 import { ModelsPage } from "./models";
 import { NodesPage } from "./nodes";
+import { OverviewPage } from "./overview";
 import { QueryPage } from "./query";
 import { QueuesPage } from "./queues";
 import { ResourcesPage } from "./resources";
@@ -32,51 +33,59 @@ import { TuningPage } from "./tuning";
 import { WorkflowsPage } from "./workflows";
 
 /** The page at #/title/argument. */
-interface Page {
+export interface Page {
   title: string;
   View: ComponentType<{ argument: string }>;
+  /** The command palette shows and searches it. */
+  about: string;
 }
 
+export const pageLink = (page: Page) => `#/${page.title.toLowerCase()}`;
+
+/** The pages by section. A section opens at its first. */
 export const menu: Record<string, Page[]> = {
-  Explore: [
-    { title: "Query", View: QueryPage },
-    { title: "Dashboards", View: DashboardsPage },
-  ],
+  Overview: [{ title: "Overview", View: OverviewPage, about: "What needs attention" }],
   Data: [
-    { title: "Tables", View: TablesPage },
-    { title: "Diagram", View: DiagramPage },
-    { title: "Branches", View: BranchesPage },
-    { title: "Catalog", View: CatalogPage },
-    { title: "Lineage", View: LineagePage },
-    { title: "Schema history", View: HistoryPage },
-    { title: "Indexes", View: IndexesPage },
-    { title: "Storage", View: StoragePage },
-    { title: "Import", View: ImportPage },
+    { title: "Tables", View: TablesPage, about: "Rows, columns, policies, grants and triggers" },
+    { title: "Import", View: ImportPage, about: "Load a CSV, Excel, JSON or Parquet file" },
+    { title: "Diagram", View: DiagramPage, about: "Foreign keys" },
+    { title: "Branches", View: BranchesPage, about: "Compare and merge copies of the database" },
+    { title: "Schema history", View: HistoryPage, about: "DDL, lint and schema diffs" },
+    { title: "Catalog", View: CatalogPage, about: "Search columns and comments; contracts" },
+    { title: "Lineage", View: LineagePage, about: "Where columns come from" },
   ],
-  Applications: [
-    { title: "API", View: APIPage },
-    { title: "Queues", View: QueuesPage },
-    { title: "Workflows", View: WorkflowsPage },
-    { title: "Models", View: ModelsPage },
+  Explore: [
+    { title: "Query", View: QueryPage, about: "The SQL editor, plans and charts" },
+    { title: "Dashboards", View: DashboardsPage, about: "Charts and saved queries" },
   ],
-  Activity: [
-    { title: "Sessions", View: SessionsPage },
-    { title: "Statements", View: StatementsPage },
-    { title: "Tuning", View: TuningPage },
-    { title: "Resources", View: ResourcesPage },
-    { title: "Caches", View: CachesPage },
-    { title: "Jobs", View: JobsPage },
-    { title: "Log", View: LogPage },
+  Application: [{ title: "API", View: APIPage, about: "Exposed schemas, keys and trial requests" }],
+  Automation: [
+    { title: "Jobs", View: JobsPage, about: "Schedules, sinks and running commands" },
+    { title: "Workflows", View: WorkflowsPage, about: "Steps and runs" },
+    { title: "Queues", View: QueuesPage, about: "Messages and topics" },
+    { title: "Models", View: ModelsPage, about: "Machine learning: versions and drift" },
+  ],
+  Performance: [
+    { title: "Statements", View: StatementsPage, about: "Slow and frequent queries" },
+    { title: "Sessions", View: SessionsPage, about: "Connections and locks" },
+    { title: "Tuning", View: TuningPage, about: "Index advice and plan baselines" },
+    { title: "Indexes", View: IndexesPage, about: "Sizes and use" },
+    { title: "Storage", View: StoragePage, about: "Disk use, tablespaces and tiering" },
+    { title: "Caches", View: CachesPage, about: "Memory and hit rates" },
+    { title: "Resources", View: ResourcesPage, about: "Resource groups and quotas" },
+  ],
+  Security: [
+    { title: "Roles", View: RolesPage, about: "Logins, passwords and privileges" },
+    { title: "Audit", View: AuditPage, about: "Who did what" },
+    { title: "Compliance", View: CompliancePage, about: "Controls, legal holds and erasures" },
   ],
   Operations: [
-    { title: "Health", View: HealthPage },
-    { title: "Alerts", View: AlertsPage },
-    { title: "Nodes", View: NodesPage },
-    { title: "Shards", View: ShardsPage },
-    { title: "Backups", View: BackupsPage },
-    { title: "Roles", View: RolesPage },
-    { title: "Audit", View: AuditPage },
-    { title: "Compliance", View: CompliancePage },
-    { title: "Settings", View: SettingsPage },
+    { title: "Health", View: HealthPage, about: "Checks and metrics" },
+    { title: "Alerts", View: AlertsPage, about: "Rules and notifications" },
+    { title: "Nodes", View: NodesPage, about: "CPU, disk and lag of the cluster" },
+    { title: "Shards", View: ShardsPage, about: "Distributed tables and rebalancing" },
+    { title: "Backups", View: BackupsPage, about: "Archive, restore and undrop" },
+    { title: "Log", View: LogPage, about: "The server log" },
+    { title: "Settings", View: SettingsPage, about: "Configuration and its history" },
   ],
 };

@@ -1,15 +1,16 @@
 import { badge, bytes, code, number, tableLink } from "../components/cells";
 import { Report } from "../components/report";
-import { userSchema } from "../sql";
+import { InternalSwitch, useShown } from "../internal";
 
 const indexes = (
   ofTable: boolean,
-) => `SELECT relid AS oid, indexrelname AS name, schemaname || '.' || relname AS "table", idx_scan, idx_tup_read,
+  shown: string,
+) => `SELECT relid AS oid, indexrelname AS name, schemaname || '.' || c.relname AS "table", idx_scan, idx_tup_read,
     pg_relation_size(indexrelid) AS size, ${ofTable ? "pg_get_indexdef(indexrelid)" : "''"} AS definition,
     CASE WHEN NOT indisvalid THEN 'invalid' WHEN indisprimary THEN 'primary key' WHEN indisunique THEN 'unique'
       WHEN indisexclusion THEN 'exclusion' WHEN idx_scan = 0 THEN 'unused' END AS state
-  FROM pg_stat_user_indexes JOIN pg_index USING (indexrelid) JOIN pg_namespace n ON nspname = schemaname
-  WHERE ${ofTable ? "relid = $1 AND indrelid = $1" : userSchema} ORDER BY size DESC, name`;
+  FROM pg_stat_user_indexes JOIN pg_index USING (indexrelid) JOIN pg_class c ON c.oid = relid JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE ${ofTable ? "relid = $1 AND indrelid = $1" : shown} ORDER BY size DESC, name`;
 
 /** The indexes of the table with an OID, or of all tables. */
 export function Indexes({ table }: { table?: string }) {
@@ -17,7 +18,8 @@ export function Indexes({ table }: { table?: string }) {
     <Report
       title="Index use"
       about="Since the statistics were last reset. An unused index still slows down writes."
-      sql={indexes(!!table)}
+      sql={indexes(!!table, useShown().partition)}
+      tools={!table && <InternalSwitch />}
       params={table ? [table] : []}
       empty="There are no indexes."
       columns={{

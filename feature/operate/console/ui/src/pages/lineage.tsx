@@ -5,15 +5,16 @@ import { Checkbox, Select } from "../components/input";
 import { Await, Card, Empty, Scroll } from "../components/layout";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";
-import { identifier, userSchema } from "../sql";
+import { InternalSwitch, useShown } from "../internal";
+import { identifier } from "../sql";
 
 const [maxEdges, boxWidth, lineHeight, headHeight] = [1000, 220, 22, 35];
 const [allColumns, rowsLine] = ["all", "(rows)"];
 
-const relations = `SELECT c.oid, format('%I.%I', nspname, relname) AS name,
+const relations = (shown: string) => `SELECT c.oid, format('%I.%I', nspname, relname) AS name,
     (SELECT json_agg(attname ORDER BY attnum) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND c.oid::text = $1) AS columns
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-  WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition AND ${userSchema} AND has_any_column_privilege(c.oid, 'SELECT, INSERT, UPDATE')
+  WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition AND (c.oid::text = $1 OR ${shown}) AND has_any_column_privilege(c.oid, 'SELECT, INSERT, UPDATE')
   ORDER BY c.oid::text <> $1, 2 LIMIT 2000`;
 
 const lineage = `SELECT source_type, source, source_column, target_type, target, target_column, direct, kind, via
@@ -153,12 +154,13 @@ function RelationLineage({ relation, known }: { relation: Relation; known: Relat
 }
 
 export function LineagePage({ argument }: { argument: string }) {
-  const loaded = useRows<keyof Relation>({ sql: relations, params: [argument] });
+  const loaded = useRows<keyof Relation>({ sql: relations(useShown().relation), params: [argument] });
   const [first] = loaded.data ?? [];
   if (first?.oid === argument) return <RelationLineage key={argument} relation={first} known={loaded.data ?? []} />;
   return (
     <List
       title="Relations"
+      tools={<InternalSwitch />}
       about="Choose one to see where its columns come from, and where they go."
       empty="There are no tables or views."
       value={loaded}

@@ -1,6 +1,7 @@
 import { Action } from "../components/action";
 import { badge, bytes, number } from "../components/cells";
 import { Report } from "../components/report";
+import { InternalSwitch, useShown } from "../internal";
 import { builtin } from "../sql";
 
 function AddPolicyButton() {
@@ -28,7 +29,9 @@ export function StoragePage() {
         mode="node"
         every={10}
         empty="This database has no tables."
-        sql="SELECT * FROM pg_datapunk.storage_report ORDER BY total_bytes DESC LIMIT 200"
+        tools={<InternalSwitch />}
+        sql={`SELECT r.* FROM pg_datapunk.storage_report r JOIN pg_class c ON c.oid = r.relation::regclass JOIN pg_namespace n ON n.oid = relnamespace
+          WHERE ${useShown().partition} ORDER BY total_bytes DESC LIMIT 200`}
         columns={{
           relation: "Table",
           tablespace: "Tablespace",

@@ -1,0 +1,132 @@
+import type { Row } from "../api";
+import { badge, bytes, number, tableLink } from "../components/cells";
+import { Await, Card, Tiles } from "../components/layout";
+import { List, Report } from "../components/report";
+import { useRows } from "../hooks";
+import { ownRelation } from "../internal";
+import { MetricCharts, workload } from "./health";
+
+const ownTables = `pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p', 'm') AND ${ownRelation}`;
+
+const summary = `SELECT (SELECT count(*) FROM ${ownTables}) AS tables, pg_database_size(current_database()) AS size,
+  (SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name <> current_setting('application_name')
+    AND backend_type = 'client backend') AS sessions,
+  (SELECT count(*) FROM pg_datapunk.objects) AS objects`;
+
+const checks = "SELECT state, name, detail, remedy FROM pg_datapunk.health WHERE state <> 'ok'";
+
+/** What is no fault of the node, so that datapunk.health does not have it. $1 says whether the database has tables. */
+const findings = `SELECT 'warning' AS state, 'backups' AS name, 'There is no backup, so a lost disk loses all data.' AS detail,
+    'Set an archive, or make a backup.' AS remedy FROM pg_datapunk.archive_status WHERE $1 AND last_backup IS NULL AND coalesce(target, '') = ''
+  UNION ALL SELECT 'warning', 'locks', count(*) || ' of the sessions have waited for a lock for over 10 seconds.', 'End the session that blocks them.'
+    FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query_start < now() - interval '10 s' HAVING count(*) > 0`;
+
+const ownAlerts = `SELECT 'warning' AS state, 'alert' AS name, format('"%s" is %s.', name, state) AS detail, last_error AS remedy
+  FROM pg_datapunk.alerts WHERE state IN ('firing', 'failing')`;
+
+/** The pages that deal with checks, by the checks' names. */
+const places: [RegExp, string][] = [
+  [/backup|archive/, "Backups"],
+  [/locks|connections|transactions/, "Sessions"],
+  [/alert/, "Alerts"],
+  [/pipeline/, "Pipelines"],
+  [/jobs|sink/, "Jobs"],
+  [/workflow/, "Workflows"],
+  [/exposed table/, "Tables"],
+  [/disk|tablespaces/, "Storage"],
+  [/quorum|region|clock|slots|raft/, "Nodes"],
+  [/settings|configuration/, "Settings"],
+  [/contract|quality/, "Catalog"],
+  [/^migration/, "Schema history"],
+];
+
+function place({ name }: Row<"name">) {
+  const title = places.find(([pattern]) => pattern.test(name))?.[1] ?? "Health";
+  return (
+    <a class="button" href={`#/${title.toLowerCase()}`}>
+      {title}
+    </a>
+  );
+}
+
+type Finding = "state" | "name" | "detail" | "remedy";
+
+function Attention({ monitors, hasTables }: { monitors: boolean; hasTables: boolean }) {
+  const health = useRows<Finding>(monitors ? { sql: checks, mode: "node", every: 10 } : { sql: ownAlerts, every: 10 });
+  const more = useRows<Finding>({ sql: monitors ? findings : "SELECT WHERE $1 AND false", params: [String(hasTables)], every: 10 });
+  const data =
+    health.data && (more.data || more.error) && [...health.data, ...(more.data ?? [])].toSorted((a, b) => a.state.localeCompare(b.state));
+  if (!hasTables && !data?.length) return null;
+  return (
+    <List
+      title="Needs attention"
+      about={!monitors && "The node's own checks need the role pg_monitor."}
+      value={{ data, error: health.error ?? more.error }}
+      empty={<p>{badge("ok")} Nothing does.</p>}
+      columns={{ state: ["State", badge], name: "Subject", detail: "Finding", remedy: "What to do" }}
+      actions={place}
+    />
+  );
+}
+
+const firstSteps = [
+  ["Import a file", "#/import", "Drop a CSV, Excel, JSON or Parquet file on any page. It becomes a table, ready for charts."],
+  ["Create a table", "#/tables/new", "Name its columns in a form, and see the SQL before it runs."],
+  ["Build an application", "#/api", "Get a REST API, sign-in and file storage, under your row policies."],
+  ["Load continuously", "#/pipelines/new", "Follow a folder, a bucket, a Kafka topic or another database."],
+  ["Write SQL", "#/query", "It is PostgreSQL's. psql and your drivers connect to this same address."],
+];
+
+function FirstSteps() {
+  return (
+    <Card title="This database is empty" about="Choose where to begin.">
+      {firstSteps.map(([label, href, text], i) => (
+        <div key={href} class="choice">
+          <p>{text}</p>
+          <a class={i ? "button" : "button primary"} href={href}>
+            {label}
+          </a>
+        </div>
+      ))}
+    </Card>
+  );
+}
+
+function Largest() {
+  return (
+    <Report
+      title="Largest tables"
+      empty="There are none."
+      sql={`SELECT c.oid, relname AS name, nspname AS schema, greatest(reltuples, pg_stat_get_live_tuples(c.oid)) AS rows,
+        pg_total_relation_size(c.oid) AS size FROM ${ownTables} ORDER BY size DESC, name LIMIT 5`}
+      columns={{ oid: null, name: ["Name", tableLink], schema: "Schema", rows: ["Rows", number], size: ["Size", bytes] }}
+    />
+  );
+}
+
+export function OverviewPage() {
+  const loaded = useRows<"tables" | "size" | "sessions" | "objects">({ sql: summary, every: 10 });
+  // Without a leader the summary waits or fails, which is when the checks matter most.
+  const monitors = useRows<"monitors">({ sql: "SELECT pg_has_role('pg_monitor', 'USAGE') AS monitors", mode: "node" }).data?.[0]?.monitors;
+  const hasTables = Number(loaded.data?.[0]?.tables) > 0;
+  return (
+    <>
+      {monitors && <Attention monitors={monitors === "t"} hasTables={hasTables} />}
+      <Await value={loaded}>
+        {([s]) =>
+          s && hasTables ? (
+            <>
+              <Tiles
+                values={{ Tables: number(s.tables), Size: bytes(s.size), "Other sessions": number(s.sessions), Objects: number(s.objects) }}
+              />
+              <Largest />
+              {monitors === "t" && <MetricCharts metrics={workload} />}
+            </>
+          ) : (
+            <FirstSteps />
+          )
+        }
+      </Await>
+    </>
+  );
+}
