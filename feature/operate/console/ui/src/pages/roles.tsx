@@ -3,7 +3,8 @@ import { Action } from "../components/action";
 import { flag, time } from "../components/cells";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";
-import { identifier, literal, userSchema } from "../sql";
+import { InternalSwitch, useShown } from "../internal";
+import { identifier, literal } from "../sql";
 
 const roles = `SELECT rolname AS name, rolcanlogin AS login, rolvaliduntil AS until,
     concat_ws(', ', CASE WHEN rolsuper THEN 'superuser' END, CASE WHEN rolcreatedb THEN 'create databases' END,
@@ -13,13 +14,15 @@ const roles = `SELECT rolname AS name, rolcanlogin AS login, rolvaliduntil AS un
   FROM pg_roles r ORDER BY 1`;
 
 /** All texts are quoted for REVOKE. */
-const grants = `SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role, object,
+const grants = (
+  shown: ReturnType<typeof useShown>,
+) => `SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role, object,
     string_agg(DISTINCT privilege_type, ', ') AS privileges
   FROM (SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE ' ELSE 'TABLE ' END || c.oid::regclass, relacl, relowner
-      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relacl IS NOT NULL AND ${userSchema}
+      FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relacl IS NOT NULL AND ${shown.partition}
     UNION ALL SELECT 'ROUTINE ' || p.oid::regprocedure, proacl, proowner
-      FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE proacl IS NOT NULL AND ${userSchema}
-    UNION ALL SELECT 'SCHEMA ' || quote_ident(nspname), nspacl, nspowner FROM pg_namespace n WHERE ${userSchema}
+      FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE proacl IS NOT NULL AND ${shown.schema}
+    UNION ALL SELECT 'SCHEMA ' || quote_ident(nspname), nspacl, nspowner FROM pg_namespace n WHERE ${shown.schema}
     UNION ALL SELECT 'DATABASE ' || quote_ident(datname), coalesce(datacl, acldefault('d', datdba)), datdba
       FROM pg_database WHERE datname = current_database()
   ) o (object, acl, owner), aclexplode(acl) WHERE grantee <> owner GROUP BY 1, 2 ORDER BY 1, 2`;
@@ -90,7 +93,8 @@ export function RolesPage() {
       <Report
         title="Grants in this database"
         about="Owners' own privileges, and those on single columns, are not listed."
-        sql={grants}
+        sql={grants(useShown())}
+        tools={<InternalSwitch />}
         empty="Nothing is granted."
         columns={{ role: "Role", object: "Object", privileges: "Privileges" }}
         actions={(g) => <Action label="Revoke" kind="danger" sql={() => `REVOKE ${g.privileges} ON ${g.object} FROM ${g.role}`} />}

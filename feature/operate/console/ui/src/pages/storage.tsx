@@ -30,7 +30,7 @@ export function StoragePage() {
         every={10}
         empty="This database has no tables."
         tools={<InternalSwitch />}
-        sql={`SELECT r.* FROM pg_datapunk.storage_report r JOIN pg_class c ON c.oid = r.relation::regclass JOIN pg_namespace n ON n.oid = relnamespace
+        sql={`SELECT r.* FROM pg_datapunk.storage_report r JOIN pg_class c ON c.oid = r.relation JOIN pg_namespace n ON n.oid = relnamespace
           WHERE ${useShown().partition} ORDER BY total_bytes DESC LIMIT 200`}
         columns={{
           relation: "Table",
