@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { PrepareApp } from "../application/prepare";
 import { Action, type Field, LabelledField } from "../components/action";
 import { badge, flag, number, time } from "../components/cells";
 import { Tabs } from "../components/input";
@@ -7,6 +8,8 @@ import { Report } from "../components/report";
 import { useTask } from "../hooks";
 import { builtin } from "../sql";
 import { database } from "../state";
+
+export { PrepareApp };
 
 const maxShown = 100_000;
 const keyHint = "Copy this key now. It cannot be shown again.";
@@ -163,6 +166,7 @@ function Keys() {
 export function APIPage() {
   return (
     <>
+      <PrepareApp />
       <Schemas />
       <Keys />
       <Explorer />
