@@ -58,6 +58,7 @@ var functions = []ext.BuiltinFunction{
 		Parameters: []ext.Parameter{
 			{Name: "claims", Type: types.JSONB, Required: true, Comment: "An object with a `role` of which the caller is a member."},
 			{Name: "lifetime", Type: types.IntervalType, Comment: "One hour by default, unless there is a claim `exp`."}}},
+	queryAsFunction,
 	{OID: 15656, Name: "rotate_signing_key", Impl: changing(rotateSigningKey), Returns: types.Text, Comment: "Creates the key that signs tokens from now on, and returns its ID.",
 		Parameters: []ext.Parameter{
 			{Name: "grace", Type: types.IntervalType, Comment: "How long tokens of the previous key stay valid; one day by default."},
