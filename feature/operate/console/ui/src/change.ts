@@ -2,8 +2,8 @@
 import type { Value } from "./result";
 import { identifier } from "./sql";
 
-/** Values by column name. */
-export type Values = Map<string, Value>;
+/** Values by column name. In a change, undefined stands for the column's default. */
+export type Values = Map<string, Value | undefined>;
 
 /** A row as it was read, and the columns of its primary key. */
 export interface Original {
@@ -34,7 +34,7 @@ export function insertRow(table: string, values: Values) {
 
 export function updateRow(table: string, row: Original, changes: Values) {
   return statement((p) => {
-    const assignments = [...changes].map(([name, value]) => `${identifier(name)} = ${p(value)}`);
+    const assignments = [...changes].map(([name, value]) => `${identifier(name)} = ${value === undefined ? "DEFAULT" : p(value)}`);
     return `UPDATE ${table} SET ${assignments.join(", ")} WHERE ${where(row, changes.keys(), p)}`;
   });
 }

@@ -56,18 +56,18 @@ test("a dropped file becomes a table, a chart and a dashboard", async () => {
 test("rows are edited without overwriting another's change", async () => {
   await openTable("sales");
   await user.act("Add primary key");
-  await user.see("Double-click a row");
+  await user.see("Double-click a value");
   await user.inspect("rows");
-  await page.getByRole("grid").press("Enter");
+  await page.getByRole("grid").press("Shift+Enter");
   await user.inspect("row-dialog");
   assert.equal(await page.locator(":focus").getAttribute("aria-label"), "day");
   node.sql("UPDATE sales SET region = 'East' WHERE id = 1");
   await user.submit({ region: "lost" });
   await user.see("No row was affected");
   await user.click("Cancel");
-  await user.row("East").dblclick();
+  await user.row("East").getByRole("rowheader").click();
   await user.submit({ region: markup });
-  await user.row(markup).dblclick();
+  await user.row(markup).getByRole("rowheader").click();
   assert.equal(node.sql("SELECT region FROM sales WHERE id = 1"), markup);
   await user.click("Delete");
   await user.act("Add row", { day: "2026-01-01", region: "North", revenue: "300" });
@@ -84,7 +84,7 @@ test("the row form handles defaults, line ends and a key of a composite type", a
   await user.click("Add row");
   await page.getByLabel("key", { exact: true }).fill("mistake");
   await user.submit({ key: "" });
-  await user.row("(1,2)").dblclick();
+  await user.row("(1,2)").getByRole("rowheader").click();
   node.sql("ALTER TABLE notes RENAME body TO other");
   await user.submit({ body: "lost" });
   await user.see("does not exist");

@@ -11,7 +11,7 @@ import { database, refresh } from "../state";
 type Keys = Row<"anon_key" | "service_key">;
 
 const status = `SELECT EXISTS (SELECT FROM pg_extension WHERE extname = 'datapunk_auth') AS prepared,
-  (SELECT setting FROM pg_settings WHERE name = 'datapunk.api_database') AS served`;
+  current_setting('datapunk.api_database') AS served`;
 
 function Credentials({ url, keys }: { url: string; keys: Keys }) {
   const snippet = `import { createClient } from "@supabase/supabase-js";

@@ -1,4 +1,5 @@
 // biome-ignore-all lint/a11y: a virtual ARIA grid is made of divs, keeps the focus itself and names the active cell
+import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { number } from "../format";
 import { isNumeric, type Result, type Value } from "../result";
@@ -29,7 +30,7 @@ function viewport(grid: HTMLElement) {
   return { top, height, from: columnAt(left - width), to: columnAt(left + 2 * width) + 1 };
 }
 
-function showRow({ columns }: Result, row: Value[]) {
+export function showRow({ columns }: Result, row: Value[], above?: ComponentChildren) {
   const fields = columns.map(({ name }, i) => (
     <div key={name} class="field">
       {name}
@@ -39,10 +40,18 @@ function showRow({ columns }: Result, row: Value[]) {
   openDialog(
     "Row",
     <div class="stack">
+      {above}
       {fields}
       <DialogButtons />
     </div>,
   );
+}
+
+const follow = (href?: string) => href && <a class="follow" href={href} tabIndex={-1} aria-label="Referenced row" title="Referenced row" />;
+
+export interface Order {
+  column: string;
+  descending: boolean;
 }
 
 interface GridProps {
@@ -50,10 +59,17 @@ interface GridProps {
   /** The number of rows on earlier pages. */
   offset?: number;
   onOpen?: (row: Value[]) => void;
+  /** Returns whether it edits the value, whose cell is there. Otherwise the row is opened. */
+  onEdit?: (row: Value[], column: string, cell: DOMRect) => boolean;
+  /** Returns where a value leads. */
+  link?: (row: Value[], column: string) => string | undefined;
+  order?: Order;
+  /** Makes the headers sort: ascending, then descending, then not at all. */
+  onOrder?: (order?: Order) => void;
 }
 
 /** Renders only the visible rows and columns of a result. */
-export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row) }: GridProps) {
+export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row), onEdit, link, order, onOrder }: GridProps) {
   const { columns, rows } = result;
   const id = useId();
   const element = useRef<HTMLDivElement>(null);
@@ -71,7 +87,11 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
   const hidden = Math.max(0, rows.length - visible);
   const step = Math.min(rowHeight, maxHeight / hidden);
   const first = clamp(Math.round(view.top / step), 0, hidden);
-  const widths = useMemo(() => [number(offset + rows.length).length, ...measure(result)], [result, rows.length, offset]);
+  const room = onOrder || link ? 2 : 0; // for an arrow
+  const widths = useMemo(
+    () => [number(offset + rows.length).length, ...measure(result).map((width) => width + room)],
+    [result, rows.length, offset, room],
+  );
   const style = { gridTemplateColumns: widths.map((width) => `calc(${width}ch + 24px)`).join(" "), height: `${rowHeight}px` };
 
   const move = ([down, right]: [number, number]) => {
@@ -81,6 +101,10 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
     element.current?.scrollTo({ top: clamp(first, row - visible + 1, row) * step });
     setActive({ row, column });
   };
+  const sortBy = (column: string) =>
+    onOrder?.(order?.column !== column ? { column, descending: false } : order.descending ? undefined : { column, descending: true });
+  const activate = (row: Value[], column: string, cell: Element | null) =>
+    (cell && onEdit?.(row, column, cell.getBoundingClientRect())) || onOpen(row);
   const onKeyDown = (event: KeyboardEvent) => {
     const moves: Record<string, [number, number]> = {
       ArrowUp: [-1, 0],
@@ -93,8 +117,10 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
       End: [rows.length, 0],
     };
     const [by, row] = [event.altKey ? undefined : moves[event.key], rows[active.row]];
+    const column = columns[active.column]?.name ?? "";
     if (by) move(by);
-    else if (event.key === "Enter" && row) onOpen(row);
+    else if (event.key === "Enter" && row) activate(row, column, event.shiftKey ? null : document.getElementById(id));
+    else if (event.key.toLowerCase() === "s" && onOrder && !event.ctrlKey && !event.metaKey && !event.altKey) sortBy(column);
     else if (event.key === "c" && (event.ctrlKey || event.metaKey) && getSelection()?.isCollapsed)
       navigator.clipboard.writeText(row?.[active.column] ?? "");
     else return;
@@ -102,8 +128,14 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
   };
   const shownColumns = [...columns.entries()].filter(([i]) => (i >= view.from && i < view.to) || i === active.column);
   const renderRow = (values: Value[], row: number) => (
-    <div key={row - first} role="row" aria-rowindex={row + 2} style={style} onDblClick={() => onOpen(values)}>
-      <div role="rowheader" class="number">
+    <div
+      key={row - first}
+      role="row"
+      aria-rowindex={row + 2}
+      style={style}
+      onDblClick={(event) => event.target === event.currentTarget && onOpen(values)}
+    >
+      <div role="rowheader" class="number opens" title="Open the row" onClick={() => onOpen(values)}>
         {number(offset + row + 1)}
       </div>
       {shownColumns.map(([column, c]) => (
@@ -115,7 +147,9 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
           id={row === active.row && column === active.column ? id : undefined}
           class={isNumeric(c) ? "number" : undefined}
           onClick={() => setActive({ row, column })}
+          onDblClick={(event) => activate(values, c.name, event.currentTarget)}
         >
+          {follow(link?.(values, c.name))}
           {values[column]?.slice(0, maxCellText).replaceAll("\n", "↵") ?? <i>NULL</i>}
         </div>
       ))}
@@ -143,7 +177,13 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
                 #
               </div>
               {columns.map((c) => (
-                <div key={c.name} role="columnheader" class={isNumeric(c) ? "number" : undefined}>
+                <div
+                  key={c.name}
+                  role="columnheader"
+                  class={isNumeric(c) ? "number" : undefined}
+                  aria-sort={onOrder && (order?.column !== c.name ? "none" : order.descending ? "descending" : "ascending")}
+                  onClick={() => sortBy(c.name)}
+                >
                   {c.name}
                 </div>
               ))}

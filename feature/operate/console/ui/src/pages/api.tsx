@@ -1,33 +1,51 @@
 import { useState } from "preact/hooks";
+import { exposedSchema, security, useSecurity } from "../application/exposure";
+import { asRole, asUser, IdentityInput, identify, noChoice, signToken } from "../application/identity";
 import { PrepareApp } from "../application/prepare";
 import { Action, type Field, LabelledField } from "../components/action";
-import { badge, flag, number, time } from "../components/cells";
+import { badge, flag, number, tableLink, time } from "../components/cells";
 import { Tabs } from "../components/input";
-import { Card, Problem, Scroll } from "../components/layout";
+import { Await, Card, Problem, Scroll } from "../components/layout";
 import { Report } from "../components/report";
-import { useTask } from "../hooks";
+import { useRows, useTask } from "../hooks";
+import { useShown } from "../internal";
 import { builtin } from "../sql";
 import { database } from "../state";
+import { binder, Input, LookupField } from "../table/inputs";
+import { relationKind } from "../table/model";
 
 export { PrepareApp };
 
 const maxShown = 100_000;
 const keyHint = "Copy this key now. It cannot be shown again.";
-const initial = { key: "", token: "", method: "GET", path: "", headers: "", body: "", query: "{ __typename }", variables: "" };
+const byCredentials = "Key or token";
+const initial = {
+  ...noChoice,
+  as: byCredentials,
+  schema: "",
+  key: "",
+  token: "",
+  method: "GET",
+  path: "",
+  headers: "",
+  body: "",
+  query: "{ __typename }",
+  variables: "",
+};
 
 type Values = typeof initial;
 type Protocol = "REST" | "GraphQL";
 
-const credentials = { key: { label: "API key", type: "password" }, token: { label: "Token", type: "password" } } as const;
+const exposedTables = `pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition AND ${exposedSchema}`;
+const paths = `SELECT relname FROM ${exposedTables} AND nspname = $2 AND strpos(lower(relname), lower($1)) > 0 ORDER BY 1 LIMIT 30`;
+
 const fields: Record<Protocol, Partial<Record<keyof Values, Field>>> = {
   REST: {
-    method: { label: "Method", options: ["GET", "POST", "PATCH", "PUT", "DELETE"] },
-    path: { label: "Path", placeholder: "notes?select=id,body&limit=10" },
-    ...credentials,
     headers: { label: "Headers", type: "lines", placeholder: "Prefer: return=representation" },
     body: { label: "Body", type: "lines" },
   },
-  GraphQL: { ...credentials, query: { label: "Query", type: "lines" }, variables: { label: "Variables", type: "lines" } },
+  GraphQL: { query: { label: "Query", type: "lines" }, variables: { label: "Variables", type: "lines" } },
 };
 
 function requestOf(protocol: Protocol, values: Values): Request {
@@ -40,6 +58,7 @@ function requestOf(protocol: Protocol, values: Values): Request {
     const body = `{"query": ${JSON.stringify(values.query)}, "variables": ${values.variables.trim() || "{}"}}`;
     return new Request(`${root}/graphql/v1`, { method: "POST", headers, body });
   }
+  if (values.schema) headers.set(values.method === "GET" ? "Accept-Profile" : "Content-Profile", values.schema);
   for (const line of values.headers.split("\n").filter((text) => text.trim())) {
     const [name = "", ...value] = line.split(":");
     headers.set(name.trim(), value.join(":"));
@@ -53,15 +72,20 @@ function Explorer() {
   const [values, setValues] = useState(initial);
   const [answer, setAnswer] = useState<{ response: Response; text: string }>();
   const task = useTask();
+  const bind = binder(values, setValues);
+  const exposed = useRows<"name">({ sql: "SELECT name FROM pg_datapunk.api_schemas WHERE exposed ORDER BY NOT is_default, name" });
+  const schemas = exposed.data?.map((row) => row.name) ?? [];
+  const schema = values.schema || (schemas[0] ?? "");
   const send = async (signal: AbortSignal) => {
     setAnswer(undefined);
-    const response = await fetch(requestOf(protocol, values), { signal, credentials: "omit" });
+    const token = values.as === byCredentials ? values.token : await signToken(await identify(values, signal), signal);
+    const response = await fetch(requestOf(protocol, { ...values, token }), { signal, credentials: "omit" });
     setAnswer({ response, text: await response.text() });
   };
   return (
     <Card
       title="Try a request"
-      about="It runs as the role of its token or key, not as yours, and its changes are committed."
+      about="It runs as the chosen user or role, or that of its token or key, and its changes are committed."
       tools={<Tabs<Protocol> label="Protocol" value={protocol} options={["REST", "GraphQL"]} onChange={setProtocol} />}
     >
       <form
@@ -71,6 +95,32 @@ function Explorer() {
           task.start(send);
         }}
       >
+        <div class="pairs">
+          {protocol === "REST" && (
+            <>
+              <Input label="Method" options={["GET", "POST", "PATCH", "PUT", "DELETE"]} {...bind.method} />
+              {schemas.length > 1 && <Input label="Profile" options={schemas} {...bind.schema} value={schema} />}
+              <LookupField
+                label="Path"
+                placeholder="notes?select=id,body&limit=10"
+                query={{ sql: paths, params: [schema] }}
+                encode={encodeURIComponent}
+                {...bind.path}
+              />
+            </>
+          )}
+        </div>
+        <div class="pairs">
+          <Input label="Send as" options={[byCredentials, asUser, asRole]} {...bind.as} />
+          <IdentityInput bind={bind} />
+          {values.as === byCredentials && <Input label="Token" type="password" {...bind.token} />}
+          <Input
+            label="API key"
+            type="password"
+            hint={values.as === byCredentials ? undefined : "Only if the API requires one."}
+            {...bind.key}
+          />
+        </div>
         <div class="fields">
           {(Object.entries(fields[protocol]) as [keyof Values, Field][]).map(([key, field]) => (
             <LabelledField key={key} field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
@@ -114,6 +164,28 @@ function Schemas() {
       }
       actions={({ name }) => <Action label="Hide" kind="danger" sql={() => `SELECT ${builtin("hide_schema", { schema_name: name })}`} />}
     />
+  );
+}
+
+function ExposedTables() {
+  const { relation } = useShown();
+  return (
+    <Await value={{ data: useSecurity() }}>
+      {(state) => (
+        <Report
+          title="Exposed tables and views"
+          about="Without row security, a client with a privilege on a table reaches all of its rows."
+          empty={
+            <p>
+              There are none. <a href="#/tables/new">Create a table</a>
+            </p>
+          }
+          sql={`SELECT * FROM (SELECT c.oid, relname AS name, nspname AS schema, lower(${relationKind}) AS kind, ${state} AS security
+            FROM ${exposedTables} AND ${relation}) t ORDER BY security IS DISTINCT FROM 'open', schema, name`}
+          columns={{ oid: null, name: ["Name", tableLink], schema: "Schema", kind: "Kind", security: ["Row security", security] }}
+        />
+      )}
+    </Await>
   );
 }
 
@@ -169,6 +241,7 @@ export function APIPage() {
       <PrepareApp />
       <Schemas />
       <Keys />
+      <ExposedTables />
       <Explorer />
     </>
   );

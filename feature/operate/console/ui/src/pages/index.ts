@@ -30,6 +30,7 @@ import { StatementsPage } from "./statements";
 import { StoragePage } from "./storage";
 import { TablesPage } from "./tables";
 import { TuningPage } from "./tuning";
+import { UsersPage } from "./users";
 import { WorkflowsPage } from "./workflows";
 
 /** The page at #/title/argument. */
@@ -58,7 +59,10 @@ export const menu: Record<string, Page[]> = {
     { title: "Query", View: QueryPage, about: "The SQL editor, plans and charts" },
     { title: "Dashboards", View: DashboardsPage, about: "Charts and saved queries" },
   ],
-  Application: [{ title: "API", View: APIPage, about: "Exposed schemas, keys and trial requests" }],
+  Application: [
+    { title: "API", View: APIPage, about: "Exposed schemas, keys and trial requests" },
+    { title: "Users", View: UsersPage, about: "Sign-in: accounts, mail, options and providers" },
+  ],
   Automation: [
     { title: "Jobs", View: JobsPage, about: "Schedules, sinks and running commands" },
     { title: "Workflows", View: WorkflowsPage, about: "Steps and runs" },

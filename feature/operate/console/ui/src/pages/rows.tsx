@@ -1,149 +1,159 @@
-import { useState } from "preact/hooks";
-import { type Query, type Row, run } from "../api";
-import { deleteRow, insertRow, keepLineEnds, type Original, updateRow, type Values } from "../change";
-import { closeDialog, DialogButtons, openDialog } from "../components/dialog";
-import { Grid } from "../components/grid";
-import { Checkbox, Pager, Search, Select } from "../components/input";
-import { Await, Empty, Problem } from "../components/layout";
-import { useResult, useTask } from "../hooks";
+import { useMemo, useState } from "preact/hooks";
+import { ServerError } from "../api";
+import { type Identity, queryAs } from "../application/identity";
+import { openDialog } from "../components/dialog";
+import { Grid, type Order, showRow } from "../components/grid";
+import { Pager, Search } from "../components/input";
+import { Await, Empty, Notice } from "../components/layout";
+import { number } from "../format";
+import { type Loaded, useResult, useRows } from "../hooks";
 import { Omitted } from "../query/results";
-import type { Value } from "../result";
+import type { Result, Value } from "../result";
 import { identifier } from "../sql";
-import { refresh } from "../state";
-
-export type Attribute = Row<"name" | "type" | "required" | "comment" | "key" | "initial" | "generated" | "readable" | "textual">;
-
-interface TableProps {
-  table: string;
-  attributes: Attribute[];
-}
-
-/** An undefined value stands for the column's default. Clearing the field reports it, unless the type has an empty string. */
-function ValueInput({ attribute, value, onChange }: { attribute: Attribute; value?: Value; onChange: (value?: Value) => void }) {
-  const { name, type, required, generated, textual } = attribute;
-  const cleared = textual === "t" ? "" : undefined;
-  return (
-    <div class="field">
-      <div class="row apart">
-        <span>
-          {name} <code class="muted">{type}</code>
-        </span>
-        {required !== "t" && generated !== "t" && (
-          <Checkbox label="NULL" checked={value === null} onChange={(on) => onChange(on ? null : cleared)} />
-        )}
-      </div>
-      <textarea
-        aria-label={name}
-        rows={1}
-        autofocus={generated !== "t"} // otherwise the NULL checkbox has the focus, and a typed space erases the value
-        readOnly={generated === "t"}
-        value={value?.replace(/\r\n?/g, "\n") ?? ""}
-        placeholder={value === undefined ? "DEFAULT" : (value ?? "NULL")}
-        onInput={(event) => onChange(event.currentTarget.value || cleared)}
-      />
-    </div>
-  );
-}
-
-function RowForm({ table, attributes, row }: TableProps & { row?: Original }) {
-  const [changes, setChanges] = useState<Values>(new Map());
-  const task = useTask();
-  const apply = (query: Query) =>
-    task.start(async (signal) => {
-      const { tag } = await run({ ...query, mode: "" }, signal);
-      refresh();
-      if (tag?.endsWith(" 0"))
-        throw new Error("No row was affected. Someone has changed it since it was read, or a policy or trigger protects it.");
-      closeDialog();
-    });
-  const change = (name: string, value?: Value) => {
-    const next = new Map(changes);
-    if (value === undefined && !row) next.delete(name);
-    else next.set(name, value === null ? null : keepLineEnds(row?.values.get(name) ?? "", value ?? ""));
-    setChanges(next);
-  };
-  const save = (event: Event) => {
-    event.preventDefault();
-    apply(row ? updateRow(table, row, changes) : insertRow(table, changes));
-  };
-  return (
-    <form class="stack" onSubmit={save}>
-      {attributes.map((a) => (
-        <ValueInput
-          key={a.name}
-          attribute={a}
-          value={(changes.has(a.name) ? changes : row?.values)?.get(a.name)}
-          onChange={(value) => change(a.name, value)}
-        />
-      ))}
-      <Problem error={task.error} />
-      <DialogButtons>
-        {row && (
-          <button
-            type="button"
-            class="danger"
-            disabled={task.busy}
-            onClick={() => confirm("Delete this row?") && apply(deleteRow(table, row))}
-          >
-            Delete
-          </button>
-        )}
-        <button type="submit" class="primary" disabled={task.busy || (row && !changes.size)}>
-          Save
-        </button>
-      </DialogButtons>
-    </form>
-  );
-}
+import { condition, type Filter } from "../table/filter";
+import { FilterButton } from "../table/filter-form";
+import { Chip, useLatest } from "../table/inputs";
+import { type Attribute, type Reference, referencesQuery, type TableProps } from "../table/model";
+import { CellEditor, RelatedRows, RowForm, referenceLink } from "../table/row";
+import { ViewAsButton } from "../table/viewer";
 
 const pageSize = 1000;
 
-/** With inheritance children, a table's primary key does not identify a row. */
-export function TableRows({ table, attributes, inherited }: TableProps & { inherited: boolean }) {
-  const [view, setView] = useState({ condition: "", order: "", descending: false, page: 0 });
-  const change = (part: Partial<typeof view>) => setView({ ...view, page: 0, ...part });
+/** Reads columns as the user, or as somebody else. rest begins with FROM. */
+function usePage(columns: Attribute[], rest: string, identity?: Identity): Loaded<Result> {
+  const names = columns.map((a) => identifier(a.name));
+  const asText = (name: string) => `CASE pg_catalog.num_nulls(${name}) WHEN 0 THEN pg_catalog.concat(${name}) END`;
+  const { data, error } = useResult(
+    identity
+      ? queryAs(identity, `SELECT ${names.map(asText).join(", ")} ${rest}`)
+      : { sql: `SELECT ${names.join(", ")} ${rest}`, mode: "read" },
+  );
+  const unpack = (packed: Result): Result => ({
+    ...packed,
+    columns: columns.map((a) => ({ name: a.name, type: Number(a.base) })),
+    rows: packed.rows.map(([json]) => JSON.parse(json ?? "[]")),
+  });
+  return { error, data: useMemo(() => (data && identity ? unpack(data) : data), [data]) };
+}
+
+export interface View {
+  filters: Filter[];
+  /** In SQL, and never from a link. */
+  where: string;
+  order?: Order;
+  page: number;
+}
+
+interface RowsProps extends TableProps {
+  identity?: Identity;
+  view: View;
+  onView: (view: View) => void;
+}
+
+export function TableRows({ table, attributes, identity, view, onView }: RowsProps) {
+  const change = (part: Partial<View>) => onView({ ...view, page: 0, ...part });
+  const [editing, setEditing] = useState<{ row: Value[]; attribute: Attribute; cell: DOMRect }>();
+  const found = useRows<"reference">({ sql: referencesQuery, params: [table.oid] }).data;
+  const references = useMemo(() => found?.map((row): Reference => JSON.parse(row.reference)) ?? [], [found]);
   const readable = attributes.filter((a) => a.readable === "t");
   const names = readable.map((a) => a.name);
   const key = attributes
     .filter((a) => a.key)
     .sort((a, b) => Number(a.key) - Number(b.key))
     .map((a) => a.name);
-  const editable = !inherited && key.length > 0 && key.every((name) => names.includes(name));
-  const order = [view.order, ...key]
+  // With inheritance children, a table's primary key does not identify a row.
+  const editable = !identity && table.inherited !== "t" && key.length > 0 && key.every((name) => names.includes(name));
+  const order = [view.order?.column ?? "", ...key]
     .filter((name) => names.includes(name))
-    .map((name) => identifier(name) + (view.descending ? " DESC" : ""));
-  const sql = `SELECT ${names.map(identifier).join(", ")} FROM ${table} WHERE ${view.condition.trim() || "true"}
-    ${order.length ? `ORDER BY ${order.join(", ")}` : ""} LIMIT ${pageSize} OFFSET ${view.page * pageSize}`;
-  const loaded = useResult({ sql, mode: "read" });
-  const edit = (row: Value[]) => {
-    const values = new Map(names.map((name, i) => [name, row[i] ?? null]));
-    openDialog("Edit row", <RowForm table={table} attributes={readable} row={{ key, values }} />);
+    .map((name) => `${table.name}.${identifier(name)}${view.order?.descending ? " DESC" : ""}`);
+  const conditions = [...view.filters.map(condition), ...(view.where.trim() ? [`(${view.where}\n)`] : [])];
+  const loaded = usePage(
+    readable,
+    `FROM ${table.name} WHERE ${conditions.join(" AND ") || "true"}
+    ${order.length ? `ORDER BY ${order.join(", ")}` : ""} LIMIT ${pageSize} OFFSET ${view.page * pageSize}`,
+    identity,
+  );
+  // The grid keeps its scroll position while it is sorted again.
+  const shown = useLatest(loaded.data && { result: loaded.data, offset: view.page * pageSize });
+  const valuesOf = (row: Value[]) => new Map(shown?.result.columns.map((c, i) => [c.name, row[i] ?? null]));
+  const form = { table: table.name, references };
+  const open = (result: Result, row: Value[]) =>
+    editable
+      ? openDialog("Edit row", <RowForm {...form} attributes={readable} row={{ key, values: valuesOf(row) }} />)
+      : showRow(result, row, <RelatedRows references={references} values={valuesOf(row)} />);
+  const edit = (row: Value[], column: string, cell: DOMRect) => {
+    const attribute = readable.find((a) => a.name === column && a.generated !== "t");
+    if (attribute && editable) setEditing({ row, attribute, cell });
+    return !!attribute && editable;
   };
+  const link = (row: Value[], column: string) => {
+    const reference = references.find((r) => r.outgoing && r.own.includes(column));
+    return reference && referenceLink(reference, valuesOf(row));
+  };
+  const refusal = identity && loaded.error instanceof ServerError && loaded.error.fields.code === "42501" && loaded.error.fields;
+  const count = loaded.data?.rows.length;
   return (
-    <section class="card grow">
+    <section class="card grow" aria-busy={!loaded.data && !loaded.error}>
       <div class="card-head">
         <div class="row">
-          <Search lazy label="Condition" placeholder="Condition, such as id > 100" onChange={(condition) => change({ condition })} />
-          <Select label="Order" value={view.order} options={["", ...names]} onChange={(order) => change({ order })} />
-          {order.length > 0 && <Checkbox label="descending" checked={view.descending} onChange={(descending) => change({ descending })} />}
+          <FilterButton attributes={readable} references={references} onAdd={(f) => change({ filters: [...view.filters, f] })} />
+          {view.filters.map((filter, i) => (
+            <Chip key={i} text={filter.join(" ").trim()} onRemove={() => change({ filters: view.filters.toSpliced(i, 1) })} />
+          ))}
+          {view.where && <Chip text={view.where} onRemove={() => change({ where: "" })} />}
+          {view.order && (
+            <Chip text={`by ${view.order.column} ${view.order.descending ? "↓" : "↑"}`} onRemove={() => change({ order: undefined })} />
+          )}
+          {!view.where && <Search lazy label="Condition" placeholder="Or a condition in SQL" onChange={(where) => change({ where })} />}
         </div>
-        <button type="button" class="primary" onClick={() => openDialog("Add row", <RowForm table={table} attributes={attributes} />)}>
-          Add row
-        </button>
+        <div class="row">
+          <ViewAsButton prepared={table.prepared === "t"} />
+          {!identity && (
+            <button type="button" class="primary" onClick={() => openDialog("Add row", <RowForm {...form} attributes={attributes} />)}>
+              Add row
+            </button>
+          )}
+        </div>
       </div>
       {loaded.data && <Omitted result={loaded.data} />}
-      <Await value={loaded}>
-        {(result) =>
-          result.rows.length ? (
-            <Grid result={result} offset={view.page * pageSize} onOpen={editable ? edit : undefined} />
-          ) : (
-            <Empty>There are no rows.</Empty>
-          )
-        }
-      </Await>
+      {refusal ? (
+        <Notice failed message={{ ...refusal, hint: refusal.hint ?? "Structure shows the grants on this table." }} />
+      ) : (
+        <Await value={{ data: shown, error: loaded.error }}>
+          {({ result, offset }) =>
+            result.rows.length ? (
+              <Grid
+                result={result}
+                offset={offset}
+                order={view.order}
+                onOrder={(next) => change({ order: next })}
+                onOpen={(row) => open(result, row)}
+                onEdit={edit}
+                link={link}
+              />
+            ) : (
+              <Empty>{conditions.length ? "No row matches." : identity ? "They see no rows." : "There are no rows."}</Empty>
+            )
+          }
+        </Await>
+      )}
+      {editing && (
+        <CellEditor
+          key={editing}
+          {...form}
+          attributes={[editing.attribute]}
+          row={{ key, values: valuesOf(editing.row) }}
+          cell={editing.cell}
+          onClose={() => setEditing((current) => (current === editing ? undefined : current))}
+        />
+      )}
       <div class="foot">
-        {editable ? "Double-click a row, or press Enter, to edit it." : "Rows can be edited here only if a primary key identifies them."}
-        <Pager page={view.page} more={loaded.data?.rows.length === pageSize} onChange={(page) => change({ page })} />
+        <span>
+          {count ? `Rows ${number(view.page * pageSize + 1)} to ${number(view.page * pageSize + count)}. ` : ""}
+          {editable ? "Double-click a value, or press Enter, to edit it. " : !identity && "Editing needs a primary key. "}A row's number or
+          Shift+Enter opens the row, and S sorts.
+        </span>
+        <Pager page={view.page} more={count === pageSize} onChange={(page) => change({ page })} />
       </div>
     </section>
   );
