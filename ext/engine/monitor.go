@@ -82,6 +82,10 @@ type Load struct {
 	Leader bool
 	// Total is all work. Clients is the part for statements, without the replay of commits, which more nodes would not lessen.
 	Total, Clients float64
+	// Node is 0 outside a cluster. A node of an earlier version leaves the fields after it zero.
+	Node                                          uint64
+	Cores                                         int
+	MemoryBytes, DiskUsed, DiskFree, DiskCapacity int64
 }
 
 // Recovery controls standbys and recovery drills.

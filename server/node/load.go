@@ -27,6 +27,7 @@ func (m monitor) Loads(ctx context.Context, window time.Duration) ([]engine.Load
 	if member == nil {
 		return loads, nil
 	}
+	loads[0].Node = member.ID()
 	for _, n := range member.Report(ctx).Nodes {
 		if n.ID == member.ID() || n.State == "dead" || n.State == "drained" {
 			continue
@@ -34,6 +35,7 @@ func (m monitor) Loads(ctx context.Context, window time.Duration) ([]engine.Load
 		if load, failure := m.s.askLoad(ctx, n.ID, window); failure != nil {
 			err = fmt.Errorf("node %d: %w", n.ID, failure)
 		} else {
+			load.Node = n.ID
 			loads = append(loads, load)
 		}
 	}
@@ -72,7 +74,9 @@ func (s *service) answerLoad(ctx context.Context, duration string, w io.Writer) 
 // measureLoad reads a node's load from its history of metrics.
 func measureLoad(ctx context.Context, h ext.Host, cores int, window time.Duration) (engine.Load, error) {
 	raft, databases := h.Monitor().Raft(), h.Monitor().Databases()
-	load := engine.Load{Leader: raft.Leads || !raft.Member}
+	disk := h.Monitor().Storage()
+	load := engine.Load{Leader: raft.Leads || !raft.Member, Cores: cores, MemoryBytes: int64(h.Monitor().Activity().ResidentBytes),
+		DiskUsed: disk.UsedBytes, DiskFree: disk.FreeBytes, DiskCapacity: disk.CapacityBytes}
 	if len(databases) == 0 {
 		return load, errors.New("no database accepts connections")
 	}

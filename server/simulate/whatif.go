@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"datapunk/planner/explain"
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/mask"
@@ -112,6 +113,16 @@ func (x whatIf) PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query, par
 	}
 	o := x.s.PlanOptions(real, params, len(params) > 0 && search.Custom(real, q))
 	return search.New(c, x.s.Statistics(real), o).Plan(q)
+}
+
+func (x whatIf) ExplainAs(role types.OID, c catalog.Snapshot, q *logical.Query) (string, error) {
+	p, err := x.PlanAs(role, c, q, nil)
+	if err != nil {
+		return "", err
+	}
+	defer withoutUserCode(x.s, role)()
+	o := explain.Options{Costs: true}
+	return `[{"Plan": ` + string(explain.JSON(explain.Tree(p, x.s.Inspect().Names(c), o, nil), o)) + "}]", nil
 }
 
 // withoutUserCode switches to a role, and keeps constant folding from calling users' functions: the role has not asked for that.

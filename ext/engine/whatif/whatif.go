@@ -25,6 +25,8 @@ type Session interface {
 	// for any values if params is nil. Neither calls a user's function.
 	BindAs(role types.OID, searchPath string, c catalog.Snapshot, sql string) (*logical.Query, error)
 	PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query, params []*vector.Vector) (*plan.Plan, error)
+	// ExplainAs returns the plan of PlanAs for any values, as EXPLAIN (FORMAT JSON) prints it.
+	ExplainAs(role types.OID, c catalog.Snapshot, q *logical.Query) (string, error)
 }
 
 // StateName is the name of a session's Assumptions (ext.Session.State).

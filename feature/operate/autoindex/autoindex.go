@@ -33,8 +33,9 @@ var scripts embed.FS
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Start: start, Jobs: listJobs, Metrics: []ext.MetricSet{metrics},
-		Views:   []ext.View{recommendationsView, logView, indexesView},
-		Planner: &ext.PlannerHook{Wants: func(setting func(string) string) bool { return setting(modeSetting) != "off" }, Plan: capture},
+		Views:            []ext.View{recommendationsView, logView, indexesView},
+		BuiltinFunctions: []ext.BuiltinFunction{explainFunction},
+		Planner:          &ext.PlannerHook{Wants: func(setting func(string) string) bool { return setting(modeSetting) != "off" }, Plan: capture},
 		Settings: []ext.Setting{
 			{Name: modeSetting, Kind: "enum", Options: []string{"off", "recommend", "create"}, Default: "off", Context: "sighup",
 				About: "With recommend, samples statements for index recommendations. With create, also builds and verifies those indexes."},

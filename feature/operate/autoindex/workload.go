@@ -36,6 +36,8 @@ type request struct {
 	budget   int64     // bytes
 	minScore float64   // ms
 	minCalls int64     // of a statement that gets an index
+	// only, if not nil, restricts the workload to one normalized statement of role, and receives its plan.
+	only *explained
 	// excluded, if set, rules out an index on a stored table.
 	excluded func(*desc.IndexDef) bool
 }
@@ -132,7 +134,7 @@ func (a *analysis) countInserts() error {
 
 // loadQueries lists the workload, the most expensive queries first.
 func (a *analysis) loadQueries() (err error) {
-	if a.node.host.Setting(modeSetting) == "off" {
+	if a.only != nil || a.node.host.Setting(modeSetting) == "off" {
 		err = a.loadNormalized()
 	} else {
 		a.node.eachStatement(a.database.OID, a.loadSampled)
@@ -163,14 +165,25 @@ func (a *analysis) loadSampled(st *statement) {
 // loadNormalized binds the statements of datapunk.top_statements under their roles' default search paths. It skips those that do not
 // bind without their constants.
 func (a *analysis) loadNormalized() error {
+	period, only := "1 day", ""
+	if a.only != nil {
+		period, only = "7 days", a.only.text
+	}
 	rows, err := a.session.System(`SELECT r.oid, query, calls, (total_ms * 1000)::bigint,
 			(SELECT substr(c, length('search_path=') + 1) FROM pg_db_role_setting, unnest(setconfig) c
 				WHERE setrole IN (0, r.oid) AND setdatabase IN (0, $1::oid) AND starts_with(c, 'search_path=') ORDER BY setrole DESC, setdatabase DESC LIMIT 1)
-		FROM pg_datapunk.top_statements('1 day') t JOIN pg_roles r ON r.rolname = t.rolname
-		WHERE datname = current_database() AND $2::oid IN (0, r.oid) AND calls > 0 ORDER BY total_ms DESC LIMIT $3`, a.database.OID, a.role, maxStatements)
+		FROM pg_datapunk.top_statements($4::interval) t JOIN pg_roles r ON r.rolname = t.rolname
+		WHERE datname = current_database() AND $2::oid IN (0, r.oid) AND calls > 0 AND $5 IN ('', query) ORDER BY total_ms DESC LIMIT $3`,
+		a.database.OID, a.role, maxStatements, period, only)
 	for _, row := range rows {
 		role, text, calls := types.OID(row.Int(0)), row.Text(1), float64(row.Int(2))
-		if bound, err := a.session.BindAs(role, cmp.Or(row.Text(4), a.node.host.Setting("search_path")), a.catalog, text); err == nil {
+		bound, err := a.session.BindAs(role, cmp.Or(row.Text(4), a.node.host.Setting("search_path")), a.catalog, text)
+		if a.only != nil {
+			if a.only.err = err; err == nil {
+				a.only.plan, a.only.err = a.session.ExplainAs(role, a.catalog, cloneQuery(bound))
+			}
+		}
+		if err == nil {
 			a.queries = append(a.queries, &query{sample: sample{text: text, query: bound, relations: relationsOf(a.catalog, bound)},
 				role: role, calls: calls, measured: float64(row.Int(3)) / calls})
 		}

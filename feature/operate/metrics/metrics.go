@@ -16,7 +16,7 @@ const (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Start: start, Background: sampleLoop, BuiltinFunctions: functions,
+	ext.Register(ext.Extension{Name: extension, Start: start, Background: sampleLoop, BuiltinFunctions: functions, Views: []ext.View{nodeLoad},
 		Metrics: slices.Concat(postgresSets, nodeSets),
 		Routes:  []ext.Route{{Pattern: "GET /metrics", Public: serveMetrics}, {Pattern: "GET /dashboards/{file}", Public: serveDashboard}},
 		Settings: []ext.Setting{
