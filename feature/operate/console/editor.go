@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	maxEditors = 8 // of one login
+	maxEditors = 16 // of one login
 	// An editor's session ends when it has been idle for so long.
 	idleTimeout            = time.Hour
 	idleTransactionTimeout = 10 * time.Minute

@@ -15,7 +15,7 @@ const binary = process.env.DATAPUNK ?? "../../../../bin/datapunk";
 
 export class Node {
   directory = mkdtempSync(`${tmpdir()}/datapunk-console-`);
-  /** The one-time link that it has printed. */
+  /** The one-time link that it has printed. A node that joins a cluster prints none. */
   link = "";
   private children: ChildProcess[] = [];
 
@@ -25,6 +25,7 @@ export class Node {
     node.children.push(child);
     for await (const line of createInterface(child.stderr)) {
       node.link = line.match(/console at (\S+)/)?.[1] ?? "";
+      if (flags.includes("--join") && line.includes("ready on")) node.link = "unknown";
       if (node.link) break;
     }
     assert.ok(node.link, "the node did not start");

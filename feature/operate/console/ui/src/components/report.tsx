@@ -13,6 +13,8 @@ interface ListProps<K extends string> extends CardProps {
   columns: Record<K, string | [heading: string, show: Show<NoInfer<K>>] | null>;
   actions?: (row: Row<NoInfer<K>>) => ComponentChildren;
   empty: ComponentChildren;
+  /** False if the rows are one page of a search on the server. */
+  searchable?: boolean;
 }
 
 const pageSize = 50;
@@ -79,7 +81,9 @@ export function List<K extends string>({ value, ...props }: ListProps<K> & { val
     const wanted = filter.toLowerCase();
     return value.data?.filter((row) => !wanted || Object.values<string>(row).some((text) => text.toLowerCase().includes(wanted))) ?? [];
   }, [value.data, filter]);
-  const search = (filter || matching.length > 12) && <Search label={`Filter ${props.title}`} placeholder="Filter" onChange={setFilter} />;
+  const search = props.searchable !== false && (filter || matching.length > 12) && (
+    <Search label={`Filter ${props.title}`} placeholder="Filter" onChange={setFilter} />
+  );
   return (
     <Card
       {...props}

@@ -9,6 +9,7 @@ import { CatalogPage } from "./catalog";
 import { CompliancePage } from "./compliance";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
+import { FilesPage } from "./files";
 import { HealthPage } from "./health";
 import { HistoryPage } from "./history";
 import { ImportPage } from "./import";
@@ -62,6 +63,7 @@ export const menu: Record<string, Page[]> = {
   Application: [
     { title: "API", View: APIPage, about: "Exposed schemas, keys and trial requests" },
     { title: "Users", View: UsersPage, about: "Sign-in: accounts, mail, options and providers" },
+    { title: "Files", View: FilesPage, about: "Buckets, uploads and downloads" },
   ],
   Automation: [
     { title: "Jobs", View: JobsPage, about: "Schedules, sinks and running commands" },

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
 import { Action } from "../components/action";
-import { badge, bytes, flag, number } from "../components/cells";
+import { badge, bytes, flag, number, progress } from "../components/cells";
 import { Notice, Tiles } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";
@@ -26,6 +26,11 @@ function actions({ id, state }: Row<"id" | "state">) {
   );
 }
 
+/** Only the leader has the figures of all nodes, so they come apart from the members, which need no quorum. */
+const load = `SELECT id, coalesce(address, 'this node') AS address, least(cpu_share, 1) AS cpu, cores, memory_bytes, data_bytes, disk_free_bytes,
+    1 - disk_free_bytes::float8 / nullif(disk_bytes, 0) AS disk, behind
+  FROM pg_datapunk.node_load FULL JOIN pg_datapunk.nodes USING (id) ORDER BY id`;
+
 export function NodesPage() {
   const quorum = useRows<"state" | "leader" | "voters" | "alive" | "may_fail" | "advice">({
     sql: "TABLE pg_datapunk.quorum_status",
@@ -45,6 +50,26 @@ export function NodesPage() {
         />
       )}
       {quorum?.advice && <Notice message={{ severity: "WARNING", message: quorum.advice }} />}
+      {(!quorum || quorum.leader) && (
+        <Report
+          title="Load"
+          about="CPU is the average of the last 30 seconds. A node that does not answer has no figures."
+          sql={load}
+          every={5}
+          empty="No node has answered."
+          columns={{
+            id: quorum ? "Node" : null,
+            address: "Address",
+            cpu: ["CPU", progress],
+            cores: ["Cores", number],
+            memory_bytes: ["Memory", bytes],
+            disk: ["Disk in use", progress],
+            disk_free_bytes: ["Free", bytes],
+            data_bytes: ["Data", bytes],
+            behind: quorum ? ["Lag (entries)", number] : null,
+          }}
+        />
+      )}
       <Report
         title="Members"
         sql="TABLE pg_datapunk.nodes ORDER BY id"

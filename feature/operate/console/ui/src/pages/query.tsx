@@ -4,32 +4,35 @@ import { useTask } from "../hooks";
 import { Editor, runEditor } from "../query/editor";
 import { Results } from "../query/results";
 import { History, SaveButton } from "../query/saved";
-import { cancel, draft, execute, execution, inTransaction, isRunning, runInEditor, status } from "../query/session";
+import { SchemaPanel } from "../query/schema";
+import { active, runInEditor } from "../query/session";
+import type { Tab } from "../query/tab";
+import { TabBar } from "../query/tabs";
 import { useStore } from "../store";
 
 const example = `SELECT current_date - n AS day, round(200 - n + 30 * sin(n / 3.0)) AS visitors
 FROM generate_series(0, 89) n`;
 
-function Transaction() {
-  const failed = useStore(status) === "E";
-  if (!inTransaction()) return null;
+function Transaction({ tab }: { tab: Tab }) {
+  const failed = useStore(tab.status) === "E";
+  if (!tab.inTransaction) return null;
   return (
     <>
       <span class={`badge ${failed ? "bad" : "warn"}`}>{failed ? "failed" : "open"} transaction</span>
       {!failed && (
-        <button type="button" onClick={() => execute({ sql: "COMMIT" })}>
+        <button type="button" onClick={() => tab.execute({ sql: "COMMIT" })}>
           Commit
         </button>
       )}
-      <button type="button" onClick={() => execute({ sql: "ROLLBACK" })}>
+      <button type="button" onClick={() => tab.execute({ sql: "ROLLBACK" })}>
         Roll back
       </button>
     </>
   );
 }
 
-function Toolbar({ running }: { running: boolean }) {
-  const text = useStore(draft);
+function Toolbar({ tab, running }: { tab: Tab; running: boolean }) {
+  const text = useStore(tab.draft);
   const disabled = running || !text.trim();
   const task = useTask();
   return (
@@ -45,11 +48,11 @@ function Toolbar({ running }: { running: boolean }) {
           Explain analyze
         </button>
         {running ? (
-          <button type="button" class="danger" onClick={() => task.start(cancel)}>
+          <button type="button" class="danger" onClick={() => task.start(tab.cancel)}>
             Cancel
           </button>
         ) : (
-          <Transaction />
+          <Transaction tab={tab} />
         )}
         {running && <Problem error={task.error} />}
       </div>
@@ -83,17 +86,30 @@ function Welcome() {
   );
 }
 
-export function QueryPage() {
-  const current = useStore(execution);
+function Workspace({ tab }: { tab: Tab }) {
+  const current = useStore(tab.execution);
   return (
     <>
       <section class="card" aria-label="Editor">
-        <Editor />
-        <Toolbar running={isRunning()} />
+        <Editor tab={tab} />
+        <Toolbar tab={tab} running={tab.running} />
       </section>
       <section class="card grow" aria-label="Result">
         {current ? <Results key={current.started} execution={current} /> : <Welcome />}
       </section>
     </>
+  );
+}
+
+export function QueryPage() {
+  const tab = useStore(active);
+  return (
+    <div class="query">
+      <div class="stack">
+        <TabBar />
+        <Workspace key={tab.id} tab={tab} />
+      </div>
+      <SchemaPanel />
+    </div>
   );
 }

@@ -7,7 +7,8 @@ import { classHighlighter } from "@lezer/highlight";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { ServerError } from "../api";
 import { completeFromCatalog } from "./completion";
-import { type Command, draft, type Execution, execute, execution, origin } from "./session";
+import { active, origin } from "./session";
+import type { Command, Execution, Tab } from "./tab";
 
 let view: EditorView | undefined;
 
@@ -16,18 +17,26 @@ export function runEditor(explain?: Command["explain"]): boolean {
   if (!view) return false;
   const { from, to, empty } = view.state.selection.main;
   closeCompletion(view);
-  execute({
-    ...(empty ? { sql: draft.value, from: 0 } : { sql: view.state.sliceDoc(from, to), from }),
+  active.value.execute({
+    ...(empty ? { sql: view.state.doc.toString(), from: 0 } : { sql: view.state.sliceDoc(from, to), from }),
     explain,
     chart: origin.value?.chart || undefined,
   });
   return true;
 }
 
+/** Replaces the selection, and keeps the text apart from a word before it. */
+export function insertText(text: string) {
+  if (!view) return;
+  const { from } = view.state.selection.main;
+  view.dispatch(view.state.replaceSelection(/[^\s.(]/.test(view.state.sliceDoc(Math.max(0, from - 1), from)) ? ` ${text}` : text));
+  view.focus();
+}
+
 /** Returns where the error of a command is in the editor, unless the text has changed. */
 export function errorOffset({ command, error }: Execution): number | undefined {
   const position = error instanceof ServerError && error.fields.position;
-  if (!position || command.explain || command.from === undefined || !draft.value.startsWith(command.sql, command.from)) return;
+  if (!position || command.explain || command.from === undefined || !active.value.draft.value.startsWith(command.sql, command.from)) return;
   return command.from + [...command.sql].slice(0, position - 1).join("").length;
 }
 
@@ -51,14 +60,16 @@ const extensions = [
       kept += length;
     });
     if (!kept && startState.doc.length) origin.set(undefined); // it is another query now
-    draft.set(state.doc.toString());
+    active.value.draft.set(state.doc.toString());
   }),
 ];
 
-export function Editor() {
+export function Editor({ tab }: { tab: Tab }) {
   const parent = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    const editor = new EditorView({ parent: parent.current ?? undefined, doc: draft.value, extensions });
+    const { draft, execution, editorState } = tab;
+    const content = editorState?.doc.toString() === draft.value ? { state: editorState } : { doc: draft.value, extensions };
+    const editor = new EditorView({ parent: parent.current ?? undefined, ...content });
     view = editor;
     editor.focus();
     const stopDraft = draft.subscribe((insert) => {
@@ -72,8 +83,9 @@ export function Editor() {
     return () => {
       stopDraft();
       stopErrors();
+      tab.editorState = editor.state;
       editor.destroy();
     };
-  }, []);
+  }, [tab]);
   return <div ref={parent} class="editor" />;
 }

@@ -12,11 +12,13 @@ import { Chart, ChartControls } from "./chart";
 import { errorOffset } from "./editor";
 import { GeometryMap } from "./map";
 import { Plan } from "./plan";
+import { Profiles } from "./profile";
 import { SaveButton } from "./saved";
-import { draft, type Execution, exportFile } from "./session";
+import { active } from "./session";
+import type { Execution } from "./tab";
 
 function exporters(result: Result): Record<string, () => Blob | Promise<Blob>> {
-  const rerun = (format: string) => () => exportFile(result.statement, format);
+  const rerun = (format: string) => () => active.value.exportFile(result.statement, format);
   return {
     ...(!result.omitted && { CSV: () => new Blob(toCSV(result)), JSON: () => new Blob(toJSON(result)) }),
     ...(result.tag?.startsWith("SELECT") && { XLSX: rerun("xlsx"), Parquet: rerun("parquet") }),
@@ -32,11 +34,12 @@ function Rows({ result, chart }: { result: Result; chart?: string }) {
     [drawn, chosen, chart, result],
   );
   const geometries = useMemo(() => (result.tag ? geometryColumns(result) : []), [result, result.tag]);
+  const profiled = tab === "Profile" && !!result.tag;
   const task = useTask();
   return (
     <>
       <div class="card-head">
-        <Tabs label="View" value={tab} options={["Table", "Chart", ...(geometries.length ? ["Map"] : [])]} onChange={setTab} />
+        <Tabs label="View" value={tab} options={["Table", "Profile", "Chart", ...(geometries.length ? ["Map"] : [])]} onChange={setTab} />
         {result.tag && (
           <div class="row">
             <span class="muted">Export</span>
@@ -58,7 +61,10 @@ function Rows({ result, chart }: { result: Result; chart?: string }) {
       <Omitted result={result} />
       {spec && <ChartControls result={result} spec={spec} onChange={setSpec} />}
       {spec && <Chart result={result} spec={spec} />}
-      {!spec && (tab === "Map" && geometries.length ? <GeometryMap result={result} columns={geometries} /> : <Grid result={result} />)}
+      {profiled && <Profiles result={result} />}
+      {!spec &&
+        !profiled &&
+        (tab === "Map" && geometries.length ? <GeometryMap result={result} columns={geometries} /> : <Grid result={result} />)}
     </>
   );
 }
@@ -74,7 +80,7 @@ function summary(execution: Execution, result?: Result): string {
   if (!execution.error) return `${rows ?? "Done"} in ${milliseconds(execution.duration)}`;
   const offset = errorOffset(execution);
   const succeeded = execution.results.filter((r) => r.tag).length;
-  const line = offset === undefined ? "" : ` at line ${draft.value.slice(0, offset).split("\n").length}`;
+  const line = offset === undefined ? "" : ` at line ${active.value.draft.value.slice(0, offset).split("\n").length}`;
   return `Failed${line}${succeeded ? `, after ${counted(succeeded, "successful statement")}` : ""}`;
 }
 
