@@ -40,6 +40,8 @@ type ObjectKind struct {
 	Revised func(Record)
 	// Drop replaces the deletion of an object's rows. It runs as the bootstrap superuser.
 	Drop func(Session, Record) error
+	// Work describes what the objects do in the background. If it is nil, they have nothing to pause.
+	Work *ObjectWork
 
 	// Merge says what a merge does with objects that the other branch has changed.
 	Merge MergeRule
@@ -52,7 +54,18 @@ type ObjectKind struct {
 
 	// Query replaces all of the above for a kind that consists of ordinary catalog objects, such as triggers. It returns each
 	// object's name, the OID of its owner, its definition and the OID of its relation. It runs as Session.System in every database.
+	// With Drop or Work, which then run as the caller, it also returns a key. Their Record has the fields "relation" and "key".
 	Query string
+}
+
+// ObjectWork lets the server show the state of objects, and pause them with datapunk.pause_object.
+type ObjectWork struct {
+	// Job is the column of the root that has the Job.ID, if each object has a job of its own.
+	Job string
+	// State returns what the job runner does not know, such as "paused", "failing" or "idle", and otherwise "". It may be nil.
+	State func(Session, Record) (string, error)
+	// Switch pauses or resumes an object, as a role that may change it. If it is nil, the server stores the pause and holds back the Job.
+	Switch func(s Session, r Record, pause bool) error
 }
 
 // MergeRule is the value of ObjectKind.Merge.

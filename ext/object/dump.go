@@ -34,6 +34,18 @@ func supportSchema(extension string) string {
 	return "datapunk_" + strings.TrimPrefix(extension, "datapunk_")
 }
 
+// supportTable describes a part that this package adds to a kind.
+func (k *Kind) supportTable(suffix string, class ext.StateClass) ext.ObjectTable {
+	return ext.ObjectTable{Name: supportSchema(k.Extension) + "." + strings.ReplaceAll(k.Name, " ", "_") + "_" + suffix, Class: class,
+		Links: []ext.Link{{Column: "object", Key: k.root().key()[0]}}}
+}
+
+// createTable returns the statement that creates a support table with further columns and constraints.
+func (k *Kind) createTable(t ext.ObjectTable, rest safesql.SQL) safesql.SQL {
+	return safesql.Format("CREATE TABLE %s (object pg_catalog.%s NOT NULL REFERENCES %s ON DELETE CASCADE ON UPDATE CASCADE, %s)",
+		safesql.Qualified(strings.SplitN(t.Name, ".", 2)...), safesql.Ident(k.catalog.Type(k.root().typeOf(k.root().key()[0])).Name), k.root().sqlName(), rest)
+}
+
 func dumpedKinds(c catalog.Snapshot, extension string) []*Kind {
 	return slices.DeleteFunc(Kinds(c), func(k *Kind) bool { return k.Extension != extension || k.PlainDump || k.Root.Class == ext.LocalState })
 }
@@ -70,14 +82,17 @@ func Setup(c catalog.Snapshot, e *desc.Extension) (script string, replaced []typ
 			safesql.Literal(safesql.Format("UNION ALL SELECT %s.dump_objects(%s)", schema, safesql.Literal(e.Name)).String())))
 	}
 	for _, k := range kinds {
-		if grants := k.grantsTable().Name; k.hasGrants() && k.table(grants) == nil {
-			parts = append(parts, safesql.Format(`CREATE TABLE %s (object pg_catalog.%s NOT NULL REFERENCES %s ON DELETE CASCADE ON UPDATE CASCADE,
-				grantee regrole, privilege text NOT NULL, UNIQUE NULLS NOT DISTINCT (object, grantee, privilege))`,
-				safesql.Qualified(strings.SplitN(grants, ".", 2)...), safesql.Ident(c.Type(k.root().typeOf(k.root().key()[0])).Name), k.root().sqlName()))
+		if grants := k.grantsTable(); k.hasGrants() && k.table(grants.Name) == nil {
+			parts = append(parts, k.createTable(grants, safesql.Text("grantee regrole, privilege text NOT NULL, UNIQUE NULLS NOT DISTINCT (object, grantee, privilege)")))
 		}
 		for _, t := range k.tables {
 			_, sequence := t.serial()
 			replaced = append(replaced, t.relation.OID, sequence)
+		}
+	}
+	for _, k := range Kinds(c) {
+		if k.Extension == e.Name && storesPauses(*k.ObjectKind) && k.pauses() == nil {
+			parts = append(parts, k.createTable(k.pausesTable(), safesql.Text("PRIMARY KEY (object)")))
 		}
 	}
 	return safesql.Join(parts, "; ").String(), replaced

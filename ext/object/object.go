@@ -67,6 +67,9 @@ func resolveKind(c catalog.Snapshot, extension string, declared *ext.ObjectKind)
 	if k.hasGrants() {
 		k.addTable(k.grantsTable())
 	}
+	if storesPauses(*declared) {
+		k.addTable(k.pausesTable())
+	}
 	return k
 }
 

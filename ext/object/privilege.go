@@ -25,8 +25,7 @@ func (k *Kind) hasGrants() bool {
 }
 
 func (k *Kind) grantsTable() ext.ObjectTable {
-	return ext.ObjectTable{Name: supportSchema(k.Extension) + "." + strings.ReplaceAll(k.Name, " ", "_") + "_grants",
-		Links: []ext.Link{{Column: "object", Key: k.root().key()[0]}}}
+	return k.supportTable("grants", ext.DefinitionState)
 }
 
 func (o *Object) grants() []row {

@@ -6,13 +6,11 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/sql/mention"
 	"datapunk/types"
-	"datapunk/types/safesql"
 )
 
 const library = "datapunk_objects"
@@ -23,7 +21,7 @@ func init() {
 	}
 	kind, name := text("kind", "As in datapunk.objects."), text("name", "As in datapunk.objects.")
 	grant := []ext.Parameter{kind, name, text("privilege", "SELECT to see and dump it, or USAGE to run, pause and resume it."), text("grantee", "A role, or public.")}
-	ext.Register(ext.Extension{Name: library, Views: []ext.View{objectsView}, Health: orphans,
+	ext.Register(ext.Extension{Name: library, Views: []ext.View{objectsView, kindsView, parametersView}, Health: orphans,
 		Functions: function.Table{"dump_objects": {Set: startDump}, "restore_objects": ext.Trigger(restoreBatch)},
 		Settings: []ext.Setting{{Name: FollowNames, Kind: "bool", Default: "on",
 			About: "Lets the names in alerts, workflows and other objects follow renames, and restrict drops."}},
@@ -40,6 +38,10 @@ func init() {
 				Impl: ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, setGrant(s, args, true) })},
 			{OID: 15938, Name: "revoke_object", Grantee: ext.Public, Parameters: grant, Comment: "Revokes a privilege on an object.",
 				Impl: ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, setGrant(s, args, false) })},
+			{OID: 15896, Name: "pause_object", Grantee: ext.Public, Parameters: []ext.Parameter{kind, name}, Comment: "Stops what an object does in the background.",
+				Impl: ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, setPaused(s, args, true) })},
+			{OID: 15897, Name: "resume_object", Grantee: ext.Public, Parameters: []ext.Parameter{kind, name}, Comment: "Continues a paused object.",
+				Impl: ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, setPaused(s, args, false) })},
 		}})
 }
 
@@ -51,7 +53,9 @@ var objectsView = ext.View{OID: 15930, Name: "objects", Grantee: ext.Public, Row
 		{Name: "owner", Type: types.Text, Comment: "The role that it runs as. Null if that was dropped."},
 		{Name: "privileges", Type: types.BuiltinNamed("_text"), Comment: "Grants, as role=privilege."},
 		{Name: "depends_on", Type: types.BuiltinNamed("_text"), Comment: "The relations, columns, routines and other objects that it refers to."},
-		{Name: "definition", Type: types.Text, Comment: "The statement that creates it."}}}
+		{Name: "definition", Type: types.Text, Comment: "The statement that creates it."},
+		{Name: "state", Type: types.Text, Comment: "active, idle, paused, failing, firing, or stalled if its job may not run. Null if it does nothing in the background."},
+		{Name: "job_id", Type: types.Int8, Comment: "As in datapunk.jobs, among those of the kind's extension. Null if it can have no job of its own."}}}
 
 func objectRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
 	src, err := Current(s)
@@ -65,12 +69,21 @@ func objectRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) 
 	if err != nil {
 		return nil, err
 	}
+	states := newStates(src)
 	for _, o := range all {
+		var row ext.Row
 		if o.Visible(s) {
-			rows = append(rows, src.rowOf(o))
+			row = src.rowOf(o)
 		} else if o.granted(s.User().OID, usagePrivilege) {
-			rows = append(rows, append(src.rowOf(o)[:4], nil, nil))
+			row = append(src.rowOf(o)[:4], nil, nil)
+		} else {
+			continue
 		}
+		state, err := states.of(o)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, append(row, ext.NullIf(state, ""), o.jobID()))
 	}
 	queried, err := src.queriedRows()
 	rows = append(rows, queried...)
@@ -95,28 +108,6 @@ func (src Source) rowOf(o *Object) ext.Row {
 		uses = append(uses, describe(src.Catalog, d.ID))
 	}
 	return ext.Row{o.Kind.Name, o.Name, src.roleName(o.Owner), arrayOf(grants), arrayOf(uses), ext.NullIf(o.Definition(), "")}
-}
-
-// queriedRows lists the kinds that consist of ordinary catalog objects.
-func (src Source) queriedRows() (rows []ext.Row, err error) {
-	for _, e := range ext.All() {
-		for _, k := range e.Kinds {
-			if k.Query == "" {
-				continue
-			}
-			found, err := src.Session.System(safesql.Unchecked(k.Query).String())
-			if err != nil {
-				return nil, err
-			}
-			for _, r := range found {
-				if owner := types.OID(r.Int(1)); privilege.Inherits(src.Catalog, src.Session.User().OID, owner) {
-					uses := describe(src.Catalog, desc.ID{Class: desc.ClassRelation, OID: types.OID(r.Int(3))})
-					rows = append(rows, ext.Row{k.Name, r[0], src.roleName(owner), "{}", arrayOf([]string{uses}), r[2]})
-				}
-			}
-		}
-	}
-	return rows, nil
 }
 
 // arrayOf returns the literal of a sorted array without duplicates.
@@ -165,6 +156,13 @@ func findOwned(s ext.Session, args ext.Row) (*Object, error) {
 }
 
 func drop(s ext.Session, args ext.Row) (any, error) {
+	if _, k := declaration(args.Text(0)); k != nil && k.Query != "" && k.Drop != nil {
+		r, err := findQueried(s, k, args.Text(1))
+		if err != nil {
+			return nil, err
+		}
+		return nil, k.Drop(s, r)
+	}
 	o, err := find(s, args.Text(0), args.Text(1))
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/ext/object"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
@@ -168,6 +169,9 @@ func (h *Host) jobSources() (list []jobs.Source, err error) {
 
 func (h *Host) loadJobs(ctx context.Context, source jobs.Source) ([]ext.Job, error) {
 	list, err := ext.Find(source.Extension.Name).Jobs(ctx, h, source.Database.Name)
+	if err == nil {
+		err = object.HoldPaused(ctx, h, source.Database.Name, source.Extension.Name, list)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s in database %q: %w", source.Extension.Name, source.Database.Name, err)
 	}

@@ -1,13 +1,18 @@
 package timescaledb
 
-import "datapunk/ext"
+import (
+	"datapunk/ext"
+	"datapunk/ext/object"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "timescaledb policy", NameColumns: []string{"relation", "proc_name"}, Creator: ".add_retention_policy", Pause: pauseUserCode,
+	Work: jobWork,
 	Is:   func(r ext.Record) bool { return r["relation"] != "" },
 	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}}},
 }, {
 	Name: "timescaledb job", NameColumns: []string{"application_name", "id"}, Creator: ".add_job", Pause: pauseUserCode,
+	Work: jobWork,
 	Is:   func(r ext.Record) bool { return r["relation"] == "" },
 	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "proc_name", Form: ext.RoutineName, Context: "proc_schema"}}},
 }}
@@ -17,3 +22,5 @@ func pauseUserCode(r ext.Record) {
 		r["scheduled"] = "f"
 	}
 }
+
+var jobWork = object.ColumnSwitch("_timescaledb_config.bgw_job", "id", "scheduled")

@@ -2,11 +2,13 @@ package cron
 
 import (
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 )
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "cron job", NameColumns: []string{"jobname", "username"}, Creator: "cron.schedule", PlainDump: true, Database: "database",
+	Work: object.ColumnSwitch("cron.job", "jobid", "active"),
 	// As in pg_cron, a command means what its names mean when it runs.
 	Root: ext.ObjectTable{Name: "cron.job", Rules: jobRules, Owner: "username", Status: []string{"nodename", "nodeport"},
 		References: []ext.Reference{{Column: "command", Form: ext.SQLText, OnDrop: ext.Warn}}},

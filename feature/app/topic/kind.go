@@ -8,6 +8,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "topic", NameColumns: []string{"topic"}, Creator: "datapunk.create_topic",
+	Work: &ext.ObjectWork{Job: "topic"},
 	Root: ext.ObjectTable{Name: "datapunk_topic.topics", Rules: topicRules, References: []ext.Reference{{Column: "topic", OnDrop: ext.Automatic,
 		FixedColumns: []string{"message", "key", "published", "partition", "msg_offset", "id"}}}},
 	Parts: []ext.ObjectTable{

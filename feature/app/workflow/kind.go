@@ -10,6 +10,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "workflow", Creator: "datapunk.create_workflow", Operable: true, Installation: "installation",
+	Work: &ext.ObjectWork{State: object.StoredState, Switch: object.ByName(onWorkflow(pause), onWorkflow(resume))},
 	Root: ext.ObjectTable{Name: "datapunk_workflow.workflows", Rules: workflowRules, Owner: "owner", Status: []string{"next_run", "paused"}},
 	Parts: []ext.ObjectTable{
 		{Name: "datapunk_workflow.definitions", Rules: definitionRules, Links: []ext.Link{toWorkflow}, References: []ext.Reference{

@@ -10,6 +10,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "iceberg table", NameColumns: []string{"source"}, Creator: "datapunk.publish_iceberg", Installation: "installation",
+	Work: &ext.ObjectWork{Job: "id", State: object.Unscheduled},
 	Root: ext.ObjectTable{Name: "datapunk_iceberg.tables", Rules: tableRules, Owner: "owner", Status: []string{"metadata", "state"},
 		References: []ext.Reference{{Column: "source", OnDrop: ext.Automatic, Owned: true}}},
 	Copied: func(r ext.Record) { r["installation"] = "" }, // its files may have changed since

@@ -13,9 +13,9 @@ import (
 	"datapunk/types/jsonb"
 )
 
-// Retry loads the target's rows in o.Errors again: those of one run, or of all if runID is nil. Rows that fail again remain, with their new
+// Retry loads the target's rows in o.Errors again: all of them, unless runID selects a run or id a row. Rows that fail again remain, with their new
 // error. transformOf returns the current transform of a pipeline.
-func Retry(s ext.Session, o Options, runID any, transformOf func(pipeline string) (string, error)) (loaded, rejected int64, err error) {
+func Retry(s ext.Session, o Options, runID, id any, transformOf func(pipeline string) (string, error)) (loaded, rejected int64, err error) {
 	snapshot, err := s.Catalog()
 	if err != nil {
 		return 0, 0, err
@@ -28,10 +28,10 @@ func Retry(s ext.Session, o Options, runID any, transformOf func(pipeline string
 	for err == nil {
 		var page []ext.Row
 		_, err = s.Run(ext.Query{SQL: `WITH taken AS (DELETE FROM ` + table + ` WHERE id IN (SELECT id FROM ` + table + `
-				WHERE id > $1 AND id <= $2 AND target = $3 AND ($4::bigint IS NULL OR run_id = $4::bigint)
+				WHERE id > $1 AND id <= $2 AND target = $3 AND ($4::bigint IS NULL OR run_id = $4::bigint) AND ($5::bigint IS NULL OR id = $5::bigint)
 					AND operation IN ('insert', 'upsert') AND sqlstate <> '01000' ORDER BY id LIMIT 256) RETURNING *)
 			SELECT id, run_id, pipeline, source, line_no, raw, fields, layout, sqlstate, msg FROM taken ORDER BY id`,
-			Args: []any{after, last, ext.QualifiedName(snapshot, o.Target), runID},
+			Args: []any{after, last, ext.QualifiedName(snapshot, o.Target), runID, id},
 			Each: func(r ext.Row) error { page = append(page, r); return nil }})
 		if len(page) == 0 {
 			break

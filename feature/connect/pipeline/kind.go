@@ -10,6 +10,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "pipeline", Creator: "datapunk.create_pipeline", Operable: true, Installation: "installation", Revised: object.NextVersion,
+	Work: &ext.ObjectWork{Job: "id", State: object.StoredState, Switch: object.ByName(pause, resume)},
 	Root: ext.ObjectTable{Name: "datapunk_pipeline.pipelines", Rules: pipelineRules, Owner: "owner",
 		Progress: []string{"position", "loaded", "rejected", "records_read", "records_loaded", "records_filtered", "batch_types"},
 		Status:   []string{"version", "paused", "lag", "lag_unit", "rate", "last_commit", "failures", "last_error", "last_error_at"},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,8 @@ func newPipeline(s ext.Session, name string) (*pipeline, error) {
 	return p, nil
 }
 
+var quotedName = regexp.MustCompile(`"[^"]*"`)
+
 func create(s ext.Session, args ext.Row) (any, error) {
 	target, _, err := ext.Relation(s, args.Text(2))
 	if err != nil {
@@ -49,7 +52,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	}
 	p.target, p.Cursor = target.OID, args.Text(len(args)-1)
-	if source := args.Text(1); strings.Contains(source, "/") && !strings.HasSuffix(source, `"`) {
+	if source := args.Text(1); strings.Contains(quotedName.ReplaceAllString(source, ""), "/") {
 		p.Files = source
 	} else if r, _, err := ext.Relation(s, source); err != nil {
 		return nil, pgerr.Of(err).WithHint("A source is a relation, or a path with a slash in it.")
@@ -379,7 +382,7 @@ func retryErrors(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	loaded, rejected, err := load.Retry(s, load.Options{Target: target, Errors: errors}, args[2], func(name string) (string, error) {
+	loaded, rejected, err := load.Retry(s, load.Options{Target: target, Errors: errors}, args[2], args[3], func(name string) (string, error) {
 		return transformOf(s, all, name, target)
 	})
 	return []ext.Row{{loaded, rejected}}, err

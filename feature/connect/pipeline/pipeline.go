@@ -27,7 +27,7 @@ var scripts embed.FS
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: migrations, Kinds: objectKinds, Health: health, Jobs: listJobs,
 		Metrics: metrics, Views: []ext.View{pipelinesView, filesView, tablesView}, Start: start,
-		BuiltinFunctions: slices.Concat(functions, tableFunctions), Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
+		BuiltinFunctions: slices.Concat(functions, tableFunctions, []ext.BuiltinFunction{previewFunction}), Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
 }
 
 var (
@@ -67,7 +67,8 @@ var functions = []ext.BuiltinFunction{
 	{OID: 15525, Name: "drop_pipeline", Grantee: ext.Public, Impl: ext.Function(drop), Comment: "Removes a pipeline. Its tables stay.",
 		Parameters: []ext.Parameter{nameParameter, {Name: "if_exists", Type: types.BoolType, Comment: "A missing pipeline is no error."}}},
 	{OID: 15526, Name: "retry_errors", Grantee: ext.Public, Impl: ext.SetFunction(retryErrors), Comment: "Loads rejected rows again.",
-		Parameters: []ext.Parameter{targetParameter, errorsParameter, {Name: "run_id", Type: types.Int8, Comment: "Only the rows of this load."}},
+		Parameters: []ext.Parameter{targetParameter, errorsParameter, {Name: "run_id", Type: types.Int8, Comment: "Only the rows of this load."},
+			{Name: "id", Type: types.Int8, Comment: "Only this row of the error table."}},
 		Columns: []ext.Column{{Name: "loaded", Type: types.Int8, Comment: "Rows written."},
 			{Name: "rejected", Type: types.Int8, Comment: "Rows that failed again."}}},
 	{OID: 15527, Name: "ingest", Grantee: ext.Public, Impl: ext.Function(ingest), Returns: types.JSONB, Comment: "Loads a file's content, as `POST /ingest` does.",

@@ -7,7 +7,8 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "sink", Creator: "datapunk.create_sink", Operable: true, Installation: "installation", Revised: object.NextVersion,
-	Is: func(r ext.Record) bool { return r["name"] != "" },
+	Work: &ext.ObjectWork{Job: "id", State: object.StoredState, Switch: object.ByName(pause, resumeAsIs)},
+	Is:   func(r ext.Record) bool { return r["name"] != "" },
 	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Rules: sinkRules, Owner: "owner",
 		Status: []string{"version", "paused", "slot", "position", "round_end", "expired", "needs_snapshot", "sent",
 			"rejected", "last_delivery", "failures", "last_error", "last_error_at"},
@@ -30,3 +31,7 @@ func resumeOperation(s ext.Session, args ext.Row) (any, error) {
 }
 
 var sinkRules = ext.ObjectRules{Fixed: []string{"source"}, Valid: []string{object.Duration("schedule", 0)}}
+
+func resumeAsIs(s ext.Session, args ext.Row) (any, error) {
+	return resume(s, ext.Row{args[0], nil, nil})
+}

@@ -1,6 +1,11 @@
 package pgml
 
-import "datapunk/ext"
+import (
+	"datapunk/ext"
+	"datapunk/ext/object"
+	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
+)
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "model", Creator: "pgml.train",
@@ -18,11 +23,47 @@ var objectKinds = []ext.ObjectKind{{
 }, {
 	Name: "embedding job", Internal: true, Root: ext.ObjectTable{Name: "pgml.embedding_jobs", Class: ext.LocalState},
 }, {
-	Name: "embedding column", Query: `SELECT concat(tgrelid::regclass, ' ', tgname), relowner, pg_get_triggerdef(t.oid), tgrelid
+	Name: "embedding column", Query: `SELECT concat(tgrelid::regclass, ' ', tgname), relowner, pg_get_triggerdef(t.oid), tgrelid, t.oid::text
 		FROM pg_trigger t JOIN pg_class c ON c.oid = tgrelid WHERE tgparentid = 0 AND starts_with(tgname, 'pgml_embedding_')`,
+	Drop: func(s ext.Session, r ext.Record) error { return onEmbedding(s, r, "drop_embedding") },
+	Work: &ext.ObjectWork{State: embeddingState, Switch: func(s ext.Session, r ext.Record, pause bool) error {
+		if pause {
+			return onEmbedding(s, r, "pause_embedding")
+		}
+		return onEmbedding(s, r, "resume_embedding")
+	}},
 }}
 
 var (
 	toProject = ext.Link{Column: "project_id", Key: "id"}
 	toModel   = ext.Link{Column: "model_id", Table: "pgml.models", Key: "id"}
 )
+
+// onEmbedding calls a function of pgml with the table and the column of an embedding's trigger.
+func onEmbedding(s ext.Session, r ext.Record, function string) error {
+	found := false
+	_, err := s.Run(ext.Query{Args: []any{r["key"]}, Each: func(ext.Row) error { found = true; return nil },
+		SQL: safesql.Format("SELECT pgml.%s(relation, column_name) FROM pgml.embeddings WHERE id = $1::oid", safesql.Ident(function)).String()})
+	if err == nil && !found {
+		return pgerr.New(pgerr.UndefinedObject, "the trigger belongs to no embedding column")
+	}
+	return err
+}
+
+func embeddingState(s ext.Session, r ext.Record) (string, error) {
+	if installed, err := ext.Installed(s, "pgml"); !installed { // anybody can give a trigger such a name
+		return object.Idle, err
+	}
+	here, err := ext.Installation(s, "pgml")
+	if err != nil {
+		return "", err
+	}
+	rows, err := s.System("SELECT error FROM pgml.embedding_jobs WHERE id = $1::oid AND installation = $2", r["key"], here)
+	switch {
+	case rows == nil:
+		return object.Paused, err
+	case rows[0][0] != nil:
+		return object.Failing, nil
+	}
+	return "", nil
+}

@@ -10,6 +10,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "migration", NameColumns: []string{"schema", "name"}, Creator: "pgroll.start",
+	Work: &ext.ObjectWork{Job: "id", State: object.StateIf(object.Idle, func(r ext.Record) bool { return r["state"] != backfilling })},
 	Root: ext.ObjectTable{Name: "pgroll.migrations", Rules: migrationRules, Owner: "owner", Progress: []string{"plan", "last_key"},
 		Status: []string{"step", "rows_backfilled", "started_at", "ended_at", "error"}},
 }}

@@ -12,6 +12,7 @@ import (
 
 var objectKinds = []ext.ObjectKind{{
 	Name: "retention policy", NameColumns: []string{"relation"}, Creator: "datapunk.add_retention_policy",
+	Work: &ext.ObjectWork{Job: "id"},
 	Root: ext.ObjectTable{Name: "datapunk_compliance.policies", Rules: policyRules, Owner: "owner", Status: []string{"last_run", "deleted_rows"},
 		References: []ext.Reference{{Column: "time_column", Form: ext.ColumnName, Context: "relation"},
 			{Column: "relation", OnDrop: ext.Automatic, Owned: true, Altered: checkRetyped}}},
