@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
-import { useId, useState } from "preact/hooks";
-import { type Message, type Mode, type Row, run } from "../api";
+import { useEffect, useId, useState } from "preact/hooks";
+import { type Message, type Mode, type Query, type Row, run } from "../api";
 import { useTask } from "../hooks";
 import { verifier } from "../scram";
 import { refresh } from "../state";
@@ -16,8 +16,12 @@ export interface Field {
   options?: string[];
   /** Offered while typing; other values are allowed too. */
   suggestions?: string[];
-  /** A checkbox has the value "true" or "". */
-  type?: "password" | "lines" | "checkbox";
+  /** Returns a query for suggestions, given the typed text and the form's values. */
+  lookup?: (text: string, values: Row<string>) => Query;
+  /** A checkbox has the value "true" or "". A role's password is sent as its SCRAM verifier, and a secret as it is. */
+  type?: "password" | "secret" | "lines" | "checkbox";
+  /** It is folded away under "More options". */
+  advanced?: boolean;
   /** Shown below the input. */
   hint?: string;
 }
@@ -36,9 +40,40 @@ export interface ActionProps<K extends string> {
   onDone?: (values: Row<K>) => void;
 }
 
-export function FieldInput({ field, value, onChange }: { field: Field; value: string; onChange: (value: string) => void }) {
-  const { label, required, placeholder, options, suggestions, type } = field;
+interface InputProps {
+  field: Field;
+  value: string;
+  /** Those of the whole form. */
+  values?: Row<string>;
+  onChange: (value: string) => void;
+}
+
+/** Returns the first column of a query, which runs once the user stops typing. Suggestions that fail are left out. */
+function useLookup(query?: Query) {
+  const [found, setFound] = useState<string[]>([]);
+  const key = JSON.stringify(query);
+  useEffect(() => {
+    if (!key) return;
+    const controller = new AbortController();
+    const load = async () => {
+      const result = await run(JSON.parse(key), controller.signal).catch(() => undefined);
+      if (!controller.signal.aborted) setFound(result?.rows.map(([text]) => text ?? "") ?? []);
+    };
+    const timer = setTimeout(load, 120);
+    return () => {
+      clearTimeout(timer);
+      controller.abort();
+    };
+  }, [key]);
+  return found;
+}
+
+export function FieldInput({ field, value, values = {}, onChange }: InputProps) {
+  const { label, required, placeholder, options, lookup, type } = field;
   const list = useId();
+  const [focused, setFocused] = useState(false);
+  const found = useLookup(focused ? lookup?.(value, values) : undefined);
+  const suggestions = lookup ? found : field.suggestions;
   if (type === "checkbox") return <Checkbox label={label} checked={!!value} onChange={(checked) => onChange(checked ? "true" : "")} />;
   const shared = {
     value,
@@ -51,7 +86,7 @@ export function FieldInput({ field, value, onChange }: { field: Field; value: st
       <select {...shared}>
         {options.map((option) => (
           <option key={option} value={option}>
-            {option}
+            {option || placeholder}
           </option>
         ))}
       </select>
@@ -61,7 +96,7 @@ export function FieldInput({ field, value, onChange }: { field: Field; value: st
   if (!suggestions) return <input {...shared} placeholder={placeholder} />;
   return (
     <>
-      <input {...shared} placeholder={placeholder} list={list} />
+      <input {...shared} placeholder={placeholder} list={list} onFocus={() => setFocused(true)} onBlur={() => setFocused(false)} />
       <datalist id={list}>
         {suggestions.map((text) => (
           <option key={text} value={text} />
@@ -72,7 +107,7 @@ export function FieldInput({ field, value, onChange }: { field: Field; value: st
 }
 
 /** An input with its label and hint. */
-export function LabelledField(props: Parameters<typeof FieldInput>[0]) {
+export function LabelledField(props: InputProps) {
   const { label, type, hint } = props.field;
   return (
     <div class="field">
@@ -81,6 +116,16 @@ export function LabelledField(props: Parameters<typeof FieldInput>[0]) {
       {hint && <small>{hint}</small>}
     </div>
   );
+}
+
+const dots = "••••••";
+
+/** Hides a secret, or the password and the query values of a URL. */
+function conceal({ type }: Field, value: string) {
+  if (type === "password" || type === "secret") return value && dots;
+  return /^\w+:\/\/\S*$/.test(value)
+    ? value.replace(/^(\w+:\/\/[^/:]*:)[^/]*@/, `$1${dots}@`).replace(/([?&][^=&/]+=)[^&]+/g, `$1${dots}`)
+    : value;
 }
 
 export function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = "catalog", resultHint, onDone }: ActionProps<K>) {
@@ -97,6 +142,18 @@ export function ActionForm<K extends string>({ label, about, kind, fields, sql, 
     onDone?.(values);
     refresh();
   };
+  const inputs = (advanced: boolean) =>
+    entries
+      .filter(([, field]) => !!field.advanced === advanced)
+      .map(([key, field]) => (
+        <LabelledField
+          key={key}
+          field={field}
+          value={values[key]}
+          values={values}
+          onChange={(value) => setValues({ ...values, [key]: value })}
+        />
+      ));
   if (notices.length)
     return (
       <div class="stack">
@@ -115,10 +172,14 @@ export function ActionForm<K extends string>({ label, about, kind, fields, sql, 
       }}
     >
       {about && <p>{about}</p>}
-      {entries.map(([key, field]) => (
-        <LabelledField key={key} field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
-      ))}
-      <pre>{sql(secret ? { ...values, [secret]: "••••••" } : values)}</pre>
+      {inputs(false)}
+      {entries.some(([, field]) => field.advanced) && (
+        <details>
+          <summary>More options</summary>
+          <div class="stack">{inputs(true)}</div>
+        </details>
+      )}
+      <pre>{sql(Object.fromEntries(entries.map(([key, field]) => [key, conceal(field, values[key])])) as Row<K>)}</pre>
       {task.busy && <p class="muted">Closing this dialog cancels the statement, unless it has committed.</p>}
       <Problem error={task.error} />
       <DialogButtons>

@@ -19,7 +19,9 @@ import { LineagePage } from "./lineage";
 import { LogPage } from "./log";
 import { ModelsPage } from "./models";
 import { NodesPage } from "./nodes";
+import { ObjectsPage } from "./objects";
 import { OverviewPage } from "./overview";
+import { PipelinesPage } from "./pipelines";
 import { QueryPage } from "./query";
 import { QueuesPage } from "./queues";
 import { ResourcesPage } from "./resources";
@@ -66,6 +68,8 @@ export const menu: Record<string, Page[]> = {
     { title: "Files", View: FilesPage, about: "Buckets, uploads and downloads" },
   ],
   Automation: [
+    { title: "Objects", View: ObjectsPage, about: "Create, pause and drop policies, checks, sinks and more" },
+    { title: "Pipelines", View: PipelinesPage, about: "Continuous loads and their rejected rows" },
     { title: "Jobs", View: JobsPage, about: "Schedules, sinks and running commands" },
     { title: "Workflows", View: WorkflowsPage, about: "Steps and runs" },
     { title: "Queues", View: QueuesPage, about: "Messages and topics" },

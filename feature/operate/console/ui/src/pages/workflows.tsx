@@ -6,8 +6,9 @@ import { badge, code, milliseconds, number, time } from "../components/cells";
 import { Await, Card, Scroll } from "../components/layout";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";
+import { ObjectActions } from "../object/actions";
+import { CreateButton } from "../object/create";
 import { builtin } from "../sql";
-import { pauseOrResume } from "./jobs";
 
 const [boxWidth, boxHeight] = [180, 70];
 const duration = "1000 * extract(epoch FROM coalesce(ended, now()) - started) AS duration";
@@ -127,9 +128,11 @@ export function WorkflowsPage({ argument }: { argument: string }) {
     <>
       <Report
         title="Definitions"
-        empty="You have no workflows in this database. datapunk.create_workflow defines one."
-        sql="SELECT name, state, owner, next_run, jsonb_array_length(steps) AS steps FROM pg_datapunk.workflows"
-        columns={{ name: "Name", state: ["State", badge], owner: "Owner", next_run: ["Next run", time], steps: ["Steps", number] }}
+        empty="You have no workflows in this database. Create one, and then add its steps."
+        tools={<CreateButton kind="workflow" />}
+        sql={`SELECT name, state, owner, next_run, (SELECT string_agg(step->>'name', ', ') FROM jsonb_array_elements(steps) step) AS steps
+          FROM pg_datapunk.workflows ORDER BY name`}
+        columns={{ name: "Name", state: ["State", badge], owner: "Owner", next_run: ["Next run", time], steps: "Steps" }}
         actions={({ name, state }) => (
           <>
             <Action
@@ -137,7 +140,7 @@ export function WorkflowsPage({ argument }: { argument: string }) {
               fields={{ input: { label: "Input", type: "lines", placeholder: "JSON" } }}
               sql={({ input }) => `SELECT ${builtin("start_workflow", { name, input })}`}
             />
-            {pauseOrResume("workflow")({ name, state })}
+            <ObjectActions kind="workflow" name={name} state={state} />
           </>
         )}
       />
