@@ -31,3 +31,11 @@ func TestRetryOneRow(t *testing.T) {
 	n.Want(retry, "0|0")
 	n.Want("SELECT (SELECT count(*) FROM t), count(*) FROM t_errors", "1|1")
 }
+
+func TestQuotedSlashIsNoPath(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE SCHEMA "a/b"; CREATE TABLE "a/b".inbox AS SELECT 1 AS id; CREATE TABLE t (id int);
+		SELECT datapunk.create_pipeline('p', '"a/b".inbox', 't', cursor_column => 'id')`)
+	n.Await("TABLE t", "1")
+}

@@ -6,7 +6,7 @@ import { Pipeline, pipelineLink, pipelineOf } from "../pipeline/detail";
 import { Setup } from "../pipeline/setup";
 
 const pipelines = `SELECT name, concat(source, ' → ', target) AS route, state, records_read, records_loaded, rows_rejected, records_filtered,
-    round(rows_per_second) AS rate, lag || ' ' || lag_unit AS lag, CASE state WHEN 'failing' THEN last_error END AS error,
+    round(rows_per_second) AS rate, lag || ' ' || CASE lag WHEN 1 THEN rtrim(lag_unit, 's') ELSE lag_unit END AS lag, CASE state WHEN 'failing' THEN last_error END AS error,
     CASE WHEN state <> 'running' THEN NULL WHEN lag = 0 THEN 1 WHEN lag_unit = 'records' THEN rows_loaded::float8 / (rows_loaded + lag)
       WHEN lag > 0 THEN -1 END AS done
   FROM pg_datapunk.pipelines ORDER BY name`;

@@ -14,7 +14,7 @@ export const pipelineOf = (argument: string) => new URLSearchParams(argument).ge
 
 // Reading a table can run its owner's code, such as a row policy.
 const pipeline = `SELECT p.owner, source, target, target::oid AS oid, state, records_read, records_loaded, rows_rejected, records_filtered,
-    lag || ' ' || lag_unit AS lag, round(rows_per_second) AS rate, last_commit, last_error, last_error_at, error_table,
+    lag || ' ' || CASE lag WHEN 1 THEN rtrim(lag_unit, 's') ELSE lag_unit END AS lag, round(rows_per_second) AS rate, last_commit, last_error, last_error_at, error_table,
     definition->>'transform' AS transform, rolsuper OR rolname = current_user AS trusted,
     (SELECT paused_because FROM pg_datapunk.jobs j WHERE extension = 'datapunk_pipeline' AND datname = current_database() AND j.name = p.name) AS reason
   FROM pg_datapunk.pipelines p LEFT JOIN pg_class c ON c.oid = error_table LEFT JOIN pg_roles r ON r.oid = relowner WHERE name = $1`;
