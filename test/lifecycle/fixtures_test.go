@@ -168,6 +168,9 @@ func fixtures(url string) []Fixture {
 	}, {
 		Kind: "saved query", Unattached: true, Create: "SELECT datapunk.save_query('q', 'SELECT 1')", Works: "SELECT query = 'SELECT 1' FROM datapunk.saved_queries",
 	}, {
+		Kind: "dashboard", Unattached: true, Create: `SELECT datapunk.save_dashboard('d', '{"refresh": 10}')`,
+		Works: "SELECT settings->>'refresh' = '10' FROM datapunk.dashboards",
+	}, {
 		Kind: "api schema", Superuser: true, Unattached: true, Create: "SELECT datapunk.expose_schema('public')", Resume: "SELECT datapunk.expose_schema('public')",
 		Works: "SELECT count(*) = 1 FROM datapunk.api_schemas", Recreate: []string{"schema dump", "merge"},
 		Refuses: []string{"owner's dump", "no-owner dump"},

@@ -30,8 +30,9 @@ var (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Start: start, Views: []ext.View{savedQueries},
-		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction},
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Start: start, Migrations: []string{dashboardsMigration},
+		Views:            []ext.View{savedQueries, dashboardsView},
+		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction, saveDashboardFunction, dropDashboardFunction},
 		Routes: []ext.Route{
 			{Pattern: "GET /ui/", Public: serveAsset, Linkable: true},
 			{Pattern: "POST /ui/api/login", Public: serveLogin},

@@ -51,6 +51,10 @@ func save(s ext.Session, args ext.Row) (any, error) {
 	if err := s.Install(extension); err != nil {
 		return nil, err
 	}
+	// A new row is not inherited from an earlier owner.
+	if _, err := s.System("DELETE FROM datapunk_console.queries WHERE owner = $1 AND name = $2", s.User().OID, name); err != nil {
+		return nil, err
+	}
 	saved, err := s.System(`INSERT INTO datapunk_console.queries SELECT $1, $2, $3, nullif($4, '')::jsonb, nullif($5, '')
 		WHERE (SELECT count(*) FROM datapunk_console.queries WHERE owner = $1 AND name <> $2) < $6
 		ON CONFLICT (owner, name) DO UPDATE SET query = $3, chart = excluded.chart, dashboard = excluded.dashboard, saved_at = now() RETURNING 1`,

@@ -52,12 +52,5 @@ const firstUserType = 16384;
 export const geometryColumns = ({ columns, rows }: Result): string[] =>
   columns.filter(({ type }, i) => type >= firstUserType && parseGeometry(rows.find((row) => row[i])?.[i] ?? "")).map(({ name }) => name);
 
-/** Returns a projection that centres the shapes in a box, with y upwards and the same scale on both axes. */
-export function fit(shapes: Shape[], width: number, height: number): (p: Position) => Position {
-  let [left, right, bottom, top] = [Infinity, -Infinity, Infinity, -Infinity];
-  for (const [x, y] of shapes.flatMap(({ rings }) => rings.flat())) {
-    [left, right, bottom, top] = [Math.min(left, x), Math.max(right, x), Math.min(bottom, y), Math.max(top, y)];
-  }
-  const unit = Math.max((right - left) / width, (top - bottom) / height) || 1;
-  return ([x, y]) => [(x - (left + right) / 2) / unit, ((bottom + top) / 2 - y) / unit];
-}
+/** Reports whether a geometry's SRID is one of longitudes and latitudes: WGS 84, ETRS89 or NAD83. */
+export const inDegrees = (hex: string) => /^01.{6}[26AE]0(E610|A210|AD10)0000/.test(hex);

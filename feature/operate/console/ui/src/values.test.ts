@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chartData, savedChart, suggestChart } from "./chart";
 import { toCSV, toJSON } from "./export";
 import { parseTime } from "./format";
 import { parseGeometry } from "./geometry";
@@ -28,22 +27,6 @@ test("CSV has no formula, and tells null from the empty string", () => {
 test("JSON keeps all digits", () => {
   const text = toJSON(result({ n: types.numeric, b: types.bool }, ["9007199254740993", "f"], ["NaN", null])).join("");
   assert.equal(text, '[\n{"n": 9007199254740993, "b": false},\n{"n": "NaN", "b": null}\n]\n');
-});
-
-test("a chart aggregates as SQL does", () => {
-  const sales = result(
-    { shop: types.text, total: types.int4, id: types.int4 },
-    ["a", "1", "1"],
-    ["a", null, "2"],
-    [null, null, "3"],
-    ["a", "5", "4"],
-  );
-  const spec = suggestChart(sales);
-  assert.deepEqual(spec, { kind: "bar", x: "shop", y: ["total"], aggregate: "sum" });
-  assert.deepEqual(chartData(sales, { ...spec, aggregate: "average" }).series[0]?.values, [3, null]);
-  assert.deepEqual(chartData(sales, { ...spec, aggregate: "count" }).series[0]?.values, [3, 1]);
-  assert.match(chartData(sales, { ...spec, x: "total" }).note ?? "", /not shown/);
-  assert.equal(savedChart(JSON.stringify({ ...spec, y: ["gone"] }), sales), undefined);
 });
 
 test("times keep their offset", () => {

@@ -1,6 +1,7 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import type { ChartData, ChartSpec } from "../chart";
+import type { ChartSpec } from "../chart";
+import { type ChartData, maxSeries } from "../chart/data";
 import { compact, number, time } from "../format";
 import { theme } from "../state";
 import { useStore } from "../store";
@@ -13,15 +14,13 @@ interface PlotProps {
   unit?: (value: number) => string;
 }
 
-const colors = 6;
-const legendHeight = 32;
 const color = (name: string) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 const smallestGap = (x: number[]) =>
-  x.length < 2 ? 1 : x.reduce((gap, value, i) => Math.min(gap, value - (x[i - 1] ?? -Infinity)), Infinity);
+  x[0] === x.at(-1) ? 1 : x.reduce((gap, value, i) => Math.min(gap, value - (x[i - 1] ?? -Infinity) || Infinity), Infinity);
 
 /** Draws the bars of the nth series, beside those of the others. */
-function bars({ x, series }: ChartData, n: number) {
-  const group = 0.7 * smallestGap(x);
+function bars({ x, series, bin }: ChartData, n: number) {
+  const group = bin ? 0.92 * bin : 0.7 * smallestGap(x);
   const width = group / series.length;
   return uPlot.paths.bars?.({
     disp: { x0: { unit: 1, values: () => x.map((at) => at - group / 2 + n * width) }, size: { unit: 1, values: () => [width] } },
@@ -41,6 +40,13 @@ function uncoveredPoints(plot: uPlot, series: number): number[] {
     if (typeof y === "number") byCell.set(cell(plot.data[0][i] ?? 0, "x") * 4096 + cell(y, "y"), i);
   }
   return [...byCell.values()];
+}
+
+/** Where a line has no markers, returns the indexes of the values between two gaps, which would be invisible. */
+function isolatedPoints(plot: uPlot, series: number, marked: boolean): number[] | null {
+  const values = plot.data[series] ?? [];
+  const missing = (i: number) => typeof values[i] !== "number";
+  return marked ? null : [...values.keys()].filter((i) => !missing(i) && missing(i - 1) && missing(i + 1));
 }
 
 /** Converts a template of uPlot's time axis, which has American dates and a 12-hour clock. */
@@ -65,6 +71,23 @@ function categoryAxis(categories: string[], width: number): uPlot.Axis {
   };
 }
 
+/** Labels ticks as briefly as keeps them distinct. */
+function tickLabels(at: number[]): string[] {
+  const brief = at.map(compact);
+  const exact = at.every((value) => Number(value.toPrecision(3)) === Number(value.toPrecision(12)));
+  return exact ? brief : at.map((value) => value.toLocaleString("en", { maximumSignificantDigits: 12 }));
+}
+
+function xValue({ categories, temporal, bin }: ChartData, at: number): string {
+  if (bin) return [at - bin / 2, at + bin / 2].map((edge) => Number(edge.toPrecision(12))).join(" to ");
+  return categories?.[at] ?? (temporal ? time(at).replace(" 00:00:00", "") : String(at));
+}
+
+function yRange({ floating }: ChartData, min: number, max: number): uPlot.Range.MinMax {
+  if (floating && min < max) return [min >= 0 && min < 0.25 * max ? 0 : min - 0.06 * (max - min), max + 0.06 * (max - min)];
+  return min || max ? [Math.min(0, 1.1 * min), Math.max(0, 1.1 * max)] : [0, 1];
+}
+
 function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, height }: { width: number; height: number }): uPlot.Options {
   const { x, categories, temporal = false } = data;
   const axis: uPlot.Axis = {
@@ -73,19 +96,33 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
     ticks: { show: false },
     grid: { stroke: color("line"), width: 1 },
   };
-  const margin = x.length < 2 && temporal ? 60_000 : kind === "line" && !categories && x.length > 1 ? 0 : smallestGap(x) / 2;
+  const span = (x.at(-1) ?? 0) - (x[0] ?? 0);
+  const gap = Math.max((data.bin ?? smallestGap(x)) / 2, kind === "points" ? span / 50 : 0);
+  const margin = !span && temporal ? 60_000 : kind === "line" && !categories && span ? 0 : gap;
+  const numbers: uPlot.Axis = { values: (_, at) => (data.years ? at.map((year) => (Number.isInteger(year) ? year : "")) : tickLabels(at)) };
   const series = data.series.map(({ label }, n): uPlot.Series => {
-    const stroke = color(`series-${n % colors}`);
-    const shared: uPlot.Series = { label, stroke, width: 2, value: (_, value) => (value === null ? "–" : (unit ?? number)(value)) };
-    if (kind === "bar" && x.length <= dense) return { ...shared, fill: stroke, width: 0, paths: bars(data, n), points: { show: false } };
+    const stroke = color(`series-${n % maxSeries}`);
+    const shared: uPlot.Series = {
+      label,
+      stroke,
+      width: x.length > 400 ? 1.25 : 2,
+      spanGaps: data.joined,
+      value: (_, value) => (value === null ? "–" : (unit ?? number)(value)),
+    };
+    if ((kind === "bar" || kind === "histogram") && x.length <= dense)
+      return { ...shared, fill: stroke, width: 0, paths: bars(data, n), points: { show: false } };
     if (kind === "points")
       return {
         ...shared,
         paths: () => null,
-        points: { show: true, fill: stroke, width: 0, size: x.length > dense ? 4 : 7, filter: uncoveredPoints },
+        points: { show: true, fill: `${stroke}b8`, width: 0, size: x.length > dense ? 4 : 7, filter: uncoveredPoints },
       };
     if (x.length > dense) return { ...shared, width: 1 / devicePixelRatio };
-    return { ...shared, fill: n ? undefined : `${stroke}1c`, points: { fill: stroke, size: 4 } };
+    return {
+      ...shared,
+      fill: data.series.length > 1 || data.floating ? undefined : `${stroke}1c`,
+      points: { fill: stroke, size: 4, filter: data.joined ? undefined : isolatedPoints },
+    };
   });
   return {
     width,
@@ -94,15 +131,16 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
     fmtDate: (template) => uPlot.fmtDate(isoTemplate(template)),
     padding: [12, 24, 0, 0],
     cursor: { y: false },
+    legend: { markers: { width: 0, fill: (_, n) => color(`series-${(n - 1) % maxSeries}`) } },
     scales: {
       x: { time: temporal, range: (_, min, max) => [Math.max(min, x[0] ?? 0) - margin, Math.min(max, x.at(-1) ?? 0) + margin] },
-      y: { range: (_, min, max) => (min || max ? [Math.min(0, 1.1 * min), Math.max(0, 1.1 * max)] : [0, 1]) },
+      y: { range: (_, min, max) => yRange(data, min, max) },
     },
     axes: [
-      { ...axis, space: 70, size: 40, grid: { show: false }, ...(categories && categoryAxis(categories, width)) },
-      { ...axis, size: 66, values: (_, at) => at.map(unit ?? compact) },
+      { ...axis, space: 70, size: 40, grid: { show: false }, ...(categories ? categoryAxis(categories, width) : !temporal && numbers) },
+      { ...axis, size: 66, values: (_, at) => (unit ? at.map(unit) : tickLabels(at)) },
     ],
-    series: [{ label: xLabel, value: (_, at) => (at === null ? "–" : (categories?.[at] ?? (temporal ? time(at) : at))) }, ...series],
+    series: [{ label: xLabel, value: (_, at) => (at === null ? "–" : xValue(data, at)) }, ...series],
   };
 }
 
@@ -114,10 +152,12 @@ export function Plot(props: PlotProps) {
   useLayoutEffect(() => {
     const box = element.current;
     if (!box) return;
-    const size = () => ({ width: box.clientWidth, height: box.clientHeight - legendHeight });
+    const legend = () => Math.max(32, box.querySelector<HTMLElement>(".u-legend")?.offsetHeight ?? 0);
+    const size = () => ({ width: box.clientWidth, height: box.clientHeight - legend() });
     const plot = new uPlot(options(props, size()), [data.x, ...data.series.map((s) => s.values)], box);
     const observer = new ResizeObserver(() => (size().width !== plot.width || size().height !== plot.height) && plot.setSize(size()));
     observer.observe(box);
+
     return () => {
       observer.disconnect();
       plot.destroy();
@@ -126,7 +166,7 @@ export function Plot(props: PlotProps) {
   return (
     <>
       <div class="fill">
-        <div ref={element} class="plot" role="img" aria-label={label} />
+        <div ref={element} class={data.series.length > 2 ? "plot many" : "plot"} role="img" aria-label={label} />
       </div>
       {data.note && <div class="foot">{data.note}</div>}
     </>

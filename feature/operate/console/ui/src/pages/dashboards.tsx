@@ -1,57 +1,24 @@
-import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { savedChart } from "../chart";
 import { Action } from "../components/action";
 import { code } from "../components/cells";
-import { Grid } from "../components/grid";
-import { Tabs } from "../components/input";
-import { Await, Card } from "../components/layout";
-import { List } from "../components/report";
-import { useResult, useRows } from "../hooks";
-import { Chart } from "../query/chart";
-import { Omitted } from "../query/results";
-import { openInEditor } from "../query/session";
-import type { Result } from "../result";
+import { Await, Empty } from "../components/layout";
+import { Report } from "../components/report";
+import { Dashboard } from "../dashboard/dashboard";
+import { dashboardLink } from "../dashboard/share";
+import { useRows } from "../hooks";
+import { mayLeaveSession, openInEditor } from "../query/session";
 import { builtin } from "../sql";
-import { refresh } from "../state";
+import { database, login } from "../state";
 
 type Saved = Row<"name" | "query" | "chart" | "dashboard">;
-
-const editButton = (saved: Saved) => (
-  <button type="button" onClick={() => openInEditor(saved.query, saved)}>
-    Edit
-  </button>
-);
-
-function PanelContent({ result, chart }: { result: Result; chart: string }) {
-  const spec = savedChart(chart, result);
-  if (spec) return <Chart result={result} spec={spec} />;
-  return result.rows.length === 1 && result.columns.length === 1 ? (
-    <p class="figure">{result.rows[0]?.[0] ?? "NULL"}</p>
-  ) : (
-    <Grid result={result} />
-  );
-}
-
-function Panel({ saved }: { saved: Saved }) {
-  return (
-    <Card title={saved.name} tools={editButton(saved)}>
-      <Await value={useResult({ sql: saved.query, mode: "read", every: 60 })}>
-        {(result) => (
-          <>
-            <Omitted result={result} />
-            <PanelContent result={result} chart={saved.chart} />
-          </>
-        )}
-      </Await>
-    </Card>
-  );
-}
+type Listed = Row<"name" | "owner">;
 
 function actions(saved: Saved) {
   return (
     <>
-      {editButton(saved)}
+      <button type="button" onClick={() => openInEditor(saved.query, saved)}>
+        Edit
+      </button>
       <Action
         label="Move"
         fields={{ dashboard: { label: "Dashboard", value: saved.dashboard, placeholder: "none" } }}
@@ -62,35 +29,97 @@ function actions(saved: Saved) {
   );
 }
 
-export function DashboardsPage() {
-  const all = useRows<keyof Saved>({ sql: "SELECT name, query, chart, dashboard FROM pg_datapunk.saved_queries ORDER BY dashboard, name" });
-  const names = [...new Set(all.data?.map((saved) => saved.dashboard).filter(Boolean))];
-  const [chosen, choose] = useState("");
-  const shown = names.includes(chosen) ? chosen : names[0];
+function decode(part: string) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
+function Chooser({ all, shown }: { all: Listed[]; shown: Listed }) {
   return (
-    <>
-      {shown && (
-        <>
-          <div class="row apart">
-            <Tabs label="Dashboard" value={shown} options={names} onChange={choose} />
-            <button type="button" onClick={refresh}>
-              Refresh
-            </button>
-          </div>
-          <div class="panels">{all.data?.map((saved) => saved.dashboard === shown && <Panel key={saved.name} saved={saved} />)}</div>
-        </>
-      )}
-      <List
-        title="Saved queries"
-        value={all}
-        columns={{ name: "Name", dashboard: "Dashboard", query: ["SQL", code], chart: null }}
-        actions={actions}
-        empty={
-          <p>
-            Nothing is saved yet. <a href="#/query">Run a query</a> and choose “Pin to dashboard”.
-          </p>
-        }
-      />
-    </>
+    <select
+      class="dashboard-name"
+      aria-label="Dashboard"
+      value={dashboardLink(shown)}
+      onChange={(event) => location.assign(event.currentTarget.value)}
+    >
+      {all.map((d) => (
+        <option key={dashboardLink(d)} value={dashboardLink(d)}>
+          {d.owner === login.value?.user ? d.name : `${d.name}, by ${d.owner}`}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+function Missing({ linked }: { linked?: string }) {
+  const elsewhere = linked && linked !== database.value;
+  return (
+    <section class="card grow">
+      <Empty>
+        <p>
+          {elsewhere
+            ? `This link is to a dashboard of the database ${linked}.`
+            : "This dashboard does not exist, or is not shared with you."}
+        </p>
+        {elsewhere ? (
+          <button type="button" class="primary" onClick={() => mayLeaveSession() && database.set(linked)}>
+            Switch database
+          </button>
+        ) : (
+          <a href="#/dashboards">Your dashboards</a>
+        )}
+      </Empty>
+    </section>
+  );
+}
+
+function SavedQueries() {
+  return (
+    <Report
+      title="Saved queries"
+      sql="SELECT name, query, chart, dashboard FROM pg_datapunk.saved_queries ORDER BY dashboard, name"
+      columns={{ name: "Name", dashboard: "Dashboard", query: ["SQL", code], chart: null }}
+      actions={actions}
+      tools={
+        <Action
+          label="New dashboard"
+          fields={{ name: { label: "Name", required: true } }}
+          sql={(values) => `SELECT ${builtin("save_dashboard", values)}`}
+          onDone={({ name }) => location.assign(dashboardLink({ owner: login.value?.user ?? "", name }))}
+        />
+      }
+      empty={
+        <p>
+          Nothing is saved yet. <a href="#/import">Import a file</a> or <a href="#/query">run a query</a>, and choose “Pin to dashboard”.
+        </p>
+      }
+    />
+  );
+}
+
+/** The argument is owner/name/database. Without one, the page has the first dashboard and the saved queries. */
+export function DashboardsPage({ argument }: { argument: string }) {
+  const [owner, name, linked] = argument.split("/").map(decode);
+  const listed = useRows<keyof Listed>({
+    sql: "SELECT name, owner FROM pg_datapunk.dashboards ORDER BY owner <> current_user, name, owner",
+  });
+  if (linked && linked !== database.value) return <Missing linked={linked} />;
+  return (
+    <Await value={listed}>
+      {(all) => {
+        // A link outlasts a change of the owner, or of the owner's name, unless that makes it ambiguous.
+        const named = all.filter((d) => d.name === name);
+        const shown = argument ? (named.find((d) => d.owner === owner) ?? (named.length === 1 ? named[0] : undefined)) : all[0];
+        return (
+          <>
+            {shown && <Dashboard key={dashboardLink(shown)} {...shown} chooser={<Chooser all={all} shown={shown} />} />}
+            {argument ? !shown && <Missing /> : <SavedQueries />}
+          </>
+        );
+      }}
+    </Await>
   );
 }

@@ -1,9 +1,11 @@
 import { useState } from "preact/hooks";
+import { describe } from "../chart/spec";
 import { Action } from "../components/action";
 import { code } from "../components/cells";
 import { closeDialog, DialogButtons } from "../components/dialog";
 import { List } from "../components/report";
 import { time } from "../format";
+import { useRows } from "../hooks";
 import { builtin } from "../sql";
 import { useStore } from "../store";
 import { clearHistory, ownHistory } from "./history";
@@ -11,13 +13,15 @@ import { openInEditor, origin } from "./session";
 
 export function SaveButton({ query, chart, pin }: { query: string; chart?: string; pin?: boolean }) {
   const { name = "", dashboard = "", chart: kept = "" } = useStore(origin) ?? {};
+  const own = useRows<"dashboard">({ sql: "SELECT name AS dashboard FROM pg_datapunk.dashboards WHERE owner = current_user ORDER BY 1" });
+  const suggestions = own.data?.map((row) => row.dashboard);
   return (
     <Action
       label={pin ? "Pin to dashboard" : "Save"}
-      about="Only your role sees it, under Dashboards. It replaces a saved query of the same name."
+      about="It appears under Dashboards, and replaces your saved query of the same name. Those with whom its dashboard is shared see it too."
       fields={{
-        name: { label: "Name", required: true, value: name },
-        dashboard: { label: "Dashboard", required: pin, placeholder: "none", value: dashboard || (pin ? "Main" : "") },
+        name: { label: "Name", required: true, value: name || (chart ? describe(JSON.parse(chart)) : "") },
+        dashboard: { label: "Dashboard", required: pin, placeholder: "none", suggestions, value: dashboard || (pin ? "Main" : "") },
       }}
       sql={(values) => `SELECT ${builtin("save_query", { ...values, query, chart: chart ?? kept })}`}
       onDone={(values) => origin.set({ ...values, chart: chart ?? kept })}
