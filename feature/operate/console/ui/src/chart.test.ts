@@ -48,6 +48,8 @@ test("the first chart follows types, names and values", () => {
   assert.equal(first(table({ id: int4, speed: float8 }, 99, (i) => [i, noise(i)])), "histogram: Number of rows by speed");
   assert.equal(first(table({ shop: text, zip: int4 }, 99, (i) => [`s${i % 4}`, 10_000 + 3 * i])), "bar: Number of rows by shop");
   assert.equal(first(table({ year: int4, births: int4 }, 9, (i) => [2000 + i, i * i])), "line: Sum of births by year");
+  const games = table({ day: date, team: text, score: int4 }, 200, (i) => [day(i >> 1), `t${i % 50}`, i % 5]);
+  assert.equal(first(games), "line: Average of score by day");
   assert.equal(first(result({ count: int4 }, [[7]])), "figure: count");
   for (const empty of [result({ a: text }, []), result({ a: int4, b: date }, [[null, null]])]) chartData(empty, suggestChart(empty));
 });
@@ -127,7 +129,7 @@ test("a range and parameters filter the columns of a result", () => {
     { name: 'a"b', value: "x'" },
     { name: "other", value: "1" },
   ];
-  const filters = filtersOf(parseSettings(JSON.stringify({ range: "Custom", to: "2020-01-31", parameters, layout: 7 }), []));
+  const filters = filtersOf(parseSettings(JSON.stringify({ range: "Custom", to: "2020-01-31", parameters, layout: 7 }), []), 0);
   const bound = filterColumns(bindPlaceholders("TABLE t", filters), result({ 'a"b': text, day: date }, []).columns, filters);
   assert.match(bound.sql, /WHERE "day" < \$1::pg_catalog.timestamp AND "a""b"::pg_catalog.text = \$2::pg_catalog.text$/);
   assert.match(bound.params.join(), /^2020-02-01T00:00:00.000[+-]\d\d:\d\d,x'$/);

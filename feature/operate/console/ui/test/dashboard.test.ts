@@ -131,6 +131,8 @@ test("panels are arranged by keyboard and by mouse", async () => {
   await page.reload();
   await figure(user, "Orders", 90 * 18);
   assert.deepEqual(await order(), ["Orders", "Revenue", ...wanted.slice(2)]);
+  await page.setViewportSize({ width: 1360, height: 860 });
+  await page.mouse.move(0, 0);
   await user.inspect("dashboard");
   await page.setViewportSize({ width: 375, height: 700 });
   await user.inspect("dashboard-narrow");

@@ -64,7 +64,8 @@ function line({ all, time, measures, groups, color }: Survey): ChartSpec {
   const spec: ChartSpec = { kind: "line", ...axis(x), ...measuring(first) };
   if (!x || (first && identify(x))) return spec;
   // Several series share their times. Otherwise the rows are events, of which few may have a value.
-  const series = x.distinct <= x.sample.length / 1.5 && best(groups, (p) => -p.distinct).find((p) => identify(x, p));
+  const shared = groups.filter((p) => x.distinct <= x.sample.length / 1.5 && x.sample.length > 0.3 * x.distinct * p.distinct);
+  const series = best(shared, (p) => -p.distinct).find((p) => identify(x, p));
   if (first && series) return { ...spec, color: series.name };
   return { ...spec, ...measuring(first && interest(first) >= 0 && first.filled > 0.8 ? first : undefined), color: color(5)?.name };
 }

@@ -52,5 +52,5 @@ export function choosePeriod(times: number[]): Period | undefined {
   const gaps = sorted.slice(1).map((at, i) => at - (sorted[i] ?? 0));
   const regular = sorted.length > (0.65 * span) / (gaps.sort()[gaps.length >> 2] ?? 1);
   if (sorted.length <= 2000 && (regular || span < 10 * minute)) return undefined;
-  return periods.find((period) => span / lengths[period] <= 200) ?? "year";
+  return periods.find((period) => span / lengths[period] <= 260) ?? "year";
 }

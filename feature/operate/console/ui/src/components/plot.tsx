@@ -20,7 +20,7 @@ const smallestGap = (x: number[]) =>
 
 /** Draws the bars of the nth series, beside those of the others. */
 function bars({ x, series, bin }: ChartData, n: number) {
-  const group = bin ? 0.92 * bin : 0.7 * smallestGap(x);
+  const group = bin ? 0.8 * bin : 0.7 * smallestGap(x);
   const width = group / series.length;
   return uPlot.paths.bars?.({
     disp: { x0: { unit: 1, values: () => x.map((at) => at - group / 2 + n * width) }, size: { unit: 1, values: () => [width] } },
@@ -67,7 +67,7 @@ function categoryAxis(categories: string[], width: number): uPlot.Axis {
     space: 14,
     values: (_, at) => at.map((i) => labels[i] ?? ""),
     rotate: slanted ? 45 : 0,
-    size: slanted ? 28 + 0.7 * longest : 32,
+    size: slanted ? 18 + 0.7 * longest : 24,
   };
 }
 
@@ -115,7 +115,7 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
       return {
         ...shared,
         paths: () => null,
-        points: { show: true, fill: `${stroke}b8`, width: 0, size: x.length > dense ? 4 : 7, filter: uncoveredPoints },
+        points: { show: true, fill: `${stroke}b8`, width: 0, size: x.length > 500 ? 4.5 : 7, filter: uncoveredPoints },
       };
     if (x.length > dense) return { ...shared, width: 1 / devicePixelRatio };
     return {
@@ -137,7 +137,13 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
       y: { range: (_, min, max) => yRange(data, min, max) },
     },
     axes: [
-      { ...axis, space: 70, size: 40, grid: { show: false }, ...(categories ? categoryAxis(categories, width) : !temporal && numbers) },
+      {
+        ...axis,
+        space: 70,
+        size: temporal ? 40 : 24,
+        grid: { show: false },
+        ...(categories ? categoryAxis(categories, width) : !temporal && numbers),
+      },
       { ...axis, size: 66, values: (_, at) => (unit ? at.map(unit) : tickLabels(at)) },
     ],
     series: [{ label: xLabel, value: (_, at) => (at === null ? "–" : xValue(data, at)) }, ...series],

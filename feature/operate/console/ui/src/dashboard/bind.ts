@@ -25,7 +25,7 @@ function localTime(at: Date): string {
   return `${new Date(at.getTime() + offset * 60_000).toISOString().slice(0, -1)}${offset < 0 ? "-" : "+"}${zone}`;
 }
 
-export function filtersOf({ range, from, to, parameters }: Settings, now = Date.now()): Filters {
+export function filtersOf({ range, from, to, parameters }: Settings, now: number): Filters {
   const hours = ranges[range];
   if (hours) return { from: localTime(new Date(now - hours * 3_600_000)), to: localTime(new Date(now)), parameters };
   const midnight = (day: string, later: number) => {

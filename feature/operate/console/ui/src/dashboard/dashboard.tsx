@@ -37,7 +37,8 @@ function Board({ row, chooser, onInterval }: BoardProps) {
   const [arranging, setArranging] = useState(false);
   const [values, setValues] = useState(new Map<string, Set<string>>());
   const acceptance = useAcceptance(row);
-  useEffect(() => onInterval(settings.refresh), [settings.refresh]);
+  // The texts must not change while they are being read.
+  useEffect(() => onInterval(acceptance.needed ? 0 : settings.refresh), [settings.refresh, acceptance.needed]);
   useEffect(() => setChanges({}), [row.settings]);
 
   const change = (more: Partial<Settings>) => setChanges((earlier) => ({ ...earlier, ...more }));

@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { asError, run, ServerError } from "../api";
 import { savedChart } from "../chart";
 import { subquery } from "../chart/subquery";
@@ -27,9 +27,24 @@ export interface PanelRows {
 
 const syntaxError = "42601";
 
+const underWay = new Map<string, { result: Promise<Result>; controller: AbortController; readers: number }>();
+
+/** Several charts of one table share a statement. It is cancelled when none needs it. */
+function readShared(sql: string, params: Value[], signal: AbortSignal): Promise<Result> {
+  signal.throwIfAborted();
+  const key = JSON.stringify([sql, params]);
+  const controller = new AbortController();
+  const forget = () => underWay.get(key) === read && underWay.delete(key);
+  const read = underWay.get(key) ?? { result: run({ sql, params, mode: "read" }, controller.signal), controller, readers: 0 };
+  underWay.set(key, read);
+  read.readers++;
+  signal.addEventListener("abort", () => !--read.readers && forget() && read.controller.abort());
+  return read.result.finally(forget);
+}
+
 async function load({ query, chart }: Panel, settings: Settings, signal: AbortSignal): Promise<PanelRows> {
-  const read = (sql: string, params: Value[]) => run({ sql, params, mode: "read" }, signal);
-  const filters = filtersOf(settings);
+  const read = (sql: string, params: Value[]) => readShared(sql, params, signal);
+  const filters = filtersOf(settings, 1000 * Math.ceil(Date.now() / 1000)); // rounded, so that panels agree
   let bound = bindPlaceholders(query, filters);
   if (unapplied(bound, filters).length) {
     const shape = await read(`SELECT * FROM ${subquery(bound.sql)} LIMIT 0`, bound.params).catch((error) => {
@@ -46,7 +61,7 @@ export function usePanel(panel: Panel, settings: Settings, tick?: unknown): Load
   const key = JSON.stringify([panel.query, panel.chart, range, from, to, parameters]);
   const [state, setState] = useState<Loaded<PanelRows> & { key?: string }>({});
   const running = useRef<AbortController | undefined>(undefined);
-  useEffect(
+  useLayoutEffect(
     () => () => {
       running.current?.abort();
       running.current = undefined;

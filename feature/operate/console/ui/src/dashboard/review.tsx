@@ -43,6 +43,7 @@ interface ReviewProps {
 export function Review({ owner, panels, parameters, superuser, changed, accept }: ReviewProps) {
   const user = login.value?.user;
   const author = owner === user ? "An earlier owner" : owner;
+  const foreign = panels.filter((panel) => owner !== user || panel.inherited);
   const warning = {
     severity: "WARNING",
     message: "You are a superuser.",
@@ -63,14 +64,12 @@ export function Review({ owner, panels, parameters, superuser, changed, accept }
       )}
       {superuser && <Notice message={warning} />}
       <div class="stack padded">
-        {panels
-          .filter((panel) => owner !== user || panel.inherited)
-          .map(({ name, query }) => (
-            <div key={name} class="field">
-              {name}
-              <pre>{query}</pre>
-            </div>
-          ))}
+        {[...new Set(foreign.map((panel) => panel.query))].map((query) => (
+          <div key={query} class="field">
+            {foreign.flatMap((panel) => (panel.query === query ? panel.name : [])).join(", ")}
+            <pre>{query}</pre>
+          </div>
+        ))}
         {parameters.length > 0 && (
           <div class="field">
             Parameters
