@@ -67,6 +67,9 @@ test("a CSV file becomes a dashboard that a second role opens", async () => {
   await user.inspect("first-chart");
   await pin("Daily revenue");
   await choose("Type", "figure");
+  await user.click("Pin to dashboard");
+  assert.equal(await page.getByRole("dialog").getByLabel("Name", { exact: true }).inputValue(), "Sum of revenue");
+  await user.click("Cancel");
   await pin("Revenue");
   await choose("Aggregate", "average");
   await pin("Order value");

@@ -57,10 +57,9 @@ const named = <T extends { name: string }>(list?: T[]) => (Array.isArray(list) ?
 export function parseSettings(json: string, panels: { name: string; chart: unknown }[]): Settings {
   const stored: Partial<Settings> = JSON.parse(json);
   const layout = new Map(named(stored.layout).map((placement) => [placement.name, sized(placement)]));
-  for (const { name, chart } of panels) {
-    const figure = (chart as { kind?: string } | null)?.kind === "figure";
-    if (!layout.has(name)) layout.set(name, figure ? { name, width: 3, height: 2 } : { name, width: 6, height: 5 });
-  }
+  const figures = panels.filter(({ chart }) => (chart as { kind?: string } | null)?.kind === "figure");
+  for (const { name } of figures) if (!layout.has(name)) layout.set(name, { name, width: 3, height: 2 });
+  for (const { name } of panels) if (!layout.has(name)) layout.set(name, { name, width: 6, height: 5 });
   return {
     layout: [...layout.values()].filter(({ name }) => panels.some((panel) => panel.name === name)),
     range: Object.keys(ranges).find((name) => name === stored.range) ?? "All time",

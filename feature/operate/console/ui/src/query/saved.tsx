@@ -14,17 +14,23 @@ import { openInEditor, origin } from "./session";
 export function SaveButton({ query, chart, pin }: { query: string; chart?: string; pin?: boolean }) {
   const { name = "", dashboard = "", chart: kept = "" } = useStore(origin) ?? {};
   const own = useRows<"dashboard">({ sql: "SELECT name AS dashboard FROM pg_datapunk.dashboards WHERE owner = current_user ORDER BY 1" });
+  // A second chart of the same result gets a name of its own, so that it does not replace the first.
+  const [pinned, setPinned] = useState(false);
+  const described = chart && (!name || (pinned && chart !== kept)) ? describe(JSON.parse(chart)) : name;
   const suggestions = own.data?.map((row) => row.dashboard);
   return (
     <Action
       label={pin ? "Pin to dashboard" : "Save"}
       about="It appears under Dashboards, and replaces your saved query of the same name. Those with whom its dashboard is shared see it too."
       fields={{
-        name: { label: "Name", required: true, value: name || (chart ? describe(JSON.parse(chart)) : "") },
+        name: { label: "Name", required: true, value: described },
         dashboard: { label: "Dashboard", required: pin, placeholder: "none", suggestions, value: dashboard || (pin ? "Main" : "") },
       }}
       sql={(values) => `SELECT ${builtin("save_query", { ...values, query, chart: chart ?? kept })}`}
-      onDone={(values) => origin.set({ ...values, chart: chart ?? kept })}
+      onDone={(values) => {
+        setPinned(true);
+        origin.set({ ...values, chart: chart ?? kept });
+      }}
     />
   );
 }
