@@ -78,6 +78,7 @@ const cases: Record<string, Case> = {
     paused: jobPaused("timescaledb"),
   },
   "saved query": { fields: { Name: markup, Query: "SELECT 1" }, exists: any(`datapunk.saved_queries WHERE name = ${text}`) },
+  dashboard: { fields: { Name: markup }, exists: any(`datapunk.dashboards WHERE name = ${text}`) },
   migration: {
     before: `CREATE TABLE account AS SELECT g AS id, g AS cents FROM generate_series(1, 2000) g; ALTER TABLE account ADD PRIMARY KEY (id);
       ALTER DATABASE postgres SET pgroll.batch_size = 1; ALTER DATABASE postgres SET pgroll.batch_delay = 1000`,

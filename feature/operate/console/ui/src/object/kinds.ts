@@ -137,6 +137,12 @@ export const groups: Record<string, Record<string, Kind>> = {
       pause: "It runs when somebody opens it.",
       loses: "It also disappears from its dashboard.",
     },
+    dashboard: {
+      about: "Shows pinned queries together, and can be shared with a role.",
+      create: { name: "save_dashboard" },
+      pause: "It runs when somebody opens it.",
+      loses: "Its queries stay saved.",
+    },
     migration: {
       about: "Changes a schema while both versions stay usable.",
       create: {
