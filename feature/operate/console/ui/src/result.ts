@@ -26,6 +26,8 @@ export const types = {
   json: 114,
   float4: 700,
   float8: 701,
+  inet: 869,
+  bpchar: 1042,
   date: 1082,
   timestamp: 1114,
   timestamptz: 1184,

@@ -74,6 +74,7 @@ export function FieldInput({ field, value, values = {}, onChange }: InputProps) 
   const [focused, setFocused] = useState(false);
   const found = useLookup(focused ? lookup?.(value, values) : undefined);
   const suggestions = lookup ? found : field.suggestions;
+  const [multiline] = useState(/[\r\n]/.test(value)); // an input would drop the line ends
   if (type === "checkbox") return <Checkbox label={label} checked={!!value} onChange={(checked) => onChange(checked ? "true" : "")} />;
   const shared = {
     value,
@@ -91,7 +92,7 @@ export function FieldInput({ field, value, values = {}, onChange }: InputProps) 
         ))}
       </select>
     );
-  if (type === "lines") return <textarea {...shared} placeholder={placeholder} rows={4} spellcheck={false} />;
+  if (type === "lines" || multiline) return <textarea {...shared} placeholder={placeholder} rows={4} spellcheck={false} />;
   if (type) return <input {...shared} type="password" autocomplete="new-password" />;
   if (!suggestions) return <input {...shared} placeholder={placeholder} />;
   return (

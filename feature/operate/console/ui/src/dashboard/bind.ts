@@ -61,6 +61,9 @@ export function unapplied({ applied }: Bound, { from, to, parameters }: Filters)
   return [...(ranged ? ["the time range"] : []), ...parameters.filter((p) => p.value && !applied.includes(p.name)).map((p) => p.name)];
 }
 
+/** The types whose cast to text differs from what a result shows, such as "true" from "t". */
+const castDiffers = [types.bool, types.bpchar, types.inet];
+
 /** Filters a query's rows: by the chart's time or else the first one, and by the columns that are named like parameters. */
 export function filterColumns(query: Bound, columns: Column[], filters: Filters, spec?: ChartSpec): Bound {
   const [params, applied] = [[...query.params], [...query.applied]];
@@ -78,8 +81,11 @@ export function filterColumns(query: Bound, columns: Column[], filters: Filters,
     if (filters.to) conditions.push(`${at} < ${value("to", filters.to, type)}`);
   }
   for (const { name, type, value: text } of filters.parameters) {
-    if (!text || applied.includes(name) || !columns.some((c) => c.name === name)) continue;
-    conditions.push(`${identifier(name)}::pg_catalog.${parameterTypes[type]} = ${value(name, text, parameterTypes[type])}`);
+    const column = columns.find((c) => c.name === name);
+    if (!text || applied.includes(name) || !column) continue;
+    const [cast, given] = [`${identifier(name)}::pg_catalog.${parameterTypes[type]}`, value(name, text, parameterTypes[type])];
+    const shownOtherwise = type === "text" && castDiffers.includes(column.type);
+    conditions.push(shownOtherwise ? `${given} IN (${cast}, pg_catalog.concat(${identifier(name)}))` : `${cast} = ${given}`);
   }
   return conditions.length
     ? { sql: `SELECT * FROM ${subquery(query.sql, columns)} WHERE ${conditions.join(" AND ")}`, params, applied }

@@ -42,7 +42,6 @@ function editor({ pairs, columns, raw, col, msg }: Failure): {
   const fieldOf = (name: string): Field => ({
     label: name,
     value: stored.get(name) ?? "",
-    type: /[\r\n]/.test(stored.get(name) ?? "") ? "lines" : undefined,
     placeholder: stored.get(name) === "" ? "" : stored.has(name) ? "null" : "default",
     advanced: !stored.has(name) && name !== col,
     hint: name === col ? msg : undefined,

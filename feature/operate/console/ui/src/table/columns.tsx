@@ -2,7 +2,7 @@ import { code, flag } from "../components/cells";
 import { List } from "../components/report";
 import { ownRelation, ownSchema } from "../internal";
 import { identifier, literal } from "../sql";
-import { alterColumn, autoIncrement, blankColumn, type ColumnSpec, columnDefinition, commentOn } from "./ddl";
+import { alterColumn, autoIncrement, blankColumn, type ColumnSpec, columnDefinition, commentOn, editableDefault } from "./ddl";
 import { Change } from "./form";
 import { type Bind, Flag, Input, LookupField } from "./inputs";
 import type { Attribute, TableProps } from "./model";
@@ -76,8 +76,16 @@ function AddColumn({ table: { kind, name } }: Pick<TableProps, "table">) {
 }
 
 function EditColumn({ table, column }: Pick<TableProps, "table"> & { column: Attribute }) {
-  const { name, type, initial, comment, derived } = column;
-  const old = { ...blankColumn, name, type, comment, initial: derived ? "" : initial, required: column.required === "t" };
+  const { name, type, collation, initial, comment, derived } = column;
+  const old = {
+    ...blankColumn,
+    name,
+    type,
+    collation,
+    comment,
+    initial: derived ? "" : editableDefault(initial),
+    required: column.required === "t",
+  };
   const stored = table.kind.endsWith("TABLE");
   return (
     <Change
@@ -90,6 +98,7 @@ function EditColumn({ table, column }: Pick<TableProps, "table"> & { column: Att
           <div class="pairs">
             <Input label="Name" required {...bind.name} />
             {stored && <LookupField label="Type" required query={typesQuery} {...bind.type} />}
+            {stored && collation && <Input label="Collation" placeholder="that of the type" {...bind.collation} />}
             {stored && !derived && <Input label="Default" suggestions={defaults} hint={defaultHint} {...bind.initial} />}
             <Input label="Comment" {...bind.comment} />
           </div>
@@ -108,7 +117,13 @@ export function Columns({ table, attributes }: TableProps) {
   return (
     <List
       title="Columns"
-      value={{ data: attributes.map((a) => ({ ...a, initial: [a.derived, a.initial].filter(Boolean).join(": ") })) }}
+      value={{
+        data: attributes.map(({ collation, ...a }) => ({
+          ...a,
+          type: collation ? `${a.type} COLLATE ${collation}` : a.type,
+          initial: [a.derived, a.initial].filter(Boolean).join(": "),
+        })),
+      }}
       empty="It has no columns."
       tools={stored && <AddColumn table={table} />}
       columns={{ name: "Name", type: ["Type", code], required: ["Not null", flag], initial: ["Default", code], comment: "Comment" }}

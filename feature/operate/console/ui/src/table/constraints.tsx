@@ -2,7 +2,7 @@ import { code } from "../components/cells";
 import { Report } from "../components/report";
 import { identifier } from "../sql";
 import { ReferenceInputs } from "./columns";
-import { nameList, referencesClause } from "./ddl";
+import { nameList, parenthesized, referencesClause } from "./ddl";
 import { Change } from "./form";
 import { Input, Several } from "./inputs";
 import type { TableProps } from "./model";
@@ -10,7 +10,7 @@ import type { TableProps } from "./model";
 const initial = { kind: "UNIQUE", name: "", columns: [] as string[], condition: "", references: "", onDelete: "NO ACTION" };
 
 function definition({ kind, columns, condition, references, onDelete }: typeof initial) {
-  if (kind === "CHECK") return condition && `CHECK (${condition})`;
+  if (kind === "CHECK") return condition && `CHECK ${parenthesized(condition)}`;
   const clause = columns.length ? `${kind} (${nameList(columns)})` : "";
   return kind === "FOREIGN KEY" ? clause && references && `${clause} ${referencesClause(references, onDelete)}` : clause;
 }

@@ -6,6 +6,7 @@ export const autoIncrement = "auto-increment";
 export const blankColumn = {
   name: "",
   type: "",
+  collation: "",
   initial: "",
   required: false,
   key: false,
@@ -24,6 +25,12 @@ export function defaultExpression(text: string): string {
   const expression = /^(['(]|[\w."]+\(|array\[|null::|(-?\d+(\.\d+)?|true|false|null|(current|session)_[a-z]+|localtime(stamp)?)$)/i;
   return expression.test(text) && !/^0\d/.test(text) ? text : literal(text);
 }
+
+/** Encloses SQL that may end with a comment. */
+export const parenthesized = (sql: string) => `(${sql}${sql.includes("--") ? "\n" : ""})`;
+
+/** Writes a stored default, such as a CASE, so that it is still read as an expression after an edit. */
+export const editableDefault = (stored: string) => (!stored || defaultExpression(stored) === stored ? stored : `(${stored.trim()})`);
 
 export const referencesClause = (target: string, onDelete: string) =>
   `REFERENCES ${target}${onDelete === "NO ACTION" ? "" : ` ON DELETE ${onDelete}`}`;
@@ -44,19 +51,24 @@ export const columnDefinition = (c: ColumnSpec) =>
 
 export function createTable(table: string, columns: ColumnSpec[], checks: string[]): string {
   const key = columns.filter((c) => c.key).map((c) => c.name);
-  const parts = [...columns.map(columnDefinition), key.length && `PRIMARY KEY (${nameList(key)})`, ...checks.map((c) => `CHECK (${c})`)];
+  const parts = [
+    ...columns.map(columnDefinition),
+    key.length && `PRIMARY KEY (${nameList(key)})`,
+    ...checks.map((c) => `CHECK ${parenthesized(c)}`),
+  ];
   return `CREATE TABLE ${table} (\n  ${parts.filter(Boolean).join(",\n  ")}\n)`;
 }
 
 /** With convert, a new type is reached by an explicit cast, which unlike an assignment may cut values short. */
 export function alterColumn(kind: string, table: string, old: ColumnSpec, next: ColumnSpec, convert: boolean) {
   const column = identifier(old.name);
-  const retyped = next.type !== old.type;
+  const retyped = next.type !== old.type || next.collation !== old.collation;
+  const collate = next.collation && ` COLLATE ${next.collation}`; // without it, a new type resets the collation
   const redefault = next.initial !== old.initial || (retyped && convert);
   const initial = next.initial === old.initial ? old.initial : defaultExpression(next.initial);
   const actions = [
     redefault && old.initial && (retyped || !next.initial) && "DROP DEFAULT",
-    retyped && `TYPE ${next.type}${convert ? ` USING ${column}::${next.type}` : ""}`,
+    retyped && `TYPE ${next.type}${collate}${convert ? ` USING ${column}::${next.type}` : ""}`,
     redefault && next.initial && `SET DEFAULT ${next.initial === old.initial ? `(${initial})::${next.type}` : initial}`,
     next.required !== old.required && `${next.required ? "SET" : "DROP"} NOT NULL`,
   ].filter(Boolean);

@@ -1,9 +1,9 @@
 // Forms that show their SQL, and the server's dry run of it, before they run it.
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { type Mode, run } from "../api";
-import { closeDialog, openDialog } from "../components/dialog";
-import { Problem } from "../components/layout";
+import { type Message, type Mode, run } from "../api";
+import { closeDialog, DialogButtons, openDialog } from "../components/dialog";
+import { Notice, Problem } from "../components/layout";
 import { useRows, useTask } from "../hooks";
 import { refresh } from "../state";
 import { type Bind, binder, useLatest, useSettled } from "./inputs";
@@ -62,22 +62,34 @@ interface SQLFormProps {
 export function SQLForm({ label, kind = "primary", sql, masked, mode = "", onCancel = closeDialog, onDone, children }: SQLFormProps) {
   const dryRun = useDryRun(masked === undefined ? sql : "");
   const task = useTask();
+  const [warnings, setWarnings] = useState<Message[]>([]);
   const stop = useRef<AbortController>(null);
   const submit = (event: Event) => {
     event.preventDefault();
     const controller = new AbortController();
     stop.current = controller;
     task.start(async (signal) => {
-      await run({ sql, mode }, AbortSignal.any([signal, controller.signal])).catch((error) => {
+      const { notices } = await run({ sql, mode }, AbortSignal.any([signal, controller.signal])).catch((error) => {
         if (!controller.signal.aborted) throw error;
         refresh();
         throw new Error("The change was stopped. Unless it had already committed, nothing has changed.");
       });
       await onDone?.();
-      closeDialog();
+      const found = notices.filter((notice) => notice.severity === "WARNING"); // such as that nothing was granted
+      if (!found.length) closeDialog();
+      setWarnings(found);
       refresh();
     });
   };
+  if (warnings.length)
+    return (
+      <div class="stack">
+        {warnings.map((warning, i) => (
+          <Notice key={i} message={warning} />
+        ))}
+        <DialogButtons />
+      </div>
+    );
   return (
     <form class="stack" onSubmit={submit}>
       {children}

@@ -22,7 +22,19 @@ export const relationQuery = `SELECT oid, oid::regclass AS name, relname AS bare
 
 /** base is the OID of the type, or of a domain's base type. labels are those of an enum, in JSON. */
 export type Attribute = Row<
-  "name" | "type" | "base" | "labels" | "required" | "comment" | "key" | "initial" | "derived" | "generated" | "readable" | "textual"
+  | "name"
+  | "type"
+  | "collation"
+  | "base"
+  | "labels"
+  | "required"
+  | "comment"
+  | "key"
+  | "initial"
+  | "derived"
+  | "generated"
+  | "readable"
+  | "textual"
 >;
 
 /** readable is for the role, by default the current one. */
@@ -31,6 +43,7 @@ export const attributesQuery = (oid: string, role?: string) => ({
     (SELECT array_position(conkey, attnum) FROM pg_constraint WHERE conrelid = $1 AND contype = 'p') AS key,
     (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = $1 AND adnum = attnum) AS initial,
     CASE WHEN attidentity <> '' THEN 'identity' WHEN attgenerated <> '' THEN 'generated' END AS derived,
+    nullif(attcollation, typcollation)::regcollation AS collation,
     typcategory = 'S' AS textual, coalesce(nullif(typbasetype, 0), atttypid) AS base,
     (SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid IN (atttypid, typbasetype)) AS labels,
     attgenerated <> '' OR attidentity = 'a' AS generated,

@@ -2,7 +2,7 @@ import type { Row } from "../api";
 import { code } from "../components/cells";
 import { Report } from "../components/report";
 import { identifier } from "../sql";
-import { nameList } from "./ddl";
+import { commentOn, nameList, parenthesized } from "./ddl";
 import { Change } from "./form";
 import { type Bind, Flag, Input, Several, useRoles } from "./inputs";
 import type { Attribute, Relation, TableProps } from "./model";
@@ -10,7 +10,7 @@ import type { Attribute, Relation, TableProps } from "./model";
 const policies = `SELECT polname AS name, NOT polpermissive AS restrictive,
     CASE polcmd WHEN 'r' THEN 'SELECT' WHEN 'a' THEN 'INSERT' WHEN 'w' THEN 'UPDATE' WHEN 'd' THEN 'DELETE' ELSE 'ALL' END AS command,
     to_json(ARRAY(SELECT rolname FROM pg_roles WHERE oid = ANY (polroles) ORDER BY 1)) AS roles,
-    pg_get_expr(polqual, polrelid) AS using, pg_get_expr(polwithcheck, polrelid) AS check
+    pg_get_expr(polqual, polrelid) AS using, pg_get_expr(polwithcheck, polrelid) AS check, obj_description(oid, 'pg_policy') AS comment
   FROM pg_policy WHERE polrelid = $1 ORDER BY 1`;
 
 /** Without roles, it applies to all. */
@@ -42,13 +42,29 @@ const createPolicy = (table: Relation, p: Policy) =>
   [
     `CREATE POLICY ${identifier(p.name)} ON ${table.name}`,
     `${p.restrictive ? "AS RESTRICTIVE " : ""}FOR ${p.command} TO ${nameList(p.roles) || "PUBLIC"}`,
-    hasUsing(p.command) && p.using && `USING (${p.using})`,
-    hasCheck(p.command) && p.check && `WITH CHECK (${p.check})`,
+    hasUsing(p.command) && p.using && `USING ${parenthesized(p.using)}`,
+    hasCheck(p.command) && p.check && `WITH CHECK ${parenthesized(p.check)}`,
   ]
     .filter(Boolean)
     .join("\n  ");
 
 const dropPolicy = (table: Relation, name: string) => `DROP POLICY ${identifier(name)} ON ${table.name}`;
+
+/** Sets only what differs. ALTER POLICY cannot change the kind of a policy or remove a condition, so those changes replace it. */
+function changePolicy(table: Relation, old: Policy, next: Policy, comment: string) {
+  const policy = (p: Policy) => `POLICY ${identifier(p.name)} ON ${table.name}`;
+  if (next.command !== old.command || next.restrictive !== old.restrictive || (old.using && !next.using) || (old.check && !next.check))
+    return [dropPolicy(table, old.name), createPolicy(table, next), comment && commentOn(policy(next), comment)];
+  const clauses = [
+    nameList(next.roles) !== nameList(old.roles) && `TO ${nameList(next.roles) || "PUBLIC"}`,
+    next.using !== old.using && hasUsing(next.command) && `USING ${parenthesized(next.using)}`,
+    next.check !== old.check && hasCheck(next.command) && `WITH CHECK ${parenthesized(next.check)}`,
+  ].filter(Boolean);
+  return [
+    clauses.length > 0 && [`ALTER ${policy(old)}`, ...clauses].join("\n  "),
+    next.name !== old.name && `ALTER ${policy(old)} RENAME TO ${identifier(next.name)}`,
+  ];
+}
 
 function PolicyInputs({ bind }: { bind: Bind<Policy> }) {
   const command = bind.command.value;
@@ -123,7 +139,7 @@ export function RowSecuritySwitch({ table }: { table: Relation }) {
   );
 }
 
-function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy> }) {
+function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy | "comment"> }) {
   const old: Policy = { ...row, roles: JSON.parse(row.roles), restrictive: row.restrictive === "t" };
   return (
     <>
@@ -133,7 +149,7 @@ function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy>
         title={`Edit policy ${row.name}`}
         initial={old}
         form={(bind) => <PolicyInputs bind={bind} />}
-        sql={(p) => [dropPolicy(table, row.name), createPolicy(table, p)]} // ALTER POLICY cannot change the command or remove a condition
+        sql={(p) => changePolicy(table, old, p, row.comment)}
       />
       <Change label="Drop" kind="danger" title={`Drop policy ${row.name}`} sql={() => [dropPolicy(table, row.name)]} />
     </>
@@ -161,6 +177,7 @@ export function Policies(props: TableProps) {
       columns={{
         name: "Name",
         restrictive: null,
+        comment: null,
         command: ["Command", (command, { restrictive }) => (restrictive === "t" ? `${command}, restrictive` : command)],
         roles: ["Roles", (json) => JSON.parse(json).join(", ") || "PUBLIC"],
         using: ["Existing rows", code],

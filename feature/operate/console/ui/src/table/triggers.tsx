@@ -1,3 +1,4 @@
+import type { Row } from "../api";
 import { badge, code } from "../components/cells";
 import { Report } from "../components/report";
 import { identifier, literal, userSchema } from "../sql";
@@ -5,7 +6,7 @@ import { Change } from "./form";
 import { Input, LookupField, Several } from "./inputs";
 import type { TableProps } from "./model";
 
-const triggers = `SELECT tgname AS name, CASE tgenabled WHEN 'D' THEN 'paused' WHEN 'R' THEN 'replica only' ELSE 'active' END AS state,
+const triggers = `SELECT tgname AS name, CASE tgenabled WHEN 'D' THEN 'paused' WHEN 'R' THEN 'replica only' WHEN 'A' THEN 'always' ELSE 'active' END AS state,
     pg_get_triggerdef(oid) AS definition, tgfoid::regprocedure AS function, pg_get_functiondef(tgfoid) AS source
   FROM pg_trigger WHERE tgrelid = $1 AND NOT tgisinternal ORDER BY 1`;
 
@@ -69,6 +70,25 @@ function AddTrigger({ table, attributes }: TableProps) {
   );
 }
 
+const modes: Record<string, string> = { normally: "ENABLE", always: "ENABLE ALWAYS", "replica only": "ENABLE REPLICA" };
+
+function Switch({ table, name, state }: Row<"table" | "name" | "state">) {
+  const alter = (action?: string) => [`ALTER TABLE ${table} ${action} TRIGGER ${identifier(name)}`];
+  if (state !== "paused") {
+    const about = state in modes ? `A pause forgets how it fires. Choose “${state}” again when you resume it.` : undefined;
+    return <Change label="Pause" about={about} sql={() => alter("DISABLE")} />;
+  }
+  const hint = "Normally, it does not fire for changes that replication applies.";
+  return (
+    <Change
+      label="Resume"
+      initial={{ mode: "normally" }}
+      form={(bind) => <Input label="Fires" options={Object.keys(modes)} hint={hint} {...bind.mode} />}
+      sql={({ mode }) => alter(modes[mode])}
+    />
+  );
+}
+
 export function Triggers(props: TableProps) {
   const { table } = props;
   return (
@@ -105,12 +125,7 @@ export function Triggers(props: TableProps) {
             form={(bind) => <Input label="Definition" type="lines" required {...bind.source} />}
             sql={(v) => [v.source !== source && v.source]}
           />
-          {table.kind !== "VIEW" && (
-            <Change
-              label={state === "paused" ? "Resume" : "Pause"}
-              sql={() => [`ALTER TABLE ${table.name} ${state === "paused" ? "ENABLE" : "DISABLE"} TRIGGER ${identifier(name)}`]}
-            />
-          )}
+          {table.kind !== "VIEW" && <Switch table={table.name} name={name} state={state} />}
           <Change
             label="Drop"
             kind="danger"
