@@ -1,7 +1,6 @@
 package simulate
 
 import (
-	"datapunk/planner/explain"
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/mask"
@@ -9,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine/whatif"
 	"datapunk/internal/pgerr"
+	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
 	"datapunk/server/guc"

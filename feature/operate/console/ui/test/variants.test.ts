@@ -24,7 +24,7 @@ test("TimescaleDB's compression and refresh policies", async () => {
     await user.page.locator('button[data-kind="timescaledb policy"]').click();
     await user.page.getByRole("dialog").getByRole("button", { name: variant }).click();
     await user.submit(fields);
-    await node.until(`SELECT EXISTS (SELECT FROM timescaledb_information.jobs WHERE proc_name ~* '${variant}')`);
+    await user.row(`policy_${variant}`).waitFor();
     await user.page.keyboard.press("Escape");
   }
   for (const [i, row] of [/^timescaledb policy.*compression/, /^timescaledb policy.*refresh/].entries()) {
