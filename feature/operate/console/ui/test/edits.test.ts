@@ -106,3 +106,12 @@ test("a dashboard's parameter matches a value as it is shown", async () => {
   await page.getByRole("gridcell", { name: "kept" }).waitFor();
   assert.equal(await page.getByRole("gridcell", { name: "gone" }).count(), 0);
 });
+
+test("changing a bucket's limit does not make it public again", async () => {
+  node.sql("SELECT datapunk.prepare_app(); INSERT INTO storage.buckets (id, name, public) VALUES ('b', 'b', true)");
+  await user.visit("Files");
+  await user.click("Change");
+  node.sql("UPDATE storage.buckets SET public = false");
+  await save({ "Largest file": "1 kB" });
+  assert.equal(node.sql("SELECT public, file_size_limit FROM storage.buckets"), "f|1024");
+});

@@ -45,13 +45,19 @@ function BucketButton({ bucket }: { bucket?: Row<"id" | "public" | "size_limit" 
     size: { label: "Largest file", placeholder: "any, or a size such as 10 MB", value: bucket?.size_limit },
     types: { label: "Allowed types", placeholder: "any, or a list such as image/*, application/pdf", value: bucket?.types },
   } as Record<"name" | "open" | "size" | "types", Field>;
-  const sql = ({ name, open, size, types }: Row<keyof typeof fields>) => {
+  const sql = (values: Row<keyof typeof fields>) => {
+    const { name, open, size, types } = values;
     const list = types.split(/[\s,]+/).filter(Boolean);
-    const values = `${!!open}, ${size ? `pg_size_bytes(${literal(size)})` : "NULL"}, ${list.length ? `ARRAY[${list.map(literal).join(", ")}]` : "NULL"}`;
-    const columns = "public, file_size_limit, allowed_mime_types";
-    return bucket
-      ? `UPDATE storage.buckets SET (${columns}) = (${values}) WHERE id = ${literal(bucket.id)}`
-      : `INSERT INTO storage.buckets (id, name, ${columns})\nVALUES (${literal(name)}, ${literal(name)}, ${values})`;
+    const columns = [
+      ["open", "public", String(!!open)],
+      ["size", "file_size_limit", size ? `pg_size_bytes(${literal(size)})` : "NULL"],
+      ["types", "allowed_mime_types", list.length ? `ARRAY[${list.map(literal).join(", ")}]` : "NULL"],
+    ] as const;
+    if (!bucket)
+      return `INSERT INTO storage.buckets (id, name, ${columns.map((c) => c[1]).join(", ")})
+VALUES (${literal(name)}, ${literal(name)}, ${columns.map((c) => c[2]).join(", ")})`;
+    const changes = columns.filter(([key]) => values[key] !== fields[key].value).map(([, column, value]) => `${column} = ${value}`);
+    return `UPDATE storage.buckets SET ${[...changes, "updated_at = now()"].join(", ")} WHERE id = ${literal(bucket.id)}`;
   };
   return <Action label={bucket ? "Change" : "Create bucket"} kind={bucket ? undefined : "primary"} mode="" fields={fields} sql={sql} />;
 }

@@ -103,6 +103,7 @@ function EditColumn({ table, column }: Pick<TableProps, "table"> & { column: Att
             <Input label="Comment" {...bind.comment} />
           </div>
           {stored && <Flag label="Not null" {...bind.required} />}
+          {values.type !== type && <p class="muted">Numbers and times are rounded to the precision of the new type.</p>}
           {values.type !== type && <Flag label="Cast explicitly, as from text to a number. This can cut values short." {...bind.convert} />}
         </>
       )}
