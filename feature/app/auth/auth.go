@@ -61,7 +61,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "url", Type: types.Text, Comment: "The issuer, or a GitHub Enterprise server. Well-known providers have a default."},
 			{Name: "scopes", Type: types.Text, Comment: "Further scopes, separated by spaces."},
 			{Name: "trust_email", Type: types.BoolType, Comment: "Takes addresses as verified although the provider does not say so."},
-			{Name: "client_secret", Type: types.Text, Comment: "The client's secret."}}},
+			{Name: "client_secret", Type: types.Text, Comment: "The client's secret. Null keeps it while the URL stays the same."}}},
 	{OID: 15662, Name: "drop_auth_provider", Impl: bySuperuser(dropProvider), Comment: "Ends sign-in with a provider. Its users' identities remain.",
 		Parameters: []ext.Parameter{providerParameter}},
 }

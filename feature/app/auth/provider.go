@@ -60,7 +60,16 @@ func setProvider(s ext.Session, args ext.Row) error {
 	case p.TrustEmail && strings.Contains(p.URL, anyTenant):
 		return invalid("trust_email needs the url of one tenant, since any tenant can claim any address")
 	}
-	return setOption(s, providerPrefix+name, p, args.Text(5))
+	secret := args.Text(5)
+	if args[5] == nil {
+		kept, err := s.System("SELECT secret FROM datapunk_auth.options WHERE name = $1 AND value ->> 'url' = $2", providerPrefix+name, p.URL)
+		if err != nil {
+			return err
+		} else if len(kept) > 0 {
+			secret = kept[0].Text(0)
+		}
+	}
+	return setOption(s, providerPrefix+name, p, secret)
 }
 
 func dropProvider(s ext.Session, args ext.Row) error {

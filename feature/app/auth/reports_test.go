@@ -14,6 +14,13 @@ var reports = map[string]func(*app, *provider){
 		a.Run("UPDATE auth.users SET encrypted_password = NULL WHERE email = '" + email + "'")
 		a.want("200", "DELETE /admin/users/"+a.is("303 access_token", p.signIn(a, verified(email))).claim("sub"), a.service, nil)
 	},
+	"changing a provider without its secret": func(a *app, _ *provider) {
+		const secret = "SELECT secret FROM datapunk_auth.options WHERE name = 'provider.gitlab'"
+		a.Run("SELECT datapunk.set_auth_provider('gitlab', 'id', client_secret => 'kept'); SELECT datapunk.set_auth_provider('gitlab', 'id', scopes => 'api')")
+		a.Want(secret, "kept")
+		a.Run("SELECT datapunk.set_auth_provider('gitlab', 'id', url => 'https://gitlab.example.com')")
+		a.Want(secret, "NULL")
+	},
 	"auth 410: a trigger clears the metadata": func(a *app, _ *provider) {
 		a.Run(`CREATE FUNCTION clear() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE auth.users SET raw_user_meta_data = NULL WHERE id = new.id; RETURN new; END';
 			CREATE TRIGGER clear AFTER INSERT ON auth.users FOR EACH ROW EXECUTE FUNCTION clear()`)

@@ -270,4 +270,8 @@ test("the server aggregates a result that is too large for the browser", async (
   await user.see(total().toLocaleString("en"));
   await choose("Type", "points");
   await user.see("Only the first 100 of 2,161 rows are drawn");
+  await user.run("SET search_path = public");
+  await user.run("SELECT * FROM orders");
+  await user.click("Chart");
+  await user.see("Only the first 100 of 2,161 rows are drawn");
 });

@@ -96,7 +96,12 @@ function SetProvider({ old, callback }: { old?: typeof blankProvider; callback: 
         <>
           {!old && <Input label="Name" required suggestions={["google", "github", "gitlab", "azure", "slack_oidc"]} {...bind.name} />}
           <Input label="Client ID" required {...bind.client_id} />
-          <Input label="Client secret" type="password" hint={old && "Enter it again, or it is removed."} {...bind.client_secret} />
+          <Input
+            label="Client secret"
+            type="password"
+            hint={old && "Leave it empty to keep it, unless you change the URL."}
+            {...bind.client_secret}
+          />
           <Input label="Issuer URL" placeholder="not needed for the suggested providers" {...bind.url} />
           <Input label="Further scopes" {...bind.scopes} />
         </>

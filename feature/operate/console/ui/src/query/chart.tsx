@@ -16,6 +16,8 @@ interface ChartProps {
   spec: ChartSpec;
   /** Those of the result's statement. */
   params?: Value[];
+  /** The statement must not run again in a new session, so only the rows in the browser are drawn. */
+  local?: boolean;
 }
 
 function Figure({ result, spec }: { result: Source; spec: ChartSpec }) {
@@ -89,10 +91,11 @@ function Grouped({ sql, params, spec, rows }: { sql: string; params?: Value[]; s
   );
 }
 
-export function Chart({ result, spec, params }: ChartProps) {
+export function Chart({ result, spec, params, local }: ChartProps) {
   const period = useMemo(() => (result.omitted ? periodOf(result, spec) : undefined), [result, JSON.stringify(spec)]);
   const reused = spec.aggregate !== "count" && spec.y.some((name) => name === spec.x || name === spec.color);
-  const sql = result.omitted && result.tag?.startsWith("SELECT") && !reused && groupQuery(result.statement, result.columns, spec, period);
+  const sql =
+    result.omitted && result.tag?.startsWith("SELECT") && !reused && !local && groupQuery(result.statement, result.columns, spec, period);
   if (!sql) return <Drawing result={result} spec={spec} />;
   return <Grouped sql={sql} params={params} spec={{ ...spec, period }} rows={result.rows.length + (result.omitted ?? 0)} />;
 }

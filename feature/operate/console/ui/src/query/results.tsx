@@ -60,7 +60,7 @@ function Rows({ result, chart }: { result: Result; chart?: string }) {
       <Problem error={task.error} />
       <Omitted result={result} />
       {spec && <ChartControls result={result} spec={spec} onChange={setSpec} />}
-      {spec && <Chart result={result} spec={spec} />}
+      {spec && <Chart result={result} spec={spec} local={active.value.peculiar} />}
       {profiled && <Profiles result={result} />}
       {!spec &&
         !profiled &&

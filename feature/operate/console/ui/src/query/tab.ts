@@ -42,6 +42,8 @@ export class Tab {
   private session = newName();
   /** Whether the node may have the session. It does before the first statement has reported a status. */
   private used = false;
+  /** Whether the session may have settings or temporary tables. */
+  private altered = false;
 
   constructor(text = "") {
     this.draft = new Store(text);
@@ -53,6 +55,11 @@ export class Tab {
 
   get running() {
     return !!this.execution.value && this.execution.value.duration === undefined;
+  }
+
+  /** Whether a statement may mean something else in a new session. */
+  get peculiar() {
+    return this.altered || this.inTransaction;
   }
 
   get busy() {
@@ -67,6 +74,7 @@ export class Tab {
     if (login.value && this.used) post("close", { editor: this.session }, { keepalive: true }).catch(() => undefined); // it also expires
     this.session = newName();
     this.used = false;
+    this.altered = false;
     this.status.set("closed");
   }
 
@@ -103,6 +111,7 @@ export class Tab {
       this.execution.value?.command === command && this.execution.set({ ...outcome, command, started, duration });
     this.execution.set({ results: [], notices: [], command, started });
     remember(command.sql);
+    this.altered ||= /(^|;|\*\/)\s*(set|do|call)\b|\b(set_config|temp|temporary|pg_temp)\b/im.test(command.sql);
     let shownAt = started;
     const progress = (outcome: Outcome) => {
       if (outcome.results.at(-1)?.rows.length && performance.now() - shownAt < 200) return;
