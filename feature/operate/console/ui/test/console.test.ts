@@ -200,11 +200,11 @@ test("geometries are drawn", async () => {
 test("changing the database ends a session's first statement", async () => {
   const sleepers = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'";
   await user.run("CREATE DATABASE other");
-  await page.getByLabel("Database").selectOption("other");
+  await page.getByLabel("Database", { exact: true }).selectOption("other");
   await page.getByRole("textbox", { name: "SQL" }).fill("SELECT pg_sleep(600)");
   await user.click("Run");
   await node.until(`SELECT (${sleepers}) = 1`);
-  await page.getByLabel("Database").selectOption("postgres");
+  await page.getByLabel("Database", { exact: true }).selectOption("postgres");
   await node.until(`SELECT (${sleepers}) = 0`);
 });
 
