@@ -17,7 +17,7 @@ interface Command {
 const fixedCommands = (): Command[] => [
   ...Object.values(menu).flatMap((pages) => pages.map((page) => ({ kind: "page", ...page, target: pageLink(page) }))),
   { kind: "command", title: "New table", about: "Create one by form", target: "#/tables/new" },
-  { kind: "command", title: "New pipeline", about: "Load files or a stream continuously", target: "#/pipelines/new" },
+  { kind: "command", title: "Create pipeline", about: "Load files or a stream continuously", target: "#/pipelines/new" },
   { kind: "command", title: "Switch theme", about: "Light or dark", target: () => theme.set(theme.value === "dark" ? "light" : "dark") },
 ];
 

@@ -28,6 +28,17 @@ async function exported(format: string) {
   return download.path();
 }
 
+test("every page works in an empty database, and Health misses a backup", async () => {
+  for (const title of await user.pages()) {
+    await user.visit(title);
+    await user.inspect(`empty-${title.toLowerCase()}`);
+    user.faults.push(...(await page.getByRole("alert").allTextContents()));
+  }
+  await user.visit("Health");
+  await user.row("There is no backup").waitFor();
+  await user.visit("Overview");
+});
+
 test("a dropped file becomes a table, a chart and a dashboard", async () => {
   await user.inspect("welcome");
   const lines = Array.from({ length: 270 }, (_, i) => {
@@ -438,6 +449,10 @@ test("every page works in both themes and on a narrow screen, and shows markup a
   for (const title of await user.pages()) {
     await user.visit(title);
     await user.inspect(`page-${title.toLowerCase()}`);
+    const clipped = await page
+      .locator(".scroll:has(> .report)")
+      .evaluateAll((all) => all.filter((e) => e.scrollWidth > e.clientWidth).length);
+    if (clipped) user.faults.push(`${title}: a table is wider than the page`);
     user.faults.push(...(await page.getByRole("alert").allTextContents()));
   }
   await page.setViewportSize({ width: 375, height: 700 });

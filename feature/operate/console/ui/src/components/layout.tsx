@@ -28,6 +28,12 @@ export function Empty({ children }: { children: ComponentChildren }) {
   return <div class="empty">{children}</div>;
 }
 
+export const noTables = (
+  <p>
+    There are no tables yet. <a href="#/tables/new">Create one</a>, or <a href="#/import">import a file</a>.
+  </p>
+);
+
 /** An area that can be scrolled by keyboard. */
 export function Scroll({ label, children }: { label: string; children: ComponentChildren }) {
   return (

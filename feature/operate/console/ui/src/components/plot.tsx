@@ -49,9 +49,11 @@ function isolatedPoints(plot: uPlot, series: number, marked: boolean): number[] 
   return marked ? null : [...values.keys()].filter((i) => !missing(i) && missing(i - 1) && missing(i + 1));
 }
 
-/** Converts a template of uPlot's time axis, which has American dates and a 12-hour clock. */
+/** Converts a template of uPlot's time axis, which has American dates, a 12-hour clock, and seconds without their minute. */
 const isoTemplate = (template: string) =>
   template
+    .replace(/[\n ]\{h\}:\{mm\}\{aa\}$/, "")
+    .replace(/^:\{ss\}/, "{HH}:{mm}:{ss}")
     .replace("{M}/{D}/{YY}", "{YYYY}-{MM}-{DD}")
     .replace("{M}/{D}", "{MMM} {D}")
     .replace("{h}{aa}", "{HH}:00")
@@ -139,7 +141,7 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
     axes: [
       {
         ...axis,
-        space: 70,
+        space: temporal && span < 10_000 ? 100 : 70,
         size: temporal ? 40 : 24,
         grid: { show: false },
         ...(categories ? categoryAxis(categories, width) : !temporal && numbers),

@@ -58,7 +58,8 @@ export function parseSettings(json: string, panels: { name: string; chart: unkno
   const stored: Partial<Settings> = JSON.parse(json);
   const layout = new Map(named(stored.layout).map((placement) => [placement.name, sized(placement)]));
   const figures = panels.filter(({ chart }) => (chart as { kind?: string } | null)?.kind === "figure");
-  for (const { name } of figures) if (!layout.has(name)) layout.set(name, { name, width: 3, height: 2 });
+  const width = layout.size ? 3 : gridColumns / Math.min(figures.length, 4); // until it is arranged, the figures fill a row
+  for (const { name } of figures) if (!layout.has(name)) layout.set(name, { name, width, height: 2 });
   for (const { name } of panels) if (!layout.has(name)) layout.set(name, { name, width: 6, height: 5 });
   return {
     layout: [...layout.values()].filter(({ name }) => panels.some((panel) => panel.name === name)),

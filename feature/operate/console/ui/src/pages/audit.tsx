@@ -37,7 +37,12 @@ function Chain({ classes, destination }: { classes: string; destination: string 
         about={`The latest 1,000 of this node. For your role, pgaudit.log is "${classes}" and pgaudit.log_destination "${destination}".`}
         sql={records}
         mode="node"
-        empty="There are none. Set pgaudit.log, and add table to pgaudit.log_destination."
+        empty={
+          <p>
+            There are none. In <a href="#/settings">Settings</a>, set <code>pgaudit.log</code>, and add <code>table</code> to{" "}
+            <code>pgaudit.log_destination</code>.
+          </p>
+        }
         tools={
           <button type="button" onClick={() => setVerifications(verifications + 1)}>
             Verify chain

@@ -112,7 +112,7 @@ export function BackupsPage() {
       <Report
         title="Base backups in the archive"
         sql="SELECT taken_at, bytes FROM pg_datapunk.backups ORDER BY taken_at DESC"
-        empty="There are none."
+        empty="There are none. A new archive begins with one."
         columns={{ taken_at: ["Time", time], bytes: ["Size", bytes] }}
       />
     </>

@@ -2,21 +2,34 @@ import { useState } from "preact/hooks";
 import { Action } from "../components/action";
 import { badge, number, time } from "../components/cells";
 import { Search } from "../components/input";
+import { noTables } from "../components/layout";
 import { Report } from "../components/report";
+import { InternalSwitch, useShown } from "../internal";
+import { CreateButton } from "../object/create";
 import { builtin } from "../sql";
 
 const tags = (json: string) => (JSON.parse(json) as string[]).map((tag) => <span key={tag}>{badge(tag)} </span>);
 const lineageLink = (name: string, { oid }: { oid: string }) => (oid ? <a href={`#/lineage/${oid}`}>{name}</a> : name);
+
+const among = (shown: string) => `relation::oid IN (SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+  WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND ${shown})`;
 
 function Results() {
   const [query, setQuery] = useState("");
   return (
     <Report
       title="Search"
-      about="Finds names, comments, tags and owners. Filters are written as tag:pii, owner:crm or type:view."
-      tools={<Search lazy label="Search the catalog" onChange={setQuery} />}
+      about="The 200 best matches by name, comment, tag or owner. Filters: tag:pii, owner:crm, type:view."
+      searchable={false}
+      tools={
+        <>
+          <InternalSwitch />
+          <Search lazy label="Search the catalog" onChange={setQuery} />
+        </>
+      }
       empty="Nothing was found."
-      sql="SELECT name, object_type, comment, to_json(tags) AS tags, owner, relation::oid AS oid FROM pg_datapunk.search_catalog($1, 200)"
+      sql={`SELECT name, object_type, comment, to_json(tags) AS tags, owner, relation::oid AS oid FROM pg_datapunk.search_catalog($1, 2000) WITH ORDINALITY
+        WHERE relation IS NULL OR ${among(useShown().relation)} ORDER BY ordinality LIMIT 200`}
       params={[query]}
       columns={{ name: ["Name", lineageLink], object_type: "Type", comment: "Comment", tags: ["Tags", tags], owner: "Owner", oid: null }}
     />
@@ -24,23 +37,11 @@ function Results() {
 }
 
 function Contracts() {
-  const create = (
-    <Action
-      label="Create contract"
-      kind="primary"
-      mode=""
-      sql={(values) => `SELECT ${builtin("create_contract", values)}`}
-      fields={{
-        name: { label: "Name", required: true },
-        definition: { label: "Definition (ODCS, as YAML or JSON)", required: true, type: "lines" },
-      }}
-    />
-  );
   return (
     <Report
       title="Data contracts"
       about="A change that would break the schema of a contract is refused. A test also checks freshness and quality."
-      tools={create}
+      tools={<CreateButton kind="contract" />}
       empty="No data contracts are defined in this database."
       sql={`SELECT name, status, tested_at, array_to_string(relations, ', ') AS relations, owner, array_to_string(consumers, ', ') AS consumers
         FROM pg_datapunk.contracts ORDER BY status = 'passed', name`}
@@ -55,7 +56,7 @@ function Contracts() {
       actions={({ name }) => (
         <>
           <Action label="Test" mode="" sql={() => `SELECT * FROM ${builtin("test_contract", { name })}`} />
-          <Action label="Delete" kind="danger" sql={() => `SELECT ${builtin("drop_contract", { name })}`} />
+          <Action label="Drop" kind="danger" sql={() => `SELECT ${builtin("drop_contract", { name })}`} />
         </>
       )}
     />
@@ -68,10 +69,10 @@ export function CatalogPage() {
       <Results />
       <Report
         title="Freshness"
-        about="The most used tables first."
-        empty="There are no tables."
+        about="The 500 most used tables."
+        empty={noTables}
         sql={`SELECT relation AS name, relation::oid AS oid, owner, last_write, live_rows, scans FROM pg_datapunk.freshness
-          ORDER BY scans DESC, relation::text LIMIT 500`}
+          WHERE ${among(useShown().relation)} ORDER BY scans DESC, relation::text LIMIT 500`}
         columns={{
           name: ["Table", lineageLink],
           owner: "Owner",

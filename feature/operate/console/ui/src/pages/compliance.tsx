@@ -4,6 +4,7 @@ import { Action } from "../components/action";
 import { badge, code, number, time } from "../components/cells";
 import { Select } from "../components/input";
 import { Report } from "../components/report";
+import { CreateButton } from "../object/create";
 import { builtin } from "../sql";
 
 const finding = (value: string, row: Row<"status" | "evidence_query" | "remedy">) => (
@@ -86,7 +87,8 @@ export function CompliancePage() {
       <Report
         title="Retention policies"
         sql="TABLE pg_datapunk.retention_policies"
-        empty="There are none. Add one with datapunk.add_retention_policy."
+        tools={<CreateButton kind="retention policy" />}
+        empty="No policies. A retention policy deletes a table's old rows."
         columns={{
           relation: "Table",
           time_column: "Column",

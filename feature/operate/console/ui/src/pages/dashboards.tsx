@@ -85,7 +85,7 @@ function SavedQueries() {
       actions={actions}
       tools={
         <Action
-          label="New dashboard"
+          label="Create dashboard"
           fields={{ name: { label: "Name", required: true } }}
           sql={(values) => `SELECT ${builtin("save_dashboard", values)}`}
           onDone={({ name }) => location.assign(dashboardLink({ owner: login.value?.user ?? "", name }))}

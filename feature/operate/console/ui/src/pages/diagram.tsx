@@ -2,7 +2,7 @@ import { graphlib, layout } from "@dagrejs/dagre";
 import { useMemo, useState } from "preact/hooks";
 import type { Row } from "../api";
 import { Search } from "../components/input";
-import { Await, Card, Empty, Scroll } from "../components/layout";
+import { Await, Card, Empty, noTables, Scroll } from "../components/layout";
 import { useRows } from "../hooks";
 import { InternalSwitch, useShown } from "../internal";
 
@@ -91,7 +91,11 @@ function Box({ box, names }: { box: ReturnType<typeof arrange>["apart"][number];
           <span>
             {c.name} {c.primary && <abbr title="primary key">PK</abbr>}
           </span>
-          <span class="muted">{c.references.length ? `→ ${c.references.map((oid) => names.get(oid) ?? "…").join(", ")}` : c.type}</span>
+          <span class="muted">
+            {c.references.length
+              ? `→ ${c.references.map((oid) => names.get(oid) ?? "…").join(", ")}`
+              : c.type.replace(" with time zone", "tz").replace(" without time zone", "")}
+          </span>
         </div>
       ))}
       {box.more > 0 && <div class="muted">{box.more} more</div>}
@@ -135,7 +139,7 @@ export function DiagramPage({ argument }: { argument: string }) {
       : "An arrow leads from a foreign key to the table that it references.";
   return (
     <Card
-      title="Keys"
+      title="Tables and their keys"
       about={about}
       tools={
         <>
@@ -144,7 +148,9 @@ export function DiagramPage({ argument }: { argument: string }) {
         </>
       }
     >
-      <Await value={loaded}>{(rows) => (rows.length ? <Drawing rows={rows} /> : <Empty>No table was found.</Empty>)}</Await>
+      <Await value={loaded}>
+        {(rows) => (rows.length ? <Drawing rows={rows} /> : <Empty>{filter || argument ? "No table was found." : noTables}</Empty>)}
+      </Await>
     </Card>
   );
 }

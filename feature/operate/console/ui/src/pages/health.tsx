@@ -5,7 +5,7 @@ import { FollowerNotice } from "../components/follower";
 import { periods, Tabs } from "../components/input";
 import { Await, Card, Empty } from "../components/layout";
 import { Plot } from "../components/plot";
-import { Report } from "../components/report";
+import { List } from "../components/report";
 import { bytes, milliseconds } from "../format";
 import { useRows } from "../hooks";
 
@@ -72,20 +72,31 @@ export function MetricCharts({ metrics }: { metrics: Metric[] }) {
   );
 }
 
+/** What is no fault of the node, so that datapunk.health does not have it. $1 says whether the database has tables. */
+export const findings = `SELECT 'warning' AS state, 'backups' AS name, 'There is no backup, so a lost disk loses all data.' AS detail,
+    'Set an archive, or make a backup.' AS remedy FROM pg_datapunk.archive_status WHERE $1 AND last_backup IS NULL AND coalesce(target, '') = ''
+  UNION ALL SELECT 'warning', 'locks', count(*) || ' of the sessions have waited for a lock for over 10 seconds.', 'End the session that blocks them.'
+    FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query_start < now() - interval '10 s' HAVING count(*) > 0`;
+
+export type Finding = "state" | "name" | "detail" | "remedy";
+
+const checks = `SELECT name, state, detail, CASE WHEN state <> 'ok' THEN remedy END AS remedy FROM pg_datapunk.health
+  WHERE state <> 'ok' OR $1 = 'All' ORDER BY state = 'ok', state, name`;
+
 export function HealthPage() {
   const [shown, show] = useState("Problems");
+  const own = useRows<Finding>({ sql: checks, params: [shown], mode: "node", every: 5 });
+  // These need a leader, so the node's own checks do not wait for them.
+  const more = useRows<Finding>({ sql: findings, params: ["true"], every: 5 });
+  const all = [...(own.data ?? []), ...(more.data ?? [])].toSorted((a, b) => Number(a.state === "ok") - Number(b.state === "ok"));
   return (
     <>
       <FollowerNotice />
-      <Report
+      <List<Finding>
         title="Checks"
-        mode="node"
-        every={5}
+        value={own.data?.length || (own.data && more.data) ? { data: all } : { error: own.error ?? (own.data && more.error) }}
         empty={<p>{badge("ok")} All checks pass.</p>}
-        params={[shown]}
         tools={<Tabs label="Checks shown" value={shown} options={["Problems", "All"]} onChange={show} />}
-        sql={`SELECT name, state, detail, CASE WHEN state <> 'ok' THEN remedy END AS remedy FROM pg_datapunk.health
-          WHERE state <> 'ok' OR $1 = 'All' ORDER BY state = 'ok', state, name`}
         columns={{ state: ["State", badge], name: "Check", detail: "Finding", remedy: "What to do" }}
       />
       <MetricCharts metrics={metrics} />

@@ -1,10 +1,27 @@
 import { useState } from "preact/hooks";
+import type { Row } from "../api";
 import { Action } from "../components/action";
 import { badge, code, flag, number, time } from "../components/cells";
 import { Search, Tabs } from "../components/input";
 import { Card, Empty } from "../components/layout";
 import { Report } from "../components/report";
+import { InternalSwitch, useShown } from "../internal";
 import { builtin } from "../sql";
+
+const change = (statement: string, row: Row<"definition_before" | "definition_after">) => (
+  <>
+    {code(statement)}
+    {(row.definition_before || row.definition_after) && (
+      <details>
+        <summary class="muted">Before and after</summary>
+        <div class="pairs">
+          <pre>{row.definition_before || "It did not exist."}</pre>
+          <pre>{row.definition_after || "It no longer exists."}</pre>
+        </div>
+      </details>
+    )}
+  </>
+);
 
 function History() {
   return (
@@ -19,9 +36,9 @@ function History() {
         executed_at: ["Time", time],
         role_name: "Role",
         object: "Object",
-        statement: ["Statement", code],
-        definition_before: ["Before", code],
-        definition_after: ["After", code],
+        statement: ["Statement", change],
+        definition_before: null,
+        definition_after: null,
         undo: null,
       }}
       actions={({ undo }) => undo && <Action label="Undo" kind="danger" sql={() => undo} />}
@@ -35,7 +52,9 @@ function Lint() {
       <Report
         title="Findings"
         empty="No object breaks a rule."
-        sql={`SELECT level, rule, object, detail, remedy FROM pg_datapunk.lint
+        tools={<InternalSwitch />}
+        sql={`SELECT level, rule, object, detail, remedy FROM pg_datapunk.lint WHERE level = 'error'
+            OR object !~ ALL (ARRAY(SELECT '^[a-z ]+ ' || nspname || '[.]' FROM pg_namespace n WHERE nspname ~ '^[a-z_]+$' AND NOT (${useShown().schema})))
           ORDER BY level <> 'error', level <> 'warning', rule, object`}
         columns={{ level: ["Level", badge], rule: "Rule", object: "Object", detail: "Detail", remedy: "Remedy" }}
       />

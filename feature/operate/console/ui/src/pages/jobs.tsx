@@ -1,6 +1,6 @@
 import type { Row } from "../api";
 import { Action } from "../components/action";
-import { badge, bytes, code, number, progress, time } from "../components/cells";
+import { badge, bytes, number, progress, time } from "../components/cells";
 import { Report } from "../components/report";
 import { ObjectActions, stateWithError } from "../object/actions";
 import { CreateButton } from "../object/create";
@@ -49,12 +49,27 @@ export function JobsPage() {
           extension: null,
           object: null,
           object_state: null,
-          schedule: ["Schedule", code],
-          state: ["State", badge],
-          done: ["Progress", progress],
+          schedule: "Schedule",
+          state: [
+            "State",
+            (state, { done }) => (
+              <>
+                {badge(state)} {progress(done)}
+              </>
+            ),
+          ],
+          done: null,
           next_run: ["Next run", time],
-          last_outcome: ["Last run", badge],
-          message: "Message",
+          last_outcome: [
+            "Last run",
+            (outcome, { message }) =>
+              (outcome || message) && (
+                <>
+                  {badge(outcome)} {message}
+                </>
+              ),
+          ],
+          message: null,
         }}
       />
       <Report

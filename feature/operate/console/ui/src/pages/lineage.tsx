@@ -2,7 +2,7 @@ import { graphlib, layout } from "@dagrejs/dagre";
 import { useMemo, useState } from "preact/hooks";
 import type { Row } from "../api";
 import { Checkbox, Select } from "../components/input";
-import { Await, Card, Empty, Scroll } from "../components/layout";
+import { Await, Card, Empty, noTables, Scroll } from "../components/layout";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";
 import { InternalSwitch, useShown } from "../internal";
@@ -162,7 +162,7 @@ export function LineagePage({ argument }: { argument: string }) {
       title="Relations"
       tools={<InternalSwitch />}
       about="Choose one to see where its columns come from, and where they go."
-      empty="There are no tables or views."
+      empty={noTables}
       value={loaded}
       columns={{ name: ["Name", (name, { oid }) => <a href={`#/lineage/${oid}`}>{name}</a>], oid: null, columns: null }}
     />

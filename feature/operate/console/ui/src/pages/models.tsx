@@ -6,6 +6,7 @@ import { Await, Card, Empty } from "../components/layout";
 import { Plot } from "../components/plot";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";
+import { CreateButton } from "../object/create";
 import { literal } from "../sql";
 
 // Queries of one project take its ID as $1.
@@ -104,7 +105,8 @@ function Projects() {
   return (
     <Report
       title="Projects"
-      empty="You manage no project. pgml.train creates one."
+      tools={<CreateButton kind="model" />}
+      empty="You manage no project. A model learns to predict a column from the others."
       sql={projects}
       columns={{
         id: null,

@@ -16,10 +16,12 @@ const objects = `SELECT kind, name, owner, state, array_to_string(depends_on, E'
 
 type Listed = Row<"kind" | "name" | "owner" | "state" | "depends_on" | "privileges" | "definition">;
 
-function Details({ kind, owner, depends_on, privileges, definition }: Listed) {
+function Details({ kind, state, owner, depends_on, privileges, definition }: Listed) {
   return (
     <div class="stack">
-      <p>{kinds.get(kind)?.about}</p>
+      <p>
+        {kinds.get(kind)?.about} {!state && kinds.get(kind)?.pause}
+      </p>
       <dl class="properties">
         {Object.entries({ Owner: owner, Privileges: privileges, "Depends on": depends_on }).map(([label, value]) => (
           <div key={label}>
@@ -40,7 +42,13 @@ function Details({ kind, owner, depends_on, privileges, definition }: Listed) {
 
 function showState(state: string, { kind }: Listed) {
   const reason = state ? "It has no work scheduled." : kinds.get(kind)?.pause;
-  return state && state !== "idle" ? badge(state) : <small class="muted">Nothing to pause. {reason}</small>;
+  return state && state !== "idle" ? (
+    badge(state)
+  ) : (
+    <small class="muted" title={reason}>
+      Nothing to pause
+    </small>
+  );
 }
 
 /** Leaves out a table when some of its columns are listed. */
@@ -94,7 +102,7 @@ export function ObjectsPage() {
             )}
             {present.length > 0 && (
               <button type="button" class="primary" onClick={showKinds}>
-                New object
+                Create object
               </button>
             )}
           </>

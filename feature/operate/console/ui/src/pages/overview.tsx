@@ -4,7 +4,7 @@ import { Await, Card, Tiles } from "../components/layout";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";
 import { ownRelation } from "../internal";
-import { MetricCharts, workload } from "./health";
+import { type Finding, findings, MetricCharts, workload } from "./health";
 
 const ownTables = `pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p', 'm') AND ${ownRelation}`;
 
@@ -14,12 +14,6 @@ const summary = `SELECT (SELECT count(*) FROM ${ownTables}) AS tables, pg_databa
   (SELECT count(*) FROM pg_datapunk.objects) AS objects`;
 
 const checks = "SELECT state, name, detail, remedy FROM pg_datapunk.health WHERE state <> 'ok'";
-
-/** What is no fault of the node, so that datapunk.health does not have it. $1 says whether the database has tables. */
-const findings = `SELECT 'warning' AS state, 'backups' AS name, 'There is no backup, so a lost disk loses all data.' AS detail,
-    'Set an archive, or make a backup.' AS remedy FROM pg_datapunk.archive_status WHERE $1 AND last_backup IS NULL AND coalesce(target, '') = ''
-  UNION ALL SELECT 'warning', 'locks', count(*) || ' of the sessions have waited for a lock for over 10 seconds.', 'End the session that blocks them.'
-    FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query_start < now() - interval '10 s' HAVING count(*) > 0`;
 
 const ownAlerts = `SELECT 'warning' AS state, 'alert' AS name, format('"%s" is %s.', name, state) AS detail, last_error AS remedy
   FROM pg_datapunk.alerts WHERE state IN ('firing', 'failing')`;
@@ -33,6 +27,7 @@ const places: [RegExp, string][] = [
   [/jobs|sink/, "Jobs"],
   [/workflow/, "Workflows"],
   [/exposed table/, "Tables"],
+  [/bucket/, "Files"],
   [/disk|tablespaces/, "Storage"],
   [/quorum|region|clock|slots|raft/, "Nodes"],
   [/settings|configuration/, "Settings"],
@@ -48,8 +43,6 @@ function place({ name }: Row<"name">) {
     </a>
   );
 }
-
-type Finding = "state" | "name" | "detail" | "remedy";
 
 function Attention({ monitors, hasTables }: { monitors: boolean; hasTables: boolean }) {
   const health = useRows<Finding>(monitors ? { sql: checks, mode: "node", every: 10 } : { sql: ownAlerts, every: 10 });

@@ -28,7 +28,7 @@ export function PipelinesPage({ argument }: { argument: string }) {
         state: ["State", stateWithError],
         error: null,
         done: ["Progress", progress],
-        lag: "Lag",
+        lag: ["Lag", (lag) => lag && <span class="nowrap">{lag}</span>],
         records_read: ["Read", number],
         records_loaded: ["Loaded", number],
         rows_rejected: ["Rejected", number],

@@ -42,6 +42,7 @@ export function ResourcesPage() {
         tools={
           <Action
             label="Create group"
+            kind="primary"
             fields={{ name: { label: "Name", required: true }, ...limits }}
             sql={(values) => `SELECT ${builtin("create_resource_group", values)}`}
           />

@@ -1,24 +1,10 @@
 import { Action } from "../components/action";
 import { badge, bytes, number } from "../components/cells";
+import { noTables } from "../components/layout";
 import { Report } from "../components/report";
 import { InternalSwitch, useShown } from "../internal";
+import { CreateButton } from "../object/create";
 import { builtin } from "../sql";
-
-function AddPolicyButton() {
-  return (
-    <Action
-      label="Add policy"
-      kind="primary"
-      mode=""
-      sql={(values) => `SELECT ${builtin("add_tiering_policy", values)}`}
-      fields={{
-        relation: { label: "Partitioned table", required: true },
-        after: { label: "Move partitions after", required: true, value: "90 days" },
-        tablespace: { label: "Tablespace", required: true },
-      }}
-    />
-  );
-}
 
 export function StoragePage() {
   return (
@@ -28,7 +14,7 @@ export function StoragePage() {
         about="The 200 largest tables on this node. Recent writes count once they are flushed."
         mode="node"
         every={10}
-        empty="This database has no tables."
+        empty={noTables}
         tools={<InternalSwitch />}
         sql={`SELECT r.* FROM pg_datapunk.storage_report r JOIN pg_class c ON c.oid = r.relation JOIN pg_namespace n ON n.oid = relnamespace
           WHERE ${useShown().partition} ORDER BY total_bytes DESC LIMIT 200`}
@@ -64,12 +50,12 @@ export function StoragePage() {
       />
       <Report
         title="Tiering policies"
-        tools={<AddPolicyButton />}
+        tools={<CreateButton kind="tiering policy" />}
         empty="No policy moves old partitions in this database."
         sql="SELECT * FROM pg_datapunk.tiering_policies"
         columns={{ relation: "Table", after: "After", tablespace: "Tablespace", schedule: "Runs every", owner: "Owner" }}
         actions={({ relation }) => (
-          <Action label="Remove" kind="danger" sql={() => `SELECT ${builtin("remove_tiering_policy", { relation })}`} />
+          <Action label="Drop" kind="danger" sql={() => `SELECT ${builtin("remove_tiering_policy", { relation })}`} />
         )}
       />
     </>

@@ -6,7 +6,7 @@ function TabButton({ tab, current }: { tab: Tab; current: boolean }) {
   const text = useStore(tab.draft).slice(0, 200).trim().replace(/\s+/g, " ");
   useStore(tab.execution);
   useStore(tab.status);
-  const title = tab.origin?.name || text || "Empty";
+  const title = tab.origin?.name || text || "New query";
   return (
     <div class={current ? "current" : undefined}>
       <button type="button" aria-pressed={current} title={title} onClick={() => active.set(tab)}>
