@@ -14,8 +14,10 @@ export function DialogHost() {
   useLayoutEffect(() => dialog.current?.showModal(), [shown]);
   useEffect(() => () => current.set(undefined), []);
   if (!shown) return null;
+  // The event comes late, when another dialog may have opened.
+  const forget = () => dialog.current?.open || current.set(undefined);
   return (
-    <dialog ref={dialog} aria-label={shown.title} onClose={() => current.set(undefined)}>
+    <dialog ref={dialog} aria-label={shown.title} onClose={forget}>
       <h2>{shown.title}</h2>
       {shown.content}
     </dialog>

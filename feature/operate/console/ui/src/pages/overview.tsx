@@ -1,7 +1,7 @@
 import type { Row } from "../api";
 import { badge, bytes, number, tableLink } from "../components/cells";
 import { Await, Card, Tiles } from "../components/layout";
-import { List, Report } from "../components/report";
+import { List } from "../components/report";
 import { useRows } from "../hooks";
 import { ownRelation } from "../internal";
 import { type Finding, findings, MetricCharts, workload } from "./health";
@@ -85,20 +85,12 @@ function FirstSteps() {
   );
 }
 
-function Largest() {
-  return (
-    <Report
-      title="Largest tables"
-      empty="There are none."
-      sql={`SELECT c.oid, relname AS name, nspname AS schema, greatest(reltuples, pg_stat_get_live_tuples(c.oid)) AS rows,
-        pg_total_relation_size(c.oid) AS size FROM ${ownTables} ORDER BY size DESC, name LIMIT 5`}
-      columns={{ oid: null, name: ["Name", tableLink], schema: "Schema", rows: ["Rows", number], size: ["Size", bytes] }}
-    />
-  );
-}
+const largestTables = `SELECT c.oid, relname AS name, nspname AS schema, greatest(reltuples, pg_stat_get_live_tuples(c.oid)) AS rows,
+  pg_total_relation_size(c.oid) AS size FROM ${ownTables} ORDER BY size DESC, name LIMIT 5`;
 
 export function OverviewPage() {
   const loaded = useRows<"tables" | "size" | "sessions" | "objects">({ sql: summary, every: 10 });
+  const largest = useRows<"oid" | "name" | "schema" | "rows" | "size">({ sql: largestTables, mode: "catalog" });
   // Without a leader the summary waits or fails, which is when the checks matter most.
   const monitors = useRows<"monitors">({ sql: "SELECT pg_has_role('pg_monitor', 'USAGE') AS monitors", mode: "node" }).data?.[0]?.monitors;
   const hasTables = Number(loaded.data?.[0]?.tables) > 0;
@@ -112,7 +104,12 @@ export function OverviewPage() {
               <Tiles
                 values={{ Tables: number(s.tables), Size: bytes(s.size), "Other sessions": number(s.sessions), Objects: number(s.objects) }}
               />
-              <Largest />
+              <List
+                title="Largest tables"
+                empty="There are none."
+                value={largest}
+                columns={{ oid: null, name: ["Name", tableLink], schema: "Schema", rows: ["Rows", number], size: ["Size", bytes] }}
+              />
               {monitors === "t" && <MetricCharts metrics={workload} />}
             </>
           ) : (

@@ -16,7 +16,7 @@ const chosenSchema = persisted("schema", allSchemas, "sessionStorage");
 
 const tables = (shown: string, state: string) => `SELECT c.oid, c.relname AS name, nspname AS schema, lower(${relationKind}) AS kind,
     ${state} AS security, pg_get_userbyid(relowner) AS owner,
-    n_live_tup AS rows, pg_table_size(relid) AS size, pg_indexes_size(relid) AS indexes, seq_scan, idx_scan
+    n_live_tup AS rows, pg_total_relation_size(relid) AS size, seq_scan, idx_scan
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_stat_user_tables ON relid = c.oid
   WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND ${shown} AND ($1 = '' OR nspname = $1) ORDER BY schema, name`;
 
@@ -32,7 +32,7 @@ function TableList() {
       {(expression) => (
         <Report
           title="Tables and views"
-          about="Row counts are estimates."
+          about="Row counts are estimates, and sizes include indexes."
           sql={tables(shown.relation, expression)}
           params={[schema]}
           tools={
@@ -57,7 +57,6 @@ function TableList() {
             owner: "Owner",
             rows: ["Rows", number],
             size: ["Size", bytes],
-            indexes: ["Indexes", bytes],
             seq_scan: ["Full scans", number],
             idx_scan: ["Index scans", number],
           }}
