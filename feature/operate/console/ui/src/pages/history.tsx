@@ -8,8 +8,11 @@ import { Report } from "../components/report";
 import { InternalSwitch, useShown } from "../internal";
 import { builtin } from "../sql";
 
-const change = (statement: string, row: Row<"definition_before" | "definition_after">) => (
+const change = (statement: string, row: Row<"object" | "definition_before" | "definition_after">) => (
   <>
+    <p>
+      <b>{row.object}</b>
+    </p>
     {code(statement)}
     {(row.definition_before || row.definition_after) && (
       <details>
@@ -35,8 +38,8 @@ function History() {
       columns={{
         executed_at: ["Time", time],
         role_name: "Role",
-        object: "Object",
-        statement: ["Statement", change],
+        object: null,
+        statement: ["Change", change],
         definition_before: null,
         definition_after: null,
         undo: null,

@@ -45,7 +45,7 @@ function showState(state: string, { kind }: Listed) {
   return state && state !== "idle" ? (
     badge(state)
   ) : (
-    <small class="muted" title={reason}>
+    <small class="muted nowrap" title={reason}>
       Nothing to pause
     </small>
   );
