@@ -24,8 +24,9 @@ try {
     times.set(name, [...(times.get(name) ?? []), Math.round(performance.now() - start)]);
     for (const text of await page.getByRole("alert").allTextContents()) throw new Error(`${name}: ${text}`);
   };
+  const titles = await user.pages();
   for (let round = 0; round < 5; round++) {
-    for (const name of await user.pages()) await measure(name, () => user.visit(name));
+    for (const name of titles) await measure(name, () => user.visit(name));
     await user.visit("Tables");
     await measure("Rows", () =>
       page

@@ -51,3 +51,15 @@ test("the palette finds tables and pages, and sections lead to their pages", asy
   await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Sessions" }).click();
   assert.match(page.url(), /#\/sessions$/);
 });
+
+test("a dialog that opens as another closes stays open, and starts empty", async () => {
+  await page.keyboard.press("Control+k");
+  await page.keyboard.type("orde");
+  await page.evaluate(`new Promise((resolve) => {
+    const dialog = document.querySelector("dialog");
+    dialog.addEventListener("close", () => setTimeout(resolve));
+    dialog.close();
+    dispatchEvent(new KeyboardEvent("keydown", { key: "k", ctrlKey: true }));
+  })`);
+  assert.equal(await page.getByRole("combobox", { name: "Search" }).inputValue(), "");
+});

@@ -1,4 +1,4 @@
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { Store, useStore } from "../store";
 
@@ -19,7 +19,7 @@ export function DialogHost() {
   return (
     <dialog ref={dialog} aria-label={shown.title} onClose={forget}>
       <h2>{shown.title}</h2>
-      {shown.content}
+      <Fragment key={shown}>{shown.content}</Fragment>
     </dialog>
   );
 }
