@@ -18,7 +18,8 @@ type upgrade struct {
 	files        int
 }
 
-// startOld runs the fixtures on $DATAPUNK_OLD_BINARY, except those that refuse some events, and aggregates, which checkPlant covers.
+// startOld runs the fixtures on $DATAPUNK_OLD_BINARY, except those that refuse some events, dashboards, which it lacks, and aggregates,
+// which checkPlant covers.
 func startOld(t *testing.T, cluster bool, events ...string) *upgrade {
 	u := &upgrade{old: os.Getenv("DATAPUNK_OLD_BINARY"), spool: t.TempDir()}
 	if u.old == "" {
@@ -31,7 +32,7 @@ func startOld(t *testing.T, cluster bool, events ...string) *upgrade {
 	u.current, s.Binary, s.unlisted = s.Binary, u.old, true
 	s.Settings = append(s.Settings, "vault.key_file="+key, "autovacuum_naptime=2", "max_prepared_transactions=2")
 	u.world = s.start(t, slices.DeleteFunc(s.Fixtures, func(f Fixture) bool {
-		return f.Owner != "" || slices.ContainsFunc(events, func(e string) bool { return slices.Contains(f.Refuses, e) })
+		return f.Owner != "" || f.Kind == "dashboard" || slices.ContainsFunc(events, func(e string) bool { return slices.Contains(f.Refuses, e) })
 	}), event{cluster: cluster})
 	return u
 }

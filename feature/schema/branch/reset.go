@@ -174,6 +174,9 @@ func (p *restoration) keepExtensions() {
 		for c, e := range map[catalog.Snapshot]*desc.Extension{p.have.catalog: have, p.want.catalog: cmp.Or(want, have)} {
 			for _, id := range append([]desc.ID{e.ID()}, e.Members...) {
 				keep(c, id)
+				if p.want.catalog.Get(id.Class, id.OID) == nil || p.have.catalog.Get(id.Class, id.OID) == nil {
+					keep(c, desc.ID{Class: desc.GrantsClass(id.Class), OID: id.OID}) // a migration has created the member, with its privileges
+				}
 			}
 		}
 	}
