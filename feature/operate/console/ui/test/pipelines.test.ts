@@ -166,6 +166,7 @@ test("the other wrappers accept the options of their forms", async () => {
     await user.submit({ Name: title, ...fields });
     await node.until(`SELECT EXISTS (SELECT FROM pg_user_mappings WHERE srvname = '${title}')`);
     await page.goto(new URL("#/objects", node.link).href);
+    await page.getByRole("heading", { name: "Objects", level: 1 }).waitFor();
   }
 });
 

@@ -49,6 +49,7 @@ test("the palette finds tables and pages, and sections lead to their pages", asy
   await page.getByRole("grid").waitFor();
   await page.getByRole("navigation", { name: "Sections" }).getByRole("link", { name: "Performance" }).click();
   await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Sessions" }).click();
+  await page.getByRole("heading", { name: "Sessions", level: 1 }).waitFor();
   assert.match(page.url(), /#\/sessions$/);
 });
 

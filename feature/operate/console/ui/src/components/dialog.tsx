@@ -1,5 +1,5 @@
 import { type ComponentChildren, Fragment } from "preact";
-import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { Store, useStore } from "../store";
 
 /** The open dialog lives outside its page, so that it keeps its subject when the rows beneath it change. */
@@ -12,7 +12,7 @@ export function DialogHost() {
   const shown = useStore(current);
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => dialog.current?.showModal(), [shown]);
-  useEffect(() => () => current.set(undefined), []);
+  useLayoutEffect(() => () => current.set(undefined), []);
   if (!shown) return null;
   // The event comes late, when another dialog may have opened.
   const forget = () => dialog.current?.open || current.set(undefined);
