@@ -5,10 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"datapunk/internal/sqlscan"
 )
 
 // history has the two tables of the Supabase CLI, so that either tool can continue after the other. The third has the committed
@@ -74,9 +75,17 @@ func (s *script) lookUp(ctx context.Context, conn *pgx.Conn) (done, changed bool
 	return err == nil, changed, err
 }
 
-var layout = regexp.MustCompile(`--.*|[\s;]+`)
-
-// essence leaves out what editors, and the ways of splitting a script, change.
+// essence returns the tokens of statements, without the comments, white space and semicolons that editors and other tools change.
 func essence(statements []string) string {
-	return layout.ReplaceAllString(strings.Join(statements, "\n"), "")
+	var tokens strings.Builder
+	for _, sql := range statements {
+		for at := 0; at < len(sql); {
+			kind, end, _ := sqlscan.Next(sql, at)
+			if kind != sqlscan.Space && kind != sqlscan.Comment && sql[at] != ';' {
+				tokens.WriteString(strings.ReplaceAll(sql[at:end], "\r\n", "\n") + " ")
+			}
+			at = end
+		}
+	}
+	return tokens.String()
 }

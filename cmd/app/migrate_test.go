@@ -149,3 +149,15 @@ func TestUnclearFoldersAreRefused(t *testing.T) {
 	}
 	p.Want("SELECT to_regclass('t') IS NULL", "t")
 }
+
+func TestChangeWithinAConstantIsNoticed(t *testing.T) {
+	p := newProject(t)
+	p.write("1_a.sql", "SELECT 'a b -- c'")
+	p.wantMigrate("applied")
+	for _, changed := range []string{"SELECT 'ab -- c'", "SELECT 'a b -- d'"} {
+		p.write("1_a.sql", changed)
+		p.wantMigrate("has changed since")
+	}
+	p.write("1_a.sql", "/* why */ SELECT\r\n  'a b -- c';\n")
+	p.wantMigrate("up to date")
+}
