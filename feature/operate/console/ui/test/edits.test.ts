@@ -64,6 +64,28 @@ test("a policy keeps its comment, and what another session has changed", async (
   assert.equal(node.sql(policy), "ours|ALL|{bob}|(id > 2)||why");
 });
 
+test("a form that replaces a policy or a view refuses to undo another session's change", async () => {
+  const refused = async (fields: Record<string, string>) => {
+    await fill(dialog, fields);
+    await dialog.getByRole("button", { name: "Save" }).click();
+    await dialog.getByText("has changed since").waitFor();
+    await page.keyboard.press("Escape");
+  };
+  await user.row("ALL").waitFor();
+  await edit("Policies", "ours");
+  node.sql("ALTER POLICY ours ON t USING (id > 9); CREATE VIEW v AS SELECT 1 AS n");
+  await refused({ Command: "SELECT" });
+  assert.equal(node.sql(policy), "ours|ALL|{bob}|(id > 9)||why");
+  await openTable("v");
+  await user.click("Structure");
+  await user.click("Edit query");
+  node.sql("ALTER VIEW v SET (security_invoker)");
+  await refused({ Query: "SELECT 2 AS n" });
+  assert.equal(node.sql("SELECT reloptions FROM pg_class WHERE relname = 'v'; DROP VIEW v"), "{security_invoker=true}");
+  await openTable("t");
+  await user.click("Structure");
+});
+
 test("a condition may end with a comment", async () => {
   await change("Add policy", { Template: "Custom", Name: "remark", "Condition on existing rows": "id = 1\n-- AND id = 2" });
   assert.equal(node.sql("SELECT qual FROM pg_policies WHERE policyname = 'remark'"), "(id = 1)");

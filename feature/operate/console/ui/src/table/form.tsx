@@ -1,7 +1,7 @@
 // Forms that show their SQL, and the server's dry run of it, before they run it.
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { type Message, type Mode, run } from "../api";
+import { type Message, type Mode, type Query, records, run } from "../api";
 import { closeDialog, DialogButtons, openDialog } from "../components/dialog";
 import { Notice, Problem } from "../components/layout";
 import { useRows, useTask } from "../hooks";
@@ -46,7 +46,20 @@ function useDryRun(sql: string) {
   return { pending, view };
 }
 
+/** A row that a form was filled from, and the query that has returned it. */
+interface Original {
+  query: Query;
+  row: object;
+}
+
+async function checkUnchanged({ query, row }: Original, signal: AbortSignal) {
+  if (!records(await run(query, signal)).some((current) => JSON.stringify(current) === JSON.stringify(row)))
+    throw new Error("It has changed since this form was opened. Reload the page, and make your change again.");
+}
+
 interface SQLFormProps {
+  /** For SQL that replaces a whole definition, and so would undo another session's change. */
+  original?: Original;
   label: string;
   kind?: "primary" | "danger";
   /** Empty until the form is complete. */
@@ -59,7 +72,17 @@ interface SQLFormProps {
   children?: ComponentChildren;
 }
 
-export function SQLForm({ label, kind = "primary", sql, masked, mode = "", onCancel = closeDialog, onDone, children }: SQLFormProps) {
+export function SQLForm({
+  label,
+  kind = "primary",
+  sql,
+  original,
+  masked,
+  mode = "",
+  onCancel = closeDialog,
+  onDone,
+  children,
+}: SQLFormProps) {
   const dryRun = useDryRun(masked === undefined ? sql : "");
   const task = useTask();
   const [warnings, setWarnings] = useState<Message[]>([]);
@@ -69,6 +92,7 @@ export function SQLForm({ label, kind = "primary", sql, masked, mode = "", onCan
     const controller = new AbortController();
     stop.current = controller;
     task.start(async (signal) => {
+      if (original) await checkUnchanged(original, signal);
       const { notices } = await run({ sql, mode }, AbortSignal.any([signal, controller.signal])).catch((error) => {
         if (!controller.signal.aborted) throw error;
         refresh();
@@ -122,13 +146,14 @@ interface ChangeProps<V> extends Pick<SQLFormProps, "label" | "kind" | "mode" | 
   initial?: V;
   form?: (bind: Bind<V>, values: V) => ComponentChildren;
   sql: (values: V) => Statements;
+  original?: (values: V) => Original | undefined;
   /** Until it returns true, nothing can be run. */
   complete?: (values: V) => boolean;
   /** The field that the preview hides. */
   secret?: keyof V;
 }
 
-function ChangeForm<V>({ label, verb, about, initial, form, sql, complete, secret, ...rest }: ChangeProps<V>) {
+function ChangeForm<V>({ label, verb, about, initial, form, sql, original, complete, secret, ...rest }: ChangeProps<V>) {
   const [values, setValues] = useState(initial as V);
   const masked = secret && script(sql({ ...values, [secret]: values[secret] && "••••••" }));
   return (
@@ -136,6 +161,7 @@ function ChangeForm<V>({ label, verb, about, initial, form, sql, complete, secre
       {...rest}
       label={verb ?? label}
       sql={complete?.(values) === false ? "" : script(sql(values))}
+      original={original?.(values)}
       masked={masked as string | undefined}
     >
       {about && <p>{about}</p>}

@@ -50,10 +50,14 @@ const createPolicy = (table: Relation, p: Policy) =>
 
 const dropPolicy = (table: Relation, name: string) => `DROP POLICY ${identifier(name)} ON ${table.name}`;
 
-/** Sets only what differs. ALTER POLICY cannot change the kind of a policy or remove a condition, so those changes replace it. */
+/** ALTER POLICY cannot change the kind of a policy or remove a condition. */
+const needsReplacing = (old: Policy, next: Policy) =>
+  next.command !== old.command || next.restrictive !== old.restrictive || (old.using && !next.using) || (old.check && !next.check);
+
+/** Sets only what differs, if it can. */
 function changePolicy(table: Relation, old: Policy, next: Policy, comment: string) {
   const policy = (p: Policy) => `POLICY ${identifier(p.name)} ON ${table.name}`;
-  if (next.command !== old.command || next.restrictive !== old.restrictive || (old.using && !next.using) || (old.check && !next.check))
+  if (needsReplacing(old, next))
     return [dropPolicy(table, old.name), createPolicy(table, next), comment && commentOn(policy(next), comment)];
   const clauses = [
     nameList(next.roles) !== nameList(old.roles) && `TO ${nameList(next.roles) || "PUBLIC"}`,
@@ -149,6 +153,7 @@ function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy 
         title={`Edit policy ${row.name}`}
         initial={old}
         form={(bind) => <PolicyInputs bind={bind} />}
+        original={(p) => (needsReplacing(old, p) ? { query: { sql: policies, params: [table.oid] }, row } : undefined)}
         sql={(p) => changePolicy(table, old, p, row.comment)}
       />
       <Change label="Drop" kind="danger" title={`Drop policy ${row.name}`} sql={() => [dropPolicy(table, row.name)]} />

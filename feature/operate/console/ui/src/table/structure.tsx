@@ -21,6 +21,7 @@ function ViewDefinition({ table }: { table: Relation }) {
       verb="Save"
       initial={{ query }}
       form={(bind) => <Input label="Query" type="lines" required {...bind.query} />}
+      original={() => ({ query: { sql: definition, params: [table.oid] }, row: { query, options } })}
       // Options that are not repeated, such as security_invoker, would be reset.
       sql={(v) => [v.query !== query && `CREATE OR REPLACE VIEW ${table.name}${options && ` WITH (${options})`} AS\n${v.query}`]}
     />
