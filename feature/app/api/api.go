@@ -1,5 +1,5 @@
 // Package api is the gateway of the data API. It gives a Service, such as REST or GraphQL, its routes, CORS, API keys, JSON Web Tokens,
-// rate limits, usage counts and pooled sessions.
+// rate limits, usage counts and pooled sessions. It also keeps the keys that sign tokens, and runs the scripts that prepare a database for a service.
 //
 // Invariants:
 //
