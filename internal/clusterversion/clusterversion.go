@@ -28,9 +28,11 @@ const (
 	CompressesTables Version = 10
 	// ServesApplications: it signs users in, and stores their files.
 	ServesApplications Version = 11
+	// OrdersCommits: its Raft groups take their timestamps from one oracle, and check the ownership of shards.
+	OrdersCommits Version = 12
 
 	// Current is the version of this binary.
-	Current = ServesApplications
+	Current = OrdersCommits
 )
 
 // Status is what one node knows of its cluster.
