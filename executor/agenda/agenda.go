@@ -161,3 +161,15 @@ func (q *Queue) Duties() iter.Seq[*op.Duty] {
 		}
 	}
 }
+
+// Upcoming returns a note that was just taken, and those of its duty that follow in the same block.
+func (q *Queue) Upcoming(duty *op.Duty, taken []byte) iter.Seq[[]byte] {
+	b := q.first
+	return func(yield func([]byte) bool) {
+		for more, rest := yield(taken), b.data; more && len(rest) > 0; {
+			n, data := number(rest)
+			size, data := number(data)
+			more, rest = b.duties[n] != duty || yield(data[:size:size]), data[size:]
+		}
+	}
+}

@@ -128,6 +128,9 @@ func (f *concurrentBuild) rows(keys [][]byte) (left [][]byte, busy []byte, ts kv
 			busy = lock
 		}
 	}
+	if err := f.prelock(tx, keys); err != nil {
+		return nil, nil, 0, err
+	}
 	var held [][]byte
 	for _, key := range keys {
 		if lock, err := unlessSkipped(key, tx.LockRow(f.x.Context, key, kv.Share, kv.Wait{Policy: kv.Skip})); err != nil {
@@ -176,17 +179,45 @@ func (f *concurrentBuild) eachLatest(tx kv.Txn, keys [][]byte, fn func(key, row 
 	})
 }
 
-// row adds the entry of a locked row; busy is the lock it lacks.
-func (f *concurrentBuild) row(tx kv.Txn, key, row []byte) (busy []byte, err error) {
-	ctx, skip := f.x.Context, kv.Wait{Policy: kv.Skip}
+// prelock takes the locks of rows in other stores together, and then those of their unique entries.
+func (f *concurrentBuild) prelock(tx kv.Txn, keys [][]byte) error {
+	p := table.PrelockerOf(tx, f.table.Storage())
+	if p == nil {
+		return nil
+	}
+	var rows, entries table.Locks
+	rows.Add(kv.Share, keys...)
+	locked, err := p.Prelock(f.x.Context, &rows.Batch)
+	if err != nil || !f.builder.rel.Index.Unique {
+		return err
+	}
+	for _, key := range keys {
+		if row := locked[string(key)]; row.Found {
+			if e, applies, err := f.entry(tx, key, row.Value); err != nil {
+				return err
+			} else if applies {
+				entries.Add(kv.Exclusive, e.Key)
+			}
+		}
+	}
+	_, err = p.Prelock(f.x.Context, &entries.Batch)
+	return err
+}
+
+func (f *concurrentBuild) entry(tx kv.Txn, key, row []byte) (e index.Entry, applies bool, err error) {
 	for i, t := range f.table.Types {
 		f.cols[i].Init(t, 1)
 	}
 	if err := f.table.Decode(tx, row, f.numbers, f.cols, 0); err != nil {
-		return nil, err
+		return e, false, err
 	}
-	rowKey := key[len(f.table.Prefix):]
-	e, applies, err := f.builder.entries.Entry(f.cols, 0, rowKey)
+	return f.builder.entries.Entry(f.cols, 0, key[len(f.table.Prefix):])
+}
+
+// row adds the entry of a locked row; busy is the lock it lacks.
+func (f *concurrentBuild) row(tx kv.Txn, key, row []byte) (busy []byte, err error) {
+	ctx, skip, rowKey := f.x.Context, kv.Wait{Policy: kv.Skip}, key[len(f.table.Prefix):]
+	e, applies, err := f.entry(tx, key, row)
 	if err != nil || !applies {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package dml
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
 
 	"datapunk/executor/op"
@@ -22,6 +23,12 @@ type chore struct {
 	duty  *op.Duty
 	types []*types.Type // of the values in the duty's notes
 	note  []byte
+
+	// batch, if not nil, sees the values of up to batchSize notes before they run. If it reports done, they do not run.
+	batch     func(rows [][]*vector.Vector) (done bool, err error)
+	batchSize int
+	covered   int             // how many of the next notes it has seen
+	done      map[string]bool // those of them that it has done
 }
 
 // put leaves a note of head, and of row i of cols.
@@ -32,7 +39,11 @@ func (c *chore) put(head []byte, cols []*vector.Vector, i int) error {
 			list[k] = v.Type
 		}
 		c.types, c.duty = list, &op.Duty{Constraint: c.on, Internal: c.name, Env: c.env, Run: func(note []byte) error { return c.do(list, note) }}
+		if c.batch != nil {
+			c.duty.Ahead = func(notes iter.Seq[[]byte]) error { return c.ahead(list, notes) }
+		}
 	}
+	c.covered, c.done = 0, nil
 	c.note = appendBytes(c.note[:0], head)
 	for _, v := range cols {
 		if v.Null(i) {
@@ -44,8 +55,48 @@ func (c *chore) put(head []byte, cols []*vector.Vector, i int) error {
 	return c.env.Session.Deferred(c.duty, c.note)
 }
 
-// do reads a note, and runs the chore for it.
+// ahead implements op.Duty.Ahead.
+func (c *chore) ahead(list []*types.Type, notes iter.Seq[[]byte]) error {
+	if c.covered > 0 {
+		c.covered--
+		return nil
+	}
+	var rows [][]*vector.Vector
+	seen := map[string]bool{}
+	for note := range notes {
+		seen[string(note)] = true
+		_, vals, err := readNote(list, note)
+		if err != nil {
+			return err
+		}
+		if rows = append(rows, vals); len(rows) == c.batchSize {
+			break
+		}
+	}
+	if c.covered, c.done = len(rows)-1, nil; len(rows) < minPrelock {
+		return nil
+	}
+	done, err := c.batch(rows)
+	if done && err == nil {
+		c.done = seen
+	}
+	return err
+}
+
+// do runs the chore for a note.
 func (c *chore) do(list []*types.Type, note []byte) error {
+	if c.done[string(note)] {
+		delete(c.done, string(note))
+		return nil
+	}
+	head, vals, err := readNote(list, note)
+	if err != nil {
+		return err
+	}
+	return c.run(head, vals)
+}
+
+func readNote(list []*types.Type, note []byte) ([]byte, []*vector.Vector, error) {
 	head, note := cutBytes(note)
 	vals, all := make([]*vector.Vector, len(list)), make([]vector.Vector, len(list))
 	for k, t := range list {
@@ -54,11 +105,11 @@ func (c *chore) do(list []*types.Type, note []byte) error {
 		if note = note[1:]; !there {
 			v = vector.NullConst(t)
 		} else if note, there = v.DecodeDatum(0, note); !there {
-			return pgerr.Internal("a note of a constraint or trigger is cut short")
+			return nil, nil, pgerr.Internal("a note of a constraint or trigger is cut short")
 		}
 		vals[k], v.Const = v, true
 	}
-	return c.run(head, vals)
+	return head, vals, nil
 }
 
 func appendBytes(dst, b []byte) []byte {

@@ -23,14 +23,7 @@ func (c *Change) removeUncontended(b *vector.Batch) (done int, err error) {
 		return 0, nil
 	}
 	w, marks, txn := c.targets.named, b.Cols[c.mark], c.env.Txn
-	old := make([]*vector.Vector, len(c.old))
-	for n, place := range c.old {
-		if place >= 0 {
-			old[n] = b.Cols[place]
-		} else {
-			old[n] = vector.NullConst(w.Table.Types[n])
-		}
-	}
+	old := c.inputColumns(b)
 	for ; done < b.Rows(); done++ {
 		i := b.Row(done)
 		if marks.Null(i) || !bytes.HasPrefix(marks.Bytes(i), w.Table.Prefix) {

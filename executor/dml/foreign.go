@@ -27,7 +27,8 @@ type foreignKey struct {
 	head    []byte
 	seen    []byte // see sees
 	cols    []*vector.Vector
-	last    reference // that was found last, unless the key can be deferred
+	last    reference       // that was found last, unless the key can be deferred
+	present map[string]bool // see lockAhead
 
 	inserts, updates bool // are checked
 
@@ -48,6 +49,9 @@ func newForeignKey(env *op.Env, catalog Catalog, from *table.Table, def *desc.Fo
 	k := &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}
 	k.later = chore{env: env, on: ofForeign(def, from), run: k.verify}
 	k.later.name = op.InternalTrigger{Table: from.Desc, Constraint: def.Name, OID: def.OID, Which: desc.KeyInserted}
+	if err == nil && table.PrelockerOf(env.Txn, kv.StorageID(to.table.Storage)) != nil {
+		k.later.batch, k.later.batchSize = k.lockAhead, vector.Size
+	}
 	return k, err
 }
 
@@ -89,6 +93,7 @@ func (k *foreignKey) check(cols []*vector.Vector, i int, key []byte) error {
 	if k.eager {
 		return k.checkNow(i)
 	}
+	k.present = nil
 	k.head = append(binary.LittleEndian.AppendUint32(k.head[:0], k.env.Txn.Command()), key...)
 	return k.later.put(k.head, k.cols, i)
 }
@@ -99,6 +104,9 @@ func (k *foreignKey) verify(head []byte, vals []*vector.Vector) error {
 	if l := &k.last; l.vals != nil && l.execution == now.execution && l.command == now.command && sameData(l.vals, vals) {
 		k.target.count(true)
 		return nil
+	}
+	if ok, err := k.lockedAhead(vals); ok || err != nil {
+		return err
 	}
 	if now.command > binary.LittleEndian.Uint32(head)+1 { // not right after the statement
 		if still, err := k.still(head[4:], vals); err != nil || !still {

@@ -44,6 +44,9 @@ type Insert struct {
 
 	bulkInsert kv.BulkInsert // or nil
 	origin     positioned    // of its rows, or nil
+
+	proposals []proposal // of the batch under ON CONFLICT, or nil
+	proposed  uint32     // the command in which they were made
 }
 
 // onConflict is what ON CONFLICT DO UPDATE computes with.
@@ -342,6 +345,9 @@ func partOf(c Catalog, part, whole types.OID) bool {
 func (n *Insert) upsert(t *target, cols []*vector.Vector, i int) error {
 	k := n.conflict
 	t.upserts = n.updates()
+	if done, err := n.resolveKnownConflict(i); done || err != nil {
+		return err
+	}
 	for optimistic := true; ; optimistic = false {
 		mark := n.env.Txn.Savepoint()
 		t.optimistic = optimistic

@@ -95,6 +95,9 @@ func (m *Merge) Next(int) (*vector.Batch, error) {
 		if m.done = b == nil; m.done {
 			return nil, m.whens.fireAfter(m.writer.fires, m.tables)
 		}
+		if err := m.prelock(b); err != nil {
+			return nil, err
+		}
 		for k := range b.Rows() {
 			if err := m.mergeRow(table.Constants(b, b.Row(k))); err != nil {
 				return nil, err

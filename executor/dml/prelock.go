@@ -1,67 +1,102 @@
 package dml
 
 import (
-	"context"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/index"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/types/vector"
 )
 
-// prelocker is a transaction whose row locks may cost a round trip each (shard.Txn).
-type prelocker interface {
-	Prelocks(kv.StorageID) bool
-	LockOnRead(kv.StorageID, kv.Strength)
-	Prelock(context.Context, *kv.Batch, kv.Strength) error
-}
+// A lock in another store costs a round trip. So a change first predicts the locks of a batch and takes them together. The code for
+// single rows then runs as always, and finds them held. A lock that was not predicted costs its round trip.
 
 // minPrelock is the smallest batch whose rows are locked together.
 const minPrelock = 4
 
-// prelocker returns nil unless a batch should be locked ahead. A trigger might skip or change its rows.
-func (w *Writer) prelocker(rows int) prelocker {
-	if rows < minPrelock || w.fires != nil && w.fires.list != nil {
+// prelocker returns nil unless a batch should be locked ahead.
+func (w *Writer) prelocker(rows int) table.Prelocker {
+	if rows < minPrelock || !w.predictable() {
 		return nil
 	}
-	if p, ok := kv.As[prelocker](w.env.Txn); ok && p.Prelocks(w.Table.Storage()) {
-		return p
-	}
-	return nil
+	return table.PrelockerOf(w.env.Txn, w.Table.Storage())
 }
 
-// prelock locks the primary keys of the new rows.
-func (n *Insert) prelock(rows int) error {
-	t := n.writer.Table
-	p := n.writer.prelocker(rows)
-	if p == nil || t.Primary == nil || t.Desc.Partition != nil || n.conflict != nil || n.writer.bulk != nil {
-		return nil
-	}
-	var keys kv.Batch
-	var key []byte
-	for i := range rows {
-		key = t.RowKey(append(key[:0], t.Prefix...), n.cols, i, 0)
-		keys.Append(key, nil)
-	}
-	return p.Prelock(n.env.Context, &keys, kv.Exclusive)
+// predictable reports whether the keys of rows are known before their turn. A BEFORE trigger might skip or change them.
+func (w *Writer) predictable() bool {
+	const beforeRow = desc.ForRow | desc.Before
+	return !w.isForeign() && (w.Table.Primary == nil || w.predicts(w.Table.Primary)) &&
+		(w.fires == nil || !slices.ContainsFunc(w.fires.list, func(t *trigger) bool { return t.Type&beforeRow == beforeRow }))
 }
 
-// prelock locks the rows that a batch marks.
-func (c *Change) prelock(b *vector.Batch) error {
-	p := c.writer.prelocker(b.Rows())
-	if p == nil || c.mark < 0 || c.writer.isForeign() || len(c.writer.Table.Desc.Children) > 0 {
+// predicts reports whether an index's entries can be computed in advance.
+func (w *Writer) predicts(x *table.Index) bool {
+	e := w.exprs[x.Desc.OID]
+	return (e == nil || e.repeatable) && !slices.ContainsFunc(w.change.Generated, func(g logical.Assign) bool {
+		return hasKeyColumn(x.Keys, g.Column) || e != nil && slices.Contains(e.inputs, g.Column)
+	})
+}
+
+// repeatable reports whether nobody can notice an additional evaluation of some expressions, which may be nil.
+func repeatable(list ...expr.Expr) bool {
+	return !slices.ContainsFunc(list, func(e expr.Expr) bool { return e != nil && (eval.Volatile(e) || mayRead(e)) })
+}
+
+// unlessRowError drops an error of a prediction that the row will raise in its turn.
+func unlessRowError(err error) error {
+	if err == nil {
 		return nil
 	}
-	var keys kv.Batch
-	for k := range b.Rows() {
-		if marks, i := b.Cols[c.mark], b.Row(k); !marks.Null(i) {
-			keys.Append(marks.Bytes(i), nil)
+	if class := pgerr.Of(err).Code.Class(); class == pgerr.DataException.Class() || class == pgerr.CheckViolation.Class() {
+		return nil
+	}
+	return err
+}
+
+// uniqueKey is a row's key in the primary key or in a unique index.
+type uniqueKey struct {
+	index *table.Index
+	key   []byte
+}
+
+// uniqueKeys returns those that are locked to remove row i from under the key stored, or to add it if that is nil.
+func (w *Writer) uniqueKeys(cols []*vector.Vector, i int, stored []byte) (list []uniqueKey, err error) {
+	t, key := w.Table, stored
+	if key == nil {
+		key = t.RowKey(slices.Clone(t.Prefix), cols, i, 0)
+	}
+	if t.Primary != nil {
+		list = append(list, uniqueKey{t.Primary, key})
+	}
+	for _, x := range t.Indexes {
+		if !x.Unique || x.Desc.Index.Unready || !w.predicts(x) {
+			continue
+		}
+		values, applies, err := w.indexKeys(x, cols, i)
+		if err != nil {
+			return nil, err
+		} else if !applies {
+			continue
+		}
+		if e := x.Entry(index.Entry{}, values, cols, i, key[len(t.Prefix):]); stored != nil || !e.HasNull || x.Desc.Index.NullsEqual {
+			list = append(list, uniqueKey{x, e.Key})
 		}
 	}
-	return p.Prelock(c.env.Context, &keys, lockStrength(c.strong))
+	return list, nil
+}
+
+func lockAll(locks *table.Locks, keys []uniqueKey) {
+	for _, k := range keys {
+		locks.Add(kv.Exclusive, k.key)
+	}
 }
 
 func lockStrength(changesKey bool) kv.Strength {
@@ -85,7 +120,7 @@ func mayRead(e expr.Expr) bool {
 // nextInput returns the next rows to change. A lookup in another store locks its row in the same call.
 func (c *Change) nextInput() (*vector.Batch, error) {
 	if c.lookup {
-		if p, ok := kv.As[prelocker](c.env.Txn); ok {
+		if p, ok := kv.As[table.Prelocker](c.env.Txn); ok {
 			p.LockOnRead(c.writer.Table.Storage(), lockStrength(c.strong))
 			defer p.LockOnRead(0, 0)
 		}

@@ -103,7 +103,7 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update, s
 	}
 	// The statements are those of PostgreSQL, which errors show.
 	name := rowsOf(w.catalog, child)
-	where := func(first int) string {
+	matches := func(first int) string {
 		parts := make([]string, len(def.Columns))
 		for k, n := range def.Columns {
 			key, column := &w.Table.Desc.Columns[def.Keys[k]-1], &child.Columns[n-1]
@@ -112,8 +112,9 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update, s
 				parts[k] += table.Collated(w.catalog, key, column)
 			}
 		}
-		return " WHERE " + strings.Join(parts, " AND ")
+		return strings.Join(parts, " AND ")
 	}
+	where := func(first int) string { return " WHERE " + matches(first) }
 	old := func(vals []*vector.Vector) []*vector.Vector { return vals[len(vals)-len(def.Keys):] }
 	run := func(sql string, params []*vector.Vector) error {
 		return w.env.Runner.For(child.Owner, sql, params, func([]*vector.Vector, int) error { return nil })
@@ -185,6 +186,32 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update, s
 			}
 			return check(nil, vals) // the defaults may be what was there
 		}
+	}
+	if suppressed || !w.batchesAction(child, def) {
+		return c
+	}
+	// If no row references any key of a batch, there is nothing to do. Two of the actions are the same for all keys.
+	c.batchSize = actionBatch
+	c.batch = func(rows [][]*vector.Vector) (done bool, err error) {
+		arms := make([]string, actionBatch)
+		for i := range arms {
+			arms[i] = matches(1 + i*len(def.Keys))
+		}
+		whereAny, params := " WHERE "+strings.Join(arms, " OR "), oldKeys(rows, len(def.Keys))
+		switch {
+		case action == 'c' && !update:
+			return true, run("DELETE FROM "+name+whereAny, params)
+		case action == 'n':
+			return true, run("UPDATE "+name+" SET "+strings.Join(set, ", ")+whereAny, params)
+		case action != 'a' && action != 'r' || w.env.Session.MayLook(w.Table.Desc) != nil:
+			return false, nil
+		}
+		done = true
+		err = w.env.Runner.For(child.Owner, "SELECT 1 FROM "+name+" x"+whereAny+" LIMIT 1 FOR KEY SHARE OF x", params, func([]*vector.Vector, int) error {
+			done = false
+			return nil
+		})
+		return done, err
 	}
 	return c
 }

@@ -92,9 +92,10 @@ type spareEntry struct {
 }
 
 type indexExprs struct {
-	keys      []*eval.Eval
-	predicate *eval.Eval
-	inputs    []int16 // the columns that they mention
+	keys       []*eval.Eval
+	predicate  *eval.Eval
+	inputs     []int16 // the columns that they mention
+	repeatable bool
 }
 
 // NewWriter opens a table for writing. cols are the columns by which expressions
@@ -118,7 +119,7 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 		}
 	}
 	for _, x := range indexes {
-		e := &indexExprs{inputs: append(w.columnsIn(x.Keys...), w.columnsIn(x.Predicate)...)}
+		e := &indexExprs{inputs: append(w.columnsIn(x.Keys...), w.columnsIn(x.Predicate)...), repeatable: repeatable(x.Keys...) && repeatable(x.Predicate)}
 		if e.keys, err = op.Compile(x.Keys, w.layout, env); err != nil {
 			return nil, err
 		}

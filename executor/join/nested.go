@@ -189,6 +189,9 @@ func (n *Nested) Next(budget int) (*vector.Batch, error) {
 				continue
 			}
 			n.batch, n.at, n.running = b, 0, false
+			if scan, ok := n.right.(prefetcher); ok && len(n.params) > 0 && b.Rows() > 1 {
+				n.held = scan.Prefetch(b.Rows(), func(i int) { n.bind(b.Row(i)) })
+			}
 			continue
 		}
 		if n.held = n.step(budget - len(n.lefts)); len(n.lefts) >= budget {
@@ -270,6 +273,17 @@ func (n *Nested) start(row, budget int) error {
 		n.scan.Rewind()
 		return nil
 	}
+	n.bind(row)
+	return n.right.Open()
+}
+
+// prefetcher is a right side that can look up the rows for a batch of left ones together (scan.Table).
+type prefetcher interface {
+	Prefetch(n int, bind func(i int)) error
+}
+
+// bind shows a left row to the right side.
+func (n *Nested) bind(row int) {
 	if n.env.Outer == nil {
 		n.env.Outer = map[expr.ColumnID]*vector.Vector{}
 	}
@@ -277,7 +291,6 @@ func (n *Nested) start(row, budget int) error {
 		n.env.Outer[p.id] = vector.NewConst(n.batch.Cols[p.place], row)
 	}
 	n.env.Epoch++
-	return n.right.Open()
 }
 
 // inner gives the next right rows.

@@ -13,6 +13,7 @@ package op
 import (
 	"context"
 	"errors"
+	"iter"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -171,6 +172,8 @@ type Duty struct {
 	Constraint Constraint
 	Env        *Env // has the context of the statement that is under way when it runs
 	Run        func(note []byte) error
+	// Ahead, if not nil, precedes each Run. It gets that note and some of the duty's following ones.
+	Ahead func(notes iter.Seq[[]byte]) error
 	// Confined is the session's variant of the duty for the server's own statements, once it has needed one.
 	Confined *Duty
 	// Internal describes a duty that is an internal trigger in PostgreSQL, and is zero for others.

@@ -40,6 +40,9 @@ func (f *fetching) found(key, row []byte) {
 
 // fetch reads the wanted rows that are still there.
 func (s *Table) fetch() error {
+	if s.fetchPrefetched() {
+		return nil
+	}
 	f := &s.fetching
 	n, err := s.beside()
 	if err != nil {

@@ -76,7 +76,8 @@ type Table struct {
 	// Of a scan with a plan.Scan.Whole.
 	entriesRead int
 	triedWhole  bool
-	inMemory    *inMemory // nil: the index answers
+	inMemory    *inMemory  // nil: the index answers
+	prefetched  prefetched // or nil
 	counting
 	settled  []expr.Expr                     // the conditions of twins, unless they are steady
 	sets     map[*expr.Subquery]eval.Subplan // that these look into
@@ -229,7 +230,7 @@ func (s *Table) Open() error {
 	s.heads = heads{size: fewHeads}
 	defer func() { s.made = s.spans }()
 	s.listen()
-	cols, prefix := s.keyColumns()
+	_, prefix := s.keyColumns()
 	if s.node.Cursor != "" {
 		name, err := s.cursor()
 		if err != nil {
@@ -257,12 +258,21 @@ func (s *Table) Open() error {
 	if s.node.Index == plan.ByPlace {
 		return s.byPlace()
 	}
+	if s.searched != nil || s.node.Ranking != nil {
+		return s.ask()
+	}
+	if err := s.findSpans(); err != nil {
+		return err
+	}
+	return s.columnar()
+}
+
+// findSpans evaluates the ranges.
+func (s *Table) findSpans() error {
+	cols, prefix := s.keyColumns()
 	s.points = s.index == nil && s.node.Index.Index.Immediate
 	for _, l := range s.ranges {
 		s.points = s.points && l.equal() == len(cols)
-	}
-	if s.searched != nil || s.node.Ranking != nil {
-		return s.ask()
 	}
 	for i := range s.ranges {
 		var key []byte
@@ -282,7 +292,7 @@ func (s *Table) Open() error {
 	if s.node.Reverse {
 		slices.Reverse(s.spans)
 	}
-	return s.columnar()
+	return nil
 }
 
 // ask evaluates the conditions by which an index is searched. One scanner reads what it finds.
@@ -460,6 +470,10 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 					s.spans = nil
 					return nil, nil
 				}
+			} else if rows, err := s.prefetchedSpan(); err != nil {
+				return nil, err
+			} else if rows != nil {
+				s.scanner = &prefetchedScanner{copyScanner{entries: rows, end: rows.Len()}}
 			} else if s.spare != nil && s.spare.Again(s.spans[0]) {
 				s.scanner, s.spare = s.spare, nil
 			} else if s.looksUpEntries() {
@@ -468,6 +482,8 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				s.scanner = s.env.View.Scan(s.spans[0], kv.ScanOptions{Reverse: s.node.Reverse, Limit: budget})
 				if local, ok := s.scanner.(interface{ WithPeers() kv.Scanner }); ok {
 					s.scanner = local.WithPeers()
+				} else if remote, ok := s.scanner.(narrower); ok {
+					s.pushDown(remote)
 				}
 			}
 			s.span, s.spans = s.spans[0], s.spans[1:]
@@ -793,6 +809,7 @@ func (s *Table) Pause() {
 
 // Close ends the scan. One that was opened before is likely to be opened again.
 func (s *Table) Close() {
+	s.prefetched = nil
 	s.gathered()
 	s.Pause()
 	s.segments.close()

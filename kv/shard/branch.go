@@ -151,6 +151,7 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 	reply := codec{reading: true}
 	if err == nil {
 		reply.data, err = b.stream.Receive()
+		n.Counters.RemoteBytes.Add(int64(len(reply.data)))
 	}
 	if err == nil {
 		*r = result{}

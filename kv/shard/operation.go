@@ -34,6 +34,7 @@ const (
 	opLockRow
 
 	opFetch
+	opScanEach
 	opFlush
 	opFinishLoad
 	opUnlockLast
@@ -106,6 +107,8 @@ type scanRef struct {
 	filter  *filter
 	// deletions gives deleted rows the version 0, to tell them from empty values.
 	deletions bool
+	// prefilter arrives as received, so that it applies only to rows that cross the network.
+	prefilter, received []byte
 }
 
 // filter selects the keys of some buckets.

@@ -220,6 +220,8 @@ func (p *participant) control(ctx context.Context, o *operation, r *result) erro
 	switch o.kind {
 	case opFetch:
 		return p.fetch(ctx, o, r)
+	case opScanEach:
+		return p.scanEach(ctx, o, r)
 	case opFinishLoad:
 		return p.finishLoad(ctx, kv.StorageID(o.number), r)
 	case opUnlockLast:

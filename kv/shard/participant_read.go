@@ -19,7 +19,8 @@ type openView struct {
 type openScan struct {
 	kv.Scanner
 	scanRef
-	batch kv.Batch
+	batch   kv.Batch
+	reducer func(context.Context, *kv.Batch) // or nil
 }
 
 func (p *participant) read(ctx context.Context, o *operation, r *result) (err error) {
@@ -145,14 +146,16 @@ func (p *participant) fetch(ctx context.Context, o *operation, r *result) error 
 	if s == nil {
 		return errMalformed
 	}
-	for !r.rows.Full(limit) {
-		if err := s.Next(ctx, &s.batch, limit); err != nil {
+	for examined := 0; !r.rows.Full(limit) && (examined < maxExamined || s.prefilter == nil); {
+		if err := s.Next(ctx, &s.batch, min(max(limit, examined), maxStep)); err != nil {
 			return err
 		}
 		if r.done = s.batch.Len() == 0; r.done {
 			p.closeScan(s.id)
 			break
 		}
+		examined += s.batch.Len()
+		s.reduce(ctx, p.leader.node)
 		for i := range s.batch.Len() {
 			key := s.batch.Key(i)
 			if f := s.filter; f != nil && !f.buckets.Has(f.rule.Bucket(key)) {

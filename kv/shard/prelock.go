@@ -9,19 +9,93 @@ import (
 	"datapunk/kv"
 )
 
-// prelocks are row locks that were taken ahead of LockRow, with the rows' latest versions.
+// prelocks are row locks that were taken ahead of LockRow, with the rows' latest versions. A write removes its key.
 type prelocks struct {
+	rows  map[string]prelock
+	bytes int
+	mark  int  // the last savepoint before the newest of them
+	last  bool // the last LockRow has found its key here
+}
+
+type prelock struct {
 	strength kv.Strength
-	rows     map[string]kv.Latest
-	last     bool // the last LockRow has found its key here
+	latest   kv.Latest
+}
+
+const (
+	// Older prelocks are forgotten once they take maxPrelockBytes, of which each counts prelockBytes besides its key and value.
+	maxPrelockBytes = 2 << 20
+	prelockBytes    = 128
+)
+
+// covers answers a LockRow.
+func (p *prelocks) covers(key []byte, strength kv.Strength) bool {
+	held, found := p.rows[string(key)]
+	p.last = found && held.covers(strength)
+	return p.last
+}
+
+func (p prelock) covers(strength kv.Strength) bool {
+	return p.strength&^kv.Writing >= strength&^kv.Writing && p.strength&kv.Writing >= strength&kv.Writing
+}
+
+// latest returns a row that no other transaction can have changed.
+func (p *prelocks) latest(key []byte) (kv.Latest, bool) {
+	held, found := p.rows[string(key)]
+	return held.latest, found && held.strength != kv.KeyShare
+}
+
+// before returns those that survive a rollback to a savepoint.
+func (p prelocks) before(mark int) prelocks {
+	if p.mark >= mark {
+		return prelocks{}
+	}
+	return p
+}
+
+// Prelocked reports whether Prelock has locked a key that the transaction has not written since. It may forget.
+func (t *Txn) Prelocked(key []byte) bool {
+	_, found := t.prelocks.rows[string(key)]
+	return found
 }
 
 // Prelocks reports whether Prelock can save round trips for a storage.
 func (t *Txn) Prelocks(id kv.StorageID) bool { return !t.isLocal(id) }
 
-// Prelock locks rows that the caller is about to lock one by one, with one call for each group. If any is not free it locks none,
-// so that transactions still wait for each other in the caller's order. The strength must exclude other writers.
-func (t *Txn) Prelock(ctx context.Context, keys *kv.Batch, strength kv.Strength) error {
+// Prelock locks keys that the caller is about to lock one by one, with one call for each group. Each key's value is a byte with its
+// strength. The result has the latest versions, as far as they fit in the replies. If any key is not free Prelock locks none and
+// returns nil, so that transactions still wait for each other in the caller's order.
+func (t *Txn) Prelock(ctx context.Context, keys *kv.Batch) (map[string]kv.Latest, error) {
+	if keys.Len() == 0 {
+		return map[string]kv.Latest{}, nil
+	}
+	before := t.Savepoint()
+	rows, err := t.lockEach(ctx, keys, false)
+	if err != nil {
+		return nil, err
+	} else if rows == nil {
+		return nil, t.RollbackTo(before)
+	}
+	p := &t.prelocks
+	if p.rows == nil || p.bytes > maxPrelockBytes {
+		*p = prelocks{rows: make(map[string]prelock, len(rows))}
+	}
+	p.mark = t.marks
+	for i := range keys.Len() {
+		key, strength := keys.Key(i), kv.Strength(keys.Value(i)[0])
+		if latest, known := rows[string(key)]; known && !p.covers(key, strength) {
+			p.rows[string(key)], p.bytes = prelock{strength, latest}, p.bytes+prelockBytes+len(key)+len(latest.Value)
+		}
+	}
+	return rows, nil
+}
+
+// Peek is Prelock, but releases each lock as soon as it has read the key.
+func (t *Txn) Peek(ctx context.Context, keys *kv.Batch) (map[string]kv.Latest, error) {
+	return t.lockEach(ctx, keys, true)
+}
+
+func (t *Txn) lockEach(ctx context.Context, keys *kv.Batch, release bool) (map[string]kv.Latest, error) {
 	type request struct {
 		operation
 		result
@@ -30,41 +104,43 @@ func (t *Txn) Prelock(ctx context.Context, keys *kv.Batch, strength kv.Strength)
 	for i := range keys.Len() {
 		at, err := t.locate(ctx, keys.Key(i))
 		if err != nil || at.branch == nil {
-			return err
+			return nil, err
 		}
 		if requests[at.branch] == nil {
-			requests[at.branch] = &request{operation: operation{kind: opLockRows, number: uint64(strength)}}
+			requests[at.branch] = &request{operation: operation{kind: opLockRows, number: bit(release)}}
 		}
-		requests[at.branch].keys.Append(keys.Key(i), nil)
+		requests[at.branch].keys.Append(keys.Key(i), keys.Value(i))
 	}
-	before := t.Savepoint()
 	err := each(ctx, slices.Collect(maps.Keys(requests)), func(ctx context.Context, b *branch) (err error) {
 		requests[b].result, err = b.call(ctx, &requests[b].operation)
 		return err
 	})
 	if errors.Is(err, kv.ErrSkipped) {
-		return t.RollbackTo(before)
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
-	t.prelocks = prelocks{strength: strength, rows: make(map[string]kv.Latest, keys.Len())}
+	rows := make(map[string]kv.Latest, keys.Len())
 	for b, r := range requests {
-		b.locked = true
+		b.locked = b.locked || !release
 		for i, latest := range r.locked {
 			latest.Group = b.group
-			t.prelocks.rows[string(r.keys.Key(i))] = latest
+			rows[string(r.keys.Key(i))] = latest
 		}
 	}
-	return nil
+	return rows, nil
 }
 
 // maxReplyBytes limits the rows in a reply. The others are read one by one.
 const maxReplyBytes = 4 << 20
 
 func (p *participant) lockRows(ctx context.Context, o *operation, r *result) error {
+	if len(o.keys.Values) != o.keys.Len() {
+		return errMalformed
+	}
 	size := 0
-	for i := range o.keys.Len() {
-		if err := p.txn.LockRow(ctx, o.keys.Key(i), kv.Strength(o.number), kv.Wait{Policy: kv.Skip}); err != nil {
+	for i, strength := range o.keys.Values {
+		if err := p.txn.LockRow(ctx, o.keys.Key(i), kv.Strength(strength), kv.Wait{Policy: kv.Skip}); err != nil {
 			return err
 		}
 		if size < maxReplyBytes {
@@ -73,6 +149,9 @@ func (p *participant) lockRows(ctx context.Context, o *operation, r *result) err
 				return err
 			}
 			r.locked, size = append(r.locked, latest), size+len(latest.Value)
+		}
+		if o.kind == opLockRows && o.number != 0 {
+			p.txn.UnlockLast()
 		}
 	}
 	return nil
@@ -101,7 +180,7 @@ func (v *view) getAndLock(ctx context.Context, at target, key []byte) ([]byte, b
 
 // tryLock adds a row to the result if its lock is free.
 func (p *participant) tryLock(ctx context.Context, o *operation, r *result) error {
-	o.keys.Append(o.key, nil)
+	o.keys.Append(o.key, []byte{byte(o.number)})
 	if err := p.lockRows(ctx, o, r); !errors.Is(err, kv.ErrSkipped) {
 		return err
 	}

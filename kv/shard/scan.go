@@ -34,6 +34,9 @@ type scanner struct {
 	started bool
 	local   kv.Scanner // in place of inputs
 	inputs  []*input
+
+	buckets   *placement.BucketSet // see Narrow
+	prefilter []byte
 }
 
 // input is one group's rows.
@@ -82,10 +85,10 @@ func (s *scanner) start(ctx context.Context) error {
 }
 
 func (s *scanner) add(ctx context.Context, at target, f *filter) (err error) {
-	if s.view != nil && s.t.restriction.hides(at) {
+	if s.view != nil && s.t.restriction.hides(at) || s.prunes(f) {
 		return nil
 	}
-	in := at.branch.newInput(s.span, scanRef{options: s.options, filter: f})
+	in := at.branch.newInput(s.span, scanRef{options: s.options, filter: f, prefilter: s.prefilter})
 	in.request.bucket = at.bucket
 	if s.view != nil {
 		in.request.view, err = s.view.refFor(ctx, at)
@@ -140,7 +143,7 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 		return s.local.Next(ctx, batch, limit)
 	}
 	for batch.Reset(); !batch.Full(limit); {
-		if slices.ContainsFunc(s.inputs, (*input).drained) {
+		for slices.ContainsFunc(s.inputs, (*input).drained) {
 			if err := s.refill(ctx, limit); err != nil {
 				return err
 			}

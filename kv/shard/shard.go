@@ -42,6 +42,8 @@ type Options struct {
 	Entropy io.Reader
 	// Election is Raft's election timeout, from which the other timeouts follow.
 	Election time.Duration
+	// Prefilter compiles the message of a scan (executor/prefilter). It may be nil, and may return nil.
+	Prefilter func(message []byte) func(context.Context, *kv.Batch)
 }
 
 // Timeouts, in election timeouts.
@@ -79,6 +81,8 @@ type Node struct {
 // Counters count since the start of the process.
 type Counters struct {
 	OnePhaseCommits, TwoPhaseCommits, Recovered, Snapshots, RemoteCalls, Deadlocks, MovedBytes atomic.Int64
+	// RemoteBytes is the size of the replies to RemoteCalls.
+	RemoteBytes atomic.Int64
 }
 
 // NewNode returns a Node that does nothing in the background until a storage is placed.

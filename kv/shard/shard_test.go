@@ -50,10 +50,11 @@ func randomTxn(c *testCluster, s kv.Session, seed uint64) (trace []byte) {
 		case 11:
 			var keys kv.Batch
 			for range 20 {
-				keys.Append(c.key(r.IntN(40)), nil)
+				keys.Append(c.key(r.IntN(40)), []byte{byte(kv.Exclusive)})
 			}
 			if routed := Of(tx); routed != nil {
-				check(routed.Prelock(ctx, &keys, kv.Exclusive))
+				_, err := routed.Prelock(ctx, &keys)
+				check(err)
 			}
 		case 0, 1, 2, 3:
 			if routed := Of(tx); routed != nil && action < 2 {

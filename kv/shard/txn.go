@@ -161,8 +161,7 @@ func (t *Txn) branch(group kv.GroupID) *branch {
 
 // LockRow implements kv.Txn.
 func (t *Txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, w kv.Wait) error {
-	_, held := t.prelocks.rows[string(key)]
-	if t.prelocks.last = held && strength == t.prelocks.strength; t.prelocks.last {
+	if t.prelocks.covers(key, strength) {
 		return nil
 	}
 	at, err := t.locate(ctx, key)
@@ -189,7 +188,7 @@ func (t *Txn) UnlockLast() {
 
 // Latest implements kv.Txn.
 func (t *Txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
-	if latest, held := t.prelocks.rows[string(key)]; held {
+	if latest, held := t.prelocks.latest(key); held {
 		return latest, nil
 	}
 	switch at, err := t.locate(ctx, key); {
@@ -237,7 +236,7 @@ func (t *Txn) RollbackTo(s kv.Savepoint) error {
 	}
 	t.placementLocks, t.edits, t.base = before(t.placementLocks, s.Mark), before(t.edits, s.Mark), nil
 	t.mirror.known = t.mirror.known && t.mirror.databases.mark < s.Mark // slotsLock is released
-	t.dropped, t.prelocks = before(t.dropped, s.Mark), prelocks{}
+	t.dropped, t.prelocks = before(t.dropped, s.Mark), t.prelocks.before(s.Mark)
 	return t.Txn.RollbackTo(s)
 }
 

@@ -141,6 +141,9 @@ func (c *codec) operation(o *operation) {
 func (c *codec) scan(s *scanRef) {
 	filtered := s.filter != nil
 	c.flags(&s.options.Reverse, &s.options.Versions, &s.options.KeysOnly, &s.deletions, &filtered)
+	if c.bytes(&s.prefilter); c.reading {
+		s.received = s.prefilter
+	}
 	number(c, &s.options.Limit)
 	if number(c, &s.options.Since); !filtered {
 		return

@@ -129,6 +129,7 @@ func (d *Checks) AddAsOwner(duty *op.Duty, note []byte) error {
 	}
 	asOwner, owner := *duty, d.s.User().OID
 	run := duty.Run
+	asOwner.Ahead = nil
 	asOwner.Run = func(note []byte) error {
 		defer d.s.AsOwner(owner)()
 		return run(note)
@@ -167,6 +168,11 @@ func (d *Checks) drain(q *agenda.Queue, old bool) error {
 			return err
 		}
 		duty.Env.Context = d.s.Context()
+		if duty.Ahead != nil {
+			if err := duty.Ahead(q.Upcoming(duty, note)); err != nil {
+				return err
+			}
+		}
 		if err := duty.Run(note); err != nil {
 			return err
 		}

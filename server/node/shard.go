@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/cluster/link"
 	"datapunk/cluster/rpc"
+	"datapunk/executor/prefilter"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/kv"
@@ -21,7 +22,7 @@ import (
 
 // startShards sets up the routing of transactions to Raft groups.
 func (n *Node) startShards() (err error) {
-	n.shards, err = shard.NewNode(n.ctx, shard.Options{Network: network{n}, Clock: clock.Wall{}, Entropy: rand.Reader,
+	n.shards, err = shard.NewNode(n.ctx, shard.Options{Network: network{n}, Clock: clock.Wall{}, Entropy: rand.Reader, Prefilter: n.prefilter,
 		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond})
 	if err != nil {
 		return err
@@ -36,6 +37,13 @@ func (n *Node) startShards() (err error) {
 		return ctx, s.engine, release
 	})
 	n.shards.RPC.HandleStream(distsql.FragmentMethod, func(ctx context.Context, s *rpc.Stream) error { return distsql.ServeStream(ctx, s, host{n}.Share) })
+	return nil
+}
+
+func (n *Node) prefilter(message []byte) func(context.Context, *kv.Batch) {
+	if s := n.service.Load(); s != nil {
+		return prefilter.Compile(s.engine.Functions, message)
+	}
 	return nil
 }
 

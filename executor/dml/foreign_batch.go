@@ -1,0 +1,118 @@
+package dml
+
+import (
+	"bytes"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/kv"
+	"datapunk/types/vector"
+)
+
+// lockAhead is the chore.batch of a foreign key whose target is in other stores. It locks the keys that the next checks will look
+// for, and records those that exist. Any doubt is left to the check itself.
+func (k *foreignKey) lockAhead(rows [][]*vector.Vector) (done bool, err error) {
+	ctx, txn := k.env.Context, k.env.Txn
+	p := table.PrelockerOf(txn, kv.StorageID(k.target.table.Storage))
+	if k.present = nil; p == nil || k.env.Session.MayLook(k.target.table) != nil {
+		return false, nil
+	}
+	places, keys := map[string]*keyPlace{}, map[*keyPlace][][]byte{}
+	var entries, locks table.Locks
+	for _, vals := range rows {
+		key, err := k.target.find(vals)
+		if err != nil {
+			return false, unlessRowError(err)
+		} else if key == nil || places[string(key)] != nil {
+			continue
+		}
+		at := k.target.asked
+		places[string(key)], keys[at] = at, append(keys[at], key)
+		if locks.Add(kv.KeyShare, key); !bytes.HasPrefix(key, at.rows) {
+			entries.Add(kv.KeyShare, key)
+		}
+	}
+	peeked, err := p.Peek(ctx, &entries.Batch)
+	if peeked == nil {
+		return false, err
+	}
+	for key, entry := range peeked { // see lockKey
+		if k.target.asked = places[key]; entry.Found {
+			locks.Add(kv.KeyShare, k.target.rowKey([]byte(key), entry.Value))
+		}
+	}
+	locked, err := p.Prelock(ctx, &locks.Batch)
+	if locked == nil {
+		return false, err
+	}
+	k.present = map[string]bool{}
+	record := func(key, _ []byte) {
+		latest := locked[string(key)]
+		k.present[string(key)] = latest.Found && (bytes.HasPrefix(key, places[string(key)].rows) || bytes.Equal(latest.Value, peeked[string(key)].Value))
+	}
+	if k.target.route != nil || txn.Options().Isolation == kv.ReadCommitted {
+		for key := range places {
+			record([]byte(key), nil)
+		}
+		return false, nil
+	}
+	view, err := txn.View(ctx) // see sees
+	if err != nil {
+		return false, err
+	}
+	defer view.Close()
+	for _, list := range keys {
+		if err := view.GetEach(ctx, list, record); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+// lockedAhead reports whether lockAhead has found a key, and the transaction has neither written nor unlocked it since.
+func (k *foreignKey) lockedAhead(vals []*vector.Vector) (bool, error) {
+	if k.present == nil {
+		return false, nil
+	}
+	key, err := k.target.find(vals)
+	if err != nil || !k.present[string(key)] {
+		return false, unlessRowError(err)
+	}
+	if p, ok := kv.As[table.Prelocker](k.env.Txn); !ok || !p.Prelocked(key) {
+		return false, nil
+	}
+	k.target.count(true)
+	return true, nil
+}
+
+// actionBatch is how many keys one statement of a referential action covers.
+const actionBatch = 64
+
+// batchesAction reports whether an action should run for many keys at once. That changes the order of events, so no trigger or other
+// foreign key may be able to tell.
+func (w *Writer) batchesAction(child *desc.Relation, def *desc.ForeignKey) bool {
+	if table.PrelockerOf(w.env.Txn, kv.StorageID(child.Storage)) == nil || w.fires != nil && w.fires.list != nil || def.Deferrable || def.Guard ||
+		w.env.Session.IsDeferred(ofForeign(def, w.Table)) {
+		return false
+	}
+	var ordered func(*desc.Relation) bool
+	ordered = func(r *desc.Relation) bool {
+		for _, oid := range r.Children {
+			if ordered(w.catalog.Relation(oid)) {
+				return true
+			}
+		}
+		return r.OID == def.Target || len(r.Triggers)+len(r.Rules) > 0
+	}
+	return !ordered(child) && !slices.ContainsFunc(child.ForeignKeys, func(f desc.ForeignKey) bool { return f.Target == def.Target && f.OID != def.OID })
+}
+
+// oldKeys returns the parameters of such a statement. It repeats the last key, so that one plan serves batches of all sizes.
+func oldKeys(rows [][]*vector.Vector, width int) (params []*vector.Vector) {
+	for i := range actionBatch {
+		vals := rows[min(i, len(rows)-1)]
+		params = append(params, vals[len(vals)-width:]...)
+	}
+	return params
+}

@@ -1,0 +1,165 @@
+package prefilter
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"datapunk/executor/distribution"
+	"datapunk/kv"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/rowcodec"
+	"datapunk/types/vector"
+)
+
+// filter is a compiled program. The ID of a column is its number.
+type filter struct {
+	program
+	env        *eval.Env
+	codec      *rowcodec.Codec
+	layout     eval.Layout
+	conditions []*eval.Eval
+	batch      vector.Batch
+	// Memory that each batch reuses.
+	fields   []rowcodec.Field
+	row      []byte
+	sel, out []int32
+	kept     kv.Batch
+}
+
+// Compile returns a function that reduces batches of up to vector.Size stored rows, or nil if it does not understand the message.
+func Compile(functions *function.Registry, message []byte) func(context.Context, *kv.Batch) {
+	defer func() { _ = recover() }() // an unknown type or function
+	f := &filter{layout: eval.Layout{}, out: make([]int32, 0, vector.Size)}
+	if json.Unmarshal(message, &f.program) != nil {
+		return nil
+	}
+	var columns []*types.Type
+	for _, oid := range f.Types {
+		columns = append(columns, types.Builtin(oid))
+	}
+	f.codec = rowcodec.New(columns)
+	f.env = &eval.Env{Env: &function.Env{Functions: functions.At(f.Level), Format: &format.Context{Level: f.Level}}}
+	for _, n := range f.Conditions {
+		cond, err := eval.Compile(f.decode(n), f.layout, f.env)
+		if err != nil {
+			return nil
+		}
+		f.conditions = append(f.conditions, cond)
+	}
+	return f.reduce
+}
+
+func (f *filter) decode(n node) expr.Expr {
+	t := expr.Typing{T: types.Builtin(n.Type), M: n.Mod, C: n.Collation}
+	var args []expr.Expr
+	for _, arg := range n.Args {
+		args = append(args, f.decode(arg))
+	}
+	switch n.Kind {
+	case column:
+		id := expr.ColumnID(n.Number)
+		if _, known := f.layout[id]; !known {
+			f.layout[id] = len(f.batch.Cols)
+			f.batch.Cols = append(f.batch.Cols, vector.New(t.T, 1))
+		}
+		return &expr.Column{Typing: t, ID: id}
+	case constant:
+		v := vector.New(t.T, 1)
+		if n.Flag {
+			v.SetNull(0)
+		} else if _, ok := v.DecodeDatum(0, n.Datum); !ok {
+			break
+		}
+		return &expr.Const{Typing: t, Value: vector.NewConst(v, 0)}
+	case call:
+		return &expr.Call{Typing: t, Func: f.env.Functions.Func(types.OID(n.Number)), Operator: n.Operator, Args: args}
+	case inBuckets:
+		return &expr.Call{Typing: t, Func: distribution.InBuckets, Args: args}
+	case cast:
+		return &expr.Cast{Typing: t, Arg: args[0], Method: expr.CastMethod(n.Number)}
+	case and:
+		return &expr.And{Typing: t, Args: args}
+	case or:
+		return &expr.Or{Typing: t, Args: args}
+	case not:
+		return &expr.Not{Typing: t, Arg: args[0]}
+	case isNull:
+		return &expr.IsNull{Typing: t, Arg: args[0], Not: n.Flag}
+	case boolTest:
+		return &expr.BoolTest{Typing: t, Arg: args[0], Want: expr.TruthValue(n.Number), Not: n.Flag}
+	case anyAll:
+		return &expr.AnyAll{Typing: t, Call: args[0].(*expr.Call), Array: args[1], All: n.Flag}
+	case element:
+		return &expr.CaseValue{Typing: t}
+	case coalesce:
+		return &expr.Coalesce{Typing: t, Args: args}
+	}
+	panic("prefilter: malformed expression")
+}
+
+// reduce removes the rows that fail a condition, and empties the unread values of the others.
+func (f *filter) reduce(ctx context.Context, rows *kv.Batch) {
+	defer func() { _ = recover() }() // the rows stay, so that a kernel's fault ends the scan's session rather than this node
+	f.env.Context = ctx
+	rejected := f.rejected(rows)
+	f.kept.Reset()
+	for i := range rows.Len() {
+		if !rejected[i] {
+			f.kept.Append(rows.Key(i), f.project(rows.Value(i)))
+		}
+	}
+	*rows, f.kept = f.kept, *rows
+}
+
+// rejected tests the rows that have all values of the conditions in line. After an error it rejects none.
+func (f *filter) rejected(rows *kv.Batch) []bool {
+	n := rows.Len()
+	rejected := make([]bool, n)
+	for i := range rejected {
+		rejected[i] = true
+	}
+	for number, place := range f.layout {
+		v := f.batch.Cols[place]
+		v.Init(v.Type, n)
+		for i := range n {
+			if found := f.codec.Decode(rows.Value(i), int(number)-1, v, i); found != rowcodec.Value && found != rowcodec.Null {
+				v.SetNull(i)
+				rejected[i] = false
+			}
+		}
+	}
+	f.batch.N, f.sel = n, f.sel[:0]
+	for i, tested := range rejected {
+		if tested {
+			f.sel = append(f.sel, int32(i))
+		}
+	}
+	passed, err := eval.Filter(f.conditions, &f.batch, f.sel, slices.Grow(f.out, n))
+	if err != nil {
+		clear(rejected)
+	}
+	for _, i := range passed {
+		rejected[i] = false
+	}
+	return rejected
+}
+
+func (f *filter) project(row []byte) []byte {
+	if f.Unread == nil {
+		return row
+	}
+	var ok bool
+	if f.fields, ok = f.codec.Fields(f.fields[:0], row); !ok {
+		return row
+	}
+	for _, k := range f.Unread {
+		f.fields[k] = rowcodec.Field{}
+	}
+	f.row = f.codec.Replace(f.row[:0], row, f.fields)
+	return f.row
+}

@@ -1,0 +1,55 @@
+package scan
+
+import (
+	"slices"
+
+	"datapunk/executor/distribution"
+	"datapunk/executor/prefilter"
+	"datapunk/kv/shard/placement"
+	"datapunk/sql/expr"
+)
+
+// narrower is a kv.Scanner of rows in other stores. Package shard documents it.
+type narrower interface {
+	Narrow(buckets *placement.BucketSet, prefilter []byte)
+}
+
+// minPrefilterCost is what a scan by key has to cost, in µs, to be worth a prefilter.
+const minPrefilterCost = 20
+
+// pushDown tells a new scanner which groups, rows and columns are needed.
+func (s *Table) pushDown(to narrower) {
+	p, columns := s.pruner(true)
+	var message []byte
+	if n := s.node; s.index == nil && n.Heads == 0 && n.Most == 0 && n.Entries == nil && (n.Index == nil || n.Est.Total >= minPrefilterCost) {
+		scan := prefilter.Scan{Level: s.env.Format.Level, Types: s.table.Types, Read: n.StoredNumbers(), Columns: columns, Filter: s.conds, Value: p.Value}
+		message = scan.Encode()
+	}
+	to.Narrow(s.buckets(p), message)
+}
+
+// pruner also returns the numbers of the scan's columns. With outer it may use the current row of a join.
+func (s *Table) pruner(outer bool) (*distribution.Pruner, map[expr.ColumnID]int16) {
+	columns := map[expr.ColumnID]int16{}
+	if s.node.Ref != nil && s.node.Ref.Relation.OID == s.node.Table.OID {
+		for _, c := range s.node.Ref.Cols {
+			columns[c.ID] = c.Number
+		}
+	}
+	for i, number := range s.node.Numbers {
+		columns[s.node.Out[i].ID] = number
+	}
+	m := distribution.MapOf(s.env.Txn)
+	key, _, ok := distribution.Of(m, s.node.Table)
+	ok = ok && (s.index == nil || distribution.IndexFollowsRows(m, s.node.Table, s.index.Desc))
+	return &distribution.Pruner{Env: s.env.Env,
+		Distributes: func(id expr.ColumnID) bool { return ok && columns[id] == key },
+		Known: func(id expr.ColumnID) bool {
+			_, own := columns[id]
+			return outer && !own && s.env.Outer[id] != nil
+		}}, columns
+}
+
+func (s *Table) buckets(p *distribution.Pruner) *placement.BucketSet {
+	return p.Buckets(slices.Concat(s.node.Entries, s.node.Filter)...)
+}

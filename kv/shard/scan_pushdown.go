@@ -1,0 +1,120 @@
+package shard
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// Narrow tells a scan that has not started what its reader needs: only the keys of some buckets, and only what Options.Prefilter
+// leaves of the rows for a message. Either may be nil. The scan may still return more.
+func (s *scanner) Narrow(buckets *placement.BucketSet, prefilter []byte) {
+	s.buckets, s.prefilter = buckets, prefilter
+}
+
+// prunes restricts a group's filter to the buckets that the reader needs, and reports whether none is left.
+func (s *scanner) prunes(f *filter) bool {
+	if f == nil || s.buckets == nil {
+		return false
+	}
+	for i := range f.buckets {
+		f.buckets[i] &= s.buckets[i]
+	}
+	return f.buckets == placement.BucketSet{}
+}
+
+const (
+	// A fetch returns after reading maxExamined rows, even if it has dropped them all, so that its caller can be cancelled.
+	maxExamined = 1 << 16
+	// maxStep is the most rows that it reads at once.
+	maxStep = 1024
+	// maxShortScan is the most rows that ScanEach returns for a span from one group.
+	maxShortScan = 64
+)
+
+// reduce applies the scan's prefilter to its batch.
+func (s *openScan) reduce(ctx context.Context, n *Node) {
+	if s.received != nil && n.options.Prefilter != nil {
+		s.reducer, s.received = n.options.Prefilter(s.received), nil
+	}
+	if s.reducer != nil {
+		s.reducer(ctx, &s.batch)
+	}
+}
+
+// ScanEach reads short spans with one call for each group. The result is nil for a span that the caller has to scan by itself.
+// buckets is as for Narrow.
+func (v *view) ScanEach(ctx context.Context, spans []kv.Span, opts kv.ScanOptions, buckets *placement.BucketSet) ([]*kv.Batch, error) {
+	scanners, inputs := make([]*scanner, len(spans)), map[*branch][]*input{}
+	for i, span := range spans {
+		s := v.t.newScanner(v, span, opts)
+		defer s.Close()
+		s.buckets, s.started, scanners[i] = buckets, true, s
+		if err := s.start(ctx); err != nil {
+			return nil, err
+		}
+		for _, in := range s.inputs {
+			inputs[in.branch] = append(inputs[in.branch], in)
+		}
+	}
+	err := each(ctx, slices.Collect(maps.Keys(inputs)), func(ctx context.Context, b *branch) error { return b.scanEach(ctx, inputs[b]) })
+	for b, list := range inputs {
+		if failure := v.opened(ctx, b, list[0].result.snapshot); err == nil {
+			err = failure
+		}
+	}
+	batches := make([]*kv.Batch, len(spans))
+	for i, s := range scanners {
+		if err != nil || s.local != nil || slices.ContainsFunc(s.inputs, func(in *input) bool { return !in.result.done }) {
+			continue
+		}
+		rows := new(kv.Batch)
+		if err = s.Next(ctx, rows, maxExamined); len(s.inputs) == 0 {
+			batches[i] = rows
+		}
+	}
+	return batches, err
+}
+
+// scanEach sends the first requests of some inputs as one.
+func (b *branch) scanEach(ctx context.Context, inputs []*input) error {
+	var requests codec
+	for _, in := range inputs {
+		in.request.number = maxShortScan
+		requests.operation(&in.request)
+	}
+	r, err := b.call(ctx, &operation{kind: opScanEach, value: requests.data})
+	if err != nil {
+		return err
+	}
+	replies := codec{data: r.latest.Value, reading: true}
+	for i := 0; i < len(inputs) && len(replies.data) > 0; i++ {
+		replies.result(&inputs[i].result)
+	}
+	return replies.err
+}
+
+// scanEach answers those until the reply is full. It leaves no scan open.
+func (p *participant) scanEach(ctx context.Context, o *operation, r *result) error {
+	requests, replies := codec{data: o.value, reading: true}, codec{}
+	for size := 0; len(requests.data) > 0 && size < maxReplyBytes; {
+		var scan operation
+		var first result
+		if requests.operation(&scan); requests.err != nil || scan.kind != opScan {
+			return errMalformed
+		}
+		err := p.read(ctx, &scan, &first)
+		if p.closeScan(scan.scan.id); err != nil {
+			return err
+		}
+		if size += len(first.rows.Keys) + len(first.rows.Values); !first.done {
+			first.rows.Reset()
+		}
+		replies.result(&first)
+	}
+	r.latest.Value = replies.data
+	return nil
+}

@@ -1,0 +1,157 @@
+package servertest
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+const querySchema = `CREATE TABLE head (t int, id int, n int CHECK (n < 1e6), mail text UNIQUE, PRIMARY KEY (t, id));
+	CREATE TABLE line (t int, id int, k int, PRIMARY KEY (t, id, k), FOREIGN KEY (t, id) REFERENCES head ON DELETE CASCADE);
+	CREATE TABLE memo (id int, t int, mail text REFERENCES head (mail), PRIMARY KEY (id, t));
+	CREATE TABLE part (t int, id int, n int, PRIMARY KEY (t, id)) PARTITION BY RANGE (id);
+	CREATE TABLE part1 PARTITION OF part FOR VALUES FROM (0) TO (200);
+	CREATE TABLE part2 PARTITION OF part DEFAULT;
+	CREATE TABLE hit (t int, ms int, price numeric, tag varchar(9), url text);
+	CREATE TABLE total (t int PRIMARY KEY, ms bigint CHECK (ms >= 0));
+	CREATE FUNCTION slow(least_ms int) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(url) FROM hit WHERE ms > least_ms); END';`
+
+// mirrored runs statements on ordinary and on distributed tables.
+type mirrored struct {
+	*testing.T
+	nodes          []*peer
+	plain, sharded *end
+}
+
+func (m mirrored) traffic() (calls, bytes int64) {
+	for _, p := range m.nodes {
+		calls, bytes = calls+p.node.ShardCounters().RemoteCalls.Load(), bytes+p.node.ShardCounters().RemoteBytes.Load()
+	}
+	return calls, bytes
+}
+
+// same wants the same rows, tags and errors from both. It returns the traffic of keys and rows for the last statement.
+func (m mirrored) same(list ...string) (calls, bytes int64) {
+	m.Helper()
+	outcome := func(db *end, sql string) (text string) {
+		results, err := db.conn.Exec(m.Context(), sql).ReadAll()
+		if failure, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasSuffix(sql, "-- fails") {
+			return failure.Error() + failure.Detail
+		} else if err != nil || strings.HasSuffix(sql, "-- fails") {
+			m.Errorf("%s: %v", sql, err)
+		}
+		for _, r := range results {
+			text += fmt.Sprintf("%s %s", r.CommandTag, r.Rows)
+		}
+		return text
+	}
+	for _, sql := range list {
+		want := outcome(m.plain, sql)
+		callsBefore, bytesBefore := m.traffic()
+		if got := outcome(m.sharded, sql); got != want {
+			m.Errorf("%s: %.300s, want %.300s", sql, got, want)
+		}
+		calls, bytes = m.traffic()
+		calls, bytes = calls-callsBefore, bytes-bytesBefore
+	}
+	return calls, bytes
+}
+
+func (m mirrored) within(maxCalls, maxBytes int64, list ...string) {
+	m.Helper()
+	for _, sql := range list {
+		calls, bytes := m.same(sql)
+		if m.Logf("%d calls, %d bytes: %.90s", calls, bytes, sql); calls > maxCalls || bytes > maxBytes {
+			m.Errorf("want at most %d calls and %d bytes", maxCalls, maxBytes)
+		}
+	}
+}
+
+func (m mirrored) sameTables() {
+	m.Helper()
+	for _, table := range []string{"head", "line", "memo", "part", "hit", "total"} {
+		m.same("SELECT count(*), md5(string_agg(x::text, '' ORDER BY x)) FROM " + table + " x")
+	}
+}
+
+func TestDistributedQueries(t *testing.T) {
+	a, b, c := three(t, map[string]string{"autovacuum": "off", "datapunk.election_timeout": "5s"},
+		"CREATE EXTENSION citus; CREATE ROLE tenant; CREATE SCHEMA plain; GRANT USAGE ON SCHEMA plain TO tenant;"+querySchema, "SET search_path = plain;"+querySchema)
+	m := mirrored{t, []*peer{a, b, c}, a.writer(), a.writer()}
+	m.plain.do("SET search_path = plain")
+	m.sharded.do("SELECT create_distributed_table(x, 't') FROM unnest('{head,line,memo,part,hit,total}'::regclass[]) x")
+	m.same("SET datapunk.distribute = off",
+		"INSERT INTO hit SELECT nullif(g % 50, 49), g, g / 8.0, 'T' || nullif(g % 7, 0), repeat(md5(g::text), 3) FROM generate_series(1, 3000) g")
+	checkBatchedChanges(m)
+	checkPushdown(m)
+}
+
+func checkBatchedChanges(m mirrored) {
+	const heads = "INSERT INTO head SELECT g % 50, g, g, 'm' || g FROM generate_series"
+	m.within(80, 1<<20, heads+"(1, 400) g",
+		heads+"(200, 600) g ON CONFLICT (t, id) DO UPDATE SET n = head.n + 1 WHERE head.id % 3 > 0 RETURNING *",
+		heads+"(400, 800) g ON CONFLICT (mail) DO UPDATE SET n = excluded.n + 2",
+		"BEGIN ISOLATION LEVEL REPEATABLE READ",
+		heads+"(600, 1000) g ON CONFLICT DO NOTHING",
+		"INSERT INTO line SELECT t, id, k FROM head, generate_series(1, 2) k WHERE id <= 500",
+		"COMMIT",
+		"INSERT INTO memo SELECT g, g % 7, 'm' || g FROM generate_series(1, 300) g",
+		"INSERT INTO part SELECT g % 50, g, 0 FROM generate_series(1, 400) g",
+		"UPDATE part SET id = id + 1000 WHERE id > 200",
+		`MERGE INTO part USING generate_series(1, 600) g ON (t, id) = (g % 50, g) WHEN MATCHED AND g < 99 THEN DELETE
+			WHEN MATCHED THEN UPDATE SET n = g WHEN NOT MATCHED THEN INSERT VALUES (g % 50, g, 1)`,
+		"UPDATE head SET mail = mail || 'x' WHERE id > 700",
+		"DELETE FROM head WHERE id BETWEEN 350 AND 540",
+		"CREATE INDEX CONCURRENTLY ON head (n)",
+		"CREATE UNIQUE INDEX CONCURRENTLY ON memo (mail)",
+		"ANALYZE hit; SET enable_hashjoin = off; SET enable_mergejoin = off; SET enable_seqscan = off",
+		"SELECT count(*), sum(n) FROM generate_series(1, 600) g LEFT JOIN head ON (t, id) = (g % 50, g)",
+		"SELECT count(*), sum(k) FROM generate_series(1, 600) g LEFT JOIN line ON (t, id) = (g % 50, g)",
+		"SELECT count(*), max(mail) FROM generate_series(1, 600) g LEFT JOIN head ON n = g",
+		"SELECT n FROM head WHERE n = ANY (ARRAY(SELECT generate_series(1, 300))) ORDER BY n DESC",
+		"RESET enable_hashjoin; RESET enable_mergejoin; RESET enable_seqscan")
+	m.same("INSERT INTO head SELECT 1, 5000 + g % 6, g FROM generate_series(1, 20) g ON CONFLICT DO NOTHING",
+		"INSERT INTO head SELECT 1, 5000 + g % 6, g FROM generate_series(1, 20) g ON CONFLICT (t, id) DO UPDATE SET n = 0 -- fails",
+		"INSERT INTO head SELECT 2, 6000 + g, g, 'm' || 1 + g / 2 FROM generate_series(0, 9) g ON CONFLICT (mail) DO UPDATE SET mail = excluded.id",
+		"INSERT INTO head SELECT g, 7000, g, 'same' FROM generate_series(1, 9) g -- fails",
+		"INSERT INTO line SELECT g % 50, g, 9 FROM generate_series(300, 400) g -- fails",
+		"INSERT INTO memo SELECT g, 0, 'm' || g FROM generate_series(301, 400) g -- fails",
+		"DELETE FROM head WHERE id BETWEEN 300 AND 340 -- fails")
+	m.sameTables()
+
+	// A batch takes the locks that its rows would take one by one, and no others.
+	other := m.nodes[0].writer()
+	m.sharded.do("BEGIN", heads+"(10, 30) g ON CONFLICT DO NOTHING")
+	other.do("SELECT FROM head FOR UPDATE NOWAIT")
+	for range 2 {
+		m.sharded.do("SAVEPOINT s; INSERT INTO memo SELECT g, 0, 'm' || g FROM generate_series(301, 320) g")
+		other.refuses("SELECT FROM head WHERE id = 310 FOR UPDATE NOWAIT", "55P03")
+		other.do("SELECT FROM head FOR NO KEY UPDATE NOWAIT")
+		m.sharded.do("ROLLBACK TO s")
+	}
+	m.sharded.do("DELETE FROM head WHERE id = 310")
+	other.refuses("SET lock_timeout = 10;"+heads+"(305, 315) g ON CONFLICT DO NOTHING", "55P03")
+	m.sharded.do("ROLLBACK")
+}
+
+func checkPushdown(m mirrored) {
+	m.same("PREPARE tenants (bigint[]) AS SELECT sum(ms) FROM hit WHERE t = ANY ($1)")
+	for t := range 7 {
+		m.within(1, 20_000, fmt.Sprint("SELECT sum(ms) FROM hit WHERE t = ", t), fmt.Sprintf("SELECT count(*) FROM memo WHERE id > 3 AND t IN (%d, NULL)", t),
+			fmt.Sprintf("EXECUTE tenants ('{%d}')", t))
+	}
+	m.within(20, 200_000, "SELECT sum(ms) FROM hit")
+	m.same("GRANT SELECT ON hit TO tenant; ALTER TABLE hit ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON hit USING (ms < current_setting('app.ms')::int)")
+	m.within(20, 30_000, "SELECT * FROM hit WHERE ms % 101 = 1 AND (lower(tag) IN ('t1', 't2') OR tag IS NULL) AND price > 1.5 ORDER BY ms",
+		"SELECT ms FROM hit WHERE url LIKE 'ab%' OR url ~ '^cd' OR (coalesce(t, ms) > 2900) IS TRUE ORDER BY 1",
+		"SELECT ms FROM hit WHERE ms = 2999 LIMIT 1",
+		"BEGIN; UPDATE hit SET ms = ms + 9000 WHERE ms < 9; DELETE FROM hit WHERE ms = 9001; SELECT slow(2990); COMMIT",
+		"SET ROLE tenant; SET app.ms = 30; SELECT max(url) FROM hit WHERE 1 / (ms - 40) = 0; RESET ROLE")
+	m.same("SELECT count(*) FROM hit WHERE 1 / (ms - 40) = 7 -- fails", "SELECT count(*) FROM hit WHERE t = 1 OR t IS NULL OR t = 2.0",
+		"SELECT count(*) FROM hit WHERE t <> ALL ('{1,2}')", "SELECT count(*) FROM hit WHERE t = 1 OR t = 2 AND ms > 99",
+		"ALTER TABLE hit DISABLE ROW LEVEL SECURITY, ADD late int DEFAULT 5", "SELECT count(*) FROM hit WHERE late = 5")
+	m.sameTables()
+}
