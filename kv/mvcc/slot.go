@@ -90,6 +90,9 @@ func (s *Slots) Reach(slot *Slot, snap kv.Timestamp) bool {
 	return false
 }
 
+// Passed reports whether the horizon has passed a snapshot. If it has not, a slot that announces it already protects it.
+func (s *Slots) Passed(snap kv.Timestamp) bool { return s.horizon.Load() > uint64(snap) }
+
 // Linger announces the oldest snapshot from one on that the horizon has not passed.
 func (s *Slots) Linger(slot *Slot, from kv.Timestamp) {
 	for !s.Reach(slot, max(from, kv.Timestamp(s.horizon.Load()))) {

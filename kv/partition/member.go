@@ -272,7 +272,7 @@ func (s *Set) applyOwnAfter(writes int, r stream.Record, fill func(*pebble.Batch
 
 // Pass notes that a follower has done all that a record asks for.
 func (s *Set) Pass(r *stream.Record) error {
-	return s.applyOwn(stream.Record{Kind: r.Kind, End: r.End}, nil)
+	return s.applyOwn(stream.Record{Kind: r.Kind, End: r.End, At: r.At}, nil)
 }
 
 // AnnounceHolds tells the others the holds of the stream as they are now, if the set leads.

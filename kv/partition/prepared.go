@@ -21,14 +21,16 @@ type Prepared struct {
 	XID              kv.XID
 	Runs             []mvcc.RunEntry
 	Created, Dropped []kv.StorageID
+	Steps            []byte // for the stream; nil if they are in a file
 	Rest             []byte
 
 	pieces uint32
 }
 
 const (
-	preparedVersion = 1
-	pieceBytes      = 4 << 20
+	preparedVersion  = 1
+	withStepsVersion = 2
+	pieceBytes       = 4 << 20
 )
 
 func pieceKey(x kv.XID, i uint32) []byte {
@@ -38,6 +40,11 @@ func pieceKey(x kv.XID, i uint32) []byte {
 
 // KeepPrepared makes a prepared transaction durable. A leader proposes the record with the last piece.
 func (s *Set) KeepPrepared(p *Prepared, r stream.Record, writes int) error {
+	if p.Steps != nil {
+		if err := s.Store.UpgradeFormat(store.FormatOrderedCommits); err != nil {
+			return err
+		}
+	}
 	data := p.encode()
 	for last := false; !last; p.pieces++ {
 		n := min(pieceBytes, len(data))
@@ -55,6 +62,9 @@ func (s *Set) KeepPrepared(p *Prepared, r stream.Record, writes int) error {
 			return err
 		}
 		data = data[n:]
+	}
+	if p.Steps != nil && s.InCluster() { // the Raft log has all of it
+		return s.awaitAll()
 	}
 	return s.SyncLog()
 }
@@ -161,11 +171,16 @@ func (p *Prepared) encode() []byte {
 			out = binary.AppendUvarint(out, uint64(id))
 		}
 	}
+	if p.Steps != nil {
+		out[0] = withStepsVersion
+		bytes(p.Steps)
+	}
 	return append(out, p.Rest...)
 }
 
 func (p *Prepared) decode(data []byte) error {
-	bad := len(data) == 0 || data[0] != preparedVersion
+	withSteps := len(data) > 0 && data[0] == withStepsVersion
+	bad := !withSteps && (len(data) == 0 || data[0] != preparedVersion)
 	number := func() uint64 {
 		v, n := binary.Uvarint(data)
 		if bad = bad || n <= 0; bad {
@@ -197,6 +212,9 @@ func (p *Prepared) decode(data []byte) error {
 		for n := number(); n > 0 && !bad; n-- {
 			*ids = append(*ids, kv.StorageID(number()))
 		}
+	}
+	if withSteps {
+		p.Steps = bytes()
 	}
 	if p.Rest = data; bad {
 		return kv.ErrCorrupt

@@ -90,6 +90,8 @@ type Set struct {
 	openedAt  kv.Timestamp
 	openedEnd kv.Position
 
+	exactFrom atomic.Uint64 // see Exact
+
 	cacheBytes int64
 	slow       atomic.Bool
 	asyncDirty atomic.Bool
@@ -105,6 +107,10 @@ type Set struct {
 		retainers retainers
 		// writtenAt has the position in the stream for each timestamp in writes.
 		writtenAt [writeCounters]kv.Position
+
+		lastCommit    kv.Timestamp
+		lastCommitEnd kv.Position
+		ignoresClock  bool
 	}
 	collecting sync.Mutex // held through a round of Collect; before every other lock
 	// loading is held shared by who writes rows without the commit mutex. It comes before that.
@@ -334,6 +340,10 @@ type Command struct {
 	Undo    []byte             // of a member: see Set.Undo
 	// Writes is how many keys the transaction has written, counting repetitions.
 	Writes int
+	// Decided, if not 0, is the commit timestamp that another store has chosen, and Backdated that of the versions here (ordered.go).
+	Decided, Backdated kv.Timestamp
+	// Inexact is set if the leader may have backdated the commit without saying to when.
+	Inexact bool
 	// Redone has the leader's timestamps of the commits that a follower redoes with the command. If there are several, Merged has
 	// for each of Patch and Installs the index of its commit.
 	Redone    []kv.Timestamp
@@ -383,6 +393,9 @@ func (s *Set) Admit(ctx context.Context) error {
 // Apply makes a command readable and gives it its timestamp. If it returned nil,
 // Wait must follow.
 func (s *Set) Apply(c *Command) error {
+	if c.Backdated != 0 && s.Tenure() != nil {
+		c.undoBackdated()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.Store.Failed(); err != nil {
@@ -397,12 +410,13 @@ func (s *Set) Apply(c *Command) error {
 		store.PatchTimestamp(data[:end], c.timestampOf(i))
 	}
 	for _, end := range c.Values {
-		binary.BigEndian.PutUint64(data[end-8:end], uint64(ts))
+		binary.BigEndian.PutUint64(data[end-8:end], uint64(c.lastTimestamp()))
 	}
 	c.cells = s.cells.written.Load()
 	if err := s.applyPlaced(c); err != nil {
 		return err
 	}
+	s.mu.lastCommit, s.mu.lastCommitEnd = ts, c.Entry.End
 	table := s.table.Load()
 	for i := range c.Installs {
 		in := &c.Installs[i]
@@ -422,7 +436,7 @@ func (s *Set) Apply(c *Command) error {
 	s.holes.fill(c)
 	if len(c.Runs) > 0 {
 		for i := range c.Runs {
-			c.Runs[i].State, c.Runs[i].Commit = mvcc.RunCommitted, ts
+			c.Runs[i].State, c.Runs[i].Commit = mvcc.RunCommitted, c.lastTimestamp()
 		}
 		s.Runs.Update(c.Runs...)
 	}

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"cmp"
+
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/store"
@@ -19,9 +21,11 @@ const followerGap = 64
 // Under the commit mutex.
 func (s *Set) earliest(writes int) kv.Timestamp {
 	switch {
+	case s.member.recording && s.mu.ignoresClock:
+		return s.Oracle.Last() + kv.Timestamp(followerGap+writes)
 	case s.member.recording:
 		return max(s.Oracle.Now(), s.Oracle.Last()+kv.Timestamp(followerGap+writes))
-	case s.Following():
+	case s.Following(), s.mu.ignoresClock:
 		return 0
 	}
 	return s.Oracle.Now()
@@ -34,7 +38,12 @@ func (s *Set) stamp(c *Command) error {
 	}
 	for i, at := range c.Redone {
 		c.TS = s.Oracle.Next(at, 1)
-		c.Redone[i] = c.TS
+		if c.Redone[i] = c.TS; c.TS != at && c.XID != 0 && c.Decided == 0 {
+			s.noteInexact(c.TS)
+		}
+	}
+	if c.Inexact && s.mu.ignoresClock || c.Backdated != c.Decided || len(c.Redone) > 1 && len(c.Runs) > 0 {
+		s.noteInexact(c.lastTimestamp())
 	}
 	return store.Wrap("commit", s.writeCeiling(c.Batch))
 }
@@ -49,14 +58,16 @@ func (s *Set) writeCeiling(b *pebble.Batch) error {
 // timestampOf returns the timestamp of the version with an index in Patch and Installs.
 func (c *Command) timestampOf(version int) kv.Timestamp {
 	if len(c.Merged) == 0 {
-		return c.TS
+		return c.lastTimestamp()
 	}
 	return c.Redone[c.Merged[version]]
 }
 
+func (c *Command) lastTimestamp() kv.Timestamp { return cmp.Or(c.Backdated, c.TS) }
+
 func (c *Command) firstTimestamp() kv.Timestamp {
-	if len(c.Redone) == 0 {
-		return c.TS
+	if len(c.Redone) <= 1 {
+		return c.lastTimestamp()
 	}
 	return c.Redone[0]
 }

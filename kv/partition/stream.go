@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -17,7 +18,7 @@ func (s *Set) applyPlaced(c *Command) error {
 	if err := s.enter(c); err != nil {
 		return store.Wrap("commit", err)
 	}
-	if err := s.Stream.Place(c.Batch, &c.Entry, c.TS); err != nil {
+	if err := s.Stream.Place(c.Batch, &c.Entry, cmp.Or(c.Decided, c.TS)); err != nil {
 		return err
 	}
 	sync := c.Durability != kv.Async && !c.Proposed() // a cluster's log is synced in place of the store's
@@ -34,13 +35,16 @@ func (s *Set) applyPlaced(c *Command) error {
 	return nil
 }
 
-// applyBare applies a command without versions, not synced. Only a leader needs a timestamp for it. Under the commit mutex.
+// applyBare applies a command without versions, not synced. It has a timestamp only in a cluster. Under the commit mutex.
 func (s *Set) applyBare(c *Command) error {
 	if err := s.Store.Failed(); err != nil {
 		return err
 	}
 	if !s.member.recording {
-		return s.applyPlaced(c)
+		if c.Entry.At <= s.Oracle.Last() {
+			return s.applyPlaced(c)
+		}
+		c.Redone = []kv.Timestamp{c.Entry.At}
 	}
 	if err := s.stamp(c); err != nil {
 		return err

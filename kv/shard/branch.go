@@ -22,7 +22,12 @@ const flushBytes = 256 << 10
 type branch struct {
 	t     *Txn
 	group kv.GroupID
+	role
+	id    commit.TxnID
 	route Route
+	// sharesTxn is set if the participant uses the session's own transaction.
+	sharesTxn bool
+	claims    claims
 	// One of these is set from the first call on.
 	local  *participant
 	stream *rpc.Stream
@@ -34,8 +39,7 @@ type branch struct {
 	mayWait       bool // a deferred write waits for prepared writers (S6)
 	serializable  bool // as its participant was opened
 	undurable     bool
-	mark          int // of the last operation
-	epoch         commit.Epoch
+	mark          int          // of the last operation
 	fixed         kv.Timestamp // the snapshot of a SERIALIZABLE one
 
 	// lockedKey is the key of the last operation if that has locked it, and lockedRow its latest version.
@@ -45,12 +49,24 @@ type branch struct {
 	lockedAhead bool // of its LockRow
 }
 
+// role tells a transaction's further branches in a group from its ordinary one, which alone takes part in the commit.
+type role struct {
+	shadow   bool    // see moved.go
+	transfer bool    // see move_copy.go
+	replica  *leader // see replica.go
+}
+
 var errEnded = errors.New("shard: the participant has ended")
 
 func (b *branch) opened() bool { return b.local != nil || b.stream != nil }
 
-// own reports whether the participant uses the session's own transaction.
-func (b *branch) own() bool { return b.group == kv.MetaGroup && !b.t.remote }
+func (b *branch) own() bool    { return b.sharesTxn }
+func (b *branch) inMeta() bool { return b.group == kv.MetaGroup && b.role == role{} }
+
+// replaceable reports whether a new participant would do as well, since views can be opened again at their timestamps.
+func (b *branch) replaceable() bool {
+	return !b.wrote && !b.locked && !b.undurable && !b.serializable && len(b.claims.held) == 0 && b.group != kv.MetaGroup
+}
 
 func (b *branch) stamp(o *operation) {
 	o.command, o.mark = b.t.Command(), b.t.marks
@@ -81,19 +97,27 @@ func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
 	if err := cmp.Or(b.failure, ctx.Err()); err != nil {
 		return r, err
 	}
-	if o.kind.readsRows() && b.opened() && b.serializable != b.t.serializable() {
+	if o.kind.readsRows() && b.opened() && b.inMeta() && !b.own() && b.serializable != b.t.serializable() {
 		return r, errRetry("the isolation level has changed after the transaction began in group %d", b.group)
 	}
-	if b.stamp(o); b.opened() {
-		err = b.exchange(ctx, o, &r)
-	} else if err = b.t.db.node.retrying(ctx, func() error { return b.open(ctx, o, &r) }); !b.opened() {
-		return r, clientError(b.group, err)
+	if o.claims = nil; len(b.claims.wanted) > 0 && o.kind.carriesClaims() {
+		o.claims = b.claims.wanted
+		defer func() { b.claims.settle(err == nil) }()
 	}
-	b.epoch, b.undurable = max(b.epoch, r.epoch), r.undurable || b.undurable && err != nil
-	if o.kind.readsRows() && b.fixed == 0 && b.t.serializable() {
+	if b.stamp(o); b.opened() {
+		if err = b.exchange(ctx, o, &r); leaderGone(err) && b.replaceable() {
+			b.disconnect(nil, false)
+		}
+	}
+	if !b.opened() {
+		if err = b.t.db.node.retrying(ctx, func() error { return b.open(ctx, o, &r) }); !b.opened() {
+			return r, clientError(b.group, err)
+		}
+	}
+	if b.undurable = r.undurable || b.undurable && err != nil; b.serializable && b.fixed == 0 && o.kind.readsRows() {
 		b.fixed = r.snapshot
 	}
-	if o.kind.commits() && errors.Is(err, rpc.ErrUnreachable) {
+	if o.kind == opCommit && errors.Is(err, rpc.ErrUnreachable) {
 		b.disconnect(commit.ErrUnknown, false)
 		return r, commit.ErrUnknown
 	}
@@ -104,7 +128,7 @@ func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
 		b.disconnect(errEnded, true)
 		return r, clientError(b.group, err)
 	}
-	if err != nil {
+	if err != nil && (b.t.Options().Past == 0 || !errors.Is(err, kv.ErrTooOld)) {
 		err = cmp.Or(ctx.Err(), clientError(b.group, err))
 	}
 	return r, err
@@ -114,16 +138,19 @@ func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
 func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) {
 	t, n := b.t, b.t.db.node
 	var own txn.Participant
+	var l *leader
 	if b.own() {
 		b.route, own = t.db.grantor.Load().leader.route(), t.local
+	} else if b.replica != nil && b.replica.life.Err() == nil {
+		b.route, l = b.replica.route(), b.replica
 	} else if b.route, err = n.Route(ctx, b.group); err != nil {
 		return err
 	}
 	options := t.Options()
-	b.serializable = t.serializable()
-	h := header{b.route, t.id, t.owner(), b.serializable, options.Observes, options.Deferrable, options.DeadlockAfter}
+	b.serializable = b.inMeta() && !b.own() && t.serializable()
+	h := header{b.route, b.id, t.owner(), b.serializable, options.Observes, options.Deferrable, options.DeadlockAfter, b.role != role{}}
 	if b.route.Node == n.RPC.Self() {
-		b.local, err = n.open(h, own)
+		b.local, err = cmp.Or(l, n.leaderAt(b.route)).open(h, own)
 	} else if b.stream, err = n.RPC.Open(pinned(ctx), b.route.Node, participate); err == nil {
 		b.queue.header(&h)
 	}
@@ -138,13 +165,13 @@ func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) 
 
 func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 	n := b.t.db.node
-	if b.local != nil {
+	if *r = (result{}); b.local != nil {
 		return n.checkRoute(b.route, b.local.execute(ctx, o, r))
 	}
 	n.Counters.RemoteCalls.Add(1)
 	defer wait.Begin(ctx, wait.Remote).End()
 	defer b.forwardCancel(ctx)()
-	o.priority = priorityOf(ctx)
+	o.priority, o.clock = priorityOf(ctx), n.clock.state()
 	b.queue.operation(o)
 	err := b.stream.Send(b.queue.data)
 	b.queue.data = reusable(b.queue.data)
@@ -154,9 +181,10 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 		n.Counters.RemoteBytes.Add(int64(len(reply.data)))
 	}
 	if err == nil {
-		*r = result{}
 		if reply.result(r); reply.err != nil {
 			err = errors.Join(rpc.ErrUnreachable, reply.err)
+		} else {
+			n.clock.merge(r.clock)
 		}
 	}
 	return n.checkRoute(b.route, cmp.Or(err, n.RPC.DecodeError(r.failure)))

@@ -91,10 +91,14 @@ func singleNode(t *testing.T) *testCluster {
 // newCluster also creates a table with shards in all four groups.
 func newCluster(t *testing.T) *testCluster {
 	c, ctx := singleNode(t), t.Context()
-	c.addNode()
-	c.addNode()
+	for range 2 { // their stores stand in for replicas of the meta group
+		store := newStore(t, 0)
+		db := must(c.addNode().Open(ctx, store, testHost{}))
+		t.Cleanup(db.Detach)
+	}
 	for i := range c.nodes {
 		c.stores, c.stops = append(c.stores, newStore(t, math.MaxInt)), append(c.stops, func() {})
+		t.Cleanup(c.nodes[i].Attach(kv.GroupID(i+1), c.stores[i]))
 		c.elect(i)
 		t.Cleanup(func() { c.stops[i]() })
 	}

@@ -96,9 +96,6 @@ func (t *Txn) Unplace(colocation, table uint32) error {
 	return nil
 }
 
-// BlocksMoves reports whether a move would have to wait for the transaction.
-func (t *Txn) BlocksMoves() bool { return len(t.placementLocks)+len(t.edits)+len(t.strongLocks) > 0 }
-
 // LockedRelations returns the objects on which the transaction has a relation lock in its own store.
 func (t *Txn) LockedRelations() (objects []kv.ObjectID) {
 	for _, l := range t.db.store.Locks() {

@@ -44,7 +44,7 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 		t.requireSync()
 		t.local.OnCommitFirst(func(at kv.Timestamp) { // before the catalog shows the storages
 			if t.db.defined.Store(uint64(at)); len(t.edits) > 0 {
-				t.db.setPlacement(t.withEdits(t.db.Placement()))
+				t.db.setPlacement(t.withEdits(t.db.Placement()), at)
 			}
 		})
 	}
@@ -62,13 +62,7 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 	}
 	defer wait.Begin(ctx, wait.Raft).End()
 	ctx = context.WithoutCancel(t.db.life) // a cancel would leave the outcome unknown
-	if len(voters) == 1 {
-		t.db.node.Counters.OnePhaseCommits.Add(1)
-		_, err = voters[0].callFenced(ctx, &operation{kind: opCommit, epoch: t.session.epoch})
-	} else {
-		t.db.node.Counters.TwoPhaseCommits.Add(1)
-		at, err = t.commitTwoPhase(ctx, voters)
-	}
+	at, err = t.commitVoters(ctx, voters)
 	if t.endBranches(); err != nil {
 		t.failure = err
 		return 0, err
@@ -85,15 +79,14 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 // voters returns the branches whose writes or locks have to last until the commit point, the primary first. It returns none if
 // nothing was written. It also settles what the commit depends on in the other branches.
 func (t *Txn) voters(ctx context.Context) (voters []*branch, err error) {
-	if g := t.db.grantor.Load(); g != nil && !t.remote {
-		t.session.epoch = max(t.session.epoch, g.leader.Epoch())
-		if wrote := t.local.Wrote(); len(t.branches) > 0 && (wrote || t.lockedLocally) {
+	// The reads of a SERIALIZABLE participant count only if it commits.
+	writes := func(b *branch) bool { return b.role == role{} && (b.wrote || b.fixed != 0) }
+	if wrote := t.local.Wrote(); t.db.Leads() && !t.remote && len(t.branches) > 0 {
+		if wrote || t.lockedLocally || t.serializable() && slices.ContainsFunc(t.branches, writes) {
 			b := t.branch(kv.MetaGroup)
 			b.wrote, b.locked = wrote, true
 		}
 	}
-	// The reads of a SERIALIZABLE participant count only if it commits.
-	writes := func(b *branch) bool { return b.wrote || b.fixed != 0 }
 	if !slices.ContainsFunc(t.branches, writes) {
 		return nil, t.confirmLocks(ctx)
 	}
@@ -103,15 +96,16 @@ func (t *Txn) voters(ctx context.Context) (voters []*branch, err error) {
 		} else if voters = append(voters, b); !b.opened() {
 			_, err = b.call(ctx, &operation{kind: opFlush})
 		}
-		if t.session.epoch = max(t.session.epoch, b.epoch); err != nil {
+		if err != nil {
 			return nil, err
 		}
 	}
-	if i := slices.IndexFunc(voters, func(b *branch) bool { return b.group == kv.MetaGroup }); i > 0 { // S4
-		voters[0], voters[i] = voters[i], voters[0]
+	i := slices.IndexFunc(voters, (*branch).inMeta) // S4
+	if i < 0 {                                      // a primary needs one call, and a secondary two
+		i = slices.IndexFunc(voters, func(b *branch) bool { return b.stream != nil })
 	}
-	if l := t.db.lease.Load(); t.remote && l != nil {
-		t.session.epoch = max(t.session.epoch, l.Epoch)
+	if i > 0 {
+		voters[0], voters[i] = voters[i], voters[0]
 	}
 	return voters, t.CheckLease(ctx)
 }
@@ -132,12 +126,12 @@ func (t *Txn) confirmLocks(ctx context.Context) error {
 	return t.CheckLease(ctx)
 }
 
-// commitLocally commits a transaction that has written in no other store.
+// commitLocally commits a transaction that has written in no other store. Its claims last until then.
 func (t *Txn) commitLocally(ctx context.Context) (kv.Timestamp, error) {
-	t.endBranches()
-	if g := t.db.grantor.Load(); g != nil && t.local.Wrote() {
-		if err := g.leader.Reach(ctx, t.session.epoch); err != nil {
-			return 0, clientError(kv.MetaGroup, err)
+	defer t.endBranches()
+	for _, b := range t.branches {
+		if b.own() && b.opened() {
+			b.local.closeReads()
 		}
 	}
 	return t.Txn.Commit(ctx)
@@ -150,21 +144,25 @@ func (t *Txn) requireSync() {
 	}
 }
 
-func (t *Txn) commitTwoPhase(ctx context.Context, branches []*branch) (kv.Timestamp, error) {
+func (t *Txn) commitVoters(ctx context.Context, branches []*branch) (kv.Timestamp, error) {
+	n, first := t.db.node, &primary{branch: branches[0]}
+	if len(branches) == 1 {
+		n.Counters.OnePhaseCommits.Add(1)
+		return commit.Run(ctx, scheduler{}, &n.clock, first, nil)
+	}
+	n.Counters.TwoPhaseCommits.Add(1)
 	if err := flushWaitingWrites(ctx, branches); err != nil {
 		return 0, err
 	}
 	t.requireSync()
-	first := &primary{voter: voter{branches[0]}}
-	all := []commit.Participant{first}
+	var others []commit.Secondary
 	for _, b := range branches[1:] {
-		all, first.others = append(all, secondary{voter{b}, first.group}), appendGroup(first.others, b.group)
+		others, first.others = append(others, secondary{b, first.group}), appendGroup(first.others, b.group)
 	}
-	_, err := commit.Run(ctx, scheduler{}, all, t.session.epoch)
-	return first.at, err
+	return commit.Run(ctx, scheduler{}, &n.clock, first, others)
 }
 
-// flushWaitingWrites keeps those writes from being sent with a vote, where two transactions could wait for each other (S6).
+// flushWaitingWrites keeps those writes from being sent with a prepare or after one, where two transactions could wait for each other (S6).
 func flushWaitingWrites(ctx context.Context, branches []*branch) error {
 	var waiting []*branch
 	for _, b := range branches {
@@ -209,46 +207,34 @@ func (t *Txn) generation(ctx context.Context, outdated bool) (uint64, error) {
 	return l.Generation, nil
 }
 
-// voter, primary and secondary implement commit.Participant.
-type (
-	voter   struct{ *branch }
-	primary struct {
-		voter
-		others []byte // the secondaries' groups
-		at     kv.Timestamp
-	}
-	secondary struct {
-		voter
-		primary kv.GroupID
-	}
-)
-
-func (v voter) Raise(ctx context.Context, e commit.Epoch) error {
-	_, err := v.call(ctx, &operation{kind: opRaise, epoch: e})
-	return err
+// primary implements commit.Primary.
+type primary struct {
+	*branch
+	others []byte // the secondaries' groups
 }
 
-func (v voter) Abort(ctx context.Context) { _, _ = v.call(ctx, &operation{kind: opAbort}) }
-
-func (p *primary) Vote(ctx context.Context) (commit.Epoch, error) {
-	r, err := p.callFenced(ctx, &operation{kind: opVote})
-	return r.vote, err
+func (p *primary) Decide(ctx context.Context, after kv.Timestamp) (kv.Timestamp, error) {
+	r, err := p.callFenced(ctx, &operation{kind: opCommit, at: after, value: p.others})
+	return r.snapshot, err
 }
 
-func (p *primary) Commit(ctx context.Context, e commit.Epoch) error {
-	r, err := p.call(ctx, &operation{kind: opDecide, epoch: e, value: p.others})
-	p.at = r.snapshot
-	return err
+// secondary implements commit.Secondary.
+type secondary struct {
+	*branch
+	primary kv.GroupID
 }
 
-func (s secondary) Vote(ctx context.Context) (commit.Epoch, error) {
+func (s secondary) Prepare(ctx context.Context) (kv.Timestamp, error) {
 	r, err := s.callFenced(ctx, &operation{kind: opPrepare, number: uint64(s.primary)})
-	return r.vote, err
+	return r.snapshot, err
 }
 
-func (s secondary) Commit(ctx context.Context, e commit.Epoch) error {
-	_, err := s.call(ctx, &operation{kind: opFinish, epoch: e})
-	return err
+func (s secondary) Finish(ctx context.Context, status commit.Status) {
+	o := operation{kind: opAbort, at: status.At}
+	if status.Committed {
+		o.kind = opFinish
+	}
+	_, _ = s.call(ctx, &o)
 }
 
 // Prepare implements kv.Txn.

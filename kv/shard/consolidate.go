@@ -116,7 +116,7 @@ func consolidated(key, value []byte) ([]byte, error) {
 	c := colocations[0]
 	c.Moves, c.Stale = 0, nil
 	for i := range c.Shards {
-		c.Shards[i].Group = kv.MetaGroup
+		c.Shards[i].Group, c.Shards[i].Arrival = kv.MetaGroup, 0
 	}
 	return json.Marshal(c)
 }

@@ -32,7 +32,7 @@ const (
 // ErrDiverged means that a group may have lost commits of a recorded cut. The log starts again once all readers have released it.
 var ErrDiverged = errors.New("a Raft group may have lost commits that were backed up or archived")
 
-// Cut is a consistent prefix of the streams of all groups.
+// Cut is a snapshot of all groups, with its positions in their streams.
 type Cut struct {
 	// End, XID, At and Micros are those of its last entry in the merged stream. Micros is the time of its last commit.
 	End    kv.Position  `json:"end"`
@@ -40,6 +40,8 @@ type Cut struct {
 	At     kv.Timestamp `json:"at"`
 	Micros int64        `json:"micros"`
 
+	// Positions are before each group's first later commit. Where commits of the cut follow that, Overlaps has the end of the last.
+	Overlaps  map[kv.GroupID]kv.Position `json:"overlaps,omitempty"`
 	Positions map[kv.GroupID]kv.Position `json:"positions"`
 	Recovery  string                     `json:"recovery,omitempty"`
 	// Commits counts those of all groups since the previous cut, and First is the time of the earliest.
@@ -49,6 +51,11 @@ type Cut struct {
 
 // Meta returns the cut's position in the meta group.
 func (c Cut) Meta() kv.Position { return c.Positions[kv.MetaGroup] }
+
+// since returns the entries of a group that the cut has and an earlier one lacks.
+func (c Cut) since(earlier Cut, group kv.GroupID) window {
+	return window{earlier.Positions[group], earlier.Overlaps[group], earlier.At, c.Positions[group], max(c.Positions[group], c.Overlaps[group]), c.At}
+}
 
 func (c Cut) groups() []kv.GroupID { return slices.Sorted(maps.Keys(c.Positions)) }
 func (c Cut) key() []byte          { return binary.BigEndian.AppendUint64(commitKey(cutTag), uint64(c.End)) }
@@ -70,8 +77,7 @@ type CutLogOptions struct {
 //
 //	M1  Cuts are durable in the meta group before they are read, so that every meta leader gives the same entries.
 //	M2  From a reader's first cut on, a group is in the last cut before a colocation begins to use it.
-//	M3  No cutover of a move commits while a recorded cut is being taken.
-//	M4  The meta group has cutHold whenever another group has.
+//	M3  The meta group has cutHold whenever another group has.
 type CutLog struct {
 	db      *DB
 	options CutLogOptions
@@ -253,7 +259,7 @@ func (l *CutLog) cut(ctx context.Context, force bool) (c Cut, err error) {
 			c.End, err = durableEnd(l.stream)
 			return err
 		}
-		err = l.db.node.retrying(ctx, func() error { return l.record(ctx, force) })
+		err = l.record(ctx, force)
 		c = l.last()
 		return err
 	})
@@ -266,23 +272,27 @@ func (l *CutLog) record(ctx context.Context, force bool) error {
 	if recovery, err := l.options.Recovery(); err != nil || recovery != last.Recovery {
 		return cmp.Or(err, ErrDiverged)
 	}
-	s, err := l.snapshot(ctx, last.groups())
+	s, err := n.TakeSnapshot(ctx)
 	if err != nil {
 		return err
 	}
-	n.ReleaseSnapshot(s) // only its timestamps are needed
-	extents := make([]extent, len(s.Parts))
-	err = each(ctx, s.Parts, func(ctx context.Context, p SnapshotPart) (err error) {
-		extents[slices.Index(s.Parts, p)], err = measureStream.CallAt(ctx, n, p.Route, measureRequest{last.Positions[p.Group], p.At})
+	n.ReleaseSnapshot(s) // only its timestamp is needed
+	groups := last.groups()
+	extents := make([]extent, len(groups))
+	c := Cut{End: last.End + cutSlack, At: s.At, Micros: last.Micros + 1, Positions: map[kv.GroupID]kv.Position{}, Overlaps: map[kv.GroupID]kv.Position{}, Recovery: last.Recovery}
+	err = each(ctx, groups, func(ctx context.Context, group kv.GroupID) (err error) {
+		extents[slices.Index(groups, group)], err = measureStream.Call(ctx, n, group, c.since(last, group))
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	c := Cut{End: last.End + cutSlack, At: s.Part(kv.MetaGroup).At, Micros: last.Micros + 1, Positions: map[kv.GroupID]kv.Position{}, Recovery: last.Recovery}
-	for i, p := range s.Parts {
+	for i, group := range groups {
 		x := extents[i]
-		c.Positions[p.Group], c.End, c.Commits = x.End, c.End+x.End-last.Positions[p.Group], c.Commits+x.Commits
+		c.Positions[group], c.End, c.Commits = x.End, c.End+max(x.End, x.Overlap)-last.Positions[group], c.Commits+x.Commits
+		if x.Overlap > x.End {
+			c.Overlaps[group] = x.Overlap
+		}
 		if x.Last != 0 {
 			c.Micros, c.First = max(c.Micros, x.Last), min(cmp.Or(c.First, x.First), x.First)
 		}
@@ -292,21 +302,6 @@ func (l *CutLog) record(ctx context.Context, force bool) error {
 		return l.save(c)
 	}
 	return nil
-}
-
-// snapshot takes one without the placement lock (M3).
-func (l *CutLog) snapshot(ctx context.Context, groups []kv.GroupID) (*Snapshot, error) {
-	for {
-		before := l.db.cutovers.Load()
-		if err := l.db.awaitDefinitions(ctx); err != nil { // a cutover is counted before snapshots have it
-			return nil, err
-		}
-		s, err := l.db.node.TakeSnapshot(ctx, groups)
-		if err != nil || l.db.cutovers.Load() == before {
-			return s, err
-		}
-		l.db.node.ReleaseSnapshot(s)
-	}
 }
 
 // cutBeforeDrop separates the last writes to a table from its drop, so that undrop finds them. A failure does not stop the drop.

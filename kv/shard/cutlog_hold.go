@@ -154,7 +154,7 @@ func (l *CutLog) Trim(ctx context.Context) error {
 			}
 		}
 		if l.swept = true; len(cuts) == 0 {
-			return l.stream.Release(cutHold) // M4
+			return l.stream.Release(cutHold) // M3
 		} else if l.trimmed {
 			return nil
 		}

@@ -46,7 +46,7 @@ func (l *CutLog) Read(ctx context.Context, from, to kv.Position, fn func(*kv.Ent
 	}
 	err := l.stream.Read(ctx, from, min(to, cuts[0].End), fn)
 	for i := max(sort.Search(len(cuts), func(i int) bool { return cuts[i].End > from }), 1); err == nil && i < len(cuts) && cuts[i].End <= to; i++ {
-		m := merger{log: l, cut: cuts[i], at: cuts[i-1].End, read: maps.Clone(cuts[i-1].Positions), emit: fn, spool: spool{create: l.options.TempFile}}
+		m := merger{log: l, cut: cuts[i], last: cuts[i-1], at: cuts[i-1].End, read: maps.Clone(cuts[i-1].Positions), emit: fn, spool: spool{create: l.options.TempFile}}
 		err = m.run(shareable(ctx))
 	}
 	return err
@@ -60,15 +60,15 @@ func WithinCut(ctx context.Context, view kv.View) (bool, error) {
 
 // merger makes the entries of one cut. Groups have different keys, so their order matters only at a cutover.
 type merger struct {
-	log     *CutLog
-	cut     Cut
-	at      kv.Position                // in the merged stream
-	read    map[kv.GroupID]kv.Position // in the groups' streams
-	emit    func(*kv.Entry) error
-	spool   spool
-	steps   kv.StepReader
-	buffer  []byte
-	partial bool // an entry has ended early
+	log       *CutLog
+	cut, last Cut
+	at        kv.Position                // in the merged stream
+	read      map[kv.GroupID]kv.Position // in the groups' streams
+	emit      func(*kv.Entry) error
+	spool     spool
+	steps     kv.StepReader
+	buffer    []byte
+	partial   bool // an entry has ended early
 }
 
 func (m *merger) run(ctx context.Context) error {
@@ -77,7 +77,7 @@ func (m *merger) run(ctx context.Context) error {
 		return err
 	}
 	for _, group := range m.cut.groups() {
-		if err := m.drain(ctx, group, m.cut.Positions[group]); err != nil {
+		if err := m.drain(ctx, group, ^kv.Position(0)); err != nil {
 			return err
 		}
 	}
@@ -142,12 +142,13 @@ func (m *merger) add(step *kv.Step) error {
 
 // drain adds a data group's writes up to a position within the cut.
 func (m *merger) drain(ctx context.Context, group kv.GroupID, to kv.Position) error {
-	from, to := m.read[group], min(to, m.cut.Positions[group])
-	if group == kv.MetaGroup || from == 0 || from >= to { // a group begins at the first cut that has it
+	w := m.cut.since(m.last, group)
+	w.From, w.End = m.read[group], min(to, w.End)
+	if group == kv.MetaGroup || w.From == 0 || w.From >= w.End { // a group begins at the first cut that has it
 		return nil
 	}
-	m.read[group] = to
-	return m.log.db.node.copyWrites(ctx, group, from, to, &m.spool)
+	m.read[group] = w.End
+	return m.log.db.node.copyWrites(ctx, group, w, &m.spool)
 }
 
 func (m *merger) flush(x kv.XID, at kv.Timestamp) error {

@@ -39,9 +39,15 @@ type DB struct {
 
 	placement atomic.Pointer[placement.Map]
 	defined   atomic.Uint64                 // the timestamp of the last change of the catalog or the placement
+	placedAt  commit.Watermark              // that of the placement alone; it rises first
 	load      sync.Map                      // colocation → *bucketLoad
 	replaced  atomic.Pointer[chan struct{}] // closed by the next placement
 	usage     usageCache
+
+	reader    *leader // serves stale reads
+	retention txn.Retention
+	retaining sync.Mutex
+	history   atomic.Int64 // see Linger
 
 	grantor  atomic.Pointer[grantor] // on the meta leader
 	moving   chan struct{}           // held through a move
@@ -61,7 +67,8 @@ func (n *Node) Open(ctx context.Context, store *txn.DB, host Host) (*DB, error) 
 		return nil, err
 	}
 	db.life, db.end = context.WithCancel(n.life)
-	db.setPlacement(m)
+	db.reader, db.retention = n.newReader(kv.MetaGroup, store), store.NewRetention()
+	db.setPlacement(m, 0)
 	n.db.Store(db)
 	return db, nil
 }
@@ -77,6 +84,11 @@ func (db *DB) Lead() error {
 	if db.Leads() {
 		db.node.routes.Delete(kv.MetaGroup) // the node has got its ID
 		return nil
+	}
+	if db.retain(0); !db.Placement().Empty() && db.followed {
+		if err := db.skipOracleWindow(); err != nil {
+			return err
+		}
 	}
 	l, err := db.node.lead(kv.MetaGroup, db.store, db, db.host.Sure)
 	if err != nil {
@@ -99,6 +111,7 @@ func (db *DB) Detach() {
 	db.end()
 	db.users.Lock()
 	defer db.users.Unlock()
+	db.reader.stop()
 	if g := db.grantor.Load(); g != nil {
 		g.leader.stop()
 	}
@@ -128,12 +141,15 @@ func (db *DB) Node() *Node { return db.node }
 // Placement returns the latest committed map that this node has.
 func (db *DB) Placement() *placement.Map { return db.placement.Load() }
 
-func (db *DB) setPlacement(m *placement.Map) {
+func (db *DB) setPlacement(m *placement.Map, at kv.Timestamp) {
+	db.placedAt.Raise(at)
 	if db.placement.Store(m); !m.Empty() {
 		db.node.activate()
 	}
+	if db.Leads() || m.Empty() {
+		db.retain(0)
+	}
 	db.announcePlacement()
-	db.node.batchers.Clear() // their sets of groups may be outdated
 	for id := range db.load.Range {
 		if m.Colocation(id.(uint32)) == nil {
 			db.load.Delete(id)
@@ -151,8 +167,9 @@ func (db *DB) Watch(next kv.Watcher) kv.Watcher { return &placementWatcher{Watch
 
 type placementWatcher struct {
 	kv.Watcher
-	db    *DB
-	edits []placement.Edit
+	db      *DB
+	edits   []placement.Edit
+	defines bool
 }
 
 func (w *placementWatcher) Step(step *kv.Step) error {
@@ -163,12 +180,17 @@ func (w *placementWatcher) Step(step *kv.Step) error {
 		}
 		w.edits = append(w.edits, edit)
 	}
+	w.defines = w.defines || step.Kind <= kv.StepDelete && w.db.host.IsCatalog(step.Storage())
 	return w.Watcher.Step(step)
 }
 
 func (w *placementWatcher) Applied(at kv.Timestamp) {
+	if w.defines {
+		w.db.defined.Store(uint64(at))
+		w.defines = false
+	}
 	if w.edits != nil {
-		w.db.setPlacement(w.db.Placement().With(w.edits...))
+		w.db.setPlacement(w.db.Placement().With(w.edits...), at)
 		w.edits = nil
 	}
 	w.Watcher.Applied(at)

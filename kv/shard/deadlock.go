@@ -127,7 +127,9 @@ func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
 	if l := n.leader(group); l != nil {
 		l.mu.Lock()
 		for p := range l.participants {
-			owners[p.session.ID()] = p.owner
+			if p.session != nil {
+				owners[p.session.ID()] = p.owner
+			}
 		}
 		l.mu.Unlock()
 	}

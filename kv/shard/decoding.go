@@ -124,7 +124,7 @@ func (t *Txn) flushMirror() error {
 }
 
 // StartSlot is for the callback of kv.Stream.Hold. It makes all nodes mirror a database's writes. If that has placed storages, it
-// moves the hold to a cut, and calls seen with the cut. Otherwise seen gets nil.
+// moves the hold to a snapshot, and calls seen with that. Otherwise seen gets nil.
 func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen func(*Snapshot) error) error {
 	g := db.grantor.Load()
 	if g == nil {
@@ -139,7 +139,7 @@ func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen 
 		if err := g.outwait(ctx, outwaitRequest{Owner: t.owner(), Object: slotsLock(database), Mode: kv.AccessExclusive}); err != nil {
 			return err
 		}
-		if err := g.fenceObject(ctx, placementLock(database)); err != nil {
+		if err := g.fence(ctx, db.Placement().Groups(database)); err != nil {
 			return err
 		}
 		stream := db.store.Stream()
@@ -147,13 +147,13 @@ func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen 
 		if err != nil {
 			return err
 		}
-		s, err := t.takeSnapshot(ctx, database)
+		s, err := db.node.TakeSnapshot(ctx)
 		if err != nil {
 			return err
 		}
 		defer db.node.ReleaseSnapshot(s)
-		x, err := measure(ctx, stream, measureRequest{from, s.Part(kv.MetaGroup).At})
-		if err = cmp.Or(err, db.node.ConfirmSnapshot(ctx, s)); err == nil {
+		x, err := measure(ctx, stream, window{From: from, At: s.At})
+		if err == nil {
 			err = seen(s)
 		}
 		if err == nil {

@@ -10,11 +10,14 @@ import (
 	"datapunk/kv/shard/commit"
 )
 
-var errFenced = errors.New("shard: the fencing generation is outdated")
+var (
+	errFenced     = errors.New("shard: the fencing generation is outdated")
+	errNotDrained = errors.New("shard: transactions have outlasted the freeze")
+)
 
 // sentinels keep their identity between nodes.
 var sentinels = []error{kv.ErrSkipped, kv.ErrLockNotAvailable, kv.ErrLockTimeout, kv.ErrWriteConflict, kv.ErrDuplicateKey, kv.ErrReadOnly,
-	commit.ErrUnknown, commit.ErrNotLeader, commit.ErrExpired, commit.ErrBlocked, errFenced, ErrDiverged, context.Canceled}
+	commit.ErrUnknown, commit.ErrNotLeader, commit.ErrMoved, commit.ErrBlocked, kv.ErrTooOld, errNotDrained, errFenced, ErrDiverged, context.Canceled}
 
 // exportError translates an error of a group's store for a session elsewhere, which must not take it for one of its own store.
 func exportError(group kv.GroupID, err error) error {
@@ -44,13 +47,17 @@ func clientError(group kv.GroupID, err error) error {
 	case err == nil:
 	case leaderGone(err):
 		return errRetry("could not continue the transaction because the leader of group %d has changed or is unreachable", group)
-	case errors.Is(err, commit.ErrExpired):
+	case errors.Is(err, kv.ErrTooOld):
 		return errRetry("the snapshot has expired in group %d", group)
+	case errors.Is(err, commit.ErrMoved):
+		return errors.Join(errRetry("could not continue the transaction because a shard has left group %d", group), err)
 	case errors.Is(err, commit.ErrBlocked):
 		return pgerr.Newf(pgerr.CannotConnectNow, "group %d is waiting for the outcome of a transaction whose deciding group is unavailable", group).WithHint(groupsHint)
 	}
 	return err
 }
+
+func isMoved(err error) bool { return err != nil && errors.Is(err, commit.ErrMoved) }
 
 const groupsHint = "The view datapunk.raft_groups shows the state of each group."
 
@@ -72,7 +79,7 @@ func errUnknownOutcome() error {
 }
 
 func errPlacementChanged() error {
-	return errRetry("could not serialize access because a table was distributed, rewritten or moved after the snapshot")
+	return errRetry("could not serialize access because a table was distributed or rewritten after the snapshot")
 }
 
 // ErrNeedsLeader refuses what only a session on the meta leader can do.

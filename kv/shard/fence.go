@@ -71,7 +71,7 @@ func (n *Node) handleFences() {
 			err = l.fence.raise(ctx, generation)
 		}
 		if err == nil {
-			err = l.AwaitPending(ctx, func(*commit.Pending) bool { return true })
+			err = l.AwaitPending(ctx, commit.Latest, func(*commit.Pending) bool { return true })
 		}
 		return none, err
 	})

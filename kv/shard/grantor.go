@@ -52,7 +52,7 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 	g.holders[r.Node] = h
 	l := lease{Token: h.token, Generation: g.generation.Load(), Version: g.version, Contended: slices.Collect(maps.Keys(g.contended))}
 	g.mu.Unlock()
-	l.Epoch, l.Decoded = g.leader.Epoch(), g.db.decodedDatabases()
+	l.Decoded = g.db.decodedDatabases()
 	if len(g.db.store.Prepared()) > 0 { // their locks outlive sessions and leaders
 		for _, held := range g.db.store.Locks() {
 			if held.Kind == kv.RelationLock && strong(held.Mode) {
@@ -145,10 +145,7 @@ type strongLocks map[kv.ObjectID]kv.Mode
 // lock takes a strong lock. Lease holders first send new requests for the object here, then their own grants drain, and only then
 // does the request queue. So a transaction with a local grant is never blocked by the request that waits for it.
 func (g *grantor) lock(ctx context.Context, t *Txn, r outwaitRequest) error {
-	held, publish, outwait := t.strongLocks, g.publish, g.outwait
-	if t.quiescing {
-		publish, outwait = g.refreshHolders, g.outwaitHolders
-	}
+	held := t.strongLocks
 	drained, known := held[r.Object]
 	if !known {
 		held[r.Object] = 0
@@ -157,10 +154,10 @@ func (g *grantor) lock(ctx context.Context, t *Txn, r outwaitRequest) error {
 		g.mu.Unlock()
 	}
 	if drained < r.Mode {
-		if err := publish(ctx); err != nil {
+		if err := g.publish(ctx); err != nil {
 			return err
 		}
-		if err := outwait(ctx, r); err != nil {
+		if err := g.outwait(ctx, r); err != nil {
 			return err
 		}
 		held[r.Object] = r.Mode
@@ -176,7 +173,7 @@ func (g *grantor) fenceObject(ctx context.Context, object kv.ObjectID) error {
 	switch m := g.db.Placement(); {
 	case !m.Has(object.Database):
 		return nil
-	case object == placementLock(object.Database) || m.Places(object.Database, object.Object):
+	case m.Places(object.Database, object.Object):
 		return g.fence(ctx, m.Groups(object.Database))
 	}
 	return g.fence(ctx, []kv.GroupID{kv.MetaGroup})

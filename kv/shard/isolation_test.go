@@ -14,8 +14,9 @@ func (c *testCluster) decideOnly(group kv.GroupID) {
 	defer tx.Rollback()
 	check(add(ctx, tx, c.keyIn(3), 1))
 	check(tx.Put(c.keyIn(group), []byte{1}))
-	first, second := &primary{voter: voter{tx.branch(3)}, others: appendGroup(nil, group)}, secondary{voter{tx.branch(group)}, 3}
-	check(first.Commit(ctx, max(must(first.Vote(ctx)), must(second.Vote(ctx)))))
+	first, second := &primary{tx.branch(3), appendGroup(nil, group)}, secondary{tx.branch(group), 3}
+	must(second.Prepare(ctx))
+	must(first.Decide(ctx, must(c.node.clock.Now(ctx))))
 }
 
 // An entry of a spread index is protected only by its row's lock, which another group may release first.
@@ -57,21 +58,6 @@ func TestOutwaitSnapshotsCoversDataGroups(t *testing.T) {
 	}
 	reader.Rollback()
 	check(builder.OutwaitSnapshots(ctx, last, kv.Wait{}))
-}
-
-func TestFixedSnapshotRefusesMovedRows(t *testing.T) {
-	for _, level := range []kv.Isolation{kv.RepeatableRead, kv.Serializable} {
-		c, ctx := newCluster(t), t.Context()
-		key := c.keyIn(1)
-		check(c.Update(ctx, func(tx *Txn) error { return add(ctx, tx, key, 1) }))
-		tx := c.session().Begin(kv.TxnOptions{Isolation: level})
-		start := tx.Savepoint()
-		_, _, err := must(tx.View(ctx)).Get(ctx, c.keyIn(2))
-		check(errors.Join(err, tx.RollbackTo(start), c.moveShard(1), c.moveShard(5))) // the rollback releases the placement lock
-		if _, found, err := must(tx.View(ctx)).Get(ctx, key); !pgerr.Is(err, pgerr.TRSerializationFailure) {
-			t.Errorf("level %d: found %v, %v", level, found, err)
-		}
-	}
 }
 
 func TestLostParticipantLeavesReadsUndurable(t *testing.T) {

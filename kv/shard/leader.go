@@ -26,10 +26,14 @@ type leader struct {
 	users  sync.WaitGroup
 	fence  fence
 
+	oracle commit.Oracle // of the meta group
+	closed kv.Timestamp  // see closeTimestamps
+
 	holding sync.Mutex // held while cutHold is established
 
 	mu           sync.Mutex
-	participants map[*participant]bool // that have a session of their own
+	participants map[*participant]bool
+	reports      map[uint64]nodeReport // in the meta group
 	idle         []kv.Session
 }
 
@@ -47,13 +51,24 @@ func (n *Node) Lead(group kv.GroupID, store *txn.DB, sure func(context.Context) 
 	return l.stop, nil
 }
 
+func (n *Node) newLeader(group kv.GroupID, store *txn.DB, db *DB, sure func(context.Context) error) *leader {
+	l := &leader{node: n, group: group, termID: n.origin + n.sequence.Add(1), store: store, db: db, sure: sure,
+		participants: map[*participant]bool{}, reports: map[uint64]nodeReport{}}
+	l.Leader = commit.NewLeader(l.commitStore(), &n.clock, scheduler{})
+	l.oracle.Store, l.oracle.Window = l.commitStore(), timestampsIn(oracleWindow)
+	l.life, l.end = context.WithCancel(n.life)
+	return l
+}
+
 func (n *Node) lead(group kv.GroupID, store *txn.DB, db *DB, sure func(context.Context) error) (_ *leader, err error) {
-	l := &leader{node: n, group: group, termID: n.origin + n.sequence.Add(1), store: store, db: db, sure: sure, participants: map[*participant]bool{}}
+	l := n.newLeader(group, store, db, sure)
 	if l.fence.generation, _, err = readNumber(n.life, store, generationKey); err != nil {
 		return nil, err
 	}
-	l.Leader = commit.NewLeader(commitStore{store.NewRetention(), l}, scheduler{}, l.prepared())
-	l.life, l.end = context.WithCancel(n.life)
+	if err := l.recoverPrepared(); err != nil {
+		return nil, err
+	}
+	n.clock.Observe(store.Applied())
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.leaders[group] = l
@@ -96,7 +111,9 @@ func (l *leader) stop() {
 	l.mu.Unlock()
 	l.Close()
 	for _, p := range open {
-		p.close()
+		if p.session != nil {
+			p.close()
+		}
 	}
 	l.users.Wait()
 	for _, s := range l.idle {
@@ -105,15 +122,22 @@ func (l *leader) stop() {
 	l.idle = nil
 }
 
-// use keeps the store open during a call, whose context ends with the leader term.
-func (l *leader) use(ctx context.Context, fn func(context.Context) error) error {
+// enter keeps the store open until l.users.Done, unless the leader term is over.
+func (l *leader) enter() bool {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.life.Err() != nil {
-		l.mu.Unlock()
-		return commit.ErrNotLeader
+		return false
 	}
 	l.users.Add(1)
-	l.mu.Unlock()
+	return true
+}
+
+// use keeps the store open during a call, whose context ends with the leader term.
+func (l *leader) use(ctx context.Context, fn func(context.Context) error) error {
+	if !l.enter() {
+		return commit.ErrNotLeader
+	}
 	defer l.users.Done()
 	ctx, cancel := context.WithCancel(pinned(ctx))
 	defer cancel()
@@ -125,19 +149,21 @@ func (l *leader) use(ctx context.Context, fn func(context.Context) error) error 
 	return exportError(l.group, err)
 }
 
-// admit gives a participant a session, unless the leader term is over.
+// admit registers a participant and gives it a session if it needs one, unless the leader term is over.
 func (l *leader) admit(p *participant) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.life.Err() != nil {
 		return false
 	}
+	if l.participants[p] = true; p.txn != nil {
+		return true
+	}
 	if last := len(l.idle) - 1; last >= 0 {
 		p.session, l.idle = l.idle[last], l.idle[:last]
 	} else {
 		p.session = l.store.NewSession()
 	}
-	l.participants[p] = true
 	return true
 }
 
@@ -145,7 +171,10 @@ func (l *leader) admit(p *participant) bool {
 func (l *leader) dismiss(p *participant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if delete(l.participants, p); len(l.idle) < maxIdleSessions {
+	if delete(l.participants, p); p.session == nil {
+		return
+	}
+	if len(l.idle) < maxIdleSessions {
 		l.idle = append(l.idle, p.session)
 	} else {
 		p.session.Close()

@@ -24,8 +24,6 @@ type lease struct {
 	// Version changes when the node has to catch up with the meta group.
 	Version   uint64
 	Contended []kv.ObjectID
-	// Epoch keeps the node's commits out of the cuts that lack its catalog (commit C2).
-	Epoch commit.Epoch
 	// Decoded has the databases with a replication slot.
 	Decoded []uint32
 

@@ -1,14 +1,14 @@
 package shard
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
+
+// Locks, writes and reads of the latest rows go to a shard's present group. view_route.go routes the reads of views.
 
 // target is where some keys of one storage are.
 type target struct {
@@ -16,79 +16,94 @@ type target struct {
 	colocation *placement.Colocation
 	bucket     placement.Bucket
 	branch     *branch // nil for the node's own store
+	// buckets has those to read in the branch if bucket is AnyBucket. A move may have left others there.
+	buckets *placement.BucketSet
 }
 
-// locate finds a key.
+// locate finds a key and claims its shard. The next call of the branch may fail with commit.ErrMoved; see reroute.
 func (t *Txn) locate(ctx context.Context, key []byte) (at target, err error) {
+	if at, err = t.find(ctx, key); err == nil && at.rule != nil {
+		at.branch.claimShard(at.colocation, at.bucket)
+	}
+	return at, err
+}
+
+// find is locate without the claim.
+func (t *Txn) find(ctx context.Context, key []byte) (at target, err error) {
 	if t.plain() {
 		return at, nil
 	}
 	if at, err = t.resolve(ctx, storageOf(key)); err != nil || at.rule == nil {
 		return at, err
 	}
-	return t.inBucket(at, at.rule.Bucket(key))
-}
-
-func (t *Txn) inBucket(at target, b placement.Bucket) (target, error) {
-	at.bucket, at.branch = b, t.branch(at.colocation.Owner(b))
-	t.db.countAccess(at.colocation.ID, b)
-	return at, t.confine(at.branch.group)
-}
-
-// resolve finds the rule and the colocation of a placed storage, or the branch of another.
-func (t *Txn) resolve(ctx context.Context, storage kv.StorageID) (at target, err error) {
-	if t.failure != nil {
-		return at, t.failure
-	}
-	if at = t.lookUp(storage); at.rule == nil {
-		if t.remote && !t.Options().Local {
-			at.branch = t.branch(kv.MetaGroup)
-		}
-		if storage >= kv.FirstStorage {
-			err = t.confine(kv.MetaGroup)
-		}
-		return at, err
-	}
-	if o := t.Options(); !t.remote && !t.db.Leads() || o.Past != 0 || o.Snapshot != 0 && t.snapshot == nil {
-		// The transaction reads one moment of its own store.
-		if at.colocation.Moves == 0 && slices.Equal(at.colocation.Groups(), []kv.GroupID{kv.MetaGroup}) {
-			return target{}, nil
-		}
-		return at, pgerr.Unsupported("reading a distributed table at a past or stale snapshot")
-	}
-	if t.snapshot == nil && t.Placement().Rule(storage) == nil { // no group keeps it for this transaction
-		return at, errPlacementChanged()
-	}
-	if acquired, err := t.lockPlacement(ctx, at.colocation.Database); err != nil {
-		return at, err
-	} else if acquired {
-		return t.resolve(ctx, storage)
-	}
+	at.bucket = at.rule.Bucket(key)
+	at.branch = t.branch(at.colocation.Owner(at.bucket))
+	t.db.countAccess(at.colocation.ID, at.bucket)
 	return at, nil
+}
+
+// locateSpan finds the latest keys of a span in some buckets, and claims those, unless they are in the node's own store.
+func (t *Txn) locateSpan(ctx context.Context, span kv.Span, only placement.BucketSet) (targets []target, local bool, err error) {
+	at, err := t.resolve(ctx, storageOf(span.Start))
+	if err != nil || at.rule == nil {
+		return []target{at}, at.branch == nil, err
+	}
+	at.narrow(span, &only)
+	if at.colocation, err = t.claim(ctx, at.colocation.ID, only); err != nil {
+		return nil, false, err
+	}
+	return t.spread(nil, at, only, t.branch), false, nil
+}
+
+// narrow keeps only the bucket of a span that has one.
+func (at *target) narrow(span kv.Span, only *placement.BucketSet) {
+	if at.bucket = at.rule.SpanBucket(span); at.bucket != placement.AnyBucket {
+		wanted := only.Has(at.bucket)
+		if *only = (placement.BucketSet{}); wanted {
+			only.Add(at.bucket)
+		}
+	}
+}
+
+// spread appends a target for each group that has some of the buckets.
+func (t *Txn) spread(targets []target, at target, only placement.BucketSet, branchIn func(kv.GroupID) *branch) []target {
+	if at.bucket != placement.AnyBucket && only.Has(at.bucket) {
+		t.db.countAccess(at.colocation.ID, at.bucket)
+		at.branch = branchIn(at.colocation.Owner(at.bucket))
+		return append(targets, at)
+	}
+	for group, buckets := range at.colocation.Partition(only) {
+		at.branch, at.buckets = branchIn(group), &buckets
+		targets = append(targets, at)
+	}
+	return targets
+}
+
+// resolve finds the rule and the present colocation of a placed storage, or the branch of another.
+func (t *Txn) resolve(_ context.Context, storage kv.StorageID) (at target, err error) {
+	if at = t.lookUp(storage); at.rule == nil && t.remote && !t.Options().Local {
+		at.branch = t.branch(kv.MetaGroup)
+	} else if at.rule != nil && !t.remote && !t.db.Leads() && at.colocation.Moves == 0 && inMetaGroup(at.colocation) {
+		at = target{} // as on a standby, which has no other groups
+	}
+	return at, t.failure
 }
 
 // lookUp also finds a storage that has been dropped since the transaction's snapshot.
 func (t *Txn) lookUp(storage kv.StorageID) target {
-	m := cmp.Or(t.past, t.Placement())
-	rule := m.Rule(storage)
-	if rule == nil {
-		m, rule = t.earlier, t.earlier.Rule(storage)
+	if at := targetIn(t.Placement(), storage); at.rule != nil {
+		return at
 	}
-	if rule == nil {
-		return target{}
-	}
-	return target{rule: rule, colocation: m.Colocation(rule.Colocation)}
+	return targetIn(t.earlier, storage)
 }
 
-// confine refuses a second group to a SERIALIZABLE transaction, since each group tracks only its own read-write conflicts.
-func (t *Txn) confine(group kv.GroupID) error {
-	switch {
-	case !t.serializable():
-	case t.confined == nil:
-		t.confined = []kv.GroupID{group}
-	case t.confined[0] != group:
-		return pgerr.Unsupported("a SERIALIZABLE transaction that spans Raft groups").
-			WithHint("Restrict it to one value of the distribution column, or use REPEATABLE READ.")
+func targetIn(m *placement.Map, storage kv.StorageID) (at target) {
+	if at.rule = m.Rule(storage); at.rule != nil {
+		at.colocation = m.Colocation(at.rule.Colocation)
 	}
-	return nil
+	return at
+}
+
+func inMetaGroup(c *placement.Colocation) bool {
+	return !slices.ContainsFunc(c.Shards, func(s placement.Shard) bool { return s.Group != kv.MetaGroup })
 }

@@ -7,27 +7,11 @@ import (
 	"datapunk/kv"
 )
 
-// placementLock is shared by the transactions that use a database's placed storages (S1). Its class is pg_database.
-func placementLock(database uint32) kv.ObjectID { return kv.ObjectID{Database: database, Class: 1262} }
-
-// lockPlacement takes that lock, and reports whether the transaction lacked it.
-func (t *Txn) lockPlacement(ctx context.Context, database uint32) (acquired bool, err error) {
-	if t.borrowed || slices.ContainsFunc(t.placementLocks, func(l marked[uint32]) bool { return l.value == database }) {
-		return false, nil
-	}
-	if err := t.LockRelation(ctx, placementLock(database), kv.AccessShare, kv.Wait{}); err != nil {
-		return false, err
-	}
-	t.placementLocks = append(t.placementLocks, marked[uint32]{database, t.marks})
-	return true, nil
-}
-
 // Coordinate lets a new transaction on a follower of the meta group read and write as on the leader, except for the catalog.
 // CheckLease has to precede each use of the catalog.
 func (t *Txn) Coordinate() { t.remote, t.earlier = true, nil }
 
-// Remote reports whether the transaction reads the meta group on another node, so that local column segments do not apply.
-// t may be nil.
+// Remote reports whether the transaction reaches the meta group's leader on another node. t may be nil.
 func (t *Txn) Remote() bool { return t != nil && t.remote }
 
 // CheckLease returns nil if the node's catalog is current and the transaction's relation locks hold.
@@ -132,14 +116,8 @@ func (t *Txn) OutwaitHolders(ctx context.Context, object kv.ObjectID, mode kv.Mo
 // OutwaitSnapshots implements kv.Txn. Each view has one in its coordinator's replica that is no newer. Commits in data groups have no
 // timestamp there, so a transaction that has used such groups waits for all snapshots that may lack any of their commits so far.
 func (t *Txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, w kv.Wait) (err error) {
-	groups := []kv.GroupID{kv.MetaGroup}
-	for _, b := range t.branches {
-		if b.group != kv.MetaGroup {
-			groups = append(groups, b.group)
-		}
-	}
-	if len(groups) > 1 && t.db.Leads() {
-		if ts, err = t.db.barrier(ctx, groups); err != nil {
+	if t.db.Leads() && slices.ContainsFunc(t.branches, func(b *branch) bool { return b.group != kv.MetaGroup }) {
+		if ts, err = t.db.barrier(ctx); err != nil {
 			return err
 		}
 	}
@@ -149,14 +127,9 @@ func (t *Txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, w kv.Wait) 
 	return t.db.grantor.Load().outwait(ctx, outwaitRequest{Owner: t.owner(), Snapshot: ts, Wait: w})
 }
 
-// barrier returns a timestamp of the meta group that no snapshot reaches without having all earlier commits of some groups.
-// It takes a cut of them and the meta group, and then commits there, which only later cuts include.
-func (db *DB) barrier(ctx context.Context, groups []kv.GroupID) (kv.Timestamp, error) {
-	s, err := db.node.TakeSnapshot(ctx, groups)
-	if err != nil {
-		return 0, err
-	}
-	db.node.ReleaseSnapshot(s)
-	_, err = storeGeneration(ctx, db.store, func(same uint64) uint64 { return same })
-	return db.Visible(), err
+// barrier returns a timestamp that no replica of the meta group reaches without all commits that have been acknowledged.
+func (db *DB) barrier(ctx context.Context) (kv.Timestamp, error) {
+	_, err := storeGeneration(ctx, db.store, func(same uint64) uint64 { return same })
+	at, _ := db.store.Timestamps().LastCommit()
+	return at, err
 }

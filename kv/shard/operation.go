@@ -20,6 +20,8 @@ const (
 	opAbandonLoad
 	opCloseView
 	opCloseScan
+	opNoteRead
+	opNoteWrite
 	opDetach // as opEnd, without a reply
 
 	// These read or lock rows.
@@ -40,24 +42,23 @@ const (
 	opUnlockLast
 	opLockRelation
 	opLockAdvisory
+	opAwaitOldClaims
+	opFreeze
 	opRollbackTo
 	opWaitVisible
 
 	// The commit protocol.
-	opVote
 	opPrepare
-	opRaise
-	opDecide // from here on they end the participant
-	opCommit
+	opCommit // from here on they end the participant
 	opFinish
 	opAbort
 	opEnd
 )
 
-func (k opKind) deferred() bool  { return k <= opDetach }
-func (k opKind) readsRows() bool { return opOpenView <= k && k <= opLockRow }
-func (k opKind) commits() bool   { return k == opDecide || k == opCommit }
-func (k opKind) ends() bool      { return k >= opDecide || k == opDetach }
+func (k opKind) deferred() bool      { return k <= opDetach }
+func (k opKind) readsRows() bool     { return opOpenView <= k && k <= opLockRow }
+func (k opKind) carriesClaims() bool { return !k.deferred() && k != opFetch && k < opUnlockLast }
+func (k opKind) ends() bool          { return k >= opCommit || k == opDetach }
 
 // header opens a participant.
 type header struct {
@@ -68,6 +69,7 @@ type header struct {
 	observes      bool
 	deferrable    bool
 	deadlockAfter int64
+	unwatched     bool // it writes copies, which Host.Watcher need not know
 }
 
 // operation is a call of a kv.Txn method in another store. Each kind uses a few of the fields.
@@ -87,7 +89,10 @@ type operation struct {
 	wait       kv.Wait
 	object     kv.ObjectID
 	advisory   kv.AdvisoryID
-	epoch      commit.Epoch
+	claims     []commit.Claim // to register first
+	shards     *commit.Claim  // to freeze
+	at         kv.Timestamp   // of the commit protocol, or the snapshot of an opLatest
+	clock      clockState
 	generation uint64
 }
 
@@ -95,9 +100,12 @@ type operation struct {
 type viewRef struct {
 	id      int
 	command uint32
-	cut     commit.Epoch // 0 for a snapshot of this group alone
-	termID  uint64       // that has taken the cut
 	newest  bool
+	// at is the snapshot. If it is 0, the group chooses one that suffices for a bucket, and checks that it has this.
+	at         kv.Timestamp
+	bucket     placement.Bucket
+	colocation uint32
+	moves      uint64
 }
 
 // scanRef names a scanner. The other fields are for opScan.
@@ -105,8 +113,6 @@ type scanRef struct {
 	id      int
 	options kv.ScanOptions
 	filter  *filter
-	// deletions gives deleted rows the version 0, to tell them from empty values.
-	deletions bool
 	// prefilter arrives as received, so that it applies only to rows that cross the network.
 	prefilter, received []byte
 }
@@ -124,12 +130,11 @@ type result struct {
 	rows   kv.Batch
 	read   int  // how many keys of opGetEach it covers
 	done   bool // the scan has ended, and is closed
-	vote   commit.Epoch
-	// snapshot is the view's. A SERIALIZABLE participant always reports its own.
+	// snapshot is the view's, or else that of a SERIALIZABLE participant, or the result of a step of the commit protocol.
 	snapshot kv.Timestamp
 
-	epoch     commit.Epoch // the group's, afterwards
-	undurable bool         // something that was read is not durable yet
-	broken    bool         // a deferred operation has failed
+	clock     clockState
+	undurable bool // something that was read is not durable yet
+	broken    bool // a deferred operation has failed
 	failure   []byte
 }

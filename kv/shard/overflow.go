@@ -32,7 +32,7 @@ func (t *Txn) NewValueID() kv.ValueID {
 
 // ReadOverflow implements kv.Txn.
 func (t *Txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
-	at, err := t.locate(t.db.life, key)
+	at, err := t.find(t.db.life, key)
 	if err != nil {
 		return false, err
 	} else if at.branch == nil {

@@ -11,11 +11,12 @@ import (
 	"datapunk/cluster/rpc"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
 	"datapunk/kv/txn"
 )
 
 // participate is the streaming method on which a branch talks to its participant. A stream serves one transaction after another.
-const participate = "shard.participate/1"
+const participate = "shard.participate/2"
 
 // participant is a transaction's part in one group, on that group's leader.
 type participant struct {
@@ -27,7 +28,9 @@ type participant struct {
 
 	mu         sync.Mutex // held through an operation, so that the leader can close the participant between two
 	closed     bool
-	pending    commit.Pending
+	written    placement.BucketSet
+	creates    bool         // a storage
+	scanning   bool         // as commit.Leader knows
 	fixed      kv.Timestamp // the snapshot of a SERIALIZABLE one
 	savepoints []savepoint
 	views      []openView
@@ -43,11 +46,11 @@ type savepoint struct {
 }
 
 // open starts a participant. own is the coordinator's transaction in the same store, or nil.
-func (n *Node) open(h header, own txn.Participant) (*participant, error) {
-	p := &participant{header: h, leader: n.leaderAt(h.route), txn: own, pending: commit.Pending{ID: h.id}}
+func (l *leader) open(h header, own txn.Participant) (*participant, error) {
+	p := &participant{header: h, leader: l, txn: own}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.leader == nil || own == nil && !p.leader.admit(p) {
+	if l == nil || !l.admit(p) {
 		return nil, commit.ErrNotLeader
 	}
 	if own == nil {
@@ -74,14 +77,14 @@ func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
 		if p == nil {
 			var h header
 			c.header(&h)
-			p, err = n.open(h, nil)
+			p, err = n.leaderAt(h.route).open(h, nil)
 		}
 		for len(c.data) > 0 {
 			o = operation{}
 			if c.operation(&o); c.err != nil {
 				return c.err
 			}
-			if err == nil {
+			if n.clock.merge(o.clock); err == nil {
 				err = p.execute(o.priority.mark(ctx), &o, &r)
 			}
 		}
@@ -92,7 +95,7 @@ func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
 		if o.kind == opDetach {
 			continue
 		}
-		r.failure = n.RPC.EncodeError(err)
+		r.failure, r.clock = n.RPC.EncodeError(err), n.clock.state()
 		reply.result(&r)
 		if err := s.Send(reply.data); err != nil {
 			return err
@@ -123,8 +126,8 @@ func (p *participant) close() {
 	p.closeReads()
 	if p.session != nil {
 		p.txn.Rollback()
-		p.leader.dismiss(p)
 	}
+	p.leader.dismiss(p)
 	p.leader.End(p.id)
 	p.leader.fence.leave(p)
 }
@@ -143,18 +146,28 @@ func (p *participant) execute(ctx context.Context, o *operation, r *result) erro
 		}
 	}
 	var err error
+	if len(o.claims) > 0 {
+		err = p.claim(ctx, o.claims)
+	}
 	switch {
+	case err != nil:
 	case o.kind.deferred():
 		err = p.write(ctx, o)
 		r.broken = err != nil
 	case o.kind.readsRows():
 		err = p.read(ctx, o, r)
-	case o.kind < opVote:
+	case o.kind < opPrepare:
 		err = p.control(ctx, o, r)
 	default:
 		err = p.commit(ctx, o, r)
 	}
-	r.epoch, r.undurable = p.leader.Epoch(), !p.txn.ReadsDurable()
+	if scanning := len(p.scans) > 0; scanning != p.scanning && err == nil {
+		p.scanning, err = scanning, p.leader.SetScanning(ctx, p.id, scanning)
+	}
+	if !o.kind.deferred() {
+		p.leader.node.clock.Observe(p.leader.store.Applied()) // the next snapshot has what a lock has revealed
+	}
+	r.undurable = !p.txn.ReadsDurable()
 	if p.session == nil {
 		return err
 	}
@@ -166,25 +179,25 @@ const loadedAt kv.Timestamp = 1
 
 func (p *participant) write(ctx context.Context, o *operation) error {
 	if o.kind <= opDelete && o.number != 0 { // S6
-		if err := p.leader.AwaitWriters(ctx, o.bucket); err != nil {
+		if err := p.leader.awaitKey(ctx, o.key, commit.Latest); err != nil {
 			return err
 		}
 	}
 	storage := kv.StorageID(o.number)
 	switch o.kind {
 	case opPut:
-		p.pending.Written.Add(o.bucket)
+		p.written.Add(o.bucket)
 		p.watch(kv.StepPut, o.key[:kv.StorageLen], nil)
 		return p.txn.Put(o.key, o.value)
 	case opDelete:
-		p.pending.Written.Add(o.bucket)
+		p.written.Add(o.bucket)
 		p.watch(kv.StepDelete, o.key[:kv.StorageLen], nil)
 		return p.txn.Delete(o.key, o.value)
 	case opNote:
 		p.watch(kv.StepNote, nil, o.value)
 		return p.txn.Note(o.value, o.number != 0)
 	case opCreateStorage:
-		p.pending.Creates = true
+		p.creates, p.written = true, placement.AllBuckets()
 		return p.txn.AdoptStorage(storage)
 	case opDropStorage:
 		p.txn.DropStorage(storage)
@@ -201,6 +214,10 @@ func (p *participant) write(ctx context.Context, o *operation) error {
 			load.Abandon()
 			delete(p.loads, storage)
 		}
+	case opNoteRead:
+		return p.txn.NoteRead(kv.Span{Start: o.key, End: o.value}, nil)
+	case opNoteWrite:
+		return p.txn.NoteWrite(o.key)
 	case opCloseView:
 		p.closeView(int(o.number))
 	case opCloseScan:
@@ -211,7 +228,7 @@ func (p *participant) write(ctx context.Context, o *operation) error {
 
 // watch records what another node's session writes in the meta group.
 func (p *participant) watch(kind kv.StepKind, key, value []byte) {
-	if p.leader.db != nil && p.session != nil && !isMirrored(value) {
+	if p.leader.db != nil && p.session != nil && !p.unwatched && !isMirrored(value) {
 		p.steps = append(p.steps, kv.Step{Kind: kind, Key: bytes.Clone(key), Value: bytes.Clone(value)})
 	}
 }
@@ -238,6 +255,12 @@ func (p *participant) control(ctx context.Context, o *operation, r *result) erro
 		return p.lock(ctx, o.wait, func(ctx context.Context, w kv.Wait) error {
 			return p.txn.LockAdvisory(ctx, o.advisory, o.number != 0, w)
 		})
+	case opAwaitOldClaims:
+		shards, age := *o.shards, int(o.number)
+		return p.cancellable(ctx, func(ctx context.Context) error { return p.leader.AwaitOldClaims(ctx, shards, age) })
+	case opFreeze:
+		shards, limit := *o.shards, time.Duration(o.number)
+		return p.cancellable(ctx, func(ctx context.Context) error { return p.freeze(ctx, shards, limit) })
 	case opRollbackTo:
 		if i, _ := slices.BinarySearchFunc(p.savepoints, int(o.number), func(s savepoint, mark int) int { return s.Mark - mark }); i < len(p.savepoints) {
 			s := p.savepoints[i]
@@ -274,8 +297,16 @@ func (p *participant) lock(ctx context.Context, w kv.Wait, acquire func(context.
 			return err
 		}
 	}
+	return p.cancellable(ctx, func(ctx context.Context) error { return acquire(ctx, w) })
+}
+
+// cancellable runs a wait that the coordinator or the deadlock detector can end.
+func (p *participant) cancellable(ctx context.Context, wait func(context.Context) error) error {
+	if p.session == nil {
+		return wait(pinned(ctx))
+	}
 	waiter := &lockWait{owner: p.owner, group: p.leader.group, session: p.session.ID(), timeout: time.Duration(p.deadlockAfter) * time.Millisecond}
 	return p.leader.use(ctx, func(ctx context.Context) error {
-		return p.leader.node.blocking(ctx, waiter, func(ctx context.Context) error { return acquire(ctx, w) })
+		return p.leader.node.blocking(ctx, waiter, wait)
 	})
 }

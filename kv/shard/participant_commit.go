@@ -10,9 +10,9 @@ import (
 )
 
 // commit runs a step of the commit protocol.
-func (p *participant) commit(ctx context.Context, o *operation, r *result) error {
+func (p *participant) commit(ctx context.Context, o *operation, r *result) (err error) {
 	l := p.leader
-	if o.kind == opVote || o.kind == opPrepare || o.kind == opCommit {
+	if o.kind == opPrepare || o.kind == opCommit {
 		if err := l.fence.pass(p, o.generation); err != nil {
 			return err
 		}
@@ -20,50 +20,45 @@ func (p *participant) commit(ctx context.Context, o *operation, r *result) error
 	}
 	switch o.kind {
 	case opPrepare:
-		if err := p.txn.Prepare(ctx, nameOf(p.id), appendGroup(nil, kv.GroupID(o.number))); err != nil {
+		primary := kv.GroupID(o.number)
+		s, err := p.txn.PrepareSecondary(ctx, nameOf(p.id), appendGroup(nil, primary))
+		if err != nil {
 			return err
 		}
-		p.pending.Prepared, p.pending.Primary = true, kv.GroupID(o.number)
-		fallthrough
-	case opVote:
-		r.vote = l.Vote(p.pending)
-	case opRaise:
-		l.Raise(p.id, o.epoch)
-	case opDecide:
-		if err := p.txn.Put(decisionKey(p.id), append(binary.BigEndian.AppendUint64(nil, uint64(o.epoch)), o.value...)); err != nil {
-			return err
-		}
-		return l.Decide(ctx, p.id, o.epoch, func() error { return p.commitStore(ctx, r) })
+		l.Prepared(&commit.Pending{ID: p.id, XID: s.XID, Primary: primary, After: s.After, Keys: commit.NewKeySet(s.Writes), Buckets: p.written, Creates: p.creates})
+		r.snapshot = s.After
 	case opCommit:
-		if err := l.Reach(ctx, o.epoch); err != nil {
-			return err
+		if secondaries := o.value; len(secondaries) > 0 {
+			if err := p.txn.Put(decisionKey(p.id), append(binary.BigEndian.AppendUint64(nil, uint64(o.at)), secondaries...)); err != nil {
+				return err
+			}
 		}
-		return p.commitStore(ctx, r)
+		r.snapshot, err = l.Decide(l.life, o.at, func() (kv.Timestamp, error) { return p.commitStore(ctx) })
 	case opFinish, opAbort:
-		if p.pending.Prepared {
-			return l.Finish(ctx, p.id, commit.Status{Committed: o.kind == opFinish, Epoch: o.epoch})
-		}
+		err = l.Finish(ctx, p.id, commit.Status{Committed: o.kind == opFinish, At: o.at})
 	}
-	return nil
+	return err
 }
 
-// commitStore commits the transaction, and reports its timestamp as the result's snapshot.
-func (p *participant) commitStore(ctx context.Context, r *result) (err error) {
+func (p *participant) commitStore(ctx context.Context) (at kv.Timestamp, err error) {
 	var watcher kv.Watcher
 	if len(p.steps) > 0 {
 		watcher = p.leader.db.host.Watcher()
 		for i := range p.steps {
 			if err := watcher.Step(&p.steps[i]); err != nil {
-				return err
+				return 0, err
 			}
 		}
 		p.txn.OnCommit(watcher.Applied)
 	}
-	switch r.snapshot, err = p.txn.Commit(ctx); {
+	switch at, err = p.txn.Commit(ctx); {
 	case err == nil && watcher != nil:
-		watcher.Shown(r.snapshot)
+		watcher.Shown(at)
 	case errors.Is(err, kv.ErrClosed), errors.Is(err, kv.ErrDeposed):
-		return commit.ErrUnknown
+		return 0, commit.ErrUnknown
 	}
-	return err
+	if err == nil && p.leader.group == kv.MetaGroup { // every oracle continues above a durable commit of its group
+		p.leader.node.clock.passed.Raise(at)
+	}
+	return at, err
 }

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"slices"
 
@@ -29,7 +28,7 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 		return err
 	}
 	if r.snapshot = p.fixed; view != nil {
-		r.snapshot = cmp.Or(p.fixed, view.Snapshot())
+		r.snapshot = view.Snapshot()
 	}
 	switch o.kind {
 	case opGet, opGetAndLock:
@@ -45,9 +44,13 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 		if err = p.lock(ctx, o.wait, func(ctx context.Context, w kv.Wait) error { return p.txn.LockRow(ctx, key, strength, w) }); err != nil {
 			return err
 		}
-		fallthrough // which saves the usual next call
+		r.latest, err = p.txn.Latest(ctx, o.key) // which saves the usual next call
 	case opLatest:
-		r.latest, err = p.txn.Latest(ctx, o.key)
+		if o.at != 0 {
+			r.latest, err = p.txn.LatestAt(o.key, o.at)
+		} else {
+			r.latest, err = p.txn.Latest(ctx, o.key)
+		}
 	case opReadOverflow:
 		r.latest.Found, err = p.txn.ReadOverflow(o.key, func(value []byte) error {
 			r.latest.Value = bytes.Clone(value)
@@ -81,70 +84,92 @@ func getEach(ctx context.Context, view kv.View, keys *kv.Batch, r *result) error
 	return nil
 }
 
-// prepareRead waits until an operation would see all that is visible elsewhere, and returns its view if it has one.
-func (p *participant) prepareRead(ctx context.Context, o *operation) (_ kv.View, err error) {
-	l := p.leader
-	if i := slices.IndexFunc(p.views, func(v openView) bool { return v.id == o.view.id }); i >= 0 {
-		return p.views[i].View, nil
+// prepareRead returns an operation's view if it has one, after waiting for the prepared writers of its keys (commit C3, and S6).
+func (p *participant) prepareRead(ctx context.Context, o *operation) (view kv.View, err error) {
+	l, at := p.leader, commit.Latest
+	if p.serializable && p.fixed == 0 {
+		if err := p.fix(ctx, o.view.at); err != nil {
+			return nil, err
+		}
 	}
-	switch {
-	case p.serializable && p.fixed == 0:
-		err = l.use(ctx, p.fix) // DEFERRABLE may wait for long
-	case o.view.cut != 0:
-	case o.view.id != 0 || o.kind == opScan || o.kind == opLatest: // S6
-		err = l.AwaitWriters(ctx, o.bucket)
-	default: // the row's lock does the rest
-		err = l.AwaitPending(ctx, func(other *commit.Pending) bool { return other.Prepared && other.Creates })
-	}
-	if err == nil {
+	if o.view.id == 0 {
 		err = l.confirm(ctx)
+	} else if view, err = p.view(ctx, &o.view); err == nil {
+		at = view.Snapshot()
 	}
-	if err != nil || o.view.id == 0 {
+	if err != nil {
 		return nil, err
 	}
-	view, err := p.openView(ctx, o.view)
+	return view, l.AwaitPending(ctx, at, o.dependsOn)
+}
+
+// dependsOn reports whether a prepared transaction has written what the operation reads.
+func (o *operation) dependsOn(other *commit.Pending) bool {
+	switch o.kind {
+	case opScan, opOpenView:
+		return other.Buckets.Has(o.bucket) && other.Keys.Overlaps(kv.Span{Start: o.key, End: o.value})
+	case opLockRow, opLockRows:
+		if !other.Creates { // the row's lock does the rest
+			return false
+		}
+	}
+	for i := range o.keys.Len() {
+		if other.Keys.Has(o.keys.Key(i)) {
+			return true
+		}
+	}
+	return other.Keys.Has(o.key)
+}
+
+// view returns one, which it opens on first use.
+func (p *participant) view(ctx context.Context, ref *viewRef) (view kv.View, err error) {
+	if i := slices.IndexFunc(p.views, func(v openView) bool { return v.id == ref.id }); i >= 0 {
+		return p.views[i].View, nil
+	}
+	switch l := p.leader; {
+	case ref.at == 0:
+		view, err = p.viewOfBucket(ctx, ref)
+	case !l.store.Timestamps().Exact(ref.at):
+		err = kv.ErrTooOld
+	default:
+		if err = l.OpenSnapshot(ctx, ref.at); err == nil {
+			view, err = p.txn.TryViewAt(ref.at, ref.command)
+		}
+	}
 	if err == nil {
-		p.views = append(p.views, openView{view, o.view.id})
+		p.views = append(p.views, openView{view, ref.id})
 	}
 	return view, err
 }
 
-// fix takes the snapshot of a SERIALIZABLE participant.
-func (p *participant) fix(ctx context.Context) error {
-	if err := p.leader.AwaitWriters(ctx, placement.AnyBucket); err != nil {
-		return err
-	}
-	view, err := p.txn.View(ctx)
-	if err == nil {
-		p.fixed = view.Snapshot()
-		view.Close()
-	}
-	return err
-}
-
-func (p *participant) openView(ctx context.Context, ref viewRef) (kv.View, error) {
-	if ref.cut != 0 && ref.termID != p.leader.termID {
-		return nil, clientError(p.leader.group, commit.ErrNotLeader)
-	} else if ref.cut != 0 {
-		return p.leader.viewAt(p.txn, ref.cut, ref.command)
-	}
-	take := p.txn.View
+// viewOfBucket opens a view whose snapshot the group chooses.
+func (p *participant) viewOfBucket(ctx context.Context, ref *viewRef) (now kv.View, err error) {
 	if ref.newest {
-		take = p.txn.Newest
+		now, err = p.txn.Newest(ctx)
+	} else {
+		now, err = p.txn.View(ctx)
 	}
-	now, err := take(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer now.Close()
-	return p.txn.ViewAt(now.Snapshot(), ref.command), nil
+	at, err := p.leader.LocalSnapshot(ctx, ref.bucket, now.Snapshot())
+	if err == nil && ref.colocation != 0 && ref.bucket != placement.AnyBucket {
+		c := commit.Claim{Colocation: ref.colocation, Moves: ref.moves}
+		c.Buckets.Add(ref.bucket)
+		err = p.leader.Owns(ctx, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p.txn.ViewAt(at, ref.command), nil
 }
 
 // fetch reads up to o.number rows of a scan.
 func (p *participant) fetch(ctx context.Context, o *operation, r *result) error {
 	s, limit := p.scans[o.scan.id], int(o.number)
-	if s == nil {
-		return errMalformed
+	if s == nil { // it was opened in an earlier leader term
+		return clientError(p.leader.group, commit.ErrNotLeader)
 	}
 	for examined := 0; !r.rows.Full(limit) && (examined < maxExamined || s.prefilter == nil); {
 		if err := s.Next(ctx, &s.batch, min(max(limit, examined), maxStep)); err != nil {
@@ -162,13 +187,6 @@ func (p *participant) fetch(ctx context.Context, o *operation, r *result) error 
 				continue
 			}
 			appendRow(&r.rows, &s.batch, i)
-			if s.deletions && len(s.batch.Value(i)) == 0 {
-				if latest, err := p.txn.Latest(ctx, key); err != nil {
-					return err
-				} else if !latest.Found {
-					r.rows.Versions[r.rows.Len()-1] = 0
-				}
-			}
 		}
 	}
 	return nil

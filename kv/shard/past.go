@@ -23,19 +23,58 @@ func applyTo(m *placement.Map) func(key, value []byte) error {
 	}
 }
 
-// loadPast gives a transaction that reads the past the map of then. A placed storage that has been dropped since would look empty.
+// loadPast takes the snapshot of a transaction that reads the past, if storages were placed then.
 func (t *Txn) loadPast(ctx context.Context) error {
-	if t.viewed || t.Options().Past == 0 {
+	past, n := t.Options().Past, t.db.node
+	if t.viewed || past == 0 {
 		return nil
+	}
+	s := Snapshot{stale: true}
+	if past > t.db.Visible() && len(t.db.Placement().Groups(t.session.Database)) > 1 { // other groups may have later commits
+		now, err := n.TakeSnapshot(ctx)
+		if err != nil {
+			return err
+		}
+		defer n.ReleaseSnapshot(now)
+		if _, err := t.db.replicaTimestamp(ctx, now); err != nil {
+			return err
+		}
+		s.At = min(past, now.At)
 	}
 	view, err := t.Txn.View(ctx)
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	m, err := PlacementIn(ctx, view)
-	if err == nil && !m.Empty() {
-		t.past = m
+	s.At = max(s.At, view.Snapshot())
+	if s.placement, err = t.db.placementOf(ctx, view); err == nil && !s.placement.Empty() {
+		t.adopt(n.pinSnapshot(s))
 	}
 	return err
+}
+
+// readsStale reports whether the transaction reads a follower's replicas, however old they are.
+func (t *Txn) readsStale() bool {
+	return !t.remote && t.Options().Snapshot != 0 && t.Options().Past == 0 && !t.db.Leads() && t.earlier.Has(t.session.Database)
+}
+
+// takeStale goes back from the view of the meta group to the newest snapshot that the node's other replicas have too, unless the
+// catalog has changed since. The leaders serve the groups whose replicas cannot.
+func (v *view) takeStale(ctx context.Context) (err error) {
+	t := v.t
+	at := t.db.node.resolved(t.db.Placement().Groups(t.session.Database), v.View.Snapshot())
+	if at < v.View.Snapshot() && at >= kv.Timestamp(t.db.defined.Load()) && t.db.store.Timestamps().Exact(at) {
+		if earlier, err := t.local.TryViewAt(at, t.Command()); err == nil {
+			v.replaceLocal(earlier)
+		}
+	}
+	s := Snapshot{At: v.View.Snapshot(), stale: true}
+	if s.placement, err = t.db.placementOf(ctx, v.View); err != nil {
+		return err
+	}
+	if v.snapshot = t.db.node.pinSnapshot(s); v.fixed {
+		t.local.ViewAt(s.At, 0) // it stays open until the transaction ends
+		t.adopt(v.snapshot)
+	}
+	return nil
 }

@@ -115,7 +115,7 @@ func (t *Txn) lockEach(ctx context.Context, keys *kv.Batch, release bool) (map[s
 		requests[b].result, err = b.call(ctx, &requests[b].operation)
 		return err
 	})
-	if errors.Is(err, kv.ErrSkipped) {
+	if errors.Is(err, kv.ErrSkipped) || isMoved(err) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -125,7 +125,14 @@ func (t *Txn) lockEach(ctx context.Context, keys *kv.Batch, release bool) (map[s
 		b.locked = b.locked || !release
 		for i, latest := range r.locked {
 			latest.Group = b.group
-			rows[string(r.keys.Key(i))] = latest
+			key := r.keys.Key(i)
+			if at := t.lookUp(storageOf(key)); at.rule != nil && at.colocation.Moves > 0 {
+				at.bucket = at.rule.Bucket(key)
+				if latest, err = t.latestAcrossMoves(ctx, at, key, latest); err != nil {
+					return nil, err
+				}
+			}
+			rows[string(key)] = latest
 		}
 	}
 	return rows, nil
@@ -170,8 +177,15 @@ type lockIntent struct {
 func (v *view) getAndLock(ctx context.Context, at target, key []byte) ([]byte, bool, error) {
 	strength, b := v.t.intent.strength, at.branch
 	v.t.intent = lockIntent{}
+	if b.role != (role{}) {
+		return v.Get(ctx, key)
+	} else if at.rule != nil {
+		b.claimShard(at.colocation, at.bucket)
+	}
 	r, err := v.call(ctx, at, &operation{kind: opGetAndLock, key: key, bucket: at.bucket, number: uint64(strength)})
-	if err == nil && len(r.locked) == 1 {
+	if isMoved(err) {
+		return v.Get(ctx, key)
+	} else if err == nil && len(r.locked) == 1 {
 		b.noteLock(key, strength, r.locked[0])
 		b.lockedAhead = true
 	}

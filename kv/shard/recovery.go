@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -11,14 +12,15 @@ import (
 	"datapunk/cluster/rpc"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
 	"datapunk/kv/txn"
 )
 
 const (
-	askStatus    GroupMethod[commit.TxnID, commit.Status] = "shard.status"
+	askStatus    GroupMethod[commit.TxnID, commit.Status] = "shard.status/2"
 	listPrepared GroupMethod[rpc.None, []commit.TxnID]    = "shard.prepared"
 
-	// A decision record's key has this tag and the transaction's ID. Its value has the epoch and the secondary groups.
+	// A decision record's key has this tag and the transaction's ID. Its value has a lower bound of its timestamp, and the secondary groups.
 	decisionTag         = 'd'
 	pruneDecisionsEvery = 5 * time.Second
 	pruneBatch          = 4096
@@ -40,12 +42,12 @@ func appendGroup(dst []byte, group kv.GroupID) []byte {
 }
 
 // prepared lists the store's prepared transactions. Those of the meta group are users' (S4).
-func (l *leader) prepared() (list []commit.Pending) {
+func (l *leader) prepared() (list []*commit.Pending) {
 	if l.group == kv.MetaGroup {
 		return nil
 	}
 	for _, stored := range l.store.Prepared() {
-		p := commit.Pending{Creates: len(stored.Storages) > 0}
+		p := &commit.Pending{XID: stored.XID, Buckets: placement.AllBuckets(), Creates: len(stored.Storages) > 0}
 		if _, err := fmt.Sscanf(stored.Name, preparedName, &p.ID.Origin, &p.ID.Sequence); err == nil && len(stored.Note) == 4 {
 			p.Primary = kv.GroupID(binary.BigEndian.Uint32(stored.Note))
 			list = append(list, p)
@@ -54,34 +56,45 @@ func (l *leader) prepared() (list []commit.Pending) {
 	return list
 }
 
-// commitStore implements commit.Store.
+// recoverPrepared makes readers wait for the transactions that earlier leaders have prepared.
+func (l *leader) recoverPrepared() error {
+	for _, p := range l.prepared() {
+		s, err := l.store.Secondary(p.XID)
+		if err != nil {
+			return err
+		}
+		p.Keys = commit.NewKeySet(s.Writes)
+		l.Prepared(p)
+	}
+	return nil
+}
+
+// commitStore implements commit.Store and commit.OracleStore.
 type commitStore struct {
-	*txn.Retention
+	txn.Timestamps
 	l *leader
 }
 
-func (s commitStore) Confirm(ctx context.Context, snapshot kv.Timestamp) error {
-	if err := s.l.store.AwaitVisible(ctx, snapshot); err != nil {
-		return err
-	}
-	return s.l.confirm(ctx)
+func (l *leader) commitStore() commitStore { return commitStore{l.store.Timestamps(), l} }
+
+func (s commitStore) Confirm(ctx context.Context) error { return s.l.confirm(ctx) }
+
+func (s commitStore) AwaitVisible(ctx context.Context, at kv.Timestamp) error {
+	return s.l.store.AwaitVisible(ctx, at)
 }
 
-func (s commitStore) Decision(ctx context.Context, id commit.TxnID) (commit.Epoch, bool, error) {
-	e, found, err := readNumber(ctx, s.l.store, decisionKey(id))
-	return commit.Epoch(e), found, err
+// Decision returns the record's version. That of a large commit becomes a provisional one behind the horizon, which the bound corrects.
+func (s commitStore) Decision(ctx context.Context, id commit.TxnID) (kv.Timestamp, error) {
+	bound, version, err := readNumber(ctx, s.l.store, decisionKey(id))
+	return max(kv.Timestamp(bound), version), err
 }
 
 // Finish ignores the caller's deadline, which a large commit may exceed at each attempt.
-func (s commitStore) Finish(_ context.Context, id commit.TxnID, committed bool) (err error) {
-	ctx := s.l.life
-	list, name := s.l.store.Prepared(), nameOf(id)
-	switch i := slices.IndexFunc(list, func(p kv.Prepared) bool { return p.Name == name }); {
-	case i < 0:
-	case committed:
-		_, err = s.l.store.CommitPrepared(ctx, list[i].XID, nil)
-	default:
-		err = s.l.store.RollbackPrepared(ctx, list[i].XID)
+func (s commitStore) Finish(_ context.Context, p *commit.Pending, status commit.Status) (err error) {
+	if status.Committed {
+		_, err = s.l.store.CommitSecondary(s.l.life, p.XID, status.At)
+	} else {
+		err = s.l.store.RollbackPrepared(s.l.life, p.XID)
 	}
 	return err
 }
@@ -101,18 +114,24 @@ func update(ctx context.Context, store kv.DB, fn func(kv.Txn) error) error {
 	return err
 }
 
-// readNumber reads the number with which a durable value begins.
-func readNumber(ctx context.Context, store *txn.DB, key []byte) (n uint64, found bool, err error) {
-	err = update(ctx, store, func(t kv.Txn) error {
-		latest, err := t.Latest(ctx, key)
-		if found = latest.Found; found && len(latest.Value) < 8 {
-			return fmt.Errorf("%w: commit record %x", kv.ErrCorrupt, key)
-		} else if found {
-			n = binary.BigEndian.Uint64(latest.Value)
-		}
+// readDurable returns the latest version of a key once that is durable.
+func readDurable(ctx context.Context, store *txn.DB, key []byte) (latest kv.Latest, err error) {
+	err = update(ctx, store, func(t kv.Txn) (err error) {
+		latest, err = t.Latest(ctx, key)
 		return err
 	})
-	return n, found, err
+	return latest, err
+}
+
+// readNumber reads the number with which a durable value begins, and its version. Both are 0 if there is none.
+func readNumber(ctx context.Context, store *txn.DB, key []byte) (n uint64, version kv.Timestamp, err error) {
+	latest, err := readDurable(ctx, store, key)
+	if err != nil || !latest.Found {
+		return 0, 0, err
+	} else if len(latest.Value) < 8 {
+		return 0, 0, fmt.Errorf("%w: commit record %x", kv.ErrCorrupt, key)
+	}
+	return binary.BigEndian.Uint64(latest.Value), latest.Version, nil
 }
 
 func (n *Node) handleRecovery() {
@@ -121,14 +140,19 @@ func (n *Node) handleRecovery() {
 		for _, p := range l.prepared() {
 			ids = append(ids, p.ID)
 		}
-		return ids, l.confirm(ctx)
+		_, err = durableEnd(l.store.Stream()) // else the next leader might find others prepared again
+		return ids, cmp.Or(err, l.confirm(ctx))
 	})
+}
+
+func (n *Node) tickLeaders(ctx context.Context) {
+	n.eachLeader(ctx, func(_ context.Context, l *leader) { l.Tick(int(n.patience() / tick)) })
 }
 
 // recoverInDoubt finishes the prepared transactions that have lost their coordinators. What fails is tried again at the next tick.
 func (n *Node) recoverInDoubt(ctx context.Context) {
 	n.eachLeader(ctx, func(ctx context.Context, l *leader) {
-		_ = each(ctx, l.InDoubt(), func(ctx context.Context, p commit.Pending) error {
+		_ = each(ctx, l.InDoubt(), func(ctx context.Context, p *commit.Pending) error {
 			if status, err := askStatus.Call(ctx, n, p.Primary, p.ID); err == nil && !status.Open && l.Finish(ctx, p.ID, status) == nil {
 				n.Counters.Recovered.Add(1)
 			}

@@ -11,7 +11,7 @@ import (
 )
 
 func (v *view) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
-	if v.t.isLocal(storageOf(span.Start)) && !v.t.serializable() {
+	if v.readsLocally(storageOf(span.Start)) {
 		return v.View.Scan(span, opts)
 	}
 	return v.t.newScanner(v, span, opts)
@@ -51,58 +51,52 @@ func (t *Txn) newScanner(v *view, span kv.Span, opts kv.ScanOptions) *scanner {
 	return &scanner{t: t, view: v, span: kv.Span{Start: bytes.Clone(span.Start), End: bytes.Clone(span.End)}, options: opts}
 }
 
-func (s *scanner) start(ctx context.Context) error {
-	t := s.t
-	at, err := t.resolve(ctx, storageOf(s.span.Start))
+func (s *scanner) start(ctx context.Context) (err error) {
+	var targets []target
+	var local bool
+	only := placement.AllBuckets()
+	if s.buckets != nil {
+		only = *s.buckets
+	}
+	if s.view != nil {
+		targets, local, err = s.view.locateSpan(ctx, s.span, only, s.options.Sieve)
+	} else {
+		targets, local, err = s.t.locateSpan(ctx, s.span, only)
+	}
 	switch {
 	case err != nil:
-		return err
-	case at.branch != nil:
-		return s.add(ctx, at, nil)
-	case at.rule == nil && s.view != nil:
+	case local && s.view != nil:
 		s.local = s.view.View.Scan(s.span, s.options)
-		return nil
-	case at.rule == nil:
-		s.local = t.Txn.LatestScan(s.span, s.options)
-		return nil
-	}
-	if at.bucket = at.rule.SpanBucket(s.span); at.bucket != placement.AnyBucket {
-		if at, err = t.inBucket(at, at.bucket); err != nil {
-			return err
-		}
-		return s.add(ctx, at, nil)
-	}
-	for _, group := range at.colocation.Groups() {
-		if err := t.confine(group); err != nil {
-			return err
-		}
-		at.branch = t.branch(group)
-		if err := s.add(ctx, at, &filter{*at.rule, at.colocation.Owned(group)}); err != nil { // a move may copy other buckets there
-			return err
+	case local:
+		s.local = s.t.Txn.LatestScan(s.span, s.options)
+	default:
+		for _, at := range targets {
+			err = cmp.Or(err, s.add(ctx, at))
 		}
 	}
-	return nil
+	return err
 }
 
-func (s *scanner) add(ctx context.Context, at target, f *filter) (err error) {
-	if s.view != nil && s.t.restriction.hides(at) || s.prunes(f) {
-		return nil
+func (s *scanner) add(ctx context.Context, at target) (err error) {
+	var f *filter
+	if at.buckets != nil {
+		f = &filter{*at.rule, *at.buckets}
 	}
 	in := at.branch.newInput(s.span, scanRef{options: s.options, filter: f, prefilter: s.prefilter})
 	in.request.bucket = at.bucket
 	if s.view != nil {
 		in.request.view, err = s.view.refFor(ctx, at)
 	} else if s.options.Since != 0 {
-		in.request.scan.options.Since = s.t.oldestSnapshot(at.branch.group)
+		in.request.scan.options.Since = s.t.oldestSnapshot()
 	}
 	s.inputs = append(s.inputs, in)
 	return err
 }
 
-// oldestSnapshot returns the oldest snapshot that an open view has in a group, or 0 if one has none.
-func (t *Txn) oldestSnapshot(group kv.GroupID) (oldest kv.Timestamp) {
+// oldestSnapshot returns the oldest snapshot that an open view has, or 0 if one has none.
+func (t *Txn) oldestSnapshot() (oldest kv.Timestamp) {
 	for i, v := range t.views {
-		if at := v.since(group); i == 0 || at < oldest {
+		if at := v.since(); i == 0 || at < oldest {
 			oldest = at
 		}
 	}
@@ -144,7 +138,10 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 	}
 	for batch.Reset(); !batch.Full(limit); {
 		for slices.ContainsFunc(s.inputs, (*input).drained) {
-			if err := s.refill(ctx, limit); err != nil {
+			if err := s.refill(ctx, limit); s.view.retry(ctx, err) {
+				s.started, s.inputs = false, nil
+				return s.Next(ctx, batch, limit)
+			} else if err != nil {
 				return err
 			}
 		}

@@ -15,17 +15,6 @@ func (s *scanner) Narrow(buckets *placement.BucketSet, prefilter []byte) {
 	s.buckets, s.prefilter = buckets, prefilter
 }
 
-// prunes restricts a group's filter to the buckets that the reader needs, and reports whether none is left.
-func (s *scanner) prunes(f *filter) bool {
-	if f == nil || s.buckets == nil {
-		return false
-	}
-	for i := range f.buckets {
-		f.buckets[i] &= s.buckets[i]
-	}
-	return f.buckets == placement.BucketSet{}
-}
-
 const (
 	// A fetch returns after reading maxExamined rows, even if it has dropped them all, so that its caller can be cancelled.
 	maxExamined = 1 << 16
@@ -67,6 +56,9 @@ func (v *view) ScanEach(ctx context.Context, spans []kv.Span, opts kv.ScanOption
 		}
 	}
 	batches := make([]*kv.Batch, len(spans))
+	if v.retry(ctx, err) {
+		return batches, nil
+	}
 	for i, s := range scanners {
 		if err != nil || s.local != nil || slices.ContainsFunc(s.inputs, func(in *input) bool { return !in.result.done }) {
 			continue

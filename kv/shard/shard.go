@@ -1,20 +1,19 @@
 // Package shard presents the stores of several Raft groups as one kv.DB (decision 057).
 //
 // A Txn routes each key by the placement.Map. For each group that it uses it has a branch, which sends operations to a participant on
-// that group's leader. Package commit makes commits atomic and snapshots consistent. While the map is empty, a Txn only forwards
+// that group's leader. Package commit orders commits, snapshots and moves. While the map is empty, a Txn only forwards
 // to the node's own store.
 //
 // Invariants:
 //
-//	S1  A transaction holds its database's placement lock before it routes a key, and a bucket changes its group only under the
-//	    exclusive lock. So groups need not know which buckets are theirs.
+//	S1  A view reads a shard in the group that had it at the snapshot. All other access claims it in its present group (commit C6).
 //	S2  Relation locks are the meta leader's. Another node grants weak ones itself while it has a lease, except on contended objects.
 //	S3  A strong lock on a placed table is followed by a new fencing generation in its groups. A coordinator that has lost its
 //	    locks unknowingly cannot learn that generation, and so cannot commit.
 //	S4  The meta group is the primary of any commit in which it takes part. It is never prepared.
-//	S5  A transaction that has voted waits for no lock.
+//	S5  A transaction that is prepared anywhere waits for no lock.
 //	S6  A commit releases its locks in one group while it is still prepared in another. So a read or write of a key that a lock in
-//	    another group protects (kv I3) first waits for the prepared writers of its bucket, and does so before any vote.
+//	    another group protects (kv I3) first waits for the prepared writers of that key, and does so before any prepare.
 package shard
 
 import (
@@ -60,22 +59,23 @@ type Node struct {
 	Groups   Groups
 	Counters Counters
 
-	options  Options
-	life     context.Context
-	stop     func()
-	origin   uint64
-	sequence atomic.Uint64 // of transactions and leader terms
-	epoch    atomic.Uint64 // of this node's latest cut
-	db       atomic.Pointer[DB]
-	routes   sync.Map // kv.GroupID → Route
-	waits    waitRegistry
-	batchers sync.Map // a set of groups → *batcher
-	started  sync.Once
-	running  sync.WaitGroup
+	options    Options
+	life       context.Context
+	stop       func()
+	origin     uint64
+	sequence   atomic.Uint64 // of transactions and leader terms
+	clock      oracleClient
+	pins       pins
+	lastCommit commit.Watermark // of any group, as of the last heartbeat
+	db         atomic.Pointer[DB]
+	routes     sync.Map // kv.GroupID → Route
+	waits      waitRegistry
+	started    sync.Once
+	running    sync.WaitGroup
 
-	mu        sync.Mutex
-	leaders   map[kv.GroupID]*leader
-	snapshots map[*Snapshot]int // references
+	mu       sync.Mutex
+	leaders  map[kv.GroupID]*leader
+	replicas map[kv.GroupID]replica
 }
 
 // Counters count since the start of the process.
@@ -87,7 +87,8 @@ type Counters struct {
 
 // NewNode returns a Node that does nothing in the background until a storage is placed.
 func NewNode(ctx context.Context, o Options) (*Node, error) {
-	n := &Node{options: o, leaders: map[kv.GroupID]*leader{}, snapshots: map[*Snapshot]int{}}
+	n := &Node{options: o, leaders: map[kv.GroupID]*leader{}, replicas: map[kv.GroupID]replica{}}
+	n.clock.node, n.pins.bounds = n, map[any]kv.Timestamp{}
 	if err := binary.Read(o.Entropy, binary.BigEndian, &n.origin); err != nil {
 		return nil, err
 	}
@@ -95,7 +96,9 @@ func NewNode(ctx context.Context, o Options) (*Node, error) {
 	n.RPC = rpc.New(n.life, rpc.Options{Network: o.Network, Clock: o.Clock, Silence: n.silence(), Sentinels: sentinels})
 	n.RPC.HandleStream(participate, n.serveParticipant)
 	n.handleRoutes()
-	n.handleSnapshots()
+	n.RPC.HandleStream(grantTimestamps, n.serveTimestamps)
+	n.handleHeartbeats()
+	n.handleMoves()
 	n.handleRecovery()
 	n.handleWaits()
 	n.handleFences()
@@ -124,10 +127,11 @@ const tick = 250 * time.Millisecond
 // activate starts the background work, once.
 func (n *Node) activate() {
 	n.started.Do(func() {
-		n.every(tick, n.expireCuts)
+		n.every(tick, n.tickLeaders)
 		n.every(tick, n.recoverInDoubt)
 		n.every(detectEvery, n.detectDeadlocks)
-		n.every(keepCutsEvery, n.keepCuts)
+		n.every(heartbeatEvery, n.sendHeartbeat)
+		n.every(heartbeatEvery, n.closeTimestamps)
 		n.every(pruneDecisionsEvery, n.pruneDecisions)
 		n.every(n.options.Election/2, n.renewLease)
 	})

@@ -1,146 +1,110 @@
 package shard
 
 import (
+	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"time"
 
-	"datapunk/cluster/rpc"
+	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/shard/placement"
 	"datapunk/kv/txn"
 )
 
-const (
-	takeCut  GroupMethod[commit.Epoch, commit.CutReply] = "shard.cut"
-	keepCuts GroupMethod[[]commit.Epoch, rpc.None]      = "shard.keep"
-
-	keepCutsEvery = time.Second
-)
-
-// Snapshot is a consistent snapshot of several groups. It is immutable, and can be sent to other nodes as JSON.
+// Snapshot is a snapshot of all groups. It is immutable, and can be sent to other nodes as JSON.
 type Snapshot struct {
-	Epoch commit.Epoch
-	Parts []SnapshotPart
-
-	placement *placement.Map // when it was taken; nil on another node
-}
-
-// SnapshotPart is one group's timestamp. It can be read only during the leader term that has chosen it (commit C4).
-type SnapshotPart struct {
-	Route
 	At kv.Timestamp
+	// End is a position from which on a replica of the meta group has all its commits.
+	End kv.Position
+
+	placement *placement.Map // as of At; nil outside a transaction
+	// stale is set if the node's own replicas may serve it.
+	stale bool
 }
 
-// Part returns that of a group, or nil.
-func (s *Snapshot) Part(group kv.GroupID) *SnapshotPart {
-	if s != nil {
-		if i := slices.IndexFunc(s.Parts, func(p SnapshotPart) bool { return p.Group == group }); i >= 0 {
-			return &s.Parts[i]
-		}
-	}
-	return nil
-}
-
-// predates reports whether a storage is known to have been placed after the snapshot, which would see its loaded rows all the same.
-func (s *Snapshot) predates(id kv.StorageID) bool {
-	return s != nil && s.placement != nil && s.placement.Rule(id) == nil
-}
-
-func (n *Node) handleSnapshots() {
-	takeCut.handle(n, func(ctx context.Context, l *leader, e commit.Epoch) (commit.CutReply, error) { return l.Cut(ctx, e) })
-	keepCuts.handle(n, func(ctx context.Context, l *leader, epochs []commit.Epoch) (rpc.None, error) {
-		for _, e := range epochs {
-			l.Keep(e)
-		}
-		return rpc.None{}, l.confirm(ctx)
-	})
-}
-
-// cut takes a snapshot for a batch of callers.
-func (n *Node) cut(ctx context.Context, groups []kv.GroupID) (*Snapshot, error) {
-	s, failures := &Snapshot{Parts: make([]SnapshotPart, len(groups))}, make([]error, len(groups))
-	err := n.retrying(ctx, func() (err error) {
-		for i, group := range groups {
-			if s.Parts[i].Route, err = n.Route(ctx, group); err != nil {
-				return err
-			}
-		}
-		guess := commit.Epoch(max(n.epoch.Add(1), uint64(n.now().UnixMicro())))
-		s.Epoch, _, err = commit.TakeCut(scheduler{}, len(groups), guess, func(i int, e commit.Epoch) (r commit.CutReply, _ error) {
-			r, failures[i] = takeCut.CallAt(ctx, n, s.Parts[i].Route, e)
-			s.Parts[i].At = r.Snapshot
-			return r, failures[i]
-		})
-		return err
-	})
+// TakeSnapshot returns a snapshot with all commits that have been acknowledged. The groups keep it until ReleaseSnapshot.
+func (n *Node) TakeSnapshot(ctx context.Context) (*Snapshot, error) {
+	n.activate()
+	s := new(Snapshot)
+	n.pins.add(s, n.clock.passed.Load)
+	g, err := n.clock.fetch(ctx)
 	if err != nil {
-		return nil, clientError(groups[max(slices.Index(failures, err), 0)], err)
+		n.ReleaseSnapshot(s)
+		return nil, err
 	}
-	n.epoch.Store(uint64(s.Epoch))
+	s.At, s.End = g.first, g.end
 	n.Counters.Snapshots.Add(1)
 	return s, nil
 }
 
-// ConfirmSnapshot is for a caller that uses the timestamps without a Txn. They are consistent, for good, once it has returned nil.
-func (n *Node) ConfirmSnapshot(ctx context.Context, s *Snapshot) error {
-	return each(ctx, s.Parts, func(ctx context.Context, p SnapshotPart) error {
-		_, err := keepCuts.CallAt(ctx, n, p.Route, nil)
-		return clientError(p.Group, err)
-	})
-}
-
-func (n *Node) retainSnapshot(s *Snapshot) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.snapshots[s]++
+// pinSnapshot returns a copy of a snapshot, which the groups keep until ReleaseSnapshot if they still have it.
+func (n *Node) pinSnapshot(s Snapshot) *Snapshot {
+	n.pins.add(&s, func() kv.Timestamp { return s.At })
+	return &s
 }
 
 // ReleaseSnapshot lets a snapshot expire. s may be nil.
 func (n *Node) ReleaseSnapshot(s *Snapshot) {
-	if s == nil {
-		return
-	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.snapshots[s]--; n.snapshots[s] == 0 {
-		delete(n.snapshots, s)
+	if s != nil {
+		n.pins.remove(s)
 	}
 }
 
-// keepCuts tells the groups which cuts this node still uses.
-func (n *Node) keepCuts(ctx context.Context) {
-	used := map[Route][]commit.Epoch{}
-	n.mu.Lock()
-	for s := range n.snapshots {
-		for _, p := range s.Parts {
-			used[p.Route] = append(used[p.Route], s.Epoch)
+// replicaTimestamp waits until this node's replica of the meta group has a snapshot, and returns the timestamp that reads it there.
+func (db *DB) replicaTimestamp(ctx context.Context, s *Snapshot) (kv.Timestamp, error) {
+	n, timestamps := db.node, db.store.Timestamps()
+	end, applied := timestamps.Mark()
+	for attempt := 0; end < s.End; attempt++ {
+		if pause := time.Duration(attempt) * time.Millisecond; pause > n.options.Election/10 { // an asynchronous commit may have been lost
+			return 0, clientError(kv.MetaGroup, commit.ErrNotLeader)
+		} else if err := cmp.Or(clock.Sleep(ctx, n.options.Clock, pause), db.catchUp(ctx)); err != nil {
+			return 0, err
 		}
+		end, applied = timestamps.Mark()
 	}
-	n.mu.Unlock()
-	_ = each(ctx, slices.Collect(maps.Keys(used)), func(ctx context.Context, r Route) error { // the next read reports a failure
-		_, err := keepCuts.CallAt(ctx, n, r, used[r])
+	if !timestamps.Exact(s.At) {
+		n.clock.Observe(applied)
+		return 0, kv.ErrTooOld
+	}
+	at := min(s.At, applied)
+	return at, db.store.AwaitVisible(ctx, at)
+}
+
+// placementOf returns the map that a view of the meta group has, without the writes of its transaction.
+func (db *DB) placementOf(ctx context.Context, view kv.View) (*placement.Map, error) {
+	if m := db.Placement(); db.placedAt.Load() <= view.Snapshot() {
+		return m, nil
+	}
+	return db.placementAt(ctx, view.Snapshot())
+}
+
+// placementAt reads the map of an earlier time.
+func (db *DB) placementAt(ctx context.Context, at kv.Timestamp) (*placement.Map, error) {
+	s := db.store.NewSession()
+	defer s.Close()
+	view, err := s.Begin(kv.TxnOptions{ReadOnly: true}).(txn.Participant).TryViewAt(at, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	return PlacementIn(ctx, view)
+}
+
+// awaitWriters makes a snapshot complete for a span of the group's store (commit C3).
+func (l *leader) awaitWriters(ctx context.Context, span kv.Span, at kv.Timestamp) error {
+	return l.AwaitPending(ctx, at, func(p *commit.Pending) bool { return p.Keys.Overlaps(span) })
+}
+
+// awaitKey is awaitWriters for one key.
+func (l *leader) awaitKey(ctx context.Context, key []byte, at kv.Timestamp) error {
+	return l.AwaitPending(ctx, at, func(p *commit.Pending) bool { return p.Keys.Has(key) })
+}
+
+// resolve makes a snapshot complete for all of the group's store.
+func (l *leader) resolve(ctx context.Context, at kv.Timestamp) error {
+	if err := l.OpenSnapshot(ctx, at); err != nil {
 		return err
-	})
-}
-
-// expireCuts allows for a round of keepCuts that waits for a failed node.
-func (n *Node) expireCuts(ctx context.Context) {
-	n.eachLeader(ctx, func(_ context.Context, l *leader) {
-		l.Tick(int((n.silence()+3*keepCutsEvery)/tick), int(n.patience()/tick))
-	})
-}
-
-// viewAt opens a view of a cut.
-func (l *leader) viewAt(t txn.Participant, cut commit.Epoch, command uint32) (kv.View, error) {
-	if at := l.Keep(cut); at != 0 {
-		view := t.ViewAt(at, command)
-		if l.Keep(cut) != 0 { // it was kept until the view took over
-			return view, nil
-		}
-		view.Close()
 	}
-	return nil, commit.ErrExpired
+	return l.awaitWriters(ctx, kv.Span{}, at)
 }

@@ -139,6 +139,11 @@ func (t *Txn) DropStorage(id kv.StorageID) {
 // dropPlaced drops the transaction's dropped storages in the other groups.
 func (t *Txn) dropPlaced(ctx context.Context) error {
 	for _, storage := range t.dropped {
+		if rule := t.Placement().Rule(storage.value); rule != nil { // no cutover may add a group
+			if err := t.LockRow(ctx, placement.ColocationKey(rule.Colocation), kv.KeyShare, kv.Wait{}); err != nil {
+				return err
+			}
+		}
 		at, err := t.resolve(ctx, storage.value)
 		if err != nil {
 			return err
@@ -194,7 +199,7 @@ type load struct {
 }
 
 func (l *load) Add(ctx context.Context, key, value []byte, _ kv.Timestamp) error {
-	at, err := l.t.locate(ctx, key)
+	at, err := l.t.find(ctx, key) // Place has locked the colocation
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}

@@ -16,36 +16,47 @@ import (
 // This file lets the meta leader read the streams of the other groups.
 
 const (
-	measureStream GroupMethod[measureRequest, extent] = "shard.stream.measure"
-	streamEnd     GroupMethod[rpc.None, kv.Position]  = "shard.stream.end"
+	measureStream GroupMethod[window, extent]        = "shard.stream.measure/2"
+	streamEnd     GroupMethod[rpc.None, kv.Position] = "shard.stream.end"
 
 	// readStream answers a streamRange with messages of steps, an empty message, and an encoded error.
-	readStream = "shard.stream.read/1"
+	readStream = "shard.stream.read/2"
 )
 
-type measureRequest struct {
-	From kv.Position
-	At   kv.Timestamp
+// window selects the entries of a stream between two snapshots. Secondaries commit out of order, so these need not be contiguous.
+type window struct {
+	// The earlier snapshot has all entries before From, and those up to Since before Overlap.
+	From, Overlap kv.Position
+	Since         kv.Timestamp
+	// The later one has all entries before To, and those up to At before End.
+	To, End kv.Position
+	At      kv.Timestamp
 }
 
-// extent describes the entries of a stream up to a snapshot. Only End takes account of internal ones.
+func (w *window) before(e *kv.Entry) bool { return e.End <= w.Overlap && e.At <= w.Since }
+func (w *window) after(e *kv.Entry) bool  { return e.End > w.To && e.At > w.At }
+
+// extent describes the entries of a stream up to a snapshot. Only the positions take account of internal ones.
 type extent struct {
-	End         kv.Position
-	Commits     int64
-	First, Last int64 // times in µs, or 0
+	End, Overlap kv.Position // as window's To and End
+	Commits      int64
+	First, Last  int64 // times in µs, or 0
 }
 
 type streamRange struct {
-	Route    Route
-	From, To kv.Position
+	Route Route
+	window
 }
 
 func (n *Node) handleStreams() {
 	n.handleStreamHolds()
 	n.RPC.HandleStream(readStream, n.serveStream)
-	measureStream.handle(n, func(ctx context.Context, l *leader, r measureRequest) (extent, error) {
+	measureStream.handle(n, func(ctx context.Context, l *leader, r window) (extent, error) {
+		if err := l.resolve(ctx, r.At); err != nil {
+			return extent{}, err
+		}
 		x, err := measure(ctx, l.store.Stream(), r)
-		return x, cmp.Or(l.confirm(ctx), err) // as ConfirmSnapshot does
+		return x, cmp.Or(l.confirm(ctx), err)
 	})
 	streamEnd.handle(n, func(ctx context.Context, l *leader, _ rpc.None) (kv.Position, error) {
 		end, err := durableEnd(l.store.Stream())
@@ -53,17 +64,19 @@ func (n *Node) handleStreams() {
 	})
 }
 
-var errPastSnapshot = errors.New("shard: the entry is after the snapshot")
-
-func measure(ctx context.Context, s kv.Stream, r measureRequest) (x extent, err error) {
+func measure(ctx context.Context, s kv.Stream, r window) (x extent, err error) {
 	if x.End, err = durableEnd(s); err != nil {
 		return x, err
 	}
 	var steps kv.StepReader
 	err = s.Read(ctx, r.From, x.End, func(e *kv.Entry) error {
-		if e.At > r.At {
-			x.End = e.Start
-			return errPastSnapshot
+		if r.after(e) {
+			x.End = min(x.End, e.Start)
+			return nil
+		} else if e.XID == 0 && e.Start > x.End { // a cell, which has no timestamp
+			return nil
+		} else if x.Overlap = e.End; r.before(e) {
+			return nil
 		}
 		step, err := firstStep(&steps, e)
 		if step != nil {
@@ -74,8 +87,6 @@ func measure(ctx context.Context, s kv.Stream, r measureRequest) (x extent, err 
 	})
 	if errors.Is(err, kv.ErrGone) || x.End < r.From {
 		return x, ErrDiverged
-	} else if err == errPastSnapshot {
-		return x, nil
 	}
 	return x, err
 }
@@ -91,7 +102,7 @@ func firstStep(steps *kv.StepReader, e *kv.Entry) (*kv.Step, error) {
 }
 
 // copyWrites writes the puts and deletes of a range of a data group's stream, also through a change of its leader.
-func (n *Node) copyWrites(ctx context.Context, group kv.GroupID, from, to kv.Position, out io.Writer) error {
+func (n *Node) copyWrites(ctx context.Context, group kv.GroupID, entries window, out io.Writer) error {
 	w := &resumingWriter{out: out}
 	return clientError(group, n.retrying(ctx, func() error {
 		route, err := n.Route(ctx, group)
@@ -99,9 +110,9 @@ func (n *Node) copyWrites(ctx context.Context, group kv.GroupID, from, to kv.Pos
 			return err
 		}
 		if w.offset = 0; route.Node == n.RPC.Self() {
-			return n.checkRoute(route, n.readWrites(ctx, streamRange{route, from, to}, w))
+			return n.checkRoute(route, n.readWrites(ctx, streamRange{route, entries}, w))
 		}
-		return n.checkRoute(route, n.fetchWrites(ctx, streamRange{route, from, to}, w))
+		return n.checkRoute(route, n.fetchWrites(ctx, streamRange{route, entries}, w))
 	}))
 }
 
@@ -124,12 +135,15 @@ func (n *Node) readWrites(ctx context.Context, r streamRange, out io.Writer) err
 		return commit.ErrNotLeader
 	}
 	return l.use(ctx, func(ctx context.Context) error {
-		if end, err := durableEnd(l.store.Stream()); err != nil || end < r.To {
+		if end, err := durableEnd(l.store.Stream()); err != nil || end < r.End {
 			return cmp.Or(err, l.confirm(ctx), ErrDiverged)
 		}
 		var steps kv.StepReader
 		w := bufio.NewWriterSize(out, flushBytes)
-		err := l.store.Stream().Read(ctx, r.From, r.To, func(e *kv.Entry) error {
+		err := l.store.Stream().Read(ctx, r.From, r.End, func(e *kv.Entry) error {
+			if r.before(e) || r.after(e) {
+				return nil
+			}
 			step, err := firstStep(&steps, e)
 			for ; step != nil; step, err = steps.Next() {
 				if step.Kind == kv.StepLoad {

@@ -19,8 +19,7 @@ type Session struct {
 	// Database is the one whose groups the session's snapshots cover from their start. It may be 0.
 	Database uint32
 
-	epoch commit.Epoch // the least of its next commit (commit C2)
-	txn   Txn
+	txn Txn
 }
 
 // SetMeter implements meter.Source for the work in the meta group.
@@ -84,23 +83,25 @@ type txnState struct {
 	viewed bool // it has taken its one snapshot
 	// earlier has the storages that have been dropped since the snapshot, and that would otherwise look empty.
 	earlier     *placement.Map
-	snapshot    *Snapshot      // of REPEATABLE READ, or from UseSnapshot
-	borrowed    bool           // another transaction holds the locks
-	past        *placement.Map // at TxnOptions.Past, unless it was empty
+	snapshot    *Snapshot // above READ COMMITTED
+	borrowed    bool      // another transaction holds the locks
 	views       []*view
 	restriction *restriction
-	// confined has the one group that a SERIALIZABLE transaction has used.
-	confined []kv.GroupID
+	// metaWrites has the storages that it has written on a remote meta leader, and so cannot read from the node's replica.
+	metaWrites []kv.StorageID
+	shadowed   []commit.Claim // see moved.go
+	beforeMove struct {
+		at        kv.Timestamp
+		placement *placement.Map
+	}
 
-	placementLocks []marked[uint32] // by database
-	strongLocks    strongLocks
-	quiescing      bool // its strong locks protect no data, so they need not outlast lost leases
-	prelocks       prelocks
-	intent         lockIntent
-	lockedLocally  bool    // it has a row lock in its own store
-	lastLocked     *branch // nil for its own store
-	lastWritten    target
-	mirror         mirror
+	strongLocks   strongLocks
+	prelocks      prelocks
+	intent        lockIntent
+	lockedLocally bool    // it has a row lock in its own store
+	lastLocked    *branch // nil for its own store
+	lastWritten   target
+	mirror        mirror
 
 	defines  bool // it has written to the catalog
 	drops    bool // it has dropped a storage of an earlier transaction
@@ -132,11 +133,10 @@ func (t *Txn) DB() *DB { return t.db }
 
 // plain reports whether all keys are in the node's own store.
 func (t *Txn) plain() bool {
-	return !t.remote && len(t.edits) == 0 && t.snapshot == nil && t.earlier == nil && t.past == nil && t.db.Placement().Empty()
+	return !t.remote && len(t.edits) == 0 && t.snapshot == nil && t.earlier == nil && t.db.Placement().Empty()
 }
 
-func (t *Txn) owner() owner       { return owner{t.db.node.origin, t.session.ID()} }
-func (t *Txn) serializable() bool { return t.Options().Isolation == kv.Serializable }
+func (t *Txn) owner() owner { return owner{t.db.node.origin, t.session.ID()} }
 
 func storageOf(key []byte) kv.StorageID {
 	if len(key) < kv.StorageLen {
@@ -145,18 +145,25 @@ func storageOf(key []byte) kv.StorageID {
 	return kv.StorageID(binary.BigEndian.Uint32(key))
 }
 
-// branch returns the transaction's branch in a group.
-func (t *Txn) branch(group kv.GroupID) *branch {
+// branch returns the transaction's ordinary branch in a group.
+func (t *Txn) branch(group kv.GroupID) *branch { return t.branchAs(group, role{}) }
+
+func (t *Txn) branchAs(group kv.GroupID, r role) *branch {
 	for _, b := range t.branches {
-		if b.group == group {
+		if b.group == group && b.role == r {
 			return b
 		}
 	}
+	n := t.db.node
 	if len(t.branches) == 0 {
-		t.id = commit.TxnID{Origin: t.db.node.origin, Sequence: t.db.node.sequence.Add(1)}
+		t.id = commit.TxnID{Origin: n.origin, Sequence: n.sequence.Add(1)}
 	}
-	t.branches = append(t.branches, &branch{t: t, group: group})
-	return t.branches[len(t.branches)-1]
+	b := &branch{t: t, group: group, role: r, id: t.id}
+	if b.sharesTxn = b.inMeta() && !t.remote && t.db.Leads(); r != (role{}) {
+		b.id.Sequence = n.sequence.Add(1)
+	}
+	t.branches = append(t.branches, b)
+	return b
 }
 
 // LockRow implements kv.Txn.
@@ -164,12 +171,17 @@ func (t *Txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, w k
 	if t.prelocks.covers(key, strength) {
 		return nil
 	}
-	at, err := t.locate(ctx, key)
-	if err != nil {
-		return err
-	}
-	if t.lastLocked = at.branch; at.branch != nil {
-		return at.branch.lockRow(ctx, key, strength, w)
+	if t.lastLocked = nil; !t.plain() {
+		err := t.reroute(ctx, func() error {
+			at, err := t.locate(ctx, key)
+			if t.lastLocked = at.branch; err != nil || at.branch == nil {
+				return err
+			}
+			return at.branch.lockRow(ctx, key, strength, w)
+		})
+		if err != nil || t.lastLocked != nil {
+			return err
+		}
 	}
 	t.lockedLocally = true
 	return t.Txn.LockRow(ctx, key, strength, w)
@@ -187,17 +199,27 @@ func (t *Txn) UnlockLast() {
 }
 
 // Latest implements kv.Txn.
-func (t *Txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
-	if latest, held := t.prelocks.latest(key); held {
+func (t *Txn) Latest(ctx context.Context, key []byte) (latest kv.Latest, err error) {
+	if t.plain() {
+		return t.Txn.Latest(ctx, key)
+	} else if latest, held := t.prelocks.latest(key); held {
 		return latest, nil
 	}
-	switch at, err := t.locate(ctx, key); {
-	case err != nil:
+	var at target
+	err = t.reroute(ctx, func() (err error) {
+		if at, err = t.locate(ctx, key); err != nil {
+			return err
+		} else if at.branch != nil {
+			latest, err = at.branch.latest(ctx, key, at.bucket)
+		} else {
+			latest, err = t.Txn.Latest(ctx, key)
+		}
+		return err
+	})
+	if err != nil {
 		return kv.Latest{}, err
-	case at.branch != nil:
-		return at.branch.latest(ctx, key, at.bucket)
 	}
-	return t.Txn.Latest(ctx, key)
+	return t.latestAcrossMoves(ctx, at, key, latest)
 }
 
 // WaitVisible implements kv.Txn.
@@ -234,7 +256,7 @@ func (t *Txn) RollbackTo(s kv.Savepoint) error {
 			}
 		}
 	}
-	t.placementLocks, t.edits, t.base = before(t.placementLocks, s.Mark), before(t.edits, s.Mark), nil
+	t.edits, t.base = before(t.edits, s.Mark), nil
 	t.mirror.known = t.mirror.known && t.mirror.databases.mark < s.Mark // slotsLock is released
 	t.dropped, t.prelocks = before(t.dropped, s.Mark), t.prelocks.before(s.Mark)
 	return t.Txn.RollbackTo(s)
@@ -253,7 +275,6 @@ func (t *Txn) endBranches() {
 	}
 	for _, b := range t.branches {
 		b.end()
-		t.session.epoch = max(t.session.epoch, b.epoch)
 	}
 	t.branches = nil
 }

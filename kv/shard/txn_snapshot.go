@@ -2,86 +2,92 @@ package shard
 
 import (
 	"context"
+	"errors"
 
 	"datapunk/kv"
-	"datapunk/kv/shard/commit"
 )
 
-func (t *Txn) takeSnapshot(ctx context.Context, database uint32) (*Snapshot, error) {
-	if _, err := t.lockPlacement(ctx, database); err != nil {
+// snapshotAttempts limits the tries for a snapshot that the node's replica of the meta group can serve.
+const snapshotAttempts = 3
+
+// takeSnapshot returns a new snapshot, and its view of the meta group. The caller has an earlier view open.
+func (t *Txn) takeSnapshot(ctx context.Context) (s *Snapshot, local kv.View, err error) {
+	for range snapshotAttempts {
+		if s, err = t.db.node.TakeSnapshot(ctx); err != nil {
+			return nil, nil, err
+		} else if local, err = t.localView(ctx, s); err == nil {
+			return s, local, nil
+		} else if t.db.node.ReleaseSnapshot(s); !errors.Is(err, kv.ErrTooOld) {
+			break
+		}
+	}
+	return nil, nil, clientError(kv.MetaGroup, err)
+}
+
+// localView opens a snapshot in the node's replica of the meta group, and sets its placement.
+func (t *Txn) localView(ctx context.Context, s *Snapshot) (kv.View, error) {
+	at, err := t.db.replicaTimestamp(ctx, s)
+	if err != nil {
 		return nil, err
 	}
-	before := t.db.Placement()
-	for {
-		groups := t.Placement().Groups(database)
-		s, err := t.db.node.TakeSnapshot(ctx, groups)
-		if err != nil {
-			return nil, err
-		}
-		if s.placement = t.db.Placement(); s.placement == before { // else it is unknown which of the two belongs to the snapshot
-			t.session.epoch = max(t.session.epoch, s.Epoch)
-			return s, nil
-		}
-		before = s.placement
-		t.db.node.ReleaseSnapshot(s)
+	view, err := t.local.TryViewAt(at, t.Command())
+	if err != nil || s.placement != nil {
+		return view, err
 	}
+	if s.placement, err = t.db.placementOf(ctx, view); err != nil {
+		view.Close()
+		return nil, err
+	}
+	return view, nil
 }
 
-// localView opens the meta leader's part of a snapshot.
-func (t *Txn) localView(ctx context.Context, s *Snapshot) (view kv.View, err error) {
-	if l := t.db.node.leaderAt(s.Part(kv.MetaGroup).Route); l == nil {
-		err = commit.ErrNotLeader
-	} else if err = l.confirm(ctx); err == nil {
-		view, err = l.viewAt(t.local, s.Epoch, t.Command())
-	}
-	return view, clientError(kv.MetaGroup, err)
-}
-
-// fixSnapshot takes the one snapshot of a transaction. A SERIALIZABLE one gets it from the only group that it uses.
+// fixSnapshot takes the one snapshot of a transaction.
 func (t *Txn) fixSnapshot(ctx context.Context) error {
-	if _, err := t.lockPlacement(ctx, t.session.Database); err != nil || t.serializable() {
-		t.earlier = t.db.Placement()
-		return err
+	if t.serializable() {
+		return t.fixSerializable(ctx)
 	}
 	// OutwaitSnapshots has to find the transaction while the snapshot is being taken.
 	early := t.local.ViewAt(t.db.Visible(), 0)
 	defer early.Close()
-	if t.remote {
-		if err := t.fixLocal(ctx); err != nil {
-			return err
-		}
-	}
-	s, err := t.takeSnapshot(ctx, t.session.Database)
+	s, local, err := t.takeSnapshot(ctx)
 	if err != nil {
 		return err
 	}
-	defer t.db.node.ReleaseSnapshot(s)
-	return t.UseSnapshot(ctx, s)
+	return t.fixAt(ctx, s, local)
 }
 
-func (t *Txn) fixLocal(ctx context.Context) error {
-	view, err := t.Txn.View(ctx)
-	if err == nil {
-		view.Close()
-	}
+// fixAt makes a snapshot that of a REPEATABLE READ transaction, and closes its view.
+func (t *Txn) fixAt(ctx context.Context, s *Snapshot, local kv.View) error {
+	defer local.Close()
+	o := t.Options()
+	o.Isolation, o.Snapshot = kv.RepeatableRead, local.Snapshot()
+	t.SetOptions(o)
+	t.adopt(s)
+	_, err := t.fixLocal(ctx)
 	return err
 }
 
-// UseSnapshot makes a new transaction read at REPEATABLE READ what another one does, which keeps the snapshot during the call.
-func (t *Txn) UseSnapshot(ctx context.Context, s *Snapshot) error {
-	o := t.Options()
-	if o.Isolation = kv.RepeatableRead; !t.remote {
-		local, err := t.localView(ctx, s)
-		if err != nil {
-			return err
-		}
-		defer local.Close()
-		o.Snapshot = local.Snapshot()
+// adopt takes over a pinned snapshot.
+func (t *Txn) adopt(s *Snapshot) { t.snapshot, t.earlier, t.viewed = s, s.placement, true }
+
+func (t *Txn) fixLocal(ctx context.Context) (kv.Timestamp, error) {
+	view, err := t.Txn.View(ctx)
+	if err != nil {
+		return 0, err
 	}
-	t.SetOptions(o)
-	t.db.node.retainSnapshot(s)
-	t.snapshot, t.earlier, t.viewed = s, s.placement, true
-	return t.fixLocal(ctx)
+	defer view.Close()
+	return view.Snapshot(), nil
+}
+
+// UseSnapshot makes a new transaction read at REPEATABLE READ what another one does, which keeps the snapshot during the call.
+func (t *Txn) UseSnapshot(ctx context.Context, shared *Snapshot) error {
+	s := t.db.node.pinSnapshot(*shared)
+	local, err := t.localView(ctx, s)
+	if err != nil {
+		t.db.node.ReleaseSnapshot(s)
+		return clientError(kv.MetaGroup, err)
+	}
+	return t.fixAt(ctx, s, local)
 }
 
 // SnapshotOf returns the snapshot that a view has of several groups, or nil.

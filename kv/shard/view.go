@@ -36,7 +36,12 @@ type view struct {
 	scope    Scope
 	snapshot *Snapshot
 	fixed    bool // it has the transaction's snapshot
-	parts    []viewPart
+	// placement routes its reads. It is nil until it has a snapshot or has read a placed storage.
+	placement *placement.Map
+	parts     []viewPart
+	// replicated is set if the node's replica of the meta group has the snapshot, except for the storages in written.
+	replicated bool
+	written    []kv.StorageID
 }
 
 // viewPart is a view's snapshot in a group where it has been opened.
@@ -93,61 +98,43 @@ func (t *Txn) openView(ctx context.Context, newest bool) (_ kv.View, err error) 
 		return nil, err
 	}
 	t.viewed, t.views = o.Isolation != kv.ReadCommitted, append(t.views, v)
-	if v.fixed {
-		v.snapshot = t.snapshot
-	} else if v.scope == Global && !t.serializable() && t.spansGroups() {
-		if err := v.takeGlobal(ctx); err != nil {
-			v.Close()
-			return nil, err
-		}
+	if err := v.begin(ctx); err != nil {
+		v.Close()
+		return nil, err
+	}
+	if v.snapshot != nil {
+		v.placement, v.replicated, v.written = v.snapshot.placement, !t.serializable(), t.metaWrites
 	}
 	return v, nil
 }
 
-func (v *view) takeGlobal(ctx context.Context) (err error) {
-	if v.snapshot, err = v.t.takeSnapshot(ctx, v.t.session.Database); err != nil || v.t.remote {
-		return err
+// begin takes the view's snapshot, unless that can wait for the first read.
+func (v *view) begin(ctx context.Context) error {
+	switch t := v.t; {
+	case t.snapshot != nil && (v.fixed || t.snapshot.stale):
+		if v.snapshot, v.fixed = t.snapshot, true; v.snapshot.stale && v.snapshot.At < v.View.Snapshot() {
+			v.replaceLocal(t.local.ViewAt(v.snapshot.At, t.Command()))
+		}
+	case t.readsStale() && (v.fixed || v.scope != Unplaced):
+		return v.takeStale(ctx)
+	case !v.fixed && (v.scope == Global || v.scope == Unplaced && t.remote) && t.spansGroups():
+		s, local, err := t.takeSnapshot(ctx)
+		if err != nil {
+			return err
+		}
+		v.snapshot = s
+		v.replaceLocal(local)
 	}
-	local, err := v.t.localView(ctx, v.snapshot)
-	if err == nil {
-		v.View.Close()
-		v.View = local
-	}
-	return err
+	return nil
 }
 
-// refFor returns how the view reads a target's branch.
-func (v *view) refFor(ctx context.Context, at target) (ref viewRef, err error) {
-	t := v.t
-	if v.snapshot == nil && at.rule != nil && !v.fixed && v.scope != OneShard && !t.serializable() {
-		if v.snapshot, err = t.takeSnapshot(ctx, at.colocation.Database); err != nil {
-			return ref, err
-		}
-	}
-	if v.fixed && at.rule != nil && v.snapshot.predates(at.rule.Storage) && !slices.Contains(t.storages, at.rule.Storage) {
-		return ref, errPlacementChanged()
-	}
-	if v.fixed && at.rule != nil && t.serializable() && !slices.Contains(t.storages, at.rule.Storage) { // it has no Snapshot
-		if then := t.earlier.Colocation(at.colocation.ID); then == nil || t.earlier.Rule(at.rule.Storage) == nil || then.Moves != at.colocation.Moves {
-			return ref, errPlacementChanged()
-		}
-	}
-	ref = v.ref
-	if part := v.snapshot.Part(at.branch.group); part != nil {
-		ref.cut, ref.termID = v.snapshot.Epoch, part.TermID
-		if at.rule != nil {
-			if then := v.snapshot.placement.Colocation(at.colocation.ID); then != nil && then.Moves != at.colocation.Moves {
-				return ref, errPlacementChanged()
-			}
-		}
-	} else if (v.fixed || v.snapshot != nil) && !t.serializable() && at.rule != nil && !slices.Contains(t.storages, at.rule.Storage) {
-		return ref, errPlacementChanged()
-	}
-	return ref, nil
+func (v *view) replaceLocal(local kv.View) {
+	v.View.Close()
+	v.View = local
 }
 
-// opened records a group's snapshot, which is 0 if the call has failed. If the lease has been lost before that was taken, the rows
-// may have left the group.
+// opened records a group's snapshot, which is 0 if the call has failed. If the lease has been lost before that was taken, the
+// storage may have been dropped.
 func (v *view) opened(ctx context.Context, b *branch, at kv.Timestamp) error {
 	if at == 0 || slices.ContainsFunc(v.parts, func(p viewPart) bool { return p.branch == b }) {
 		return nil
@@ -168,7 +155,7 @@ func (v *view) call(ctx context.Context, at target, o *operation) (r result, err
 }
 
 func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
-	at, err := v.t.locate(ctx, key)
+	at, err := v.locate(ctx, key)
 	if err != nil {
 		return nil, false, err
 	} else if at.branch == nil {
@@ -177,6 +164,9 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		return v.getAndLock(ctx, at, key)
 	}
 	r, err := v.call(ctx, at, &operation{kind: opGet, key: key, bucket: at.bucket})
+	if v.retry(ctx, err) {
+		return v.Get(ctx, key)
+	}
 	return r.latest.Value, r.latest.Found, err
 }
 
@@ -197,7 +187,7 @@ func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value
 	}
 	var requests, byKey []*request
 	for _, key := range keys {
-		at, err := v.t.locate(ctx, key)
+		at, err := v.locate(ctx, key)
 		if err != nil {
 			return err
 		} else if at.branch == nil {
@@ -209,11 +199,19 @@ func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value
 		} else if requests[i].bucket != at.bucket {
 			requests[i].bucket = placement.AnyBucket
 		}
+		if v.snapshot == nil && !v.fixed && at.bucket != requests[0].at.bucket { // a group's own snapshot covers one bucket
+			if err := v.takeLate(ctx); err != nil {
+				return err
+			}
+			return v.GetEach(ctx, keys, found)
+		}
 		requests[i].keys.Append(key, nil)
 		byKey = append(byKey, requests[i])
 	}
 	for _, r := range requests {
-		if r.result, err = v.call(ctx, r.at, &r.operation); err != nil {
+		if r.result, err = v.call(ctx, r.at, &r.operation); v.retry(ctx, err) {
+			return v.GetEach(ctx, keys, found)
+		} else if err != nil {
 			return err
 		}
 	}
@@ -232,39 +230,43 @@ func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value
 
 // Snapshot returns the meta group's timestamp, with which those in the catalog are compared.
 func (v *view) Snapshot() kv.Timestamp {
-	if part := v.snapshot.Part(kv.MetaGroup); part != nil && v.t.remote {
-		return part.At
+	if v.snapshot != nil && v.t.remote && !v.replicated {
+		return v.snapshot.At
 	}
 	return v.View.Snapshot()
 }
 
-// since returns the timestamp after which a group's rows count as changed. It is 0 if the view has not read the group.
-func (v *view) since(group kv.GroupID) kv.Timestamp {
-	if part := v.t.snapshot.Part(group); part != nil {
-		return part.At
-	} else if v.t.serializable() {
-		return v.t.branch(group).fixed
+// since returns the timestamp after which rows in other stores count as changed. It is 0 if the view has read none.
+func (v *view) since() (at kv.Timestamp) {
+	if s := cmp.Or(v.t.snapshot, v.snapshot); s != nil {
+		at = s.At
 	}
 	for _, part := range v.parts {
-		if part.branch.group == group {
-			return part.at
-		}
+		at = min(cmp.Or(at, part.at), part.at)
 	}
-	return 0
+	return at
 }
 
 func (v *view) Changed(l kv.Latest) bool {
 	if l.Own || l.Group == kv.MetaGroup && !v.t.remote {
 		return v.View.Changed(l)
 	}
-	return l.Version > max(v.since(l.Group), loadedAt)
+	return l.Version > max(v.since(), loadedAt)
 }
 
 // isLocal reports whether a storage is read from the node's own store.
 func (t *Txn) isLocal(id kv.StorageID) bool { return !t.remote && t.lookUp(id).rule == nil }
 
+// readsLocally is isLocal for the view, which may also read a follower's replica.
+func (v *view) readsLocally(id kv.StorageID) bool {
+	return (!v.t.remote || v.replicated && !slices.Contains(v.written, id)) && v.t.lookUp(id).rule == nil && v.placement.Rule(id) == nil
+}
+
+// ReadsReplica reports whether a new view reads all ordinary tables from the node's own store. t may be nil.
+func (t *Txn) ReadsReplica() bool { return !t.Remote() || !t.serializable() && len(t.metaWrites) == 0 }
+
 // Local reports whether a key is read from the node's own store.
-func (v *view) Local(key []byte) bool { return v.t.isLocal(storageOf(key)) }
+func (v *view) Local(key []byte) bool { return v.readsLocally(storageOf(key)) }
 
 func (v *view) Unchanged(key []byte) bool {
 	return v.t.isLocal(storageOf(key)) && v.View.Unchanged(key)
@@ -272,11 +274,11 @@ func (v *view) Unchanged(key []byte) bool {
 
 func (v *view) Shared(still bool) bool {
 	t := v.t
-	return !t.remote && len(t.edits) == 0 && (v.scope == Unplaced || !t.Placement().Has(t.session.Database)) && v.View.Shared(still)
+	return (!t.remote || v.replicated && len(v.written) == 0) && len(t.edits) == 0 && (v.scope == Unplaced || !t.Placement().Has(t.session.Database) && !v.placement.Has(t.session.Database)) && v.View.Shared(still)
 }
 
 func (v *view) Parts(span kv.Span, n int) ([]kv.Span, error) {
-	if !v.t.isLocal(storageOf(span.Start)) {
+	if !v.readsLocally(storageOf(span.Start)) {
 		return nil, nil
 	}
 	return v.View.Parts(span, n)
@@ -284,7 +286,7 @@ func (v *view) Parts(span kv.Span, n int) ([]kv.Span, error) {
 
 // StorageVersion is for the result cache, which cannot be used for storages in other stores.
 func (v *view) StorageVersion(id kv.StorageID) (lastCommit kv.Timestamp, ownWrites bool) {
-	if !v.t.isLocal(id) {
+	if !v.readsLocally(id) {
 		return ^kv.Timestamp(0), false
 	}
 	return v.View.(interface {
@@ -299,9 +301,14 @@ func (v *view) Close() {
 	}
 	v.t.views = slices.Delete(v.t.views, i, i+1)
 	for _, part := range v.parts {
-		_ = part.branch.send(&operation{kind: opCloseView, number: uint64(v.ref.id)}) // the branch keeps a failure
+		if part.branch.opened() {
+			_ = part.branch.send(&operation{kind: opCloseView, number: uint64(v.ref.id)}) // the branch keeps a failure
+		}
 	}
 	if v.View.Close(); !v.fixed {
 		v.t.db.node.ReleaseSnapshot(v.snapshot)
+	}
+	if v.scope == OneShard && v.placement != nil {
+		v.t.db.node.pins.remove(v)
 	}
 }

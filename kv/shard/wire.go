@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/kv"
+	"datapunk/kv/shard/commit"
 	"datapunk/kv/shard/placement"
 )
 
@@ -100,7 +101,7 @@ func (c *codec) header(h *header) {
 	number(c, &h.owner.Origin)
 	number(c, &h.owner.Session)
 	number(c, &h.deadlockAfter)
-	c.flags(&h.serializable, &h.observes, &h.deferrable)
+	c.flags(&h.serializable, &h.observes, &h.deferrable, &h.unwatched)
 }
 
 func (c *codec) operation(o *operation) {
@@ -115,12 +116,16 @@ func (c *codec) operation(o *operation) {
 	}
 	number(c, &o.view.id)
 	number(c, &o.view.command)
-	number(c, &o.view.cut)
-	number(c, &o.view.termID)
+	number(c, &o.view.at)
+	number(c, &o.view.bucket)
+	number(c, &o.view.colocation)
+	number(c, &o.view.moves)
 	number(c, &o.scan.id)
 	number(c, &o.wait.Policy)
 	number(c, &o.wait.Timeout)
-	number(c, &o.epoch)
+	number(c, &o.at)
+	c.clock(&o.clock)
+	list(c, &o.claims, (*codec).claim)
 	number(c, &o.generation)
 	c.flags(&o.view.newest, &o.advisory.Pair, &o.priority.Background, &o.priority.Yields)
 	switch o.kind {
@@ -128,6 +133,11 @@ func (c *codec) operation(o *operation) {
 		c.batch(&o.keys)
 	case opScan:
 		c.scan(&o.scan)
+	case opAwaitOldClaims, opFreeze:
+		if c.reading {
+			o.shards = new(commit.Claim)
+		}
+		c.claim(o.shards)
 	case opLockRelation:
 		number(c, &o.object.Database)
 		number(c, &o.object.Class)
@@ -138,9 +148,22 @@ func (c *codec) operation(o *operation) {
 	}
 }
 
+func (c *codec) clock(s *clockState) {
+	number(c, &s.Passed)
+	number(c, &s.Observed)
+}
+
+func (c *codec) claim(claim *commit.Claim) {
+	number(c, &claim.Colocation)
+	number(c, &claim.Moves)
+	for i := range claim.Buckets {
+		number(c, &claim.Buckets[i])
+	}
+}
+
 func (c *codec) scan(s *scanRef) {
 	filtered := s.filter != nil
-	c.flags(&s.options.Reverse, &s.options.Versions, &s.options.KeysOnly, &s.deletions, &filtered)
+	c.flags(&s.options.Reverse, &s.options.Versions, &s.options.KeysOnly, &filtered)
 	if c.bytes(&s.prefilter); c.reading {
 		s.received = s.prefilter
 	}
@@ -176,8 +199,7 @@ func (c *codec) result(r *result) {
 	list(c, &r.locked, (*codec).latest)
 	c.batch(&r.rows)
 	number(c, &r.read)
-	number(c, &r.vote)
 	number(c, &r.snapshot)
-	number(c, &r.epoch)
+	c.clock(&r.clock)
 	c.bytes(&r.failure)
 }

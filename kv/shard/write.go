@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
@@ -43,7 +44,7 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 		}
 		t.defines = true
 	}
-	at, err := t.locate(t.db.life, key)
+	at, err := t.locateClaimed(t.db.life, key)
 	if t.lastWritten = at; err != nil || at.branch == nil {
 		return false, err
 	}
@@ -52,6 +53,17 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 	waits := at.inDataGroup() && at.rule.Method == placement.ByKey && !bytes.Equal(key, at.branch.lockedKey)
 	at.branch.mayWait = at.branch.mayWait || waits
 	if err := at.branch.write(&operation{kind: kind, key: key, value: value, bucket: at.bucket, number: bit(waits)}); err != nil {
+		return true, err
+	}
+	if storage := storageOf(key); at.rule != nil {
+		err = t.shadowWrite(at, operation{kind: kind, key: key, value: value, bucket: at.bucket})
+	} else if !slices.Contains(t.metaWrites, storage) {
+		t.metaWrites = append(t.metaWrites, storage)
+	}
+	if err == nil && t.tracks(at.branch) {
+		err = t.noteWrite(key)
+	}
+	if err != nil {
 		return true, err
 	}
 	return true, t.mirrorWrite(at, kind, key, value)

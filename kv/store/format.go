@@ -38,8 +38,10 @@ const (
 	FormatInsertionOrder = 7
 	// FormatCompression adds compressed storages.
 	FormatCompression = 8
+	// FormatOrderedCommits adds prepared transactions whose steps are in their records, and the ownership of shards.
+	FormatOrderedCommits = 9
 	// FormatVersion is the latest.
-	FormatVersion = FormatCompression
+	FormatVersion = FormatOrderedCommits
 )
 
 func exists(fs vfs.FS, path string) bool {

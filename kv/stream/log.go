@@ -92,8 +92,12 @@ func (s *Stream) Begin(l *Log, x kv.XID) {
 	}
 }
 
-// Resume makes an empty log that of a prepared transaction, if the transaction had one.
-func (s *Stream) Resume(l *Log, x kv.XID) {
+// Resume makes an empty log that of a prepared transaction, if the transaction had one. steps is nil unless its record has them.
+func (s *Stream) Resume(l *Log, x kv.XID, steps []byte) {
+	if steps != nil {
+		l.stream, l.xid, l.tail = s, x, steps
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f, ok := s.mu.files[x]; ok {
@@ -103,6 +107,9 @@ func (s *Stream) Resume(l *Log, x kv.XID) {
 
 // On tells whether the log takes steps.
 func (l *Log) On() bool { return l.stream != nil }
+
+// InMemory reports whether the log takes steps, and has no file.
+func (l *Log) InMemory() bool { return l.stream != nil && !l.named }
 
 // Add appends a step, if the log takes any.
 func (l *Log) Add(kind kv.StepKind, key, value []byte) error {

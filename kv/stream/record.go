@@ -14,7 +14,7 @@ type RecordKind byte
 // The kinds of records. Every kind but the last three takes positions, and has a timestamp of its leader's.
 const (
 	Commit   RecordKind = 1 // of a transaction or a cell; Body is its steps, unless they came in pieces
-	Prepare  RecordKind = 2 // the pieces are the steps, and behind them what else makes the transaction
+	Prepare  RecordKind = 2 // Body or the pieces have the steps, and then the rest of the transaction
 	Abort    RecordKind = 3 // of a prepared transaction
 	Holds    RecordKind = 4 // Body is all of them
 	Ceilings RecordKind = 5 // Body is those of XIDs and of storages
@@ -28,6 +28,7 @@ type Record struct {
 	Kind     RecordKind
 	Kept     bool // the stream has an entry of it
 	Landmark bool
+	Decided  bool // it commits a prepared transaction at the timestamp in Body
 	End      kv.Position
 	XID      kv.XID
 	At       kv.Timestamp
@@ -41,6 +42,7 @@ const (
 	recordHead   = 1 + 1 + 4 + 4 + 5*8
 	flagKept     = 1 << 0
 	flagLandmark = 1 << 1
+	flagDecided  = 1 << 2
 )
 
 // Placed tells whether the record takes positions.
@@ -54,6 +56,9 @@ func (r *Record) AppendHead(dst []byte) []byte {
 	}
 	if r.Landmark {
 		flags |= flagLandmark
+	}
+	if r.Decided {
+		flags |= flagDecided
 	}
 	dst = append(dst, byte(r.Kind), flags)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(r.Met)))
@@ -90,7 +95,7 @@ func (r *Record) cut(data []byte) (rest []byte, ok bool) {
 		return nil, false
 	}
 	number := func(i int) uint64 { return binary.BigEndian.Uint64(data[10+8*i:]) }
-	*r = Record{Kind: RecordKind(data[0]), Kept: data[1]&flagKept != 0, Landmark: data[1]&flagLandmark != 0, Met: r.Met[:0],
+	*r = Record{Kind: RecordKind(data[0]), Kept: data[1]&flagKept != 0, Landmark: data[1]&flagLandmark != 0, Decided: data[1]&flagDecided != 0, Met: r.Met[:0],
 		End: kv.Position(number(0)), XID: kv.XID(number(1)), At: kv.Timestamp(number(2)), Time: int64(number(3)), Size: int64(number(4))}
 	met, body := int64(binary.BigEndian.Uint32(data[2:])), int64(binary.BigEndian.Uint32(data[6:]))
 	if data = data[recordHead:]; r.Kind < Commit || r.Kind > Replay || r.Size < 0 || met*kv.StorageLen+body > int64(len(data)) {

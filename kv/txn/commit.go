@@ -108,7 +108,7 @@ func (t *txn) build(c *partition.Command) error {
 	*c = partition.Command{
 		Batch: t.batch(), XID: t.xid, Also: t.also, Durability: t.options.Durability, Safe: set.Slots.Safe(),
 		Patch: c.Patch[:0], Values: c.Values[:0], Installs: c.Installs[:0], Runs: c.Runs[:0],
-		Writes: t.writes(), Redone: t.stamps, Merged: c.Merged[:0],
+		Writes: t.writes(), Redone: t.stamps, Merged: c.Merged[:0], Decided: t.decision.at, Backdated: t.decision.version,
 	}
 	if len(t.events) > 0 || t.serial != nil {
 		c.Applied = t.applied
@@ -232,7 +232,7 @@ func (t *txn) draft(c *partition.Command) (err error) {
 	set := t.s.db.set
 	if r := t.redone; r != nil {
 		c.Entry, err = t.log.Draft(c.Batch, r.Kept)
-		c.Entry.End, c.Entry.Time = r.End, r.Time
+		c.Entry.End, c.Entry.Time, c.Inexact = r.End, r.Time, t.db().replica.unprepared
 		return err
 	}
 	if (len(t.runs)+len(t.ids)+len(c.Dropped) > 0 || t.record != nil) && set.InCluster() {
@@ -243,7 +243,9 @@ func (t *txn) draft(c *partition.Command) (err error) {
 	if c.Entry, err = t.log.Draft(c.Batch, set.Stream.Held()); t.record != nil {
 		c.Entry.XID = t.xid // also without steps: the others have it prepared
 	}
-	c.Entry.Met = t.met
+	if c.Entry.Met = t.met; t.decision.short {
+		c.Entry.Decided, c.Entry.Body = true, binary.BigEndian.AppendUint64(nil, uint64(t.decision.at))
+	}
 	return err
 }
 

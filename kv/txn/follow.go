@@ -32,6 +32,8 @@ type replica struct {
 	last    stream.Record // that it has taken
 	also    []kv.XID      // of those before
 	body    bytes.Reader
+	// unprepared is set if the open transaction has the steps of one that was prepared.
+	unprepared bool
 }
 
 // Replica is the store as a member of a cluster.
@@ -126,7 +128,7 @@ const mostMerged = 256 << 10
 // perform does what a record asks for. A crash before its mark is written has that done again, which does no harm.
 func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watcher) (err error) {
 	set := r.db.set
-	plain := record.Kind == stream.Commit && record.XID != 0 && !record.Kept && !record.Landmark && int64(len(record.Body)) == record.Size
+	plain := record.Kind == stream.Commit && record.XID != 0 && !record.Kept && !record.Landmark && !record.Decided && int64(len(record.Body)) == record.Size
 	if !plain || r.redo.t != nil && r.redo.t.buf.size() > mostMerged {
 		if err := r.commit(ctx); err != nil {
 			return err
@@ -137,7 +139,10 @@ func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watch
 		if record.XID == 0 {
 			return r.cell(record)
 		}
-		r.latest = r.commitTime(record)
+		if r.latest = r.commitTime(record); record.Decided {
+			return r.redoDecision(ctx, record)
+		}
+		r.unprepared = r.unprepared || r.db.isPrepared(record.XID)
 		if err := r.unprepare(ctx, record.XID); err != nil { // its record has all its steps again
 			return err
 		}
@@ -181,9 +186,9 @@ func (r *replica) cell(record *stream.Record) error {
 // bytesOf gives the bytes of a record's steps, and of what follows them.
 func (r *replica) bytesOf(ctx context.Context, record *stream.Record) (data io.ReaderAt, size int64, err error) {
 	p := r.pieces[record.XID]
-	if record.Kind == stream.Commit && int64(len(record.Body)) == record.Size {
+	if n := int64(len(record.Body)); record.Kind == stream.Commit && n == record.Size || record.Kind == stream.Prepare && n > record.Size {
 		r.body.Reset(record.Body)
-		return &r.body, record.Size, nil
+		return &r.body, n, nil
 	}
 	if p == nil || p.Size() < record.Size {
 		return nil, 0, fmt.Errorf("%w: the cluster's log lacks pieces of transaction %d", kv.ErrCorrupt, record.XID)
@@ -252,7 +257,7 @@ func (r *replica) commit(ctx context.Context) error {
 	if _, err := t.Commit(ctx); err != nil {
 		return err
 	}
-	r.redo.t = nil
+	r.redo.t, r.unprepared = nil, false
 	return nil
 }
 
@@ -278,7 +283,7 @@ func (r *replica) prepare(ctx context.Context, record *stream.Record) error {
 		return err
 	}
 	about, _, err := readAbout(rest)
-	if err == nil {
+	if about.inline = len(record.Body) > 0; err == nil {
 		err = r.steps(ctx, record, nil)
 	}
 	if err == nil {

@@ -55,7 +55,7 @@ func (t *txn) ship(ctx context.Context) (shipping, error) {
 	}
 	s := &shipping{tenure: tenure, xid: t.xid, room: t.db().Room}
 	err := s.admit(ctx)
-	if err == nil {
+	if err == nil && !t.decision.short {
 		err = t.log.Pieces(func(piece []byte) error { return s.send(ctx, piece) })
 	}
 	return *s, err

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"datapunk/kv"
-	"datapunk/kv/mvcc"
 )
 
 // Participant is a transaction as a part of one that spans several stores. All transactions of a DB implement it.
@@ -16,6 +15,15 @@ type Participant interface {
 	SetCommand(uint32)
 	// ViewAt opens a view of a snapshot that the caller keeps from garbage collection, with the writes before a command.
 	ViewAt(snapshot kv.Timestamp, command uint32) kv.View
+	// TryViewAt is ViewAt for a snapshot that may have been collected. It then fails with kv.ErrTooOld.
+	TryViewAt(snapshot kv.Timestamp, command uint32) (kv.View, error)
+	// LatestAt returns the newest committed version of a key in a snapshot, even if that is a deletion.
+	LatestAt(key []byte, snapshot kv.Timestamp) (kv.Latest, error)
+	// NoteRead and NoteWrite tell a Serializable transaction what it does in other stores.
+	NoteRead(kv.Span, kv.Sieve) error
+	NoteWrite(key []byte) error
+	// PrepareSecondary is Prepare for a transaction that DB.CommitSecondary commits.
+	PrepareSecondary(ctx context.Context, name string, note []byte) (Secondary, error)
 	// AdoptStorage is CreateStorage with an id that another store has allotted.
 	AdoptStorage(kv.StorageID) error
 	// OnCommitFirst is OnCommit ahead of all other hooks. No RollbackTo may follow.
@@ -47,6 +55,43 @@ func (t *txn) ViewAt(snapshot kv.Timestamp, command uint32) kv.View {
 	return v
 }
 
+func (t *txn) TryViewAt(snapshot kv.Timestamp, command uint32) (kv.View, error) {
+	oldest := t.s.slot.Snapshot()
+	v := t.ViewAt(snapshot, command)
+	if (oldest == 0 || snapshot < oldest) && t.db().set.Slots.Passed(snapshot) {
+		v.Close()
+		return nil, kv.ErrTooOld
+	}
+	return v, nil
+}
+
+func (t *txn) LatestAt(key []byte, snapshot kv.Timestamp) (kv.Latest, error) {
+	v, err := t.TryViewAt(snapshot, 0)
+	if err != nil {
+		return kv.Latest{}, err
+	}
+	defer v.Close()
+	flags, value, at, found, err := t.db().set.Get(key, snapshot, &t.misses)
+	if err != nil || !found {
+		return kv.Latest{}, err
+	}
+	return latest(flags, value, at, false, 0), nil
+}
+
+func (t *txn) NoteRead(span kv.Span, sieve kv.Sieve) error {
+	if t.serial == nil {
+		return nil
+	}
+	return t.serial.Read(span.Start, span.End, sieve)
+}
+
+func (t *txn) NoteWrite(key []byte) error {
+	if t.serial == nil || t.options.Observes {
+		return nil
+	}
+	return t.serial.Write(key)
+}
+
 func (t *txn) AdoptStorage(id kv.StorageID) error {
 	if err := t.db().set.RedoStorage(id); err != nil {
 		return err
@@ -54,26 +99,6 @@ func (t *txn) AdoptStorage(id kv.StorageID) error {
 	t.events = append(t.events, event{created: id})
 	return t.step(kv.StepCreate, id)
 }
-
-// Retention keeps snapshots from garbage collection outside of any transaction. Its methods are not called concurrently.
-type Retention struct {
-	db   *DB
-	slot *mvcc.Slot
-}
-
-// NewRetention returns one that keeps nothing yet. It lasts as long as the store.
-func (db *DB) NewRetention() *Retention { return &Retention{db, db.set.Slots.Add()} }
-
-// Snapshot returns and keeps a snapshot of all applied commits, which may not be durable yet.
-func (r *Retention) Snapshot() kv.Timestamp {
-	if r.slot.Snapshot() == 0 {
-		r.db.set.Slots.Enter(r.slot, 0)
-	}
-	return r.db.set.Oracle.NewestApplied()
-}
-
-// Retain releases the snapshots before oldest, or all for 0.
-func (r *Retention) Retain(oldest kv.Timestamp) { r.db.set.Slots.Keep(r.slot, oldest) }
 
 // AwaitVisible waits until the watermark has reached a snapshot.
 func (db *DB) AwaitVisible(ctx context.Context, snapshot kv.Timestamp) error {

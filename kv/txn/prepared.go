@@ -36,6 +36,9 @@ type holding struct {
 	session *session // nil until its record is durable
 	busy    bool
 	asleep  *about // on a follower: what the transaction gets when the store leads
+	// after is the last timestamp before the prepare, or before the start if the transaction was recovered then.
+	after     kv.Timestamp
+	recovered bool
 }
 
 // reserve takes a name before anything is written.
@@ -92,7 +95,11 @@ func (db *DB) Prepared() (list []kv.Prepared) {
 	return list
 }
 
-func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error) {
+func (t *txn) Prepare(ctx context.Context, name string, note []byte) error {
+	return t.prepare(ctx, about{name: name, note: note})
+}
+
+func (t *txn) prepare(ctx context.Context, a about) (err error) {
 	if !t.open {
 		return kv.ErrClosed
 	}
@@ -111,7 +118,7 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 		}
 	}
 	db := t.db()
-	h, err := db.prepared.reserve(name, t.XID(), db.opts.MaxPrepared)
+	h, err := db.prepared.reserve(a.name, t.XID(), db.opts.MaxPrepared)
 	if err != nil {
 		return err
 	}
@@ -119,7 +126,6 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if t.s.owner.Mixed() {
 		return kv.ErrMixedLocks
 	}
-	a := about{name: name, note: note}
 	if a.locks, err = t.s.owner.AppendLocks(nil); err != nil {
 		return err
 	}
@@ -158,33 +164,51 @@ func (t *txn) keep(ctx context.Context, h *holding, a about) error {
 	for _, r := range t.runs {
 		record.Runs = append(record.Runs, r.entry)
 	}
-	if err := t.log.Keep(); err != nil {
-		return err
-	}
-	shipped, err := t.ship(ctx)
-	if err == nil {
-		err = shipped.send(ctx, told)
-	}
-	if err == nil {
-		r := t.log.Record(stream.Prepare)
-		r.XID, r.Met = t.xid, t.met
-		err = db.set.KeepPrepared(record, r, t.writes())
-	}
-	if err != nil {
-		shipped.scrap()
+	after := db.set.LastTimestamp()
+	if err := t.persist(ctx, record, told, a.inline); err != nil {
 		return err
 	}
 	record.Rest = nil
 	own := t.depart(record)
 	db.prepared.Lock()
 	defer db.prepared.Unlock()
+	h.after = after
 	h.session, h.Session, h.Note, h.Storages = own, own.id, slices.Clone(a.note), record.Created
 	return nil
 }
 
+// persist writes and proposes a prepared transaction. A small inline one is a single record, and any other has a file of steps.
+func (t *txn) persist(ctx context.Context, record *partition.Prepared, about []byte, inline bool) error {
+	if inline = inline && t.log.InMemory() && len(about) < mostSent; !inline {
+		if err := t.log.Keep(); err != nil {
+			return err
+		}
+	}
+	shipped, err := t.ship(ctx)
+	r := t.log.Record(stream.Prepare)
+	if r.XID, r.Met = t.xid, t.met; inline {
+		r.Body = slices.Concat(r.Body, about)
+		record.Steps = r.Body[:r.Size:r.Size]
+		if err == nil {
+			err = t.db().Room(len(r.Body))
+		}
+	} else if err == nil {
+		err = shipped.send(ctx, about)
+	}
+	if err == nil {
+		err = t.db().set.KeepPrepared(record, r, t.writes())
+	}
+	if err != nil {
+		shipped.scrap()
+	}
+	return err
+}
+
 // isPrepared tells whether a transaction is.
 func (db *DB) isPrepared(x kv.XID) bool {
-	return slices.ContainsFunc(db.Prepared(), func(p kv.Prepared) bool { return p.XID == x })
+	db.prepared.Lock()
+	defer db.prepared.Unlock()
+	return slices.ContainsFunc(db.prepared.list, func(h *holding) bool { return h.XID == x && h.session != nil })
 }
 
 // depart moves the transaction to a session of its own. What may be waited for goes there as
@@ -213,7 +237,7 @@ func (db *DB) hold(record *partition.Prepared) *session {
 	s := &session{db: db, id: kv.SessionID(db.next.Add(1))}
 	t := &s.txn
 	t.s, t.open, t.xid, t.record = s, true, record.XID, record
-	db.set.Stream.Resume(&t.log, t.xid)
+	db.set.Stream.Resume(&t.log, t.xid, record.Steps)
 	for _, e := range record.Runs {
 		t.runs = append(t.runs, run{entry: e})
 	}
@@ -283,6 +307,7 @@ type about struct {
 	name        string
 	note, locks []byte
 	noted       []byte // what Serializable watches, behind one byte; empty at other levels
+	inline      bool   // the steps may be kept in the record; not stored
 }
 
 func appendSection(dst, b []byte) []byte {
@@ -389,5 +414,6 @@ func (db *DB) revive(record *partition.Prepared) (*holding, error) {
 		t.buf.put(key, flags, value, 0)
 	}
 	record.Rest = nil
-	return &holding{session: s, asleep: &a, Prepared: kv.Prepared{XID: record.XID, Name: a.name, Note: slices.Clone(a.note), Session: s.id, Storages: record.Created}}, nil
+	return &holding{session: s, asleep: &a, after: db.set.LastTimestamp(), recovered: true,
+		Prepared: kv.Prepared{XID: record.XID, Name: a.name, Note: slices.Clone(a.note), Session: s.id, Storages: record.Created}}, nil
 }

@@ -51,11 +51,12 @@ type txn struct {
 	key      []byte
 	met      []kv.StorageID // for traces
 	// garbage: versions that a commit removes, of one key at a time.
-	garbage []mvcc.Stored
-	gap     gap
-	probing probing
-	record  *partition.Prepared // of a prepared transaction, else nil
-	log     stream.Log
+	garbage  []mvcc.Stored
+	gap      gap
+	probing  probing
+	record   *partition.Prepared // of a prepared transaction, else nil
+	decision decision            // of a secondary
+	log      stream.Log
 	// redone is the record that a follower redoes by the transaction, else nil. also are the XIDs of those merged with it.
 	redone *stream.Record
 	also   []kv.XID

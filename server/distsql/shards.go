@@ -96,8 +96,12 @@ func (t *gatherer) startShards(view kv.View) (err error) {
 	}
 	endpoint := txn.DB().Node().RPC
 	for i, group := range r.Groups {
+		route, err := txn.DB().Node().Route(t.s.Context(), group)
+		if err != nil {
+			return err
+		}
 		a := t.newResponse()
-		if node := r.Snapshot.Part(group).Node; node == endpoint.Self() {
+		if node := route.Node; node == endpoint.Self() {
 			from := t.runLocal(i)
 			a.pending.Go(func() { a.readAhead(from, func() {}) })
 		} else {

@@ -111,7 +111,11 @@ func (m mover) apply(ctx context.Context, step layout.Step) error {
 	return m.request(ctx, removeMember, change{Group: step.Group, Node: step.From})
 }
 
+// maxSnapshotWait limits how long a new leader waits for the snapshots that may be older than its store, and that it could not serve.
+const maxSnapshotWait = 5 * time.Second
+
 func (m mover) moveLeader(ctx context.Context, id kv.GroupID, to uint64) error {
+	m.shards.AwaitSnapshots(ctx, maxSnapshotWait)
 	waiting := ctx
 	if m.patience > 0 {
 		var cancel func()

@@ -33,6 +33,7 @@ func (r *replica) Open(ctx context.Context, log kv.Log, waiting func(image func(
 	}
 	s := &Store{DB: db, Group: r.id, replica: r, blockCache: o.CacheBytes}
 	s.life, s.end = context.WithCancel(r.manager.life)
+	s.detach = r.manager.shards.Attach(r.id, db)
 	r.store.Store(s)
 	return served{s}, nil
 }
@@ -84,6 +85,7 @@ type Store struct {
 	end        func()
 	users      sync.RWMutex
 	resign     func() // nil unless it leads
+	detach     func()
 	commits    meter
 	blockCache int64
 }
@@ -117,6 +119,7 @@ func (s served) Close(rest func()) error {
 	if s.end(); s.resign != nil {
 		s.resign()
 	}
+	s.detach()
 	s.users.Lock()
 	defer s.users.Unlock()
 	if rest != nil {

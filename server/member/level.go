@@ -11,6 +11,9 @@ type Level = clusterversion.Version
 
 // Reads returns the first level that reads a version of the format.
 func Reads(format int) Level {
+	if format >= store.FormatOrderedCommits {
+		return clusterversion.OrdersCommits
+	}
 	if format >= store.FormatGroups {
 		return clusterversion.HostsGroups
 	}

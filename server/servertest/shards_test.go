@@ -112,7 +112,7 @@ func checkLocalCoordinator(a, b, c *peer) {
 	for _, sql := range []string{"CREATE TEMP TABLE t ()", "TRUNCATE orders", "VACUUM", "SELECT pg_advisory_lock(1)"} {
 		local.refuses(sql, "0A000")
 	}
-	c.anyway().refuses("SELECT * FROM accounts", "0A000")
+	c.anyway().comes("SELECT count(*) FROM accounts WHERE region = 2", "8")
 
 	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_advisory_xact_lock(1), balance FROM accounts WHERE id = 1")
 	leader.returns("SELECT pg_try_advisory_xact_lock(1)", "f")
@@ -128,7 +128,7 @@ func checkLocalCoordinator(a, b, c *peer) {
 	}
 	local.do("UPDATE orders SET total = 1 WHERE account = 60 AND id = 201; COMMIT")
 	other.refuses("UPDATE orders SET total = 1 WHERE account = 60 AND id = 202; COMMIT", "40001")
-	other.refuses("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM orders", "0A000")
+	other.returns("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM orders", "204")
 	other.do("ROLLBACK")
 
 	leader.do("CREATE ROLE clerk; GRANT SELECT ON accounts TO clerk; ALTER TABLE accounts ENABLE ROW LEVEL SECURITY; CREATE POLICY few ON accounts USING (id < 4)")
@@ -172,7 +172,7 @@ func checkOldSnapshots(a, b *peer) {
 		level, ddl, query, want string
 	}{
 		{onLeader, "REPEATABLE READ", rewrite, orders, "4"},
-		{onLeader, "SERIALIZABLE", rewrite, orders, "40001"},
+		{onLeader, "SERIALIZABLE", rewrite, orders, "4"},
 		{onLeader, "REPEATABLE READ", "ALTER TABLE orders ADD noise float DEFAULT random()", orders, "40001"},
 		{onFollower, "REPEATABLE READ", rewrite, orders, "40001"},
 		{onFollower, "REPEATABLE READ", "UPDATE regions SET name = '' WHERE id = 0; CREATE INDEX ON regions (md5(name))", east, "1"},

@@ -24,6 +24,9 @@ func (s *Session) planScope(cursor bool, snapshot catalog.Snapshot, query *logic
 	if cursor && (scope == shard.OneShard || s.standby.Coordinates) { // its snapshot must not wait for the first FETCH
 		scope = shard.Global
 	}
+	if scope == shard.Unplaced && s.standby.Coordinates && len(query.Uses) == 0 { // it need not ask for a snapshot
+		scope = shard.OneShard
+	}
 	p.Scope = uint8(scope)
 }
 

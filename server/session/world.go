@@ -381,7 +381,7 @@ func (o operators) Notice(e *pgerr.Error) { o.s.notice(e) }
 
 // Segments is op.Session's.
 func (o operators) Segments(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
-	if !o.s.current().columnar || shard.Of(o.s.txn).Remote() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil {
+	if !o.s.current().columnar || !shard.Of(o.s.txn).ReadsReplica() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil {
 		return nil
 	}
 	return o.s.engine.Maintenance.SegmentsToScan(t, snapshot)

@@ -1,7 +1,6 @@
 package commit
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -12,31 +11,33 @@ import (
 
 // Store is the replicated state of one group.
 type Store interface {
-	// Snapshot returns a snapshot of all applied commits, and keeps it. Retain releases those before oldest, or all for 0.
-	// Neither blocks, and they are not called concurrently.
-	Snapshot() kv.Timestamp
-	Retain(oldest kv.Timestamp)
-	// Confirm returns once a snapshot is durable, and fails if another node may lead by then.
-	Confirm(context.Context, kv.Timestamp) error
-	// Decision reads a durable decision record.
-	Decision(context.Context, TxnID) (e Epoch, found bool, err error)
-	// Finish commits or rolls back a prepared transaction, durably.
-	Finish(ctx context.Context, id TxnID, commit bool) error
+	// Advance gives later commits greater timestamps than one, for the rest of the leader term.
+	Advance(kv.Timestamp)
+	// AwaitVisible returns once the commits up to a timestamp are durable.
+	AwaitVisible(context.Context, kv.Timestamp) error
+	// Confirm fails if another node may lead.
+	Confirm(context.Context) error
+	// Decision returns the timestamp of a durable decision record, or 0.
+	Decision(context.Context, TxnID) (kv.Timestamp, error)
+	// Finish commits or rolls back a prepared transaction. The next leader may find it prepared again.
+	Finish(context.Context, *Pending, Status) error
+	// Departures reads a colocation's record, after waiting for its prepared writers.
+	Departures(ctx context.Context, colocation uint32) (Departures, error)
 }
 
-// Pending is a transaction that has voted in a group and has not ended there.
+// Pending is a transaction that is prepared in a group.
 type Pending struct {
-	ID TxnID
-	// Prepared is set on a secondary, and Primary is then the group that decides.
-	Prepared bool
-	Primary  kv.GroupID
-	// Recovered is set if an earlier leader has prepared it. Written is then unknown.
-	Recovered bool
-	Written   placement.BucketSet
+	ID      TxnID
+	XID     kv.XID // in the group's store
+	Primary kv.GroupID
+	// After is less than its commit timestamp.
+	After kv.Timestamp
+	// Keys and Buckets have all that it has written.
+	Keys    KeySet
+	Buckets placement.BucketSet
 	// Creates is set if it has created a storage, whose rows have no locks.
 	Creates bool
 
-	vote    Epoch
 	inDoubt int  // for so many ticks
 	overdue bool // so long that nobody waits for it
 }
@@ -44,255 +45,206 @@ type Pending struct {
 // Status is what a primary knows of a transaction. The zero Status is aborted.
 type Status struct {
 	Open, Committed bool
-	Epoch           Epoch
+	At              kv.Timestamp
 }
+
+// Latest is the snapshot that has all commits.
+const Latest = ^kv.Timestamp(0)
 
 // Leader is the protocol's state in a group, for one leader term of one node.
 type Leader struct {
 	store     Store
+	clock     Clock
 	scheduler Scheduler
+	finished  Watermark // the greatest timestamp at which a secondary has committed
 
-	mu               sync.Mutex
-	requested, taken Epoch
-	cuts             []cut
-	ticks            int
-	open             map[TxnID]bool
-	pending          []*Pending
-	changed          chan struct{} // nil while nobody waits
-	closed           bool
+	mu      sync.Mutex
+	ticks   int
+	open    map[TxnID]holder
+	pending []*Pending
+	changed chan struct{} // nil while nobody waits
+	closed  bool
+	ownership
 }
 
-// cut is the local snapshot of all epochs above after, up to last.
-type cut struct {
-	after, last Epoch
-	snapshot    kv.Timestamp
-	used        int // in ticks
-}
-
-// NewLeader starts a leader term with the prepared transactions that the store has.
-func NewLeader(store Store, s Scheduler, prepared []Pending) *Leader {
-	l := &Leader{store: store, scheduler: s, open: map[TxnID]bool{}}
-	for _, p := range prepared {
-		p.Prepared, p.Recovered, p.vote = true, true, 0
-		l.pending = append(l.pending, &p)
-	}
-	return l
+// NewLeader starts a leader term. Prepared has to follow for the store's prepared transactions, before any other call.
+func NewLeader(store Store, clock Clock, s Scheduler) *Leader {
+	return &Leader{store: store, clock: clock, scheduler: s, open: map[TxnID]holder{}, ownership: ownership{departures: map[uint32]Departures{}}}
 }
 
 // Close makes all waits fail.
 func (l *Leader) Close() { l.update(func() { l.closed = true }) }
 
-// update changes the state, and takes the cuts that have become possible (C1).
+// update changes the state, and wakes those who wait.
 func (l *Leader) update(change func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	change()
-	limit := l.requested
-	for _, p := range l.pending {
-		limit = min(limit, p.vote)
-	}
-	if limit > l.taken && !l.closed {
-		l.cuts, l.taken = append(l.cuts, cut{l.taken, limit, l.store.Snapshot(), l.ticks}), limit
-	}
-	if l.changed != nil {
+	if change(); l.changed != nil {
 		close(l.changed)
 		l.changed = nil
 	}
 }
 
-// outwait waits until no pending transaction blocks. It fails if one that does has been in doubt for long.
-func (l *Leader) outwait(ctx context.Context, blocks func(*Pending) bool) error {
-	for {
-		l.mu.Lock()
-		closed, done := l.closed, !slices.ContainsFunc(l.pending, blocks)
-		stuck := slices.ContainsFunc(l.pending, func(p *Pending) bool { return p.overdue && blocks(p) })
-		if !done && l.changed == nil {
-			l.changed = make(chan struct{})
-		}
-		changed := l.changed
-		l.mu.Unlock()
-		switch {
-		case closed:
-			return ErrNotLeader
-		case done:
-			return nil
-		case stuck:
-			return ErrBlocked
-		}
-		if err := l.scheduler.Wait(ctx, changed); err != nil {
+// await calls try under the mutex after each change, until it succeeds or fails.
+func (l *Leader) await(ctx context.Context, try func() (bool, error)) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for !l.closed {
+		if done, err := try(); done || err != nil {
+			return err
+		} else if err := l.awaitChange(ctx); err != nil {
 			return err
 		}
 	}
+	return ErrNotLeader
 }
 
-// Epoch returns the latest cut that the group has taken.
-func (l *Leader) Epoch() Epoch {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.taken
-}
-
-// Reach waits until the group has taken a cut, so that later commits are not in it (C2).
-func (l *Leader) Reach(ctx context.Context, e Epoch) error {
-	if l.Epoch() >= e {
-		return nil
+// awaitChange releases the mutex until the next update.
+func (l *Leader) awaitChange(ctx context.Context) error {
+	if l.changed == nil {
+		l.changed = make(chan struct{})
 	}
-	l.update(func() { l.requested = max(l.requested, e) })
-	return l.outwait(ctx, func(p *Pending) bool { return p.vote < e })
+	changed := l.changed
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	return l.scheduler.Wait(ctx, changed)
 }
 
 // Begin registers an open transaction.
 func (l *Leader) Begin(id TxnID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.open[id] = true
+	l.open[id] = holder{began: l.ticks}
 }
 
 // End records that a transaction has committed, has rolled back, or is prepared and without its coordinator.
 func (l *Leader) End(id TxnID) {
 	l.update(func() {
-		delete(l.open, id)
-		l.pending = slices.DeleteFunc(l.pending, func(p *Pending) bool { return p.ID == id && !p.Prepared })
+		if delete(l.open, id); l.freeze != nil && l.freeze.by == id {
+			l.freeze = nil
+		}
 	})
 }
 
-// Vote makes a transaction pending and returns the least epoch that it can have.
-func (l *Leader) Vote(p Pending) Epoch {
+// Prepared makes readers wait for a transaction.
+func (l *Leader) Prepared(p *Pending) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.vote = l.requested
-	l.pending = append(l.pending, &p)
-	return p.vote
+	l.pending = append(l.pending, p)
 }
 
-// Raise tells a pending transaction's epoch.
-func (l *Leader) Raise(id TxnID, e Epoch) {
-	l.update(func() {
-		l.requested = max(l.requested, e)
-		for _, p := range l.pending {
-			if p.ID == id {
-				p.vote = e
-			}
-		}
-	})
-}
-
-// Decide commits on the primary. commit has to include the decision record.
-func (l *Leader) Decide(ctx context.Context, id TxnID, e Epoch, commit func() error) error {
-	l.Raise(id, e)
-	if err := l.Reach(ctx, e); err != nil {
-		return err
+// Decide commits on the primary, above a timestamp of the oracle. With secondaries, commit has to include the decision record.
+func (l *Leader) Decide(ctx context.Context, after kv.Timestamp, commit func() (kv.Timestamp, error)) (kv.Timestamp, error) {
+	l.store.Advance(after)
+	at, err := commit()
+	if err == nil && l.clock.Cover(ctx, at) != nil {
+		return 0, ErrUnknown
 	}
-	return commit()
+	return at, err
 }
 
-// Finish ends a prepared transaction as its primary has, unless it is still open there. Recovery must finish transactions
-// concurrently, since one may wait for another.
+// Finish ends a prepared transaction as its primary has, unless it is still open there.
 func (l *Leader) Finish(ctx context.Context, id TxnID, s Status) error {
-	if s.Open {
+	found := l.matching(func(p *Pending) bool { return p.ID == id })
+	if s.Open || found == nil {
 		return nil
 	}
-	if s.Committed {
-		l.Raise(id, s.Epoch)
-		if err := l.Reach(ctx, s.Epoch); err != nil {
-			return err
-		}
-	}
-	if err := l.store.Finish(ctx, id, s.Committed); err != nil {
+	if err := l.store.Finish(ctx, found[0], s); err != nil {
 		return err
+	} else if s.Committed {
+		l.finished.Raise(s.At)
 	}
 	l.update(func() { l.pending = slices.DeleteFunc(l.pending, func(p *Pending) bool { return p.ID == id }) })
 	return nil
 }
 
-// Status answers a secondary's recovery (C3).
+// Status answers a secondary's recovery (C5).
 func (l *Leader) Status(ctx context.Context, id TxnID) (s Status, err error) {
 	l.mu.Lock()
-	s.Open = l.open[id]
+	s.Open = l.isOpen(id)
 	l.mu.Unlock()
 	if s.Open {
 		return s, nil
 	}
-	if s.Epoch, s.Committed, err = l.store.Decision(ctx, id); err != nil {
+	if s.At, err = l.store.Decision(ctx, id); err != nil {
 		return s, err
 	}
-	return s, l.store.Confirm(ctx, 0)
+	s.Committed = s.At != 0
+	return s, l.store.Confirm(ctx)
 }
 
-// InDoubt returns the prepared transactions that have lost their coordinators.
-func (l *Leader) InDoubt() (list []Pending) {
+func (l *Leader) isOpen(id TxnID) bool {
+	_, open := l.open[id]
+	return open
+}
+
+func (l *Leader) matching(match func(*Pending) bool) (list []*Pending) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range l.pending {
-		if p.Prepared && !l.open[p.ID] {
-			list = append(list, *p)
+		if match(p) {
+			list = append(list, p)
 		}
 	}
 	return list
 }
 
-// AwaitPending waits for the end of the transactions that are pending now and match.
-func (l *Leader) AwaitPending(ctx context.Context, match func(*Pending) bool) error {
-	var awaited []*Pending
-	l.mu.Lock()
-	for _, p := range l.pending {
-		if match(p) {
-			awaited = append(awaited, p)
+// InDoubt returns the prepared transactions that have lost their coordinators.
+func (l *Leader) InDoubt() []*Pending {
+	return l.matching(func(p *Pending) bool { return !l.isOpen(p.ID) })
+}
+
+// AwaitPending waits for the transactions that are prepared now, match, and may commit within a snapshot (C3). It fails if one has
+// been in doubt for long.
+func (l *Leader) AwaitPending(ctx context.Context, snapshot kv.Timestamp, match func(*Pending) bool) error {
+	for _, p := range l.matching(func(p *Pending) bool { return p.After < snapshot && match(p) }) {
+		err := l.await(ctx, func() (bool, error) {
+			if ended := !slices.Contains(l.pending, p); ended || !p.overdue {
+				return ended, nil
+			}
+			return false, ErrBlocked
+		})
+		if err != nil {
+			return err
 		}
 	}
-	l.mu.Unlock()
-	if len(awaited) == 0 {
-		return nil
-	}
-	return l.outwait(ctx, func(p *Pending) bool { return slices.Contains(awaited, p) })
+	return nil
 }
 
-// AwaitWriters precedes a read of a bucket without a cut. It waits for the writes that may be visible in other groups already.
-func (l *Leader) AwaitWriters(ctx context.Context, b placement.Bucket) error {
-	return l.AwaitPending(ctx, func(p *Pending) bool { return p.Prepared && (p.Recovered || p.Creates || p.Written.Has(b)) })
+// OpenSnapshot precedes the reads at a timestamp that the oracle has passed (C3).
+func (l *Leader) OpenSnapshot(ctx context.Context, at kv.Timestamp) error {
+	l.store.Advance(at)
+	if err := l.store.AwaitVisible(ctx, at); err != nil {
+		return err
+	}
+	return l.store.Confirm(ctx)
 }
 
-// Cut returns the group's part of a cut. The snapshot is 0 if it has expired.
-func (l *Leader) Cut(ctx context.Context, e Epoch) (r CutReply, err error) {
-	// Prior has to cover the epochs of recovered transactions, which their other groups may have forgotten too.
-	if err := l.AwaitPending(ctx, func(p *Pending) bool { return p.Recovered }); err != nil {
-		return r, err
+// LocalSnapshot opens a snapshot that has all acknowledged commits of one bucket. visible is the store's newest. The oracle is needed
+// only if a prepared transaction, which may have been acknowledged, has written to the bucket.
+func (l *Leader) LocalSnapshot(ctx context.Context, b placement.Bucket, visible kv.Timestamp) (at kv.Timestamp, err error) {
+	if l.matching(func(p *Pending) bool { return p.Buckets.Has(b) }) != nil {
+		l.clock.Observe(visible)
+		at, err = l.clock.Now(ctx)
+	} else {
+		at = max(visible, l.finished.Load())
+		err = l.clock.Cover(ctx, at)
 	}
-	l.update(func() { r.Prior, l.requested = l.requested, max(l.requested, e) })
-	if err := l.Reach(ctx, e); err != nil {
-		return r, err
+	if err != nil {
+		return 0, err
 	}
-	r.Snapshot = l.Keep(e)
-	return r, l.store.Confirm(ctx, r.Snapshot)
+	return at, l.OpenSnapshot(ctx, at)
 }
 
-// Keep defers the expiry of a cut. It returns the cut's snapshot, or 0 if it has expired.
-func (l *Leader) Keep(e Epoch) kv.Timestamp {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	i, _ := slices.BinarySearchFunc(l.cuts, e, func(c cut, e Epoch) int { return cmp.Compare(c.last, e) })
-	if i == len(l.cuts) || e <= l.cuts[i].after {
-		return 0
-	}
-	l.cuts[i].used = l.ticks
-	return l.cuts[i].snapshot
-}
-
-// Tick advances time. Unused cuts expire after lifetime ticks, and a transaction in doubt is waited for during patience ticks.
-func (l *Leader) Tick(lifetime, patience int) {
+// Tick advances time. A transaction in doubt is waited for during patience ticks.
+func (l *Leader) Tick(patience int) {
 	l.update(func() {
 		l.ticks++
 		for _, p := range l.pending {
-			if !l.open[p.ID] {
+			if !l.isOpen(p.ID) {
 				p.inDoubt++
 				p.overdue = p.inDoubt > patience
 			}
 		}
-		l.cuts = slices.DeleteFunc(l.cuts, func(c cut) bool { return l.ticks-c.used > lifetime })
-		var oldest kv.Timestamp
-		if len(l.cuts) > 0 {
-			oldest = l.cuts[0].snapshot
-		}
-		l.store.Retain(oldest)
 	})
 }

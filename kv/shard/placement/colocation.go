@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"sort"
 
@@ -17,32 +18,13 @@ type Bucket int
 // AnyBucket stands for keys whose bucket is not known.
 const AnyBucket Bucket = -1
 
-// BucketSet is a bitmap of buckets.
-type BucketSet [Buckets / 64]uint64
-
-// Add adds a bucket.
-func (s *BucketSet) Add(b Bucket) { s[b/64] |= 1 << (b % 64) }
-
-// AddShard adds the buckets of a shard.
-func (s *BucketSet) AddShard(shard Shard) {
-	for b := shard.First; b <= shard.Last; b++ {
-		s.Add(b)
-	}
-}
-
-// Has reports whether the set has a bucket, or for AnyBucket whether it has any.
-func (s *BucketSet) Has(b Bucket) bool {
-	if b == AnyBucket {
-		return *s != BucketSet{}
-	}
-	return s[b/64]&(1<<(b%64)) != 0
-}
-
 // Shard is a range of buckets in one group.
 type Shard struct {
 	First Bucket     `json:"first"`
 	Last  Bucket     `json:"last"`
 	Group kv.GroupID `json:"group"`
+	// Arrival is the timestamp of its last move, or 0. The copies of its rows are not newer, and all later changes are.
+	Arrival kv.Timestamp `json:"arrival,omitempty"`
 }
 
 // Colocation assigns buckets to groups, for some storages of one database. It is immutable once it is in a Map.
@@ -63,7 +45,7 @@ type Colocation struct {
 func EvenShards(n int, groups []kv.GroupID) []Shard {
 	shards := make([]Shard, n)
 	for i := range shards {
-		shards[i] = Shard{Bucket(i * Buckets / n), Bucket((i+1)*Buckets/n - 1), groups[i%len(groups)]}
+		shards[i] = Shard{First: Bucket(i * Buckets / n), Last: Bucket((i+1)*Buckets/n - 1), Group: groups[i%len(groups)]}
 	}
 	return shards
 }
@@ -92,6 +74,21 @@ func (c *Colocation) Owned(group kv.GroupID) (set BucketSet) {
 		}
 	}
 	return set
+}
+
+// Arrival returns that of a bucket's shard.
+func (c *Colocation) Arrival(b Bucket) kv.Timestamp { return c.Shards[c.Find(b)].Arrival }
+
+// Partition yields the groups that have some of a set's buckets, in order, each with its part of the set.
+func (c *Colocation) Partition(set BucketSet) iter.Seq2[kv.GroupID, BucketSet] {
+	return func(yield func(kv.GroupID, BucketSet) bool) {
+		for _, group := range c.Groups() {
+			owned := c.Owned(group)
+			if others := set.Without(&owned); others != set && !yield(group, set.Without(&others)) {
+				return
+			}
+		}
+	}
 }
 
 // Clone returns a copy that may be changed.

@@ -1,0 +1,63 @@
+package commit
+
+import (
+	"context"
+	"sync/atomic"
+
+	"datapunk/kv"
+)
+
+// Clock is a node's access to the oracle.
+type Clock interface {
+	// Now returns a timestamp that the oracle has granted during the call. It is above all that were observed before.
+	Now(context.Context) (kv.Timestamp, error)
+	// Observe notes a timestamp that a group has used.
+	Observe(kv.Timestamp)
+	// Cover returns once the oracle grants only timestamps above one (C4).
+	Cover(context.Context, kv.Timestamp) error
+}
+
+// OracleStore is the replicated state of the oracle's group.
+type OracleStore interface {
+	// Allot takes n timestamps, none of them below least, and returns the first.
+	Allot(least kv.Timestamp, n int) kv.Timestamp
+	// CloseTimestamp makes a timestamp durable that is not below any allotted so far, and returns it.
+	CloseTimestamp() (kv.Timestamp, error)
+	// Confirm fails if another node may lead.
+	Confirm(context.Context) error
+}
+
+// Oracle is the timestamp oracle, for one leader term. As in TiDB's placement driver it grants from memory, up to a window above a
+// durable timestamp. The next leader has to begin above that window (C1).
+type Oracle struct {
+	Store  OracleStore
+	Window kv.Timestamp
+
+	limit Watermark
+}
+
+// Grant returns the first of n timestamps above one.
+func (o *Oracle) Grant(ctx context.Context, above kv.Timestamp, n int) (kv.Timestamp, error) {
+	first := o.Store.Allot(above+1, n)
+	if first+kv.Timestamp(n) > o.limit.Load() {
+		durable, err := o.Store.CloseTimestamp()
+		if err != nil {
+			return 0, err
+		}
+		o.limit.Raise(durable + o.Window)
+	}
+	return first, o.Store.Confirm(ctx)
+}
+
+// Watermark is an atomic timestamp that only rises.
+type Watermark struct{ value atomic.Uint64 }
+
+// Load returns it.
+func (w *Watermark) Load() kv.Timestamp { return kv.Timestamp(w.value.Load()) }
+
+// Raise sets it, unless it is greater.
+func (w *Watermark) Raise(to kv.Timestamp) {
+	for old := w.value.Load(); old < uint64(to) && !w.value.CompareAndSwap(old, uint64(to)); {
+		old = w.value.Load()
+	}
+}

@@ -1,0 +1,167 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// A cutover, and a planned change of a group's leader, first freezes the shards concerned: new writers wait, and those under way finish.
+
+const (
+	// departuresTag and a colocation's ID are the key of its commit.Departures.
+	departuresTag = 'e'
+	// The first freeze gives up after firstFreeze, and each further one lasts twice as long, so that any steady traffic drains at last.
+	firstFreeze = 5 * time.Second
+	maxFreeze   = 80 * time.Second
+	// admitEvery is how often a freeze looks for waiters that keep it from draining.
+	admitEvery = 100 * time.Millisecond
+	maxBackoff = 8 * time.Second
+)
+
+func departuresKey(colocation uint32) []byte {
+	return binary.BigEndian.AppendUint32(commitKey(departuresTag), colocation)
+}
+
+func (s commitStore) Departures(ctx context.Context, colocation uint32) (d commit.Departures, err error) {
+	key := departuresKey(colocation)
+	if err := s.l.awaitKey(ctx, key, commit.Latest); err != nil {
+		return nil, err
+	}
+	record, err := readDurable(ctx, s.l.store, key)
+	if err == nil && record.Found && json.Unmarshal(record.Value, &d) != nil {
+		err = fmt.Errorf("%w: commit record %x", kv.ErrCorrupt, key)
+	}
+	return d, err
+}
+
+// untilDrained repeats an attempt while its freeze or a lock times out.
+func (db *DB) untilDrained(ctx context.Context, attempt func(limit time.Duration) error) error {
+	for n, limit := 0, firstFreeze; ; n++ {
+		err := attempt(limit)
+		if errors.Is(err, errNotDrained) {
+			limit = min(2*limit, maxFreeze)
+		} else if _, deadlock := errors.AsType[*kv.DeadlockError](err); !deadlock && !pgerr.Is(err, pgerr.TRDeadlockDetected) && !errors.Is(err, kv.ErrLockTimeout) {
+			return err
+		}
+		if err := clock.Sleep(ctx, db.node.options.Clock, retry.Policy{First: tick, Max: maxBackoff}.Delay(n)); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitLongTransactions waits, without blocking anybody, for those that a freeze of some length should not expect to end.
+func (t *Txn) awaitLongTransactions(ctx context.Context, group kv.GroupID, c commit.Claim, limit time.Duration) error {
+	_, err := t.branch(group).call(ctx, &operation{kind: opAwaitOldClaims, shards: &c, number: uint64(limit / 2 / tick)})
+	return err
+}
+
+// freeze returns once no other transaction can have locks or writes in some shards, until this one ends. If they belong to one
+// colocation, its commit takes them from the group.
+func (t *Txn) freeze(ctx context.Context, group kv.GroupID, c commit.Claim, limit time.Duration) error {
+	b := t.branch(group)
+	_, err := b.call(ctx, &operation{kind: opFreeze, shards: &c, number: uint64(limit)})
+	b.wrote = true
+	return err
+}
+
+func (p *participant) freeze(ctx context.Context, c commit.Claim, limit time.Duration) error {
+	l := p.leader
+	if err := l.Freeze(ctx, p.id, c); err != nil {
+		return err
+	}
+	if err := l.drain(ctx, limit); err != nil || c.Colocation == 0 {
+		return err
+	}
+	record, err := l.commitStore().Departures(ctx, c.Colocation)
+	if err != nil {
+		return err
+	}
+	value, err := json.Marshal(record.With(c))
+	return cmp.Or(err, p.txn.Put(departuresKey(c.Colocation), value))
+}
+
+func (l *leader) drain(ctx context.Context, limit time.Duration) error {
+	for deadline := l.node.now().Add(limit); l.node.now().Before(deadline); l.admitBlockers(ctx) {
+		soon, cancel := context.WithTimeout(ctx, admitEvery)
+		err := l.Drain(soon)
+		if cancel(); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return err
+		}
+	}
+	return errNotDrained
+}
+
+// admitBlockers lets the waiters pass the freeze for whose locks a holder waits, directly or not.
+func (l *leader) admitBlockers(ctx context.Context) {
+	holders, waiters := l.Contenders()
+	if len(waiters) == 0 {
+		return
+	}
+	owners, needed := map[commit.TxnID]owner{}, map[owner]bool{}
+	l.mu.Lock()
+	for p := range l.participants {
+		owners[p.id] = p.owner
+	}
+	l.mu.Unlock()
+	for _, id := range holders {
+		needed[owners[id]] = true
+	}
+	for graph, known := l.node.waitGraph(ctx), 0; known < len(needed); {
+		known = len(needed)
+		for _, e := range graph {
+			if needed[e.From] {
+				needed[e.To] = true
+			}
+		}
+	}
+	for _, id := range waiters {
+		if needed[owners[id]] {
+			l.Admit(id)
+		}
+	}
+}
+
+// claim registers the claims that come with an operation.
+func (p *participant) claim(ctx context.Context, claims []commit.Claim) error {
+	register := func(ctx context.Context) error {
+		for _, c := range claims {
+			if err := p.leader.Claim(ctx, p.id, c); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if p.leader.Frozen() {
+		return p.cancellable(ctx, register)
+	}
+	return register(ctx)
+}
+
+// Quiesce calls fn while no transaction depends on a data group's leader, so that it can change without an error for any client.
+// New writers of the group wait meanwhile. It runs on the meta leader.
+func (db *DB) Quiesce(ctx context.Context, group kv.GroupID, fn func() error) error {
+	return db.exclusively(ctx, func() error {
+		return db.untilDrained(ctx, func(limit time.Duration) error {
+			s := db.NewSession()
+			defer s.Close()
+			t := s.Begin(kv.TxnOptions{}).(*Txn)
+			if err := t.awaitLongTransactions(ctx, group, commit.Claim{}, limit); err != nil {
+				return err
+			} else if err := t.freeze(ctx, group, commit.Claim{}, limit); err != nil {
+				return err
+			}
+			return fn()
+		})
+	})
+}

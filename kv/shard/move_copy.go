@@ -1,0 +1,158 @@
+package shard
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+	"datapunk/kv/txn"
+)
+
+// The source's leader sends the rows of a move straight to the target's. The meta leader asks for one page after another.
+
+const (
+	copyPage GroupMethod[pageRequest, pageResult] = "shard.copy"
+
+	moveBatch = 2048 // rows in a transaction
+	// pageScans limits the batches that a page reads, however few of their rows it copies.
+	pageScans = 64
+)
+
+type pageRequest struct {
+	Rule    placement.Rule
+	Buckets placement.BucketSet
+	Span    kv.Span
+	// The page has all changes after Since and up to At, and may have later ones. With a Since of 0 it has all rows.
+	Since, At kv.Timestamp
+	// To gets the rows. If that is the source itself, they are deleted.
+	To         kv.GroupID
+	Generation uint64
+}
+
+type pageResult struct {
+	Rows, Bytes int64
+	Next        []byte // the start of the next page, or nil
+}
+
+func (n *Node) handleMoves() {
+	copyPage.handle(n, func(ctx context.Context, l *leader, r pageRequest) (pageResult, error) { return l.copyPage(ctx, r) })
+}
+
+// eachPage copies or deletes the keys of a rule's storages.
+func (db *DB) eachPage(ctx context.Context, from kv.GroupID, r pageRequest, done func(pageResult) error) (err error) {
+	for _, id := range storagesOf(&r.Rule) {
+		for r.Span = id.Span(); r.Span.Start != nil; {
+			page, err := db.requestPage(ctx, from, r)
+			if err != nil {
+				return err
+			} else if err := done(page); err != nil {
+				return err
+			}
+			r.Span.Start = page.Next
+		}
+	}
+	return nil
+}
+
+// requestPage fences the target before it repeats a request, since the first might still commit there, after later changes.
+func (db *DB) requestPage(ctx context.Context, from kv.GroupID, r pageRequest) (page pageResult, err error) {
+	n, g, repeated := db.node, db.grantor.Load(), false
+	err = n.retrying(ctx, func() error {
+		route, err := n.Route(ctx, from)
+		if err == nil && repeated {
+			err = g.fence(ctx, []kv.GroupID{r.To})
+		}
+		if repeated = true; err == nil {
+			r.Generation, err = g.currentGeneration(ctx)
+		}
+		if err == nil {
+			page, err = copyPage.CallAt(ctx, n, route, r)
+		}
+		if errors.Is(err, errFenced) || errors.Is(err, commit.ErrUnknown) || pgerr.Is(err, pgerr.TRSerializationFailure) {
+			return commit.ErrNotLeader
+		}
+		return err
+	})
+	return page, clientError(from, err)
+}
+
+func (l *leader) copyPage(ctx context.Context, r pageRequest) (page pageResult, err error) {
+	if err := cmp.Or(l.OpenSnapshot(ctx, r.At), l.awaitWriters(ctx, r.Span, r.At)); err != nil {
+		return page, err
+	}
+	writes := []operation{{kind: opPut, key: commitKey(transferTag)}}
+	err = update(ctx, l.store, func(t kv.Txn) error {
+		if r.Since != 0 { // deletions after it must not have been collected
+			view, err := t.(txn.Participant).TryViewAt(r.Since, 0)
+			if err != nil {
+				return err
+			}
+			defer view.Close()
+		}
+		return r.read(ctx, t, r.To == l.group, &page, func(o operation) { writes = append(writes, o) })
+	})
+	if err != nil || page.Rows == 0 {
+		return page, err
+	}
+	return page, l.node.transfer(ctx, r.To, r.Generation, writes)
+}
+
+// read passes the writes of a page to add.
+func (r *pageRequest) read(ctx context.Context, t kv.Txn, deletes bool, page *pageResult, add func(operation)) error {
+	scan := t.LatestScan(r.Span, kv.ScanOptions{Since: r.Since, KeysOnly: deletes})
+	defer scan.Close()
+	var batch kv.Batch
+	for n := 0; n < pageScans && page.Rows < moveBatch && page.Bytes < maxReplyBytes; n++ {
+		if err := scan.Next(ctx, &batch, moveBatch); err != nil || batch.Len() == 0 {
+			return err
+		}
+		for i := range batch.Len() {
+			if !r.Buckets.Has(r.Rule.Bucket(batch.Key(i))) {
+				continue
+			}
+			o := operation{kind: opPut, key: bytes.Clone(batch.Key(i)), value: bytes.Clone(batch.Value(i))}
+			if deletes {
+				o.kind, o.value = opDelete, nil
+			} else if r.Since != 0 && len(o.value) == 0 {
+				latest, err := t.Latest(ctx, o.key)
+				if err != nil {
+					return err
+				} else if o.value = latest.Value; !latest.Found {
+					o.kind = opDelete
+				}
+			}
+			add(o)
+			page.Rows, page.Bytes = page.Rows+1, page.Bytes+int64(len(o.key)+len(o.value))
+		}
+	}
+	page.Next = append(bytes.Clone(batch.Key(batch.Len()-1)), 0)
+	return nil
+}
+
+// transfer commits writes to buckets that are not the group's, and so need neither claims nor locks.
+func (n *Node) transfer(ctx context.Context, group kv.GroupID, generation uint64, writes []operation) error {
+	return n.withDB(ctx, func(ctx context.Context, db *DB) error {
+		s := db.NewSession()
+		defer s.Close()
+		b := s.Begin(kv.TxnOptions{}).(*Txn).branchAs(group, role{transfer: true})
+		if _, err := b.call(ctx, &operation{kind: opFlush}); err != nil {
+			return err
+		}
+		b.wrote = true
+		for i := range writes {
+			if err := b.send(&writes[i]); err != nil {
+				return err
+			}
+		}
+		at, err := n.clock.Now(ctx)
+		if err == nil {
+			_, err = b.call(ctx, &operation{kind: opCommit, at: at, generation: generation})
+		}
+		return err
+	})
+}

@@ -1,0 +1,80 @@
+package shard
+
+import (
+	"context"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+)
+
+// A transaction may change a shard that has moved since its snapshot. It then reads in the old group, and locks and writes in the new.
+
+// shadow returns a branch that has copies of such writes, so that the snapshot's reads find them. It never commits.
+func (t *Txn) shadow(group kv.GroupID) *branch { return t.branchAs(group, role{shadow: true}) }
+
+// shadowed returns the buckets that the view reads through shadows.
+func (v *view) shadowed(at target) *placement.BucketSet {
+	if !v.fixed || v.t.shadowed == nil || v.placement.Rule(at.rule.Storage) == nil {
+		return &noBuckets
+	}
+	return claimed(v.t.shadowed, at.colocation.ID)
+}
+
+// shadowWrite follows each write to a placed storage. At READ COMMITTED no view from before a move sees a write after it.
+func (t *Txn) shadowWrite(at target, o operation) error {
+	if t.snapshot == nil {
+		return nil
+	}
+	then := targetIn(t.snapshot.placement, at.rule.Storage)
+	if then.rule == nil || then.colocation.Owner(at.bucket) == at.branch.group {
+		return nil
+	}
+	written := commit.Claim{Colocation: at.colocation.ID}
+	written.Buckets.Add(at.bucket)
+	t.shadowed = addClaim(t.shadowed, written)
+	return t.shadow(then.colocation.Owner(at.bucket)).write(&o)
+}
+
+// readBefore returns the oldest snapshot with which the transaction reads a bucket in an earlier group, or commit.Latest.
+func (t *Txn) readBefore(at target) kv.Timestamp {
+	oldest, arrived := commit.Latest, at.colocation.Arrival(at.bucket)
+	predates := func(m *placement.Map) bool {
+		then := m.Colocation(at.colocation.ID)
+		return then != nil && then.Arrival(at.bucket) != arrived
+	}
+	if t.snapshot != nil && predates(t.snapshot.placement) {
+		return t.snapshot.At
+	}
+	for _, v := range t.views {
+		if predates(v.placement) {
+			oldest = min(oldest, v.since())
+		}
+	}
+	return oldest
+}
+
+// latestAcrossMoves corrects the latest version of a key for a snapshot from before its move. The copy has the timestamp of the move,
+// and a deletion may not have been copied, so only the earlier group knows whether the row has changed.
+func (t *Txn) latestAcrossMoves(ctx context.Context, at target, key []byte, latest kv.Latest) (kv.Latest, error) {
+	if at.rule == nil || at.colocation.Moves == 0 || latest.Own {
+		return latest, nil
+	}
+	for since, arrived := t.readBefore(at), at.colocation.Arrival(at.bucket); since < arrived && latest.Version <= arrived; {
+		if t.beforeMove.at != arrived {
+			m, err := t.db.placementAt(ctx, arrived)
+			if err != nil {
+				return latest, clientError(kv.MetaGroup, err)
+			}
+			t.beforeMove.at, t.beforeMove.placement = arrived, m
+		}
+		then := t.beforeMove.placement.Colocation(at.colocation.ID)
+		r, err := t.branch(then.Owner(at.bucket)).call(ctx, &operation{kind: opLatest, key: key, at: arrived})
+		if err != nil {
+			return latest, err
+		}
+		r.latest.Group = then.Owner(at.bucket)
+		latest, arrived = r.latest, then.Arrival(at.bucket)
+	}
+	return latest, nil
+}

@@ -1,0 +1,206 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// The meta leader is the timestamp oracle. It grants the timestamps of its own store, so the meta group's commits need no call.
+
+const (
+	// grantTimestamps is a streaming call that answers each timestampRequest with a grant.
+	grantTimestamps = "shard.timestamps/1"
+	// oracleWindow is how far the oracle runs ahead of its durable timestamp, and so the longest that its successor waits.
+	oracleWindow = 250 * time.Millisecond
+	// grantWidth is the number of timestamps for each caller. A small commit fits into them, and so needs no second call (commit C4).
+	grantWidth = 256
+)
+
+func timestampsIn(d time.Duration) kv.Timestamp { return kv.Timestamp(d.Milliseconds()) << 16 }
+
+type timestampRequest struct {
+	termID  uint64
+	above   kv.Timestamp
+	callers int
+}
+
+// grant is a range of timestamps.
+type grant struct {
+	first, last kv.Timestamp
+	// end is a position from which on the meta group's stream has all its commits below first.
+	end kv.Position
+}
+
+func (c *codec) timestampRequest(r *timestampRequest) {
+	number(c, &r.termID)
+	number(c, &r.above)
+	number(c, &r.callers)
+}
+
+func (c *codec) grant(g *grant) {
+	number(c, &g.first)
+	number(c, &g.last)
+	number(c, &g.end)
+}
+
+// skipOracleWindow moves a new meta leader's store above all that its predecessor may have granted (commit C1). It waits for the
+// clock rather than run ahead of it, since reads and restores by time rely on the timestamps.
+func (db *DB) skipOracleWindow() error {
+	first := db.store.Applied() + timestampsIn(oracleWindow)
+	db.store.Timestamps().Advance(first)
+	return clock.Sleep(db.life, db.node.options.Clock, min(first.Time().Sub(db.node.now()), oracleWindow))
+}
+
+func (l *leader) grant(ctx context.Context, r timestampRequest) (g grant, err error) {
+	if l == nil || !l.enter() {
+		return g, commit.ErrNotLeader
+	}
+	defer l.users.Done()
+	n := r.callers * grantWidth
+	if g.first, err = l.oracle.Grant(ctx, r.above, n); err != nil {
+		return grant{}, exportError(l.group, err)
+	}
+	g.last = g.first + kv.Timestamp(n-1)
+	_, g.end = l.store.Timestamps().LastCommit()
+	l.node.clock.passed.Raise(g.last)
+	return g, nil
+}
+
+// serveTimestamps answers with the zero grant if this node is not the oracle.
+func (n *Node) serveTimestamps(ctx context.Context, s *rpc.Stream) error {
+	for reply := new(codec); ; reply.data = reply.data[:0] {
+		message, err := s.Receive()
+		request, r := codec{data: message, reading: true}, timestampRequest{}
+		if request.timestampRequest(&r); cmp.Or(err, request.err) != nil {
+			return cmp.Or(err, request.err)
+		}
+		g, _ := n.leaderAt(Route{Group: kv.MetaGroup, TermID: r.termID}).grant(ctx, r)
+		reply.grant(&g)
+		if err := s.Send(reply.data); err != nil {
+			return err
+		}
+	}
+}
+
+// oracleClient implements commit.Clock. Callers that arrive during one remote call share the next.
+type oracleClient struct {
+	node *Node
+	// The oracle grants nothing up to passed any more, and a group has used observed. Both spread with all calls to participants.
+	passed, observed commit.Watermark
+
+	mu      sync.Mutex
+	next    *timestampBatch // nil without callers
+	calling bool
+}
+
+type timestampBatch struct {
+	callers int
+	done    chan struct{}
+	grant   grant
+	err     error
+}
+
+// clockState is what one node tells another of its oracleClient.
+type clockState struct{ Passed, Observed kv.Timestamp }
+
+func (c *oracleClient) state() clockState { return clockState{c.passed.Load(), c.observed.Load()} }
+
+func (c *oracleClient) merge(s clockState) {
+	c.passed.Raise(s.Passed)
+	c.observed.Raise(s.Observed)
+}
+
+func (c *oracleClient) Observe(at kv.Timestamp) { c.observed.Raise(at) }
+
+func (c *oracleClient) Now(ctx context.Context) (kv.Timestamp, error) {
+	g, err := c.fetch(ctx)
+	return g.first, err
+}
+
+func (c *oracleClient) Cover(ctx context.Context, at kv.Timestamp) (err error) {
+	if at > c.passed.Load() {
+		c.Observe(at)
+		_, err = c.fetch(ctx)
+	}
+	return err
+}
+
+func (c *oracleClient) request(termID uint64, callers int) timestampRequest {
+	return timestampRequest{termID, max(c.observed.Load(), c.passed.Load()), callers}
+}
+
+func (c *oracleClient) fetch(ctx context.Context) (grant, error) {
+	if g, err := c.node.leader(kv.MetaGroup).grant(ctx, c.request(0, 1)); !leaderGone(err) {
+		return g, err
+	}
+	defer wait.Begin(ctx, wait.Remote).End()
+	c.mu.Lock()
+	if c.next == nil {
+		c.next = &timestampBatch{done: make(chan struct{})}
+	}
+	b := c.next
+	if b.callers++; !c.calling {
+		c.calling = true
+		go c.serveBatches()
+	}
+	c.mu.Unlock()
+	if err := (scheduler{}).Wait(ctx, b.done); err != nil {
+		return grant{}, err
+	} else if b.err != nil {
+		return grant{}, new(*pgerr.Of(clientError(kv.MetaGroup, b.err))) // each session adds its own context
+	}
+	return b.grant, nil
+}
+
+func (c *oracleClient) serveBatches() {
+	for n := c.node; ; {
+		c.mu.Lock()
+		b := c.next
+		c.next, c.calling = nil, b != nil
+		if c.mu.Unlock(); b == nil {
+			return
+		}
+		b.err = n.retrying(n.life, func() error {
+			route, err := n.Route(n.life, kv.MetaGroup)
+			if err == nil {
+				b.grant, err = c.call(route, c.request(route.TermID, b.callers))
+			}
+			return n.checkRoute(route, err)
+		})
+		c.passed.Raise(b.grant.last)
+		close(b.done)
+	}
+}
+
+func (c *oracleClient) call(route Route, r timestampRequest) (g grant, err error) {
+	n := c.node
+	if route.Node == n.RPC.Self() {
+		return n.leaderAt(route).grant(n.life, r)
+	}
+	s, err := n.RPC.Open(n.life, route.Node, grantTimestamps)
+	if err != nil {
+		return g, err
+	}
+	request, reply := codec{}, codec{reading: true}
+	request.timestampRequest(&r)
+	if err = s.Send(request.data); err == nil {
+		reply.data, err = s.Receive()
+	}
+	if reply.grant(&g); cmp.Or(err, reply.err) != nil {
+		s.Close()
+		return grant{}, cmp.Or(err, reply.err)
+	}
+	if s.Release(); g.first == 0 {
+		return g, commit.ErrNotLeader
+	}
+	return g, nil
+}

@@ -1,0 +1,77 @@
+package shard
+
+import (
+	"context"
+
+	"datapunk/kv"
+	"datapunk/kv/txn"
+)
+
+// Any replica of a group can serve a snapshot up to its resolved timestamp. So that this advances in an idle group, its leader
+// replicates the timestamps of other groups' commits, as closed timestamps do in CockroachDB.
+
+// replica is the open store of a data group on this node. Its leader serves stale reads alone, whether or not the store leads.
+type replica struct {
+	*leader
+	retention txn.Retention
+}
+
+func (n *Node) newReader(group kv.GroupID, store *txn.DB) *leader {
+	return n.newLeader(group, store, nil, func(context.Context) error { return nil })
+}
+
+// Attach follows the opening of a data group's store. detach must return before the store is closed.
+func (n *Node) Attach(group kv.GroupID, store *txn.DB) (detach func()) {
+	store.Timestamps().FollowOracle()
+	r := replica{n.newReader(group, store), store.NewRetention()}
+	r.retention.Retain(0)
+	n.activate()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.replicas[group] = r
+	return func() {
+		if n.mu.Lock(); n.replicas[group] == r {
+			delete(n.replicas, group)
+		}
+		n.mu.Unlock()
+		r.stop()
+	}
+}
+
+// replicaFor returns the node's replica of a group if that can serve a snapshot, or nil.
+func (db *DB) replicaFor(group kv.GroupID, at kv.Timestamp) *leader {
+	n := db.node
+	if group == kv.MetaGroup && at <= db.Visible() {
+		return db.reader
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if r, found := n.replicas[group]; found && r.store.Horizon() <= at && at <= r.store.Resolved() && r.store.Timestamps().Exact(at) {
+		return r.leader
+	}
+	return nil
+}
+
+// resolved returns the newest snapshot up to a limit that the node's replicas of some groups can all serve.
+func (n *Node) resolved(groups []kv.GroupID, limit kv.Timestamp) kv.Timestamp {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, group := range groups {
+		if r, found := n.replicas[group]; found {
+			limit = min(limit, r.store.Resolved())
+		}
+	}
+	return limit
+}
+
+// closeTimestamps lets the followers of this node's groups serve the cluster's last commit. An idle cluster writes nothing.
+func (n *Node) closeTimestamps(ctx context.Context) {
+	wanted := n.lastCommit.Load()
+	n.eachLeader(ctx, func(_ context.Context, l *leader) {
+		timestamps := l.store.Timestamps()
+		if own, _ := timestamps.LastCommit(); max(own, l.closed) < wanted {
+			timestamps.Advance(wanted)
+			l.closed, _ = timestamps.CloseTimestamp() // it fails only at the end of the leader term
+		}
+	})
+}

@@ -1,0 +1,125 @@
+package shard
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// A view reads each shard in the group that had it at the snapshot, where MVCC keeps its rows after a move.
+
+// resolve is Txn.resolve for the view's snapshot, which it takes if that is due.
+func (v *view) resolve(ctx context.Context, storage kv.StorageID) (at target, err error) {
+	t := v.t
+	if v.readsLocally(storage) {
+		return at, nil
+	}
+	if at, err = t.resolve(ctx, storage); err != nil || at.rule == nil && v.placement.Rule(storage) == nil {
+		return at, err
+	}
+	if v.placement == nil && !v.fixed {
+		if v.scope == OneShard && len(at.colocation.Stale) == 0 {
+			v.placement = t.db.Placement()
+			t.db.node.pins.add(v, t.db.node.clock.passed.Load)
+		} else if err := v.takeLate(ctx); err != nil {
+			return at, err
+		}
+	}
+	switch then := targetIn(v.placement, storage); {
+	case v.snapshot != nil && v.snapshot.stale && (then.rule == nil || inMetaGroup(then.colocation)):
+		return target{}, nil
+	case then.rule != nil:
+		return then, nil
+	case v.fixed && !slices.Contains(t.storages, storage): // its loaded rows would be visible
+		return at, errPlacementChanged()
+	}
+	return at, nil
+}
+
+// takeLate takes the snapshot for the placed storages of a view that has begun without one.
+func (v *view) takeLate(ctx context.Context) error {
+	s, local, err := v.t.takeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if local.Close(); len(v.parts) == 0 || v.placement == nil {
+		v.placement = s.placement
+	}
+	v.snapshot = s
+	return nil
+}
+
+// locate finds a key.
+func (v *view) locate(ctx context.Context, key []byte) (at target, err error) {
+	t := v.t
+	if at, err = v.resolve(ctx, storageOf(key)); err != nil || at.rule == nil {
+		return at, err
+	}
+	at.bucket = at.rule.Bucket(key)
+	t.db.countAccess(at.colocation.ID, at.bucket)
+	if group := at.colocation.Owner(at.bucket); v.shadowed(at).Has(at.bucket) {
+		at.branch = t.shadow(group)
+	} else {
+		at.branch = v.branch(group)
+	}
+	if t.tracks(at.branch) {
+		err = t.noteRead(kv.Span{Start: key, End: append(slices.Clip(key), 0)}, nil)
+	}
+	return at, err
+}
+
+// locateSpan finds the keys that a span has in some buckets, unless they are in the node's own store.
+func (v *view) locateSpan(ctx context.Context, span kv.Span, only placement.BucketSet, sieve kv.Sieve) (targets []target, local bool, err error) {
+	t := v.t
+	at, err := v.resolve(ctx, storageOf(span.Start))
+	if err != nil || at.rule == nil {
+		return []target{at}, at.branch == nil, err
+	}
+	if at.narrow(span, &only); at.bucket == placement.AnyBucket && v.snapshot == nil && !v.fixed && only.Single() == placement.AnyBucket {
+		if err := v.takeLate(ctx); err != nil {
+			return nil, false, err
+		}
+		return v.locateSpan(ctx, span, only, sieve)
+	}
+	rest := only.Without(v.shadowed(at))
+	if targets = t.spread(nil, at, rest, v.branch); rest != only {
+		targets = t.spread(targets, at, only.Without(&rest), t.shadow)
+	}
+	if slices.ContainsFunc(targets, func(at target) bool { return t.tracks(at.branch) }) {
+		err = t.noteRead(span, sieve)
+	}
+	return slices.DeleteFunc(targets, t.restriction.hides), false, err
+}
+
+// branch returns the one in which the view reads a group.
+func (v *view) branch(group kv.GroupID) *branch {
+	if s := v.snapshot; s != nil && s.stale {
+		if r := v.t.db.replicaFor(group, s.At); r != nil {
+			return v.t.branchAs(group, role{replica: r})
+		}
+	}
+	return v.t.branch(group)
+}
+
+// refFor returns how the view reads a target's branch. A group that chooses the snapshot checks that it still has the bucket, so
+// the first read of a OneShard view may fail with commit.ErrMoved; see retry.
+func (v *view) refFor(ctx context.Context, at target) (ref viewRef, err error) {
+	ref = v.ref
+	if i := slices.IndexFunc(v.parts, func(p viewPart) bool { return p.branch == at.branch }); i >= 0 {
+		ref.at = v.parts[i].at
+	} else if v.snapshot != nil {
+		ref.at = v.snapshot.At
+	} else if ref.bucket = at.bucket; at.rule != nil {
+		if ref.colocation, ref.moves = at.colocation.ID, at.colocation.Moves; at.buckets != nil {
+			ref.bucket = at.buckets.Single()
+		}
+	}
+	return ref, ctx.Err()
+}
+
+// retry reports whether a read has met a moved shard and can be repeated.
+func (v *view) retry(ctx context.Context, err error) bool {
+	return v != nil && isMoved(err) && v.snapshot == nil && !v.fixed && v.takeLate(ctx) == nil
+}

@@ -1,0 +1,129 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+	"datapunk/kv/stream"
+)
+
+// A secondary is a prepared transaction whose outcome and commit timestamp another store decides (decision 057).
+
+// Secondary describes one.
+type Secondary struct {
+	XID kv.XID
+	// After is less than its commit timestamp. It is 0 if the transaction was prepared before the store was opened.
+	After kv.Timestamp
+	// Writes cover all keys that it has written. They may overlap.
+	Writes []kv.Span
+}
+
+// ordered reports whether all replicas understand the records of secondaries.
+func (db *DB) ordered() bool { return !db.set.InCluster() || db.allRead(store.FormatOrderedCommits) }
+
+func (t *txn) PrepareSecondary(ctx context.Context, name string, note []byte) (Secondary, error) {
+	x := t.XID()
+	if err := t.prepare(ctx, about{name: name, note: note, inline: t.db().ordered()}); err != nil {
+		return Secondary{}, err
+	}
+	s, err := t.db().Secondary(x)
+	s.After = t.db().set.LastTimestamp() // above its record, and so above what followers use for it
+	return s, err
+}
+
+// Secondary describes a prepared transaction.
+func (db *DB) Secondary(x kv.XID) (Secondary, error) {
+	h, err := db.prepared.take(x)
+	if err != nil {
+		return Secondary{}, err
+	}
+	defer db.prepared.leave(h, false)
+	s := Secondary{XID: x, Writes: h.session.txn.writtenSpans()}
+	if !h.recovered {
+		s.After = h.after
+	}
+	return s, nil
+}
+
+func (t *txn) writtenSpans() (spans []kv.Span) {
+	t.buf.arrange(noLimit)
+	for n := t.buf.head[0]; n != noNode; n = t.buf.next(n) {
+		end := append(bytes.Clone(t.buf.key(n)), 0)
+		spans = append(spans, kv.Span{Start: end[:len(end)-1], End: end})
+	}
+	for _, r := range t.runs {
+		if spans = append(spans, r.spans...); r.spans == nil {
+			spans = append(spans, r.entry.Spans...)
+		}
+	}
+	for _, id := range t.created(0) {
+		spans = append(spans, id.Span(), id.Overflow().Span())
+	}
+	return spans
+}
+
+// CommitSecondary commits one at its decided timestamp, and returns the watermark from which on snapshots can have it. It does not
+// wait for the log: if the commit is lost, the transaction is prepared again.
+func (db *DB) CommitSecondary(ctx context.Context, x kv.XID, at kv.Timestamp) (kv.Timestamp, error) {
+	if db.set.Following() {
+		return 0, kv.ErrReadOnly
+	}
+	db.set.Advance(at)
+	return db.commitDecided(ctx, x, at, nil)
+}
+
+// redoDecision commits a follower's copy of a secondary.
+func (r *replica) redoDecision(ctx context.Context, record *stream.Record) error {
+	if len(record.Body) != 8 {
+		return fmt.Errorf("%w: the decision of transaction %d", kv.ErrCorrupt, record.XID)
+	}
+	_, err := r.db.commitDecided(ctx, record.XID, kv.Timestamp(binary.BigEndian.Uint64(record.Body)), record)
+	return err
+}
+
+// decision is how a secondary commits.
+type decision struct {
+	at kv.Timestamp
+	// version is at, unless this replica had used that before the prepare. A key's versions have to ascend.
+	version kv.Timestamp
+	// short is set if the record has the timestamp in place of the steps, which followers have from the prepare.
+	short bool
+}
+
+func (db *DB) commitDecided(ctx context.Context, x kv.XID, at kv.Timestamp, redone *stream.Record) (applied kv.Timestamp, err error) {
+	h, err := db.prepared.take(x)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { db.prepared.leave(h, err == nil) }()
+	t := &h.session.txn
+	t.options.Durability, t.decision = kv.Async, decision{at, max(at, h.after+1), db.ordered()}
+	if t.redone, t.stamps = redone, nil; redone != nil {
+		t.stamps = []kv.Timestamp{redone.At}
+	}
+	if applied, err = t.Commit(ctx); err == nil {
+		h.session.owner.Close(0)
+	}
+	return applied, err
+}
+
+// Resolved returns the newest snapshot to which no secondary can add a commit. It may be too old to read.
+func (db *DB) Resolved() kv.Timestamp {
+	at := db.Visible()
+	db.prepared.Lock()
+	defer db.prepared.Unlock()
+	if slices.ContainsFunc(db.prepared.list, func(h *holding) bool { return h.recovered }) {
+		return 1
+	}
+	for _, h := range db.prepared.list {
+		if h.session != nil {
+			at = min(at, h.after)
+		}
+	}
+	return at
+}
