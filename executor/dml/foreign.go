@@ -49,7 +49,7 @@ func newForeignKey(env *op.Env, catalog Catalog, from *table.Table, def *desc.Fo
 	k := &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}
 	k.later = chore{env: env, on: ofForeign(def, from), run: k.verify}
 	k.later.name = op.InternalTrigger{Table: from.Desc, Constraint: def.Name, OID: def.OID, Which: desc.KeyInserted}
-	if err == nil && table.PrelockerOf(env.Txn, kv.StorageID(to.table.Storage)) != nil {
+	if err == nil && !leasesKeys(to.table) && table.PrelockerOf(env.Txn, kv.StorageID(to.table.Storage)) != nil {
 		k.later.batch, k.later.batchSize = k.lockAhead, vector.Size
 	}
 	return k, err
@@ -185,6 +185,11 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 	settled := k.target.route == nil && txn.Options().Isolation != kv.ReadCommitted
 	if settled || k.target.route != nil {
 		if seen, err = k.sees(key); err != nil {
+			return err
+		}
+	}
+	if !settled || seen != nil {
+		if found, err := k.target.share(key); found || err != nil {
 			return err
 		}
 	}

@@ -81,7 +81,7 @@ func (w *Writer) action(child *desc.Relation, def *desc.ForeignKey, old, cols []
 		if w.actions == nil {
 			w.actions = map[actionOf]*chore{}
 		}
-		w.actions[name] = w.newAction(child, def, name.update, name.suppressed)
+		w.actions[name] = w.recallFirst(w.newAction(child, def, name.update, name.suppressed), def)
 	}
 	return w.actions[name].put(nil, vals, i)
 }

@@ -34,6 +34,7 @@ type branch struct {
 	queue  codec
 	// failure is set once the participant is lost or has ended.
 	failure error
+	resumes bool // its participant is parked
 
 	wrote, locked bool
 	mayWait       bool // a deferred write waits for prepared writers (S6)
@@ -148,7 +149,7 @@ func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) 
 	}
 	options := t.Options()
 	b.serializable = b.inMeta() && !b.own() && t.serializable()
-	h := header{b.route, b.id, t.owner(), b.serializable, options.Observes, options.Deferrable, options.DeadlockAfter, b.role != role{}}
+	h := header{b.route, b.id, t.owner(), b.serializable, options.Observes, options.Deferrable, options.DeadlockAfter, b.role != role{}, b.resumes}
 	if b.route.Node == n.RPC.Self() {
 		b.local, err = cmp.Or(l, n.leaderAt(b.route)).open(h, own)
 	} else if b.stream, err = n.RPC.Open(pinned(ctx), b.route.Node, participate); err == nil {

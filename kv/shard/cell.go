@@ -6,17 +6,14 @@ import (
 	"errors"
 	"sync"
 
-	"datapunk/cluster/rpc"
 	"datapunk/kv"
 	"datapunk/kv/txn"
 )
 
-// Cells and transaction numbers are the meta leader's. Other nodes update cells by compare-and-swap, and reserve numbers in blocks.
+// Cells are the meta leader's. Other nodes update them by compare-and-swap.
 
 const (
 	swapCell       GroupMethod[cellSwap, cellState] = "shard.cell"
-	reserveXIDs    GroupMethod[rpc.None, []kv.XID]  = "shard.xids"
-	xidBlock                                        = 1024
 	maxCellGuesses                                  = 1024
 )
 
@@ -32,12 +29,11 @@ type cellState struct {
 	Swapped bool
 }
 
-// counters is a coordinating follower's state for both.
+// counters is a coordinating follower's state for cells and transaction IDs.
 type counters struct {
 	cellMu  sync.Mutex // so that only nodes compete for a cell, and not their sessions
 	guesses map[string]kv.Cell
-	xidMu   sync.Mutex
-	xids    []kv.XID
+	xids    xidPool
 }
 
 func sameCell(a, b kv.Cell) bool { return bytes.Equal(a.Value, b.Value) && bytes.Equal(a.Kept, b.Kept) }
@@ -58,9 +54,6 @@ func (n *Node) handleCells() {
 			return err
 		})
 		return state, err
-	})
-	reserveXIDs.Handle(n, func(_ context.Context, store *txn.DB, _ rpc.None) ([]kv.XID, error) {
-		return store.ReserveXIDs(xidBlock), store.Stream().Flush()
 	})
 }
 
@@ -98,36 +91,4 @@ func (t *Txn) ReadCell(key []byte) (kv.Cell, error) {
 	}
 	state, err := swapCell.Call(t.db.life, t.db.node, kv.MetaGroup, cellSwap{Key: key})
 	return state.Cell, err
-}
-
-// XID implements kv.Txn. If no number can be reserved, the transaction fails at its next use.
-func (t *Txn) XID() kv.XID {
-	if !t.remote {
-		return t.Txn.XID()
-	}
-	if t.xid == 0 && t.failure == nil {
-		t.xid, t.failure = t.db.nextXID()
-	}
-	return t.xid
-}
-
-// Assigned implements kv.Txn.
-func (t *Txn) Assigned() kv.XID {
-	if t.remote {
-		return t.xid
-	}
-	return t.Txn.Assigned()
-}
-
-func (db *DB) nextXID() (x kv.XID, err error) {
-	c := &db.counters
-	c.xidMu.Lock()
-	defer c.xidMu.Unlock()
-	if len(c.xids) == 0 {
-		if c.xids, err = reserveXIDs.Call(db.life, db.node, kv.MetaGroup, rpc.None{}); err != nil {
-			return 0, err
-		}
-	}
-	x, c.xids = c.xids[0], c.xids[1:]
-	return x, nil
 }

@@ -23,7 +23,7 @@ func (t *Txn) Commit(ctx context.Context) (at kv.Timestamp, err error) {
 	} else if at, err = t.commitGroups(ctx); errors.Is(err, commit.ErrUnknown) {
 		err = errUnknownOutcome()
 	}
-	if err != nil {
+	if t.endXID(err); err != nil {
 		return 0, err
 	}
 	announce := t.defines || len(t.edits) > 0 || t.strongLocks != nil

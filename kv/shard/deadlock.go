@@ -121,9 +121,9 @@ func (n *Node) eachStore(ctx context.Context, fn func(kv.GroupID, *txn.DB)) {
 	})
 }
 
-// edges returns the wait-for graph of a store.
-func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
-	owners, ranks := map[kv.SessionID]owner{}, map[kv.SessionID]int64{}
+// owners returns a function that finds for whom a session of a group's store works.
+func (n *Node) owners(group kv.GroupID) func(kv.SessionID) owner {
+	owners := map[kv.SessionID]owner{}
 	if l := n.leader(group); l != nil {
 		l.mu.Lock()
 		for p := range l.participants {
@@ -135,10 +135,20 @@ func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
 	}
 	for _, w := range n.waits.list() {
 		if w.group == group {
-			owners[w.session], ranks[w.session] = w.owner, w.since.UnixNano()
+			owners[w.session] = w.owner
 		}
 	}
-	ownerOf := func(id kv.SessionID) owner { return cmp.Or(owners[id], owner{n.origin + uint64(group), id}) }
+	return func(id kv.SessionID) owner { return cmp.Or(owners[id], owner{n.origin + uint64(group), id}) }
+}
+
+// edges returns the wait-for graph of a store.
+func (n *Node) edges(group kv.GroupID, store *txn.DB) (list []edge) {
+	ownerOf, ranks := n.owners(group), map[kv.SessionID]int64{}
+	for _, w := range n.waits.list() {
+		if w.group == group {
+			ranks[w.session] = w.since.UnixNano()
+		}
+	}
 	inBackground := map[kv.SessionID]kv.SessionID{}
 	for _, id := range store.BackgroundWaiters() {
 		inBackground[id] = id
@@ -192,29 +202,8 @@ func (n *Node) breakCycle(ctx context.Context, w *lockWait, cycle []edge) owner 
 	return cycle[at].From
 }
 
-// BlockedBy implements kv.DB. It includes waits in other groups for sessions of this node.
-func (db *DB) BlockedBy(id kv.SessionID) []kv.SessionID {
-	list := db.DB.BlockedBy(id)
-	if db.Placement().Empty() {
-		return list
-	}
-	for _, e := range db.node.waitGraph(db.life) {
-		if e.From == (owner{db.node.origin, id}) && e.To.Origin == db.node.origin && !slices.Contains(list, e.To.Session) {
-			list = append(list, e.To.Session)
-		}
-	}
-	return list
-}
-
 // waitGraph joins the graphs of the nodes that answer.
-func (n *Node) waitGraph(ctx context.Context) []edge {
-	ctx, cancel := context.WithTimeout(ctx, n.options.Election)
-	defer cancel()
-	nodes := n.RPC.Nodes()
-	parts := make([][]edge, len(nodes))
-	scheduler{}.Parallel(len(nodes), func(i int) { parts[i], _ = listWaits.Call(ctx, n.RPC, nodes[i], rpc.None{}) })
-	return slices.Concat(parts...)
-}
+func (n *Node) waitGraph(ctx context.Context) []edge { return Gather(ctx, n, listWaits, rpc.None{}) }
 
 // findCycle searches depth-first for a cycle that begins with an owner's wait of a rank, and has none of a higher rank.
 func findCycle(graph []edge, start owner, rank int64) []edge {

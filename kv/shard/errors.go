@@ -82,8 +82,16 @@ func errPlacementChanged() error {
 	return errRetry("could not serialize access because a table was distributed or rewritten after the snapshot")
 }
 
-// ErrNeedsLeader refuses what only a session on the meta leader can do.
+// ErrNeedsLeader refuses what only a session on the meta leader can do. A client's session reacts by moving there.
 func ErrNeedsLeader(what string) error {
 	return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not supported in a session with a local coordinator", what).
-		WithHint("Connect with datapunk.coordinator=leader.")
+		WithHint(needsLeaderHint)
+}
+
+const needsLeaderHint = "Connect with datapunk.coordinator=leader."
+
+// NeedsLeader reports whether an error is from ErrNeedsLeader.
+func NeedsLeader(err error) bool {
+	e, ok := errors.AsType[*pgerr.Error](err)
+	return ok && e.Code == pgerr.FeatureNotSupported && e.Hint == needsLeaderHint
 }

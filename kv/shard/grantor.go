@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -23,6 +24,7 @@ type grantor struct {
 	mu        sync.Mutex
 	holders   map[uint64]holder
 	contended map[kv.ObjectID]int // by the number of strong locks held or awaited
+	reserved  map[kv.XID]reservation
 	version   uint64
 	quiet     time.Time // from when no node but the holders believes that it has a lease
 }
@@ -60,7 +62,9 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 			}
 		}
 	}
-	return l, g.leader.confirm(ctx)
+	var err error
+	l.XIDs, err = g.exchangeXIDs(reservation{r.Node, l.Token}, r.XIDs)
+	return l, cmp.Or(g.leader.confirm(ctx), err)
 }
 
 // broadcast calls all lease holders. One that cannot be reached loses its lease, whose end awaitExpiry waits for.
@@ -142,18 +146,22 @@ func strong(m kv.Mode) bool { return m >= kv.ShareMode }
 // strongLocks are the objects that one transaction has made contended. The value is the mode for which lease holders were awaited.
 type strongLocks map[kv.ObjectID]kv.Mode
 
+// contend adds an object to a transaction's strongLocks, and returns its value there.
+func (g *grantor) contend(held strongLocks, object kv.ObjectID) kv.Mode {
+	if _, known := held[object]; !known {
+		held[object] = 0
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.contended[object]++
+	}
+	return held[object]
+}
+
 // lock takes a strong lock. Lease holders first send new requests for the object here, then their own grants drain, and only then
 // does the request queue. So a transaction with a local grant is never blocked by the request that waits for it.
 func (g *grantor) lock(ctx context.Context, t *Txn, r outwaitRequest) error {
 	held := t.strongLocks
-	drained, known := held[r.Object]
-	if !known {
-		held[r.Object] = 0
-		g.mu.Lock()
-		g.contended[r.Object]++
-		g.mu.Unlock()
-	}
-	if drained < r.Mode {
+	if g.contend(held, r.Object) < r.Mode {
 		if err := g.publish(ctx); err != nil {
 			return err
 		}

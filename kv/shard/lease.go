@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"datapunk/cluster/rpc"
@@ -12,6 +13,7 @@ import (
 
 const (
 	grantLease   GroupMethod[leaseRequest, lease]     = "shard.lease"
+	clearCaches  GroupMethod[rpc.None, rpc.None]      = "shard.publish"
 	refreshLease rpc.Method[rpc.None, rpc.None]       = "shard.refresh"
 	outwaitLocal rpc.Method[outwaitRequest, rpc.None] = "shard.outwait"
 )
@@ -26,11 +28,16 @@ type lease struct {
 	Contended []kv.ObjectID
 	// Decoded has the databases with a replication slot.
 	Decoded []uint32
+	XIDs    xidBlock
 
 	requested time.Time
+	cache     *sync.Map // see LeaseCache
 }
 
-type leaseRequest struct{ Node uint64 }
+type leaseRequest struct {
+	Node uint64
+	XIDs xidReport
+}
 
 // outwaitRequest asks for kv.Txn.OutwaitSnapshots if Snapshot is set, and otherwise for OutwaitHolders.
 type outwaitRequest struct {
@@ -53,6 +60,12 @@ func (n *Node) handleLeases() {
 		}
 		return lease{}, commit.ErrNotLeader
 	})
+	clearCaches.handle(n, func(ctx context.Context, l *leader, none rpc.None) (rpc.None, error) {
+		if g := l.db.grantor.Load(); g != nil {
+			return none, g.publish(ctx)
+		}
+		return none, commit.ErrNotLeader
+	})
 	refreshLease.Handle(n.RPC, func(ctx context.Context, none rpc.None) (rpc.None, error) {
 		return none, n.withDB(ctx, func(ctx context.Context, db *DB) error { return db.renew(ctx) })
 	})
@@ -64,6 +77,9 @@ func (n *Node) handleLeases() {
 // renewLease keeps a lease that the node has once needed.
 func (n *Node) renewLease(ctx context.Context) {
 	_ = n.withDB(ctx, func(ctx context.Context, db *DB) error { // a session that needs the lease reports a failure
+		if g := db.grantor.Load(); g != nil {
+			g.expireXIDs()
+		}
 		if db.lease.Load() == nil || db.Leads() {
 			return nil
 		}
@@ -87,11 +103,17 @@ func (db *DB) renew(ctx context.Context) error {
 	} else if requested.Sub(began) > n.patience() { // it has waited behind failed attempts
 		return errNoLeader(kv.MetaGroup)
 	}
-	l, err := grantLease.Call(ctx, n, kv.MetaGroup, leaseRequest{n.RPC.Self()})
+	report := db.counters.xids.report(requested)
+	l, err := grantLease.Call(ctx, n, kv.MetaGroup, leaseRequest{n.RPC.Self(), report})
 	if err != nil {
 		return err
 	}
-	if old == nil || old.Token != l.Token || old.Version != l.Version || len(old.Contended) > 0 {
+	db.counters.xids.replace(report, l.XIDs)
+	changed := old == nil || old.Token != l.Token || old.Version != l.Version
+	if l.cache = new(sync.Map); !changed {
+		l.cache = old.cache
+	}
+	if changed || len(old.Contended) > 0 {
 		if err := db.catchUp(ctx); err != nil {
 			return err
 		}
@@ -122,6 +144,9 @@ func (db *DB) validLease(ctx context.Context) (*lease, error) {
 
 // outwait waits for this node's transactions on behalf of one on the meta leader.
 func (db *DB) outwait(ctx context.Context, r outwaitRequest) error {
+	if r.Owner.Origin == db.node.origin { // see RecallReferenceKey
+		return nil
+	}
 	s := db.store.NewSession()
 	defer s.Close()
 	t := s.Begin(kv.TxnOptions{ReadOnly: true})
@@ -137,4 +162,25 @@ func (db *DB) outwait(ctx context.Context, r outwaitRequest) error {
 		}
 		return t.OutwaitHolders(ctx, r.Object, r.Mode, r.Wait)
 	})
+}
+
+// LeaseCache returns a map that the sessions of a follower share, or nil if the transaction is not under a lease. The map is replaced
+// when the lease is lost, the catalog changes, or ClearLeaseCaches is called. t may be nil.
+func (t *Txn) LeaseCache(ctx context.Context) (*sync.Map, error) {
+	if !t.Remote() {
+		return nil, nil
+	}
+	l, err := t.lease(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return l.cache, nil
+}
+
+// ClearLeaseCaches returns once no node uses what it has cached for the session's database. t may be nil.
+func (t *Txn) ClearLeaseCaches(ctx context.Context) (err error) {
+	if t != nil && t.db.Placement().Has(t.session.Database) {
+		_, err = clearCaches.Call(ctx, t.db.node, kv.MetaGroup, rpc.None{})
+	}
+	return err
 }

@@ -44,6 +44,10 @@ const (
 	opLockAdvisory
 	opAwaitOldClaims
 	opFreeze
+	opRecallKeys
+	opFenceKeys
+	opBindXID
+	opPark
 	opRollbackTo
 	opWaitVisible
 
@@ -70,6 +74,7 @@ type header struct {
 	deferrable    bool
 	deadlockAfter int64
 	unwatched     bool // it writes copies, which Host.Watcher need not know
+	resumes       bool // a parked participant
 }
 
 // operation is a call of a kv.Txn method in another store. Each kind uses a few of the fields.
@@ -128,7 +133,7 @@ type result struct {
 	latest kv.Latest   // for a read without a lock only Value and Found
 	locked []kv.Latest // of opLockRows
 	rows   kv.Batch
-	read   int  // how many keys of opGetEach it covers
+	read   int  // how many keys of opGetEach it covers, or the ID of opBindXID
 	done   bool // the scan has ended, and is closed
 	// snapshot is the view's, or else that of a SERIALIZABLE participant, or the result of a step of the commit protocol.
 	snapshot kv.Timestamp

@@ -23,7 +23,7 @@ func (t *Txn) CanOverflow(id kv.StorageID) bool {
 
 // NewValueID implements kv.Txn.
 func (t *Txn) NewValueID() kv.ValueID {
-	if !t.remote {
+	if !t.remote && t.xid == 0 {
 		return t.Txn.NewValueID()
 	}
 	t.values++

@@ -37,6 +37,8 @@ type participant struct {
 	scans      map[int]*openScan
 	loads      map[kv.StorageID]kv.Load
 	steps      []kv.Step // for Host.Watcher
+
+	strongLocks strongLocks // of opRecallKeys
 }
 
 // savepoint is the state before the first operation that followed the coordinator's savepoint with this mark.
@@ -47,6 +49,9 @@ type savepoint struct {
 
 // open starts a participant. own is the coordinator's transaction in the same store, or nil.
 func (l *leader) open(h header, own txn.Participant) (*participant, error) {
+	if h.resumes && l != nil {
+		return l.node.unpark(parkedKey{h.id, l.group}, h.owner)
+	}
 	p := &participant{header: h, leader: l, txn: own}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,6 +97,9 @@ func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
 			p.close()
 			p = nil
 		}
+		if o.kind == opPark && err == nil {
+			p = nil
+		}
 		if o.kind == opDetach {
 			continue
 		}
@@ -128,6 +136,9 @@ func (p *participant) close() {
 		p.txn.Rollback()
 	}
 	p.leader.dismiss(p)
+	if p.strongLocks != nil {
+		p.leader.db.grantor.Load().release(p.strongLocks)
+	}
 	p.leader.End(p.id)
 	p.leader.fence.leave(p)
 }
@@ -261,6 +272,12 @@ func (p *participant) control(ctx context.Context, o *operation, r *result) erro
 	case opFreeze:
 		shards, limit := *o.shards, time.Duration(o.number)
 		return p.cancellable(ctx, func(ctx context.Context) error { return p.freeze(ctx, shards, limit) })
+	case opRecallKeys, opFenceKeys:
+		return p.recallStep(ctx, o)
+	case opBindXID:
+		return p.bindXID(kv.XID(o.number), r)
+	case opPark:
+		p.park()
 	case opRollbackTo:
 		if i, _ := slices.BinarySearchFunc(p.savepoints, int(o.number), func(s savepoint, mark int) int { return s.Mark - mark }); i < len(p.savepoints) {
 			s := p.savepoints[i]

@@ -70,6 +70,8 @@ type Node struct {
 	db         atomic.Pointer[DB]
 	routes     sync.Map // kv.GroupID → Route
 	waits      waitRegistry
+	parked     sync.Map // parkedKey → *participant
+	xids       sync.Map // owner → kv.XID, see setXID
 	started    sync.Once
 	running    sync.WaitGroup
 
@@ -105,6 +107,8 @@ func NewNode(ctx context.Context, o Options) (*Node, error) {
 	n.handleMaintenance()
 	n.handleLeases()
 	n.handleCells()
+	n.handleXIDs()
+	n.handleLockReports()
 	n.handleStreams()
 	return n, nil
 }

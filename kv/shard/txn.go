@@ -18,6 +18,7 @@ type Session struct {
 	kv.Session
 	// Database is the one whose groups the session's snapshots cover from their start. It may be 0.
 	Database uint32
+	resumed  bool // the next Begin returns the transaction of Resume
 
 	txn Txn
 }
@@ -39,6 +40,10 @@ func (db *DB) NewSession() kv.Session {
 // Begin implements kv.Session. The result is a *Txn.
 func (s *Session) Begin(o kv.TxnOptions) kv.Txn {
 	t := &s.txn
+	if s.resumed {
+		s.resumed = false
+		return t
+	}
 	if local := s.Session.Begin(o); local != t.Txn {
 		t.Txn, t.local = local, local.(txn.Participant)
 	}
@@ -78,6 +83,12 @@ type txnState struct {
 	token  uint64 // of the lease
 	xid    kv.XID
 	values uint32
+
+	xidBound   bool // see bindXID
+	progress   *kv.Progress
+	progressOf kv.View
+	// keyLocks and recalledKeys are partitions of the keys of reference tables.
+	keyLocks, recalledKeys []marked[kv.ObjectID]
 
 	scope  Scope
 	viewed bool // it has taken its one snapshot
@@ -259,6 +270,7 @@ func (t *Txn) RollbackTo(s kv.Savepoint) error {
 	t.edits, t.base = before(t.edits, s.Mark), nil
 	t.mirror.known = t.mirror.known && t.mirror.databases.mark < s.Mark // slotsLock is released
 	t.dropped, t.prelocks = before(t.dropped, s.Mark), t.prelocks.before(s.Mark)
+	t.keyLocks, t.recalledKeys = before(t.keyLocks, s.Mark), before(t.recalledKeys, s.Mark)
 	return t.Txn.RollbackTo(s)
 }
 
@@ -284,6 +296,7 @@ func (t *Txn) reset() {
 	if t.strongLocks != nil {
 		t.db.grantor.Load().release(t.strongLocks)
 	}
+	t.endXID(errEnded)
 	t.txnState = txnState{}
 }
 

@@ -101,7 +101,7 @@ func (c *codec) header(h *header) {
 	number(c, &h.owner.Origin)
 	number(c, &h.owner.Session)
 	number(c, &h.deadlockAfter)
-	c.flags(&h.serializable, &h.observes, &h.deferrable, &h.unwatched)
+	c.flags(&h.serializable, &h.observes, &h.deferrable, &h.unwatched, &h.resumes)
 }
 
 func (c *codec) operation(o *operation) {
@@ -138,7 +138,7 @@ func (c *codec) operation(o *operation) {
 			o.shards = new(commit.Claim)
 		}
 		c.claim(o.shards)
-	case opLockRelation:
+	case opLockRelation, opRecallKeys, opFenceKeys:
 		number(c, &o.object.Database)
 		number(c, &o.object.Class)
 		number(c, &o.object.Object)

@@ -26,6 +26,8 @@ type Participant interface {
 	PrepareSecondary(ctx context.Context, name string, note []byte) (Secondary, error)
 	// AdoptStorage is CreateStorage with an id that another store has allotted.
 	AdoptStorage(kv.StorageID) error
+	// AdoptXID makes a reserved ID end with the transaction.
+	AdoptXID(kv.XID)
 	// OnCommitFirst is OnCommit ahead of all other hooks. No RollbackTo may follow.
 	OnCommitFirst(func(kv.Timestamp))
 	// Wrote reports whether Commit has anything to write.
@@ -110,13 +112,3 @@ func (db *DB) SyncCells() error { return db.set.SyncCells() }
 
 // Following reports whether the store replays the commits of another.
 func (db *DB) Following() bool { return db.set.Following() }
-
-// ReserveXIDs returns numbers for transactions that other nodes coordinate. Their fate stays unknown here.
-func (db *DB) ReserveXIDs(n int) []kv.XID {
-	list := make([]kv.XID, n)
-	for i := range list {
-		list[i] = db.set.NewXID()
-		db.set.EndXID(list[i], kv.Unknown)
-	}
-	return list
-}

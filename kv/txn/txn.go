@@ -57,7 +57,7 @@ type txn struct {
 	record   *partition.Prepared // of a prepared transaction, else nil
 	decision decision            // of a secondary
 	log      stream.Log
-	// redone is the record that a follower redoes by the transaction, else nil. also are the XIDs of those merged with it.
+	// redone is the record that a follower redoes by the transaction, else nil. also are the XIDs of those merged with it, or adopted.
 	redone *stream.Record
 	also   []kv.XID
 	// stamps are the leader's timestamps of those commits, each of which is a command of this transaction.
@@ -484,6 +484,7 @@ func (t *txn) end(f kv.Fate) {
 	if t.xid != 0 {
 		t.s.db.set.EndXID(t.xid, f)
 	}
+	t.endAdoptedXIDs(f)
 	for _, v := range t.views {
 		v.open = false
 	}

@@ -178,7 +178,7 @@ func References(q *logical.Query) (tables []*logical.TableRef, opaque bool) {
 		}
 	}
 	borrows := func(f *function.Func) bool {
-		return f.HasBody() && f.Volatility != function.Volatile
+		return f.HasBody() && f.Volatility != function.Volatile || f.Name == "pg_current_snapshot" || f.Name == "txid_current_snapshot"
 	}
 	rewrite.EachQuery(q, func(q *logical.Query) {
 		for _, item := range q.From {

@@ -72,6 +72,21 @@ type Mark struct {
 // Mark returns the current state.
 func (d *Checks) Mark() Mark { return Mark{d.deferred, d.timing} }
 
+// Movable reports whether Modes describes all of the state.
+func (m Mark) Movable() bool { return m.deferred.Empty() && m.timing.replay == nil }
+
+// Modes is the effect of SET CONSTRAINTS, for a session that moves to another node.
+type Modes struct {
+	Set, All bool
+	Each     map[types.OID]bool
+}
+
+// Modes returns those of the Mark.
+func (m Mark) Modes() Modes { return Modes{m.timing.set, m.timing.all, m.timing.each} }
+
+// Mark returns a state without checks.
+func (m Modes) Mark() Mark { return Mark{timing: timing{set: m.Set, all: m.All, each: m.Each}} }
+
 // RollbackTo restores the state of a savepoint.
 func (d *Checks) RollbackTo(m Mark) { d.deferred, d.timing = m.deferred, m.timing }
 

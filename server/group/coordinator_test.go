@@ -35,6 +35,12 @@ func TestLocalCoordinator(t *testing.T) {
 	admin = nodetest.Connect(t, url(a, "postgres"))
 	admin.Run(`ALTER TABLE events SET (datapunk.hash_column = tenant, datapunk.hash_partitions = 1); INSERT INTO events VALUES (30, 1); DROP TABLE events_p30_h0`)
 	local.Want("INSERT INTO events VALUES (30, 1) RETURNING tableoid::regclass", "events_p30_h0")
+	cluster := coordinators{url(a, "postgres"), url(b, "postgres") + "&datapunk.coordinator=local"}
+	t.Run("handover", cluster.testHandover)
+	t.Run("locks", cluster.testLocks)
+	t.Run("transaction IDs", cluster.testXIDs)
+	t.Run("sequences", cluster.testSequences)
+	t.Run("reference keys", func(t *testing.T) { cluster.testReferenceKeys(t, a, b) })
 	c.Fails("CREATE DATABASE copy TEMPLATE shop", "is being accessed by other users")
 	nodetest.Connect(t, url(b, "app")+"&datapunk.coordinator=leader").Run("TRUNCATE events")
 	c.Run("DROP DATABASE shop WITH (FORCE)")

@@ -22,11 +22,12 @@ type Session interface {
 	DB() kv.DB
 	Env() *function.Env
 	Catalog() (catalog.Snapshot, error)
-	Backends() []*stats.Backend
-	// BackendOf returns the status of a session, or nil.
+	// ClusterBackends returns the visible sessions of all nodes.
+	ClusterBackends() []*stats.Backend
+	// BackendOf returns the status of a session on this node, or nil.
 	BackendOf(pid int32) *stats.Backend
-	CancelBackend(pid int32) bool
-	TerminateBackend(pid int32)
+	// Signal cancels a session's statement or terminates it, and reports whether it still existed.
+	Signal(b *stats.Backend, terminate bool) (bool, error)
 }
 
 // Signals implements pg_cancel_backend, pg_terminate_backend and pg_blocking_pids.
@@ -40,12 +41,25 @@ func (a Signals) Cancel(pid int32) (bool, error) {
 	if other == nil || err != nil {
 		return false, err
 	}
-	return a.s.CancelBackend(pid), nil
+	return a.s.Signal(other, false)
+}
+
+// find returns a session of any node, or nil.
+func (a Signals) find(pid int32) *stats.Backend {
+	if b := a.s.BackendOf(pid); b != nil {
+		return b
+	}
+	for _, b := range a.s.ClusterBackends() {
+		if b.PID == pid {
+			return b
+		}
+	}
+	return nil
 }
 
 // target finds a session that the user may end, or its statement; nil and a warning if there is none.
 func (a Signals) target(pid int32, superusers, others string) (*stats.Backend, error) {
-	other := a.s.BackendOf(pid)
+	other := a.find(pid)
 	if other == nil {
 		a.s.Warn("PID %d is not a PostgreSQL backend process", pid)
 		return nil, nil
@@ -70,7 +84,9 @@ func (a Signals) Terminate(pid int32) (bool, error) {
 	if other == nil || err != nil {
 		return false, err
 	}
-	a.s.TerminateBackend(pid)
+	if _, err := a.s.Signal(other, true); err != nil {
+		return false, err
+	}
 	if pid == a.s.PID() {
 		return true, sqlerror.Terminated()
 	}
@@ -80,7 +96,7 @@ func (a Signals) Terminate(pid int32) (bool, error) {
 func (a Signals) AwaitExit(pid int32, timeout int64) (bool, error) {
 	const pollMillis = 5
 	env := a.s.Env()
-	for start := env.Clock.Now(); a.s.BackendOf(pid) != nil; {
+	for start := env.Clock.Now(); a.find(pid) != nil; {
 		remaining := timeout - (env.Clock.Now()-start)/1000
 		if remaining <= 0 {
 			unit := "milliseconds"
@@ -98,12 +114,12 @@ func (a Signals) AwaitExit(pid int32, timeout int64) (bool, error) {
 }
 
 func (a Signals) BlockedBy(pid int32) []int32 {
-	other := a.s.BackendOf(pid)
+	other := a.find(pid)
 	if other == nil {
 		return nil
 	}
 	var list []int32
-	backends := stats.PIDs(a.s.Backends())
+	backends := stats.PIDs(a.s.ClusterBackends())
 	for _, id := range a.s.DB().BlockedBy(other.Locker) {
 		if pid, ok := backends[id]; ok {
 			list = append(list, pid)

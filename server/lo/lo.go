@@ -49,6 +49,11 @@ type Descriptors struct {
 // New returns an empty descriptor table.
 func New(s Session) Descriptors { return Descriptors{s: s} }
 
+// AnyOpen reports whether a descriptor is in use.
+func (l *Descriptors) AnyOpen() bool {
+	return slices.ContainsFunc(l.open, func(o *openObject) bool { return o != nil })
+}
+
 // Release passes the descriptors of released savepoints to the enclosing level.
 func (l *Descriptors) Release(depth int) {
 	for _, o := range l.open {

@@ -2,6 +2,7 @@ package locking
 
 import (
 	"datapunk/kv"
+	"datapunk/kv/shard"
 )
 
 func (l Locks) id(key int64, pair bool) kv.AdvisoryID {
@@ -10,6 +11,9 @@ func (l Locks) id(key int64, pair bool) kv.AdvisoryID {
 
 func (l Locks) lock(key int64, pair, shared, session bool, wait kv.Wait) error {
 	if session {
+		if err := l.s.PreventOnStandby("a session-level advisory lock"); shard.NeedsLeader(err) { // also in a read-only transaction
+			return err
+		}
 		return l.s.Locker().LockAdvisory(l.s.Context(), l.id(key, pair), shared, wait)
 	}
 	return l.s.Txn().LockAdvisory(l.s.Context(), l.id(key, pair), shared, wait)

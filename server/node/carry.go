@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"syscall"
@@ -105,8 +106,9 @@ type introduction struct {
 	TLS                  *stats.TLS // nil without, and from an older node
 	Role                 types.OID  // that the client authenticated as; 0 from an older node
 	SystemUser           string
-	HTTP                 bool // the link carries HTTP requests instead
-	Balanced             bool // a read-only session, which a follower takes too
+	HTTP                 bool      // the link carries HTTP requests instead
+	Balanced             bool      // a read-only session, which a follower takes too
+	Handover             *handover `json:",omitempty"`
 }
 
 func (c *caller) introduction() introduction {
@@ -177,11 +179,15 @@ func (c *caller) sameRole(s *session.Session, name string) error {
 }
 
 func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
+	return c.dialLeaderAs(ctx, c.introduction())
+}
+
+func (c *caller) dialLeaderAs(ctx context.Context, who introduction) (*member.Carrier, error) {
 	carrier, err := c.Member().Carry(ctx)
 	if carrier == nil {
 		return nil, err
 	}
-	if err := link.Send(carrier, c.introduction()); err != nil {
+	if err := link.Send(carrier, who); err != nil {
 		carrier.Close()
 		return nil, err
 	}
@@ -240,6 +246,12 @@ func (n *Node) serveCarried(l *link.Conn) {
 	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}
 	c := n.caller(conn)
 	c.carried, c.proof, c.secured, c.role, c.systemUser = true, who.Proof, who.TLS, who.Role, who.SystemUser
+	if c.handover = who.Handover; c.handover != nil {
+		var err error
+		if c.handover.state, err = io.ReadAll(io.LimitReader(l, c.handover.Size)); err != nil {
+			return
+		}
+	}
 	if c.balanced = who.Balanced; c.balanced {
 		defer n.Member().CloseWithPeer(l)()
 	}

@@ -41,6 +41,7 @@ type caller struct {
 	beyondProbe bool // its first statements do more than ask what this node is
 
 	carried  bool      // here by another node
+	handover *handover // if the session has begun there
 	balanced bool      // a read-only session that any node may run
 	key      cancelKey // that the leader gave, if the session was carried there
 
@@ -54,7 +55,9 @@ func (n *Node) caller(conn net.Conn) *caller {
 // Received notes a connection that is a client's (pgwire.Backend).
 func (c *caller) Received() {
 	n, conn := c.Node, c.conn
-	c.client.PID = session.NextPID(&n.pids)
+	if c.client.PID = session.NextPID(&n.pids, n.Member()); c.handover != nil {
+		c.client.PID = c.handover.PID
+	}
 	if host, port, err := net.SplitHostPort(conn.RemoteAddr().String()); err == nil {
 		if n.manners.Load().hostnames {
 			c.name = hostname(n.ctx, net.DefaultResolver, host)
@@ -82,14 +85,14 @@ func (c *caller) Secret(pid int32) uint32 { return c.service.find(pid).secret }
 
 // Open opens a session (pgwire.Backend).
 func (c *caller) Open(user, database string, options map[string]string) (pgwire.Session, error) {
-	if c.service.engine.Orphaned(c.client.PID) { // he came before the node knew of those
+	if c.service.engine.PIDInUse(c.client.PID) {
 		c.client.PID = c.service.engine.PID()
 	}
 	c.client.User, c.client.Database, c.authorized = user, database, true
 	if c.manners.Load().connections {
 		c.welcome(options["application_name"])
 	}
-	s, err := c.service.openSession(c.client.PID, user, database, options)
+	s, err := c.openOrResume(user, database, options)
 	if err != nil {
 		return nil, err
 	}

@@ -81,6 +81,18 @@ type Mark struct{ notes, listens int }
 // Mark returns the current position.
 func (b *Backend) Mark() Mark { return Mark{len(b.pending.notes), len(b.pending.listens)} }
 
+// Movable reports whether Pending is all of the state, so that the session can move to another node.
+func (b *Backend) Movable() bool { return len(b.channels)+len(b.pending.listens) == 0 }
+
+// Pending returns the transaction's notifications.
+func (b *Backend) Pending() []client.Notification { return b.pending.notes }
+
+// Notifications returns how many precede the Mark.
+func (m Mark) Notifications() int { return m.notes }
+
+// MarkAfter returns the position after some notifications.
+func MarkAfter(notifications int) Mark { return Mark{notes: notifications} }
+
 // RollbackTo discards the actions after m.
 func (b *Backend) RollbackTo(m Mark) { b.pending.truncate(m.notes, m.listens) }
 

@@ -17,6 +17,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -154,11 +155,18 @@ type Conn struct {
 	columns    []client.Column
 	told       map[string]string // settings, as the client knows them
 	changed    [][2]string       // since the last ReadyForQuery
+
+	// For a handover.
+	options map[string]string
+	serving bool // the session has been set up
+	answer  answer
+	resumed Sent // by the previous node, for the first message
+	moved   *Far
 }
 
 // initSession fires the login triggers, if the session supports them, and repeats the statements that another node has run.
 func (c *Conn) initSession(ctx context.Context) error {
-	if s, ok := c.session.(LocalSession); ok {
+	if s, ok := c.session.(LocalSession); ok && !c.resume() {
 		c.session.Attach(c)
 		if err := s.FireLoginTriggers(ctx); err != nil {
 			e := pgerr.Of(err)
@@ -184,7 +192,8 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		return err
 	}
 	c.SetReadDeadline(time.Time{})
-	defer conn.session.Close()
+	closeSession := sync.OnceFunc(conn.session.Close)
+	defer closeSession()
 	if err := conn.initSession(ctx); err != nil {
 		conn.fail(err)
 		conn.flush()
@@ -201,7 +210,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	if !conn.greeted {
 		conn.ready()
 	}
-	for {
+	for conn.serving = true; ; {
 		kind, body, err := conn.next()
 		if err != nil {
 			var e *pgerr.Error
@@ -214,7 +223,12 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		if kind == 'X' {
 			return nil
 		}
-		err = conn.dispatch(ctx, kind, body)
+		conn.answer, conn.resumed = answer{skip: conn.resumed}, Sent{}
+		if err = conn.dispatch(ctx, kind, body); conn.moved != nil {
+			closeSession()
+			conn.proxyMoved(kind, body)
+			return nil
+		}
 		if ended := conn.session.Ended(); ended != nil {
 			if !conn.dismissed { // the statement has ended by itself, well or with an error of its own
 				conn.fail(ended)
@@ -405,7 +419,7 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 		} else {
 			err = c.session.Simple(ctx, string(text))
 		}
-		if errors.Is(err, client.ErrLeft) {
+		if errors.Is(err, client.ErrLeft) || c.moved != nil {
 			return err
 		} else if err != nil {
 			c.fail(err)
@@ -424,7 +438,9 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 	case 'd', 'c', 'f': // left over from a COPY that failed
 		return nil
 	case 'F':
-		if err := c.call(ctx, &r); err != nil {
+		if err := c.call(ctx, &r); c.moved != nil {
+			return nil
+		} else if err != nil {
 			c.fail(err)
 		}
 		c.ready()
@@ -434,7 +450,7 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 		return c.violation(fmt.Sprintf("invalid frontend message type %d", kind))
 	}
 	err := c.extended(ctx, kind, &r)
-	if err == nil {
+	if err == nil || c.moved != nil {
 		return nil
 	}
 	c.fail(err)

@@ -39,6 +39,7 @@ func (c *Conn) CopyIn(columns int, binary bool) (client.CopySource, error) {
 }
 
 func (c *Conn) copyHead(columns int, binary bool) {
+	c.answer.irrevocable, c.message = true, nil // a later statement of the query may need its message for a handover
 	kind := byte(0)
 	if binary {
 		kind = 1

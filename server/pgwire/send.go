@@ -42,13 +42,18 @@ func (c *Conn) Columns(cols []client.Column) error {
 		if c.current = nil; len(cols) > 0 && cols[0].Binary {
 			c.current = []int16{1}
 		}
-		c.describe(cols)
+		if c.answer.sent.Description = true; !c.answer.skip.Description {
+			c.describe(cols)
+		}
 	}
 	return c.setFormats(cols)
 }
 
 // Batch writes rows, encoded straight into the write buffer.
 func (c *Conn) Batch(b *vector.Batch) error {
+	if !c.answer.hasRows {
+		c.answer.hasRows, c.answer.rowsAt = true, len(c.out)
+	}
 	ctx, encoding := c.session.Format(), c.session.Encoding()
 	for k := range b.Rows() {
 		i := b.Row(k)
@@ -104,6 +109,7 @@ func (c *Conn) Batch(b *vector.Batch) error {
 
 // Complete ends a statement.
 func (c *Conn) Complete(tag string) error {
+	c.answer = answer{}
 	if c.calling {
 		return c.err
 	}
@@ -121,6 +127,9 @@ func (c *Conn) Empty() error {
 
 // Notice sends a NoticeResponse, at once as PostgreSQL does: a statement may tell what it does for hours.
 func (c *Conn) Notice(e *pgerr.Error) {
+	if c.answer.sent.Notices++; c.answer.sent.Notices <= c.answer.skip.Notices {
+		return
+	}
 	c.report('N', e)
 	c.flush()
 }
@@ -259,6 +268,7 @@ func (c *Conn) flush() {
 		return
 	}
 	defer c.waits.Begin(wait.ClientWrite).End()
+	c.answer.irrevocable = c.answer.irrevocable || c.answer.hasRows
 	_, c.err = c.wire.Write(c.out)
 	if c.out = c.out[:0]; cap(c.out) > 1<<20 {
 		c.out = nil

@@ -113,7 +113,7 @@ func (c *Conn) open(code uint32, body []byte) error {
 			options[name] = value
 		}
 	}
-	c.user, c.database = user, cmp.Or(database, user)
+	c.user, c.database, c.options = user, cmp.Or(database, user), options
 	if user == "" {
 		return fatal(pgerr.InvalidAuthorizationSpecification, "no PostgreSQL user name specified in startup packet")
 	}

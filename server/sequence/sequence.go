@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/sql/bind"
 	"datapunk/types"
 )
@@ -170,7 +171,7 @@ func (q *Cache) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 		if own.def == d && own.storage == rel.Storage && own.value != own.taken {
 			own.value += d.Increment
 		} else {
-			fresh, err := q.fetchUnclaimed(rel, key, int64(n))
+			fresh, err := q.draw(rel, key, int64(n))
 			if err != nil {
 				return q.values, err
 			}
@@ -291,7 +292,11 @@ func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 	if own != nil { // discard the cached values
 		own.taken = own.value
 	}
-	return q.s.Txn().UpdateCell(q.s.Context(), key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })
+	err = q.s.Txn().UpdateCell(q.s.Context(), key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })
+	if err != nil || rel.Persistence == desc.Temp {
+		return err
+	}
+	return shard.Of(q.s.Txn()).ClearLeaseCaches(q.s.Context())
 }
 
 // CopyCells copies a sequence's state and the next number of a row from one storage to
@@ -313,4 +318,27 @@ func (q *Cache) CopyCells(ctx context.Context, source kv.Txn, from, to uint32) e
 		}
 	}
 	return nil
+}
+
+// Handover holds currval and lastval of a session that moves to another node.
+type Handover struct {
+	Current map[types.OID]int64
+	Last    types.OID
+}
+
+// Export returns them.
+func (q *Cache) Export() Handover {
+	h := Handover{map[types.OID]int64{}, q.last}
+	for oid, own := range q.cached {
+		h.Current[oid] = own.value
+	}
+	return h
+}
+
+// Import sets them.
+func (q *Cache) Import(h Handover) {
+	q.last = h.Last
+	for oid, value := range h.Current {
+		q.cached[oid] = &cached{value: value, taken: value}
+	}
 }

@@ -109,9 +109,6 @@ func checkLocalCoordinator(a, b, c *peer) {
 	other.returns("SELECT count(*), min(length(name)) FROM accounts JOIN regions r ON r.id = region WHERE r.id = 2", "8|319968")
 	other.refuses("DELETE FROM regions WHERE id = 2", "violates foreign key")
 	other.refuses("INSERT INTO accounts VALUES (99, 0, 0, 'u1')", "duplicate key")
-	for _, sql := range []string{"CREATE TEMP TABLE t ()", "TRUNCATE orders", "VACUUM", "SELECT pg_advisory_lock(1)"} {
-		local.refuses(sql, "0A000")
-	}
 	c.anyway().comes("SELECT count(*) FROM accounts WHERE region = 2", "8")
 
 	local.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_advisory_xact_lock(1), balance FROM accounts WHERE id = 1")

@@ -32,6 +32,7 @@ type writersRequest struct {
 
 // HandleCoordinators answers those calls. use returns the node's engine or nil, and keeps it open until release.
 func HandleCoordinators(n *shard.Node, use func(context.Context) (_ context.Context, _ *Engine, release func())) {
+	handleActivity(n, use)
 	countWriters.Handle(n.RPC, func(ctx context.Context, r writersRequest) (int, error) {
 		ctx, e, release := use(ctx)
 		defer release()

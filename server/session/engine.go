@@ -117,14 +117,7 @@ func (s *Session) statistics(snapshot catalog.Snapshot) tablestats.Provider {
 }
 
 // FindOrphans finds the temporary schemas that a crash or a former leader has left, and skips the PIDs in their names.
-func (e *Engine) FindOrphans() error {
-	err := e.orphans.Find(e.DB, e.Catalog)
-	e.PIDs.Add(max(e.orphans.MaxPID()-firstPID-e.PIDs.Load(), 0))
-	return err
-}
-
-// Orphaned reports whether an orphaned schema may have the name that this PID would use.
-func (e *Engine) Orphaned(pid int32) bool { return pid <= e.orphans.MaxPID() }
+func (e *Engine) FindOrphans() error { return e.orphans.Find(e.DB, e.Catalog) }
 
 // DropOrphans drops the orphaned schemas that are not locked.
 func (e *Engine) DropOrphans(ctx context.Context) error { return e.orphans.Drop(ctx) }

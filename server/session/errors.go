@@ -8,5 +8,6 @@ import (
 
 // translate converts an error of the engine to what the client sees.
 func (s *Session) translate(ctx context.Context, err error) error {
+	s.noteNeedsLeader(err)
 	return sqlerror.Translate(ctx, facade{s}, err)
 }

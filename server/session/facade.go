@@ -196,13 +196,6 @@ func (f facade) BackendOf(pid int32) *stats.Backend {
 	return nil
 }
 
-func (f facade) CancelBackend(pid int32) bool { return f.s.engine.Cancel(pid) }
-func (f facade) TerminateBackend(pid int32) {
-	if s := f.s.engine.session(pid); s != nil {
-		s.Terminate()
-	}
-}
-
 func (f facade) MarkMomentary() { f.s.lifts.momentary = true }
 
 func (f facade) LargeObjects() *lo.Descriptors    { return &f.s.largeObjects }

@@ -665,7 +665,7 @@ func writes(c logical.Command) bool { return c != logical.Select && c != logical
 func (s *Session) step(ctx context.Context, run func(context.Context) error) error {
 	s.reconfigure()
 	s.stmtTime = s.engine.Now()
-	if err := s.statement(ctx, run); err != nil {
+	if err := s.movableStatement(ctx, 0, run); err != nil {
 		return s.fail(ctx, err)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/call"
 	"datapunk/server/cursor"
 	"datapunk/server/result"
@@ -49,7 +50,10 @@ func (r *routines) Snapshot() (format.Snapshot, error) {
 	if err != nil {
 		return format.Snapshot{}, err
 	}
-	p := view.Progress()
+	p, err := shard.Of(r.s.txn).Progress(r.s.callContext(), view)
+	if err != nil {
+		return format.Snapshot{}, err
+	}
 	snapshot := format.Snapshot{Min: uint64(p.Min), Next: uint64(p.Next)}
 	for _, x := range p.Running {
 		snapshot.Running = append(snapshot.Running, uint64(x))

@@ -128,6 +128,7 @@ type Session struct {
 
 	past        snapshots.Past
 	standby     follower.State
+	handover    handoverState
 	localWriter atomic.Bool     // writesOnFollower, for other goroutines
 	exported    *snapshots.Loan // by a replication connection's new slot, or nil
 
@@ -160,19 +161,10 @@ type adapters struct {
 	activity activity
 }
 
-// firstPID is what the numbers of sessions are above.
-const firstPID = 1000
-
 // New opens a session for a role on a database.
 func (e *Engine) New(user, database string, options map[string]string) (*Session, error) {
 	return e.NewAs(e.PID(), user, database, options)
 }
-
-// NextPID is the number of the next session, or of a connection that may become one.
-func NextPID(count *atomic.Int32) int32 { return count.Add(1) + firstPID }
-
-// PID is the number of the next session.
-func (e *Engine) PID() int32 { return NextPID(e.PIDs) }
 
 // NewAs is New with a number that PID gave. The option client.Replication makes it a replication connection.
 func (e *Engine) NewAs(pid int32, user, database string, options map[string]string) (*Session, error) {
@@ -201,6 +193,10 @@ func (e *Engine) NewWorker(user, database string, settings map[string]string) (*
 }
 
 func (e *Engine) open(pid int32, kind, user, database string, options map[string]string) (*Session, error) {
+	return e.openWith(e.newStoreSession, pid, kind, user, database, options)
+}
+
+func (e *Engine) openWith(newStore func(database types.OID) kv.Session, pid int32, kind, user, database string, options map[string]string) (*Session, error) {
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {
 		return nil, err
@@ -223,7 +219,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if logsIn && db.Root != 0 && admission.BeingDeleted(e.Context, e.DB, db) {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
-	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.newStoreSession(db.OID), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
+	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: newStore(db.OID), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
@@ -486,9 +482,11 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, int) (string, error)) error {
 	s.several = n > 1
 	defer func() { s.several = false }()
-	for i := range n {
+	first := s.handover.skip
+	s.handover.skip = 0
+	for i := first; i < n; i++ {
 		var tag string
-		err := s.statement(ctx, func(ctx context.Context) (err error) {
+		err := s.movableStatement(ctx, i, func(ctx context.Context) (err error) {
 			if cause := s.interrupted.Load(); cause != nil {
 				return *cause
 			}
@@ -593,6 +591,9 @@ func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(c
 
 // fail makes an error of the client's and spoils the transaction.
 func (s *Session) fail(ctx context.Context, err error) error {
+	if err == client.ErrMoved {
+		return err
+	}
 	err = s.endTrace(s.translate(ctx, err))
 	s.replication.DropTemporarySlots() // as PostgreSQL does after any error
 	s.checks.Immediate = agenda.Queue{}

@@ -27,6 +27,9 @@ func (s *Session) prepareTransaction(ctx context.Context, name string) (string, 
 			return "ROLLBACK", nil
 		}
 	}
+	if s.handover.armed { // the transaction has to stay open for the move
+		return "", s.notOnStandby("PREPARE TRANSACTION")
+	}
 	tag, err := "ROLLBACK", error(nil)
 	if !s.failed {
 		tag, err = "PREPARE TRANSACTION", s.leaveTransaction(ctx, name)

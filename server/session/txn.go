@@ -146,6 +146,10 @@ func (s *Session) commit(ctx context.Context) error {
 		}
 		return nil
 	}
+	if h := s.handover; h.armed && h.cause != nil { // a routine has caught it
+		s.end()
+		return h.cause
+	}
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true) // in case it fails
 	var span *tracer.Span
 	if s.log.trace.Trace != nil {

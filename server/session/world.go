@@ -74,7 +74,9 @@ func (a activity) XID(assign bool) uint64 {
 	if a.s.txn == nil || a.s.standby.On {
 		return 0
 	}
-	if assign {
+	if t := shard.Of(a.s.txn); assign && t != nil {
+		return uint64(t.RevealXID(a.s.callContext()))
+	} else if assign {
 		return uint64(a.s.txn.XID())
 	}
 	return uint64(a.s.txn.Assigned())
@@ -83,7 +85,14 @@ func (a activity) XID(assign bool) uint64 {
 func (a activity) NextXID() uint64 { return uint64(a.s.engine.DB.NextXID()) }
 
 func (a activity) Fate(xid uint64) (string, error) {
-	switch a.s.engine.DB.Fate(kv.XID(xid)) {
+	fate := a.s.engine.DB.Fate(kv.XID(xid))
+	if t := shard.Of(a.s.txn); t != nil {
+		var err error
+		if fate, err = t.Fate(a.s.callContext(), kv.XID(xid)); err != nil {
+			return "", err
+		}
+	}
+	switch fate {
 	case kv.InProgress:
 		return "in progress", nil
 	case kv.Committed:

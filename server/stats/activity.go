@@ -26,15 +26,16 @@ func (x *Reader) Activity(arg any) [][]any {
 	if err != nil {
 		return nil
 	}
+	backends, locks := x.backendsAndLocks()
 	waiting, numbers := map[kv.SessionID]wait.Event{}, map[kv.SessionID]kv.XID{}
-	for _, l := range x.node.DB.Locks() {
+	for _, l := range locks {
 		if numbers[l.Session] = max(numbers[l.Session], l.XID); !l.Granted {
 			waiting[l.Session] = lock.WaitEvent(l.Kind)
 		}
 	}
 	snapshots := x.node.DB.Snapshots()
 	var list [][]any
-	for _, b := range x.s.Backends() {
+	for _, b := range backends {
 		if pid, ok := arg.(int64); ok && pid != int64(b.PID) {
 			continue
 		}

@@ -84,6 +84,9 @@ type Backend struct {
 	Database, Role types.OID
 	Locker         kv.SessionID
 	Started        datetime.Timestamp
+	// Node is 0 except in the copy of another node's backend.
+	Node         uint64
+	reportedWait *wait.Event
 
 	Progress tally.Progress
 	Waits    wait.Tracker

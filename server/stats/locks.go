@@ -20,6 +20,7 @@ func (x *Reader) Locks() ([][]any, error) {
 	if err != nil {
 		return nil, err
 	}
+	backends, locks := x.backendsAndLocks()
 	pids := map[kv.SessionID]int32{}
 	var list [][]any
 	transaction := func(pid int32) string { return "-1/" + strconv.Itoa(int(pid)) }
@@ -35,7 +36,7 @@ func (x *Reader) Locks() ([][]any, error) {
 		}
 		return transaction(pids[id]), pids[id]
 	}
-	for _, b := range x.s.Backends() {
+	for _, b := range backends {
 		pids[b.Locker] = b.PID
 		if b.Status().state != "idle" {
 			list = append(list, []any{"virtualxid", nil, nil, nil, nil, transaction(b.PID), nil, nil, nil, nil, transaction(b.PID), b.PID, "ExclusiveLock", true, true, nil})
@@ -49,7 +50,7 @@ func (x *Reader) Locks() ([][]any, error) {
 		list = append(list, []any{"relation", database, c, nil, nil, nil, nil, nil, nil, nil, transaction(x.s.PID()), x.s.PID(), kv.AccessShare.String(), true, true, nil})
 	}
 	numbered := map[kv.XID]bool{}
-	for _, l := range x.node.DB.Locks() {
+	for _, l := range locks {
 		virtual, pid := holder(l.Session)
 		if l.XID != 0 && !numbered[l.XID] && pid != nil {
 			numbered[l.XID] = true
@@ -82,7 +83,7 @@ func (x *Reader) Locks() ([][]any, error) {
 			}
 			row[0], row[1], row[12] = "tuple", x.s.Database().OID, rowModes[l.Strength]
 			for o := range snapshot.All(desc.ClassRelation) {
-				if r := o.(*desc.Relation); r.Storage != 0 && bytes.HasPrefix(l.Key, kv.StoragePrefix(nil, kv.StorageID(r.Storage))) {
+				if r := o.(*desc.Relation); r.Storage != 0 && (row[2] == nil || r.Index == nil) && bytes.HasPrefix(l.Key, kv.StoragePrefix(nil, kv.StorageID(r.Storage))) {
 					row[2] = r.OID
 				}
 			}

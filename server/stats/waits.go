@@ -40,6 +40,9 @@ func waitName(e wait.Event, level compat.Level) (class, name string) {
 
 // waitEvent returns what a backend in a state is waiting for, if anything.
 func (b *Backend) waitEvent(state string) (wait.Event, bool) {
+	if b.reportedWait != nil {
+		return *b.reportedWait, true
+	}
 	e, waiting := b.Waits.Current()
 	if state != "active" && (!waiting || e == wait.ClientWrite) { // the client may have the reply before the write returns
 		return wait.ClientRead, true

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"datapunk/catalog/desc"
@@ -22,7 +22,7 @@ type Orphans struct {
 	db      kv.DB
 	store   *store.Store
 	orphans []orphan
-	maxPID  atomic.Int32
+	pids    sync.Map // in their names
 }
 
 // orphan is a temporary schema that a crash has left.
@@ -55,14 +55,17 @@ func (e *Orphans) Find(db kv.DB, catalogs *store.Store) error {
 	}
 	for _, o := range e.orphans { // no new session may want the name
 		if n, err := strconv.Atoi(strings.TrimPrefix(o.schema.Name, Prefix)); err == nil {
-			e.maxPID.Store(max(e.maxPID.Load(), int32(n)))
+			e.pids.Store(int32(n), true)
 		}
 	}
 	return nil
 }
 
-// MaxPID returns the highest PID in the name of an orphan. New sessions need higher ones.
-func (e *Orphans) MaxPID() int32 { return e.maxPID.Load() }
+// Has reports whether a PID is in the name of an orphan. New sessions need others.
+func (e *Orphans) Has(pid int32) bool {
+	_, found := e.pids.Load(pid)
+	return found
+}
 
 // Drop drops the orphans. Locked ones are left for the next call.
 func (e *Orphans) Drop(ctx context.Context) error {

@@ -24,7 +24,7 @@ func TestOrphanIsDropped(t *testing.T) {
 	s.Equal("true", temp.Find(s.CatalogChanges().Snapshot().Schema) == oid)
 	var orphans Orphans
 	s.Must(orphans.Find(s.DB(), s.Catalogs()))
-	s.Equal("1001", orphans.MaxPID())
+	s.Equal("true", orphans.Has(1001))
 	s.Must(orphans.Drop(t.Context()))
 	s.Must(s.CatalogChanges().Refresh())
 	s.Equal("0", temp.Find(s.CatalogChanges().Snapshot().Schema))

@@ -16,11 +16,15 @@ import (
 
 const shardCountSetting = "citus.shard_count"
 
-//go:embed *.control *.sql
-var files embed.FS
+var (
+	//go:embed *.control citus--*.sql
+	files embed.FS
+	//go:embed everyday.sql
+	everydayMigration string
+)
 
 func init() {
-	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Symbol: symbol, DDL: afterDDL, Settings: []ext.Setting{
+	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Migrations: []string{everydayMigration}, Symbol: symbol, DDL: afterDDL, Settings: []ext.Setting{
 		{Name: shardCountSetting, Kind: "integer", Default: strconv.Itoa(distribution.DefaultShards), Min: 1, Max: placement.Buckets,
 			About: "Sets the number of shards of a new distributed table."},
 	}})

@@ -148,3 +148,20 @@ func TestOtherFeatures(t *testing.T) {
 	n.Run("CHECKPOINT")
 	n.Want("SELECT citus_relation_size('m') BETWEEN 9e5 AND 3e6", "t")
 }
+
+func TestEverydayCalls(t *testing.T) {
+	n := start(t)
+	n.Run(`CREATE TABLE e (k int, at date) PARTITION BY RANGE (at); SELECT create_distributed_table('e', 'k'); CREATE TABLE rest PARTITION OF e DEFAULT;
+		SELECT truncate_local_data_after_distributing_table('t'), replicate_reference_tables(), create_distributed_function('abs(int)', '$1'), citus_version()`)
+	n.Want("SELECT count(*) FROM t", "300")
+	n.Want("SELECT count(*) FROM pg_dist_shard_placement JOIN master_get_active_worker_nodes() ON node_port = nodeport", "96")
+	n.Want("SELECT create_time_partitions('e', '1 month', '2024-03-15', '2024-02-10')", "t")
+	n.Want("SELECT create_time_partitions('e', '1 month', '2024-03-15', '2024-02-10')", "f")
+	n.Want("SELECT create_time_partitions('e', '1 month', '2024-03-15', '2024-01-10')", "t")
+	n.Fails("SELECT create_time_partitions('e', '1 week', '2024-03-15', '2024-01-10')", "overlap")
+	n.Fails("SELECT create_time_partitions('t', '1 week', '2124-03-15')", "not partitioned")
+	n.Run("CALL alter_old_partitions_set_access_method('e', '2024-03-10', 'heap'); CALL drop_old_time_partitions('e', '2024-03-10')")
+	n.Want("SELECT partition, from_value, to_value FROM time_partitions WHERE to_value IS NOT NULL", "e_p2024_03|2024-03-01|2024-04-01")
+	n.Run("SELECT update_distributed_table_colocation('t', 'none')")
+	n.Want("SELECT count(DISTINCT colocationid) FROM pg_dist_partition", "2")
+}

@@ -1,0 +1,52 @@
+package dml
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/types/vector"
+)
+
+// leasesKeys reports whether foreign key checks protect a table's keys by shard.Txn.ShareReferenceKey instead of row locks.
+func leasesKeys(r *desc.Relation) bool {
+	return len(r.Options) > 0 && r.Partition == nil && distribution.SpecOf(r).Reference
+}
+
+// share reports whether the key is in a reference table, exists, and is now protected without a row lock.
+func (k *targetKey) share(key []byte) (bool, error) {
+	if !leasesKeys(k.table) {
+		return false, nil
+	}
+	found, err := shard.Of(k.env.Txn).ShareReferenceKey(k.env.Context, uint32(k.table.OID), key)
+	if found {
+		k.count(true)
+	}
+	return found, err
+}
+
+// recallFirst makes a referential action wait for the transactions that share the old key, which is the last of its values.
+func (w *Writer) recallFirst(c *chore, def *desc.ForeignKey) *chore {
+	if !leasesKeys(w.Table.Desc) {
+		return c
+	}
+	action := c.run
+	c.batch = nil // it would skip the recall
+	var target *targetKey
+	c.run = func(row []byte, vals []*vector.Vector) (err error) {
+		if target == nil {
+			if target, err = newTargetKey(w.env, w.catalog, def); err != nil {
+				return err
+			}
+		}
+		key, err := target.find(vals[len(vals)-len(def.Keys):])
+		if err == nil {
+			err = shard.Of(w.env.Txn).RecallReferenceKey(w.env.Context, uint32(def.Target), key, kv.Wait{Timeout: w.env.LockTimeout})
+		}
+		if err != nil {
+			return err
+		}
+		return action(row, vals)
+	}
+	return c
+}

@@ -1,0 +1,138 @@
+package shard
+
+import (
+	"context"
+	"hash/crc32"
+	"slices"
+
+	"datapunk/kv"
+)
+
+// A foreign key check against a reference table takes a weak lock on its own node, so that the meta group stays out of the commit
+// (decision 081). The lock covers a hash partition of the table's keys. A transaction that removes a key makes the table's keys
+// contended, which sends new checks to row locks, and waits for the holders of the partition on all nodes.
+
+const (
+	keyPartitions = 64
+	// keysClass is the class of the object that stands for all keys of a table. Those of the partitions follow. No catalog has them.
+	keysClass = 7000
+)
+
+func allKeys(of kv.ObjectID) kv.ObjectID {
+	of.Class = keysClass
+	return of
+}
+
+func (t *Txn) keyPartition(table uint32, key []byte) kv.ObjectID {
+	return kv.ObjectID{Database: t.session.Database, Class: keysClass + 1 + crc32.ChecksumIEEE(key)%keyPartitions, Object: table}
+}
+
+// ShareReferenceKey reports whether a key of a reference table exists, and is protected until the transaction ends. After false
+// the caller has to lock and read the key in the usual way. t may be nil.
+func (t *Txn) ShareReferenceKey(ctx context.Context, table uint32, key []byte) (bool, error) {
+	if t == nil || t.borrowed || t.serializable() || !t.db.Placement().Has(t.session.Database) || t.lookUp(storageOf(key)).rule != nil {
+		return false, nil
+	}
+	if slices.Contains(t.metaWrites, storageOf(key)) {
+		return false, nil // the replica lacks those writes
+	}
+	if held, err := t.lockKeyPartition(ctx, t.keyPartition(table, key)); !held {
+		return false, err
+	}
+	if !t.remote && t.Txn.LockRow(ctx, key, kv.KeyShare, kv.Wait{Policy: kv.Skip}) != nil { // for prepared transactions
+		return false, nil
+	}
+	latest, err := t.Txn.Latest(ctx, key)
+	return latest.Found && err == nil, err
+}
+
+func (t *Txn) lockKeyPartition(ctx context.Context, partition kv.ObjectID) (held bool, err error) {
+	if slices.ContainsFunc(t.keyLocks, func(l marked[kv.ObjectID]) bool { return l.value == partition }) {
+		return true, nil
+	}
+	if err := t.Txn.LockRelation(ctx, partition, kv.RowShare, kv.Wait{}); err != nil { // before the check, as in lockUnderLease
+		return false, err
+	}
+	if t.remote {
+		var l *lease
+		l, err = t.lease(ctx)
+		held = err == nil && !slices.Contains(l.Contended, allKeys(partition))
+	} else if g := t.db.grantor.Load(); g != nil {
+		g.mu.Lock()
+		held = g.contended[allKeys(partition)] == 0
+		g.mu.Unlock()
+	}
+	if held {
+		t.keyLocks = append(t.keyLocks, marked[kv.ObjectID]{partition, t.marks})
+	} else {
+		t.Txn.UnlockRelation(partition, kv.RowShare)
+	}
+	return held, err
+}
+
+// RecallReferenceKey waits for the transactions that ShareReferenceKey protects. It belongs between the removal of a key and the
+// search for the rows that refer to it. t may be nil.
+func (t *Txn) RecallReferenceKey(ctx context.Context, table uint32, key []byte, w kv.Wait) error {
+	if t == nil || !t.remote && !t.db.Leads() || !t.db.Placement().Has(t.session.Database) {
+		return nil
+	}
+	partition := t.keyPartition(table, key)
+	if slices.ContainsFunc(t.recalledKeys, func(l marked[kv.ObjectID]) bool { return l.value == partition }) {
+		return nil
+	}
+	t.requireSync() // followers catch up only with durable commits
+	step := func(o *operation) error {
+		if o.object, o.wait = partition, w; t.remote {
+			return t.lockOnLeader(ctx, o)
+		}
+		return t.db.grantor.Load().recallStep(ctx, t.Txn, &t.strongLocks, t.owner(), o)
+	}
+	if err := step(&operation{kind: opRecallKeys}); err != nil {
+		return err
+	}
+	if t.remote { // the leader has left out this node, where it would wait for the transaction itself
+		waiter := &lockWait{owner: t.owner(), group: kv.MetaGroup, session: t.session.ID()}
+		err := t.db.node.blocking(ctx, waiter, func(ctx context.Context) error { return t.Txn.OutwaitHolders(ctx, partition, kv.ExclusiveMode, w) })
+		if err != nil {
+			return err
+		}
+	}
+	if err := step(&operation{kind: opFenceKeys}); err != nil {
+		return err
+	}
+	t.recalledKeys = append(t.recalledKeys, marked[kv.ObjectID]{partition, t.marks})
+	return nil
+}
+
+func (p *participant) recallStep(ctx context.Context, o *operation) error {
+	g := p.leader.db.grantor.Load()
+	if g == nil {
+		return errLeaseLost()
+	}
+	return p.cancellable(ctx, func(ctx context.Context) error { return g.recallStep(ctx, p.txn, &p.strongLocks, p.owner, o) })
+}
+
+// recallStep runs opRecallKeys or opFenceKeys for a transaction in the meta store.
+func (g *grantor) recallStep(ctx context.Context, t kv.Txn, held *strongLocks, by owner, o *operation) error {
+	keys := allKeys(o.object)
+	if o.kind == opFenceKeys {
+		// The holders in this store come last, since a handover moves locks here.
+		if err := t.OutwaitHolders(ctx, o.object, kv.ExclusiveMode, o.wait); err != nil {
+			return err
+		}
+		return g.fence(ctx, g.db.Placement().Groups(keys.Database))
+	}
+	if *held == nil {
+		*held = strongLocks{}
+	}
+	if g.contend(*held, keys) == 0 {
+		if err := g.publish(ctx); err != nil {
+			return err
+		}
+		(*held)[keys] = kv.ShareMode
+	}
+	if err := t.LockRelation(ctx, keys, kv.ShareMode, o.wait); err != nil { // which keeps them contended after PREPARE TRANSACTION
+		return err
+	}
+	return g.outwait(ctx, outwaitRequest{Owner: by, Object: o.object, Mode: kv.ExclusiveMode, Wait: o.wait})
+}

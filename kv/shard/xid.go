@@ -1,0 +1,295 @@
+package shard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"datapunk/cluster/rpc"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+)
+
+// Transaction IDs are the meta leader's (decision 081). Each lease renewal brings a follower a block of them, which are in progress
+// until a later renewal reports their outcome. A transaction that reveals its ID also commits in the meta group, so that the ID
+// ends exactly at the commit timestamp.
+
+const (
+	readFate     GroupMethod[kv.XID, kv.Fate]               = "shard.xid.fate"
+	readProgress GroupMethod[progressRequest, *kv.Progress] = "shard.xid.progress"
+
+	minXIDBlock, maxXIDBlock = 8, 4096
+	// xidIdleAfter is the time without writes after which a node asks for no more blocks.
+	xidIdleAfter = time.Minute
+)
+
+type progressRequest struct {
+	At  kv.Timestamp
+	Own kv.XID
+}
+
+// xidReport accounts for all IDs that a follower has received. Those that it does not list have aborted or were never used.
+type xidReport struct {
+	Below kv.XID // xidBlock.Below of the last block received
+	Fates map[kv.XID]kv.Fate
+	Want  int
+}
+
+type xidBlock struct {
+	IDs   []kv.XID
+	Below kv.XID // all IDs of this and earlier blocks
+}
+
+// xidPool is a follower's side.
+type xidPool struct {
+	mu     sync.Mutex
+	free   xidBlock
+	fates  map[kv.XID]kv.Fate // of the IDs in use, and of those whose outcome is not reported yet
+	used   int                // of the current block
+	wanted time.Time
+}
+
+// take returns 0 if the block is used up.
+func (p *xidPool) take(now time.Time) (x kv.XID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.wanted = now; len(p.free.IDs) == 0 {
+		return 0
+	}
+	if p.fates == nil {
+		p.fates = map[kv.XID]kv.Fate{}
+	}
+	x, p.free.IDs = p.free.IDs[0], p.free.IDs[1:]
+	p.fates[x] = kv.InProgress
+	p.used++
+	return x
+}
+
+// end records the first outcome of an ID from take.
+func (p *xidPool) end(x kv.XID, f kv.Fate) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.fates[x] == kv.InProgress {
+		p.fates[x] = f
+	}
+}
+
+func (p *xidPool) report(now time.Time) xidReport {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := xidReport{Below: p.free.Below, Fates: map[kv.XID]kv.Fate{}}
+	maps.Copy(r.Fates, p.fates)
+	for _, x := range p.free.IDs { // they may be taken while the report is under way
+		r.Fates[x] = kv.InProgress
+	}
+	if now.Sub(p.wanted) < xidIdleAfter {
+		r.Want = min(max(2*p.used, (p.used+len(p.free.IDs))/2, minXIDBlock), maxXIDBlock)
+	}
+	return r
+}
+
+// replace takes the answer to a report.
+func (p *xidPool) replace(sent xidReport, block xidBlock) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for x, f := range sent.Fates {
+		if f != kv.InProgress {
+			delete(p.fates, x)
+		}
+	}
+	p.free, p.used = block, 0
+}
+
+// reservation is the meta leader's record of an ID in a follower's pool.
+type reservation struct{ node, token uint64 }
+
+// exchangeXIDs applies a report and reserves the next block.
+func (g *grantor) exchangeXIDs(by reservation, r xidReport) (block xidBlock, err error) {
+	store := g.db.store
+	for range min(r.Want, maxXIDBlock) {
+		block.IDs = append(block.IDs, store.ReserveXID())
+	}
+	block.Below = store.NextXID()
+	g.mu.Lock()
+	for x, holder := range g.reserved {
+		f, listed := r.Fates[x]
+		if holder.node != by.node || f == kv.InProgress || x >= r.Below && r.Below != 0 {
+			continue
+		}
+		if !listed && r.Below != 0 { // otherwise the node has restarted, and the outcome is unknown
+			f = kv.Aborted
+		}
+		store.EndXID(x, f)
+		delete(g.reserved, x)
+	}
+	if g.reserved == nil {
+		g.reserved = map[kv.XID]reservation{}
+	}
+	for _, x := range block.IDs {
+		g.reserved[x] = by
+	}
+	g.mu.Unlock()
+	if r.Want > 0 { // the next leader must not allot them again
+		err = store.Stream().Flush()
+	}
+	return block, err
+}
+
+// expireXIDs ends the IDs of lost leases, whose transactions can no longer begin to commit.
+func (g *grantor) expireXIDs() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	n := g.db.node
+	now := n.now()
+	for x, by := range g.reserved {
+		if h, known := g.holders[by.node]; known && now.Sub(h.expires) > n.patience() {
+			delete(g.holders, by.node)
+		}
+		if g.holders[by.node].token != by.token && now.After(g.quiet) {
+			g.db.store.EndXID(x, kv.Unknown)
+			delete(g.reserved, x)
+		}
+	}
+}
+
+func (n *Node) handleXIDs() {
+	readFate.handle(n, func(ctx context.Context, l *leader, x kv.XID) (kv.Fate, error) {
+		return l.db.currentFate(ctx, x), l.confirm(ctx)
+	})
+	readProgress.handle(n, func(ctx context.Context, l *leader, r progressRequest) (*kv.Progress, error) {
+		return l.store.Progress(r.At, r.Own), l.confirm(ctx)
+	})
+}
+
+// currentFate first has the node that holds an ID report on it.
+func (db *DB) currentFate(ctx context.Context, x kv.XID) kv.Fate {
+	if g := db.grantor.Load(); g != nil {
+		g.mu.Lock()
+		by, reserved := g.reserved[x]
+		g.mu.Unlock()
+		if reserved {
+			ctx, cancel := context.WithTimeout(pinned(ctx), db.node.silence())
+			defer cancel()
+			_, _ = refreshLease.Call(ctx, db.node.RPC, by.node, rpc.None{}) // otherwise the ID stays in progress
+		}
+	}
+	return db.store.Fate(x)
+}
+
+// Fate returns the state of any node's transaction.
+func (t *Txn) Fate(ctx context.Context, x kv.XID) (kv.Fate, error) {
+	if t.remote {
+		return readFate.Call(ctx, t.db.node, kv.MetaGroup, x)
+	}
+	return t.db.currentFate(ctx, x), nil
+}
+
+// Progress is kv.View.Progress for the transactions of all nodes. t may be nil.
+func (t *Txn) Progress(ctx context.Context, v kv.View) (*kv.Progress, error) {
+	if t == nil || !t.remote && t.xid == 0 {
+		return v.Progress(), nil
+	}
+	if t.progress == nil || t.progressOf != v && t.Options().Isolation == kv.ReadCommitted {
+		p, err := readProgress.Call(ctx, t.db.node, kv.MetaGroup, progressRequest{v.Snapshot(), t.xid})
+		if err != nil {
+			return nil, err
+		}
+		t.progress, t.progressOf = p, v
+	}
+	return t.progress, nil
+}
+
+// XID implements kv.Txn. If no ID can be reserved, the transaction fails at its next use.
+func (t *Txn) XID() kv.XID {
+	if !t.remote && t.xid == 0 {
+		return t.Txn.XID()
+	}
+	for t.xid == 0 && t.failure == nil {
+		if _, t.failure = t.lease(t.db.life); t.failure != nil {
+			break
+		}
+		if t.setXID(t.db.counters.xids.take(t.db.node.now())); t.xid == 0 {
+			t.failure = t.db.renew(t.db.life)
+		}
+	}
+	return t.xid
+}
+
+// setXID sets an ID that the node's own store does not know, and shows it in lock reports.
+func (t *Txn) setXID(x kv.XID) {
+	if t.xid = x; x != 0 {
+		t.db.node.xids.Store(t.owner(), x)
+	}
+}
+
+// Assigned implements kv.Txn.
+func (t *Txn) Assigned() kv.XID {
+	if t.remote || t.xid != 0 {
+		return t.xid
+	}
+	return t.Txn.Assigned()
+}
+
+// RevealXID is XID for a user who may compare the result with snapshots.
+func (t *Txn) RevealXID(ctx context.Context) kv.XID {
+	if t.remote {
+		t.failure = cmp.Or(t.failure, t.bindXID(ctx))
+	} else {
+		t.lockedLocally = true // which makes the meta group the primary
+	}
+	return t.XID()
+}
+
+// bindXID makes the ID end with the participant in the meta group.
+func (t *Txn) bindXID(ctx context.Context) error {
+	if t.xidBound {
+		return nil
+	}
+	b := t.branch(kv.MetaGroup)
+	r, err := b.call(ctx, &operation{kind: opBindXID, number: uint64(t.xid)})
+	if err == nil {
+		t.setXID(kv.XID(r.read))
+		t.xidBound, b.wrote = true, true
+	}
+	return err
+}
+
+// bindXID adopts a reserved ID, or for 0 uses the participant's own.
+func (p *participant) bindXID(x kv.XID, r *result) error {
+	if x == 0 {
+		r.read = int(p.txn.XID())
+		return p.leader.store.Stream().Flush()
+	}
+	g := p.leader.db.grantor.Load()
+	if g == nil {
+		return commit.ErrNotLeader
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if _, reserved := g.reserved[x]; !reserved {
+		return errLeaseLost()
+	}
+	delete(g.reserved, x)
+	p.txn.AdoptXID(x)
+	r.read = int(x)
+	return nil
+}
+
+// endXID records the result of a commit, or errEnded for a rollback. The first call counts.
+func (t *Txn) endXID(result error) {
+	if t.xid == 0 {
+		return
+	}
+	t.db.node.xids.Delete(t.owner())
+	f := kv.Aborted
+	if result == nil {
+		f = kv.Committed
+	} else if errors.Is(result, commit.ErrUnknown) || pgerr.Is(result, pgerr.TransactionResolutionUnknown) {
+		f = kv.Unknown
+	}
+	t.db.counters.xids.end(t.xid, f)
+}

@@ -1,0 +1,147 @@
+package session
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv/shard"
+	"datapunk/server/client"
+	"datapunk/server/sqlerror"
+	"datapunk/server/tablestats"
+)
+
+// When a statement on a follower meets shard.ErrNeedsLeader, it is undone, the session moves to the meta leader with its open
+// transaction, and the statement runs again there (decision 081).
+
+// handoverState is a session's part in that.
+type handoverState struct {
+	armed   bool  // the running statement may cause a move
+	cause   error // that it has met
+	pending bool  // a move was refused, and is tried again before the next transaction
+	skip    int   // statements of the next simple query that the follower has run
+}
+
+// restartPoint is the state before a statement.
+type restartPoint struct {
+	savepoint
+	index                          int // of the statement in its simple query
+	inTxn, queried, postponed      bool
+	begun                          int64
+	unstarted                      []*Portal
+	snapshot, cursors, openObjects bool // the session holds such
+	deltas                         []tablestats.Delta
+}
+
+// movableStatement is statement for one of the client's own. index is its position in a simple query.
+func (s *Session) movableStatement(ctx context.Context, index int, run func(context.Context) error) error {
+	if !s.engine.Follows() || s.failed {
+		return s.statement(ctx, run)
+	}
+	conn, ok := s.results.(client.Movable)
+	if !ok || !s.writesOnFollower() {
+		return s.statement(ctx, run)
+	}
+	h, from := &s.handover, s.restartPoint(index)
+	if h.pending && !s.block && !s.queried {
+		if h.pending = false; s.handoverObstacle(conn, &from) == "" {
+			return s.handOver(ctx, conn, &from)
+		}
+	}
+	h.armed, h.cause = true, nil
+	err := s.statement(ctx, run)
+	if h.armed = false; h.cause == nil || s.Ended() != nil {
+		return err
+	}
+	if obstacle := s.handoverObstacle(conn, &from); obstacle != "" {
+		h.pending = true
+		return pgerr.Of(h.cause).WithDetail("The session cannot move to the meta leader because %s.", obstacle)
+	}
+	return s.handOver(ctx, conn, &from)
+}
+
+// noteNeedsLeader sees each error, also those that a routine is about to catch, and ends the statement for a move.
+func (s *Session) noteNeedsLeader(err error) {
+	if h := &s.handover; h.armed && h.cause == nil && shard.NeedsLeader(err) {
+		h.cause = new(*pgerr.Of(err))
+		s.Interrupt(sqlerror.Cancelled())
+	}
+}
+
+func (s *Session) restartPoint(index int) restartPoint {
+	p := restartPoint{index: index, inTxn: s.txn != nil, queried: s.queried, begun: int64(s.log.begun), deltas: slices.Clone(s.counts),
+		postponed: s.extensions().views.Pending(),
+		savepoint: savepoint{readOnly: s.readOnly, checks: s.checks.Mark(), notify: s.notify.Mark(), vars: s.vars.Mark()}}
+	if p.inTxn {
+		p.mark = s.txn.Savepoint()
+	}
+	p.snapshot, p.openObjects = shard.Of(s.txn).TracksReads() || s.exports, s.largeObjects.AnyOpen()
+	for _, q := range s.portals {
+		if q.cursor != nil {
+			p.cursors = true
+		} else if !q.over {
+			p.unstarted = append(p.unstarted, q)
+		}
+	}
+	return p
+}
+
+// handoverObstacle names state that cannot move, or returns "".
+func (s *Session) handoverObstacle(conn client.Movable, from *restartPoint) string {
+	sameTxn := from.begun
+	if !from.inTxn && s.txn != nil {
+		sameTxn++
+	}
+	switch {
+	case int64(s.log.begun) != sameTxn || from.inTxn && s.coordinated() == nil:
+		return "the statement has ended a transaction"
+	case !conn.CanRepeat():
+		return "the statement has exchanged rows with the client"
+	case from.cursors:
+		return "it has an open cursor"
+	case from.snapshot:
+		return "its transaction holds a serializable or exported snapshot"
+	case from.postponed || slices.ContainsFunc(s.savepoints, func(sp savepoint) bool { return !sp.checks.Movable() }) || !from.checks.Movable():
+		return "its transaction has deferred checks or triggers"
+	case !s.notify.Movable():
+		return "it listens for notifications"
+	case from.openObjects:
+		return "it has an open large object"
+	case s.random != s.log.sampler:
+		return "it has called setseed"
+	case !s.extensions().states.Shareable():
+		return "an extension keeps state in it"
+	}
+	return ""
+}
+
+// handOver undoes the statement and moves the session. It returns client.ErrMoved or an error that fails the transaction.
+func (s *Session) handOver(ctx context.Context, conn client.Movable, from *restartPoint) error {
+	s.vars.RollbackTo(from.vars)
+	s.notify.RollbackTo(from.notify)
+	state, err := s.exportState(from)
+	if err != nil {
+		return err
+	}
+	s.closePortals()
+	s.closeViews(wholeTxn)
+	if from.inTxn {
+		if err := s.txn.RollbackTo(from.mark); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, coordinatorCallTimeout)
+		defer cancel()
+		if state.Txn, err = s.coordinated().Park(ctx); err != nil {
+			return err
+		}
+	}
+	data, err := json.Marshal(state)
+	if err != nil {
+		return err
+	}
+	if err := conn.Move(data); err != nil {
+		return err
+	}
+	return client.ErrMoved
+}
