@@ -544,6 +544,10 @@ func (n *Insert) returned(t *target, cols []*vector.Vector, i int, number uint64
 
 // Close closes the input.
 func (n *Insert) Close() {
+	if w := n.writer; w.bulk != nil {
+		w.bulk.abandon()
+		w.bulk = nil
+	}
 	if n.bulkInsert != nil {
 		n.bulkInsert.Abandon()
 		n.bulkInsert = nil

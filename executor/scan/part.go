@@ -107,7 +107,7 @@ func (s *Table) unread() (kv.Span, bool) {
 	switch {
 	case s.scanner == nil && len(s.spans) == 1:
 		return s.spans[0], true
-	case s.scanner == nil || len(s.spans) > 0 || s.rows.Len() == 0:
+	case s.scanner == nil || len(s.spans) > 0 || s.rows.Len() == 0 || s.prefetched != nil:
 		return kv.Span{}, false
 	}
 	last := bytes.Clone(s.rows.Key(s.rows.Len() - 1))

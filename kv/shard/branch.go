@@ -28,6 +28,7 @@ type branch struct {
 	// sharesTxn is set if the participant uses the session's own transaction.
 	sharesTxn bool
 	claims    claims
+	loan      int // the number of the Loan under which it uses another transaction's participant, or 0
 	// One of these is set from the first call on.
 	local  *participant
 	stream *rpc.Stream
@@ -70,7 +71,7 @@ func (b *branch) replaceable() bool {
 }
 
 func (b *branch) stamp(o *operation) {
-	o.command, o.mark = b.t.Command(), b.t.marks
+	o.command, o.mark, o.loan = b.t.Command(), b.t.marks, b.loan
 	b.mark, b.lockedKey = o.mark, b.lockedKey[:0]
 }
 

@@ -27,12 +27,3 @@ func (t *Txn) Borrow(ctx context.Context, s *Snapshot) error {
 	t.borrowed, t.remote = true, !t.db.Leads()
 	return t.UseSnapshot(ctx, s)
 }
-
-// GroupsAt returns the groups that a placed storage has in a snapshot.
-func (t *Txn) GroupsAt(_ context.Context, s *Snapshot, storage kv.StorageID) ([]kv.GroupID, error) {
-	at := targetIn(s.placement, storage)
-	if at.rule == nil {
-		return nil, errPlacementChanged()
-	}
-	return at.colocation.Groups(), nil
-}

@@ -20,6 +20,7 @@ type Handover struct {
 	Options        kv.TxnOptions
 	Command        uint32
 	Values         uint32
+	LentValues     uint32
 	Marks, Handles int
 	Snapshot       *Snapshot // of REPEATABLE READ
 	Branches       []parkedBranch
@@ -66,7 +67,7 @@ func (t *Txn) Park(ctx context.Context) (*Handover, error) {
 	if err := t.CheckLease(ctx); err != nil {
 		return nil, err
 	}
-	h := &Handover{ID: t.id, XID: t.xid, Options: t.Options(), Command: t.Command(), Values: t.values, Marks: t.marks, Handles: t.handles}
+	h := &Handover{ID: t.id, XID: t.xid, Options: t.Options(), Command: t.Command(), Values: t.values, LentValues: t.lentValues, Marks: t.marks, Handles: t.handles}
 	if !t.serializable() {
 		h.Snapshot = t.snapshot
 	}
@@ -140,6 +141,7 @@ func (db *DB) Resume(ctx context.Context, h *Handover, savepoints []*kv.Savepoin
 	t := &s.txn
 	t.Txn, t.local, t.db, t.session = p.txn, p.txn, db, s
 	t.id, t.values, t.marks, t.handles, t.lockedLocally = h.ID, h.Values, h.Marks, h.Handles, true
+	t.lentValues = h.LentValues
 	t.strongLocks = held
 	t.setXID(h.XID)
 	h.Options.Snapshot = 0 // which was for the follower's replica

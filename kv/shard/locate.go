@@ -22,7 +22,9 @@ type target struct {
 
 // locate finds a key and claims its shard. The next call of the branch may fail with commit.ErrMoved; see reroute.
 func (t *Txn) locate(ctx context.Context, key []byte) (at target, err error) {
-	if at, err = t.find(ctx, key); err == nil && at.rule != nil {
+	if at, err = t.find(ctx, key); err == nil && t.loan != nil && !t.loan.covers(at) {
+		return at, errNoLoan()
+	} else if err == nil && at.rule != nil {
 		at.branch.claimShard(at.colocation, at.bucket)
 	}
 	return at, err

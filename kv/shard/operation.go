@@ -37,6 +37,7 @@ const (
 
 	opFetch
 	opScanEach
+	opLend
 	opFlush
 	opFinishLoad
 	opUnlockLast
@@ -83,6 +84,7 @@ type operation struct {
 	command  uint32 // the coordinator's
 	mark     int    // its last savepoint
 	priority priority
+	loan     int // the number of a worker's Loan, which never crosses the network
 
 	key, value []byte // or the bounds of a scan
 	bucket     placement.Bucket

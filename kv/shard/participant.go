@@ -33,6 +33,7 @@ type participant struct {
 	scanning   bool         // as commit.Leader knows
 	fixed      kv.Timestamp // the snapshot of a SERIALIZABLE one
 	savepoints []savepoint
+	lent       lent
 	views      []openView
 	scans      map[int]*openScan
 	loads      map[kv.StorageID]kv.Load
@@ -149,6 +150,9 @@ func (p *participant) execute(ctx context.Context, o *operation, r *result) erro
 	if p.closed {
 		return commit.ErrNotLeader
 	}
+	if err := p.checkLoan(o); err != nil {
+		return err
+	}
 	if p.session != nil && o.kind < opRollbackTo {
 		p.txn.SetCommand(o.command)
 		if n := len(p.savepoints); o.mark > 0 && (n == 0 || p.savepoints[n-1].Mark < o.mark) {
@@ -248,6 +252,8 @@ func (p *participant) control(ctx context.Context, o *operation, r *result) erro
 	switch o.kind {
 	case opFetch:
 		return p.fetch(ctx, o, r)
+	case opLend:
+		p.lent = lent{int(o.number), o.mark}
 	case opScanEach:
 		return p.scanEach(ctx, o, r)
 	case opFinishLoad:

@@ -60,7 +60,7 @@ func (t *Txn) Prelocked(key []byte) bool {
 }
 
 // Prelocks reports whether Prelock can save round trips for a storage.
-func (t *Txn) Prelocks(id kv.StorageID) bool { return !t.isLocal(id) }
+func (t *Txn) Prelocks(id kv.StorageID) bool { return !t.isLocal(id) && t.loan == nil }
 
 // Prelock locks keys that the caller is about to lock one by one, with one call for each group. Each key's value is a byte with its
 // strength. The result has the latest versions, as far as they fit in the replies. If any key is not free Prelock locks none and

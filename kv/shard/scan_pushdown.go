@@ -38,6 +38,7 @@ func (s *openScan) reduce(ctx context.Context, n *Node) {
 // buckets is as for Narrow.
 func (v *view) ScanEach(ctx context.Context, spans []kv.Span, opts kv.ScanOptions, buckets *placement.BucketSet) ([]*kv.Batch, error) {
 	scanners, inputs := make([]*scanner, len(spans)), map[*branch][]*input{}
+	bucket := placement.AnyBucket
 	for i, span := range spans {
 		s := v.t.newScanner(v, span, opts)
 		defer s.Close()
@@ -46,6 +47,13 @@ func (v *view) ScanEach(ctx context.Context, spans []kv.Span, opts kv.ScanOption
 			return nil, err
 		}
 		for _, in := range s.inputs {
+			if v.snapshot == nil && !v.fixed && len(inputs) > 0 && in.request.bucket != bucket { // a group's own snapshot covers one bucket
+				if err := v.takeLate(ctx); err != nil {
+					return nil, err
+				}
+				return v.ScanEach(ctx, spans, opts, buckets)
+			}
+			bucket = in.request.bucket
 			inputs[in.branch] = append(inputs[in.branch], in)
 		}
 	}

@@ -98,6 +98,8 @@ type txnState struct {
 	borrowed    bool      // another transaction holds the locks
 	views       []*view
 	restriction *restriction
+	loan        *Loan  // of a worker
+	lentValues  uint32 // the next Loan.Values
 	// metaWrites has the storages that it has written on a remote meta leader, and so cannot read from the node's replica.
 	metaWrites []kv.StorageID
 	shadowed   []commit.Claim // see moved.go

@@ -70,7 +70,7 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 }
 
 func (b *branch) write(o *operation) error {
-	if b.t.Options().ReadOnly || b.t.borrowed {
+	if b.t.Options().ReadOnly || b.t.borrowed && b.loan == 0 {
 		return kv.ErrReadOnly
 	}
 	delete(b.t.prelocks.rows, string(o.key))

@@ -206,6 +206,12 @@ type ShardCut struct {
 	// Restricted has that table and those that are joined to it by their distribution columns. A fragment reads only its own
 	// group's rows of them.
 	Restricted []types.OID
+	// Columns equal the table's distribution column where they are not null, and Conditions hold for all rows that count.
+	Columns    map[expr.ColumnID]bool
+	Conditions []expr.Expr
+	Exchange   *Exchange // or nil
+
+	divided *logical.TableRef // if Mention and Column name a join key, and no table is restricted
 }
 
 // ByShards returns the cut by a query's largest distributed table that allows one (H1), or nil.
@@ -244,6 +250,8 @@ func shardCut(q *logical.Query, m mention, tables []*logical.TableRef, of Distri
 	c := newConfinement(of, d.Colocation)
 	c.tables[m.TableRef], c.columns[column.ID] = true, true
 	c.propagate(q)
+	cut.Columns = c.columns
+	cut.Conditions = slices.DeleteFunc(slices.Concat(expr.Conjuncts(m.in.Where), expr.Conjuncts(q.Where)), func(e expr.Expr) bool { return !exprTravels(e) })
 	for _, t := range tables { // a restriction applies to storages, and so to all references that may share one
 		shares := func(other *logical.TableRef) bool {
 			return !c.tables[other] && (other.Relation.OID == t.Relation.OID || t.Relation.Partition != nil && other.Relation.Parents != nil ||

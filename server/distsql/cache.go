@@ -79,6 +79,9 @@ func (h *planner) loadEstimates() {
 	}) {
 		return
 	}
+	if h.s.Txn().Assigned() != 0 || h.s.CatalogChanges() != nil { // its candidates differ
+		return
+	}
 	key, err := proto.Marshal(h.parsed)
 	if err != nil {
 		return

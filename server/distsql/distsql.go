@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -59,6 +60,12 @@ type Session interface {
 	// Unpruned returns the partitions left by run-time pruning.
 	Unpruned(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID
 	ChangedSettings() iter.Seq2[string, string]
+	// CatalogChanges returns the transaction's catalog writer, or nil.
+	CatalogChanges() catalog.Writer
+	// Wrote reports whether the transaction may have changed rows of a table, not counting its partitions.
+	Wrote(table *desc.Relation) bool
+	// WritesAnywhere reports whether no view captures a table's changes, and any node can evaluate its checks and index expressions.
+	WritesAnywhere(table *desc.Relation) bool
 }
 
 // Worker is a session that runs one fragment.
@@ -72,6 +79,8 @@ type Worker interface {
 	PinnedCatalog() catalog.Snapshot
 	// Execute runs the cached plan, or plans q if that is nil. It returns the plan if execution has started, even with an error.
 	Execute(ctx context.Context, cached *plan.Plan, q *logical.Query, params []*vector.Vector, wrap Wrapper, out func(*vector.Batch) error) (*plan.Plan, error)
+	// Write lets run execute a change, and checks its constraints. It returns the counts of changed rows instead of recording them.
+	Write(tables []*desc.Relation, run func() error) (map[types.OID]tally.Counts, error)
 }
 
 // Wrapper decorates each operator of a plan.
@@ -99,10 +108,13 @@ type Coordinator struct {
 // Coordinator returns the Coordinator of a session.
 func (e *Node) Coordinator(s Session) Coordinator { return Coordinator{s, e} }
 
-// IsDataError reports whether an error depends on the rows that were evaluated.
-func IsDataError(err error) bool {
+// errRunLocally reports that a worker could not run inside the transaction's participant.
+var errRunLocally error = pgerr.New(pgerr.TRSerializationFailure, "could not run the statement in its Raft groups")
+
+// MayPassLocally reports whether a plan without fragments may avoid an error, such as one that depends on which rows are evaluated.
+func MayPassLocally(err error) bool {
 	code := pgerr.Of(err).Code
-	return code.Class() == pgerr.DataException.Class() || code == pgerr.CardinalityViolation
+	return err == errRunLocally || code.Class() == pgerr.DataException.Class() || code == pgerr.CardinalityViolation
 }
 
 // hasSideEffects reports whether a query, at any depth, calls a function with side effects.

@@ -57,8 +57,7 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 	for _, c := range x.Columns {
 		t.types = append(t.types, c.Type)
 	}
-	t.ctx, t.stop = context.WithCancel(co.node.Context)
-	t.space = co.s.Space()
+	t.init()
 	if t.request.Shards != nil {
 		if err := t.startShards(view); err != nil {
 			t.Close()
@@ -74,6 +73,11 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 	return t, nil
 }
 
+func (t *gatherer) init() {
+	t.ctx, t.stop = context.WithCancel(t.node.Context)
+	t.space = t.s.Space()
+}
+
 func (t *gatherer) newResponse() *response {
 	a := &response{rows: t.space.NewRows(spill.Kept, t.types), batch: vector.NewBatch(t.types, 1)}
 	t.responses = append(t.responses, a)
@@ -87,6 +91,7 @@ type response struct {
 	done     func()
 	rows     *spill.Rows
 	complete bool
+	receipt  receipt
 
 	batch *vector.Batch
 	block []byte
@@ -94,8 +99,7 @@ type response struct {
 
 // runRemote sends a range to another node.
 func (t *gatherer) runRemote(i int, a *response) {
-	o := t.request
-	o.Range = i
+	o := t.request.forRange(i)
 	text, _ := json.Marshal(o)
 	if from, done, err := t.s.Member().Share(t.ctx, o.Nodes[i-1], text); err == nil {
 		a.readAhead(from, done)
@@ -116,8 +120,8 @@ func (a *response) readAhead(from io.Reader, done func()) {
 
 // runLocal runs a range on this node.
 func (t *gatherer) runLocal(i int) io.Reader {
-	o := t.request
-	if o.Range = i; i > 0 {
+	o := t.request.forRange(i)
+	if i > 0 {
 		o.trace = nil
 	}
 	r, w := io.Pipe()
@@ -159,6 +163,8 @@ func (t *gatherer) gather(i int) error {
 	if a.from != nil && a.readAll(a.from) == nil {
 		a.done()
 		t.node.remote.Add(1)
+	} else if r := t.request.Shards; r != nil && r.Lent {
+		err = errRunLocally
 	} else if statement.Err() == nil {
 		a.rows.Reset()
 		a.complete = false
@@ -189,6 +195,8 @@ func (a *response) readFrame(r io.Reader) error {
 	case rows == 0 && size == 0:
 		a.complete = true
 		return a.rows.Finish()
+	case rows == receiptFrame:
+		return json.Unmarshal(a.block, &a.receipt)
 	case rows == 0:
 		failure := new(pgerr.Error)
 		return cmp.Or(json.Unmarshal(a.block, failure), error(failure))
@@ -231,25 +239,31 @@ func (t *gatherer) Close() error {
 type gatherRows struct{ *gatherer }
 
 func (t gatherRows) Next(out []*vector.Vector, max int) (int, error) {
+	b, err := t.nextBatch(max)
+	if b == nil {
+		return 0, err
+	}
+	rows := b.Selection(nil)
+	for k, c := range t.columns {
+		out[k].Gather(0, b.Cols[c], rows)
+	}
+	return b.Rows(), nil
+}
+
+func (t *gatherer) nextBatch(max int) (*vector.Batch, error) {
 	for {
 		if t.scan != nil {
-			b, err := t.scan.Next(max)
-			if err != nil {
-				return 0, err
-			}
-			if b != nil {
-				rows := b.Selection(nil)
-				for k, c := range t.columns {
-					out[k].Gather(0, b.Cols[c], rows)
-				}
-				return b.Rows(), nil
+			if b, err := t.scan.Next(max); err != nil {
+				return nil, err
+			} else if b != nil {
+				return b, nil
 			}
 		}
 		if t.scan = nil; t.next == len(t.responses) {
-			return 0, nil
+			return nil, nil
 		}
 		if err := t.advance(); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
 }

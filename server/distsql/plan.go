@@ -10,6 +10,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
+	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -70,13 +71,46 @@ type planner struct {
 	saveEstimates func() // caches known for the next run
 }
 
-// eligible reports whether a statement is read-only and large enough to be considered.
+// eligible reports whether a statement is large and simple enough to be considered.
 func (co Coordinator) eligible(snapshot catalog.Snapshot, q *logical.Query, minRows float64) bool {
-	if q.Command != logical.Select || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
+	if q.Command == logical.Values || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return false
 	}
 	large := func(u logical.Use) bool { return co.rowsUpTo(snapshot, u.Relation, minRows) >= minRows }
-	return (knob.Distribute.In(co.s) == "always" || slices.ContainsFunc(q.Uses, large)) && !hasSideEffects(q)
+	top := topQuery(q)
+	return top != nil && top.Rows == nil && (knob.Distribute.In(co.s) == "always" || slices.ContainsFunc(q.Uses, large)) && !hasSideEffects(top)
+}
+
+// topQuery returns the source of an INSERT, which may be nil, and any other statement itself.
+func topQuery(q *logical.Query) *logical.Query {
+	if q.Command == logical.Insert {
+		return q.Change.Source
+	}
+	return q
+}
+
+func (co Coordinator) newPlanner(snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) *planner {
+	return &planner{Coordinator: co, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(co.s) == "always",
+		requests: map[*expr.FileRows]*request{}, filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}}
+}
+
+// visitStatement distributes a query, or the queries that a change reads. A trigger must not fire twice if the change starts again
+// without fragments.
+func (h *planner) visitStatement() {
+	q := h.whole
+	if q.Change != nil && slices.ContainsFunc(q.Change.Table.Relation.Family(h.snapshot), func(r *desc.Relation) bool { return len(r.Triggers) > 0 || r.Source != nil }) {
+		return
+	}
+	if top := topQuery(q); top.Change == nil {
+		search.Trim(top) // a fragment must not compute what nobody reads: that might fail
+		h.visit(top)
+		return
+	}
+	for _, n := range share.Within(q) {
+		if n.Query.Grouped {
+			h.visitAs(n.Query, n.Guarded)
+		}
+	}
 }
 
 // rowsUpTo counts the rows of a table and its partitions, until they are enough.
@@ -90,8 +124,8 @@ func (co Coordinator) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enoug
 	return rows
 }
 
-// Distribute replaces the expensive parts of a bound statement by fragments. The transaction must have no writes and no snapshot of
-// its own. If there are fragments, the caller takes the statement's view and then calls done; otherwise done is nil.
+// Distribute replaces the expensive parts of a bound statement by fragments. Without placed tables, the transaction must have no
+// writes and no snapshot of its own. If there are fragments, the caller takes the statement's view and then calls done; otherwise done is nil.
 func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
 	txn, least := shard.Of(co.s.Txn()), float64(minRows)
 	if txn.Placement().Has(uint32(snapshot.Database())) {
@@ -100,18 +134,17 @@ func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot,
 	if !co.eligible(snapshot, q, least) || share.HasForeignChildren(snapshot, q) {
 		return nil, nil
 	}
-	h := &planner{Coordinator: co, snapshot: snapshot, binder: b, parsed: written, whole: q, params: params, always: knob.Distribute.In(co.s) == "always", requests: map[*expr.FileRows]*request{},
-		filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}}
+	h := co.newPlanner(snapshot, b, q, params)
+	h.parsed = written
 	if least == minShardRows {
-		if h.distributions = distributions(snapshot, txn.Placement()); !h.placed() {
+		if h.distributions = distributions(snapshot, txn.Placement()); !h.placed() || !h.definitionsCommitted() || slices.Contains(params, nil) {
 			return nil, nil
 		}
 	} else if co.s.Txn().Options().Isolation == kv.ReadCommitted && !txn.Remote() {
 		h.nodes = co.s.Member().Helpers()
 	}
-	if len(h.nodes) > 0 || h.distributions != nil { // a fragment must not compute what nobody reads: that might fail
-		search.Trim(q)
-		h.visit(q)
+	if len(h.nodes) > 0 || h.distributions != nil {
+		h.visitStatement()
 		h.saveEstimates()
 	}
 	if len(h.requests) == 0 {
@@ -205,7 +238,7 @@ func (h *planner) visitAs(q, guarded *logical.Query) {
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
 func (h *planner) try(q *logical.Query) bool {
 	if h.distributions != nil {
-		return (q == h.whole || q.Grouped) && h.tryShards(q, math.Inf(1))
+		return (q == topQuery(h.whole) || q.Grouped) && h.tryShards(q, math.Inf(1))
 	}
 	w := h.best(q)
 	if w != nil && (h.gains(w, goodCostRatio) || h.always) {

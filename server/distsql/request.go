@@ -8,6 +8,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/planner/share"
 	"datapunk/server/guc"
 	"datapunk/sql/deparse"
@@ -32,11 +33,22 @@ type request struct {
 	Shards   *shardRequest `json:",omitempty"` // in place of Moment, At, Nodes and Cut
 	Values   []values      // the bounds of the cut, and then the parameters
 	Settings map[string]string
-	Now      int64 // the transaction's time
-	Inner    bool  `json:",omitempty"` // the query stands within another, which may not want all of its rows
-	Scaled   bool  `json:",omitempty"` // the response may have numerics as integers (spill.Encode)
+	Now      int64       // the transaction's time
+	Inner    bool        `json:",omitempty"` // the query stands within another, which may not want all of its rows
+	Scaled   bool        `json:",omitempty"` // the response may have numerics as integers (spill.Encode)
+	Loan     *shard.Loan `json:",omitempty"`
 
-	trace *trace // of the leader's own fragment under EXPLAIN ANALYZE, else nil
+	receipt *receipt // of a worker with a Loan
+	trace   *trace   // of the leader's own fragment under EXPLAIN ANALYZE, else nil
+}
+
+// forRange returns the request of one fragment.
+func (o request) forRange(i int) request {
+	if o.Range = i; o.Shards != nil {
+		r := *o.Shards
+		r.Buckets, o.Shards, o.Loan = r.parts[i], &r, r.loans[r.Groups[i]]
+	}
+	return o
 }
 
 // values is an encoded vector.
@@ -85,10 +97,11 @@ func (h *planner) request(w *candidate) *request {
 		}
 		o.Values = append(o.Values, valuesOf(p, 1))
 	}
-	if o.Query = h.text(*o, w.split.Share, nil); w.rows.Spare > 0 {
+	spare := w.rows != nil && w.rows.Spare > 0
+	if o.Query = h.text(*o, w.split.Share, nil); spare {
 		o.Given = h.text(*o, w.given, w.rows.Args[1:])
 	}
-	if o.Query == "" || w.rows.Spare > 0 && o.Given == "" {
+	if o.Query == "" || spare && o.Given == "" {
 		return nil
 	}
 	return o
@@ -135,6 +148,9 @@ func (o *request) vectors(snapshot catalog.Snapshot) (bounds *vector.Vector, par
 		b.Cols[0].Const = len(vectors) > 0
 		vectors = append(vectors, b.Cols[0])
 	}
+	if o.Shards != nil && o.Shards.Exchange != nil {
+		vectors = append(vectors, bitmapOf(&o.Shards.Buckets))
+	}
 	return vectors[0], vectors[1:], nil
 }
 
@@ -158,12 +174,14 @@ func (co Coordinator) bindRequest(snapshot catalog.Snapshot, o *request) (*logic
 	if err != nil {
 		return nil, nil, err
 	}
-	if q.Needs = nil; o.Shards != nil {
-		return q, params, nil
+	if q.Needs = nil; o.Shards == nil {
+		cut := *o.Cut
+		cut.Bounds = bounds
+		q = cut.Range(q, o.Range, co.s.Builtins())
+	} else if o.Shards.Exchange != nil {
+		q = o.Shards.Exchange.Apply(q, inBuckets(len(params)))
 	}
-	cut := *o.Cut
-	cut.Bounds = bounds
-	if q = cut.Range(q, o.Range, co.s.Builtins()); q == nil {
+	if q == nil {
 		return nil, nil, pgerr.Internal("a share does not have the table that is divided")
 	}
 	return q, params, nil

@@ -1,12 +1,13 @@
 package distsql
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"slices"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -14,7 +15,9 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/kv/shard/placement"
 	"datapunk/planner/share"
+	"datapunk/server/incremental"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -37,9 +40,17 @@ type shardRequest struct {
 	Restricted []types.OID
 	// Storages has storagesOf for each table. A node that has other ones may have built them after the snapshot.
 	Storages map[types.OID][]uint32
+	Exchange *share.Exchange
+	// Buckets are those that pruning has left. In the request of one group they are its part of them.
+	Buckets placement.BucketSet
+	// Lent makes the workers run inside the transaction's participants. Target is the table that they change, or 0.
+	Lent   bool
+	Target types.OID
 	// These are set when the statement runs. request.Range is an index into Groups.
 	Snapshot *shard.Snapshot
 	Groups   []kv.GroupID
+	parts    []placement.BucketSet
+	loans    map[kv.GroupID]*shard.Loan
 }
 
 // placed reports whether a statement uses a table that is not in the meta group.
@@ -50,14 +61,75 @@ func (h *planner) placed() bool {
 	})
 }
 
+// definitionsCommitted reports whether other nodes know the relations that a statement reads as its transaction does.
+func (h *planner) definitionsCommitted() bool {
+	if h.s.CatalogChanges() == nil {
+		return true
+	}
+	committed, err := h.node.Catalog.Latest(h.snapshot.Database())
+	return err == nil && !slices.ContainsFunc(h.whole.Uses, func(u logical.Use) bool {
+		r := h.snapshot.Relation(u.Relation)
+		if r == nil || committed.Relation(r.OID) == nil && r.View == nil || r.Kind == desc.MatView { // shardRequest keeps these out of fragments
+			return false
+		}
+		return slices.ContainsFunc(r.Family(h.snapshot), func(r *desc.Relation) bool { return committed.Relation(r.OID) != r })
+	})
+}
+
+// shardRequest returns that for a fragment or a shipped change, or nil if its workers could not see the transaction's writes.
+func (h *planner) shardRequest(q *logical.Query, cut *share.ShardCut) *shardRequest {
+	r := &shardRequest{Table: cut.Table, Restricted: cut.Restricted, Exchange: cut.Exchange, Buckets: h.prune(cut), Storages: map[types.OID][]uint32{}}
+	divided := h.distributions(h.snapshot.Relation(cut.Table))
+	tables, _ := share.References(q)
+	for _, t := range tables {
+		r.Storages[t.Relation.OID] = storagesOf(h.snapshot, t.Relation)
+		if h.s.CatalogChanges() != nil {
+			if committed, err := h.node.Catalog.Latest(h.snapshot.Database()); err != nil || committed.Relation(t.Relation.OID) != t.Relation {
+				return nil
+			}
+		}
+		if !slices.ContainsFunc(leaves(h.snapshot, t.Relation), h.s.Wrote) {
+			continue
+		}
+		if r.Lent = true; !slices.Contains(cut.Restricted, t.Relation.OID) && !(divided.Whole && h.distributions(t.Relation) == divided) {
+			return nil
+		}
+	}
+	return r
+}
+
+func (h *planner) countGroups(r *shardRequest) (n int) {
+	for range shard.Of(h.s.Txn()).Placement().Colocation(h.distributions(h.snapshot.Relation(r.Table)).Colocation).Partition(r.Buckets) {
+		n++
+	}
+	return n
+}
+
+// label describes fragments for EXPLAIN.
+func (h *planner) label(r *shardRequest) string {
+	text := fmt.Sprintf("in %d groups of %s", h.countGroups(r), h.snapshot.Relation(r.Table).Name)
+	if r.Exchange == nil {
+		return text
+	}
+	var names []string
+	for _, oid := range r.Exchange.Tables {
+		names = append(names, h.snapshot.Relation(oid).Name)
+	}
+	return text + ", hash exchange of " + strings.Join(names, ", ")
+}
+
 // tryShards replaces a query by its fragments, unless they would return more than maxRows, or most of one table.
 func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
 	functions := h.s.Builtins()
-	cut := share.ByShards(q, h.distributions, func(r *desc.Relation) float64 { return h.rowsUpTo(h.snapshot, r.OID, math.Inf(1)) }, functions)
+	cut := share.ByShards(q, h.distributions, h.rowsOf, functions)
+	if cut == nil || h.prune(cut) == placement.AllBuckets() {
+		cut = h.exchanges().Best(q, cut)
+	} else {
+		h.exchanges().Plan(q, cut)
+	}
 	if cut == nil || h.locks || !h.expensive() {
 		return false
 	}
-	groups := shard.Of(h.s.Txn()).Placement().Colocation(h.distributions(h.snapshot.Relation(cut.Table)).Colocation).Groups()
 	var split *share.Split
 	if cut.Apart {
 		split = share.Whole(q, functions, h.binder.NewColumn)
@@ -73,26 +145,34 @@ func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
 		return false
 	}
 	given, subqueries := split.Given(len(h.params))
-	w := &candidate{split: split, given: given, restCost: h.cost, shards: &shardRequest{Table: cut.Table, Restricted: cut.Restricted, Storages: map[types.OID][]uint32{}}}
-	tables, _ := share.References(split.Share)
-	for _, t := range tables {
-		w.shards.Storages[t.Relation.OID] = storagesOf(h.snapshot, t.Relation)
+	w := &candidate{split: split, given: given, restCost: h.cost, shards: h.shardRequest(split.Share, cut)}
+	if w.shards == nil || w.shards.Lent && q != h.whole { // after errRunLocally the statement must be able to start again
+		return false
 	}
 	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: Function, Args: append([]expr.Expr{textConst("")}, subqueries...), Spare: len(subqueries),
 		Columns: split.Columns(), Distinct: split.Distinct(&h.facts), Found: true, Rows: all.root.Rows}
-	w.rest = split.Rest(w.rows, fmt.Sprintf("in %d groups of %s", len(groups), h.snapshot.Relation(cut.Table).Name))
+	w.rest = split.Rest(w.rows, h.label(w.shards))
 	return h.adopt(q, w)
 }
 
 // startShards starts the fragments of all groups, at the statement's snapshot.
 func (t *gatherer) startShards(view kv.View) (err error) {
 	r, txn := t.request.Shards, shard.Of(t.s.Txn())
-	if r.Snapshot = shard.SnapshotOf(view); r.Snapshot == nil {
-		return pgerr.New(pgerr.TRSerializationFailure, "could not serialize access because a table was distributed after the snapshot")
-	}
 	storage := leaves(t.catalog, t.catalog.Relation(r.Table))[0].Storage
-	if r.Groups, err = txn.GroupsAt(t.s.Context(), r.Snapshot, kv.StorageID(storage)); err != nil {
+	if wrapped, ok := view.(*incremental.Snapshot); ok {
+		view = wrapped.View
+	}
+	var colocation *placement.Colocation
+	if r.Snapshot, colocation, err = shard.ColocationAt(t.s.Context(), view, kv.StorageID(storage)); err != nil {
 		return err
+	}
+	for group, part := range colocation.Partition(r.Buckets) {
+		r.Groups, r.parts = append(r.Groups, group), append(r.parts, part)
+	}
+	if r.Lent {
+		if r.loans, err = txn.Lend(t.s.Context(), view, colocation, r.Buckets, r.Target != 0); r.loans == nil {
+			return cmp.Or(err, errRunLocally)
+		}
 	}
 	endpoint := txn.DB().Node().RPC
 	for i, group := range r.Groups {
@@ -108,6 +188,11 @@ func (t *gatherer) startShards(view kv.View) (err error) {
 			a.pending.Go(func() { t.runInGroup(endpoint, node, i, a) })
 		}
 	}
+	for ; r.Lent && t.gathered < len(t.responses); t.gathered++ { // the coordinator's next operation would end the loans
+		if err := t.gather(t.gathered); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -118,8 +203,7 @@ func (t *gatherer) runInGroup(endpoint *rpc.Endpoint, node uint64, i int, a *res
 		return
 	}
 	keep := context.AfterFunc(t.ctx, stream.Close)
-	o := t.request
-	o.Range = i
+	o := t.request.forRange(i)
 	if text, _ := json.Marshal(o); stream.Send(text) == nil {
 		a.readAhead(&streamIO{Stream: stream}, func() {
 			if keep() {

@@ -28,6 +28,9 @@ const (
 	frameBytes = 64 << 10
 )
 
+// receiptFrame is the row count of a frame that has a receipt in JSON.
+const receiptFrame = 1<<31 - 1
+
 // Serve runs a fragment for the leader and writes the response. It stops when ctx ends.
 func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 	var o request
@@ -95,6 +98,10 @@ func (e *Node) respond(ctx context.Context, o *request, to io.Writer, pin func(W
 	if err == nil {
 		err = send(few)
 	}
+	if err == nil && o.receipt != nil {
+		block, _ = json.Marshal(o.receipt)
+		err = frame(receiptFrame, block)
+	}
 	if err != nil {
 		failure, _ = json.Marshal(pgerr.Of(err))
 	}
@@ -116,6 +123,9 @@ func (e *Node) run(ctx context.Context, o *request, pin func(Worker) error, out 
 		}
 		if err := errors.Join(ctx.Err(), pin(w)); err != nil {
 			return err
+		}
+		if o.Loan != nil {
+			return e.runLent(statement, w, o, out)
 		}
 		return e.execute(statement, w, o, out)
 	})

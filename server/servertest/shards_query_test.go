@@ -87,6 +87,13 @@ func TestDistributedQueries(t *testing.T) {
 		"INSERT INTO hit SELECT nullif(g % 50, 49), g, g / 8.0, 'T' || nullif(g % 7, 0), repeat(md5(g::text), 3) FROM generate_series(1, 3000) g")
 	checkBatchedChanges(m)
 	checkPushdown(m)
+	m.sharded.do("SET datapunk.distribute = always")
+	checkFragments(m)
+	checkShipping(m)
+	m.sharded = b.coordinator()
+	m.sharded.do("SET datapunk.distribute = always")
+	checkShipping(m)
+	checkShippingFallback(m)
 }
 
 func checkBatchedChanges(m mirrored) {
@@ -120,6 +127,17 @@ func checkBatchedChanges(m mirrored) {
 		"INSERT INTO line SELECT g % 50, g, 9 FROM generate_series(300, 400) g -- fails",
 		"INSERT INTO memo SELECT g, 0, 'm' || g FROM generate_series(301, 400) g -- fails",
 		"DELETE FROM head WHERE id BETWEEN 300 AND 340 -- fails")
+	var copied strings.Builder
+	for id := 20; id < 300; id++ {
+		fmt.Fprintf(&copied, "%d\t%d\t7\n", id%50, id)
+	}
+	before, _ := m.traffic()
+	for _, db := range []*end{m.plain, m.sharded} {
+		_, err := db.conn.CopyFrom(m.Context(), strings.NewReader(copied.String()), "COPY line FROM STDIN")
+		if calls, _ := m.traffic(); err != nil || calls-before > 80 {
+			m.Errorf("COPY: %d calls, %v", calls-before, err)
+		}
+	}
 	m.sameTables()
 
 	// A batch takes the locks that its rows would take one by one, and no others.
@@ -153,5 +171,88 @@ func checkPushdown(m mirrored) {
 	m.same("SELECT count(*) FROM hit WHERE 1 / (ms - 40) = 7 -- fails", "SELECT count(*) FROM hit WHERE t = 1 OR t IS NULL OR t = 2.0",
 		"SELECT count(*) FROM hit WHERE t <> ALL ('{1,2}')", "SELECT count(*) FROM hit WHERE t = 1 OR t = 2 AND ms > 99",
 		"ALTER TABLE hit DISABLE ROW LEVEL SECURITY, ADD late int DEFAULT 5", "SELECT count(*) FROM hit WHERE late = 5")
+	m.sameTables()
+}
+
+// shows runs statements, each first under EXPLAIN ANALYZE, whose output must contain a text. It needs a transaction block.
+func (m mirrored) shows(text string, maxBytes int64, list ...string) {
+	m.Helper()
+	for _, sql := range list {
+		if plan, err := m.sharded.try("SAVEPOINT shown; EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF) " + sql); !strings.Contains(plan, text) {
+			m.Errorf("%s lacks %q: %s, %v", sql, text, plan, err)
+		}
+		m.sharded.do("ROLLBACK TO shown")
+		m.within(100, maxBytes, sql)
+	}
+}
+
+func checkFragments(m mirrored) {
+	m.same("BEGIN")
+	m.shows("in 1 groups", 0, "SELECT count(*), sum(n) FROM hit JOIN head USING (t) WHERE head.t = 3", "SELECT count(*) FROM hit WHERE t = 1 AND t = 2")
+	// A broadcast of one column of hit takes 300 kB.
+	m.shows("hash exchange of hit", 250_000,
+		"SELECT count(*), sum(a.ms), count(b.t) FROM hit a LEFT JOIN hit b ON a.ms = b.ms AND b.t > 9",
+		"SELECT count(*), count(b.ms) FROM hit a LEFT JOIN hit b ON a.tag = b.tag AND b.ms < 30",
+		"SELECT count(*) FROM hit a WHERE NOT EXISTS (SELECT FROM hit b WHERE b.ms = a.t)")
+	m.shows("hash exchange of head", 60_000, "SELECT hit.t, count(id) FROM hit LEFT JOIN head ON n = hit.t GROUP BY 1 ORDER BY 1")
+	m.shows("in 3 groups of hit", 10_000, "CREATE TABLE tags AS SELECT tag, sum(ms) FROM hit GROUP BY 1",
+		"INSERT INTO tags SELECT tag, ms FROM hit WHERE ms % 500 = 0",
+		"UPDATE tags SET sum = sum + n FROM (SELECT tag, count(*) n FROM hit GROUP BY 1) s WHERE s.tag = tags.tag",
+		"MERGE INTO total USING (SELECT t, max(ms) FROM hit WHERE t < 9 GROUP BY 1) s ON s.t = total.t WHEN NOT MATCHED THEN INSERT VALUES (t, max)")
+	// The fragments fail for a row that the LIMIT skips.
+	m.same("CREATE TABLE retried AS SELECT 0 / (id - 299) FROM memo ORDER BY id LIMIT 1", "TABLE retried",
+		"INSERT INTO part SELECT 0 / (id - 299), 9000 + id FROM memo ORDER BY id LIMIT 1")
+	m.same("SELECT * FROM tags ORDER BY 1, 2", "SELECT count(*) FROM hit JOIN tags USING (tag)", "COMMIT",
+		"INSERT INTO tags SELECT tag, sum(1 / (ms - 40)) FROM hit GROUP BY 1 -- fails",
+		"BEGIN; DELETE FROM tags WHERE tag = 'T1'; SELECT count(*) FROM hit JOIN tags USING (tag); TRUNCATE hit; SELECT count(*) FROM hit; ROLLBACK")
+}
+
+func checkShipping(m mirrored) {
+	m.same("BEGIN", "INSERT INTO hit VALUES (1, 1), (2, 2), (3, 3)", "PREPARE bump (int, int) AS UPDATE hit SET ms = ms + $2 WHERE t = $1")
+	m.shows("shipped: to 3 groups", 1000, "UPDATE hit SET ms = ms + 1, tag = lower(tag), late = DEFAULT WHERE ms % 5 < 2",
+		"INSERT INTO total SELECT t, sum(ms) FROM hit WHERE t >= 0 GROUP BY 1 ON CONFLICT (t) DO UPDATE SET ms = total.ms + excluded.ms",
+		"DELETE FROM line USING head h WHERE (h.t, h.id) = (line.t, line.id) AND (n % 9 = 0 OR k = 3)",
+		"INSERT INTO line SELECT t, id, 3 FROM head WHERE id < 99",
+		"UPDATE part SET n = n + (SELECT ms FROM total WHERE t = part.t) WHERE t < 40",
+		"UPDATE head SET n = n + 1 WHERE id = 77 RETURNING *, n * 2")
+	m.shows("shipped: to 1 groups", 1000, "EXECUTE bump (2, 7)", "INSERT INTO hit (ms, t, url) SELECT id, t, repeat(md5(mail), 999) FROM head WHERE t = 4")
+	m.shows("in 3 groups", 1000, "SELECT count(*), sum(hit.ms), sum(total.ms), sum(length(url)) FROM hit JOIN total USING (t)")
+	m.nodes[0].writer().refuses("SELECT FROM head WHERE id = 77 FOR SHARE NOWAIT", "55P03")
+	for t := range 8 {
+		m.same(fmt.Sprintf("EXECUTE bump (%d, %[1]d)", t))
+	}
+	m.same("SELECT count(*) FROM hit JOIN head ON n = ms", "COMMIT", "BEGIN; DELETE FROM hit; ROLLBACK",
+		"UPDATE total SET ms = CASE WHEN t = 7 THEN -1 ELSE 0 END -- fails",
+		"INSERT INTO line SELECT t, ms, 4 FROM total WHERE t = 5 -- fails",
+		"UPDATE hit SET tag = url WHERE ms > 99 -- fails",
+		"INSERT INTO hit (t, tag) SELECT t, 'longer than nine' FROM total -- fails",
+		"UPDATE hit SET tag = 'longer than nine' -- fails",
+		"SET ROLE tenant; DELETE FROM hit -- fails", "DEALLOCATE bump")
+	m.sameTables()
+}
+
+// checkShippingFallback wants a shipped change to wait for a locked row, and to apply once.
+func checkShippingFallback(m mirrored) {
+	const first, second = "UPDATE total SET ms = 5 WHERE t = 3", "UPDATE total SET ms = ms * 2"
+	other := m.nodes[0].writer()
+	other.do("BEGIN; " + first)
+	m.sharded.refuses("SET LOCAL lock_timeout = 10; "+second, "55P03")
+	done := make(chan error)
+	go func() {
+		_, err := m.sharded.try(second)
+		done <- err
+	}()
+	if other.do("SELECT pg_sleep(0.05); COMMIT"); <-done != nil {
+		m.Error("the waiting update has failed")
+	}
+	m.plain.do(first, second)
+	m.sharded.do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM total")
+	other.do("UPDATE total SET ms = ms WHERE t = 3")
+	m.sharded.refuses(second, "40001")
+	m.sharded.do("ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM total")
+	other.do(`SELECT citus_move_shard_placement(shardid, groupid, groupid % 3 + 1) FROM pg_dist_placement
+		WHERE shardid = get_shard_id_for_distribution_column('total', 3)`)
+	m.plain.do("BEGIN")
+	m.same(second, "SELECT sum(ms) FROM total", "COMMIT", second)
 	m.sameTables()
 }

@@ -28,7 +28,7 @@ import (
 func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordinator(facade{s}) }
 
 // mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
-// not written.
+// not written. For placed tables, package distsql looks at what it has written.
 func (s *Session) mayDistribute() bool {
 	if s.engine.role.sure.Load() == nil && !s.standby.Coordinates || s.kind != admission.ClientBackend || s.calls.Inside() || len(s.active) > 0 ||
 		s.calls.Borrows() || s.newest || s.task().Confined() {
@@ -36,12 +36,17 @@ func (s *Session) mayDistribute() bool {
 	}
 	o := s.txn.Options()
 	shareable := o.Isolation == kv.ReadCommitted && o.Snapshot == 0 || o.Isolation == kv.RepeatableRead && o.Past == 0 && s.hasPlacedStorages()
-	return knob.Distribute.In(s) != "off" && shareable && s.txn.Assigned() == 0 && s.writer == nil
+	return knob.Distribute.In(s) != "off" && shareable && (s.txn.Assigned() == 0 && s.writer == nil || s.hasPlacedStorages())
+}
+
+// distributes is mayDistribute for one command. Changes have fragments only for placed tables.
+func (s *Session) distributes(command logical.Command) bool {
+	return s.mayDistribute() && (command == logical.Select || s.hasPlacedStorages())
 }
 
 // overlooked reports whether a cached plan is expensive and was never considered for distribution.
 func (s *Session) overlooked(k *cachedPlan) bool {
-	return !k.alone && k.plan.Command == logical.Select && s.mayDistribute() &&
+	return !k.alone && s.distributes(k.plan.Command) &&
 		(k.plan.Cost() >= distsql.MinCost || s.hasPlacedStorages() && k.plan.Cost() >= distsql.MinShardCost || knob.Distribute.In(s) == "always")
 }
 
@@ -151,10 +156,10 @@ func (x *execution) flushHeld(out func(*vector.Batch) error) error {
 }
 
 // retryLocally replaces the operators of a failed execution by a local plan. It returns false if the error stands: the client has
-// rows already, or the role or settings have changed.
+// rows already, rows have been changed, or the role or settings have changed.
 func (x *execution) retryLocally(failure error) bool {
 	s, u, params := x.session, x.fallback, x.env.Params
-	if x.fallback = nil; u == nil || !distsql.IsDataError(failure) || u.epoch != s.vars.Epoch() || u.user != s.user.OID {
+	if x.fallback = nil; u == nil || !distsql.MayPassLocally(failure) || x.env.Changed > 0 || u.epoch != s.vars.Epoch() || u.user != s.user.OID {
 		return false
 	}
 	said := s.heard.Len()
@@ -173,7 +178,11 @@ func (x *execution) retryLocally(failure error) bool {
 	x.rows = 0
 	*x.plan = *p // EXPLAIN ANALYZE holds it, and nobody else: a distributed plan is not kept
 	wrap := x.builder.Wrap
-	x.builder = build.New(x.env, x.catalog, systable.New(facade{s}, x.catalog, &x.listing), x.plan)
+	known := x.catalog
+	if x.entered != nil {
+		known = x.entered
+	}
+	x.builder = build.New(x.env, known, systable.New(facade{s}, x.catalog, &x.listing), x.plan)
 	x.builder.Wrap = wrap
 	x.root, err = x.builder.Root()
 	return err == nil

@@ -230,6 +230,10 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 		return s.distsql().ExplainFragment(&e.fragments, x.catalog, n.Rows)
 	}
 	tree := explain.Tree(p, s.inspect().Names(snapshot), o.Options, e.measures.Actual())
+	if shipment, ok := x.root.(*distsql.Shipment); ok {
+		tree.Type += " (shipped: " + shipment.Label() + ")"
+		tree.Fields = append(tree.Fields, explain.Property{Name: "Shipped", Value: shipment.Label()})
+	}
 	var settings [][2]string
 	if o.Settings {
 		settings = s.vars.ForExplain()

@@ -17,6 +17,7 @@ import (
 	"datapunk/server/callcmd"
 	"datapunk/server/client"
 	"datapunk/server/cursor"
+	"datapunk/server/distsql"
 	"datapunk/server/partitions"
 	"datapunk/server/planshape"
 	"datapunk/server/rebind"
@@ -506,7 +507,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	case x.ruled != nil || s.behind(x.catalog) != 0:
 	case !x.plan.Fixed:
 		s.keepPlan(p, x.plan, x.result.query, x.catalog)
-		p.cached.alone = s.mayDistribute()
+		p.cached.alone = s.mayDistribute() && (s.txn.Assigned() == 0 || x.plan.Cost() < distsql.MinCost) // its writes may have ruled out fragments
 	case x.optional:
 		p.customs.add(x.plan)
 	}

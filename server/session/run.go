@@ -22,6 +22,7 @@ import (
 	"datapunk/server/admission"
 	"datapunk/server/client"
 	"datapunk/server/copycmd"
+	"datapunk/server/distsql"
 	"datapunk/server/explaincmd"
 	"datapunk/server/filesource"
 	"datapunk/server/guc"
@@ -202,8 +203,12 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		hints = nil
 	}
 	var shared func()
-	if hints == nil && !p.cursor && query.Command == logical.Select && s.mayDistribute() && s.behind(snapshot) == 0 {
-		if shared, err = s.distsql().Distribute(ctx, snapshot, b, node, query, values); shared != nil {
+	var shipment *distsql.Shipment
+	if hints == nil && !p.cursor && s.distributes(query.Command) && s.behind(snapshot) == 0 {
+		if shipment = s.ship(snapshot, b, query, values); shipment == nil {
+			shared, err = s.distsql().Distribute(ctx, snapshot, b, node, query, values)
+		}
+		if shared != nil {
 			defer shared()
 		}
 		if err != nil {
@@ -213,6 +218,9 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	x, err := s.planAs(ctx, p, snapshot, query, values, hints)
 	if err != nil {
 		return nil, err
+	}
+	if shipment != nil {
+		x.root, x.plan.Fixed = shipment.Before(x.env, x.root), true
 	}
 	if x.result.query, x.listing.Statement = cacheable, node; shared != nil {
 		x.fallback = &fallback{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.vars.Epoch(), user: s.user.OID}

@@ -1,0 +1,148 @@
+package shard
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/shard/placement"
+)
+
+// A coordinator can lend a participant to a worker on that participant's node (decision 079). The worker then sees the transaction's
+// writes in that group, and its own writes and locks become the transaction's. It cannot lock or write elsewhere, and does not wait
+// for locks. The coordinator's next operation in the group ends the loan, so a worker that was given up can do no harm.
+
+// Loan is what a worker needs to use a participant.
+type Loan struct {
+	Route   Route
+	Txn     commit.TxnID
+	Number  int
+	Command uint32
+	Mark    int
+	XID     kv.XID
+	Values  uint32       // large values that workers have numbered so far
+	Claim   commit.Claim // the buckets that it may lock and write
+}
+
+// lent is a participant's current Loan, or zero.
+type lent struct{ number, mark int }
+
+// firstLentValue keeps the IDs of the workers' large values apart from the coordinator's.
+const firstLentValue = 1 << 31
+
+func errNoLoan() error { return errRetry("a part of the statement cannot run in its group") }
+
+// ColocationAt returns a view's snapshot of all groups, and the colocation of a placed storage in it.
+func ColocationAt(ctx context.Context, of kv.View, storage kv.StorageID) (*Snapshot, *placement.Colocation, error) {
+	v, ok := of.(*view)
+	if ok && v.snapshot == nil && !v.fixed && v.scope == OneShard {
+		if err := v.takeLate(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	if !ok || v.snapshot == nil || v.snapshot.placement.Rule(storage) == nil {
+		return nil, nil, errPlacementChanged()
+	}
+	return v.snapshot, targetIn(v.snapshot.placement, storage).colocation, nil
+}
+
+// Lend returns loans for the groups of some buckets, for the statement of a view. then is the result of ColocationAt. Lend returns nil
+// if the statement has to run on the coordinator.
+func (t *Txn) Lend(ctx context.Context, of kv.View, then *placement.Colocation, buckets placement.BucketSet, writes bool) (map[kv.GroupID]*Loan, error) {
+	settled := func(now *placement.Colocation) bool {
+		return now != nil && now.Moves == then.Moves && len(now.Stale) == 0
+	}
+	if t.serializable() || len(t.edits) > 0 || of.(*view).ref.command != t.Command() || !settled(t.Placement().Colocation(then.ID)) ||
+		slices.Contains(then.Groups(), kv.MetaGroup) || writes && t.decodes(then.Database) {
+		return nil, nil
+	}
+	t.handles++
+	t.prelocks = prelocks{}
+	var branches []*branch
+	loans := map[kv.GroupID]*Loan{}
+	for group, part := range then.Partition(buckets) {
+		b := t.branch(group)
+		branches, loans[group] = append(branches, b), &Loan{Txn: b.id, Number: t.handles, Command: t.Command(), Mark: t.marks, XID: t.XID(), Values: t.lentValues}
+		if writes {
+			loans[group].Claim = commit.Claim{Colocation: then.ID, Moves: then.Moves, Buckets: part}
+			b.claimBuckets(then, part)
+		}
+	}
+	err := each(ctx, branches, func(ctx context.Context, b *branch) error {
+		_, err := b.call(ctx, &operation{kind: opLend, number: uint64(t.handles)})
+		loans[b.group].Route, b.locked = b.route, b.locked || writes && err == nil
+		return err
+	})
+	if isMoved(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return loans, t.failure
+}
+
+// NoteLentWrites records that a worker has written in a group. values is the result of its ReturnLoan.
+func (t *Txn) NoteLentWrites(group kv.GroupID, values uint32) {
+	t.branch(group).wrote, t.lentValues = true, max(t.lentValues, values)
+}
+
+// UseLoan follows Borrow in a worker. ReturnLoan has to precede the end of the worker's transaction.
+func (t *Txn) UseLoan(loan *Loan) error {
+	p := t.db.node.leaderAt(loan.Route).participantOf(loan.Txn)
+	b := t.branch(loan.Route.Group)
+	if p == nil || b.opened() {
+		return errNoLoan()
+	}
+	b.local, b.route, b.loan, b.wrote, b.claims.held = p, loan.Route, loan.Number, true, []commit.Claim{loan.Claim}
+	t.loan, t.xid, t.values, t.marks, t.handles = loan, loan.XID, firstLentValue+loan.Values, loan.Mark, loan.Number<<32
+	t.remote = true       // so that row numbers are reserved durably without a commit
+	t.mirror.known = true // Lend has found no slot
+	t.local.SetCommand(loan.Command)
+	return nil
+}
+
+// ReturnLoan leaves the participant, and returns the next Loan.Values.
+func (t *Txn) ReturnLoan() uint32 {
+	for len(t.views) > 0 {
+		t.views[0].Close()
+	}
+	t.branches = slices.DeleteFunc(t.branches, func(b *branch) bool { return b.loan != 0 })
+	t.xid = 0
+	return t.values - firstLentValue
+}
+
+// participantOf returns that of a transaction, or nil. l may be nil.
+func (l *leader) participantOf(id commit.TxnID) *participant {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for p := range l.participants {
+		if p.id == id {
+			return p
+		}
+	}
+	return nil
+}
+
+// covers reports whether a worker may lock and write a key.
+func (l *Loan) covers(at target) bool {
+	return at.rule != nil && at.branch.loan != 0 && at.colocation.ID == l.Claim.Colocation && l.Claim.Buckets.Has(at.bucket)
+}
+
+// checkLoan precedes each operation.
+func (p *participant) checkLoan(o *operation) error {
+	switch {
+	case o.loan == 0 && p.lent.number != 0:
+		p.savepoints = slices.DeleteFunc(p.savepoints, func(s savepoint) bool { return s.Mark > p.lent.mark }) // the worker's
+		p.lent = lent{}
+	case o.loan == 0:
+	case o.loan != p.lent.number || len(o.claims) > 0:
+		return errNoLoan()
+	case o.wait.Policy != kv.Skip:
+		o.wait.Policy = kv.NoWait
+	}
+	return nil
+}

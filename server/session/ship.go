@@ -1,0 +1,72 @@
+package session
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/tally"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/planner/share"
+	"datapunk/server/distsql"
+	"datapunk/server/tablestats"
+	"datapunk/sql/bind"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// ship returns nil unless a statement should run whole in its groups. Workers would bypass a transaction's wrapper, which meters
+// its writes.
+func (s *Session) ship(snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) *distsql.Shipment {
+	if q.Change == nil || s.writer != nil || s.current().replica || s.checks.Replaying() || s.txn != kv.Txn(shard.Of(s.txn)) {
+		return nil
+	}
+	return s.distsql().Ship(snapshot, b, q, params)
+}
+
+// Wrote implements distsql.Session.
+func (f facade) Wrote(table *desc.Relation) bool {
+	if table.Kind == desc.MatView { // an incremental view does not count its rows
+		return f.s.txn.Assigned() != 0
+	}
+	return slices.ContainsFunc(f.s.counts, func(d tablestats.Delta) bool { return d.Storage == table.Storage })
+}
+
+// WritesAnywhere implements distsql.Session.
+func (f facade) WritesAnywhere(table *desc.Relation) bool {
+	if capture, err := operators(f).Capture(table); capture != nil || err != nil {
+		return false
+	}
+	change, indexes, err := operators(f).Member(table)
+	if err != nil {
+		return false
+	}
+	for _, x := range indexes {
+		if !share.Travels(x.Keys...) || !share.Travels(x.Predicate) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(change.Checks, func(c logical.CheckExpr) bool { return !share.Travels(c.Expr) }) &&
+		!slices.ContainsFunc(change.Generated, func(g logical.Assign) bool { return !share.Travels(g.Expr) })
+}
+
+// Write implements distsql.Worker.
+func (w fragmentSession) Write(tables []*desc.Relation, run func() error) (map[types.OID]tally.Counts, error) {
+	s := w.s
+	s.readOnly = false
+	err := run()
+	if err == nil {
+		err = s.checks.EndStatement()
+	}
+	changes := map[types.OID]tally.Counts{}
+	for _, table := range tables {
+		if c := s.tally.Sofar(table.OID); c.Inserted+c.Updated+c.Deleted > 0 {
+			usage := s.tally.Of(table.OID)
+			changes[table.OID], *usage.Now() = c, tally.Counts{Scans: c.Scans, Read: c.Read, Fetched: c.Fetched}
+		}
+	}
+	s.counts = nil
+	return changes, err
+}
