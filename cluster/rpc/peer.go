@@ -4,10 +4,11 @@ import (
 	"context"
 	"net"
 	"sync"
-
-	"storj.io/drpc/drpcconn"
+	"sync/atomic"
 
 	"datapunk/internal/clock"
+
+	"storj.io/drpc/drpcconn"
 )
 
 const (
@@ -22,6 +23,7 @@ const (
 type peer struct {
 	id   uint64
 	life context.Context
+	mux  atomic.Pointer[mux]
 
 	mu   sync.Mutex
 	idle map[string][]*Stream // by method; "" has the connections for unary calls

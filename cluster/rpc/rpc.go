@@ -66,6 +66,7 @@ func New(ctx context.Context, o Options) *Endpoint {
 	e := &Endpoint{Options: o, peers: map[uint64]*peer{}}
 	e.life, e.stop = context.WithCancel(ctx)
 	ping.Handle(e, func(context.Context, None) (None, error) { return None{}, nil })
+	e.HandleStream(multiplex, func(ctx context.Context, s *Stream) error { return e.newMux(ctx, s).run() })
 	return e
 }
 

@@ -9,9 +9,10 @@ import (
 	"storj.io/drpc/drpcconn"
 )
 
-// Stream carries messages in both directions. Only Close may be called concurrently.
+// Stream carries messages in both directions. Close may be called concurrently, and Send with Receive.
 type Stream struct {
 	stream   drpc.Stream
+	lane     *lane    // in place of stream, if it is shared
 	accepted net.Conn // on the handler's side
 
 	// These are set on the side that has opened it.
@@ -46,13 +47,24 @@ func (e *Endpoint) Open(ctx context.Context, node uint64, method string) (*Strea
 
 // Send sends a message.
 func (s *Stream) Send(message []byte) error {
-	return s.failure(s.stream.MsgSend(&message, rawEncoding{}))
+	if s.lane != nil {
+		return s.failure(s.lane.send(message, true))
+	}
+	return s.failure(s.stream.MsgSend(new(message), rawEncoding{}))
 }
+
+// Post is Send on a shared stream, for a message that may wait a moment for others.
+func (s *Stream) Post(message []byte) error { return s.failure(s.lane.send(message, false)) }
 
 // Receive returns the next message, which the caller may keep.
 func (s *Stream) Receive() (message []byte, err error) {
-	err = s.failure(s.stream.MsgRecv(&message, rawEncoding{}))
-	return message, err
+	if s.lane != nil {
+		message, err = s.lane.receive()
+		return message, s.failure(err)
+	}
+	var received []byte
+	err = s.failure(s.stream.MsgRecv(&received, rawEncoding{}))
+	return received, err
 }
 
 func (s *Stream) failure(err error) error {
@@ -69,8 +81,12 @@ func (s *Stream) Release() {
 	}
 }
 
-// Close closes the stream's connection.
+// Close closes the stream, and its connection unless that is shared.
 func (s *Stream) Close() {
+	if s.lane != nil {
+		s.lane.close()
+		return
+	}
 	if s.accepted != nil {
 		s.accepted.Close()
 		return

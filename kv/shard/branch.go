@@ -153,7 +153,7 @@ func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) 
 	h := header{b.route, b.id, t.owner(), b.serializable, options.Observes, options.Deferrable, options.DeadlockAfter, b.role != role{}, b.resumes}
 	if b.route.Node == n.RPC.Self() {
 		b.local, err = cmp.Or(l, n.leaderAt(b.route)).open(h, own)
-	} else if b.stream, err = n.RPC.Open(pinned(ctx), b.route.Node, participate); err == nil {
+	} else if b.stream, err = n.RPC.OpenShared(pinned(ctx), b.route.Node, participate); err == nil {
 		b.queue.header(&h)
 	}
 	if n.checkRoute(b.route, err) == nil {
@@ -244,7 +244,7 @@ func (b *branch) end() {
 		_, _ = b.call(context.WithoutCancel(b.t.db.life), &operation{kind: opEnd}) // a lost participant rolls back by itself
 	default:
 		b.queue.operation(&operation{kind: opDetach})
-		b.disconnect(errEnded, b.stream.Send(b.queue.data) == nil)
+		b.disconnect(errEnded, b.stream.Post(b.queue.data) == nil)
 	}
 	b.disconnect(errEnded, false)
 }
