@@ -74,6 +74,7 @@ func newStore(t *testing.T, prepared int) *txn.DB {
 
 func (c *testCluster) addNode() *Node {
 	n := must(NewNode(c.t.Context(), Options{Network: testNetwork{c, uint64(len(c.nodes) + 1)}, Clock: clock.Wall{}, Entropy: rand.Reader, Election: 2 * time.Second}))
+	n.Groups = fixedGroups{}
 	c.t.Cleanup(n.Close)
 	c.nodes = append(c.nodes, n)
 	return n

@@ -19,13 +19,14 @@ import (
 
 type fixedGroups struct{ Groups }
 
+func (fixedGroups) Upgrade() (underWay, oldMetaLeader bool) { return false, false }
+
 func (fixedGroups) List(context.Context) ([]GroupStatus, error) {
 	return []GroupStatus{{ID: 0}, {ID: 1}, {ID: 2}, {ID: 3}}, nil
 }
 
 // openCutLog opens the log as a new meta leader does.
 func (c *testCluster) openCutLog(recovery string) *CutLog {
-	c.node.Groups = fixedGroups{}
 	return c.OpenCutLog(CutLogOptions{Readers: []string{"reader"}, Recovery: func() (string, error) { return recovery, nil },
 		TempFile: func() (TempFile, error) { return os.CreateTemp(c.t.TempDir(), "") }})
 }

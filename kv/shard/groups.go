@@ -6,7 +6,7 @@ import (
 	"datapunk/kv"
 )
 
-// Groups manages the data groups and their replicas. All methods but List are for the meta leader. Groups are never deleted.
+// Groups manages the data groups and their replicas. All methods but List and Upgrade are for the meta leader. Groups are never deleted.
 type Groups interface {
 	// Ensure makes the cluster ready for placed storages, creates the groups that its size calls for, and returns those that
 	// should get shards. Outside a cluster that is the meta group alone.
@@ -17,6 +17,21 @@ type Groups interface {
 	Plan(context.Context) ([]GroupStep, error)
 	// Apply carries out a step online. bytesPerSecond throttles the copy of a replica, unless it is 0.
 	Apply(ctx context.Context, step GroupStep, bytesPerSecond int64) error
+	// Upgrade reports whether any node still has the earlier commit protocol, and whether the meta leader has.
+	Upgrade() (underWay, oldMetaLeader bool)
+}
+
+// OldMetaLeader reports whether the meta leader has the earlier commit protocol, so that this node cannot coordinate.
+func (n *Node) OldMetaLeader() bool {
+	_, old := n.upgrade()
+	return old
+}
+
+func (n *Node) upgrade() (underWay, oldMetaLeader bool) {
+	if n.Groups == nil {
+		return false, false
+	}
+	return n.Groups.Upgrade()
 }
 
 // GroupStatus describes a group.

@@ -28,6 +28,7 @@ type leader struct {
 
 	oracle commit.Oracle // of the meta group
 	closed kv.Timestamp  // see closeTimestamps
+	oldest kv.Timestamp  // snapshot that it serves
 
 	holding sync.Mutex // held while cutHold is established
 
@@ -69,6 +70,9 @@ func (n *Node) lead(group kv.GroupID, store *txn.DB, db *DB, sure func(context.C
 		return nil, err
 	}
 	n.clock.Observe(store.Applied())
+	if upgrading, _ := n.upgrade(); upgrading && db == nil { // its commits so far may have timestamps of a node's own clock
+		l.oldest, _ = store.Timestamps().LastCommit()
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.leaders[group] = l

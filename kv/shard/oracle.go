@@ -174,7 +174,10 @@ func (c *oracleClient) serveBatches() {
 			if err == nil {
 				b.grant, err = c.call(route, c.request(route.TermID, b.callers))
 			}
-			return n.checkRoute(route, err)
+			if n.checkRoute(route, err) != nil && n.OldMetaLeader() {
+				return errOldMetaLeader()
+			}
+			return err
 		})
 		c.passed.Raise(b.grant.last)
 		close(b.done)
@@ -186,7 +189,7 @@ func (c *oracleClient) call(route Route, r timestampRequest) (g grant, err error
 	if route.Node == n.RPC.Self() {
 		return n.leaderAt(route).grant(n.life, r)
 	}
-	s, err := n.RPC.Open(n.life, route.Node, grantTimestamps)
+	s, err := n.RPC.OpenShared(n.life, route.Node, grantTimestamps)
 	if err != nil {
 		return g, err
 	}

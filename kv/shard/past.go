@@ -55,7 +55,7 @@ func (t *Txn) loadPast(ctx context.Context) error {
 
 // readsStale reports whether the transaction reads a follower's replicas, however old they are.
 func (t *Txn) readsStale() bool {
-	return !t.remote && t.Options().Snapshot != 0 && t.Options().Past == 0 && !t.db.Leads() && t.earlier.Has(t.session.Database)
+	return !t.remote && t.Options().Snapshot != 0 && t.Options().Past == 0 && !t.db.Leads() && t.earlier.Has(t.session.Database) && !t.db.node.OldMetaLeader()
 }
 
 // takeStale goes back from the view of the meta group to the newest snapshot that the node's other replicas have too, unless the

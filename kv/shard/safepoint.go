@@ -96,6 +96,10 @@ func (n *Node) sendHeartbeat(ctx context.Context) {
 	if db := n.db.Load(); db != nil && !db.Leads() && db.lease.Load() == nil && !n.hasGroups(db) { // as on a standby, which has no oracle
 		return
 	}
+	if n.OldMetaLeader() {
+		n.retain(commit.Latest)
+		return
+	}
 	var last commit.Watermark
 	n.eachLeader(ctx, func(_ context.Context, l *leader) {
 		at, _ := l.store.Timestamps().LastCommit()
@@ -146,7 +150,7 @@ func (db *DB) retain(safe kv.Timestamp) {
 	if db.Placement().Empty() {
 		db.retention.Release()
 	} else {
-		db.retention.Retain(safe)
+		db.retention.Retain(min(safe, db.Visible()))
 	}
 }
 

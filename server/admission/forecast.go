@@ -78,14 +78,19 @@ func (l layered) Setting(wanted string) string {
 
 // CoordinatesLocally reports whether a session that is about to be opened writes from this node, instead of being proxied.
 func (e Forecast) CoordinatesLocally(user, database string, options map[string]string) bool {
-	if _, replicates := options[client.Replication]; replicates || e.Placement.Empty() {
+	if _, replicates := options[client.Replication]; replicates || !e.SpansGroups(database) {
 		return false
 	}
+	settings, err := e.StartupSettings(user, database, options)
+	return err == nil && knob.Coordinator.In(settings) == "local"
+}
+
+// SpansGroups reports whether a database has placed storages.
+func (e Forecast) SpansGroups(database string) bool {
 	shared, err := e.Catalog.Latest(0)
-	if err != nil {
+	if err != nil || e.Placement.Empty() {
 		return false
 	}
 	db := catalog.DatabaseNamed(shared, database)
-	settings, err := e.StartupSettings(user, database, options)
-	return err == nil && db != nil && e.Placement.Has(uint32(db.OID)) && knob.Coordinator.In(settings) == "local"
+	return db != nil && e.Placement.Has(uint32(db.OID))
 }

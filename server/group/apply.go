@@ -115,6 +115,9 @@ func (m mover) apply(ctx context.Context, step layout.Step) error {
 const maxSnapshotWait = 5 * time.Second
 
 func (m mover) moveLeader(ctx context.Context, id kv.GroupID, to uint64) error {
+	if m.outdated(to) {
+		return refusal("node %d cannot lead Raft group %d before it is upgraded", to, id)
+	}
 	m.shards.AwaitSnapshots(ctx, maxSnapshotWait)
 	waiting := ctx
 	if m.patience > 0 {

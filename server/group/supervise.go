@@ -128,6 +128,9 @@ func (v *supervisor) tasks(s *survey) map[kv.GroupID][]task {
 		}
 	}
 	steps, _ := c.Repair()
+	if upgrading, _ := v.Upgrade(); len(steps) == 0 && !upgrading {
+		steps = c.EvenLeaders()
+	}
 	for _, step := range steps {
 		if step.Action != layout.MoveLeader || now.Sub(v.unsteady[step.To]) > steadyElections*v.node.Election {
 			tasks[step.Group] = append(tasks[step.Group], func(ctx context.Context) error {

@@ -95,6 +95,15 @@ func (c Cluster) Balance() ([]Step, []Group) {
 	return p.result()
 }
 
+// EvenLeaders returns the steps that spread the leaders over the present replicas.
+func (c Cluster) EvenLeaders() []Step {
+	p := newPlanner(c)
+	for p.level(leaders{p}) {
+	}
+	steps, _ := p.result()
+	return steps
+}
+
 // Relieve returns the steps that move a node's leaders to other replicas.
 func (c Cluster) Relieve(node uint64) []Step {
 	p := newPlanner(c)
