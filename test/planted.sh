@@ -5,11 +5,13 @@ cd "$(dirname "$0")/.."
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
-for bug in ${BUGS:-snapshot cutover recovery}; do
+for bug in ${BUGS:-snapshot order cutover ownership recovery}; do
   case $bug in
-  snapshot) file=view.go edit='s/= v.snapshot.Epoch, part.Tenure/= 0, part.Tenure/' ;;                 # each group reads at its own moment
+  snapshot) file=view_route.go edit='s/ref.at = v.snapshot.At/ref.at = 0/' ;; # each group reads its own snapshot
+  order) file=participant_commit.go edit='s/l.Decide(l.life, o.at,/l.Decide(l.life, o.at*kv.Timestamp(bit(len(o.value) > 0)),/' ;; # one-phase commits ignore the oracle
+  ownership) file=freeze.go edit='s/json.Marshal(record.With(c))/json.Marshal(record)/' ;; # a source goes on taking writes
   cutover) file=move.go edit='s/if _, err := m.round(ctx); err != nil/if err := ctx.Err(); err != nil/' ;; # a move omits the last changes
-  recovery) file=recovery.go edit='s/l.Finish(ctx, p.ID, status)/l.Finish(ctx, p.ID, commit.Status{Committed: !status.Committed})/' ;;
+  recovery) file=recovery.go edit='s/l.Finish(ctx, p.ID, status)/l.Finish(ctx, p.ID, commit.Status{Committed: !status.Committed, At: l.store.Applied()})/' ;;
   *) echo "unknown bug $bug" && exit 2 ;;
   esac
   sed "$edit" "kv/shard/$file" >"$dir/$file"

@@ -165,8 +165,11 @@ restores: build ## RESTORES (100) restores to random moments under pgbench, a ki
 chaos: ## three nodes, then five with moving shards (SHARDS=0 or 1: only those), killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
 	@for shards in $${SHARDS:-0 1}; do SHARDS=$$shards test/chaos.sh || exit; done
 
-planted: ## the chaos test on five nodes has to find three planted bugs (needs root)
+planted: ## the chaos test on five nodes has to find five planted bugs (needs root)
 	@test/planted.sh
+
+elastic: quick ## three nodes grow to six and shrink again under slow transactions, without a client's error; OLD=binary upgrades them first
+	@test/elastic.sh
 
 placed: ## the logic tests in a database whose tables are in a Raft group on another node
 	go test ./server/servertest -count=1 -run ^TestPlacedLogic -args -sharded

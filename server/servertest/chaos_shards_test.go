@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"datapunk/internal/history"
 	"datapunk/kv/shard/placement"
 )
 
@@ -18,23 +17,19 @@ var (
 	sharded    = flag.Bool("sharded", false, "TestChaos, TestSQLFuzz and TestWaysFuzz use distributed tables")
 )
 
-// distributeHistory returns the statements that distribute a round's tables. SERIALIZABLE needs them in one shard.
-func distributeHistory(level history.Level) []string {
+// distributeHistory returns the statements that distribute a round's tables.
+func distributeHistory() []string {
 	if !*sharded {
 		return nil
 	}
-	shards := 8
-	if level == history.Serializable {
-		shards = 1
-	}
 	return []string{"CREATE EXTENSION IF NOT EXISTS citus", "CREATE TABLE IF NOT EXISTS ledger (id int PRIMARY KEY, balance int)",
-		fmt.Sprintf("SELECT create_distributed_table('lists', 'k', colocate_with => 'none', shard_count => %d)", shards),
+		"SELECT create_distributed_table('lists', 'k', colocate_with => 'none', shard_count => 8), create_distributed_table('steps', 'n', colocate_with => 'lists')",
 		"SELECT create_distributed_table('registers', 'k', colocate_with => 'lists'), create_distributed_table('accounts', 'id', colocate_with => 'lists')",
 		`SELECT create_distributed_table(t, k, colocate_with => 'none') FROM (VALUES ('cells'::regclass, 'k'), ('stock', 'id'), ('ledger', 'id')) v(t, k)
 			WHERE t NOT IN (SELECT table_name FROM citus_tables)`}
 }
 
-// coordinatorOption runs most sessions on the node that they connect to. Deadlocks have to end soon, or no move gets its lock.
+// coordinatorOption runs most sessions on the node that they connect to. Deadlocks have to end soon, or they delay the moves.
 func coordinatorOption(r *rand.Rand) string {
 	if !*sharded {
 		return ""
@@ -43,7 +38,7 @@ func coordinatorOption(r *rand.Rand) string {
 }
 
 // reshard moves and splits shards until the context ends. Any attempt may fail.
-func (c *chaos) reshard(ctx context.Context, r *rand.Rand, level history.Level) {
+func (c *chaos) reshard(ctx context.Context, r *rand.Rand) {
 	for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
 		conn := c.nodes[r.IntN(len(c.nodes))].connect(ctx, false, "")
 		if conn == nil {
@@ -51,7 +46,7 @@ func (c *chaos) reshard(ctx context.Context, r *rand.Rand, level history.Level) 
 		}
 		table, bucket := []string{"lists", "lists", "ledger", "cells", "stock"}[r.IntN(5)], r.IntN(placement.Buckets)
 		sql, count := fmt.Sprintf("SELECT datapunk.move_shard('%s', %d, %d)", table, bucket, 1+r.IntN(len(c.nodes))), &c.moves
-		if r.IntN(4) == 0 && (table != "lists" || level != history.Serializable) {
+		if r.IntN(4) == 0 {
 			sql, count = fmt.Sprintf("SELECT datapunk.split_shard('%s', %d)", table, bucket), &c.splits
 		}
 		_ = conn.PgConn().Conn().SetDeadline(time.Now().Add(6 * time.Second))

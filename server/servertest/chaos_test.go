@@ -63,6 +63,9 @@ func TestChaos(t *testing.T) {
 	if strings.Contains(logs, "panic") || strings.Contains(logs, "fatal error") {
 		t.Error("a node has panicked")
 	}
+	if t.Logf("%d steps in real-time order, in %d snapshots", c.steps, c.ordered); c.steps == 0 || c.ordered == 0 {
+		t.Error("the order was not checked")
+	}
 	if t.Logf("%d moves, %d splits", c.moves, c.splits); *sharded && c.moves == 0 {
 		t.Error("no shard has moved")
 	}
@@ -77,7 +80,8 @@ type chaos struct {
 	harms              map[string]int
 	operations, chores int
 	moves, splits      int
-	stocked            int // the number of the last delivery that was acknowledged
+	steps, ordered     int64 // of all chains, and the snapshots that have checked them
+	stocked            int   // the number of the last delivery that was acknowledged
 }
 
 func (c *chaos) random() *rand.Rand { return rand.New(rand.NewPCG(c.r.Uint64(), 0)) }
@@ -126,8 +130,8 @@ func (c *chaos) round(p *play) {
 	p.rounds++
 	p.first.Store(0)
 	c.calmly(c.nodes[0], false, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, strings.Join(slices.Concat(historyTables, []string{"CREATE TABLE IF NOT EXISTS cells (k int PRIMARY KEY, v int)",
-			"CREATE TABLE IF NOT EXISTS stock (id serial PRIMARY KEY, delivery int, pad text)"}, distributeHistory(p.level)), ";"))
+		_, err := conn.Exec(ctx, strings.Join(slices.Concat(historyTables, []string{chainTables, "CREATE TABLE IF NOT EXISTS cells (k int PRIMARY KEY, v int)",
+			"CREATE TABLE IF NOT EXISTS stock (id serial PRIMARY KEY, delivery int, pad text)"}, distributeHistory()), ";"))
 		return err
 	})
 	h, cells := &history.History{Level: p.level, Total: riches}, &registers{p: p, first: c.operations}
@@ -138,7 +142,7 @@ func (c *chaos) round(p *play) {
 	defer stop()
 	for i := range 7 {
 		x := &client{p: p, r: c.random(), onlyReads: i >= 5}
-		if x.onlyReads && p.level == history.Serializable { // a follower has no such level
+		if x.onlyReads && p.level == history.Serializable && !*sharded { // a follower has no such level
 			continue
 		}
 		wg.Go(func() {
@@ -164,11 +168,17 @@ func (c *chaos) round(p *play) {
 			}
 		})
 	}
+	order, writer := &chain{chaos: c, round: p.rounds}, c.random()
+	wg.Go(func() { order.write(ctx, writer) })
+	for _, stays := range []bool{false, true} {
+		r := c.random()
+		wg.Go(func() { c.session(ctx, r, nil, stays, 3*time.Second, func(conn *pgx.Conn) { order.read(conn, r) }) })
+	}
 	r := c.random()
 	wg.Go(func() { c.session(ctx, r, nil, false, 5*time.Second, func(conn *pgx.Conn) { c.chore(conn, r) }) })
 	if *sharded {
 		r := c.random()
-		wg.Go(func() { c.reshard(ctx, r, p.level) })
+		wg.Go(func() { c.reshard(ctx, r) })
 		for range 3 {
 			r := c.random()
 			wg.Go(func() { c.session(ctx, r, nil, false, 3*time.Second, func(conn *pgx.Conn) { post(conn, r) }) })
@@ -191,6 +201,7 @@ func (c *chaos) round(p *play) {
 	time.Sleep(500 * time.Millisecond)
 	stop()
 	wg.Wait()
+	c.steps, c.ordered = c.steps+order.known.Load(), c.ordered+order.snapshots.Load()
 	if c.judge(p, h, cells); *sharded {
 		c.checkLedger(p.rounds)
 	}

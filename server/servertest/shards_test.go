@@ -20,7 +20,7 @@ func (e *end) returns(sql, want string) {
 }
 
 func TestDistributedTransactions(t *testing.T) {
-	a, b, c := three(t, nil, `CREATE EXTENSION citus;
+	a, b, c := three(t, map[string]string{"datapunk.history": "10min"}, `CREATE EXTENSION citus;
 		CREATE TABLE regions (id int PRIMARY KEY, name text);
 		CREATE TABLE accounts (id int PRIMARY KEY, region int REFERENCES regions, balance int, email text UNIQUE);
 		CREATE TABLE orders (account int REFERENCES accounts ON DELETE CASCADE, id serial, total int, PRIMARY KEY (account, id));
@@ -59,6 +59,8 @@ func TestDistributedTransactions(t *testing.T) {
 	checkDDLUnderLoad(a, b, c)
 	checkMovedRow(a)
 	checkRepeatedStatements(a)
+	checkSerializableAcrossGroups(a, b, c)
+	checkEarlierSnapshots(a, b)
 	checkLostLock(a, c)
 }
 
@@ -191,7 +193,7 @@ func TestPlacedLogic(t *testing.T) {
 	}
 	a, _, _ := three(t, map[string]string{"datapunk.election_timeout": "5s", "datapunk.voters": "1", "max_prepared_transactions": "0", "datapunk.distribute": "off"})
 	a.writer().do("SELECT datapunk.move_database('postgres', 2)")
-	// Recent cuts keep dead rows, pg_stat_wal covers the meta group, and pgrowlocks is refused.
+	// The safe point keeps dead rows, pg_stat_wal covers the meta group, and pgrowlocks is refused.
 	differs := regexp.MustCompile(`n_dead_tup|wal_bytes|pgrowlocks\(`)
 	logic(t, a.url(), nil, func(b *Block, got []string) bool { return asWanted(b, got) || differs.MatchString(b.SQL) })
 }

@@ -111,7 +111,7 @@ func Control(s ext.Session, fn func(context.Context, *Rebalancer) error) error {
 
 func errOwnLocks() error {
 	return pgerr.New(pgerr.ActiveSqlTransaction, "cannot move or split shards in a transaction whose locks would block that").
-		WithHint("Call the function in a statement of its own, at READ COMMITTED.")
+		WithHint("Call the function in a transaction of its own.")
 }
 
 func background(ctx context.Context, h ext.Host) {
