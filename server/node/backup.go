@@ -55,7 +55,7 @@ func (s *service) writerIdentity() (identity.State, error) {
 
 // keepHistory brings datapunk.history into effect.
 func (s *service) keepHistory() {
-	s.db.Linger(time.Duration(knob.History.In(s.configuration)) * time.Second)
+	s.routed.Linger(time.Duration(knob.History.In(s.configuration)) * time.Second)
 }
 
 // archive keeps the archive until end is called.
