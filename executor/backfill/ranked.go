@@ -15,7 +15,7 @@ import (
 func (x *Runner) RankedEnv() *ranked.Env {
 	const leastMemory = 16 << 20
 	workers := 1 + int(knob.MaxParallelMaintenanceWorkers.In(x.Env.Settings))
-	return &ranked.Env{Context: x.Context, Setting: x.Env.Settings.Setting, Functions: x.Env,
+	return &ranked.Env{Context: x.Context, Setting: x.Env.Settings.Setting, Functions: x.Env, Txn: x.Txn,
 		Memory: max(x.MemoryLimit/3, leastMemory), Workers: min(workers, runtime.GOMAXPROCS(0))}
 }
 

@@ -59,7 +59,7 @@ func (x *Executor) copyDatabase(d *desc.Database, source Source) (err error) {
 				return nil, err
 			}
 			storages[r.Storage] = uint32(made)
-			if err := placer.Copy(r, made); err != nil {
+			if err := placer.Copy(source.Txn, r, made); err != nil {
 				return nil, err
 			}
 			if err := x.CopyCells(source.Txn, r.Storage, uint32(made)); err != nil {

@@ -13,7 +13,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/executor/distribution"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -341,9 +340,6 @@ func (x *Executor) moveDatabase(d desc.Database, space types.OID) error {
 	}
 	if space == desc.GlobalSpace {
 		return pgerr.New(pgerr.InvalidParameterValue, "pg_global cannot be used as default tablespace")
-	}
-	if space != desc.DefaultSpace && distribution.MapOf(x.Txn).Has(uint32(d.OID)) {
-		return pgerr.Unsupported("a tablespace for a database with distributed tables")
 	}
 	catalog, err := x.Catalog.Latest(d.OID)
 	if err != nil {

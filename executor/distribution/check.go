@@ -2,10 +2,8 @@ package distribution
 
 import (
 	"slices"
-	"strings"
 
 	"datapunk/catalog"
-	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/internal/pgerr"
@@ -13,37 +11,16 @@ import (
 )
 
 // Obstacle names what keeps a relation in the meta group, or returns "".
-func Obstacle(c catalog.Snapshot, r *desc.Relation) string {
+func Obstacle(r *desc.Relation) string {
 	switch {
 	case r.Kind != desc.Table:
 		return "a relation that is not a table"
 	case r.Persistence == desc.Temp:
 		return "a temporary table"
-	case r.Compressed():
-		return "a compressed table"
-	case strings.EqualFold(partition.Parameter(r.Options, "datapunk.columnar"), "on"):
-		return "a columnar table"
 	case partition.Parameter(r.Options, "datapunk.cache_policy") != "":
 		return "a table that is pinned in the cache"
-	case inTablespace(c, r):
-		return "a table in a tablespace"
-	}
-	for _, oid := range r.Indexes {
-		switch index := c.Relation(oid); {
-		case inTablespace(c, index):
-			return "a table with an index in a tablespace"
-		case access.Ability(index.Index).Columnar:
-			return "a table with an index of access method " + index.Index.Method
-		}
 	}
 	return ""
-}
-
-func inTablespace(c catalog.Snapshot, r *desc.Relation) bool {
-	if d, ok := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database); ok && r.Space == 0 {
-		return d.Space >= desc.FirstUser
-	}
-	return r.Space >= desc.FirstUser
 }
 
 // Check validates the definition of a table that has a Spec or is placed.
@@ -55,7 +32,7 @@ func Check(c catalog.Snapshot, r *desc.Relation) error {
 	if spec.Reference && r.Kind == desc.Table && r.Persistence != desc.Temp {
 		return nil
 	}
-	if what := Obstacle(c, r); what != "" {
+	if what := Obstacle(r); what != "" {
 		return pgerr.Unsupported("distributing %s", what).WithDetail("Relation \"%s\" would be distributed, or its database is placed on a Raft group.", r.Name)
 	}
 	if spec.Column == "" {

@@ -97,7 +97,7 @@ func Of(m *placement.Map, rel *desc.Relation) (column int16, colocation uint32, 
 // IndexFollowsRows reports whether a table is placed, and each entry of an index is in the bucket of its row.
 func IndexFollowsRows(m *placement.Map, table, index *desc.Relation) bool {
 	rows, entries := m.Rule(kv.StorageID(table.Storage)), m.Rule(kv.StorageID(index.Storage))
-	return rows != nil && (rows == entries || rows.Method == placement.Whole || byValue(rows) && byValue(entries))
+	return rows != nil && (rows == entries || rows.Method == placement.Whole || byValue(rows) && byValue(entries) && entries.Partitions == nil)
 }
 
 func byValue(r *placement.Rule) bool {
@@ -120,4 +120,13 @@ func MapOf(store any) *placement.Map {
 // Placed reports whether a relation's storage has a rule in a kv.Txn or a kv.DB.
 func Placed(store any, r *desc.Relation) bool {
 	return MapOf(store).Rule(kv.StorageID(r.Storage)) != nil
+}
+
+// GroupsOf returns those that have keys of a relation in a kv.Txn or a kv.DB.
+func GroupsOf(store any, r *desc.Relation) []kv.GroupID {
+	m := MapOf(store)
+	if rule := m.Rule(kv.StorageID(r.Storage)); rule != nil {
+		return m.Colocation(rule.Colocation).Groups()
+	}
+	return []kv.GroupID{kv.MetaGroup}
 }

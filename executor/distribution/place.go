@@ -2,11 +2,13 @@ package distribution
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
@@ -39,7 +41,7 @@ func (p Placer) Table(r *desc.Relation, withDatabase bool) error {
 		if err := Check(p.Catalog, r); err != nil || spec.Reference {
 			return err
 		}
-	} else if !withDatabase || !MapOf(p.Txn).Has(uint32(p.Database)) || Obstacle(p.Catalog, r) != "" {
+	} else if !withDatabase || !MapOf(p.Txn).Has(uint32(p.Database)) || Obstacle(r) != "" {
 		return nil
 	}
 	c, err := p.colocation(r)
@@ -61,8 +63,9 @@ func (p Placer) Indexes(r *desc.Relation) error {
 	return p.placeMissing(r, rule.Colocation)
 }
 
-// Copy places the storage that gets a copy of a distributed table, or of one of its indexes, in another database.
-func (p Placer) Copy(r *desc.Relation, to kv.StorageID) error {
+// Copy places the storage that gets a copy of a distributed table, or of one of its indexes, in another database. It keeps the
+// original's rule, on which the keys depend.
+func (p Placer) Copy(source kv.Txn, r *desc.Relation, to kv.StorageID) error {
 	from := kv.StorageID(r.Storage)
 	if r.Index != nil {
 		r = p.Catalog.Relation(r.Index.Table)
@@ -74,7 +77,16 @@ func (p Placer) Copy(r *desc.Relation, to kv.StorageID) error {
 	if c == nil {
 		return err
 	}
-	return p.place(r, c.ID, func(storage kv.StorageID) (kv.StorageID, bool) { return to, storage == from })
+	rule := MapOf(source).Rule(from)
+	if rule == nil { // the store of a backup
+		stored, err := source.Latest(p.Context, placement.RuleKey(from))
+		if err != nil {
+			return err
+		} else if json.Unmarshal(stored.Value, &rule) != nil {
+			return pgerr.Newf(pgerr.DataCorrupted, "the placement of table \"%s\" is missing", r.Name)
+		}
+	}
+	return p.place(*rule, to, r, c.ID)
 }
 
 // colocation returns that of a distributed table, which it may create, or else that of the database. It may be nil.
@@ -95,30 +107,32 @@ func (p Placer) colocation(r *desc.Relation) (*placement.Colocation, error) {
 	})
 }
 
+// placeMissing gives a rule to each storage of a table that has none.
 func (p Placer) placeMissing(r *desc.Relation, colocation uint32) error {
-	return p.place(r, colocation, func(storage kv.StorageID) (kv.StorageID, bool) { return storage, MapOf(p.Txn).Rule(storage) == nil })
-}
-
-// place computes the rule of each storage of a table. target says which storage gets it, if any.
-func (p Placer) place(r *desc.Relation, colocation uint32, target func(kv.StorageID) (kv.StorageID, bool)) error {
 	t, err := table.Open(r, p.Catalog)
 	if err != nil {
 		return err
 	}
-	txn, _ := kv.As[router](p.Txn)
-	put := func(of *desc.Relation, rule placement.Rule) error {
-		storage, wanted := target(kv.StorageID(of.Storage))
-		if !wanted {
-			return nil
-		}
-		rule.Storage, rule.Table, rule.Colocation = storage, uint32(r.OID), colocation
-		return txn.Place(p.Context, rule)
-	}
 	column, _ := r.Column(SpecOf(r).Column)
 	for _, x := range t.Indexes {
-		if err := put(x.Desc, indexRule(t, x, column)); err != nil {
+		rule := indexRule(t, x, column)
+		if x.Ranked != nil && byValue(&rule) {
+			for _, s := range MapOf(p.Txn).Colocation(colocation).Shards {
+				rule.Partitions = append(rule.Partitions, uint16(s.First))
+			}
+		}
+		if err := p.place(rule, kv.StorageID(x.Desc.Storage), r, colocation); err != nil {
 			return err
 		}
 	}
-	return put(r, rowRule(t, column))
+	return p.place(rowRule(t, column), t.Storage(), r, colocation)
+}
+
+func (p Placer) place(rule placement.Rule, storage kv.StorageID, of *desc.Relation, colocation uint32) error {
+	if MapOf(p.Txn).Rule(storage) != nil {
+		return nil
+	}
+	txn, _ := kv.As[router](p.Txn)
+	rule.Storage, rule.Table, rule.Colocation = storage, uint32(of.OID), colocation
+	return txn.Place(p.Context, rule)
 }

@@ -5,6 +5,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/index/btree"
+	"datapunk/index/extent"
+	"datapunk/index/inverted"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
 	"datapunk/types/collate"
@@ -122,9 +124,11 @@ func rowRule(t *table.Table, column int16) placement.Rule {
 	case column == 0:
 		return placement.Rule{Method: placement.Whole, Overflow: true}
 	case t.Key == nil:
-		return placement.Rule{Method: placement.ByRowNumber}
+		return placement.Rule{Method: placement.ByRowNumber, Overflow: true}
 	}
-	return columnRule(nil, column, t.Key)
+	rule := columnRule(nil, column, t.Key)
+	rule.Overflow = true
+	return rule
 }
 
 // indexRule is rowRule for a secondary index (docs/format/index.md).
@@ -137,15 +141,48 @@ func indexRule(t *table.Table, x *table.Index, column int16) placement.Rule {
 		return rule
 	}
 	switch {
-	case x.Unique || x.Ranked != nil: // all others end in the row key
+	case x.Unique || x.Ranked != nil && !x.Ranked.Partitionable(): // all others end in the row key
 	case t.Key == nil:
 		return placement.Rule{Method: placement.ByRowNumber}
 	case ordered:
 		return columnRule(nil, column, x.Keys, t.Key)
 	case x.Desc.Index.Method == "hash" && x.Excludes == nil:
 		return columnRule([]placement.Field{{Form: placement.Raw, Width: 8}}, column, t.Key)
+	case x.Ranked != nil:
+		return columnRule([]placement.Field{{Form: placement.Raw, Width: 1}}, column, t.Key)
+	}
+	if fields := searchedFields(x); fields != nil {
+		return columnRule(fields, column, t.Key)
 	}
 	return placement.Rule{Method: placement.ByKey}
+}
+
+// searchedFields describes what precedes the row key in an inverted or an extent index. It returns nil if that has a nested value.
+func searchedFields(x *table.Index) (fields []placement.Field) {
+	for _, c := range inverted.TermForms(x.Index) {
+		field, ok := placement.Field{Form: placement.Raw}, true
+		if c.Type != nil {
+			field, ok = fieldOf(c)
+		}
+		if !ok {
+			return nil
+		}
+		fields = append(fields, field)
+	}
+	if fields != nil {
+		return []placement.Field{{Form: placement.Term, Keys: fields}}
+	}
+	for _, part := range extent.Parts(x.Index) {
+		field, ok := placement.Field{Form: placement.Extent, Width: 8 * part.Dimensions}, true
+		if part.Dimensions == 0 {
+			field, ok = fieldOf(part.Column)
+		}
+		if !ok {
+			return nil
+		}
+		fields = append(fields, field)
+	}
+	return fields
 }
 
 // columnRule looks for a column in a key that consists of some fields and then lists of columns.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 	"datapunk/sql/sqltest"
 	"datapunk/types"
@@ -45,10 +46,11 @@ uuid|00010000-00ff-####-0000-00000000####
 inet|10.0.#.0/24|::#
 macaddr|00:01:##:00:ff:00
 varbit||0101
-jsonb|[]|{"a": [#, null]}
+jsonb|[]|{"a": [#, null]}|{"b": "x#", "c": [true, false, "y", -#.#]}
 tsvector|a:# b
 _int4|{}|{#,NULL}
-int4range|empty|[#,##)`, "\n")
+_text|{a#,""}|{######################################################################}
+int4range|empty|[#,##)|(,#)|[#,)|(,)`, "\n")
 
 type indexCatalog struct {
 	table.Catalog
@@ -97,6 +99,8 @@ func TestRulesFindTheValue(t *testing.T) {
 		}
 		add("btree", 1+random.IntN(3), random.IntN(2) == 0)
 		add("hash", 1, false)
+		add("gin", 1+random.IntN(3), false)
+		add("gist", 1+random.IntN(3), false)
 		opened, err := table.Open(rel, c)
 		if err != nil {
 			t.Fatal(err)
@@ -107,13 +111,19 @@ func TestRulesFindTheValue(t *testing.T) {
 			}
 		}
 		rowKey := opened.RowKey(nil, row, 0, NumberingOf(opened).Number(random.Uint64N(1e9), row, 0))
-		check(rowRule(opened, 1), slices.Concat(opened.Prefix, rowKey))
+		rows, key := rowRule(opened, 1), slices.Concat(opened.Prefix, rowKey)
+		check(rows, key)
+		check(rows, opened.ValueKey(rows.ValueID(kv.MakeValueID(kv.Timestamp(random.Uint64()), 3, 1), key)))
 		for _, x := range opened.Indexes {
 			var keys []*vector.Vector
 			for _, k := range x.Keys {
 				keys = append(keys, row[k.Number-1])
 			}
-			check(indexRule(opened, x, 1), x.Entry(index.Entry{}, keys, row, 0, rowKey).Key)
+			rule, entry := indexRule(opened, x, 1), x.Entry(index.Entry{}, keys, row, 0, rowKey)
+			if x.Desc.Index.Method == "gin" && rows.Method != rule.Method {
+				t.Fatalf("%q: a GIN index has the rule %+v", texts, rule)
+			}
+			_ = entry.Each(func(key []byte) error { check(rule, key); return nil })
 		}
 	}
 	if methods[placement.ByColumn] < 2*methods[placement.ByKey] || methods[placement.ByRowNumber] == 0 {

@@ -20,13 +20,17 @@ func (w *Writer) putRow(key []byte, old, cols []*vector.Vector, i int, number ui
 	kept := map[int16]table.Pointer{}
 	for n, p := range w.Table.Pointers(w.previous) {
 		if !w.Table.Desc.Columns[n-1].Dropped && sameDatum(old[n-1], i, cols[n-1], i) {
-			kept[n] = p
+			followed, err := w.Table.Follow(txn, key, n, p)
+			if err != nil {
+				return err
+			}
+			kept[n] = followed
 		}
 	}
 	if err := w.releaseValues(kept); err != nil {
 		return err
 	}
-	row, err := w.Table.Externalize(txn, w.buffer, kept, txn.Put)
+	row, err := w.Table.Externalize(txn, key, w.buffer, kept, txn.Put)
 	if err != nil {
 		return err
 	}
@@ -44,7 +48,7 @@ func (w *Writer) releaseValues(kept map[int16]table.Pointer) error {
 	wholeOldRow := w.former != nil && (t.Desc.Replica == 'f' || t.Desc.Replica == 'i' || t.Primary == nil || t.Primary.Later != nil ||
 		kept == nil && (t.Desc.Secured || t.Desc.Bound != nil)) // row policies, which may be the root's, decide who hears of a delete
 	for n, p := range t.Pointers(w.previous) {
-		_, keep := kept[n]
+		keep := kept[n] == p
 		if decoded && (keep || wholeOldRow) {
 			err := t.ReadStored(txn, n, p, func(stored []byte) error {
 				return txn.Note(append(note.Append(nil, note.Value, p.ID[:]), stored...), false)

@@ -1,6 +1,8 @@
 package dml
 
 import (
+	"bytes"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/types/rowcodec"
@@ -16,7 +18,8 @@ func (w *Writer) remember(key []byte, moves bool) error {
 	w.former, w.previous = nil, nil
 	by := w.Table.Desc.Replica
 	logged := w.streamed() && by != 'n' && (moves || by == 'f' || by == 'i')
-	if !logged && !w.env.Txn.HasOverflow(w.Table.Storage()) {
+	inline := bytes.Equal(key, w.inline)
+	if w.inline = w.inline[:0]; !logged && (inline || !w.env.Txn.HasOverflow(w.Table.Storage())) {
 		return nil
 	}
 	latest, err := w.env.Txn.Latest(w.env.Context, key)

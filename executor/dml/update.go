@@ -444,6 +444,9 @@ func (c *Change) target(row *vector.Batch, h held) (*target, []*vector.Vector, e
 	if err != nil {
 		return nil, nil, err
 	}
+	if w.inline = w.inline[:0]; h.value != nil && !rowcodec.HasPointers(h.value) && w.fires == nil {
+		w.inline = append(w.inline, h.key...)
+	}
 	if !c.given(w) {
 		old, err := w.member.Whole(c.env.Txn, h.value)
 		return w, old, err

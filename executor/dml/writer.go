@@ -68,6 +68,7 @@ type Writer struct {
 	upserts    bool   // ON CONFLICT DO UPDATE
 	block      uint64 // how many numbers were last allotted
 	numbering  distribution.Numbering
+	inline     []byte // the key of the locked row that is changed next, if that is known to have no large values
 	// globals are the global indexes that the indexes of a partition are part of.
 	globals map[types.OID]*desc.Relation
 	// spare, by index, and entries are memory that put reuses.

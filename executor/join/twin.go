@@ -110,7 +110,7 @@ func (t *hashTwin) Close() { t.from.Close() }
 // Divide is op.Divisible's: several goroutines can each look right rows up.
 func (n *Nested) Divide(ask op.Ask) (*op.Parts, error) {
 	left, ok := n.left.(op.Divisible)
-	if !ok || n.another == nil || n.batch != nil || n.ended {
+	if !ok || n.another == nil || n.batch != nil || n.ended || n.env.View != nil && !n.env.View.Shared(n.env.Still) {
 		return nil, nil
 	}
 	return left.Divide(ask)

@@ -135,8 +135,8 @@ type Session interface {
 	Notice(*pgerr.Error)
 	// Files opens the files that a call in FROM reads, if the user may; values are those of its arguments.
 	Files(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error)
-	// Segments are those of a table that a snapshot may read instead of its rows, or nil.
-	Segments(table *desc.Relation, snapshot kv.Timestamp) *column.Table
+	// Segments are those of a table that a view may read instead of its rows, or nil.
+	Segments(table *desc.Relation, view kv.View) *column.Table
 	// Spread tells into how many parts a scan of a cost should go, and how many goroutines may
 	// read them: none if it is not worth it. They are given back by release.
 	Spread(span kv.Span, cost float64) (parts, workers int, release func())

@@ -105,7 +105,7 @@ func (s *Table) foresee(span kv.Span) error {
 		return nil
 	}
 	own := g.scan
-	g.looked, g.scan = true, column.NewScan(g.table, s.env.View, s.table.Prefix, span)
+	g.looked, g.scan = true, column.NewScan(g.table, s.view(), s.table.Prefix, span)
 	g.scan.WithPeers = true
 	g.scan.Expansion = s.table.Expansion(s.node.StoredNumbers())
 	defer func() {

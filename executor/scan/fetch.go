@@ -121,7 +121,7 @@ func (s *Table) decodeFound() error {
 		return s.narrow(len(f.rows), func(i int) []byte { return f.keys[i] })
 	}
 	for i, row := range f.rows {
-		if err := s.table.Decode(s.env.Txn, row, s.node.Numbers, s.batch.Cols, i); err != nil {
+		if err := s.table.Decode(s.values(), row, s.node.Numbers, s.batch.Cols, i); err != nil {
 			return err
 		}
 		if s.node.RowMark {

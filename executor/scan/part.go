@@ -15,7 +15,7 @@ var _ op.Divisible = (*Table)(nil)
 
 // Divide is op.Divisible's. Only the rows of a table in their own order are read in parts.
 func (s *Table) Divide(ask op.Ask) (*op.Parts, error) {
-	if s.index != nil || s.points || s.held != nil || len(s.ahead) > 0 || !s.env.View.Shared(s.env.Still) {
+	if s.index != nil || s.points || s.held != nil || len(s.ahead) > 0 || !s.shared() {
 		return nil, nil
 	}
 	s.resume()
@@ -39,7 +39,7 @@ func (s *Table) Divide(ask op.Ask) (*op.Parts, error) {
 	if n == 0 {
 		return nil, nil
 	}
-	spans, err := s.env.View.Parts(span, n)
+	spans, err := s.view().Parts(span, n)
 	if err != nil || len(spans) < 2 && ask.Parts == 0 {
 		release()
 		return nil, err
@@ -124,7 +124,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 		conds = s.settled
 		s.lendSets(env.Env)
 	}
-	w := &Table{env: env, node: s.node, table: s.table, conds: conds, steady: s.steady, tids: s.tids, batch: s.newBatch(),
+	w := &Table{env: env, node: s.node, table: s.table, direct: s.direct, conds: conds, steady: s.steady, tids: s.tids, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
 	w.segments.table, w.segments.needles, w.segments.bounds = s.segments.table, s.segments.needles, s.segments.bounds
 	w.segments.worst, w.segments.foresight, w.yielding = s.segments.worst, s.segments.foresight, s.yields()

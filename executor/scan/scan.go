@@ -49,6 +49,7 @@ type Table struct {
 	opened    int        // how often
 	resting   bool       // the spare scanner outlives Close (op.Resting)
 	rows      kv.Batch
+	direct    directView // or nil
 	segments  segments
 	stretches stretches
 	paths     *pathReader
@@ -214,6 +215,7 @@ func (s *Table) keyColumns() ([]table.KeyColumn, []byte) {
 // Open computes the bounds.
 func (s *Table) Open() error {
 	s.Pause()
+	s.forgetView()
 	s.opened++
 	if s.node.Whole != nil {
 		if err := s.impatient(); err != nil {
@@ -311,8 +313,9 @@ func (s *Table) ask() error {
 
 // search reads the entries that may meet them, nil if there are none.
 func (s *Table) search() kv.Scanner {
+	groups, _ := s.env.View.(index.Groups)
 	return s.searched.Search(index.Reading{
-		Open: s.opener(), Rows: s.table.Prefix, Back: s.node.Reverse,
+		Open: s.opener(), Groups: groups, Rows: s.table.Prefix, Back: s.node.Reverse,
 		Each: s.env.Txn.Options().Isolation == kv.Serializable, Setting: s.env.Settings.Setting,
 	}, s.asked)
 }
@@ -459,7 +462,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				return nil, nil
 			}
 			if s.node.Ranking != nil {
-				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env, Memory: s.env.Space.WorkMem, Cache: s.env.IndexCache}
+				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env, Memory: s.env.Space.WorkMem, Cache: s.env.IndexCache, Txn: s.env.Txn}
 				scanner, err := s.index.Ranked.Scan(env, s.env.View, s.asked[0][0])
 				if err != nil {
 					return nil, err
@@ -469,6 +472,8 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				if s.scanner = s.search(); s.scanner == nil {
 					s.spans = nil
 					return nil, nil
+				} else if remote, ok := s.scanner.(narrower); ok {
+					s.pushDown(remote)
 				}
 			} else if rows, err := s.prefetchedSpan(); err != nil {
 				return nil, err
@@ -479,7 +484,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 			} else if s.looksUpEntries() {
 				s.scanner = &entryLookup{s.env, s.spans[0].Start}
 			} else {
-				s.scanner = s.env.View.Scan(s.spans[0], kv.ScanOptions{Reverse: s.node.Reverse, Limit: budget})
+				s.scanner = s.view().Scan(s.spans[0], kv.ScanOptions{Reverse: s.node.Reverse, Limit: budget})
 				if local, ok := s.scanner.(interface{ WithPeers() kv.Scanner }); ok {
 					s.scanner = local.WithPeers()
 				} else if remote, ok := s.scanner.(narrower); ok {
@@ -654,9 +659,9 @@ func (s *Table) storedColumns(sel []int32, numbers []int16, out []*vector.Vector
 		return nil
 	}
 	if s.segments.table != nil {
-		return s.table.DecodeWindow(s.env.Context, s.env.Txn, s.segments.scan, sel, numbers, out)
+		return s.table.DecodeWindow(s.env.Context, s.values(), s.segments.scan, sel, numbers, out)
 	}
-	return s.table.DecodeRows(s.env.Txn, s.raw, sel, numbers, out)
+	return s.table.DecodeRows(s.values(), s.raw, sel, numbers, out)
 }
 
 // narrow decodes and filters n rows: the columns that are in no condition only of those that are kept.

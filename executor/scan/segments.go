@@ -40,7 +40,10 @@ func (s *Table) columnar() (err error) {
 		slices.ContainsFunc(n.Numbers, func(n int16) bool { return n < 0 }) {
 		return nil
 	}
-	t := s.env.Session.Segments(n.Table, s.env.View.Snapshot())
+	if err := s.chooseView(); err != nil {
+		return err
+	}
+	t := s.env.Session.Segments(n.Table, s.view())
 	if t == nil {
 		return nil
 	}
@@ -84,7 +87,7 @@ func (s *Table) patched(t *column.Table) (*column.Table, error) {
 	if txn := s.env.Txn; txn.Assigned() == 0 && txn.Options().Isolation != kv.Serializable {
 		decode = s.table.DecodeColumn
 	}
-	return t.Patched(s.env.Context, s.env.View, s.table.Prefix, len(s.table.Types), plan.Width(s.node.Out), decode)
+	return t.Patched(s.env.Context, s.view(), s.table.Prefix, len(s.table.Types), plan.Width(s.node.Out), decode)
 }
 
 // marksFromSegments reports whether a scan with row marks may read segments. These have large values that a change would leave
@@ -138,7 +141,7 @@ func (s *Table) window(limit int) (int, error) {
 			}
 			g.begun, g.last, g.ranged.segment, g.ranged.number = true, 0, 0, 0
 			if s.span, s.spans = s.spans[0], s.spans[1:]; g.scan == nil {
-				g.scan = column.NewScan(g.table, s.env.View, s.table.Prefix, s.span)
+				g.scan = column.NewScan(g.table, s.view(), s.table.Prefix, s.span)
 				g.scan.WithPeers = true
 				g.scan.Expansion = s.table.Expansion(s.node.StoredNumbers())
 			} else {

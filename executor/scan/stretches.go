@@ -36,7 +36,7 @@ func (s *Table) byStretches(t *column.Table) error {
 		// A SERIALIZABLE transaction would answer for the whole table, since all of it is looked through for changes.
 		if s.env.Txn.Options().Isolation != kv.Serializable && t.Stays(keyBytes+plan.Width(s.node.Out)) {
 			var err error
-			if x.scan, err = column.NewLookup(s.env.Context, t, s.env.View, s.table.Prefix); err != nil {
+			if x.scan, err = column.NewLookup(s.env.Context, t, s.view(), s.table.Prefix); err != nil {
 				return err
 			}
 			x.table = t

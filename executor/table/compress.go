@@ -16,6 +16,14 @@ import (
 
 // NewCompressingLoad is NewLoad for a compressed table. Rows that are stored by number must come in that order.
 func (t *Table) NewCompressingLoad(txn kv.Txn, now kv.Timestamp) kv.Load {
+	l := &compressingLoad{txn: txn, open: func(txn kv.Txn) *segmentWriter { return t.newRowWriter(txn, now) }}
+	if len(t.Key) > 0 {
+		l.sorter = txn.NewSorter()
+	}
+	return l
+}
+
+func (t *Table) newRowWriter(txn kv.Txn, now kv.Timestamp) *segmentWriter {
 	dropped := make([]bool, len(t.Types))
 	w := &rowCompressor{table: t, txn: txn, columns: make([]*vector.Vector, len(t.Types))}
 	for i, typ := range t.Types {
@@ -24,14 +32,12 @@ func (t *Table) NewCompressingLoad(txn kv.Txn, now kv.Timestamp) kv.Load {
 			w.live, w.numbers = append(w.live, w.columns[i]), append(w.numbers, int16(i+1))
 		}
 	}
-	l := &compressingLoad{add: w.add, flush: w.flush}
 	var splitKey column.Splitter
 	if len(t.Key) > 0 {
-		splitKey, l.sorter = t.splitRowKey, txn.NewSorter()
+		splitKey = t.splitRowKey
 	}
 	w.compressor = column.NewTableCompressor(txn, t.Storage(), now, t.Types, dropped, splitKey)
-	l.compressor = w.compressor
-	return l
+	return &segmentWriter{w.compressor, w.add, w.flush}
 }
 
 // NewIndexLoad returns a load of an index's storage. With compress, that of a btree index writes segments.
@@ -40,7 +46,11 @@ func (t *Table) NewIndexLoad(txn kv.Txn, x *Index, compress bool) kv.Load {
 	if !compress || !access.Ability(x.Desc.Index).Ordered || x.Ranked != nil {
 		return txn.NewLoad(storage)
 	}
-	c := column.NewIndexCompressor(txn, storage, func(fields [][]byte, key []byte) [][]byte {
+	return &compressingLoad{txn: txn, sorter: txn.NewSorter(), open: func(txn kv.Txn) *segmentWriter { return t.newEntryWriter(txn, x) }}
+}
+
+func (t *Table) newEntryWriter(txn kv.Txn, x *Index) *segmentWriter {
+	c := column.NewIndexCompressor(txn, kv.StorageID(x.Desc.Storage), func(fields [][]byte, key []byte) [][]byte {
 		fields, rowKey := splitColumns(fields, key, x.Keys)
 		return t.splitRowKey(fields, rowKey)
 	}, func(fields [][]byte, value []byte) [][]byte {
@@ -50,7 +60,7 @@ func (t *Table) NewIndexLoad(txn kv.Txn, x *Index, compress bool) kv.Load {
 		}
 		return append(t.splitRowKey(append(fields, value[:len(value)-len(rowKey)-len(covered)]), rowKey), covered)
 	})
-	return &compressingLoad{compressor: c, sorter: txn.NewSorter(), add: c.AddEntry, flush: func(context.Context) error { return nil }}
+	return &segmentWriter{c, c.AddEntry, func(context.Context) error { return nil }}
 }
 
 // splitColumns appends a field for each key column, which is empty if the key has ended.
@@ -72,11 +82,49 @@ func (t *Table) splitRowKey(fields [][]byte, key []byte) [][]byte {
 
 // compressingLoad implements kv.Load. Compressed rows have no versions: a snapshot that is older than the load reads another storage.
 type compressingLoad struct {
+	txn     kv.Txn
+	sorter  kv.Sorter // nil if rows come in order
+	open    func(kv.Txn) *segmentWriter
+	writers map[kv.GroupID]*segmentWriter // each group has segments of its own rows
+	last    []byte
+}
+
+// shardedLoads is the part of a transaction that loads the segments of distributed tables.
+type shardedLoads interface {
+	// GroupOf returns the group to which a key would be written, unless its storage is not placed.
+	GroupOf(ctx context.Context, key []byte) (group kv.GroupID, placed bool, err error)
+	// LoadingIn returns the transaction in a form whose loads put all keys in one group.
+	LoadingIn(kv.GroupID) kv.Txn
+}
+
+// segmentWriter compresses sorted rows or entries into one store.
+type segmentWriter struct {
 	compressor *column.Compressor
-	sorter     kv.Sorter // nil if rows come in order
 	add        func(ctx context.Context, key, value []byte) error
 	flush      func(context.Context) error
-	last       []byte
+}
+
+func (l *compressingLoad) writerOf(ctx context.Context, key []byte) (_ *segmentWriter, err error) {
+	group, placed := kv.MetaGroup, false
+	sharded, ok := kv.As[shardedLoads](l.txn)
+	if ok {
+		if group, placed, err = sharded.GroupOf(ctx, key); err != nil {
+			return nil, err
+		}
+	}
+	w := l.writers[group]
+	if w != nil {
+		return w, nil
+	} else if placed {
+		w = l.open(sharded.LoadingIn(group))
+	} else {
+		w = l.open(l.txn)
+	}
+	if l.writers == nil {
+		l.writers = map[kv.GroupID]*segmentWriter{}
+	}
+	l.writers[group] = w
+	return w, nil
 }
 
 func (l *compressingLoad) Add(ctx context.Context, key, value []byte, _ kv.Timestamp) error {
@@ -93,7 +141,11 @@ func (l *compressingLoad) addSorted(ctx context.Context, key, value []byte) erro
 		return pgerr.Internal("the rows of a compressed table are not in order")
 	}
 	l.last = append(l.last[:0], key...)
-	return l.add(ctx, key, value)
+	w, err := l.writerOf(ctx, key)
+	if err != nil {
+		return err
+	}
+	return w.add(ctx, key, value)
 }
 
 func (l *compressingLoad) Finish(ctx context.Context) error {
@@ -108,16 +160,23 @@ func (l *compressingLoad) Finish(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := cmp.Or(l.flush(ctx), ctx.Err()); err != nil {
-		return err
+	for _, w := range l.writers {
+		if err := cmp.Or(w.flush(ctx), ctx.Err()); err != nil {
+			return err
+		} else if err := w.compressor.Finish(ctx); err != nil {
+			return err
+		}
 	}
-	return l.compressor.Finish(ctx)
+	return nil
 }
 
 func (*compressingLoad) Squeeze() {}
 
 func (l *compressingLoad) Abandon() {
-	if l.compressor.Abandon(); l.sorter != nil {
+	for _, w := range l.writers {
+		w.compressor.Abandon()
+	}
+	if l.sorter != nil {
 		l.sorter.Close()
 	}
 }

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -183,4 +184,31 @@ func (t *Table) AppendInline(dst []byte, from kv.OverflowReader, row []byte) ([]
 		}
 	}
 	return t.Codec.Replace(dst, row, fields), nil
+}
+
+// shardedValues is the part of a transaction that keeps large values in the Raft groups of their rows.
+type shardedValues interface {
+	PlaceValue(id kv.ValueID, rowKey []byte) kv.ValueID
+	// ValueReader returns a reader that fetches the values of some keys in batches, if they are read in that order, or nil.
+	ValueReader(id kv.StorageID, keys func() [][]byte) kv.OverflowReader
+}
+
+// batchReader returns the best reader for the large values in a column of some rows.
+func (t *Table) batchReader(from kv.OverflowReader, rows [][]byte, sel []int32, column int16) kv.OverflowReader {
+	if len(sel) < 2 || column <= 0 {
+		return from
+	}
+	txn, _ := from.(kv.Txn)
+	sharded, ok := kv.As[shardedValues](txn)
+	if !ok || t.skips(column) {
+		return from
+	}
+	return cmp.Or(sharded.ValueReader(t.Storage(), func() (keys [][]byte) {
+		for _, i := range sel {
+			if p, ok := t.Pointer(rows[i], column); ok {
+				keys = append(keys, t.ValueKey(p.ID))
+			}
+		}
+		return keys
+	}), from)
 }

@@ -45,7 +45,7 @@ func (t *Table) strategy(k int) byte {
 
 // Externalize returns a row whose largest values are replaced by pointers, until it is no longer Oversized. It stores those values by
 // put. The columns in kept get the pointers of the row's previous version instead.
-func (t *Table) Externalize(txn kv.Overflow, row []byte, kept map[int16]Pointer, put func(key, value []byte) error) ([]byte, error) {
+func (t *Table) Externalize(txn kv.Txn, key, row []byte, kept map[int16]Pointer, put func(key, value []byte) error) ([]byte, error) {
 	if len(kept) == 0 && !txn.CanOverflow(t.Storage()) {
 		return row, nil
 	}
@@ -70,7 +70,7 @@ func (t *Table) Externalize(txn kv.Overflow, row []byte, kept map[int16]Pointer,
 			if k < 0 {
 				break
 			}
-			p, err := t.store(txn.NewValueID(), fields[k].Bytes, t.strategy(k) != 'e', put)
+			p, err := t.store(placeValue(txn, txn.NewValueID(), key), fields[k].Bytes, t.strategy(k) != 'e', put)
 			if err != nil {
 				return nil, err
 			}
@@ -84,6 +84,31 @@ func (t *Table) Externalize(txn kv.Overflow, row []byte, kept map[int16]Pointer,
 		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "row is too big: size %d, maximum size %d", size, rowcodec.MaxWithPointers)
 	}
 	return t.Codec.Replace(make([]byte, 0, size), row, fields), nil
+}
+
+// placeValue returns the id that a value has in the shard of a row.
+func placeValue(txn kv.Txn, id kv.ValueID, key []byte) kv.ValueID {
+	if sharded, ok := kv.As[shardedValues](txn); ok {
+		return sharded.PlaceValue(id, key)
+	}
+	return id
+}
+
+// Follow returns a pointer for a row that has got another key. If that is in another bucket, it stores a copy of the value there.
+func (t *Table) Follow(txn kv.Txn, key []byte, column int16, p Pointer) (Pointer, error) {
+	if placeValue(txn, p.ID, key) == p.ID {
+		return p, nil
+	}
+	var value []byte
+	err := t.ReadStored(txn, column, p, func(stored []byte) error {
+		value = slices.Clone(stored)
+		return nil
+	})
+	if err != nil {
+		return p, err
+	}
+	p.ID = placeValue(txn, txn.NewValueID(), key)
+	return p, txn.Put(t.ValueKey(p.ID), value)
 }
 
 // largest returns the column with the longest value among those of some strategies, or -1.
@@ -127,7 +152,7 @@ type rowLoad struct {
 
 func (l *rowLoad) Add(ctx context.Context, key, row []byte, version kv.Timestamp) (err error) {
 	if l.table.Oversized(row) {
-		row, err = l.table.Externalize(l.txn, row, nil, func(key, value []byte) error {
+		row, err = l.table.Externalize(l.txn, key, row, nil, func(key, value []byte) error {
 			if l.values == nil {
 				l.values = l.txn.NewLoad(l.table.Storage().Overflow())
 			}

@@ -219,8 +219,9 @@ func (t *Table) DecodeRows(from kv.OverflowReader, rows [][]byte, sel []int32, n
 		} else {
 			rest = t.Codec.DecodeColumn(rows, sel, int(n)-1, out[k], rest)
 		}
+		values := t.batchReader(from, rows, rest, n)
 		for _, i := range rest {
-			if err := t.Decode(from, rows[i], numbers[k:k+1], out[k:k+1], int(i)); err != nil {
+			if err := t.Decode(values, rows[i], numbers[k:k+1], out[k:k+1], int(i)); err != nil {
 				return err
 			}
 		}

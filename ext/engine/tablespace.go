@@ -13,10 +13,22 @@ import (
 // Tablespaces is the storage of one node.
 type Tablespaces interface {
 	DB() kv.DB
+	// Tiers and Storages are those of the meta group's store.
 	Tiers() *store.Tiers
 	Storages(*desc.Relation) Storages
+	// EachStore calls a function for that and for the node's replicas of data groups, and returns its first error.
+	EachStore(func(TieredStore) error) error
 	// Sync moves all files now.
 	Sync(context.Context) error
+}
+
+// TieredStore is one store of a node.
+type TieredStore interface {
+	DB() kv.DB
+	Tiers() *store.Tiers
+	Storages(*desc.Relation) Storages
+	// Holds reports whether it has a relation, or shards of it.
+	Holds(*desc.Relation) bool
 }
 
 // Storages are the key ranges that move with a relation.

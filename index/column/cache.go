@@ -17,6 +17,10 @@ type Cache struct {
 	// PatchEagerly makes a scan patch a table after any merged row, for tests.
 	PatchEagerly bool
 
+	// A data group's store keeps its entries in the node's cache, under a number of its own.
+	node  func() *Cache
+	store uint64
+
 	mu struct {
 		sync.Mutex
 		of   map[columnName]*cached
@@ -26,6 +30,7 @@ type Cache struct {
 
 // columnName is where a column lies. Storages are never used twice, so a name stands for the same bytes for ever.
 type columnName struct {
+	store   uint64
 	storage kv.StorageID
 	segment int
 	column  int
@@ -56,10 +61,21 @@ const entryBytes = 100
 // mostIdle is how often age may find a column unused before its memory goes back.
 const mostIdle = 30
 
+// holder returns the cache that has the entries.
+func (c *Cache) holder() *Cache {
+	if c.node != nil {
+		if node := c.node(); node != nil {
+			return node
+		}
+	}
+	return c
+}
+
 func (c *Cache) get(name columnName) any {
 	if c == nil {
 		return nil
 	}
+	name.store, c = c.store, c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	found := c.mu.of[name]
@@ -75,6 +91,7 @@ func (c *Cache) put(name columnName, value any, bytes int) {
 	if c == nil {
 		return
 	}
+	name.store, c = c.store, c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.of[name] == nil && size <= c.Limit/4 {
@@ -97,9 +114,21 @@ const noSegment = -1
 
 // Shared implements ranked.Cache. It grants a quarter more than is wanted, so that a growing index seldom starts over.
 func (c *Cache) Shared(storage kv.StorageID, wanted int, create func(bytes int) any) any {
+	return Partition{c, 0}.Shared(storage, wanted, create)
+}
+
+// Partition implements ranked.Cache for one partition of an index.
+type Partition struct {
+	Cache  *Cache
+	Number uint16
+}
+
+// Shared is Cache.Shared.
+func (p Partition) Shared(storage kv.StorageID, wanted int, create func(bytes int) any) any {
+	c := p.Cache.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	name, most := columnName{storage: storage, segment: noSegment}, c.Limit/2
+	name, most := columnName{store: p.Cache.store, storage: storage, segment: noSegment, column: int(p.Number)}, c.Limit/2
 	if found := c.mu.of[name]; found != nil && found.size >= min(int64(wanted), most) {
 		found.idle = 0
 		return found.value
@@ -113,6 +142,7 @@ func (c *Cache) Shared(storage kv.StorageID, wanted int, create func(bytes int) 
 }
 
 func (c *Cache) limit() int64 {
+	c = c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.Limit
@@ -155,6 +185,7 @@ func (c *Cache) victim() (victim columnName) {
 
 // demote makes an entry one of the first to be evicted, unless it is used again.
 func (c *Cache) demote(name columnName) {
+	name.store, c = c.store, c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if found := c.mu.of[name]; found != nil {
@@ -170,10 +201,15 @@ func (c *Cache) forget(name columnName) {
 
 // age forgets the columns that are not live, and those that nobody has asked for in a long time.
 func (c *Cache) age(live func(columnName) bool) {
+	store := c.store
+	c = c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, found := range c.mu.of {
-		if found.idle++; found.idle > mostIdle || name.segment != noSegment && !live(name) {
+		if store == 0 { // also for stores that have been closed
+			found.idle++
+		}
+		if found.idle > mostIdle || name.store == store && name.segment != noSegment && !live(name) {
 			c.forget(name)
 		}
 	}
@@ -181,6 +217,7 @@ func (c *Cache) age(live func(columnName) bool) {
 
 // Size is how many bytes it holds.
 func (c *Cache) Size() int64 {
+	c = c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.size

@@ -13,6 +13,7 @@ import (
 // Decoder implements kv.Decoder. The zero value works, but caches nothing before Tables.Use.
 type Decoder struct {
 	cache    atomic.Pointer[Cache]
+	tables   atomic.Pointer[Tables]
 	storages sync.Map // kv.StorageID → *compressed
 }
 
@@ -148,6 +149,7 @@ func (c *compressed) joinFields(d *directory, s *Segment, block int) (*Column, e
 func (t *Tables) Use(decoder kv.Decoder) {
 	if t.decoder, _ = decoder.(*Decoder); t.decoder != nil {
 		t.decoder.cache.Store(&t.Cache)
+		t.decoder.tables.Store(t)
 	}
 }
 

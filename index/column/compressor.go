@@ -160,6 +160,9 @@ func (c *Compressor) flush(ctx context.Context) error {
 		c.load, c.encoder = c.txn.NewLoad(c.storage), newColdEncoder()
 	}
 	s := Segment{Storage: c.storage, Number: len(c.segments), Rows: c.rows, First: c.first, compressed: true}
+	if err := c.addHeader(ctx, s); err != nil {
+		return err
+	}
 	for _, block := range c.blocks() {
 		c.value = c.appendBlock(c.value[:0], block)
 		c.Bytes += int64(len(c.value))

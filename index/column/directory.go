@@ -132,13 +132,17 @@ func (d *directory) blocks() []int {
 	return list
 }
 
-// ReadSummary returns a zero Summary for a storage that is neither compressed nor a fork of a compressed one.
-func ReadSummary(values kv.OverflowReader, id kv.StorageID) (Summary, error) {
-	d, err := readDirectory(values, id, kv.DirectoryKey(id))
-	if d == nil {
-		return Summary{}, err
-	}
-	return d.Summary, nil
+// ReadSummary returns a zero Summary for a storage that is neither compressed nor a fork of a compressed one. For a distributed
+// table it adds up those of the groups.
+func ReadSummary(values kv.OverflowReader, id kv.StorageID) (total Summary, err error) {
+	_, err = values.ReadOverflow(kv.DirectoryKey(id), func(value []byte) error {
+		d, err := decodeDirectory(id, value)
+		if err == nil {
+			total = Summary{total.Rows + d.Rows, total.RawBytes + d.RawBytes, total.Bytes + d.Bytes, max(total.Made, d.Made)}
+		}
+		return err
+	})
+	return total, err
 }
 
 // LoadedRows returns the number of rows that a key and value of a table's load stand for.

@@ -44,7 +44,7 @@ func patchedName(prefix []byte) columnName {
 
 // PatchCost is how many changed rows scans merge before they patch a table.
 func (t *Table) PatchCost() int64 {
-	if t.cache != nil && t.cache.PatchEagerly {
+	if t.cache != nil && t.cache.holder().PatchEagerly {
 		return 0
 	}
 	return int64(mergedPerSegment*max(len(t.Segments), 4) + t.held)
@@ -105,6 +105,7 @@ func (c *Cache) replacePatched(name columnName, t, earlier *Table, size int) {
 			}
 		}
 	}
+	name.store, c = c.store, c.holder()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for other := range c.mu.of {

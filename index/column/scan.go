@@ -360,7 +360,16 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 // load returns a column from the cache, or puts it there.
 func (s *Scan) load(ctx context.Context, segment *Segment, column int, t *types.Type) (c *Column, err error) {
 	if segment.compressed && segment.patch == nil {
-		return s.table.source.column(segment, column)
+		guard, ok := s.view.(interface{ WhileOpen(func() error) error }) // of a store that may close before the view does
+		if !ok {
+			return s.table.source.column(segment, column)
+		}
+		var found *Column
+		err = guard.WhileOpen(func() (err error) {
+			found, err = s.table.source.column(segment, column)
+			return err
+		})
+		return found, err
 	}
 	name := segment.name(column, none)
 	if c, _ = s.table.cache.get(name).(*Column); c != nil {

@@ -1,7 +1,9 @@
 package column
 
 import (
+	"context"
 	"sync"
+	"sync/atomic"
 
 	"datapunk/kv"
 )
@@ -92,4 +94,53 @@ func (t *Tables) Storages() (list []kv.StorageID) {
 		list = append(list, table.Storages()...)
 	}
 	return list
+}
+
+var storeSerials atomic.Uint64
+
+// NewGroupDecoder returns the decoder for the store of a data group, with Tables of its own. node returns the node's cache, or nil.
+func NewGroupDecoder(node func() *Cache) *Decoder {
+	d := new(Decoder)
+	(&Tables{Cache: Cache{node: node, store: storeSerials.Add(1)}}).Use(d)
+	return d
+}
+
+// TablesOf returns those that use a store's decoder, or nil.
+func TablesOf(decoder kv.Decoder) *Tables {
+	if d, ok := decoder.(*Decoder); ok {
+		return d.tables.Load()
+	}
+	return nil
+}
+
+// ToScan returns the derived segments of a table at a snapshot, or else its compressed ones, or nil.
+func (t *Tables) ToScan(rows kv.StorageID, snapshot kv.Timestamp) *Table {
+	found := t.Of(rows, snapshot)
+	if found == nil {
+		found, _ = t.Compressed(rows) // after an error the rows are read, which reports it
+	}
+	return found
+}
+
+// Load reads the Directory of a store that has just been opened.
+func (t *Tables) Load(ctx context.Context, db kv.DB) error {
+	s := db.NewSession()
+	defer s.Close()
+	txn := s.Begin(kv.TxnOptions{})
+	defer txn.Rollback()
+	scan := txn.LatestScan(Directory.Span(), kv.ScanOptions{})
+	defer scan.Close()
+	var batch kv.Batch
+	for {
+		if err := scan.Next(ctx, &batch, 100); err != nil || batch.Len() == 0 {
+			return err
+		}
+		for i := range batch.Len() {
+			table, err := Decode(batch.Value(i))
+			if err != nil {
+				return err
+			}
+			t.Set(TableOf(batch.Key(i)), table)
+		}
+	}
 }

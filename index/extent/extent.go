@@ -256,3 +256,27 @@ func (x *extents) stretches(k int, conds []index.Condition) []extent.Stretch {
 	}
 	return []extent.Stretch{{From: low, To: high}}
 }
+
+// Part is a key column as entries have it: an extent of one or two dimensions, or else its key form.
+type Part struct {
+	keycodec.Column
+	Dimensions int
+}
+
+// Parts returns what precedes the row key in the entries of an index, or nil if the index is of another kind.
+func Parts(of index.Index) (parts []Part) {
+	x, ok := of.(*extents)
+	if !ok {
+		return nil
+	}
+	for _, k := range x.order {
+		part := Part{Column: x.Keys[k].Column}
+		if s := x.spaces[k]; s != nil && s.Plane() {
+			part.Dimensions = 2
+		} else if s != nil {
+			part.Dimensions = 1
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}

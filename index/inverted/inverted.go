@@ -11,6 +11,7 @@ import (
 
 	"datapunk/index"
 	"datapunk/types"
+	"datapunk/types/keycodec"
 	"datapunk/types/term"
 	"datapunk/types/vector"
 )
@@ -87,4 +88,14 @@ func (x *terms) posted(k int, term []byte) []byte {
 
 func (x *terms) appendPosted(dst []byte, k int, term []byte) []byte {
 	return append(append(append(dst, x.prefix...), byte(k)), term...)
+}
+
+// TermForms returns term.Kind.KeyForm for each key of an index, or nil if the index is of another kind.
+func TermForms(of index.Index) (forms []keycodec.Column) {
+	if x, ok := of.(*terms); ok {
+		for _, kind := range x.kinds {
+			forms = append(forms, kind.KeyForm())
+		}
+	}
+	return forms
 }

@@ -64,8 +64,7 @@ type postings struct {
 
 // Search is that of index.Searched. Where a condition demands no term, it takes the rows of the table.
 func (x *terms) Search(r index.Reading, lists [][]index.Condition) kv.Scanner {
-	s := &search{postings: postings{course: course{r.Back}, open: r.Open, terms: x, table: r.Rows}}
-	var any []posting
+	q := request{Index: x.prefix, Rows: r.Rows, Back: r.Back}
 	for _, conds := range lists {
 		if slices.ContainsFunc(conds, func(c index.Condition) bool { return c.Value.Null(0) }) {
 			continue
@@ -79,19 +78,30 @@ func (x *terms) Search(r index.Reading, lists [][]index.Condition) kv.Scanner {
 			} else {
 				q = x.kinds[c.Key].Query(c.Strategy, c.Value, 0, r.Setting)
 			}
-			if !slices.ContainsFunc(queries, func(d demand) bool { return d.by.Key == c.Key && d.query.Narrow(q) }) {
-				queries = append(queries, demand{c, &q})
+			if !slices.ContainsFunc(queries, func(d demand) bool { return d.Key == c.Key && d.Query.Narrow(q) }) {
+				queries = append(queries, demand{c.Key, c.Exact, &q})
 			}
 			exact = exact || c.Exact
 		}
-		var all []posting
-		for _, d := range queries {
-			all = append(all, s.of(d.by, *d.query))
-		}
-		any = append(any, s.together(all, exact))
+		q.Any = append(q.Any, conjunction{queries, exact})
 	}
-	if any == nil {
+	if q.Any == nil {
 		return nil
+	} else if s := q.inGroups(r.Groups); s != nil {
+		return s
+	}
+	return q.search(r.Open)
+}
+
+func (q *request) search(open func(kv.Span, kv.ScanOptions) kv.Scanner) kv.Scanner {
+	s := &search{postings: postings{course: course{q.Back}, open: open, terms: &terms{prefix: q.Index}, table: q.Rows}}
+	var any []posting
+	for _, c := range q.Any {
+		var all []posting
+		for _, d := range c.All {
+			all = append(all, s.of(d, *d.Query))
+		}
+		any = append(any, s.together(all, c.Exact))
 	}
 	s.root = s.either(any)
 	return s
@@ -99,12 +109,13 @@ func (x *terms) Search(r index.Reading, lists [][]index.Condition) kv.Scanner {
 
 // demand is what a condition, or several of the same key, ask of the terms.
 type demand struct {
-	by    index.Condition
-	query *term.Query
+	Key   int
+	Exact bool
+	Query *term.Query
 }
 
 // of are the rows that a condition demands.
-func (p *postings) of(c index.Condition, q term.Query) posting {
+func (p *postings) of(c demand, q term.Query) posting {
 	switch {
 	case q.Start:
 		prefix := p.posted(c.Key, q.Term)

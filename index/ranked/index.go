@@ -88,15 +88,28 @@ func (x *Index) PendingLimit(setting func(name string) string) (limit int) {
 // Place implements index.Index.
 func (*Index) Place(int) index.Place { return index.Nowhere }
 
-// Structure calls Method.Open.
+// Partitionable reports whether the method has a Partitioning.
+func (x *Index) Partitionable() bool { return x.method.Partitioning != nil }
+
+// Structure calls Method.Open. For a partitioned index the result stands for all partitions.
 func (x *Index) Structure(env *Env) (Structure, error) {
+	s, err := x.open(env, x.tagged(tagStructure))
+	if p := x.partitioned(env); p != nil && err == nil {
+		return p, nil
+	}
+	return s, err
+}
+
+func (x *Index) open(env *Env, prefix []byte) (Structure, error) {
 	key := x.def.Keys[0]
-	return x.method.Open(env, &Def{Name: x.def.Name, Prefix: slices.Clip(x.tagged(tagStructure)), Type: key.Type, Mod: key.Mod, Class: key.Class,
+	return x.method.Open(env, &Def{Name: x.def.Name, Prefix: slices.Clip(prefix), Type: key.Type, Mod: key.Mod, Class: key.Class,
 		Options: x.method.options(x.def.Options)})
 }
 
 // At returns the index as a view sees it.
-func (x *Index) At(ctx context.Context, view kv.View) Snapshot { return Snapshot{ctx, view, x} }
+func (x *Index) At(ctx context.Context, view kv.View) Snapshot {
+	return Snapshot{ctx: ctx, view: view, index: x}
+}
 
 // Scan returns entries without keys, in the order of the operator of c.
 func (x *Index) Scan(env *Env, view kv.View, c index.Condition) (kv.Scanner, error) {

@@ -15,7 +15,9 @@ func (x *Index) Build(env *Env, txn kv.Txn) (kv.Load, error) {
 }
 
 func (x *Index) update(env *Env, txn kv.Txn) (Updater, error) {
-	s, err := x.Structure(env)
+	own := *env
+	own.Txn = txn
+	s, err := x.Structure(&own)
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,24 @@ type Method struct {
 	PendingLimit string
 	// Costs in microseconds: of the first row, of each further one, and of evaluating the operator once.
 	StartupCost, RowCost, OperatorCost float64
+	// Partitioning, unless it is nil, gives an index of a distributed table one structure for each shard.
+	Partitioning *Partitioning
+}
+
+// Partitioning is for a Method whose cursors implement RankedCursor. Its structures are then also opened on the leaders of Raft
+// groups, where Env.Functions is nil and the types in Def and Query are bytea.
+type Partitioning struct {
+	// Method is the name under which the Method is registered.
+	Method string
+	// Settings are all that its structures read.
+	Settings []string
+}
+
+// RankedCursor is a Cursor whose rows can be merged with those of another structure.
+type RankedCursor interface {
+	Cursor
+	// Rank returns a number for the last row that ascends with the operator. It depends only on the row and the operand.
+	Rank() float32
 }
 
 // Def describes an index.
@@ -67,6 +85,8 @@ type Env struct {
 	Workers int
 	// Cache is nil outside scans, and may be in them.
 	Cache Cache
+	// Txn tells whether the index is partitioned. It may be nil for a method without Partitioning.
+	Txn kv.Txn
 }
 
 // Cache keeps a value for each index within a memory budget, which concurrent searches share.

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/cluster/rpc"
 	"datapunk/kv"
+	"datapunk/kv/shard/commit"
 	"datapunk/kv/shard/placement"
 	"datapunk/kv/txn"
 )
@@ -110,4 +111,25 @@ func (db *DB) announcePlacement() {
 	if changed := db.replaced.Swap(&next); changed != nil {
 		close(*changed)
 	}
+}
+
+// EachGroup calls fn for some groups concurrently, and returns the first error.
+func EachGroup(ctx context.Context, groups []kv.GroupID, fn func(context.Context, kv.GroupID) error) error {
+	return each(ctx, groups, fn)
+}
+
+// CatchUp returns once this node has the catalog of all acknowledged commits.
+func (db *DB) CatchUp(ctx context.Context) error {
+	if db.Leads() {
+		return db.host.Sure(ctx)
+	}
+	return db.host.CatchUp(ctx)
+}
+
+// ConfirmLead fails unless this node leads a group.
+func (n *Node) ConfirmLead(ctx context.Context, group kv.GroupID) error {
+	if l := n.leader(group); l != nil {
+		return l.confirm(ctx)
+	}
+	return commit.ErrNotLeader
 }

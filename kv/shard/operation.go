@@ -40,6 +40,7 @@ const (
 	opLend
 	opFlush
 	opFinishLoad
+	opUpdateIndex
 	opUnlockLast
 	opLockRelation
 	opLockAdvisory
@@ -122,6 +123,7 @@ type scanRef struct {
 	filter  *filter
 	// prefilter arrives as received, so that it applies only to rows that cross the network.
 	prefilter, received []byte
+	search              []byte // an index's storage and a request to Indexes.Search, whose answer is read in place of the span
 }
 
 // filter selects the keys of some buckets.

@@ -1,9 +1,13 @@
 package shard
 
-import "datapunk/kv"
+import (
+	"bytes"
 
-// A large value has to be in its row's store, whose garbage collection keeps it as long as the row. Its key does not tell the row's
-// bucket, so hash-distributed tables keep large values in line.
+	"datapunk/kv"
+)
+
+// A large value has to be in its row's store, whose garbage collection keeps it as long as the row. So its id has the row's bucket.
+// Tables that were distributed before cluster version 12 keep large values in line until they are rewritten.
 
 // HasOverflow implements kv.Txn. A follower's replica may not know of the first large value yet.
 func (t *Txn) HasOverflow(id kv.StorageID) bool {
@@ -30,17 +34,128 @@ func (t *Txn) NewValueID() kv.ValueID {
 	return kv.MakeValueID(t.db.Visible(), t.XID(), t.values)
 }
 
-// ReadOverflow implements kv.Txn.
-func (t *Txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
-	at, err := t.find(t.db.life, key)
-	if err != nil {
-		return false, err
-	} else if at.branch == nil {
+// PlaceValue returns the id that a large value has in the bucket of a row.
+func (t *Txn) PlaceValue(id kv.ValueID, rowKey []byte) kv.ValueID {
+	if rule := t.lookUp(storageOf(rowKey)).rule; rule != nil {
+		return rule.ValueID(id, rowKey)
+	}
+	return id
+}
+
+// ReadOverflow implements kv.Txn. For the directory of a compressed storage it calls use with that of each group.
+func (t *Txn) ReadOverflow(key []byte, use func([]byte) error) (found bool, _ error) {
+	if t.plain() {
 		return t.Txn.ReadOverflow(key, use)
 	}
-	r, err := at.branch.call(t.db.life, &operation{kind: opReadOverflow, key: key})
-	if err != nil || !r.latest.Found {
+	at, err := t.resolve(t.db.life, storageOf(key))
+	if err != nil {
 		return false, err
 	}
-	return true, use(r.latest.Value)
+	if at.rule == nil || kv.IsOverflow(key) && at.colocation.Owner(at.rule.Bucket(key)) == kv.MetaGroup { // any replica's copy will do
+		if found, err := t.Txn.ReadOverflow(key, use); found || err != nil || at.rule == nil && at.branch == nil {
+			return found, err
+		}
+	}
+	o := operation{kind: opReadOverflow}
+	o.keys.Append(key, nil)
+	for _, b := range t.holdersOf(at, key) {
+		r, err := b.call(t.db.life, &o)
+		if err != nil {
+			return false, err
+		} else if r.rows.Len() == 0 {
+			continue
+		}
+		if found, err = true, use(r.rows.Value(0)); err != nil || kv.IsOverflow(key) {
+			return true, err
+		}
+	}
+	if kv.IsOverflow(key) { // a past snapshot may be older than the rule
+		return t.Txn.ReadOverflow(key, use)
+	}
+	return found, nil
+}
+
+// holdersOf returns the branches that may have a value. A move copies only the latest values, so the others are in the branch that
+// has returned their row.
+func (t *Txn) holdersOf(at target, key []byte) (holders []*branch) {
+	switch {
+	case at.rule == nil:
+		return []*branch{at.branch}
+	case kv.IsOverflow(key):
+		owner := t.valueBranch(at.colocation.Owner(at.rule.Bucket(key)))
+		return append([]*branch{owner}, t.branches...)
+	}
+	for _, group := range at.colocation.Groups() {
+		holders = append(holders, t.valueBranch(group))
+	}
+	return holders
+}
+
+// valueBranch prefers the node's own replica of a group, if the transaction reads that.
+func (t *Txn) valueBranch(group kv.GroupID) *branch {
+	for _, b := range t.branches {
+		if b.group == group && b.replica != nil {
+			return b
+		}
+	}
+	return t.branch(group)
+}
+
+// readValues answers opReadOverflow with as many as fit a reply.
+func (p *participant) readValues(keys *kv.Batch, r *result) error {
+	for ; r.read < keys.Len() && r.rows.Size() < maxReplyBytes; r.read++ {
+		key := keys.Key(r.read)
+		if _, err := p.txn.ReadOverflow(key, func(value []byte) error { r.rows.Append(key, value); return nil }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ValueReader returns a reader that fetches the large values of a placed table in batches, or else nil. keys returns those that
+// will be read, in that order.
+func (t *Txn) ValueReader(id kv.StorageID, keys func() [][]byte) kv.OverflowReader {
+	at := t.lookUp(id)
+	if at.rule == nil {
+		return nil
+	}
+	v := &valueReader{t: t, at: at, wanted: map[kv.GroupID][][]byte{}, fetched: map[string][]byte{}}
+	for _, key := range keys() {
+		v.wanted[v.owner(key)] = append(v.wanted[v.owner(key)], key)
+	}
+	return v
+}
+
+type valueReader struct {
+	t       *Txn
+	at      target
+	wanted  map[kv.GroupID][][]byte
+	fetched map[string][]byte // and not read yet
+}
+
+func (v *valueReader) owner(key []byte) kv.GroupID {
+	return v.at.colocation.Owner(v.at.rule.Bucket(key))
+}
+
+func (v *valueReader) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
+	if group := v.owner(key); group != kv.MetaGroup && len(v.wanted[group]) > 0 && bytes.Equal(v.wanted[group][0], key) {
+		o := operation{kind: opReadOverflow}
+		for _, key := range v.wanted[group] {
+			o.keys.Append(key, nil)
+		}
+		r, err := v.t.valueBranch(group).call(v.t.db.life, &o)
+		if err != nil {
+			return false, err
+		}
+		v.wanted[group] = v.wanted[group][r.read:]
+		for i := range r.rows.Len() {
+			v.fetched[string(r.rows.Key(i))] = r.rows.Value(i)
+		}
+	}
+	value, ok := v.fetched[string(key)]
+	if !ok {
+		return v.t.ReadOverflow(key, use)
+	}
+	delete(v.fetched, string(key))
+	return true, use(value)
 }

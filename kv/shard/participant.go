@@ -258,6 +258,8 @@ func (p *participant) control(ctx context.Context, o *operation, r *result) erro
 		return p.scanEach(ctx, o, r)
 	case opFinishLoad:
 		return p.finishLoad(ctx, kv.StorageID(o.number), r)
+	case opUpdateIndex:
+		return p.updateIndex(ctx, o)
 	case opUnlockLast:
 		p.txn.UnlockLast()
 	case opLockRelation:

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
@@ -52,11 +51,11 @@ func (p *participant) read(ctx context.Context, o *operation, r *result) (err er
 			r.latest, err = p.txn.Latest(ctx, o.key)
 		}
 	case opReadOverflow:
-		r.latest.Found, err = p.txn.ReadOverflow(o.key, func(value []byte) error {
-			r.latest.Value = bytes.Clone(value)
-			return nil
-		})
+		err = p.readValues(&o.keys, r)
 	case opScan:
+		if o.scan.search != nil {
+			return p.search(ctx, view, o, r)
+		}
 		open := p.txn.LatestScan
 		if view != nil {
 			open = view.Scan

@@ -31,6 +31,7 @@ type scanner struct {
 	view    *view // nil for the latest rows
 	span    kv.Span
 	options kv.ScanOptions
+	search  []byte // as in scanRef
 	started bool
 	local   kv.Scanner // in place of inputs
 	inputs  []*input
@@ -83,7 +84,7 @@ func (s *scanner) add(ctx context.Context, at target) (err error) {
 		f = &filter{*at.rule, *at.buckets}
 	}
 	in := at.branch.newInput(s.span, scanRef{options: s.options, filter: f, prefilter: s.prefilter})
-	in.request.bucket = at.bucket
+	in.request.bucket, in.request.scan.search = at.bucket, s.search
 	if s.view != nil {
 		in.request.view, err = s.view.refFor(ctx, at)
 	} else if s.options.Since != 0 {

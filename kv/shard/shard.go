@@ -56,7 +56,9 @@ type Node struct {
 	// RPC reaches the other nodes. Other packages may add methods.
 	RPC *rpc.Endpoint
 	// Groups is set by the owner before the first Open.
-	Groups   Groups
+	Groups Groups
+	// Indexes is set before the first call, or never.
+	Indexes  Indexes
 	Counters Counters
 
 	options    Options

@@ -92,6 +92,11 @@ func (t *Txn) UpdateColocation(ctx context.Context, id uint32, w kv.Wait, change
 // Place gives a storage its rule. Either the transaction has created the storage and has not written to it, or all shards of the
 // colocation are in the meta group and the table is locked exclusively.
 func (t *Txn) Place(ctx context.Context, rule placement.Rule) error {
+	if gate, ok := t.db.host.(interface{ AdmitRule(context.Context) error }); ok {
+		if err := gate.AdmitRule(ctx); err != nil {
+			return err
+		}
+	}
 	if err := t.LockRow(ctx, placement.ColocationKey(rule.Colocation), kv.KeyShare, kv.Wait{}); err != nil {
 		return err
 	}

@@ -42,6 +42,7 @@ type view struct {
 	// replicated is set if the node's replica of the meta group has the snapshot, except for the storages in written.
 	replicated bool
 	written    []kv.StorageID
+	direct     directViews
 }
 
 // viewPart is a view's snapshot in a group where it has been opened.
@@ -300,6 +301,7 @@ func (v *view) Close() {
 		return
 	}
 	v.t.views = slices.Delete(v.t.views, i, i+1)
+	v.direct.close()
 	for _, part := range v.parts {
 		if part.branch.opened() {
 			_ = part.branch.send(&operation{kind: opCloseView, number: uint64(v.ref.id)}) // the branch keeps a failure

@@ -21,7 +21,7 @@ type codec struct {
 	err     error
 }
 
-func number[T ~uint8 | ~uint32 | ~uint64 | ~int | ~int64](c *codec, v *T) {
+func number[T ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~int | ~int64](c *codec, v *T) {
 	if !c.reading {
 		c.data = binary.AppendUvarint(c.data, uint64(*v))
 	} else if n, size := binary.Uvarint(c.data); size > 0 {
@@ -129,7 +129,7 @@ func (c *codec) operation(o *operation) {
 	number(c, &o.generation)
 	c.flags(&o.view.newest, &o.advisory.Pair, &o.priority.Background, &o.priority.Yields)
 	switch o.kind {
-	case opGetEach, opLockRows:
+	case opGetEach, opLockRows, opReadOverflow, opUpdateIndex:
 		c.batch(&o.keys)
 	case opScan:
 		c.scan(&o.scan)
@@ -168,6 +168,7 @@ func (c *codec) scan(s *scanRef) {
 		s.received = s.prefilter
 	}
 	number(c, &s.options.Limit)
+	c.bytes(&s.search)
 	if number(c, &s.options.Since); !filtered {
 		return
 	}
@@ -178,11 +179,15 @@ func (c *codec) scan(s *scanRef) {
 		number(c, &s.filter.buckets[i])
 	}
 	text(c, &s.filter.rule.Method)
-	list(c, &s.filter.rule.Fields, func(c *codec, f *placement.Field) {
-		text(c, &f.Form)
-		number(c, &f.Width)
-		c.flags(&f.Desc)
-	})
+	list(c, &s.filter.rule.Fields, (*codec).field)
+	list(c, &s.filter.rule.Partitions, number)
+}
+
+func (c *codec) field(f *placement.Field) {
+	text(c, &f.Form)
+	number(c, &f.Width)
+	c.flags(&f.Desc)
+	list(c, &f.Keys, (*codec).field)
 }
 
 func (c *codec) latest(l *kv.Latest) {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"maps"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -102,4 +103,18 @@ func (f *FS) Probe(ctx context.Context, to Target) error {
 		_, err := readToken(ctx, store, folder)
 		return cmp.Or(err, store.Remove(ctx, folder+"/"+tokenName))
 	})
+}
+
+// RemoveAll deletes the directory of a closed store, and its objects in the tablespaces that can be reached.
+func RemoveAll(ctx context.Context, dir string) error {
+	entries, _ := os.ReadDir(dir) // the last step reports a failure
+	for _, e := range entries {
+		if e.Name() != stateFolder {
+			_ = os.RemoveAll(filepath.Join(dir, e.Name()))
+		}
+	}
+	if f, err := New(ctx, Options{Dir: dir, Tables: dir, Log: func(string, ...any) {}}); err == nil {
+		_ = f.Sweep(ctx, 0, true, nil) // what is left only takes space
+	}
+	return os.RemoveAll(dir)
 }

@@ -27,10 +27,11 @@ func (c commits) Redo(ctx context.Context, e *kv.Entry) error {
 
 // redoing is a transaction that does what another store's did. It takes no locks, since nobody else writes.
 type redoing struct {
-	t       *txn
-	loads   map[kv.StorageID]kv.Load
-	steps   kv.StepReader
-	watcher kv.Watcher // or nil
+	t        *txn
+	loads    map[kv.StorageID]kv.Load
+	steps    kv.StepReader
+	segments expansions
+	watcher  kv.Watcher // or nil
 	// looks: a row that may be there is read before it is written. The cache then knows what the commit makes garbage.
 	looks bool
 	// meetsAll: any write may replace a row, since an archive does not say which did.
@@ -42,6 +43,7 @@ func (r *redoing) begin(t *txn) {
 		r.loads = map[kv.StorageID]kv.Load{}
 	}
 	clear(r.loads)
+	r.segments = nil
 }
 
 // entry redoes the steps of an entry.
@@ -85,6 +87,9 @@ func (r *redoing) step(ctx context.Context, step *kv.Step) error {
 	}
 	switch step.Kind {
 	case kv.StepPut:
+		if expanded, err := r.segments.redo(t, step); expanded {
+			return err
+		}
 		return t.Put(step.Key, step.Value)
 	case kv.StepDelete:
 		if len(step.Value) == 0 {

@@ -11,6 +11,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/rpc"
 	"datapunk/kv"
+	"datapunk/kv/tier"
 	"datapunk/kv/txn"
 	"datapunk/server/member"
 )
@@ -189,7 +190,9 @@ func (g *Manager) discard(id kv.GroupID) error {
 	}
 	g.replicas.Delete(id)
 	g.member.Load().Log("group %d: this node's replica was removed", id)
-	return os.RemoveAll(r.dir + unfinished)
+	ctx, cancel := context.WithTimeout(g.life, 2*g.member.Load().Patience())
+	defer cancel()
+	return tier.RemoveAll(ctx, r.dir+unfinished)
 }
 
 // restartElections is the least time between two starts of a replica, in election timeouts.

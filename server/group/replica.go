@@ -2,11 +2,13 @@ package group
 
 import (
 	"context"
+	"errors"
 	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"datapunk/index/column"
 	"datapunk/kv"
 	"datapunk/kv/txn"
 	"datapunk/server/member"
@@ -30,6 +32,9 @@ func (r *replica) Open(ctx context.Context, log kv.Log, waiting func(image func(
 	db, err := txn.Join(ctx, o, log)
 	if err != nil {
 		return nil, err
+	}
+	if err := column.TablesOf(o.Decoder).Load(ctx, db); err != nil {
+		return nil, errors.Join(err, db.Close())
 	}
 	s := &Store{DB: db, Group: r.id, replica: r, blockCache: o.CacheBytes}
 	s.life, s.end = context.WithCancel(r.manager.life)

@@ -102,13 +102,13 @@ const sparseSample = 30
 // gather samples a table by its column segments if that pays. Above READ COMMITTED their scan would count as the transaction's read.
 func (m Runner) gather(ctx context.Context, t *table.Table, computed []utility.Computed, objects []*desc.StatisticsObject) (*desc.Statistics, error) {
 	txn, target, progress := m.s.Txn(), int(knob.DefaultStatisticsTarget.In(m.s)), &m.s.Backend().Progress
-	if txn.Options().Isolation == kv.ReadCommitted && m.node.HasSegments(true)(t.Desc) {
+	if txn.Options().Isolation == kv.ReadCommitted && m.node.HasSegments(true, m.s.Txn)(t.Desc) {
 		view, err := txn.Newest(ctx)
 		if err != nil {
 			return nil, err
 		}
 		defer view.Close()
-		if segments := m.node.segmentsAt(t.Storage(), view.Snapshot()); segments != nil && segments.Rows() >= sparseSample*utility.SampleSize(t.Desc, target) {
+		if segments := m.node.Segments.ToScan(t.Storage(), view.Snapshot()); segments != nil && segments.Rows() >= sparseSample*utility.SampleSize(t.Desc, target) {
 			return utility.AnalyzeSegments(ctx, txn, view, t, segments, computed, objects, target, m.s.Random(), progress)
 		}
 	}

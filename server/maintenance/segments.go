@@ -18,20 +18,26 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/types"
+	"datapunk/types/datetime"
 )
 
 // Large tables also have column segments (index/column). A changed segment is rebuilt when many rows have changed, or when scans
 // have spent enough on merging the changes.
 
-// HasSegments returns the planner's test for column segments, or nil if they are disabled.
-func (e *Node) HasSegments(on bool) func(*desc.Relation) bool {
+// HasSegments returns the planner's test for column segments, or nil if they are disabled. Those of a placed table count only
+// in the transaction of a fragment.
+func (e *Node) HasSegments(on bool, txn func() kv.Txn) func(*desc.Relation) bool {
 	if !on {
 		return nil
 	}
 	return func(r *desc.Relation) bool {
-		rows := kv.StorageID(r.Storage)
-		return (e.Segments.Newest(rows) != nil || e.Segments.IsCompressed(rows)) && !distribution.Placed(e.DB, r)
+		rows, tables := kv.StorageID(r.Storage), &e.Segments
+		if distribution.Placed(e.DB, r) {
+			tables = column.TablesOf(shard.Of(txn()).FragmentDecoder(uint32(r.OID)))
+		}
+		return tables != nil && (tables.Newest(rows) != nil || tables.IsCompressed(rows))
 	}
 }
 
@@ -72,27 +78,7 @@ func (m Runner) checkSegments(ctx context.Context, r *desc.Relation, report func
 }
 
 // ReadSegments finds the tables that have segments, after a start.
-func (e *Node) ReadSegments(ctx context.Context) error {
-	s := e.DB.NewSession()
-	defer s.Close()
-	txn := s.Begin(kv.TxnOptions{})
-	defer txn.Rollback()
-	scan := txn.LatestScan(kv.Span{Start: kv.StoragePrefix(nil, column.Directory), End: kv.StoragePrefix(nil, column.Directory+1)}, kv.ScanOptions{})
-	defer scan.Close()
-	var batch kv.Batch
-	for {
-		if err := scan.Next(ctx, &batch, 100); err != nil || batch.Len() == 0 {
-			return err
-		}
-		for i := range batch.Len() {
-			t, err := column.Decode(batch.Value(i))
-			if err != nil {
-				return err
-			}
-			e.Segments.Set(column.TableOf(batch.Key(i)), t)
-		}
-	}
-}
+func (e *Node) ReadSegments(ctx context.Context) error { return e.Segments.Load(ctx, e.DB) }
 
 // SegmentStorages lists where segments are.
 func (e *Node) SegmentStorages() []kv.StorageID { return e.Segments.Storages() }
@@ -164,7 +150,15 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	local := m.s.Txn().Options()
 	local.Local = true // each node builds its own segments
 	m.s.Txn().SetOptions(local)
-	storage, err := m.s.Txn().CreateStorage(ctx)
+	m.s.Txn().OnCommit(func(kv.Timestamp) { m.node.Tables.Rows.AddWritten(rel.Storage, -written) })
+	return m.writeSegments(ctx, m.s.Txn(), view, t, &m.node.Segments, begun)
+}
+
+// writeSegments renews those of a table in the store of a local transaction, which has locked their entry in the directory.
+func (m Runner) writeSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table, tables *column.Tables, begun datetime.Timestamp) error {
+	rows := t.Storage()
+	old := tables.Newest(rows)
+	storage, err := txn.CreateStorage(ctx)
 	if err != nil {
 		return err
 	}
@@ -172,7 +166,7 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	defer space.Close()
 	memory := space.Sorting()
 	defer memory.Close()
-	work := utility.Segmenting{Txn: m.s.Txn(), View: view, Table: t, Old: old, Storage: storage, Memory: memory,
+	work := utility.Segmenting{Txn: txn, View: view, Table: t, Old: old, Storage: storage, Memory: memory,
 		MostBytes: int(min(max(m.s.MemoryLimit()/segmentMemoryDivisor, minSegmentBytes), maxSegmentBytes))}
 	made, err := work.Run(ctx)
 	if err != nil {
@@ -184,17 +178,16 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	}
 	for _, id := range had {
 		if _, found := slices.BinarySearch(used, id); !found {
-			m.s.Txn().DropStorage(id)
+			txn.DropStorage(id)
 		}
 	}
-	if err := m.s.Txn().Put(key, made.Encode()); err != nil {
+	if err := txn.Put(column.Key(rows), made.Encode()); err != nil {
 		return err
 	}
-	m.s.Txn().OnCommit(func(at kv.Timestamp) {
+	txn.OnCommit(func(at kv.Timestamp) {
 		now := m.node.Now()
 		made.Made, made.Rests, made.Old = at, int64(now+segmentCooldown*(now-begun)), int64(now+max(segmentOld*(now-begun), segmentAge))
-		m.node.Segments.Set(rows, made)
-		m.node.Tables.Rows.AddWritten(rel.Storage, -written)
+		tables.Set(rows, made)
 	})
 	return nil
 }
@@ -247,11 +240,9 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	case wanted == "off" || rows == 0 || have != nil && int64(e.Now()) < have.Rests:
 		return false
 	case have == nil && e.Segments.IsCompressed(kv.StorageID(r.Storage)):
-		return e.outgrewCompression(kv.StorageID(r.Storage))
+		return outgrewCompression(e.DB, kv.StorageID(r.Storage))
 	case have == nil:
-		d, _ := snapshot.Get(desc.ClassDatabase, snapshot.Database()).(*desc.Database)
-		eager := d != nil && d.Root == 0 // a branch takes no disk space for the tables that nobody scans there
-		return eager && (wanted == "on" || rows >= segmentRows) || (rows >= scannedRows || wanted == "on") && e.scanned(snapshot, r) >= scannedTimes*rows || e.Segmented
+		return e.worthSegments(snapshot, r, rows)
 	case e.Segmented: // so that some of the rows are changed ones
 		return float64(e.Tables.Rows.Written(r.Storage)) > 2*rows
 	}
@@ -259,11 +250,19 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	return float64(written) > segmentStale*rows || have.Merged.Load() > max(segmentMerged, 4*have.PatchCost()) || written > 0 && int64(e.Now()) > have.Old
 }
 
+// worthSegments reports whether a table of so many rows should get its first segments.
+func (e *Node) worthSegments(snapshot catalog.Snapshot, r *desc.Relation, rows float64) bool {
+	wanted := columnarMode(snapshot, r)
+	d, _ := snapshot.Get(desc.ClassDatabase, snapshot.Database()).(*desc.Database)
+	eager := d != nil && d.Root == 0 // a branch takes no disk space for the tables that nobody scans there
+	return eager && (wanted == "on" || rows >= segmentRows) || (rows >= scannedRows || wanted == "on") && e.scanned(snapshot, r) >= scannedTimes*rows || e.Segmented
+}
+
 // outgrewCompression reports whether the changed rows of a compressed table take more space than a second copy of its segments would.
-func (e *Node) outgrewCompression(id kv.StorageID) bool {
+func outgrewCompression(db kv.DB, id kv.StorageID) bool {
 	const leastBytes = 2 << 20
 	span, border := id.Span(), kv.SegmentPrefix(nil, id)
-	return e.DB.ApproximateSize(kv.Span{Start: span.Start, End: border}) > max(leastBytes, 2*e.DB.ApproximateSize(kv.Span{Start: border, End: span.End}))
+	return db.ApproximateSize(kv.Span{Start: span.Start, End: border}) > max(leastBytes, 2*db.ApproximateSize(kv.Span{Start: border, End: span.End}))
 }
 
 // scanned returns how many rows of a table sequential scans have read.
@@ -366,7 +365,11 @@ func (e *Node) EvictSegments() { e.Segments.Tidy(e.DB.Horizon()) }
 // DropSegments drops the segments of tables that were dropped, rewritten or opted out, and releases the tombstones retained for
 // them.
 func (e *Node) DropSegments(ctx context.Context) error {
-	remembered := e.DB.Remembered()
+	return e.dropUnwanted(ctx, kv.MetaGroup, e.DB, &e.Segments)
+}
+
+func (e *Node) dropUnwanted(ctx context.Context, group kv.GroupID, db kv.DB, tables *column.Tables) error {
+	remembered := db.Remembered()
 	if len(remembered) == 0 {
 		return nil
 	}
@@ -376,17 +379,17 @@ func (e *Node) DropSegments(ctx context.Context) error {
 		if owner, there := owners[rows]; there {
 			if snapshot, err := e.Catalog.Latest(owner.Database); err == nil {
 				r := snapshot.Relation(owner.Relation)
-				wanted = r != nil && columnarMode(snapshot, r) != "off" && !distribution.Placed(e.DB, r)
+				wanted = r != nil && columnarMode(snapshot, r) != "off" && slices.Contains(distribution.GroupsOf(e.DB, r), group)
 			}
 		}
-		t := e.Segments.Newest(rows)
+		t := tables.Newest(rows)
 		switch {
 		case t == nil || !wanted:
-			if err := e.DropSegmentsOf(ctx, rows, t, kv.Wait{Policy: kv.NoWait}); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
+			if err := dropSegments(ctx, db, tables, rows, t, kv.Wait{Policy: kv.NoWait}); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
 				return err
 			}
-		case since < t.Since && e.DB.Horizon() > t.Made:
-			if err := e.DB.Remember(rows, t.Since); err != nil {
+		case since < t.Since && db.Horizon() > t.Made:
+			if err := db.Remember(rows, t.Since); err != nil {
 				return err
 			}
 		}
@@ -396,7 +399,11 @@ func (e *Node) DropSegments(ctx context.Context) error {
 
 // DropSegmentsOf drops the segments of a table, or what was kept for them once they are gone.
 func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.Table, wait kv.Wait) error {
-	s := e.DB.NewSession()
+	return dropSegments(ctx, e.DB, &e.Segments, rows, t, wait)
+}
+
+func dropSegments(ctx context.Context, db kv.DB, tables *column.Tables, rows kv.StorageID, t *column.Table, wait kv.Wait) error {
+	s := db.NewSession()
 	defer s.Close()
 	txn := s.Begin(kv.TxnOptions{Local: true})
 	defer txn.Rollback()
@@ -404,14 +411,14 @@ func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.
 	if err := txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
 		return err // they are being built
 	}
-	if e.Segments.Newest(rows) != t {
+	if tables.Newest(rows) != t {
 		return nil // they were built meanwhile
 	}
 	if t == nil {
-		if !e.Segments.Unread(rows, e.DB.Horizon()) {
+		if !tables.Unread(rows, db.Horizon()) {
 			return nil
 		}
-		return e.DB.Forget(rows)
+		return db.Forget(rows)
 	}
 	for _, id := range t.Storages() {
 		txn.DropStorage(id)
@@ -419,24 +426,24 @@ func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.
 	if err := txn.Delete(key, nil); err != nil {
 		return err
 	}
-	txn.OnCommit(func(at kv.Timestamp) { e.Segments.Drop(rows, at) })
+	txn.OnCommit(func(at kv.Timestamp) { tables.Drop(rows, at) })
 	_, err := txn.Commit(ctx)
 	return err
 }
 
-// SegmentsToScan returns the segments of a table at a snapshot, or nil, and counts the scan.
-func (e *Node) SegmentsToScan(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
-	found := e.segmentsAt(kv.StorageID(t.Storage), snapshot)
+// SegmentsToScan returns the segments of a table in the store that a view reads, or nil, and counts the scan.
+func (e *Node) SegmentsToScan(t *desc.Relation, view kv.View) (found *column.Table) {
+	rows, at := kv.StorageID(t.Storage), view.Snapshot()
+	if direct, ok := view.(*shard.DirectView); ok {
+		_ = direct.WhileOpen(func() error { // else the scan of the rows fails
+			found = column.TablesOf(direct.Decoder()).ToScan(rows, at)
+			return nil
+		})
+	} else {
+		found = e.Segments.ToScan(rows, at)
+	}
 	if found != nil {
 		e.segmentScans.Add(1)
-	}
-	return found
-}
-
-func (e *Node) segmentsAt(rows kv.StorageID, snapshot kv.Timestamp) *column.Table {
-	found := e.Segments.Of(rows, snapshot)
-	if found == nil {
-		found, _ = e.Segments.Compressed(rows) // after an error the rows are read, which reports it
 	}
 	return found
 }

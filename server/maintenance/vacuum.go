@@ -141,7 +141,9 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			if rel.Partition == nil {
 				m.updateCounters(rel, func(t *tally.Total) { t.Vacuumed(&t.Vacuum, m.node.Now()) })
 			}
-			if m.node.vacuumsSegments(snapshot, rel) {
+			if err := m.vacuumShardSegments(ctx, snapshot, rel); err != nil {
+				return "", err
+			} else if m.node.vacuumsSegments(snapshot, rel) {
 				if err := m.BuildSegments(ctx, rel); err != nil {
 					return "", err
 				} else if err := m.InNewTxn(ctx, func(*ddl.Executor) error { return nil }); err != nil { // so that ANALYZE finds them

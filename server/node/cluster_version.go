@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
+	"datapunk/internal/pgerr"
 	"datapunk/kv/store"
 )
 
@@ -53,4 +55,16 @@ func (m monitor) ClusterVersion() clusterversion.Status {
 		status, _ = member.ClusterVersion()
 	}
 	return status
+}
+
+// AdmitRule precedes a new placement rule, which older versions would misread.
+func (h shardHost) AdmitRule(ctx context.Context) error {
+	c := gatedCluster(h)
+	if h.s.Member() != nil {
+		if status := c.Version(ctx); status.Active < clusterversion.OrdersCommits {
+			return pgerr.Unsupported("creating, rewriting or indexing a distributed table while node %d runs an older version", status.Oldest).
+				WithHint("Upgrade and start that node, or remove it.")
+		}
+	}
+	return cmp.Or(c.Require(clusterversion.OrdersCommits), h.s.db.UpgradeFormat(store.FormatOrderedCommits))
 }

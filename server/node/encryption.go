@@ -92,10 +92,10 @@ func (m monitor) Reencrypt(ctx context.Context) error {
 		}
 		return tiers.Reencrypt(ctx, placement, func(id string) bool { return id == "" || outdated[id] })
 	}
-	if err := rewrite(ctx, t.Tiers(), t.placement); err != nil {
+	if err := rewrite(ctx, t.Tiers(), tieredStore{t, kv.MetaGroup, m.s.db}.placement); err != nil {
 		return err
 	}
 	return m.s.raftGroups.EachStore(ctx, func(ctx context.Context, s *group.Store) error {
-		return rewrite(ctx, s.Tiers(), func() (local store.Placement) { return local })
+		return rewrite(ctx, s.Tiers(), tieredStore{t, s.Group, s.DB}.placement)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"datapunk/index/column"
 	"datapunk/internal/knob"
 	"datapunk/kv/shard"
 	"datapunk/kv/store"
@@ -32,6 +33,7 @@ func (h groupHost) WantedGroups() int { return int(knob.RaftGroups.In(h.configur
 func (h groupHost) StoreOptions() txn.Options {
 	o, m := storeOptions(h.options, h.fatal, storeLog{h.journal}), h.budget()
 	o.CacheBytes, o.RowCacheBytes, o.MemtableBytes = cmp.Or(h.options.Cache, m.blocks), m.rows, uint64(m.groupMemtable())
+	o.Decoder = column.NewGroupDecoder(h.capacity.columns.Load)
 	o.Upgraded = func(format int) bool { return format <= store.FormatGroups || h.Member().AllAt(member.Reads(format)) }
 	return o
 }

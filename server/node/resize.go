@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"datapunk/index/column"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/server/cachecontrol"
@@ -25,6 +26,7 @@ type capacity struct {
 	bytes, heap int64
 	cores       atomic.Int64
 	changed     chan struct{}
+	columns     atomic.Pointer[column.Cache] // which the stores of data groups share
 }
 
 // Resized receives a value after Heap or Cores has changed. The process may then adjust Go's runtime, which a node leaves alone.
@@ -61,6 +63,7 @@ func (s *service) resize(root fs.FS) {
 	s.engine.Cores.Store(min(cores, int64(runtime.GOMAXPROCS(0))))
 	s.engine.Memory.SetLimit(cmp.Or(s.options.Memory, m.statements))
 	s.engine.Maintenance.CacheColumns(m.columns)
+	c.columns.Store(&s.engine.Maintenance.Segments.Cache)
 	s.caches.SetDefaults(cachecontrol.Sizes{Rows: m.rows, Blocks: cmp.Or(s.options.Cache, m.blocks)})
 	s.caches.Apply()
 	_ = s.raftGroups.EachStore(s.living, func(_ context.Context, store *group.Store) error { // a closed one gets its sizes when it opens

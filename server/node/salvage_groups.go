@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"datapunk/index/column"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
@@ -50,7 +51,7 @@ func (v *salvage) mergeGroup(ctx context.Context, db *txn.DB, placed *placement.
 	if err != nil {
 		return err
 	}
-	replica, err := txn.Open(txn.Options{Dir: group.Path(v.dir, id), Offline: true})
+	replica, err := txn.Open(txn.Options{Dir: group.Path(v.dir, id), Offline: true, Decoder: new(column.Decoder)})
 	if err != nil {
 		return err
 	}

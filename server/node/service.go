@@ -190,6 +190,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.tend(ctx) })
 	s.work.Go(func() { s.exchangeRowCounts(ctx) })
 	s.work.Go(func() { s.reclaimMoved(ctx) })
+	s.work.Go(func() { s.tendShards(ctx) })
 	s.work.Go(func() { s.controlCaches(ctx) })
 	s.work.Go(func() { tablespaces{s}.run(ctx) })
 	s.work.Go(func() { s.mergeIndexes(ctx) })

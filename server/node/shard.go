@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/cluster/link"
 	"datapunk/cluster/rpc"
+	"datapunk/executor/distribution"
 	"datapunk/executor/prefilter"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
@@ -17,6 +18,7 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/server/distsql"
 	"datapunk/server/group"
+	"datapunk/server/maintenance"
 	"datapunk/server/session"
 )
 
@@ -28,7 +30,8 @@ func (n *Node) startShards() (err error) {
 		return err
 	}
 	n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
-	n.shards.Groups = n.raftGroups
+	n.shards.Groups, n.shards.Indexes = n.raftGroups, distribution.Indexes{}
+	maintenance.BuildInGroup.Handle(n.shards, n.buildShardSegments)
 	session.HandleCoordinators(n.shards, func(ctx context.Context) (context.Context, *session.Engine, func()) {
 		ctx, s, release := host{n}.useService(ctx)
 		if s == nil {

@@ -11,14 +11,17 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/distribution"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/index/column"
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/tier"
+	"datapunk/kv/txn"
 	"datapunk/types"
 )
 
@@ -46,22 +49,57 @@ const placeEvery = time.Second
 // tablespaces moves this node's files to where the catalog wants them. It implements ddl.Tablespaces and engine.Tablespaces.
 type tablespaces struct{ s *service }
 
+// tieredStore is that for one of the node's stores. It implements engine.TieredStore.
+type tieredStore struct {
+	tablespaces
+	group kv.GroupID
+	db    *txn.DB
+}
+
+// each calls fn for all open stores, and returns the first error.
+func (t tablespaces) each(ctx context.Context, fn func(context.Context, tieredStore) error) (first error) {
+	t.s.eachReplica(ctx, func(ctx context.Context, group kv.GroupID, db *txn.DB) {
+		first = cmp.Or(first, fn(ctx, tieredStore{t, group, db}))
+	})
+	return first
+}
+
+func (t tablespaces) EachStore(fn func(engine.TieredStore) error) error {
+	return t.each(t.s.living, func(_ context.Context, s tieredStore) error { return fn(s) })
+}
+
+// eachTiers calls fn for the stores that have anything in a tablespace, and returns their number.
+func (t tablespaces) eachTiers(fn func(*store.Tiers)) (n int64) {
+	t.s.eachReplica(t.s.living, func(_ context.Context, _ kv.GroupID, db *txn.DB) {
+		if db.Tiers().InUse() {
+			fn(db.Tiers())
+			n++
+		}
+	})
+	return n
+}
+
+func (t tablespaces) storesInUse() int64 { return t.eachTiers(func(*store.Tiers) {}) }
+
 // Tablespaces implements engine.Monitor.
 func (m monitor) Tablespaces() engine.Tablespaces { return tablespaces(m) }
 
 // run works until ctx ends. Without tablespaces it only waits for the catalog to change.
 func (t tablespaces) run(ctx context.Context) {
-	for failing, converted := false, false; ctx.Err() == nil; {
-		if version := t.s.engine.Catalog.Version(); len(t.targets()) == 0 && !t.Tiers().InUse() {
+	for failing, converted := false, map[kv.GroupID]bool{}; ctx.Err() == nil; {
+		if version := t.s.engine.Catalog.Version(); len(t.targets()) == 0 && t.storesInUse() == 0 {
 			_ = t.s.engine.Catalog.Await(ctx, version)
 			continue
 		}
 		t.configure()
-		err := t.Tiers().Place(ctx, t.placement, false)
-		if err == nil && !converted { // the conversion of a directory leaves out the files in tablespaces
-			err = t.Tiers().Reencrypt(ctx, t.placement, func(dataKey string) bool { return dataKey == "" })
-			converted = err == nil
-		}
+		err := t.each(ctx, func(ctx context.Context, s tieredStore) error {
+			err := s.Tiers().Place(ctx, s.placement, false)
+			if err == nil && !converted[s.group] { // the conversion of a directory leaves out the files in tablespaces
+				err = s.Tiers().Reencrypt(ctx, s.placement, func(dataKey string) bool { return dataKey == "" })
+				converted[s.group] = err == nil
+			}
+			return err
+		})
 		if err != nil && !failing && ctx.Err() == nil {
 			t.s.journal.Printf("could not move files between tablespaces, will retry: %v", err)
 		}
@@ -76,7 +114,8 @@ func (t tablespaces) setting(name string) int64 {
 }
 
 func (t tablespaces) configure() {
-	t.Tiers().Configure(t.setting(tablespaceCacheSize)<<10, time.Duration(t.setting(tablespaceTimeout))*time.Millisecond)
+	cache, timeout := t.setting(tablespaceCacheSize)<<10/max(t.storesInUse(), 1), time.Duration(t.setting(tablespaceTimeout))*time.Millisecond
+	t.s.eachReplica(t.s.living, func(_ context.Context, _ kv.GroupID, db *txn.DB) { db.Tiers().Configure(cache, timeout) })
 	t.s.peerCaches.cold.SetTables(t.sharedTables())
 }
 
@@ -119,7 +158,7 @@ func (t tablespaces) targets() map[types.OID]tier.Target {
 	return targets
 }
 
-func (t tablespaces) placement() store.Placement {
+func (t tieredStore) placement() store.Placement {
 	p := store.Placement{Storages: map[kv.StorageID]tier.Target{}, Retention: time.Duration(t.setting(tablespaceRetention)) * time.Second}
 	for _, target := range t.targets() {
 		p.Locations = append(p.Locations, target.Location)
@@ -127,10 +166,18 @@ func (t tablespaces) placement() store.Placement {
 	if !t.mayUpgrade() {
 		return p
 	}
+	used := t.group == kv.MetaGroup || t.Tiers().InUse()
 	for r, target := range t.relations {
+		if t.group != kv.MetaGroup && t.s.routed.Placement().Rule(kv.StorageID(r.Storage)) == nil {
+			continue
+		}
 		for _, id := range t.Storages(r).All() {
 			p.Storages[id] = target
 		}
+		used = used || target.Location != ""
+	}
+	if !used {
+		p.Locations = nil // a data group takes a folder only when it needs one
 	}
 	return p
 }
@@ -161,8 +208,19 @@ func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }
 func (t tablespaces) DB() kv.DB           { return t.s.routed }
 
 func (t tablespaces) Storages(r *desc.Relation) engine.Storages {
+	return tieredStore{db: t.s.db}.Storages(r)
+}
+
+func (t tieredStore) Tiers() *store.Tiers { return t.db.Tiers() }
+func (t tieredStore) DB() kv.DB           { return t.db }
+
+func (t tieredStore) Holds(r *desc.Relation) bool {
+	return slices.Contains(distribution.GroupsOf(t.s.routed, r), t.group)
+}
+
+func (t tieredStore) Storages(r *desc.Relation) engine.Storages {
 	s := engine.Storages{Main: kv.StorageID(r.Storage)}
-	if segments := t.s.engine.Maintenance.Segments.Newest(s.Main); segments != nil {
+	if segments := column.TablesOf(t.db.Decoder()).Newest(s.Main); segments != nil {
 		s.Segments = segments.Storages()
 	}
 	return s
@@ -170,8 +228,10 @@ func (t tablespaces) Storages(r *desc.Relation) engine.Storages {
 
 func (t tablespaces) Sync(ctx context.Context) error {
 	t.configure()
-	_ = t.s.db.Collect() // otherwise the files of dropped relations go later
-	return t.Tiers().Place(ctx, t.placement, true)
+	return t.each(ctx, func(ctx context.Context, s tieredStore) error {
+		_ = s.db.Collect() // otherwise the files of dropped relations go later
+		return s.Tiers().Place(ctx, s.placement, true)
+	})
 }
 
 func (t tablespaces) InDataDirectory(location string) bool {
@@ -184,7 +244,11 @@ func (t tablespaces) Probe(ctx context.Context, space *desc.Tablespace) error {
 }
 
 func (t tablespaces) Vacate(ctx context.Context, space *desc.Tablespace) error {
-	_ = t.s.db.Collect()
+	return t.each(ctx, func(ctx context.Context, s tieredStore) error { return s.vacate(ctx, space) })
+}
+
+func (t tieredStore) vacate(ctx context.Context, space *desc.Tablespace) error {
+	_ = t.db.Collect()
 	failure := t.Tiers().Place(ctx, func() store.Placement {
 		p := t.placement()
 		p.Locations = slices.DeleteFunc(p.Locations, func(location string) bool { return location == space.Location })
@@ -199,10 +263,15 @@ func (t tablespaces) Vacate(ctx context.Context, space *desc.Tablespace) error {
 
 // cacheStats describes the disk cache while tablespaces are in use.
 func (t tablespaces) cacheStats() []engine.CacheStats {
-	if !t.Tiers().InUse() {
+	var c tier.CacheStats
+	stores := t.eachTiers(func(tiers *store.Tiers) {
+		s := tiers.CacheStats()
+		c.Hits, c.Misses, c.Evictions = c.Hits+s.Hits, c.Misses+s.Misses, c.Evictions+s.Evictions
+		c.Entries, c.Bytes, c.Capacity = c.Entries+s.Entries, c.Bytes+s.Bytes, c.Capacity+s.Capacity
+	})
+	if stores == 0 {
 		return nil
 	}
-	c := t.Tiers().CacheStats()
 	return []engine.CacheStats{{Name: "tablespace", Policy: new("lru"), Hits: c.Hits, Misses: c.Misses, Entries: &c.Entries, Bytes: &c.Bytes,
 		Capacity: &c.Capacity, Evictions: &c.Evictions, Peers: peerStats(t.s.peerCaches.cold.Stats())}}
 }
@@ -211,7 +280,7 @@ func (t tablespaces) cacheStats() []engine.CacheStats {
 func (h *healthChecks) addTablespaces(t tablespaces) {
 	targets := t.targets()
 	for _, target := range targets {
-		if err := t.Tiers().Failure(target.Location); err != nil {
+		if err := t.EachStore(func(s engine.TieredStore) error { return s.Tiers().Failure(target.Location) }); err != nil {
 			h.add("tablespaces", "warning", "%v", err).Remedy = "Check the mount, or the S3 endpoint and keys. datapunk.tablespaces lists all."
 			return
 		}

@@ -64,7 +64,8 @@ func (s *service) tend(ctx context.Context) {
 			if d.NoConnect || !s.engine.Maintenance.NeedsAutovacuum(d.OID) {
 				continue
 			}
-			own, err := s.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"lock_timeout": "100", "application_name": "statistics"})
+			own, err := s.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"lock_timeout": "100", "application_name": "statistics",
+				"datapunk.max_staleness": "-1"}) // a follower builds segments of its own replica
 			if err != nil {
 				continue // dropped, or its limit is reached
 			}

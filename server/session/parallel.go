@@ -56,9 +56,9 @@ func (o steered) Spread(span kv.Span, cost float64) (parts, workers int, release
 }
 
 // Segments is op.Session's.
-func (o steered) Segments(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
+func (o steered) Segments(t *desc.Relation, view kv.View) *column.Table {
 	if o.asked.Rows {
 		return nil
 	}
-	return o.operators.Segments(t, snapshot)
+	return o.operators.Segments(t, view)
 }

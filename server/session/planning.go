@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/stat"
 	"datapunk/internal/knob"
+	"datapunk/kv"
 	"datapunk/planner/search"
 	"datapunk/server/parallel"
 	"datapunk/server/systable"
@@ -30,7 +31,7 @@ func (s *Session) planning() *planning {
 	s.plans = planning{epoch: s.vars.Epoch() + 1, generic: knob.PlanCacheMode.In(s) == "force_generic_plan", fraction: knob.CursorTupleFraction.In(s),
 		setup:   max(1, parallel.DefaultSetupCost*knob.ParallelSetupCost.In(s)/1000),
 		options: s.vars.PlannerOptions()}
-	s.plans.options.Columnar = s.engine.Maintenance.HasSegments(s.current().columnar)
+	s.plans.options.Columnar = s.engine.Maintenance.HasSegments(s.current().columnar, func() kv.Txn { return s.txn })
 	s.plans.options.UseInvisible = s.usesInvisibleIndexes()
 	return &s.plans
 }

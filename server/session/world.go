@@ -389,9 +389,10 @@ func (o operators) ChangeCatalog(ctx context.Context, table *desc.Relation, old,
 func (o operators) Notice(e *pgerr.Error) { o.s.notice(e) }
 
 // Segments is op.Session's.
-func (o operators) Segments(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
-	if !o.s.current().columnar || !shard.Of(o.s.txn).ReadsReplica() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil {
+func (o operators) Segments(t *desc.Relation, view kv.View) *column.Table {
+	_, direct := view.(*shard.DirectView)
+	if !o.s.current().columnar || !direct && (!shard.Of(o.s.txn).ReadsReplica() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil) {
 		return nil
 	}
-	return o.s.engine.Maintenance.SegmentsToScan(t, snapshot)
+	return o.s.engine.Maintenance.SegmentsToScan(t, view)
 }

@@ -186,3 +186,11 @@ func (k *Kind) document(terms [][]byte, b []byte, what byte, path uint64) [][]by
 	}
 	return append(terms, own)
 }
+
+// KeyForm returns the column in whose key form the terms have an element or the value. Its Type is nil if they have neither.
+func (k *Kind) KeyForm() keycodec.Column {
+	if k.value.Type != nil {
+		return k.value
+	}
+	return k.elem
+}

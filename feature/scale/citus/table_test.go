@@ -102,10 +102,7 @@ func TestRefusals(t *testing.T) {
 		22023 SELECT citus_table_size('o')
 		0A000 ALTER TABLE t DROP k
 		0A000 ALTER TABLE t ALTER k TYPE text
-		0A000 ALTER TABLE t SET (datapunk.columnar = on)
-		0A000 ALTER TABLE t SET ACCESS METHOD columnar
 		0A000 ALTER TABLE t SET (datapunk.cache_policy = pin)
-		0A000 CREATE INDEX ON t USING bitmap (u)
 		0A000 CREATE MATERIALIZED VIEW m WITH (datapunk.distribution_column = k) AS TABLE t
 		0A000 SELECT pgrowlocks('t')
 		0A000 SELECT citus_add_node('node', 5432)

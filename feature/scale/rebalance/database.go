@@ -36,12 +36,10 @@ func moveDatabase(s ext.Session, args ext.Row) (any, error) {
 	case args.Int(1) == int64(kv.MetaGroup):
 	case d.Root != 0 || len(catalog.Branches(c, d)) > 0:
 		return nil, pgerr.Unsupported("placing a branch, or a database that has branches,")
-	case d.Space >= desc.FirstUser:
-		return nil, pgerr.Unsupported("placing a database that is in a tablespace")
 	}
 	return nil, Control(s, func(ctx context.Context, r *Rebalancer) error {
 		for _, o := range shard.Of(s.Store()).LockedRelations() {
-			if t := c.Relation(types.OID(o.Object)); o.Database == uint32(d.OID) && t != nil && t.OID >= desc.FirstUser && distribution.Obstacle(c, t) == "" {
+			if t := c.Relation(types.OID(o.Object)); o.Database == uint32(d.OID) && t != nil && t.OID >= desc.FirstUser && distribution.Obstacle(t) == "" {
 				return errOwnLocks()
 			}
 		}
@@ -124,9 +122,11 @@ func (m *databaseMove) adopt(t *shard.Txn, c catalog.Snapshot, r *desc.Relation)
 	if r == nil || !m.ordinary(r) {
 		return nil
 	}
-	obstacle := distribution.Obstacle(c, r)
+	obstacle := distribution.Obstacle(r)
 	if t.Forks().Depth(kv.StorageID(r.Storage)) > 0 {
 		obstacle = "a copy-on-write fork"
+	} else if r.Compressed() { // a move would decompress it
+		obstacle = "a compressed table"
 	}
 	if obstacle != "" {
 		m.notice(&ext.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: ext.QualifiedName(c, r) + " stays in group 0, because it is " + obstacle})

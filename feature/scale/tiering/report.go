@@ -60,29 +60,37 @@ func tablespaceRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error
 	if err != nil {
 		return nil, err
 	}
-	tiers, files, bytes := nodeOf(s).Tiers(), map[string]int64{}, map[string]int64{}
-	stubs, err := tiers.Relocated()
-	for _, stub := range stubs {
-		files[stub.Location]++
-		bytes[stub.Location] += stub.Size
-	}
 	for o := range snapshot.All(desc.ClassTablespace) {
 		space, state, reason := o.(*desc.Tablespace), "ok", ""
-		if !space.Stores {
-			state = "label"
-		} else if failure := tiers.Failure(space.Location); failure != nil {
-			state, reason = "failing", ext.ErrorText(failure)
+		var files, bytes, read, written, failures int64
+		err := nodeOf(s).EachStore(func(store engine.TieredStore) error {
+			tiers := store.Tiers()
+			stubs, err := tiers.Relocated()
+			for _, stub := range stubs {
+				if stub.Location == space.Location {
+					files, bytes = files+1, bytes+stub.Size
+				}
+			}
+			if !space.Stores {
+				state = "label"
+			} else if failure := tiers.Failure(space.Location); failure != nil {
+				state, reason = "failing", ext.ErrorText(failure)
+			}
+			t := tiers.Traffic(space.Location)
+			read, written, failures = read+t.ReadBytes, written+t.WrittenBytes, failures+t.Failures
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
-		t := tiers.Traffic(space.Location)
-		rows = append(rows, ext.Row{space.Name, space.Location, state, files[space.Location], bytes[space.Location],
-			t.ReadBytes, t.WrittenBytes, t.Failures, ext.NullIf(reason, "")})
+		rows = append(rows, ext.Row{space.Name, space.Location, state, files, bytes, read, written, failures, ext.NullIf(reason, "")})
 	}
-	return rows, err
+	return rows, nil
 }
 
 // report computes datapunk.storage_report.
 type report struct {
-	node         engine.Tablespaces
+	node         engine.TieredStore
 	snapshot     catalog.Snapshot
 	defaultSpace types.OID
 	stubs        map[kv.StorageID][]tier.Stub
@@ -93,40 +101,54 @@ func reportRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	r := report{nodeOf(s), snapshot, snapshot.Get(desc.ClassDatabase, s.Database().OID).(*desc.Database).Space, map[kv.StorageID][]tier.Stub{}}
-	stubs, err := r.node.Tiers().Relocated()
+	r := report{snapshot: snapshot, defaultSpace: snapshot.Get(desc.ClassDatabase, s.Database().OID).(*desc.Database).Space}
+	seesAll := privilege.Inherits(snapshot, s.User().OID, system.ReadAllStats)
+	all, err := s.System(`SELECT oid, pg_stat_get_live_tuples(oid) FROM pg_class WHERE relkind IN ('r', 'm') ORDER BY oid`)
 	if err != nil {
 		return nil, err
 	}
-	for _, stub := range stubs {
-		r.stubs[kv.StorageID(stub.Storage)] = append(r.stubs[kv.StorageID(stub.Storage)], stub)
-	}
-	seesAll := privilege.Inherits(snapshot, s.User().OID, system.ReadAllStats)
-	tables, err := s.System(`SELECT oid, pg_stat_get_live_tuples(oid) FROM pg_class WHERE relkind IN ('r', 'm') ORDER BY oid`)
-	for _, row := range tables {
+	var tables []*usage
+	for _, row := range all {
 		t := snapshot.Relation(types.OID(row.Int(0)))
 		if t != nil && engine.Movable(snapshot, t) && (seesAll || privilege.ReadsAll(snapshot, s.User().OID, t) && !privilege.Internal(snapshot, t.OID)) {
-			rows = append(rows, r.table(t, row.Int(1)))
+			tables = append(tables, &usage{table: t, liveRows: row.Int(1)})
 		}
+	}
+	err = nodeOf(s).EachStore(func(store engine.TieredStore) error {
+		r.node, r.stubs = store, map[kv.StorageID][]tier.Stub{}
+		stubs, err := store.Tiers().Relocated()
+		for _, stub := range stubs {
+			r.stubs[kv.StorageID(stub.Storage)] = append(r.stubs[kv.StorageID(stub.Storage)], stub)
+		}
+		for _, u := range tables {
+			if store.Holds(u.table) {
+				r.add(u)
+			}
+		}
+		return err
+	})
+	for _, u := range tables {
+		var dead int64
+		if n := nodeOf(s).DB().Dead(kv.StorageID(u.table.Storage)); n > 0 {
+			dead = int64(float64(u.rows) * float64(n) / float64(n+max(u.liveRows, 0)))
+		}
+		name, _ := r.tablespace(u.table)
+		rows = append(rows, ext.Row{u.table.OID, name, u.rows - dead, dead, u.large, u.indexes, u.segments, u.rows + u.large + u.indexes + u.segments, u.local, u.cold, u.pending})
 	}
 	return rows, err
 }
 
-func (r report) table(t *desc.Relation, liveRows int64) ext.Row {
-	var u usage
-	var indexes, dead int64
-	storages := r.node.Storages(t)
-	rows, large, segments := r.measure(&u, t, storages.Main), r.measure(&u, t, storages.Main.Overflow()), r.measure(&u, t, storages.Segments...)
+// add counts a table's files in the current store.
+func (r report) add(u *usage) {
+	t, storages := u.table, r.node.Storages(u.table)
+	u.rows += r.measure(u, t, storages.Main)
+	u.large += r.measure(u, t, storages.Main.Overflow())
+	u.segments += r.measure(u, t, storages.Segments...)
 	for _, oid := range t.Indexes {
 		if index := r.snapshot.Relation(oid); index != nil && engine.Movable(r.snapshot, index) {
-			indexes += r.measure(&u, index, kv.StorageID(index.Storage))
+			u.indexes += r.measure(u, index, kv.StorageID(index.Storage))
 		}
 	}
-	if n := r.node.DB().Dead(storages.Main); n > 0 {
-		dead = int64(float64(rows) * float64(n) / float64(n+max(liveRows, 0)))
-	}
-	name, _ := r.tablespace(t)
-	return ext.Row{t.OID, name, rows - dead, dead, large, indexes, segments, rows + large + indexes + segments, u.local, u.cold, u.pending}
 }
 
 // tablespace returns that of a relation. The location is empty for the data directory.
@@ -140,7 +162,13 @@ func (r report) tablespace(of *desc.Relation) (name, location string) {
 	return space.Name, space.Location
 }
 
-type usage struct{ local, cold, pending int64 }
+// usage is the bytes of a table, by content and by place.
+type usage struct {
+	table                          *desc.Relation
+	liveRows                       int64
+	rows, large, indexes, segments int64
+	local, cold, pending           int64
+}
 
 // measure adds storages of a relation to u, and returns their size.
 func (r report) measure(u *usage, of *desc.Relation, storages ...kv.StorageID) (total int64) {

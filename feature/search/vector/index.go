@@ -47,7 +47,13 @@ var maxIndexedDims = map[string]int32{"vector": 2000, "halfvec": 4000, "bit": 64
 type opener func(*ranked.Env, *ranked.Def, space.Space) (ranked.Structure, error)
 
 func method(name string, open opener, startupCost float64, options ...ranked.Option) *ranked.Method {
-	return &ranked.Method{Options: options, Approximate: true, PendingLimit: name + ".pending_limit", StartupCost: startupCost, RowCost: 2, OperatorCost: 1.5,
+	partitioning := &ranked.Partitioning{Method: name}
+	for _, s := range settings {
+		if strings.HasPrefix(s.Name, name+".") {
+			partitioning.Settings = append(partitioning.Settings, s.Name)
+		}
+	}
+	return &ranked.Method{Options: options, Partitioning: partitioning, Approximate: true, PendingLimit: name + ".pending_limit", StartupCost: startupCost, RowCost: 2, OperatorCost: 1.5,
 		Open: func(env *ranked.Env, def *ranked.Def) (ranked.Structure, error) {
 			typ, _, _ := strings.Cut(def.Class, "_")
 			switch limit := maxIndexedDims[typ]; {

@@ -33,21 +33,26 @@ type Rule struct {
 	Method     Method `json:"method"`
 	// Fields, for ByColumn, describe the key from after the storage id up to the hashed column, which is the last.
 	Fields []Field `json:"fields,omitempty"`
-	// Overflow allows large values out of line. It requires Whole.
+	// Overflow allows large values out of line. Unless the Method is Whole, their ids have their rows' buckets.
 	Overflow bool `json:"overflow,omitempty"`
+	// Partitions are the first buckets of the structures of a partitioned ranked index, ascending from 0. The Method is for its
+	// pending entries.
+	Partitions []uint16 `json:"partitions,omitempty"`
 }
 
 // Field describes a part of a key (docs/format/key.md).
 type Field struct {
 	Form  Form `json:"form"`
-	Width int  `json:"width,omitempty"` // of Raw, Fixed and Integer
+	Width int  `json:"width,omitempty"` // of Raw, Fixed and Integer, and of an Extent's corner
 	Desc  bool `json:"desc,omitempty"`
+	// Keys, for a Term, has the form of the elements or values of each key column.
+	Keys []Field `json:"keys,omitempty"`
 }
 
 // Form is the encoding of a Field.
 type Form string
 
-// The forms. All but Raw begin with a null marker.
+// The forms. All but Raw, Term and Extent begin with a null marker.
 const (
 	Raw      Form = "raw"
 	Fixed    Form = "fixed"
@@ -55,6 +60,8 @@ const (
 	Numeric  Form = "numeric"
 	Text     Form = "text"
 	Collated Form = "collated" // a sort key and then a Text, which alone is hashed
+	Term     Form = "term"     // the place of a key column and a term of an inverted index
+	Extent   Form = "extent"
 )
 
 // notNull is the marker of a column that has a value.
@@ -62,6 +69,9 @@ const notNull = 1
 
 // Bucket returns the bucket of a key, which begins with a storage id.
 func (r *Rule) Bucket(key []byte) Bucket {
+	if b, ok := r.named(key); ok {
+		return b
+	}
 	key = key[kv.StorageLen:]
 	switch r.Method {
 	case Whole:
@@ -80,10 +90,15 @@ func (r *Rule) Bucket(key []byte) Bucket {
 
 // SpanBucket returns the bucket of all keys in a span, or AnyBucket if they may have several.
 func (r *Rule) SpanBucket(span kv.Span) Bucket {
-	switch r.Method {
-	case Whole:
+	switch {
+	case r.Method == Whole:
 		return 0
-	case ByColumn:
+	case kv.IsOverflow(span.Start):
+	case r.inStructure(span.Start):
+		if b, ok := r.named(span.Start); ok && endsWithin(span.End, span.Start[:partitionEnd]) {
+			return b
+		}
+	case r.Method == ByColumn:
 		if b, rest, ok := r.column(span.Start[kv.StorageLen:]); ok && endsWithin(span.End, span.Start[:len(span.Start)-len(rest)]) {
 			return b
 		}
@@ -131,7 +146,7 @@ func (f Field) cut(key []byte) (value, rest []byte, ok bool) {
 	if len(key) == 0 {
 		return nil, nil, false
 	}
-	if f.Form != Raw {
+	if f.Form != Raw && f.Form != Term && f.Form != Extent {
 		marker := key[0]
 		if key = key[1:]; marker != notNull {
 			return nil, key, true
@@ -146,6 +161,10 @@ func (f Field) cut(key []byte) (value, rest []byte, ok bool) {
 		n = textLen(key, f.flip())
 	case Numeric:
 		n = numericLen(key, f.Desc)
+	case Term:
+		n = f.termLen(key)
+	case Extent:
+		n = f.extentLen(key[0])
 	}
 	if n < 0 || n > len(key) {
 		return nil, nil, false

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 
+	"datapunk/index/ranked"
 	"datapunk/internal/room"
 	"datapunk/kv"
 )
@@ -76,3 +77,11 @@ func (*Txn) OnCommit(func(kv.Timestamp)) {}
 
 // CanOverflow is false, since readers would look for large values in the store.
 func (*Txn) CanOverflow(kv.StorageID) bool { return false }
+
+// IndexPartitions implements ranked.Sharded.
+func (t *Txn) IndexPartitions(id kv.StorageID) ([]uint16, func(key []byte) uint16) {
+	if sharded, ok := kv.As[ranked.Sharded](t.Txn); ok {
+		return sharded.IndexPartitions(id)
+	}
+	return nil, nil
+}

@@ -10,6 +10,7 @@ type Scan struct {
 	Round func() (more bool, err error)
 
 	space          Space
+	rank           float32
 	pending, found Heap[string]
 	excluded       map[string]bool // rows that are pending
 }
@@ -77,5 +78,10 @@ func (s *Scan) Next() ([]byte, error) {
 	if len(*from) == 0 {
 		return nil, nil
 	}
-	return []byte(from.Pop().Item), nil
+	row := from.Pop()
+	s.rank = row.Distance
+	return []byte(row.Item), nil
 }
+
+// Rank implements ranked.RankedCursor.
+func (s *Scan) Rank() float32 { return s.rank }

@@ -1,0 +1,75 @@
+package shard
+
+import (
+	"context"
+
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// Indexes runs the code of local indexes in a participant, so that it sees the transaction's writes and reads without calls
+// (decision 080). Requests are opaque here.
+type Indexes interface {
+	// Search returns pairs that are merged with those of other groups by their keys. owns reports whether the group has a key of the
+	// table's rows at the view's snapshot.
+	Search(ctx context.Context, store kv.DB, view kv.View, owns func(key []byte) bool, request []byte) (kv.Scanner, error)
+	// Update may use the transaction's Latest, LatestScan, Put and Delete, for the keys of one bucket.
+	Update(ctx context.Context, txn kv.Txn, request []byte, changes *kv.Batch) error
+}
+
+// IndexPartitions implements ranked.Sharded.
+func (t *Txn) IndexPartitions(id kv.StorageID) ([]uint16, func(key []byte) uint16) {
+	if rule := t.lookUp(id).rule; rule != nil {
+		return rule.Partitions, rule.Partition
+	}
+	return nil, nil
+}
+
+// SearchGroups implements index.Groups. A SERIALIZABLE transaction has to know the keys that it reads.
+func (v *view) SearchGroups(rows, index kv.StorageID, reverse bool, request func() []byte) kv.Scanner {
+	t := v.t
+	for _, id := range []kv.StorageID{rows, index} {
+		at := t.lookUp(id)
+		if at.rule == nil || at.rule.Method == placement.ByKey || t.serializable() || t.db.node.Indexes == nil {
+			return nil
+		} else if at, err := v.resolve(t.db.life, id); at.rule == nil || err != nil { // the caller's own reads report the error
+			return nil
+		}
+	}
+	s := t.newScanner(v, rows.Span(), kv.ScanOptions{Reverse: reverse})
+	s.search = append(kv.StoragePrefix(nil, index), request()...)
+	return s
+}
+
+// search opens the scanner of such a request.
+func (p *participant) search(ctx context.Context, view kv.View, o *operation, r *result) error {
+	l, f := p.leader, o.scan.filter
+	if err := l.awaitWriters(ctx, storageOf(o.scan.search).Span(), view.Snapshot()); err != nil {
+		return err
+	}
+	owns := func(key []byte) bool { return f == nil || f.buckets.Has(f.rule.Bucket(key)) }
+	found, err := l.node.Indexes.Search(l.life, l.store, view, owns, o.scan.search[kv.StorageLen:])
+	if err != nil {
+		return err
+	} else if p.scans == nil {
+		p.scans = map[int]*openScan{}
+	}
+	p.scans[o.scan.id] = &openScan{Scanner: found, scanRef: scanRef{id: o.scan.id}}
+	return p.fetch(ctx, o, r)
+}
+
+// UpdateIndexAt locks a key of a placed storage, and calls Indexes.Update in its group.
+func (t *Txn) UpdateIndexAt(ctx context.Context, key, request []byte, changes *kv.Batch) error {
+	if err := t.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
+		return err
+	} else if err := t.Delete(key, nil); err != nil { // which makes the group a writer of the transaction
+		return err
+	}
+	at := t.lastWritten
+	_, err := at.branch.call(ctx, &operation{kind: opUpdateIndex, bucket: at.bucket, value: request, keys: *changes})
+	return err
+}
+
+func (p *participant) updateIndex(ctx context.Context, o *operation) error {
+	return p.leader.use(ctx, func(ctx context.Context) error { return p.leader.node.Indexes.Update(ctx, p.txn, o.value, &o.keys) })
+}
