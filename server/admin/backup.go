@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
+	"datapunk/kv/shard"
 	"datapunk/server/backup"
 	"datapunk/server/identity"
 	"datapunk/types"
@@ -47,6 +48,9 @@ func targetError(ctx context.Context, t *backup.Target, err error) error {
 func (a *Admin) Backup(target string, keep time.Duration) error {
 	t, err := a.writableTarget(target)
 	if err != nil {
+		return err
+	}
+	if err := a.s.PreventOnStandby("a backup"); shard.NeedsLeader(err) {
 		return err
 	}
 	if a.node.Backups.SpansGroups() && a.s.Txn().Assigned() != 0 { // it could wait for itself

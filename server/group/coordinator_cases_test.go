@@ -47,11 +47,13 @@ func (c coordinators) testHandover(t *testing.T) {
 
 	for _, sql := range []string{"VACUUM t", "ANALYZE t", "TRUNCATE made", "CREATE TEMP TABLE tmp AS TABLE t", "SELECT lo_create(0)", "SELECT pg_advisory_lock(1)",
 		"BEGIN; UPDATE t SET n = 1; LOCK t; ROLLBACK", "CREATE INDEX CONCURRENTLY ON made (v)", "SET lock_timeout = '1min'; ALTER TABLE made ADD x int",
-		"BEGIN ISOLATION LEVEL SERIALIZABLE; DROP TABLE made; COMMIT", "SELECT datapunk.split_shard('t', 3)", "CREATE ROLE other"} {
+		"BEGIN ISOLATION LEVEL SERIALIZABLE; DROP TABLE made; COMMIT", "SELECT datapunk.split_shard('t', 3)", "CREATE ROLE other",
+		"CREATE TABLE base (k int); CREATE MATERIALIZED VIEW counted WITH (datapunk.incremental) AS SELECT count(*) FROM base", "INSERT INTO base VALUES (1) RETURNING k"} {
 		local = nodetest.Connect(t, c.follower)
 		local.Run(sql)
 		local.Want("SELECT pg_is_in_recovery(), sum(n) FROM t", "f|0")
 	}
+	leader.Want("TABLE counted", "1")
 
 	local = nodetest.Connect(t, c.follower)
 	local.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO log (v) VALUES ('own')")

@@ -44,7 +44,9 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	if err := privilege.CheckUnmasked(snapshot, b.s.User().OID, "use replication slots"); err != nil {
 		return nil, err
 	}
-	if b.node.Follows() {
+	if t := shard.Of(b.s.Txn()); t.Remote() && !t.Options().Observes {
+		return nil, shard.ErrNeedsLeader("using replication slots")
+	} else if b.node.Follows() {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "logical decoding cannot be used while in recovery")
 	}
 	if args[0] == nil {

@@ -51,6 +51,9 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 	}
 	h.armed, h.cause = true, nil
 	err := s.statement(ctx, run)
+	if err == nil && s.extensions().views.Pending() { // the commit would need the leader, and cannot be repeated
+		h.cause = shard.ErrNeedsLeader("writing under an immediate incremental view")
+	}
 	if h.armed = false; h.cause == nil || s.Ended() != nil {
 		return err
 	}
@@ -71,7 +74,6 @@ func (s *Session) noteNeedsLeader(err error) {
 
 func (s *Session) restartPoint(index int) restartPoint {
 	p := restartPoint{index: index, inTxn: s.txn != nil, queried: s.queried, begun: int64(s.log.begun), deltas: slices.Clone(s.counts),
-		postponed: s.extensions().views.Pending(),
 		savepoint: savepoint{readOnly: s.readOnly, checks: s.checks.Mark(), notify: s.notify.Mark(), vars: s.vars.Mark()}}
 	if p.inTxn {
 		p.mark = s.txn.Savepoint()
@@ -102,7 +104,7 @@ func (s *Session) handoverObstacle(conn client.Movable, from *restartPoint) stri
 		return "it has an open cursor"
 	case from.snapshot:
 		return "its transaction holds a serializable or exported snapshot"
-	case from.postponed || slices.ContainsFunc(s.savepoints, func(sp savepoint) bool { return !sp.checks.Movable() }) || !from.checks.Movable():
+	case slices.ContainsFunc(s.savepoints, func(sp savepoint) bool { return !sp.checks.Movable() }) || !from.checks.Movable():
 		return "its transaction has deferred checks or triggers"
 	case !s.notify.Movable():
 		return "it listens for notifications"
