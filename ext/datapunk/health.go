@@ -32,7 +32,7 @@ var workloadChecks = []workloadCheck{
 		"End idle sessions, use a connection pool, or raise max_connections.",
 		func(s ext.Session) ([]string, error) {
 			return texts(s, `SELECT format('%s of %s are in use', used, most)
-				FROM (SELECT count(*), current_setting('max_connections')::int FROM pg_stat_activity WHERE backend_type = 'client backend') c (used, most)
+				FROM (SELECT count(*), current_setting('max_connections')::int FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid IN (SELECT pg_stat_get_backend_idset())) c (used, most)
 				WHERE used >= least(0.8 * most, most - current_setting('superuser_reserved_connections')::int)`)
 		}},
 	{"transactions", "none has been open for an hour",

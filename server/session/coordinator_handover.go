@@ -27,7 +27,7 @@ type handoverState struct {
 type restartPoint struct {
 	savepoint
 	index                          int // of the statement in its simple query
-	inTxn, queried, postponed      bool
+	inTxn, queried                 bool
 	begun                          int64
 	unstarted                      []*Portal
 	snapshot, cursors, openObjects bool // the session holds such

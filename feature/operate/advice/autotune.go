@@ -40,7 +40,7 @@ var rules = []string{
 	ORDER BY capacity_bytes LIMIT 1`,
 
 	`SELECT 'max_connections', least(2 * count(*) + 10, 262143), format('%s connections are open', count(*))
-	FROM pg_stat_activity WHERE backend_type = 'client backend' HAVING count(*) >= 0.8 * current_setting('max_connections')::int`,
+	FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid IN (SELECT pg_stat_get_backend_idset()) HAVING count(*) >= 0.8 * current_setting('max_connections')::int`,
 
 	`SELECT name, wanted, format('%s processors are available', cores)
 	FROM node, LATERAL (VALUES ('max_parallel_workers', cores), ('max_parallel_workers_per_gather', greatest(cores / 2, 2))) w (name, wanted)

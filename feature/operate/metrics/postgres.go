@@ -61,11 +61,13 @@ var postgresSets = []ext.MetricSet{
 		maxGauge.Named("max_tx_duration", "Age of their oldest transaction in seconds.")},
 		Query: `SELECT d.datname, s, count(pid), greatest(now() - min(xact_start), '0') FROM pg_database d
 			CROSS JOIN unnest('{active, idle, idle in transaction, idle in transaction (aborted), fastpath function call, disabled}'::text[]) s
-			LEFT JOIN pg_stat_activity ON datid = d.oid AND state = s AND pid <> pg_backend_pid() AND backend_type <> 'walsender' GROUP BY 1, 2`},
+			LEFT JOIN pg_stat_activity ON datid = d.oid AND state = s AND pid <> pg_backend_pid() AND backend_type <> 'walsender'
+				AND pid IN (SELECT pg_stat_get_backend_idset()) GROUP BY 1, 2`},
 	{Name: "pg_locks", Labels: []string{"datname", "mode"}, Metrics: []ext.Metric{gauge.Named("count", "Locks held or awaited.")},
 		Query: `SELECT datname, m || 'lock', count(mode) FROM pg_database d CROSS JOIN unnest('{accessshare, rowshare, rowexclusive,
 				shareupdateexclusive, share, sharerowexclusive, exclusive, accessexclusive, siread}'::text[]) m
-			LEFT JOIN pg_locks ON database = d.oid AND lower(mode) = m || 'lock' AND pid IS DISTINCT FROM pg_backend_pid() GROUP BY 1, 2`},
+			LEFT JOIN pg_locks ON database = d.oid AND lower(mode) = m || 'lock' AND pid IS DISTINCT FROM pg_backend_pid()
+				AND (pid IS NULL OR pid IN (SELECT pg_stat_get_backend_idset())) GROUP BY 1, 2`},
 	{Name: "pg_stat_archiver", Metrics: []ext.Metric{
 		counter.Named("archived_count", "Archived files."),
 		counter.Named("failed_count", "Failed attempts."),
