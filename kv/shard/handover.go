@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
 )
@@ -90,12 +89,12 @@ func (p *participant) park() {
 	p.closeReads()
 	n, key := p.leader.node, parkedKey{p.id, p.leader.group}
 	n.parked.Store(key, p)
-	go func() {
-		_ = clock.Sleep(p.leader.life, n.options.Clock, n.silence())
-		if n.parked.CompareAndDelete(key, p) {
+	waiting, cancel := context.WithTimeout(p.leader.life, n.silence())
+	context.AfterFunc(waiting, func() {
+		if cancel(); n.parked.CompareAndDelete(key, p) {
 			p.close()
 		}
-	}()
+	})
 }
 
 // unpark returns a participant for its new owner.
