@@ -29,6 +29,7 @@ const (
 
 var (
 	errStreamClosed = errors.New("the stream is closed")
+	errInterrupted  = errors.New("the wait was interrupted")
 	errBadFrame     = errors.New("malformed frame")
 )
 
@@ -239,11 +240,16 @@ func (l *lane) send(message []byte, urgent bool) error {
 	return nil
 }
 
-func (l *lane) receive() ([]byte, error) {
-	if message, open := <-l.inbox; open {
+func (l *lane) receive(interrupt <-chan struct{}) ([]byte, error) {
+	select {
+	case message, open := <-l.inbox:
+		if !open {
+			return nil, errStreamClosed
+		}
 		return message, nil
+	case <-interrupt:
+		return nil, errInterrupted
 	}
-	return nil, errStreamClosed
 }
 
 func (l *lane) close() {

@@ -59,12 +59,20 @@ func (s *Stream) Post(message []byte) error { return s.failure(s.lane.send(messa
 // Receive returns the next message, which the caller may keep.
 func (s *Stream) Receive() (message []byte, err error) {
 	if s.lane != nil {
-		message, err = s.lane.receive()
+		message, err = s.lane.receive(nil)
 		return message, s.failure(err)
 	}
 	var received []byte
 	err = s.failure(s.stream.MsgRecv(&received, rawEncoding{}))
 	return received, err
+}
+
+// ReceiveUnless is Receive on a shared stream, unless a channel is closed first. The message can then still be received.
+func (s *Stream) ReceiveUnless(interrupt <-chan struct{}) (message []byte, interrupted bool, err error) {
+	if message, err = s.lane.receive(interrupt); err == errInterrupted {
+		return nil, true, nil
+	}
+	return message, false, s.failure(err)
 }
 
 func (s *Stream) failure(err error) error {

@@ -7,7 +7,6 @@ import (
 	"errors"
 
 	"datapunk/cluster/rpc"
-	"datapunk/internal/clock"
 	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
@@ -15,8 +14,12 @@ import (
 	"datapunk/kv/txn"
 )
 
-// flushBytes is how much of deferred operations a branch holds back.
-const flushBytes = 256 << 10
+const (
+	// flushBytes is how much of deferred operations a branch holds back.
+	flushBytes = 256 << 10
+	// requestBytes is enough for most requests.
+	requestBytes = 256
+)
 
 // branch is the coordinator's side of a participant. Different branches of a transaction may be used concurrently.
 type branch struct {
@@ -154,6 +157,7 @@ func (b *branch) open(ctx context.Context, o *operation, r *result) (err error) 
 	if b.route.Node == n.RPC.Self() {
 		b.local, err = cmp.Or(l, n.leaderAt(b.route)).open(h, own)
 	} else if b.stream, err = n.RPC.OpenShared(pinned(ctx), b.route.Node, participate); err == nil {
+		b.queue.data = make([]byte, 0, requestBytes)
 		b.queue.header(&h)
 	}
 	if n.checkRoute(b.route, err) == nil {
@@ -172,14 +176,13 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 	}
 	n.Counters.RemoteCalls.Add(1)
 	defer wait.Begin(ctx, wait.Remote).End()
-	defer b.forwardCancel(ctx)()
 	o.priority, o.clock = priorityOf(ctx), n.clock.state()
 	b.queue.operation(o)
 	err := b.stream.Send(b.queue.data)
 	b.queue.data = reusable(b.queue.data)
 	reply := codec{reading: true}
 	if err == nil {
-		reply.data, err = b.stream.Receive()
+		reply.data, err = b.receive(ctx)
 		n.Counters.RemoteBytes.Add(int64(len(reply.data)))
 	}
 	if err == nil {
@@ -192,34 +195,26 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 	return n.checkRoute(b.route, cmp.Or(err, n.RPC.DecodeError(r.failure)))
 }
 
-// forwardCancel ends a call if its context ends. A wait for a lock is cancelled, so that the transaction can go on from a savepoint.
+// receive waits for a reply. If the context ends, a wait for a lock is cancelled, so that the transaction can go on from a savepoint.
 // Any other call gets an election timeout to finish, and then the participant is given up.
-func (b *branch) forwardCancel(ctx context.Context) (answered func()) {
-	if ctx.Done() == nil {
-		return func() {}
+func (b *branch) receive(ctx context.Context) ([]byte, error) {
+	reply, interrupted, err := b.stream.ReceiveUnless(ctx.Done())
+	if !interrupted {
+		return reply, err
 	}
-	n, stream, node, owner := b.t.db.node, b.stream, b.route.Node, b.t.owner()
-	finished := make(chan struct{})
-	stop := context.AfterFunc(pinned(ctx), func() {
-		grace, cancel := context.WithTimeout(n.life, n.options.Election)
-		defer cancel()
-		for grace.Err() == nil {
-			_, _ = cancelWait.Call(grace, n.RPC, node, owner) // repeated, since it may overtake the request
-			_ = clock.Sleep(grace, n.options.Clock, retryAfter)
-			select {
-			case <-finished:
-				return
-			default:
-			}
-		}
-		stream.Close()
-		<-finished
-	})
-	return func() {
-		if !stop() {
-			finished <- struct{}{}
-		}
+	n := b.t.db.node
+	grace, cancel := context.WithTimeout(n.life, n.options.Election)
+	defer cancel()
+	for interrupted && grace.Err() == nil {
+		_, _ = cancelWait.Call(grace, n.RPC, b.route.Node, b.t.owner()) // repeated, since it may overtake the request
+		soon, cancel := context.WithTimeout(grace, retryAfter)
+		reply, interrupted, err = b.stream.ReceiveUnless(soon.Done())
+		cancel()
 	}
+	if interrupted {
+		return nil, rpc.ErrUnreachable
+	}
+	return reply, err
 }
 
 // disconnect drops the participant. A stream can be reused if its participant has ended.

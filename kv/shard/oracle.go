@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -150,7 +151,7 @@ func (c *oracleClient) fetch(ctx context.Context) (grant, error) {
 	b := c.next
 	if b.callers++; !c.calling {
 		c.calling = true
-		go c.serveBatches()
+		c.node.running.Go(c.serveBatches)
 	}
 	c.mu.Unlock()
 	if err := (scheduler{}).Wait(ctx, b.done); err != nil {
@@ -163,6 +164,7 @@ func (c *oracleClient) fetch(ctx context.Context) (grant, error) {
 
 func (c *oracleClient) serveBatches() {
 	for n := c.node; ; {
+		runtime.Gosched() // the sessions that are ready join the batch
 		c.mu.Lock()
 		b := c.next
 		c.next, c.calling = nil, b != nil

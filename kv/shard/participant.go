@@ -73,13 +73,15 @@ func (l *leader) open(h header, own txn.Participant) (*participant, error) {
 func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
 	var p *participant
 	defer func() { p.close() }()
-	reply := &codec{}
+	var c, reply codec
+	var o operation
+	var r result
 	for {
 		request, err := s.Receive()
 		if err != nil {
 			return err
 		}
-		c, o, r := &codec{data: request, reading: true}, operation{}, result{}
+		c, o, r = codec{data: request, reading: true}, operation{}, result{}
 		if p == nil {
 			var h header
 			c.header(&h)
@@ -109,7 +111,7 @@ func (n *Node) serveParticipant(ctx context.Context, s *rpc.Stream) error {
 		if err := s.Send(reply.data); err != nil {
 			return err
 		}
-		reply.data = reusable(reply.data)
+		reply.data, c, o, r = reusable(reply.data), codec{}, operation{}, result{} // an idle stream keeps no rows
 	}
 }
 

@@ -110,6 +110,9 @@ func (t *Txn) Place(ctx context.Context, rule placement.Rule) error {
 	if err != nil || at.rule == nil {
 		return err
 	}
+	if _, err := t.claim(ctx, rule.Colocation, placement.AllBuckets()); err != nil { // planned changes of leaders wait for that
+		return err
+	}
 	for _, group := range at.colocation.Groups() {
 		if group == kv.MetaGroup {
 			continue
@@ -146,6 +149,8 @@ func (t *Txn) dropPlaced(ctx context.Context) error {
 	for _, storage := range t.dropped {
 		if rule := t.Placement().Rule(storage.value); rule != nil { // no cutover may add a group
 			if err := t.LockRow(ctx, placement.ColocationKey(rule.Colocation), kv.KeyShare, kv.Wait{}); err != nil {
+				return err
+			} else if _, err := t.claim(ctx, rule.Colocation, placement.AllBuckets()); err != nil {
 				return err
 			}
 		}
