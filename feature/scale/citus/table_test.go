@@ -110,7 +110,7 @@ func TestRefusals(t *testing.T) {
 		2BP01 DROP EXTENSION citus
 		42704 SELECT datapunk.move_shard('t', 0, 9)
 		22023 SELECT datapunk.split_shard('t', 1024)
-		25001 SELECT FROM t; SELECT datapunk.move_shard('t', 0, 2)
+		25001 INSERT INTO t VALUES (-1); SELECT datapunk.move_shard('t', 0, 2)
 		25001 SELECT FROM o; SELECT datapunk.move_database('postgres', 2)`) {
 		code, sql, _ := strings.Cut(strings.TrimSpace(line), " ")
 		n.Fails(sql, code)
