@@ -140,8 +140,11 @@ func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
 	if split == nil || !split.Allows(&cut.Cut) || h.s.Member() == nil {
 		return false
 	}
+	if !split.Share.Grouped || cut.Apart { // the groups of an expression are often far fewer than estimated
+		maxRows = min(maxRows, maxCostRatio*cut.Rows)
+	}
 	all := h.estimate(split.Share)
-	if all == nil || !h.always && (all.cost < MinShardCost || all.root.Rows > min(maxRows, maxCostRatio*cut.Rows) && len(cut.Restricted) < 2) {
+	if all == nil || !h.always && (all.cost < MinShardCost || all.root.Rows > maxRows && len(cut.Restricted) < 2) {
 		return false
 	}
 	given, subqueries := split.Given(len(h.params))

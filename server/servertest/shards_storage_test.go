@@ -93,6 +93,7 @@ func TestShardStorage(t *testing.T) {
 	w.agreeOnAll("off")
 	w.agree("SELECT compressed_rows FROM datapunk.compression('@.packed')")
 	checkStorageCalls(a, w)
+	w.explains(segmentQueries[0], "in 3 groups")
 	checkSegmentScans(w, a, b, c)
 
 	w.do("BEGIN; SAVEPOINT s")
