@@ -51,7 +51,7 @@ func itemTravels(item logical.FromItem) bool {
 			(len(r.Children) == 0 || r.Partition != nil && r.Leaving == 0) && // a child that is no partition may be temporary
 			(r.Kind != desc.MatView || !r.View.Empty)
 	case *logical.SubqueryRef:
-		return f.Row == nil && !f.Barrier && (f.View == nil || f.View.OID >= desc.FirstUser)
+		return f.Row == nil && !f.Barrier && (f.View == nil || f.View.OID >= desc.FirstUser && f.View.Kind != desc.MatView) // a worker would read its stored rows
 	case *logical.Join:
 		return itemTravels(f.Left) && itemTravels(f.Right)
 	case *logical.ValuesRef:

@@ -205,6 +205,9 @@ func checkFragments(m mirrored) {
 	m.same("SELECT * FROM tags ORDER BY 1, 2", "SELECT count(*) FROM hit JOIN tags USING (tag)", "COMMIT",
 		"INSERT INTO tags SELECT tag, sum(1 / (ms - 40)) FROM hit GROUP BY 1 -- fails",
 		"BEGIN; DELETE FROM tags WHERE tag = 'T1'; SELECT count(*) FROM hit JOIN tags USING (tag); TRUNCATE hit; SELECT count(*) FROM hit; ROLLBACK")
+	m.same("CREATE MATERIALIZED VIEW sums AS SELECT t, sum(ms) FROM hit GROUP BY 1", "CREATE MATERIALIZED VIEW few AS SELECT ms FROM hit WHERE ms < 20",
+		"DELETE FROM hit WHERE ms = 15")
+	m.within(20, 10_000, "REFRESH MATERIALIZED VIEW sums", "REFRESH MATERIALIZED VIEW few", "TABLE sums ORDER BY 1", "TABLE few ORDER BY 1")
 }
 
 func checkShipping(m mirrored) {
