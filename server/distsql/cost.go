@@ -25,6 +25,9 @@ func (h *planner) estimate(q *logical.Query) *estimate {
 	if h.estimated++; h.estimated > len(h.known.list) {
 		o := h.s.PlanOptions(h.snapshot, h.params, true)
 		o.Rough, o.CollapseLimit = true, min(o.CollapseLimit, roughJoins)
+		if c := q.Change; c != nil { // planning replaces it by a copy, which later fragments would miss
+			defer func(source *logical.Query) { c.Source = source }(c.Source)
+		}
 		var w *estimate
 		if p, err := search.New(h.snapshot, h.s.Statistics(h.snapshot), o).Try(q); err == nil {
 			w = &estimate{p.Cost(), *p.Root.Estimate(), fullScans(p)}

@@ -197,6 +197,7 @@ func checkFragments(m mirrored) {
 	m.shows("hash exchange of head", 60_000, "SELECT hit.t, count(id) FROM hit LEFT JOIN head ON n = hit.t GROUP BY 1 ORDER BY 1")
 	m.shows("in 3 groups of hit", 10_000, "CREATE TABLE tags AS SELECT tag, sum(ms) FROM hit GROUP BY 1",
 		"INSERT INTO tags SELECT tag, ms FROM hit WHERE ms % 500 = 0",
+		"INSERT INTO tags SELECT tag, n FROM (SELECT tag, count(*) n FROM hit LEFT JOIN head USING (t) GROUP BY 1) s",
 		"UPDATE tags SET sum = sum + n FROM (SELECT tag, count(*) n FROM hit GROUP BY 1) s WHERE s.tag = tags.tag",
 		"MERGE INTO total USING (SELECT t, max(ms) FROM hit WHERE t < 9 GROUP BY 1) s ON s.t = total.t WHEN NOT MATCHED THEN INSERT VALUES (t, max)")
 	// The fragments fail for a row that the LIMIT skips.
