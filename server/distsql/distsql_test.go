@@ -21,7 +21,7 @@ func TestWorkerErrorReachesLeader(t *testing.T) {
 	truncated := new(response).readAll(bytes.NewReader(wire.Bytes()[:wire.Len()-1]))
 	err := new(response).readAll(&wire)
 	s.Fails(err, pgerr.DivisionByZero)
-	s.Equal("true unexpected EOF", IsDataError(err), truncated)
+	s.Equal("true unexpected EOF", MayPassLocally(err), truncated)
 }
 
 func TestCacheIsBoundedAndExpires(t *testing.T) {
