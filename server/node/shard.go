@@ -16,10 +16,13 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/kv/shard/commit"
+	"datapunk/kv/txn"
+	"datapunk/server/backends"
 	"datapunk/server/distsql"
 	"datapunk/server/group"
 	"datapunk/server/maintenance"
-	"datapunk/server/session"
+	"datapunk/server/partitions"
 )
 
 // startShards sets up the routing of transactions to Raft groups.
@@ -32,12 +35,20 @@ func (n *Node) startShards() (err error) {
 	n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
 	n.shards.Groups, n.shards.Indexes = n.raftGroups, distribution.Indexes{}
 	maintenance.BuildInGroup.Handle(n.shards, n.buildShardSegments)
-	session.HandleCoordinators(n.shards, func(ctx context.Context) (context.Context, *session.Engine, func()) {
+	backends.Handle(n.shards, func(ctx context.Context) (context.Context, *backends.Node, func()) {
 		ctx, s, release := host{n}.useService(ctx)
 		if s == nil {
 			return ctx, nil, release
 		}
-		return ctx, s.engine, release
+		return ctx, &s.engine.Sessions, release
+	})
+	partitions.Add.Handle(n.shards, func(ctx context.Context, _ *txn.DB, r partitions.Request) (none rpc.None, _ error) {
+		ctx, s, release := host{n}.useService(ctx)
+		defer release()
+		if s == nil || s.engine.Follows() {
+			return none, commit.ErrNotLeader
+		}
+		return none, s.engine.CommitPartition(ctx, r)
 	})
 	n.shards.RPC.HandleStream(distsql.FragmentMethod, func(ctx context.Context, s *rpc.Stream) error { return distsql.ServeStream(ctx, s, host{n}.Share) })
 	return nil

@@ -81,6 +81,6 @@ func (s *service) tend(ctx context.Context) {
 		if err := s.engine.Maintenance.DropSegments(ctx); err != nil && ctx.Err() == nil {
 			s.journal.Printf("dropping column segments: %v", err)
 		}
-		s.engine.Forget()
+		s.forgetDropped()
 	}
 }

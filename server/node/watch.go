@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/server/backends"
 	"datapunk/server/journal"
 	"datapunk/server/pgwire"
-	"datapunk/server/session"
 	"datapunk/server/stats"
 	"datapunk/types"
 )
@@ -55,7 +55,7 @@ func (n *Node) caller(conn net.Conn) *caller {
 // Received notes a connection that is a client's (pgwire.Backend).
 func (c *caller) Received() {
 	n, conn := c.Node, c.conn
-	if c.client.PID = session.NextPID(&n.pids, n.Member()); c.handover != nil {
+	if c.client.PID = backends.NextPID(&n.pids, n.Member()); c.handover != nil {
 		c.client.PID = c.handover.PID
 	}
 	if host, port, err := net.SplitHostPort(conn.RemoteAddr().String()); err == nil {

@@ -2,32 +2,17 @@ package session
 
 import (
 	"cmp"
-	"slices"
-	"strings"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/admission"
+	"datapunk/server/auditing"
 	"datapunk/server/message"
 	"datapunk/sql/function"
-	"datapunk/sql/parser"
-	"datapunk/sql/stmt"
-	"datapunk/types/format"
 )
-
-// auditFrame is the innermost client's statement or utility statement of an audited session.
-type auditFrame struct {
-	text    string
-	lifted  bool                // its constants were made parameters
-	active  int                 // the executions that were open before it
-	utility *ext.AuditedUtility // nil for a query
-}
 
 // queryAudit is an execution's state for the auditor.
 type queryAudit struct {
@@ -49,19 +34,10 @@ func (s *Session) auditor() ext.Auditor {
 	return a
 }
 
-// enterAudit makes a frame the innermost until leave is called.
-func (s *Session) enterAudit(frame auditFrame) (leave func()) {
-	x := s.extensions()
-	outer := x.audit
-	x.audit = frame
-	x.audit.active = len(s.active)
-	return func() { x.audit = outer }
-}
-
 // auditStatement begins a client's statement.
 func (s *Session) auditStatement(a ext.Auditor, text string, lifted bool) (end func()) {
-	text = terminated(text, s.log.sql)
-	leave := s.enterAudit(auditFrame{text: text, lifted: lifted})
+	text = auditing.Terminated(text, s.log.sql)
+	leave := s.extensions().audit.Enter(facade{s}, auditing.Frame{Text: text, Parameterized: lifted})
 	a.Begin(extSession{s})
 	return func() {
 		leave()
@@ -69,59 +45,17 @@ func (s *Session) auditStatement(a ext.Auditor, text string, lifted bool) (end f
 	}
 }
 
-// terminated returns a statement with its semicolon if it is the only one of a text.
-func terminated(statement, whole string) string {
-	if strings.Trim(whole, "; \t\r\n") == statement {
-		return whole
-	}
-	return statement
-}
-
-// auditUtility runs a utility statement, which may turn auditing on or off.
-func (s *Session) auditUtility(sql string, st *parser.Statement, run func() (string, error)) (tag string, err error) {
-	var u *ext.AuditedUtility
-	if a := s.auditor(); a != nil {
-		u = s.describeUtility(sql, st)
-		defer s.enterAudit(auditFrame{text: u.Text, utility: u})()
-		if err := a.BeforeUtility(extSession{s}, u); err != nil && !u.Transactional {
-			return "", err
-		}
-	}
-	if tag, err = run(); err != nil {
-		return "", err
-	}
-	a := s.auditor()
-	if a == nil {
-		return tag, nil
-	}
-	if u == nil {
-		u = s.describeUtility(sql, st)
-	}
-	if u.Tag == "???" {
-		u.Tag = tag
-	}
-	if err := a.AfterUtility(extSession{s}, u); err != nil && !u.Transactional {
-		return "", err
-	}
-	return tag, nil
-}
-
-func (s *Session) describeUtility(sql string, st *parser.Statement) *ext.AuditedUtility {
-	level := stmt.LevelOf(stmt.SelectInto(st.Node), func(string) *pg.Node { return nil })
-	return &ext.AuditedUtility{Tag: stmt.LogTag(st.Node), Text: terminated(cmp.Or(st.Text, sql), sql), Level: stmt.LogLevelNames[level],
-		Transactional: st.Node.GetTransactionStmt() != nil}
-}
-
 // ObserveDDL implements eventtrigger.Observer.
 func (f facade) ObserveDDL() func(tag, objectType, identity string) {
-	u := f.s.extensions().audit.utility
-	if u == nil || f.s.scripts.RunsServerScript() {
+	if f.s.scripts.RunsServerScript() {
 		return nil
 	}
-	return func(tag, objectType, identity string) {
-		u.Objects = append(u.Objects, ext.AuditedObject{Tag: tag, Type: objectType, Identity: identity})
-	}
+	return f.s.extensions().audit.ObserveDDL()
 }
+
+func (f facade) Auditor() ext.Auditor      { return f.s.auditor() }
+func (f facade) Audited() ext.AuditSession { return extSession(f) }
+func (f facade) Executions() int           { return len(f.s.active) }
 
 // auditCall reports the call of a routine.
 func (s *Session) auditCall(f *function.Func) error {
@@ -134,8 +68,8 @@ func (s *Session) auditCall(f *function.Func) error {
 		return err
 	}
 	frame := s.extensions().audit
-	text := frame.text
-	if n := len(s.active); n > frame.active {
+	text := frame.Text
+	if n := len(s.active); n > frame.Executions {
 		text = cmp.Or(s.active[n-1].audit.text, text)
 	}
 	return a.Call(extSession{s}, snapshot, f, text)
@@ -149,15 +83,15 @@ func (x *execution) startAudit(explained bool) (err error) {
 		return nil
 	}
 	frame, params := s.extensions().audit, x.env.Params
-	text := frame.text
+	text := frame.Text
 	switch p := x.audit.source; {
-	case frame.lifted && s.calls.Depth() == 0 && !s.calls.Inside():
+	case frame.Parameterized && s.calls.Depth() == 0 && !s.calls.Inside():
 		params = nil
 	case p == nil || p.explained != nil:
 	case p.ownText != "":
-		text = terminated(p.ownText, p.sql)
+		text = auditing.Terminated(p.ownText, p.sql)
 	case p.statement != nil && p.statement.Text != "":
-		text = terminated(p.statement.Text, p.sql)
+		text = auditing.Terminated(p.statement.Text, p.sql)
 	}
 	var present catalog.Snapshot
 	if s.txn.Options().Past != 0 {
@@ -166,15 +100,7 @@ func (x *execution) startAudit(explained bool) (err error) {
 		}
 	}
 	x.audit.done, err = a.Query(extSession{s}, &ext.AuditedQuery{Command: x.plan.Command, Changes: x.plan.Changes(), Explained: explained,
-		Text: text, Needs: x.plan.Needs, Catalog: x.catalog, Present: present, Parameters: func() []string {
-			values := make([]string, len(params))
-			for i, v := range params {
-				if v != nil && !v.Null(0) {
-					values[i] = string(format.AppendText(nil, &s.format, v, 0))
-				}
-			}
-			return values
-		}})
+		Text: text, Needs: x.plan.Needs, Catalog: x.catalog, Present: present, Parameters: auditing.Parameters(&s.format, params)})
 	x.audit.text, x.audit.started = text, err == nil
 	return err
 }
@@ -192,30 +118,7 @@ func (x *execution) endAudit() error {
 	if !x.ended || x.session.checks.Immediate.Empty() {
 		return done(rows)
 	}
-	return x.session.afterTriggers(x.env, func() error { return done(rows) })
-}
-
-// afterTriggers has report run after the statement's pending triggers. If one of them fails, it runs when the client's statement ends.
-func (s *Session) afterTriggers(env *op.Env, report func() error) error {
-	x, duty := s.extensions(), &op.Duty{Env: env}
-	duty.Run = func([]byte) error {
-		at := slices.Index(x.unreported, duty)
-		if at < 0 {
-			return nil
-		}
-		x.unreported = slices.Delete(x.unreported, at, at+1)
-		return report()
-	}
-	x.unreported = append(x.unreported, duty)
-	return s.checks.Add(duty, nil)
-}
-
-// reportRemaining runs what afterTriggers has queued behind a trigger that failed.
-func (s *Session) reportRemaining() (err error) {
-	for x := s.extensions(); len(x.unreported) > 0; {
-		err = cmp.Or(x.unreported[0].Run(nil), err)
-	}
-	return err
+	return x.session.checks.Add(x.session.extensions().audit.AfterTriggers(x.env, func() error { return done(rows) }), nil)
 }
 
 // Origin implements ext.AuditSession.
@@ -241,14 +144,4 @@ func (x extSession) Log(severity, text string, toClient bool) {
 	if toClient && (severity == "INFO" || message.ClientRank(severity) >= message.ClientRank(knob.ClientMinMessages.In(s))) {
 		s.results.Notice(e)
 	}
-}
-
-// unforged returns a notice as the server log gets it, where RAISE must not pass for an audit record.
-func unforged(e *pgerr.Error) *pgerr.Error {
-	if !strings.HasPrefix(e.Message, "AUDIT:") {
-		return e
-	}
-	marked := *e
-	marked.Message = "(user message) " + e.Message
-	return &marked
 }

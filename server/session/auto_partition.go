@@ -29,10 +29,11 @@ func (s *Session) createPartitionApart(ctx context.Context, table types.OID, key
 	}
 	ctx, cancel := context.WithTimeout(ctx, partitionPatience)
 	defer cancel()
-	return s.engine.commitPartition(ctx, partitions.Request{Database: s.database.Name, Table: table, Key: key}) == nil
+	return s.engine.CommitPartition(ctx, partitions.Request{Database: s.database.Name, Table: table, Key: key}) == nil
 }
 
-func (e *Engine) commitPartition(ctx context.Context, r partitions.Request) error {
+// CommitPartition creates one in a session of its own.
+func (e *Engine) CommitPartition(ctx context.Context, r partitions.Request) error {
 	return ext.WithSession(ctx, e.Host, ext.Login{Database: r.Database, Application: "automatic partition"}, func(x ext.Session) error {
 		return partitions.Create(x.Context(), facade(x.(extSession)), r.Table, r.Key)
 	})

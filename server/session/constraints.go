@@ -14,7 +14,7 @@ func (s *Session) finishStatement() error {
 	if err := s.checks.EndStatement(); err != nil || s.calls.Depth() > 0 {
 		return err
 	}
-	return s.reportRemaining()
+	return s.extensions().audit.ReportRemaining()
 }
 
 // uses tells whether a query reads or changes a relation.

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
+	"datapunk/server/backends"
 	"datapunk/server/client"
 	"datapunk/server/sqlerror"
 	"datapunk/server/tablestats"
@@ -132,7 +133,7 @@ func (s *Session) handOver(ctx context.Context, conn client.Movable, from *resta
 		if err := s.txn.RollbackTo(from.mark); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, coordinatorCallTimeout)
+		ctx, cancel := context.WithTimeout(ctx, backends.CallTimeout)
 		defer cancel()
 		if state.Txn, err = s.coordinated().Park(ctx); err != nil {
 			return err

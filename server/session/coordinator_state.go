@@ -11,69 +11,22 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/server/admission"
 	"datapunk/server/client"
-	"datapunk/server/deferred"
 	"datapunk/server/guc"
+	"datapunk/server/handover"
 	"datapunk/server/notify"
-	"datapunk/server/sequence"
-	"datapunk/server/tablestats"
-	"datapunk/sql/parser"
-	"datapunk/sql/stmt"
 	"datapunk/types"
-	"datapunk/types/datetime"
-	"datapunk/types/format"
 )
 
-// movedSession is the state that a follower sends to the meta leader in a handover.
-type movedSession struct {
-	Database, User types.OID
-	Settings       guc.Handover
-	Sequences      sequence.Handover
-	Libraries      []string
-	Statements     map[string]movedStatement
-	Portals        map[string]movedPortal
-	Skip           int
-
-	Txn                      *shard.Handover // nil outside a transaction
-	Began                    datetime.Timestamp
-	Block, ReadOnly, Queried bool
-	Counts                   []tablestats.Delta
-	Constraints              deferred.Modes
-	Notifications            []client.Notification
-	Savepoints               []movedSavepoint
-}
-
-type movedSavepoint struct {
-	Name                  string
-	Mark                  kv.Savepoint
-	ReadOnly              bool
-	Counts, Notifications int
-	Constraints           deferred.Modes
-}
-
-// movedStatement is not analyzed again: the client relies on its description, even if a table has changed since.
-type movedStatement struct {
-	SQL, OwnText        string
-	FromSQL             bool
-	Made                datetime.Timestamp
-	Params, ColumnTypes []types.OID
-	Columns             []client.Column // without types
-}
-
-type movedPortal struct {
-	Statement                   movedStatement
-	Values                      [][]byte
-	ValueFormats, ResultFormats []int16
-}
-
-func (s *Session) exportState(from *restartPoint) (*movedSession, error) {
-	m := &movedSession{Database: s.database.OID, User: s.user.OID, Sequences: s.sequences.Export(), Libraries: s.extensions().libraries,
-		Statements: map[string]movedStatement{}, Portals: map[string]movedPortal{}, Skip: from.index,
+func (s *Session) exportState(from *restartPoint) (*handover.Session, error) {
+	m := &handover.Session{Database: s.database.OID, User: s.user.OID, Sequences: s.sequences.Export(), Libraries: s.extensions().libraries,
+		Statements: map[string]handover.Statement{}, Portals: map[string]handover.Portal{}, Skip: from.index,
 		Began: s.txnTime, Block: s.block, ReadOnly: from.readOnly, Queried: from.queried, Counts: from.deltas,
 		Constraints: from.checks.Modes(), Notifications: s.notify.Pending()}
 	var marks []guc.Mark
 	for _, sp := range s.savepoints {
 		marks = append(marks, sp.vars)
-		m.Savepoints = append(m.Savepoints, movedSavepoint{sp.name, sp.mark, sp.readOnly, sp.counts, sp.notify.Notifications(), sp.checks.Modes()})
+		m.Savepoints = append(m.Savepoints, handover.Savepoint{Name: sp.name, Mark: sp.mark, ReadOnly: sp.readOnly, Counts: sp.counts,
+			Notifications: sp.notify.Notifications(), Constraints: sp.checks.Modes()})
 	}
 	m.Settings = s.vars.Export(marks)
 	for name, p := range s.statements {
@@ -83,51 +36,29 @@ func (s *Session) exportState(from *restartPoint) (*movedSession, error) {
 		if !slices.Contains(from.unstarted, q) {
 			continue
 		}
-		moved := movedPortal{Statement: exportStatement(q.prepared), ResultFormats: q.formats,
-			Values: make([][]byte, len(q.params)), ValueFormats: make([]int16, len(q.params))}
-		for i, v := range q.params {
-			if v.Null(0) {
-				continue
-			}
-			var err error
-			if moved.Values[i], err = format.AppendBinary([]byte{}, &s.format, v, 0); err == nil {
-				moved.ValueFormats[i] = 1
-			} else if moved.Values[i], err = s.encoding.Encode(format.AppendText([]byte{}, &s.format, v, 0)); err != nil {
-				return nil, err
-			}
+		moved := handover.Portal{Statement: exportStatement(q.prepared), ResultFormats: q.formats}
+		if err := moved.SetValues(q.params, &s.format, s.encoding.Encode); err != nil {
+			return nil, err
 		}
 		m.Portals[name] = moved
 	}
 	return m, nil
 }
 
-func exportStatement(p *Prepared) movedStatement {
-	m := movedStatement{SQL: p.sql, OwnText: p.ownText, FromSQL: p.fromSQL, Made: p.made, Columns: slices.Clone(p.Columns)}
-	for _, t := range p.Params {
-		m.Params = append(m.Params, t.OID)
-	}
-	for i, c := range m.Columns {
-		m.ColumnTypes, m.Columns[i].Type = append(m.ColumnTypes, c.Type.OID), nil
-	}
-	return m
+func exportStatement(p *Prepared) handover.Statement {
+	return handover.Statement{SQL: p.sql, OwnText: p.ownText, FromSQL: p.fromSQL, Made: p.made}.Described(p.Params, p.Columns)
 }
 
 // Resume is NewAs for a session that a follower hands over.
 func (e *Engine) Resume(ctx context.Context, pid int32, user, database string, options map[string]string, state []byte) (*Session, error) {
-	var m movedSession
+	var m handover.Session
 	if err := json.Unmarshal(state, &m); err != nil {
 		return nil, err
 	}
 	newStore := e.newStoreSession
-	if m.Txn != nil {
-		var marks []*kv.Savepoint
-		for i := range m.Savepoints {
-			marks = append(marks, &m.Savepoints[i].Mark)
-		}
-		store, err := e.DB.(*shard.DB).Resume(ctx, m.Txn, marks)
-		if err != nil {
-			return nil, err
-		}
+	if store, err := m.ResumeTxn(ctx, e.DB.(*shard.DB)); err != nil {
+		return nil, err
+	} else if store != nil {
 		taken := false
 		newStore = func(database types.OID) kv.Session {
 			store.Database, taken = uint32(database), true
@@ -150,7 +81,7 @@ func (e *Engine) Resume(ctx context.Context, pid int32, user, database string, o
 	return s, nil
 }
 
-func (s *Session) importState(m *movedSession) error {
+func (s *Session) importState(m *handover.Session) error {
 	s.Attach(&client.Local{})
 	s.heard.Take() // the client has had the notices of the session's start
 	s.extensions().libraries, s.handover.skip = m.Libraries, m.Skip
@@ -196,27 +127,15 @@ func (s *Session) importState(m *movedSession) error {
 }
 
 // importStatement leaves out a statement that cannot run any more, because one of its types has been dropped.
-func (s *Session) importStatement(snapshot catalog.Snapshot, name string, m movedStatement) error {
-	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Columns: m.Columns, told: true}
-	for i, oid := range slices.Concat(m.ColumnTypes, m.Params) {
-		if t := snapshot.Type(oid); t == nil {
-			return nil
-		} else if i < len(p.Columns) {
-			p.Columns[i].Type = t
-		} else {
-			p.Params = append(p.Params, t)
-		}
+func (s *Session) importStatement(snapshot catalog.Snapshot, name string, m handover.Statement) error {
+	params, ok := m.ResolveTypes(snapshot)
+	if !ok {
+		return nil
 	}
 	list, err := s.parse(m.SQL)
 	if err != nil {
 		return err
 	}
-	for i, st := range list {
-		if !m.FromSQL {
-			p.statement = &list[i]
-		} else if n := st.Node.GetPrepareStmt(); n != nil && (st.Text == m.OwnText || len(list) == 1) {
-			p.statement = &parser.Statement{Node: stmt.SelectInto(n.Query)}
-		}
-	}
+	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Params: params, Columns: m.Columns, statement: m.Find(list), told: true}
 	return s.keep(name, p)
 }

@@ -1,8 +1,6 @@
 package session
 
 import (
-	"datapunk/catalog/desc"
-	"datapunk/executor/tally"
 	"datapunk/server/tablestats"
 )
 
@@ -34,29 +32,8 @@ func (s *Session) recount(since int) {
 	}
 }
 
-// Forget drops what is known of storages that are gone, since nobody asks for them again. One that a
-// transaction has just made may go too: it is guessed anew.
-func (e *Engine) Forget() {
-	shared, err := e.Catalog.Latest(0)
-	if err != nil {
-		return
-	}
-	live, there, functions := map[uint32]bool{}, map[tally.ID]bool{}, map[tally.ID]bool{}
-	for d := range shared.All(desc.ClassDatabase) {
-		database := d.ID().OID
-		snapshot, err := e.Catalog.Latest(database)
-		if err != nil {
-			return
-		}
-		for o := range snapshot.All(desc.ClassRelation) {
-			live[o.(*desc.Relation).Storage], there[tally.ID{Database: database, Relation: o.ID().OID}] = true, true
-		}
-		for o := range snapshot.All(desc.ClassProc) {
-			functions[tally.ID{Database: database, Relation: o.ID().OID}] = true
-		}
-	}
+// RetainStorages forgets the row counts and row numbers of all others.
+func (e *Engine) RetainStorages(live map[uint32]bool) {
 	e.tables.Rows.Retain(live)
 	e.rows.Retain(live)
-	e.stats.Tally.Forget(func(id tally.ID) bool { return !there[id] })
-	e.stats.Tally.ForgetCalls(func(id tally.ID) bool { return !functions[id] })
 }

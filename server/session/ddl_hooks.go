@@ -3,15 +3,13 @@ package session
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/ext/object"
 	"datapunk/server/admission"
+	"datapunk/server/ddlcmd"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/stmt"
 )
@@ -53,28 +51,5 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 	if err := s.incremental().AfterDDL(node, c.Before, c.After, c.Changed); err != nil {
 		return "", err
 	}
-	if start != nil {
-		c.Before, c.Changed = start, withIndexedTables(c)
-	}
-	for _, e := range ext.All() {
-		if e.DDL != nil {
-			if err := e.DDL(extSession{s}, c); err != nil {
-				return "", err
-			}
-		}
-	}
-	return tag, object.AfterDDL(extSession{s}, c)
-}
-
-// withIndexedTables adds the tables of changed indexes, which an earlier transaction of the statement has changed.
-func withIndexedTables(c *ext.DDLCommand) []desc.ID {
-	changed := c.Changed
-	for _, id := range c.Changed {
-		if r := cmp.Or(c.After.Relation(id.OID), c.Before.Relation(id.OID)); id.Class == desc.ClassRelation && r != nil && r.Index != nil {
-			if table := (desc.ID{Class: desc.ClassRelation, OID: r.Index.Table}); !slices.Contains(changed, table) {
-				changed = append(changed, table)
-			}
-		}
-	}
-	return changed
+	return tag, ddlcmd.RunHooks(extSession{s}, c, start)
 }

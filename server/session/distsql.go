@@ -3,12 +3,9 @@ package session
 import (
 	"context"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/build"
-	"datapunk/executor/spill"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -18,9 +15,7 @@ import (
 	"datapunk/server/distsql"
 	"datapunk/server/follower"
 	"datapunk/server/systable"
-	"datapunk/sql/bind"
 	"datapunk/sql/logical"
-	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
@@ -106,35 +101,11 @@ func (w fragmentSession) Execute(ctx context.Context, cached *plan.Plan, q *logi
 	return x.plan, err
 }
 
-// A fragment may evaluate a row that a join or LIMIT would have skipped on one node, and the statement must not fail for that row.
-// So after a data error the leader runs the statement again locally, on the same view. The first rows are held back, so that the
-// client gets none twice. Statements with side effects are never distributed.
-
-const (
-	heldBack  = 1 << 20 // bytes of a result
-	heldBatch = 1 << 10 // what a batch takes besides its values, about
-)
-
-// fallback is what a distributed statement needs for that.
-type fallback struct {
-	binder  *bind.Binder // not yet used
-	written *pg.Node
-	epoch   int // of the settings
-	user    types.OID
-
-	held  []*vector.Batch
-	bytes int64 // of these
-}
-
 // emit passes rows on to the client, or holds them back while the statement can begin again.
 func (x *execution) emit(b *vector.Batch, out func(*vector.Batch) error) error {
-	u := x.fallback
-	if u == nil {
+	if x.fallback == nil {
 		return out(b)
-	}
-	own := b.Like()
-	own.AppendRows(b.Cols, b.Selection(nil))
-	if u.held, u.bytes = append(u.held, own), u.bytes+spill.Size(own)+heldBatch; u.bytes < heldBack {
+	} else if x.fallback.Hold(b) {
 		return nil
 	}
 	return x.flushHeld(out)
@@ -143,27 +114,19 @@ func (x *execution) emit(b *vector.Batch, out func(*vector.Batch) error) error {
 // flushHeld passes on the rows that were held back. From then on a failure stands.
 func (x *execution) flushHeld(out func(*vector.Batch) error) error {
 	u := x.fallback
-	if u == nil {
-		return nil
-	}
 	x.fallback = nil
-	for _, b := range u.held {
-		if err := out(b); err != nil {
-			return err
-		}
-	}
-	return nil
+	return u.Flush(out)
 }
 
 // retryLocally replaces the operators of a failed execution by a local plan. It returns false if the error stands: the client has
 // rows already, rows have been changed, or the role or settings have changed.
 func (x *execution) retryLocally(failure error) bool {
 	s, u, params := x.session, x.fallback, x.env.Params
-	if x.fallback = nil; u == nil || !distsql.MayPassLocally(failure) || x.env.Changed > 0 || u.epoch != s.vars.Epoch() || u.user != s.user.OID {
+	if x.fallback = nil; u == nil || !distsql.MayPassLocally(failure) || x.env.Changed > 0 || u.Epoch != s.vars.Epoch() || u.User != s.user.OID {
 		return false
 	}
 	said := s.heard.Len()
-	q, err := u.binder.Statement(u.written)
+	q, err := u.Binder.Statement(u.Written)
 	if s.heard.Truncate(said); err != nil {
 		return false
 	}

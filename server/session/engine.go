@@ -19,6 +19,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/admin"
 	"datapunk/server/admission"
+	"datapunk/server/backends"
 	"datapunk/server/distsql"
 	"datapunk/server/governor"
 	"datapunk/server/guc"
@@ -87,6 +88,7 @@ type Engine struct {
 	Maintenance maintenance.Node
 	DistSQL     distsql.Node
 	Replication replication.Node
+	Sessions    backends.Node
 	Workers     parallel.Pool
 	tables      tablestats.Node
 	stats       stats.Node
@@ -99,7 +101,6 @@ type Engine struct {
 	rows    sequence.RowNumbers
 
 	sessionCount  atomic.Int64
-	closing       sync.Map // database OID → the *Session that is dropping it by force
 	notifications notify.Hub
 	exports       snapshots.Exports
 	orphans       tempschema.Orphans
@@ -130,6 +131,7 @@ func (e *Engine) Init() *Engine {
 	e.stats = stats.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Now: e.Now, Start: e.Start}
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,
 		Follows: e.Follows, Loads: make(chan struct{}, 1), Backlog: ranked.NewBacklog()}
+	e.Sessions = backends.Node{Context: e.Context, DB: e.DB, Now: e.Now, Sleep: e.sleep, Follows: e.Follows, Find: e.findProcesses, Cancel: e.Cancel}
 	e.DistSQL = distsql.Node{Context: e.Context, DB: e.DB, Catalog: e.Catalog, Entropy: e.Entropy, RunWorker: e.runWorker}
 	e.Replication = replication.Node{DB: e.DB, Catalog: e.Catalog, Start: e.Start, Now: e.Now, Follows: e.Follows, SystemID: e.SystemID,
 		Backends: e.Backends, Peers: e.peers}

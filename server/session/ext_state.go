@@ -1,10 +1,10 @@
 package session
 
 import (
-	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/kv"
+	"datapunk/server/auditing"
 	"datapunk/server/hooks"
 	"datapunk/server/incremental"
 	"datapunk/types"
@@ -13,10 +13,9 @@ import (
 // extensions is the value of function.Env.Session: the ext.Session, and what extensions keep in it.
 type extensions struct {
 	extSession
-	states     hooks.States
-	audit      auditFrame
-	unreported []*op.Duty // see afterTriggers
-	views      incremental.Local
+	states hooks.States
+	audit  auditing.State
+	views  incremental.Local
 
 	libraries     []string           // that LOAD has named
 	authenticator string             // see SetAuthenticator

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
@@ -17,7 +16,6 @@ import (
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -63,11 +61,10 @@ type lift struct {
 	prepared *Prepared
 	plan     *plan.Plan         // that it got for the literals with which it was learnt, or nil
 	result   *resultcache.Query // nil unless the result cache was asked for
-	negative []bool             // the literal's minus sign belongs to it
 	epoch    int
 	params   []*vector.Vector
-	literals []int // of the parameters
-	known    bool  // it has come again
+	literals plancache.Literals
+	known    bool // it has come again
 	// stay are the literals whose values belong to the key of the statement, nil without any.
 	stay []bool
 	// made and used are how many such statements there were, and how often they came again.
@@ -113,7 +110,7 @@ func (s *Session) lifted(sql string) *lift {
 	if found.stay != nil {
 		found = s.particular(sql, l, found, snapshot.Version())
 	}
-	if found == nil || found.prepared == nil || !found.set(s, l.Literals) {
+	if found == nil || found.prepared == nil || !found.literals.Read(found.params, l.Literals, &s.format, s.now) {
 		return nil
 	}
 	return found
@@ -129,14 +126,6 @@ func (l *lifts) put(key []byte, entry *lift) {
 		l.known = map[string]*lift{}
 	}
 	l.known[string(key)] = entry
-}
-
-func (l *lift) makeParams(of []*types.Type) {
-	for _, t := range of {
-		v := vector.New(t, 1)
-		v.Const = true
-		l.params = append(l.params, v)
-	}
 }
 
 // study finds out which literals of a text have to stay.
@@ -157,7 +146,7 @@ func (s *Session) study(sql string, l *parser.Lifted) *lift {
 	text.known = true
 	s.keepLift(l.Key, text)
 	if text != made {
-		s.keepLift(text.particular(l), made)
+		s.keepLift(plancache.KeyWith(l, text.stay), made)
 	}
 	return text
 }
@@ -194,12 +183,12 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 		return false
 	}
 	own, err := s.planner(snapshot, nil, false).Plan(query)
-	return err == nil && planshape.Equivalent(own.Root, made.plan.Root) && planshape.WorstCost(made.plan) <= 2*planshape.WorstCost(own)+planCost
+	return err == nil && planshape.Equivalent(own.Root, made.plan.Root) && planshape.WorstCost(made.plan) <= 2*planshape.WorstCost(own)+plancache.PlanningCost
 }
 
 // particular finds the statement for the values of those literals that stay.
 func (s *Session) particular(sql string, l *parser.Lifted, of *lift, version uint64) *lift {
-	key := of.particular(l)
+	key := plancache.KeyWith(l, of.stay)
 	found := s.findLift(key, version)
 	if found != nil && found.epoch == s.vars.Epoch() && (found.prepared == nil || found.prepared.version == version) {
 		of.used++
@@ -217,17 +206,6 @@ func (s *Session) particular(sql string, l *parser.Lifted, of *lift, version uin
 	return found
 }
 
-// particular is the key of a text with the values of those literals that stay.
-func (l *lift) particular(of *parser.Lifted) []byte {
-	key := slices.Clip(of.Key)
-	for i, n := range of.Literals {
-		if l.stay[i] {
-			key = append(append(key, 0), n.Text...)
-		}
-	}
-	return key
-}
-
 // learn prepares a statement whose literals are parameters but those that stay. If others have to, it gives all that do.
 func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, more []bool) {
 	defer s.learning(func() { out.prepared = nil })()
@@ -237,31 +215,12 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		return out, nil
 	}
 	stay, ok := slices.Clone(stay), false
-	if out.negative, ok = l.Parameterize(&list[0], stay); !ok {
+	if out.literals.Negative, ok = l.Parameterize(&list[0], stay); !ok {
 		return out, stay
 	}
 	p := &Prepared{sql: sql, statement: &list[0], answers: true}
-	var declared []types.OID
-	for i, n := range l.Literals {
-		if stay[i] {
-			continue
-		}
-		out.literals = append(out.literals, i)
-		switch n.Kind {
-		case parser.Int4:
-			declared = append(declared, types.OIDInt4)
-		case parser.Int8:
-			declared = append(declared, types.OIDInt8)
-		case parser.Decimal:
-			declared = append(declared, types.OIDNumeric)
-		case parser.Large:
-			return out, nil
-		default:
-			declared = append(declared, 0)
-		}
-	}
 	// A statement that fails with parameters is run, and fails, as it is.
-	if s.analyze(p, declared) != nil {
+	if declared, ok := out.literals.Declare(l.Literals, stay); !ok || s.analyze(p, declared) != nil {
 		return out, nil
 	}
 	snapshot, err := s.snapshot()
@@ -280,8 +239,8 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 			return out, nil
 		}
 	}
-	out.makeParams(p.Params)
-	params, valued := out.params, out.set(s, l.Literals)
+	out.params = plancache.NewParameters(p.Params)
+	params, valued := out.params, out.literals.Read(out.params, l.Literals, &s.format, s.now)
 	if !valued {
 		params = nil
 	}
@@ -294,7 +253,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 			return out, nil
 		}
 		for n := range made.Weighed {
-			stay[out.literals[n-1]] = true
+			stay[out.literals.Of[n-1]] = true
 		}
 		if len(made.Weighed) > 0 {
 			return out, stay
@@ -311,41 +270,6 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		s.keepPlan(p, made, out.result, snapshot)
 	}
 	return out, nil
-}
-
-// set reads the literals into the parameters; a value that its type does not take is
-// left to the usual way, which words the error.
-func (l *lift) set(s *Session, literals []parser.Literal) bool {
-	for k, i := range l.literals {
-		v, n := l.params[k], literals[i]
-		v.Init(s.now(v.Type), 1)
-		v.Const = true
-		if n.Kind == parser.Decimal && l.negative[i] {
-			n.Text = "-" + n.Text
-		}
-		if n.Kind == parser.String || n.Kind == parser.Decimal {
-			if format.ParseText(&s.format, v.Type, -1, n.Text, v, 0) != nil {
-				return false
-			}
-			continue
-		}
-		x, err := strconv.ParseInt(n.Text, 10, 64)
-		if err != nil {
-			return false
-		}
-		if l.negative[i] {
-			x = -x
-		}
-		switch v.Type {
-		case types.Int4:
-			vector.Of[int32](v)[0] = int32(x)
-		case types.Int8:
-			vector.Of[int64](v)[0] = x
-		default:
-			return false
-		}
-	}
-	return true
 }
 
 // parse parses a text; those that only begin or end a transaction, once.

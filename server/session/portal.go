@@ -19,6 +19,7 @@ import (
 	"datapunk/server/cursor"
 	"datapunk/server/distsql"
 	"datapunk/server/partitions"
+	"datapunk/server/plancache"
 	"datapunk/server/planshape"
 	"datapunk/server/rebind"
 	"datapunk/server/replication"
@@ -50,7 +51,7 @@ type Prepared struct {
 	cached    *cachedPlan
 	others    []*cachedPlan    // for other users or settings
 	shared    *sharedStatement // its entry in the node's cache, or nil
-	customs   customs
+	customs   plancache.Customs
 	anyValues bool          // it is planned without a look at its parameters
 	call      callcmd.Cache // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
@@ -485,7 +486,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 		p.own--
 		return s.prepareIn(ctx, p, node, params)
 	}
-	if k := s.fitting(p); (k == nil || k.left == 0) && p.customs.due() {
+	if k := s.fitting(p); (k == nil || k.left == 0) && p.customs.Due() {
 		if err := s.generic(ctx, p, node, params); err != nil {
 			return nil, err
 		}
@@ -509,7 +510,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 		s.keepPlan(p, x.plan, x.result.query, x.catalog)
 		p.cached.alone = s.mayDistribute() && (s.txn.Assigned() == 0 || x.plan.Cost() < distsql.MinCost) // its writes may have ruled out fragments
 	case x.optional:
-		p.customs.add(x.plan)
+		p.customs.Add(x.plan.Root.Estimate().Total)
 	}
 	return x, nil
 }
@@ -653,8 +654,8 @@ func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 	defer x.close()
 	if k.trusted = planshape.Equivalent(x.plan.Root, k.plan.Root); !k.trusted {
 		p.own = planRuns
-		if p.customs.runs > 0 { // the plan for all values was a mistake
-			p.cached, p.customs = nil, customs{refused: true}
+		if p.customs.Runs > 0 { // the plan for all values was a mistake
+			p.cached, p.customs = nil, plancache.Customs{Refused: true}
 		}
 	}
 	return nil

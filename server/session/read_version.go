@@ -1,8 +1,8 @@
 package session
 
 import (
-	"datapunk/catalog/desc"
 	"datapunk/kv"
+	"datapunk/server/resultcache"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -10,7 +10,6 @@ import (
 // ReadVersion runs fn, and returns an upper bound on the last commit that changed a user's table which its statements or their routines
 // have read. It is 0 if they read none. It must not be nested.
 func (x extSession) ReadVersion(fn func() error) (last kv.Timestamp, err error) {
-	const unknown = ^kv.Timestamp(0)
 	all := x.s.extensions()
 	all.read = map[types.OID]bool{}
 	defer func() { all.read = nil }()
@@ -26,19 +25,7 @@ func (x extSession) ReadVersion(fn func() error) (last kv.Timestamp, err error) 
 		return 0, err
 	}
 	defer view.Close()
-	versions, versioned := view.(interface {
-		StorageVersion(kv.StorageID) (kv.Timestamp, bool)
-	})
-	for oid := range all.read {
-		switch r := snapshot.Relation(oid); {
-		case !versioned || r == nil || r.Kind == desc.ForeignTable:
-			return unknown, nil
-		case r.Storage != 0:
-			changed, _ := versions.StorageVersion(kv.StorageID(r.Storage))
-			last = max(last, changed, kv.Timestamp(r.Since))
-		}
-	}
-	return last, nil
+	return resultcache.LastChange(view, snapshot, all.read), nil
 }
 
 func (x *extensions) noteRead(u logical.Use) {

@@ -64,7 +64,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 		defer x.close()
 		return x.answer()
 	}
-	return s.auditUtility(sql, st, func() (string, error) {
+	return s.extensions().audit.Utility(facade{s}, sql, st, func() (string, error) {
 		if n := node.GetTransactionStmt(); n != nil {
 			return s.transaction(ctx, n)
 		}
@@ -127,10 +127,10 @@ type execution struct {
 	calls    routines
 	fields   []types.Field // of columns, as a function sees them
 	inner    []openSet
-	optional bool             // the statement was planned for its parameters, which decide what conditions it has
-	ruled    *ruled           // what rules have added, or nil
-	fallback *fallback        // nil unless other nodes do shares of it, and the client has no row yet
-	profile  *profile.Profile // nil unless traced, observed or under auto_explain
+	optional bool              // the statement was planned for its parameters, which decide what conditions it has
+	ruled    *ruled            // what rules have added, or nil
+	fallback *distsql.Fallback // nil unless other nodes do shares of it, and the client has no row yet
+	profile  *profile.Profile  // nil unless traced, observed or under auto_explain
 	result   resultUse
 	audit    queryAudit
 	// unreadable is why the plan can be explained but not run, or nil.
@@ -223,7 +223,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		x.root, x.plan.Fixed = shipment.Before(x.env, x.root), true
 	}
 	if x.result.query, x.listing.Statement = cacheable, node; shared != nil {
-		x.fallback = &fallback{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.vars.Epoch(), user: s.user.OID}
+		x.fallback = &distsql.Fallback{Binder: s.runBinder(p, snapshot, params, adjust), Written: node, Epoch: s.vars.Epoch(), User: s.user.OID}
 	}
 	return x, nil
 }

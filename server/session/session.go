@@ -33,6 +33,7 @@ import (
 	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/server/admission"
+	"datapunk/server/auditing"
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/deferred"
@@ -270,7 +271,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, pid int3
 	if e.mu.sessions == nil {
 		e.mu.sessions, e.mu.counts = map[int32]*Session{}, map[string]int64{}
 	}
-	if _, closed := e.closing.Load(db.OID); closed {
+	if e.Sessions.Closing(db.OID) {
 		s.kv.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: `database "` + db.Name + `" is being dropped`}
 	}
@@ -375,7 +376,7 @@ func (s *Session) notice(e *pgerr.Error) {
 		e.Where = s.calls.Where()
 	}
 	if s.log.onNotice != nil {
-		s.log.onNotice(unforged(e))
+		s.log.onNotice(auditing.Unforged(e))
 	}
 	if e.Severity == "INFO" || message.ClientRank(e.Severity) >= message.ClientRank(knob.ClientMinMessages.In(s)) {
 		s.results.Notice(e)
@@ -597,7 +598,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.endTrace(s.translate(ctx, err))
 	s.replication.DropTemporarySlots() // as PostgreSQL does after any error
 	s.checks.Immediate = agenda.Queue{}
-	_ = s.reportRemaining() // the auditor reports its own failure
+	_ = s.extensions().audit.ReportRemaining() // the auditor reports its own failure
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true)
 	if s.block {
 		if !s.failed {

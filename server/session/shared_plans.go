@@ -50,7 +50,7 @@ func (s *Session) share(key plancache.Key, l lift) {
 	if key.Scope, ok = s.sharingScope(); !ok || len(key.Text) > plancache.MaxText || p != nil && (p.version != key.Catalog || len(p.sql) > plancache.MaxText) {
 		return
 	}
-	e := &sharedStatement{scope: key.Scope, lift: lift{negative: l.negative, literals: l.literals, known: l.known, stay: l.stay}}
+	e := &sharedStatement{scope: key.Scope, lift: lift{literals: l.literals, known: l.known, stay: l.stay}}
 	if p != nil {
 		e.prepared, p.shared, bytes = p.analyzedCopy(), e, 2*(preparedBytes+parser.TreeBytes*len(p.sql))
 		s.sharePlan(p)
@@ -132,7 +132,7 @@ func (s *Session) findLift(key []byte, version uint64) *lift {
 	l := new(e.lift)
 	if l.epoch = s.vars.Epoch(); e.prepared != nil {
 		l.prepared = s.adopt(e)
-		l.makeParams(l.prepared.Params)
+		l.params = plancache.NewParameters(l.prepared.Params)
 	}
 	s.lifts.put(key, l)
 	return l

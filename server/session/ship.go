@@ -8,7 +8,6 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/kv"
 	"datapunk/kv/shard"
-	"datapunk/planner/share"
 	"datapunk/server/distsql"
 	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
@@ -36,20 +35,8 @@ func (f facade) Wrote(table *desc.Relation) bool {
 
 // WritesAnywhere implements distsql.Session.
 func (f facade) WritesAnywhere(table *desc.Relation) bool {
-	if capture, err := operators(f).Capture(table); capture != nil || err != nil {
-		return false
-	}
-	change, indexes, err := operators(f).Member(table)
-	if err != nil {
-		return false
-	}
-	for _, x := range indexes {
-		if !share.Travels(x.Keys...) || !share.Travels(x.Predicate) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(change.Checks, func(c logical.CheckExpr) bool { return !share.Travels(c.Expr) }) &&
-		!slices.ContainsFunc(change.Generated, func(g logical.Assign) bool { return !share.Travels(g.Expr) })
+	capture, err := operators(f).Capture(table)
+	return capture == nil && err == nil && distsql.EvaluatesAnywhere(operators(f), table)
 }
 
 // Write implements distsql.Worker.

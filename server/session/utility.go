@@ -11,6 +11,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/backends"
 	"datapunk/server/call"
 	"datapunk/server/callcmd"
 	"datapunk/server/copycmd"
@@ -125,7 +126,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	return s.events.Observe(ctx, s.scripts.Observe(&ddl.Executor{MemoryLimit: s.engine.Memory.Limit(), Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: stmt.IndexCommand(s.log.node), SearchPath: func() []types.OID { return s.path(w.Snapshot()).Schemas(true) },
 		ForOwner: s.forOwner, ForMaintenance: s.forMaintenance, Tablespaces: s.engine.Tablespaces, VolatileError: s.engine.dryRun.VolatileError(),
-		Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s}, Objects: object.Roles{Session: extSession{s}},
+		Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: backends.Others{Node: &s.engine.Sessions, Of: facade{s}}, Objects: object.Roles{Session: extSession{s}},
 		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
 		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		InheritedSettings: s.loginQuotas,
