@@ -210,6 +210,27 @@ func testEncrypted(t *testing.T, fixture string) {
 }
 
 // testFixture opens a directory that fixtureSQL has made, queries it and checks it.
+// TestFormat9 has two data groups after two-phase commits and a move, with large values and a GIN index in their shards.
+func TestFormat9(t *testing.T) {
+	testFixture(t, "testdata/format-9.tar.gz", []string{
+		"CREATE EXTENSION citus",
+		"ALTER SYSTEM SET datapunk.raft_groups = 2",
+		"SELECT pg_reload_conf()",
+		"CALL datapunk.token()",
+		"CREATE TABLE doc (id int PRIMARY KEY, tags int[], body text); CREATE INDEX ON doc USING gin (tags)",
+		"SELECT create_distributed_table('doc', 'id', shard_count => 4)",
+		"INSERT INTO doc SELECT g, ARRAY[g % 3], (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 500) n) FROM generate_series(1, 12) g",
+		"SELECT datapunk.move_shard('doc', 0, 2)",
+		"DELETE FROM doc WHERE id > 9",
+	}, [][2]string{
+		{"SELECT pg_read_file('groups/2/FORMAT')", "datapunk kv 9\n"},
+		{"SELECT set_config('enable_seqscan', 'off', false)", "off"},
+		{"SELECT sum(id) || ' ' || sum(length(body)) FROM doc WHERE tags @> '{0}'", "18 48000"},
+		{"SELECT datapunk.move_shard('doc', 0, 1)::text", ""},
+		{"WITH u AS (UPDATE doc SET id = -id RETURNING *) SELECT sum(id) || ' ' || count(DISTINCT body) FROM u", "-45 1"},
+	})
+}
+
 func testFixture(t *testing.T, fixture string, fixtureSQL []string, fixtureWant [][2]string) {
 	testFixtureWith(t, crypt.Source{}, fixture, fixtureSQL, fixtureWant)
 }
