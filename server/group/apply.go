@@ -3,12 +3,15 @@ package group
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"datapunk/cluster/rpc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/kv/shard/commit"
 	"datapunk/server/group/layout"
 )
 
@@ -127,7 +130,7 @@ func (m mover) moveLeader(ctx context.Context, id kv.GroupID, to uint64) error {
 	}
 	moved := false
 	err := m.db.Quiesce(waiting, id, func() error {
-		err := m.request(ctx, handOver, change{Group: id, Node: to})
+		err := m.handOverOnce(ctx, id, to)
 		moved = err == nil
 		return err
 	})
@@ -135,6 +138,21 @@ func (m mover) moveLeader(ctx context.Context, id kv.GroupID, to uint64) error {
 		return nil
 	} else if ctx.Err() == nil && waiting.Err() != nil {
 		return refusal("a long transaction or a shard move keeps the leader of Raft group %d from moving", id)
+	}
+	return err
+}
+
+// handOverOnce asks only the present leader, since no other is frozen. It waits for the next one.
+func (m mover) handOverOnce(ctx context.Context, id kv.GroupID, to uint64) error {
+	route, err := m.shards.Route(ctx, id)
+	if err != nil {
+		return err
+	}
+	if _, err := handOver.CallAt(ctx, m.shards, route, change{Group: id, Node: to}); !errors.Is(err, commit.ErrNotLeader) && !errors.Is(err, rpc.ErrUnreachable) {
+		return err
+	}
+	if route, err = m.shards.Route(ctx, id); err == nil && route.Node != to {
+		return refusal("node %d has not taken over Raft group %d", to, id)
 	}
 	return err
 }

@@ -124,6 +124,7 @@ func (m mover) relieve(ctx context.Context, node uint64) error {
 		return err
 	}
 	for _, step := range m.model(s).Relieve(node) {
+		m.unsteady.Store(node, m.member.Load().Clock.Now()) // or the supervisor would return its leaders
 		if err := m.lock(step.Group).do(ctx, func() error { return m.apply(ctx, step) }); err != nil {
 			return err
 		}

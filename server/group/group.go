@@ -56,6 +56,7 @@ type Manager struct {
 	creating, removing mutex
 	locks              sync.Map      // kv.GroupID → mutex
 	leaving            atomic.Uint64 // the node that is being removed
+	unsteady           sync.Map      // node → when it last failed to answer, or was relieved
 }
 
 // New returns a Manager, which has only the meta group until Start.

@@ -203,3 +203,15 @@ func TestSalvage(t *testing.T) {
 	must(t, os.RemoveAll(group.Path(original, 2)))
 	salvage("f")
 }
+
+func TestLeadersReturnAfterRestart(t *testing.T) {
+	t.Parallel()
+	a, c := found(t)
+	b := a.join()
+	a.join()
+	distribute(c)
+	b.stop()
+	c.Await(leaders, "1", "3")
+	b.start()
+	c.Await(leaders, "1", "2", "3")
+}

@@ -30,7 +30,7 @@ func (g *Manager) supervise() {
 	for clock.Sleep(g.life, m.Clock, m.Election) == nil {
 		if g.reap(); m.State() == member.Leading {
 			_ = g.asLeader(g.life, func(ctx context.Context, db *shard.DB) error { // it ends with the leader term
-				v := &supervisor{mover: mover{Manager: g, db: db, patience: m.Patience()}, node: m, unsteady: map[uint64]time.Time{},
+				v := &supervisor{mover: mover{Manager: g, db: db, patience: m.Patience()}, node: m,
 					slots: make(chan struct{}, maxConcurrent)}
 				v.run(ctx)
 				return nil
@@ -43,8 +43,7 @@ func (g *Manager) supervise() {
 type supervisor struct {
 	mover
 	node     *member.Member
-	unsteady map[uint64]time.Time // when a node last failed to answer
-	backoffs sync.Map             // kv.GroupID → backoff
+	backoffs sync.Map // kv.GroupID → backoff
 	slots    chan struct{}
 	repairs  sync.WaitGroup
 }
@@ -124,7 +123,7 @@ func (v *supervisor) tasks(s *survey) map[kv.GroupID][]task {
 	tasks, c, now := map[kv.GroupID][]task{}, v.model(s), v.node.Clock.Now()
 	for _, n := range c.Nodes {
 		if s.reports[n.ID] == nil {
-			v.unsteady[n.ID] = now
+			v.unsteady.Store(n.ID, now)
 		}
 	}
 	steps, _ := c.Repair()
@@ -132,7 +131,7 @@ func (v *supervisor) tasks(s *survey) map[kv.GroupID][]task {
 		steps = c.EvenLeaders()
 	}
 	for _, step := range steps {
-		if step.Action != layout.MoveLeader || now.Sub(v.unsteady[step.To]) > steadyElections*v.node.Election {
+		if last, found := v.unsteady.Load(step.To); step.Action != layout.MoveLeader || !found || now.Sub(last.(time.Time)) > steadyElections*v.node.Election {
 			tasks[step.Group] = append(tasks[step.Group], func(ctx context.Context) error {
 				v.node.Log("group %d: %s", step.Group, step)
 				return v.apply(ctx, step)
