@@ -89,10 +89,13 @@ func (t *Txn) UpdateColocation(ctx context.Context, id uint32, w kv.Wait, change
 	return t.edit(key, nil)
 }
 
+// RuleGate is a Host that may refuse a new rule.
+type RuleGate interface{ AdmitRule(context.Context) error }
+
 // Place gives a storage its rule. Either the transaction has created the storage and has not written to it, or all shards of the
 // colocation are in the meta group and the table is locked exclusively.
 func (t *Txn) Place(ctx context.Context, rule placement.Rule) error {
-	if gate, ok := t.db.host.(interface{ AdmitRule(context.Context) error }); ok {
+	if gate, ok := t.db.host.(RuleGate); ok {
 		if err := gate.AdmitRule(ctx); err != nil {
 			return err
 		}

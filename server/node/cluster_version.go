@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
+	"datapunk/kv/shard"
 	"datapunk/kv/store"
 )
 
@@ -56,6 +57,8 @@ func (m monitor) ClusterVersion() clusterversion.Status {
 	}
 	return status
 }
+
+var _ shard.RuleGate = shardHost{}
 
 // AdmitRule precedes a new placement rule, which older versions would misread.
 func (h shardHost) AdmitRule(ctx context.Context) error {

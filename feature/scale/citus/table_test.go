@@ -143,7 +143,7 @@ func TestOtherFeatures(t *testing.T) {
 	n.Run("INSERT INTO m SELECT k, '2020-01-01', (SELECT string_agg(md5(v || i), '') FROM generate_series(1, 200) i) FROM t")
 	spread(n.Conn, n.Run("SELECT show_chunks('m')"))
 	n.Run("CHECKPOINT")
-	n.Want("SELECT citus_relation_size('m') BETWEEN 9e5 AND 3e6", "t")
+	n.Want("SELECT citus_relation_size('m') < 9e5, citus_table_size('m') BETWEEN 9e5 AND 3e6", "t|t")
 }
 
 func TestEverydayCalls(t *testing.T) {
