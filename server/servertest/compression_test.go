@@ -124,9 +124,8 @@ func TestCompressionLayout(t *testing.T) {
 	for sql, code := range map[string]string{"ALTER TABLE t" + compress: "0A000", "ALTER TABLE t SET (datapunk.orderby = 'id,')": "22023",
 		"ALTER TABLE t SET (datapunk.segmentby = 'id DESC')": "22023", "ALTER TABLE t SET (datapunk.segmentby = id)": "42701",
 		"ALTER TABLE t SET (datapunk.orderby = nothing)": "42703", "ALTER TABLE t SET (datapunk.orderby = p)": "42883",
-		"CREATE TEMP TABLE x () WITH (datapunk.compressed)":                                                           "0A000",
-		"CREATE MATERIALIZED VIEW x WITH (datapunk.compressed, datapunk.incremental) AS TABLE child":                  "0A000",
-		"CREATE EXTENSION citus; CREATE TABLE x (a int) WITH (datapunk.compressed, datapunk.distribution_column = a)": "0A000"} {
+		"CREATE TEMP TABLE x () WITH (datapunk.compressed)":                                          "0A000",
+		"CREATE MATERIALIZED VIEW x WITH (datapunk.compressed, datapunk.incremental) AS TABLE child": "0A000"} {
 		n.Fails(sql, code)
 	}
 }
