@@ -114,6 +114,7 @@ func restore(args []string) error {
 	flags := newFlags("restore")
 	data := flags.String("data", "", "restore the whole node into this empty `directory`")
 	standby := flags.Bool("standby", false, "with --data: make a read-only standby that follows the archive")
+	cluster := flags.Bool("cluster", false, "with --data: leave the shards of distributed tables to datapunk.restore_shards(), once other nodes have joined")
 	database := flags.String("database", "", "restore this database into a running node")
 	table := flags.String("table", "", "restore this table into the database that --url names")
 	newName := flags.String("as", "", "the new `name` of the database or table")
@@ -142,6 +143,8 @@ func restore(args []string) error {
 	switch {
 	case *standby && (*data == "" || *moment != ""):
 		return errors.New("--standby wants --data, and no --at")
+	case *cluster && (*data == "" || *standby):
+		return errors.New("--cluster wants --data, and no --standby")
 	case *database+*table != "" && key.Given():
 		return errKeyUnused
 	case *database != "" && *data+*table == "":
@@ -161,6 +164,8 @@ func restore(args []string) error {
 	if *standby {
 		r, err = node.RestoreStandby(ctx, t, *data)
 		advice = "This is a standby: once started, it follows the archive until SELECT pg_promote()."
+	} else if *cluster {
+		r, err = node.RestoreCluster(ctx, t, at, *data)
 	} else {
 		r, err = node.Restore(ctx, t, at, *data)
 	}
@@ -170,6 +175,9 @@ func restore(args []string) error {
 	fmt.Printf("restored %s from %s with %d commits of the archive, up to %s\n", *data, r.Backup.Name, r.Commits, shown(r.Last))
 	for _, doubt := range r.Doubts {
 		fmt.Fprintln(os.Stderr, "warning:", plainly(doubt))
+	}
+	if r.LacksShards {
+		fmt.Println("The shards are not restored yet: start this node, join the others, and CALL datapunk.restore_shards().")
 	}
 	fmt.Println(advice)
 	return nil

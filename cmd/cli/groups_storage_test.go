@@ -16,6 +16,7 @@ func TestGroupsStorageCopies(t *testing.T) {
 	p.Run("CALL datapunk.token()")
 	p.Run(`CREATE EXTENSION citus; CREATE EXTENSION vector; CREATE TABLE doc (k int PRIMARY KEY, body text, v vector(2)); CREATE TABLE metric (k int, n int);
 		SELECT create_distributed_table('doc', 'k'), create_distributed_table('metric', 'k'); CREATE INDEX ON metric (n)`)
+	p.Run("SELECT datapunk.move_shard('metric', 0, 0)") // the meta group's loads are archived as they are
 	p.startArchive(archive)
 	p.Run("CALL datapunk.backup()")
 	p.Run(`INSERT INTO doc SELECT g, repeat(md5(g::text), 300), ARRAY[g, 0] FROM generate_series(1, 20) g; CREATE INDEX ON doc USING hnsw (v vector_l2_ops);
@@ -33,10 +34,14 @@ func TestGroupsStorageCopies(t *testing.T) {
 	p.Run("CREATE DATABASE copy TEMPLATE postgres")
 	nodetest.Connect(t, p.url()+"&dbname=copy").Want(digest, want)
 	p.stop(syscall.SIGINT)
-	for _, from := range []string{archive, later} {
+	for _, from := range [][]string{{archive}, {later}, {archive, "--cluster"}} {
 		r := newProcess(t, t.TempDir())
-		must(t, restore([]string{from, "--data", r.data}))
-		r.start().Want(digest, want)
+		must(t, restore(append(from, "--data", r.data)))
+		if r.start(threeGroups...); len(from) > 1 {
+			r.Run("CALL datapunk.token()")
+			r.Run("CALL datapunk.restore_shards()")
+		}
+		r.Want(digest, want)
 		r.Run("CALL datapunk.check()")
 		r.stop(syscall.SIGKILL)
 	}

@@ -93,6 +93,8 @@ type Recovery interface {
 	// StandbyStatus returns the rows of datapunk.standby_status.
 	StandbyStatus() []ext.Row
 	Promote(ctx context.Context, before time.Time, acceptLoss bool) error
+	// RestoreShards completes a restore onto a cluster. source is empty unless the backup has moved.
+	RestoreShards(ctx context.Context, source string) error
 	// Drill runs a drill and records it. An error means that it did not run to its end.
 	Drill(context.Context) (Drill, error)
 	// Drills returns the recorded drills, oldest first.

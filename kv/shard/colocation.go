@@ -85,6 +85,8 @@ func (t *Txn) DropUnused(ctx context.Context, id uint32) error {
 func (t *Txn) Unplace(colocation, table uint32) error {
 	if c := t.Placement().Colocation(colocation); c != nil && (len(c.Stale) > 0 || !slices.Equal(c.Groups(), []kv.GroupID{kv.MetaGroup})) {
 		return pgerr.Newf(pgerr.ObjectInUse, "colocation group %d has rows outside the meta group", colocation)
+	} else if err := checkRestored(c); err != nil {
+		return err
 	}
 	for _, rule := range t.Placement().Rules(colocation) {
 		if rule.Table == table {

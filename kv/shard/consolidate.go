@@ -116,7 +116,10 @@ func consolidated(key, value []byte) ([]byte, error) {
 	c := colocations[0]
 	c.Moves, c.Stale = 0, nil
 	for i := range c.Shards {
-		c.Shards[i].Group, c.Shards[i].Arrival = kv.MetaGroup, 0
+		c.Shards[i].Group = kv.MetaGroup
+	}
+	if !restoring(c) {
+		setArrival(c, 0)
 	}
 	return json.Marshal(c)
 }

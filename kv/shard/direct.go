@@ -84,7 +84,7 @@ func (v *view) soleGroup(span kv.Span) (at target, ok bool) {
 	if r := t.restriction; r != nil && r.tables[at.rule.Table] && slices.Contains(groups, r.group) {
 		groups = []kv.GroupID{r.group}
 	}
-	if len(groups) > 1 || slices.Contains(at.colocation.Stale, groups[0]) || t.db.node.leader(groups[0]) == nil {
+	if len(groups) > 1 || restoring(at.colocation) || slices.Contains(at.colocation.Stale, groups[0]) || t.db.node.leader(groups[0]) == nil {
 		return at, false
 	}
 	at.branch = t.branch(groups[0])

@@ -44,7 +44,8 @@ func ColocationAt(ctx context.Context, of kv.View, storage kv.StorageID) (*Snaps
 	if !ok || v.snapshot == nil || v.snapshot.placement.Rule(storage) == nil {
 		return nil, nil, errPlacementChanged()
 	}
-	return v.snapshot, targetIn(v.snapshot.placement, storage).colocation, nil
+	c := targetIn(v.snapshot.placement, storage).colocation
+	return v.snapshot, c, checkRestored(c)
 }
 
 // Lend returns loans for the groups of some buckets, for the statement of a view. then is the result of ColocationAt. Lend returns nil

@@ -85,6 +85,8 @@ func (t *Txn) spread(targets []target, at target, only placement.BucketSet, bran
 func (t *Txn) resolve(_ context.Context, storage kv.StorageID) (at target, err error) {
 	if at = t.lookUp(storage); at.rule == nil && t.remote && !t.Options().Local {
 		at.branch = t.branch(kv.MetaGroup)
+	} else if err := checkRestored(at.colocation); err != nil {
+		return at, err
 	} else if at.rule != nil && !t.remote && !t.db.Leads() && at.colocation.Moves == 0 && inMetaGroup(at.colocation) {
 		at = target{} // as on a standby, which has no other groups
 	}

@@ -88,7 +88,7 @@ func (m *Move) check(c *placement.Colocation) error {
 	if whole != m.Buckets || m.From == m.To {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the shards to move are not in group %d, or already in group %d", m.From, m.To)
 	}
-	return nil
+	return checkRestored(c)
 }
 
 type mover struct {

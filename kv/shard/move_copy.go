@@ -59,26 +59,36 @@ func (db *DB) eachPage(ctx context.Context, from kv.GroupID, r pageRequest, done
 	return nil
 }
 
-// requestPage fences the target before it repeats a request, since the first might still commit there, after later changes.
 func (db *DB) requestPage(ctx context.Context, from kv.GroupID, r pageRequest) (page pageResult, err error) {
-	n, g, repeated := db.node, db.grantor.Load(), false
-	err = n.retrying(ctx, func() error {
-		route, err := n.Route(ctx, from)
-		if err == nil && repeated {
-			err = g.fence(ctx, []kv.GroupID{r.To})
+	err = db.retryTransfer(ctx, r.To, func(generation uint64) error {
+		route, err := db.node.Route(ctx, from)
+		if r.Generation = generation; err == nil {
+			page, err = copyPage.CallAt(ctx, db.node, route, r)
+		}
+		return err
+	})
+	return page, clientError(from, err)
+}
+
+// retryTransfer fences the target before it repeats an attempt, since the first might still commit there, after later changes.
+func (db *DB) retryTransfer(ctx context.Context, to kv.GroupID, try func(generation uint64) error) error {
+	g, repeated := db.grantor.Load(), false
+	return db.node.retrying(ctx, func() (err error) {
+		var generation uint64
+		if repeated {
+			err = g.fence(ctx, []kv.GroupID{to})
 		}
 		if repeated = true; err == nil {
-			r.Generation, err = g.currentGeneration(ctx)
+			generation, err = g.currentGeneration(ctx)
 		}
 		if err == nil {
-			page, err = copyPage.CallAt(ctx, n, route, r)
+			err = try(generation)
 		}
 		if errors.Is(err, errFenced) || errors.Is(err, commit.ErrUnknown) || pgerr.Is(err, pgerr.TRSerializationFailure) {
 			return commit.ErrNotLeader
 		}
 		return err
 	})
-	return page, clientError(from, err)
 }
 
 func (l *leader) copyPage(ctx context.Context, r pageRequest) (page pageResult, err error) {

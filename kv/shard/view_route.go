@@ -28,6 +28,8 @@ func (v *view) resolve(ctx context.Context, storage kv.StorageID) (at target, er
 		}
 	}
 	switch then := targetIn(v.placement, storage); {
+	case restoring(then.colocation):
+		return at, checkRestored(then.colocation)
 	case v.snapshot != nil && v.snapshot.stale && (then.rule == nil || inMetaGroup(then.colocation)):
 		return target{}, nil
 	case then.rule != nil:

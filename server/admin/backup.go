@@ -59,6 +59,9 @@ func (a *Admin) Backup(target string, keep time.Duration) error {
 	m, err := a.node.Backups.Backup(a.ctx, t, keep)
 	if err == nil {
 		a.inform("NOTICE", "%s of %s has %s, for which %s were stored", m.Name, t.Name, backup.Bytes(m.Size()), backup.Bytes(m.Added))
+		if m.Relayed != nil {
+			a.inform("NOTICE", "the rows of distributed tables were copied through the leader: %v", m.Relayed)
+		}
 		if m.Expired > 0 {
 			a.inform("NOTICE", "%d backups from before %s were removed", m.Expired, m.Time.Add(-keep).Format(timeLayout))
 		}

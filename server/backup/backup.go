@@ -75,6 +75,8 @@ type Manifest struct {
 	Key string `json:"key,omitempty"`
 	// Expired is the number of older backups that were removed after this one was made.
 	Expired int `json:"-"`
+	// Relayed, if not nil, is why the rows of other groups had to pass through this node.
+	Relayed error `json:"-"`
 }
 
 // File is one of a backup.
@@ -188,6 +190,11 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 		return nil, err
 	}
 	defer k.busy.Unlock()
+	if k.log != nil {
+		if err := k.log.DB().CheckRestored(); err != nil {
+			return nil, err
+		}
+	}
 	owner, err := k.claim(ctx, t)
 	if err != nil {
 		return nil, err

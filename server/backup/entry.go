@@ -59,6 +59,15 @@ func (r *entryReader) steps(e *kv.Entry, fn func(*kv.Entry) error) error {
 		e.Steps = bytes.NewReader(r.buffer.Bytes())
 		return fn(e)
 	}
+	if r.target.streams {
+		steps := &forwardReader{in: r.in}
+		e.Steps = steps
+		if err := fn(e); err != nil {
+			return cmp.Or(steps.failure, err)
+		}
+		_, err := io.CopyN(io.Discard, r.in, e.Size()-steps.end)
+		return err
+	}
 	f, err := tempFile(r.scratch, r.target.Keys)
 	if err != nil {
 		return err
@@ -69,6 +78,25 @@ func (r *entryReader) steps(e *kv.Entry, fn func(*kv.Entry) error) error {
 	}
 	e.Steps = f
 	return fn(e)
+}
+
+// forwardReader is an io.ReaderAt for a kv.StepReader, each of whose reads begins within the previous one or at its end.
+type forwardReader struct {
+	in      io.Reader
+	window  bytes.Buffer // the bytes before end
+	end     int64
+	failure error // of in
+}
+
+func (r *forwardReader) ReadAt(into []byte, offset int64) (int, error) {
+	start := r.end - int64(r.window.Len())
+	if offset < start || offset > r.end {
+		return 0, fmt.Errorf("backup: a read at %d of an entry is out of order", offset)
+	}
+	r.window.Next(int(offset - start))
+	n, err := io.CopyN(&r.window, r.in, int64(max(len(into)-r.window.Len(), 0)))
+	r.end, r.failure = r.end+n, err
+	return copy(into, r.window.Bytes()), err
 }
 
 // tempFile returns one that vanishes when it is closed.

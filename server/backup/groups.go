@@ -31,6 +31,7 @@ func (k *Keeper) Attach(db *shard.DB) {
 			state, err := k.Identity()
 			return digest(state.Retirements)[:16], err
 		}})
+	writeRows.Handle(db.Node(), k.writePage)
 }
 
 // SpansGroups reports whether a backup needs other Raft groups. It may then wait for the transactions that are writing.
@@ -88,8 +89,7 @@ func (c *copying) groups(ctx context.Context, image string) (err error) {
 	if err := c.entries(ctx, metaFile, c.DB.Stream().Read, from, first.Meta()); err != nil {
 		return err
 	}
-	rows := c.newFile(ctx, rowsFile)
-	if err := rows.finish(c.log.DB().ExportRows(ctx, placed, rows.addRow)); err != nil {
+	if err := c.rows(ctx, placed); err != nil {
 		return err
 	}
 	last, _, err := c.log.NewCut(ctx)
@@ -114,17 +114,17 @@ func (c *copying) entries(ctx context.Context, path string, read streamReader, f
 
 // fileWriter adds a file of entries to a backup. Its chunks vary in size.
 type fileWriter struct {
-	*copying
-	ctx  context.Context
-	file File
-	tail []byte
+	manifest *Manifest
+	add      func(f *File, chunk []byte) error
+	file     File
+	tail     []byte
 
 	rows    []byte // the steps of the next entry of rowsFile
 	storage [kv.StorageLen]byte
 }
 
 func (c *copying) newFile(ctx context.Context, path string) *fileWriter {
-	return &fileWriter{copying: c, ctx: ctx, file: File{Path: path}}
+	return &fileWriter{manifest: c.manifest, file: File{Path: path}, add: func(f *File, chunk []byte) error { return c.addChunk(ctx, f, chunk) }}
 }
 
 func (w *fileWriter) Write(data []byte) (int, error) {
@@ -144,20 +144,23 @@ func (w *fileWriter) endChunk() error {
 	if w.tail = data[:0]; len(data) == 0 {
 		return nil
 	}
-	return w.addChunk(w.ctx, &w.file, data)
+	return w.add(&w.file, data)
 }
 
-// addRow ends chunks where the keys' hashes say, about every megabyte, so that backups share the chunks of unchanged ranges.
-func (w *fileWriter) addRow(key, value []byte) error {
+// beginsChunk ends chunks where the keys' hashes say, about every megabyte, so that backups share the chunks of unchanged ranges.
+func (w *fileWriter) beginsChunk(key, value []byte) bool {
 	const average = 1 << 20
-	storage := [kv.StorageLen]byte(key)
 	boundary := int(crc32.ChecksumIEEE(key)%average) < len(key)+len(value) && len(w.rows) > average/8
-	if boundary || storage != w.storage || len(w.rows) > 3*average {
+	return boundary || [kv.StorageLen]byte(key) != w.storage || len(w.rows) > 3*average
+}
+
+func (w *fileWriter) addRow(key, value []byte) error {
+	if w.beginsChunk(key, value) {
 		if err := w.endRows(); err != nil {
 			return err
 		}
 	}
-	w.storage, w.rows = storage, kv.AppendStep(w.rows, kv.StepPut, key, value)
+	w.storage, w.rows = [kv.StorageLen]byte(key), kv.AppendStep(w.rows, kv.StepPut, key, value)
 	return nil
 }
 
@@ -185,28 +188,31 @@ func (m *Manifest) isReplayed(f File) bool {
 }
 
 // restoreGroups brings the image of a meta group, whose last entry ends at a position, to the state of all groups at m.Cut.
-func (t *Target) restoreGroups(ctx context.Context, m *Manifest, db kv.DB, imageEnd kv.Position, scratch string) error {
-	replay := func(path string, after kv.Position) error {
-		return t.fileEntries(ctx, m, path, scratch, func(e *kv.Entry) error {
-			if e.End <= after {
-				return nil
-			}
-			return db.Stream().Redo(ctx, e)
-		})
-	}
+func (t *Target) restoreGroups(ctx context.Context, m *Manifest, db kv.DB, imageEnd kv.Position, scratch string, filter *shard.RestoreFilter) error {
 	if err := rollbackPrepared(ctx, db); err != nil {
 		return err
 	}
-	if err := replay(metaFile, imageEnd); err != nil {
+	err := t.fileEntries(ctx, m, metaFile, scratch, func(e *kv.Entry) error {
+		if e.End <= imageEnd {
+			return nil
+		}
+		return db.Stream().Redo(ctx, e)
+	})
+	if err != nil {
 		return err
 	}
-	if err := shard.ClearPlaced(ctx, db); err != nil {
+	if err := cmp.Or(shard.ClearPlaced(ctx, db), filter.Begin(ctx, db)); err != nil {
 		return err
 	}
-	if err := replay(rowsFile, 0); err != nil {
+	return t.shardEntries(ctx, m, scratch, func(e *kv.Entry) error { return filter.Redo(ctx, db, e) })
+}
+
+// shardEntries reads the placed rows of a backup, and then the changes that make them consistent.
+func (t *Target) shardEntries(ctx context.Context, m *Manifest, scratch string, fn func(*kv.Entry) error) error {
+	if err := t.fileEntries(ctx, m, rowsFile, scratch, fn); err != nil {
 		return err
 	}
-	return replay(changesFile, 0)
+	return t.fileEntries(ctx, m, changesFile, scratch, fn)
 }
 
 // requireOneGroup refuses a restored store that lacks the rows of other groups.

@@ -49,6 +49,10 @@ type Restored struct {
 	Reached bool      // the target is known to have every commit up to the requested time
 	// Doubts are warnings: of damage that was worked around, of commits that may be lacking, or of a second writer.
 	Doubts []*pgerr.Error
+	// LacksShards is set if Keeper.RestoreShards has to follow.
+	LacksShards bool
+
+	filter *shard.RestoreFilter // nil unless only the meta group is restored
 }
 
 func (r *Restored) warn(format string, args ...any) {
@@ -112,12 +116,18 @@ func (t *Target) unpackAll(ctx context.Context, dir string, r *Restored) error {
 
 // Restore fills an empty directory with the node as it was at a moment. open opens the store of a directory so that nobody
 // but its caller writes. The restored node has no slots and no archive.
-func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(dir string) (kv.DB, error)) (r Restored, err error) {
+func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(dir string) (kv.DB, error)) (Restored, error) {
+	return t.restore(ctx, at, dir, open, nil)
+}
+
+func (t *Target) restore(ctx context.Context, at Moment, dir string, open func(string) (kv.DB, error), filter *shard.RestoreFilter) (r Restored, err error) {
+	r.filter = filter
 	inv, db, err := t.openBackup(ctx, at, dir, open, &r)
 	if err != nil {
 		return r, err
 	}
 	defer func() { err = cmp.Or(err, db.Close()) }()
+	from := r.End.mark
 	if r.End.Line != "" {
 		r.End.mark, err = t.redo(ctx, db, inv.batches, r.End.mark, at, dir, &r)
 	}
@@ -129,7 +139,10 @@ func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(d
 			r.Doubts = append(r.Doubts, doubt)
 		}
 	}
-	return r, cmp.Or(err, t.requireOneGroup(ctx, r.Backup, db), shard.Consolidate(ctx, db), db.Stream().Flush())
+	if err = cmp.Or(err, t.requireOneGroup(ctx, r.Backup, db), shard.Consolidate(ctx, db)); err == nil && filter != nil {
+		err = t.deferShards(ctx, db, from, &r)
+	}
+	return r, cmp.Or(err, db.Stream().Flush())
 }
 
 // openBackup unpacks and opens the backup that a restore starts from, and releases its holds.
@@ -169,9 +182,9 @@ func (t *Target) completeImage(ctx context.Context, db kv.DB, scratch string, r 
 	switch {
 	case err != nil:
 	case r.Backup.Version == groupsVersion:
-		r.End.mark, err = r.Backup.Cut, t.restoreGroups(ctx, r.Backup, db, newest.End, scratch)
+		r.End.mark, err = r.Backup.Cut, t.restoreGroups(ctx, r.Backup, db, newest.End, scratch, r.filter)
 	default:
-		err = t.requireOneGroup(ctx, r.Backup, db)
+		err = cmp.Or(t.requireOneGroup(ctx, r.Backup, db), r.filter.Begin(ctx, db))
 	}
 	if err != nil {
 		return err
@@ -227,7 +240,7 @@ func (t *Target) redo(ctx context.Context, db kv.DB, all []batch, from mark, at 
 		if e.XID != 0 {
 			r.Commits, r.Last = r.Commits+1, e.Time
 		}
-		if err := db.Stream().Redo(ctx, e); err != nil {
+		if err := r.filter.Redo(ctx, db, e); err != nil {
 			return err
 		}
 		redone = markOf(e)

@@ -40,7 +40,8 @@ type Target struct {
 	Name string         // as the user gave it
 	Keys *crypt.Keyring // encrypts what is written; may be nil
 	shelf
-	linked atomic.Value // the ID of the last master key whose links were written
+	streams bool         // see sequential
+	linked  atomic.Value // the ID of the last master key whose links were written
 }
 
 // Open finds a target: s3://BUCKET/PREFIX, or the absolute path of a directory. It makes nothing yet.

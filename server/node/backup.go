@@ -18,6 +18,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/kv/txn"
 	"datapunk/server/admin"
 	"datapunk/server/backup"
@@ -129,12 +130,37 @@ func (s *service) sameNode(ctx context.Context, db kv.DB, t *backup.Target) erro
 
 // Restore makes the directory of a node as it was at a moment. The directory must be empty or not there; after an error it is
 // empty again.
-func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (r backup.Restored, err error) {
+func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (backup.Restored, error) {
+	return restoreBy(ctx, t, at, dir, t.Restore)
+}
+
+// RestoreCluster is Restore for the first node of a cluster, which gets no shards until datapunk.restore_shards.
+func RestoreCluster(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (backup.Restored, error) {
+	return restoreBy(ctx, t, at, dir, t.RestoreMeta)
+}
+
+// RestoreShards implements engine.Monitor.
+func (m monitor) RestoreShards(ctx context.Context, source string) error {
+	if m.s.IsStandby() {
+		return errOnStandby("restoring shards")
+	} else if !m.s.routed.Leads() {
+		return shard.ErrNeedsLeader("restoring shards")
+	} else if m.s.routed.CheckRestored() != nil {
+		if err := (shardHost{m.s}).AdmitRule(ctx); err != nil {
+			return err
+		}
+	}
+	return m.s.engine.Backups.RestoreShards(ctx, source)
+}
+
+type restoreFunc func(ctx context.Context, at backup.Moment, dir string, open func(string) (kv.DB, error)) (backup.Restored, error)
+
+func restoreBy(ctx context.Context, t *backup.Target, at backup.Moment, dir string, restore restoreFunc) (r backup.Restored, err error) {
 	if err := at.CheckPast(time.Now()); err != nil {
 		return r, err
 	}
 	err = fillDirectory(t, dir, func(work string) (err error) {
-		if r, err = t.Restore(ctx, at, work, offline(config.Defaults())); err != nil {
+		if r, err = restore(ctx, at, work, offline(config.Defaults())); err != nil {
 			return err
 		}
 		return markRestored(ctx, t, r, work)

@@ -1,4 +1,4 @@
-// Package recovery declares the SQL interface and the metrics of standbys and of recovery drills.
+// Package recovery declares the SQL interface and the metrics of standbys, restores onto clusters and recovery drills.
 package recovery
 
 import (
@@ -7,11 +7,12 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
 	"datapunk/types"
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "recovery", Views: []ext.View{standbyView, drillsView}, Procedures: []ext.Procedure{promote},
+	ext.Register(ext.Extension{Name: "recovery", Views: []ext.View{standbyView, drillsView}, Procedures: []ext.Procedure{promote, restoreShards},
 		BuiltinFunctions: []ext.BuiltinFunction{drill}, Metrics: []ext.MetricSet{standbyMetrics, drillMetrics}})
 }
 
@@ -44,6 +45,21 @@ var promote = ext.Procedure{
 			return pgerr.New(pgerr.InvalidParameterValue, "before is out of range")
 		}
 		return node(s).Promote(s.Context(), before, args[1] == true)
+	},
+}
+
+var restoreShards = ext.Procedure{
+	OID: 15979, Name: "restore_shards", Comment: "Completes datapunk restore --cluster: loads the shards into the cluster's groups. A second call continues an interrupted one.",
+	Parameters: []ext.Parameter{{Name: "source", Type: types.Text, Comment: "Where the leader finds the backup, if not where the restore did."}},
+	Run: func(s ext.Session, args ext.Row) error {
+		if s.Setting("transaction_read_only") == "on" {
+			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot restore shards in a read-only transaction")
+		}
+		source, _ := args[0].(string)
+		if source != "" && !s.Superuser() {
+			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to name the source of a restore")
+		}
+		return node(s).RestoreShards(function.Pinned(s.Context()), source)
 	},
 }
 

@@ -1,0 +1,248 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard/placement"
+)
+
+// This file fills the data groups of a cluster whose meta group was restored through a RestoreFilter (decision 059).
+
+const (
+	// notRestored is the Arrival of a shard whose rows are still in the backup.
+	notRestored kv.Timestamp = math.MaxInt64
+	// restoreBytes is how much is buffered for all groups together.
+	restoreBytes = 4 << 20
+)
+
+func restoring(c *placement.Colocation) bool { return c != nil && c.Shards[0].Arrival == notRestored }
+
+func setArrival(c *placement.Colocation, at kv.Timestamp) {
+	for i := range c.Shards {
+		c.Shards[i].Arrival = at
+	}
+}
+
+// checkRestored refuses the use of a colocation that would look empty. c may be nil.
+func checkRestored(c *placement.Colocation) error {
+	if !restoring(c) {
+		return nil
+	}
+	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the shards of distributed tables have not been restored yet").
+		WithHint("Join the other nodes of the cluster, and CALL datapunk.restore_shards().")
+}
+
+func (db *DB) unrestored() []*placement.Colocation {
+	return slices.DeleteFunc(db.Placement().Colocations(), func(c *placement.Colocation) bool { return !restoring(c) })
+}
+
+// CheckRestored fails while shards wait for LoadShards.
+func (db *DB) CheckRestored() error {
+	if waiting := db.unrestored(); len(waiting) > 0 {
+		return checkRestored(waiting[0])
+	}
+	return nil
+}
+
+// ShardSource has the writes that a RestoreFilter has omitted.
+type ShardSource struct {
+	Omitted Omitted
+	// Read passes the entries that the filter has got. Their steps are read once, in order.
+	Read func(func(*kv.Entry) error) error
+	// Checkpoint durably records how many writes the groups have. Done is such a number from an earlier attempt, or 0.
+	Checkpoint func(done int64) error
+	Done       int64
+}
+
+// LoadShards spreads the shards that are not restored over the data groups, fills them, and opens them all at once. It can be repeated
+// after any failure: replaying the writes in order from an earlier point gives the same rows.
+func (db *DB) LoadShards(ctx context.Context, source ShardSource) error {
+	return db.exclusively(ctx, func() error {
+		if db.CheckRestored() == nil {
+			return nil
+		} else if len(dataGroups(db.unrestored()...)) == 0 { // also after a salvage, which may have lost what was loaded
+			source.Done = 0
+			if err := source.Checkpoint(0); err != nil {
+				return err
+			} else if err := db.assignShards(ctx); err != nil {
+				return err
+			}
+		}
+		if err := db.grantor.Load().fence(ctx, dataGroups(db.unrestored()...)); err != nil { // an earlier attempt may still be writing
+			return err
+		}
+		if source.Done == 0 {
+			if err := db.copyRestoredRows(ctx); err != nil {
+				return err
+			}
+		}
+		l := shardLoader{ShardSource: source, db: db, placement: db.Placement(), writes: map[kv.GroupID][]operation{}}
+		if err := source.Read(func(e *kv.Entry) error { return l.entry(ctx, e) }); err != nil {
+			return err
+		} else if err := l.flush(ctx); err != nil {
+			return err
+		}
+		arrival, err := db.node.clock.Now(ctx)
+		if err != nil {
+			return err
+		}
+		return db.updateUnrestored(ctx, func(c *placement.Colocation) {
+			setArrival(c, arrival)
+			c.Moves++
+			c.MarkStale(kv.MetaGroup) // for Sweep
+		})
+	})
+}
+
+func (db *DB) updateUnrestored(ctx context.Context, change func(*placement.Colocation)) error {
+	return db.Update(ctx, func(t *Txn) error {
+		for _, c := range db.unrestored() {
+			err := t.UpdateColocation(ctx, c.ID, kv.Wait{}, func(c *placement.Colocation) (*placement.Colocation, error) {
+				if c != nil {
+					change(c)
+				}
+				return c, nil
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// assignShards gives the shards to the data groups in turn.
+func (db *DB) assignShards(ctx context.Context) error {
+	groups, err := db.node.EnsureGroups(ctx)
+	if err != nil {
+		return err
+	} else if slices.Contains(groups, kv.MetaGroup) {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "this node is not in a cluster").WithHint("Join the other nodes first.")
+	}
+	next := 0
+	return db.updateUnrestored(ctx, func(c *placement.Colocation) {
+		for i := range c.Shards {
+			c.Shards[i].Group = groups[next%len(groups)]
+			next++
+		}
+	})
+}
+
+// copyRestoredRows copies the rows that the meta group has from before their storages were placed.
+func (db *DB) copyRestoredRows(ctx context.Context) error {
+	s, err := db.node.TakeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	defer db.node.ReleaseSnapshot(s)
+	for _, c := range db.unrestored() {
+		for _, rule := range db.Placement().Rules(c.ID) {
+			for group, buckets := range c.Partition(placement.AllBuckets()) {
+				r := pageRequest{Rule: *rule, Buckets: buckets, At: s.At, To: group}
+				if err := db.eachPage(ctx, kv.MetaGroup, r, func(pageResult) error { return nil }); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// shardLoader routes writes to their groups in batches.
+type shardLoader struct {
+	ShardSource
+	db        *DB
+	placement *placement.Map
+	steps     kv.StepReader
+	seen      int64
+	writes    map[kv.GroupID][]operation
+	bytes     int
+}
+
+func (l *shardLoader) entry(ctx context.Context, e *kv.Entry) error {
+	segments := segmentRows{}
+	put := func(key, value []byte) error { return l.add(ctx, opPut, key, value) }
+	for l.steps.Reset(e); ; {
+		step, err := l.steps.Next()
+		switch {
+		case step == nil:
+			return err
+		case !l.Omitted.has(step):
+		case step.Kind == kv.StepDelete:
+			err = l.add(ctx, opDelete, step.Key, nil)
+		default:
+			err = segments.put(l.db.store.Decoder(), step, put)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (l *shardLoader) add(ctx context.Context, kind opKind, key, value []byte) error {
+	const overhead = 64
+	at := targetIn(l.placement, storageOf(key))
+	if l.seen++; l.seen <= l.Done || !restoring(at.colocation) {
+		return nil
+	}
+	group := at.colocation.Owner(at.rule.Bucket(key))
+	if l.writes[group] == nil {
+		l.writes[group] = []operation{{kind: opPut, key: commitKey(transferTag)}}
+	}
+	l.writes[group] = append(l.writes[group], operation{kind: kind, key: bytes.Clone(key), value: bytes.Clone(value)})
+	if l.bytes += len(key) + len(value) + overhead; l.bytes < restoreBytes {
+		return nil
+	}
+	return l.flush(ctx)
+}
+
+func (l *shardLoader) flush(ctx context.Context) error {
+	err := each(ctx, slices.Collect(maps.Keys(l.writes)), func(ctx context.Context, group kv.GroupID) error {
+		return clientError(group, l.db.retryTransfer(ctx, group, func(generation uint64) error {
+			return l.db.node.transfer(ctx, group, generation, l.writes[group])
+		}))
+	})
+	if err != nil {
+		return err
+	}
+	clear(l.writes)
+	l.bytes = 0
+	return l.Checkpoint(l.seen)
+}
+
+// segmentRows turns the compressed segments in an entry into rows, as kv.Stream.Redo does. It has each storage's current one.
+type segmentRows map[kv.StorageID]*kv.Batch
+
+// put passes fn a step's row, or those of the segment that the step ends.
+func (x segmentRows) put(decoder kv.Decoder, step *kv.Step, fn func(key, value []byte) error) error {
+	const header = "\xffblocks of" // docs/format/column.md
+	id, rest := step.Storage(), step.Key[kv.StorageLen:]
+	segment, first, last := x[id], bytes.HasPrefix(rest, []byte(header)), kv.IsDirectoryKey(step.Key)
+	switch {
+	case len(rest) == 0 || rest[0] != header[0] || segment == nil && !first:
+		return fn(step.Key, step.Value)
+	case segment == nil:
+		segment = new(kv.Batch)
+		x[id] = segment
+	case first || last:
+		expander, ok := decoder.(interface {
+			Expand(kv.StorageID, *kv.Batch, func(key, value []byte) error) error
+		})
+		if !ok {
+			return pgerr.Internal("the store has no decoder for compressed storages")
+		} else if err := expander.Expand(id, segment, fn); err != nil {
+			return err
+		}
+		segment.Reset()
+	}
+	if segment.Append(step.Key, step.Value); last {
+		delete(x, id)
+	}
+	return nil
+}

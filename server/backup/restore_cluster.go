@@ -1,0 +1,120 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/shard"
+	"datapunk/kv/store"
+	"datapunk/kv/txn"
+	"datapunk/server/identity"
+)
+
+// A restore onto a cluster reads the backup and the archive twice: offline for the meta group, and in the new cluster for the shards.
+
+// pendingShards tells the second pass what the first has read. docs/format/backup.md describes it.
+type pendingShards struct {
+	Source  string        `json:"source"`
+	Backup  string        `json:"backup"`
+	From    mark          `json:"from"`
+	To      mark          `json:"to"`
+	Omitted shard.Omitted `json:"omitted"`
+}
+
+const (
+	pendingCell  identity.Cell[*pendingShards] = "restore shards"
+	progressCell identity.Cell[int64]          = "restored writes"
+)
+
+// sequential returns the target in a form whose entries need no disk space, but can be read only once and in order.
+func (t *Target) sequential() *Target {
+	return &Target{Name: t.Name, Keys: t.Keys, shelf: t.shelf, streams: true}
+}
+
+// RestoreMeta is Restore without the rows of placed storages, which Keeper.RestoreShards adds.
+func (t *Target) RestoreMeta(ctx context.Context, at Moment, dir string, open func(dir string) (kv.DB, error)) (Restored, error) {
+	filter := &shard.RestoreFilter{TempFile: func() (shard.TempFile, error) { return tempFile(dir, t.Keys) }}
+	for {
+		r, err := t.sequential().restore(ctx, at, dir, open, filter)
+		if err != nil || !filter.Incomplete() {
+			return r, err
+		}
+		if err := cmp.Or(os.RemoveAll(dir), makeDirectory(dir)); err != nil {
+			return r, err
+		}
+	}
+}
+
+// deferShards records what a restore has omitted. from is where it has begun to replay the archive.
+func (t *Target) deferShards(ctx context.Context, db kv.DB, from mark, r *Restored) error {
+	omitted, err := r.filter.Finish(ctx, db)
+	if r.LacksShards = omitted != nil; err != nil || !r.LacksShards {
+		return err
+	}
+	return cmp.Or(db.(*txn.DB).UpgradeFormat(store.FormatOrderedCommits), // earlier versions would show empty tables
+		pendingCell.Store(ctx, db, &pendingShards{t.Name, r.Backup.Name, from, r.End.mark, omitted}), progressCell.Store(ctx, db, 0))
+}
+
+// RestoreShards completes RestoreMeta on the meta leader, or continues an interrupted call. source is "" unless the target has moved.
+func (k *Keeper) RestoreShards(ctx context.Context, source string) error {
+	db := k.log.DB()
+	p, err := pendingCell.Load(k.DB)
+	if err != nil {
+		return err
+	} else if p == nil || db.CheckRestored() == nil {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "no shards are waiting to be restored")
+	}
+	t, err := k.Open(cmp.Or(source, p.Source))
+	if err != nil {
+		return err
+	}
+	m, err := t.manifest(ctx, p.Backup)
+	if err != nil {
+		return err
+	}
+	done, err := progressCell.Load(k.DB)
+	if err != nil {
+		return err
+	}
+	return db.LoadShards(ctx, shard.ShardSource{Omitted: p.Omitted, Done: done,
+		Checkpoint: func(done int64) error { return progressCell.Store(ctx, k.DB, done) },
+		Read:       func(fn func(*kv.Entry) error) error { return t.sequential().readAgain(ctx, m, p.From, p.To, fn) }})
+}
+
+// readAgain passes the placed rows and the changes of a backup, and then exactly the archive's entries between two marks.
+func (t *Target) readAgain(ctx context.Context, m *Manifest, from, to mark, fn func(*kv.Entry) error) error {
+	if m.Version == groupsVersion {
+		if err := t.shardEntries(ctx, m, "", fn); err != nil {
+			return err
+		}
+	}
+	if from == to {
+		return nil
+	}
+	all, err := t.batches(ctx)
+	if err != nil {
+		return err
+	}
+	w := trail{target: t, at: from, batches: slices.DeleteFunc(all, func(b batch) bool { return b.line != m.Line })}
+	err = w.walk(ctx, func(e *kv.Entry) error {
+		if e.End < to.End {
+			return fn(e)
+		} else if markOf(e) != to {
+			return errOther
+		}
+		return cmp.Or(fn(e), errEnough)
+	})
+	switch err {
+	case errEnough:
+		return nil
+	case errOther:
+		return pgerr.Newf(pgerr.DataCorrupted, "the archive in %s has another history than the one that was restored", t.Name)
+	case nil:
+		return t.gap(w.at.End, batch{line: m.Line, from: to.End})
+	}
+	return err
+}
