@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Grows a cluster from three to six nodes and shrinks it again, under transfers that take one to three seconds each. It fails if a
 # client gets an error or a commit is lost. With OLD, the three nodes start with that binary and are first upgraded one by one.
+# Then it adds MEGABYTES (900; 0 skips this), and restores the archive onto nodes whose disks hold two thirds of that, which needs root.
 # ROWS (20000) is the number of accounts, and BIN another binary.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-dir=$(mktemp -d) binary=${BIN:-bin/datapunk} rows=${ROWS:-20000} pids=() clients=()
-trap 'touch "$dir/stop"; kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$dir"' EXIT
+dir=$(mktemp -d) binary=${BIN:-bin/datapunk} rows=${ROWS:-20000} megabytes=${MEGABYTES:-900} pids=() clients=()
+trap 'touch "$dir/stop"; kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; umount -q "$dir"/? || true; rm -rf "$dir"' EXIT
 export PGHOST=127.0.0.1 PGPORT=5481 PGUSER=postgres PGDATABASE=postgres PGSSLMODE=disable
 url=postgres://postgres@127.0.0.1:5481
 sql() { psql -X -qAt -v ON_ERROR_STOP=1 "$@"; }
@@ -84,3 +85,36 @@ holds "count(DISTINCT node) = 3 FROM datapunk.raft_groups" || fail "replicas are
 echo "three nodes after $((SECONDS - began)) s"
 stop_clients
 echo "$(wc -l <"$dir/commits") transactions, and no error"
+[ "$megabytes" != 0 ] || exit 0
+
+add_documents() { # first and last megabyte; random bytes do not compress
+  seq "$1" "$2" | sed 's/.*/INSERT INTO documents SELECT & * 1024 + g, gen_random_bytes(1024) FROM generate_series(1, 1024) g;/' | sql
+}
+digest() { sql -c 'SELECT count(*), sum(hashtext(id || md5(body))) FROM documents' -c 'SELECT sum(hashtext(a::text)), (SELECT sum(id) FROM journal) FROM accounts a'; }
+
+sql -o /dev/null -c "CREATE EXTENSION pgcrypto; CREATE TABLE documents (id int PRIMARY KEY, body bytea); SELECT create_distributed_table('documents', 'id')"
+add_documents 1 $((megabytes * 9 / 10))
+sql -o /dev/null -c "ALTER SYSTEM SET datapunk.archive = '$dir/archive'" -c 'SELECT pg_reload_conf()'
+await holds "state = 'archiving' FROM datapunk.archive_status"
+add_documents $((megabytes * 9 / 10 + 1)) "$megabytes"
+original=$(digest)
+await holds "archived_through > '$(sql -c 'SELECT now()')' FROM datapunk.archive_status"
+{ kill -9 "${pids[@]}" || true; wait; } 2>/dev/null
+rm -rf "$dir"/?
+
+# Three replicas on nine nodes leave each a third of the data, and as much for logs and compactions.
+began=$SECONDS
+for n in $(seq 9); do
+  mkdir "$dir/$n"
+  mount -t tmpfs -o "size=$((megabytes * 2 / 3))m,mode=700" elastic "$dir/$n"
+done
+"$binary" restore "$dir/archive" --cluster --data "$dir/1" >/dev/null
+unset DATAPUNK_TOKEN
+start "$binary" 1
+DATAPUNK_TOKEN=$("$binary" token --url $url) && export DATAPUNK_TOKEN
+for n in $(seq 2 9); do start "$binary" "$n" --join 127.0.0.1:5481; done
+sql -c 'CALL datapunk.restore_shards()' || fail "the shards were not restored: $(df -m "$dir"/?)"
+[ "$(digest)" = "$original" ] || fail "the restored rows differ"
+echo "restored $megabytes MB after $((SECONDS - began)) s; the fullest disk has $(du -sm "$dir"/? | sort -n | tail -n 1 | cut -f 1) of $((megabytes * 2 / 3)) MB"
+run_clients
+stop_clients
