@@ -143,8 +143,8 @@ func restore(args []string) error {
 	switch {
 	case *standby && (*data == "" || *moment != ""):
 		return errors.New("--standby wants --data, and no --at")
-	case *cluster && (*data == "" || *standby):
-		return errors.New("--cluster wants --data, and no --standby")
+	case *cluster && *data == "":
+		return errors.New("--cluster wants --data")
 	case *database+*table != "" && key.Given():
 		return errKeyUnused
 	case *database != "" && *data+*table == "":
@@ -162,7 +162,11 @@ func restore(args []string) error {
 	var r backup.Restored
 	advice := identity.RestoredAdvice
 	if *standby {
-		r, err = node.RestoreStandby(ctx, t, *data)
+		create := node.RestoreStandby
+		if *cluster {
+			create = node.RestoreStandbyCluster
+		}
+		r, err = create(ctx, t, *data)
 		advice = "This is a standby: once started, it follows the archive until SELECT pg_promote()."
 	} else if *cluster {
 		r, err = node.RestoreCluster(ctx, t, at, *data)

@@ -18,6 +18,7 @@ func (p *process) connectTo(database string) *nodetest.Conn {
 
 // TestGroupsRestore restores a point in time onto a cluster, through a failure and a change of the leader.
 func TestGroupsRestore(t *testing.T) {
+	t.Parallel()
 	const digest = "SELECT count(*), sum(hashtext(d::text)) FROM doc d"
 	addDocs := func(from, to int) string {
 		return fmt.Sprintf("INSERT INTO doc SELECT g, repeat(md5(g::text), 30) FROM generate_series(%d, %d) g; DELETE FROM doc WHERE k %% 100 = %[2]d %% 97", from, to)
@@ -84,4 +85,50 @@ func TestGroupsRestore(t *testing.T) {
 	single := newProcess(t, t.TempDir())
 	must(t, restore([]string{next, key, "--data", single.data}))
 	single.start(key).Want(digest, c.Run(digest))
+}
+
+// TestGroupsStandby follows transfers, DDL and moves into a standby's own groups, through the loss of its leader.
+func TestGroupsStandby(t *testing.T) {
+	t.Parallel()
+	const docs = "SELECT count(*), sum(hashtext(d::text)) FROM doc d"
+	p, archive := newProcess(t, t.TempDir()).start("-c", "datapunk.raft_groups=2"), t.TempDir()
+	for _, sql := range []string{"CALL datapunk.token()", "CREATE TABLE doc AS SELECT g k, repeat(md5(g::text), 300) body FROM generate_series(1, 20) g",
+		"CREATE DATABASE placed TEMPLATE postgres", "CREATE TABLE plain (n int)", bankTables, bankRows, distributeBank} {
+		p.Run(sql)
+	}
+	p.startArchive(archive)
+	first := newStandby(t, archive, "--cluster").start()
+	first.Fails("CALL datapunk.promote(accept_loss => true)", "without its shards")
+	nodes := growCluster(first)
+	nodes[1].Run("CALL datapunk.restore_shards()")
+
+	stop := runTransfers(t, p.url())
+	for _, sql := range []string{"SELECT datapunk.move_database('placed', 1)", "SELECT create_distributed_table('doc', 'k', colocate_with => 'none')",
+		"SELECT datapunk.move_shard('account', 5, 0)", "INSERT INTO plain VALUES (1)"} {
+		p.Run(sql)
+	}
+	for _, s := range nodes {
+		s.Await("TABLE plain", "1")
+		s.Fails(bankAudit, "55000")
+		s.Fails(docs, "55000")
+	}
+	leaderFirst(nodes).stop(syscall.SIGKILL)
+	placed := p.connectTo("placed")
+	placed.Run("DELETE FROM doc WHERE k < 3; CREATE INDEX ON doc (k)")
+	p.Run("ALTER TABLE doc SET (datapunk.compressed = on); DELETE FROM doc WHERE k = 7")
+	stop()
+	p.Run("UPDATE plain SET n = 2")
+	s := nodes[2]
+	s.Await("TABLE plain", "2")
+	bank, distributed, whole := p.Run(bankDigest), p.Run(docs), placed.Run(docs)
+	p.stop(syscall.SIGKILL)
+	must(t, os.RemoveAll(archive)) // the groups have everything
+
+	s.Run("CALL datapunk.promote(accept_loss => true)")
+	s.Want(bankDigest, bank)
+	s.Want(docs, distributed)
+	s.connectTo("placed").Want("SET enable_seqscan = off;"+docs+" WHERE k > 0", whole)
+	s.Want("SELECT count(DISTINCT group_id), min(group_id) FROM datapunk.shards", "3|1")
+	s.Run("UPDATE account SET balance = balance + 0")
+	nodes[0].start().Want(bankAudit, "100")
 }

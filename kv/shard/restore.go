@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"maps"
-	"math"
 	"slices"
 
 	"datapunk/internal/pgerr"
@@ -15,8 +14,8 @@ import (
 // This file fills the data groups of a cluster whose meta group was restored through a RestoreFilter (decision 059).
 
 const (
-	// notRestored is the Arrival of a shard whose rows are still in the backup.
-	notRestored kv.Timestamp = math.MaxInt64
+	// notRestored is the Arrival of the first shard of a colocation whose rows are in a backup, or in the groups of a standby.
+	notRestored kv.Timestamp = 1
 	// restoreBytes is how much is buffered for all groups together.
 	restoreBytes = 4 << 20
 )
@@ -34,8 +33,8 @@ func checkRestored(c *placement.Colocation) error {
 	if !restoring(c) {
 		return nil
 	}
-	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the shards of distributed tables have not been restored yet").
-		WithHint("Join the other nodes of the cluster, and CALL datapunk.restore_shards().")
+	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the shards of distributed tables are still being restored").
+		WithHint("After a restore, join the other nodes and CALL datapunk.restore_shards(). A standby with data groups has to be promoted.")
 }
 
 func (db *DB) unrestored() []*placement.Colocation {
@@ -53,11 +52,13 @@ func (db *DB) CheckRestored() error {
 // ShardSource has the writes that a RestoreFilter has omitted.
 type ShardSource struct {
 	Omitted Omitted
-	// Read passes the entries that the filter has got. Their steps are read once, in order.
+	// Read passes the entries that the filter has got. Their steps are read once, in order. It may be nil.
 	Read func(func(*kv.Entry) error) error
 	// Checkpoint durably records how many writes the groups have. Done is such a number from an earlier attempt, or 0.
 	Checkpoint func(done int64) error
 	Done       int64
+	// Standby, if not nil, already has all writes.
+	Standby StandbyGroups
 }
 
 // LoadShards spreads the shards that are not restored over the data groups, fills them, and opens them all at once. It can be repeated
@@ -70,11 +71,11 @@ func (db *DB) LoadShards(ctx context.Context, source ShardSource) error {
 			source.Done = 0
 			if err := source.Checkpoint(0); err != nil {
 				return err
-			} else if err := db.assignShards(ctx); err != nil {
+			} else if err := db.assignShards(ctx, source.Standby); err != nil {
 				return err
 			}
 		}
-		if err := db.grantor.Load().fence(ctx, dataGroups(db.unrestored()...)); err != nil { // an earlier attempt may still be writing
+		if err := db.grantor.Load().fence(ctx, append(without(dataGroups(db.unrestored()...), source.Standby), source.Standby...)); err != nil { // an earlier attempt may still be writing
 			return err
 		}
 		if source.Done == 0 {
@@ -82,10 +83,11 @@ func (db *DB) LoadShards(ctx context.Context, source ShardSource) error {
 				return err
 			}
 		}
-		l := shardLoader{ShardSource: source, db: db, placement: db.Placement(), writes: map[kv.GroupID][]operation{}}
-		if err := source.Read(func(e *kv.Entry) error { return l.entry(ctx, e) }); err != nil {
-			return err
-		} else if err := l.flush(ctx); err != nil {
+		l := shardLoader{ShardSource: source, db: db, placement: db.Placement(), owner: (*placement.Colocation).Owner, send: db.sendRestored, writes: map[kv.GroupID][]operation{}}
+		for _, group := range source.Standby { // a commit makes the oracle pass the group's own timestamps
+			l.writes[group] = nil
+		}
+		if err := l.run(ctx); err != nil {
 			return err
 		}
 		arrival, err := db.node.clock.Now(ctx)
@@ -117,8 +119,11 @@ func (db *DB) updateUnrestored(ctx context.Context, change func(*placement.Coloc
 	})
 }
 
-// assignShards gives the shards to the data groups in turn.
-func (db *DB) assignShards(ctx context.Context) error {
+// assignShards gives the shards to the data groups in turn, or as a standby has them.
+func (db *DB) assignShards(ctx context.Context, standby StandbyGroups) error {
+	if standby != nil {
+		return db.updateUnrestored(ctx, func(c *placement.Colocation) { standby.assign(c, db.Placement().Rules(c.ID)) })
+	}
 	groups, err := db.node.EnsureGroups(ctx)
 	if err != nil {
 		return err
@@ -134,7 +139,7 @@ func (db *DB) assignShards(ctx context.Context) error {
 	})
 }
 
-// copyRestoredRows copies the rows that the meta group has from before their storages were placed.
+// copyRestoredRows copies the storages that were not omitted.
 func (db *DB) copyRestoredRows(ctx context.Context) error {
 	s, err := db.node.TakeSnapshot(ctx)
 	if err != nil {
@@ -154,15 +159,31 @@ func (db *DB) copyRestoredRows(ctx context.Context) error {
 	return nil
 }
 
+func (db *DB) sendRestored(ctx context.Context, group kv.GroupID, writes []operation) error {
+	writes = slices.Insert(writes, 0, operation{kind: opPut, key: commitKey(transferTag)})
+	return clientError(group, db.retryTransfer(ctx, group, func(generation uint64) error { return db.node.transfer(ctx, group, generation, writes) }))
+}
+
 // shardLoader routes writes to their groups in batches.
 type shardLoader struct {
 	ShardSource
 	db        *DB
 	placement *placement.Map
+	owner     func(*placement.Colocation, placement.Bucket) kv.GroupID
+	send      func(context.Context, kv.GroupID, []operation) error
 	steps     kv.StepReader
 	seen      int64
 	writes    map[kv.GroupID][]operation
 	bytes     int
+}
+
+func (l *shardLoader) run(ctx context.Context) error {
+	if l.Read != nil {
+		if err := l.Read(func(e *kv.Entry) error { return l.entry(ctx, e) }); err != nil {
+			return err
+		}
+	}
+	return l.flush(ctx)
 }
 
 func (l *shardLoader) entry(ctx context.Context, e *kv.Entry) error {
@@ -188,13 +209,12 @@ func (l *shardLoader) entry(ctx context.Context, e *kv.Entry) error {
 func (l *shardLoader) add(ctx context.Context, kind opKind, key, value []byte) error {
 	const overhead = 64
 	at := targetIn(l.placement, storageOf(key))
-	if l.seen++; l.seen <= l.Done || !restoring(at.colocation) {
+	if l.seen++; l.seen <= l.Done {
 		return nil
+	} else if !restoring(at.colocation) {
+		return pgerr.Internal("storage %d is not being restored", storageOf(key))
 	}
-	group := at.colocation.Owner(at.rule.Bucket(key))
-	if l.writes[group] == nil {
-		l.writes[group] = []operation{{kind: opPut, key: commitKey(transferTag)}}
-	}
+	group := l.owner(at.colocation, at.rule.Bucket(key))
 	l.writes[group] = append(l.writes[group], operation{kind: kind, key: bytes.Clone(key), value: bytes.Clone(value)})
 	if l.bytes += len(key) + len(value) + overhead; l.bytes < restoreBytes {
 		return nil
@@ -204,9 +224,7 @@ func (l *shardLoader) add(ctx context.Context, kind opKind, key, value []byte) e
 
 func (l *shardLoader) flush(ctx context.Context) error {
 	err := each(ctx, slices.Collect(maps.Keys(l.writes)), func(ctx context.Context, group kv.GroupID) error {
-		return clientError(group, l.db.retryTransfer(ctx, group, func(generation uint64) error {
-			return l.db.node.transfer(ctx, group, generation, l.writes[group])
-		}))
+		return l.send(ctx, group, l.writes[group])
 	})
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"datapunk/kv"
@@ -15,40 +16,66 @@ import (
 // Omitted has, for each storage, the position in the merged stream from which a RestoreFilter has left out its writes.
 type Omitted map[kv.StorageID]kv.Position
 
+func (o Omitted) lists(id kv.StorageID) bool { _, ok := o[id]; return ok }
+
 func (o Omitted) has(step *kv.Step) bool {
 	from, ok := o[step.Storage().Owner()]
-	return ok && step.Position >= from && (step.Kind <= kv.StepDelete || step.Kind == kv.StepLoad)
+	return ok && step.Position >= from && writesRow(step)
 }
 
-// RestoreFilter replays the merged stream into a store of the meta group, without the writes to placed storages. DB.LoadShards
-// applies those later.
+func writesRow(step *kv.Step) bool { return step.Kind <= kv.StepDelete || step.Kind == kv.StepLoad }
+
+// RestoreFilter replays the merged stream into a store of the meta group. It leaves out the writes to those placed storages of which
+// the store has no rows, and marks all colocations as not restored.
 type RestoreFilter struct {
 	TempFile func() (TempFile, error)
+	// Sync, if not nil, waits until the store has the earlier entries.
+	Sync func(context.Context) error
 
 	omitted Omitted
 	// returned has the storages that have lost their rules and live on in the meta group. A repeated replay omits nothing of them.
 	returned []kv.StorageID
-	steps    kv.StepReader
-	buffer   []byte
+	expected int // how many of them Begin knew
+	// placement lacks the current entry's deletions, since the writes of data groups follow those.
+	placement *placement.Map
+	entry     filteredEntry
+	steps     kv.StepReader
+	buffer    []byte
+}
+
+type filteredEntry struct {
+	omits             bool
+	kept              map[kv.StorageID]bool // those with writes
+	unplaced, dropped []kv.StorageID        // omitted ones
+	deletions         map[string]placement.Edit
 }
 
 // Begin starts a replay with the store's placement. f may be nil.
-func (f *RestoreFilter) Begin(ctx context.Context, store kv.DB) error {
+func (f *RestoreFilter) Begin(ctx context.Context, store kv.DB) (err error) {
 	if f == nil {
 		return nil
 	}
-	m, err := ReadPlacement(ctx, store)
-	f.omitted = Omitted{}
-	for _, span := range placedSpans(m) {
-		f.omit(storageOf(span.Start).Owner(), 0)
+	f.omitted, f.entry, f.expected = Omitted{}, filteredEntry{}, len(f.returned)
+	f.placement, err = ReadPlacement(ctx, store)
+	for _, span := range placedSpans(f.placement) {
+		err = cmp.Or(err, f.omitIfEmpty(ctx, store, storageOf(span.Start).Owner(), 0))
 	}
 	return err
 }
 
-func (f *RestoreFilter) omit(id kv.StorageID, from kv.Position) {
-	if _, known := f.omitted[id]; !known && !slices.Contains(f.returned, id) {
+func (f *RestoreFilter) omitIfEmpty(ctx context.Context, store kv.DB, id kv.StorageID, from kv.Position) (err error) {
+	if f.omitted.lists(id) || f.entry.kept[id] || slices.Contains(f.returned, id) {
+		return nil
+	} else if f.Sync != nil {
+		err = f.Sync(ctx)
+	}
+	switch err = cmp.Or(err, scanLatest(ctx, store, id.Span(), func(_, _ []byte) error { return ErrPageFull })); err {
+	case ErrPageFull:
+		return nil
+	case nil:
 		f.omitted[id] = from
 	}
+	return err
 }
 
 // Redo is kv.Stream.Redo. It reads the entry's steps once, in order. A nil filter omits nothing.
@@ -56,81 +83,122 @@ func (f *RestoreFilter) Redo(ctx context.Context, store kv.DB, e *kv.Entry) erro
 	if f == nil {
 		return store.Stream().Redo(ctx, e)
 	}
+	return f.split(ctx, store, e, func(rest *kv.Entry) error { return store.Stream().Redo(ctx, rest) })
+}
+
+// split passes fn the meta group's part of an entry, which ends at the same position.
+func (f *RestoreFilter) split(ctx context.Context, store kv.DB, e *kv.Entry, fn func(*kv.Entry) error) error {
 	kept := spool{create: f.TempFile}
 	defer kept.reset()
-	err := f.filter(e, &kept)
+	err := f.filter(ctx, store, e, &kept)
+	if err == nil && kept.size == 0 { // an entry is never empty
+		_, err = kept.Write(kv.AppendStep(nil, kv.StepNote, nil, nil))
+	}
 	if err != nil {
 		return err
 	}
+	for _, id := range f.entry.unplaced {
+		if !slices.Contains(f.entry.dropped, id) {
+			f.returned = append(f.returned, id)
+		}
+	}
 	rest := *e
 	rest.Start = e.Commit() - kv.Position(kept.size)
-	if rest.Steps, err = kept.reader(); err != nil {
-		return err
+	if rest.Steps, err = kept.reader(); err == nil {
+		err = fn(&rest)
 	}
-	return store.Stream().Redo(ctx, &rest)
+	for _, edit := range f.entry.deletions {
+		f.placement.Apply(edit)
+	}
+	for _, id := range f.entry.dropped {
+		delete(f.omitted, id)
+	}
+	return err
 }
 
-func (f *RestoreFilter) filter(e *kv.Entry, kept *spool) error {
-	var unplaced, dropped []kv.StorageID
-	f.steps.Reset(e)
-	step, err := f.steps.Next()
-	for ; step != nil; step, err = f.steps.Next() {
-		switch id, isRule := ruleStorage(step.Key); {
-		case step.Kind == kv.StepNote, f.omitted.has(step):
+func (f *RestoreFilter) filter(ctx context.Context, store kv.DB, e *kv.Entry, kept *spool) error {
+	f.entry = filteredEntry{kept: map[kv.StorageID]bool{}, deletions: map[string]placement.Edit{}}
+	for f.steps.Reset(e); ; {
+		step, err := f.steps.Next()
+		switch {
+		case step == nil:
+			return err
+		case f.omitted.has(step):
+			f.entry.omits = true
 			continue
-		case step.Kind == kv.StepDrop:
-			dropped = append(dropped, step.Storage())
-		case isRule && step.Kind == kv.StepPut:
-			f.omit(id, step.Position)
-		case isRule && step.Kind == kv.StepDelete:
-			unplaced = append(unplaced, id)
+		case step.Kind == kv.StepDrop && f.omitted.lists(step.Storage()):
+			f.entry.dropped = append(f.entry.dropped, step.Storage())
+		case writesRow(step) && step.Storage() == kv.PlacementStorage:
+			err = f.placementStep(ctx, store, step)
+		case writesRow(step):
+			f.entry.kept[step.Storage().Owner()] = true
 		}
-		f.buffer = kv.AppendStep(f.buffer[:0], step.Kind, step.Key, step.Value)
-		if _, err := kept.Write(f.buffer); err != nil {
+		if f.buffer = kv.AppendStep(f.buffer[:0], step.Kind, step.Key, step.Value); err == nil {
+			_, err = kept.Write(f.buffer)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	for _, id := range unplaced {
-		if !slices.Contains(dropped, id) {
-			f.returned = append(f.returned, id)
+}
+
+func (f *RestoreFilter) placementStep(ctx context.Context, store kv.DB, step *kv.Step) (err error) {
+	if step.Value, err = markedNotRestored(step.Key, step.Value); err != nil {
+		return err
+	}
+	edit, err := placement.Decode(step.Key, step.Value)
+	id := kv.StorageID(binary.BigEndian.Uint32(step.Key[len(step.Key)-kv.StorageLen:]))
+	switch isRule := bytes.Equal(step.Key, placement.RuleKey(id)); {
+	case err != nil:
+	case step.Kind == kv.StepDelete:
+		if f.entry.deletions[string(step.Key)] = edit; isRule && f.omitted.lists(id) {
+			f.entry.unplaced = append(f.entry.unplaced, id)
+		}
+	default:
+		delete(f.entry.deletions, string(step.Key))
+		if f.placement.Apply(edit); isRule {
+			return f.omitIfEmpty(ctx, store, id, step.Position)
 		}
 	}
 	return err
 }
 
-// ruleStorage reverses placement.RuleKey.
-func ruleStorage(key []byte) (id kv.StorageID, ok bool) {
-	if len(key) < kv.StorageLen || storageOf(key) != kv.PlacementStorage {
-		return 0, false
+// markedNotRestored changes a record of kv.PlacementStorage if it is a colocation. It leaves out zeros, so that no entry outgrows its positions.
+func markedNotRestored(key, value []byte) ([]byte, error) {
+	edit, err := placement.Decode(key, value)
+	if err != nil {
+		return nil, err
 	}
-	id = kv.StorageID(binary.BigEndian.Uint32(key[len(key)-kv.StorageLen:]))
-	return id, bytes.Equal(key, placement.RuleKey(id))
+	colocations := (*placement.Map)(nil).With(edit).Colocations()
+	if len(colocations) == 0 {
+		return value, nil
+	}
+	type shard struct {
+		First   placement.Bucket `json:"first,omitempty"`
+		Last    placement.Bucket `json:"last"`
+		Arrival kv.Timestamp     `json:"arrival,omitempty"`
+	}
+	record := struct {
+		*placement.Colocation
+		Shards []shard `json:"shards"`
+	}{Colocation: colocations[0]}
+	for _, s := range record.Colocation.Shards {
+		if s.Group != kv.MetaGroup {
+			return nil, fmt.Errorf("%w: the archive lacks the data groups", kv.ErrCorrupt)
+		}
+		record.Shards = append(record.Shards, shard{First: s.First, Last: s.Last})
+	}
+	record.Shards[0].Arrival = notRestored
+	return json.Marshal(record)
 }
 
 // Incomplete reports whether the replay has to be repeated into a new store, because the meta group needs omitted writes.
-func (f *RestoreFilter) Incomplete() bool {
-	return slices.ContainsFunc(f.returned, func(id kv.StorageID) bool { _, ok := f.omitted[id]; return ok })
-}
+func (f *RestoreFilter) Incomplete() bool { return len(f.returned) > f.expected }
 
-// Finish marks the shards of a consolidated store as not restored. The result is nil if there are none.
+// Finish marks the colocations of a consolidated store. The result is nil if there are none.
 func (f *RestoreFilter) Finish(ctx context.Context, store kv.DB) (Omitted, error) {
-	m, err := ReadPlacement(ctx, store)
-	if err != nil || m.Empty() {
-		return nil, err
+	if f.placement.Empty() {
+		return nil, nil
 	}
-	for id := range f.omitted {
-		if m.Rule(id) == nil {
-			delete(f.omitted, id)
-		}
-	}
-	return f.omitted, update(ctx, store, func(t kv.Txn) error {
-		for _, c := range m.Colocations() {
-			setArrival(c, notRestored)
-			value, err := json.Marshal(c)
-			if err := cmp.Or(err, t.Put(placement.ColocationKey(c.ID), value)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return f.omitted, rewrite(ctx, store, kv.PlacementStorage.Span(), markedNotRestored)
 }

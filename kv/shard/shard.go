@@ -112,6 +112,7 @@ func NewNode(ctx context.Context, o Options) (*Node, error) {
 	n.handleXIDs()
 	n.handleLockReports()
 	n.handleStreams()
+	n.handleReplay()
 	return n, nil
 }
 

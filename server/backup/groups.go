@@ -26,13 +26,19 @@ const backupHold = "backup"
 // Attach gives the Keeper the other groups of its store, and the stream that it archives.
 func (k *Keeper) Attach(db *shard.DB) {
 	k.log = db.OpenCutLog(shard.CutLogOptions{Readers: []string{holdName, backupHold},
-		TempFile: func() (shard.TempFile, error) { return tempFile(k.Scratch, k.Keys) },
+		TempFile: k.TempFile,
 		Recovery: func() (string, error) {
 			state, err := k.Identity()
 			return digest(state.Retirements)[:16], err
 		}})
 	writeRows.Handle(db.Node(), k.writePage)
 }
+
+// Routed returns the DB of Attach.
+func (k *Keeper) Routed() *shard.DB { return k.log.DB() }
+
+// TempFile returns a file in the scratch directory that vanishes when it is closed.
+func (k *Keeper) TempFile() (shard.TempFile, error) { return tempFile(k.Scratch, k.Keys) }
 
 // SpansGroups reports whether a backup needs other Raft groups. It may then wait for the transactions that are writing.
 func (k *Keeper) SpansGroups() bool { return k.log != nil && k.log.Spans() }

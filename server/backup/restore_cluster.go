@@ -23,6 +23,8 @@ type pendingShards struct {
 	From    mark          `json:"from"`
 	To      mark          `json:"to"`
 	Omitted shard.Omitted `json:"omitted"`
+	// Standby replaces the rest after a promotion.
+	Standby shard.StandbyGroups `json:"standby,omitempty"`
 }
 
 const (
@@ -37,9 +39,14 @@ func (t *Target) sequential() *Target {
 
 // RestoreMeta is Restore without the rows of placed storages, which Keeper.RestoreShards adds.
 func (t *Target) RestoreMeta(ctx context.Context, at Moment, dir string, open func(dir string) (kv.DB, error)) (Restored, error) {
+	return t.filtered(dir, func(f *shard.RestoreFilter) (Restored, error) { return t.sequential().restore(ctx, at, dir, open, f) })
+}
+
+// filtered repeats a restore until its filter has omitted nothing that the meta group needs.
+func (t *Target) filtered(dir string, restore func(*shard.RestoreFilter) (Restored, error)) (Restored, error) {
 	filter := &shard.RestoreFilter{TempFile: func() (shard.TempFile, error) { return tempFile(dir, t.Keys) }}
 	for {
-		r, err := t.sequential().restore(ctx, at, dir, open, filter)
+		r, err := restore(filter)
 		if err != nil || !filter.Incomplete() {
 			return r, err
 		}
@@ -52,37 +59,66 @@ func (t *Target) RestoreMeta(ctx context.Context, at Moment, dir string, open fu
 // deferShards records what a restore has omitted. from is where it has begun to replay the archive.
 func (t *Target) deferShards(ctx context.Context, db kv.DB, from mark, r *Restored) error {
 	omitted, err := r.filter.Finish(ctx, db)
-	if r.LacksShards = omitted != nil; err != nil || !r.LacksShards {
+	if r.LacksShards = omitted != nil; err != nil {
 		return err
 	}
 	return cmp.Or(db.(*txn.DB).UpgradeFormat(store.FormatOrderedCommits), // earlier versions would show empty tables
-		pendingCell.Store(ctx, db, &pendingShards{t.Name, r.Backup.Name, from, r.End.mark, omitted}), progressCell.Store(ctx, db, 0))
+		pendingCell.Store(ctx, db, &pendingShards{t.Name, r.Backup.Name, from, r.End.mark, omitted, nil}), progressCell.Store(ctx, db, 0))
 }
 
 // RestoreShards completes RestoreMeta on the meta leader, or continues an interrupted call. source is "" unless the target has moved.
 func (k *Keeper) RestoreShards(ctx context.Context, source string) error {
-	db := k.log.DB()
-	p, err := pendingCell.Load(k.DB)
+	if k.Routed().CheckRestored() == nil {
+		return ErrNoShards()
+	}
+	s, err := k.ShardSource(ctx, source)
+	if err == nil {
+		s.Done, err = progressCell.Load(k.DB)
+	}
 	if err != nil {
 		return err
-	} else if p == nil || db.CheckRestored() == nil {
-		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "no shards are waiting to be restored")
+	}
+	s.Checkpoint = func(done int64) error { return progressCell.Store(ctx, k.DB, done) }
+	return k.Routed().LoadShards(ctx, s)
+}
+
+// ErrNoShards refuses a call that has nothing to restore.
+func ErrNoShards() error {
+	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "no shards are waiting in a backup")
+}
+
+// ShardSource returns what the restore of this store has omitted, without any progress.
+func (k *Keeper) ShardSource(ctx context.Context, source string) (s shard.ShardSource, _ error) {
+	p, err := pendingCell.Load(k.DB)
+	if err != nil || p == nil {
+		return s, cmp.Or(err, ErrNoShards())
+	} else if s.Omitted, s.Standby = p.Omitted, p.Standby; len(p.Omitted) == 0 {
+		return s, nil
 	}
 	t, err := k.Open(cmp.Or(source, p.Source))
 	if err != nil {
-		return err
+		return s, err
 	}
 	m, err := t.manifest(ctx, p.Backup)
-	if err != nil {
-		return err
+	s.Read = func(fn func(*kv.Entry) error) error { return t.sequential().readAgain(ctx, m, p.From, p.To, fn) }
+	return s, err
+}
+
+// AdoptShards records that RestoreShards finds the shards in the groups of a promoted standby, or for nil nowhere.
+func (k *Keeper) AdoptShards(ctx context.Context, groups shard.StandbyGroups) error {
+	if groups == nil {
+		return pendingCell.Store(ctx, k.DB, nil)
 	}
-	done, err := progressCell.Load(k.DB)
-	if err != nil {
-		return err
+	return pendingCell.Store(ctx, k.DB, &pendingShards{Standby: groups})
+}
+
+// HasAdoptedShards reports whether such shards wait for RestoreShards.
+func (k *Keeper) HasAdoptedShards() bool {
+	if k.Routed().CheckRestored() == nil {
+		return false
 	}
-	return db.LoadShards(ctx, shard.ShardSource{Omitted: p.Omitted, Done: done,
-		Checkpoint: func(done int64) error { return progressCell.Store(ctx, k.DB, done) },
-		Read:       func(fn func(*kv.Entry) error) error { return t.sequential().readAgain(ctx, m, p.From, p.To, fn) }})
+	p, _ := pendingCell.Load(k.DB) // RestoreShards reports damage
+	return p != nil && p.Standby != nil
 }
 
 // readAgain passes the placed rows and the changes of a backup, and then exactly the archive's entries between two marks.

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 )
 
 // relistAfter is how long a Tail trusts an end marker that does not change. Some stores never overwrite one.
@@ -23,8 +24,16 @@ type Cursor struct {
 // After returns the cursor that follows an entry of the same line.
 func (c Cursor) After(e *kv.Entry) Cursor { return Cursor{c.Line, markOf(e)} }
 
-// RestoreBase is Restore without the archive, which a Tail can then read from Restored.End on.
-func (t *Target) RestoreBase(ctx context.Context, dir string, open func(dir string) (kv.DB, error)) (r Restored, err error) {
+// RestoreBase is Restore without the archive, which a Tail can then read from Restored.End on. With metaOnly it is RestoreMeta.
+func (t *Target) RestoreBase(ctx context.Context, dir string, open func(dir string) (kv.DB, error), metaOnly bool) (Restored, error) {
+	if !metaOnly {
+		return t.restoreBase(ctx, dir, open, nil)
+	}
+	return t.filtered(dir, func(f *shard.RestoreFilter) (Restored, error) { return t.sequential().restoreBase(ctx, dir, open, f) })
+}
+
+func (t *Target) restoreBase(ctx context.Context, dir string, open func(string) (kv.DB, error), filter *shard.RestoreFilter) (r Restored, err error) {
+	r.filter = filter
 	_, db, err := t.openBackup(ctx, Moment{}, dir, open, &r)
 	if err != nil {
 		return r, err
@@ -32,6 +41,9 @@ func (t *Target) RestoreBase(ctx context.Context, dir string, open func(dir stri
 	if r.End.Line == "" {
 		err = pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "no archive continues from %s of %s", r.Backup.Name, t.Name).
 			WithHint("Set datapunk.archive on the primary, and wait until datapunk.archive_status says archiving.")
+	} else if filter != nil {
+		err = t.deferShards(ctx, db, r.End.mark, &r)
+		r.LacksShards = true // or the groups for later ones
 	}
 	return r, cmp.Or(err, rollbackPrepared(ctx, db), db.Stream().Flush(), db.Close())
 }

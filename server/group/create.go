@@ -33,7 +33,7 @@ func (g *Manager) Ensure(ctx context.Context) (ids []kv.GroupID, err error) {
 
 // grow creates the missing groups, and returns all that are ready.
 func (g *Manager) grow(ctx context.Context, db *shard.DB) ([]kv.GroupID, error) {
-	d, err := readDirectory(ctx, db)
+	d, err := g.ownDirectory(ctx, db)
 	if err == nil {
 		err = g.checkVersions(ctx, len(d) == 0)
 	}
@@ -90,7 +90,7 @@ func (g *Manager) createGroups(ctx context.Context, db *shard.DB, groups []layou
 	for _, x := range groups {
 		reserved = append(reserved, record{ID: x.ID})
 	}
-	if err := writeRecords(ctx, db, reserved...); err != nil {
+	if err := g.saveRecords(ctx, db, reserved...); err != nil {
 		return err
 	}
 	return each(groups, func(x layout.Group) error {
@@ -100,7 +100,7 @@ func (g *Manager) createGroups(ctx context.Context, db *shard.DB, groups []layou
 		if err := each(x.Replicas, func(node uint64) error { return g.request(ctx, addMember, change{Group: x.ID, Node: node}) }); err != nil {
 			return err
 		}
-		return writeRecords(ctx, db, record{ID: x.ID, Ready: true, Nodes: slices.Sorted(slices.Values(x.Replicas))})
+		return g.saveRecords(ctx, db, record{ID: x.ID, Ready: true, Nodes: slices.Sorted(slices.Values(x.Replicas))})
 	})
 }
 
@@ -109,7 +109,7 @@ func (g *Manager) sweep(ctx context.Context, db *shard.DB, s *survey) error {
 	if len(s.groups) == len(s.directory) || !g.creating.tryLock() {
 		return nil
 	}
-	d, err := readDirectory(ctx, db) // a creation may have ended since the survey
+	d, err := g.ownDirectory(ctx, db) // a creation may have ended since the survey
 	g.creating.unlock()
 	for _, r := range d {
 		for node, report := range s.reports {

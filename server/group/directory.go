@@ -87,10 +87,10 @@ func (d directory) unused(count int) (ids []kv.GroupID) {
 	return ids
 }
 
-// ownDirectory is readDirectory for any node. A standby has no groups, but may have replayed records of its primary's.
+// ownDirectory is readDirectory for any node. A standby may have replayed records of its primary's.
 func (g *Manager) ownDirectory(ctx context.Context, db *shard.DB) (directory, error) {
 	if g.host.IsStandby() {
-		return nil, nil
+		return decodeDirectory(g.host.StandbyDirectory())
 	}
 	return readDirectory(ctx, db)
 }

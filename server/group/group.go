@@ -34,8 +34,7 @@ type Host interface {
 	Room(bytes int) error
 	// WantedGroups returns datapunk.raft_groups.
 	WantedGroups() int
-	// IsStandby reports whether the cluster replays an archive.
-	IsStandby() bool
+	StandbyHost
 }
 
 // Manager implements shard.Groups.
@@ -115,7 +114,7 @@ func (g *Manager) asLeader(ctx context.Context, fn func(context.Context, *shard.
 		return refusal("this node is in no cluster")
 	}
 	return g.withMeta(ctx, func(ctx context.Context, db *shard.DB) error {
-		if !db.Leads() {
+		if !g.manages(db) {
 			return shard.ErrNeedsLeader("changing Raft groups")
 		}
 		return fn(ctx, db)

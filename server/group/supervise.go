@@ -28,7 +28,7 @@ const (
 func (g *Manager) supervise() {
 	m := g.member.Load()
 	for clock.Sleep(g.life, m.Clock, m.Election) == nil {
-		if g.reap(); m.State() == member.Leading {
+		if g.reap(); m.State() == member.Leading || g.host.RelaysShards() {
 			_ = g.asLeader(g.life, func(ctx context.Context, db *shard.DB) error { // it ends with the leader term
 				v := &supervisor{mover: mover{Manager: g, db: db, patience: m.Patience()}, node: m,
 					slots: make(chan struct{}, maxConcurrent)}
@@ -58,7 +58,7 @@ type task func(context.Context) error
 
 func (v *supervisor) run(ctx context.Context) {
 	defer v.repairs.Wait()
-	for logged := ""; clock.Sleep(ctx, v.node.Clock, roundElections*v.node.Election) == nil; {
+	for logged := ""; clock.Sleep(ctx, v.node.Clock, roundElections*v.node.Election) == nil && v.manages(v.db); {
 		v.reap()
 		if err := v.round(ctx); err != nil && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
@@ -68,7 +68,7 @@ func (v *supervisor) run(ctx context.Context) {
 }
 
 func (v *supervisor) round(ctx context.Context) error {
-	if d, err := readDirectory(ctx, v.db); err != nil || len(d) == 0 {
+	if d, err := v.ownDirectory(ctx, v.db); err != nil || len(d) == 0 {
 		return err
 	}
 	s, err := v.survey(ctx, v.db)
@@ -143,7 +143,7 @@ func (v *supervisor) tasks(s *survey) map[kv.GroupID][]task {
 			tasks[x.ID] = first
 		} else if x.leader != 0 && !slices.Equal(x.Nodes, x.voters()) {
 			tasks[x.ID] = slices.Insert(tasks[x.ID], 0, func(ctx context.Context) error {
-				return writeRecords(ctx, v.db, record{ID: x.ID, Ready: true, Nodes: x.voters()})
+				return v.saveRecords(ctx, v.db, record{ID: x.ID, Ready: true, Nodes: x.voters()})
 			})
 		}
 	}

@@ -18,7 +18,6 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/kv/shard"
 	"datapunk/kv/txn"
 	"datapunk/server/admin"
 	"datapunk/server/backup"
@@ -137,20 +136,6 @@ func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string
 // RestoreCluster is Restore for the first node of a cluster, which gets no shards until datapunk.restore_shards.
 func RestoreCluster(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (backup.Restored, error) {
 	return restoreBy(ctx, t, at, dir, t.RestoreMeta)
-}
-
-// RestoreShards implements engine.Monitor.
-func (m monitor) RestoreShards(ctx context.Context, source string) error {
-	if m.s.IsStandby() {
-		return errOnStandby("restoring shards")
-	} else if !m.s.routed.Leads() {
-		return shard.ErrNeedsLeader("restoring shards")
-	} else if m.s.routed.CheckRestored() != nil {
-		if err := (shardHost{m.s}).AdmitRule(ctx); err != nil {
-			return err
-		}
-	}
-	return m.s.engine.Backups.RestoreShards(ctx, source)
 }
 
 type restoreFunc func(ctx context.Context, at backup.Moment, dir string, open func(string) (kv.DB, error)) (backup.Restored, error)

@@ -24,10 +24,19 @@ import (
 const maxStandbyLag = 2 * time.Minute
 
 // RestoreStandby is Restore for a standby, which gets the newest backup and replays the archive when it runs.
-func RestoreStandby(ctx context.Context, t *backup.Target, dir string) (r backup.Restored, err error) {
+func RestoreStandby(ctx context.Context, t *backup.Target, dir string) (backup.Restored, error) {
+	return restoreStandby(ctx, t, dir, false)
+}
+
+// RestoreStandbyCluster is RestoreStandby for the first node of a standby that keeps shards in data groups.
+func RestoreStandbyCluster(ctx context.Context, t *backup.Target, dir string) (backup.Restored, error) {
+	return restoreStandby(ctx, t, dir, true)
+}
+
+func restoreStandby(ctx context.Context, t *backup.Target, dir string, sharded bool) (r backup.Restored, err error) {
 	err = fillDirectory(t, dir, func(work string) (err error) {
 		open := offline(config.Defaults())
-		if r, err = t.RestoreBase(ctx, work, open); err != nil {
+		if r, err = t.RestoreBase(ctx, work, open, sharded); err != nil {
 			return err
 		}
 		db, err := open(work)
@@ -36,7 +45,7 @@ func RestoreStandby(ctx context.Context, t *backup.Target, dir string) (r backup
 		}
 		// Even if it loses its file, the directory must not pass for the primary's.
 		err = markCopy(ctx, db, identity.Restore{Source: t.Name, Time: r.Last, NextOID: math.MaxUint32}, identity.ID{})
-		return cmp.Or(err, db.(*txn.DB).MarkStandby(r.End.End), db.Close(), standby.File{Source: t.Name, Cursor: r.End, Last: r.Last}.Save(work))
+		return cmp.Or(err, db.(*txn.DB).MarkStandby(r.End.End), db.Close(), standby.File{Source: t.Name, Cursor: r.End, Last: r.Last, Shards: standby.Shards{Enabled: sharded}}.Save(work))
 	})
 	return r, err
 }
@@ -93,7 +102,7 @@ func (s *service) promoteAlone(ctx context.Context, store *txn.Standby, last tim
 	s.endWork()
 	err := store.Promote()
 	if err == nil {
-		err = s.becomeCopy(ctx, s.standby.target.Name, last)
+		err = s.becomeCopy(ctx, s.standby.target.Name, last, standby.Shards{})
 	}
 	if err == nil {
 		err = cmp.Or(standby.Remove(s.options.Data), s.takeOver(), s.setPassword(ctx, false))
@@ -119,11 +128,11 @@ func (s *service) completePromotion() error {
 	if err != nil {
 		return err
 	}
-	return s.becomeCopy(s.ctx, f.Source, f.Last)
+	return s.becomeCopy(s.ctx, f.Source, f.Last, f.Shards)
 }
 
 // becomeCopy makes a standby's store, which has become writable, that of a restored copy.
-func (s *service) becomeCopy(ctx context.Context, source string, last time.Time) error {
+func (s *service) becomeCopy(ctx context.Context, source string, last time.Time, shards standby.Shards) error {
 	var owner identity.ID
 	if s.standby != nil {
 		probe, cancel := context.WithTimeout(ctx, archiveProbeTimeout)
@@ -132,7 +141,7 @@ func (s *service) becomeCopy(ctx context.Context, source string, last time.Time)
 	}
 	next, err := identity.NextOID(s.db)
 	if err == nil {
-		err = cmp.Or(shard.Consolidate(ctx, s.db), markCopy(ctx, s.db, identity.Restore{Source: source, Time: last, NextOID: next}, owner))
+		err = cmp.Or(shard.Consolidate(ctx, s.db), s.adoptShards(ctx, shards), markCopy(ctx, s.db, identity.Restore{Source: source, Time: last, NextOID: next}, owner))
 	}
 	if err == nil {
 		err = s.replayState.Clear()

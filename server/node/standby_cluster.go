@@ -20,10 +20,11 @@ const askReplay = "control a standby"
 
 // replayOrder asks for at most one change of replay.
 type replayOrder struct {
-	Pause   *bool            `json:",omitempty"`
-	Promote *standby.Request `json:",omitempty"`
-	Member  uint64           `json:",omitempty"` // whose recovery_min_apply_delay is Delay
-	Delay   time.Duration    `json:",omitempty"`
+	Pause      *bool            `json:",omitempty"`
+	Promote    *standby.Request `json:",omitempty"`
+	LoadShards bool             `json:",omitempty"`
+	Member     uint64           `json:",omitempty"` // whose recovery_min_apply_delay is Delay
+	Delay      time.Duration    `json:",omitempty"`
 }
 
 type replayAnswer struct {
@@ -109,6 +110,8 @@ func (s *service) answerReplay(ctx context.Context, body []byte) (a replayAnswer
 		err = replayer.Pause(*order.Pause)
 	case order.Promote != nil:
 		err = replayer.PromoteAt(ctx, *order.Promote, false)
+	case order.LoadShards:
+		err = replayer.UpdateShards(func(x *standby.Shards) { x.Wanted = x.Enabled })
 	case order.Member != 0:
 		err = replayer.SetDelay(order.Member, order.Delay, s.Member().Members())
 	}
@@ -171,6 +174,11 @@ func (r *replay) promoteCluster(ctx context.Context, m *member.Member, request s
 		default:
 			order.Promote = &request
 		}
+		if err := clock.Sleep(ctx, clock.Wall{}, lookEvery); err != nil {
+			return err
+		}
+	}
+	for wait && r.s.routed.CheckRestored() != nil {
 		if err := clock.Sleep(ctx, clock.Wall{}, lookEvery); err != nil {
 			return err
 		}

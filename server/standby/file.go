@@ -25,6 +25,7 @@ type File struct {
 	Promoting bool          `json:"promoting,omitempty"` // replay has ended for good
 	// Delays has the recovery_min_apply_delay of each member that has one.
 	Delays map[uint64]time.Duration `json:"delays,omitempty"`
+	Shards Shards                   `json:"shards,omitzero"`
 }
 
 // Encode returns the stored form.

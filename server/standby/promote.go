@@ -76,9 +76,11 @@ func (s *Standby) endReplay(ctx context.Context, r Request) error {
 	wanted := func(committed time.Time) bool { return r.Before.IsZero() || committed.Before(r.Before) }
 	s.o.Tail.Relist()
 	err := s.replay(ctx, wanted)
-	switch last := s.Status().Last; {
+	switch last, shards := s.Status().Last, s.Status().Shards; {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case shards.Enabled && !shards.Loaded:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot be promoted without its shards: %s", Message(err))
 	case !wanted(last):
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby has already replayed up to %s", last.UTC().Format(time.RFC3339Nano)).
 			WithHint("datapunk restore --at restores an earlier time.")
@@ -87,6 +89,8 @@ func (s *Standby) endReplay(ctx context.Context, r Request) error {
 	case err != nil && !r.AcceptLoss:
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot finish replay: %s", Message(err)).
 			WithHint("CALL datapunk.promote(accept_loss => true) promotes it without the remaining commits.")
+	case shards.Ahead > s.o.Store.End():
+		s.o.Logf("the standby is promoted with only a part of the commits between %v and %v: %v", s.o.Store.End(), shards.Ahead, err)
 	case err != nil:
 		s.o.Logf("the standby is promoted without the commits after %v: %v", s.o.Store.End(), err)
 	}

@@ -5,6 +5,7 @@
 //	S1  The store has a prefix of one history of the archive, and records its end with each commit.
 //	S2  File.Cursor is never ahead of what the store has durably. Replay resumes there, and skips what the store has.
 //	S3  File.Promoting is durable before the store becomes writable, and the File is gone before a session writes.
+//	S4  Data groups have an entry's writes before the store has its rest, and Shards.Ahead is durable before either.
 package standby
 
 import (
@@ -19,6 +20,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/server/backup"
 )
 
@@ -37,12 +39,13 @@ type Store interface {
 
 // Options are the parts of the node that a Standby uses.
 type Options struct {
-	Save  func(File) error // durably
-	Store Store
-	Tail  *backup.Tail
-	Clock clock.Clock
-	Delay func(File) time.Duration
-	Logf  func(format string, args ...any)
+	Save    func(File) error // durably
+	Store   Store
+	Tail    *backup.Tail
+	Backups *backup.Keeper
+	Clock   clock.Clock
+	Delay   func(File) time.Duration
+	Logf    func(format string, args ...any)
 	// Finish runs once File.Promoting is durable.
 	Finish func(ctx context.Context, last time.Time) error
 }
@@ -76,9 +79,10 @@ func (s Status) State() string {
 
 // Standby controls the replay of a single node, or that of a cluster during one leader's tenure.
 type Standby struct {
-	o    Options
-	wake chan struct{}
-	held time.Time // of the next entry, if the last replay has held that back
+	o      Options
+	wake   chan struct{}
+	held   time.Time       // of the next entry, if the last replay has held that back
+	shards *shard.Replayer // nil without data groups, and after an error
 
 	saving  sync.Mutex // held while the File changes or a promotion starts
 	retired bool       // guarded by saving
@@ -224,7 +228,9 @@ func (s *Standby) replay(ctx context.Context, due func(committed time.Time) bool
 	}
 	end, through := s.o.Tail.Archived()
 	s.update(func(status *Status) { status.Archived, status.ArchivedThrough = end, through })
-	if !s.held.IsZero() && !due(s.held) {
+	if err := s.prepareShards(ctx); err != nil {
+		return err
+	} else if !s.held.IsZero() && !due(s.held) {
 		return nil
 	}
 	s.held = time.Time{}
@@ -247,11 +253,11 @@ func (s *Standby) apply(ctx context.Context, due func(time.Time) bool) error {
 		case e.End <= stored: // S2
 		case at.Cursor.End < stored:
 			return s.o.Tail.Diverged(at.Cursor.End)
-		case e.Time.UnixMicro() != at.Cursor.Micros && !due(e.Time): // the entries of a cut stay together
+		case e.Time.UnixMicro() != at.Cursor.Micros && e.End > at.Shards.Ahead && !due(e.Time): // the entries of a cut stay together
 			s.held = e.Time
 			return errHeld
 		default:
-			if err := s.o.Store.Apply(ctx, e); err != nil {
+			if err := s.applyEntry(ctx, e); err != nil {
 				return err
 			}
 		}

@@ -52,7 +52,7 @@ var restoreShards = ext.Procedure{
 	OID: 15979, Name: "restore_shards", Comment: "Completes datapunk restore --cluster: loads the shards into the cluster's groups. A second call continues an interrupted one.",
 	Parameters: []ext.Parameter{{Name: "source", Type: types.Text, Comment: "Where the leader finds the backup, if not where the restore did."}},
 	Run: func(s ext.Session, args ext.Row) error {
-		if s.Setting("transaction_read_only") == "on" {
+		if s.Setting("transaction_read_only") == "on" && node(s).StandbyStatus() == nil {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot restore shards in a read-only transaction")
 		}
 		source, _ := args[0].(string)
