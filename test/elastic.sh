@@ -102,17 +102,17 @@ await holds "archived_through > '$(sql -c 'SELECT now()')' FROM datapunk.archive
 { kill -9 "${pids[@]}" || true; wait; } 2>/dev/null
 rm -rf "$dir"/?
 
-# Three replicas on nine nodes leave each a third of the data, and as much for logs and compactions.
-began=$SECONDS
+# Three groups on nine nodes leave each a third of the data, and as much for compactions and for the logs and reserves of two stores.
+began=$SECONDS small=(--memory 256MB -c datapunk.raft_groups=3)
 for n in $(seq 9); do
   mkdir "$dir/$n"
   mount -t tmpfs -o "size=$((megabytes * 2 / 3))m,mode=700" elastic "$dir/$n"
 done
 "$binary" restore "$dir/archive" --cluster --data "$dir/1" >/dev/null
 unset DATAPUNK_TOKEN
-start "$binary" 1
+start "$binary" 1 "${small[@]}"
 DATAPUNK_TOKEN=$("$binary" token --url $url) && export DATAPUNK_TOKEN
-for n in $(seq 2 9); do start "$binary" "$n" --join 127.0.0.1:5481; done
+for n in $(seq 2 9); do start "$binary" "$n" "${small[@]}" --join 127.0.0.1:5481; done
 sql -c 'CALL datapunk.restore_shards()' || fail "the shards were not restored: $(df -m "$dir"/?)"
 [ "$(digest)" = "$original" ] || fail "the restored rows differ"
 echo "restored $megabytes MB after $((SECONDS - began)) s; the fullest disk has $(du -sm "$dir"/? | sort -n | tail -n 1 | cut -f 1) of $((megabytes * 2 / 3)) MB"

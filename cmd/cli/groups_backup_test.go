@@ -109,7 +109,7 @@ func TestGroupsBackup(t *testing.T) {
 	moment := p.Run("SELECT clock_timestamp() FROM pg_sleep(0.002)")
 	p.Run("DROP TABLE transfer")
 	p.Run("SET datapunk.as_of = '" + moment + "'")
-	p.Fails("TABLE transfer", "0A000")
+	p.Want(bankDigest, digest)
 	p.Run("RESET datapunk.as_of")
 	p.Run("CALL datapunk.undrop('transfer')")
 	p.Want(bankDigest, digest)
