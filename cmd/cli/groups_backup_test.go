@@ -124,7 +124,7 @@ func TestGroupsBackup(t *testing.T) {
 	s.Want(bankDigest, digest)
 }
 
-// TestGroupsLedger kills each node in turn during transfers, moves and backups. A standby cluster and PostgreSQL follow.
+// TestGroupsLedger kills each node in turn during transfers, moves and backups. Standby clusters of both kinds and PostgreSQL follow.
 func TestGroupsLedger(t *testing.T) {
 	if *standbyFailovers == 0 {
 		t.Skip("make standby")
@@ -140,6 +140,8 @@ func TestGroupsLedger(t *testing.T) {
 	nodes[0].startArchive(archive)
 	s := newStandby(t, archive, key).start(key)
 	standbys := growCluster(s, key)
+	sharded := growCluster(newStandby(t, archive, key, "--cluster").start(key), key)
+	sharded[0].Run("CALL datapunk.restore_shards()")
 	subscriber := nodetest.StartPostgres(t, "wal_retrieve_retry_interval=200").Connect("postgres")
 	subscriber.Run(bankTables)
 
@@ -173,6 +175,8 @@ func TestGroupsLedger(t *testing.T) {
 			}
 		}
 		points = append(points, point{c.Run("SELECT now()"), "BETWEEN " + least + " AND " + c.Run("SELECT count(*) FROM transfer")})
+		leaderFirst(sharded).stop(syscall.SIGKILL)
+		sharded[0].start(key)
 		s = leaderFirst(standbys)
 		s.stop(syscall.SIGKILL)
 		s.start(key).Want(bankAudit, "100")
@@ -189,6 +193,8 @@ func TestGroupsLedger(t *testing.T) {
 	for _, p := range points {
 		restoreBank(t, p.condition, key, archive, "--at", p.moment)
 	}
+	sharded[0].Want("SELECT pg_promote()", "t")
+	sharded[0].Want(bankDigest, digest)
 	s.Want("SELECT pg_promote()", "t")
 	s.Run("CALL datapunk.activate()")
 	s.startArchive(archive)
@@ -253,10 +259,14 @@ func TestGroupsChurn(t *testing.T) {
 	p.Want("SELECT passed, problem FROM datapunk.dr_drill()", "t|NULL")
 	names, err := filepath.Glob(archive + "/backups/*")
 	must(t, err)
-	for _, name := range slices.Backward(names) {
+	for i, name := range slices.Backward(names) {
 		r := newProcess(t, t.TempDir())
-		must(t, restore([]string{archive, "--data", r.data}))
-		compare(r.start())
+		must(t, restore([]string{archive, "--data", r.data, fmt.Sprint("--cluster=", i%2 == 0)}))
+		if r.start(threeGroups...); i%2 == 0 {
+			r.Run("CALL datapunk.token()")
+			r.Run("CALL datapunk.restore_shards()")
+		}
+		compare(r)
 		r.stop(syscall.SIGKILL)
 		must(t, os.Remove(name))
 	}
