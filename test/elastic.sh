@@ -95,7 +95,7 @@ digest() { sql -c 'SELECT count(*), sum(hashtext(id || md5(body))) FROM document
 sql -o /dev/null -c "CREATE EXTENSION pgcrypto; CREATE TABLE documents (id int PRIMARY KEY, body bytea); SELECT create_distributed_table('documents', 'id')"
 add_documents 1 $((megabytes * 9 / 10))
 sql -o /dev/null -c "ALTER SYSTEM SET datapunk.archive = '$dir/archive'" -c 'SELECT pg_reload_conf()'
-await holds "state = 'archiving' FROM datapunk.archive_status"
+while holds "state IN ('off', 'starting') FROM datapunk.archive_status"; do sleep 1; done
 add_documents $((megabytes * 9 / 10 + 1)) "$megabytes"
 original=$(digest)
 await holds "archived_through > '$(sql -c 'SELECT now()')' FROM datapunk.archive_status"
