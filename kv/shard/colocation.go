@@ -98,6 +98,36 @@ func (t *Txn) Unplace(colocation, table uint32) error {
 	return nil
 }
 
+// Colocate gives the rules of some tables, which are locked exclusively, to another colocation. It reports false unless both have
+// each bucket in the same group, and the first has been swept.
+func (t *Txn) Colocate(ctx context.Context, from, to uint32, tables map[uint32]bool, w kv.Wait) (bool, error) {
+	for _, id := range []uint32{from, to} { // no move may begin or end
+		if err := t.LockRow(ctx, placement.ColocationKey(id), kv.Share, w); err != nil {
+			return false, err
+		}
+	}
+	source, target := t.Placement().Colocation(from), t.Placement().Colocation(to)
+	if source == nil || target == nil || len(source.Stale) > 0 ||
+		slices.ContainsFunc(source.Groups(), func(g kv.GroupID) bool { return source.Owned(g) != target.Owned(g) }) {
+		return false, nil
+	}
+	for _, old := range t.Placement().Rules(from) {
+		if rule := *old; tables[rule.Table] {
+			rule.Colocation = to
+			if err := t.edit(placement.RuleKey(rule.Storage), rule); err != nil {
+				return false, err
+			}
+		}
+	}
+	return true, t.DropUnused(ctx, from)
+}
+
+// colocatedSince reports whether Colocate has replaced a snapshot's rule. Plans and claims then assume shards that it may not have.
+func (t *Txn) colocatedSince(then *placement.Rule) bool {
+	now := t.Placement().Rule(then.Storage)
+	return now != nil && now.Colocation != then.Colocation
+}
+
 // LockedRelations returns the objects on which the transaction has a relation lock in its own store.
 func (t *Txn) LockedRelations() (objects []kv.ObjectID) {
 	for _, l := range t.db.store.Locks() {

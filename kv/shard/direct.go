@@ -74,7 +74,7 @@ func (v *view) soleGroup(span kv.Span) (at target, ok bool) {
 		return at, false
 	}
 	m := v.snapshot.placement
-	if at.rule = m.Rule(storageOf(span.Start)); at.rule == nil {
+	if at.rule = m.Rule(storageOf(span.Start)); at.rule == nil || t.colocatedSince(at.rule) {
 		return at, false
 	} else if at.rule.Method != placement.Whole && at.rule.SpanBucket(span) != placement.AnyBucket {
 		return at, false

@@ -53,6 +53,16 @@ func (r *Reclaimer) Observe(m *placement.Map, now time.Time) {
 			r.pending[vacated{c.ID, group}] = &reclaimTask{now.Add(reclaimAfter), reclaimAfter}
 		}
 	}
+	for _, c := range r.seen.Colocations() { // Colocate may have given the rules of one that is gone to another
+		if m.Colocation(c.ID) != nil {
+			continue
+		}
+		for _, old := range r.seen.Rules(c.ID) {
+			if rule := m.Rule(old.Storage); rule != nil {
+				r.pending[vacated{rule.Colocation, kv.MetaGroup}] = &reclaimTask{now.Add(reclaimAfter), reclaimAfter}
+			}
+		}
+	}
 	r.seen = m
 	maps.DeleteFunc(r.pending, func(v vacated, _ *reclaimTask) bool { return m.Colocation(v.colocation) == nil })
 }

@@ -13,7 +13,7 @@ import (
 // resolve is Txn.resolve for the view's snapshot, which it takes if that is due.
 func (v *view) resolve(ctx context.Context, storage kv.StorageID) (at target, err error) {
 	t := v.t
-	if v.readsLocally(storage) {
+	if v.readsLocally(storage) || v.snapshot == nil && t.Options().Past != 0 { // nothing was placed at that time
 		return at, nil
 	}
 	if at, err = t.resolve(ctx, storage); err != nil || at.rule == nil && v.placement.Rule(storage) == nil {
@@ -32,12 +32,21 @@ func (v *view) resolve(ctx context.Context, storage kv.StorageID) (at target, er
 		return at, checkRestored(then.colocation)
 	case v.snapshot != nil && v.snapshot.stale && (then.rule == nil || inMetaGroup(then.colocation)):
 		return target{}, nil
+	case then.rule != nil && v.fixed && (t.borrowed || !v.snapshot.stale) && t.colocatedSince(then.rule):
+		return at, errPlacementChanged()
 	case then.rule != nil:
 		return then, nil
 	case v.fixed && !slices.Contains(t.storages, storage): // its loaded rows would be visible
 		return at, errPlacementChanged()
+	case !slices.Contains(t.storages, storage) && !inMetaGroup(at.colocation):
+		return at, v.checkNotAdopted(ctx, storage)
 	}
 	return at, nil
+}
+
+// checkNotAdopted fails if a storage had rows but no rule at the snapshot. Their copies in other groups are too new for it.
+func (v *view) checkNotAdopted(ctx context.Context, storage kv.StorageID) error {
+	return eachRow(ctx, v.View.Scan(storage.Span(), kv.ScanOptions{KeysOnly: true, Limit: 1}), func(_, _ []byte) error { return errPlacementChanged() })
 }
 
 // takeLate takes the snapshot for the placed storages of a view that has begun without one.

@@ -57,6 +57,7 @@ func TestDistributedTransactions(t *testing.T) {
 	checkLocalCoordinator(a, b, c)
 	checkOldSnapshots(a, b)
 	checkDDLUnderLoad(a, b, c)
+	checkOnlineDistribution(a, b, c)
 	checkMovedRow(a)
 	checkRepeatedStatements(a)
 	checkSerializableAcrossGroups(a, b, c)

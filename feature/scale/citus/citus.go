@@ -35,6 +35,8 @@ func symbol(name string) *function.Impl {
 	switch name {
 	case "create_distributed_table":
 		impl = void(createDistributed)
+	case "create_distributed_table_concurrently":
+		impl = void(createDistributedConcurrently)
 	case "create_reference_table":
 		impl = void(createReference)
 	case "undistribute_table":

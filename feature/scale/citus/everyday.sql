@@ -24,6 +24,11 @@ CREATE OR REPLACE FUNCTION citus_set_default_rebalance_strategy(name text) RETUR
 CREATE OR REPLACE FUNCTION update_distributed_table_colocation(table_name regclass, colocate_with text) RETURNS void STRICT
   BEGIN ATOMIC SELECT alter_distributed_table(table_name, colocate_with => colocate_with); END;
 
+-- Online distribution
+
+CREATE OR REPLACE FUNCTION create_distributed_table_concurrently(table_name regclass, distribution_column text, distribution_type text = 'hash',
+  colocate_with text = 'default', shard_count int = NULL) RETURNS void AS 'MODULE_PATHNAME' LANGUAGE C;
+
 -- Metadata
 
 CREATE FUNCTION citus_version() RETURNS text STABLE RETURN 'Citus 12.1.0 interface on ' || version();

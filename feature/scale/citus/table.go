@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/distribution"
 	"datapunk/ext"
+	"datapunk/feature/scale/rebalance"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
@@ -70,8 +71,7 @@ func (t table) colocated() []table {
 	})
 }
 
-// lockOwned locks a table of the current role exclusively, and returns it as it is then.
-func lockOwned(s ext.Session, regclass string) (table, error) {
+func findOwned(s ext.Session, regclass string) (table, error) {
 	t, err := findTable(s, regclass)
 	if err != nil {
 		return t, err
@@ -79,7 +79,13 @@ func lockOwned(s ext.Session, regclass string) (table, error) {
 	if t.Kind != desc.Table {
 		return t, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table", t.Name)
 	}
-	if err := privilege.Relation(t.Relation).Owned(t.catalog, s.User().OID); err != nil {
+	return t, privilege.Relation(t.Relation).Owned(t.catalog, s.User().OID)
+}
+
+// lockOwned locks a table of the current role exclusively, and returns it as it is then.
+func lockOwned(s ext.Session, regclass string) (table, error) {
+	t, err := findOwned(s, regclass)
+	if err != nil {
 		return t, err
 	}
 	if _, err := s.Run(ext.Query{SQL: "LOCK TABLE ONLY " + t.qualified()}); err != nil {
@@ -127,6 +133,8 @@ func (t *table) setShards(s ext.Session, with string, count any) error {
 			return err
 		case other.spec.Column == "":
 			return other.errNotDistributed()
+		case rebalance.Staged(other.spec):
+			return rebalance.ErrStaged(other.Relation)
 		case count != nil && t.spec.Shards != other.spec.Shards:
 			return invalid("shard_count differs from that of table \"%s\"", other.Name)
 		case t.hashType() != 0 && t.hashType() != other.hashType():
@@ -147,23 +155,37 @@ func (t table) unusedColocation() string {
 	}
 }
 
-func createDistributed(s ext.Session, args ext.Row) error {
+// requested returns the table of a call of create_distributed_table, with the spec that it asks for.
+func requested(s ext.Session, args ext.Row, find func(ext.Session, string) (table, error)) (t table, err error) {
 	column, method, with, count := args.Text(1), args.Text(2), args.Text(3), args[4]
 	if method != "hash" {
-		return pgerr.Unsupported("distribution type \"%s\"", method).WithHint("Use hash distribution, and partitions for ranges.")
+		return t, pgerr.Unsupported("distribution type \"%s\"", method).WithHint("Use hash distribution, and partitions for ranges.")
 	} else if column == "" {
-		return pgerr.Unsupported("a distributed table without a distribution column").WithHint("Name a column and pass shard_count => 1.")
+		return t, pgerr.Unsupported("a distributed table without a distribution column").WithHint("Name a column and pass shard_count => 1.")
 	}
-	t, err := lockOrdinary(s, args.Text(0))
-	if err != nil {
-		return err
+	if t, err = find(s, args.Text(0)); err != nil {
+		return t, err
 	}
 	shards, _ := strconv.Atoi(s.Setting(shardCountSetting))
 	t.spec = distribution.Spec{Column: column, Colocation: distribution.DefaultColocation, Shards: shards}
-	if err := t.setShards(s, with, count); err != nil {
+	err = t.setShards(s, with, count)
+	return t, err
+}
+
+func createDistributed(s ext.Session, args ext.Row) error {
+	t, err := requested(s, args, lockOrdinary)
+	if err != nil {
 		return err
 	}
 	return t.save(s)
+}
+
+func createDistributedConcurrently(s ext.Session, args ext.Row) error {
+	t, err := requested(s, args, findOwned)
+	if err != nil {
+		return err
+	}
+	return rebalance.Distribute(s, t.OID, t.spec)
 }
 
 func createReference(s ext.Session, args ext.Row) error {
@@ -224,6 +246,7 @@ func alterDistributed(s ext.Session, args ext.Row) error {
 	case count != nil && with == "" && args[4] == nil && len(others) > 0:
 		return invalid("cascade_to_colocated is required, because \"%s\" is co-located with \"%s\"", t.Name, others[0].Name)
 	}
+	t.spec = rebalance.FinalSpec(t.spec)
 	t.spec.Column = cmp.Or(column, t.spec.Column)
 	if err := t.setShards(s, with, count); err != nil {
 		return err

@@ -172,24 +172,38 @@ func (m *databaseMove) update(fn func(*shard.Txn, catalog.Writer) error) error {
 
 // changeTable calls fn under an exclusive lock, with nil if the table is gone. It writes the descriptor again, which invalidates plans.
 func (m *databaseMove) changeTable(oid types.OID, fn func(*shard.Txn, catalog.Snapshot, *desc.Relation) error) error {
-	object := kv.ObjectID{Database: uint32(m.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(oid)}
-	for {
-		busy := false
-		err := m.update(func(t *shard.Txn, w catalog.Writer) error {
-			if err := t.LockRelation(m.ctx, object, kv.AccessExclusive, kv.Wait{Timeout: tableLockTimeout}); err != nil {
-				busy = errors.Is(err, kv.ErrLockTimeout)
+	return m.whileBusy(func() error {
+		return m.update(func(t *shard.Txn, w catalog.Writer) error {
+			r, err := m.lockTable(t, w, oid, tableLockTimeout)
+			if err != nil {
 				return err
 			}
-			if err := w.Lock(m.ctx, desc.ID{Class: desc.ClassRelation, OID: oid}); err != nil {
-				return err
-			}
-			r := w.Snapshot().Relation(oid)
 			if err := fn(t, w.Snapshot(), r); err != nil || r == nil {
 				return err
 			}
 			return w.Put(m.ctx, r.Clone())
 		})
-		if !busy && !pgerr.Is(err, pgerr.TRDeadlockDetected) {
+	})
+}
+
+func (m *databaseMove) lockID(table types.OID) kv.ObjectID {
+	return kv.ObjectID{Database: uint32(m.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(table)}
+}
+
+// lockTable locks a table exclusively, and returns it unless it is gone.
+func (m *databaseMove) lockTable(t *shard.Txn, w catalog.Writer, oid types.OID, timeout int64) (*desc.Relation, error) {
+	if err := t.LockRelation(m.ctx, m.lockID(oid), kv.AccessExclusive, kv.Wait{Timeout: timeout}); err != nil {
+		return nil, err
+	}
+	err := w.Lock(m.ctx, desc.ID{Class: desc.ClassRelation, OID: oid})
+	return w.Snapshot().Relation(oid), err
+}
+
+// whileBusy repeats an attempt, after a pause, as long as it does not get a lock.
+func (m *databaseMove) whileBusy(attempt func() error) error {
+	for {
+		err := attempt()
+		if !errors.Is(err, kv.ErrLockTimeout) && !pgerr.Is(err, pgerr.LockNotAvailable) && !pgerr.Is(err, pgerr.TRDeadlockDetected) {
 			return err
 		} else if !m.host.Sleep(m.ctx, checkEvery) {
 			return m.ctx.Err()

@@ -71,7 +71,7 @@ func (r *Rebalancer) shardSteps(ctx context.Context, o Options, after []Step) ([
 	}
 	var layouts []layout
 	m := r.db.Placement()
-	for _, c := range m.Colocations() {
+	for _, c := range slices.DeleteFunc(m.Colocations(), pinned) {
 		bytes, err := r.bucketBytes(ctx, m.Rules(c.ID), !o.automatic)
 		if err != nil {
 			return nil, err

@@ -50,6 +50,8 @@ func (r *Rebalancer) moveOne(ctx context.Context, colocation uint32, b placement
 		return errDropped(colocation)
 	} else if c.Owner(b) == to {
 		return r.db.Sweep(ctx, colocation)
+	} else if pinned(c) {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot move a shard of a table that is still being distributed").WithHint(finishHint)
 	}
 	return r.move(ctx, colocation, to, c.Shards[c.Find(b)])
 }
