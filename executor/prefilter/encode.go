@@ -108,6 +108,9 @@ func (s *Scan) encode(e expr.Expr) (n node, ok bool) {
 	if !builtin(t) || e.Collation() >= desc.FirstUser {
 		return n, false
 	}
+	if expr.Calls(e, (*function.Func).HasBody) { // it must run only if a row needs it, or a recursion might never end
+		return n, false
+	}
 	n = node{Type: t.OID, Mod: e.Mod(), Collation: e.Collation()}
 	if v := s.Value(e); v != nil {
 		if n.Kind, n.Flag = constant, v.Null(0); !n.Flag {

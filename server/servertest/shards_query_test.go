@@ -162,6 +162,8 @@ func checkPushdown(m mirrored) {
 			fmt.Sprintf("EXECUTE tenants ('{%d}')", t))
 	}
 	m.within(20, 200_000, "SELECT sum(ms) FROM hit")
+	m.same(`CREATE FUNCTION recurse(n int) RETURNS bigint STABLE LANGUAGE plpgsql AS
+		'BEGIN RETURN (SELECT count(*) FROM hit WHERE ms <= n AND t > recurse(n - 1)); END'`, "SET LOCAL statement_timeout = '1min'; SELECT recurse(2)")
 	m.same("GRANT SELECT ON hit TO tenant; ALTER TABLE hit ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON hit USING (ms < current_setting('app.ms')::int)")
 	m.within(20, 30_000, "SELECT * FROM hit WHERE ms % 101 = 1 AND (lower(tag) IN ('t1', 't2') OR tag IS NULL) AND price > 1.5 ORDER BY ms",
 		"SELECT ms FROM hit WHERE url LIKE 'ab%' OR url ~ '^cd' OR (coalesce(t, ms) > 2900) IS TRUE ORDER BY 1",
