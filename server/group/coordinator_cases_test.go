@@ -56,6 +56,24 @@ func (c coordinators) testHandover(t *testing.T) {
 	leader.Want("TABLE counted", "1")
 
 	local = nodetest.Connect(t, c.follower)
+	local.Fails("DO $$ BEGIN INSERT INTO base VALUES (2); COMMIT; END $$", "0A000")
+	leader.Run("CREATE TABLE checked (k int UNIQUE INITIALLY DEFERRED)")
+	leader.Fails("DO $$ BEGIN INSERT INTO checked VALUES (1), (1); COMMIT; END $$", "23505")
+
+	local = nodetest.Connect(t, c.follower) // the second run of a statement starts from the same state as the first
+	local.Run("DO $$ BEGIN EXECUTE 'PREPARE one AS SELECT 1; PREPARE two AS SELECT 2'; END $$")
+	current := local.Run("SELECT nextval('log_id_seq')")
+	local.Want(`DO $$ DECLARE id int := lastval(); BEGIN PERFORM nextval('log_id_seq'); DEALLOCATE one; PREPARE three AS SELECT 3;
+		CREATE TEMP TABLE seen AS SELECT id; END $$; TABLE seen`, current)
+	local.Want("EXECUTE two", "2")
+
+	leader.Run("SELECT pg_replication_origin_create('source')")
+	local = nodetest.Connect(t, c.follower)
+	local.Run("SELECT pg_replication_origin_session_setup('source')")
+	local.Want("ANALYZE log; SELECT pg_replication_origin_session_is_setup()", "t")
+	leader.Fails("SELECT pg_replication_origin_session_setup('source')", "55006")
+
+	local = nodetest.Connect(t, c.follower)
 	local.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO log (v) VALUES ('own')")
 	leader.Run("UPDATE t SET n = 1; INSERT INTO log (v) VALUES ('later')")
 	local.Want("CREATE TEMP TABLE old AS TABLE t; SELECT sum(n), (SELECT string_agg(v, ',' ORDER BY v) FROM log) FROM old", "0|kept,own")

@@ -103,12 +103,12 @@ func (m Statement) ResolveTypes(snapshot catalog.Snapshot) (params []*types.Type
 	return params, true
 }
 
-// Find returns the statement among those of its text, or nil if that is empty.
-func (m Statement) Find(list []parser.Statement) (found *parser.Statement) {
+// Find returns the statement among those of its text, or nil if that is empty. One from a routine's EXECUTE has no text of its own.
+func (m Statement) Find(name string, list []parser.Statement) (found *parser.Statement) {
 	for i, st := range list {
 		if !m.FromSQL {
 			found = &list[i]
-		} else if n := st.Node.GetPrepareStmt(); n != nil && (st.Text == m.OwnText || len(list) == 1) {
+		} else if n := st.Node.GetPrepareStmt(); n != nil && (st.Text == m.OwnText || len(list) == 1 || found == nil && n.Name == name) {
 			found = &parser.Statement{Node: stmt.SelectInto(n.Query)}
 		}
 	}

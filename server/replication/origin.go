@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/shard"
 	"datapunk/types"
 )
 
@@ -92,6 +93,9 @@ func (b *Backend) namedOriginFunction(ctx context.Context, what string, args arg
 	case what == "progress":
 		return b.progressValue(ctx, o, args.flag(1))
 	case what == "session_setup":
+		if t := shard.Of(b.s.Txn()); t.Remote() && !t.Options().Observes { // only the leader knows which origins are in use
+			return nil, shard.ErrNeedsLeader("using replication origins")
+		}
 		return nil, b.setupOrigin(o)
 	case what == "drop":
 		return nil, b.dropOrigin(ctx, o)

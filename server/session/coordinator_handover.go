@@ -3,12 +3,14 @@ package session
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
 	"datapunk/server/backends"
 	"datapunk/server/client"
+	"datapunk/server/sequence"
 	"datapunk/server/sqlerror"
 	"datapunk/server/tablestats"
 )
@@ -22,6 +24,15 @@ type handoverState struct {
 	cause   error // that it has met
 	pending bool  // a move was refused, and is tried again before the next transaction
 	skip    int   // statements of the next simple query that the follower has run
+	// statements are the prepared ones from before the running statement, if that has changed them.
+	statements map[string]*Prepared
+}
+
+// saveStatements precedes PREPARE and DEALLOCATE, which no rollback undoes.
+func (s *Session) saveStatements() {
+	if h := &s.handover; h.armed && h.statements == nil {
+		h.statements = maps.Clone(s.statements)
+	}
 }
 
 // restartPoint is the state before a statement.
@@ -33,6 +44,7 @@ type restartPoint struct {
 	unstarted                      []*Portal
 	snapshot, cursors, openObjects bool // the session holds such
 	deltas                         []tablestats.Delta
+	sequences                      sequence.Handover
 }
 
 // movableStatement is statement for one of the client's own. index is its position in a simple query.
@@ -45,7 +57,7 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 		return s.statement(ctx, run)
 	}
 	h, from := &s.handover, s.restartPoint(index)
-	if h.pending && !s.block && !s.queried {
+	if h.statements = nil; h.pending && !s.block && !s.queried {
 		if h.pending = false; s.handoverObstacle(conn, &from) == "" {
 			return s.handOver(ctx, conn, &from)
 		}
@@ -76,7 +88,7 @@ func (s *Session) noteNeedsLeader(err error) {
 func (s *Session) restartPoint(index int) restartPoint {
 	p := restartPoint{index: index, inTxn: s.txn != nil, queried: s.queried, begun: int64(s.log.begun), deltas: slices.Clone(s.counts),
 		savepoint: savepoint{readOnly: s.readOnly, checks: s.checks.Mark(), notify: s.notify.Mark(), vars: s.vars.Mark()}}
-	if p.inTxn {
+	if p.sequences = s.sequences.Export(); p.inTxn {
 		p.mark = s.txn.Savepoint()
 	}
 	p.snapshot, p.openObjects = shard.Of(s.txn).TracksReads() || s.exports, s.largeObjects.AnyOpen()
@@ -123,6 +135,9 @@ func (s *Session) handoverObstacle(conn client.Movable, from *restartPoint) stri
 func (s *Session) handOver(ctx context.Context, conn client.Movable, from *restartPoint) error {
 	s.vars.RollbackTo(from.vars)
 	s.notify.RollbackTo(from.notify)
+	if saved := s.handover.statements; saved != nil {
+		s.statements = saved
+	}
 	state, err := s.exportState(from)
 	if err != nil {
 		return err

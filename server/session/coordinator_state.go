@@ -18,7 +18,7 @@ import (
 )
 
 func (s *Session) exportState(from *restartPoint) (*handover.Session, error) {
-	m := &handover.Session{Database: s.database.OID, User: s.user.OID, Sequences: s.sequences.Export(), Libraries: s.extensions().libraries,
+	m := &handover.Session{Database: s.database.OID, User: s.user.OID, Sequences: from.sequences, Libraries: s.extensions().libraries,
 		Statements: map[string]handover.Statement{}, Portals: map[string]handover.Portal{}, Skip: from.index,
 		Began: s.txnTime, Block: s.block, ReadOnly: from.readOnly, Queried: from.queried, Counts: from.deltas,
 		Constraints: from.checks.Modes(), Notifications: s.notify.Pending()}
@@ -136,6 +136,6 @@ func (s *Session) importStatement(snapshot catalog.Snapshot, name string, m hand
 	if err != nil {
 		return err
 	}
-	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Params: params, Columns: m.Columns, statement: m.Find(list), told: true}
+	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Params: params, Columns: m.Columns, statement: m.Find(name, list), told: true}
 	return s.keep(name, p)
 }

@@ -110,6 +110,7 @@ func (l language) End(rollback, chain bool) error {
 	if rollback {
 		s.end()
 	} else if err := s.commit(ctx); err != nil {
+		s.begin() // the routine unwinds within a transaction
 		return err
 	}
 	s.begin()

@@ -51,6 +51,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_DiscardStmt:
 		return s.discard(n.DiscardStmt)
 	case *pg.Node_DeallocateStmt:
+		s.saveStatements()
 		name := n.DeallocateStmt.Name
 		if name == "" {
 			clear(s.statements)
@@ -62,6 +63,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 		delete(s.statements, name)
 		return "DEALLOCATE", nil
 	case *pg.Node_PrepareStmt:
+		s.saveStatements()
 		return s.prepareStatement(ctx, sql, st.Text, n.PrepareStmt)
 	case *pg.Node_ExecuteStmt:
 		return s.executeStatement(ctx, sql, n.ExecuteStmt)
