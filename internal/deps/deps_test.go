@@ -94,7 +94,7 @@ var rules = map[string][]string{
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
 	"server/transfer":       {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/array", "types/charset", "types/datetime", "types/format", "types/jsonb", "types/record", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
-	"server/backup":         {"kv", "kv/shard", "kv/store", "kv/bucket", "kv/tier", "server/config", "server/identity", "types", "types/format"},
+	"server/backup":         {"kv", "kv/shard", "kv/shard/placement", "kv/txn", "kv/store", "kv/bucket", "kv/tier", "server/config", "server/identity", "types", "types/format"},
 	"server/clusterconf":    {"server/identity", "server/setting"},
 	"server/probe":          {"sql/parser"},
 	"server/identity":       {"catalog/desc", "catalog/store", "kv", "types"},
