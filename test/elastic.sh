@@ -103,7 +103,7 @@ await holds "archived_through > '$(sql -c 'SELECT now()')' FROM datapunk.archive
 rm -rf "$dir"/?
 
 # Three groups on nine nodes leave each a third of the data, and as much for compactions and for the logs and reserves of two stores.
-began=$SECONDS small=(--memory 256MB -c datapunk.raft_groups=3)
+began=$SECONDS small=(--memory 512MB -c datapunk.raft_groups=3)
 for n in $(seq 9); do
   mkdir "$dir/$n"
   mount -t tmpfs -o "size=$((megabytes * 2 / 3))m,mode=700" elastic "$dir/$n"
