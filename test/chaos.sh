@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Three nodes, each with a network namespace and a small disk of its own, are killed, paused, cut off and left without room at
 # random, for MINUTES (3) at each isolation level (or at LEVEL alone). TestChaos checks what their clients saw. It needs root
-# and iproute2. The nodes' wall clocks jump by up to an hour, unless CLOCKS=true: for that the binary is built with a changed
-# time.Now, which takes some minutes the first time. BIN is another binary, and KEEP=DIR keeps the nodes' logs.
+# and iproute2. The nodes' wall clocks jump by up to an hour, unless CLOCKS=true: for that the binary is linked with another
+# clock_gettime. BIN is another binary, and KEEP=DIR keeps the nodes' logs.
 # With SHARDS=1 there are five nodes with distributed tables, whose shards move and split meanwhile.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -22,25 +22,46 @@ trap clean EXIT
 
 overlay=()
 if [ "${CLOCKS:-}" != true ]; then
-  source=$("$go" env GOROOT)/src/time/time.go
-  sed '/^func Now() Time {/,/^}/s/^\tsec, nsec, mono := runtimeNow()$/&\n\tsec += wrongBy * (mono\/7e9%3 - 1)/' "$source" >"$dir/time.go"
-  grep -q wrongBy "$dir/time.go" || { echo "this Go has another time.Now: try CLOCKS=true"; exit 1; }
   cat >"$dir/wrong.go" <<'GO'
-package time
+package main
 
-import "syscall"
+/*
+#include <time.h>
+long wrong_by;
+int wrong_clock(clockid_t id, struct timespec *t) {
+	clock_gettime(CLOCK_MONOTONIC, t);
+	if (id == CLOCK_REALTIME) {
+		long jump = wrong_by * (t->tv_sec / 7 % 3 - 1);
+		clock_gettime(id, t);
+		t->tv_sec += jump;
+	}
+	return 0;
+}
+*/
+import "C"
 
-var wrongBy = func() int64 {
-	text, _ := syscall.Getenv("CLOCK_WRONG_BY")
-	d, _ := ParseDuration(text)
-	return int64(d / Second)
-}()
+import (
+	"os"
+	"time"
+	_ "unsafe"
+)
+
+//go:linkname clockGettime runtime.vdsoClockgettimeSym
+var clockGettime uintptr
+
+func init() {
+	if clockGettime == 0 {
+		panic("this Go reads the clock in another way: try CLOCKS=true")
+	}
+	by, _ := time.ParseDuration(os.Getenv("CLOCK_WRONG_BY"))
+	C.wrong_by, clockGettime = C.long(by/time.Second), uintptr(C.wrong_clock)
+}
 GO
-  echo "{\"Replace\": {\"$source\": \"$dir/time.go\", \"${source%/*}/wrong.go\": \"$dir/wrong.go\"}}" >"$dir/overlay.json"
-  overlay=(-overlay "$dir/overlay.json")
+  echo "{\"Replace\": {\"$PWD/cmd/datapunk/wrong.go\": \"$dir/wrong.go\"}}" >"$dir/overlay.json"
+  overlay=(-overlay "$dir/overlay.json" -ldflags '-s -checklinkname=0')
 fi
 if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else "$go" build "${overlay[@]}" -o "$dir/datapunk" ./cmd/datapunk; fi
-"$go" test -c -o "$dir/test" ./server/servertest
+"$go" test -vet=off -c -o "$dir/test" ./server/servertest
 
 # Namespace 0 has the clients, and routes between the nodes. Node N is 10.0.N.2. Nothing leads out of them.
 ip netns add "$net-0"
