@@ -114,7 +114,7 @@ func consolidated(key, value []byte) ([]byte, error) {
 		return value, nil
 	}
 	c := colocations[0]
-	c.Moves, c.Stale = 0, nil
+	c.Moves, c.Stale, c.Former = 0, nil, nil
 	for i := range c.Shards {
 		c.Shards[i].Group = kv.MetaGroup
 	}

@@ -132,7 +132,7 @@ func (m *mover) cutOver(ctx context.Context, t *Txn, limit time.Duration) error 
 		if err := m.check(c); err != nil {
 			return nil, err
 		}
-		c.Moves, c.Stale = c.Moves+1, []kv.GroupID{m.From}
+		c.CountMove(m.From)
 		if err := t.freeze(ctx, m.From, commit.Claim{Colocation: c.ID, Moves: c.Moves, Buckets: m.Buckets}, limit); err != nil {
 			return nil, err
 		}

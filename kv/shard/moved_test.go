@@ -128,3 +128,14 @@ func TestWriteSkewAcrossGroups(t *testing.T) {
 		t.Errorf("the second commit: %v", err)
 	}
 }
+
+// A group keeps the compressed segments of shards that have left it.
+func TestDropReachesFormerGroups(t *testing.T) {
+	c := newCluster(t)
+	check(errors.Join(c.moveShard(1), c.moveShard(5)))
+	before := c.stores[0].Applied()
+	check(c.Update(t.Context(), func(tx *Txn) error { tx.DropStorage(c.table); return nil }))
+	if at, _ := c.stores[0].Timestamps().LastCommit(); at <= before {
+		t.Error("the emptied group had no part in the drop")
+	}
+}

@@ -163,7 +163,7 @@ func (t *Txn) dropPlaced(ctx context.Context) error {
 		} else if at.rule == nil {
 			continue
 		}
-		for _, group := range slices.Compact(slices.Sorted(slices.Values(append(at.colocation.Groups(), at.colocation.Stale...)))) {
+		for _, group := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(at.colocation.Groups(), at.colocation.Stale, at.colocation.Former)))) {
 			if group != kv.MetaGroup {
 				err = cmp.Or(err, t.branch(group).write(&operation{kind: opDropStorage, number: uint64(storage.value)}))
 			}

@@ -39,6 +39,8 @@ type Colocation struct {
 	Moves uint64 `json:"moves,omitempty"`
 	// Stale lists the groups that may have keys of buckets which are not theirs, from a move.
 	Stale []kv.GroupID `json:"stale,omitempty"`
+	// Former lists the groups that shards have left. They keep compressed segments until the storage is dropped.
+	Former []kv.GroupID `json:"former,omitempty"`
 }
 
 // EvenShards returns n shards of about equal size, assigned to groups in turn.
@@ -94,7 +96,7 @@ func (c *Colocation) Partition(set BucketSet) iter.Seq2[kv.GroupID, BucketSet] {
 // Clone returns a copy that may be changed.
 func (c *Colocation) Clone() *Colocation {
 	clone := *c
-	clone.Shards, clone.Stale = slices.Clone(c.Shards), slices.Clone(c.Stale)
+	clone.Shards, clone.Stale, clone.Former = slices.Clone(c.Shards), slices.Clone(c.Stale), slices.Clone(c.Former)
 	return &clone
 }
 
@@ -104,6 +106,11 @@ func (c *Colocation) Split(at Bucket) {
 		c.Shards = slices.Insert(c.Shards, i, c.Shards[i])
 		c.Shards[i].Last, c.Shards[i+1].First = at-1, at
 	}
+}
+
+// CountMove records that shards leave a group.
+func (c *Colocation) CountMove(from kv.GroupID) {
+	c.Moves, c.Stale, c.Former = c.Moves+1, []kv.GroupID{from}, insert(c.Former, from)
 }
 
 // MarkStale adds a group to Stale.
