@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d) binary=${BIN:-bin/datapunk} rows=${ROWS:-20000} megabytes=${MEGABYTES:-900} pids=() clients=()
-trap 'touch "$dir/stop"; kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; umount -q "$dir"/? || true; rm -rf "$dir"' EXIT
+trap 'touch "$dir/stop"; kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; umount -q "$dir"/[0-9]*/ || true; rm -rf "$dir"' EXIT
 export PGHOST=127.0.0.1 PGPORT=5481 PGUSER=postgres PGDATABASE=postgres PGSSLMODE=disable
 url=postgres://postgres@127.0.0.1:5481
 sql() { psql -X -qAt -v ON_ERROR_STOP=1 "$@"; }
@@ -15,9 +15,9 @@ await() { for _ in $(seq 600); do "$@" >/dev/null 2>&1 && return; sleep 0.2; don
 holds() { [ "$(sql -c "SELECT $1")" = t ]; }
 
 start() { # binary, node, more flags
-  "$1" start --data "$dir/$2" --listen "127.0.0.1:548$2" --socket '' --memory 1GB -c datapunk.election_timeout=3s "${@:3}" 2>>"$dir/$2.log" &
+  "$1" start --data "$dir/$2" --listen "127.0.0.1:$((5480 + $2))" --socket '' --memory 1GB -c datapunk.election_timeout=3s "${@:3}" 2>>"$dir/$2.log" &
   pids[$2]=$!
-  await sql -p "548$2" -c ''
+  await sql -p $((5480 + $2)) -c ''
 }
 
 # Each client has accounts of its own, so that no isolation level has a reason to fail. Its reads check the snapshot.
@@ -100,11 +100,11 @@ add_documents $((megabytes * 9 / 10 + 1)) "$megabytes"
 original=$(digest)
 await holds "archived_through > '$(sql -c 'SELECT now()')' FROM datapunk.archive_status"
 { kill -9 "${pids[@]}" || true; wait; } 2>/dev/null
-rm -rf "$dir"/?
+rm -rf "$dir"/[0-9]*/
 
-# Three groups on nine nodes leave each a third of the data, and as much for compactions and for the logs and reserves of two stores.
-began=$SECONDS small=(--memory 512MB -c datapunk.raft_groups=3)
-for n in $(seq 9); do
+# Five groups on fifteen nodes leave each a fifth of the data. A leader may need twice that for a while, besides its logs and reserves.
+began=$SECONDS small=(--memory 512MB -c datapunk.raft_groups=5)
+for n in $(seq 15); do
   mkdir "$dir/$n"
   mount -t tmpfs -o "size=$((megabytes * 2 / 3))m,mode=700" elastic "$dir/$n"
 done
@@ -112,9 +112,9 @@ done
 unset DATAPUNK_TOKEN
 start "$binary" 1 "${small[@]}"
 DATAPUNK_TOKEN=$("$binary" token --url $url) && export DATAPUNK_TOKEN
-for n in $(seq 2 9); do start "$binary" "$n" "${small[@]}" --join 127.0.0.1:5481; done
-sql -c 'CALL datapunk.restore_shards()' || fail "the shards were not restored: $(df -m "$dir"/?)"
+for n in $(seq 2 15); do start "$binary" "$n" "${small[@]}" --join 127.0.0.1:5481; done
+sql -c 'CALL datapunk.restore_shards()' || fail "the shards were not restored: $(df -m "$dir"/[0-9]*/)"
 [ "$(digest)" = "$original" ] || fail "the restored rows differ"
-echo "restored $megabytes MB after $((SECONDS - began)) s; the fullest disk has $(du -sm "$dir"/? | sort -n | tail -n 1 | cut -f 1) of $((megabytes * 2 / 3)) MB"
+echo "restored $megabytes MB after $((SECONDS - began)) s; the fullest disk has $(du -sm "$dir"/[0-9]*/ | sort -n | tail -n 1 | cut -f 1) of $((megabytes * 2 / 3)) MB"
 run_clients
 stop_clients
