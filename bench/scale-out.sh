@@ -40,7 +40,7 @@ load() { # nodes, seconds: spreads the clients evenly, and prints their number o
 
 measure() { # nodes: sets rate to the median
   local before commits
-  load "$1" 5 >/dev/null
+  load "$1" 15 >/dev/null
   quota $((${QUOTA:-20} * 100))
   for _ in $(seq "$runs"); do
     before=$(cpu)
@@ -61,6 +61,7 @@ cost() { # name, statement on the table @. The sessions for the ordinary table c
   local on before commits line=$1
   for on in 'ordinary 1' 'accounts 3'; do
     script "$(sed "s/@/${on% *}/g; s/; /;\n/g" <<<"$2")"
+    load "${on#* }" 4 >/dev/null # fills the row caches, of the followers too
     before=$(cpu)
     commits=$(load "${on#* }" 4)
     line+=", ${on% *} $((($(cpu) - before) / commits)) µs"
