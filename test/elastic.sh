@@ -40,6 +40,7 @@ SQL
 }
 
 run_clients() {
+  local n
   rm -f "$dir/stop"
   for n in $(seq 12); do client "$n" 2>>"$dir/errors" & clients[n]=$!; done
   sleep 3
