@@ -12,10 +12,9 @@ import (
 
 // Cells are the meta leader's. Other nodes update them by compare-and-swap.
 
-const (
-	swapCell       GroupMethod[cellSwap, cellState] = "shard.cell"
-	maxCellGuesses                                  = 1024
-)
+const swapCell GroupMethod[cellSwap, cellState] = "shard.cell"
+
+const maxCellGuesses = 1024
 
 // cellSwap replaces Old by New, or only reads if New is nil.
 type cellSwap struct {
