@@ -154,6 +154,7 @@ func (s *Session) handOver(ctx context.Context, conn client.Movable, from *resta
 			return err
 		}
 	}
+	//lint:ignore SA1026 Statement.Described replaces the columns' types by their OIDs
 	data, err := json.Marshal(state)
 	if err != nil {
 		return err
