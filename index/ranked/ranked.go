@@ -85,7 +85,7 @@ type Env struct {
 	Workers int
 	// Cache is nil outside scans, and may be in them.
 	Cache Cache
-	// Txn tells whether the index is partitioned. It may be nil for a method without Partitioning.
+	// Txn determines whether the index is partitioned. It may be nil for a method without Partitioning.
 	Txn kv.Txn
 }
 
