@@ -31,9 +31,11 @@ type half struct {
 }
 
 // arrange builds the arrangement of w, which it consumes.
-func (j *Job) arrange(w *linework) *graph {
+func (j *Job) arrange(w *linework) *graph { return j.arrangeNoded(j.node(*w)) }
+
+func (j *Job) arrangeNoded(w linework) *graph {
 	g := &graph{Job: j}
-	g.connect(j.node(*w))
+	g.connect(w)
 	g.sortStars()
 	g.windFaces()
 	return g

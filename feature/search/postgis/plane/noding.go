@@ -104,11 +104,7 @@ func (j *Job) node(w linework) linework {
 		if round > 0 {
 			w = w.dissolve()
 		}
-		for i := range w {
-			requireInRange(w[i].a)
-			requireInRange(w[i].b)
-		}
-		t := newTree(w, edgeBox)
+		t := w.index()
 		if round >= exactRounds {
 			tolerance := math.Ldexp(t.magnitude(), round-50)
 			j.mergeVertices(w, 4*tolerance)
@@ -122,6 +118,15 @@ func (j *Job) node(w linework) linework {
 	}
 	failf("TopologyException: noding did not converge")
 	return nil
+}
+
+// index checks the coordinates, and returns a tree of the edges.
+func (w linework) index() *tree {
+	for i := range w {
+		requireInRange(w[i].a)
+		requireInRange(w[i].b)
+	}
+	return newTree(w, edgeBox)
 }
 
 func (j *Job) findCuts(w linework, t *tree) (cuts []cut, bent bool) {

@@ -121,8 +121,39 @@ func TestRelateCrossingAgreesWithArrangement(t *testing.T) {
 		}
 		a, b, rule := multi(), multi(), Mod2+BoundaryRule(r.IntN(4))
 		for _, b := range []*Shape{a, b, Prepare(ConvexHull(a.Geometry))} {
-			want := r.relateArranged(a.Geometry, b.Geometry, rule)
+			want := r.roundedMatrix(a.Geometry, b.Geometry, rule)
 			expect(r.relateCrossing(a, b, rule) == want, want, a.Geometry, b.Geometry)
+		}
+	})
+}
+
+func (r *generator) roundedMatrix(a, b *geometry, rule BoundaryRule) string {
+	return r.arrange(lineworkOf(a).add(b, 1)).matrix(rule)
+}
+
+// On a small lattice, rounding is harmless.
+func TestRelateOfCollectionsAgreesWithArrangement(t *testing.T) {
+	property(t, func(r *generator) {
+		r.style = lattice
+		a, rule := geo.Layout{}.New(geo.Collection, r.any(), r.any(), r.tangle(5)), Mod2+BoundaryRule(r.IntN(4))
+		for _, b := range []*geometry{a, a.Parts[0], ConvexHull(a), r.any(), r.tangle(6), a.New(geo.Collection, a.Parts[2], r.any())} {
+			want := r.roundedMatrix(a, b, rule)
+			expect(r.Relate(a, b, rule) == want, want, a, b)
+		}
+	})
+}
+
+func TestRelateKeepsSliversOfCollectionsAndInvalidShapes(t *testing.T) {
+	property(t, func(r *generator) {
+		r.style = scattered
+		a := r.tangle(3)
+		near := func() coord { return along(a.Rings[0][0], a.Rings[0][1], r.Float64()) }
+		path := []coord{near(), near(), r.probe()}
+		for _, b := range []*geometry{line(path), a.NewPolygon(append(path, path[0]))} {
+			want := r.Relate(a, b, Mod2)
+			for _, same := range []*geometry{a.New(geo.Collection, a), a.New(geo.MultiPolygon, a, a)} {
+				expect(r.Relate(same, b, Mod2) == want, want, same, b)
+			}
 		}
 	})
 }

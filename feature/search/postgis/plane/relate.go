@@ -29,9 +29,19 @@ func (j *Job) relate(a, b *Shape, rule BoundaryRule) string {
 	return j.relateArranged(a.Geometry, b.Geometry, rule)
 }
 
-// relateArranged takes any geometries, but rounds the points where segments cross.
+// relateArranged takes any geometries. It uses their arrangement, unless that would round a crossing.
 func (j *Job) relateArranged(a, b *geometry, rule BoundaryRule) string {
-	g, m := j.arrange(lineworkOf(a).add(b, 1)), []byte("FFFFFFFF2")
+	w := *lineworkOf(a).add(b, 1)
+	j.Reserve(2 * float64(len(w)))
+	cuts, bent := j.findCuts(w, w.index())
+	if bent {
+		return j.relateCrossing(Prepare(a), Prepare(b), rule)
+	}
+	return j.arrangeNoded(w.divide(cuts)).matrix(rule)
+}
+
+func (g *graph) matrix(rule BoundaryRule) string {
+	m := []byte("FFFFFFFF2")
 	for i := range g.nodes {
 		m[3*g.locateNode(&g.nodes[i], 0, rule)+g.locateNode(&g.nodes[i], 1, rule)] = '0'
 	}
