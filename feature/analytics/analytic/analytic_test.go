@@ -130,3 +130,16 @@ func TestOverflow(t *testing.T) {
 	}
 	n.Want("SELECT average(stats_agg(x)), variance_x(stats_agg(x, i))"+from, "1.5e+200|0.5")
 }
+
+func TestOverflowOfSum(t *testing.T) {
+	n := start(t)
+	const from = " FROM unnest('{1e308,1.5e308}'::float8[]) WITH ORDINALITY u(x, i)"
+	for _, call := range []string{"stddev(stats_agg(x))", "sum(stats_agg(-x))", "average(stats_agg(x))", "covariance(stats_agg(x, i))",
+		"slope(counter_agg(to_timestamp(i), x))", "mean(percentile_agg(x))", "vwap(candlestick_agg(to_timestamp(i), x, 1))",
+		"average(time_weight('LOCF', to_timestamp(9 * i), x))", "average(time_weight('Linear', to_timestamp(9 * i), x))"} {
+		n.Fails("SELECT "+call+from, "22003")
+	}
+	n.Fails("SELECT sum(rollup(s)) FROM (SELECT stats_agg(x * k) s"+from+", unnest('{1,-1.1}'::float8[]) k GROUP BY k) parts", "22003")
+	n.Want("SELECT num_vals(stats_agg(x)), sum_x(stats_agg(x, i))"+from, "2|3")
+	n.Want("SELECT sum(stats_agg(x)), stddev(stats_agg(x)) FROM unnest('{1,Infinity}'::float8[]) x", "Infinity|NaN")
+}

@@ -40,14 +40,10 @@ func declareStats(l *library) {
 	})
 }
 
-type overflower interface{ Overflowed() bool }
-
-var _ = []overflower{(*sketch.Stats)(nil), (*sketch.Regression)(nil), (*sketch.Counter)(nil)}
-
-// checkOverflow refuses a result that is NaN because a summary has overflowed, as PostgreSQL's stddev does.
-func checkOverflow(summary, result any) error {
+// checkOverflow refuses a result that is not finite because a summary has overflowed, as PostgreSQL's stddev does.
+func checkOverflow(s sketch.Summary, result any) error {
 	x, _ := result.(float64)
-	if s, ok := summary.(overflower); ok && math.IsNaN(x) && s.Overflowed() {
+	if (math.IsNaN(x) || math.IsInf(x, 0)) && sketch.Overflowed(s) {
 		return pgerr.New(pgerr.NumericValueOutOfRange, "value out of range: overflow")
 	}
 	return nil

@@ -58,6 +58,7 @@ type codec struct {
 	data              []byte
 	decoding, invalid bool
 	exact             bool // sums keep all their bits
+	overflowed        bool // see Overflowed
 }
 
 // require makes decoding fail unless a condition holds, and reports whether to go on.

@@ -134,6 +134,3 @@ func (s *Counter) transfer(c *codec) {
 		c.integer(&s.Bounds.End, s.Bounds.Start, MaxTime+1)
 	}
 }
-
-// Overflowed reports whether the trend has.
-func (c *Counter) Overflowed() bool { return c.Trend.Overflowed() }

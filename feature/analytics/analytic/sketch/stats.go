@@ -9,6 +9,32 @@ import (
 // total is an exact sum. It is stored as two floats, which keep 106 bits.
 type total struct{ exact.Sum }
 
+// overflowMark, as the second float after an infinity, tells a sum that overflowed from one that had an infinite term.
+const overflowMark = 1
+
+// Finite reports whether the sum fits a float.
+func (t *total) Finite() bool { return t.Sum.Finite() && !math.IsInf(t.Float64(), 0) }
+
+// load adds a stored sum. One that overflowed becomes a finite term so large that no merge can cancel it, even with the other sign.
+func (t *total) load(high, low float64) {
+	switch {
+	case low != overflowMark || !math.IsInf(high, 0):
+		t.Add(high)
+		t.Add(low)
+	case high > 0:
+		t.AddProduct(0x1p1000, 0x1p1000)
+	default:
+		t.AddProduct(-0x1p1000, 0x1p500)
+	}
+}
+
+// Overflowed reports whether a sum of finite terms in a summary is too large to store.
+func Overflowed(s Summary) bool {
+	var c codec
+	s.transfer(&c)
+	return c.overflowed
+}
+
 func (t *total) split() (high, low float64) {
 	if high = t.Float64(); math.IsInf(high, 0) || math.IsNaN(high) {
 		return high, 0
@@ -33,10 +59,12 @@ func (c *codec) totals(list ...*total) {
 			continue
 		}
 		high, low := t.split()
+		if math.IsInf(high, 0) && t.Sum.Finite() {
+			low, c.overflowed = overflowMark, true
+		}
 		c.float(&high)
 		if c.float(&low); c.decoding {
-			t.Add(high)
-			t.Add(low)
+			t.load(high, low)
 		}
 	}
 }
@@ -51,7 +79,7 @@ func (c *codec) exactTotal(t *total) {
 
 // comoment returns the sum of the products of deviations from the means.
 func comoment(n int64, x, y, products *total) float64 {
-	if !products.Finite() {
+	if !products.Finite() || !x.Finite() || !y.Finite() {
 		return math.NaN()
 	}
 	return exact.Comoment(float64(n), &x.Sum, &y.Sum, &products.Sum, new(exact.Sum))
@@ -95,13 +123,11 @@ func (s *Stats) Deviations() float64 {
 	return d
 }
 
-// Overflowed reports whether the squares of finite values were too large to store.
-func (s *Stats) Overflowed() bool { return s.sum.Finite() && !s.squares.Finite() }
-
 func (s *Stats) transfer(c *codec) {
 	c.tag('1')
 	c.integer(&s.Count, 1, maxCount)
 	c.totals(&s.sum, &s.squares)
+	c.overflowed = c.overflowed || s.sum.Sum.Finite() && !s.squares.Sum.Finite() // older summaries have no overflowMark
 }
 
 // Regression has the moments of pairs.
@@ -147,9 +173,6 @@ func (r *Regression) Comoment() float64 {
 	}
 	return comoment(r.X.Count, &r.X.sum, &r.Y.sum, &r.products)
 }
-
-// Overflowed reports whether either variable has.
-func (r *Regression) Overflowed() bool { return r.X.Overflowed() || r.Y.Overflowed() }
 
 func (r *Regression) transfer(c *codec) {
 	c.tag('2')

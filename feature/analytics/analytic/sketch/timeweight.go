@@ -1,5 +1,7 @@
 package sketch
 
+import "math"
+
 // TimeWeight is the integral of a series over time.
 type TimeWeight struct {
 	Span
@@ -10,19 +12,24 @@ type TimeWeight struct {
 	area    total
 }
 
-func (s *TimeWeight) between(p, q Point) float64 {
+// height returns the average between two consecutive points.
+func (s *TimeWeight) height(p, q Point) float64 {
 	if s.Linear {
-		p.Value = (p.Value + q.Value) / 2
+		return p.Value/2 + q.Value/2
 	}
-	return p.Value * Seconds(p.Time, q.Time)
+	return p.Value
 }
+
+func (s *TimeWeight) between(p, q Point) float64 { return s.height(p, q) * Seconds(p.Time, q.Time) }
 
 // Add adds a point that is later than all others.
 func (s *TimeWeight) Add(p Point) {
-	if s.started {
-		s.area.Add(s.between(s.Last, p))
-	} else {
+	if !s.started {
 		s.First = p
+	} else if area := s.between(s.Last, p); math.IsInf(area, 0) { // an overflow must not pass for an infinite value
+		s.area.AddProduct(s.height(s.Last, p), Seconds(s.Last.Time, p.Time))
+	} else {
+		s.area.Add(area)
 	}
 	s.Last, s.started = p, true
 }
