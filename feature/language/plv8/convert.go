@@ -15,7 +15,6 @@ import (
 	"datapunk/ext/language/value"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
-	"datapunk/internal/stack"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -175,8 +174,7 @@ func (c converter) Text(x goja.Value, t *types.Type) (string, error) {
 
 // jsonText is JSON.stringify, but takes a BigInt: as a number if that is exact, and otherwise as a string.
 func (c converter) jsonText(x goja.Value) string {
-	replacer := c.vm.ToValue(func(call goja.FunctionCall) goja.Value {
-		c.check(stack.Check())
+	replacer := c.boundedReplacer(func(call goja.FunctionCall) goja.Value {
 		x := call.Argument(1)
 		if !goja.IsBigInt(x) {
 			return x

@@ -1,5 +1,5 @@
 // See guardBuiltins in guard.go.
-(function (reserve, checkJSON) {
+(function (reserve, checkJSON, checkPattern, wrapReplacer) {
   const { apply, construct } = Reflect;
 
   for (const type of [ArrayBuffer, Int8Array, Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array,
@@ -36,4 +36,31 @@
   before(Array.prototype, "join", (list) => reserve(list.length));
   before(Array, "from", (_, list) => reserveList(list));
   before(JSON, "parse", (_, text) => checkJSON(String(text)));
+
+  const { stringify } = JSON, { isArray } = Array;
+  JSON.stringify = (value, replacer, space) => stringify(value, isArray(replacer) ? replacer : wrapReplacer(replacer), space);
+
+  // Recursion counts against the limit on calls only if it passes through JavaScript.
+  before(Array.prototype, "toLocaleString", () => {});
+  before(Error.prototype, "toString", () => {});
+  function descend(list, depth) {
+    for (const key of Object.keys(list)) if (depth > 0 && isArray(list[key])) descend(list[key], depth - 1);
+  }
+  before(Array.prototype, "flat", (list, depth) => depth > 100 && descend(list, depth));
+
+  const NativeRegExp = RegExp;
+  function guardPattern(_, pattern) {
+    if (typeof pattern === "string" || isArray(pattern) || pattern instanceof String) checkPattern(String(pattern));
+  }
+  for (const name of ["match", "matchAll", "search"]) before(String.prototype, name, guardPattern);
+  before(RegExp.prototype, "compile", guardPattern);
+  const GuardedRegExp = function RegExp(pattern, flags) {
+    if (!new.target && flags === undefined && pattern?.constructor === RegExp) return pattern;
+    guardPattern(this, pattern);
+    return construct(NativeRegExp, [pattern, flags], new.target ?? NativeRegExp);
+  };
+  Object.defineProperties(GuardedRegExp, Object.getOwnPropertyDescriptors(NativeRegExp));
+  // split is fast only with the native constructor.
+  Object.defineProperty(GuardedRegExp, Symbol.species, { get() { return this === GuardedRegExp ? NativeRegExp : this; } });
+  globalThis.RegExp = RegExp.prototype.constructor = GuardedRegExp;
 })

@@ -94,6 +94,32 @@ func TestLimits(t *testing.T) {
 	n.Want(js("typeof kept"), `"undefined"`)
 }
 
+func TestNesting(t *testing.T) {
+	n := start(t)
+	n.Run(js(`chain = 'a' + '.a'.repeat(10001); groups = '('.repeat(10001) + ')'.repeat(10001); loop = []; loop[0] = loop;
+		deep = []; for (let i = 0; i < 10001; i++) deep = [deep]; 0`))
+	for _, code := range []string{"eval(chain)", "(0, eval)(chain)", "eval('eval(chain)')", "new Function(chain)", "Function('x = ' + chain, '')",
+		"(function* () {}).constructor(chain)", "(async () => {}).constructor(chain)", "eval('/' + groups + '/')", "new RegExp(groups)",
+		"RegExp([groups])", "/a/.constructor(groups)", "/a/.compile(groups)", "''.match(groups)", "''.matchAll(groups)", "''.search(groups)",
+		"RegExp('[a-'.repeat(10001))", "JSON.stringify(deep)", "loop.flat(Infinity)"} {
+		n.Fails(js(code+"; 0"), "54001")
+	}
+	n.Fails(js("eval(' '.repeat(17 << 20))"), "54000")
+	for _, code := range []string{
+		"(function (x) { eval('var y = x' + ' + 1'.repeat(5000)); return y })(1) == 5001",
+		"try { eval(chain) } catch (e) { e.sqlerrcode == '54001' && typeof code == 'string' }",
+		"try { eval(chain + '@') } catch (e) { e instanceof SyntaxError }",
+		"r = /a/; r instanceof RegExp && r.constructor === RegExp && RegExp(r) === r && new RegExp(r) !== r && RegExp('a', 'i').test('A')",
+		"class R extends RegExp {}; new R('b') instanceof R && 'abc'.split(new R('b')) + 'abc'.split(/b/) == 'a,ca,c'",
+		"RegExp('[(]'.repeat(10001)).test('('.repeat(10001))",
+		"JSON.stringify(Array(20000).fill([])).length == 60001",
+		`JSON.stringify({a: 1, b: 2}, ['b']) + JSON.stringify([1], function (k, v) { return k ? this.length + v : v }, 1) == '{"b":2}[\n 2\n]'`,
+		"[1, [2, [3]]].flat(Infinity).length == 3",
+	} {
+		n.Want(js(code), "true")
+	}
+}
+
 func TestLargeArguments(t *testing.T) {
 	n := start(t)
 	n.Run(`SET plv8.memory_limit = 16; CREATE FUNCTION bytes(x json) RETURNS bytea LANGUAGE plv8 AS 'return x';

@@ -53,7 +53,7 @@ func realmOf(sql procedure.Session) (*realm, error) {
 	}
 	r.vm.SetFieldNameMapper(opaqueGoValues{})
 	r.vm.SetMaxCallStackSize(maxCallDepth)
-	r.vm.SetParserOptions(jsparser.WithDisableSourceMaps) // they would be read from files
+	r.vm.SetParserOptions(jsparser.WithDisableSourceMaps, onSource[jsparser.Option](r.checkSource)) // source maps would be read from files
 	all[role] = r
 	if err := r.enter(nil, r.initialize); err != nil {
 		delete(all, role)

@@ -3,7 +3,6 @@ package plv8
 import (
 	"cmp"
 	"errors"
-	"reflect"
 	"strconv"
 	"strings"
 
@@ -12,7 +11,6 @@ import (
 
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -54,19 +52,12 @@ func compile(env *function.Env, f *function.Func) (*goja.Program, error) {
 }
 
 func compileText(f *function.Func, text string) (*goja.Program, error) {
-	const bytesPerByte = 128 // an estimate for the tree and the program
-	if err := room.For(bytesPerByte * int64(len(text))); err != nil {
-		return nil, err
-	}
-	tree, err := jsparser.ParseFile(nil, strconv.Itoa(int(f.OID)), text, 0, jsparser.WithDisableSourceMaps)
+	tree, err := parse(strconv.Itoa(int(f.OID)), text)
 	var list jsparser.ErrorList
 	if errors.As(err, &list) && len(list) > 0 {
 		return nil, located(pgerr.New(pgerr.SyntaxError, "SyntaxError: "+list[0].Message), f, list[0].File.Position(list[0].Offset).Line)
 	} else if err != nil {
 		return nil, err
-	}
-	if tooDeep(reflect.ValueOf(tree.Body), maxTreeDepth) {
-		return nil, pgerr.TooDeep()
 	}
 	program, err := goja.CompileAST(tree, false)
 	if err != nil {
