@@ -44,6 +44,7 @@ func harden(module []byte) ([]byte, error) {
 			out = appendSized(append(out, id), (&reader{content, r.findings}).section(id))
 		}
 	}
+	r.charge(r.scans())
 	return out, r.err
 }
 
@@ -62,6 +63,9 @@ type findings struct {
 	err   error
 	arity uint64 // the most parameters and results of a type
 
+	signatures
+	imports, exports uint64
+	longest          uint64 // the most instructions of a function so far
 	globals, mutable uint64
 	cost             uint64 // of the functions so far; see maxCost
 }
@@ -140,18 +144,19 @@ func (r *reader) section(id byte) []byte {
 		r.vector(func() {
 			r.require(r.byte() == 0x60, "it has a type that is not in WebAssembly 2.0")
 			parameters, results := r.vector(r.valueType), r.vector(r.valueType)
+			r.types = append(r.types, int(results)-int(parameters))
 			r.arity = max(r.arity, parameters+results)
 			r.require(r.arity <= maxArity, "a type has too many parameters and results")
 		})
 	case importSection:
-		r.vector(func() {
+		r.imports += r.vector(func() {
 			r.sized()
 			r.sized()
 			r.require(r.byte() == 0, "it imports something other than a function")
-			r.index()
+			r.function()
 		})
 	case functionSection:
-		r.vector(r.index)
+		r.vector(r.function)
 	case tableSection:
 		content = r.tables()
 	case memorySection:
@@ -159,7 +164,7 @@ func (r *reader) section(id byte) []byte {
 	case globalSection:
 		r.globals += r.vector(func() { r.valueType(); r.mutable += uint64(r.byte() & 1); r.constant() })
 	case exportSection:
-		r.vector(func() { r.sized(); r.byte(); r.index() })
+		r.exports += r.vector(func() { r.sized(); r.byte(); r.index() })
 	case startSection, dataCountSection:
 		r.index()
 	case elementSection:
@@ -174,6 +179,9 @@ func (r *reader) section(id byte) []byte {
 	r.require(len(r.rest) == 0, "a section is longer than its content")
 	return content
 }
+
+// function reads the type of the next function.
+func (r *reader) function() { r.functions = append(r.functions, effectAt(r.types, r.number())) }
 
 func (r *reader) limits() (low, high uint64) {
 	flags := r.byte()

@@ -18,6 +18,17 @@ const (
 // maxCost bounds the time to compile a module. It is a sum over the functions, mostly of the squares of their branches and lengths.
 const maxCost = 1 << 31
 
+// charge adds to the module's cost, and reports whether it is still acceptable.
+func (r *reader) charge(cost uint64) bool {
+	r.cost += cost
+	return r.require(r.cost <= maxCost, "it would take too long to compile")
+}
+
+// scans is the cost of wazero's passes over all types, imports and exports, which it repeats for each function and export.
+func (f *findings) scans() uint64 {
+	return uint64(len(f.functions))*(2*uint64(len(f.types))+f.imports+f.exports/4) + f.exports*f.imports
+}
+
 // instruction is what harden needs to know about one.
 type instruction struct {
 	branches, calls uint64
@@ -31,6 +42,8 @@ func (r *reader) instructions(out []byte, locals uint64) []byte {
 	size := uint64(len(r.rest))
 	r.require(size <= maxFunctionSize, "a function is too large")
 	var n, branches, calls, traps uint64
+	var held, carried uint64 // operands, summed over the instructions and over the branches
+	stack := operands{signatures: &r.signatures}
 	loops := []int{0} // for each open block, how many loops enclose its content
 	for ; len(r.rest) > 0 && r.err == nil; n++ {
 		from := r.rest
@@ -46,8 +59,10 @@ func (r *reader) instructions(out []byte, locals uint64) []byte {
 		}
 		if in.bulk || n%maxUnchecked == 0 {
 			out = append(out, emptyLoop...)
-			branches++
+			in.branches++
 		}
+		stack.apply(from)
+		held, carried = held+uint64(stack.height), carried+in.branches*uint64(stack.height)
 		out = append(out, from[:len(from)-len(r.rest)]...)
 		branches, calls, traps = branches+in.branches, calls+in.calls, traps+in.traps
 	}
@@ -55,9 +70,10 @@ func (r *reader) instructions(out []byte, locals uint64) []byte {
 	work := branches*(locals+r.arity+r.mutable) + calls*(r.arity+workPerReload*r.mutable) + r.globals
 	const ordinaryLength, costPerTrap = 1 << 15, 256
 	excess := n - min(n, ordinaryLength) // register allocation is quadratic in the number of live values
-	r.cost += branches*branches + excess*excess/32 + costPerWork*work + costPerTrap*traps
-	r.require(branches <= maxBranches && work <= maxWork, "a function has too many branches and variables")
-	if r.require(r.cost <= maxCost, "it would take too long to compile") {
+	r.longest = max(r.longest, n)        // the compiler clears its buffers for each function, and they never shrink
+	r.require(branches <= maxBranches && max(work, carried) <= maxWork, "a function has too many branches and variables")
+	work += carried
+	if r.charge(branches*branches + max(excess*excess, held)/32 + costPerWork*work + costPerTrap*traps + calls*r.imports/2 + r.longest/8) {
 		r.err = room.For(int64(bytesPerWork*work + bytesPerByte*size + bytesPerTrap*traps))
 	}
 	return out

@@ -2,18 +2,21 @@ package wasm
 
 import (
 	"context"
+	"encoding/binary"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tetratelabs/wazero"
+
+	"datapunk/ext"
 )
 
 func sized(content string) string { return string(appendSized(nil, []byte(content))) }
 
 func section(id byte, items ...string) string {
-	return string([]byte{id}) + sized(string([]byte{byte(len(items))})+strings.Join(items, ""))
+	return string([]byte{id}) + sized(string(binary.AppendUvarint(nil, uint64(len(items))))+strings.Join(items, ""))
 }
 
 // testModule assembles a module whose export "add" adds a constant below 64.
@@ -88,8 +91,14 @@ func oneFunction(body string) []byte {
 
 func TestComplexityIsLimited(t *testing.T) {
 	const branch = "\x20\x00\x04\x40\x0b"
+	many := func(id byte, item string, n int) string { return section(id, slices.Repeat([]string{item}, n)...) }
 	for _, module := range [][]byte{
-		oneFunction("\x01\xff\x7f\x7f" + strings.Repeat(branch, 2000)), // with 16,383 locals
+		[]byte(header + many(typeSection, "\x60\x00\x00", 40_000) + many(functionSection, "\x00", 40_000)),
+		[]byte(header + many(functionSection, "\x00", 100_000) + many(exportSection, "\x00\x00\x00", 100_000)),
+		[]byte(header + many(importSection, "\x00\x00\x00\x00", 30_000) + many(codeSection, sized("\x00"+strings.Repeat("\x10\x00", 30_000)), 4)),
+		[]byte(header + section(codeSection, append([]string{sized("\x00" + strings.Repeat("\x01", 200_000))}, slices.Repeat([]string{sized("\x00")}, 60_000)...)...)),
+		oneFunction("\x01\x01\x7f" + strings.Repeat("\x3f\x00", 10_000) + strings.Repeat(branch, 2000)), // operands that outlive branches
+		oneFunction("\x01\xff\x7f\x7f" + strings.Repeat(branch, 2000)),                                  // with 16,383 locals
 		oneFunction("\x01\x01\x7f" + strings.Repeat(branch, maxBranches)),
 		oneFunction("\x00" + strings.Repeat("\x03\x40", 300) + strings.Repeat("\x0b", 300)),
 		[]byte(header + section(codeSection, slices.Repeat([]string{sized("\x00" + strings.Repeat(branch, 10_000))}, 30)...)),
@@ -101,6 +110,19 @@ func TestComplexityIsLimited(t *testing.T) {
 	} {
 		if _, err := harden(module); err == nil || !strings.Contains(err.Error(), " too ") {
 			t.Errorf("a module of %d bytes: %v", len(module), err)
+		}
+	}
+}
+
+func TestOperandHeight(t *testing.T) {
+	s := operands{signatures: &signatures{types: []int{3}, functions: []int{-2}}}
+	for _, step := range []struct {
+		code string
+		want int
+	}{{"\x41\x00", 1}, {"\x04\x7f", 0}, {"\x20\x00", 1}, {"\x05", 0}, {"\x00", 0}, {"\x0b", 1}, {"\x02\x00", 1}, {"\x00", 1}, {"\x0b", 4},
+		{"\x10\x00", 2}, {"\x6a", 1}, {"\x11\x00\x00", 3}, {"\x03\x40", 3}, {"\x0b", 3}, {"\x36\x00\x00", 1}} {
+		if s.apply([]byte(step.code)); s.height != step.want {
+			t.Fatalf("after %x: got %d, want %d", step.code, s.height, step.want)
 		}
 	}
 }
@@ -121,5 +143,22 @@ func TestCancelLeavesNoCompilationQueued(t *testing.T) {
 	cancel()
 	if _, err := e.acquire(ctx, &plugin{}, func(func()) { t.Error("a compilation was queued") }); err != context.Canceled {
 		t.Errorf("got %v", err)
+	}
+}
+
+type hostWithoutSettings struct{ ext.Host }
+
+func (hostWithoutSettings) Setting(string) string { return "" }
+
+func TestCancelDoesNotWaitForCompiler(t *testing.T) {
+	e := newEngine(hostWithoutSettings{})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var compile func()
+	if _, err := e.acquire(ctx, &plugin{}, func(work func()) { compile = work; cancel() }); err != context.Canceled || len(e.compiling) != 1 {
+		t.Fatalf("got %v with %d compilations", err, len(e.compiling))
+	}
+	if compile(); len(e.compiling) != 0 || len(e.modules) != 0 {
+		t.Error("the abandoned compilation has kept its lock or its module")
 	}
 }
