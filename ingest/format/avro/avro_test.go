@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/ingest/format/decode"
 	"datapunk/ingest/format/formattest"
 )
 
@@ -31,6 +32,23 @@ func TestValues(t *testing.T) {
 		if got := formattest.Text(Format{}, container(c.schema, c.record), formattest.Request()); !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.schema, got, c.want)
 		}
+	}
+}
+
+func TestElementsWithoutBytesAreLimited(t *testing.T) {
+	nulls := parseSchema([]byte(`{"type":"array","items":"null"}`))
+	skipThree := func(seen, depth int) error {
+		d := decoder{data: []byte("\x06\x00"), parts: seen}
+		return decode.Catch(func() { d.skip(nulls, depth) })
+	}
+	if err := skipThree(maxParts-4, 1); err != nil {
+		t.Errorf("at the limit: %v", err)
+	}
+	if err := skipThree(maxParts-3, 1); err == nil || !strings.Contains(err.Error(), "too many elements") {
+		t.Errorf("beyond the limit: %v", err)
+	}
+	if err := skipThree(maxParts, 0); err != nil {
+		t.Errorf("in the next value: %v", err)
 	}
 }
 

@@ -255,3 +255,14 @@ func TestCommentsAndSingleRows(t *testing.T) {
 		}
 	}
 }
+
+func TestSampleSkipsRestOfTooWideLine(t *testing.T) {
+	d := dialect{delim: ',', quote: '"', escape: '"', end: '\n'}
+	for _, rest := range []string{"x", `x,"never closed`} {
+		text := strings.Repeat("x,", format.MaxColumns) + rest + "\na,b\n"
+		got := d.head(append(make([]byte, 0, 2*len(text)), text...), 3)
+		if len(got) != 2 || len(got[0].values) != format.MaxColumns+1 || text[got[1].at:got[1].end] != "a,b\n" {
+			t.Errorf("%s: got %d records, want the wide one and a,b", rest, len(got))
+		}
+	}
+}
