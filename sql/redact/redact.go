@@ -3,10 +3,8 @@
 package redact
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
@@ -24,10 +22,6 @@ const (
 	word        = `(?:passw|pwd|secret|token|credential|api[_-]?key|access_key|private_key)\w*`
 	settingName = `(?:[\w"]+\.[\w."]*(?:password|pwd|secret|token|credentials?|salt|headers|_key|apikey|\bkey)|\w*conninfo)`
 )
-
-func pattern(text string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
-}
 
 var (
 	// sensitive matches lower-case SQL.
@@ -96,7 +90,7 @@ func Message(text string) string {
 	if at := literal().FindStringIndex(sql); at != nil && Sensitive(sql) {
 		text = text[:at[0]] + Mark
 	}
-	for _, p := range []*regexp.Regexp{parameter(), query(), keyword()} {
+	for _, p := range []*matcher{parameter(), query(), keyword()} {
 		text = p.ReplaceAllString(text, "${1}"+Mark)
 	}
 	return userinfo().ReplaceAllString(text, "${1}"+Mark+"@")
