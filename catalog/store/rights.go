@@ -80,7 +80,7 @@ func (s *snapshot) relationWithRights(old, current *desc.Relation, now *snapshot
 func (s *snapshot) satisfies(needs []desc.Need, later *snapshot) bool {
 	for _, n := range needs {
 		o := s.Get(n.On.Class, n.On.OID)
-		if o == nil && !shared(n.On.Class) && later.Get(n.On.Class, n.On.OID) != nil {
+		if o == nil && !Shared(n.On.Class) && later.Get(n.On.Class, n.On.OID) != nil {
 			return false
 		}
 		if r, ok := o.(*desc.Relation); ok && int(n.On.Sub) > len(r.Columns) {

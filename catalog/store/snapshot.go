@@ -25,7 +25,7 @@ func (s *snapshot) Version() uint64     { return s.version }
 func (s *snapshot) Database() types.OID { return s.database }
 
 func (s *snapshot) in(class types.OID) *state {
-	if shared(class) {
+	if Shared(class) {
 		return s.shared
 	}
 	return s.own

@@ -235,8 +235,8 @@ func decode(class types.OID, value []byte) (desc.Object, error) {
 	return object, nil
 }
 
-// shared tells the classes that belong to no database.
-func shared(class types.OID) bool {
+// Shared reports whether the objects of a class, and their names, belong to the cluster rather than to a database.
+func Shared(class types.OID) bool {
 	if of := desc.CommentedClass(class); of != 0 {
 		class = of
 	}
@@ -248,7 +248,7 @@ func shared(class types.OID) bool {
 }
 
 func objectKey(database types.OID, id desc.ID) []byte {
-	if shared(id.Class) {
+	if Shared(id.Class) {
 		database = 0
 	}
 	key := kv.StoragePrefix(make([]byte, 0, 20), Storage)
@@ -326,7 +326,7 @@ func (s *Store) publish(database types.OID, changes []change) {
 	for _, c := range changes {
 		st := own
 		switch {
-		case shared(c.id.Class):
+		case Shared(c.id.Class):
 			if st = all; s.OnSharedChange != nil {
 				s.OnSharedChange()
 			}

@@ -87,7 +87,7 @@ func (w *writer) rebuild() {
 
 func (w *writer) apply(c change) {
 	st := w.view.own
-	if shared(c.id.Class) {
+	if Shared(c.id.Class) {
 		st = w.view.shared
 	} else if c.database != w.database {
 		return

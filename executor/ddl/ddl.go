@@ -11,6 +11,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/executor/op"
 	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
@@ -269,7 +270,7 @@ func (x *Executor) claim(l desc.Lookup) (taken bool, err error) {
 		}
 	}
 	database := x.Database
-	if desc.SharesComments(l.Class) || l.Class == desc.ClassParameter { // all databases share these names
+	if store.Shared(l.Class) {
 		database = 0
 	}
 	key := append(kv.StoragePrefix(nil, 1), 'n')
