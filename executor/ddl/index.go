@@ -9,7 +9,6 @@ import (
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
-	"datapunk/types/keycodec"
 )
 
 func (x *Executor) createIndex(u *logical.CreateIndex) error {
@@ -80,14 +79,6 @@ func (x *Executor) newIndex(u *logical.CreateIndex, mode kv.Mode) (r *desc.Relat
 		return nil, "", pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists", name)
 	}
 	return r, name, nil
-}
-
-// checkUniqueKey refuses a type whose equal values an index would not find equal.
-func (x *Executor) checkUniqueKey(unique bool, typ types.OID) error {
-	if unique && !keycodec.KeepsEquality(x.Writer.Snapshot().Type(typ)) {
-		return pgerr.Unsupported("a unique index on a composite type with a field of a nondeterministic collation").WithHint("Use the fields as keys.")
-	}
-	return nil
 }
 
 // addIndex makes an index and fills it, unless it is fresh. The primary key of a table in key order, unless it is

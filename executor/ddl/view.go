@@ -103,6 +103,7 @@ func (x *Executor) replaceView(old *desc.Relation, u *logical.CreateView) error 
 			return pgerr.Newf(pgerr.InvalidTableDefinition, "cannot change collation of view column \"%s\" from \"%s\" to \"%s\"", a.Name, collationName(s, a.Collation), collationName(s, b.Collation))
 		}
 	}
+	before := x.Writer.Snapshot()
 	if err := x.retypeView(old, u.Columns); err != nil {
 		return err
 	}
@@ -114,6 +115,9 @@ func (x *Executor) replaceView(old *desc.Relation, u *logical.CreateView) error 
 		r.View.Query, r.View.Origins, r.Columns, r.Options, r.Depends = u.Query, u.Origins, columns, u.Options, u.Needs
 	})
 	if err != nil {
+		return err
+	}
+	if err := x.recheckKeys(before, old); err != nil {
 		return err
 	}
 	return x.rebuildDependents()

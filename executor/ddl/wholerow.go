@@ -52,16 +52,21 @@ func (x *Executor) rebuildIndexes(list []types.OID) error {
 	return nil
 }
 
-// actionsWithIndexes runs the actions of an ALTER TABLE, then rebuilds the whole-row indexes that they affect.
+// actionsWithIndexes runs the actions of an ALTER TABLE, then checks the keys and rebuilds the whole-row indexes that they affect.
 func (x *Executor) actionsWithIndexes(oid types.OID, list []logical.Action, only bool) error {
-	var indexes []types.OID
-	if snapshot := x.Writer.Snapshot(); slices.ContainsFunc(list, changesRowType) {
-		var err error
-		if indexes, err = x.wholeRowIndexes(snapshot.Relation(oid).Family(snapshot)...); err != nil {
-			return err
-		}
+	if !slices.ContainsFunc(list, changesRowType) {
+		return x.actions(oid, list, only)
+	}
+	before := x.Writer.Snapshot()
+	family := before.Relation(oid).Family(before)
+	indexes, err := x.wholeRowIndexes(family...)
+	if err != nil {
+		return err
 	}
 	if err := x.actions(oid, list, only); err != nil {
+		return err
+	}
+	if err := x.recheckKeys(before, family...); err != nil {
 		return err
 	}
 	return x.rebuildIndexes(indexes)

@@ -225,8 +225,8 @@ func (b *Binder) partitionBy(t *logical.CreateTable, s *bind.TableScope, n *pg.P
 			return err
 		}
 		typ := b.Catalog.Type(k.Type)
-		if !keycodec.KeepsEquality(typ) || p.Strategy == 'r' && !keycodec.KeepsOrder(typ) {
-			return pgerr.Unsupported("partitioning by a composite type whose fields have collations").WithHint("Use the fields as keys.")
+		if err := CheckPartitionKey(typ, p.Strategy == 'r'); err != nil {
+			return err
 		}
 		if len(e.Collation) == 0 && k.Collation == types.NoCollation {
 			return b.indeterminateCollation(pgerr.InvalidTableDefinition, "partition key column "+strconv.Itoa(len(p.Keys)+1), typ)
@@ -397,4 +397,12 @@ func (b *Binder) rangeEnd(parent *desc.Relation, list []*pg.Node) ([]logical.Bou
 		out = append(out, v)
 	}
 	return out, nil
+}
+
+// CheckPartitionKey refuses a type whose stored form does not compare as its values do.
+func CheckPartitionKey(typ *types.Type, ordered bool) error {
+	if !keycodec.KeepsEquality(typ) || ordered && !keycodec.KeepsOrder(typ) {
+		return pgerr.Unsupported("partitioning by a composite type whose fields have collations").WithHint("Use the fields as keys.")
+	}
+	return nil
 }

@@ -1,0 +1,61 @@
+package ddl
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/types"
+	"datapunk/types/keycodec"
+)
+
+// checkUniqueKey refuses a type whose equal values an index would not find equal.
+func (x *Executor) checkUniqueKey(unique bool, typ types.OID) error {
+	if unique && !keycodec.KeepsEquality(x.Writer.Snapshot().Type(typ)) {
+		return pgerr.Unsupported("a unique index on a composite type with a field of a nondeterministic collation").WithHint("Use the fields as keys.")
+	}
+	return nil
+}
+
+// recheckKeys refuses a change to the columns of some relations if an existing key could not be created after it.
+// Keys that an older release admitted do not stop other changes.
+func (x *Executor) recheckKeys(before catalog.Snapshot, changed ...*desc.Relation) error {
+	after := x.Writer.Snapshot()
+	gainsCollation := func(typ types.OID) bool {
+		from, to := before.Type(typ), after.Type(typ)
+		return from != nil && to != nil &&
+			(keycodec.KeepsOrder(from) && !keycodec.KeepsOrder(to) || keycodec.KeepsEquality(from) && !keycodec.KeepsEquality(to))
+	}
+	if !slices.ContainsFunc(changed, func(r *desc.Relation) bool { return r.RowType != 0 && gainsCollation(r.RowType) }) {
+		return nil
+	}
+	for o := range after.All(desc.ClassRelation) { // a key that is an expression need not depend on its type
+		r := o.(*desc.Relation)
+		if e, ok := x.checkKeyTypes(r, gainsCollation).(*pgerr.Error); ok {
+			return e.WithDetail("The key of \"%s\" contains the altered type.", r.Name)
+		}
+	}
+	return nil
+}
+
+// checkKeyTypes checks those keys of an index or a partitioned table whose types are selected.
+func (x *Executor) checkKeyTypes(r *desc.Relation, selected func(types.OID) bool) (err error) {
+	snapshot := x.Writer.Snapshot()
+	if r.Index != nil {
+		usesIndex := func(u desc.Unique) bool { return u.Index == r.OID }
+		for _, k := range r.Index.Keys {
+			if err == nil && selected(k.Type) {
+				err = x.checkUniqueKey(r.Index.Unique || slices.ContainsFunc(snapshot.Relation(r.Index.Table).Uniques, usesIndex), k.Type)
+			}
+		}
+	} else if r.Partition != nil {
+		for _, k := range r.Partition.Keys {
+			if err == nil && selected(k.Type) {
+				err = ddlbind.CheckPartitionKey(snapshot.Type(k.Type), r.Partition.Strategy == 'r')
+			}
+		}
+	}
+	return err
+}
