@@ -5,9 +5,9 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/eval"
+	"datapunk/sql/function"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
-	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
@@ -95,7 +95,7 @@ func (s *shape) same(o *shape) bool {
 		return true
 	}
 	for i := range s.fields {
-		if s.fields[i].Name != o.fields[i].Name || s.fields[i].Type != o.fields[i].Type {
+		if a, b := &s.fields[i], &o.fields[i]; a.Name != b.Name || a.Type != b.Type || a.Collation() != b.Collation() {
 			return false
 		}
 	}
@@ -214,25 +214,11 @@ func (f *frame) set(n int, src *vector.Vector, i int, t *types.Type, mod int32) 
 
 // decode takes a composite value apart.
 func (f *frame) decode(b []byte, t *types.Type) ([]*vector.Vector, []types.Field, error) {
-	cols, err := record.Decode(b, f.env.Names.TypeByOID)
-	if err != nil {
-		return nil, nil, err
-	}
+	cols, fields, err := function.DecodeRow(t, b, f.env.Names.TypeByOID)
 	for i, c := range cols {
 		cols[i] = vector.NewConst(c, 0)
 	}
-	if root := t.Root(); root.Kind == types.Composite && len(root.Fields) == len(cols) {
-		return cols, root.Fields, nil
-	}
-	names := record.FieldNames(b)
-	fields := make([]types.Field, len(cols))
-	for i, c := range cols {
-		fields[i] = types.Field{Name: "f" + itoa(i+1), Type: c.Type, Mod: -1}
-		if i < len(names) {
-			fields[i].Name = names[i]
-		}
-	}
-	return cols, fields, nil
+	return cols, fields, err
 }
 
 // setRow copies row i of some columns, which share no memory with a variable, into one: each into one of a list, or
@@ -454,15 +440,7 @@ func (r *row) pack(t *types.Type) *vector.Vector {
 		v.SetNull(0)
 		return v
 	}
-	var names record.Names
-	if t == types.Record {
-		list := make([]string, len(r.shape.fields))
-		for i := range list {
-			list[i] = r.shape.fields[i].Name
-		}
-		names = record.NewNames(list)
-	}
-	v.SetBytes(0, record.AppendNamed(nil, names, r.whole(), 0))
+	v.SetBytes(0, function.NewRowEncoder(t, r.shape.fields).Encode(r.whole(), 0))
 	return v
 }
 

@@ -132,9 +132,10 @@ type Program struct {
 	OID    types.OID // 0 for a DO block
 	Return *types.Type
 	// Columns are those of a composite result, nil for any record.
-	Columns  []types.Field
-	Set      bool
-	ReadOnly bool // not volatile: it may change nothing
+	Columns   []types.Field
+	Collation types.OID // of the arguments, or 0
+	Set       bool
+	ReadOnly  bool // not volatile: it may change nothing
 
 	session Session
 	stamp   Stamp

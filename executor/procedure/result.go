@@ -76,8 +76,9 @@ func (f *frame) rowResult(v value) (*vector.Vector, error) {
 		v.row = &row{shape: &shape{fields: fields, of: v.v.Type}, fields: cols, present: true}
 	}
 	columns := f.Columns
-	if columns == nil {
-		return v.row.pack(f.Return), nil
+	if columns == nil { // the caller does not know the row's type
+		out := &row{shape: &shape{fields: v.row.shape.fields, of: f.Return}, fields: v.row.whole(), present: true}
+		return out.pack(f.Return), nil
 	}
 	cols, err := f.fit(v.row, columns, "returned record type does not match expected record type")
 	if err != nil {

@@ -255,7 +255,7 @@ func (f *frame) choose(s *lang.Case) (flow, error) {
 		d := f.Data[s.Value]
 		if d.Type != v.Type { // the conditions are bound to its type
 			made := *d
-			made.Type, made.Mod, made.Collation = v.Type, -1, v.Type.Collation
+			made.Type, made.Mod, made.Collation = v.Type, -1, types.Field{Type: v.Type, Under: f.Collation}.Collation()
 			f.Data[s.Value] = &made
 			for _, a := range s.Arms {
 				f.exprs[a.Cond.Number] = nil

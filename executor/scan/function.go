@@ -9,7 +9,6 @@ import (
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
@@ -38,8 +37,8 @@ type SetCall struct {
 	run     function.Call
 	columns int // of the result as it is used
 	record  bool
-	fields  *vector.Batch // of a set of rows that are used as one column, or nil
-	names   record.Names  // of fields
+	fields  *vector.Batch       // of a set of rows that are used as one column, or nil
+	encoder function.RowEncoder // of fields
 	rows    function.Rows
 	buffer  *vector.Batch
 	one     *vector.Vector
@@ -84,7 +83,7 @@ func NewSetCall(env *op.Env, e expr.Expr, layout eval.Layout, columns []*types.T
 		s.call = &refused
 	}
 	if len(columns) == 1 && columns[0] == call.T {
-		s.fields, s.names = rowFields(call)
+		s.fields, s.encoder = rowFields(call)
 	}
 	var err error
 	if s.args, err = op.Compile(call.Args, layout, env); err != nil {
@@ -193,7 +192,7 @@ func (s *SetCall) Fill(max int) (*vector.Batch, error) {
 	n, err := s.rows.Next(given.Cols, max)
 	if s.fields != nil {
 		for i := range n {
-			s.buffer.Cols[0].SetBytes(i, record.AppendNamed(nil, s.names, given.Cols, i))
+			s.buffer.Cols[0].SetBytes(i, s.encoder.Encode(given.Cols, i))
 		}
 	}
 	s.buffer.N = n
@@ -204,23 +203,19 @@ func (s *SetCall) Fill(max int) (*vector.Batch, error) {
 }
 
 // rowFields are the columns of a call that gives rows, nil if it gives single values.
-func rowFields(call *expr.Call) (*vector.Batch, record.Names) {
+func rowFields(call *expr.Call) (*vector.Batch, function.RowEncoder) {
 	fields := call.Columns
 	if t := call.T.Root(); t.Kind == types.Composite {
 		fields = t.Fields
 	}
 	if len(fields) == 0 {
-		return nil, nil
+		return nil, function.RowEncoder{}
 	}
 	var list []*types.Type
-	var names []string
 	for _, f := range fields {
-		list, names = append(list, f.Type), append(names, f.Name)
+		list = append(list, f.Type)
 	}
-	if call.T != types.Record {
-		names = nil
-	}
-	return vector.NewBatch(list, 1), record.NewNames(names)
+	return vector.NewBatch(list, 1), function.NewRowEncoder(call.T, fields)
 }
 
 // NewFunction opens a function scan.

@@ -64,30 +64,19 @@ func populate(c *function.Call, args []*vector.Vector, i int, out *vector.Vector
 		out.Set(i, args[0], i)
 		return nil
 	}
-	var fields []*vector.Vector
-	var names []string
-	if args[0].Null(i) {
-		for _, f := range t.Fields {
-			fields, names = append(fields, nil), append(names, f.Name)
-		}
-	} else {
+	fields, described := make([]*vector.Vector, len(t.Fields)), t.Fields
+	if !args[0].Null(i) {
 		var err error
-		if fields, err = record.Decode(args[0].Bytes(i), c.Env.Names.TypeByOID); err != nil {
+		if fields, described, err = function.DecodeRow(t, args[0].Bytes(i), c.Env.Names.TypeByOID); err != nil {
 			return err
 		}
-		names = json.FieldNames(t, args[0].Bytes(i), len(fields))
 	}
-	for k, name := range names {
-		at, found := s.find(name)
+	for k, f := range described {
+		at, found := s.find(f.Name)
 		if !found && fields[k] != nil {
 			continue
 		}
-		of, mod := (*types.Type)(nil), int32(-1)
-		if k < len(t.Fields) {
-			of, mod = t.Fields[k].Type, t.Fields[k].Mod
-		} else {
-			of = fields[k].Type
-		}
+		of, mod := f.Type, f.Mod
 		fields[k] = vector.New(of, 1)
 		err := error(nil)
 		if !found || s[at].null {
@@ -101,10 +90,7 @@ func populate(c *function.Call, args []*vector.Vector, i int, out *vector.Vector
 			return err
 		}
 	}
-	if t.Kind == types.Composite {
-		names = nil
-	}
-	out.SetBytes(i, record.AppendNamed(nil, record.NewNames(names), fields, 0))
+	out.SetBytes(i, function.NewRowEncoder(t, described).Encode(fields, 0))
 	if c.Args[0].Kind == types.Domain {
 		return format.CheckDomain(c.Env.Format, c.Args[0], out, i)
 	}

@@ -56,7 +56,7 @@ type Part interface {
 // Query is a query of an SQL function, under way.
 type Query interface {
 	Types() []*types.Type
-	Names() []string
+	Fields() []types.Field
 	Writes() bool
 	// Fetch gives the next rows, up to limit.
 	Fetch(limit int64, out func(*vector.Batch) error) (ended bool, err error)

@@ -10,7 +10,6 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
-	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
@@ -93,11 +92,7 @@ func (s *Stack) handlerCall(c *function.Call, args []*vector.Vector, i int) (*la
 
 // setComposite stores a composite result, and checks it if its type is a domain.
 func (s *Stack) setComposite(t *types.Type, columns []types.Field, row []*vector.Vector, out *vector.Vector, i int) error {
-	var names []string
-	for k := 0; t == types.Record && k < len(columns); k++ {
-		names = append(names, columns[k].Name)
-	}
-	out.SetBytes(i, record.AppendNamed(nil, record.NewNames(names), row, 0))
+	out.SetBytes(i, function.NewRowEncoder(t, columns).Encode(row, 0))
 	if t.Kind == types.Domain {
 		return format.CheckDomain(s.session.Env().Format, t, out, i)
 	}

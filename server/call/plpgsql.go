@@ -25,7 +25,6 @@ type program struct {
 	*procedure.Program
 	fn    *function.Func
 	args  []*types.Type
-	under types.OID   // the collation of the arguments
 	table types.OID   // whose trigger it is, or 0
 	row   desc.Object // the function in the catalog
 	rules rules
@@ -79,7 +78,7 @@ func (s *Stack) program(c *function.Call, table types.OID) (*program, error) {
 	}
 	list := s.programs[c.Func.OID]
 	at := slices.IndexFunc(list, func(p *program) bool {
-		return p.fn == c.Func && p.Return == c.Return && p.table == table && slices.Equal(p.args, c.Args) && p.under == c.Given() && c.Columns == nil && p.agrees(snapshot)
+		return p.fn == c.Func && p.Return == c.Return && p.table == table && slices.Equal(p.args, c.Args) && p.Collation == c.Given() && c.Columns == nil && p.agrees(snapshot)
 	})
 	if at >= 0 {
 		c.State = list[at]
@@ -145,7 +144,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 			}
 		}
 		if p.Mode == 'o' || p.Mode == 'b' || p.Mode == 't' {
-			columns = append(columns, types.Field{Name: p.Name, Type: p.Type, Mod: -1})
+			columns = append(columns, types.Field{Name: p.Name, Type: p.Type, Mod: -1, Under: bind.ResultCollation(t, c.Given())})
 		}
 		sig.Args = append(sig.Args, p)
 	}
@@ -164,9 +163,9 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 	if err != nil {
 		return nil, err
 	}
-	p := &program{Program: procedure.New(tree, s.session), fn: f, args: args, under: c.Given(), rules: by}
+	p := &program{Program: procedure.New(tree, s.session), fn: f, args: args, rules: by}
 	p.Name, _ = s.session.Env().Format.Names.RegOut("regprocedure", f.OID)
-	p.OID, p.Return, p.Set, p.Columns = f.OID, result, f.ReturnsSet, r.Columns
+	p.OID, p.Return, p.Set, p.Columns, p.Collation = f.OID, result, f.ReturnsSet, r.Columns, c.Given()
 	if len(columns) > 1 || len(columns) == 1 && result == types.Record {
 		p.Columns = columns
 	}

@@ -10,7 +10,6 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
@@ -20,7 +19,7 @@ type body struct {
 	*bind.Routine
 	user       types.OID
 	statements []Part
-	names      record.Names // of the columns of a record
+	encoder    function.RowEncoder
 	free       [][]*vector.Vector
 }
 
@@ -61,7 +60,7 @@ func (b *body) put(out *vector.Vector, i int, batch *vector.Batch, row int) {
 		out.Set(i, batch.Cols[0], row)
 		return
 	}
-	out.SetBytes(i, record.AppendNamed(nil, b.names, batch.Cols, row))
+	out.SetBytes(i, b.encoder.Encode(batch.Cols, row))
 }
 
 // whole tells that a single output column is all of a composite result.
@@ -92,14 +91,6 @@ func (s *Stack) body(c *function.Call) (*body, error) {
 	if err != nil {
 		return nil, s.in(b, 0, err)
 	}
-	var names []string
-	for _, f := range b.Columns {
-		names = append(names, f.Name)
-	}
-	if b.Return != types.Record {
-		names = nil
-	}
-	b.names = record.NewNames(names)
 	for i := range parsed {
 		each := *b.Routine
 		each.Last = i == len(parsed)-1
@@ -163,8 +154,8 @@ func (s *Stack) start(b *body, at *inBody, params []*vector.Vector) (Query, erro
 			continue
 		}
 		if i == len(b.statements)-1 {
-			if b.Return == types.Record && b.Columns == nil { // nothing but the query names the fields
-				b.names = record.NewNames(q.Names())
+			if b.Return == types.Record {
+				b.encoder = function.NewRowEncoder(b.Return, b.resultFields(q))
 			}
 			return q, nil
 		}
@@ -175,6 +166,15 @@ func (s *Stack) start(b *body, at *inBody, params []*vector.Vector) (Query, erro
 		}
 	}
 	return nil, nil
+}
+
+// resultFields returns the columns of the last statement, with the names and collations that the function declares, if any.
+func (b *body) resultFields(q Query) []types.Field {
+	fields := slices.Clone(q.Fields())
+	for k := range min(len(fields), len(b.Columns)) {
+		fields[k].Name, fields[k].Under = b.Columns[k].Name, b.Columns[k].Under
+	}
+	return fields
 }
 
 // in says in which statement of which function an error came up; 0 is none.
@@ -253,7 +253,7 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 		for k := range b.Rows() {
 			row := b.Row(k)
 			if len(out) == 1 && r.Columns == nil && r.Return == types.Record && !r.whole(b.Cols) {
-				out[0].SetBytes(n, record.AppendNamed(nil, r.names, b.Cols, row))
+				out[0].SetBytes(n, r.encoder.Encode(b.Cols, row))
 			} else if len(out) > 1 && r.whole(b.Cols) || len(out) == 1 && r.Columns != nil && len(r.Columns) == 1 && r.whole(b.Cols) && b.Cols[0].Type != r.Columns[0].Type {
 				if err := function.SpreadRow(out, n, b.Cols[0], row, r.typeOf); err != nil {
 					return err

@@ -32,13 +32,7 @@ func (s source) Types() []*types.Type {
 	return list
 }
 
-func (s source) Names() []string {
-	list := make([]string, len(s.x.columns))
-	for i, c := range s.x.columns {
-		list[i] = c.Name
-	}
-	return list
-}
+func (s source) Fields() []types.Field { return s.x.described() }
 
 func (s source) Restart() {
 	if s.x.opened && !s.x.result.access.Hit() {

@@ -191,11 +191,6 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 	} else if fn.Kind != function.Procedure {
 		call.Named = notation(fn, argNames)
 	}
-	if fn.ReturnsSet && result == types.Record && q.clause != inFunctionFrom {
-		for _, c := range b.recordColumns(call) {
-			call.Columns = append(call.Columns, types.Field{Name: c.Name, Type: c.Type, Mod: -1})
-		}
-	}
 	if n.Funcformat == pg.CoercionForm_COERCE_SQL_SYNTAX {
 		call.Form = expr.AsSQL
 	}
@@ -204,6 +199,11 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 	}
 	if err := b.collate(call, n.Location); err != nil {
 		return nil, err
+	}
+	if fn.ReturnsSet && result == types.Record && q.clause != inFunctionFrom {
+		for _, c := range b.resultColumns(call) {
+			call.Columns = append(call.Columns, types.Field{Name: c.Name, Type: c.Type, Mod: -1, Under: c.Collation})
+		}
 	}
 	if s.q.clause != inFunctionFrom { // there the function names the column
 		if e := b.inlined(s, call); e != nil {

@@ -203,7 +203,9 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 		case *expr.Const:
 			return b.readLiteral(n, target, mod, context, location)
 		case *expr.Param:
-			return b.typeParam(n, target, location)
+			if n.N <= len(b.params) { // not a field of a record variable
+				return b.typeParam(n, target, location)
+			}
 		case *expr.Cast: // COLLATE, which means nothing to types without collations
 			if n.Form == expr.AsSQL && n.Method == expr.Relabel {
 				arg, err := b.convert(n.Arg, target, mod, context, location)

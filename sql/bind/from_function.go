@@ -194,12 +194,11 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 		}
 		var cols []logical.Col
 		for _, d := range coldefs {
-			c := d.GetColumnDef()
-			ct, mod, err := b.TypeName(c.TypeName)
+			c, err := b.definedColumn(d.GetColumnDef())
 			if err != nil {
 				return nil, false, err
 			}
-			cols = append(cols, logical.Col{Name: c.Colname, Type: ct, Mod: mod, Collation: ct.Collation})
+			cols = append(cols, c)
 		}
 		if call, ok := e.(*expr.Call); ok {
 			for _, c := range cols {
@@ -209,7 +208,7 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 		return cols, true, nil
 	}
 	if call, ok := e.(*expr.Call); ok {
-		if out := b.recordColumns(call); len(out) > 1 || (len(out) == 1 && t == types.Record) {
+		if out := b.resultColumns(call); len(out) > 1 || (len(out) == 1 && t == types.Record) {
 			return out, false, nil
 		} else if len(out) == 1 && !ref.Aliased {
 			return []logical.Col{{Name: out[0].Name, Type: t, Mod: e.Mod(), Collation: e.Collation()}}, false, nil
@@ -231,6 +230,21 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 		name = ref.Alias
 	}
 	return []logical.Col{{Name: name, Type: t, Mod: e.Mod(), Collation: e.Collation()}}, false, nil
+}
+
+// definedColumn binds an entry of a column definition list.
+func (b *Binder) definedColumn(d *pg.ColumnDef) (logical.Col, error) {
+	t, mod, err := b.TypeName(d.TypeName)
+	if err != nil {
+		return logical.Col{}, err
+	}
+	c := logical.Col{Name: d.Colname, Type: t, Mod: mod, Collation: t.Collation}
+	if n := d.CollClause; n != nil {
+		if c.Collation, err = b.Collation(Names(n.Collname), n.Location); err == nil && !t.Collatable() {
+			err = b.Errorf(n.Location, pgerr.DatatypeMismatch, "collations are not supported by type %s", b.FormatType(t))
+		}
+	}
+	return c, err
 }
 
 // outColumns lists the OUT and TABLE parameters of a function.

@@ -99,6 +99,14 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 		if t.Expr.Type() != cols[i].Type {
 			return nil
 		}
+		own, declared := CollationOf(t.Expr), cols[i].Collation
+		if own == 0 || own == declared || collate.Bytewise(uint32(own)) && collate.Bytewise(uint32(declared)) {
+			continue
+		}
+		if q.Command != logical.Select || q.Distinct || q.On != nil || q.OrderBy != nil || q.SetOp != nil { // these need the body's collation
+			return nil
+		}
+		q.Targets[i].Expr = &expr.Cast{Typing: expr.Typing{T: cols[i].Type, M: t.Expr.Mod(), C: declared}, Arg: t.Expr, Method: expr.Relabel, Form: expr.AsSQL}
 	}
 	return q
 }

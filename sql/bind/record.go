@@ -42,10 +42,29 @@ func (b *Binder) recordColumns(e expr.Expr) []logical.Col {
 	return nil
 }
 
+// ResultCollation returns the collation of an OUT parameter: that of the arguments if it is polymorphic, or else 0 for its type's.
+func ResultCollation(declared *types.Type, arguments types.OID) types.OID {
+	if declared.Polymorphic() {
+		return arguments
+	}
+	return 0
+}
+
+// resultColumns is recordColumns with ResultCollation, which PostgreSQL applies everywhere but in (f(x)).field.
+func (b *Binder) resultColumns(e expr.Expr) []logical.Col {
+	cols := b.recordColumns(e)
+	if call, ok := e.(*expr.Call); ok {
+		for i, f := range call.Func.Results() {
+			cols[i].Collation = types.Field{Type: cols[i].Type, Under: ResultCollation(f.Type, call.C)}.Collation()
+		}
+	}
+	return cols
+}
+
 // noteRecord remembers the columns of a subquery's output of type record.
 func (b *Binder) noteRecord(id expr.ColumnID, e expr.Expr) {
 	if e.Type() == types.Record {
-		if cols := b.recordColumns(e); cols != nil {
+		if cols := b.resultColumns(e); cols != nil {
 			b.records[id] = cols
 		}
 	}

@@ -262,6 +262,9 @@ func (r *Routine) complete() {
 // RoutineFor is a function as a call site has it.
 func RoutineFor(c *function.Call) *Routine {
 	r := &Routine{Func: c.Func, Args: c.Args, Return: c.Return, Columns: c.Func.Results(), Collation: c.Given()}
+	for i, f := range r.Columns {
+		r.Columns[i].Under = ResultCollation(f.Type, r.Collation)
+	}
 	if c.Columns != nil {
 		r.Columns = c.Columns
 	}

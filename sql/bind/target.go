@@ -176,7 +176,7 @@ func (b *Binder) fieldsOf(e expr.Expr, location int32) ([]logical.Target, error)
 		if cols := b.recordColumns(e); t == types.Record && len(cols) > 0 {
 			var out []logical.Target
 			for i, c := range cols {
-				out = append(out, logical.Target{Name: c.Name, Expr: &expr.Field{Typing: expr.Of(c.Type), Arg: e, Index: i, Name: c.Name}})
+				out = append(out, logical.Target{Name: c.Name, Expr: &expr.Field{Typing: expr.Typing{T: c.Type, M: -1, C: c.Collation}, Arg: e, Index: i, Name: c.Name}})
 			}
 			return out, nil
 		}

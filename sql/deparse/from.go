@@ -464,6 +464,9 @@ func (p *printer) definitions(cols []logical.Col) {
 			p.write(", ")
 		}
 		p.write(p.ident(c.Name), " ", p.typeName(c.Type, c.Mod))
+		if c.Collation != 0 && c.Collation != c.Type.Collation {
+			p.write(" COLLATE ", p.collation(c.Collation))
+		}
 	}
 	p.write(")")
 }

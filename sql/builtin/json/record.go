@@ -1,7 +1,6 @@
 package json
 
 import (
-	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
@@ -222,15 +221,11 @@ func (f *filler) columns(list []types.Field, tree *jsonb.Tree, base []*vector.Ve
 
 // shape is the fields of a call's result: of the composite, of the list of column
 // definitions, or else those of the record to begin with.
-func shape(c *function.Call, base []*vector.Vector) ([]types.Field, error) {
+func shape(c *function.Call, fields []types.Field) ([]types.Field, error) {
 	if t := c.Return.Root(); len(t.Fields) > 0 {
 		return t.Fields, nil
 	}
-	if len(base) > 0 {
-		fields := make([]types.Field, len(base))
-		for k, v := range base {
-			fields[k] = types.Field{Name: "f" + strconv.Itoa(k+1), Type: v.Type, Mod: -1}
-		}
+	if len(fields) > 0 {
 		if len(c.Columns) == 0 {
 			return fields, nil
 		}
@@ -251,11 +246,11 @@ func shape(c *function.Call, base []*vector.Vector) ([]types.Field, error) {
 }
 
 // baseRow reads the record of a populate function's first argument.
-func baseRow(c *function.Call, v *vector.Vector, i int) ([]*vector.Vector, error) {
+func baseRow(c *function.Call, v *vector.Vector, i int) ([]*vector.Vector, []types.Field, error) {
 	if v.Null(i) {
-		return nil, nil
+		return nil, nil, nil
 	}
-	return record.Decode(v.Bytes(i), Writer{c.Env}.typeByOID)
+	return function.DecodeRow(c.Args[0], v.Bytes(i), Writer{c.Env}.typeByOID)
 }
 
 func records(t function.Table) {
@@ -264,11 +259,11 @@ func records(t function.Table) {
 			out.Set(i, args[0], i)
 			return nil
 		}
-		base, err := baseRow(c, args[0], i)
+		base, own, err := baseRow(c, args[0], i)
 		if err != nil {
 			return err
 		}
-		fields, err := shape(c, base)
+		fields, err := shape(c, own)
 		if err != nil {
 			return err
 		}
@@ -276,9 +271,9 @@ func records(t function.Table) {
 		if err != nil {
 			return err
 		}
-		b, err := (&filler{env: c.Env}).record(fields, tree, base)
+		row, err := (&filler{env: c.Env}).columns(fields, tree, base)
 		if err == nil {
-			out.SetBytes(i, b)
+			out.SetBytes(i, function.NewRowEncoder(c.Return, fields).Encode(row, 0))
 			err = ofDomain(c, out, i)
 		}
 		return err
@@ -332,13 +327,14 @@ func recordset(name string, at int) function.Impl {
 			return nil, nil
 		}
 		var base []*vector.Vector
+		var own []types.Field
 		if at == 1 {
 			var err error
-			if base, err = baseRow(c, args[0], 0); err != nil {
+			if base, own, err = baseRow(c, args[0], 0); err != nil {
 				return nil, err
 			}
 		}
-		fields, err := shape(c, base)
+		fields, err := shape(c, own)
 		if err != nil {
 			return nil, err
 		}
@@ -363,6 +359,11 @@ func recordset(name string, at int) function.Impl {
 		for k, field := range fields {
 			columns[k] = field.Type
 		}
+		var encoder function.RowEncoder
+		anonymous := c.Return == types.Record && len(c.Columns) == 0 // the caller does not know the fields
+		if anonymous {
+			columns, encoder = []*types.Type{types.Record}, function.NewRowEncoder(c.Return, fields)
+		}
 		next := 0
 		return &loop.Lines{Types: columns, Fill: func(cols []*vector.Vector, max int) (int, error) {
 			n := 0
@@ -372,6 +373,10 @@ func recordset(name string, at int) function.Impl {
 					return n, err
 				}
 				next++
+				if anonymous {
+					cols[0].SetBytes(n, encoder.Encode(row, 0))
+					continue
+				}
 				if c.Return.Kind == types.Domain {
 					whole := vector.New(c.Return, 1)
 					whole.SetBytes(0, record.Append(nil, row, 0))

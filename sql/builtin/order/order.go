@@ -203,7 +203,15 @@ func compareImages(a, b []byte) (int, error) {
 	if len(x) != len(y) {
 		return 0, pgerr.New(pgerr.DatatypeMismatch, "cannot compare record types with different numbers of columns")
 	}
-	return bytes.Compare(record.Image(a), record.Image(b)), nil
+	if record.FieldNames(a) == nil && record.FieldNames(b) == nil {
+		return bytes.Compare(record.Image(a), record.Image(b)), nil
+	}
+	left, err := record.Decode(a, types.Builtin)
+	if err != nil {
+		return 0, err
+	}
+	right, err := record.Decode(b, types.Builtin)
+	return bytes.Compare(record.Append(nil, left, 0), record.Append(nil, right, 0)), err // without the names
 }
 
 func records(t function.Table) {
