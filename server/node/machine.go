@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"io/fs"
 	"path"
 	"runtime"
@@ -8,6 +9,20 @@ import (
 	"strconv"
 	"strings"
 )
+
+// checkedFS records transient read errors, such as a lack of file descriptors, which would otherwise look like the absence of a limit.
+type checkedFS struct {
+	fs.FS
+	failed bool
+}
+
+func (c *checkedFS) ReadFile(name string) ([]byte, error) {
+	data, err := fs.ReadFile(c.FS, name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		c.failed = true
+	}
+	return data, err
+}
 
 func defaultMemory(root fs.FS) int64 { return max(machineMemory(root)/2, leastMemory) }
 

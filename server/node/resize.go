@@ -53,13 +53,19 @@ func (s *service) followMachine(ctx context.Context) {
 	}
 }
 
-// resize applies the machine's limits and datapunk.memory.
+// resize applies the machine's limits and datapunk.memory. While the limits cannot be read, the previous ones hold.
 func (s *service) resize(root fs.FS) {
 	c := &s.capacity
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.configuration.SetDefaultMemory(defaultMemory(root) >> 20)
-	m, cores := s.budget(), int64(usableCores(root))
+	machine := &checkedFS{FS: root}
+	bytes, cores := defaultMemory(machine), int64(usableCores(machine))
+	if machine.failed {
+		cores = c.cores.Load()
+	} else {
+		s.configuration.SetDefaultMemory(bytes >> 20)
+	}
+	m := s.budget()
 	s.engine.Cores.Store(min(cores, int64(runtime.GOMAXPROCS(0))))
 	s.engine.Memory.SetLimit(cmp.Or(s.options.Memory, m.statements))
 	s.engine.Maintenance.CacheColumns(m.columns)

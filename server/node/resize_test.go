@@ -1,6 +1,8 @@
 package node
 
 import (
+	"io/fs"
+	"syscall"
 	"testing"
 	"testing/fstest"
 
@@ -34,5 +36,12 @@ func TestFollowsControlGroup(t *testing.T) {
 			t.Fatalf("%v: %d cores, %d bytes, %d for statements, %d signals", c.files, n.Cores(), m.all, n.Memory().Limit(), len(n.Resized()))
 		}
 		<-n.Resized()
+		if s.resize(exhaustedFS{}); n.Cores() != c.cores || n.budget().all != c.bytes {
+			t.Fatalf("%v: %d cores and %d bytes without file descriptors", c.files, n.Cores(), n.budget().all)
+		}
 	}
 }
+
+type exhaustedFS struct{}
+
+func (exhaustedFS) Open(string) (fs.File, error) { return nil, syscall.EMFILE }
