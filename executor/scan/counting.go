@@ -31,10 +31,15 @@ func (s *Table) read(n int) {
 		return
 	}
 	s.entriesRead, s.stretches.rows = s.entriesRead+n, s.stretches.rows+n
+	s.count(int64(n))
+}
+
+// count adds rows or entries to the cumulative statistics.
+func (s *Table) count(n int64) {
 	c := s.tally.Now()
-	c.Read += int64(n)
+	c.Read += n
 	if s.node.Index != nil && s.index == nil { // the rows themselves are in the order of the key
-		c.Fetched += int64(n)
+		c.Fetched += n
 	}
 }
 

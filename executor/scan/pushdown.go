@@ -12,6 +12,7 @@ import (
 // narrower is a kv.Scanner of rows in other stores. Package shard documents it.
 type narrower interface {
 	Narrow(buckets *placement.BucketSet, prefilter []byte)
+	Skipped() int64
 }
 
 // minPrefilterCost is what a scan by key has to cost, in µs, to be worth a prefilter.

@@ -501,6 +501,9 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 			if err := s.scanner.Next(ctx, &s.rows, size); err != nil {
 				return nil, err
 			}
+			if remote, ok := s.scanner.(narrower); ok {
+				s.count(remote.Skipped())
+			}
 			if n = s.rows.Len(); n == 0 {
 				s.Pause()
 				continue

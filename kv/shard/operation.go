@@ -138,7 +138,7 @@ type result struct {
 	latest kv.Latest   // for a read without a lock only Value and Found
 	locked []kv.Latest // of opLockRows
 	rows   kv.Batch
-	read   int  // how many keys of opGetEach it covers, how many rows a sampling has skipped, or the ID of opBindXID
+	read   int  // how many keys of opGetEach it covers, how many rows a scan has skipped, or the ID of opBindXID
 	done   bool // the scan has ended, and is closed
 	// snapshot is the view's, or else that of a SERIALIZABLE participant, or the result of a step of the commit protocol.
 	snapshot kv.Timestamp

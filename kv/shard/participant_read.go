@@ -176,8 +176,11 @@ func (p *participant) fetch(ctx context.Context, o *operation, r *result) error 
 			p.closeScan(s.id)
 			break
 		}
-		examined += s.batch.Len()
-		if s.reduce(ctx, p.leader.node); sample == nil {
+		n := s.batch.Len()
+		examined += n
+		s.reduce(ctx, p.leader.node)
+		r.read += n - s.batch.Len()
+		if sample == nil {
 			r.rows.Keys, r.rows.Values = slices.Grow(r.rows.Keys, len(s.batch.Keys)), slices.Grow(r.rows.Values, len(s.batch.Values))
 		}
 		for i := range s.batch.Len() {

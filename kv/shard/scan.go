@@ -39,7 +39,7 @@ type scanner struct {
 	buckets   *placement.BucketSet // see Narrow
 	prefilter []byte
 	sampling  []byte // see Sample
-	skipped   int64  // rows that the groups have left out for it
+	skipped   int64  // rows that the groups have left out for either
 }
 
 // input is one group's rows.

@@ -15,6 +15,12 @@ func (s *scanner) Narrow(buckets *placement.BucketSet, prefilter []byte) {
 	s.buckets, s.prefilter = buckets, prefilter
 }
 
+// Skipped returns how many rows the prefilter has removed since the last call.
+func (s *scanner) Skipped() (rows int64) {
+	rows, s.skipped = s.skipped, 0
+	return rows
+}
+
 const (
 	// A fetch returns after reading maxExamined rows, even if it has dropped them all, so that its caller can be cancelled.
 	maxExamined = 1 << 16
