@@ -13,7 +13,7 @@ conda() {
   local prefix=${PEERS:-/var/tmp/datapunk-peers-$(id -u)}/$1
   if [ ! -d "$prefix/bin" ]; then
     command -v micromamba >/dev/null || { echo "micromamba is needed to install ${*:2}" >&2; return 1; }
-    micromamba create -qy -p "$prefix" -c conda-forge "${@:2}" >&2 || return
+    micromamba create -qy -p "$prefix" -c conda-forge "${@:2}" >&2 || { echo "micromamba could not install ${*:2}" >&2; return 1; }
   fi
   echo "$prefix/bin"
 }
