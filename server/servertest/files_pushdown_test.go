@@ -106,6 +106,16 @@ func TestFilePushdown(t *testing.T) {
 	}
 }
 
+func TestFileColumnCollation(t *testing.T) {
+	s := newScratchSession(t)
+	s.export("f", "SELECT unnest('{B,a,C}'::text[]) v")
+	for _, kind := range []string{"csv", "parquet"} {
+		s.want(fmt.Sprintf(`CREATE OR REPLACE VIEW w AS SELECT * FROM read_%s('@/f.%[1]s') f (v text COLLATE "en-x-icu") WHERE v < 'C';
+			TABLE w ORDER BY v`, kind), "[[a] [B]]")
+		s.want("SELECT pg_get_viewdef('w')", `v text COLLATE "en-x-icu"`)
+	}
+}
+
 func TestHivePartitions(t *testing.T) {
 	s := newScratchSession(t)
 	s.export("t/year=2023/city=K%C3%B6ln/f", "SELECT 1 AS id")

@@ -105,7 +105,7 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 	seen := map[string]bool{}
 	for _, d := range coldefs {
 		c := d.GetColumnDef()
-		t, mod, err := b.TypeName(c.TypeName)
+		col, err := b.definedColumn(c)
 		if err != nil {
 			return nil, err
 		}
@@ -113,7 +113,7 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 			return nil, b.Errorf(c.Location, pgerr.DuplicateColumn, "column name \"%s\" specified more than once", c.Colname)
 		}
 		seen[c.Colname] = !b.stored
-		x.Columns = append(x.Columns, types.Field{Name: c.Colname, Type: t, Mod: mod})
+		x.Columns = append(x.Columns, types.Field{Name: c.Colname, Type: col.Type, Mod: col.Mod, Under: col.Collation})
 	}
 	if own {
 		b.needBuiltinView(view)

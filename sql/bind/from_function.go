@@ -174,7 +174,7 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 	if f, ok := e.(*expr.FileRows); ok {
 		var cols []logical.Col
 		for _, c := range f.Columns {
-			cols = append(cols, logical.Col{Name: c.Name, Type: c.Type, Mod: c.Mod, Collation: c.Type.Collation})
+			cols = append(cols, logical.Col{Name: c.Name, Type: c.Type, Mod: c.Mod, Collation: c.Collation()})
 		}
 		ref.RowsFrom = ref.RowsFrom && !b.stored // which has it for the names alone
 		return cols, false, nil

@@ -58,7 +58,7 @@ func (p *printer) fileRef(n *logical.FunctionRef, x *expr.FileRows, alias string
 func (p *printer) fields(list []types.Field) {
 	cols := make([]logical.Col, len(list))
 	for i, f := range list {
-		cols[i] = logical.Col{Name: f.Name, Type: f.Type, Mod: f.Mod}
+		cols[i] = logical.Col{Name: f.Name, Type: f.Type, Mod: f.Mod, Collation: f.Collation()}
 	}
 	p.definitions(cols)
 }
