@@ -47,7 +47,7 @@ func TestAlertmanager(t *testing.T) {
 	h.next(`"status":"resolved"`)
 
 	manager.Stop(syscall.SIGKILL)
-	n.Run("DROP TABLE t")
+	n.Run("SET datapunk.follow_names = off; ALTER TABLE t RENAME TO gone")
 	n.Await(states, "failing|1")
 	manager.Start()
 	contains(t, awaitPage(t, api, "DatapunkAlertFailing"), "does not exist")
