@@ -140,7 +140,7 @@ func (m *model) columnDefault(column *object, r *desc.Relation, alter string) (c
 	if o.create = alter + " DROP DEFAULT"; c.Default == "" {
 		return "", false
 	}
-	clause = " DEFAULT " + m.expression(c.Default, r.OID)
+	clause = " DEFAULT " + m.expression(c.Default, 0) // it names no column, and binding them all for each default would be quadratic
 	o.create, o.drop, o.needs = alter+" SET"+clause, o.create, mentioned(c.Default, r.OID)
 	o.alter = func(*object) ([]string, bool) { return []string{o.create}, true }
 	o.inlined = !c.derived && c.Inherited == 0 && !slices.ContainsFunc(o.needs, func(id desc.ID) bool {

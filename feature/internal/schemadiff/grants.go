@@ -36,12 +36,6 @@ func (a *acl) usual() []desc.Grant { return privilege.Usual(a.class, a.owner) }
 
 // from returns the statements that turn old grants into these. The roles in unknown may have any privileges from the owner.
 func (a *acl) from(old []desc.Grant, unknown []types.OID) (sql []string) {
-	entry := func(in []desc.Grant, like desc.Grant) desc.Grant {
-		if i := slices.IndexFunc(in, func(g desc.Grant) bool { return g.Grantee == like.Grantee && g.Grantor == like.Grantor }); i >= 0 {
-			return in[i]
-		}
-		return desc.Grant{}
-	}
 	add := func(g desc.Grant, verb string, p desc.Privilege, preposition, suffix string) {
 		if p != 0 {
 			sql = append(sql, a.asGrantor(g.Grantor, a.prefix+verb+a.privileges(p)+" ON "+a.on+preposition+a.roleName(g.Grantee)+suffix))
@@ -51,20 +45,31 @@ func (a *acl) from(old []desc.Grant, unknown []types.OID) (sql []string) {
 		add(desc.Grant{Grantee: role, Grantor: a.owner}, "REVOKE ", privilege.Defaults[a.class].Owner, " FROM ", "")
 	}
 	old = slices.DeleteFunc(slices.Clone(old), func(g desc.Grant) bool { return slices.Contains(unknown, g.Grantee) })
+	before, after := byRoles(old), byRoles(a.grants)
 	for _, g := range slices.Backward(old) { // a grant precedes those that depend on it
-		now := entry(a.grants, g)
+		now := after[rolesOf(g)]
 		add(g, "REVOKE ", g.Privileges&^now.Privileges, " FROM ", "")
 		add(g, "REVOKE GRANT OPTION FOR ", g.Options&now.Privileges&^now.Options, " FROM ", "")
 	}
 	for _, byOwner := range []bool{true, false} {
 		for _, g := range a.grants {
-			if was := entry(old, g); byOwner == (g.Grantor == a.owner) {
+			if was := before[rolesOf(g)]; byOwner == (g.Grantor == a.owner) {
 				add(g, "GRANT ", g.Privileges&^was.Privileges&^g.Options, " TO ", "")
 				add(g, "GRANT ", g.Options&^was.Options, " TO ", " WITH GRANT OPTION")
 			}
 		}
 	}
 	return sql
+}
+
+func rolesOf(g desc.Grant) [2]types.OID { return [2]types.OID{g.Grantee, g.Grantor} }
+
+func byRoles(grants []desc.Grant) map[[2]types.OID]desc.Grant {
+	entries := make(map[[2]types.OID]desc.Grant, len(grants))
+	for _, g := range grants {
+		entries[rolesOf(g)] = g
+	}
+	return entries
 }
 
 func (a *acl) privileges(p desc.Privilege) string {
