@@ -100,7 +100,7 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 			return nil
 		}
 		own, declared := CollationOf(t.Expr), cols[i].Collation
-		if own == 0 || own == declared || collate.Bytewise(uint32(own)) && collate.Bytewise(uint32(declared)) {
+		if own == 0 || own == declared {
 			continue
 		}
 		if q.Command != logical.Select || q.Distinct || q.On != nil || q.OrderBy != nil || q.SetOp != nil { // these need the body's collation
