@@ -70,7 +70,7 @@ func (s *sqliteImport) addIndexes(t *sqliteTable) error {
 }
 
 // collationKeys compare as SQLite's collations do.
-var collationKeys = map[string]string{"NOCASE": `lower(%s COLLATE "C")`, "RTRIM": "rtrim(%s)"}
+var collationKeys = map[string]string{"NOCASE": "translate(%s, 'ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz')", "RTRIM": "rtrim(%s)"}
 
 // addIndex adds a second index where uniqueness depends on a collation. Queries and foreign keys need the plain one.
 func (s *sqliteImport) addIndex(t *sqliteTable, index sqliteIndex) error {

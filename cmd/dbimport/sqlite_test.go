@@ -53,6 +53,7 @@ func TestSQLite(t *testing.T) {
 	d.Want(`INSERT INTO orders ("user", price) VALUES (10, 2); INSERT INTO users DEFAULT VALUES RETURNING id, active, seen <= now(), kind, n`, `10|t|t|a\b|3`)
 	d.Want("DELETE FROM users WHERE id = 1; SELECT id, twice FROM orders", "2|4")
 	d.Fails("INSERT INTO users (mail) VALUES ('b'), ('B')", "23505")
+	d.Run("BEGIN; INSERT INTO users (id, mail) VALUES (-1, 'é'), (-2, 'É'); ROLLBACK") // NOCASE folds only ASCII
 	d.Fails("UPDATE orders SET price = -1", "23514")
 	d.Fails("UPDATE orders SET up = 5", "23503")
 	d.refuses("already exists", path)
