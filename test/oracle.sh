@@ -12,9 +12,11 @@ fi
 dir=$(mktemp -d)
 port=${ORACLE_PORT:-6599}
 as=""
+# Tests of subscriptions change one table while the copy of another waits, so the copies must run one after the other.
+sync="-c max_sync_workers_per_subscription=1 -c wal_retrieve_retry_interval=200ms"
 if [ "$(id -u)" = 0 ]; then chown postgres "$dir"; as="su postgres -c"; else as="sh -c"; fi
 $as "$bin/initdb -D $dir/data -U postgres -E UTF8 --locale=C --lc-ctype=C.UTF-8 -A trust >/dev/null"
-$as "$bin/pg_ctl -D $dir/data -o '-p $port -k $dir -c listen_addresses=127.0.0.1 -c max_prepared_transactions=2 -c wal_level=logical' -l $dir/log -w start >/dev/null"
+$as "$bin/pg_ctl -D $dir/data -o '-p $port -k $dir -c listen_addresses=127.0.0.1 -c max_prepared_transactions=2 -c wal_level=logical $sync' -l $dir/log -w start >/dev/null"
 trap '$as "$bin/pg_ctl -D $dir/data -m immediate stop >/dev/null"; rm -rf "$dir"' EXIT
 url="postgres://postgres@127.0.0.1:$port/postgres?sslmode=disable"
 go test ./server/servertest -count=1 -run TestLogic -args -oracle "$url"

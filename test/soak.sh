@@ -15,7 +15,8 @@ failed=0
   -minutes "${MINUTES:-60}" -clients "${CLIENTS:-32}" -seed "${SEED:-1}" || failed=1
 kill $node || failed=1
 wait $node || failed=1
-if grep -v ': ready on ' "$dir/log" >"$dir/said"; then
+# The clients provoke errors, and check their codes themselves.
+if grep -vE '^datapunk: (ready on|console at) |^\s|\] (ERROR|FATAL|DETAIL|HINT|CONTEXT|STATEMENT): |\] LOG:  checkpoint ' "$dir/log" >"$dir/said"; then
   echo "the log should be quiet:"
   head -100 "$dir/said"
   failed=1

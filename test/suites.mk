@@ -33,7 +33,7 @@ try-package: package ## install the package on a bare Debian, restart, upgrade a
 	@test/package.sh
 
 long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream, and on three nodes
-	$(GO) test ./kv/txn -long
+	$(GO) test -timeout 60m ./kv/txn -long
 	STREAMED=1 CLUSTERED=1 $(GO) test -count=1 -timeout 30m -run 'TestLogic(Streamed|Cluster)' ./server/servertest
 
 race: quick ## all tests under the race detector
