@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A node with the memory that a machine of 2 GB gives it loads TPC-H, answers its queries, sorts ten times at once and updates all rows of
+# A node with the memory that a machine of 2 GB gives it loads TPC-H, answers its queries, sorts and groups ten times at once and updates all rows of
 # lineitem. No statement may fail, and the node must stay within its memory. MEMORY (1024) is MB; SF (1), PORT (5493)
 # and DATA (a directory of rows made before) are as elsewhere.
 set -euo pipefail
@@ -19,18 +19,20 @@ load() {
   sql -c 'vacuum analyze'
 }
 queries() { for q in bench/tpch/queries/*.sql; do sql -o /dev/null -f "$q"; done; }
-sorts() { # each would take a fifth of the memory if it could
+ten() { # QUERY: each of them would take a fifth of the memory if it could
   local clients=()
-  for i in $(seq 10); do
-    sql -o /dev/null -c "set work_mem = '1GB'" -c "select count(o_clerk) from (select * from orders order by o_comment, o_clerk offset $i) s" &
+  for _ in $(seq 10); do
+    sql -o /dev/null -c "set work_mem = '1GB'" -c "$1" &
     clients+=($!)
   done
   for client in "${clients[@]}"; do wait "$client"; done
 }
+sorts() { ten 'select count(o_clerk) from (select * from orders order by o_comment, o_clerk offset 1) s'; }
+groups() { ten 'select sum(a + b + c) from (select sum(l_quantity) a, count(*) b, avg(l_tax) c from lineitem group by l_partkey, l_shipdate) s'; }
 update() { sql -c 'update lineitem set l_quantity = l_quantity + 1'; }
 
 printf '%-8s %8s %17s\n' step seconds 'most resident MB'
-for step in load queries sorts update; do
+for step in load queries sorts groups update; do
   echo 5 >"/proc/$node/clear_refs" # the peak is counted anew
   start=$SECONDS
   $step

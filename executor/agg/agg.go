@@ -254,6 +254,7 @@ func constants(args []*eval.Eval) (direct []*vector.Vector, err error) {
 // finish feeds the aggregates of a set that wait for the end of a round; sets are those
 // that hold memory.
 func (a *Aggregate) finish(s *set, sets []*set) error {
+	a.memory.Unclaim()
 	fed := func() error {
 		s.added++
 		if err := a.memory.Hold(size(sets)); err != nil {
@@ -382,13 +383,16 @@ func (a *Aggregate) add(b *vector.Batch, row, keys, extra []*vector.Vector, sel 
 		groups = max(groups, s.groups)
 		a.buckets = max(a.buckets, s.table.Buckets())
 	}
-	held := size(sets)
-	if a.memory.Full(groups+1, held) {
+	if !slices.ContainsFunc(sets, (*set).growing) {
+		return a.memory.Hold(size(sets))
+	}
+	full, err := a.memory.HoldGrowing(groups+1, size(sets))
+	if full {
 		for _, s := range sets {
 			s.full = len(s.keys) > 0 && s.table.Len() > 0 && s.over.Possible()
 		}
 	}
-	return a.memory.Hold(held)
+	return err
 }
 
 // run computes expressions; a grouping reads all rows, so errors are raised at once.

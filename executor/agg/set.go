@@ -99,6 +99,9 @@ func (s *set) size() int64 {
 	return s.table.Size() + spill.Size(s.extra) + s.state
 }
 
+// growing reports whether a set still takes new groups.
+func (s *set) growing() bool { return len(s.keys) > 0 && !s.full }
+
 func size(sets []*set) int64 {
 	n := int64(0)
 	for _, s := range sets {

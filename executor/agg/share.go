@@ -141,7 +141,10 @@ func (s *share) Do(number int, part kv.Span) error {
 }
 
 // Close is op.Worker's: the groups stay.
-func (s *share) Close() { s.from.Close() }
+func (s *share) Close() {
+	s.from.Close()
+	s.memory.Unclaim()
+}
 
 // join puts the groups of all shares together, in the order of the parts, and then the rows for which one had no memory.
 func (a *Aggregate) join(shares []*share, parts int) error {

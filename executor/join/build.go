@@ -42,7 +42,7 @@ func (h *Hash) fresh() {
 // fits tells whether n more rows may be added.
 func (h *Hash) fits(n int) bool {
 	b := &h.build
-	return !h.memory.Full(b.rows.N+n, b.table.Grown(n)+spill.Grown(b.rows, n))
+	return h.memory.Claim(b.rows.N+n, b.table.Grown(n)+spill.Grown(b.rows, n))
 }
 
 // add copies right rows.

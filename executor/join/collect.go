@@ -121,7 +121,7 @@ func (h *Hash) concatenate(c *collection) (done bool, err error) {
 		n, bytes = n+w.rows.Len(), bytes+spill.Filled(w.rows.InMemory())
 	}
 	b := &h.build
-	if h.memory.Full(n, b.table.Grown(n)+bytes) {
+	if !h.memory.Claim(n, b.table.Grown(n)+bytes) {
 		return false, nil
 	}
 	columns := make([]*vector.Vector, len(h.right.types))

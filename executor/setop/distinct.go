@@ -114,7 +114,7 @@ func (d *Distinct) read(budget int) (*vector.Batch, error) {
 // add tells the new rows of sel from those met before.
 func (d *Distinct) add(b *vector.Batch, sel []int32) error {
 	table := d.seen.table
-	if !d.full && table.Len() > 0 && d.over.Possible() && d.memory.Full(table.Len()+len(sel), table.Grown(len(sel))) {
+	if !d.full && table.Len() > 0 && d.over.Possible() && !d.memory.Claim(table.Len()+len(sel), table.Grown(len(sel))) {
 		d.full = true
 	}
 	if d.full {

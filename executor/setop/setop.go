@@ -99,7 +99,7 @@ func (s *SetOp) reset() {
 
 // add counts rows of the left side. mark is false for each of them.
 func (s *SetOp) add(cols []*vector.Vector, n int, mark *vector.Vector, sel []int32) error {
-	if !s.full && s.table.Len() > 0 && s.over.Possible() && s.memory.Full(s.table.Len()+len(sel), s.table.Grown(len(sel))+20*int64(len(s.counts))) {
+	if !s.full && s.table.Len() > 0 && s.over.Possible() && !s.memory.Claim(s.table.Len()+len(sel), s.table.Grown(len(sel))+20*int64(len(s.counts))) {
 		s.full = true
 	}
 	if s.full {
@@ -138,7 +138,7 @@ func (s *SetOp) presize(rows int) {
 		return
 	}
 	n := int(min(s.node.Left.Estimate().Rows*1.05, maxFactor*sample))
-	if n > 2*s.added && !s.memory.Full(n, 2*s.table.Grown(n)) {
+	if n > 2*s.added && s.memory.Claim(n, 2*s.table.Grown(n)) {
 		s.table.Expect(n)
 	}
 }

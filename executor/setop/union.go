@@ -37,7 +37,7 @@ func (u *Union) New(b *vector.Batch, sel []int32, out []int32) ([]int32, error) 
 		rows := sel[:n]
 		sel = sel[n:]
 		table := u.seen.table
-		if table.Len() > 0 && u.memory.Full(table.Len()+n, table.Grown(n)+hash.PutBytes*int64(table.Len())) {
+		if table.Len() > 0 && !u.memory.Claim(table.Len()+n, table.Grown(n)+hash.PutBytes*int64(table.Len())) {
 			if err := u.levels.Put(table); err != nil {
 				return nil, err
 			}

@@ -52,7 +52,7 @@ func (s *Sorter) handOver() error {
 		return err
 	}
 	s.rows, h.rows, s.best = h.rows, s.rows, false
-	if err := h.hold(); err != nil {
+	if err := cmp.Or(s.hold(), h.hold()); err != nil {
 		return err
 	}
 	h.wait = op.Aside(h.write)

@@ -134,9 +134,9 @@ func (s *Sorter) slack() int {
 	return 4 * vector.Size
 }
 
-// full tells whether n more rows would be too many.
+// full reports whether n more rows would be too many, and otherwise claims their memory.
 func (s *Sorter) full(n int) bool {
-	return s.memory.Full(s.rows.N+n, spill.Grown(s.rows, n)+int64(s.rows.N+n)*orderBytes)
+	return !s.memory.Claim(s.rows.N+n, spill.Grown(s.rows, n)+int64(s.rows.N+n)*orderBytes)
 }
 
 func (s *Sorter) keyColumns(b *vector.Batch) []*vector.Vector {

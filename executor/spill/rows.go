@@ -49,7 +49,7 @@ func (r *Rows) Add(cols []*vector.Vector, sel []int32) error {
 	if r.writer != nil {
 		return r.writer.Add(cols, sel)
 	}
-	if r.memory.Full(r.rows.N+len(sel), Grown(r.rows, len(sel))) {
+	if !r.memory.Claim(r.rows.N+len(sel), Grown(r.rows, len(sel))) {
 		f, err := r.space.Create(r.kind)
 		if err != nil {
 			return err
@@ -71,7 +71,7 @@ func (r *Rows) Add(cols []*vector.Vector, sel []int32) error {
 
 // Reserve makes room for n rows in all, if these would stay in memory.
 func (r *Rows) Reserve(n int) error {
-	if r.rows == nil || n <= r.n || r.memory.Full(n, Grown(r.rows, n-r.n)) {
+	if r.rows == nil || n <= r.n || !r.memory.Claim(n, Grown(r.rows, n-r.n)) {
 		return nil
 	}
 	for _, v := range r.rows.Cols {

@@ -108,12 +108,33 @@ type Memory struct {
 	statement *Space // or nil
 	meter     *Meter // or nil
 	metered   int64
+	peak      int64 // without claims
 }
 
 // Full tells whether so many rows, or bytes, are more than the operator should hold.
 func (m *Memory) Full(rows int, bytes int64) bool {
 	return m.rows > 0 && rows > m.mostRows() || m.lease.Over(bytes)
 }
+
+// Claim is the opposite of Full, for an operator that is about to grow. It reserves a large step until the next Hold. Otherwise
+// concurrent operators would count on the same free memory while they allocate, and some would fail instead of spilling.
+func (m *Memory) Claim(rows int, bytes int64) bool {
+	return !m.Full(rows, bytes) && (bytes < m.metered+largeBytes || m.lease.Set(bytes) == nil)
+}
+
+// HoldGrowing is Full and Hold for an operator that cannot predict when its arrays double. Unless it is full, as much again is claimed.
+func (m *Memory) HoldGrowing(rows int, bytes int64) (full bool, err error) {
+	if full = m.Full(rows, bytes); !full && bytes > largeBytes {
+		if full = m.lease.Set(2*bytes) != nil; !full {
+			m.count(bytes)
+			return false, nil
+		}
+	}
+	return full, m.Hold(bytes)
+}
+
+// Unclaim releases what was claimed but is not held.
+func (m *Memory) Unclaim() { _ = m.lease.Set(m.metered) } // it fails only after Hold has
 
 func (m *Memory) mostRows() int { return m.rows + int(m.statement.blocks.Load()/blocksPerRow) }
 
@@ -127,9 +148,7 @@ func (m *Memory) Chunk(n int) int {
 
 // Hold says how many bytes are held now; an error is that of the statement (53200).
 func (m *Memory) Hold(bytes int64) error {
-	if m.count(bytes); bytes > largeBytes && m.statement != nil && !m.statement.large.Load() {
-		m.statement.large.Store(true)
-	}
+	m.count(bytes)
 	err := m.lease.Set(bytes)
 	var e *budget.Exceeded
 	if errors.As(err, &e) {
@@ -142,7 +161,7 @@ func (m *Memory) Hold(bytes int64) error {
 }
 
 // Peak is the most bytes that were held.
-func (m *Memory) Peak() int64 { return m.lease.Peak() }
+func (m *Memory) Peak() int64 { return m.peak }
 
 // Close gives the memory back.
 func (m *Memory) Close() {
@@ -152,7 +171,10 @@ func (m *Memory) Close() {
 
 func (m *Memory) count(bytes int64) {
 	m.meter.add(bytes-m.metered, 0)
-	m.metered = bytes
+	m.metered, m.peak = bytes, max(m.peak, bytes)
+	if bytes > largeBytes && m.statement != nil && !m.statement.large.Load() {
+		m.statement.large.Store(true)
+	}
 }
 
 // Bounds of a block's size. Blocks are small where memory is, since there are many

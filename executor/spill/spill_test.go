@@ -8,6 +8,7 @@ import (
 
 	"datapunk/executor/optest"
 	"datapunk/executor/spill"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/numeric"
@@ -193,5 +194,48 @@ func TestCursor(t *testing.T) {
 			rows.Reset()
 		}
 		rows.Close()
+	}
+}
+
+// Operators that all decide to grow before any has grown must each get what they counted on.
+func TestConcurrentGrowth(t *testing.T) {
+	const step = 20 << 20
+	space := &spill.Space{Memory: budget.New(5 * step), WorkMem: 1 << 30}
+	var growing []*spill.Memory
+	for range 10 {
+		if m := space.Sorting(); m.Claim(1, step) {
+			growing = append(growing, m)
+		}
+	}
+	for _, m := range growing {
+		if err := m.Hold(step - 1); err != nil || m.Peak() != step-1 {
+			t.Errorf("peak %d: %v", m.Peak(), err)
+		}
+	}
+	if len(growing) == 0 {
+		t.Error("none may grow")
+	}
+}
+
+func TestConcurrentDoubling(t *testing.T) {
+	const size = 6 << 20
+	space := &spill.Space{Memory: budget.New(16 * size), HashMem: 1 << 30}
+	var growing []*spill.Memory
+	for range 9 {
+		m := space.Hashing()
+		if full, err := m.HoldGrowing(1, size); err != nil {
+			t.Fatal(err)
+		} else if !full {
+			growing = append(growing, m)
+		}
+	}
+	for _, m := range growing[1:] {
+		if _, err := m.HoldGrowing(1, 2*size); err != nil {
+			t.Error(err)
+		}
+	}
+	before := space.Memory.Used()
+	if growing[0].Unclaim(); before-space.Memory.Used() != size {
+		t.Errorf("%d bytes were released", before-space.Memory.Used())
 	}
 }
