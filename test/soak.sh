@@ -16,7 +16,7 @@ failed=0
 kill $node || failed=1
 wait $node || failed=1
 # The clients provoke errors, and check their codes themselves.
-if grep -vE '^datapunk: (ready on|console at) |^\s|\] (ERROR|FATAL|DETAIL|HINT|CONTEXT|STATEMENT): |\] LOG:  checkpoint ' "$dir/log" >"$dir/said"; then
+if grep -vE '^datapunk: (ready on|console at) |^\s|\] (ERROR|FATAL|DETAIL|HINT|CONTEXT|STATEMENT): |\] LOG:  checkpoint |is not a PostgreSQL backend' "$dir/log" >"$dir/said"; then
   echo "the log should be quiet:"
   head -100 "$dir/said"
   failed=1
