@@ -98,8 +98,12 @@ func (t *Task) StopReclaiming() {
 	}
 }
 
-// Detach lifts all limits until the next Begin.
-func (t *Task) Detach() { t.binding.Store(nil) }
+// Detach lifts all limits until the next Begin. t may be nil.
+func (t *Task) Detach() {
+	if t != nil {
+		t.binding.Store(nil)
+	}
+}
 
 // Confined reports whether the session has limits that other nodes would not apply to its query fragments. t may be nil.
 func (t *Task) Confined() bool {

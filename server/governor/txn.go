@@ -29,9 +29,9 @@ type target struct {
 	index bool
 }
 
-// Meter wraps a transaction that begins. t may be nil.
+// Meter wraps a transaction that begins, possibly before the first Begin. t may be nil.
 func (t *Task) Meter(txn kv.Txn) kv.Txn {
-	if t == nil || t.binding.Load() == nil {
+	if t == nil {
 		return txn
 	}
 	return &meteredTxn{Txn: txn, task: t}

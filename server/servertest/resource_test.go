@@ -136,6 +136,21 @@ func TestAdmission(t *testing.T) {
 	a.Want("SELECT priority, refused, written_bytes > 0 FROM datapunk.resource_usage ORDER BY 1", "low|0|t", "normal|2|t")
 }
 
+// The plan caches begin a transaction before the session has run any statement.
+func TestStorageQuotaOfFirstStatement(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (x int); ALTER DATABASE postgres SET datapunk.max_storage = 0")
+	const insert = "INSERT INTO t VALUES (1)"
+	for range 4 {
+		n.As("postgres").Fails(insert, "53100")
+		err := n.As("postgres").ExecParams(t.Context(), insert, nil, nil, nil, nil).Read().Err
+		if !strings.HasPrefix(nodetest.Describe(err), "53100") {
+			t.Errorf("the extended protocol gives %v", err)
+		}
+	}
+}
+
 func TestStorageQuota(t *testing.T) {
 	t.Parallel()
 	n := nodetest.Start(t)

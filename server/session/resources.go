@@ -18,23 +18,28 @@ func (s *Session) task() *governor.Task {
 	return t
 }
 
-// govern puts a message under resource control, if there is any. The caller has to end the Task that it returns.
-func (s *Session) govern(i *interrupt.Context) *governor.Task {
-	g, t, low := s.engine.Governor, s.task(), s.current().priority == "low"
-	if low {
-		g.Request()
-	}
-	switch {
+// activeTask returns the session's Task if resource control applies now. A transaction needs it even before its first statement.
+func (s *Session) activeTask() *governor.Task {
+	switch g, t := s.engine.Governor, s.task(); {
 	case t.Running():
-		return nil
 	case !g.Active() || s.kind == admission.ExtensionWorker || s.kind == admission.RestoreWorker || s.kind == admission.FragmentWorker:
-		if t != nil {
-			t.Detach()
-		}
+		t.Detach()
 		return nil
 	case t == nil:
-		t = g.NewTask(s.Waits())
-		s.env.Pacer = t
+		s.env.Pacer = g.NewTask(s.Waits())
+	}
+	return s.task()
+}
+
+// govern puts a message under resource control, if there is any. The caller has to end the Task that it returns.
+func (s *Session) govern(i *interrupt.Context) *governor.Task {
+	low := s.current().priority == "low"
+	if low {
+		s.engine.Governor.Request()
+	}
+	t := s.activeTask()
+	if t == nil || t.Running() {
+		return nil
 	}
 	t.Begin(i, governor.Identity{Login: s.login.OID, Role: s.user.OID, Database: s.database.OID}, low)
 	return t

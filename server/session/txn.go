@@ -65,7 +65,7 @@ func (s *Session) begin() {
 		options.Observes = s.readOnly
 	}
 	s.past.At, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.On || s.standby.Balanced
-	s.txn = s.task().Meter(s.kv.Begin(options))
+	s.txn = s.activeTask().Meter(s.kv.Begin(options))
 	if t := s.coordinated(); t != nil {
 		t.Coordinate()
 	}
