@@ -210,3 +210,13 @@ func TestUpdateDeclaresUnsupportedFunctions(t *testing.T) {
 		n.Fails(sql, name)
 	}
 }
+
+// A walk carries the properties of its edges only if the query can read them.
+func TestWalkOmitsUnusedProperties(t *testing.T) {
+	n := start(t)
+	n.Run(on("MATCH (a)-[e]->() SET e.w = a.n"))
+	n.Explains(on("MATCH (:Q)-[*]-(b) RETURN b"), `'"K"'::ag_catalog.agtype, '{}'`)
+	n.Want(on("MATCH (:Q)-[* {w: 3}]-(b) RETURN b.n"), "3")
+	n.Want(on("MATCH (:Q)-[e*3]-() RETURN e[2].w"), "1")
+	n.Want(on("MATCH p = (:Q)-[*3]-() RETURN relationships(p)[2].w"), "1")
+}

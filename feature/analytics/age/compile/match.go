@@ -206,7 +206,7 @@ func (b *Block) matchProperties(v Variable, e *cypher.Element) {
 func (m *matcher) subpath(p *cypher.Pattern, i int, left Variable, backward bool) (string, Variable) {
 	e, next := p.Elements[i], p.Elements[i+1]
 	if !p.Shortest && !backward && Lookup(m.Scope, next.Name) < 0 { // the walk has read the vertex already
-		w := m.walk(e, left, e.Direction)
+		w := m.walk(p, e, left, e.Direction)
 		right := Variable{Name: next.Name, Kind: Vertex, SQL: w + ".vertex", labels: next.Labels}
 		if m.declare(right); next.Labels != nil {
 			m.filter(hasLabel(right, next.Labels))
@@ -218,11 +218,11 @@ func (m *matcher) subpath(p *cypher.Pattern, i int, left Variable, backward bool
 	case p.Shortest:
 		return m.shortest(p, e, left, right), right
 	case backward:
-		w := m.walk(e, right, -e.Direction)
+		w := m.walk(p, e, right, -e.Direction)
 		m.filter(infix(w+".id", "=", left.id()))
 		return call("_reverse_path", w+".path"), right
 	}
-	w := m.walk(e, left, e.Direction)
+	w := m.walk(p, e, left, e.Direction)
 	m.filter(infix(w+".id", "=", right.id()))
 	return w + ".path", right
 }
@@ -245,12 +245,15 @@ func (b *Block) shortest(p *cypher.Pattern, e *cypher.Element, left, right Varia
 
 // walk enumerates paths with a recursive query, which shares the statement's snapshot, memory limit and cancellation. OFFSET 0
 // keeps each step an index lookup. It returns the alias of a relation with the path, its last vertex and that vertex's id.
-func (b *Block) walk(e *cypher.Element, from Variable, direction cypher.Direction) string {
+func (b *Block) walk(p *cypher.Pattern, e *cypher.Element, from Variable, direction cypher.Direction) string {
 	w := b.alias("walk")
 	edges, vertices := b.nested(), b.nested()
 	edge, vertex := edges.scanEdges(e, direction), vertices.scanVertices(&cypher.Element{})
 	edges.filter(infix(edge.table+".near", "=", w+".id"))
 	edges.matchProperties(edge, e)
+	if t := edge.table; p.Name == "" && e.Name == "" { // the path only keeps edges distinct, so it need not carry their properties
+		edge.SQL = call("_edge", t+".id", t+".label", constant(agtype.Map{}), t+".start_id", t+".end_id")
+	}
 	vertices.filter(infix(vertex.id(), "=", "e.c0"))
 	condition := call("_disjoint", w+".path", "e.c1")
 	if e.Max >= 0 {
