@@ -451,6 +451,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 		}
 	}
 	parent := s.commentedParent(sql)
+	s.env.Context = ctx // lifted may bind, even before the session's first statement
 	if l := s.lifted(sql); l != nil {
 		s.traceSimple(&parser.Statement{Text: sql, Node: l.prepared.statement.Node}, true, parent)
 		s.log.phase = byWord

@@ -197,6 +197,14 @@ func TestPrivileges(t *testing.T) {
 	f.Fails("SELECT dolt_reset('--hard')", `Its name was "temp"`)
 }
 
+// The plan cache binds a text that another session has sent before the new session has run any statement.
+func TestDiffAsFirstStatement(t *testing.T) {
+	n, _ := start(t)
+	for range 3 {
+		n.As("postgres").Want("SELECT count(*) FROM dolt_diff('main', 'f', 'item')", "0")
+	}
+}
+
 func TestResetAdvancesSequences(t *testing.T) {
 	n, f := start(t)
 	const insert = "INSERT INTO item (name) VALUES (random()) RETURNING id"
