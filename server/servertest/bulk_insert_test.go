@@ -97,5 +97,8 @@ func TestBulkInsertInCluster(t *testing.T) {
 	db := a.writer()
 	db.do(fmt.Sprintf(insert, 0), "BEGIN", fmt.Sprintf(insert, 40000), "PREPARE TRANSACTION 'bulk'", "COMMIT PREPARED 'bulk'")
 	db.returns("SELECT count(*) FROM bulk", "80000")
+	for _, p := range []*peer{b, c} { // a reader waits only ten election timeouts for its node to catch up
+		p.anyway().comes("SELECT count(*) FROM bulk WHERE id = 79999", "1")
+	}
 	sameOn(db, "SELECT count(*), sum(id * kind), max(name) FROM bulk", b, c)
 }

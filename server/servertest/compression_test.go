@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/internal/invariant"
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
@@ -46,7 +47,11 @@ func TestCompressionOfLargeRows(t *testing.T) {
 	n := nodetest.Start(t)
 	n.Run(`CREATE TABLE t (id int PRIMARY KEY, body text);
 		INSERT INTO t SELECT g, repeat(md5(g::text), CASE WHEN g <= 100 THEN 1000 ELSE 1 END) FROM generate_series(1, 30000) g; ALTER TABLE t` + compress)
-	n.Want("SELECT count(*) FILTER (WHERE rows < 10), count(*) FROM datapunk.segments WHERE relname = 't'", "11|12")
+	want := "11|12"
+	if invariant.Enabled { // a segment ends with a batch: after 12 large rows, not 9
+		want = "8|9"
+	}
+	n.Want("SELECT count(*) FILTER (WHERE rows <= 12), count(*) FROM datapunk.segments WHERE relname = 't'", want)
 	n.Want("SELECT count(*), (SELECT length(body) FROM t WHERE id = 50) FROM t WHERE starts_with(body, md5(id::text))", "30000|32000")
 }
 

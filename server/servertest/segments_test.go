@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"datapunk/internal/invariant"
 	"datapunk/server/config"
 )
 
@@ -123,7 +124,9 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("", "create table gap using columnar as select nullif(-g, -30000) as i from generate_series(1, 40000) g", "vacuum gap")
 	c.want("t|-1", "select i is null, lead(i) over () from (select i from gap order by i desc limit 2) g")
 	c.want("1|70002", "select min(id), max(id) from log")
-	c.want("(actual rows=70 loops=1)", "explain (analyze, timing off) select min(id), max(id) from log") // two for each block
+	if !invariant.Enabled { // a batch has to hold a whole block
+		c.want("(actual rows=70 loops=1)", "explain (analyze, timing off) select min(id), max(id) from log") // two for each block
+	}
 	c.want("2|70001", "delete from log where id in (1, 70002)", "select min(id), max(id) from log")
 	c.want("2", "create view shown as select * from datapunk.segments", "select count(*) from shown where relname = 'log'")
 	c.want("0", "create role stranger", "set role stranger", "select count(*) from datapunk.segments")

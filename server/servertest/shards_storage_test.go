@@ -147,7 +147,7 @@ func checkStorageCalls(a *peer, w twinTables) {
 			w.do(strings.ReplaceAll(sql, "@.", "d."))
 			fewest = min(fewest, calls.Load()-before)
 		}
-		if fewest > most {
+		if tooManyCalls(fewest, most) {
 			a.Errorf("%s makes %d calls", sql, fewest)
 		}
 	}

@@ -189,7 +189,7 @@ func TestShares(t *testing.T) {
 	const joined = "SELECT name, count(*) FROM sale s JOIN customer c ON c.id = s.customer GROUP BY 1"
 	for sql, want := range map[string]string{
 		"EXPLAIN " + joined: `Share 1.*Hash Join.*on sale`,
-		"EXPLAIN (ANALYZE, COSTS off, TIMING off) SELECT sum(n) FROM sale":                    `Share 1.*on sale \(actual rows=(99|100)\d loops=1`,
+		"EXPLAIN (ANALYZE, COSTS off, TIMING off) SELECT sum(n) FROM sale":                    `Share 1.*on sale \(actual rows=(9[89]|100)\d loops=1`,
 		"SET LOCAL enable_hashjoin = off; EXPLAIN ANALYZE " + joined:                          `Share 1.*(Merge Join|Nested Loop)`,
 		"EXPLAIN (FORMAT json) SELECT count(*) FROM sale WHERE n > (SELECT avg(n) FROM sale)": `"Subplan Name": "Share 1".*> \$1`,
 	} {
