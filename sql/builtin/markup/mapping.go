@@ -202,7 +202,7 @@ func (m *mapping) read(from source, check func([]types.Field) error, fn func([]*
 func (m *mapping) list(query string) (oids []types.OID, names []string, err error) {
 	err = m.c.Env.Runner.Select(query, func([]types.Field) error { return nil }, func(row []*vector.Vector, i int) error {
 		oids = append(oids, types.OID(vector.Of[int64](row[0])[row[0].Index(i)]))
-		names = append(names, row[1].String(i))
+		names = append(names, string(row[1].Bytes(i)))
 		return nil
 	})
 	return oids, names, err

@@ -48,7 +48,7 @@ func (m *mapping) columns(from source) ([]types.Field, error) {
 	}
 	err := m.c.Env.Runner.Select(fmt.Sprintf("SELECT attname, atttypid FROM pg_catalog.pg_attribute WHERE attrelid = %d AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
 		from.table), func([]types.Field) error { return nil }, func(row []*vector.Vector, i int) error {
-		list = append(list, types.Field{Name: row[0].String(i), Type: m.c.Env.Names.TypeByOID(types.OID(vector.Of[int64](row[1])[row[1].Index(i)]))})
+		list = append(list, types.Field{Name: string(row[0].Bytes(i)), Type: m.c.Env.Names.TypeByOID(types.OID(vector.Of[int64](row[1])[row[1].Index(i)]))})
 		return nil
 	})
 	return list, err
