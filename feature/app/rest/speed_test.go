@@ -2,10 +2,12 @@ package rest_test
 
 import (
 	"bytes"
+	"fmt"
 	"net"
 	"testing"
 
 	"datapunk/server/nodetest"
+	"datapunk/types/vector"
 )
 
 // BenchmarkPointRead has a client that allocates nothing, so that the allocations are the server's.
@@ -36,5 +38,5 @@ func TestPolicyReadsClaimsOncePerBatch(t *testing.T) {
 		CREATE ROLE reader; GRANT ALL ON items, calls TO reader; SET ROLE reader`)
 	n.Want("TABLE items")
 	n.Want("SET a.new = 7; TABLE items", "7")
-	n.Want("SELECT last_value < 100 FROM calls", "t")
+	n.Want(fmt.Sprintf("SELECT last_value < %d FROM calls", 90+2*5000/vector.Size), "t")
 }

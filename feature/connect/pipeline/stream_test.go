@@ -15,6 +15,7 @@ import (
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // topic is a stream in memory. A message is JSON, after an optional sign for its operation.
@@ -196,7 +197,7 @@ func TestRestarts(t *testing.T) {
 		n.Run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'pipeline p'")
 	}
 	n.Await(status, "running|1000|1000|0")
-	n.Want("SELECT count(*), count(DISTINCT id), (SELECT max(rows) FROM datapunk.copy_history) FROM t", "1000|1000|101")
+	n.Want("SELECT count(*), count(DISTINCT id), (SELECT max(rows) FROM datapunk.copy_history) FROM t", fmt.Sprint("1000|1000|", min(101, 4*vector.Size)))
 }
 
 func TestCursorAndCopy(t *testing.T) {
