@@ -129,9 +129,7 @@ type Lease struct {
 	account *Account // nil: nothing is counted
 	limit   int64    // beyond which its owner should spill, 0: never
 	spare   int64    // what it may be instead while there is plenty of memory
-	now     int64
 	held    int64
-	peak    int64
 	grown   room.Growing
 }
 
@@ -182,10 +180,8 @@ func (l *Lease) Limit() int64 { return l.limit }
 // Set says that n bytes are in use now. More than the lease's own limit is no error;
 // more than an account has is, and more than the process has.
 func (l *Lease) Set(n int64) error {
-	l.now = n
 	held := (n + step - 1) / step * step
 	if held == l.held {
-		l.peak = max(l.peak, n)
 		return nil
 	}
 	if l.account != nil {
@@ -200,12 +196,9 @@ func (l *Lease) Set(n int64) error {
 			l.account.Release(l.held - held)
 		}
 	}
-	l.held, l.peak = held, max(l.peak, n)
+	l.held = held
 	return nil
 }
 
-// Peak is the most that was in use.
-func (l *Lease) Peak() int64 { return l.peak }
-
-// Close gives everything back; the peak stays known.
+// Close gives everything back.
 func (l *Lease) Close() { _ = l.Set(0) }

@@ -30,8 +30,8 @@ func TestRefusal(t *testing.T) {
 	if err := y.Set(10 * step); err != nil {
 		t.Fatal(err)
 	}
-	if x.Peak() != 6*step-5 || node.Used() != 10*step {
-		t.Errorf("peak %d, used %d", x.Peak(), node.Used())
+	if node.Used() != 10*step {
+		t.Errorf("used %d", node.Used())
 	}
 	b.Close()
 	y.Close()
