@@ -66,7 +66,7 @@ func TestStatementUsage(t *testing.T) {
 	n.Run("CREATE EXTENSION pg_stat_statements; " + triggerTables)
 	n.Run("INSERT INTO child VALUES (1), (2)")
 	n.Run("SET pg_stat_statements.track_planning = on")
-	n.Run("UPDATE child SET later = NULL")
+	n.Run("SELECT; UPDATE child SET later = NULL") // two statements never use the plan cache
 	n.Run("DO 'BEGIN FOR i IN 1..3 LOOP DELETE FROM child; END LOOP; END'")
 	n.Want("SELECT total_exec_time >= 20 FROM pg_stat_statements WHERE query LIKE 'INSERT INTO child%'", "t")
 	for range 2 {

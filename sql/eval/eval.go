@@ -350,7 +350,8 @@ func (c *compiler) compile(e expr.Expr) (step, error) {
 	}
 	switch s := s.(type) {
 	case *call:
-		if s.fn.Volatility == function.Immutable && len(s.args) > 0 && fixed(s.args) {
+		// A frozen value outlives the statement. A parallel restricted function, such as isn_weak, uses the session's state.
+		if s.fn.Volatility == function.Immutable && s.fn.Parallel != 'r' && len(s.args) > 0 && fixed(s.args) {
 			return &frozen{step: s, t: e.Type()}, nil
 		}
 	case *arrayOf:

@@ -303,7 +303,7 @@ func TestPortals(t *testing.T) {
 func TestSessionState(t *testing.T) {
 	n := start(t)
 	n.Run("CREATE EXTENSION isn")
-	for _, on := range []string{"t", "f", "t"} {
+	for _, on := range []string{"t", "f", "t", "f", "t", "f", "t"} {
 		n.Run("SELECT isn_weak('" + on + "')")
 		n.As("postgres").Want("SELECT isn_weak()", "f")
 		n.Want("SELECT isn_weak() FROM t WHERE id = 1 -- "+on, on)
