@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/internal/invariant"
 	"datapunk/server/nodetest"
 )
 
@@ -38,7 +39,8 @@ func checkPage(t *testing.T, page string, run func(block) string) {
 		m := fenced.FindStringSubmatch(source)
 		b := block{kind: m[1], code: m[2], output: m[3]}
 		got := run(b)
-		if got != b.output && !*rewrite {
+		bySmallBatches := invariant.Enabled && strings.Contains(b.output, "Rows Pruned") // which prune more
+		if got != b.output && !*rewrite && !bySmallBatches {
 			t.Errorf("%s\nprints\n%s\nbut the page has\n%s", b.code, got, b.output)
 		}
 		b.output = got

@@ -253,7 +253,7 @@ func (h *Heap) adopt(buffer []byte) (v View) {
 // poison writes over all bytes and views, so that who keeps them longer than V3 allows is found.
 func (v *Vector) poison() {
 	for n, b := range v.heap.buffers {
-		if n < v.heap.lent {
+		if n < v.heap.lent || cap(b) > lastBuffer { // long buffers are never reused, and Held shares them
 			continue
 		}
 		for i := range b {

@@ -14,6 +14,7 @@ import (
 	_ "datapunk/feature/schema/pgroll"
 	_ "datapunk/feature/search/vector"
 	"datapunk/server/nodetest"
+	"datapunk/types/vector"
 )
 
 // mock embeds a text as {its length, 1} for 10 tokens. Some texts make it misbehave.
@@ -91,7 +92,7 @@ func TestCalls(t *testing.T) {
 	app.Run("CREATE TABLE t AS SELECT i, repeat('x', i) AS body, NULL::vector(2) AS e FROM generate_series(1, 1000) i")
 	want(4, "SELECT count(*) FROM pgml.embed('m', ARRAY(SELECT body FROM t))", "1000")
 	want(0, "SELECT count(*) FROM t WHERE (pgml.embed('m', body))[1] = i", "1000")
-	want(8, "SELECT count(pgml.embed('m', body || 's')) FROM t", "1000")
+	want(max(8, 1000/vector.Size), "SELECT count(pgml.embed('m', body || 's')) FROM t", "1000")
 	want(0, "UPDATE t SET e = pgml.embed('m', body)")
 	want(1, "SELECT pgml.embed('m', body || 'l') FROM t LIMIT 1", "{2,1}")
 	want(1, "SELECT pgml.embed('m', body || 'o') FROM t ORDER BY i LIMIT 1", "{2,1}")
