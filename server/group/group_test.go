@@ -130,7 +130,7 @@ func TestRecover(t *testing.T) {
 // TestInterruptedCreation abandons the group's number, and deletes its replica.
 func TestInterruptedCreation(t *testing.T) {
 	t.Parallel()
-	a, c := found(t, "datapunk.raft_groups=1")
+	a, c := found(t, "datapunk.raft_groups=1", electionTimeout+"=3s") // a slow disk must not change the leader
 	b := a.join()
 	c.Await("SELECT voters FROM datapunk.quorum_status", "2")
 	obstacle := filepath.Join(b.options.Data, group.Folder)
