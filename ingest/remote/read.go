@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 )
@@ -41,10 +42,17 @@ func versionOf(response *http.Response) string {
 	return response.Header.Get("Last-Modified")
 }
 
-// open requests the first bytes. It downloads the whole file if the server has no ranges, or does not identify versions.
-func (r *resource) open() (f *format.File, err error) {
+// open requests the first bytes, unless the file has a known version. It downloads the whole file if the server has no ranges, or does
+// not identify versions.
+func (r *resource) open(known files.Version) (f *format.File, version files.Version, err error) {
+	if known.ETag == "" && known.Modified != 0 && r.headVersion() == known {
+		return nil, known, nil
+	}
+	unchanged := false
 	handle := func(response *http.Response) (err error) {
 		switch at, size := contentRange(response); {
+		case response.StatusCode == http.StatusNotModified:
+			unchanged = true
 		case response.StatusCode == http.StatusOK || response.StatusCode == http.StatusNoContent:
 			f, err = r.store.Spooler.Spool(r.name, response.Body, r.store.Interrupt)
 		case at == 0 && size > 0 && versionOf(response) != "":
@@ -53,19 +61,24 @@ func (r *resource) open() (f *format.File, err error) {
 			_, err = o.receive(response, 0, minExtent)
 		}
 		if f != nil {
-			f.ETag = response.Header.Get("ETag")
+			f.ETag, version = response.Header.Get("ETag"), r.reliableVersion(response, f.Size)
 			f.Modified, _ = http.ParseTime(response.Header.Get("Last-Modified"))
 		}
 		return err
 	}
-	for _, header := range []http.Header{rangeHeader(0, minExtent), nil} {
+	for _, header := range []http.Header{rangeHeader(0, minExtent), {}} {
+		if known.ETag != "" {
+			header.Set("If-None-Match", known.ETag)
+		}
 		if err := r.do(request{method: http.MethodGet, header: header, handle: handle}); err != nil {
-			return nil, err
+			return nil, files.Version{}, err
+		} else if unchanged {
+			return nil, known, nil
 		} else if f != nil {
-			return f, nil
+			return f, version, nil
 		}
 	}
-	return nil, r.errorf(pgerr.IoError, "the server did not send it")
+	return nil, files.Version{}, r.errorf(pgerr.IoError, "the server did not send it")
 }
 
 // receive reads and caches up to n bytes of a response to a range request.

@@ -35,34 +35,46 @@ type Store struct {
 
 // List implements files.Store. An HTTP URL is never a pattern.
 func (s *Store) List(pattern string) ([]string, error) {
+	names, _, err := s.ListVersions(pattern)
+	return names, err
+}
+
+// ListVersions implements files.VersionedStore.
+func (s *Store) ListVersions(pattern string) ([]string, map[string]files.Version, error) {
 	switch files.Scheme(pattern) {
 	case "s3":
 		return s.listObjects(pattern)
 	case "":
 		local, err := s.Local()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return local.List(pattern)
+		return files.Versioned(local).ListVersions(pattern)
 	}
 	_, err := s.HTTP()
-	return []string{pattern}, err
+	return []string{pattern}, nil, err
 }
 
 // Open implements files.Store.
 func (s *Store) Open(name string) (*format.File, error) {
+	f, _, err := s.OpenChanged(name, files.Version{})
+	return f, err
+}
+
+// OpenChanged implements files.VersionedStore.
+func (s *Store) OpenChanged(name string, known files.Version) (*format.File, files.Version, error) {
 	if files.Scheme(name) == "" {
 		local, err := s.Local()
 		if err != nil {
-			return nil, err
+			return nil, files.Version{}, err
 		}
-		return local.Open(name)
+		return files.Versioned(local).OpenChanged(name, known)
 	}
 	r, err := s.locate(name)
 	if err != nil {
-		return nil, err
+		return nil, files.Version{}, err
 	}
-	return r.open()
+	return r.open(known)
 }
 
 // resource is a URL and how to send requests for it.
@@ -155,7 +167,8 @@ func (r *resource) attempt(q request) error {
 	if err == nil {
 		defer response.Body.Close()
 		response.Body = io.NopCloser(watched{response.Body, moved})
-		if failure := s3.ErrorOf(response); failure != nil {
+		unchanged := response.StatusCode == http.StatusNotModified && q.header.Get("If-None-Match") != ""
+		if failure := s3.ErrorOf(response); failure != nil && !unchanged {
 			return r.refusal(response, failure)
 		}
 		err = q.handle(response)

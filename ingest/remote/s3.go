@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/internal/s3"
@@ -37,30 +38,33 @@ func (s *Store) locateObject(name string, withKey bool) (*resource, error) {
 	return &resource{store: s, name: name, url: *u, client: e.Client, endpoint: e}, nil
 }
 
-func (s *Store) listObjects(pattern string) (names []string, err error) {
+func (s *Store) listObjects(pattern string) (names []string, versions map[string]files.Version, err error) {
 	r, err := s.locateObject(pattern, false)
 	bucket, key := splitObject(pattern)
 	wildcard := strings.IndexAny(key, "*?[")
 	if err != nil || wildcard < 0 {
-		return []string{pattern}, err
+		return []string{pattern}, nil, err
 	}
 	segments := strings.Split(strings.ReplaceAll(key, "[!", "[^"), "/")
 	var memory room.Growing
 	get := func(query url.Values, handle func(*http.Response) error) error {
 		return r.do(request{method: http.MethodGet, query: query, handle: handle})
 	}
-	err = s3.List(get, key[:wildcard], func(found string) error {
+	versions = map[string]files.Version{}
+	err = s3.List(get, key[:wildcard], func(o s3.Object) error {
+		found := o.Key
 		if found != key && (strings.HasSuffix(found, "/") || !matches(segments, strings.Split(found, "/"))) {
 			return nil
 		}
-		names = append(names, "s3://"+bucket+"/"+found)
-		return memory.Add(200 + len(found))
+		name := "s3://" + bucket + "/" + found
+		names, versions[name] = append(names, name), listedVersion(o)
+		return memory.Add(300 + len(found) + len(o.ETag))
 	})
 	if err == s3.ErrListing {
-		return nil, r.errorf(pgerr.IoError, "%s", err)
+		return nil, nil, r.errorf(pgerr.IoError, "%s", err)
 	}
 	slices.Sort(names)
-	return slices.Compact(names), err
+	return slices.Compact(names), versions, err
 }
 
 // matches reports whether the segments of a key match those of a pattern, where ** stands for any number.

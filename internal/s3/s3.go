@@ -139,11 +139,18 @@ type Getter func(query url.Values, handle func(*http.Response) error) error
 // ErrListing reports a server that returns the same page again.
 var ErrListing = errors.New("the server did not continue its listing")
 
-// List visits the keys with a prefix.
-func List(get Getter, prefix string, visit func(key string) error) error {
+// Object is an entry of a listing. A store may omit all but the key.
+type Object struct {
+	Key, ETag    string
+	Size         int64
+	LastModified string
+}
+
+// List visits the objects whose keys have a prefix.
+func List(get Getter, prefix string, visit func(Object) error) error {
 	type listing struct {
 		XMLName               xml.Name `xml:"ListBucketResult"`
-		Keys                  []string `xml:"Contents>Key"`
+		Contents              []Object
 		EncodingType          string
 		IsTruncated           bool
 		NextContinuationToken string
@@ -154,13 +161,13 @@ func List(get Getter, prefix string, visit func(key string) error) error {
 			page = listing{} // an earlier attempt may have read a part
 			return DecodeInto(&page)(r)
 		})
-		for i := 0; err == nil && i < len(page.Keys); i++ {
-			key := page.Keys[i]
+		for i := 0; err == nil && i < len(page.Contents); i++ {
+			o := page.Contents[i]
 			if page.EncodingType == "url" {
-				key, err = url.QueryUnescape(key)
+				o.Key, err = url.QueryUnescape(o.Key)
 			}
 			if err == nil {
-				err = visit(key)
+				err = visit(o)
 			}
 		}
 		if err != nil || !page.IsTruncated {

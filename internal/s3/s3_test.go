@@ -61,8 +61,8 @@ func TestListDecodesKeys(t *testing.T) {
 		var got string
 		err := List(func(_ url.Values, handle func(*http.Response) error) error {
 			return handle(&http.Response{Body: io.NopCloser(strings.NewReader(page))})
-		}, "", func(key string) error {
-			got = key
+		}, "", func(o Object) error {
+			got = o.Key
 			return nil
 		})
 		if err != nil || got != want {

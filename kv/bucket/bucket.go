@@ -257,8 +257,8 @@ func (b *Bucket) List(ctx context.Context, folder string) (names []string, err e
 	get := func(query url.Values, handle func(*http.Response) error) error {
 		return b.do(ctx, "list", request{method: http.MethodGet, query: query, handle: handle})
 	}
-	err = s3.List(get, b.prefix+folder+"/", func(key string) error {
-		names = append(names, strings.TrimPrefix(key, b.prefix))
+	err = s3.List(get, b.prefix+folder+"/", func(o s3.Object) error {
+		names = append(names, strings.TrimPrefix(o.Key, b.prefix))
 		return nil
 	})
 	slices.Sort(names)

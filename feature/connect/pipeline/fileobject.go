@@ -57,6 +57,55 @@ func (f *openFile) updateDigest() (err error) {
 	return err
 }
 
+// loadedAs reports whether all of a version of a remote file is loaded.
+func (e *entry) loadedAs(v files.Version) bool {
+	return e != nil && e.done && v != files.Version{} && v.Size == e.version.Size && (v == e.Remote || v.ETag != "" && v.ETag == e.ETag)
+}
+
+// openChanged opens a file to observe it. It returns none if the store says that it is as it was loaded or last observed, and then
+// completes the watch itself. e is the entry of its path, or nil.
+func (c *scan) openChanged(w *watch, e *entry) (f *format.File, err error) {
+	listed, known := c.versions[w.path], files.Version{}
+	switch {
+	case e.loadedAs(listed):
+		w.remote = listed
+	case listed != files.Version{}:
+		if e == nil && listed == w.remote && w.err == nil {
+			return nil, nil
+		}
+		w.remote = listed // if the object is replaced just now, the next listing differs
+		return c.spec.Store.Open(w.path)
+	default:
+		if e != nil && e.loadedAs(e.Remote) {
+			known = e.Remote
+		}
+		if f, w.remote, err = files.Versioned(c.spec.Store).OpenChanged(w.path, known); f != nil || err != nil {
+			return f, err
+		}
+	}
+	if w.version != e.version || w.etag != e.ETag || w.changed.IsZero() {
+		w.appeared, w.changed, w.digest, w.held = c.now, c.now, digest{}, false
+	}
+	w.version, w.packed, w.modified, w.etag, w.grown, w.continues = e.version, e.Packed, e.Modified, e.ETag, e.Grown, e
+	return nil, nil
+}
+
+// confirmVersion reports whether a file with the fingerprint of its entry also has the entry's content, and if so records its version.
+func (c *scan) confirmVersion(f *format.File, w *watch, e *entry) (same bool, err error) {
+	if f.ETag != e.ETag && f.Size > 2*sampleBytes && e.Digest.Size == f.Size {
+		if w.digest.Size != f.Size {
+			w.digest, err = (&digester{ReaderAt: f}).upTo(f.Size)
+		}
+		if err != nil || w.digest != e.Digest {
+			return false, err
+		}
+	}
+	if e.Remote != w.remote {
+		e.Remote, e.ETag, c.registry.changed[e] = w.remote, f.ETag, true
+	}
+	return true, nil
+}
+
 // renamedObject recognizes an S3 object that was copied and then deleted. An equal one that appears after the deletion is another delivery.
 func (c *scan) renamedObject(s suspect) bool {
 	for _, e := range s.sameObject {

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
@@ -51,6 +52,8 @@ type entry struct {
 	Followed bool        `json:"followed,omitempty"` // it was rotated to a name outside the pattern
 	Replaced bool        `json:"replaced,omitempty"` // its path has other content now
 
+	Remote files.Version `json:"remote,omitzero"` // of a URL or an S3 object
+
 	// Of S3 objects:
 	Digest      digest `json:"digest,omitzero"`
 	RenamedFrom string `json:"renamed_from,omitempty"`
@@ -66,7 +69,7 @@ func (e *entry) describe(f *format.File, w *watch) (err error) {
 		head := headOf(f)
 		e.Head = fingerprint{int64(len(head)), int64(crc32.ChecksumIEEE(head))}
 	}
-	e.ETag, e.Gone = f.ETag, time.Time{}
+	e.ETag, e.Remote, e.Gone = f.ETag, w.remote, time.Time{}
 	e.version, err = fingerprintOf(rawBytes(f), f.Size)
 	return err
 }

@@ -56,7 +56,7 @@ func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err e
 		return nil, err
 	}
 	if p.id == 0 { // it is being created
-		_, err := x.list()
+		_, _, err := x.list()
 		return nil, err
 	}
 	x.registry, err = readRegistry(s, p.id)
@@ -67,25 +67,25 @@ func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err e
 var unfinished = regexp.MustCompile(`/\.|/_temporary/|\.(tmp|part|partial|crdownload)$`)
 
 // list omits the paths that have more such marks than the pattern.
-func (x *fileSource) list() ([]string, error) {
+func (x *fileSource) list() ([]string, map[string]files.Version, error) {
 	pattern := x.Files
 	if strings.HasSuffix(pattern, "/") {
 		pattern += "*"
 	}
 	marks := func(path string) int { return len(unfinished.FindAllStringIndex("/"+path, -1)) }
-	paths, err := x.spec.Store.List(pattern)
-	return slices.DeleteFunc(paths, func(path string) bool { return marks(path) > marks(pattern) }), err
+	paths, versions, err := files.Versioned(x.spec.Store).ListVersions(pattern)
+	return slices.DeleteFunc(paths, func(path string) bool { return marks(path) > marks(pattern) }), versions, err
 }
 
 func (x *fileSource) wait(ctx context.Context, _ int) (bool, error) {
 	if len(x.queue) > 0 || !x.poll.due(ctx, x.Schedule) {
 		return len(x.queue) > 0, nil
 	}
-	paths, err := x.list()
+	paths, versions, err := x.list()
 	if err != nil {
 		return false, err
 	}
-	x.scan(paths)
+	x.scan(paths, versions)
 	return true, nil
 }
 

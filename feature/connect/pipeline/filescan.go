@@ -29,6 +29,7 @@ type watch struct {
 	version  fingerprint
 	modified time.Time
 	etag     string
+	remote   files.Version
 	digest   digest // see equalObject
 	packed   bool
 	err      error
@@ -91,6 +92,7 @@ type scan struct {
 	*fileSource
 	now       time.Time
 	listed    map[string]bool
+	versions  map[string]files.Version // as listed
 	seen      map[string]*watch
 	strangers []*watch            // whose files are not simply those of their paths' entries
 	missed    []*entry            // the S3 objects that have just gone
@@ -100,19 +102,20 @@ type scan struct {
 	lastRotated map[string]time.Time // by log: when the latest of its followed rotations was modified
 }
 
-func (x *fileSource) scan(paths []string) {
+func (x *fileSource) scan(paths []string, versions map[string]files.Version) {
 	c := &scan{fileSource: x, now: x.poll.host.Now(), listed: map[string]bool{}, seen: map[string]*watch{}, rotations: map[string][]string{},
-		logs: map[string]*watch{}, lastRotated: map[string]time.Time{}}
+		logs: map[string]*watch{}, lastRotated: map[string]time.Time{}, versions: versions}
 	for _, path := range paths {
 		c.listed[path] = true
 	}
 	rechecks := 0
 	for _, path := range append(paths, c.checkUnlisted()...) {
 		w, e := x.watches[path], x.registry.current[path]
-		if w != nil && c.now.Before(w.next) {
+		listed := versions[path]
+		if w != nil && c.now.Before(w.next) && (listed == files.Version{} || listed == w.remote) {
 			continue
 		}
-		if e != nil && e.done {
+		if e != nil && e.done && !e.loadedAs(listed) {
 			if rechecks++; rechecks > maxChecks {
 				continue
 			}
@@ -188,8 +191,8 @@ func (c *scan) look(path string) *watch {
 }
 
 func (c *scan) observe(w *watch, e *entry) error {
-	f, err := c.spec.Store.Open(w.path)
-	if err != nil {
+	f, err := c.openChanged(w, e)
+	if f == nil {
 		return err
 	}
 	defer f.Close()
@@ -220,6 +223,8 @@ func (c *scan) observe(w *watch, e *entry) error {
 		} else if err != nil {
 			return err
 		}
+	} else if same, err := c.confirmVersion(f, w, e); !same {
+		return err
 	}
 	w.continues, w.grown = e, e.Grown || version.Size > e.version.Size && !w.modified.Equal(e.Modified)
 	return nil

@@ -133,9 +133,9 @@ func loadLines(x *fileSource) ([]string, error) {
 
 func (r *rotatingLog) poll(x *fileSource) (loaded []string) {
 	r.trace = append(r.trace, "\n"+r.now.Format("05.000"))
-	paths, err := x.list()
+	paths, _, err := x.list()
 	r.must(err)
-	for x.scan(paths); len(x.queue) > 0; {
+	for x.scan(paths, nil); len(x.queue) > 0; {
 		lines, err := loadLines(x)
 		if r.trace = append(r.trace, fmt.Sprintf("loaded %q %v", lines, err)); err == nil {
 			loaded = append(loaded, lines...)
