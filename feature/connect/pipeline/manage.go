@@ -59,10 +59,27 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	} else {
 		p.source = r.OID
 	}
+	p.chooseDefaults(s, args[3:])
 	if err := p.configure(s, args[3:]); err != nil {
 		return nil, err
 	}
 	return nil, p.insert(s)
+}
+
+// chooseDefaults has a new pipeline from a database keep its transactions whole, unless an argument asks for rejected rows.
+func (p *pipeline) chooseDefaults(s ext.Session, args ext.Row) {
+	if !p.isStream() {
+		return
+	}
+	r, err := p.sourceRelation(s)
+	if err != nil || r.changes == nil { // configure reports the error
+		return
+	}
+	p.Stop = args[alterableIndex(errorsParameter)] == nil && !strings.EqualFold(args.Text(alterableIndex(columnsPolicy)), string(load.Quarantine))
+}
+
+func alterableIndex(parameter ext.Parameter) int {
+	return slices.IndexFunc(alterable, func(a ext.Parameter) bool { return a.Name == parameter.Name })
 }
 
 func (p *pipeline) insert(s ext.Session) error {
@@ -306,8 +323,9 @@ func resume(s ext.Session, args ext.Row) (any, error) {
 func replay(s ext.Session, args ext.Row) (any, error) {
 	return change(s, args, func(p *pipeline) error {
 		if p.Files == "" {
+			accepts := args[1] != nil && p.position != "" && (p.failures > 0 || args.Text(1) != p.position)
 			p.position = args.Text(1)
-			return p.forgetDefinitions(s)
+			return p.forgetDefinitions(s, accepts)
 		}
 		p.position = ""
 		rows, err := s.System(`WITH forgotten AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND ($2 IS NULL OR path = $2) RETURNING 1)

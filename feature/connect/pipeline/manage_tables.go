@@ -11,6 +11,7 @@ import (
 	"datapunk/feature/connect/apply"
 	"datapunk/feature/connect/load"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -208,8 +209,8 @@ func resync(s ext.Session, args ext.Row) (any, error) {
 	})
 }
 
-// forgetDefinitions has a replay take the tables as they are.
-func (p *pipeline) forgetDefinitions(s ext.Session) error {
+// forgetDefinitions has a replay take the tables as they are. accepts means that this may pass over changes.
+func (p *pipeline) forgetDefinitions(s ext.Session, accepts bool) error {
 	members, err := p.members(s)
 	if err != nil || !p.isStream() {
 		return err
@@ -217,7 +218,31 @@ func (p *pipeline) forgetDefinitions(s ext.Session) error {
 	for _, m := range members {
 		m.state.Source, m.state.Filled, m.state.Omitted = "", nil, nil
 	}
-	return p.saveStates(s, members)
+	if err := p.saveStates(s, members); err != nil || !accepts {
+		return err
+	}
+	return p.noteAccepted(s, members)
+}
+
+// noteAccepted marks the tables that a replay may leave different: the one whose drift has stopped the pipeline, or else all.
+func (p *pipeline) noteAccepted(s ext.Session, members []*member) error {
+	if r, err := p.sourceRelation(s); err != nil || r.changes == nil { // a broker cannot be verified
+		return nil
+	}
+	rows, err := s.System("SELECT CASE WHEN failures > 0 AND position = $2 THEN last_error END FROM datapunk_pipeline.pipelines WHERE id = $1", p.id, p.position)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(members, func(m *member) bool {
+		source, err := relation(s, m.source, "source")
+		return err == nil && strings.Contains(rows[0].Text(0), fdw.Drift(&fdw.Table{Name: source.Name}, "").Hint)
+	}); i >= 0 {
+		members = members[i : i+1]
+	}
+	for i := 0; err == nil && i < len(members); i++ {
+		err = members[i].setDiverged(s, divergedByReplay)
+	}
+	return err
 }
 
 // forgetTables is part of dropping a pipeline.

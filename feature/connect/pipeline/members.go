@@ -21,6 +21,8 @@ type member struct {
 	*pipeline
 	state  tableState
 	stored string // state as it was last saved
+	// diverged is why the target differed from the source when the member was read, or empty.
+	diverged string
 }
 
 // tableState commits with the position.
@@ -61,7 +63,7 @@ func (p *pipeline) members(s ext.Session) ([]*member, error) {
 	if done, err := migrated(s); !done {
 		return all, err
 	}
-	rows, err := s.System(`SELECT t.source::oid, target::oid, transform, scope, state
+	rows, err := s.System(`SELECT t.source::oid, target::oid, transform, scope, state, state->>'diverged'
 		FROM (SELECT source, target, transform, scope FROM datapunk_pipeline.tables WHERE pipeline = $1 UNION ALL SELECT $2::oid::regclass, NULL, NULL, NULL) t
 		LEFT JOIN datapunk_pipeline.table_states s ON s.pipeline = $1 AND s.source = t.source ORDER BY 1`, p.id, p.source)
 	for _, r := range rows {
@@ -76,7 +78,7 @@ func (p *pipeline) members(s ext.Session) ([]*member, error) {
 		if m.state = (tableState{}); json.Unmarshal([]byte(r.Text(4)), &m.state) != nil {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "pipeline \"%s\" has an invalid state of a table", p.name)
 		}
-		m.stored = m.state.encode()
+		m.stored, m.diverged = m.state.encode(), r.Text(5)
 	}
 	return all, err
 }
@@ -99,8 +101,8 @@ func (p *pipeline) saveStates(s ext.Session, members []*member) error {
 	for i := 0; err == nil && i < len(changed); i++ {
 		m := changed[i]
 		m.stored = m.state.encode()
-		_, err = s.System(`INSERT INTO datapunk_pipeline.table_states VALUES ($1, $2, $3::jsonb)
-			ON CONFLICT (pipeline, source) DO UPDATE SET state = excluded.state`, p.id, m.source, m.stored)
+		_, err = s.System(`INSERT INTO datapunk_pipeline.table_states AS t VALUES ($1, $2, $3::jsonb) ON CONFLICT (pipeline, source)
+			DO UPDATE SET state = excluded.state || jsonb_strip_nulls(jsonb_build_object('diverged', t.state->'diverged'))`, p.id, m.source, m.stored)
 	}
 	return err
 }
@@ -161,6 +163,7 @@ var tablesView = ext.View{OID: 15164, Name: "pipeline_tables", Grantee: ext.Publ
 		{Name: "records_loaded", Type: types.Int8, Comment: "Records that have taken effect."},
 		{Name: "records_rejected", Type: types.Int8, Comment: "Records in the error table."},
 		{Name: "records_filtered", Type: types.Int8, Comment: "Records that a transform or a trigger has dropped, or a later one has replaced."},
+		{Name: "diverged", Type: types.Text, Comment: "Why the target is known to differ from its source, until a resync or a clean verification."},
 	}}
 
 func tableRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
@@ -179,7 +182,7 @@ func tableRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
 				t.Copy = firstCopy
 			}
 			rows = append(rows, ext.Row{p.name, m.source, m.target, cmp.Or(string(t.Copy), "following"), ext.NullIf(m.Transform, ""), ext.NullIf(m.Scope, ""),
-				t.Read, t.Loaded, t.Rejected, t.Filtered})
+				t.Read, t.Loaded, t.Rejected, t.Filtered, ext.NullIf(m.diverged, "")})
 		}
 	}
 	return rows, err

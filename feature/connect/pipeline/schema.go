@@ -46,10 +46,11 @@ func createForSchema(s ext.Session, args ext.Row) (any, error) {
 		p.Ignored = others
 	}
 	properties := make(ext.Row, len(alterable))
-	properties[slices.IndexFunc(alterable, func(a ext.Parameter) bool { return a.Name == errorsParameter.Name })] = safesql.Qualified(args.Text(2), p.name+"_errors").String()
+	properties[alterableIndex(errorsParameter)] = safesql.Qualified(args.Text(2), p.name+"_errors").String()
 	if err := p.configure(s, properties); err != nil {
 		return nil, err
 	}
+	p.chooseDefaults(s, make(ext.Row, len(alterable))) // the error table waits for on_error => 'quarantine'
 	if err := p.insert(s); err != nil {
 		return nil, err
 	}

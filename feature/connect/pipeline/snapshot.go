@@ -124,6 +124,9 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 		if err != nil {
 			return err
 		}
+		if m.state.Copy == resyncCopy {
+			t.resynced = append(t.resynced, i)
+		}
 		x.described[i], m.state.Source, m.state.Copy = snapshot.Table(i), snapshot.State(i), ""
 	}
 	return nil

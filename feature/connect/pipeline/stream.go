@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 )
 
@@ -110,6 +112,10 @@ func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func(
 	}
 	if err == nil {
 		err = t.finish()
+	}
+	if e, ok := errors.AsType[*pgerr.Error](err); ok && x.database != nil && x.Stop && e.Hint == "" && (e.Code[:2] == "22" || e.Code[:2] == "23") {
+		err = new(*e).WithHint("Adapt the target, and the pipeline continues. To set such rows aside and commit the rest of their transactions, " +
+			"call datapunk.alter_pipeline with on_error => 'quarantine'.")
 	}
 	p.position, p.lag, p.lagUnit, p.recorded = x.batch.Position, x.batch.Lag, x.batch.LagUnit, err == nil
 	return p, err

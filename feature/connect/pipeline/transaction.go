@@ -24,6 +24,8 @@ type transaction struct {
 	absent  [][]string   // by table, the declared columns that the target lacks and has not yet missed
 	total   *load.Loader // has the sum of the tables' counts
 	more    func() bool
+
+	resynced []int // tables
 }
 
 // newApplier returns an applier for some members, whose sources have the given descriptions.
@@ -154,6 +156,15 @@ func (t *transaction) finish() error {
 	for i, target := range t.targets {
 		if target.Loader.Read > 0 {
 			target.Loader.Record(x.relations[i].name, nil)
+		}
+		var err error
+		if target.Loader.Rejected > 0 && x.database != nil {
+			err = x.members[i].setDiverged(t.s, divergedByRejection)
+		} else if slices.Contains(t.resynced, i) {
+			err = x.members[i].setDiverged(t.s, "")
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

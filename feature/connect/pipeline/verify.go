@@ -136,11 +136,26 @@ func verifyOnce(s ext.Session, args ext.Row) (rows []ext.Row, again bool, err er
 	if err != nil {
 		return nil, true, err
 	}
-	err = v.conn.Do(s.Context(), func(s ext.Session) (err error) { rows, err = v.compare(s, members, chosen); return err })
-	for k, row := range rows {
-		again = again || !row.Bool(2) && v.snapshot.Table(chosen[k]).Replays
+	var verified []*member
+	err = v.conn.Do(s.Context(), func(s ext.Session) error {
+		current, err := members[0].members(s) // with the states at the position
+		if err != nil || len(current) != len(members) {
+			return cmp.Or[error](err, errChanged)
+		}
+		for _, i := range chosen {
+			verified = append(verified, current[i])
+		}
+		rows, err = v.compare(s, members, chosen)
+		return err
+	})
+	if err != nil {
+		return nil, errors.Is(err, errChanged), err
 	}
-	return rows, again, err
+	var equal []bool
+	for k, row := range rows {
+		again, equal = again || !row.Bool(2) && v.snapshot.Table(chosen[k]).Replays, append(equal, row.Bool(2))
+	}
+	return rows, again, recordVerification(s, verified, equal)
 }
 
 // verifiable returns the tables of a pipeline that is running, and that the current role may verify.

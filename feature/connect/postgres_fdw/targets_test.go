@@ -12,7 +12,7 @@ func TestVersionsOfRows(t *testing.T) {
 	testsize.Slow(t)
 	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
 		far.Run("CREATE TABLE t (id int PRIMARY KEY, version int); INSERT INTO t VALUES (1, 1), (2, 1)")
-		n.Run(importSource + `CREATE TABLE t (LIKE src.t, PRIMARY KEY (id, version)); SELECT datapunk.create_pipeline('p', 'src.t', 't');
+		n.Run(importSource + `CREATE TABLE t (LIKE src.t, PRIMARY KEY (id, version)); SELECT datapunk.create_pipeline('p', 'src.t', 't', on_error => 'quarantine');
 			UPDATE datapunk_pipeline.pipelines SET definition = definition - 'replaces_versions'`) // as an earlier release has stored it
 		verified(t, n)
 		far.Run("UPDATE t SET version = 2 WHERE id = 1; DELETE FROM t WHERE id = 2")
@@ -35,7 +35,7 @@ func TestTargetRefusesChanges(t *testing.T) {
 			CREATE POLICY everything ON t USING (true); CREATE POLICY keep ON t AS RESTRICTIVE FOR DELETE USING (id <> 2);
 			CREATE ROLE o LOGIN; GRANT ALL ON SCHEMA public, src TO o; GRANT ALL ON t, src.t TO o; GRANT USAGE ON FOREIGN SERVER s TO o;
 			CREATE USER MAPPING FOR o SERVER s OPTIONS (user 'postgres', password_required 'false');
-			SET ROLE o; SELECT datapunk.create_pipeline('p', 'src.t', 't', 'SELECT DISTINCT ON (v) id, v FROM batch'); RESET ROLE`)
+			SET ROLE o; SELECT datapunk.create_pipeline('p', 'src.t', 't', 'SELECT DISTINCT ON (v) id, v FROM batch', on_error => 'quarantine'); RESET ROLE`)
 		verified(t, n)
 		n.Run("SELECT datapunk.resync_pipeline('p')") // which also has to transform each row by itself
 		verified(t, n)
@@ -114,5 +114,36 @@ func TestUpsertByAnotherKey(t *testing.T) {
 		n.AwaitFailure("needs the primary key of its source")
 		n.Run("CREATE UNIQUE INDEX ON t (id); SELECT datapunk.resume_pipeline('p')")
 		n.Await("TABLE t ORDER BY 1", "1|c|2", "2|b|2")
+	})
+}
+
+func TestWholeTransactionsAndDivergence(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		const diverged, warned = "SELECT diverged FROM datapunk.pipeline_tables", "SELECT count(*) FROM datapunk.health h WHERE h::text ~ 'diverged copy in public.t'"
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 50), 5")
+		n.Run(importSource + "CREATE TABLE t (id int PRIMARY KEY, v int CHECK (v < 9));" + createMirror + "SELECT datapunk.alter_pipeline('p', rate_limit => 40)")
+		verified(t, n)
+		far.Run("UPDATE t SET v = 4; UPDATE t SET v = 54 WHERE id = 50") // longer than a pipeline's transaction, at that rate
+		n.AwaitFailure("on_error => ")
+		n.Want("SELECT sum(v), ("+diverged+") FROM t", "250|NULL")
+		n.Run("SELECT datapunk.alter_pipeline('p', on_error => 'quarantine', rate_limit => 0)")
+		n.Await(diverged, "a change was rejected")
+		n.Want("SELECT count(*), ("+warned+") FROM p_errors", "1|1")
+		n.Run("ALTER TABLE t DROP CONSTRAINT t_v_check; SELECT datapunk.resync_pipeline('p', 'public.t')")
+		n.Await(diverged, "NULL")
+
+		n.Run("DELETE FROM t WHERE id = 1")
+		n.Run("BEGIN; SELECT datapunk.verify_pipeline('p'), datapunk.verify_pipeline('p'); ROLLBACK")
+		far.Run("INSERT INTO t VALUES (0, 0)")
+		n.Await("SELECT min(id), ("+diverged+") FROM t", "0|verification found differences")
+		n.Run("INSERT INTO t VALUES (1, 4)")
+		verified(t, n)
+		n.Want("SELECT ("+diverged+"), ("+warned+")", "NULL|0")
+
+		far.Run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v)")
+		n.AwaitFailure("its key is now")
+		n.Run("SELECT datapunk.replay_pipeline('p', position) FROM datapunk.pipelines")
+		n.Want(warned, "1")
 	})
 }

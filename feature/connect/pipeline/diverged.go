@@ -1,0 +1,93 @@
+package pipeline
+
+import (
+	"fmt"
+
+	"datapunk/ext"
+)
+
+// Why a target is known to differ from its source. The reasons quote no data.
+const (
+	divergedByRejection    = "a change was rejected"
+	divergedByVerification = "verification found differences"
+	divergedByReplay       = "replay_pipeline has passed over a part of the log, or accepted a change without a copy"
+)
+
+// setDiverged stores a reason, or with an empty one that the target is equal again. An earlier reason stays. Unlike the rest of the
+// state it is written by verifications too, so saveStates leaves it alone.
+func (m *member) setDiverged(s ext.Session, reason string) error {
+	if done, err := migrated(s); !done {
+		return err
+	}
+	_, err := s.System(`UPDATE datapunk_pipeline.table_states
+		SET state = CASE WHEN $3 = '' THEN state - 'diverged' ELSE state || jsonb_build_object('diverged', $3) END
+		WHERE pipeline = $1 AND source = $2::oid AND (state ? 'diverged') = ($3 = '')`, m.id, m.source, reason)
+	return err
+}
+
+// recordVerification stores the results for some members, whose states are those of the verified position. It has a transaction of
+// its own, since the worker would wait for the caller's.
+func recordVerification(s ext.Session, members []*member, equal []bool) error {
+	p := members[0]
+	login := ext.Login{Database: s.Database().Name, Application: "verification of " + p.name}
+	return ext.WithSession(s.Context(), s.Host(), login, func(s ext.Session) error {
+		if done, err := migrated(s); !done {
+			return err
+		}
+		for i, m := range members {
+			if equal[i] == (m.diverged == "") {
+				continue
+			}
+			// The result is obsolete if the pipeline was changed since, or if it has rejected further rows.
+			current, err := s.System(`SELECT FROM datapunk_pipeline.pipelines p JOIN datapunk_pipeline.table_states t ON pipeline = id
+				WHERE id = $1 AND version = $2 AND t.source = $3::oid AND (NOT $4 OR (state->>'rejected')::bigint = $5) FOR UPDATE OF t`,
+				p.id, p.version, m.source, equal[i], m.state.Rejected)
+			if err == nil && current != nil {
+				err = m.setDiverged(s, map[bool]string{false: divergedByVerification}[equal[i]])
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// withDiverged adds a warning for each table that differs from its source to the other problems.
+func withDiverged(others func(ext.Session) ([]ext.Problem, error)) func(ext.Session) ([]ext.Problem, error) {
+	return func(s ext.Session) ([]ext.Problem, error) {
+		problems, err := others(s)
+		if err != nil {
+			return nil, err
+		}
+		all, err := list(s, nil)
+		for _, p := range all {
+			if !p.isStream() || p.restored {
+				continue
+			}
+			found, err := p.divergedTables(s)
+			if err != nil {
+				return nil, err
+			}
+			problems = append(problems, found...)
+		}
+		return problems, err
+	}
+}
+
+func (p *pipeline) divergedTables(s ext.Session) (problems []ext.Problem, _ error) {
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	members, err := p.members(s)
+	for _, m := range members {
+		if target := snapshot.Relation(m.target); target != nil && m.diverged != "" {
+			name := ext.QualifiedName(snapshot, target)
+			problems = append(problems, ext.Problem{Kind: "pipeline", Name: p.name, Owner: p.owner,
+				State: fmt.Sprintf("has a diverged copy in %s (%s)", name, m.diverged),
+				Hint:  fmt.Sprintf("Call datapunk.resync_pipeline(%s, %s).", ext.QuoteLiteral(p.name), ext.QuoteLiteral(name))})
+		}
+	}
+	return problems, err
+}
