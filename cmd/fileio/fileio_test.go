@@ -56,7 +56,7 @@ func TestImport(t *testing.T) {
 		{"", "{\"a\":1}\n{\"a\n{\"b\":[1]}\n", "", "stdin:2:", "1|NULL\nNULL|[1]"},
 		{"id int PRIMARY KEY, full_name text", "Full Name,ID\n\"a\nb\",1\n\nshort\nc,1\n\\N,2\n", "", "stdin:6: column \"id\": duplicate key", "1|a\nb\n2|\\N"},
 		{"", "i,n\n,kg\n1,2\nTotal,2\n", "--exclude-lines 2,4", `("i" bigint, "n" bigint)`, "1|2"},
-		{"d date", "d,\n01/02/2024 10:00 CET,\n", "", "the day or the month", ""},
+		{"d date", "d,\n01/02/2024 10:00 CET,\n", "", "may be 2024-02-01 10:00 CET or", ""},
 		{"d date", "d\n01/02/2024 10:00 CET\n", "--date-order dmy", "loaded", "2024-02-01"},
 		{"d date", "d\n01/02/2024\n", "", "ambiguous", ""},
 		{"a text, b text", "x,y\n", "--header false", "loaded", "x|y"},
@@ -65,6 +65,13 @@ func TestImport(t *testing.T) {
 		{"", "1,x\\,y\n", "", "--backslash-escapes true", `1|x\|y`},
 		{"", "1,x\\,y\n", "--backslash-escapes true", "loaded", "1|x,y"},
 		{"", "a,b\n1,\"x\n2,y\n", "", "stdin:2: a value starts with a quote that is not closed", "2|y"},
+		{"", "id,n\n1,$12.50\n2,\"-$1,200.00\"\n", "", "amounts in $", "1|12.50\n2|-1200.00"},
+		{"n numeric", "n\n$1\n€2\n", "", `stdin:3: column "n": "€2" is not in $`, "1"},
+		{"", "May 4 10:00:01 web started a, b\nMay 4 10:00:02 web is \"ready\n", "", "plain log",
+			"May 4 10:00:01 web started a, b\nMay 4 10:00:02 web is \"ready"},
+		{"", "2026-05-04 10:00:01,123 INFO web started\n", "", "plain log", "2026-05-04 10:00:01,123 INFO web started"},
+		{"", "2026-05-04 10:00:01,web is up now\n2026-05-04 10:00:02,b\n", "", "loaded 2", "2026-05-04 10:00:01|web is up now\n2026-05-04 10:00:02|b"},
+		{"", "a,b\n", "--delimiter none", "loaded", "a,b"},
 		{"", "[1, 2]", "", `("json" bigint)`, "1\n2"},
 		{"", `[null, {"a": 1}]`, "", "not a JSON object", "1"},
 		{"", "<!DOCTYPE html>\n<p>Sign in\n", "", "HTML", ""},
@@ -187,5 +194,17 @@ func TestEmptySheet(t *testing.T) {
 	said := run(t, n, "", "export", "SELECT 1 WHERE false", name, "--header=false") + run(t, n, "", "import", name)
 	if !strings.Contains(said, "is empty") {
 		t.Error(said)
+	}
+}
+
+func TestPartsOfSplitFile(t *testing.T) {
+	testsize.Slow(t)
+	n, dir := start(t), t.TempDir()
+	nodetest.Must(t, os.WriteFile(dir+"/a.csv", []byte("fruit,colour\nplum,blue\n"), 0o600))
+	for _, part := range []string{"lime,green\ncherry,red\n", "1,2\n3,4\n"} {
+		nodetest.Must(t, os.WriteFile(dir+"/b.csv", []byte(part), 0o600))
+		if said := run(t, n, "", "import", dir, "--table=t"); !strings.Contains(said, "parts of one") {
+			t.Error(said)
+		}
 	}
 }

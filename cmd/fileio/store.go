@@ -7,9 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -53,31 +50,15 @@ func temporaryFile() (format.Temporary, error) {
 	return f, os.Remove(f.Name())
 }
 
-// belowFolder ends the pattern that stands for a folder.
-const belowFolder = "**/[!._]*"
-
-// List omits the hidden subfolders of a folder, such as _temporary and .ipynb_checkpoints, which hold copies of its files.
-func (s *store) List(pattern string) ([]string, error) {
-	names, err := s.Store.List(pattern)
-	if folder, ok := strings.CutSuffix(pattern, belowFolder); ok {
-		names = slices.DeleteFunc(names, func(name string) bool { return hiddenFolder.MatchString(strings.TrimPrefix(name, folder)) })
-	}
-	return names, err
-}
-
-var hiddenFolder = regexp.MustCompile(`(^|/)(\.[^/]*|_[^/=]*)/`) // _key=value is a partition
-
 // resolve returns the pattern for an operand. It reads a pipe to its end.
 func (s *store) resolve(operand string, stdin io.Reader) (string, error) {
 	switch info, err := os.Stat(operand); {
 	case operand == "-":
 		return "stdin", s.keep("stdin", stdin)
-	case files.Scheme(operand) == "s3" && strings.HasSuffix(operand, "/"):
-		return operand + belowFolder, nil
 	case err != nil || info.Mode().IsRegular():
 		return operand, nil
 	case info.IsDir():
-		return filepath.Join(operand, belowFolder), nil
+		return strings.TrimSuffix(operand, "/") + "/", nil
 	}
 	pipe, err := os.Open(operand)
 	if err != nil {

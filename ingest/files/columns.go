@@ -74,6 +74,7 @@ func (t *table) addPathColumn(name, key string, kind *types.Type) {
 // inferColumns merges the columns of the files in the sample. It returns the partition keys that are not columns of the first file.
 func (t *table) inferColumns(keys []string) ([]string, error) {
 	r, files, rows := t.request, 0, 0.0
+	var first []format.Column
 	all := r.ByName || r.Options["sample_size"] == "-1"
 	for i, m := range t.members {
 		untyped := slices.ContainsFunc(t.columns, func(c format.Column) bool { return c.Untyped })
@@ -89,13 +90,17 @@ func (t *table) inferColumns(keys []string) ([]string, error) {
 			return nil, err
 		}
 		columns := opened.Columns()
+		if err := m.refuseSplitPart(opened, first); err != nil && files > 0 {
+			opened.Close()
+			return nil, err
+		}
 		rows += opened.Rows()
 		t.estimate = rows / float64(i+1) * float64(len(t.members))
 		if opened.Close(); len(columns) == 0 {
 			continue
 		}
 		if files++; files == 1 {
-			keys = without(keys, columns)
+			keys, first = without(keys, columns), columns
 		}
 		isKey := format.Match(keys, format.Names(columns))
 		for k, place := range format.Match(format.Names(t.columns), format.Names(columns)) {

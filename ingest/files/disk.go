@@ -122,7 +122,7 @@ func (d Disk) Open(name string) (*format.File, error) {
 		code, text := oserr.Describe(err)
 		err = pgerr.Newf(code, "could not stat file \"%s\": %s", name, text)
 	case info.IsDir():
-		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is a directory", name)
+		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is a directory", name).WithHint("With a slash at its end, it stands for all files below it.")
 	case !info.Mode().IsRegular():
 		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a regular file", name)
 	default:

@@ -83,7 +83,7 @@ func Open(store Store, function string, patterns []string, r format.Request) (fo
 	t := &table{store: store, format: f, request: r, fromPath: map[int]string{}}
 	t.request.Options, t.request.ByName, t.parts = own, byName, sync.OnceValue(t.pieces)
 	for _, p := range patterns {
-		names, err := store.List(p)
+		names, err := List(store, p)
 		if err != nil {
 			return nil, err
 		}

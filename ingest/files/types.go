@@ -45,7 +45,7 @@ func widen(a, b format.Column) format.Column {
 	switch {
 	case b.Untyped && (!a.Untyped || !b.Type.IsArray()):
 	case a.Untyped:
-		a.Type, a.Mod, a.Untyped = b.Type, b.Mod, b.Untyped
+		a.Type, a.Mod, a.Untyped, a.Spelled = b.Type, b.Mod, b.Untyped, b.Spelled
 	case a.Type != b.Type || a.Mod != b.Mod:
 		a.Type, a.Mod = common(a.Type, b.Type), -1
 	}

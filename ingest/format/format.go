@@ -18,6 +18,7 @@ import (
 	"io"
 	"slices"
 
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -48,6 +49,8 @@ type Column struct {
 	Mod  int32
 	// Untyped is set if the file has no value from which to infer Type. Other files then decide.
 	Untyped bool
+	// Spelled is set if Type was inferred from values that are not in standard form.
+	Spelled bool
 	// FieldID and ElementID, unless they are 0, are written to Parquet as the ids of the column and of an array's elements.
 	FieldID, ElementID int32
 }
@@ -68,6 +71,8 @@ type Request struct {
 	Types   []Column
 	Options Options
 	Values  *format.Context // how values are read and written as text
+	// Spelling has the rules by which a text format reads numbers and dates.
+	Spelling spelling.Rules
 	// Interrupt gives an error if the work is to stop.
 	Interrupt func() error
 	// Notice, if set, is called by Open for lines that are read as rows but may not be data.
@@ -75,6 +80,8 @@ type Request struct {
 	// Reject, if set, is called by Rows.Next for a record that cannot be read, which is skipped unless Reject returns an error. The
 	// parts must then be read in order. Damage that hides where the next record starts remains an error.
 	Reject func(Rejected) error
+	// SkipEmpty and SkipHeaders have the CSV reader pass lines without values, and repeated headers, to Reject with ErrNotData.
+	SkipEmpty, SkipHeaders bool
 	// Cursor, if set together with Reject, resumes a text format. JSON that is read for no columns is then only split into records.
 	Cursor *Cursor
 }

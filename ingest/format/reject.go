@@ -18,6 +18,9 @@ type Rejected struct {
 	Err    *pgerr.Error
 }
 
+// ErrNotData is the error of a line that Request.SkipEmpty or SkipHeaders leaves out.
+var ErrNotData = pgerr.New(pgerr.NoData, "the line is not data")
+
 // Traced is implemented by the Rows of a table that was opened with Request.Reject.
 type Traced interface {
 	// Origins returns a function that locates the rows of the last Next. It stays valid after further calls, also on another

@@ -51,6 +51,9 @@ func Describe(err error) string {
 	hint := namedArgument.ReplaceAllStringFunc(e.Hint, func(s string) string {
 		return "--" + strings.NewReplacer("delim =>", "delimiter", " =>", "", "_", "-").Replace(s)
 	})
+	if strings.HasSuffix(hint, "the type text.") {
+		hint = strings.ReplaceAll(hint, "'", "")
+	}
 	if strings.Contains(hint, "the alias") || strings.Contains(hint, `\copy`) { // advice for SQL
 		hint = ""
 	}

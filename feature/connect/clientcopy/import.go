@@ -16,6 +16,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/csv"
+	"datapunk/ingest/format/spelling"
 	"datapunk/types"
 )
 
@@ -42,7 +43,6 @@ type Import struct {
 	Read, Loaded, Rejected, Skipped, Filtered int64
 
 	format, types                string
-	decimalSeparator, dateOrder  string
 	allText, keepLines, unescape bool
 	options                      format.Options
 	excluded                     []int64
@@ -53,15 +53,18 @@ type Import struct {
 	source                            format.Table
 	total                             float64 // rows, perhaps estimated
 	hasHeader, keepNullRows, verbatim bool
-	profiles                          map[string][]profile // by file and column
-	file                              string               // whose profiles the columns have
+	surveys                           map[string]*surveyed // by file
+	file                              *surveyed            // the current one
+	noted                             map[string]bool
 	columns                           []*column
 	emptyColumns                      []format.Column // stand in for those of an export without rows
 }
 
 var readFlags = []optionFlag{
 	{"header", "whether the first line has the names (default: detected)", true},
-	{"delimiter", "the `character` between CSV values (default: detected)", false},
+	{"delimiter", "the `character` between CSV values, or none (default: detected)", false},
+	{"decimal-separator", "the `character` before a fraction, . or , where 1,234 is ambiguous", false},
+	{"date-order", "the `order` dmy, mdy or ymd, where 01/02/2024 is ambiguous", false},
 	{"quote", "the `character` around CSV values", false},
 	{"escape", "the `character` before a quote within quotes", false},
 	{"backslash-escapes", "whether a backslash escapes delimiters outside quotes (default: detected)", true},
@@ -85,8 +88,6 @@ func (x *Import) Flags(flags *flag.FlagSet) {
 	flags.BoolVar(&x.allText, "all-varchar", false, "infer no types, and load texts as they are")
 	flags.BoolVar(&x.keepLines, "keep-lines", false, "load lines that have no values or repeat the header")
 	flags.BoolVar(&x.unescape, "unescape-formulas", false, "remove the apostrophes that export --escape-formulas has added")
-	flags.StringVar(&x.decimalSeparator, "decimal-separator", "", ". or , where 1,234 is ambiguous")
-	flags.StringVar(&x.dateOrder, "date-order", "", "dmy or mdy where 01/02/2024 is ambiguous")
 	flags.Int64Var(&x.maxErrors, "max-errors", -1, "load nothing if more lines are rejected; -1 is no limit")
 	flags.Func("exclude-lines", "the `numbers` of lines of each file that are not data, such as 2,108", func(list string) error {
 		return json.Unmarshal([]byte("["+list+"]"), &x.excluded)
@@ -96,7 +97,7 @@ func (x *Import) Flags(flags *flag.FlagSet) {
 
 // Inspect reads the files to decide on the table and its columns. It changes nothing.
 func (x *Import) Inspect(ctx context.Context, conn *pgconn.PgConn, operands []string) (err error) {
-	x.session, x.profiles = session{ctx, conn}, map[string][]profile{}
+	x.session, x.surveys, x.noted = session{ctx, conn}, map[string]*surveyed{}, map[string]bool{}
 	if err := x.nameTable(operands); err != nil {
 		return err
 	}
@@ -116,9 +117,6 @@ func (x *Import) Definition() string { return x.Table + " " + x.columnList(true)
 // Load loads the files in one transaction. After an error the connection has to be closed.
 func (x *Import) Load() error {
 	begin := "BEGIN"
-	if x.dateOrder != "" {
-		begin += "; SET LOCAL datestyle = " + x.dateOrder
-	}
 	if !x.Exists {
 		begin += "; CREATE TABLE " + x.Definition()
 	}
@@ -144,7 +142,7 @@ func (x *Import) findFiles(operands []string) (err error) {
 				return err
 			}
 		}
-		names, err := x.Store.List(pattern)
+		names, err := files.List(x.Store, pattern)
 		if len(names) == 0 {
 			return cmp.Or(err, fmt.Errorf("no file matches %q", operand))
 		}
@@ -174,24 +172,21 @@ func (x *Import) checkFlags() error {
 	switch {
 	case files.Formats[x.format] == nil:
 		return fmt.Errorf("format %q not recognized", x.format)
-	case x.decimalSeparator != "" && x.decimalSeparator != "." && x.decimalSeparator != ",":
-		return errors.New("--decimal-separator takes a point or a comma")
-	case x.dateOrder != "" && x.dateOrder != "dmy" && x.dateOrder != "mdy":
-		return errors.New("--date-order takes dmy or mdy")
 	case x.unescape && x.format != "csv":
 		return errors.New("--unescape-formulas applies only to CSV")
-	case x.decimalSeparator+x.dateOrder != "" && (!x.tabular() || x.allText):
-		return errors.New("--decimal-separator and --date-order apply only to CSV and xlsx, without --all-varchar")
+	case x.options[spelling.DecimalOption]+x.options[spelling.OrderOption] != "" && x.allText:
+		return errors.New("--decimal-separator and --date-order do not apply with --all-varchar")
 	}
 	return x.options.Check("format "+x.format, files.OptionsOf(files.Formats[x.format]))
 }
 
 func (x *Import) request(columns []format.Column) format.Request {
-	r := format.Request{Columns: columns, Options: maps.Clone(x.options), Interrupt: x.interrupt, Reject: x.reject, Verbatim: x.verbatim}
+	r := format.Request{Columns: columns, Options: maps.Clone(x.options), Interrupt: x.interrupt, Reject: x.reject, Verbatim: x.verbatim,
+		Spelling: spelling.Rules{Strict: true}}
 	if r.Options["union_by_name"] = "true"; x.tabular() {
 		r.Options["all_varchar"] = "true"
 	} else if x.format == "json" && columns == nil {
-		r.Options["sample_size"] = "-1"
+		r.Options["sample_size"], r.Spelling.Strict = "-1", !x.allText && x.infersSpellings()
 	}
 	return r
 }
@@ -215,9 +210,11 @@ func (x *Import) chooseColumns() (exists bool, err error) {
 	switch {
 	case err != nil:
 	case x.tabular():
-		err = x.profileColumns()
+		err = x.surveyColumns()
 	case x.format == "json":
-		err = x.open(x.jsonColumns())
+		if err = x.open(x.jsonColumns()); err == nil && slices.ContainsFunc(x.columns, func(c *column) bool { return c.class != spelling.None }) {
+			err = x.surveyColumns()
+		}
 	}
 	return exists, err
 }
@@ -227,7 +224,7 @@ func (x *Import) jsonColumns() []format.Column {
 	columns := slices.Clone(x.source.Columns())
 	for _, c := range x.columns {
 		switch read := &columns[c.index]; {
-		case c.sqlType == "json" || c.sqlType == "jsonb":
+		case c.sqlType == "json" || c.sqlType == "jsonb" || c.class != spelling.None:
 			read.Type = types.JSON
 		case c.nested != nil:
 			read.Type = types.JSONB
@@ -238,7 +235,13 @@ func (x *Import) jsonColumns() []format.Column {
 	return columns
 }
 
-func (x *Import) notef(message string, args ...any) { x.Reporter.Note(fmt.Sprintf(message, args...)) }
+// notef reports a decision once.
+func (x *Import) notef(message string, args ...any) {
+	if text := fmt.Sprintf(message, args...); !x.noted[text] {
+		x.noted[text] = true
+		x.Reporter.Note(text)
+	}
+}
 
 // showNotices prints those of the reader, except for lines that are skipped and for a header that an existing table confirms.
 func (x *Import) showNotices(exists bool) {

@@ -14,6 +14,7 @@ import (
 	"datapunk/executor/utility"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/tolerate"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
@@ -35,6 +36,7 @@ type loader struct {
 	done         bool
 	skipped      map[string]int64 // lines, by the reason
 	buffer, text []byte
+	standard     [64]byte
 }
 
 type sentBatch struct {
@@ -109,12 +111,22 @@ func (l *loader) writeChunk(out io.Writer) error {
 				l.Skipped++
 				continue
 			}
-			if sent.rows, err = append(sent.rows, int32(row)), l.appendRow(b, row); err != nil {
+			end := len(l.buffer)
+			if column, err := l.appendRow(b, row); err == nil {
+				sent.rows = append(sent.rows, int32(row))
+			} else if !tolerate.Skippable(err) {
 				return err
+			} else {
+				l.buffer, l.pending = l.buffer[:end], append(l.pending, format.Rejected{Origin: sent.origin(row), Column: column, Err: pgerr.Of(err)})
 			}
 		}
 		if _, err := out.Write(l.buffer); err != nil {
 			return err
+		}
+		if len(l.pending) >= maxPending {
+			if err := l.flushRejected(); err != nil {
+				return err
+			}
 		}
 		l.sent, lines, l.Read = append(l.sent, sent), lines+len(sent.rows), l.Read+int64(b.N)
 		l.Reporter.Progress("loading ", l.Read, l.total)
@@ -123,12 +135,15 @@ func (l *loader) writeChunk(out io.Writer) error {
 }
 
 // value returns the text to send, which is valid until the next call.
-func (l *loader) value(c *column, v *vector.Vector, row int) (text []byte, null bool, err error) {
+func (l *loader) value(column int, b *vector.Batch, row int) (text []byte, null bool, err error) {
+	c := l.columns[column]
+	v := b.Cols[c.index]
+	if text, spelled := l.spelledText(c, v, row); spelled {
+		text, err = l.file.Standard(column, text, l.standard[:0])
+		return text, text == nil, err
+	}
 	switch null = v.Null(row); {
 	case null:
-	case c.typed:
-		text = c.normalize(v.Bytes(row))
-		null = text == nil
 	case v.Type == types.Text:
 		if text = v.Bytes(row); l.unescape {
 			text = []byte(l.unescaped(string(text)))
@@ -147,11 +162,12 @@ func (l *loader) value(c *column, v *vector.Vector, row int) (text []byte, null 
 	return text, null, nil
 }
 
-func (l *loader) appendRow(b *vector.Batch, row int) error {
+// appendRow returns the name of the column that fails.
+func (l *loader) appendRow(b *vector.Batch, row int) (string, error) {
 	for i, c := range l.columns {
-		text, null, err := l.value(c, b.Cols[c.index], row)
+		text, null, err := l.value(i, b, row)
 		if err != nil {
-			return err
+			return c.name, err
 		}
 		if i > 0 {
 			l.buffer = append(l.buffer, '\t')
@@ -161,7 +177,7 @@ func (l *loader) appendRow(b *vector.Batch, row int) error {
 		}
 	}
 	l.buffer = append(l.buffer, '\n')
-	return nil
+	return "", nil
 }
 
 // fetchRejected traces the lines that the server has rejected to the files.

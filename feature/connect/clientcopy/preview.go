@@ -2,6 +2,7 @@ package clientcopy
 
 import (
 	"datapunk/ingest/files"
+	"datapunk/ingest/format/tolerate"
 )
 
 // Column is one that an import loads.
@@ -30,8 +31,8 @@ func (x *Import) Sample(limit int) (rows [][]*string, _ error) {
 				continue
 			}
 			row := make([]*string, len(x.columns))
-			for k, c := range x.columns {
-				if text, null, err := l.value(c, b.Cols[c.index], i); err != nil {
+			for k := range x.columns {
+				if text, null, err := l.value(k, b, i); err != nil && !tolerate.Skippable(err) {
 					return nil, err
 				} else if !null {
 					row[k] = new(string(text))

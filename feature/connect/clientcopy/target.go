@@ -13,6 +13,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
@@ -26,9 +27,8 @@ type column struct {
 	sqlType  string
 	category string // typcategory, or "" if the type is inferred
 
-	profile *profile // of a text that may be a number, date or Boolean, in the current file
-	typed   bool     // it is one
-	integer bool     // the type is given, and is an integer
+	class   spelling.Class
+	integer bool // the type is given, and is an integer
 
 	nested   *types.Type // the structure of a given type that files have as lists or objects
 	hasEmpty bool        // the empty string is a value of the given type
@@ -72,14 +72,31 @@ func (x *Import) findColumns() (exists bool, err error) {
 		err = x.matchColumns(attributes)
 	}
 	for _, c := range x.columns {
-		if x.tabular() && x.source.Columns()[c.index].Type == types.Text && strings.Contains("NDB", c.category) && !x.allText {
-			c.profile = &profile{}
-		}
+		c.class = x.classOf(c)
 		if err == nil {
 			err = x.describeType(c)
 		}
 	}
 	return exists, err
+}
+
+// classOf returns which spellings the values of a column may have.
+func (x *Import) classOf(c *column) spelling.Class {
+	read := x.source.Columns()[c.index]
+	switch json := x.format == "json" && c.index < files.StoredColumns(x.source); {
+	case x.allText || !json && (!x.tabular() || read.Type != types.Text):
+	case c.integer:
+		return spelling.Integer
+	case c.category == "N":
+		return spelling.Number
+	case c.category == "D", c.category == "" && json && read.Type.Category == 'D':
+		return spelling.Date
+	case c.category == "B":
+		return spelling.Boolean
+	case c.category == "" && !json:
+		return spelling.Unknown
+	}
+	return spelling.None
 }
 
 func (x *Import) newColumns() error {

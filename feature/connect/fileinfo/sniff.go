@@ -8,6 +8,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -58,7 +59,7 @@ func sniff(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	if x.store, err = s.Files(s.Context()); err != nil {
 		return nil, err
 	}
-	names, err := x.store.List(args.Text(0))
+	names, err := files.List(x.store, args.Text(0))
 	switch {
 	case err == nil && len(names) == 0:
 		return nil, pgerr.Newf(pgerr.UndefinedFile, "no file matches \"%s\"", args.Text(0))
@@ -99,7 +100,7 @@ func (x *sniffer) file(name string) (_ ext.Row, err error) {
 	}
 	env := x.session.Env()
 	table, err := files.Open(x.store, "read_"+x.format, []string{name},
-		format.Request{Options: x.options, Values: env.Format, Interrupt: env.Interrupt, Reject: x.reject})
+		format.Request{Options: x.options, Values: env.Format, Interrupt: env.Interrupt, Reject: x.reject, Spelling: spelling.RulesOf(env.DefaultCollation)})
 	if err != nil {
 		return nil, err
 	}

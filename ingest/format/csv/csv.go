@@ -6,11 +6,13 @@
 package csv
 
 import (
+	"cmp"
 	"encoding/json"
 	"strconv"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/lines"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 )
 
@@ -19,7 +21,7 @@ type Format struct{}
 
 // Options are those of DuckDB and of COPY that make sense here.
 func (Format) Options() []string {
-	return []string{"all_varchar", "comment", "decimal_separator", "delim", "delimiter", "encoding", "escape", "header", "null",
+	return []string{"all_varchar", "comment", spelling.DecimalOption, spelling.OrderOption, "delim", "delimiter", "encoding", "escape", "header", "null",
 		"null_padding", "nullstr", "quote", "sample_size", "sep", "skip", "width", backslashOption}
 }
 
@@ -27,6 +29,8 @@ func (Format) Options() []string {
 type column struct {
 	format.Column
 	found bool // its type was found, and not given
+	index int
+	class spelling.Class
 }
 
 // table is an opened file.
@@ -44,9 +48,13 @@ type table struct {
 	padded  bool // null_padding
 	rows    float64
 
-	generated bool // by another format
-	hasHeader bool
-	top       int64 // the offset of the header or first row
+	spellings *spelling.File
+
+	generated  bool // by another format
+	hasHeader  bool
+	headerLine []byte // without its end
+	guessed    bool   // the header could be a row of text
+	top        int64  // the offset of the header or first row
 }
 
 // null tells whether a value stands for none.
@@ -64,7 +72,10 @@ func (t *table) null(text []byte, quoted bool) bool {
 
 // options reads them, and gives how many lines are left out and whether there is a header (nil: infer it).
 func (t *table) options(o format.Options) (skip int, header *bool, err error) {
-	if t.delim, err = o.Byte(0, "delim", "sep", "delimiter"); err == nil {
+	if t.delim = noDelimiter; cmp.Or(o["delim"], o["sep"], o["delimiter"]) != noDelimiterName {
+		t.delim, err = o.Byte(0, "delim", "sep", "delimiter")
+	}
+	if err == nil {
 		if t.quote, err = o.Byte('"', "quote"); err == nil {
 			t.escape, err = o.Byte(t.quote, "escape")
 		}
@@ -73,10 +84,10 @@ func (t *table) options(o format.Options) (skip int, header *bool, err error) {
 		t.comment, err = o.Byte(0, "comment")
 	}
 	if err == nil {
-		t.point, err = o.Byte('.', "decimal_separator")
+		err = spelling.CheckOptions(o)
 	}
-	if err == nil && t.point != '.' && t.point != ',' {
-		err = pgerr.New(pgerr.InvalidParameterValue, "option \"decimal_separator\" must be a point or a comma")
+	if t.point = '.'; o[spelling.DecimalOption] == "," && !t.generated { // number cells have a point
+		t.point = ','
 	}
 	if err == nil && t.quote != 0 && t.quote == t.delim {
 		err = pgerr.New(pgerr.InvalidParameterValue, "delimiter and quote must be different")
@@ -145,5 +156,11 @@ func (t *table) Dialect() format.Options {
 			o[name] = string(rune(c))
 		}
 	}
+	if t.delim == noDelimiter {
+		o["delimiter"] = noDelimiterName
+	}
 	return o
 }
+
+// GuessedHeader reports whether the header could as well be a row of text.
+func (t *table) GuessedHeader() bool { return t.guessed }

@@ -228,7 +228,7 @@ func TestInference(t *testing.T) {
 func TestPointWithDecimalComma(t *testing.T) {
 	r := formattest.Request("decimal_separator", ",")
 	r.Columns = []format.Column{{Name: "b", Type: types.Float8, Mod: -1}}
-	if got := formattest.Text(Format{}, []byte("a;b\nx;2,5\ny;1.250\n"), r); !strings.Contains(got, "\n2.5\nERROR: line 3") {
+	if got := formattest.Text(Format{}, []byte("a;b\nx;2,5\ny;1.250\n"), r); !strings.HasSuffix(strings.TrimSpace(got), "\n2.5\n1250") {
 		t.Error(got)
 	}
 }

@@ -53,7 +53,7 @@ func (t *table) headerEvidence(list []record) evidence {
 	return likelyHeader
 }
 
-var figure, digits = regexp.MustCompile(`^[-+]?\d[-\d.,/: ]*$`), regexp.MustCompile(`\d+`)
+var figure, digits = regexp.MustCompile(`^[-+]?\p{Sc}?\d[-\d.,/: ]*\p{Sc}?$`), regexp.MustCompile(`\d+`)
 
 // isFigure reports whether a column starts with two numbers or dates of one shape, such as 1,5 or 31.01.2024, which are read as text.
 func isFigure(list []record, c int) bool {

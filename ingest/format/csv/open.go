@@ -20,6 +20,8 @@ type opener struct {
 	all    bool   // the sample reaches the end of the file
 	head   []record
 	header []sampled // nil if there is none
+	// sampled is the number of rows from which types were inferred.
+	sampled int
 
 	noticed []string // the messages of the notices so far
 }
@@ -57,7 +59,13 @@ func (o *opener) open() (format.Table, error) {
 		}
 	}
 	if len(o.head) == 0 {
-		return o.table, o.empty()
+		if err := o.empty(); err != nil {
+			return nil, err
+		}
+		return o.table, o.prepareSpellings()
+	}
+	if o.delim == noDelimiter && header == nil {
+		header = new(false)
 	}
 	if err := o.findHeader(header); err != nil {
 		return nil, err
@@ -73,7 +81,15 @@ func (o *opener) open() (format.Table, error) {
 	if err := o.inspectEnds(); err != nil {
 		return nil, err
 	}
-	return o.table, o.chooseColumns(kinds)
+	if err := o.chooseColumns(kinds); err != nil {
+		return nil, err
+	}
+	if r.Columns == nil && !o.texts {
+		if err := o.inferSpellings(); err != nil {
+			return nil, err
+		}
+	}
+	return o.table, o.prepareSpellings()
 }
 
 // readSample reads the start of the file, infers the dialect, and splits the first records.
@@ -101,11 +117,15 @@ func (o *opener) readSample(size, skip int) (err error) {
 		}
 	}
 	if _, given := o.request.Options["escape"]; o.delim == 0 {
-		o.sniffDelimiter(o.sample, o.all, !given)
+		if o.sniffDelimiter(o.sample, o.all, !given); o.isLog() {
+			o.dialect = dialect{delim: noDelimiter, end: o.end, comment: o.comment}
+		}
 	} else if !given {
 		o.sniffEscape(o.sample, o.all)
 	}
-	if o.request.Options[backslashOption] == "" && !o.padded && !o.generated {
+	if o.delim == noDelimiter {
+		o.quote = 0
+	} else if o.request.Options[backslashOption] == "" && !o.padded && !o.generated {
 		o.sniffBackslashes(o.sample, o.all)
 	}
 	o.tolerant, o.lines.Tolerant = o.tracer != nil, o.tracer != nil
@@ -152,7 +172,7 @@ func (o *opener) findHeader(declared *bool) error {
 	if declared == nil {
 		found := o.headerEvidence(o.head)
 		o.inspectHeader(found)
-		declared = new(found != noHeader)
+		declared, o.guessed = new(found != noHeader), found == likelyHeader
 	}
 	if !*declared {
 		o.advance(first.at)
@@ -167,7 +187,7 @@ func (o *opener) findHeader(declared *bool) error {
 			return o.mixedLineEnds(at)
 		}
 	}
-	o.header, o.width = first.values, len(first.values)
+	o.header, o.width, o.headerLine = first.values, len(first.values), bytes.Clone(bytes.TrimRight(line, lineEnds))
 	if o.advance(first.end); o.request.Columns != nil {
 		return nil
 	}
@@ -198,7 +218,9 @@ func (o *opener) inferTypes() ([]guess.Kinds, error) {
 			if rows == most {
 				break
 			}
-			o.narrow(kinds, r)
+			if o.notData(text[r.at:]) == 0 {
+				o.narrow(kinds, r)
+			}
 			o.inspect(r, at)
 			rows, size = rows+1, size+r.end-r.at
 		}
@@ -208,7 +230,7 @@ func (o *opener) inferTypes() ([]guess.Kinds, error) {
 		rows, size = 0, 0
 		err = o.lines.Scan(o.request.Interrupt, visit)
 	}
-	o.rows = float64(o.lines.Bytes()) * float64(rows) / float64(max(1, size))
+	o.sampled, o.rows = rows, float64(o.lines.Bytes())*float64(rows)/float64(max(1, size))
 	return kinds, err
 }
 
@@ -220,7 +242,7 @@ func (o *opener) chooseColumns(kinds []guess.Kinds) error {
 		o.width, names = last, names[:last]
 	}
 	add := func(c format.Column, place int) {
-		o.columns, o.places = append(o.columns, column{c, r.Columns == nil || r.Inferred(c.Name)}), append(o.places, place)
+		o.columns, o.places = append(o.columns, column{Column: c, found: r.Columns == nil || r.Inferred(c.Name)}), append(o.places, place)
 	}
 	switch {
 	case r.Columns == nil:

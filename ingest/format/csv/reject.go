@@ -3,7 +3,6 @@ package csv
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/lines"
@@ -30,9 +29,37 @@ func (r *rows) finishLine() error {
 	return r.t.tracer.Reject(0, r.at, format.Rejected{}, pgerr.New(pgerr.BadCopyFileFormat, "the previous line was continued after it had been loaded"))
 }
 
+const lineEnds = "\r\n\x1e"
+
+// notData returns the length of the line that a text begins with if the request skips it, and otherwise 0.
+func (t *table) notData(text []byte) int {
+	var rest []byte
+	if t.width < 2 {
+		return 0
+	} else if text[0] == t.delim && t.request.SkipEmpty {
+		rest = bytes.TrimLeft(text, string(rune(t.delim)))
+	} else if t.request.SkipHeaders && len(t.headerLine) > 0 && (text[0] == t.headerLine[0] || text[0] == 0xef) {
+		if rest = bytes.TrimPrefix(text, []byte("\ufeff")); !bytes.HasPrefix(rest, t.headerLine) {
+			return 0
+		}
+		rest = rest[len(t.headerLine):]
+	}
+	if t.end != '\r' {
+		rest = bytes.TrimLeft(rest, "\r")
+	}
+	if len(rest) == 0 || rest[0] != t.end {
+		return 0
+	}
+	return len(text) - len(rest) + 1
+}
+
 // tracedRecord is like record, but rejects a record that cannot be read.
 func (r *rows) tracedRecord(out []*vector.Vector, i int) (bool, error) {
 	t, start := r.t, r.at
+	if length := t.notData(r.block[start:]); length > 0 {
+		r.at += length
+		return false, t.tracer.Reject(start, r.at, format.Rejected{}, format.ErrNotData)
+	}
 	t.lines.Unlocated, r.failed = true, nil
 	some, err := r.record(out, i)
 	if t.lines.Unlocated = false; some {
@@ -51,29 +78,32 @@ func (r *rows) tracedRecord(out []*vector.Vector, i int) (bool, error) {
 	}
 	var bad format.Rejected
 	if r.failed != nil {
-		bad.Column, bad.Fields = r.failed.Name, r.inputTexts()
+		fields, unsettled := r.inputTexts()
+		if bad.Column, bad.Fields = r.failed.Name, fields; unsettled != nil {
+			return false, unsettled
+		}
 	}
 	tolerate.Discard(out, i)
 	return false, t.tracer.Reject(start, r.at, bad, err)
 }
 
 // inputTexts returns the values of the current record as the input functions of their types take them.
-func (r *rows) inputTexts() map[string]*string {
+func (r *rows) inputTexts() (map[string]*string, error) {
 	texts, values := make(map[string]*string, len(r.asked)), make([]string, len(r.asked))
 	for place, c := range r.asked {
 		f := r.fields[place]
-		text := string(r.block[f.from:f.to])
-		if r.t.point == ',' && c.Type.Category == 'N' {
-			text = swapSeparators.Replace(text)
+		text := r.block[f.from:f.to]
+		if standard, err := r.t.spellings.Standard(c.index, text, nil); err == nil {
+			text = standard
+		} else if !tolerate.Skippable(err) {
+			return nil, err
 		}
-		if values[place], texts[c.Name] = text, &values[place]; f.null || text == "" && c.Type.Category != 'S' {
+		if values[place], texts[c.Name] = string(text), &values[place]; f.null || len(text) == 0 && c.Type.Category != 'S' {
 			texts[c.Name] = nil
 		}
 	}
-	return texts
+	return texts, nil
 }
-
-var swapSeparators = strings.NewReplacer(",", ".", ".", ",")
 
 // rejects reports whether a sampled record will be rejected for its shape, so that it says nothing about types.
 func (t *table) rejects(r record, width int) bool {

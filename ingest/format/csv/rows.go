@@ -28,6 +28,7 @@ type rows struct {
 	tests  []test  // by which records are left out before the rest of them is read
 	tested []bool  // the columns that these look at
 	memory room.Growing
+	buffer [64]byte // for a value in standard form
 	held   error
 	failed *column // whose value was invalid
 	plain  bool    // the block is text without faults, so that its values need not be looked at
@@ -252,18 +253,21 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 		out.SetNull(i)
 		return nil
 	}
-	if c.Mod < 0 && guess.Read(c.Type, r.t.point, value, out, i) {
+	if !c.class.Plain(value) {
+		standard, err := r.t.spellings.Standard(c.index, value, r.buffer[:0])
+		if err != nil {
+			return r.t.lines.At(at, c.Name, err)
+		}
+		if value = standard; value == nil {
+			out.SetNull(i)
+			return nil
+		}
+	}
+	if c.Mod < 0 && guess.Read(c.Type, '.', value, out, i) {
 		return nil
 	}
 	if c.found {
 		return r.unfit(c, value, at)
-	}
-	if r.t.point == ',' && c.Type.Category == 'N' {
-		if bytes.IndexByte(value, '.') >= 0 {
-			return r.t.lines.At(at, c.Name, pgerr.Newf(pgerr.InvalidTextRepresentation, "\"%s\" has a point, but the decimal separator is a comma", value).
-				WithHint("If points separate thousands, read the column as text and convert it: translate(x, ',.', '.')::numeric."))
-		}
-		value = bytes.Replace(value, []byte(","), []byte("."), 1)
 	}
 	if err := r.t.lines.Check(value, at); err != nil {
 		return err

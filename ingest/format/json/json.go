@@ -8,6 +8,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types"
@@ -17,7 +18,9 @@ import (
 type Format struct{}
 
 // Options are those of DuckDB that make sense here.
-func (Format) Options() []string { return []string{"encoding", "sample_size"} }
+func (Format) Options() []string {
+	return []string{spelling.DecimalOption, spelling.OrderOption, "encoding", "sample_size"}
+}
 
 // maxKey bounds the keys of records, in bytes.
 const maxKey = 1 << 20
@@ -57,6 +60,8 @@ type table struct {
 	closed  bool           // other keys than those of columns are of no interest
 	rows    float64
 	memory  room.Growing // of the keys
+
+	spellings *spelling.File
 }
 
 // Open infers the layout of a file, and the keys and types of its records.
@@ -64,6 +69,9 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	t := &table{file: f, request: r, byKey: map[string]int{}}
 	most, explicit, err := lines.SampleSize(r.Options)
 	if err != nil {
+		return nil, err
+	}
+	if err := spelling.CheckOptions(r.Options); err != nil {
 		return nil, err
 	}
 	if t.lines, err = lines.Open(f, r.Options["encoding"]); err != nil {
@@ -112,7 +120,16 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	if err := t.choose(s.records, complete); err != nil {
 		return nil, err
 	}
-	return t, t.lines.Begin(start, '\n', t.cut)
+	if err := t.lines.Begin(start, '\n', t.cut); err != nil {
+		return nil, err
+	}
+	if r.Columns == nil {
+		if err := t.inferDates(s.records); err != nil {
+			return nil, err
+		}
+	}
+	t.spellings, err = r.Spellings(t.spellingSource(), t.Columns())
+	return t, err
 }
 
 // sampler adds the keys of the first records to a table's columns.

@@ -5,6 +5,7 @@ import (
 	stdjson "encoding/json"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/format/tolerate"
 	"datapunk/internal/pgerr"
 	"datapunk/types/jsonb"
@@ -104,7 +105,10 @@ func (r *rows) tracedRecord(out []*vector.Vector, i, stop int, broken bool) (rea
 	}
 	bad := format.Rejected{Column: r.failed}
 	if r.failed != "" {
-		bad.Fields = t.inputTexts(r.block[start:stop])
+		var unsettled error
+		if bad.Fields, unsettled = t.inputTexts(r.block[start:stop]); unsettled != nil {
+			return false, unsettled
+		}
 	}
 	clear(r.filled)
 	tolerate.Discard(out, i)
@@ -112,13 +116,13 @@ func (r *rows) tracedRecord(out []*vector.Vector, i, stop int, broken bool) (rea
 }
 
 // inputTexts returns the members of a record as the input functions of their columns take them, or nil if it is not a valid object.
-func (t *table) inputTexts(record []byte) map[string]*string {
+func (t *table) inputTexts(record []byte) (map[string]*string, error) {
 	object, err := jsonb.ParseUntil(string(record), t.request.Interrupt)
 	if err != nil || record[0] != '{' {
-		return nil
+		return nil, nil
 	}
 	texts := map[string]*string{}
-	for _, c := range t.columns {
+	for i, c := range t.columns {
 		value, ok := jsonb.Lookup(object, c.key)
 		if texts[c.Name] = nil; !ok || jsonb.KindOf(value) == jsonb.Null {
 			continue
@@ -126,7 +130,16 @@ func (t *table) inputTexts(record []byte) map[string]*string {
 		text := format.Literal(c.Type, value)
 		if texts[c.Name] = &text; isJSON(c.Type) {
 			text = string(jsonb.AppendText(nil, value))
+		} else if jsonb.KindOf(value) == jsonb.String && t.spellings.Columns[i].Class != spelling.None {
+			switch standard, err := t.spellings.Standard(i, []byte(text), nil); {
+			case err != nil && !tolerate.Skippable(err):
+				return nil, err
+			case err == nil && standard == nil:
+				texts[c.Name] = nil
+			case err == nil:
+				text = string(standard)
+			}
 		}
 	}
-	return texts
+	return texts, nil
 }

@@ -143,7 +143,7 @@ func (r *rows) member(out []*vector.Vector, i int, key, value []byte) error {
 		return nil
 	}
 	r.filled[place] = i + 1
-	if err := r.set(&r.t.columns[c], out[place], i, value); err != nil {
+	if err := r.set(c, out[place], i, value); err != nil {
 		r.failed = r.t.columns[c].Name
 		return r.t.lines.At(r.start+int64(r.at), r.t.columns[c].Name, err)
 	}
@@ -176,7 +176,8 @@ func (r *rows) column(key []byte) int {
 }
 
 // set reads a value.
-func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
+func (r *rows) set(column int, out *vector.Vector, i int, value []byte) (err error) {
+	c := &r.t.columns[column]
 	if value[0] == 'n' {
 		out.SetNull(i)
 		return nil
@@ -197,6 +198,14 @@ func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
 	if value[0] == '"' {
 		if content, ok = text(value); !ok {
 			return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid escape in %s", short(value))
+		}
+		if !r.t.spellings.Columns[column].Class.Plain(content) {
+			if content, err = r.t.spellings.Standard(column, content, nil); content == nil && err == nil {
+				out.SetNull(i)
+			}
+			if content == nil || err != nil {
+				return err
+			}
 		}
 	}
 	if c.found {

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 )
 
@@ -170,7 +171,7 @@ func (s *Source) Errorf(at int64, code pgerr.Code, text string, args ...any) *pg
 
 // At says where the value stands that an error is about.
 func (s *Source) At(at int64, column string, err error) error {
-	if format.Interrupted(err) || s.Unlocated {
+	if _, unsettled := err.(spelling.Unsettled); unsettled || format.Interrupted(err) || s.Unlocated {
 		return err
 	}
 	e := *pgerr.Of(err)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
@@ -15,6 +16,9 @@ import (
 // Skippable reports whether an error is the fault of one record, and not of the node or the session. As in PostgreSQL,
 // the input functions of geometry and hstore raise XX000.
 func Skippable(err error) bool {
+	if _, unsettled := errors.AsType[spelling.Unsettled](err); unsettled {
+		return false
+	}
 	e, ok := errors.AsType[*pgerr.Error](err)
 	return ok && !format.Interrupted(err) && (e.Code == pgerr.InternalError || !strings.Contains("08 25 40 53 55 57 58 XX", string(e.Code[:2])))
 }

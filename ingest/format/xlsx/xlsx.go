@@ -15,6 +15,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/decode"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 )
@@ -24,7 +25,7 @@ type Format struct{}
 
 // Options implements format.Format.
 func (Format) Options() []string {
-	return []string{"all_varchar", "header", "null", "nullstr", "range", "sample_size", "sheet", "skip"}
+	return []string{"all_varchar", spelling.DecimalOption, spelling.OrderOption, "header", "null", "nullstr", "range", "sample_size", "sheet", "skip"}
 }
 
 type workbook struct {

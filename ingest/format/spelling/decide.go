@@ -1,0 +1,177 @@
+package spelling
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+
+	"datapunk/internal/pgerr"
+	"datapunk/types/datetime"
+)
+
+// Settled has what is known about columns, by their names. A value is never changed.
+type Settled map[string]Choice
+
+// Choice is what is known about a column.
+type Choice struct {
+	// Convention is the value of an option, or "mixed" if files have differed.
+	Convention string `json:"convention,omitempty"`
+	Currency   string `json:"currency,omitempty"`
+}
+
+const mixed = "mixed"
+
+// With returns what a source has settled after another of its files. Currencies are not kept, since each file has its own.
+func (s Settled) With(file Settled) Settled {
+	const maxColumns = 1600
+	all := maps.Clone(s)
+	for name, c := range file {
+		known, found := all[name]
+		if c.Convention == "" || !found && len(all) >= maxColumns {
+			continue
+		}
+		if all == nil {
+			all = Settled{}
+		}
+		if all[name] = (Choice{Convention: c.Convention}); found && known.Convention != c.Convention {
+			all[name] = Choice{Convention: mixed}
+		}
+	}
+	return all
+}
+
+// has reports whether some column has a convention.
+func (s Settled) has(c convention) bool {
+	for _, choice := range s {
+		if choice.Convention == optionValues[c] || choice.Convention == mixed {
+			return true
+		}
+	}
+	return false
+}
+
+// decision is how a column is read.
+type decision struct {
+	convention convention
+	currency   string
+	err        error // why it cannot be
+}
+
+// verdict is the result of a survey.
+type verdict struct {
+	*Survey
+	decisions []decision
+	evident   [conventions]bool // some column can only be in this convention
+}
+
+func (f *File) judge(s *Survey) *verdict {
+	v := &verdict{Survey: s, decisions: make([]decision, len(f.Columns))}
+	for i, column := range f.Columns {
+		p := &s.profiles[i]
+		for c := range standard {
+			own := &p.fits[c]
+			own.decisive = own.decisive || f.Own[column.Name].Convention == optionValues[c]
+		}
+		for c := range standard {
+			whole := column.Class != Unknown || p.fits[c].misfit == nil && 2*p.addresses <= p.values
+			v.evident[c] = v.evident[c] || whole && p.fits[c].decisive && !p.fits[c.rival()].decisive
+		}
+	}
+	for i, column := range f.Columns {
+		d := &v.decisions[i]
+		d.convention, d.err = f.decide(v, column, &s.profiles[i])
+		d.currency = cmp.Or(f.Own[column.Name].Currency, s.profiles[i].currency)
+	}
+	return v
+}
+
+// decide chooses a column's convention. It goes by an option, the column's own values, the other columns, and the source's earlier files.
+func (f *File) decide(v *verdict, column Column, p *profile) (convention, error) {
+	c := p.best(column.Class)
+	if c == standard {
+		return c, nil
+	}
+	r := c.rival()
+	own, rival := &p.fits[c], &p.fits[r]
+	plain := c == decimalPoint && own.changed == nil // such as 1.250
+	earlier := f.Earlier[column.Name].Convention
+	conflict := own.decisive && rival.decisive
+	switch {
+	case plain && f.Workbook, f.options.declares(c):
+		return c, nil
+	case f.options.declares(r):
+		return r, nil
+	case p.shortYear != nil && !c.ofNumbers() && f.Own[column.Name].Convention == "" && (earlier == "" || earlier == mixed):
+		if f.fitsDateStyle(p) {
+			return standard, nil
+		}
+		return c, f.ambiguous(column, c, "%s has a year of two digits, which would be read as 1969 to 2068", f.quote(p.shortYear))
+	case rival.decisive && !own.decisive:
+		return r, nil
+	case own.ambiguous == nil, own.decisive && !conflict, v.evident[c] && !v.evident[r]:
+		return c, nil
+	case v.evident[r] && !v.evident[c] && (!plain || f.Semicolons):
+		return r, nil
+	case conflict || v.evident[r]:
+	case earlier == optionValues[c], earlier == "" && f.Earlier.has(c) && !f.Earlier.has(r):
+		return c, nil
+	case earlier == optionValues[r], earlier == "" && f.Earlier.has(r) && !f.Earlier.has(c):
+		return r, nil
+	}
+	switch {
+	case plain && !f.Semicolons && !v.evident[r] && earlier != mixed, plain && !f.Strict:
+		return c, nil
+	case !c.ofNumbers() && f.fitsDateStyle(p):
+		return standard, nil
+	}
+	value := bytes.TrimSpace([]byte(own.ambiguous.value))
+	return c, f.ambiguous(column, c, "%s may be %s or %s", f.quote(own.ambiguous), f.options.read(c, value, nil).text, f.options.read(r, value, nil).text)
+}
+
+// fitsDateStyle reports whether the dates of a column may be left to the input function. That excludes a column that contradicts DateStyle.
+func (f *File) fitsDateStyle(p *profile) bool {
+	order := monthFirst
+	if f.options.dateStyle == datetime.DMY {
+		order = dayFirst
+	}
+	return !f.Strict && (f.options.dateStyle == datetime.YMD || p.fits[order].count >= p.fits[order.rival()].count)
+}
+
+// Unsettled is the error for a file whose conventions are not clear. Unlike a bad value, it is no reason to go on with the next record.
+type Unsettled struct{ cause *pgerr.Error }
+
+func (e Unsettled) Error() string { return e.cause.Error() }
+func (e Unsettled) Unwrap() error { return e.cause }
+
+func (f *File) ambiguous(column Column, c convention, message string, args ...any) error {
+	choice := OrderOption + " => 'dmy', 'mdy' or 'ymd'"
+	if c.ofNumbers() {
+		choice = DecimalOption + " => '.' or ','"
+	}
+	return Unsettled{pgerr.Newf(pgerr.DataException, "column %q is ambiguous: %s", column.Name, fmt.Sprintf(message, args...)).
+		WithHint("Use %s, or give the column the type text.", choice)}
+}
+
+func (f *File) quote(e *example) string {
+	return fmt.Sprintf("%.60q (%s:%d)", e.value, f.Name, f.Line(e.at))
+}
+
+// settled returns Own with the decisions that a value has proved. After a survey of the whole file, it also has all others that have mattered.
+func (f *File) settled(v *verdict, whole bool) Settled {
+	all := Settled{}
+	maps.Copy(all, f.Own)
+	for i, d := range v.decisions {
+		fit, choice := &v.profiles[i].fits[d.convention], all[f.Columns[i].Name]
+		if d.err != nil || d.convention == standard {
+			continue
+		}
+		if choice.Currency = d.currency; (fit.decisive || whole && fit.ambiguous != nil) && (d.convention.ofNumbers() || f.options.order != yearFirst) {
+			choice.Convention = optionValues[d.convention]
+		}
+		if choice != (Choice{}) {
+			all[f.Columns[i].Name] = choice
+		}
+	}
+	return all
+}
