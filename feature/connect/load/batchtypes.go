@@ -9,6 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/types"
 	"datapunk/types/safesql"
 )
 
@@ -17,6 +18,23 @@ import (
 // Inference depends on which records share a file: a key may be absent from all, and one bad value makes a column text. So if the transform
 // does not fit the inferred columns, those of earlier files are tried, and then the target's. The bad values are then rejected.
 func (o *opener) batchColumns(found []format.Column, named bool) ([]format.Column, error) {
+	columns, fits, err := o.fitColumns(found, named)
+	if fits || err != nil || !slices.ContainsFunc(found, func(c format.Column) bool { return c.Spelled }) {
+		return columns, err
+	}
+	texts := slices.Clone(found) // the transform may convert them itself, as with to_date
+	for i, c := range texts {
+		if c.Spelled {
+			texts[i].Type = types.Text
+		}
+	}
+	if texts, fits, err = o.fitColumns(texts, named); fits || err != nil {
+		return texts, err
+	}
+	return columns, nil
+}
+
+func (o *opener) fitColumns(found []format.Column, named bool) (_ []format.Column, fits bool, _ error) {
 	columns, hints := slices.Clone(found), slices.Concat(o.spec.Types, o.spec.Earlier, o.target)
 	for _, c := range o.spec.Types {
 		if find(columns, c.Name) < 0 && named {
@@ -30,22 +48,22 @@ func (o *opener) batchColumns(found []format.Column, named bool) ([]format.Colum
 		err := o.tryTransform(columns)
 		if err == nil {
 			o.keepTypes(columns)
-			return columns, nil
+			return columns, true, nil
 		}
 		e := pgerr.Of(err)
 		absent := slices.IndexFunc(hints, func(c format.Column) bool { return lacksColumn(e, c.Name) && find(columns, c.Name) < 0 })
 		switch {
 		case e.Code[:2] != "42" && e.Code[:2] != "22":
-			return nil, err
+			return nil, false, err
 		case absent >= 0 && o.file.Format == "json":
 			columns = append(columns, hints[absent])
 		case len(fallbacks) > 0:
 			retype(columns, fallbacks[0], func(c, hint format.Column) bool { return c.Type.Category != hint.Type.Category })
 			fallbacks = fallbacks[1:]
 		case len(found) == 0 && o.file.Format == "json": // it has no valid record, and the rejected ones need columns for Retry
-			return o.target, nil
+			return o.target, true, nil
 		default:
-			return inferred, nil // the first valid record gets the error
+			return inferred, false, nil // the first valid record gets the error
 		}
 	}
 }

@@ -6,9 +6,11 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/record"
 	"datapunk/types/vector"
 )
@@ -23,6 +25,8 @@ type FileSpec struct {
 	Earlier []format.Column // those that it has seen in other files
 	Width   *Width          // of a pipeline's earlier files; nil outside a pipeline
 	From    Position
+	// Spelling has Strict, and what the pipeline's earlier files have settled.
+	Spelling spelling.Rules
 }
 
 // Position is how far a file is loaded, and what has to be read in the same way from there on.
@@ -31,6 +35,8 @@ type Position struct {
 	Format string `json:"format,omitempty"`
 	Header string `json:"header,omitempty"` // the value of that option
 	Width  Width  `json:"width,omitzero"`
+	// Settled has the conventions of its numbers and dates.
+	Settled spelling.Settled `json:"settled,omitempty"`
 }
 
 // File is a file that is being loaded, by one Loader or by several in turn.
@@ -45,6 +51,7 @@ type File struct {
 	constants []*vector.Vector // from the path, or null
 	line      *lineLayout
 	passed    passedKeys
+	settled   atomic.Pointer[spelling.Settled] // by the reader, which may be ahead
 }
 
 // literal makes a store's names stand for themselves.
@@ -105,6 +112,7 @@ func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err erro
 	o := &opener{Loader: l, file: f, spec: spec, request: format.Request{Options: format.Options{}, Types: spec.Types, Values: &style,
 		Interrupt: style.Interrupt, Reject: f.reader.reject, Partial: true, Cursor: &f.reader.cursor}}
 	maps.Copy(o.request.Options, spec.Options)
+	o.request.Spelling, o.request.Spelling.Own = spec.Spelling, f.Settled
 	if o.target, o.generated, err = l.targetColumns(); err != nil {
 		return nil, err
 	}
@@ -119,6 +127,10 @@ func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err erro
 	if err != nil {
 		return nil, err
 	}
+	if f.line == nil {
+		f.line = &lineLayout{}
+	}
+	f.line.keepSpelling(o.request.Options, spec.Spelling)
 	f.reader.start(table)
 	return f, nil
 }
@@ -129,6 +141,12 @@ func (o *opener) open(defaults format.Options) (format.Table, error) {
 	r.Options = defaults
 	maps.Copy(r.Options, o.request.Options)
 	return files.Open(literal{o.spec.Store}, "read_"+o.file.Format, []string{o.spec.Name}, r)
+}
+
+// openToLoad is like open, for the table from which records are loaded.
+func (o *opener) openToLoad() (format.Table, error) {
+	o.request.Spelling.Report = o.file.report
+	return o.open(format.Options{})
 }
 
 // infer returns the columns that the file has by itself.
@@ -151,8 +169,13 @@ func (f *File) Load(l *Loader, limit int) (done bool, err error) {
 	c := chunk{overflow: true}
 	for c.overflow {
 		c = f.reader.next()
+		f.takeSettled(l)
 		for i := 0; i < len(c.rejected) && err == nil; i++ {
-			err = l.reject(record.Insert, f.withConstants(l, c.rejected[i]))
+			if c.rejected[i].Err == format.ErrNotData {
+				l.Filtered++
+			} else {
+				err = l.reject(record.Insert, f.withConstants(l, c.rejected[i]))
+			}
 		}
 		if err = cmp.Or(err, c.err); err != nil {
 			return false, err

@@ -16,6 +16,7 @@ type objects struct {
 	line    *lineLayout
 	values  bool // the load has valueColumn
 	scratch []record.Field
+	spelled *respeller
 }
 
 // openJSON reads the file twice only if types have to be inferred.
@@ -31,6 +32,9 @@ func (o *opener) openJSON() (_ format.Table, err error) {
 	}
 	o.file.reader.objects = &objects{line: o.file.line, values: find(columns, valueColumn) >= 0}
 	o.request.Columns, o.request.Options["sample_size"] = []format.Column{}, "1"
+	if o.file.reader.objects.spelled, err = o.respellJSON(columns); err != nil {
+		return nil, err
+	}
 	return o.open(format.Options{})
 }
 
@@ -69,7 +73,7 @@ func (o *opener) readsValues() bool {
 }
 
 // decode returns the records of a chunk, in the memory of its slot.
-func (d *objects) decode(s *slot, c chunk) []record.Record {
+func (d *objects) decode(s *slot, c chunk) ([]record.Record, error) {
 	s.records, s.fields = s.records[:0], s.fields[:0]
 	for _, row := range c.rows {
 		r := record.Record{Origin: c.origin(int(row))}
@@ -81,7 +85,10 @@ func (d *objects) decode(s *slot, c chunk) []record.Record {
 		d.scratch = d.line.withPath(d.scratch)
 		s.fields = append(s.fields, d.scratch...)
 		r.Fields = s.fields[start:]
+		if err := d.spelled.respell(&r); err != nil {
+			return nil, err
+		}
 		s.records = append(s.records, r)
 	}
-	return s.records
+	return s.records, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -17,6 +18,8 @@ type lineLayout struct {
 	CSV   format.Options     `json:"csv,omitempty"`
 	Names []string           `json:"names,omitempty"` // of its values; empty for those that are dropped
 	Path  map[string]*string `json:"path,omitempty"`
+	// Spelling is nil if the line is from a release before 0.5.
+	Spelling *lineSpelling `json:"spelling,omitempty"`
 }
 
 // withPath appends the values from the path that a record lacks. line may be nil.
@@ -87,6 +90,12 @@ func (l *Loader) openLine(line *lineLayout, columns []format.Column, text string
 		Reject: func(bad format.Rejected) error { return bad.Err }}
 	r.Options["header"], r.Options["skip"] = "true", "0"
 	header := format.UniqueNames(make([]string, len(line.Names)))
+	if s := line.Spelling; s != nil {
+		r.Spelling = spelling.Rules{Strict: s.Strict, Own: spelling.Settled{}}
+		for k, name := range line.Names {
+			r.Spelling.Own[header[k]] = s.of(name)
+		}
+	}
 	for k, i := range format.Match(format.Names(columns), line.Names) {
 		if r.Columns = append(r.Columns, format.Column{Name: header[k], Type: types.Text, Mod: -1}); i >= 0 {
 			r.Columns[k].Type, r.Columns[k].Mod = columns[i].Type, columns[i].Mod

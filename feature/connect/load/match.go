@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
@@ -18,6 +19,7 @@ func (o *opener) openTable() (format.Table, error) {
 	if delimited {
 		infer = o.inferHeader
 	}
+	o.request.SkipHeaders = o.spec.Spelling.Strict
 	found, err := infer(format.Options{})
 	if err == nil && o.file.Format == "csv" && unnamed(found) {
 		found, err = o.fixWidth(found)
@@ -39,12 +41,18 @@ func (o *opener) openTable() (format.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.request.Partial = o.request.Columns == nil
-	table, err := o.open(format.Options{})
+	o.request.Partial, o.request.SkipEmpty = o.request.Columns == nil, o.spec.Spelling.Strict && !o.mayBeExport(found)
+	table, err := o.openToLoad()
 	if err == nil && delimited {
 		err = o.keepDialect(table, names)
 	}
 	return table, err
+}
+
+// mayBeExport reports whether a file has exactly the columns of a target that allows a row of nulls. datapunk import makes the same exception.
+func (o *opener) mayBeExport(found []format.Column) bool {
+	return slices.Equal(format.Names(found), format.Names(o.target)) &&
+		!slices.ContainsFunc(o.Target.Columns, func(c desc.Column) bool { return c.NotNull && !c.Dropped })
 }
 
 // unnamed reports whether columns are those of a file without a header.

@@ -150,7 +150,10 @@ func (r *reader) read(table format.Table) error {
 		old := sort.Search(n, func(i int) bool { return r.skip == 0 || c.origin(i).Line > r.skip })
 		r.passed, r.skipped, r.cursor.Last = r.passed+int64(n), r.skipped+int64(old), max(r.cursor.Last, c.origin(n-1).Line)
 		if c.rows = all[old:n]; r.objects != nil {
-			c.records, c.rows = r.objects.decode(s, c), nil
+			if c.records, err = r.objects.decode(s, c); err != nil {
+				return err
+			}
+			c.rows = nil
 		}
 		if !r.send(c) {
 			return errStopped

@@ -76,6 +76,11 @@ func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (e
 	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: raw}}
 	previous := pgerr.New(pgerr.Code(row.Text(8)), message)
 	r.Fields, r.Err = l.readFailure(stored, declared, r.Text, fields, previous)
+	if fields == "" {
+		if err := l.respellRaw(stored.Line, declared, &r); err != nil {
+			return err
+		}
+	}
 	if l.retried = (&retried{layout: stored}); fields != "" {
 		if l.retried.fields, err = jsonb.Parse(fields); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -33,6 +34,11 @@ type definition struct {
 	Scope      string          `json:"scope,omitempty"`
 	// ReplacesVersions is unset in a stream's pipeline from a release in which an update never removed a row under another key.
 	ReplacesVersions bool `json:"replaces_versions,omitempty"`
+	// ReadsAsImport is unset in a pipeline from a release before 0.5, for which a folder has no subfolders, and DateStyle decides
+	// what a file leaves open.
+	ReadsAsImport bool `json:"reads_as_import,omitempty"`
+	// Mirror makes the target's rows those of the files as they are now.
+	Mirror bool `json:"mirror,omitempty"`
 	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
 	AddsTables bool     `json:"adds_tables,omitempty"`
 	Ignored    []string `json:"ignored_tables,omitempty"`
@@ -122,7 +128,7 @@ func invalid(message string, args ...any) *pgerr.Error {
 
 // fileSpec checks a format and its options, which are a JSON object or empty.
 func fileSpec(s ext.Session, name, options string) (load.FileSpec, error) {
-	spec := load.FileSpec{Format: name, Options: format.Options{}}
+	spec := load.FileSpec{Format: name, Options: format.Options{}, Spelling: spelling.RulesOf(s.Env().DefaultCollation)}
 	var known []string
 	for _, f := range files.Formats {
 		if name == "" || f == files.Reader("read_"+name) {
@@ -149,6 +155,9 @@ func fileSpec(s ext.Session, name, options string) (load.FileSpec, error) {
 			return spec, err
 		}
 		spec.Types = append(spec.Types, format.Column{Name: f.Name, Type: t, Mod: mod})
+	}
+	if err := spelling.CheckOptions(spec.Options); err != nil {
+		return spec, err
 	}
 	slices.Sort(known)
 	return spec, spec.Options.Check("the file format", append(slices.Compact(known), "filename", "hive_partitioning"))

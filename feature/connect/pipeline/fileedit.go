@@ -1,10 +1,14 @@
 package pipeline
 
 import (
+	"bufio"
 	"bytes"
 	"hash/crc32"
+	"io"
 	"slices"
 	"unicode"
+
+	"github.com/cespare/xxhash/v2"
 
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/format"
@@ -16,7 +20,7 @@ const maxSamples = 8
 // lineSums returns the checksums of the lines that have a letter or digit.
 func lineSums(text []byte) (sums []uint32) {
 	for line := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		if bytes.ContainsFunc(line, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) {
+		if bytes.ContainsFunc(line, isAlphanumeric) {
 			sums = append(sums, crc32.ChecksumIEEE(line))
 		}
 	}
@@ -71,5 +75,94 @@ func (c *scan) edited(w *watch) bool {
 		}
 		return nil
 	})
-	return w.err == nil && (2*kept >= len(e.Samples) || kept > 0 && !e.Grown) // a log may well have some lines again
+	// A log may well have some lines again.
+	return w.err == nil && (2*kept >= len(e.Samples) || kept > 0 && !e.Grown || c.overlaps(w, e))
+}
+
+// eachLine calls visit with the lines of a text that have a letter or digit. It passes over those of more than 64 kB.
+func eachLine(in io.Reader, visit func(line []byte)) error {
+	lines := bufio.NewReaderSize(in, sampleBytes)
+	for long := false; ; {
+		line, err := lines.ReadSlice('\n')
+		if line = bytes.Trim(line, "\r\n\x00"); !long && err != bufio.ErrBufferFull && bytes.ContainsFunc(line, isAlphanumeric) {
+			visit(bytes.TrimSuffix(line, []byte(",")))
+		}
+		if long = err == bufio.ErrBufferFull; err == io.EOF {
+			return nil
+		} else if err != nil && !long {
+			return err
+		}
+	}
+}
+
+func isAlphanumeric(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+
+// markLines returns the hashes of lines 1, 2, 4, 8 and so on from both ends of a file. An export that is made again
+// has some of them, whether it gains rows at the top or loses the oldest. Lines that recur in the file say nothing, and are left out.
+func markLines(f *format.File, p load.Position) (marks []uint64) {
+	if p.Format != "csv" && p.Format != "json" {
+		return nil
+	}
+	var head, tail []uint64
+	start := startOf(f, sampleBytes)
+	if len(start) == sampleBytes {
+		start = start[:bytes.LastIndexByte(start, '\n')+1]
+	}
+	_ = eachLine(bytes.NewReader(start), func(line []byte) { head = append(head, xxhash.Sum64(line)) })
+	const keep = 1 << (maxSamples + 1)
+	in := io.NopCloser(io.NewSectionReader(f, max(f.Size-sampleBytes, 0), min(f.Size, sampleBytes)))
+	if f.Packed() {
+		var err error
+		if in, err = f.Stream(); err != nil {
+			return nil
+		}
+	}
+	defer in.Close()
+	_ = eachLine(in, func(line []byte) { // the load reports an error
+		if tail = append(tail, xxhash.Sum64(line)); len(tail) == 2*keep {
+			tail = slices.Delete(tail, 0, keep)
+		}
+	})
+	if p.Format == "csv" && p.Header != "false" && len(head) > 0 {
+		header := head[0]
+		head, tail = head[1:], slices.DeleteFunc(tail, func(sum uint64) bool { return sum == header })
+	}
+	slices.Reverse(tail)
+	for _, lines := range [][]uint64{head, tail} {
+		if distinct := len(slices.Compact(slices.Sorted(slices.Values(lines)))); 10*distinct < 9*len(lines) {
+			continue
+		}
+		for i := 1; i <= min(len(lines), 1<<maxSamples); i *= 2 {
+			if sum := lines[i-1]; !slices.Contains(marks, sum) && !slices.Contains(lines[i:], sum) && !slices.Contains(lines[:i-1], sum) {
+				marks = append(marks, sum)
+			}
+		}
+	}
+	return marks
+}
+
+// overlaps searches all of a file for the marked lines of its predecessor. Two may be a title and a footer, or the banner of a log.
+func (c *scan) overlaps(w *watch, e *entry) bool {
+	if w.overlaps != nil || len(e.Marks) == 0 {
+		return w.overlaps != nil && *w.overlaps
+	}
+	missing := slices.Clone(e.Marks)
+	c.read(w, func(f *format.File) error {
+		in, err := f.Stream()
+		if err != nil {
+			return err
+		}
+		defer in.Close()
+		return eachLine(in, func(line []byte) {
+			if i := slices.Index(missing, xxhash.Sum64(line)); i >= 0 {
+				missing = slices.Delete(missing, i, i+1)
+			}
+		})
+	})
+	if w.err != nil {
+		return false
+	}
+	found := len(e.Marks) - len(missing)
+	w.overlaps = new(!e.Grown && found > 2 || found > maxSamples/2 || 2*found > len(e.Marks))
+	return *w.overlaps
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
 )
@@ -45,6 +46,7 @@ type entry struct {
 	// Head is that of the decompressed content when its first records were loaded. Any later copy begins with it.
 	Head     fingerprint `json:"head,omitzero"`
 	Samples  []uint32    `json:"samples,omitempty"` // see sampleLines
+	Marks    []uint64    `json:"marks,omitempty"`   // see markLines
 	ETag     string      `json:"etag,omitempty"`
 	Gone     time.Time   `json:"gone,omitzero"` // when an S3 object was first missed
 	Packed   bool        `json:"packed,omitempty"`
@@ -81,8 +83,9 @@ type registry struct {
 	replaced   []*entry          // oldest first
 	generation int64             // the last one
 	changed    map[*entry]bool
-	migrated   bool       // at the last call of save
-	width      load.Width // of the last file without a header
+	migrated   bool             // at the last call of save
+	width      load.Width       // of the last file without a header
+	settled    spelling.Settled // by all files
 }
 
 // filesTable returns datapunk_pipeline.files with the columns that its migration adds.
@@ -109,6 +112,7 @@ func readRegistry(s ext.Session, pipeline int64) (*registry, error) {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "the state of a pipeline's file is invalid")
 		}
 		e.loadedAt, _ = r[6].(time.Time)
+		g.settled = g.settled.With(e.Settled)
 		if e.Width.Values > 0 && !e.loadedAt.Before(latest) {
 			g.width, latest = e.Width, e.loadedAt
 		}
@@ -224,6 +228,6 @@ func (g *registry) committed(loading *entry) {
 	if clear(g.changed); loading != nil {
 		loading.stored = g.keyOf(loading)
 		g.current[loading.path] = new(*loading)
-		g.width = cmp.Or(loading.Width, g.width)
+		g.width, g.settled = cmp.Or(loading.Width, g.width), g.settled.With(loading.Settled)
 	}
 }

@@ -49,7 +49,7 @@ func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err e
 	if x.spec, err = fileSpec(s, p.Format, p.Options); err != nil {
 		return nil, err
 	}
-	if x.spec.Types != nil && p.Transform == "" {
+	if x.spec.Spelling.Strict = p.ReadsAsImport; x.spec.Types != nil && p.Transform == "" {
 		return nil, invalid("option \"types\" applies only with a transform").WithDetail("Without one, values are read as the target's types.")
 	}
 	if x.spec.Store, err = s.Files(ctx); err != nil {
@@ -59,7 +59,9 @@ func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err e
 		_, _, err := x.list()
 		return nil, err
 	}
-	x.registry, err = readRegistry(s, p.id)
+	if x.registry, err = readRegistry(s, p.id); p.Mirror {
+		return &mirrorSource{fileSource: x}, err
+	}
 	return x, err
 }
 
@@ -68,13 +70,15 @@ var unfinished = regexp.MustCompile(`/\.|/_temporary/|\.(tmp|part|partial|crdown
 
 // list omits the paths that have more such marks than the pattern.
 func (x *fileSource) list() ([]string, map[string]files.Version, error) {
-	pattern := x.Files
-	if strings.HasSuffix(pattern, "/") {
+	pattern, hidden := x.Files, func(string) bool { return false }
+	if x.ReadsAsImport && files.IsFolder(pattern) {
+		pattern, hidden = files.FolderPattern(pattern)
+	} else if strings.HasSuffix(pattern, "/") {
 		pattern += "*"
 	}
 	marks := func(path string) int { return len(unfinished.FindAllStringIndex("/"+path, -1)) }
 	paths, versions, err := files.Versioned(x.spec.Store).ListVersions(pattern)
-	return slices.DeleteFunc(paths, func(path string) bool { return marks(path) > marks(pattern) }), versions, err
+	return slices.DeleteFunc(paths, func(path string) bool { return marks(path) > marks(pattern) || hidden(path) }), versions, err
 }
 
 func (x *fileSource) wait(ctx context.Context, _ int) (bool, error) {
@@ -146,7 +150,7 @@ func (x *fileSource) openNext(s ext.Session, l *load.Loader) (err error) {
 		f.digester = &digester{ReaderAt: view.ReaderAt, digest: f.entry.Digest}
 		view.ReaderAt = f.digester
 	}
-	spec.Width = &x.registry.width
+	spec.Width, spec.Spelling.Earlier = &x.registry.width, x.registry.settled
 	spec.Name, spec.Store, spec.From = w.path, load.Opened{File: view}, f.entry.Position
 	if spec.Format, err = spec.ResolveFormat(); err != nil {
 		return err
@@ -165,7 +169,7 @@ func (x *fileSource) openNext(s ext.Session, l *load.Loader) (err error) {
 		return err
 	}
 	if f.File, err = l.OpenFile(x.ctx, spec); err == nil {
-		f.entry.Samples = sampleLines(&view, f.Position)
+		f.entry.Samples, f.entry.Marks = sampleLines(&view, f.Position), markLines(&view, f.Position)
 	}
 	return err
 }

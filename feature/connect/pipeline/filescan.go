@@ -40,10 +40,11 @@ type watch struct {
 	firstIdentity string
 
 	appeared, changed time.Time
-	grown             bool // since a part of it was loaded
-	held              bool // this version is loaded but for an incomplete last record
-	growing           bool // it was longer at the last read than when it was observed
-	vanished          bool // before it was first opened
+	grown             bool  // since a part of it was loaded
+	held              bool  // this version is loaded but for an incomplete last record
+	growing           bool  // it was longer at the last read than when it was observed
+	overlaps          *bool // see scan.overlaps
+	vanished          bool  // before it was first opened
 	failed            bool
 	next              time.Time
 	backoff           time.Duration
@@ -210,6 +211,7 @@ func (c *scan) observe(w *watch, e *entry) error {
 			w.appeared, w.grown = c.now, false
 		}
 		w.identity, w.version, w.packed, w.changed, w.held, w.backoff, w.next = identity, version, f.Packed(), c.now, false, 0, c.now
+		w.overlaps = nil
 	}
 	if w.etag != f.ETag {
 		w.digest = digest{}

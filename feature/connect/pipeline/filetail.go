@@ -120,5 +120,6 @@ func (e *entry) checkLastLine(f *format.File, formatName string) error {
 func errEdited(name string) error {
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "file \"%s\" has changed since it was read", files.Redacted(name)).
 		WithDetail("Loading it from its start could repeat records.").
-		WithHint("Call datapunk.replay_pipeline with its path to load all of it again.")
+		WithHint("If each version replaces the last, call datapunk.alter_pipeline with mode => 'mirror'. " +
+			"To load all of it again, call datapunk.replay_pipeline with its path.")
 }

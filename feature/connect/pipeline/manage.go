@@ -51,13 +51,16 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.target, p.Cursor = target.OID, args.Text(len(args)-1)
+	p.target, p.Cursor = target.OID, args.Text(len(args)-2)
 	if source := args.Text(1); strings.Contains(quotedName.ReplaceAllString(source, ""), "/") {
-		p.Files = source
+		p.Files, p.ReadsAsImport = source, true
 	} else if r, _, err := ext.Relation(s, source); err != nil {
 		return nil, pgerr.Of(err).WithHint("A source is a relation, or a path with a slash in it.")
 	} else {
 		p.source = r.OID
+	}
+	if err := p.setMode(args[len(args)-1], args[3:]); err != nil {
+		return nil, err
 	}
 	p.chooseDefaults(s, args[3:])
 	if err := p.configure(s, args[3:]); err != nil {
@@ -189,7 +192,10 @@ func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
 		return pgerr.New(pgerr.WrongObjectType, "the target of a pipeline must be a local, permanent table or view").
 			WithDetail("Its rows have to commit together with the position.")
 	}
-	return needPrivilege(s, target, "INSERT")
+	if err := needPrivilege(s, target, "INSERT"); err != nil {
+		return err
+	}
+	return p.checkMirror(s, target)
 }
 
 func needPrivilege(s ext.Session, r *desc.Relation, name string) error {
@@ -290,6 +296,9 @@ func change(s ext.Session, args ext.Row, edit func(*pipeline) error) (any, error
 func alter(s ext.Session, args ext.Row) (any, error) {
 	return change(s, args, func(p *pipeline) error {
 		if err := p.mayActAsOwner(s); err != nil {
+			return err
+		}
+		if err := p.setMode(args[len(args)-1], args[1:]); err != nil {
 			return err
 		}
 		if err := p.configure(s, args[1:]); err != nil {
