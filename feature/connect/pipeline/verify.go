@@ -50,12 +50,20 @@ type workerKey struct {
 	id, version int64
 }
 
-func start(ext.Host) (any, error) { return &verifiers{}, nil }
-
-func verifiersOf(s ext.Session) *verifiers {
-	state, _ := s.Host().State(extension) // start cannot fail
-	return state.(*verifiers)
+// nodeState is what the extension keeps in a node's memory.
+type nodeState struct {
+	verifiers verifiers
+	probes    probeCache
 }
+
+func start(ext.Host) (any, error) { return &nodeState{}, nil }
+
+func stateOf(s ext.Session) *nodeState {
+	state, _ := s.Host().State(extension) // start cannot fail
+	return state.(*nodeState)
+}
+
+func verifiersOf(s ext.Session) *verifiers { return &stateOf(s).verifiers }
 
 func (v *verifiers) register(s ext.Session, p *pipeline) (_ <-chan *verification, unregister func()) {
 	key, requests := workerKey{s.Database().OID, p.id, p.version}, make(chan *verification)
