@@ -66,6 +66,10 @@ func TestWebhookRejects(t *testing.T) {
 	n.Run("INSERT INTO t VALUES (22, 'good')")
 	n.Await(counts, "running|20|2")
 	n.Want("SELECT key->'id' FROM datapunk.sink_errors", "7", "21")
+	const warnings = "SELECT detail FROM datapunk.health WHERE name = 'sink'"
+	n.Want(warnings, "s has rejected events in database postgres")
+	n.Run("SELECT datapunk.clear_sink_errors('s')")
+	n.Want(warnings)
 }
 
 func TestKafkaRejects(t *testing.T) {

@@ -264,6 +264,11 @@ func resume(s ext.Session, args ext.Row) (any, error) {
 			return nil, err
 		}
 	}
+	if restart && (k.position != 0 || k.restored) { // deletions may have been missed
+		if err := k.setDiverged(s, causeRestart); err != nil {
+			return nil, err
+		}
+	}
 	here, err := ext.Installation(s, extension)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"slices"
+	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -35,7 +36,7 @@ const (
 // markStale is the DDL hook.
 func markStale(s ext.Session, c *ext.DDLCommand) error {
 	sinks := memberTable(c.After)
-	if sinks == nil || c.Scripted || s.Setting(resyncSetting) == "off" {
+	if sinks == nil || c.Scripted {
 		return nil
 	}
 	for _, id := range c.Changed {
@@ -197,20 +198,23 @@ func markSinks(s ext.Session, c catalog.Snapshot, sinks, source *desc.Relation, 
 			return err
 		}
 	}
-	if need == needsReplace && s.Setting(resyncSetting) != "replace" { // a receiver may be an archive of rows that the table no longer has
+	if mode := s.Setting(resyncSetting); mode == "off" || need == needsReplace && mode != "replace" {
 		for _, k := range found {
-			s.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning,
-				Message: "the receiver of sink \"" + k.name + "\" will differ from table \"" + source.Name + "\"",
-				Hint:    "To have it truncated and filled again, set " + resyncSetting + " to replace before this statement."})
+			if err := k.setDiverged(s, causeDDL); err != nil {
+				return err
+			}
+			if mode != "off" {
+				s.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning, Hint: resyncHint,
+					Message: "the receiver of sink \"" + k.name + "\" will differ from table \"" + source.Name + "\""})
+			}
 		}
 		return nil
 	}
 	if sinks.Number("resync") <= 0 {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "sink \"%s\" cannot follow this change until all nodes are upgraded", found[0].name)
 	}
-	s.OnCommit(s.Host().Jobs().Reload)
 	for _, k := range found {
-		if _, err := s.System("UPDATE datapunk_sink.sinks SET resync = $2::bigint, version = version + 1 WHERE id = $1", k.id, int64(need)); err != nil {
+		if err := k.demand(s, need); err != nil {
 			return err
 		}
 		if k.resync == inSync {
@@ -219,6 +223,13 @@ func markSinks(s ext.Session, c catalog.Snapshot, sinks, source *desc.Relation, 
 		}
 	}
 	return nil
+}
+
+// demand makes a sink resynchronize its receiver after the commit.
+func (k *sink) demand(s ext.Session, need resync) error {
+	s.OnCommit(s.Host().Jobs().Reload)
+	_, err := s.System("UPDATE datapunk_sink.sinks SET resync = $2::bigint, version = version + 1 WHERE id = $1", k.id, int64(need))
+	return err
 }
 
 // isEmpty reports whether a table is known to have no rows. Row security could hide them from its owner.
@@ -240,10 +251,30 @@ func isEmpty(s ext.Session, c catalog.Snapshot, table *desc.Relation) (empty boo
 
 // sendSnapshot sends the table's rows, after a truncation if the receiver may have others.
 func (w *worker) sendSnapshot(s ext.Session, table *desc.Relation, send func(*ext.Change) error) error {
-	if w.resync == needsReplace || w.resync == restarted && s.Setting(resyncSetting) == "replace" {
+	if w.truncates(s) {
 		if err := send(&ext.Change{Op: 'T', Relation: table, LSN: uint64(w.position - 1), Time: w.host.Now()}); err != nil {
 			return err
 		}
 	}
 	return w.sendRows(s, send)
+}
+
+func (w *worker) truncates(s ext.Session) bool {
+	return w.resync == needsReplace || w.resync == restarted && s.Setting(resyncSetting) == "replace"
+}
+
+// finishResync records that the snapshot is delivered, and whether the receiver matches the table now.
+func (w *worker) finishResync(s ext.Session) error {
+	truncated, need := w.truncates(s), w.resync
+	w.resync, w.stored = inSync, time.Time{}
+	current, err := s.System("UPDATE datapunk_sink.sinks SET resync = 0 WHERE id = $1 AND version = $2 RETURNING 1", w.id, w.version)
+	switch {
+	case current == nil:
+		return err
+	case truncated:
+		return w.setDiverged(s, "")
+	case need == restarted:
+		return w.setDiverged(s, causeRestart)
+	}
+	return nil
 }

@@ -106,3 +106,57 @@ func TestReceiverFollowsDDL(t *testing.T) {
 	n.Await(slots, "0")
 	after("SELECT dolt_reset('--hard')")
 }
+
+func TestDivergedReceiver(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	m := &mirror{rows: map[string]string{}}
+	hook := httptest.NewServer(m)
+	t.Cleanup(hook.Close)
+	n := nodetest.Start(t, "datapunk.outbound_allow="+hook.Listener.Addr().String(), "datapunk.history=3600")
+	const warnings = "SELECT detail FROM datapunk.health WHERE name = 'sink'"
+	const warning = "s has a receiver that may differ from its table in database postgres"
+	repair := func(sql string) {
+		t.Helper()
+		n.Run(sql)
+		n.Await(warnings, warning)
+		n.Run("SELECT datapunk.resync_sink('s')")
+		n.Await("SELECT state, diverged FROM datapunk.sinks", "running|NULL")
+		n.Want(warnings)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if got, want := strings.Join(slices.Sorted(maps.Values(m.rows)), "\n"), n.Run("SELECT id, v FROM t ORDER BY id"); got != want {
+			t.Fatalf("after %s the receiver has\n%s\nand the table\n%s", sql, got, want)
+		}
+	}
+	create := "SELECT datapunk.create_sink('s', 't', '" + hook.URL + "', schedule => '10 ms')"
+	n.Run(`CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t FOR VALUES IN (1);
+		CREATE TABLE b PARTITION OF t DEFAULT; INSERT INTO t VALUES (1, 1), (2, 2), (3, 3); CREATE ROLE app LOGIN`)
+	n.Run(create)
+	n.Await("SELECT rows_sent FROM datapunk.sinks", "3")
+	n.Run("BEGIN; TRUNCATE a; ROLLBACK")
+	n.Want(warnings)
+	n.As("app").Fails("SELECT datapunk.resync_sink('s')", "must be owner")
+	n.As("app").Fails("SELECT datapunk.accept_sink_divergence('s')", "must be owner")
+	repair("ALTER TABLE t DETACH PARTITION a")
+	repair("SET datapunk.sink_resync = off; ALTER TABLE t ALTER v TYPE bigint USING v * 2; RESET datapunk.sink_resync")
+	repair("SELECT datapunk.pause_sink('s'); DELETE FROM t WHERE id = 2; SELECT datapunk.resume_sink('s', restart => true)")
+	n.Run("TRUNCATE b")
+	n.Want(warnings, warning)
+	n.Run("SELECT datapunk.accept_sink_divergence('s')")
+	n.Want(warnings)
+
+	n.Run("DROP TABLE t CASCADE; CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (4, 4), (5, 5)")
+	n.Run("SELECT dolt_commit('-Am', 'table')")
+	n.Run("SELECT dolt_branch('b')")
+	nodetest.Connect(t, n.URL("postgres", "postgres/b")).Run("INSERT INTO t VALUES (6, 6); " + create)
+	repair("SELECT dolt_merge('b')")
+	n.Run("SELECT dolt_commit('--allow-empty', '-Am', 'sink')")
+	n.Run("DROP TABLE t CASCADE")
+	repair("CALL datapunk.undrop('t')")
+	n.Run("INSERT INTO t VALUES (7, 7)")
+	n.Await("SELECT position >= '"+n.Run("SELECT pg_current_wal_lsn() - 1")+"' FROM datapunk.sinks", "t")
+	n.Run("SELECT datapunk.drop_sink('s')")
+	n.Await(slots, "0")
+	repair("SELECT dolt_reset('--hard')")
+}

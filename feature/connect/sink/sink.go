@@ -21,8 +21,9 @@ var scripts embed.FS
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Metrics: metrics,
-		Views: []ext.View{sinksView, errorsView}, BuiltinFunctions: slices.Concat(functions, errorFunctions), Migrations: []string{errorsMigration, resyncMigration},
-		DDL: markStale, Settings: []ext.Setting{{Name: resyncSetting, Kind: "enum", Options: []string{"off", "snapshot", "replace"}, Default: "snapshot",
+		Views: []ext.View{sinksView, errorsView}, BuiltinFunctions: slices.Concat(functions, errorFunctions, divergenceFunctions),
+		Migrations: []string{errorsMigration, resyncMigration, divergenceMigration},
+		DDL:        markStale, Settings: []ext.Setting{{Name: resyncSetting, Kind: "enum", Options: []string{"off", "snapshot", "replace"}, Default: "snapshot",
 			Context: "user", About: "Sets what sinks send after a statement that changes rows without logging them, such as DETACH PARTITION."}}})
 }
 
@@ -81,6 +82,7 @@ var sinksView = ext.View{OID: 15180, Name: "sinks", Grantee: ext.Public, Rows: s
 		{Name: "slot_name", Type: types.Text, Comment: "As in pg_replication_slots."},
 		{Name: "rows_rejected", Type: types.Int8, Comment: "The changes that went to `datapunk.sink_errors` instead."},
 		{Name: "max_errors", Type: types.Int8, Comment: "How many events that holds before the sink stops."},
+		{Name: "diverged", Type: types.Text, Comment: "Why its receiver may differ from the table, or null. See `datapunk.resync_sink`."},
 	}}
 
 func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
@@ -96,14 +98,14 @@ func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 				WHEN needs_snapshot OR position IS NULL OR migrated->>'resync' <> '0' THEN 'snapshot' ELSE 'running' END, pg_lsn(position),
 			CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - pg_lsn(position),
 			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot,
-			coalesce(migrated->>'rejected', '0')::bigint, coalesce(migrated->>'max_errors', '0')::bigint, owner::oid
+			coalesce(migrated->>'rejected', '0')::bigint, coalesce(migrated->>'max_errors', '0')::bigint, migrated->>'diverged', owner::oid
 		FROM datapunk_sink.sinks k, to_jsonb(k) migrated, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here)
 	for i, r := range rows {
-		if refusal := ext.CheckOwner(s.Host(), s.Database().Name, types.OID(r.Int(15))); refusal != nil {
+		if refusal := ext.CheckOwner(s.Host(), s.Database().Name, types.OID(r.Int(16))); refusal != nil {
 			r[5], r[10] = "paused", ext.ErrorText(refusal)
 		}
-		rows[i] = r[:15]
+		rows[i] = r[:16]
 		r[3] = ext.NullIf(files.Redacted(r.Text(3)), "")
 	}
 	return rows, err

@@ -196,8 +196,7 @@ func (w *worker) round(s ext.Session) error {
 	if draining {
 		w.drained = w.sent == 0 || w.sent < roundRows && reached != uint64(w.roundEnd)
 	} else if w.resync != inSync {
-		w.resync, w.stored = inSync, time.Time{}
-		if _, err := s.System("UPDATE datapunk_sink.sinks SET resync = 0 WHERE id = $1 AND version = $2", w.id, w.version); err != nil {
+		if err := w.finishResync(s); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,66 @@
+package sink
+
+import (
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+)
+
+// A receiver is truncated only on request, since it may be an archive. Until then its sink records why it may differ from the table.
+
+const divergenceMigration = "ALTER TABLE datapunk_sink.sinks ADD diverged text"
+
+const (
+	causeDDL     = "a statement has changed rows of the table without logging them"
+	causeRestart = "the sink has started over without truncating its receiver, which may have rows that the table lacks"
+	resyncHint   = "To have it truncated and filled again, call datapunk.resync_sink."
+)
+
+var divergenceFunctions = []ext.BuiltinFunction{
+	{OID: 15558, Name: "resync_sink", Grantee: ext.Public, Impl: ext.Function(resyncSink), Parameters: []ext.Parameter{nameParameter},
+		Comment: "Makes a sink send a truncation and all rows of its table, so that its receiver matches the table again."},
+	{OID: 15559, Name: "accept_sink_divergence", Grantee: ext.Public, Impl: ext.Function(acceptDivergence), Parameters: []ext.Parameter{nameParameter},
+		Comment: "Clears the warning that a sink's receiver differs from its table, and sends nothing."},
+}
+
+// recordsDivergence reports whether divergenceMigration has run.
+func recordsDivergence(s ext.Session) (bool, error) {
+	c, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	sinks := memberTable(c)
+	return sinks != nil && sinks.Number("diverged") > 0, nil
+}
+
+// setDiverged stores a cause, which must quote no data. An empty one says that the receiver is right.
+func (k *sink) setDiverged(s ext.Session, cause string) error {
+	if ready, err := recordsDivergence(s); !ready {
+		return err
+	}
+	_, err := s.System("UPDATE datapunk_sink.sinks SET diverged = nullif($2, '') WHERE id = $1", k.id, cause)
+	return err
+}
+
+func resyncSink(s ext.Session, args ext.Row) (any, error) {
+	k, err := owned(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	if ready, err := recordsDivergence(s); err != nil {
+		return nil, err
+	} else if !ready {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "a sink cannot be resynchronized until all nodes are upgraded")
+	}
+	if k.paused || k.restored {
+		s.Notice(&ext.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "sink \"" + k.name + "\" will send all rows when it is resumed"})
+	}
+	return nil, k.demand(s, needsReplace)
+}
+
+func acceptDivergence(s ext.Session, args ext.Row) (any, error) {
+	k, err := owned(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	return nil, k.setDiverged(s, "")
+}
