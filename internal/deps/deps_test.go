@@ -133,7 +133,7 @@ var foreign = map[string][]string{
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/connect/load", "feature/security/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
 		"server/auditing", "server/callcmd", "server/copycmd", "server/ddlcmd", "server/partitions", "server/simulate", "server/systable", "server/tracer",
 		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase", "server/incremental", "ext", "feature/analytics/timescaledb",
-		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
+		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/operate/console", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // plannerLayers are the packages of the planner from low to high. Each imports only earlier ones.

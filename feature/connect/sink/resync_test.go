@@ -47,6 +47,17 @@ func (m *mirror) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// check compares the receiver with the table t after a statement, and returns the number of rows that came from snapshots.
+func (m *mirror) check(t *testing.T, n *nodetest.Node, sql string) int {
+	t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if got, want := strings.Join(slices.Sorted(maps.Values(m.rows)), "\n"), n.Run("SELECT id, v FROM t ORDER BY id"); got != want {
+		t.Fatalf("after %s the receiver has\n%s\nand the table\n%s", sql, got, want)
+	}
+	return m.snapshots
+}
+
 func TestReceiverFollowsDDL(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
@@ -58,12 +69,7 @@ func TestReceiverFollowsDDL(t *testing.T) {
 		t.Helper()
 		n.Run(sql)
 		n.Await("SELECT position >= '"+n.Run("SELECT pg_current_wal_lsn() - 1")+"' AND resync = 0 FROM (SELECT pg_lsn(position) AS position, resync FROM datapunk_sink.sinks WHERE NOT needs_snapshot) k", "t")
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if got, want := strings.Join(slices.Sorted(maps.Values(m.rows)), "\n"), n.Run("SELECT id, v FROM t ORDER BY id"); got != want {
-			t.Fatalf("after %s the receiver has\n%s\nand the table\n%s", sql, got, want)
-		}
-		return m.snapshots
+		return m.check(t, n, sql)
 	}
 	create := "SELECT datapunk.create_sink('s', 't', '" + hook.URL + "', schedule => '10 ms');"
 	n.Run(`CREATE TABLE t (id int PRIMARY KEY, v numeric(4, 1)) PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t FOR VALUES IN (1, 2);
@@ -123,11 +129,7 @@ func TestDivergedReceiver(t *testing.T) {
 		n.Run("SELECT datapunk.resync_sink('s')")
 		n.Await("SELECT state, diverged FROM datapunk.sinks", "running|NULL")
 		n.Want(warnings)
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if got, want := strings.Join(slices.Sorted(maps.Values(m.rows)), "\n"), n.Run("SELECT id, v FROM t ORDER BY id"); got != want {
-			t.Fatalf("after %s the receiver has\n%s\nand the table\n%s", sql, got, want)
-		}
+		m.check(t, n, sql)
 	}
 	create := "SELECT datapunk.create_sink('s', 't', '" + hook.URL + "', schedule => '10 ms')"
 	n.Run(`CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE a PARTITION OF t FOR VALUES IN (1);
@@ -159,4 +161,16 @@ func TestDivergedReceiver(t *testing.T) {
 	n.Run("SELECT datapunk.drop_sink('s')")
 	n.Await(slots, "0")
 	repair("SELECT dolt_reset('--hard')")
+
+	// Under a running sink a reset is refused, and the rows of a merge are ordinary changes.
+	follows := func(sql string) {
+		t.Helper()
+		n.Run(sql)
+		n.Await("SELECT position >= '"+n.Run("SELECT pg_current_wal_lsn() - 1")+"', diverged FROM datapunk.sinks", "t|NULL")
+		m.check(t, n, sql)
+	}
+	n.Fails("SELECT dolt_reset('--hard')", "replication slot")
+	n.Run("SELECT dolt_branch('c')")
+	nodetest.Connect(t, n.URL("postgres", "postgres/c")).Run("TRUNCATE t; INSERT INTO t VALUES (9, 9)")
+	follows("SELECT dolt_merge('c')")
 }

@@ -32,7 +32,7 @@ var (
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Start: start, Migrations: []string{dashboardsMigration},
 		Views:            []ext.View{savedQueries, dashboardsView},
-		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction, saveDashboardFunction, dropDashboardFunction},
+		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction, saveDashboardFunction, dropDashboardFunction, warningsFunction},
 		Routes: []ext.Route{
 			{Pattern: "GET /ui/", Public: serveAsset, Linkable: true},
 			{Pattern: "POST /ui/api/login", Public: serveLogin},
@@ -40,6 +40,7 @@ func init() {
 			{Pattern: "POST /ui/api/signon", Public: serveSignOn},
 			{Pattern: "POST /ui/api/logout", Public: authenticated((*request).logout)},
 			{Pattern: "POST /ui/api/query", Public: authenticated((*request).query)},
+			{Pattern: "POST /ui/api/zone", Public: authenticated((*request).describeZone)},
 			{Pattern: "POST /ui/api/cancel", Public: authenticated((*request).cancel)},
 			{Pattern: "POST /ui/api/close", Public: authenticated((*request).closeEditor)},
 			{Pattern: "POST /ui/api/import", Public: authenticated((*request).importFile)},

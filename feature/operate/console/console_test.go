@@ -149,3 +149,76 @@ func TestSavedQueries(t *testing.T) {
 	c.Run("GRANT pg_write_all_data TO app")
 	app.Fails("INSERT INTO datapunk_console.queries VALUES ('postgres', 'q', 'SELECT')", "permission denied")
 }
+
+func TestTimeZone(t *testing.T) {
+	testsize.Slow(t)
+	c := start(t, "timezone=Asia/Kolkata")
+	const noon = "SELECT timestamptz '2026-07-01 12:00Z'"
+	in := func(zone, sql string) fields { return fields{"editor": "e", "timeZone": zone, "sql": sql} }
+	c.post("query", fields{"sql": noon}, "17:30:00+05:30")
+	c.post("query", fields{"sql": noon, "timeZone": "Europe/Berlin", "mode": "node"}, "14:00:00+02")
+	c.post("query", in("Europe/Berlin", noon), "14:00:00+02")
+	c.post("query", in("Europe/Berlin", "SET TIME ZONE 'UTC+3'"), `"status":"I","timeZone":"UTC+3"`)
+	c.post("query", in("Europe/Berlin", "BEGIN; "+noon), "09:00:00-03")
+	c.post("query", in("", noon), "09:00:00-03")
+	c.post("query", in("", "ROLLBACK"), `"status":"I","timeZone":"Asia/Kolkata"`)
+	c.send("POST", "api/import?file=t.csv&timezone=Europe/Berlin&types={%22at%22:%22timestamptz%22}", "n,at\n1,2026-07-01 14:00\n", `"loaded":1`)
+	c.Want("SELECT at = ("+noon+") FROM t", "t")
+	c.send("POST", "api/import?file=t.csv&create=true", "n,at\n1,2026-07-01 14:00\n", "since the preview")
+	c.post("zone", fields{"timeZone": "Australia/Lord_Howe"}, `{"from":1775314800,"offset":37800,"abbreviation":"+1030"}`)
+	c.post("zone", fields{"timeZone": "<+05:45>-05:45"}, `"offset":20700`)
+	c.post("zone", fields{"timeZone": "Mars/Olympus"}, "22023")
+}
+
+func TestStatementsWithoutWhere(t *testing.T) {
+	testsize.Slow(t)
+	c := start(t)
+	c.As("app").Run("CREATE TABLE t (i int, s text); INSERT INTO t VALUES (1)")
+	run := func(sql, want string) {
+		c.t.Helper()
+		c.post("query", fields{"editor": "e", "guarded": true, "sql": sql}, want)
+	}
+	for _, sql := range []string{
+		"DELETE FROM t -- WHERE i = 2",
+		"INSERT INTO t VALUES (2); /* WHERE */ delete from t",
+		"DELETE FROM t USING (SELECT WHERE true) u",
+		"UPDATE t SET s = ' WHERE i = 2'",
+		"UPDATE t SET i = (SELECT 2 WHERE true)",
+		"WITH gone AS (DELETE FROM t RETURNING i) SELECT * FROM gone WHERE i = 2",
+		"CREATE TABLE u AS WITH gone AS (DELETE FROM t RETURNING i) TABLE gone",
+		"EXPLAIN ANALYZE DELETE FROM t",
+		"EXPLAIN (COSTS off, ANALYZE on) UPDATE t SET i = 2",
+		"DO $$ DECLARE r record; BEGIN FOR r IN DELETE FROM t RETURNING * LOOP END LOOP; END $$",
+		"PREPARE p AS DELETE FROM t",
+		"DO $$ DECLARE n int; BEGIN IF true THEN /* all */ UPDATE t SET i = CASE WHEN true THEN 2 END RETURNING i INTO n; END IF; END $$",
+	} {
+		run(sql, `{"unfiltered":["`)
+	}
+	for _, sql := range []string{
+		"DELETE FROM t WHERE i = 2",
+		"SELECT 'DELETE FROM t' FROM t FOR UPDATE -- ; DELETE FROM t",
+		"EXPLAIN DELETE FROM t",
+		"EXPLAIN (ANALYZE off) DELETE FROM t",
+		"CREATE FUNCTION f() RETURNS void BEGIN ATOMIC DELETE FROM t; END",
+		"DO $$ BEGIN PERFORM FROM t FOR UPDATE; DELETE FROM t WHERE i = 2; END $$",
+		"SET standard_conforming_strings = off",
+		`UPDATE t SET s = 'it\'s' WHERE i = 2`,
+	} {
+		run(sql, `"tag":`)
+	}
+	run(`UPDATE t SET s = '\' WHERE i = 2 --'`, `{"unfiltered":["UPDATE t"]}`)
+	c.Want("TABLE t", "1|NULL")
+}
+
+func TestObjectWarnings(t *testing.T) {
+	testsize.Slow(t)
+	c := start(t)
+	c.Run("CREATE ROLE other LOGIN; CREATE ROLE monitor LOGIN IN ROLE pg_monitor")
+	app := c.As("app")
+	app.Run("CREATE TABLE inbox (id int); INSERT INTO inbox VALUES (-1); CREATE TABLE t (id int CHECK (id > 0))")
+	app.Run("SELECT datapunk.create_pipeline('p', 'inbox', 't', cursor_column => 'id')")
+	const warnings = "SELECT name, problem, detail FROM datapunk.object_warnings('pipeline')"
+	app.Await(warnings, "p|has rejected rows|they are in public.t_errors")
+	c.As("monitor").Want(warnings, "p|has rejected rows|NULL")
+	c.As("other").Want(warnings)
+}

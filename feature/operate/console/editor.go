@@ -29,6 +29,7 @@ type session struct {
 	ctx    context.Context
 	end    context.CancelFunc
 	expiry *time.Timer
+	zone   string // the console's, as it was last set
 }
 
 // editors are the sessions of a login's browser tabs, by the names that those have chosen.
@@ -89,6 +90,7 @@ func errEnded() error {
 type target struct {
 	Database string
 	Mode     mode
+	TimeZone string // empty for the default of the role and database
 	Editor   string // empty for a session that ends with the request
 	Resume   bool   // the editor's session must exist, so that the rest of a transaction never runs in a new one
 }
@@ -112,6 +114,9 @@ func (r *request) withSession(t target, use func(context.Context, *session) erro
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	defer context.AfterFunc(r.Context(), cancel)()
+	if err := s.followZone(ctx, t.TimeZone); err != nil {
+		return err
+	}
 	return use(ctx, s)
 }
 
@@ -122,7 +127,7 @@ func (r *request) findSession(t target) (s *session, err error) {
 		return nil, errEnded()
 	}
 	opened := &session{}
-	opened.PgConn, err = r.connect(t.Database, t.Mode, func(_ *pgconn.PgConn, n *pgconn.Notice) {
+	opened.PgConn, err = r.connect(t, func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if opened.onNotice != nil {
 			opened.onNotice(n)
 		}

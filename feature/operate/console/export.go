@@ -4,8 +4,11 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"strconv"
 
 	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // export runs a query again and sends its rows as a file. It is read-only, so that nothing takes effect twice.
@@ -31,7 +34,13 @@ func (r *request) export() error {
 		}
 		r.w.Header().Set("Content-Type", "application/octet-stream")
 		out := bufio.NewWriterSize(r.w, 1<<20) // an early error can still be reported
-		_, err = s.CopyTo(ctx, out, "COPY ("+statements[0].Text+"\n) TO STDOUT (format "+q.Format+")")
+		sql := statements[0].Text
+		if q.Format == "xlsx" {
+			sql, err = instantsAsText(ctx, s, sql)
+		}
+		if err == nil {
+			_, err = s.CopyTo(ctx, out, "COPY ("+sql+"\n) TO STDOUT (format "+q.Format+")")
+		}
 		if failure := s.Exec(ctx, end).Close(); failure != nil {
 			return cmp.Or(err, failure, s.Close(ctx))
 		} else if err != nil {
@@ -39,4 +48,26 @@ func (r *request) export() error {
 		}
 		return out.Flush()
 	})
+}
+
+// instantsAsText makes a query return instants as the console shows them. A spreadsheet has no type for them, and would get texts in UTC.
+func instantsAsText(ctx context.Context, s *session, sql string) (string, error) {
+	described, err := s.Prepare(ctx, "", sql, nil)
+	if err != nil {
+		return "", err
+	}
+	var aliases, outputs []safesql.SQL
+	found := false
+	for i, f := range described.Fields {
+		alias := safesql.Ident("c" + strconv.Itoa(i))
+		if aliases = append(aliases, alias); types.OID(f.DataTypeOID) == types.Timestamptz.OID {
+			alias, found = safesql.Format("%s::pg_catalog.text", alias), true
+		}
+		outputs = append(outputs, safesql.Format("%s AS %s", alias, safesql.Ident(f.Name)))
+	}
+	if !found {
+		return sql, nil
+	}
+	return safesql.Format("SELECT %s FROM (%s\n) result (%s)",
+		safesql.Join(outputs, ", "), safesql.Unchecked(sql), safesql.Join(aliases, ", ")).String(), nil
 }

@@ -66,7 +66,10 @@ func (u upload) Open(string) (*format.File, error) {
 	return &u.File, nil
 }
 
-// importFile loads or previews the body. Apart from file, database and preview, the query has the flags of datapunk import.
+// ownParameters are those of an import that are not flags. With create, a table that has appeared since the preview is not appended to.
+var ownParameters = []string{"file", "database", "timezone", "preview", "create"}
+
+// importFile loads or previews the body. Apart from ownParameters, the query has the flags of datapunk import.
 func (r *request) importFile() error {
 	r.Request = r.gate.Extend(maxUploadBytes)
 	defer io.Copy(io.Discard, r.Body) // a browser reads no answer before it has sent everything
@@ -75,14 +78,16 @@ func (r *request) importFile() error {
 	if err := setFlags(x, query); err != nil {
 		return err
 	}
-	return r.withSession(target{Database: query.Get("database")}, func(ctx context.Context, s *session) error {
+	return r.withSession(target{Database: query.Get("database"), TimeZone: query.Get("timezone")}, func(ctx context.Context, s *session) error {
 		file, err := r.spool(s, path.Base(query.Get("file")))
 		if err != nil {
 			return err
 		}
 		defer file.Close()
 		x.Store = upload{*file}
-		if err = x.Inspect(ctx, s.PgConn, []string{file.Name}); err == nil {
+		if err = x.Inspect(ctx, s.PgConn, []string{file.Name}); err == nil && x.Exists && query.Has("create") {
+			err = pgerr.Newf(pgerr.DuplicateTable, "table %s has been created since the preview, so nothing was loaded", x.Table)
+		} else if err == nil {
 			err = report.complete(x, query.Has("preview"))
 		}
 		if err != nil {
@@ -96,7 +101,7 @@ func setFlags(x *clientcopy.Import, query url.Values) error {
 	flags := flag.NewFlagSet("import", flag.ContinueOnError)
 	x.Flags(flags)
 	for name := range query {
-		if name == "file" || name == "database" || name == "preview" {
+		if slices.Contains(ownParameters, name) {
 			continue
 		}
 		if err := flags.Set(name, query.Get(name)); err != nil {

@@ -69,7 +69,7 @@ func serveLogin(w http.ResponseWriter, incoming *http.Request, gate ext.Gate) er
 	} else if r.login = r.state.links.find(body.Link, true); r.login == nil {
 		return pgerr.New(pgerr.InvalidAuthorizationSpecification, "this link has been used or has expired").WithHint("datapunk console prints a new one.")
 	}
-	conn, err := r.connect("", nodeMode, nil)
+	conn, err := r.connect(target{Mode: nodeMode}, nil)
 	if err != nil {
 		return err
 	}
@@ -92,11 +92,14 @@ const (
 	nodeMode    mode = "node"    // the same, read-only and on this node, so that it works without a quorum
 )
 
-func (r *request) connect(database string, m mode, onNotice pgconn.NoticeHandler) (*pgconn.PgConn, error) {
+func (r *request) connect(t target, onNotice pgconn.NoticeHandler) (*pgconn.PgConn, error) {
 	c := r.login.Credentials
-	c.Database, c.OnNotice = cmp.Or(database, c.Database), onNotice
+	c.Database, c.OnNotice = cmp.Or(t.Database, c.Database), onNotice
 	c.Settings = map[string]string{"application_name": "console", "datestyle": "ISO", "extra_float_digits": "1"}
-	switch m {
+	if t.TimeZone != "" && t.Editor == "" { // an editor's session has to be able to return to the database's
+		c.Settings["timezone"] = t.TimeZone
+	}
+	switch t.Mode {
 	case userMode, readMode:
 	case nodeMode:
 		c.Settings["default_transaction_read_only"], c.Settings["datapunk.max_staleness"] = "on", "-1"
@@ -104,7 +107,7 @@ func (r *request) connect(database string, m mode, onNotice pgconn.NoticeHandler
 	case catalogMode:
 		c.Settings["search_path"], c.Settings["application_name"] = "pg_catalog, pg_temp", "console page"
 	default:
-		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unknown mode %q", m)
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unknown mode %q", t.Mode)
 	}
 	conn, err := r.gate.Login(r.Context(), c)
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "28") && c.Database != r.login.Database {

@@ -27,10 +27,11 @@ const (
 
 type queryRequest struct {
 	target
-	SQL    string
-	Params []*string
-	Single bool   // several statements are refused
-	Format string // of an export
+	SQL     string
+	Params  []*string
+	Single  bool   // several statements are refused
+	Guarded bool   // nothing runs if an UPDATE or DELETE has no WHERE
+	Format  string // of an export
 }
 
 // readQuery also lifts datapunk.http_timeout, which is too short for a report or a restore.
@@ -57,6 +58,12 @@ func (r *request) query() error {
 			return err
 		}
 		out := newResponse(r.w)
+		if q.Guarded {
+			if found := unfiltered(statements); found != nil {
+				out.send(event{Unfiltered: found})
+				statements = nil
+			}
+		}
 		s.onNotice = out.notice
 		for _, statement := range statements {
 			if err := out.run(ctx, s, statement.Text, q.Params); err != nil {
@@ -64,11 +71,14 @@ func (r *request) query() error {
 				break
 			}
 		}
+		if q.Editor != "" && !s.IsClosed() {
+			_ = s.followZone(ctx, q.TimeZone) // the next request reports a failure
+		}
 		status := string(s.TxStatus())
 		if s.IsClosed() {
 			status = "closed"
 		}
-		out.send(event{Status: status})
+		out.send(event{Status: status, TimeZone: out.newZone(s)})
 		return out.buffer.Flush()
 	})
 }
@@ -77,9 +87,15 @@ func (r *request) query() error {
 func split(s *session, sql string, single bool) ([]parser.Statement, error) {
 	major, _, _ := strings.Cut(s.ParameterStatus("server_version"), ".")
 	level, _ := compat.Parse(major)
-	list, err := parser.ParseAt(sql, level)
-	if err != nil || s.ParameterStatus("standard_conforming_strings") != "on" && strings.Contains(sql, `\`) {
+	conforming := sql
+	if s.ParameterStatus("standard_conforming_strings") != "on" {
+		conforming, _, _ = parser.Conforming(sql) // the server reports an error
+	}
+	list, err := parser.ParseAt(conforming, level)
+	if err != nil || conforming != sql && len(list) != 1 {
 		return []parser.Statement{{Text: sql}}, nil
+	} else if conforming != sql {
+		list[0].Text, list[0].Start = sql, 0
 	}
 	if single && len(list) > 1 {
 		return nil, pgerr.New(pgerr.SyntaxError, "only one statement is allowed here").WithHint("Select one in the editor.")
@@ -101,6 +117,10 @@ type event struct {
 	Notice    *message `json:"notice,omitempty"`
 	Error     *message `json:"error,omitempty"`
 	Status    string   `json:"status,omitempty"` // ends the response: I, T, E or closed
+
+	TimeZone   string   `json:"timeZone,omitempty"`   // the session's, with Statement or Status, unless it is as last sent
+	DateStyle  string   `json:"dateStyle,omitempty"`  // with Statement
+	Unfiltered []string `json:"unfiltered,omitempty"` // why a guarded script has not run
 }
 
 type column struct {
@@ -138,6 +158,7 @@ type response struct {
 	encoder        *json.Encoder
 	control        *http.ResponseController
 	bytes, notices int
+	zone           string
 }
 
 func newResponse(w http.ResponseWriter) *response {
@@ -147,6 +168,15 @@ func newResponse(w http.ResponseWriter) *response {
 }
 
 func (r *response) send(line any) { _ = r.encoder.Encode(line) }
+
+// newZone returns the session's time zone, unless the response has named it already.
+func (r *response) newZone(s *session) string {
+	if zone := s.ParameterStatus("TimeZone"); zone != r.zone {
+		r.zone = zone
+		return zone
+	}
+	return ""
+}
 
 func (r *response) notice(n *pgconn.Notice) {
 	if r.notices++; r.notices == maxNotices {
@@ -168,7 +198,8 @@ func (r *response) run(ctx context.Context, s *session, sql string, params []*st
 			values[i] = append([]byte{}, *p...)
 		}
 	}
-	result, begin, end := s.ExecParams(ctx, sql, values, nil, nil, nil), event{Statement: sql}, event{}
+	begin, end := event{Statement: sql, TimeZone: r.newZone(s), DateStyle: s.ParameterStatus("DateStyle")}, event{}
+	result := s.ExecParams(ctx, sql, values, nil, nil, nil)
 	for _, f := range result.FieldDescriptions() {
 		begin.Columns = append(begin.Columns, column{f.Name, f.DataTypeOID})
 	}

@@ -1,5 +1,6 @@
 import { type Column, type Result, uniqueNames, type Value } from "./result";
-import { database, type Login, login, loginProblem } from "./state";
+import { chosenZone, database, type Login, login, loginProblem, zone } from "./state";
+import type { Zone } from "./zone";
 
 export interface Message {
   severity?: string;
@@ -64,6 +65,10 @@ export interface Query {
   single?: boolean;
   editor?: string;
   resume?: boolean;
+  /** By default the one that the user has chosen. "" is that of the role and database. */
+  timeZone?: string;
+  /** Runs nothing if an UPDATE or DELETE has no WHERE. */
+  guarded?: boolean;
 }
 
 export type Status = "I" | "T" | "E" | "closed";
@@ -77,6 +82,9 @@ interface Event {
   notice?: Message;
   error?: Message;
   status?: Status;
+  timeZone?: string;
+  dateStyle?: string;
+  unfiltered?: string[];
 }
 
 export interface Outcome {
@@ -84,21 +92,53 @@ export interface Outcome {
   notices: Message[];
   error?: Error;
   status?: Status;
+  /** The session's zone at the end. */
+  timeZone?: string;
+  /** The statements for which a guarded script has not run. */
+  unfiltered?: string[];
 }
 
-function apply(outcome: Outcome, line: Event | Value[]) {
-  const result = outcome.results.at(-1);
-  if (Array.isArray(line)) result?.rows.push(line);
-  else if (line.statement) outcome.results.push({ statement: line.statement, columns: uniqueNames(line.columns ?? []), rows: [] });
-  else if (line.notice) outcome.notices.push(line.notice);
-  else if (line.error) outcome.error = new ServerError(line.error);
-  else if (line.status) outcome.status = line.status;
-  else if (result) Object.assign(result, line);
+const zones = new Map<string, Promise<Zone>>();
+
+function zoneNamed(name: string): Promise<Zone> {
+  const load = async () => ({ name, periods: await (await post("zone", { timeZone: name })).json() });
+  const loading = zones.get(name) ?? load();
+  zones.set(name, loading);
+  loading.catch(() => zones.delete(name));
+  return loading;
+}
+
+/** Returns the chosen zone. It forgets one that this server does not know, since no session could start in it. */
+export async function sessionZone(): Promise<string> {
+  const name = chosenZone.value;
+  if (name)
+    await zoneNamed(name).catch((error) => {
+      if (!(error instanceof ServerError && error.fields.code === "22023")) throw error;
+      if (chosenZone.value === name) chosenZone.set("");
+    });
+  return chosenZone.value;
+}
+
+async function apply(outcome: Outcome, { statement, columns = [], timeZone, dateStyle, notice, error, status, unfiltered, ...end }: Event) {
+  outcome.timeZone = timeZone ?? outcome.timeZone;
+  if (statement)
+    outcome.results.push({
+      statement,
+      columns: uniqueNames(columns),
+      rows: [],
+      zone: await zoneNamed(outcome.timeZone ?? "UTC"),
+      dateStyle,
+    });
+  else if (notice) outcome.notices.push(notice);
+  else if (error) outcome.error = new ServerError(error);
+  else if (status) outcome.status = status;
+  else if (unfiltered) outcome.unfiltered = unfiltered;
+  else Object.assign(outcome.results.at(-1) ?? {}, end);
 }
 
 /** Runs statements and reports their outcome as it grows. The error of a statement is part of that. */
 export async function stream(query: Query, progress?: (outcome: Outcome) => void, signal?: AbortSignal): Promise<Outcome> {
-  const response = await post("query", { database: database.value, ...query }, { signal });
+  const response = await post("query", { database: database.value, timeZone: await sessionZone(), ...query }, { signal });
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   const outcome: Outcome = { results: [], notices: [] };
   for (let partial = ""; ; ) {
@@ -107,14 +147,20 @@ export async function stream(query: Query, progress?: (outcome: Outcome) => void
     const lines = chunk.value.split("\n");
     lines[0] = partial + lines[0];
     partial = lines.pop() ?? "";
-    for (const line of lines) apply(outcome, JSON.parse(line));
+    for (const line of lines)
+      if (line[0] === "[") outcome.results.at(-1)?.rows.push(JSON.parse(line));
+      else await apply(outcome, JSON.parse(line));
     progress?.(outcome);
   }
 }
 
 /** Runs statements, by default as the console's own, and returns the result of the last. */
 export async function run(query: Query, signal?: AbortSignal): Promise<Result & { notices: Message[] }> {
-  const { results, notices, error } = await stream({ mode: "catalog", ...query }, undefined, signal);
+  const [name, timeZone] = [database.value, await sessionZone()];
+  const sent = { mode: "catalog" as const, database: name, timeZone, ...query };
+  const { results, notices, error } = await stream(sent, undefined, signal);
+  const reported = sent.database === database.value && sent.timeZone === chosenZone.value && results[0]?.zone;
+  if (reported && reported !== zone.value) zone.set(reported);
   if (error) throw error;
   return { statement: "", columns: [], rows: [], ...results.at(-1), notices };
 }

@@ -10,6 +10,7 @@ import { parseTextTime } from "./chart/time";
 import { bindPlaceholders, filterColumns, filtersOf, unapplied } from "./dashboard/bind";
 import { parseSettings } from "./dashboard/settings";
 import { type Result, types } from "./result";
+import { utc } from "./zone";
 
 const { text, int4, float8, date } = types;
 type Cell = string | number | null;
@@ -97,7 +98,7 @@ test("periods and bins count every row", () => {
 
 test("only unambiguous texts are times", () => {
   for (const written of ["Feb 3 2001", "February 3, 2001", "3-Feb-2001", "2001/02/03 00:00"])
-    assert.equal(parseTextTime(written), new Date(2001, 1, 3).getTime(), written);
+    assert.equal(parseTextTime(written), Date.UTC(2001, 1, 3), written);
   for (const written of ["02/03/2001", "Feb 30 2001", "Room 3 2001", "2001"]) assert.ok(Number.isNaN(parseTextTime(written)), written);
 });
 
@@ -129,9 +130,9 @@ test("a range and parameters filter the columns of a result", () => {
     { name: 'a"b', value: "x'" },
     { name: "other", value: "1" },
   ];
-  const filters = filtersOf(parseSettings(JSON.stringify({ range: "Custom", to: "2020-01-31", parameters, layout: 7 }), []), 0);
+  const filters = filtersOf(parseSettings(JSON.stringify({ range: "Custom", to: "2020-01-31", parameters, layout: 7 }), []), 0, utc);
   const bound = filterColumns(bindPlaceholders("TABLE t", filters), result({ 'a"b': text, day: date }, []).columns, filters);
   assert.match(bound.sql, /WHERE "day" < \$1::pg_catalog.timestamp AND "a""b"::pg_catalog.text = \$2::pg_catalog.text$/);
-  assert.match(bound.params.join(), /^2020-02-01T00:00:00.000[+-]\d\d:\d\d,x'$/);
+  assert.match(bound.params.join(), /^2020-02-01 00:00:00,x'$/);
   assert.deepEqual(unapplied(bound, filters), ["other"]);
 });

@@ -27,13 +27,3 @@ export const milliseconds = (value: number) =>
     [60, "h"],
     [24, "d"],
   ]);
-
-/** Converts a date or timestamp in ISO style to milliseconds since 1970, or NaN. Without an offset it is in the browser's time zone. */
-export function parseTime(text: string): number {
-  return Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(" ", "T").replace(/[+-]\d\d$/, "$&:00"));
-}
-
-const isoStyle = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "medium" });
-
-/** Shows a time in the browser's time zone. */
-export const time = (at: number) => (Number.isNaN(at) ? "" : isoStyle.format(at));

@@ -1,4 +1,4 @@
-import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { asError, type Query, type Row, records, run } from "./api";
 import type { Result } from "./result";
 import { revision } from "./state";
@@ -63,3 +63,25 @@ export function useTask() {
   };
   return { ...state, start };
 }
+
+/** Returns a text once it has stopped changing. */
+export function useSettled(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), 200);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled;
+}
+
+/** Returns the last value that was not missing. */
+export function useLatest<T>(value?: T): T | undefined {
+  const latest = useRef(value);
+  latest.current = value ?? latest.current;
+  return latest.current;
+}
+
+export const useRoles = () =>
+  useRows<"rolname">({ sql: "SELECT rolname FROM pg_roles WHERE rolname !~ '^pg_' AND NOT rolsuper ORDER BY 1" }).data?.map(
+    (role) => role.rolname,
+  ) ?? [];

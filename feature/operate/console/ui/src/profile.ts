@@ -1,6 +1,6 @@
 // Summarizes the values of a result's column.
-import { parseTime } from "./format";
 import { isNumeric, isTemporal, type Result } from "./result";
+import { timesOf } from "./zone";
 
 export interface Profile {
   nulls: number;
@@ -24,9 +24,8 @@ function compareClose(a: string, b: string): number {
   return (a.startsWith("-") ? -1 : 1) * (whole(a) - whole(b) || (a < b ? -1 : 1));
 }
 
-const toTime = (text: string) => ({ infinity: Infinity, "-infinity": -Infinity })[text] ?? parseTime(text);
-
-export function profile({ columns, rows }: Result, index: number): Profile {
+export function profile(source: Result, index: number): Profile {
+  const { columns, rows } = source;
   const counts = new Map<string, number>();
   let nulls = 0;
   for (const row of rows) {
@@ -39,6 +38,8 @@ export function profile({ columns, rows }: Result, index: number): Profile {
   const column = columns[index];
   if (!column || !(isNumeric(column) || isTemporal(column))) return result;
 
+  const { parse } = timesOf(source, column);
+  const toTime = (text: string) => ({ infinity: Infinity, "-infinity": -Infinity })[text] ?? parse(text);
   const toNumber = isNumeric(column) ? Number : toTime;
   const sorted = Array.from(counts, ([text, count]) => ({ text, count, at: toNumber(text) }))
     .filter(({ at }) => !Number.isNaN(at))

@@ -1,3 +1,5 @@
+import type { Zone } from "./zone";
+
 /** A value in PostgreSQL's text format. */
 export type Value = string | null;
 
@@ -15,6 +17,9 @@ export interface Result {
   tag?: string;
   /** The number of rows beyond the limit of a response. */
   omitted?: number;
+  /** The settings of the session in which its times were written. */
+  zone?: Zone;
+  dateStyle?: string;
 }
 
 export const types = {

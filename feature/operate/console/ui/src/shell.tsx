@@ -4,6 +4,7 @@ import { asError, post } from "./api";
 import { DialogHost } from "./components/dialog";
 import { Select } from "./components/input";
 import { Empty, Problem } from "./components/layout";
+import { ZoneChoice } from "./components/zone";
 import { useRows } from "./hooks";
 import { menu, type Page, pageLink } from "./pages";
 import { chosenFile } from "./pages/import";
@@ -11,12 +12,13 @@ import { openPalette, usePaletteKey } from "./palette";
 import { mayLeaveSession } from "./query/session";
 import { database, login, route, theme } from "./state";
 import { useStore } from "./store";
+import { mayDiscard } from "./unsaved";
 
 const databases =
   "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND has_database_privilege(oid, 'CONNECT') ORDER BY 1";
 
 async function logOut() {
-  if (!mayLeaveSession()) return;
+  if (!mayLeaveSession() || !mayDiscard()) return;
   await post("logout", {}).catch(() => undefined); // the token is forgotten even if the node is down
   login.set(null);
 }
@@ -44,7 +46,7 @@ function DatabaseChoice() {
       label="Database"
       value={current}
       options={[...new Set([...names, current])]}
-      onChange={(name) => mayLeaveSession() && database.set(name)}
+      onChange={(name) => mayLeaveSession() && mayDiscard() && database.set(name)}
     />
   );
 }
@@ -108,7 +110,10 @@ export function Shell({ user }: { user: string }) {
       <header>
         <h1 class={siblings.length > 1 ? "unseen" : undefined}>{title}</h1>
         {siblings.length > 1 && <Links label="Pages" links={siblings.map((p) => ({ text: p.title, page: p, current: p === page }))} />}
-        <DatabaseChoice />
+        <div class="row">
+          <ZoneChoice />
+          <DatabaseChoice />
+        </div>
       </header>
       <main ref={main} tabIndex={-1}>
         <Boundary key={`${useStore(database)} ${path}`}>

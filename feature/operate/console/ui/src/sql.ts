@@ -15,3 +15,12 @@ export function builtin(name: string, args: Record<string, string> = {}): string
 /** A condition on pg_namespace n: the schemas of users that the role may use. */
 export const userSchema = `n.nspname !~ '^(pg_|datapunk_|information_schema$)' AND n.oid <> 'pg_datapunk'::regnamespace
   AND has_schema_privilege(n.oid, 'USAGE')`;
+
+/** Falsy entries are left out. */
+export type Statements = (string | false | undefined)[];
+
+/** Several statements become one transaction. */
+export function script(statements: Statements): string {
+  const given = statements.filter(Boolean);
+  return (given.length > 1 ? ["BEGIN", ...given, "COMMIT"] : given).join(";\n");
+}

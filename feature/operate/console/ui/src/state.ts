@@ -1,4 +1,6 @@
 import { persisted, Store } from "./store";
+import { mayDiscard } from "./unsaved";
+import { utc } from "./zone";
 
 export interface Login {
   token: string;
@@ -16,6 +18,16 @@ export const theme = persisted("theme", matchMedia("(prefers-color-scheme: dark)
 export const revision = new Store(0);
 export const refresh = () => revision.set(revision.value + 1);
 
+/** The time zone that the user has chosen, or "" for that of the role and database. */
+export const chosenZone = persisted("zone", "");
+chosenZone.subscribe(refresh);
+/** The zone of the console's sessions, as the last one has reported it. It is known before any rows are. */
+export const zone = new Store(utc);
+
 /** The fragment of the URL. Any site can link to one, so a route must never run SQL that it contains. */
 export const route = new Store(location.hash.slice(1));
-addEventListener("hashchange", () => route.set(location.hash.slice(1)));
+addEventListener("hashchange", () => {
+  const next = location.hash.slice(1);
+  if (next === route.value || mayDiscard()) route.set(next);
+  else history.pushState(null, "", `#${route.value}`);
+});

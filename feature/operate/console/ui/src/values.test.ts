@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { toCSV, toJSON } from "./export";
-import { parseTime } from "./format";
 import { parseGeometry } from "./geometry";
 import { type Result, types, uniqueNames, type Value } from "./result";
 
@@ -27,12 +26,6 @@ test("CSV has no formula, and tells null from the empty string", () => {
 test("JSON keeps all digits", () => {
   const text = toJSON(result({ n: types.numeric, b: types.bool }, ["9007199254740993", "f"], ["NaN", null])).join("");
   assert.equal(text, '[\n{"n": 9007199254740993, "b": false},\n{"n": "NaN", "b": null}\n]\n');
-});
-
-test("times keep their offset", () => {
-  for (const text of ["2026-01-31 13:00:00.25+01", "2026-01-31 17:30:00.25+05:30"])
-    assert.equal(parseTime(text), Date.UTC(2026, 0, 31, 12, 0, 0, 250));
-  assert.ok(Number.isNaN(parseTime("infinity")));
 });
 
 test("repeated column names become unique", () => {

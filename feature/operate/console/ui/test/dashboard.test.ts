@@ -31,6 +31,7 @@ async function press(handle: string, ...keys: string[]) {
 
 /** Orders of the last 120 days, from a seeded generator. */
 function orders() {
+  const today = Date.parse(node.sql("SELECT current_date"));
   let seed = 7;
   const random = () => {
     seed = (seed * 48271) % 2147483647;
@@ -42,7 +43,7 @@ function orders() {
   for (let age = 119; age >= 0; age--)
     for (const [r, region] of ["North", "South", "West"].entries())
       for (let n = 0; n < 6; n++) {
-        const day = new Date(Date.now() - age * 86_400_000).toISOString().slice(0, 10);
+        const day = new Date(today - age * 86_400_000).toISOString().slice(0, 10);
         const revenue = (95 - 24 * r + (120 - age) * (0.5 - 0.12 * r) + 9 * Math.sin(age / 5 + 2 * r)) * (1 + 0.13 * normal());
         const distance = 30 + 300 * random();
         const hours = 8 + distance * (0.05 + 0.045 * r) + 2.2 * normal();
@@ -54,6 +55,7 @@ function orders() {
 }
 
 const total = (where = "true") => Number(node.sql(`SELECT sum(revenue) FROM orders WHERE ${where}`));
+const recentDays = () => Number(node.sql("SELECT count(DISTINCT day) FROM orders WHERE day >= now() - interval '2160 hours'"));
 const pin = (Name: string) => user.act("Pin to dashboard", { Name, Dashboard: "Sales" });
 
 test("a CSV file becomes a dashboard that a second role opens", async () => {
@@ -132,7 +134,7 @@ test("panels are arranged by keyboard and by mouse", async () => {
   await choose("Time range", "Last 90 days");
   await user.act("Save");
   await page.reload();
-  await figure(user, "Orders", 90 * 18);
+  await figure(user, "Orders", recentDays() * 18);
   assert.deepEqual(await order(), ["Orders", "Revenue", ...wanted.slice(2)]);
   await page.setViewportSize({ width: 1360, height: 860 });
   await page.mouse.move(0, 0);
@@ -180,7 +182,7 @@ test("a viewer has their own row policies, and loses a dashboard that is unshare
   await viewer.click("Refresh");
   await viewer.see("have changed since you accepted it");
   await viewer.click("Accept and run");
-  await figure(viewer, "Orders", 90 * 6);
+  await figure(viewer, "Orders", recentDays() * 6);
   await user.click("Done");
   await user.act("Save");
   await user.click("Share");

@@ -13,6 +13,13 @@ import { type Browser, chromium, type Page } from "playwright-core";
 const patience = Number(process.env.PATIENCE ?? 60) * 1000;
 const binary = process.env.DATAPUNK ?? "../../../../bin/datapunk";
 
+/**
+ * The server's zone has half an hour, a name that no browser knows, and a change to summer time about three days ago. So all tests run
+ * across one, with the browser in another zone, which changes on other days.
+ */
+const dayOfYear = (later: number) => (Math.floor((Date.now() - Date.UTC(new Date().getUTCFullYear(), 0)) / 86_400_000 + later) % 365) + 1;
+const [serverZone, browserZone] = [`XST-9:30XDT,J${dayOfYear(362)},J${dayOfYear(120)}`, "America/New_York"];
+
 export class Node {
   directory = mkdtempSync(`${tmpdir()}/datapunk-console-`);
   /** The one-time link that it has printed. A node that joins a cluster prints none. */
@@ -21,7 +28,18 @@ export class Node {
 
   static async start(...flags: string[]): Promise<Node> {
     const node = new Node();
-    const child = spawn(binary, ["start", "--data", `${node.directory}/data`, "--listen", "127.0.0.1:0", "--socket", "", ...flags]);
+    const child = spawn(binary, [
+      "start",
+      "--data",
+      `${node.directory}/data`,
+      "--listen",
+      "127.0.0.1:0",
+      "--socket",
+      "",
+      "-c",
+      `timezone=${serverZone}`,
+      ...flags,
+    ]);
     node.children.push(child);
     for await (const line of createInterface(child.stderr)) {
       node.link = line.match(/console at (\S+)/)?.[1] ?? "";
@@ -67,16 +85,18 @@ export class User {
   /** Script errors, violations of the content security policy, and requests to other servers. */
   faults: string[] = [];
 
+  private declining = false;
+
   private constructor(public page: Page) {}
 
   static async open(browser: Browser, url: string): Promise<User> {
-    const page = await browser.newPage({ viewport: { width: 1360, height: 820 }, timezoneId: "UTC" });
+    const page = await browser.newPage({ viewport: { width: 1360, height: 820 }, timezoneId: browserZone });
     const user = new User(page);
     page.setDefaultTimeout(patience);
     page.on("pageerror", (error) => user.faults.push(error.stack ?? error.message));
     page.on("console", (m) => m.type() === "error" && !/status of (40[013]|503)/.test(m.text()) && user.faults.push(m.text()));
     page.on("request", (request) => new URL(request.url()).origin !== new URL(url).origin && user.faults.push(request.url()));
-    page.on("dialog", (dialog) => dialog.accept());
+    page.on("dialog", (dialog) => (user.declining ? undefined : dialog.accept()));
     if (process.env.DIST)
       await page.route(/\/ui\/(console\.js|style\.css)$/, (route) =>
         route.fulfill({ path: `${process.env.DIST}/${route.request().url().replace(/.*\//, "")}` }),
@@ -90,6 +110,17 @@ export class User {
   see = (text: string | RegExp) => this.page.locator("main").getByText(text).first().waitFor();
   row = (hasText: string | RegExp) => this.page.getByRole("row").filter({ hasText }).first();
   settle = () => this.page.waitForFunction(() => !document.querySelector("[aria-busy=true]"));
+
+  /** Says no to the browser's question that an action leads to, and returns it. All others are accepted. */
+  async decline(action: () => Promise<unknown>) {
+    this.declining = true;
+    const answered = this.page.waitForEvent("dialog").then(async (dialog) => {
+      this.declining = false;
+      await dialog.dismiss();
+      return dialog.message();
+    });
+    return (await Promise.all([answered, action()]))[0];
+  }
 
   /** Returns the titles of all pages, as the command palette lists them. */
   async pages() {

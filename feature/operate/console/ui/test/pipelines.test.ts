@@ -25,11 +25,18 @@ const brokerPort = String(await once(broker, "message"));
 const cleanSessions: boolean[] = [];
 broker.on("message", (flag) => cleanSessions.push(!!flag));
 
+const hook = new Worker(
+  `const server = require("node:http").createServer((request, response) => request.resume().on("end", () => response.end()))
+    .listen(0, "127.0.0.1", () => require("node:worker_threads").parentPort.postMessage(server.address().port))`,
+  { eval: true },
+);
+const hookPort = String(await once(hook, "message"));
+
 const browser = await launch();
 const node = await Node.start();
 const user = await User.open(browser, node.link);
 const { page } = user;
-after(() => Promise.all([browser.close(), node.stop(), broker.terminate()]));
+after(() => Promise.all([browser.close(), node.stop(), broker.terminate(), hook.terminate()]));
 afterEach(async () => assert.deepEqual([...user.faults.splice(0), ...(await page.getByRole("alert").allTextContents())], []));
 
 const folder = `${node.directory}/orders/`;
@@ -71,6 +78,8 @@ test("rejected rows are corrected, retried or discarded, and each is loaded once
   writeFileSync(`${folder}b.csv`, "id,<b>Item's,price\n9007199254740993,coffee,free\n1,duplicate,1\n4,later,1\n8,fine,1\n");
   await user.row("coffee").waitFor();
   await user.row(/b\.csv.*yes/).waitFor();
+  await user.see("has rejected rows: they are in");
+  assert.deepEqual(await page.locator(".badge.good, .badge.warn").allTextContents(), ["running, with warnings"]);
   await user.inspect("pipeline");
   await user.act("Correct", { price: "still free" }, "coffee");
   await user.row("still free").getByRole("button", { name: "Correct" }).click();
@@ -85,6 +94,7 @@ test("rejected rows are corrected, retried or discarded, and each is loaded once
   node.sql(`DELETE FROM ${table} WHERE id = 4`);
   await user.act("Retry all");
   await user.see("No rejected row is waiting");
+  await page.locator(".badge.good").getByText("running").waitFor();
   const loaded = node.sql(`SELECT id, "<b>Item's", price FROM ${table} WHERE id NOT IN (2, 5, 8) ORDER BY id`);
   assert.equal(loaded, `1|tea|2.50\n3|bread|5\n4|later|1\n9007199254740993|${markup}|4.20`);
 });
@@ -137,6 +147,13 @@ test("another database is connected, previewed and followed", async () => {
   node.sql("\\c shop\nDELETE FROM item WHERE id > 1");
   await node.until("SELECT count(*) = 1 FROM item");
   await user.row("following").waitFor();
+  node.sql("ALTER TABLE item ADD CHECK (id < 100); SELECT datapunk.alter_pipeline('item', on_error => 'quarantine')");
+  node.sql("\\c shop\nINSERT INTO item VALUES (100)");
+  await user.see("has a diverged copy in public.item");
+  await user.act("Discard all");
+  await user.see("No rejected row is waiting");
+  assert.deepEqual(await page.locator(".badge.good, .badge.warn").allTextContents(), ["running, with warnings", "diverged"]);
+  await user.inspect("pipeline-diverged");
 });
 
 test("a broker is previewed without a lasting session, and its JSON becomes columns", async () => {
@@ -186,13 +203,33 @@ test("an ordinary role loads one of its tables into another, and its error table
   await ann.page.getByLabel("Target table").fill("kept");
   await ann.act("Continue", { "Cursor column": "id" });
   await ann.row("not-null").waitFor();
+  await ann.see("has rejected rows");
 
   await page.goto(ann.page.url());
   await user.see("belongs to another role");
   await user.click("Show the rows");
   await user.row("not-null").waitFor();
 
+  await ann.visit("Overview");
+  await ann.see("has rejected rows");
+  await ann.page.goBack();
   await ann.act("Correct", { kind: "letter" }, "not-null");
   assert.equal(node.sql("TABLE kept"), `1|${markup}|letter`);
   assert.deepEqual(ann.faults, []);
+});
+
+test("a sink whose receiver differs has a warning until it is resynchronized", async () => {
+  node.sql(`ALTER SYSTEM SET datapunk.outbound_allow = '127.0.0.1:${hookPort}'; SELECT pg_reload_conf()`);
+  node.sql(
+    `CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF parts DEFAULT; INSERT INTO parts VALUES (1)`,
+  );
+  node.sql(`SELECT datapunk.create_sink('mirror', 'parts', 'http://127.0.0.1:${hookPort}')`);
+  await node.until("SELECT rows_sent = 1 FROM datapunk.sinks");
+  node.sql("SET client_min_messages = error; TRUNCATE part");
+  await user.visit("Jobs");
+  await user.row("may differ from its table").waitFor();
+  await user.inspect("sink-warning");
+  await user.act("Resync");
+  await user.row("mirror").locator(".badge.good").waitFor();
+  assert.equal(node.sql("SELECT rows_sent FROM datapunk.sinks"), "2");
 });

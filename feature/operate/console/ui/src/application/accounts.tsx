@@ -1,16 +1,15 @@
 // The rows of auth.users. The statements are those of the admin API in feature/app/auth.
 import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { code, time } from "../components/cells";
+import { Flag, Input } from "../components/field";
+import { Action } from "../components/form";
 import { Pager, Search } from "../components/input";
 import { Await, Card, Empty, Scroll, Tiles } from "../components/layout";
 import { Report } from "../components/report";
 import { counted, number } from "../format";
-import { useRows } from "../hooks";
+import { useLatest, useRows, useSettled } from "../hooks";
 import { literal } from "../sql";
-import { Change, script } from "../table/form";
-import { Flag, Input, useLatest, useSettled } from "../table/inputs";
 
 type Account = Row<"id" | "name" | "state" | "confirmed" | "providers" | "created_at" | "last_sign_in_at">;
 
@@ -48,6 +47,7 @@ function CreateUser() {
   const acceptable = (password: string) => [...password].length >= Number(shortest) && new TextEncoder().encode(password).length <= 72;
   const initial = { email: "", password: "", confirmed: true };
   const sql = (v: typeof initial) => {
+    if (!/^[^@\s]+@[^@\s]+$/.test(v.email.trim()) || !acceptable(v.password)) return [];
     const email = literal(v.email.trim().toLowerCase());
     const id = `(SELECT id FROM auth.users WHERE email = ${email} AND NOT is_sso_user)`;
     // The server does not log the constants of a statement that calls crypt. Triggers expect the confirmation to be an update.
@@ -61,15 +61,13 @@ function CreateUser() {
     ];
   };
   return (
-    <Change
+    <Action
       label="Create user"
       kind="primary"
-      mode="catalog"
       secret="password"
       initial={initial}
-      complete={(v) => /^[^@\s]+@[^@\s]+$/.test(v.email.trim()) && acceptable(v.password)}
       sql={sql}
-      form={(bind) => (
+      inputs={(bind) => (
         <>
           <Input label="Email" required placeholder="name@example.com" {...bind.email} />
           <Input label="Password" type="password" required hint={`From ${shortest} characters to 72 bytes.`} {...bind.password} />
@@ -86,7 +84,7 @@ function AccountActions({ account: { id: uuid, name, state, confirmed } }: { acc
   const tokens = "Access tokens that were issued stay valid until they expire.";
   return (
     <>
-      {confirmed !== "t" && <Action label="Confirm" title={`Confirm ${name}`} sql={() => script(confirm(id))} />}
+      {confirmed !== "t" && <Action label="Confirm" title={`Confirm ${name}`} sql={() => confirm(id)} />}
       {state === "banned" ? (
         <Action label="Lift ban" title={`Lift the ban of ${name}`} sql={() => ban("NULL")} />
       ) : (
@@ -98,13 +96,13 @@ function AccountActions({ account: { id: uuid, name, state, confirmed } }: { acc
           sql={({ duration }) => ban(`now() + interval ${literal(duration)}`)}
         />
       )}
-      <Action label="End sessions" title={`End the sessions of ${name}`} about={tokens} sql={() => script(endSessions(id))} />
+      <Action label="End sessions" title={`End the sessions of ${name}`} about={tokens} sql={() => endSessions(id)} />
       <Action
         label="Delete"
         kind="danger"
         title={`Delete ${name}`}
         about={`Rows that reference the user with ON DELETE CASCADE are deleted too. ${tokens}`}
-        sql={() => script([`DELETE FROM auth.flow_state WHERE user_id = ${id}`, `DELETE FROM auth.users WHERE id = ${id}`])}
+        sql={() => [`DELETE FROM auth.flow_state WHERE user_id = ${id}`, `DELETE FROM auth.users WHERE id = ${id}`]}
       />
     </>
   );

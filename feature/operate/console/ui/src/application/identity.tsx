@@ -1,7 +1,8 @@
 // Acting as a role or as an application's user.
 import { type Query, records, run } from "../api";
+import { type Bind, Input, searching } from "../components/field";
+import { useRoles } from "../hooks";
 import { literal } from "../sql";
-import { type Bind, Input, LookupField, useRoles } from "../table/inputs";
 
 export const [asUser, asRole] = ["Application user", "Role"];
 export const noChoice = { as: asRole, role: "", user: "" };
@@ -71,5 +72,5 @@ const RoleInput = ({ bind }: { bind: Bind<Choice> }) => <Input label="Role" requ
 export function IdentityInput({ bind }: { bind: Bind<Choice> }) {
   const kind = bind.as.value;
   if (kind === asRole) return <RoleInput bind={bind} />;
-  return kind === asUser ? <LookupField label="User" required placeholder="Address or ID" query={users} {...bind.user} /> : null;
+  return kind === asUser ? <Input label="User" required placeholder="Address or ID" lookup={searching(users)} {...bind.user} /> : null;
 }

@@ -1,13 +1,12 @@
 // The main options of sign-in, and its providers.
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { flag } from "../components/cells";
+import { Flag, Input } from "../components/field";
+import { Action, replaces } from "../components/form";
 import { Await, Card } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";
 import { builtin, literal } from "../sql";
-import { Change } from "../table/form";
-import { Flag, Input } from "../table/inputs";
 
 const labels = {
   site_url: "Site URL",
@@ -36,12 +35,11 @@ function Options({ rows }: { rows: Row<"name" | "type" | "value">[] }) {
   const old = Object.fromEntries(names.map((name) => [name, find(name)?.value ?? ""])) as Row<Name>;
   const isFlag = (name: Name) => find(name)?.type === "boolean";
   const edit = (
-    <Change
+    <Action
       label="Change options"
       verb="Save"
-      mode="catalog"
       initial={old}
-      form={(bind, values) =>
+      inputs={(bind, values) =>
         names.map((name) =>
           isFlag(name) ? (
             <Flag key={name} label={labels[name]} value={values[name] === "true"} onChange={(on) => bind[name].onChange(String(on))} />
@@ -84,15 +82,16 @@ const blankProvider = { name: "", client_id: "", url: "", scopes: "", trust_emai
 
 function SetProvider({ old, callback }: { old?: typeof blankProvider; callback: string }) {
   return (
-    <Change
+    <Action
       label={old ? "Edit" : "Add provider"}
       verb="Save"
-      mode="catalog"
       about={`Register ${callback} with the provider, and add its hosts to the setting datapunk.outbound_allow.`}
       secret="client_secret"
       initial={{ ...(old ?? blankProvider), client_secret: "" }}
-      complete={(v) => !!v.name && !!v.client_id}
-      form={(bind) => (
+      check={({ name }) =>
+        !old && replaces(`the provider ${name}`, "SELECT FROM pg_datapunk.auth_options WHERE name = 'provider.' || $1", name)
+      }
+      inputs={(bind) => (
         <>
           {!old && <Input label="Name" required suggestions={["google", "github", "gitlab", "azure", "slack_oidc"]} {...bind.name} />}
           <Input label="Client ID" required {...bind.client_id} />
@@ -106,7 +105,7 @@ function SetProvider({ old, callback }: { old?: typeof blankProvider; callback: 
           <Input label="Further scopes" {...bind.scopes} />
         </>
       )}
-      sql={(values) => [`SELECT ${builtin("set_auth_provider", values)}`]}
+      sql={(values) => values.name && values.client_id && `SELECT ${builtin("set_auth_provider", values)}`}
     />
   );
 }

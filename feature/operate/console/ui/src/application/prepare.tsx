@@ -1,12 +1,11 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { type Row, records, run } from "../api";
-import { LabelledField } from "../components/action";
-import { DialogButtons, openDialog } from "../components/dialog";
-import { Await, Empty, Problem } from "../components/layout";
-import { useRows, useTask } from "../hooks";
+import { type Row, records } from "../api";
+import { openDialog } from "../components/dialog";
+import { Form } from "../components/form";
+import { Await, Empty } from "../components/layout";
+import { useRows } from "../hooks";
 import { builtin } from "../sql";
-import { database, refresh } from "../state";
+import { database } from "../state";
 
 type Keys = Row<"anon_key" | "service_key">;
 
@@ -25,7 +24,7 @@ const supabase = createClient(${JSON.stringify(url)}, ${JSON.stringify(keys.anon
     "With supabase-js": snippet,
   };
   return (
-    <div class="stack">
+    <>
       <p class="notice warn">Copy the keys now. They cannot be shown again.</p>
       {Object.entries(texts).map(([label, text]) => (
         <div key={label} class="field">
@@ -33,48 +32,27 @@ const supabase = createClient(${JSON.stringify(url)}, ${JSON.stringify(keys.anon
           <pre>{text}</pre>
         </div>
       ))}
-      <DialogButtons />
-    </div>
+    </>
   );
 }
 
 function PrepareForm({ url }: { url: string }) {
-  const [values, setValues] = useState({ site_url: "http://localhost:3000", api_url: url });
-  const [keys, setKeys] = useState<Keys>();
-  const task = useTask();
-  const sql = `SELECT * FROM ${builtin("prepare_app", values)}`;
-  if (keys) return <Credentials url={values.api_url} keys={keys} />;
-  const submit = (event: Event) => {
-    event.preventDefault();
-    task.start(async (signal) => {
-      setKeys(records<keyof Keys>(await run({ sql }, signal))[0]);
-      refresh();
-    });
-  };
   return (
-    <form class="stack" onSubmit={submit}>
-      <p>
-        This creates the roles, schemas and keys that applications for Supabase expect, and exposes the schema public. The tables that you
-        then create there are open to clients unless they have row security.
-      </p>
-      <LabelledField
-        field={{ label: "Site URL", required: true, hint: "Your application's address, to which the links in mails lead." }}
-        value={values.site_url}
-        onChange={(site_url) => setValues({ ...values, site_url })}
-      />
-      <LabelledField
-        field={{ label: "API URL", required: true, hint: "The address at which browsers reach this database." }}
-        value={values.api_url}
-        onChange={(api_url) => setValues({ ...values, api_url })}
-      />
-      <pre>{sql}</pre>
-      <Problem error={task.error} />
-      <DialogButtons>
-        <button type="submit" class="primary" disabled={task.busy}>
-          {task.busy ? "Running…" : "Prepare"}
-        </button>
-      </DialogButtons>
-    </form>
+    <Form
+      label="Prepare"
+      about="This creates the roles, schemas and keys that applications for Supabase expect, and exposes the schema public. The tables that you then create there are open to clients unless they have row security."
+      fields={{
+        site_url: {
+          label: "Site URL",
+          required: true,
+          value: "http://localhost:3000",
+          hint: "Your application's address, to which the links in mails lead.",
+        },
+        api_url: { label: "API URL", required: true, value: url, hint: "The address at which browsers reach this database." },
+      }}
+      sql={(values) => `SELECT * FROM ${builtin("prepare_app", values)}`}
+      outcome={(result, { api_url }) => records<keyof Keys>(result).map((keys) => <Credentials key="" url={api_url} keys={keys} />)}
+    />
   );
 }
 

@@ -1,6 +1,7 @@
 // Turns a result into the series of a chart.
-import { counted, number, parseTime } from "../format";
+import { counted, number } from "../format";
 import { isNumeric, isTemporal, type Result, type Value } from "../result";
+import { timesOf, utc, type Zone } from "../zone";
 import { type Aggregate, type ChartSpec, describe } from "./spec";
 import { choosePeriod, type Period, parseTextTime, periodsBetween, truncate } from "./time";
 
@@ -12,7 +13,8 @@ export interface Series {
 export interface ChartData {
   /** Ascending: numbers, milliseconds since 1970, or indexes of the categories. */
   x: number[];
-  temporal?: boolean;
+  /** Set if x has times, which are shown in it. */
+  zone?: Zone;
   categories?: string[];
   series: Series[];
   /** What the chart leaves out. */
@@ -92,23 +94,24 @@ const largest = <K>(groups: Map<K, Value[][]>, size: (rows: Value[][]) => number
 const labelOf = (value?: Value) => value ?? "NULL";
 
 /** Returns a function that gives a row's place on a continuous x axis, or nothing for categories. */
-function positions(source: Source, spec: ChartSpec) {
+function positions(source: Source, spec: ChartSpec): { zone?: Zone; place?: (row: Value[]) => number } {
   const x = columnOf(source, spec.x);
   const column = source.columns[x];
-  if (column && isNumeric(column)) return { temporal: false, place: (row: Value[]) => numberOf(row[x]) };
-  const parse = column && isTemporal(column) ? parseTime : spec.time === "text" ? parseTextTime : undefined;
-  if (!parse) return { temporal: false };
+  if (column && isNumeric(column)) return { place: (row) => numberOf(row[x]) };
+  const texts = { zone: utc, parse: (text: string) => parseTextTime(text, source.zone) };
+  const times = column && isTemporal(column) ? timesOf(source, column) : spec.time === "text" && texts;
+  if (!times) return {};
   const parsed = new Map<string, number>();
   const place = (row: Value[]) => {
     const text = row[x] ?? "";
-    return parsed.get(text) ?? parsed.set(text, parse(text)).get(text) ?? Number.NaN;
+    return parsed.get(text) ?? parsed.set(text, times.parse(text)).get(text) ?? Number.NaN;
   };
-  return { temporal: true, place };
+  return { zone: times.zone, place };
 }
 
 export function periodOf(source: Source, spec: ChartSpec): Period | undefined {
-  const { temporal, place } = positions(source, spec);
-  if (!temporal || !place || spec.aggregate === "none") return undefined;
+  const { zone, place } = positions(source, spec);
+  if (!zone || !place || spec.aggregate === "none") return undefined;
   return spec.period === "auto" ? choosePeriod(source.rows.map(place)) : spec.period;
 }
 
@@ -124,7 +127,7 @@ export function chartData(source: Source, spec: ChartSpec): Captioned {
   if (spec.kind === "histogram") return histogram(source, spec);
   const notes: string[] = [];
   const [x, color] = [columnOf(source, spec.x), columnOf(source, spec.color)];
-  const { temporal, place } = positions(source, spec);
+  const { zone, place } = positions(source, spec);
   const period = periodOf(source, spec);
   const raw = spec.aggregate === "none";
   const names = spec.aggregate === "count" ? ["rows"] : spec.y;
@@ -151,16 +154,17 @@ export function chartData(source: Source, spec: ChartSpec): Captioned {
   colors.sort((a, b) => labelOf(a).localeCompare(labelOf(b), "en", { numeric: true })); // a colour stays with its value when rows change
   const categories = place ? undefined : keepLargest(x, maxCategories, "categories", spec.sorted);
   const exact = place ?? ((row: Value[]) => categories?.indexOf(row[x] ?? null) ?? 0);
-  const at = period ? (row: Value[]) => truncate(exact(row), period) : exact;
+  const at = period && zone ? (row: Value[]) => truncate(exact(row), period, zone) : exact;
 
   const slots: [number, Value[][]][] = raw ? thinned(rows, notes).map((row) => [at(row), [row]]) : [...groupBy(rows, at)];
   slots.sort(([a], [b]) => a - b);
   // A period without rows has a count and a sum of zero.
   const additive = spec.aggregate === "count" || spec.aggregate === "sum";
   const absent = additive && period ? 0 : null;
-  if (additive && period && slots.length) {
+  if (additive && period && zone && slots.length) {
     const taken = new Set(slots.map(([start]) => start));
-    for (const start of periodsBetween(slots[0]?.[0] ?? 0, slots.at(-1)?.[0] ?? 0, period)) if (!taken.has(start)) slots.push([start, []]);
+    for (const start of periodsBetween(slots[0]?.[0] ?? 0, slots.at(-1)?.[0] ?? 0, period, zone))
+      if (!taken.has(start)) slots.push([start, []]);
     slots.sort(([a], [b]) => a - b);
   }
   let combined = !!source.grouped || !!period || spec.aggregate === "count";
@@ -178,7 +182,7 @@ export function chartData(source: Source, spec: ChartSpec): Captioned {
   );
   return {
     x: slots.map(([position]) => position),
-    temporal,
+    zone,
     categories: categories?.map(labelOf),
     series,
     years: spec.time === "year",

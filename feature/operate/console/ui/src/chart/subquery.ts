@@ -3,6 +3,7 @@ import { type Column, types } from "../result";
 import { identifier, literal } from "../sql";
 import type { ChartSpec } from "./spec";
 import type { Period } from "./time";
+import { textTimeSQL } from "./time";
 
 /** Splits SQL into comments, quoted texts, words, placeholders such as :name, and single characters. */
 export function tokens(sql: string): string[] {
@@ -34,10 +35,9 @@ const functions = { sum: "sum", average: "avg", minimum: "min", maximum: "max" }
 export function groupQuery(sql: string, columns: Column[], spec: ChartSpec, period?: Period): string | undefined {
   const { kind, x, y, color, aggregate } = spec;
   if (aggregate === "none") return undefined;
-  const time = spec.time === "text" ? `${identifier(x)}::timestamp` : identifier(x);
+  const time = spec.time === "text" ? textTimeSQL(identifier(x)) : identifier(x);
   const zoned = columns.find((c) => c.name === x)?.type === types.timestamptz;
-  const zone = literal(Intl.DateTimeFormat().resolvedOptions().timeZone);
-  const truncated = period && `pg_catalog.date_trunc(${literal(period)}, ${zoned ? `${time}, ${zone}` : `${time}::timestamp`})`;
+  const truncated = period && `pg_catalog.date_trunc(${literal(period)}, ${zoned ? time : `(${time})::timestamp`})`;
   const keys = kind === "figure" ? [] : [`${truncated ?? time} AS x`, ...(color ? [`${identifier(color)} AS color`] : [])];
   const values = aggregate === "count" ? [] : y.map((name) => `pg_catalog.${functions[aggregate]}(${identifier(name)})`);
   const grouping = keys.length ? ` GROUP BY ${keys.map((_, i) => i + 1).join(", ")}` : "";

@@ -1,5 +1,7 @@
 // How the values of the console's own queries are shown.
 import * as format from "../format";
+import { zone } from "../state";
+import { clockText, showTime, splitTime } from "../zone";
 
 const tones = {
   good: /^(ok|resolved|ready|active|running|succeeded|finished|pass|passed|loaded|leader|healthy|archiving)$/,
@@ -17,7 +19,12 @@ export const number = quantity(format.number);
 export const bytes = quantity(format.bytes);
 export const milliseconds = quantity(format.milliseconds);
 
-export const time = (text: string) => text && <time title={text}>{format.time(format.parseTime(text)) || text}</time>;
+function shownTime(text: string) {
+  const { clock, offset } = splitTime(text);
+  return (offset === undefined ? clockText(clock) : showTime(clock - offset, zone.value)) || text;
+}
+
+export const time = (text: string) => text && <time title={text}>{shownTime(text)}</time>;
 export const flag = (text: string) => (text === "t" ? "yes" : "");
 
 const foldBeyond = 140;

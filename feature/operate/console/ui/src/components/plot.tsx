@@ -2,9 +2,11 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import type { ChartSpec } from "../chart";
 import { type ChartData, maxSeries } from "../chart/data";
-import { compact, number, time } from "../format";
+import { timeLabels, timeTicks } from "../chart/time";
+import { compact, number } from "../format";
 import { theme } from "../state";
 import { useStore } from "../store";
+import { showTime, type Zone } from "../zone";
 
 interface PlotProps {
   data: ChartData;
@@ -49,16 +51,10 @@ function isolatedPoints(plot: uPlot, series: number, marked: boolean): number[] 
   return marked ? null : [...values.keys()].filter((i) => !missing(i) && missing(i - 1) && missing(i + 1));
 }
 
-/** Converts a template of uPlot's time axis, which has American dates, a 12-hour clock, and seconds without their minute. */
-const isoTemplate = (template: string) =>
-  template
-    .replace(/[\n ]\{h\}:\{mm\}\{aa\}$/, "")
-    .replace(/^:\{ss\}/, "{HH}:{mm}:{ss}")
-    .replace("{M}/{D}/{YY}", "{YYYY}-{MM}-{DD}")
-    .replace("{M}/{D}", "{MMM} {D}")
-    .replace("{h}{aa}", "{HH}:00")
-    .replace("{h}", "{HH}")
-    .replace("{aa}", "");
+const timeAxis = (zone: Zone): uPlot.Axis => ({
+  splits: (_plot, _axis, min, max, step) => timeTicks(min, max, step, zone),
+  values: (_plot, ticks, _axis, _space, step) => timeLabels(ticks, step, zone),
+});
 
 function categoryAxis(categories: string[], width: number): uPlot.Axis {
   const labels = categories.map((text) => (text.length > 18 ? `${text.slice(0, 17)}…` : text));
@@ -80,9 +76,9 @@ function tickLabels(at: number[]): string[] {
   return exact ? brief : at.map((value) => value.toLocaleString("en", { maximumSignificantDigits: 12 }));
 }
 
-function xValue({ categories, temporal, bin }: ChartData, at: number): string {
+function xValue({ categories, zone, bin }: ChartData, at: number): string {
   if (bin) return [at - bin / 2, at + bin / 2].map((edge) => Number(edge.toPrecision(12))).join(" to ");
-  return categories?.[at] ?? (temporal ? time(at).replace(" 00:00:00", "") : String(at));
+  return categories?.[at] ?? (zone ? showTime(at, zone).replace(/ 00:00:00$/, "") : String(at));
 }
 
 function yRange({ floating }: ChartData, min: number, max: number): uPlot.Range.MinMax {
@@ -91,7 +87,8 @@ function yRange({ floating }: ChartData, min: number, max: number): uPlot.Range.
 }
 
 function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, height }: { width: number; height: number }): uPlot.Options {
-  const { x, categories, temporal = false } = data;
+  const { x, categories, zone } = data;
+  const temporal = !!zone;
   const axis: uPlot.Axis = {
     stroke: color("muted"),
     font: `12px ${color("sans")}`,
@@ -130,7 +127,6 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
     width,
     height,
     ms: 1,
-    fmtDate: (template) => uPlot.fmtDate(isoTemplate(template)),
     padding: [12, 24, 0, 0],
     cursor: { y: false },
     legend: { markers: { width: 0, fill: (_, n) => color(`series-${(n - 1) % maxSeries}`) } },
@@ -144,7 +140,7 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, heig
         space: temporal && span < 10_000 ? 100 : 70,
         size: temporal ? 40 : 24,
         grid: { show: false },
-        ...(categories ? categoryAxis(categories, width) : !temporal && numbers),
+        ...(categories ? categoryAxis(categories, width) : zone ? timeAxis(zone) : numbers),
       },
       { ...axis, size: 66, values: (_, at) => (unit ? at.map(unit) : tickLabels(at)) },
     ],

@@ -108,6 +108,6 @@ export function List<K extends string>({ value, ...props }: ListProps<K> & { val
 }
 
 /** A List of a query's rows. */
-export function Report<K extends string>({ sql, params, mode = "catalog", every, ...props }: ListProps<K> & PageQuery) {
-  return <List<K> {...props} value={useRows<K>({ sql, params, mode, every })} />;
+export function Report<K extends string>({ sql, params, mode = "catalog", every, timeZone, ...props }: ListProps<K> & PageQuery) {
+  return <List<K> {...props} value={useRows<K>({ sql, params, mode, every, timeZone })} />;
 }

@@ -1,12 +1,14 @@
 // Applies a dashboard's time range and parameters to a panel's query. Their values are always bound, and never become SQL.
 import type { ChartSpec } from "../chart";
 import { subquery, tokens } from "../chart/subquery";
+import { textTimeSQL } from "../chart/time";
 import { type Column, isNumeric, isTemporal, types, type Value } from "../result";
 import { identifier } from "../sql";
+import { clockText, instantText, parseTime, type Zone } from "../zone";
 import { type Parameter, parameterTypes, ranges, type Settings } from "./settings";
 
 export interface Filters {
-  /** Local times with their offset, so that they also suit columns without a time zone. The end is excluded. */
+  /** Clock times of the session's zone, perhaps with their offset, so that they also suit columns without a time zone. The end is excluded. */
   from?: string;
   to?: string;
   parameters: Parameter[];
@@ -19,19 +21,10 @@ export interface Bound {
   applied: string[];
 }
 
-function localTime(at: Date): string {
-  const offset = -at.getTimezoneOffset();
-  const zone = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
-  return `${new Date(at.getTime() + offset * 60_000).toISOString().slice(0, -1)}${offset < 0 ? "-" : "+"}${zone}`;
-}
-
-export function filtersOf({ range, from, to, parameters }: Settings, now: number): Filters {
+export function filtersOf({ range, from, to, parameters }: Settings, now: number, zone: Zone): Filters {
   const hours = ranges[range];
-  if (hours) return { from: localTime(new Date(now - hours * 3_600_000)), to: localTime(new Date(now)), parameters };
-  const midnight = (day: string, later: number) => {
-    const at = new Date(`${day}T00:00`);
-    return Number.isNaN(at.setDate(at.getDate() + later)) ? undefined : localTime(at);
-  };
+  if (hours) return { from: instantText(now - hours * 3_600_000, zone), to: instantText(now, zone), parameters };
+  const midnight = (day: string, later: number) => clockText(parseTime(day) + later * 86_400_000).replace(/^\+0*/, "") || undefined;
   return range === "Custom" ? { from: midnight(from, 0), to: midnight(to, 1), parameters } : { parameters };
 }
 
@@ -76,7 +69,7 @@ export function filterColumns(query: Bound, columns: Column[], filters: Filters,
   if (time && !applied.includes("from") && !applied.includes("to")) {
     const [name, type] = [identifier(time.name), time.type === types.timestamptz ? "timestamptz" : "timestamp"];
     const years = isNumeric(time) && `pg_catalog.make_date(${name}::int, 1, 1)`;
-    const at = isTemporal(time) ? name : years || `${name}::pg_catalog.timestamp`;
+    const at = isTemporal(time) ? name : years || textTimeSQL(name);
     if (filters.from) conditions.push(`${at} >= ${value("from", filters.from, type)}`);
     if (filters.to) conditions.push(`${at} < ${value("to", filters.to, type)}`);
   }

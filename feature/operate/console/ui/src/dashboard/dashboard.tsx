@@ -1,16 +1,18 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Row, records } from "../api";
-import { Action } from "../components/action";
 import { openDialog } from "../components/dialog";
+import { Action, replaces } from "../components/form";
 import { Await, Empty } from "../components/layout";
 import { useResult } from "../hooks";
+import { replacesQuery } from "../query/replace";
 import { builtin } from "../sql";
 import { login, refresh } from "../state";
+import { useUnsaved } from "../unsaved";
 import { PanelGrid } from "./arrange";
 import { PanelEditor } from "./edit";
 import { collectValues, Filters } from "./filters";
-import { type Panel, PanelContent } from "./panel";
+import { type Panel, PanelContent, savedForm } from "./panel";
 import { digest, Review, useAcceptance } from "./review";
 import { type Parameter, parameterTypes, parseSettings, type Settings } from "./settings";
 import { dashboardLink, Sharing } from "./share";
@@ -39,7 +41,19 @@ function Board({ row, chooser, onInterval }: BoardProps) {
   const acceptance = useAcceptance(row);
   // The texts must not change while they are being read.
   useEffect(() => onInterval(acceptance.needed ? 0 : settings.refresh), [settings.refresh, acceptance.needed]);
-  useEffect(() => setChanges({}), [row.settings]);
+  // Unsaved changes outlast a refresh. base has the settings on which they were made.
+  const base = useRef(row.settings);
+  if (!unsaved) base.current = row.settings;
+  useEffect(() => void (unsaved || setChanges({})), [row.settings]);
+  const release = useUnsaved(own && JSON.stringify(settings.layout) !== JSON.stringify(saved.layout));
+  const check = () =>
+    replaces(
+      "the settings that another session has saved meanwhile",
+      "SELECT FROM pg_datapunk.dashboards WHERE owner = $1 AND name = $2 AND settings <> $3::jsonb",
+      owner,
+      name,
+      base.current,
+    );
 
   const change = (more: Partial<Settings>) => setChanges((earlier) => ({ ...earlier, ...more }));
   const save = (next: Settings) => `SELECT ${builtin("save_dashboard", { name, settings: JSON.stringify(next) })}`;
@@ -56,13 +70,17 @@ function Board({ row, chooser, onInterval }: BoardProps) {
     </button>
   );
   const panelTools = (panelName: string) => {
-    const { query, chart } = panelNamed(panelName);
-    const unpin = builtin("save_query", { name: panelName, query, chart: chart ? JSON.stringify(chart) : "" });
+    const old = savedForm(panelNamed(panelName));
     if (!arranging) return null;
     return (
       <>
         {button("Edit", () => edit(panelNamed(panelName)))}
-        <Action label="Unpin" about="The query stays saved." sql={() => `SELECT ${unpin}`} />
+        <Action
+          label="Unpin"
+          about="The query stays saved."
+          check={() => replacesQuery(old.name, old)}
+          sql={() => `SELECT ${builtin("save_query", old)}`}
+        />
       </>
     );
   };
@@ -77,7 +95,9 @@ function Board({ row, chooser, onInterval }: BoardProps) {
           type: { label: "Type", options: Object.keys(parameterTypes) },
           value: { label: "Default", placeholder: "all" },
         }}
+        check={check}
         sql={(parameter) => save(withParameter(parameter as Parameter))}
+        onDone={(parameter) => change({ parameters: withParameter(parameter as Parameter).parameters })}
       />
       <Action
         label="Rename"
@@ -91,7 +111,10 @@ function Board({ row, chooser, onInterval }: BoardProps) {
         kind="danger"
         about="Its queries stay saved."
         sql={() => `SELECT ${builtin("drop_dashboard", { name })}`}
-        onDone={() => location.assign("#/dashboards")}
+        onDone={() => {
+          release();
+          location.assign("#/dashboards");
+        }}
       />
     </>
   );
@@ -117,8 +140,12 @@ function Board({ row, chooser, onInterval }: BoardProps) {
               label="Save"
               kind="primary"
               about="It will open with this layout, time range, refresh interval and values."
+              check={check}
               sql={() => save(settings)}
-              onDone={() => setArranging(false)}
+              onDone={() => {
+                release();
+                setArranging(false);
+              }}
             />
           )}
         </div>

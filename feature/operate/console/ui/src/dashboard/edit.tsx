@@ -1,12 +1,14 @@
 import { useState } from "preact/hooks";
 import { type ChartSpec, savedChart, suggestChart } from "../chart";
-import { ActionForm, LabelledField } from "../components/action";
 import { DialogButtons } from "../components/dialog";
+import { Input } from "../components/field";
+import { Form } from "../components/form";
 import { Tabs } from "../components/input";
 import { Await } from "../components/layout";
 import { ChartControls } from "../query/chart";
+import { replacesQuery } from "../query/replace";
 import { builtin } from "../sql";
-import { type Panel, PanelRowsView, usePanel } from "./panel";
+import { type Panel, PanelRowsView, savedForm, usePanel } from "./panel";
 import type { Settings } from "./settings";
 
 interface EditorProps {
@@ -36,9 +38,14 @@ function Preview({ dashboard, settings, panel, query, changed }: EditorProps & {
         <Await value={loaded}>{(rows) => <PanelRowsView rows={rows} chart={spec ?? null} />}</Await>
       </section>
       {result && !changed && !loaded.stale ? (
-        <ActionForm
+        <Form
           label="Save panel"
-          fields={{ name: { label: "Name", required: true, value: panel?.name, hint: "It replaces your saved query of the same name." } }}
+          fields={{ name: { label: "Name", required: true, value: panel?.name } }}
+          check={({ name }) =>
+            async (signal) => {
+              const old = panel && savedForm(panel);
+              return (await replacesQuery(name, old)(signal)) || (old && replacesQuery(old.name, old)(signal));
+            }}
           sql={save}
         />
       ) : (
@@ -55,7 +62,7 @@ export function PanelEditor(props: EditorProps) {
   const hint = "Write :from and :to for the time range, and :name for a parameter, where filtering the result's columns is not enough.";
   return (
     <div class="stack panel-editor">
-      <LabelledField field={{ label: "Query", type: "lines", placeholder: "SELECT * FROM sales", hint }} value={text} onChange={setText} />
+      <Input {...{ label: "Query", type: "lines", placeholder: "SELECT * FROM sales", hint }} value={text} onChange={setText} />
       {text !== query && (
         <div class="row">
           <button type="button" class="primary" onClick={() => setQuery(text)}>

@@ -8,6 +8,8 @@ import type { Loaded } from "../hooks";
 import { Chart } from "../query/chart";
 import { Omitted } from "../query/results";
 import type { Result, Value } from "../result";
+import { zone } from "../state";
+import { useStore } from "../store";
 import { bindPlaceholders, filterColumns, filtersOf, unapplied } from "./bind";
 import type { Settings } from "./settings";
 
@@ -18,6 +20,8 @@ export interface Panel {
   chart: unknown;
   inherited?: boolean;
 }
+
+export const savedForm = ({ name, query, chart }: Panel) => ({ name, query, chart: chart ? JSON.stringify(chart) : "" });
 
 export interface PanelRows {
   result: Result;
@@ -44,7 +48,7 @@ function readShared(sql: string, params: Value[], signal: AbortSignal): Promise<
 
 async function load({ query, chart }: Panel, settings: Settings, signal: AbortSignal): Promise<PanelRows> {
   const read = (sql: string, params: Value[]) => readShared(sql, params, signal);
-  const filters = filtersOf(settings, 1000 * Math.ceil(Date.now() / 1000)); // rounded, so that panels agree
+  const filters = filtersOf(settings, 1000 * Math.ceil(Date.now() / 1000), zone.value); // rounded, so that panels agree
   let bound = bindPlaceholders(query, filters);
   if (unapplied(bound, filters).length) {
     const shape = await read(`SELECT * FROM ${subquery(bound.sql)} LIMIT 0`, bound.params).catch((error) => {
@@ -58,7 +62,7 @@ async function load({ query, chart }: Panel, settings: Settings, signal: AbortSi
 /** Runs a panel's query, and again when tick changes, unless it is still running. The earlier rows stay until new ones arrive. */
 export function usePanel(panel: Panel, settings: Settings, tick?: unknown): Loaded<PanelRows> & { stale: boolean } {
   const { range, from, to, parameters } = settings;
-  const key = JSON.stringify([panel.query, panel.chart, range, from, to, parameters]);
+  const key = JSON.stringify([panel.query, panel.chart, range, from, to, parameters, useStore(zone).name]);
   const [state, setState] = useState<Loaded<PanelRows> & { key?: string }>({});
   const running = useRef<AbortController | undefined>(undefined);
   useLayoutEffect(

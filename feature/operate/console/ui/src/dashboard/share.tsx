@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { ActionForm } from "../components/action";
+import { Form } from "../components/form";
 import { Tabs } from "../components/input";
 import { useRows } from "../hooks";
 import { builtin, literal } from "../sql";
@@ -30,7 +30,7 @@ FROM pg_datapunk.dashboards WHERE name = ${literal(name)} AND owner = current_us
         {sharedWith.length > 0 && <Tabs label="Change" value={tab} options={["Share", "Unshare"]} onChange={setTab} />}
       </div>
       {tab === "Share" ? (
-        <ActionForm
+        <Form
           key={tab}
           label="Share"
           about="The role's members see its queries, and run them with their own privileges and row policies. Give them SELECT on its tables under Roles."
@@ -38,7 +38,7 @@ FROM pg_datapunk.dashboards WHERE name = ${literal(name)} AND owner = current_us
           sql={({ role }) => `SELECT ${builtin("save_dashboard", { name })};\n${call("grant_object", role)}`}
         />
       ) : (
-        <ActionForm
+        <Form
           key={tab}
           label="Unshare"
           kind="danger"

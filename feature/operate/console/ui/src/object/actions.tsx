@@ -1,7 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
-import { badge, code } from "../components/cells";
 import { openDialog } from "../components/dialog";
+import { Action } from "../components/form";
 import { builtin } from "../sql";
 import { RoutineForm } from "./form";
 import { addStep, dropObject, kinds } from "./kinds";
@@ -48,9 +47,3 @@ export function ObjectActions({ onDrop, ...subject }: Subject & { onDrop?: () =>
     </>
   );
 }
-
-export const stateWithError = (state: string, { error }: Row<"error">) => (
-  <>
-    {badge(state)} {code(error)}
-  </>
-);

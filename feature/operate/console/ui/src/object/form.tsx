@@ -1,10 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect } from "preact/hooks";
 import type { Row } from "../api";
-import { ActionForm } from "../components/action";
+import { Form } from "../components/form";
 import { Await } from "../components/layout";
 import { useRows } from "../hooks";
-import { atomically, callOf, fieldsOf, type Parameter, type Routine } from "./routine";
+import { callOf, fieldsOf, type Parameter, type Routine } from "./routine";
 
 const describe = `SELECT (SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = $2) AS schema,
   (SELECT json_agg(p ORDER BY position) FROM pg_datapunk.function_parameters p WHERE function_name = $1) AS parameters`;
@@ -33,12 +33,13 @@ export function RoutineForm({ routine, given, before, ...props }: Props) {
         const install = extension && !found?.schema && `CREATE EXTENSION ${extension}${name.startsWith("@") ? " SCHEMA public" : ""}`;
         const qualified = extension ? name.replace("@", () => found?.schema || "public") : `pg_datapunk.${name}`;
         return (
-          <ActionForm<string>
+          <Form<string>
             {...props}
             mode=""
             resultHint={routine.resultHint}
             fields={fieldsOf(parameters, routine.fields, given)}
-            sql={(values) => atomically(install, before, callOf(qualified, parameters, pack({ ...given, ...values })))}
+            sql={(values) => [install, before, callOf(qualified, parameters, pack({ ...given, ...values }))]}
+            check={(values) => !install && routine.check?.(values)}
           />
         );
       }}

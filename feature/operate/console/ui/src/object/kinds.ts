@@ -1,8 +1,11 @@
 // How each kind of datapunk.object_kinds is created and dropped.
 import type { Row } from "../api";
-import type { Field } from "../components/action";
-import { builtin, literal } from "../sql";
-import { atomically, optional, type Routine, required } from "./routine";
+import type { Field } from "../components/field";
+import { replaces } from "../components/form";
+import { replacesQuery } from "../query/replace";
+import { builtin, literal, type Statements } from "../sql";
+import { namedRelation } from "./lookup";
+import { optional, type Routine, required } from "./routine";
 
 export interface Kind {
   about: string;
@@ -11,7 +14,7 @@ export interface Kind {
   /** What a pause does. For a kind without background work, why it has none. */
   pause: string;
   /** By default datapunk.drop_object. */
-  drop?: (name: string, values: Row<string>) => string;
+  drop?: (name: string, values: Row<string>) => string | Statements;
   dropFields?: Record<string, Field>;
   /** What is lost by a drop, and what stays. */
   loses: string;
@@ -24,6 +27,22 @@ const by =
     `SELECT ${builtin(routine, { [parameter]: name })}`;
 /** The server has quoted the name of an object that is a table. */
 const dropTable = (name: string) => `DROP TABLE ${name}`;
+const replacesOwn = (kind: string) => (values: Row<string>) =>
+  replaces(
+    `the ${kind} of that name`,
+    "SELECT FROM pg_datapunk.objects WHERE kind = $1 AND name = $2 || ' ' || current_user",
+    kind,
+    values.name ?? values.job_name ?? "",
+  );
+const replacesOfTable =
+  (kind: string) =>
+  ({ source = "" }: Row<string>) =>
+    replaces(
+      `the settings of the table's ${kind}`,
+      `SELECT FROM pg_datapunk.objects WHERE kind = $2 AND name = ${namedRelation}::text`,
+      source,
+      kind,
+    );
 const shown = { advanced: false };
 
 const hypertable = required("hypertable", "regclass", "A hypertable.");
@@ -59,13 +78,13 @@ export const groups: Record<string, Record<string, Kind>> = {
     },
     "change feed": {
       about: "Retains a table's changes for queries.",
-      create: { name: "track_changes" },
+      create: { name: "track_changes", check: replacesOfTable("change feed") },
       pause: "A pause would leave a gap in its changes.",
       loses: "The retained changes can no longer be read.",
     },
     "iceberg table": {
       about: "Publishes a table as Apache Iceberg.",
-      create: { name: "publish_iceberg", fields: { schedule: shown } },
+      create: { name: "publish_iceberg", check: replacesOfTable("iceberg table"), fields: { schedule: shown } },
       pause: "It is refreshed only on request until you resume it.",
       drop: (source, { keep_files = "" }) => `SELECT ${builtin("unpublish_iceberg", { source, keep_files })}`,
       dropFields: { keep_files: { label: "Keep the published files", type: "checkbox" } },
@@ -91,10 +110,15 @@ export const groups: Record<string, Record<string, Kind>> = {
       about: "Runs SQL on a schedule.",
       create: {
         name: "cron.schedule",
+        check: replacesOwn("cron job"),
         extension: "pg_cron",
         parameters: [
-          required("job_name", "text", "It replaces your job of that name."),
-          required("schedule", "text", "Minute, hour, day, month and weekday, or an interval of up to 59 seconds."),
+          required("job_name", "text", "Among your jobs."),
+          required(
+            "schedule",
+            "text",
+            "Minute, hour, day, month and weekday in the zone of the setting cron.timezone, or an interval of up to 59 seconds.",
+          ),
           required("command", "text", "The SQL. It runs as you."),
         ],
         fields: { schedule: { suggestions: ["30 seconds", "*/5 * * * *", "0 * * * *", "0 3 * * *", "0 3 * * 0"] } },
@@ -133,13 +157,13 @@ export const groups: Record<string, Record<string, Kind>> = {
     },
     "saved query": {
       about: "Keeps a query for the editor or a dashboard.",
-      create: { name: "save_query" },
+      create: { name: "save_query", check: ({ name = "" }) => replacesQuery(name) },
       pause: "It runs when somebody opens it.",
       loses: "It also disappears from its dashboard.",
     },
     dashboard: {
       about: "Shows pinned queries together, and can be shared with a role.",
-      create: { name: "save_dashboard" },
+      create: { name: "save_dashboard", check: replacesOwn("dashboard") },
       pause: "It runs when somebody opens it.",
       loses: "Its queries stay saved.",
     },
@@ -152,11 +176,10 @@ export const groups: Record<string, Record<string, Kind>> = {
         fields: { migration: { placeholder: '{"name": "v2", "operations": [{"rename_column": {"table": "t", "from": "a", "to": "b"}}]}' } },
       },
       pause: "The backfill stops at its position until you resume it.",
-      drop: (name) =>
-        atomically(
-          `SELECT pgroll.rollback(schema) FROM pgroll.history WHERE schema || ' ' || name = ${literal(name)} AND ended_at IS NULL`,
-          dropObject("migration", name),
-        ),
+      drop: (name) => [
+        `SELECT pgroll.rollback(schema) FROM pgroll.history WHERE schema || ' ' || name = ${literal(name)} AND ended_at IS NULL`,
+        dropObject("migration", name),
+      ],
       loses: "It is rolled back if it is under way. A completed one is only removed from the history.",
     },
   },
@@ -318,7 +341,10 @@ export const groups: Record<string, Record<string, Kind>> = {
     },
     "scaling policy": {
       about: "Tells an orchestrator how many nodes are needed.",
-      create: { name: "enable_scaling" },
+      create: {
+        name: "enable_scaling",
+        check: () => replaces("the present policy", "SELECT FROM pg_datapunk.objects WHERE kind = 'scaling policy'"),
+      },
       pause: "The load is not recorded, and the desired number of nodes stays as it is.",
       drop: () => `SELECT ${builtin("disable_scaling")}`,
       loses: "The recorded load stays.",

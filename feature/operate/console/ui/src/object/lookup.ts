@@ -1,5 +1,6 @@
 // Suggestions for fields that name something in the database. Each query returns a few matches, however many there are.
-import type { Field } from "../components/action";
+
+import type { Field } from "../components/field";
 import { ownRelation, ownSchema } from "../internal";
 
 type Lookup = NonNullable<Field["lookup"]>;

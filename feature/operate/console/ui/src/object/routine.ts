@@ -1,6 +1,7 @@
 // Turns the parameters of a function into the fields of a form, and their values into its call.
 import type { Row } from "../api";
-import type { Field } from "../components/action";
+import type { Field } from "../components/field";
+import type { Check } from "../components/form";
 import { literal } from "../sql";
 import * as lookup from "./lookup";
 
@@ -23,6 +24,8 @@ export interface Routine {
   fields?: Record<string, Partial<Field>>;
   /** Turns the values of the form into arguments. */
   pack?: (values: Row<string>) => Row<string>;
+  /** For a function that replaces an object of the same name. */
+  check?: (values: Row<string>) => Check;
   /** Shows the function's result with this hint. */
   resultHint?: string;
 }
@@ -80,10 +83,4 @@ export function callOf(name: string, parameters: Parameter[], values: Row<string
   const given = Object.entries(values).filter(([, value]) => value !== "");
   const list = given.map(([key, value]) => `${key} => ${argument(parameters.find((p) => p.name === key)?.type, value)}`);
   return `SELECT ${name}(${list.length > 2 ? `\n  ${list.join(",\n  ")}` : list.join(", ")})`;
-}
-
-/** Joins statements into one transaction. */
-export function atomically(...statements: (string | false | undefined)[]) {
-  const list = statements.filter(Boolean);
-  return (list.length > 1 ? ["BEGIN", ...list, "COMMIT"] : list).join(";\n");
 }

@@ -2,8 +2,9 @@ import { useState } from "preact/hooks";
 import { exposedSchema, security, useSecurity } from "../application/exposure";
 import { asRole, asUser, IdentityInput, identify, noChoice, signToken } from "../application/identity";
 import { PrepareApp } from "../application/prepare";
-import { Action, type Field, LabelledField } from "../components/action";
 import { badge, flag, number, tableLink, time } from "../components/cells";
+import { binder, type Field, Input, searching } from "../components/field";
+import { Action } from "../components/form";
 import { Tabs } from "../components/input";
 import { Await, Card, Problem, Scroll } from "../components/layout";
 import { Report } from "../components/report";
@@ -11,7 +12,6 @@ import { useRows, useTask } from "../hooks";
 import { useShown } from "../internal";
 import { builtin } from "../sql";
 import { database } from "../state";
-import { binder, Input, LookupField } from "../table/inputs";
 import { relationKind } from "../table/model";
 
 export { PrepareApp };
@@ -77,6 +77,11 @@ function Explorer() {
   const schemas = exposed.data?.map((row) => row.name) ?? [];
   const schema = values.schema || (schemas[0] ?? "");
   const send = async (signal: AbortSignal) => {
+    const filtered = [...new URL(requestOf(protocol, values).url).searchParams.keys()].some(
+      (key) => !/(^|\.)(select|order|limit|offset|columns)$/.test(key),
+    );
+    const unfiltered = protocol === "REST" && /^(DELETE|PATCH)$/.test(values.method) && !filtered;
+    if (unfiltered && !confirm(`Without a filter, this ${values.method} can affect every row. Send it?`)) return;
     setAnswer(undefined);
     const token = values.as === byCredentials ? values.token : await signToken(await identify(values, signal), signal);
     const response = await fetch(requestOf(protocol, { ...values, token }), { signal, credentials: "omit" });
@@ -100,10 +105,10 @@ function Explorer() {
             <>
               <Input label="Method" options={["GET", "POST", "PATCH", "PUT", "DELETE"]} {...bind.method} />
               {schemas.length > 1 && <Input label="Profile" options={schemas} {...bind.schema} value={schema} />}
-              <LookupField
+              <Input
                 label="Path"
                 placeholder="notes?select=id,body&limit=10"
-                query={{ sql: paths, params: [schema] }}
+                lookup={searching({ sql: paths, params: [schema] })}
                 encode={encodeURIComponent}
                 {...bind.path}
               />
@@ -123,7 +128,7 @@ function Explorer() {
         </div>
         <div class="fields">
           {(Object.entries(fields[protocol]) as [keyof Values, Field][]).map(([key, field]) => (
-            <LabelledField key={key} field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
+            <Input key={key} {...field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
           ))}
         </div>
         <div class="row">

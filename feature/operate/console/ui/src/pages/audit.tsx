@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { Action } from "../components/action";
 import { badge, code, number, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Await, Card, Empty } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";

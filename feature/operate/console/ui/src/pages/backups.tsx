@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
-import { Action, type Field } from "../components/action";
 import { bytes, time } from "../components/cells";
+import type { Field } from "../components/field";
+import { Action } from "../components/form";
 import { Await, Card, Notice, Tiles } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { Action } from "../components/action";
 import { badge, code, flag, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Grid } from "../components/grid";
 import { Await, Card, Empty } from "../components/layout";
 import { Report } from "../components/report";

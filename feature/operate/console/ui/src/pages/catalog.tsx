@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { Action } from "../components/action";
 import { badge, number, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Search } from "../components/input";
 import { noTables } from "../components/layout";
 import { Report } from "../components/report";

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, code, number, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Select } from "../components/input";
 import { Report } from "../components/report";
 import { CreateButton } from "../object/create";

@@ -1,27 +1,28 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { code } from "../components/cells";
+import { Action } from "../components/form";
 import { Await, Empty } from "../components/layout";
 import { Report } from "../components/report";
 import { Dashboard } from "../dashboard/dashboard";
 import { dashboardLink } from "../dashboard/share";
 import { useRows } from "../hooks";
+import { replacesQuery, type Saved } from "../query/replace";
 import { mayLeaveSession, openInEditor } from "../query/session";
 import { builtin } from "../sql";
 import { database, login } from "../state";
 
-type Saved = Row<"name" | "query" | "chart" | "dashboard">;
 type Listed = Row<"name" | "owner">;
 
 function actions(saved: Saved) {
   return (
     <>
-      <button type="button" onClick={() => openInEditor(saved.query, saved)}>
+      <button type="button" onClick={() => openInEditor(saved.query, { ...saved, editing: true })}>
         Edit
       </button>
       <Action
         label="Move"
         fields={{ dashboard: { label: "Dashboard", value: saved.dashboard, placeholder: "none" } }}
+        check={() => replacesQuery(saved.name, saved)}
         sql={(values) => `SELECT ${builtin("save_query", { ...saved, ...values })}`}
       />
       <Action label="Delete" kind="danger" sql={() => `SELECT ${builtin("drop_saved_query", { name: saved.name })}`} />

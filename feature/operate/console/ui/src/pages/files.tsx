@@ -1,9 +1,10 @@
 import { useState } from "preact/hooks";
 import { type Row, run } from "../api";
 import { PrepareApp } from "../application/prepare";
-import { Action, type Field } from "../components/action";
 import { badge, bytes, number, time } from "../components/cells";
 import { DialogButtons, openDialog } from "../components/dialog";
+import type { Field } from "../components/field";
+import { Action } from "../components/form";
 import { Pager, Search } from "../components/input";
 import { Problem } from "../components/layout";
 import { List, Report } from "../components/report";

@@ -8,6 +8,7 @@ import { Plot } from "../components/plot";
 import { List } from "../components/report";
 import { bytes, milliseconds } from "../format";
 import { useRows } from "../hooks";
+import { zone } from "../state";
 
 export interface Metric {
   title: string;
@@ -39,7 +40,7 @@ function MetricChart({ metric: { title, series, unit }, rows }: { metric: Metric
   const data = useMemo(() => {
     const points: Record<string, number | null>[] = rows.map((row) => JSON.parse(row.values));
     return {
-      temporal: true,
+      zone: zone.value,
       x: rows.map((row) => Number(row.at)),
       series: Object.entries(series).map(([name, label]) => ({ label, values: points.map((p) => p[name] ?? null) })),
     };

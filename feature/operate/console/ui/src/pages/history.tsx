@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, code, flag, number, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Search, Tabs } from "../components/input";
 import { Card, Empty } from "../components/layout";
 import { Report } from "../components/report";

@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { asError, post, type Row } from "../api";
+import { asError, post, type Row, ServerError, sessionZone } from "../api";
 import { code, number } from "../components/cells";
 import { Checkbox, Select } from "../components/input";
 import { Await, Card, Notice, Problem, Scroll } from "../components/layout";
@@ -7,8 +7,9 @@ import { List } from "../components/report";
 import { bytes, counted } from "../format";
 import type { Loaded } from "../hooks";
 import { runInEditor } from "../query/session";
+import { readingOptions } from "../reading";
 import type { Value } from "../result";
-import { database, login } from "../state";
+import { chosenZone, database, login } from "../state";
 import { Store, useStore } from "../store";
 
 export const chosenFile = new Store<File | undefined>(undefined);
@@ -30,10 +31,13 @@ interface Report {
 type Flags = Record<string, string>;
 
 const maxBytes = 1 << 30;
+const duplicateTable = "42P07";
 
 async function upload(file: File, flags: Flags, signal?: AbortSignal): Promise<Report> {
   if (file.size > maxBytes) throw new Error(`The console takes files of up to ${bytes(maxBytes)}. Use datapunk import for this one.`);
-  const query = new URLSearchParams(Object.entries({ ...flags, file: file.name, database: database.value }).filter(([, value]) => value));
+  const query = new URLSearchParams(
+    Object.entries({ ...flags, file: file.name, database: database.value, timezone: await sessionZone() }).filter(([, value]) => value),
+  );
   return (await post(`import?${query}`, file, { signal })).json();
 }
 
@@ -67,9 +71,7 @@ addEventListener("beforeunload", (event) => running.value && event.preventDefaul
 const choices: Record<string, [label: string, ...options: string[]]> = {
   header: ["Header", "true", "false"],
   delimiter: ["Delimiter", ",", ";", "\\t", "|"],
-  "decimal-separator": ["Decimal separator", ".", ","],
-  "date-order": ["Date order", "dmy", "mdy"],
-  encoding: ["Encoding", "utf8", "win1252", "win1250", "win1251", "latin1", "sjis", "gbk", "big5", "euc_kr"],
+  ...Object.fromEntries(Object.entries(readingOptions).map(([name, choice]) => [name.replaceAll("_", "-"), choice])),
 };
 const texts = { sheet: "Sheet", skip: "Skip", "exclude-lines": "Exclude lines" };
 const commonTypes = ["text", "bigint", "numeric", "double precision", "boolean", "date", "timestamp", "timestamptz", "jsonb", "uuid"];
@@ -172,6 +174,8 @@ function Setup({ file, busy }: { file: File; busy: boolean }) {
   const [table, setTable] = useState("");
   const [preview, setPreview] = useState<Loaded<Report>>({});
   const set = (flag: string, value: string) => setFlags({ ...flags, ...(flag !== "max-errors" && { types: "" }), [flag]: value });
+  const failure = useStore(finished)?.error;
+  const outdated = failure instanceof ServerError && failure.fields.code === duplicateTable && failure;
   useEffect(() => {
     const controller = new AbortController();
     const show = (loaded: Loaded<Report>) => controller.signal.aborted || setPreview(loaded);
@@ -186,14 +190,19 @@ function Setup({ file, busy }: { file: File; busy: boolean }) {
       clearTimeout(timer);
       controller.abort();
     };
-  }, [file, flags, table]);
+  }, [file, flags, table, useStore(chosenZone), outdated]);
   const tools = (
     <>
       <label class="inline">
         Table
         <input value={table} placeholder={preview.data?.table} onInput={(event) => setTable(event.currentTarget.value)} />
       </label>
-      <button type="button" class="primary" disabled={busy || !preview.data} onClick={() => startImport(file, { ...flags, table })}>
+      <button
+        type="button"
+        class="primary"
+        disabled={busy || !preview.data}
+        onClick={() => startImport(file, { ...flags, table, create: preview.data?.exists ? "" : "true" })}
+      >
         Import
       </button>
     </>

@@ -1,9 +1,11 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
-import { badge, bytes, number, progress, time } from "../components/cells";
+import { badge, bytes, code, number, progress, time } from "../components/cells";
+import { openDialog } from "../components/dialog";
+import { Action, Form } from "../components/form";
 import { Report } from "../components/report";
-import { ObjectActions, stateWithError } from "../object/actions";
+import { ObjectActions } from "../object/actions";
 import { CreateButton } from "../object/create";
+import { stateWithWarnings, warningsOf } from "../object/warnings";
 import { builtin } from "../sql";
 
 const commands = `SELECT pid, command, relid::regclass AS relation, phase, coalesce(done::float8 / nullif(total, 0), -1) AS done FROM (
@@ -13,8 +15,9 @@ const commands = `SELECT pid, command, relid::regclass AS relation, phase, coale
     UNION ALL SELECT pid, datname, relid, 'ANALYZE', phase, sample_blks_scanned, sample_blks_total FROM pg_stat_progress_analyze
   ) p (pid, datname, relid, command, phase, done, total) WHERE datname = current_database() ORDER BY pid`;
 
-const sinks = `SELECT name, concat(source, ' → ', url) AS route, state, rows_sent, lag_bytes, CASE state WHEN 'failing' THEN last_error END AS error
-  FROM pg_datapunk.sinks WHERE name IS NOT NULL ORDER BY name`;
+const sinks = `SELECT name, concat(source, ' → ', url) AS route, state, rows_sent, lag_bytes, CASE state WHEN 'failing' THEN last_error END AS error,
+    warnings, diverged, warnings::text ~ 'has rejected events' AS rejected
+  FROM pg_datapunk.sinks ${warningsOf("sink")} WHERE name IS NOT NULL ORDER BY name`;
 
 const jobs = `SELECT job_id, coalesce(j.name, job_id::text) AS name, extension, coalesce(kind, extension) AS kind, schedule, j.state, next_run,
     last_outcome, coalesce(paused_because, last_message) AS message, o.name AS object, o.state AS object_state,
@@ -25,6 +28,57 @@ const jobs = `SELECT job_id, coalesce(j.name, job_id::text) AS name, extension, 
 function runOrCancel({ job_id, extension, state }: Row<"job_id" | "extension" | "state">) {
   const [label, procedure] = state === "running" ? ["Stop", "cancel_job"] : ["Run now", "run_job"];
   return <Action label={label} sql={() => `CALL ${builtin(procedure, { job_id, extension })}`} />;
+}
+
+function RejectedEvents({ name }: Row<"name">) {
+  return (
+    <div class="stack">
+      <Report
+        title="Latest events"
+        sql="SELECT logged_at, operation, key, col, msg FROM pg_datapunk.sink_errors WHERE sink = $1 ORDER BY lsn DESC LIMIT 500"
+        params={[name]}
+        empty="Only the sink's owner sees them."
+        columns={{ logged_at: ["Time", time], operation: "Operation", key: ["Key", code], col: "Column", msg: "Cause" }}
+      />
+      <Form
+        label="Clear"
+        kind="danger"
+        about="Clearing sends nothing. Correct a row, and that update is sent."
+        sql={() => `SELECT ${builtin("clear_sink_errors", { name })}`}
+      />
+    </div>
+  );
+}
+
+function sinkActions({ name, state, diverged, rejected }: Row<"name" | "state" | "diverged" | "rejected">) {
+  const call = (routine: string) => () => `SELECT ${builtin(routine, { name })}`;
+  return (
+    <>
+      {rejected === "t" && (
+        <button type="button" onClick={() => openDialog(`Rejected events of ${name}`, <RejectedEvents name={name} />)}>
+          Rejected events
+        </button>
+      )}
+      {diverged && (
+        <>
+          <Action
+            label="Resync"
+            kind="danger"
+            title={`Resync sink ${name}`}
+            about={`The receiver may differ, since ${diverged}. This truncates it, and sends all rows again.`}
+            sql={call("resync_sink")}
+          />
+          <Action
+            label="Accept"
+            title={`Accept the receiver of ${name}`}
+            about="The receiver stays as it is, as suits an archive, and the warning ends."
+            sql={call("accept_sink_divergence")}
+          />
+        </>
+      )}
+      <ObjectActions kind="sink" name={name} state={state} />
+    </>
+  );
 }
 
 export function JobsPage() {
@@ -77,13 +131,16 @@ export function JobsPage() {
         sql={sinks}
         every={2}
         tools={<CreateButton kind="sink" />}
-        actions={({ name, state }) => <ObjectActions kind="sink" name={name} state={state} />}
+        actions={sinkActions}
         empty="No sinks. A sink sends a table's changes to Kafka, a webhook or S3."
         columns={{
           name: "Name",
           route: "Source and destination",
-          state: ["State", stateWithError],
+          state: ["State", stateWithWarnings],
           error: null,
+          warnings: null,
+          diverged: null,
+          rejected: null,
           rows_sent: ["Sent", number],
           lag_bytes: ["Lag", bytes],
         }}

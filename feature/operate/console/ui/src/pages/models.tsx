@@ -1,6 +1,6 @@
 import { useMemo, useState } from "preact/hooks";
-import { Action } from "../components/action";
 import { badge, code, number, progress, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Tabs } from "../components/input";
 import { Await, Card, Empty } from "../components/layout";
 import { Plot } from "../components/plot";
@@ -8,6 +8,7 @@ import { Report } from "../components/report";
 import { useRows } from "../hooks";
 import { CreateButton } from "../object/create";
 import { literal } from "../sql";
+import { zone } from "../state";
 
 // Queries of one project take its ID as $1.
 const project = "(SELECT name FROM pgml.projects WHERE id = $1)";
@@ -40,7 +41,11 @@ function Curve({ title, axes: [xLabel, label], sql, params, empty }: CurveProps)
   const loaded = useRows<"x" | "y">({ sql, params, mode: "catalog" });
   const data = useMemo(() => {
     const rows = loaded.data ?? [];
-    return { temporal: xLabel === "time", x: rows.map(({ x }) => Number(x)), series: [{ label, values: rows.map(({ y }) => Number(y)) }] };
+    return {
+      zone: xLabel === "time" ? zone.value : undefined,
+      x: rows.map(({ x }) => Number(x)),
+      series: [{ label, values: rows.map(({ y }) => Number(y)) }],
+    };
   }, [loaded.data, xLabel, label]);
   return (
     <Card title={title}>

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, bytes, flag, number, progress } from "../components/cells";
+import { Action } from "../components/form";
 import { Notice, Tiles } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";

@@ -15,8 +15,10 @@ const summary = `SELECT (SELECT count(*) FROM ${ownTables}) AS tables, pg_databa
 
 const checks = "SELECT state, name, detail, remedy FROM pg_datapunk.health WHERE state <> 'ok'";
 
-const ownAlerts = `SELECT 'warning' AS state, 'alert' AS name, format('"%s" is %s.', name, state) AS detail, last_error AS remedy
-  FROM pg_datapunk.alerts WHERE state IN ('firing', 'failing')`;
+const ownProblems = `SELECT 'warning' AS state, 'alert' AS name, format('"%s" is %s.', name, state) AS detail, last_error AS remedy
+  FROM pg_datapunk.alerts WHERE state IN ('firing', 'failing')
+  UNION ALL SELECT 'warning', kind, format('%s %s.', coalesce(name, 'It'), problem), remedy
+    FROM unnest('{pipeline,sink}'::text[]) kind, pg_datapunk.object_warnings(kind)`;
 
 /** The pages that deal with checks, by the checks' names. */
 const places: [RegExp, string][] = [
@@ -45,7 +47,7 @@ function place({ name }: Row<"name">) {
 }
 
 function Attention({ monitors, hasTables }: { monitors: boolean; hasTables: boolean }) {
-  const health = useRows<Finding>(monitors ? { sql: checks, mode: "node", every: 10 } : { sql: ownAlerts, every: 10 });
+  const health = useRows<Finding>(monitors ? { sql: checks, mode: "node", every: 10 } : { sql: ownProblems, every: 10 });
   const more = useRows<Finding>({ sql: monitors ? findings : "SELECT WHERE $1 AND false", params: [String(hasTables)], every: 10 });
   const data =
     health.data && (more.data || more.error) && [...health.data, ...(more.data ?? [])].toSorted((a, b) => a.state.localeCompare(b.state));

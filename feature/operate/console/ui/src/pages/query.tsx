@@ -8,6 +8,8 @@ import { SchemaPanel } from "../query/schema";
 import { active, runInEditor } from "../query/session";
 import type { Tab } from "../query/tab";
 import { TabBar } from "../query/tabs";
+import { literal } from "../sql";
+import { zone } from "../state";
 import { useStore } from "../store";
 
 const example = `SELECT current_date - n AS day, round(200 - n + 30 * sin(n / 3.0)) AS visitors
@@ -26,6 +28,19 @@ function Transaction({ tab }: { tab: Tab }) {
       )}
       <button type="button" onClick={() => tab.execute({ sql: "ROLLBACK" })}>
         Roll back
+      </button>
+    </>
+  );
+}
+
+function SessionZone({ tab }: { tab: Tab }) {
+  const [own, { name }] = [useStore(tab.zone), useStore(zone)];
+  if (!own || own === name) return null;
+  return (
+    <>
+      <span class="badge warn">This tab's time zone is {own}</span>
+      <button type="button" disabled={tab.running} onClick={() => tab.execute({ sql: `SET TIME ZONE ${literal(name)}` })}>
+        Use {name}
       </button>
     </>
   );
@@ -54,6 +69,7 @@ function Toolbar({ tab, running }: { tab: Tab; running: boolean }) {
         ) : (
           <Transaction tab={tab} />
         )}
+        <SessionZone tab={tab} />
         {running && <Problem error={task.error} />}
       </div>
       <div class="row">

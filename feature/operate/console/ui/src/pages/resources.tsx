@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { bytes, milliseconds, number } from "../components/cells";
+import { Action } from "../components/form";
 import { Report } from "../components/report";
 import { builtin, identifier, literal } from "../sql";
 

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { flag, time } from "../components/cells";
+import { Action } from "../components/form";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";
 import { InternalSwitch, useShown } from "../internal";

@@ -2,36 +2,45 @@ import { useMemo, useState } from "preact/hooks";
 import { ServerError } from "../api";
 import { type Identity, queryAs } from "../application/identity";
 import { openDialog } from "../components/dialog";
+import { Chip } from "../components/field";
 import { Grid, type Order, showRow } from "../components/grid";
 import { Pager, Search } from "../components/input";
 import { Await, Empty, Notice } from "../components/layout";
 import { number } from "../format";
-import { type Loaded, useResult, useRows } from "../hooks";
+import { type Loaded, useLatest, useResult, useRows } from "../hooks";
 import { Omitted } from "../query/results";
-import type { Result, Value } from "../result";
+import { type Result, types, type Value } from "../result";
 import { identifier } from "../sql";
+import { zone } from "../state";
 import { condition, type Filter } from "../table/filter";
 import { FilterButton } from "../table/filter-form";
-import { Chip, useLatest } from "../table/inputs";
 import { type Attribute, type Reference, referencesQuery, type TableProps } from "../table/model";
 import { CellEditor, RelatedRows, RowForm, referenceLink } from "../table/row";
 import { ViewAsButton } from "../table/viewer";
+import { inZone } from "../zone";
 
 const pageSize = 1000;
+
+/** Somebody else's session has a time zone of its own, so instants are converted on their way from and to it. */
+const zoned = (attribute: Attribute | undefined, text: string) =>
+  Number(attribute?.base) === types.timestamptz ? inZone(text, zone.value) : text;
 
 /** Reads columns as the user, or as somebody else. rest begins with FROM. */
 function usePage(columns: Attribute[], rest: string, identity?: Identity): Loaded<Result> {
   const names = columns.map((a) => identifier(a.name));
-  const asText = (name: string) => `CASE pg_catalog.num_nulls(${name}) WHEN 0 THEN pg_catalog.concat(${name}) END`;
+  const asText = ({ name, base }: Attribute) =>
+    Number(base) === types.timestamptz
+      ? `pg_catalog.to_json(${identifier(name)}) #>> '{}'` // in any DateStyle
+      : `CASE pg_catalog.num_nulls(${identifier(name)}) WHEN 0 THEN pg_catalog.concat(${identifier(name)}) END`;
   const { data, error } = useResult(
     identity
-      ? queryAs(identity, `SELECT ${names.map(asText).join(", ")} ${rest}`)
+      ? queryAs(identity, `SELECT ${columns.map(asText).join(", ")} ${rest}`)
       : { sql: `SELECT ${names.join(", ")} ${rest}`, mode: "read" },
   );
   const unpack = (packed: Result): Result => ({
     ...packed,
     columns: columns.map((a) => ({ name: a.name, type: Number(a.base) })),
-    rows: packed.rows.map(([json]) => JSON.parse(json ?? "[]")),
+    rows: packed.rows.map(([json]) => JSON.parse(json ?? "[]").map((value: Value, i: number) => value && zoned(columns[i], value))),
   });
   return { error, data: useMemo(() => (data && identity ? unpack(data) : data), [data]) };
 }
@@ -66,7 +75,19 @@ export function TableRows({ table, attributes, identity, view, onView }: RowsPro
   const order = [view.order?.column ?? "", ...key]
     .filter((name) => names.includes(name))
     .map((name) => `${table.name}.${identifier(name)}${view.order?.descending ? " DESC" : ""}`);
-  const conditions = [...view.filters.map(condition), ...(view.where.trim() ? [`(${view.where}\n)`] : [])];
+  const filters = view.filters.map(
+    ([column, operator, value]): Filter => [
+      column,
+      operator,
+      identity && operator.length === 1
+        ? zoned(
+            attributes.find((a) => a.name === column),
+            value,
+          )
+        : value,
+    ],
+  );
+  const conditions = [...filters.map(condition), ...(view.where.trim() ? [`(${view.where}\n)`] : [])];
   const loaded = usePage(
     readable,
     `FROM ${table.name} WHERE ${conditions.join(" AND ") || "true"}

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, code, milliseconds } from "../components/cells";
+import { Action } from "../components/form";
 import { List } from "../components/report";
 import { useRows } from "../hooks";
 import { literal } from "../sql";

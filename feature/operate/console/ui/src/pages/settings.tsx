@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, code, time } from "../components/cells";
+import { Action, replaces } from "../components/form";
 import { Tabs } from "../components/input";
 import { Report } from "../components/report";
 import { builtin, identifier, literal } from "../sql";
@@ -47,6 +47,14 @@ function actions({
         title={name}
         about={`${short_desc} ${caveat}`}
         fields={{ value: { label: "Value", value, options: options ? JSON.parse(options) : undefined } }}
+        check={() =>
+          replaces(
+            "the value that another session has set meanwhile",
+            `SELECT FROM pg_settings WHERE name = $1 AND source <> 'client' AND $2 NOT IN ('', current_setting(name))`,
+            name,
+            value,
+          )
+        }
         sql={(v) => alterSystem(name, v.value)}
       />
     </>
@@ -62,6 +70,7 @@ export function SettingsPage() {
       title="Server settings"
       about="Changed ones come first. In a cluster, these are the leader's."
       sql={settings}
+      timeZone=""
       every={5}
       tools={tools}
       actions={actions}

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, bytes, number, progress, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Await, Card, Empty } from "../components/layout";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { bytes, code, milliseconds, number } from "../components/cells";
+import { Action } from "../components/form";
 import { Await, Card, Empty, Notice, Problem, Tiles } from "../components/layout";
 import { List } from "../components/report";
 import { useRows } from "../hooks";

@@ -1,5 +1,5 @@
-import { Action } from "../components/action";
 import { badge, bytes, number } from "../components/cells";
+import { Action } from "../components/form";
 import { noTables } from "../components/layout";
 import { Report } from "../components/report";
 import { InternalSwitch, useShown } from "../internal";

@@ -1,6 +1,6 @@
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, bytes, code, milliseconds, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Report } from "../components/report";
 import { builtin } from "../sql";
 

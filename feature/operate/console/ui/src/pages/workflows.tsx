@@ -1,8 +1,8 @@
 import { graphlib, layout } from "@dagrejs/dagre";
 import { useMemo } from "preact/hooks";
 import type { Row } from "../api";
-import { Action } from "../components/action";
 import { badge, code, milliseconds, number, time } from "../components/cells";
+import { Action } from "../components/form";
 import { Await, Card, Scroll } from "../components/layout";
 import { List, Report } from "../components/report";
 import { useRows } from "../hooks";

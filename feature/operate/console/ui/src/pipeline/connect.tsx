@@ -1,7 +1,8 @@
 // Forms that connect a bucket, a broker or another database: its extension, server, user mapping and foreign tables.
 import type { Row } from "../api";
-import { Action, type Field } from "../components/action";
-import { atomically, fieldsOf, optional, type Parameter, required } from "../object/routine";
+import type { Field } from "../components/field";
+import { Action } from "../components/form";
+import { fieldsOf, optional, type Parameter, required } from "../object/routine";
 import { identifier, literal } from "../sql";
 
 /** Its parameters have the names of the wrapper's options. */
@@ -113,13 +114,13 @@ function statements({ wrapper, server, mapping, table, tables }: Connector, valu
     const given = parameters.filter((p) => values[p.name]).map((p) => `${identifier(p.name)} ${literal(values[p.name] ?? "")}`);
     return given.length ? ` OPTIONS (${given.join(", ")})` : "";
   };
-  return atomically(
+  return [
     `CREATE EXTENSION IF NOT EXISTS ${wrapper} SCHEMA public`,
     `CREATE SERVER ${name} FOREIGN DATA WRAPPER ${wrapper}${options(server)}`,
     (options(mapping) || tables) && `CREATE USER MAPPING FOR CURRENT_USER SERVER ${name}${options(mapping)}`,
     tables && `CREATE SCHEMA ${name}`,
     tables?.(name, values, options(table)),
-  );
+  ];
 }
 
 export function Connect({ title, connector, onDone }: { title: string; connector: Connector; onDone: (source: string) => void }) {

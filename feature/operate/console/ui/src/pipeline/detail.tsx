@@ -6,6 +6,7 @@ import { Report } from "../components/report";
 import { useRows } from "../hooks";
 import { ObjectActions } from "../object/actions";
 import { RoutineForm } from "../object/form";
+import { stateBadge, Warnings, warningsOf } from "../object/warnings";
 import { Rejected } from "./rejected";
 
 export const pipelineLink = (name: string) => `#/pipelines/${new URLSearchParams({ name })}`;
@@ -16,8 +17,9 @@ export const pipelineOf = (argument: string) => new URLSearchParams(argument).ge
 const pipeline = `SELECT p.owner, source, target, target::oid AS oid, state, records_read, records_loaded, rows_rejected, records_filtered,
     lag || ' ' || CASE lag WHEN 1 THEN rtrim(lag_unit, 's') ELSE lag_unit END AS lag, round(rows_per_second) AS rate, last_commit, last_error, last_error_at, error_table,
     definition->>'transform' AS transform, rolsuper OR rolname = current_user AS trusted,
-    (SELECT paused_because FROM pg_datapunk.jobs j WHERE extension = 'datapunk_pipeline' AND datname = current_database() AND j.name = p.name) AS reason
-  FROM pg_datapunk.pipelines p LEFT JOIN pg_class c ON c.oid = error_table LEFT JOIN pg_roles r ON r.oid = relowner WHERE name = $1`;
+    (SELECT paused_because FROM pg_datapunk.jobs j WHERE extension = 'datapunk_pipeline' AND datname = current_database() AND j.name = p.name) AS reason, warnings
+  FROM pg_datapunk.pipelines p ${warningsOf("pipeline")}
+    LEFT JOIN pg_class c ON c.oid = error_table LEFT JOIN pg_roles r ON r.oid = relowner WHERE name = $1`;
 
 type Found = Row<
   | "owner"
@@ -34,6 +36,7 @@ type Found = Row<
   | "transform"
   | "trusted"
   | "reason"
+  | "warnings"
 >;
 
 const counts = {
@@ -59,11 +62,27 @@ function Sources({ name, source }: Row<"name" | "source">) {
   ) : (
     <Report
       title="Followed tables"
-      sql={`SELECT concat(source, ' → ', target) AS route, state, ${columns} FROM pg_datapunk.pipeline_tables WHERE pipeline = $1 ORDER BY 1`}
+      sql={`SELECT concat(source, ' → ', target) AS route, state, diverged, ${columns} FROM pg_datapunk.pipeline_tables WHERE pipeline = $1 ORDER BY 1`}
       params={[name]}
       every={5}
       empty="It follows no table of a broker or another database."
-      columns={{ route: "Source and target", state: ["State", badge], ...counts }}
+      columns={{
+        route: "Source and target",
+        state: [
+          "State",
+          (state, { diverged }) =>
+            diverged
+              ? [
+                  <span key="" class="badge warn">
+                    diverged
+                  </span>,
+                  ` ${state}; ${diverged}`,
+                ]
+              : badge(state),
+        ],
+        diverged: null,
+        ...counts,
+      }}
     />
   );
 }
@@ -82,7 +101,7 @@ function Summary({ name, found }: { name: string; found: Found }) {
       }
       tools={
         <>
-          {badge(state)}
+          {stateBadge(state, found.warnings)}
           <button type="button" onClick={() => openDialog(`Change pipeline ${name}`, alter)}>
             Change
           </button>
@@ -91,6 +110,7 @@ function Summary({ name, found }: { name: string; found: Found }) {
       }
     >
       {state === "failing" && <Notice failed message={{ message: last_error, hint: "It is retried at least every 30 seconds." }} />}
+      <Warnings warnings={found.warnings} />
       {state === "paused" && found.reason && <Notice message={{ message: `It does not run: ${found.reason}.` }} />}
       {state !== "failing" && last_error && (
         <p class="padded muted">

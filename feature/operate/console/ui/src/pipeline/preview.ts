@@ -1,5 +1,5 @@
 // Reads the first rows of a source. A query of a broker joins no consumer group and acknowledges nothing.
-import { type Row, records, run } from "../api";
+import { type Message, type Row, records, run } from "../api";
 import { namedRelation } from "../object/lookup";
 import type { Value } from "../result";
 import { builtin } from "../sql";
@@ -14,7 +14,8 @@ export interface Preview {
   source: Row<"source" | "format" | "options">;
   columns: SourceColumn[];
   rows: Value[][];
-  problems: { path: string; line?: number; message: string }[];
+  problems: { path: string; line?: number; message: string; hint?: string }[];
+  notices?: Message[];
   /** How many files match. It is missing for a relation. */
   files?: number;
   /** The wrapper of a foreign table. */
@@ -29,14 +30,13 @@ const bounded = (sql: string, signal: AbortSignal) =>
 
 export async function previewFiles(source: Preview["source"], signal: AbortSignal): Promise<Preview> {
   if (!source.source.includes("/")) throw new Error("A path or URL has a slash in it. End the name of a folder with one.");
-  const [found] = records<"files" | "columns" | "sample" | "problems">(
-    await bounded(`SELECT * FROM ${builtin("preview_files", source)}`, signal),
-  );
+  const result = await bounded(`SELECT * FROM ${builtin("preview_files", source)}`, signal);
+  const [found] = records<"files" | "columns" | "sample" | "problems">(result);
   if (!found) throw new Error("The server has returned no preview.");
   const columns: SourceColumn[] = JSON.parse(found.columns);
   const sample: Record<string, Value>[] = JSON.parse(found.sample);
   const rows = sample.map((row) => columns.map(({ name }) => (Object.hasOwn(row, name) ? (row[name] ?? null) : null)));
-  return { source, columns, rows, problems: JSON.parse(found.problems), files: Number(found.files) };
+  return { source, columns, rows, problems: JSON.parse(found.problems), files: Number(found.files), notices: result.notices };
 }
 
 const describe = `SELECT c.oid::regclass AS name, (SELECT json_agg(json_build_object('name', attname, 'type', format_type(atttypid, atttypmod)) ORDER BY attnum)

@@ -2,8 +2,9 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { Action, type Field } from "../components/action";
 import { code, number } from "../components/cells";
+import type { Field } from "../components/field";
+import { Action, unchanged } from "../components/form";
 import { Card, Empty } from "../components/layout";
 import { List } from "../components/report";
 import { useRows } from "../hooks";
@@ -65,8 +66,10 @@ function Correct({ table, row }: { table: string; row: Failure }) {
     const update = assignment(values) && `UPDATE ${table} SET ${assignment(values)} WHERE id = ${literal(id)};\n`;
     return `${update}SELECT ${outcome}\n  FROM ${builtin("retry_errors", { target, error_table: table, id })}`;
   };
+  const stored = `SELECT raw, fields FROM ${table} WHERE id = $1`;
+  const check = () => unchanged({ sql: stored, params: [id] }, { raw: row.raw, fields: row.fields });
   const about = `${row.col ? "" : `${row.msg}. `}${row.pairs ? "A value that you empty becomes null." : "Correct the record as the source had it."}`;
-  return <Action<string> label="Correct" title="Correct and retry a row" mode="" {...{ about, fields, sql, resultHint }} />;
+  return <Action<string> label="Correct" title="Correct and retry a row" mode="" {...{ about, fields, sql, check, resultHint }} />;
 }
 
 function Rows({ pipeline, table }: Row<"pipeline" | "table">) {

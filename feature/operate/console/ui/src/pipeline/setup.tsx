@@ -1,12 +1,14 @@
 // The first step of a new pipeline: its source.
 import { useState } from "preact/hooks";
-import { type Field, LabelledField } from "../components/action";
+import type { Row } from "../api";
 import { openDialog } from "../components/dialog";
+import { type Field, Input } from "../components/field";
 import { Tabs } from "../components/input";
 import { Card, Problem } from "../components/layout";
 import { useTask } from "../hooks";
 import { RoutineForm } from "../object/form";
 import { relations, schemas } from "../object/lookup";
+import { readingOptions } from "../reading";
 import { Connect, connectors } from "./connect";
 import { pipelineLink } from "./detail";
 import { maxRows, maxSeconds, type Preview, previewFiles, previewRelation } from "./preview";
@@ -40,8 +42,17 @@ const wholeSchema = (
   />
 );
 
+const blank: Row<string> = { source: "", format: "", options: "" };
+
+/** Returns the arguments that describe files. The options that have inputs of their own join the others. */
+function sourceOf({ source = "", format = "", options = "", ...rest }: Row<string>) {
+  const chosen = Object.entries(rest).filter(([, value]) => value);
+  if (!chosen.length) return { source, format, options };
+  return { source, format, options: JSON.stringify({ ...JSON.parse(options.trim() || "{}"), ...Object.fromEntries(chosen) }) };
+}
+
 function Source({ origin, tabs }: { origin: Origin; tabs: preact.ComponentChildren }) {
-  const [values, setValues] = useState({ source: "", format: "", options: "" });
+  const [values, setValues] = useState(blank);
   const [preview, setPreview] = useState<Preview>();
   const task = useTask();
   const read = (wanted: typeof values) => {
@@ -49,13 +60,13 @@ function Source({ origin, tabs }: { origin: Origin; tabs: preact.ComponentChildr
     setPreview(undefined);
     if (!wanted.source) return;
     task.start(async (signal) =>
-      setPreview(await (origin === "Files" ? previewFiles(wanted, signal) : previewRelation(wanted.source, signal))),
+      setPreview(await (origin === "Files" ? previewFiles(sourceOf(wanted), signal) : previewRelation(wanted.source ?? "", signal))),
     );
   };
-  const input = (key: keyof typeof values, field: Field) => (
-    <LabelledField
-      field={field}
-      value={values[key]}
+  const input = (key: string, field: Field) => (
+    <Input
+      {...field}
+      value={values[key] ?? ""}
       onChange={(value) => {
         setValues({ ...values, [key]: value });
         setPreview(undefined);
@@ -80,6 +91,9 @@ function Source({ origin, tabs }: { origin: Origin; tabs: preact.ComponentChildr
           {origin === "Files" && (
             <div class="fields">
               {input("format", formatField)}
+              {Object.entries(readingOptions).map(([name, [label, ...choices]]) =>
+                input(name, { label, options: ["", ...choices], placeholder: "detect" }),
+              )}
               {input("options", optionsField)}
             </div>
           )}

@@ -1,7 +1,8 @@
 // The preview of a new pipeline's source, and the choice of its target.
 import { useState } from "preact/hooks";
-import { Action, LabelledField } from "../components/action";
 import { openDialog } from "../components/dialog";
+import { Input } from "../components/field";
+import { Action } from "../components/form";
 import { Checkbox, Tabs } from "../components/input";
 import { Card, Empty, Notice, Scroll } from "../components/layout";
 import { number } from "../format";
@@ -124,12 +125,17 @@ export function Target({ preview, onAltered }: { preview: Preview; onAltered: ()
         about={rows.length > 0 && `The first rows${matches}.`}
         tools={<Unpack preview={preview} onDone={onAltered} />}
       >
+        {preview.notices?.map((notice, i) => (
+          <Notice key={i} message={notice} />
+        ))}
         {problems.length > 0 && (
           <Notice
             message={{
               severity: "WARNING",
               message: "Some records cannot be read. The pipeline rejects such records, and you can correct them afterwards.",
-              detail: problems.map(({ path, line, message }) => `${path}${line ? `:${line}` : ""}: ${message}`).join("\n"),
+              detail: problems
+                .map(({ path, line, message, hint }) => `${path}${line ? `:${line}` : ""}: ${message}${hint ? `. ${hint}` : ""}`)
+                .join("\n"),
             }}
           />
         )}
@@ -150,20 +156,16 @@ export function Target({ preview, onAltered }: { preview: Preview; onAltered: ()
         >
           {isNew ? (
             <div class="fields">
-              <LabelledField
-                field={{ label: "Schema", required: true, lookup: schemas }}
+              <Input
+                {...{ label: "Schema", required: true, lookup: schemas }}
                 value={schema}
                 onChange={(text) => setNames([text, name, existing])}
               />
-              <LabelledField
-                field={{ label: "Table name", required: true }}
-                value={name}
-                onChange={(text) => setNames([schema, text, existing])}
-              />
+              <Input {...{ label: "Table name", required: true }} value={name} onChange={(text) => setNames([schema, text, existing])} />
             </div>
           ) : (
-            <LabelledField
-              field={{ label: "Target table", required: true, lookup: relations }}
+            <Input
+              {...{ label: "Target table", required: true, lookup: relations }}
               value={existing}
               onChange={(text) => setNames([schema, name, text])}
             />

@@ -73,8 +73,8 @@ function Drawing({ result, spec }: { result: Source; spec: ChartSpec }) {
 }
 
 /** Draws the groups that the server makes of a result that is too large for the browser. */
-function Grouped({ sql, params, spec, rows }: { sql: string; params?: Value[]; spec: ChartSpec; rows: number }) {
-  const { data, error } = useResult({ sql, params, mode: "read" });
+function Grouped({ spec, rows, ...query }: { sql: string; params?: Value[]; timeZone?: string; spec: ChartSpec; rows: number }) {
+  const { data, error } = useResult({ ...query, mode: "read" });
   const source = useMemo((): Source | undefined => {
     const names = groupNames(spec);
     return data && { ...data, grouped: true, columns: data.columns.map((column, i) => ({ ...column, name: names[i] ?? "" })) };
@@ -97,5 +97,13 @@ export function Chart({ result, spec, params, local }: ChartProps) {
   const sql =
     result.omitted && result.tag?.startsWith("SELECT") && !reused && !local && groupQuery(result.statement, result.columns, spec, period);
   if (!sql) return <Drawing result={result} spec={spec} />;
-  return <Grouped sql={sql} params={params} spec={{ ...spec, period }} rows={result.rows.length + (result.omitted ?? 0)} />;
+  return (
+    <Grouped
+      sql={sql}
+      params={params}
+      timeZone={result.zone?.name}
+      spec={{ ...spec, period }}
+      rows={result.rows.length + (result.omitted ?? 0)}
+    />
+  );
 }

@@ -10,10 +10,12 @@ const entries = persisted<{ user?: string; sql: string; at: number }[]>("history
 export const ownHistory = () => entries.value.filter((entry) => entry.user === login.value?.user);
 export const clearHistory = () => entries.set(entries.value.filter((entry) => entry.user !== login.value?.user));
 
-export function remember(sql: string) {
-  if (!sql.trim() || sql.length > maxLength || mayHaveSecret.test(sql)) return;
+/** Reports whether it has kept the text. */
+export function remember(sql: string): boolean {
+  if (!sql.trim() || sql.length > maxLength || mayHaveSecret.test(sql)) return false;
   const user = login.value?.user;
   entries.set(
     [{ user, sql, at: Date.now() }, ...entries.value.filter((entry) => entry.user !== user || entry.sql !== sql)].slice(0, maxEntries),
   );
+  return true;
 }

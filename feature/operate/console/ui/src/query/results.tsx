@@ -8,6 +8,8 @@ import { counted, milliseconds, number } from "../format";
 import { geometryColumns } from "../geometry";
 import { useTask } from "../hooks";
 import type { Result } from "../result";
+import { zone } from "../state";
+import { useStore } from "../store";
 import { Chart, ChartControls } from "./chart";
 import { errorOffset } from "./editor";
 import { GeometryMap } from "./map";
@@ -91,6 +93,7 @@ export function Results({ execution }: { execution: Execution }) {
   const [chosen, choose] = useState<number>();
   const index = chosen ?? results.findLastIndex((r) => r.columns.length);
   const result = results.at(index);
+  const current = useStore(zone);
   const plan = command.explain && result?.rows[0]?.[0];
   if (plan) return <Plan json={plan} />;
   return (
@@ -108,6 +111,9 @@ export function Results({ execution }: { execution: Execution }) {
       {result?.columns.length ? <Rows key={index} result={result} chart={command.chart} /> : <Empty>{result?.tag}</Empty>}
       <div class="foot">
         <output aria-busy={execution.duration === undefined}>{summary(execution, result)}</output>
+        {result?.zone && result.zone.name !== current.name && result.columns.length > 0 && (
+          <span class="badge warn">This result is in {result.zone.name}</span>
+        )}
         {results.length > 1 && (
           <Select label="Statement" value={labels.at(index) ?? ""} options={labels} onChange={(label) => choose(labels.indexOf(label))} />
         )}

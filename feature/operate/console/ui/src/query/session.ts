@@ -1,5 +1,5 @@
 // The editor's tabs. Their texts outlast a reload.
-import { database, login } from "../state";
+import { chosenZone, database, login } from "../state";
 import { persisted, Store } from "../store";
 import { remember } from "./history";
 import { type Command, type Origin, Tab } from "./tab";
@@ -36,10 +36,11 @@ export function addTab(text = "") {
   active.set(tab);
 }
 
-/** Its text stays in the history. */
+/** Its text stays in the history, or else the user is asked. */
 export function closeTab(tab: Tab) {
   if (!mayLeaveSession([tab])) return false;
-  remember(tab.draft.value);
+  const text = tab.draft.value;
+  if (text.trim() && !remember(text) && !confirm("The history does not keep this tab's text. Discard it?")) return false;
   tab.endSession();
   const at = tabs.value.indexOf(tab);
   const rest = tabs.value.length > 1 ? tabs.value.toSpliced(at, 1) : [newTab()];
@@ -48,14 +49,17 @@ export function closeTab(tab: Tab) {
   return true;
 }
 
-/** Shows a text in the tab that has it, in an empty one, or in a new one. That replaces the first idle tab if there are too many. */
+const makeRoom = (tab: Tab) =>
+  confirm(`The editor has ${maxTabs} tabs. Close this one?\n\n${tab.draft.value.slice(0, 200)}`) && closeTab(tab);
+
+/** Shows a text in the tab that has it, in an empty one, or in a new one. If there are too many, that replaces the first idle one. */
 export function openInEditor(sql: string, saved?: Origin) {
   const idle = tabs.value.filter((tab) => !tab.busy);
   const reused = idle.find((tab) => tab.draft.value === sql) ?? idle.find((tab) => !tab.draft.value.trim());
   if (reused) {
     active.set(reused);
     reused.draft.set(sql);
-  } else if (tabs.value.length < maxTabs || closeTab(idle[0] ?? active.value)) addTab(sql);
+  } else if (tabs.value.length < maxTabs || makeRoom(idle[0] ?? active.value)) addTab(sql);
   else return false;
   origin.set(saved);
   location.hash = "/query";
@@ -85,7 +89,13 @@ login.subscribe((current) => {
   author.set(current?.user ?? author.value);
 });
 database.subscribe(reset);
+chosenZone.subscribe(() => {
+  for (const tab of tabs.value) if (!tab.busy) tab.zone.set(undefined); // its session follows before the next statement
+});
 addEventListener("pagehide", () => {
-  for (const tab of tabs.value) tab.endSession();
+  for (const tab of tabs.value) {
+    tab.endSession();
+    if (login.value) remember(tab.draft.value); // the browser's tab may be closing
+  }
 });
 addEventListener("beforeunload", (event) => tabs.value.some((tab) => tab.busy) && event.preventDefault());

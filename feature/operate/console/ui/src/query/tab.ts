@@ -1,6 +1,6 @@
 // A tab of the editor, with its text, its result and its SQL session. All last while the user is elsewhere.
 import type { EditorState } from "@codemirror/state";
-import { asError, type Outcome, post, ServerError, type Status, stream } from "../api";
+import { asError, type Outcome, post, type Query, ServerError, type Status, sessionZone, stream } from "../api";
 import { database, login, refresh } from "../state";
 import { Store } from "../store";
 import { remember } from "./history";
@@ -27,6 +27,9 @@ export interface Origin {
   name: string;
   dashboard: string;
   chart: string;
+  query: string;
+  /** The user has opened it in order to change it, and has not saved it since. */
+  editing?: boolean;
 }
 
 const newName = () => crypto.getRandomValues(new Uint32Array(2)).join("-");
@@ -36,6 +39,8 @@ export class Tab {
   readonly draft: Store<string>;
   readonly execution = new Store<Execution | undefined>(undefined);
   readonly status = new Store<Status>("closed");
+  /** The time zone of the session, after its last statement. */
+  readonly zone = new Store<string | undefined>(undefined);
   origin?: Origin;
   /** The selection and the history of edits, while another tab is shown. */
   editorState?: EditorState;
@@ -75,17 +80,19 @@ export class Tab {
     this.session = newName();
     this.used = false;
     this.altered = false;
+    this.zone.set(undefined);
     this.status.set("closed");
   }
 
-  private async send(sql: string, single = false, progress?: (outcome: Outcome) => void): Promise<Outcome> {
+  private async send(sql: string, options: Partial<Query> = {}, progress?: (outcome: Outcome) => void): Promise<Outcome> {
     const sender = this.session;
     this.used = true;
-    const outcome = await stream({ ...this.target, sql, single }, progress).catch((thrown): Outcome => {
+    const outcome = await stream({ ...this.target, sql, ...options }, progress).catch((thrown): Outcome => {
       const ended = thrown instanceof ServerError && thrown.fields.code === "08003";
       return { results: [], notices: [], error: asError(thrown), status: ended ? "closed" : this.status.value };
     });
     if (sender !== this.session) return outcome;
+    this.zone.set(outcome.timeZone ?? this.zone.value);
     if (outcome.status && outcome.status !== "closed") this.status.set(outcome.status);
     else if (outcome.status !== this.status.value) this.endSession();
     return outcome;
@@ -99,9 +106,19 @@ export class Tab {
     const sender = this.session;
     const begun = await this.send(begin);
     if (begun.error || sender !== this.session) return begun;
-    const outcome = await this.send(`EXPLAIN (ANALYZE ${explain === "analyze"}, FORMAT JSON) ${sql}`, true);
+    const outcome = await this.send(`EXPLAIN (ANALYZE ${explain === "analyze"}, FORMAT JSON) ${sql}`, { single: true });
     if (sender === this.session && (await this.send(end)).error) this.endSession();
     return outcome;
+  }
+
+  /** Asks before an UPDATE or DELETE without WHERE. */
+  private async runGuarded(sql: string, progress: (outcome: Outcome) => void): Promise<Outcome> {
+    const sender = this.session;
+    const outcome = await this.send(sql, { guarded: true }, progress);
+    if (!outcome.unfiltered || sender !== this.session) return outcome;
+    const list = [...new Set(outcome.unfiltered)].slice(0, 10).join("\n");
+    if (confirm(`Without WHERE, this can affect every row:\n\n${list}\n\nRun it?`)) return this.send(sql, {}, progress);
+    return { ...outcome, error: new ServerError({ message: "Nothing has run.", detail: `There is no WHERE in:\n${list}` }) };
   }
 
   async execute(command: Command) {
@@ -118,10 +135,11 @@ export class Tab {
       shownAt = performance.now();
       show(outcome);
     };
-    show(await (command.explain ? this.explain(command) : this.send(command.sql, false, progress)), performance.now() - started);
+    show(await (command.explain ? this.explain(command) : this.runGuarded(command.sql, progress)), performance.now() - started);
     refresh();
   }
 
   cancel = () => post("cancel", { editor: this.session });
-  exportFile = async (sql: string, format: string) => (await post("export", { ...this.target, sql, format })).blob();
+  exportFile = async (sql: string, format: string) =>
+    (await post("export", { ...this.target, timeZone: await sessionZone(), sql, format })).blob();
 }

@@ -1,10 +1,10 @@
 import { code, flag } from "../components/cells";
+import { type Bind, Flag, Input, searching } from "../components/field";
+import { Action } from "../components/form";
 import { List } from "../components/report";
 import { ownRelation, ownSchema } from "../internal";
 import { identifier, literal } from "../sql";
 import { alterColumn, autoIncrement, blankColumn, type ColumnSpec, columnDefinition, commentOn, editableDefault } from "./ddl";
-import { Change } from "./form";
-import { type Bind, Flag, Input, LookupField } from "./inputs";
 import type { Attribute, TableProps } from "./model";
 
 const commonTypes = "text,bigint,integer,numeric,double precision,boolean,timestamptz,date,time,interval,uuid,jsonb,text[],bytea";
@@ -30,7 +30,7 @@ export const defaultHint = "A default is a value, or an expression that begins w
 export function ReferenceInputs({ bind, required }: { bind: Bind<Pick<ColumnSpec, "references" | "onDelete">>; required?: boolean }) {
   return (
     <>
-      <LookupField label="References" required={required} placeholder="Search tables" query={keysQuery} {...bind.references} />
+      <Input label="References" required={required} placeholder="Search tables" lookup={searching(keysQuery)} {...bind.references} />
       {bind.references.value && <Input label="On delete" options={["NO ACTION", "CASCADE", "SET NULL"]} {...bind.onDelete} />}
     </>
   );
@@ -41,7 +41,7 @@ export function ColumnInputs({ bind }: { bind: Bind<ColumnSpec> }) {
   return (
     <>
       <Input label="Name" required {...bind.name} />
-      <LookupField label="Type" placeholder="text" query={typesQuery} {...bind.type} />
+      <Input label="Type" placeholder="text" lookup={searching(typesQuery)} {...bind.type} />
       <Input label="Default" suggestions={[autoIncrement, ...defaults]} {...bind.initial} />
       <ReferenceInputs bind={bind} />
     </>
@@ -50,11 +50,12 @@ export function ColumnInputs({ bind }: { bind: Bind<ColumnSpec> }) {
 
 function AddColumn({ table: { kind, name } }: Pick<TableProps, "table">) {
   return (
-    <Change
+    <Action
+      ddl
       label="Add column"
       about={defaultHint}
       initial={blankColumn}
-      form={(bind) => (
+      inputs={(bind) => (
         <>
           <div class="pairs">
             <ColumnInputs bind={bind} />
@@ -88,16 +89,17 @@ function EditColumn({ table, column }: Pick<TableProps, "table"> & { column: Att
   };
   const stored = table.kind.endsWith("TABLE");
   return (
-    <Change
+    <Action
+      ddl
       label="Edit"
       verb="Save"
       title={`Edit column ${name}`}
       initial={{ ...old, convert: false }}
-      form={(bind, values) => (
+      inputs={(bind, values) => (
         <>
           <div class="pairs">
             <Input label="Name" required {...bind.name} />
-            {stored && <LookupField label="Type" required query={typesQuery} {...bind.type} />}
+            {stored && <Input label="Type" required lookup={searching(typesQuery)} {...bind.type} />}
             {stored && collation && <Input label="Collation" placeholder="that of the type" {...bind.collation} />}
             {stored && !derived && <Input label="Default" suggestions={defaults} hint={defaultHint} {...bind.initial} />}
             <Input label="Comment" {...bind.comment} />
@@ -134,7 +136,8 @@ export function Columns({ table, attributes }: TableProps) {
           <>
             {column && <EditColumn table={table} column={column} />}
             {stored && (
-              <Change
+              <Action
+                ddl
                 label="Drop"
                 kind="danger"
                 title={`Drop column ${name}`}

@@ -1,10 +1,10 @@
 import { code } from "../components/cells";
+import { Input, Several } from "../components/field";
+import { Action } from "../components/form";
 import { Report } from "../components/report";
 import { identifier } from "../sql";
 import { ReferenceInputs } from "./columns";
 import { nameList, parenthesized, referencesClause } from "./ddl";
-import { Change } from "./form";
-import { Input, Several } from "./inputs";
 import type { TableProps } from "./model";
 
 const initial = { kind: "UNIQUE", name: "", columns: [] as string[], condition: "", references: "", onDelete: "NO ACTION" };
@@ -17,10 +17,11 @@ function definition({ kind, columns, condition, references, onDelete }: typeof i
 
 function AddConstraint({ table, attributes }: TableProps) {
   return (
-    <Change
+    <Action
+      ddl
       label="Add constraint"
       initial={initial}
-      form={(bind, { kind }) => (
+      inputs={(bind, { kind }) => (
         <>
           <div class="pairs">
             <Input label="Kind" options={["UNIQUE", "PRIMARY KEY", "FOREIGN KEY", "CHECK"]} {...bind.kind} />
@@ -64,7 +65,8 @@ export function Constraints(props: TableProps) {
         ],
       }}
       actions={({ conname }) => (
-        <Change
+        <Action
+          ddl
           label="Drop"
           kind="danger"
           title={`Drop constraint ${conname}`}

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { closeDialog, DialogButtons, openDialog } from "../components/dialog";
+import { binder, Input } from "../components/field";
 import { condition, type Filter, needsValue, operators } from "./filter";
-import { binder, Input } from "./inputs";
 import type { Attribute, Reference } from "./model";
 import { TypedInput } from "./value";
 

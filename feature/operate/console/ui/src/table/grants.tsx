@@ -1,9 +1,9 @@
+import { type Bound, Flag, Input, Several } from "../components/field";
+import { Action } from "../components/form";
 import { Report } from "../components/report";
-import { useRows } from "../hooks";
+import { useRoles, useRows } from "../hooks";
 import { identifier } from "../sql";
 import { nameList } from "./ddl";
-import { Change } from "./form";
-import { type Bound, Flag, Input, Several, useRoles } from "./inputs";
 import type { TableProps } from "./model";
 
 /** The roles are quoted. The grantor is null if it is the owner. */
@@ -27,10 +27,11 @@ const RoleInput = (bound: Bound<string>) => <Input label="Role" required options
 function Grant({ table, attributes }: TableProps) {
   const serials = useRows<"name">({ sql: sequences, params: [table.oid] }).data?.map((s) => s.name) ?? [];
   return (
-    <Change
+    <Action
+      ddl
       label="Grant"
       initial={{ role: "", privileges: ["SELECT"], columns: [] as string[], usage: table.schema !== "public" }}
-      form={(bind) => (
+      inputs={(bind) => (
         <>
           <RoleInput {...bind.role} />
           <Several
@@ -71,12 +72,13 @@ export function Grants(props: TableProps) {
         note: ["Note", (note, { grantor }) => [note, grantor && `granted by ${grantor}`].filter(Boolean).join(", ")],
       }}
       actions={({ role, privileges, column, grantor }) => (
-        <Change
+        <Action
+          ddl
           label="Revoke"
           kind="danger"
           title={`Revoke from ${role}`}
           initial={{ chosen: privileges.split(", ") }}
-          form={(bind) => <Several label="Privileges" options={privileges.split(", ")} {...bind.chosen} />}
+          inputs={(bind) => <Several label="Privileges" options={privileges.split(", ")} {...bind.chosen} />}
           sql={({ chosen }) => [
             chosen.length > 0 && grantor && `SET LOCAL ROLE ${grantor}`, // a role revokes only its own grants
             chosen.length > 0 && `REVOKE ${onColumns(chosen, column ? [column] : [])} ON ${props.table.name} FROM ${role}`,

@@ -1,9 +1,9 @@
 import { badge, bytes, code, number } from "../components/cells";
+import { Flag, Input, Several } from "../components/field";
+import { Action } from "../components/form";
 import { Report } from "../components/report";
 import { identifier } from "../sql";
 import { nameList } from "./ddl";
-import { Change } from "./form";
-import { Flag, Input, Several } from "./inputs";
 import type { TableProps } from "./model";
 
 const indexes = `SELECT relname AS name, indexrelid::regclass AS quoted, pg_get_indexdef(indexrelid) AS definition,
@@ -13,10 +13,11 @@ const indexes = `SELECT relname AS name, indexrelid::regclass AS quoted, pg_get_
 
 function CreateIndex({ table, attributes }: TableProps) {
   return (
-    <Change
+    <Action
+      ddl
       label="Create index"
       initial={{ columns: [] as string[], name: "", method: "btree", where: "", unique: false, concurrently: false }}
-      form={(bind) => (
+      inputs={(bind) => (
         <>
           <Several label="Columns" options={attributes.map((a) => a.name)} {...bind.columns} />
           <div class="pairs">
@@ -69,7 +70,7 @@ export function TableIndexes(props: TableProps) {
         scans: ["Scans", number],
       }}
       actions={({ name, quoted, constrains }) =>
-        constrains !== "t" && <Change label="Drop" kind="danger" title={`Drop index ${name}`} sql={() => [`DROP INDEX ${quoted}`]} />
+        constrains !== "t" && <Action ddl label="Drop" kind="danger" title={`Drop index ${name}`} sql={() => [`DROP INDEX ${quoted}`]} />
       }
     />
   );

@@ -1,10 +1,11 @@
 import type { Row } from "../api";
 import { code } from "../components/cells";
+import { type Bind, Flag, Input, Several } from "../components/field";
+import { Action, unchanged } from "../components/form";
 import { Report } from "../components/report";
+import { useRoles } from "../hooks";
 import { identifier } from "../sql";
 import { commentOn, nameList, parenthesized } from "./ddl";
-import { Change } from "./form";
-import { type Bind, Flag, Input, Several, useRoles } from "./inputs";
 import type { Attribute, Relation, TableProps } from "./model";
 
 const policies = `SELECT polname AS name, NOT polpermissive AS restrictive,
@@ -101,10 +102,11 @@ export function AddPolicy({ table, attributes }: TableProps) {
     return using ? { ...blank, ...template, name: values.name || values.template, using } : undefined;
   };
   return (
-    <Change
+    <Action
+      ddl
       label="Add policy"
       initial={initial}
-      form={(bind, { template }) => (
+      inputs={(bind, { template }) => (
         <>
           <Input label="Template" options={[...offered, "Custom"]} {...bind.template} />
           {templates[template]?.owner && (
@@ -124,12 +126,13 @@ export function AddPolicy({ table, attributes }: TableProps) {
 export function RowSecuritySwitch({ table }: { table: Relation }) {
   const old = { secured: table.secured === "t", forced: table.forced === "t" };
   return (
-    <Change
+    <Action
+      ddl
       label={old.secured ? "Change row security" : "Enable row security"}
       verb="Save"
       about="With row security, a role reaches only the rows that a policy allows. Superusers and roles with BYPASSRLS reach all."
       initial={{ ...old, secured: true }}
-      form={(bind) => (
+      inputs={(bind) => (
         <>
           <Flag label="Enabled" {...bind.secured} />
           <Flag label="Also for the table's owner" {...bind.forced} />
@@ -147,16 +150,17 @@ function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy 
   const old: Policy = { ...row, roles: JSON.parse(row.roles), restrictive: row.restrictive === "t" };
   return (
     <>
-      <Change
+      <Action
+        ddl
         label="Edit"
         verb="Save"
         title={`Edit policy ${row.name}`}
         initial={old}
-        form={(bind) => <PolicyInputs bind={bind} />}
-        original={(p) => (needsReplacing(old, p) ? { query: { sql: policies, params: [table.oid] }, row } : undefined)}
+        inputs={(bind) => <PolicyInputs bind={bind} />}
+        check={(p) => !!needsReplacing(old, p) && unchanged({ sql: policies, params: [table.oid] }, row)}
         sql={(p) => changePolicy(table, old, p, row.comment)}
       />
-      <Change label="Drop" kind="danger" title={`Drop policy ${row.name}`} sql={() => [dropPolicy(table, row.name)]} />
+      <Action ddl label="Drop" kind="danger" title={`Drop policy ${row.name}`} sql={() => [dropPolicy(table, row.name)]} />
     </>
   );
 }

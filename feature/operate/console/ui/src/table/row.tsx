@@ -7,6 +7,7 @@ import { Problem } from "../components/layout";
 import { useTask } from "../hooks";
 import { refresh } from "../state";
 import { persisted } from "../store";
+import { confirmDiscard } from "../unsaved";
 import { type Filter, rowsLink } from "./filter";
 import type { Attribute, Reference } from "./model";
 import { ValueField } from "./value";
@@ -52,9 +53,10 @@ interface RowProps {
   row?: Original;
   /** Set if the form edits a cell. */
   onClose?: () => void;
+  onEdited?: (edited: boolean) => void;
 }
 
-export function RowForm({ table, attributes, references, row, onClose }: RowProps) {
+export function RowForm({ table, attributes, references, row, onClose, onEdited }: RowProps) {
   const [changes, setChanges] = useState<Values>(new Map());
   const task = useTask();
   const close = onClose ?? closeDialog;
@@ -73,6 +75,7 @@ export function RowForm({ table, attributes, references, row, onClose }: RowProp
     if (value === old) next.delete(name);
     else next.set(name, value);
     setChanges(next);
+    onEdited?.(next.size > 0);
   };
   const statement = row ? updateRow(table, row, changes) : insertRow(table, changes);
   const unchanged = row && !changes.size;
@@ -129,6 +132,13 @@ const editorWidth = 380;
 export function CellEditor({ cell, ...props }: RowProps & { cell: DOMRect; onClose: () => void }) {
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => element.current?.showPopover(), []);
+  const edited = useRef(false);
+  const close = () => {
+    edited.current = false;
+    element.current?.hidePopover();
+  };
+  // A click elsewhere closes it too.
+  const onClosed = () => (edited.current && !confirmDiscard() ? element.current?.showPopover() : props.onClose());
   const below = cell.top < innerHeight / 2;
   const edge = below ? cell.top : innerHeight - cell.bottom;
   const style = {
@@ -139,6 +149,7 @@ export function CellEditor({ cell, ...props }: RowProps & { cell: DOMRect; onClo
   };
   const onKeyDown = (event: KeyboardEvent) => {
     const { target } = event;
+    if (event.key === "Escape") edited.current = false;
     if (event.key !== "Enter" || event.shiftKey || event.isComposing || !(target instanceof HTMLTextAreaElement)) return;
     event.preventDefault();
     target.form?.requestSubmit();
@@ -152,9 +163,15 @@ export function CellEditor({ cell, ...props }: RowProps & { cell: DOMRect; onClo
       class="cell-editor"
       style={style}
       onKeyDown={onKeyDown}
-      onToggle={(event) => event.newState === "closed" && props.onClose()}
+      onToggle={(event) => event.newState === "closed" && onClosed()}
     >
-      <RowForm {...props} onClose={() => element.current?.hidePopover()} />
+      <RowForm
+        {...props}
+        onClose={close}
+        onEdited={(value) => {
+          edited.current = value;
+        }}
+      />
     </div>
   );
 }

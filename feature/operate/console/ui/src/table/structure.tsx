@@ -1,11 +1,11 @@
+import { Input } from "../components/field";
+import { Action, unchanged } from "../components/form";
 import { Await, Card } from "../components/layout";
 import { useRows } from "../hooks";
 import { Columns } from "./columns";
 import { Constraints } from "./constraints";
-import { Change } from "./form";
 import { Grants } from "./grants";
 import { TableIndexes } from "./indexes";
-import { Input } from "./inputs";
 import type { Relation, TableProps } from "./model";
 import { Policies } from "./policies";
 import { Triggers } from "./triggers";
@@ -16,17 +16,18 @@ function ViewDefinition({ table }: { table: Relation }) {
   const loaded = useRows<"query" | "options">({ sql: definition, params: [table.oid] });
   const { query = "", options = "" } = loaded.data?.[0] ?? {};
   const edit = (
-    <Change
+    <Action
+      ddl
       label="Edit query"
       verb="Save"
       initial={{ query }}
-      form={(bind) => <Input label="Query" type="lines" required {...bind.query} />}
-      original={() => ({ query: { sql: definition, params: [table.oid] }, row: { query, options } })}
+      inputs={(bind) => <Input label="Query" type="lines" required {...bind.query} />}
+      check={() => unchanged({ sql: definition, params: [table.oid] }, { query, options })}
       // Options that are not repeated, such as security_invoker, would be reset.
       sql={(v) => [v.query !== query && `CREATE OR REPLACE VIEW ${table.name}${options && ` WITH (${options})`} AS\n${v.query}`]}
     />
   );
-  const refresh = <Change label="Refresh" sql={() => [`REFRESH MATERIALIZED VIEW ${table.name}`]} />;
+  const refresh = <Action ddl label="Refresh" sql={() => [`REFRESH MATERIALIZED VIEW ${table.name}`]} />;
   return (
     <Card title="Definition" about={options} tools={query && (table.kind === "VIEW" ? edit : refresh)}>
       <div class="padded">

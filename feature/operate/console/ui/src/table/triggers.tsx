@@ -1,9 +1,9 @@
 import type { Row } from "../api";
 import { badge, code } from "../components/cells";
+import { Input, Several, searching } from "../components/field";
+import { Action, unchanged } from "../components/form";
 import { Report } from "../components/report";
 import { identifier, literal, userSchema } from "../sql";
-import { Change } from "./form";
-import { Input, LookupField, Several } from "./inputs";
 import type { TableProps } from "./model";
 
 const triggers = `SELECT tgname AS name, CASE tgenabled WHEN 'D' THEN 'paused' WHEN 'R' THEN 'replica only' WHEN 'A' THEN 'always' ELSE 'active' END AS state,
@@ -43,11 +43,12 @@ function AddTrigger({ table, attributes }: TableProps) {
     ];
   };
   return (
-    <Change
+    <Action
+      ddl
       label="Add trigger"
       initial={initial}
       sql={sql}
-      form={(bind, { action }) => (
+      inputs={(bind, { action }) => (
         <>
           <Input label="Name" required {...bind.name} />
           <Input label="Action" options={actions} {...bind.action} />
@@ -62,7 +63,7 @@ function AddTrigger({ table, attributes }: TableProps) {
               <Several label="Events" options={["INSERT", "UPDATE", "DELETE", "TRUNCATE"]} {...bind.events} />
             </>
           )}
-          {action === existing && <LookupField label="Function" required query={functions} {...bind.call} />}
+          {action === existing && <Input label="Function" required lookup={searching(functions)} {...bind.call} />}
           {action === written && <Input label="PL/pgSQL" type="lines" required {...bind.body} />}
         </>
       )}
@@ -76,14 +77,15 @@ function Switch({ table, name, state }: Row<"table" | "name" | "state">) {
   const alter = (action?: string) => [`ALTER TABLE ${table} ${action} TRIGGER ${identifier(name)}`];
   if (state !== "paused") {
     const about = state in modes ? `A pause forgets how it fires. Choose “${state}” again when you resume it.` : undefined;
-    return <Change label="Pause" about={about} sql={() => alter("DISABLE")} />;
+    return <Action ddl label="Pause" about={about} sql={() => alter("DISABLE")} />;
   }
   const hint = "Normally, it does not fire for changes that replication applies.";
   return (
-    <Change
+    <Action
+      ddl
       label="Resume"
       initial={{ mode: "normally" }}
-      form={(bind) => <Input label="Fires" options={Object.keys(modes)} hint={hint} {...bind.mode} />}
+      inputs={(bind) => <Input label="Fires" options={Object.keys(modes)} hint={hint} {...bind.mode} />}
       sql={({ mode }) => alter(modes[mode])}
     />
   );
@@ -117,16 +119,19 @@ export function Triggers(props: TableProps) {
       }}
       actions={({ name, state, source }) => (
         <>
-          <Change
+          <Action
+            ddl
             label="Edit function"
             verb="Save"
             about="The change applies to all triggers that call the function."
             initial={{ source }}
-            form={(bind) => <Input label="Definition" type="lines" required {...bind.source} />}
+            inputs={(bind) => <Input label="Definition" type="lines" required {...bind.source} />}
+            check={() => unchanged({ sql: `SELECT source FROM (${triggers}) t WHERE name = $2`, params: [table.oid, name] }, { source })}
             sql={(v) => [v.source !== source && v.source]}
           />
           {table.kind !== "VIEW" && <Switch table={table.name} name={name} state={state} />}
-          <Change
+          <Action
+            ddl
             label="Drop"
             kind="danger"
             title={`Drop trigger ${name}`}

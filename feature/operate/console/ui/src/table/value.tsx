@@ -1,9 +1,10 @@
 // The input for a value of a column. Values stay text throughout, so no digit or microsecond is lost.
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { BareInput, type Bound, searching } from "../components/field";
 import { Checkbox } from "../components/input";
+import { useInstantInput } from "../components/zone";
 import { isNumeric, types } from "../result";
 import { identifier } from "../sql";
-import { type Bound, Lookup } from "./inputs";
 import type { Attribute, Reference } from "./model";
 
 interface TypedProps extends Bound<string> {
@@ -17,7 +18,7 @@ interface TypedProps extends Bound<string> {
 const timeType = 1083;
 const [day, second] = [/^\d{4}-\d\d-\d\d/, /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/];
 
-/** By type, the browser's picker and the part of the text that it replaces. A fraction and an offset are kept. */
+/** By type, the browser's picker and the part of the text that it replaces. A fraction is kept. */
 const pickers: Record<number, ["date" | "time" | "datetime-local", RegExp]> = {
   [types.date]: ["date", day],
   [timeType]: ["time", /^\d\d:\d\d:\d\d/],
@@ -45,6 +46,7 @@ export function TypedInput({ attribute, references, label, value, onChange, ...r
   const type = Number(attribute.base);
   const area = useRef<HTMLTextAreaElement>(null);
   useLayoutEffect(() => area.current?.setCustomValidity(type === types.json || type === types.jsonb ? jsonProblem(value) : ""));
+  const instant = useInstantInput(value, onChange);
   const shared = {
     ...rest,
     value,
@@ -64,24 +66,28 @@ export function TypedInput({ attribute, references, label, value, onChange, ...r
       </select>
     );
   const target = references.find((r) => r.outgoing && r.browsable && r.own.length === 1 && r.own[0] === attribute.name);
-  if (target) return <Lookup {...rest} label={label} query={referencedValues(target)} value={value} onChange={onChange} />;
+  if (target) return <BareInput {...rest} label={label} lookup={searching(referencedValues(target))} value={value} onChange={onChange} />;
   if (pickers[type]) {
     const [kind, part] = pickers[type];
+    const zoned = type === types.timestamptz ? instant : undefined;
     const pick = (picked: string) => {
       const text = picked.replace("T", " ").replace(/(^| )\d\d:\d\d$/, "$&:00");
-      if (text) onChange(part.test(value) ? value.replace(part, text) : text);
+      if (text) (zoned?.pick ?? onChange)(part.test(value) ? value.replace(part, text) : text);
     };
     return (
-      <div class="picked">
-        <input {...shared} />
-        <input
-          {...({ type: kind } as object)}
-          step={1}
-          aria-label={`Pick ${label}`}
-          value={value.match(part)?.[0].replace(" ", "T") ?? ""}
-          onInput={(event) => pick(event.currentTarget.value)}
-        />
-      </div>
+      <>
+        <div class="picked">
+          <input {...shared} {...zoned?.props} />
+          <input
+            {...({ type: kind } as object)}
+            step={1}
+            aria-label={`Pick ${label}`}
+            value={value.match(part)?.[0].replace(" ", "T") ?? ""}
+            onInput={(event) => pick(event.currentTarget.value)}
+          />
+        </div>
+        {zoned?.note}
+      </>
     );
   }
   if (isNumeric({ name: "", type })) {

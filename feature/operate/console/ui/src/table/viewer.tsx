@@ -2,11 +2,11 @@
 import { useState } from "preact/hooks";
 import { asRole, asUser, type Identity, IdentityInput, identify, noChoice } from "../application/identity";
 import { closeDialog, DialogButtons, openDialog } from "../components/dialog";
+import { binder, Input } from "../components/field";
 import { Problem } from "../components/layout";
 import { useTask } from "../hooks";
 import { database, login } from "../state";
 import { Store } from "../store";
-import { binder, Input } from "./inputs";
 
 /** It stays while the user follows foreign keys. */
 export const viewer = new Store<Identity | undefined>(undefined);
