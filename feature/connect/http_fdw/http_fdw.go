@@ -3,7 +3,6 @@ package http_fdw
 
 import (
 	"embed"
-	"encoding/json"
 	"errors"
 	"math"
 	"net/http"
@@ -27,9 +26,9 @@ func init() {
 type wrapper struct{ *connector.Spec }
 
 var spec = &connector.Spec{
-	Server: connector.ServerOptions.With(connector.Checks{"url": connector.HTTPURL, "headers": checkHeaders,
+	Server: connector.ServerOptions.With(connector.OAuthServerOptions).With(connector.Checks{"url": connector.HTTPURL, "headers": connector.StringObject,
 		"retries": connector.Between(0, 20), "max_retry_wait": connector.Between(0, 3600)}),
-	Mapping: connector.MappingOptions.With(connector.Checks{"token": nil, "headers": checkHeaders}),
+	Mapping: connector.MappingOptions.With(connector.OAuthMappingOptions).With(connector.Checks{"token": nil, "headers": connector.StringObject}),
 	Table: connector.Checks{"url": checkReference, "path": checkPath, "on_error": connector.OnError, "next": checkPath,
 		"items_path": checkPath, "cursor_parameter": nil, "page_parameter": nil, "offset_parameter": nil,
 		"max_pages": connector.Between(1, math.MaxInt32), "max_page_bytes": connector.Between(1, 256<<20)},
@@ -50,18 +49,9 @@ func checkReference(value string) error {
 	return connector.HTTPURL(value)
 }
 
-func checkHeaders(value string) error {
-	if json.Unmarshal([]byte(value), &map[string]string{}) != nil {
-		return errors.New("must be a JSON object of strings")
-	}
-	return nil
-}
-
 // withHeaders adds the validated option "headers", if it is set.
 func withHeaders(header http.Header, options fdw.Options) http.Header {
-	var more map[string]string
-	_ = json.Unmarshal([]byte(connector.Text(options, "headers")), &more)
-	for name, value := range more {
+	for name, value := range connector.Strings(connector.Text(options, "headers")) {
 		header.Set(name, value)
 	}
 	return header

@@ -20,7 +20,22 @@ type paging struct {
 	next                 string   // the JSON path of a link or cursor
 	cursor, page, offset string   // names of query parameters
 	counter              int      // the value of page or offset
+	skips                bool     // it begins after the first page
+
+	pages, items, largest int // the numbers of pages read, of their items, and of those of the largest
+	outlook               outlook
 }
+
+// outlook is what the last page has said about further ones.
+type outlook int
+
+const (
+	unknown  outlook = iota
+	promised         // so their absence is an error
+	short            // it had fewer items than others
+	complete         // its count of all items is reached
+	final            // it says so
+)
 
 func newPaging(t *fdw.Table) (p paging, err error) {
 	p = paging{next: connector.Text(t.Options, "next"), cursor: connector.Text(t.Options, "cursor_parameter"),
@@ -38,7 +53,7 @@ func newPaging(t *fdw.Table) (p paging, err error) {
 		return p, err
 	}
 	if first, err := strconv.Atoi(p.url.Query().Get(p.page + p.offset)); err == nil {
-		p.counter = first
+		p.counter, p.skips = first, first > 1 || first > 0 && p.offset != ""
 	} else if p.page != "" {
 		p.counter = 1
 	}
@@ -62,26 +77,78 @@ func (p *paging) set(name, value string) {
 	p.url.RawQuery = strings.Join(append(others, url.Values{name: {value}}.Encode()), "&")
 }
 
-// advance moves past a page, given its number of items and the value at the path next.
-func (p *paging) advance(response *http.Response, items int, link string) (err error) {
+// advance moves past a page.
+func (p *paging) advance(last *page) (err error) {
+	items, link := len(last.items), last.link
+	p.pages, p.items, p.largest = p.pages+1, p.items+items, max(p.largest, items)
+	p.outlook = p.assess(last)
 	if p.next == "" && !p.counted() {
-		link = nextLink(response.Header)
+		link = linkTo(last.response.Header, "next")
+	} else if p.cursor != "" && (link == "0" || link == "-1") {
+		link = ""
 	}
 	switch {
-	case p.page != "" && items > 0:
+	case p.outlook == final:
+		p.url = nil
+	case p.page != "" && (items > 0 || last.envelope.has(moreNames, "true")):
 		p.count(1)
 	case p.offset != "" && items > 0:
 		p.count(items)
+	case link == "" && p.next != "" && p.outlook == promised:
+		return pgerr.Newf(pgerr.FdwError, "the API says that it has more rows, but nothing at %s", p.next).WithHint("Check the table's option next.")
 	case link == "":
 		p.url = nil
 	case p.cursor != "":
 		p.set(p.cursor, link)
 	default:
-		if p.url, err = response.Request.URL.Parse(link); err != nil || connector.HTTPURL(p.url.String()) != nil {
+		if p.url, err = last.response.Request.URL.Parse(link); err != nil || connector.HTTPURL(p.url.String()) != nil {
 			return pgerr.New(pgerr.FdwError, "the link to the next page is not an HTTP URL")
 		}
 	}
 	return nil
+}
+
+// assess reads what a page says about further ones. A count ends the scan only if it cannot be that of something else.
+func (p *paging) assess(last *page) outlook {
+	e, header := last.envelope, last.response.Header
+	switch {
+	case e.has(moreNames, "true") || e.has(lastNames, "false"):
+		return promised
+	case e.has(moreNames, "false") || e.has(lastNames, "true"):
+		return final
+	case !p.counted():
+		return unknown
+	case linkTo(header, "next") != "" || slices.ContainsFunc(nextNames, func(name string) bool { return !isEmpty(e[name]) }):
+		return promised
+	case linkTo(header, "prev")+linkTo(header, "first")+linkTo(header, "last") != "":
+		return final
+	}
+	total, pages, size := e.number(totalNames), e.number(pagesNames), e.number(sizeNames)
+	for name, values := range header {
+		switch n, err := strconv.Atoi(values[0]); {
+		case err != nil:
+		case slices.Contains([]string{"X-Total-Count", "X-Total", "X-Wp-Total"}, name):
+			total = n
+		case slices.Contains([]string{"X-Total-Pages", "X-Wp-Totalpages"}, name):
+			pages = n
+		}
+	}
+	if count := e.number([]string{"count"}); total < 0 && count > len(last.items) { // otherwise it may be that of the page
+		total = count
+	}
+	switch {
+	case p.skips:
+	case p.pages > 1 && (total == p.items && total > len(last.items) || p.page != "" && pages == p.counter && pages != len(last.items)):
+		return final
+	case total > p.items || pages > p.pages && total < 0:
+		return promised
+	case total == p.items || pages == p.pages:
+		return complete
+	}
+	if len(last.items) < max(size, p.largest) {
+		return short
+	}
+	return unknown
 }
 
 var (
@@ -89,11 +156,11 @@ var (
 	parameterPattern = regexp.MustCompile(`;\s*([^=;\s]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^;\s]*))`)
 )
 
-// nextLink returns the target of the Link header with the relation "next" (RFC 8288).
-func nextLink(header http.Header) string {
+// linkTo returns the target of the Link header with a relation (RFC 8288), or "".
+func linkTo(header http.Header, relation string) string {
 	for _, link := range linkPattern.FindAllStringSubmatch(strings.Join(header.Values("Link"), ","), -1) {
 		for _, p := range parameterPattern.FindAllStringSubmatch(strings.ToLower(link[2]), -1) {
-			if p[1] == "rel" && slices.Contains(strings.Fields(p[2]+p[3]), "next") {
+			if p[1] == "rel" && slices.Contains(strings.Fields(p[2]+p[3]), relation) {
 				return link[1]
 			}
 		}

@@ -2,9 +2,13 @@ package http_fdw
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"datapunk/feature/internal/connector"
@@ -39,7 +43,7 @@ func NewClient(env *function.Env, server *fdw.Server, user types.OID) (*Client, 
 	return newClient(remote, &fdw.Table{Server: server, ServerOptions: server.Options})
 }
 
-func newClient(remote *connector.Remote, t *fdw.Table) (*Client, error) {
+func newClient(remote *connector.Remote, t *fdw.Table) (_ *Client, err error) {
 	c := &Client{connector.HTTP{Remote: remote, MaxBytes: connector.Int(t.Options, "max_page_bytes", defaultPageBytes),
 		Header: withHeaders(http.Header{"Accept": {"application/json"}, "User-Agent": {"datapunk"}}, t.ServerOptions),
 		Secret: withHeaders(connector.BasicAuth(remote.Username, remote.Password), remote.Mapping)}}
@@ -49,7 +53,12 @@ func newClient(remote *connector.Remote, t *fdw.Table) (*Client, error) {
 		}
 		c.Secret.Set("Authorization", "Bearer "+token)
 	}
-	if c.Origin = connector.TrustedURL(t, "url"); !c.Origin.IsAbs() && (len(c.Secret) > 0 || c.TLS != nil) {
+	if c.OAuth, err = remote.OAuth(); err != nil {
+		return nil, err
+	} else if c.OAuth != nil && c.Secret.Get("Authorization") != "" {
+		return nil, connector.Invalid("option \"client_id\" cannot be combined with \"token\", \"username\" or an Authorization header")
+	}
+	if c.Origin = connector.TrustedURL(t, "url"); !c.Origin.IsAbs() && (len(c.Secret) > 0 || c.OAuth != nil || c.TLS != nil) {
 		return nil, connector.Invalid("credentials and certificates need option \"url\" on server \"%s\"", remote.Server.Name).
 			WithDetail("They are used only for the origin of that URL.")
 	}
@@ -57,7 +66,7 @@ func newClient(remote *connector.Remote, t *fdw.Table) (*Client, error) {
 }
 
 // Send makes a request, and retries transient failures. A POST has no waiting user, so max_retry_wait shortens its wait instead of failing.
-// The error for a status comes with its response.
+// The error for a status comes with its response and body.
 func (c *Client) Send(ctx context.Context, method, address string, content []byte) (*http.Response, []byte, error) {
 	longest := time.Duration(connector.Int(c.Server.Options, "max_retry_wait", defaultRetryWait)) * time.Second
 	for attempt := 0; ; attempt++ {
@@ -65,18 +74,23 @@ func (c *Client) Send(ctx context.Context, method, address string, content []byt
 		transient, wait := pgerr.Is(err, pgerr.ConnectionFailure), retry.Policy{First: retry.Default.First, Max: longest}.Delay(attempt)
 		if err == nil {
 			status := response.StatusCode
-			if status/100 == 2 {
+			pending := status == http.StatusAccepted && method == http.MethodGet // the result is not ready
+			if status/100 == 2 && !pending {
 				return response, body, nil
 			}
-			err = pgerr.Newf(pgerr.FdwError, "server \"%s\" returned HTTP status %d %s", c.Server.Name, status, http.StatusText(status))
-			asked, ok := c.retryAfter(response.Header.Get("Retry-After"))
-			if transient = ok || slices.Contains(transientStatuses, status); ok {
+			e := pgerr.Newf(pgerr.FdwError, "server \"%s\" returned HTTP status %d %s", c.Server.Name, status, http.StatusText(status))
+			if err = e; method == http.MethodGet {
+				document, _, _ := parseJSON(body)
+				err = c.withMessage(e, document, response.Request.URL)
+			}
+			asked, ok := c.retryAfter(response)
+			if transient = ok || pending || slices.Contains(transientStatuses, status); ok {
 				wait = asked
 			}
 		}
 		switch {
 		case !transient || attempt == connector.Int(c.Server.Options, "retries", defaultRetries):
-			return response, nil, err
+			return response, body, err
 		case wait > longest && method == http.MethodGet:
 			return nil, nil, pgerr.Of(err).WithDetail("Its Retry-After of %v exceeds option max_retry_wait.", wait.Round(time.Second))
 		case !c.Host.Sleep(ctx, min(wait, longest)):
@@ -85,10 +99,48 @@ func (c *Client) Send(ctx context.Context, method, address string, content []byt
 	}
 }
 
-func (c *Client) retryAfter(value string) (time.Duration, bool) {
+// retryAfter returns how long a response asks to wait, by Retry-After or by the end of a rate limit that is used up.
+func (c *Client) retryAfter(response *http.Response) (time.Duration, bool) {
+	header := response.Header
+	now, err := http.ParseTime(header.Get("Date")) // the clocks may differ
+	if err != nil {
+		now = c.Host.Now()
+	}
+	value, limited := header.Get("Retry-After"), response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusForbidden
+	for _, prefix := range []string{"RateLimit-", "X-RateLimit-", "X-Rate-Limit-"} {
+		if value == "" && limited && header.Get(prefix+"Remaining") == "0" {
+			value = header.Get(prefix + "Reset")
+		}
+	}
+	const unixTime = 1e9 // no wait is that long
 	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds >= 0 {
-		return time.Duration(min(seconds, 1e9) * float64(time.Second)), true
+		if seconds >= 1000*unixTime {
+			seconds /= 1000
+		}
+		if seconds >= unixTime {
+			seconds = max(seconds-float64(now.Unix()), 0)
+		}
+		return time.Duration(min(seconds, unixTime) * float64(time.Second)), true
 	}
 	at, err := http.ParseTime(value)
-	return max(at.Sub(c.Host.Now()), 0), err == nil
+	return max(at.Sub(now), 0), err == nil
 }
+
+// withMessage adds what a document says about an error, unless that may quote a secret of the request.
+func (c *Client) withMessage(e *pgerr.Error, document []byte, requested *url.URL) *pgerr.Error {
+	text, secrets := message(document), []string{c.Password}
+	for _, values := range slices.AppendSeq(slices.Collect(maps.Values(c.Secret)), maps.Values(requested.Query())) {
+		for _, value := range values {
+			secrets = append(secrets, strings.Fields(value)...)
+		}
+	}
+	const shortest, longest = 4, 300
+	quoted := func(secret string) bool { return len(secret) >= shortest && strings.Contains(text, secret) }
+	if text == "" || len(text) > longest || slices.ContainsFunc(secrets, quoted) || c.OAuth != nil && longWord.MatchString(text) {
+		return e
+	}
+	return e.WithDetail("It said: %s", text)
+}
+
+// longWord matches what may be an access token.
+var longWord = regexp.MustCompile(`\S{16}`)

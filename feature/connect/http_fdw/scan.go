@@ -7,18 +7,15 @@ import (
 	"crypto/sha256"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 
+	"datapunk/ext"
 	"datapunk/feature/internal/connector"
-	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/builtin/json"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
-	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
 	"datapunk/types/jsonpath"
 )
@@ -26,15 +23,20 @@ import (
 // scan holds one page at a time.
 type scan struct {
 	paging
+	env        *function.Env
 	client     *Client
-	options    fdw.Options
+	table      *fdw.Table
 	decoder    *connector.Decoder
 	paths      *jsonpath.Runner
 	parameters []record.Field // the values of parameter columns, for items that lack them
-	seen       map[[sha256.Size]byte]bool
 	source     string
-	items      [][]byte // what remains of the page, as jsonb
+	rows       [][]byte // what remains of the page, as jsonb
+	escaped    bool
 	line       int64
+
+	listed bool // a page was an array, so that an object is no row
+	// visited has the number of the last page with each URL, and returned that of the first with each list of items.
+	visited, returned map[[sha256.Size]byte]int
 }
 
 func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
@@ -42,7 +44,7 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &scan{options: r.Table.Options, paths: json.NewRunner(env), seen: map[[sha256.Size]byte]bool{}}
+	s := &scan{env: env, table: r.Table, paths: json.NewRunner(env), visited: map[[sha256.Size]byte]int{}, returned: map[[sha256.Size]byte]int{}}
 	if s.client, err = newClient(remote, r.Table); err != nil {
 		return nil, err
 	}
@@ -59,19 +61,22 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 func (*scan) Close() {}
 
 func (s *scan) Read(ctx context.Context, limit int) (out []record.Record, _ error) {
-	if len(s.items) == 0 {
+	if len(s.rows) == 0 {
 		if s.url == nil {
 			return nil, io.EOF
 		}
-		page := len(s.seen) + 1
+		page := s.pages + 1
 		s.source = displayURL(s.url)
 		if err := s.readPage(ctx); err != nil {
 			return nil, cmp.Or[error](context.Cause(ctx), new(*pgerr.Of(err)).WithWhere("page %d of %s", page, s.source))
 		}
 	}
-	for ; len(s.items) > 0 && len(out) < limit; s.items = s.items[1:] {
+	for ; len(s.rows) > 0 && len(out) < limit; s.rows = s.rows[1:] {
 		s.line++
-		r := s.decoder.Decode(s.source, s.line, jsonb.AppendText(nil, s.items[0]), nil)
+		r := s.decoder.Decode(s.source, s.line, jsonb.AppendText(nil, s.rows[0]), nil)
+		if s.escaped {
+			connector.Unescape(&r)
+		}
 		fillParameters(&r, s.parameters)
 		out = append(out, r)
 	}
@@ -80,96 +85,68 @@ func (s *scan) Read(ctx context.Context, limit int) (out []record.Record, _ erro
 
 func (s *scan) readPage(ctx context.Context) error {
 	response, body, err := s.client.Send(ctx, http.MethodGet, s.url.String(), nil)
-	if err != nil || response.StatusCode == http.StatusNoContent {
+	var p *page
+	if err == nil && response.StatusCode != http.StatusNoContent {
+		p, err = s.parse(response, body)
+	}
+	if err != nil || p == nil {
+		if response != nil && (p == nil || len(p.items) == 0) && s.pastEnd(response.StatusCode, body) {
+			err = nil
+		}
 		s.url = nil
 		return err
 	}
-	listed, link, err := s.parse(bytes.TrimPrefix(body, []byte("\ufeff")))
-	if err != nil {
+	if repeated, err := s.checkRepetition(p); repeated {
+		s.url = nil
 		return err
 	}
-	identity := []byte(s.url.String())
-	if s.counted() { // an API that ignores the parameter returns the same items for ever
-		identity = bytes.Join(listed, nil)
-	}
-	hash := sha256.Sum256(identity)
-	if s.seen[hash] {
-		return pgerr.New(pgerr.FdwError, "paging loop: the API repeated an earlier page").WithHint("Check the table's paging options.")
-	}
-	s.seen[hash] = true
-	if err := s.advance(response, len(listed), link); err != nil {
+	if err := s.advance(p); err != nil {
 		return err
 	}
-	if limit := connector.Int(s.options, "max_pages", defaultPages); len(s.seen) > limit && (s.url != nil || len(s.items) > 0) {
+	if limit := connector.Int(s.table.Options, "max_pages", defaultPages); s.pages > limit && (s.url != nil || len(p.rows) > 0) {
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "the API has more than %d pages", limit).WithHint("Raise the table's option max_pages.")
 	}
+	if session, err := ext.SessionOf(s.env); err == nil && s.url == nil && s.outlook == promised && !s.counted() {
+		session.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "the API has more rows than foreign table \"" + s.table.Name + "\" reads",
+			Hint: "Set one of the options next, page_parameter and offset_parameter."})
+	}
+	s.rows, s.escaped = p.rows, p.escaped
 	return nil
 }
 
-// parse finds a page's rows. It returns the API's items if pages are counted, and else the link or cursor.
-func (s *scan) parse(body []byte) (listed [][]byte, link string, err error) {
-	if err := cmp.Or(pgformat.CheckText(body), room.For(int64(format.ParseCost(len(body))))); err != nil {
-		return nil, "", err
+// pastEnd reports whether a failure only says that a counted page follows the last.
+func (s *scan) pastEnd(status int, body []byte) bool {
+	switch {
+	case !s.counted() || s.items == 0 || s.outlook == promised:
+		return false
+	case status == http.StatusNotFound || status == http.StatusGone || status == http.StatusRequestedRangeNotSatisfiable:
+		return true
+	case !slices.Contains([]int{http.StatusOK, http.StatusBadRequest, http.StatusUnprocessableEntity}, status):
+		return false
 	}
-	document, err := jsonb.Parse(string(body))
-	if err != nil {
-		return nil, "", err
+	document, _, _ := parseJSON(body)
+	return beyondEnd.MatchString(message(document)) || status != http.StatusOK && s.outlook != unknown
+}
+
+// checkRepetition reports whether a page is one that was read. That is how some APIs end, but also what a wrong option leads to.
+func (s *scan) checkRepetition(p *page) (repeated bool, _ error) {
+	address, items := sha256.Sum256([]byte(s.url.String())), sha256.Sum256(bytes.Join(p.items, nil))
+	visited, returned := s.visited[address], s.returned[items]
+	if s.visited[address] = s.pages + 1; returned == 0 {
+		s.returned[items] = s.pages + 1
 	}
-	path := cmp.Or(connector.Text(s.options, "path"), "$[*]")
-	switch s.items, err = s.list(path, document); {
-	case err != nil:
+	var end bool
+	switch {
 	case s.counted():
-		listed, err = s.pageItems(path, document)
-	case s.next != "":
-		link, err = s.link(document)
+		// If the second page repeats the first, the API may ignore the parameter.
+		repeated, end = returned > 0 && len(p.items) > 0, s.pages > 1 || s.outlook != unknown
+	case visited > 0 && visited == s.pages: // the cursor has stayed the same, as some do throughout
+		repeated, end = returned > 0 || len(p.items) == 0, returned == s.pages || len(p.items) == 0
+	default:
+		repeated = visited > 0
 	}
-	return listed, link, err
-}
-
-func (s *scan) list(path string, document []byte) ([][]byte, error) {
-	items, err := s.paths.Query(path, document, jsonpath.Options{})
-	if len(items) == 1 && jsonb.KindOf(items[0]) == jsonb.Null { // how many APIs write an empty list
-		items = nil
+	if !repeated || end && s.outlook != promised {
+		return repeated, nil
 	}
-	return slices.Clone(items), err
-}
-
-// pathStep matches what may begin an accessor, other than a single subscript. The text before a false match is not a path.
-var pathStep = regexp.MustCompile(`\.\*+|[.?]|\[\s*(\*|\d+\s*(,|to))`)
-
-// pageItems returns the items that the API has counted: those of the first list that a path iterates over. The path itself may
-// select fewer or more rows.
-func (s *scan) pageItems(path string, document []byte) ([][]byte, error) {
-	if given := connector.Text(s.options, "items_path"); given != "" {
-		return s.list(given, document)
-	}
-	for _, at := range pathStep.FindAllStringIndex(path, -1) {
-		prefix, step := path[:at[0]], path[at[0]:at[1]]
-		if checkPath(prefix) != nil {
-			continue
-		}
-		switch found, err := s.list(prefix, document); {
-		case err != nil || len(found) != 1:
-			return found, err
-		case jsonb.KindOf(found[0]) == jsonb.Array:
-			return s.list(prefix+"[*]", document)
-		case step == ".*":
-			return s.list(prefix+step, document)
-		case step == ".**":
-			return nil, connector.Invalid("counting pages by a path with .** needs option \"items_path\"")
-		}
-	}
-	return s.items, nil
-}
-
-func (s *scan) link(document []byte) (string, error) {
-	found, err := s.paths.Query(s.next, document, jsonpath.Options{})
-	if err != nil || len(found) == 0 || bytes.Equal(found[0], jsonb.Bool(false)) {
-		return "", err
-	}
-	if len(found) > 1 || !jsonb.IsScalar(found[0]) {
-		return "", connector.Invalid("option \"next\" must select one string or number")
-	}
-	text, _ := jsonb.AsText(nil, found[0])
-	return string(text), nil
+	return true, pgerr.New(pgerr.FdwError, "paging loop: the API repeated an earlier page").WithHint("Check the table's paging options.")
 }

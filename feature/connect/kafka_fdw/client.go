@@ -36,7 +36,18 @@ func newClient(r *connector.Remote, more ...kgo.Opt) (*Client, error) {
 	options := []kgo.Opt{kgo.SeedBrokers(connector.List(connector.Text(r.Server.Options, "brokers"))...), kgo.Dialer(r.DialContext),
 		kgo.ClientID("datapunk"), kgo.DisableClientMetrics(), kgo.MaxDecompressBatchBytes(maxBatchBytes),
 		kgo.RetryTimeout(r.Timeout / 4), kgo.RequestTimeoutOverhead(min(r.Timeout+time.Second, 15*time.Minute))}
+	tokens, err := r.OAuth()
+	if err != nil {
+		return nil, err
+	}
+	extensions := connector.Strings(connector.Text(r.Server.Options, "sasl_extensions"))
 	switch mechanism, auth := connector.Text(r.Server.Options, "sasl_mechanism"), (scram.Auth{User: r.Username, Pass: r.Password}); {
+	case mechanism != oauthBearer && (tokens != nil || extensions != nil):
+		return nil, connector.Invalid("options \"client_id\" and \"sasl_extensions\" need sasl_mechanism %s on server \"%s\"", oauthBearer, r.Server.Name)
+	case mechanism == oauthBearer && (tokens == nil || r.Username != ""):
+		return nil, connector.Invalid("server \"%s\" needs a user mapping with a client_id and without a username", r.Server.Name)
+	case mechanism == oauthBearer:
+		options = append(options, kgo.SASL(bearer{tokens, extensions}))
 	case mechanism != "" && r.Username == "":
 		return nil, connector.Invalid("server \"%s\" needs a user mapping with a username and password", r.Server.Name)
 	case mechanism == "SCRAM-SHA-256":

@@ -18,9 +18,10 @@ func init() {
 }
 
 var spec = &connector.Spec{
-	Server: connector.ServerOptions.With(connector.Checks{"brokers": connector.Addresses, "ssl": connector.Boolean,
-		"sasl_mechanism": connector.OneOf("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"), "registry": connector.HTTPURL}),
-	Mapping: connector.MappingOptions.With(connector.Checks{"registry_username": nil, "registry_password": nil}),
+	Server: connector.ServerOptions.With(connector.OAuthServerOptions).With(connector.Checks{"brokers": connector.Addresses, "ssl": connector.Boolean,
+		"sasl_mechanism": connector.OneOf("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", oauthBearer), "sasl_extensions": checkExtensions,
+		"registry": connector.HTTPURL}),
+	Mapping: connector.MappingOptions.With(connector.OAuthMappingOptions).With(connector.Checks{"registry_username": nil, "registry_password": nil}),
 	Table: connector.PayloadOptions("avro", "json_schema", "protobuf").With(connector.Checks{"topic": nil, "registry": connector.HTTPURL,
 		"isolation_level": connector.OneOf("read_committed", "read_uncommitted"), "transaction_topic": nil,
 		"on_incomplete": connector.OneOf("stop", "continue"),

@@ -76,6 +76,20 @@ func (d *Decoder) unstructured() bool { return d.format == "text" || d.format ==
 
 // Decode converts a message. A nil payload has no fields. metadata returns a value that Field accepts.
 func (d *Decoder) Decode(source string, line int64, payload []byte, metadata func(name string) any) record.Record {
+	r := d.decode(source, line, payload, metadata)
+	if r.Err == nil || d.format == "csv" || d.whole {
+		return r
+	}
+	lenient := d.decode(source, line, EscapeJSON(payload), metadata)
+	if lenient.Err != nil {
+		return r
+	}
+	Unescape(&lenient)
+	lenient.Text = r.Text
+	return lenient
+}
+
+func (d *Decoder) decode(source string, line int64, payload []byte, metadata func(name string) any) record.Record {
 	r := record.Record{Fields: make([]record.Field, 0, len(d.plain)+len(d.derived))}
 	r.Source, r.Line, r.Text = source, line, Printable(payload)
 	switch {

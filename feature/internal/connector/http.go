@@ -49,9 +49,10 @@ func TrustedURL(t *fdw.Table, option string) *url.URL {
 // HTTP makes requests for a foreign server.
 type HTTP struct {
 	*Remote
-	// Origin is the only origin that gets Secret and the TLS options.
+	// Origin is the only origin that gets Secret, the tokens of OAuth and the TLS options.
 	Origin         *url.URL
 	Header, Secret http.Header
+	OAuth          *OAuth // or nil
 	MaxBytes       int
 }
 
@@ -65,9 +66,26 @@ func (a authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !SameOrigin(a.Origin, r.URL) {
 		return a.other.RoundTrip(r)
 	}
-	r = r.Clone(r.Context())
-	maps.Copy(r.Header, a.Secret)
-	return a.own.RoundTrip(r)
+	for attempt := 1; ; attempt++ {
+		out := r.Clone(r.Context())
+		if maps.Copy(out.Header, a.Secret); a.OAuth == nil {
+			return a.own.RoundTrip(out)
+		}
+		token, err := a.OAuth.Token(r.Context())
+		if err == nil && r.GetBody != nil {
+			out.Body, err = r.GetBody()
+		}
+		if err != nil {
+			return nil, err
+		}
+		out.Header.Set("Authorization", "Bearer "+token)
+		response, err := a.own.RoundTrip(out)
+		if err != nil || response.StatusCode != http.StatusUnauthorized || attempt == 2 {
+			return response, err
+		}
+		response.Body.Close()
+		a.OAuth.Reject(token) // it may have been revoked
+	}
 }
 
 // Get returns a response of any status, and its body. Errors do not contain the URL.
