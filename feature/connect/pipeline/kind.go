@@ -25,6 +25,7 @@ var objectKinds = []ext.ObjectKind{{
 	Parts: []ext.ObjectTable{{Name: "datapunk_pipeline.files", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}},
 		{Name: "datapunk_pipeline.tables", Links: []ext.Link{{Column: "pipeline", Key: "id"}}, References: []ext.Reference{
 			{Column: "target", Writes: true}, {Column: "source"}, {Column: "transform", Form: ext.SQLText, Context: "search_path"}}},
+		{Name: "datapunk_pipeline.cursors", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}},
 		{Name: "datapunk_pipeline.table_states", Class: ext.ProgressState, Links: []ext.Link{{Column: "pipeline", Key: "id"}}}},
 	Drop: func(s ext.Session, r ext.Record) error { _, err := drop(s, ext.Row{r["name"], true}); return err },
 }, {

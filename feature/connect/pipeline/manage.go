@@ -182,7 +182,7 @@ func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
 		return invalid("new_columns cannot be add in a pipeline with a transform")
 	case p.NewColumns == load.Quarantine && p.Stop:
 		return invalid("new_columns cannot be quarantine if on_error is stop")
-	case p.Files == "" && p.Format+p.Options != "":
+	case p.Files == "" && (p.Format != "" || p.Options != "" && p.Cursor == ""):
 		return invalid("format and options apply only to files").WithHint("A foreign table has options of its own.")
 	case p.Files != "" && p.Cursor != "":
 		return invalid("cursor_column does not apply to files")
@@ -239,6 +239,9 @@ func (p *pipeline) checkSource(s ext.Session) error {
 	}
 	if p.Files != "" {
 		_, err := openFiles(s.Context(), s, p)
+		return err
+	}
+	if _, err := p.lookback(s); err != nil {
 		return err
 	}
 	r, err := p.sourceRelation(s)
@@ -333,7 +336,9 @@ func replay(s ext.Session, args ext.Row) (any, error) {
 	return change(s, args, func(p *pipeline) error {
 		if p.Files == "" {
 			accepts := args[1] != nil && p.position != "" && (p.failures > 0 || args.Text(1) != p.position)
-			p.position = args.Text(1)
+			if p.position = args.Text(1); p.Cursor != "" {
+				return forgetWindow(s, p.id)
+			}
 			return p.forgetDefinitions(s, accepts)
 		}
 		p.position = ""
@@ -354,6 +359,9 @@ func drop(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	}
 	if err := p.forgetTables(s); err != nil {
+		return nil, err
+	}
+	if err := forgetWindow(s, p.id); err != nil {
 		return nil, err
 	}
 	_, err = s.System(`WITH files AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1)

@@ -1,11 +1,13 @@
 package pipeline
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 )
 
-var migrations = []string{addLedger, addTables}
+var migrations = []string{addLedger, addTables, addCursors}
 
 // addLedger stores the ledgers of pipelines and files, and lets several files have had one path. Where a pipeline's records_read and
 // records_loaded are null, each row that it has loaded counts as a record.
@@ -23,12 +25,20 @@ CREATE TABLE datapunk_pipeline.table_states (pipeline bigint, source regclass, s
 ALTER TABLE datapunk_pipeline.tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_pipeline.table_states ENABLE ROW LEVEL SECURITY`
 
-// migrated reports whether the migrations have run. They wait for the last node of a rolling upgrade.
-func migrated(s ext.Session) (bool, error) {
+// addCursors adds the rows that a pipeline with a cursor column reads again; see storedWindow.
+const addCursors = `
+CREATE TABLE datapunk_pipeline.cursors (pipeline bigint, chunk bigint, state jsonb NOT NULL, PRIMARY KEY (pipeline, chunk));
+ALTER TABLE datapunk_pipeline.cursors ENABLE ROW LEVEL SECURITY`
+
+// migrated reports whether the migrations for ledgers and tables have run.
+func migrated(s ext.Session) (bool, error) { return migratedTo(s, addTables) }
+
+// migratedTo reports whether a migration has run. It waits for the last node of a rolling upgrade.
+func migratedTo(s ext.Session, migration string) (bool, error) {
 	snapshot, err := s.Catalog()
 	if err != nil {
 		return false, err
 	}
 	e, _ := snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension)
-	return e != nil && e.Migrations >= len(migrations), nil
+	return e != nil && e.Migrations > slices.Index(migrations, migration), nil
 }

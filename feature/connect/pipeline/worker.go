@@ -140,7 +140,7 @@ func (w *worker) open(ctx context.Context) (from source, err error) {
 		case w.Files != "":
 			from, err = openFiles(ctx, s, w.pipeline)
 		case w.Cursor != "":
-			from = &tableSource{pipeline: w.pipeline, poll: poll{host: w.host}}
+			from, err = openTable(s, w.pipeline)
 		default:
 			from, err = openStream(s, w.pipeline)
 		}

@@ -1,0 +1,104 @@
+package pipeline
+
+import (
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"datapunk/ext"
+	"datapunk/feature/connect/load"
+	"datapunk/ingest/format"
+	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/safesql"
+	"datapunk/types/vector"
+)
+
+// cursorRelation reads a source in the order of its cursor column.
+type cursorRelation struct {
+	name, column string
+	from, cursor safesql.SQL // the same, for queries
+	names        []string
+	declared     []format.Column // see load.Loader.Records
+	key          []string        // the columns by which an updated row is recognized
+}
+
+func (x *tableSource) cursorRelation(s ext.Session, l *load.Loader) (*cursorRelation, error) {
+	source, err := x.sourceRelation(s)
+	if err != nil {
+		return nil, err
+	}
+	table, err := relation(s, x.source, "source")
+	if err != nil {
+		return nil, err
+	}
+	r := &cursorRelation{name: source.name, column: x.Cursor, from: safesql.Unchecked(source.name), cursor: safesql.Ident(x.Cursor),
+		names: format.Names(source.columns), declared: source.columns, key: load.PrimaryKey(l.Target)}
+	if x.Transform == "" { // then the target has to have all columns but the cursor
+		r.declared = []format.Column{{Name: x.Cursor}}
+	}
+	if slices.ContainsFunc(r.key, func(name string) bool { return !slices.Contains(r.names, name) }) {
+		r.key = nil
+	}
+	switch cursor := source.columns[slices.Index(r.names, x.Cursor)].Type.Undomained(); {
+	case x.Upsert:
+	case load.PrimaryKey(table) != nil:
+		r.key = load.PrimaryKey(table)
+	case r.key == nil && cursor != types.Int4 && cursor != types.Int8:
+		r.key = r.names[:1]
+	}
+	return r, nil
+}
+
+func (r *cursorRelation) compare(operator safesql.SQL, value string) safesql.SQL {
+	return safesql.Format("%s %s %s", r.cursor, operator, safesql.Literal(value))
+}
+
+// read passes rows to each, up to a limit unless that is 0. It calls flush, if there is one, after each batch.
+func (r *cursorRelation) read(s ext.Session, where safesql.SQL, limit int, each func(value string, row sourceRow), flush func() error) error {
+	query := safesql.Format("SELECT * FROM %s WHERE %s ORDER BY %s", r.from, where, r.cursor)
+	if limit > 0 {
+		query = safesql.Format("%s LIMIT %s", query, safesql.Int(int64(limit)))
+	}
+	var all, key []byte
+	_, err := s.Run(ext.Query{SQL: query.String(), Batches: func(b *vector.Batch) error {
+		for k := range b.Rows() {
+			fields := load.FieldsOf(s, r.names, b.Cols, b.Row(k))
+			if fields[r.column] == nil || *fields[r.column] == "" {
+				return pgerr.Newf(pgerr.NullValueNotAllowed, "cursor column \"%s\" is null or empty in a row of %s", r.column, r.name)
+			}
+			row := sourceRow{record: record.Record{Fields: make([]record.Field, len(r.names))}}
+			all, key = all[:0], key[:0]
+			for i, name := range r.names {
+				f := &row.record.Fields[i]
+				if f.Name = name; fields[name] != nil { // a new column without values changes no hash
+					f.Text, f.Kind = *fields[name], record.Input
+					all = append(append(append(append(all, name...), 0), f.Text...), 0)
+				}
+				if slices.Contains(r.key, name) {
+					key = append(append(key, f.Text...), 0)
+				}
+			}
+			row.sum, row.key = xxhash.Sum64(all), uint32(xxhash.Sum64(key))
+			each(*fields[r.column], row)
+		}
+		if flush == nil {
+			return nil
+		}
+		return flush()
+	}})
+	return err
+}
+
+// highest returns the highest cursor value, or "".
+func (r *cursorRelation) highest(s ext.Session) (value string, err error) {
+	query := safesql.Format("SELECT %s FROM %s WHERE %s IS NOT NULL ORDER BY 1 DESC LIMIT 1", r.cursor, r.from, r.cursor)
+	_, err = s.Run(ext.Query{SQL: query.String(), Batches: func(b *vector.Batch) error {
+		for k := range b.Rows() {
+			value = *load.FieldsOf(s, []string{r.column}, b.Cols, b.Row(k))[r.column]
+		}
+		return nil
+	}})
+	return value, err
+}
