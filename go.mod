@@ -152,3 +152,5 @@ require (
 	gonum.org/v1/gonum v0.17.0
 	storj.io/drpc v1.1.1
 )
+
+require gopkg.in/ini.v1 v1.67.3 // indirect

@@ -75,6 +75,36 @@ func EndpointOf(host ext.Host, database string, server *fdw.Server, role types.O
 	e.AccessKey, _ = mapping.Get("access_key_id")
 	e.SecretKey, _ = mapping.Get("secret_access_key")
 	e.SessionToken, _ = mapping.Get("session_token")
+	e.Provider = s3.Provider{Source: mapping.Or("credentials", ""), RoleARN: mapping.Or("role_arn", ""), ExternalID: mapping.Or("external_id", ""),
+		STS: server.Options.Or("sts_endpoint", "")}
+	if e.Provider.RoleARN != "" && e.Provider.STS == "" {
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "option \"role_arn\" needs option \"sts_endpoint\" on server \"%s\"", server.Name)
+	}
+	if e.Provider.Source != "" {
+		if err := checkNodeCredentials(host, database, server); err != nil {
+			return nil, err
+		}
+	}
 	e.Client, err = host.HTTPClient(server.Owner)
 	return e, err
+}
+
+// checkNodeCredentials makes sure that superusers have decided who gets the node's own keys, by the validator of the mapping, and where
+// those are used, by the options of the server.
+func checkNodeCredentials(host ext.Host, database string, server *fdw.Server) error {
+	s, err := host.Catalog(database)
+	if err != nil {
+		return err
+	}
+	validated := false
+	if s.Get(desc.ClassForeignServer, server.OID) != nil {
+		_, wrapper := catalog.WrapperOf(s, server.OID)
+		validator, _ := s.Get(desc.ClassProc, wrapper.Validator).(*desc.Function)
+		validated = validator != nil && validator.Source == "s3_fdw_validator"
+	}
+	if !validated || !privilege.Superuser(s, server.Owner) {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "server \"%s\" cannot use the node's credentials", server.Name).
+			WithDetail("It has to be committed, belong to a superuser, and have the validator of s3_fdw.")
+	}
+	return nil
 }

@@ -110,21 +110,27 @@ type request struct {
 const (
 	attempts = 3
 	tick     = 50 * time.Millisecond
+	// maxRetryAfter is the longest wait that a server can ask for.
+	maxRetryAfter = time.Minute
 )
 
 var errStalled = errors.New("the server did not respond in time")
 
 // transient marks an error after which another attempt may succeed.
-type transient struct{ error }
+type transient struct {
+	error
+	wait time.Duration // that the server asks for
+}
 
 // do sends a request, and repeats it after a broken connection or a server error.
 func (r *resource) do(q request) error {
 	for attempt := 1; ; attempt++ {
 		err := r.attempt(q)
 		if t, ok := err.(transient); ok {
-			if err = t.error; attempt < attempts {
-				<-time.After(retry.Policy{First: tick, Max: time.Second}.Delay(attempt))
-				continue
+			if err = t.error; attempt < attempts && t.wait <= maxRetryAfter {
+				if err = r.pause(max(t.wait, retry.Policy{First: tick, Max: time.Second}.Delay(attempt))); err == nil {
+					continue
+				}
 			}
 		}
 		if _, ours := err.(*pgerr.Error); err == nil || ours || format.Interrupted(err) {
@@ -132,6 +138,14 @@ func (r *resource) do(q request) error {
 		}
 		return r.errorf(pgerr.IoError, "%s", err)
 	}
+}
+
+func (r *resource) pause(d time.Duration) (err error) {
+	for ; d > 0 && err == nil; d -= tick {
+		<-time.After(min(d, tick))
+		err = r.store.Interrupt()
+	}
+	return err
 }
 
 func (r *resource) errorf(code pgerr.Code, message string, args ...any) *pgerr.Error {
@@ -144,31 +158,39 @@ func (r *resource) attempt(q request) error {
 		out.Header[name] = values
 	}
 	out.Header.Set("Accept-Encoding", "identity")
-	if client.Timeout = 0; r.endpoint != nil {
+	ctx, cancel := context.WithCancelCause(out.Context())
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() { cancel(r.watch(ctx, moved)) })
+	endpoint := r.endpoint
+	if client.Timeout = 0; endpoint != nil {
+		var err error
+		if endpoint, err = endpoint.WithKeys(ctx); pgerr.Is(err, pgerr.ConnectionFailure) {
+			return transient{error: err}
+		} else if err != nil {
+			return err
+		}
 		var body *io.SectionReader
 		if q.method == http.MethodPut || q.body != nil {
 			body = io.NewSectionReader(bytes.NewReader(q.body), 0, int64(len(q.body)))
 		}
-		signed, err := r.endpoint.Sign(out, q.query, body)
+		signed, err := endpoint.Sign(out, q.query, body)
 		if err != nil {
 			return err
 		}
 		if out = signed; out.Body != nil {
 			out.Body = io.NopCloser(watched{out.Body, moved})
 		}
+		moved.Store(true)
 		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
-	ctx, cancel := context.WithCancelCause(out.Context())
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	defer cancel(nil)
-	watcher.Go(func() { cancel(r.watch(ctx, moved)) })
 	response, err := client.Do(out.WithContext(ctx))
 	if err == nil {
 		defer response.Body.Close()
 		response.Body = io.NopCloser(watched{response.Body, moved})
 		unchanged := response.StatusCode == http.StatusNotModified && q.header.Get("If-None-Match") != ""
-		if failure := s3.ErrorOf(response); failure != nil && !unchanged {
+		if failure := endpoint.ErrorOf(response); failure != nil && !unchanged {
 			return r.refusal(response, failure)
 		}
 		err = q.handle(response)
@@ -184,7 +206,7 @@ func (r *resource) attempt(q request) error {
 	case ours:
 		return e
 	}
-	return transient{errors.New(err.Error())}
+	return transient{error: errors.New(err.Error())}
 }
 
 // watch returns why a transfer has to end.
@@ -225,8 +247,10 @@ func (r *resource) refusal(response *http.Response, failure *s3.Error) error {
 		e.Code = pgerr.UndefinedFile
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		e.Code = pgerr.InsufficientPrivilege
-	case failure.Transient():
-		return transient{e}
 	}
-	return e
+	if !failure.Transient() {
+		return e
+	}
+	wait, _ := RetryAfter(response, time.Now())
+	return transient{e, wait}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"datapunk/internal/pgerr"
@@ -81,4 +82,64 @@ func TestListInPages(t *testing.T) {
 			t.Errorf("%s: %q, %v", pattern, names, err)
 		}
 	}
+}
+
+// mockBucket returns a store whose S3 requests go to a handler.
+func mockBucket(t *testing.T, handler http.HandlerFunc) *Store {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return &Store{Interrupt: func() error { return nil },
+		S3: func(string) (*s3.Endpoint, error) { return &s3.Endpoint{URL: server.URL, Client: server.Client()}, nil }}
+}
+
+func TestListOddKeys(t *testing.T) {
+	s := mockBucket(t, func(w http.ResponseWriter, r *http.Request) {
+		key := map[string]string{"": "a&#x1;.csv", "url": "a%01.csv"}[r.FormValue("encoding-type")]
+		if r.FormValue("delimiter") != "/" {
+			t.Error("it lists all subfolders")
+		}
+		fmt.Fprintf(w, "<ListBucketResult><EncodingType>%s</EncodingType><Contents><Key>%s</Key></Contents></ListBucketResult>", r.FormValue("encoding-type"), key)
+	})
+	if names, err := s.List("s3://bucket/*.csv"); err != nil || fmt.Sprint(names) != "[s3://bucket/a\x01.csv]" {
+		t.Errorf("got %q, %v", names, err)
+	}
+	if _, err := s.List("s3://bucket/[a*.csv"); !pgerr.Is(err, pgerr.InvalidParameterValue) {
+		t.Errorf("an invalid pattern gives %v", err)
+	}
+}
+
+func TestUploadWithoutID(t *testing.T) {
+	u, err := mockBucket(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<InitiateMultipartUploadResult/>") }).Create("s3://bucket/a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer u.Close()
+	if _, _ = u.Write(make([]byte, partBytes+1)); u.Commit() == nil {
+		t.Error("the last part has become the object")
+	}
+}
+
+func TestWaitsAsAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		client := &http.Client{Transport: handlerTransport(func(w http.ResponseWriter, _ *http.Request) {
+			if time.Since(began) < 20*time.Second {
+				w.Header().Set("Retry-After", "20")
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		})}
+		s := &Store{HTTP: func() (*http.Client, error) { return client, nil }, Interrupt: func() error { return nil }}
+		if _, err := s.Open("http://files.invalid/a"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// handlerTransport answers requests without a network.
+type handlerTransport http.HandlerFunc
+
+func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	h(w, r)
+	return w.Result(), nil
 }

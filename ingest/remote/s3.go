@@ -51,7 +51,7 @@ func (s *Store) listObjects(pattern string) (names []string, versions map[string
 		return r.do(request{method: http.MethodGet, query: query, handle: handle})
 	}
 	versions = map[string]files.Version{}
-	err = s3.List(get, key[:wildcard], func(o s3.Object) error {
+	err = s3.List(get, key[:wildcard], !strings.Contains(key[wildcard:], "/") && !strings.Contains(key, "**"), func(o s3.Object) error {
 		found := o.Key
 		if found != key && (strings.HasSuffix(found, "/") || !matches(segments, strings.Split(found, "/"))) {
 			return nil
@@ -62,6 +62,9 @@ func (s *Store) listObjects(pattern string) (names []string, versions map[string
 	})
 	if err == s3.ErrListing {
 		return nil, nil, r.errorf(pgerr.IoError, "%s", err)
+	}
+	if _, bad := path.Match(strings.Join(segments, "/"), ""); err == nil && bad != nil && names == nil {
+		return nil, nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid file pattern \"%s\"", pattern)
 	}
 	slices.Sort(names)
 	return slices.Compact(names), versions, err

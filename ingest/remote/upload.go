@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/ingest/files"
+	"datapunk/internal/pgerr"
 	"datapunk/internal/s3"
 )
 
@@ -58,7 +59,9 @@ func (u *upload) sendPart() error {
 		if err := u.do(request{method: http.MethodPost, query: url.Values{"uploads": {""}}, handle: s3.DecodeInto(&result)}); err != nil {
 			return err
 		}
-		u.id = result.ID
+		if u.id = result.ID; u.id == "" { // Commit would take the last part for the whole
+			return u.errorf(pgerr.IoError, "the server did not start a multipart upload")
+		}
 	}
 	number, body := len(u.parts)+1, u.buffer
 	u.buffer = nil // the transport may still hold it

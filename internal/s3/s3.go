@@ -1,5 +1,5 @@
 // Package s3 speaks the S3 protocol for backups, tablespaces and files: addresses, signatures, errors and listings. Its callers supply
-// the HTTP client and the deadlines. It never asks an instance metadata service for keys.
+// the HTTP client and the deadlines. It asks an instance metadata service for keys only if a Provider says so.
 package s3
 
 import (
@@ -14,7 +14,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 
@@ -22,17 +21,20 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/renew"
 	"datapunk/internal/retry"
 )
 
 // Endpoint is an S3-compatible service. Without keys, requests are anonymous.
 type Endpoint struct {
-	URL, Region                        string
-	VirtualHost                        bool // the bucket is part of the host name
-	AccessKey, SecretKey, SessionToken string
-	Client                             *http.Client
+	URL, Region string
+	VirtualHost bool // the bucket is part of the host name
+	Keys
+	Provider Provider
+	Client   *http.Client
 
-	service string // in signatures, if not s3
+	cached  renew.Key // of Keys, if they are temporary
+	service string    // in signatures, if not s3
 	session session
 }
 
@@ -43,13 +45,6 @@ func ParseEndpoint(text string) (*url.URL, error) {
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "the S3 endpoint must be a URL such as https://s3.eu-west-1.amazonaws.com")
 	}
 	return u, nil
-}
-
-// FromEnvironment returns an Endpoint with the region and keys in the variables of AWS's own tools.
-func FromEnvironment(address string, client *http.Client) *Endpoint {
-	return &Endpoint{URL: address, Client: client, Region: os.Getenv("AWS_REGION"), SessionToken: os.Getenv("AWS_SESSION_TOKEN"),
-		AccessKey: cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_ACCESS_KEY")),
-		SecretKey: cmp.Or(os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SECRET_KEY"))}
 }
 
 // ValidBucket reports whether a name can be that of a bucket.
@@ -99,6 +94,7 @@ type Error struct {
 	Status       int `xml:"-"`
 	Code, Region string
 	Message      string // may quote the request
+	staleKeys    bool
 }
 
 // ErrorOf returns the failure that a response reports, or nil. A range beyond the end of an object is none.
@@ -122,7 +118,7 @@ func (e *Error) Error() string {
 // Transient reports whether another attempt may succeed. OperationAborted says that another request for the object is in progress.
 func (e *Error) Transient() bool {
 	const closedByProxy = 499
-	return retry.Status(e.Status) || e.Status == closedByProxy || slices.Contains(transientCodes, e.Code)
+	return e.staleKeys || retry.Status(e.Status) || e.Status == closedByProxy || slices.Contains(transientCodes, e.Code)
 }
 
 var transientCodes = strings.Fields(`RequestTimeout RequestError InternalError BadDigest XAmzContentSHA256Mismatch IncompleteBody OperationAborted
@@ -146,8 +142,8 @@ type Object struct {
 	LastModified string
 }
 
-// List visits the objects whose keys have a prefix.
-func List(get Getter, prefix string, visit func(Object) error) error {
+// List visits the objects whose keys have a prefix. With flat, the server may omit those with a further slash.
+func List(get Getter, prefix string, flat bool, visit func(Object) error) error {
 	type listing struct {
 		XMLName               xml.Name `xml:"ListBucketResult"`
 		Contents              []Object
@@ -155,12 +151,26 @@ func List(get Getter, prefix string, visit func(Object) error) error {
 		IsTruncated           bool
 		NextContinuationToken string
 	}
-	for query := (url.Values{"list-type": {"2"}, "prefix": {prefix}}); ; {
+	query := url.Values{"list-type": {"2"}, "prefix": {prefix}}
+	if flat {
+		query.Set("delimiter", "/")
+	}
+	for {
 		var page listing
+		unprintable := false // a key has a character that XML forbids
 		err := get(query, func(r *http.Response) error {
 			page = listing{} // an earlier attempt may have read a part
-			return DecodeInto(&page)(r)
+			err := DecodeInto(&page)(r)
+			e, invalid := errors.AsType[*xml.SyntaxError](err)
+			if unprintable = invalid && strings.HasPrefix(e.Msg, "illegal character") && !query.Has("encoding-type"); unprintable {
+				return nil
+			}
+			return err
 		})
+		if unprintable { // not the default, since a store that encodes without saying so would garble ordinary keys
+			query.Set("encoding-type", "url")
+			continue
+		}
 		for i := 0; err == nil && i < len(page.Contents); i++ {
 			o := page.Contents[i]
 			if page.EncodingType == "url" {

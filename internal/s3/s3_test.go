@@ -61,7 +61,7 @@ func TestListDecodesKeys(t *testing.T) {
 		var got string
 		err := List(func(_ url.Values, handle func(*http.Response) error) error {
 			return handle(&http.Response{Body: io.NopCloser(strings.NewReader(page))})
-		}, "", func(o Object) error {
+		}, "", false, func(o Object) error {
 			got = o.Key
 			return nil
 		})

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
 	"datapunk/internal/s3"
 )
@@ -121,7 +122,7 @@ func (b *Bucket) do(ctx context.Context, verb string, q request) error {
 		}
 		failure, refused := errors.AsType[*s3.Error](err)
 		permanent := refused && !failure.Transient() && !b.correctRegion(endpoint, failure.Region) ||
-			errors.As(err, new(*tls.CertificateVerificationError))
+			pgerr.Is(err, pgerr.InvalidParameterValue) || errors.As(err, new(*tls.CertificateVerificationError))
 		spent := attempt == maxAttempts || attempt > 1 && b.clock.Now().Sub(began) > retryWindow
 		if spent || permanent || clock.Sleep(ctx, b.clock, pauses.Delay(attempt-1)) != nil {
 			if refused && q.key != "" && (failure.Code == "NoSuchKey" || failure.Code == "" && failure.Status == http.StatusNotFound) {
@@ -183,6 +184,9 @@ func (b *Bucket) send(ctx context.Context, e *s3.Endpoint, q request) error {
 	if err != nil {
 		return err
 	}
+	if e, err = e.WithKeys(ctx); err != nil {
+		return err
+	}
 	out := &http.Request{Method: q.method, URL: address, Header: http.Header{}}
 	maps.Copy(out.Header, q.header)
 	if out, err = e.Sign(out, q.query, q.body); err != nil {
@@ -193,7 +197,7 @@ func (b *Bucket) send(ctx context.Context, e *s3.Endpoint, q request) error {
 		return err
 	}
 	defer response.Body.Close()
-	if failure := s3.ErrorOf(response); failure != nil {
+	if failure := e.ErrorOf(response); failure != nil {
 		return failure
 	} else if response.StatusCode >= 300 && q.header.Get("Range") == "" || q.method == http.MethodPut && response.StatusCode != http.StatusOK {
 		return &s3.Error{Status: response.StatusCode}
@@ -257,7 +261,7 @@ func (b *Bucket) List(ctx context.Context, folder string) (names []string, err e
 	get := func(query url.Values, handle func(*http.Response) error) error {
 		return b.do(ctx, "list", request{method: http.MethodGet, query: query, handle: handle})
 	}
-	err = s3.List(get, b.prefix+folder+"/", func(o s3.Object) error {
+	err = s3.List(get, b.prefix+folder+"/", false, func(o s3.Object) error {
 		names = append(names, strings.TrimPrefix(o.Key, b.prefix))
 		return nil
 	})

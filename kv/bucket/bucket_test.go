@@ -28,7 +28,7 @@ func (m *mockStore) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (m *mockStore) open(t *testing.T, address, name string) *Bucket {
-	b, err := newBucket(&s3.Endpoint{URL: address, AccessKey: "own", SecretKey: "secret"}, name, "")
+	b, err := newBucket(&s3.Endpoint{URL: address, Keys: s3.Keys{AccessKey: "own", SecretKey: "secret"}}, name, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,11 +7,11 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"datapunk/feature/internal/connector"
+	"datapunk/ingest/remote"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
 	"datapunk/sql/fdw"
@@ -83,7 +83,7 @@ func (c *Client) Send(ctx context.Context, method, address string, content []byt
 				document, _, _ := parseJSON(body)
 				err = c.withMessage(e, document, response.Request.URL)
 			}
-			asked, ok := c.retryAfter(response)
+			asked, ok := remote.RetryAfter(response, c.Host.Now())
 			if transient = ok || pending || slices.Contains(transientStatuses, status); ok {
 				wait = asked
 			}
@@ -97,33 +97,6 @@ func (c *Client) Send(ctx context.Context, method, address string, content []byt
 			return nil, nil, context.Cause(ctx)
 		}
 	}
-}
-
-// retryAfter returns how long a response asks to wait, by Retry-After or by the end of a rate limit that is used up.
-func (c *Client) retryAfter(response *http.Response) (time.Duration, bool) {
-	header := response.Header
-	now, err := http.ParseTime(header.Get("Date")) // the clocks may differ
-	if err != nil {
-		now = c.Host.Now()
-	}
-	value, limited := header.Get("Retry-After"), response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusForbidden
-	for _, prefix := range []string{"RateLimit-", "X-RateLimit-", "X-Rate-Limit-"} {
-		if value == "" && limited && header.Get(prefix+"Remaining") == "0" {
-			value = header.Get(prefix + "Reset")
-		}
-	}
-	const unixTime = 1e9 // no wait is that long
-	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds >= 0 {
-		if seconds >= 1000*unixTime {
-			seconds /= 1000
-		}
-		if seconds >= unixTime {
-			seconds = max(seconds-float64(now.Unix()), 0)
-		}
-		return time.Duration(min(seconds, unixTime) * float64(time.Second)), true
-	}
-	at, err := http.ParseTime(value)
-	return max(at.Sub(now), 0), err == nil
 }
 
 // withMessage adds what a document says about an error, unless that may quote a secret of the request.

@@ -56,7 +56,7 @@ func (f *feed) progress() (string, int64) {
 	if h, t := f.highest, f.truncated; f.envelope != nil {
 		position += fmt.Sprintf("/"+feedState, h[0], h[1], h[2], t[0], t[1], t[2], f.caughtUp.Truncate(time.Minute).Unix())
 	}
-	return f.name + "=" + position, lag
+	return f.name + "=" + position, lag + f.withheld()
 }
 
 func (f *feed) refreshCursors(ctx context.Context) error {

@@ -118,6 +118,8 @@ func TestTransactions(t *testing.T) {
 	nodetest.Must(t, f.producer.BeginTransaction())
 	f.send(0, "{}")
 	f.Want("SELECT count(*) FROM source", "3")
+	f.Run("SELECT datapunk.create_pipeline('p', 'source', 't')")
+	f.Await("SELECT rows_loaded, lag FROM datapunk.pipelines", "3|1")
 	f.Want("ALTER FOREIGN TABLE source OPTIONS (isolation_level 'read_uncommitted'); SELECT count(*) FROM source", "7")
 }
 

@@ -23,6 +23,9 @@ type stream struct {
 	resumeEpochs map[int32]epochEnd
 	complete     bool // all partitions were known once, so that any other is new and has to be read from offset 0
 	refreshed    time.Time
+	// high has the high watermarks, which lie beyond the end offsets while a transaction is open.
+	high     map[int32]int64
+	measured time.Time
 }
 
 // parse reads PARTITION:OFFSET,...[@TOPIC_ID[#EPOCHS]], and reports whether it is valid.
@@ -75,8 +78,24 @@ func (s *stream) refresh(ctx context.Context) error {
 			return p.lost()
 		}
 	}
-	s.complete, s.refreshed = true, s.Remote.Host.Now()
-	return nil
+	if s.complete, s.refreshed = true, s.Remote.Host.Now(); !s.committed || s.refreshed.Sub(s.measured).Abs() < connector.IdleWait {
+		return nil
+	}
+	s.measured = s.refreshed
+	uncommitted := s.topic
+	uncommitted.committed = false
+	return uncommitted.call(ctx, func(ctx context.Context) (err error) {
+		s.high, err = uncommitted.offsets(ctx, latest)
+		return err
+	})
+}
+
+// withheld returns the number of offsets that cannot be read yet, since they follow the start of an open transaction.
+func (s *stream) withheld() (n int64) {
+	for _, p := range s.partitions {
+		n += max(s.high[p.number]-p.end, 0)
+	}
+	return n
 }
 
 func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err error) {
@@ -97,7 +116,7 @@ func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err er
 		}
 	}
 	b.Position, b.Lag = s.position(func(p *partition) int64 { return p.next })
-	b.LagUnit = "records"
+	b.Lag, b.LagUnit = b.Lag+s.withheld(), "records"
 	return b, nil
 }
 

@@ -26,11 +26,11 @@ func init() {
 type wrapper struct{}
 
 var validOptions = map[fdw.Object][]string{
-	fdw.OfServer:      {"endpoint", "region", "scope", "url_style"},
-	fdw.OfUserMapping: {"access_key_id", "secret_access_key", "session_token"},
+	fdw.OfServer:      {"endpoint", "region", "scope", "sts_endpoint", "url_style"},
+	fdw.OfUserMapping: {"access_key_id", "credentials", "external_id", "role_arn", "secret_access_key", "session_token"},
 }
 
-func (wrapper) Validate(_ *function.Env, object fdw.Object, options fdw.Options) (err error) {
+func (wrapper) Validate(env *function.Env, object fdw.Object, options fdw.Options) (err error) {
 	if object == fdw.OfTable {
 		_, err = parseTable(options)
 		return err
@@ -49,10 +49,35 @@ func (wrapper) Validate(_ *function.Env, object fdw.Object, options fdw.Options)
 		return pgerr.New(pgerr.InvalidParameterValue, "option \"scope\" must begin with s3://")
 	case (values["access_key_id"] == "") != (values["secret_access_key"] == ""):
 		return pgerr.New(pgerr.InvalidParameterValue, "options \"access_key_id\" and \"secret_access_key\" must be given together")
+	case values["role_arn"] == "" && values["external_id"] != "":
+		return pgerr.New(pgerr.InvalidParameterValue, "option \"external_id\" needs option \"role_arn\"")
+	case values["role_arn"] != "" && values["access_key_id"]+values["credentials"] == "":
+		return pgerr.New(pgerr.InvalidParameterValue, "option \"role_arn\" needs option \"access_key_id\" or \"credentials\"")
+	case values["credentials"] != "":
+		return checkCredentials(env, values)
 	case object == fdw.OfServer:
-		_, err = s3.ParseEndpoint(values["endpoint"])
+		if _, err = s3.ParseEndpoint(values["endpoint"]); err == nil && values["sts_endpoint"] != "" {
+			if _, bad := s3.ParseEndpoint(values["sts_endpoint"]); bad != nil {
+				return pgerr.New(pgerr.InvalidParameterValue, "option \"sts_endpoint\" must be a URL such as https://sts.eu-west-1.amazonaws.com")
+			}
+		}
 	}
 	return err
+}
+
+// checkCredentials keeps other roles from making or changing a mapping that has the node's own keys.
+func checkCredentials(env *function.Env, values map[string]string) error {
+	switch s, err := ext.SessionOf(env); {
+	case err != nil:
+		return err
+	case !s.Superuser():
+		return pgerr.New(pgerr.InsufficientPrivilege, "option \"credentials\" is superuser-only")
+	case !slices.Contains(s3.Sources, values["credentials"]):
+		return pgerr.Newf(pgerr.InvalidParameterValue, "option \"credentials\" must be one of %s", strings.Join(s3.Sources, ", "))
+	case values["access_key_id"]+values["session_token"] != "":
+		return pgerr.New(pgerr.InvalidParameterValue, "option \"credentials\" cannot be combined with keys")
+	}
+	return nil
 }
 
 func parseTable(options fdw.Options) (*filestore.Table, error) {
