@@ -95,6 +95,7 @@ require (
 	golang.org/x/sync v0.25.0
 	golang.org/x/tools v0.52.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261123191846-1e707ab9fbc2 // indirect
+	gopkg.in/ini.v1 v1.67.3 // indirect
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 	honnef.co/go/tools v0.8.2 // indirect
 )
@@ -152,5 +153,3 @@ require (
 	gonum.org/v1/gonum v0.17.0
 	storj.io/drpc v1.1.1
 )
-
-require gopkg.in/ini.v1 v1.67.3 // indirect

@@ -47,7 +47,8 @@ var alterable = []ext.Parameter{
 	errorsParameter, columnsPolicy,
 	{Name: "rate_limit", Type: types.Int8, Comment: "Records per second; 0 (default) is unlimited."},
 	{Name: "upsert", Type: types.BoolType, Comment: "A row replaces the one with its primary key."},
-	formatParameter, formatOptions,
+	formatParameter,
+	{Name: "options", Type: types.JSONB, Comment: "Options of `read_FORMAT`; for a cursor column, `lookback` and `lookback_rows`."},
 }
 
 var functions = []ext.BuiltinFunction{

@@ -196,7 +196,7 @@ func dataControls() []control {
 				"(SELECT FROM pg_seclabel WHERE objoid = l.objoid AND objsubid = l.objsubid AND provider IN ('anon', 'pgsodium') AND label !~* '^ *NOT')",
 				"Label them for anon or pgsodium. datapunk.classify finds columns that lack the tag.", "")},
 		{"stored_credentials", "User mappings take their credentials from the vault.", references{1: "32(1)(a)", 2: "164.312(d)", 3: "8.6.2", 4: "CC6.1"},
-			none("format('%s on %s', usename, srvname)", "pg_user_mappings, unnest(umoptions) o WHERE o ~ '^[a-z_]*(password|secret_access_key|token|ssl_key|seed)=' AND o !~ '^[a-z_]*=vault:'",
+			none("format('%s on %s', usename, srvname)", "pg_user_mappings, unnest(umoptions) o WHERE o ~ '^[a-z_]*(password|secret_access_key|client_secret|token|ssl_key|seed)=' AND o !~ '^[a-z_]*=vault:'",
 				"Store each with vault.create_secret, and set the option to vault:NAME.", "")},
 		{"archiving", "Commits are archived.", recovery, check{evidence: "SELECT state FROM pg_datapunk.archive_status", passes: oneOf("archiving"),
 			remedy: "Set datapunk.archive to a directory or bucket."}},
