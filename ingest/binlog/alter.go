@@ -8,28 +8,44 @@ import (
 
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqltype"
+	"datapunk/ingest/record"
 )
-
-// maxDropped limits Table.Dropped.
-const maxDropped = 1000
 
 // alter applies the actions of an ALTER TABLE to a definition. It fails unless they are known to keep all values.
 func (r *Reader) alter(f *followed, actions []mysqllex.Tokens) error {
-	t := *f.Table
-	t.Columns, t.Dropped = slices.Clone(t.Columns), slices.Clone(t.Dropped)
+	if r.request.AlterColumns && slices.ContainsFunc(actions, renamesTable) {
+		return r.drop(f, "ALTER TABLE RENAME")
+	}
+	t := f.editable()
+	var failed error
 	for _, action := range actions {
-		if !r.applyAction(&t, action) {
-			return t.drift("its definition changed by ALTER TABLE %.200s", strings.ToValidUTF8(action.String(), "?"))
+		if r.applyAction(t, action) {
+			continue
 		}
-	}
-	for _, c := range t.Columns {
-		if i := f.Column(c.Name); i >= 0 && c.scale() > f.Columns[i].scale() && r.request.Rounds != nil && r.request.Rounds(t.Name, c.Name, c.scale()) {
-			return t.drift("column \"%s\" now has more fractional digits than in the foreign table", c.Name)
+		text := strings.ToValidUTF8(action.String(), "?")
+		if !migrates(action) {
+			return t.drift("its definition changed by ALTER TABLE %.200s", text)
 		}
+		failed = cmp.Or(failed, t.migrated("its definition changed by ALTER TABLE %.200s", text))
 	}
-	r.redefine(f, &t)
-	r.unconfirmed[f] = nil
+	if failed != nil {
+		return failed
+	}
+	r.redefine(f, t)
+	r.unconfirmed[f], r.altered = nil, true
 	return nil
+}
+
+func renamesTable(action mysqllex.Tokens) bool {
+	return action.Is(0, "RENAME") && !action.Is(1, "COLUMN", "INDEX", "KEY")
+}
+
+// migrates reports whether an action concerns columns or the key, as opposed to rows that come and go with partitions, or cascades.
+func migrates(action mysqllex.Tokens) bool {
+	if action.Is(0, "ADD", "DROP") {
+		return !action.Is(1, "PARTITION", "SYSTEM", "PERIOD", "FOREIGN") && (!action.Is(1, "CONSTRAINT") || action.Find("PRIMARY") >= 0)
+	}
+	return action.Is(0, "MODIFY", "CHANGE", "RENAME", "DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "ENGINE") || action.Is(0, "CONVERT") && action.Is(1, "TO")
 }
 
 // applyAction reports whether an action can be followed, as do the functions that it calls.
@@ -42,6 +58,8 @@ func (r *Reader) applyAction(t *Table, action mysqllex.Tokens) bool {
 		"STATS_PERSISTENT", "STATS_AUTO_RECALC", "STATS_SAMPLE_PAGES", "PARTITION", "REMOVE", "COALESCE", "REBUILD", "ANALYZE", "OPTIMIZE"):
 		// Options need no commas between them.
 		return (engine < 0 || action[engine+1:].Skip("=").Is(0, "InnoDB")) && action.Find("CHARSET", "CHARACTER", "COLLATE", "VERSIONING") < 0
+	case action.Is(0, "RENAME") && action.Is(1, "INDEX", "KEY"):
+		return !strings.EqualFold(action.Value(2), t.KeyName)
 	case action.Is(1, "INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "CHECK", "CONSTRAINT", "FOREIGN", "PRIMARY"):
 		return t.alterConstraint(action, r.control.settings.logsCascades())
 	case !r.request.AlterColumns || action.Is(1, "PARTITION", "SYSTEM", "PERIOD") || !utf8.ValidString(action.String()):
@@ -51,10 +69,11 @@ func (r *Reader) applyAction(t *Table, action mysqllex.Tokens) bool {
 	case t.Assumed:
 		return false
 	case action.Is(0, "DROP"):
-		name := operand.Value(0)
-		return !slices.ContainsFunc(r.request.Needed[t.Name], func(c string) bool { return strings.EqualFold(c, name) }) && t.dropColumn(name)
-	case action.Is(0, "CHANGE") && operand.Value(0) == operand.Value(1):
-		return t.modifyColumn(operand.From(1), r.control.mariaDB)
+		return t.dropColumn(operand.Value(0))
+	case action.Is(0, "RENAME"):
+		return t.renameColumn(operand.Value(0), operand.Value(2))
+	case action.Is(0, "CHANGE"):
+		return t.renameColumn(operand.Value(0), operand.Value(1)) && t.modifyColumn(operand.From(1), r.control.mariaDB)
 	}
 	return action.Is(0, "MODIFY") && t.modifyColumn(operand, r.control.mariaDB)
 }
@@ -71,16 +90,38 @@ func (t *Table) alterConstraint(action mysqllex.Tokens, logsCascades bool) bool 
 	return !action.Is(1, "PRIMARY") && !strings.EqualFold(name, t.KeyName)
 }
 
-// addColumn accepts a column that is null in all rows.
+// addColumn accepts a column that has one known value in all rows.
 func (t *Table) addColumn(definition mysqllex.Tokens, mariaDB bool) bool {
 	c, attributes, ok := t.parseColumn(definition, mariaDB)
-	if i := attributes.Find("DEFAULT"); !ok || c.NotNull || c.Automatic || i >= 0 && !attributes.Is(i+1, "NULL") {
+	if !ok || c.Automatic {
+		return false
+	} else if c.Fill, ok = c.fill(attributes); !ok {
+		return false
+	} else if t.Column(c.Name) >= 0 {
+		return t.Assumed && c.Fill == nil && attributes.Find("FIRST", "AFTER") < 0
+	}
+	t.LastID++
+	c.ID = t.LastID
+	return t.insertColumn(c, len(t.Columns), attributes)
+}
+
+// renameColumn accepts a name that is free, for a column that is not in a cascading foreign key.
+func (t *Table) renameColumn(from, to string) bool {
+	i := t.Column(from)
+	if taken := t.Column(to); i < 0 || taken >= 0 && taken != i || t.Columns[i].Name != to && t.cascadesTo(from) {
 		return false
 	}
-	if t.Column(c.Name) >= 0 {
-		return t.Assumed && attributes.Find("FIRST", "AFTER") < 0
+	if k := slices.Index(t.Key, t.Columns[i].Name); k >= 0 {
+		t.Key[k] = to
 	}
-	return !slices.Contains(t.Dropped, strings.ToLower(c.Name)) && t.insertColumn(c, len(t.Columns), attributes)
+	t.Columns[i].Name = to
+	return true
+}
+
+func (t *Table) cascadesTo(column string) bool {
+	return slices.ContainsFunc(t.Cascades, func(c record.Cascade) bool {
+		return slices.ContainsFunc(c.Columns, func(name string) bool { return strings.EqualFold(name, column) })
+	})
 }
 
 func (t *Table) insertColumn(c Column, at int, attributes mysqllex.Tokens) bool {
@@ -97,15 +138,15 @@ func (t *Table) insertColumn(c Column, at int, attributes mysqllex.Tokens) bool 
 	return true
 }
 
-// dropColumn accepts a column that does not help to identify rows.
+// dropColumn accepts a column that is not in the key.
 func (t *Table) dropColumn(name string) bool {
 	i := t.Column(name)
 	if i < 0 { // IF EXISTS
 		return true
-	} else if t.Key == nil || slices.Contains(t.Key, t.Columns[i].Name) || len(t.Dropped) >= maxDropped {
+	} else if slices.Contains(t.Key, t.Columns[i].Name) {
 		return false
 	}
-	t.Columns, t.Dropped = slices.Delete(t.Columns, i, i+1), append(t.Dropped, strings.ToLower(name))
+	t.Columns = slices.Delete(t.Columns, i, i+1)
 	return true
 }
 
@@ -117,20 +158,12 @@ func (t *Table) modifyColumn(definition mysqllex.Tokens, mariaDB bool) bool {
 		return false
 	}
 	old, inKey := t.Columns[i], slices.Contains(t.Key, c.Name)
-	c.NotNull = c.NotNull || inKey && t.KeyName == "PRIMARY"
+	c.NotNull, c.ID, c.Fill = c.NotNull || inKey && t.KeyName == "PRIMARY", old.ID, old.Fill
 	if c.Name != old.Name || !c.holds(old) || c.NotNull && !old.NotNull || inKey && !c.NotNull || c.Automatic != old.Automatic {
 		return false
 	}
 	t.Columns = slices.Delete(t.Columns, i, i+1)
 	return t.insertColumn(c, i, attributes)
-}
-
-// scale returns the fractional digits of a number or of seconds.
-func (c Column) scale() int {
-	if c.Type.Kind == mysqltype.Temporal {
-		return c.Type.Length
-	}
-	return c.Type.Scale
 }
 
 // widenings lists types that hold all values of those before them.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 )
 
@@ -13,12 +14,18 @@ import (
 type Drift struct {
 	Table mysqllex.Name
 	Cause string
+	// Migration means that DDL has changed its columns or replaced it, so that a new copy loses nothing that the source has kept.
+	Migration bool
 }
 
 func (d *Drift) Error() string { return fmt.Sprintf("cannot follow %s: %s", d.Table, d.Cause) }
 
 func (t *Table) drift(format string, args ...any) error {
-	return &Drift{t.Name, fmt.Sprintf(format, args...)}
+	return &Drift{Table: t.Name, Cause: fmt.Sprintf(format, args...)}
+}
+
+func (t *Table) migrated(format string, args ...any) error {
+	return &Drift{Table: t.Name, Cause: fmt.Sprintf(format, args...), Migration: true}
 }
 
 // followed is a table's definition at the reader's position, which the DDL in the log advances. To expose DDL that was not logged, it
@@ -42,12 +49,15 @@ const auditInterval = 5 * time.Second
 func (r *Reader) loadTables() error {
 	var assumed []*Table
 	for _, name := range r.request.Tables {
-		t, err := parseState(name, r.request.States[name])
-		if t == nil && err == nil {
+		t, err := ParseState(name, r.request.States[name])
+		if r.request.States[name] == "" {
 			if t, err = r.control.Describe(name); err == nil {
 				t.Assumed, assumed = true, append(assumed, t)
 				r.states[name] = t.State()
 			}
+		}
+		if err == nil && t.Gone {
+			continue
 		}
 		if err == nil {
 			err = t.checkFollowable(r.control.settings)
@@ -73,6 +83,8 @@ func (r *Reader) checkCurrent() error {
 	for _, f := range r.ordered {
 		switch entry := r.unconfirmed[f]; {
 		case entry == nil || entry.err != nil:
+		case !f.sameCascades(entry.table) && slices.EqualFunc(f.Cascades, entry.table.Cascades, sameActions):
+			return f.migrated("the columns of its cascading foreign keys changed")
 		case !f.sameCascades(entry.table):
 			return f.drift("its cascading foreign keys changed")
 		case !r.request.AlterColumns && !slices.EqualFunc(f.Columns, entry.table.Columns, sameColumn):
@@ -80,6 +92,10 @@ func (r *Reader) checkCurrent() error {
 		}
 	}
 	return nil
+}
+
+func sameActions(a, b record.Cascade) bool {
+	return a.Name == b.Name && a.OnDelete == b.OnDelete && a.OnUpdate == b.OnUpdate
 }
 
 // audit reads the catalog for the tables that need it, and checks the settings if that is due.
@@ -122,14 +138,12 @@ func (r *Reader) confirm() error {
 			t.Key, t.KeyName = nil, ""
 		}
 		if !f.sameDefinition(t) {
-			return f.drift("its definition changed in a way that the binary log does not show")
+			return f.migrated("its definition changed in a way that the binary log does not show")
 		}
-		for _, name := range r.request.Needed[t.Name] {
-			if t.Column(name) < 0 {
-				return f.drift("its column \"%s\" does not exist", name)
-			}
+		t = t.Succeeding(f.Table)
+		for i := range t.Columns {
+			t.Columns[i].Fill = f.Columns[i].Fill
 		}
-		t.Dropped = f.Dropped
 		r.redefine(f, t)
 		delete(r.unconfirmed, f)
 	}
@@ -140,6 +154,24 @@ func (r *Reader) redefine(f *followed, t *Table) {
 	if state := t.State(); state != f.State() {
 		f.Table, r.states[t.Name] = t, state
 	}
+}
+
+// drop stops following a table that was dropped or renamed, unless another has taken its place.
+func (r *Reader) drop(f *followed, statement string) error {
+	if !r.request.AlterColumns {
+		return f.drift("its definition changed by %s", statement)
+	} else if _, err := r.control.Describe(f.Name); err == nil {
+		return f.migrated("its definition changed by %s", statement)
+	} else if !IsMissing(err) {
+		return err
+	}
+	gone := *f.Table
+	gone.Gone, r.altered = true, true
+	r.redefine(f, &gone)
+	delete(r.tables, r.control.settings.fold(f.Name))
+	delete(r.unconfirmed, f)
+	r.ordered = slices.DeleteFunc(r.ordered, func(other *followed) bool { return other == f })
+	return nil
 }
 
 // driftAll returns the error for an event that may have changed any table. It is nil if none is followed.

@@ -20,15 +20,12 @@ import (
 type Request struct {
 	Tables []mysqllex.Name
 	// States has the definitions at From: Table.State for a snapshot, updated by Batch.States. It may lack tables.
-	States map[mysqllex.Name]string
-	// Needed has the columns that must exist. One may still be missing while the log has yet to add it.
-	Needed       map[mysqllex.Name][]string
-	From         Position
-	Until        Position // where to stop, if set
-	Consumer     string   // unique among the source's readers
-	AlterColumns bool     // accept columns that are added, dropped or widened, if no value changes
-	// Rounds, if not nil, reports whether the consumer would round a column that is widened to some fractional digits.
-	Rounds func(table mysqllex.Name, column string, scale int) bool
+	States   map[mysqllex.Name]string
+	From     Position
+	Until    Position // where to stop, if set
+	Consumer string   // unique among the source's readers
+	// AlterColumns accepts columns that are added, dropped, renamed or widened, and tables that are dropped. A batch ends at such DDL.
+	AlterColumns bool
 }
 
 // Change is an insertion (After), a deletion (Before), an update (both) or a truncation (neither).
@@ -66,6 +63,7 @@ type Reader struct {
 	characters   map[character]string
 	states       map[mysqllex.Name]string // for the next batch
 	created      bool                     // likewise
+	altered      bool                     // the batch has to end
 	position     Position
 	transaction  transaction
 	unpacked     []*replication.BinlogEvent // the rest of a compressed transaction
@@ -191,7 +189,7 @@ func (r *Reader) Next(ctx context.Context, limit int) (b Batch, _ error) {
 		return b, r.err
 	}
 	defer r.control.Watch(ctx)()
-	r.ready, r.bytes = nil, 0
+	r.ready, r.bytes, r.altered = nil, 0, false
 	var files []Position
 	if r.log == nil {
 		r.err = r.seek(ctx)
@@ -232,7 +230,7 @@ func (r *Reader) atEnd() bool {
 
 // fill reads a batch, and returns the end of each file as of its first event.
 func (r *Reader) fill(limit int) (files []Position, _ error) {
-	for started := r.clock; len(r.ready) < limit && r.bytes < batchBytes && r.log != nil && !r.atEnd(); {
+	for started := r.clock; len(r.ready) < limit && r.bytes < batchBytes && r.log != nil && !r.altered && !r.atEnd(); {
 		e, err := r.event()
 		if err != nil {
 			return files, r.skipTornEvent(err)

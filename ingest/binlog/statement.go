@@ -88,12 +88,18 @@ func (r *Reader) define(s mysqllex.Tokens, database string) error {
 			return r.alter(t, mysqllex.Scan(verb+" INDEX "+mysqllex.Quote(rest.Value(0))).List())
 		}
 	case kind == "table" && (!s.Is(0, "CREATE") || replaces):
+		if _, definition := rest.Name(database); replaces {
+			rest = rest[:len(rest)-len(definition)]
+		}
+		if s.Is(0, "DROP", "RENAME") || replaces {
+			return r.dropAll(rest, database, strings.ToUpper(s.Value(0)+" "+kind))
+		}
 		var actions mysqllex.Tokens
 		if affected, actions = r.named(rest, database); affected != nil && s.Is(0, "ALTER") && s.Find("IGNORE") < 0 {
 			return r.alter(affected, actions.List())
 		}
 		for i := 0; i < len(rest) && affected == nil; i++ {
-			if rest.Is(i, "TABLE") || s.Is(0, "DROP", "RENAME") && rest.Is(i, ",", "TO") { // TABLE is in EXCHANGE PARTITION
+			if rest.Is(i, "TABLE") { // as in EXCHANGE PARTITION
 				affected, _ = r.named(rest[i+1:], database)
 			}
 		}
@@ -102,4 +108,19 @@ func (r *Reader) define(s mysqllex.Tokens, database string) error {
 		return nil
 	}
 	return affected.drift("its definition changed by %s", strings.ToUpper(s.Value(0)+" "+kind))
+}
+
+// dropAll handles the tables that a statement drops, replaces or renames.
+func (r *Reader) dropAll(names mysqllex.Tokens, database, statement string) error {
+	for i := -1; i < len(names); i++ {
+		if i >= 0 && !names.Is(i, ",", "TO") {
+			continue
+		}
+		if f, _ := r.named(names[i+1:], database); f != nil {
+			if err := r.drop(f, statement); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -24,8 +25,10 @@ type Table struct {
 	Cascades      []record.Cascade `json:",omitempty"`
 	// Hidden is an upper bound on the columns for unique hashes and expression indexes, which follow the others in the log.
 	Hidden int `json:",omitempty"`
-	// Dropped names, in lower case, the columns that were dropped since the copy. The target may still have their values.
-	Dropped []string `json:",omitempty"`
+	// LastID is the highest Column.ID so far, or 0 while the columns have their places as IDs.
+	LastID int `json:",omitempty"`
+	// Gone means that it was dropped or renamed.
+	Gone bool `json:",omitempty"`
 	// Assumed means that the definition may be newer than the reader's position.
 	Assumed bool `json:",omitempty"`
 
@@ -58,6 +61,8 @@ type Column struct {
 	Labels    []string `json:",omitempty"` // of an enum or set
 	NotNull   bool     `json:",omitempty"`
 	Automatic bool     `json:",omitempty"` // generated or AUTO_INCREMENT
+	ID        int      `json:",omitempty"` // see Table.ColumnID
+	Fill      *string  `json:",omitempty"` // its value in the rows that existed when the log added it, unless that is null
 
 	declared, declaredCharset string // as the catalog has them
 }
@@ -113,11 +118,45 @@ func States(tables []*Table) map[mysqllex.Name]string {
 	return states
 }
 
-// parseState returns nil for an empty state.
-func parseState(name mysqllex.Name, state string) (*Table, error) {
-	if state == "" {
-		return nil, nil
+// ColumnID returns a number for a column that stays when it is renamed or moved, and that no other column of the table has had.
+func (t *Table) ColumnID(index int) int { return cmp.Or(t.Columns[index].ID, index+1) }
+
+// editable returns a copy whose columns have their IDs.
+func (t *Table) editable() *Table {
+	u := *t
+	u.Columns, u.Key, u.LastID = slices.Clone(t.Columns), slices.Clone(t.Key), max(t.LastID, len(t.Columns))
+	for i := range u.Columns {
+		u.Columns[i].ID = t.ColumnID(i)
 	}
+	return &u
+}
+
+// Succeeding returns a definition from the catalog with the IDs of an earlier one. It knows columns by name, or by their place in the key.
+func (t *Table) Succeeding(earlier *Table) *Table {
+	u := t.editable()
+	u.LastID = max(earlier.LastID, len(earlier.Columns))
+	for i, c := range u.Columns {
+		before := earlier.Column(c.Name)
+		if k := slices.Index(t.Key, c.Name); before < 0 && k >= 0 && len(t.Key) == len(earlier.Key) && t.Column(earlier.Key[k]) < 0 {
+			before = earlier.Column(earlier.Key[k])
+		}
+		if before >= 0 {
+			u.Columns[i].ID = earlier.ColumnID(before)
+		} else {
+			u.LastID++
+			u.Columns[i].ID = u.LastID
+		}
+	}
+	return u
+}
+
+// IsMissing reports whether Describe has failed because the table does not exist.
+func IsMissing(err error) bool {
+	return pgerr.Is(err, pgerr.FdwError) && strings.HasSuffix(pgerr.Of(err).Message, "doesn't exist")
+}
+
+// ParseState reads what State has returned.
+func ParseState(name mysqllex.Name, state string) (*Table, error) {
 	t := &Table{Name: name}
 	if err := json.Unmarshal([]byte(state), t); err != nil {
 		return nil, t.drift("its stored definition is invalid: %v", err)
@@ -234,9 +273,17 @@ func (t *Table) inspectItem(item mysqllex.Tokens) {
 	}
 }
 
-func (t *Table) checkFollowable(s settings) error {
+// Obstacle returns why a table from the catalog cannot be followed, or nil.
+func (t *Table) Obstacle() error {
 	if t.obstacle != "" {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "cannot follow %s, which %s", t.Name, t.obstacle)
+	}
+	return nil
+}
+
+func (t *Table) checkFollowable(s settings) error {
+	if err := t.Obstacle(); err != nil {
+		return err
 	}
 	if s["binlog_row_value_options"] != "" && slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Name == "json" }) {
 		return unsuitable("the source needs binlog_row_value_options = '', since %s has a JSON column", t.Name)

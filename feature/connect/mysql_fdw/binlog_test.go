@@ -158,13 +158,11 @@ func testDDL(t *testing.T, m nodetest.MariaDB) {
 
 func testDrift(t *testing.T, m nodetest.MariaDB) {
 	for _, c := range [][2]string{
-		{"ALTER TABLE t ADD a int DEFAULT 1", "ADD a"},
-		{"ALTER TABLE t DROP gone; ALTER TABLE t ADD gone int", "ADD gone"},
+		{"ALTER TABLE t ADD a int DEFAULT (1 + 1)", "ADD a"},
 		{"ALTER TABLE t MODIFY v tinyint unsigned", "MODIFY v"},
 		{"ALTER TABLE t MODIFY gone int NOT NULL", "MODIFY gone"},
-		{"ALTER TABLE t RENAME COLUMN v TO w", "RENAME COLUMN"},
+		{"ALTER TABLE t RENAME COLUMN v TO s, RENAME COLUMN s TO v", "RENAME COLUMN"},
 		{"DROP INDEX k ON t; CREATE UNIQUE INDEX k ON t (id)", "DROP INDEX"},
-		{"DROP TABLE t", "DROP TABLE"},
 		{"SET sql_log_bin = 0; ALTER TABLE t MODIFY v int", "does not show"},
 		{"SET binlog_format = STATEMENT; DELETE FROM t", "logged as a statement"},
 		{"SET binlog_row_image = MINIMAL; UPDATE t SET v = 0", "incomplete row"},

@@ -27,8 +27,9 @@ func TestChanges(t *testing.T) {
 	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
 		t.Run("RelatedTables", func(t *testing.T) { testRelatedTables(t, m) })
 		t.Run("CreatedCascades", func(t *testing.T) { testCreatedCascades(t, m) })
-		t.Run("Resync", func(t *testing.T) { testResync(t, m) })
+		t.Run("TablesComeAndGo", func(t *testing.T) { testTablesComeAndGo(t, m) })
 		t.Run("LargerScale", func(t *testing.T) { testLargerScale(t, m) })
+		t.Run("Migrations", func(t *testing.T) { testMigrations(t, m) })
 		t.Run("Values", func(t *testing.T) { testValues(t, m) })
 	})
 }
@@ -58,28 +59,56 @@ func testCreatedCascades(t *testing.T, m nodetest.MariaDB) {
 	n.Want("SELECT indexname FROM pg_indexes WHERE tablename IN ('box', 'note') ORDER BY 1", "box_code_idx", "box_pkey", "note_pkey")
 }
 
-func testResync(t *testing.T, m nodetest.MariaDB) {
+func testTablesComeAndGo(t *testing.T, m nodetest.MariaDB) {
 	n := mirror(t, m, "CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int); INSERT INTO a VALUES (1, 1)", "")
 	m.Run("USE d; INSERT INTO b VALUES (1); ALTER TABLE a DROP v; UPDATE a SET id = 2; INSERT INTO b VALUES (2)")
-	n.AwaitFailure("`a`: its definition changed by ALTER TABLE DROP v")
-	n.Want("TABLE b", "1")
-	n.Run("ALTER TABLE src.a DROP v; ALTER TABLE a DROP v; SELECT datapunk.resync_pipeline('p', 'a')")
 	verified(n)
-	n.Want("SELECT * FROM a, b ORDER BY 2", "2|1", "2|2")
-	m.Run("DROP TABLE d.b")
-	n.AwaitFailure("cannot follow `d`.`b`")
+	n.Want("SELECT * FROM a, b ORDER BY 3", "2|1|1", "2|1|2")
+	m.Run("INSERT INTO d.b VALUES (3); DROP TABLE d.b")
+	n.Await("SELECT state, (SELECT max(id) FROM b) FROM datapunk.pipeline_tables WHERE target::text = 'b'", "suspended|3")
 	n.Run("SELECT datapunk.remove_pipeline_table('p', 'src.b')")
 	m.Run("CREATE TABLE d.c SELECT 1 AS id")
 	n.Await("SELECT to_regclass('c')", "c")
 	n.Await("TABLE c", "1")
+	m.Run(`USE d; ALTER TABLE c ADD PRIMARY KEY (id); CREATE TABLE ghost (id bigint PRIMARY KEY, w int); INSERT INTO ghost VALUES (5e9, 1);
+		RENAME TABLE a TO old, ghost TO a; DROP TABLE old`)
+	verified(n)
+	n.Want("SELECT id, w, (SELECT count(*) FROM pg_indexes WHERE tablename = 'c'), last_error FROM a, datapunk.pipelines", "5000000000|1|1|NULL")
 }
 
 func testLargerScale(t *testing.T, m nodetest.MariaDB) {
 	n := mirror(t, m, "CREATE TABLE t (n decimal(5,2))", "")
 	m.Run("USE d; ALTER TABLE t MODIFY n decimal(9,4); INSERT INTO t VALUES (1.2345)")
-	n.AwaitFailure("more fractional digits")
-	n.Run("ALTER TABLE t ALTER n TYPE numeric; ALTER TABLE src.t ALTER n TYPE numeric(9,4)")
 	n.Await("TABLE t", "1.2345")
+}
+
+func testMigrations(t *testing.T, m nodetest.MariaDB) {
+	const columns = `SELECT string_agg(attname || ' ' || format_type(atttypid, atttypmod), ', ' ORDER BY attname) FROM pg_attribute
+		WHERE attnum > 0 AND NOT attisdropped AND attname !~ '_dropped|gone' AND attrelid = `
+	n := mirror(t, m, "CREATE TABLE t (id int PRIMARY KEY, s varchar(3) NOT NULL, n decimal(6,2), gone int NOT NULL DEFAULT 0); INSERT INTO t VALUES (1, 'a', 1, 1)", "")
+	n.Run("INSERT INTO t VALUES (-1, '', 0, 0)") // until a copy deletes it
+	for _, c := range []struct {
+		sql    string
+		copies bool
+	}{
+		{sql: `ADD a int, ADD b bool NOT NULL DEFAULT TRUE FIRST, ADD c varchar(9) DEFAULT 'it''s' COMMENT 'x', ADD d decimal(5,2) DEFAULT -1.5, ADD e enum('x', 'y') NOT NULL,
+			ADD f int NOT NULL, ADD g datetime DEFAULT '2020-01-02 03:04:05', ADD h float DEFAULT 0.1, ADD i text NOT NULL; UPDATE t SET a = 9`},
+		{sql: "MODIFY id bigint, MODIFY s varchar(9), MODIFY n decimal(14,4); INSERT INTO t (id, s, n, f, i) VALUES (5e9, NULL, 1.2345, 0, '')"},
+		{sql: "MODIFY s text, MODIFY e enum('x', 'y', 'z') NOT NULL; UPDATE t SET s = repeat('x', 99), e = 'z'"},
+		{sql: "RENAME COLUMN a TO a2, CHANGE f Big bigint, RENAME COLUMN id TO k; UPDATE t SET a2 = 2, big = 5e9; ALTER TABLE t RENAME COLUMN k TO id"},
+		{sql: "DROP gone; INSERT INTO t (id, i) VALUES (2, '')"},
+		{sql: "ADD c2 int; UPDATE t SET c2 = length(c); ALTER TABLE t DROP c; ALTER TABLE t RENAME COLUMN c2 TO c"},
+		{sql: "ADD created timestamp NOT NULL DEFAULT CURRENT_TIMESTAMP", copies: true},
+		{sql: "MODIFY c varchar(9), ADD (x int, y int DEFAULT 1); ALTER TABLE t CHANGE id k bigint unsigned; ALTER TABLE t CHANGE k id bigint unsigned", copies: true},
+	} {
+		m.Run("USE d; ALTER TABLE t " + c.sql + "; UPDATE t SET n = n + 1 WHERE id = 1")
+		n.Want("SELECT target_rows - source_rows, $$"+c.sql+"$$ FROM datapunk.verify_pipeline('p')", map[bool]string{false: "1|", true: "0|"}[c.copies]+c.sql)
+		n.Run("DROP SCHEMA IF EXISTS fresh CASCADE; CREATE SCHEMA fresh; IMPORT FOREIGN SCHEMA d FROM SERVER s INTO fresh")
+		n.Want("SELECT id FROM fresh.t r LEFT JOIN t USING (id) WHERE (to_jsonb(t) @> to_jsonb(r)) IS NOT TRUE")
+		n.Want(columns+"'t'::regclass", n.Run(columns+"'fresh.t'::regclass"))
+		n.Want(columns+"'src.t'::regclass", n.Run(columns+"'fresh.t'::regclass"))
+	}
+	n.Want("SELECT gone, c_dropped, last_error FROM t, datapunk.pipelines WHERE id = 1", "1|it's|NULL")
 }
 
 func testValues(t *testing.T, m nodetest.MariaDB) {

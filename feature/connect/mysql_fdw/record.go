@@ -21,7 +21,8 @@ type converter struct {
 	remote  *binlog.Table
 	table   *record.Table
 	fields  []recordField
-	missing error // set if the remote table lacks a column of the foreign table
+	missing error        // set if the remote table lacks a column of the foreign table
+	absent  *pgerr.Error // set if the server lacks the table
 	buffer  []byte
 
 	fieldName func(column string) string
@@ -42,7 +43,7 @@ func (s *source) newConverter(index int, t *binlog.Table) *converter {
 		name := remote.ColumnName(local)
 		i := t.Column(name)
 		if i < 0 {
-			c.missing = fdw.Drift(foreign, "column \"%s\" of remote table %s does not exist", name, t.Name)
+			c.missing = fdw.Drift(foreign, "column \"%s\" of remote table %s does not exist", name, t.Name).WithHint("Drop it from the foreign table.")
 			continue
 		}
 		if c.fields = append(c.fields, recordField{local.Name, i, local.Type.Undomained()}); names[i] == "" {

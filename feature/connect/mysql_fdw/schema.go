@@ -5,16 +5,20 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/binlog"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
 
-var _ connector.SchemaReader = wrapper{}
-
 func (wrapper) ReadSchema(env *function.Env, r fdw.ChangeRequest) (relations []connector.Relation, err error) {
 	err = describeSource(env, r, func(_ *binlog.Conn, tables []*converter) error {
 		for _, t := range tables {
-			relations = append(relations, connector.Relation{View: t.remote.View, Cascades: t.cascadesFrom(tables)})
+			relation := connector.Relation{Name: t.remote.Table, State: t.remote.State(), Obstacle: t.absent, Missing: t.absent != nil,
+				View: t.remote.View, Cascades: t.cascadesFrom(tables)}
+			if obstacle := t.remote.Obstacle(); obstacle != nil {
+				relation.Obstacle = pgerr.Of(obstacle)
+			}
+			relations = append(relations, relation)
 		}
 		return nil
 	})

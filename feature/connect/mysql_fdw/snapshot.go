@@ -11,6 +11,7 @@ import (
 
 // snapshot implements fdw.Snapshot by a remote transaction.
 type snapshot struct {
+	source     *source
 	conn       *binlog.Conn
 	position   binlog.Position
 	converters []*converter
@@ -34,8 +35,11 @@ func (wrapper) Snapshot(env *function.Env, r fdw.ChangeRequest) (fdw.Snapshot, e
 		conn.Close()
 		return nil, from.explain(err)
 	}
-	s := &snapshot{conn: conn, position: position}
+	s := &snapshot{source: from, conn: conn, position: position}
 	for i, t := range tables {
+		if last, err := binlog.ParseState(t.Name, r.Tables[i].State); err == nil {
+			t = t.Succeeding(last)
+		}
 		s.converters = append(s.converters, from.newConverter(i, t))
 	}
 	return s, nil

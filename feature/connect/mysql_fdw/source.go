@@ -1,12 +1,14 @@
 package mysql_fdw
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
 	"slices"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/connector"
 	"datapunk/feature/internal/remote"
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
@@ -36,7 +38,7 @@ func newSource(env *function.Env, r fdw.ChangeRequest) (*source, error) {
 	}
 	var watchdog remote.Watchdog
 	watchdog.Configure(session, name)
-	s := &source{tables: r.Tables, seesAll: r.User == server.Owner || remote.Superuser(session, r.User)}
+	s := &source{tables: slices.Clone(r.Tables), seesAll: r.User == server.Owner || remote.Superuser(session, r.User)}
 	s.config = binlog.Config{User: c.User, Password: c.Passwd, TLS: c.TLS, TLSOptional: c.AllowFallbackToPlaintext,
 		Timeout: watchdog.Timeout(), Now: session.Host().Now, InitCommand: server.Options.Or("init_command", ""),
 		Dial: func(ctx context.Context) (net.Conn, error) { return c.DialFunc(ctx, c.Net, c.Addr) }}
@@ -50,12 +52,17 @@ func newSource(env *function.Env, r fdw.ChangeRequest) (*source, error) {
 // explain names the foreign table in an error that a new copy resolves.
 func (s *source) explain(err error) error {
 	if drift, ok := errors.AsType[*binlog.Drift](err); ok {
-		return fdw.Drift(s.tables[slices.Index(s.names, drift.Table)].Table, "%v", drift)
+		i := slices.Index(s.names, drift.Table)
+		e := fdw.Drift(s.tables[i].Table, "%v", drift)
+		if drift.Migration {
+			return &connector.Recopy{Table: i, Drift: e}
+		}
+		return e
 	}
 	return err
 }
 
-// describeSource calls use with the current definitions of a request's tables.
+// describeSource calls use with the current definitions of a request's tables. One that the server lacks has that of its state.
 func describeSource(env *function.Env, r fdw.ChangeRequest, use func(*binlog.Conn, []*converter) error) error {
 	s, err := newSource(env, r)
 	if err != nil {
@@ -71,12 +78,18 @@ func describeSource(env *function.Env, r fdw.ChangeRequest, use func(*binlog.Con
 	var tables []*converter
 	for i, name := range s.names {
 		t, err := conn.Describe(name)
+		var absent *pgerr.Error
 		if pgerr.Is(err, pgerr.FdwError) {
-			return fdw.Drift(s.tables[i].Table, "cannot follow %s: %s", name, pgerr.Of(err).Message)
-		} else if err != nil {
+			if absent = fdw.Drift(s.tables[i].Table, "cannot follow %s: %s", name, pgerr.Of(err).Message); !binlog.IsMissing(err) {
+				return absent
+			}
+			t, err = binlog.ParseState(name, cmp.Or(s.tables[i].State, "{}"))
+		}
+		if err != nil {
 			return err
 		}
 		tables = append(tables, s.newConverter(i, t))
+		tables[i].absent = absent
 	}
 	return use(conn, tables)
 }
@@ -84,7 +97,10 @@ func describeSource(env *function.Env, r fdw.ChangeRequest, use func(*binlog.Con
 func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []*record.Table, others []string, err error) {
 	err = describeSource(env, r, func(conn *binlog.Conn, described []*converter) error {
 		known, database := map[mysqllex.Name]bool{}, described[0].remote.Database
-		for _, c := range described {
+		for i, c := range described {
+			if c.absent != nil && r.Tables[i].State == "" {
+				return c.absent
+			}
 			tables, known[c.remote.Name] = append(tables, c.table), true
 		}
 		rows, err := conn.Query("SHOW FULL TABLES FROM " + quote(database) + " WHERE Table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')")

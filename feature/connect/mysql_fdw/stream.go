@@ -3,10 +3,7 @@ package mysql_fdw
 import (
 	"context"
 	"slices"
-	"strings"
 
-	"datapunk/feature/internal/connector"
-	"datapunk/feature/internal/remote"
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
 	"datapunk/sql/fdw"
@@ -27,13 +24,10 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (fdw.Stream, erro
 		return nil, err
 	}
 	s := &stream{source: from, until: r.Until, converters: map[mysqllex.Name]*converter{}}
-	request := binlog.Request{Consumer: r.Consumer, AlterColumns: true, Rounds: s.rounds, States: map[mysqllex.Name]string{}, Needed: map[mysqllex.Name][]string{}}
+	request := binlog.Request{Consumer: r.Consumer, AlterColumns: true, States: map[mysqllex.Name]string{}}
 	for i, t := range r.Tables {
 		if name := s.names[i]; !t.Skip {
 			request.Tables, request.States[name] = append(request.Tables, name), t.State
-			for _, c := range t.Columns {
-				request.Needed[name] = append(request.Needed[name], remote.ColumnName(c))
-			}
 		}
 	}
 	if request.Tables == nil && r.Until != "" { // the log may be gone
@@ -49,12 +43,6 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (fdw.Stream, erro
 		return nil, s.explain(err)
 	}
 	return s, nil
-}
-
-func (s *stream) rounds(table mysqllex.Name, column string, scale int) bool {
-	return slices.ContainsFunc(s.tables[slices.Index(s.names, table)].Columns, func(c fdw.Column) bool {
-		return strings.EqualFold(remote.ColumnName(c), column) && connector.Scale(c.Type, c.Mod) < scale
-	})
 }
 
 func (*stream) Ack(context.Context, string) error { return nil }

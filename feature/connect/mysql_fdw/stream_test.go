@@ -73,9 +73,7 @@ func TestStreamErrors(t *testing.T) {
 	for _, c := range [][2]string{
 		{"SET binlog_format = STATEMENT; UPDATE t SET v = 2", "logged as a statement"},
 		{"SET binlog_row_image = MINIMAL; UPDATE t SET v = 3", "incomplete row"},
-		{"ALTER TABLE t MODIFY v int unsigned", "its definition changed"},
 		{"XA START 'x'; UPDATE t SET v = NULL; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'", "prepared XA"},
-		{"RENAME TABLE t TO u, u TO t", "RENAME TABLE"},
 	} {
 		m.Run("USE d; " + c[0])
 		n.AwaitFailure(c[1])

@@ -39,6 +39,9 @@ type definition struct {
 	ReadsAsImport bool `json:"reads_as_import,omitempty"`
 	// Mirror makes the target's rows those of the files as they are now.
 	Mirror bool `json:"mirror,omitempty"`
+	// Migrates has it follow its database's renamed and dropped columns, dropped tables, and migrations that need a copy. It is unset
+	// in a pipeline from a release that stopped at those.
+	Migrates bool `json:"follows_migrations,omitempty"`
 	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
 	AddsTables bool     `json:"adds_tables,omitempty"`
 	Ignored    []string `json:"ignored_tables,omitempty"`

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"fmt"
 
 	"datapunk/ext"
@@ -82,12 +83,18 @@ func (p *pipeline) divergedTables(s ext.Session) (problems []ext.Problem, _ erro
 	}
 	members, err := p.members(s)
 	for _, m := range members {
-		if target := snapshot.Relation(m.target); target != nil && m.diverged != "" {
-			name := ext.QualifiedName(snapshot, target)
-			problems = append(problems, ext.Problem{Kind: "pipeline", Name: p.name, Owner: p.owner,
-				State: fmt.Sprintf("has a diverged copy in %s (%s)", name, m.diverged),
-				Hint:  fmt.Sprintf("Call datapunk.resync_pipeline(%s, %s).", ext.QuoteLiteral(p.name), ext.QuoteLiteral(name))})
+		target := snapshot.Relation(m.target)
+		if target == nil || m.diverged == "" && !suspended(m) {
+			continue
 		}
+		name := ext.QualifiedName(snapshot, target)
+		arguments := ext.QuoteLiteral(p.name) + ", " + ext.QuoteLiteral(name)
+		hint := fmt.Sprintf("Call datapunk.resync_pipeline(%s).", arguments)
+		if suspended(m) {
+			hint = fmt.Sprintf("It is copied as soon as the source allows it. If you do not need that, call datapunk.remove_pipeline_table(%s).", arguments)
+		}
+		problems = append(problems, ext.Problem{Kind: "pipeline", Name: p.name, Owner: p.owner, Hint: hint,
+			State: fmt.Sprintf("has a diverged copy in %s (%s)", name, cmp.Or(m.state.Suspended, m.diverged))})
 	}
 	return problems, err
 }

@@ -15,6 +15,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/feature/connect/load"
+	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
 )
@@ -69,7 +70,8 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	return nil, p.insert(s)
 }
 
-// chooseDefaults has a new pipeline from a database keep its transactions whole, unless an argument asks for rejected rows.
+// chooseDefaults has a new pipeline from a database follow migrations, and keep transactions whole unless an argument asks for
+// rejected rows.
 func (p *pipeline) chooseDefaults(s ext.Session, args ext.Row) {
 	if !p.isStream() {
 		return
@@ -79,6 +81,22 @@ func (p *pipeline) chooseDefaults(s ext.Session, args ext.Row) {
 		return
 	}
 	p.Stop = args[alterableIndex(errorsParameter)] == nil && !strings.EqualFold(args.Text(alterableIndex(columnsPolicy)), string(load.Quarantine))
+	if p.Migrates = p.canMigrate(s); p.Migrates {
+		p.NewColumns = load.Add
+	}
+}
+
+// canMigrate reports whether the pipeline's source reports migrations.
+func (p *pipeline) canMigrate(s ext.Session) bool {
+	if !p.isStream() {
+		return false
+	}
+	r, err := p.sourceRelation(s)
+	if err != nil { // configure reports it
+		return false
+	}
+	_, can := r.changes.(connector.Migrator)
+	return can
 }
 
 func alterableIndex(parameter ext.Parameter) int {
@@ -139,6 +157,7 @@ func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
 			errorTable = text
 		case "new_columns":
 			p.NewColumns, err = newColumns(text)
+			p.Migrates = p.Migrates || p.NewColumns == load.Add && p.canMigrate(s)
 		case "rate_limit":
 			p.RateLimit = args.Int(i)
 		case "upsert":
@@ -178,7 +197,7 @@ func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
 		return invalid("schedule must be at least %s", minSchedule)
 	case p.RateLimit < 0:
 		return invalid("rate_limit must not be negative")
-	case p.NewColumns == load.Add && p.Transform != "":
+	case p.NewColumns == load.Add && p.Transform != "" && !p.Migrates:
 		return invalid("new_columns cannot be add in a pipeline with a transform")
 	case p.NewColumns == load.Quarantine && p.Stop:
 		return invalid("new_columns cannot be quarantine if on_error is stop")

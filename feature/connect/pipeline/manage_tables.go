@@ -203,7 +203,7 @@ func resync(s ext.Session, args ext.Row) (any, error) {
 			return err
 		}
 		for _, i := range found {
-			members[i].state.Copy = resyncCopy
+			members[i].state.Copy, members[i].state.Automatic = resyncCopy, false
 		}
 		return p.saveStates(s, members)
 	})

@@ -32,6 +32,13 @@ type tableState struct {
 	// Filled are the declared columns that the target has had, and Omitted those of which it has missed a value.
 	Filled  []string `json:"filled,omitempty"`
 	Omitted []string `json:"omitted,omitempty"`
+	// Dropped are the target's columns that the source has dropped.
+	Dropped []string `json:"dropped,omitempty"`
+	// Suspended is why the table is not followed, or empty.
+	Suspended string `json:"suspended,omitempty"`
+	// Automatic means that no user has asked for the copy, and NeedsKey that the source has got its first key since the last.
+	Automatic bool `json:"automatic,omitempty"`
+	NeedsKey  bool `json:"-"`
 	// Log belongs to the whole pipeline. The first member stores it.
 	Log fdw.LogState `json:"log,omitzero"`
 
@@ -156,7 +163,7 @@ var tablesView = ext.View{OID: 15164, Name: "pipeline_tables", Grantee: ext.Publ
 		{Name: "pipeline", Type: types.Text, Comment: "The pipeline."},
 		{Name: "source", Type: ext.Regclass, Comment: "The foreign table."},
 		{Name: "target", Type: ext.Regclass, Comment: "The table that it loads."},
-		{Name: "state", Type: types.Text, Comment: "copying, resyncing or following."},
+		{Name: "state", Type: types.Text, Comment: "copying, resyncing, following, or suspended while the source lacks the table or cannot log it."},
 		{Name: "transform", Type: types.Text, Comment: "Its transform."},
 		{Name: "scope", Type: types.Text, Comment: "The condition on the target's rows that come from it."},
 		{Name: "records_read", Type: types.Int8, Comment: "The sum of the next three."},
@@ -181,8 +188,11 @@ func tableRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
 			if t.Copy == "" && p.position == "" {
 				t.Copy = firstCopy
 			}
+			if suspended(m) {
+				t.Copy = "suspended"
+			}
 			rows = append(rows, ext.Row{p.name, m.source, m.target, cmp.Or(string(t.Copy), "following"), ext.NullIf(m.Transform, ""), ext.NullIf(m.Scope, ""),
-				t.Read, t.Loaded, t.Rejected, t.Filtered, ext.NullIf(m.diverged, "")})
+				t.Read, t.Loaded, t.Rejected, t.Filtered, ext.NullIf(cmp.Or(t.Suspended, m.diverged), "")})
 		}
 	}
 	return rows, err

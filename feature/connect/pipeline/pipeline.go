@@ -34,7 +34,7 @@ var (
 	nameParameter   = ext.Parameter{Name: "name", Type: types.Text, Required: true, Comment: "The pipeline."}
 	targetParameter = ext.Parameter{Name: "target", Type: ext.Regclass, Required: true, Comment: "The table to load."}
 	errorsParameter = ext.Parameter{Name: "error_table", Type: types.Text, Comment: "For rejected rows; by default the target's name with `_errors`."}
-	columnsPolicy   = ext.Parameter{Name: "new_columns", Type: types.Text, Comment: "`refuse` (default), `add`, `quarantine` or `ignore`."}
+	columnsPolicy   = ext.Parameter{Name: "new_columns", Type: types.Text, Comment: "`refuse`, `add`, `quarantine` or `ignore`. The default is `add` for the changes of a SQL database, and else `refuse`."}
 	formatParameter = ext.Parameter{Name: "format", Type: types.Text, Comment: "Of files, as in `read_FORMAT`; detected by default."}
 	formatOptions   = ext.Parameter{Name: "options", Type: types.JSONB, Comment: "Options of `read_FORMAT`."}
 )

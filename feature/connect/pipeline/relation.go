@@ -88,10 +88,11 @@ func (r *sourceRelation) release(s ext.Session) error {
 	return r.changes.Release(s.Env(), fdw.ChangeRequest{Tables: []fdw.ChangeTable{{Table: r.request.Table}}, User: r.request.User, Consumer: r.request.Consumer})
 }
 
-// database is a source of changes, and a request for some of its tables that has neither position nor states.
+// database is a source of changes, and a request for some of its tables that has no position.
 type database struct {
 	fdw.ChangeSource
-	request fdw.ChangeRequest
+	request  fdw.ChangeRequest
+	migrator connector.Migrator // or nil
 }
 
 // changeSource checks that tables are of one database with a log.
@@ -104,12 +105,16 @@ func changeSource(s ext.Session, members []*member) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &database{relations[0].changes, fdw.ChangeRequest{User: p.owner, Consumer: p.Consumer}}
-	for _, r := range relations {
+	d := &database{ChangeSource: relations[0].changes, request: fdw.ChangeRequest{User: p.owner, Consumer: p.Consumer}}
+	d.migrator, _ = d.ChangeSource.(connector.Migrator)
+	for i, r := range relations {
 		if r.changes == nil {
 			return nil, pgerr.Newf(pgerr.WrongObjectType, "%s is not a table of a database with a log", r.name)
 		}
 		d.request.Tables = append(d.request.Tables, fdw.ChangeTable{Table: r.request.Table, DeclaredOnly: p.NewColumns == load.Ignore})
+		if d.migrator != nil { // it stands in for a table that was dropped
+			d.request.Tables[i].State = members[i].state.Source
+		}
 	}
 	_, err = streamTables(relations)
 	return d, err

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -54,12 +55,20 @@ func createForSchema(s ext.Session, args ext.Row) (any, error) {
 	if err := p.insert(s); err != nil {
 		return nil, err
 	}
-	return changeTables(s, args, func(p *pipeline, _ []*member) error { return p.addAll(s, members[1:]) })
+	return changeTables(s, args, func(p *pipeline, first []*member) error {
+		first[0].state.Source = members[0].state.Source
+		if err := p.saveStates(s, first); err != nil {
+			return err
+		}
+		return p.addAll(s, members[1:])
+	})
 }
 
 func (p *pipeline) addAll(s ext.Session, members []*member) error {
 	for _, m := range members {
-		if err := p.add(s, p.member(m.source, m.target, "", "")); err != nil {
+		added := p.member(m.source, m.target, "", "")
+		added.state.Source = m.state.Source
+		if err := p.add(s, added); err != nil {
 			return err
 		}
 	}
@@ -68,8 +77,11 @@ func (p *pipeline) addAll(s ext.Session, members []*member) error {
 
 // addNewTables imports the remote schema's new tables beside the first source, and gives them targets beside its target.
 func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
-	tables, names, err := x.database.DescribeTables(s.Env(), x.database.request)
-	if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(x.Ignored, name) }); err != nil || len(names) == 0 {
+	tables, names, err := x.database.DescribeTables(s.Env(), x.changeRequest())
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return slices.Contains(x.Ignored, name) || slices.Contains(x.suspendedNames, name)
+	})
+	if err != nil || len(names) == 0 {
 		return false, err
 	}
 	snapshot, err := s.Catalog()
@@ -87,22 +99,53 @@ func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 			if err := checkUnused(s, safesql.Qualified(schema, name)); err != nil {
 				return err
 			}
+			state, err := x.prepareImport(s, name)
+			if err != nil {
+				return err
+			}
 			source, err := importTable(s, first.Server.Name, tables[0].Schema, first.Schema, name)
 			if err != nil {
 				return err
 			}
-			members = append(members, p.member(source.OID, 0, "", ""))
+			m := p.member(source.OID, 0, "", "")
+			m.state.Source, members = state, append(members, m)
 		}
-		if _, err := createTargets(s, slices.Concat(carried, members), schema); err != nil {
+		if _, err := createTargets(s, slices.Concat(active(carried), members), schema); err != nil {
 			return err
 		}
 		return p.addAll(s, members)
 	})
 	if err != nil && err != errChanged {
+		if _, left, again := x.database.DescribeTables(s.Env(), x.changeRequest()); again == nil &&
+			slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(left, name) }) {
+			return false, errChanged // it was a short-lived one
+		}
 		e := pgerr.Of(err)
 		return false, pgerr.Newf(e.Code, "could not add the source's new tables %q: %s", names, e.Message).WithHint("%s", e.Hint)
 	}
 	return true, err
+}
+
+// prepareImport creates the enums and domains that a new table needs, and returns its state.
+func (x *streamSource) prepareImport(s ext.Session, name string) (string, error) {
+	if x.database.migrator == nil {
+		return "", nil
+	}
+	r, first := x.database.request, x.database.request.Tables[0].Table
+	table := fdw.Table{Name: name, Schema: first.Schema, Server: first.Server, ServerOptions: first.ServerOptions,
+		Options: slices.DeleteFunc(slices.Clone(first.Options), func(o fdw.Option) bool { return o.Name == "table_name" })}
+	r.Tables = []fdw.ChangeTable{{Table: &table}}
+	relations, err := x.database.migrator.ReadSchema(s.Env(), r)
+	if err != nil || relations[0].Missing {
+		return "", err
+	}
+	d, err := x.database.migrator.Definition(s.Env(), r, 0, relations[0].State)
+	for i := 0; err == nil && i < len(d.Columns); i++ {
+		if _, _, missing := s.Env().Names.ParseType(d.Columns[i].Type); missing != nil && d.Columns[i].Custom != nil {
+			err = createType(s, d.Columns[i].Custom)
+		}
+	}
+	return relations[0].State, err
 }
 
 func importTable(s ext.Session, server, remoteSchema, schema, name string) (*desc.Relation, error) {

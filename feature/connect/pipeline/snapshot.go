@@ -3,10 +3,12 @@ package pipeline
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -24,7 +26,7 @@ func (x *streamSource) changeRequest() fdw.ChangeRequest {
 	r.Tables = slices.Clone(r.Tables)
 	for i, m := range x.members {
 		if r.Tables[i].Skip = copies(m); !copies(m) && x.position != "" {
-			r.Tables[i].State, r.Position, r.Log = m.state.Source, x.position, x.members[0].state.Log
+			r.Tables[i].State, r.Position, r.Log = m.state.Source, x.position, x.all[0].state.Log
 		} else if m.state.Copy == resyncCopy { // it may name columns that the copy has to clear
 			r.Tables[i].State = m.state.Source
 		}
@@ -72,31 +74,47 @@ func (x *streamSource) openChanges(t *transaction, until string, limit int) erro
 
 // takeSnapshot may wait for the source's open transactions. If a verification is cancelled or gets no snapshot, the pipeline goes on.
 func (x *streamSource) takeSnapshot(s ext.Session, r fdw.ChangeRequest) (fdw.Snapshot, error) {
-	v := x.verification
-	if v == nil {
-		return x.database.Snapshot(s.Env(), r)
+	v, env := x.verification, *s.Env()
+	if v != nil {
+		ctx, cancel := context.WithCancel(function.Pinned(s.Context()))
+		defer cancel()
+		defer context.AfterFunc(v.caller, cancel)()
+		env.Context = ctx
 	}
-	ctx, cancel := context.WithCancel(function.Pinned(s.Context()))
-	defer cancel()
-	defer context.AfterFunc(v.caller, cancel)()
-	env := *s.Env()
-	env.Context = ctx
 	snapshot, err := x.database.Snapshot(&env, r)
-	if err != nil && ctx.Err() == nil {
+	answer := err
+	if err != nil && env.Context.Err() == nil && x.Migrates && x.missesTable(s) {
+		answer, err = errChanged, errTableMissing
+	} else if err != nil && v != nil {
+		err = errChanged
+	}
+	if err != nil && v != nil && env.Context.Err() == nil {
 		x.verification = nil
-		v.reply(err)
+		v.reply(answer)
 	}
-	if err != nil {
-		return nil, errChanged
-	}
-	return snapshot, nil
+	return snapshot, err
+}
+
+var errTableMissing = errors.New("the source has dropped a table")
+
+// missesTable reports whether the source lacks a table that is not suspended yet.
+func (x *streamSource) missesTable(s ext.Session) bool {
+	relations, _ := remoteRelations(s, x.members) // the caller has an error to report
+	return slices.ContainsFunc(relations, func(r connector.Relation) bool { return r.Missing })
 }
 
 // synchronize brings all tables to the position of a new snapshot: some by their changes, and the others by copying them.
 func (x *streamSource) synchronize(t *transaction, limit int) error {
 	r := x.changeRequest()
 	snapshot, err := x.takeSnapshot(t.s, r)
-	if err != nil {
+	if errors.Is(err, errTableMissing) && !x.needsSnapshot() { // the log has its last changes
+		if err = x.openChanges(t, "", limit); err == nil {
+			err = x.follow(t, limit)
+		}
+		return err
+	} else if errors.Is(err, errTableMissing) {
+		return errChanged
+	} else if err != nil {
 		return err
 	}
 	if x.verification != nil {
@@ -104,12 +122,24 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 	} else {
 		defer snapshot.Close()
 	}
+	x.snapshot = snapshot
+	defer func() { x.snapshot = nil }()
+	for i, m := range x.members { // before any change, whose deferred checks would prevent DDL
+		if copies(m) && x.database.migrator != nil {
+			x.described[i] = snapshot.Table(i)
+			if err := t.setState(i, snapshot.State(i)); err != nil {
+				return err
+			} else if err := t.addKey(i); err != nil {
+				return err
+			}
+		}
+	}
 	if x.batch = (fdw.StreamBatch{Position: snapshot.Position()}); r.Position != "" {
 		if err := x.catchUp(t, snapshot.Position(), limit); err != nil {
 			return err
 		}
 	} else {
-		x.members[0].state.Log = fdw.LogState{Origin: snapshot.Position()}
+		x.all[0].state.Log = fdw.LogState{Origin: snapshot.Position()}
 	}
 	for i, m := range x.members {
 		if !copies(m) {
@@ -121,13 +151,16 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 			t.observe(records)
 			return records, err
 		}, m.state.Copy == resyncCopy)
+		if err == nil {
+			err = t.addKey(i)
+		}
 		if err != nil {
 			return err
 		}
 		if m.state.Copy == resyncCopy {
 			t.resynced = append(t.resynced, i)
 		}
-		x.described[i], m.state.Source, m.state.Copy = snapshot.Table(i), snapshot.State(i), ""
+		x.described[i], m.state.Source, m.state.Copy, m.state.Automatic = snapshot.Table(i), snapshot.State(i), "", false
 	}
 	return nil
 }

@@ -24,7 +24,8 @@ const (
 // streamSource follows foreign tables of a broker or a database.
 type streamSource struct {
 	*pipeline
-	members   []*member
+	all       []*member
+	members   []*member         // that are not suspended
 	relations []*sourceRelation // of the members, when it was opened
 	stream    fdw.Stream        // of a database, nil while a snapshot is due
 	batch     fdw.StreamBatch
@@ -38,11 +39,21 @@ type streamSource struct {
 	requests     <-chan *verification
 	unregister   func()
 	verification *verification // being served, or nil
+	snapshot     fdw.Snapshot  // being reached or read, or nil
+
+	restart        *restart // that ends the worker, or nil
+	suspendedNames []string // at the source
+	adopted        bool     // see adoptColumns
+	retired        bool     // a member has been suspended since it was opened
 }
 
 func openStream(s ext.Session, p *pipeline) (_ source, err error) {
 	x := &streamSource{pipeline: p, merges: p.failures == 0 && p.RateLimit == 0, unregister: func() {}}
-	if x.members, err = p.members(s); err != nil {
+	if x.all, err = p.members(s); err != nil {
+		return nil, err
+	}
+	x.members = x.all
+	if err := x.suspendOrResume(s); err != nil {
 		return nil, err
 	}
 	if x.relations, err = sourceRelations(s, x.members); err != nil {
@@ -90,7 +101,7 @@ func (x *streamSource) wait(ctx context.Context, limit int) (_ bool, err error) 
 	default:
 	}
 	x.batch, err = x.stream.Next(ctx, limit)
-	return len(x.batch.Records)+len(x.batch.States) > 0 || x.batch.Position != "", err
+	return len(x.batch.Records)+len(x.batch.States) > 0 || x.batch.Position != "", x.restarting(err)
 }
 
 func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func() bool) (p progress, err error) {
@@ -100,7 +111,8 @@ func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func(
 		return p, err
 	}
 	defer t.Close()
-	switch {
+	switch err = t.adoptColumns(); {
+	case err != nil:
 	case x.stream != nil:
 		err = x.follow(t, limit)
 	case x.needsSnapshot():
@@ -118,7 +130,7 @@ func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func(
 			"call datapunk.alter_pipeline with on_error => 'quarantine'.")
 	}
 	p.position, p.lag, p.lagUnit, p.recorded = x.batch.Position, x.batch.Lag, x.batch.LagUnit, err == nil
-	return p, err
+	return p, x.restarting(err)
 }
 
 // follow applies the current batch, and further ones up to a position at which the transaction may commit.
@@ -179,7 +191,7 @@ func (x *streamSource) continues(t *transaction, inTime bool) (bool, error) {
 	age := t.s.Host().Now().Sub(t.total.Started)
 	prefetcher, _ := x.stream.(fdw.Prefetcher)
 	switch {
-	case len(x.batch.Records) == 0:
+	case len(x.batch.Records) == 0 || x.retired:
 		return false, nil
 	case x.merges && inTime && prefetcher != nil && prefetcher.Ready():
 		return true, nil
@@ -204,12 +216,19 @@ func (x *streamSource) finish(ctx context.Context, p progress, err error) error 
 
 // maintain runs between transactions, and ends the worker if it has changed the pipeline.
 func (x *streamSource) maintain(ctx context.Context, w *worker) error {
-	if x.database == nil || !x.AddsTables || w.host.Now().Sub(x.listed) < newTablesInterval {
+	if x.retired {
+		return errChanged
+	} else if x.database == nil || !x.AddsTables && len(x.members) == len(x.all) || w.host.Now().Sub(x.listed) < newTablesInterval {
 		return nil
 	}
-	var added bool
-	err := w.conn.Do(ctx, func(s ext.Session) (err error) { added, err = x.addNewTables(s); return err })
-	if x.listed = w.host.Now(); err == nil && added {
+	var changed bool
+	err := w.conn.Do(ctx, func(s ext.Session) (err error) {
+		if changed, err = x.mayResume(s); err == nil && !changed && x.AddsTables {
+			changed, err = x.addNewTables(s)
+		}
+		return err
+	})
+	if x.listed = w.host.Now(); err == nil && changed {
 		return errChanged
 	}
 	return err

@@ -27,7 +27,7 @@ func withoutViews(s ext.Session, members []*member) (tables []*member, _ error) 
 	}
 	relations, err := source.readSchema(s)
 	for i, r := range relations {
-		if !r.View {
+		if members[i].state.Source = r.State; !r.View { // the copy follows the migrations since
 			tables = append(tables, members[i])
 			continue
 		}

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -36,20 +37,29 @@ func newApplier(s ext.Session, members []*member, relations []*sourceRelation, d
 	}
 	targets := make([]apply.Target, len(members))
 	for i, m := range members {
-		l, err := m.loader(s)
-		if err != nil {
+		if targets[i], err = m.applyTarget(s, relations[i], described[i], sources[m.target] > 1); err != nil {
 			return nil, nil, err
 		}
-		declared := slices.DeleteFunc(slices.Clone(relations[i].columns), func(c format.Column) bool { // one that the target has lost is new to it
-			return m.Transform == "" && !hasColumn(l, c.Name) && slices.Contains(m.state.Filled, c.Name)
-		})
-		targets[i] = apply.Target{Loader: l, Declared: declared, Source: described[i], Scope: m.Scope, Shared: sources[m.target] > 1,
-			KeepsVersions: relations[i].changes != nil && (m.Upsert || !m.ReplacesVersions),
-			Incomplete:    m.state.Rejected > 0, IgnoreCascades: remote.Bool(relations[i].request.Table.Options, "ignore_cascades", false)}
 	}
 	a := apply.New(s, targets)
 	a.Related = streamed
 	return a, targets, nil
+}
+
+func (m *member) applyTarget(s ext.Session, r *sourceRelation, described *record.Table, shared bool) (apply.Target, error) {
+	l, err := m.loader(s)
+	if err != nil {
+		return apply.Target{}, err
+	}
+	if m.Transform != "" && l.NewColumns == load.Add { // migrations add them to the foreign table
+		l.NewColumns = load.Ignore
+	}
+	declared := slices.DeleteFunc(slices.Clone(r.columns), func(c format.Column) bool { // one that the target has lost is new to it
+		return m.Transform == "" && !hasColumn(l, c.Name) && slices.Contains(m.state.Filled, c.Name)
+	})
+	return apply.Target{Loader: l, Declared: declared, Source: described, Scope: m.Scope, Shared: shared,
+		KeepsVersions: r.changes != nil && (m.Upsert || !m.ReplacesVersions),
+		Incomplete:    m.state.Rejected > 0, IgnoreCascades: remote.Bool(r.request.Table.Options, "ignore_cascades", false)}, nil
 }
 
 func hasColumn(l *load.Loader, name string) bool {
@@ -113,14 +123,16 @@ func (t *transaction) observe(records []record.Record) {
 
 // apply applies a batch, and reports whether the transaction may go on.
 func (t *transaction) apply(b fdw.StreamBatch) (bool, error) {
-	for table, state := range b.States {
-		t.source.members[table].state.Source = state
-	}
 	if b.LogState != "" {
-		t.source.members[0].state.Log.State = b.LogState
+		t.source.all[0].state.Log.State = b.LogState
 	}
 	t.observe(b.Records)
 	err := t.Apply(b.Records)
+	for _, table := range slices.Sorted(maps.Keys(b.States)) {
+		if err == nil {
+			err = t.setState(table, b.States[table])
+		}
+	}
 	return err == nil && t.pace(), err
 }
 
@@ -150,7 +162,7 @@ func (t *transaction) finish() error {
 		}
 		m.state.count(t.targets[i].Loader)
 	}
-	if err := x.saveStates(t.s, x.members); err != nil {
+	if err := x.saveStates(t.s, x.all); err != nil {
 		return err
 	}
 	for i, target := range t.targets {

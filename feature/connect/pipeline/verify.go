@@ -39,7 +39,8 @@ type verification struct {
 	caller context.Context // ends when nobody waits any longer
 
 	snapshot fdw.Snapshot
-	conn     ext.Conn // the owner's, in a repeatable read transaction
+	members  []*member // with their states at its position
+	conn     ext.Conn  // the owner's, in a repeatable read transaction
 }
 
 // verifiers has a channel to each worker of the node that follows a database.
@@ -73,6 +74,9 @@ func (v *verifiers) register(s ext.Session, p *pipeline) (_ <-chan *verification
 
 // handOver is called when the worker's transaction has ended at the position of the snapshot.
 func (v *verification) handOver(ctx context.Context, x *streamSource, err error) {
+	if err == nil && x.retired { // the snapshot has a table that the pipeline no longer follows
+		err = errChanged
+	}
 	if err == nil {
 		v.conn, err = ext.ConnectWorker(ctx, v.host, v.login)
 	}
@@ -81,6 +85,14 @@ func (v *verification) handOver(ctx context.Context, x *streamSource, err error)
 	}
 	if err == nil {
 		err = v.conn.Do(ctx, x.applySettings)
+	}
+	if err == nil {
+		err = v.conn.Do(ctx, func(s ext.Session) (err error) {
+			if v.members, err = x.pipeline.members(s); err == nil && len(v.members) != len(x.all) {
+				return errChanged
+			}
+			return err
+		})
 	}
 	v.reply(err)
 }
@@ -102,7 +114,7 @@ func (v *verification) close() {
 	}
 }
 
-func verify(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
+func verify(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	if engine.SessionOf(s).Uncommitted() { // the worker could wait for its locks
 		return nil, pgerr.New(pgerr.ActiveSqlTransaction, "a pipeline cannot be verified in a transaction that has written")
 	} else if s.Setting("transaction_read_only") == "on" {
@@ -112,13 +124,18 @@ func verify(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 		return nil, err
 	}
 	const attempts = 3 // for a source whose snapshot may be ahead of its position
-	for attempt, again := 0, true; again && attempt < attempts; attempt++ {
-		if rows, again, err = verifyOnce(s, args); err != nil && !errors.Is(err, errChanged) {
-			break
+	for attempt, deadline := 1, s.Host().Now().Add(migrationWait); ; {
+		rows, again, err := verifyOnce(s, args)
+		if errors.Is(err, errChanged) && s.Host().Now().Before(deadline) && s.Host().Sleep(s.Context(), 100*time.Millisecond) {
+			continue
+		} else if attempt++; !again || err != nil && !errors.Is(err, errChanged) || attempt > attempts {
+			return rows, err
 		}
 	}
-	return rows, err
 }
+
+// migrationWait is how long a verification starts again while the pipeline restarts, as it may for each table that it has to copy.
+const migrationWait = time.Minute
 
 func verifyOnce(s ext.Session, args ext.Row) (rows []ext.Row, again bool, err error) {
 	caller, abandon := context.WithCancel(function.Pinned(s.Context()))
@@ -128,7 +145,7 @@ func verifyOnce(s ext.Session, args ext.Row) (rows []ext.Row, again bool, err er
 	var chosen []int
 	for sent := false; !sent; {
 		if members, err = verifiable(s, args.Text(0)); err == nil {
-			chosen, err = named(s, members, args[1])
+			_, err = named(s, members, args[1])
 		}
 		if err = cmp.Or(err, s.Context().Err()); err != nil {
 			return nil, false, err
@@ -146,12 +163,14 @@ func verifyOnce(s ext.Session, args ext.Row) (rows []ext.Row, again bool, err er
 	}
 	var verified []*member
 	err = v.conn.Do(s.Context(), func(s ext.Session) error {
-		current, err := members[0].members(s) // with the states at the position
-		if err != nil || len(current) != len(members) {
-			return cmp.Or[error](err, errChanged)
+		members = active(v.members)
+		if chosen, err = named(s, members, args[1]); pgerr.Is(err, pgerr.UndefinedObject) {
+			return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "that table is suspended").WithHint("datapunk.pipeline_tables has the reason.")
+		} else if err != nil {
+			return err
 		}
 		for _, i := range chosen {
-			verified = append(verified, current[i])
+			verified = append(verified, members[i])
 		}
 		rows, err = v.compare(s, members, chosen)
 		return err

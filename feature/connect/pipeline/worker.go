@@ -173,6 +173,9 @@ func (w *worker) follow(ctx context.Context) error {
 			err = w.conn.Do(ctx, w.checkVersion)
 		}
 	}
+	if x, ok := from.(*streamSource); ok && x.restart != nil {
+		return cmp.Or(w.conn.Do(ctx, x.restart.prepare), err)
+	}
 	return err
 }
 

@@ -1,10 +1,10 @@
 package postgres_fdw
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
-	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
@@ -13,18 +13,43 @@ import (
 // relation is a table or partition as the log has it at the current position.
 type relation struct {
 	*logicalrep.Relation
-	tables []*record.Table // that get its changes
+	targets []*relationTarget
+}
+
+// relationTarget is a table that gets the changes of a relation.
+type relationTarget struct {
+	index   int
+	numbers []int   // of the relation's columns
+	checked witness // the last transaction for which its labels were read
+
+	// The rest is derived from the table as it was last used.
+	from    *followed
+	table   *record.Table
+	columns []logicalrep.Column // with the table's names
+	sources []*remoteColumn     // nil for a dropped one
+	added   []remoteColumn      // that the relation lacks yet
 }
 
 // addRelation takes the description that precedes a relation's changes, and is sent again after DDL.
-func (x *stream) addRelation(ctx context.Context, described *logicalrep.Relation) error {
-	r, err := x.resolve(described)
-	if err != nil { // the definitions may be older than the message
-		if err = x.checkTables(ctx); err == nil {
-			r, err = x.resolve(described)
-		}
+func (x *stream) addRelation(ctx context.Context, described *logicalrep.Relation) (err error) {
+	owners := x.owners[described.OID]
+	if !slices.ContainsFunc(x.tables, func(t *followed) bool {
+		return !t.request.Skip && (slices.Contains(owners, t.table.Index) || owners == nil && t.Kind == "p")
+	}) {
+		x.relations[described.OID] = &relation{Relation: described}
+		return nil
 	}
-	x.relations[described.OID] = r
+	if slices.ContainsFunc(x.tables, func(t *followed) bool { return t.Versioned }) {
+		err = x.awaitVisible(ctx)
+	}
+	if err == nil && owners == nil {
+		err = x.checkTables(ctx)
+	} else if err == nil {
+		err = x.check(ctx, owners)
+	}
+	if err == nil {
+		x.relations[described.OID], err = x.resolve(described)
+	}
 	return err
 }
 
@@ -40,22 +65,40 @@ func (x *stream) resolve(described *logicalrep.Relation) (*relation, error) {
 		if t.request.Skip {
 			continue
 		}
-		for _, c := range r.Columns {
-			x.mayRound = x.mayRound || t.declaredScale(c.Name) != connector.AnyScale
-			if t.column(c.Name) == nil && t.loads(c.Name) && !slices.Contains(t.FormerNames, c.Name) {
-				return nil, t.drift("column \"%s\" was renamed or dropped", c.Name)
-			} else if !c.Key && t.leaf(r.OID) != nil && (t.Key == nil || slices.Contains(t.Key, c.Name)) {
+		numbers, err := t.numberColumns(r.Columns)
+		if err != nil {
+			return nil, err
+		}
+		for k, c := range r.Columns {
+			if !c.Key && t.leaf(r.OID) != nil && (t.Key == nil || slices.Contains(t.keyNumbers(), numbers[k])) {
 				return nil, t.drift("the replica identity of %s has lacked column \"%s\"", r.Name, c.Name)
 			}
 		}
-		table := t.table
-		if table.WholeOld && !r.Full {
-			table = new(*table)
-			table.WholeOld = false
+		if t.pending != nil && !t.pending.dropped && !t.describes(r.Columns, numbers) {
+			x.migrate(t)
 		}
-		r.tables = append(r.tables, table)
+		r.targets = append(r.targets, &relationTarget{index: i, numbers: numbers})
 	}
 	return r, nil
+}
+
+// derive converts the relation's columns to those that the table has now.
+func (target *relationTarget) derive(r *relation, t *followed) {
+	if target.from == t {
+		return
+	}
+	if target.from == nil || target.from.table != t.table {
+		if target.table = t.table; t.table.WholeOld && !r.Full {
+			target.table = new(*t.table)
+			target.table.WholeOld = false
+		}
+	}
+	target.from, target.columns, target.sources = t, slices.Clone(r.Columns), make([]*remoteColumn, len(r.Columns))
+	for i, number := range target.numbers {
+		target.sources[i] = t.numbered(number)
+		target.columns[i].Name = cmp.Or(target.sources[i], &remoteColumn{}).Name
+	}
+	target.added = slices.DeleteFunc(t.logged(), func(c remoteColumn) bool { return slices.Contains(target.numbers, c.Number) })
 }
 
 // appendTruncation converts the current message, which lists partitions.
@@ -82,24 +125,56 @@ func (x *stream) appendTruncation(records []record.Record, line int64) ([]record
 	return records, nil
 }
 
-// appendChange converts the current message.
-func (x *stream) appendChange(records []record.Record, line int64) ([]record.Record, error) {
+// appendChange converts the current message, or postpones it if it has revealed a migration.
+func (x *stream) appendChange(ctx context.Context, records []record.Record, line int64) ([]record.Record, error) {
 	m := &x.message
 	r := x.relations[m.Table]
-	if r == nil || len(m.Old) > 0 && len(m.Old) != len(r.Columns) || m.Kind != logicalrep.KindDelete && len(m.New) != len(r.Columns) {
+	if r == nil || len(m.Old) > 0 && len(m.Old) != len(r.Columns) || (m.Kind != logicalrep.KindDelete || len(m.New) > 0) && len(m.New) != len(r.Columns) {
 		return nil, errProtocol()
 	}
-	for _, table := range r.tables {
-		t := x.tables[table.Index]
+	for _, target := range r.targets {
+		target.derive(r, x.tables[target.index])
+		if err := x.checkValues(ctx, target); err != nil {
+			return nil, err
+		}
+	}
+	if x.migrating {
+		x.postponed = new(line)
+		return records, nil
+	}
+	for _, target := range r.targets {
+		t := x.tables[target.index]
+		if target.derive(r, t); t.Dropped {
+			continue
+		}
 		if len(m.Old) > 0 && slices.ContainsFunc(t.Key, func(name string) bool { return slices.Contains(t.generated, name) }) {
 			return nil, t.drift("a row was updated or deleted, and the log omits the generated column of its key")
 		}
 		if m.Kind != logicalrep.KindDelete {
 			x.countRow(t, t.leaf(r.OID))
 		}
-		records = append(records, t.change(t.record(table, line), m, r.Columns))
+		change := t.change(t.record(target.table, line), m, target.columns)
+		if m.Kind != logicalrep.KindDelete || r.Full {
+			change.Fields = t.appendFills(change.Fields, target.added)
+		}
+		if change.Old != nil && r.Full {
+			change.Old = t.appendFills(change.Old, target.added)
+		}
+		records = append(records, change)
 	}
 	return records, nil
+}
+
+// appendFills adds the values that later columns have in an earlier row.
+func (t *followed) appendFills(fields []record.Field, added []remoteColumn) []record.Field {
+	for _, c := range added {
+		var value []byte
+		if fill := c.fill(); fill != nil {
+			value = append([]byte{}, *fill...)
+		}
+		fields = t.appendField(fields, c.Name, value)
+	}
+	return fields
 }
 
 func (t *followed) change(r record.Record, m *logicalrep.Message, columns []logicalrep.Column) record.Record {

@@ -101,7 +101,7 @@ func TestKeylessAndNewTables(t *testing.T) {
 		verified(t, n)
 		n.Want("SELECT n::text FROM bag ORDER BY 1", "3", "3.0", "NULL")
 		far.Run("CREATE TABLE unusable (id int)")
-		n.AwaitFailure("unusable")
+		n.Await("SELECT state FROM datapunk.pipeline_tables WHERE target::text = 'unusable'", "suspended")
 		n.Run("SELECT datapunk.remove_pipeline_table('p', 'unusable'); DELETE FROM bag")
 		far.Run("UPDATE bag SET c = 'b'")
 		n.AwaitFailure("lacks a row of bag")
@@ -133,10 +133,10 @@ func TestDrift(t *testing.T) {
 			{remote: "ALTER TABLE t DETACH PARTITION t3", failure: "t3 was detached"},
 			{remote: "ALTER TABLE t ATTACH PARTITION t3 FOR VALUES IN (3)", failure: "t3 was attached"},
 			{remote: "CREATE TABLE t4 PARTITION OF t FOR VALUES IN (4); COMMIT; INSERT INTO t VALUES (4); COMMIT; DROP TABLE t4", failure: "t4 was detached or dropped"},
-			{remote: "ALTER TABLE t ADD x int DEFAULT 7", failure: `"x" was added`},
-			{remote: "ALTER TABLE t ALTER v TYPE int USING v * 2", failure: "was altered"},
-			{remote: "ALTER TABLE t RENAME w TO y", failure: `"w" was renamed`},
-			{remote: "ALTER TABLE t DROP v, ADD v int", failure: "added again"},
+			{remote: "ALTER TABLE t ADD x int DEFAULT 7"},
+			{remote: "ALTER TABLE t ALTER v TYPE int USING v * 2"},
+			{remote: "ALTER TABLE t RENAME w TO y"},
+			{remote: "ALTER TABLE t DROP v, ADD v int"},
 			{remote: "UPDATE t SET v = 5", local: "ALTER TABLE t DROP v; SELECT datapunk.alter_pipeline('p', new_columns => 'refuse')", failure: `new column "v"`},
 			{remote: "UPDATE t SET v = 6", local: "ALTER TABLE t ADD v int", failure: "values of earlier rows"},
 		} {

@@ -19,16 +19,17 @@ import (
 
 // definition is a remote table as the catalog has it. As JSON it is the fdw.ChangeTable.State.
 type definition struct {
-	OID         types.OID
-	Kind        string
-	Published   types.OID // its row in pg_publication_rel, if all operations are published
-	Versioned   bool      // each row of the catalog has its own xmin, unlike in Datapunk
-	Inherited   bool
-	Deferrable  bool
-	Key         []string
-	Columns     []remoteColumn
-	Leaves      []leaf   // its partitions, or itself
-	FormerNames []string // of dropped columns
+	OID        types.OID
+	Kind       string
+	Published  types.OID // its row in pg_publication_rel, if all operations are published
+	Versioned  bool      // each row of the catalog has its own xmin, unlike in Datapunk
+	Inherited  bool
+	Deferrable bool
+	shape
+	Earlier     *earlierShape `json:",omitempty"`
+	Dropped     bool          `json:",omitempty"`
+	Leaves      []leaf        // its partitions, or itself
+	FormerNames []string      `json:",omitempty"` // of the columns that were dropped under earlier releases
 	// Strangers are the other relations that the publication has had, if the table is partitioned.
 	Strangers []types.OID
 }
@@ -40,9 +41,14 @@ type remoteColumn struct {
 	Name, Version      string
 	Generated, Missing bool     // Missing: it was added with a default
 	Labels             []string // of an enum, with their OIDs
-}
 
-func (c remoteColumn) scale() int { return connector.Scale(types.Builtin(c.Type), c.Mod) }
+	TypeName   string
+	NotNull    bool                  `json:",omitempty"`
+	Custom     *connector.CustomType `json:",omitempty"`
+	Collation  []string              `json:",omitempty"`
+	Expression string                `json:",omitempty"`
+	Fills      []string              `json:",omitempty"` // that default in the table or its partitions, as arrays of one element
+}
 
 type leaf struct {
 	OID, File      types.OID
@@ -65,10 +71,21 @@ const definitionsSQL = `WITH RECURSIVE root AS (
 		'deferrable', EXISTS (SELECT FROM pg_index WHERE indrelid = r.oid AND indisprimary AND NOT indimmediate),
 		'key', (SELECT json_agg(attname ORDER BY k) FROM pg_index, unnest(indkey::int2[]) WITH ORDINALITY u (number, k), pg_attribute WHERE indrelid = r.oid
 			AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END AND k <= indnkeyatts AND attrelid = r.oid AND attnum = number),
+		'width', (SELECT max(attnum) FROM pg_attribute WHERE attrelid = r.oid),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'mod', atttypmod,
 				'version', concat_ws(' ', CASE WHEN versioned THEN a.xmin END, atttypid, atttypmod),
 				'generated', attgenerated <> '', 'missing', atthasmissing OR relkind = 'p' AND EXISTS (SELECT FROM tree JOIN pg_attribute p ON p.attrelid = tree.oid
 					WHERE tree.place = r.place AND p.attname = a.attname AND p.atthasmissing),
+				'typename', format_type(atttypid, atttypmod), 'notnull', attnotnull,
+				'fills', CASE WHEN atthasmissing OR relkind = 'p' THEN (SELECT json_agg(DISTINCT p.attmissingval::text)
+					FROM tree JOIN pg_attribute p ON p.attrelid = tree.oid WHERE tree.place = r.place AND p.attname = a.attname AND p.atthasmissing) END,
+				'expression', CASE WHEN attgenerated <> '' THEN (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = r.oid AND adnum = attnum) END,
+				'collation', CASE WHEN attcollation <> typcollation THEN (SELECT json_build_array(nspname, collname)
+					FROM pg_collation o JOIN pg_namespace n ON n.oid = collnamespace WHERE o.oid = attcollation) END,
+				'custom', CASE WHEN atttypid::int8 >= 16384 THEN (SELECT json_build_object('schema', nspname, 'name', u.typname,
+						'base', CASE u.typtype WHEN 'd' THEN format_type(u.typbasetype, u.typtypmod) END,
+						'labels', (SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid IN (u.oid, u.typbasetype)))
+					FROM pg_type u JOIN pg_namespace n ON n.oid = u.typnamespace WHERE u.oid IN (atttypid, t.typelem) AND u.typtype IN ('e', 'd') LIMIT 1) END,
 				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_enum e WHERE enumtypid IN (atttypid, typelem, typbasetype))) ORDER BY attnum)
 			FROM pg_attribute a JOIN pg_type t ON t.oid = atttypid WHERE attrelid = r.oid AND attnum > 0 AND NOT attisdropped),
 		'leaves', (SELECT json_agg(json_build_object('oid', c.oid::int8, 'file', c.relfilenode::int8, 'name', c.oid::regclass::text,
@@ -99,13 +116,6 @@ func (c *connection) definitions(ctx context.Context, r fdw.ChangeRequest) ([]de
 func (d *definition) encode() string {
 	text, _ := json.Marshal(d) // every field has an encoding
 	return string(text)
-}
-
-func (d *definition) column(name string) *remoteColumn {
-	if i := slices.IndexFunc(d.Columns, func(c remoteColumn) bool { return c.Name == name }); i >= 0 {
-		return &d.Columns[i]
-	}
-	return nil
 }
 
 func (d *definition) leaf(oid types.OID) *leaf {
@@ -144,16 +154,24 @@ func (t *followed) checkUsable() error {
 		}
 	}
 	for name, declared := range t.declared {
-		if c := t.column(name); c == nil {
-			return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of remote relation %s does not exist", name, t.name).WithHint("Drop it from the foreign table.")
-		} else if c.Generated && !declared.Generated {
+		if c := t.column(name); c != nil && c.Generated && !declared.Generated {
 			return pgerr.Unsupported("streaming the generated column \"%s\"", declared.Name).WithHint("Drop it from the foreign table, and generate it in the target.")
 		}
 	}
 	return nil
 }
 
-func (t *followed) drift(format string, args ...any) error {
+// checkDeclared checks that the table has the columns of the foreign table. In the log it may lack one that it gets later.
+func (t *followed) checkDeclared() error {
+	for name := range t.declared {
+		if t.column(name) == nil {
+			return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of remote relation %s does not exist", name, t.name).WithHint("Drop it from the foreign table.")
+		}
+	}
+	return nil
+}
+
+func (t *followed) drift(format string, args ...any) *pgerr.Error {
 	return fdw.Drift(t.request.Table, "remote table %s has changed: %s", t.name, fmt.Sprintf(format, args...))
 }
 
@@ -163,19 +181,15 @@ func (t *followed) loads(name string) bool {
 	return declared || !t.request.DeclaredOnly
 }
 
-func (t *followed) declaredScale(name string) int {
-	return connector.Scale(t.declared[name].Type, t.declared[name].Mod)
-}
-
 // compare fails if rows may have changed without a message since an earlier definition.
 func (t *followed) compare(ctx context.Context, side *connection, old *definition) (err error) {
 	switch {
 	case t.OID != old.OID:
-		return t.drift("it was dropped, renamed or replaced")
+		return t.recopy("it was dropped, renamed or replaced")
 	case t.Published != old.Published || t.Published == 0:
 		return t.drift("it has left the publication")
-	case !slices.Equal(t.Key, old.Key):
-		return t.drift("its key is now (%s)", strings.Join(t.Key, ", "))
+	case !slices.Equal(t.keyNumbers(), old.keyNumbers()):
+		return t.recopy("its key is now (%s)", strings.Join(t.Key, ", "))
 	}
 	rewritten := false
 	for _, before := range old.Leaves {
@@ -199,36 +213,4 @@ func (t *followed) compare(ctx context.Context, side *connection, old *definitio
 		}
 	}
 	return t.compareColumns(old, rewritten)
-}
-
-func (t *followed) compareColumns(old *definition, rewritten bool) error {
-	t.FormerNames = old.FormerNames
-	for _, before := range old.Columns {
-		i := slices.IndexFunc(t.Columns, func(c remoteColumn) bool { return c.Number == before.Number })
-		if i < 0 {
-			t.FormerNames = append(t.FormerNames, before.Name)
-			continue
-		}
-		switch c := t.Columns[i]; {
-		case !t.loads(before.Name) && !t.loads(c.Name):
-		case c.Name != before.Name:
-			return t.drift("column \"%s\" was renamed to \"%s\"", before.Name, c.Name)
-		case c.Version != before.Version && rewritten || c.Generated != before.Generated:
-			return t.drift("column \"%s\" was altered, and the table rewritten", c.Name)
-		case c.scale() > max(before.scale(), t.declaredScale(c.Name)):
-			return t.drift("column \"%s\" now has more fractional digits than in the foreign table", c.Name)
-		case slices.ContainsFunc(before.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
-			return t.drift("a label of column \"%s\" was renamed", c.Name)
-		}
-	}
-	for _, c := range t.Columns {
-		switch {
-		case c.Generated || !t.loads(c.Name) || slices.ContainsFunc(old.Columns, func(before remoteColumn) bool { return before.Number == c.Number }):
-		case c.Missing || rewritten:
-			return t.drift("column \"%s\" was added, and existing rows may have values in it", c.Name)
-		case slices.Contains(t.FormerNames, c.Name):
-			return t.drift("column \"%s\" was dropped and added again", c.Name)
-		}
-	}
-	return nil
 }

@@ -68,7 +68,7 @@ func (x *stream) checkEvidence() error {
 			case l.Expected.Rows > 0:
 				return t.drift("partition %s was attached with rows", l.Name)
 			default:
-				return t.drift("it was altered and rewritten")
+				return t.recopy("it was altered and rewritten")
 			}
 		}
 	}

@@ -39,6 +39,11 @@ func errProtocol() error {
 	return pgerr.New(pgerr.ProtocolViolation, "invalid replication message from the remote server")
 }
 
+func errUnconfirmed() error {
+	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the source has sent a transaction that its sessions do not see yet").
+		WithHint("The pipeline continues once the source's synchronous standbys have confirmed it.")
+}
+
 func (x *stream) post(ctx context.Context, m pgproto3.FrontendMessage) error {
 	x.Frontend().Send(m)
 	return x.wait(ctx, "START_REPLICATION", x.Frontend().Flush)
@@ -93,16 +98,20 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 	if err := x.sendStatus(ctx); err != nil {
 		return batch, err
 	}
-	if !x.inTransaction && x.host.Now().After(x.nextCheck) {
-		if err := x.checkTables(ctx); err != nil {
-			return batch, err
-		}
+	if line := x.postponed; line != nil {
+		x.postponed = nil
+		batch.Records, err = x.appendChange(ctx, nil, *line)
+	} else if !x.inTransaction && x.host.Now().After(x.nextCheck) {
+		err = x.checkTables(ctx)
+	}
+	if err != nil {
+		return batch, err
 	}
 	idle, stop := context.WithTimeout(function.Pinned(ctx), connector.IdleWait)
 	defer stop()
 	waiting, continued := idle, x.inTransaction
 	x.silence += connector.IdleWait
-	for size := 0; len(batch.Records) < limit && size < connector.BatchBytes && (x.inTransaction || !continued && !x.ended()); {
+	for size := 0; !x.migrating && len(batch.Records) < limit && size < connector.BatchBytes && (x.inTransaction || !continued && !x.ended()); {
 		data, err := x.receive(waiting)
 		if pgconn.Timeout(err) && ctx.Err() == nil && x.silence <= x.Timeout() {
 			break
@@ -118,18 +127,16 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 			defer stop()
 		}
 	}
-	if !x.inTransaction && x.mayRound {
-		err = x.checkTables(ctx)
-	}
-	if !x.inTransaction && err == nil {
+	if !x.inTransaction {
+		x.migrateReached()
 		if batch.End = x.ended(); batch.End {
 			x.position = x.until
 		}
 		batch.Position, batch.LagUnit = x.position.String(), "seconds"
 		batch.LogState = x.history().encode()
-		batch.States, x.states = x.states, map[int]string{}
 		err = x.checkEvidence()
 	}
+	batch.States, x.states, x.migrating = x.states, map[int]string{}, false
 	return batch, err
 }
 
@@ -180,7 +187,7 @@ func (x *stream) decode(ctx context.Context, batch *fdw.StreamBatch, data []byte
 			batch.Records, err = x.appendTruncation(batch.Records, line)
 		}
 	case logicalrep.KindInsert, logicalrep.KindUpdate, logicalrep.KindDelete:
-		batch.Records, err = x.appendChange(batch.Records, line)
+		batch.Records, err = x.appendChange(ctx, batch.Records, line)
 	}
 	return err
 }

@@ -3,7 +3,10 @@ package postgres_fdw
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
 	"datapunk/feature/internal/connector"
@@ -107,11 +110,17 @@ func (x *snapshot) State(index int) string        { return x.tables[index].encod
 func (x *snapshot) Read(ctx context.Context, index, limit int) (records []record.Record, err error) {
 	t, declare := x.tables[index], ""
 	if x.fetchSize == 0 {
+		if err := t.checkDeclared(); err != nil {
+			return nil, err
+		}
 		x.fetchSize, x.count, declare = 1, 0, "CLOSE ALL; DECLARE snapshot NO SCROLL CURSOR FOR TABLE "+t.name+"; "
 	}
 	result, err := x.query(ctx, fmt.Sprintf("%sFETCH %d snapshot", declare, min(limit, x.fetchSize)))
 	if err != nil {
 		return nil, err
+	}
+	if len(result.Rows) > 0 && !slices.EqualFunc(result.FieldDescriptions, t.Columns, func(f pgconn.FieldDescription, c remoteColumn) bool { return f.Name == c.Name }) {
+		return nil, t.recopy("it was altered while the snapshot was taken")
 	}
 	size, n := 1, len(result.Rows)
 	for _, row := range result.Rows {

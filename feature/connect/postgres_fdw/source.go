@@ -3,6 +3,7 @@ package postgres_fdw
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -29,6 +30,7 @@ type followed struct {
 	declared map[string]fdw.Column // by remote name
 	// generated has the columns that the log omits, or that the foreign table computes.
 	generated []string
+	pending   *pendingShape // or nil
 }
 
 func dialSource(env *function.Env, r fdw.ChangeRequest, replication bool) (*connection, error) {
@@ -67,6 +69,7 @@ func (c *connection) describe(ctx context.Context, r fdw.ChangeRequest, check fu
 }
 
 func newFollowed(index int, r fdw.ChangeTable, d definition) *followed {
+	r.Skip = r.Skip || d.Dropped
 	t := &followed{definition: d, request: r, name: tableName(r.Table), declared: map[string]fdw.Column{},
 		table: &record.Table{Index: index, WholeOld: !slices.ContainsFunc(d.Leaves, func(l leaf) bool { return l.Identity != "f" })}}
 	t.table.Schema, t.table.Name = remoteName(r.Table)
@@ -93,9 +96,9 @@ func (t *followed) record(table *record.Table, line int64) record.Record {
 	return r
 }
 
-// appendField adds a remote column's value, which is nil for null.
+// appendField adds a remote column's value, which is nil for null. A dropped column has no name.
 func (t *followed) appendField(fields []record.Field, name string, value []byte) []record.Field {
-	if slices.Contains(t.generated, name) {
+	if name == "" || slices.Contains(t.generated, name) {
 		return fields
 	}
 	f := record.Field{Name: cmp.Or(t.declared[name].Name, name), Text: string(value)}
@@ -112,7 +115,14 @@ func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []
 		return nil, nil, err
 	}
 	defer c.Close()
-	known, err := c.describe(env.Context, r, (*followed).checkExists)
+	known, err := c.describe(env.Context, r, func(t *followed) error {
+		if last := (definition{}); t.OID == 0 && json.Unmarshal([]byte(t.request.State), &last) == nil { // the log may have changes of it
+			*t = *newFollowed(t.table.Index, t.request, last)
+			t.OID = 0 // under another name it is a new table
+			return nil
+		}
+		return t.checkExists()
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -136,8 +146,13 @@ func (wrapper) ReadSchema(env *function.Env, r fdw.ChangeRequest) (relations []c
 	}
 	defer c.Close()
 	definitions, err := c.definitions(env.Context, r)
-	for _, d := range definitions {
-		relations = append(relations, connector.Relation{View: d.Kind == "v" || d.Kind == "m" || d.Kind == "f"})
+	for i, d := range definitions {
+		t := newFollowed(i, r.Tables[i], d)
+		relation := connector.Relation{Name: t.table.Name, State: d.encode(), Missing: d.OID == 0, View: d.Kind == "v" || d.Kind == "m" || d.Kind == "f"}
+		if obstacle := t.checkUsable(); obstacle != nil {
+			relation.Obstacle = pgerr.Of(obstacle)
+		}
+		relations = append(relations, relation)
 	}
 	return relations, err
 }

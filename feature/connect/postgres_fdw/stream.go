@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -29,7 +30,8 @@ type stream struct {
 	states    map[int]string      // that have changed since the last batch
 	counted   map[[2]int]int64    // rows of evidence, by table and partition
 	nextCheck time.Time
-	mayRound  bool // a column may have outgrown its declared scale, so a check has to precede the next position
+	migrating bool   // the columns of a table have changed, so the batch has to end
+	postponed *int64 // the line of the current message, if it is a change that has to follow that batch
 
 	position, acknowledged kv.Position
 	until                  kv.Position // or 0
@@ -52,6 +54,7 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 	}
 	r.Tables = slices.Clone(r.Tables)
 	x := &stream{host: s.Host(), request: r, states: map[int]string{}, counted: map[[2]int]int64{}, feed: feed{relations: map[types.OID]*relation{}}}
+	x.tables = make([]*followed, len(r.Tables))
 	if x.position, err = parseLSN(r.Position); err == nil && r.Until != "" {
 		x.until, err = parseLSN(r.Until)
 	}
@@ -115,20 +118,28 @@ func (x *stream) trimPublication(ctx context.Context) error {
 // checkInterval is the least time between two checks of the tables. They take at most a twentieth of the time.
 const checkInterval = 2 * time.Second
 
-// checkTables reads the definitions, and compares them with the last ones.
-func (x *stream) checkTables(ctx context.Context) (err error) {
-	start := x.host.Now()
-	x.tables, err = x.side.describe(ctx, x.request, func(t *followed) error {
-		if t.request.Skip {
-			return nil
-		}
-		var old definition
-		if json.Unmarshal([]byte(t.request.State), &old) != nil { // there is none
-			old = t.definition
-		}
-		t.Strangers = old.Strangers
-		return cmp.Or(t.compare(ctx, x.side, &old), t.checkUsable())
-	})
+// checkTables checks all tables.
+func (x *stream) checkTables(ctx context.Context) error {
+	start, all := x.host.Now(), make([]int, len(x.tables))
+	for i := range all {
+		all[i] = i
+	}
+	err := x.check(ctx, all)
+	x.nextCheck = start.Add(max(checkInterval, 20*x.host.Now().Sub(start)))
+	return err
+}
+
+// check reads the definitions of some tables, and compares them with their states.
+func (x *stream) check(ctx context.Context, indexes []int) error {
+	r := x.request
+	r.Tables = nil
+	for _, i := range indexes {
+		r.Tables = append(r.Tables, x.request.Tables[i])
+	}
+	definitions, err := x.side.definitions(ctx, r)
+	for k := 0; err == nil && k < len(indexes); k++ {
+		err = x.update(ctx, indexes[k], definitions[k])
+	}
 	if err != nil {
 		return err
 	}
@@ -141,17 +152,57 @@ func (x *stream) checkTables(ctx context.Context) (err error) {
 			x.owners[t.OID] = append(x.owners[t.OID], i)
 		}
 	}
-	for _, t := range x.tables {
-		x.noteStrangers(t)
-		x.remember(t)
+	for _, i := range indexes {
+		x.noteStrangers(x.tables[i])
+		x.remember(x.tables[i])
 	}
-	x.nextCheck, x.mayRound = start.Add(max(checkInterval, 20*x.host.Now().Sub(start))), false
 	return nil
+}
+
+// update takes a table's definition from the catalog.
+func (x *stream) update(ctx context.Context, index int, now definition) error {
+	request := x.request.Tables[index]
+	t := newFollowed(index, request, now)
+	var old definition
+	if json.Unmarshal([]byte(request.State), &old) != nil { // there is none
+		old = now
+	}
+	switch {
+	case request.Skip:
+		x.tables[index] = t
+		return nil
+	case old.Dropped:
+		x.tables[index] = newFollowed(index, request, old)
+		return nil
+	case now.OID == 0 && old.OID != 0:
+		t.definition, t.pending = old, &pendingShape{dropped: true}
+	default:
+		t.Strangers = old.Strangers
+		if err := cmp.Or(t.compare(ctx, x.side, &old), t.checkUsable()); err != nil {
+			return err
+		}
+		t.holdBack(&old)
+	}
+	if err := x.locatePending(ctx, t); err != nil {
+		return err
+	}
+	x.migrating = x.migrating || !reflect.DeepEqual(t.Columns, old.Columns)
+	x.replace(t.redeclared(request.Table))
+	return nil
+}
+
+// replace installs a table. Its records keep their description if that is unchanged, since a new one ends a run of them.
+func (x *stream) replace(t *followed) {
+	if last := x.tables[t.table.Index]; last != nil && reflect.DeepEqual(last.table, t.table) {
+		t.table = last.table
+	}
+	x.tables[t.table.Index] = t
+	x.remember(t)
 }
 
 // remember has a table's definition stored with the next position.
 func (x *stream) remember(t *followed) {
-	if i, state := t.table.Index, t.encode(); state != x.request.Tables[i].State && !t.request.Skip {
+	if i, state := t.table.Index, t.encode(); state != x.request.Tables[i].State && !x.request.Tables[i].Skip {
 		x.request.Tables[i].State, x.states[i] = state, state
 	}
 }

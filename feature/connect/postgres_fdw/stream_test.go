@@ -33,7 +33,7 @@ func TestStream(t *testing.T) {
 		n.Run("SELECT datapunk.replay_pipeline('p')")
 		n.Await("SELECT id, extra FROM copy", "7|missed")
 		far.Run("ALTER TABLE t RENAME TO old; CREATE TABLE t (LIKE old INCLUDING ALL)")
-		n.AwaitFailure("replaced")
+		n.Await("TABLE copy")
 		n.Run("SELECT datapunk.drop_pipeline('p')")
 		far.Await("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication")
 	})

@@ -68,9 +68,6 @@ func TestLargerScale(t *testing.T) {
 		n.Run(importSource + createMirror)
 		verified(t, n)
 		far.Run("ALTER TABLE t ALTER n TYPE numeric; INSERT INTO t VALUES (1.2345)")
-		n.AwaitFailure(`column "n"`)
-		n.Want("TABLE t")
-		n.Run("ALTER TABLE t ALTER n TYPE numeric; ALTER TABLE src.t ALTER n TYPE numeric; SELECT datapunk.resync_pipeline('p')")
 		n.Await("TABLE t", "1.2345")
 	})
 }
@@ -141,8 +138,8 @@ func TestWholeTransactionsAndDivergence(t *testing.T) {
 		verified(t, n)
 		n.Want("SELECT ("+diverged+"), ("+warned+")", "NULL|0")
 
-		far.Run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v)")
-		n.AwaitFailure("its key is now")
+		far.Run("ALTER PUBLICATION " + far.Run("SELECT pubname FROM pg_publication") + " SET (publish = 'insert')")
+		n.AwaitFailure("left the publication")
 		n.Run("SELECT datapunk.replay_pipeline('p', position) FROM datapunk.pipelines")
 		n.Want(warned, "1")
 	})

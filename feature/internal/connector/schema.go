@@ -2,6 +2,7 @@ package connector
 
 import (
 	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -14,6 +15,11 @@ type SchemaReader interface {
 
 // Relation describes the remote relation of a foreign table.
 type Relation struct {
+	// Name is its remote name, and State its definition as a Migrator has it.
+	Name, State string
+	// Obstacle says why its changes cannot be followed, or is nil. Missing means that this is because it does not exist.
+	Obstacle *pgerr.Error
+	Missing  bool
 	// View means that its rows come from other relations, so that the log has no changes of it.
 	View bool
 	// Cascades are those of record.Table that refer to a unique key of a table in the request.

@@ -1,0 +1,145 @@
+package pipeline
+
+import (
+	"errors"
+
+	"datapunk/ext"
+	"datapunk/feature/connect/load"
+	"datapunk/feature/internal/connector"
+)
+
+// This file connects a stream's transaction with the migrations of its source (decision 101).
+
+// restart ends a worker without a failure. Its transaction is rolled back, and prepare runs in one of its own.
+type restart struct{ prepare func(ext.Session) error }
+
+func (r *restart) Error() string { return errChanged.Error() }
+func (r *restart) Unwrap() error { return errChanged }
+
+// restarting notes a restart, and makes one of the request for a new copy if the pipeline follows migrations.
+func (x *streamSource) restarting(err error) error {
+	if recopy, ok := errors.AsType[*connector.Recopy](err); ok && x.Migrates {
+		err = x.copyAgain(recopy)
+	}
+	x.restart, _ = errors.AsType[*restart](err) // a session passes on only the SQL error in it
+	return err
+}
+
+func (x *streamSource) copyAgain(recopy *connector.Recopy) *restart {
+	source := x.members[recopy.Table].source
+	return &restart{func(s ext.Session) error {
+		members, err := x.pipeline.members(s) // without what the transaction has changed
+		for _, m := range members {
+			if m.source == source && !copies(m) {
+				s.Host().Logf("pipeline %q copies a table again: %s", x.name, recopy.Drift.Message)
+				m.state.Copy, m.state.Automatic = resyncCopy, true
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return x.saveStates(s, members)
+	}}
+}
+
+// setState takes a table's new state, and alters its foreign table and its target if that has another definition.
+func (t *transaction) setState(table int, state string) (err error) {
+	x, m := t.source, t.source.members[table]
+	former := m.state.Source
+	if m.state.Source = state; x.database == nil || x.database.migrator == nil || state == "" {
+		return nil
+	}
+	a := &alteration{s: t.s, m: m, index: table, copying: copies(m), shared: t.targets[table].Shared,
+		settle: func() (bool, error) { return t.settle(m) }}
+	if a.after, err = x.database.migrator.Definition(t.s.Env(), x.database.request, table, state); err != nil {
+		return err
+	}
+	if a.before, err = x.database.migrator.Definition(t.s.Env(), x.database.request, table, former); err != nil { // there is none
+		a.before = a.after
+	}
+	if a.foreign = x.database.request.Tables[table].Table; a.after.Dropped {
+		return x.retire(m, a.foreign)
+	}
+	if err := a.run(); err != nil || !a.altered {
+		return err
+	}
+	return t.retarget(m)
+}
+
+// adoptColumns gives the targets the columns that their sources got while new_columns was not add.
+func (t *transaction) adoptColumns() error {
+	x := t.source
+	for i := 0; !x.adopted && x.NewColumns == load.Add && i < len(x.members); i++ {
+		if m := x.members[i]; !copies(m) {
+			if err := t.setState(i, m.state.Source); err != nil {
+				return err
+			}
+		}
+	}
+	x.adopted = true
+	return nil
+}
+
+// settle is Applier.Settle for all sources of a member's target.
+func (t *transaction) settle(m *member) (bool, error) {
+	for i, other := range t.source.members {
+		if other.target != m.target {
+			continue
+		}
+		if settled, err := t.Settle(i); !settled {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// retarget has the transaction and the source go on with the altered tables of a member.
+func (t *transaction) retarget(altered *member) (err error) {
+	x := t.source
+	for i, m := range x.members {
+		if m.target != altered.target {
+			continue
+		}
+		if x.relations[i], err = m.sourceRelation(t.s); err != nil {
+			return err
+		}
+		foreign := x.relations[i].request.Table
+		x.database.request.Tables[i].Table = foreign
+		for _, reader := range []any{x.stream, x.snapshot} {
+			if r, ok := reader.(connector.Redeclarer); ok {
+				r.Redeclare(i, foreign)
+			}
+		}
+		if x.snapshot != nil && copies(m) {
+			x.described[i] = x.snapshot.Table(i)
+		}
+		former := t.targets[i]
+		if t.targets[i], err = m.applyTarget(t.s, x.relations[i], x.described[i], former.Shared); err != nil {
+			return err
+		}
+		l := t.targets[i].Loader
+		l.Ledger, l.RunID, l.Started, t.absent[i] = former.Loader.Ledger, former.Loader.RunID, former.Loader.Started, nil
+		if err := t.Retarget(i, t.targets[i]); err != nil {
+			return err
+		}
+		if err := t.compareColumns(i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addKey gives a target without a primary key the one that its source has got. One that its rows do not allow yet has to wait for
+// the end of the copy.
+func (t *transaction) addKey(table int) error {
+	x, m := t.source, t.source.members[table]
+	key, target := x.snapshot.Table(table).Key, t.targets[table]
+	if !m.state.Automatic || !m.state.NeedsKey || m.Transform != "" || target.Shared || load.PrimaryKey(target.Loader.Target) != nil {
+		return nil
+	}
+	a := &alteration{s: t.s, m: m, index: table, foreign: x.database.request.Tables[table].Table, settle: func() (bool, error) { return t.settle(m) }}
+	if err := a.optionally(func() error { return a.addPrimaryKey(key) }); err != nil {
+		return err
+	}
+	return t.retarget(m)
+}
