@@ -72,6 +72,7 @@ func TestImport(t *testing.T) {
 		{"", "2026-05-04 10:00:01,123 INFO web started\n", "", "plain log", "2026-05-04 10:00:01,123 INFO web started"},
 		{"", "2026-05-04 10:00:01,web is up now\n2026-05-04 10:00:02,b\n", "", "loaded 2", "2026-05-04 10:00:01|web is up now\n2026-05-04 10:00:02|b"},
 		{"", "a,b\n", "--delimiter none", "loaded", "a,b"},
+		{"a int, n numeric", `{"a": 1.0, "n": 1.0}`, "", "loaded", "1|1.0"},
 		{"", "[1, 2]", "", `("json" bigint)`, "1\n2"},
 		{"", `[null, {"a": 1}]`, "", "not a JSON object", "1"},
 		{"", "<!DOCTYPE html>\n<p>Sign in\n", "", "HTML", ""},

@@ -14,6 +14,7 @@ import (
 	"datapunk/executor/utility"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/format/tolerate"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -144,6 +145,8 @@ func (l *loader) value(column int, b *vector.Batch, row int) (text []byte, null 
 	}
 	switch null = v.Null(row); {
 	case null:
+	case c.class != spelling.None: // a JSON number
+		text = c.class.Whole(v.Bytes(row))
 	case v.Type == types.Text:
 		if text = v.Bytes(row); l.unescape {
 			text = []byte(l.unescaped(string(text)))

@@ -59,19 +59,20 @@ type respeller struct {
 	*spelling.File
 	names  []string
 	places map[string]int // by a field's name; -1 if it has no column
+	inputs bool           // fields in their types' input syntax count as strings, since they are from CSV
 	buffer [64]byte
 }
 
 // newRespeller returns nil if no column has a class. scan calls visit with the records to survey, until that reports false.
-func newRespeller(name string, r *format.Request, columns []format.Column, scan func(visit func(*record.Record) bool) error) (_ *respeller, err error) {
-	x := &respeller{names: format.Names(columns), places: map[string]int{}}
+func newRespeller(name string, r *format.Request, columns []format.Column, inputs bool, scan func(visit func(*record.Record) bool) error) (_ *respeller, err error) {
+	x := &respeller{inputs: inputs, names: format.Names(columns), places: map[string]int{}}
 	source := spelling.Source{Name: name, Line: func(line int64) int64 { return line }, Scan: func(s *spelling.Survey, more func() bool) error {
 		return scan(func(r *record.Record) bool {
 			if !more() {
 				return false
 			}
 			for _, f := range r.Fields {
-				if column := x.column(&f); column >= 0 {
+				if column := x.column(&f); column >= 0 && f.Kind != record.JSON {
 					s.Add(column, bytesOf(f.Text), r.Line)
 				}
 			}
@@ -87,9 +88,9 @@ func newRespeller(name string, r *format.Request, columns []format.Column, scan 
 
 func bytesOf(text string) []byte { return unsafe.Slice(unsafe.StringData(text), len(text)) }
 
-// column returns that of a string, or -1.
+// column returns that of a field that may need a change, or -1.
 func (x *respeller) column(f *record.Field) int {
-	if f.Kind != record.String {
+	if f.Kind != record.String && (f.Kind != record.Input || !x.inputs) && (f.Kind != record.JSON || !strings.HasSuffix(f.Text, ".0")) {
 		return -1
 	}
 	place, known := x.places[f.Name]
@@ -107,6 +108,10 @@ func (x *respeller) respell(r *record.Record) error {
 		f := &r.Fields[i]
 		column := x.column(f)
 		if column < 0 || x.Columns[column].Class.Plain(bytesOf(f.Text)) {
+			continue
+		}
+		if f.Kind == record.JSON {
+			f.Text = f.Text[:len(x.Columns[column].Class.Whole(bytesOf(f.Text)))]
 			continue
 		}
 		switch text, err := x.Standard(column, bytesOf(f.Text), x.buffer[:0]); {
@@ -130,7 +135,7 @@ func (o *opener) respellJSON(columns []format.Column) (*respeller, error) {
 	survey.request.Options, survey.request.Reject = maps.Clone(o.request.Options), func(format.Rejected) error { return nil }
 	load.Spelling.Report = o.file.report
 	start := *o.request.Cursor
-	return newRespeller(files.Redacted(o.spec.Name), &load, columns, func(visit func(*record.Record) bool) error {
+	return newRespeller(files.Redacted(o.spec.Name), &load, columns, false, func(visit func(*record.Record) bool) error {
 		survey.request.Cursor = new(start)
 		table, err := survey.open(format.Options{})
 		if err != nil {
@@ -166,7 +171,7 @@ func (l *Loader) respellRaw(line *lineLayout, columns []format.Column, r *record
 	}
 	s := line.Spelling
 	request := &format.Request{Options: s.Options, Values: l.s.Env().Format, Spelling: spelling.Rules{Strict: s.Strict, Own: s.Settled}}
-	x, err := newRespeller("raw", request, columns, func(visit func(*record.Record) bool) error { visit(r); return nil })
+	x, err := newRespeller("raw", request, columns, false, func(visit func(*record.Record) bool) error { visit(r); return nil })
 	if err == nil {
 		err = x.respell(r)
 	}
@@ -174,4 +179,36 @@ func (l *Loader) respellRaw(line *lineLayout, columns []format.Column, r *record
 		r.Err = pgerr.Of(err)
 	}
 	return nil
+}
+
+// RespellMessages converts the numbers and dates of a broker's messages in place. The batch is surveyed as a file would be, and the
+// rules have what earlier ones have settled. declared is as in Records.
+func (l *Loader) RespellMessages(declared []format.Column, records []record.Record, options format.Options, rules spelling.Rules) (err error) {
+	if len(records) == 0 || records[0].Table != nil { // the changes of a database are in standard form
+		return nil
+	}
+	if l.Transform == "" {
+		if declared, _, err = l.targetColumns(); err != nil {
+			return err
+		}
+	}
+	settled, report := rules.Earlier, rules.Report
+	rules.Report = nil // only a value that needs a survey starts one
+	request := &format.Request{Options: options, Values: l.s.Env().Format, Spelling: rules, Reject: func(format.Rejected) error { return nil }}
+	x, err := newRespeller(records[0].Source, request, declared, true, func(visit func(*record.Record) bool) error {
+		for i := 0; i < len(records) && visit(&records[i]); i++ {
+		}
+		return nil
+	})
+	if x == nil {
+		return err
+	}
+	x.Report = func(s spelling.Settled) { settled = settled.With(s) }
+	for i := 0; i < len(records) && err == nil; i++ {
+		err = x.respell(&records[i])
+	}
+	l.line = &lineLayout{}
+	l.line.keepSpelling(options, spelling.Rules{Strict: rules.Strict, Earlier: settled})
+	report(settled)
+	return err
 }

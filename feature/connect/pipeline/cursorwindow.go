@@ -98,7 +98,7 @@ type pass struct {
 	fresh    []record.Record // to be loaded; the caller takes them
 
 	rows int
-	read        []*valueGroup
+	read []*valueGroup
 	// Of the last group in read:
 	unmatched    map[uint64][]int // indexes of its rows, by sum
 	candidates   map[uint32]int   // by key: how many more rows may be updates of those that are not gone

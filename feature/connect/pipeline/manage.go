@@ -34,7 +34,7 @@ func newPipeline(s ext.Session, name string) (*pipeline, error) {
 	unique := make([]byte, 10)
 	s.Env().Random.Bytes(unique)
 	p := &pipeline{name: name, owner: s.User().OID, definition: definition{Schedule: time.Second,
-		NewColumns: load.Refuse, Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
+		ReadsAsImport: true, NewColumns: load.Refuse, Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
 	for _, name := range []string{"search_path", "timezone", "datestyle"} {
 		p.Settings[name] = s.Setting(name)
 	}
@@ -54,7 +54,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	}
 	p.target, p.Cursor = target.OID, args.Text(len(args)-2)
 	if source := args.Text(1); strings.Contains(quotedName.ReplaceAllString(source, ""), "/") {
-		p.Files, p.ReadsAsImport = source, true
+		p.Files = source
 	} else if r, _, err := ext.Relation(s, source); err != nil {
 		return nil, pgerr.Of(err).WithHint("A source is a relation, or a path with a slash in it.")
 	} else {
@@ -201,8 +201,8 @@ func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
 		return invalid("new_columns cannot be add in a pipeline with a transform")
 	case p.NewColumns == load.Quarantine && p.Stop:
 		return invalid("new_columns cannot be quarantine if on_error is stop")
-	case p.Files == "" && (p.Format != "" || p.Options != "" && p.Cursor == ""):
-		return invalid("format and options apply only to files").WithHint("A foreign table has options of its own.")
+	case p.Files == "" && p.Format != "":
+		return invalid("format applies only to files").WithHint("A foreign table has options of its own.")
 	case p.Files != "" && p.Cursor != "":
 		return invalid("cursor_column does not apply to files")
 	case p.Upsert && load.PrimaryKey(target) == nil:
@@ -260,10 +260,13 @@ func (p *pipeline) checkSource(s ext.Session) error {
 		_, err := openFiles(s.Context(), s, p)
 		return err
 	}
-	if _, err := p.lookback(s); err != nil {
+	if _, err := p.lookback(s); err != nil && p.Cursor != "" {
 		return err
 	}
 	r, err := p.sourceRelation(s)
+	if err == nil {
+		err = p.checkMessageOptions(r)
+	}
 	if err != nil || p.owner != s.User().OID { // planning may run the owner's functions
 		return err
 	}

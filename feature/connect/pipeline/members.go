@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -39,6 +40,8 @@ type tableState struct {
 	// Automatic means that no user has asked for the copy, and NeedsKey that the source has got its first key since the last.
 	Automatic bool `json:"automatic,omitempty"`
 	NeedsKey  bool `json:"-"`
+	// Settled has the conventions of a broker's numbers and dates.
+	Settled spelling.Settled `json:"settled,omitempty"`
 	// Log belongs to the whole pipeline. The first member stores it.
 	Log fdw.LogState `json:"log,omitzero"`
 

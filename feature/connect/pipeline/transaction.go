@@ -126,6 +126,9 @@ func (t *transaction) apply(b fdw.StreamBatch) (bool, error) {
 	if b.LogState != "" {
 		t.source.all[0].state.Log.State = b.LogState
 	}
+	if err := t.respell(b.Records); err != nil {
+		return false, err
+	}
 	t.observe(b.Records)
 	err := t.Apply(b.Records)
 	for _, table := range slices.Sorted(maps.Keys(b.States)) {

@@ -207,6 +207,8 @@ func (r *rows) set(column int, out *vector.Vector, i int, value []byte) (err err
 				return err
 			}
 		}
+	} else if !c.found {
+		content = r.t.spellings.Columns[column].Class.Whole(content)
 	}
 	if c.found {
 		if c.Type == types.Text {

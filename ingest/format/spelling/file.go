@@ -126,10 +126,18 @@ func (f *File) Standard(column int, text, buffer []byte) ([]byte, error) {
 	if err != nil || r.text == nil {
 		return text, err
 	}
-	if whole, fraction, _ := bytes.Cut(r.text, []byte(".")); class == Integer && len(whole) > 0 && (string(fraction) == "0" || string(fraction) == "00") {
-		return whole, nil // pandas writes 1.0 in a column that has nulls
+	return class.Whole(r.text), nil
+}
+
+// Whole returns a number in standard form as its class takes it. pandas writes 1.0 in a column of integers that has nulls.
+func (c Class) Whole(number []byte) []byte {
+	if c != Integer {
+		return number
 	}
-	return r.text, nil
+	if whole, fraction, _ := bytes.Cut(number, []byte(".")); countDigits(bytes.TrimPrefix(whole, []byte("-"))) > 0 && (string(fraction) == "0" || string(fraction) == "00") {
+		return whole
+	}
+	return number
 }
 
 // read reads a value in its column's convention, which is probably c. The result has no text if the value is to stay as it is.

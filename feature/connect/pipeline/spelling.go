@@ -1,0 +1,47 @@
+package pipeline
+
+import (
+	"cmp"
+
+	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
+	"datapunk/ingest/record"
+)
+
+// messageOptions returns the options of a pipeline from a broker.
+func (p *pipeline) messageOptions() (format.Options, error) {
+	fields, bad := record.FromJSON(nil, []byte(cmp.Or(p.Options, "{}")))
+	if bad != nil {
+		return nil, invalid("options must be a JSON object")
+	}
+	options := format.Options{}
+	for _, f := range fields {
+		options[f.Name] = f.Text
+	}
+	return options, cmp.Or(options.Check("a broker's messages", []string{spelling.DecimalOption, spelling.OrderOption}), spelling.CheckOptions(options))
+}
+
+// checkMessageOptions refuses options for a stream that has no use for them.
+func (p *pipeline) checkMessageOptions(r *sourceRelation) error {
+	if p.Options == "" || !p.isStream() {
+		return nil
+	} else if r.changes != nil {
+		return invalid("options do not apply to the changes of a database").WithHint("A foreign table has options of its own.")
+	}
+	_, err := p.messageOptions()
+	return err
+}
+
+// respell converts the numbers and dates of messages as those of files are converted.
+func (t *transaction) respell(records []record.Record) error {
+	if t.source.database != nil {
+		return nil
+	}
+	options, err := t.source.messageOptions()
+	if err != nil {
+		return err
+	}
+	state := &t.source.members[0].state
+	return t.targets[0].Loader.RespellMessages(t.targets[0].Declared, records, options,
+		spelling.Rules{Strict: t.source.ReadsAsImport, Earlier: state.Settled, Report: func(s spelling.Settled) { state.Settled = s }})
+}
