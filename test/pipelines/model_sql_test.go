@@ -85,6 +85,10 @@ func (p *sqlPeer) exec(r *run, sql string) error {
 
 func (p *sqlPeer) create(r *run) (targets string) {
 	nodetest.Must(p.t, p.exec(r, "CREATE SCHEMA @"))
+	for _, ledger := range []string{"debit", "credit"} {
+		nodetest.Must(p.t, p.exec(r, "CREATE TABLE @."+ledger+" (id int PRIMARY KEY, amount numeric(6,2) NOT NULL); INSERT INTO @."+ledger+" (id, amount) VALUES (1, 0)"))
+		r.ledgers++
+	}
 	for range 2 + r.IntN(3) {
 		targets += p.createTable(r, true)
 	}
@@ -93,6 +97,9 @@ func (p *sqlPeer) create(r *run) (targets string) {
 
 func (p *sqlPeer) createTable(r *run, constrained bool) (target string) {
 	t := &table{name: fmt.Sprint("t", len(r.tables)), columns: []string{"id", "n", "u", "ref", "v"}, key: pick(r, "id", "id", "id", "id, n", "")}
+	if t.constrained = constrained; r.dropped != nil && r.dropped.name == t.name {
+		t.key = r.dropped.key
+	}
 	t.partitioned, r.tables = p.postgres && t.key != "" && r.chance(4), append(r.tables, t)
 	target = "CREATE TABLE @." + t.name + " (id int, n int, u int, ref int, v text"
 	if t.key != "" {
@@ -127,6 +134,11 @@ func (p *sqlPeer) createTable(r *run, constrained bool) (target string) {
 	return target + ");"
 }
 
+// transfer returns the first and the last statement of a transaction.
+func (r *run) transfer() (debit, credit string) {
+	return r.expand("UPDATE @.debit SET amount = amount - " + r.amount), r.expand("INSERT INTO @.credit (id, amount) VALUES (" + fmt.Sprint(len(r.log)+2) + ", " + r.amount + ")")
+}
+
 func (p *sqlPeer) write(r *run) {
 	var done []string
 	conn, err := p.db.Conn(p.t.Context())
@@ -134,6 +146,8 @@ func (p *sqlPeer) write(r *run) {
 	defer conn.Close()
 	must := func(sql string) { _, err := conn.ExecContext(p.t.Context(), sql); nodetest.Must(p.t, err) }
 	must("BEGIN")
+	debit, credit := r.transfer()
+	must(debit)
 	for range 1 + r.IntN(6) {
 		t := pick(r, r.tables...)
 		insert := "INSERT INTO @.$ (id, n, u, ref) VALUES (?, ?, " + pick(r, "?", "?", "NULL") + ", " + pick(r, "?", "?", "NULL") + ")"
@@ -148,7 +162,7 @@ func (p *sqlPeer) write(r *run) {
 			done = append(done, sql)
 		}
 	}
-	if r.chance(10) {
+	if must(credit); r.chance(10) {
 		must("ROLLBACK")
 		return
 	}
@@ -160,27 +174,77 @@ func (p *sqlPeer) write(r *run) {
 type ddl struct{ sql, repair, added, removed string }
 
 func (p *sqlPeer) alter(r *run) {
-	const resync, dropV, dropKey = ";", "ALTER FOREIGN TABLE IF EXISTS #.$ DROP IF EXISTS v;", "ALTER TABLE IF EXISTS @.$ DROP CONSTRAINT IF EXISTS $_key;"
-	t, column := pick(r, r.tables...), fmt.Sprint("c", len(r.log))
+	last := r.tables[len(r.tables)-1]
+	switch r.IntN(12) {
+	case 0:
+		p.createTable(r, false)
+	case 1:
+		if !last.constrained && p.exec(r, "DROP TABLE @."+last.name) == nil {
+			r.tables, r.dropped = r.tables[:len(r.tables)-1], last
+		} else if p.postgres { // which cannot be published
+			_ = p.exec(r, "CREATE TABLE @.scratch AS SELECT 1 AS id; UPDATE @.scratch SET id = 2") // it may exist
+		}
+	case 2:
+		wider := pick(r, [2]string{"numeric(12,2)", "70000.25"}, [2]string{"numeric(14,4)", "70000.0625"})
+		const widen = "ALTER TABLE @.%[1]s %[2]s %[3]s; ALTER TABLE @.%[4]s %[2]s %[3]s"
+		if len(wider[1]) > len(r.amount) && p.exec(r, fmt.Sprintf(widen, "debit", either(p, "ALTER amount TYPE", "MODIFY amount"), wider[0], "credit")) == nil {
+			r.amount = wider[1]
+		}
+	default:
+		p.alterTable(r, pick(r, r.tables...))
+	}
+}
+
+func (p *sqlPeer) alterTable(r *run, t *table) {
+	const resync, dropKey = ";", "ALTER TABLE IF EXISTS @.$ DROP CONSTRAINT IF EXISTS $_key;"
+	fresh, old := fmt.Sprint("c", len(r.log)), "none"
+	if others := t.columns[4:]; len(others) > 0 { // beside those that write needs
+		old = pick(r, others...)
+	}
+	retype := func(column, name string) string {
+		return "ALTER TABLE @.$ " + either(p, "ALTER "+column+" TYPE ", "MODIFY "+column+" ") + name
+	}
+	add := "ALTER TABLE @.$ ADD " + fresh
 	list := []ddl{
-		{sql: "CREATE INDEX " + column + " ON @.$ (n)"},
-		{sql: "ALTER TABLE @.$ ALTER n SET DEFAULT 1", repair: either(p, resync, "")}, // if a rewrite follows
+		{sql: "CREATE INDEX " + fresh + " ON @.$ (n)"},
+		{sql: "ALTER TABLE @.$ ALTER n SET DEFAULT 1"},
 		{sql: "TRUNCATE @.$" + either(p, " CASCADE", "")},
 		{sql: either(p, "VACUUM FULL @.$", "OPTIMIZE TABLE @.$")},
-		{sql: "ALTER TABLE @.$ ADD " + column + " int" + pick(r, "", "", " DEFAULT 7", either(p, " DEFAULT random() * 9", " FIRST")), repair: resync, added: column},
-		{sql: "ALTER TABLE @.$ " + either(p, "ALTER n TYPE bigint USING n + 1", "MODIFY n bigint"), repair: resync},
-		{sql: "ALTER TABLE @.$ DROP v", repair: dropV, removed: "v"},
-		{sql: "ALTER TABLE @.$ RENAME COLUMN v TO " + column, repair: dropV, added: column, removed: "v"},
-		{sql: "ALTER TABLE @.$ DROP " + either(p, "CONSTRAINT", "FOREIGN KEY") + " $_key", repair: dropKey},
+		{sql: add + " int" + pick(r, "", " DEFAULT 7", " NOT NULL DEFAULT 7", either(p, " DEFAULT random() * 9", " FIRST"), " DEFAULT (3 + 4)"), added: fresh},
+		{sql: add + " varchar(2) NOT NULL DEFAULT 'x'", added: fresh},
+		{sql: add + " int; UPDATE @.$ SET " + fresh + " = id + ?", added: fresh},
+		{sql: add + " int; UPDATE @.$ SET " + fresh + " = id; ALTER TABLE @.$ DROP " + old + "; ALTER TABLE @.$ RENAME COLUMN " + fresh + " TO " + old},
+		{sql: retype(old, "text") + "; UPDATE @.$ SET " + old + " = '123456' WHERE id < ?"},
+		{sql: either(p, "ALTER TABLE @.$ ALTER "+old+" DROP NOT NULL", retype(old, "text")) + "; UPDATE @.$ SET " + old + " = NULL WHERE id < ?"},
+		{sql: retype("n", "bigint"+either(p, pick(r, "", " USING n + 1"), ""))},
+		{sql: "ALTER TABLE @.$ DROP " + old, removed: old},
+		{sql: "ALTER TABLE @.$ RENAME COLUMN " + old + " TO " + fresh, added: fresh, removed: old},
+		{sql: "ALTER TABLE @.$ RENAME COLUMN u TO w; UPDATE @.$ SET w = NULL WHERE id = ?; ALTER TABLE @.$ RENAME COLUMN w TO u"},
 	}
-	if t.partitioned {
-		list = append(list[2:], ddl{sql: "CREATE TABLE @.$_c PARTITION OF @.$ DEFAULT", repair: resync}, ddl{sql: "TRUNCATE @.$_a", repair: resync},
+	if !r.routine {
+		list = append(list, ddl{sql: "ALTER TABLE @.$ DROP " + either(p, "CONSTRAINT", "FOREIGN KEY") + " $_key", repair: dropKey})
+	}
+	if t.partitioned && !r.routine {
+		list = append(list, ddl{sql: "CREATE TABLE @.$_c PARTITION OF @.$ DEFAULT", repair: resync}, ddl{sql: "TRUNCATE @.$_a", repair: resync},
 			ddl{sql: "DROP TABLE @.$_b", repair: resync},
 			ddl{sql: "CREATE TABLE @.$_c (LIKE @.$); INSERT INTO @.$_c (id, n) VALUES (11, 1); ALTER TABLE @.$ ATTACH PARTITION @.$_c DEFAULT", repair: resync})
 	}
-	if d := pick(r, list...); r.chance(8) {
-		p.createTable(r, false)
-	} else if p.exec(r, strings.ReplaceAll(d.sql, "$", t.name)) == nil {
+	d := pick(r, list...)
+	sql := strings.ReplaceAll(d.sql, "$", t.name)
+	if debit, credit := r.transfer(); p.postgres && !strings.HasPrefix(sql, "VACUUM") {
+		sql = debit + "; " + sql + "; " + credit
+	} else if strings.Contains(sql, "; ") { // MySQL keeps the statements before one that fails
+		if old == "none" {
+			return
+		}
+		for statement := range strings.SplitSeq(sql, "; ") {
+			if p.exec(r, statement) != nil && strings.HasPrefix(statement, "ALTER") {
+				return
+			}
+		}
+		sql = "DO 0"
+	}
+	if p.exec(r, sql) == nil {
 		r.drifts, r.repair = r.drifts || d.repair != "", r.repair+strings.ReplaceAll(d.repair, "$", t.name)
 		t.columns = slices.DeleteFunc(append(t.columns, d.added), func(c string) bool { return c == "" || c == d.removed })
 	}

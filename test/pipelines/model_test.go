@@ -37,7 +37,14 @@ type run struct {
 	name   string
 	tables []*table
 	log    []string
-	// drifts says that DDL may have stopped the pipeline, and repair is what its user would run before a resync.
+	// ledgers counts the further tables, whose amounts add up to zero, and dropped is a table that may come back.
+	ledgers int
+	dropped *table
+	// amount is what a transaction moves between them. It grows with their type.
+	amount string
+	// routine limits it to the migrations that a pipeline has to follow.
+	routine bool
+	// drifts says that other DDL may have stopped the pipeline, and repair is what its user would run before a resync.
 	drifts bool
 	repair string
 }
@@ -47,6 +54,7 @@ type table struct {
 	columns             []string
 	key                 string
 	unique, partitioned bool
+	constrained         bool // it may have a foreign key, or be the parent of one
 }
 
 func pick[T any](r *run, list ...T) T { return list[r.IntN(len(list))] }
@@ -78,18 +86,33 @@ func TestModel(t *testing.T) {
 			m := &model{system: &system{t: t}, peer: start(t), causes: map[string]int{}}
 			m.startNodes(1)
 			m.run(m.server())
+			m.run(observer)
 			for done := 0; done < runs; done += together {
 				m.round(seed*1000+done, min(together, runs-done))
 			}
-			t.Logf("%d runs, %d kills; stopped, and equal after a resync: %v", runs, m.kills, m.causes)
+			t.Logf("%d runs, %d kills, %d totals checked; stopped, and equal after a resync: %v", runs, m.kills, m.totals, m.causes)
 		})
 	}
 }
+
+// observer records each error of a pipeline, and the total of its ledgers in each transaction that stores a position.
+const observer = `CREATE TABLE public.observed (name text, total numeric, error text); CREATE TABLE public.sink (LIKE public.observed);
+	CREATE FUNCTION public.observe() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		IF NEW.failures > OLD.failures THEN
+			INSERT INTO public.observed VALUES (NEW.name, NULL, NEW.last_error);
+		ELSIF NEW.position IS DISTINCT FROM OLD.position AND to_regclass(NEW.name || '.debit') IS NOT NULL THEN
+			EXECUTE format('INSERT INTO public.observed SELECT %1$L, (SELECT sum(amount) FROM %1$I.debit) + (SELECT sum(amount) FROM %1$I.credit)', NEW.name);
+		END IF;
+		RETURN NULL;
+	END $$;
+	SELECT datapunk.create_pipeline('installs', 'public.observed', 'public.sink', cursor_column => 'name'), datapunk.drop_pipeline('installs');
+	CREATE TRIGGER observe AFTER UPDATE ON datapunk_pipeline.pipelines FOR EACH ROW EXECUTE FUNCTION public.observe()`
 
 type model struct {
 	*system
 	peer
 	kills  int
+	totals int
 	mu     sync.Mutex
 	causes map[string]int
 }
@@ -98,7 +121,7 @@ func (m *model) round(seed, count int) {
 	const kills, steps = 4, 10
 	var runs []*run
 	for i := range count {
-		r := &run{Rand: rand.New(rand.NewPCG(uint64(seed+i), uint64(len(m.t.Name())))), name: fmt.Sprint("r", seed+i)}
+		r := &run{Rand: rand.New(rand.NewPCG(uint64(seed+i), uint64(len(m.t.Name())))), name: fmt.Sprint("r", seed+i), routine: i%3 > 0, amount: "1.25"}
 		runs = append(runs, r)
 	}
 	each := func(do func(*run)) {
@@ -116,7 +139,10 @@ func (m *model) round(seed, count int) {
 			m.write(r)
 		}
 		m.local(r, "CREATE SCHEMA @; CREATE SCHEMA #;"+targets+
-			"SELECT datapunk.create_schema_pipeline('@', '#', '@'), datapunk.alter_pipeline('@', new_columns => 'add')")
+			"SELECT datapunk.create_schema_pipeline('@', '#', '@')")
+		if r.ledgers == 0 { // MongoDB's fields have no definition
+			m.local(r, "SELECT datapunk.alter_pipeline('@', new_columns => 'add')")
+		}
 	})
 	for range kills {
 		each(func(r *run) {
@@ -147,7 +173,7 @@ func (m *model) local(r *run, sql string) {
 
 func (m *model) step(r *run) {
 	switch name := r.tables[r.IntN(2)].name; r.IntN(40) {
-	case 0, 1:
+	case 0, 1, 4, 5, 6, 7:
 		m.alter(r)
 	case 2:
 		m.local(r, "SELECT datapunk."+pick(r, "pause", "resume", "resume")+"_pipeline('@')")
@@ -177,7 +203,7 @@ func (m *model) settle(r *run) (stop string) {
 			return cause
 		}
 		equal, err := ask(fmt.Sprintf(`SELECT coalesce(string_agg(v::text, ' ') FILTER (WHERE NOT equal), '') FROM datapunk.verify_pipeline('@') v
-			HAVING count(*) = %d`, len(r.tables)) + " UNION ALL SELECT 'tables are missing'")
+			HAVING count(*) = %d`, len(r.tables)+r.ledgers) + " UNION ALL SELECT 'tables are missing'")
 		if stop = fmt.Sprint("verification: ", equal, err); equal == "" && err == nil {
 			return ""
 		} else if strings.HasPrefix(equal, "(") {
@@ -189,7 +215,8 @@ func (m *model) settle(r *run) (stop string) {
 
 var (
 	namesTable  = regexp.MustCompile(`\bt\d`)
-	namesCause  = regexp.MustCompile(`^(remote table|cannot follow|collection|column .* does not exist|.* violates foreign key)`)
+	namesCause  = regexp.MustCompile(`^(remote table .*partition|cannot follow .*(foreign key|FOREIGN KEY)|collection|.* violates foreign key)`)
+	interrupted = regexp.MustCompile(`(?i)connect|deadlock|terminat|could not take a snapshot|is active for PID|lock wait|starting up|shutting down`)
 	violatedKey = regexp.MustCompile(`t\d_key`)
 	digits      = regexp.MustCompile(`\d+`)
 )
@@ -206,6 +233,19 @@ func (m *model) check(r *run, stop string) {
 	}
 	node := nodetest.Connect(m.t, "postgres://postgres@"+m.nodes[0].Address)
 	defer node.Close(m.t.Context())
+	totals := strings.Split(node.Run(r.expand("SELECT count(total), count(*) FILTER (WHERE error IS NULL AND total IS DISTINCT FROM 0) FROM observed WHERE name = '@'")), "|")
+	if n, _ := strconv.Atoi(totals[0]); totals[1] != "0" || n == 0 && r.ledgers > 0 {
+		stop = cmp.Or(stop, fmt.Sprintf("%s of %d committed totals are wrong", totals[1], n))
+	} else {
+		m.mu.Lock()
+		m.totals += n
+		m.mu.Unlock()
+	}
+	for cause := range strings.Lines(node.Run(r.expand("SELECT DISTINCT split_part(error, E'\\n', 1) FROM observed WHERE name = '@' AND error IS NOT NULL"))) {
+		if !r.drifts && r.ledgers > 0 && !interrupted.MatchString(cause) {
+			stop = cmp.Or(stop, "it has failed meanwhile: "+cause)
+		}
+	}
 	for _, t := range r.tables {
 		got, err := node.Try(r.expand("SELECT j->>'" + strings.Join(t.columns, "', j->>'") + "' FROM @." + t.name +
 			" t, coalesce(to_jsonb(t)->'__doc', to_jsonb(t)) j")) // an empty collection is imported as whole documents
