@@ -55,7 +55,7 @@ func (s *source) explain(err error) error {
 		i := slices.Index(s.names, drift.Table)
 		e := fdw.Drift(s.tables[i].Table, "%v", drift)
 		if drift.Migration {
-			return &connector.Recopy{Table: i, Drift: e}
+			return &connector.Recopy{Tables: []int{i}, Drift: e}
 		}
 		return e
 	}

@@ -158,7 +158,7 @@ func (a *alteration) drift(message string, args ...any) *pgerr.Error {
 }
 
 func (a *alteration) recopy(message string, args ...any) error {
-	return &connector.Recopy{Table: a.index, Drift: a.drift(message, args...)}
+	return &connector.Recopy{Tables: []int{a.index}, Drift: a.drift(message, args...)}
 }
 
 // dropColumns removes columns from the foreign table. The target keeps them with their values.

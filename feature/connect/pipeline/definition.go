@@ -42,6 +42,8 @@ type definition struct {
 	// Migrates has it follow its database's renamed and dropped columns, dropped tables, and migrations that need a copy. It is unset
 	// in a pipeline from a release that stopped at those.
 	Migrates bool `json:"follows_migrations,omitempty"`
+	// StopsByDefault means that no user has chosen Stop. An option that needs rejected rows ends it.
+	StopsByDefault bool `json:"stops_by_default,omitempty"`
 	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
 	AddsTables bool     `json:"adds_tables,omitempty"`
 	Ignored    []string `json:"ignored_tables,omitempty"`

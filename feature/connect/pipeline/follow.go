@@ -1,11 +1,16 @@
 package pipeline
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // This file connects a stream's transaction with the migrations of its source (decision 101).
@@ -26,20 +31,60 @@ func (x *streamSource) restarting(err error) error {
 }
 
 func (x *streamSource) copyAgain(recopy *connector.Recopy) *restart {
-	source := x.members[recopy.Table].source
+	var sources []types.OID
+	for _, table := range recopy.Tables {
+		sources = append(sources, x.members[table].source)
+	}
 	return &restart{func(s ext.Session) error {
 		members, err := x.pipeline.members(s) // without what the transaction has changed
+		if members = slices.DeleteFunc(members, func(m *member) bool { return !slices.Contains(sources, m.source) || copies(m) }); err != nil || len(members) == 0 {
+			return cmp.Or[error](err, recopy.Drift) // the copy itself has failed
+		}
 		for _, m := range members {
-			if m.source == source && !copies(m) {
-				s.Host().Logf("pipeline %q copies a table again: %s", x.name, recopy.Drift.Message)
-				m.state.Copy, m.state.Automatic = resyncCopy, true
-			}
+			m.state.Copy, m.state.Automatic = resyncCopy, true
 		}
-		if err != nil {
-			return err
-		}
+		s.Host().Logf("pipeline %q copies %d of its tables again: %s", x.name, len(members), recopy.Drift.Message)
 		return x.saveStates(s, members)
 	}}
+}
+
+// checkAutomaticCopy keeps a copy that no user has asked for from deleting what the target is known to have beyond its source.
+func (t *transaction) checkAutomaticCopy(table int) error {
+	m, target := t.source.members[table], t.targets[table]
+	key := t.source.described[table].Key
+	versions := target.KeepsVersions && key != nil && len(load.PrimaryKey(target.Loader.Target)) > len(key)
+	if !m.state.Automatic || m.state.Copy != resyncCopy || !versions && (!m.state.OwnRows || m.Scope != "") {
+		return nil
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "a migration needs a new copy of \"%s\", which would delete the rows or versions that only the target has",
+		target.Loader.Target.Name).WithHint("Save those that you need in another table, and call datapunk.resync_pipeline for foreign table \"%s\".",
+		t.source.relations[table].request.Table.Name)
+}
+
+// countRows counts the rows of a target.
+func (t *transaction) countRows(table int) (n int64, _ error) {
+	snapshot, err := t.s.Catalog()
+	if err != nil {
+		return 0, err
+	}
+	target := t.targets[table].Loader.Target
+	if needPrivilege(t.s, target, "SELECT") != nil { // it cannot delete them either
+		return 0, nil
+	}
+	_, err = t.s.Run(ext.Query{SQL: safesql.Format("SELECT pg_catalog.count(*) FROM %s", ext.RelationName(snapshot, target)).String(),
+		Each: func(r ext.Row) error { n = r.Int(0); return nil }})
+	return n, err
+}
+
+// noteOwnRows is called after a copy.
+func (t *transaction) noteOwnRows(table int) error {
+	m := t.source.members[table]
+	if m.state.OwnRows = false; m.state.Copy == resyncCopy || t.source.database.migrator == nil || t.targets[table].Shared {
+		return nil
+	}
+	n, err := t.countRows(table)
+	m.state.OwnRows = n > t.targets[table].Loader.Rows
+	return err
 }
 
 // setState takes a table's new state, and alters its foreign table and its target if that has another definition.

@@ -17,6 +17,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 	"datapunk/types/safesql"
 )
 
@@ -63,40 +64,32 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	if err := p.setMode(args[len(args)-1], args[3:]); err != nil {
 		return nil, err
 	}
-	p.chooseDefaults(s, args[3:])
+	p.chooseDefaults(s)
 	if err := p.configure(s, args[3:]); err != nil {
 		return nil, err
 	}
 	return nil, p.insert(s)
 }
 
-// chooseDefaults has a new pipeline from a database follow migrations, and keep transactions whole unless an argument asks for
-// rejected rows.
-func (p *pipeline) chooseDefaults(s ext.Session, args ext.Row) {
-	if !p.isStream() {
-		return
-	}
-	r, err := p.sourceRelation(s)
-	if err != nil || r.changes == nil { // configure reports the error
-		return
-	}
-	p.Stop = args[alterableIndex(errorsParameter)] == nil && !strings.EqualFold(args.Text(alterableIndex(columnsPolicy)), string(load.Quarantine))
-	if p.Migrates = p.canMigrate(s); p.Migrates {
+// chooseDefaults has a new pipeline from a database keep transactions whole, and follow migrations.
+func (p *pipeline) chooseDefaults(s ext.Session) {
+	source := p.logSource(s)
+	p.Stop, p.StopsByDefault = source != nil, source != nil
+	if _, p.Migrates = source.(connector.Migrator); p.Migrates {
 		p.NewColumns = load.Add
 	}
 }
 
-// canMigrate reports whether the pipeline's source reports migrations.
-func (p *pipeline) canMigrate(s ext.Session) bool {
+// logSource returns the database whose changes the pipeline follows, or nil.
+func (p *pipeline) logSource(s ext.Session) fdw.ChangeSource {
 	if !p.isStream() {
-		return false
+		return nil
 	}
 	r, err := p.sourceRelation(s)
 	if err != nil { // configure reports it
-		return false
+		return nil
 	}
-	_, can := r.changes.(connector.Migrator)
-	return can
+	return r.changes
 }
 
 func alterableIndex(parameter ext.Parameter) int {
@@ -152,12 +145,14 @@ func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
 			p.Schedule = args[i].(time.Duration)
 		case "on_error":
 			text, err = choice("on_error", text, "quarantine", "dlq", "stop")
-			p.Stop = text == "stop"
+			p.Stop, p.StopsByDefault = text == "stop", false
 		case "error_table":
 			errorTable = text
 		case "new_columns":
 			p.NewColumns, err = newColumns(text)
-			p.Migrates = p.Migrates || p.NewColumns == load.Add && p.canMigrate(s)
+			if _, can := p.logSource(s).(connector.Migrator); can && p.NewColumns == load.Add {
+				p.Migrates = true
+			}
 		case "rate_limit":
 			p.RateLimit = args.Int(i)
 		case "upsert":
@@ -170,6 +165,9 @@ func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
 		if err != nil {
 			return err
 		}
+	}
+	if p.StopsByDefault && (errorTable != "" || p.NewColumns == load.Quarantine) {
+		p.Stop, p.StopsByDefault = false, false
 	}
 	target, err := relation(s, p.target, "target")
 	if err != nil {
@@ -229,7 +227,7 @@ func (p *pipeline) chooseErrorTable(s ext.Session, name string, target *desc.Rel
 	switch {
 	case p.Stop && name != "":
 		return invalid("error_table cannot be used if on_error is stop")
-	case err != nil || p.Stop || name == "" && snapshot.Relation(p.errors) != nil:
+	case err != nil || p.Stop && !p.StopsByDefault || name == "" && snapshot.Relation(p.errors) != nil:
 		return err
 	}
 	var table *desc.Relation

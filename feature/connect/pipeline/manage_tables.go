@@ -226,7 +226,7 @@ func (p *pipeline) forgetDefinitions(s ext.Session, accepts bool) error {
 
 // noteAccepted marks the tables that a replay may leave different: the one whose drift has stopped the pipeline, or else all.
 func (p *pipeline) noteAccepted(s ext.Session, members []*member) error {
-	if r, err := p.sourceRelation(s); err != nil || r.changes == nil { // a broker cannot be verified
+	if p.logSource(s) == nil { // a broker cannot be verified
 		return nil
 	}
 	rows, err := s.System("SELECT CASE WHEN failures > 0 AND position = $2 THEN last_error END FROM datapunk_pipeline.pipelines WHERE id = $1", p.id, p.position)
@@ -239,10 +239,13 @@ func (p *pipeline) noteAccepted(s ext.Session, members []*member) error {
 	}); i >= 0 {
 		members = members[i : i+1]
 	}
-	for i := 0; err == nil && i < len(members); i++ {
-		err = members[i].setDiverged(s, divergedByReplay)
+	for _, m := range members {
+		m.state.OwnRows = true
+		if err := m.setDiverged(s, divergedByReplay); err != nil {
+			return err
+		}
 	}
-	return err
+	return p.saveStates(s, members)
 }
 
 // forgetTables is part of dropping a pipeline.

@@ -35,6 +35,8 @@ type tableState struct {
 	Omitted []string `json:"omitted,omitempty"`
 	// Dropped are the target's columns that the source has dropped.
 	Dropped []string `json:"dropped,omitempty"`
+	// OwnRows means that the first copy has left rows that the source lacks, or that a replay may have.
+	OwnRows bool `json:"own_rows,omitempty"`
 	// Suspended is why the table is not followed, or empty.
 	Suspended string `json:"suspended,omitempty"`
 	// Automatic means that no user has asked for the copy, and NeedsKey that the source has got its first key since the last.

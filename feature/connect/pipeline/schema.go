@@ -51,7 +51,7 @@ func createForSchema(s ext.Session, args ext.Row) (any, error) {
 	if err := p.configure(s, properties); err != nil {
 		return nil, err
 	}
-	p.chooseDefaults(s, make(ext.Row, len(alterable))) // the error table waits for on_error => 'quarantine'
+	p.chooseDefaults(s) // the error table waits for on_error => 'quarantine'
 	if err := p.insert(s); err != nil {
 		return nil, err
 	}
@@ -121,7 +121,8 @@ func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 			return false, errChanged // it was a short-lived one
 		}
 		e := pgerr.Of(err)
-		return false, pgerr.Newf(e.Code, "could not add the source's new tables %q: %s", names, e.Message).WithHint("%s", e.Hint)
+		return false, pgerr.Newf(e.Code, "could not add the source's new tables %q: %s", names, e.Message).
+			WithHint("%s", cmp.Or(e.Hint, "Create the missing type or grant the privilege, and the pipeline continues."))
 	}
 	return true, err
 }

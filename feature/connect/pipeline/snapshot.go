@@ -127,7 +127,9 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 	for i, m := range x.members { // before any change, whose deferred checks would prevent DDL
 		if copies(m) && x.database.migrator != nil {
 			x.described[i] = snapshot.Table(i)
-			if err := t.setState(i, snapshot.State(i)); err != nil {
+			if err := t.checkAutomaticCopy(i); err != nil {
+				return err
+			} else if err := t.setState(i, snapshot.State(i)); err != nil {
 				return err
 			} else if err := t.addKey(i); err != nil {
 				return err
@@ -153,6 +155,9 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 		}, m.state.Copy == resyncCopy)
 		if err == nil {
 			err = t.addKey(i)
+		}
+		if err == nil {
+			err = t.noteOwnRows(i)
 		}
 		if err != nil {
 			return err

@@ -25,6 +25,7 @@ type definition struct {
 	Versioned  bool      // each row of the catalog has its own xmin, unlike in Datapunk
 	Inherited  bool
 	Deferrable bool
+	Denied     bool `json:",omitempty"` // the role may not publish it
 	shape
 	Earlier     *earlierShape `json:",omitempty"`
 	Dropped     bool          `json:",omitempty"`
@@ -71,6 +72,7 @@ const definitionsSQL = `WITH RECURSIVE root AS (
 		'deferrable', EXISTS (SELECT FROM pg_index WHERE indrelid = r.oid AND indisprimary AND NOT indimmediate),
 		'key', (SELECT json_agg(attname ORDER BY k) FROM pg_index, unnest(indkey::int2[]) WITH ORDINALITY u (number, k), pg_attribute WHERE indrelid = r.oid
 			AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END AND k <= indnkeyatts AND attrelid = r.oid AND attnum = number),
+		'denied', NOT pg_has_role(relowner, 'USAGE'),
 		'width', (SELECT max(attnum) FROM pg_attribute WHERE attrelid = r.oid),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'mod', atttypmod,
 				'version', concat_ws(' ', CASE WHEN versioned THEN a.xmin END, atttypid, atttypmod),

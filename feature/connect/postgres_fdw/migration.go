@@ -106,7 +106,7 @@ func (c *remoteColumn) fill() *string {
 var unescaper = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
 
 func (t *followed) recopy(format string, args ...any) error {
-	return &connector.Recopy{Table: t.table.Index, Drift: t.drift(format, args...)}
+	return &connector.Recopy{Tables: []int{t.table.Index}, Drift: t.drift(format, args...)}
 }
 
 // compareColumns fails if DDL may have changed the values of a column.

@@ -13,7 +13,7 @@ const (
 	resume     = "SELECT datapunk.resume_pipeline('p');"
 	neverFails = "SELECT last_error FROM datapunk.pipelines WHERE last_error IS NOT NULL"
 	// unmigrating makes the pipeline one that an earlier release has stored.
-	unmigrating = "UPDATE datapunk_pipeline.pipelines SET definition = definition - 'follows_migrations' - 'stop_on_error', version = version + 1;"
+	unmigrating = "UPDATE datapunk_pipeline.pipelines SET definition = definition - 'follows_migrations' - 'stop_on_error' - 'stops_by_default', version = version + 1;"
 )
 
 func columnsOf(table string) string {
@@ -229,5 +229,20 @@ func TestPipelineOfEarlierRelease(t *testing.T) {
 		if columns := n.Run(columnsOf("t")); !strings.Contains(columns, "id bigint") {
 			t.Error(columns)
 		}
+	})
+}
+
+func TestAutomaticCopyKeepsOwnRows(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE same (LIKE t INCLUDING ALL); INSERT INTO t VALUES (1); INSERT INTO same VALUES (1)")
+		n.Run(importSource + `CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE same (LIKE t INCLUDING ALL); INSERT INTO t VALUES (-1); INSERT INTO same VALUES (1);` + createMirror)
+		n.Await("SELECT count(*) FROM t", "2")
+		far.Run("ALTER TABLE same ALTER id TYPE bigint; ALTER TABLE t ALTER id TYPE bigint; INSERT INTO t VALUES (5e9)")
+		n.AwaitFailure(`a new copy of "t", which would delete`)
+		n.Want("SELECT min(id) FROM t", "-1")
+		n.Run("SELECT datapunk.resync_pipeline('p', 'src.t')")
+		n.Await("TABLE t ORDER BY 1", "1", "5000000000")
+		n.Run("SELECT datapunk.alter_pipeline('p', new_columns => 'quarantine')") // which asks for rejected rows
 	})
 }

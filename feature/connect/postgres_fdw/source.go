@@ -151,6 +151,8 @@ func (wrapper) ReadSchema(env *function.Env, r fdw.ChangeRequest) (relations []c
 		relation := connector.Relation{Name: t.table.Name, State: d.encode(), Missing: d.OID == 0, View: d.Kind == "v" || d.Kind == "m" || d.Kind == "f"}
 		if obstacle := t.checkUsable(); obstacle != nil {
 			relation.Obstacle = pgerr.Of(obstacle)
+		} else if d.Denied && d.Published == 0 {
+			relation.Obstacle = pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of remote relation %s to publish it", t.name)
 		}
 		relations = append(relations, relation)
 	}

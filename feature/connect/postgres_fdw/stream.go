@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -137,11 +138,18 @@ func (x *stream) check(ctx context.Context, indexes []int) error {
 		r.Tables = append(r.Tables, x.request.Tables[i])
 	}
 	definitions, err := x.side.definitions(ctx, r)
+	var recopy *connector.Recopy // of all tables, since a migration often rewrites several
 	for k := 0; err == nil && k < len(indexes); k++ {
 		err = x.update(ctx, indexes[k], definitions[k])
+		if one, ok := errors.AsType[*connector.Recopy](err); ok {
+			recopy, err = cmp.Or(recopy, &connector.Recopy{Drift: one.Drift}), nil
+			recopy.Tables = append(recopy.Tables, one.Tables...)
+		}
 	}
 	if err != nil {
 		return err
+	} else if recopy != nil {
+		return recopy
 	}
 	x.owners = map[types.OID][]int{}
 	for i, t := range x.tables {

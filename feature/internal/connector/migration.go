@@ -58,10 +58,10 @@ type CustomType struct {
 }
 
 // Recopy is the error for a migration that has changed rows, or whose place in the log is not known. A pipeline that follows
-// migrations copies the table again; others stop.
+// migrations copies the tables again; others stop.
 type Recopy struct {
-	Table int
-	Drift *pgerr.Error
+	Tables []int
+	Drift  *pgerr.Error
 }
 
 func (e *Recopy) Error() string { return e.Drift.Error() }
