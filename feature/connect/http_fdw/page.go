@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/feature/internal/connector"
@@ -178,4 +179,23 @@ func (s *scan) link(document []byte) (string, error) {
 	}
 	text, _ := jsonb.AsText(nil, found[0])
 	return string(text), nil
+}
+
+// count returns the number in the first of some headers or members, or -1.
+func (p *page) count(members []string, headers ...string) int {
+	for _, name := range headers {
+		if n, err := strconv.Atoi(p.response.Header.Get(name)); err == nil {
+			return n
+		}
+	}
+	return p.envelope.number(members)
+}
+
+// total returns the number of the items of all pages, or -1.
+func (p *page) total() int {
+	total := p.count(totalNames, "X-Total-Count", "X-Total", "X-WP-Total")
+	if count := p.count([]string{"count"}); total < 0 && count > len(p.items) { // otherwise it may be that of the page
+		return count
+	}
+	return total
 }

@@ -3,11 +3,14 @@ package http_fdw_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
@@ -184,5 +187,41 @@ func TestOAuth(t *testing.T) {
 	_, err := n.Try("ALTER USER MAPPING FOR PUBLIC SERVER api OPTIONS (SET client_secret 'mistyped'); " + query)
 	if text := nodetest.Describe(err); !strings.Contains(text, "invalid_client") || strings.Contains(text, "mistyped") {
 		t.Errorf("got %s", text)
+	}
+}
+
+func TestCursorOverShiftingPages(t *testing.T) {
+	testsize.Slow(t)
+	api := &script{}
+	n, _ := start(t, api.serve)
+	api.play(append([]string{"[#3, #1]", "[#3, #3, #1]", "[#3]", "[#3, #1]"}, slices.Repeat([]string{"[#4, #3, #2, #1]"}, 100_000)...)...)
+	n.Run(`CREATE FOREIGN TABLE f (id int) SERVER api; CREATE TABLE t (id int);
+		SELECT datapunk.create_pipeline('p', 'f', 't', cursor_column => 'id', schedule => '20ms')`)
+	n.Await("SELECT array_agg(id ORDER BY id) FROM t", "{1,2,3,4}")
+}
+
+func TestWarnsOfUnreadRows(t *testing.T) {
+	testsize.Slow(t)
+	api := &script{}
+	n, _ := start(t, api.serve)
+	config, err := nodetest.ParseConfig(n.URL("postgres", "postgres"))
+	nodetest.Must(t, err)
+	warnings := 0
+	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+		warnings += strings.Count(notice.Message, "has more rows")
+	}
+	conn, err := pgconn.ConnectConfig(t.Context(), config)
+	nodetest.Must(t, err)
+	defer conn.Close(t.Context())
+	for _, c := range [][]string{
+		{"1", "", `{"items": [#1], "has_more": true}`},
+		{"1", ", page_parameter 'p'", `{"items": [#2], "total": 2}`, `{"items": []}`},
+		{"0", ", page_parameter 'p'", `{"items": [#1], "total": 1, "next": "?p=2"}`, `{"items": [], "next": "?p=3"}`},
+	} {
+		api.play(c[2:]...)
+		warnings = 0
+		if err := conn.Exec(t.Context(), table("path '$.items[*]'"+c[1])+"TABLE f").Close(); err != nil || fmt.Sprint(warnings) != c[0] {
+			t.Errorf("%q: %d warnings, %v", c, warnings, err)
+		}
 	}
 }

@@ -23,6 +23,7 @@ type paging struct {
 	skips                bool     // it begins after the first page
 
 	pages, items, largest int // the numbers of pages read, of their items, and of those of the largest
+	total                 int // of all items, as the last page with any has it; or -1
 	outlook               outlook
 }
 
@@ -81,6 +82,9 @@ func (p *paging) set(name, value string) {
 func (p *paging) advance(last *page) (err error) {
 	items, link := len(last.items), last.link
 	p.pages, p.items, p.largest = p.pages+1, p.items+items, max(p.largest, items)
+	if items > 0 {
+		p.total = last.total()
+	}
 	p.outlook = p.assess(last)
 	if p.next == "" && !p.counted() {
 		link = linkTo(last.response.Header, "next")
@@ -123,19 +127,7 @@ func (p *paging) assess(last *page) outlook {
 	case linkTo(header, "prev")+linkTo(header, "first")+linkTo(header, "last") != "":
 		return final
 	}
-	total, pages, size := e.number(totalNames), e.number(pagesNames), e.number(sizeNames)
-	for name, values := range header {
-		switch n, err := strconv.Atoi(values[0]); {
-		case err != nil:
-		case slices.Contains([]string{"X-Total-Count", "X-Total", "X-Wp-Total"}, name):
-			total = n
-		case slices.Contains([]string{"X-Total-Pages", "X-Wp-Totalpages"}, name):
-			pages = n
-		}
-	}
-	if count := e.number([]string{"count"}); total < 0 && count > len(last.items) { // otherwise it may be that of the page
-		total = count
-	}
+	total, pages, size := p.total, last.count(pagesNames, "X-Total-Pages", "X-WP-TotalPages"), e.number(sizeNames)
 	switch {
 	case p.skips:
 	case p.pages > 1 && (total == p.items && total > len(last.items) || p.page != "" && pages == p.counter && pages != len(last.items)):

@@ -106,12 +106,26 @@ func (s *scan) readPage(ctx context.Context) error {
 	if limit := connector.Int(s.table.Options, "max_pages", defaultPages); s.pages > limit && (s.url != nil || len(p.rows) > 0) {
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "the API has more than %d pages", limit).WithHint("Raise the table's option max_pages.")
 	}
-	if session, err := ext.SessionOf(s.env); err == nil && s.url == nil && s.outlook == promised && !s.counted() {
-		session.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "the API has more rows than foreign table \"" + s.table.Name + "\" reads",
-			Hint: "Set one of the options next, page_parameter and offset_parameter."})
+	if s.url == nil {
+		s.warnOfRest()
 	}
 	s.rows, s.escaped = p.rows, p.escaped
 	return nil
+}
+
+// warnOfRest is for a scan that ends before the API's rows do. That is no error: a table may be meant to have only the first page, and a
+// total may be an estimate.
+func (s *scan) warnOfRest() {
+	session, err := ext.SessionOf(s.env)
+	if err != nil || (s.counted() || s.outlook != promised) && (s.total <= s.items || s.skips) {
+		return
+	}
+	e := pgerr.Newf(pgerr.Warning, "the API has more rows than foreign table \"%s\" reads", s.table.Name).
+		WithHint("Check the table's paging options. Pages are counted from 1, unless the URL has another number.")
+	if e.Severity = "WARNING"; s.total > s.items {
+		e = e.WithDetail("It counts %d items, and its pages had %d.", s.total, s.items)
+	}
+	session.Notice(e)
 }
 
 // pastEnd reports whether a failure only says that a counted page follows the last.

@@ -47,7 +47,8 @@ func newClient(r *connector.Remote, more ...kgo.Opt) (*Client, error) {
 	case mechanism == oauthBearer && (tokens == nil || r.Username != ""):
 		return nil, connector.Invalid("server \"%s\" needs a user mapping with a client_id and without a username", r.Server.Name)
 	case mechanism == oauthBearer:
-		options = append(options, kgo.SASL(bearer{tokens, extensions}))
+		b := &bearer{tokens: tokens, extensions: extensions}
+		options = append(options, kgo.SASL(b), kgo.WithHooks(b))
 	case mechanism != "" && r.Username == "":
 		return nil, connector.Invalid("server \"%s\" needs a user mapping with a username and password", r.Server.Name)
 	case mechanism == "SCRAM-SHA-256":

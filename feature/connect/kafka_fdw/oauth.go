@@ -3,8 +3,13 @@ package kafka_fdw
 import (
 	"context"
 	"errors"
+	"net"
 	"regexp"
+	"sync/atomic"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
@@ -28,28 +33,23 @@ func checkExtensions(value string) error {
 type bearer struct {
 	tokens     *connector.OAuth
 	extensions map[string]string
+	last       atomic.Pointer[string] // token
 }
 
-func (bearer) Name() string { return oauthBearer }
+func (*bearer) Name() string { return oauthBearer }
 
-func (b bearer) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+func (b *bearer) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
 	token, err := b.tokens.Token(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	session, first, err := oauth.Auth{Token: token, Extensions: b.extensions}.AsMechanism().Authenticate(ctx, host)
-	return bearerSession{session, func() { b.tokens.Reject(token) }}, first, err
+	b.last.Store(&token)
+	return oauth.Auth{Token: token, Extensions: b.extensions}.AsMechanism().Authenticate(ctx, host)
 }
 
-type bearerSession struct {
-	sasl.Session
-	reject func()
-}
-
-// Challenge drops a token that the broker has refused, which it says by any challenge.
-func (s bearerSession) Challenge(challenge []byte) (bool, []byte, error) {
-	if len(challenge) > 0 {
-		s.reject()
+// OnBrokerConnect implements kgo.HookBrokerConnect. It drops a token that the broker has refused.
+func (b *bearer) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if token := b.last.Load(); token != nil && errors.Is(err, kerr.SaslAuthenticationFailed) {
+		b.tokens.Reject(*token)
 	}
-	return s.Session.Challenge(challenge)
 }

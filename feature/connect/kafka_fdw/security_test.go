@@ -52,6 +52,8 @@ func TestOAuthBearer(t *testing.T) {
 		if id, secret, _ := r.BasicAuth(); id == "me" && secret == "hidden" {
 			w.Header().Set("Content-Type", "application/json")
 			fmt.Fprintf(w, `{"access_token": "t%d", "expires_in": 3600}`, issued.Add(1))
+		} else {
+			w.WriteHeader(http.StatusUnauthorized)
 		}
 	}))
 	t.Cleanup(provider.Close)
@@ -82,4 +84,5 @@ func TestOAuthBearer(t *testing.T) {
 	if issued.Load() != 2 {
 		t.Errorf("%d tokens were issued", issued.Load())
 	}
+	f.Fails("ALTER USER MAPPING FOR PUBLIC SERVER k OPTIONS (SET client_secret 'x'); TABLE source", "28000")
 }

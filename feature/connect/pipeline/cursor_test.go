@@ -97,6 +97,12 @@ func testCursorVersions(t *testing.T) {
 		n.Await("SELECT name FROM t WHERE id = 2", name)
 	}
 
+	n.Run(`CREATE VIEW stamped AS SELECT *, clock_timestamp() FROM source; CREATE TABLE u (LIKE stamped, PRIMARY KEY (id));
+		SELECT datapunk.create_pipeline('q', 'stamped', 'u', cursor_column => 'at', upsert => true)`)
+	time.Sleep(time.Minute)
+	n.Want("SELECT rows_loaded FROM datapunk.pipelines WHERE name = 'q'", "4")
+	n.Run("SELECT datapunk.drop_pipeline('q')")
+
 	// An earlier release stored only the position.
 	n.Run("SELECT datapunk.pause_pipeline('p'); TRUNCATE t; DELETE FROM datapunk_pipeline.cursors; SELECT datapunk.resume_pipeline('p')")
 	n.Await("SELECT count(*) FROM datapunk_pipeline.cursors", "2")

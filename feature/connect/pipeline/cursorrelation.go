@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -11,6 +12,7 @@ import (
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	pgformat "datapunk/types/format"
 	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
@@ -61,27 +63,35 @@ func (r *cursorRelation) read(s ext.Session, where safesql.SQL, limit int, each 
 	if limit > 0 {
 		query = safesql.Format("%s LIMIT %s", query, safesql.Int(int64(limit)))
 	}
+	style, cursor := (&format.Request{Values: s.Env().Format}).Neutral(), slices.Index(r.names, r.column)
 	var all, key []byte
+	spans := make([][2]int, len(r.names)) // of the values in all
 	_, err := s.Run(ext.Query{SQL: query.String(), Batches: func(b *vector.Batch) error {
 		for k := range b.Rows() {
-			fields := load.FieldsOf(s, r.names, b.Cols, b.Row(k))
-			if fields[r.column] == nil || *fields[r.column] == "" {
-				return pgerr.Newf(pgerr.NullValueNotAllowed, "cursor column \"%s\" is null or empty in a row of %s", r.column, r.name)
-			}
-			row := sourceRow{record: record.Record{Fields: make([]record.Field, len(r.names))}}
 			all, key = all[:0], key[:0]
 			for i, name := range r.names {
-				f := &row.record.Fields[i]
-				if f.Name = name; fields[name] != nil { // a new column without values changes no hash
-					f.Text, f.Kind = *fields[name], record.Input
-					all = append(append(append(append(all, name...), 0), f.Text...), 0)
+				spans[i] = [2]int{}
+				if v := b.Cols[i]; !v.Null(b.Row(k)) { // a new column without values changes no hash
+					all = append(append(all, name...), 0)
+					from := len(all)
+					all = append(pgformat.AppendText(all, style, v, v.Index(b.Row(k))), 0)
+					spans[i] = [2]int{from, len(all) - 1}
 				}
 				if slices.Contains(r.key, name) {
-					key = append(append(key, f.Text...), 0)
+					key = append(append(key, all[spans[i][0]:spans[i][1]]...), 0)
 				}
 			}
-			row.sum, row.key = xxhash.Sum64(all), uint32(xxhash.Sum64(key))
-			each(*fields[r.column], row)
+			row, text := sourceRow{seenRow{sum: xxhash.Sum64(all), key: uint32(xxhash.Sum64(key))}, record.Record{Fields: make([]record.Field, len(spans))}}, string(all)
+			for i, span := range spans {
+				if row.record.Fields[i].Name = r.names[i]; span[0] > 0 {
+					row.record.Fields[i].Text, row.record.Fields[i].Kind = text[span[0]:span[1]], record.Input
+				}
+			}
+			value := row.record.Fields[cursor].Text
+			if value == "" {
+				return pgerr.Newf(pgerr.NullValueNotAllowed, "cursor column \"%s\" is null or empty in a row of %s", r.column, r.name)
+			}
+			each(strings.Clone(value), row) // the window keeps it
 		}
 		if flush == nil {
 			return nil

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -22,6 +23,10 @@ type valueGroup struct {
 	since time.Time // when it was first read
 	chunk int64     // where it is stored, or 0
 	pass  int64     // the last one that read it
+	// doubts counts, by sum, the rows that its last read has left for the next to confirm.
+	doubts map[uint64]int
+	// unlisted is set while only a pass has it, and not yet the window.
+	unlisted bool
 }
 
 // windowBounds say which rows a window covers.
@@ -43,6 +48,7 @@ type window struct {
 	size   int // the rows of all groups
 	limit  int
 	upsert bool
+	keyed  bool // rows have keys
 	passes int64
 	// late has, for upsert, the keys of rows that were loaded after higher values, with their own. Newer versions are loaded again.
 	late    map[uint32]string
@@ -51,7 +57,10 @@ type window struct {
 
 // resize replaces the rows of a group, which is dropped if there are none.
 func (w *window) resize(g *valueGroup, rows []seenRow) {
-	if w.size, g.rows, w.changed[g] = w.size+len(rows)-len(g.rows), rows, true; len(rows) == 0 {
+	if w.size, g.rows = w.size+len(rows)-len(g.rows), rows; g.unlisted {
+		return
+	}
+	if w.changed[g] = true; len(rows) == 0 {
 		delete(w.groups, g.value)
 		if g.chunk == 0 {
 			delete(w.changed, g)
@@ -103,6 +112,7 @@ type pass struct {
 	unmatched    map[uint64][]int // indexes of its rows, by sum
 	candidates   map[uint32]int   // by key: how many more rows may be updates of those that are not gone
 	deferred     []sourceRow      // rows that are either new or updates of candidates
+	doubts       map[uint64]int   // those of its last read
 	unremembered int64
 }
 
@@ -134,7 +144,7 @@ func (p *pass) add(value string, r sourceRow) {
 		if at, late := p.late[r.key]; late && at != value || len(p.late) == p.limit {
 			p.fresh = append(p.fresh, r.record)
 		}
-	case !p.upsert && p.candidates[r.key] > 0:
+	case (!p.upsert || p.keyed) && p.candidates[r.key] > 0:
 		p.candidates[r.key]--
 		p.deferred = append(p.deferred, r)
 	default:
@@ -148,7 +158,7 @@ func (p *pass) openGroup(value string) {
 		g = &valueGroup{value: value, since: p.now}
 	}
 	g.pass, p.read, p.unmatched, p.candidates = p.passes, append(p.read, g), nil, nil
-	if len(g.rows) > 0 {
+	if p.doubts, g.doubts = g.doubts, nil; len(g.rows) > 0 {
 		p.unmatched, p.candidates = map[uint64][]int{}, map[uint32]int{}
 	}
 	for i, r := range g.rows {
@@ -174,9 +184,28 @@ func (p *pass) makeRoom() {
 	}
 }
 
-// load accepts a new row of the current group.
+// confirmed reports whether the last read of the current group had a row too, and otherwise notes it for the next.
+func (p *pass) confirmed(r sourceRow) bool {
+	g := p.current()
+	if p.doubts[r.sum] > 0 {
+		p.doubts[r.sum]--
+		return true
+	} else if p.settled {
+		return true
+	}
+	if g.doubts == nil {
+		g.doubts = map[uint64]int{}
+	}
+	g.doubts[r.sum]++
+	return false
+}
+
+// load accepts a new row of the current group. Another copy of a loaded row has to be confirmed: an API repeats one when its pages shift.
 func (p *pass) load(r sourceRow) {
 	g := p.current()
+	if _, repeated := p.unmatched[r.sum]; repeated && !p.confirmed(r) {
+		return
+	}
 	p.makeRoom()
 	switch r.pass = p.passes; {
 	case !p.settled && p.size >= p.limit:
@@ -184,15 +213,22 @@ func (p *pass) load(r sourceRow) {
 		return
 	case len(g.rows) >= p.limit:
 		p.unremembered++
+	case p.settled && p.unmatched == nil: // most such groups leave the window before the end of the pass
+		g.rows, g.unlisted, p.size = append(g.rows, r.seenRow), true, p.size+1
 	default:
 		p.resize(g, append(g.rows, r.seenRow))
 	}
+	p.accept(r)
+}
+
+func (p *pass) accept(r sourceRow) {
 	if p.fresh = append(p.fresh, r.record); p.upsert && p.behind() && len(p.late) < p.limit {
-		p.late[r.key] = g.value
+		p.late[r.key] = p.current().value
 	}
 }
 
-// closeGroup decides about the deferred rows. One that takes the place of a missing row with its key is that row, updated.
+// closeGroup decides about the deferred rows. One that takes the place of a missing row with its key is that row, updated. With
+// upsert it is loaded once it is confirmed, which a row with a volatile column never is.
 func (p *pass) closeGroup() {
 	if len(p.read) == 0 || p.overflow {
 		return
@@ -206,12 +242,19 @@ func (p *pass) closeGroup() {
 			}
 		}
 		for _, r := range p.deferred {
-			if found := missing[r.key]; len(found) > 0 {
-				r.pass, missing[r.key], p.changed[g] = p.passes, found[1:], true
-				g.rows[found[0]] = r.seenRow
-			} else if p.load(r); p.overflow {
-				return
+			found := missing[r.key]
+			if len(found) == 0 {
+				if p.load(r); p.overflow {
+					return
+				}
+				continue
 			}
+			if missing[r.key] = found[1:]; !p.upsert || p.confirmed(r) {
+				if g.rows[found[0]], p.changed[g] = r.seenRow, true; p.upsert {
+					p.accept(r)
+				}
+			}
+			g.rows[found[0]].pass = p.passes
 		}
 	}
 	p.deferred = nil
@@ -243,11 +286,19 @@ func (p *pass) end(whole bool, horizon time.Time) {
 		}
 		return
 	}
+	for _, g := range p.read {
+		if rows := g.rows; g.unlisted {
+			g.rows, g.unlisted, p.size = nil, false, p.size-len(rows)
+			g = cmp.Or(p.groups[g.value], g)
+			p.resize(g, append(g.rows, rows...))
+		}
+	}
 	if clear(p.late); !whole {
 		return
 	}
 	var latest time.Time // of the settled groups
-	for ; len(p.read) > 1 && !p.read[0].since.After(horizon) && !p.read[1].since.After(horizon); p.read = p.read[1:] {
+	old := func(g *valueGroup) bool { return !g.since.After(horizon) }
+	for ; len(p.read) > 1 && old(p.read[0]) && old(p.read[1]) && p.read[0].doubts == nil; p.read = p.read[1:] {
 		latest = p.read[0].since
 		p.settle(p.read[0], 0)
 	}

@@ -64,6 +64,7 @@ type tableSource struct {
 
 	now                  time.Time // of this poll; no two are equal
 	nextWhole, nextCount time.Time // when to read all of the window, and to count the rows under it
+	difference           int64     // between the last count and the expected one
 	// top is the highest value that the source had when the window overflowed, until all rows up to it are loaded.
 	top      string
 	heldAt   time.Time
@@ -109,7 +110,7 @@ func (x *tableSource) load(s ext.Session, l *load.Loader, _ int, more func() boo
 		x.now = x.now.Add(time.Nanosecond)
 	}
 	w, p, overflow := x.window, progress{name: r.name}, false
-	if w.passes == 0 && w.bounds == nil && w.Floor != "" {
+	if w.keyed = r.key != nil; w.passes == 0 && w.bounds == nil && w.Floor != "" {
 		err = x.adoptPosition(s, r)
 	}
 	if err == nil && x.transactions.awaited() == nil {
@@ -241,11 +242,19 @@ func (x *tableSource) countBelow(s ext.Session, r *cursorRelation) error {
 	if x.nextCount = now.Add(max(countPolls*x.Schedule, countShare*now.Sub(began))); err != nil {
 		return x.warn(s, "could not count the rows of %s that were passed: %s", r.name, ext.ErrorText(err))
 	}
-	expected := w.Below
-	if w.Below = count; expected < 0 || count <= expected {
+	if w.Below < 0 {
+		w.Below = count
+	}
+	// A difference counts as far as two counts agree, since an API's pages may shift while they are read.
+	difference := count - w.Below
+	agreed := max(min(difference, x.difference), min(max(difference, x.difference), 0))
+	if w.Below, x.difference = w.Below+agreed, difference-agreed; x.difference > 0 {
+		x.nextCount = now
+	}
+	if agreed <= 0 {
 		return nil
 	}
-	w.Missed += count - expected
+	w.Missed += agreed
 	return x.warn(s, "%d rows of %s were not loaded, since they appeared too late with \"%s\" at or below %s: call datapunk.replay_pipeline, and "+
 		"raise the options lookback and lookback_rows or choose a column that ascends", w.Missed, r.name, x.Cursor, w.Floor)
 }
