@@ -26,7 +26,7 @@ var previewFunction = ext.BuiltinFunction{OID: 15898, Name: "preview_files", Gra
 		{Name: "files", Type: types.Int8, Comment: "How many files match."},
 		{Name: "columns", Type: types.JSONB, Comment: "An array of objects with `name` and `type`. A column on which the files disagree is text."},
 		{Name: "sample", Type: types.JSONB, Comment: "An array of rows, with their values as texts by name."},
-		{Name: "problems", Type: types.JSONB, Comment: "Up to 20 records or files that could not be read, with `path`, `line` and `message`."}}}
+		{Name: "problems", Type: types.JSONB, Comment: "Up to 20 records or files that could not be read, with `path`, `line`, `message` and `hint`."}}}
 
 type previewColumn struct {
 	Name string `json:"name"`
@@ -37,6 +37,7 @@ type previewProblem struct {
 	Path    string `json:"path"`
 	Line    int64  `json:"line,omitempty"`
 	Message string `json:"message"`
+	Hint    string `json:"hint,omitempty"`
 }
 
 type preview struct {
@@ -75,7 +76,7 @@ func previewSource(s ext.Session, args ext.Row) ([]ext.Row, error) {
 
 func (p *preview) report(path string, line int64, e *pgerr.Error) {
 	if len(p.problems) < previewProblems {
-		p.problems = append(p.problems, previewProblem{load.Printable(files.Redacted(path)), line, load.Printable(e.Message)})
+		p.problems = append(p.problems, previewProblem{load.Printable(files.Redacted(path)), line, load.Printable(e.Message), load.Printable(e.Hint)})
 	}
 }
 

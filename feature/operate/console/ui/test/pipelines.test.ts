@@ -233,3 +233,33 @@ test("a sink whose receiver differs has a warning until it is resynchronized", a
   await user.row("mirror").locator(".badge.good").waitFor();
   assert.equal(node.sql("SELECT rows_sent FROM datapunk.sinks"), "2");
 });
+
+test("an ambiguous file names its option, and an import and a pipeline then read it alike", async () => {
+  const content = 'booked,amount\n01/02/2024,"1,234"\n03/04/2024,"2,345"\n';
+  const choose = async () => {
+    await page.getByLabel("Date order").selectOption("dmy");
+    await page.getByLabel("Decimal separator").selectOption(",");
+    await page.getByLabel("Encoding").selectOption("win1252");
+  };
+  await user.drop("imported.csv", content);
+  await page.getByRole("alert").getByText("Use “Date order” dmy").waitFor();
+  await user.inspect("import-ambiguous");
+  await choose();
+  await user.row("1.234").waitFor();
+  await user.click("Import");
+  await user.see("Loaded 2 rows");
+
+  mkdirSync(`${node.directory}/bank`);
+  writeFileSync(`${node.directory}/bank/a.csv`, content);
+  await begin("Files");
+  await page.getByLabel("Folder, pattern or URL").fill(`${node.directory}/bank/`);
+  await user.click("Preview");
+  await user.see("Use date_order");
+  await user.inspect("pipeline-ambiguous");
+  await choose();
+  await user.click("Preview");
+  await user.row("1.234").waitFor();
+  await user.act("Continue");
+  await node.until("SELECT count(*) = 2 FROM bank");
+  for (const name of ["imported", "bank"]) assert.equal(node.sql(`TABLE ${name} ORDER BY 1`), "2024-02-01|1.234\n2024-04-03|2.345");
+});

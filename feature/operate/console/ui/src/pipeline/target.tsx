@@ -132,7 +132,9 @@ export function Target({ preview, onAltered }: { preview: Preview; onAltered: ()
           <Notice
             message={{
               severity: "WARNING",
-              message: "Some records cannot be read. The pipeline rejects such records, and you can correct them afterwards.",
+              message: problems.every(({ line }) => line)
+                ? "Some records cannot be read. The pipeline rejects such records, and you can correct them afterwards."
+                : "Some files cannot be read with these options, so the pipeline would not load them.",
               detail: problems
                 .map(({ path, line, message, hint }) => `${path}${line ? `:${line}` : ""}: ${message}${hint ? `. ${hint}` : ""}`)
                 .join("\n"),
@@ -140,7 +142,7 @@ export function Target({ preview, onAltered }: { preview: Preview; onAltered: ()
           />
         )}
         {columns.length > 0 && <Sample preview={preview} columns={columns} onChange={isNew ? setColumns : undefined} />}
-        {!rows.length && <Empty>{files === 0 ? "No file matches yet." : "The source has no rows yet."}</Empty>}
+        {!rows.length && !problems.length && <Empty>{files === 0 ? "No file matches yet." : "The source has no rows yet."}</Empty>}
       </Card>
       <Card
         title="3. Target"
