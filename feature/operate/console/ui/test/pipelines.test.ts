@@ -229,6 +229,9 @@ test("a sink whose receiver differs has a warning until it is resynchronized", a
   await user.visit("Jobs");
   await user.row("may differ from its table").waitFor();
   await user.inspect("sink-warning");
+  await user.visit("Objects");
+  await user.row("mirror").getByText("with warnings").waitFor();
+  await user.visit("Jobs");
   await user.act("Resync");
   await user.row("mirror").locator(".badge.good").waitFor();
   assert.equal(node.sql("SELECT rows_sent FROM datapunk.sinks"), "2");

@@ -155,3 +155,27 @@ test("an upload does not replace a file, and a request without a filter asks", a
   await fill(page.locator("main"), { Method: "DELETE", Path: "sales?select=city" });
   assert.match(await user.decline(() => user.click("Send")), /every row/);
 });
+
+test("a form asks before it replaces the very field that another session has changed", async () => {
+  const races = async (sql: string, fields: Record<string, string>, theirs: string) => {
+    await dialog.waitFor();
+    node.sql(sql);
+    await user.submit(fields);
+    await asked(`meanwhile: ${theirs}`);
+    await replace();
+  };
+  await openTable("sales");
+  await user.click("Rename");
+  await races("COMMENT ON TABLE sales IS 'theirs'", { Comment: "ours" }, "theirs");
+  await user.click("Structure");
+  await user.row("revenue").getByRole("button", { name: "Edit" }).click();
+  await races("ALTER TABLE sales ALTER revenue SET DEFAULT 5", { Default: "6" }, "5");
+  await user.visit("Files");
+  await user.click("Change");
+  await races("UPDATE storage.buckets SET file_size_limit = 7", { "Largest file": "1 kB" }, "7");
+  await user.visit("Users");
+  await page.getByRole("button", { name: /options/i }).click();
+  await user.click("Change options");
+  await races("SELECT datapunk.configure_auth(min_password_length => 12)", { "Shortest password": "10" }, "12");
+  assert.equal(node.sql("SELECT obj_description('sales'::regclass), file_size_limit FROM storage.buckets"), "ours|1024");
+});

@@ -2,7 +2,7 @@
 import type { Row } from "../api";
 import { flag } from "../components/cells";
 import { Flag, Input } from "../components/field";
-import { Action, replaces } from "../components/form";
+import { Action, replaces, sameEdits, unchanged } from "../components/form";
 import { Await, Card } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows } from "../hooks";
@@ -26,6 +26,8 @@ const names = Object.keys(labels) as Name[];
 
 const options = `SELECT name, jsonb_typeof(value) AS type, CASE jsonb_typeof(value) WHEN 'array'
   THEN array_to_string(ARRAY(SELECT jsonb_array_elements_text(value)), chr(10)) ELSE value #>> '{}' END AS value FROM pg_datapunk.auth_options`;
+
+const asOneRow = `SELECT ${names.map((name) => `max(value) FILTER (WHERE name = '${name}') AS ${name}`).join(", ")} FROM (${options}) o`;
 
 const argument = (name: Name, text: string) =>
   name === "redirect_urls" ? `ARRAY[${text.split(/\s+/).filter(Boolean).map(literal).join(", ")}]::text[]` : literal(text);
@@ -54,6 +56,7 @@ function Options({ rows }: { rows: Row<"name" | "type" | "value">[] }) {
           ),
         )
       }
+      check={(values) => sameEdits({ sql: asOneRow }, old, "", old, values)}
       sql={(values) => {
         const changed = names.filter((name) => values[name] !== old[name]).map((name) => `${name} => ${argument(name, values[name])}`);
         return [changed.length > 0 && `SELECT pg_datapunk.configure_auth(${changed.join(", ")})`];
@@ -89,7 +92,9 @@ function SetProvider({ old, callback }: { old?: typeof blankProvider; callback: 
       secret="client_secret"
       initial={{ ...(old ?? blankProvider), client_secret: "" }}
       check={({ name }) =>
-        !old && replaces(`the provider ${name}`, "SELECT FROM pg_datapunk.auth_options WHERE name = 'provider.' || $1", name)
+        old
+          ? unchanged({ sql: providers }, old)
+          : replaces(`the provider ${name}`, "SELECT FROM pg_datapunk.auth_options WHERE name = 'provider.' || $1", name)
       }
       inputs={(bind) => (
         <>

@@ -49,6 +49,21 @@ export const unchanged =
     throw new Error("It has changed since this form was opened. Reload the page, and make your change again.");
   };
 
+/**
+ * For a form that sets only what its user has edited. It asks if another session has changed the same. old and values have the names of
+ * the row's columns, and the query returns the row as it is now.
+ */
+export const sameEdits =
+  (query: Query, row: Row<string>, key: string, old: Record<string, unknown>, values: Record<string, unknown>): Check =>
+  async (signal) => {
+    const now = records<string>(await run(query, signal)).find((current) => current[key] === row[key]) ?? row;
+    const lost = Object.keys(row).filter((name) => JSON.stringify(values[name]) !== JSON.stringify(old[name]) && now[name] !== row[name]);
+    return (
+      lost.length > 0 &&
+      `This would replace what another session has set meanwhile: ${lost.map((name) => now[name] || "nothing").join("; ")}`
+    );
+  };
+
 /** Asks before a form replaces something, which exists if a query returns a row. */
 export const replaces =
   (what: string, sql: string, ...params: string[]): Check =>

@@ -13,12 +13,12 @@ export const warningsOf = (
 const parse = (json: string): Row<"name" | "problem" | "detail" | "remedy">[] => JSON.parse(json || "[]");
 
 /** Work that runs is not shown as healthy while it has a warning. */
-export const stateBadge = (state: string, warnings: string) =>
-  warnings && state === "running" ? <span class="badge warn">running, with warnings</span> : badge(state);
+export const stateBadge = (state: string, warned: boolean) =>
+  warned && /^(running|active)$/.test(state) ? <span class="badge warn">{state}, with warnings</span> : badge(state);
 
 export const stateWithWarnings = (state: string, { error, warnings }: Row<"error" | "warnings">) => (
   <>
-    {stateBadge(state, warnings)} {code(error)}
+    {stateBadge(state, !!warnings)} {code(error)}
     {parse(warnings).map(({ problem }, i) => (
       <p key={i} class="muted">
         It {problem}.

@@ -4,7 +4,7 @@ import { PrepareApp } from "../application/prepare";
 import { badge, bytes, number, time } from "../components/cells";
 import { DialogButtons, openDialog } from "../components/dialog";
 import type { Field } from "../components/field";
-import { Action } from "../components/form";
+import { Action, sameEdits } from "../components/form";
 import { Pager, Search } from "../components/input";
 import { Problem } from "../components/layout";
 import { List, Report } from "../components/report";
@@ -34,6 +34,12 @@ async function callStorage(path: string, body: BodyInit, headers: Record<string,
   return answer;
 }
 
+const buckets = `SELECT id, CASE WHEN public THEN 'public' ELSE 'private' END AS public, file_size_limit AS size_limit,
+    array_to_string(allowed_mime_types, ', ') AS types, coalesce(files, 0) AS files, size
+  FROM storage.buckets LEFT JOIN (SELECT bucket_id AS id, count(*) AS files,
+    sum((metadata -> 'size')::numeric) FILTER (WHERE jsonb_typeof(metadata -> 'size') = 'number') AS size FROM storage.objects GROUP BY 1) o
+  USING (id) ORDER BY id`;
+
 function BucketButton({ bucket }: { bucket?: Row<"id" | "public" | "size_limit" | "types"> }) {
   const fields = {
     ...(!bucket && { name: { label: "Name", required: true } }),
@@ -60,7 +66,16 @@ VALUES (${literal(name)}, ${literal(name)}, ${columns.map((c) => c[2]).join(", "
     const changes = columns.filter(([key]) => values[key] !== fields[key].value).map(([, column, value]) => `${column} = ${value}`);
     return `UPDATE storage.buckets SET ${[...changes, "updated_at = now()"].join(", ")} WHERE id = ${literal(bucket.id)}`;
   };
-  return <Action label={bucket ? "Change" : "Create bucket"} kind={bucket ? undefined : "primary"} mode="" fields={fields} sql={sql} />;
+  return (
+    <Action
+      label={bucket ? "Change" : "Create bucket"}
+      kind={bucket ? undefined : "primary"}
+      mode=""
+      fields={fields}
+      check={({ size, types }) => bucket && sameEdits({ sql: buckets }, bucket, "id", bucket, { ...bucket, size_limit: size, types })}
+      sql={sql}
+    />
+  );
 }
 
 function Buckets() {
@@ -75,11 +90,7 @@ function Buckets() {
       }
       tools={<BucketButton />}
       empty="There are no buckets."
-      sql={`SELECT id, CASE WHEN public THEN 'public' ELSE 'private' END AS public, file_size_limit AS size_limit,
-          array_to_string(allowed_mime_types, ', ') AS types, coalesce(files, 0) AS files, size
-        FROM storage.buckets LEFT JOIN (SELECT bucket_id AS id, count(*) AS files,
-          sum((metadata -> 'size')::numeric) FILTER (WHERE jsonb_typeof(metadata -> 'size') = 'number') AS size FROM storage.objects GROUP BY 1) o
-        USING (id) ORDER BY id`}
+      sql={buckets}
       columns={{
         id: ["Name", (id) => <a href={folderLink(id)}>{id}</a>],
         public: ["Access", badge],

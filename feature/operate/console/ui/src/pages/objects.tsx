@@ -1,6 +1,5 @@
 import { useState } from "preact/hooks";
 import type { Row } from "../api";
-import { badge } from "../components/cells";
 import { DialogButtons, openDialog } from "../components/dialog";
 import { Card } from "../components/layout";
 import { List } from "../components/report";
@@ -9,12 +8,14 @@ import { ObjectActions } from "../object/actions";
 import { startCreating } from "../object/create";
 import { groups, kinds } from "../object/kinds";
 import { labelOf } from "../object/routine";
+import { stateBadge } from "../object/warnings";
 import { pipelineLink } from "../pipeline/detail";
 
 const objects = `SELECT kind, name, owner, state, array_to_string(depends_on, E'\\n') AS depends_on, array_to_string(privileges, ', ') AS privileges,
-  definition FROM pg_datapunk.objects`;
+  definition, (kind, name) IN (SELECT k, w.name FROM unnest('{pipeline,sink}'::text[]) k, pg_datapunk.object_warnings(k) w) AS warned
+  FROM pg_datapunk.objects`;
 
-type Listed = Row<"kind" | "name" | "owner" | "state" | "depends_on" | "privileges" | "definition">;
+type Listed = Row<"kind" | "name" | "owner" | "state" | "depends_on" | "privileges" | "definition" | "warned">;
 
 function Details({ kind, state, owner, depends_on, privileges, definition }: Listed) {
   return (
@@ -40,10 +41,10 @@ function Details({ kind, state, owner, depends_on, privileges, definition }: Lis
   );
 }
 
-function showState(state: string, { kind }: Listed) {
+function showState(state: string, { kind, warned }: Listed) {
   const reason = state ? "It has no work scheduled." : kinds.get(kind)?.pause;
   return state && state !== "idle" ? (
-    badge(state)
+    stateBadge(state, warned === "t")
   ) : (
     <small class="muted nowrap" title={reason}>
       Nothing to pause
@@ -114,6 +115,7 @@ export function ObjectsPage() {
           state: ["State", showState],
           depends_on: ["Depends on", showDependencies],
           privileges: null,
+          warned: null,
           definition: null,
         }}
         actions={(row) => (

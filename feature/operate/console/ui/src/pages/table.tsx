@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { useSecurity } from "../application/exposure";
 import { Input } from "../components/field";
-import { Action } from "../components/form";
+import { Action, sameEdits } from "../components/form";
 import { Tabs } from "../components/input";
 import { Await, Empty } from "../components/layout";
 import { useRows } from "../hooks";
@@ -39,7 +39,8 @@ function DropButton({ table: { name, kind, restorable } }: { table: Relation }) 
   );
 }
 
-function RenameButton({ table: { name, bare, kind, comment } }: { table: Relation }) {
+function RenameButton({ table }: { table: Relation }) {
+  const { oid, name, bare, kind, comment } = table;
   return (
     <Action
       ddl
@@ -53,6 +54,7 @@ function RenameButton({ table: { name, bare, kind, comment } }: { table: Relatio
           <Input label="Comment" {...bind.comment} />
         </>
       )}
+      check={(v) => sameEdits({ sql: relationQuery, params: [oid] }, table, "oid", { bare, comment }, v)}
       sql={(v) => [
         v.comment !== comment && commentOn(`${kind} ${name}`, v.comment),
         v.bare !== bare && `ALTER ${kind} ${name} RENAME TO ${identifier(v.bare)}`,

@@ -101,7 +101,7 @@ function Summary({ name, found }: { name: string; found: Found }) {
       }
       tools={
         <>
-          {stateBadge(state, found.warnings)}
+          {stateBadge(state, !!found.warnings)}
           <button type="button" onClick={() => openDialog(`Change pipeline ${name}`, alter)}>
             Change
           </button>

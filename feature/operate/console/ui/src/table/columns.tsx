@@ -1,11 +1,11 @@
 import { code, flag } from "../components/cells";
 import { type Bind, Flag, Input, searching } from "../components/field";
-import { Action } from "../components/form";
+import { Action, sameEdits } from "../components/form";
 import { List } from "../components/report";
 import { ownRelation, ownSchema } from "../internal";
 import { identifier, literal } from "../sql";
 import { alterColumn, autoIncrement, blankColumn, type ColumnSpec, columnDefinition, commentOn, editableDefault } from "./ddl";
-import type { Attribute, TableProps } from "./model";
+import { type Attribute, attributesQuery, type TableProps } from "./model";
 
 const commonTypes = "text,bigint,integer,numeric,double precision,boolean,timestamptz,date,time,interval,uuid,jsonb,text[],bytea";
 
@@ -109,6 +109,7 @@ function EditColumn({ table, column }: Pick<TableProps, "table"> & { column: Att
           {values.type !== type && <Flag label="Cast explicitly, as from text to a number. This can cut values short." {...bind.convert} />}
         </>
       )}
+      check={(values) => sameEdits(attributesQuery(table.oid), column, "name", old, values)}
       sql={(values) => alterColumn(table.kind, table.name, old, values, values.convert)}
     />
   );

@@ -1,7 +1,7 @@
 import type { Row } from "../api";
 import { code } from "../components/cells";
 import { type Bind, Flag, Input, Several } from "../components/field";
-import { Action, unchanged } from "../components/form";
+import { Action, sameEdits, unchanged } from "../components/form";
 import { Report } from "../components/report";
 import { useRoles } from "../hooks";
 import { identifier } from "../sql";
@@ -148,6 +148,7 @@ export function RowSecuritySwitch({ table }: { table: Relation }) {
 
 function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy | "comment"> }) {
   const old: Policy = { ...row, roles: JSON.parse(row.roles), restrictive: row.restrictive === "t" };
+  const query = { sql: policies, params: [table.oid] };
   return (
     <>
       <Action
@@ -157,7 +158,7 @@ function PolicyActions({ table, row }: { table: Relation; row: Row<keyof Policy 
         title={`Edit policy ${row.name}`}
         initial={old}
         inputs={(bind) => <PolicyInputs bind={bind} />}
-        check={(p) => !!needsReplacing(old, p) && unchanged({ sql: policies, params: [table.oid] }, row)}
+        check={(p) => (needsReplacing(old, p) ? unchanged(query, row) : sameEdits(query, row, "name", old, p))}
         sql={(p) => changePolicy(table, old, p, row.comment)}
       />
       <Action ddl label="Drop" kind="danger" title={`Drop policy ${row.name}`} sql={() => [dropPolicy(table, row.name)]} />
