@@ -23,7 +23,7 @@ test("a slow statement leads to its plan and its index, without typing SQL", asy
   node.sql(`CREATE ROLE shop LOGIN; CREATE TABLE ${table} AS SELECT g AS id, g AS ${column} FROM generate_series(1, 200000) g;
     GRANT SELECT ON ${table} TO shop; ANALYZE ${table};
     \\connect - shop
-    ${`SELECT id FROM ${table} WHERE ${column} = 7;`.repeat(40)}`);
+    ${`SELECT id FROM ${table} WHERE ${column} = 7;`.repeat(3000)}`); // the time saved has to outweigh the size of the index
   await user.visit("Statements");
   await user.row("shop in postgres").getByRole("link", { name: "Plan" }).click();
   await user.row(/Seq Scan on <img/).waitFor();
