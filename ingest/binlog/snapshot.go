@@ -3,6 +3,7 @@ package binlog
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -73,7 +74,9 @@ func (c *Conn) checkSnapshot(ctx context.Context, request Request, at Position, 
 	consumed := request.From
 	request.From, request.Until, request.States = at, consumed, States(tables)
 	r, err := Open(ctx, c.config, request)
-	if err != nil {
+	if _, altered := errors.AsType[*Drift](err); altered { // MySQL shows a snapshot the columns that a table had when it began
+		return at, snapshotConflict("a table is being altered")
+	} else if err != nil {
 		return at, err
 	}
 	defer r.Close()
