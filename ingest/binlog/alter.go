@@ -40,10 +40,10 @@ func renamesTable(action mysqllex.Tokens) bool {
 	return action.Is(0, "RENAME") && !action.Is(1, "COLUMN", "INDEX", "KEY")
 }
 
-// migrates reports whether an action concerns columns or the key, as opposed to rows that come and go with partitions, or cascades.
+// migrates reports whether an action concerns columns or keys, as opposed to rows that come and go with partitions.
 func migrates(action mysqllex.Tokens) bool {
 	if action.Is(0, "ADD", "DROP") {
-		return !action.Is(1, "PARTITION", "SYSTEM", "PERIOD", "FOREIGN") && (!action.Is(1, "CONSTRAINT") || action.Find("PRIMARY") >= 0)
+		return !action.Is(1, "PARTITION", "SYSTEM", "PERIOD")
 	}
 	return action.Is(0, "MODIFY", "CHANGE", "RENAME", "DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "ENGINE") || action.Is(0, "CONVERT") && action.Is(1, "TO")
 }

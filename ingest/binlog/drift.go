@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"datapunk/ingest/mysqllex"
-	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 )
 
@@ -14,7 +13,7 @@ import (
 type Drift struct {
 	Table mysqllex.Name
 	Cause string
-	// Migration means that DDL has changed its columns or replaced it, so that a new copy loses nothing that the source has kept.
+	// Migration means that DDL has changed its columns or keys, or replaced it, so that a new copy loses nothing that the source has kept.
 	Migration bool
 }
 
@@ -83,19 +82,13 @@ func (r *Reader) checkCurrent() error {
 	for _, f := range r.ordered {
 		switch entry := r.unconfirmed[f]; {
 		case entry == nil || entry.err != nil:
-		case !f.sameCascades(entry.table) && slices.EqualFunc(f.Cascades, entry.table.Cascades, sameActions):
-			return f.migrated("the columns of its cascading foreign keys changed")
 		case !f.sameCascades(entry.table):
-			return f.drift("its cascading foreign keys changed")
+			return f.migrated("its cascading foreign keys changed")
 		case !r.request.AlterColumns && !slices.EqualFunc(f.Columns, entry.table.Columns, sameColumn):
 			return f.drift("its columns changed")
 		}
 	}
 	return nil
-}
-
-func sameActions(a, b record.Cascade) bool {
-	return a.Name == b.Name && a.OnDelete == b.OnDelete && a.OnUpdate == b.OnUpdate
 }
 
 // audit reads the catalog for the tables that need it, and checks the settings if that is due.

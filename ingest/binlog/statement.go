@@ -97,6 +97,8 @@ func (r *Reader) define(s mysqllex.Tokens, database string) error {
 		var actions mysqllex.Tokens
 		if affected, actions = r.named(rest, database); affected != nil && s.Is(0, "ALTER") && s.Find("IGNORE") < 0 {
 			return r.alter(affected, actions.List())
+		} else if affected != nil && s.Is(0, "ALTER") && s.Find("PARTITION") < 0 {
+			return affected.migrated("its definition changed by ALTER IGNORE TABLE")
 		}
 		for i := 0; i < len(rest) && affected == nil; i++ {
 			if rest.Is(i, "TABLE") { // as in EXCHANGE PARTITION

@@ -140,7 +140,7 @@ func (k *constraints) addForeignKey(r *desc.Relation, f *desc.ForeignKey, writer
 		var needed op.Actions
 		if !child.logged || child.IgnoreCascades {
 			needed = defined
-		} else if i := slices.IndexFunc(child.Source.Cascades, func(c record.Cascade) bool { return repeats(r, f, c) }); i >= 0 {
+		} else if i := slices.IndexFunc(child.Source.Cascades, func(c record.Cascade) bool { return Repeats(r, f, c) }); i >= 0 {
 			needed = actionsOf(child.Source.Cascades[i].OnDelete, child.Source.Cascades[i].OnUpdate)
 		}
 		k.add(f.OID, [modes]op.Actions{allActions &^ needed, allActions, allActions})
@@ -159,8 +159,8 @@ func actionsOf(onDelete, onUpdate byte) (actions op.Actions) {
 	return actions
 }
 
-// repeats reports whether a foreign key of the target does what one of the source does.
-func repeats(r *desc.Relation, f *desc.ForeignKey, c record.Cascade) bool {
+// Repeats reports whether a foreign key of the target does what one of the source does.
+func Repeats(r *desc.Relation, f *desc.ForeignKey, c record.Cascade) bool {
 	return slices.EqualFunc(columnNames(r, f.Columns), c.Columns, strings.EqualFold) &&
 		cmp.Or(c.OnDelete, f.OnDelete) == f.OnDelete && cmp.Or(c.OnUpdate, f.OnUpdate) == f.OnUpdate
 }
@@ -172,7 +172,7 @@ func (t *table) checkCascades(writers map[types.OID]*table) error {
 	}
 	r := t.Loader.Target
 	for _, c := range t.Source.Cascades {
-		if !slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return writers[f.Target] != nil && !f.NotEnforced && repeats(r, &f, c) }) {
+		if !slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return writers[f.Target] != nil && !f.NotEnforced && Repeats(r, &f, c) }) {
 			return pgerr.Newf(pgerr.FeatureNotSupported, "the source's log omits the changes that foreign key \"%s\" cascades to \"%s\"", c.Name, r.Name).
 				WithHint("Give the target the same foreign key, and carry both tables in one pipeline or set the foreign table's option ignore_cascades.")
 		}

@@ -57,6 +57,16 @@ func testCreatedCascades(t *testing.T, m nodetest.MariaDB) {
 	m.Run("USE d; DELETE FROM item WHERE id = 2; UPDATE item SET code = 'c'")
 	verified(n)
 	n.Want("SELECT indexname FROM pg_indexes WHERE tablename IN ('box', 'note') ORDER BY 1", "box_code_idx", "box_pkey", "note_pkey")
+	m.Run(`USE d; INSERT INTO item VALUES (3, 'd'); ALTER TABLE box ADD item int, ADD CONSTRAINT f FOREIGN KEY (item) REFERENCES item (id) ON DELETE CASCADE;
+		UPDATE box SET item = 3 WHERE id = 1; UPDATE box SET item = 1 WHERE id = 2`)
+	verified(n)
+	m.Run("DELETE FROM d.item WHERE id = 3")
+	verified(n)
+	m.Run("USE d; ALTER TABLE box DROP FOREIGN KEY f")
+	verified(n)
+	m.Run("DELETE FROM d.item")
+	verified(n)
+	n.Want("SELECT id, item, last_error FROM box, datapunk.pipelines", "2|1|NULL")
 }
 
 func testTablesComeAndGo(t *testing.T, m nodetest.MariaDB) {

@@ -24,7 +24,7 @@ func (wrapper) Definition(env *function.Env, r fdw.ChangeRequest, table int, sta
 	if err != nil {
 		return nil, err
 	}
-	d := &connector.Definition{Dropped: t.Gone}
+	d := &connector.Definition{Dropped: t.Gone, Cascades: t.Cascades}
 	for i, c := range t.Columns {
 		column := connector.Column{ID: t.ColumnID(i), Name: c.Name, Type: c.Type.Postgres(), NotNull: c.NotNull, Key: slices.Contains(t.Key, c.Name), Hidden: !s.seesAll}
 		if strings.HasPrefix(column.Type, "timestamp") {

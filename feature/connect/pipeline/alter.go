@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
 	"datapunk/feature/internal/remote"
-	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -26,14 +26,16 @@ import (
 type alteration struct {
 	s             ext.Session
 	m             *member
-	index         int        // of the member
-	foreign       *fdw.Table // before the alteration
+	index         int            // of the member
+	foreign       *fdw.Table     // before the alteration
+	target        *desc.Relation // likewise
 	before, after *connector.Definition
 	copying       bool                 // all rows are about to be written again
 	shared        bool                 // the target has other sources
 	settle        func() (bool, error) // precedes the first statement
 
-	altered bool
+	altered  bool
+	needsKey bool // see dropKey
 }
 
 // columnChange is a remote column before and after. One of the two may be nil.
@@ -49,11 +51,14 @@ func (c *columnChange) renamed() bool {
 
 func (a *alteration) run() error {
 	changes := a.pairColumns()
+	if a.copying && a.m.state.Rejected > 0 {
+		a.recallDeclared(changes)
+	}
 	if err := a.checkChanges(changes); err != nil || !slices.ContainsFunc(changes, a.matters) {
 		return err
 	}
 	results, _ := a.transformResults() // it may have been adapted to the new columns already
-	for _, step := range []func([]*columnChange) error{a.dropColumns, a.renameColumns, a.alterColumns, a.addColumns} {
+	for _, step := range []func([]*columnChange) error{a.dropKey, a.dropColumns, a.renameColumns, a.alterColumns, a.addColumns, a.addKey} {
 		if err := step(changes); err != nil {
 			return err
 		}
@@ -87,24 +92,41 @@ func (a *alteration) pairColumns() (changes []*columnChange) {
 	return changes
 }
 
+// recallDeclared takes the foreign table for the former definition where that is narrower, so that a resync repairs a pipeline which
+// has passed over a wider type or DROP NOT NULL, and rejected rows since.
+func (a *alteration) recallDeclared(changes []*columnChange) {
+	for _, c := range changes {
+		if c.declared == nil || c.before == nil || c.after == nil {
+			continue
+		}
+		column := a.column(a.m.source, c.name)
+		c.before = new(*c.before)
+		c.before.NotNull = c.before.NotNull || column.NotNull
+		t, mod, missing := a.s.Env().Names.ParseType(c.before.Type)
+		if declared := a.typeOf(column); missing == nil && (columnType{t, mod}).holds(declared) && connector.Scale(t, mod) == connector.Scale(declared.Type, declared.mod) {
+			c.before.Type = declared.sql(a.s).String()
+		}
+	}
+}
+
 func (a *alteration) newChange(remoteName string) *columnChange {
 	c := &columnChange{name: remoteName}
-	if c.declared = declaredAs(a.foreign, remoteName); c.declared != nil {
+	if c.declared = a.declaredAs(a.foreign, remoteName); c.declared != nil {
 		c.name = c.declared.Name
 	}
 	return c
 }
 
 // declaredAs returns the column of a foreign table for a remote one, or nil. MySQL's names ignore case.
-func declaredAs(foreign *fdw.Table, remoteName string) *fdw.Column {
-	var names []string
-	for _, c := range foreign.Columns {
-		names = append(names, remote.ColumnName(c))
+func (a *alteration) declaredAs(foreign *fdw.Table, remoteName string) (found *fdw.Column) {
+	for i, c := range foreign.Columns {
+		if name := remote.ColumnName(c); name == remoteName {
+			return &foreign.Columns[i]
+		} else if found == nil && strings.EqualFold(name, remoteName) && !a.isRemote(name, remoteName) {
+			found = &foreign.Columns[i]
+		}
 	}
-	if i := format.Find(names, remoteName); i >= 0 {
-		return &foreign.Columns[i]
-	}
-	return nil
+	return found
 }
 
 // matters reports whether a column may need a statement.
@@ -113,7 +135,7 @@ func (a *alteration) matters(c *columnChange) bool {
 		return true
 	}
 	b, n := c.before, c.after
-	return b.Name != n.Name || b.Type != n.Type || b.Precise != n.Precise || b.NotNull != n.NotNull || b.Generated != n.Generated ||
+	return b.Name != n.Name || b.Type != n.Type || b.Precise != n.Precise || b.NotNull != n.NotNull || b.Key != n.Key || b.Generated != n.Generated ||
 		n.Custom != nil && (a.copying || b.Custom == nil || !slices.Equal(b.Custom.Labels, n.Custom.Labels)) || a.adopts(c)
 }
 
@@ -122,18 +144,9 @@ func (a *alteration) adopts(c *columnChange) bool {
 	return c.declared == nil && a.m.NewColumns == load.Add && !c.after.Hidden && c.after.Generated == ""
 }
 
-// checkChanges stops at a new key, and a pipeline that does not follow migrations at more.
+// checkChanges stops a pipeline that does not follow migrations.
 func (a *alteration) checkChanges(changes []*columnChange) error {
-	var former, key []string
-	same := true
 	for _, c := range changes {
-		was, is := c.before != nil && c.before.Key, c.after != nil && c.after.Key
-		if same = same && was == is; was {
-			former = append(former, c.name)
-		}
-		if is {
-			key = append(key, c.name)
-		}
 		switch loaded := c.declared != nil || a.m.NewColumns != load.Ignore; {
 		case a.m.Migrates || a.copying:
 		case c.renamed() && loaded:
@@ -142,15 +155,7 @@ func (a *alteration) checkChanges(changes []*columnChange) error {
 			return a.drift("column \"%s\" was dropped", c.before.Name)
 		}
 	}
-	a.m.state.NeedsKey = !same && former == nil
-	if same || former == nil || !a.m.state.Automatic {
-		return nil
-	}
-	e := a.drift("its key is now (%s)", strings.Join(key, ", "))
-	if target, err := relation(a.s, a.m.target, "target"); err == nil && key != nil {
-		e.WithHint("Give \"%s\" that key instead of (%s), and call datapunk.resync_pipeline for foreign table \"%s\".", target.Name, strings.Join(former, ", "), a.foreign.Name)
-	}
-	return e
+	return nil
 }
 
 func (a *alteration) drift(message string, args ...any) *pgerr.Error {
@@ -204,11 +209,15 @@ func without(names []string, name string) []string {
 // renameColumns renames columns in both tables. Where other things depend on a local name, it only points the foreign table's
 // column to the new remote one.
 func (a *alteration) renameColumns(changes []*columnChange) error {
-	target, err := relation(a.s, a.m.target, "target")
+	if !slices.ContainsFunc(changes, (*columnChange).renamed) {
+		return nil
+	}
+	readers, err := a.s.System(`SELECT FROM datapunk_pipeline.pipelines WHERE source = $1::oid
+		UNION ALL SELECT FROM datapunk_pipeline.tables WHERE source = $1::oid`, a.m.source)
 	if err != nil {
 		return err
 	}
-	keepsNames := a.m.Transform+a.m.Scope != "" || a.shared || target.Kind != desc.Table || !owns(a.s, target)
+	keepsNames := a.m.Transform+a.m.Scope != "" || a.shared || len(readers) > 1 || a.target.Kind != desc.Table || !owns(a.s, a.target)
 	var renamed []*columnChange
 	for _, c := range changes {
 		if !c.renamed() {
@@ -232,10 +241,18 @@ func (a *alteration) renameColumns(changes []*columnChange) error {
 	}
 	for _, c := range renamed {
 		if err == nil {
-			err = a.rename(c, remote.LocalName(c.after.Name))
+			err = a.rename(c, a.newName(c))
 		}
 	}
 	return err
+}
+
+// newName returns the local name for a renamed column, which the foreign table may have already.
+func (a *alteration) newName(c *columnChange) string {
+	if declared := a.declaredAs(a.foreign, c.after.Name); c.declared == nil && declared != nil {
+		return declared.Name
+	}
+	return remote.LocalName(c.after.Name)
 }
 
 func (a *alteration) rename(c *columnChange, name string) error {
@@ -370,7 +387,7 @@ func (a *alteration) addColumn(c *columnChange) error {
 		return err
 	}
 	adds, isNew := a.m.NewColumns == load.Add, c.before == nil
-	if c.declared, c.name = declaredAs(source.request.Table, c.after.Name), remote.LocalName(c.after.Name); c.declared != nil {
+	if c.declared, c.name = a.declaredAs(source.request.Table, c.after.Name), remote.LocalName(c.after.Name); c.declared != nil {
 		c.name = c.declared.Name
 	} else if a.column(a.m.source, c.name) != nil { // a renamed column has kept the name
 		c.name = a.freeName(c.name, "_new")
@@ -487,10 +504,6 @@ func (a *alteration) add(table types.OID, name string, t columnType, clause safe
 	return a.exec(table, definition)
 }
 
-func (a *alteration) addPrimaryKey(key []string) error {
-	return a.exec(a.m.target, safesql.Format("ADD PRIMARY KEY (%s)", safesql.Idents(key)))
-}
-
 // column returns a column of the foreign table or the target as it is now, or nil. Like a loader, it accepts another case.
 func (a *alteration) column(table types.OID, name string) (found *desc.Column) {
 	r, err := relation(a.s, table, "target")
@@ -542,13 +555,38 @@ func isRefusal(e *pgerr.Error) bool {
 	return slices.Contains([]string{"0A", "22", "23", "2B", "3F", "42", "54"}, string(e.Code[:2]))
 }
 
+// begin precedes the first statement.
 func (a *alteration) begin() error {
 	if a.altered {
 		return nil
 	}
+	if err := a.excludeOthers(); err != nil {
+		return err
+	}
 	settled, err := a.settle()
 	if a.altered = true; err == nil && !settled {
 		return a.recopy("it was altered while rows were in conflict")
+	}
+	return err
+}
+
+// excludeOthers waits for the pipelines that share one of the tables, and restarts the worker if one has altered it meanwhile.
+func (a *alteration) excludeOthers() error {
+	if done, err := migrated(a.s); !done {
+		return err
+	}
+	_, err := a.s.System(`SELECT FROM datapunk_pipeline.pipelines WHERE source = $1::oid OR target = $2::oid
+		OR id IN (SELECT pipeline FROM datapunk_pipeline.tables WHERE source = $1::oid OR target = $2::oid) ORDER BY id FOR UPDATE`, a.m.source, a.m.target)
+	if err != nil {
+		return err
+	}
+	source, err := a.m.sourceRelation(a.s)
+	if err != nil {
+		return err
+	}
+	target, err := relation(a.s, a.m.target, "target")
+	if err == nil && (!reflect.DeepEqual(source.request.Table, a.foreign) || !reflect.DeepEqual(target.Columns, a.target.Columns)) {
+		return errChanged
 	}
 	return err
 }

@@ -98,21 +98,26 @@ func createType(s ext.Session, t *connector.CustomType) error {
 	return define(s, safesql.Format("CREATE DOMAIN %s AS %s", name, columnType{base, mod}.sql(s)))
 }
 
-// changeType follows a change of a remote type. A column never becomes narrower, and one whose user has chosen a type that did not
-// hold the remote values stays as it is.
+// changeType follows a change of a remote type. A column that had the same type gets the new one. Any other only grows, if it has
+// held the remote values so far.
 func (a *alteration) changeType(table types.OID, column *desc.Column, from, to columnType) error {
 	local, widens := a.typeOf(column), to.holds(from)
-	_, _, exact := to.digits()
-	switch {
-	case from.is(to) || !widens && !a.m.Migrates:
+	if from.is(to) || !widens && !a.m.Migrates {
 		return nil
-	case !widens && !a.copying && !from.holds(to):
+	} else if !widens && !a.copying && !from.holds(to) {
 		return a.recopy("the type of column \"%s\" was changed", column.Name)
-	case local.holds(to) && !(widens && local.is(from)) || !local.holds(from):
+	}
+	if local.Category == 'D' && local.OID == from.OID && local.mod < 0 { // its precision was left open
+		from.mod, to.mod = -1, map[bool]int32{true: -1, false: to.mod}[to.Category == 'D']
+	}
+	_, _, exact := to.digits()
+	switch mirrors := local.is(from) && (widens || a.copying && !a.shared && a.m.Scope == ""); {
+	case local.is(to) || !mirrors && (local.holds(to) || !local.holds(from)):
 		return nil
-	case !to.holds(local) && exact && (widens || local.Type == types.NumericType):
+	case mirrors || to.holds(local):
+	case exact && local.Category == 'N':
 		to = columnType{types.NumericType, -1}
-	case !to.holds(local) && !local.is(from):
+	case !local.is(from):
 		return nil
 	}
 	name := safesql.Ident(column.Name)
@@ -124,14 +129,18 @@ func (a *alteration) changeType(table types.OID, column *desc.Column, from, to c
 			return alter(safesql.SQL{})
 		}
 		err := alter(safesql.Format("USING %s::pg_catalog.text::%s", name, to.sql(a.s)))
-		if err == nil || a.shared || a.m.Scope != "" || pgerr.Of(err).Code[:2] != "22" {
+		if err == nil || a.shared || a.m.Scope != "" || !slices.Contains([]string{"22", "23"}, string(pgerr.Of(err).Code[:2])) {
 			return err
 		}
-		// The source had its own USING. The copy brings the values.
+		// The source had its own USING, or other rows. The copy brings the values.
 		if err := a.dropNotNull(table, column.Name); err != nil {
 			return err
 		}
-		return alter(safesql.Text("USING NULL"))
+		clear := func() error { return alter(safesql.Text("USING NULL")) }
+		if err = clear(); err != nil && pgerr.Is(err, pgerr.NotNullViolation) { // in the key
+			return a.withoutRows(err, clear)
+		}
+		return err
 	})
 }
 

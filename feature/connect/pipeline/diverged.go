@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"datapunk/ext"
+	"datapunk/types/format"
 )
 
 // Why a target is known to differ from its source. The reasons quote no data.
@@ -88,7 +89,7 @@ func (p *pipeline) divergedTables(s ext.Session) (problems []ext.Problem, _ erro
 			continue
 		}
 		name := ext.QualifiedName(snapshot, target)
-		arguments := ext.QuoteLiteral(p.name) + ", " + ext.QuoteLiteral(name)
+		arguments := format.QuoteLiteral(p.name) + ", " + format.QuoteLiteral(name)
 		hint := fmt.Sprintf("Call datapunk.resync_pipeline(%s).", arguments)
 		if suspended(m) {
 			hint = fmt.Sprintf("It is copied as soon as the source allows it. If you do not need that, call datapunk.remove_pipeline_table(%s).", arguments)

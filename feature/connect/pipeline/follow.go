@@ -3,6 +3,7 @@ package pipeline
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 
 	"datapunk/ext"
@@ -46,6 +47,30 @@ func (x *streamSource) copyAgain(recopy *connector.Recopy) *restart {
 		s.Host().Logf("pipeline %q copies %d of its tables again: %s", x.name, len(members), recopy.Drift.Message)
 		return x.saveStates(s, members)
 	}}
+}
+
+// prepareCopies gives the tables that are about to be copied the definitions of the snapshot. It precedes all changes, whose
+// deferred checks would prevent DDL.
+func (t *transaction) prepareCopies() error {
+	x, former := t.source, map[int]string{}
+	for i, m := range x.members {
+		if !copies(m) || x.database.migrator == nil {
+			continue
+		}
+		if err := t.checkAutomaticCopy(i); err != nil {
+			return err
+		}
+		x.described[i], former[i] = x.snapshot.Table(i), m.state.Source
+		if err := t.setState(i, x.snapshot.State(i)); err != nil {
+			return err
+		}
+	}
+	for _, i := range slices.Sorted(maps.Keys(former)) {
+		if err := t.followCascades(i, former[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkAutomaticCopy keeps a copy that no user has asked for from deleting what the target is known to have beyond its source.
@@ -94,21 +119,26 @@ func (t *transaction) setState(table int, state string) (err error) {
 	if m.state.Source = state; x.database == nil || x.database.migrator == nil || state == "" {
 		return nil
 	}
-	a := &alteration{s: t.s, m: m, index: table, copying: copies(m), shared: t.targets[table].Shared,
-		settle: func() (bool, error) { return t.settle(m) }}
+	a := t.alteration(table)
 	if a.after, err = x.database.migrator.Definition(t.s.Env(), x.database.request, table, state); err != nil {
 		return err
 	}
 	if a.before, err = x.database.migrator.Definition(t.s.Env(), x.database.request, table, former); err != nil { // there is none
 		a.before = a.after
 	}
-	if a.foreign = x.database.request.Tables[table].Table; a.after.Dropped {
+	if a.after.Dropped {
 		return x.retire(m, a.foreign)
 	}
 	if err := a.run(); err != nil || !a.altered {
 		return err
 	}
 	return t.retarget(m)
+}
+
+func (t *transaction) alteration(table int) *alteration {
+	m, target := t.source.members[table], t.targets[table]
+	return &alteration{s: t.s, m: m, index: table, foreign: t.source.relations[table].request.Table, target: target.Loader.Target,
+		copying: copies(m), shared: target.Shared, settle: func() (bool, error) { return t.settle(m) }}
 }
 
 // adoptColumns gives the targets the columns that their sources got while new_columns was not add.
@@ -172,19 +202,4 @@ func (t *transaction) retarget(altered *member) (err error) {
 		}
 	}
 	return nil
-}
-
-// addKey gives a target without a primary key the one that its source has got. One that its rows do not allow yet has to wait for
-// the end of the copy.
-func (t *transaction) addKey(table int) error {
-	x, m := t.source, t.source.members[table]
-	key, target := x.snapshot.Table(table).Key, t.targets[table]
-	if !m.state.Automatic || !m.state.NeedsKey || m.Transform != "" || target.Shared || load.PrimaryKey(target.Loader.Target) != nil {
-		return nil
-	}
-	a := &alteration{s: t.s, m: m, index: table, foreign: x.database.request.Tables[table].Table, settle: func() (bool, error) { return t.settle(m) }}
-	if err := a.optionally(func() error { return a.addPrimaryKey(key) }); err != nil {
-		return err
-	}
-	return t.retarget(m)
 }

@@ -39,9 +39,8 @@ type tableState struct {
 	OwnRows bool `json:"own_rows,omitempty"`
 	// Suspended is why the table is not followed, or empty.
 	Suspended string `json:"suspended,omitempty"`
-	// Automatic means that no user has asked for the copy, and NeedsKey that the source has got its first key since the last.
+	// Automatic means that no user has asked for the copy.
 	Automatic bool `json:"automatic,omitempty"`
-	NeedsKey  bool `json:"-"`
 	// Settled has the conventions of a broker's numbers and dates.
 	Settled spelling.Settled `json:"settled,omitempty"`
 	// Log belongs to the whole pipeline. The first member stores it.

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/remote"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -122,12 +123,13 @@ func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 		}
 		e := pgerr.Of(err)
 		return false, pgerr.Newf(e.Code, "could not add the source's new tables %q: %s", names, e.Message).
-			WithHint("%s", cmp.Or(e.Hint, "Create the missing type or grant the privilege, and the pipeline continues."))
+			WithHint("%s", cmp.Or(e.Hint, "Grant the missing privilege, and the pipeline continues. Or import the foreign table, and give it a target with datapunk.add_pipeline_table."))
 	}
 	return true, err
 }
 
-// prepareImport creates the enums and domains that a new table needs, and returns its state.
+// prepareImport returns the state of a new table, and creates the enums and domains that it needs. If a type is still missing, it
+// creates the foreign table, with text in its place.
 func (x *streamSource) prepareImport(s ext.Session, name string) (string, error) {
 	if x.database.migrator == nil {
 		return "", nil
@@ -141,10 +143,26 @@ func (x *streamSource) prepareImport(s ext.Session, name string) (string, error)
 		return "", err
 	}
 	d, err := x.database.migrator.Definition(s.Env(), r, 0, relations[0].State)
-	for i := 0; err == nil && i < len(d.Columns); i++ {
-		if _, _, missing := s.Env().Names.ParseType(d.Columns[i].Type); missing != nil && d.Columns[i].Custom != nil {
-			err = createType(s, d.Columns[i].Custom)
+	if err != nil {
+		return "", err
+	}
+	a, importable := &alteration{s: s, altered: true}, true
+	var columns []string
+	for _, c := range d.Columns {
+		t, err := a.localType(c.Type, c.Custom)
+		if err != nil {
+			return "", err
 		}
+		if importable = importable && (t.Type != types.Text || c.Type == "text"); c.Generated == "" {
+			columns = append(columns, remote.ColumnDefinition(c.Name, t.sql(s).String(), c.NotNull))
+		}
+	}
+	if _, _, missing := ext.Relation(s, safesql.Qualified(first.Schema, name).String()); !importable && missing != nil {
+		options := safesql.Map(append(table.Options, fdw.Option{Name: "table_name", Value: name}), func(o fdw.Option) safesql.SQL {
+			return safesql.Format("%s %s", safesql.Ident(o.Name), safesql.Literal(o.Value))
+		})
+		err = define(s, safesql.Format("CREATE FOREIGN TABLE %s (%s) SERVER %s OPTIONS (%s)", safesql.Qualified(first.Schema, name),
+			safesql.Join(safesql.Map(columns, safesql.Unchecked), ", "), safesql.Ident(first.Server.Name), safesql.Join(options, ", ")))
 	}
 	return relations[0].State, err
 }

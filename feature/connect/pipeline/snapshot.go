@@ -124,17 +124,8 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 	}
 	x.snapshot = snapshot
 	defer func() { x.snapshot = nil }()
-	for i, m := range x.members { // before any change, whose deferred checks would prevent DDL
-		if copies(m) && x.database.migrator != nil {
-			x.described[i] = snapshot.Table(i)
-			if err := t.checkAutomaticCopy(i); err != nil {
-				return err
-			} else if err := t.setState(i, snapshot.State(i)); err != nil {
-				return err
-			} else if err := t.addKey(i); err != nil {
-				return err
-			}
-		}
+	if err := t.prepareCopies(); err != nil {
+		return err
 	}
 	if x.batch = (fdw.StreamBatch{Position: snapshot.Position()}); r.Position != "" {
 		if err := x.catchUp(t, snapshot.Position(), limit); err != nil {
@@ -153,9 +144,6 @@ func (x *streamSource) synchronize(t *transaction, limit int) error {
 			t.observe(records)
 			return records, err
 		}, m.state.Copy == resyncCopy)
-		if err == nil {
-			err = t.addKey(i)
-		}
 		if err == nil {
 			err = t.noteOwnRows(i)
 		}

@@ -67,7 +67,7 @@ func createTargets(s ext.Session, members []*member, schema string) ([]string, e
 	}
 	for _, i := range children {
 		for _, key := range relations[i].Cascades {
-			if err := addCascade(s, members[i].target, members[key.Parent].target, key, tables[i].Key); err != nil {
+			if err := addCascade(s, members[i].target, members[key.Parent].target, key, tables[i].Key, safesql.SQL{}); err != nil {
 				return nil, err
 			}
 		}
@@ -100,16 +100,16 @@ func createTarget(s ext.Session, name, foreign safesql.SQL, source *record.Table
 var referentialActions = map[byte]safesql.SQL{0: safesql.Text("NO ACTION"), 'c': safesql.Text("CASCADE"), 'n': safesql.Text("SET NULL")}
 
 // addCascade gives a new target a foreign key whose actions the source does not log, with the indexes that it needs on both sides.
-func addCascade(s ext.Session, childOID, parentOID types.OID, key connector.ForeignKey, primary []string) error {
+func addCascade(s ext.Session, childOID, parentOID types.OID, key connector.ForeignKey, primary []string, attributes safesql.SQL) error {
 	snapshot, err := s.Catalog()
 	if err != nil {
 		return err
 	}
 	child, parent := ext.RelationName(snapshot, snapshot.Relation(childOID)), ext.RelationName(snapshot, snapshot.Relation(parentOID))
 	add := func() error {
-		return define(s, safesql.Format("ALTER TABLE %s ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s) ON DELETE %s ON UPDATE %s",
+		return define(s, safesql.Format("ALTER TABLE %s ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s) ON DELETE %s ON UPDATE %s %s",
 			child, safesql.Ident(key.Name), safesql.Idents(key.Columns), parent, safesql.Idents(key.ParentColumns),
-			referentialActions[key.OnDelete], referentialActions[key.OnUpdate]))
+			referentialActions[key.OnDelete], referentialActions[key.OnUpdate], attributes))
 	}
 	if err = s.Try(add); pgerr.Is(err, pgerr.InvalidForeignKey) {
 		if err = define(s, safesql.Format("ALTER TABLE %s ADD UNIQUE (%s)", parent, safesql.Idents(key.ParentColumns))); err == nil {

@@ -52,6 +52,7 @@ var migrations = []struct {
 	{sql: "ALTER TABLE t ALTER id TYPE bigint, ALTER n TYPE numeric(14,4); INSERT INTO t (id, n) VALUES (5e9, 1.2345)", copies: true},
 	{sql: "ALTER TABLE t ALTER empty TYPE int USING length(empty)", copies: true},
 	{sql: "ALTER TABLE t ADD c2 int; UPDATE t SET c2 = c + 1; ALTER TABLE t DROP c; ALTER TABLE t RENAME c2 TO c", copies: true},
+	{sql: `ALTER TABLE t ADD "S" int DEFAULT 2, ALTER n TYPE int; UPDATE t SET "S" = 3 WHERE id = 1`, copies: true},
 	{sql: "ALTER TABLE t ADD g bigint GENERATED ALWAYS AS (id * 2) STORED", copies: true},
 }
 
@@ -118,7 +119,7 @@ func TestTablesComeAndGo(t *testing.T) {
 		n.Run(resume)
 		n.Await(states, "a|suspended", "t|following")
 		n.Want("TABLE a", "1")
-		far.Run("CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE scratch AS SELECT 1 AS id, 'sad'::mood AS m; INSERT INTO t VALUES (2)")
+		far.Run("CREATE TYPE mood AS ENUM ('sad'); CREATE TYPE pair AS (a int); CREATE TABLE scratch AS SELECT 1 AS id, 'sad'::mood AS m, ROW(1)::pair AS p; INSERT INTO t VALUES (2)")
 		n.Await(states, "a|suspended", "scratch|suspended", "t|following")
 		n.Want("SELECT count(*) FROM datapunk.health h WHERE h::text ~ 'diverged copy in public.(a|scratch) '", "2")
 		far.Run("UPDATE scratch SET id = 2")
@@ -127,7 +128,7 @@ func TestTablesComeAndGo(t *testing.T) {
 		n.Await(states, "a|following", "scratch|following", "t|following")
 		far.Run("UPDATE scratch SET v = 1; DROP TABLE a")
 		mirrored(t, n, far)
-		n.Want("SELECT * FROM a, scratch", "5000000000|1|2|sad|1")
+		n.Want("SELECT * FROM a, scratch", "5000000000|1|2|sad|(1)|1")
 		n.Want("SELECT datapunk.remove_pipeline_table('p', 'public.a'); SELECT count(diverged) FROM datapunk.pipeline_tables", "0")
 	})
 }
@@ -183,7 +184,7 @@ func TestMigrationRemedies(t *testing.T) {
 	testsize.Slow(t)
 	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
 		far.Run("CREATE TABLE t (id int PRIMARY KEY, s varchar(3)); INSERT INTO t VALUES (1, 'a')")
-		n.Run(importSource + `CREATE TABLE t (LIKE src.t, PRIMARY KEY (id));
+		n.Run(importSource + `CREATE TABLE t (LIKE src.t, PRIMARY KEY (id)); CREATE TABLE note (t int REFERENCES t);
 			CREATE ROLE o LOGIN; GRANT ALL ON SCHEMA public, src TO o; GRANT ALL ON t, src.t TO o; GRANT USAGE ON FOREIGN SERVER s TO o;
 			CREATE USER MAPPING FOR o SERVER s OPTIONS (user 'postgres', password_required 'false');
 			SET ROLE o; SELECT datapunk.create_pipeline('p', 'src.t', 't', new_columns => 'refuse'); RESET ROLE`)
@@ -193,8 +194,8 @@ func TestMigrationRemedies(t *testing.T) {
 			{"ALTER TABLE t RENAME s TO r", "Run ALTER TABLE src.t OWNER TO o,", "ALTER TABLE src.t OWNER TO o"},
 			{"ALTER TABLE t ADD a int; UPDATE t SET a = 1", "set new_columns to add", "SELECT datapunk.alter_pipeline('p', new_columns => 'add')"},
 			{"ALTER TABLE t ADD b int DEFAULT 2", "with new_columns => ", "SELECT datapunk.alter_pipeline('p', new_columns => 'add')"},
-			{"ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, b); INSERT INTO t (id, b) VALUES (1, 3)", "that key instead of",
-				"ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, b); SELECT datapunk.resync_pipeline('p', 'src.t')"},
+			{"ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, b); INSERT INTO t (id, b) VALUES (1, 3)", "Give the target that key",
+				"ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE, ADD PRIMARY KEY (id, b); SELECT datapunk.resync_pipeline('p', 'src.t')"},
 		} {
 			n.Run("SELECT datapunk.alter_pipeline('p', new_columns => 'refuse')")
 			far.Run(c.remote)
@@ -226,6 +227,11 @@ func TestPipelineOfEarlierRelease(t *testing.T) {
 			n.Run(pause + c.local + "SELECT datapunk.resync_pipeline('p', 'src.t');" + resume)
 			verified(t, n)
 		}
+		n.Run(pause + "UPDATE t SET n = 0; ALTER TABLE t ALTER n TYPE numeric(11,2); ALTER TABLE src.t ALTER n TYPE numeric(11,2);" + resume) // as if it had passed over that
+		far.Run("UPDATE t SET n = 1e9")
+		n.Await("SELECT diverged FROM datapunk.pipeline_tables", "a change was rejected")
+		n.Run("SELECT datapunk.resync_pipeline('p')")
+		verified(t, n)
 		if columns := n.Run(columnsOf("t")); !strings.Contains(columns, "id bigint") {
 			t.Error(columns)
 		}
@@ -244,5 +250,42 @@ func TestAutomaticCopyKeepsOwnRows(t *testing.T) {
 		n.Run("SELECT datapunk.resync_pipeline('p', 'src.t')")
 		n.Await("TABLE t ORDER BY 1", "1", "5000000000")
 		n.Run("SELECT datapunk.alter_pipeline('p', new_columns => 'quarantine')") // which asks for rejected rows
+	})
+}
+
+func TestMigratedKeys(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		const key = "SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE contype = 'p' AND conrelid = 't'::regclass"
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1), (2, 1)")
+		n.Run(importSource + createMirror)
+		verified(t, n)
+		for _, sql := range []string{
+			"ALTER TABLE t ADD wide bigint; UPDATE t SET wide = id",
+			"ALTER TABLE t DROP id; ALTER TABLE t RENAME wide TO id; ALTER TABLE t ADD PRIMARY KEY (id); INSERT INTO t VALUES (1, 5e9)",
+			"ALTER TABLE t ALTER id TYPE uuid USING md5(id::text)::uuid",
+			"ALTER TABLE t ADD k serial, DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (v, k); UPDATE t SET id = md5('')::uuid",
+		} {
+			far.Run(sql)
+			mirrored(t, n, far)
+			n.Want(key, far.Run(key))
+		}
+	})
+}
+
+func TestMigrationsOfSharedTables(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, s varchar(3)); CREATE TABLE u (LIKE t INCLUDING ALL); INSERT INTO t VALUES (1, 'a'); INSERT INTO u VALUES (101, 'b')")
+		n.Run(importSource + `CREATE TABLE t (LIKE src.t, PRIMARY KEY (id)); CREATE TABLE shards (LIKE t INCLUDING ALL);
+			SELECT datapunk.create_pipeline('p', 'src.t', 't'), datapunk.create_pipeline('q', 'src.t', 'shards'),
+				datapunk.alter_pipeline_table('q', 'src.t', scope => 'id < 100'), datapunk.add_pipeline_table('q', 'src.u', 'shards', scope => 'id > 100')`)
+		n.Await("SELECT count(*) FROM t, shards", "2")
+		far.Run("ALTER TABLE t ADD k int DEFAULT 4, ALTER s TYPE text; UPDATE t SET s = 'long'")
+		n.Await("SELECT count(*) FROM t, shards r WHERE t.s = 'long' AND r.s = 'long'", "1")
+		far.Run("ALTER TABLE t RENAME s TO r; UPDATE t SET r = 'new'; ALTER TABLE u ADD k int DEFAULT 5")
+		n.Await("TABLE shards ORDER BY 1", "1|new|4", "101|b|5")
+		n.Await("TABLE t", "1|new|4")
+		n.Want(neverFails)
 	})
 }

@@ -186,8 +186,10 @@ func (x *stream) update(ctx context.Context, index int, now definition) error {
 		t.definition, t.pending = old, &pendingShape{dropped: true}
 	default:
 		t.Strangers = old.Strangers
-		if err := cmp.Or(t.compare(ctx, x.side, &old), t.checkUsable()); err != nil {
+		if err := t.compare(ctx, x.side, &old); err != nil {
 			return err
+		} else if err := t.checkUsable(); err != nil { // it waits for its copy until it is usable again
+			return &connector.Recopy{Tables: []int{index}, Drift: pgerr.Of(err)}
 		}
 		t.holdBack(&old)
 	}

@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -27,6 +28,7 @@ type Definition struct {
 	// Identity differs between a table and one that has replaced it.
 	Identity int64
 	Columns  []Column
+	Cascades []record.Cascade // with the remote names of columns
 	// Dropped means that the table was dropped or renamed. It has no further records.
 	Dropped bool
 }
