@@ -3,6 +3,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,6 +16,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
 	"datapunk/internal/s3"
@@ -29,9 +31,12 @@ type Store struct {
 	S3        func(url string) (*s3.Endpoint, error)
 	Spooler   format.Spooler
 	Interrupt func() error
+	Clock     clock.Clock // nil for the wall clock
 
 	cache cache
 }
+
+func (s *Store) now() time.Time { return cmp.Or[clock.Clock](s.Clock, clock.Wall{}).Now() }
 
 // List implements files.Store. An HTTP URL is never a pattern.
 func (s *Store) List(pattern string) ([]string, error) {
@@ -251,6 +256,6 @@ func (r *resource) refusal(response *http.Response, failure *s3.Error) error {
 	if !failure.Transient() {
 		return e
 	}
-	wait, _ := RetryAfter(response, time.Now())
+	wait, _ := RetryAfter(response, r.store.now())
 	return transient{e, wait}
 }

@@ -10,11 +10,11 @@ import (
 )
 
 // listedVersion returns the version of an object in a listing, with the ETag as a header has it.
-func listedVersion(o s3.Object) (v files.Version) {
+func listedVersion(o s3.Object, now time.Time) (v files.Version) {
 	if o.ETag != "" {
 		v.ETag, v.Size = `"`+strings.Trim(o.ETag, `"`)+`"`, o.Size
 	}
-	if modified, err := time.Parse(time.RFC3339, o.LastModified); err == nil && (v.ETag != "" || time.Since(modified) > time.Minute) {
+	if modified, err := time.Parse(time.RFC3339, o.LastModified); err == nil && (v.ETag != "" || now.Sub(modified) > time.Minute) {
 		v.Modified, v.Size = modified.UnixMilli(), o.Size
 	}
 	return v

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"datapunk/internal/clock"
 )
 
 const (
@@ -21,8 +23,10 @@ type Key [sha256.Size]byte
 // KeyOf returns the key of all that a value depends on, including the secrets by which it is obtained.
 func KeyOf(parts ...string) Key { return sha256.Sum256(fmt.Appendf(nil, "%q", parts)) }
 
-// Cache has the current value for each key. The zero value is empty.
+// Cache has the current value for each key.
 type Cache[T comparable] struct {
+	Clock clock.Clock
+
 	mu      sync.Mutex
 	entries map[Key]*entry[T]
 }
@@ -59,13 +63,13 @@ func (c *Cache[T]) Get(ctx context.Context, key Key, fetch func() (T, time.Time,
 	c.mu.Lock()
 	value, renewal := e.value, e.renewal
 	c.mu.Unlock()
-	if time.Now().Before(renewal) {
+	if c.Clock.Now().Before(renewal) {
 		return value, nil
 	}
 	value, expiry, err := fetch()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch now := time.Now(); {
+	switch now := c.Clock.Now(); {
 	case err != nil && (!now.Before(e.expiry) || ctx.Err() != nil):
 		return value, err
 	case err != nil:

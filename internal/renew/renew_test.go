@@ -5,11 +5,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"datapunk/internal/clock"
 )
 
 func TestCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var cache Cache[int]
+		cache := Cache[int]{Clock: clock.Wall{}}
 		var failure error
 		key, fetched := KeyOf("a", "b"), 0
 		check := func(after time.Duration, want int) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/renew"
 )
@@ -40,7 +41,7 @@ type Provider struct {
 const providerTimeout = 30 * time.Second
 
 // temporaryKeys are shared by all endpoints of the process.
-var temporaryKeys renew.Cache[Keys]
+var temporaryKeys = renew.Cache[Keys]{Clock: clock.Wall{}}
 
 // sourceTransport reaches the services that the environment names. As in AWS's own tools, only STS is called through a proxy.
 var sourceTransport http.RoundTripper = &http.Transport{DisableKeepAlives: true, Proxy: func(r *http.Request) (*url.URL, error) {

@@ -178,9 +178,10 @@ func TestCursorOnPostgres(t *testing.T) {
 	checkRemoteCursor(n, func(sql string) { open.Run(sql) }, func(sql string) { other.Run(sql) })
 }
 
-func TestCursorOnMariaDB(t *testing.T) {
-	t.Parallel()
-	m, n := nodetest.StartMariaDB(t), nodetest.Start(t)
+func TestCursorOnMySQL(t *testing.T) { nodetest.EachMySQL(t, testCursorOnMySQL) }
+
+func testCursorOnMySQL(t *testing.T, m nodetest.MariaDB) {
+	n := nodetest.Start(t)
 	m.Run("CREATE DATABASE d; CREATE USER reader@'127.0.0.1' IDENTIFIED BY 'secret'; GRANT SELECT ON d.* TO reader@'127.0.0.1'")
 	n.Run(`CREATE EXTENSION mysql_fdw; CREATE SERVER s FOREIGN DATA WRAPPER mysql_fdw OPTIONS (host '127.0.0.1', port '` + m.Port + `');
 		CREATE USER MAPPING FOR PUBLIC SERVER s OPTIONS (username 'root'); CREATE FOREIGN TABLE source (id int, n int) SERVER s OPTIONS (dbname 'd')`)

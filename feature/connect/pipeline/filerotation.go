@@ -86,7 +86,7 @@ func (c *scan) suspects() (list []suspect) {
 	}
 	for i := 0; i < len(c.strangers); i++ {
 		s := suspect{watch: c.strangers[i], sameIdentity: byIdentity[c.strangers[i].identity], sameObject: objects[c.strangers[i].version]}
-		if len(byHead) > 0 {
+		if len(byHead) > 0 && s.version.Size > 0 {
 			s.sameHead = c.withHeadOf(s.watch, byHead)
 		}
 		for _, e := range slices.Concat(s.sameIdentity, s.sameHead) {

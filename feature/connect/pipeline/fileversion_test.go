@@ -17,11 +17,12 @@ import (
 // objectServer is a bucket and a web server that counts its responses with content.
 type objectServer struct {
 	sync.Mutex
-	content   string // of /lake/a.csv
-	modified  time.Time
-	noETag    bool
-	downloads int
-	checks    chan struct{} // the other responses
+	content    string // of /lake/a.csv
+	modified   time.Time
+	noETag     bool
+	downloads  int
+	emptyReads int
+	checks     chan struct{} // the other responses
 }
 
 func (o *objectServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -30,8 +31,12 @@ func (o *objectServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	etag := fmt.Sprintf(`"%x"`, md5.Sum([]byte(o.content)))
 	response := httptest.NewRecorder()
 	if r.URL.Query().Has("list-type") {
-		fmt.Fprintf(w, "<ListBucketResult><Contents><Key>a.csv</Key><ETag>%s</ETag><Size>%d</Size><LastModified>%s</LastModified></Contents></ListBucketResult>",
+		fmt.Fprintf(w, "<ListBucketResult><Contents><Key>a.csv</Key><ETag>%s</ETag><Size>%d</Size><LastModified>%s</LastModified></Contents>"+
+			"<Contents><Key>empty.csv</Key><ETag>0</ETag></Contents></ListBucketResult>",
 			etag, len(o.content), o.modified.Format(time.RFC3339))
+	} else if r.URL.Path == "/lake/empty.csv" {
+		o.emptyReads++
+		return
 	} else {
 		if !o.noETag {
 			w.Header().Set("ETag", etag)
@@ -90,6 +95,11 @@ func TestLoadedObjectIsNotDownloadedAgain(t *testing.T) {
 				t.Errorf("%d downloads of an unchanged object", downloads)
 			}
 			n.Await(ids, "{1,2}|0")
+			o.Lock()
+			defer o.Unlock()
+			if o.emptyReads > 2 { // once for each start
+				t.Errorf("%d requests for an empty object", o.emptyReads)
+			}
 		})
 	}
 }

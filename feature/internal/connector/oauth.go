@@ -17,6 +17,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"datapunk/feature/internal/httpsend"
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/renew"
 	"datapunk/internal/retry"
@@ -43,7 +44,7 @@ func Strings(value string) (members map[string]string) {
 }
 
 // tokens are shared by the sessions of a node.
-var tokens renew.Cache[string]
+var tokens = renew.Cache[string]{Clock: clock.Wall{}}
 
 // OAuth gets access tokens by the client credentials grant of OAuth 2 (RFC 6749, 4.4).
 type OAuth struct {
