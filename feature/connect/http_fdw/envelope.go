@@ -89,11 +89,11 @@ func (e envelope) failure(path string, items bool) string {
 		}
 	}
 	for _, name := range []string{"ok", "success"} {
-		if scalarText(e[name]) == "false" {
+		if text := scalarText(e[name]); text == "false" || text == "0" && !items {
 			return name
 		}
 	}
-	for _, name := range []string{"status", "stat", "result", "code", "statuscode"} {
+	for _, name := range []string{"status", "stat", "result", "code", "statuscode", "message", "msg", "detail"} {
 		if !items && failedStatus.MatchString(scalarText(e[name])) {
 			return name
 		}
@@ -101,7 +101,8 @@ func (e envelope) failure(path string, items bool) string {
 	return ""
 }
 
-var failedStatus = regexp.MustCompile(`^(?i:error|fail|failed|failure|[45]\d\d)$`)
+var failedStatus = regexp.MustCompile(`(?i)^[45]\d\d$|^(error|fail)|(internal|server|unknown).error|rate.?limit|query.limit|exceeded|too many|` +
+	`denied|unauthorized|timed? ?out|try again|unavailable`)
 
 // onlyDescribes reports whether a document has nothing but empty values and what describes a page, as when an empty list is left out.
 func onlyDescribes(value []byte) bool {

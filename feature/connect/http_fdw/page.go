@@ -77,16 +77,18 @@ func (s *scan) parse(response *http.Response, body []byte) (p *page, err error) 
 
 // check fills a page's envelope, and fails if the page reports an error or is something else than a page.
 func (s *scan) check(p *page, path string) error {
-	found, err := s.findList(p, path)
+	list, found, err := s.findList(p, path)
 	if err != nil || strings.HasPrefix(path, "lax") {
 		return err
 	}
-	if len(p.rows) == 1 && bytes.Equal(p.rows[0], p.document) && jsonb.KindOf(p.document) == jsonb.Object { // the document is the row
-		if found = !s.listed && s.describesRow(p.document); found {
+	if len(p.rows) == 1 && bytes.Equal(p.rows[0], list) && jsonb.KindOf(list) == jsonb.Object { // an object stands for the list
+		whole := bytes.Equal(list, p.document)
+		if found = !(whole && s.listed) && s.describesRow(list); found && whole {
 			clear(p.envelope)
-			return nil
+		} else if !found {
+			p.rows, p.items = nil, nil
+			p.envelope.add(list)
 		}
-		p.rows, p.items = nil, nil
 	}
 	s.listed = s.listed || jsonb.KindOf(p.document) == jsonb.Array
 	var e *pgerr.Error
@@ -111,8 +113,9 @@ func (s *scan) describesRow(object []byte) bool {
 	})
 }
 
-// findList follows a path to the first list that it iterates over, and adds the objects on the way to the envelope.
-func (s *scan) findList(p *page, path string) (bool, error) {
+// findList follows a path to the first list that it iterates over, and adds the objects on the way to the envelope. It returns what is
+// in the list's place if that is no array.
+func (s *scan) findList(p *page, path string) (instead []byte, exists bool, _ error) {
 	for _, at := range append(pathStep.FindAllStringIndex(path, -1), []int{len(path), len(path)}) {
 		prefix, step := path[:at[0]], path[at[0]:at[1]]
 		if checkPath(prefix) != nil {
@@ -120,16 +123,16 @@ func (s *scan) findList(p *page, path string) (bool, error) {
 		}
 		found, err := s.paths.Query(prefix, p.document, jsonpath.Options{})
 		if err != nil || len(found) != 1 || jsonb.KindOf(found[0]) == jsonb.Array {
-			return len(found) > 0, err
+			return nil, len(found) > 0, err
 		}
 		if step == "." || len(p.envelope) == 0 { // otherwise it is a row
 			p.envelope.add(found[0])
 		}
 		if step != "." { // null is how many APIs write an empty list
-			return true, nil
+			return slices.Clone(found[0]), true, nil
 		}
 	}
-	return true, nil
+	return nil, true, nil
 }
 
 func (s *scan) list(path string, document []byte) ([][]byte, error) {

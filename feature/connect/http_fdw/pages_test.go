@@ -112,6 +112,10 @@ func TestLastPagesAndErrors(t *testing.T) {
 		{"path '$.data.nodes[*]'", "timeout", `{"data": null, "errors": [{"message": "timeout"}]}`},
 		{array, "no rows at path", `{"message": "slow down"}`},
 		{array + ", page_parameter 'p'", `member "error"`, `[#1]`, `{"id": 7, "error": "slow down"}`},
+		{paged, `member "error"`, one, `{"items": {"error": "slow down"}}`},
+		{paged, "{1,2}", one, `{"items": #2}`, `{"items": [], "message": "No results, no errors"}`},
+		{paged, `member "message"`, one, `{"items": null, "message": "Rate limit exceeded"}`},
+		{paged, `member "status"`, one, `{"items": [], "status": "OVER_QUERY_LIMIT"}`},
 		{paged, "text/html", one, "Content-Type: text/html|<html>Sign in</html>"},
 
 		{list, "{1}", "429 Retry-After: 0|", "202 Retry-After: 0|{}", one},

@@ -175,7 +175,12 @@ func TestCursorOnPostgres(t *testing.T) {
 	other.Run("CREATE ROLE reader LOGIN IN ROLE pg_read_all_data")
 	n.Run(`CREATE EXTENSION postgres_fdw; CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '` + p.Port + `', dbname 'postgres');
 		CREATE USER MAPPING FOR PUBLIC SERVER s OPTIONS (user 'reader'); CREATE FOREIGN TABLE source (id int, n int) SERVER s`)
-	checkRemoteCursor(n, func(sql string) { open.Run(sql) }, func(sql string) { other.Run(sql) })
+	for range 2 { // the second time through a view
+		checkRemoteCursor(n, func(sql string) { open.Run(sql) }, func(sql string) { other.Run(sql) })
+		other.Run("DROP TABLE source")
+		n.Run(`SELECT datapunk.drop_pipeline('p'); DROP TABLE t, t_errors; DROP FOREIGN TABLE IF EXISTS f CASCADE`)
+		n.Run(`DROP FOREIGN TABLE IF EXISTS source; CREATE FOREIGN TABLE f (id int, n int) SERVER s OPTIONS (table_name 'source'); CREATE VIEW source AS TABLE f`)
+	}
 }
 
 func TestCursorOnMySQL(t *testing.T) { nodetest.EachMySQL(t, testCursorOnMySQL) }

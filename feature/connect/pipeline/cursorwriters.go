@@ -1,13 +1,18 @@
 package pipeline
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/internal/remote"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
+	"datapunk/types"
 )
 
 // openTransactions follows the transactions of a source's database, which may yet commit rows with cursor values that were passed.
@@ -67,32 +72,69 @@ func (o *openTransactions) awaited() (names []string) {
 	return slices.Compact(names)
 }
 
-// listTransactions returns the open transactions of the source's database, or none if it does not tell.
+// listTransactions returns the open transactions of the databases from which the source has its rows, as far as they tell.
 func (x *tableSource) listTransactions(s ext.Session) (list []remote.Transaction, err error) {
 	snapshot, err := s.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	r := snapshot.Relation(x.source)
-	if r == nil || r.Source == nil {
-		rows, err := s.System(remote.OpenTransactionsSQL)
-		for _, r := range rows {
-			list = append(list, remote.Transaction{ID: r.Text(0), Process: r.Text(1), Writes: r.Bool(2)})
-		}
+	source := snapshot.Relation(x.source)
+	if source == nil || source.Source != nil {
+		return x.listRemote(s, snapshot, []*desc.Relation{source})
+	}
+	rows, err := s.System(remote.OpenTransactionsSQL)
+	for _, r := range rows {
+		list = append(list, remote.Transaction{ID: r.Text(0), Process: r.Text(1), Writes: r.Bool(2)})
+	}
+	if err != nil || source.Owner != x.owner { // another role's view has that role's user mappings
 		return list, err
 	}
-	wrapper, table, err := fdw.Open(snapshot, r)
-	lister, ok := wrapper.(remote.TransactionLister)
-	if !ok || x.unlisted {
+	rows, err = s.System("SELECT relation FROM pg_locks WHERE pid = pg_backend_pid() AND mode = 'AccessShareLock'")
+	if err != nil {
 		return nil, err
 	}
-	err = s.Try(func() (err error) {
-		list, err = lister.OpenTransactions(s.Env(), table.Server, x.owner)
-		return err
-	})
-	if err != nil && !slices.Contains([]pgerr.Code{"08", "40", "53", "57"}, pgerr.Of(err).Code[:2]) { // it would fail again
-		x.unlisted = true
-		return nil, x.warn(s, "the source does not show its open transactions, so late commits are loaded only within the lookback: %s", ext.ErrorText(err))
+	for _, row := range rows {
+		if r := snapshot.Relation(types.OID(row.Int(0))); r != nil && r.Source != nil && r.Owner == x.owner {
+			x.foreign[r.OID] = true
+		}
 	}
-	return list, err
+	var read []*desc.Relation
+	for oid := range x.foreign {
+		read = append(read, snapshot.Relation(oid))
+	}
+	more, err := x.listRemote(s, snapshot, read)
+	return append(list, more...), err
+}
+
+// listRemote asks the servers of some foreign tables, of which dropped ones are nil.
+func (x *tableSource) listRemote(s ext.Session, snapshot catalog.Snapshot, tables []*desc.Relation) (list []remote.Transaction, _ error) {
+	asked := maps.Clone(x.unlisted)
+	for _, r := range slices.DeleteFunc(tables, func(r *desc.Relation) bool { return r == nil }) {
+		wrapper, table, err := fdw.Open(snapshot, r)
+		if err != nil {
+			return nil, err
+		}
+		lister, ok := wrapper.(remote.TransactionLister)
+		if !ok || asked[table.Server.OID] {
+			continue
+		}
+		asked[table.Server.OID] = true
+		err = s.Try(func() error {
+			open, err := lister.OpenTransactions(s.Env(), table.Server, x.owner)
+			for _, t := range open {
+				t.ID = fmt.Sprint(table.Server.OID, " ", t.ID)
+				list = append(list, t)
+			}
+			return err
+		})
+		if err != nil && !slices.Contains([]pgerr.Code{"08", "40", "53", "57"}, pgerr.Of(err).Code[:2]) { // it would fail again
+			x.unlisted[table.Server.OID] = true
+			err = x.warn(s, "server \"%s\" does not show its open transactions, so late commits are loaded only within the lookback: %s",
+				table.Server.Name, ext.ErrorText(err))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
 }

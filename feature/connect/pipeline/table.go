@@ -12,6 +12,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
+	"datapunk/types"
 	"datapunk/types/safesql"
 )
 
@@ -60,7 +61,8 @@ type tableSource struct {
 	lookback     time.Duration
 	window       *storedWindow
 	transactions openTransactions
-	unlisted     bool // the source refuses to list them
+	foreign      map[types.OID]bool // the foreign tables that polls have read through the source
+	unlisted     map[types.OID]bool // the servers that refuse to list their transactions
 
 	now                  time.Time // of this poll; no two are equal
 	nextWhole, nextCount time.Time // when to read all of the window, and to count the rows under it
@@ -87,7 +89,8 @@ func openTable(s ext.Session, p *pipeline) (source, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &tableSource{pipeline: p, poll: poll{host: s.Host()}, lookback: b.time, now: s.Host().Now()}
+	x := &tableSource{pipeline: p, poll: poll{host: s.Host()}, lookback: b.time, now: s.Host().Now(),
+		foreign: map[types.OID]bool{}, unlisted: map[types.OID]bool{}}
 	x.nextCount = x.now.Add(countPolls * p.Schedule)
 	x.window, err = readWindow(s, p, b.rows, x.now)
 	return x, err
