@@ -76,7 +76,7 @@ func (r *rows) addOutput(column int, stored []format.Column) (err error) {
 		o.constant = vector.NullConst(wanted.Type)
 	default:
 		r.columns, o.stored = append(r.columns, place), stored[place]
-		if wanted.Untyped = false; converts(o.stored, wanted) {
+		if wanted.Untyped, o.stored.Currency = false, wanted.Currency; converts(o.stored, wanted) {
 			o.buffer, o.exact = vector.New(o.stored.Type, 1), widen(wanted, o.stored) != wanted && r.of.t.request.Inferred(wanted.Name)
 		}
 	}

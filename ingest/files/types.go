@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/ingest/format"
@@ -42,7 +43,9 @@ func common(a, b *types.Type) *types.Type {
 
 // widen returns column a with a type that also holds the values of b.
 func widen(a, b format.Column) format.Column {
-	switch {
+	switch a.Currency = cmp.Or(a.Currency, b.Currency); {
+	case b.Currency != "" && b.Currency != a.Currency:
+		a.Type, a.Mod = types.Text, -1
 	case b.Untyped && (!a.Untyped || !b.Type.IsArray()):
 	case a.Untyped:
 		a.Type, a.Mod, a.Untyped, a.Spelled = b.Type, b.Mod, b.Untyped, b.Spelled

@@ -51,6 +51,8 @@ type Column struct {
 	Untyped bool
 	// Spelled is set if Type was inferred from values that are not in standard form.
 	Spelled bool
+	// Currency is that of its amounts, if Type was inferred from such.
+	Currency string
 	// FieldID and ElementID, unless they are 0, are written to Parquet as the ids of the column and of an array's elements.
 	FieldID, ElementID int32
 }

@@ -46,7 +46,7 @@ func (r *Request) InferSpellings(source spelling.Source, records int, column fun
 			continue
 		}
 		c := column(i)
-		c.Spelled, c.Type = c.Type == types.Text, found.Type()
+		c.Spelled, c.Type, c.Currency = c.Type == types.Text, found.Type(), found.Currency
 		if r.Notice == nil {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/spelling"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
@@ -31,7 +32,7 @@ func (x *Import) surveyColumns() error {
 	if above, _ := strconv.ParseInt(dialect["skip"], 10, 64); above > 0 && x.options["skip"]+x.options["range"]+x.options["comment"] == "" {
 		x.notef("skipped %s above the table; --skip overrides that", Counted(above, "line"))
 	}
-	if dialect["delimiter"] == "none" && x.options["delimiter"] == "" {
+	if dialect["delimiter"] == csv.NoDelimiter && x.options["delimiter"] == "" {
 		x.notef("the file is read as a plain log, with one row for each line; --delimiter overrides that")
 	}
 	rows := int64(0)
@@ -154,7 +155,7 @@ func (x *Import) decideColumns() error {
 			x.inferType(c, &findings[i])
 		}
 		for _, name := range names {
-			x.surveys[name].Columns[i].Class = c.class
+			x.surveys[name].SetClass(i, c.class)
 			failure = cmp.Or(failure, x.surveys[name].Failure(i))
 		}
 	}
@@ -171,7 +172,7 @@ func (x *Import) inferType(c *column, found *spelling.Finding) {
 	t := found.Type()
 	if obstacle := found.Obstacle(); obstacle != "" {
 		x.notef("column %q is text because of %s; --types gives it a type and rejects what does not fit", c.name, obstacle)
-	} else if found.Currency && t != types.Text && !x.infersSpellings() {
+	} else if found.Currency != "" && t != types.Text && !x.infersSpellings() {
 		x.notef("column %q is text because it has a currency; --types can make it numeric", c.name)
 		t = types.Text
 	}

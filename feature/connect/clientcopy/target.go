@@ -87,6 +87,10 @@ func (x *Import) classOf(c *column) spelling.Class {
 	case x.allText || !json && (!x.tabular() || read.Type != types.Text):
 	case c.integer:
 		return spelling.Integer
+	case c.sqlType == "money":
+		if rows, _ := x.query("SELECT current_setting('lc_monetary') ~ '^(C|POSIX)\\M'"); rows != nil && rows[0][0] == "t" { // otherwise lc_monetary decides
+			return spelling.Money
+		}
 	case c.category == "N":
 		return spelling.Number
 	case c.category == "D", c.category == "" && json && read.Type.Category == 'D':

@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +19,16 @@ import (
 // Inference depends on which records share a file: a key may be absent from all, and one bad value makes a column text. So if the transform
 // does not fit the inferred columns, those of earlier files are tried, and then the target's. The bad values are then rejected.
 func (o *opener) batchColumns(found []format.Column, named bool) ([]format.Column, error) {
+	found = slices.Clone(found)
+	for k, i := range format.Match(format.Names(o.target), format.Names(found)) {
+		if !found[k].Spelled {
+			continue
+		}
+		castToText := regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(found[k].Name) + `"?\s*(::|\sAS\s)\s*(text|varchar|char)\b`)
+		if i >= 0 && o.target[i].Type.Category == 'S' || castToText.MatchString(o.Transform) { // a text is never changed
+			found[k].Type, found[k].Spelled = types.Text, false
+		}
+	}
 	columns, fits, err := o.fitColumns(found, named)
 	if fits || err != nil || !slices.ContainsFunc(found, func(c format.Column) bool { return c.Spelled }) {
 		return columns, err

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/record"
 	"datapunk/types/vector"
@@ -35,6 +36,7 @@ type Position struct {
 	Format string `json:"format,omitempty"`
 	Header string `json:"header,omitempty"` // the value of that option
 	Width  Width  `json:"width,omitzero"`
+	Log    bool   `json:"log,omitempty"` // it has no delimiter
 	// Settled has the conventions of its numbers and dates.
 	Settled spelling.Settled `json:"settled,omitempty"`
 }
@@ -112,6 +114,7 @@ func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err erro
 	o := &opener{Loader: l, file: f, spec: spec, request: format.Request{Options: format.Options{}, Types: spec.Types, Values: &style,
 		Interrupt: style.Interrupt, Reject: f.reader.reject, Partial: true, Cursor: &f.reader.cursor}}
 	maps.Copy(o.request.Options, spec.Options)
+	o.keepLog()
 	o.request.Spelling, o.request.Spelling.Own = spec.Spelling, f.Settled
 	if o.target, o.generated, err = l.targetColumns(); err != nil {
 		return nil, err
@@ -155,7 +158,19 @@ func (o *opener) infer(defaults format.Options) ([]format.Column, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.file.Format == "csv" && o.file.Last == 0 && len(table.Columns()) == 1 {
+		dialect, _ := files.Dialect(table) // the next open reports an error
+		o.file.Log = dialect["delimiter"] == csv.NoDelimiter
+		o.keepLog()
+	}
 	return table.Columns(), table.Close()
+}
+
+// keepLog keeps the options that the load sets from hiding that a file is a plain log.
+func (o *opener) keepLog() {
+	if o.file.Log {
+		o.request.Options["delimiter"] = csv.NoDelimiter
+	}
 }
 
 // Load loads further records, and reports whether the file has ended. The first call's limit bounds the valid records of each.

@@ -21,7 +21,7 @@ func (o *opener) openTable() (format.Table, error) {
 	}
 	o.request.SkipHeaders = o.spec.Spelling.Strict
 	found, err := infer(format.Options{})
-	if err == nil && o.file.Format == "csv" && unnamed(found) {
+	if err == nil && o.file.Format == "csv" && unnamed(found) && !o.file.Log {
 		found, err = o.fixWidth(found)
 	}
 	if err != nil {

@@ -82,5 +82,19 @@ func TestTransformConvertsText(t *testing.T) {
 		n, s := startBank(t, `, transform => $$SELECT id, to_date(booked, 'DD.MM.YYYY') AS day FROM batch$$`)
 		s.put("a.csv", "id;booked\n1;03.04.2026\n")
 		n.Await("TABLE t", "1|2026-04-03|NULL")
+		n.Run(`CREATE TABLE u (id int, booked text); SELECT datapunk.create_pipeline('q', '` + s.dir + `/', 'u', 'TABLE batch')`)
+		n.Await("TABLE u", "1|03.04.2026")
+	})
+}
+
+func TestPlainLog(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, func(t *testing.T) {
+		simulation.Parallel(t)
+		n, s := nodetest.Start(t), spool{t, t.TempDir()}
+		const first, second = "May 4 10:00:01 web started a, b", "May 4 10:00:02 web is ready"
+		s.put("web.log", first+"\n"+second+"\n")
+		n.Run(`CREATE TABLE t (line text); SELECT datapunk.create_pipeline('p', '` + s.dir + `/', 't')`)
+		n.Await("TABLE t ORDER BY 1", first, second)
 	})
 }

@@ -72,7 +72,7 @@ func (t *table) null(text []byte, quoted bool) bool {
 
 // options reads them, and gives how many lines are left out and whether there is a header (nil: infer it).
 func (t *table) options(o format.Options) (skip int, header *bool, err error) {
-	if t.delim = noDelimiter; cmp.Or(o["delim"], o["sep"], o["delimiter"]) != noDelimiterName {
+	if t.delim = noDelimiter; cmp.Or(o["delim"], o["sep"], o["delimiter"]) != NoDelimiter {
 		t.delim, err = o.Byte(0, "delim", "sep", "delimiter")
 	}
 	if err == nil {
@@ -157,7 +157,7 @@ func (t *table) Dialect() format.Options {
 		}
 	}
 	if t.delim == noDelimiter {
-		o["delimiter"] = noDelimiterName
+		o["delimiter"] = NoDelimiter
 	}
 	return o
 }

@@ -10,17 +10,22 @@ import (
 	"datapunk/ingest/format/guess"
 )
 
-// A file without a delimiter has one value in each line. The reader looks for ASCII's unit separator, which text does not have.
-const noDelimiter, noDelimiterName = 0x1f, "none"
+// NoDelimiter is the value of the option delimiter for a file with one value in each line.
+const NoDelimiter = "none"
+
+// noDelimiter is what the reader then looks for: ASCII's unit separator, which text does not have.
+const noDelimiter = 0x1f
 
 // logLine matches a line with a time of day that is followed by words rather than by a delimiter.
 var logLine = regexp.MustCompile(`^[^,;\t|"]{0,100}\d:\d\d:\d\d?([.,]\d+)?[^\s,;|]*( +[^\s,;|]+){3}`)
 
+var milliseconds = regexp.MustCompile(`^[^,]*:\d\d,\d{3}[] ]`)
+
 // isLog reports whether the sample is a plain log or prose, whose commas are no delimiters.
 func (o *opener) isLog() bool {
-	r := o.request
+	r, extensions := o.request, strings.Split(strings.ToLower(path.Base(o.file.Name)), ".")[1:]
 	if header, _ := r.Options.Bool("header", false); header || !r.Spelling.Strict || o.padded || r.Options["width"] != "" || len(r.Columns) > 1 ||
-		slices.ContainsFunc(strings.Split(strings.ToLower(path.Base(o.file.Name)), ".")[1:], func(s string) bool { return s == "csv" || s == "tsv" }) {
+		slices.Contains(extensions, "csv") || slices.Contains(extensions, "tsv") {
 		return false
 	}
 	list := o.dialect.head(o.sample, sniffRows)
@@ -38,8 +43,13 @@ func (o *opener) isLog() bool {
 		}
 	}
 	const fewest = 10 // lines from which their widths say something
-	if first := list[0]; logLine.Match(o.sample[first.at:first.end]) {
-		return 2*stamped > len(list) || width == 1
+	first, isProse := o.sample[list[0].at:list[0].end], 10*prose >= 9*len(list)
+	switch even := width > 1 && 10*times >= 8*len(list); {
+	case even && !(o.delim == ',' && (milliseconds.Match(first) || isProse && logLine.Match(first))):
+		return false
+	case logLine.Match(first) && (2*stamped > len(list) || width == 1):
+		return true
 	}
-	return len(list) >= fewest && 10*times < 7*len(list) && 10*prose >= 9*len(list) && !columnName.Match(list[0].values[0].text)
+	words := bytes.Count(list[0].values[0].text, []byte(" "))
+	return words >= 3 && slices.Contains(extensions, "log") || len(list) >= fewest && 10*times < 7*len(list) && isProse && words > 0
 }

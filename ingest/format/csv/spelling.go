@@ -10,7 +10,7 @@ import (
 
 func (o *opener) spellingSource() spelling.Source {
 	t := o.table
-	return spelling.Source{Name: o.file.Name, Semicolons: t.delim == ';', Workbook: t.generated, Scan: t.survey,
+	return spelling.Source{Name: o.file.Name, Semicolons: t.delim == ';', Commas: t.delim == ',', Workbook: t.generated, Scan: t.survey,
 		Line: func(at int64) int64 { return int64(t.lines.Line(at)) }}
 }
 

@@ -2,64 +2,103 @@ package spelling
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
-	"slices"
-	"strconv"
+	"strings"
 	"time"
 )
 
-// readDate reads a date, a time of day, or both. What follows a date and is no plain time, such as a zone, is left to the input function.
-func readDate(text []byte, order string, out []byte) (r reading) {
+// date is a day, or is zero.
+type date struct{ year, month, day int }
+
+func (d date) valid() bool {
+	return d.year > 0 && 1 <= d.month && d.month <= 12 && d.day >= 1 &&
+		(d.day <= 28 || time.Date(d.year, time.Month(d.month), d.day, 0, 0, 0, 0, time.UTC).Day() == d.day)
+}
+
+func appendPair(out []byte, n int) []byte { return append(out, byte('0'+n/10), byte('0'+n%10)) }
+
+// fullYear completes a year of two digits to 1969 to 2068.
+func fullYear(year int) int {
+	if year < 69 {
+		return 2000 + year
+	}
+	return 1900 + year
+}
+
+// cutNumber reads up to four digits. width is 0 if there are none, or more.
+func cutNumber(text []byte) (value, width int, rest []byte) {
+	if width = countDigits(text); width > 4 {
+		return 0, 0, text
+	}
+	for _, c := range text[:width] {
+		value = 10*value + int(c-'0')
+	}
+	return value, width, text[width:]
+}
+
+// skip removes the leading bytes that are among some.
+func skip(text []byte, among string) []byte {
+	for len(text) > 0 && strings.IndexByte(among, text[0]) >= 0 {
+		text = text[1:]
+	}
+	return text
+}
+
+var laterDate = regexp.MustCompile(` \d\d?[-./]\d\d?[-./]\d\d`)
+
+// readDate reads a date, a time of day, or both. What follows, such as a zone, is left to the input function. With declared, the order
+// also applies to the forms that the input function reads in an order of its own, such as 010224 and 24-Jan-05.
+func readDate(text []byte, order string, declared bool, out []byte) (r reading) {
 	if Date.Plain(text) && text[7] == '-' && countDigits(text[8:]) == 2 {
 		return reading{text: append(out, text...)}
 	}
-	day, rest, r := numericDate(text, order)
-	if rest == nil {
-		day, rest = namedDate(text)
-	} else if day.IsZero() {
+	d, rest, found := r.numericDate(text, order, declared)
+	if !found {
+		d, rest, found = r.namedDate(text, order, declared)
+	}
+	if found && !d.valid() {
+		return reading{}
+	} else if found {
+		out = appendPair(append(appendPair(append(appendPair(appendPair(out, d.year/100), d.year%100), '-'), d.month), '-'), d.day)
+		if rest = bytes.TrimPrefix(rest, []byte(".")); len(rest) == 0 {
+			r.text = out
+		} else if clock, zone, _ := appendTime(append(out, ' '), skip(rest, " ,-_:T")); clock != nil {
+			r.text = append(clock, zone...)
+		} else {
+			r.text = append(out, rest...)
+		}
+		return r
+	}
+	if clock, zone, exact := appendTime(out, text); exact && len(zone) == 0 { // 3:16 may as well be a score
+		return reading{text: clock}
+	}
+	if bytes.Count(text, []byte("/")) < 2 && bytes.Count(text, []byte(".")) < 2 && bytes.Count(text, []byte("-")) < 2 || bytes.IndexByte(text, ' ') < 0 {
 		return reading{}
 	}
-	if !day.IsZero() {
-		out = day.AppendFormat(out, time.DateOnly)
-	} else if at := laterDate.FindIndex(text); at != nil { // after a time or a weekday
-		r = readDate(text[at[0]+1:], order, append(out, text[:at[0]+1]...))
+	if at := laterDate.FindIndex(text); at != nil { // after a time or a weekday
+		r = readDate(text[at[0]+1:], order, declared, append(out, text[:at[0]+1]...))
 		r.unusual = true
 		return r
 	}
-	if len(rest) == 0 && !day.IsZero() {
-		r.text = out
-		return r
-	}
-	switch m := timeOfDay.FindSubmatch(rest); {
-	case day.IsZero() && (m == nil || len(m[3])+len(m[4]) == 0): // 3:16 may as well be a score
-		return reading{}
-	case day.IsZero():
-		r.text = appendTime(out, m)
-	case m != nil:
-		r.text = appendTime(append(out, ' '), m)
-	default:
-		r.text = append(out, rest...)
-	}
-	return r
+	return reading{}
 }
 
-// numericDate reads three numbers. rest is nil if the text does not begin with such, and day is zero if they are no date in the order.
-func numericDate(text []byte, order string) (day time.Time, rest []byte, r reading) {
+// numericDate reads three numbers, which may be no valid date in the order.
+func (r *reading) numericDate(text []byte, order string, declared bool) (_ date, rest []byte, found bool) {
 	var values, widths [3]int
+	unusual := false
+	if n := countDigits(text); declared && (n == 6 || n == 8 && order != yearFirst && !isCompactISO(text)) {
+		return r.numericDate(bytes.Join([][]byte{text[:2], text[2:4], text[4:]}, []byte(" ")), order, false)
+	}
 	rest = text
 	for i := range values {
-		if i > 0 {
-			gap := len(rest) - len(bytes.TrimLeft(rest, "-./ "))
-			r.unusual, rest = r.unusual || rest[0] == ' ' || gap > 1 && string(rest[:gap]) != ". ", rest[gap:]
+		if next := skip(rest, "-./ "); i > 0 && len(next) < len(rest) {
+			gap := rest[:len(rest)-len(next)]
+			unusual, rest = unusual || gap[0] == ' ' || len(gap) > 1 && string(gap) != ". ", next
 		}
-		if widths[i] = countDigits(rest); widths[i] == 0 || widths[i] > 4 || i < 2 && widths[i] == len(rest) {
-			return day, nil, reading{}
+		if values[i], widths[i], rest = cutNumber(rest); widths[i] == 0 {
+			return date{}, nil, false
 		}
-		for _, c := range rest[:widths[i]] {
-			values[i] = 10*values[i] + int(c-'0')
-		}
-		rest = rest[widths[i]:]
 	}
 	y, m, d := 2, 1, 0
 	if widths[0] > 2 || order == yearFirst {
@@ -67,54 +106,84 @@ func numericDate(text []byte, order string) (day time.Time, rest []byte, r readi
 	} else if order == "mdy" {
 		m, d = 0, 1
 	}
-	if len(rest) > 0 && !bytes.ContainsAny(rest[:1], " ,T") || widths[m] > 2 || widths[d] > 2 || widths[y] == 3 {
-		return day, nil, reading{}
+	if widths[m] > 2 || widths[d] > 2 || widths[y] == 3 || len(rest) > 0 && rest[0] == ':' && widths[2] < 4 {
+		return date{}, nil, false
 	}
-	year, padded := values[y], widths[m]+widths[d] == 4
 	if r.shortYear = widths[y] < 4; r.shortYear {
-		year += 1900 + 100*min(max(69-year, 0), 1)
+		values[y] = fullYear(values[y])
 	}
 	// 1.2.10 and 2024.1.2 are rather versions.
-	r.unusual = r.unusual || widths[y] == 1 || !padded && (r.shortYear && text[widths[0]] != '/' || y == 0 && text[widths[0]] == '.')
-	if day = time.Date(year, time.Month(values[m]), values[d], 0, 0, 0, 0, time.UTC); day.Day() != values[d] || int(day.Month()) != values[m] {
-		day = time.Time{}
-	}
-	return day, rest, r
+	r.unusual = unusual || widths[y] == 1 || widths[m]+widths[d] < 4 && (r.shortYear && text[widths[0]] != '/' || y == 0 && text[widths[0]] == '.')
+	return date{values[y], values[m], values[d]}, rest, true
+}
+
+func isCompactISO(text []byte) bool {
+	day, err := time.Parse("20060102", string(text[:8]))
+	return err == nil && 1900 <= day.Year() && day.Year() < 2100
 }
 
 var (
-	timeOfDay   = regexp.MustCompile(`(?i)^(?:,? +|T)?(\d\d?):(\d\d)(:\d\d(?:\.\d+)?)?(?:[ \x{202f}]?([ap])m)?$`)
-	laterDate   = regexp.MustCompile(` \d\d?[-./]\d\d?[-./]\d\d`)
-	startOfTime = regexp.MustCompile(`(^|,? +|T)\d\d?:\d\d`)
-	dateLayouts = []string{"2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006", "Jan 2 2006", "January 2 2006",
-		"Jan. 2, 2006", "Jan. 2 2006", "Jan-2-2006", "2/Jan/2006", "2006-Jan-2", "2 Jan, 2006", "2 January, 2006", "Mon Jan 2 2006",
-		"Mon, Jan 2, 2006", "Mon, 2 Jan 2006", "Monday, January 2, 2006", "Monday, 2 January 2006"}
+	monthNames = strings.Fields("january february march april may june july august september october november december")
+	dayNames   = strings.Fields("monday tuesday wednesday thursday friday saturday sunday")
 )
 
-// namedDate reads a date with the month's English name. If there is none, rest is all of the text.
-func namedDate(text []byte) (day time.Time, rest []byte) {
-	if !slices.ContainsFunc(text, func(c byte) bool { return c|0x20-'a' < 26 }) || !bytes.ContainsAny(text, "12") {
-		return day, text
+// cutName reads one of some English names, or its first three letters. It returns its number from 1, or 0.
+func cutName(text []byte, names []string) (number int, rest []byte) {
+	n := 0
+	for n < len(text) && text[n]|0x20-'a' < 26 {
+		n++
 	}
-	end := len(text)
-	if at := startOfTime.FindIndex(text); at != nil {
-		end = at[0]
-	}
-	for _, layout := range dateLayouts {
-		if day, err := time.Parse(layout, string(text[:end])); err == nil {
-			return day, text[end:]
+	for i := 0; n >= 3 && i < len(names); i++ {
+		if name := names[i]; text[0]|0x20 == name[0] && (n == 3 || n == len(name)) && bytes.EqualFold(text[:n], []byte(name[:n])) {
+			return i + 1, skip(text[n:], " ,-./")
 		}
 	}
-	return day, text
+	return 0, text
 }
 
-// appendTime appends a match of timeOfDay.
-func appendTime(out []byte, m [][]byte) []byte {
-	hour, _ := strconv.Atoi(string(m[1]))
-	if len(m[4]) > 0 && hour <= 12 {
-		if hour %= 12; m[4][0]|0x20 == 'p' {
-			hour += 12
+// namedDate reads a date with the month's name, perhaps after a weekday.
+func (r *reading) namedDate(text []byte, order string, declared bool) (d date, rest []byte, found bool) {
+	_, rest = cutName(text, dayNames)
+	var dayWidth, yearWidth int
+	d.month, rest = cutName(rest, monthNames)
+	d.day, dayWidth, rest = cutNumber(rest)
+	monthLeads := d.month > 0
+	if rest = skip(rest, " ,-./"); !monthLeads {
+		d.month, rest = cutName(rest, monthNames)
+	}
+	if d.year, yearWidth, rest = cutNumber(rest); !monthLeads && yearWidth <= 2 && (dayWidth == 4 || order == yearFirst) {
+		d.day, d.year, dayWidth, yearWidth = d.year, d.day, yearWidth, dayWidth
+	}
+	if yearWidth == 2 && declared && (len(rest) == 0 || rest[0] != ':') {
+		d.year, yearWidth, r.unusual = fullYear(d.year), 4, true
+	}
+	return d, rest, d.month > 0 && dayWidth > 0 && dayWidth <= 2 && yearWidth == 4
+}
+
+// appendTime appends a time of day, or returns nil. exact is set if it has seconds, or AM or PM.
+func appendTime(out, text []byte) (_, rest []byte, exact bool) {
+	hour, width, rest := cutNumber(text)
+	pair := func(text []byte) bool { return len(text) > 0 && text[0] == ':' && countDigits(text[1:]) == 2 }
+	if width == 0 || width > 2 || !pair(rest) {
+		return nil, nil, false
+	}
+	n := 3
+	if exact = pair(rest[n:]); exact {
+		if n += 3; n < len(rest) && rest[n] == '.' && countDigits(rest[n+1:]) > 0 {
+			n += 1 + countDigits(rest[n+1:])
 		}
 	}
-	return fmt.Appendf(out, "%02d:%s%s", hour, m[2], max(string(m[3]), ":00"))
+	minutes, rest := rest[:n], rest[n:]
+	half := bytes.TrimPrefix(skip(rest, " "), []byte("\u202f"))
+	if len(half) >= 2 && (half[0]|0x20 == 'a' || half[0]|0x20 == 'p') && half[1]|0x20 == 'm' && (len(half) == 2 || half[2] == ' ') {
+		if rest, exact = half[2:], true; hour <= 12 {
+			if hour %= 12; half[0]|0x20 == 'p' {
+				hour += 12
+			}
+		}
+	}
+	if out = append(appendPair(out, hour), minutes...); n == 3 {
+		out = append(out, ":00"...)
+	}
+	return out, rest, exact
 }

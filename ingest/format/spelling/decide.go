@@ -70,12 +70,13 @@ func (f *File) judge(s *Survey) *verdict {
 	for i, column := range f.Columns {
 		p := &s.profiles[i]
 		for c := range standard {
-			own := &p.fits[c]
-			own.decisive = own.decisive || f.Own[column.Name].Convention == optionValues[c]
+			if f.Own[column.Name].Convention == optionValues[c] {
+				p.fits[c].proofs++
+			}
 		}
 		for c := range standard {
 			whole := column.Class != Unknown || p.fits[c].misfit == nil && 2*p.addresses <= p.values
-			v.evident[c] = v.evident[c] || whole && p.fits[c].decisive && !p.fits[c.rival()].decisive
+			v.evident[c] = v.evident[c] || whole && p.fits[c].decisive() && !p.fits[c.rival()].decisive()
 		}
 	}
 	for i, column := range f.Columns {
@@ -95,8 +96,9 @@ func (f *File) decide(v *verdict, column Column, p *profile) (convention, error)
 	r := c.rival()
 	own, rival := &p.fits[c], &p.fits[r]
 	plain := c == decimalPoint && own.changed == nil // such as 1.250
+	faceValue := plain && !f.Semicolons
 	earlier := f.Earlier[column.Name].Convention
-	conflict := own.decisive && rival.decisive
+	conflict := own.decisive() && rival.decisive()
 	switch {
 	case plain && f.Workbook, f.options.declares(c):
 		return c, nil
@@ -107,20 +109,28 @@ func (f *File) decide(v *verdict, column Column, p *profile) (convention, error)
 			return standard, nil
 		}
 		return c, f.ambiguous(column, c, "%s has a year of two digits, which would be read as 1969 to 2068", f.quote(p.shortYear))
-	case rival.decisive && !own.decisive:
-		return r, nil
-	case own.ambiguous == nil, own.decisive && !conflict, v.evident[c] && !v.evident[r]:
+	case own.ambiguous == nil && (own.decisive() || !rival.decisive()):
 		return c, nil
-	case v.evident[r] && !v.evident[c] && (!plain || f.Semicolons):
+	case c == decimalComma && rival.changed == nil && !f.Semicolons && own.proofs < own.doubts && (v.evident[r] || !f.Strict):
+		// A few decimal commas among values such as 1.250 may be slips.
+		if !f.Strict {
+			return r, nil
+		}
+		conflict = true
+	case rival.decisive() && !own.decisive():
+		return r, nil
+	case own.decisive() && !conflict, v.evident[c] && !v.evident[r]:
+		return c, nil
+	case v.evident[r] && !v.evident[c] && !faceValue:
 		return r, nil
 	case conflict || v.evident[r]:
 	case earlier == optionValues[c], earlier == "" && f.Earlier.has(c) && !f.Earlier.has(r):
 		return c, nil
-	case earlier == optionValues[r], earlier == "" && f.Earlier.has(r) && !f.Earlier.has(c):
+	case earlier == optionValues[r] && (!faceValue || f.Strict && !f.Commas), earlier == "" && f.Earlier.has(r) && !f.Earlier.has(c) && !faceValue:
 		return r, nil
 	}
 	switch {
-	case plain && !f.Semicolons && !v.evident[r] && earlier != mixed, plain && !f.Strict:
+	case faceValue && !v.evident[r] && (earlier == "" || earlier == optionValues[c]), plain && !f.Strict, column.Class == Money && c == decimalPoint && !conflict && !f.Semicolons:
 		return c, nil
 	case !c.ofNumbers() && f.fitsDateStyle(p):
 		return standard, nil
@@ -166,7 +176,7 @@ func (f *File) settled(v *verdict, whole bool) Settled {
 		if d.err != nil || d.convention == standard {
 			continue
 		}
-		if choice.Currency = d.currency; (fit.decisive || whole && fit.ambiguous != nil) && (d.convention.ofNumbers() || f.options.order != yearFirst) {
+		if choice.Currency = d.currency; (fit.decisive() || whole && fit.ambiguous != nil) && (d.convention.ofNumbers() || f.options.order != yearFirst) {
 			choice.Convention = optionValues[d.convention]
 		}
 		if choice != (Choice{}) {

@@ -18,10 +18,12 @@ type Source struct {
 	Columns []Column
 	// Semicolons says that the file has the delimiter that goes with decimal commas, so that 1.250 is no longer taken at face value.
 	Semicolons bool
+	// Commas says that it has the delimiter that goes with decimal points.
+	Commas bool
 	// Workbook says that 1.250 is a number cell.
 	Workbook bool
-	// Whole says that all of the file will be read, so that a survey at most doubles the work. Otherwise 1.250 is taken at face value
-	// if the first records give no reason for doubt.
+	// Whole says that all of the file will be read, so that a survey at most doubles the work. Otherwise the first records decide
+	// where they can.
 	Whole bool
 	// Scan adds values to a survey. It calls more before each record, and stops if that reports false.
 	Scan func(s *Survey, more func() bool) error
@@ -51,7 +53,18 @@ func New(source Source, rules Rules, o map[string]string, values *format.Context
 	if f.assumed = make([]atomic.Bool, len(f.Columns)); values != nil && values.Datetime != nil {
 		f.options.dateStyle = values.Datetime.DateOrder
 	}
+	for i, c := range f.Columns {
+		f.SetClass(i, c.Class)
+	}
 	return f
+}
+
+// SetClass sets the class of a column.
+func (f *File) SetClass(column int, class Class) {
+	if class == Number && f.options.decimal == "," && !f.Workbook {
+		class = commaNumber
+	}
+	f.Columns[column].Class = class
 }
 
 // Begin reports what the first records settle, since plain values such as 12.5 never ask for a survey. It does nothing without Report.
@@ -79,8 +92,11 @@ func (f *File) survey(result *atomic.Pointer[verdict], records int) (*verdict, e
 	}
 	v := f.judge(s)
 	for i, d := range v.decisions {
-		if e := s.profiles[i].fits[decimalPoint].ambiguous; f.assumed[i].Load() && e != nil && (d.convention != decimalPoint || d.err != nil) {
-			f.failure = f.ambiguous(f.Columns[i], decimalPoint, "%s was read with a decimal point, but later values have a decimal comma", f.quote(e))
+		if !f.assumed[i].Load() {
+			continue
+		}
+		if c := f.head.Load().decisions[i].convention; s.profiles[i].fits[c].ambiguous != nil && (d.convention != c || d.err != nil) {
+			f.failure = f.ambiguous(f.Columns[i], c, "%s was read as the first records suggest, but later ones contradict them", f.quote(s.profiles[i].fits[c].ambiguous))
 			return nil, f.failure
 		}
 	}
@@ -119,7 +135,7 @@ func (f *File) Standard(column int, text, buffer []byte) ([]byte, error) {
 	if f.options.declares(c.rival()) {
 		c = c.rival()
 	}
-	if v := f.whole.Load(); v != nil && v.decisions[column].convention != standard {
+	if v := f.verdictOn(column); v != nil && v.decisions[column].convention != standard {
 		c = v.decisions[column].convention
 	}
 	r, err := f.read(column, c, text, buffer)
@@ -140,10 +156,19 @@ func (c Class) Whole(number []byte) []byte {
 	return number
 }
 
+// verdictOn returns the verdict by which a column is read, or nil if there is none yet.
+func (f *File) verdictOn(column int) *verdict {
+	if v := f.whole.Load(); v != nil || !f.assumed[column].Load() {
+		return v
+	}
+	return f.head.Load()
+}
+
 // read reads a value in its column's convention, which is probably c. The result has no text if the value is to stay as it is.
 func (f *File) read(column int, c convention, text, buffer []byte) (reading, error) {
-	own, v := f.options.read(c, text, buffer), f.whole.Load()
-	if v != nil && own.text != nil && v.decisions[column].convention == c && v.decisions[column].err == nil {
+	own, v := f.options.read(c, text, buffer), f.verdictOn(column)
+	if v != nil && own.text != nil && (own.currency == nil || v.decisions[column].currency != "") && (!own.shortYear || v.profiles[column].shortYear != nil) &&
+		v.decisions[column].convention == c && v.decisions[column].err == nil {
 		return own, v.decisions[column].checkCurrency(own, text)
 	}
 	var scratch [80]byte
@@ -152,16 +177,16 @@ func (f *File) read(column int, c convention, text, buffer []byte) (reading, err
 	point := c == decimalPoint && bytes.Equal(own.text, text) || c == decimalComma && bytes.Equal(rival.text, text)
 	switch {
 	case own.text == nil && rival.text == nil:
-		if f.options.order == yearFirst && !c.ofNumbers() && readDate(text, "mdy", nil).text != nil { // DateStyle would read it
+		if f.options.order == yearFirst && !c.ofNumbers() && readDate(text, "mdy", false, nil).text != nil { // DateStyle would read it
 			return own, pgerr.Newf(pgerr.InvalidDatetimeFormat, "%q is no date in the order %s", text, yearFirst)
 		}
 		return reading{}, nil
-	case point && (own.text == nil || rival.text == nil):
+	case point && (own.text == nil || rival.text == nil) && f.Columns[column].Class != commaNumber:
 		return reading{text: text}, nil
 	case own.currency == nil && own.text != nil && (f.options.declares(c) && !f.Workbook || !own.shortYear && bytes.Equal(own.text, rival.text)):
 		return own, nil
-	case point && !f.Semicolons && !f.Whole && v == nil && f.assumePoint(column):
-		return reading{text: text}, nil
+	case !f.Whole && v == nil && f.assume(column, point):
+		return f.read(column, f.verdictOn(column).decisions[column].convention, text, buffer)
 	}
 	v, err := f.survey(&f.whole, math.MaxInt)
 	if err != nil {
@@ -179,19 +204,24 @@ func (f *File) read(column int, c convention, text, buffer []byte) (reading, err
 	return own, pgerr.Newf(pgerr.InvalidDatetimeFormat, "%q is no date in the order %s", text, cmp.Or(f.options.order, optionValues[d.convention]))
 }
 
-// assumePoint reports whether the first records leave a column its decimal point. A later survey fails if it finds otherwise.
-func (f *File) assumePoint(column int) bool {
+// assume reports whether a column may be read as the first records suggest: they prove its convention, or leave it the decimal point of
+// a value in standard form. A later survey fails if it finds otherwise.
+func (f *File) assume(column int, point bool) bool {
 	v, err := f.survey(&f.head, headRecords)
-	if err != nil || v.decisions[column].convention != decimalPoint || v.decisions[column].err != nil || v.evident[decimalComma] {
+	if err != nil {
 		return false
 	}
-	if f.assumed[column].Load() {
-		return true
+	d := v.decisions[column]
+	if d.err != nil || d.convention == standard ||
+		!v.profiles[column].fits[d.convention].decisive() && (!point || d.convention != decimalPoint || f.Semicolons || v.evident[decimalComma]) {
+		return false
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.assumed[column].Store(f.whole.Load() == nil)
-	return f.assumed[column].Load()
+	if f.whole.Load() == nil {
+		f.assumed[column].Store(true)
+	}
+	return f.whole.Load() == nil
 }
 
 // checkCurrency keeps amounts in different currencies out of one column.

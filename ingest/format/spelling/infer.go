@@ -19,8 +19,10 @@ type Finding struct {
 	misfit, misfitValue        string
 	notes                      []string
 
-	// Changed is set if a value is not in standard form, and Currency if one has a currency.
-	Changed, Currency bool
+	// Changed is set if a value is not in standard form.
+	Changed bool
+	// Currency is that of the first amount, or "".
+	Currency string
 }
 
 var conventionNames = [conventions]string{"numbers with a decimal point", "numbers with a decimal comma", "dates", "dates"}
@@ -34,11 +36,18 @@ func (x *Finding) Add(f *File, column int) {
 	if d.err != nil { // the rest of the file may yet choose the rival
 		x.excluded |= p.fits[d.convention.rival()].excluded
 	}
-	if e := cmp.Or(fit.misfit, p.otherAmount); e != nil && x.misfit == "" {
+	e := cmp.Or(fit.misfit, p.otherAmount)
+	if x.Currency = cmp.Or(x.Currency, p.currency); x.Currency != p.currency {
+		e = cmp.Or(e, p.amount)
+	}
+	if !p.cents {
+		e = cmp.Or(e, p.doubtful)
+	}
+	if e != nil && x.misfit == "" {
 		x.misfit, x.misfitValue = f.quote(e), e.value
 	}
 	const maxNotes = 4
-	x.Changed, x.Currency = x.Changed || fit.changed != nil || p.nullWord != nil, x.Currency || p.amount != nil
+	x.Changed = x.Changed || fit.changed != nil || p.nullWord != nil
 	if e := cmp.Or(p.amount, fit.ambiguous, fit.changed); fit.changed != nil && d.err == nil && len(x.notes) < maxNotes {
 		what := conventionNames[d.convention]
 		if p.amount != nil {

@@ -90,9 +90,10 @@ func readNumber(text []byte, separator byte, out []byte) reading {
 	if len(rest) > 0 && !isExponent(rest) {
 		return reading{}
 	}
-	const cents = 2
-	code := len(a.currency) > 0 && from > 0 && 'A' <= text[from-1] && text[from-1] <= 'z' // USD100 may be an identifier
-	return reading{text: append(out, rest...), currency: a.currency, unusual: (code || a.accounting && a.currency == nil) && fraction != cents}
+	const isoCode = 3 // letters
+	word := a.currency != nil && !bytes.ContainsFunc(a.currency, func(c rune) bool { return unicode.Is(unicode.Sc, c) })
+	return reading{text: append(out, rest...), currency: a.currency, cents: fraction == 2,
+		doubtful: a.accounting && a.currency == nil || word && (len(a.currency) != isoCode || !bytes.Contains(after, a.currency))}
 }
 
 func isExponent(text []byte) bool {

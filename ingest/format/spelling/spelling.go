@@ -53,21 +53,26 @@ const (
 	None    Class = iota // its values are left alone
 	Integer              // a Number that may be written 12.0
 	Number
+	Money   // a Number whose commas separate thousands, unless the file says otherwise
 	Date    // also a time, or both
 	Boolean // has only the words for null
 	Unknown // its type is being inferred
+
+	commaNumber // a Number for which an option excludes the decimal point
 )
 
 // ClassOf returns the class of a type. values may be nil.
 func ClassOf(t *types.Type, values *format.Context) Class {
-	if t = t.Undomained(); t.OID >= types.FirstUser || t.Name == "money" && values != nil && values.Locales.Monetary != nil { // it follows lc_monetary
+	if t = t.Undomained(); t.OID >= types.FirstUser || t.Name == "money" && values != nil && values.Locales.Monetary != nil { // lc_monetary decides
 		return None
 	}
 	switch t.Name {
 	case "int2", "int4", "int8":
 		return Integer
-	case "numeric", "float4", "float8", "money":
+	case "numeric", "float4", "float8":
 		return Number
+	case "money":
+		return Money
 	case "date", "time", "timetz", "timestamp", "timestamptz":
 		return Date
 	case "bool":
@@ -122,9 +127,11 @@ func (o *options) declares(c convention) bool {
 type reading struct {
 	text     []byte // in standard form; nil if the value does not fit
 	currency []byte
-	// unusual marks what a column of a known type accepts, but no type is inferred from, such as (1) or 1 2 2024.
-	unusual   bool
-	shortYear bool
+	// unusual marks what a column of a known type accepts, but no type is inferred from, such as 1 2 2024.
+	unusual bool
+	// doubtful marks a number such as (1) or RON 95, from which a type is inferred only if some value of the column has cents.
+	doubtful, cents bool
+	shortYear       bool
 }
 
 // read appends the standard form of a trimmed text to a buffer.
@@ -136,9 +143,9 @@ func (o *options) read(c convention, text, buffer []byte) reading {
 	case c.ofNumbers():
 		return readNumber(text, optionValues[c][0], buffer)
 	case o.order == yearFirst:
-		return readDate(text, yearFirst, buffer)
+		return readDate(text, yearFirst, true, buffer)
 	}
-	return readDate(text, optionValues[c], buffer)
+	return readDate(text, optionValues[c], o.order != "", buffer)
 }
 
 // Plain reports whether a text is certainly in standard form, and means the same in all conventions.
@@ -148,12 +155,12 @@ func (c Class) Plain(text []byte) bool {
 		return true
 	case Date:
 		return len(text) >= 10 && text[4] == '-' && countDigits(text[:4]) == 4
-	case Integer, Number:
+	case Integer, Number, Money, commaNumber:
 		if len(text) > 0 && text[0] == '-' {
 			text = text[1:]
 		}
 		whole := countDigits(text)
-		if whole == len(text) || c == Integer || text[whole] != '.' {
+		if whole == len(text) || c == Integer || c == commaNumber || text[whole] != '.' {
 			return whole > 0 && whole == len(text)
 		}
 		fraction := countDigits(text[whole+1:])

@@ -57,7 +57,8 @@ func TestStandard(t *testing.T) {
 		{class: Number, values: "1,250", want: "ambiguous"},
 		{class: Number, values: "1,250", want: "ambiguous", lenient: true},
 		{class: Number, values: "1,250|1.250", want: "1.250|1250", option: ","},
-		{class: Number, values: "1.250", want: "1250", rules: Rules{Earlier: Settled{"other": {Convention: ","}}}},
+		{class: Number, values: "1.250", want: "1250", semicolons: true, rules: Rules{Earlier: Settled{"other": {Convention: ","}}}},
+		{class: Number, values: "1.250", want: "1.250", rules: Rules{Earlier: Settled{"other": {Convention: ","}}}},
 		{class: Number, values: "12,34,567.5|1'234.5|1 234|−5|+5|5-|(5.00)|.5|1e5", want: "1234567.5|1234.5|1234|-5|5|-5|-5.00|.5|1e5"},
 		{class: Number, values: "$1,200.00|-$2.50|$-2.50|($3.00)|$(3.00)|4|€5.00", want: "1200.00|-2.50|-2.50|-3.00|-3.00|4|!"},
 		{class: Number, values: "1.200,00 €|-3 €|12,50- €", want: "1200.00|-3|-12.50"},
@@ -66,7 +67,7 @@ func TestStandard(t *testing.T) {
 		{class: Integer, values: "12.0|1,234,567|2.5", want: "12|1234567|2.5"},
 		{class: Date, values: "03.04.2026|25.04.2026|2026-01-02|31 Jan 2024|2024/1/5", want: "2026-04-03|2026-04-25|2026-01-02|2024-01-31|2024-01-05"},
 		{class: Date, values: "4/3/2026 12:05 AM|4/25/2026 2:05:07 pm", want: "2026-04-03 00:05:00|2026-04-25 14:05:07"},
-		{class: Date, values: "3.4.2026 10:00 CET|10:00 25.4.2026", want: "2026-04-03 10:00 CET|10:00 2026-04-25"},
+		{class: Date, values: "3.4.2026 10:00 CET|10:00 25.4.2026", want: "2026-04-03 10:00:00 CET|10:00 2026-04-25"},
 		{class: Date, values: "03/04/2026", want: "ambiguous"},
 		{class: Date, values: "03/04/2026", want: "03/04/2026", lenient: true},
 		{class: Date, values: "03/04/2026|25/04/2026", want: "2026-04-03|2026-04-25", lenient: true},
@@ -78,6 +79,12 @@ func TestStandard(t *testing.T) {
 		{class: Date, values: "03/04/2026", want: "ambiguous", rules: Rules{Earlier: mixedUp}},
 		{class: Date, values: "03/04/26|04/25/26", want: "2026-04-03|!", option: "dmy"},
 		{class: Date, values: "03/04/26|03/04/2026", want: "2003-04-26|!", option: "ymd"},
+		{class: Number, values: "1.234|1.23", want: "1234|!", option: ","},
+		{class: Number, values: "1.250|2.375|1,5", want: "1.250|2.375|!", lenient: true},
+		{class: Money, values: "$1,000", want: "1000"},
+		{class: Date, values: "01.02.2024.|01.02.2024. 10:00|01/02/2024:10:00:00|1.2.2024 - 9:00|010224|01022024|20240102", option: "dmy",
+			want: "2024-02-01|2024-02-01 10:00:00|2024-02-01 10:00:00|2024-02-01 09:00:00|2024-02-01|2024-02-01|20240102"},
+		{class: Date, values: "24-Jan-05|Mon, 5 Jan 2024 10:00:00 GMT|Jan 2 10:00:00 2006", want: "2024-01-05|2024-01-05 10:00:00 GMT|Jan 2 10:00:00 2006", option: "ymd"},
 		{class: Boolean, values: "yes|N/A", want: "yes|"},
 	} {
 		options := map[string]string{}
@@ -110,7 +117,7 @@ func TestInfer(t *testing.T) {
 	for values, want := range map[string]string{
 		"1,5|2": "numeric", "1,234,567": "int8", "1,234": "numeric", "$5|$6.50": "numeric", "$5|€6": "text", "1|NA": "int8", "31.01.2024": "date",
 		"1/31/2024 2:05 PM": "timestamp", "192.168.100.101": "text", "1.2.10": "text", "2024.1.2": "text", "(1)|(2)": "text", "+49301234": "text",
-		"USD100": "text", "TOP 10": "text", "01067": "text", "3:16": "text", "12 %": "text",
+		"USD100": "text", "RON 95": "text", "CHF 5|CHF 6.50": "numeric", "5 EUR": "int8", "TOP 10": "text", "01067": "text", "3:16": "text", "12 %": "text",
 	} {
 		f, _ := open(Unknown, values, Source{}, Rules{Strict: true}, nil)
 		s := f.NewSurvey()

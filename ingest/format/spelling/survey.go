@@ -29,6 +29,8 @@ type profile struct {
 	values, addresses   int64
 	fits                [conventions]fit
 	nullWord, shortYear *example
+	doubtful            *example
+	cents               bool
 	amount              *example // with a currency
 	currency            string   // of that
 	otherAmount         *example // in another currency
@@ -38,11 +40,14 @@ type profile struct {
 type fit struct {
 	count     int64
 	excluded  guess.Kinds // by the values that fit, if the class is Unknown
-	decisive  bool        // a value fits this convention and not its rival
+	proofs    int64       // values that fit this convention and not its rival
+	doubts    int64       // values that the rival reads differently
 	misfit    *example
 	changed   *example // its standard form is another
 	ambiguous *example // the rival reads it differently
 }
+
+func (f *fit) decisive() bool { return f.proofs > 0 }
 
 // NewSurvey begins a survey. Most readers leave that to the File.
 func (f *File) NewSurvey() *Survey {
@@ -56,8 +61,8 @@ func (s *Survey) Add(column int, text []byte, at int64) {
 		return
 	}
 	if class.Plain(text) {
-		if f := &p.fits[decimalPoint]; class == Number && bytes.IndexByte(text, '.') >= 0 {
-			f.count, f.decisive = f.count+1, true
+		if f := &p.fits[decimalPoint]; class != Date && bytes.IndexByte(text, '.') >= 0 {
+			f.count, f.proofs = f.count+1, f.proofs+1
 		}
 		return
 	}
@@ -92,9 +97,14 @@ func (s *Survey) Add(column int, text []byte, at int64) {
 		if first(&f.misfit, own.text == nil); own.text == nil {
 			continue
 		}
-		f.count, f.excluded, f.decisive = f.count+1, f.excluded|^kinds[c], f.decisive || rival.text == nil
+		if f.count, f.excluded, p.cents = f.count+1, f.excluded|^kinds[c], p.cents || own.cents; rival.text == nil {
+			f.proofs++
+		} else if !bytes.Equal(own.text, rival.text) {
+			f.doubts++
+			first(&f.ambiguous, true)
+		}
+		first(&p.doubtful, own.doubtful)
 		first(&f.changed, !bytes.Equal(text, own.text))
-		first(&f.ambiguous, rival.text != nil && !bytes.Equal(own.text, rival.text))
 		first(&p.shortYear, own.shortYear)
 		if first(&p.amount, own.currency != nil); p.currency == "" {
 			p.currency = string(own.currency)
@@ -142,7 +152,7 @@ func (s *Survey) readUnknown(p *profile, text []byte, readings *[conventions + 1
 // conventions returns the first and the last of those that a class may have.
 func (c Class) conventions() (from, to convention) {
 	switch c {
-	case Integer, Number:
+	case Integer, Number, Money, commaNumber:
 		return decimalPoint, decimalComma
 	case Date:
 		return dayFirst, monthFirst
