@@ -97,8 +97,16 @@ func eachLine(in io.Reader, visit func(line []byte)) error {
 
 func isAlphanumeric(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-// markLines returns the hashes of lines 1, 2, 4, 8 and so on from both ends of a file. An export that is made again
-// has some of them, whether it gains rows at the top or loses the oldest. Lines that recur in the file say nothing, and are left out.
+// A mark is the hash of a line, whose lowest bits say whether the line is among the first topLines or the last bottomLines of its file.
+const (
+	atTop, atBottom, place = 1, 2, atTop | atBottom
+	topLines, bottomLines  = 16, 4
+)
+
+func markOf(line []byte) uint64 { return xxhash.Sum64(line) &^ place }
+
+// markLines returns the marks of lines 1, 2, 4, 8 and so on from both ends of a file. An export that is made again has some of them, whether
+// it gains rows at the top or loses the oldest. Lines that recur in the file say nothing, and are left out.
 func markLines(f *format.File, p load.Position) (marks []uint64) {
 	if p.Format != "csv" && p.Format != "json" {
 		return nil
@@ -108,7 +116,7 @@ func markLines(f *format.File, p load.Position) (marks []uint64) {
 	if len(start) == sampleBytes {
 		start = start[:bytes.LastIndexByte(start, '\n')+1]
 	}
-	_ = eachLine(bytes.NewReader(start), func(line []byte) { head = append(head, xxhash.Sum64(line)) })
+	_ = eachLine(bytes.NewReader(start), func(line []byte) { head = append(head, markOf(line)) })
 	const keep = 1 << (maxSamples + 1)
 	in := io.NopCloser(io.NewSectionReader(f, max(f.Size-sampleBytes, 0), min(f.Size, sampleBytes)))
 	if f.Packed() {
@@ -119,21 +127,27 @@ func markLines(f *format.File, p load.Position) (marks []uint64) {
 	}
 	defer in.Close()
 	_ = eachLine(in, func(line []byte) { // the load reports an error
-		if tail = append(tail, xxhash.Sum64(line)); len(tail) == 2*keep {
+		if tail = append(tail, markOf(line)); len(tail) == 2*keep {
 			tail = slices.Delete(tail, 0, keep)
 		}
 	})
-	if p.Format == "csv" && p.Header != "false" && len(head) > 0 {
-		header := head[0]
-		head, tail = head[1:], slices.DeleteFunc(tail, func(sum uint64) bool { return sum == header })
-	}
 	slices.Reverse(tail)
 	for _, lines := range [][]uint64{head, tail} {
 		if distinct := len(slices.Compact(slices.Sorted(slices.Values(lines)))); 10*distinct < 9*len(lines) {
 			continue
 		}
 		for i := 1; i <= min(len(lines), 1<<maxSamples); i *= 2 {
-			if sum := lines[i-1]; !slices.Contains(marks, sum) && !slices.Contains(lines[i:], sum) && !slices.Contains(lines[:i-1], sum) {
+			sum := lines[i-1]
+			if slices.Contains(lines[i:], sum) || slices.Contains(lines[:i-1], sum) {
+				continue
+			}
+			if slices.Contains(head[:min(len(head), topLines)], lines[i-1]) {
+				sum |= atTop
+			}
+			if slices.Contains(tail[:min(len(tail), bottomLines)], lines[i-1]) {
+				sum |= atBottom
+			}
+			if !slices.Contains(marks, sum) {
 				marks = append(marks, sum)
 			}
 		}
@@ -141,12 +155,13 @@ func markLines(f *format.File, p load.Position) (marks []uint64) {
 	return marks
 }
 
-// overlaps searches all of a file for the marked lines of its predecessor. Two may be a title and a footer, or the banner of a log.
+// overlaps searches all of a file for the marked lines of its predecessor. A line that both have at the top may be a title, and one at the
+// bottom a footer.
 func (c *scan) overlaps(w *watch, e *entry) bool {
 	if w.overlaps != nil || len(e.Marks) == 0 {
 		return w.overlaps != nil && *w.overlaps
 	}
-	missing := slices.Clone(e.Marks)
+	lines, at := 0, make([]int, len(e.Marks)) // the line of each mark, or 0
 	c.read(w, func(f *format.File) error {
 		in, err := f.Stream()
 		if err != nil {
@@ -154,15 +169,25 @@ func (c *scan) overlaps(w *watch, e *entry) bool {
 		}
 		defer in.Close()
 		return eachLine(in, func(line []byte) {
-			if i := slices.Index(missing, xxhash.Sum64(line)); i >= 0 {
-				missing = slices.Delete(missing, i, i+1)
+			lines++
+			sum := markOf(line)
+			if i := slices.IndexFunc(e.Marks, func(mark uint64) bool { return mark&^place == sum }); i >= 0 {
+				at[i] = lines
 			}
 		})
 	})
 	if w.err != nil {
 		return false
 	}
-	found := len(e.Marks) - len(missing)
-	w.overlaps = new(!e.Grown && found > 2 || found > maxSamples/2 || 2*found > len(e.Marks))
+	found, last, resumed := 0, 0, false
+	for i, mark := range e.Marks {
+		if at[i] == 0 || mark&atTop != 0 && at[i] <= topLines || mark&atBottom != 0 && at[i] > lines-bottomLines {
+			continue
+		}
+		if found++; mark&atBottom != 0 {
+			last, resumed = last+1, resumed || at[i] <= topLines
+		}
+	}
+	w.overlaps = new(resumed || last > 1 || found > 1 && !e.Grown || found > maxSamples/2)
 	return *w.overlaps
 }

@@ -56,6 +56,9 @@ type entry struct {
 
 	Remote files.Version `json:"remote,omitzero"` // of a URL or an S3 object
 
+	// Filled is mirrorSource.filled.
+	Filled []string `json:"filled,omitempty"`
+
 	// Of S3 objects:
 	Digest      digest `json:"digest,omitzero"`
 	RenamedFrom string `json:"renamed_from,omitempty"`

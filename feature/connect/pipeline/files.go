@@ -60,7 +60,7 @@ func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err e
 		return nil, err
 	}
 	if x.registry, err = readRegistry(s, p.id); p.Mirror {
-		return &mirrorSource{fileSource: x}, err
+		return &mirrorSource{fileSource: x, begun: err == nil && len(x.registry.current) > 0}, err
 	}
 	return x, err
 }

@@ -61,10 +61,10 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	} else {
 		p.source = r.OID
 	}
-	if err := p.setMode(args[len(args)-1], args[3:]); err != nil {
+	p.chooseDefaults(s)
+	if err := p.setMode(args[len(args)-1]); err != nil {
 		return nil, err
 	}
-	p.chooseDefaults(s)
 	if err := p.configure(s, args[3:]); err != nil {
 		return nil, err
 	}
@@ -321,7 +321,7 @@ func alter(s ext.Session, args ext.Row) (any, error) {
 		if err := p.mayActAsOwner(s); err != nil {
 			return err
 		}
-		if err := p.setMode(args[len(args)-1], args[1:]); err != nil {
+		if err := p.setMode(args[len(args)-1]); err != nil {
 			return err
 		}
 		if err := p.configure(s, args[1:]); err != nil {

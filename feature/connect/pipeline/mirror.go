@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -16,6 +18,8 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/files"
+	"datapunk/ingest/format"
+	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
 )
 
@@ -26,7 +30,10 @@ type mirrorSource struct {
 	current map[string]mirrored // by path
 	state   string              // the hash of current
 	since   time.Time           // when that was first seen
+	begun   bool                // some version was loaded
 	gap     bool                // a file was gone then, whose successor may be on the way
+	settled spelling.Settled    // by earlier versions and the running transaction
+	filled  []string            // the target's columns that some version has had, with upsert
 	loaded  []*entry            // by the running transaction
 	checked bool                // a transaction has reported that the target is up to date
 }
@@ -131,16 +138,11 @@ func (x *mirrorSource) load(s ext.Session, l *load.Loader, limit int, more func(
 	if err := cmp.Or(x.checkComplete(), x.checkMirror(s, l.Target)); err != nil {
 		return p, err
 	}
-	prune, err := replaceRows(s, l)
-	if err != nil {
-		return p, err
+	x.settled = x.registry.settled
+	for _, e := range x.registry.current {
+		x.filled = slices.Compact(slices.Sorted(slices.Values(append(x.filled, e.Filled...))))
 	}
-	x.loaded = nil
-	for _, path := range slices.Sorted(maps.Keys(x.current)) {
-		if err = x.loadFile(s, l, path, limit, more); err != nil {
-			break
-		}
-	}
+	err = x.replace(s, l, func(l *load.Loader) error { return x.loadFiles(s, l, limit, more) })
 	if _, failure := x.observe(); failure == nil && x.state != p.position {
 		return p, errFileChanged
 	} else if err = cmp.Or(err, failure); err != nil {
@@ -150,22 +152,60 @@ func (x *mirrorSource) load(s ext.Session, l *load.Loader, limit int, more func(
 		return p, pgerr.Newf(pgerr.DataException, "all records of \"%s\" were rejected, so \"%s\" keeps its rows", p.name, l.Target.Name).
 			WithHint("With on_error => 'stop' the pipeline shows the first error.")
 	}
-	if err := prune(); err != nil {
-		return p, err
-	}
 	return p, x.saveLoaded(s)
 }
 
+// loadFiles loads all files. An ambiguous one has another turn after the others, unless the loader has taken rows of it.
+func (x *mirrorSource) loadFiles(s ext.Session, l *load.Loader, limit int, more func() bool) error {
+	x.loaded = nil
+	paths, postponed := slices.Sorted(maps.Keys(x.current)), map[string]bool{}
+	for i := 0; i < len(paths); i++ {
+		read := l.Read
+		err := x.loadFile(s, l, paths[i], limit, more)
+		if _, unsettled := errors.AsType[spelling.Unsettled](err); unsettled && !postponed[paths[i]] && (l.Read == read || l.Write != nil) {
+			paths, postponed[paths[i]] = append(paths, paths[i]), true
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkContent refuses a file that has none of the expected names, such as a blank one or a server's error message.
+func (x *mirrorSource) checkContent(s ext.Session, l *load.Loader, spec load.FileSpec, raw *format.File) error {
+	name, err := spec.ResolveFormat()
+	if err != nil || name != "csv" && name != "json" || x.NewColumns == load.Add && !x.begun {
+		return err
+	}
+	table, err := files.Open(spec.Store, "read_"+name, []string{spec.Name}, format.Request{Options: maps.Clone(spec.Options), Partial: true,
+		Values: s.Env().Format, Interrupt: s.Env().Interrupt, Reject: func(format.Rejected) error { return nil }, Spelling: spelling.Rules{Strict: spec.Spelling.Strict}})
+	if err != nil {
+		return err
+	}
+	defer table.Close()
+	words := strings.FieldsFunc(strings.ToLower(x.Transform), func(r rune) bool { return !isAlphanumeric(r) && r != '_' })
+	expected := func(c format.Column) bool {
+		return c.Name == "column0" || hasColumn(l, c.Name) || slices.Contains(words, strings.ToLower(c.Name)) || strings.Contains(x.Transform, `"`+c.Name+`"`)
+	}
+	stored := table.Columns()[:files.StoredColumns(table)]
+	if slices.ContainsFunc(stored, expected) || len(stored) > 1 && strings.Contains(x.Transform, "(batch)") ||
+		name == "json" && string(bytes.Join(bytes.Fields(headOf(raw)), nil)) == "[]" {
+		return nil
+	}
+	return raw.Errorf(pgerr.BadCopyFileFormat, "it has none of the columns that the pipeline reads").WithHint(keepsRows)
+}
+
+const keepsRows = "The target keeps its rows until there is content. A header alone, or [] in JSON, empties it."
+
 // checkComplete keeps a failed download from emptying the target.
 func (x *mirrorSource) checkComplete() error {
-	const hint = "The target keeps its rows until there is content. A header alone, or [] in JSON, empties it."
 	for path, m := range x.current {
 		if m.empty || m.version == "open" {
-			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "file \"%s\" is empty, or is still open for writing", files.Redacted(path)).WithHint(hint)
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "file \"%s\" is empty, or is still open for writing", files.Redacted(path)).WithHint(keepsRows)
 		}
 	}
 	if len(x.current) == 0 {
-		return pgerr.Newf(pgerr.UndefinedFile, "no file matches \"%s\"", files.Redacted(x.Files)).WithHint(hint)
+		return pgerr.Newf(pgerr.UndefinedFile, "no file matches \"%s\"", files.Redacted(x.Files)).WithHint(keepsRows)
 	}
 	return nil
 }
@@ -177,7 +217,10 @@ func (x *mirrorSource) loadFile(s ext.Session, l *load.Loader, path string, limi
 		return err
 	}
 	defer raw.Close()
-	spec.Name, spec.Store, spec.Spelling.Earlier = path, load.Opened{File: *raw}, x.registry.settled
+	spec.Name, spec.Store, spec.Spelling.Earlier = path, load.Opened{File: *raw}, x.settled
+	if err := x.checkContent(s, l, spec, raw); err != nil {
+		return err
+	}
 	if spec.Earlier, err = x.batchTypes(s); err != nil {
 		return err
 	}
@@ -195,7 +238,8 @@ func (x *mirrorSource) loadFile(s ext.Session, l *load.Loader, path string, limi
 	e.Position, e.version, e.done, e.loadedAt = f.Position, fingerprint{Size: raw.Size}, true, x.poll.host.Now()
 	e.Ledger = load.Ledger{Read: l.Read - before.Read, Loaded: l.Loaded - before.Loaded, Rejected: l.Rejected - before.Rejected,
 		Filtered: l.Filtered - before.Filtered, Rows: l.Rows - before.Rows}
-	e.Settled = x.registry.settled.With(f.Settled) // the rows of earlier versions are replaced
+	x.settled = x.settled.With(f.Settled)
+	e.Settled, e.Filled = x.settled, x.filled // the entries of earlier versions are replaced
 	x.loaded = append(x.loaded, &e)
 	return x.saveBatchTypes(s, f.Types)
 }
@@ -215,10 +259,8 @@ func (x *mirrorSource) saveLoaded(s ext.Session) (err error) {
 }
 
 func (x *mirrorSource) finish(_ context.Context, _ progress, err error) error {
-	if x.checked = err == nil; x.checked {
-		for _, e := range x.loaded {
-			x.registry.settled = x.registry.settled.With(e.Settled)
-		}
+	if x.checked = err == nil; x.checked && x.loaded != nil {
+		x.registry.settled, x.begun = x.settled, true
 	}
 	if x.loaded = nil; errors.Is(err, errFileChanged) {
 		return nil

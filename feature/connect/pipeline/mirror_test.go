@@ -26,6 +26,7 @@ func TestReplacedExport(t *testing.T) {
 	for name, versions := range map[string][2]string{
 		"newest first":   {export(2000, 1), export(5000, 1)},
 		"rolling window": {export(1, 2000), export(1990, 5000)},
+		"one row again":  {export(1, 2000), export(2000, 5000)},
 		"sorted again":   {export(1, 2000), export(9000, 1)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -67,6 +68,8 @@ func testMirror(t *testing.T) {
 	// An empty download and a bad row change nothing.
 	s.put("a.csv", "")
 	n.Await(fmt.Sprintf(state, "is empty"), "failing|t")
+	s.put("a.csv", "\n")
+	n.Await(fmt.Sprintf(state, "none of the columns"), "failing|t")
 	s.put("a.csv", "id;day\n1;01.05.2026\nx;\n")
 	n.Await(fmt.Sprintf(state, "line 3"), "failing|t")
 	n.Want("SELECT count(*) FROM t", "3")
@@ -80,4 +83,44 @@ func testMirror(t *testing.T) {
 	n.Restart()
 	s.put("a.csv", "id;day\n")
 	n.Await("SELECT count(*), (SELECT state FROM datapunk.pipelines) FROM t", "0|running")
+}
+
+func TestSamePreamble(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, func(t *testing.T) {
+		n, s := startFiles(t, `, options => '{"skip": 5}'`)
+		const preamble = "Bank\nAccount 1\nOwner Ann\nCurrency EUR\nType current\n"
+		s.put("a.csv", preamble+export(1, 2000))
+		n.Await(counts, "running|2000|0|0")
+		s.put("a.csv", preamble+export(2001, 4000))
+		n.Await(counts, "running|4000|0|0")
+	})
+}
+
+func TestMirrorInPlace(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testMirrorInPlace)
+}
+
+func testMirrorInPlace(t *testing.T) {
+	simulation.Parallel(t)
+	n, s := nodetest.Start(t), spool{t, t.TempDir()}
+	s.put("a.json", `{"id": "a", "mail": "m", "day": "03.04.2026"}`)
+	s.put("b.json", `{"id": "b", "day": "25.04.2026", "plan": "paid"}`)
+	n.Run(`CREATE TABLE t (id text PRIMARY KEY, mail text UNIQUE, day date, plan text DEFAULT 'free');
+		SELECT datapunk.create_pipeline('p', '` + s.dir + `/', 't', mode => 'mirror', upsert => true)`)
+	n.Await("TABLE t ORDER BY id", "a|m|2026-04-03|free", "b|NULL|2026-04-25|paid")
+
+	// A unique value moves to another row, and keys are omitted.
+	n.Restart()
+	s.put("a.json", `{"id": "c", "mail": "m"}`)
+	s.put("b.json", `{"id": "b"}`)
+	n.Await("TABLE t ORDER BY id", "b|NULL|NULL|free", "c|m|NULL|free")
+
+	s.put("b.json", `{"error": "not found"}`)
+	n.Await("SELECT last_error ~ 'none of the columns' FROM datapunk.pipelines", "t")
+	n.Run(`CREATE FUNCTION fold() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.id = lower(new.id); RETURN new; END';
+		CREATE TRIGGER fold BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fold()`)
+	s.put("b.json", `{"id": "B"}`)
+	n.Await("SELECT last_error ~ 'other keys', (SELECT count(*) FROM t) FROM datapunk.pipelines", "t|2")
 }

@@ -43,7 +43,7 @@ var (
 var alterable = []ext.Parameter{
 	{Name: "transform", Type: types.Text, Comment: "A query over the relation `batch`."},
 	{Name: "schedule", Type: types.IntervalType, Comment: "How often files or a table are polled; 1 second by default."},
-	{Name: "on_error", Type: types.Text, Comment: "`quarantine` (also `dlq`) or `stop`. The latter is the default only for the changes of a database."},
+	{Name: "on_error", Type: types.Text, Comment: "`quarantine` (also `dlq`) or `stop`. The latter is the default only for the changes of a database, and for a mirror."},
 	errorsParameter, columnsPolicy,
 	{Name: "rate_limit", Type: types.Int8, Comment: "Records per second; 0 (default) is unlimited."},
 	{Name: "upsert", Type: types.BoolType, Comment: "A row replaces the one with its primary key."},
