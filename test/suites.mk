@@ -151,7 +151,7 @@ graphs: quick ## graph algorithms against networkx's results on GRAPHS (40) rand
 pipelines: quick ## KILLS (200) kills of nodes and sources under pipelines and sinks: each record takes effect once (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v -run TestKills ./test/pipelines
 
-change-streams: quick ## RUNS (500) random schemas, changes and kills on PostgreSQL, MariaDB, MySQL and MongoDB: the targets are equal (needs micromamba)
+change-streams: quick ## RUNS (500) random schemas, migrations and kills on PostgreSQL, MariaDB, MySQL and MongoDB: targets are equal, transactions whole (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v -run TestModel ./test/pipelines
 
 cliffs: ## ten times the work may not take much more than ten times as long, or as much memory (testdata/cliffs); ONLY=text for some

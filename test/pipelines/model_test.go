@@ -178,8 +178,8 @@ func (m *model) step(r *run) {
 	case 2:
 		m.local(r, "SELECT datapunk."+pick(r, "pause", "resume", "resume")+"_pipeline('@')")
 	case 3:
-		m.local(r, pick(r, "SELECT datapunk.resync_pipeline('@', '@."+name+"')", "CREATE INDEX ON @."+name+" (u)",
-			"ALTER TABLE @."+name+" ADD IF NOT EXISTS own int DEFAULT 1", "ALTER TABLE @."+name+" ALTER u TYPE bigint"))
+		m.local(r, pick(r, "SELECT datapunk.resync_pipeline('@', '@."+name+"')", "CREATE INDEX ON @."+name+" (n)",
+			"ALTER TABLE @."+name+" ADD IF NOT EXISTS own int DEFAULT 1", "ALTER TABLE @."+name+" ALTER n TYPE bigint"))
 	default:
 		m.write(r)
 	}

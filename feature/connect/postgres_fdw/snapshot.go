@@ -34,7 +34,10 @@ func (wrapper) Snapshot(env *function.Env, r fdw.ChangeRequest) (fdw.Snapshot, e
 			return nil, err
 		}
 		x := &snapshot{connection: c}
-		if err = x.begin(env.Context, r); err == nil {
+		if err = x.begin(env.Context, r); err == nil && x.tables[0].Versioned {
+			err = x.checkColumns(env, r)
+		}
+		if err == nil {
 			return x, nil
 		}
 		if c.Close(); attempts == 1 || !pgerr.Is(err, pgerr.TRSerializationFailure) {
@@ -99,6 +102,22 @@ func (x *snapshot) lock(ctx context.Context) error {
 		WHERE oid IN (%s) AND relfilenode IS DISTINCT FROM pg_relation_filenode(oid)`, strings.Join(names, ", "), strings.Join(leaves, ", ")))
 	if err == nil && row[0] != "" {
 		return pgerr.Newf(pgerr.TRSerializationFailure, "could not take a snapshot of the source, since \"%s\" is being rewritten", row[0])
+	}
+	return err
+}
+
+// checkColumns fails if DDL came between the snapshot and its locks. Its queries would then have other columns than its catalog.
+func (x *snapshot) checkColumns(env *function.Env, r fdw.ChangeRequest) error {
+	side, err := dialSource(env, r, false)
+	if err != nil {
+		return err
+	}
+	defer side.Close()
+	now, err := side.definitions(env.Context, r)
+	for i := 0; err == nil && i < len(now); i++ {
+		if t := x.tables[i]; t.OID != now[i].OID || !slices.EqualFunc(t.Columns, now[i].Columns, func(a, b remoteColumn) bool { return a.Number == b.Number && a.Name == b.Name }) {
+			return pgerr.Newf(pgerr.TRSerializationFailure, "could not take a snapshot of the source, since %s is being altered", t.name)
+		}
 	}
 	return err
 }
