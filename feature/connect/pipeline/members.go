@@ -37,6 +37,8 @@ type tableState struct {
 	Dropped []string `json:"dropped,omitempty"`
 	// OwnRows means that the first copy has left rows that the source lacks, or that a replay may have.
 	OwnRows bool `json:"own_rows,omitempty"`
+	// Created means that the pipeline has created the foreign table and the target for a new table of the source.
+	Created bool `json:"created,omitempty"`
 	// Suspended is why the table is not followed, or empty.
 	Suspended string `json:"suspended,omitempty"`
 	// Automatic means that no user has asked for the copy.

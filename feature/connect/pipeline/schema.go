@@ -68,7 +68,7 @@ func createForSchema(s ext.Session, args ext.Row) (any, error) {
 func (p *pipeline) addAll(s ext.Session, members []*member) error {
 	for _, m := range members {
 		added := p.member(m.source, m.target, "", "")
-		added.state.Source = m.state.Source
+		added.state.Source, added.state.Created = m.state.Source, m.state.Created
 		if err := p.add(s, added); err != nil {
 			return err
 		}
@@ -100,6 +100,8 @@ func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 			if err := checkUnused(s, safesql.Qualified(schema, name)); err != nil {
 				return err
 			}
+			_, _, noSource := ext.Relation(s, safesql.Qualified(first.Schema, name).String())
+			_, _, noTarget := ext.Relation(s, safesql.Qualified(schema, name).String())
 			state, err := x.prepareImport(s, name)
 			if err != nil {
 				return err
@@ -109,7 +111,7 @@ func (x *streamSource) addNewTables(s ext.Session) (added bool, err error) {
 				return err
 			}
 			m := p.member(source.OID, 0, "", "")
-			m.state.Source, members = state, append(members, m)
+			m.state.Source, m.state.Created, members = state, noSource != nil && noTarget != nil, append(members, m)
 		}
 		if _, err := createTargets(s, slices.Concat(active(carried), members), schema); err != nil {
 			return err

@@ -224,7 +224,9 @@ func (x *streamSource) maintain(ctx context.Context, w *worker) error {
 	var changed bool
 	err := w.conn.Do(ctx, func(s ext.Session) (err error) {
 		if changed, err = x.mayResume(s); err == nil && !changed && x.AddsTables {
-			changed, err = x.addNewTables(s)
+			if changed, err = x.forgetScratchTables(s); err == nil && !changed {
+				changed, err = x.addNewTables(s)
+			}
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/internal/connector"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types/safesql"
 )
@@ -109,4 +110,42 @@ func (x *streamSource) mayResume(s ext.Session) (bool, error) {
 		}
 	}
 	return false, err
+}
+
+var errHasRows = pgerr.New(pgerr.DependentObjectsStillExist, "the target has rows")
+
+// forgetScratchTables drops what the pipeline has created for a table that came and went, if it is empty and nothing depends on it.
+func (x *streamSource) forgetScratchTables(s ext.Session) (changed bool, _ error) {
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	for _, m := range x.all[1:] {
+		if !m.state.Created || m.state.Suspended != suspendedByDrop || snapshot.Relation(m.source) == nil || snapshot.Relation(m.target) == nil {
+			continue
+		}
+		source, target := ext.RelationName(snapshot, snapshot.Relation(m.source)), ext.RelationName(snapshot, snapshot.Relation(m.target))
+		err := s.Try(func() error {
+			if n, err := s.Run(ext.Query{SQL: safesql.Format("SELECT FROM %s LIMIT 1", target).String()}); err != nil || n > 0 || snapshot.Relation(m.target).Secured { // a policy may hide them
+				return cmp.Or[error](err, errHasRows)
+			}
+			_, err := changeTables(s, ext.Row{x.name}, func(p *pipeline, _ []*member) error {
+				_, err := s.System(`WITH states AS (DELETE FROM datapunk_pipeline.table_states WHERE pipeline = $1 AND source = $2::oid)
+					DELETE FROM datapunk_pipeline.tables WHERE pipeline = $1 AND source = $2::oid`, p.id, m.source)
+				return err
+			})
+			if err == nil {
+				err = define(s, safesql.Format("DROP FOREIGN TABLE %s", source))
+			}
+			if err == nil {
+				err = define(s, safesql.Format("DROP TABLE %s", target))
+			}
+			return err
+		})
+		if err != nil && !isRefusal(pgerr.Of(err)) {
+			return false, err
+		}
+		changed = changed || err == nil
+	}
+	return changed, nil
 }

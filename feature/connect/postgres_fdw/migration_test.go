@@ -130,6 +130,12 @@ func TestTablesComeAndGo(t *testing.T) {
 		mirrored(t, n, far)
 		n.Want("SELECT * FROM a, scratch", "5000000000|1|2|sad|(1)|1")
 		n.Want("SELECT datapunk.remove_pipeline_table('p', 'public.a'); SELECT count(diverged) FROM datapunk.pipeline_tables", "0")
+		far.Run("CREATE TABLE brief AS SELECT 1 AS id")
+		n.Await(states, "brief|suspended", "scratch|following", "t|following")
+		far.Run("DROP TABLE brief, scratch")
+		n.Await(states, "scratch|suspended", "t|following")
+		n.Want("SELECT to_regclass('brief'), to_regclass('src.brief'), count(*) FROM scratch", "NULL|NULL|1")
+		n.Want(neverFails)
 	})
 }
 
