@@ -189,6 +189,9 @@ func TestStatementsWithoutWhere(t *testing.T) {
 		"EXPLAIN ANALYZE DELETE FROM t",
 		"EXPLAIN (COSTS off, ANALYZE on) UPDATE t SET i = 2",
 		"DO $$ DECLARE r record; BEGIN FOR r IN DELETE FROM t RETURNING * LOOP END LOOP; END $$",
+		"DO $$ DECLARE n int; BEGIN WITH gone AS (DELETE FROM t RETURNING i) SELECT count(*) INTO STRICT n FROM gone; END $$",
+		"DO $$ DECLARE r record; BEGIN FOR r IN WITH gone AS (DELETE FROM t RETURNING i) TABLE gone LOOP NULL; END LOOP; END $$",
+		"DO $$ BEGIN WITH gone AS (DELETE FROM t RETURNING *) INSERT INTO t TABLE gone; END $$",
 		"PREPARE p AS DELETE FROM t",
 		"DO $$ DECLARE n int; BEGIN IF true THEN /* all */ UPDATE t SET i = CASE WHEN true THEN 2 END RETURNING i INTO n; END IF; END $$",
 	} {

@@ -46,33 +46,35 @@ func unfiltered(statements []parser.Statement) (found []string) {
 	return found
 }
 
-// blockStatements returns the statements of a PL/pgSQL block that begin with WITH, UPDATE or DELETE. Each ends before a semicolon, or
-// before a RETURNING of its own, which may have an INTO.
+// blockStatements returns the statements of a PL/pgSQL block that begin with WITH, UPDATE or DELETE. Each ends before a semicolon, before
+// a RETURNING or INTO of its own, since SQL has no such targets, or before the LOOP that goes through its rows.
 func blockStatements(body string) (list []parser.Statement) {
 	scanned, err := pg.Scan(body)
 	if err != nil {
 		return nil
 	}
-	start, depth, begins := int32(-1), 0, false
+	start, depth, previous := int32(-1), 0, ""
 	for _, t := range scanned.Tokens {
-		switch t.Token {
-		case pg.Token_SQL_COMMENT, pg.Token_C_COMMENT:
+		if t.Token == pg.Token_SQL_COMMENT || t.Token == pg.Token_C_COMMENT {
 			continue
-		case pg.Token_ASCII_40:
+		}
+		word := strings.ToLower(body[t.Start:t.End])
+		switch word {
+		case "(":
 			depth++
-		case pg.Token_ASCII_41:
+		case ")":
 			depth--
-		case pg.Token_WITH, pg.Token_UPDATE, pg.Token_DELETE_P:
-			if start < 0 && begins {
+		case "with", "update", "delete":
+			if start < 0 && slices.Contains([]string{";", "begin", "then", "else", "loop", "in"}, previous) {
 				start = t.Start
 			}
-		case pg.Token_ASCII_59, pg.Token_RETURNING:
-			if start >= 0 && depth == 0 {
+		case ";", "returning", "into", "loop":
+			if start >= 0 && depth == 0 && (word == ";" || !slices.Contains([]string{"insert", "merge", ".", "as"}, previous)) {
 				parsed, _ := parser.Parse(body[start:t.Start]) // fails for an action of MERGE
 				list, start = append(list, parsed...), -1
 			}
 		}
-		begins = slices.Contains([]string{";", "begin", "then", "else", "loop", "in"}, strings.ToLower(body[t.Start:t.End]))
+		previous = word
 	}
 	return list
 }

@@ -137,6 +137,24 @@ test("a cron job and a change feed ask before they replace another", async () =>
   assert.equal(node.sql("SELECT command FROM cron.job"), "SELECT 1");
 });
 
+test("a schema's sunset and a dashboard's parameter are not replaced without a question", async () => {
+  node.sql("CREATE SCHEMA v1; SELECT datapunk.expose_schema('v1', sunset => '2100-01-01')");
+  await user.visit("API");
+  await user.click("Expose schema");
+  await user.submit({ Schema: "v1" });
+  await asked("sunset");
+  await user.click("Cancel");
+  assert.equal(node.sql("SELECT count(sunset) FROM datapunk.api_schemas"), "1");
+  node.sql(`SELECT datapunk.hide_schema('v1'), datapunk.save_query('Cities', 'TABLE sales', dashboard => 'A'),
+    datapunk.save_dashboard('A', '{"parameters": [{"name": "city", "type": "text", "value": "Lima"}]}')`);
+  await user.visit("Dashboards");
+  await user.click("Edit dashboard");
+  await user.click("Add parameter");
+  await user.submit({ Name: "city" });
+  await asked("the parameter city");
+  await user.click("Cancel");
+});
+
 test("an upload does not replace a file, and a request without a filter asks", async () => {
   node.sql("SELECT datapunk.prepare_app(); INSERT INTO storage.buckets (id, name) VALUES ('b', 'b')");
   await page.goto(new URL("#/files/b/", node.link).href);

@@ -95,7 +95,10 @@ function Board({ row, chooser, onInterval }: BoardProps) {
           type: { label: "Type", options: Object.keys(parameterTypes) },
           value: { label: "Default", placeholder: "all" },
         }}
-        check={check}
+        check={(parameter) => async (signal) => {
+          const taken = settings.parameters.some((other) => other.name === parameter.name);
+          return [await check()(signal), taken && `This would replace the parameter ${parameter.name}.`].filter(Boolean).join(" ");
+        }}
         sql={(parameter) => save(withParameter(parameter as Parameter))}
         onDone={(parameter) => change({ parameters: withParameter(parameter as Parameter).parameters })}
       />

@@ -43,6 +43,9 @@ const replacesOfTable =
       source,
       kind,
     );
+/** Exposing a schema again also sets its sunset, or removes it. */
+export const replacesSunset = ({ schema_name = "" }: Row<string>) =>
+  replaces("the sunset of this schema", "SELECT FROM pg_datapunk.api_schemas WHERE name = $1 AND sunset IS NOT NULL", schema_name);
 const shown = { advanced: false };
 
 const hypertable = required("hypertable", "regclass", "A hypertable.");
@@ -320,7 +323,7 @@ export const groups: Record<string, Record<string, Kind>> = {
   Serving: {
     "api schema": {
       about: "Serves a schema by REST and GraphQL.",
-      create: { name: "expose_schema" },
+      create: { name: "expose_schema", check: replacesSunset },
       pause: "It acts when a request arrives.",
       drop: by("hide_schema", "schema_name"),
       loses: "The API stops serving it. The schema and its tables stay.",

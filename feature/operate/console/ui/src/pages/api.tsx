@@ -10,6 +10,7 @@ import { Await, Card, Problem, Scroll } from "../components/layout";
 import { Report } from "../components/report";
 import { useRows, useTask } from "../hooks";
 import { useShown } from "../internal";
+import { replacesSunset } from "../object/kinds";
 import { builtin } from "../sql";
 import { database } from "../state";
 import { relationKind } from "../table/model";
@@ -164,6 +165,7 @@ function Schemas() {
           label="Expose schema"
           about="Clients can then use all of its tables and functions that their role has privileges on."
           fields={{ schema_name: { label: "Schema", required: true } }}
+          check={replacesSunset}
           sql={(values) => `SELECT ${builtin("expose_schema", values)}`}
         />
       }
