@@ -7,7 +7,10 @@ import (
 
 // A receiver is truncated only on request, since it may be an archive. Until then its sink records why it may differ from the table.
 
-const divergenceMigration = "ALTER TABLE datapunk_sink.sinks ADD diverged text"
+// The causes have a table of their own. A worker keeps updating its sink's row, so DDL that wrote it would fail under REPEATABLE READ.
+const divergenceMigration = `
+CREATE TABLE datapunk_sink.divergences (sink bigint PRIMARY KEY REFERENCES datapunk_sink.sinks ON DELETE CASCADE, cause text NOT NULL);
+ALTER TABLE datapunk_sink.divergences ENABLE ROW LEVEL SECURITY;`
 
 const (
 	causeDDL     = "a statement has changed rows of the table without logging them"
@@ -29,7 +32,7 @@ func recordsDivergence(s ext.Session) (bool, error) {
 		return false, err
 	}
 	sinks := memberTable(c)
-	return sinks != nil && sinks.Number("diverged") > 0, nil
+	return sinks != nil && c.RelationNamed(sinks.Schema, "divergences") != nil, nil
 }
 
 // setDiverged stores a cause, which must quote no data. An empty one says that the receiver is right.
@@ -37,7 +40,11 @@ func (k *sink) setDiverged(s ext.Session, cause string) error {
 	if ready, err := recordsDivergence(s); !ready {
 		return err
 	}
-	_, err := s.System("UPDATE datapunk_sink.sinks SET diverged = nullif($2, '') WHERE id = $1", k.id, cause)
+	if cause == "" {
+		_, err := s.System("DELETE FROM datapunk_sink.divergences WHERE sink = $1", k.id)
+		return err
+	}
+	_, err := s.System("INSERT INTO datapunk_sink.divergences VALUES ($1, $2) ON CONFLICT (sink) DO UPDATE SET cause = $2", k.id, cause)
 	return err
 }
 

@@ -12,10 +12,11 @@ var objectKinds = []ext.ObjectKind{{
 	Work: &ext.ObjectWork{Job: "id", State: object.StoredState, Switch: object.ByName(pause, resumeAsIs)},
 	Is:   func(r ext.Record) bool { return r["name"] != "" },
 	Root: ext.ObjectTable{Name: "datapunk_sink.sinks", Rules: sinkRules, Owner: "owner",
-		Status: []string{"version", "paused", "slot", "position", "round_end", "expired", "needs_snapshot", "resync", "diverged", "sent",
+		Status: []string{"version", "paused", "slot", "position", "round_end", "expired", "needs_snapshot", "resync", "sent",
 			"rejected", "last_delivery", "failures", "last_error", "last_error_at"},
 		References: []ext.Reference{{Column: "source"}, {Column: "server", Form: ext.ServerName}}},
-	Parts:  []ext.ObjectTable{{Name: "datapunk_sink.errors", Class: ext.LocalState, Links: []ext.Link{{Column: "sink", Key: "id"}}}},
+	Parts: []ext.ObjectTable{{Name: "datapunk_sink.errors", Class: ext.LocalState, Links: []ext.Link{{Column: "sink", Key: "id"}}},
+		{Name: "datapunk_sink.divergences", Class: ext.LocalState, Links: []ext.Link{{Column: "sink", Key: "id"}}}},
 	Copied: startOver,
 }, {
 	Name: "change feed", NameColumns: []string{"source"}, Revised: object.NextVersion,

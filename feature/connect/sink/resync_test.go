@@ -140,6 +140,12 @@ func TestDivergedReceiver(t *testing.T) {
 	n.Want(warnings)
 	n.As("app").Fails("SELECT datapunk.resync_sink('s')", "must be owner")
 	n.As("app").Fails("SELECT datapunk.accept_sink_divergence('s')", "must be owner")
+	older := n.As("postgres") // whose snapshot does not have the worker's latest position
+	older.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+	n.Run("INSERT INTO t VALUES (4, 4)")
+	n.Await("SELECT rows_sent FROM datapunk.sinks", "4")
+	older.Run("TRUNCATE a; COMMIT")
+	repair("INSERT INTO t VALUES (1, 1)")
 	repair("ALTER TABLE t DETACH PARTITION a")
 	repair("SET datapunk.sink_resync = off; ALTER TABLE t ALTER v TYPE bigint USING v * 2; RESET datapunk.sink_resync")
 	repair("SELECT datapunk.pause_sink('s'); DELETE FROM t WHERE id = 2; SELECT datapunk.resume_sink('s', restart => true)")

@@ -93,12 +93,18 @@ func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
+	cause := "NULL::text"
+	if exists, err := recordsDivergence(s); err != nil {
+		return nil, err
+	} else if exists {
+		cause = "(SELECT cause FROM datapunk_sink.divergences WHERE sink = id)"
+	}
 	rows, err := s.System(`SELECT name, pg_get_userbyid(owner), source::oid, CASE WHEN own THEN url END, format,
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' WHEN name IS NULL THEN 'tracking'
 				WHEN needs_snapshot OR position IS NULL OR migrated->>'resync' <> '0' THEN 'snapshot' ELSE 'running' END, pg_lsn(position),
 			CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - pg_lsn(position),
 			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot,
-			coalesce(migrated->>'rejected', '0')::bigint, coalesce(migrated->>'max_errors', '0')::bigint, migrated->>'diverged', owner::oid
+			coalesce(migrated->>'rejected', '0')::bigint, coalesce(migrated->>'max_errors', '0')::bigint, `+cause+`, owner::oid
 		FROM datapunk_sink.sinks k, to_jsonb(k) migrated, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here)
 	for i, r := range rows {
