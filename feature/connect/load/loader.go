@@ -34,6 +34,8 @@ type Options struct {
 	RejectLimit int64
 	Errors      *desc.Relation
 	OnReject    func(Failure)
+	// AsPipeline is optional. Retry has it call fn with the settings in which the pipeline of a row reads values.
+	AsPipeline func(name string, fn func() error) error
 	// Pipeline and Dialect are recorded with failures, for Retry.
 	Pipeline string
 	Dialect  format.Options

@@ -37,7 +37,12 @@ func Retry(s ext.Session, o Options, runID, id any, transformOf func(pipeline st
 			break
 		}
 		for i := 0; i < len(page) && err == nil; i++ {
-			after, err = page[i].Int(0), l.retry(page[i], transformOf)
+			retry := func() error { return l.retry(page[i], transformOf) }
+			if after = page[i].Int(0); o.AsPipeline == nil {
+				err = retry()
+			} else {
+				err = o.AsPipeline(page[i].Text(2), retry)
+			}
 		}
 	}
 	return l.Rows, l.Rejected, cmp.Or(err, l.Balance())

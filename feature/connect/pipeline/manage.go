@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/ext/object"
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
@@ -437,7 +438,18 @@ func retryErrors(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	loaded, rejected, err := load.Retry(s, load.Options{Target: target, Errors: errors}, args[2], args[3], func(name string) (string, error) {
+	asPipeline := func(name string, fn func() error) error {
+		var settings []string
+		if i := slices.IndexFunc(all, func(p *pipeline) bool { return p.name == name }); i >= 0 {
+			for _, setting := range []string{"timezone", "datestyle"} {
+				if value := all[i].Settings[setting]; value != "" {
+					settings = append(settings, setting+"="+value)
+				}
+			}
+		}
+		return engine.SessionOf(s).WithSettings(settings, fn)
+	}
+	loaded, rejected, err := load.Retry(s, load.Options{Target: target, Errors: errors, AsPipeline: asPipeline}, args[2], args[3], func(name string) (string, error) {
 		return transformOf(s, all, name, target)
 	})
 	return []ext.Row{{loaded, rejected}}, err

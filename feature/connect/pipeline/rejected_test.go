@@ -39,3 +39,22 @@ func testRejectedRowsAreWarnings(t *testing.T) {
 	n.Run("SELECT datapunk.retry_errors('t')")
 	n.Want(warnings)
 }
+
+func TestRetryReadsTimesAsThePipeline(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testRetryReadsTimesAsThePipeline)
+}
+
+func testRetryReadsTimesAsThePipeline(t *testing.T) {
+	n, _ := startFiles(t, "")
+	n.Run("CREATE TABLE u (at timestamptz, n int)")
+	for _, zone := range []string{"Asia/Tokyo", "Europe/Berlin"} {
+		s := spool{t, t.TempDir()}
+		s.put("a.csv", "at,n\n2026-07-01 12:00,1\n2026-07-01 12:00,x\n")
+		n.Run("SET timezone = '" + zone + "'; SELECT datapunk.create_pipeline('" + zone + "', '" + s.dir + "/', 'u', schedule => '10ms')")
+	}
+	n.Await("SELECT count(*) FROM u_errors", "2")
+	n.Run(`SET timezone = 'America/New_York'; UPDATE u_errors SET fields = fields || '{"n": 2}'`)
+	n.Want("SELECT loaded, current_setting('timezone') FROM datapunk.retry_errors('u')", "2|America/New_York")
+	n.Want("SELECT to_char(at AT TIME ZONE 'UTC', 'HH24:MI'), sum(n) FROM u GROUP BY 1 ORDER BY 1", "03:00|3", "10:00|3")
+}
