@@ -22,6 +22,10 @@ var (
 	otherNames     = strings.Fields(`count kind etag object offset start startat cursor nextcursor nextpagetoken nextsynctoken nexttoken previous prev
 		currentpage resultsizeestimate odatacontext requestid`)
 	errorNames = strings.Fields("error errors errormessage errormessages")
+	codeNames  = strings.Fields("status stat result code statuscode errcode errorcode errno")
+	textNames  = strings.Fields("message msg errmsg detail")
+	// outcomeNames are all that may tell a failure from a success.
+	outcomeNames = slices.Concat(errorNames, codeNames, textNames, []string{"ok", "success"})
 )
 
 var punctuation = strings.NewReplacer("_", "", "-", "", "@", "", ".", "", "$", "", "[", "", "]", "")
@@ -67,14 +71,19 @@ func (e envelope) has(names []string, value string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(scalarText(e[name]), value) })
 }
 
-// isEmpty reports whether a value says nothing, as in "error": {"code": 0, "message": "none"}.
-func isEmpty(value []byte) bool {
+var (
+	noValue = []string{"", "false", "0", "none", "null"}
+	noError = append([]string{"ok", "success", "200", "no error", "no errors"}, noValue...)
+)
+
+// saysOnly reports whether a value has nothing but some words, as "error": {"code": 0, "message": "none"} has.
+func saysOnly(value []byte, words []string) bool {
 	if value == nil || jsonb.IsScalar(value) {
-		return slices.Contains([]string{"", "false", "0", "none", "null", "ok", "success"}, strings.ToLower(scalarText(value)))
+		return slices.Contains(words, strings.ToLower(scalarText(value)))
 	}
 	empty := true
 	jsonb.Each(value, func(_ int, _ string, member []byte) bool {
-		empty = isEmpty(member)
+		empty = saysOnly(member, words)
 		return empty
 	})
 	return empty
@@ -84,7 +93,7 @@ func isEmpty(value []byte) bool {
 // since it may describe something else. So may a member that the path to the rows has.
 func (e envelope) failure(path string, items bool) string {
 	for _, name := range errorNames {
-		if !isEmpty(e[name]) && !(items && jsonb.KindOf(e[name]) == jsonb.Number) && !strings.Contains(normalName(path), name) {
+		if !saysOnly(e[name], noError) && !(items && jsonb.KindOf(e[name]) == jsonb.Number) && !strings.Contains(normalName(path), name) {
 			return name
 		}
 	}
@@ -93,7 +102,7 @@ func (e envelope) failure(path string, items bool) string {
 			return name
 		}
 	}
-	for _, name := range []string{"status", "stat", "result", "code", "statuscode", "message", "msg", "detail"} {
+	for _, name := range slices.Concat(codeNames, textNames) {
 		if !items && failedStatus.MatchString(scalarText(e[name])) {
 			return name
 		}
@@ -101,11 +110,46 @@ func (e envelope) failure(path string, items bool) string {
 	return ""
 }
 
-var failedStatus = regexp.MustCompile(`(?i)^[45]\d\d$|^(error|fail)|(internal|server|unknown).error|rate.?limit|query.limit|exceeded|too many|` +
-	`denied|unauthorized|timed? ?out|try again|unavailable`)
+// troubleWords describe a failure that has nothing to do with the end of the rows.
+const troubleWords = `(internal|server|unknown).error|(rate|query|request).?limit|limit.exceeded|result window|too many|denied|unauthorized|` +
+	`(expired|invalid).{0,10}token|token.{0,20}expired|timed? ?out|try again|unavailable`
 
-// onlyDescribes reports whether a document has nothing but empty values and what describes a page, as when an empty list is left out.
-func onlyDescribes(value []byte) bool {
+var (
+	trouble      = regexp.MustCompile(`(?i)` + troubleWords)
+	failedStatus = regexp.MustCompile(`(?i)^[45]\d\d$|^(error|fail)|exceeded|` + troubleWords)
+	emptyStatus  = regexp.MustCompile(`(?i)^2\d\d$|zero.results|no.content|empty`)
+	// nothingFound matches the messages for an empty list, which some APIs call a failure.
+	nothingFound = regexp.MustCompile(`(?i)^no (more |matching )?(results?|records?|data|items?|entries|rows)( (was |were )?(found|available))?[.!]?$`)
+)
+
+// scalars has the text of the members of a document outside its arrays, by normalName.
+type scalars map[string]string
+
+func (s scalars) add(object []byte) {
+	if jsonb.KindOf(object) != jsonb.Object {
+		return
+	}
+	jsonb.Each(object, func(_ int, name string, value []byte) bool {
+		if s.add(value); jsonb.IsScalar(value) {
+			s[normalName(name)] = scalarText(value)
+		}
+		return true
+	})
+}
+
+// otherCode returns the member that has another status code than on a page with items, or "".
+func (e envelope) otherCode(usual scalars) string {
+	for _, name := range codeNames {
+		if code := scalarText(e[name]); code != "" && usual[name] != "" && code != usual[name] && !emptyStatus.MatchString(code) {
+			return name
+		}
+	}
+	return ""
+}
+
+// onlyDescribes reports whether a document has nothing but empty values, what describes a page, and what a page with items had too.
+// That is how it looks if an empty list is left out.
+func onlyDescribes(value []byte, usual scalars) bool {
 	if jsonb.KindOf(value) != jsonb.Object {
 		return jsonb.KindOf(value) == jsonb.Null || jsonb.KindOf(value) == jsonb.Array && jsonb.Len(value) == 0
 	}
@@ -113,7 +157,9 @@ func onlyDescribes(value []byte) bool {
 	return !slices.ContainsFunc(jsonb.Pairs(value), func(p jsonb.Pair) bool {
 		name, text := normalName(p.Key), strings.ToLower(scalarText(p.Value))
 		succeeded := (name == "ok" || name == "success") && text == "true" || name == "status" && (text == "ok" || text == "success")
-		return !succeeded && !slices.Contains(known, name) && !onlyDescribes(p.Value)
+		before, had := usual[name]
+		had = had && (strings.EqualFold(before, text) || !slices.Contains(outcomeNames, name))
+		return !succeeded && !had && !slices.Contains(known, name) && !onlyDescribes(p.Value, usual)
 	})
 }
 
@@ -132,7 +178,7 @@ func message(value []byte) string {
 	case jsonb.Object:
 		e := envelope{}
 		e.add(value)
-		for _, name := range slices.Concat([]string{"message", "errordescription"}, errorNames, []string{"detail", "msg", "title"}) {
+		for _, name := range slices.Concat([]string{"message", "errordescription"}, errorNames, []string{"detail", "msg", "errmsg", "title"}) {
 			if text := message(e[name]); text != "" {
 				return text
 			}

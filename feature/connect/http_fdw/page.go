@@ -13,7 +13,6 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
-	"datapunk/sql/fdw"
 	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
 	"datapunk/types/jsonpath"
@@ -81,20 +80,36 @@ func (s *scan) check(p *page, path string) error {
 	if err != nil || strings.HasPrefix(path, "lax") {
 		return err
 	}
-	if len(p.rows) == 1 && bytes.Equal(p.rows[0], list) && jsonb.KindOf(list) == jsonb.Object { // an object stands for the list
+	if list != nil && jsonb.KindOf(list) == jsonb.Object { // an object stands for the list
 		whole := bytes.Equal(list, p.document)
-		if found = !(whole && s.listed) && s.describesRow(list); found && whole {
+		if row := !(whole && s.listed) && s.describesRow(list); row && whole {
 			clear(p.envelope)
-		} else if !found {
-			p.rows, p.items = nil, nil
+		} else if !row && len(p.rows) == 1 && bytes.Equal(p.rows[0], list) {
+			p.rows, p.items, found = nil, nil, false
 			p.envelope.add(list)
 		}
 	}
 	s.listed = s.listed || jsonb.KindOf(p.document) == jsonb.Array
+	member := p.envelope.failure(path, len(p.items) > 0)
+	switch {
+	case len(p.items) > 0:
+		s.usual = scalars{}
+		if s.usual.add(p.document); member != "" { // an object further down, or with an ID, describes what the items belong to
+			top := envelope{}
+			if top.add(p.document); top["id"] != nil {
+				return nil
+			}
+			member = top.failure(path, true)
+		}
+	case s.outlook != promised && nothingFound.MatchString(message(p.document)):
+		return nil
+	case member == "" && (!found || list != nil):
+		member = p.envelope.otherCode(s.usual)
+	}
 	var e *pgerr.Error
-	if member := p.envelope.failure(path, len(p.items) > 0); member != "" {
+	if member != "" {
 		e = pgerr.Newf(pgerr.FdwError, "server \"%s\" reported an error in member \"%s\" of its response", s.client.Server.Name, member)
-	} else if !found && !onlyDescribes(p.document) {
+	} else if !found && !onlyDescribes(p.document, s.usual) {
 		e = pgerr.Newf(pgerr.FdwError, "the response of server \"%s\" has no rows at path %s", s.client.Server.Name, path)
 	} else {
 		return nil
@@ -102,15 +117,26 @@ func (s *scan) check(p *page, path string) error {
 	return s.client.withMessage(e, p.document, s.url).WithHint("If such a response is normal, begin the table's option \"path\" with lax.")
 }
 
-// describesRow reports whether an object has a member that the table reads.
+// describesRow reports whether an object has a member that the table reads. In what looks like an error, one such as "status" counts only
+// if the table reads all its members, or no others.
 func (s *scan) describesRow(object []byte) bool {
-	members := jsonb.Pairs(object)
-	return len(s.table.Columns) == 0 || slices.ContainsFunc(s.table.Columns, func(c fdw.Column) bool {
+	members, e, read, lacksData := jsonb.Pairs(object), envelope{}, 0, false
+	e.add(object)
+	failed := e.failure("", false) != ""
+	for _, c := range s.table.Columns {
 		field := cmp.Or(connector.Text(c.Options, "field"), c.Name)
 		first, _, _ := strings.Cut(field, ".")
-		return connector.Text(c.Options, "metadata") != "" ||
-			slices.ContainsFunc(members, func(p jsonb.Pair) bool { return strings.EqualFold(p.Key, field) || p.Key == first })
-	})
+		present := slices.ContainsFunc(members, func(p jsonb.Pair) bool { return strings.EqualFold(p.Key, field) || p.Key == first })
+		switch data := !slices.Contains(outcomeNames, normalName(first)); {
+		case connector.Text(c.Options, "metadata") != "" || present && (data || !failed):
+			return true
+		case present:
+			read++
+		case data && connector.Text(c.Options, "parameter") == "":
+			lacksData = true
+		}
+	}
+	return len(s.table.Columns) == 0 || read > 0 && (!lacksData || read >= len(members))
 }
 
 // findList follows a path to the first list that it iterates over, and adds the objects on the way to the envelope. It returns what is
@@ -122,13 +148,17 @@ func (s *scan) findList(p *page, path string) (instead []byte, exists bool, _ er
 			continue
 		}
 		found, err := s.paths.Query(prefix, p.document, jsonpath.Options{})
+		if i := strings.LastIndex(prefix, "["); err == nil && len(found) == 0 && strings.HasSuffix(prefix, "]") && checkPath(prefix[:i]) == nil {
+			found, err = s.paths.Query(prefix[:i], p.document, jsonpath.Options{}) // the subscript is beyond the end of its array
+			return nil, len(found) > 0 && jsonb.KindOf(found[0]) == jsonb.Array, err
+		}
 		if err != nil || len(found) != 1 || jsonb.KindOf(found[0]) == jsonb.Array {
 			return nil, len(found) > 0, err
 		}
 		if step == "." || len(p.envelope) == 0 { // otherwise it is a row
 			p.envelope.add(found[0])
 		}
-		if step != "." { // null is how many APIs write an empty list
+		if step != "." || jsonb.KindOf(found[0]) == jsonb.Null && message(p.document) == "" { // null is how many APIs write an empty list
 			return slices.Clone(found[0]), true, nil
 		}
 	}
@@ -202,3 +232,6 @@ func (p *page) total() int {
 	}
 	return total
 }
+
+// pageCount returns the number of all pages, or -1.
+func (p *page) pageCount() int { return p.count(pagesNames, "X-Total-Pages", "X-WP-TotalPages") }

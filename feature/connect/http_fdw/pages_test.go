@@ -59,6 +59,7 @@ func TestLastPagesAndErrors(t *testing.T) {
 		paged, offset   = list + ", page_parameter 'p'", list + ", offset_parameter 'o'"
 		linked, cursor  = list + ", next '$.link'", list + ", next '$.c', cursor_parameter 'c'"
 		one, two, first = `{"items": [#1]}`, `{"items": [#2]}`, `{"items": [#1], "c": "a", "link": "?p=2"}`
+		full, three     = `{"items": [#1, #2]}`, `{"items": [#3]}`
 	)
 	api := &script{}
 	n, _ := start(t, api.serve)
@@ -71,16 +72,30 @@ func TestLastPagesAndErrors(t *testing.T) {
 		{paged, "{1}", one, `{}`},
 		{paged, "{1}", one, `{"kind": "list", "total": 1, "ok": true}`},
 		{paged, "{1}", one, `{"items": null, "error": {"code": 0}}`},
-		{paged, "{1,2}", one, two, two},
-		{paged, "{1,2}", one, two, one},
+		{paged, "{1,2}", one, two, two, two},
+		{paged, "{1,2}", one, two, one, two},
+		{paged, "{1,2,3}", full, three, three},
 		{paged, "{1}", `{"items": [#1], "total": 1}`, one},
 		{paged, "{1,2}", one, `{"items": [#2], "meta": {"hasMore": false}}`},
 		{paged, "{1,2}", one, `{"items": [], "has_more": true}`, two, "204 "},
-		{offset, "{1,2}", `{"items": [#1], "count": 2}`, `{"items": [#2], "count": 2}`},
+		{offset, "{1,2}", `{"items": [#1], "count": 2}`, `{"items": [#2], "count": 2}`, "403 "},
+		{offset, "{1,2,3}", `{"items": [#1, #2], "count": 3}`, `{"items": [#3], "count": 3}`},
+		{paged, "{1,2,3}", `{"items": [#1], "total": 2}`, `{"items": [#2], "total": 2}`, `{"items": [#3], "total": 2}`, `{"items": []}`},
+		{paged, "{1,2}", `Link: <?p=2>; rel=last|` + one, `Link: <?p=2>; rel=last|` + two, `{"items": []}`},
+		{paged, "{1,3}", `{"items": [#1], "pages": 3}`, `{"items": [], "pages": 3}`, `{"items": [#3], "pages": 3}`, "404 "},
+		{paged, "{1}", `{"items": [#1], "stats": {"took": 3}, "code": 0}`, `{"stats": {"took": 1}, "code": 0}`},
+		{paged, "{1}", one, `{"success": false, "message": "No records found", "items": []}`},
+		{list, "NULL", `{"success": false, "message": "No data found."}`},
+		{list, "{1}", `{"error": {"code": 200, "message": "No error"}, "items": [#1]}`},
+		{list, "{1}", `{"id": "job", "error": "step 1 failed", "items": [#1]}`},
+		{"path '$.job.steps[*]'", "{1}", `{"job": {"success": false, "steps": [#1]}}`},
+		{"path '$.results[0].hits[*]'", "NULL", `{"results": [], "query": "a"}`},
+		{"path '$.data.user.posts[*]'", "NULL", `{"data": {"user": null}, "extensions": {"cost": 1}}`},
+		{"path '$ ? (@.id == 2)'", "NULL", `{"id": 1, "status": "failed"}`},
 		{paged, "{1,2}", `{"items": [#1], "total": 1}`, `{"items": [#2], "total": 1}`, `{"items": []}`},
-		{paged, "{1,2}", `X-Total-Pages: 2|` + one, `X-Total-Pages: 2|` + two},
-		{paged + ", url '?p=0'", "{1,2,3}", `{"items": [#1], "last_page": 2}`, `{"items": [#2], "last_page": 2}`, `{"items": [#3], "last_page": 2}`},
-		{paged, "{1,2}", one, `Link: <?p=1>; rel=prev|` + two},
+		{paged, "{1,2}", `X-Total-Pages: 2|` + one, `X-Total-Pages: 2|` + two, two},
+		{paged + ", url '?p=0'", "{1,2,3}", `{"items": [#1], "last_page": 2}`, `{"items": [#2], "last_page": 2}`, `{"items": [#3], "last_page": 2}`, "400 "},
+		{paged, "{1,2}", one, `Link: <?p=1>; rel=prev|` + two, "400 "},
 		{cursor, "{1,2}", first, `{"items": [#2], "c": ""}`},
 		{cursor, "{1,2}", first, `{"items": [#2], "c": 0}`},
 		{cursor, "{1,2}", first, `{"items": [#2], "c": "b", "has_more": false}`},
@@ -102,6 +117,14 @@ func TestLastPagesAndErrors(t *testing.T) {
 		{paged, "status 403", one, "403 "},
 		{offset, "status 400", one, `400 {"error": {"message": "Result window is too large"}}`},
 		{paged, "paging loop", `{"items": [#1], "count": 1}`, `{"items": [#1], "count": 1}`},
+		{paged, "paging loop", one, two, two, three},
+		{paged, "status 400", full, three, `400 {"error": {"message": "Application request limit reached"}}`},
+		{paged, "status 400", `{"items": [#1], "limit": 9}`, `{"items": [#2], "limit": 9}`, "400 "},
+		{paged, "status 403", `{"items": [#1], "total": 1}`, `{"items": [#2], "total": 2}`, "403 "},
+		{paged, `member "code"`, `{"code": 0, "items": [#1]}`, `{"code": 10001, "msg": "busy", "items": null}`},
+		{paged, "no rows at path", `{"msg": "done", "items": [#1]}`, `{"msg": "busy"}`},
+		{"path '$.data.nodes[*]'", "no rows at path", `{"data": null, "message": "slow down"}`},
+		{offset, "has more rows", one, `{"items": [], "has_more": true}`},
 		{cursor, "has more rows", `{"items": [#1], "has_more": true}`},
 		{paged, "try again", one, `{"ok": false, "error": "try again"}`},
 		{paged, "no rows at path", one, `{"message": "slow down"}`},
@@ -129,10 +152,18 @@ func TestLastPagesAndErrors(t *testing.T) {
 			t.Errorf("%q: got %s%s, and %d responses are left", c, got, nodetest.Describe(err), len(left))
 		}
 	}
-	api.play(`401 {"message": "hunter22 is no key"}`)
-	if _, err := n.Try(table("url '?key=hunter22'") + "TABLE f"); err == nil || strings.Contains(nodetest.Describe(err), "hunter22") {
-		t.Errorf("got %s", nodetest.Describe(err))
+	for _, quote := range []string{"hunter/22", "hunter%2F22"} {
+		api.play(`401 {"message": "` + quote + ` is no key"}`)
+		if _, err := n.Try(table("url '?key=hunter%2F22'") + "TABLE f"); err == nil || strings.Contains(nodetest.Describe(err), "hunter") {
+			t.Errorf("got %s", nodetest.Describe(err))
+		}
 	}
+	const failure = `{"status": "error", "message": "slow down"}`
+	api.play(failure, failure, failure)
+	n.Run("CREATE FOREIGN TABLE orders (id int, status text) SERVER api; CREATE FOREIGN TABLE health (status text) SERVER api")
+	n.Fails("TABLE orders", "reported an error")
+	n.Want("TABLE health", "error")
+	n.Want("ALTER FOREIGN TABLE orders ADD message text; SELECT message FROM orders", "slow down")
 }
 
 func TestOddValues(t *testing.T) {
@@ -220,6 +251,7 @@ func TestWarnsOfUnreadRows(t *testing.T) {
 	for _, c := range [][]string{
 		{"1", "", `{"items": [#1], "has_more": true}`},
 		{"1", ", page_parameter 'p'", `{"items": [#2], "total": 2}`, `{"items": []}`},
+		{"1", ", page_parameter 'p'", `{"items": [#2], "total": 2}`, "204 "},
 		{"0", ", page_parameter 'p'", `{"items": [#1], "total": 1, "next": "?p=2"}`, `{"items": [], "next": "?p=3"}`},
 	} {
 		api.play(c[2:]...)
@@ -228,4 +260,12 @@ func TestWarnsOfUnreadRows(t *testing.T) {
 			t.Errorf("%q: %d warnings, %v", c, warnings, err)
 		}
 	}
+}
+
+func TestPipelineWarnsOfUnreadRows(t *testing.T) {
+	testsize.Slow(t)
+	n, _ := start(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"items": [{"id": 1}], "total": 5}`) })
+	n.Run(`CREATE FOREIGN TABLE f (id int) SERVER api OPTIONS (path '$.items[*]'); CREATE TABLE t (id int);
+		SELECT datapunk.create_pipeline('p', 'f', 't', cursor_column => 'id')`)
+	n.Await("SELECT state, rows_loaded, last_error LIKE 'the API has more rows%counts 5 items%' FROM datapunk.pipelines", "running|1|t")
 }

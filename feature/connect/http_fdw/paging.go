@@ -25,17 +25,19 @@ type paging struct {
 	pages, items, largest int // the numbers of pages read, of their items, and of those of the largest
 	total                 int // of all items, as the last page with any has it; or -1
 	outlook               outlook
+	miscounts             bool // items have followed what seemed to be the last page
 }
 
 // outlook is what the last page has said about further ones.
 type outlook int
 
 const (
-	unknown  outlook = iota
-	promised         // so their absence is an error
-	short            // it had fewer items than others
-	complete         // its count of all items is reached
-	final            // it says so
+	unknown   outlook = iota
+	promised          // so their absence is an error
+	short             // it had fewer items than others
+	complete          // its total is reached, but may count something else
+	exhausted         // its total or its links show no further page, but a total may be capped
+	final             // it says so
 )
 
 func newPaging(t *fdw.Table) (p paging, err error) {
@@ -69,6 +71,14 @@ func (p *paging) count(n int) {
 	p.set(p.page+p.offset, strconv.Itoa(p.counter))
 }
 
+// skip moves past a counted page.
+func (p *paging) skip(items int) {
+	if p.page != "" {
+		items = 1
+	}
+	p.count(items)
+}
+
 // set replaces a query parameter, and leaves the others as they were written.
 func (p *paging) set(name, value string) {
 	others := slices.DeleteFunc(strings.Split(p.url.RawQuery, "&"), func(pair string) bool {
@@ -83,7 +93,7 @@ func (p *paging) advance(last *page) (err error) {
 	items, link := len(last.items), last.link
 	p.pages, p.items, p.largest = p.pages+1, p.items+items, max(p.largest, items)
 	if items > 0 {
-		p.total = last.total()
+		p.total, p.miscounts = last.total(), p.miscounts || p.outlook == complete && p.total >= 0 || p.outlook == exhausted
 	}
 	p.outlook = p.assess(last)
 	if p.next == "" && !p.counted() {
@@ -91,13 +101,13 @@ func (p *paging) advance(last *page) (err error) {
 	} else if p.cursor != "" && (link == "0" || link == "-1") {
 		link = ""
 	}
-	switch {
-	case p.outlook == final:
+	switch more := last.envelope.has(moreNames, "true"); {
+	case p.outlook == final || p.outlook == exhausted && items < p.largest:
 		p.url = nil
-	case p.page != "" && (items > 0 || last.envelope.has(moreNames, "true")):
-		p.count(1)
-	case p.offset != "" && items > 0:
-		p.count(items)
+	case p.counted() && items > 0 || p.page != "" && (more || p.outlook == promised && last.pageCount() > p.counter):
+		p.skip(items)
+	case p.offset != "" && more:
+		return pgerr.New(pgerr.FdwError, "the API says that it has more rows, but returned none")
 	case link == "" && p.next != "" && p.outlook == promised:
 		return pgerr.Newf(pgerr.FdwError, "the API says that it has more rows, but nothing at %s", p.next).WithHint("Check the table's option next.")
 	case link == "":
@@ -112,7 +122,7 @@ func (p *paging) advance(last *page) (err error) {
 	return nil
 }
 
-// assess reads what a page says about further ones. A count ends the scan only if it cannot be that of something else.
+// assess reads what a page says about further ones.
 func (p *paging) assess(last *page) outlook {
 	e, header := last.envelope, last.response.Header
 	switch {
@@ -122,22 +132,21 @@ func (p *paging) assess(last *page) outlook {
 		return final
 	case !p.counted():
 		return unknown
-	case linkTo(header, "next") != "" || slices.ContainsFunc(nextNames, func(name string) bool { return !isEmpty(e[name]) }):
+	case linkTo(header, "next") != "" || slices.ContainsFunc(nextNames, func(name string) bool { return !saysOnly(e[name], noValue) }):
 		return promised
-	case linkTo(header, "prev")+linkTo(header, "first")+linkTo(header, "last") != "":
-		return final
+	case !p.miscounts && linkTo(header, "prev")+linkTo(header, "first")+linkTo(header, "last") != "":
+		return exhausted
 	}
-	total, pages, size := p.total, last.count(pagesNames, "X-Total-Pages", "X-WP-TotalPages"), e.number(sizeNames)
-	switch {
+	switch total, pages := p.total, last.pageCount(); {
 	case p.skips:
-	case p.pages > 1 && (total == p.items && total > len(last.items) || p.page != "" && pages == p.counter && pages != len(last.items)):
-		return final
+	case !p.miscounts && p.pages > 1 && (total == p.items && total > len(last.items) || p.page != "" && pages == p.counter && pages != len(last.items)):
+		return exhausted
 	case total > p.items || pages > p.pages && total < 0:
 		return promised
-	case total == p.items || pages == p.pages:
+	case !p.miscounts && (total == p.items || pages == p.pages):
 		return complete
 	}
-	if len(last.items) < max(size, p.largest) {
+	if len(last.items) < p.largest || p.pages == 1 && len(last.items) < e.number(sizeNames) { // an API may echo a size that it does not grant
 		return short
 	}
 	return unknown

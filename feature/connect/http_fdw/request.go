@@ -107,6 +107,10 @@ func (c *Client) withMessage(e *pgerr.Error, document []byte, requested *url.URL
 			secrets = append(secrets, strings.Fields(value)...)
 		}
 	}
+	for pair := range strings.SplitSeq(requested.RawQuery, "&") {
+		_, encoded, _ := strings.Cut(pair, "=")
+		secrets = append(secrets, encoded)
+	}
 	const shortest, longest = 4, 300
 	quoted := func(secret string) bool { return len(secret) >= shortest && strings.Contains(text, secret) }
 	if text == "" || len(text) > longest || slices.ContainsFunc(secrets, quoted) || c.OAuth != nil && longWord.MatchString(text) {

@@ -34,7 +34,9 @@ type scan struct {
 	escaped    bool
 	line       int64
 
-	listed bool // a page was an array, so that an object is no row
+	listed  bool    // a page was an array, so that an object is no row
+	usual   scalars // of the last page with items
+	repeats bool    // the last page was a repetition, which is the end if no new page follows
 	// visited has the number of the last page with each URL, and returned that of the first with each list of items.
 	visited, returned map[[sha256.Size]byte]int
 }
@@ -93,12 +95,21 @@ func (s *scan) readPage(ctx context.Context) error {
 		if response != nil && (p == nil || len(p.items) == 0) && s.pastEnd(response.StatusCode, body) {
 			err = nil
 		}
-		s.url = nil
+		if s.url = nil; err == nil {
+			s.warnOfRest()
+		}
 		return err
 	}
-	if repeated, err := s.checkRepetition(p); repeated {
+	switch repeated, err := s.checkRepetition(p); {
+	case repeated && err == nil && s.counted() && s.outlook == unknown && !s.repeats: // new items may have shifted the pages by one
+		s.repeats = true
+		s.skip(len(p.items))
+		return nil
+	case repeated:
 		s.url = nil
 		return err
+	case s.repeats && len(p.items) > 0:
+		return pagingLoop()
 	}
 	if err := s.advance(p); err != nil {
 		return err
@@ -125,21 +136,26 @@ func (s *scan) warnOfRest() {
 	if e.Severity = "WARNING"; s.total > s.items {
 		e = e.WithDetail("It counts %d items, and its pages had %d.", s.total, s.items)
 	}
-	session.Notice(e)
+	connector.WarnUnread(session, e)
 }
 
 // pastEnd reports whether a failure only says that a counted page follows the last.
 func (s *scan) pastEnd(status int, body []byte) bool {
-	switch {
+	document, _, _ := parseJSON(body)
+	switch text := message(document); {
 	case !s.counted() || s.items == 0 || s.outlook == promised:
+		return false
+	case s.outlook == exhausted:
+		return true
+	case trouble.MatchString(text):
 		return false
 	case status == http.StatusNotFound || status == http.StatusGone || status == http.StatusRequestedRangeNotSatisfiable:
 		return true
 	case !slices.Contains([]int{http.StatusOK, http.StatusBadRequest, http.StatusUnprocessableEntity}, status):
 		return false
+	default:
+		return beyondEnd.MatchString(text) || nothingFound.MatchString(text) || status != http.StatusOK && s.outlook != unknown
 	}
-	document, _, _ := parseJSON(body)
-	return beyondEnd.MatchString(message(document)) || status != http.StatusOK && s.outlook != unknown
 }
 
 // checkRepetition reports whether a page is one that was read. That is how some APIs end, but also what a wrong option leads to.
@@ -162,5 +178,9 @@ func (s *scan) checkRepetition(p *page) (repeated bool, _ error) {
 	if !repeated || end && s.outlook != promised {
 		return repeated, nil
 	}
-	return true, pgerr.New(pgerr.FdwError, "paging loop: the API repeated an earlier page").WithHint("Check the table's paging options.")
+	return true, pagingLoop()
+}
+
+func pagingLoop() error {
+	return pgerr.New(pgerr.FdwError, "paging loop: the API repeated an earlier page").WithHint("Check the table's paging options.")
 }

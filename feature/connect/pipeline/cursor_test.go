@@ -110,6 +110,34 @@ func testCursorVersions(t *testing.T) {
 	n.Await(cursorIDs, "{4}")
 }
 
+func TestCursorIdentity(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testCursorIdentity)
+}
+
+func testCursorIdentity(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run(`CREATE TABLE base (n int, day date DEFAULT '2020-01-01'); INSERT INTO base VALUES (2), (4); CREATE SEQUENCE numbers;
+		CREATE VIEW inner_view AS SELECT now() AS read_at, * FROM base; CREATE FUNCTION f(int) RETURNS int LANGUAGE sql AS 'SELECT $1'`)
+	views := []string{"TABLE inner_view", "SELECT gen_random_uuid() AS id, * FROM base", "SELECT row_number() OVER (ORDER BY n) AS id, * FROM base",
+		"WITH w AS (SELECT nextval('numbers') AS id, * FROM base) TABLE w UNION ALL SELECT 0, * FROM base WHERE false",
+		"SELECT (SELECT clock_timestamp()), f(n) AS n, day FROM base", "SELECT x, base.* FROM base, (SELECT random() AS x) r"}
+	for i, query := range views {
+		n.Run(fmt.Sprintf(`CREATE VIEW v%d AS %s; CREATE TABLE t%[1]d (LIKE v%[1]d);
+			SELECT datapunk.create_pipeline('p%[1]d', 'v%[1]d', 't%[1]d', cursor_column => 'day', schedule => '1 s')`, i, query))
+	}
+	n.Run(`CREATE TABLE source (status text, id int, epoch bigint, day date); INSERT INTO source VALUES ('new', 1, 100, '2020-01-01'), ('new', 2, 100, '2020-01-01');
+		CREATE TABLE epoch (LIKE source); CREATE TABLE day (LIKE source);
+		SELECT datapunk.create_pipeline(c, 'source', c, cursor_column => c, schedule => '1 s') FROM unnest('{epoch, day}'::text[]) c`)
+	time.Sleep(10 * time.Second)
+	n.Run("INSERT INTO base VALUES (1), (3); UPDATE source SET status = 'paid' WHERE id = 1; UPDATE source SET id = 3 WHERE id = 2")
+	time.Sleep(10 * time.Second)
+	for i := range views {
+		n.Want(fmt.Sprintf("SELECT array_agg(n ORDER BY n) FROM t%d", i), "{1,2,3,4}")
+	}
+	n.Want("SELECT array_agg(id ORDER BY id) FROM epoch UNION ALL SELECT array_agg(id ORDER BY id) FROM day", "{1,2,3}", "{1,2,3}")
+}
+
 // TestCursorModel has writers commit in any order, without a lookback in time.
 func TestCursorModel(t *testing.T) {
 	testsize.Slow(t)

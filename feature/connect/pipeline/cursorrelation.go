@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/format"
@@ -24,6 +25,7 @@ type cursorRelation struct {
 	names        []string
 	declared     []format.Column // see load.Loader.Records
 	key          []string        // the columns by which an updated row is recognized
+	volatile     map[string]bool // the columns that tell nothing about a row
 }
 
 func (x *tableSource) cursorRelation(s ext.Session, l *load.Loader) (*cursorRelation, error) {
@@ -40,15 +42,24 @@ func (x *tableSource) cursorRelation(s ext.Session, l *load.Loader) (*cursorRela
 	if x.Transform == "" { // then the target has to have all columns but the cursor
 		r.declared = []format.Column{{Name: x.Cursor}}
 	}
-	if slices.ContainsFunc(r.key, func(name string) bool { return !slices.Contains(r.names, name) }) {
+	if table.Kind == desc.ViewKind {
+		if err := x.volatile.update(s, r.from); err != nil {
+			return nil, err
+		}
+		r.volatile = x.volatile.names
+	}
+	stable := slices.DeleteFunc(slices.Clone(r.names), func(name string) bool { return r.volatile[name] })
+	if slices.ContainsFunc(r.key, func(name string) bool { return !slices.Contains(stable, name) }) {
 		r.key = nil
 	}
 	switch cursor := source.columns[slices.Index(r.names, x.Cursor)].Type.Undomained(); {
 	case x.Upsert:
 	case load.PrimaryKey(table) != nil:
 		r.key = load.PrimaryKey(table)
+	case r.key == nil && slices.Contains(stable, "id"):
+		r.key = []string{"id"}
 	case r.key == nil && cursor != types.Int4 && cursor != types.Int8:
-		r.key = r.names[:1]
+		r.key = stable[:min(1, len(stable))]
 	}
 	return r, nil
 }
@@ -66,10 +77,21 @@ func (r *cursorRelation) read(s ext.Session, where safesql.SQL, limit int, each 
 	style, cursor := (&format.Request{Values: s.Env().Format}).Neutral(), slices.Index(r.names, r.column)
 	var all, key []byte
 	spans := make([][2]int, len(r.names)) // of the values in all
+	var order, volatile []int             // the columns that are hashed come first
+	for i, name := range r.names {
+		if r.volatile[name] {
+			volatile = append(volatile, i)
+		} else {
+			order = append(order, i)
+		}
+	}
+	order = append(order, volatile...)
 	_, err := s.Run(ext.Query{SQL: query.String(), Batches: func(b *vector.Batch) error {
 		for k := range b.Rows() {
 			all, key = all[:0], key[:0]
-			for i, name := range r.names {
+			hashed := 0
+			for n, i := range order {
+				name := r.names[i]
 				spans[i] = [2]int{}
 				if v := b.Cols[i]; !v.Null(b.Row(k)) { // a new column without values changes no hash
 					all = append(append(all, name...), 0)
@@ -77,11 +99,14 @@ func (r *cursorRelation) read(s ext.Session, where safesql.SQL, limit int, each 
 					all = append(pgformat.AppendText(all, style, v, v.Index(b.Row(k))), 0)
 					spans[i] = [2]int{from, len(all) - 1}
 				}
+				if n < len(order)-len(volatile) {
+					hashed = len(all)
+				}
 				if slices.Contains(r.key, name) {
 					key = append(append(key, all[spans[i][0]:spans[i][1]]...), 0)
 				}
 			}
-			row, text := sourceRow{seenRow{sum: xxhash.Sum64(all), key: uint32(xxhash.Sum64(key))}, record.Record{Fields: make([]record.Field, len(spans))}}, string(all)
+			row, text := sourceRow{seenRow{sum: xxhash.Sum64(all[:hashed]), key: uint32(xxhash.Sum64(key))}, record.Record{Fields: make([]record.Field, len(spans))}}, string(all)
 			for i, span := range spans {
 				if row.record.Fields[i].Name = r.names[i]; span[0] > 0 {
 					row.record.Fields[i].Text, row.record.Fields[i].Kind = text[span[0]:span[1]], record.Input

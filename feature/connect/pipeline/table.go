@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/feature/internal/connector"
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/types"
@@ -61,6 +62,8 @@ type tableSource struct {
 	lookback     time.Duration
 	window       *storedWindow
 	transactions openTransactions
+	volatile     volatileColumns
+	warnedOfRest bool               // that the source has rows which it does not return
 	foreign      map[types.OID]bool // the foreign tables that polls have read through the source
 	unlisted     map[types.OID]bool // the servers that refuse to list their transactions
 
@@ -124,6 +127,9 @@ func (x *tableSource) load(s ext.Session, l *load.Loader, _ int, more func() boo
 	}
 	if err == nil && w.Floor != "" && !x.now.Before(x.nextCount) {
 		err = x.countBelow(s, r)
+	}
+	if rest := connector.TakeUnread(s); err == nil && rest != nil && !x.warnedOfRest {
+		x.warnedOfRest, err = true, x.warn(s, "%s", strings.TrimSpace(rest.Message+". "+rest.Detail))
 	}
 	if p.position = w.Position; err != nil {
 		return p, err
