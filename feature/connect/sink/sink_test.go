@@ -85,6 +85,41 @@ func TestKafka(t *testing.T) {
 	n.Await(slots, "0")
 }
 
+func TestWebhookOAuth(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	var issued, used atomic.Int32
+	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch _, secret, _ := r.BasicAuth(); {
+		case r.URL.Path == "/token" && secret == "hidden":
+			fmt.Fprintf(w, `{"access_token": "t%d", "expires_in": 3600}`, issued.Add(1))
+		case r.URL.Path == "/token":
+			http.Error(w, "", http.StatusBadRequest) // which rejects no event
+		case r.Header.Get("Authorization") != fmt.Sprint("Bearer t", used.Load()+1):
+			w.WriteHeader(http.StatusUnauthorized)
+		case json.NewDecoder(r.Body).Decode(new([]any)) == nil:
+			used.Add(1) // a token serves once
+		default:
+			t.Error("the request has lost its body")
+		}
+	}))
+	t.Cleanup(hook.Close)
+	n := nodetest.Start(t, "datapunk.outbound_allow="+hook.Listener.Addr().String())
+	n.Run(`CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1); CREATE EXTENSION http_fdw;
+		CREATE SERVER h FOREIGN DATA WRAPPER http_fdw OPTIONS (url '` + hook.URL + `', token_url '` + hook.URL + `/token');
+		CREATE USER MAPPING FOR PUBLIC SERVER h OPTIONS (client_id 'me', client_secret 'mistyped')`)
+	n.Run("SELECT datapunk.create_sink('s', 't', '" + hook.URL + "/hook', server => 'h')")
+	n.Await("SELECT state, last_error LIKE 'could not get an OAuth token%' FROM datapunk.sinks", "failing|t")
+	n.Run("ALTER USER MAPPING FOR PUBLIC SERVER h OPTIONS (SET client_secret 'hidden')")
+	n.Await(counts, "running|1|0")
+	n.Run("INSERT INTO t VALUES (2)")
+	n.Await(counts, "running|2|0")
+	if issued.Load() != 2 {
+		t.Errorf("%d tokens were issued", issued.Load())
+	}
+}
+
 func TestWebhook(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
