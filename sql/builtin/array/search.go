@@ -36,7 +36,14 @@ func undecided(work func(order kernel.Compare) error) error {
 
 // read decodes an array argument.
 func read(v *vector.Vector, i int) (*array.Array, error) {
-	return array.Decode(v.Bytes(i), v.Type.Root().Elem)
+	elem := v.Type.Root().Elem
+	if oid, _, ok := array.Header(v.Bytes(i)); ok && elem == nil { // a catalog column of type anyarray
+		if elem = types.Builtin(oid); elem == nil {
+			return nil, pgerr.Unsupported("this function on a value of type anyarray with elements of a user-defined type").
+				WithHint("Cast it to text first.")
+		}
+	}
+	return array.Decode(v.Bytes(i), elem)
 }
 
 // matches tells whether element k is the value of row i, nulls being alike.
