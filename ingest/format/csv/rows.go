@@ -263,14 +263,16 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 			return nil
 		}
 	}
-	if c.Mod < 0 && guess.Read(c.Type, '.', value, out, i) {
+	if (c.Mod < 0 || c.Type == types.NumericType && guess.HasScale(value, c.Mod)) && guess.Read(c.Type, '.', value, out, i) {
 		return nil
 	}
 	if c.found {
 		return r.unfit(c, value, at)
 	}
-	if err := r.t.lines.Check(value, at); err != nil {
-		return err
+	if !r.plain {
+		if err := r.t.lines.Check(value, at); err != nil {
+			return err
+		}
 	}
 	if err := r.memory.Add(format.ParseCost(len(value))); err != nil {
 		return r.t.lines.At(at, c.Name, err)

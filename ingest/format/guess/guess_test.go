@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/testsize"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/numeric"
 	"datapunk/types/vector"
 )
 
@@ -47,5 +48,29 @@ func TestRead(t *testing.T) {
 				t.Fatalf("%q may be %b, and is read as %s: %v", text, may, kind.Name, got)
 			}
 		}
+	}
+}
+
+// TestHasScale compares the shortcut with the input function.
+func TestHasScale(t *testing.T) {
+	random, taken := rand.New(rand.NewPCG(1, 2)), 0
+	for range 20000 {
+		text := make([]byte, 1+random.IntN(6))
+		for i := range text {
+			text[i] = "0019.-"[random.IntN(6)]
+		}
+		mod, _ := numeric.Typmod(1+random.IntN(5), random.IntN(5)-1)
+		short, long := vector.New(types.NumericType, 1), vector.New(types.NumericType, 1)
+		if !HasScale(text, mod) || !Read(types.NumericType, '.', text, short, 0) {
+			continue
+		}
+		taken++
+		err := format.ParseText(nil, types.NumericType, mod, string(text), long, 0)
+		if err != nil || string(format.AppendText(nil, nil, short, 0)) != string(format.AppendText(nil, nil, long, 0)) {
+			t.Errorf("%s with modifier %d: %v", text, mod, err)
+		}
+	}
+	if taken == 0 {
+		t.Error("no text had the scale")
 	}
 }

@@ -154,3 +154,10 @@ func pointed(text []byte, point byte) []byte {
 	}
 	return bytes.Replace(text, []byte{point}, []byte{'.'}, 1)
 }
+
+// HasScale reports whether a text has exactly the scale of a numeric type's modifier, within its precision, so that the modifier changes nothing.
+func HasScale(text []byte, mod int32) bool {
+	precision, scale, _ := numeric.SplitTypmod(mod)
+	n, ok := scan(text, '.')
+	return ok && !n.exponent && n.fraction == scale && n.digits <= precision
+}
