@@ -19,7 +19,7 @@ func (r *Reader) alter(f *followed, actions []mysqllex.Tokens) error {
 	t := f.editable()
 	var failed error
 	for _, action := range actions {
-		if r.applyAction(t, action) {
+		if r.applyAction(t, action) && !f.refills(action) {
 			continue
 		}
 		text := strings.ToValidUTF8(action.String(), "?")
@@ -40,17 +40,34 @@ func renamesTable(action mysqllex.Tokens) bool {
 	return action.Is(0, "RENAME") && !action.Is(1, "COLUMN", "INDEX", "KEY")
 }
 
-// migrates reports whether an action concerns columns or keys, as opposed to rows that come and go with partitions.
+// refills reports whether an action may give another default to a column that its statement adds, and thus to the existing rows.
+func (t *Table) refills(action mysqllex.Tokens) bool {
+	return action.Is(0, "ALTER", "MODIFY", "CHANGE") && action.Find("DEFAULT") >= 0 && t.Column(columnOperand(action).Value(0)) < 0
+}
+
+func columnOperand(action mysqllex.Tokens) mysqllex.Tokens {
+	return action.From(1).Skip("COLUMN", "IF", "NOT", "EXISTS")
+}
+
+// migrates reports whether an action concerns columns, keys or storage, as opposed to rows that come and go with partitions or files.
 func migrates(action mysqllex.Tokens) bool {
 	if action.Is(0, "ADD", "DROP") {
 		return !action.Is(1, "PARTITION", "SYSTEM", "PERIOD")
 	}
-	return action.Is(0, "MODIFY", "CHANGE", "RENAME", "DEFAULT", "CHARACTER", "CHARSET", "COLLATE", "ENGINE") || action.Is(0, "CONVERT") && action.Is(1, "TO")
+	return !action.Is(0, "TRUNCATE", "EXCHANGE", "DISCARD", "IMPORT", "CONVERT") || action.Is(0, "CONVERT") && action.Is(1, "TO")
+}
+
+// alterActions splits what follows the name in ALTER TABLE.
+func alterActions(rest mysqllex.Tokens) []mysqllex.Tokens {
+	if rest.Is(0, "WAIT") {
+		rest = rest.From(2)
+	}
+	return rest.Skip("NOWAIT").List()
 }
 
 // applyAction reports whether an action can be followed, as do the functions that it calls.
 func (r *Reader) applyAction(t *Table, action mysqllex.Tokens) bool {
-	operand := action.From(1).Skip("COLUMN", "IF", "NOT", "EXISTS")
+	operand := columnOperand(action)
 	switch engine := action.Find("ENGINE"); {
 	case action.Is(0, "ALTER"), action.Is(0, "ADD") && action.Is(1, "PARTITION"):
 		return true

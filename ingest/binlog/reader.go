@@ -71,6 +71,7 @@ type Reader struct {
 	bytes        int    // read for this batch
 	clock        uint32 // of the latest event, in seconds
 	err          error
+	onAlter      func(table mysqllex.Name, actions []mysqllex.Tokens) // or nil
 }
 
 const batchBytes = 4 << 20

@@ -94,9 +94,12 @@ func (r *Reader) define(s mysqllex.Tokens, database string) error {
 		if s.Is(0, "DROP", "RENAME") || replaces {
 			return r.dropAll(rest, database, strings.ToUpper(s.Value(0)+" "+kind))
 		}
+		if name, actions := rest.Name(database); r.onAlter != nil {
+			r.onAlter(name, alterActions(actions))
+		}
 		var actions mysqllex.Tokens
 		if affected, actions = r.named(rest, database); affected != nil && s.Is(0, "ALTER") && s.Find("IGNORE") < 0 {
-			return r.alter(affected, actions.List())
+			return r.alter(affected, alterActions(actions))
 		} else if affected != nil && s.Is(0, "ALTER") && s.Find("PARTITION") < 0 {
 			return affected.migrated("its definition changed by ALTER IGNORE TABLE")
 		}

@@ -13,6 +13,7 @@ import (
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/format"
 )
 
 // mode says which referential actions run.
@@ -214,7 +215,9 @@ func (a *Applier) checkConstraints() error {
 		case !pgerr.Is(err, pgerr.ForeignKeyViolation):
 			return err
 		case !slices.Contains(a.constraints.related, pgerr.Of(err).Constraint):
-			return pgerr.Of(err).WithHint("The source does not enforce this constraint, or the other row was rejected. Repair the row, or drop the constraint.")
+			e := pgerr.Of(err)
+			return e.WithHint("The source does not enforce this constraint, or the other row was rejected. Repair the row, or run ALTER TABLE %s.%s DROP CONSTRAINT %s.",
+				format.QuoteIdent(e.Schema), format.QuoteIdent(e.Table), format.QuoteIdent(e.Constraint))
 		case host.Now().After(deadline) || !host.Sleep(a.s.Context(), 50*time.Millisecond):
 			return pgerr.Of(err).WithHint("Another pipeline loads the other table. If it does not catch up, carry both in one with datapunk.add_pipeline_table.")
 		}

@@ -30,6 +30,9 @@ func TestChanges(t *testing.T) {
 		t.Run("TablesComeAndGo", func(t *testing.T) { testTablesComeAndGo(t, m) })
 		t.Run("LargerScale", func(t *testing.T) { testLargerScale(t, m) })
 		t.Run("Migrations", func(t *testing.T) { testMigrations(t, m) })
+		t.Run("MigratedCascades", func(t *testing.T) { testMigratedCascades(t, m) })
+		t.Run("ChildKeepsOwnRows", func(t *testing.T) { testChildKeepsOwnRows(t, m) })
+		t.Run("CopiedMigrations", func(t *testing.T) { testCopiedMigrations(t, m) })
 		t.Run("Values", func(t *testing.T) { testValues(t, m) })
 	})
 }
@@ -119,6 +122,61 @@ func testMigrations(t *testing.T, m nodetest.MariaDB) {
 		n.Want(columns+"'src.t'::regclass", n.Run(columns+"'fresh.t'::regclass"))
 	}
 	n.Want("SELECT gone, c_dropped, last_error FROM t, datapunk.pipelines WHERE id = 1", "1|it's|NULL")
+}
+
+const cascading = `CREATE TABLE item (id int PRIMARY KEY, code int UNIQUE); INSERT INTO item VALUES (1, 1), (2, 2), (3, 3), (4, 4);
+	CREATE TABLE box (id int PRIMARY KEY, item int, CONSTRAINT f FOREIGN KEY (item) REFERENCES item (code) ON DELETE CASCADE); INSERT INTO box SELECT * FROM item;`
+
+func testMigratedCascades(t *testing.T, m nodetest.MariaDB) {
+	n := mirror(t, m, cascading, "")
+	for _, sql := range []string{
+		"ALTER TABLE box RENAME COLUMN item TO code; ALTER TABLE item RENAME COLUMN code TO sku; DELETE FROM item WHERE id = 1",
+		`ALTER TABLE box DROP FOREIGN KEY f; ALTER TABLE item MODIFY sku varchar(9); ALTER TABLE box MODIFY code varchar(9);
+			ALTER TABLE box ADD CONSTRAINT f FOREIGN KEY (code) REFERENCES item (sku) ON DELETE CASCADE; DELETE FROM item WHERE id = 2`,
+	} {
+		n.Run("SELECT datapunk.pause_pipeline('p')")
+		m.Run("USE d;" + sql)
+		n.Run("SELECT datapunk.resume_pipeline('p')")
+		verified(n)
+	}
+	m.Run("USE d; RENAME TABLE item TO product")
+	n.Await("SELECT target FROM datapunk.pipeline_tables WHERE state = 'following' ORDER BY target::text", "box", "product")
+	m.Run("DELETE FROM d.product WHERE id = 3")
+	verified(n)
+	m.Run("USE d; ALTER TABLE box DROP FOREIGN KEY f; ALTER TABLE product DROP INDEX code; INSERT INTO product VALUES (5, '4')")
+	verified(n)
+	n.Want("SELECT b.*, (SELECT count(*) FROM pg_indexes WHERE tablename = 'box'), last_error FROM box b, datapunk.pipelines", "4|4|2|NULL")
+}
+
+func testChildKeepsOwnRows(t *testing.T, m nodetest.MariaDB) {
+	n := mirror(t, m, cascading, "")
+	n.Run("SELECT datapunk.drop_pipeline('p'); INSERT INTO box VALUES (-1); SELECT datapunk.create_schema_pipeline('p', 'src', 'public')")
+	n.Want("SELECT target FROM datapunk.verify_pipeline('p') WHERE NOT equal", "box")
+	m.Run("ALTER TABLE d.item ADD created timestamp NOT NULL DEFAULT CURRENT_TIMESTAMP")
+	n.AwaitFailure(`a new copy of "box", which would delete`)
+	n.Want("SELECT min(id) FROM box", "-1")
+}
+
+func testCopiedMigrations(t *testing.T, m nodetest.MariaDB) {
+	n := mirror(t, m, `CREATE TABLE t (id int PRIMARY KEY, v int, w int) PARTITION BY RANGE (id) (PARTITION rest VALUES LESS THAN MAXVALUE);
+		INSERT INTO t VALUES (1, 1, 1); CREATE TABLE a (id int)`, "")
+	n.Run("CREATE VIEW report AS SELECT v, w FROM t; SELECT datapunk.pause_pipeline('p')")
+	m.Run(`USE d; ALTER TABLE t CHANGE v amount int NOT NULL; ALTER TABLE t RENAME COLUMN w TO v; UPDATE t SET amount = 2, v = 3;
+		INSERT INTO a VALUES (9); DROP TABLE a`)
+	n.Run("SELECT datapunk.resume_pipeline('p')")
+	verified(n)
+	n.Want("SELECT * FROM report, t, a", "2|3|1|2|3|9")
+	steps := []string{"REORGANIZE PARTITION rest INTO (PARTITION a VALUES LESS THAN (9), PARTITION rest VALUES LESS THAN MAXVALUE)", "PACK_KEYS = 1"}
+	if strings.Contains(m.Run("SELECT version()"), "MariaDB") {
+		steps = append(steps, "ADD x int, ALTER x SET DEFAULT 5", "WAIT 5 ADD y int DEFAULT 6")
+	}
+	for _, step := range steps {
+		m.Run("ALTER TABLE d.t " + step)
+		verified(n)
+	}
+	m.Run("ALTER TABLE d.t DROP PARTITION a")
+	n.AwaitFailure("DROP PARTITION")
+	n.Want("SELECT id FROM t", "1")
 }
 
 func testValues(t *testing.T, m nodetest.MariaDB) {

@@ -1,6 +1,7 @@
 package mysql_fdw
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,6 +40,28 @@ func (wrapper) Definition(env *function.Env, r fdw.ChangeRequest, table int, sta
 		d.Columns = append(d.Columns, column)
 	}
 	return d, nil
+}
+
+// TraceRenames lets the tables that are to be copied keep the IDs of the columns that were renamed after a position. Without the
+// log, columns are known by their names.
+func (s *snapshot) TraceRenames(ctx context.Context, since string) error {
+	var indexes []int
+	var earlier []*binlog.Table
+	for i, t := range s.source.tables {
+		if last, none := binlog.ParseState(s.source.names[i], t.State); t.Skip && none == nil {
+			indexes, earlier = append(indexes, i), append(earlier, last)
+		}
+	}
+	from, none := binlog.ParsePosition(since)
+	if none != nil || earlier == nil {
+		return nil
+	}
+	renamed, lost := binlog.TraceRenames(function.Pinned(ctx), s.source.config, binlog.Request{From: from, Until: s.position, Consumer: s.consumer}, earlier)
+	for k := 0; lost == nil && k < len(indexes); k++ {
+		i := indexes[k]
+		s.converters[i] = s.source.newConverter(i, s.converters[i].remote.Succeeding(renamed[k]))
+	}
+	return ctx.Err()
 }
 
 // Redeclare implements connector.Redeclarer.

@@ -13,6 +13,7 @@ import (
 type snapshot struct {
 	source     *source
 	conn       *binlog.Conn
+	consumer   string
 	position   binlog.Position
 	converters []*converter
 	reading    *converter
@@ -35,7 +36,7 @@ func (wrapper) Snapshot(env *function.Env, r fdw.ChangeRequest) (fdw.Snapshot, e
 		conn.Close()
 		return nil, from.explain(err)
 	}
-	s := &snapshot{source: from, conn: conn, position: position}
+	s := &snapshot{source: from, conn: conn, consumer: r.Consumer, position: position}
 	for i, t := range tables {
 		if last, err := binlog.ParseState(t.Name, r.Tables[i].State); err == nil {
 			t = t.Succeeding(last)

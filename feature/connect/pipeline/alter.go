@@ -179,12 +179,21 @@ func (a *alteration) dropColumns(changes []*columnChange) error {
 			}
 		}
 		if a.m.Transform == "" {
-			if err := a.keepDropped(c.name); err != nil {
+			if err := cmp.Or(a.dropExpression(a.m.target, c), a.keepDropped(c.name)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// dropExpression stops generating a column if the source has.
+func (a *alteration) dropExpression(table types.OID, c *columnChange) error {
+	column := a.column(table, c.name)
+	if column == nil || !column.Generated || c.before.Generated == "" || c.after != nil && c.after.Generated != "" {
+		return nil
+	}
+	return a.exec(table, safesql.Format("ALTER %s DROP EXPRESSION", safesql.Ident(column.Name)))
 }
 
 // maxDropped limits tableState.Dropped. It is a table's limit of columns.
@@ -289,14 +298,15 @@ func (a *alteration) takeName(name string, create func() error) error {
 	if column == nil {
 		return create()
 	}
-	return a.rebuildingViews(a.m.target, column.Name, func() error {
+	moveAside := func() error {
 		free := a.freeName(column.Name, "_dropped")
 		if err := a.exec(a.m.target, safesql.Format("RENAME %s TO %s", safesql.Ident(column.Name), safesql.Ident(free))); err != nil {
 			return err
 		}
 		a.m.state.Dropped = without(a.m.state.Dropped, column.Name)
 		return cmp.Or(a.keepDropped(free), create())
-	})
+	}
+	return a.rebuildingViews(a.m.target, column.Name, func() error { return a.replacing(column, moveAside) })
 }
 
 // freeName returns a name with a suffix that neither table has.
@@ -342,8 +352,8 @@ func (a *alteration) alterColumn(table types.OID, c *columnChange) (err error) {
 	if c.before.NotNull && !c.after.NotNull {
 		err = a.dropNotNull(table, c.name)
 	}
-	if err == nil && column.Generated && c.before.Generated != "" && c.after.Generated == "" {
-		err = a.exec(table, safesql.Format("ALTER %s DROP EXPRESSION", safesql.Ident(column.Name)))
+	if err == nil {
+		err = a.dropExpression(table, c)
 	}
 	if err == nil && c.before.Type != "" && (c.before.Type != c.after.Type || c.before.Precise != c.after.Precise) {
 		var from, to columnType

@@ -114,43 +114,98 @@ func (a *alteration) withoutRows(failure error, again func() error) error {
 	return again()
 }
 
-// followCascades gives a target the foreign keys whose actions the source does not log, instead of those of its former state.
-func (t *transaction) followCascades(table int, formerState string) error {
+// followsCascades reports whether the pipeline maintains the foreign keys of a target whose actions the source does not log.
+func (x *streamSource) followsCascades(table int) bool {
+	m := x.members[table]
+	return m.state.Automatic && m.Transform == "" && !remote.Bool(x.relations[table].request.Table.Options, "ignore_cascades", false)
+}
+
+// dropCascades drops those foreign keys that the snapshot lacks, or that would keep their columns from getting its types.
+func (t *transaction) dropCascades(table int) error {
 	x, m := t.source, t.source.members[table]
-	before, none := x.database.migrator.Definition(t.s.Env(), x.database.request, table, formerState)
-	if none != nil || !m.state.Automatic || m.Transform != "" || remote.Bool(x.relations[table].request.Table.Options, "ignore_cascades", false) {
+	before, none := x.database.migrator.Definition(t.s.Env(), x.database.request, table, m.state.Source)
+	if none != nil || !x.followsCascades(table) {
 		return nil
 	}
-	after, err := x.database.migrator.Definition(t.s.Env(), x.database.request, table, m.state.Source)
-	if err != nil || len(before.Cascades)+len(after.Cascades) == 0 {
+	after, err := x.database.migrator.Definition(t.s.Env(), x.database.request, table, x.snapshot.State(table))
+	if err != nil {
 		return err
 	}
-	a := t.alteration(table)
-	has := func(match func(r *desc.Relation, f desc.ForeignKey) bool) bool {
-		r, err := relation(t.s, m.target, "target")
-		return err == nil && slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return match(r, f) })
+	typeIn := func(d *connector.Definition, name string) string {
+		if i := slices.IndexFunc(d.Columns, func(c connector.Column) bool { return c.Name == name }); i >= 0 {
+			return d.Columns[i].Type
+		}
+		return ""
 	}
+	a := t.alteration(table)
 	for _, c := range before.Cascades {
-		if !slices.ContainsFunc(after.Cascades, func(now record.Cascade) bool { return reflect.DeepEqual(now, c) }) &&
-			has(func(_ *desc.Relation, f desc.ForeignKey) bool { return f.Name == c.Name }) {
-			if err := a.exec(m.target, safesql.Format("DROP CONSTRAINT %s", safesql.Ident(c.Name))); err != nil {
-				return err
+		i := slices.IndexFunc(a.target.ForeignKeys, func(f desc.ForeignKey) bool { return f.Name == c.Name[:min(len(c.Name), maxName)] })
+		if i < 0 || slices.ContainsFunc(after.Cascades, func(now record.Cascade) bool { return reflect.DeepEqual(now, c) }) &&
+			!slices.ContainsFunc(c.Columns, func(name string) bool { return typeIn(before, name) != typeIn(after, name) }) {
+			continue
+		}
+		f := a.target.ForeignKeys[i]
+		if err := a.exec(m.target, safesql.Format("DROP CONSTRAINT %s", safesql.Ident(f.Name))); err != nil {
+			return err
+		}
+		changed := []*member{m}
+		if parent := slices.IndexFunc(x.members, func(other *member) bool { return other.target == f.Target }); parent >= 0 {
+			changed = append(changed, x.members[parent])
+			err = a.dropCascadeKeys(t.targets[parent].Loader.Target)
+		}
+		for _, m := range changed {
+			if err == nil {
+				err = t.retarget(m)
 			}
 		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropCascadeKeys drops the unique constraints that addCascade has given to a table, unless a foreign key still needs them.
+func (a *alteration) dropCascadeKeys(parent *desc.Relation) error {
+	for _, u := range parent.Uniques {
+		if !strings.HasSuffix(u.Name, cascadeKeySuffix) {
+			continue
+		}
+		if err := a.optionally(func() error { return a.exec(parent.OID, safesql.Format("DROP CONSTRAINT %s", safesql.Ident(u.Name))) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addCascades adds the foreign keys that a target lacks.
+func (t *transaction) addCascades(table int) error {
+	x, m := t.source, t.source.members[table]
+	if !x.followsCascades(table) || len(x.described[table].Cascades) == 0 {
+		return nil
 	}
 	relations, err := x.database.readSchema(t.s)
 	if err != nil {
 		return err
 	}
+	a := t.alteration(table)
 	for _, key := range relations[table].Cascades {
-		if has(func(r *desc.Relation, f desc.ForeignKey) bool { return apply.Repeats(r, &f, key.Cascade) }) {
+		r, err := relation(t.s, m.target, "target")
+		if err != nil {
+			return err
+		} else if slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return apply.Repeats(r, &f, key.Cascade) }) {
 			continue
 		}
-		err := a.optionally(func() error { // without it, the applier says what is missing
-			return addCascade(t.s, m.target, x.members[key.Parent].target, key, x.described[table].Key, safesql.Text("NOT VALID"))
+		parent := x.members[key.Parent]
+		err = a.optionally(func() error { // without it, the applier says what is missing
+			err := addCascade(t.s, m.target, parent.target, key, x.described[table].Key, safesql.Text("NOT VALID"))
+			if !copies(parent) && (pgerr.Is(err, pgerr.UndefinedColumn) || pgerr.Is(err, pgerr.DatatypeMismatch)) { // the log has its migration yet
+				return t.alteration(key.Parent).recopy("the columns that foreign key \"%s\" refers to were altered", key.Name)
+			}
+			return err
 		})
 		if err == nil {
-			err = t.retarget(x.members[key.Parent])
+			err = t.retarget(parent)
 		}
 		if err != nil {
 			return err

@@ -1,8 +1,10 @@
 package pipeline
 
 import (
+	"cmp"
 	"slices"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
@@ -107,4 +109,40 @@ func (a *alteration) errView(name string, cause error) error {
 		return cause
 	}
 	return e.WithDetail("%s", pgerr.Of(cause).Message)
+}
+
+var errRolledBack = pgerr.New(pgerr.TransactionRollback, "the statement was only a test")
+
+// replacing runs a step that gives the name of a column that the source has dropped to its successor, which gets its security labels,
+// such as a mask. It fails if a policy, a generated column or the like would go on reading the former values.
+func (a *alteration) replacing(column *desc.Column, step func() error) error {
+	if !slices.Contains(a.m.state.Dropped, column.Name) {
+		return step()
+	} else if err := a.begin(); err != nil {
+		return err
+	}
+	snapshot, err := a.s.Catalog()
+	if err != nil {
+		return err
+	}
+	table, name := ext.RelationName(snapshot, snapshot.Relation(a.m.target)), safesql.Ident(column.Name)
+	drop := func() error { return define(a.s, safesql.Format("ALTER TABLE %s DROP %s", table, name)) }
+	err = a.s.Try(func() error { return cmp.Or[error](a.asIfPaused(a.m.target, drop), errRolledBack) })
+	if pgerr.Is(err, pgerr.DependentObjectsStillExist) {
+		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot follow the migration of \"%s\": column \"%s\" was replaced, and other objects depend on it",
+			a.foreign.Name, column.Name).WithDetail("%s", pgerr.Of(err).Detail).
+			WithHint("Drop what depends on the column, and the pipeline continues. Then create it again.")
+	}
+	labels, err := a.s.System(`SELECT provider, label FROM pg_seclabel JOIN pg_attribute ON attrelid = objoid AND attnum = objsubid
+		WHERE classoid = 'pg_class'::regclass AND objoid = $1::oid AND attname = $2`, a.m.target, column.Name)
+	if err == nil {
+		err = step()
+	}
+	for i := 0; err == nil && i < len(labels); i++ {
+		statement := safesql.Format("SECURITY LABEL FOR %s ON COLUMN %s.%s IS %s", safesql.Ident(labels[i].Text(0)), table, name, safesql.Literal(labels[i].Text(1)))
+		if err := a.s.Try(func() error { return define(a.s, statement) }); err != nil {
+			return a.stopped(statement, err).WithHint("Give the column a label that fits its successor too, or none, and the pipeline continues.")
+		}
+	}
+	return err
 }

@@ -2,8 +2,8 @@ package pipeline
 
 import (
 	"cmp"
+	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"datapunk/ext"
@@ -52,25 +52,36 @@ func (x *streamSource) copyAgain(recopy *connector.Recopy) *restart {
 // prepareCopies gives the tables that are about to be copied the definitions of the snapshot. It precedes all changes, whose
 // deferred checks would prevent DDL.
 func (t *transaction) prepareCopies() error {
-	x, former := t.source, map[int]string{}
-	for i, m := range x.members {
-		if !copies(m) || x.database.migrator == nil {
-			continue
-		}
-		if err := t.checkAutomaticCopy(i); err != nil {
-			return err
-		}
-		x.described[i], former[i] = x.snapshot.Table(i), m.state.Source
-		if err := t.setState(i, x.snapshot.State(i)); err != nil {
+	x := t.source
+	if x.database.migrator == nil {
+		return nil
+	}
+	if tracer, ok := x.snapshot.(renameTracer); ok && slices.ContainsFunc(x.members, func(m *member) bool { return m.state.Automatic }) {
+		if err := tracer.TraceRenames(t.s.Context(), x.position); err != nil {
 			return err
 		}
 	}
-	for _, i := range slices.Sorted(maps.Keys(former)) {
-		if err := t.followCascades(i, former[i]); err != nil {
-			return err
+	define := func(table int) error {
+		x.described[table] = x.snapshot.Table(table)
+		return t.setState(table, x.snapshot.State(table))
+	}
+	for _, step := range []func(table int) error{t.checkAutomaticCopy, t.dropCascades, define, t.addCascades} {
+		for i, m := range x.members {
+			if !copies(m) {
+				continue
+			}
+			if err := step(i); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// renameTracer is a snapshot whose catalog does not number columns. It finds the new names of those to be copied in the log after
+// a position.
+type renameTracer interface {
+	TraceRenames(ctx context.Context, since string) error
 }
 
 // checkAutomaticCopy keeps a copy that no user has asked for from deleting what the target is known to have beyond its source.
@@ -180,10 +191,11 @@ func (t *transaction) retarget(altered *member) (err error) {
 		}
 		foreign := x.relations[i].request.Table
 		x.database.request.Tables[i].Table = foreign
-		for _, reader := range []any{x.stream, x.snapshot} {
-			if r, ok := reader.(connector.Redeclarer); ok {
-				r.Redeclare(i, foreign)
-			}
+		if r, ok := x.stream.(connector.Redeclarer); ok {
+			r.Redeclare(i, foreign)
+		}
+		if r, ok := x.snapshot.(connector.Redeclarer); ok && (i < len(x.members)-x.missing || x.verification != nil) {
+			r.Redeclare(i, foreign)
 		}
 		if x.snapshot != nil && copies(m) {
 			x.described[i] = x.snapshot.Table(i)

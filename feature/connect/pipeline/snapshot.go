@@ -41,8 +41,10 @@ func (x *streamSource) chooseCopies(s ext.Session) error {
 	if err != nil || x.database == nil || x.stream != nil {
 		return err
 	}
-	copied := func(f desc.ForeignKey) bool {
-		return slices.ContainsFunc(x.members, func(m *member) bool { return m.target == f.Target && copies(m) })
+	copiedParent := func(r *desc.Relation) int {
+		return slices.IndexFunc(x.members, func(m *member) bool {
+			return r != nil && copies(m) && slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.Target == m.target })
+		})
 	}
 	for changed := true; changed; {
 		changed = false
@@ -50,8 +52,10 @@ func (x *streamSource) chooseCopies(s ext.Session) error {
 			if x.position == "" {
 				m.state.Copy = cmp.Or(m.state.Copy, firstCopy)
 			}
-			if r := snapshot.Relation(m.target); r != nil && !copies(m) && len(x.described[i].Cascades) > 0 && slices.ContainsFunc(r.ForeignKeys, copied) {
-				m.state.Copy, changed = resyncCopy, true
+			if !copies(m) && len(x.described[i].Cascades) > 0 {
+				if parent := copiedParent(snapshot.Relation(m.target)); parent >= 0 {
+					m.state.Copy, m.state.Automatic, changed = resyncCopy, x.members[parent].state.Automatic, true
+				}
 			}
 			if copies(m) {
 				m.state.Filled, m.state.Omitted = nil, nil
@@ -81,6 +85,8 @@ func (x *streamSource) takeSnapshot(s ext.Session, r fdw.ChangeRequest) (fdw.Sna
 		defer cancel()
 		defer context.AfterFunc(v.caller, cancel)()
 		env.Context = ctx
+	} else {
+		r.Tables = r.Tables[:len(r.Tables)-x.missing]
 	}
 	snapshot, err := x.database.Snapshot(&env, r)
 	answer := err

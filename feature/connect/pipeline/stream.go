@@ -43,6 +43,7 @@ type streamSource struct {
 
 	restart        *restart // that ends the worker, or nil
 	suspendedNames []string // at the source
+	missing        int      // how many members, the last, are only in the log and not in the next snapshot
 	adopted        bool     // see adoptColumns
 	retired        bool     // a member has been suspended since it was opened
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
+	"datapunk/types"
 	"datapunk/types/safesql"
 )
 
@@ -40,7 +41,7 @@ func remoteRelations(s ext.Session, members []*member) ([]connector.Relation, er
 }
 
 // suspendOrResume decides which tables the worker follows. One that is still being followed is suspended only when the log reaches
-// its end, unless a snapshot is due before.
+// its end, unless a snapshot is due before, whose rows its foreign keys could block.
 func (x *streamSource) suspendOrResume(s ext.Session) error {
 	waits := func(m *member) bool { return copies(m) || suspended(m) || x.position == "" }
 	if !x.Migrates || !slices.ContainsFunc(x.all, waits) {
@@ -55,15 +56,26 @@ func (x *streamSource) suspendOrResume(s ext.Session) error {
 	for i, m := range x.all {
 		snapshotDue = snapshotDue || waits(m) && relations[i].Obstacle == nil
 	}
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return err
+	}
+	related := func(m *member) bool {
+		target := snapshot.Relation(m.target)
+		return target == nil || len(target.ForeignKeys)+len(target.References) > 0
+	}
+	var missing []*member
 	x.suspendedNames = nil
 	for i, m := range x.all {
 		switch r := relations[i]; {
-		case r.Obstacle != nil && (waits(m) || r.Missing && snapshotDue):
+		case r.Obstacle != nil && (waits(m) || r.Missing && snapshotDue && related(m)):
 			if m.state.Suspended = r.Obstacle.Message; r.Missing {
 				m.state.Suspended = suspendedByDrop
-				err = x.releaseParents(s, m)
+				err = x.dropForeignKeys(s, m, relations)
 			}
 			obstacle, x.suspendedNames = cmp.Or[error](obstacle, r.Obstacle), append(x.suspendedNames, r.Name)
+		case r.Missing && snapshotDue:
+			missing = append(missing, m)
 		case suspended(m):
 			m.state.Suspended, m.state.Automatic = "", true
 			if m.state.Copy != firstCopy && x.position != "" {
@@ -74,27 +86,58 @@ func (x *streamSource) suspendOrResume(s ext.Session) error {
 			return err
 		}
 	}
-	if x.members = active(x.all); len(x.members) == 0 {
+	present := slices.DeleteFunc(active(x.all), func(m *member) bool { return slices.Contains(missing, m) })
+	if x.members, x.missing = append(present, missing...), len(missing); len(x.members) == 0 {
 		return obstacle
 	}
 	return x.saveStates(s, x.all)
 }
 
-// releaseParents drops the foreign keys from the target of a dropped table to the other targets, whose changes they would block or
-// cascade to it.
-func (x *streamSource) releaseParents(s ext.Session, m *member) error {
-	snapshot, err := s.Catalog()
-	if err != nil {
+// dropForeignKeys drops the foreign keys between the target of a dropped table and the other targets, whose changes they would block
+// or cascade to it. A table to which the source still cascades is copied, which gives it a key to the new parent.
+func (x *streamSource) dropForeignKeys(s ext.Session, dropped *member, relations []connector.Relation) error {
+	sources, _, err := writers(s)
+	if err != nil || sources[dropped.target] > 1 {
 		return err
 	}
-	target := snapshot.Relation(m.target)
-	for i := 0; target != nil && err == nil && i < len(target.ForeignKeys); i++ {
-		f := target.ForeignKeys[i]
-		if f.Target != m.target && slices.ContainsFunc(x.all, func(parent *member) bool { return parent.target == f.Target }) && owns(s, target) {
-			err = define(s, safesql.Format("ALTER TABLE %s DROP CONSTRAINT %s", ext.RelationName(snapshot, target), safesql.Ident(f.Name)))
+	loaded := map[types.OID]bool{}
+	for i, m := range x.all {
+		loaded[m.target] = loaded[m.target] || !relations[i].Missing
+	}
+	for _, m := range x.all {
+		snapshot, err := s.Catalog()
+		if err != nil {
+			return err
+		}
+		target := snapshot.Relation(m.target)
+		if target == nil || !owns(s, target) {
+			continue
+		}
+		for _, f := range target.ForeignKeys {
+			if !(m == dropped && loaded[f.Target] || f.Target == dropped.target && loaded[m.target]) {
+				continue
+			}
+			if err := define(s, safesql.Format("ALTER TABLE %s DROP CONSTRAINT %s", ext.RelationName(snapshot, target), safesql.Ident(f.Name))); err != nil {
+				return err
+			}
+			s.Host().Logf("pipeline %q drops foreign key %q of %q, since the source has dropped or renamed one of its tables", x.name, f.Name, target.Name)
+			if cascades, err := hasCascades(s, m); err != nil {
+				return err
+			} else if cascades && m != dropped && !copies(m) {
+				m.state.Copy, m.state.Automatic = resyncCopy, true
+			}
 		}
 	}
-	return err
+	return nil
+}
+
+func hasCascades(s ext.Session, m *member) (bool, error) {
+	d, err := changeSource(s, []*member{m})
+	if err != nil || m.state.Source == "" {
+		return false, err
+	}
+	definition, err := d.migrator.Definition(s.Env(), d.request, 0, m.state.Source)
+	return err == nil && len(definition.Cascades) > 0, err
 }
 
 // mayResume reports whether a suspended table can be copied now.

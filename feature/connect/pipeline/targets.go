@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"datapunk/ext"
@@ -99,6 +101,12 @@ func createTarget(s ext.Session, name, foreign safesql.SQL, source *record.Table
 
 var referentialActions = map[byte]safesql.SQL{0: safesql.Text("NO ACTION"), 'c': safesql.Text("CASCADE"), 'n': safesql.Text("SET NULL")}
 
+const (
+	maxName = 63 // bytes
+	// cascadeKeySuffix marks the unique constraints that exist only for the foreign keys of addCascade.
+	cascadeKeySuffix = "_cascade_key"
+)
+
 // addCascade gives a new target a foreign key whose actions the source does not log, with the indexes that it needs on both sides.
 func addCascade(s ext.Session, childOID, parentOID types.OID, key connector.ForeignKey, primary []string, attributes safesql.SQL) error {
 	snapshot, err := s.Catalog()
@@ -112,11 +120,17 @@ func addCascade(s ext.Session, childOID, parentOID types.OID, key connector.Fore
 			referentialActions[key.OnDelete], referentialActions[key.OnUpdate], attributes))
 	}
 	if err = s.Try(add); pgerr.Is(err, pgerr.InvalidForeignKey) {
-		if err = define(s, safesql.Format("ALTER TABLE %s ADD UNIQUE (%s)", parent, safesql.Idents(key.ParentColumns))); err == nil {
+		name := fmt.Sprintf("%.10s_%08x%s", snapshot.Relation(parentOID).Name, crc32.ChecksumIEEE(fmt.Append(nil, parentOID, key.ParentColumns)), cascadeKeySuffix)
+		if err = define(s, safesql.Format("ALTER TABLE %s ADD CONSTRAINT %s UNIQUE (%s)", parent, safesql.Ident(name), safesql.Idents(key.ParentColumns))); err == nil {
 			err = add()
 		}
 	}
 	if err != nil || slices.Equal(primary[:min(len(primary), len(key.Columns))], key.Columns) {
+		return err
+	}
+	indexes, err := s.System(`SELECT FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[0]
+		WHERE indrelid = $1::oid AND attname = $2 AND indnkeyatts = $3 AND indpred IS NULL`, childOID, key.Columns[0], int64(len(key.Columns)))
+	if err != nil || indexes != nil {
 		return err
 	}
 	return define(s, safesql.Format("CREATE INDEX ON %s (%s)", child, safesql.Idents(key.Columns)))

@@ -39,8 +39,9 @@ func (x *stream) addRelation(ctx context.Context, described *logicalrep.Relation
 		x.relations[described.OID] = &relation{Relation: described}
 		return nil
 	}
-	if slices.ContainsFunc(x.tables, func(t *followed) bool { return t.Versioned }) {
-		err = x.awaitVisible(ctx)
+	err = x.awaitVisible(ctx, false)
+	if err == nil && owners != nil && slices.ContainsFunc(x.tables, func(t *followed) bool { return t.Kind == "p" }) {
+		err = x.checkIfAltered(ctx) // it may have become a partition
 	}
 	if err == nil && owners == nil {
 		err = x.checkTables(ctx)
@@ -71,7 +72,7 @@ func (x *stream) resolve(described *logicalrep.Relation) (*relation, error) {
 		}
 		for k, c := range r.Columns {
 			if !c.Key && t.leaf(r.OID) != nil && (t.Key == nil || slices.Contains(t.keyNumbers(), numbers[k])) {
-				return nil, t.drift("the replica identity of %s has lacked column \"%s\"", r.Name, c.Name)
+				return nil, t.recopy("the replica identity of %s has lacked column \"%s\"", r.Name, c.Name)
 			}
 		}
 		if t.pending != nil && !t.pending.dropped && !t.describes(r.Columns, numbers) {

@@ -50,7 +50,7 @@ func TestRelatedTables(t *testing.T) {
 		n.Want("SELECT target, state, records_read, records_loaded FROM datapunk.pipeline_tables", "child|following|8|8", "parent|following|11|11")
 
 		far.Run("ALTER TABLE child DROP CONSTRAINT child_parent_fkey; DELETE FROM parent WHERE id = 3")
-		n.AwaitFailure("child_parent_fkey")
+		n.AwaitFailure("ALTER TABLE public.child DROP CONSTRAINT child_parent_fkey")
 		n.Run("ALTER TABLE child DROP CONSTRAINT child_parent_fkey; SELECT datapunk.resume_pipeline('p')")
 		verified(t, n)
 	})

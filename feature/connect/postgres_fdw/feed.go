@@ -128,6 +128,9 @@ func (x *stream) Next(ctx context.Context, limit int) (batch fdw.StreamBatch, er
 		}
 	}
 	if !x.inTransaction {
+		if err := x.checkBeforeCommit(ctx); err != nil {
+			return batch, err
+		}
 		x.migrateReached()
 		if batch.End = x.ended(); batch.End {
 			x.position = x.until

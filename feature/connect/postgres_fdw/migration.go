@@ -139,6 +139,8 @@ func (t *followed) holdBack(old *definition) {
 			t.Columns[i].Name = before.Name
 		}
 	}
+	// The log does not show where a generated column was dropped, and its expression may fail for the rows after that.
+	t.Columns = slices.DeleteFunc(t.Columns, func(c remoteColumn) bool { return c.Generated && latest.numbered(c.Number) == nil })
 	if !reflect.DeepEqual(t.shape, latest) {
 		t.pending = &pendingShape{shape: latest}
 	}
@@ -261,11 +263,16 @@ func (t *followed) describes(described []logicalrep.Column, numbers []int) bool 
 }
 
 // awaitVisible waits until queries see the current transaction, which the server sends a moment earlier, or before a synchronous
-// standby has confirmed it.
-func (x *stream) awaitVisible(ctx context.Context) error {
+// standby has confirmed it. With onlyDDL it waits only for one that has locked a relation exclusively.
+func (x *stream) awaitVisible(ctx context.Context, onlyDDL bool) error {
 	const longest = 10 * time.Second
+	if !slices.ContainsFunc(x.tables, func(t *followed) bool { return t.Versioned }) {
+		return nil
+	}
 	for pause := time.Millisecond; ; pause *= 2 {
-		row, err := x.side.row(ctx, 1, fmt.Sprintf("SELECT count(*) FROM pg_locks WHERE locktype = 'transactionid' AND transactionid::text = '%d' AND granted", x.current.XID))
+		row, err := x.side.row(ctx, 1, fmt.Sprintf(`WITH locks AS (SELECT * FROM pg_locks WHERE granted)
+			SELECT count(*) FROM locks WHERE locktype = 'transactionid' AND transactionid::text = '%d'
+				AND (NOT %t OR pid IN (SELECT pid FROM locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock'))`, x.current.XID, onlyDDL))
 		if err != nil || row[0] == "0" {
 			return err
 		} else if pause > longest || !x.host.Sleep(ctx, pause) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	_ "datapunk/feature/security/anon"
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
@@ -293,5 +294,84 @@ func TestMigrationsOfSharedTables(t *testing.T) {
 		n.Await("TABLE shards ORDER BY 1", "1|new|4", "101|b|5")
 		n.Await("TABLE t", "1|new|4")
 		n.Want(neverFails)
+	})
+}
+
+func TestMigratedDependents(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, s varchar(3), v int, g text GENERATED ALWAYS AS (s || 10 / v) STORED); INSERT INTO t VALUES (1, 'a', 1)")
+		n.Run(importSource + createMirror)
+		verified(t, n)
+		far.Run("ALTER TABLE t DROP g; ALTER TABLE t ALTER s TYPE text; INSERT INTO t VALUES (2, 'long', 0)")
+		mirrored(t, n, far)
+		n.Want("SELECT g FROM t ORDER BY id", "a10", "NULL")
+		far.Run("ALTER TABLE t DROP CONSTRAINT t_pkey; INSERT INTO t VALUES (3); ALTER TABLE t ADD PRIMARY KEY (id)")
+		mirrored(t, n, far)
+
+		n.Run(pause + `CREATE EXTENSION anon; SECURITY LABEL FOR anon ON COLUMN t.s IS 'MASKED WITH VALUE $$hidden$$';
+			CREATE ROLE reader; GRANT SELECT ON t TO reader; SECURITY LABEL FOR anon ON ROLE reader IS 'MASKED';
+			ALTER TABLE t ADD size int GENERATED ALWAYS AS (length(s)) STORED; CREATE POLICY short ON t USING (s < 'b');` + resume)
+		far.Run("ALTER TABLE t DROP s, ADD s text DEFAULT 'secret'; INSERT INTO t VALUES (4)")
+		n.AwaitFailure("Drop what depends on the column")
+		n.Run("DROP POLICY short ON t; ALTER TABLE t DROP size")
+		n.Await("SELECT s FROM t WHERE id = 4", "secret")
+		n.Want("SET ROLE reader; SELECT DISTINCT s, s_dropped FROM t", "hidden|hidden")
+	})
+}
+
+// The log has no row of the altered table.
+func TestMigrationCommitsWithItsTransaction(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1); CREATE TABLE version (id int PRIMARY KEY)")
+		n.Run(importSource + createMirror)
+		verified(t, n)
+		far.Run("INSERT INTO version VALUES (1)")
+		n.Await("SELECT max(id) FROM version", "1")
+		far.Run("ALTER TABLE t ALTER v TYPE bigint USING v * 100; INSERT INTO version VALUES (2)")
+		n.Await("SELECT max(id) FROM version", "2")
+		n.Want("SELECT v FROM t", "100")
+	})
+}
+
+func TestTableBecomesPartition(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE next (id int PRIMARY KEY)")
+		n.Run(importSource + createMirror)
+		verified(t, n)
+		far.Run("INSERT INTO next VALUES (1); TRUNCATE next; INSERT INTO next VALUES (2); DELETE FROM next")
+		n.Await("SELECT records_read FROM datapunk.pipeline_tables WHERE target::text = 'next'", "4")
+		far.Run("ALTER TABLE t ATTACH PARTITION next DEFAULT; COMMIT; INSERT INTO t VALUES (3)")
+		mirrored(t, n, far)
+	})
+}
+
+func TestTableDroppedBeforeCopy(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+		n.Run(importSource + createMirror)
+		verified(t, n)
+		n.Run(pause)
+		far.Run("INSERT INTO a VALUES (1); DROP TABLE a; ALTER TABLE t ALTER id TYPE bigint USING id + 1")
+		n.Run(resume)
+		mirrored(t, n, far)
+		n.Want("SELECT id, state FROM a, datapunk.pipeline_tables WHERE target::text = 'a'", "1|suspended")
+	})
+}
+
+func TestDroppedParent(t *testing.T) {
+	testsize.Slow(t)
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		const tables = "CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES parent);"
+		far.Run(tables)
+		n.Run(importSource + tables + createMirror)
+		verified(t, n)
+		far.Run("DROP TABLE parent CASCADE")
+		n.Await("SELECT target FROM datapunk.pipeline_tables WHERE state = 'suspended'", "parent")
+		far.Run("INSERT INTO t VALUES (1, 1)")
+		mirrored(t, n, far)
 	})
 }

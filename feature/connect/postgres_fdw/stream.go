@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // stream reads the changes of a replication slot, and watches the definitions of their tables.
@@ -31,8 +33,10 @@ type stream struct {
 	states    map[int]string      // that have changed since the last batch
 	counted   map[[2]int]int64    // rows of evidence, by table and partition
 	nextCheck time.Time
-	migrating bool   // the columns of a table have changed, so the batch has to end
-	postponed *int64 // the line of the current message, if it is a change that has to follow that batch
+	checksum  string      // of the catalog, see checkIfAltered
+	checked   kv.Position // the last position before which that was called
+	migrating bool        // the columns of a table have changed, so the batch has to end
+	postponed *int64      // the line of the current message, if it is a change that has to follow that batch
 
 	position, acknowledged kv.Position
 	until                  kv.Position // or 0
@@ -59,7 +63,7 @@ func (wrapper) Changes(env *function.Env, r fdw.ChangeRequest) (_ fdw.Stream, er
 	if x.position, err = parseLSN(r.Position); err == nil && r.Until != "" {
 		x.until, err = parseLSN(r.Until)
 	}
-	if x.acknowledged = x.position; err != nil {
+	if x.acknowledged, x.checked = x.position, x.position; err != nil {
 		return nil, err
 	}
 	if x.side, err = dialSource(env, r, false); err != nil {
@@ -128,6 +132,39 @@ func (x *stream) checkTables(ctx context.Context) error {
 	err := x.check(ctx, all)
 	x.nextCheck = start.Add(max(checkInterval, 20*x.host.Now().Sub(start)))
 	return err
+}
+
+// checksumSQL is much cheaper than definitionsSQL, and changes with all DDL that can change values.
+const checksumSQL = `SELECT concat_ws(' ',
+	(SELECT sum(hashtext(concat_ws(' ', oid, relfilenode, relname, relnamespace, relispartition))) FROM pg_class WHERE oid IN (%[1]s)),
+	(SELECT sum(hashtext(concat_ws(' ', attrelid, attnum, attname, atttypid, atttypmod))) FROM pg_attribute WHERE attrelid IN (%[2]s) AND attnum > 0),
+	(SELECT sum(inhrelid::int8) FROM pg_inherits WHERE inhparent IN (%[1]s)),
+	(SELECT sum(hashtext(concat_ws(' ', oid, enumlabel))) FROM pg_enum))`
+
+// checkIfAltered checks all tables if a checksum of their catalog has changed.
+func (x *stream) checkIfAltered(ctx context.Context) error {
+	relations := safesql.Map(slices.Sorted(maps.Keys(x.owners)), func(oid types.OID) safesql.SQL { return safesql.Int(int64(oid)) })
+	row, err := x.side.row(ctx, 1, fmt.Sprintf(checksumSQL, safesql.Join(append(relations, safesql.Int(0)), ", "), oidList(x.tables)))
+	if err != nil || row[0] == x.checksum {
+		return err
+	}
+	x.checksum = row[0]
+	return x.checkTables(ctx)
+}
+
+// checkBeforeCommit keeps a transaction from committing without its migration of a table that has no rows in the log. Up to a
+// snapshot, whose locks keep the catalog as it is, the first check is enough.
+func (x *stream) checkBeforeCommit(ctx context.Context) error {
+	if x.position == x.checked || x.until != 0 {
+		return nil
+	}
+	if x.current.Commit >= x.checked {
+		if err := x.awaitVisible(ctx, true); err != nil {
+			return err
+		}
+	}
+	x.checked = x.position
+	return x.checkIfAltered(ctx)
 }
 
 // check reads the definitions of some tables, and compares them with their states.
