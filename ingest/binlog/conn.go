@@ -99,10 +99,12 @@ func sourceError(err error) error {
 	if _, ours := errors.AsType[*pgerr.Error](err); ours || err == nil {
 		return err
 	}
-	const logUnreadable = 1236
+	const logUnreadable, tableRebuilt = 1236, 1412
 	code, message := pgerr.ConnectionFailure, "connection to the source failed: "+err.Error()
 	if e, ok := errors.AsType[*mysql.MyError](err); ok && e.Code == logUnreadable {
 		return lost("the binary log was purged or cannot be read at this position: %s", strings.ToValidUTF8(e.Message, "?"))
+	} else if ok && e.Code == tableRebuilt {
+		return snapshotConflict("a table is being altered")
 	} else if ok && !strings.HasPrefix(e.State, "08") && e.State != "70100" {
 		code, message = pgerr.FdwError, "the source reports: "+e.Message
 	}

@@ -19,7 +19,7 @@ func (c *Conn) Begin() error {
 // Lock blocks DDL on tables until the snapshot ends, and returns their definitions.
 func (c *Conn) Lock(names []mysqllex.Name) ([]*Table, error) {
 	for _, name := range names {
-		if err := c.Exec("SELECT 1 FROM " + name.String() + " LIMIT 0"); err != nil {
+		if err := c.Exec("SELECT 1 FROM " + name.String() + " LIMIT 1"); err != nil { // only a read finds that it was rebuilt meanwhile
 			return nil, err
 		}
 	}

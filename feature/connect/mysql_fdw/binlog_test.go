@@ -13,6 +13,7 @@ import (
 
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/pgerr"
 	"datapunk/server/nodetest"
 )
 
@@ -271,4 +272,16 @@ func testReset(t *testing.T, m nodetest.MariaDB) {
 		t.Error(err)
 	}
 	r.stops("DO 0", "purged")
+}
+
+// A snapshot cannot read a table that was rebuilt after it began. Lock has to say so, while another can still be taken.
+func TestRebuiltBeforeLock(t *testing.T) {
+	r := newReplica(t, nodetest.StartMariaDB(t), "CREATE TABLE t (id int); INSERT INTO t VALUES (1)")
+	c := r.connect()
+	defer c.Close()
+	nodetest.Must(t, c.Begin())
+	r.source.Run("ALTER TABLE d.t FORCE")
+	if _, err := c.Lock(r.request.Tables); !pgerr.Is(err, pgerr.TRSerializationFailure) {
+		t.Errorf("got %v", err)
+	}
 }
