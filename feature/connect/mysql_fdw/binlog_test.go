@@ -136,7 +136,8 @@ func isMariaDB(m nodetest.MariaDB) bool {
 func TestLogReader(t *testing.T) {
 	nodetest.EachMySQL(t, func(t *testing.T, m nodetest.MariaDB) {
 		for name, test := range map[string]func(*testing.T, nodetest.MariaDB){"DDL": testDDL, "Drift": testDrift, "Settings": testSettings,
-			"Charsets": testCharsets, "Compression": testCompression, "OldPosition": testOldPosition, "Reset": testReset, "Statements": testStatements} {
+			"Charsets": testCharsets, "Compression": testCompression, "OldPosition": testOldPosition, "Reset": testReset, "Statements": testStatements,
+			"RebuiltBeforeLock": testRebuiltBeforeLock} {
 			t.Run(name, func(t *testing.T) { test(t, m) })
 		}
 	})
@@ -275,8 +276,8 @@ func testReset(t *testing.T, m nodetest.MariaDB) {
 }
 
 // A snapshot cannot read a table that was rebuilt after it began. Lock has to say so, while another can still be taken.
-func TestRebuiltBeforeLock(t *testing.T) {
-	r := newReplica(t, nodetest.StartMariaDB(t), "CREATE TABLE t (id int); INSERT INTO t VALUES (1)")
+func testRebuiltBeforeLock(t *testing.T, m nodetest.MariaDB) {
+	r := newReplica(t, m, "CREATE TABLE t (id int); INSERT INTO t VALUES (1)")
 	c := r.connect()
 	defer c.Close()
 	nodetest.Must(t, c.Begin())
