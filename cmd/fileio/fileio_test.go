@@ -210,3 +210,13 @@ func TestPartsOfSplitFile(t *testing.T) {
 		}
 	}
 }
+
+func TestFilesInTwoCurrencies(t *testing.T) {
+	testsize.Slow(t)
+	n, dir := start(t), t.TempDir()
+	nodetest.Must(t, os.WriteFile(dir+"/a.csv", []byte("n\n$5.00\n"), 0o600))
+	nodetest.Must(t, os.WriteFile(dir+"/b.csv", []byte("n\n€7.00\n"), 0o600))
+	if said := run(t, n, "", "import", dir, "--table=t", `--types={"n":"numeric"}`); !strings.Contains(said, "rejected 1 line") {
+		t.Error(said)
+	}
+}

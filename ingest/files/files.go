@@ -80,6 +80,7 @@ func Open(store Store, function string, patterns []string, r format.Request) (fo
 	if err != nil {
 		return nil, err
 	}
+	r.Spelling.Currencies = new(sync.Map)
 	t := &table{store: store, format: f, request: r, fromPath: map[int]string{}}
 	t.request.Options, t.request.ByName, t.parts = own, byName, sync.OnceValue(t.pieces)
 	for _, p := range patterns {

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -55,6 +56,7 @@ type Import struct {
 	hasHeader, keepNullRows, verbatim bool
 	surveys                           map[string]*surveyed // by file
 	file                              *surveyed            // the current one
+	currencies                        sync.Map
 	noted                             map[string]bool
 	columns                           []*column
 	emptyColumns                      []format.Column // stand in for those of an export without rows

@@ -118,7 +118,7 @@ func (x *Import) enterFile(origin func(int) format.Origin) {
 	for _, c := range x.columns {
 		source.Columns = append(source.Columns, spelling.Column{Name: c.name, Class: c.class})
 	}
-	x.file = &surveyed{File: spelling.New(source, spelling.Rules{Strict: true}, x.options, nil)}
+	x.file = &surveyed{File: spelling.New(source, spelling.Rules{Strict: true, Currencies: &x.currencies}, x.options, nil)}
 	x.surveys[name], x.file.survey = x.file, x.file.NewSurvey()
 }
 

@@ -2,6 +2,7 @@ package pipeline_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"datapunk/internal/simulation"
@@ -96,5 +97,18 @@ func TestPlainLog(t *testing.T) {
 		s.put("web.log", first+"\n"+second+"\n")
 		n.Run(`CREATE TABLE t (line text); SELECT datapunk.create_pipeline('p', '` + s.dir + `/', 't')`)
 		n.Await("TABLE t ORDER BY 1", first, second)
+	})
+}
+
+func TestOneCurrency(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, func(t *testing.T) {
+		n, s := startBank(t, "")
+		s.put("a.csv", "id,amount\n1,$5.00\n")
+		s.put("b.csv", "id,amount\n2,€7.00\n")
+		n.Await(counts, "running|1|1|0")
+		if _, err := n.Try("SELECT sum(amount) FROM read_csv('" + s.dir + "/') f (amount numeric)"); err == nil || !strings.Contains(err.Error(), "first amount") {
+			t.Errorf("a query gives %v", err)
+		}
 	})
 }

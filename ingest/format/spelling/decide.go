@@ -22,21 +22,22 @@ type Choice struct {
 
 const mixed = "mixed"
 
-// With returns what a source has settled after another of its files. Currencies are not kept, since each file has its own.
+// With returns what a source has settled after another of its files. A column keeps its first currency.
 func (s Settled) With(file Settled) Settled {
 	const maxColumns = 1600
 	all := maps.Clone(s)
 	for name, c := range file {
 		known, found := all[name]
-		if c.Convention == "" || !found && len(all) >= maxColumns {
+		if !found && len(all) >= maxColumns {
 			continue
 		}
 		if all == nil {
 			all = Settled{}
 		}
-		if all[name] = (Choice{Convention: c.Convention}); found && known.Convention != c.Convention {
-			all[name] = Choice{Convention: mixed}
+		if known.Convention != "" && c.Convention != "" && known.Convention != c.Convention {
+			c.Convention = mixed
 		}
+		all[name] = Choice{cmp.Or(c.Convention, known.Convention), cmp.Or(known.Currency, c.Currency)}
 	}
 	return all
 }
@@ -82,7 +83,11 @@ func (f *File) judge(s *Survey) *verdict {
 	for i, column := range f.Columns {
 		d := &v.decisions[i]
 		d.convention, d.err = f.decide(v, column, &s.profiles[i])
-		d.currency = cmp.Or(f.Own[column.Name].Currency, s.profiles[i].currency)
+		d.currency = cmp.Or(f.Own[column.Name].Currency, f.Earlier[column.Name].Currency, s.profiles[i].currency)
+		if d.currency != "" && f.Currencies != nil {
+			first, _ := f.Currencies.LoadOrStore(column.Name, d.currency)
+			d.currency = first.(string)
+		}
 	}
 	return v
 }

@@ -230,5 +230,5 @@ func (d *decision) checkCurrency(r reading, text []byte) error {
 		return nil
 	}
 	return pgerr.Newf(pgerr.InvalidTextRepresentation, "%q is not in %s, as the column's first amount is", text, d.currency).
-		WithHint("Give the column the type text to keep the currencies.")
+		WithHint("Give the column the type text, or load each currency separately.")
 }

@@ -12,6 +12,8 @@
 package spelling
 
 import (
+	"sync"
+
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -95,6 +97,8 @@ type Rules struct {
 	// Own is what the part of the file before the reader's position has settled, and Earlier what other files of its source have.
 	Own     Settled `json:"own,omitempty"`
 	Earlier Settled `json:"earlier,omitempty"`
+	// Currencies, if not nil, has the currency of each column by its name, for files that are read as one table.
+	Currencies *sync.Map `json:"-"`
 	// Report, if not nil, is called with what the file has settled, whenever that may have changed.
 	Report func(Settled) `json:"-"`
 }
