@@ -131,9 +131,22 @@ func invalid(message string, args ...any) *pgerr.Error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, message, args...)
 }
 
+// parseOptions reads the parameter options, which is a JSON object or empty.
+func parseOptions(text string) (format.Options, error) {
+	fields, bad := record.FromJSON(nil, []byte(cmp.Or(text, "{}")))
+	if bad != nil {
+		return nil, invalid("options must be a JSON object")
+	}
+	options := format.Options{}
+	for _, f := range fields {
+		options[f.Name] = f.Text
+	}
+	return options, nil
+}
+
 // fileSpec checks a format and its options, which are a JSON object or empty.
 func fileSpec(s ext.Session, name, options string) (load.FileSpec, error) {
-	spec := load.FileSpec{Format: name, Options: format.Options{}, Spelling: spelling.RulesOf(s.Env().DefaultCollation)}
+	spec := load.FileSpec{Format: name, Spelling: spelling.RulesOf(s.Env().DefaultCollation)}
 	var known []string
 	for _, f := range files.Formats {
 		if name == "" || f == files.Reader("read_"+name) {
@@ -143,14 +156,12 @@ func fileSpec(s ext.Session, name, options string) (load.FileSpec, error) {
 	if name != "" && files.Reader("read_"+name) == nil {
 		return spec, invalid("format \"%s\" not recognized", name)
 	}
-	fields, bad := record.FromJSON(nil, []byte(cmp.Or(options, "{}")))
+	var err error
+	if spec.Options, err = parseOptions(options); err != nil {
+		return spec, err
+	}
+	fields, bad := record.FromJSON(nil, []byte(cmp.Or(spec.Options["types"], "{}")))
 	if bad != nil {
-		return spec, invalid("options must be a JSON object")
-	}
-	for _, f := range fields {
-		spec.Options[f.Name] = f.Text
-	}
-	if fields, bad = record.FromJSON(nil, []byte(cmp.Or(spec.Options["types"], "{}"))); bad != nil {
 		return spec, invalid("option \"types\" must be an object with the types of columns")
 	}
 	delete(spec.Options, "types")

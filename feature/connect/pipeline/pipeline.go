@@ -4,7 +4,8 @@
 //
 // Invariants:
 //
-//	P1  Rows, rejected rows and the source's position commit in one transaction, so each record takes effect once.
+//	P1  Rows, rejected rows and the source's position commit in one transaction, so each record takes effect once. A mirror instead
+//	    replaces all rows in that transaction.
 //	P2  That transaction checks the definition's version, so nothing is loaded after a pause, replay or drop has committed.
 //	P3  A source is acknowledged only after the commit is durable, and read only as fast as rows commit.
 //	P4  A transaction commits only if its ledger balances: records read = loaded + rejected + filtered.

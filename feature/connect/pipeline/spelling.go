@@ -10,13 +10,9 @@ import (
 
 // messageOptions returns the options of a pipeline from a broker.
 func (p *pipeline) messageOptions() (format.Options, error) {
-	fields, bad := record.FromJSON(nil, []byte(cmp.Or(p.Options, "{}")))
-	if bad != nil {
-		return nil, invalid("options must be a JSON object")
-	}
-	options := format.Options{}
-	for _, f := range fields {
-		options[f.Name] = f.Text
+	options, err := parseOptions(p.Options)
+	if err != nil {
+		return nil, err
 	}
 	return options, cmp.Or(options.Check("a broker's messages", []string{spelling.DecimalOption, spelling.OrderOption}), spelling.CheckOptions(options))
 }

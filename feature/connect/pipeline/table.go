@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/format"
-	"datapunk/ingest/record"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -27,13 +25,10 @@ const maxLookbackRows = 1_000_000
 
 // lookback checks the options of a pipeline with a cursor column.
 func (p *pipeline) lookback(s ext.Session) (lookback, error) {
-	b, options := lookback{10 * time.Minute, 100_000}, format.Options{}
-	fields, bad := record.FromJSON(nil, []byte(cmp.Or(p.Options, "{}")))
-	if bad != nil {
-		return b, invalid("options must be a JSON object")
-	}
-	for _, f := range fields {
-		options[f.Name] = f.Text
+	b := lookback{10 * time.Minute, 100_000}
+	options, err := parseOptions(p.Options)
+	if err != nil {
+		return b, err
 	}
 	if text, given := options["lookback"]; given {
 		rows, err := s.System("SELECT $1::interval", text)
