@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"sort"
@@ -32,7 +33,7 @@ import (
 // `ERROR CODE: message`, with lines `DETAIL: …`, `HINT: …` and `OBJECT: …` (the schema, table, column,
 // type and constraint that it names) after it, and with the word context after statement or query,
 // `QUERY: …` and `CONTEXT: …`; a query's first line is its columns with types. A copy is a COPY FROM STDIN in the first line, and its data in
-// the others. Comments begin with #. The same files run against PostgreSQL.
+// the others, or a COPY TO STDOUT, whose data is ignored. Comments begin with #. The same files run against PostgreSQL.
 //
 // Minor releases of PostgreSQL answer differently now and then. A block with a release in its first line, as in
 // `query 15.20`, has the answer of that release and later ones; older ones run it, and may say anything.
@@ -111,12 +112,20 @@ var typeNames = map[uint32]string{16: "bool", 17: "bytea", 18: "char", 19: "name
 	700: "float4", 701: "float8", 705: "unknown", 1042: "bpchar", 1043: "varchar", 1082: "date", 1083: "time", 1114: "timestamp", 1184: "timestamptz",
 	1186: "interval", 1266: "timetz", 600: "point", 601: "lseg", 602: "path", 603: "box", 604: "polygon", 628: "line", 718: "circle", 650: "cidr", 774: "macaddr8", 790: "money", 829: "macaddr", 869: "inet", 1560: "bit", 1562: "varbit", 1700: "numeric", 2249: "record", 2950: "uuid", 3802: "jsonb", 1007: "_int4", 1009: "_text", 1016: "_int8", 2205: "regclass", 2278: "void"}
 
+// copy runs a COPY. CopyFrom is no substitute for CopyTo: it waits for ever if the whole reply arrives before it has sent its data.
+func (b *Block) copy(ctx context.Context, conn *pgconn.PgConn) (pgconn.CommandTag, error) {
+	sql, data, _ := strings.Cut(b.SQL, "\n")
+	if strings.Contains(strings.ToLower(sql), "to stdout") {
+		return conn.CopyTo(ctx, io.Discard, sql)
+	}
+	return conn.CopyFrom(ctx, strings.NewReader(data+"\n"), sql)
+}
+
 // Run runs one block on a connection and returns what it gave, in the file's form.
 func (b *Block) Run(ctx context.Context, conn *pgconn.PgConn, notices *[]string) []string {
 	*notices = nil
 	if strings.HasPrefix(b.Head, "copy") {
-		sql, data, _ := strings.Cut(b.SQL, "\n")
-		tag, err := conn.CopyFrom(ctx, strings.NewReader(data+"\n"), sql)
+		tag, err := b.copy(ctx, conn)
 		if err != nil {
 			return b.failure(*notices, err)
 		}
