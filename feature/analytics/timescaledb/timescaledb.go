@@ -29,6 +29,18 @@ var firstMigration string
 //go:embed migration/2.sql
 var secondMigration string
 
+// The third migration has a file for each subject.
+var (
+	//go:embed migration/3_aggregates.sql
+	aggregatesMigration string
+	//go:embed migration/3_chunks.sql
+	chunksMigration string
+	//go:embed migration/3_compression.sql
+	compressionMigration string
+	//go:embed migration/3_api.sql
+	apiMigration string
+)
+
 // Applications such as Zabbix read it to learn whether compression is available.
 var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: "timescale", Context: "internal",
 	About: "Names the edition of TimescaleDB whose functions are available. It says nothing about Datapunk's license."}
@@ -36,7 +48,8 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
-		Migrations: []string{firstMigration, secondMigration}, Settings: []ext.Setting{license, maxRestoreSize}, Health: health, Start: newJobSlots,
+		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration},
+		Settings: []ext.Setting{license, maxRestoreSize}, Health: health, Start: newJobSlots,
 		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
 }
 

@@ -1,0 +1,2 @@
+-- Continuous aggregates of one kind.
+SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);

@@ -1,0 +1,2 @@
+-- Maintenance that locks single chunks, and their schema and privileges.
+SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
