@@ -84,6 +84,9 @@ bench-generated: build ## 43 queries in the styles of BI tools and dbt on ROWS (
 bench-timeseries: build ## a hypertable of ROWS (2000000): COPY against partitioned PostgreSQL 15, bucket queries against DuckDB: ratios
 	@bench/timeseries.sh
 
+bench-tsbs: build ## TSBS's kinds of load and queries on HOSTS (200), while policies run, against the TimescaleDB at TIMESCALEDB_URL: ratios
+	@bench/tsbs.sh
+
 bench-compression: build ## compressed readings against Parquet, a GROUP BY over changed rows, and 100 million readings in 1 GB; PARTS=size for one
 	@bench/compression.sh
 
