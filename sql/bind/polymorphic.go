@@ -224,7 +224,9 @@ func (rs *overloadResolver) unify(declared []*types.Type, actual []*types.Type, 
 		c := t
 		switch t {
 		case types.AnyElement, types.AnyNonArray, types.AnyEnum:
-			c = f.elem
+			if c = f.elem; f.array == types.AnyArray {
+				return nil, pgerr.New(pgerr.DatatypeMismatch, "cannot determine element type of \"anyarray\" argument")
+			}
 		case types.AnyArray:
 			if c = f.array; c == nil {
 				return arrayOf(f.elem)

@@ -151,7 +151,7 @@ func Header(b []byte) (elem types.OID, dims []Dim, ok bool) {
 
 func corrupt() error { return pgerr.New(pgerr.DataCorrupted, "array value is corrupt") }
 
-// Decode reads an array whose elements have type elem.
+// Decode reads an array whose elements have type elem. nil stands for the built-in type that the value names.
 func Decode(b []byte, elem *types.Type) (*Array, error) {
 	a := &Array{}
 	if err := a.Read(b, elem); err != nil {
@@ -169,6 +169,11 @@ func (a *Array) Read(b []byte, elem *types.Type) error {
 	n, err := Count(dims)
 	if err != nil {
 		return err
+	}
+	if elem == nil { // a catalog column of type anyarray
+		if elem = types.Builtin(oid); elem == nil {
+			return pgerr.Unsupported("this function on a value of type anyarray with elements of a user-defined type").WithHint("Cast it to text first.")
+		}
 	}
 	if a.Elems == nil {
 		a.Elems = new(vector.Vector)

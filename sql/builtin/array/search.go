@@ -16,7 +16,9 @@ func equality(c *function.Call, elem *types.Type) (kernel.Compare, error) {
 	if order, ok := c.State.(kernel.Compare); ok {
 		return order, nil
 	}
-	if t := elem.Root(); t == types.JSON || t == types.Jsonpath || t == types.XML || t.Category == 'G' {
+	if elem == nil {
+		return nil, pgerr.New(pgerr.DatatypeMismatch, "cannot determine element type of \"anyarray\" argument")
+	} else if t := elem.Root(); t == types.JSON || t == types.Jsonpath || t == types.XML || t.Category == 'G' {
 		return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not identify an equality operator for type %s", format.TypeName(elem, -1))
 	}
 	order := kernel.Comparer(elem, c.Collation)
@@ -36,14 +38,7 @@ func undecided(work func(order kernel.Compare) error) error {
 
 // read decodes an array argument.
 func read(v *vector.Vector, i int) (*array.Array, error) {
-	elem := v.Type.Root().Elem
-	if oid, _, ok := array.Header(v.Bytes(i)); ok && elem == nil { // a catalog column of type anyarray
-		if elem = types.Builtin(oid); elem == nil {
-			return nil, pgerr.Unsupported("this function on a value of type anyarray with elements of a user-defined type").
-				WithHint("Cast it to text first.")
-		}
-	}
-	return array.Decode(v.Bytes(i), elem)
+	return array.Decode(v.Bytes(i), v.Type.Root().Elem)
 }
 
 // matches tells whether element k is the value of row i, nulls being alike.

@@ -84,7 +84,7 @@ func (w Writer) append(dst []byte, v *vector.Vector, i int, pretty bool) ([]byte
 		return append(dst, '"'), nil
 	}
 	switch {
-	case t.IsArray():
+	case t.IsArray(), t == types.AnyArray:
 		a, err := array.Decode(v.Bytes(i), t.Elem)
 		if err != nil || a.N == 0 {
 			return append(dst, "[]"...), nil
@@ -241,7 +241,7 @@ func (w Writer) Value(v *vector.Vector, i int) ([]byte, error) {
 		return jsonb.Parse(string(text))
 	}
 	switch {
-	case t.IsArray():
+	case t.IsArray(), t == types.AnyArray:
 		a, err := array.Decode(v.Bytes(i), t.Elem)
 		if err != nil {
 			return nil, err
