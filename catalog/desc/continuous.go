@@ -10,7 +10,38 @@ const (
 	BucketColumnParameter  = "datapunk.bucket_column"  // the number of the column that has the start of each bucket
 	RealTimeParameter      = "datapunk.real_time"      // queries compute the buckets above the watermark
 	DroppedRangesParameter = "datapunk.dropped_ranges" // the times whose source rows were dropped
+	FollowParameter        = "datapunk.follow"         // whether commits are applied in the background
+	TimeZoneParameter      = "datapunk.time_zone"      // in which the query runs, if not UTC
 )
+
+// HiddenBucketColumn is the name of the shadow column that has the buckets if the query does not select them.
+const HiddenBucketColumn = "datapunk_bucket"
+
+// Follow is a value of FollowParameter.
+type Follow string
+
+// The values.
+const (
+	// FollowRefreshed is the absence of the parameter, as in release 0.4. While the aggregate has no refresh policy, it follows its
+	// hypertable within the windows that have been refreshed.
+	FollowRefreshed Follow = ""
+	FollowOn        Follow = "on"     // all tables, until the user manages its refreshes
+	FollowOff       Follow = "off"    // it changes only by a refresh
+	FollowAlways    Follow = "always" // all tables in spite of policies, as in release 0.3
+)
+
+// All reports whether an aggregate follows every commit.
+func (f Follow) All() bool { return f == FollowOn || f == FollowAlways }
+
+// Follow returns the value of FollowParameter.
+func (r *Relation) Follow() Follow {
+	for _, f := range []Follow{FollowOn, FollowOff, FollowAlways} {
+		if r.parameterIs(FollowParameter, string(f)) {
+			return f
+		}
+	}
+	return FollowRefreshed
+}
 
 // BucketColumn returns the value of BucketColumnParameter, or 0.
 func (r *Relation) BucketColumn() int16 {
@@ -31,7 +62,8 @@ func (r *Relation) RealTime() bool {
 	return r.BucketColumn() > 0 && r.parameterIs(RealTimeParameter, trueWords...)
 }
 
-// Windowed reports whether a relation is a continuous aggregate whose buckets are recomputed from an invalidation log.
+// Windowed reports whether a relation is a continuous aggregate. With a bucket column, only an incremental view of an earlier release
+// that awaits its conversion is not.
 func (r *Relation) Windowed() bool { return r.BucketColumn() > 0 && r.Maintenance() == Manual }
 
 // HasDroppedRanges reports whether a windowed aggregate may have buckets that its source cannot reproduce.

@@ -298,7 +298,7 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 func PortableOptions(options []string) (out []string) {
 	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter,
 		desc.CompressedParameter, desc.SegmentByParameter, desc.OrderByParameter,
-		desc.BucketColumnParameter, desc.RealTimeParameter, desc.DroppedRangesParameter,
+		desc.BucketColumnParameter, desc.RealTimeParameter, desc.DroppedRangesParameter, desc.FollowParameter, desc.TimeZoneParameter,
 		partition.HashColumnParameter, partition.HashCountParameter, partition.IntegerNowParameter, partition.CompressibleParameter,
 		desc.OrganizationParameter, "datapunk.distribution_column", "datapunk.colocation", "datapunk.shard_count", "datapunk.reference"}
 	for _, o := range options {

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -11,8 +12,7 @@ import (
 )
 
 // CreateInvalidationLog creates the invalidation log of a continuous aggregate: a hidden relation in which writers
-// record the time ranges that they change in the source table, so that a refresh knows what to recompute. The caller
-// must have locked out that table's writers.
+// record the time ranges that they change in the source table, so that a refresh knows what to recompute.
 func (x *Executor) CreateInvalidationLog(view types.OID, feed desc.Feed) error {
 	log, err := x.jobs().tables.newRelation(types.PgToast, catalog.InvalidationLogName(view), desc.StateKind)
 	if err != nil {
@@ -31,6 +31,27 @@ func (x *Executor) DropInvalidationLog(log *desc.Relation) error {
 		return err
 	}
 	return j.drops.deleteObject(log.ID())
+}
+
+// OutwaitWriters waits for the transactions that are writing to some tables, and blocks nobody. It reports whether they have ended
+// within the limit.
+func (x *Executor) OutwaitWriters(tables []*desc.Relation, limit kv.Wait) (bool, error) {
+	for _, r := range tables {
+		err := x.Txn.OutwaitHolders(x.Context, x.jobs().lockID(r.OID), kv.ShareMode, limit)
+		if errors.Is(err, kv.ErrLockNotAvailable) || errors.Is(err, kv.ErrLockTimeout) {
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// AddBucketColumn gives a continuous aggregate the hidden column for buckets that its query does not select.
+func (x *Executor) AddBucketColumn(view, bucketType types.OID) error {
+	return x.editor().changeRelation(view, func(r *desc.Relation) {
+		r.Columns = append(slices.Clip(r.Columns), desc.Column{Name: desc.HiddenBucketColumn, Type: bucketType, Mod: -1, NotNull: true, Shadow: true})
+	})
 }
 
 // UpdateParameter applies update to the latest value of an internal storage parameter; "" stands for no value. It

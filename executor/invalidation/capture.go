@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/dml"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -56,19 +57,38 @@ func All(s Session, c catalog.Snapshot, table *desc.Relation) error {
 			return err
 		}
 	}
+	for _, log := range JoinedLogs(c, table) {
+		if err := appendTo(s, log, partition.AllKeys); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
+// noKeys is the empty range that every other one widens.
 var noKeys = partition.Range{First: math.MaxInt64, Last: math.MinInt64}
 
-// capture is a dml.Capture that tracks the least and greatest value of the time column among the rows that a statement
-// changes in one table. Flush appends that range to a continuous aggregate's invalidation log. Captures form a chain,
-// so each call is also forwarded to next.
+func span(a, b partition.Range) partition.Range {
+	return partition.Range{First: min(a.First, b.First), Last: max(a.Last, b.Last)}
+}
+
+// tracker returns the times that the change of a row affects. Its parameters are those of dml.Capture's Add.
+type tracker func(before, after []*vector.Vector, i int) partition.Range
+
+func timeOf(row []*vector.Vector, column int16, i int) partition.Range {
+	if row == nil || row[column-1].Null(i) {
+		return noKeys
+	}
+	key := partition.Integer(row[column-1], i)
+	return partition.Range{First: key, Last: key}
+}
+
+// capture is a dml.Capture that spans the times of the rows that a statement changes in one table, and reports them in Flush.
+// Captures form a chain, so each call is also forwarded to next.
 type capture struct {
 	next    dml.Capture // or nil
-	s       Session
-	log     *desc.Relation
-	column  int16
+	track   tracker
+	report  func(partition.Range) error
 	changed partition.Range
 }
 
@@ -80,12 +100,39 @@ func Capture(s Session, table *desc.Relation, next dml.Capture) (dml.Capture, er
 	if err != nil {
 		return nil, err
 	}
+	add := func(log *desc.Relation, track tracker) {
+		next = &capture{next, track, func(r partition.Range) error { return appendTo(s, log, r) }, noKeys}
+	}
 	for _, log := range logsOf(c, table) {
 		feed := log.Dataflow.Feeds[0]
 		column, _ := table.Column(c.Relation(feed.Table).Columns[feed.Columns[0]-1].Name)
-		next = &capture{next, s, log, column, noKeys}
+		add(log, func(before, after []*vector.Vector, i int) partition.Range {
+			return span(timeOf(before, column, i), timeOf(after, column, i))
+		})
+	}
+	for _, j := range joinsWith(c, table) {
+		add(j.log, j.tracker(table))
 	}
 	return next, nil
+}
+
+// CaptureEdits is Capture for a user's changes to the rows of an aggregate. It reports the span of the buckets whose rows a statement
+// has replaced or deleted, and that of the buckets which have new rows.
+func CaptureEdits(aggregate *desc.Relation, next dml.Capture, report func(buckets partition.Range, added bool) error) dml.Capture {
+	column, null := aggregate.BucketColumn(), false
+	next = &capture{next, func(_, after []*vector.Vector, i int) partition.Range {
+		if null = after != nil && after[column-1].Null(i); null {
+			return partition.AllKeys // which makes this the last row that is tracked
+		}
+		return timeOf(after, column, i)
+	}, func(r partition.Range) error {
+		if null {
+			return pgerr.Newf(pgerr.NotNullViolation, "the bucket of a row of continuous aggregate \"%s\" cannot be null", aggregate.Name)
+		}
+		return report(r, true)
+	}, noKeys}
+	return &capture{next, func(before, _ []*vector.Vector, i int) partition.Range { return timeOf(before, column, i) },
+		func(r partition.Range) error { return report(r, false) }, noKeys}
 }
 
 func (c *capture) Lock() error {
@@ -96,7 +143,7 @@ func (c *capture) Lock() error {
 }
 
 func (c *capture) Fork() dml.Capture {
-	fork := &capture{nil, c.s, c.log, c.column, noKeys}
+	fork := &capture{nil, c.track, c.report, noKeys}
 	if c.next != nil {
 		fork.next = c.next.Fork()
 	}
@@ -104,11 +151,8 @@ func (c *capture) Fork() dml.Capture {
 }
 
 func (c *capture) Add(before, after []*vector.Vector, i int) error {
-	for _, row := range [][]*vector.Vector{before, after} {
-		if row != nil && !row[c.column-1].Null(i) {
-			key := partition.Integer(row[c.column-1], i)
-			c.changed = partition.Range{First: min(c.changed.First, key), Last: max(c.changed.Last, key)}
-		}
+	if c.changed != partition.AllKeys {
+		c.changed = span(c.changed, c.track(before, after, i))
 	}
 	if c.next == nil {
 		return nil
@@ -119,7 +163,7 @@ func (c *capture) Add(before, after []*vector.Vector, i int) error {
 func (c *capture) Flush() error {
 	if changed := c.changed; changed != noKeys {
 		c.changed = noKeys
-		if err := appendTo(c.s, c.log, changed); err != nil {
+		if err := c.report(changed); err != nil {
 			return err
 		}
 	}

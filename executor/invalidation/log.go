@@ -10,7 +10,8 @@
 //	L2  A transaction that drains the queue or saves the State holds EXCLUSIVE on the log. It deletes only the entries
 //	    that it has read, and then reads the source in the newest snapshot, so a recomputed bucket includes every
 //	    change whose entry is gone.
-//	L3  A log is created under SHARE locks on the source, so no writer has an outdated list of logs.
+//	L3  Creating a log blocks no writer, so a statement that has begun before may not know it. Until all transactions
+//	    that were open then have ended, the State has a Watch, which stands in for their entries.
 package invalidation
 
 import (
@@ -38,8 +39,7 @@ type State struct {
 	Invalid partition.Ranges `json:"invalid,omitempty"`
 	// Covered is the union of the windows that have been refreshed.
 	Covered partition.Ranges `json:"covered,omitempty"`
-	// Due has the ranges within Covered that changed while there was no refresh policy. They are recomputed in the
-	// background.
+	// Due has the ranges that changed while the aggregate followed commits. They are recomputed in the background.
 	Due partition.Ranges `json:"due,omitempty"`
 	// Held is the part of Invalid that is not recomputed in the background although it was due, because its time
 	// buckets aggregate source rows that have since been dropped, and would lose them.
@@ -49,6 +49,7 @@ type State struct {
 	Refreshed datetime.Timestamp `json:"refreshed,omitempty"`
 	// Error is the reason why Due could not be recomputed.
 	Error string `json:"error,omitempty"`
+	Watch Watch  `json:"watch,omitzero"`
 }
 
 // A log's keys are divided into sections, by the byte that follows the storage prefix.
@@ -91,6 +92,9 @@ type Queue struct {
 // Read returns the log in the transaction's snapshot. It needs no lock.
 func (l Log) Read() (State, Queue, error) { return l.read(l.Txn.View, false) }
 
+// ReadIn is Read for the view of a running statement.
+func (l Log) ReadIn(view kv.View) (State, Queue, error) { return l.scan(view, false) }
+
 // Drain returns the latest state, and removes the committed entries and the transaction's own from the queue. The
 // caller must hold EXCLUSIVE on the log.
 func (l Log) Drain() (State, Queue, error) { return l.read(l.Txn.Newest, true) }
@@ -102,6 +106,10 @@ func (l Log) read(snapshot func(context.Context) (kv.View, error), remove bool) 
 		return s, q, err
 	}
 	defer view.Close()
+	return l.scan(view, remove)
+}
+
+func (l Log) scan(view kv.View, remove bool) (s State, q Queue, _ error) {
 	corrupt := fmt.Errorf("%w: the invalidation log of a continuous aggregate", kv.ErrCorrupt)
 	if value, found, err := view.Get(l.Context, l.key(stateSection)); err != nil {
 		return s, q, err

@@ -106,10 +106,12 @@ type Indexes interface {
 type Aggregates interface {
 	// LockRelation checks no privilege.
 	LockRelation(oid types.OID, mode kv.Mode) error
+	// StatementView returns the snapshot of the statement that a function's environment belongs to, or nil.
+	StatementView(*function.Env) kv.View
 	// ViewQuery binds the query of a view without expanding the views that it reads, and checks no privilege.
 	ViewQuery(catalog.Snapshot, *desc.Relation) (*logical.Query, error)
-	// Materialize runs a statement that may write to a materialized view, as its owner and with the settings of incremental views. If
-	// window is not nil, the view's name in FROM stands for its query over those times.
+	// Materialize runs a statement that may write to a materialized view, as its owner and with the settings of incremental views,
+	// but in its own time zone. If window is not nil, the view's name in FROM stands for its query over those times.
 	Materialize(view *desc.Relation, window *bind.TimeWindow, q ext.Query) (rows int64, err error)
 }
 

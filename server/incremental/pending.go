@@ -23,6 +23,8 @@ type Local struct {
 	buffering []*capture
 	// running counts the circuits that are running.
 	running int
+	// materializing is the continuous aggregate that a refresh is writing.
+	materializing types.OID
 }
 
 // delta is a chunk of changes that an immediate view has yet to apply, and the head of an immutable list of earlier ones.

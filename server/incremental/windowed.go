@@ -3,20 +3,26 @@ package incremental
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/executor/dml"
 	"datapunk/executor/invalidation"
 	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/kv"
 	"datapunk/sql/bind"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
-// What windowed continuous aggregates need from the server (decision 074). The extension timescaledb refreshes them.
+// What continuous aggregates need from the server (decision 074). The extension timescaledb refreshes them.
 
 // Adjuster is implemented by Session.ExtensionSession.
 type Adjuster interface {
+	// OverrideSettings applies settings, written name=value, until reset is called.
+	OverrideSettings(settings ...string) (reset func(), err error)
+	// StatementView returns the snapshot of the statement that a function's environment belongs to, or nil.
+	StatementView(*function.Env) kv.View
 	PrepareAdjusted(q ext.Query, adjust func(*bind.Binder)) (run func() (rows int64, err error), err error)
 }
 
@@ -25,6 +31,13 @@ func (m Maintainer) CaptureAll(table *desc.Relation) (dml.Capture, error) {
 	views, err := m.Capture(table)
 	if err != nil {
 		return nil, err
+	}
+	if table.Windowed() && m.s.Local().materializing != table.OID {
+		views = invalidation.CaptureEdits(table, views, func(buckets partition.Range, added bool) error {
+			const report = "SELECT _timescaledb_functions.buckets_edited($1::oid, $2::int8, $3::int8, $4)"
+			_, err := m.s.ExtensionSession().System(report, table.OID, buckets.First, buckets.Last, added)
+			return err
+		})
 	}
 	return invalidation.Capture(m.s, table, views)
 }
@@ -52,6 +65,11 @@ func (m Maintainer) LockRelation(oid types.OID, mode kv.Mode) error {
 	return m.s.LockRelation(oid, mode)
 }
 
+// StatementView implements engine.Aggregates.
+func (m Maintainer) StatementView(env *function.Env) kv.View {
+	return m.s.ExtensionSession().(Adjuster).StatementView(env)
+}
+
 // ViewQuery implements engine.Aggregates.
 func (m Maintainer) ViewQuery(s catalog.Snapshot, view *desc.Relation) (*logical.Query, error) {
 	b := m.s.Binder("", s)
@@ -66,8 +84,18 @@ func (m Maintainer) Materialize(view *desc.Relation, window *bind.TimeWindow, q 
 		return 0, err
 	}
 	q.UserSQL, q.Newest = true, true // the owner wrote the query
+	local, session := m.s.Local(), m.s.ExtensionSession().(Adjuster)
+	defer func(outer types.OID) { local.materializing = outer }(local.materializing)
+	local.materializing = view.OID
 	err = m.s.ViewOwner(s, view.Owner)(true, func(*op.Env) error {
-		run, err := m.s.ExtensionSession().(Adjuster).PrepareAdjusted(q, func(b *bind.Binder) {
+		if zone := partition.Parameter(view.Options, desc.TimeZoneParameter); zone != "" {
+			reset, err := session.OverrideSettings("TimeZone=" + zone)
+			if err != nil {
+				return err
+			}
+			defer reset()
+		}
+		run, err := session.PrepareAdjusted(q, func(b *bind.Binder) {
 			b.Unsecured, b.Unforced = false, false
 			if b.Fills, b.Window, b.StoredBuckets = view.OID, window, true; window != nil {
 				b.Expands = view.OID

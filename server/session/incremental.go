@@ -9,10 +9,12 @@ import (
 	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/incremental"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/sql/bind"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -32,6 +34,19 @@ func (o operators) Capture(table *desc.Relation) (dml.Capture, error) {
 
 // Maintainer implements engine.Session.
 func (x extSession) Maintainer() engine.Maintainer { return x.s.incremental() }
+
+// OverrideSettings implements incremental.Adjuster.
+func (x extSession) OverrideSettings(settings ...string) (func(), error) {
+	return x.s.vars.OverrideAll(settings, nil)
+}
+
+// StatementView implements incremental.Adjuster.
+func (x extSession) StatementView(env *function.Env) kv.View {
+	if running := x.s.executionOf(env); running != nil {
+		return running.view
+	}
+	return nil
+}
 
 // RefreshIncremental implements matview.Incremental.
 func (f facade) RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error) {

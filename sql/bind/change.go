@@ -79,7 +79,7 @@ func (b *Binder) changeable(rel *desc.Relation, location int32, verb string) err
 	case desc.ViewKind:
 		return b.Errorf(location, pgerr.InsufficientPrivilege, "permission denied: \"%s\" is a system catalog", rel.Name)
 	case desc.MatView:
-		if rel.OID == b.Fills {
+		if rel.OID == b.Fills || rel.Windowed() && !rel.View.Empty && b.timescaleFunction("buckets_edited") != 0 {
 			return nil
 		}
 		return pgerr.Newf(pgerr.WrongObjectType, "cannot change materialized view \"%s\"", rel.Name)

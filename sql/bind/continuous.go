@@ -41,7 +41,8 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 	}
 	statement = proto.CloneOf(statement)
 	query := statement.GetSelectStmt()
-	time, timeType := b.bucketedTime(query, rel.BucketColumn())
+	call, selected := b.bucketCall(query, rel.BucketColumn())
+	time, timeType := b.bucketedTime(call)
 	if time == nil {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "column %d of \"%s\" is not a time bucket", rel.BucketColumn(), rel.Name)
 	}
@@ -53,6 +54,9 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 		query.WhereClause = test
 	}
 	if expands {
+		if !selected {
+			query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithNameAndVal(desc.HiddenBucketColumn, call, -1))
+		}
 		if b.Window.From != "" {
 			restrict(">=", pg.MakeAConstStrNode(b.Window.From, -1))
 		}
@@ -61,12 +65,7 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 		}
 		return b.openViewAs(rel, statement)
 	}
-	var watermark types.OID
-	for _, f := range b.Functions.NamedIn(b.FindSchema("_timescaledb_functions"), "watermark") {
-		if f.Source == "ts_watermark" {
-			watermark = f.OID
-		}
-	}
+	watermark := b.timescaleFunction("watermark")
 	if watermark == 0 {
 		return nil, pgerr.Newf(pgerr.UndefinedFunction, "real-time aggregate \"%s\" needs the current extension timescaledb", rel.Name)
 	}
@@ -108,12 +107,36 @@ func (b *Binder) hidesRows(rel *desc.Relation) bool {
 	return err != nil || query.GetWhereClause() != nil || query.GetHavingClause() != nil || len(query.GetFromClause()) != 1 || query.FromClause[0].GetRangeVar() == nil
 }
 
-// bucketedTime returns the time argument of the call of time_bucket in a column of a stored query, with its type; or nil.
-func (b *Binder) bucketedTime(query *pg.SelectStmt, column int16) (*pg.Node, types.OID) {
-	if int(column) > len(query.GetTargetList()) {
-		return nil, 0
+// timescaleFunction returns the OID of an internal function of the extension timescaledb, or 0.
+func (b *Binder) timescaleFunction(name string) types.OID {
+	for _, f := range b.Functions.NamedIn(b.FindSchema("_timescaledb_functions"), name) {
+		if f.Source == "ts_"+name {
+			return f.OID
+		}
 	}
-	call := query.TargetList[column-1].GetResTarget().GetVal().GetFuncCall()
+	return 0
+}
+
+// bucketCall returns the expression of a stored query for an aggregate's bucket column, or nil. That of a hidden column is the only
+// call of time_bucket in GROUP BY.
+func (b *Binder) bucketCall(query *pg.SelectStmt, column int16) (_ *pg.Node, selected bool) {
+	if int(column) <= len(query.GetTargetList()) {
+		return query.TargetList[column-1].GetResTarget().GetVal(), true
+	}
+	for _, key := range query.GetGroupClause() {
+		if call := key.GetFuncCall(); call != nil {
+			oid, _, _ := callToken(Names(call.Funcname)[0])
+			if f := b.Functions.Func(oid); f != nil && f.Source == "ts_bucket" {
+				return key, false
+			}
+		}
+	}
+	return nil, false
+}
+
+// bucketedTime returns the time argument of a stored call of time_bucket, with its type; or nil.
+func (b *Binder) bucketedTime(node *pg.Node) (*pg.Node, types.OID) {
+	call := node.GetFuncCall()
 	if len(call.GetArgs()) < 2 {
 		return nil, 0
 	}

@@ -23,7 +23,7 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	if rel.View != nil && !b.insteadOf(rel, "copy to") {
+	if rel.View != nil && !b.insteadOf(rel, "copy to") && !rel.Windowed() {
 		e := pgerr.Newf(pgerr.WrongObjectType, "cannot copy to %s \"%s\"", strings.TrimSuffix(RelKindPlurals[rel.Kind], "s"), rel.Name)
 		if rel.Kind == desc.ViewKind {
 			e.WithHint("To enable copying to a view, provide an INSTEAD OF INSERT trigger.")

@@ -12,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -29,9 +30,11 @@ type aggregate struct {
 	bucket, time int16
 	groups       []int16
 	grid         grid
+	// hidden means that the query does not select its bucket, which is then stored in a shadow column after the others.
+	hidden bool
 }
 
-// isAggregate also accepts the continuous aggregates that have no bucket column, such as those of earlier releases.
+// isAggregate also accepts the incremental views that stand in for one (see aggregate_convert.go).
 func isAggregate(r *desc.Relation) bool {
 	return r.Kind == desc.MatView && (r.KeepsDropped() || r.BucketColumn() > 0)
 }
@@ -66,8 +69,8 @@ func aggregateOf(s ext.Session, c catalog.Snapshot, view *desc.Relation) (*aggre
 }
 
 func analyze(s ext.Session, c catalog.Snapshot, q *logical.Query) (_ *aggregate, reason string) {
-	if len(q.Windows) > 0 || q.Limit != nil || q.Offset != nil || q.On != nil || q.Sets != nil || q.SetOp != nil {
-		return nil, "Its query has a window function, LIMIT, OFFSET, DISTINCT ON, grouping sets or a set operation."
+	if q.Limit != nil || q.Offset != nil || q.On != nil || q.Sets != nil || q.SetOp != nil {
+		return nil, "Its query has LIMIT, OFFSET, DISTINCT ON, grouping sets or a set operation."
 	}
 	a, preserved, hypertables := &aggregate{}, []*logical.TableRef(nil), 0
 	var visit func(item logical.FromItem, nullable bool)
@@ -96,22 +99,42 @@ func analyze(s ext.Session, c catalog.Snapshot, q *logical.Query) (_ *aggregate,
 		column, ok := e.(*expr.Column)
 		return ok && slices.ContainsFunc(preserved[0].Cols, func(c logical.Col) bool { return c.ID == column.ID && c.Number == a.time })
 	}
-	for i, t := range q.Targets {
-		if t.Junk || !slices.ContainsFunc(q.GroupBy, func(key expr.Expr) bool { return expr.Equal(key, t.Expr) }) {
-			continue
-		}
-		if call, ok := t.Expr.(*expr.Call); ok && a.bucket == 0 && call.Func.Source == "ts_bucket" && isTime(call.Args[1]) {
+	var bucket expr.Expr
+	isBucket := func(e expr.Expr) (ok bool) {
+		if call, is := e.(*expr.Call); is && bucket == nil && call.Func.Source == "ts_bucket" && isTime(call.Args[1]) {
 			if a.grid, ok = constantGrid(s, call); ok {
-				a.bucket = int16(i + 1)
-				continue
+				bucket = e
 			}
 		}
-		a.groups = append(a.groups, int16(i+1))
+		return ok
 	}
-	if a.bucket == 0 {
-		return nil, "It must select and group by time_bucket of the time column, with constant other arguments."
+	targets := bind.VisibleTargets(q)
+	for i, t := range targets {
+		if !containsExpr(q.GroupBy, t.Expr) {
+			continue
+		} else if isBucket(t.Expr) {
+			a.bucket = int16(i + 1)
+		} else {
+			a.groups = append(a.groups, int16(i+1))
+		}
+	}
+	calls := slices.DeleteFunc(slices.Clone(q.GroupBy), func(e expr.Expr) bool {
+		call, ok := e.(*expr.Call)
+		return !ok || call.Func.Source != "ts_bucket"
+	})
+	if len(calls) == 1 && !q.Distinct && isBucket(calls[0]) {
+		a.bucket, a.hidden = int16(len(targets)+1), true
+	}
+	if bucket == nil {
+		return nil, "It must group by time_bucket of the time column, with constant other arguments."
+	} else if slices.ContainsFunc(q.Windows, func(w logical.WindowSpec) bool { return !containsExpr(w.Partition, bucket) }) {
+		return nil, "Its window functions must be partitioned by the bucket."
 	}
 	return a, ""
+}
+
+func containsExpr(list []expr.Expr, e expr.Expr) bool {
+	return slices.ContainsFunc(list, func(other expr.Expr) bool { return expr.Equal(other, e) })
 }
 
 // countReads returns 0, 1 or 2 for how often the query of a view names a source or its chunks, including through plain views.
@@ -238,74 +261,60 @@ func (a *aggregate) inward(r partition.Range) partition.Ranges {
 }
 
 // dropped returns the times whose source rows were dropped while the view had their buckets.
-func (a *aggregate) dropped() partition.Ranges {
-	ranges, _ := partition.ParseRanges(partition.Parameter(a.view.Options, desc.DroppedRangesParameter))
+func (a *aggregate) dropped() partition.Ranges { return droppedOf(a.view) }
+
+func droppedOf(view *desc.Relation) partition.Ranges {
+	ranges, _ := partition.ParseRanges(partition.Parameter(view.Options, desc.DroppedRangesParameter))
 	return ranges
 }
 
 const maxDroppedRanges = 256
 
 // addDropped extends the parameter that dropped reads.
-func (a *aggregate) addDropped(s ext.Session, times partition.Range) error {
+func (a *aggregate) addDropped(s ext.Session, times ...partition.Range) error {
+	if len(times) == 0 {
+		return nil
+	}
 	x, err := engine.SessionOf(s).DDL()
 	if err != nil {
 		return err
 	}
 	return x.UpdateParameter(a.view.OID, desc.DroppedRangesParameter, func(value string) string {
 		ranges, _ := partition.ParseRanges(value)
-		return ranges.Union(times).Coarsen(maxDroppedRanges).String()
+		return ranges.Union(times...).Coarsen(maxDroppedRanges).String()
 	})
 }
 
 // forgetDropped shrinks it by a statement, which a legal hold can refuse.
-func (a *aggregate) forgetDropped(s ext.Session, c catalog.Snapshot, times partition.Ranges) error {
+func (a *aggregate) forgetDropped(s ext.Session, times partition.Ranges) error {
 	if a.dropped().Intersect(times) == nil {
 		return nil
 	}
+	c, err := s.Catalog() // an earlier call may have changed the parameter
+	if err != nil {
+		return err
+	}
 	return s.As(a.view.Owner, func() error {
-		if rest := a.dropped().Minus(times); rest != nil {
+		if rest := droppedOf(c.Relation(a.view.OID)).Minus(times); rest != nil {
 			return setParameters(s, c, a.view, desc.DroppedRangesParameter+"="+rest.Coarsen(maxDroppedRanges).String())
 		}
 		return run(s, safesql.Format("ALTER TABLE %s RESET (datapunk.dropped_ranges)", ext.RelationName(c, a.view)).String())
 	})
 }
 
-// watermark is the kernel of watermark(view, newest stored bucket, type of the result). A real-time query computes the buckets from
-// there on. While an aggregate follows every commit, its newest bucket is still being filled, and is computed too. The same holds
-// over a real-time source, whose own watermark may lie within that bucket.
-func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-	s, err := ext.SessionOf(call.Env)
-	if err != nil {
-		return err
-	}
-	view, c, err := aggregateByOID(s, types.OID(ext.RowOf(call.Env.Format, args[:1], i).Int(0)))
-	if err != nil {
-		return err
-	}
-	a, err := aggregateOf(s, c, view)
-	if err != nil {
-		return err
-	}
-	if args[1].Type != a.grid.t || out.Type != a.grid.t && out.Type != types.UUID {
-		return invalid("the buckets of \"%s\" have type %s", view.Name, a.grid.t.Name)
-	}
-	key := a.grid.least
-	switch {
-	case !args[1].Null(i):
-		key = partition.Integer(args[1], i)
-		last := a.end(key)
-		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() && !a.source.RealTime() || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
-			key = last + 1
-		} else if !a.grid.separates(key) {
-			key = a.start(key)
+// rawTimes returns the times for which the hypertable at the bottom of an aggregate has chunks.
+func (a *aggregate) rawTimes(s ext.Session, c catalog.Snapshot) (times partition.Ranges) {
+	table := c.Relation(a.source.OID)
+	if !partition.Automatic(table) {
+		if lower, err := aggregateOf(s, c, table); err == nil {
+			return lower.outward(lower.rawTimes(s, c))
 		}
-	case a.grid.t == types.Date:
-		key = math.MinInt32
-	case isTime(a.grid.t):
-		key = math.MinInt64
+		return allTimes
 	}
-	partition.SetInteger(out, i, key)
-	return nil
+	for _, oid := range partition.Of(c, table).Ranges() {
+		times = append(times, partition.RangeOf(keyType(table), c.Relation(oid).Bound))
+	}
+	return times.Union()
 }
 
 // aggregateByOID returns a continuous aggregate as the latest catalog has it.

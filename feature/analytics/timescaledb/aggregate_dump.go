@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"strconv"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -17,10 +18,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// pg_dump writes no rows of a materialized view. The dump condition of the table dumped_buckets therefore adds those of windowed
+// pg_dump writes no rows of a materialized view. The dump condition of the table dumped_buckets therefore adds those of continuous
 // aggregates, with their states. A restore diverts them to restored_buckets, where the view's first REFRESH finds them.
 
-// dumpState returns the state of a windowed aggregate in the transaction's snapshot, with the queue folded in.
+// dumpState returns the state of an aggregate in the transaction's snapshot, with the queue folded in.
 func dumpState(s ext.Session, args ext.Row) (any, error) {
 	view, c, err := aggregateByOID(s, types.OID(args.Int(0)))
 	if err != nil || !view.Windowed() || catalog.InvalidationLog(c, view.OID) == nil {
@@ -33,16 +34,20 @@ func dumpState(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, queue, err := logOf(s, c, view).Read()
+	log := logOf(s, c, view)
+	state, queue, err := log.Read()
 	if err != nil {
 		return nil, err
 	}
-	changed := a.outward(queue.Ranges)
-	state.Invalid, state.Error = state.Invalid.Union(changed...), ""
-	if scheduled, err := hasRefreshPolicy(s, view); err != nil {
+	snapshot, err := s.Store().View(s.Context())
+	if err != nil {
 		return nil, err
-	} else if !scheduled {
-		state.Due = state.Due.Union(changed.Intersect(state.Covered)...)
+	}
+	defer snapshot.Close()
+	unlogged, _ := log.Unlogged(snapshot, c, state.Watch)
+	queue.Ranges, state.Watch, state.Error = queue.Ranges.Union(unlogged...), invalidation.Watch{}, ""
+	if err := a.fold(s, &state, queue); err != nil {
+		return nil, err
 	}
 	text, err := json.Marshal(state)
 	return string(text), err
@@ -139,7 +144,7 @@ func admitBuckets(s ext.Session, name string, first bool) (bool, error) {
 		return false, err
 	} else if view != nil && !(view.Windowed() && view.View.Empty) {
 		if first {
-			warn(s, pgerr.Newf(pgerr.Warning, "the dumped buckets of %s are not restored, because it is not an unpopulated windowed aggregate", name))
+			warn(s, pgerr.Newf(pgerr.Warning, "the dumped buckets of %s are not restored, because it is not an unpopulated continuous aggregate", name))
 		}
 		return false, nil
 	}
@@ -159,14 +164,12 @@ func admitBuckets(s ext.Session, name string, first bool) (bool, error) {
 	return err == nil, err
 }
 
-// populate makes a windowed aggregate readable. It is empty unless a restore has brought its rows, which populate reports.
+// populate makes an aggregate readable. It is empty unless a restore has brought its rows, which populate reports.
 func populate(s ext.Session, view *desc.Relation) (restored bool, _ error) {
 	if err := setPopulated(s, view, true); err != nil {
 		return false, err
 	}
 	err := withRefresher(s, view.OID, func(r *refresher) error {
-		name := ext.RelationName(r.c, r.view)
-		insert := safesql.Format("INSERT INTO %s SELECT * FROM unnest($1::%s[])", name, name).String()
 		for id := int64(0); ; {
 			rows, err := s.System(`SELECT id, state, buckets FROM _timescaledb_config.restored_buckets b WHERE view = $1 AND id > $2
 				AND (restorer = $3::oid OR EXISTS (SELECT FROM pg_roles WHERE oid = restorer AND pg_has_role(oid, $4::oid, 'USAGE'))) ORDER BY view, id LIMIT 1`,
@@ -177,13 +180,13 @@ func populate(s ext.Session, view *desc.Relation) (restored bool, _ error) {
 				break
 			}
 			if id = rows[0].Int(0); rows[0][1] != nil { // the rows of a dump follow its state, and replace those of an earlier attempt
-				r.state, restored = invalidation.State{}, true
+				r.state, restored = invalidation.State{Watch: r.state.Watch}, true
 				if json.Unmarshal([]byte(rows[0].Text(1)), &r.state) != nil {
 					return pgerr.Newf(pgerr.DataCorrupted, "the restored state of continuous aggregate \"%s\" is invalid", view.Name)
 				}
 				_, err = r.remove(allTimes[0])
 			} else if restored {
-				_, err = maintainer(s).Materialize(r.view, nil, ext.Query{SQL: insert, Args: rows[0][2:]})
+				err = r.insertDumped(rows[0].Text(2))
 			}
 			if err != nil {
 				return err
@@ -195,7 +198,20 @@ func populate(s ext.Session, view *desc.Relation) (restored bool, _ error) {
 		if r.dropped() != nil { // as after a dump of the schema
 			warn(s, pgerr.Newf(pgerr.Warning, "continuous aggregate \"%s\" was restored without the buckets of its dropped chunks", view.Name))
 		}
-		return r.forgetDropped(s, r.c, allTimes)
+		return r.forgetDropped(s, allTimes)
 	})
 	return restored, err
+}
+
+// insertDumped inserts an array of rows. If the bucket column is hidden, they have one bucket, whose text precedes the array.
+func (r *refresher) insertDumped(batch string) error {
+	name := ext.RelationName(r.c, r.view)
+	q := ext.Query{SQL: safesql.Format("INSERT INTO %s SELECT * FROM unnest($1::%s[])", name, name).String(), Args: []any{batch}}
+	if r.hidden {
+		bucket, rows, _ := strings.Cut(batch, "{")
+		q.SQL = safesql.Format("INSERT INTO %s (%s) SELECT *, %s FROM unnest($1::%s[])", name, r.columnList(), safesql.Literal(bucket), name).String()
+		q.Args[0] = "{" + rows
+	}
+	_, err := maintainer(r.s).Materialize(r.view, nil, q)
+	return err
 }

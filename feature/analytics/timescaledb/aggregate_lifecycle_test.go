@@ -17,7 +17,7 @@ func TestMergeUnderAggregates(t *testing.T) {
 
 func testMergeUnderAggregates(t *testing.T) {
 	n, c := start(t)
-	c.Run(sales + daily + " WITH NO DATA;" + refreshAll + "; CREATE MATERIALIZED VIEW following WITH (tsdb.continuous)" + dailyQuery)
+	c.Run(sales + daily + "; CREATE MATERIALIZED VIEW following WITH (tsdb.continuous)" + dailyQuery)
 	const both = refreshAll + "; CALL refresh_continuous_aggregate('following', NULL, NULL); SELECT (" + sums + "), sum(sum) FROM following"
 	merge := func(branch, sql string) string {
 		c.Run("SELECT dolt_branch('" + branch + "')")
@@ -46,10 +46,11 @@ func TestHoldKeepsBuckets(t *testing.T) {
 	_, c := start(t)
 	c.Run(sales + "ALTER TABLE sale ADD PRIMARY KEY (ts);" + daily + ";" + idlePolicy + "; SELECT drop_chunks('sale', date '2024-01-02')")
 	c.Run("SELECT datapunk.legal_hold('case', 'sale')")
-	for _, sql := range []string{"CALL refresh_continuous_aggregate('daily', NULL, NULL, force => true)", "SELECT drop_chunks('daily', now())", "DROP MATERIALIZED VIEW daily"} {
+	for _, sql := range []string{"CALL refresh_continuous_aggregate('daily', NULL, NULL, force => true)", "SELECT drop_chunks('daily', now())", "DROP MATERIALIZED VIEW daily",
+		"DELETE FROM daily", "UPDATE daily SET sum = 0 WHERE sum = 1", "TRUNCATE daily"} {
 		c.Fails(sql, "legal hold")
 	}
-	c.Want("REFRESH MATERIALIZED VIEW daily;"+sums, "1 2 4 8")
+	c.Want("DELETE FROM daily WHERE sum = 8; REFRESH MATERIALIZED VIEW daily;"+sums, "1 2 4 8")
 }
 
 func TestSubscriptionInvalidates(t *testing.T) {
@@ -58,7 +59,7 @@ func TestSubscriptionInvalidates(t *testing.T) {
 	source := publisher.As("postgres")
 	source.Run("CREATE TABLE sale (ts timestamp PRIMARY KEY, amount int); INSERT INTO sale VALUES ('2024-01-01', 10); CREATE PUBLICATION p FOR ALL TABLES")
 	_, c := start(t)
-	c.Run(sales + "ALTER TABLE sale ADD PRIMARY KEY (ts);" + daily + " WITH NO DATA;" + refreshAll)
+	c.Run(sales + "ALTER TABLE sale ADD PRIMARY KEY (ts);" + daily)
 	c.Run("CREATE SUBSCRIPTION s CONNECTION '" + publisher.URL("postgres", "postgres") + "' PUBLICATION p")
 	c.Await(sums, "11 2 4 8")
 	source.Run("UPDATE sale SET ts = '2024-02-01'")

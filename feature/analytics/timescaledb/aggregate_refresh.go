@@ -8,15 +8,15 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
-// warnOfWindow warns if the configuration of a refresh policy has a start, for an aggregate without a bucket column.
+// warnOfWindow warns if the configuration of a refresh policy has a start, for a view that follows every commit regardless.
 func warnOfWindow(s ext.Session, config string) {
 	var settings map[string]any
 	if json.Unmarshal([]byte(config), &settings) != nil || settings["start_offset"] == nil {
@@ -37,13 +37,22 @@ func maintainable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapsho
 	return view, c, privilege.MayMaintain(c, s.User().OID, view)
 }
 
-// catchUp brings an aggregate that is an incremental view up to date, or with rebuild computes it again.
-func catchUp(s ext.Session, c catalog.Snapshot, view *desc.Relation, rebuild bool) error {
-	if rebuild || view.View.Empty {
-		return run(s, safesql.Format("REFRESH MATERIALIZED VIEW %s", ext.RelationName(c, view)).String())
+// refuseWindow refuses a window for an incremental view, which would follow a DELETE outside it. An upgraded database accepts it.
+func refuseWindow(s ext.Session, c catalog.Snapshot, view *desc.Relation) error {
+	if isUpgraded(s) || release.In(s) == release.V03 {
+		return nil
 	}
-	_, err := s.Run(ext.Query{SQL: "SELECT pg_datapunk.catch_up($1::pg_catalog.oid::pg_catalog.regclass)", Args: []any{view.OID}})
+	_, err := aggregateOf(s, c, view)
 	return err
+}
+
+// hasBuckets reports whether a view is a continuous aggregate, or can be converted for the sake of a window.
+func hasBuckets(s ext.Session, c catalog.Snapshot, view *desc.Relation) bool {
+	if view.BucketColumn() > 0 {
+		return true
+	}
+	_, err := aggregateOf(s, c, view)
+	return err == nil && isAggregate(view) && migrations(c) >= oneKindMigration && (!isUpgraded(s) || awaitsConversion(s, c, view))
 }
 
 // refreshAggregate is refresh_continuous_aggregate(view, start, end, force).
@@ -59,7 +68,13 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 		return err
 	}
 	force := ext.RowOf(call.Env.Format, args[3:4], i).Bool(0)
-	if view.BucketColumn() == 0 { // applying all changes covers any window
+	bounded := !args[1].Null(i) || !args[2].Null(i)
+	if view.BucketColumn() == 0 && !(bounded && hasBuckets(s, c, view)) { // applying all changes covers any window
+		if !args[1].Null(i) {
+			if err := refuseWindow(s, c, view); err != nil {
+				return err
+			}
+		}
 		return catchUp(s, c, view, force)
 	}
 	a, err := aggregateOf(s, c, view)
@@ -83,54 +98,43 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 		return err
 	case times.First > times.Last:
 		return invalid("invalid refresh window").WithHint("The start of the window must be before the end.")
-	case !view.Windowed():
-		return a.refreshIncremental(s, c, buckets, force)
+	case buckets == nil && isUpgraded(s) && (view.Follow().All() || !view.Windowed()): // release 0.4 accepted it
 	case buckets == nil:
 		return invalid("refresh window too small").WithDetail("The refresh window must cover at least one bucket of data.").
 			WithHint("Align the refresh window with the bucket time zone or use at least two buckets.")
 	}
-	return refreshWindow(s, view, buckets, force, true)
-}
-
-// refreshIncremental refreshes an aggregate that follows every commit. Its state counts the rows of dropped chunks for ever, so it
-// becomes windowed if the caller wants such buckets recomputed.
-func (a *aggregate) refreshIncremental(s ext.Session, c catalog.Snapshot, buckets partition.Ranges, force bool) error {
-	lost := a.dropped()
-	if !force {
-		lost = lost.Intersect(chunkTimes(c, a.source))
+	if bounded {
+		err = manage(s, view.OID, false)
+	} else {
+		err = makeWindowed(s, view.OID)
 	}
-	switch lost = a.outward(lost).Intersect(buckets); {
-	case lost == nil || a.view.View.Empty:
-		return catchUp(s, c, a.view, force)
-	case !force && buckets[0].First == math.MinInt64:
-		warn(s, pgerr.Newf(pgerr.Warning, "some buckets of \"%s\" count both dropped rows and rows that were inserted later", a.view.Name).
-			WithHint("A refresh whose window has a start recomputes its buckets from the present rows."))
-		return catchUp(s, c, a.view, false)
-	}
-	if err := makeWindowed(s, a.view.OID); err != nil {
+	if err != nil {
 		return err
 	}
-	return withRefresher(s, a.view.OID, func(r *refresher) error {
-		r.state.Invalid = r.state.Invalid.Union(lost...)
-		return r.refresh(buckets, force)
-	})
+	return refreshWindow(s, view.OID, buckets, force, true)
 }
 
-func refreshWindow(s ext.Session, view *desc.Relation, buckets partition.Ranges, force, verbose bool) error {
-	if view.View.Empty {
-		if _, err := populate(s, view); err != nil {
-			return err
-		}
+// refreshWindow refreshes some buckets. An aggregate that follows every commit also applies those outside them.
+func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, force, verbose bool) error {
+	view, _, err := aggregateByOID(s, oid)
+	if err == nil && view.View.Empty {
+		_, err = populate(s, view)
 	}
-	return withRefresher(s, view.OID, func(r *refresher) error {
+	if err != nil {
+		return err
+	}
+	return withRefresher(s, oid, func(r *refresher) error {
 		if verbose && !force && buckets.Intersect(r.state.Invalid) == nil {
 			notice(s, "continuous aggregate \"%s\" is already up-to-date", view.Name)
 		}
-		return r.refresh(buckets, force)
+		if err := r.refresh(buckets, force); err != nil || !view.Follow().All() {
+			return err
+		}
+		return r.follow()
 	})
 }
 
-// refreshView is REFRESH MATERIALIZED VIEW for a windowed aggregate: refresh_view(view, WITH NO DATA, CONCURRENTLY).
+// refreshView is REFRESH MATERIALIZED VIEW for an aggregate: refresh_view(view, WITH NO DATA, CONCURRENTLY).
 func refreshView(s ext.Session, args ext.Row) (any, error) {
 	view, _, err := maintainable(s, types.OID(args.Int(0)))
 	switch empty, concurrently := args.Bool(1), args.Bool(2); {
@@ -143,17 +147,13 @@ func refreshView(s ext.Session, args ext.Row) (any, error) {
 	case empty:
 		return nil, setPopulated(s, view, false)
 	case concurrently:
-		return nil, refreshWindow(s, view, allTimes, false, false)
+		return nil, refreshWindow(s, view.OID, allTimes, false, false)
 	case view.View.Empty:
 		if restored, err := populate(s, view); restored || err != nil {
 			return nil, err
 		}
 	}
-	return nil, withRefresher(s, view.OID, func(r *refresher) error {
-		r.state.Covered = allTimes
-		_, err := r.recompute(allTimes.Minus(r.outward(r.dropped())))
-		return err
-	})
+	return nil, withRefresher(s, view.OID, (*refresher).recomputeAll)
 }
 
 func wouldLoseBuckets(view *desc.Relation) error {
@@ -177,8 +177,13 @@ func policyWindow(s ext.Session, c catalog.Snapshot, a *aggregate, start, end an
 // beginRefreshPolicy(view, start_offset, end_offset) validates a new policy, and stops the aggregate from following every commit.
 func beginRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 	view, c, err := maintainable(s, types.OID(args.Int(0)))
-	if err != nil || view.BucketColumn() == 0 {
+	if err != nil {
 		return nil, err
+	} else if !hasBuckets(s, c, view) {
+		if args[1] != nil {
+			return nil, refuseWindow(s, c, view)
+		}
+		return nil, nil
 	}
 	a, err := aggregateOf(s, c, view)
 	if err != nil {
@@ -193,10 +198,10 @@ func beginRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 	if a.grid.months == 0 && a.grid.width*a.grid.unit() >= day && isTime(a.grid.t) {
 		width *= 23.0 / 24
 	}
-	if args[1] != nil && args[2] != nil && times.First > a.grid.least && float64(times.Last)-float64(times.First)+1 < 2*width {
+	if args[1] != nil && args[2] != nil && view.Follow() != desc.FollowAlways && times.First > a.grid.least && float64(times.Last)-float64(times.First)+1 < 2*width {
 		return nil, invalid("policy refresh window too small").WithDetail("The start and end offsets must cover at least two buckets.")
 	}
-	return nil, makeWindowed(s, view.OID)
+	return nil, manage(s, view.OID, true)
 }
 
 // runRefreshPolicy has the arguments of beginRefreshPolicy.
@@ -204,9 +209,9 @@ func runRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 	view, c, err := maintainable(s, types.OID(args.Int(0)))
 	if err != nil {
 		return nil, err
-	} else if view.BucketColumn() == 0 {
+	} else if !hasBuckets(s, c, view) {
 		return nil, catchUp(s, c, view, false)
-	} else if err := makeWindowed(s, view.OID); err != nil { // a merge may have brought the policy alone
+	} else if err := manage(s, view.OID, true); err != nil { // a merge may have brought the policy alone
 		return nil, err
 	}
 	a, err := aggregateOf(s, c, view)
@@ -217,5 +222,5 @@ func runRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, refreshWindow(s, view, a.inward(times), false, false)
+	return nil, refreshWindow(s, view.OID, a.inward(times), false, false)
 }

@@ -54,17 +54,17 @@ func dropBuckets(s ext.Session, c catalog.Snapshot, x selection) ([]ext.Row, err
 	} else if err := checkMigrated(c, "retention for a continuous aggregate"); err != nil {
 		return nil, err
 	}
-	a, err := aggregateOf(s, c, view)
-	if err == nil && !view.Windowed() && view.Maintenance() != desc.Manual && !view.View.Empty {
-		err = catchUp(s, c, view, false)
-	}
-	if err != nil {
+	if err := makeWindowed(s, view.OID); err != nil {
 		return nil, err
 	}
-	stored, err := a.storedWithin(s, c, x.keys)
+	var stored partition.Ranges
+	err := withRefresher(s, view.OID, func(r *refresher) (err error) {
+		if err = r.follow(); err == nil {
+			stored, err = r.storedWithin(s, r.c, x.keys)
+		}
+		return err
+	})
 	if stored == nil || err != nil {
-		return nil, err
-	} else if err := makeWindowed(s, view.OID); err != nil {
 		return nil, err
 	}
 	for _, state := range catalog.DataflowStates(c) {
@@ -76,9 +76,7 @@ func dropBuckets(s ext.Session, c catalog.Snapshot, x selection) ([]ext.Row, err
 		}
 	}
 	return []ext.Row{{ext.QualifiedName(c, view)}}, withRefresher(s, view.OID, func(r *refresher) error {
-		if err := r.tryFollow(); err != nil {
-			return err
-		} else if err := followAll(s, r.c, r.view); err != nil {
+		if err := followAll(s, r.c, r.view); err != nil {
 			return err
 		} else if _, err := r.remove(stored[0]); err != nil {
 			return err
@@ -88,7 +86,7 @@ func dropBuckets(s ext.Session, c catalog.Snapshot, x selection) ([]ext.Row, err
 				return err
 			}
 		}
-		return r.forgetDropped(s, r.c, stored)
+		return r.forgetDropped(s, stored)
 	})
 }
 
@@ -102,11 +100,11 @@ func (a *aggregate) keepDespite(s ext.Session, c catalog.Snapshot, removed parti
 	return a.addDropped(s, removed)
 }
 
-// followAll applies what is due to the windowed aggregates over a source, before that loses rows.
+// followAll applies what is due to the aggregates over a source, before that loses rows.
 func followAll(s ext.Session, c catalog.Snapshot, source *desc.Relation) error {
 	for _, a := range aggregatesOver(s, c, source) {
 		if a.view.Windowed() {
-			if err := withRefresher(s, a.view.OID, (*refresher).tryFollow); err != nil {
+			if err := withRefresher(s, a.view.OID, (*refresher).follow); err != nil {
 				return err
 			}
 		}

@@ -54,7 +54,6 @@ func TestRefreshWindows(t *testing.T) {
 	c.Fails("CALL refresh_continuous_aggregate('daily', '2024-01-01 01:00', '2024-01-02 23:00')", "too small")
 	c.Fails("CALL refresh_continuous_aggregate('daily', '2024-01-02', '2024-01-01')", "invalid refresh window")
 	c.Fails("CALL refresh_continuous_aggregate('sale', NULL, NULL)", "not a continuous aggregate")
-	c.Fails("DELETE FROM daily", "cannot change")
 	bob.Fails(refreshAll, "must be owner")
 	bob.Fails("SELECT _timescaledb_functions.refresh_view('daily'::regclass, true, false)", "must be owner")
 	c.Run("UPDATE sale SET amount = amount * 10; CALL refresh_continuous_aggregate('daily', date '2024-01-03', NULL)")
@@ -98,7 +97,9 @@ func testPolicyOffsets(t *testing.T) {
 	c.Run("UPDATE sale SET amount = 2")
 	c.Await(sums, "1 2 2 1")
 	c.Run("SELECT remove_continuous_aggregate_policy('daily'); UPDATE sale SET amount = 3 WHERE ts > now() - interval '1 day'")
-	c.Await(sums, "1 2 2 3")
+	c.Want("SELECT pg_sleep(5);"+sums, "1 2 2 1")
+	c.Run("ALTER MATERIALIZED VIEW daily SET (datapunk.follow = on)")
+	c.Await(sums, "2 2 2 3")
 }
 
 func TestRealTime(t *testing.T) {
@@ -144,13 +145,10 @@ func TestDroppedChunksKeepBuckets(t *testing.T) {
 	admin.Run("ALTER DATABASE postgres OWNER TO alice")
 	c := n.As("alice")
 	c.Run(sales + daily + "; SELECT drop_chunks('sale', date '2024-01-02'); INSERT INTO sale VALUES ('2024-01-01', 100)")
-	wantNotice(t, c, refreshAll, "count both")
-	c.Want(sums, "101 2 4 8")
-	wantNotice(t, c, "CALL refresh_continuous_aggregate('daily', '2023-01-01', '2025-01-01')", "no longer count")
+	wantNotice(t, c, refreshAll, "no longer count")
 	c.Want(sums, "100 2 4 8")
-	admin.Want("SELECT count(*) FROM datapunk_retained.contributions", "0")
 
-	// It is windowed now, and still follows commits.
+	// A refresh without bounds does not stop it from following commits.
 	c.Run("INSERT INTO sale VALUES ('2024-01-02', 1); SELECT drop_chunks('sale', date '2024-01-03'); INSERT INTO sale VALUES ('2024-01-02', 50), ('2024-01-04', 1)")
 	c.Await(sums, "100 3 4 9")
 	admin.Await("SELECT count(*) FROM ("+problems+") p WHERE detail ~ 'lost chunks'", "1")
@@ -198,29 +196,19 @@ func TestFailingAggregate(t *testing.T) {
 
 func testFailingAggregate(t *testing.T) {
 	_, c := start(t)
-	c.Run(sales + "CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('1 day', ts) AS day, 8 / sum(amount) AS sum FROM sale GROUP BY 1 WITH NO DATA")
-	c.Run(refreshAll + "; INSERT INTO sale VALUES ('2024-01-01', -1)")
+	c.Run(sales + "CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('1 day', ts) AS day, 8 / sum(amount) AS sum FROM sale GROUP BY 1")
+	c.Run("INSERT INTO sale VALUES ('2024-01-02', -2), ('2024-01-01', 1), ('2024-01-03', 4), ('2024-01-05', 1)")
 	c.Await("SELECT state, error ~ 'division by zero' FROM datapunk.incremental_views", "stale|t")
+	c.Want(sums, "4 4 1 1 8") // only the bucket that fails is behind
 	c.Fails(refreshAll, "division by zero")
-	c.Run("INSERT INTO sale VALUES ('2024-01-01', 4)")
-	c.Await(sums, "2 4 2 1")
+	c.Run("INSERT INTO sale VALUES ('2024-01-02', 4)")
+	c.Await(sums, "4 2 1 1 8")
 	c.Want(problems)
-}
 
-// Earlier releases made an aggregate with these parameters, and their dumps have them.
-func TestEarlierAggregates(t *testing.T) {
-	testsize.Slow(t)
-	simulation.Run(t, testEarlierAggregates)
-}
-
-func testEarlierAggregates(t *testing.T) {
-	_, c := start(t)
-	c.Run(sales + "CREATE MATERIALIZED VIEW daily WITH (datapunk.incremental = deferred, datapunk.keep_dropped = on)" + dailyQuery)
-	wantNotice(t, c, "SELECT add_continuous_aggregate_policy('daily', '3 days', NULL, '1 day', initial_start => now() + '1 day')", "does not protect")
-	c.Run("SELECT drop_chunks('sale', date '2024-01-02'); INSERT INTO sale VALUES ('2024-01-02', 1), ('2024-01-01', 10)")
-	c.Await(sums, "11 3 4 8")
-	c.Run("ALTER MATERIALIZED VIEW daily SET (tsdb.continuous); SELECT remove_continuous_aggregate_policy('daily');" + idlePolicy)
-	c.Want("REFRESH MATERIALIZED VIEW daily; SELECT ("+sums+"), mode FROM datapunk.incremental_views", "11 3 4 8|windowed")
+	// A row that fails does not outlive its chunk.
+	wantNotice(t, c, "INSERT INTO sale VALUES ('2024-01-01', -2); SELECT drop_chunks('sale', date '2024-01-02')", "lacks the latest")
+	c.Want("INSERT INTO sale VALUES ('2024-01-06', 2);"+refreshAll+";"+sums, "4 2 1 1 8 4")
+	c.Want(problems)
 }
 
 func TestAggregateRunsAsOwner(t *testing.T) {
@@ -339,7 +327,7 @@ func TestOtherRolesPolicyIsIgnored(t *testing.T) {
 
 func testOtherRolesPolicyIsIgnored(t *testing.T) {
 	n, c := start(t)
-	c.Run(sales + daily + " WITH NO DATA;" + refreshAll)
+	c.Run(sales + daily + "; ALTER MATERIALIZED VIEW daily RESET (datapunk.follow)")
 	n.As("bob").Run(`INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, scheduled, initial_start, relation)
 		VALUES ('x', '1 day', '_timescaledb_functions', 'policy_refresh_continuous_aggregate', false, now(), 'daily')`)
 	c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")

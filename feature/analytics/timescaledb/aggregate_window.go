@@ -2,12 +2,10 @@ package timescaledb
 
 import (
 	"math"
-	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/catalog/privilege"
 	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/ext/engine"
@@ -20,21 +18,28 @@ import (
 	"datapunk/types/vector"
 )
 
-// refresher has locked a windowed aggregate and drained its log. Its ranges consist of whole buckets.
+// refresher has locked an aggregate and drained its log. Its ranges consist of whole buckets.
 type refresher struct {
 	*aggregate
 	s     ext.Session
 	c     catalog.Snapshot
 	log   invalidation.Log
 	state invalidation.State
+	// inserted counts the rows that it has computed.
+	inserted int64
 }
 
 var allTimes = partition.Ranges{partition.AllKeys}
 
 func now(s ext.Session) datetime.Timestamp { return datetime.TimestampOf(s.Host().Now()) }
 
-// withRefresher calls fn, and saves the state. It locks the source first, as drop_chunks does.
+// withRefresher calls fn, and saves the state.
 func withRefresher(s ext.Session, view types.OID, fn func(*refresher) error) error {
+	return withSettledRefresher(s, view, false, fn)
+}
+
+// withSettledRefresher is withRefresher for a caller that has the result of outwaitWriters.
+func withSettledRefresher(s ext.Session, view types.OID, settled bool, fn func(*refresher) error) error {
 	c, err := s.Catalog()
 	if err != nil {
 		return err
@@ -58,7 +63,7 @@ func withRefresher(s ext.Session, view types.OID, fn func(*refresher) error) err
 	r.log = logOf(s, r.c, r.c.Relation(view))
 	if r.aggregate, err = aggregateOf(s, r.c, r.c.Relation(view)); err != nil {
 		return err
-	} else if err := r.drain(); err != nil {
+	} else if err := r.drain(settled); err != nil {
 		return err
 	} else if err := fn(r); err != nil {
 		return err
@@ -74,31 +79,47 @@ func logOf(s ext.Session, c catalog.Snapshot, view *desc.Relation) invalidation.
 	return invalidation.Log{Context: s.Context(), Txn: s.Store(), Relation: catalog.InvalidationLog(c, view.OID)}
 }
 
-// hasRefreshPolicy ignores the jobs of roles that cannot refresh the aggregate, since any role can add a row to the table of jobs.
-func hasRefreshPolicy(s ext.Session, view *desc.Relation) (bool, error) {
-	rows, err := s.System("SELECT owner::oid FROM _timescaledb_config.bgw_job WHERE relation = $1::oid::regclass AND proc_name = 'policy_refresh_continuous_aggregate'", view.OID)
+// drain folds the queue into the state. It ends the watch of a new log if no writer is left that may not know the log.
+func (r *refresher) drain(settled bool) error {
+	state, queue, err := r.log.Drain()
+	if r.state = state; err != nil {
+		return err
+	}
+	if state.Watch != (invalidation.Watch{}) {
+		if !settled {
+			if settled, err = outwaitWriters(r.s, r.view.OID, kv.Wait{Timeout: 1}); err != nil {
+				return err
+			}
+		}
+		snapshot, err := r.s.Store().Newest(r.s.Context())
+		if err != nil {
+			return err
+		}
+		defer snapshot.Close()
+		c, err := r.s.Catalog()
+		if err != nil {
+			return err
+		}
+		var unlogged partition.Ranges
+		unlogged, r.state.Watch = r.log.Unlogged(snapshot, c, state.Watch)
+		if queue.Ranges = queue.Ranges.Union(unlogged...); settled {
+			r.state.Watch = invalidation.Watch{}
+		}
+	}
+	return r.fold(r.s, &r.state, queue)
+}
+
+// outwaitWriters reports whether the log of an aggregate is committed, and all writers that were open have ended within a limit.
+func outwaitWriters(s ext.Session, view types.OID, limit kv.Wait) (bool, error) {
+	x, err := engine.SessionOf(s).DDL()
 	if err != nil {
 		return false, err
 	}
-	c, err := s.Catalog()
-	return err == nil && slices.ContainsFunc(rows, func(job ext.Row) bool { return privilege.MayMaintain(c, types.OID(job.Int(0)), view) == nil }), err
-}
-
-func (r *refresher) drain() error {
-	state, queue, err := r.log.Drain()
-	if r.state = state; queue.Ranges == nil || err != nil {
-		return err
+	committed, _ := x.Writer.Since(0)
+	if catalog.InvalidationLog(committed, view) == nil {
+		return false, nil
 	}
-	changed := r.outward(queue.Ranges)
-	r.state.Invalid = r.state.Invalid.Union(changed...)
-	scheduled, err := hasRefreshPolicy(r.s, r.view)
-	if !scheduled {
-		if r.state.Due == nil {
-			r.state.Since = queue.Oldest
-		}
-		r.state.Due = r.state.Due.Union(changed.Intersect(r.state.Covered)...)
-	}
-	return err
+	return x.OutwaitWriters(logOf(s, committed, committed.Relation(view)).Inputs(committed), limit)
 }
 
 // validate removes buckets from the sets that wait for work.
@@ -132,9 +153,20 @@ func (a *aggregate) within(s ext.Session, buckets partition.Range) safesql.SQL {
 }
 
 // compute runs a statement in which the view's name stands for its query over some buckets.
-func (r *refresher) compute(buckets partition.Range, q ext.Query) error {
-	_, err := maintainer(r.s).Materialize(r.view, new(window(r.s, r.c.Type(r.source.Columns[r.time-1].Type), buckets)), q)
-	return err
+func (r *refresher) compute(buckets partition.Range, q ext.Query) (rows int64, _ error) {
+	return maintainer(r.s).Materialize(r.view, new(window(r.s, r.c.Type(r.source.Columns[r.time-1].Type), buckets)), q)
+}
+
+// columnList names all columns of the view, including a hidden one.
+func (a *aggregate) columnList() (list safesql.SQL) {
+	for i, c := range a.view.Columns {
+		if i == 0 {
+			list = safesql.Ident(c.Name)
+		} else {
+			list = safesql.Format("%s, %s", list, safesql.Ident(c.Name))
+		}
+	}
+	return list
 }
 
 // remove deletes stored buckets, and returns the number of their rows.
@@ -150,24 +182,43 @@ func (r *refresher) remove(buckets partition.Range) (int64, error) {
 func (r *refresher) recompute(list partition.Ranges) (replaced int64, err error) {
 	name := ext.RelationName(r.c, r.view)
 	for _, buckets := range list {
-		n, err := r.remove(buckets)
-		if err == nil {
-			err = r.compute(buckets, ext.Query{SQL: safesql.Format("INSERT INTO %s SELECT * FROM %s", name, name).String()})
-		}
+		removed, err := r.remove(buckets)
 		if err != nil {
 			return 0, err
 		}
-		replaced, r.state.Refreshed = replaced+n, now(r.s)
+		inserted, err := r.compute(buckets, ext.Query{SQL: safesql.Format("INSERT INTO %s (%s) SELECT * FROM %s", name, r.columnList(), name).String()})
+		if err != nil {
+			return 0, err
+		}
+		replaced, r.inserted, r.state.Refreshed = replaced+removed, r.inserted+inserted, now(r.s)
 	}
 	r.validate(list)
 	return replaced, nil
 }
 
+// recomputeAll spares only the buckets that have lost chunks.
+func (r *refresher) recomputeAll() error {
+	r.state.Covered = allTimes
+	_, err := r.recompute(allTimes.Minus(r.outward(r.dropped())))
+	return err
+}
+
 // withRows returns those of some buckets for which the query has a result.
-func (r *refresher) withRows(list partition.Ranges) (found partition.Ranges, err error) {
-	sql := safesql.Format("SELECT DISTINCT %s FROM %s", r.bucketName(), ext.RelationName(r.c, r.view))
+func (r *refresher) withRows(list partition.Ranges) (partition.Ranges, error) {
+	return r.findBuckets(list, r.compute)
+}
+
+// stored returns those of some buckets that have stored rows.
+func (r *refresher) stored(list partition.Ranges) (partition.Ranges, error) {
+	return r.findBuckets(list, func(_ partition.Range, q ext.Query) (int64, error) {
+		return maintainer(r.s).Materialize(r.view, nil, q)
+	})
+}
+
+func (r *refresher) findBuckets(list partition.Ranges, query func(partition.Range, ext.Query) (int64, error)) (found partition.Ranges, err error) {
 	for i := 0; i < len(list) && err == nil; i++ {
-		err = r.compute(list[i], ext.Query{SQL: sql.String(), Batches: func(b *vector.Batch) error {
+		sql := safesql.Format("SELECT DISTINCT %s FROM %s WHERE %s", r.bucketName(), ext.RelationName(r.c, r.view), r.within(r.s, list[i]))
+		_, err = query(list[i], ext.Query{SQL: sql.String(), Batches: func(b *vector.Batch) error {
 			for k := range b.Rows() {
 				key := partition.Integer(b.Cols[0], b.Row(k))
 				found = append(found, partition.Range{First: key, Last: key})
@@ -204,39 +255,7 @@ func (r *refresher) refresh(window partition.Ranges, force bool) (err error) {
 	} else if replaced > 0 {
 		warn(r.s, pgerr.Newf(pgerr.Warning, "the refreshed buckets of \"%s\" no longer count the rows of dropped chunks", r.view.Name))
 	}
-	return r.forgetDropped(r.s, r.c, lost)
-}
-
-// follow recomputes the buckets that are due. It holds back those that would lose the rows of dropped chunks.
-func (r *refresher) follow() error {
-	if r.view.View.Empty {
-		r.state.Due = nil
-	}
-	due := r.state.Due
-	lost := due.Intersect(r.outward(r.dropped()))
-	held, err := r.withRows(lost)
-	if err == nil {
-		_, err = r.recompute(due.Minus(lost))
-	}
-	if err != nil {
-		return err
-	}
-	r.validate(lost)
-	r.state.Invalid, r.state.Held = r.state.Invalid.Union(held...), r.state.Held.Union(held...)
-	return nil
-}
-
-// tryFollow records an error of the query in the state, so that it stops neither the draining of the log nor the caller.
-func (r *refresher) tryFollow() error {
-	before := r.state
-	if err := r.s.Try(r.follow); err != nil {
-		if code := pgerr.Of(err).Code; r.s.Context().Err() != nil || code[:2] == "40" || code[:2] == "57" || code == pgerr.LockNotAvailable {
-			return err
-		}
-		r.state = before
-		r.state.Error = ext.ErrorText(err)
-	}
-	return nil
+	return r.forgetDropped(r.s, lost)
 }
 
 // setPopulated removes all rows of a view, and makes it readable or not.
@@ -254,7 +273,7 @@ func setPopulated(s ext.Session, view *desc.Relation, populated bool) error {
 		return err
 	}
 	return withRefresher(s, view.OID, func(r *refresher) error {
-		r.state = invalidation.State{Invalid: allTimes}
+		r.state = invalidation.State{Invalid: allTimes, Watch: r.state.Watch}
 		return nil
 	})
 }

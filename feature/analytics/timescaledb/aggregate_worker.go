@@ -5,12 +5,18 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/invalidation"
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/types"
 )
 
 const (
 	pollInterval = 200 * time.Millisecond
+	// The worker of a managed aggregate only folds the queue.
+	managedInterval = 2 * time.Second
 	// A worker rests this many times as long as it has worked, up to maxRest. That bounds what commits in a large bucket cost.
 	restFactor = 9
 	maxRest    = time.Minute
@@ -18,49 +24,85 @@ const (
 	workerIDs = 1 << 32
 )
 
-// workers returns a job for each windowed aggregate. It keeps the queue short, and recomputes what is due.
-func workers(h ext.Host, database string, c catalog.Snapshot) (jobs []ext.Job) {
-	login := ext.Login{Database: database, Application: "continuous aggregate"}
-	for _, log := range catalog.InvalidationLogs(c) {
-		view := c.Relation(log.Dataflow.View)
+// workers returns a job for each aggregate, which keeps its queue short and recomputes what is due, and one for each incremental view
+// that awaits its conversion.
+func workers(s ext.Session, database string, c catalog.Snapshot) (jobs []ext.Job) {
+	h, login := s.Host(), ext.Login{Database: database, Application: "continuous aggregate"}
+	add := func(view *desc.Relation, step func(context.Context, ext.Host, ext.Login, types.OID) (time.Duration, error)) {
 		jobs = append(jobs, ext.Job{ID: workerIDs + int64(view.OID), Name: ext.QualifiedName(c, view), Owner: c.Role(view.Owner).Name,
 			Schedule: ext.Continuous, Overlap: ext.OverlapSkip, MaxRunning: maxJobs,
 			Run: func(ctx context.Context, _ ext.JobRun) (_ string, err error) {
 				for rest := pollInterval; err == nil && h.Sleep(ctx, rest); {
-					rest, err = poll(ctx, h, login, view.OID)
+					rest, err = step(ctx, h, login, view.OID)
 				}
 				h.Sleep(ctx, time.Second)
 				return "", err
 			}})
 	}
+	for _, log := range catalog.InvalidationLogs(c) {
+		add(c.Relation(log.Dataflow.View), poll)
+	}
+	for _, state := range catalog.DataflowStates(c) {
+		if view := c.Relation(state.Dataflow.View); awaitsConversion(s, c, view) {
+			add(view, convertAndPoll)
+		}
+	}
 	return jobs
+}
+
+// convertAndPoll is poll after a conversion. That has to exclude writers, so it gives up before it would delay them, and tries again.
+func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types.OID) (time.Duration, error) {
+	c, err := h.Catalog(login.Database)
+	if err != nil || catalog.InvalidationLog(c, view) != nil {
+		return poll(ctx, h, login, view)
+	} else if migrations(c) < oneKindMigration {
+		return time.Second, nil
+	}
+	conn, err := ext.ConnectMaintainer(ctx, h, login, view, "lock_timeout=100ms")
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	if err = conn.Do(ctx, func(s ext.Session) error { return makeWindowed(s, view) }); pgerr.Is(err, pgerr.LockNotAvailable) {
+		return 5 * time.Second, nil
+	}
+	return pollInterval, err
 }
 
 // poll keeps no session open, which would block DROP DATABASE. It returns how long to rest.
 func poll(ctx context.Context, h ext.Host, login ext.Login, view types.OID) (rest time.Duration, err error) {
-	idle := true
+	idle, watching := true, false
 	err = ext.WithSession(ctx, h, login, func(s ext.Session) error {
 		c, err := s.Catalog()
-		if err != nil || catalog.InvalidationLog(c, view) == nil {
+		if rest = pollInterval; err != nil || catalog.InvalidationLog(c, view) == nil {
 			return err
+		} else if c.Relation(view).Follow() == desc.FollowOff {
+			rest = managedInterval
 		}
 		state, queue, err := logOf(s, c, c.Relation(view)).Read()
-		idle = state.Due == nil && queue.Ranges == nil
+		watching = state.Watch != invalidation.Watch{}
+		idle = state.Due == nil && queue.Ranges == nil && !watching
 		return err
 	})
 	if idle || err != nil {
-		return pollInterval, err
+		return rest, err
 	}
 	conn, err := ext.ConnectMaintainer(ctx, h, login, view)
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	err = conn.Do(ctx, func(s ext.Session) error {
-		return withRefresher(s, view, func(r *refresher) error {
+	err = conn.Do(ctx, func(s ext.Session) (err error) {
+		settled := false
+		if watching {
+			if settled, err = outwaitWriters(s, view, kv.Wait{Timeout: time.Second.Milliseconds()}); err != nil {
+				return err
+			}
+		}
+		return withSettledRefresher(s, view, settled, func(r *refresher) error {
 			started := h.Now()
-			err := r.tryFollow()
-			if rest = min(max(restFactor*h.Now().Sub(started), pollInterval), maxRest); r.state.Due != nil {
+			err := r.follow()
+			if rest = min(max(restFactor*h.Now().Sub(started), rest), maxRest); r.state.Due != nil {
 				rest = max(rest, 2*time.Second)
 			}
 			return err
@@ -82,7 +124,7 @@ func health(s ext.Session) (list []ext.Problem, _ error) {
 		case err != nil:
 			return nil, err
 		case state.Error != "":
-			p.State, p.Hint = "is stale", "datapunk.incremental_views has the cause. The refresh is retried until it succeeds."
+			p.State, p.Hint = "is stale", "datapunk.incremental_views has the cause. The buckets that fail are retried."
 		case state.Held != nil:
 			p.State = "lacks changes in buckets that have lost chunks"
 			p.Hint = "refresh_continuous_aggregate recomputes them from the present rows, without those of the dropped chunks."

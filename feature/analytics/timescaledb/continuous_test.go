@@ -3,12 +3,14 @@ package timescaledb
 import (
 	"fmt"
 	"os/exec"
-	"strings"
 	"testing"
 
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
+
+// keepsDropped are the parameters with which earlier releases made a continuous aggregate.
+const keepsDropped = "datapunk.incremental = deferred, datapunk.keep_dropped = on"
 
 // The table "every" has all rows that the hypertable ever had. The weekly buckets straddle the dropped chunks.
 func TestDroppedChunksSurviveRefreshAndRestore(t *testing.T) {
@@ -38,7 +40,7 @@ func TestDroppedChunksSurviveRefreshAndRestore(t *testing.T) {
 		}
 	}
 	for i := range queries {
-		c.Run(fmt.Sprintf("CREATE MATERIALIZED VIEW old.v%d WITH (tsdb.continuous) AS %s", i, query(i, "m")))
+		c.Run(fmt.Sprintf("CREATE MATERIALIZED VIEW old.v%d WITH (%s) AS %s", i, keepsDropped, query(i, "m")))
 	}
 	const drop = "SELECT drop_chunks('m', date '2024-01-13')"
 	insert(c)
@@ -97,16 +99,13 @@ func TestDroppedChunksOfChangedViews(t *testing.T) {
 	c.Want("TABLE total", "60000")
 }
 
-func TestRefreshWindowWarns(t *testing.T) {
+// A window would protect nothing in an incremental view.
+func TestQueryWithoutBuckets(t *testing.T) {
 	testsize.Slow(t)
 	_, c := start(t)
-	c.Run("CREATE TABLE m (ts timestamp) WITH (tsdb.hypertable); CREATE MATERIALIZED VIEW v WITH (tsdb.continuous) AS SELECT count(*) FROM m")
-	for offset, want := range map[string]int{"NULL": 0, "'3 days'": 1} {
-		c.Notices = nil
-		job := c.Run("SELECT add_continuous_aggregate_policy('v', " + offset + ", interval '1 hour', '1 hour')")
-		c.Run("SELECT alter_job(" + job + ", scheduled => false); SELECT remove_continuous_aggregate_policy('v')")
-		if strings.Count(fmt.Sprint(c.Notices), "start_offset") != want {
-			t.Errorf("start_offset %s: %q", offset, c.Notices)
-		}
-	}
+	wantNotice(t, c, sales+"CREATE MATERIALIZED VIEW v WITH (tsdb.continuous) AS SELECT count(*) FROM sale", "is an incremental view")
+	c.Fails("SELECT add_continuous_aggregate_policy('v', '3 days', interval '1 hour', '1 hour')", "0A000")
+	c.Fails("CALL refresh_continuous_aggregate('v', '2024-01-02', NULL)", "0A000")
+	c.Run("SELECT add_continuous_aggregate_policy('v', NULL, interval '1 hour', '1 hour')")
+	c.Want("DELETE FROM sale WHERE amount = 1; CALL refresh_continuous_aggregate('v', NULL, NULL); TABLE v", "3")
 }

@@ -46,8 +46,8 @@ func testUUIDTime(t *testing.T) {
 	c.Run("CREATE MATERIALIZED VIEW a WITH (tsdb.continuous, tsdb.materialized_only = false) AS SELECT time_bucket('1 day', id), sum(v) FROM m GROUP BY 1 WITH NO DATA")
 	c.Want("SELECT sum(sum) FROM a", "6")
 	c.Want("CALL refresh_continuous_aggregate('a', NULL, '2024-01-03'); SELECT drop_chunks('m', timestamptz '2024-01-02')", "public.m_p20240101")
-	c.Run("INSERT INTO m VALUES (to_uuidv7('2024-01-02'), 10)")
-	c.Await("SELECT sum(sum), (SELECT count(*) FROM ONLY a) FROM a", "16|2")
+	c.Run("INSERT INTO m VALUES (to_uuidv7('2024-01-02'), 10); CALL refresh_continuous_aggregate('a', NULL, '2024-01-03')")
+	c.Want("SELECT sum(sum), (SELECT count(*) FROM ONLY a) FROM a", "16|2")
 }
 
 func TestHashDimension(t *testing.T) {

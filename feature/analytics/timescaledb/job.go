@@ -80,7 +80,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 		}
 		c, err := s.Catalog()
 		if err == nil {
-			jobs = append(jobs, workers(h, database, c)...)
+			jobs = append(jobs, workers(s, database, c)...)
 		}
 		return err
 	})
@@ -144,7 +144,7 @@ func jobChanged(env *function.Env, f *function.Firing) ([]*vector.Vector, error)
 	job := ext.RowOf(env.Format, f.New, 0)
 	if job.Text(routine) == "policy_refresh_continuous_aggregate" && (f.Old == nil || ext.RowOf(env.Format, f.Old, 0).Text(config) != job.Text(config)) {
 		if at := slices.Index(f.Columns, "relation"); at >= 0 && f.New[at].Type == ext.Regclass && !f.New[at].Null(0) {
-			if view, _, err := aggregateByOID(s, types.OID(partition.Integer(f.New[at], 0))); err == nil && view.BucketColumn() == 0 {
+			if view, _, err := aggregateByOID(s, types.OID(partition.Integer(f.New[at], 0))); err == nil && (view.BucketColumn() == 0 || view.Follow() == desc.FollowAlways) {
 				warnOfWindow(s, job.Text(config))
 			}
 		}

@@ -2,6 +2,7 @@ package timescaledb
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +12,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
@@ -58,6 +58,7 @@ var resetValues = map[string]string{"materialized_only": "true", "compress_segme
 type parameters struct {
 	rest map[string]*pg.DefElem
 	err  error
+	tag  string // replaces that of the statement
 }
 
 // take moves our parameters out of a list.
@@ -138,7 +139,7 @@ func (p *parameters) compression(s ext.Session, byDefault bool) func(regclass st
 			return nil
 		}
 		if isAggregate(r) && o.enabled {
-			if err := adopt(s, c, r); err != nil {
+			if err := makeWindowed(s, r.OID); err != nil {
 				return err
 			} else if r, c, err = timeSeries(s, regclass); err != nil {
 				return err
@@ -184,11 +185,8 @@ func runWithParameters(s ext.Session, n *pg.Node, next func(*pg.Node) (string, e
 	if err != nil {
 		return "", err
 	}
-	return tag, after()
-}
-
-func ownParameter(name, value string) *pg.Node {
-	return &pg.Node{Node: &pg.Node_DefElem{DefElem: &pg.DefElem{Defnamespace: "datapunk", Defname: name, Arg: pg.MakeStrNode(value), Location: -1}}}
+	err = after()
+	return cmp.Or(p.tag, tag), err
 }
 
 func regclassOf(v *pg.RangeVar) string {
@@ -234,7 +232,7 @@ func (p *parameters) createTable(s ext.Session, n *pg.CreateStmt) func() error {
 	}
 }
 
-// createView is createTable for CREATE MATERIALIZED VIEW, whose parameters it completes.
+// createView is createTable for CREATE MATERIALIZED VIEW, which it runs WITH NO DATA.
 func (p *parameters) createView(s ext.Session, n *pg.CreateTableAsStmt) func() error {
 	before, err := s.Catalog()
 	if !p.flag(false, "continuous") || err != nil {
@@ -243,24 +241,19 @@ func (p *parameters) createView(s ext.Session, n *pg.CreateTableAsStmt) func() e
 	if !p.flag(true, "finalized") {
 		p.err = pgerr.Unsupported("timescaledb.finalized = false")
 	}
-	o := aggregateOptions{realTime: !p.flag(true, "materialized_only"), groupIndexes: p.flag(true, "create_group_indexes")}
+	o := aggregateOptions{withData: !n.Into.SkipData, realTime: !p.flag(true, "materialized_only"), groupIndexes: p.flag(true, "create_group_indexes")}
 	compress := p.compression(s, false)
-	n.Into.Options = append(n.Into.Options, ownParameter("incremental", "deferred"), ownParameter("keep_dropped", "on"))
+	n.Into.SkipData = true
 	return func() error {
 		view, c, err := created(s, before, n.Into.Rel, n.IfNotExists)
 		if view == nil {
 			return err
 		}
-		if view.View.Empty || o.realTime {
-			noteRelease(s, view)
-		}
-		if release.In(s) != release.V03 && checkMigrated(c, "") == nil {
-			err = finishAggregate(s, c, view, o)
-		} else if err = setRealTime(s, c, view, o.realTime); err == nil && view.View.Empty {
-			err = catchUp(s, c, view, true)
-		}
+		rows, err := createAggregate(s, c, view, o)
 		if err != nil {
 			return err
+		} else if o.withData {
+			p.tag = fmt.Sprint("SELECT ", rows)
 		}
 		return compress(regclassOf(n.Into.Rel))
 	}
@@ -282,7 +275,7 @@ func (p *parameters) alter(s ext.Session, n *pg.AlterTableStmt) func() error {
 			return invalid("relation \"%s\" is not a continuous aggregate", r.Name)
 		}
 		if err == nil && adopts {
-			if err = cmp.Or(checkMigrated(c, "timescaledb.continuous in ALTER"), adopt(s, c, r)); err == nil {
+			if err = cmp.Or(checkMigrated(c, "timescaledb.continuous in ALTER"), adopt(s, r.OID)); err == nil {
 				r, c, err = timeSeries(s, name)
 			}
 		}

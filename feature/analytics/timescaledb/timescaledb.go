@@ -1,7 +1,7 @@
 // Package timescaledb provides TimescaleDB's SQL interface.
 //
 // A hypertable is a table with automatic range partitions (catalog/partition). A continuous aggregate is a materialized view that is
-// either incremental, or refreshed in windows from an invalidation log (decision 074). Storage parameters describe all of them.
+// refreshed bucket by bucket from an invalidation log (decision 074). Storage parameters describe all of them.
 package timescaledb
 
 import (
@@ -49,7 +49,7 @@ func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration},
-		Settings: []ext.Setting{license, maxRestoreSize}, Health: health, Start: newJobSlots,
+		Settings:   []ext.Setting{license, maxRestoreSize}, Health: health, Start: newJobSlots,
 		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
 }
 
@@ -106,6 +106,8 @@ func symbol(name string) *function.Impl {
 		impl = ext.Function(runRefreshPolicy)
 	case "ts_watermark":
 		impl = function.Row(watermark)
+	case "ts_buckets_edited":
+		impl = ext.Function(bucketsEdited)
 	case "ts_dump_state":
 		impl = ext.Function(dumpState)
 	case "ts_divert_buckets":
@@ -136,9 +138,20 @@ func warn(s ext.Session, warning *pgerr.Error) {
 	s.Notice(warning)
 }
 
+// oneKindMigration brings the parameters of aggregates that release 0.4 does not know.
+const oneKindMigration = 3
+
+// migrations returns how many of them the extension has run.
+func migrations(c catalog.Snapshot) int {
+	if e, ok := c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension); ok {
+		return e.Migrations
+	}
+	return 0
+}
+
 // checkMigrated refuses a feature until the extension's migration has run, which waits for the last node of a rolling upgrade.
 func checkMigrated(c catalog.Snapshot, feature string) error {
-	if e, ok := c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension); ok && e.Migrations > 0 {
+	if migrations(c) > 0 {
 		return nil
 	}
 	return pgerr.Unsupported("%s before all nodes and the extension timescaledb are upgraded", feature)

@@ -135,7 +135,8 @@ func (m *model) storageParameters(o *object, alter string, options []string, inl
 	var all []string
 	for _, option := range options {
 		name, value, _ := strings.Cut(option, "=")
-		state := name == desc.DroppedRangesParameter // the server changes it, as it does rows
+		// The server sets these, as it does rows.
+		state := name == desc.DroppedRangesParameter || name == desc.FollowParameter || name == desc.TimeZoneParameter
 		name = m.dotted(name)
 		if all = append(all, name+" = "+literal(value)); state {
 			continue

@@ -31,7 +31,7 @@ func (b *Binder) Bind(node *pg.Node) (logical.Utility, error) {
 			if err != nil {
 				return nil, err
 			}
-			if !rel.IsTable() {
+			if !rel.IsTable() && !rel.Windowed() {
 				return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table", rel.Name)
 			}
 			if rel.OID < desc.FirstUser {

@@ -91,6 +91,8 @@ var parameters = []parameter{
 	{'t', desc.BucketColumnParameter, false, 1, 1600},
 	{'t', desc.RealTimeParameter, true, 0, 0},
 	{'t', desc.DroppedRangesParameter, false, 0, 0},
+	{'t', desc.FollowParameter, false, 0, 0},
+	{'t', desc.TimeZoneParameter, false, 0, 0},
 	{'t', distributionColumn, false, 0, 0},
 	{'t', colocation, false, 0, 0},
 	{'t', "datapunk.shard_count", false, 1, 1024},
@@ -241,12 +243,19 @@ func (p *parameter) check(value string) error {
 		value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter || p.name == distributionColumn || p.name == colocation) {
 		return nil // the executor checks them against the table
 	}
-	if value != "" && (p.name == partition.HashColumnParameter || p.name == partition.IntegerNowParameter) {
+	if value != "" && (p.name == partition.HashColumnParameter || p.name == partition.IntegerNowParameter || p.name == desc.TimeZoneParameter) {
 		return nil
 	}
 	if p.name == desc.DroppedRangesParameter {
 		if _, ok := partition.ParseRanges(value); !ok {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for option \"%s\": %s", p.name, value)
+		}
+		return nil
+	}
+	if p.name == desc.FollowParameter {
+		if f := desc.Follow(strings.ToLower(value)); !f.All() && f != desc.FollowOff {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
+				WithDetail("Valid values are \"on\", \"off\", and \"always\".")
 		}
 		return nil
 	}

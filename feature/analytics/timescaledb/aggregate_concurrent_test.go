@@ -10,19 +10,19 @@ import (
 	"datapunk/internal/testsize"
 )
 
-// TestRandomAggregates changes a hypertable from several sessions while others refresh, and compares with the plain queries.
-func TestRandomAggregates(t *testing.T) {
+// TestConcurrentAggregates changes a hypertable from several sessions while others refresh, and compares with the plain queries.
+func TestConcurrentAggregates(t *testing.T) {
 	testsize.Slow(t)
 	seeds, steps := uint64(12), 120
 	if testing.Short() {
 		seeds, steps = 2, 40
 	}
 	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { playAggregates(t, seed, steps) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { playConcurrently(t, seed, steps) })
 	}
 }
 
-func playAggregates(t *testing.T, seed uint64, steps int) {
+func playConcurrently(t *testing.T, seed uint64, steps int) {
 	n, c := start(t)
 	const firstDay = "timestamptz '2024-03-24Z'" // a week before the clocks change in Berlin
 	c.Run("CREATE TABLE m (ts timestamptz NOT NULL, k int, v int) WITH (tsdb.hypertable, tsdb.chunk_interval = '3 days')")
@@ -33,7 +33,7 @@ func playAggregates(t *testing.T, seed uint64, steps int) {
 	bucket := []string{"'1 day', ts, 'Europe/Berlin'", "'5 hours', ts", "'2 days', ts, \"offset\" => interval '-7 hours'", "'1 month', ts"}[seed%4]
 	query := "SELECT time_bucket(" + bucket + ") b, k, count(*), sum(v), max(v), count(DISTINCT v) d FROM m WHERE v % 11 > 0 GROUP BY 1, 2"
 	const upper = "SELECT time_bucket('7 days', b), sum(sum), max(max) FROM scheduled GROUP BY 1"
-	views := [][3]string{{"incremental", query, ""}, {"following", query, " WITH NO DATA"}, {"scheduled", query, ""}, {"upper", upper, " WITH NO DATA"}}
+	views := [][3]string{{"following", query, ""}, {"managed", query, " WITH NO DATA"}, {"scheduled", query, ""}, {"upper", upper, ""}}
 	for _, v := range views {
 		c.Run(fmt.Sprintf("CREATE MATERIALIZED VIEW %s WITH (tsdb.continuous) AS %s%s; CALL refresh_continuous_aggregate('%[1]s', NULL, NULL)", v[0], v[1], v[2]))
 	}
@@ -64,7 +64,7 @@ func playAggregates(t *testing.T, seed uint64, steps int) {
 			case 8:
 				return fmt.Sprintf("SAVEPOINT s; DELETE FROM m WHERE v = %d; CALL refresh_continuous_aggregate('scheduled', NULL, NULL); ROLLBACK TO s", v)
 			case 9:
-				return fmt.Sprintf("CALL refresh_continuous_aggregate('%s', NULL, %s)", views[k+1][0], at())
+				return fmt.Sprintf("CALL refresh_continuous_aggregate('%s', NULL, %s)", views[1+k%2][0], at())
 			}
 			return fmt.Sprintf("CALL refresh_continuous_aggregate('scheduled', %s, NULL, force => %t)", at(), v < 20)
 		}
@@ -82,7 +82,7 @@ func playAggregates(t *testing.T, seed uint64, steps int) {
 	}
 	wg.Wait()
 	c.Copy("COPY m FROM STDIN", "2024-03-25Z\t1\t5\n2024-05-01Z\t2\t7\n")
-	c.Run("CALL refresh_continuous_aggregate('scheduled', NULL, NULL)")
+	c.Run("CALL refresh_continuous_aggregate('scheduled', NULL, NULL); CALL refresh_continuous_aggregate('managed', NULL, NULL)")
 	for _, v := range views { // the others follow by themselves
 		c.Await(fmt.Sprintf("SELECT count(*) FROM ((TABLE %s EXCEPT ALL %s) UNION ALL (%[2]s EXCEPT ALL TABLE %[1]s)) d", v[0], v[1]), "0")
 	}

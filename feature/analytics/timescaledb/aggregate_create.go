@@ -1,0 +1,123 @@
+package timescaledb
+
+import (
+	"fmt"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/release"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types/safesql"
+)
+
+func setParameters(s ext.Session, c catalog.Snapshot, r *desc.Relation, options ...string) error {
+	return run(s, safesql.Format("ALTER TABLE %s SET (%s)", ext.RelationName(c, r), safesql.Options(options)).String())
+}
+
+func onOff(name string, on bool) string {
+	if on {
+		return name + "=on"
+	}
+	return name + "=off"
+}
+
+// aggregateOptions are those of CREATE MATERIALIZED VIEW.
+type aggregateOptions struct{ withData, realTime, groupIndexes bool }
+
+// noteRelease tells the users of an upgraded database which meaning WITH NO DATA and real-time reads have there.
+func noteRelease(s ext.Session, view *desc.Relation) {
+	var notice *pgerr.Error
+	switch release.In(s) {
+	case release.V03:
+		notice = pgerr.Newf(pgerr.SuccessfulCompletion,
+			"continuous aggregate \"%s\" is filled at once and follows every change, as in release 0.3", view.Name).
+			WithHint("Set %s to '0.4' for TimescaleDB's behavior.", release.Setting)
+	case release.Unknown:
+		notice = pgerr.Newf(pgerr.SuccessfulCompletion,
+			"continuous aggregate \"%s\" stores only refreshed buckets, unlike in release 0.3", view.Name).
+			WithHint("Set %s to '0.3' for the former behavior.", release.Setting)
+	default:
+		return
+	}
+	notice.Severity = "NOTICE"
+	s.Notice(notice)
+}
+
+// createAggregate turns a new, unpopulated materialized view into a continuous aggregate, and returns the number of its rows.
+func createAggregate(s ext.Session, c catalog.Snapshot, view *desc.Relation, o aggregateOptions) (rows int64, _ error) {
+	if !o.withData || o.realTime {
+		noteRelease(s, view)
+	}
+	a, err := aggregateOf(s, c, view)
+	current := migrations(c) >= oneKindMigration
+	switch {
+	case err != nil && !pgerr.Is(err, pgerr.FeatureNotSupported):
+		return 0, err
+	case err != nil || migrations(c) == 0 || !current && (a.hidden || release.In(s) == release.V03):
+		return createIncremental(s, c, view, o, err)
+	}
+	if err := privilege.Relation(a.source).Allows(c, view.Owner, desc.Trigger); err != nil {
+		return 0, err
+	}
+	options, follow := []string{onOff(desc.KeepDroppedParameter, true), fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket)}, desc.FollowOn
+	if release.In(s) == release.V03 {
+		follow, o.withData, o.groupIndexes = desc.FollowAlways, true, false
+	} else if !o.withData {
+		follow = managedMode(s)
+	}
+	if follow != desc.FollowRefreshed && current {
+		options = append(options, desc.FollowParameter+"="+string(follow))
+	}
+	if zone := s.Setting("TimeZone"); zone != "UTC" && current {
+		options = append(options, desc.TimeZoneParameter+"="+zone)
+	}
+	if o.realTime {
+		options = append(options, onOff(desc.RealTimeParameter, true))
+	}
+	if err := setParameters(s, c, view, options...); err != nil {
+		return 0, err
+	} else if err := setPopulated(s, view, true); err != nil {
+		return 0, err
+	}
+	err = withRefresher(s, view.OID, func(r *refresher) error {
+		if o.withData {
+			if err := r.recomputeAll(); err != nil {
+				return err
+			}
+		}
+		rows = r.inserted
+		return r.createIndexes(s, r.c, o.groupIndexes)
+	})
+	return rows, err
+}
+
+// createIndexes creates the index on the bucket, which refreshes and the watermark use, and perhaps one for each other group column.
+func (a *aggregate) createIndexes(s ext.Session, c catalog.Snapshot, groups bool) error {
+	table, name := ext.RelationName(c, a.view), safesql.Text("")
+	if a.view.Follow() == desc.FollowAlways { // programs for release 0.3 may create an index with the usual name
+		name = safesql.Ident(fmt.Sprint("datapunk_buckets_", a.view.OID))
+	}
+	if err := run(s, safesql.Format("CREATE INDEX %s ON %s (%s DESC)", name, table, a.bucketName()).String()); err != nil {
+		return err
+	}
+	for i := 0; i < len(a.groups) && groups; i++ {
+		create := safesql.Format("CREATE INDEX ON %s (%s, %s DESC)", table, safesql.Ident(a.view.Columns[a.groups[i]-1].Name), a.bucketName())
+		if err := s.Try(func() error { return run(s, create.String()) }); err != nil && !pgerr.Is(err, pgerr.UndefinedObject) { // the type has no order
+			return err
+		}
+	}
+	return nil
+}
+
+// setRealTime applies materialized_only. An incremental view without a bucket column has no watermark, and changes in the writing transaction.
+func setRealTime(s ext.Session, c catalog.Snapshot, view *desc.Relation, on bool) error {
+	switch {
+	case view.BucketColumn() > 0:
+		return setParameters(s, c, view, onOff(desc.RealTimeParameter, on))
+	case on:
+		return setParameters(s, c, view, desc.IncrementalParameter+"=on")
+	}
+	return setParameters(s, c, view, desc.IncrementalParameter+"=deferred")
+}

@@ -1,0 +1,156 @@
+package timescaledb
+
+import (
+	"cmp"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/catalog/privilege"
+	"datapunk/executor/invalidation"
+	"datapunk/ext"
+	"datapunk/ext/engine"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+// An aggregate follows commits in the background, until the user manages its refreshes (desc.Follow).
+
+// isUpgraded reports whether release 0.4 or an earlier one has created the database.
+func isUpgraded(s ext.Session) bool { return s.Env().DefaultCollation == 0 }
+
+// managedMode is that of an aggregate with a policy, or created WITH NO DATA.
+func managedMode(s ext.Session) desc.Follow {
+	if isUpgraded(s) {
+		return desc.FollowRefreshed
+	}
+	return desc.FollowOff
+}
+
+// manage applies the commits that an aggregate has not followed yet, and stops it from following others. In an upgraded database only
+// a policy does, while it exists.
+func manage(s ext.Session, oid types.OID, byPolicy bool) error {
+	if err := makeWindowed(s, oid); err != nil {
+		return err
+	}
+	view, c, err := aggregateByOID(s, oid)
+	if err != nil {
+		return err
+	}
+	from, to := view.Follow(), managedMode(s)
+	if from == to || from == desc.FollowOff || from == desc.FollowAlways || isUpgraded(s) && !byPolicy || migrations(c) < oneKindMigration {
+		return nil
+	} else if err := withRefresher(s, oid, (*refresher).follow); err != nil {
+		return err
+	}
+	x, err := engine.SessionOf(s).DDL()
+	if err != nil {
+		return err
+	}
+	return x.UpdateParameter(oid, desc.FollowParameter, func(string) string { return string(to) })
+}
+
+// hasRefreshPolicy ignores the jobs of roles that cannot refresh the aggregate, since any role can add a row to the table of jobs.
+func hasRefreshPolicy(s ext.Session, view *desc.Relation) (bool, error) {
+	rows, err := s.System("SELECT owner::oid FROM _timescaledb_config.bgw_job WHERE relation = $1::oid::regclass AND proc_name = 'policy_refresh_continuous_aggregate'", view.OID)
+	if err != nil {
+		return false, err
+	}
+	c, err := s.Catalog()
+	return err == nil && slices.ContainsFunc(rows, func(job ext.Row) bool { return privilege.MayMaintain(c, types.OID(job.Int(0)), view) == nil }), err
+}
+
+// fold adds a queue to a state. The changes that the aggregate follows become due.
+func (a *aggregate) fold(s ext.Session, state *invalidation.State, queue invalidation.Queue) error {
+	changed := a.outward(queue.Ranges)
+	state.Invalid = state.Invalid.Union(changed...)
+	switch follow := a.view.Follow(); {
+	case follow == desc.FollowOff:
+		state.Due, state.Held = nil, nil
+		return nil
+	case changed == nil:
+		return nil
+	case follow == desc.FollowRefreshed:
+		if scheduled, err := hasRefreshPolicy(s, a.view); scheduled || err != nil {
+			return err
+		}
+		changed = changed.Intersect(state.Covered)
+	}
+	if state.Due == nil {
+		state.Since = cmp.Or(queue.Oldest, now(s))
+	}
+	state.Due = state.Due.Union(changed...)
+	return nil
+}
+
+// isTransient tells the errors that say nothing about the query.
+func isTransient(s ext.Session, err error) bool {
+	code := pgerr.Of(err).Code
+	return s.Context().Err() != nil || code[:2] == "40" || code[:2] == "57" || code == pgerr.LockNotAvailable
+}
+
+// maxBisections bounds the work of separating the buckets that fail from the others.
+const maxBisections = 40
+
+// follow recomputes the buckets that are due. It records an error of the query in the state, and bisects the work so that the error
+// holds back only its own bucket, which stays due.
+func (r *refresher) follow() error {
+	if r.state.Error = ""; r.view.View.Empty {
+		r.state.Due = nil
+	}
+	work := []partition.Ranges{r.state.Due}
+	for splits := 0; len(work) > 0 && work[0] != nil; {
+		buckets, before := work[len(work)-1], r.state
+		work = work[:len(work)-1]
+		err := r.s.Try(func() error { return r.followBuckets(buckets) })
+		if err == nil {
+			continue
+		} else if isTransient(r.s, err) {
+			return err
+		}
+		r.state = before
+		r.state.Error = ext.ErrorText(err)
+		if older, newer := r.bisect(buckets); newer != nil && splits < maxBisections && pgerr.Of(err).Code[:2] != "42" {
+			work, splits = append(work, older, newer), splits+1
+		}
+	}
+	return nil
+}
+
+// bisect divides some buckets in the middle of the times that have rows. newer is nil if they are a single one.
+func (r *refresher) bisect(buckets partition.Ranges) (older, newer partition.Ranges) {
+	live := r.outward(r.rawTimes(r.s, r.c)).Intersect(buckets)
+	if live == nil {
+		return buckets, nil
+	}
+	first, last := live[0].First, live[len(live)-1].Last
+	end := r.end(first/2 + last/2)
+	if end >= last {
+		end = r.end(first)
+	}
+	if end >= last {
+		return buckets, nil
+	}
+	older = buckets.Intersect(partition.Ranges{{First: partition.AllKeys.First, Last: end}})
+	return older, buckets.Minus(older)
+}
+
+// followBuckets recomputes buckets, but holds back the stored ones that would lose the rows of dropped chunks.
+func (r *refresher) followBuckets(buckets partition.Ranges) error {
+	lost := buckets.Intersect(r.outward(r.dropped()))
+	changed, err := r.withRows(lost)
+	if err != nil {
+		return err
+	}
+	held, err := r.stored(changed)
+	if err != nil {
+		return err
+	}
+	fresh := changed.Minus(held)
+	if _, err := r.recompute(buckets.Minus(lost).Union(fresh...)); err != nil {
+		return err
+	}
+	r.validate(lost)
+	r.state.Invalid, r.state.Held = r.state.Invalid.Union(held...), r.state.Held.Union(held...)
+	return r.forgetDropped(r.s, fresh)
+}

@@ -1,0 +1,149 @@
+package timescaledb
+
+import (
+	"fmt"
+	"testing"
+
+	"datapunk/internal/simulation"
+	"datapunk/internal/testsize"
+)
+
+func TestManagedBucketsChangeOnlyByRefresh(t *testing.T) {
+	testsize.Slow(t)
+	for name, manage := range map[string]string{
+		"no data": " WITH NO DATA;" + refreshAll,
+		"window":  "; CALL refresh_continuous_aggregate('daily', '2024-01-03', NULL)",
+		"policy":  ";" + idlePolicy + "; SELECT remove_continuous_aggregate_policy('daily')",
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulation.Run(t, func(t *testing.T) {
+				_, c := start(t)
+				c.Run(sales + daily + manage)
+				c.Run("DELETE FROM sale WHERE amount < 4; INSERT INTO sale VALUES ('2024-01-04', 1)")
+				c.Want("SELECT pg_sleep(10);"+sums, "1 2 4 8")
+				c.Want("CALL refresh_continuous_aggregate('daily', '2024-01-02', '2024-01-04');"+sums, "1 4 8")
+			})
+		})
+	}
+}
+
+func TestFollowsJoinedTables(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testFollowsJoinedTables)
+}
+
+func testFollowsJoinedTables(t *testing.T) {
+	_, c := start(t)
+	c.Run(sales + `CREATE TABLE rate (r int, seen int); INSERT INTO rate VALUES (1, 0); CREATE VIEW v AS SELECT r FROM rate;
+		CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('1 day', ts) AS day, sum(amount * r) FROM sale, v GROUP BY 1`)
+	c.Want("UPDATE rate SET seen = 1; SELECT state FROM datapunk.incremental_views", "current")
+	for _, step := range [][2]string{{"UPDATE rate SET r = 2", "2 4 8 16"}, {"INSERT INTO rate VALUES (1)", "3 6 12 24"},
+		{"CREATE OR REPLACE VIEW v AS SELECT r FROM rate WHERE r = 1", "1 2 4 8"}, {"TRUNCATE rate", "NULL"}} {
+		c.Run(step[0])
+		c.Await(sums, step[1])
+	}
+	// The commits before a policy are applied, and later ones are not.
+	c.Run("INSERT INTO rate VALUES (1);" + idlePolicy)
+	c.Want("DELETE FROM rate;"+refreshAll+";"+sums, "1 2 4 8")
+}
+
+// Invariant L3 of package invalidation.
+func TestNewAggregateBlocksNoWriter(t *testing.T) {
+	testsize.Slow(t)
+	for _, clause := range []string{"", " WITH NO DATA;" + refreshAll} {
+		t.Run(clause, func(t *testing.T) {
+			simulation.Run(t, func(t *testing.T) {
+				n, c := start(t)
+				before, during := n.As("postgres"), n.As("postgres")
+				c.Run(sales)
+				before.Run("BEGIN; INSERT INTO sale VALUES ('2024-01-01', 10)")
+				during.Run("SET lock_timeout = '1s'; PREPARE p AS INSERT INTO sale VALUES ('2024-01-02', 20)")
+				c.Run("SET lock_timeout = '1s'; BEGIN;" + daily + clause)
+				during.Run("EXECUTE p; INSERT INTO sale VALUES ('2024-02-01', 5)")
+				c.Run("COMMIT")
+				c.Want("SELECT pg_sleep(5);"+refreshAll+";"+sums, "1 22 4 8 5")
+				before.Run("COMMIT")
+				c.Want("SELECT pg_sleep(5);"+refreshAll+";"+sums, "11 22 4 8 5")
+				during.Run("EXECUTE p")
+				c.Want("CALL refresh_continuous_aggregate('daily', NULL, NULL);"+sums, "11 42 4 8 5")
+			})
+		})
+	}
+}
+
+func TestAggregateQueries(t *testing.T) {
+	testsize.Slow(t)
+	n, c := start(t)
+	c.Run(`SET timezone = 'America/New_York'; CREATE TABLE m (at timestamptz NOT NULL, d int, v int) WITH (tsdb.hypertable, tsdb.chunk_interval = '1 day');
+		INSERT INTO m SELECT timestamptz '2024-03-01' + g * interval '1 hour', g % 2, g FROM generate_series(1, 100) g; CREATE TABLE device AS SELECT 1 id, 'a' name`)
+	queries := []string{
+		"time_bucket('1 day', at) b, sum(v) FILTER (WHERE extract(hour FROM at) < 6), concat(min(v), '-', max(at)), jsonb_build_object('top', max(v)) FROM m GROUP BY 1",
+		"time_bucket('1 day', at) + interval '1 day' b, d, sum(v) FROM m GROUP BY time_bucket('1 day', at), d",
+		"d, max(v) FROM m GROUP BY d, time_bucket('1 day', at, 'Asia/Tokyo') HAVING count(*) > 1 ORDER BY 2",
+		"time_bucket('1 day', at), d, rank() OVER (PARTITION BY time_bucket('1 day', at) ORDER BY sum(v)) FROM m GROUP BY 1, 2",
+		"time_bucket('1 day', at), name, count(*) FROM m LEFT JOIN LATERAL (SELECT name FROM device WHERE id = d) x ON true GROUP BY 1, 2",
+	}
+	all := func(relation string) string {
+		return "SELECT string_agg(r::text, ' ' ORDER BY r::text) FROM " + relation + " r"
+	}
+	utc := n.As("postgres")
+	for i, q := range queries {
+		name := fmt.Sprint("a", i)
+		c.Run("CREATE MATERIALIZED VIEW " + name + " WITH (tsdb.continuous, tsdb.materialized_only = false) AS SELECT " + q + " WITH NO DATA")
+		utc.Run("CALL refresh_continuous_aggregate('" + name + "', NULL, '2024-03-04')")
+		c.Want(all(name), c.Run(all("(SELECT "+q+")")))
+		utc.Run("UPDATE m SET v = v + 1 WHERE at < '2024-03-03'; CALL refresh_continuous_aggregate('" + name + "', NULL, NULL)")
+		c.Want(all("ONLY "+name), c.Run(all("(SELECT "+q+")")))
+	}
+	c.Run("SELECT drop_chunks('m', timestamptz '2024-03-03'); DROP MATERIALIZED VIEW a4")
+	t.Run("restored", func(t *testing.T) {
+		restored := restore(t, n, "postgres")
+		for i := range 4 {
+			name := fmt.Sprint("a", i)
+			restored.Want("SET timezone = 'America/New_York'; REFRESH MATERIALIZED VIEW "+name+";"+all(name), c.Run(all(name)))
+		}
+	})
+}
+
+func TestEditBuckets(t *testing.T) {
+	testsize.Slow(t)
+	n, c := start(t)
+	bob := n.As("bob")
+	c.Run(sales + daily + " WITH NO DATA; GRANT SELECT ON daily TO bob")
+	bob.Fails("DELETE FROM daily", "permission denied")
+	bob.Fails("SELECT _timescaledb_functions.buckets_edited('daily'::regclass, 0, 0, true)", "permission denied")
+	c.Run("GRANT INSERT ON daily TO bob")
+	bob.Run("INSERT INTO daily VALUES ('2020-01-01', 5), ('2024-01-01', 100)")
+	if tag := bob.Copy("COPY daily FROM STDIN", "2019-01-01\t3\n"); tag != "COPY 1" {
+		t.Error(tag)
+	}
+	c.Fails("INSERT INTO daily VALUES ('2020-01-02', 1), (NULL, 1), ('2020-01-03', 1)", "23502")
+	c.Want(refreshAll+";"+sums, "3 5 1 2 4 8")
+	c.Want("UPDATE daily SET sum = 6 WHERE sum = 5; DELETE FROM daily WHERE sum = 2;"+refreshAll+";"+sums, "3 6 1 4 8")
+	c.Want("TRUNCATE daily;"+sums, "NULL")
+	c.Want(refreshAll+";"+sums, "1 2 4 8")
+}
+
+// Dumps of earlier releases create incremental views.
+func TestConvertIncrementalViews(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testConvertIncrementalViews)
+}
+
+func testConvertIncrementalViews(t *testing.T) {
+	_, c := start(t)
+	const modes = "SELECT string_agg(mode, ' ' ORDER BY view::text) FROM datapunk.incremental_views"
+	c.Run(sales + "CREATE MATERIALIZED VIEW daily WITH (" + keepsDropped + ", datapunk.bucket_column = 1)" + dailyQuery +
+		"; CREATE MATERIALIZED VIEW plain WITH (" + keepsDropped + ")" + dailyQuery +
+		"; CREATE MATERIALIZED VIEW stale WITH (" + keepsDropped + ", datapunk.bucket_column = 1) AS SELECT time_bucket('1 day', ts), 8 / sum(amount) q FROM sale GROUP BY 1" +
+		"; SELECT drop_chunks('sale', date '2024-01-02'); INSERT INTO sale VALUES ('2024-01-02', -2)")
+	c.Await(modes, "windowed deferred windowed")
+	c.Want(sums, "1 0 4 8")
+	c.Run("INSERT INTO sale VALUES ('2024-01-02', 1)")
+	c.Await(sums, "1 1 4 8")
+	c.Await("SELECT sum(q) FROM stale", "19")
+
+	// A window converts one without a bucket column.
+	c.Run("CALL refresh_continuous_aggregate('plain', '2024-01-03', NULL); DELETE FROM sale WHERE amount = 4")
+	c.Want("REFRESH MATERIALIZED VIEW plain; SELECT sum(sum), (SELECT count(*) FROM datapunk_retained.contributions) FROM plain", "10|0")
+}
