@@ -1,12 +1,11 @@
 package invalidation
 
 import (
-	"math/rand/v2"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/kv"
+	"datapunk/types/datetime"
 )
 
 // Watch finds the changes of writers that do not know a new log, by the versions of the storages that its aggregate reads. It is
@@ -14,34 +13,19 @@ import (
 type Watch struct {
 	// Since is the snapshot up to which changes are accounted for.
 	Since kv.Timestamp `json:"since"`
-	// Process identifies the run of the server that has taken the snapshot, because storage versions are not durable.
-	Process uint64 `json:"process"`
+	// Started is the start of the node that has taken the snapshot. Storage versions count only the commits since then.
+	Started datetime.Timestamp `json:"started"`
 }
 
-var process = rand.Uint64() | 1
-
-// NewWatch starts a watch.
-func (l Log) NewWatch() (Watch, error) {
-	view, err := l.Txn.Newest(l.Context)
-	if err != nil {
-		return Watch{}, err
-	}
-	defer view.Close()
-	return Watch{view.Snapshot(), process}, nil
-}
-
-// Unlogged returns the times that may have changed during a watch, and the watch that continues it.
-func (l Log) Unlogged(view kv.View, c catalog.Snapshot, w Watch) (changed partition.Ranges, next Watch) {
-	if w == (Watch{}) {
-		return nil, w
-	}
+// Unlogged returns the times that may have changed during a watch. started is the start of this node.
+func (l Log) Unlogged(view kv.View, c catalog.Snapshot, w Watch, started datetime.Timestamp) (changed partition.Ranges) {
 	versions, versioned := kv.As[kv.VersionedView](view)
 	source := l.Relation.Dataflow.Feeds[0].Table
 	for _, r := range l.Inputs(c) {
 		if r.Storage == 0 || r.Partition != nil {
 			continue
 		}
-		if versioned && w.Process == process {
+		if versioned && w.Started == started {
 			if last, _ := versions.StorageVersion(kv.StorageID(r.Storage)); last <= w.Since {
 				continue
 			}
@@ -52,7 +36,7 @@ func (l Log) Unlogged(view kv.View, c catalog.Snapshot, w Watch) (changed partit
 			changed = append(changed, partition.AllKeys)
 		}
 	}
-	return changed.Union(), Watch{view.Snapshot(), process}
+	return changed.Union()
 }
 
 // Inputs returns the tables whose writers append to the log, with their partitions.

@@ -39,12 +39,10 @@ func dumpState(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := s.Store().View(s.Context())
+	unlogged, _, err := advanceWatch(s, log, state.Watch)
 	if err != nil {
 		return nil, err
 	}
-	defer snapshot.Close()
-	unlogged, _ := log.Unlogged(snapshot, c, state.Watch)
 	queue.Ranges, state.Watch, state.Error = queue.Ranges.Union(unlogged...), invalidation.Watch{}, ""
 	if err := a.fold(s, &state, queue); err != nil {
 		return nil, err

@@ -147,3 +147,22 @@ func testConvertIncrementalViews(t *testing.T) {
 	c.Run("CALL refresh_continuous_aggregate('plain', '2024-01-03', NULL); DELETE FROM sale WHERE amount = 4")
 	c.Want("REFRESH MATERIALIZED VIEW plain; SELECT sum(sum), (SELECT count(*) FROM datapunk_retained.contributions) FROM plain", "10|0")
 }
+
+func TestRefreshInBatches(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testRefreshInBatches)
+}
+
+func testRefreshInBatches(t *testing.T) {
+	_, c := start(t)
+	c.Run(sales + daily + " WITH NO DATA")
+	const add = "SELECT add_continuous_aggregate_policy('daily', NULL, interval '-100 years', '1 day', initial_start => now() + '1 day', "
+	c.Fails(add+"buckets_per_batch => -1)", "negative")
+	job := c.Run(add + "buckets_per_batch => 1, max_batches_per_execution => 2)")
+	c.Fails("SELECT add_continuous_aggregate_policy('daily', interval '-100 years', NULL, '1 day')", "0A000")
+	c.Want("CALL run_job("+job+");"+sums, "4 8")
+	c.Run("SELECT alter_job(" + job + `, config => '{"buckets_per_batch": 1, "max_batches_per_execution": 1, "refresh_newest_first": false}')`)
+	c.Want("CALL run_job("+job+");"+sums, "1 4 8")
+	c.Run("UPDATE sale SET amount = amount * 10; SELECT alter_job(" + job + `, config => '{"buckets_per_batch": 1}', next_start => now())`)
+	c.Await(sums, "10 20 40 80")
+}

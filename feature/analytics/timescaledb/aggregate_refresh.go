@@ -1,7 +1,6 @@
 package timescaledb
 
 import (
-	"encoding/json"
 	"math"
 
 	"datapunk/catalog"
@@ -15,16 +14,6 @@ import (
 	"datapunk/types"
 	"datapunk/types/vector"
 )
-
-// warnOfWindow warns if the configuration of a refresh policy has a start, for a view that follows every commit regardless.
-func warnOfWindow(s ext.Session, config string) {
-	var settings map[string]any
-	if json.Unmarshal([]byte(config), &settings) != nil || settings["start_offset"] == nil {
-		return
-	}
-	warn(s, pgerr.New(pgerr.Warning, "start_offset does not protect older buckets: DELETE, UPDATE and TRUNCATE change the continuous aggregate at any age").
-		WithHint("To remove old rows and keep their buckets, use drop_chunks or add_retention_policy."))
-}
 
 // maintainable returns an aggregate that the current role may refresh.
 func maintainable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapshot, error) {
@@ -55,7 +44,7 @@ func hasBuckets(s ext.Session, c catalog.Snapshot, view *desc.Relation) bool {
 	return err == nil && isAggregate(view) && migrations(c) >= oneKindMigration && (!isUpgraded(s) || awaitsConversion(s, c, view))
 }
 
-// refreshAggregate is refresh_continuous_aggregate(view, start, end, force).
+// refreshAggregate is refresh_continuous_aggregate(view, start, end, force, options).
 func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vector.Vector) error {
 	s, err := ext.SessionOf(call.Env)
 	if err != nil {
@@ -67,7 +56,12 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	if err != nil {
 		return err
 	}
-	force := ext.RowOf(call.Env.Format, args[3:4], i).Bool(0)
+	rest := append(ext.RowOf(call.Env.Format, args[3:], i), nil) // an earlier signature has no options
+	o, err := parseBatching(rest.Text(1))
+	if err != nil {
+		return err
+	}
+	o.force, o.verbose = rest.Bool(0), true
 	bounded := !args[1].Null(i) || !args[2].Null(i)
 	if view.BucketColumn() == 0 && !(bounded && hasBuckets(s, c, view)) { // applying all changes covers any window
 		if !args[1].Null(i) {
@@ -75,7 +69,7 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 				return err
 			}
 		}
-		return catchUp(s, c, view, force)
+		return catchUp(s, c, view, o.force)
 	}
 	a, err := aggregateOf(s, c, view)
 	if err != nil {
@@ -111,27 +105,37 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	if err != nil {
 		return err
 	}
-	return refreshWindow(s, view.OID, buckets, force, true)
+	_, err = refreshWindow(s, view.OID, buckets, o)
+	return err
 }
 
-// refreshWindow refreshes some buckets. An aggregate that follows every commit also applies those outside them.
-func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, force, verbose bool) error {
+// refreshWindow refreshes some buckets, and returns those that the limit on batches has left. An aggregate that follows every commit
+// also applies the changes outside them.
+func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, o refreshOptions) (rest partition.Ranges, _ error) {
 	view, _, err := aggregateByOID(s, oid)
 	if err == nil && view.View.Empty {
 		_, err = populate(s, view)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return withRefresher(s, oid, func(r *refresher) error {
-		if verbose && !force && buckets.Intersect(r.state.Invalid) == nil {
+	err = withRefresher(s, oid, func(r *refresher) error {
+		if o.verbose && !o.force && buckets.Intersect(r.state.Invalid) == nil {
 			notice(s, "continuous aggregate \"%s\" is already up-to-date", view.Name)
 		}
-		if err := r.refresh(buckets, force); err != nil || !view.Follow().All() {
-			return err
+		for n := int32(0); buckets != nil && (n < o.MaxBatches || o.MaxBatches == 0); n++ {
+			batch := r.nextBatch(buckets, o)
+			if err := r.refresh(batch, o.force); err != nil {
+				return err
+			}
+			buckets = buckets.Minus(batch)
+		}
+		if !view.Follow().All() {
+			return nil
 		}
 		return r.follow()
 	})
+	return buckets, err
 }
 
 // refreshView is REFRESH MATERIALIZED VIEW for an aggregate: refresh_view(view, WITH NO DATA, CONCURRENTLY).
@@ -147,7 +151,8 @@ func refreshView(s ext.Session, args ext.Row) (any, error) {
 	case empty:
 		return nil, setPopulated(s, view, false)
 	case concurrently:
-		return nil, refreshWindow(s, view.OID, allTimes, false, false)
+		_, err := refreshWindow(s, view.OID, allTimes, refreshOptions{})
+		return nil, err
 	case view.View.Empty:
 		if restored, err := populate(s, view); restored || err != nil {
 			return nil, err
@@ -159,68 +164,4 @@ func refreshView(s ext.Session, args ext.Row) (any, error) {
 func wouldLoseBuckets(view *desc.Relation) error {
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "continuous aggregate \"%s\" would lose the buckets of dropped chunks", view.Name).
 		WithHint("Reset its parameter %s first.", desc.KeepDroppedParameter)
-}
-
-// policyWindow returns the buckets between two offsets, which are null at an open end.
-func policyWindow(s ext.Session, c catalog.Snapshot, a *aggregate, start, end any) (times partition.Range, err error) {
-	times = partition.AllKeys
-	if offset, ok := start.(string); ok {
-		times.First, err = keyAtAge(s, c, a.view, offset)
-	}
-	if offset, ok := end.(string); ok && err == nil {
-		times.Last, err = keyAtAge(s, c, a.view, offset)
-		times.Last = max(times.Last, math.MinInt64+1) - 1
-	}
-	return times, err
-}
-
-// beginRefreshPolicy(view, start_offset, end_offset) validates a new policy, and stops the aggregate from following every commit.
-func beginRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
-	view, c, err := maintainable(s, types.OID(args.Int(0)))
-	if err != nil {
-		return nil, err
-	} else if !hasBuckets(s, c, view) {
-		if args[1] != nil {
-			return nil, refuseWindow(s, c, view)
-		}
-		return nil, nil
-	}
-	a, err := aggregateOf(s, c, view)
-	if err != nil {
-		return nil, err
-	}
-	times, err := policyWindow(s, c, a, args[1], args[2])
-	if err != nil {
-		return nil, err
-	}
-	// A window of two buckets has a whole one at any time. Days and months vary in length, so the shortest count.
-	width := float64(a.grid.width) + float64(a.grid.months)*28*day/float64(a.grid.unit())
-	if a.grid.months == 0 && a.grid.width*a.grid.unit() >= day && isTime(a.grid.t) {
-		width *= 23.0 / 24
-	}
-	if args[1] != nil && args[2] != nil && view.Follow() != desc.FollowAlways && times.First > a.grid.least && float64(times.Last)-float64(times.First)+1 < 2*width {
-		return nil, invalid("policy refresh window too small").WithDetail("The start and end offsets must cover at least two buckets.")
-	}
-	return nil, manage(s, view.OID, true)
-}
-
-// runRefreshPolicy has the arguments of beginRefreshPolicy.
-func runRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
-	view, c, err := maintainable(s, types.OID(args.Int(0)))
-	if err != nil {
-		return nil, err
-	} else if !hasBuckets(s, c, view) {
-		return nil, catchUp(s, c, view, false)
-	} else if err := manage(s, view.OID, true); err != nil { // a merge may have brought the policy alone
-		return nil, err
-	}
-	a, err := aggregateOf(s, c, view)
-	if err != nil {
-		return nil, err
-	}
-	times, err := policyWindow(s, c, a, args[1], args[2])
-	if err != nil {
-		return nil, err
-	}
-	return nil, refreshWindow(s, view.OID, a.inward(times), false, false)
 }

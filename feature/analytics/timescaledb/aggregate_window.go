@@ -91,35 +91,15 @@ func (r *refresher) drain(settled bool) error {
 				return err
 			}
 		}
-		snapshot, err := r.s.Store().Newest(r.s.Context())
-		if err != nil {
-			return err
-		}
-		defer snapshot.Close()
-		c, err := r.s.Catalog()
-		if err != nil {
-			return err
-		}
 		var unlogged partition.Ranges
-		unlogged, r.state.Watch = r.log.Unlogged(snapshot, c, state.Watch)
+		if unlogged, r.state.Watch, err = advanceWatch(r.s, r.log, state.Watch); err != nil {
+			return err
+		}
 		if queue.Ranges = queue.Ranges.Union(unlogged...); settled {
 			r.state.Watch = invalidation.Watch{}
 		}
 	}
 	return r.fold(r.s, &r.state, queue)
-}
-
-// outwaitWriters reports whether the log of an aggregate is committed, and all writers that were open have ended within a limit.
-func outwaitWriters(s ext.Session, view types.OID, limit kv.Wait) (bool, error) {
-	x, err := engine.SessionOf(s).DDL()
-	if err != nil {
-		return false, err
-	}
-	committed, _ := x.Writer.Since(0)
-	if catalog.InvalidationLog(committed, view) == nil {
-		return false, nil
-	}
-	return x.OutwaitWriters(logOf(s, committed, committed.Relation(view)).Inputs(committed), limit)
 }
 
 // validate removes buckets from the sets that wait for work.

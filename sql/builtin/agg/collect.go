@@ -215,6 +215,9 @@ func (a *nestAgg) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 }
 
 func (a *nestAgg) put(g int, x *array.Array) error {
+	if a.elem == nil { // a catalog column of type anyarray
+		return pgerr.New(pgerr.DatatypeMismatch, "cannot determine element type of \"anyarray\" argument")
+	}
 	if len(x.Dims) == 0 && len(a.parts[g]) == 0 {
 		return pgerr.New(pgerr.ArraySubscriptError, "cannot accumulate empty arrays")
 	}

@@ -24,3 +24,37 @@ BEGIN
       a.oid::regclass, CASE WHEN a.hidden THEN 'datapunk_bucket' ELSE quote_literal('') END);
   END LOOP;
 END $$;
+
+CREATE FUNCTION _timescaledb_functions.run_refresh_policy(oid, text, text, config jsonb, rest text) RETURNS text AS 'MODULE_PATHNAME', 'ts_run_refresh_policy' LANGUAGE C;
+ALTER FUNCTION _timescaledb_functions.policy_refresh_continuous_aggregate(int, jsonb) RENAME TO refresh_in_one_batch;
+
+-- In the background it commits after each batch.
+CREATE PROCEDURE _timescaledb_functions.policy_refresh_continuous_aggregate(job_id int, config jsonb) LANGUAGE plpgsql AS $$
+DECLARE
+  target regclass := (_timescaledb_functions.job(job_id)).relation;
+  rest text;
+  batches int := 0;
+BEGIN
+  LOOP
+    rest := _timescaledb_functions.run_refresh_policy(target, config->>'start_offset', config->>'end_offset', config, rest);
+    batches := batches + 1;
+    EXIT WHEN rest IS NULL OR batches = (config->>'max_batches_per_execution')::int;
+    IF pg_catalog.current_setting('timescaledb_job.may_commit', true) = 'on' THEN COMMIT; END IF;
+  END LOOP;
+END $$;
+
+CREATE OR REPLACE FUNCTION @extschema@.add_continuous_aggregate_policy(continuous_aggregate regclass, start_offset anycompatible, end_offset anycompatible,
+  schedule_interval interval, if_not_exists bool = false, initial_start timestamptz = NULL, timezone text = NULL, include_tiered_data bool = NULL,
+  buckets_per_batch int = NULL, max_batches_per_execution int = NULL, refresh_newest_first bool = NULL) RETURNS int LANGUAGE plpgsql AS $$
+DECLARE
+  settings jsonb := jsonb_build_object('start_offset', _timescaledb_functions.age($2), 'end_offset', _timescaledb_functions.age($3));
+BEGIN
+  PERFORM _timescaledb_functions.refuse(NOT $8, 'include_tiered_data => false');
+  -- TimescaleDB allows several whose windows do not overlap.
+  PERFORM _timescaledb_functions.refuse((settings->>'start_offset')::interval <= (config->>'end_offset')::interval
+    OR (settings->>'end_offset')::interval >= (config->>'start_offset')::interval, 'a second refresh policy')
+  FROM _timescaledb_config.bgw_job WHERE relation = $1 AND proc_name = 'policy_refresh_continuous_aggregate';
+  IF least($9, $10) < 0 THEN RAISE 'buckets_per_batch and max_batches_per_execution cannot be negative' USING ERRCODE = 'invalid_parameter_value'; END IF;
+  RETURN _timescaledb_functions.add_policy('refresh_continuous_aggregate', $1,
+    settings || jsonb_strip_nulls(jsonb_build_object('buckets_per_batch', $9, 'max_batches_per_execution', $10, 'refresh_newest_first', $11)), $5, $4, $6, $7);
+END $$;
