@@ -1,6 +1,7 @@
 package timescaledb
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -55,17 +56,35 @@ func catchUp(s ext.Session, c catalog.Snapshot, view *desc.Relation, rebuild boo
 // awaitsConversion reports whether an incremental view was made as a continuous aggregate, and can become one. Release 0.4 recorded
 // that in the bucket column, unless the query does not select its bucket. Release 0.3 left no mark.
 func awaitsConversion(s ext.Session, c catalog.Snapshot, view *desc.Relation) bool {
-	if !isAggregate(view) || view.Maintenance() == desc.Manual || view.View.Empty {
+	if !isAggregate(view) || view.Maintenance() == desc.Manual {
 		return false
 	}
 	a, err := aggregateOf(s, c, view)
 	if err != nil {
 		return false
-	} else if !a.hidden {
-		return view.BucketColumn() > 0 || release.In(s) != release.V04
 	}
 	retained, err := copies.Retained(s, c, view)
-	return isUpgraded(s) && !retained && err == nil
+	if err != nil || retained && (a.hidden || a.outlivesChunks(s, c)) {
+		return false
+	} else if a.hidden {
+		return isUpgraded(s) || predates04(s, c)
+	}
+	return view.BucketColumn() > 0 || predates04(s, c)
+}
+
+// predates04 also holds before the upgrade has given the database its setting.
+func predates04(s ext.Session, c catalog.Snapshot) bool {
+	return cmp.Or(release.Of(catalog.DatabaseNamed(c, s.Database().Name), c), release.In(s)) != release.V04
+}
+
+// outlivesChunks reports whether the chunks span less than a bucket. Only an incremental view can then complete its newest bucket.
+func (a *aggregate) outlivesChunks(s ext.Session, c catalog.Snapshot) bool {
+	times := a.rawTimes(s, c)
+	if times == nil {
+		return false
+	}
+	first, last := times[0].First, times[len(times)-1].Last
+	return float64(last)-float64(first) < float64(a.end(last))-float64(a.start(last))
 }
 
 // intactTimes estimates where no chunk was dropped: in the chunks that are older than all later ones, and in the rest of the last bucket.
@@ -194,7 +213,7 @@ func (a *aggregate) convertedOptions(s ext.Session, retained bool) (options []st
 	if a.view.Maintenance() == desc.Immediate {
 		options = append(options, onOff(desc.RealTimeParameter, true))
 	}
-	if a.view.BucketColumn() == 0 && isUpgraded(s) || release.In(s) == release.V03 {
+	if a.view.BucketColumn() == 0 && (isUpgraded(s) || predates04(s, c)) {
 		follow = desc.FollowAlways
 	}
 	if migrations(c) >= oneKindMigration {

@@ -110,7 +110,7 @@ func followLeaving(s ext.Session, before catalog.Snapshot, chunk *desc.Relation)
 						warn(s, pgerr.Newf(pgerr.Warning, "continuous aggregate \"%s\" lacks the latest changes of chunk \"%s\"", view.Name, chunk.Name))
 					} else if view.Follow().All() && r.end(times.Last) > times.Last && r.isOpen(r.end(times.Last)) {
 						warn(s, pgerr.Newf(pgerr.Warning, "the newest bucket of \"%s\" has lost chunk \"%s\", and no longer follows commits", view.Name, chunk.Name).
-							WithHint("Keep chunks for longer than the width of a bucket."))
+							WithHint("Keep chunks for longer than the width of a bucket, or use an incremental view with %s.", desc.KeepDroppedParameter))
 					}
 					return nil
 				})

@@ -136,12 +136,16 @@ func testConvertIncrementalViews(t *testing.T) {
 	c.Run(sales + "CREATE MATERIALIZED VIEW daily WITH (" + keepsDropped + ", datapunk.bucket_column = 1)" + dailyQuery +
 		"; CREATE MATERIALIZED VIEW plain WITH (" + keepsDropped + ")" + dailyQuery +
 		"; CREATE MATERIALIZED VIEW stale WITH (" + keepsDropped + ", datapunk.bucket_column = 1) AS SELECT time_bucket('1 day', ts), 8 / sum(amount) q FROM sale GROUP BY 1" +
+		"; CREATE MATERIALIZED VIEW weekly WITH (" + keepsDropped + ", datapunk.bucket_column = 1) AS SELECT time_bucket('7 days', ts), sum(amount) FROM sale GROUP BY 1" +
 		"; SELECT drop_chunks('sale', date '2024-01-02'); INSERT INTO sale VALUES ('2024-01-02', -2)")
-	c.Await(modes, "windowed deferred windowed")
+	c.Await(modes, "windowed deferred windowed deferred")
 	c.Want(sums, "1 0 4 8")
 	c.Run("INSERT INTO sale VALUES ('2024-01-02', 1)")
 	c.Await(sums, "1 1 4 8")
 	c.Await("SELECT sum(q) FROM stale", "19")
+
+	c.Want("CALL refresh_continuous_aggregate('weekly', NULL, NULL); SELECT sum FROM weekly", "14") // it needs the state of the dropped chunk
+	c.Run("DROP MATERIALIZED VIEW weekly")
 
 	// A window converts one without a bucket column.
 	c.Run("CALL refresh_continuous_aggregate('plain', '2024-01-03', NULL); DELETE FROM sale WHERE amount = 4")

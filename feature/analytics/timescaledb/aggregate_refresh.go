@@ -63,7 +63,7 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	}
 	o.force, o.verbose = rest.Bool(0), true
 	bounded := !args[1].Null(i) || !args[2].Null(i)
-	if view.BucketColumn() == 0 && !(bounded && hasBuckets(s, c, view)) { // applying all changes covers any window
+	if !view.Windowed() && !awaitsConversion(s, c, view) && !(bounded && (o.force || !isUpgraded(s)) && hasBuckets(s, c, view)) { // applying all changes covers any window
 		if !args[1].Null(i) {
 			if err := refuseWindow(s, c, view); err != nil {
 				return err

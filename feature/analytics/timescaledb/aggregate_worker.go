@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/executor/invalidation"
 	"datapunk/ext"
@@ -42,8 +43,8 @@ func workers(s ext.Session, database string, c catalog.Snapshot) (jobs []ext.Job
 	for _, log := range catalog.InvalidationLogs(c) {
 		add(c.Relation(log.Dataflow.View), poll)
 	}
-	for _, state := range catalog.DataflowStates(c) {
-		if view := c.Relation(state.Dataflow.View); awaitsConversion(s, c, view) {
+	for _, view := range derived.AllCopies(c) {
+		if awaitsConversion(s, c, view) {
 			add(view, convertAndPoll)
 		}
 	}
@@ -55,7 +56,7 @@ func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types
 	c, err := h.Catalog(login.Database)
 	if err != nil || catalog.InvalidationLog(c, view) != nil {
 		return poll(ctx, h, login, view)
-	} else if migrations(c) < oneKindMigration {
+	} else if r := c.Relation(view); r == nil || r.View.Empty || migrations(c) < oneKindMigration { // a restore populates it last
 		return time.Second, nil
 	}
 	conn, err := ext.ConnectMaintainer(ctx, h, login, view, "lock_timeout=100ms")
@@ -63,7 +64,15 @@ func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types
 		return 0, err
 	}
 	defer conn.Close()
-	if err = conn.Do(ctx, func(s ext.Session) error { return makeWindowed(s, view) }); pgerr.Is(err, pgerr.LockNotAvailable) {
+	err = conn.Do(ctx, func(s ext.Session) error {
+		r, c, err := aggregateByOID(s, view)
+		if err == nil && awaitsConversion(s, c, r) {
+			return makeWindowed(s, view)
+		}
+		s.OnCommit(h.Jobs().Reload)
+		return err
+	})
+	if pgerr.Is(err, pgerr.LockNotAvailable) {
 		return 5 * time.Second, nil
 	}
 	return pollInterval, err
