@@ -17,21 +17,13 @@ type entryReader struct {
 	spans  *spanBuilder
 	in     *spanReader
 	filter entryFilter
-	loose  looseScan
 }
 
 // next reads more index entries into s.in.rows, and returns how many the caller should process. Without entry
 // conditions these are the first n; otherwise the caller gets their positions from s.filter.next. more is false at the
 // end of the scan.
 func (s *entryReader) next() (n int, more bool, err error) {
-	if s.node.DistinctPrefix > 0 {
-		if s.in.scanner != nil && len(s.filter.matches) == 0 {
-			if err := s.skipDuplicates(); err != nil {
-				return 0, false, err
-			}
-		}
-		s.readSize = min(s.budget, s.loose.size)
-	}
+	s.in.loose.admitted = s.in.loose.admitted[:0]
 	if len(s.filter.matches) == 0 {
 		if n, err = s.in.next(); n == 0 || err != nil || s.filter.conds == nil {
 			return n, n > 0, err
@@ -69,6 +61,9 @@ func (s *indexSource) next() (bool, error) {
 		if s.entries.filter.conds != nil {
 			i = s.entries.filter.next()
 		}
+		if !s.entries.in.admits(i) {
+			continue
+		}
 		rowKey, _, ok := index.RowKeyOf(s.entries.in.rows.Value(i))
 		if !ok {
 			return false, kv.ErrCorrupt
@@ -82,7 +77,9 @@ func (s *indexSource) next() (bool, error) {
 		return false, err
 	}
 	s.tally.Now().Fetched += int64(len(s.fetcher.rows))
-	return true, s.fetcher.decode()
+	err = s.fetcher.decode()
+	s.entries.in.notePassed(len(s.fetcher.rows))
+	return true, err
 }
 
 // indexOnlySource is an index-only scan: it takes the columns, or just the rows' keys (plan.Scan.KeysOnly), from the
@@ -136,6 +133,9 @@ func (s *indexOnlySource) next() (bool, error) {
 		if s.entries.filter.conds != nil {
 			i = s.entries.filter.next()
 		}
+		if !s.entries.in.admits(i) {
+			continue
+		}
 		rowKey, rest, ok := index.RowKeyOf(s.entries.in.rows.Value(i))
 		if !ok {
 			return false, kv.ErrCorrupt
@@ -156,5 +156,7 @@ func (s *indexOnlySource) next() (bool, error) {
 			s.out.batch.Cols[f.position].Set(i, f.value, 0)
 		}
 	}
-	return true, s.out.filterRows(kept)
+	err = s.out.filterRows(kept)
+	s.entries.in.notePassed(kept)
+	return true, err
 }

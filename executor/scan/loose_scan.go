@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
 )
@@ -15,6 +16,17 @@ type looseScan struct {
 	last       []byte // the prefix of the last entry
 	duplicates int    // the number of consecutive entries with that prefix
 	size       int    // entries to read at once
+
+	// With plan.Scan.FirstPerGroup, the rest of a prefix is skipped only once a row of it has passed the filters.
+	passed   []byte // the prefix of the last such row
+	admitted []int  // for each row that is being decoded, its position among the keys that were read
+}
+
+func newLooseScan(n *plan.Scan) looseScan {
+	if n.FirstPerGroup != nil {
+		return looseScan{size: firstRowsBatch}
+	}
+	return looseScan{size: looseScanBatch}
 }
 
 const (
@@ -22,50 +34,88 @@ const (
 	// the rest. A seek costs about as much as reading that many.
 	minDuplicates  = 32
 	looseScanBatch = 64
+	// firstRowsBatch is what is read after a seek if the planner expects long groups. The second key confirms that.
+	firstRowsBatch = 2
 )
 
-// skipDuplicates seeks to the next prefix if the last one has been repeated often enough.
-func (s *entryReader) skipDuplicates() error {
-	h, n := &s.loose, s.in.rows.Len()
-	if n == 0 {
-		return nil
+// skipDuplicates prepares the next read of a loose scan. It seeks to the next prefix if the last one is done with.
+func (s *spanReader) skipDuplicates() error {
+	if n := s.rows.Len(); s.scanner != nil && n > 0 {
+		first, last := s.prefixOf(s.rows.Key(0)), s.prefixOf(s.rows.Key(n-1))
+		if first == nil || last == nil {
+			return kv.ErrCorrupt
+		}
+		if s.loose.seeks(s.node, first, last, n) {
+			s.seekPast(last)
+		}
 	}
-	first, ok := s.prefixOf(s.in.rows.Key(0))
-	last, ok2 := s.prefixOf(s.in.rows.Key(n - 1))
-	if !ok || !ok2 {
-		return kv.ErrCorrupt
-	}
+	s.readSize = min(s.budget, s.loose.size)
+	return nil
+}
+
+// seeks takes note of n keys with their first and last prefix, and reports whether to seek past the last.
+func (h *looseScan) seeks(node *plan.Scan, first, last []byte, n int) bool {
 	switch {
-	case !bytes.Equal(first, last):
+	case !bytes.Equal(first, last) || node.FirstPerGroup != nil && !bytes.Equal(last, h.passed):
 		h.duplicates, h.size = 1, min(2*h.size, vector.Size)
+	case node.FirstPerGroup != nil:
+		h.size = firstRowsBatch
+		return true
 	case bytes.Equal(last, h.last):
 		h.duplicates += n
 	default:
 		h.duplicates = n
 	}
-	h.last = append(h.last[:0], last...)
-	if h.duplicates < minDuplicates {
-		return nil
+	if h.last = append(h.last[:0], last...); h.duplicates < minDuplicates {
+		return false
 	}
 	h.duplicates, h.size = 0, looseScanBatch
-	span := s.in.span
-	if s.node.Reverse {
-		span.End = bytes.Clone(last)
-	} else {
-		span.Start = keycodec.Successor(bytes.Clone(last))
-	}
-	if s.in.pause(); span.End == nil || bytes.Compare(span.Start, span.End) < 0 {
-		s.spans.pending = slices.Concat([]kv.Span{span}, s.spans.pending)
-	}
-	return nil
+	return true
 }
 
-// prefixOf returns the leading part of an index key, up to the end of the columns whose distinct values the scan wants.
-// It returns false if the key is malformed.
-func (s *entryReader) prefixOf(key []byte) ([]byte, bool) {
-	rest, ok := key[len(s.index.Prefix):], true
-	for i := 0; ok && i < s.node.DistinctPrefix; i++ {
-		rest, ok = keycodec.Skip(rest, s.index.Keys[i].Column)
+func (s *spanReader) seekPast(prefix []byte) {
+	span := s.span
+	if s.node.Reverse {
+		span.End = bytes.Clone(prefix)
+	} else {
+		span.Start = keycodec.Successor(bytes.Clone(prefix))
 	}
-	return key[:len(key)-len(rest)], ok
+	if s.pause(); span.End == nil || bytes.Compare(span.Start, span.End) < 0 {
+		s.spans.pending = slices.Concat([]kv.Span{span}, s.spans.pending)
+	}
+}
+
+// admits reports whether the row of key i may be the first of its group, and so has to be decoded.
+func (s *spanReader) admits(i int) bool {
+	if s.node.FirstPerGroup == nil || s.node.DistinctPrefix == 0 {
+		return true
+	}
+	h, prefix := &s.loose, s.prefixOf(s.rows.Key(i))
+	if prefix != nil && bytes.Equal(prefix, h.passed) {
+		return false
+	} else if len(s.node.Filter) == 0 {
+		h.passed = append(h.passed[:0], prefix...)
+	}
+	h.admitted = append(h.admitted, i)
+	return true
+}
+
+// notePassed records the last of the admitted rows that has passed the filters, if the output batch had them all.
+func (s *spanReader) notePassed(decoded int) {
+	if h, sel := &s.loose, s.out.sel; len(h.admitted) > 0 && decoded == len(h.admitted) && len(sel) > 0 && len(s.node.Filter) > 0 {
+		h.passed = append(h.passed[:0], s.prefixOf(s.rows.Key(h.admitted[sel[len(sel)-1]]))...)
+	}
+}
+
+// prefixOf returns the leading part of a key, up to the end of the columns whose distinct values the scan wants. It
+// returns nil if the key is malformed.
+func (s *spanReader) prefixOf(key []byte) []byte {
+	columns, prefix := s.keyColumns()
+	rest, ok := key[len(prefix):], true
+	for _, c := range columns[:s.node.DistinctPrefix] {
+		if rest, ok = keycodec.Skip(rest, c.Column); !ok {
+			return nil
+		}
+	}
+	return key[:len(key)-len(rest)]
 }

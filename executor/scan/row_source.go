@@ -20,7 +20,9 @@ func (s *rowSource) next() (bool, error) {
 		return false, err
 	}
 	rows := &s.in.rows
-	if s.out.reset(n); s.budget == 1 && n == 1 && !s.readAhead {
+	if s.out.reset(n); s.node.DistinctPrefix > 0 {
+		return true, s.firstRows()
+	} else if s.budget == 1 && n == 1 && !s.readAhead {
 		s.out.currentKey = append(s.out.currentKey[:0], rows.Key(0)...)
 		s.fetcher.reset()
 		s.fetcher.found(s.out.currentKey, rows.Value(0))
@@ -31,6 +33,23 @@ func (s *rowSource) next() (bool, error) {
 		s.stored.raw = append(s.stored.raw, rows.Value(i))
 	}
 	return true, s.stored.project(rows.Key)
+}
+
+// firstRows decodes those of the rows that a loose scan needs.
+func (s *rowSource) firstRows() error {
+	rows, loose := &s.in.rows, &s.in.loose
+	s.stored.raw, loose.admitted = s.stored.raw[:0], loose.admitted[:0]
+	for i := range rows.Len() {
+		if s.in.admits(i) {
+			s.stored.raw = append(s.stored.raw, rows.Value(i))
+		}
+	}
+	if len(s.stored.raw) == 0 {
+		return s.out.filterRows(0)
+	}
+	err := s.stored.project(func(i int) []byte { return rows.Key(loose.admitted[i]) })
+	s.in.notePassed(len(s.stored.raw))
+	return err
 }
 
 // storedRows implements rowSet for rows in the row store's encoding, as opposed to column segments.

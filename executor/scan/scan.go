@@ -159,7 +159,7 @@ func (s *Table) Open() error {
 	s.gatherStats()
 	s.spans.pending, s.spans.points, s.counted, s.reader.seen = s.spans.buffer[:0], false, false, 0
 	s.fetcher.pendingRows, s.fetcher.pendingKeys = nil, nil
-	s.entries.filter.matches, s.entries.loose = nil, looseScan{size: looseScanBatch}
+	s.entries.filter.matches, s.reader.loose = nil, newLooseScan(s.node)
 	s.readAhead = s.env.RunsToCompletion && s.out.pure && s.env.Uses(optimization.ReadAhead)
 	s.out.bindKeyFilters()
 	err := s.findSpans()

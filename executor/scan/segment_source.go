@@ -42,6 +42,7 @@ type segmentSource struct {
 	bloomMiss    bool          // the result of that test
 	bitmaps      *bitmapFilter // nil unless bitmap indexes answer conditions
 	lookups      rangeLookups
+	runs         *column.RunOrder // for plan.Scan.FirstPerGroup; nil until first needed
 
 	counts      budget.Counts // for EXPLAIN ANALYZE
 	lastSegment int           // the segment of the last window, plus 1
@@ -58,6 +59,11 @@ func (s *segmentSource) next() (bool, error) {
 	s.env.Space.Count(meter.Hits, max(len(s.node.Numbers), 1))
 	if s.out.reset(n); s.node.MinMaxOnly && s.budget > 1 {
 		if done, err := s.extremes(); done || err != nil {
+			return done, err
+		}
+	}
+	if s.node.FirstPerGroup != nil {
+		if done, err := s.projectFirstRows(n); done || err != nil {
 			return done, err
 		}
 	}
@@ -103,7 +109,7 @@ func (s *segmentSource) decode(sel []int32, numbers []int16, out []*vector.Vecto
 func (s *segmentSource) open() (err error) {
 	n := s.node
 	s.segments, s.suspended, s.begun, s.initialCutoff = nil, nil, false, initialCutoff{}
-	if s.index != nil || s.spans.points || len(s.spans.pending) != 1 || n.Reverse || n.Cursor != "" {
+	if s.index != nil || s.spans.points || len(s.spans.pending) != 1 || n.Reverse || n.Cursor != "" || n.DistinctPrefix > 0 {
 		return nil
 	}
 	needsRows := n.RowMark && !s.marksFromSegments() || slices.ContainsFunc(n.Numbers, func(n int16) bool { return n < 0 })

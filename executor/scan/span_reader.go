@@ -25,12 +25,18 @@ type spanReader struct {
 	spare   kv.Scanner       // the previous scanner, for reuse
 	probes  *probeCache      // lives as long as there is a scanner or a spare
 	rows    kv.Batch
+	loose   looseScan
 	seen    int // rows read since Open
 	skipped int // rows that other nodes have filtered out
 }
 
 // next reads the next batch of keys and values into s.rows, and returns their number, or 0 after the last span.
 func (s *spanReader) next() (int, error) {
+	if s.node.DistinctPrefix > 0 {
+		if err := s.skipDuplicates(); err != nil {
+			return 0, err
+		}
+	}
 	for {
 		if s.scanner == nil {
 			if err := s.openNext(); s.scanner == nil || err != nil {

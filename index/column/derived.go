@@ -21,6 +21,7 @@ const (
 	patchedTable
 	filteredKeys
 	attached
+	firstRows
 )
 
 // Derived gives what derive makes of a column of the segment at hand, and keeps it as columns are kept. derive tells its bytes too.

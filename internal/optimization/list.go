@@ -34,6 +34,8 @@ const (
 	// Plans.
 
 	MinMaxIndex
+	FirstPerGroup
+	MonotonicOrder
 	NearestNeighbour
 	DerivedIndexBounds
 	PartitionPruning
@@ -119,6 +121,7 @@ const (
 	ForeignKeySets
 	EagerMaintenance
 	IndexFromSegments
+	SegmentReuse
 	TypedLiterals
 
 	// Caches.
@@ -170,6 +173,8 @@ var names = [count]string{
 	EagerAggregation:         "eager-aggregation",
 	CTIDToKey:                "ctid-to-key",
 	MinMaxIndex:              "min-max-index",
+	FirstPerGroup:            "first-per-group",
+	MonotonicOrder:           "monotonic-order",
 	NearestNeighbour:         "nearest-neighbour",
 	DerivedIndexBounds:       "derived-index-bounds",
 	PartitionPruning:         "partition-pruning",
@@ -243,6 +248,7 @@ var names = [count]string{
 	ForeignKeySets:           "foreign-key-sets",
 	EagerMaintenance:         "eager-maintenance",
 	IndexFromSegments:        "index-from-segments",
+	SegmentReuse:             "segment-reuse",
 	TypedLiterals:            "typed-literals",
 	AutoParameterization:     "auto-parameterization",
 	AdaptiveParameterization: "adaptive-parameterization",

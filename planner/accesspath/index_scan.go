@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/internal/optimization"
 	"datapunk/planner/cost"
 	"datapunk/planner/costsize"
 	"datapunk/planner/estimate"
@@ -27,7 +28,7 @@ func (s *Selector) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.
 	own map[expr.ColumnID]bool, rows float64) (*plan.Scan, bool, error) {
 	def := index.Index
 	can, finder := access.Ability(def), access.Finder(def)
-	n.Index = index
+	n.Index, n.Monotonic = index, !s.Disabled(optimization.MonotonicOrder)
 	known, fixed, fits, err := s.matchPartial(index, f, conds)
 	if err != nil || !fits || s.leaksKeys(f, def) {
 		return nil, false, err
@@ -138,6 +139,9 @@ func (s *Selector) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.
 	if can.Ordered && !n.Unique && n.Est.Total > MinBitmapCost && len(a.Keys)+1 < len(keys) &&
 		len(a.exact) < len(conds) {
 		if a, steps := s.matchSkipScan(f.Relation, def, keys, conds, own); steps > 0 {
+			if s.skipsAnyway {
+				matched = 0
+			}
 			take(&a, nil, a.indexConds(conds), 2*steps)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/partition"
+	"datapunk/internal/optimization"
 	"datapunk/planner/clause"
 	"datapunk/planner/ordering"
 	"datapunk/planner/plan"
@@ -51,7 +52,11 @@ func (s *Selector) orderedAppend(a *plan.Append) plan.Node {
 		}
 		o.List[i] = s.estimator.Sort(n, o.Order)
 	}
-	if list := s.inPartitionOrder(o.List, o.Order[0]); list != nil {
+	first := o.Order[0]
+	if len(o.Order) == 1 && !s.Disabled(optimization.MonotonicOrder) {
+		first.Expr = ordering.MonotonicArgument(first.Expr)
+	}
+	if list := s.inPartitionOrder(o.List, first); list != nil {
 		o.Leaves = make([]types.OID, len(list))
 		for i, n := range list {
 			o.Leaves[i] = underlyingScan(n).Table.OID

@@ -39,6 +39,7 @@ type Selector struct {
 	Partitionings map[plan.Node]Partitioning
 
 	rel              BaseRel                       // the relation whose paths are being collected
+	skipsAnyway      bool                          // the path is for a scan that seeks to each value of its leading columns
 	orderedScans     map[orderedScanKey]*plan.Scan // cache of OrderedScan
 	orderedPathCache map[*plan.Scan][]*plan.Scan   // the ordered alternatives to each chosen scan
 }

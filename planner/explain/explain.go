@@ -701,6 +701,9 @@ func (m *builder) scan(n *Node, x *plan.Scan) {
 	if filter := x.ResidualFilter(); len(filter) > 0 {
 		n.add("Filter", m.conds(filter))
 	}
+	if x.FirstPerGroup != nil {
+		n.list("First Row Per", m.sortKeys(x.FirstPerGroup.Groups))
+	}
 	n.list("Path Columns", paths)
 }
 

@@ -54,7 +54,7 @@ func ScanSatisfies(n *plan.Scan, keys []plan.SortKey, nulls bool) bool {
 	}
 	at := bound
 next:
-	for _, k := range keys {
+	for i, k := range keys {
 		for _, b := range order[:bound] {
 			if b.Orders(n, k.Expr) || b.Matches(n, k.Expr) && !collate.Loose(uint32(b.Collation)) {
 				continue next
@@ -64,6 +64,9 @@ next:
 			return unique && uniqueNotNull(n) || !unique && n.PrimaryKey != nil && (n.Index == nil || !n.Index.Index.BareKeys)
 		}
 		x := order[at]
+		if n.Monotonic && i == len(keys)-1 && x.Column != 0 { // later keys would have to order the rows that it makes equal
+			k.Expr = MonotonicArgument(k.Expr)
+		}
 		if !x.Orders(n, k.Expr) || x.Desc != k.Desc != n.Reverse {
 			return false
 		}
@@ -74,6 +77,20 @@ next:
 		at++
 	}
 	return true
+}
+
+// MonotonicArgument returns the column of a call such as time_bucket('1 hour', at), whose result never decreases as
+// that grows. It returns any other expression itself.
+func MonotonicArgument(e expr.Expr) expr.Expr {
+	call, ok := e.(*expr.Call)
+	if !ok || len(call.Args) != 2 || call.Func.Impl == nil || !call.Func.Impl.Monotonic {
+		return e
+	}
+	width, constant := call.Args[0].(*expr.Const)
+	if c, ok := call.Args[1].(*expr.Column); ok && constant && !width.Value.Null(0) {
+		return c
+	}
+	return e
 }
 
 // ScanKey is a column or an expression by which a scan's rows are ordered.

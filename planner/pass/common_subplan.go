@@ -291,7 +291,7 @@ func (x *Context) merge(a, b plan.Node, l columnMap) plan.Node {
 func (x *Context) mergeScans(a, b *plan.Scan, l columnMap) plan.Node {
 	plain := func(n *plan.Scan) bool {
 		return n.Bitmap == nil && !n.RowMark && n.Cursor == "" && n.MaxRows == 0 && n.Parent == nil &&
-			len(n.Out) == len(n.Numbers)
+			len(n.Out) == len(n.Numbers) && n.FirstPerGroup == nil
 	}
 	if a.Table.OID != b.Table.OID || a.Index != b.Index || a.Reverse != b.Reverse || !plain(a) || !plain(b) {
 		return nil

@@ -32,7 +32,7 @@ func markSkipScans(root plan.Node) {
 			in = p.Input
 		}
 		scan, ok := in.(*plan.Scan)
-		if !ok || scan.Index == nil || scan.Index.OID == scan.Table.Primary ||
+		if !ok || scan.Index == nil || scan.FirstPerGroup != nil || scan.Index.OID == scan.Table.Primary ||
 			!access.Ability(scan.Index.Index).Ordered || !scan.IndexOnly {
 			return
 		}

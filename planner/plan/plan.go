@@ -369,6 +369,11 @@ type (
 		// DistinctPrefix, if not 0, makes this a skip scan for DISTINCT: the scan needs to return only one row for each
 		// distinct value of the first DistinctPrefix index columns, and may seek past the others.
 		DistinctPrefix int
+		// FirstPerGroup, if set, lets the scan omit any row that passes the filters but is not the first of its group to
+		// do so. An index scan then has a DistinctPrefix.
+		FirstPerGroup *GroupOrder
+		// Monotonic says that the order of an index column counts as that of a monotonic function of it.
+		Monotonic bool
 		// Fallback, if set, lets the inner index scan of a nested loop switch strategy when it does far more work than
 		// estimated. It is a sequential scan of all rows that pass Filter, with the index key as its last column. Once
 		// the number of lookups and index entries read exceeds FallbackAfter, the scan may run Fallback once and answer
@@ -412,6 +417,9 @@ type (
 		// has the pseudo column number FirstPath+i.
 		Paths []Path
 	}
+
+	// GroupOrder divides a scan's rows into groups, and orders those of each group. Its keys are columns of the scan.
+	GroupOrder struct{ Groups, Order []SortKey }
 
 	// BitmapOp is BitmapOr, or BitmapAnd if All is set. It returns the union or intersection of its inputs' row keys,
 	// in key order. The inputs are bitmap index scans or other BitmapOps.

@@ -211,6 +211,8 @@ func (s *Search) aggregate(q *logical.Query, in plan.Node, targets []logical.Tar
 		a.Input = in
 	}
 	if q.Sets == nil {
+		in = s.reduceForAggregate(a)
+		a.Input = in
 		s.findSortedKeys(a)
 		if s.Opts.NoHashAgg && len(a.Sorted) < len(a.Keys) {
 			keys := make([]plan.SortKey, len(a.Keys))

@@ -132,7 +132,9 @@ func (s *Search) planUpper(q *logical.Query, node plan.Node) (plan.Node, error) 
 	if node, err = s.windows(node, windows, targets); err != nil {
 		return nil, err
 	}
-	if !q.Distinct && len(q.On) == 0 {
+	if len(q.On) > 0 {
+		node = s.reduceForDistinctOn(q, node, targets)
+	} else if !q.Distinct {
 		if n, ok, err := s.sortFirst(q, node, targets); ok || err != nil {
 			return n, err
 		}

@@ -13,7 +13,7 @@ import (
 	"datapunk/types"
 )
 
-// minMaxByIndex computes min and max by subqueries that read one end of an index, like PostgreSQL's planagg.c. It
+// minMaxByIndex computes min, max, first and last by subqueries that read one end of an index, like PostgreSQL's planagg.c. It
 // returns the cheaper of that plan and the plain one, or nil if the query has another form.
 //
 //	SELECT max(a) FROM t WHERE b = 5
@@ -34,7 +34,7 @@ func (tr *Transformer) minMaxByIndex(q *logical.Query, _ plan.Node) (plan.Node, 
 		if !ok {
 			return nil
 		}
-		if tr.sortOperator(a) == "" || direct && !tr.mayHaveIndexOrder(t, a.Args[0]) {
+		if key, _ := tr.decidingKey(a); key == nil || direct && !tr.mayHaveIndexOrder(t, key) {
 			other = true
 			return nil
 		}
@@ -123,6 +123,14 @@ func (tr *Transformer) sortOperator(a *expr.Aggregate) string {
 	return ""
 }
 
+// decidingKey returns the order whose first row with a key gives an aggregate its first argument as its result, or nil.
+func (tr *Transformer) decidingKey(a *expr.Aggregate) (key expr.Expr, desc bool) {
+	if op := tr.sortOperator(a); op != "" {
+		return a.Args[0], op == ">"
+	}
+	return clause.BookendKey(a)
+}
+
 // mayHaveIndexOrder reports whether an index might return a table's rows ordered by a value. It rules out only a column
 // that no index has.
 func (tr *Transformer) mayHaveIndexOrder(t *logical.TableRef, value expr.Expr) bool {
@@ -139,14 +147,18 @@ func (tr *Transformer) mayHaveIndexOrder(t *logical.TableRef, value expr.Expr) b
 }
 
 // firstValueSubquery returns the subquery that replaces the call min(x) or max(x) in q: SELECT x … WHERE x IS NOT NULL
-// ORDER BY x LIMIT 1, in descending order for max.
+// ORDER BY x LIMIT 1, in descending order for max. For last(y, x) it selects y.
 func (tr *Transformer) firstValueSubquery(q *logical.Query, a *expr.Aggregate) *expr.Subquery {
-	arg, largest := a.Args[0], tr.sortOperator(a) == ">"
-	there := &expr.IsNull{Typing: expr.Bool(), Arg: arg, Not: true}
+	arg := a.Args[0]
+	key, largest := tr.decidingKey(a)
+	there := &expr.IsNull{Typing: expr.Bool(), Arg: key, Not: true}
 	sub := &logical.Query{Command: logical.Select, From: q.From, Outer: q.Outer,
 		Targets: []logical.Target{{ID: tr.NewColumn(), Name: a.Func.Name, Expr: arg}},
 		Where:   expr.Conjoin(append(slices.Clip(expr.Conjuncts(q.Where)), there)),
 		OrderBy: []logical.Sort{{Target: 0, Desc: largest, NullsFirst: largest}},
 		Limit:   expr.NewConst(types.Int8, int64(1))}
+	if key != arg {
+		sub.Targets, sub.OrderBy[0].Target = append(sub.Targets, logical.Target{ID: tr.NewColumn(), Expr: key, Junk: true}), 1
+	}
 	return &expr.Subquery{Typing: a.Typing, Kind: expr.Scalar, Query: sub, Outer: q.Outer}
 }

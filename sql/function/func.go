@@ -155,6 +155,10 @@ type Impl struct {
 	Agg    NewAggregator
 	Window NewWindower
 	Behind bool // Window looks at no row behind the frame, nor at how many there are
+	// Bookend is 1 if Agg returns its first argument from a row with the greatest second one that is not null, and -1 for the least.
+	Bookend int8
+	// Monotonic says that, called with two arguments, it never returns less for a greater second one, and null only for null.
+	Monotonic bool
 	// Expand lets the binder replace a call in FROM by a subquery, which is then planned with the statement. It returns the text of
 	// a SELECT in which $1, $2 and so on stand for the arguments, or "" to have Set called.
 	Expand func(*Expansion) (sql string, err error)

@@ -106,7 +106,7 @@ func Func(own *function.Registry, d *desc.Function, c catalog.Snapshot) *functio
 		f.Agg, f.Impl = facts(d), aggregateImpl(own, d)
 		if step, ok := c.Get(desc.ClassProc, d.Aggregate.Func).(*desc.Function); ok && step.Library != "" {
 			if impl, _ := own.Symbol(step.Library, step.Source); impl != nil && impl.Agg != nil && impl.Concurrent {
-				f.Impl = &function.Impl{Agg: impl.Agg, Concurrent: true}
+				f.Impl = &function.Impl{Agg: impl.Agg, Bookend: impl.Bookend, Concurrent: true}
 			}
 		}
 	case d.Library != "":

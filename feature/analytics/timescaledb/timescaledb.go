@@ -57,7 +57,7 @@ func symbol(name string) *function.Impl {
 	var impl function.Impl
 	switch name {
 	case "ts_bucket":
-		impl = function.Impl{Eval: timeBucket, CanRaise: true, Foldable: true}
+		impl = function.Impl{Eval: timeBucket, CanRaise: true, Foldable: true, Monotonic: true}
 	case gapfillSymbol, "ts_locf", "ts_interpolate":
 		impl = function.Row(misplaced)
 	case "ts_gapfill_series":
@@ -67,9 +67,9 @@ func symbol(name string) *function.Impl {
 	case "ts_interpolate_window":
 		impl.Window = func(c *function.Call) (function.Windower, error) { return &interpolator{call: c}, nil }
 	case "ts_first":
-		impl.Eval, impl.Agg = ext.Uncallable.Eval, newBookend(-1)
+		impl.Eval, impl.Agg, impl.Bookend = ext.Uncallable.Eval, newBookend(-1), -1
 	case "ts_last":
-		impl.Eval, impl.Agg = ext.Uncallable.Eval, newBookend(1)
+		impl.Eval, impl.Agg, impl.Bookend = ext.Uncallable.Eval, newBookend(1), 1
 	case "ts_histogram":
 		impl.Eval, impl.Agg = ext.Uncallable.Eval, func(c *function.Call) (function.Aggregator, error) { return &histogram{call: c}, nil }
 	case "ts_final":
