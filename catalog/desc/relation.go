@@ -117,21 +117,40 @@ type Former struct {
 	Storage uint32
 	Since   uint64
 	Before  *Former
+	// Copied says that the next storage began with the last rows of this one, in versions that every snapshot sees.
+	Copied bool
 }
 
 // At is the table as a snapshot must read it: where its rows were at that time, in no
-// order and without indexes, if they have been written anew since.
+// order and without indexes, if they have been written anew since. If they were only
+// copied it keeps the storage, which must be read through package executor/asof.
 func (r *Relation) At(snapshot uint64) *Relation {
 	if r.Since <= snapshot || r.Since == Pending || r.Before == nil {
 		return r
+	}
+	c := *r
+	if c.Primary, c.Indexes = 0, nil; r.CopiedSince(snapshot) != nil {
+		c.OpaqueKeys = true
+		return &c
 	}
 	b := r.Before
 	for b.Since > snapshot && b.Before != nil {
 		b = b.Before
 	}
-	c := *r
-	c.Storage, c.Primary, c.Indexes = b.Storage, 0, nil
+	c.Storage = b.Storage
 	return &c
+}
+
+// CopiedSince returns the former storages that may have changed after a snapshot, oldest first. It returns nil if there are
+// none, or if one of them was not Copied.
+func (r *Relation) CopiedSince(snapshot uint64) (storages []uint32) {
+	for b, since := r.Before, r.Since; b != nil && since > snapshot && r.Since != Pending; b, since = b.Before, b.Since {
+		if !b.Copied {
+			return nil
+		}
+		storages = append([]uint32{b.Storage}, storages...)
+	}
+	return storages
 }
 
 // Column is one attribute. Its number is its place in Relation.Columns, from 1.

@@ -42,6 +42,8 @@ type Runner struct {
 	// Online is not nil during an online table rewrite. Rewrite then only records its work, so that the rows can be
 	// copied later without blocking writers.
 	Online *Online
+
+	pass compressionPass // zero unless Compress rewrites the table
 }
 
 // Catalog is the transaction's catalog.

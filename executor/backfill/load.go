@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/asof"
 	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
@@ -58,9 +59,13 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 		return err
 	}
 	defer view.Close()
+	version := view.Snapshot()
+	if x.pass.active {
+		version = asof.CopiedVersion
+	}
 	if rows {
 		b := &builder{rel: to, primary: true, index: target.Primary}
-		if to.Compressed() {
+		if x.compresses(to) {
 			b.load = target.NewCompressingLoad(x.Txn, view.Snapshot())
 		} else {
 			b.load = target.NewLoad(x.Txn)
@@ -192,7 +197,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 				rowKey = batch.Key(k)[len(source.Prefix):]
 			}
 			for _, b := range builds {
-				if err := b.add(x, target, values, k, rowKey, written, view.Snapshot()); err != nil {
+				if err := b.add(x, target, values, k, rowKey, written, version); err != nil {
 					return err
 				}
 			}
@@ -206,7 +211,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	if rows {
 		x.Counters.RowCount(to.Storage, int64(total), 0, 0)
 	}
-	if total > 0 && len(to.Indexes) > 0 {
+	if total > 0 && len(to.Indexes) > 0 && !x.pass.late {
 		stored, _ := snapshot.Get(desc.ClassStatistics, to.OID).(*desc.Statistics)
 		if err := x.Writer.Put(x.Context, stored.Recounted(to.OID, float64(total))); err != nil {
 			return err
@@ -235,6 +240,9 @@ func (x *Runner) containsNull(r *desc.Relation, c *desc.Column) error {
 // table not stored by primary key are sorted by its segment-by and order-by columns. All others come in storage order.
 func (x *Runner) orderedReader(source *table.Table, to *desc.Relation, unchanged bool, order []byte,
 	columns []int16) (next func() (*kv.Batch, error), done func(), err error) {
+	if x.pass.late {
+		return x.sortedReader(source, columns, func(s kv.Sorter) error { return x.eachLateRow(source.Storage(), s.Add) })
+	}
 	if order != nil && source.Desc.Compressed() {
 		return x.sortedReader(source, columns, func(s kv.Sorter) error { return x.sortByIndex(s, source, order) })
 	}

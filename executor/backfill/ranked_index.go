@@ -25,7 +25,7 @@ func (x *Runner) newLoad(t *table.Table, index *table.Index) (kv.Load, error) {
 	if index.Ranked != nil {
 		return index.Ranked.Build(x.RankedEnv(), x.Txn)
 	}
-	return t.NewIndexLoad(x.Txn, index, t.Desc.Compressed()), nil
+	return t.NewIndexLoad(x.Txn, index, x.compresses(t.Desc)), nil
 }
 
 // ValidateRanked lets the access method of a ranked index, such as HNSW or BM25, check the index's definition. It also

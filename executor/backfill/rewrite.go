@@ -24,18 +24,30 @@ type Changes struct {
 // and stores the descriptors. If order is the key prefix of an index, rows are written in that index's order. If values
 // is nil the rows are copied unchanged, and older snapshots keep reading the old storage.
 func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) error {
-	storage, err := x.Txn.CreateStorage(x.Context)
-	if err != nil {
-		return err
-	}
 	x.resetLayout(r, values != nil)
 	r.Before = nil
 	if values == nil {
 		r.Before = &desc.Former{Storage: old.Storage, Since: old.Since, Before: old.Before}
 	}
+	if err := x.replaceStorages(old, r, r.Indexes, false); err != nil {
+		return err
+	}
+	if deferred, err := x.deferRewrite(old, r, values); deferred || err != nil {
+		return err
+	}
+	return x.fill(old, r, true, r.Indexes, values, order)
+}
+
+// replaceStorages gives r and some of its indexes empty storages instead of those of old, and stores the descriptors.
+// keepsKeys says that the entries will be copied, and not built again.
+func (x *Runner) replaceStorages(old, r *desc.Relation, indexes []types.OID, keepsKeys bool) error {
+	storage, err := x.Txn.CreateStorage(x.Context)
+	if err != nil {
+		return err
+	}
 	r.Storage, r.Since = uint32(storage), desc.Pending
 	x.Txn.DropStorage(kv.StorageID(old.Storage))
-	for _, oid := range r.Indexes {
+	for _, oid := range indexes {
 		index := x.Writer.Snapshot().Relation(oid)
 		if index == nil {
 			return pgerr.Internal("index %d of %s is gone", oid, r.Name)
@@ -51,7 +63,7 @@ func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) e
 				return err
 			}
 			index.Storage, index.Since, index.Index.Invalid, index.Index.Unready = uint32(storage), desc.Pending, false, false
-			index.Index.BareKeys = false
+			index.Index.BareKeys = index.Index.BareKeys && keepsKeys
 		}
 		if err := x.Writer.Put(x.Context, index); err != nil {
 			return err
@@ -60,13 +72,7 @@ func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) e
 	if err := x.Writer.Put(x.Context, r); err != nil {
 		return err
 	}
-	if err := x.Placer().Table(r, distribution.Placed(x.Txn, old) || distribution.SpecOf(old).Reference); err != nil {
-		return err
-	}
-	if deferred, err := x.deferRewrite(old, r, values); deferred || err != nil {
-		return err
-	}
-	return x.fill(old, r, true, r.Indexes, values, order)
+	return x.Placer().Table(r, distribution.Placed(x.Txn, old) || distribution.SpecOf(old).Reference)
 }
 
 // resetLayout returns a table that is being rewritten to its normal layout. Earlier DDL may have avoided a rewrite by

@@ -111,7 +111,11 @@ func (x *Runner) reader(t *table.Table, order []byte, columns []int16) (next fun
 	if order != nil {
 		prefix = order
 	}
-	scan := x.Txn.LatestScan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{})
+	open := x.Txn.LatestScan
+	if x.pass.view != nil {
+		open = x.pass.view.Scan
+	}
+	scan := open(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{})
 	free := batchRing(t, columns)
 	if order == nil {
 		return func() (*kv.Batch, error) {

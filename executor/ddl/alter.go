@@ -157,9 +157,6 @@ func lockModeFor(r *desc.Relation, a logical.Action) kv.Mode {
 			return slices.Contains(exclusiveOptions, name) || distribution.IsParameter(name) || isOrganization(name)
 		}
 		if r.Kind != desc.ViewKind && !slices.ContainsFunc(a.Options, exclusive) {
-			if slices.ContainsFunc(a.Options, isCompressed) {
-				return kv.ExclusiveMode
-			}
 			return kv.ShareUpdateExclusive
 		}
 	case *logical.SetMark:

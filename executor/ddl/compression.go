@@ -6,7 +6,10 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/executor/backfill"
+	"datapunk/executor/distribution"
 	"datapunk/executor/table"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -54,18 +57,26 @@ func (x *storageDDL) applyCompression(old *desc.Relation, options []string) erro
 	if err := x.checkCompression(r); err != nil || !slices.ContainsFunc(options, isCompressed) || !r.Compressed() && !old.Compressed() {
 		return err
 	}
-	return x.recompress(r.OID)
+	return x.recompress(r.OID, true)
 }
 
-// Recompress rewrites a table according to its compression parameters. Readers are blocked only after the new rows are
-// written.
+// Recompress rewrites all of a table according to its compression parameters.
 func (x *Executor) Recompress(oid types.OID) error {
-	return x.jobs().storage.recompress(oid)
+	return x.jobs().storage.recompress(oid, false)
 }
 
-func (x *storageDDL) recompress(oid types.OID) error {
-	if err := x.lock(oid, kv.ExclusiveMode); err != nil {
+// recompress rewrites a table. With reuse it may copy the segments that have no changes.
+func (x *storageDDL) recompress(oid types.OID, reuse bool) error {
+	if err := x.lock(oid, kv.ShareUpdateExclusive); err != nil {
 		return err
+	}
+	runner := x.backfill()
+	found := x.Writer.Snapshot().Relation(oid)
+	excludesReaders := found != nil && (runner.Online != nil || distribution.Placed(x.Txn, found) || distribution.SpecOf(found).Reference)
+	if excludesReaders {
+		if err := x.lock(oid, kv.ExclusiveMode); err != nil {
+			return err
+		}
 	}
 	old := x.Writer.Snapshot().Relation(oid)
 	if old == nil {
@@ -83,8 +94,23 @@ func (x *storageDDL) recompress(oid types.OID) error {
 		r.Reordered = reorder
 		x.setOrganization(r, reorder)
 	}
-	if err := x.backfill().Rewrite(old, r, nil, nil); err != nil {
+	if !excludesReaders {
+		return runner.Compress(old, r, backfill.Compression{Reuse: reuse, HighestRow: x.HighestRow, LockWriters: func() error { return x.lockWriters(oid) }})
+	} else if err := runner.Rewrite(old, r, nil, nil); err != nil {
 		return err
 	}
 	return x.lock(oid, kv.AccessExclusive)
+}
+
+// lockWriters locks out those who write to a table or lock its rows. It waits as background work: other writers pass it most of
+// the time, and it is the victim of any deadlock.
+func (x *storageDDL) lockWriters(oid types.OID) error {
+	ctx := x.Context
+	if background.Of(ctx) == nil {
+		ctx = background.MarkUserSQL(ctx)
+	}
+	if err := x.Txn.LockRelation(ctx, x.lockID(oid), kv.ExclusiveMode, kv.Wait{Timeout: x.LockTimeout}); err != nil {
+		return err
+	}
+	return x.Writer.Refresh()
 }

@@ -112,6 +112,8 @@ type Executor struct {
 	// Online is not nil during an online table rewrite. A rewrite is then only recorded, so that the rows can be copied
 	// later without blocking writers.
 	Online *backfill.Online
+	// HighestRow returns an upper bound of the row counter of a storage on all nodes.
+	HighestRow func(storage uint32) (uint64, error)
 	// RefreshView runs REFRESH MATERIALIZED VIEW on a qualified name.
 	RefreshView func(schema, name string) error
 

@@ -61,7 +61,7 @@ func (x *Executor) jobs() *jobs {
 		triggers: &j.triggers, views: &j.views}
 	j.rebuilds = rebuildDDL{authorizer: a, Bind: x.Bind, ForOwner: x.ForOwner, RefreshView: x.RefreshView,
 		Under: x.Under, alterations: &j.alterations, storage: &j.storage}
-	j.storage = storageDDL{authorizer: a, Bind: x.Bind, DryRun: x.DryRun, Emptying: x.Emptying, Session: x.Session,
+	j.storage = storageDDL{HighestRow: x.HighestRow, authorizer: a, Bind: x.Bind, DryRun: x.DryRun, Emptying: x.Emptying, Session: x.Session,
 		Tally: x.Tally, backfill: x.backfill}
 	j.triggers = triggerDDL{authorizer: a, drops: &j.drops}
 	j.drops = dropDDL{authorizer: a, Dropping: x.Dropping, alterations: &j.alterations, constraints: &j.constraints,

@@ -14,12 +14,13 @@ import (
 // storageDDL truncates tables and changes their organization, compression and distribution.
 type storageDDL struct {
 	*authorizer
-	Bind     func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-	DryRun   bool
-	Emptying func(catalog.Snapshot, *desc.Relation) error
-	Session  op.Session
-	Tally    *tally.Session
-	backfill func() *backfill.Runner
+	Bind       func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
+	DryRun     bool
+	Emptying   func(catalog.Snapshot, *desc.Relation) error
+	HighestRow func(storage uint32) (uint64, error)
+	Session    op.Session
+	Tally      *tally.Session
+	backfill   func() *backfill.Runner
 }
 
 func (x *storageDDL) isEmpty(r *desc.Relation) (bool, error) {

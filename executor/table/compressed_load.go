@@ -25,10 +25,10 @@ func (t *Table) NewCompressingLoad(txn kv.Txn, now kv.Timestamp) kv.Load {
 }
 
 func (t *Table) newRowWriter(txn kv.Txn, now kv.Timestamp) *segmentWriter {
-	dropped := make([]bool, len(t.Types))
+	dropped := t.Dropped()
 	w := &rowCompressor{table: t, txn: txn, columns: make([]*vector.Vector, len(t.Types))}
 	for i, typ := range t.Types {
-		if dropped[i] = t.Desc.Columns[i].Dropped; !dropped[i] {
+		if !dropped[i] {
 			w.columns[i] = vector.New(typ, 1)
 			w.live, w.numbers = append(w.live, w.columns[i]), append(w.numbers, int16(i+1))
 		}
@@ -39,6 +39,57 @@ func (t *Table) newRowWriter(txn kv.Txn, now kv.Timestamp) *segmentWriter {
 	}
 	w.compressor = column.NewTableCompressor(txn, t.Storage(), now, t.Types, dropped, splitKey)
 	return &segmentWriter{w.compressor, w.add, w.flush}
+}
+
+// Dropped reports for each column whether it is dropped.
+func (t *Table) Dropped() []bool {
+	dropped := make([]bool, len(t.Types))
+	for i := range dropped {
+		dropped[i] = t.Desc.Columns[i].Dropped
+	}
+	return dropped
+}
+
+// Recompress fills the storage of the table, or of its index x, with the latest contents of a changed storage of source.
+// The keys stay, so only the segments that have changes are encoded again. It returns the number of rows or entries.
+func (t *Table) Recompress(ctx context.Context, txn kv.Txn, x *Index, source *Table, from *column.Changed, now kv.Timestamp) (int64, error) {
+	var w *segmentWriter
+	if x == nil {
+		w = t.newRowWriter(txn, now)
+	} else {
+		w = t.newEntryWriter(txn, x)
+	}
+	defer w.compressor.Abandon()
+	var batch kv.Batch
+	var row []byte
+	err := w.compressor.Reuse(ctx, from, func(span kv.Span) (err error) {
+		scan := txn.LatestScan(span, kv.ScanOptions{})
+		defer scan.Close()
+		for {
+			if err := scan.Next(ctx, &batch, vector.Size); err != nil {
+				return err
+			} else if batch.Len() == 0 {
+				return w.flush(ctx)
+			}
+			for i := range batch.Len() {
+				value := batch.Value(i)
+				if x == nil {
+					row, err = source.AppendInline(row[:0], txn, value)
+					value = row
+				}
+				if err == nil {
+					err = w.add(ctx, batch.Key(i), value)
+				}
+				if err != nil {
+					return err
+				}
+			}
+		}
+	})
+	if err == nil {
+		err = w.compressor.Finish(ctx)
+	}
+	return w.compressor.Rows, err
 }
 
 // NewIndexLoad returns a bulk load of an index's storage. If compress is true, a B-tree index is written as column

@@ -32,6 +32,8 @@ type Compressor struct {
 
 	splitKey, splitValue Splitter
 
+	maxRows int // of a segment
+
 	// The current segment.
 	rows, size   int
 	large        int // the part of size that is in large rows
@@ -45,7 +47,7 @@ type Compressor struct {
 }
 
 func newCompressor(txn kv.Txn, storage kv.StorageID, made kv.Timestamp, of content) *Compressor {
-	return &Compressor{txn: txn, storage: storage, directory: directory{Summary: Summary{Made: made}, content: of}}
+	return &Compressor{txn: txn, storage: storage, maxRows: compressedRows, directory: directory{Summary: Summary{Made: made}, content: of}}
 }
 
 // NewTableCompressor is for a storage of rows that the transaction has created. Without splitKey their keys are their numbers.
@@ -107,7 +109,7 @@ func (c *Compressor) AddEntry(ctx context.Context, key, value []byte) error {
 }
 
 func (c *Compressor) makeRoom(ctx context.Context, rows int) error {
-	if c.rows+rows > compressedRows || c.size > compressedBytes || c.large >= largeRowBytes {
+	if c.rows+rows > c.maxRows || c.size > compressedBytes || c.large >= largeRowBytes {
 		return c.flush(ctx)
 	}
 	return nil
@@ -152,13 +154,18 @@ func (c *Compressor) appendBlock(dst []byte, block int) []byte {
 	return dst
 }
 
+func (c *Compressor) begin() {
+	if c.load == nil {
+		c.load, c.encoder = c.txn.NewLoad(c.storage), newColdEncoder()
+	}
+}
+
 // flush ends a segment.
 func (c *Compressor) flush(ctx context.Context) error {
 	if c.rows == 0 {
 		return nil
-	} else if c.load == nil {
-		c.load, c.encoder = c.txn.NewLoad(c.storage), newColdEncoder()
 	}
+	c.begin()
 	s := Segment{Storage: c.storage, Number: len(c.segments), Rows: c.rows, First: c.first, compressed: true}
 	if err := c.addHeader(ctx, s); err != nil {
 		return err

@@ -44,10 +44,11 @@ type Serial struct {
 	snapshot kv.Timestamp
 	readOnly bool
 
-	reads, writes map[uint32]spans // by storage
-	filtered      []filteredRead   // reads that lock only the keys that pass a predicate
-	in, out       map[*Serial]bool // rw-conflicts from readers, and to writers
-	imprecise     bool             // the write set also covers keys that were not written
+	reads, writes map[uint32]spans  // by storage
+	filtered      []filteredRead    // reads that lock only the keys that pass a predicate
+	successors    map[uint32]uint32 // for a replaced storage, the one that now has the rows of its table
+	in, out       map[*Serial]bool  // rw-conflicts from readers, and to writers
+	imprecise     bool              // the write set also covers keys that were not written
 	doomed        bool
 	prepared      uint64 // the value of Serials.seq when Prepare passed, or 0
 	finished      uint64 // the value of Serials.seq when it committed, or 0
@@ -151,7 +152,17 @@ func (x *Serial) Read(start, end []byte, sieve kv.Sieve) error {
 	if x.doomed {
 		return serializationFailure("Canceled on identification as a pivot, during conflict out checking.")
 	}
+	return x.read(start, end, sieve)
+}
+
+func (x *Serial) read(start, end []byte, sieve kv.Sieve) error {
 	storage := binary.BigEndian.Uint32(start)
+	if next, replaced := x.successors[storage]; replaced {
+		all := kv.StorageID(next).Span()
+		if err := x.read(all.Start, all.End, nil); err != nil {
+			return err
+		}
+	}
 	sieve = x.noteRead(start, end, sieve)
 	for w := range x.s.list {
 		if w != x && !x.sees(w) && !w.sees(x) && w.hasWritten(storage, start, end, sieve) && !between(x, w, storage, start, end) {

@@ -150,3 +150,10 @@ func (db *DB) barrier(ctx context.Context) (kv.Timestamp, error) {
 	at, _ := db.store.Timestamps().LastCommit()
 	return at, err
 }
+
+// TransferPredicateLocks passes a table's predicate locks on to its new storages, which must be in the meta group.
+func (t *Txn) TransferPredicateLocks(from, to []kv.StorageID) {
+	if local, ok := kv.As[interface{ TransferPredicateLocks(from, to []kv.StorageID) }](t.Txn); ok {
+		local.TransferPredicateLocks(from, to)
+	}
+}

@@ -403,6 +403,11 @@ func (t *txn) DropStorage(id kv.StorageID) {
 	}
 }
 
+// TransferPredicateLocks makes the commit call lock.Serials.Transfer.
+func (t *txn) TransferPredicateLocks(from, to []kv.StorageID) {
+	t.OnCommit(func(kv.Timestamp) { t.db().serials.Transfer(from, to) })
+}
+
 func (t *txn) UpdateCell(ctx context.Context, key []byte, fn func(kv.Cell) (kv.Cell, error)) error {
 	if !t.open {
 		return kv.ErrClosed

@@ -498,7 +498,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	}
 	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) && s.env.Uses(optimization.PlanCache) {
 		k.left--
-		if x, err := s.rerun(ctx, p, k, params); err != partitions.ErrMoved {
+		if x, err := s.rerun(ctx, p, k, params); err != partitions.ErrMoved && err != errCompressed {
 			if !s.planning().generic { // else countRun knew it
 				p.reruns++
 			}

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/executor/spill"
+	"datapunk/kv"
 	"datapunk/planner/hint"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
@@ -40,8 +41,12 @@ func (s *Session) follow(ctx context.Context, snapshot catalog.Snapshot, list []
 }
 
 // rewritten plans a query after running what rules put before it.
-func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
-	var err error
+func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (_ *execution, err error) {
+	defer func() {
+		if err == errCompressed && len(query.Before) > 0 { // they must not run twice
+			err = kv.ErrWriteConflict
+		}
+	}()
 	if p.explained != nil {
 		err = p.explained.follow(ctx, p, snapshot, query.Before, params)
 	} else {

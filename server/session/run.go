@@ -426,13 +426,13 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 		x.metered, x.planning = new(s.meter().Read()), 0
 	}
 	s.queried, s.active = true, append(s.active, x)
-	if s.txn.Options().Isolation == kv.Serializable {
+	if x.env.View, err = x.followCompression(ctx, read); err == nil && s.txn.Options().Isolation == kv.Serializable {
 		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err == nil {
 			err = incremental.ReadHeaders(ctx, x.catalog, x.plan.Uses, x.view)
 		}
-		if err != nil {
-			x.close()
-		}
+	}
+	if err != nil {
+		x.close()
 	}
 	return err
 }
@@ -678,7 +678,7 @@ func (s *Session) path(c catalog.Snapshot) guc.Path {
 func untilStill(prepare func() (*execution, error)) (*execution, error) {
 	for {
 		x, err := prepare()
-		if err != partitions.ErrMoved {
+		if err != partitions.ErrMoved && err != errCompressed {
 			return x, err
 		}
 	}

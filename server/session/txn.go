@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"datapunk/catalog"
+	"datapunk/executor/asof"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -20,20 +21,21 @@ import (
 
 // txnState is the state of the open transaction. It is empty between transactions.
 type txnState struct {
-	txn        kv.Txn         // nil when idle
-	writer     catalog.Writer // nil until the catalog is changed
-	block      bool           // within BEGIN … COMMIT
-	failed     bool
-	readOnly   bool
-	queried    bool // it has run a query
-	committed  bool
-	exports    bool // it has exported a snapshot
-	savepoints []savepoint
-	counts     []tablestats.Delta
-	spoiled    map[string]bool     // portals that were open when the block failed
-	held       []string            // WITH HOLD cursors materialized for the commit
-	ticket     *loadcontrol.Ticket // nil without load control
-	stopTimer  func() bool         // stops transaction_timeout; nil if it is not running
+	txn           kv.Txn         // nil when idle
+	writer        catalog.Writer // nil until the catalog is changed
+	block         bool           // within BEGIN … COMMIT
+	failed        bool
+	readOnly      bool
+	queried       bool // it has run a query
+	committed     bool
+	exports       bool // it has exported a snapshot
+	savepoints    []savepoint
+	counts        []tablestats.Delta
+	spoiled       map[string]bool     // portals that were open when the block failed
+	held          []string            // WITH HOLD cursors materialized for the commit
+	ticket        *loadcontrol.Ticket // nil without load control
+	unseenWriters asof.Writers
+	stopTimer     func() bool // stops transaction_timeout; nil if it is not running
 }
 
 // savepoint holds the state of the store and of each participant.

@@ -142,6 +142,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
 		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		InheritedSettings: s.loginQuotas,
+		HighestRow:        facade{s}.HighestRow,
 		ClusterVersion:    s.engine.clusterVersion,
 		DryRun:            s.engine.dryRun != nil,
 		RefreshView: func(schema, name string) error {

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/asof"
 	"datapunk/executor/op"
 	"datapunk/index/column"
 	"datapunk/internal/pgerr"
@@ -413,6 +414,9 @@ func (o operators) ObserveInsert(ctx context.Context, t *desc.Relation, estimate
 
 // Segments is op.Session's.
 func (o operators) Segments(t *desc.Relation, view kv.View) *column.Table {
+	if old, ok := view.(*asof.View); ok && old.Corrects(kv.StorageID(t.Storage)) {
+		return nil
+	}
 	_, direct := view.(*shard.DirectView)
 	if !o.s.current().columnar || !direct && (!shard.Of(o.s.txn).ReadsReplica() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil) {
 		return nil

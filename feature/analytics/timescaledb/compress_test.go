@@ -72,16 +72,16 @@ func TestParametersInOtherClauses(t *testing.T) {
 	}
 }
 
-// Readers lock chunks in the order of show_chunks, also if the older ones were created later.
-func TestCompressingAllChunksUnderReaders(t *testing.T) {
+// Statements lock chunks in the order of show_chunks, also if the older ones were created later.
+func TestCompressingAllChunksUnderWriters(t *testing.T) {
 	testsize.Slow(t)
 	n, c := start(t)
-	reader := n.As("postgres")
+	writer := n.As("postgres")
 	c.Run("CREATE TABLE m (ts timestamp) WITH (tsdb.hypertable); INSERT INTO m VALUES ('2024-01-11'); INSERT INTO m VALUES ('2024-01-04')")
 	c.Run("BEGIN; SELECT compress_chunk(c) FROM (SELECT show_chunks('m') LIMIT 1) oldest (c)")
 	done := make(chan error)
 	go func() {
-		_, err := reader.Try("TABLE m")
+		_, err := writer.Try("UPDATE m SET ts = ts")
 		done <- err
 	}()
 	n.Await("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
