@@ -32,6 +32,10 @@ type Job struct {
 	Overlap Overlap
 	// Retries is how often a failed run is repeated, after 1, 2, 4 … seconds and at most 5 minutes.
 	Retries int
+	// RetryPeriod, if not 0, takes the place of that second. It may exceed the 5 minutes.
+	RetryPeriod time.Duration
+	// Drifts has the next time computed from the end of a run, instead of from when the run was due.
+	Drifts bool
 	// MaxRunning is how many jobs of the extension run at once, 32 if it is 0. The first value holds until the node restarts.
 	MaxRunning int
 	// RunsOnFullDisk lets a run start although a full disk keeps it from being recorded. Such a run may be repeated.
@@ -144,4 +148,5 @@ type JobAttempt struct {
 	Ended   time.Time `json:"ended,omitzero"`
 	Outcome string    `json:"outcome"` // running, succeeded, failed, cancelled or interrupted
 	Message string    `json:"message,omitempty"`
+	Code    string    `json:"code,omitempty"` // the SQLSTATE of a failure
 }

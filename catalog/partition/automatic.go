@@ -23,6 +23,9 @@ const (
 	// Each new automatic partition is divided by the hash of a column.
 	HashColumnParameter = "datapunk.hash_column"
 	HashCountParameter  = "datapunk.hash_partitions"
+	// New automatic partitions are in this schema and begin with this name, instead of those of the table.
+	SchemaParameter = "datapunk.partition_schema"
+	PrefixParameter = "datapunk.partition_prefix"
 )
 
 // MaxHashCount is the greatest value of HashCountParameter.
@@ -32,6 +35,7 @@ const MaxHashCount = 1024
 const (
 	IntegerNowParameter   = "datapunk.integer_now"  // the function that returns the present value of an integer key
 	CompressibleParameter = "datapunk.compressible" // whether chunks may be compressed
+	CreatedParameter      = "datapunk.created"      // of a chunk: when it was created, in microseconds since 1970
 )
 
 // Parameter returns the value of a storage parameter, or "".

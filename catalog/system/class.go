@@ -300,6 +300,7 @@ func PortableOptions(options []string) (out []string) {
 		desc.CompressedParameter, desc.SegmentByParameter, desc.OrderByParameter,
 		desc.BucketColumnParameter, desc.RealTimeParameter, desc.DroppedRangesParameter, desc.FollowParameter, desc.TimeZoneParameter,
 		partition.HashColumnParameter, partition.HashCountParameter, partition.IntegerNowParameter, partition.CompressibleParameter,
+		partition.SchemaParameter, partition.PrefixParameter, partition.CreatedParameter,
 		desc.OrganizationParameter, "datapunk.distribution_column", "datapunk.colocation", "datapunk.shard_count", "datapunk.reference"}
 	for _, o := range options {
 		name, _, _ := strings.Cut(o, "=")

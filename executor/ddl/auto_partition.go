@@ -1,14 +1,17 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/system"
 	"datapunk/executor/distribution"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -32,9 +35,37 @@ func (x *Executor) BeginPartition(table *desc.Relation) error {
 	return nil
 }
 
-// PartitionName returns an unused name for a partition of a table.
-func (x *Executor) PartitionName(table *desc.Relation, suffix string) string {
-	return x.editor().chooseRelationName(table.Schema, table.Name, "", suffix, func(name string) bool { return x.Writer.Snapshot().TypeNamed(table.Schema, name) != nil })
+// RemovalMode returns the lock that dropping a partition takes on its table.
+func RemovalMode(c catalog.Snapshot, table *desc.Relation) kv.Mode {
+	if table != nil && partition.Automatic(table) && partition.Of(c, table).Default == 0 {
+		return kv.ShareUpdateExclusive
+	}
+	return kv.AccessExclusive
+}
+
+// ReleasePartition takes a partition out of the foreign keys that reference its table, so that it can be dropped alone.
+// It fails if a row is referenced. The caller must have locked the partition and called BeginPartition. No user of a
+// referencing table is blocked: whoever references a row has locked its partition.
+func (x *Executor) ReleasePartition(partition types.OID) error {
+	return x.jobs().foreignKeys.removeGuards(partition)
+}
+
+// PartitionName reserves an unused name for a partition in a schema. If another table's partition has it, the name of the
+// table's schema is put in front.
+func (x *Executor) PartitionName(table *desc.Relation, schema types.OID, suffix string) (name string, err error) {
+	taken := func(name string) bool {
+		var found bool
+		if err == nil {
+			found, err = x.editor().claimName(desc.Lookup{Class: desc.ClassRelation, Namespace: schema, Name: name})
+		}
+		return err == nil && (found || x.Writer.Snapshot().TypeNamed(schema, name) != nil)
+	}
+	prefix := cmp.Or(partition.Parameter(table.Options, partition.PrefixParameter), table.Name)
+	if schema != table.Schema && taken(desc.MakeName(prefix, "", suffix)) {
+		prefix = x.Writer.Snapshot().Schema(table.Schema).Name + "_" + prefix
+	}
+	name = desc.ChooseName(prefix, "", suffix, taken)
+	return name, err
 }
 
 // applyPartitioning validates the storage parameters for automatic partitioning in a new or changed table descriptor.

@@ -160,17 +160,18 @@ func (x *editor) lockPartitionTree(oid types.OID) error {
 }
 
 // lockForRemoval locks a relation that is being dropped or detached. For a partition it also locks the parent, whose
-// users rely on its set of partitions, and the default partition, whose constraint changes.
+// users rely on its set of partitions, and the default partition, whose constraint changes. The users of a table with
+// automatic partitions expect that set to change, so only its DDL is kept out.
 func (x *editor) lockForRemoval(oid types.OID) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	if r == nil || r.Bound == nil {
 		return x.lock(oid, kv.AccessExclusive)
 	}
 	parent := r.Parents[0]
-	for _, oid := range []types.OID{parent, oid} {
-		if err := x.lock(oid, kv.AccessExclusive); err != nil {
-			return err
-		}
+	if err := x.lock(parent, RemovalMode(x.Writer.Snapshot(), x.Writer.Snapshot().Relation(parent))); err != nil {
+		return err
+	} else if err := x.lock(oid, kv.AccessExclusive); err != nil {
+		return err
 	}
 	if now := x.Writer.Snapshot().Relation(parent); now != nil && now.Partition != nil {
 		if rest := partition.Of(x.Writer.Snapshot(), now).Default; rest != 0 && rest != oid {

@@ -81,6 +81,10 @@ func (x *grantDDL) grantOn(id desc.ID, u *logical.Grant) error {
 		return err
 	}
 	switch o := x.Writer.Snapshot().Get(id.Class, id.OID).(type) {
+	case nil:
+		if id.Class == desc.ClassRelation && derived.KindOf(x.locking.bound, x.locking.bound.Relation(id.OID)) == derived.Chunk {
+			return nil // retention has dropped it
+		}
 	case *desc.Relation:
 		if err := x.grantRelation(o, u); err != nil || !u.Revoke {
 			return err

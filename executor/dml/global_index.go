@@ -68,6 +68,11 @@ retry:
 			if err := txn.RollbackTo(mark); err != nil {
 				return nil, err
 			}
+			if now, err = w.env.Session.LockReferenced(part.Index.Table); err != nil {
+				return nil, err
+			} else if now.Relation(part.OID) == nil { // the partition has been dropped
+				continue retry
+			}
 			if err := txn.LockRow(ctx, key, kv.KeyShare, wait); err != nil {
 				return nil, err
 			}

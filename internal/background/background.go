@@ -18,6 +18,8 @@ const forgetAfter = 20 * time.Second
 type Work struct {
 	// UserSQL is set for statements that a user wrote. Their lock waits are ended only to resolve a deadlock.
 	UserSQL atomic.Bool
+	// KeepsTurn is set for work that limits its waits itself. Later requests do not overtake it.
+	KeepsTurn bool
 
 	mu      sync.Mutex
 	waiting int

@@ -636,7 +636,7 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 			return nil
 		case <-tick:
 			if ticks++; !w.work.Yields() || !o.blocksUser() {
-				o.setPassable(sh, !hasTurn(ticks, wait))
+				o.setPassable(sh, !w.work.KeepsTurn && !hasTurn(ticks, wait))
 				nextTick()
 				continue
 			}

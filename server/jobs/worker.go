@@ -288,15 +288,17 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 	case cause != nil:
 		st.Last.Outcome, message = cancelled, cause.Error()
 	default:
-		st.Last.Outcome, message = failed, err.Error()
+		st.Last.Outcome, st.Last.Code, message = failed, string(pgerr.Of(err).Code), err.Error()
 		if st.Failures < job.Retries && !errors.Is(err, ext.ErrNoRetry) {
-			st.Retry = now.Add(retry.Policy{First: time.Second, Max: maxBackoff}.Limit(st.Failures))
+			st.Retry = now.Add(retry.Policy{First: cmp.Or(job.RetryPeriod, time.Second), Max: max(job.RetryPeriod, maxBackoff)}.Limit(st.Failures))
 		}
 		st.Failures++
 	}
 	message = redact.Message(message)
 	st.Last.Ended, st.Last.Message = now, strings.ToValidUTF8(message[:min(len(message), maxMessage)], "")
-	if job.Overlap == ext.OverlapSkip && !st.Next.IsZero() && !st.Next.After(now) {
+	if job.Drifts && !st.Next.IsZero() {
+		st.Next = following(job, now, now)
+	} else if job.Overlap == ext.OverlapSkip && !st.Next.IsZero() && !st.Next.After(now) {
 		st.Next = following(job, st.Next, now)
 	}
 	return st

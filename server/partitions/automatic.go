@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -139,36 +140,54 @@ func (x creator) createRange(table *desc.Relation, key int64) error {
 	if keys.Last != math.MaxInt64 {
 		to = literal(keys.Last + 1)
 	}
-	name, bounds := x.ddl.PartitionName(table, width.Suffix(keys)), fmt.Sprintf("FROM (%s) TO (%s)", from, to)
+	bounds := fmt.Sprintf("FROM (%s) TO (%s)", from, to)
 	column, count := partition.HashDimension(table)
-	if count == 0 {
-		return x.create(table, name, bounds)
-	} else if err := x.create(table, name, bounds+" PARTITION BY HASH ("+ext.QuoteName(column)+")"); err != nil {
+	if count > 0 {
+		bounds += " PARTITION BY HASH (" + ext.QuoteName(column) + ")"
+	}
+	created, err := x.create(table, width.Suffix(keys), bounds)
+	if err != nil || count == 0 {
 		return err
 	}
-	return x.createParts(x.ddl.Writer.Snapshot().RelationNamed(table.Schema, name))
+	return x.createParts(created)
 }
 
 func (x creator) createParts(table *desc.Relation) error {
 	modulus, remainders := partition.MissingParts(x.ddl.Writer.Snapshot(), table)
 	for _, i := range remainders {
-		if err := x.create(table, x.ddl.PartitionName(table, fmt.Sprint("h", i)), fmt.Sprintf("WITH (MODULUS %d, REMAINDER %d)", modulus, i)); err != nil {
+		if _, err := x.create(table, fmt.Sprint("h", i), fmt.Sprintf("WITH (MODULUS %d, REMAINDER %d)", modulus, i)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x creator) create(parent *desc.Relation, name, bounds string) error {
-	w := x.ddl.Writer
-	schema := ext.QuoteName(w.Snapshot().Schema(parent.Schema).Name)
-	if parent.Persistence == desc.Temp {
-		schema = "pg_temp"
+// schemaFor returns the schema of a table's new partitions: that of partition.SchemaParameter if its owner may create tables there, and
+// otherwise its own.
+func schemaFor(c catalog.Snapshot, table *desc.Relation) *desc.Schema {
+	named, ok := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: partition.Parameter(table.Options, partition.SchemaParameter)}).(*desc.Schema)
+	if ok && table.Persistence != desc.Temp && !named.Temp && (named.OID >= desc.FirstUser || named.Name == "public") &&
+		privilege.Uses(c, table.Owner, named) && privilege.Schema(named).Allows(c, table.Owner, desc.Create) == nil {
+		return named
 	}
-	sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %[1]s.%[3]s FOR VALUES %s", schema, ext.QuoteName(name), ext.QuoteName(parent.Name), bounds)
+	return c.Schema(table.Schema)
+}
+
+func (x creator) create(parent *desc.Relation, suffix, bounds string) (*desc.Relation, error) {
+	w := x.ddl.Writer
+	target := schemaFor(w.Snapshot(), parent)
+	name, err := x.ddl.PartitionName(parent, target.OID, suffix)
+	if err != nil {
+		return nil, err
+	}
+	schema, parentSchema := ext.QuoteName(target.Name), ext.QuoteName(w.Snapshot().Schema(parent.Schema).Name)
+	if parent.Persistence == desc.Temp {
+		schema, parentSchema = "pg_temp", "pg_temp"
+	}
+	sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %s.%s FOR VALUES %s", schema, ext.QuoteName(name), parentSchema, ext.QuoteName(parent.Name), bounds)
 	list, err := parser.Parse(sql)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	_, err = x.s.WithDDLHooks(x.ctx, sql, list[0].Node, func() (string, error) {
 		change, err := ddlbind.New(x.s.Binder(sql, w.Snapshot())).Bind(list[0].Node)
@@ -177,7 +196,7 @@ func (x creator) create(parent *desc.Relation, name, bounds string) error {
 		}
 		return change.Tag(), x.ddl.Run(change)
 	})
-	return err
+	return w.Snapshot().RelationNamed(target.OID, name), err
 }
 
 // A SERIALIZABLE reader has also read the partitions that do not exist yet. Each partition has a marker key in the empty storage

@@ -10,6 +10,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
+	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/ddl"
@@ -53,7 +54,8 @@ type Session interface {
 
 // Of a partitioned table a statement locks the partitions that it reads, which its plan says, and those to which rows go
 // when they do. A partition that it has nothing to do with may be locked, dropped or changed by others meanwhile. DROP and
-// DETACH lock the partitioned table too, so that no partition is gone when its lock is granted.
+// DETACH lock the partitioned table too, so that no partition is gone when its lock is granted. Automatic partitions may be:
+// a reader then plans again, and a writer routes its row again.
 
 // ErrMoved says that the catalog has changed between planning a statement and locking what it reads.
 var ErrMoved = errors.New("session: catalog has changed")
@@ -143,8 +145,12 @@ func (e *Router) Enter(partition types.OID) (moved bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if now.Relation(partition) == nil { // the statement's own triggers have dropped it
-		return false, pgerr.Internal("could not open relation with OID %d", partition)
+	if now.Relation(partition) == nil {
+		if was := e.Relation(partition); was != nil && derived.KindOf(e.Snapshot, was) != derived.Chunk { // the statement's own triggers have dropped it
+			return false, pgerr.Internal("could not open relation with OID %d", partition)
+		}
+		e.Snapshot = now
+		return true, nil
 	}
 	if moved = now.Version() != e.Version(); moved {
 		e.Snapshot = now

@@ -2,8 +2,10 @@ package partitions
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/cluster/rpc"
 	"datapunk/internal/clock"
@@ -30,9 +32,13 @@ type Request struct {
 func Ask(ctx context.Context, s Session, db *shard.DB, table types.OID, key int64) error {
 	limited, cancel := context.WithTimeout(function.Pinned(ctx), addTimeout)
 	defer cancel()
-	_, err := Add.Call(limited, db.Node(), kv.MetaGroup, Request{s.Database().Name, table, key})
+	before, err := s.Catalog()
+	if err != nil {
+		return err
+	}
+	_, err = Add.Call(limited, db.Node(), kv.MetaGroup, Request{s.Database().Name, table, key})
 	if err == nil {
-		err = awaitPartition(limited, s, table, key)
+		err = awaitPartition(limited, s, before.Relation(table), key)
 	}
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		return pgerr.New(pgerr.TRSerializationFailure, "could not create a partition in time").WithHint("Retry the transaction.")
@@ -41,13 +47,16 @@ func Ask(ctx context.Context, s Session, db *shard.DB, table types.OID, key int6
 }
 
 // awaitPartition polls the catalog. Catching up once is not enough: the leader may have found a partition whose commit is not yet replicated.
-func awaitPartition(ctx context.Context, s Session, oid types.OID, key int64) error {
+// Any change of the partitions ends the wait, since the partition may have been dropped again. The caller then asks once more.
+func awaitPartition(ctx context.Context, s Session, before *desc.Relation, key int64) error {
 	for {
 		c, err := s.Catalog()
 		if err != nil {
 			return err
 		}
-		if table := c.Relation(oid); partition.Divided(c, table) {
+		if table := c.Relation(before.OID); !slices.Equal(table.Children, before.Children) {
+			return nil
+		} else if partition.Divided(c, table) {
 			if _, missing := partition.MissingParts(c, table); missing == nil {
 				return nil
 			}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/server/admission"
@@ -53,4 +55,13 @@ func (f facade) AddPartition(ctx context.Context, table types.OID, key int64) er
 func (x *execution) missesPartition() bool {
 	s := x.session
 	return !s.engine.Catalog.IsLatest(x.catalog) && s.kind != admission.FragmentWorker && partitions.Missed(facade{s}, x.catalog, x.plan)
+}
+
+func (s *Session) noteDumped(n *pg.LockStmt) {
+	if s.Setting("application_name") != "pg_dump" {
+		return
+	}
+	if c, err := s.snapshot(); err == nil {
+		s.dump.Add(c, n)
+	}
 }

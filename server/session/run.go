@@ -366,6 +366,9 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 
 // execute builds a plan's operators over a new view.
 func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector, wrap wrapping) (*execution, error) {
+	if s.dump != nil { // pg_dump has locked its last table
+		s.dump.Check(snapshot, s.notice)
+	}
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
 	x.calls = routines{s, caller{x}}
 	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Retained: new(op.ReleaseList),

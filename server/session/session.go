@@ -51,6 +51,7 @@ import (
 	"datapunk/server/maintenance"
 	"datapunk/server/message"
 	"datapunk/server/notify"
+	"datapunk/server/partitions"
 	"datapunk/server/replication"
 	"datapunk/server/result"
 	"datapunk/server/reword"
@@ -127,6 +128,7 @@ type Session struct {
 	scripts      extscript.Installer
 	sequences    sequence.Cache
 	temp         tempschema.Schema
+	dump         partitions.Dump
 
 	past        snapshots.Past
 	standby     follower.State

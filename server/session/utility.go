@@ -100,6 +100,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_ConstraintsSetStmt:
 		return "SET CONSTRAINTS", s.checks.SetConstraints(n.ConstraintsSetStmt)
 	case *pg.Node_LockStmt:
+		s.noteDumped(n.LockStmt)
 		return locking.New(facade{s}).LockTable(ctx, sql, n.LockStmt)
 	case *pg.Node_CopyStmt:
 		return copycmd.Run(ctx, facade{s}, sql, st)

@@ -3,13 +3,18 @@ package timescaledb
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strconv"
+	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -50,20 +55,23 @@ type selection struct {
 	table   *desc.Relation
 	keys    partition.Range
 	bounded bool
+	// created, if not nil, selects chunks by their creation time instead.
+	created func(chunk *desc.Relation) bool
 }
 
 // partitions returns those by time. With a hash dimension, the chunks are their partitions.
 func (x selection) partitions(c catalog.Snapshot) (list []*desc.Relation) {
 	for _, oid := range partition.Of(c, x.table).Ranges() {
-		if keys := partition.RangeOf(keyType(x.table), c.Relation(oid).Bound); x.keys.First <= keys.First && keys.Last <= x.keys.Last {
-			list = append(list, c.Relation(oid))
+		part := c.Relation(oid)
+		if keys := partition.RangeOf(keyType(x.table), part.Bound); x.keys.First <= keys.First && keys.Last <= x.keys.Last && (x.created == nil || x.created(part)) {
+			list = append(list, part)
 		}
 	}
 	return list
 }
 
-func (x selection) chunks(c catalog.Snapshot) (names []ext.Row) {
-	for _, part := range x.partitions(c) {
+func chunkNames(c catalog.Snapshot, parts []*desc.Relation) (names []ext.Row) {
+	for _, part := range parts {
 		for _, chunk := range partition.Under(c, part).Leaves {
 			names = append(names, ext.Row{ext.QualifiedName(c, chunk)})
 		}
@@ -71,13 +79,40 @@ func (x selection) chunks(c catalog.Snapshot) (names []ext.Row) {
 	return names
 }
 
+// createdWithin returns the test for created_before and created_after, either of which may be null.
+func createdWithin(s ext.Session, c catalog.Snapshot, bounds []*vector.Vector) (func(*desc.Relation) bool, error) {
+	if err := checkMigration(c, chunksMigrationNumber, "selecting chunks by their creation time"); err != nil {
+		return nil, err
+	}
+	times := []int64{math.MaxInt64, math.MinInt64}
+	for i, v := range bounds {
+		var err error
+		if v.Null(0) {
+			continue
+		} else if times[i], err = cutoff(s, v, types.Timestamptz); err != nil {
+			return nil, err
+		}
+	}
+	if times[0] <= times[1] {
+		return nil, invalid("invalid time range").WithHint("created_before must be later than created_after.")
+	}
+	rows, err := s.System("SELECT _timescaledb_functions.upgraded_at()")
+	if err != nil {
+		return nil, err
+	}
+	return func(chunk *desc.Relation) bool {
+		at := rows[0][0].(time.Time)
+		if micros, err := strconv.ParseInt(partition.Parameter(chunk.Options, partition.CreatedParameter), 10, 64); err == nil {
+			at = time.UnixMicro(micros)
+		}
+		return times[1] < int64(datetime.TimestampOf(at)) && int64(datetime.TimestampOf(at)) < times[0]
+	}, nil
+}
+
 // withCutoffs makes the kernel of a function (relation, older_than, newer_than, …, created_before, created_after).
 func withCutoffs(fn func(ext.Session, catalog.Snapshot, selection, ext.Row) ([]ext.Row, error)) function.SetKernel {
 	return func(call *function.Call, args []*vector.Vector) (function.Rows, error) {
 		return ext.SetFunction(func(s ext.Session, row ext.Row) ([]ext.Row, error) {
-			if row[len(row)-2] != nil || row[len(row)-1] != nil {
-				return nil, pgerr.Unsupported("selecting chunks by created_before or created_after")
-			}
 			r, c, err := timeSeries(s, row.Text(0))
 			if err != nil {
 				return nil, err
@@ -86,7 +121,17 @@ func withCutoffs(fn func(ext.Session, catalog.Snapshot, selection, ext.Row) ([]e
 			if err != nil {
 				return nil, err
 			}
-			x := selection{r, partition.AllKeys, row[1] != nil || row[2] != nil}
+			x := selection{table: r, keys: partition.AllKeys, bounded: row[1] != nil || row[2] != nil}
+			switch last := len(row) - 1; {
+			case row[last-1] == nil && row[last] == nil:
+			case x.bounded:
+				return nil, invalid("cannot specify \"older_than\" or \"newer_than\" together with \"created_before\" or \"created_after\"")
+			case isAggregate(r):
+				return nil, pgerr.Unsupported("created_before or created_after for a continuous aggregate")
+			default:
+				x.bounded = true
+				x.created, err = createdWithin(s, c, args[last-1:])
+			}
 			if row[1] != nil {
 				x.keys.Last, err = cutoff(s, args[1], t)
 				x.keys.Last = max(x.keys.Last, math.MinInt64+1) - 1
@@ -124,7 +169,7 @@ func cutoff(s ext.Session, v *vector.Vector, key *types.Type) (n int64, err erro
 	return partition.Integer(out, 0), err
 }
 
-// showChunks locks the hypertable, so that retention cannot drop the chunks before the caller has used them.
+// showChunks keeps retention from dropping the chunks before the caller has used them.
 func showChunks(s ext.Session, c catalog.Snapshot, x selection, _ ext.Row) ([]ext.Row, error) {
 	if isAggregate(x.table) {
 		return showBuckets(s, c, x)
@@ -137,40 +182,106 @@ func showChunks(s ext.Session, c catalog.Snapshot, x selection, _ ext.Row) ([]ex
 	if err != nil {
 		return nil, err
 	}
-	return x.chunks(c), nil
+	timeout, err := s.System("SELECT current_setting('lock_timeout')::interval")
+	if err != nil {
+		return nil, err
+	}
+	parts := x.partitions(c)
+	for _, part := range parts {
+		if err := s.Store().LockRelation(s.Context(), existenceLock(s, part), kv.AccessShare, kv.Wait{Timeout: timeout[0][0].(time.Duration).Milliseconds()}); err != nil {
+			return nil, err
+		}
+	}
+	if c, err = s.Catalog(); err != nil {
+		return nil, err
+	}
+	return chunkNames(c, slices.DeleteFunc(parts, func(r *desc.Relation) bool { return c.Relation(r.OID) == nil })), nil
 }
 
 func dropChunks(s ext.Session, c catalog.Snapshot, x selection, args ext.Row) (names []ext.Row, err error) {
 	if !x.bounded {
-		return nil, invalid("invalid time range for dropping chunks").WithHint("Pass older_than or newer_than.")
+		return nil, invalid("invalid time range for dropping chunks").WithHint("Pass older_than, newer_than, created_before or created_after.")
 	}
 	if isAggregate(x.table) {
 		return dropBuckets(s, c, x)
 	}
-	if len(x.partitions(c)) == 0 { // most runs of a policy need no lock
-		return nil, privilege.Relation(x.table).Owned(c, s.User().OID)
-	}
-	if x.table, c, err = lockOwned(s, c, x.table); err != nil {
+	if names, err = dropPartitions(s, x.table.OID, x.partitions); err != nil {
 		return nil, err
 	}
-	if err := followAll(s, c, x.table); err != nil {
-		return nil, err
-	}
-	names = x.chunks(c)
 	for i := 0; i < len(names) && args.Bool(3); i++ {
 		notice(s, "dropping chunk %s", names[i].Text(0))
 	}
-	for _, part := range x.partitions(c) {
-		chunk := ext.RelationName(c, part).String()
-		steps := []string{"ALTER TABLE " + ext.QualifiedName(c, x.table) + " DETACH PARTITION " + chunk, "DROP TABLE " + chunk}
-		if len(x.table.References) == 0 { // otherwise DETACH checks that no row is referenced
-			steps = steps[1:]
-		}
-		if err := run(s, steps...); err != nil {
-			return nil, err
-		}
-	}
 	return names, nil
+}
+
+// dropPartitions drops some partitions of a hypertable, and returns the names of their chunks. It blocks only the users of those.
+func dropPartitions(s ext.Session, oid types.OID, selected func(catalog.Snapshot) []*desc.Relation) (names []ext.Row, _ error) {
+	var table *desc.Relation
+	var c catalog.Snapshot
+	reload := func() (err error) {
+		if table, c, err = hypertable(s, fmt.Sprint(uint32(oid))); err != nil {
+			return err
+		}
+		return privilege.Relation(table).Owned(c, s.User().OID)
+	}
+	if err := reload(); err != nil || len(selected(c)) == 0 { // most runs of a policy need no lock
+		return nil, err
+	}
+	err := withLocks(s, func(l *locker) error {
+		if err := reload(); err != nil {
+			return err
+		} else if err := followAll(s, c, table); err != nil { // a refresh locks its log before the chunks, too
+			return err
+		} else if err := l.lock(relationLock(s, table), ddl.RemovalMode(c, table)); err != nil {
+			return err
+		} else if err := reload(); err != nil {
+			return err
+		}
+		parts := selected(c)
+		for _, part := range parts {
+			if err := l.lockChunk(part); err != nil {
+				return err
+			}
+		}
+		if err := reload(); err != nil {
+			return err
+		} else if err := followAll(s, c, table); err != nil {
+			return err
+		}
+		x, err := l.lockDescriptors(table)
+		if err != nil {
+			return err
+		}
+		names = chunkNames(c, parts)
+		for _, part := range parts {
+			if err := x.ReleasePartition(part.OID); err != nil {
+				return err
+			} else if err := run(s, safesql.Format("DROP TABLE %s", ext.RelationName(c, c.Relation(part.OID))).String()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return names, err
+}
+
+// dropChunk is drop_chunk(chunk).
+func dropChunk(s ext.Session, args ext.Row) (any, error) {
+	chunk, c, err := ext.Relation(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	table := hypertableOf(c, chunk)
+	if table == nil || table == chunk {
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a chunk", chunk.Name)
+	}
+	names, err := dropPartitions(s, table.OID, func(c catalog.Snapshot) []*desc.Relation {
+		if now := c.Relation(chunk.OID); now != nil && now.Bound != nil {
+			return []*desc.Relation{now}
+		}
+		return nil
+	})
+	return names != nil, err
 }
 
 // followOwner gives the chunks of a hypertable to its new owner.

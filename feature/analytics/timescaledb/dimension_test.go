@@ -45,7 +45,7 @@ func testUUIDTime(t *testing.T) {
 	c.Want("SELECT count(*) FROM m WHERE id >= to_uuidv7_boundary('2024-01-03')", "2")
 	c.Run("CREATE MATERIALIZED VIEW a WITH (tsdb.continuous, tsdb.materialized_only = false) AS SELECT time_bucket('1 day', id), sum(v) FROM m GROUP BY 1 WITH NO DATA")
 	c.Want("SELECT sum(sum) FROM a", "6")
-	c.Want("CALL refresh_continuous_aggregate('a', NULL, '2024-01-03'); SELECT drop_chunks('m', timestamptz '2024-01-02')", "public.m_p20240101")
+	c.Want("CALL refresh_continuous_aggregate('a', NULL, '2024-01-03'); SELECT drop_chunks('m', timestamptz '2024-01-02')", "_timescaledb_internal.m_p20240101")
 	c.Run("INSERT INTO m VALUES (to_uuidv7('2024-01-02'), 10); CALL refresh_continuous_aggregate('a', NULL, '2024-01-03')")
 	c.Want("SELECT sum(sum), (SELECT count(*) FROM ONLY a) FROM a", "16|2")
 }
@@ -64,7 +64,7 @@ func TestHashDimension(t *testing.T) {
 	c.Want("SELECT count(DISTINCT tableoid), (SELECT (num_dimensions, num_chunks) FROM timescaledb_information.hypertables) FROM m", "3|(2,5)")
 	c.Want("SELECT column_name, num_partitions FROM timescaledb_information.dimensions ORDER BY dimension_number", "ts|NULL", "device|3")
 	c.Want("SELECT count(compress_chunk(c)) FROM show_chunks('m') c", "5")
-	c.Want("SELECT drop_chunks('m', date '2024-01-20')", "public.m_p20240104_h0", "public.m_p20240104_h1")
+	c.Want("SELECT drop_chunks('m', date '2024-01-20')", "_timescaledb_internal.m_p20240104_h0", "_timescaledb_internal.m_p20240104_h1")
 	c.Run("CREATE TABLE p (ts timestamp, id int PRIMARY KEY, k int, j json) WITH (tsdb.hypertable)")
 	c.Fails("SELECT add_dimension('p', 'k', 2)", "without the column")
 	c.Fails("SELECT add_dimension('p', by_range('k'))", "0A000")

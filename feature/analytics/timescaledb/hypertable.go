@@ -67,6 +67,7 @@ func lockOwned(s ext.Session, c catalog.Snapshot, r *desc.Relation) (*desc.Relat
 
 type hypertableOptions struct {
 	column, width, hashColumn   string
+	schema, prefix              string // of chunks
 	hashCount                   int64
 	index, ifNotExists, migrate bool
 }
@@ -100,12 +101,20 @@ func createHypertable(s ext.Session, regclass string, o hypertableOptions) (bool
 	case !isTime(c.Type(column.Type)) && !isInteger(c.Type(column.Type)) && column.Type != types.OIDUUID:
 		return false, invalid("invalid type for dimension \"%s\"", o.column).WithHint("Use an integer, date, timestamp or UUID column.")
 	}
+	placement, err := placeChunks(s, c, r, o.schema, o.prefix)
+	if err != nil {
+		return false, err
+	}
+	if !isInteger(c.Type(column.Type)) {
+		o.width = cmp.Or(o.width, s.Setting(defaultInterval.Name))
+	}
 	table := ext.QualifiedName(c, r)
 	steps := []string{
 		fmt.Sprintf("ALTER TABLE %s ALTER %s SET NOT NULL", table, ext.QuoteName(o.column)),
 		fmt.Sprintf("ALTER TABLE %s SET (%s = %s)", table, partition.ByParameter, ext.QuoteLiteral(o.column)),
 		widthStatement(table, c.Type(column.Type), o.width),
 	}
+	steps = append(steps, placement...)
 	if o.index && !slices.ContainsFunc(r.Indexes, func(oid types.OID) bool { return c.Relation(oid).Index.Keys[0].Column == number }) {
 		steps = append(steps, fmt.Sprintf("CREATE INDEX ON %s (%s DESC)", table, ext.QuoteName(o.column)))
 	}
@@ -192,4 +201,19 @@ func setChunkInterval(s ext.Session, regclass, width string) error {
 		return pgerr.Unsupported("a chunk interval for a continuous aggregate")
 	}
 	return run(s, widthStatement(ext.QualifiedName(c, r), keyType(r), width))
+}
+
+// addDefaultPolicy gives a table that is declared as a columnstore the policy that compresses its chunks after one chunk interval.
+func addDefaultPolicy(s ext.Session, regclass string) error {
+	r, c, err := hypertable(s, regclass)
+	if err != nil || !hasNewDefaults(c) || r.Persistence == desc.Temp || partition.Parameter(r.Options, partition.CompressibleParameter) == "off" {
+		return err
+	}
+	if owner := c.Role(r.Owner); !owner.Login {
+		warn(s, pgerr.Newf(pgerr.Warning, "the columnstore policy of \"%s\" does not run while its owner \"%s\" cannot log in", r.Name, owner.Name))
+	}
+	_, err = s.System(`INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, owner, scheduled, initial_start, relation, config, is_default)
+		VALUES ('Columnstore Policy', '1 day', '_timescaledb_functions', 'policy_compression', $1::oid, true, now() + '1 day', $2::oid,
+			jsonb_build_object('compress_after', _timescaledb_functions.age($3::text)), true)`, r.Owner, r.OID, partition.Parameter(r.Options, partition.AutoParameter))
+	return err
 }

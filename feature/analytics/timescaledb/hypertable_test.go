@@ -17,6 +17,7 @@ import (
 
 func start(t *testing.T) (*nodetest.Node, *nodetest.Conn) {
 	n := nodetest.Start(t)
+	n.As("postgres").Run(`ALTER ROLE ALL SET search_path = "$user", public, _timescaledb_internal`) // so that tests need not qualify chunks
 	c := n.As("postgres")
 	c.Run("CREATE EXTENSION timescaledb; SET timezone = 'UTC'; CREATE USER alice; CREATE USER bob; GRANT CREATE ON SCHEMA public TO alice")
 	return n, c
@@ -51,7 +52,7 @@ func TestChunks(t *testing.T) {
 	c.Want("SELECT chunk_name, range_end::date FROM timescaledb_information.chunks ORDER BY 1",
 		"m_p20240101|2024-01-02", "m_p20240102|2024-01-03", "m_p20240103|2024-02-01", "m_p20240201|2024-03-01")
 	c.Want("SELECT show_chunks('m', older_than => '2024-02-02', newer_than => date '2024-01-03')", "m_p20240103")
-	alice.Want("SELECT drop_chunks('m', timestamptz '2024-01-02 23:00Z')", "public.m_p20240101")
+	alice.Want("SELECT drop_chunks('m', timestamptz '2024-01-02 23:00Z')", "_timescaledb_internal.m_p20240101")
 	c.Run("INSERT INTO m VALUES ('infinity'), ('-infinity'), ('0044-03-15 BC'); UPDATE m SET ts = ts + '1 year'")
 	c.Want("SELECT count(*), hypertable_size('m') = (SELECT total_bytes FROM hypertable_detailed_size('m')) FROM v", "6|t")
 	c.Run("ALTER TABLE m OWNER TO bob")
@@ -213,7 +214,7 @@ func TestContinuousAggregates(t *testing.T) {
 		restored := nodetest.Connect(t, n.URL("alice", "copy"))
 		change(restored)
 		restored.Fails("INSERT INTO m SELECT min(id), '2030-01-01' FROM m", "23505")
-		restored.Want("SELECT hypertable_name FROM timescaledb_information.jobs", "lazy")
+		restored.Want("SELECT hypertable_name FROM timescaledb_information.jobs", "m", "lazy")
 	})
 	rows := c.Run("SELECT count(*) FROM m")
 	c.Run("SELECT drop_chunks('m', date '2030-01-01')")

@@ -1,6 +1,7 @@
 package timescaledb
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,35 +21,50 @@ import (
 	"datapunk/types/vector"
 )
 
-// schedule is due at start and at every multiple of an interval after it, in UTC.
+// schedule is due at start and at every multiple of an interval after it. Days and months are those of a time zone.
 type schedule struct {
 	start  time.Time
 	months int
 	every  time.Duration // with months of 30 days
+	zone   string        // "" for UTC
+	drifts bool          // the interval counts from the end of a run
 }
 
 func (s schedule) Next(t time.Time) time.Time {
 	if t.Before(s.start) {
 		return s.start
+	} else if s.drifts {
+		s.start = t
 	}
-	if s.months == 0 {
-		return t.Add(s.every - time.Duration((t.UnixMicro()-s.start.UnixMicro())%s.every.Microseconds())*time.Microsecond).Truncate(time.Microsecond)
+	elapsed := t.UnixMicro() - s.start.UnixMicro()
+	step := datetime.Interval{Months: int32(s.months)}
+	if s.months == 0 && s.every%(24*time.Hour) != 0 {
+		return t.Add(s.every - time.Duration(elapsed%s.every.Microseconds())*time.Microsecond).Truncate(time.Microsecond)
+	} else if s.months == 0 {
+		step.Days = int32(s.every / (24 * time.Hour))
 	}
-	for months := s.months; ; months += s.months {
-		next, err := datetime.TimestampOf(s.start).Add(datetime.Interval{Months: int32(months)})
-		if err != nil {
-			return time.Time{}
-		} else if next.GoTime().After(t) {
+	zone, err := datetime.ZoneArgument(cmp.Or(s.zone, "UTC"), datetime.TimestampOf(t), false)
+	for n := int32(elapsed / s.every.Microseconds() * 9 / 10); err == nil; n++ { // from a multiple that is surely not after t
+		var next datetime.Timestamp
+		if next, err = datetime.TimestampOf(s.start).AddIn(datetime.Interval{Months: n * step.Months, Days: n * step.Days}, zone); err == nil && next.GoTime().After(t) {
 			return next.GoTime()
 		}
 	}
+	return time.Time{}
 }
 
 func (s schedule) String() string {
+	text := fmt.Sprintf("every %s from %s", s.every, s.start.Format(time.RFC3339))
 	if s.months > 0 {
-		return fmt.Sprintf("every %d months from %s", s.months, s.start.Format(time.RFC3339))
+		text = fmt.Sprintf("every %d months from %s", s.months, s.start.Format(time.RFC3339))
 	}
-	return fmt.Sprintf("every %s from %s", s.every, s.start.Format(time.RFC3339))
+	if s.zone != "" {
+		text += " in " + s.zone
+	}
+	if s.drifts {
+		text += ", drifting"
+	}
+	return text
 }
 
 // The workers of aggregates always run, so the scheduled jobs have a limit of their own.
@@ -60,18 +76,29 @@ func newJobSlots(ext.Host) (any, error) { return make(jobSlots, maxScheduledJobs
 
 func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "timescaledb launcher"}, func(s ext.Session) error {
-		rows, err := s.System(`SELECT id, application_name, rolname, initial_start,
-				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries, scheduled,
-				_timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions'
-			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
+		// The JSON form has the columns of the third migration only once that has run.
+		rows, err := s.System(`SELECT id, application_name, rolname, CASE WHEN isfinite(initial_start) THEN initial_start ELSE now() END,
+				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries,
+				scheduled AND isfinite(initial_start), _timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions',
+				added->>'timezone', coalesce(added->>'fixed_schedule' = 'false', false), coalesce((added->>'retry_period')::interval, '0'), proc_name = 'policy_retention'
+			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner, to_jsonb(j) added`)
 		for _, r := range rows {
 			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: maxJobs,
-				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration)},
+				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration), r.Text(11), r.Bool(12)}, Drifts: r.Bool(12), RetryPeriod: r[13].(time.Duration),
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
+					if r.Bool(10) || !r.Bool(14) { // retention does little work, and may wait for hours behind a dump
+						release, err := takeSlot(ctx, h)
+						if err != nil {
+							return "", err
+						}
+						defer release()
+					}
 					return runJob(ctx, h, run, r.Bool(10), ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
 				}}
 			if !r.Bool(8) {
 				job.Paused = "not scheduled"
+			} else if isRestoring(s) {
+				job.Paused = restoring.Name + " is on"
 			}
 			jobs = append(jobs, job)
 		}
@@ -87,17 +114,20 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	return jobs, err
 }
 
-func runJob(ctx context.Context, h ext.Host, run ext.JobRun, userDefined bool, login ext.Login, command string, limit time.Duration) (string, error) {
+func takeSlot(ctx context.Context, h ext.Host) (release func(), _ error) {
 	slots, err := h.State(extension)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	select {
 	case slots.(jobSlots) <- struct{}{}:
-		defer func() { <-slots.(jobSlots) }()
+		return func() { <-slots.(jobSlots) }, nil
 	case <-ctx.Done():
-		return "", ctx.Err()
+		return nil, ctx.Err()
 	}
+}
+
+func runJob(ctx context.Context, h ext.Host, run ext.JobRun, userDefined bool, login ext.Login, command string, limit time.Duration) (string, error) {
 	if limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
@@ -162,8 +192,17 @@ func checkSetRole(s ext.Session, owner types.OID) error {
 	return pgerr.New(pgerr.InsufficientPrivilege, "must be able to SET ROLE to the owner of the job")
 }
 
-// jobStatus returns a row for each recent run of the jobs that the current role sees, or one without a run.
-func jobStatus(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
+// jobStatus is jobRuns without the columns that the third migration has added.
+func jobStatus(s ext.Session, _ ext.Row) ([]ext.Row, error) {
+	rows, err := jobRuns(s, nil)
+	for i := range rows {
+		rows[i] = rows[i][:8]
+	}
+	return rows, err
+}
+
+// jobRuns returns a row for each recent run of the jobs that the current role sees, or one without a run.
+func jobRuns(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
 	visible := map[int64]bool{}
 	if _, err := s.Run(ext.Query{SQL: "SELECT id FROM _timescaledb_config.bgw_job", Each: func(r ext.Row) error {
 		visible[r.Int(0)] = true
@@ -180,7 +219,7 @@ func jobStatus(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
 			j.History = []ext.JobAttempt{j.Last}
 		}
 		for _, a := range j.History {
-			rows = append(rows, ext.Row{j.Key.ID, j.State, j.Next, a.Run, a.Started, a.Ended, ext.NullIf(a.Outcome, ""), a.Message})
+			rows = append(rows, ext.Row{j.Key.ID, j.State, j.Next, a.Run, a.Started, a.Ended, ext.NullIf(a.Outcome, ""), a.Message, a.Attempt, ext.NullIf(a.Code, "")})
 		}
 	}
 	return rows, err
@@ -197,14 +236,28 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
 	if err := followIntegerNow(s, c); err != nil {
 		return err
 	}
+	if err := followSchemas(s, c); err != nil {
+		return err
+	}
 	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
 		return nil
+	}
+	if err := guardChunkSchema(s, c); err != nil {
+		return err
+	}
+	if err := followChunks(s, c); err != nil {
+		return err
 	}
 	for _, id := range c.Changed {
 		switch before, after := c.Before.Relation(id.OID), c.After.Relation(id.OID); {
 		case id.Class != desc.ClassRelation || before == nil || before.Partition == nil && before.Kind != desc.MatView:
 		case after == nil:
 			_, err = s.System("DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid", id.OID)
+		case partition.Parameter(after.Options, partition.CompressibleParameter) == "off" && migrations(c.After) >= chunksMigrationNumber &&
+			partition.Parameter(before.Options, partition.CompressibleParameter) != "off":
+			if _, err = s.System("DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid AND is_default", id.OID); err == nil {
+				err = followOwner(s, c.After, before, after)
+			}
 		default:
 			err = followOwner(s, c.After, before, after)
 		}
@@ -215,22 +268,35 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
 	return keepDiverting(s, c)
 }
 
-// runJobNow is run_job, which runs a job as its owner in the caller's transaction.
+// runJobNow is run_job.
 func runJobNow(s ext.Session, args ext.Row) (any, error) {
-	rows, err := s.System(`SELECT owner::oid, _timescaledb_functions.job_command(j) FROM _timescaledb_config.bgw_job j
-		WHERE id = $1::int AND pg_has_role($2::oid, owner::oid, 'USAGE')`, args[0], s.User().OID)
+	return nil, runForJob(s, args, `SELECT owner::oid, _timescaledb_functions.job_command(j) FROM _timescaledb_config.bgw_job j
+		WHERE id = $1::int AND pg_has_role($2::oid, owner::oid, 'USAGE')`)
+}
+
+// checkJob calls the routine that validates a job's configuration, if it has one.
+func checkJob(s ext.Session, args ext.Row) (any, error) {
+	return nil, runForJob(s, args, `SELECT owner::oid, _timescaledb_functions.check_command(j) FROM _timescaledb_config.bgw_job j
+		WHERE id = $1::int AND pg_has_role($2::oid, owner::oid, 'USAGE')`)
+}
+
+// runForJob runs a command as the owner of a job, in the caller's transaction. The query returns those two for the job and the current role.
+func runForJob(s ext.Session, args ext.Row, query string) error {
+	rows, err := s.System(query, args[0], s.User().OID)
 	if err != nil {
-		return nil, err
+		return err
 	} else if rows == nil {
-		return nil, pgerr.Newf(pgerr.UndefinedObject, "job %d not found", args.Int(0))
+		return pgerr.Newf(pgerr.UndefinedObject, "job %d not found", args.Int(0))
+	} else if rows[0][1] == nil {
+		return nil
 	}
 	job, command := rows[0], safesql.Unchecked(rows[0].Text(1)).String()
 	if owner := types.OID(job.Int(0)); owner != s.User().OID {
 		if err := checkSetRole(s, owner); err != nil {
-			return nil, err
+			return err
 		}
-		return nil, runAs(s, owner, command)
+		return runAs(s, owner, command)
 	}
 	_, err = s.Run(ext.Query{SQL: command, UserSQL: true})
-	return nil, err
+	return err
 }

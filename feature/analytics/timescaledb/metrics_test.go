@@ -14,7 +14,7 @@ import (
 func TestMetrics(t *testing.T) {
 	n := nodetest.Start(t, "datapunk.metrics_public=on")
 	n.Run(`CREATE EXTENSION timescaledb; CREATE TABLE m (ts timestamp) WITH (tsdb.hypertable);
-		INSERT INTO m VALUES ('2020-01-02'), ('2021-01-01'); SELECT compress_chunk('m_p20200102')`)
+		INSERT INTO m VALUES ('2020-01-02'), ('2021-01-01'); SELECT compress_chunk('_timescaledb_internal.m_p20200102')`)
 	response, err := http.Get("http://" + n.Address + "/metrics")
 	nodetest.Must(t, err)
 	defer response.Body.Close()

@@ -213,7 +213,8 @@ func (p *parameters) createTable(s ext.Session, n *pg.CreateStmt) func() error {
 	if !p.flag(false, "hypertable") || err != nil {
 		return func() error { return err }
 	}
-	o := hypertableOptions{column: p.text("partition_column", "partitioning_column"), width: p.text("chunk_interval"), index: p.flag(true, "create_default_indexes")}
+	o := hypertableOptions{column: p.text("partition_column", "partitioning_column"), width: p.text("chunk_interval"), index: p.flag(true, "create_default_indexes"),
+		schema: p.text("associated_schema"), prefix: p.text("associated_table_prefix")}
 	compress := p.compression(s, true)
 	return func() error {
 		r, _, err := created(s, before, n.Relation, n.IfNotExists)
@@ -227,8 +228,10 @@ func (p *parameters) createTable(s ext.Session, n *pg.CreateStmt) func() error {
 		}
 		if _, err = createHypertable(s, regclassOf(n.Relation), o); err != nil {
 			return err
+		} else if err := compress(regclassOf(n.Relation)); err != nil {
+			return err
 		}
-		return compress(regclassOf(n.Relation))
+		return addDefaultPolicy(s, regclassOf(n.Relation))
 	}
 }
 

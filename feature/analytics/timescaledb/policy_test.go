@@ -23,7 +23,6 @@ func TestOverloadsDoNotCapturePolicies(t *testing.T) {
 			alice.Run("DROP " + planted)
 		}
 	}
-	c.Fails("SELECT add_retention_policy('sale', drop_created_before => '1 day')", "0A000")
 }
 
 func TestAgeIgnoresIntervalStyle(t *testing.T) {
@@ -31,5 +30,5 @@ func TestAgeIgnoresIntervalStyle(t *testing.T) {
 	n, c := start(t)
 	c.Run(sales + daily + "; SET intervalstyle = sql_standard")
 	c.Run("SELECT add_continuous_aggregate_policy('daily', interval '3 days', -interval '26 hours' - interval '1 day', '1 day', initial_start => now() + '1 day')")
-	n.As("postgres").Want("SELECT (config->>'end_offset')::interval FROM timescaledb_information.jobs", "-1 days -26:00:00")
+	n.As("postgres").Want("SELECT (config->>'end_offset')::interval FROM timescaledb_information.jobs WHERE hypertable_name = 'daily'", "-1 days -26:00:00")
 }

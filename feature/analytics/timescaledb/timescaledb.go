@@ -49,8 +49,7 @@ func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration},
-		Settings:   []ext.Setting{license, maxRestoreSize}, Health: health, Start: newJobSlots,
-		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
+		Settings:   []ext.Setting{license, maxRestoreSize, restoring, defaultInterval}, Health: health, Start: newJobSlots, Utility: utilityHook})
 }
 
 func symbol(name string) *function.Impl {
@@ -80,6 +79,9 @@ func symbol(name string) *function.Impl {
 			if len(a) > 6 {
 				o.hashColumn, o.hashCount = a.Text(6), a.Int(7)
 			}
+			if len(a) > 8 {
+				o.schema, o.prefix = a.Text(8), a.Text(9)
+			}
 			return createHypertable(s, a.Text(0), o)
 		})
 	case "ts_set_chunk_interval":
@@ -90,6 +92,14 @@ func symbol(name string) *function.Impl {
 		impl.Set = withCutoffs(showChunks)
 	case "ts_drop_chunks":
 		impl.Set = withCutoffs(dropChunks)
+	case "ts_drop_chunk":
+		impl = ext.Function(dropChunk)
+	case "ts_lock_to_attach":
+		impl = ext.Function(lockToAttach)
+	case "ts_check_job":
+		impl = ext.Function(checkJob)
+	case "ts_job_runs":
+		impl = ext.SetFunction(jobRuns)
 	case "ts_reload_jobs":
 		impl = ext.Trigger(jobChanged)
 	case "ts_job_status":
@@ -150,8 +160,11 @@ func migrations(c catalog.Snapshot) int {
 }
 
 // checkMigrated refuses a feature until the extension's migration has run, which waits for the last node of a rolling upgrade.
-func checkMigrated(c catalog.Snapshot, feature string) error {
-	if migrations(c) > 0 {
+func checkMigrated(c catalog.Snapshot, feature string) error { return checkMigration(c, 1, feature) }
+
+// checkMigration is checkMigrated for the migration with a number.
+func checkMigration(c catalog.Snapshot, number int, feature string) error {
+	if migrations(c) >= number {
 		return nil
 	}
 	return pgerr.Unsupported("%s before all nodes and the extension timescaledb are upgraded", feature)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/sql/redact"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -136,7 +137,7 @@ func (m *model) storageParameters(o *object, alter string, options []string, inl
 	for _, option := range options {
 		name, value, _ := strings.Cut(option, "=")
 		// The server sets these, as it does rows.
-		state := name == desc.DroppedRangesParameter || name == desc.FollowParameter || name == desc.TimeZoneParameter
+		state := name == desc.DroppedRangesParameter || name == desc.FollowParameter || name == desc.TimeZoneParameter || name == partition.CreatedParameter
 		name = m.dotted(name)
 		if all = append(all, name+" = "+literal(value)); state {
 			continue

@@ -85,6 +85,10 @@ var parameters = []parameter{
 	{'p', partition.GlobalParameter, true, 0, 0},
 	{'p', partition.HashColumnParameter, false, 0, 0},
 	{'p', partition.HashCountParameter, false, 1, partition.MaxHashCount},
+	{'p', partition.SchemaParameter, false, 0, 0},
+	{'p', partition.PrefixParameter, false, 0, 0},
+	{'p', partition.CreatedParameter, false, 0, 1 << 62},
+	{'t', partition.CreatedParameter, false, 0, 1 << 62},
 	{'p', partition.IntegerNowParameter, false, 0, 0},
 	{'p', partition.CompressibleParameter, true, 0, 0},
 	{'t', partition.CompressibleParameter, true, 0, 0},
@@ -243,7 +247,8 @@ func (p *parameter) check(value string) error {
 		value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter || p.name == distributionColumn || p.name == colocation) {
 		return nil // the executor checks them against the table
 	}
-	if value != "" && (p.name == partition.HashColumnParameter || p.name == partition.IntegerNowParameter || p.name == desc.TimeZoneParameter) {
+	if value != "" && slices.Contains([]string{partition.HashColumnParameter, partition.IntegerNowParameter, partition.SchemaParameter, partition.PrefixParameter,
+		desc.TimeZoneParameter}, p.name) {
 		return nil
 	}
 	if p.name == desc.DroppedRangesParameter {

@@ -1,18 +1,18 @@
--- Tables, views, sequences and schemas.
+-- Tables, views, sequences and schemas. A continuous aggregate, which is a materialized view with a bucket column, counts as a view.
 
 CREATE VIEW information_schema_catalog_name AS
 SELECT current_database();
 
 CREATE VIEW tables AS
 SELECT current_database(), n.nspname, c.relname,
-       CASE WHEN n.oid = pg_my_temp_schema() THEN 'LOCAL TEMPORARY' WHEN c.relkind IN ('r', 'p') THEN 'BASE TABLE' WHEN c.relkind = 'v' THEN 'VIEW'
+       CASE WHEN n.oid = pg_my_temp_schema() THEN 'LOCAL TEMPORARY' WHEN c.relkind IN ('r', 'p') THEN 'BASE TABLE' WHEN c.relkind IN ('v', 'm') THEN 'VIEW'
             WHEN c.relkind = 'f' THEN 'FOREIGN' END,
        NULL, NULL, CASE WHEN t.typname IS NOT NULL THEN current_database() END, nt.nspname, t.typname,
        CASE WHEN c.relkind IN ('r', 'p') OR c.relkind IN ('v', 'f') AND pg_relation_is_updatable(c.oid, false) & 8 = 8 THEN 'YES' ELSE 'NO' END,
        CASE WHEN t.typname IS NOT NULL THEN 'YES' ELSE 'NO' END, NULL
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
      LEFT JOIN (pg_type t JOIN pg_namespace nt ON nt.oid = t.typnamespace) ON t.oid = c.reloftype
-WHERE c.relkind IN ('r', 'v', 'f', 'p') AND NOT pg_is_other_temp_schema(n.oid)
+WHERE (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%') AND NOT pg_is_other_temp_schema(n.oid)
   AND (pg_has_role(c.relowner, 'USAGE') OR has_table_privilege(c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER')
        OR has_any_column_privilege(c.oid, 'SELECT, INSERT, UPDATE, REFERENCES'));
 
@@ -25,7 +25,7 @@ SELECT current_database(), n.nspname, c.relname, CASE WHEN pg_has_role(c.relowne
        CASE WHEN 69 = ANY (t.fires) THEN 'YES' ELSE 'NO' END
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
      CROSS JOIN LATERAL (SELECT ARRAY(SELECT tgtype & (65 + e) FROM pg_trigger, unnest(ARRAY[4, 8, 16]) AS e WHERE tgrelid = c.oid)) AS t (fires)
-WHERE c.relkind = 'v' AND NOT pg_is_other_temp_schema(n.oid)
+WHERE (c.relkind = 'v' OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%') AND NOT pg_is_other_temp_schema(n.oid)
   AND (pg_has_role(c.relowner, 'USAGE') OR has_table_privilege(c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER')
        OR has_any_column_privilege(c.oid, 'SELECT, INSERT, UPDATE, REFERENCES'));
 
@@ -37,7 +37,7 @@ FROM pg_class v
      JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid AND d.refobjid >= 12000 -- PostgreSQL notes no need of its own tables
      JOIN pg_class t ON t.oid = d.refobjid
      JOIN pg_namespace nt ON nt.oid = t.relnamespace
-WHERE v.relkind = 'v' AND t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
+WHERE (v.relkind = 'v' OR v.relkind = 'm' AND v.reloptions::text LIKE '%datapunk.bucket\_column=%') AND t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
 
 CREATE VIEW view_column_usage AS
 SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), nt.nspname, t.relname, a.attname
@@ -48,7 +48,7 @@ FROM pg_class v
      JOIN pg_class t ON t.oid = d.refobjid
      JOIN pg_namespace nt ON nt.oid = t.relnamespace
      JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid
-WHERE v.relkind = 'v' AND t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
+WHERE (v.relkind = 'v' OR v.relkind = 'm' AND v.reloptions::text LIKE '%datapunk.bucket\_column=%') AND t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
 
 CREATE VIEW sequences AS
 SELECT current_database(), n.nspname, c.relname, format_type(s.seqtypid, NULL), CASE s.seqtypid WHEN 21 THEN 16 WHEN 23 THEN 32 WHEN 20 THEN 64 END, 2, 0,

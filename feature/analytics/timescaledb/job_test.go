@@ -1,0 +1,52 @@
+package timescaledb
+
+import (
+	"testing"
+	"time"
+
+	"datapunk/internal/simulation"
+	"datapunk/internal/testsize"
+)
+
+func TestScheduleInZone(t *testing.T) {
+	start := time.Date(2024, 1, 31, 2, 0, 0, 0, time.UTC) // 03:00 in Berlin
+	for _, c := range []struct {
+		schedule
+		want string
+	}{
+		{schedule{start: start, every: 24 * time.Hour}, "2024-06-11T02:00:00Z"},
+		{schedule{start: start, every: 24 * time.Hour, zone: "Europe/Berlin"}, "2024-06-11T01:00:00Z"},
+		{schedule{start: start, every: 720 * time.Hour, months: 1, zone: "Europe/Berlin"}, "2024-06-30T01:00:00Z"},
+		{schedule{start: start, every: time.Hour, zone: "Europe/Berlin"}, "2024-06-10T13:00:00Z"},
+		{schedule{start: start, every: 24 * time.Hour, drifts: true}, "2024-06-11T12:30:00Z"},
+	} {
+		if got := c.Next(time.Date(2024, 6, 10, 12, 30, 0, 0, time.UTC)).UTC().Format(time.RFC3339); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.schedule, got, c.want)
+		}
+	}
+}
+
+func TestJobOptions(t *testing.T) { simulation.Run(t, testJobOptions) }
+
+func testJobOptions(t *testing.T) {
+	testsize.Slow(t)
+	n, c := start(t)
+	alice := n.As("alice")
+	alice.Run(`CREATE PROCEDURE slow(int, jsonb) LANGUAGE sql AS 'SELECT pg_sleep(20)'; CREATE FUNCTION broken(int, jsonb) RETURNS int RETURN 1 / ($1 - $1);
+		CREATE FUNCTION validate(config jsonb) RETURNS void LANGUAGE plpgsql AS $$ BEGIN IF config ? 'bad' THEN RAISE 'bad for %', current_user; END IF; END $$`)
+	alice.Run(`SELECT add_job('slow', '1 min', fixed_schedule => false, check_config => 'validate');
+		SELECT alter_job(add_job('broken', '1 day'), max_retries => 1, retry_period => '40 s')`)
+	alice.Fails(`SELECT add_job('slow', '1 min', '{"bad": 1}', check_config => 'validate')`, "bad for alice")
+	alice.Fails("SELECT add_job('slow', '1 day', timezone => 'Nowhere')", "not recognized")
+	c.Fails(`SELECT alter_job(1000, config => '{"bad": 1}')`, "bad for alice")
+	time.Sleep(2 * time.Minute)
+	c.Want(`SELECT job_id, round(extract(epoch FROM max(start_time) - min(start_time))), max(sqlerrcode) FROM timescaledb_information.job_history GROUP BY 1 ORDER BY 1`,
+		"1000|80|NULL", "1001|40|22012")
+	c.Want(`SELECT check_config, next_start FROM alter_job(1000, config => '{"bad": 1}', check_config => 0, next_start => 'infinity')`, "NULL|infinity")
+	const states = "SELECT job_status FROM timescaledb_information.job_stats ORDER BY job_id"
+	c.Await(states, "Paused", "Scheduled")
+	c.Run("SELECT timescaledb_pre_restore()")
+	c.Await(states, "Paused", "Paused")
+	c.Run("SELECT timescaledb_post_restore()")
+	c.Await(states, "Paused", "Scheduled")
+}

@@ -1,0 +1,107 @@
+package timescaledb
+
+import (
+	_ "embed"
+	"strings"
+	"sync"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/parser"
+	"datapunk/types/datetime"
+)
+
+var (
+	restoring = ext.Setting{Name: "timescaledb.restoring", Kind: "bool", Default: "off",
+		About: "Pauses the policies and jobs of a database for which it is set."}
+	defaultInterval = ext.Setting{Name: "timescaledb.default_chunk_time_interval", Kind: "string",
+		About: "Sets the chunk interval of new hypertables by time that specify none.", More: "An empty string means 7 days.",
+		Check: func(value string) (err error) {
+			if value != "" {
+				_, err = datetime.ParseInterval(value, -1, &datetime.Style{})
+			}
+			return err
+		}}
+)
+
+// isRestoring reads the database's value, which a session without a role does not get.
+func isRestoring(s ext.Session) bool {
+	rows, err := s.System(`SELECT FROM pg_db_role_setting, pg_options_to_table(setconfig)
+		WHERE setdatabase = $1::oid AND setrole = 0 AND CASE option_name WHEN $2 THEN option_value::bool END`, s.Database().OID, restoring.Name)
+	return err == nil && len(rows) > 0 || s.Setting(restoring.Name) == "on"
+}
+
+//go:embed fixed_settings.txt
+var fixedSettingsText string
+
+// fixedSettings maps TimescaleDB's other settings to the values that are true of Datapunk. The first is what SHOW reports.
+var fixedSettings = sync.OnceValue(func() map[string][]string {
+	settings := map[string][]string{}
+	for line := range strings.Lines(fixedSettingsText) {
+		if values, names, ok := strings.Cut(line, ":"); ok && line[0] != '#' {
+			for name := range strings.FieldsSeq(names) {
+				settings[extension+"."+name] = strings.Fields(values)
+			}
+		}
+	}
+	return settings
+})
+
+func assignmentOf(n *pg.Node) *pg.VariableSetStmt {
+	for _, set := range []*pg.VariableSetStmt{n.GetVariableSetStmt(), n.GetAlterSystemStmt().GetSetstmt(), n.GetAlterDatabaseSetStmt().GetSetstmt(), n.GetAlterRoleSetStmt().GetSetstmt()} {
+		if set.GetKind() == pg.VariableSetKind_VAR_SET_VALUE {
+			return set
+		}
+	}
+	return nil
+}
+
+// settingOf returns the one of fixedSettings that a statement sets or shows, or "".
+func settingOf(n *pg.Node) string {
+	name := strings.ToLower(assignmentOf(n).GetName() + n.GetVariableShowStmt().GetName())
+	if !strings.HasPrefix(name, extension+".") {
+		return ""
+	} else if _, fixed := fixedSettings()[name]; !fixed {
+		return ""
+	}
+	return name
+}
+
+// checkSetting refuses a value that would have no effect. A database of an earlier release only gets a warning.
+func checkSetting(s ext.Session, n *pg.Node) error {
+	c, err := s.Catalog()
+	if installed, _ := ext.Installed(s, extension); err != nil || !installed {
+		return err
+	}
+	name, set := settingOf(n), assignmentOf(n)
+	values := fixedSettings()[name]
+	refusal := pgerr.Unsupported("setting \"%s\"", name)
+	if set == nil {
+		switch rows, err := s.System("SELECT coalesce(current_setting($1, true), '')", name); {
+		case err != nil || rows[0].Text(0) != "":
+			return err
+		case len(values) == 0:
+			return refusal
+		}
+		_, err = s.Run(ext.Query{SQL: "SELECT pg_catalog.set_config($1, $2, true)", Args: []any{name, values[0]}})
+		return err
+	}
+	given := strings.ToLower(parser.ConstText(set.Args[0]))
+	for _, value := range values {
+		if value == "*" || value == given || strings.Contains(booleanSpellings[value], " "+given+" ") {
+			return nil
+		}
+	}
+	if len(values) > 0 {
+		refusal = pgerr.Unsupported("a value other than %s for setting \"%s\"", values[0], name)
+	}
+	if hasNewDefaults(c) {
+		return refusal
+	}
+	warn(s, refusal)
+	return nil
+}
+
+var booleanSpellings = map[string]string{"on": " true t yes y 1 ", "off": " false f no n 0 "}
