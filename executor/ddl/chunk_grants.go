@@ -3,14 +3,16 @@ package ddl
 import (
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/types"
 )
 
 // CopyGrants gives a partition the privileges that other roles have on its table and on the table's columns, or with revoke
 // takes them away. It checks no privilege, and skips a partition that has another owner.
-func (x *Executor) CopyGrants(table *desc.Relation, partition types.OID, revoke bool) error {
+func (x *Executor) CopyGrants(table *desc.Relation, chunk types.OID, revoke bool) error {
 	apply := func(r *desc.Relation) (changed bool) {
 		if r.Owner != table.Owner {
 			return false
@@ -32,10 +34,17 @@ func (x *Executor) CopyGrants(table *desc.Relation, partition types.OID, revoke 
 		}
 		return changed
 	}
-	if r := x.Writer.Snapshot().Relation(partition); r == nil || !apply(r.Clone()) {
+	if r := x.Writer.Snapshot().Relation(chunk); r == nil || !apply(r.Clone()) {
 		return nil
 	}
-	return x.editor().changeRelation(partition, func(r *desc.Relation) { apply(r) })
+	return x.editor().changeRelation(chunk, func(r *desc.Relation) { apply(r) })
+}
+
+// InLockOrder returns partitions in the order of their bounds, in which all statements lock them.
+func InLockOrder(c catalog.Snapshot, partitions []*desc.Relation) []*desc.Relation {
+	return slices.SortedStableFunc(slices.Values(partitions), func(a, b *desc.Relation) int {
+		return slices.Compare(partition.Position(c, a), partition.Position(c, b))
+	})
 }
 
 // mergeGrants returns a copy of an ACL with the entries of another added or removed, except the owner's.

@@ -15,7 +15,7 @@ import (
 // before the REVOKE.
 func (x *grantDDL) revokeDerived(before *desc.Relation, u *logical.Grant) error {
 	c := x.Writer.Snapshot()
-	for _, chunk := range derived.Chunks(c, before) {
+	for _, chunk := range InLockOrder(c, derived.Chunks(c, before)) {
 		if chunk.Partition != nil || directPrivileges(chunk, u.Grantees) != 0 {
 			if err := x.grantOn(chunk.ID(), u); err != nil {
 				return err

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
@@ -98,7 +99,7 @@ func followChunks(s ext.Session, c *ext.DDLCommand) error {
 		if err != nil {
 			return err
 		}
-		for _, chunk := range chunks {
+		for _, chunk := range ddl.InLockOrder(c.After, chunks) {
 			if table == nil {
 				err = x.CopyGrants(was, chunk.OID, true)
 			} else if err = x.CopyGrants(table, chunk.OID, false); err == nil && table != after && migrations(c.After) >= chunksMigrationNumber &&

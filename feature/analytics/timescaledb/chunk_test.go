@@ -155,7 +155,7 @@ func TestRetentionFailsNobody(t *testing.T) {
 			c.Run("PREPARE since(int) AS SELECT count(*) FROM m WHERE ts > $1; PREPARE put(int, int) AS INSERT INTO m VALUES ($1), ($2)")
 			sessions.Go(func() {
 				for range 60 {
-					sql := fmt.Sprintf("BEGIN ISOLATION LEVEL %s; EXECUTE put(%d, %d); EXECUTE since(%d); SELECT hypertable_size('m'); TABLE timescaledb_information.chunks; COMMIT",
+					sql := fmt.Sprintf("BEGIN ISOLATION LEVEL %s; EXECUTE put(%d, %d); EXECUTE since(%d); SELECT hypertable_size('m'), hypertable_compression_stats('m'); TABLE timescaledb_information.chunks; COMMIT",
 						level, rand.N(50), rand.N(50), rand.N(50))
 					if i > 1 {
 						sql = fmt.Sprintf("SELECT drop_chunks('m', %d)", rand.N(50))

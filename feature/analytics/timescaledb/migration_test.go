@@ -27,6 +27,7 @@ func TestMigration(t *testing.T) {
 
 	c = n.As("postgres")
 	c.Await("SELECT to_regproc('set_integer_now_func') IS NOT NULL", "t")
+	c.Want("SELECT count(*) FROM show_chunks('sale', created_before => interval '1 hour')", "0")
 	c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")
 	c.Await(sums, "11 2 4 8")
 	c.Want("SELECT count(*) FROM timescaledb_information.chunks WHERE is_compressed", "1")

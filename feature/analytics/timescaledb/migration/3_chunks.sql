@@ -10,7 +10,7 @@ BEGIN
   END IF;
   -- This stands in for the creation time of older chunks.
   EXECUTE format('CREATE FUNCTION _timescaledb_functions.upgraded_at() RETURNS timestamptz LANGUAGE sql STABLE AS %L',
-    format('SELECT pg_catalog.to_timestamp(%s)', extract(epoch FROM now())));
+    format('SELECT pg_catalog.to_timestamp(%s)', extract(epoch FROM clock_timestamp())));
 END $$;
 
 CREATE FUNCTION _timescaledb_functions.create_hypertable(regclass, name, text, bool, bool, bool, name, int, name, name) RETURNS bool
@@ -40,6 +40,19 @@ SELECT h.nspname AS hypertable_schema, h.relname AS hypertable_name, n.nspname A
     _timescaledb_functions.upgraded_at()) AS chunk_creation_time
 FROM _timescaledb_functions.hypertable h CROSS JOIN _timescaledb_functions.chunk_ranges(h.oid) JOIN pg_class c ON c.oid = chunk
   JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_tablespace t ON t.oid = reltablespace;
+
+-- show_chunks keeps retention from the chunks meanwhile.
+CREATE OR REPLACE FUNCTION @extschema@.chunk_compression_stats(hypertable regclass)
+RETURNS TABLE (chunk_schema name, chunk_name name, compression_status text,
+  before_compression_table_bytes bigint, before_compression_index_bytes bigint, before_compression_toast_bytes bigint, before_compression_total_bytes bigint,
+  after_compression_table_bytes bigint, after_compression_index_bytes bigint, after_compression_toast_bytes bigint, after_compression_total_bytes bigint, node_name name)
+LANGUAGE sql STRICT AS $$
+  SELECT n.nspname, c.relname, CASE WHEN is_compressed THEN 'Compressed' ELSE 'Uncompressed' END,
+    table_bytes_before, index_bytes_before, 0 * table_bytes_before, table_bytes_before + index_bytes_before,
+    table_bytes, index_bytes, 0 * table_bytes, table_bytes + index_bytes, NULL::name
+  FROM unnest(ARRAY(SELECT @extschema@.show_chunks(t.oid) FROM _timescaledb_functions.time_series t WHERE t.oid = $1)) WITH ORDINALITY s (shown, place)
+    JOIN _timescaledb_functions.chunk_ranges($1) ON chunk = shown JOIN pg_catalog.pg_class c ON c.oid = chunk JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+    LEFT JOIN LATERAL pg_datapunk.compression(shown) ON is_compressed ORDER BY place $$;
 
 -- Jobs. is_default marks the policy that came with CREATE TABLE, which the user's own replaces. An infinite start pauses a job.
 
