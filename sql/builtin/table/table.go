@@ -43,9 +43,15 @@ func unnest(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	return &elements{a: a, typeOf: c.Env.Names.TypeByOID}, nil
 }
 
+// isField reports whether the only result column is a field of the elements, not the elements themselves.
+func (e *elements) isField(column *types.Type) bool {
+	element := e.a.Elems.Type.Root()
+	return (element.Kind == types.Composite || element == types.Record) && column.Root().OID != element.OID
+}
+
 func (e *elements) Next(out []*vector.Vector, max int) (int, error) {
 	n := min(max, e.a.N-e.at)
-	if len(out) > 1 { // an array of composites gives columns
+	if len(out) > 1 || len(out) == 1 && n > 0 && e.isField(out[0].Type) { // an array of composites gives columns
 		for k := range n {
 			if err := function.SpreadRow(out, k, e.a.Elems, e.at+k, e.typeOf); err != nil {
 				return k, err
