@@ -98,7 +98,8 @@ func (m Maintainer) Materialize(view *desc.Relation, window *bind.TimeWindow, q 
 		run, err := session.PrepareAdjusted(q, func(b *bind.Binder) {
 			b.Unsecured, b.Unforced = false, false
 			if b.Fills, b.Window, b.StoredBuckets = view.OID, window, true; window != nil {
-				b.Expands = view.OID
+				// One that follows commits is told only of changes to stored buckets.
+				b.Expands, b.StoredBuckets = view.OID, view.Follow() != desc.FollowOff
 			}
 		})
 		if err == nil {

@@ -119,7 +119,10 @@ func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, o ref
 	if err != nil {
 		return nil, err
 	}
-	err = withRefresher(s, oid, func(r *refresher) error {
+	err = withRefresher(s, oid, func(r *refresher) (err error) {
+		if buckets, err = r.closeEnd(buckets); err != nil {
+			return err
+		}
 		if o.verbose && !o.force && buckets.Intersect(r.state.Invalid) == nil {
 			notice(s, "continuous aggregate \"%s\" is already up-to-date", view.Name)
 		}
@@ -136,6 +139,29 @@ func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, o ref
 		return r.follow()
 	})
 	return buckets, err
+}
+
+// closeEnd ends an open window over a real-time source with the newest bucket that either aggregate stores, as TimescaleDB does.
+// Later ones would raise the watermark above rows whose changes are not logged yet.
+func (r *refresher) closeEnd(window partition.Ranges) (partition.Ranges, error) {
+	source := r.c.Relation(r.source.OID)
+	if window == nil || window[len(window)-1].Last != math.MaxInt64 || !source.RealTime() || r.view.Follow() != desc.FollowOff {
+		return window, nil
+	}
+	lower, err := aggregateOf(r.s, r.c, source)
+	if err != nil {
+		return nil, err
+	}
+	var covered partition.Ranges
+	for _, a := range []*aggregate{lower, r.aggregate} {
+		stored, err := a.storedWithin(r.s, r.c, partition.AllKeys)
+		if err != nil {
+			return nil, err
+		} else if stored != nil {
+			covered = covered.Union(partition.Range{First: math.MinInt64, Last: r.end(a.start(stored[0].Last))})
+		}
+	}
+	return window.Intersect(covered), nil
 }
 
 // refreshView is REFRESH MATERIALIZED VIEW for an aggregate: refresh_view(view, WITH NO DATA, CONCURRENTLY).

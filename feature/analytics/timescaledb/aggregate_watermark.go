@@ -15,7 +15,7 @@ import (
 
 // watermark is the kernel of watermark(view, newest stored bucket, type of the result). A real-time query computes the buckets from
 // there on. While an aggregate follows every commit, its newest bucket is still being filled, and is computed too. The same holds
-// over a real-time source, whose own watermark may lie within that bucket.
+// if its refreshes read only the stored part of a real-time source, which may end within that bucket.
 func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 	s, err := ext.SessionOf(call.Env)
 	if err != nil {
@@ -36,7 +36,7 @@ func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Ve
 	if !args[1].Null(i) {
 		key = partition.Integer(args[1], i)
 		last := a.end(key)
-		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() && !view.Follow().All() && !a.source.RealTime() || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
+		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() && !view.Follow().All() && (view.Follow() == desc.FollowOff || !a.source.RealTime()) || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
 			key = last + 1
 		} else if !a.grid.separates(key) {
 			key = a.start(key)
