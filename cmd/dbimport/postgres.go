@@ -20,8 +20,11 @@ type postgresImport struct {
 	source *session
 	name   string // of the publication, the slot and the subscription
 
-	excluded map[string]bool // the relations that the filter leaves out
-	baseline baseline
+	excluded  map[string]bool      // the relations that the filter leaves out, and the internal ones of TimescaleDB
+	timescale *timescale           // or nil
+	scripts   [2][]scriptStatement // of pg_dump, if openSnapshot has run it
+	diverted  []*diverted          // until they are verified
+	baseline  baseline
 
 	created                        bool    // this run has created the target database
 	formerLocale                   *locale // of the target database, if this run has changed it
@@ -54,15 +57,14 @@ func (p *postgresImport) run() error {
 	switch {
 	case err != nil:
 		return err
-	case p.check:
-		return p.checkDatabase()
-	case p.follow || p.cutover || p.abandon:
+	case p.abandon:
 		return p.replicate()
+	case p.check:
+		return inOrder(p.openSnapshot, p.checkDatabase)
+	case p.follow || p.cutover:
+		return inOrder(p.readTimescale, p.replicate)
 	}
-	if err := p.source.exec(beginSnapshot); err != nil {
-		return err
-	}
-	return p.copyDatabase()
+	return inOrder(p.openSnapshot, func() error { return p.copyDatabase() })
 }
 
 const beginSnapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY"
@@ -109,9 +111,13 @@ type pgTable struct {
 	// publishable is false if publishing the table would fail or make the source's updates fail, or if the target would have to find
 	// its rows by a type that may have no equality.
 	publishable bool
+	hypertable  *hypertable // or nil
 }
 
 func (t pgTable) query() string {
+	if t.hypertable != nil {
+		return "SELECT " + t.columns + " FROM " + t.name
+	}
 	return "SELECT " + t.columns + " FROM ONLY " + t.name + " " + t.condition
 }
 
@@ -146,9 +152,13 @@ func (p *postgresImport) tables() (tables []pgTable, _ error) {
 		(SELECT string_agg(', "' || replace(attname, '"', '""') || '"', '' ORDER BY attnum) FROM pg_attribute
 			WHERE attrelid = c.oid AND NOT attisdropped AND attgenerated <> '' AND NOT ($1 AND atttypid = 'tsvector'::regtype))`+
 		userRelations+"AND relkind = 'r' ORDER BY 1", fmt.Sprint(p.otherStemmers))
+	hypertables := map[string]*hypertable{}
+	for _, h := range p.selectedHypertables() {
+		hypertables[h.name] = h
+	}
 	for _, row := range rows {
 		if !p.excluded[row[0]] {
-			tables = append(tables, pgTable{row[0], row[1], row[2], row[4], row[3] == "t"})
+			tables = append(tables, pgTable{row[0], row[1], row[2], row[4], row[3] == "t", hypertables[row[0]]})
 		}
 	}
 	return tables, err
@@ -188,6 +198,9 @@ func (p *postgresImport) copyDatabase(last ...func() error) error {
 		p.baseline.Objects = hashObjects(slices.Concat(before, after))
 		p.baseline.Shapes, err = p.shapes(p.source, publicationFeed)
 	}
+	if err == nil && p.selectedHypertables() != nil {
+		err = p.announceOmissions(tables, before, after)
+	}
 	if err != nil {
 		return err
 	}
@@ -202,9 +215,11 @@ func (p *postgresImport) copyDatabase(last ...func() error) error {
 			}
 			return err
 		},
-		p.copySequences, p.copyLargeObjects,
+		p.copyAggregates, p.copySequences, p.copyLargeObjects,
 		func() error { return p.adoptJobs(tables) },
-		func() error { return cmp.Or(p.source.exec("COMMIT"), p.restore(after), inOrder(last...)) },
+		func() error { return cmp.Or(p.source.exec("COMMIT"), p.restore(after)) },
+		p.verifyDiverted, p.addTimescaleJobs,
+		func() error { return inOrder(last...) },
 		p.copyBehaviour,
 		func() error { return p.commit(len(tables)) })
 }
@@ -219,22 +234,15 @@ func (p *postgresImport) copyBehaviour() error {
 	return inOrder(p.storeLevel, p.restrictCreateRole, p.copySettings, p.copyOwner)
 }
 
-// checkDatabase is --check. It restores the schema, without rows, in a transaction that it rolls back.
+// checkDatabase is --check.
 func (p *postgresImport) checkDatabase() error {
 	var tables []pgTable
 	var before, after []scriptStatement
 	err := inOrder(
-		func() error { return cmp.Or(p.source.exec(beginSnapshot), p.target.exec("BEGIN")) },
 		func() (err error) { tables, err = p.tables(); return cmp.Or(err, p.filter.check(len(tables))) },
 		p.compareBehaviour,
 		func() (err error) { before, after, err = p.dumpSchema(); return err },
-		p.createRoles, p.copyDatabasePrivileges, p.compareDatabases,
-		func() error { return p.restore(before) },
-		func() (err error) { tables, err = p.existing(tables); return err },
-		func() error { return p.adoptJobs(tables) },
-		func() error { return p.restore(after) },
-		p.copyBehaviour,
-		func() error { return p.target.exec("ROLLBACK") })
+		func() error { return p.rehearse(&tables, before, after) })
 	if err == nil && p.follow {
 		err = p.checkFollowing(tables)
 	}
@@ -244,6 +252,19 @@ func (p *postgresImport) checkDatabase() error {
 	}
 	p.printf("checked, and nothing imported; tables: %d", len(tables))
 	return nil
+}
+
+// rehearse does all but copy rows, and rolls back. It removes the tables that cannot be created.
+func (p *postgresImport) rehearse(tables *[]pgTable, before, after []scriptStatement) error {
+	return inOrder(
+		func() error { return p.target.exec("BEGIN") },
+		p.createRoles, p.copyDatabasePrivileges, p.compareDatabases,
+		func() error { return p.restore(before) },
+		func() (err error) { *tables, err = p.existing(*tables); return err },
+		func() error { return p.adoptJobs(*tables) },
+		func() error { return p.restore(after) },
+		p.addTimescaleJobs, p.copyBehaviour,
+		func() error { return p.target.exec("ROLLBACK") })
 }
 
 // existing returns the tables that the target has, and reports the others.
@@ -267,12 +288,26 @@ func (p *postgresImport) existing(tables []pgTable) (found []pgTable, _ error) {
 }
 
 func (p *postgresImport) copyTable(t pgTable) error {
-	var sum checksum
-	in := p.target.startCopy(t.name, t.columns, &sum)
-	if err := in.end(p.source.copyOut(in, t.query())); err != nil {
-		return fmt.Errorf("cannot copy %s: %w", t.name, err)
+	if t.hypertable != nil {
+		return p.copyHypertable(t)
+	} else if isDiverted(t.name) {
+		return p.copyDiverted(t)
 	}
-	return p.verifyTable(t, &sum)
+	sum, err := p.copyRows(t.name, t.columns, t.query())
+	if err != nil {
+		return err
+	}
+	return p.verifyTable(t, sum)
+}
+
+// copyRows adds the result of a query on the source to a table of the target.
+func (p *postgresImport) copyRows(table, columns, query string) (*checksum, error) {
+	var sum checksum
+	in := p.target.startCopy(table, columns, &sum)
+	if err := in.end(p.source.copyOut(in, query)); err != nil {
+		return nil, fmt.Errorf("cannot copy %s: %w", table, err)
+	}
+	return &sum, nil
 }
 
 // verifyTable compares a table on both sides. copied is the checksum of the rows that were just copied, or nil.

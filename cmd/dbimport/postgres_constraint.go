@@ -1,7 +1,5 @@
 package dbimport
 
-import "encoding/json"
-
 // unvalidatedConstraints returns the statements that drop and add the NOT VALID constraints of domains, and those that the tables
 // in the JSON array $1 have or inherit. Foreign keys are left out, since the cutover does not check them.
 const unvalidatedConstraints = `SELECT format('ALTER %s DROP CONSTRAINT %I', owner, conname),
@@ -18,8 +16,7 @@ func (p *postgresImport) withoutUnvalidatedConstraints(tables []string, step fun
 	if len(tables) == 0 {
 		return step()
 	}
-	names, _ := json.Marshal(tables)
-	rows, err := p.target.query(unvalidatedConstraints, string(names))
+	rows, err := p.target.query(unvalidatedConstraints, jsonArray(tables))
 	if err != nil {
 		return err
 	}

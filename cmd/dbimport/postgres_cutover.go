@@ -30,7 +30,7 @@ func (p *postgresImport) cutOver() error {
 		c.checkDrift, c.compareSchemas, p.compareBehaviour, p.createRoles, p.copyDatabasePrivileges, c.detachPartitions,
 		func() error { return p.restore(c.before) },
 		func() (err error) { c.stored, err = p.existing(c.stored); return err },
-		c.reconcile, p.copySequences, p.copyLargeObjects, c.finishSchema,
+		c.reconcile, p.copySequences, p.copyLargeObjects, c.finishSchema, p.verifyDiverted,
 		func() error { return p.withSourceSettings(c.refreshViews) },
 		func() error { return p.adoptJobs(c.stored) },
 		func() error { return p.source.exec("COMMIT") },
@@ -160,7 +160,9 @@ func (c *pgCutover) reconcile() error {
 	}
 	return c.withoutUnvalidatedConstraints(again, func() (err error) {
 		for i := 0; err == nil && i < len(c.stored); i++ {
-			if t := c.stored[i]; c.copiesAgain(t) {
+			if t := c.stored[i]; isDiverted(t.name) {
+				err = c.copyTable(t)
+			} else if c.copiesAgain(t) {
 				err = cmp.Or(c.target.exec("DELETE FROM ONLY "+t.name+" "+t.condition), c.copyTable(t))
 			} else if !c.noVerify {
 				err = c.verifyTable(t, nil)

@@ -1,6 +1,9 @@
 package dbimport
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // pgRelation is a table, view or sequence of the source.
 type pgRelation struct {
@@ -29,7 +32,9 @@ func (p *postgresImport) relations() (map[string]*pgRelation, error) {
 	}
 	byOID := map[string]*pgRelation{}
 	for _, row := range rows {
-		byOID[row[0]] = &pgRelation{qualified: row[1], schema: row[2], name: row[3], kind: row[4]}
+		if !p.excluded[row[1]] && !isDiverted(row[1]) { // no pattern applies to what belongs to timescaledb
+			byOID[row[0]] = &pgRelation{qualified: row[1], schema: row[2], name: row[3], kind: row[4]}
+		}
 	}
 	rows, err = p.source.query(`SELECT inhrelid, inhparent FROM pg_inherits
 		UNION SELECT objid, refobjid FROM pg_depend JOIN pg_sequence ON seqrelid = objid WHERE classid = 'pg_class'::regclass AND refclassid = classid
@@ -46,6 +51,9 @@ func (p *postgresImport) relations() (map[string]*pgRelation, error) {
 // applyFilter finds the excluded relations. A pattern covers a table's partitions and children, a table needs its parents, and
 // a sequence goes with its tables.
 func (p *postgresImport) applyFilter() error {
+	if p.excluded = map[string]bool{}; p.timescale != nil {
+		maps.Copy(p.excluded, p.timescale.internal)
+	}
 	if !p.filter.active() {
 		return nil
 	}
@@ -56,7 +64,6 @@ func (p *postgresImport) applyFilter() error {
 			r.want()
 		}
 	}
-	p.excluded = map[string]bool{}
 	for _, r := range relations {
 		if r.kind == "S" {
 			r.wanted = r.parents == nil || slices.ContainsFunc(r.parents, func(t *pgRelation) bool { return t.wanted })

@@ -95,7 +95,11 @@ func (p *postgresImport) checkFollowing(tables []pgTable) error {
 		return cmp.Or(err, fmt.Errorf("the source needs wal_level = logical, but has %s", level))
 	}
 	for _, t := range tables {
-		if !t.publishable {
+		if t.name == dumpedBuckets {
+			if views, err := p.storedAggregates(); views != nil || err != nil {
+				return cmp.Or(err, fmt.Errorf("continuous aggregate %s cannot be followed\n  Exclude it, or import without --follow", views[0]))
+			}
+		} else if !t.publishable && !isDiverted(t.name) {
 			p.report.Changed(t.name, atCutover)
 		}
 	}

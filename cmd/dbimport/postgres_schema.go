@@ -44,6 +44,16 @@ func (p *postgresImport) findPgDump() (best string, _ error) {
 
 // dumpSchema returns the scripts to run before and after the data, as of the source's snapshot.
 func (p *postgresImport) dumpSchema() (before, after []scriptStatement, err error) {
+	if before, after = p.scripts[0], p.scripts[1]; before == nil {
+		before, after, err = p.dumpScripts()
+	}
+	if err == nil && p.timescale != nil {
+		return p.adaptScripts(before, after)
+	}
+	return before, after, err
+}
+
+func (p *postgresImport) dumpScripts() (before, after []scriptStatement, err error) {
 	program, err := p.findPgDump()
 	if err != nil {
 		return nil, nil, err
@@ -62,7 +72,7 @@ func (p *postgresImport) runPgDump(program, snapshot, section string) ([]scriptS
 	command := exec.CommandContext(p.ctx, program, "--section="+section, "--snapshot="+snapshot, "--encoding=UTF8", "--no-password",
 		"--no-blobs", "--no-publications", "--no-subscriptions", "--no-tablespaces", fmt.Sprint("--lock-wait-timeout=", p.timeout.Milliseconds()),
 		"--dbname="+p.conninfo(""))
-	for name := range p.excluded {
+	for _, name := range p.exclusions() {
 		command.Args = append(command.Args, "--exclude-table="+name)
 	}
 	command.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") }),
@@ -128,7 +138,12 @@ func storeGenerated(sql string) string {
 
 // restore runs a script, and reports the objects that the target refuses.
 func (p *postgresImport) restore(script []scriptStatement) error {
-	return p.withoutDefaultPrivileges(func() error { return p.runScript(script) })
+	return p.withoutDefaultPrivileges(func() (err error) {
+		if p.selectedHypertables() != nil {
+			script, err = p.runReady(script)
+		}
+		return cmp.Or(err, p.runScript(script))
+	})
 }
 
 // runStatement returns the target's refusal, unless that concerns an extension which can be skipped.
@@ -137,6 +152,9 @@ func (p *postgresImport) runStatement(s scriptStatement) (refusal *pgconn.PgErro
 	if strings.HasPrefix(s.sql, "REFRESH ") {
 		err := p.withSourceSettings(attempt)
 		return refusal, err
+	} else if p.timescale != nil && strings.HasPrefix(s.sql, createMaterialized) { // an aggregate keeps the time zone of its creation
+		zone := cmp.Or(p.sourceSettings[settingKey{name: "timezone"}].value, "UTC")
+		s.sql = "SET timezone = " + literal(zone) + "; " + s.sql + "; SET timezone = UTC"
 	}
 	if err := attempt(); err != nil || refusal == nil || p.ofSkippedExtension(s.object) && isMissing(refusal) {
 		return nil, err
@@ -178,7 +196,7 @@ func (p *postgresImport) runScript(script []scriptStatement) error {
 			p.report.Changed(s.object, "the target has an object of this name, which is kept")
 		case refusal.Code == string(pgerr.DuplicateTable):
 			return fmt.Errorf("cannot create %s: %s\n  Import into an empty database", s.object, refusal.Message)
-		case strings.HasPrefix(s.sql, "CREATE"):
+		case strings.HasPrefix(s.sql, "CREATE") || strings.HasPrefix(s.sql, "SELECT"):
 			failed = s.object
 			p.report.Omitted(s.object, refusal.Message)
 		default:

@@ -39,6 +39,8 @@ var (
 	compressionMigration string
 	//go:embed migration/3_api.sql
 	apiMigration string
+	//go:embed migration/3_import.sql
+	importMigration string
 )
 
 // Applications such as Zabbix read it to learn whether compression is available.
@@ -48,7 +50,7 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
-		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration},
+		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration + importMigration},
 		Settings:   []ext.Setting{license, maxRestoreSize, restoring, defaultInterval}, Health: health, Start: newJobSlots, Utility: utilityHook})
 }
 
@@ -122,6 +124,8 @@ func symbol(name string) *function.Impl {
 		impl = ext.Function(dumpState)
 	case "ts_divert_buckets":
 		impl = ext.Trigger(divertBuckets)
+	case "ts_import_state":
+		impl = ext.Function(importState)
 	case "ts_cutoff":
 		impl = ext.Function(cutoffText)
 	case "ts_set_compressed":
