@@ -169,4 +169,5 @@ func testRefreshInBatches(t *testing.T) {
 	c.Want("CALL run_job("+job+");"+sums, "1 4 8")
 	c.Run("UPDATE sale SET amount = amount * 10; SELECT alter_job(" + job + `, config => '{"buckets_per_batch": 1}', next_start => now())`)
 	c.Await(sums, "10 20 40 80")
+	c.Want(`TRUNCATE daily; CALL refresh_continuous_aggregate('daily', NULL, NULL, options => '{"buckets_per_batch": 3, "max_batches_per_execution": 1}');`+sums, "20 40 80")
 }

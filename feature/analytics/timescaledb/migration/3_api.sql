@@ -4,6 +4,7 @@ SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 -- These get other signatures. Users' views and routines may depend on the old ones, which therefore only leave the search path.
 ALTER FUNCTION @extschema@.alter_job(int, interval, interval, int, interval, bool, jsonb, timestamptz, bool, timestamptz, text) SET SCHEMA _timescaledb_functions;
 ALTER FUNCTION @extschema@.remove_continuous_aggregate_policy(regclass, bool) SET SCHEMA _timescaledb_functions;
+ALTER PROCEDURE @extschema@.refresh_continuous_aggregate(regclass, "any", "any", bool) SET SCHEMA _timescaledb_functions;
 
 -- Jobs
 
@@ -77,6 +78,9 @@ RETURNS TABLE (job_id int, schedule_interval interval, max_runtime interval, max
 CREATE FUNCTION @extschema@.remove_continuous_aggregate_policy(continuous_aggregate regclass, if_not_exists bool = false, if_exists bool = NULL) RETURNS void
 LANGUAGE sql AS $$ SELECT _timescaledb_functions.remove_policy('refresh_continuous_aggregate', $1, coalesce($3, $2)) $$;
 
+CREATE PROCEDURE @extschema@.refresh_continuous_aggregate(continuous_aggregate regclass, window_start "any", window_end "any", force bool = false, options jsonb = NULL)
+  AS 'MODULE_PATHNAME', 'ts_refresh' LANGUAGE C;
+
 -- The new signatures take over the privileges of the old ones.
 DO $$
 DECLARE
@@ -85,7 +89,8 @@ DECLARE
 BEGIN
   FOR r IN SELECT successor.oid::regprocedure AS routine, moved.oid AS old, moved.proacl, moved.proowner FROM pg_extension, pg_proc moved, pg_proc successor
     WHERE extname = 'timescaledb' AND moved.pronamespace = '_timescaledb_functions'::regnamespace AND moved.proacl IS NOT NULL
-      AND successor.pronamespace = extnamespace AND successor.proname = moved.proname AND moved.proname IN ('alter_job', 'remove_continuous_aggregate_policy')
+      AND successor.pronamespace = extnamespace AND successor.proname = moved.proname
+      AND moved.proname IN ('alter_job', 'remove_continuous_aggregate_policy', 'refresh_continuous_aggregate')
       AND successor.oid > '_timescaledb_functions.job_runs()'::regprocedure::oid AND successor.proowner = quote_ident(CURRENT_USER)::regrole::oid
   LOOP
     EXECUTE format('REVOKE ALL ON ROUTINE %s FROM PUBLIC', r.routine);
