@@ -39,7 +39,8 @@ step (rank, level, kind, owner, statement, source) AS (
      FROM col c JOIN pg_type t ON t.oid = c.atttypid WHERE c.attrelid = m.oid),
     CASE WHEN NOT m.plain THEN 'PARTITION BY ' || pg_get_partkeydef(m.oid) END, 'WITH (' ||
       (SELECT string_agg(format('%I = %L', option_name, option_value), ', ') FROM pg_options_to_table(m.reloptions)
-       WHERE NOT m.plain OR option_name NOT IN ('datapunk.auto_partition', 'datapunk.global_unique', 'datapunk.hash_column', 'datapunk.hash_partitions',
+       WHERE NOT m.plain OR option_name NOT IN ('datapunk.auto_partition', 'datapunk.global_unique', 'datapunk.partition_schema', 'datapunk.partition_prefix',
+         'datapunk.hash_column', 'datapunk.hash_partitions',
          'datapunk.integer_now')) || ')'), NULL::text
   FROM member m
   UNION ALL SELECT 2, m.level, 'm', m.relowner, format('ALTER TABLE %s ATTACH PARTITION %s %s', i.inhparent::regclass, m.name, pg_get_expr(m.relpartbound, m.oid)), NULL

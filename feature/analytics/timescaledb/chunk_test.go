@@ -191,6 +191,9 @@ func TestChunkSchema(t *testing.T) {
 	c.Want(listChunks, chunks...)
 	alice.Want("SELECT table_name, table_type FROM information_schema.tables WHERE table_schema = 'public' AND table_name < 'p' ORDER BY 1", "daily|VIEW", "m|BASE TABLE", "own|BASE TABLE")
 	alice.Want("SELECT column_name FROM information_schema.columns JOIN information_schema.views USING (table_name) WHERE table_name = 'daily' ORDER BY 1", "count", "time_bucket")
+	alice.Want(`CREATE MATERIALIZED VIEW unnamed WITH (tsdb.continuous) AS SELECT count(*) FROM m GROUP BY time_bucket('1 day', ts);
+		SELECT column_name FROM information_schema.columns WHERE table_name = 'unnamed'`, "count")
+	alice.Run("DROP MATERIALIZED VIEW unnamed")
 	bob.Fails("CREATE TABLE _timescaledb_internal.t ()", "permission denied")
 	alice.Fails("CREATE FUNCTION _timescaledb_internal.f() RETURNS int RETURN 1", "permission denied")
 	alice.Fails("CREATE TABLE x (ts timestamp) WITH (tsdb.hypertable, tsdb.associated_schema = timescaledb_information)", "permission denied")
@@ -277,4 +280,14 @@ func TestDefaultPolicy(t *testing.T) {
 	alice.Fails("CALL add_columnstore_policy('a', interval '4 days')", "already exists")
 	c.Run("CREATE ROLE nobody; GRANT CREATE ON SCHEMA public TO nobody; SET ROLE nobody")
 	wantNotice(t, c, "CREATE TABLE f (ts timestamptz) WITH (tsdb.hypertable)", "cannot log in")
+}
+
+func TestRestoreHypertableAsTable(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "datapunk.history=1h")
+	n.Run("CREATE EXTENSION timescaledb; CREATE TABLE m (ts timestamp) WITH (tsdb.hypertable, tsdb.associated_table_prefix = x); INSERT INTO m VALUES ('2024-01-04')")
+	moment := n.Run("SELECT clock_timestamp() FROM pg_sleep(0.05)")
+	n.Run("SELECT drop_chunks('m', date '2025-01-01')")
+	n.Run("CALL datapunk.restore_table('m', as_of => '" + moment + "', new_name => 'before')")
+	n.Want("SELECT count(*) FROM before", "1")
 }

@@ -45,7 +45,8 @@ func derivations() []derivation {
 	}
 	const quarantine = "SELECT datapunk.add_expectation('t', 'positive', 'n > 0', 'quarantine', 'e');"
 	return []derivation{
-		{"chunk", chunked + insertRow + "DO $$BEGIN EXECUTE format('ALTER TABLE %s RENAME TO d', (SELECT show_chunks('t'))); END$$", "d", nil},
+		{"chunk", chunked + insertRow + "DO $$BEGIN EXECUTE format('ALTER TABLE %s RENAME TO d', (SELECT show_chunks('t'))); END$$;" +
+			"ALTER TABLE _timescaledb_internal.d SET SCHEMA public", "d", nil},
 		{"view", insertRow + "CREATE VIEW d AS TABLE t", "d", view},
 		{"materialized", insertRow + "CREATE VIEW v AS SELECT t::text, n FROM t; CREATE MATERIALIZED VIEW d AS TABLE v", "d", stored},
 		{"atomic", through("BEGIN ATOMIC SELECT illness FROM t; END"), "d", stored},

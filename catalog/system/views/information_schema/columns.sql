@@ -36,7 +36,7 @@ FROM (SELECT a.*, CASE WHEN t.typtype = 'd' THEN t.typtypmod ELSE a.atttypmod EN
      LEFT JOIN (pg_collation co JOIN pg_namespace nco ON nco.oid = co.collnamespace) ON co.oid = a.attcollation AND NOT (nco.nspname = 'pg_catalog' AND co.collname = 'default')
      LEFT JOIN pg_sequence q
        ON q.seqrelid = CASE WHEN a.attidentity <> '' THEN to_regclass(pg_get_serial_sequence(concat(quote_ident(nc.nspname), '.', quote_ident(c.relname)), a.attname)) END
-WHERE NOT pg_is_other_temp_schema(nc.oid) AND a.attnum > 0 AND NOT a.attisdropped AND (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%')
+WHERE NOT pg_is_other_temp_schema(nc.oid) AND a.attnum > 0 AND NOT a.attisdropped AND (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%' AND a.attname <> 'datapunk_bucket')
   AND (pg_has_role(c.relowner, 'USAGE') OR has_column_privilege(c.oid, a.attnum, 'SELECT, INSERT, UPDATE, REFERENCES'));
 
 CREATE VIEW column_udt_usage AS
@@ -47,7 +47,7 @@ FROM pg_attribute a
      JOIN pg_type t ON t.oid = a.atttypid
      JOIN pg_type y ON y.oid = CASE WHEN t.typtype = 'd' THEN t.typbasetype ELSE t.oid END
      JOIN pg_namespace ny ON ny.oid = y.typnamespace
-WHERE a.attnum > 0 AND NOT a.attisdropped AND (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%') AND pg_has_role(y.typowner, 'USAGE');
+WHERE a.attnum > 0 AND NOT a.attisdropped AND (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%' AND a.attname <> 'datapunk_bucket') AND pg_has_role(y.typowner, 'USAGE');
 
 CREATE VIEW column_domain_usage AS
 SELECT current_database(), nt.nspname, t.typname, current_database(), nc.nspname, c.relname, a.attname
@@ -56,7 +56,7 @@ FROM pg_attribute a
      JOIN pg_namespace nc ON nc.oid = c.relnamespace
      JOIN pg_type t ON t.oid = a.atttypid
      JOIN pg_namespace nt ON nt.oid = t.typnamespace
-WHERE t.typtype = 'd' AND a.attnum > 0 AND NOT a.attisdropped AND (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%') AND pg_has_role(t.typowner, 'USAGE');
+WHERE t.typtype = 'd' AND a.attnum > 0 AND NOT a.attisdropped AND (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%' AND a.attname <> 'datapunk_bucket') AND pg_has_role(t.typowner, 'USAGE');
 
 CREATE VIEW column_column_usage AS
 SELECT DISTINCT current_database(), n.nspname, c.relname, s.attname, g.attname

@@ -36,11 +36,11 @@ SELECT g.rolname, coalesce(r.rolname, 'PUBLIC'), current_database(), n.nspname, 
        CASE WHEN pg_has_role(x.grantee, x.relowner, 'USAGE') OR x.is_grantable THEN 'YES' ELSE 'NO' END
 FROM (SELECT c.relname, c.relnamespace, c.relowner, a.attname, e.grantor, e.grantee, e.privilege_type, e.is_grantable
       FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid CROSS JOIN LATERAL aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) e
-      WHERE (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%') AND a.attnum > 0 AND NOT a.attisdropped
+      WHERE (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%' AND a.attname <> 'datapunk_bucket') AND a.attnum > 0 AND NOT a.attisdropped
       UNION
       SELECT c.relname, c.relnamespace, c.relowner, a.attname, e.grantor, e.grantee, e.privilege_type, e.is_grantable
       FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid CROSS JOIN LATERAL aclexplode(coalesce(a.attacl, acldefault('c', c.relowner))) e
-      WHERE (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%') AND a.attnum > 0 AND NOT a.attisdropped) x
+      WHERE (c.relkind IN ('r', 'v', 'f', 'p') OR c.relkind = 'm' AND c.reloptions::text LIKE '%datapunk.bucket\_column=%' AND a.attname <> 'datapunk_bucket') AND a.attnum > 0 AND NOT a.attisdropped) x
      JOIN pg_namespace n ON n.oid = x.relnamespace
      JOIN pg_authid g ON g.oid = x.grantor
      LEFT JOIN pg_authid r ON r.oid = x.grantee
