@@ -21,7 +21,7 @@ func fails(sql, condition string) string {
 }
 
 // aggregate returns the fixture of a continuous aggregate, with one bucket whose chunk is dropped.
-func aggregate(kind, name, data, parameters string, refuses ...string) Fixture {
+func aggregate(kind, name, data, parameters string) Fixture {
 	view := "public." + name
 	refresh := "CALL refresh_continuous_aggregate('" + view + "', NULL, NULL)"
 	return Fixture{
@@ -35,7 +35,7 @@ func aggregate(kind, name, data, parameters string, refuses ...string) Fixture {
 		Exercise: insert + "\n\n" + refresh,
 		Works:    "SELECT max(max) = {n} AND sum(count) = 1 + (SELECT count(*) FROM {table}) FROM ONLY " + view,
 		Recreate: []string{"undrop"},
-		Refuses:  append(refuses, "pgroll", "retype column", "drop its column", "clean restore"),
+		Refuses:  []string{"pgroll", "retype column", "drop its column", "clean restore"},
 	}
 }
 
@@ -136,7 +136,7 @@ func fixtures(url string) []Fixture {
 		Exercise: insertOld + "\n\nDO $$ DECLARE j int = job_id FROM timescaledb_information.jobs WHERE hypertable_name IS NULL; BEGIN CALL run_job(j); END $$",
 		Works:    lacksRow, Recreate: []string{"undrop"}, // with its procedure
 		Refuses: []string{"pgroll", "retype column", "drop its column"},
-	}, aggregate("following aggregate", "following", "", ""), aggregate("windowed aggregate", "windowed", " WITH NO DATA", ", timescaledb.materialized_only = false", "merge definition"), {
+	}, aggregate("following aggregate", "following", "", ""), aggregate("windowed aggregate", "windowed", " WITH NO DATA", ", timescaledb.materialized_only = false"), {
 		Kind: "tiering policy", Table: "{schema}.t", Column: "at", Install: "CREATE EXTENSION timescaledb\n\nGRANT CREATE ON TABLESPACE pg_default TO team; " + grant("add_tiering_policy"),
 		Create: ownTable + "SELECT create_hypertable('{table}', 'at'); SELECT datapunk.add_tiering_policy('{table}', '1 year', 'pg_default')",
 		// As in PostgreSQL, --clean cannot drop the keys of partitions.

@@ -83,6 +83,11 @@ func (a *aggregate) fold(s ext.Session, state *invalidation.State, queue invalid
 	return nil
 }
 
+// followNow is follow(view), which a merge calls before it drops chunks.
+func followNow(s ext.Session, args ext.Row) (any, error) {
+	return nil, withRefresher(s, types.OID(args.Int(0)), (*refresher).follow)
+}
+
 // isTransient tells the errors that say nothing about the query.
 func isTransient(s ext.Session, err error) bool {
 	code := pgerr.Of(err).Code

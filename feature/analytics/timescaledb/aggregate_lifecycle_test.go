@@ -31,7 +31,6 @@ func testMergeUnderAggregates(t *testing.T) {
 	c.Run(dropped)
 	c.Run("REFRESH MATERIALIZED VIEW daily; REFRESH MATERIALIZED VIEW following")
 	c.Want(both, "1 3 4 8 16|32")
-	c.Fails(merge("buckets", "UPDATE sale SET amount = 5 WHERE amount = 4; SELECT drop_chunks('sale', date '2024-01-04')"), "cannot merge the buckets")
 
 	// A reset undoes a drop, so the bucket follows its rows again.
 	c.Run("SELECT dolt_commit('--allow-empty', '-m', 'before')")
@@ -39,6 +38,37 @@ func testMergeUnderAggregates(t *testing.T) {
 	c.Run("SELECT dolt_reset('--hard')")
 	c.Run("DELETE FROM sale WHERE amount = 4; INSERT INTO sale VALUES ('2024-03-01', 32)")
 	c.Await(sums, "1 3 8 16 32")
+}
+
+func TestMergeBucketsOfDroppedChunks(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testMergeBucketsOfDroppedChunks)
+}
+
+func testMergeBucketsOfDroppedChunks(t *testing.T) {
+	n, c := start(t)
+	c.Run(sales + daily + "; CREATE MATERIALIZED VIEW total WITH (tsdb.continuous) AS SELECT sum(amount) FROM sale GROUP BY time_bucket('1 year', ts, timestamp '2000-06-01')")
+	branch := func(name string) *nodetest.Conn {
+		c.Run("SELECT dolt_branch('" + name + "')")
+		return nodetest.Connect(t, n.URL("postgres", "postgres/"+name))
+	}
+	const refreshed = "REFRESH MATERIALIZED VIEW daily;" + sums
+	behind := branch("behind") // no job refreshes it
+	c.Run("UPDATE sale SET amount = 3 WHERE amount = 2")
+	c.Await(sums, "1 3 4 8")
+	behind.Run("SELECT dolt_merge('main')")
+
+	branch("dropped").Run("INSERT INTO sale VALUES ('2024-01-01', 10), ('2023-12-01', 5); SELECT drop_chunks('sale', date '2024-01-03')")
+	c.Want("SELECT dolt_merge('dropped');"+refreshed, "5 11 3 4 8")
+	c.Want("REFRESH MATERIALIZED VIEW total; TABLE total", "31")
+	behind.Want("SELECT dolt_merge('main');"+refreshed, "5 11 3 4 8")
+
+	branch("edited").Run("UPDATE daily SET sum = 12 WHERE sum = 11; DELETE FROM daily WHERE sum = 3; INSERT INTO daily VALUES ('2020-01-01', NULL), ('2020-01-02', 7)")
+	branch("rival").Run("UPDATE daily SET sum = 13 WHERE sum = 11")
+	branch("compressed").Run("ALTER MATERIALIZED VIEW daily SET (tsdb.compress); SELECT compress_chunk(show_chunks('daily'))")
+	c.Want("SELECT dolt_merge('edited');"+refreshed, "7 5 12 4 8")
+	c.Fails("SELECT dolt_merge('rival')", "cannot merge the buckets")
+	c.Want("SELECT dolt_merge('compressed');"+refreshed, "7 5 12 4 8")
 }
 
 func TestHoldKeepsBuckets(t *testing.T) {

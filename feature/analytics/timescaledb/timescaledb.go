@@ -120,6 +120,8 @@ func symbol(name string) *function.Impl {
 		impl = function.Row(watermark)
 	case "ts_buckets_edited":
 		impl = ext.Function(bucketsEdited)
+	case "ts_follow":
+		impl = ext.Function(followNow)
 	case "ts_dump_state":
 		impl = ext.Function(dumpState)
 	case "ts_divert_buckets":

@@ -39,7 +39,7 @@ func (m *merge) apply() error {
 			return err
 		}
 	}
-	for _, finish := range []func() error{m.completeIndexes, m.checkDefinitions, m.mergeOrigins, m.mergeRetained,
+	for _, finish := range []func() error{m.completeIndexes, m.checkDefinitions, m.mergeOrigins, m.mergeRetained, m.mergeBuckets,
 		m.runHooks, m.reportCredentials} {
 		if err := finish(); err != nil {
 			return err

@@ -21,6 +21,8 @@ type merge struct {
 	// tables are those whose rows theirs may have changed.
 	tables []*tableMerge
 	steps  []schemadiff.Step
+	// buckets are those of dropped chunks that theirs has changed.
+	buckets []changedBuckets
 	// schemaConflicts names the objects that both sides have changed differently.
 	schemaConflicts []string
 	reasons         map[string]string // for some of them
@@ -207,7 +209,10 @@ func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error)
 		if err != nil {
 			return err
 		}
-		if differ, err := r.statesDiffer(m.base, m.theirs); !differ || err != nil {
+		if err := m.planBuckets(); err != nil {
+			return err
+		}
+		if differ, err := r.statesDiffer(m.base, m.theirs); !differ && m.buckets == nil || err != nil {
 			return err
 		}
 		if err := m.checkLargeObjects(); err != nil {

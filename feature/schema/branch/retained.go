@@ -5,7 +5,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/internal/room"
 )
@@ -69,34 +68,13 @@ func (m *merge) mergeRetained() error {
 		return err
 	}
 	for o := range m.theirs.catalog.All(desc.ClassRelation) {
-		if theirs := o.(*desc.Relation); theirs.Windowed() {
-			if err := m.checkBuckets(theirs); err != nil {
-				return err
-			}
-		} else if theirs.KeepsDropped() {
+		if theirs := o.(*desc.Relation); theirs.KeepsDropped() && !theirs.Windowed() {
 			if err := m.mergeContributions(theirs); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-func droppedRanges(view *desc.Relation) string {
-	return partition.Parameter(view.Options, desc.DroppedRangesParameter)
-}
-
-// checkBuckets refuses to lose buckets of a windowed aggregate that only they have. A merge brings source rows, not buckets.
-func (m *merge) checkBuckets(theirs *desc.Relation) error {
-	base := counterpart(theirs, m.theirs.catalog, m.base.catalog)
-	if !theirs.HasDroppedRanges() || base != nil && droppedRanges(base) == droppedRanges(theirs) {
-		return nil
-	}
-	if differ, err := m.r.rowsDiffer(m.base, m.theirs, relationPair{base, theirs}); !differ || err != nil {
-		return err
-	}
-	return errState("cannot merge the buckets that continuous aggregate %s has of dropped chunks", displayName(m.theirs.catalog, theirs)).
-		WithDetail("The merged branch has both refreshed the aggregate and dropped chunks under it.")
 }
 
 func (m *merge) mergeContributions(theirs *desc.Relation) error {
@@ -144,11 +122,7 @@ func (m *merge) mergeContributions(theirs *desc.Relation) error {
 	}
 	maps.Copy(wanted, theirNew)
 	if len(theirNew) > 0 && target.BucketColumn() > 0 { // they may have dropped chunks that ours never had
-		added, _ := partition.ParseRanges(droppedRanges(theirs))
-		if err := m.r.x.UpdateParameter(target.OID, desc.DroppedRangesParameter, func(value string) string {
-			ranges, _ := partition.ParseRanges(value)
-			return ranges.Union(added...).String()
-		}); err != nil {
+		if err := m.addDropped(target, droppedRanges(theirs)); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,8 @@
 SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 
 CREATE FUNCTION _timescaledb_functions.buckets_edited(oid, int8, int8, bool) RETURNS void AS 'MODULE_PATHNAME', 'ts_buckets_edited' LANGUAGE C STRICT;
-REVOKE ALL ON FUNCTION _timescaledb_functions.buckets_edited FROM PUBLIC;
+CREATE FUNCTION _timescaledb_functions.follow(oid) RETURNS void AS 'MODULE_PATHNAME', 'ts_follow' LANGUAGE C STRICT;
+REVOKE ALL ON FUNCTION _timescaledb_functions.buckets_edited, _timescaledb_functions.follow FROM PUBLIC;
 
 -- A hidden bucket is no field of the row type, so it precedes the array of its rows.
 CREATE OR REPLACE FUNCTION _timescaledb_functions.dump_buckets() RETURNS TABLE (view text, state text, buckets text) LANGUAGE plpgsql
