@@ -43,7 +43,7 @@ func (x *storageDDL) checkCompression(r *desc.Relation) error {
 	case strings.EqualFold(partition.Parameter(r.Options, "datapunk.columnar"), "off"):
 		return pgerr.New(pgerr.InvalidParameterValue, "a compressed table cannot have datapunk.columnar = off")
 	}
-	if !slices.ContainsFunc(r.Options, isLayout) {
+	if !slices.ContainsFunc(r.Options, isLayout) || int(r.BucketColumn()) > len(r.Columns) { // AddBucketColumn checks it then
 		return nil
 	}
 	_, err := table.Layout(r, x.Writer.Snapshot())

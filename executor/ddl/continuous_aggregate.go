@@ -49,9 +49,12 @@ func (x *Executor) OutwaitWriters(tables []*desc.Relation, limit kv.Wait) (bool,
 
 // AddBucketColumn gives a continuous aggregate the hidden column for buckets that its query does not select.
 func (x *Executor) AddBucketColumn(view, bucketType types.OID) error {
-	return x.editor().changeRelation(view, func(r *desc.Relation) {
+	if err := x.editor().changeRelation(view, func(r *desc.Relation) {
 		r.Columns = append(slices.Clip(r.Columns), desc.Column{Name: desc.HiddenBucketColumn, Type: bucketType, Mod: -1, NotNull: true, Shadow: true})
-	})
+	}); err != nil {
+		return err
+	}
+	return x.jobs().storage.checkCompression(x.Writer.Snapshot().Relation(view))
 }
 
 // UpdateParameter applies update to the latest value of an internal storage parameter; "" stands for no value. It

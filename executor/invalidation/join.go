@@ -8,32 +8,36 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// join is a relation other than the source that an aggregate reads and follows. A change of it invalidates all times.
+// join is a relation that an aggregate reads besides its source, which may be the source again. A change of it invalidates all times.
 type join struct {
 	log, table *desc.Relation
 	columns    []string // nil for all
+	// denied means that the aggregate's owner lacks TRIGGER on the table. Its writers then ignore the log, whose lock could block them.
+	denied bool
 }
 
 type joinsKey struct{}
 
-// joinsOf returns the joins of all aggregates that follow every commit, including the views and the relations behind them.
+// joinsOf returns the joins of all aggregates, including the views and the relations behind them. Of an aggregate that does not follow
+// every commit, it has only those with its own source.
 func joinsOf(c catalog.Snapshot) []join {
 	return c.Memo(joinsKey{}, func() any {
 		var joins []join
 		for _, log := range catalog.InvalidationLogs(c) {
 			aggregate := c.Relation(log.Dataflow.View)
-			if aggregate == nil || !aggregate.Follow().All() {
+			if aggregate == nil {
 				continue
 			}
-			views := []*desc.Relation{aggregate}
+			views, source := []*desc.Relation{aggregate}, log.Dataflow.Feeds[0].Table
 			for i := 0; i < len(views); i++ {
 				for _, e := range derived.Sources(c, views[i]) {
-					if e.From == nil || e.From.OID == log.Dataflow.Feeds[0].Table || !names(views[i], e.From.OID) || slices.Contains(views, e.From) {
+					if e.From == nil || e.From.OID == source && Reads(c, aggregate, source) < 2 || !names(views[i], e.From.OID) || slices.Contains(views, e.From) {
 						continue
 					}
 					if e.From.Kind == desc.ViewKind {
@@ -41,12 +45,50 @@ func joinsOf(c catalog.Snapshot) []join {
 					} else if e.From.Secured {
 						e.Columns = nil
 					}
-					joins = append(joins, join{log, e.From, e.Columns})
+					if !aggregate.Follow().All() && !partition.Descends(c, e.From, source) {
+						continue
+					}
+					denied := e.From.Kind != desc.ViewKind && !partition.Descends(c, e.From, source) &&
+						privilege.Relation(e.From).Allows(c, aggregate.Owner, desc.Trigger) != nil
+					joins = append(joins, join{log, e.From, e.Columns, denied})
 				}
 			}
 		}
 		return joins
 	}).([]join)
+}
+
+// Unfollowed returns a table whose changes an aggregate misses because its owner lacks TRIGGER on it, or nil.
+func Unfollowed(c catalog.Snapshot, aggregate types.OID) *desc.Relation {
+	for _, j := range joinsOf(c) {
+		if j.denied && j.log.Dataflow.View == aggregate {
+			return j.table
+		}
+	}
+	return nil
+}
+
+// Reads returns 0, 1 or 2 for how often the query of a view names a source or its chunks, including through plain views.
+func Reads(c catalog.Snapshot, view *desc.Relation, source types.OID) int {
+	return countReads(c, view, source, map[types.OID]int{})
+}
+
+func countReads(c catalog.Snapshot, view *desc.Relation, source types.OID, known map[types.OID]int) (n int) {
+	if count, found := known[view.OID]; found {
+		return count
+	}
+	known[view.OID] = 0 // views can form a cycle
+	for t := range token.All(view.View.Query) {
+		switch r := c.Relation(t.Number); {
+		case t.Kind != token.Relation || r == nil:
+		case partition.Descends(c, r, source):
+			n++
+		case r.Kind == desc.ViewKind:
+			n += countReads(c, r, source, known)
+		}
+	}
+	known[view.OID] = min(n, 2)
+	return min(n, 2)
 }
 
 // names reports whether the query of a view has a relation in FROM, as opposed to the body of a function.
@@ -65,7 +107,7 @@ func joinsWith(c catalog.Snapshot, table *desc.Relation) (list []join) {
 		return nil
 	}
 	for _, j := range joinsOf(c) {
-		if inherits(c, table, j.table.OID) {
+		if !j.denied && inherits(c, table, j.table.OID) {
 			list = append(list, j)
 		}
 	}
@@ -76,7 +118,7 @@ func inherits(c catalog.Snapshot, r *desc.Relation, ancestor types.OID) bool {
 	return r != nil && (r.OID == ancestor || slices.ContainsFunc(r.Parents, func(p types.OID) bool { return inherits(c, c.Relation(p), ancestor) }))
 }
 
-// JoinedLogs returns the logs of the aggregates that follow a relation other than their source.
+// JoinedLogs returns the logs of the aggregates that follow a relation as a join.
 func JoinedLogs(c catalog.Snapshot, r *desc.Relation) (logs []*desc.Relation) {
 	for _, j := range joinsWith(c, r) {
 		logs = append(logs, j.log)

@@ -46,16 +46,21 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 	if time == nil {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "column %d of \"%s\" is not a time bucket", rel.BucketColumn(), rel.Name)
 	}
-	restrict := func(operator string, bound *pg.Node) {
-		test := pg.MakeAExprNode(pg.A_Expr_Kind_AEXPR_OP, []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode(operator)}, time, bound, -1)
+	require := func(test *pg.Node) {
 		if query.WhereClause != nil {
 			test = pg.MakeBoolExprNode(pg.BoolExprType_AND_EXPR, []*pg.Node{query.WhereClause, test}, -1)
 		}
 		query.WhereClause = test
 	}
+	restrict := func(operator string, bound *pg.Node) {
+		require(pg.MakeAExprNode(pg.A_Expr_Kind_AEXPR_OP, []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode(operator)}, time, bound, -1))
+	}
+	if !selected {
+		query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithNameAndVal(desc.HiddenBucketColumn, call, -1))
+	}
 	if expands {
-		if !selected {
-			query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithNameAndVal(desc.HiddenBucketColumn, call, -1))
+		if *b.Window == (TimeWindow{}) { // an outer join can make the time null
+			require(&pg.Node{Node: &pg.Node_NullTest{NullTest: &pg.NullTest{Arg: time, Nulltesttype: pg.NullTestType_IS_NOT_NULL, Location: -1}}})
 		}
 		if b.Window.From != "" {
 			restrict(">=", pg.MakeAConstStrNode(b.Window.From, -1))
@@ -74,7 +79,11 @@ func (b *Binder) openAggregate(rel *desc.Relation) (*logical.Query, error) {
 	watermarkAs := func(t types.OID) string {
 		return fmt.Sprintf("(SELECT %s(%d, pg_catalog.max(%s), CAST(NULL AS %s)) FROM %s)", token.Call.Text(watermark), rel.OID, bucket, token.Type.Text(t), table)
 	}
-	stored, err := parseStored(fmt.Sprintf("SELECT * FROM %s WHERE %s OPERATOR(pg_catalog.<) %s", table, bucket, watermarkAs(rel.Columns[rel.BucketColumn()-1].Type)))
+	columns := "*"
+	if !selected {
+		columns += ", " + bucket
+	}
+	stored, err := parseStored(fmt.Sprintf("SELECT %s FROM %s WHERE %s OPERATOR(pg_catalog.<) %s", columns, table, bucket, watermarkAs(rel.Columns[rel.BucketColumn()-1].Type)))
 	if err != nil {
 		return nil, err
 	}

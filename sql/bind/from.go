@@ -267,7 +267,8 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 		id := t.ID
 		b.home.set(id, s.q)
 		b.ofRelation.set(id, relationColumn{rel, int16(i + 1), need})
-		ref.Cols = append(ref.Cols, logical.Col{ID: id, Name: name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1), Aliased: aliased})
+		ref.Cols = append(ref.Cols, logical.Col{ID: id, Name: name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1), Aliased: aliased,
+			Shadow: rel.Columns[i].Shadow && rel.OID != b.Expands})
 	}
 	src := &source{name: scopeName(n, ref.Alias), schema: rel.Schema, cols: ref.Cols, item: ref, visible: true, named: true, reach: true}
 	if n.Alias != nil {

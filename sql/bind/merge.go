@@ -191,7 +191,7 @@ func (b *Binder) mergeTarget(s *scope, n *pg.RangeVar, needs desc.Privilege) (*l
 	if rel.Kind == desc.ViewKind && rel.OID >= desc.FirstUser {
 		return b.mergeView(s.q, rel, n, needs)
 	}
-	if kind := map[desc.RelKind]string{desc.ViewKind: "views", desc.MatView: "materialized views", desc.SequenceKind: "sequences", desc.ForeignTable: "foreign tables"}[rel.Kind]; kind != "" {
+	if kind := map[desc.RelKind]string{desc.ViewKind: "views", desc.MatView: "materialized views", desc.SequenceKind: "sequences", desc.ForeignTable: "foreign tables"}[rel.Kind]; kind != "" && !rel.Windowed() {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", rel.Name).
 			WithDetail("This operation is not supported for %s.", kind)
 	}

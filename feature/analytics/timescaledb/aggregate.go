@@ -8,7 +8,7 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/catalog/token"
+	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
@@ -32,6 +32,8 @@ type aggregate struct {
 	grid         grid
 	// hidden means that the query does not select its bucket, which is then stored in a shadow column after the others.
 	hidden bool
+	// nullable means that an outer join can produce rows without a source row. They belong to no bucket.
+	nullable bool
 }
 
 // isAggregate also accepts the incremental views that stand in for one (see aggregate_convert.go).
@@ -51,8 +53,8 @@ func aggregateOf(s ext.Session, c catalog.Snapshot, view *desc.Relation) (*aggre
 			return err
 		}
 		a, reason := analyze(s, c, q)
-		if a != nil && countReads(c, view, a.source.OID, map[types.OID]int{}) > 1 {
-			a, reason = nil, "It reads its source again in a subquery, through a view or by the name of a chunk."
+		if a != nil && view.BucketColumn() == 0 && isUpgraded(s) && (a.nullable || invalidation.Reads(c, view, a.source.OID) > 1) { // as in release 0.4
+			a, reason = nil, "It reads its source twice, or on the nullable side of a join."
 		}
 		if a == nil {
 			return pgerr.Unsupported("refreshing \"%s\" bucket by bucket", view.Name).WithDetail("%s", reason)
@@ -72,7 +74,7 @@ func analyze(s ext.Session, c catalog.Snapshot, q *logical.Query) (_ *aggregate,
 	if q.Limit != nil || q.Offset != nil || q.On != nil || q.Sets != nil || q.SetOp != nil {
 		return nil, "Its query has LIMIT, OFFSET, DISTINCT ON, grouping sets or a set operation."
 	}
-	a, preserved, hypertables := &aggregate{}, []*logical.TableRef(nil), 0
+	a, sources := &aggregate{}, []*logical.TableRef(nil)
 	var visit func(item logical.FromItem, nullable bool)
 	visit = func(item logical.FromItem, nullable bool) {
 		switch item := item.(type) {
@@ -81,23 +83,21 @@ func analyze(s ext.Session, c catalog.Snapshot, q *logical.Query) (_ *aggregate,
 			visit(item.Right, nullable || item.Kind == logical.Left || item.Kind == logical.Full)
 		case *logical.TableRef:
 			if timeColumn(c, item.Relation) != 0 {
-				if hypertables++; !nullable && (!item.Only || item.Relation.Kind == desc.MatView) {
-					preserved = append(preserved, item)
-				}
+				sources, a.nullable = append(sources, item), nullable
 			}
 		}
 	}
 	for _, item := range q.From {
 		visit(item, false)
 	}
-	if hypertables != 1 || len(preserved) != 1 {
-		return nil, "Its FROM must name exactly one hypertable or continuous aggregate, and not on the nullable side of a join."
+	if len(sources) != 1 || sources[0].Only && sources[0].Relation.Kind != desc.MatView {
+		return nil, "Its FROM must name exactly one hypertable or continuous aggregate, and a hypertable without ONLY."
 	}
-	a.source = preserved[0].Relation
+	a.source = sources[0].Relation
 	a.time = timeColumn(c, a.source)
 	isTime := func(e expr.Expr) bool {
 		column, ok := e.(*expr.Column)
-		return ok && slices.ContainsFunc(preserved[0].Cols, func(c logical.Col) bool { return c.ID == column.ID && c.Number == a.time })
+		return ok && slices.ContainsFunc(sources[0].Cols, func(c logical.Col) bool { return c.ID == column.ID && c.Number == a.time })
 	}
 	var bucket expr.Expr
 	isBucket := func(e expr.Expr) (ok bool) {
@@ -137,25 +137,6 @@ func containsExpr(list []expr.Expr, e expr.Expr) bool {
 	return slices.ContainsFunc(list, func(other expr.Expr) bool { return expr.Equal(other, e) })
 }
 
-// countReads returns 0, 1 or 2 for how often the query of a view names a source or its chunks, including through plain views.
-func countReads(c catalog.Snapshot, view *desc.Relation, source types.OID, known map[types.OID]int) (n int) {
-	if count, found := known[view.OID]; found {
-		return count
-	}
-	known[view.OID] = 0 // views can form a cycle
-	for t := range token.All(view.View.Query) {
-		switch r := c.Relation(t.Number); {
-		case t.Kind != token.Relation || r == nil:
-		case partition.Descends(c, r, source):
-			n++
-		case r.Kind == desc.ViewKind:
-			n += countReads(c, r, source, known)
-		}
-	}
-	known[view.OID] = min(n, 2)
-	return min(n, 2)
-}
-
 // timeColumn returns the number of the column by which a hypertable or an aggregate is divided, or 0.
 func timeColumn(c catalog.Snapshot, r *desc.Relation) int16 {
 	if !partition.Automatic(r) {
@@ -169,11 +150,18 @@ func timeColumn(c catalog.Snapshot, r *desc.Relation) int16 {
 
 // isConstant accepts only built-in functions, which may run as any role.
 func isConstant(e expr.Expr) bool {
-	if call, ok := e.(*expr.Call); ok {
-		return call.Func.Own() && call.Func.Volatility == function.Immutable && !slices.ContainsFunc(call.Args, func(e expr.Expr) bool { return !isConstant(e) })
-	}
-	_, ok := e.(*expr.Const)
-	return ok
+	constant := !expr.Calls(e, func(f *function.Func) bool { return !f.Own() || f.Volatility != function.Immutable })
+	expr.Walk(e, func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.Const, *expr.Call, *expr.Case, *expr.CaseValue, *expr.Coalesce, *expr.MinMax, *expr.NullIf, *expr.And, *expr.Or, *expr.Not, *expr.IsNull:
+		case *expr.Cast:
+			constant = constant && e.Method == expr.Relabel
+		default:
+			constant = false
+		}
+		return constant
+	})
+	return constant
 }
 
 func constantGrid(s ext.Session, call *expr.Call) (g grid, ok bool) {
@@ -270,7 +258,7 @@ func droppedOf(view *desc.Relation) partition.Ranges {
 
 const maxDroppedRanges = 256
 
-// addDropped extends the parameter that dropped reads.
+// addDropped extends the parameter that dropped reads by the buckets of some times.
 func (a *aggregate) addDropped(s ext.Session, times ...partition.Range) error {
 	if len(times) == 0 {
 		return nil
@@ -281,7 +269,7 @@ func (a *aggregate) addDropped(s ext.Session, times ...partition.Range) error {
 	}
 	return x.UpdateParameter(a.view.OID, desc.DroppedRangesParameter, func(value string) string {
 		ranges, _ := partition.ParseRanges(value)
-		return ranges.Union(times...).Coarsen(maxDroppedRanges).String()
+		return ranges.Union(a.outward(times)...).Coarsen(maxDroppedRanges).String()
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/release"
+	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
@@ -44,6 +45,8 @@ func noteRelease(s ext.Session, view *desc.Relation) {
 	notice.Severity = "NOTICE"
 	s.Notice(notice)
 }
+
+const needsTrigger = "Grant its owner TRIGGER on that table, and refresh it with force."
 
 // createAggregate turns a new, unpopulated materialized view into a continuous aggregate, and returns the number of its rows.
 func createAggregate(s ext.Session, c catalog.Snapshot, view *desc.Relation, o aggregateOptions) (rows int64, _ error) {
@@ -86,6 +89,9 @@ func createAggregate(s ext.Session, c catalog.Snapshot, view *desc.Relation, o a
 			if err := r.recomputeAll(); err != nil {
 				return err
 			}
+		}
+		if table := invalidation.Unfollowed(r.c, view.OID); table != nil {
+			warn(s, pgerr.Newf(pgerr.Warning, "continuous aggregate \"%s\" does not follow changes of \"%s\"", view.Name, table.Name).WithHint(needsTrigger))
 		}
 		rows = r.inserted
 		return r.createIndexes(s, r.c, o.groupIndexes)

@@ -47,6 +47,58 @@ func testFollowsJoinedTables(t *testing.T) {
 	c.Want("DELETE FROM rate;"+refreshAll+";"+sums, "1 2 4 8")
 }
 
+func TestFollowsUnusualJoins(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testFollowsUnusualJoins)
+}
+
+func testFollowsUnusualJoins(t *testing.T) {
+	_, c := start(t)
+	const create = "CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('1 day', ts) AS day, "
+	c.Run(sales + "CREATE VIEW top AS SELECT max(amount) top FROM sale; CREATE TABLE wanted AS VALUES (1), (2), (3)")
+	for _, top := range []string{"top", "LATERAL (SELECT max(amount) top FROM sale) x"} {
+		c.Run(create + "sum(top - amount) FROM sale, " + top + " GROUP BY 1; SELECT pg_sleep(5); UPDATE sale SET amount = 9 WHERE amount = 8")
+		c.Await(sums, "8 7 5 0")
+		c.Run("DROP MATERIALIZED VIEW daily; UPDATE sale SET amount = 8 WHERE amount = 9")
+	}
+	// A row without a time is in no bucket.
+	c.Want(create+"sum(column1) FROM wanted LEFT JOIN sale ON amount = column1 GROUP BY 1;"+sums, "1 2")
+}
+
+// Dropping an aggregate blocks the writers that append to its log, which SELECT must not allow.
+func TestFollowingNeedsTrigger(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testFollowingNeedsTrigger)
+}
+
+func testFollowingNeedsTrigger(t *testing.T) {
+	n, c := start(t)
+	alice := n.As("alice")
+	c.Run("CREATE TABLE rate AS SELECT 1 r; GRANT SELECT ON rate TO alice")
+	wantNotice(t, alice, sales+"CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('1 day', ts) AS day, sum(amount * r) FROM sale, rate GROUP BY 1", "does not follow")
+	c.Want("SELECT count(*) FROM ("+problems+") p", "1")
+	alice.Run("BEGIN; DROP MATERIALIZED VIEW daily")
+	c.Run("SET lock_timeout = '1s'; UPDATE rate SET r = 2")
+	alice.Run("ROLLBACK")
+	c.Run("GRANT TRIGGER ON rate TO alice")
+	c.Run("UPDATE rate SET r = 3")
+	c.Await(sums, "3 6 12 24")
+}
+
+func TestAttachBesideNewAggregate(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testAttachBesideNewAggregate)
+}
+
+func testAttachBesideNewAggregate(t *testing.T) {
+	n, c := start(t)
+	c.Run(sales + "CREATE TABLE loaded (LIKE sale); INSERT INTO loaded VALUES ('2024-02-01', 16)")
+	c.Run("BEGIN;" + daily)
+	n.As("postgres").Run("ALTER TABLE sale ATTACH PARTITION loaded FOR VALUES FROM ('2024-02-01') TO ('2024-02-02')")
+	c.Run("COMMIT")
+	c.Want(refreshAll+";"+sums, "1 2 4 8 16")
+}
+
 // Invariant L3 of package invalidation.
 func TestNewAggregateBlocksNoWriter(t *testing.T) {
 	testsize.Slow(t)
@@ -82,6 +134,9 @@ func TestAggregateQueries(t *testing.T) {
 		"d, max(v) FROM m GROUP BY d, time_bucket('1 day', at, 'Asia/Tokyo') HAVING count(*) > 1 ORDER BY 2",
 		"time_bucket('1 day', at), d, rank() OVER (PARTITION BY time_bucket('1 day', at) ORDER BY sum(v)) FROM m GROUP BY 1, 2",
 		"time_bucket('1 day', at), name, count(*) FROM m LEFT JOIN LATERAL (SELECT name FROM device WHERE id = d) x ON true GROUP BY 1, 2",
+		"time_bucket(coalesce(NULL, CASE WHEN 1 < 2 THEN interval '1 day' END), at, 'UTC'::varchar), count(*) FROM m GROUP BY 1",
+		"time_bucket('1 day', at), name, count(*) FROM device LEFT JOIN m ON id = d GROUP BY 1, 2",
+		"time_bucket('1 day', at), sum(v) FROM m, LATERAL (SELECT min(d) least FROM m o WHERE o.d = m.d) x WHERE d = least GROUP BY 1",
 	}
 	all := func(relation string) string {
 		return "SELECT string_agg(r::text, ' ' ORDER BY r::text) FROM " + relation + " r"
@@ -90,12 +145,16 @@ func TestAggregateQueries(t *testing.T) {
 	for i, q := range queries {
 		name := fmt.Sprint("a", i)
 		c.Run("CREATE MATERIALIZED VIEW " + name + " WITH (tsdb.continuous, tsdb.materialized_only = false) AS SELECT " + q + " WITH NO DATA")
+		c.Want("SELECT mode FROM datapunk.incremental_views WHERE view = '"+name+"'::regclass", "windowed")
 		utc.Run("CALL refresh_continuous_aggregate('" + name + "', NULL, '2024-03-04')")
 		c.Want(all(name), c.Run(all("(SELECT "+q+")")))
 		utc.Run("UPDATE m SET v = v + 1 WHERE at < '2024-03-03'; CALL refresh_continuous_aggregate('" + name + "', NULL, NULL)")
 		c.Want(all("ONLY "+name), c.Run(all("(SELECT "+q+")")))
 	}
-	c.Run("SELECT drop_chunks('m', timestamptz '2024-03-03'); DROP MATERIALIZED VIEW a4")
+	c.Run("SELECT drop_chunks('m', timestamptz '2024-03-03'); DROP MATERIALIZED VIEW a4, a6")
+	c.Run("ALTER MATERIALIZED VIEW a1 SET (tsdb.compress); ALTER MATERIALIZED VIEW a2 SET (tsdb.compress); SELECT compress_chunk(show_chunks('a2'))")
+	c.Run("CREATE VIEW buckets AS SELECT datapunk_bucket FROM a1; INSERT INTO m VALUES ('2024-04-01', 0, 1)")
+	c.Want("SELECT count(DISTINCT datapunk_bucket) FROM buckets", "6")
 	t.Run("restored", func(t *testing.T) {
 		restored := restore(t, n, "postgres")
 		for i := range 4 {
@@ -120,6 +179,8 @@ func TestEditBuckets(t *testing.T) {
 	c.Fails("INSERT INTO daily VALUES ('2020-01-02', 1), (NULL, 1), ('2020-01-03', 1)", "23502")
 	c.Want(refreshAll+";"+sums, "3 5 1 2 4 8")
 	c.Want("UPDATE daily SET sum = 6 WHERE sum = 5; DELETE FROM daily WHERE sum = 2;"+refreshAll+";"+sums, "3 6 1 4 8")
+	c.Want(`MERGE INTO daily USING (VALUES (timestamp '2018-01-01'), ('2019-01-01')) s (day) ON s.day = daily.day
+		WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (s.day, 7); REFRESH MATERIALIZED VIEW daily;`+sums, "7 6 1 2 4 8")
 	c.Want("TRUNCATE daily;"+sums, "NULL")
 	c.Want(refreshAll+";"+sums, "1 2 4 8")
 }

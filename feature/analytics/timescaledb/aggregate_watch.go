@@ -26,8 +26,10 @@ func advanceWatch(s ext.Session, log invalidation.Log, w invalidation.Watch) (un
 	defer snapshot.Close()
 	next = invalidation.Watch{Since: snapshot.Snapshot(), Started: datetime.TimestampOf(rows[0][0].(time.Time))}
 	c, err := s.Catalog()
-	if err != nil || w == (invalidation.Watch{}) {
+	if err != nil {
 		return nil, next, err
+	} else if next.Storages = log.Storages(c); w == (invalidation.Watch{}) {
+		return nil, next, nil
 	}
 	return log.Unlogged(snapshot, c, w, next.Started), next, nil
 }

@@ -129,6 +129,7 @@ func health(s ext.Session) (list []ext.Problem, _ error) {
 	for _, log := range catalog.InvalidationLogs(c) {
 		view := c.Relation(log.Dataflow.View)
 		p := ext.Problem{Kind: "materialized view", Name: ext.QualifiedName(c, view), Owner: view.Owner}
+		unfollowed := invalidation.Unfollowed(c, view.OID)
 		switch state, queue, err := logOf(s, c, view).Read(); {
 		case err != nil:
 			return nil, err
@@ -137,6 +138,8 @@ func health(s ext.Session) (list []ext.Problem, _ error) {
 		case state.Held != nil:
 			p.State = "lacks changes in buckets that have lost chunks"
 			p.Hint = "refresh_continuous_aggregate recomputes them from the present rows, without those of the dropped chunks."
+		case unfollowed != nil:
+			p.State, p.Hint = "does not follow changes of "+ext.QualifiedName(c, unfollowed), needsTrigger
 		case queue.Oldest != 0 && s.Host().Now().Sub(queue.Oldest.GoTime()) > maxLag:
 			p.State, p.Hint = "is over 5 minutes behind", "See its job in datapunk.jobs, or call refresh_continuous_aggregate."
 		default:
