@@ -219,7 +219,7 @@ func (a *aggregate) createLog(s ext.Session, x *ddl.Executor) error {
 		r.state = invalidation.State{Invalid: allTimes.Minus(r.outward(r.dropped()))}
 		committed, _ := x.Writer.Since(0)
 		if slices.ContainsFunc(r.log.Inputs(r.c), func(t *desc.Relation) bool { return committed.Relation(t.OID) != nil }) { // others can write to it
-			if _, r.state.Watch, err = advanceWatch(s, r.log, invalidation.Watch{}); err != nil {
+			if _, r.state.Watch, err = r.advanceWatch(s, r.log, invalidation.Watch{}); err != nil {
 				return err
 			}
 		}

@@ -39,7 +39,7 @@ func dumpState(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	unlogged, _, err := advanceWatch(s, log, state.Watch)
+	unlogged, _, err := a.advanceWatch(s, log, state.Watch)
 	if err != nil {
 		return nil, err
 	}

@@ -99,6 +99,24 @@ func testAttachBesideNewAggregate(t *testing.T) {
 	c.Want(refreshAll+";"+sums, "1 2 4 8 16")
 }
 
+// The watch invalidates whole chunks, which must not cost a bucket the rows of its dropped ones.
+func TestWatchSparesDroppedBuckets(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testWatchSparesDroppedBuckets)
+}
+
+func testWatchSparesDroppedBuckets(t *testing.T) {
+	n, c := start(t)
+	open := n.As("postgres")
+	c.Run(sales)
+	open.Run("BEGIN; INSERT INTO sale VALUES ('2024-01-04', 16)")
+	c.Run("CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous) AS SELECT time_bucket('36 hours', ts, timestamp '2024-01-01') AS day, sum(amount) FROM sale GROUP BY 1")
+	c.Run("INSERT INTO sale VALUES ('2024-01-02', 32); SELECT drop_chunks('sale', date '2024-01-02')")
+	c.Run("INSERT INTO sale VALUES ('2024-01-02 20:00', 64)")
+	open.Run("COMMIT")
+	c.Want(refreshAll+";"+sums, "33 70 24")
+}
+
 // Invariant L3 of package invalidation.
 func TestNewAggregateBlocksNoWriter(t *testing.T) {
 	testsize.Slow(t)

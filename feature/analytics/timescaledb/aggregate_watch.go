@@ -13,8 +13,9 @@ import (
 	"datapunk/types/datetime"
 )
 
-// advanceWatch returns the times that may have changed during a watch, which may be none, and a watch that starts now.
-func advanceWatch(s ext.Session, log invalidation.Log, w invalidation.Watch) (unlogged partition.Ranges, next invalidation.Watch, _ error) {
+// advanceWatch returns the times that may have changed during a watch, which may be none, and a watch that starts now. It leaves out
+// the buckets that have lost chunks, since a suspicion is no reason to recompute them from the remaining rows.
+func (a *aggregate) advanceWatch(s ext.Session, log invalidation.Log, w invalidation.Watch) (unlogged partition.Ranges, next invalidation.Watch, _ error) {
 	rows, err := s.System("SELECT pg_postmaster_start_time()")
 	if err != nil {
 		return nil, next, err
@@ -31,7 +32,7 @@ func advanceWatch(s ext.Session, log invalidation.Log, w invalidation.Watch) (un
 	} else if next.Storages = log.Storages(c); w == (invalidation.Watch{}) {
 		return nil, next, nil
 	}
-	return log.Unlogged(snapshot, c, w, next.Started), next, nil
+	return log.Unlogged(snapshot, c, w, next.Started).Minus(a.outward(a.dropped())), next, nil
 }
 
 // outwaitWriters reports whether the log of an aggregate is committed, and all writers that were open have ended within a limit.

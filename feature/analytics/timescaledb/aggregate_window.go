@@ -92,7 +92,7 @@ func (r *refresher) drain(settled bool) error {
 			}
 		}
 		var unlogged partition.Ranges
-		if unlogged, r.state.Watch, err = advanceWatch(r.s, r.log, state.Watch); err != nil {
+		if unlogged, r.state.Watch, err = r.advanceWatch(r.s, r.log, state.Watch); err != nil {
 			return err
 		}
 		if queue.Ranges = queue.Ranges.Union(unlogged...); settled {
