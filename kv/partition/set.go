@@ -98,6 +98,7 @@ type Set struct {
 	// last large transaction with spilled writes, in any storage.
 	writes    [writeCounters + 1]atomic.Uint64
 	bounds    [writeCounters]keyBound
+	filters   keyFilters
 	deadSpans deadSpanMap
 
 	guarded struct { // guarded by the commit mutex
@@ -384,6 +385,7 @@ func (s *Set) Written(key []byte) kv.Timestamp {
 }
 
 func (s *Set) countWrites(c *Command) {
+	s.filters.followCommit(c)
 	if len(c.Runs) > 0 {
 		s.writes[writeCounters].Store(uint64(c.TS))
 	}

@@ -276,3 +276,47 @@ func TestKeyBound(t *testing.T) {
 		}
 	}
 }
+
+// Batches of scattered keys are checked by a filter, and no write hides behind that.
+func TestKeyFilterOfStorage(t *testing.T) {
+	f := newBulkFixture(t)
+	next := 0
+	key := func(i int) []byte { return numberKey(bulkRows, int(uint32(i)*2654435761)) }
+	insert := func(rows, size int) {
+		t.Helper()
+		tx, first := f.begin(), next
+		view, err := tx.View(f.Context())
+		f.must(err)
+		for range rows {
+			if f.found(tx, key(next)) {
+				t.Fatal("a new key is there")
+			}
+			f.must(tx.Put(key(next), make([]byte, size)))
+			next++
+		}
+		if view.Close(); !f.found(tx, key(first)) {
+			t.Fatal("the transaction misses its row")
+		}
+		f.commit(tx)
+	}
+	for _, size := range []int{0, 2000, 0} { // in the buffer, and in runs
+		for range 40 {
+			insert(500, 0)
+		}
+		lacked := 0
+		for i := range 100 {
+			if f.db.set.Lacks(key(next + i)) {
+				lacked++
+			}
+		}
+		if lacked < 80 {
+			t.Fatalf("the filter excludes %d of 100 new keys", lacked)
+		}
+		insert(2000, size)
+		for i := range next {
+			if f.db.set.Lacks(key(i)) {
+				t.Fatalf("key %d of %d is missing", i, next)
+			}
+		}
+	}
+}

@@ -18,6 +18,7 @@ type prober struct {
 	writes  kv.Timestamp // the newest commit that probe is known to include
 	spilled keyFilter
 	streak  int // consecutive keys that were not found
+	counted int // probes that have not been reported
 }
 
 // probeAfter is the number of consecutive misses after which an iterator is kept open.
@@ -44,6 +45,19 @@ func (p *prober) lacks(t *txn, key []byte) (bool, error) {
 	}
 	has, err := p.probe.Has(key)
 	return !has && err == nil, err
+}
+
+// reportEvery is how many probes a transaction reports at once. As it is a prime, the reports go to all of a table's unique
+// indexes in turn.
+const reportEvery = 127
+
+// count reports the absent keys of a transaction that has many (partition.Set.NoteProbes).
+func (p *prober) count(t *txn, key []byte) error {
+	if p.counted++; p.counted < reportEvery {
+		return nil
+	}
+	p.counted = 0
+	return t.db().set.NoteProbes(kv.StorageOf(key), reportEvery)
 }
 
 // noteRun adds the keys of a write buffer that has just been spilled to the Bloom filter, since the open iterator does
