@@ -15,12 +15,13 @@ type rowFetcher struct {
 	stored   *storedRows
 	prefetch *prefetcher
 
-	wanted  [][]byte // keys, in output order
-	memory  []byte   // backs the keys that want assembles
-	rows    [][]byte // the rows that were found
-	keys    [][]byte // their keys
-	ordered orderedFetch
-	onFound func(key, row []byte) // the method value of found, cached to save an allocation
+	wanted   [][]byte // keys, in output order
+	memory   []byte   // backs the keys that want assembles
+	rows     [][]byte // the rows that were found
+	keys     [][]byte // their keys
+	ordered  orderedFetch
+	segments segmentFetch
+	onFound  func(key, row []byte) // the method value of found, cached to save an allocation
 
 	pendingRows, pendingKeys [][]byte // found, but their large values did not fit the batch
 }

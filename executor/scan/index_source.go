@@ -73,6 +73,11 @@ func (s *indexSource) next() (bool, error) {
 			s.out.currentKey = append(s.out.currentKey[:0], key...)
 		}
 	}
+	if done, err := s.fetcher.fetchFromSegments(); done || err != nil {
+		s.tally.Now().Fetched += int64(len(s.fetcher.wanted))
+		s.entries.in.notePassed(len(s.fetcher.wanted))
+		return done, err
+	}
 	if err := s.fetcher.fetch(); err != nil {
 		return false, err
 	}

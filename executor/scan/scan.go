@@ -346,6 +346,7 @@ func (s *Table) Close() {
 	s.gatherStats()
 	s.Pause()
 	s.segments.close()
+	s.fetcher.segments.close()
 	if s.reader.spare == nil && s.fetcher.ordered.scanner == nil || s.resting {
 		return
 	}

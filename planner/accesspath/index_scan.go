@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/internal/optimization"
 	"datapunk/planner/cost"
 	"datapunk/planner/costsize"
@@ -72,7 +73,11 @@ func (s *Selector) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.
 		case alone:
 			return s.Cost.Index(found, filters)
 		}
-		return s.Cost.Index(found, entries) + s.Cost.Fetch(fetched, s.locality(f.Relation, def), filters) +
+		lies := s.locality(f.Relation, def)
+		if s.fetchesFromSegments(f, rows, fetched) {
+			lies.Order = 1
+		}
+		return s.Cost.Index(found, entries) + s.Cost.Fetch(fetched, lies, filters) +
 			s.decompressionCost(f, rows, fetched)
 	}
 	a := s.matchIndex(f.Relation, def, keys, conds, own)
@@ -351,6 +356,13 @@ func (s *Selector) primaryKey(table *desc.Relation) []desc.IndexKey {
 		return primary.Index.Keys
 	}
 	return nil
+}
+
+// fetchesFromSegments reports whether an index scan of a chunk is expected to find so many rows in each column segment that
+// it takes them from there. That costs no more than fetching neighbours.
+func (s *Selector) fetchesFromSegments(f *logical.TableRef, rows, fetched float64) bool {
+	const perSegment = 64
+	return f.Of != nil && partition.Automatic(f.Of.Relation) && s.IsColumnar(f) && fetched >= perSegment*(1+rows/segmentRows)
 }
 
 // decompressionCost returns the extra cost of fetching scattered rows from a compressed table. Each fetch may hit

@@ -14,10 +14,12 @@ import (
 
 // readings makes three chunks, of which the first two are compressed. No two rows have the same time.
 func readings(c *nodetest.Conn, index string) {
-	c.Run(`DROP TABLE IF EXISTS m; CREATE TABLE m (ts timestamptz NOT NULL, k int, name text, v int); SELECT create_hypertable('m', 'ts', chunk_time_interval => interval '1 day');
+	c.Run(`DROP TABLE IF EXISTS m; CREATE TABLE m (ts timestamptz NOT NULL, k int, name text, v int, price numeric); SELECT create_hypertable('m', 'ts', chunk_time_interval => interval '1 day');
 		ALTER TABLE m SET (timescaledb.compress, timescaledb.segmentby = 'k'); ` + index + `;
-		INSERT INTO m SELECT timestamptz '2024-01-01' + g * interval '10 s', g % 5 + g / 9000, nullif('d' || g % 5, 'd3'), nullif(g % 1000, 7) FROM generate_series(0, 25000) g;
-		SELECT compress_chunk(c) FROM show_chunks('m', timestamptz '2024-01-03') c; ANALYZE m`)
+		INSERT INTO m SELECT timestamptz '2024-01-01' + g * interval '10 s', g % 5 + g / 9000, nullif('d' || g % 5, 'd3'), nullif(g % 1000, 7),
+			round(g / 7.0, g / 4000) FROM generate_series(0, 25000) g;
+		SELECT compress_chunk(c) FROM show_chunks('m', timestamptz '2024-01-03') c; ALTER TABLE m_p20240103 SET (datapunk.columnar = on)`)
+	c.Run(`VACUUM ANALYZE m`)
 }
 
 var actualRows = regexp.MustCompile(`actual rows=(\d+)`)
@@ -47,7 +49,7 @@ func TestLatestAgainstPlainPlans(t *testing.T) {
 	testsize.Slow(t)
 	n, c := start(t)
 	plain, r := n.As("postgres"), rand.New(rand.NewPCG(3, 4))
-	plain.Run("SET timezone = 'UTC'; SET datapunk.disabled_optimizations = 'first-per-group, min-max-index, monotonic-order'")
+	plain.Run("SET timezone = 'UTC'; SET datapunk.disabled_optimizations = 'first-per-group, min-max-index, monotonic-order, column-segments'")
 	pick := func(list ...string) string { return list[r.IntN(len(list))] }
 	at := func() string { return fmt.Sprintf("timestamptz '2024-01-01' + interval '%d s'", 10*r.IntN(26000)) }
 	condition := func() string {
@@ -67,6 +69,7 @@ func TestLatestAgainstPlainPlans(t *testing.T) {
 				"SELECT DISTINCT ON ("+keys+") "+pick("*", "k, ts", "v")+where+" ORDER BY "+keys+pick("", " DESC")+pick(", ts DESC", ", ts", ", v DESC NULLS LAST, ts DESC")+pick("", " LIMIT 3"),
 				"SELECT "+keys+", "+call+where+" GROUP BY "+keys+" ORDER BY "+keys,
 				"SELECT "+call+where,
+				"SELECT "+pick("*", "ts, price", "v")+where+" AND ts > "+at()+" ORDER BY ts "+pick("", "DESC")+" LIMIT 500",
 				"SELECT time_bucket('"+pick("1 min", "7 hours")+"', ts), count(*), sum(v)"+where+" GROUP BY 1 ORDER BY 1 "+pick("", "DESC")+" LIMIT 4",
 				"SELECT time_bucket('7 hours', ts), v, ts"+where+" ORDER BY 1 DESC, 2, 3 LIMIT 4")
 			if got, want := c.Run(sql), plain.Run(sql); got != want {

@@ -1,0 +1,94 @@
+package scan
+
+import (
+	"slices"
+
+	"datapunk/index/column"
+	"datapunk/internal/optimization"
+	"datapunk/planner/plan"
+)
+
+// An index scan that finds many rows in few column segments takes their columns from there. That costs a small fraction
+// of a lookup for each row, and in a compressed table it expands only the columns that are needed.
+
+const (
+	// The least rows in a batch, and in each of its segments on average, for a table that also has its rows.
+	minSegmentFetch, minFetchPerSegment = 64, 32
+	minCompressedFetch                  = 4
+	// maxFetchFailures is how many batches in a row may be unsuitable before a scan stops trying.
+	maxFetchFailures = 2
+)
+
+// segmentFetch is the state of that for one execution.
+type segmentFetch struct {
+	execution  uint64
+	rows       *column.Fetch // nil if the table has no segments to use
+	perSegment int
+	failures   int
+}
+
+// fetchFromSegments tries to decode and filter the rows of f.wanted without fetching them.
+func (f *rowFetcher) fetchFromSegments() (bool, error) {
+	n, numbers := len(f.wanted), f.node.Numbers
+	if n < minCompressedFetch || n < minSegmentFetch && !f.node.Table.Compressed() {
+		return false, nil
+	}
+	s := &f.segments
+	if s.execution != f.env.Execution {
+		f.openSegments()
+	}
+	if s.rows == nil || s.failures >= maxFetchFailures {
+		return false, nil
+	}
+	if found, err := s.rows.Find(f.env.Context, f.wanted, int(slices.Max(numbers)), s.perSegment); !found || 2*len(s.rows.Others) > n {
+		s.failures++
+		return false, err
+	}
+	s.failures = 0
+	cols := f.out.batch.Cols
+	for i, number := range numbers {
+		if err := s.rows.Read(f.env.Context, int(number), cols[i]); err != nil {
+			return false, err
+		}
+	}
+	for _, i := range s.rows.Others {
+		row, found, err := f.env.View.Get(f.env.Context, f.wanted[i])
+		if !found {
+			f.out.reset(n)
+			return false, err
+		} else if err := f.table.Decode(f.overflow(), row, numbers, cols, int(i)); err != nil {
+			return false, err
+		}
+	}
+	return true, f.out.filterRows(n)
+}
+
+func (f *rowFetcher) openSegments() {
+	f.segments.close()
+	f.segments.execution = f.env.Execution
+	n := f.node
+	if !f.env.Uses(optimization.ColumnSegments) || n.RowMark || n.Paths != nil || len(n.Numbers) == 0 || f.serializable() ||
+		f.env.Txn.HasOverflow(f.table.Storage()) || slices.ContainsFunc(n.Numbers, func(number int16) bool {
+		return number <= 0 || f.table.Desc.Columns[number-1].ShortRecords || f.table.Desc.Columns[number-1].Dropped
+	}) {
+		return
+	}
+	t := f.env.Session.Segments(n.Table, f.env.View)
+	switch {
+	case t == nil || len(t.Segments) == 0:
+		return
+	case t.Since == column.SinceCompression:
+	case t.Stays(keyBytes + plan.Width(n.Out)):
+		f.segments.perSegment = minFetchPerSegment
+	default:
+		return
+	}
+	f.segments.rows = column.NewFetch(t, f.env.View, f.table.Prefix)
+}
+
+func (s *segmentFetch) close() {
+	if s.rows != nil {
+		s.rows.Close()
+	}
+	*s = segmentFetch{}
+}
