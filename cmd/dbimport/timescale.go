@@ -55,7 +55,7 @@ type aggregate struct {
 }
 
 // oldestTimescale is the first minor version of TimescaleDB 2 with the catalog that is read here.
-const oldestTimescale = 15
+const oldestTimescale = 16
 
 // readTimescale sets p.timescale if the source is a PostgreSQL with that extension.
 func (p *postgresImport) readTimescale() error {

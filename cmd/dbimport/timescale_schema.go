@@ -147,6 +147,7 @@ const tuning = `SELECT what FROM _timescaledb_catalog.hypertable h, LATERAL (VAL
 		('compress_chunk_time_interval', EXISTS (SELECT FROM _timescaledb_catalog.dimension WHERE hypertable_id = h.id AND compress_interval_length > 0)),
 		('sparse indexes', EXISTS (SELECT FROM _timescaledb_catalog.compression_settings s
 			WHERE relid = $2::regclass AND to_jsonb(s) -> 'index' @> '[{"source": "config"}]')),
+		('chunk skipping', EXISTS (SELECT FROM _timescaledb_catalog.chunk_column_stats WHERE hypertable_id = h.id)),
 		('frozen state of chunks', EXISTS (SELECT FROM _timescaledb_catalog.chunk WHERE hypertable_id = h.id AND status & 4 > 0)),
 		('storage parameters', EXISTS (SELECT FROM pg_class WHERE oid = $2::regclass AND oid = $3::regclass AND reloptions IS NOT NULL))
 	) setting (what, used) WHERE id = $1::int AND used`
