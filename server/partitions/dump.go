@@ -3,6 +3,7 @@ package partitions
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -31,8 +32,14 @@ func (d *Dump) Add(c catalog.Snapshot, n *pg.LockStmt) {
 	}
 }
 
-// Check warns of each table that is dumped without any of its partitions in another schema, and empties the set.
-func (d *Dump) Check(c catalog.Snapshot, notice func(*pgerr.Error)) {
+// dataQuery begins the query for the order of refreshing materialized views, which pg_dump sends unless it dumps the schema only.
+const dataQuery = "WITH RECURSIVE w AS ( SELECT d1.objid, d2.refobjid,"
+
+// Check is called before each query of pg_dump. It fails if the dump has data, and a table without any of its partitions in another schema.
+func (d *Dump) Check(c catalog.Snapshot, query string) error {
+	if !strings.HasPrefix(query, dataQuery) {
+		return nil
+	}
 	dumped := *d
 	*d = nil
 	for _, oid := range slices.Sorted(maps.Keys(dumped)) {
@@ -42,10 +49,9 @@ func (d *Dump) Check(c catalog.Snapshot, notice func(*pgerr.Error)) {
 		}
 		apart := slices.DeleteFunc(slices.Clone(table.Children), func(child types.OID) bool { return c.Relation(child).Schema == table.Schema })
 		if len(apart) > 0 && !slices.ContainsFunc(apart, func(child types.OID) bool { return dumped[child] }) {
-			warning := pgerr.Newf(pgerr.Warning, "the dump does not include the chunks of \"%s\", which have its rows", table.Name).
-				WithHint("They are in schema %s.", c.Schema(c.Relation(apart[0]).Schema).Name)
-			warning.Severity = "WARNING"
-			notice(warning)
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the dump does not include the chunks of \"%s\", which have its rows", table.Name).
+				WithHint("Select the chunks in schema %s too, exclude the table, or use --schema-only.", c.Schema(c.Relation(apart[0]).Schema).Name)
 		}
 	}
+	return nil
 }

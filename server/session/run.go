@@ -366,8 +366,10 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 
 // execute builds a plan's operators over a new view.
 func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector, wrap wrapping) (*execution, error) {
-	if s.dump != nil { // pg_dump has locked its last table
-		s.dump.Check(snapshot, s.notice)
+	if s.dump != nil {
+		if err := s.dump.Check(snapshot, s.backend.Status().Query); err != nil {
+			return nil, err
+		}
 	}
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
 	x.calls = routines{s, caller{x}}

@@ -210,10 +210,11 @@ func TestChunkSchema(t *testing.T) {
 	})
 	t.Run("dumped in part", func(t *testing.T) {
 		nodetest.Need(t, "pg_dump")
-		for options, warns := range map[string]bool{"-n other": true, "-t public.m": true, "-n other -n _timescaledb_internal": false, "-t plain": false, "": false} {
-			out, err := exec.Command("pg_dump", append(strings.Fields("-v "+options), n.URL("postgres", "postgres"))...).CombinedOutput()
-			if nodetest.Must(t, err); strings.Contains(string(out), "does not include the chunks") != warns {
-				t.Errorf("pg_dump %s: a warning is expected: %v", options, warns)
+		for options, fails := range map[string]bool{"-n other": true, "-t public.m": true, "-a -n other": true, "-s -n other": false,
+			"-n other -n _timescaledb_internal": false, "-t plain": false, "": false} {
+			out, err := exec.Command("pg_dump", append(strings.Fields(options), n.URL("postgres", "postgres"))...).CombinedOutput()
+			if (err != nil) != fails || strings.Contains(string(out), "does not include the chunks") != fails {
+				t.Errorf("pg_dump %s: got %v, expected a failure: %v", options, err, fails)
 			}
 		}
 	})
