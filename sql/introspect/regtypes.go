@@ -16,10 +16,18 @@ import (
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/collate"
+	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// identifiers cuts a qualified name at its dots; unquoted parts become lower case.
+func lowerASCII(r rune) rune {
+	if 'A' <= r && r <= 'Z' {
+		return r - 'A' + 'a'
+	}
+	return r
+}
+
+// identifiers cuts a qualified name at its dots. It folds and truncates the parts as the parser does.
 func identifiers(text string) ([]string, error) {
 	const bytesPerPart = 40
 	if err := room.For(bytesPerPart * int64(strings.Count(text, "."))); err != nil {
@@ -53,12 +61,12 @@ func identifiers(text string) ([]string, error) {
 			if end < 0 {
 				end = len(s)
 			}
-			part, s = strings.ToLower(s[:end]), s[end:]
+			part, s = strings.Map(lowerASCII, s[:end]), s[end:]
 		}
 		if part == "" {
 			return nil, bad()
 		}
-		parts = append(parts, part)
+		parts = append(parts, format.ClipName(part))
 		s = strings.TrimLeft(s, space)
 		if s == "" {
 			return parts, nil
