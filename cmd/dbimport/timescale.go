@@ -25,6 +25,7 @@ type hypertable struct {
 	id, name, object string // object is the name as the comments of pg_dump have it
 	time             string // the quoted column
 	layout           string // the parameters of compression, or ""
+	hasNow           bool   // it has an integer_now function
 	setup            []scriptStatement
 	chunks           []chunk
 	aggregate        *aggregate // whose buckets it stores, or nil
@@ -127,6 +128,7 @@ func (p *postgresImport) readDimensions() error {
 				h.addSetup("dimension "+r[1]+" of "+h.name, t.call("add_dimension", literal(h.name), r[2]))
 			}
 			if r[3] != "" {
+				h.hasNow = true
 				h.addSetup("integer_now function of "+h.name, t.call("set_integer_now_func", literal(h.name), literal(r[3])))
 			}
 		}, t.schema)
@@ -154,7 +156,7 @@ func (p *postgresImport) readChunks() error {
 			LEFT JOIN _timescaledb_catalog.chunk z ON z.id = c.compressed_chunk_id CROSS JOIN format('%I.%I', c.schema_name, c.table_name) name
 			CROSS JOIN concat_ws('.', quote_ident(z.schema_name), quote_ident(z.table_name)) other CROSS JOIN nullif(other, '') compressed
 			LEFT JOIN _timescaledb_catalog.compression_settings s ON relid IN (to_regclass(name), to_regclass(compressed))
-		ORDER BY start, c.id`,
+		ORDER BY start, c.creation_time DESC, c.id`,
 		func(r []string) {
 			if h := p.timescale.byID[r[0]]; h != nil {
 				h.chunks = append(h.chunks, chunk{r[1], r[2], r[3], r[4], r[5], r[6]})

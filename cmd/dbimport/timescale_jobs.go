@@ -52,6 +52,7 @@ type policyKind struct {
 
 var (
 	policyRoutine = regexp.MustCompile(`^_timescaledb_(?:functions|internal)\.policy_(\w+)$`)
+	integerAge    = regexp.MustCompile(`^"compress_after" => \d+$`)
 	policyKinds   = map[string]policyKind{
 		"retention":                    {"retention policy", "add_retention_policy", []string{"drop_after", "drop_created_before"}},
 		"compression":                  {"compression policy", "add_compression_policy", []string{"compress_after", "compress_created_before"}},
@@ -92,10 +93,11 @@ func (p *postgresImport) withLogin(role string, step func() error) error {
 
 func (p *postgresImport) addTimescaleJob(j timescaleJob, h *hypertable) error {
 	t := p.timescale
-	object, function := fmt.Sprintf("job %s (%s)", j.ID, j.Routine), "add_job"
+	object, function := fmt.Sprintf("job %s (%s)", j.ID, j.Routine), t.schema+".add_job"
 	args := []string{literal(j.Routine), "job_name => " + literal(j.Name)}
 	var tuning []string // arguments that the target may lack
 	if m := policyRoutine.FindStringSubmatch(j.Routine); m == nil {
+		args = append(args, fmt.Sprint("fixed_schedule => ", j.Fixed))
 		if string(j.Config) != "null" {
 			args = append(args, "config => "+literal(string(j.Config)))
 		}
@@ -103,10 +105,13 @@ func (p *postgresImport) addTimescaleJob(j timescaleJob, h *hypertable) error {
 		p.report.Omitted(object, "the target lacks this kind of policy")
 		return nil
 	} else {
-		object, function = fmt.Sprintf("job %s (%s of %s)", j.ID, kind.title, h.visible()), kind.function
+		object, function = fmt.Sprintf("job %s (%s of %s)", j.ID, kind.title, h.visible()), t.schema+"."+kind.function
 		var err error
 		if args, tuning, err = kind.arguments(j.Config); err != nil {
 			return fmt.Errorf("%s: %w", object, err)
+		}
+		if h.aggregate == nil && !h.hasNow && slices.ContainsFunc(args, integerAge.MatchString) {
+			function = "_timescaledb_functions.import_default_policy"
 		}
 		args = slices.Insert(args, 0, literal(h.visible()))
 	}
@@ -121,7 +126,7 @@ func (p *postgresImport) addTimescaleJob(j timescaleJob, h *hypertable) error {
 	// The job keeps its id if that is free, and if the importing role may set the sequence.
 	keepID := fmt.Sprintf("SELECT setval('_timescaledb_config.bgw_job_id_seq', %s, false) WHERE NOT EXISTS (SELECT FROM %s WHERE id >= %[1]s)", j.ID, jobsTable)
 	add := func(args ...string) string {
-		return "SET LOCAL ROLE " + j.Owner + "; " + t.call(function, args...) + "; RESET ROLE"
+		return "SET LOCAL ROLE " + j.Owner + "; SELECT " + function + "(" + strings.Join(args, ", ") + "); RESET ROLE"
 	}
 	for _, arg := range tuning {
 		if refusal, err := p.target.attempt("SAVEPOINT trial; " + add(append(args, arg)...) + "; ROLLBACK TO trial"); err != nil {
@@ -147,7 +152,7 @@ func (p *postgresImport) addTimescaleJob(j timescaleJob, h *hypertable) error {
 	} else if id != j.ID {
 		p.report.Changed(object, "it has the id "+id+" in the target")
 	}
-	return p.alterTimescaleJob(j, id, object, function == "add_job")
+	return p.alterTimescaleJob(j, id, object, !policyRoutine.MatchString(j.Routine))
 }
 
 // arguments returns the named arguments for a policy's configuration.

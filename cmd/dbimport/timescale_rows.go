@@ -31,7 +31,7 @@ func (p *postgresImport) copyHypertable(t pgTable) error {
 }
 
 // createChunks returns those that are compressed in the source by their layout. A hash divides the rows differently in the target, so a
-// time range counts as compressed if any of its chunks is.
+// time range counts as compressed if any of its chunks is, and as created with the last of them.
 func (p *postgresImport) createChunks(h *hypertable) (layouts map[string][]string, err error) {
 	layouts = map[string][]string{}
 	name, compressed := "", false

@@ -128,7 +128,7 @@ func (p *postgresImport) reportTimescale() (err error) {
 	for _, h := range p.selectedHypertables() {
 		err = cmp.Or(err, p.eachRow(tuning, func(r []string) {
 			p.report.Changed(r[0]+" of "+h.visible(), "the target arranges its storage without this")
-		}, h.id, h.name, h.visible()), p.eachRow(ownObjects, func(r []string) {
+		}, h.id, h.name), p.eachRow(ownObjects, func(r []string) {
 			p.report.Omitted(r[0], "it belongs to an internal relation of TimescaleDB; create it on the hypertable or aggregate")
 		}, h.name, h.visible()))
 	}
@@ -139,7 +139,7 @@ func (p *postgresImport) reportTimescale() (err error) {
 		}))
 }
 
-// tuning lists the settings that change no result, for the hypertable with the id $1 and the name $2, which users know as $3.
+// tuning lists the settings that change no result, for the hypertable with the id $1 and the name $2.
 const tuning = `SELECT what FROM _timescaledb_catalog.hypertable h, LATERAL (VALUES
 		('schema and prefix of chunks', associated_schema_name <> '_timescaledb_internal' OR associated_table_prefix <> '_hyper_' || id),
 		('chunk_target_size', chunk_target_size > 0),
@@ -148,8 +148,7 @@ const tuning = `SELECT what FROM _timescaledb_catalog.hypertable h, LATERAL (VAL
 		('sparse indexes', EXISTS (SELECT FROM _timescaledb_catalog.compression_settings s
 			WHERE relid = $2::regclass AND to_jsonb(s) -> 'index' @> '[{"source": "config"}]')),
 		('chunk skipping', EXISTS (SELECT FROM _timescaledb_catalog.chunk_column_stats WHERE hypertable_id = h.id)),
-		('frozen state of chunks', EXISTS (SELECT FROM _timescaledb_catalog.chunk WHERE hypertable_id = h.id AND status & 4 > 0)),
-		('storage parameters', EXISTS (SELECT FROM pg_class WHERE oid = $2::regclass AND oid = $3::regclass AND reloptions IS NOT NULL))
+		('frozen state of chunks', EXISTS (SELECT FROM _timescaledb_catalog.chunk WHERE hypertable_id = h.id AND status & 4 > 0))
 	) setting (what, used) WHERE id = $1::int AND used`
 
 // ownObjects lists what users have added to the chunks of the hypertable $1, or to itself if it stores the aggregate $2.

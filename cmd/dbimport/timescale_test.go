@@ -123,9 +123,30 @@ func TestTimescaleDBOmissions(t *testing.T) {
 	d := newTarget(t, nodetest.Start(t), "moved")
 	out := d.imports(p.url.String())
 	d.reports(out[:strings.Index(out, "verified")], "hypertable public.odd", "dimension k of public.m", "lonely", "chunk_count", "reorder policy of public.m")
-	d.reports(out, "storage parameters of public.m")
+	d.Want("SELECT DISTINCT 'fillfactor=80' = ANY (reloptions) FROM pg_class WHERE oid IN (SELECT show_chunks('m'))", "t")
 	p.equals(d, "TABLE odd", "TABLE m")
 	d.Want("SELECT hypertable_name, num_chunks FROM timescaledb_information.hypertables", "m|2")
+}
+
+func TestTimescaleDBDetails(t *testing.T) {
+	p := newPeer(t, `CREATE EXTENSION IF NOT EXISTS timescaledb;
+		CREATE UNLOGGED TABLE m (t timestamp NOT NULL, k int);
+		SELECT create_hypertable('m', 't', 'k', 2);
+		ALTER TABLE m REPLICA IDENTITY FULL;
+		INSERT INTO m SELECT '2024-01-01', generate_series(1, 20);
+		CREATE TABLE n (t int NOT NULL) WITH (tsdb.hypertable, tsdb.partition_column = 't', tsdb.chunk_interval = 10);
+		INSERT INTO n VALUES (0), (10), (20);
+		CREATE PROCEDURE tidy(job int, config jsonb) LANGUAGE sql AS 'SELECT 1';
+		SELECT add_job('tidy', '1 month 1 day', fixed_schedule => false, initial_start => '2100-01-01Z');
+		SELECT alter_job(add_job('tidy', '1 day', initial_start => '2100-01-01 03:00Z'), next_start => '2100-02-01 17:00Z')`)
+	before := p.Run("SELECT now()::text")
+	d := newTarget(t, nodetest.Start(t), "moved")
+	if out := d.imports(p.url.String()); strings.Contains(out, "imported:") {
+		t.Error(out)
+	}
+	p.equals(d, "SELECT relpersistence, relreplident FROM pg_class WHERE oid IN (SELECT show_chunks('m', created_before => timestamptz '"+before+"'))",
+		"SELECT job_id, schedule_interval, fixed_schedule, initial_start, next_start FROM timescaledb_information.jobs WHERE job_id > 1000")
+	d.Want("CALL run_job(1000); SELECT range_start_integer FROM timescaledb_information.chunks WHERE is_compressed", "0")
 }
 
 // An ordinary role imports its own database while chunks are compressed and decompressed.

@@ -85,12 +85,27 @@ func (x *inheritanceDDL) applyPartitioning(r *desc.Relation) error {
 		}
 	}
 	if !partition.Automatic(r) {
+		for _, o := range ChunkParameters(r) {
+			if !strings.HasPrefix(o, "toast.") {
+				r.Options = slices.DeleteFunc(slices.Clone(r.Options), func(other string) bool { return other == o })
+				x.noticeDropped(o)
+			}
+		}
 		return nil
 	}
 	if _, err := partition.WidthOf(r); err != nil {
 		return err
 	}
 	return x.checkHashDimension(r)
+}
+
+// ChunkParameters returns the storage parameters of PostgreSQL that a table has. Its automatic partitions get them.
+func ChunkParameters(table *desc.Relation) []string {
+	return slices.DeleteFunc(slices.Clone(table.Options), func(o string) bool { return strings.HasPrefix(o, "datapunk.") })
+}
+
+func (x *inheritanceDDL) noticeDropped(option string) {
+	x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", option)
 }
 
 // checkHashDimension validates the storage parameters that subdivide each automatic range partition by the hash of a
@@ -159,7 +174,7 @@ func (x *inheritanceDDL) partitionBy(r *desc.Relation, column string) error {
 		if isOrganization(o) || isLayout(o) {
 			kept = append(kept, o)
 		} else if !strings.HasPrefix(o, partition.ByParameter) && !distribution.IsParameter(o) {
-			x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", o)
+			x.noticeDropped(o)
 		}
 	}
 	r.Options, r.Reordered = distribution.SpecOf(r).Apply(kept), false

@@ -103,6 +103,12 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 		if parent.Replica == 'f' || parent.Replica == 'i' {
 			r.Replica = 'f'
 		}
+		if parent.Partition.Strategy == 'h' { // a part of a hash dimension
+			parent = x.Writer.Snapshot().Relation(parent.Parents[0])
+		}
+		if r.Partition == nil {
+			r.Options = slices.Concat(r.Options, ChunkParameters(parent))
+		}
 	}
 	if u.Unlogged {
 		r.Persistence = desc.Unlogged

@@ -56,14 +56,14 @@ type selection struct {
 	keys    partition.Range
 	bounded bool
 	// created, if not nil, selects chunks by their creation time instead.
-	created func(chunk *desc.Relation) bool
+	created func(c catalog.Snapshot, part *desc.Relation) bool
 }
 
 // partitions returns those by time. With a hash dimension, the chunks are their partitions.
 func (x selection) partitions(c catalog.Snapshot) (list []*desc.Relation) {
 	for _, oid := range partition.Of(c, x.table).Ranges() {
 		part := c.Relation(oid)
-		if keys := partition.RangeOf(keyType(x.table), part.Bound); x.keys.First <= keys.First && keys.Last <= x.keys.Last && (x.created == nil || x.created(part)) {
+		if keys := partition.RangeOf(keyType(x.table), part.Bound); x.keys.First <= keys.First && keys.Last <= x.keys.Last && (x.created == nil || x.created(c, part)) {
 			list = append(list, part)
 		}
 	}
@@ -79,8 +79,9 @@ func chunkNames(c catalog.Snapshot, parts []*desc.Relation) (names []ext.Row) {
 	return names
 }
 
-// createdWithin returns the test for created_before and created_after, either of which may be null.
-func createdWithin(s ext.Session, c catalog.Snapshot, bounds []*vector.Vector) (func(*desc.Relation) bool, error) {
+// createdWithin returns the test for created_before and created_after, either of which may be null. With a hash dimension,
+// all chunks of a time range must pass it.
+func createdWithin(s ext.Session, c catalog.Snapshot, bounds []*vector.Vector) (func(catalog.Snapshot, *desc.Relation) bool, error) {
 	if err := checkMigration(c, chunksMigrationNumber, "selecting chunks by their creation time"); err != nil {
 		return nil, err
 	}
@@ -100,12 +101,17 @@ func createdWithin(s ext.Session, c catalog.Snapshot, bounds []*vector.Vector) (
 	if err != nil {
 		return nil, err
 	}
-	return func(chunk *desc.Relation) bool {
-		at := rows[0][0].(time.Time)
-		if micros, err := strconv.ParseInt(partition.Parameter(chunk.Options, partition.CreatedParameter), 10, 64); err == nil {
-			at = time.UnixMicro(micros)
+	return func(c catalog.Snapshot, part *desc.Relation) bool {
+		for _, chunk := range partition.Under(c, part).Leaves {
+			at := rows[0][0].(time.Time)
+			if micros, err := strconv.ParseInt(partition.Parameter(chunk.Options, partition.CreatedParameter), 10, 64); err == nil {
+				at = time.UnixMicro(micros)
+			}
+			if key := int64(datetime.TimestampOf(at)); key <= times[1] || times[0] <= key {
+				return false
+			}
 		}
-		return times[1] < int64(datetime.TimestampOf(at)) && int64(datetime.TimestampOf(at)) < times[0]
+		return true
 	}, nil
 }
 

@@ -264,6 +264,41 @@ func testCreationTime(t *testing.T) {
 	c.Fails("SELECT add_retention_policy('m', 5, drop_created_before => '1 day')", "one of")
 	c.Run("SELECT add_retention_policy('m', drop_created_before => '150 s'), add_compression_policy('m', compress_created_before => '90 s')")
 	c.Await("SELECT chunk_name, is_compressed FROM timescaledb_information.chunks ORDER BY 1", "m_p0|f", "m_p10|t")
+
+	// A part of a hash dimension that was created again keeps its whole range.
+	c.Run("CREATE TABLE h (n int, k int); SELECT create_hypertable('h', 'n', 'k', 2); INSERT INTO h SELECT 0, generate_series(1, 20)")
+	time.Sleep(time.Minute)
+	c.Run("SELECT _timescaledb_functions.drop_chunk('h_p0_h0'); INSERT INTO h SELECT 0, generate_series(1, 20)")
+	c.Want("SELECT count(*) FROM drop_chunks('h', created_before => interval '30 s')", "0")
+}
+
+func TestChunkParameters(t *testing.T) {
+	testsize.Slow(t)
+	n, _ := start(t)
+	alice := n.As("alice")
+	const parameters = `SELECT DISTINCT ARRAY(SELECT o FROM unnest(reloptions) o WHERE o !~ '^datapunk' ORDER BY 1) FROM pg_class
+		WHERE oid = 'm'::regclass OR oid IN (SELECT show_chunks('m'))`
+	alice.Run("CREATE TABLE m (ts timestamp, k int) WITH (fillfactor = 70, autovacuum_enabled = off); SELECT create_hypertable('m', 'ts'); INSERT INTO m VALUES ('2024-01-04')")
+	alice.Want(parameters, "{autovacuum_enabled=off,fillfactor=70}")
+	alice.Run(`SELECT add_dimension('m', by_hash('k', 2)); ALTER TABLE m SET (fillfactor = 80, autovacuum_analyze_threshold = 5, tsdb.segmentby = 'k'), RESET (autovacuum_enabled);
+		INSERT INTO m VALUES ('2025-01-04', 1)`)
+	alice.Want(parameters, "{autovacuum_analyze_threshold=5,fillfactor=80}")
+	alice.Fails("ALTER TABLE m SET (fillfactor = 1)", "out of bounds")
+	t.Run("restored", func(t *testing.T) {
+		restore(t, n, "alice").Want("INSERT INTO m VALUES ('2026-01-04', 1);"+parameters, "{autovacuum_analyze_threshold=5,fillfactor=80}")
+	})
+	alice.Run("CREATE TABLE plain (n int) PARTITION BY RANGE (n) WITH (datapunk.auto_partition = 10, fillfactor = 70)")
+	wantNotice(t, alice, "ALTER TABLE plain RESET (datapunk.auto_partition)", "dropping storage parameter fillfactor")
+	alice.Fails("ALTER TABLE plain SET (fillfactor = 70)", "parameter")
+}
+
+// The text of a regclass is folded and truncated as a name in a statement is.
+func TestUnusualNames(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	for _, name := range []string{"Übergabe", strings.Repeat("long_", 12) + "größe"} {
+		c.Want(fmt.Sprintf("CREATE TABLE %s (ts date); SELECT created FROM create_hypertable('%[1]s', 'ts')", name), "t")
+	}
 }
 
 func TestDefaultPolicy(t *testing.T) {

@@ -2,11 +2,13 @@ package timescaledb
 
 import (
 	"slices"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
@@ -34,7 +36,41 @@ func followHashColumn(s ext.Session, before, after *desc.Relation) error {
 	return nil
 }
 
-// followTables gives chunks the new schema and replica identity of their table. It also does so without the extension.
+func setStatement(c catalog.Snapshot, r *desc.Relation, options []string) string {
+	return safesql.Format("ALTER TABLE %s SET (%s)", ext.RelationName(c, r), safesql.Options(options)).String()
+}
+
+// resetStatement takes options as name=value, too.
+func resetStatement(c catalog.Snapshot, r *desc.Relation, options []string) string {
+	names := slices.Clone(options)
+	for i, o := range options {
+		names[i], _, _ = strings.Cut(o, "=")
+	}
+	return safesql.Format("ALTER TABLE %s RESET (%s)", ext.RelationName(c, r), safesql.Options(names)).String()
+}
+
+// followStorage repeats a change of PostgreSQL's storage parameters on the chunks.
+func followStorage(s ext.Session, c catalog.Snapshot, before, after *desc.Relation) error {
+	only := func(r, other *desc.Relation) []string {
+		return slices.DeleteFunc(ddl.ChunkParameters(r), func(o string) bool { return slices.Contains(other.Options, o) })
+	}
+	removed, added := only(before, after), only(after, before)
+	if len(removed)+len(added) == 0 || !partition.Automatic(after) {
+		return nil
+	}
+	var statements []string
+	for _, chunk := range ddl.InLockOrder(c, partition.Under(c, after).Leaves) {
+		if chunk.Kind == desc.Table && len(removed) > 0 {
+			statements = append(statements, resetStatement(c, chunk, removed))
+		}
+		if chunk.Kind == desc.Table && len(added) > 0 {
+			statements = append(statements, setStatement(c, chunk, added))
+		}
+	}
+	return run(s, statements...)
+}
+
+// followTables gives chunks the new schema, storage parameters and replica identity of their table. It also does so without the extension.
 func followTables(s ext.Session, c *ext.DDLCommand) error {
 	if c.Tag != "ALTER TABLE" {
 		return nil
@@ -44,6 +80,8 @@ func followTables(s ext.Session, c *ext.DDLCommand) error {
 		if id.Class != desc.ClassRelation || before == nil || after == nil {
 			continue
 		} else if err := followHashColumn(s, before, after); err != nil {
+			return err
+		} else if err := followStorage(s, c.After, before, after); err != nil {
 			return err
 		} else if before.Schema == after.Schema && before.Replica == after.Replica {
 			continue

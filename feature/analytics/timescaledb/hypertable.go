@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -113,6 +114,10 @@ func createHypertable(s ext.Session, regclass string, o hypertableOptions) (bool
 		fmt.Sprintf("ALTER TABLE %s ALTER %s SET NOT NULL", table, ext.QuoteName(o.column)),
 		fmt.Sprintf("ALTER TABLE %s SET (%s = %s)", table, partition.ByParameter, ext.QuoteLiteral(o.column)),
 		widthStatement(table, c.Type(column.Type), o.width),
+	}
+	if options := ddl.ChunkParameters(r); len(options) > 0 { // only a table that has its width can keep them
+		steps = slices.Insert(steps, 0, resetStatement(c, r, options))
+		steps = append(steps, setStatement(c, r, options))
 	}
 	steps = append(steps, placement...)
 	if o.index && !slices.ContainsFunc(r.Indexes, func(oid types.OID) bool { return c.Relation(oid).Index.Keys[0].Column == number }) {

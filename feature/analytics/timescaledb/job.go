@@ -24,6 +24,7 @@ import (
 // schedule is due at start and at every multiple of an interval after it. Days and months are those of a time zone.
 type schedule struct {
 	start  time.Time
+	first  time.Time // if not zero, it is due then and not before
 	months int
 	every  time.Duration // with months of 30 days
 	zone   string        // "" for UTC
@@ -31,7 +32,9 @@ type schedule struct {
 }
 
 func (s schedule) Next(t time.Time) time.Time {
-	if t.Before(s.start) {
+	if t.Before(s.first) {
+		return s.first
+	} else if t.Before(s.start) {
 		return s.start
 	} else if s.drifts {
 		s.start = t
@@ -42,11 +45,14 @@ func (s schedule) Next(t time.Time) time.Time {
 		return t.Add(s.every - time.Duration(elapsed%s.every.Microseconds())*time.Microsecond).Truncate(time.Microsecond)
 	} else if s.months == 0 {
 		step.Days = int32(s.every / (24 * time.Hour))
+	} else if s.drifts { // only then may months have days or a time
+		rest := s.every - time.Duration(s.months)*30*24*time.Hour
+		step.Days, step.Micros = int32(rest/(24*time.Hour)), (rest % (24 * time.Hour)).Microseconds()
 	}
 	zone, err := datetime.ZoneArgument(cmp.Or(s.zone, "UTC"), datetime.TimestampOf(t), false)
 	for n := int32(elapsed / s.every.Microseconds() * 9 / 10); err == nil; n++ { // from a multiple that is surely not after t
 		var next datetime.Timestamp
-		if next, err = datetime.TimestampOf(s.start).AddIn(datetime.Interval{Months: n * step.Months, Days: n * step.Days}, zone); err == nil && next.GoTime().After(t) {
+		if next, err = datetime.TimestampOf(s.start).AddIn(datetime.Interval{Months: n * step.Months, Days: n * step.Days, Micros: int64(n) * step.Micros}, zone); err == nil && next.GoTime().After(t) {
 			return next.GoTime()
 		}
 	}
@@ -55,7 +61,7 @@ func (s schedule) Next(t time.Time) time.Time {
 
 func (s schedule) String() string {
 	text := fmt.Sprintf("every %s from %s", s.every, s.start.Format(time.RFC3339))
-	if s.months > 0 {
+	if s.months > 0 && s.every == time.Duration(s.months)*30*24*time.Hour {
 		text = fmt.Sprintf("every %d months from %s", s.months, s.start.Format(time.RFC3339))
 	}
 	if s.zone != "" {
@@ -63,6 +69,9 @@ func (s schedule) String() string {
 	}
 	if s.drifts {
 		text += ", drifting"
+	}
+	if !s.first.IsZero() {
+		text += ", first at " + s.first.Format(time.RFC3339Nano)
 	}
 	return text
 }
@@ -79,12 +88,14 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 		// The JSON form has the columns of the third migration only once that has run.
 		rows, err := s.System(`SELECT id, application_name, rolname, CASE WHEN isfinite(initial_start) THEN initial_start ELSE now() END,
 				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries,
-				scheduled AND isfinite(initial_start), _timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions',
-				added->>'timezone', coalesce(added->>'fixed_schedule' = 'false', false), coalesce((added->>'retry_period')::interval, '0'), proc_name = 'policy_retention'
-			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner, to_jsonb(j) added`)
+				scheduled AND isfinite(initial_start) AND isfinite(moved_to) IS NOT false, _timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions',
+				added->>'timezone', coalesce(added->>'fixed_schedule' = 'false', false), coalesce((added->>'retry_period')::interval, '0'), proc_name = 'policy_retention',
+				CASE WHEN isfinite(moved_to) THEN moved_to END
+			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner, to_jsonb(j) added, CAST(added->>'next_run' AS timestamptz) moved_to`)
 		for _, r := range rows {
+			first, _ := r[15].(time.Time)
 			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: maxJobs,
-				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration), r.Text(11), r.Bool(12)}, Drifts: r.Bool(12), RetryPeriod: r[13].(time.Duration),
+				Schedule: schedule{r[3].(time.Time), first, int(r.Int(4)), r[5].(time.Duration), r.Text(11), r.Bool(12)}, Drifts: r.Bool(12), RetryPeriod: r[13].(time.Duration),
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
 					if r.Bool(10) || !r.Bool(14) { // retention does little work, and may wait for hours behind a dump
 						release, err := takeSlot(ctx, h)

@@ -50,3 +50,42 @@ func testJobOptions(t *testing.T) {
 	c.Run("SELECT timescaledb_post_restore()")
 	c.Await(states, "Paused", "Scheduled")
 }
+
+func TestNextStartKeepsSchedule(t *testing.T) { simulation.Run(t, testNextStartKeepsSchedule) }
+
+func testNextStartKeepsSchedule(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	c.Run(`CREATE TABLE origin AS SELECT now() AS at; CREATE TABLE runs (job int, at timestamptz);
+		CREATE PROCEDURE record(int, jsonb) LANGUAGE sql AS 'INSERT INTO public.runs VALUES ($1, now())';
+		SELECT alter_job(add_job('record', '1 min', initial_start => now() + '50 s'), next_start => now() + '20 s');
+		SELECT alter_job(add_job('record', '1 min', initial_start => now() + '10 s'), next_start => now() + '90 s');
+		SELECT alter_job(add_job('record', '1 min'), next_start => now() + '20 s');
+		SELECT alter_job(add_job('record', '1 min', initial_start => now() + '10 s'), next_start => 'infinity')`)
+	time.Sleep(100 * time.Second)
+	c.Run("SELECT alter_job(1003, next_start => now() + '10 s')")
+	time.Sleep(50 * time.Second)
+	c.Want("SELECT job, array_agg(round(extract(epoch FROM runs.at - origin.at)) ORDER BY runs.at) FROM runs, origin GROUP BY 1 ORDER BY 1",
+		"1000|{20,50,110}", "1001|{90,130}", "1002|{20,80,140}", "1003|{110,130}")
+	c.Fails("SELECT add_job('record', '1 month 1 day')", "23514")
+	c.Run(`SELECT add_job('record', '1 year 1 day 1 hour', fixed_schedule => false, initial_start => now() - interval '1 day'),
+		add_job('record', '1 year', fixed_schedule => false, initial_start => now() - interval '1 day')`)
+	c.Await("SELECT abs(extract(epoch FROM now() + schedule_interval - next_start)) < 600 FROM timescaledb_information.jobs WHERE NOT fixed_schedule", "t", "t")
+}
+
+func TestCheckRoutineIsADependency(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	c.Run(`CREATE PROCEDURE work(int, jsonb) LANGUAGE sql AS 'SELECT 1'; CREATE FUNCTION validate(jsonb) RETURNS int RETURN 1 / ($1->>'n')::int;
+		SELECT add_job('work', '1 day', scheduled => false, check_config => 'validate'); ALTER FUNCTION validate RENAME TO verify`)
+	c.Fails(`SELECT alter_job(1000, config => '{"n": 0}')`, "22012")
+	c.Fails("DROP FUNCTION verify", "2BP01")
+	c.Run("SELECT alter_job(1000, check_config => 0); DROP FUNCTION verify")
+}
+
+func TestRemovingAnothersPolicy(t *testing.T) {
+	testsize.Slow(t)
+	n, _ := start(t)
+	n.As("alice").Run("CREATE TABLE m (ts timestamptz) WITH (tsdb.hypertable); SELECT add_retention_policy('m', interval '1 day')")
+	n.As("bob").Fails("SELECT remove_retention_policy('m', if_exists => true)", "must be owner")
+}

@@ -9,13 +9,15 @@ var objectKinds = []ext.ObjectKind{{
 	Name: "timescaledb policy", NameColumns: []string{"relation", "proc_name"}, Creator: ".add_retention_policy", Pause: pauseUserCode,
 	Work: jobWork,
 	Is:   func(r ext.Record) bool { return r["relation"] != "" },
-	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}}},
+	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}, checkRoutine}},
 }, {
 	Name: "timescaledb job", NameColumns: []string{"application_name", "id"}, Creator: ".add_job", Pause: pauseUserCode,
 	Work: jobWork,
 	Is:   func(r ext.Record) bool { return r["relation"] == "" },
-	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "proc_name", Form: ext.RoutineName, Context: "proc_schema"}}},
+	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "proc_name", Form: ext.RoutineName, Context: "proc_schema"}, checkRoutine}},
 }}
+
+var checkRoutine = ext.Reference{Column: "check_name", Form: ext.RoutineName, Context: "check_schema"}
 
 func pauseUserCode(r ext.Record) {
 	if r["proc_schema"] != "_timescaledb_functions" {

@@ -98,6 +98,11 @@ func symbol(name string) *function.Impl {
 		impl = ext.Function(dropChunk)
 	case "ts_lock_to_attach":
 		impl = ext.Function(lockToAttach)
+	case "ts_has_new_defaults":
+		impl = ext.Function(func(s ext.Session, _ ext.Row) (any, error) {
+			c, err := s.Catalog()
+			return err == nil && hasNewDefaults(c), err
+		})
 	case "ts_check_job":
 		impl = ext.Function(checkJob)
 	case "ts_job_runs":

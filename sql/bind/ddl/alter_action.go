@@ -169,7 +169,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		}
 		if kind != 0 && !o.Reset {
 			var err error
-			o.Options, err = b.relationParameters(kind, c.Def.GetList().Items)
+			o.Options, err = b.relationParameters(kind, c.Def.GetList().Items, t.rel.Options)
 			return one(o), err
 		}
 		if t.rel.Kind == desc.ViewKind && !o.Reset {

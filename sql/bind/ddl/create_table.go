@@ -89,7 +89,7 @@ func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []
 	if n.Partspec != nil {
 		kind = 'p'
 	}
-	if t.Options, err = b.relationParameters(kind, n.Options); err != nil {
+	if t.Options, err = b.relationParameters(kind, n.Options, nil); err != nil {
 		return nil, nil, 0, err
 	}
 	if err := b.parents(t, n); err != nil {

@@ -340,8 +340,19 @@ func (b *Binder) withMethod(options []string, method string) ([]string, error) {
 	return append(options, columnar+"=on"), nil
 }
 
-// relationParameters is storageParameters for a relation that may be partitioned.
-func (b *Binder) relationParameters(on byte, list []*pg.Node) ([]string, error) {
+// relationParameters is storageParameters for a relation that may be partitioned, and has the parameters present so far.
+// A table with automatic partitions also takes PostgreSQL's parameters of tables, for those partitions.
+func (b *Binder) relationParameters(on byte, list []*pg.Node, present []string) ([]string, error) {
+	isAuto := func(n *pg.Node) bool { return parameterName(n.GetDefElem()) == partition.AutoParameter }
+	if on == 'p' && (partition.Parameter(present, partition.AutoParameter) != "" || slices.ContainsFunc(list, isAuto)) {
+		isPlain := func(n *pg.Node) bool { return !strings.Contains(parameterName(n.GetDefElem()), ".") }
+		own, err := storageParameters('p', slices.DeleteFunc(slices.Clone(list), isPlain))
+		if err != nil {
+			return nil, err
+		}
+		inherited, err := storageParameters('t', slices.DeleteFunc(slices.Clone(list), func(n *pg.Node) bool { return !isPlain(n) }))
+		return append(own, inherited...), err
+	}
 	options, err := storageParameters(on, list)
 	if err != nil && on == 'p' && compat.PartitionedParameterError.In(b.Catalog.Level()) &&
 		slices.ContainsFunc(list, func(n *pg.Node) bool { return n.GetDefElem().Defnamespace == "" && n.GetDefElem().Defname != "oids" }) {

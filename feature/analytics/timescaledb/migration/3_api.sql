@@ -11,6 +11,7 @@ ALTER PROCEDURE @extschema@.refresh_continuous_aggregate(regclass, "any", "any",
 CREATE FUNCTION _timescaledb_functions.job_runs()
 RETURNS TABLE (id int, state text, next_start timestamptz, run bigint, started timestamptz, ended timestamptz, outcome text, message text, attempt int, code text)
   AS 'MODULE_PATHNAME', 'ts_job_runs' LANGUAGE C;
+CREATE FUNCTION _timescaledb_functions.has_new_defaults() RETURNS bool AS 'MODULE_PATHNAME', 'ts_has_new_defaults' LANGUAGE C STABLE;
 CREATE FUNCTION _timescaledb_functions.check_job(job_id int) RETURNS void AS 'MODULE_PATHNAME', 'ts_check_job' LANGUAGE C STRICT;
 
 CREATE FUNCTION _timescaledb_functions.check_command(j _timescaledb_config.bgw_job) RETURNS text LANGUAGE sql STABLE AS $$
@@ -36,8 +37,8 @@ BEGIN
   IF NOT has_function_privilege(proc::oid, 'EXECUTE') THEN
     RAISE 'permission denied for function %', proc USING ERRCODE = 'insufficient_privilege';
   END IF;
-  INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, scheduled, initial_start, config, fixed_schedule, timezone)
-  SELECT coalesce(job_name, 'User-Defined Action'), $2, nspname, proname, $5, coalesce($4, clock_timestamp() + '5 s'), $3, coalesce($7, true), $8
+  INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, scheduled, initial_start, config, fixed_schedule, timezone, anchored)
+  SELECT coalesce(job_name, 'User-Defined Action'), $2, nspname, proname, $5, coalesce($4, clock_timestamp() + '5 s'), $3, coalesce($7, true), $8, $4 IS NOT NULL
   FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE p.oid = proc AND proargtypes = '23 3802' RETURNING id INTO job;
   IF NOT FOUND THEN RAISE 'function or procedure %(integer, jsonb) not found', proc USING ERRCODE = 'undefined_function'; END IF;
   IF check_config IS NOT NULL THEN
@@ -50,7 +51,7 @@ END $$;
 CREATE OR REPLACE VIEW timescaledb_information.jobs WITH (security_invoker) AS
 SELECT id AS job_id, application_name, schedule_interval, max_runtime, CASE max_retries WHEN 2147483647 THEN -1 ELSE max_retries END AS max_retries,
   proc_schema, proc_name, owner, scheduled, fixed_schedule, config,
-  CASE WHEN scheduled AND initial_start > now() THEN initial_start ELSE next_start END AS next_start, initial_start,
+  CASE WHEN scheduled AND next_run > now() THEN next_run WHEN scheduled AND initial_start > now() THEN initial_start ELSE next_start END AS next_start, initial_start,
   nspname AS hypertable_schema, relname AS hypertable_name, coalesce(retry_period, '1 s') AS retry_period, check_schema, check_name
 FROM _timescaledb_config.bgw_job LEFT JOIN (SELECT DISTINCT id, next_start FROM _timescaledb_functions.job_status()) s USING (id)
   LEFT JOIN pg_class c ON c.oid = relation LEFT JOIN pg_namespace n ON n.oid = relnamespace;
@@ -66,7 +67,11 @@ RETURNS TABLE (job_id int, schedule_interval interval, max_runtime interval, max
   UPDATE _timescaledb_config.bgw_job j SET schedule_interval = coalesce($2, j.schedule_interval), max_runtime = coalesce($3, j.max_runtime),
     max_retries = CASE $4 WHEN -1 THEN 2147483647 ELSE coalesce($4, j.max_retries) END, retry_period = coalesce($5, j.retry_period),
     scheduled = coalesce($6, j.scheduled), config = coalesce($7, j.config), fixed_schedule = coalesce($11, j.fixed_schedule),
-    initial_start = CASE WHEN $8 IS NULL THEN coalesce($12, j.initial_start) ELSE greatest($8, clock_timestamp() + '5 s') END,
+    (initial_start, next_run) = (SELECT CASE WHEN $8 IS NULL OR stays THEN coalesce($12, j.initial_start) ELSE due END,
+        CASE WHEN $8 IS NULL AND $12 IS NULL THEN j.next_run WHEN $8 IS NOT NULL AND stays THEN due END
+      FROM (SELECT greatest($8, clock_timestamp() + '5 s'), (j.anchored OR $12 IS NOT NULL) AND coalesce($11, j.fixed_schedule)
+        AND isfinite(coalesce($12, j.initial_start)) AND _timescaledb_functions.has_new_defaults()) s (due, stays)),
+    anchored = j.anchored OR $12 IS NOT NULL,
     timezone = coalesce($13, j.timezone), application_name = coalesce($14, j.application_name), is_default = is_default AND $7 IS NULL
   WHERE id = $1;
   SELECT _timescaledb_functions.set_check($1, $10);

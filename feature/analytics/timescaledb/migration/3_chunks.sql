@@ -55,6 +55,7 @@ LANGUAGE sql STRICT AS $$
     LEFT JOIN LATERAL pg_datapunk.compression(shown) ON is_compressed ORDER BY place $$;
 
 -- Jobs. is_default marks the policy that came with CREATE TABLE, which the user's own replaces. An infinite start pauses a job.
+-- A job is anchored if the user has chosen its initial_start. With a fixed schedule, next_start then only sets next_run.
 
 ALTER TABLE _timescaledb_config.bgw_job DROP CONSTRAINT bgw_job_initial_start_check, ADD CHECK (initial_start > '-infinity'),
   ADD retry_period interval CHECK (retry_period BETWEEN '100 ms' AND '100 years'),
@@ -62,9 +63,14 @@ ALTER TABLE _timescaledb_config.bgw_job DROP CONSTRAINT bgw_job_initial_start_ch
   ADD timezone text CONSTRAINT time_zone_is_known CHECK (timezone IS NULL OR timestamptz 'epoch' AT TIME ZONE timezone IS NOT NULL),
   ADD check_schema name,
   ADD check_name name,
-  ADD is_default bool NOT NULL DEFAULT false;
-GRANT INSERT (retry_period, fixed_schedule, timezone, check_schema, check_name, is_default),
-  UPDATE (retry_period, fixed_schedule, timezone, check_schema, check_name, is_default) ON _timescaledb_config.bgw_job TO PUBLIC;
+  ADD is_default bool NOT NULL DEFAULT false,
+  ADD anchored bool NOT NULL DEFAULT false,
+  ADD next_run timestamptz CHECK (next_run > '-infinity'),
+  DROP CONSTRAINT schedule_does_not_mix_months;
+ALTER TABLE _timescaledb_config.bgw_job
+  ADD CONSTRAINT schedule_does_not_mix_months CHECK (date_trunc('month', schedule_interval) IN ('0', schedule_interval) OR NOT fixed_schedule AND date_trunc('month', schedule_interval) > '0');
+GRANT INSERT (retry_period, fixed_schedule, timezone, check_schema, check_name, is_default, anchored, next_run),
+  UPDATE (retry_period, fixed_schedule, timezone, check_schema, check_name, is_default, anchored, next_run) ON _timescaledb_config.bgw_job TO PUBLIC;
 
 -- Policies
 
@@ -137,14 +143,26 @@ BEGIN
     PERFORM _timescaledb_functions.check_policy(kind, target, settings);
   END IF;
   DELETE FROM _timescaledb_config.bgw_job WHERE relation = target AND proc_name = 'policy_' || kind AND is_default;
-  INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, owner, scheduled, initial_start, relation, config, timezone)
+  INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, owner, scheduled, initial_start, relation, config, timezone, anchored)
   VALUES (initcap(replace(kind, '_', ' ')) || ' Policy', every, '_timescaledb_functions', 'policy_' || kind, role, true,
-    coalesce(start, clock_timestamp() + '5 s'), target, settings, zone)
+    coalesce(start, clock_timestamp() + '5 s'), target, settings, zone, start IS NOT NULL)
   ON CONFLICT (relation, proc_name, owner) DO NOTHING RETURNING id INTO job;
   IF FOUND THEN RETURN job; END IF;
   IF NOT lenient THEN RAISE '% policy already exists for "%"', kind, target USING ERRCODE = 'duplicate_object'; END IF;
   RAISE NOTICE '% policy already exists for "%", skipping', kind, target;
   RETURN -1;
+END $$;
+
+-- The row policy hides another role's policy, which must not pass for a missing one.
+CREATE OR REPLACE FUNCTION _timescaledb_functions.remove_policy(kind text, target regclass, lenient bool) RETURNS bool LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM _timescaledb_config.bgw_job WHERE relation = target AND proc_name = 'policy_' || kind;
+  IF FOUND THEN RETURN true; END IF;
+  PERFORM FROM pg_catalog.pg_class WHERE oid = target AND NOT pg_catalog.pg_has_role(relowner, 'USAGE');
+  IF FOUND THEN RAISE 'must be owner of "%"', target USING ERRCODE = 'insufficient_privilege'; END IF;
+  IF NOT lenient THEN RAISE '% policy not found for "%"', kind, target USING ERRCODE = 'undefined_object'; END IF;
+  RAISE NOTICE '% policy not found for "%", skipping', kind, target;
+  RETURN false;
 END $$;
 
 -- Each type of age has its own overload.

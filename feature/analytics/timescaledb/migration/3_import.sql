@@ -21,6 +21,8 @@ CREATE FUNCTION _timescaledb_functions.import_chunk(hypertable regclass, range_s
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   h _timescaledb_functions.hypertable;
+  root record;
+  options text;
   schema name;
   hash_column name := _timescaledb_functions.parameter($1, 'hash_column');
   parts int := coalesce(_timescaledb_functions.parameter($1, 'hash_partitions')::int, 0);
@@ -32,6 +34,8 @@ DECLARE
 BEGIN
   PERFORM _timescaledb_functions.check_hypertable($1);
   SELECT * INTO h FROM _timescaledb_functions.hypertable WHERE oid = $1;
+  SELECT relpersistence, relreplident, reloptions INTO root FROM pg_class WHERE oid = $1;
+  SELECT string_agg(format(', %I = %L', option_name, option_value), '') INTO options FROM pg_options_to_table(root.reloptions) WHERE option_name !~ '\.';
   schema := coalesce(_timescaledb_functions.parameter($1, 'partition_schema'), h.nspname);
   low := _timescaledb_functions.import_bound(range_start, h.atttypid);
   suffix := '_p' || CASE WHEN low IS NULL THEN 'min' WHEN h.by_integer THEN replace(low, '-', 'm')
@@ -46,9 +50,13 @@ BEGIN
       chunk := format('%I.%I', schema, prefix || coalesce('_' || nullif(n, 0), '') || suffix || coalesce('_h' || nullif(part, -1), ''));
       EXIT WHEN to_regclass(chunk) IS NULL;
     END LOOP;
-    EXECUTE format('CREATE TABLE %s (LIKE %s INCLUDING DEFAULTS INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING STORAGE INCLUDING COMPRESSION) %s', chunk, $1,
+    EXECUTE format('CREATE %s TABLE %s (LIKE %s INCLUDING DEFAULTS INCLUDING CONSTRAINTS INCLUDING GENERATED INCLUDING STORAGE INCLUDING COMPRESSION) %s',
+      CASE WHEN root.relpersistence = 'u' AND (part >= 0 OR parts = 0) THEN 'UNLOGGED' END, chunk, $1,
       CASE WHEN part = -1 AND parts > 0 THEN format('PARTITION BY HASH (%I)', hash_column)
-        ELSE format('WITH (datapunk.created = %L)', (extract(epoch FROM created) * 1000000)::bigint) END);
+        ELSE format('WITH (datapunk.created = %L%s)', (extract(epoch FROM created) * 1000000)::bigint, options) END);
+    IF root.relreplident IN ('f', 'i') THEN
+      EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', chunk);
+    END IF;
     EXECUTE format('ALTER TABLE %s OWNER TO %s', chunk, h.relowner::regrole);
     IF part = -1 THEN
       whole := chunk;
@@ -62,3 +70,11 @@ BEGIN
 EXCEPTION WHEN invalid_object_definition THEN
   RETURN NULL;
 END $$;
+
+-- Adds the policy that CREATE TABLE gives a table with integer time. Unlike add_compression_policy, it needs no integer_now function.
+CREATE FUNCTION _timescaledb_functions.import_default_policy(hypertable regclass, compress_after bigint, schedule_interval interval,
+  initial_start timestamptz = NULL, timezone text = NULL) RETURNS int LANGUAGE sql SET search_path = pg_catalog, pg_temp AS $$
+  SELECT _timescaledb_functions.check_hypertable($1);
+  INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, owner, scheduled, initial_start, relation, config, timezone, is_default)
+  SELECT 'Columnstore Policy', $3, '_timescaledb_functions', 'policy_compression', relowner, true, coalesce($4, clock_timestamp() + '5 s'), $1,
+    jsonb_build_object('compress_after', $2), $5, true FROM pg_class WHERE oid = $1 RETURNING id $$;
