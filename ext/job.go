@@ -32,7 +32,7 @@ type Job struct {
 	Overlap Overlap
 	// Retries is how often a failed run is repeated, after 1, 2, 4 … seconds and at most 5 minutes.
 	Retries int
-	// RetryPeriod, if not 0, takes the place of that second. It may exceed the 5 minutes.
+	// RetryPeriod, if not 0, takes the place of that second. It may exceed the 5 minutes, but delays no scheduled run.
 	RetryPeriod time.Duration
 	// Drifts has the next time computed from the end of a run, instead of from when the run was due.
 	Drifts bool

@@ -301,6 +301,9 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 	} else if job.Overlap == ext.OverlapSkip && !st.Next.IsZero() && !st.Next.After(now) {
 		st.Next = following(job, st.Next, now)
 	}
+	if job.RetryPeriod != 0 && st.Last.Outcome == failed && !st.Next.IsZero() && st.Next.Before(st.Retry) {
+		st.Retry = time.Time{}
+	}
 	return st
 }
 

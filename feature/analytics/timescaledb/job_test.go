@@ -89,3 +89,14 @@ func TestRemovingAnothersPolicy(t *testing.T) {
 	n.As("alice").Run("CREATE TABLE m (ts timestamptz) WITH (tsdb.hypertable); SELECT add_retention_policy('m', interval '1 day')")
 	n.As("bob").Fails("SELECT remove_retention_policy('m', if_exists => true)", "must be owner")
 }
+
+func TestRetryDelaysNoRun(t *testing.T) { simulation.Run(t, testRetryDelaysNoRun) }
+
+func testRetryDelaysNoRun(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	c.Run(`CREATE FUNCTION broken(int, jsonb) RETURNS int RETURN 1 / ($1 - $1);
+		SELECT alter_job(add_job('broken', '20 s'), max_retries => -1, retry_period => '5 min')`)
+	time.Sleep(time.Minute)
+	c.Want("SELECT total_failures FROM timescaledb_information.job_stats", "3")
+}
