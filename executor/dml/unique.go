@@ -62,6 +62,11 @@ func (w *tableWriter) claimKey(x *table.Index, key []byte, arbiter bool) (*confl
 		usage := w.env.Tally.Of(x.Desc.OID)
 		usage.Now().Scans++
 	}
+	if !w.env.Uses(optimization.KeyFilter) {
+		if filters, ok := kv.As[interface{ SkipKeyFilters() }](txn); ok {
+			filters.SkipKeyFilters()
+		}
+	}
 	retry := kv.Block
 	if w.optimistic && !(arbiter && x == w.Table.Primary) {
 		if retry = kv.Skip; w.env.FallsBack(optimization.OptimisticUpsert) {

@@ -67,7 +67,8 @@ func (f *rowFetcher) openSegments() {
 	f.segments.close()
 	f.segments.execution = f.env.Execution
 	n := f.node
-	if !f.env.Uses(optimization.ColumnSegments) || n.RowMark || n.Paths != nil || len(n.Numbers) == 0 || f.serializable() ||
+	if !f.env.Uses(optimization.ColumnSegments) || !f.env.Uses(optimization.SegmentFetch) ||
+		n.RowMark || n.Paths != nil || len(n.Numbers) == 0 || f.serializable() ||
 		f.env.Txn.HasOverflow(f.table.Storage()) || slices.ContainsFunc(n.Numbers, func(number int16) bool {
 		return number <= 0 || f.table.Desc.Columns[number-1].ShortRecords || f.table.Desc.Columns[number-1].Dropped
 	}) {

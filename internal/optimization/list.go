@@ -72,6 +72,7 @@ const (
 	// Scans.
 
 	ColumnSegments
+	SegmentFetch
 	ZoneMaps
 	BitmapFilters
 	FilterReordering
@@ -117,6 +118,7 @@ const (
 	UnchangedRow
 	RowReuse
 	OptimisticUpsert
+	KeyFilter
 	ForeignKeyCache
 	ForeignKeySets
 	EagerMaintenance
@@ -208,6 +210,7 @@ var names = [count]string{
 	AdaptiveLimit:            "adaptive-limit",
 	SkipScan:                 "skip-scan",
 	ColumnSegments:           "column-segments",
+	SegmentFetch:             "segment-fetch",
 	ZoneMaps:                 "zone-maps",
 	BitmapFilters:            "bitmap-filters",
 	FilterReordering:         "filter-reordering",
@@ -244,6 +247,7 @@ var names = [count]string{
 	UnchangedRow:             "unchanged-row",
 	RowReuse:                 "row-reuse",
 	OptimisticUpsert:         "optimistic-upsert",
+	KeyFilter:                "key-filter",
 	ForeignKeyCache:          "foreign-key-cache",
 	ForeignKeySets:           "foreign-key-sets",
 	EagerMaintenance:         "eager-maintenance",

@@ -157,3 +157,10 @@ func (t *Txn) TransferPredicateLocks(from, to []kv.StorageID) {
 		local.TransferPredicateLocks(from, to)
 	}
 }
+
+// SkipKeyFilters switches off the Bloom filters of unique keys in the meta group.
+func (t *Txn) SkipKeyFilters() {
+	if local, ok := kv.As[interface{ SkipKeyFilters() }](t.Txn); ok {
+		local.SkipKeyFilters()
+	}
+}

@@ -280,11 +280,14 @@ func TestKeyBound(t *testing.T) {
 // Batches of scattered keys are checked by a filter, and no write hides behind that.
 func TestKeyFilterOfStorage(t *testing.T) {
 	f := newBulkFixture(t)
-	next := 0
+	next, skips := 0, false
 	key := func(i int) []byte { return numberKey(bulkRows, int(uint32(i)*2654435761)) }
 	insert := func(rows, size int) {
 		t.Helper()
 		tx, first := f.begin(), next
+		if filters, _ := kv.As[interface{ SkipKeyFilters() }](tx); skips {
+			filters.SkipKeyFilters()
+		}
 		view, err := tx.View(f.Context())
 		f.must(err)
 		for range rows {
@@ -299,6 +302,15 @@ func TestKeyFilterOfStorage(t *testing.T) {
 		}
 		f.commit(tx)
 	}
+	for skips = true; next < 20000; {
+		insert(500, 0)
+	}
+	for i := range 100 {
+		if f.db.set.Lacks(key(next + i)) {
+			t.Fatal("transactions that skip filters have built one")
+		}
+	}
+	f, next, skips = newBulkFixture(t), 0, false
 	for _, size := range []int{0, 2000, 0} { // in the buffer, and in runs
 		for range 40 {
 			insert(500, 0)

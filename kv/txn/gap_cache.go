@@ -117,12 +117,13 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	if committedOnly && t.db().set.AboveAll(key) {
 		return l, t.gap.missed(t, key)
 	}
-	if committedOnly && t.db().set.Lacks(key) {
+	filtered := committedOnly && !t.prober.unfiltered
+	if filtered && t.db().set.Lacks(key) {
 		return l, t.prober.count(t, key)
 	}
 	if lacks, err := t.prober.lacks(t, key); err != nil {
 		return l, err
-	} else if lacks && committedOnly {
+	} else if lacks && filtered {
 		return l, errors.Join(t.gap.missed(t, key), t.prober.count(t, key))
 	} else if lacks {
 		return l, t.gap.missed(t, key)

@@ -19,7 +19,12 @@ type prober struct {
 	spilled keyFilter
 	streak  int // consecutive keys that were not found
 	counted int // probes that have not been reported
+
+	unfiltered bool // see SkipKeyFilters
 }
+
+// SkipKeyFilters makes the rest of the transaction neither use nor build the filters of partition.Set.Lacks.
+func (t *txn) SkipKeyFilters() { t.prober.unfiltered = true }
 
 // probeAfter is the number of consecutive misses after which an iterator is kept open.
 const probeAfter = 16

@@ -362,7 +362,8 @@ func (s *Selector) primaryKey(table *desc.Relation) []desc.IndexKey {
 // it takes them from there. That costs no more than fetching neighbours.
 func (s *Selector) fetchesFromSegments(f *logical.TableRef, rows, fetched float64) bool {
 	const perSegment = 64
-	return f.Of != nil && partition.Automatic(f.Of.Relation) && s.IsColumnar(f) && fetched >= perSegment*(1+rows/segmentRows)
+	return f.Of != nil && partition.Automatic(f.Of.Relation) && s.IsColumnar(f) && fetched >= perSegment*(1+rows/segmentRows) &&
+		!s.Disabled(optimization.SegmentFetch)
 }
 
 // decompressionCost returns the extra cost of fetching scattered rows from a compressed table. Each fetch may hit

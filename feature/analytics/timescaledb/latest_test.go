@@ -49,7 +49,7 @@ func TestLatestAgainstPlainPlans(t *testing.T) {
 	testsize.Slow(t)
 	n, c := start(t)
 	plain, r := n.As("postgres"), rand.New(rand.NewPCG(3, 4))
-	plain.Run("SET timezone = 'UTC'; SET datapunk.disabled_optimizations = 'first-per-group, min-max-index, monotonic-order, column-segments'")
+	plain.Run("SET timezone = 'UTC'; SET datapunk.disabled_optimizations = 'first-per-group, min-max-index, monotonic-order, segment-fetch'")
 	pick := func(list ...string) string { return list[r.IntN(len(list))] }
 	at := func() string { return fmt.Sprintf("timestamptz '2024-01-01' + interval '%d s'", 10*r.IntN(26000)) }
 	condition := func() string {
