@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/asof"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/kv"
@@ -40,6 +41,8 @@ type Insert struct {
 
 	proposals []proposedRow // the ON CONFLICT conflicts that prelock has looked up for the current batch, or nil
 	proposed  uint32        // the command ID at which proposals was computed
+
+	unseenWriters asof.Writers // see unseen
 }
 
 // NewInsert builds the operator for an INSERT node of a statement.

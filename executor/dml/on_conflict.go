@@ -1,10 +1,12 @@
 package dml
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/asof"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -81,7 +83,7 @@ func (n *Insert) upsert(t *target, cols []*vector.Vector, i int) error {
 			continue
 		}
 		if !n.node.Change.Conflict.Update {
-			return n.checkIgnoredConflict(hit.key)
+			return n.checkIgnoredConflict(cmp.Or(hit.partition, t.member.Desc), hit.key)
 		}
 		holder, err := n.writer.conflictTarget(t, hit)
 		if err != nil {
@@ -96,7 +98,7 @@ func (n *Insert) upsert(t *target, cols []*vector.Vector, i int) error {
 
 // checkIgnoredConflict handles DO NOTHING. Above READ COMMITTED, a conflict with a row that the snapshot cannot see is
 // a serialization failure.
-func (n *Insert) checkIgnoredConflict(key []byte) error {
+func (n *Insert) checkIgnoredConflict(in *desc.Relation, key []byte) error {
 	if n.env.ReadCommitted {
 		return nil
 	}
@@ -104,10 +106,20 @@ func (n *Insert) checkIgnoredConflict(key []byte) error {
 	if err != nil {
 		return err
 	}
-	if latest.Found && !latest.Own && n.env.View.Changed(latest) {
+	if latest.Found && n.unseen(in, latest) {
 		return kv.ErrWriteConflict
 	}
 	return nil
+}
+
+// unseen reports whether another transaction has written a row after the snapshot. A partition is locked only when a row
+// arrives, so it may have been compressed since the statement got its view.
+func (n *Insert) unseen(in *desc.Relation, latest kv.Latest) bool {
+	view := n.env.View
+	if old, ok := view.(*asof.View); in.CopiedSince(uint64(view.Snapshot())) != nil && !(ok && old.Corrects(kv.StorageID(in.Storage))) {
+		view = asof.New(n.env.Context, n.env.Txn, view, nil, []*desc.Relation{in}, &n.unseenWriters)
+	}
+	return !latest.Own && view.Changed(latest)
 }
 
 // updateConflicting applies DO UPDATE to a conflicting row. again is true if the conflict has disappeared, so that the
@@ -134,7 +146,7 @@ func (n *Insert) updateConflicting(t *target, hit *conflict, i int) (again bool,
 		return false, pgerr.New(pgerr.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
 			WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
 	}
-	if !n.env.ReadCommitted && !latest.Own && n.env.View.Changed(latest) {
+	if !n.env.ReadCommitted && n.unseen(t.member.Desc, latest) {
 		return false, kv.ErrWriteConflict
 	}
 	k := n.conflict

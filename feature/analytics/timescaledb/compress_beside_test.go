@@ -121,6 +121,27 @@ func testCompressionBesideWriters(t *testing.T) {
 	if got := <-result; got != "4950||4950" {
 		t.Errorf("the sums are %s", got)
 	}
+
+	// An upsert that a compression overtakes still conflicts with the rows that its snapshot lacks, and only with those.
+	for _, action := range []string{"NOTHING", "UPDATE SET v = 0"} {
+		for changed, conflicts := range map[string]bool{"4": true, "8": false} {
+			oneChunk(c, chunkKeys[0])
+			c.Run("SELECT pg_advisory_lock(2)")
+			writer.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; SET timezone = 'UTC'")
+			go func() {
+				_, err := writer.Try(`INSERT INTO m SELECT ('2024-01-05 00:00:04' || pg_advisory_xact_lock(2))::timestamptz, 0 ON CONFLICT (ts, k) DO ` + action)
+				done <- err
+			}()
+			c.Await("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
+			c.Run("UPDATE m SET v = -1 WHERE v = " + changed)
+			c.Run(compressAll)
+			c.Run("SELECT pg_advisory_unlock(2)")
+			if err := <-done; conflicts != (err != nil) || conflicts && !strings.Contains(err.Error(), "could not serialize") {
+				t.Errorf("after a change of row %s, DO %s ended with %v", changed, action, err)
+			}
+			writer.Run("ROLLBACK")
+		}
+	}
 }
 
 // TestRecompression makes random changes to a chunk and to a plain table, and compresses the chunk after each.
