@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/kv"
 	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // Compression is a request to compress or decompress a table that is not distributed.
@@ -94,8 +95,10 @@ func (x *Runner) lastChange(r *desc.Relation) (uint64, error) {
 // backdate declares the new storages valid for all snapshots that have the last change of the old rows.
 func (x *Runner) backdate(old, r *desc.Relation, before []kv.StorageID) error {
 	since, err := x.lastChange(old)
-	if err != nil || since == desc.Pending {
+	if err != nil {
 		return err
+	} else if since == desc.Pending {
+		return x.checkSnapshotCurrent(old)
 	}
 	for _, oid := range append(slices.Clone(r.Indexes), r.OID) {
 		if rel := x.Writer.Snapshot().Relation(oid); rel.Since == desc.Pending && !slices.Contains(before, kv.StorageID(rel.Storage)) {
@@ -107,6 +110,31 @@ func (x *Runner) backdate(old, r *desc.Relation, before []kv.StorageID) error {
 		}
 	}
 	return nil
+}
+
+// checkSnapshotCurrent returns a serialization failure if the transaction keeps a snapshot that lacks a change of the
+// table. It would otherwise see that change from now on, since storages that are not backdated get no corrections.
+func (x *Runner) checkSnapshotCurrent(r *desc.Relation) error {
+	if x.Txn.Options().Isolation == kv.ReadCommitted || r.Since == desc.Pending {
+		return nil
+	}
+	view, err := x.Txn.View(x.Context)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	if r.Since > uint64(view.Snapshot()) {
+		return kv.ErrWriteConflict
+	}
+	scan := x.Txn.LatestScan(kv.StorageID(r.Storage).Span(), kv.ScanOptions{Versions: true, Since: view.Snapshot()})
+	defer scan.Close()
+	for batch := new(kv.Batch); ; {
+		if err := scan.Next(x.Context, batch, vector.Size); err != nil || batch.Len() == 0 {
+			return err
+		} else if slices.Max(batch.Versions[:batch.Len()]) > view.Snapshot() { // own changes have 0
+			return kv.ErrWriteConflict
+		}
+	}
 }
 
 // copyRows writes all rows again. If it can, it copies a snapshot while writers go on, and locks them out only to add the

@@ -275,18 +275,31 @@ func (k *foreignKey) lookUp(vals []*vector.Vector) error {
 }
 
 // snapshotValue returns the value of a key in the transaction's snapshot, or nil. As in PostgreSQL, a partitioned table
-// is read in the newest snapshot instead.
+// is read in the newest snapshot instead. So is an index that was rebuilt without the versions that the snapshot needs.
+// A key that is missing there may have been deleted since, which is a serialization failure.
 func (k *foreignKey) snapshotValue(key []byte) ([]byte, error) {
-	take := k.env.Txn.View
+	ctx, txn := k.env.Context, k.env.Txn
+	take := txn.View
 	if k.target.route != nil {
-		take = k.env.Txn.Newest
+		take = txn.Newest
 	}
-	view, err := take(k.env.Context)
+	view, err := take(ctx)
 	if err != nil {
 		return nil, err
 	}
+	filled := k.target.lastIndex.filled
+	rebuilt := k.target.route == nil && txn.Options().Isolation != kv.ReadCommitted && filled != desc.Pending && filled > uint64(view.Snapshot())
+	if rebuilt {
+		view.Close()
+		if view, err = txn.Newest(ctx); err != nil {
+			return nil, err
+		}
+	}
 	defer view.Close()
-	value, found, err := view.Get(k.env.Context, key)
+	value, found, err := view.Get(ctx, key)
+	if err == nil && !found && rebuilt {
+		err = kv.ErrWriteConflict
+	}
 	if err != nil || !found {
 		return nil, err
 	}

@@ -37,6 +37,7 @@ type referencedIndex struct {
 	prefix  []byte
 	rows    []byte  // the key prefix of the table's rows
 	numbers []int16 // the numbers of the referenced columns in this table
+	filled  uint64  // the later of the Since of the table and of the index
 	tally   tally.Relation
 }
 
@@ -192,6 +193,7 @@ func (k *referencedKey) openIndex(in *desc.Relation) (*referencedIndex, error) {
 	if p.index == nil {
 		return nil, pgerr.Internal("foreign key %s has lost its index", k.def.Name)
 	}
+	p.filled = max(in.Since, p.index.Desc.Since)
 	p.tally = k.env.Tally.Of(p.index.Desc.OID)
 	for _, n := range k.def.Keys {
 		number, _ := in.Column(k.table.Columns[n-1].Name)

@@ -102,15 +102,39 @@ func (x *execution) followCompression(ctx context.Context, view kv.View) (kv.Vie
 			return view, errCompressed
 		}
 	}
+	if s.newest {
+		return x.followInNewest(ctx, view)
+	}
 	at := s.behind(x.catalog)
 	if at == 0 || at >= filledIn(x.catalog).newestCopy {
 		return view, nil
 	}
-	if !slices.ContainsFunc(x.plan.Uses, func(u logical.Use) bool { return u.Mode > uint8(kv.AccessShare) }) &&
-		!scans(x.plan, func(r *desc.Relation) bool { return r.CopiedSince(at) != nil }) {
+	if !x.locksRows() && !scans(x.plan, func(r *desc.Relation) bool { return r.CopiedSince(at) != nil }) {
 		return view, nil
 	}
 	return asof.New(ctx, s.txn, view, x.catalog, filledIn(x.catalog).copied, &s.unseenWriters), nil
+}
+
+// followInNewest is followCompression for the server's own statements, such as cascades, which read the newest rows.
+func (x *execution) followInNewest(ctx context.Context, view kv.View) (kv.View, error) {
+	s := x.session
+	if s.txn.Options().Isolation == kv.ReadCommitted || !x.locksRows() {
+		return view, nil
+	}
+	if newest := filledIn(x.catalog).newestCopy; newest == 0 || newest <= s.keptSnapshot() {
+		return view, nil
+	}
+	var tables []*desc.Relation
+	scans(x.plan, func(r *desc.Relation) bool {
+		tables = append(tables, r)
+		return false
+	})
+	return asof.Newest(ctx, s.txn, view, tables, &s.unseenWriters)
+}
+
+// locksRows reports whether the statement may change or lock rows.
+func (x *execution) locksRows() bool {
+	return slices.ContainsFunc(x.plan.Uses, func(u logical.Use) bool { return u.Mode > uint8(kv.AccessShare) })
 }
 
 // keptSnapshot is the moment that a transaction reads which keeps its snapshot. It takes the snapshot if there is none yet.
