@@ -24,9 +24,11 @@ type rules struct {
 	refreshesWholeWindow bool
 	// A real-time query computes all after the newest stored bucket. TimescaleDB's watermark stays when a refresh erases that.
 	watermarkRecedes bool
+	// A refresh without a start works on a hypertable by bigint. TimescaleDB may fail a second one with "timestamp out of range", which ends the history.
+	refreshesUnboundedBigint bool
 }
 
-var datapunkRules, timescaleRules = rules{true, true, true, true, true}, rules{}
+var datapunkRules, timescaleRules = rules{true, true, true, true, true, true}, rules{}
 
 // A row belongs to the hypertable, with a count of 1, or to an aggregate. Times are integers, or hours since 1970.
 type row struct{ time, key, count, sum int64 }

@@ -227,6 +227,9 @@ func (p *player) play(h *history) (int, error) {
 	m := newModel(h, p.rules, p)
 	for i, s := range h.steps {
 		if err := p.playStep(m, s); err != nil {
+			if !p.rules.refreshesUnboundedBigint && h.timeType == "int8" && strings.Contains(err.Error(), "timestamp out of range") {
+				return i, nil
+			}
 			return i + 1, err
 		}
 	}
