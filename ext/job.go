@@ -25,6 +25,8 @@ type Job struct {
 	// Schedule says when the job is due. Without one it runs once, or with AtStart whenever a node becomes the primary.
 	Schedule Schedule
 	AtStart  bool
+	// Start, if not zero, is when the first run of a new schedule is due. It is made up for if the job is listed up to 5 minutes later.
+	Start time.Time
 	// Paused, if not empty, is why the job is not to start. A run under way goes on.
 	Paused string
 	// Stalled says that nobody has asked for the pause, so datapunk.health reports it.

@@ -182,6 +182,8 @@ func (w *worker) planned(job *ext.Job) state {
 	st.Name, st.Owner, st.Schedule, st.Paused = job.Name, job.Owner, schedule, job.Paused
 	switch {
 	case !st.Next.IsZero() || job.Paused != "":
+	case st.Last.Started.Before(job.Start) && !job.Start.After(w.now()) && w.now().Sub(job.Start) < misfireGrace:
+		st.Next = w.now()
 	case job.Schedule != nil:
 		st.Next = job.Schedule.Next(w.now()).UTC()
 	case !job.AtStart && st.Attempts == 0:

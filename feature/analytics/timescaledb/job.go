@@ -106,6 +106,9 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 					}
 					return runJob(ctx, h, run, r.Bool(10), ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
 				}}
+			if job.Start = first; first.IsZero() {
+				job.Start = r[3].(time.Time)
+			}
 			if !r.Bool(8) {
 				job.Paused = "not scheduled"
 			} else if isRestoring(s) {

@@ -100,3 +100,17 @@ func testRetryDelaysNoRun(t *testing.T) {
 	time.Sleep(time.Minute)
 	c.Want("SELECT total_failures FROM timescaledb_information.job_stats", "3")
 }
+
+func TestStartBeforeCommit(t *testing.T) { simulation.Run(t, testStartBeforeCommit) }
+
+func testStartBeforeCommit(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	c.Run(`BEGIN; CREATE PROCEDURE work(int, jsonb) LANGUAGE sql AS 'SELECT 1';
+		SELECT add_job('work', '1 day'), add_job('work', '1 day', initial_start => now()), add_job('work', '1 day', initial_start => now() - interval '1 hour');
+		SELECT pg_sleep(20); COMMIT`)
+	time.Sleep(10 * time.Second)
+	c.Run("SELECT alter_job(1000, schedule_interval => '2 days')")
+	time.Sleep(10 * time.Second)
+	c.Want("SELECT total_runs FROM timescaledb_information.job_stats ORDER BY job_id", "1", "1", "0")
+}
