@@ -11,11 +11,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ -n "${TIMESCALEDB_URL:-}" ] || { echo 'skipped: set TIMESCALEDB_URL'; exit; }
-dir=$(mktemp -d) node=
+dir=$(mktemp -d) node= dp_port=${dp_port:-5492}
 trap '[ -z "$node" ] || { kill "$node" && wait; } 2>/dev/null; rm -rf "$dir"' EXIT
 go build -o "$dir/tsbs" ./bench/tsbs
 if [ -z "${DATAPUNK_URL:-}" ]; then
-  "${DATAPUNK:-bin/datapunk}" start --data "$dir/dp" --listen "127.0.0.1:${dp_port:=5492}" --socket '' --memory "${MEMORY:-4GB}" 2>"$dir/dp.log" &
+  "${DATAPUNK:-bin/datapunk}" start --data "$dir/dp" --listen "127.0.0.1:$dp_port" --socket '' --memory "${MEMORY:-4GB}" 2>"$dir/dp.log" &
   node=$! DATAPUNK_URL=postgres://postgres@127.0.0.1:$dp_port/postgres
   for _ in $(seq 200); do pg_isready -q -d "$DATAPUNK_URL" && break; sleep 0.05; done
 fi
