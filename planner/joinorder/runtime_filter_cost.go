@@ -21,8 +21,18 @@ import (
 const minFilteredRows = 8192
 
 // columnScan reports whether a node is a sequential scan of a large columnar table, which a hash join's runtime filter
-// can speed up. If so, least is the scan's cost in the best case, where the filter rejects every row.
+// can speed up. If so, least is the scan's cost in the best case, where the filter rejects every row. The partitions of a table
+// count as one scan if any of them does.
 func (en *Enumerator) columnScan(n plan.Node) (least float64, ok bool) {
+	if family, isAppend := n.(*plan.Append); isAppend && family.Family {
+		least = family.Est.Total
+		for _, partition := range family.List {
+			if own, columnar := en.columnScan(partition); columnar {
+				least, ok = least-(partition.Estimate().Total-own), true
+			}
+		}
+		return max(least, 0), ok
+	}
 	scan, ok := n.(*plan.Scan)
 	if !ok || scan.Index != nil || scan.Ref == nil || len(scan.Out) == 0 {
 		return 0, false

@@ -78,3 +78,19 @@ func TestLatestAgainstPlainPlans(t *testing.T) {
 		}
 	}
 }
+
+// A join passes one device's key to the scans of all compressed chunks, instead of hashing their rows.
+func TestJoinFiltersChunks(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	c.Run(`CREATE TABLE device (k int PRIMARY KEY, name text UNIQUE); INSERT INTO device SELECT g, 'd' || g FROM generate_series(0, 99) g;
+		CREATE TABLE m (ts timestamp NOT NULL, k int, v int) WITH (tsdb.hypertable, tsdb.chunk_interval = '1 day', tsdb.segmentby = 'k');
+		INSERT INTO m SELECT timestamp '2024-01-01' + g * interval '1 s', g % 100, g / 100 % 100 FROM generate_series(0, 172799) g;` + compressAll)
+	c.Run("VACUUM ANALYZE")
+	plan := c.Run("EXPLAIN (ANALYZE, TIMING OFF) SELECT * FROM m WHERE v > 98 AND ts > '2024-01-01 06:00' AND k IN (SELECT k FROM device WHERE name IN ('d7'))")
+	for _, found := range actualRows.FindAllStringSubmatch(plan, -1) {
+		if rows, _ := strconv.Atoi(found[1]); rows > 500 {
+			t.Fatal(plan)
+		}
+	}
+}
