@@ -153,3 +153,5 @@ require (
 	gonum.org/v1/gonum v0.17.0
 	storj.io/drpc v1.1.1
 )
+
+require github.com/joho/godotenv v1.5.1

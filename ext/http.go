@@ -48,6 +48,13 @@ type Gate interface {
 	SignOn() SignOn
 }
 
+// LocalGate is implemented by the server's Gate.
+type LocalGate interface {
+	// Local returns the node's routes, for requests of a process that the node has started. They are exempt from the checks of
+	// Host, Origin, TLS and rate, but not from authentication. The handler may outlive the request.
+	Local() http.Handler
+}
+
 // SignOn is the authorization code flow of an OpenID Connect provider, which sends the browser back to the URL redirect.
 type SignOn interface {
 	// Begin returns where the browser goes, and a secret that it has to keep for Finish.

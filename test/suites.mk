@@ -94,6 +94,10 @@ storage-js: quick ## the tests of storage-js against /storage/v1, and files on S
 	@bash -c '. test/install.sh; PATH=$$PATH:$$(conda seaweedfs seaweedfs) DATAPUNK_PEERS=1 $(GO) test ./feature/app/storage -count=1 -run S3'
 	@test/storage-js.sh
 
+functions: ## Edge Functions on Deno, which it installs
+	@bash -ec '. test/install.sh; command -v deno >/dev/null || PATH=$$PATH:$$(conda deno deno); deno check -q feature/app/functions/bootstrap.ts; \
+		DATAPUNK_TEST_SLOW=1 $(GO) test -vet=off -count=1 ./feature/app/functions'
+
 large-file: quick ## a 2 GB file through /storage/v1 on a node with 512 MB, and interrupted uploads
 	@test/large-file.sh
 

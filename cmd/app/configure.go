@@ -53,7 +53,7 @@ func (p *Project) Configure(ctx context.Context, config *pgx.ConnConfig, out io.
 		return fmt.Errorf("%s is missing or empty", path)
 	}
 	c := &configuration{folder: p.folder, settings: map[string]any{}}
-	for _, section := range []string{"api", "auth", "storage", "functions"} {
+	for _, section := range []string{"api", "auth", "storage"} {
 		c.flatten(section, tables[section])
 	}
 	db, _ := tables["db"].(map[string]any)

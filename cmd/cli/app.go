@@ -15,7 +15,7 @@ import (
 )
 
 func appCommand(args []string) error {
-	return cmp.Or[error](parseFlags(newFlags("app"), args), usageError{errors.New("app needs a command: init, migrate or configure\n  See datapunk help app")})
+	return cmp.Or[error](parseFlags(newFlags("app"), args), usageError{errors.New("app needs a command: init, migrate, configure or deploy\n  See datapunk help app")})
 }
 
 // appProject parses the flags on both sides of the project's path, which is the current directory by default.
@@ -89,4 +89,20 @@ func appMigrate(args []string) error {
 	ctx, stop := interruptible()
 	defer stop()
 	return project.Migrate(ctx, config, !*noSeed, os.Stdout)
+}
+
+func appDeploy(args []string) error {
+	flags := newFlags("app deploy")
+	only := flags.String("only", "", "deploy only these `functions`, separated by commas")
+	var options app.DeployOptions
+	flags.StringVar(&options.EnvFile, "env-file", "", "set the secrets that this `file` has as NAME=value")
+	flags.BoolVar(&options.Prune, "prune", false, "drop the functions that the project does not have")
+	project, config, err := appProject(flags, args)
+	if err != nil {
+		return err
+	}
+	options.Only = strings.FieldsFunc(*only, func(r rune) bool { return r == ',' || r == ' ' })
+	ctx, stop := interruptible()
+	defer stop()
+	return withHint(project.Deploy(ctx, config, options, os.Stdout))
 }

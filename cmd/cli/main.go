@@ -38,6 +38,8 @@ func subcommands() []subcommand {
 			[]string{"./supabase", "db/migrations --no-seed"}},
 		{"app configure", "[PROJECT]", "apply the settings of sign-in, the API and buckets from config.toml", appConfigure,
 			[]string{"./supabase"}},
+		{"app deploy", "[PROJECT]", "deploy Edge Functions and their secrets", appDeploy,
+			[]string{"--env-file supabase/functions/.env", "./supabase --only send-mail"}},
 		{"backup", "DIR|s3://BUCKET/PREFIX", "back up a running server", plain(makeBackup),
 			[]string{"/var/backups/shop --keep '7 days'"}},
 		{"restore", "DIR|s3://BUCKET/PREFIX", "restore a node, a standby, a database or a table", plain(restore),

@@ -6,6 +6,7 @@ import (
 	_ "datapunk/feature/app/api" // each for its registration
 	_ "datapunk/feature/app/auth"
 	_ "datapunk/feature/app/backend"
+	_ "datapunk/feature/app/functions"
 	_ "datapunk/feature/app/pg_graphql"
 	_ "datapunk/feature/app/pg_net"
 	_ "datapunk/feature/app/pgjwt"

@@ -25,7 +25,7 @@ var levels = map[string]int{
 var featureLists = []string{"ext/contrib", "server/servertest"}
 
 // serverForFeatures are the packages of the server that a feature may import. It reaches the others through ext and ext/engine.
-var serverForFeatures = []string{"server/auth/oidc", "server/cachecontrol", "server/governor", "server/provision", "server/replication/logicalrep"}
+var serverForFeatures = []string{"server/auth/oidc", "server/cachecontrol", "server/governor", "server/outbound", "server/provision", "server/replication/logicalrep"}
 
 // moved reports whether a package only keeps the former import path of a feature.
 func moved(path string) bool {

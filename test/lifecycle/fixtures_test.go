@@ -194,6 +194,10 @@ func fixtures(url string) []Fixture {
 		Works: "SELECT count(*) = 1 FROM datapunk.api_keys", Recreate: []string{"schema dump", "merge"},
 		Refuses: []string{"owner's dump", "no-owner dump"},
 	}, {
+		Kind: "edge function", Superuser: true, Unattached: true, Create: `SELECT datapunk.deploy_function('f', '{"index.ts": ""}')`,
+		Works: "SELECT count(*) = 1 FROM datapunk.edge_functions", Recreate: []string{"schema dump", "merge"},
+		Refuses: []string{"owner's dump", "no-owner dump"},
+	}, {
 		Kind: "scaling policy", Background: true, Superuser: true, Unattached: true, Create: "SELECT datapunk.enable_scaling(3, 5)", Resume: "SELECT datapunk.enable_scaling(3, 5)",
 		Works: "SELECT count(*) = 1 FROM datapunk.scaling_status", Recreate: []string{"dump", "schema dump", "merge"},
 	}}

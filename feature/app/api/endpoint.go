@@ -42,6 +42,7 @@ func gatewayOf(h ext.Host) *gateway {
 // database is what the gateway keeps for a database that has the extension.
 type database struct {
 	meter   meter
+	lent    sync.Map // keyHash → key
 	loading sync.Mutex
 	cached  atomic.Pointer[cachedConfig]
 }
@@ -75,6 +76,7 @@ type Endpoint struct {
 	sessionUser   release.Release // whose meaning session_user has
 	pool          *pool
 	meter         *meter
+	lent          *sync.Map
 }
 
 var errNotExposed = &Error{Status: http.StatusNotFound, Code: "PGRST106", Message: "No schema is exposed",
@@ -100,7 +102,7 @@ func Open(ctx context.Context, h ext.Host, name string) (*Endpoint, error) {
 		return nil, errNotExposed
 	}
 	e := &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, authenticator: login, pool: g.pool,
-		meter: &d.meter}
+		meter: &d.meter, lent: &d.lent}
 	e.release, e.sessionUser = releasesOf(h, snapshot, login)
 	return e, nil
 }

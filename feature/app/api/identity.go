@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
-	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
@@ -30,7 +29,7 @@ func (e *Endpoint) Authenticate(apiKey, bearer string) (Identity, error) {
 	role := e.Config.anonymous
 	for _, credential := range slices.Compact([]string{apiKey, bearer}) {
 		var err error
-		if strings.HasPrefix(credential, keyPrefix) {
+		if IsKey(credential) {
 			id.key, err = e.findKey(credential)
 			role, token = id.key.role, nil
 		} else if credential != "" {
@@ -70,7 +69,7 @@ func (e *Endpoint) Claims(token string) (string, error) {
 }
 
 func (e *Endpoint) findKey(text string) (key, error) {
-	switch k, found := e.Config.keys[sha256.Sum256([]byte(text))]; {
+	switch k, found := e.lookUpKey(sha256.Sum256([]byte(text))); {
 	case !found || e.Catalog.Role(k.role) == nil:
 		return key{}, unauthorized("PGRST301", "Invalid API key")
 	case !k.expires.IsZero() && !e.Host.Now().Before(k.expires):

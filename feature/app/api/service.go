@@ -22,6 +22,8 @@ type Service struct {
 	// Public, if not nil, selects the requests that carry their own proof or need none, such as a link in a mail. They are accepted
 	// from any origin, their credentials are not checked, and their Identity is zero.
 	Public func(method, path string) bool
+	// OwnAccess leaves CORS and authentication to Serve, which may call Request.Admit.
+	OwnAccess bool
 	// ChecksBearer admits a request by its API key alone if its bearer token is refused. Serve has to heed Request.BearerError.
 	ChecksBearer bool
 	// WriteError, if not nil, sends errors in another format than that of PostgREST. cause is the error that e describes.
@@ -70,7 +72,9 @@ func (s Service) handle(w http.ResponseWriter, r *http.Request, gate ext.Gate) e
 		method = r.Header.Get("Access-Control-Request-Method")
 	}
 	public := s.Public != nil && s.Public(method, path)
-	if public {
+	if s.OwnAccess {
+		public, preflight = true, false
+	} else if public {
 		err = cmp.Or(err, allowOrigin(w.Header(), r, []string{"*"}))
 	} else if err == nil {
 		err = allowOrigin(w.Header(), r, endpoint.Config.Origins)
@@ -122,7 +126,9 @@ func (s Service) serveMetered(w *response, r *Request, public bool) (err error) 
 	return nil
 }
 
-// admit authenticates the request and applies its key's rate limit.
+// Admit authenticates the request and applies its key's rate limit.
+func (r *Request) Admit() error { return r.admit(false) }
+
 func (r *Request) admit(checksBearer bool) (err error) {
 	if r.APIKey = r.HTTP.Header.Get("Apikey"); r.APIKey == "" && strings.Contains(r.HTTP.URL.RawQuery, "apikey=") {
 		r.APIKey = r.HTTP.URL.Query().Get("apikey")

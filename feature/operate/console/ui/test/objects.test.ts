@@ -138,6 +138,7 @@ const cases: Record<string, Case> = {
   graph: { fields: { "Graph name": "Social" }, exists: `SELECT to_regnamespace('"Social"') IS NOT NULL` },
   "api schema": { fields: { "Schema name": "public" }, exists: any("datapunk.api_schemas") },
   "api key": { fields: { Name: markup, "Role name": "pg_monitor" }, exists: any(`datapunk.api_keys WHERE name = ${text}`) },
+  "edge function": { fields: { Name: "f", Files: '{"index.ts": ""}' }, exists: any("datapunk.edge_functions") },
   volume: { fields: { Name: '"A disk"', Size: "1MB" }, exists: `SELECT to_regclass('"A disk"') IS NOT NULL` },
   "scaling policy": {
     fields: { "Min nodes": "3", "Max nodes": "5" },

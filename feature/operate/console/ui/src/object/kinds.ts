@@ -335,6 +335,16 @@ export const groups: Record<string, Record<string, Kind>> = {
       drop: by("revoke_api_key"),
       loses: "Requests with this key are refused.",
     },
+    "edge function": {
+      about: "TypeScript that answers requests at /functions/v1.",
+      create: {
+        name: "deploy_function",
+        check: ({ name = "" }) => replaces("the function of this name", "SELECT FROM pg_datapunk.edge_functions WHERE name = $1", name),
+      },
+      pause: "It acts when a request arrives.",
+      drop: by("drop_function"),
+      loses: "Its source is deleted, and requests for it get 404.",
+    },
     volume: {
       about: "A block device that is stored in a table.",
       create: { name: "create_volume" },

@@ -10,6 +10,7 @@ import { CompliancePage } from "./compliance";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
 import { FilesPage } from "./files";
+import { FunctionsPage } from "./functions";
 import { HealthPage } from "./health";
 import { HistoryPage } from "./history";
 import { ImportPage } from "./import";
@@ -66,6 +67,7 @@ export const menu: Record<string, Page[]> = {
     { title: "API", View: APIPage, about: "Exposed schemas, keys and trial requests" },
     { title: "Users", View: UsersPage, about: "Sign-in: accounts, mail, options and providers" },
     { title: "Files", View: FilesPage, about: "Buckets, uploads and downloads" },
+    { title: "Functions", View: FunctionsPage, about: "Edge Functions, their logs and secrets" },
   ],
   Automation: [
     { title: "Objects", View: ObjectsPage, about: "Create, pause and drop policies, checks, sinks and more" },

@@ -1,0 +1,130 @@
+// The main module of a worker. It adapts Deno to what functions expect of Supabase's runtime, and imports the function.
+import { writeSync } from "node:fs";
+import { pathToFileURL } from "node:url";
+import { format } from "node:util";
+
+/** The first line of standard input: startMessage in worker.go. */
+interface Start {
+  entrypoint: string;
+  socket: string;
+  apiURL: string;
+  apiHost: string;
+  variables: Record<string, string>;
+}
+
+const input = Deno.stdin.readable.pipeThrough(new TextDecoderStream()).getReader();
+let line = "";
+while (!line.endsWith("\n")) line += (await input.read()).value ?? Deno.exit();
+input.read().then(() => Deno.exit()); // the node is gone
+const start: Start = JSON.parse(line);
+for (const [name, value] of Object.entries(start.variables)) Deno.env.set(name, value);
+
+function report(value: object) {
+  const bytes = new TextEncoder().encode(`\x1e${JSON.stringify(value)}\n`);
+  for (let at = 0; at < bytes.length;) at += writeSync(1, bytes, at);
+}
+
+const levels = { debug: "debug", log: "info", info: "info", warn: "warning", error: "error" } as const;
+for (const [method, level] of Object.entries(levels)) {
+  Object.assign(console, { [method]: (...values: unknown[]) => report({ level, message: format(...values).slice(0, 10_000) }) });
+}
+
+let ready = false;
+let tasks = 0;
+const heartbeat = () => report({ ready, tasks });
+setInterval(heartbeat, 100);
+
+function waitUntil<T>(promise: Promise<T>): Promise<T> {
+  tasks++;
+  heartbeat();
+  Promise.resolve(promise).catch(console.error).finally(() => tasks--);
+  return promise;
+}
+
+// One request's error must not end the others.
+addEventListener("unhandledrejection", (event) => {
+  event.preventDefault();
+  console.error(event.reason);
+});
+
+const remoteAddr: Deno.NetAddr = { transport: "tcp", hostname: "0.0.0.0", port: 0 };
+const denoServe = Deno.serve;
+
+type Handler = (request: Request, info: Deno.ServeHandlerInfo<Deno.NetAddr>) => Response | Promise<Response>;
+type Options = Pick<Deno.ServeOptions, "onError" | "signal"> & { handler?: Handler };
+
+function logError(error: unknown) {
+  console.error(error);
+  return new Response("Internal Server Error", { status: 500 });
+}
+
+/** Deno.serve on the worker's socket, whatever port is asked for. */
+function serve(first: Handler | Options, second?: Handler | Options) {
+  const { handler, onError = logError, signal } = [first, second].reduce<Options>((all, a) => ({ ...all, ...(typeof a === "function" ? { handler: a } : a) }), {});
+  if (!handler) throw new TypeError("Deno.serve needs a handler");
+  const server = denoServe({ path: start.socket, onError, signal, onListen() {} }, (request, info) =>
+    handler(request, {
+      remoteAddr,
+      get completed() {
+        return info.completed;
+      },
+    }));
+  ready = true;
+  setTimeout(heartbeat); // after the rest of the module, which may fail
+  return server;
+}
+
+/** A listener for the standard library's older serve. Each request is a connection of its own, which serveHttp unwraps. */
+function listen() {
+  const requests = new TransformStream<RequestConn, RequestConn>();
+  const [accepted, queue] = [requests.readable.getReader(), requests.writable.getWriter()];
+  serve((request) => new Promise((resolve) => void queue.write(new RequestConn(request, resolve))));
+  const accept = async () => (await accepted.read()).value;
+  return {
+    addr: remoteAddr,
+    accept,
+    close() {},
+    async *[Symbol.asyncIterator]() {
+      for (;;) yield await accept();
+    },
+  };
+}
+
+class RequestConn {
+  readonly localAddr = remoteAddr;
+  readonly remoteAddr = remoteAddr;
+  #events: { request: Request; respondWith(response: Response | Promise<Response>): Promise<void> }[];
+
+  constructor(request: Request, respond: (response: Response | Promise<Response>) => void) {
+    this.#events = [{ request, respondWith: (response) => Promise.resolve(respond(response)) }];
+  }
+
+  nextRequest = () => Promise.resolve(this.#events.pop() ?? null);
+  close() {}
+
+  async *[Symbol.asyncIterator]() {
+    yield* this.#events.splice(0);
+  }
+}
+
+const denoFetch = fetch;
+const apiURL = new URL(start.apiURL).href.replace(/\/?$/, "/");
+
+/** Sends requests for SUPABASE_URL to the node itself, which may not be reachable under that name. */
+function fetchLocally(input: RequestInfo | URL, init?: RequestInit) {
+  const url = URL.parse(input instanceof Request ? input.url : input)?.href;
+  if (!url?.startsWith(apiURL)) return denoFetch(input, init);
+  const local = `http://${start.apiHost}/${url.slice(apiURL.length)}`;
+  return denoFetch(input instanceof Request ? new Request(local, input) : local, init);
+}
+
+for (const [name, value] of Object.entries({ serve, listen, serveHttp: (conn: RequestConn) => conn })) Object.defineProperty(Deno, name, { value });
+Object.assign(globalThis, { fetch: fetchLocally, EdgeRuntime: { waitUntil } });
+
+try {
+  const main = await import(pathToFileURL(start.entrypoint).href);
+  if (!ready && main.default?.fetch) serve((request, info) => main.default.fetch(request, info));
+} catch (error) {
+  console.error(error);
+  Deno.exit(1);
+}

@@ -1,0 +1,173 @@
+package functions_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/coder/websocket"
+
+	"datapunk/server/nodetest"
+)
+
+func TestRequests(t *testing.T) {
+	a := startWithDeno(t)
+	a.deploy("echo", `import { greeting } from "./lib/text.ts";
+		Deno.serve({ port: 8000 }, async (r: Request) => {
+			console.warn("got %s", r.method, { lines: "a\nb" });
+			if (r.method === "OPTIONS") return new Response(null, { status: 204, headers: { "Access-Control-Allow-Origin": "https://own.test" } });
+			const service = r.headers.get("Authorization") === "Bearer " + Deno.env.get("SUPABASE_SERVICE_ROLE_KEY");
+			return new Response([greeting, r.url, await r.text(), Deno.env.get("TOKEN"), service].join(" "), { status: 201, headers: { "Cache-Control": "max-age=5" } });
+		});`, "lib/text.ts", `export const greeting: string = "hello";`)
+	a.want("201 | Cache-Control: max-age=5 | Content-Security-Policy: sandbox | hello http://"+a.Address+"/echo/a%2Fb?x=1;y Köln  false", "POST echo/a%2Fb?x=1;y", "Köln", "Expect: 100-continue")
+	a.want("201 | /echo   true", "GET /db/postgres/functions/v1/echo", "", "Authorization: Bearer "+a.service)
+	a.want("204 | Access-Control-Allow-Origin: https://own.test", "OPTIONS echo", "", "Authorization: ", "Origin: https://any.test", "Access-Control-Request-Method: POST")
+	a.awaitLog("warning", `^got POST \{ lines`)
+	a.Await("SELECT state, requests, errors FROM datapunk.edge_functions", "running|3|0")
+	a.Want("SELECT message, status FROM datapunk.function_logs WHERE level = 'request' LIMIT 1", "POST /echo/a/b|201")
+	a.Run("SELECT datapunk.set_function_secret('TOKEN', E'se\\ncret'), datapunk.set_function_secret('LD_PRELOAD', 'x'), datapunk.set_function_secret('DENO_V8_FLAGS', '--help')")
+	a.want("201 | se\ncret", "GET echo", "")
+
+	a.deploy("echo", `export default { fetch: () => new Response("second") }`)
+	a.want("200 | second", "GET echo", "")
+	a.Run(`SELECT datapunk.deploy_function('open', '{"m.js": "Deno.serve(async () => new Response(String(await Deno.readFile(new URL(\"b\", import.meta.url)))))",
+		"b": {"base64": "AP8="}}', 'm.js', verify_jwt => false)`)
+	a.want("200 | 0,255", "GET open", "", "Authorization: Basic eDp5")
+
+	// As the standard library's serve does it.
+	a.deploy("old", `for await (const conn of Deno.listen({ port: 8000 })) (async () => {
+		for await (const e of Deno.serveHttp(conn)) e.respondWith(new Response(e.request.url)) })()`)
+	for range 2 {
+		a.want("200 | http://"+a.Address+"/old/x", "GET old/x", "")
+	}
+}
+
+func TestStreams(t *testing.T) {
+	a := startWithDeno(t)
+	a.deploy("f", `Deno.serve((r) => {
+		if (!r.headers.get("Upgrade")) return new Response(r.body);
+		const { socket, response } = Deno.upgradeWebSocket(r);
+		socket.onmessage = (e) => socket.send(e.data + "!");
+		return response;
+	})`)
+	in, out := io.Pipe()
+	go io.WriteString(out, "first\n")
+	response, err := a.send("POST f", in)
+	nodetest.Must(t, err)
+	defer response.Body.Close()
+	if line, err := bufio.NewReader(response.Body).ReadString('\n'); line != "first\n" {
+		t.Errorf("before the request's end, got %q, %v", line, err)
+	}
+	out.Close()
+
+	socket, _, err := websocket.Dial(t.Context(), "ws://"+a.Address+"/functions/v1/f?apikey="+a.anon, nil)
+	nodetest.Must(t, err)
+	defer socket.CloseNow()
+	nodetest.Must(t, socket.Write(t.Context(), websocket.MessageText, []byte("hi")))
+	if _, text, err := socket.Read(t.Context()); string(text) != "hi!" {
+		t.Errorf("got %q, %v", text, err)
+	}
+}
+
+func TestCallsToTheDatabase(t *testing.T) {
+	a := startWithDeno(t)
+	a.Run("CREATE TABLE notes (text text); ALTER TABLE notes ENABLE ROW LEVEL SECURITY; SELECT datapunk.configure_api(require_key => true)")
+	a.deploy("f", `const notes = (key, init) => fetch(new Request(Deno.env.get("SUPABASE_URL") + "/rest/v1/notes", { ...init, headers: { apikey: Deno.env.get(key), "Content-Type": "application/json" } }));
+		Deno.serve(async (r) => {
+			if (r.method === "PUT") return new Response(Deno.env.get("SUPABASE_SERVICE_ROLE_KEY"));
+			if (r.method === "GET") return Response.json([await (await notes("SUPABASE_ANON_KEY")).json(), await (await notes("SUPABASE_SERVICE_ROLE_KEY")).json()]);
+			EdgeRuntime.waitUntil(new Promise((done) => setTimeout(done, 500)).then(() => notes("SUPABASE_SERVICE_ROLE_KEY", { method: "POST", body: '{"text": "late"}' })));
+			return new Response();
+		})`)
+	key := a.want("200", "PUT f", "")
+	a.want("200", "POST f", "")
+	a.Run("SELECT datapunk.set_function_secret('A', 'replaces the worker, which finishes its task')")
+	a.want("200", "GET f", "")
+	a.Await("TABLE notes", "late")
+	a.want(`200 | [[],[{"text":"late"}]]`, "GET f", "")
+	a.Restart()
+	a.want("401", "GET /rest/v1/notes", "", "Authorization: Bearer "+key)
+}
+
+func TestSandbox(t *testing.T) {
+	allowed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/javascript")
+		io.WriteString(w, "export default 'remote'")
+	}))
+	t.Cleanup(allowed.Close)
+	file := filepath.Join(t.TempDir(), "data.json")
+	nodetest.Must(t, os.WriteFile(file, []byte(`"private"`), 0o600))
+	a := startWithDeno(t, "datapunk.outbound_allow=localhost,"+allowed.Listener.Addr().String())
+	a.deploy("f", `Deno.serve(async (r) => new Response(await eval("(async () => " + await r.text() + ")()").then(String, (e) => "refused: " + e)))`)
+	_, port, _ := strings.Cut(a.Address, ":")
+	for code, want := range map[string]string{
+		`(await fetch("` + allowed.URL + `")).text()`:                             "export default",
+		`(await import("` + allowed.URL + `/m.js")).default`:                      "remote",
+		`Deno.writeTextFile(await Deno.makeTempFile(), "").then(() => "written")`: "written",
+		`"is " + Deno.env.get("HTTP_PROXY")`:                                      "is undefined",
+		`Deno.readTextFile("` + file + `")`:                                       "refused: NotCapable",
+		`import("file://` + file + `", { with: { type: "json" } })`:               "Requires read access",
+		`Deno.writeTextFile("index.ts", "")`:                                      "refused: NotCapable",
+		`new Deno.Command("/bin/true").output()`:                                  "refused: NotCapable",
+		`Deno.connect({ hostname: "127.0.0.1", port: ` + port + `})`:              "refused: NotCapable",
+		`Deno.connect({ hostname: "localhost", port: ` + port + `})`:              "refused: NotCapable",
+		`fetch("http://localhost:` + port + `")`:                                  "refused: NotCapable",
+		`import("http://` + a.Address + `/m.js")`:                                 "refused: TypeError",
+	} {
+		a.want("200 | "+want, "POST f", code)
+	}
+	a.awaitLog("error", "connections to 127.0.0.1:.* are not allowed")
+	a.deploy("static", `import x from "file://`+file+`" with { type: "json" }; Deno.serve(() => new Response(x))`)
+	a.want("503 | BOOT_ERROR", "GET static", "")
+	a.awaitLog("error", "Requires read access")
+	a.Want("SELECT count(*) FROM datapunk.health WHERE detail ~ 'static.* has failed to start'", "1")
+}
+
+func TestLimits(t *testing.T) {
+	a := startWithDeno(t, "datapunk.function_memory=128MB", "datapunk.function_cpu_time=1s", "datapunk.function_workers=2", "datapunk.http_max_body=1kB")
+	a.deploy("f", `Deno.serve(async (r) => { await eval("(async () => {" + await r.text() + "})()"); return new Response("done") })`)
+	for code, want := range map[string]string{
+		`for (;;);`: "546 | function_cpu_time",
+		`const kept = []; for (;;) { kept.push(new Array(1e6).fill(1)); await new Promise((done) => setTimeout(done)) }`:          "546 | function_memory",
+		`const kept = []; for (;;) { kept.push(new Uint8Array(1e7).fill(1)); await new Promise((done) => setTimeout(done, 10)) }`: "546 | function_memory",
+		`await Deno.truncate(await Deno.makeTempFile(), 2e8); await new Promise(() => {})`:                                        "546 | function_memory",
+		`Deno.exit(3)`:              "500 | WORKER_ERROR",
+		`throw new Error("thrown")`: "500",
+		strings.Repeat(" ", 2000):   "413",
+	} {
+		a.want(want, "POST f", code)
+		a.want("200 | done", "POST f", "")
+	}
+	a.want("200", "POST f", `Promise.reject(new Error("stray"))`)
+	a.awaitLog("error", "stray")
+	a.want("200", "POST f", `for (let i = 0; i < 3000; i++) console.log(i, "\0" + "x".repeat(i === 2999 ? 1e6 : 1))`)
+	a.awaitLog("info", "^2999")
+	a.Want("SELECT count(*), max(length(message)) <= 10000 FROM datapunk.function_logs", "1000|t")
+
+	for i := range 3 { // more than there are workers
+		a.deploy(fmt.Sprint("g", i), fmt.Sprintf(`Deno.serve(() => new Response("g%d"))`, i))
+	}
+	var clients sync.WaitGroup
+	for i := range 9 {
+		clients.Go(func() { a.want(fmt.Sprint("200 | g", i%3), fmt.Sprint("GET g", i%3), "") })
+	}
+	clients.Wait()
+}
+
+// The limit also covers the start.
+func TestTimeout(t *testing.T) {
+	a := startWithDeno(t, "datapunk.function_timeout=1s")
+	a.deploy("hangs", `Deno.serve(() => new Promise(() => {}))`)
+	a.deploy("silent", "")
+	a.want("504 | function_timeout", "GET hangs", "")
+	a.want("504", "GET silent", "")
+	a.Await("SELECT name FROM datapunk.edge_functions WHERE state = 'running'")
+	a.awaitLog("error", "has not called Deno.serve")
+}
