@@ -28,6 +28,8 @@ type Facts struct {
 	Sessions int    `json:"sessions"`
 	Trouble  string `json:"trouble,omitempty"`  // why it does not follow the log
 	Settings string `json:"settings,omitempty"` // the values of settings that should agree
+	// Relayed lists the first few members that it reaches only through another. The rest is 0.
+	Relayed [8]uint64 `json:"relayed,omitzero"`
 }
 
 // Options of a node's part in it.

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"datapunk/cluster/trust"
@@ -37,6 +38,10 @@ const (
 	Gossip  Purpose = "datapunk-gossip/1"
 	RPC     Purpose = "datapunk-rpc/1"
 	Group   Purpose = "datapunk-group/1"
+	// Probe, Relay and Relayed serve the Router, from clusterversion.ChangesOnline on.
+	Probe   Purpose = "datapunk-probe/1"
+	Relay   Purpose = "datapunk-relay/1"
+	Relayed Purpose = "datapunk-relayed/1"
 	// Keys works across a rotation of the authority, so it accepts any certificate. Its user must check Conn.Peer or Conn.NodeKey.
 	Keys Purpose = "datapunk-keys/1"
 )
@@ -56,8 +61,8 @@ func versionPurposes() (list []string) {
 	return list
 }
 
-var purposes = append([]string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group)},
-	versionPurposes()...)
+var purposes = append([]string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys), string(RPC), string(Group),
+	string(Probe), string(Relay), string(Relayed)}, versionPurposes()...)
 
 // The answers to the startup packet.
 const (
@@ -73,10 +78,22 @@ type Conn struct {
 	*tls.Conn
 	Purpose Purpose
 	Peer    uint64 // 0 for a node that wants to join, and on a link for Keys with another authority
+
+	via        uint64 // the member that relays it, or 0
+	superseded atomic.Bool
+	forget     func() // removes a dialed link from its path; may be nil
 }
 
+// Superseded reports whether new links take a better path. This one still works, but should not be reused.
+func (c *Conn) Superseded() bool { return c.superseded.Load() }
+
 // Close does not say goodbye by TLS, which could wait for a node that does not read. What is said on a link marks its own end.
-func (c *Conn) Close() error { return c.NetConn().Close() }
+func (c *Conn) Close() error {
+	if c.forget != nil {
+		c.forget()
+	}
+	return c.NetConn().Close()
+}
 
 // End is one node's end of all its links.
 type End struct {
@@ -101,7 +118,12 @@ func (e *End) Dial(ctx context.Context, address string, peer uint64, p Purpose) 
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{Purpose: p}
+	return e.handshake(ctx, raw, address, peer, p, knock)
+}
+
+// handshake makes a link of a connection, on which begin exchanges what precedes TLS. It closes the connection if it fails.
+func (e *End) handshake(ctx context.Context, raw net.Conn, address string, peer uint64, p Purpose, begin func(net.Conn) error) (_ *Conn, err error) {
+	c := &Conn{Purpose: p, via: relayOf(raw)}
 	// The chain is checked against the cluster's fingerprint, in place of the machine's authorities and a host's name.
 	c.Conn = tls.Client(socket.Direct(raw), &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(p)}, Certificates: e.certificates(p), InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) (err error) {
@@ -111,7 +133,7 @@ func (e *End) Dial(ctx context.Context, address string, peer uint64, p Purpose) 
 			return err
 		}})
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	if err = knock(raw); err == nil {
+	if err = begin(raw); err == nil {
 		err = c.Handshake()
 	} else if err == ErrAlone && peer != 0 && e.System != nil {
 		_ = Send(raw, Expectation{peer, e.System()}) // an older version has hung up
@@ -130,6 +152,10 @@ func knock(raw net.Conn) error {
 	if _, err := raw.Write(binary.BigEndian.AppendUint32([]byte{0, 0, 0, 8}, Code)); err != nil {
 		return err
 	}
+	return readAnswer(raw)
+}
+
+func readAnswer(raw net.Conn) error {
 	var answer [1]byte
 	switch _, err := io.ReadFull(raw, answer[:]); {
 	case err != nil:
@@ -145,14 +171,14 @@ func knock(raw net.Conn) error {
 // Refuse answers the startup packet of a link on a node that is in no cluster.
 func Refuse(raw net.Conn) { _, _ = raw.Write([]byte{alone}) }
 
-// Accept makes a link of a connection whose startup packet was read.
+// Accept makes a link of a connection whose startup packet was read, or of the inside of a link for Relayed.
 func (e *End) Accept(ctx context.Context, raw net.Conn) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if _, err := raw.Write([]byte{willing}); err != nil {
 		return nil, err
 	}
-	c := &Conn{}
+	c := &Conn{via: relayOf(raw)}
 	c.Conn = tls.Server(socket.Direct(raw), &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: purposes, GetCertificate: e.serverCertificate, ClientAuth: tls.RequestClientCert,
 		SessionTicketsDisabled: true, VerifyConnection: func(s tls.ConnectionState) (err error) {
 			if c.Purpose = Purpose(s.NegotiatedProtocol); c.Purpose != Join {

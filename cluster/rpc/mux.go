@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"datapunk/internal/clock"
 )
 
 // Shared streams are multiplexed on one connection for each pair of nodes. Concurrent requests and answers then take one system call,
@@ -102,11 +104,11 @@ func (e *Endpoint) OpenShared(ctx context.Context, node uint64, method string) (
 }
 
 func (e *Endpoint) muxTo(ctx context.Context, p *peer) (*mux, error) {
-	if m := p.offered.Load(); m != nil && m.life.Err() == nil {
+	if m := p.offered.Load(); m.usable() {
 		return m, nil
 	}
 	old := p.dialed.Load()
-	if old != nil && old.life.Err() == nil {
+	if old.usable() {
 		return old, nil
 	}
 	carrier, err := e.Open(ctx, p.id, multiplex)
@@ -121,8 +123,23 @@ func (e *Endpoint) muxTo(ctx context.Context, p *peer) (*mux, error) {
 	}
 	if e.running.Go(func() { _ = m.run() }); !p.dialed.CompareAndSwap(old, m) { // its streams report a failure
 		m.end()
+	} else if old != nil {
+		e.running.Go(old.drain)
 	}
 	return p.dialed.Load(), nil
+}
+
+// usable reports whether m, which may be nil, takes new streams.
+func (m *mux) usable() bool { return m != nil && m.life.Err() == nil && !m.carrier.superseded() }
+
+// drain ends a connection that has been replaced, once its streams are closed.
+func (m *mux) drain() {
+	defer m.end()
+	for busy := true; busy && clock.Sleep(m.life, m.endpoint.Clock, m.endpoint.Silence) == nil; {
+		m.mu.Lock()
+		busy = len(m.lanes) > 0
+		m.mu.Unlock()
+	}
 }
 
 // run serves the connection until it fails, and then closes all streams.

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -42,13 +43,15 @@ func (e *Endpoint) peer(id uint64) *peer {
 		return p
 	}
 	life, end := context.WithCancel(e.life)
-	e.peers[id] = &peer{id: id, life: life, idle: map[string][]*Stream{}}
+	p := &peer{id: id, life: life, idle: map[string][]*Stream{}}
+	e.peers[id] = p
 	e.running.Go(func() {
 		defer end()
 		for e.answers(id) {
+			p.closeSuperseded()
 		}
 	})
-	return e.peers[id]
+	return p
 }
 
 // answers reports whether a peer answers a ping within Options.Silence.
@@ -84,8 +87,27 @@ func (e *Endpoint) connect(ctx context.Context, node uint64, method string) (*St
 	if err != nil {
 		return nil, err
 	}
-	return &Stream{peer: p, method: method, conn: drpcconn.NewWithOptions(raw, drpcconn.Options{Manager: limits}),
+	return &Stream{peer: p, method: method, raw: raw, conn: drpcconn.NewWithOptions(raw, drpcconn.Options{Manager: limits}),
 		unwatch: context.AfterFunc(p.life, func() { raw.Close() })}, nil
+}
+
+// closeSuperseded closes the pooled streams whose connections should not be reused.
+func (p *peer) closeSuperseded() {
+	var old []*Stream
+	p.mu.Lock()
+	for method, list := range p.idle {
+		p.idle[method] = slices.DeleteFunc(list, func(s *Stream) bool {
+			superseded := s.superseded()
+			if superseded {
+				old = append(old, s)
+			}
+			return superseded
+		})
+	}
+	p.mu.Unlock()
+	for _, s := range old {
+		s.Close()
+	}
 }
 
 func (p *peer) take(method string) (s *Stream) {
@@ -100,7 +122,7 @@ func (p *peer) take(method string) (s *Stream) {
 func (p *peer) put(s *Stream) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.idle[s.method]) >= maxIdle {
+	if len(p.idle[s.method]) >= maxIdle || s.superseded() {
 		return false
 	}
 	p.idle[s.method] = append(p.idle[s.method], s)

@@ -27,7 +27,8 @@ type Network interface {
 	Self() uint64
 	// Nodes returns the IDs of all nodes, including Self.
 	Nodes() []uint64
-	// Dial connects to the Endpoint.Serve of another node.
+	// Dial connects to the Endpoint.Serve of another node. A connection, dialed or served, may have a method Superseded() bool. Once
+	// that is true, its calls and streams are finished but it gets no new ones.
 	Dial(ctx context.Context, node uint64) (net.Conn, error)
 }
 
@@ -102,7 +103,7 @@ func (d dispatcher) HandleRPC(stream drpc.Stream, method string) (err error) {
 	handler, _ := d.handlers.Load(method)
 	switch handle := handler.(type) {
 	case StreamHandler:
-		return handle(stream.Context(), &Stream{stream: stream, accepted: d.conn, caller: d.caller})
+		return handle(stream.Context(), &Stream{stream: stream, raw: d.conn, caller: d.caller})
 	case unaryHandler:
 		var request []byte
 		if err := stream.MsgRecv(&request, rawEncoding{}); err != nil {

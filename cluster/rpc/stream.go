@@ -14,9 +14,9 @@ type Stream struct {
 	stream drpc.Stream
 	lane   *lane // in place of stream, if it is shared
 
-	// These are set on the handler's side.
-	accepted net.Conn
-	caller   *peer
+	raw net.Conn // nil if it is shared
+
+	caller *peer // set on the handler's side
 
 	// These are set on the side that has opened it.
 	peer    *peer
@@ -85,6 +85,15 @@ func (s *Stream) failure(err error) error {
 	return unreachable(s.peer.id, err)
 }
 
+// superseded reports whether the stream's connection should not be reused; see Network.Dial.
+func (s *Stream) superseded() bool {
+	if s.lane != nil {
+		s = s.lane.mux.carrier
+	}
+	c, ok := s.raw.(interface{ Superseded() bool })
+	return ok && c.Superseded()
+}
+
 // Release returns an opened stream to the pool. No reply may be outstanding.
 func (s *Stream) Release() {
 	if !s.peer.put(s) {
@@ -98,8 +107,8 @@ func (s *Stream) Close() {
 		s.lane.close()
 		return
 	}
-	if s.accepted != nil {
-		s.accepted.Close()
+	if s.caller != nil {
+		s.raw.Close()
 		return
 	}
 	s.unwatch()

@@ -32,7 +32,8 @@ const (
 	OrdersCommits Version = 12
 	// FoldsASCII: it follows the case rules that a database has for the locale C.
 	FoldsASCII Version = 13
-	// ChangesOnline: it maintains the copy of a table during an online change, and storage keys other than the primary key.
+	// ChangesOnline: it maintains the copy of a table during an online change, and storage keys other than the primary key. It relays
+	// links between other nodes.
 	ChangesOnline Version = 14
 
 	// Current is the version of this binary.

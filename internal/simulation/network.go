@@ -102,6 +102,7 @@ type pipe struct {
 	changed        sync.Cond
 	buffer         []byte
 	reader, writer pipeEnd
+	cut            bool // neither end learns what the other does
 }
 
 type pipeEnd struct {
@@ -158,7 +159,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	p := c.in
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.await(&p.reader, func() bool { return len(p.buffer) > 0 || p.writer.closed || len(b) == 0 }); err != nil {
+	if err := p.await(&p.reader, func() bool { return !p.cut && (len(p.buffer) > 0 || p.writer.closed) || len(b) == 0 }); err != nil {
 		return 0, c.failure("read", err)
 	} else if len(p.buffer) == 0 && p.writer.closed {
 		return 0, io.EOF
@@ -175,9 +176,9 @@ func (c *conn) Write(b []byte) (int, error) {
 	p := c.out
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.await(&p.writer, func() bool { return len(p.buffer) < bufferBytes || p.reader.closed }); err != nil {
+	if err := p.await(&p.writer, func() bool { return len(p.buffer) < bufferBytes || p.reader.closed && !p.cut }); err != nil {
 		return 0, c.failure("write", err)
-	} else if p.reader.closed && len(p.buffer) > 0 {
+	} else if p.reader.closed && !p.cut && len(p.buffer) > 0 {
 		return 0, c.failure("write", syscall.EPIPE)
 	}
 	p.buffer = append(p.buffer, b...)

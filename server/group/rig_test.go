@@ -22,6 +22,7 @@ type peer struct {
 	*node.Node // nil while it is stopped
 	t          *testing.T
 	options    config.Options
+	host       *simulation.Host // nil in real time
 }
 
 const electionTimeout = "datapunk.election_timeout"
@@ -30,6 +31,10 @@ func newPeer(t *testing.T, o config.Options) *peer {
 	o.Data, o.Listen, o.Log, o.Network = t.TempDir(), "127.0.0.1:0", t.Output(), simulation.Network()
 	nodetest.Must(t, o.Set(electionTimeout+"="+cmp.Or(o.Settings[electionTimeout], "3s"))) // a busy machine must not change the leader
 	p := &peer{t: t, options: o}
+	if simulation.Active() {
+		p.host = new(simulation.Host)
+		p.options.Network = p.host
+	}
 	t.Cleanup(p.stop)
 	return p.start()
 }

@@ -101,6 +101,7 @@ type Member struct {
 	replica   // of the meta group
 	lock      io.Closer
 	keys      *keyring
+	router    *link.Router
 	rotation  rotation
 	gossip    *gossip.Gossip
 	gossips   atomic.Bool // it is started
@@ -185,6 +186,8 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	if m.keys, err = openKeyring(m.dir, m.self, authority, link.End{Network: o.Network, Stranger: m.CheckRetired, System: o.Host.SystemDigest}, o.Entropy); err != nil {
 		return nil, err
 	}
+	m.router = link.NewRouter(link.RouterOptions{Self: m.ID(), Clock: o.Clock, Election: o.Election, End: m.end, Members: m.Members, Address: m.addressOf,
+		Enabled: m.canRelay, Log: o.Log})
 	close(m.ready)
 	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.Members, Facts: m.facts})
 	m.gossips.Store(err == nil)
@@ -210,6 +213,7 @@ func (m *Member) policy() consensus.Policy {
 func (m *Member) start(s *serving) {
 	m.startFollowing(s)
 	m.running.Go(m.watch)
+	m.running.Go(func() { m.router.Run(m.life) })
 	m.running.Go(m.rememberVersions)
 	m.running.Go(m.readdress)
 	m.running.Go(m.discover)
@@ -272,6 +276,7 @@ func (m *Member) Members() (ids []uint64) {
 
 func (m *Member) facts() gossip.Facts {
 	f := gossip.Facts{Region: m.Region, Zone: m.Zone, Version: m.Version, Level: int(clusterversion.Current), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
+	copy(f.Relayed[:], m.router.Relayed())
 	if text := cmp.Or(m.repair.cause.Load(), m.trouble.Load()); text != nil {
 		f.Trouble = *text
 	} else if err := m.Host.DiskTrouble(); err != nil {
@@ -295,6 +300,19 @@ func (m *Member) dial(ctx context.Context, id uint64, p link.Purpose) (*link.Con
 		return nil, fmt.Errorf("node %d is not known here", id)
 	}
 	return m.dialAt(ctx, to, p)
+}
+
+// addressOf returns where a member listens, or "" if it is not in the roster.
+func (m *Member) addressOf(id uint64) string {
+	if x, known := find(m.group.Status().Roster, consensus.ID(id)); known {
+		return m.addresses.resolve(x)
+	}
+	return ""
+}
+
+func (m *Member) canRelay() bool {
+	version, _ := m.ClusterVersion()
+	return version.Active >= clusterversion.ChangesOnline
 }
 
 // awaitMember finds a member in the roster. A follower can be asked about a new one before its log has the admission, so an ID that
@@ -334,7 +352,7 @@ func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose
 				return nil, err
 			}
 		}
-		return m.end().Dial(ctx, m.addresses.resolve(to), uint64(to.ID), p)
+		return m.router.Dial(ctx, m.addresses.resolve(to), uint64(to.ID), p)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -348,6 +366,7 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 		return // who dials learns why
 	}
 	defer context.AfterFunc(m.life, func() { c.Close() })()
+	defer m.router.Track(c)()
 	from := consensus.ID(c.Peer)
 	switch {
 	case c.Purpose == link.Join:
@@ -357,6 +376,13 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	case c.Purpose == link.Log: // also of a member that was removed, which is told so
 		m.group.Serve(from, c)
 	case !m.group.Status().Roster.Knows(from):
+	case c.Purpose == link.Probe:
+		defer m.closeOnRemoval(c)()
+		m.router.ServeProbe(c)
+	case c.Purpose == link.Relay:
+		m.router.ServeRelay(m.life, c)
+	case c.Purpose == link.Relayed:
+		m.Serve(c, session)
 	case c.Purpose == link.Call:
 		m.answer(c)
 	case c.Purpose == link.Session:

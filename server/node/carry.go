@@ -273,6 +273,9 @@ func socketOf(conn net.Conn) (syscall.Conn, bool) {
 	if carried, ok := conn.(carriedConn); ok {
 		conn = carried.NetConn()
 	}
+	if relayed, ok := conn.(*link.Conn); ok {
+		conn = relayed.NetConn()
+	}
 	socket, ok := conn.(syscall.Conn)
 	return socket, ok
 }
