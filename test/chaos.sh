@@ -4,9 +4,12 @@
 # and iproute2. The nodes' wall clocks jump by up to an hour, unless CLOCKS=true: for that the binary is linked with another
 # clock_gettime. BIN is another binary, and KEEP=DIR keeps the nodes' logs.
 # With SHARDS=1 there are five nodes with distributed tables, whose shards move and split meanwhile.
+# With LINKS=3 or 5, TestBrokenLinks breaks each link among that many nodes in turn, and checks that all rows stay writable.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go} seed=${SEED:-$RANDOM} net=chaos$$ nodes=$((${SHARDS:-0} ? 5 : 3))
+name=TestChaos
+[ -z "${LINKS:-}" ] || name=TestBrokenLinks nodes=$LINKS SHARDS=1
 echo "SEED=$seed"
 dir=$(mktemp -d)
 clean() {
@@ -78,5 +81,5 @@ for n in $(seq "$nodes"); do
   mkdir "$dir/disk$n"
   mount -t tmpfs -o size=1g chaos "$dir/disk$n"
 done
-CHAOS_NET=$net CHAOS_DIR=$dir ip netns exec "$net-0" "$dir/test" -test.v -test.timeout 0 -test.run '^TestChaos$' \
+CHAOS_NET=$net CHAOS_DIR=$dir ip netns exec "$net-0" "$dir/test" -test.v -test.timeout 0 -test.run "^$name\$" \
   -nodes "$nodes" -sharded="${SHARDS:-0}" -history-seed "$seed" -minutes "${MINUTES:-3}" -level "${LEVEL:-}"

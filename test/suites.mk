@@ -198,8 +198,9 @@ power-cuts: ## CUTS (100) simulated power cuts each in the first start, commits,
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
 	@test/restores.sh
 
-chaos: ## three nodes, then five with moving shards (SHARDS=0 or 1: only those), killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
-	@for shards in $${SHARDS:-0 1}; do SHARDS=$$shards test/chaos.sh || exit; done
+chaos: ## three nodes, then five with moving shards (SHARDS=0 or 1: only those), killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked; then availability under each broken link (LINKS=3 or 5: only that) (needs root)
+	@for shards in $(or $(SHARDS),$(if $(LINKS),,0 1)); do LINKS= SHARDS=$$shards test/chaos.sh || exit; done
+	@for nodes in $(or $(LINKS),$(if $(SHARDS),,3 5)); do LINKS=$$nodes test/chaos.sh || exit; done
 
 planted: ## the chaos test on five nodes has to find five planted bugs (needs root)
 	@test/planted.sh

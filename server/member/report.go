@@ -2,7 +2,9 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,7 +28,7 @@ type Node struct {
 	ID      uint64
 	Address string
 	Role    string // leader, voter or spare
-	State   string // ready, filling, behind, stuck, drained, cut off or dead
+	State   string // ready, filling, behind, stuck, drained, cut off, unreachable or dead
 	Behind  int64  // entries of the log that it has not applied; below 0 if that is not known
 	Advice  string
 }
@@ -44,13 +46,27 @@ func (m *Member) Report(ctx context.Context) Report {
 			s = r.Status
 		}
 	}
-	alive := m.gossip.Alive()
-	if s.Leader != s.Self {
-		alive = m.answering(ctx, s.Roster)
+	alive, doubtful := m.gossip.Alive(), s.Roster.Members
+	if s.Leader == s.Self { // gossip takes several seconds to notice a death
+		doubtful = slices.DeleteFunc(slices.Clone(doubtful), func(x consensus.Member) bool {
+			_, gossips := alive[uint64(x.ID)]
+			return !gossips || s.Peers[x.ID].Silent <= m.silence() || !m.canRelay()
+		})
+	}
+	known, failures := m.gossip.Known(), m.callEach(ctx, doubtful)
+	for id, err := range failures {
+		if alive[id] = known[id]; err != nil {
+			delete(alive, id)
+		}
 	}
 	policy := m.policy()
 	r := report(s, alive, policy, m.silence())
 	for i, n := range r.Nodes {
+		if r.State == "no leader" && n.State == "dead" && errors.Is(failures[n.ID], context.DeadlineExceeded) { // this node may be the one that is cut off
+			r.Nodes[i].State, r.Nodes[i].Advice = "unreachable", "It does not answer this node. Ask it for its own status."
+			r.Advice = fmt.Sprintf("This node reaches %d of %d voters, and writes need %d. The others may be working without it: ask them, and look at the network. "+
+				"Only if they are gone for good, stop this node and run datapunk recover on its directory.", r.Alive, r.Voters, r.Voters/2+1)
+		}
 		r.Nodes[i].Region = policy.Regions[consensus.ID(n.ID)] // also of a dead node
 		if facts, gossips := alive[n.ID]; gossips && n.State == "cut off" && Level(facts.Level) < m.requiredVersion() {
 			r.Nodes[i].Advice = fmt.Sprintf("Its binary is too old for the cluster's objects, which need cluster version %d. Upgrade it.", m.requiredVersion())
@@ -59,23 +75,25 @@ func (m *Member) Report(ctx context.Context) Report {
 	return r
 }
 
-// answering calls every member, and returns the facts of those that answer. Gossip takes several seconds to notice a death.
-func (m *Member) answering(ctx context.Context, roster consensus.Roster) map[uint64]gossip.Facts {
+// callEach calls some members, and returns the outcome for each.
+func (m *Member) callEach(ctx context.Context, members []consensus.Member) map[uint64]error {
 	ctx, cancel := context.WithTimeout(ctx, m.Election)
 	defer cancel()
-	errs := make([]error, len(roster.Members))
+	errs := make([]error, len(members))
 	var calls sync.WaitGroup
-	for i, x := range roster.Members {
-		calls.Go(func() { _, errs[i] = m.askOne(ctx, x, request{Do: doReport}) })
+	for i, x := range members {
+		calls.Go(func() {
+			if _, err := m.askOne(ctx, x, request{Do: doReport}); err != nil {
+				errs[i] = errors.Join(err, ctx.Err())
+			}
+		})
 	}
 	calls.Wait()
-	known, alive := m.gossip.Known(), map[uint64]gossip.Facts{}
-	for i, x := range roster.Members {
-		if errs[i] == nil {
-			alive[uint64(x.ID)] = known[uint64(x.ID)]
-		}
+	outcomes := map[uint64]error{}
+	for i, x := range members {
+		outcomes[uint64(x.ID)] = errs[i]
 	}
-	return alive
+	return outcomes
 }
 
 // Votes tells whether this node is a voter, as far as it knows.
@@ -92,6 +110,7 @@ func (m *Member) Votes() bool {
 func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.Policy, silence time.Duration) Report {
 	r := Report{State: "healthy", Leader: uint64(s.Leader), Term: s.Term}
 	stuck := 0 // voters that answer, but cannot acknowledge commits
+	var working connectivity
 	for _, x := range s.Roster.Members {
 		facts, gossips := alive[uint64(x.ID)]
 		n := Node{Facts: facts, ID: uint64(x.ID), Address: x.Address, Role: "spare", State: "ready", Behind: -1}
@@ -133,7 +152,9 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 		if n.State != "ready" && n.State != "drained" {
 			r.State, r.Advice = "degraded", fmt.Sprintf("Node %d is %s. %s", x.ID, n.State, n.Advice)
 		}
-		r.Nodes = append(r.Nodes, n)
+		if r.Nodes = append(r.Nodes, n); answers && n.State != "stuck" {
+			working = append(working, n)
+		}
 	}
 	majority := r.Voters/2 + 1
 	switch r.MayFail = max(r.Alive-stuck-majority, 0); {
@@ -146,6 +167,14 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 		r.State, r.MayFail, r.Advice = "degraded", 0, "The leader does not answer this node."
 	case r.State == "healthy" && r.Voters < policy.Voters:
 		r.State, r.Advice = "degraded", fmt.Sprintf("There are %d voters of %d. Let more nodes join: datapunk token, then datapunk start --join.", r.Voters, policy.Voters)
+	}
+	if broken := working.brokenLink(); broken != "" {
+		for r.MayFail > 0 && !working.survives(r.MayFail, majority) {
+			r.MayFail--
+		}
+		if r.State == "healthy" {
+			r.State, r.Advice = "degraded", broken
+		}
 	}
 	return r
 }

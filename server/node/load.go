@@ -29,7 +29,7 @@ func (m monitor) Loads(ctx context.Context, window time.Duration) ([]engine.Load
 	}
 	loads[0].Node = member.ID()
 	for _, n := range member.Report(ctx).Nodes {
-		if n.ID == member.ID() || n.State == "dead" || n.State == "drained" {
+		if n.ID == member.ID() || n.State == "dead" || n.State == "unreachable" || n.State == "drained" {
 			continue
 		}
 		if load, failure := m.s.askLoad(ctx, n.ID, window); failure != nil {

@@ -53,7 +53,9 @@ func StartIn(t testing.TB, dir string, settings ...string) *Node {
 // StartNode is node.Start on the test's network, which is in memory if the test is simulated.
 func StartNode(t testing.TB, o config.Options) (*node.Node, error) {
 	o.Locale = cmp.Or(o.Locale, Locale)
-	o.Network = simulation.Network()
+	if _, own := o.Network.(*simulation.Host); !own {
+		o.Network = simulation.Network()
+	}
 	return node.Start(context.WithoutCancel(t.Context()), o)
 }
 

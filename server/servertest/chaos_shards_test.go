@@ -60,9 +60,9 @@ func (c *chaos) reshard(ctx context.Context, r *rand.Rand) {
 
 // post books an entry over four accounts in one statement. Clients that do only this spend most of their time in two-phase commit,
 // so that faults leave transactions in doubt.
-func post(conn *pgx.Conn, r *rand.Rand) {
+func post(conn *pgx.Conn, r *rand.Rand, accounts int) {
 	_, _ = conn.Exec(context.Background(), `INSERT INTO ledger VALUES ($1::int, 3 * $2::int), ($1 + 1, -$2), ($1 + 2, -$2), ($1 + 3, -$2)
-		ON CONFLICT (id) DO UPDATE SET balance = ledger.balance + excluded.balance`, r.IntN(1000), 1+r.IntN(999))
+		ON CONFLICT (id) DO UPDATE SET balance = ledger.balance + excluded.balance`, r.IntN(accounts), 1+r.IntN(999))
 }
 
 func (c *chaos) checkLedger(round int) {

@@ -19,8 +19,8 @@ import (
 	"datapunk/internal/history"
 )
 
-// TestChaos is TestHistory on three nodes under faults, or on five with distributed tables (make chaos).
-func TestChaos(t *testing.T) {
+// startChaos starts a cluster in the namespaces that test/chaos.sh has made.
+func startChaos(t *testing.T) *chaos {
 	net, dir := os.Getenv("CHAOS_NET"), os.Getenv("CHAOS_DIR")
 	if net == "" {
 		t.Skip("a part of make chaos")
@@ -38,6 +38,12 @@ func TestChaos(t *testing.T) {
 			join = []string{"--join", v.host(), "--token", strings.TrimSpace(string(token))}
 		}
 	}
+	return c
+}
+
+// TestChaos is TestHistory on three nodes under faults, or on five with distributed tables (make chaos).
+func TestChaos(t *testing.T) {
+	c := startChaos(t)
 	for level, name := range levels {
 		if *historyLevel != "" && *historyLevel != name {
 			continue
@@ -48,21 +54,7 @@ func TestChaos(t *testing.T) {
 		}
 		t.Logf("%s: %d rounds, %d transactions committed, %d rolled back, %d in doubt", name, p.rounds, p.count[history.Committed], p.count[history.Aborted], p.count[history.Unknown])
 	}
-	for left := slices.Clone(c.nodes); len(left) > 0; { // a leader stops cleanly while it has a majority
-		i := max(slices.Index(left, left.leader()), 0)
-		left[i].end(syscall.SIGTERM)
-		left = slices.Delete(left, i, i+1)
-	}
-	var logs string
-	for _, v := range c.nodes {
-		if out, err := exec.Command(binary, "check", v.path("disk", "data")).CombinedOutput(); err != nil {
-			t.Errorf("node %d is not sound: %s", v.number, out)
-		}
-		logs += v.said(1 << 30)
-	}
-	if strings.Contains(logs, "panic") || strings.Contains(logs, "fatal error") {
-		t.Error("a node has panicked")
-	}
+	logs := c.stop()
 	if t.Logf("%d steps in real-time order, in %d snapshots", c.steps, c.ordered); c.steps == 0 || c.ordered == 0 {
 		t.Error("the order was not checked")
 	}
@@ -71,6 +63,25 @@ func TestChaos(t *testing.T) {
 	}
 	t.Logf("%d operations on registers, %d chores; %d elections, %d take-backs; %v", c.operations, c.chores,
 		strings.Count(logs, "is the leader now"), strings.Count(logs, "took back"), c.harms)
+}
+
+// stop stops the nodes, checks their directories and returns their logs.
+func (c *chaos) stop() (logs string) {
+	for left := slices.Clone(c.nodes); len(left) > 0; { // a leader stops cleanly while it has a majority
+		i := max(slices.Index(left, left.leader()), 0)
+		left[i].end(syscall.SIGTERM)
+		left = slices.Delete(left, i, i+1)
+	}
+	for _, v := range c.nodes {
+		if out, err := exec.Command(filepath.Join(v.dir, "datapunk"), "check", v.path("disk", "data")).CombinedOutput(); err != nil {
+			c.t.Errorf("node %d is not sound: %s", v.number, out)
+		}
+		logs += v.said(1 << 30)
+	}
+	if strings.Contains(logs, "panic") || strings.Contains(logs, "fatal error") {
+		c.t.Error("a node has panicked")
+	}
+	return logs
 }
 
 type chaos struct {
@@ -181,7 +192,7 @@ func (c *chaos) round(p *play) {
 		wg.Go(func() { c.reshard(ctx, r) })
 		for range 3 {
 			r := c.random()
-			wg.Go(func() { c.session(ctx, r, nil, false, 3*time.Second, func(conn *pgx.Conn) { post(conn, r) }) })
+			wg.Go(func() { c.session(ctx, r, nil, false, 3*time.Second, func(conn *pgx.Conn) { post(conn, r, 1000) }) })
 		}
 	}
 	for range 4 {

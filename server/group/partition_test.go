@@ -1,0 +1,105 @@
+package group_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"datapunk/internal/simulation"
+	"datapunk/internal/testsize"
+	"datapunk/server/nodetest"
+)
+
+const election = 3 * time.Second // as in newPeer
+
+// threeNodes starts a cluster in which each node leads a group with rows of table t. The first leads the meta group.
+func threeNodes(t *testing.T) ([]*peer, *nodetest.Conn) {
+	a, c := found(t)
+	nodes := []*peer{a, a.join(), a.join()}
+	c.Await("SELECT state FROM datapunk.quorum_status", "healthy")
+	distribute(c)
+	c.Await(leaders, "1", "2", "3")
+	time.Sleep(election)
+	return nodes, c
+}
+
+func (p *peer) connectWith(options string) *nodetest.Conn {
+	return nodetest.Connect(p.t, "postgres://postgres@"+p.Addr()+"/postgres?sslmode=disable&"+options)
+}
+
+const localCoordinator = "datapunk.coordinator=local"
+
+// cut breaks the links between a node and some others, whichever end has dialed.
+func (p *peer) cut(others ...*peer) (heal func()) {
+	var cuts []func()
+	for _, other := range others {
+		cuts = append(cuts, p.host.Cut(other.host), other.host.Cut(p.host))
+	}
+	heal = func() {
+		for _, heal := range cuts {
+			heal()
+		}
+	}
+	p.t.Cleanup(heal)
+	return heal
+}
+
+// TestBrokenLink breaks each link in turn, in one direction and in both, while transactions hold locks across it.
+func TestBrokenLink(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	simulation.Run(t, testBrokenLink)
+}
+
+func testBrokenLink(t *testing.T) {
+	nodes, c := threeNodes(t)
+	const write = "SET statement_timeout = '1s'; UPDATE t SET n = n + 1"
+	writes := 0
+	for _, link := range []struct {
+		from, to int
+		both     bool
+	}{{0, 2, true}, {1, 2, true}, {0, 1, false}, {1, 0, false}, {1, 2, false}, {2, 1, false}} {
+		from, to := nodes[link.from], nodes[link.to]
+		holder := from.connectWith(localCoordinator)
+		holder.Run("BEGIN; UPDATE t SET n = n + 1000")
+		heal := from.host.Cut(to.host)
+		if link.both {
+			heal()
+			heal = from.cut(to)
+		}
+		time.Sleep(2 * election)
+		_, _ = holder.Try("ROLLBACK")
+		for _, p := range nodes {
+			p.connect().Run(write)
+			p.connectWith(localCoordinator).Run(write)
+			writes += 2
+		}
+
+		relayed := from.connectWith(localCoordinator)
+		relayed.Run("BEGIN; UPDATE t SET n = n + 1")
+		heal()
+		time.Sleep(10 * election)
+		relayed.Run("COMMIT") // the return to the direct path breaks nothing
+		writes++
+		c.Want("SELECT state FROM datapunk.quorum_status", "healthy")
+	}
+	c.Want("SELECT min(n), max(n) FROM t", fmt.Sprint(writes, "|", writes))
+
+	// A former relay may fail.
+	row := rowOn(c, 3)
+	heal := nodes[0].cut(nodes[2])
+	time.Sleep(2 * election)
+	c.Run(write)
+	heal()
+	time.Sleep(10 * election)
+	c.Run("BEGIN; UPDATE t SET n = 0 WHERE id = " + row)
+	nodes[1].cut(nodes[0], nodes[2])
+	time.Sleep(5 * election)
+	c.Run("COMMIT")
+}
+
+// rowOn returns a row of t whose group a node leads.
+func rowOn(c *nodetest.Conn, node int) string {
+	return c.Run(fmt.Sprintf(`WITH rows AS MATERIALIZED (SELECT id, get_shard_id_for_distribution_column('t', id) AS shardid FROM generate_series(1, 100) id)
+		SELECT min(id) FROM rows JOIN pg_dist_placement USING (shardid) JOIN datapunk.raft_groups ON group_id = groupid WHERE state = 'leader' AND node = %d`, node))
+}
