@@ -28,7 +28,7 @@ var options = map[string]string{
 	"auth.email.double_confirm_changes": "secure_email_change", "auth.email.secure_password_change": "secure_password_change",
 	"auth.email.max_frequency": "mail_interval", "auth.email.otp_expiry": "link_lifetime",
 	"auth.sessions.timebox": "session_lifetime", "auth.sessions.inactivity_timeout": "session_timeout",
-	"auth.rate_limit.sign_in_sign_ups": "address_limit",
+	"auth.rate_limit.sign_in_sign_ups": "address_limit", "auth.password_requirements": "password_requirements",
 }
 
 // configuration turns settings into statements. It removes the settings that it uses, so that the rest can be reported.
@@ -205,13 +205,34 @@ func (c *configuration) planSchemas() {
 	}
 }
 
+// hooks are those of datapunk.set_auth_hook.
+var hooks = []string{
+	"before_user_created", "custom_access_token", "mfa_verification_attempt", "password_verification_attempt", "send_email",
+}
+
+func (c *configuration) planHook(name string) {
+	key := "auth.hook." + name
+	switch c.takeEnabled(key) {
+	case false:
+		c.add(key, "SELECT pg_datapunk.set_auth_hook($1, '')", name)
+	case true:
+		switch uri, _ := c.take(key + ".uri").(string); {
+		case strings.HasPrefix(uri, "pg-functions://"):
+			c.add(key, `SELECT pg_datapunk.set_auth_hook($1, format('%I.%I', split_part($2, '/', 4), split_part($2, '/', 5)))`, name, uri)
+		case strings.Contains(uri, "://"):
+			// That name is how a container of the Supabase CLI reaches the machine that it runs on.
+			uri = strings.Replace(uri, "://host.docker.internal:", "://localhost:", 1)
+			c.add(key, "SELECT pg_datapunk.set_auth_hook($1, $2, $3)", name, uri, c.take(key+".secrets"))
+		case c.err == nil:
+			c.err = fmt.Errorf("%s is enabled, but has no uri", key)
+		}
+	}
+}
+
 func (c *configuration) planSignIn() {
-	const hook, smtp = "auth.hook.custom_access_token", "auth.email.smtp"
-	switch uri, _ := c.settings[hook+".uri"].(string); {
-	case c.settings[hook+".enabled"] == false:
-		c.add(hook, "SELECT pg_datapunk.configure_auth(claims_hook => '')")
-	case strings.HasPrefix(uri, "pg-functions://") && c.takeEnabled(hook) == true:
-		c.add(hook, `SELECT pg_datapunk.configure_auth(claims_hook => format('%I.%I', split_part($1, '/', 4), split_part($1, '/', 5)))`, c.take(hook+".uri"))
+	const smtp = "auth.email.smtp"
+	for _, name := range hooks {
+		c.planHook(name)
 	}
 	switch enabled := c.takeEnabled(smtp); {
 	case enabled == false:
@@ -227,7 +248,8 @@ func (c *configuration) planSignIn() {
 		case false:
 			c.add(key, "SELECT pg_datapunk.drop_auth_provider($1) FROM pg_datapunk.auth_options WHERE name = 'provider.' || $1", name)
 		case true:
-			c.add(key, "SELECT pg_datapunk.set_auth_provider($1, $2, nullif($3, ''), client_secret => $4)", name, c.take(key+".client_id"), c.take(key+".url"), c.take(key+".secret"))
+			c.add(key, "SELECT pg_datapunk.set_auth_provider($1, $2, nullif($3, ''), client_secret => $4, skip_nonce_check => $5)",
+				name, c.take(key+".client_id"), c.take(key+".url"), c.take(key+".secret"), c.take(key+".skip_nonce_check"))
 		}
 	}
 	for _, name := range c.members("auth.email.template.") {

@@ -56,8 +56,10 @@ func TestConfigure(t *testing.T) {
 		enable_refresh_token_rotation = false
 		sessions.timebox = "24h"
 		hook.custom_access_token = {enabled = true, uri = "pg-functions://postgres/shop/Hook"}
+		hook.send_email = {enabled = true, uri = "https://example.com/mail", secrets = "v1,whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"}
+		password_requirements = "letters_digits"
 		external.apple = {enabled = false, secret = "env(NOT_SET_EITHER)"}
-		external.github = {enabled = true, client_id = "id", secret = "secret", url = ""}
+		external.github = {enabled = true, client_id = "id", secret = "secret", url = "", skip_nonce_check = true}
 		email.template.invite = {subject = "Join", content_path = "./supabase/invite.html"}
 		email.smtp = {enabled = true, host = "127.0.0.1", port = 25, admin_email = "shop@example.com", sender_name = "The, shop"}
 		captcha.enabled = true`)
@@ -76,22 +78,24 @@ func TestConfigure(t *testing.T) {
 		t.Error(got)
 	}
 	p.Want(`SELECT name, coalesce(value ->> 'sender', value ->> 'subject', value #>> '{client_ids,0}', value #>> '{}') FROM datapunk.auth_options
-		WHERE name ~ 'url$|urls|claims|token_l|session_l|smtp|[.]' AND name <> 'api_url' ORDER BY 1`,
+		WHERE name ~ 'url$|urls|claims|token_l|session_l|smtp|[er][.]' AND name <> 'api_url' ORDER BY 1`,
 		`claims_hook|shop."Hook"`, "provider.github|id", `redirect_urls|["https://example.com/**"]`, "session_lifetime|86400", "site_url|https://example.com",
 		`smtp|"The, shop" <shop@example.com>`, "template.invite|Join", "token_lifetime|600")
+	p.Want(`SELECT coalesce(value ->> 'skip_nonce_check', value ->> 'url', value #>> '{}') FROM datapunk.auth_options
+		WHERE name IN ('hook.send_email', 'password_requirements', 'provider.github') ORDER BY name`, "https://example.com/mail", "letters_digits", "true")
 	p.Want("SELECT id, public, file_size_limit, allowed_mime_types FROM storage.buckets", "a.b|t|2097152|{image/png}")
 	p.Want("SELECT name FROM datapunk.api_schemas", "public", "shop")
 
 	// What a file takes back is taken back.
 	p.write("supabase/config.toml", `
 		api.schemas = ["graphql_public", "shop"]
-		auth = {external.github.enabled = false, email.smtp.enabled = false}
+		auth = {external.github.enabled = false, email.smtp.enabled = false, hook.send_email.enabled = false}
 		[storage.buckets.plain]`)
 	if got := configure(); got != "applied supabase/config.toml\n" {
 		t.Error(got)
 	}
 	p.Want("SELECT name FROM datapunk.api_schemas", "shop")
-	p.Want("SELECT name FROM datapunk.auth_options WHERE name ~ 'provider|smtp'")
+	p.Want("SELECT name FROM datapunk.auth_options WHERE name ~ 'provider|smtp|^hook'")
 	p.Want("SELECT id, public FROM storage.buckets ORDER BY 1", "a.b|t", "plain|f")
 	p.write("supabase/config.toml", `api.schemas = ["public", "shop"]`)
 	configure()
@@ -103,9 +107,8 @@ func TestConfigureFailsWithoutAGuard(t *testing.T) {
 	p := newProject(t)
 	p.init("postgres", app.Addresses{})
 	for setting, guard := range map[string]bool{
-		`auth.password_requirements = "letters_digits"`: true, `auth.password_requirements = ""`: false,
-		`auth.hook.before_user_created.enabled = true`: true, `auth.hook.before_user_created.enabled = false`: false,
-		`auth.hook.custom_access_token = {enabled = true, uri = "https://example.com"}`: true,
+		`auth.password_requirements = "letters_digits"`: false, `auth.password_requirements = ""`: false,
+		`auth.hook.of_a_later_version.enabled = true`: true, `auth.hook.before_user_created.enabled = false`: false,
 		`auth.email.otp_length = 8`: true, `auth.email.otp_length = 6`: false,
 		`storage.file_size_limit = "1MiB"`: true, `storage.file_size_limit = "50MiB"`: false,
 		`auth.captcha.enabled = true`: true, `auth.sessions.single_per_user = true`: true, `api.enabled = false`: true,

@@ -88,7 +88,7 @@ func (c *call) prepareUpdate() (oldHash, newHash string, err error) {
 	}
 	oldHash = u.passwordHash()
 	if err == nil && c.in.CurrentPassword != nil {
-		err = c.checkPassword(u.Email, *c.in.CurrentPassword, func() (string, error) { return oldHash, nil })
+		err = c.checkPassword(u.Email, *c.in.CurrentPassword, oldHash)
 	}
 	if err == nil && c.in.Password != nil {
 		newHash, err = c.hashNew(*c.in.Password)
@@ -101,7 +101,8 @@ func (t *tx) changePassword(u *user, s *session, hash string) error {
 	case u.Email == "" && t.in.Email == "":
 		return unprocessable("validation_failed", "A user without an email address cannot have a password")
 	case t.in.Nonce != "":
-		err := t.guess(mailedCodes, u.Email, func() error {
+		refund, refused := t.take(mailedCodes, u.ID)
+		err := guess(refund, refused, func() error {
 			if t.redeem(u, []string{reauthentication.tokenType}, proof{email: u.Email, code: t.in.Nonce}) == "" {
 				return errNonce
 			}

@@ -61,9 +61,16 @@ var functions = []ext.BuiltinFunction{
 			{Name: "url", Type: types.Text, Comment: "The issuer, or a GitHub Enterprise server. Well-known providers have a default."},
 			{Name: "scopes", Type: types.Text, Comment: "Further scopes, separated by spaces."},
 			{Name: "trust_email", Type: types.BoolType, Comment: "Takes addresses as verified although the provider does not say so."},
-			{Name: "client_secret", Type: types.Text, Comment: "The client's secret. Null keeps it while the URL stays the same."}}},
+			{Name: "client_secret", Type: types.Text, Comment: "The client's secret. Null keeps it while the URL stays the same."},
+			{Name: "skip_nonce_check", Type: types.BoolType, Comment: "Accepts ID tokens with any nonce, for native SDKs that do not reveal theirs."}}},
 	{OID: 15662, Name: "drop_auth_provider", Impl: bySuperuser(dropProvider), Comment: "Ends sign-in with a provider. Its users' identities remain.",
 		Parameters: []ext.Parameter{providerParameter}},
+	{OID: 15811, Name: "set_auth_hook", Impl: bySuperuser(setHook), Comment: "Lets a function or an HTTP endpoint take part in sign-in.",
+		Parameters: []ext.Parameter{
+			{Name: "name", Type: types.Text, Required: true,
+				Comment: "before_user_created, password_verification_attempt, mfa_verification_attempt, send_email or custom_access_token."},
+			{Name: "target", Type: types.Text, Required: true, Comment: "A function from jsonb to jsonb, or a URL; empty removes the hook."},
+			{Name: "secret", Type: types.Text, Comment: "Signs the requests to a URL: `v1,whsec_` and a key in Base64."}}},
 }
 
 // optionParameters are stored under their names, which are also the JSON names of options.
@@ -88,4 +95,5 @@ var optionParameters = []ext.Parameter{
 	{Name: "mails_per_hour", Type: types.Int4, Comment: "The most mails that users can ask for."},
 	{Name: "address_limit", Type: types.Int4, Comment: "The most attempts of one client address in five minutes."},
 	{Name: "claims_hook", Type: types.Text, Comment: "A function from jsonb to jsonb that changes the claims of access tokens; empty for none."},
+	{Name: "password_requirements", Type: types.Text, Comment: "letters_digits, lower_upper_letters_digits or lower_upper_letters_digits_symbols; empty for none."},
 }

@@ -30,6 +30,7 @@ type options struct {
 	MailsPerHour         int      `json:"mails_per_hour"`
 	AddressLimit         int      `json:"address_limit"`
 	ClaimsHook           string   `json:"claims_hook"` // a qualified and quoted name
+	PasswordRequirements string   `json:"password_requirements"`
 }
 
 type seconds int64
@@ -50,6 +51,7 @@ const (
 	keyRow         = "key"
 	smtpRow        = "smtp"
 	providerPrefix = "provider."
+	hookPrefix     = "hook."
 	templatePrefix = "template."
 )
 
@@ -60,11 +62,12 @@ type config struct {
 	keys         keys
 	smtp         *smtpServer // nil if there is none
 	providers    map[string]*provider
+	hooks        map[string]*hook
 	templates    map[string]template
 }
 
 func loadConfig(s ext.Session) (*config, error) {
-	c := &config{options: defaults, providers: map[string]*provider{}, templates: map[string]template{}}
+	c := &config{options: defaults, providers: map[string]*provider{}, hooks: map[string]*hook{}, templates: map[string]template{}}
 	rows, err := s.System("SELECT name, value, secret, jsonb_build_object(name, value) FROM datapunk_auth.options")
 	if err != nil {
 		return nil, err
@@ -91,6 +94,9 @@ func (c *config) set(row ext.Row) (err error) {
 	case strings.HasPrefix(name, providerPrefix):
 		c.providers[member] = &provider{name: member, secret: secret}
 		err = json.Unmarshal(value, c.providers[member])
+	case strings.HasPrefix(name, hookPrefix):
+		c.hooks[member] = &hook{name: member, secret: secret}
+		err = json.Unmarshal(value, c.hooks[member])
 	case strings.HasPrefix(name, templatePrefix):
 		var t template
 		err = json.Unmarshal(value, &t)

@@ -81,7 +81,15 @@ func checkOption(s ext.Session, p ext.Parameter, value any) (any, error) {
 	case "redirect_urls":
 		return checkRedirectURLs(s, value)
 	case "claims_hook":
+		if _, err := dropOption(s, hookPrefix+customAccessToken); err != nil {
+			return nil, err
+		}
 		return checkHook(s, value.(string))
+	case "password_requirements":
+		if _, known := requiredCharacters[value.(string)]; !known {
+			return nil, invalid("invalid password_requirements %q", value).
+				WithHint("Use letters_digits, lower_upper_letters_digits or lower_upper_letters_digits_symbols.")
+		}
 	}
 	if b, bounded := bounds[p.Name]; bounded && (value.(int64) < int64(b[0]) || value.(int64) > int64(b[1])) {
 		unit := ""

@@ -90,7 +90,7 @@ func writeError(w http.ResponseWriter, _ *http.Request, e *api.Error, _ error) {
 	}
 	body := map[string]any{"code": status, "error_code": code, "msg": message}
 	if code == weakPassword {
-		body[weakPassword] = map[string]any{"reasons": []string{"length"}}
+		body[weakPassword] = map[string]any{"reasons": e.Details}
 	}
 	if e.Hint != nil {
 		body["hint"] = e.Hint

@@ -41,6 +41,7 @@ func TestRefreshesThatWait(t *testing.T) {
 	a.Await("SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'", "2")
 	holder.Run("COMMIT")
 	a.equal(fmt.Sprint(<-done), "map[200:2]")
+	a.is("200", a.refresh(a.refresh(session)))
 	a.is("400 refresh_token_already_used", a.refresh(session))
 }
 

@@ -58,7 +58,8 @@ func cleanUp(ctx context.Context, h ext.Host, database string) error {
 		err = cmp.Or(err, failure)
 	}
 	remove("DELETE FROM auth.sessions WHERE "+expiredSession, c.SessionTimeout.duration(), c.SessionLifetime.duration())
-	remove("DELETE FROM auth.refresh_tokens WHERE (revoked OR session_id IS NULL) AND updated_at < now() - $1::interval", tokenRetention)
+	remove(`DELETE FROM auth.refresh_tokens r WHERE (revoked OR session_id IS NULL) AND updated_at < now() - $1::interval
+		AND NOT EXISTS (SELECT FROM auth.refresh_tokens c WHERE c.session_id = r.session_id AND c.parent = r.token AND NOT c.revoked)`, tokenRetention)
 	remove(`DELETE FROM auth.refresh_tokens WHERE id IN (SELECT id FROM (
 		SELECT id, row_number() OVER (PARTITION BY session_id ORDER BY id DESC) n FROM auth.refresh_tokens WHERE revoked) r WHERE n > $1)`, maxRevokedTokens)
 	remove("DELETE FROM auth.one_time_tokens WHERE created_at < now() AT TIME ZONE 'UTC' - $1::interval", c.LinkLifetime.duration())

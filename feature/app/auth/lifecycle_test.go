@@ -120,7 +120,7 @@ func TestFailover(t *testing.T) {
 	a.configure("reuse_interval => '0'")
 	u, pending := signInFully(a), newEmail()
 	_, used := a.user()
-	a.is("200", a.refresh(used))
+	a.is("200", a.refresh(a.refresh(used)))
 	a.is("200", a.signUp(pending, password))
 	c.Fail()
 

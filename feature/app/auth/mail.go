@@ -17,9 +17,13 @@ const (
 	mailConcurrency = 4
 )
 
-// send issues a one-time token, and stores its mail in the same transaction.
+// send issues a one-time token, and stores its mail in the same transaction, unless a hook delivers it.
 func (t *tx) send(kind linkKind, u *user, recipient string) {
 	l, state := t.issue(kind, u, recipient), "inbox"
+	if t.mailed = true; t.config.hook(sendEmail) != nil {
+		t.mails = append(t.mails, hookedMail{kind, u, l})
+		return
+	}
 	full := false
 	t.do(func(s ext.Session) error {
 		subject, body, err := t.config.render(s.Host(), kind.template, mailValues{ConfirmationURL: l.url, Token: l.code, TokenHash: l.token,

@@ -118,13 +118,21 @@ func (c *call) challenge() (any, error) {
 }
 
 func (c *call) verifyFactor() (any, error) {
-	return asCaller(c, func(t *tx, u *user, s *session) (*grant, error) {
+	var userID string
+	review := func(valid bool) error {
+		return c.reviewAttempt(mfaAttempt, userID, object{"factor_id": c.ids[0], "factor_type": "totp", "valid": valid})
+	}
+	g, err := asCaller(c, func(t *tx, u *user, s *session) (*grant, error) {
 		f, err := t.usableFactor(u, s)
-		if err == nil {
-			err = c.guess(totpCodes, u.ID, func() error { return t.answerChallenge(f) })
+		if userID = u.ID; err == nil {
+			refund, refused := c.take(totpCodes, u.ID)
+			err = guess(refund, refused, func() error { return t.answerChallenge(f) })
 		}
 		if err != nil {
 			return nil, err
+		}
+		if c.config.hook(mfaAttempt) != nil {
+			t.outside(mfaAttempt, func() (hookReply, error) { return hookReply{}, review(true) })
 		}
 		t.exec("UPDATE auth.mfa_factors SET status = 'verified', updated_at = now() WHERE id = $1", f.ID)
 		t.exec("DELETE FROM auth.mfa_factors WHERE user_id = $1 AND status = 'unverified'", u.ID)
@@ -135,6 +143,10 @@ func (c *call) verifyFactor() (any, error) {
 		t.audit("verification_attempted", u, object{"factor_id": f.ID})
 		return t.grant(t.reload(u), s.id, t.addRefreshToken(u, s.id, t.secret(), ""), "totp")
 	})
+	if err == errTOTP {
+		err = cmp.Or(review(false), err)
+	}
+	return g, err
 }
 
 // answerChallenge accepts the code of the current period or a neighbouring one, once: otp_code records the period.

@@ -12,7 +12,7 @@ import (
 )
 
 var views = []ext.View{
-	{OID: 15683, Name: "auth_options", Rows: optionRows, Comment: "The options, providers, mail server and templates of sign-in, without secrets.",
+	{OID: 15683, Name: "auth_options", Rows: optionRows, Comment: "The options, providers, hooks, mail server and templates of sign-in, without secrets.",
 		Columns: []ext.Column{
 			{Name: "name", Type: types.Text, Comment: "The option."},
 			{Name: "value", Type: types.JSONB, Comment: "Its value; intervals are in seconds."}}},
@@ -76,7 +76,7 @@ func health(s ext.Session) ([]ext.Problem, error) {
 	switch site, _ := url.Parse(c.SiteURL); {
 	case c.sendsMail() && len(rows) > 0 && rows[0][0] != nil:
 		problem.State, problem.Detail, problem.Hint = "could not send its latest mail", rows[0].Text(0), "See datapunk.auth_mail."
-	case c.sendsMail() || !c.EmailSignIn || isBranch(s) || site == nil || c.smtp == nil && (site.Hostname() == "localhost" || site.Hostname() == "127.0.0.1"):
+	case c.sendsMail() || c.hook(sendEmail) != nil || !c.EmailSignIn || isBranch(s) || site == nil || c.smtp == nil && (site.Hostname() == "localhost" || site.Hostname() == "127.0.0.1"):
 		return nil, nil
 	default:
 		problem.State, problem.Detail = "has no mail server", "Users get no mail: it stays in datapunk.auth_mail."

@@ -70,11 +70,18 @@ func (c *call) beginOAuth(linkTo string) (string, error) {
 			client.Scopes = append(client.Scopes, scope)
 		}
 	}
-	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(c.config.keys.mac("verifier", state)), oauth2.SetAuthURLParam("nonce", c.config.keys.mac("nonce", state))}
+	options := []oauth2.AuthCodeOption{oauth2.SetAuthURLParam("nonce", c.config.keys.mac("nonce", state))}
+	if p.usesPKCE() {
+		options = append(options, oauth2.S256ChallengeOption(c.config.keys.mac("verifier", state)))
+	}
 	for name, values := range c.query {
 		if !slices.Contains(ownParameters, name) {
 			options = append(options, oauth2.SetAuthURLParam(name, values[0]))
 		}
+	}
+	if p.name == "apple" { // it needs this mode for any scope, and does not take a plus for a space
+		options = append(options, oauth2.SetAuthURLParam("response_mode", "form_post"))
+		return strings.ReplaceAll(client.AuthCodeURL(state, options...), "+", "%20"), err
 	}
 	return client.AuthCodeURL(state, options...), err
 }
@@ -103,7 +110,7 @@ func (c *call) finishOAuth(f *flow, p *provider, state string) (redirect, error)
 		return "", api.Errorf(http.StatusForbidden, "bad_oauth_callback", "%.500s", cmp.Or(c.query.Get("error_description"), refusal))
 	}
 	// The parameter iss (RFC 9207) shows that the browser has been at another provider than the one that would get the code.
-	if issuer := c.query.Get("iss"); issuer != "" && issuer != p.URL && p.isOIDC() && !strings.Contains(p.URL, anyTenant) {
+	if issuer := c.query.Get("iss"); issuer != "" && issuer != p.URL && issuer != issuerAliases[p.URL] && p.isOIDC() && !p.hasAnyTenant() {
 		return "", api.Errorf(http.StatusBadRequest, "bad_oauth_callback", "The answer is of another provider")
 	}
 	tokens, err := c.exchange(p, c.query.Get("code"), c.config.keys.mac("verifier", state))
@@ -144,7 +151,7 @@ func (t *tx) lockSessionUser(session string) *user {
 func (c *call) signInWithIDToken() (any, error) {
 	p := c.config.providers[c.in.Provider]
 	for _, other := range c.config.providers {
-		if c.in.Provider == "" && other.URL == c.in.Issuer && (p == nil || other.name < p.name) {
+		if c.in.Provider == "" && c.in.Issuer != "" && (other.URL == c.in.Issuer || issuerAliases[other.URL] == c.in.Issuer) && (p == nil || other.name < p.name) {
 			p = other
 		}
 	}

@@ -2,8 +2,11 @@ package auth
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"runtime"
+	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -70,12 +73,51 @@ func (c *call) hash(password string) (string, error) {
 	return string(hash), failure
 }
 
+const (
+	lowerCase = "abcdefghijklmnopqrstuvwxyz"
+	upperCase = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	digits    = "0123456789"
+	symbols   = "!@#$%^&*()_+-=[]{};'\\:\"|<>?,./`~"
+)
+
+// requiredCharacters has the values of password_requirements. A password needs a character of each set.
+var requiredCharacters = map[string][]string{
+	"":                                   nil,
+	"letters_digits":                     {lowerCase + upperCase, digits},
+	"lower_upper_letters_digits":         {lowerCase, upperCase, digits},
+	"lower_upper_letters_digits_symbols": {lowerCase, upperCase, digits, symbols},
+}
+
+// weakness says which rules a password breaks.
+type weakness struct {
+	Message string   `json:"message"`
+	Reasons []string `json:"reasons"`
+}
+
+// weaknessOf returns nil for a password that follows the rules.
+func (o *options) weaknessOf(password string) *weakness {
+	var messages, reasons []string
+	if utf8.RuneCountInString(password) < o.MinPasswordLength {
+		reasons = append(reasons, "length")
+		messages = append(messages, fmt.Sprintf("Password should be at least %d characters.", o.MinPasswordLength))
+	}
+	sets := requiredCharacters[o.PasswordRequirements]
+	if slices.ContainsFunc(sets, func(set string) bool { return !strings.ContainsAny(password, set) }) {
+		reasons = append(reasons, "characters")
+		messages = append(messages, "Password should contain at least one character of each: "+strings.Join(sets, ", ")+".")
+	}
+	if reasons == nil {
+		return nil
+	}
+	return &weakness{strings.Join(messages, " "), reasons}
+}
+
 func (c *call) checkStrength(password string) error {
 	if len(password) > maxPasswordBytes {
 		return badRequest("Password cannot be longer than %d bytes", maxPasswordBytes)
 	}
-	if utf8.RuneCountInString(password) < c.config.MinPasswordLength {
-		return api.Errorf(http.StatusUnprocessableEntity, weakPassword, "Password should be at least %d characters.", c.config.MinPasswordLength)
+	if w := c.config.weaknessOf(password); w != nil {
+		return &api.Error{Status: http.StatusUnprocessableEntity, Code: weakPassword, Message: w.Message, Details: w.Reasons}
 	}
 	return nil
 }
@@ -108,22 +150,14 @@ func (c *call) matches(hash, password string) (same bool, err error) {
 	return same, err
 }
 
-// checkPassword compares a password with the hash that find returns, under the account's limits.
-func (c *call) checkPassword(email, password string, find func() (hash string, err error)) error {
-	if err := c.node.hasher.checkRoom(); err != nil {
+// checkPassword compares a password with an account's hash. Guesses count against that hash, so a new password forgets them.
+func (c *call) checkPassword(email, password, hash string) error {
+	refund, refused := c.takePassword(email + " " + hash)
+	return guess(refund, refused, func() error {
+		same, err := c.matches(hash, password)
+		if err == nil && !same {
+			return errCredentials
+		}
 		return err
-	}
-	return c.guess(passwordsHere, email+" "+c.network(), func() error {
-		return c.guess(passwordsAnywhere, email, func() error {
-			hash, err := find()
-			if err != nil {
-				return err
-			}
-			same, err := c.matches(hash, password)
-			if err == nil && !same {
-				return errCredentials
-			}
-			return err
-		})
 	})
 }

@@ -25,8 +25,7 @@ type profile struct {
 
 // newProfile reads the standard claims of OpenID Connect.
 func newProfile(p *provider, claims object) (*profile, error) {
-	says := func(name string) bool { return claims[name] == true || claims[name] == "true" }
-	who := &profile{provider: p.name, subject: claims.text("sub"), verified: p.TrustEmail || says("email_verified") || p.name == "azure" && says("xms_edov")}
+	who := &profile{provider: p.name, subject: claims.text("sub"), verified: p.TrustEmail || hasVerifiedEmail(p, claims)}
 	if who.subject == "" || len(who.subject) > 255 || cleanText(who.subject) != who.subject {
 		return nil, errors.New("the provider has sent no valid subject")
 	}
@@ -36,32 +35,61 @@ func newProfile(p *provider, claims object) (*profile, error) {
 		return nil, errors.New("the provider has sent an address that is not supported")
 	}
 	who.data = object{"provider_id": who.subject, "email_verified": who.verified, "phone_verified": false}
+	if full := strings.TrimSpace(claims.text("given_name") + " " + claims.text("family_name")); claims.text("name") == "" {
+		claims = claims.with(object{"name": full})
+	}
 	for name, claim := range map[string]string{"sub": "sub", "iss": "iss", "email": "email", "name": "name", "full_name": "name", "given_name": "given_name",
 		"family_name": "family_name", "picture": "picture", "avatar_url": "picture", "preferred_username": "preferred_username", "user_name": "preferred_username"} {
 		if value := claims.text(claim); value != "" && len(value) <= maxClaimBytes {
 			who.data[name] = cleanText(value)
 		}
 	}
+	custom := object{}
+	for _, name := range customClaims[p.name] {
+		if value := claims.text(name); name == "is_private_email" && claims[name] != nil {
+			custom[name] = isTrue(claims[name])
+		} else if value != "" && len(value) <= maxClaimBytes {
+			custom[name] = cleanText(value)
+		}
+	}
+	if len(custom) > 0 {
+		who.data["custom_claims"] = custom
+	}
 	return who, nil
 }
 
-// checkIDToken returns the claims of a valid ID token. nonce is empty if the token must have none.
-func (c *call) checkIDToken(p *provider, token, nonce string) (object, error) {
+// customClaims are the providers' own claims that a profile keeps.
+var customClaims = map[string][]string{"apple": {"is_private_email", "transfer_sub"}, "azure": {"tid", "oid"}, "google": {"hd"}}
+
+// isTrue accepts the forms in which providers write it.
+func isTrue(claim any) bool { return claim == true || claim == "true" || claim == "1" }
+
+func hasVerifiedEmail(p *provider, claims object) bool {
+	if p.name == "azure" && (isTrue(claims["xms_edov"]) || claims["xms_edov"] == nil && claims["tid"] == personalTenant) {
+		return true
+	}
+	return isTrue(claims["email_verified"])
+}
+
+// checkIDToken returns the claims of a valid ID token. It has one of the nonces, where "" stands for none.
+func (c *call) checkIDToken(p *provider, token string, nonces ...string) (object, error) {
 	standard, all, err := c.issuer(p).Verify(context.WithoutCancel(c.ctx), token) // a failed fetch is cached, and has its own deadline
 	if err != nil {
 		return nil, err
 	}
 	claims := object(all)
-	if p.URL == presets["google"] && "https://"+standard.Issuer == p.URL { // Google uses both forms
+	if alias, found := issuerAliases[p.URL]; found && standard.Issuer == alias {
 		standard.Issuer = p.URL
 	}
-	expected := jwt.Expected{Issuer: strings.ReplaceAll(p.URL, anyTenant, claims.text("tid")), AnyAudience: p.ClientIDs, Time: c.Host.Now()}
+	expected := jwt.Expected{Issuer: strings.ReplaceAll(p.issuerName(), anyTenant, claims.text("tid")), AnyAudience: p.ClientIDs, Time: c.Host.Now()}
 	switch {
 	case standard.Expiry == nil:
 		return nil, errors.New("the ID token has no expiration time")
 	case len(standard.Audience) > 1 && !slices.Contains(p.ClientIDs, claims.text("azp")):
 		return nil, errors.New("the ID token was issued to another client")
-	case !equal(claims.text("nonce"), nonce):
+	case strings.HasSuffix(p.URL, "/organizations/v2.0") && claims["tid"] == personalTenant:
+		return nil, errors.New("the ID token is of a personal account")
+	case !p.SkipNonce && !slices.ContainsFunc(nonces, func(nonce string) bool { return equal(claims.text("nonce"), nonce) }):
 		return nil, errors.New("the ID token has a wrong nonce")
 	}
 	return claims, standard.ValidateWithLeeway(expected, oidc.Leeway)
@@ -73,9 +101,16 @@ func (c *call) fetchProfile(p *provider, tokens *oauth2.Token, nonce string) (*p
 		return c.fetchGitHubProfile(p, tokens.AccessToken)
 	}
 	idToken, _ := tokens.Extra("id_token").(string)
-	claims, err := c.checkIDToken(p, idToken, nonce)
+	nonces := []string{nonce}
+	if p.name == "linkedin_oidc" { // it does not return the nonce
+		nonces = append(nonces, "")
+	}
+	claims, err := c.checkIDToken(p, idToken, nonces...)
 	if err != nil {
 		return nil, err
+	}
+	if p.name == "apple" {
+		return newProfile(p, claims.with(appleName(c.query.Get("user"))))
 	}
 	endpoints, err := c.issuer(p).Endpoints(c.ctx)
 	if err != nil {
@@ -89,9 +124,20 @@ func (c *call) fetchProfile(p *provider, tokens *oauth2.Token, nonce string) (*p
 		if more.text("sub") != claims.text("sub") {
 			return nil, errors.New("the provider's user information is of another subject")
 		}
-		claims = claims.with(object{"email_verified": nil, "xms_edov": nil}).with(more)
+		claims = claims.with(object{"email_verified": nil, "xms_edov": false}).with(more)
 	}
 	return newProfile(p, claims)
+}
+
+// appleName reads the form field that Apple posts at a user's first sign-in. It is not signed, so only the name is taken.
+func appleName(field string) object {
+	var user struct {
+		Name struct{ FirstName, LastName string }
+	}
+	if decode(field, &user) != nil {
+		return nil
+	}
+	return object{"given_name": user.Name.FirstName, "family_name": user.Name.LastName}
 }
 
 func (c *call) fetchGitHubProfile(p *provider, accessToken string) (*profile, error) {

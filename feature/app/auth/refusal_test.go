@@ -43,11 +43,12 @@ var refusals = []struct {
 	}},
 	{"V2.2", "a flood of mail", func(a *app, _ *provider) {
 		known, _ := a.user()
-		a.configure("mail_interval => '1 hour', mails_per_hour => 2")
+		a.configure("mail_interval => '1 hour', mails_per_hour => 3")
 		for _, email := range []string{known, newEmail()} {
 			a.want("200", "POST /recover", "", object{"email": email})
 			a.want("429 over_email_send_rate_limit", "POST /recover", "", object{"email": email})
 		}
+		a.want("200", "POST /otp", "", object{"email": newEmail()})
 		a.want("429 over_email_send_rate_limit", "POST /otp", "", object{"email": newEmail()})
 	}},
 	{"V2.2", "more hashing than the queue holds", func(a *app, _ *provider) {
@@ -209,7 +210,7 @@ var refusals = []struct {
 	}},
 	{"V3.5", "a refresh token that is reused", func(a *app, _ *provider) {
 		_, first := a.user()
-		second := a.is("200", a.refresh(first))
+		second := a.is("200", a.refresh(a.refresh(first)))
 		a.Run("UPDATE auth.refresh_tokens SET updated_at = now() - interval '11 seconds'")
 		a.is("400 refresh_token_already_used", a.refresh(first))
 		a.is("400", a.refresh(second))

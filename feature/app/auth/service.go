@@ -81,20 +81,26 @@ type call struct {
 	query   url.Values
 	in      input
 	// failure is the message for an unexpected error, such as a trigger's.
-	failure   string
-	onFailure []func()
+	failure string
+	// onFailure gives back what the request has counted against limits, and unlessMailed what only a mail uses up.
+	onFailure, unlessMailed []func()
+	mailed                  bool
+	// These outlast a repeated transaction.
+	replies             map[string]hookReply
+	newUser, newSession string
 }
 
 func serve(w http.ResponseWriter, r *api.Request) error {
-	c := &call{Request: r, ctx: r.HTTP.Context(), header: w.Header(), node: nodeOf(r.Host), query: r.HTTP.URL.Query()}
+	c := &call{Request: r, ctx: r.HTTP.Context(), header: w.Header(), node: nodeOf(r.Host), query: r.HTTP.URL.Query(), replies: map[string]hookReply{}}
 	c.header.Set("Cache-Control", "no-store")
 	c.header.Set("Referrer-Policy", "no-referrer")
 	result, err := c.run()
 	if err != nil {
-		for _, undo := range c.onFailure {
-			undo()
-		}
+		c.refund(0)
 		return c.describe(err)
+	}
+	if !c.mailed {
+		runAll(c.unlessMailed)
 	}
 	switch result := result.(type) {
 	case nil:
@@ -170,7 +176,7 @@ func (c *call) loadConfig() (err error) {
 }
 
 func (c *call) limitAddress() error {
-	if _, refused := c.take(limit{"requests from an address", c.config.AddressLimit, 5 * time.Minute}, c.network()); refused != nil {
+	if _, refused := c.takeHere(limit{"requests from an address", c.config.AddressLimit, 5 * time.Minute}, ""); refused != nil {
 		return refused
 	}
 	return nil

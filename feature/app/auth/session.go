@@ -10,7 +10,6 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/app/api"
-	"datapunk/types/safesql"
 )
 
 const (
@@ -21,14 +20,15 @@ const (
 
 // grant is the answer to a sign-in.
 type grant struct {
-	AccessToken          string `json:"access_token"`
-	TokenType            string `json:"token_type"`
-	ExpiresIn            int64  `json:"expires_in"`
-	ExpiresAt            int64  `json:"expires_at"`
-	RefreshToken         string `json:"refresh_token"`
-	User                 *user  `json:"user"`
-	ProviderToken        string `json:"provider_token,omitempty"`
-	ProviderRefreshToken string `json:"provider_refresh_token,omitempty"`
+	AccessToken          string    `json:"access_token"`
+	TokenType            string    `json:"token_type"`
+	ExpiresIn            int64     `json:"expires_in"`
+	ExpiresAt            int64     `json:"expires_at"`
+	RefreshToken         string    `json:"refresh_token"`
+	User                 *user     `json:"user"`
+	ProviderToken        string    `json:"provider_token,omitempty"`
+	ProviderRefreshToken string    `json:"provider_refresh_token,omitempty"`
+	WeakPassword         *weakness `json:"weak_password,omitempty"`
 }
 
 // fragment is the form for a redirect.
@@ -50,7 +50,7 @@ func (t *tx) signIn(u *user, method string) (*grant, error) {
 		return nil, errBanned
 	}
 	t.failure, t.signedIn = cmp.Or(t.failure, "Database error granting user"), true
-	session, agent := t.uuid(), t.HTTP.UserAgent()
+	session, agent := t.newID(&t.newSession), t.HTTP.UserAgent()
 	t.exec(`DELETE FROM auth.sessions WHERE user_id = $1 AND id IN (
 		SELECT id FROM auth.sessions WHERE user_id = $1 ORDER BY updated_at DESC NULLS LAST OFFSET $2)`, u.ID, maxSessions-1)
 	t.exec("INSERT INTO auth.sessions (id, user_id, created_at, updated_at, aal, user_agent, ip) VALUES ($1, $2, now(), now(), 'aal1', $3, $4)",
@@ -87,7 +87,7 @@ func (t *tx) grant(u *user, session, refreshToken, method string) (*grant, error
 		return nil, errNoSession
 	}
 	now := t.Host.Now().Unix()
-	claims, err := t.applyHook(object{"iss": t.config.url(""), "sub": u.ID, "aud": u.Audience, "iat": now, "exp": now + int64(t.config.TokenLifetime),
+	claims, err := t.customClaims(object{"iss": t.config.url(""), "sub": u.ID, "aud": u.Audience, "iat": now, "exp": now + int64(t.config.TokenLifetime),
 		"email": u.Email, "phone": u.Phone, "app_metadata": u.AppMetadata, "user_metadata": u.UserMetadata, "role": u.Role,
 		"aal": row[0], "amr": json.RawMessage(row.Text(1)), "session_id": session, "is_anonymous": u.IsAnonymous}, method)
 	if err != nil {
@@ -100,39 +100,6 @@ func (t *tx) grant(u *user, session, refreshToken, method string) (*grant, error
 	}
 	token, err := t.Config.Sign(text)
 	return &grant{AccessToken: token, TokenType: "bearer", ExpiresIn: int64(times.Exp) - now, ExpiresAt: int64(times.Exp), RefreshToken: refreshToken, User: u}, err
-}
-
-// applyHook returns the claims as the function of claims_hook has changed them.
-func (t *tx) applyHook(claims object, method string) (object, error) {
-	if t.config.ClaimsHook == "" || t.err != nil {
-		return claims, t.err
-	}
-	row := t.row(safesql.Format("SELECT %s($1::jsonb)", safesql.Unchecked(t.config.ClaimsHook)).String(),
-		object{"user_id": claims["sub"], "claims": claims, "authentication_method": method})
-	var result struct {
-		Claims object
-		Error  *struct {
-			Status  int `json:"http_code"`
-			Message string
-		}
-	}
-	if row == nil || decode(row.Text(0), &result) != nil {
-		t.failure = "Error running the claims hook"
-		return nil, invalid("the claims hook must return an object with the member claims or error")
-	}
-	if e := result.Error; e != nil {
-		if e.Status < http.StatusBadRequest || e.Status > 599 {
-			e.Status = http.StatusInternalServerError
-		}
-		return nil, api.Errorf(e.Status, "unknown", "%s", e.Message)
-	}
-	for _, name := range []string{"aud", "exp", "iat", "role", "aal", "sub", "session_id"} {
-		if value := result.Claims[name]; value == nil || (name == "sub" || name == "session_id") && result.Claims.text(name) != claims.text(name) {
-			t.failure = "Error running the claims hook"
-			return nil, invalid("the claims hook must keep the claim %s", name)
-		}
-	}
-	return result.Claims, nil
 }
 
 // session is the one that a request's access token names.
@@ -246,34 +213,41 @@ func (c *call) refresh() (any, error) {
 	return g, err
 }
 
-// rotate replaces a refresh token. The successor is derived from it, so that a request which is repeated within reuse_interval gets the
-// current token although only hashes are stored. Any other reuse ends the session, and returns nil. Waiting for the user's
-// lock does not count against the interval.
+// rotate replaces a refresh token. The successor is derived from it, so that a repeated request gets the current token although only
+// hashes are stored. The current token's parent may always be repeated, since its answer may have been lost, and an older one within
+// reuse_interval. Any other reuse ends the session, and returns nil. Waiting for the user's lock does not count against the interval.
 func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 	state := func(token string) ext.Row {
 		return t.row("SELECT revoked, updated_at > now() - $2::interval FROM auth.refresh_tokens WHERE token = $1", digest(token), t.config.ReuseInterval.duration())
 	}
-	switch row := state(token); {
-	case row == nil:
+	row := state(token)
+	if row == nil {
 		return nil, errNoRefreshToken
-	case !row.Bool(0):
-		if _, refused := t.take(refreshes, session); refused != nil {
+	}
+	repeated, tolerated := row.Bool(0), 1
+	if row.Bool(1) {
+		tolerated = maxRotations
+	}
+	for ; tolerated > 0 && row != nil && row.Bool(0); tolerated-- {
+		token = t.config.keys.mac("refresh", token)
+		row = state(token)
+	}
+	if row == nil || row.Bool(0) {
+		t.exec("DELETE FROM auth.sessions WHERE id = $1", session)
+		t.audit("token_revoked", u, object{"reason": "reuse"})
+		return nil, nil
+	}
+	if !repeated {
+		refund, refused := t.take(refreshes, session)
+		if refused != nil {
 			return nil, refused
 		}
+		t.onFailure = append(t.onFailure, refund)
 		t.exec("UPDATE auth.refresh_tokens SET revoked = true, updated_at = clock_timestamp() WHERE token = $1", digest(token))
-		t.exec("UPDATE auth.sessions SET updated_at = now(), refreshed_at = now() AT TIME ZONE 'UTC', ip = $2 WHERE id = $1", session, t.address())
-		return t.grant(u, session, t.addRefreshToken(u, session, t.config.keys.mac("refresh", token), digest(token)), "token_refresh")
-	case row.Bool(1):
-		for i := 0; i < maxRotations && row != nil; i++ {
-			token = t.config.keys.mac("refresh", token)
-			if row = state(token); row != nil && !row.Bool(0) {
-				return t.grant(u, session, token, "token_refresh")
-			}
-		}
+		token = t.addRefreshToken(u, session, t.config.keys.mac("refresh", token), digest(token))
 	}
-	t.exec("DELETE FROM auth.sessions WHERE id = $1", session)
-	t.audit("token_revoked", u, object{"reason": "reuse"})
-	return nil, nil
+	t.exec("UPDATE auth.sessions SET updated_at = now(), refreshed_at = now() AT TIME ZONE 'UTC', ip = $2 WHERE id = $1", session, t.address())
+	return t.grant(u, session, token, "token_refresh")
 }
 
 func (c *call) signOut() (any, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 
+	"datapunk/ext"
 	"datapunk/feature/app/api"
 )
 
@@ -28,13 +29,13 @@ func (c *call) token() (any, error) {
 	return nil, api.Errorf(http.StatusBadRequest, "invalid_credentials", "unsupported_grant_type")
 }
 
-func (c *call) storedHash(email string) (string, error) {
-	return read(c, func(t *tx) (string, error) {
-		if row := t.row("SELECT encrypted_password"+byEmail, email); row != nil {
-			return row.Text(0), nil
-		}
-		return "", nil
-	})
+// storedHash returns empty strings for an unknown address.
+func (c *call) storedHash(email string) (userID, hash string, err error) {
+	row, err := read(c, func(t *tx) (ext.Row, error) { return t.row("SELECT id, encrypted_password"+byEmail, email), nil })
+	if row == nil {
+		return "", "", err
+	}
+	return row.Text(0), row.Text(1), err
 }
 
 func (c *call) signInWithPassword() (any, error) {
@@ -45,11 +46,20 @@ func (c *call) signInWithPassword() (any, error) {
 	case email == "" || password == nil:
 		return nil, badRequest("missing email or password")
 	}
-	var hash, stronger string
-	err := c.checkPassword(email, *password, func() (_ string, err error) { hash, err = c.storedHash(email); return hash, err })
+	if err := c.node.hasher.checkRoom(); err != nil {
+		return nil, err
+	}
+	id, hash, err := c.storedHash(email)
+	if err == nil {
+		err = c.checkPassword(email, *password, hash)
+	}
+	if hash != "" && (err == nil || err == errCredentials) {
+		err = cmp.Or(c.reviewAttempt(passwordAttempt, id, object{"valid": err == nil}), err)
+	}
 	if err != nil {
 		return nil, err
 	}
+	var stronger string
 	if costOf(hash) < hashCost {
 		stronger, _ = c.hash(*password) // after a failure, the next sign-in tries again
 	}
@@ -69,6 +79,9 @@ func (c *call) signInWithPassword() (any, error) {
 	g, err := transact(c, signIn)
 	if replaced && stronger != "" { // a concurrent sign-in may have replaced the hash first
 		return c.signInWithPassword()
+	}
+	if err == nil {
+		g.WeakPassword = c.config.weaknessOf(*password)
 	}
 	return g, err
 }
@@ -126,7 +139,11 @@ func (c *call) resend() (any, error) {
 	if c.in.Type != "signup" && c.in.Type != "email_change" {
 		return nil, badRequest("The type must be signup or email_change")
 	}
-	if err := c.checkMailRequest(c.in.Type); err != nil {
+	// This request may send nothing, so it waits for the first mail's interval but must not use that up.
+	if wait := c.waitFor(c.mailInterval(), c.in.Type+" "+c.in.Email); wait > 0 {
+		return nil, tooManyMails(tooMany(wait))
+	}
+	if err := c.checkMailRequest("repeated " + c.in.Type); err != nil {
 		return nil, err
 	}
 	return transact(c, func(t *tx) (object, error) {

@@ -59,7 +59,7 @@ func (c *call) signUpAnonymously() (any, error) {
 
 // newcomer is the user that the request describes.
 func (t *tx) newcomer() *user {
-	id := t.uuid()
+	id := t.newID(&t.newUser)
 	return &user{ID: id, Email: t.in.Email, UserMetadata: object{"sub": id, "email": t.in.Email, "email_verified": false, "phone_verified": false}.with(t.in.Data)}
 }
 

@@ -49,12 +49,16 @@ func configureSMTP(s ext.Session, args ext.Row) (err error) {
 	case (server.Username == "") != (args.Text(5) == ""):
 		return invalid("username and password must be given together")
 	case isBranch(s):
-		return pgerr.New(pgerr.FeatureNotSupported, "a branch cannot send mail").WithHint("Its mail stays in datapunk.auth_mail.")
+		return errBranchMail()
 	}
 	if server.Installation, err = ext.Installation(s, extension); err != nil {
 		return err
 	}
 	return setOption(s, smtpRow, server, args.Text(5))
+}
+
+func errBranchMail() error {
+	return pgerr.New(pgerr.FeatureNotSupported, "a branch cannot send mail").WithHint("Its mail stays in datapunk.auth_mail.")
 }
 
 // send delivers one mail within the node's timeout. permanent is set if the server has refused that very mail for good.

@@ -17,6 +17,7 @@ type tx struct {
 	inner    *api.Tx
 	err      error
 	signedIn bool
+	mails    []hookedMail
 }
 
 // txSettings give triggers what they get in Supabase: no client's claims, and a search path on which no other role can create objects.
@@ -26,16 +27,57 @@ var txSettings = map[string]string{"search_path": "auth", "request.jwt.claims": 
 // defaultTimeout keeps a slow hook or trigger from holding the sessions that all services share.
 const defaultTimeout = "10s"
 
-// transact commits unless fn fails. It repeats fn after a conflict, such as two sign-ups with one address.
+// maxRuns allows for an interruption by each hook, and for conflicts.
+const maxRuns = 6
+
+// transact commits unless fn fails. It repeats fn after an interruption, and after a conflict such as two sign-ups with one address.
 func transact[T any](c *call, fn func(*tx) (T, error)) (result T, err error) {
-	for range 3 {
+	for run, counted := 1, len(c.onFailure); ; run++ {
 		result, err = attempt(c, false, fn)
-		e, _ := errors.AsType[*pgerr.Error](err)
-		if e == nil || e.Code != pgerr.TRDeadlockDetected && (e.Code != pgerr.UniqueViolation || e.Schema != "auth") {
-			break
+		i, interrupted := errors.AsType[*interruption](err)
+		if run == maxRuns || !interrupted && !isConflict(err) {
+			return result, err
+		}
+		c.refund(counted)
+		if interrupted {
+			if c.replies[i.key], err = i.ask(); err != nil {
+				return result, err
+			}
 		}
 	}
-	return result, err
+}
+
+func isConflict(err error) bool {
+	e, _ := errors.AsType[*pgerr.Error](err)
+	return e != nil && (e.Code == pgerr.TRDeadlockDetected || e.Code == pgerr.UniqueViolation && e.Schema == "auth")
+}
+
+// interruption is the error of a transaction that needs a hook's reply.
+type interruption struct {
+	key string
+	ask func() (hookReply, error)
+}
+
+func (i *interruption) Error() string {
+	return "the transaction has kept changing while it waited for hooks"
+}
+
+// outside returns the result of ask, which must not run in a transaction (U3). The first call with a key interrupts the transaction,
+// which is rolled back, and repeated once ask has succeeded.
+func (t *tx) outside(key string, ask func() (hookReply, error)) hookReply {
+	reply, asked := t.replies[key]
+	if !asked && t.err == nil {
+		t.err = &interruption{key, ask}
+	}
+	return reply
+}
+
+// newID returns the ID of the request's new user or session. It stays the same when the transaction is repeated, since hooks learn it.
+func (t *tx) newID(of *string) string {
+	if *of == "" && t.err == nil {
+		*of = t.uuid()
+	}
+	return *of
 }
 
 // read is transact for a function that changes and locks nothing.
@@ -52,11 +94,19 @@ func attempt[T any](c *call, readOnly bool, fn func(*tx) (T, error)) (result T, 
 		t.err = inner.Conn.SetLocal("statement_timeout", defaultTimeout)
 	}
 	result, err = fn(t)
+	var afterCommit func() error
 	if err = cmp.Or(t.err, err); err == nil {
+		afterCommit, err = t.handOverMail()
+	}
+	if err == nil {
 		err = inner.Commit()
 	}
 	if err == nil && t.signedIn {
 		c.counters().signIns.Add(1)
+	}
+	if err == nil && afterCommit != nil {
+		c.onFailure = nil // the endpoint may send the mail although the call fails
+		err = afterCommit()
 	}
 	return result, err
 }

@@ -139,8 +139,9 @@ func (t *tx) reload(u *user) *user {
 func (t *tx) create(u *user, passwordHash string) *user {
 	t.failure = cmp.Or(t.failure, "Database error saving new user")
 	if u.ID == "" {
-		u.ID = t.uuid()
+		u.ID = t.newID(&t.newUser)
 	}
+	t.admit(*u)
 	t.exec(`INSERT INTO auth.users (instance_id, id, aud, role, email, encrypted_password, raw_app_meta_data, raw_user_meta_data, is_anonymous,
 		confirmation_token, recovery_token, email_change_token_new, email_change, created_at, updated_at)
 		VALUES ($1, $2, 'authenticated', $3, nullif($4, ''), $5, $6, $7, $8, '', '', '', '', now(), now())`,

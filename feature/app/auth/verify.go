@@ -95,7 +95,8 @@ func (c *call) verify() (any, error) {
 	case p.code == "" || p.email == "":
 		err = badRequest("Verify requires either a token and an email address, or a token hash")
 	default:
-		err = c.guess(mailedCodes, p.email, run)
+		refund, refused := c.takeCode(p.email)
+		err = guess(refund, refused, run)
 	}
 	return result, err
 }
