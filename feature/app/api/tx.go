@@ -36,6 +36,8 @@ type TxOptions struct {
 	// ServiceRole, if not empty, runs the transaction as that role instead of the client's, and without the request hooks. It is for a
 	// service's own statements.
 	ServiceRole string
+	// WithoutPostgREST leaves out pgrst.db_pre_request, which only concerns what PostgREST serves.
+	WithoutPostgREST bool
 }
 
 // Begin starts a transaction with the settings request.jwt.claims, request.method, request.path, request.headers and request.cookies,
@@ -104,7 +106,7 @@ func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
 		err = cmp.Or(err, set(name, value))
 	}
 	for _, hook := range r.Config.Hooks {
-		if err == nil && o.ServiceRole == "" {
+		if err == nil && o.ServiceRole == "" && (!o.WithoutPostgREST || hook == r.Config.PreRequest) {
 			_, err = tx.Query(safesql.Format("SELECT %s", safesql.Unchecked(hook)).String())
 		}
 	}

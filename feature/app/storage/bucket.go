@@ -21,7 +21,7 @@ const (
 // bucketOptions is the body that creates or updates a bucket. An update keeps what is absent, and removes a limit that is null.
 type bucketOptions struct {
 	ID, Name, Type string
-	Public         *bool
+	Public         *lenient[bool]
 	SizeLimit      json.RawMessage `json:"file_size_limit"`
 	Types          json.RawMessage `json:"allowed_mime_types"`
 }
@@ -32,7 +32,7 @@ func (o *bucketOptions) values() (public, size, types any, err error) {
 		return nil, nil, nil, errUnsupported("a bucket of type " + o.Type)
 	}
 	if o.Public != nil {
-		public = *o.Public
+		public = o.Public.value
 	}
 	var list []string
 	if o.Types != nil && json.Unmarshal(o.Types, &list) != nil || len(list) > maxBatch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"path"
 	"slices"
 	"strings"
 )
@@ -31,23 +32,23 @@ func (o sortOrder) descending() bool { return o.Order == "desc" }
 func listFolder(r *request) error {
 	body := struct {
 		Prefix, Search string
-		Limit, Offset  int32
+		Limit, Offset  lenient[int32]
 		SortBy         sortOrder
-	}{Limit: 100}
+	}{Limit: lenient[int32]{100}}
 	if err := r.decode(&body); err != nil {
 		return err
 	}
 	if err := body.SortBy.check("name", "updated_at", "created_at", "last_accessed_at"); err != nil {
 		return err
 	}
-	if !validText(body.Prefix) || !validText(body.Search) || body.Limit < 1 || body.Offset < 0 {
+	if !validText(body.Prefix) || !validText(body.Search) || body.Limit.value < 1 || body.Offset.value < 0 {
 		return errInvalid("invalid prefix, search, limit or offset")
 	}
 	// A search may name a subfolder.
 	slash := strings.LastIndexByte(body.Search, '/') + 1
 	subfolder, folder := body.Search[:slash], strings.TrimLeft(strings.TrimRight(body.Prefix, "/")+"/", "/")
 	list, err := r.read(entryColumns, "SELECT $8 || "+entryColumns+" FROM storage.search($1, $2, $3, 1, $4, $5, $6, $7)",
-		folder+subfolder, r.bucket, min(body.Limit, maxListed), body.Offset, body.Search[slash:], body.SortBy.Column, body.SortBy.Order, subfolder)
+		folder+subfolder, r.bucket, min(body.Limit.value, maxListed), body.Offset.value, body.Search[slash:], body.SortBy.Column, body.SortBy.Order, subfolder)
 	if err != nil {
 		return err
 	}
@@ -70,10 +71,10 @@ const pageByTime = "SELECT " + entryColumns + `, moment::text FROM storage.list_
 func listPage(r *request) error {
 	body := struct {
 		Prefix, Cursor string
-		Limit          int
-		Folders        bool `json:"with_delimiter"`
+		Limit          lenient[int32]
+		Folders        lenient[bool] `json:"with_delimiter"`
 		SortBy         sortOrder
-	}{Limit: maxBatch}
+	}{Limit: lenient[int32]{maxBatch}}
 	if err := r.decode(&body); err != nil {
 		return err
 	}
@@ -84,12 +85,12 @@ func listPage(r *request) error {
 	if err := at.Sort.check("name", "updated_at", "created_at"); err != nil {
 		return err
 	}
-	if !validText(body.Prefix) || body.Limit < 1 {
+	if !validText(body.Prefix) || body.Limit.value < 1 {
 		return errInvalid("invalid prefix or limit")
 	}
-	limit := min(body.Limit, maxBatch)
+	limit := min(int(body.Limit.value), maxBatch)
 	sql, args := "SELECT "+entryColumns+", NULL FROM storage.list_entries($1, $2, $3, $4, $5, '', $6)",
-		[]any{r.bucket, body.Prefix, body.Folders, at.Sort.descending(), at.Name, limit + 1}
+		[]any{r.bucket, body.Prefix, body.Folders.value, at.Sort.descending(), at.Name, limit + 1}
 	if at.Sort.Column != "name" {
 		sql, args = pageByTime, append(args, at.Sort.Column, at.Time)
 	}
@@ -105,6 +106,9 @@ func listPage(r *request) error {
 	}
 	folders, objects := []record{}, []record{}
 	for _, entry := range list {
+		if body.Folders.value {
+			entry["key"] = path.Base(entry["name"].(string))
+		}
 		if delete(entry, "moment"); entry["id"] == nil {
 			folders = append(folders, entry)
 		} else {

@@ -45,8 +45,8 @@ func (r *request) wantsUpsert() bool { return strings.EqualFold(r.HTTP.Header.Ge
 const insertObject = `INSERT INTO storage.objects (id, bucket_id, name, owner, owner_id, metadata, user_metadata, version)
 	VALUES ($1, $2, $3, $4, $5, $6, $7, gen_random_uuid())`
 
-// writeRow checks the limits, and writes the row of a file as the client. It returns the row's ID and the limit of size.
-func (tx transaction) writeRow(f *file) (id string, maxSize int64, err error) {
+// writeRow checks the limits, and writes the row of a file. It returns the row's ID and the limit of size.
+func (tx transaction) writeRow(f *file, p *permit) (id string, maxSize int64, err error) {
 	if maxSize, err = tx.checkLimits(f.Bucket, f.Type, f.Size); err != nil {
 		return "", 0, err
 	}
@@ -63,7 +63,11 @@ func (tx transaction) writeRow(f *file) (id string, maxSize int64, err error) {
 		rows, err = tx.Query(insertObject+` ON CONFLICT (bucket_id, name) DO UPDATE SET version = excluded.version, metadata = excluded.metadata,
 			user_metadata = excluded.user_metadata, owner_id = coalesce(excluded.owner_id, objects.owner_id),
 			owner = CASE WHEN excluded.owner_id IS NULL THEN objects.owner ELSE excluded.owner END RETURNING id`, args...)
-		written = len(rows) > 0
+		if written = len(rows) > 0; written && rows[0][0] != args[0] {
+			if err := p.covers(rows[0][0]); err != nil {
+				return "", 0, err
+			}
+		}
 	} else {
 		written, err = tx.change(insertObject, args...)
 	}
@@ -75,13 +79,13 @@ func (tx transaction) writeRow(f *file) (id string, maxSize int64, err error) {
 
 // authorize tries to write the row of a file, and returns the limit of its size.
 func (r *request) authorize(f *file) (maxSize int64, err error) {
-	err = r.transact(trial, func(tx transaction) (err error) { _, maxSize, err = tx.writeRow(f); return err })
+	err = r.transact(trial, func(tx transaction) (err error) { _, maxSize, err = tx.writeRow(f, &permit{}); return err })
 	return maxSize, err
 }
 
 // replaceRow is writeRow that also detaches the earlier content.
-func (tx transaction) replaceRow(f *file) (id string, err error) {
-	if id, _, err = tx.writeRow(f); err == nil && f.Upsert {
+func (tx transaction) replaceRow(f *file, p *permit) (id string, err error) {
+	if id, _, err = tx.writeRow(f, p); err == nil && f.Upsert {
 		_, _, err = tx.asAdmin("UPDATE storage.contents SET object_id = NULL WHERE object_id = $1::uuid", id)
 	}
 	return id, err
@@ -90,7 +94,7 @@ func (tx transaction) replaceRow(f *file) (id string, err error) {
 // transfer is the body of a move or a copy.
 type transfer struct {
 	BucketID, SourceKey, DestinationBucket, DestinationKey string
-	CopyMetadata                                           *bool
+	CopyMetadata                                           *lenient[bool]
 	Metadata                                               struct{ CacheControl, Mimetype string }
 }
 
@@ -114,7 +118,7 @@ func moveObject(r *request) error {
 		return err
 	}
 	owner, ownerID := r.owner()
-	if err := r.rewrite(func(tx transaction) error {
+	if err := r.rewrite(func(tx transaction, p *permit) error {
 		if _, err := tx.checkLimits(t.DestinationBucket, "", 0); err != nil {
 			return err
 		}
@@ -123,8 +127,8 @@ func moveObject(r *request) error {
 			t.BucketID, t.SourceKey, t.DestinationBucket, t.DestinationKey, owner, ownerID)
 		if len(rows) == 0 {
 			return cmp.Or[error](err, errNoObject)
-		} else if t.DestinationBucket == t.BucketID {
-			return nil
+		} else if err := p.covers(rows[0][0]); err != nil || t.DestinationBucket == t.BucketID {
+			return err
 		}
 		o, err := tx.findObject(rows[0].Text(1), rows[0].Text(2), rows[0][0], false)
 		if err == nil {
@@ -144,21 +148,21 @@ func copyObject(r *request) error {
 		return err
 	}
 	var id string
-	if err := r.rewrite(func(tx transaction) error {
-		o, err := tx.lockSource(t.BucketID, t.SourceKey)
+	if err := r.rewrite(func(tx transaction, p *permit) error {
+		o, err := tx.lockSource(t.BucketID, t.SourceKey, p)
 		if err != nil {
 			return err
 		}
 		f := o.file
 		f.Bucket, f.Name, f.Upsert = t.DestinationBucket, t.DestinationKey, r.wantsUpsert()
-		if t.CopyMetadata != nil && !*t.CopyMetadata {
+		if t.CopyMetadata != nil && !t.CopyMetadata.value {
 			f.Type, f.CacheControl = cmp.Or(t.Metadata.Mimetype, f.Type), cmp.Or(t.Metadata.CacheControl, f.CacheControl)
 			f.Metadata = r.metadataHeader()
 		}
 		if err := f.validate(); err != nil {
 			return err
 		}
-		if id, err = tx.replaceRow(&f); err != nil {
+		if id, err = tx.replaceRow(&f, p); err != nil {
 			return err
 		}
 		_, _, err = tx.asAdmin(`INSERT INTO storage.contents (id, object_id, source, size, etag, mimetype, cache_control)
@@ -173,7 +177,7 @@ func copyObject(r *request) error {
 
 // lockSource returns an object that the client can see, and keeps its content attached for S3. A lock of the client's own would need a
 // policy for UPDATE.
-func (tx transaction) lockSource(bucket, name string) (*object, error) {
+func (tx transaction) lockSource(bucket, name string, p *permit) (*object, error) {
 	locked, _, err := tx.asAdmin("SELECT id FROM storage.objects WHERE bucket_id = $1 AND name = $2 FOR SHARE", bucket, name)
 	if err != nil {
 		return nil, err
@@ -181,6 +185,9 @@ func (tx transaction) lockSource(bucket, name string) (*object, error) {
 	id, err := tx.visibleID(bucket, name)
 	if id == nil || len(locked) == 0 || locked[0][0] != id {
 		return nil, cmp.Or[error](err, errNoObject)
+	}
+	if err := p.covers(id); err != nil {
+		return nil, err
 	}
 	o, err := tx.findObject(bucket, name, id, false)
 	if err == nil && o.source == "" {
@@ -194,9 +201,11 @@ const objectColumns = "id, bucket_id, name, owner, owner_id, version, created_at
 // remove returns the objects that the client's policies let it delete.
 func (r *request) remove(names []string) (removed []record, err error) {
 	defer r.sweepSoon()
-	err = r.rewrite(func(tx transaction) (err error) {
-		removed, err = tx.records(objectColumns, "DELETE FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2) RETURNING "+objectColumns, r.bucket, textArray(names))
-		return err
+	err = retryDeadlocks(func() error {
+		return r.transact(writing, func(tx transaction) (err error) {
+			removed, err = tx.records(objectColumns, "DELETE FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2) RETURNING "+objectColumns, r.bucket, textArray(names))
+			return err
+		})
 	})
 	return removed, err
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -53,6 +54,13 @@ func (r *request) decode(into any) error {
 	return nil
 }
 
+// lenient is a number or Boolean that a client may also send as a string, as Supabase's client for Python does.
+type lenient[T int32 | float64 | bool] struct{ value T }
+
+func (l *lenient[T]) UnmarshalJSON(text []byte) error {
+	return json.Unmarshal(bytes.Trim(text, `"`), &l.value)
+}
+
 func (r *request) reply(body any) error {
 	r.w.Header().Set("Content-Type", jsonType)
 	return json.NewEncoder(r.w).Encode(body)
@@ -81,23 +89,25 @@ func (r *request) owner() (uuid, text any) {
 type mode uint8
 
 const (
-	writing   mode = 0
-	reading   mode = 1 << iota // from one snapshot
-	trial                      // rolled back
-	asService                  // as the owner of the schema, like all requests without an identity
+	writing    mode = 0
+	reading    mode = 1 << iota // from one snapshot
+	trial                       // rolled back
+	asService                   // as the owner of the schema, like all requests without an identity
+	privileged                  // as service_role, with only that claim
 )
 
 type transaction struct {
 	*api.Tx
-	r   *request
-	ctx context.Context
+	r    *request
+	ctx  context.Context
+	mode mode
 }
 
 func (r *request) transact(m mode, fn func(transaction) error) error {
 	ctx, cancel := context.WithTimeout(r.ctx, transactionTimeout)
 	defer cancel()
 	// A schema from Supabase has triggers that refuse deletions without the second setting.
-	o := api.TxOptions{ReadOnly: m&reading != 0, Schemas: []string{"storage"},
+	o := api.TxOptions{ReadOnly: m&reading != 0, Schemas: []string{"storage"}, WithoutPostgREST: true,
 		Settings: map[string]string{"storage.operation": r.route.operation, "storage.allow_delete_query": "true", "transaction_isolation": "read committed"}}
 	if o.ReadOnly {
 		o.Settings["transaction_isolation"] = "repeatable read"
@@ -105,22 +115,26 @@ func (r *request) transact(m mode, fn func(transaction) error) error {
 	if m&asService != 0 || r.Identity.Role.OID == 0 {
 		o.ServiceRole = adminRole
 	}
+	if m&privileged != 0 {
+		o.ServiceRole, o.Settings["request.jwt.claims"] = serviceRole, `{"role":"`+serviceRole+`"}`
+	}
 	tx, err := r.Begin(ctx, o)
 	if err != nil {
 		return err
 	}
 	defer tx.Close()
-	if err := fn(transaction{tx, r, ctx}); err != nil || m&trial != 0 {
+	if err := fn(transaction{tx, r, ctx, m}); err != nil || m&trial != 0 {
 		return err
 	}
 	return tx.Commit()
 }
 
-// rewrite is transact for a change of several objects, which can deadlock with another. fn may then be called again.
-func (r *request) rewrite(fn func(transaction) error) error {
-	const attempts = 5
+const maxAttempts = 5
+
+// retryDeadlocks is for a change of several objects, which can deadlock with another.
+func retryDeadlocks(change func() error) error {
 	for i := 1; ; i++ {
-		if err := r.transact(writing, fn); i == attempts || !pgerr.Is(err, pgerr.TRDeadlockDetected) {
+		if err := change(); i == maxAttempts || !pgerr.Is(err, pgerr.TRDeadlockDetected) {
 			return err
 		}
 	}

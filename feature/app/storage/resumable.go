@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"math"
 	"net/http"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -98,7 +99,9 @@ func createUpload(r *request) error {
 	}); err != nil {
 		return err
 	}
-	r.w.Header().Set("Location", strings.TrimSuffix(r.HTTP.URL.EscapedPath(), "/")+"/"+w.id)
+	// A reference that is relative to the request's path is also right behind a proxy that changes the prefix.
+	_, last := path.Split(r.HTTP.URL.Path)
+	r.w.Header().Set("Location", path.Join(last, w.id))
 	if r.HTTP.Header.Get("Content-Type") == tusBodyType || u.Size == 0 {
 		if err := r.appendBody(u, w); err != nil {
 			return err

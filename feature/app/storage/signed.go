@@ -106,7 +106,7 @@ func linkPath(bucket, name string) string {
 }
 
 type signOptions struct {
-	ExpiresIn float64
+	ExpiresIn lenient[float64]
 	Paths     []string
 	Transform map[string]any
 }
@@ -115,7 +115,7 @@ type signOptions struct {
 func (r *request) sign(o signOptions) (urls map[string]string, err error) {
 	if len(o.Transform) > 0 {
 		return nil, errUnsupported(unsupportedRoots["/render"])
-	} else if o.ExpiresIn < 1 {
+	} else if o.ExpiresIn.value < 1 {
 		return nil, errInvalid("expiresIn must be at least 1")
 	} else if err := checkNames(o.Paths); err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func (r *request) sign(o signOptions) (urls map[string]string, err error) {
 	}
 	urls = map[string]string{}
 	for _, row := range visible {
-		g := grant{Bucket: r.bucket, Name: row["name"].(string), ID: row["id"].(string), Expires: r.Host.Now().Unix() + int64(min(o.ExpiresIn, maxExpiresIn))}
+		g := grant{Bucket: r.bucket, Name: row["name"].(string), ID: row["id"].(string), Expires: r.Host.Now().Unix() + int64(min(o.ExpiresIn.value, maxExpiresIn))}
 		token, err := g.seal(key)
 		if err != nil {
 			return nil, err
@@ -193,7 +193,7 @@ func signUpload(r *request) error {
 	g := grant{Bucket: r.bucket, Name: r.name, Expires: r.Host.Now().Add(uploadGrantLifetime).Unix(), Role: r.Identity.Role, Claims: r.Identity.Claims, Upsert: r.wantsUpsert()}
 	var key []byte
 	if err := r.transact(trial, func(tx transaction) (err error) {
-		if _, _, err = tx.writeRow(&file{Bucket: g.Bucket, Name: g.Name, Upsert: g.Upsert, Metadata: "{}"}); err == nil {
+		if _, _, err = tx.writeRow(&file{Bucket: g.Bucket, Name: g.Name, Upsert: g.Upsert, Metadata: "{}"}, &permit{}); err == nil {
 			key, err = tx.key(forUpload)
 		}
 		return err

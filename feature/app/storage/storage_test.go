@@ -203,11 +203,61 @@ func TestTriggersAndOperations(t *testing.T) {
 		CREATE TRIGGER skip BEFORE INSERT ON storage.objects FOR EACH ROW WHEN (NEW.name = 'skipped') EXECUTE FUNCTION skip();
 		CREATE POLICY unlisted ON storage.objects FOR SELECT USING (storage.allow_any_operation('{object.get_authenticated}'))`)
 	u.ann.want("200", "POST /object/docs/a", "four")
-	n.Want("SELECT size, role FROM uploads", "4|authenticated")
+	n.Want("SELECT size, role FROM uploads", "4|service_role")
 	u.ann.want("403", "POST /object/docs/skipped", "")
 	u.ann.want("409 | uploads_id_fkey", "DELETE /object/docs/a", "")
 	u.bob.has("/object/docs/a", "four")
 	u.bob.want("200 | []", "POST /object/list/docs", "{}")
+}
+
+func TestTriggersRunAsServiceRole(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, u := start(t)
+	n.Run(`CREATE TABLE changes (id serial, operation text, role text DEFAULT current_user, has_user bool DEFAULT (auth.uid() IS NOT NULL));
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO changes (operation) VALUES (TG_OP); RETURN NULL; END $$;
+		CREATE TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON storage.objects FOR EACH ROW EXECUTE FUNCTION note()`)
+	u.ann.want("200", "POST /object/docs/a", "one")
+	u.ann.want("200", "PUT /object/docs/a", "two")
+	u.ann.want("200", "POST /object/copy", `{"bucketId": "docs", "sourceKey": "a", "destinationKey": "b"}`)
+	u.ann.want("200", "POST /object/move", `{"bucketId": "docs", "sourceKey": "b", "destinationKey": "c"}`)
+	u.ann.want("200", "DELETE /object/docs/c", "")
+	n.Want("SELECT operation, role, has_user FROM changes ORDER BY id",
+		"INSERT|service_role|f", "UPDATE|service_role|f", "INSERT|service_role|f", "UPDATE|service_role|f", "DELETE|authenticated|t")
+
+	// Ann's file takes the name after Bob's trial.
+	n.Run(`CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NEW; END $$;
+		CREATE TRIGGER pause BEFORE INSERT ON storage.objects FOR EACH ROW
+			WHEN (current_user = 'service_role' AND NEW.metadata ->> 'size' = '3') EXECUTE FUNCTION pause();
+		SELECT pg_advisory_lock(1)`)
+	var bob sync.WaitGroup
+	bob.Go(func() { u.bob.want("403", "PUT /object/docs/raced", "Bob") })
+	n.Await("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted", "1")
+	u.ann.want("200", "POST /object/docs/raced", "Ann's")
+	n.Run("SELECT pg_advisory_unlock(1)")
+	bob.Wait()
+	u.ann.has("/object/docs/raced", "Ann's")
+}
+
+func TestOnlyTheAPIsOwnHookRuns(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, u := start(t)
+	n.Run(`CREATE FUNCTION refuse() RETURNS void LANGUAGE plpgsql AS $$ BEGIN RAISE insufficient_privilege; END $$;
+		ALTER ROLE authenticator SET pgrst.db_pre_request = 'public.refuse'`)
+	u.ann.want("200", "POST /object/list/docs", "{}")
+	n.Run("SELECT datapunk.configure_api(pre_request => 'public.refuse')")
+	u.ann.want("403", "POST /object/list/docs", "{}")
+}
+
+func TestRequestsOfThePythonClient(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	_, u := start(t)
+	u.ann.want("200", "POST /object/docs/a/b/c", "one")
+	u.ann.want("200 | signedURL", "POST /object/sign/docs/a/b/c", `{"expiresIn": "60"}`)
+	u.ann.want("400", "POST /object/sign/docs/a/b/c", `{"expiresIn": "soon"}`)
+	u.ann.want(`200 | "key":"b"`, "POST /object/list-v2/docs", `{"prefix": "a/", "with_delimiter": true, "limit": "5"}`)
 }
 
 func TestSignedURLs(t *testing.T) {
@@ -239,7 +289,7 @@ func TestResumable(t *testing.T) {
 		encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 		location := c.want(expected, "POST /upload/resumable", body, tus, patch, fmt.Sprint("Upload-Length: ", size),
 			"Upload-Metadata: bucketName "+encode("docs")+",objectName "+encode(name)+",contentType "+encode("video/mp4")).header.Get("Location")
-		return strings.TrimPrefix(location, "/db/postgres/storage/v1")
+		return "/upload/" + location
 	}
 	content := randomBytes(100 + 2<<20)
 	upload := create(u.ann, "201 | Upload-Offset: 100", "film", len(content), content[:100])

@@ -66,14 +66,14 @@ func (r *request) upload(upsert bool) (err error) {
 	return r.reply(record{"Id": id, "Key": f.Bucket + "/" + f.Name})
 }
 
-// finish checks the policies and limits again, and attaches the content in the same transaction.
+// finish checks the policies and limits again, and commits the row together with its content.
 func (r *request) finish(f *file, w *contentWriter) (id string, err error) {
 	if err := f.validate(); err != nil {
 		return "", err
 	}
 	f.Size = w.size()
-	err = r.transact(writing, func(tx transaction) (err error) {
-		if id, err = tx.replaceRow(f); err != nil {
+	err = r.writePermitted(func(tx transaction, p *permit) (err error) {
+		if id, err = tx.replaceRow(f, p); err != nil || tx.mode == trial {
 			return err
 		}
 		if err := w.flush(tx); err != nil {
