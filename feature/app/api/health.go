@@ -2,12 +2,51 @@ package api
 
 import "datapunk/ext"
 
-// health reports the served tables whose rows are open to every client of a role. An extension's tables, such as spatial_ref_sys, may be readable.
-var health = ext.HealthQuery(extension, "exposed table", "Enable row level security and add policies, or revoke the role's privileges.",
-	`SELECT c.oid::regclass::text, c.relowner, 'has no row security, and is open to ' || string_agg(r.rolname, ', ' ORDER BY r.rolname)
-	FROM datapunk_api.schemas s JOIN pg_namespace n ON n.nspname = s.name JOIN pg_class c ON c.relnamespace = n.oid, pg_roles r
-	WHERE s.installation = $1 AND c.relkind IN ('r', 'p') AND NOT c.relispartition AND NOT c.relrowsecurity AND NOT r.rolbypassrls
+func health(s ext.Session) ([]ext.Problem, error) {
+	var all []ext.Problem
+	for _, check := range []func(ext.Session) ([]ext.Problem, error){openTables, openCopies, openViews} {
+		problems, err := check(s)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, problems...)
+	}
+	return all, nil
+}
+
+// openRelations pairs each served relation c with the roles r of clients that may use it and do not bypass row security.
+// An extension's relations, such as spatial_ref_sys, may be readable.
+const openRelations = `FROM datapunk_api.schemas s JOIN pg_namespace n ON n.nspname = s.name JOIN pg_class c ON c.relnamespace = n.oid, pg_roles r
+	WHERE s.installation = $1 AND NOT c.relispartition AND NOT c.relrowsecurity AND NOT r.rolbypassrls
 		AND r.oid IN (SELECT role::oid FROM datapunk_api.roles UNION SELECT role::oid FROM datapunk_api.keys) AND has_schema_privilege(r.oid, n.oid, 'USAGE')
-		AND (has_any_column_privilege(r.oid, c.oid, 'INSERT, UPDATE') OR has_table_privilege(r.oid, c.oid, 'DELETE')
-			OR has_any_column_privilege(r.oid, c.oid, 'SELECT') AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e'))
-	GROUP BY c.oid, c.relowner ORDER BY 1`)
+		AND (c.relkind <> 'm' AND (has_any_column_privilege(r.oid, c.oid, 'INSERT, UPDATE') OR has_table_privilege(r.oid, c.oid, 'DELETE'))
+			OR has_any_column_privilege(r.oid, c.oid, 'SELECT') AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e'))`
+
+const roleNames = `string_agg(r.rolname, ', ' ORDER BY r.rolname) `
+
+var openTables = ext.HealthQuery(extension, "exposed table", "Enable row level security and add policies, or revoke the role's privileges.",
+	`SELECT c.oid::regclass::text, c.relowner, 'has no row security, and is open to ' || `+roleNames+openRelations+`
+	AND c.relkind IN ('r', 'p') GROUP BY c.oid, c.relowner ORDER BY 1`)
+
+// openCopies reports materialized views and foreign tables.
+var openCopies = ext.HealthQuery(extension, "exposed table", "Revoke the role's privileges, or move it to a schema that is not exposed.",
+	`SELECT c.oid::regclass::text, c.relowner, 'cannot have row security, and is open to ' || `+roleNames+openRelations+`
+	AND c.relkind IN ('m', 'f') GROUP BY c.oid, c.relowner ORDER BY 1`)
+
+// openViews reports the views that reach a table past its policies, or the users of sign-in. A view reads its relations as its owner,
+// unless it has security_invoker. Whatever is below a materialized view has been read without the client's policies.
+var openViews = ext.HealthQuery(extension, "exposed view", "Set its option security_invoker, or revoke the role's privileges.",
+	`WITH RECURSIVE served AS (SELECT c.oid, c.relowner, `+roleNames+`AS roles `+openRelations+` AND c.relkind = 'v' GROUP BY c.oid, c.relowner),
+	reached (top, relation, reader, stored) AS (
+		SELECT oid, oid, 0::oid, false FROM served
+		UNION
+		SELECT top, d.refobjid, CASE WHEN EXISTS (SELECT FROM pg_options_to_table(v.reloptions)
+				WHERE CASE option_name WHEN 'security_invoker' THEN option_value::boolean END) THEN 0::oid ELSE v.relowner END, stored OR v.relkind = 'm'
+		FROM reached JOIN pg_class v ON v.oid = relation JOIN pg_rewrite w ON w.ev_class = v.oid AND w.ev_type = '1'
+			JOIN pg_depend d ON d.classid = 'pg_rewrite'::regclass AND d.objid = w.oid AND d.refclassid = 'pg_class'::regclass AND d.refobjid <> v.oid)
+	SELECT top::regclass::text, served.relowner, 'bypasses the protection of ' || string_agg(DISTINCT t.oid::regclass::text, ', ') || ', and is open to ' || roles
+	FROM reached JOIN served ON served.oid = top JOIN pg_class t ON t.oid = relation AND t.relkind IN ('r', 'p')
+		JOIN pg_namespace n ON n.oid = t.relnamespace LEFT JOIN pg_roles r ON r.oid = reader
+	WHERE CASE WHEN t.relrowsecurity THEN stored OR r.rolsuper OR r.rolbypassrls OR NOT t.relforcerowsecurity AND pg_has_role(r.oid, t.relowner, 'USAGE')
+		ELSE n.nspname = 'auth' AND (stored OR reader <> 0) END
+	GROUP BY top, served.relowner, roles ORDER BY 1`)

@@ -118,3 +118,23 @@ func TestWebhook(t *testing.T) {
 	}
 	n.Want("SELECT has_function_privilege('authenticated', 'supabase_functions.http_request()', 'EXECUTE')", "f")
 }
+
+func TestHealthNamesWhatBypassesRowSecurity(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`SELECT FROM datapunk.prepare_app();
+		CREATE TABLE diary (entry text); ALTER TABLE diary ENABLE ROW LEVEL SECURITY;
+		CREATE SCHEMA private; CREATE TABLE private.prices (cents int); CREATE ROLE plain;
+		CREATE VIEW private.inner_view AS TABLE diary; CREATE MATERIALIZED VIEW private.copy AS TABLE diary;
+		CREATE VIEW open_definer AS SELECT (SELECT count(*) FROM diary); CREATE VIEW open_users AS SELECT email FROM auth.users;
+		CREATE VIEW open_nested WITH (security_invoker) AS TABLE private.inner_view; CREATE VIEW open_stored AS TABLE private.copy;
+		CREATE MATERIALIZED VIEW open_copy AS TABLE diary;
+		CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE open_foreign (a int) SERVER s;
+		CREATE VIEW invoker WITH (security_invoker = on, check_option = local) AS TABLE diary; CREATE VIEW above_invoker AS TABLE invoker;
+		CREATE VIEW prices AS TABLE private.prices; CREATE VIEW owned AS TABLE diary; ALTER VIEW owned OWNER TO plain;
+		CREATE VIEW revoked AS TABLE diary; REVOKE ALL ON revoked FROM anon, authenticated`)
+	n.Want("SELECT name, substring(detail FROM 'public.(\\w+)') FROM datapunk.health WHERE name LIKE 'exposed%' ORDER BY 2",
+		"exposed table|open_copy", "exposed view|open_definer", "exposed table|open_foreign", "exposed view|open_nested",
+		"exposed view|open_stored", "exposed view|open_users")
+}
