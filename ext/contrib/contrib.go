@@ -52,6 +52,7 @@ import (
 	_ "datapunk/feature/operate/caches"
 	_ "datapunk/feature/operate/console"
 	_ "datapunk/feature/operate/hypopg"
+	_ "datapunk/feature/operate/index_advisor"
 	_ "datapunk/feature/operate/metrics"
 	_ "datapunk/feature/operate/pg_hint_plan"
 	_ "datapunk/feature/operate/pg_prewarm"

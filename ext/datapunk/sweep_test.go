@@ -90,7 +90,7 @@ func startSweep(t *testing.T) *sweep {
 	t.Cleanup(peer.Close)
 	logs := t.TempDir()
 	n := nodetest.Start(t, "logging_collector=on", "log_directory="+logs, "log_filename=log", "log_rotation_size=0", "log_min_error_statement=panic",
-		"wal_level=logical", "datapunk.auto_index=create", "datapunk.outbound_allow="+peer.Listener.Addr().String())
+		"wal_level=logical", "datapunk.auto_index=create", "datapunk.extension_packages=", "datapunk.outbound_allow="+peer.Listener.Addr().String())
 	log, err := os.Open(filepath.Join(logs, "log"))
 	nodetest.Must(t, err)
 	t.Cleanup(func() { log.Close() })

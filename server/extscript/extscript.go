@@ -118,13 +118,17 @@ func isDirectMember(o desc.Object) bool {
 // controlPath returns where extensions are looked for.
 func (in *Installer) controlPath() ext.Path { return ext.ParsePath(knob.ExtensionControlPath.In(in.s)) }
 
-// find reads the control file of an extension on that path, or else of one that is stored in the database.
+// find reads the control file of an extension on that path, or else of one that is stored in the database or in a package.
 func (in *Installer) find(name string) (*ext.Control, error) {
 	snapshot, err := in.s.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	return append(in.controlPath(), ext.StoredPath(snapshot)...).Find(name)
+	c, err := append(in.controlPath(), ext.StoredPath(snapshot)...).Find(name)
+	if pgerr.Is(err, pgerr.FeatureNotSupported) {
+		return in.findPackaged(name)
+	}
+	return c, err
 }
 
 // Create runs CREATE EXTENSION.
@@ -471,7 +475,7 @@ func (in *Installer) Available(source string) [][]any {
 	if versions {
 		rows = [][]any{{"plpgsql", "1.0", true, true, false, "pg_catalog", nil, "PL/pgSQL procedural language"}}
 	}
-	for _, c := range in.controlPath().All() {
+	for _, c := range in.offered() {
 		if !versions {
 			rows = append(rows, []any{c.Name, nullIfEmpty(in.defaultVersion(c)), nullIfEmpty(c.Comment)})
 			continue

@@ -64,7 +64,7 @@ func TestFeaturesAreDeclared(t *testing.T) {
 			all[upgrade.Migration(c.Name, i+1)] = true
 		}
 	}
-	n := nodetest.Start(t)
+	n := nodetest.Start(t, "datapunk.extension_packages=")
 	for kind, query := range map[string]string{
 		"extension": "SELECT name || '--' || version FROM pg_available_extension_versions",
 		"language":  "SELECT oid FROM pg_language",

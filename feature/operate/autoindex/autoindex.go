@@ -5,6 +5,7 @@
 //	workload.go    turns the samples, or the node's normalized statements, into weighted queries
 //	candidates.go  derives candidate indexes from a query, with expressions.go
 //	selection.go   chooses among them by what-if costs
+//	advise.go      does so for one query, in the caller's session
 //	replan.go      plans the workload without an index before that is dropped
 //	migration.go   drops the automatic indexes that could fail a change of a column's type
 //	job.go         the rounds of automatic mode, with build.go, verify.go, effect.go and registry.go
