@@ -54,7 +54,8 @@ func (in *Installer) findPackaged(name string) (*ext.Control, error) {
 	}
 	c, err := in.packages().Find(name)
 	if err == nil && !isPlainSQL(c) {
-		return nil, pgerr.Of(ext.Missing(name)).WithDetail("The system's package needs a C library, which cannot be loaded.")
+		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "extension \"%s\" is not available", name).
+			WithDetail("The system's package needs a C library, which cannot be loaded.")
 	}
 	return c, err
 }

@@ -30,7 +30,7 @@ var (
 		`|\bpassword` + space + `+["%]|(?:host|dbname|user)\s*=[^']*\bpassword\s*=` +
 		`|'authorization'|"authorization"|://[^/\s]*@|://[^\s']*\?|` + settingName + `'` +
 		`|\b(?:(?:en|de)?crypt(?:_iv)?|pgp_\w+|hmac)"?` + space + `*\(` +
-		`|(?:create|update|set_jwt|set_function)_secret|configure_smtp|set_auth_provider|decrypted_|vault"?` + space + `*\.` + space + `*"?secrets` +
+		`|(?:create|update|set_jwt|set_function)_secret|configure_smtp|set_auth_(?:provider|hook)|decrypted_|vault"?` + space + `*\.` + space + `*"?secrets` +
 		`|\buser` + space + `+mapping\b(?s:.*)\boptions\b|\bsubscription\b(?s:.*)\bconnection` + space + `*e?['$]` +
 		`|\b(?:explain\b[^;']*|as\s+)\bexecute\s+[\w"]+\s*\(` + // the prepared statement could be any
 		`|u&"`) // an escaped name could be any

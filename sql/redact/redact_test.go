@@ -23,7 +23,8 @@ func TestMessage(t *testing.T) {
 
 func TestPositionalSecretsOfSignIn(t *testing.T) {
 	testsize.Slow(t)
-	for _, sql := range []string{"SELECT datapunk.configure_smtp('h', 's', 25, 'tls', 'u', 'hunter2')", "SELECT set_auth_provider('github', 'id', NULL, NULL, NULL, 'hunter2')"} {
+	for _, sql := range []string{"SELECT datapunk.configure_smtp('h', 's', 25, 'tls', 'u', 'hunter2')", "SELECT set_auth_provider('github', 'id', NULL, NULL, NULL, 'hunter2')",
+		"SELECT set_auth_hook('send_email', 'https://example.com', 'v1,whsec_hunter2')"} {
 		if got := Statement(sql); strings.Contains(got, "hunter2") {
 			t.Error(got)
 		}

@@ -82,7 +82,7 @@ func (c *call) verify() (any, error) {
 		result, err = transact(c, func(t *tx) (any, error) {
 			u, err := t.accept(c.in.Type, p)
 			if u == nil {
-				return object{"msg": halfConfirmed, "code": 200}, err
+				return object{"msg": halfConfirmed, "code": "200"}, err
 			}
 			return t.signIn(u, "otp")
 		})
