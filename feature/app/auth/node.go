@@ -2,6 +2,7 @@ package auth
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"datapunk/ext"
 	"datapunk/types"
@@ -9,10 +10,11 @@ import (
 
 // node is the service's state on a node. Requests run on the leader, so one process sees all attempts.
 type node struct {
-	limiter  *limiter
-	hasher   *hasher
-	counters sync.Map // the OID of a database → *counters
-	issuers  sync.Map // the URL of a provider → *oidc.Issuer
+	limiter   *limiter
+	hasher    *hasher
+	counters  sync.Map // the OID of a database → *counters
+	issuers   sync.Map // the URL of a provider → *oidc.Issuer
+	hookCalls atomic.Int64
 }
 
 // nodeOf keeps the state in the map of outbox.Start, whose other keys are OIDs.

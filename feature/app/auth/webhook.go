@@ -2,9 +2,7 @@ package auth
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"net/http"
 	"strconv"
@@ -57,9 +55,7 @@ func (c *call) postHook(h *hook, event object) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), hookTimeout)
 	defer cancel()
-	random := make([]byte, 15)
-	rand.Read(random)
-	id := uuidOf(hex.EncodeToString(random))
+	id := uuidOf(c.config.keys.mac("hook", c.Host.Now().String(), strconv.FormatInt(c.node.hookCalls.Add(1), 10)))
 	body := c.withMetadata(h, id, event).String()
 	for attempt := 1; ; attempt++ {
 		request := httpsend.Request{Method: http.MethodPost, URL: h.URL, Header: signWebhook(keys, id, c.Host.Now(), body), Body: []byte(body)}
