@@ -32,7 +32,7 @@ const users = {
 const option = (name: string) => `(SELECT value #>> '{}' FROM pg_datapunk.auth_options WHERE name = '${name}')`;
 
 /** The claims are those of tx.grant in feature/app/auth, after a sign-in without a second factor. */
-const token = `SELECT id, ${option("claims_hook")} AS hook, method,
+const token = `SELECT id, ${option("claims_hook")} AS hook, ${option("hook.custom_access_token")} AS endpoint, method,
     CASE WHEN banned_until > now() THEN 'is banned' WHEN confirmed_at IS NULL AND NOT is_anonymous THEN 'is not confirmed' END AS obstacle,
     jsonb_build_object('iss', ${option("api_url")} || '/auth/v1', 'sub', id, 'aud', coalesce(nullif(aud, ''), 'authenticated'),
       'role', coalesce(nullif(role, ''), 'authenticated'), 'iat', at, 'exp', at + ${option("token_lifetime")}::bigint,
@@ -55,8 +55,11 @@ async function applyHook(hook: string, id: string, method: string, claims: strin
 
 export async function identify({ as, role, user }: Choice, signal: AbortSignal): Promise<Identity> {
   if (as === asRole) return { role };
-  const [found] = records<"id" | "hook" | "method" | "obstacle" | "claims">(await run({ sql: token, params: [user.trim()] }, signal));
+  const [found] = records<"id" | "hook" | "endpoint" | "method" | "obstacle" | "claims">(
+    await run({ sql: token, params: [user.trim()] }, signal),
+  );
   if (!found) throw new Error(`No user has the address or ID ${user}.`);
+  if (found.endpoint) throw new Error("Users' claims come from an HTTP hook, which the console does not call. Act as a role instead.");
   const claims = found.hook ? await applyHook(found.hook, found.id, found.method, found.claims, signal) : found.claims;
   return { role: JSON.parse(claims).role, user, claims, obstacle: found.obstacle };
 }

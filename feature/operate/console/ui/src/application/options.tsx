@@ -78,10 +78,11 @@ function Options({ rows }: { rows: Row<"name" | "type" | "value">[] }) {
 }
 
 const providers = `SELECT substr(name, 10) AS name, array_to_string(ARRAY(SELECT jsonb_array_elements_text(value -> 'client_ids')), ',') AS client_id,
-  value ->> 'url' AS url, value ->> 'scopes' AS scopes, (value ->> 'trust_email')::bool AS trust_email
+  value ->> 'url' AS url, value ->> 'scopes' AS scopes, (value ->> 'trust_email')::bool AS trust_email,
+  (value ->> 'skip_nonce_check')::bool AS skip_nonce_check
   FROM pg_datapunk.auth_options WHERE name LIKE 'provider.%' ORDER BY 1`;
 
-const blankProvider = { name: "", client_id: "", url: "", scopes: "", trust_email: "" };
+const blankProvider = { name: "", client_id: "", url: "", scopes: "", trust_email: "", skip_nonce_check: "" };
 
 function SetProvider({ old, callback }: { old?: typeof blankProvider; callback: string }) {
   return (
@@ -98,7 +99,14 @@ function SetProvider({ old, callback }: { old?: typeof blankProvider; callback: 
       }
       inputs={(bind) => (
         <>
-          {!old && <Input label="Name" required suggestions={["google", "github", "gitlab", "azure", "slack_oidc"]} {...bind.name} />}
+          {!old && (
+            <Input
+              label="Name"
+              required
+              suggestions={["google", "github", "gitlab", "apple", "azure", "linkedin_oidc", "slack_oidc"]}
+              {...bind.name}
+            />
+          )}
           <Input label="Client ID" required {...bind.client_id} />
           <Input
             label="Client secret"
