@@ -30,6 +30,9 @@ type Route struct {
 	CrossOrigin bool
 	// OnLeader makes a follower forward the request to the leader, a WebSocket too.
 	OnLeader bool
+	// Application makes the public listener serve the route too. That origin may also have the application's front end, so a response
+	// with content that users control needs "Content-Security-Policy: sandbox".
+	Application bool
 }
 
 // Gate is the node as the request of a Public route sees it. The server implements it.

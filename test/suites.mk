@@ -42,6 +42,12 @@ vulncheck: ## known vulnerabilities in the code that the command reaches
 example-notes: quick examples/notes/node_modules ## the example application on a scratch cluster, in Chromium and through a failover
 	@examples/notes/run.sh
 
+example-notes-public: quick examples/notes/node_modules ## the same in Chromium behind nginx, and with a certificate from Pebble, a local ACME server; it installs them
+	@examples/notes/public.sh
+
+idle-connections: quick ## 10,000 idle HTTP/2 connections, then 10,000 Realtime subscribers, with --memory 1GB: new visitors and SQL are served (needs 16,000 open files)
+	$(GO) run ./test/idle -binary $(BIN) $(ARGS)
+
 browser: quick $(UI)/node_modules ## use every page of the console in Chromium, which it installs; SCREENSHOTS=/a/folder for pictures
 	@bash -c '. test/install.sh && debian chromium fonts-dejavu-core postgresql-client-15 unzip'
 	cd $(UI) && npm run -s browser

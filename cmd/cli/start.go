@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"syscall"
@@ -59,6 +60,15 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags.Func("c", "name=value: a setting, for all sessions; may be repeated", o.Set)
 	flags.Func("memory", "how much the node may use of the machine's memory, as 2GB (half of it)", func(text string) error { return o.Set("datapunk.memory=" + text) })
 	flags.Func("http", "HOST:PORT for HTTP instead of the SQL port, or off; the health probes stay", func(text string) error { return o.Set("datapunk.http=" + text) })
+	flags.Func("public", "HOST:PORT that serves only an application's routes and front end, or several with commas",
+		func(text string) error { return o.Set("datapunk.public_listen=" + text) })
+	flags.Func("site", "directory of the static front end that --public serves", func(text string) error {
+		path, err := filepath.Abs(text)
+		if text == "" {
+			path = ""
+		}
+		return cmp.Or(err, o.Set("datapunk.public_site="+path))
+	})
 	flags.Func("postgres", "compatibility level: the major version of PostgreSQL that clients see, 15, 17 or 18 (15)",
 		func(text string) error { return o.Set("datapunk.compatibility=" + text) })
 	flags.Func("organization", "the order in which new tables store their rows: key or insertion (key)",

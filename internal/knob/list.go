@@ -41,6 +41,13 @@ var (
 	HTTPMaxBody                     = Whole{"datapunk.http_max_body"}
 	HTTPRateLimit                   = Whole{"datapunk.http_rate_limit"}
 	HTTPTimeout                     = Whole{"datapunk.http_timeout"}
+	TrustedProxies                  = Text{"datapunk.trusted_proxies"}
+	PublicListen                    = Text{"datapunk.public_listen"}
+	PublicSite                      = Text{"datapunk.public_site"}
+	ACMECAFile                      = Text{"datapunk.acme_ca_file"}
+	ACMEDirectory                   = Text{"datapunk.acme_directory"}
+	ACMEDomains                     = Text{"datapunk.acme_domains"}
+	ACMEEmail                       = Text{"datapunk.acme_email"}
 	OutboundAllow                   = Text{"datapunk.outbound_allow"}
 	OutboundTimeout                 = Whole{"datapunk.outbound_timeout"}
 	ListInternalSchemas             = Flag{"datapunk.list_internal_schemas"}

@@ -37,8 +37,9 @@ var notDurable = map[string][]string{
 	"executor/copyio/file.go": {"os.OpenFile"},
 	"server/journal/files.go": {"os.OpenFile"},
 	"server/lo/lo.go":         {"os.Create"},
-	// It only reads.
+	// They only read.
 	"ingest/files/disk.go": {"os.OpenFile"},
+	"server/web/site.go":   {"os.OpenRoot"},
 }
 
 // keepsNoData are the packages outside the rule.

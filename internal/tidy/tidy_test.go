@@ -102,8 +102,8 @@ var passedIn = []struct {
 	{`context\.(Background|TODO)\(\)`, "take the context", []string{"ext/filestore/s3.go", "kv/store/verify.go", "server/pgwire/"}},
 	{`time\.(Now|Sleep)\(`, "take the clock", []string{"server/pgwire/"}},
 	{`(?m)^\s*go (func|[a-z])`, "the owner of the loop starts it", []string{"kv/txn/db.go", "kv/store/wal_prealloc_fs.go", "kv/store/damage_jobs.go",
-		"internal/s3/provider.go"}},
-	{`"crypto/rand"`, "take the source of entropy", []string{"feature/operate/console/token.go", "kv/tier/", "internal/crypt/"}},
+		"feature/app/realtime/socket.go", "internal/s3/provider.go"}},
+	{`"crypto/rand"`, "take the source of entropy", []string{"feature/operate/console/token.go", "server/web/acmecert/order.go", "kv/tier/", "internal/crypt/"}},
 	{`\brand\.(Int|Uint|Float|Perm|Shuffle|Norm|Exp)\w*\(`, "take a seeded generator", nil},
 }
 

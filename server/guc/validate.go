@@ -15,6 +15,8 @@ import (
 	"datapunk/server/call"
 	"datapunk/server/outbound"
 	"datapunk/server/setting"
+	"datapunk/server/web/acmecert"
+	"datapunk/server/web/proxies"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -125,6 +127,14 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 	case "datapunk.outbound_allow":
 		_, err := outbound.ParseAllowList(value)
 		return value, err
+	case "datapunk.trusted_proxies":
+		_, err := proxies.Parse(value)
+		return value, err
+	case "datapunk.acme_domains":
+		_, err := acmecert.ParseDomains(value)
+		return value, err
+	case "datapunk.acme_directory":
+		return value, acmecert.CheckDirectory(value)
 	case "log_timezone":
 		z, err := datetime.LoadZone(value)
 		if err != nil {

@@ -67,7 +67,7 @@ func (n *Node) checkIdleExit() error {
 		return errIdleMember()
 	case standby.Is(n.options.Data):
 		return errOnStandby("--idle-exit")
-	case http != "" && http != "off" || n.options.Settings["datapunk.nbd_listen"] != "":
+	case http != "" && http != "off" || knob.PublicListen.In(n.configuration) != "" || n.options.Settings["datapunk.nbd_listen"] != "":
 		return errors.New("--idle-exit cannot be used with a separate HTTP or NBD address, whose clients would not start the node again")
 	}
 	return nil

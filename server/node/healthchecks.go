@@ -81,6 +81,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	if certificate := s.certificate.Load(); certificate != nil && !s.manners.Load().plain {
 		h.addCertificate(certificate, time.Now())
 	}
+	h.addPublic(s.Node)
 	h.addConfiguration(s.configuration)
 	h.addMigrations(s)
 	h.addLocales(s)

@@ -10,6 +10,8 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -22,17 +24,19 @@ import (
 	"datapunk/server/member"
 	"datapunk/server/transfer"
 	"datapunk/server/web"
+	"datapunk/server/web/proxies"
 )
 
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
 	o := web.Options{Clock: n.clock, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin, SignOn: n.signOn,
 		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, RequestCertificate: n.RequestCertificate, Logf: n.journal.Printf,
-		Leads: n.awaitLeader, DialLeader: n.dialLeaderHTTP}
+		Leads: n.awaitLeader, DialLeader: n.dialLeaderHTTP, PublicCertificate: n.publicCertificate, Site: n.site}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
 	}
-	return web.New(o)
+	n.usedWeb.Store(web.New(o))
+	return n.usedWeb.Load()
 }
 
 // HTTP serves a connection to the SQL port that speaks HTTP or HTTPS (pgwire.Backend).
@@ -90,14 +94,61 @@ func (n *Node) httpHosts() []string {
 	machine, _ := machineName()
 	own, _, _ := net.SplitHostPort(knob.HTTP.In(c))
 	listened, _, _ := net.SplitHostPort(n.options.Listen)
-	names := strings.Join([]string{machine, own, listened, knob.HTTPHosts.In(c)}, ",")
-	return strings.Fields(strings.ReplaceAll(names, ",", " "))
+	names := splitList(strings.Join([]string{machine, own, listened, knob.HTTPHosts.In(c)}, ","))
+	return append(names, n.acmeConfig().Domains...)
 }
+
+func splitList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
 
 func (n *Node) httpLimits() web.Limits {
 	c := n.configuration
-	return web.Limits{Hosts: n.httpHosts, Body: knob.HTTPMaxBody.In(c) << 10,
+	trusted, _ := n.proxies.get(knob.TrustedProxies.In(c), proxies.Parse) // the setting has been validated
+	return web.Limits{Hosts: n.httpHosts, Body: knob.HTTPMaxBody.In(c) << 10, Proxies: trusted, Connections: n.maxHTTPConnections(),
 		Rate: int(knob.HTTPRateLimit.In(c)), Timeout: time.Duration(knob.HTTPTimeout.In(c)) * time.Millisecond}
+}
+
+// maxHTTPConnections is as many as fit into their share of the memory. They leave a quarter of the file descriptors to the store and SQL.
+func (n *Node) maxHTTPConnections() int {
+	bytes := n.capacity.connections.Load()
+	if bytes == 0 { // the store has not been opened yet
+		bytes = divide(leastMemory).connections()
+	}
+	return int(min(uint64(bytes/web.ConnectionBytes), maxOpenFiles()/4*3))
+}
+
+var maxOpenFiles = sync.OnceValue(func() uint64 {
+	limit := syscall.Rlimit{Cur: 1024}
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // Go has raised it to the hard limit
+	return limit.Cur
+})
+
+// httpMemory estimates what HTTP connections hold.
+func (n *Node) httpMemory() int64 {
+	if s := n.usedWeb.Load(); s != nil {
+		return s.Memory()
+	}
+	return 0
+}
+
+// parsedSetting remembers the result of parsing a setting's latest value.
+type parsedSetting[T any] struct {
+	last atomic.Pointer[parsedValue[T]]
+}
+
+type parsedValue[T any] struct {
+	text  string
+	value T
+	err   error
+}
+
+func (p *parsedSetting[T]) get(text string, parse func(string) (T, error)) (T, error) {
+	last := p.last.Load()
+	if last == nil || last.text != text {
+		last = &parsedValue[T]{text: text}
+		last.value, last.err = parse(text)
+		p.last.Store(last)
+	}
+	return last.value, last.err
 }
 
 // httpLogin connects as a SQL client at the request's address would, so pg_hba.conf, limits and proxying to the leader all apply.

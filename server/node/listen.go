@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,7 +20,7 @@ import (
 // listen opens the addresses and sockets, unless they are inherited.
 func (n *Node) listen(o config.Options, addresses []string) error {
 	if len(n.activation.Sockets) > 0 {
-		return n.listenHTTP()
+		return cmp.Or(n.listenHTTP(), n.listenPublic())
 	}
 	for i, a := range addresses {
 		l, err := n.network.Listen(a)
@@ -38,7 +40,7 @@ func (n *Node) listen(o config.Options, addresses []string) error {
 			return err
 		}
 	}
-	return n.listenHTTP()
+	return cmp.Or(n.listenHTTP(), n.listenPublic())
 }
 
 // listenAt opens a unix socket, in the place of one that nobody serves any more.
@@ -65,6 +67,10 @@ func (n *Node) accept() {
 	if n.httpListener != nil {
 		n.wait.Add(1)
 		go n.acceptAt(n.httpListener)
+	}
+	for _, l := range n.public.listeners {
+		n.wait.Add(1)
+		go n.acceptAt(l)
 	}
 }
 
@@ -97,6 +103,11 @@ func (n *Node) acceptAt(l net.Listener) {
 		if t, ok := c.(*net.TCPConn); ok {
 			t.SetNoDelay(true)
 		}
+		if slices.Contains(n.public.listeners, l) {
+			n.wait.Add(1)
+			go n.web().ServePublic(n.living, c, func() { n.untrack(c); n.wait.Done() })
+			continue
+		}
 		n.wait.Go(func() {
 			defer n.untrack(c)
 			if l == n.httpListener {
@@ -126,7 +137,7 @@ func (n *Node) untrack(c net.Conn) {
 }
 
 func (n *Node) closeListeners() {
-	for _, l := range n.listeners {
+	for _, l := range slices.Concat(n.listeners, n.public.listeners) {
 		l.Close()
 	}
 	if n.httpListener != nil {

@@ -77,6 +77,18 @@ func (m memory) shared(replicas int64) memory {
 	return m
 }
 
+// connections is the most that HTTP connections may take of the heap.
+func (m memory) connections() int64 { return m.heap / 3 * 2 }
+
+// withConnections shrinks the caches and the statements' share by what HTTP connections hold. It does so in steps, so that they keep
+// their sizes while a few clients come and go.
+func (m memory) withConnections(bytes int64) memory {
+	const steps = 16
+	left := steps - min(bytes, m.connections())*steps/m.heap
+	m.rows, m.columns, m.statements = m.rows*left/steps, m.columns*left/steps, m.statements*left/steps
+	return m
+}
+
 // memoryOf is the division that the options ask for: by datapunk.memory, or half of what the machine has.
 func memoryOf(o config.Options) memory {
 	if mb, err := strconv.ParseInt(o.Settings["datapunk.memory"], 10, 64); err == nil && mb > 0 {

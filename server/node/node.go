@@ -40,6 +40,7 @@ import (
 	"datapunk/server/sqlerror"
 	"datapunk/server/standby"
 	"datapunk/server/web"
+	"datapunk/server/web/proxies"
 	"datapunk/sql/builtin"
 	"datapunk/sql/function"
 	"datapunk/types/datetime"
@@ -88,6 +89,9 @@ type Node struct {
 
 	web          func() *web.Server
 	httpListener net.Listener // nil unless HTTP has an address of its own
+	public       public
+	proxies      parsedSetting[proxies.List]
+	usedWeb      atomic.Pointer[web.Server] // nil before the first HTTP connection
 
 	conns struct {
 		sync.Mutex

@@ -25,6 +25,7 @@ type capacity struct {
 	mu          sync.Mutex // serializes resizing
 	bytes, heap int64
 	cores       atomic.Int64
+	connections atomic.Int64 // bytes that HTTP connections may hold
 	changed     chan struct{}
 	columns     atomic.Pointer[column.Cache] // which the stores of data groups share
 }
@@ -65,7 +66,8 @@ func (s *service) resize(root fs.FS) {
 	} else {
 		s.configuration.SetDefaultMemory(bytes >> 20)
 	}
-	m := s.budget()
+	m := s.budget().withConnections(s.httpMemory())
+	c.connections.Store(m.connections())
 	s.engine.Cores.Store(min(cores, int64(runtime.GOMAXPROCS(0))))
 	s.engine.Memory.SetLimit(cmp.Or(s.options.Memory, m.statements))
 	s.engine.Maintenance.CacheColumns(m.columns)

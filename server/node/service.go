@@ -208,6 +208,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.watch(ctx) })
 	s.work.Go(func() { s.engine.WatchWorkers(ctx) })
 	s.work.Go(func() { s.superviseCluster(ctx) })
+	s.startCertificates(ctx)
 	if !s.engine.Follows() {
 		s.work.Go(func() { s.openAdoptedShards(ctx); s.resumeBuilds(ctx); s.resumeRewrites(ctx) })
 		s.replicate(ctx)

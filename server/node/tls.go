@@ -92,6 +92,10 @@ func (n *Node) RequestCertificate(config *tls.Config) {
 
 // secure records how a connection is secured, in OpenSSL's words.
 func (c *caller) secure(state tls.ConnectionState) {
+	if state.Version == 0 { // it has ended at a proxy
+		c.secured = &stats.TLS{}
+		return
+	}
 	t := &stats.TLS{Version: strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), Cipher: tls.CipherSuiteName(state.CipherSuite), Bits: 256}
 	if strings.Contains(t.Cipher, "AES_128") {
 		t.Bits = 128

@@ -22,6 +22,9 @@ const (
 	tlsHeader     = "Datapunk-Client-Tls"
 )
 
+// forwardSlots are for the link to the leader, and the buffers and goroutines that copy.
+const forwardSlots = 3
+
 type forwardedKey struct{}
 
 // ServeForwarded serves the requests that a follower sends on a link.
@@ -33,9 +36,6 @@ func forwarded(r *http.Request) bool { return r.Context().Value(forwardedKey{}) 
 
 // restoreClient makes a forwarded request look as it did on the follower.
 func restoreClient(r *http.Request) {
-	if !forwarded(r) {
-		return
-	}
 	if r.RemoteAddr = r.Header.Get(addressHeader); r.Header.Get(tlsHeader) == "true" {
 		r.TLS = &tls.ConnectionState{}
 	}
@@ -53,6 +53,9 @@ func (g *gate) forward() (err error) {
 	if forwarded(g.request) {
 		g.response.Header().Set("Connection", "close")
 		return pgerr.New(pgerr.CannotConnectNow, "the cluster's leader has changed")
+	}
+	if err := g.holdMore(forwardSlots); err != nil {
+		return err
 	}
 	proxy := httputil.ReverseProxy{Transport: g.server.toLeader, Rewrite: rewriteForLeader, ErrorLog: log.New(io.Discard, "", 0),
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, cause error) {

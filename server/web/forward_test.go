@@ -30,7 +30,7 @@ func echoServer(t *testing.T, leads *atomic.Bool, dial func(context.Context) (ne
 	}
 	return New(Options{Clock: clock.Wall{}, Probes: http.NotFoundHandler(), Logf: t.Logf, DialLeader: dial,
 		Routes: []ext.Route{{Pattern: "/echo", Public: echo, OnLeader: true}},
-		Limits: func() Limits { return Limits{Body: 10, Rate: 100, Timeout: time.Minute} },
+		Limits: func() Limits { return Limits{Body: 10, Rate: 100, Timeout: time.Minute, Connections: 100} },
 		Leads:  func(context.Context) (bool, error) { return leads.Load(), nil }})
 }
 
@@ -85,7 +85,7 @@ func testExtendOutlastsTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &http.Server{Handler: New(Options{Clock: clock.Wall{}, Probes: http.NotFoundHandler(), Logf: t.Logf, Routes: []ext.Route{{Pattern: "/slow", Public: slow}},
-		Limits: func() Limits { return Limits{Rate: 100, Timeout: 300 * time.Millisecond} }}).routes}
+		Limits: func() Limits { return Limits{Rate: 100, Timeout: 300 * time.Millisecond, Connections: 100} }}).routes}
 	go s.Serve(listener)
 	defer s.Close()
 	response, err := http.Get("http://" + listener.Addr().String() + "/slow")

@@ -3,17 +3,17 @@ package web
 import (
 	"cmp"
 	"context"
-	"io"
+	"crypto/tls"
 	"net/http"
 	"net/netip"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/server/web/proxies"
 )
 
 // failedLoginCost is how many requests a refused login counts as.
@@ -25,6 +25,7 @@ type gate struct {
 	request  *http.Request // without the limits
 	response *response
 	limits   Limits
+	exposed  bool // the request has crossed a network without TLS
 }
 
 // address is not valid on a Unix socket.
@@ -55,29 +56,87 @@ func (g *gate) Login(ctx context.Context, c ext.Credentials) (*pgx.Conn, error) 
 }
 
 func (g *gate) Extend(maxBody int64) *http.Request {
-	control := http.NewResponseController(g.response)
-	deadline := func() time.Time { return g.server.Clock.Now().Add(g.limits.Timeout) }
-	g.response.beforeWrite = func() { _ = control.SetWriteDeadline(deadline()) }
 	r := g.request.WithContext(g.request.Context())
-	if r.Body == http.NoBody { // as at the end of a pacedBody
-		_ = control.SetReadDeadline(time.Time{})
-	}
-	r.Body = &pacedBody{ReadCloser: http.MaxBytesReader(g.response.ResponseWriter, r.Body, maxBody), control: control, deadline: deadline}
+	g.response.deadlines.extend(r.Body != http.NoBody)
+	r.Body = &pacedBody{http.MaxBytesReader(g.response.ResponseWriter, r.Body, maxBody), &g.response.deadlines}
 	return r
 }
 
-// pacedBody gives each read a deadline of its own.
-type pacedBody struct {
-	io.ReadCloser
-	control  *http.ResponseController
-	deadline func() time.Time
+// resolveClient makes the request describe the client's own connection (W4).
+func (g *gate) resolveClient(public bool) error {
+	r := g.request
+	if forwarded(r) {
+		restoreClient(r)
+		return nil
+	}
+	remote := func() bool { return g.address().IsValid() && !g.address().IsLoopback() }
+	trusted := g.limits.Proxies.Contains(g.address())
+	if g.exposed = r.TLS == nil && remote(); trusted {
+		client, named, err := g.limits.Proxies.Client(r.Header)
+		if err != nil {
+			return err
+		}
+		if named {
+			if r.RemoteAddr = client.String(); r.TLS != nil {
+				r.TLS = &tls.ConnectionState{} // the proxy's certificate is not the client's
+			}
+		}
+		if secure, known := proxies.Secure(r.Header); known && secure {
+			r.TLS, g.exposed = cmp.Or(r.TLS, &tls.ConnectionState{}), false
+		} else if known {
+			r.TLS, g.exposed = nil, remote()
+		}
+	}
+	if trusted || public { // policies and functions read these
+		proxies.Describe(r.Header, g.address(), r.TLS != nil)
+	}
+	return nil
 }
 
-func (b *pacedBody) Read(p []byte) (int, error) {
-	_ = b.control.SetReadDeadline(b.deadline())
-	n, err := b.ReadCloser.Read(p)
-	if err == io.EOF { // net/http now reads to detect a closed connection, and would cancel the request at the deadline
-		_ = b.control.SetReadDeadline(time.Time{})
+// claim returns what the request needs besides the slot of its connection.
+func (g *gate) claim() claim {
+	r := g.request
+	c := claim{upgrade: r.Header.Get("Upgrade") != ""}
+	if !forwarded(r) {
+		c.client = networkOf(g.address())
 	}
-	return n, err
+	if headerBytes(r) > ConnectionBytes/4 {
+		c.slots++
+	}
+	if r.ProtoMajor == 2 {
+		if c.slots++; r.ContentLength < 0 {
+			c.slots += receiveWindow / ConnectionBytes
+		} else {
+			c.slots += int(min(r.ContentLength, receiveWindow) / ConnectionBytes)
+		}
+	}
+	return c
+}
+
+func headerBytes(r *http.Request) int {
+	const overhead = 64 // of an entry in the map
+	n := len(r.RequestURI)
+	for name, values := range r.Header {
+		for _, value := range values {
+			n += len(name) + len(value) + overhead
+		}
+	}
+	return n
+}
+
+// hold replaces what the request holds until its end.
+func (g *gate) hold(c claim) error {
+	g.server.slots.release(g.response.held)
+	g.response.held = claim{}
+	err := g.server.slots.acquire(c, g.limits.Connections)
+	if err == nil {
+		g.response.held = c
+	}
+	return err
+}
+
+func (g *gate) holdMore(slots int) error {
+	needed := g.response.held
+	needed.slots += slots
+	return g.hold(needed)
 }

@@ -26,10 +26,16 @@ func (r *rates) charge(client netip.Addr, perSecond int, now time.Time, tokens i
 	r.bucket(client, perSecond).ReserveN(now, min(tokens, perSecond))
 }
 
-func (r *rates) bucket(client netip.Addr, perSecond int) *rate.Limiter {
+// networkOf returns the addresses that count as one client.
+func networkOf(client netip.Addr) netip.Addr {
 	if client.Is6() {
-		client = netip.PrefixFrom(client, 64).Masked().Addr()
+		return netip.PrefixFrom(client, 64).Masked().Addr()
 	}
+	return client
+}
+
+func (r *rates) bucket(client netip.Addr, perSecond int) *rate.Limiter {
+	client = networkOf(client)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if b := r.buckets[client]; b != nil && b.Burst() == perSecond {

@@ -9,14 +9,24 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"time"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 )
 
+// route is an ext.Route on one kind of listener.
+type route struct {
+	ext.Route
+	public  bool
+	anyRate bool // a page may load hundreds of static files at once
+}
+
+func (s *Server) handler(route route) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) { s.serveRoute(w, r, &route) }
+}
+
 // serveRoute checks and authenticates a request, and calls its route.
-func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Route) {
+func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route *route) {
 	defer func() {
 		if p := recover(); p != nil {
 			if p != http.ErrAbortHandler {
@@ -25,20 +35,23 @@ func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Ro
 			panic(http.ErrAbortHandler)
 		}
 	}()
-	restoreClient(r)
-	limits, control := s.Limits(), http.NewResponseController(w)
+	limits := s.Limits()
 	ctx, cancel := context.WithTimeout(r.Context(), limits.Timeout)
 	defer cancel()
-	last := s.Clock.Now().Add(limits.Timeout + time.Second) // leaves time to say that it is over
-	_ = control.SetReadDeadline(last)
-	_ = control.SetWriteDeadline(last.Add(time.Second)) // also after a stalled body
-	out := &response{ResponseWriter: w}
+	out := &response{ResponseWriter: w, deadlines: deadlines{control: http.NewResponseController(w), clock: s.Clock, timeout: limits.Timeout, timers: r.ProtoMajor == 2}}
+	out.deadlines.begin()
+	defer out.deadlines.end()
 	g := &gate{server: s, request: r, response: out, limits: limits}
+	defer func() { s.slots.release(out.held) }()
+	err := g.resolveClient(route.public)
 	r = r.WithContext(ctx)
 	r.Body = http.MaxBytesReader(w, r.Body, limits.Body)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")
-	if err := g.serve(r, route); err != nil {
+	if err == nil {
+		err = g.serve(r, route)
+	}
+	if err != nil {
 		if out.begun {
 			panic(http.ErrAbortHandler)
 		}
@@ -71,7 +84,7 @@ func shareRefusal(w http.ResponseWriter, r *http.Request, err error) (answered b
 }
 
 // admit checks where a request comes from, and how often. It may answer with a redirect.
-func (g *gate) admit(r *http.Request, route ext.Route) (admitted bool, err error) {
+func (g *gate) admit(r *http.Request, route *route) (admitted bool, err error) {
 	navigates := route.Linkable && r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"
 	if navigates {
 		r.Header.Del("Sec-Fetch-Site")
@@ -83,24 +96,26 @@ func (g *gate) admit(r *http.Request, route ext.Route) (admitted bool, err error
 	if err := check(r, g.limits.Hosts); err != nil {
 		return false, err
 	}
-	address := g.address()
-	switch exposed := r.TLS == nil && address.IsValid() && !address.IsLoopback(); {
-	case !g.server.rates.allow(address, g.limits.Rate, g.server.Clock.Now()):
+	switch {
+	case !route.anyRate && !g.server.rates.allow(g.address(), g.limits.Rate, g.server.Clock.Now()):
 		return false, errTooManyRequests
-	case exposed && route.Linkable:
+	case g.exposed && route.Linkable:
 		http.Redirect(g.response, r, "https://"+r.Host+r.URL.RequestURI(), http.StatusFound)
 		return false, nil
-	case exposed:
+	case g.exposed:
 		return false, pgerr.New(pgerr.InsufficientPrivilege, "requests from other machines need HTTPS").WithHint("The same port takes https://.")
 	}
 	return true, nil
 }
 
-func (g *gate) serve(r *http.Request, route ext.Route) error {
+func (g *gate) serve(r *http.Request, route *route) error {
 	if !forwarded(r) {
 		if admitted, err := g.admit(r, route); !admitted {
 			return err
 		}
+	}
+	if err := g.hold(g.claim()); err != nil {
+		return err
 	}
 	if route.OnLeader {
 		if leads, err := g.server.Leads(r.Context()); err != nil {
@@ -146,29 +161,3 @@ func checkOrigin(r *http.Request, hosts func() []string) error {
 	}
 	return nil
 }
-
-// response notes whether an answer has begun.
-type response struct {
-	http.ResponseWriter
-	begun       bool
-	beforeWrite func() // may be nil
-}
-
-func (r *response) WriteHeader(status int) {
-	r.beginWrite()
-	r.ResponseWriter.WriteHeader(status)
-}
-
-func (r *response) Write(p []byte) (int, error) {
-	r.beginWrite()
-	return r.ResponseWriter.Write(p)
-}
-
-func (r *response) beginWrite() {
-	if r.begun = true; r.beforeWrite != nil {
-		r.beforeWrite()
-	}
-}
-
-// Unwrap is for http.ResponseController.
-func (r *response) Unwrap() http.ResponseWriter { return r.ResponseWriter }

@@ -1,7 +1,7 @@
 import { createClient } from '@supabase/supabase-js'
 import { type Note, Notebook, unwrap } from './notebook.js'
 
-// serve.ts replaces these two.
+// build.ts replaces these two.
 declare const SUPABASE_URL: string, SUPABASE_ANON_KEY: string
 
 const client = createClient(SUPABASE_URL, SUPABASE_ANON_KEY)

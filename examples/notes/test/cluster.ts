@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createClient, type WebSocketLikeConstructor } from '@supabase/supabase-js'
 import ws from 'ws'
 import { type Change, type Note, Notebook, unwrap } from '../src/notebook.js'
-import { env } from '../src/serve.js'
+import { env } from '../src/build.js'
 
 const password = 'correct horse'
 const transport = ws as unknown as WebSocketLikeConstructor // for Node.js 20

@@ -18,22 +18,30 @@ type Identity struct {
 	// Anonymous is set for the anonymous role, which gets 401 where others get 403.
 	Anonymous bool
 
-	key key
+	key    key
+	tokens [2]*claims // of the API key and the bearer token
 }
 
 // Authenticate checks an API key and a bearer token. Either may be empty, and either may be a JSON Web Token, as clients of Supabase
 // send them. A token's role overrides the key's. The errors are of type *Error.
 func (e *Endpoint) Authenticate(apiKey, bearer string) (Identity, error) {
+	return e.Reauthenticate(Identity{}, apiKey, bearer)
+}
+
+// Reauthenticate is Authenticate for a long-lived connection. It does not verify the signatures of an earlier result again while the
+// keys are the same.
+func (e *Endpoint) Reauthenticate(earlier Identity, apiKey, bearer string) (Identity, error) {
 	var id Identity
 	var token *claims
 	role := e.Config.anonymous
-	for _, credential := range slices.Compact([]string{apiKey, bearer}) {
+	for i, credential := range slices.Compact([]string{apiKey, bearer}) {
 		var err error
 		if IsKey(credential) {
 			id.key, err = e.findKey(credential)
 			role, token = id.key.role, nil
 		} else if credential != "" {
-			token, err = e.Config.verifier.verify(credential, e.Host.Now())
+			token, err = e.Config.verifier.verifyAgain(credential, earlier.tokens[i], e.Host.Now())
+			id.tokens[i] = token
 		}
 		if err != nil {
 			return id, err

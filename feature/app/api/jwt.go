@@ -63,6 +63,7 @@ type verifier struct {
 	own            []jose.JSONWebKey
 	current        *jose.JSONWebKey
 	hasSigningKeys bool
+	fingerprint    [sha256.Size]byte // of keys and own
 
 	mu    sync.Mutex
 	cache map[[sha256.Size]byte]*claims
@@ -74,7 +75,12 @@ func loadVerifier(s ext.Session, o Options) (*verifier, error) {
 		return nil, err
 	}
 	v := &verifier{keys: keys, audience: o.Audience, cache: map[[sha256.Size]byte]*claims{}}
-	return v, v.loadSigningKeys(s)
+	if err := v.loadSigningKeys(s); err != nil {
+		return nil, err
+	}
+	all, err := json.Marshal([][]jose.JSONWebKey{v.keys, v.own})
+	v.fingerprint = sha256.Sum256(all)
+	return v, err
 }
 
 // sharedKey returns the HMAC secret, or nil.
@@ -90,14 +96,29 @@ func (v *verifier) sharedKey() []byte {
 type claims struct {
 	text, role                 string
 	audience                   jwt.Audience
-	expires, notBefore, issued float64 // Unix seconds
-	own                        bool    // a signing key has signed them
+	expires, notBefore, issued float64           // Unix seconds
+	own                        bool              // a signing key has signed them
+	token, verifier            [sha256.Size]byte // the token's hash, and the fingerprint of the keys that have verified it
 }
 
 func (v *verifier) verify(token string, now time.Time) (*claims, error) {
-	switch c, err := v.signedClaims(token); {
-	case err != nil:
+	c, err := v.signedClaims(token)
+	if err != nil {
 		return nil, err
+	}
+	return v.checkClaims(c, now)
+}
+
+// verifyAgain skips the signature if the same keys have verified the earlier claims of the token. Those may be nil.
+func (v *verifier) verifyAgain(token string, earlier *claims, now time.Time) (*claims, error) {
+	if earlier != nil && earlier.verifier == v.fingerprint && earlier.token == sha256.Sum256([]byte(token)) {
+		return v.checkClaims(earlier, now)
+	}
+	return v.verify(token, now)
+}
+
+func (v *verifier) checkClaims(c *claims, now time.Time) (*claims, error) {
+	switch {
 	case float64(now.Unix()-clockSkew) > c.expires:
 		return nil, unauthorized("PGRST303", "JWT expired")
 	case float64(now.Unix()+clockSkew) < c.notBefore:
@@ -126,7 +147,7 @@ func (v *verifier) signedClaims(token string) (*claims, error) {
 	if c, err = parseClaims(payload); err != nil {
 		return nil, unauthorized("PGRST303", "Parsing claims failed: "+err.Error())
 	}
-	c.own = own
+	c.own, c.token, c.verifier = own, hash, v.fingerprint
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.cache) < maxCachedTokens { // the cache ends with its configuration

@@ -52,7 +52,7 @@ type Request struct {
 func (s Service) Routes() (routes []ext.Route) {
 	for _, root := range []string{s.Root, "/db/{database}" + s.Root} {
 		for _, pattern := range []string{root, root + "/{path...}"} {
-			routes = append(routes, ext.Route{Pattern: pattern, Public: s.handle, CrossOrigin: true, OnLeader: true})
+			routes = append(routes, ext.Route{Pattern: pattern, Public: s.handle, CrossOrigin: true, OnLeader: true, Application: true})
 		}
 	}
 	return routes

@@ -12,6 +12,9 @@ import (
 
 const topicPrefix = "realtime:"
 
+// channelBytes is the memory of a channel without its configuration.
+const channelBytes = 1 << 10
+
 // channel is a socket's membership of a topic. Other goroutines read topic and config, which do not change after the join, and the
 // fields that are under hub.mu.
 type channel struct {
@@ -20,13 +23,15 @@ type channel struct {
 	config   config
 	joinRef  json.RawMessage
 	token    string
+	identity api.Identity    // at the last check
 	bytes    int             // charged for its configuration and presence
+	tracked  bool            // it has had a presence
 	feed     *feed           // nil without bindings and realtime.messages
 	from     uint64          // the LSN at the join
 	replayed map[string]bool // the IDs of messages
 
 	// These are under hub.mu.
-	may    access // changed only by the socket's goroutine
+	may    access // changed only by the socket's worker
 	reader *reader
 	posted uint64 // the LSN of the last change in its batches
 }
@@ -81,7 +86,7 @@ func (s *socket) join(m *message) error {
 	if err != nil {
 		return err
 	}
-	c.bytes = len(m.Payload) + maxPresence
+	c.bytes = len(m.Payload) + channelBytes
 	if err := s.request.Memory.Charge(c.bytes); err != nil {
 		return err
 	}
@@ -107,7 +112,7 @@ func (s *socket) join(m *message) error {
 
 // open authorizes a new channel, subscribes it to the database, and returns the messages to replay.
 func (c *channel) open() (history []*message, err error) {
-	r, err := c.socket.authenticate(c.token)
+	r, err := c.socket.authenticate(c.token, &c.identity)
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +182,7 @@ func isObject(value json.RawMessage) bool { return len(value) > 0 && value[0] ==
 
 // authenticate ends the channel and returns nil if its token is not valid.
 func (c *channel) authenticate() *api.Request {
-	r, err := c.socket.authenticate(c.token)
+	r, err := c.socket.authenticate(c.token, &c.identity)
 	if err == nil {
 		return r
 	}

@@ -44,7 +44,7 @@ func (h *hub) follow(c *channel) *feed {
 	defer h.mu.Unlock()
 	f := h.feeds[c.socket.database]
 	if f == nil {
-		f = &feed{hub: h, database: c.socket.database, name: c.socket.request.Database, ready: make(chan struct{}),
+		f = &feed{hub: h, database: c.socket.database, name: c.socket.databaseName, ready: make(chan struct{}),
 			subscribers: map[*channel]bool{}, byTopic: map[topicKey]map[*channel]bool{}}
 		f.ctx, f.cancel = context.WithCancel(context.WithoutCancel(c.socket.ctx))
 		h.feeds[f.database], f.readers[0] = f, &reader{feed: f}

@@ -66,6 +66,7 @@ func (b *backlog) release(c content) {
 type mailbox struct {
 	backlog *backlog
 	ready   chan struct{} // has a value if there may be items
+	wake    func()        // is called after put
 
 	mu                       sync.Mutex
 	items                    []item
@@ -93,6 +94,7 @@ func (m *mailbox) put(i item) (temporary bool, err error) {
 	m.items = append(m.items, i)
 	*m.bytesOf(i) += i.size()
 	m.signal()
+	m.wake()
 	return false, nil
 }
 

@@ -1,6 +1,6 @@
 // Package realtime serves Supabase Realtime's protocol at /realtime/v1: table changes, broadcast and presence.
 //
-// A database with subscribers has one feed, whose readers post its commits to the sockets' mailboxes. Each socket's goroutine
+// A database with subscribers has one feed, whose readers post its commits to the sockets' mailboxes. Each socket's worker
 // filters them in a session of its own role, and writes to its client.
 //
 // Invariants:
@@ -48,7 +48,8 @@ func init() {
 	ext.Register(ext.Extension{Name: extension, Start: start, Metrics: metrics,
 		Routes: api.Service{Name: "realtime", Root: "/realtime/v1", Serve: serve}.Routes(),
 		Settings: []ext.Setting{
-			{Name: socketSetting, Kind: "integer", Default: "500", Max: 900, Context: "sighup", About: "Sets the maximum number of WebSockets of the data API."},
+			{Name: socketSetting, Kind: "integer", Default: "-1", Min: -1, Max: 1e9, Context: "sighup",
+				About: "Sets the maximum number of Realtime's WebSockets; -1 leaves it to the memory budget."},
 			{Name: rateSetting, Kind: "integer", Default: "100", Min: 1, Max: 1e6, Context: "sighup", About: "Sets how many messages a WebSocket client may send per second."},
 		}})
 }
@@ -63,14 +64,16 @@ type hub struct {
 
 	sockets, channels, sent, slow, lagging atomic.Int64
 
-	mu     sync.Mutex
-	closed bool
-	topics map[topicKey]members
-	feeds  map[types.OID]*feed
+	mu       sync.Mutex
+	closed   bool
+	topics   map[topicKey]members
+	feeds    map[types.OID]*feed
+	watched  map[*socket]bool
+	watching bool // checkSockets is scheduled or running
 }
 
 func start(host ext.Host) (any, error) {
-	h := &hub{host: host, topics: map[topicKey]members{}, feeds: map[types.OID]*feed{}}
+	h := &hub{host: host, topics: map[topicKey]members{}, feeds: map[types.OID]*feed{}, watched: map[*socket]bool{}}
 	h.backlog.memory, h.backlog.holders = api.Buffers(host), map[content]int{}
 	h.queries = newLanes(max(1, h.setting("datapunk.api_pool_size")/4))
 	return h, nil

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -23,54 +23,63 @@ var (
 	errRate = errors.New("the client exceeded " + rateSetting)
 )
 
-// socket is a client's connection. Other goroutines than that of run may only call post and stop.
+// socket is a client's connection. While it is idle it has only the goroutine that reads. All else is done by a worker, which wake starts
+// when there is work, and whose stack ends with it. Other goroutines may only call post, wake and stop.
 type socket struct {
-	hub      *hub
-	conn     *websocket.Conn
-	request  api.Request
-	database types.OID
-	arrays   bool // version 2.0.0
-	channels map[string]*channel
-	mailbox  mailbox
-	wasSlow  bool // its last query
+	hub          *hub
+	conn         *websocket.Conn
+	request      api.Request // without the Endpoint, which would keep an old catalog
+	database     types.OID
+	databaseName string
+	arrays       bool // version 2.0.0
+	channels     map[string]*channel
+	mailbox      mailbox
+	wasSlow      bool // its last query
+
+	inbound chan *message
+	wakeups atomic.Int64 // not 0 while there is a worker, and after the close
+	tokens  atomic.Pointer[[]heldToken]
+	doubted atomic.Bool // its credentials have failed the hub's check
 
 	ctx  context.Context
 	stop context.CancelCauseFunc
 }
 
+// serveSocket returns when the socket is open, which frees what the server holds for a request.
 func (h *hub) serveSocket(w http.ResponseWriter, r *api.Request) error {
 	version := r.HTTP.URL.Query().Get("vsn")
 	if version != "" && version != "1.0.0" && version != "2.0.0" {
 		return pgerr.Unsupported("a protocol version other than 1.0.0 and 2.0.0")
 	}
-	defer h.sockets.Add(-1)
-	if h.sockets.Add(1) > int64(h.setting(socketSetting)) {
+	if open, limit := h.sockets.Add(1), int64(h.setting(socketSetting)); limit >= 0 && open > limit {
+		h.sockets.Add(-1)
 		return pgerr.New(pgerr.TooManyConnections, "too many WebSockets").WithHint("See " + socketSetting + ".")
 	}
-	untimed := r.Gate.Extend(0)
-	conn, err := websocket.Accept(w, untimed, &websocket.AcceptOptions{InsecureSkipVerify: true}) // the gateway has checked Origin
+	conn, err := websocket.Accept(w, r.HTTP, &websocket.AcceptOptions{InsecureSkipVerify: true}) // the gateway has checked Origin
 	if err != nil {
+		h.sockets.Add(-1)
 		return nil // Accept has answered
 	}
 	conn.SetReadLimit(maxMessage)
-	s := &socket{hub: h, conn: conn, request: *r, database: r.Catalog.Database(), arrays: version == "2.0.0",
-		channels: map[string]*channel{}, mailbox: mailbox{backlog: &h.backlog, ready: make(chan struct{}, 1)}}
-	s.ctx, s.stop = context.WithCancelCause(untimed.Context())
-	var reader sync.WaitGroup
-	defer reader.Wait()
-	defer s.close()
-	inbound := make(chan *message)
-	reader.Go(func() { s.stop(pgerr.Guard(func() error { return s.read(untimed.Context(), inbound) })) })
-	s.run(inbound)
+	s := &socket{hub: h, conn: conn, request: *r, database: r.Catalog.Database(), databaseName: r.Database, arrays: version == "2.0.0",
+		channels: map[string]*channel{}, inbound: make(chan *message, 1)}
+	s.mailbox = mailbox{backlog: &h.backlog, ready: make(chan struct{}, 1), wake: s.wake}
+	s.ctx, s.stop = context.WithCancelCause(context.WithoutCancel(r.HTTP.Context()))
+	s.request.Endpoint, s.request.Gate, s.request.Memory, s.request.HTTP = nil, nil, api.Buffers(h.host), r.HTTP.WithContext(s.ctx)
+	s.request.HTTP.Body = http.NoBody
+	s.publishTokens()
+	h.watch(s)
+	context.AfterFunc(s.ctx, s.wake)
+	go func() { s.stop(pgerr.Guard(s.read)) }()
 	return nil
 }
 
-// read uses the server's context, since the end of a Read's context would close the connection without a reason.
-func (s *socket) read(server context.Context, inbound chan<- *message) error {
+// read ends when the connection is closed, as by the node's shutdown.
+func (s *socket) read() error {
 	perSecond := s.hub.setting(rateSetting)
 	limiter := rate.NewLimiter(rate.Limit(perSecond), perSecond+2*maxChannels) // a reconnecting client joins all channels at once
 	for {
-		m, err := s.receive(server)
+		m, err := s.receive()
 		if err != nil {
 			return err
 		}
@@ -78,15 +87,17 @@ func (s *socket) read(server context.Context, inbound chan<- *message) error {
 			return errRate
 		}
 		select {
-		case inbound <- m:
+		case s.inbound <- m:
+			s.wake()
 		case <-s.ctx.Done():
 			return nil
 		}
 	}
 }
 
-func (s *socket) receive(ctx context.Context) (*message, error) {
-	ctx, cancel := context.WithTimeout(ctx, silenceTimeout)
+// receive does not use the socket's context, whose end would close the connection without a reason.
+func (s *socket) receive() (*message, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), silenceTimeout)
 	defer cancel()
 	kind, reader, err := s.conn.Reader(ctx)
 	if err != nil {
@@ -104,21 +115,47 @@ func (s *socket) receive(ctx context.Context) (*message, error) {
 	return decodeText(frame, s.arrays)
 }
 
-func (s *socket) run(inbound <-chan *message) {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
+// wake has the worker look for work. It never waits.
+func (s *socket) wake() {
+	if s.wakeups.Add(1) == 1 {
+		go s.work()
+	}
+}
+
+func (s *socket) work() {
+	for seen := s.wakeups.Load(); seen > 0; seen = s.wakeups.Add(-seen) {
+		if s.guard(s.drain); s.ctx.Err() != nil {
+			s.guard(s.close)
+			return
+		}
+	}
+}
+
+// guard lets a panic end only the socket.
+func (s *socket) guard(f func()) {
+	if err := pgerr.Guard(func() error { f(); return nil }); err != nil {
+		s.hub.host.Logf("realtime: a socket has failed: %v", err)
+		s.stop(err)
+	}
+}
+
+func (s *socket) drain() {
 	for s.ctx.Err() == nil {
-		select {
-		case <-s.ctx.Done():
-		case m := <-inbound:
-			s.handle(m)
-		case <-ticker.C:
+		if s.doubted.Swap(false) {
 			s.checkCredentials()
+		}
+		select {
+		case m := <-s.inbound:
+			if s.handle(m); m.Event == "phx_join" || m.Event == "access_token" {
+				s.publishTokens()
+			}
 		case <-s.mailbox.ready:
 			if i, found := s.mailbox.first(); found {
 				s.deliver(i)
 				s.mailbox.pop()
 			}
+		default:
+			return
 		}
 	}
 }
@@ -134,7 +171,10 @@ func (s *socket) deliver(i item) {
 }
 
 func (s *socket) close() {
-	s.stop(nil)
+	defer s.hub.sockets.Add(-1)
+	defer s.request.Memory.Close()
+	defer s.conn.CloseNow()
+	s.hub.unwatch(s)
 	for _, c := range s.channels {
 		c.leave()
 	}
@@ -204,31 +244,5 @@ func (s *socket) handle(m *message) {
 	}
 	if err != nil {
 		s.reply(m, "error", object{"reason": messageOf(err)})
-	}
-}
-
-// authenticate returns the socket's request with the present configuration and the identity of a token.
-func (s *socket) authenticate(token string) (r *api.Request, err error) {
-	r = new(s.request)
-	if r.Endpoint, err = api.Open(s.ctx, s.hub.host, s.request.Database); err != nil {
-		return nil, err
-	}
-	if r.Catalog.Database() != s.database {
-		return nil, errors.New("the database was replaced")
-	}
-	s.request.Endpoint = r.Endpoint // releases the old catalog
-	r.Identity, err = r.Authenticate(r.APIKey, token)
-	return r, err
-}
-
-// checkCredentials closes the socket if those of its handshake are no longer valid, and channels whose tokens are not.
-func (s *socket) checkCredentials() {
-	if _, err := s.authenticate(s.request.Bearer); err != nil {
-		s.stop(err)
-		return
-	}
-	valid := map[string]bool{s.request.Bearer: true}
-	for _, c := range s.channels {
-		valid[c.token] = valid[c.token] || c.authenticate() != nil
 	}
 }

@@ -105,6 +105,12 @@ func (c *channel) updatePresence(payload json.RawMessage) error {
 	case p.Event != "untrack":
 		return errMalformed
 	}
+	if state != nil && !c.tracked {
+		if err := c.socket.request.Memory.Charge(maxPresence); err != nil {
+			return err
+		}
+		c.tracked, c.bytes = true, c.bytes+maxPresence
+	}
 	h := c.socket.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -1,0 +1,156 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/knob"
+	"datapunk/server/identity"
+	"datapunk/server/web/acmecert"
+)
+
+// public is the state of the listener for an application's visitors.
+type public struct {
+	listeners    []net.Listener
+	certificates acmecert.Manager
+	domains      parsedSetting[[]string]
+	site         parsedSetting[string]
+}
+
+// listenPublic opens the addresses of datapunk.public_listen.
+func (n *Node) listenPublic() error {
+	for _, address := range splitList(knob.PublicListen.In(n.configuration)) {
+		l, err := n.network.Listen(strings.TrimPrefix(address, "*"))
+		if err != nil {
+			return fmt.Errorf("could not listen on the HOST:PORT of --public: %w", err)
+		}
+		n.public.listeners = append(n.public.listeners, l)
+	}
+	return nil
+}
+
+// PublicAddr is the first address of the public listener, for tests that ask for port 0.
+func (n *Node) PublicAddr() string { return n.public.listeners[0].Addr().String() }
+
+// publicCertificate falls back on the node's own certificate.
+func (n *Node) publicCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	own := n.Certificate() // waits for the start
+	if slices.Contains(n.acmeConfig().Domains, strings.ToLower(hello.ServerName)) {
+		if c, err := n.public.certificates.Certificate(hello); c != nil || err != nil {
+			return c, err
+		}
+	}
+	if own == nil {
+		return nil, errors.New("TLS is off")
+	}
+	return own, nil
+}
+
+// site implements web.Options.Site.
+func (n *Node) site() string {
+	directory, _ := n.public.site.get(n.pathOf(knob.PublicSite), n.checkSite) // datapunk.health has the error
+	return directory
+}
+
+// checkSite refuses a directory that would publish the node's own files.
+func (n *Node) checkSite(directory string) (string, error) {
+	resolved := func(path string) string {
+		path, _ = filepath.Abs(path)
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			path = target
+		}
+		return strings.TrimSuffix(path, "/") + "/"
+	}
+	if site, data := resolved(directory), resolved(n.options.Data); directory != "" && (strings.HasPrefix(data, site) || strings.HasPrefix(site, data)) {
+		return "", fmt.Errorf("%s overlaps the data directory, and is not served", directory)
+	}
+	return directory, nil
+}
+
+func (n *Node) acmeConfig() acmecert.Config {
+	c := n.configuration
+	domains, _ := n.public.domains.get(knob.ACMEDomains.In(c), acmecert.ParseDomains) // the setting has been validated
+	return acmecert.Config{Domains: domains, Directory: knob.ACMEDirectory.In(c), Email: knob.ACMEEmail.In(c), CAFile: n.pathOf(knob.ACMECAFile)}
+}
+
+// acmeCell has the keys in the store, so that they are replicated, encrypted and backed up with it.
+const acmeCell identity.Cell[acmecert.State] = "acme"
+
+// acmeStore implements acmecert.Store.
+type acmeStore struct{ s *service }
+
+func (a acmeStore) Load() (acmecert.State, error) { return acmeCell.Load(a.s.db) }
+
+func (a acmeStore) Update(ctx context.Context, change func(*acmecert.State)) error {
+	return acmeCell.Update(ctx, a.s.db, func(state *acmecert.State) error { change(state); return nil })
+}
+
+func (a acmeStore) AwaitReplicas(ctx context.Context) error {
+	if a.s.Member() == nil {
+		return nil
+	}
+	return clock.Sleep(ctx, a.s.clock, 3*acmecert.RefreshInterval)
+}
+
+// startCertificates keeps the public listener's certificates current, and on the leader renews them.
+func (s *service) startCertificates(ctx context.Context) {
+	if len(s.public.listeners) == 0 && len(s.acmeConfig().Domains) == 0 {
+		return
+	}
+	manager, store := &s.public.certificates, acmeStore{s}
+	_ = manager.Refresh(store) // before the first handshake; the loop tries again
+	s.work.Go(func() {
+		for clock.Sleep(ctx, s.clock, acmecert.RefreshInterval) == nil {
+			if config := s.acmeConfig(); len(config.Domains) > 0 && manager.Refresh(store) == nil && !s.engine.Follows() && !s.IsStandby() && s.fenced() == nil {
+				manager.Renew(ctx, config, store, s.clock, s.journal.Printf)
+			}
+		}
+	})
+}
+
+// addPublic adds rows only for what is configured.
+func (h *healthChecks) addPublic(n *Node) {
+	site, err := n.public.site.get(n.pathOf(knob.PublicSite), n.checkSite)
+	if err == nil && site != "" {
+		_, err = os.Stat(filepath.Join(site, "index.html"))
+	}
+	domains := n.acmeConfig().Domains
+	if err != nil {
+		h.add("public site", "warning", "%v", err).Remedy = "Set datapunk.public_site to a directory that has the built front end, and nothing else."
+	}
+	if len(n.public.listeners) == 0 {
+		if site != "" || len(domains) > 0 {
+			h.add("public listener", "warning", "off, so its site and certificates are not served").Remedy = "Start the node with --public."
+		}
+		return
+	}
+	for _, name := range domains {
+		h.addPublicCertificate(name, &n.public.certificates, n.clock.Now())
+	}
+}
+
+func (h *healthChecks) addPublicCertificate(name string, m *acmecert.Manager, now time.Time) {
+	const check, remedy = "public certificate", "Check that port 443 of that name reaches the public listener, and datapunk.acme_* on the leader. A restart of the leader tries again at once."
+	c, failure := m.Status(name)
+	switch {
+	case c == nil && failure == "":
+		h.add(check, "warning", "%s has none yet", name).Remedy = remedy
+	case c == nil:
+		h.add(check, "failing", "%s has none: %s", name, failure).Remedy = remedy
+	case now.After(c.Leaf.NotAfter):
+		h.add(check, "failing", "that of %s expired at %s. %s", name, c.Leaf.NotAfter.Format(time.RFC3339), failure).Remedy = remedy
+	case failure != "" || now.After(acmecert.RenewalTime(c).Add(time.Hour)):
+		h.add(check, "warning", "that of %s expires at %s, and was not renewed. %s", name, c.Leaf.NotAfter.Format(time.RFC3339), failure).Remedy = remedy
+	default:
+		h.add(check, "ok", "that of %s is valid until %s", name, c.Leaf.NotAfter.Format(time.RFC3339))
+	}
+}
