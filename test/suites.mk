@@ -135,7 +135,7 @@ migration: $(if $(filter file,$(origin BIN)),quick) ## from PostgreSQL 18 with e
 		$(GO) test -vet=off -count=1 -run Tutorials/from-postgresql ./test/manual'
 
 timescaledb: ## HISTORIES (2000) random histories from SEED, here and on the TimescaleDB at TIMESCALEDB_URL, and imports from it
-	HISTORIES=$(or $(HISTORIES),2000) $(GO) test -vet=off -count=1 -timeout 0 -run 'TestHistories|TestTimescaleDB' ./feature/analytics/timescaledb ./cmd/dbimport
+	HISTORIES=$(or $(HISTORIES),2000) $(GO) test -vet=off -count=1 -timeout 0 -run 'TestHistories|TestTimescaleDB|TestAPIIsComplete' ./feature/analytics/timescaledb ./cmd/dbimport
 
 levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibility levels, beside real servers (needs micromamba)
 	@test/levels.sh

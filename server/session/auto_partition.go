@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/knob"
 	"datapunk/server/admission"
 	"datapunk/server/partitions"
 	"datapunk/types"
@@ -58,7 +59,7 @@ func (x *execution) missesPartition() bool {
 }
 
 func (s *Session) noteDumped(n *pg.LockStmt) {
-	if s.Setting("application_name") != "pg_dump" {
+	if knob.ApplicationName.In(s) != "pg_dump" {
 		return
 	}
 	if c, err := s.snapshot(); err == nil {

@@ -59,7 +59,7 @@ func TestAPI(t *testing.T) {
 func TestAPIIsComplete(t *testing.T) {
 	url := os.Getenv("TIMESCALEDB_URL")
 	if url == "" {
-		t.Skip("set TIMESCALEDB_URL to compare with TimescaleDB")
+		t.Skip("make timescaledb runs this, with TIMESCALEDB_URL")
 	}
 	_, c := start(t)
 	peer := nodetest.Connect(t, url)

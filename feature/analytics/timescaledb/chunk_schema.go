@@ -86,7 +86,8 @@ func followChunks(s ext.Session, c *ext.DDLCommand) error {
 		if id.Class != desc.ClassRelation || after == nil {
 			continue
 		}
-		was, table, chunks := managerOf(c.Before, before), managerOf(c.After, after), []*desc.Relation{after}
+		was, table := managerOf(c.Before, before), managerOf(c.After, after)
+		var chunks []*desc.Relation
 		switch {
 		case was == nil && table != nil || was != nil && table == nil:
 			chunks = partition.Under(c.After, after).All

@@ -44,11 +44,11 @@ func wantResult(t *testing.T, result func() string, want string) {
 }
 
 func TestRetentionLocksOnlyItsChunks(t *testing.T) {
+	testsize.Slow(t)
 	simulation.Run(t, testRetentionLocksOnlyItsChunks)
 }
 
 func testRetentionLocksOnlyItsChunks(t *testing.T) {
-	testsize.Slow(t)
 	n, c := start(t)
 	c.Run(tenDays + "SET lock_timeout = '10ms'")
 	report, retention := n.As("postgres"), n.As("postgres")
@@ -100,10 +100,12 @@ func testRetentionLocksOnlyItsChunks(t *testing.T) {
 }
 
 // Readers whose transactions overlap cannot keep retention out for ever.
-func TestRetentionGetsItsTurn(t *testing.T) { simulation.Run(t, testRetentionGetsItsTurn) }
+func TestRetentionGetsItsTurn(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testRetentionGetsItsTurn)
+}
 
 func testRetentionGetsItsTurn(t *testing.T) {
-	testsize.Slow(t)
 	n, c := start(t)
 	c.Run(tenDays)
 	var readers sync.WaitGroup
@@ -249,10 +251,12 @@ func TestChunkGrants(t *testing.T) {
 		INSERT INTO plain VALUES (1) RETURNING has_table_privilege('bob', tableoid, 'SELECT')`, "f")
 }
 
-func TestCreationTime(t *testing.T) { simulation.Run(t, testCreationTime) }
+func TestCreationTime(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testCreationTime)
+}
 
 func testCreationTime(t *testing.T) {
-	testsize.Slow(t)
 	_, c := start(t)
 	c.Run("CREATE TABLE m (n int) WITH (tsdb.hypertable, tsdb.partition_column = n, tsdb.chunk_interval = 10)")
 	for _, key := range []string{"20", "10", "0"} {

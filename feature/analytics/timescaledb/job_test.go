@@ -26,10 +26,12 @@ func TestScheduleInZone(t *testing.T) {
 	}
 }
 
-func TestJobOptions(t *testing.T) { simulation.Run(t, testJobOptions) }
+func TestJobOptions(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testJobOptions)
+}
 
 func testJobOptions(t *testing.T) {
-	testsize.Slow(t)
 	n, c := start(t)
 	alice := n.As("alice")
 	alice.Run(`CREATE PROCEDURE slow(int, jsonb) LANGUAGE sql AS 'SELECT pg_sleep(20)'; CREATE FUNCTION broken(int, jsonb) RETURNS int RETURN 1 / ($1 - $1);
@@ -51,10 +53,12 @@ func testJobOptions(t *testing.T) {
 	c.Await(states, "Paused", "Scheduled")
 }
 
-func TestNextStartKeepsSchedule(t *testing.T) { simulation.Run(t, testNextStartKeepsSchedule) }
+func TestNextStartKeepsSchedule(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testNextStartKeepsSchedule)
+}
 
 func testNextStartKeepsSchedule(t *testing.T) {
-	testsize.Slow(t)
 	_, c := start(t)
 	c.Run(`CREATE TABLE origin AS SELECT now() AS at; CREATE TABLE runs (job int, at timestamptz);
 		CREATE PROCEDURE record(int, jsonb) LANGUAGE sql AS 'INSERT INTO public.runs VALUES ($1, now())';
@@ -90,10 +94,12 @@ func TestRemovingAnothersPolicy(t *testing.T) {
 	n.As("bob").Fails("SELECT remove_retention_policy('m', if_exists => true)", "must be owner")
 }
 
-func TestRetryDelaysNoRun(t *testing.T) { simulation.Run(t, testRetryDelaysNoRun) }
+func TestRetryDelaysNoRun(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testRetryDelaysNoRun)
+}
 
 func testRetryDelaysNoRun(t *testing.T) {
-	testsize.Slow(t)
 	_, c := start(t)
 	c.Run(`CREATE FUNCTION broken(int, jsonb) RETURNS int RETURN 1 / ($1 - $1);
 		SELECT alter_job(add_job('broken', '20 s'), max_retries => -1, retry_period => '5 min')`)
@@ -101,10 +107,12 @@ func testRetryDelaysNoRun(t *testing.T) {
 	c.Want("SELECT total_failures FROM timescaledb_information.job_stats", "3")
 }
 
-func TestStartBeforeCommit(t *testing.T) { simulation.Run(t, testStartBeforeCommit) }
+func TestStartBeforeCommit(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, testStartBeforeCommit)
+}
 
 func testStartBeforeCommit(t *testing.T) {
-	testsize.Slow(t)
 	_, c := start(t)
 	c.Run(`BEGIN; CREATE PROCEDURE work(int, jsonb) LANGUAGE sql AS 'SELECT 1';
 		SELECT add_job('work', '1 day'), add_job('work', '1 day', initial_start => now()), add_job('work', '1 day', initial_start => now() - interval '1 hour');
