@@ -7,9 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -37,9 +37,9 @@ type functionOptions struct {
 	StaticFiles []string `toml:"static_files"`
 }
 
-// functionTree is the folder above the project's, from which functions may import.
+// functionTree is the project's root: the folder above that of config.toml.
 type functionTree struct {
-	fs.FS
+	openTree
 	project string
 }
 
@@ -49,7 +49,7 @@ func (p *Project) Deploy(ctx context.Context, config *pgx.ConnConfig, o DeployOp
 	if err != nil {
 		return err
 	}
-	tree := functionTree{os.DirFS(filepath.Dir(folder)), filepath.Base(folder)}
+	tree := functionTree{openTree(filepath.Dir(folder)), filepath.Base(folder)}
 	functions, err := p.functions(tree)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (p *Project) Deploy(ctx context.Context, config *pgx.ConnConfig, o DeployOp
 	if len(o.Only) == 0 {
 		o.Only = all
 	}
-	steps, err := secretSteps(o.EnvFile)
+	steps, err := secretSteps(o.EnvFile, out)
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (t functionTree) deployment(name string, o functionOptions) (step, error) {
 	importMap := cmp.Or(o.ImportMap, t.first(own+"/deno.json", own+"/deno.jsonc", own+"/import_map.json",
 		"functions/import_map.json", "functions/deno.json", "functions/deno.jsonc"))
 	entrypoint = path.Join(t.project, entrypoint)
-	b, files := &bundle{root: t, files: map[string]any{}}, []string{entrypoint}
+	b, files := &bundle{root: t.openTree, files: map[string]any{}}, []string{entrypoint}
 	if importMap != "" {
 		importMap = path.Join(t.project, importMap)
 		files = append(files, importMap)
@@ -158,10 +158,21 @@ func (t functionTree) deployment(name string, o functionOptions) (step, error) {
 		}
 	}
 	err := b.addFolder(path.Dir(entrypoint))
-	return step{"function " + name, "SELECT pg_datapunk.deploy_function($1, $2, $3, $4, $5)", []any{name, b.files, entrypoint, importMap, o.VerifyJWT}}, err
+	stored, rename := b.underCommonFolder()
+	if importMap != "" {
+		importMap = rename(importMap)
+	}
+	return step{"function " + name, "SELECT pg_datapunk.deploy_function($1, $2, $3, $4, $5)", []any{name, stored, rename(entrypoint), importMap, o.VerifyJWT}}, err
 }
 
-func secretSteps(file string) (steps []step, err error) {
+var (
+	// providedVariables are set by the node. A file has those of another server.
+	providedVariables = []string{"SUPABASE_URL", "SUPABASE_ANON_KEY", "SUPABASE_SERVICE_ROLE_KEY", "SUPABASE_PUBLISHABLE_KEYS", "SUPABASE_SECRET_KEYS"}
+	// variableReference matches what godotenv expands.
+	variableReference = regexp.MustCompile(`\$\{?([A-Z0-9_]+)`)
+)
+
+func secretSteps(file string, out io.Writer) (steps []step, err error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -169,11 +180,23 @@ func secretSteps(file string) (steps []step, err error) {
 	if err != nil {
 		return nil, err
 	}
+	// godotenv expands an undefined variable to nothing, which would shorten a password with a $. So each starts as a NUL, which no text has.
+	var undefined strings.Builder
+	for _, match := range variableReference.FindAllStringSubmatch(text, -1) {
+		undefined.WriteString(match[1] + "='\x00'\n")
+	}
+	marked, _ := godotenv.Unmarshal(undefined.String() + text + "\n") // fails like the next
 	secrets, err := godotenv.Unmarshal(text + "\n")
 	if _, nameless := secrets[""]; err != nil || nameless { // the error would quote secrets
 		return nil, fmt.Errorf("%s has a line that is not NAME=value, or an unclosed quote", file)
 	}
 	for _, name := range slices.Sorted(maps.Keys(secrets)) {
+		if slices.Contains(providedVariables, name) {
+			fmt.Fprintf(out, "skipped secret %s, which the node provides\n", name)
+			continue
+		} else if strings.Contains(marked[name], "\x00") {
+			return nil, fmt.Errorf("%s: the value of %s has a $ before a name that no earlier line defines; put the value in single quotes", file, name)
+		}
 		steps = append(steps, step{"secret " + name, "SELECT pg_datapunk.set_function_secret($1, $2)", []any{name, secrets[name]}})
 	}
 	return steps, nil

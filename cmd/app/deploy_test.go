@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"datapunk/cmd/app"
 	_ "datapunk/feature/app/functions"
 	"datapunk/internal/testsize"
+	"datapunk/server/nodetest"
 )
 
 func TestDeploy(t *testing.T) {
@@ -29,10 +31,14 @@ func TestDeploy(t *testing.T) {
 		folder+"a/.env.local", "", folder+".env", "", folder+"_shared/cors.ts", "", folder+"_shared/unused.ts", "", "lib/types.ts", "",
 		folder+"b/main.ts", "", folder+"b/deno.json", `{"imports": {"v/": "../../../vendor/"}}`, "vendor/x/y.js", "", "supabase/mail.html", "", folder+"off/index.ts", "",
 		"supabase/config.toml", "functions.off.enabled = false\n[functions.b]\nverify_jwt = false\nentrypoint = './functions/b/main.ts'\nstatic_files = ['./*.html']",
-		"secrets", "\ufeff# a comment\r\nexport A=1\r\nB=\"two\\nlines\"\r\nC='$A #'", "broken", "A=1\nhunter2")
+		"secrets", "\ufeff# a comment\r\nexport A=1\r\nB=\"two\\nlines\"\r\nC='$A #'\r\nD=${A}2\r\nSUPABASE_URL=http://kong", "broken", "A=1\nhunter2", "dollar", "A=pass$WORD")
+	for link, target := range map[string]string{"a/loop": ".", "a/node_modules": "../../../vendor"} {
+		nodetest.Must(t, os.Symlink(target, filepath.Join(p.folder, folder, link)))
+	}
+	deploy(app.DeployOptions{EnvFile: filepath.Join(p.folder, "dollar")}, "the value of A has a $")
 	deploy(app.DeployOptions{EnvFile: filepath.Join(p.folder, "broken")}, "error: broken has a line that is not NAME=value")
-	deploy(app.DeployOptions{EnvFile: filepath.Join(p.folder, "secrets")}, "deployed secret C\ndeployed function a\ndeployed function b\n")
-	p.Want("SELECT jsonb_object_agg(name, value) FROM datapunk_functions.secrets", `{"A": "1", "B": "two\nlines", "C": "$A #"}`)
+	deploy(app.DeployOptions{EnvFile: filepath.Join(p.folder, "secrets")}, "deployed secret D\ndeployed function a\ndeployed function b\n")
+	p.Want("SELECT jsonb_object_agg(name, value) FROM datapunk_functions.secrets", `{"A": "1", "B": "two\nlines", "C": "$A #", "D": "12"}`)
 	p.Want(`SELECT name, verify_jwt, import_map, string_agg(replace(path, 'supabase/functions/', ''), ' ' ORDER BY path COLLATE "C")
 		FROM datapunk_functions.functions, jsonb_object_keys(files) path GROUP BY 1, 2, 3 ORDER BY 1`,
 		"a|t|NULL|lib/types.ts _shared/cors.ts a/index.ts a/logo.png", "b|f|supabase/functions/b/deno.json|b/deno.json b/main.ts supabase/mail.html vendor/x/y.js")
@@ -43,4 +49,10 @@ func TestDeploy(t *testing.T) {
 	p.write("supabase/config.toml", "")
 	deploy(app.DeployOptions{Only: []string{"off"}, Prune: true}, "deployed function off\ndropped function b\n")
 	p.Want("SELECT name FROM datapunk.edge_functions", "a", "off")
+
+	p.write("apps/web/supabase/functions/m/index.ts", `import "../../../../../lib/types.ts"; read("../../../../../secrets")`, "apps/web/supabase/config.toml", "")
+	p.folder = filepath.Join(p.folder, "apps/web")
+	deploy(app.DeployOptions{}, "deployed function m")
+	p.Want("SELECT entrypoint, array(SELECT jsonb_object_keys(files)) FROM datapunk_functions.functions WHERE name = 'm'",
+		"apps/web/supabase/functions/m/index.ts|{lib/types.ts,apps/web/supabase/functions/m/index.ts}")
 }
