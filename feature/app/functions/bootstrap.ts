@@ -1,5 +1,6 @@
 // The main module of a worker. It adapts Deno to what functions expect of Supabase's runtime, and imports the function.
 import { writeSync } from "node:fs";
+import { type IncomingMessage, Server } from "node:http";
 import { pathToFileURL } from "node:url";
 import { format } from "node:util";
 
@@ -46,12 +47,16 @@ addEventListener("unhandledrejection", (event) => {
   event.preventDefault();
   console.error(event.reason);
 });
+addEventListener("error", (event) => {
+  event.preventDefault();
+  console.error(event.error);
+});
 
 const remoteAddr: Deno.NetAddr = { transport: "tcp", hostname: "0.0.0.0", port: 0 };
 const denoServe = Deno.serve;
 
 type Handler = (request: Request, info: Deno.ServeHandlerInfo<Deno.NetAddr>) => Response | Promise<Response>;
-type Options = Pick<Deno.ServeOptions, "onError" | "signal"> & { handler?: Handler };
+type Options = Pick<Deno.ServeOptions, "onError" | "signal"> & { handler?: Handler; onListen?(address: Deno.NetAddr): void };
 
 function logError(error: unknown) {
   console.error(error);
@@ -60,19 +65,38 @@ function logError(error: unknown) {
 
 /** Deno.serve on the worker's socket, whatever port is asked for. */
 function serve(first: Handler | Options, second?: Handler | Options) {
-  const { handler, onError = logError, signal } = [first, second].reduce<Options>((all, a) => ({ ...all, ...(typeof a === "function" ? { handler: a } : a) }), {});
+  const { handler, onError = logError, onListen, signal } = [first, second].reduce<Options>((all, a) => ({ ...all, ...(typeof a === "function" ? { handler: a } : a) }), {});
   if (!handler) throw new TypeError("Deno.serve needs a handler");
-  const server = denoServe({ path: start.socket, onError, signal, onListen() {} }, (request, info) =>
+  const server = denoServe({ path: start.socket, onError, signal, onListen: () => onListen?.(remoteAddr) }, (request, info) =>
     handler(request, {
       remoteAddr,
       get completed() {
         return info.completed;
       },
     }));
-  ready = true;
-  setTimeout(heartbeat); // after the rest of the module, which may fail
+  setReady();
   return server;
 }
+
+function setReady() {
+  ready = true;
+  setTimeout(heartbeat); // after the rest of the module, which may fail
+}
+
+// The servers of node:http, as Express has them, also listen on the worker's socket. They expect a path as a request's URL.
+const nodeListen = Server.prototype.listen as (this: Server, path: string, listener?: unknown) => Server;
+Server.prototype.listen = function (this: Server, ...args: unknown[]) {
+  for (const event of ["request", "upgrade"]) {
+    if (event === "request" || this.listenerCount(event) > 0) {
+      this.prependListener(event, (request: IncomingMessage) => {
+        request.url = request.url?.replace(/^http:\/\/[^/]*/, "");
+        Object.defineProperty(request.socket, "remoteAddress", { value: remoteAddr.hostname, configurable: true });
+      });
+    }
+  }
+  this.keepAliveTimeout = 0; // the node may be about to use an idle connection
+  return nodeListen.call(this.once("listening", setReady), start.socket, args.find((a) => typeof a === "function"));
+};
 
 /** A listener for the standard library's older serve. Each request is a connection of its own, which serveHttp unwraps. */
 function listen() {
@@ -118,7 +142,16 @@ function fetchLocally(input: RequestInfo | URL, init?: RequestInit) {
   return denoFetch(input instanceof Request ? new Request(local, input) : local, init);
 }
 
-for (const [name, value] of Object.entries({ serve, listen, serveHttp: (conn: RequestConn) => conn })) Object.defineProperty(Deno, name, { value });
+const denoCreateHttpClient = Deno.createHttpClient;
+
+/** Refuses a proxy, whose address Deno does not check. */
+function createHttpClient(options: Deno.CreateHttpClientOptions) {
+  const own = { ...options };
+  if (own.proxy) throw new Deno.errors.NotCapable("an Edge Function cannot choose its HTTP proxy");
+  return denoCreateHttpClient(own);
+}
+
+for (const [name, value] of Object.entries({ serve, listen, serveHttp: (conn: RequestConn) => conn, createHttpClient })) Object.defineProperty(Deno, name, { value });
 Object.assign(globalThis, { fetch: fetchLocally, EdgeRuntime: { waitUntil } });
 
 try {

@@ -28,10 +28,14 @@ func start(t *testing.T, settings ...string) *app {
 	return a
 }
 
-func startWithDeno(t *testing.T, settings ...string) *app {
+func needDeno(t *testing.T) {
 	if _, err := exec.LookPath("deno"); err != nil {
 		t.Skip("needs Deno: make functions")
 	}
+}
+
+func startWithDeno(t *testing.T, settings ...string) *app {
+	needDeno(t)
 	t.Parallel()
 	return start(t, settings...)
 }

@@ -7,7 +7,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"datapunk/ext"
 	"datapunk/feature/app/api"
@@ -145,7 +144,7 @@ func setSecret(s ext.Session, args ext.Row) error {
 	switch name := args.Text(0); {
 	case !secretName.MatchString(name):
 		return invalid("invalid variable name").WithHint("Use letters, digits and underscores.")
-	case slices.Contains(proxyVariables, strings.ToUpper(name)):
+	case slices.Contains(proxyVariables, name):
 		return invalid("variable %s is reserved", name)
 	case len(args.Text(1)) > maxSecretBytes:
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a secret can have at most %d kB", maxSecretBytes>>10)

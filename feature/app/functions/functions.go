@@ -7,7 +7,7 @@
 //	F2  A worker may use only the files of its own temporary directory, and starts no program.
 //	F3  It reaches other servers as datapunk.outbound_allow says, and its database's API without the network. So it cannot connect
 //	    to the SQL port, which may trust loopback.
-//	F4  It ends with the node, since it exits when its standard input is closed.
+//	F4  It ends with the node, since it exits when its standard input is closed. Linux also kills it.
 package functions
 
 import (

@@ -25,13 +25,14 @@ type node struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	logs    logs
+	sweep   sync.Once
 
 	starts, kills atomic.Int64
 
 	mu      sync.Mutex
 	workers map[*worker]bool
 	serving map[target]*worker // those that take new requests
-	changed chan struct{}      // closed and replaced when a worker ends
+	changed chan struct{}      // closed and replaced when a worker ends or becomes idle
 }
 
 func start(h ext.Host) (any, error) {
@@ -74,7 +75,7 @@ func (n *node) acquire(ctx context.Context, r *api.Request, t target, v version,
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, api.Errorf(http.StatusServiceUnavailable, "BOOT_ERROR", "all %s are busy", workersSetting)
+			return nil, errBusy
 		}
 	}
 }
@@ -97,8 +98,15 @@ func (n *node) tryAcquire(r *api.Request, t target, v version, env *environment)
 	if err != nil {
 		return nil, nil, err
 	}
-	if int64(len(n.workers)) >= number(n.host, workersSetting) {
-		n.retireOldest()
+	// A function that calls another one holds a worker, so it must not wait for a busy one.
+	limit, nested := number(n.host, workersSetting), r.HTTP.Context().Value(nestedKey{}) != nil
+	if nested {
+		limit *= 2
+	}
+	if int64(len(n.workers)) >= limit {
+		if !n.makeRoom(!nested) {
+			return nil, nil, errBusy
+		}
 		return nil, n.changed, nil
 	}
 	w := newWorker(n, t, v, r)
@@ -108,25 +116,30 @@ func (n *node) tryAcquire(r *api.Request, t target, v version, env *environment)
 	return w, nil, nil
 }
 
-// retireOldest makes room, unless a retired worker is about to. A busy worker is retired too, or it could keep its place for ever.
-func (n *node) retireOldest() {
+// makeRoom retires the least recently used worker, unless a retired one is about to end, and reports whether to wait.
+// A patient request also retires a busy worker, which could otherwise keep its place for ever.
+func (n *node) makeRoom(patient bool) bool {
 	var oldest *worker
 	for w := range n.workers {
 		if n.serving[w.target] != w {
-			if w.requests == 0 && w.tasks.Load() == 0 {
-				return
+			if !w.isBusy() {
+				return true
 			}
 		} else if oldest == nil || w.evictedBefore(oldest) {
 			oldest = w
 		}
 	}
-	if oldest != nil {
+	if oldest != nil && (patient || !oldest.isBusy()) {
 		n.retire(oldest)
+		return true
 	}
+	return patient
 }
 
+func (w *worker) isBusy() bool { return w.requests > 0 || w.tasks.Load() > 0 }
+
 func (w *worker) evictedBefore(other *worker) bool {
-	if busy, otherBusy := w.requests > 0 || w.tasks.Load() > 0, other.requests > 0 || other.tasks.Load() > 0; busy != otherBusy {
+	if busy, otherBusy := w.isBusy(), other.isBusy(); busy != otherBusy {
 		return otherBusy
 	}
 	return w.used.Before(other.used)
@@ -147,6 +160,28 @@ func (n *node) release(w *worker, timedOut bool) {
 	if w.used = n.host.Now(); timedOut {
 		n.retire(w)
 	}
+	if !w.isBusy() {
+		n.wake()
+	}
+}
+
+func (n *node) tasksDone() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.wake()
+}
+
+// wake lets the waiting requests try again. The caller holds the mutex.
+func (n *node) wake() {
+	close(n.changed)
+	n.changed = make(chan struct{})
+}
+
+// withdraw retires a worker whose process is ending, before its files are removed.
+func (n *node) withdraw(w *worker) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.retire(w)
 }
 
 // isDone reports whether a worker has no more work, and retires it then.
@@ -171,6 +206,5 @@ func (n *node) remove(w *worker) {
 	defer n.mu.Unlock()
 	n.retire(w)
 	delete(n.workers, w)
-	close(n.changed)
-	n.changed = make(chan struct{})
+	n.wake()
 }

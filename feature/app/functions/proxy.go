@@ -22,6 +22,9 @@ import (
 // apiHost stands for the node in the requests that bootstrap.ts redirects from SUPABASE_URL.
 const apiHost = "api.datapunk.invalid"
 
+// nestedKey marks the context of a request that a function has sent to the node.
+type nestedKey struct{}
+
 // proxy is the HTTP proxy of one worker, for its requests and the download of its modules. It keeps F3.
 type proxy struct {
 	worker        *worker
@@ -89,7 +92,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serveAPI passes a request to the routes of the worker's database, as if it had come to SUPABASE_URL.
 func (p *proxy) serveAPI(w http.ResponseWriter, r *http.Request) {
-	local := r.Clone(r.Context())
+	local := r.Clone(context.WithValue(r.Context(), nestedKey{}, true))
 	local.Header.Del("Proxy-Authorization")
 	local.URL = &url.URL{Path: "/db/" + p.worker.databaseName + r.URL.Path, RawPath: "/db/" + url.PathEscape(p.worker.databaseName) + r.URL.EscapedPath(),
 		RawQuery: r.URL.RawQuery}

@@ -1,8 +1,6 @@
 package functions
 
 import (
-	"cmp"
-	_ "embed"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,37 +9,10 @@ import (
 	"strings"
 )
 
-//go:embed bootstrap.ts
-var bootstrap []byte
-
-// directory has the files of one worker.
-type directory string
-
-func (d directory) bootstrap() string { return filepath.Join(string(d), "bootstrap.ts") }
-func (d directory) source() string    { return filepath.Join(string(d), "source") }
-func (d directory) temporary() string { return filepath.Join(string(d), "tmp") }
-func (d directory) socket() string    { return filepath.Join(string(d), "socket") }
-
-func newDirectory(b *bundle) (directory, error) {
-	name, err := os.MkdirTemp("", "datapunk-function-")
-	if err != nil {
-		return "", err
-	}
-	d := directory(name)
-	err = cmp.Or(os.WriteFile(d.bootstrap(), bootstrap, 0o600), os.Mkdir(d.temporary(), 0o700))
-	for file, content := range b.files {
-		file = filepath.Join(d.source(), file)
-		err = cmp.Or(err, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, content, 0o600))
-	}
-	if err != nil {
-		_ = os.RemoveAll(name)
-	}
-	return d, err
-}
-
 var (
-	// proxyVariables are hidden from a function, whose libraries would try to connect to the proxy by themselves.
-	proxyVariables = []string{"HTTP_PROXY", "HTTPS_PROXY"}
+	// proxyVariables decide whether Deno uses the proxy; REQUEST_METHOD marks a CGI program, which does not. A function can neither
+	// change nor see them. Its libraries would try to connect to the proxy by themselves.
+	proxyVariables = strings.Fields("HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY http_proxy https_proxy all_proxy no_proxy REQUEST_METHOD")
 	// inherited variables of the node say where packages come from, and which certificates are trusted.
 	inherited = []string{"NPM_CONFIG_REGISTRY", "JSR_URL", "DENO_CERT", "SSL_CERT_FILE", "SSL_CERT_DIR"}
 )
@@ -63,12 +34,9 @@ func (w *worker) command(deno string, b *bundle, proxyURL string) *exec.Cmd {
 		args = append(args, "--no-config", "--import-map="+importMap)
 	}
 	cmd := exec.Command(deno, append(args, d.bootstrap())...)
-	cmd.Dir = d.source()
+	cmd.Dir, cmd.SysProcAttr = filepath.Join(d.source(), path.Dir(b.entrypoint)), endWithThread()
 	cmd.Env = []string{"NO_COLOR=1", "TZ=UTC", "DENO_NO_UPDATE_CHECK=1", "DENO_NO_PACKAGE_JSON=1", "DENO_TLS_CA_STORE=system,mozilla",
-		"HOME=" + d.temporary(), "TMPDIR=" + d.temporary(), "DENO_DIR=" + moduleCache(d)}
-	for _, name := range proxyVariables {
-		cmd.Env = append(cmd.Env, name+"="+proxyURL)
-	}
+		"HOME=" + d.temporary(), "TMPDIR=" + d.temporary(), "DENO_DIR=" + d.cache(), "HTTP_PROXY=" + proxyURL, "HTTPS_PROXY=" + proxyURL}
 	for _, name := range inherited {
 		if value, found := os.LookupEnv(name); found {
 			cmd.Env = append(cmd.Env, name+"="+value)
@@ -82,15 +50,4 @@ func permissionList(paths ...string) string {
 		paths[i] = strings.ReplaceAll(paths[i], ",", ",,")
 	}
 	return strings.Join(paths, ",")
-}
-
-// moduleCache returns where downloaded modules are kept. Without a cache directory, they last as long as the worker.
-func moduleCache(d directory) string {
-	if name := os.Getenv("DENO_DIR"); name != "" {
-		return name
-	}
-	if name, err := os.UserCacheDir(); err == nil && os.MkdirAll(filepath.Join(name, "datapunk"), 0o700) == nil {
-		return filepath.Join(name, "datapunk", "deno")
-	}
-	return filepath.Join(string(d), "modules")
 }

@@ -1,6 +1,7 @@
 package functions
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"datapunk/feature/app/api"
@@ -24,6 +26,7 @@ var (
 	errNotFound = api.Errorf(http.StatusNotFound, "NOT_FOUND", "Requested function was not found")
 	errTimeout  = api.Errorf(http.StatusGatewayTimeout, "IDLE_TIMEOUT", "the function exceeded %s", timeoutSetting)
 	errBoot     = api.Errorf(http.StatusServiceUnavailable, "BOOT_ERROR", "Function failed to start (please check logs)")
+	errBusy     = api.Errorf(http.StatusServiceUnavailable, "BOOT_ERROR", "all %s are busy", workersSetting)
 	errWorker   = api.Errorf(http.StatusInternalServerError, "WORKER_ERROR", "Function exited due to an error (please check logs)")
 )
 
@@ -46,6 +49,13 @@ func serve(w http.ResponseWriter, r *api.Request) error {
 	}
 	v, n, began := versionOf(r.Endpoint, d, c.environment), nodeOf(r.Host), r.Host.Now()
 	request := r.Gate.Extend(maxBody)
+	if request.ContentLength > 0 { // a client that is still sending may lose an early response
+		body, err := r.Memory.ReadAll(request.Body)
+		if err != nil {
+			return err
+		}
+		request.Body = io.NopCloser(bytes.NewReader(body))
+	}
 	ctx, cancel := context.WithTimeoutCause(request.Context(), v.timeout, errTimeout)
 	defer cancel()
 	worker, err := n.acquire(ctx, r, target{r.Catalog.Database(), name}, v, c.environment)
@@ -136,8 +146,41 @@ func (w *worker) explain(ctx context.Context, cause error) error {
 func newWorkerTransport(socket string) *http.Transport {
 	return &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, MaxResponseHeaderBytes: 64 << 10,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", socket)
+			conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
+			if err != nil {
+				return nil, err
+			}
+			return &workerConn{Conn: conn, readEnded: make(chan struct{})}, nil
 		}}
+}
+
+// workerConn delays a write error until all has been read. Deno closes the connection if a function answers without reading its
+// request, and http.Transport would report the broken pipe in place of the response.
+type workerConn struct {
+	net.Conn
+	readEnded chan struct{}
+	once      sync.Once
+}
+
+func (c *workerConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if err != nil {
+		<-c.readEnded
+	}
+	return n, err
+}
+
+func (c *workerConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err != nil {
+		c.once.Do(func() { close(c.readEnded) })
+	}
+	return n, err
+}
+
+func (c *workerConn) Close() error {
+	c.once.Do(func() { close(c.readEnded) })
+	return c.Conn.Close()
 }
 
 // writeError lets any page read the refusal, since the function that would decide has not answered.

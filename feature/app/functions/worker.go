@@ -9,9 +9,9 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -103,10 +103,12 @@ func (w *worker) execute(deno string, env *environment) error {
 	if cancel(); err != nil {
 		return err
 	}
-	if w.dir, err = newDirectory(b); err != nil {
+	w.node.sweep.Do(removeAbandoned)
+	var remove func()
+	if w.dir, remove, err = newDirectory(b); err != nil {
 		return err
 	}
-	defer os.RemoveAll(string(w.dir))
+	defer remove()
 	w.transport = newWorkerTransport(w.dir.socket())
 	defer w.transport.CloseIdleConnections()
 	p, err := startProxy(w, env.APIURL)
@@ -120,6 +122,9 @@ func (w *worker) execute(deno string, env *environment) error {
 			defer revoke()
 			w.keys[role], variables[variable] = key, key
 		}
+	}
+	for role, variable := range map[string]string{"anon": "SUPABASE_PUBLISHABLE_KEYS", "service_role": "SUPABASE_SECRET_KEYS"} {
+		variables[variable] = fmt.Sprintf(`{"default":%q}`, w.keys[role])
 	}
 	maps.Copy(variables, env.Secrets)
 	return w.runProcess(w.command(deno, b, p.url), startMessage{Entrypoint: filepath.Join(w.dir.source(), b.entrypoint), Socket: w.dir.socket(),
@@ -148,6 +153,8 @@ func (w *worker) runProcess(cmd *exec.Cmd, start startMessage) error {
 	if err != nil {
 		return err
 	}
+	runtime.LockOSThread() // see endWithThread
+	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -165,6 +172,7 @@ func (w *worker) runProcess(cmd *exec.Cmd, start startMessage) error {
 		close(exited)
 	}()
 	stopped, err := w.supervise(cmd.Process.Pid, exited)
+	w.node.withdraw(w)
 	_ = cmd.Process.Kill() // it may have ended
 	switch <-exited; {
 	case stopped:
@@ -195,7 +203,9 @@ func (w *worker) receive(line []byte, setReady func()) {
 	case report.Level != "":
 		w.log(report.Level, report.Message)
 	default:
-		w.tasks.Store(report.Tasks)
+		if w.tasks.Swap(report.Tasks) > 0 && report.Tasks == 0 {
+			w.node.tasksDone()
+		}
 		if w.heartbeats.Add(1); report.Ready {
 			setReady()
 		}

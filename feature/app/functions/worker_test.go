@@ -49,6 +49,61 @@ func TestRequests(t *testing.T) {
 	}
 }
 
+func TestEntryPoints(t *testing.T) {
+	a := startWithDeno(t)
+	a.deploy("node", `import http from "node:http";
+		let state = "";
+		http.createServer((q, r) => r.end([state, q.url, q.socket.remoteAddress].join(" "))).listen(3000, "0.0.0.0", () => state = "listening")`)
+	a.want("200 | listening /node/x?y 0.0.0.0", "GET node/x?y", "")
+	// As Oak does it.
+	a.deploy("oak", `let listening;
+		Deno.serve({ port: 8000, onListen: () => listening = true, handler: () => Response.json([listening]) })`)
+	a.want("200 | [true]", "GET oak", "")
+	a.Run(`SELECT datapunk.deploy_function('files', '{"f/index.ts": "Deno.serve(async () => new Response(await Deno.readFile(\"./book\")))", "f/book": "pages"}', 'f/index.ts')`)
+	a.want("200 | pages", "GET files", "")
+}
+
+func TestResponseBeforeTheRequestIsRead(t *testing.T) {
+	a := startWithDeno(t)
+	a.deploy("f", `Deno.serve(() => new Response("refused", { status: 403 }))`)
+	for range 20 {
+		a.want("403 | refused", "POST f", strings.Repeat("x", 2<<20))
+	}
+}
+
+func TestFunctionsCallFunctionsWhileAllWorkersAreBusy(t *testing.T) {
+	a := startWithDeno(t, "datapunk.function_workers=1", "datapunk.function_timeout=1min")
+	for name, next := range map[string]string{"a": "b", "b": "c"} {
+		a.deploy(name, `Deno.serve((r) => fetch(Deno.env.get("SUPABASE_URL") + "/functions/v1/`+next+`",
+			{ headers: { apikey: JSON.parse(Deno.env.get("SUPABASE_SECRET_KEYS")).default } }))`)
+	}
+	a.deploy("c", `Deno.serve(() => new Response("last"))`)
+	a.want("200 | last", "GET b", "")
+	a.want("503 | function_workers are busy", "GET a", "")
+}
+
+func TestWaitingRequestGetsTheFirstIdleWorkersPlace(t *testing.T) {
+	a := startWithDeno(t, "datapunk.function_workers=2", "datapunk.function_timeout=50s")
+	var streams []*io.PipeWriter
+	for _, name := range []string{"first", "second"} {
+		a.deploy(name, `Deno.serve((r) => new Response(r.body))`)
+		in, out := io.Pipe()
+		defer out.Close()
+		go io.WriteString(out, "x")
+		response, err := a.send("POST "+name, in)
+		nodetest.Must(t, err)
+		defer response.Body.Close()
+		streams = append(streams, out)
+	}
+	a.deploy("third", `Deno.serve(() => new Response())`)
+	var client sync.WaitGroup
+	client.Go(func() { a.want("200", "GET third", "") })
+	a.Await("SELECT name FROM datapunk.edge_functions WHERE state = 'running'", "second")
+	streams[1].Close()
+	client.Wait()
+	a.Want("SELECT count(*) FROM datapunk.function_logs WHERE name = 'first' AND level = 'request'", "0")
+}
+
 func TestStreams(t *testing.T) {
 	a := startWithDeno(t)
 	a.deploy("f", `Deno.serve((r) => {
@@ -130,6 +185,21 @@ func TestSandbox(t *testing.T) {
 	a.Want("SELECT count(*) FROM datapunk.health WHERE detail ~ 'static.* has failed to start'", "1")
 }
 
+func TestProxyCannotBeAvoided(t *testing.T) {
+	private := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a function has reached a private server") }))
+	t.Cleanup(private.Close)
+	url := strings.Replace(private.URL, "127.0.0.1", "localhost", 1)
+	a := startWithDeno(t, "datapunk.outbound_allow=*")
+	a.Fails("SELECT datapunk.set_function_secret('NO_PROXY', '*')", "reserved")
+	a.deploy("f", `for (const [name, value] of Object.entries({ NO_PROXY: "*", no_proxy: "*", ALL_PROXY: "`+url+`", REQUEST_METHOD: "GET" })) {
+			try { Deno.env.set(name, value) } catch {}
+		}
+		Deno.serve(async (r) => fetch("`+url+`", r.method === "PUT" ? { client: Deno.createHttpClient({ proxy: { url: "`+url+`" } }) } : {}))`)
+	a.want("500", "GET f", "")
+	a.want("500", "PUT f", "")
+	a.awaitLog("error", "cannot choose its HTTP proxy")
+}
+
 func TestLimits(t *testing.T) {
 	a := startWithDeno(t, "datapunk.function_memory=128MB", "datapunk.function_cpu_time=1s", "datapunk.function_workers=2", "datapunk.http_max_body=1kB")
 	a.deploy("f", `Deno.serve(async (r) => { await eval("(async () => {" + await r.text() + "})()"); return new Response("done") })`)
@@ -147,6 +217,7 @@ func TestLimits(t *testing.T) {
 	}
 	a.want("200", "POST f", `Promise.reject(new Error("stray"))`)
 	a.awaitLog("error", "stray")
+	a.want("200 | done", "POST f", `setTimeout(() => { throw new Error("in a timer") }); await new Promise((done) => setTimeout(done, 1))`)
 	a.want("200", "POST f", `for (let i = 0; i < 3000; i++) console.log(i, "\0" + "x".repeat(i === 2999 ? 1e6 : 1))`)
 	a.awaitLog("info", "^2999")
 	a.Want("SELECT count(*), max(length(message)) <= 10000 FROM datapunk.function_logs", "1000|t")
