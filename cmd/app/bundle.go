@@ -107,6 +107,9 @@ func (b *bundle) addFile(name string) error {
 		b.files[name] = map[string][]byte{"base64": data}
 		return nil
 	}
+	if strings.HasPrefix(path.Ext(name), ".json") { // Deno refuses a deno.json with a byte order mark
+		data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	}
 	b.files[name] = string(data)
 	for _, match := range relativePath.FindAllSubmatch(data, -1) {
 		if err := b.addNamed(name, string(match[1])); err != nil {

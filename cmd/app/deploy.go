@@ -9,13 +9,11 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/BurntSushi/toml"
 	"github.com/jackc/pgx/v5"
-	"github.com/joho/godotenv"
 )
 
 // DeployOptions are those of Deploy.
@@ -163,41 +161,4 @@ func (t functionTree) deployment(name string, o functionOptions) (step, error) {
 		importMap = rename(importMap)
 	}
 	return step{"function " + name, "SELECT pg_datapunk.deploy_function($1, $2, $3, $4, $5)", []any{name, stored, rename(entrypoint), importMap, o.VerifyJWT}}, err
-}
-
-var (
-	// providedVariables are set by the node. A file has those of another server.
-	providedVariables = []string{"SUPABASE_URL", "SUPABASE_ANON_KEY", "SUPABASE_SERVICE_ROLE_KEY", "SUPABASE_PUBLISHABLE_KEYS", "SUPABASE_SECRET_KEYS"}
-	// variableReference matches what godotenv expands.
-	variableReference = regexp.MustCompile(`\$\{?([A-Z0-9_]+)`)
-)
-
-func secretSteps(file string, out io.Writer) (steps []step, err error) {
-	if file == "" {
-		return nil, nil
-	}
-	_, text, err := readText(file)
-	if err != nil {
-		return nil, err
-	}
-	// godotenv expands an undefined variable to nothing, which would shorten a password with a $. So each starts as a NUL, which no text has.
-	var undefined strings.Builder
-	for _, match := range variableReference.FindAllStringSubmatch(text, -1) {
-		undefined.WriteString(match[1] + "='\x00'\n")
-	}
-	marked, _ := godotenv.Unmarshal(undefined.String() + text + "\n") // fails like the next
-	secrets, err := godotenv.Unmarshal(text + "\n")
-	if _, nameless := secrets[""]; err != nil || nameless { // the error would quote secrets
-		return nil, fmt.Errorf("%s has a line that is not NAME=value, or an unclosed quote", file)
-	}
-	for _, name := range slices.Sorted(maps.Keys(secrets)) {
-		if slices.Contains(providedVariables, name) {
-			fmt.Fprintf(out, "skipped secret %s, which the node provides\n", name)
-			continue
-		} else if strings.Contains(marked[name], "\x00") {
-			return nil, fmt.Errorf("%s: the value of %s has a $ before a name that no earlier line defines; put the value in single quotes", file, name)
-		}
-		steps = append(steps, step{"secret " + name, "SELECT pg_datapunk.set_function_secret($1, $2)", []any{name, secrets[name]}})
-	}
-	return steps, nil
 }
