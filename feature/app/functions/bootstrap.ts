@@ -63,12 +63,32 @@ function logError(error: unknown) {
   return new Response("Internal Server Error", { status: 500 });
 }
 
+/** Deno 2.8 states too small a length for a request's body that is passed on to fetch or Response, and cuts it there. A plain stream has none. */
+function withPlainBody(request: Request) {
+  if (!Number(request.headers.get("Content-Length"))) return request;
+  let plain: ReadableStream<Uint8Array> | null | undefined;
+  const wrap = (source: Request["body"]) => {
+    let reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>> | undefined; // taken late, so that request.json() still works
+    return source && new ReadableStream({
+      type: "bytes",
+      async pull(controller) {
+        const { value } = await (reader ??= source.getReader()).read();
+        if (value) return controller.enqueue(value);
+        controller.close();
+        controller.byobRequest?.respond(0);
+      },
+      cancel: (reason) => (reader ?? source).cancel(reason),
+    });
+  };
+  return Object.defineProperty(request, "body", { get: () => plain ??= wrap(Reflect.get(Request.prototype, "body", request)) });
+}
+
 /** Deno.serve on the worker's socket, whatever port is asked for. */
 function serve(first: Handler | Options, second?: Handler | Options) {
   const { handler, onError = logError, onListen, signal } = [first, second].reduce<Options>((all, a) => ({ ...all, ...(typeof a === "function" ? { handler: a } : a) }), {});
   if (!handler) throw new TypeError("Deno.serve needs a handler");
   const server = denoServe({ path: start.socket, onError, signal, onListen: () => onListen?.(remoteAddr) }, (request, info) =>
-    handler(request, {
+    handler(withPlainBody(request), {
       remoteAddr,
       get completed() {
         return info.completed;

@@ -71,6 +71,22 @@ func TestResponseBeforeTheRequestIsRead(t *testing.T) {
 	}
 }
 
+func TestBodyIsPassedOnCompletely(t *testing.T) {
+	a := startWithDeno(t)
+	a.deploy("f", `const url = Deno.env.get("SUPABASE_URL") + "/functions/v1/f";
+		Deno.serve(async (r) => {
+			const init = { method: "PUT", headers: { apikey: Deno.env.get("SUPABASE_ANON_KEY") } };
+			if (r.method === "POST") return fetch(url, { ...init, body: r.body });
+			if (r.method === "PATCH") return fetch(new Request(new Request(url, r), init));
+			return Response.json([r.body && (await r.bytes()).length]);
+		})`)
+	for range 5 {
+		for _, method := range []string{"POST", "PATCH", "PUT"} {
+			a.want("200 | [3000000]", method+" f", strings.Repeat("x", 3e6))
+		}
+	}
+}
+
 func TestFunctionsCallFunctionsWhileAllWorkersAreBusy(t *testing.T) {
 	a := startWithDeno(t, "datapunk.function_workers=1", "datapunk.function_timeout=1min")
 	for name, next := range map[string]string{"a": "b", "b": "c"} {
