@@ -58,7 +58,7 @@ export function FunctionsPage() {
             <button type="button" onClick={() => choose(name === chosen ? "" : name)}>
               {name === chosen ? "All logs" : "Log"}
             </button>
-            <ObjectActions kind="edge function" name={name} state="" />
+            <ObjectActions kind="edge function" name={name} state="" onDrop={() => choose("")} />
           </>
         )}
       />
