@@ -24,13 +24,15 @@ var notDurable = map[string][]string{
 	"kv/tier/move.go":                   {"os.Rename"},
 	"server/node/salvage.go":            {"os.CopyFS"},
 	// These mean nothing after a crash.
-	"executor/spill/directory.go": {"os.MkdirAll", "crypt.Create"},
-	"internal/volume/volume.go":   {"os.OpenFile"},
-	"kv/store/check.go":           {"os.MkdirAll", "os.Symlink"},
-	"kv/store/lock_linux.go":      {"os.OpenFile"},
-	"kv/tier/cache.go":            {"os.MkdirAll", "os.WriteFile"},
-	"server/node/diskprobe.go":    {"os.OpenFile"},
-	"server/node/node.go":         {"os.WriteFile"}, // external_pid_file
+	"feature/app/functions/directory.go": {"os.WriteFile", "os.Mkdir", "os.MkdirAll", "os.MkdirAll", "os.WriteFile", "os.MkdirAll", "os.MkdirAll", "os.Symlink"},
+	"feature/app/functions/supervise.go": {"os.WriteFile"}, // in /proc
+	"executor/spill/directory.go":        {"os.MkdirAll", "crypt.Create"},
+	"internal/volume/volume.go":          {"os.OpenFile"},
+	"kv/store/check.go":                  {"os.MkdirAll", "os.Symlink"},
+	"kv/store/lock_linux.go":             {"os.OpenFile"},
+	"kv/tier/cache.go":                   {"os.MkdirAll", "os.WriteFile"},
+	"server/node/diskprobe.go":           {"os.OpenFile"},
+	"server/node/node.go":                {"os.WriteFile"}, // external_pid_file
 	// As in PostgreSQL and psql, the user's path is written in place, since it may be a pipe or a device.
 	"cmd/cli/sql_private.go":  {"os.OpenFile"},
 	"cmd/fileio/report.go":    {"os.OpenFile"},
