@@ -136,7 +136,14 @@ export function SignInOptions() {
               sql={providers}
               empty="There is no OAuth or OpenID Connect provider."
               tools={<SetProvider callback={callback} />}
-              columns={{ name: "Name", client_id: "Client ID", url: "URL", scopes: "Scopes", trust_email: ["Trusts addresses", flag] }}
+              columns={{
+                name: "Name",
+                client_id: "Client ID",
+                url: "URL",
+                scopes: "Scopes",
+                trust_email: ["Trusts addresses", flag],
+                skip_nonce_check: ["Skips the nonce", flag],
+              }}
               actions={(provider) => (
                 <>
                   <SetProvider old={provider} callback={callback} />
