@@ -139,6 +139,11 @@ func StartActivated(ctx context.Context, o config.Options, a Activation) (_ *Nod
 	if err := n.listen(o, addresses); err != nil {
 		return nil, err
 	}
+	if len(n.listeners) > 0 { // the system may have chosen the port
+		if _, port, err := net.SplitHostPort(n.Addr()); err == nil {
+			configuration.Fix("port", port)
+		}
+	}
 	// The client that has caused the start waits in the socket's queue. A member has to answer its peers while it opens.
 	queued := len(a.Sockets) > 0 && !clustered(o)
 	if !queued {

@@ -62,6 +62,7 @@ func (g *gate) forward() (err error) {
 			err = pgerr.Newf(pgerr.ConnectionFailure, "could not get the leader's response: %v", cause).WithDetail("The request may have taken effect.")
 		}}
 	clear(g.response.Header())
+	_ = http.NewResponseController(g.response).EnableFullDuplex() // the leader may answer before the request has ended
 	proxy.ServeHTTP(g.response, g.Extend(math.MaxInt64))
 	return err
 }

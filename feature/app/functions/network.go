@@ -12,7 +12,7 @@ var privateNetworks = strings.Fields("0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0
 
 // networkPermissions translates datapunk.outbound_allow for sockets. HTTP is checked once more, by the proxy.
 // A denial overrides a permission in Deno, and "all hosts" has no port.
-func networkPermissions(allowList string) []string {
+func networkPermissions(allowList string, closed ...string) []string {
 	entries := strings.Fields(strings.ReplaceAll(strings.ToLower(allowList), ",", " "))
 	all := slices.ContainsFunc(entries, func(e string) bool { return e == "*" || strings.HasPrefix(e, "*:") })
 	allowed := []string{apiHost}
@@ -38,7 +38,7 @@ func networkPermissions(allowList string) []string {
 	if !all {
 		flags[0] += "=" + strings.Join(allowed, ",")
 	}
-	var denied []string
+	denied := closed
 	for _, network := range privateNetworks {
 		denied = append(denied, subtract(netip.MustParsePrefix(network), listed)...)
 	}
@@ -69,4 +69,17 @@ func subtract(p netip.Prefix, others []netip.Prefix) []string {
 	upper := p.Addr().As4()
 	upper[p.Bits()/8] |= 0x80 >> (p.Bits() % 8)
 	return append(subtract(netip.PrefixFrom(p.Addr(), p.Bits()+1), others), subtract(netip.PrefixFrom(netip.AddrFrom4(upper), p.Bits()+1), others)...)
+}
+
+// sqlAddresses returns those at which this machine has a port. Webhooks and hooks that call the node's own functions need one of them
+// in the allow-list, which must not open SQL to the functions.
+func sqlAddresses(port string) []string {
+	list := []string{"127.0.0.0/8:" + port, "0.0.0.0:" + port, "[::]:" + port}
+	own, _ := net.InterfaceAddrs() // loopback is what pg_hba.conf usually trusts
+	for _, a := range own {
+		if network, ok := a.(*net.IPNet); ok {
+			list = append(list, net.JoinHostPort(network.IP.String(), port))
+		}
+	}
+	return list
 }

@@ -55,7 +55,7 @@ func (n *node) Close() error {
 	return nil
 }
 
-const installHint = "Install Deno 2.6 or later (https://deno.com, or conda-forge's package deno), and put it into PATH or " + denoSetting + "."
+const installHint = "Install Deno 2.8 or later (https://deno.com, or conda-forge's package deno), and put it into PATH or " + denoSetting + "."
 
 func findDeno(program string) (string, error) {
 	path, err := exec.LookPath(program)

@@ -18,13 +18,17 @@ var (
 )
 
 // command keeps F2. Deno checks imports against the permission to read only if they are reached from a dynamic import, as bootstrap.ts makes it.
-func (w *worker) command(deno string, b *bundle, proxyURL string) *exec.Cmd {
+func (w *worker) command(deno string, b *bundle, env *environment, proxyURL string) *exec.Cmd {
 	d := w.dir
 	args := []string{"run", "--quiet", "--no-prompt", "--no-lock", "--no-check", "--allow-import", "--allow-env",
 		"--ignore-env=" + strings.Join(proxyVariables, ","), "--allow-sys=hostname,osRelease,cpus,uid,gid,systemMemoryInfo,homedir",
 		"--allow-read=" + permissionList(d.source(), d.temporary(), d.socket()), "--allow-write=" + permissionList(d.temporary(), d.socket()),
 		fmt.Sprintf("--v8-flags=--max-old-space-size=%d", w.memory>>20)}
-	args = append(args, networkPermissions(w.allowList)...)
+	var closed []string
+	if env.Secrets["SUPABASE_DB_URL"] == "" {
+		closed = sqlAddresses(w.node.host.Setting("port"))
+	}
+	args = append(args, networkPermissions(w.allowList, closed...)...)
 	switch importMap := filepath.Join(d.source(), b.importMap); path.Base(b.importMap) {
 	case ".":
 		args = append(args, "--no-config")

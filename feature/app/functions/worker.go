@@ -127,7 +127,7 @@ func (w *worker) execute(deno string, env *environment) error {
 		variables[variable] = fmt.Sprintf(`{"default":%q}`, w.keys[role])
 	}
 	maps.Copy(variables, env.Secrets)
-	return w.runProcess(w.command(deno, b, p.url), startMessage{Entrypoint: filepath.Join(w.dir.source(), b.entrypoint), Socket: w.dir.socket(),
+	return w.runProcess(w.command(deno, b, env, p.url), startMessage{Entrypoint: filepath.Join(w.dir.source(), b.entrypoint), Socket: w.dir.socket(),
 		APIURL: env.APIURL, APIHost: apiHost, Variables: variables})
 }
 

@@ -258,3 +258,12 @@ func TestTimeout(t *testing.T) {
 	a.Await("SELECT name FROM datapunk.edge_functions WHERE state = 'running'")
 	a.awaitLog("error", "has not called Deno.serve")
 }
+
+func TestSQLPortNeedsItsSecret(t *testing.T) {
+	a := startWithDeno(t, "datapunk.outbound_allow=127.0.0.1")
+	_, port, _ := strings.Cut(a.Address, ":")
+	a.deploy("f", `Deno.serve(async () => new Response(await Deno.connect({ hostname: "127.0.0.1", port: `+port+` }).then(() => "connected", String)))`)
+	a.want("200 | NotCapable", "GET f", "")
+	a.Run("SELECT datapunk.set_function_secret('SUPABASE_DB_URL', 'postgres://app@" + a.Address + "')")
+	a.want("200 | connected", "GET f", "")
+}
