@@ -48,7 +48,7 @@ type Found struct {
 }
 
 func (r *Reader) point(key []byte) (*pebble.Iterator, []byte, error) {
-	if err := r.Store.Failed(); err != nil {
+	if err := r.Store.Unreadable(); err != nil {
 		return nil, nil, err
 	}
 	bare := store.AppendBare(make([]byte, 0, len(key)+1), key)
@@ -209,7 +209,7 @@ func (r *Reader) floor(it *pebble.Iterator, id kv.StorageID, at kv.Timestamp) kv
 // omits keys whose newest version is not committed. add gets a floor of 0 if no view can need an older version, and its
 // key and value are valid only during the call. The result is the number of store entries stepped over.
 func (r *Reader) Following(key []byte, most int, add func(key []byte, v Version, floor kv.Timestamp) bool) (passed int, err error) {
-	if err := r.Store.Failed(); err != nil {
+	if err := r.Store.Unreadable(); err != nil {
 		return 0, err
 	}
 	if r.Retention.Inherits(storageOf(key)) {
@@ -293,7 +293,7 @@ func cached(kind store.Kind, stored, at kv.Timestamp) Flags {
 // After appends to dst the first key in [key, end) that has any version, visible or not, or end if there is none. It
 // also returns the number of store entries that it stepped over.
 func (r *Reader) After(dst, key, end []byte) (first []byte, passed int, err error) {
-	if err := r.Store.Failed(); err != nil {
+	if err := r.Store.Unreadable(); err != nil {
 		return nil, 0, err
 	}
 	it, err := r.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
@@ -393,7 +393,7 @@ func (r *Reader) Since(span kv.Span, vis Visibility, since kv.Timestamp) (*Iter,
 }
 
 func (r *Reader) open(span kv.Span, vis Visibility, reverse bool, since kv.Timestamp) (*Iter, error) {
-	if err := r.Store.Failed(); err != nil {
+	if err := r.Store.Unreadable(); err != nil {
 		return nil, err
 	}
 	opts := pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly}

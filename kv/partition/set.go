@@ -275,7 +275,7 @@ func (s *Set) GetOwn(key []byte, vis mvcc.Visibility, misses *Misses) (f mvcc.Fo
 // fill serves a row cache miss by reading key from the store at snapshot snap. If no version of the key belongs to a
 // transaction in progress, it returns sure = true and may cache the versions.
 func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp, misses *Misses) (v mvcc.Version, found, sure bool, err error) {
-	if err := s.Store.Failed(); err != nil {
+	if err := s.Store.Unreadable(); err != nil {
 		return v, false, false, err
 	}
 	if !p.Cache.Marked(key) { // the absence of a key is no reason to start caching its storage

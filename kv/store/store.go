@@ -69,6 +69,7 @@ type Store struct {
 	runs            atomic.Int64
 	runKeys         int64 // the keys at which a Run is full
 	failure         atomic.Pointer[error]
+	readable        atomic.Bool // see AllowReads
 	onFatal         func(error)
 	log             Logger
 	volume          *volume.Volume
@@ -269,6 +270,7 @@ func (s *Store) closeDB() error {
 // Close closes Pebble and unlocks the directory. After a failure Pebble is left open, since it may be unable to close.
 func (s *Store) Close() error {
 	s.Stop()
+	s.readable.Store(false)
 	var freed sync.WaitGroup // removing a large file takes as long as the rest
 	freed.Go(s.volume.Close)
 	unlock := func() error {
@@ -286,6 +288,17 @@ func (s *Store) Close() error {
 func (s *Store) Stop() {
 	s.failure.CompareAndSwap(nil, &errClosing)
 	s.tiers.stop()
+}
+
+// AllowReads lets reads of local files go on after Stop, until Close.
+func (s *Store) AllowReads() { s.readable.Store(s.failure.Load() == &errClosing) }
+
+// Unreadable is Failed for a read.
+func (s *Store) Unreadable() error {
+	if s.failure.Load() == nil || s.readable.Load() {
+		return nil
+	}
+	return s.Failed()
 }
 
 var errClosing = errors.New("closed by its owner")

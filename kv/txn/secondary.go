@@ -121,6 +121,10 @@ func (db *DB) commitDecided(ctx context.Context, x kv.XID, at kv.Timestamp, redo
 	return applied, err
 }
 
+// ReadAfterDepose lets a store that has been deposed serve snapshots up to Resolved until it is closed. These contain no commit that
+// a majority may lack. Nothing else may use the store.
+func (db *DB) ReadAfterDepose() { db.store.AllowReads() }
+
 // Resolved returns the resolved timestamp: the newest snapshot whose contents are final, because no transaction
 // prepared here can still commit at or below it. It may be behind the GC horizon, and so too old to read.
 func (db *DB) Resolved() kv.Timestamp {

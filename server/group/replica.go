@@ -150,11 +150,24 @@ func (s served) Lead(lead func() error, sure func(context.Context) error) (err e
 	return err
 }
 
-func (s served) Close(rest func()) error {
+// withdraw ends all uses of the store but stale reads.
+func (s served) withdraw() {
 	s.replica.store.Store(nil)
 	if s.end(); s.resign != nil {
 		s.resign()
+		s.resign = nil
 	}
+}
+
+func (s served) ServeStale() {
+	s.withdraw()
+	s.users.Lock()
+	defer s.users.Unlock()
+	s.ReadAfterDepose()
+}
+
+func (s served) Close(rest func()) error {
+	s.withdraw()
 	s.detach()
 	s.users.Lock()
 	defer s.users.Unlock()

@@ -117,6 +117,10 @@ func (m *replica) closeStore(ctx context.Context, s *serving) error {
 	r := s.Replica()
 	if ctx.Err() == nil {
 		r.Depose()
+		if stale, ok := s.Store.(StaleReader); ok && s.tenure != nil && over(s.tenure) {
+			stale.ServeStale()
+			m.awaitLeader(ctx)
+		}
 		return s.Close(nil)
 	}
 	return s.Close(func() {
@@ -134,6 +138,16 @@ func (m *replica) closeStore(ctx context.Context, s *serving) error {
 			}
 		}
 	})
+}
+
+// awaitLeader returns when the group has a leader that this node hears, or the context ends.
+func (m *replica) awaitLeader(ctx context.Context) {
+	for changed := m.group.Changed(); m.group.Status().Leader == 0 && ctx.Err() == nil; changed = m.group.Changed() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // follow feeds a store with the log.

@@ -96,6 +96,13 @@ type Store interface {
 	Close(rest func()) error
 }
 
+// StaleReader is a Store that can serve old snapshots after it has been deposed. It stays open until there is a leader again, since
+// only that can tell which of its last commits count.
+type StaleReader interface {
+	// ServeStale ends all other uses of the store. Close follows.
+	ServeStale()
+}
+
 // Member is one node of a cluster.
 type Member struct {
 	replica   // of the meta group
@@ -276,7 +283,9 @@ func (m *Member) Members() (ids []uint64) {
 
 func (m *Member) facts() gossip.Facts {
 	f := gossip.Facts{Region: m.Region, Zone: m.Zone, Version: m.Version, Level: int(clusterversion.Current), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
-	copy(f.Relayed[:], m.router.Relayed())
+	if m.router != nil {
+		copy(f.Relayed[:], m.router.Relayed())
+	}
 	if text := cmp.Or(m.repair.cause.Load(), m.trouble.Load()); text != nil {
 		f.Trouble = *text
 	} else if err := m.Host.DiskTrouble(); err != nil {
