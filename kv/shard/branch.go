@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"datapunk/cluster/rpc"
 	"datapunk/internal/wait"
@@ -41,6 +42,7 @@ type branch struct {
 	queue  codec
 	// failure is the error that further calls return, once the participant has ended or become unreachable.
 	failure error
+	silent  bool // its node has not answered after a cancel
 	resumes bool // it continues a participant that an earlier coordinator has suspended
 
 	wrote, locked bool
@@ -87,18 +89,19 @@ func (b *branch) stamp(o *operation) {
 // send queues an operation that has no result; it runs no later than the next call. Its failure aborts the whole
 // transaction.
 func (b *branch) send(o *operation) (err error) {
-	ctx := b.t.db.life
 	if !b.opened() && b.failure == nil {
-		_, err = b.call(ctx, &operation{kind: opFlush})
+		_, err = b.call(b.t.lenient(), &operation{kind: opFlush})
 	}
 	switch {
 	case err != nil || b.failure != nil:
+	case b.local != nil && o.kind <= opDelete && o.number != 0: // it may wait for a prepared transaction
+		_, err = b.call(b.t.lenient(), o)
 	case b.local != nil:
-		_, err = b.call(ctx, o)
+		_, err = b.call(b.t.db.life, o)
 	default:
 		b.stamp(o)
 		if b.queue.operation(o); len(b.queue.data) >= flushBytes {
-			_, err = b.call(ctx, &operation{kind: opFlush})
+			_, err = b.call(b.t.lenient(), &operation{kind: opFlush})
 		}
 	}
 	return cmp.Or(err, b.failure)
@@ -106,7 +109,7 @@ func (b *branch) send(o *operation) (err error) {
 
 // call runs an operation and waits for its result.
 func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
-	if err := cmp.Or(b.failure, ctx.Err()); err != nil {
+	if err := cmp.Or(b.failure, ctx.Err()); err != nil && (o.kind != opEnd || b.failure != nil) {
 		return r, err
 	}
 	if o.kind.readsRows() && b.opened() && b.inMeta() && !b.own() && b.serializable != b.t.serializable() {
@@ -195,7 +198,7 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 	b.queue.data = reusable(b.queue.data)
 	reply := codec{reading: true}
 	if err == nil {
-		reply.data, err = b.receive(ctx)
+		reply.data, err = b.receive(ctx, o.kind == opRollbackTo)
 		n.Counters.RemoteBytes.Add(int64(len(reply.data)))
 	}
 	if err == nil {
@@ -209,18 +212,20 @@ func (b *branch) exchange(ctx context.Context, o *operation, r *result) error {
 }
 
 // receive waits for a reply. If ctx ends, a lock wait is cancelled, so that the transaction can continue from a
-// savepoint. Any other call gets one election timeout to finish before the participant is abandoned.
-func (b *branch) receive(ctx context.Context) ([]byte, error) {
+// savepoint. Any other call gets one election timeout to finish before the participant is abandoned, or with patient as
+// long as it needs. A node that is silent for half of that is abandoned in any case.
+func (b *branch) receive(ctx context.Context, patient bool) ([]byte, error) {
 	reply, interrupted, err := b.stream.ReceiveUnless(ctx.Done())
 	if !interrupted {
 		return reply, err
 	}
 	n := b.t.db.node
-	grace, cancel := context.WithTimeout(n.life, n.options.Election)
-	defer cancel()
-	for interrupted && grace.Err() == nil {
-		_, _ = cancelWait.Call(grace, n.RPC, b.route.Node, b.t.owner()) // repeated, since it may arrive before the request
-		soon, cancel := context.WithTimeout(grace, retryAfter)
+	for deadline := n.now().Add(n.options.Election); interrupted && !b.silent && (patient || n.now().Before(deadline)); {
+		answered, cancel := context.WithTimeout(n.life, n.options.Election/2)
+		_, _ = cancelWait.Call(answered, n.RPC, b.route.Node, b.t.owner()) // repeated, since it may arrive before the request
+		b.silent = answered.Err() != nil
+		cancel()
+		soon, cancel := context.WithTimeout(n.life, retryAfter)
 		reply, interrupted, err = b.stream.ReceiveUnless(soon.Done())
 		cancel()
 	}
@@ -245,13 +250,15 @@ func (b *branch) disconnect(failure error, reuse bool) {
 }
 
 // end rolls the participant back, unless it has ended or is prepared. It waits for a reply only if the participant has
-// writes or locks to release.
+// writes or locks to release. After a cancel it stops waiting once any node has been silent.
 func (b *branch) end() {
 	b.queue.data = b.queue.data[:0]
 	switch {
 	case b.stream == nil:
 	case b.wrote || b.locked:
-		_, _ = b.call(context.WithoutCancel(b.t.db.life), &operation{kind: opEnd}) // a lost participant rolls back by itself
+		if !slices.ContainsFunc(b.t.branches, func(other *branch) bool { return other.silent }) {
+			_, _ = b.call(cmp.Or(b.t.statement(), uninterrupted), &operation{kind: opEnd}) // a lost participant rolls back by itself
+		}
 	default:
 		b.queue.operation(&operation{kind: opDetach})
 		b.disconnect(errEnded, b.stream.Post(b.queue.data) == nil)

@@ -12,8 +12,14 @@ import (
 	"datapunk/kv/shard/commit"
 )
 
-// Commit implements kv.Txn. It returns the commit timestamp in the meta group.
+// uninterrupted is the context of the steps that a cancel would leave with an unknown outcome. They end with their leader term, or
+// when their peer falls silent.
+var uninterrupted = context.Background()
+
+// Commit implements kv.Txn. It returns the commit timestamp in the meta group. A cancel before the commit point aborts the
+// transaction, and one after it ends the wait for the other groups.
 func (t *Txn) Commit(ctx context.Context) (at kv.Timestamp, err error) {
+	placed := t.db.Placement()
 	if t.drops {
 		t.db.cutLog.cutBeforeDrop(ctx)
 	}
@@ -29,9 +35,9 @@ func (t *Txn) Commit(ctx context.Context) (at kv.Timestamp, err error) {
 	if t.endXID(err); err != nil {
 		return 0, err
 	}
-	announce := t.defines || len(t.edits) > 0 || t.strongLocks != nil
-	if t.reset(); announce && t.db.Leads() {
-		_ = t.db.grantor.Load().publish(t.db.life) // fails only if this node stops, which ends the leases anyway
+	changed := t.changedDatabases(placed)
+	if t.reset(); len(changed) > 0 && t.db.Leads() {
+		_ = t.db.grantor.Load().publish(t.db.life, changed...) // fails only if this node stops, which ends the leases anyway
 	}
 	return at, nil
 }
@@ -43,7 +49,7 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 	for len(t.views) > 0 {
 		t.views[0].Close()
 	}
-	if t.defines || len(t.edits) > 0 {
+	if len(t.defines) > 0 || len(t.edits) > 0 {
 		t.requireSync()
 		t.local.OnCommitFirst(func(at kv.Timestamp) { // runs before the catalog exposes the new storages
 			if t.db.defined.Store(uint64(at)); len(t.edits) > 0 {
@@ -64,8 +70,7 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 		}
 	}
 	defer wait.Begin(ctx, wait.Raft).End()
-	ctx = context.WithoutCancel(t.db.life) // a cancel would leave the outcome unknown
-	at, err = t.commitDated(ctx, voters)
+	at, err = t.commitDated(shareable(ctx), voters)
 	if t.endBranches(); err != nil {
 		t.failure = err
 		return 0, err
@@ -73,7 +78,7 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 	if voters[0].own() {
 		return at, nil
 	}
-	if _, err := t.Txn.Commit(ctx); err != nil { // the local transaction holds only locks and hooks; the commit has succeeded
+	if _, err := t.Txn.Commit(uninterrupted); err != nil { // the local transaction holds only locks and hooks; the commit has succeeded
 		t.Txn.Rollback()
 	}
 	return 0, nil
@@ -193,7 +198,11 @@ func (b *branch) callFenced(ctx context.Context, o *operation) (r result, err er
 		} else if o.generation == refused { // a newer meta leader has fenced the group
 			return r, errLeaseLost()
 		}
-		if r, err = b.call(ctx, o); !errors.Is(err, errFenced) {
+		limit := ctx
+		if o.kind == opCommit || b.local != nil {
+			limit = uninterrupted
+		}
+		if r, err = b.call(limit, o); !errors.Is(err, errFenced) {
 			return r, err
 		}
 	}
@@ -238,12 +247,12 @@ func (s secondary) Prepare(ctx context.Context) (kv.Timestamp, error) {
 	return r.snapshot, err
 }
 
-func (s secondary) Finish(ctx context.Context, status commit.Status) {
+func (s secondary) Finish(_ context.Context, status commit.Status) {
 	o := operation{kind: opAbort, at: status.At}
 	if status.Committed {
 		o.kind = opFinish
 	}
-	_, _ = s.call(ctx, &o)
+	_, _ = s.call(s.t.lenient(), &o) // otherwise recovery finishes it
 }
 
 // Prepare implements kv.Txn.

@@ -22,6 +22,8 @@ type Host interface {
 	Watcher() kv.Watcher
 	// IsCatalog reports whether a storage holds definitions that nodes cache in memory.
 	IsCatalog(kv.StorageID) bool
+	// DatabaseOf returns the database that a key of such a storage belongs to, or 0 for a shared object.
+	DatabaseOf(key []byte) uint32
 	// DescribesRow reports whether a note (an opaque annotation in the commit stream) belongs to the row write that
 	// precedes it.
 	DescribesRow(note []byte) bool
@@ -64,6 +66,10 @@ type DB struct {
 
 	lease    atomic.Pointer[lease] // on a follower
 	renewing chan struct{}
+	coverage struct {
+		sync.Mutex
+		wanted databases // by its lease
+	}
 	counters counters
 }
 
@@ -71,6 +77,7 @@ type DB struct {
 // is closed.
 func (n *Node) Open(ctx context.Context, store *txn.DB, host Host) (*DB, error) {
 	db := &DB{DB: store, store: store, node: n, host: host, followed: store.Following(), moving: make(chan struct{}, 1), renewing: make(chan struct{}, 1)}
+	db.counters.swapping = make(chan struct{}, 1)
 	m, err := ReadPlacement(ctx, store)
 	if err != nil {
 		return nil, err
@@ -104,9 +111,9 @@ func (db *DB) Lead() error {
 	if err != nil {
 		return err
 	}
-	g := &grantor{db: db, leader: l, holders: map[uint64]holder{}, contended: map[kv.ObjectID]int{}}
+	g := &grantor{db: db, leader: l, holders: map[uint64]holder{}, revoked: map[uint64]holder{}, contended: map[kv.ObjectID]int{}}
 	if !db.Placement().Empty() && db.followed { // wait for the previous leader's leases to expire
-		g.leasesExpired = db.node.now().Add(db.node.leaseBound())
+		g.revoked[0] = holder{expires: db.node.now().Add(db.node.leaseBound()), databases: databases{allDatabases}}
 		g.inherited.Store(true)
 		g.takeOver()
 	}

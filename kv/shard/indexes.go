@@ -37,7 +37,7 @@ func (v *view) SearchGroups(rows, index kv.StorageID, reverse bool, request func
 		at := t.lookUp(id)
 		if at.rule == nil || at.rule.Method == placement.ByKey || t.serializable() || t.db.node.Indexes == nil {
 			return nil
-		} else if at, err := v.resolve(t.db.life, id); at.rule == nil || err != nil { // the caller's own reads report the error
+		} else if at, err := v.resolve(t.statementContext(), id); at.rule == nil || err != nil { // the caller's own reads report the error
 			return nil
 		}
 	}

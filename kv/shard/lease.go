@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 
 const (
 	grantLease   GroupMethod[leaseRequest, lease]     = "shard.lease"
-	clearCaches  GroupMethod[rpc.None, rpc.None]      = "shard.publish"
+	clearCaches  GroupMethod[cacheScope, rpc.None]    = "shard.publish"
 	refreshLease rpc.Method[rpc.None, rpc.None]       = "shard.refresh"
 	outwaitLocal rpc.Method[outwaitRequest, rpc.None] = "shard.outwait"
 )
@@ -38,13 +39,20 @@ type lease struct {
 	TakingOver bool
 
 	requested time.Time
+	databases databases
 	cache     *sync.Map // shared by the node's sessions until the lease is lost or the catalog changes
 }
 
 type leaseRequest struct {
 	Node uint64
 	XIDs xidReport
+	// Databases are those that the lease has to cover, if Scoped is set. That of an earlier release covers all.
+	Databases databases
+	Scoped    bool
 }
+
+// cacheScope names the database whose entries in LeaseCache are outdated.
+type cacheScope struct{ Database uint32 }
 
 // outwaitRequest asks a node to wait for some of its transactions to end. If Snapshot is set, these are the ones with
 // older snapshots in Object.Database (kv.Txn.OutwaitSnapshots). Otherwise they are those whose locks on Object conflict
@@ -62,6 +70,14 @@ func errLeaseLost() error {
 	return errRetry("could not continue the transaction because this node has lost contact with the meta leader")
 }
 
+// leaseError converts the end of a lenient wait for the lease to an error that later statements of the transaction can report.
+func leaseError(err error) error {
+	if errors.Is(err, context.Canceled) {
+		return errLeaseLost()
+	}
+	return err
+}
+
 func (n *Node) handleLeases() {
 	grantLease.handle(n, func(ctx context.Context, l *leader, r leaseRequest) (lease, error) {
 		if g := l.db.grantor.Load(); g != nil {
@@ -69,9 +85,9 @@ func (n *Node) handleLeases() {
 		}
 		return lease{}, commit.ErrNotLeader
 	})
-	clearCaches.handle(n, func(ctx context.Context, l *leader, none rpc.None) (rpc.None, error) {
+	clearCaches.handle(n, func(ctx context.Context, l *leader, scope cacheScope) (none rpc.None, _ error) {
 		if g := l.db.grantor.Load(); g != nil {
-			return none, g.publish(ctx)
+			return none, g.publish(ctx, scope.Database)
 		}
 		return none, commit.ErrNotLeader
 	})
@@ -112,8 +128,8 @@ func (db *DB) renew(ctx context.Context) error {
 	} else if requested.Sub(began) > n.leaderTimeout() { // it queued behind failed attempts
 		return errNoLeader(kv.MetaGroup)
 	}
-	report := db.counters.xids.report(requested)
-	l, err := grantLease.Call(ctx, n, kv.MetaGroup, leaseRequest{n.RPC.Self(), report})
+	report, wanted := db.counters.xids.report(requested), db.cover()
+	l, err := grantLease.Call(ctx, n, kv.MetaGroup, leaseRequest{n.RPC.Self(), report, wanted, true})
 	if err != nil {
 		return err
 	}
@@ -127,7 +143,7 @@ func (db *DB) renew(ctx context.Context) error {
 			return err
 		}
 	}
-	l.requested = requested
+	l.requested, l.databases = requested, wanted
 	db.lease.Store(&l)
 	return nil
 }
@@ -139,12 +155,29 @@ func (db *DB) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// validLease returns the node's lease, and renews it if it has expired.
-func (db *DB) validLease(ctx context.Context) (*lease, error) {
+// cover adds databases to those that the node's next leases cover, and returns all of them.
+func (db *DB) cover(more ...uint32) databases {
+	db.coverage.Lock()
+	defer db.coverage.Unlock()
+	db.coverage.wanted = db.coverage.wanted.with(more...)
+	return db.coverage.wanted
+}
+
+// currentLease returns the node's lease, or nil if that has expired or does not cover a database.
+func (db *DB) currentLease(database uint32) *lease {
+	if l := db.lease.Load(); l != nil && l.databases.covers(database) && db.node.now().Sub(l.requested) < db.node.failureTimeout() {
+		return l
+	}
+	return nil
+}
+
+// validLease returns the node's lease for a database, and renews it if necessary.
+func (db *DB) validLease(ctx context.Context, database uint32) (*lease, error) {
 	for {
-		if l := db.lease.Load(); l != nil && db.node.now().Sub(l.requested) < db.node.failureTimeout() {
+		if l := db.currentLease(database); l != nil {
 			return l, nil
 		}
+		db.cover(database)
 		if err := db.renew(ctx); err != nil {
 			return nil, err
 		}
@@ -193,7 +226,7 @@ func (t *Txn) LeaseCache(ctx context.Context) (*sync.Map, error) {
 // nil.
 func (t *Txn) ClearLeaseCaches(ctx context.Context) (err error) {
 	if t != nil && t.db.Placement().Has(t.session.Database) {
-		_, err = clearCaches.Call(ctx, t.db.node, kv.MetaGroup, rpc.None{})
+		_, err = clearCaches.Call(ctx, t.db.node, kv.MetaGroup, cacheScope{t.session.Database})
 	}
 	return err
 }

@@ -25,17 +25,18 @@ type grantor struct {
 	inherited  atomic.Bool              // transactions with an earlier leader's IDs may still commit
 	takeover   atomic.Pointer[takeover] // nil once all groups are fenced
 
-	mu            sync.Mutex
-	holders       map[uint64]holder
-	contended     map[kv.ObjectID]int // number of strong locks held or awaited, per object
-	reserved      map[kv.XID]reservation
-	version       uint64
-	leasesExpired time.Time // when the last revoked or inherited lease expires
+	mu        sync.Mutex
+	holders   map[uint64]holder
+	contended map[kv.ObjectID]int // number of strong locks held or awaited, per object
+	reserved  map[kv.XID]reservation
+	version   uint64
+	revoked   map[uint64]holder // by token, until they expire; 0 stands for those of the previous leader
 }
 
 type holder struct {
-	token   uint64
-	expires time.Time
+	token     uint64
+	expires   time.Time
+	databases databases
 }
 
 // leaseBound is how long the meta leader assumes that a lease lasts. It is an eighth longer than the follower assumes,
@@ -55,7 +56,10 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 	if !known {
 		h.token = n.origin + n.sequence.Add(1)
 	}
-	h.expires = n.now().Add(n.leaseBound())
+	if !r.Scoped {
+		r.Databases = databases{allDatabases}
+	}
+	h.expires, h.databases = n.now().Add(n.leaseBound()), h.databases.with(r.Databases...)
 	g.holders[r.Node] = h
 	l := lease{Token: h.token, Generation: g.generation.Load(), Version: g.version, Contended: slices.Collect(maps.Keys(g.contended))}
 	g.mu.Unlock()
@@ -72,34 +76,47 @@ func (g *grantor) grant(ctx context.Context, r leaseRequest) (lease, error) {
 	return l, cmp.Or(g.leader.confirm(ctx), err)
 }
 
-// broadcast runs call concurrently for each node that holds a lease. The lease of an unreachable node is revoked
-// instead; that node may go on using it until awaitExpiry returns.
-func (g *grantor) broadcast(ctx context.Context, call func(ctx context.Context, node uint64) error) error {
+// broadcast runs call concurrently for each node whose lease covers any of the changed databases. The lease of an
+// unreachable node is revoked instead; that node may go on using it until awaitExpiry returns.
+func (g *grantor) broadcast(ctx context.Context, changed databases, call func(ctx context.Context, node uint64) error) error {
+	var nodes []uint64
 	g.mu.Lock()
-	if len(g.holders) == 0 {
-		g.mu.Unlock()
+	for node, h := range g.holders {
+		if h.databases.concerns(changed...) {
+			nodes = append(nodes, node)
+		}
+	}
+	if g.mu.Unlock(); len(nodes) == 0 {
 		return nil
 	}
-	nodes := slices.Collect(maps.Keys(g.holders))
-	g.mu.Unlock()
 	return each(ctx, nodes, func(ctx context.Context, node uint64) error {
 		if err := call(pinned(ctx), node); !leaderGone(err) {
 			return err
 		}
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		if h := g.holders[node]; h.expires.After(g.leasesExpired) {
-			g.leasesExpired = h.expires
+		if h, known := g.holders[node]; known {
+			g.revoked[h.token] = h
 		}
 		delete(g.holders, node)
 		return nil
 	})
 }
 
-// awaitExpiry waits until all revoked and inherited leases have expired.
-func (g *grantor) awaitExpiry(ctx context.Context) error {
+// expiry returns when the last revoked or inherited lease for any of the databases expires. The caller holds g.mu.
+func (g *grantor) expiry(of ...uint32) (last time.Time) {
+	for _, h := range g.revoked {
+		if h.databases.concerns(of...) && h.expires.After(last) {
+			last = h.expires
+		}
+	}
+	return last
+}
+
+// awaitExpiry waits for that time.
+func (g *grantor) awaitExpiry(ctx context.Context, of ...uint32) error {
 	g.mu.Lock()
-	left := g.leasesExpired.Sub(g.db.node.now())
+	left := g.expiry(of...).Sub(g.db.node.now())
 	g.mu.Unlock()
 	if left <= 0 {
 		return nil
@@ -107,21 +124,22 @@ func (g *grantor) awaitExpiry(ctx context.Context) error {
 	return clock.Sleep(ctx, g.db.node.options.Clock, left)
 }
 
-// publish makes all followers renew their leases, and so pick up the current catalog, placement and list of strongly
-// locked objects. It returns once each has done so or its lease has expired.
-func (g *grantor) publish(ctx context.Context) error {
-	if err := g.refreshHolders(ctx); err != nil {
+// publish makes the followers that coordinate in the changed databases renew their leases, and so pick up the current
+// catalog, placement and list of strongly locked objects. It returns once each has done so or its lease has expired.
+// Any other follower picks them up when it extends its lease to such a database.
+func (g *grantor) publish(ctx context.Context, changed ...uint32) error {
+	if err := g.refreshHolders(ctx, changed); err != nil {
 		return err
 	}
-	return g.awaitExpiry(ctx)
+	return g.awaitExpiry(ctx, changed...)
 }
 
-func (g *grantor) refreshHolders(ctx context.Context) error {
+func (g *grantor) refreshHolders(ctx context.Context, changed databases) error {
 	g.mu.Lock()
 	g.version++
 	g.mu.Unlock()
 	n := g.db.node
-	return g.broadcast(ctx, func(ctx context.Context, node uint64) error {
+	return g.broadcast(ctx, changed, func(ctx context.Context, node uint64) error {
 		soon, cancel := context.WithTimeout(ctx, n.failureTimeout())
 		defer cancel()
 		if _, err := refreshLease.Call(soon, n.RPC, node, rpc.None{}); err != nil && ctx.Err() == nil {
@@ -135,12 +153,12 @@ func (g *grantor) outwait(ctx context.Context, r outwaitRequest) error {
 	if err := g.outwaitHolders(ctx, r); err != nil {
 		return err
 	}
-	return g.awaitExpiry(ctx)
+	return g.awaitExpiry(ctx, r.Object.Database)
 }
 
 func (g *grantor) outwaitHolders(ctx context.Context, r outwaitRequest) error {
 	r.Priority = priorityOf(ctx)
-	return g.broadcast(ctx, func(ctx context.Context, node uint64) error {
+	return g.broadcast(ctx, databases{r.Object.Database}, func(ctx context.Context, node uint64) error {
 		_, err := outwaitLocal.Call(ctx, g.db.node.RPC, node, r)
 		return err
 	})
@@ -174,7 +192,7 @@ func (g *grantor) contend(held strongLocks, object kv.ObjectID) kv.Mode {
 func (g *grantor) lock(ctx context.Context, t *Txn, r outwaitRequest) error {
 	held := t.strongLocks
 	if g.contend(held, r.Object) < r.Mode {
-		if err := g.publish(ctx); err != nil {
+		if err := g.publish(ctx, r.Object.Database); err != nil {
 			return err
 		}
 		if err := g.outwait(ctx, r); err != nil {

@@ -26,7 +26,7 @@ func (t *Txn) CheckLease(ctx context.Context) error {
 }
 
 func (t *Txn) lease(ctx context.Context) (*lease, error) {
-	l, err := t.db.validLease(ctx)
+	l, err := t.db.validLease(ctx, t.session.Database)
 	if err != nil {
 		return nil, err
 	}

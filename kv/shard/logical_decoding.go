@@ -71,8 +71,8 @@ func (db *DB) decodedDatabases() (list []uint32) {
 func (t *Txn) decodes(database uint32) bool {
 	m := &t.mirror
 	if !m.known {
-		list, err := t.findSlots(t.db.life)
-		m.known, m.databases, t.failure = true, marked[[]uint32]{list, t.marks}, cmp.Or(t.failure, err)
+		list, err := t.findSlots(t.lenient())
+		m.known, m.databases, t.failure = true, marked[[]uint32]{list, t.marks}, cmp.Or(t.failure, leaseError(err))
 	}
 	return slices.Contains(m.databases.value, database)
 }
@@ -141,7 +141,7 @@ func (db *DB) StartSlot(ctx context.Context, hold string, database uint32, seen 
 	if g == nil {
 		return ErrNeedsLeader("creating a replication slot")
 	}
-	if err := g.publish(ctx); err != nil {
+	if err := g.publish(ctx, database); err != nil {
 		return err
 	} else if !db.Placement().Has(database) {
 		return seen(nil)

@@ -62,7 +62,7 @@ func (t *Txn) ReadOverflow(key []byte, use func([]byte) error) (found bool, _ er
 	o := operation{kind: opReadOverflow}
 	o.keys.Append(key, nil)
 	for _, b := range t.holdersOf(at, key) {
-		r, err := b.call(t.db.life, &o)
+		r, err := b.call(t.lenient(), &o)
 		if err != nil {
 			return false, err
 		} else if r.rows.Len() == 0 {
@@ -144,7 +144,7 @@ func (v *valueReader) ReadOverflow(key []byte, use func([]byte) error) (bool, er
 		for _, key := range v.wanted[group] {
 			o.keys.Append(key, nil)
 		}
-		r, err := v.t.valueBranch(group).call(v.t.db.life, &o)
+		r, err := v.t.valueBranch(group).call(v.t.lenient(), &o)
 		if err != nil {
 			return false, err
 		}

@@ -136,7 +136,7 @@ func (g *grantor) recallStep(ctx context.Context, t kv.Txn, held *strongLocks, b
 		*held = strongLocks{}
 	}
 	if g.contend(*held, keys) == 0 {
-		if err := g.publish(ctx); err != nil {
+		if err := g.publish(ctx, keys.Database); err != nil {
 			return err
 		}
 		(*held)[keys] = kv.ShareMode

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"datapunk/internal/condlock"
 	"datapunk/kv"
 	"datapunk/kv/txn"
 )
@@ -31,9 +30,9 @@ type cellState struct {
 // counters is the state that a follower needs to draw from the meta leader's counters: its guesses of the current
 // values of cells, such as sequences, for compare-and-swap, and its pool of transaction IDs.
 type counters struct {
-	cellMu  condlock.Mutex // serializes this node's sessions, so that only nodes race in compare-and-swap
-	guesses map[string]kv.Cell
-	xids    xidPool
+	swapping chan struct{} // a lock that serializes this node's sessions, so that only nodes race in compare-and-swap
+	guesses  map[string]kv.Cell
+	xids     xidPool
 }
 
 func sameCell(a, b kv.Cell) bool { return bytes.Equal(a.Value, b.Value) && bytes.Equal(a.Kept, b.Kept) }
@@ -63,8 +62,12 @@ func (t *Txn) UpdateCell(ctx context.Context, key []byte, fn func(kv.Cell) (kv.C
 		return t.Txn.UpdateCell(ctx, key, fn)
 	}
 	c := &t.db.counters
-	c.cellMu.Lock()
-	defer c.cellMu.Unlock()
+	select {
+	case c.swapping <- struct{}{}:
+		defer func() { <-c.swapping }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	if c.guesses == nil || len(c.guesses) > maxCellGuesses {
 		c.guesses = map[string]kv.Cell{}
 	}
@@ -89,6 +92,6 @@ func (t *Txn) ReadCell(key []byte) (kv.Cell, error) {
 	if !t.remote {
 		return t.Txn.ReadCell(key)
 	}
-	state, err := swapCell.Call(t.db.life, t.db.node, kv.MetaGroup, cellSwap{Key: key})
+	state, err := swapCell.Call(t.lenient(), t.db.node, kv.MetaGroup, cellSwap{Key: key})
 	return state.Cell, err
 }

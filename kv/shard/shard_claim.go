@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"datapunk/kv"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/shard/placement"
 )
@@ -112,23 +111,6 @@ func (t *Txn) locateClaimed(ctx context.Context, key []byte) (at target, err err
 		return at.branch.confirmClaims(t.statementContext())
 	})
 	return at, err
-}
-
-// UseContext registers the context and lock timeout of a session's running statement. Both limit how long a write waits
-// for a shard move.
-func UseContext(s kv.Session, statement *context.Context, lockTimeout *int64) {
-	if routed, ok := s.(*Session); ok {
-		routed.statement, routed.lockTimeout = statement, lockTimeout
-	}
-}
-
-// statementContext returns the context of the running statement. It ignores one that is already cancelled, which may
-// belong to an earlier statement.
-func (t *Txn) statementContext() context.Context {
-	if ctx := t.session.statement; ctx != nil && *ctx != nil && (*ctx).Err() == nil {
-		return *ctx
-	}
-	return t.db.life
 }
 
 // reroute calls attempt, and retries it with the latest placement whenever it hits a shard that has moved.

@@ -19,8 +19,9 @@ type Session struct {
 	// Database is the OID of the session's database, or 0. If that database has distributed tables, the session's
 	// transactions take snapshots that cover all Raft groups.
 	Database    uint32
-	statement   *context.Context // the running statement's context, which limits waits for shard moves
+	statement   *context.Context // the running statement's context, see UseContext
 	lockTimeout *int64
+	grace       gracePeriod
 	resumed     bool // the next Begin returns the transaction of Resume
 	confinement confinement
 
@@ -69,6 +70,7 @@ func (s *Session) Close() {
 	if s.txn.Txn != nil {
 		s.txn.Rollback()
 	}
+	s.grace.close()
 	s.Session.Close()
 }
 
@@ -135,8 +137,10 @@ type txnState struct {
 	lastWritten   target
 	mirror        mirror
 
-	defines  bool // it has written to the catalog
-	drops    bool // it has dropped a storage of an earlier transaction
+	cancelled context.Context // see Cancelled
+
+	defines  databases // whose catalogs it has written
+	drops    bool      // it has dropped a storage of an earlier transaction
 	edits    []marked[placement.Edit]
 	base     *placement.Map // the committed map from which edited was made
 	edited   *placement.Map
@@ -228,7 +232,7 @@ func (t *Txn) UnlockLast() {
 	case t.lastLocked == nil:
 		t.Txn.UnlockLast()
 	default:
-		_, _ = t.lastLocked.call(t.db.life, &operation{kind: opUnlockLast}) // the branch records any error
+		_, _ = t.lastLocked.call(t.lenient(), &operation{kind: opUnlockLast}) // the branch records any error
 	}
 }
 
@@ -291,11 +295,13 @@ func (t *Txn) Savepoint() kv.Savepoint {
 func (t *Txn) RollbackTo(s kv.Savepoint) error {
 	for _, b := range t.branches {
 		if b.mark >= s.Mark && b.opened() {
-			if _, err := b.call(t.db.life, &operation{kind: opRollbackTo, number: uint64(s.Mark)}); err != nil {
-				t.failure = cmp.Or(t.failure, err)
+			if _, err := b.call(t.lenient(), &operation{kind: opRollbackTo, number: uint64(s.Mark)}); err != nil {
+				t.failure = cmp.Or(t.failure, b.failure, err)
+				t.abandonBranches()
 			}
 		}
 	}
+	t.cancelled = nil
 	t.edits, t.base = before(t.edits, s.Mark), nil
 	t.mirror.known = t.mirror.known && t.mirror.databases.mark < s.Mark // slotsLock is released
 	t.dropped, t.prelocks = before(t.dropped, s.Mark), t.prelocks.before(s.Mark)
@@ -318,6 +324,15 @@ func (t *Txn) endBranches() {
 		b.end()
 	}
 	t.branches = nil
+}
+
+// abandonBranches makes the participants on other nodes roll back, without waiting for them. The transaction has failed.
+func (t *Txn) abandonBranches() {
+	for _, b := range t.branches {
+		if b.stream != nil {
+			b.disconnect(t.failure, false)
+		}
+	}
 }
 
 func (t *Txn) reset() {

@@ -53,7 +53,11 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 		if t.remote {
 			return false, ErrNeedsLeader("changing the catalog")
 		}
-		t.defines = true
+		if storage != kv.PlacementStorage {
+			t.defines = t.defines.with(t.db.host.DatabaseOf(key))
+		} else if !placement.IsEdit(key) {
+			t.defines = t.defines.with(allDatabases)
+		}
 	}
 	at, err := t.locateClaimed(t.db.life, key)
 	if t.lastWritten = at; err != nil || at.branch == nil {
@@ -89,7 +93,9 @@ func (b *branch) write(o *operation) error {
 		return txn.KeyTooLong(o.key)
 	}
 	delete(b.t.prelocks.rows, string(o.key))
-	b.t.XID()
+	if b.t.XID() == 0 && b.t.failure != nil {
+		return b.t.failure
+	}
 	b.wrote = true
 	return b.send(o)
 }

@@ -195,15 +195,16 @@ func (g *grantor) expireXIDs() {
 	defer g.mu.Unlock()
 	n := g.db.node
 	now := n.now()
-	if g.inherited.Load() && !now.Before(g.leasesExpired) {
+	if g.inherited.Load() && !now.Before(g.expiry(allDatabases)) {
 		g.history.forget(max(n.clock.passed.Load(), g.db.store.Applied()) + 1)
 		g.inherited.Store(false)
 	}
+	maps.DeleteFunc(g.revoked, func(_ uint64, h holder) bool { return now.After(h.expires) })
 	for x, by := range g.reserved {
 		if h, known := g.holders[by.node]; known && now.Sub(h.expires) > n.leaderTimeout() {
 			delete(g.holders, by.node)
 		}
-		if g.holders[by.node].token != by.token && now.After(g.leasesExpired) {
+		if g.holders[by.node].token != by.token && len(g.revoked) == 0 {
 			g.endReserved(x, kv.Unknown, 0)
 		}
 	}
@@ -246,12 +247,14 @@ func (t *Txn) XID() kv.XID {
 		return t.Txn.XID()
 	}
 	for t.xid == 0 && t.failure == nil {
-		if _, t.failure = t.lease(t.db.life); t.failure != nil {
-			break
+		ctx := t.lenient()
+		_, err := t.lease(ctx)
+		if err == nil {
+			if t.setXID(t.db.counters.xids.take(t.db.node.now())); t.xid == 0 {
+				err = t.db.renew(ctx)
+			}
 		}
-		if t.setXID(t.db.counters.xids.take(t.db.node.now())); t.xid == 0 {
-			t.failure = t.db.renew(t.db.life)
-		}
+		t.failure = leaseError(err)
 	}
 	return t.xid
 }

@@ -117,7 +117,7 @@ func (n *Node) handleProgress() {
 
 func (g *grantor) progress(ctx context.Context, r progressRequest) (*kv.Progress, error) {
 	if g.inherited.Load() { // wait now, so that a retry succeeds
-		if err := g.awaitExpiry(ctx); err != nil {
+		if err := g.awaitExpiry(ctx, allDatabases); err != nil {
 			return nil, err
 		}
 		g.expireXIDs()

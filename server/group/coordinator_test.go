@@ -3,6 +3,7 @@ package group_test
 import (
 	"testing"
 
+	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
@@ -53,4 +54,25 @@ func TestLocalCoordinator(t *testing.T) {
 	c.Fails("CREATE DATABASE copy TEMPLATE shop", "is being accessed by other users")
 	nodetest.Connect(t, url(b, "app")+"&datapunk.coordinator=leader").Run("TRUNCATE events")
 	c.Run("DROP DATABASE shop WITH (FORCE)")
+}
+
+// TestLastDistributedTable undistributes it under sessions that coordinate on a follower.
+func TestLastDistributedTable(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	simulation.Run(t, testLastDistributedTable)
+}
+
+func testLastDistributedTable(t *testing.T) {
+	a, c := found(t, "datapunk.raft_groups=1", "datapunk.voters=1")
+	b := a.join()
+	distribute(c)
+	used, unused, unmovable := b.connectWith(localCoordinator), b.connectWith(localCoordinator), b.connectWith(localCoordinator)
+	used.Run("SET work_mem = '7MB'; INSERT INTO t VALUES (101)")
+	unmovable.Run("DECLARE c CURSOR WITH HOLD FOR SELECT 1")
+	c.Run("SELECT undistribute_table('t')")
+	used.Want("INSERT INTO t VALUES (102) RETURNING current_setting('work_mem'), pg_is_in_recovery()", "7MB|f")
+	must(t, unused.ExecParams(t.Context(), "INSERT INTO t VALUES (103)", nil, nil, nil, nil).Read().Err)
+	unmovable.Fails("INSERT INTO t VALUES (104)", "terminating connection")
+	c.Want("SELECT count(*) FROM t", "103")
 }

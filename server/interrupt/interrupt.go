@@ -73,6 +73,9 @@ func (i *Context) Resume() {
 	}
 }
 
+// Parent returns the connection's context.
+func (i *Context) Parent() context.Context { return i.parent }
+
 // Below reports whether i, which may be nil, was made for a connection's context.
 func (i *Context) Below(parent context.Context) bool { return i != nil && i.parent == parent }
 

@@ -51,7 +51,9 @@ func (h *healthChecks) addGroups(ctx context.Context, g *group.Manager, voters i
 	}
 	groups = groups[1:]
 	voters = min(voters, len(slices.DeleteFunc(slices.Clone(cluster.Nodes), func(n member.Node) bool { return n.State == "drained" })))
-	if i := slices.IndexFunc(groups, func(s group.Status) bool { return s.Leader == 0 }); i >= 0 {
+	if i := slices.IndexFunc(groups, func(s group.Status) bool { return s.Leader == 0 }); i >= 0 && cluster.State == "no leader" {
+		h.add(name, "failing", "group %d has no leader that this node reaches", groups[i].ID).Remedy = "Restore the quorum first."
+	} else if i >= 0 {
 		h.add(name, "failing", "group %d has no leader", groups[i].ID).
 			Remedy = "Start the nodes that datapunk.raft_groups shows as down. If they are gone for good, CALL datapunk.recover_groups()."
 	} else if i := slices.IndexFunc(groups, func(s group.Status) bool { return s.Weakness(voters) != "" }); i >= 0 {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"net"
 	"time"
 
@@ -93,6 +94,8 @@ type shardHost struct{ s *service }
 func (h shardHost) Sure(ctx context.Context) error { return h.s.engine.Sure(ctx) }
 func (h shardHost) Watcher() kv.Watcher            { return h.s.engine.NewWatcher() }
 func (shardHost) IsCatalog(id kv.StorageID) bool   { return id == store.Storage }
+
+func (shardHost) DatabaseOf(key []byte) uint32 { return binary.BigEndian.Uint32(key[kv.StorageLen:]) }
 
 func (h shardHost) CatchUp(ctx context.Context) error {
 	if m := h.s.Member(); m != nil {

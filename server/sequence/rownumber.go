@@ -19,7 +19,10 @@ type RowNumbers struct {
 }
 
 // reserved is the unused part of a block.
-type reserved struct{ next, limit uint64 }
+type reserved struct {
+	next, limit uint64
+	refilled    chan struct{} // not nil while a session reserves the next block, which may wait for another node
+}
 
 // rowBlock is how many row numbers a cell update reserves.
 const rowBlock = 4096
@@ -43,22 +46,47 @@ func (r *RowNumbers) Allocate(ctx context.Context, txn kv.Txn, storage uint32, c
 		free = &reserved{}
 		r.mu.of[storage] = free
 	}
-	if free.next+count > free.limit {
-		err := txn.UpdateCell(ctx, rowCell(storage), func(old kv.Cell) (kv.Cell, error) {
-			first := uint64(1)
-			if len(old.Value) == 8 {
-				first = binary.BigEndian.Uint64(old.Value)
-			}
-			*free = reserved{first, first + max(rowBlock, count)}
-			return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, free.limit)}, nil
-		})
-		if err != nil {
-			*free = reserved{}
+	for free.next+count > free.limit {
+		if err := r.refill(ctx, txn, storage, free, max(rowBlock, count)); err != nil {
 			return 0, err
 		}
 	}
 	free.next += count
 	return free.next - count, nil
+}
+
+// refill replaces free with a new block, or waits for the session that does. It gives up r.mu meanwhile.
+func (r *RowNumbers) refill(ctx context.Context, txn kv.Txn, storage uint32, free *reserved, size uint64) error {
+	if refilled := free.refilled; refilled != nil {
+		r.mu.Unlock()
+		defer r.mu.Lock()
+		select {
+		case <-refilled:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	var block reserved
+	free.refilled = make(chan struct{})
+	r.mu.Unlock()
+	defer func() {
+		r.mu.Lock()
+		close(free.refilled)
+		*free = block
+	}()
+	err := txn.UpdateCell(ctx, rowCell(storage), func(old kv.Cell) (kv.Cell, error) {
+		first := uint64(1)
+		if len(old.Value) == 8 {
+			first = binary.BigEndian.Uint64(old.Value)
+		}
+		block = reserved{next: first, limit: first + size}
+		return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, block.limit)}, nil
+	})
+	if err != nil {
+		block = reserved{}
+	}
+	return err
 }
 
 // Highest returns an upper bound of the numbers that any node has allotted for a storage.

@@ -139,7 +139,11 @@ func (x *execution) locksRows() bool {
 
 // keptSnapshot is the moment that a transaction reads which keeps its snapshot. It takes the snapshot if there is none yet.
 func (s *Session) keptSnapshot() uint64 {
-	view, err := s.txn.View(s.engine.Context)
+	ctx := s.engine.Context
+	if i := s.mu.running; i != nil && s.engine.Placement().Has(uint32(s.database.OID)) { // it may wait for other nodes
+		ctx = i
+	}
+	view, err := s.txn.View(ctx)
 	if err != nil {
 		return math.MaxUint64 // the statement's own view will tell
 	}

@@ -68,7 +68,11 @@ func (s *Session) checkLease() error {
 		s.End(sqlerror.DatabaseDropped())
 		return sqlerror.DatabaseDropped()
 	}
-	return t.CheckLease(cmp.Or(s.env.Context, s.engine.Context))
+	ctx := cmp.Or(s.env.Context, s.engine.Context)
+	if t.Leased() || s.kind != admission.ClientBackend {
+		return t.CheckLease(ctx)
+	}
+	return s.interruptibly(ctx, t.CheckLease)
 }
 
 // Coordinates implements notify.Session.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
 	"datapunk/server/backends"
@@ -12,6 +13,7 @@ import (
 	"datapunk/server/sequence"
 	"datapunk/server/sqlerror"
 	"datapunk/server/tablestats"
+	"datapunk/sql/function"
 )
 
 // When a statement on a follower meets shard.ErrNeedsLeader, it is undone, the session moves to the meta leader with its open
@@ -52,7 +54,9 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 		return s.statement(ctx, run)
 	}
 	conn, ok := s.results.(client.Movable)
-	if !ok || !s.writesOnFollower() {
+	if ok && s.stranded() {
+		return s.leaveFollower(ctx, conn, index)
+	} else if !ok || !s.writesOnFollower() {
 		return s.statement(ctx, run)
 	}
 	h, from := &s.handover, s.restartPoint(index)
@@ -74,6 +78,27 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 		return pgerr.Of(h.cause).WithDetail("The session cannot move to the meta leader because %s.", obstacle)
 	}
 	return s.handOver(ctx, conn, &from)
+}
+
+// stranded reports whether a session that has coordinated its writes on this follower cannot do so in its next transaction, because
+// the last distributed table of its database is gone.
+func (s *Session) stranded() bool {
+	return s.txn == nil && s.localWriter.Load() && !s.engine.Placement().Has(uint32(s.database.OID)) && !knob.DefaultTransactionReadOnly.In(s)
+}
+
+// leaveFollower moves a stranded session to the leader, or ends it, so that no pool keeps a connection that cannot write.
+func (s *Session) leaveFollower(ctx context.Context, conn client.Movable, index int) error {
+	from := s.restartPoint(index)
+	s.handover.statements = nil
+	obstacle := s.handoverObstacle(conn, &from)
+	if obstacle == "" {
+		return s.handOver(ctx, conn, &from)
+	}
+	e := pgerr.New(pgerr.AdminShutdown, "terminating connection because its database has no distributed tables any more").
+		WithDetail("The session cannot move to the meta leader because %s.", obstacle).WithHint("Connect again.")
+	e.Severity = "FATAL"
+	s.End(e)
+	return e
 }
 
 // noteNeedsLeader sees each error, also those that a routine is about to catch, and ends the statement for a move.
@@ -142,12 +167,16 @@ func (s *Session) handOver(ctx context.Context, conn client.Movable, from *resta
 	s.closePortals()
 	s.closeViews(wholeTxn)
 	if from.inTxn {
-		if err := s.txn.RollbackTo(from.mark); err != nil {
+		err := s.interruptibly(ctx, func(ctx context.Context) (err error) {
+			if err := s.txn.RollbackTo(from.mark); err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(function.Pinned(ctx), backends.CallTimeout)
+			defer cancel()
+			state.Txn, err = s.coordinated().Park(ctx)
 			return err
-		}
-		ctx, cancel := context.WithTimeout(ctx, backends.CallTimeout)
-		defer cancel()
-		if state.Txn, err = s.coordinated().Park(ctx); err != nil {
+		})
+		if err != nil {
 			return err
 		}
 	}

@@ -47,6 +47,25 @@ func (s *Session) parseFirst(ctx context.Context, sql string) (list []parser.Sta
 	return s.parse(sql)
 }
 
+// interruptibly runs a wait that may come between statements. A cancel ends it, and so does statement_timeout, which starts
+// anew if none is running.
+func (s *Session) interruptibly(ctx context.Context, run func(context.Context) error) error {
+	if i := s.mu.running; i != nil { // only this goroutine sets it
+		if i.StopTimeout == nil { // as in a COMMIT
+			defer s.limit(i)()
+		}
+		return run(ctx)
+	}
+	if i := s.interrupt; i != nil && ctx == i.Context {
+		ctx = i.Parent()
+	}
+	i := s.statementContext(ctx)
+	defer s.limit(i)()
+	s.enter(i)
+	defer s.exit(i)
+	return run(i)
+}
+
 // limit starts statement_timeout.
 func (s *Session) limit(i *interrupt.Context) (stop func()) {
 	ms := s.current().statementTimeout

@@ -270,6 +270,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 		s.vars.SetSuperuser("off")
 	}
 	s.vars.Start()
+	s.localWriter.Store(s.writesOnFollower())
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.mu.sessions == nil {
@@ -549,15 +550,11 @@ func (s *Session) windUp(ctx context.Context) error {
 
 // throttle waits for the merger after a commit. A cancel or statement_timeout ends the wait without an error.
 func (s *Session) throttle(ctx context.Context, xid kv.XID) {
-	if _, within := ctx.(*interrupt.Context); !within {
-		i := s.statementContext(ctx)
-		ctx = i
-		defer s.limit(i)()
-		s.enter(i)
-		defer s.exit(i)
-	}
-	defer s.Waits().Begin(wait.Admission).End()
-	s.engine.Maintenance.Backlog.Throttle(ctx, xid)
+	_ = s.interruptibly(ctx, func(ctx context.Context) error {
+		defer s.Waits().Begin(wait.Admission).End()
+		s.engine.Maintenance.Backlog.Throttle(ctx, xid)
+		return nil
+	})
 }
 
 // enter lets others cancel what the session does from now on, until exit.
@@ -606,6 +603,9 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	s.checks.Immediate = agenda.Queue{}
 	_ = s.extensions().audit.ReportRemaining() // the auditor reports its own failure
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true)
+	if i := s.interrupt; i != nil && i.Err() != nil && s.txn != nil {
+		shard.Of(s.txn).Cancelled(i.Pinned())
+	}
 	if s.block {
 		if !s.failed {
 			s.spoiled = map[string]bool{}

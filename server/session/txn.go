@@ -192,7 +192,13 @@ func (s *Session) tryCommit(ctx context.Context) error {
 		}
 	}
 	s.closeViews(wholeTxn)
-	if err := s.notify.Commit(ctx); err != nil { // it wraps kv.Txn.Commit, to queue notifications in commit order
+	var err error
+	if s.kind == admission.ClientBackend && shard.Of(s.txn).Distributed() {
+		err = s.interruptibly(ctx, s.notify.Commit)
+	} else {
+		err = s.notify.Commit(ctx) // it wraps kv.Txn.Commit, to queue notifications in commit order
+	}
+	if err != nil {
 		return err
 	}
 	s.committed = true

@@ -123,9 +123,30 @@ type Edit struct {
 	colocation *Colocation
 }
 
+// IsEdit reports whether a key of kv.PlacementStorage is that of a rule or a colocation.
+func IsEdit(key []byte) bool {
+	return len(key) == kv.StorageLen+5 && (key[kv.StorageLen] == ruleTag || key[kv.StorageLen] == colocationTag)
+}
+
+// Database returns the database of the edited rule or colocation in the first of the maps that has it, or 0.
+func (e Edit) Database(in ...*Map) uint32 {
+	for _, m := range in {
+		c := m.Colocation(e.id)
+		if e.tag == ruleTag {
+			if c = nil; m.Rule(kv.StorageID(e.id)) != nil {
+				c = m.Colocation(m.Rule(kv.StorageID(e.id)).Colocation)
+			}
+		}
+		if c != nil {
+			return c.Database
+		}
+	}
+	return 0
+}
+
 // Decode decodes a write. An empty value is a deletion.
 func Decode(key, value []byte) (e Edit, err error) {
-	if len(key) != kv.StorageLen+5 || key[kv.StorageLen] != ruleTag && key[kv.StorageLen] != colocationTag {
+	if !IsEdit(key) {
 		return e, nil
 	}
 	e.tag, e.id = key[kv.StorageLen], binary.BigEndian.Uint32(key[kv.StorageLen+1:])

@@ -15,7 +15,9 @@ const firstNormal = 3
 func transactions(t function.Table) {
 	t["pg_current_xact_id"] = function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
 		id := c.Env.Activity.XID(true)
-		if id == 0 && c.Env.Activity.Isolated() {
+		if ctx := c.Env.Context; id == 0 && ctx != nil && ctx.Err() != nil { // while it waited for the meta leader
+			return ctx.Err()
+		} else if id == 0 && c.Env.Activity.Isolated() {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute pg_current_xact_id() during recovery")
 		}
 		loop.Put(out, i, int64(id))
