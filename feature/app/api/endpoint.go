@@ -79,6 +79,12 @@ type Endpoint struct {
 	lent          *sync.Map
 }
 
+// Before05 reports whether a release before 0.5 has created the database, whose programs then rely on that release's rules.
+func (e *Endpoint) Before05() bool {
+	db, _ := e.Catalog.Get(desc.ClassDatabase, e.Catalog.Database()).(*desc.Database)
+	return db == nil || db.Collation == 0
+}
+
 var errNotExposed = &Error{Status: http.StatusNotFound, Code: "PGRST106", Message: "No schema is exposed",
 	Hint: "A superuser can call datapunk.expose_schema in the database."}
 

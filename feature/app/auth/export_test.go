@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"time"
 
 	"datapunk/ext"
 )
@@ -23,5 +24,15 @@ func OccupyHasher(h ext.Host) (release func()) {
 		for range cap(queue) {
 			<-queue
 		}
+	}
+}
+
+// AgeLimits lets time pass for the rate limits.
+func AgeLimits(h ext.Host, d time.Duration) {
+	l := nodeOf(h).limiter
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key := range l.full {
+		l.full[key] -= int64(d)
 	}
 }

@@ -40,6 +40,9 @@ var ipv6Networks = []struct{ bits, factor int }{{64, 1}, {56, 3}, {48, 8}}
 // mailShares is the number of clients' shares in mails_per_hour.
 const mailShares = 30
 
+// One client gets mailTurns of mailRound intervals between mails to an address, which leaves some even beside a /48 network.
+const mailTurns, mailRound = 5, 60
+
 const (
 	maxBuckets    = 100_000
 	sharedBuckets = 1 << 16
@@ -146,8 +149,8 @@ func (c *call) refund(kept int) {
 	c.onFailure = c.onFailure[:kept]
 }
 
-// takeGuess counts a guess against the client's own limit, and then against one that it shares.
-func (c *call) takeGuess(own limit, subject string, shared func() (func(), *api.Error)) (refund func(), refused *api.Error) {
+// takeBoth counts an attempt against the client's own limit, and then against one that it shares.
+func (c *call) takeBoth(own limit, subject string, shared func() (func(), *api.Error)) (refund func(), refused *api.Error) {
 	first, refused := c.takeHere(own, subject)
 	if refused != nil {
 		return nil, refused
@@ -161,7 +164,7 @@ func (c *call) takeGuess(own limit, subject string, shared func() (func(), *api.
 }
 
 func (c *call) takePassword(subject string) (refund func(), refused *api.Error) {
-	return c.takeGuess(passwordsHere, subject, func() (func(), *api.Error) {
+	return c.takeBoth(passwordsHere, subject, func() (func(), *api.Error) {
 		if refund, refused := c.take(passwordsAnywhere, subject); refused == nil {
 			return refund, nil
 		}
@@ -170,7 +173,7 @@ func (c *call) takePassword(subject string) (refund func(), refused *api.Error) 
 }
 
 func (c *call) takeCode(email string) (refund func(), refused *api.Error) {
-	return c.takeGuess(mailedCodes, email, func() (func(), *api.Error) {
+	return c.takeBoth(mailedCodes, email, func() (func(), *api.Error) {
 		refund, refused := c.take(codesOfStrangers, email)
 		if refused != nil && c.waitFor(c.requesterMark(), email+" "+c.network()) > 0 {
 			return c.take(codesOfRequesters, email)
@@ -202,7 +205,9 @@ func (c *call) mailInterval() limit {
 // The limits that clients share get it back if no mail is sent. Clients that have exceeded their share can together use only half of
 // mails_per_hour.
 func (c *call) allowMail(kind, recipient string) error {
-	refund, refused := c.take(c.mailInterval(), kind+" "+recipient)
+	interval := c.mailInterval()
+	refund, refused := c.takeBoth(limit{"turns of a client", mailTurns, mailRound * interval.period}, kind+" "+recipient,
+		func() (func(), *api.Error) { return c.take(interval, kind+" "+recipient) })
 	if refused != nil {
 		return tooManyMails(refused)
 	}

@@ -2,7 +2,9 @@ package auth_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"datapunk/feature/app/auth"
 	"datapunk/internal/testsize"
@@ -68,6 +70,23 @@ func TestNoClientUsesUpTheMail(t *testing.T) {
 	a.is("429 over_email_send_rate_limit", ask(a.from("198.51.100.9"), "POST /resend", email))
 }
 
+func TestStrangerLeavesTurnsToAskForMail(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	_, a := start(t)
+	email, _ := a.user()
+	a.configure("mail_interval => '1 minute'")
+	ask := func(a *app) answer { return a.send("POST /recover", "", object{"email": email}) }
+	for range 20 { // the stranger is always first
+		ask(a.from("192.0.2.1"))
+		if ask(a.from("198.51.100.7")).status == 200 {
+			return
+		}
+		auth.AgeLimits(a.host(), time.Minute)
+	}
+	t.Error("the owner has had no turn")
+}
+
 func TestLostRefreshKeepsTheSession(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
@@ -80,6 +99,10 @@ func TestLostRefreshKeepsTheSession(t *testing.T) {
 	}
 	a.equal(a.is("200", a.refresh(first)).get("refresh_token"), lost.get("refresh_token"))
 	a.is("200", a.refresh(lost))
+	a.Run("UPDATE auth.refresh_tokens SET updated_at = now() - interval '1 minute'")
+	if got := count(200, func(int) answer { return a.refresh(lost) }); !strings.Contains(got, "429") {
+		t.Error("repetitions are not limited:", got)
+	}
 	a.is("400 refresh_token_already_used", a.refresh(first))
 }
 

@@ -161,12 +161,14 @@ func (c *call) signInWithIDToken() (any, error) {
 	if c.in.LinkIdentity && !c.config.ManualLinking {
 		return nil, errLinking
 	}
-	nonce := ""
-	if c.in.Nonce != "" { // the client gave the provider a hash, so the token does not reveal what redeems it
-		nonce = digest(c.in.Nonce)
+	nonces := []string{""}
+	if p.SkipNonce {
+		nonces = nil
+	} else if c.in.Nonce != "" { // the client gave the provider a hash, so the token does not reveal what redeems it
+		nonces[0] = digest(c.in.Nonce)
 	}
 	var who *profile
-	claims, err := c.checkIDToken(p, c.in.IDToken, nonce)
+	claims, err := c.checkIDToken(p, c.in.IDToken, nonces...)
 	if err == nil {
 		who, err = newProfile(p, claims)
 	}

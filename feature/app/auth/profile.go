@@ -71,7 +71,7 @@ func hasVerifiedEmail(p *provider, claims object) bool {
 	return isTrue(claims["email_verified"])
 }
 
-// checkIDToken returns the claims of a valid ID token. It has one of the nonces, where "" stands for none.
+// checkIDToken returns the claims of a valid ID token. If there are nonces, it has one of them, where "" stands for none.
 func (c *call) checkIDToken(p *provider, token string, nonces ...string) (object, error) {
 	standard, all, err := c.issuer(p).Verify(context.WithoutCancel(c.ctx), token) // a failed fetch is cached, and has its own deadline
 	if err != nil {
@@ -89,7 +89,7 @@ func (c *call) checkIDToken(p *provider, token string, nonces ...string) (object
 		return nil, errors.New("the ID token was issued to another client")
 	case strings.HasSuffix(p.URL, "/organizations/v2.0") && claims["tid"] == personalTenant:
 		return nil, errors.New("the ID token is of a personal account")
-	case !p.SkipNonce && !slices.ContainsFunc(nonces, func(nonce string) bool { return equal(claims.text("nonce"), nonce) }):
+	case len(nonces) > 0 && !slices.ContainsFunc(nonces, func(nonce string) bool { return equal(claims.text("nonce"), nonce) }):
 		return nil, errors.New("the ID token has a wrong nonce")
 	}
 	return claims, standard.ValidateWithLeeway(expected, oidc.Leeway)
@@ -102,7 +102,7 @@ func (c *call) fetchProfile(p *provider, tokens *oauth2.Token, nonce string) (*p
 	}
 	idToken, _ := tokens.Extra("id_token").(string)
 	nonces := []string{nonce}
-	if p.name == "linkedin_oidc" { // it does not return the nonce
+	if p.SkipNonce || p.name == "linkedin_oidc" { // it does not return the nonce
 		nonces = append(nonces, "")
 	}
 	claims, err := c.checkIDToken(p, idToken, nonces...)

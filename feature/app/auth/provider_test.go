@@ -52,6 +52,8 @@ func TestDocumentedRepliesOfProviders(t *testing.T) {
 	a.want("400 bad_jwt", "POST /token?grant_type=id_token", "", native)
 	a.Run("SELECT datapunk.set_auth_provider('mock', 'app', '" + p.URL + "', skip_nonce_check => true)")
 	a.want("200", "POST /token?grant_type=id_token", "", native)
+	a.is("303 error=", signIn("mock", object{"nonce": "of another sign-in", "email_verified": true}))
+	a.is("303 access_token", signIn("mock", object{"nonce": nil, "email_verified": true}))
 
 	a.Run("SELECT datapunk.set_auth_provider('azure', 'app', 'https://login.microsoftonline.com/my-tenant')")
 	a.Want("SELECT value ->> 'url' FROM datapunk.auth_options WHERE name = 'provider.azure'", "https://login.microsoftonline.com/my-tenant/v2.0")

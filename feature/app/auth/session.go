@@ -224,9 +224,11 @@ func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 	if row == nil {
 		return nil, errNoRefreshToken
 	}
-	repeated, tolerated := row.Bool(0), 1
-	if row.Bool(1) {
+	repeated, recent, tolerated := row.Bool(0), row.Bool(1), 1
+	if recent {
 		tolerated = maxRotations
+	} else if t.config.ReuseInterval == 0 && t.Before05() { // it has asked for no repetition at all
+		tolerated = 0
 	}
 	for ; tolerated > 0 && row != nil && row.Bool(0); tolerated-- {
 		token = t.config.keys.mac("refresh", token)
@@ -237,12 +239,14 @@ func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 		t.audit("token_revoked", u, object{"reason": "reuse"})
 		return nil, nil
 	}
-	if !repeated {
+	if !repeated || !recent {
 		refund, refused := t.take(refreshes, session)
 		if refused != nil {
 			return nil, refused
 		}
 		t.onFailure = append(t.onFailure, refund)
+	}
+	if !repeated {
 		t.exec("UPDATE auth.refresh_tokens SET revoked = true, updated_at = clock_timestamp() WHERE token = $1", digest(token))
 		token = t.addRefreshToken(u, session, t.config.keys.mac("refresh", token), digest(token))
 	}
