@@ -60,11 +60,14 @@ func (tx transaction) writeRow(f *file, p *permit) (id string, maxSize int64, er
 	args := []any{rows[0][0], f.Bucket, f.Name, owner, ownerID, jsonText(metadata), f.Metadata}
 	var written bool
 	if f.Upsert {
+		if err := p.coversOld(tx, f.Bucket, f.Name); err != nil {
+			return "", 0, err
+		}
 		rows, err = tx.Query(insertObject+` ON CONFLICT (bucket_id, name) DO UPDATE SET version = excluded.version, metadata = excluded.metadata,
 			user_metadata = excluded.user_metadata, owner_id = coalesce(excluded.owner_id, objects.owner_id),
 			owner = CASE WHEN excluded.owner_id IS NULL THEN objects.owner ELSE excluded.owner END RETURNING id`, args...)
 		if written = len(rows) > 0; written && rows[0][0] != args[0] {
-			if err := p.covers(rows[0][0]); err != nil {
+			if err := p.covers(errChanged, rows[0][0]); err != nil { // it may be newer than the lock
 				return "", 0, err
 			}
 		}
@@ -74,12 +77,12 @@ func (tx transaction) writeRow(f *file, p *permit) (id string, maxSize int64, er
 	if !written {
 		return "", 0, cmp.Or[error](err, errSkipped)
 	}
-	return rows[0].Text(0), maxSize, nil
+	return rows[0].Text(0), maxSize, p.coversNew(tx, rows[0][0])
 }
 
 // authorize tries to write the row of a file, and returns the limit of its size.
 func (r *request) authorize(f *file) (maxSize int64, err error) {
-	err = r.transact(trial, func(tx transaction) (err error) { _, maxSize, err = tx.writeRow(f, &permit{}); return err })
+	err = r.transact(trial, func(tx transaction) (err error) { _, maxSize, err = tx.writeRow(f, nil); return err })
 	return maxSize, err
 }
 
@@ -122,12 +125,15 @@ func moveObject(r *request) error {
 		if _, err := tx.checkLimits(t.DestinationBucket, "", 0); err != nil {
 			return err
 		}
+		if err := p.coversOld(tx, t.BucketID, t.SourceKey); err != nil {
+			return err
+		}
 		rows, err := tx.Query(`UPDATE storage.objects SET bucket_id = $3, name = $4, owner_id = coalesce($6::text, owner_id),
 			owner = CASE WHEN $6::text IS NULL THEN owner ELSE $5::uuid END WHERE bucket_id = $1 AND name = $2 RETURNING id, bucket_id, name`,
 			t.BucketID, t.SourceKey, t.DestinationBucket, t.DestinationKey, owner, ownerID)
 		if len(rows) == 0 {
 			return cmp.Or[error](err, errNoObject)
-		} else if err := p.covers(rows[0][0]); err != nil || t.DestinationBucket == t.BucketID {
+		} else if err := cmp.Or(p.covers(errChanged, rows[0][0]), p.coversNew(tx, rows[0][0])); err != nil || t.DestinationBucket == t.BucketID {
 			return err
 		}
 		o, err := tx.findObject(rows[0].Text(1), rows[0].Text(2), rows[0][0], false)
@@ -178,7 +184,7 @@ func copyObject(r *request) error {
 // lockSource returns an object that the client can see, and keeps its content attached for S3. A lock of the client's own would need a
 // policy for UPDATE.
 func (tx transaction) lockSource(bucket, name string, p *permit) (*object, error) {
-	locked, _, err := tx.asAdmin("SELECT id FROM storage.objects WHERE bucket_id = $1 AND name = $2 FOR SHARE", bucket, name)
+	locked, _, err := tx.asAdmin("SELECT id, owner, owner_id FROM storage.objects WHERE bucket_id = $1 AND name = $2 FOR SHARE", bucket, name)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +192,7 @@ func (tx transaction) lockSource(bucket, name string, p *permit) (*object, error
 	if id == nil || len(locked) == 0 || locked[0][0] != id {
 		return nil, cmp.Or[error](err, errNoObject)
 	}
-	if err := p.covers(id); err != nil {
+	if err := p.covers(errChanged, locked[0]...); err != nil {
 		return nil, err
 	}
 	o, err := tx.findObject(bucket, name, id, false)

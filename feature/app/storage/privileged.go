@@ -1,10 +1,10 @@
 package storage
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 
-	"datapunk/catalog/desc"
 	"datapunk/feature/app/api"
 )
 
@@ -13,39 +13,63 @@ import (
 
 const serviceRole = "service_role"
 
-var errChanged = api.Errorf(http.StatusConflict, "ResourceLocked", "The object keeps being changed by other requests")
+var (
+	errChanged = api.Errorf(http.StatusConflict, "ResourceLocked", "The object keeps being changed by other requests")
+	errRenamed = api.Errorf(http.StatusForbidden, "AccessDenied", "A trigger gives the object another name for service_role than for the client")
+)
 
-// permit holds the IDs of the existing objects that the client's policies have let it use.
+// permit holds what the client's policies have allowed in the trial. It is nil if no privileged transaction follows.
 type permit struct {
-	ids      []any
+	facts    []string
 	complete bool
 }
 
-// covers records an object during the trial. Afterwards it fails for another, which has taken that name meanwhile.
-func (p *permit) covers(id any) error {
-	if !p.complete {
-		p.ids = append(p.ids, id)
-	} else if !slices.Contains(p.ids, id) {
-		return errChanged
+// covers records a fact during the trial. Afterwards it returns refusal for any other.
+func (p *permit) covers(refusal error, values ...any) error {
+	if p == nil {
+		return nil
+	}
+	if fact := fmt.Sprintf("%#v", values); !p.complete {
+		p.facts = append(p.facts, fact)
+	} else if !slices.Contains(p.facts, fact) {
+		return refusal
 	}
 	return nil
 }
 
-// writesAsClient is true for service_role itself, and in databases of releases before 0.5, whose triggers expect the client's role.
-func (r *request) writesAsClient() bool {
-	db, _ := r.Catalog.Get(desc.ClassDatabase, r.Catalog.Database()).(*desc.Database)
-	return r.Identity.Role.Name == serviceRole || db == nil || db.Collation == 0
+// coversOld locks the object that is about to be changed. It fails if another has taken the name since the trial, or the owner has changed.
+func (p *permit) coversOld(tx transaction, bucket, name string) error {
+	if p == nil {
+		return nil
+	}
+	rows, _, err := tx.asAdmin("SELECT id, owner, owner_id FROM storage.objects WHERE bucket_id = $1 AND name = $2 FOR NO KEY UPDATE", bucket, name)
+	if len(rows) == 0 {
+		return err
+	}
+	return p.covers(errChanged, rows[0]...)
 }
 
-// writePermitted runs fn as a trial of the client, and then as service_role. fn has to pass each existing object that it reads or
-// changes to permit.covers, before it has any effect outside the transaction.
+// coversNew fails if triggers have put the written row elsewhere than where the policies have seen it.
+func (p *permit) coversNew(tx transaction, id any) error {
+	if p == nil {
+		return nil
+	}
+	rows, _, err := tx.asAdmin("SELECT bucket_id, name FROM storage.objects WHERE id = $1::uuid", id)
+	if len(rows) == 0 {
+		return err
+	}
+	return p.covers(errRenamed, rows[0]...)
+}
+
+// writePermitted runs fn as a trial of the client, and then as service_role. fn has to pass each object that it reads or writes to the
+// permit, before it has any effect outside the transaction. The triggers of a database before release 0.5 expect the client's role.
 func (r *request) writePermitted(fn func(transaction, *permit) error) error {
+	if r.Identity.Role.Name == serviceRole || r.Before05() {
+		return r.transact(writing, func(tx transaction) error { return fn(tx, nil) })
+	}
 	for i := 1; ; i++ {
 		p := &permit{}
 		run := func(tx transaction) error { return fn(tx, p) }
-		if r.writesAsClient() {
-			return r.transact(writing, run)
-		}
 		if err := r.transact(trial, run); err != nil {
 			return err
 		}

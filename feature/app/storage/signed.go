@@ -193,7 +193,7 @@ func signUpload(r *request) error {
 	g := grant{Bucket: r.bucket, Name: r.name, Expires: r.Host.Now().Add(uploadGrantLifetime).Unix(), Role: r.Identity.Role, Claims: r.Identity.Claims, Upsert: r.wantsUpsert()}
 	var key []byte
 	if err := r.transact(trial, func(tx transaction) (err error) {
-		if _, _, err = tx.writeRow(&file{Bucket: g.Bucket, Name: g.Name, Upsert: g.Upsert, Metadata: "{}"}, &permit{}); err == nil {
+		if _, _, err = tx.writeRow(&file{Bucket: g.Bucket, Name: g.Name, Upsert: g.Upsert, Metadata: "{}"}, nil); err == nil {
 			key, err = tx.key(forUpload)
 		}
 		return err

@@ -239,6 +239,51 @@ func TestTriggersRunAsServiceRole(t *testing.T) {
 	u.ann.has("/object/docs/raced", "Ann's")
 }
 
+func TestObjectChangesOwnerAfterTheTrial(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, u := start(t)
+	n.Run(`CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NEW; END $$;
+		CREATE TRIGGER pause AFTER INSERT OR UPDATE ON storage.objects FOR EACH ROW
+			WHEN (current_user = 'authenticated' AND NEW.metadata ->> 'eTag' <> '') EXECUTE FUNCTION pause()`) // in an upload's last trial
+	const waiting = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+	admin := nodetest.Connect(t, n.URL("postgres", "postgres"))
+	for _, c := range []struct{ name, request, body, want string }{
+		{"a", "PUT /object/docs/a", "overwritten", "403"},
+		{"b", "POST /object/move", `{"bucketId": "docs", "sourceKey": "b", "destinationKey": "moved"}`, "404"},
+		{"c", "POST /object/copy", `{"bucketId": "docs", "sourceKey": "c", "destinationKey": "copied"}`, "404"},
+	} {
+		u.bob.want("200", "POST /object/docs/"+c.name, "first")
+		n.Run("SELECT pg_advisory_lock(1)")
+		var requests sync.WaitGroup
+		requests.Go(func() { u.bob.want(c.want, c.request, c.body) })
+		n.Await(waiting, "1")
+		requests.Go(func() { // the table's lock puts it before the request's next transaction
+			admin.Run("BEGIN; LOCK storage.objects; UPDATE storage.objects SET owner = '" + annID + "' WHERE name = '" + c.name + "'; COMMIT")
+		})
+		n.Await(waiting, "2")
+		n.Run("SELECT pg_advisory_unlock(1)")
+		requests.Wait()
+		u.ann.has("/object/docs/"+c.name, "first")
+	}
+}
+
+func TestTriggerRenamesOnlyForTheClient(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, u := start(t)
+	u.ann.want("200", "POST /object/docs/a", "one")
+	n.Run(`CREATE FUNCTION file_away() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.name := concat(auth.uid() || '/', NEW.name); RETURN NEW; END $$;
+		CREATE TRIGGER file_away BEFORE INSERT OR UPDATE ON storage.objects FOR EACH ROW EXECUTE FUNCTION file_away()`)
+	u.ann.want("403 | trigger", "POST /object/docs/locked/b", "two")
+	for _, request := range []string{"POST /object/copy", "POST /object/move"} {
+		u.ann.want("403 | trigger", request, `{"bucketId": "docs", "sourceKey": "a", "destinationKey": "locked/b"}`)
+	}
+	n.Run("CREATE OR REPLACE FUNCTION file_away() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.name := lower(NEW.name); RETURN NEW; END $$")
+	u.ann.want("200", "POST /object/docs/B", "two")
+	n.Want("SELECT name FROM storage.objects ORDER BY 1", "a", "b")
+}
+
 func TestOnlyTheAPIsOwnHookRuns(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
