@@ -3,6 +3,7 @@ package autoindex
 import (
 	"math"
 
+	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/engine"
@@ -41,7 +42,17 @@ func Advise(s ext.Session, text string) (advice Advice, err error) {
 		return advice, err
 	}
 	q := &query{sample: sample{text: text, query: bound, relations: relationsOf(a.catalog, bound)}, role: a.role, calls: assumedCalls, measured: 1, estimated: 1}
-	if q.relations != nil && !a.readsRemote(q) {
+	for _, use := range bound.Uses {
+		if r := a.catalog.Relation(use.Relation); r == nil || r.Persistence == desc.Temp || r.Source != nil || a.readsRemote(q) {
+			return advice, pgerr.New(pgerr.FeatureNotSupported, "advice on temporary or remote tables is not supported")
+		}
+	}
+	for _, r := range q.relations { // the costs would reveal the hidden values
+		if !privilege.ReadsAll(a.catalog, a.role, r) {
+			return advice, pgerr.Newf(pgerr.InsufficientPrivilege, "advice needs a role that can read all rows and columns of table %s", r.Name)
+		}
+	}
+	if q.relations != nil {
 		a.queries = []*query{q}
 	}
 	overlay := a.overlay(q)

@@ -22,4 +22,15 @@ func TestAdvice(t *testing.T) {
 	n.Want("SELECT cardinality(errors) FROM unnest(ARRAY['SELECT 1; DROP TABLE book', 'DROP TABLE book', NULL]) q, index_advisor(q)", "1", "1", "1")
 	n.Want("SELECT count(*) FROM book", "20000")
 	n.As("other").Want(advice("SELECT * FROM book WHERE id = 1"), `NULL|{}|{"permission denied for table book"}`)
+
+	n.Run("GRANT SELECT ON book TO other")
+	other, byID := n.As("other"), advice("SELECT * FROM book WHERE id = 1")
+	other.Want(byID, `t|{"CREATE INDEX ON public.book USING btree (id)"}|{}`)
+	for _, restriction := range []string{"REVOKE SELECT ON book FROM other; GRANT SELECT (id, author) ON book TO other",
+		"GRANT SELECT ON book TO other; ALTER TABLE book ENABLE ROW LEVEL SECURITY"} {
+		n.Run(restriction)
+		other.Want(byID, `NULL|{}|{"advice needs a role that can read all rows and columns of table book"}`)
+	}
+	n.Run("CREATE TEMP TABLE draft AS TABLE book")
+	n.Want(advice("SELECT * FROM draft WHERE id = 1"), `NULL|{}|{"advice on temporary or remote tables is not supported"}`)
 }
