@@ -1,9 +1,11 @@
 package extscript
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/ext"
@@ -24,11 +26,24 @@ func init() {
 func (in *Installer) packages() (path ext.Path) {
 	for _, pattern := range filepath.SplitList(in.s.Setting(packagesSetting)) {
 		directories, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
-		for _, directory := range slices.Backward(directories) {
-			path = append(path, ext.ParsePath(directory)...)
+		slices.SortStableFunc(directories, func(a, b string) int { return majorVersion(b) - majorVersion(a) })
+		for _, directory := range directories {
+			if info, err := os.Stat(directory); err == nil && info.IsDir() {
+				path = append(path, ext.ParsePath(directory)...)
+			}
 		}
 	}
 	return path
+}
+
+var lastVersion = regexp.MustCompile(`(\d+)[.\d]*\D*$`)
+
+// majorVersion returns 0 for a directory without a number.
+func majorVersion(directory string) (version int) {
+	if match := lastVersion.FindStringSubmatch(directory); match != nil {
+		version, _ = strconv.Atoi(match[1])
+	}
+	return version
 }
 
 // libraryUse matches what needs a library. The control file does not tell: pgTAP's names one that does not exist.
