@@ -139,6 +139,43 @@ func TestSite(t *testing.T) {
 	}
 }
 
+// TestSiteRevalidation deploys a page of the same size and time, as reproducible builds do.
+func TestSiteRevalidation(t *testing.T) {
+	site, built := t.TempDir(), time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+	s := publicServer(t, Limits{}, site, nil)
+	get := func(headers ...string) string {
+		return record(s.public.Handler, "192.0.2.1", "https://localhost/", headers...)
+	}
+	deploy := func(name, text string) {
+		path := filepath.Join(site, name)
+		must(t, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chtimes(path, built, built)))
+	}
+	deploy("index.html", "first")
+	_, tag, _ := strings.Cut(get(), "Etag:[")
+	tag, _, _ = strings.Cut(tag, "]")
+	deploy("index.html", "later")
+	wantParts(t, get("If-None-Match: "+tag), "200 later")
+	wantParts(t, get("If-Modified-Since: "+built.Format(http.TimeFormat)), "200 later")
+	deploy("index.html.gz", "zip")
+	wantParts(t, get("Accept-Encoding: gzip"), "200 zip", "Content-Length:[3]")
+	wantParts(t, get("Accept-Encoding: gzip", "Range: bytes=1-"), "206 ip", "Content-Length:[2]")
+}
+
+func TestFollowersLeavePrivateSlots(t *testing.T) { simulation.Run(t, testFollowersLeavePrivateSlots) }
+
+func testFollowersLeavePrivateSlots(t *testing.T) {
+	const limit = 3
+	s := publicServer(t, Limits{Connections: limit}, "", nil)
+	for range limit + privateSlots {
+		near, far := net.Pipe()
+		defer near.Close()
+		go s.ServeForwarded(t.Context(), far)
+	}
+	if time.Sleep(minIdle); s.slots.inUse() != limit {
+		t.Errorf("links of followers hold %d slots", s.slots.inUse())
+	}
+}
+
 func TestIdleConnectionsGiveWay(t *testing.T) { simulation.Run(t, testIdleConnectionsGiveWay) }
 
 func testIdleConnectionsGiveWay(t *testing.T) {

@@ -116,7 +116,11 @@ func New(o Options) *Server {
 func (s *Server) Serve(ctx context.Context, raw net.Conn, in io.Reader, routes bool) {
 	closed := make(chan struct{})
 	c, to := &conn{Conn: raw, in: in, slots: &s.slots, onClose: func() { close(closed) }, pinned: ctx.Value(forwardedKey{}) != nil}, s.all
-	if !s.slots.open(c, s.Limits().Connections+privateSlots) {
+	limit := s.Limits().Connections
+	if !c.pinned { // a follower's link carries visitors
+		limit += privateSlots
+	}
+	if !s.slots.open(c, limit) {
 		to = s.busy
 	} else if !routes {
 		to = s.probes

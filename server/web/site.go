@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"mime"
@@ -13,12 +14,16 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"datapunk/ext"
 )
 
 // siteSlots are for an open file and the buffer that copies it.
 const siteSlots = 1
+
+// maxSummedBytes is the largest file that each request reads for its ETag, which costs about as much as a TLS handshake.
+const maxSummedBytes = 4 << 20
 
 // serveSite answers the requests to the public listener that match no route. It opens the directory each time, so that a deployment can
 // replace it, or a symbolic link to it.
@@ -97,25 +102,32 @@ func sendFile(w http.ResponseWriter, r *http.Request, root *os.Root, name string
 			continue
 		}
 		defer f.Close()
+		h := w.Header()
 		if variant.encoding != "" {
-			w.Header().Set("Content-Encoding", variant.encoding)
+			h.Set("Content-Encoding", variant.encoding)
+			if r.Header.Get("If-Match") == "" { // ServeContent leaves it out with an encoding, and would keep it in a 412
+				h.Set("Content-Length", strconv.FormatInt(info.Size(), 10))
+			}
 		}
 		if kind != "" {
-			w.Header().Set("Content-Type", kind)
+			h.Set("Content-Type", kind)
 		}
-		// Reproducible builds give all versions of a file the same time, so the tag has the inode too.
-		w.Header().Set("ETag", fmt.Sprintf(`"%x-%x-%x"`, info.ModTime().UnixNano(), info.Size(), inodeOf(info)))
-		http.ServeContent(w, r, name, info.ModTime(), f)
+		h.Set("ETag", tagOf(f, info))
+		http.ServeContent(w, r, name, time.Time{}, f)
 		return true
 	}
 	return false
 }
 
-func inodeOf(info fs.FileInfo) uint64 {
-	if info.ModTime().Year() >= 2000 { // then the tag can be the same on all nodes
-		return 0
+// tagOf does not rely on a file's time, which reproducible builds make the same for all versions, and copies different on each node.
+func tagOf(f *os.File, info fs.FileInfo) string {
+	if info.Size() <= maxSummedBytes {
+		sum := crc32.NewIEEE()
+		if _, err := io.Copy(sum, io.NewSectionReader(f, 0, info.Size())); err == nil {
+			return fmt.Sprintf(`"%x-%x"`, info.Size(), sum.Sum32())
+		}
 	}
-	return info.Sys().(*syscall.Stat_t).Ino
+	return fmt.Sprintf(`"%x-%x-%x"`, info.Size(), info.ModTime().UnixNano(), info.Sys().(*syscall.Stat_t).Ino)
 }
 
 func accepts(r *http.Request, encoding string) bool {
