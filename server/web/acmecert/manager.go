@@ -139,10 +139,14 @@ func (m *Manager) Renew(ctx context.Context, config Config, store Store, c clock
 		if last.setting != setting {
 			last = retry{}
 		}
-		if d.certificate != nil && d.Directory == config.Directory && c.Now().Before(RenewalTime(d.certificate)) || c.Now().Before(last.at) {
+		o := &order{Config: config, name: name, store: store, manager: m, began: c.Now()}
+		current := d.certificate != nil && d.Directory == config.Directory && c.Now().Before(RenewalTime(d.certificate))
+		if current && d.Failure != "" { // of an order from another directory
+			_ = o.update(ctx, func(d *Domain) { d.Failure = "" }) // the next call tries again
+		}
+		if current || c.Now().Before(last.at) {
 			continue
 		}
-		o := &order{Config: config, name: name, store: store, manager: m, began: c.Now()}
 		pair, err := o.run(ctx)
 		if ctx.Err() != nil {
 			return

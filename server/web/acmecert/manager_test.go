@@ -90,6 +90,10 @@ func TestRenewalSchedule(t *testing.T) {
 	if _, failure := m.Status(name); !strings.Contains(failure, "not today") {
 		t.Errorf("the failure is %q", failure)
 	}
+	attempts(day, 1) // as when a wrong directory has been changed back
+	if _, failure := m.Status(name); failure != "" {
+		t.Errorf("no order is due, but the failure is still %q", failure)
+	}
 }
 
 func TestParseDomains(t *testing.T) {
