@@ -23,7 +23,6 @@ type public struct {
 	listeners    []net.Listener
 	certificates acmecert.Manager
 	domains      parsedSetting[[]string]
-	site         parsedSetting[string]
 }
 
 // listenPublic opens the addresses of datapunk.public_listen.
@@ -57,12 +56,13 @@ func (n *Node) publicCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, 
 
 // site implements web.Options.Site.
 func (n *Node) site() string {
-	directory, _ := n.public.site.get(n.pathOf(knob.PublicSite), n.checkSite) // datapunk.health has the error
+	directory, _ := n.checkSite() // datapunk.health has the error
 	return directory
 }
 
-// checkSite refuses a directory that would publish the node's own files.
-func (n *Node) checkSite(directory string) (string, error) {
+// checkSite refuses a directory that would publish the node's own files. Its result cannot be kept, since a deployment may switch a link.
+func (n *Node) checkSite() (string, error) {
+	directory := n.pathOf(knob.PublicSite)
 	resolved := func(path string) string {
 		path, _ = filepath.Abs(path)
 		if target, err := filepath.EvalSymlinks(path); err == nil {
@@ -119,7 +119,7 @@ func (s *service) startCertificates(ctx context.Context) {
 
 // addPublic adds rows only for what is configured.
 func (h *healthChecks) addPublic(n *Node) {
-	site, err := n.public.site.get(n.pathOf(knob.PublicSite), n.checkSite)
+	site, err := n.checkSite()
 	if err == nil && site != "" {
 		_, err = os.Stat(filepath.Join(site, "index.html"))
 	}
