@@ -21,10 +21,17 @@ type Description struct {
 
 var unescape = strings.NewReplacer(`\N`, "", `\\`, `\`)
 
+// ownListed are the settings of the table that pg_settings has, although PostgreSQL does not.
+var ownListed = strings.Fields(`datapunk.acme_ca_file datapunk.acme_directory datapunk.acme_domains datapunk.acme_email
+	datapunk.public_listen datapunk.public_site datapunk.trusted_proxies`)
+
 var descriptions = sync.OnceValue(func() map[string]Description {
 	m := parseFacts(facts)
 	for _, level := range byLevel() {
 		maps.Copy(m, level.added)
+	}
+	for _, name := range ownListed {
+		m[name] = Description{Category: "Customized Options", Short: summaries[name]}
 	}
 	return m
 })
