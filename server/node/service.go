@@ -131,6 +131,7 @@ func (s *service) open(follows bool) (err error) {
 	}
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
+	e.WriteLog = s.journal.Write
 	e.Integrity, e.Tablespaces = s, tablespaces{s}
 	s.versionGate.Cluster, e.Catalog.Gate = gatedCluster{s}, &s.versionGate
 	if omitted.Any() {

@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -39,12 +40,16 @@ func TestHTTPPublicListener(t *testing.T) {
 	t.Parallel()
 	site := t.TempDir()
 	nodetest.Must(t, os.WriteFile(filepath.Join(site, "index.html"), []byte("front end"), 0o600))
-	p := newPeer(t, map[string]string{"datapunk.public_listen": "127.0.0.1:0", "datapunk.trusted_proxies": "127.0.0.1"}).start()
+	p := newPeer(t, map[string]string{"datapunk.public_listen": "127.0.0.1:0", "datapunk.trusted_proxies": "127.0.0.1",
+		"pgaudit.log": "read", "log_line_prefix": "%h %d "}).start()
 	db, public := p.writer(), "https://"+p.node.PublicAddr()
 	db.reload("datapunk.public_site", site)
-	db.do(`CREATE ROLE al LOGIN PASSWORD 'secret'; CREATE VIEW client AS SELECT inet_client_addr() AS address; GRANT SELECT ON client TO al;
+	db.do(`CREATE EXTENSION pgaudit; CREATE ROLE al LOGIN PASSWORD 'secret'; CREATE VIEW client AS SELECT inet_client_addr() AS address; GRANT SELECT ON client TO al;
 		SELECT datapunk.expose_schema('public'), datapunk.configure_api(anon_role => 'al')`)
 	wantResponse(t, "GET", public+"/rest/v1/client", "", `HTTP/2.0 200 [{"address":"192.0.2.7"}]`, "X-Forwarded-For", "192.0.2.7")
+	if !strings.Contains(p.said.String(), "192.0.2.7 postgres LOG:  AUDIT: ") {
+		t.Error("no audit line in the log has the client")
+	}
 	wantResponse(t, "GET", public+"/notes/7", "", "HTTP/2.0 200 front end", "Accept", "text/html")
 	for _, route := range []string{"POST /sql", "GET /ui/", "GET /metrics", "GET /primary", "POST /ingest/t", "GET /pg-meta/tables"} {
 		method, path, _ := strings.Cut(route, " ")
@@ -54,7 +59,11 @@ func TestHTTPPublicListener(t *testing.T) {
 		conn.Close(t.Context())
 		t.Error("the public listener speaks the SQL protocol")
 	}
-	db.reload("datapunk.public_site", db.do("SHOW data_directory"))
+	link := filepath.Join(t.TempDir(), "current")
+	nodetest.Must(t, os.Symlink(site, link))
+	db.reload("datapunk.public_site", link)
+	wantResponse(t, "GET", public+"/", "", "HTTP/2.0 200 front end")
+	nodetest.Must(t, errors.Join(os.Remove(link), os.Symlink(db.do("SHOW data_directory"), link)))
 	wantResponse(t, "GET", public+"/server.key", "", "HTTP/2.0 404")
 	db.comes("SELECT detail LIKE '%overlaps the data directory%' FROM datapunk.health WHERE name = 'public site'", "t")
 }
@@ -64,6 +73,7 @@ func TestHTTPBehindProxy(t *testing.T) {
 	t.Parallel()
 	p := newPeer(t, map[string]string{"datapunk.trusted_proxies": "127.0.0.1"}).start()
 	db, url := p.writer(), "http://al:secret@"+p.node.Addr()+"/sql"
+	db.comes("SELECT setting FROM pg_settings WHERE name = 'datapunk.trusted_proxies'", "127.0.0.1")
 	db.refuses("ALTER SYSTEM SET datapunk.trusted_proxies = 'proxy.example'", "invalid entry")
 	db.do("CREATE ROLE al LOGIN PASSWORD 'secret'")
 	nodetest.Must(t, os.WriteFile(db.do("SHOW hba_file"), []byte("hostssl all al 192.0.2.0/24 scram-sha-256\nhost all postgres all trust\n"), 0o600))

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"strconv"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -10,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/admission"
 	"datapunk/server/auditing"
+	"datapunk/server/journal"
 	"datapunk/server/message"
 	"datapunk/sql/function"
 )
@@ -131,7 +133,7 @@ func (x extSession) Origin() ext.Origin {
 func (x extSession) Log(severity, text string, toClient bool) {
 	s, e := x.s, &pgerr.Error{Severity: severity, Code: pgerr.SuccessfulCompletion, Message: text}
 	if s.log.onNotice == nil {
-		s.engine.Host.Logf("%s", text)
+		s.logWithoutConnection(text)
 	} else {
 		logged := *e
 		if message.Severity(severity) < s.Logging().Messages { // pgaudit.log_level must not hide it
@@ -144,4 +146,16 @@ func (x extSession) Log(severity, text string, toClient bool) {
 	if toClient && s.results != nil && (severity == "INFO" || message.ClientRank(severity) >= message.ClientRank(knob.ClientMinMessages.In(s))) {
 		s.results.Notice(e)
 	}
+}
+
+// logWithoutConnection names the client of a session that serves one, as those of the data API do.
+func (s *Session) logWithoutConnection(text string) {
+	address := s.backend.Status().Client
+	if !address.IsValid() || s.engine.WriteLog == nil {
+		s.engine.Host.Logf("%s", text)
+		return
+	}
+	client := &journal.Client{Host: address.Addr().String(), Port: strconv.Itoa(int(address.Port())), PID: s.pid, Start: s.backend.Started.GoTime()}
+	client.User, client.Database, client.Application = s.Names()
+	s.engine.WriteLog(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: client})
 }

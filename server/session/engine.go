@@ -24,6 +24,7 @@ import (
 	"datapunk/server/governor"
 	"datapunk/server/guc"
 	"datapunk/server/identity"
+	"datapunk/server/journal"
 	"datapunk/server/loadcontrol"
 	"datapunk/server/maintenance"
 	"datapunk/server/notify"
@@ -60,6 +61,8 @@ type Engine struct {
 	Reload func() error
 	// RotateLog has the log begin other files, and tells whether it is in files.
 	RotateLog func() bool
+	// WriteLog writes a line to the server log.
+	WriteLog func(*journal.Line)
 	// Memory is the node's account, Temporary where its temporary files lie.
 	Memory    *budget.Account
 	Temporary *spill.Directory
