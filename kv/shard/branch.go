@@ -124,7 +124,9 @@ func (b *branch) call(ctx context.Context, o *operation) (r result, err error) {
 	}
 	if b.stamp(o); b.opened() {
 		if err = b.exchange(ctx, o, &r); leaderGone(err) && b.replaceable() {
-			b.disconnect(nil, false)
+			if b.disconnect(nil, false); o.kind == opCloseScan || o.kind == opCloseView { // that has ended with the participant
+				return r, nil
+			}
 		}
 	}
 	if !b.opened() {
@@ -257,7 +259,7 @@ func (b *branch) end() {
 	case b.stream == nil:
 	case b.wrote || b.locked:
 		if !slices.ContainsFunc(b.t.branches, func(other *branch) bool { return other.silent }) {
-			_, _ = b.call(cmp.Or(b.t.statement(), uninterrupted), &operation{kind: opEnd}) // a lost participant rolls back by itself
+			_, _ = b.call(cmp.Or(b.t.statement(), b.t.db.uninterrupted), &operation{kind: opEnd}) // a lost participant rolls back by itself
 		}
 	default:
 		b.queue.operation(&operation{kind: opDetach})

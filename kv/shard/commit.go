@@ -12,10 +12,6 @@ import (
 	"datapunk/kv/shard/commit"
 )
 
-// uninterrupted is the context of the steps that a cancel would leave with an unknown outcome. They end with their leader term, or
-// when their peer falls silent.
-var uninterrupted = context.Background()
-
 // Commit implements kv.Txn. It returns the commit timestamp in the meta group. A cancel before the commit point aborts the
 // transaction, and one after it ends the wait for the other groups.
 func (t *Txn) Commit(ctx context.Context) (at kv.Timestamp, err error) {
@@ -78,7 +74,7 @@ func (t *Txn) commitGroups(ctx context.Context) (at kv.Timestamp, err error) {
 	if voters[0].own() {
 		return at, nil
 	}
-	if _, err := t.Txn.Commit(uninterrupted); err != nil { // the local transaction holds only locks and hooks; the commit has succeeded
+	if _, err := t.Txn.Commit(t.db.uninterrupted); err != nil { // the local transaction holds only locks and hooks; the commit has succeeded
 		t.Txn.Rollback()
 	}
 	return 0, nil
@@ -200,7 +196,7 @@ func (b *branch) callFenced(ctx context.Context, o *operation) (r result, err er
 		}
 		limit := ctx
 		if o.kind == opCommit || b.local != nil {
-			limit = uninterrupted
+			limit = b.t.db.uninterrupted
 		}
 		if r, err = b.call(limit, o); !errors.Is(err, errFenced) {
 			return r, err

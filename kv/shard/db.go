@@ -64,6 +64,10 @@ type DB struct {
 	cutovers atomic.Uint64           // number of completed cutovers
 	cutLog   *CutLog                 // merges the groups' commit streams; may be nil
 
+	// uninterrupted is the context of the steps that a cancel would leave with an unknown outcome. They end with their leader term,
+	// or when their peer falls silent.
+	uninterrupted context.Context
+
 	lease    atomic.Pointer[lease] // on a follower
 	renewing chan struct{}
 	coverage struct {
@@ -83,6 +87,7 @@ func (n *Node) Open(ctx context.Context, store *txn.DB, host Host) (*DB, error) 
 		return nil, err
 	}
 	db.life, db.end = context.WithCancel(n.life)
+	db.uninterrupted = context.WithoutCancel(n.life)
 	db.reader, db.retention = n.newReader(kv.MetaGroup, store), store.NewRetention()
 	db.setPlacement(m, 0)
 	n.db.Store(db)
