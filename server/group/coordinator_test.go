@@ -70,7 +70,10 @@ func testLastDistributedTable(t *testing.T) {
 	used, unused, unmovable := b.connectWith(localCoordinator), b.connectWith(localCoordinator), b.connectWith(localCoordinator)
 	used.Run("SET work_mem = '7MB'; INSERT INTO t VALUES (101)")
 	unmovable.Run("DECLARE c CURSOR WITH HOLD FOR SELECT 1")
+	repeating := b.connectWith(localCoordinator) // the second statement of a shape is analyzed before it starts
+	repeating.Run("UPDATE t SET n = 1 WHERE id = 3")
 	c.Run("SELECT undistribute_table('t')")
+	repeating.Run("UPDATE t SET n = 1 WHERE id = 4")
 	used.Want("INSERT INTO t VALUES (102) RETURNING current_setting('work_mem'), pg_is_in_recovery()", "7MB|f")
 	must(t, unused.ExecParams(t.Context(), "INSERT INTO t VALUES (103)", nil, nil, nil, nil).Read().Err)
 	unmovable.Fails("INSERT INTO t VALUES (104)", "terminating connection")

@@ -100,6 +100,9 @@ func (s *Session) lifted(sql string) *lift {
 	if s.failed || !s.current().conforming || s.current().stages != (explaincmd.Stages{}) || s.current().hintTable || !l.Lift(sql) {
 		return nil
 	}
+	if s.engine.Follows() && s.stranded() { // an analysis would begin the transaction, before which the session has to move
+		return nil
+	}
 	snapshot, err := s.snapshot()
 	if err != nil || s.writer != nil && s.writer.Dirty() {
 		return nil
