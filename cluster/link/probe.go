@@ -57,7 +57,7 @@ func (r *Router) ServeProbe(c *Conn) {
 		known := r.accepts // the next ping follows this answer, so it knows the paths of these links
 		r.mu.Unlock()
 		var relays []uint64
-		_ = c.SetDeadline(time.Now().Add(probeIdleElections * r.Election))
+		_ = c.SetDeadline(r.Clock.Now().Add(probeIdleElections * r.Election))
 		if Write(c, nil) != nil || Receive(c, &relays) != nil || len(relays) == 0 {
 			return
 		}

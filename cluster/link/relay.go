@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"time"
 )
 
@@ -33,7 +34,7 @@ func (r *Router) dialVia(ctx context.Context, via uint64, address string, peer u
 // one relay.
 func (r *Router) ServeRelay(ctx context.Context, from *Conn) {
 	var peer uint64
-	_ = from.SetReadDeadline(time.Now().Add(patience))
+	_ = from.SetReadDeadline(r.Clock.Now().Add(patience))
 	if from.via != 0 || Receive(from, &peer) != nil || r.Address(peer) == "" {
 		return
 	}
@@ -43,13 +44,10 @@ func (r *Router) ServeRelay(ctx context.Context, from *Conn) {
 		return
 	}
 	defer context.AfterFunc(ctx, func() { to.Close() })()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		splice(to, from)
-	}()
+	var forward sync.WaitGroup
+	forward.Go(func() { splice(to, from) })
 	splice(from, to)
-	<-done
+	forward.Wait()
 }
 
 func splice(to, from *Conn) {

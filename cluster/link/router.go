@@ -2,9 +2,9 @@ package link
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"datapunk/internal/clock"
@@ -40,6 +40,7 @@ type RouterOptions struct {
 // Each node routes the links that it dials, so the two directions of a pair are independent.
 type Router struct {
 	RouterOptions
+	root    context.Context // of the paths; it never ends
 	running sync.WaitGroup
 
 	mu       sync.Mutex
@@ -54,16 +55,19 @@ type path struct {
 	life      context.Context
 	end       func()
 	links     map[*Conn]bool
+	// doubted is set when a dial fails or is slow. A firewall may refuse new connections while it passes that of the probe.
+	doubted  atomic.Bool
+	searches int // made so far by the path's watcher
 }
 
 // NewRouter returns a Router that dials directly until Run is called.
-func NewRouter(o RouterOptions) *Router {
-	return &Router{RouterOptions: o, paths: map[uint64][]*path{}, accepted: map[origin]map[*Conn]uint64{}}
+func NewRouter(ctx context.Context, o RouterOptions) *Router {
+	return &Router{RouterOptions: o, root: context.WithoutCancel(ctx), paths: map[uint64][]*path{}, accepted: map[origin]map[*Conn]uint64{}}
 }
 
-func newPath(peer, via uint64) *path {
+func (r *Router) newPath(peer, via uint64) *path {
 	p := &path{peer: peer, via: via, links: map[*Conn]bool{}}
-	p.life, p.end = context.WithCancel(context.Background())
+	p.life, p.end = context.WithCancel(r.root)
 	return p
 }
 
@@ -72,7 +76,7 @@ func (r *Router) current(peer uint64) *path {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.paths[peer] == nil {
-		r.paths[peer] = []*path{newPath(peer, 0)}
+		r.paths[peer] = []*path{r.newPath(peer, 0)}
 	}
 	return r.paths[peer][0]
 }
@@ -93,7 +97,11 @@ func (r *Router) Dial(ctx context.Context, address string, peer uint64, purpose 
 		p := r.current(peer)
 		attempt, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(p.life, cancel)
+		slow := time.AfterFunc(r.Election/2, func() { p.doubted.Store(true) })
 		c, err := r.dialVia(attempt, p.via, address, peer, purpose)
+		if slow.Stop(); err != nil && ctx.Err() == nil {
+			p.doubted.Store(true)
+		}
 		stop()
 		cancel()
 		if err == nil && r.register(p, c) || err != nil && (p.life.Err() == nil || ctx.Err() != nil) {
@@ -144,9 +152,15 @@ func (r *Router) watch(ctx context.Context, p *path, probe *Conn) {
 			probe = r.connect(ctx, p.via, p.peer, r.Election/2)
 		}
 		if probe != nil {
-			for r.ping(ctx, probe) && !r.retire(p, false) && r.pause(ctx) {
+			p.doubted.Store(false)
+			doubted := false
+			for !doubted && r.ping(ctx, probe) && !r.retire(p, false) && r.pause(ctx) {
+				doubted = p.doubted.Load() && r.current(p.peer) == p
 			}
-			probe.Close()
+			if probe.Close(); doubted { // see whether a new connection works
+				probe = nil
+				continue
+			}
 		}
 		if probe = nil; ctx.Err() == nil && p.life.Err() == nil && r.Enabled() {
 			probe = r.recover(ctx, p)
@@ -185,7 +199,10 @@ func (r *Router) recover(ctx context.Context, p *path) *Conn {
 // search returns a probe on the first other path to the same peer that answers, or nil.
 func (r *Router) search(ctx context.Context, broken *path) (found *Conn) {
 	relays := slices.DeleteFunc(r.Members(), func(id uint64) bool { return id == r.Self || id == broken.peer || id == broken.via })
-	rand.Shuffle(len(relays), func(i, j int) { relays[i], relays[j] = relays[j], relays[i] })
+	if broken.searches++; len(relays) > 0 { // all members get their turn
+		first := broken.searches % len(relays)
+		relays = slices.Concat(relays[first:], relays[:first])
+	}
 	if relays = relays[:min(len(relays), maxRelaysTried)]; broken.via != 0 {
 		relays = append(relays, 0)
 	}
@@ -193,7 +210,7 @@ func (r *Router) search(ctx context.Context, broken *path) (found *Conn) {
 	defer cancel()
 	probes := make(chan *Conn)
 	for _, via := range relays {
-		go func() { probes <- r.connect(ctx, via, broken.peer, r.Election) }()
+		r.running.Go(func() { probes <- r.connect(ctx, via, broken.peer, r.Election) })
 	}
 	for range relays {
 		if c := <-probes; c != nil && found == nil {
@@ -229,7 +246,7 @@ func (r *Router) replace(ctx context.Context, old *path, probe *Conn) bool {
 	if r.paths[old.peer][0] != old {
 		return false
 	}
-	p := newPath(old.peer, probe.via)
+	p := r.newPath(old.peer, probe.via)
 	r.paths[p.peer] = slices.Insert(r.paths[p.peer], 0, p)
 	for c := range old.links {
 		if c.superseded.Store(true); c.Purpose == Log || c.Purpose == Group { // Raft dials again and loses nothing

@@ -1,7 +1,11 @@
 package group_test
 
 import (
+	"context"
 	"fmt"
+	"net"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -96,6 +100,88 @@ func testBrokenLink(t *testing.T) {
 	nodes[1].cut(nodes[0], nodes[2])
 	time.Sleep(5 * election)
 	c.Run("COMMIT")
+}
+
+// firewall stops new connections to some addresses, and passes those that are established.
+type firewall struct {
+	*simulation.Host
+	rules sync.Map // by address: whether it drops the packets, or else rejects them
+}
+
+func (f *firewall) Dial(ctx context.Context, address string) (net.Conn, error) {
+	switch drops, _ := f.rules.Load(address); drops {
+	case true:
+		<-ctx.Done()
+		return nil, ctx.Err()
+	case false:
+		return nil, syscall.ECONNREFUSED
+	}
+	return f.Host.Dial(ctx, address)
+}
+
+// TestNewConnectionsBlocked breaks a follower's link to the leader in a way that established connections do not notice.
+func TestNewConnectionsBlocked(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	simulation.Run(t, testNewConnectionsBlocked)
+}
+
+func testNewConnectionsBlocked(t *testing.T) {
+	nodes, c := threeNodes(t)
+	for _, drops := range []bool{true, false} {
+		nodes[2].firewall.rules.Store(nodes[0].Addr(), drops)
+		began := time.Now()
+		nodes[2].connect().Run("UPDATE t SET n = n + 1")
+		if took := time.Since(began); took > 5*election {
+			t.Errorf("a write has taken %v", took)
+		}
+		c.Await("SELECT advice LIKE 'Node 3 reaches node 1 only%' FROM datapunk.quorum_status", "t")
+		nodes[2].firewall.rules.Clear()
+		c.Await("SELECT state FROM datapunk.quorum_status", "healthy")
+	}
+}
+
+// TestFlappingFollower checks that a node whose network comes and goes causes no election, and stops no writes of the others.
+func TestFlappingFollower(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	simulation.Run(t, testFlappingFollower)
+}
+
+func testFlappingFollower(t *testing.T) {
+	nodes, c := threeNodes(t)
+	const term = "SELECT term FROM datapunk.quorum_status"
+	before, write := c.Run(term), fmt.Sprintf("SET statement_timeout = '1s'; UPDATE t SET n = n + 1 WHERE id IN (%s, %s)", rowOn(c, 1), rowOn(c, 2))
+	for _, down := range []time.Duration{election / 4, election * 3 / 4, election, 2 * election, 4 * election, election / 2} {
+		heal := nodes[2].cut(nodes[0], nodes[1])
+		time.Sleep(down)
+		c.Run(write)
+		heal()
+		time.Sleep(election / 2)
+		c.Run(write)
+	}
+	c.Await("SELECT state FROM datapunk.quorum_status", "healthy")
+	c.Want(term, before)
+}
+
+// TestIsolatedLeader checks that the others go on without the meta leader, and that its sessions read nothing outdated.
+func TestIsolatedLeader(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	simulation.Run(t, testIsolatedLeader)
+}
+
+func testIsolatedLeader(t *testing.T) {
+	nodes, c := threeNodes(t)
+	read := "SELECT n FROM t WHERE id = " + rowOn(c, 1)
+	heal := nodes[0].cut(nodes[1], nodes[2])
+	time.Sleep(5 * election)
+	nodes[1].connect().Run("UPDATE t SET n = 1")
+	if got, err := c.Try(read); err == nil {
+		t.Errorf("the former leader has read %s", got)
+	}
+	heal()
+	nodes[0].connect().Want(read, "1")
 }
 
 // rowOn returns a row of t whose group a node leads.

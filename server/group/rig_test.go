@@ -23,6 +23,7 @@ type peer struct {
 	t          *testing.T
 	options    config.Options
 	host       *simulation.Host // nil in real time
+	firewall   *firewall
 }
 
 const electionTimeout = "datapunk.election_timeout"
@@ -33,7 +34,8 @@ func newPeer(t *testing.T, o config.Options) *peer {
 	p := &peer{t: t, options: o}
 	if simulation.Active() {
 		p.host = new(simulation.Host)
-		p.options.Network = p.host
+		p.firewall = &firewall{Host: p.host}
+		p.options.Network = p.firewall
 	}
 	t.Cleanup(p.stop)
 	return p.start()

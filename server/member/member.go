@@ -193,7 +193,7 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	if m.keys, err = openKeyring(m.dir, m.self, authority, link.End{Network: o.Network, Stranger: m.CheckRetired, System: o.Host.SystemDigest}, o.Entropy); err != nil {
 		return nil, err
 	}
-	m.router = link.NewRouter(link.RouterOptions{Self: m.ID(), Clock: o.Clock, Election: o.Election, End: m.end, Members: m.Members, Address: m.addressOf,
+	m.router = link.NewRouter(ctx, link.RouterOptions{Self: m.ID(), Clock: o.Clock, Election: o.Election, End: m.end, Members: m.Members, Address: m.addressOf,
 		Enabled: m.canRelay, Log: o.Log})
 	close(m.ready)
 	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.Members, Facts: m.facts})

@@ -53,7 +53,7 @@ func StartIn(t testing.TB, dir string, settings ...string) *Node {
 // StartNode is node.Start on the test's network, which is in memory if the test is simulated.
 func StartNode(t testing.TB, o config.Options) (*node.Node, error) {
 	o.Locale = cmp.Or(o.Locale, Locale)
-	if _, own := o.Network.(*simulation.Host); !own {
+	if _, own := o.Network.(interface{ Cut(*simulation.Host) func() }); !own { // a Host, or a wrapper of one
 		o.Network = simulation.Network()
 	}
 	return node.Start(context.WithoutCancel(t.Context()), o)
