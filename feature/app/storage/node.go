@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 )
@@ -15,7 +17,8 @@ const sweepDelay = 2 * time.Second
 
 // node is the extension's state. All requests run on the leader, so it knows all transfers.
 type node struct {
-	uploaded, downloaded atomic.Int64 // bytes
+	uploaded, downloaded atomic.Int64              // bytes
+	turns                [1024]*semaphore.Weighted // for writing objects, by a hash of their names
 
 	mu        sync.Mutex
 	pins      map[string]int  // the transfers of each content
@@ -23,7 +26,11 @@ type node struct {
 }
 
 func start(ext.Host) (any, error) {
-	return &node{pins: map[string]int{}, scheduled: map[string]bool{}}, nil
+	n := &node{pins: map[string]int{}, scheduled: map[string]bool{}}
+	for i := range n.turns {
+		n.turns[i] = semaphore.NewWeighted(wholeTurn)
+	}
+	return n, nil
 }
 
 func nodeOf(h ext.Host) *node {

@@ -121,7 +121,7 @@ func moveObject(r *request) error {
 		return err
 	}
 	owner, ownerID := r.owner()
-	if err := r.rewrite(func(tx transaction, p *permit) error {
+	if err := r.rewrite(t.BucketID, t.SourceKey, func(tx transaction, p *permit) error {
 		if _, err := tx.checkLimits(t.DestinationBucket, "", 0); err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func copyObject(r *request) error {
 		return err
 	}
 	var id string
-	if err := r.rewrite(func(tx transaction, p *permit) error {
+	if err := r.rewrite(t.DestinationBucket, t.DestinationKey, func(tx transaction, p *permit) error {
 		o, err := tx.lockSource(t.BucketID, t.SourceKey, p)
 		if err != nil {
 			return err

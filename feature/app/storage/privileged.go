@@ -2,6 +2,8 @@ package storage
 
 import (
 	"fmt"
+	"hash/crc32"
+	"math"
 	"net/http"
 	"slices"
 
@@ -63,24 +65,35 @@ func (p *permit) coversNew(tx transaction, id any) error {
 
 // writePermitted runs fn as a trial of the client, and then as service_role. fn has to pass each object that it reads or writes to the
 // permit, before it has any effect outside the transaction. The triggers of a database before release 0.5 expect the client's role.
-func (r *request) writePermitted(fn func(transaction, *permit) error) error {
+func (r *request) writePermitted(bucket, name string, fn func(transaction, *permit) error) error {
 	if r.Identity.Role.Name == serviceRole || r.Before05() {
 		return r.transact(writing, func(tx transaction) error { return fn(tx, nil) })
 	}
-	for i := 1; ; i++ {
+	turn := r.node.turns[crc32.ChecksumIEEE([]byte(r.Database+"/"+bucket+"/"+name))%uint32(len(r.node.turns))]
+	attempt := func(share int64) error {
+		if err := turn.Acquire(r.ctx, share); err != nil {
+			return err
+		}
+		defer turn.Release(share)
 		p := &permit{}
 		run := func(tx transaction) error { return fn(tx, p) }
 		if err := r.transact(trial, run); err != nil {
 			return err
 		}
 		p.complete = true
-		if err := r.transact(privileged, run); err != errChanged || i == maxAttempts {
-			return err
-		}
+		return r.transact(privileged, run)
 	}
+	err := attempt(1)
+	for i := 1; err == errChanged && i < maxAttempts; i++ {
+		err = attempt(wholeTurn)
+	}
+	return err
 }
 
+// wholeTurn keeps other clients from an object, so that they cannot overtake a repeated attempt again.
+const wholeTurn = math.MaxInt32
+
 // rewrite is writePermitted for a change of several objects.
-func (r *request) rewrite(fn func(transaction, *permit) error) error {
-	return retryDeadlocks(func() error { return r.writePermitted(fn) })
+func (r *request) rewrite(bucket, name string, fn func(transaction, *permit) error) error {
+	return retryDeadlocks(func() error { return r.writePermitted(bucket, name, fn) })
 }

@@ -268,6 +268,24 @@ func TestObjectChangesOwnerAfterTheTrial(t *testing.T) {
 	}
 }
 
+func TestUsersOverwriteOneObjectAtOnce(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, u := start(t)
+	n.Run("CREATE POLICY anybody ON storage.objects USING (true)")
+	var requests sync.WaitGroup
+	for i := range 12 {
+		user := u.ann
+		user.token = n.Run(fmt.Sprintf(`SELECT datapunk.sign_jwt('{"role": "authenticated", "sub": "user %d"}')`, i))
+		requests.Go(func() {
+			for range 10 {
+				user.want("200", "PUT /object/docs/shared", "mine")
+			}
+		})
+	}
+	requests.Wait()
+}
+
 func TestTriggerRenamesOnlyForTheClient(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -72,7 +72,7 @@ func (r *request) finish(f *file, w *contentWriter) (id string, err error) {
 		return "", err
 	}
 	f.Size = w.size()
-	err = r.writePermitted(func(tx transaction, p *permit) (err error) {
+	err = r.writePermitted(f.Bucket, f.Name, func(tx transaction, p *permit) (err error) {
 		if id, err = tx.replaceRow(f, p); err != nil || tx.mode == trial {
 			return err
 		}
