@@ -227,7 +227,7 @@ func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 	repeated, recent, tolerated := row.Bool(0), row.Bool(1), 1
 	if recent {
 		tolerated = maxRotations
-	} else if t.config.ReuseInterval == 0 && t.Before05() { // it has asked for no repetition at all
+	} else if repeated && t.Before05() {
 		tolerated = 0
 	}
 	for ; tolerated > 0 && row != nil && row.Bool(0); tolerated-- {

@@ -24,7 +24,7 @@ func TestOldDatabaseKeepsItsRules(t *testing.T) {
 	c := nodetest.Connect(t, n.URL("postgres", "words"))
 	c.Run("ALTER DATABASE words SET datapunk.compatible_release = 0.4")
 	key, _, _ := strings.Cut(c.Run("SELECT * FROM datapunk.prepare_app()"), "|")
-	c.Run(`SELECT datapunk.configure_auth(anonymous_users => true, reuse_interval => '0');
+	c.Run(`SELECT datapunk.configure_auth(anonymous_users => true, reuse_interval => '1 second');
 		INSERT INTO storage.buckets (id, name) VALUES ('docs', 'docs');
 		CREATE POLICY anybody ON storage.objects USING (true);
 		ALTER TABLE storage.objects ADD author text DEFAULT current_user || ' ' || (auth.uid() IS NOT NULL);
@@ -55,6 +55,7 @@ func TestOldDatabaseKeepsItsRules(t *testing.T) {
 	post(403, "/storage/v1/object/list/docs", s.Access, "{}")
 	for _, status := range []int{200, 400} {
 		post(status, "/auth/v1/token?grant_type=refresh_token", key, `{"refresh_token": "`+s.Refresh+`"}`)
+		c.Run("UPDATE auth.refresh_tokens SET updated_at = now() - interval '1 minute'")
 	}
 	c.Want("SELECT count(*) FROM auth.sessions", "0")
 }
