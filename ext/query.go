@@ -45,6 +45,8 @@ type Input struct {
 	Table types.OID
 	// Scan is called whenever a statement starts to read the relation.
 	Scan func() function.Rows
+	// Rows, if not 0, is the expected number of rows. It sizes the first batch.
+	Rows int
 }
 
 // Relation returns the relation that the text of a regclass names.

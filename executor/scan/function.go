@@ -347,7 +347,7 @@ func (f *Function) Next(budget int) (*vector.Batch, error) {
 func (f *Function) fillFully(c *SetCall, max int) (*vector.Batch, error) {
 	out := vector.NewBatch(nil, 0)
 	for _, v := range c.buffer.Cols {
-		out.Cols = append(out.Cols, vector.New(v.Type, max))
+		out.Cols = append(out.Cols, vector.New(v.Type, min(max, c.ask)))
 	}
 	for out.N < max {
 		p, err := c.Fill(max - out.N)

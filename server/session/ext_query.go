@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -156,7 +157,8 @@ func (x extSession) deliver(running procedure.Running, q ext.Query) error {
 func inputFunction(in *ext.Input) *function.Func {
 	row := *types.Record
 	row.Fields = slices.Clone(in.Columns)
-	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Rows: vector.Size, Volatility: function.Stable, Parallel: 'u',
+	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Volatility: function.Stable, Parallel: 'u',
+		Rows: float32(cmp.Or(in.Rows, vector.Size)),
 		Impl: &function.Impl{CanRaise: true, Set: func(*function.Call, []*vector.Vector) (function.Rows, error) { return in.Scan(), nil }}}
 }
 

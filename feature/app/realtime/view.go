@@ -138,7 +138,7 @@ func (v *view) evaluate(s ext.Session, before catalog.Snapshot) error {
 
 // query passes the rows of a FROM clause to accept. The clause must have an item called versions.
 func (v *view) query(s ext.Session, from string) error {
-	q := ext.Query{Each: v.accept, Input: &ext.Input{Name: "versions", Table: v.table.OID, Scan: v.scan,
+	q := ext.Query{Each: v.accept, Input: &ext.Input{Name: "versions", Table: v.table.OID, Scan: v.scan, Rows: len(v.versions),
 		Columns: append(slices.Clip(v.columns), types.Field{Name: ordinal, Type: types.Int4, Mod: -1})}}
 	targets := []string{"versions." + ordinal}
 	for _, i := range v.readable {
