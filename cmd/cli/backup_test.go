@@ -21,7 +21,7 @@ var word = regexp.MustCompile(`'[^']*'|\S+`)
 // TestBackupPage runs the commands of the backup guides in their order, on directories and at a moment of its own.
 func TestBackupPage(t *testing.T) {
 	testsize.Slow(t)
-	page, err := readGuides("backup", "restore")
+	page, err := readGuides("backup", "restore#Restore a table or a database", "restore#Reading the past", "restore#Restore a node")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func printed(t *testing.T, run func([]string) error, args []string) (string, err
 // TestClusterPage runs the commands of the cluster guides in their order, on directories and ports of its own.
 func TestClusterPage(t *testing.T) {
 	testsize.Slow(t)
-	page, err := readGuides("cluster", "cluster-monitoring", "cluster-maintenance")
+	page, err := readGuides("cluster", "monitoring#Clusters", "cluster-maintenance")
 	if err != nil {
 		t.Fatal(err)
 	}

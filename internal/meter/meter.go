@@ -1,4 +1,4 @@
-// Package meter counts the storage work of a session, for EXPLAIN and pg_stat_statements. docs/guide/explain.md defines the counters.
+// Package meter counts the storage work of a session, for EXPLAIN and pg_stat_statements. docs/guide/slow-queries.md defines the counters.
 package meter
 
 import (

@@ -35,7 +35,7 @@ var fixtures = map[string]fixture{
 	"configuration":      {outcome: "SELECT count(*) = 2 FROM datapunk.settings_history WHERE name = 'work_mem'"},
 	"distributed-tables": {before: steps{"move_database": formCluster}},
 	"file-formats":       {before: steps{"read_blob": writePDF}},
-	"files":              {steps{"/data/incoming": writeWorkbookAndSales}, "SELECT amount = 9.5 FROM sales, people WHERE id = 9"},
+	"files":              {steps{"/data/incoming": writeWorkbookAndSales, "trips.parquet": publishFiles}, "SELECT amount = 9.5 FROM sales, people WHERE id = 9"},
 	"foreign-databases":  {steps{"app.db": writeSQLite}, "SELECT body = 'hello' FROM notes"},
 	"iceberg":            {before: steps{"publish_iceberg": createS3Server}},
 	"ml-embeddings":      {steps{"vault:ai_key": storeAPIKey}, "SELECT embedding IS NOT NULL FROM articles"},
@@ -48,13 +48,15 @@ var fixtures = map[string]fixture{
 	"plugins":            {steps{"plugin.wasm": writePlugin}, "SELECT word = 'tea' FROM post_words"},
 	"postgres_fdw":       {before: steps{"CREATE SERVER": startBillingServer}},
 	"rebalancing":        {steps{"move_shard": formCluster}, "SELECT group_id = 3 FROM datapunk.shards WHERE first_bucket = 100"},
-	"remote-files":       {steps{"trips.parquet": publishFiles}, "SET ROLE analyst; SELECT sum = 9.5 FROM read_parquet('s3://shop/export/total.parquet')"},
 	"sinks":              {steps{"create_sink": kafka("{}"), "datapunk.build": insertOrder}, "SELECT max(rows_sent) > 0 FROM datapunk.sinks"},
 	"tablespaces":        {steps{"/mnt/hdd": mountDisk}, "SELECT sum(cold_bytes) > 0 FROM datapunk.storage_report"},
 	"tracing":            {outcome: "SELECT exported > 0 FROM datapunk.trace_status"},
 	"troubleshooting":    {before: steps{"pg_database_size": createTroubles}},
 	"vault":              {steps{"vault.key_file": writeVaultKey}, "SELECT ssn <> '000-12-3456' FROM people"},
 	"workflows":          {outcome: "SELECT count(*) = 1 FROM receipts"},
+
+	// Pages of release 0.4, which test/replay.sh plays.
+	"remote-files": {before: steps{"trips.parquet": publishFiles}},
 }
 
 func (s *session) write(path, content string) { writeFile(s.t, s.files+path, content) }

@@ -1,4 +1,4 @@
-// Package advice finds redundant and missing indexes in the catalog, and advises settings (docs/guide/advice.md). It changes nothing.
+// Package advice finds redundant and missing indexes in the catalog, and advises settings (docs/guide/slow-queries.md). It changes nothing.
 package advice
 
 import (
