@@ -84,7 +84,11 @@ func help(args []string) error {
 }
 
 func (c subcommand) help() string {
-	text := fmt.Sprintf("usage: datapunk %s [flags]\n\n%s%s.\n", strings.TrimSpace(c.name+" "+c.operands), strings.ToUpper(c.summary[:1]), c.summary[1:])
+	usage := strings.TrimSpace(c.name+" "+c.operands) + " [flags]"
+	if strings.HasPrefix(c.operands, "-- ") {
+		usage = c.name + " [flags] " + c.operands
+	}
+	text := fmt.Sprintf("usage: datapunk %s\n\n%s%s.\n", usage, strings.ToUpper(c.summary[:1]), c.summary[1:])
 	if list := commandList(c.name); list != "" {
 		text += "\nCommands:\n" + list
 	}

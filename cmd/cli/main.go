@@ -24,6 +24,8 @@ func subcommands() []subcommand {
 			[]string{"--data ./db", "--data ./db --listen '*:5432' --password-file ./password -c work_mem=64MB"}},
 		{"sql", "[DATABASE|URL [USER]]", "run SQL, interactively or from a script, with or without a server", sql,
 			[]string{"--data ./db", "--csv -c 'SELECT * FROM orders'", "postgres://app@localhost/shop -1 -f schema.sql"}},
+		{"run", "-- COMMAND [ARGUMENT...]", "run a command, such as a test suite, with a throwaway database", runCommand,
+			[]string{"-- pytest", "--postgres 17 --locale en_US.UTF-8 -- sh -c 'npm run migrate && npm test'"}},
 		{"console", "", "print a link that logs in to the browser console", consoleCommand,
 			[]string{"--url postgres://app@localhost/shop"}},
 		{"import", "FILE|PATTERN|URL|- ...", "load files into a table, or copy a PostgreSQL, MySQL or SQLite database", importCommand,

@@ -26,6 +26,12 @@ type terminalShell struct {
 }
 
 func startTerminalShell(t *testing.T, home string, args ...string) *terminalShell {
+	s := startOnTerminal(t, home, append([]string{"sql"}, args...)...)
+	s.press("", editing)
+	return s
+}
+
+func startOnTerminal(t *testing.T, home string, args ...string) *terminalShell {
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Skip(err)
@@ -37,13 +43,12 @@ func startTerminalShell(t *testing.T, home string, args ...string) *terminalShel
 	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	must(t, err)
 	must(t, unix.IoctlSetWinsize(int(master.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}))
-	s := &terminalShell{exec.CommandContext(t.Context(), os.Args[0], append([]string{"sql"}, args...)...), t, master, bufio.NewReader(master)}
-	s.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "TERM=xterm", "PAGER=sed s/^/paged:/", "EDITOR=sed -i s/20/21/",
+	s := &terminalShell{exec.CommandContext(t.Context(), os.Args[0], args...), t, master, bufio.NewReader(master)}
+	s.Env = []string{"HOME=" + home, "TMPDIR=" + home, "PATH=" + os.Getenv("PATH"), "TERM=xterm", "PAGER=sed s/^/paged:/", "EDITOR=sed -i s/20/21/",
 		"DATAPUNK_TEST_PACKAGE=" + os.Getenv("DATAPUNK_TEST_PACKAGE")}
 	s.Stdin, s.Stdout, s.Stderr, s.SysProcAttr = terminal, terminal, terminal, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	must(t, s.Start())
 	must(t, terminal.Close()) // so that reads fail once the shell has ended
-	s.press("", editing)
 	return s
 }
 
