@@ -6,6 +6,9 @@ bench-summary: build ## the table of wins and losses in docs/reference/performan
 bench-ml-predict: build ## batch prediction of ROWS (1000000) rows against LightGBM
 	@test/ml-client.sh bench/ml-predict.py
 
+bench-run: build ## the start of datapunk run, and a copy of a migrated database, against PostgreSQL 18 (needs micromamba)
+	@bench/run.sh
+
 bench-rest: build ## a point read by REST against the same read over the wire protocol: the ratio
 	@bench/rest.sh
 

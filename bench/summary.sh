@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Runs the main benchmarks on one binary, and prints the table that opens docs/reference/performance.md.
+# Runs the main benchmarks on one binary, against PostgreSQL 18 and DuckDB, and prints the table that opens docs/reference/performance.md.
 # Their output stays in LOGS (bin/bench-summary). ONLY="oltp files" reruns those, and takes the others from there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 logs=${LOGS:-bin/bench-summary}
 mkdir -p "$logs"
+. test/install.sh
+pg=$(conda pg18 postgresql=18)
+export pg
 
 # run NAME COMMAND... runs the benchmark from which the following rows come.
 run() {
@@ -46,7 +49,7 @@ rows() {
   run dbt bench/dbt.sh
   for peer in PostgreSQL DuckDB; do row 'a dbt run' $peer "^$peer total"; done
   run restore bench/restore.sh
-  row 'restoring a dump: COPY, keys and indexes' 'PostgreSQL 18' '^(copy|primary|index|foreign)'
+  row 'restoring a dump: COPY, keys and indexes' PostgreSQL '^(copy|primary|index|foreign)'
   run rows TABLES='articles products orders' bench/rows.sh
   row 'small columns of rows with 100 kB' PostgreSQL ^large-
   row 'inserts with four GIN indexes' PostgreSQL ^gin-
@@ -55,12 +58,12 @@ rows() {
   row "posts with uuid keys: an author's newest" PostgreSQL ^posts-author
   row 'posts with uuid keys: inserts with four GIN indexes' PostgreSQL ^posts-insert
   run sysbench bench/sysbench.sh
-  row 'sysbench, load' 'PostgreSQL 18' '^(small|large)-load '
-  row 'sysbench, writes in memory' 'PostgreSQL 18' '^small-write '
-  row 'sysbench, five minutes of writes on twice the memory' 'PostgreSQL 18' '^large-write '
-  row 'sysbench, the 99th percentile of those writes' 'PostgreSQL 18' '^large-write-p99 '
-  row 'sysbench, the worst second of those writes' 'PostgreSQL 18' '^large-write-worst '
-  row 'sysbench, reads after those writes' 'PostgreSQL 18' '^large-read '
+  row 'sysbench, load' PostgreSQL '^(small|large)-load '
+  row 'sysbench, writes in memory' PostgreSQL '^small-write '
+  row 'sysbench, five minutes of writes on twice the memory' PostgreSQL '^large-write '
+  row 'sysbench, the 99th percentile of those writes' PostgreSQL '^large-write-p99 '
+  row 'sysbench, the worst second of those writes' PostgreSQL '^large-write-worst '
+  row 'sysbench, reads after those writes' PostgreSQL '^large-read '
   run vector bench/transactional/vector.sh
   row 'HNSW inserts and searches' pgvector ^vector-
   run spatial bench/transactional/spatial.sh

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Nearest-neighbour and ST_DWithin joins of about 1,000 rows, against PostGIS on PostgreSQL 15. Rates are joins per second.
+# Nearest-neighbour and ST_DWithin joins of about 1,000 rows, against PostGIS on PostgreSQL 18. Rates are joins per second.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . test/install.sh
-debian postgresql-15-postgis-3
+pg=$(conda postgis postgresql=18 postgis)
 pg_options="-c jit=off -c shared_preload_libraries=postgis-3"
 . bench/transactional/statements.bash
 both -f bench/transactional/spatial.sql
