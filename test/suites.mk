@@ -129,6 +129,9 @@ vector-clients: quick ## pgvector's clients for Go and Node.js, and dumps to and
 applications: $(if $(filter file,$(origin BIN)),build) ## five programs on PostgreSQL 15 and on Datapunk: equal responses, and server CPU time; ONLY=name for one, BIN=a built binary (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/applications/run.sh
 
+frameworks: quick ## the examples of docs/guide/frameworks.md, with the tools that it installs; ONLY=name for one (needs micromamba)
+	@DATAPUNK=$(abspath $(BIN)) test/frameworks.sh
+
 migration: $(if $(filter file,$(origin BIN)),quick) ## from PostgreSQL 18 with en_US.UTF-8: three programs are moved under writes and back, and the tutorial runs; ONLY and BIN as above (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/applications/move.sh
 	@bash -c '. test/install.sh && PATH=$$(conda pg18 postgresql=18):$$PATH && DATAPUNK_TEST_BINARY=$(abspath $(BIN)) \

@@ -34,6 +34,7 @@ var notDurable = map[string][]string{
 	"server/node/diskprobe.go":           {"os.OpenFile"},
 	"server/node/node.go":                {"os.WriteFile"}, // external_pid_file
 	// As in PostgreSQL and psql, the user's path is written in place, since it may be a pipe or a device.
+	"cmd/cli/run.go":          {"os.OpenFile"},
 	"cmd/cli/sql_private.go":  {"os.OpenFile"},
 	"cmd/fileio/report.go":    {"os.OpenFile"},
 	"executor/copyio/file.go": {"os.OpenFile"},
