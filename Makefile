@@ -58,6 +58,9 @@ package: compiler ## make a tarball and a Debian package in bin/
 console: $(UI)/node_modules ## compile the console's source (needs Node.js 20)
 	cd $(UI) && npm run -s format && npm run -s build
 
+docs: site/node_modules ## build the manual as a site, which the console then serves (needs Node.js 20)
+	cd site && npm run -s build
+
 %/node_modules: %/package-lock.json
 	cd $* && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
 
@@ -123,6 +126,9 @@ check: bin/go.work ## vet, staticcheck, formatting and import rules
 
 check-console: $(UI)/node_modules ## lint, type-check and test the console's source
 	cd $(UI) && npm run -s check && npm -s test && npm run -s build -- --check
+
+check-docs: site/node_modules
+	cd site && npm run -s check
 
 check-notes: examples/notes/node_modules
 	cd examples/notes && npm run -s check

@@ -26,7 +26,7 @@ rm /usr/sbin/policy-rc.d
 dpkg --purge datapunk >/dev/null
 dpkg -i /root/datapunk.deb >/dev/null
 asks "SELECT current_user" postgres
-ls /usr/share/doc/datapunk/{THIRD_PARTY_NOTICES,docs/README.md} /usr/share/bash-completion/completions/datapunk
+ls /usr/share/doc/datapunk/{THIRD_PARTY_NOTICES,docs/README.md,datapunk-manual/index.html} /usr/share/bash-completion/completions/datapunk
 echo "CREATE TABLE t AS SELECT generate_series(1, 1000); CREATE ROLE app LOGIN PASSWORD 'secret';" | datapunk sql >/dev/null
 asks "SELECT current_user" app postgres://app:secret@127.0.0.1/postgres
 if echo "SELECT 1;" | datapunk sql postgres://app:wrong@127.0.0.1/postgres 2>/dev/null; then echo "a wrong password gets in"; exit 1; fi

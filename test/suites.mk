@@ -52,6 +52,10 @@ browser: quick $(UI)/node_modules ## use every page of the console in Chromium, 
 	@bash -c '. test/install.sh && debian chromium fonts-dejavu-core postgresql-client-15 unzip'
 	cd $(UI) && npm run -s browser
 
+crawl-docs: quick docs ## read and search the manual's site in Chromium; SCREENSHOTS=/a/folder for pictures
+	@bash -c '. test/install.sh && debian chromium fonts-dejavu-core'
+	cd site && npm run -s crawl
+
 try-package: package ## install the package on a bare Debian, restart, upgrade and kill it there (needs root and debootstrap)
 	@test/package.sh
 

@@ -27,7 +27,7 @@ if stamp=$(git log -1 --date=format:%Y%m%d%H%M --format=%cd.%h 2>/dev/null); the
 
 # The documentation keeps the repository's layout, so that its links work.
 mkdir "$work/doc" "$work/completion"
-cp -R README.md docs examples LICENSE THIRD_PARTY_NOTICES "$work/doc"
+cp -R ./*.md docs examples LICENSE THIRD_PARTY_NOTICES "$work/doc"
 "$here/licenses.sh" >"$work/LICENSES"
 {
 	getconf GNU_LIBC_VERSION || true
@@ -36,6 +36,12 @@ cp -R README.md docs examples LICENSE THIRD_PARTY_NOTICES "$work/doc"
 for shell in bash zsh fish; do
 	"$work/datapunk" completion "$shell" >"$work/completion/datapunk.$shell"
 done
+if command -v npm >/dev/null; then
+	make -s docs >&2
+	cp -R bin/datapunk-manual "$work/doc"
+else
+	echo "no site of the manual: npm is not there" >&2
+fi
 chmod -R a+rX "$work/doc"
 
 name=datapunk-$version-$os-$arch

@@ -35,6 +35,8 @@ func init() {
 		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction, saveDashboardFunction, dropDashboardFunction, warningsFunction},
 		Routes: []ext.Route{
 			{Pattern: "GET /ui/", Public: serveAsset, Linkable: true},
+			{Pattern: "GET /ui/manual/", Public: serveManual, Linkable: true},
+			{Pattern: "POST /ui/api/manual", Public: serveManualInstalled},
 			{Pattern: "POST /ui/api/login", Public: serveLogin},
 			{Pattern: "POST /ui/api/methods", Public: serveMethods},
 			{Pattern: "POST /ui/api/signon", Public: serveSignOn},
@@ -57,10 +59,7 @@ func serveAsset(w http.ResponseWriter, r *http.Request, _ ext.Gate) error {
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Content-Security-Policy", contentPolicy)
-	w.Header().Set("Cross-Origin-Opener-Policy", "same-origin")
-	w.Header().Set("Referrer-Policy", "same-origin")
-	http.StripPrefix("/ui/", http.FileServerFS(dist)).ServeHTTP(w, r)
+	serveFiles(w, r, "/ui/", dist)
 	return nil
 }
 

@@ -51,10 +51,25 @@ function DatabaseChoice() {
   );
 }
 
+function ManualLink() {
+  const [installed, setInstalled] = useState(false);
+  useEffect(() => {
+    post("manual", {})
+      .then((response) => response.json())
+      .then(setInstalled, () => undefined); // the pages report a node that is down
+  }, []);
+  return installed ? (
+    <a href="manual/" target="_blank" rel="noopener">
+      Manual
+    </a>
+  ) : null;
+}
+
 function Account({ user }: { user: string }) {
   const other = useStore(theme) === "dark" ? "light" : "dark";
   return (
     <div class="account">
+      <ManualLink />
       <button type="button" onClick={() => theme.set(other)}>
         {other === "dark" ? "Dark" : "Light"} theme
       </button>
