@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,41 +22,80 @@ var grantees = map[ext.Grantee]string{ext.Superusers: "superusers", ext.ReadAllS
 type page struct {
 	strings.Builder
 	section string
+	// described has the routine or view whose entry has the description of a parameter, or a table of columns. Later entries link to it.
+	described map[string]string
 }
 
-func (p *page) add(section, name, comment string, grantee ext.Grantee, parameters []ext.Parameter, columns []ext.Column) {
+func (p *page) add(section, name, result, comment string, grantee ext.Grantee, parameters []ext.Parameter, columns []ext.Column) {
 	if p.section != section {
 		p.section = section
 		fmt.Fprintf(p, "\n## %s\n", section)
 	}
-	fmt.Fprintf(p, "\n### datapunk.%s\n\n%s\n\nDefault access: %s.\n", name, comment, grantees[grantee])
-	if len(parameters) > 0 {
-		p.WriteString("\n| Parameter | Type | Required | Description |\n|---|---|---|---|\n")
+	fmt.Fprintf(p, "\n### datapunk.%s\n\n", name)
+	if section != "Views" {
+		fmt.Fprintf(p, "    %s(%s)%s\n\n", name, signature(parameters), result)
 	}
-	for _, x := range parameters {
-		fmt.Fprintf(p, "| `%s` | `%s` | %s | %s |\n", x.Name, x.Type.Name, map[bool]string{true: "yes", false: "no"}[x.Required], x.Comment)
-	}
-	if len(columns) > 0 {
-		p.WriteString("\n| Column | Type | Description |\n|---|---|---|\n")
-	}
+	fmt.Fprintf(p, "%s\n\nAccess: %s.\n", comment, grantees[grantee])
+	p.addParameters(name, parameters)
+	var table string
 	for _, c := range columns {
-		fmt.Fprintf(p, "| `%s` | `%s` | %s |\n", c.Name, c.Type.Name, c.Comment)
+		table += fmt.Sprintf("| `%s` | `%s` | %s |\n", c.Name, c.Type.Name, c.Comment)
+	}
+	if earlier := p.described[table]; earlier != "" {
+		fmt.Fprintf(p, "\nColumns: as for %s.\n", earlier)
+	} else if table != "" {
+		p.described[table] = link(name)
+		p.WriteString("\n| Column | Type | Description |\n|---|---|---|\n" + table)
+	}
+}
+
+func link(name string) string { return fmt.Sprintf("[%s](#datapunk%[1]s)", name) }
+
+// signature puts optional parameters in brackets.
+func signature(parameters []ext.Parameter) string {
+	var list []string
+	for _, x := range parameters {
+		list = append(list, fmt.Sprintf(map[bool]string{true: "%s %s", false: "[%s %s]"}[x.Required], x.Name, x.Type.Name))
+	}
+	return strings.Join(list, ", ")
+}
+
+func (p *page) addParameters(name string, parameters []ext.Parameter) {
+	var items string
+	var others []string
+	for _, x := range parameters {
+		item := fmt.Sprintf("- `%s`: %s\n", x.Name, x.Comment)
+		if earlier := p.described[item]; earlier == "" {
+			p.described[item] = link(name)
+			items += item
+		} else if !slices.Contains(others, earlier) {
+			others = append(others, earlier)
+		}
+	}
+	if len(others) > 0 && items == "" {
+		items = "Parameters: as for " + strings.Join(others, ", ") + ".\n"
+	} else if len(others) > 0 {
+		items += "- Others: as for " + strings.Join(others, ", ") + ".\n"
+	}
+	if items != "" {
+		p.WriteString("\n" + items)
 	}
 }
 
 func reference(e *ext.Extension) string {
-	var p page
+	p := page{described: map[string]string{}}
 	for _, v := range e.Views {
-		p.add("Views", v.Name, v.Comment, v.Grantee, nil, v.Columns)
+		p.add("Views", v.Name, "", v.Comment, v.Grantee, nil, v.Columns)
 	}
 	for _, x := range e.Procedures {
-		p.add("Procedures", x.Name, x.Comment, x.Grantee, x.Parameters, nil)
+		p.add("Procedures", x.Name, "", x.Comment, x.Grantee, x.Parameters, nil)
 	}
 	for _, f := range e.BuiltinFunctions {
+		var result string
 		if f.Returns != nil && f.Returns != types.VoidType {
-			f.Comment += " The result has type `" + f.Returns.Name + "`."
+			result = " RETURNS " + f.Returns.Name
 		}
-		p.add("Functions", f.Name, f.Comment, f.Grantee, f.Parameters, f.Columns)
+		p.add("Functions", f.Name, result, f.Comment, f.Grantee, f.Parameters, f.Columns)
 	}
 	return p.String()
 }
