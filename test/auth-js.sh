@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests of auth-js against /auth/v1, and fails if fewer pass than docs/guide/sign-in.md says. Before that it runs the Go tests
+# Runs the tests of auth-js against /auth/v1, and fails if fewer pass than docs/reference/maturity.md says. Before that it runs the Go tests
 # that need aiosmtpd and oidc-provider. Needs Node.js. SOURCE is a checkout of supabase/auth-js; without it one is cloned.
 set -euo pipefail
 cd "$(dirname "$0")/.."

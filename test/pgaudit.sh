@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs pgAudit's regression suite against a node, shows the differences, and fails if fewer records match than docs/guide/audit.md says.
+# Runs pgAudit's regression suite against a node, shows the differences, and fails if fewer records match than docs/reference/maturity.md says.
 # SOURCE is a checkout of pgaudit/pgaudit 1.7.0; without it one is cloned.
 set -euo pipefail
 cd "$(dirname "$0")/.."

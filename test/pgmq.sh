@@ -17,7 +17,7 @@ cd "$SOURCE/pgmq-extension/test"
 relevant() { grep -vE 'EXTENSION.*pg_partman|^(NOTICE:|(DETAIL:  )?drop cascades|CONTEXT:|SQL statement|PL/pgSQL function)' "$@"; }
 relevant sql/base.sql | psql -Xaq 2>&1 | relevant | diff -U1 <(relevant expected/base.out) - >"$dir/diff" || true
 cat "$dir/diff"
-[ "$(grep -c '^@@' "$dir/diff")" = 3 ] # docs/guide/queues.md explains these
+[ "$(grep -c '^@@' "$dir/diff")" = 3 ] # docs/reference/maturity.md explains these
 relevant specs/transaction_tests.spec | /usr/lib/postgresql/15/lib/pgxs/src/test/isolation/isolationtester dbname=isolation |
   diff <(grep -v 'already exists' expected/transaction_tests.out) -
 echo "the isolation test passed"

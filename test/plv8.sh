@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs plv8's regression files against a node, shows the differences, and fails if fewer match than docs/guide/plv8.md says.
+# Runs plv8's regression files against a node, shows the differences, and fails if fewer match than docs/reference/maturity.md says.
 # SOURCE is a checkout of plv8/plv8 3.2.2; without it one is cloned.
 set -euo pipefail
 cd "$(dirname "$0")/.."

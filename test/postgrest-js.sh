@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests of postgrest-js against the REST API, and fails if fewer pass than docs/guide/rest.md says. Needs Node.js.
+# Runs the tests of postgrest-js against the REST API, and fails if fewer pass than docs/reference/maturity.md says. Needs Node.js.
 # SOURCE is a checkout of supabase/postgrest-js; without it one is cloned.
 # Many tests expect insertion order without asking for an order. ORGANIZATION=insertion, or INSERTION_ORDER=1, provides it.
 set -euo pipefail

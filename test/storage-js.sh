@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests of storage-js against /storage/v1, and fails if fewer pass than docs/guide/file-storage.md says. Needs Node.js.
+# Runs the tests of storage-js against /storage/v1, and fails if fewer pass than docs/reference/maturity.md says. Needs Node.js.
 # SOURCE is a checkout of supabase/storage-js; without it one is cloned.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -42,7 +42,7 @@ type given struct {
 	idleExit               time.Duration
 }
 
-// startFlags are the flags of start. docs/guide/configuration.md lists them.
+// startFlags are the flags of start.
 func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags := newFlags("start")
 	flags.StringVar(&o.File, "config", "", "file of settings (postgresql.conf in the data directory, if it is there)")

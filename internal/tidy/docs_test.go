@@ -23,7 +23,7 @@ var (
 // TestDocReferences checks the relative links, their anchors, and the repository paths in the README and the manual.
 func TestDocReferences(t *testing.T) {
 	testsize.Slow(t)
-	for _, pattern := range []string{"README.md", "docs/*.md", "docs/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md"} {
 		pages, _ := filepath.Glob(filepath.Join(root, pattern))
 		if len(pages) == 0 {
 			t.Errorf("no pages match %s", pattern)

@@ -1,5 +1,5 @@
 // Package version numbers Datapunk's releases.
 package version
 
-// Number is the release that this source is, or will become. docs/guide/upgrade.md lists all releases.
+// Number is the release that this source is, or will become. CHANGELOG.md lists all releases.
 const Number = "0.5"
