@@ -33,7 +33,7 @@ before(async () => {
   }
   node.stderr.resume();
   home = new URL("/ui/manual/", login).href;
-  browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" });
+  browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args: ["--disable-gpu"] });
   page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
   page.on("console", (message) => message.type() === "error" && problems.push(`${page.url()}: ${message.text()}`));
   page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
@@ -106,7 +106,7 @@ test("all pages are reachable, and no link, anchor or image is broken", async ()
     if (anchor && !anchors.get(address)?.includes(anchor)) problems.push(`${referrer}: broken link ${url}`);
   }
   const files = readdirSync("../bin/datapunk-manual", { recursive: true, encoding: "utf8" });
-  const unreached = files.filter((file) => file.endsWith(".html") && !anchors.has(home + file));
-  assert.deepEqual(unreached.sort(), ["404.html", "index.html"]);
+  const unreached = files.filter((file) => file.endsWith(".html") && !anchors.has(home + file.replace(/(?<=^|\/)index\.html$/, "")));
+  assert.deepEqual(unreached, ["404.html"]);
   console.log(`${anchors.size} pages, ${referrers.size} link targets`);
 });
