@@ -1,9 +1,8 @@
-#ifdef __linux__ /* whose linkers can put functions around others (-wrap in encode.go) */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "guard.h"
+#include "parse.h"
 
 /*
  * The library hands trees over as protocol buffers. Its encoder asks at each node for every kind of node whether it is
@@ -44,14 +43,6 @@ enum { ONEOF = 1 << 2 };
 enum { VARINT = 0, EIGHT_BYTES = 1, LENGTH = 2 };
 
 extern const descriptor pg_query__node__descriptor;
-size_t __real_protobuf_c_message_get_packed_size(const message *m);
-size_t __real_protobuf_c_message_pack(const message *m, uint8_t *out);
-
-/* text is what is written: the last len bytes of room. */
-typedef struct {
-	uint8_t *data;
-	size_t room, len;
-} text;
 
 /* before makes room for n bytes more, before the others. */
 static uint8_t *before(text *t, size_t n) {
@@ -175,7 +166,7 @@ static int one(text *t, const field *f, const message *m) {
 
 static int tree(text *t, const message *m) {
 	const descriptor *d = m->type;
-	guardStack();
+	guard_stack();
 	if (m->unknown != 0)
 		return 0;
 	if (d == &pg_query__node__descriptor) { /* one of many kinds, which are numbered from 1 on */
@@ -189,34 +180,11 @@ static int tree(text *t, const message *m) {
 	return 1;
 }
 
-/* written is the message whose size was asked for, which is what the library does before it wants the bytes. */
-static __thread struct {
-	const message *of;
-	text text;
-} written;
-
-static void forget(void) {
-	free(written.text.data);
-	memset(&written, 0, sizeof written);
+/* encode_statements writes a ParseResult, and gives 0 if memory is short. */
+int encode_statements(text *t, void **statements, size_t n) {
+	static const field stmts = {.id = 2, .type = MESSAGE};
+	while (n-- > 0)
+		if (!value(t, &stmts, &statements[n]))
+			return 0;
+	return 1;
 }
-
-size_t __wrap_protobuf_c_message_get_packed_size(const message *m) {
-	forget();
-	if (!tree(&written.text, m)) {
-		forget();
-		return __real_protobuf_c_message_get_packed_size(m);
-	}
-	written.of = m;
-	return written.text.len;
-}
-
-size_t __wrap_protobuf_c_message_pack(const message *m, uint8_t *out) {
-	size_t n = written.text.len;
-	if (written.of != m)
-		return __real_protobuf_c_message_pack(m, out);
-	if (n > 0)
-		memcpy(out, written.text.data + written.text.room - n, n);
-	forget();
-	return n;
-}
-#endif

@@ -36,7 +36,8 @@ func parseSQLJSON(sql string, first error) ([]byte, error) {
 	tree, err := encodedTree(marked)
 	if e := (*raw.Error)(nil); errors.As(err, &e) {
 		if runes := []rune(sql); e.Cursorpos > 0 && e.Cursorpos <= len(runes) {
-			e.Message = strings.Replace(e.Message, keywordMark, string(runes[e.Cursorpos-1]), 1)
+			first := string(runes[e.Cursorpos-1]) // words.c has put it back in lower case
+			e.Message = strings.NewReplacer(keywordMark, first, `near "`+strings.ToLower(first), `near "`+first).Replace(e.Message)
 		}
 	}
 	return tree, err

@@ -1,18 +1,16 @@
 package parser
 
 import (
-	"runtime"
-
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 )
 
-// allKeywordsMark before a text makes guard.c parse it with all keywords of the grammar. It never occurs in UTF-8.
+// allKeywordsMark before a text makes encodedTree parse it with all keywords of the grammar. It never occurs in UTF-8.
 const allKeywordsMark = "\xfe"
 
 // ParseAt parses a client's text with the keywords of a level. Stored texts use Parse, so that they mean the same at every level.
 func ParseAt(sql string, level compat.Level) ([]Statement, error) {
-	if !compat.NewKeywords.In(level) || runtime.GOOS != "linux" { // see P4
+	if !compat.NewKeywords.In(level) {
 		return Parse(sql)
 	}
 	list, err := parse(sql, allKeywordsMark)

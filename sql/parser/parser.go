@@ -5,11 +5,11 @@
 // for servers, so this package alone calls it, and makes up for what it lacks:
 //
 //	P1  It has no stack guard: deep nesting would overflow the C stack, which Go
-//	    cannot survive. Deep texts get a large stack, and deeper ones 54001 (stack.go, guard.c).
+//	    cannot survive. Deep texts get a large stack, and deeper ones 54001 (stack.go, parse.c).
 //	P2  A tree has at most maxDepth levels, whatever its shape, so that functions
 //	    which call themselves for each level may do so.
 //	P3  Its errors carry no SQLSTATE; errors.go finds it.
-//	P4  Words that became keywords after PostgreSQL 15 are names except in ParseAt (words.c), where the linker can put functions around others.
+//	P4  Words that became keywords after PostgreSQL 15 are names except in ParseAt (words.c).
 //	P5  It ends a string at a comment between its pieces (skip.go), and its Go side cannot turn standard_conforming_strings off
 //	    (backslash.go). Such texts are respelled.
 package parser

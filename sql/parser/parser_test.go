@@ -2,7 +2,6 @@ package parser
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -39,6 +38,7 @@ func TestErrors(t *testing.T) {
 		{"sélect", `syntax error at or near "sélect"`, "42601", 1},
 		{"select 'abc", `unterminated quoted string at or near "'abc"`, "42601", 8},
 		{"select 1 +", "syntax error at end of input", "42601", 11},
+		{"select json_object('a': 1 Keys)", `syntax error at or near "Keys"`, "42601", 27},
 		{"select 1 limit 1, 2", "LIMIT #,# syntax is not supported", "42601", 10},
 	} {
 		_, err := Parse(c.sql)
@@ -82,9 +82,6 @@ func TestDepth(t *testing.T) {
 // TestHiddenDepth: the count of levels does not see how deep these are. The guard of the stack ends them all the same.
 func TestHiddenDepth(t *testing.T) {
 	testsize.Slow(t)
-	if runtime.GOOS != "linux" {
-		t.Skip("guard.c needs the linker's -wrap")
-	}
 	chain := "1" + strings.Repeat("+values", 300_000)
 	for _, sql := range []string{
 		"select " + chain,
@@ -102,6 +99,22 @@ func TestHiddenDepth(t *testing.T) {
 	}
 	if _, err := Parse("select 1" + strings.Repeat(" isnull", 10_000)); err != nil { // too deep for an ordinary thread alone
 		t.Error(err)
+	}
+}
+
+// TestUnguardedDepth gives the recursion that only unguardedBytes bounds its densest texts, on either side of an ordinary thread's stack.
+func TestUnguardedDepth(t *testing.T) {
+	testsize.Slow(t)
+	for n := 1000; n < 500_000; n = n * 3 / 2 {
+		chain := "1" + strings.Repeat(strings.Repeat("+1", 200)+"+a.or", n/200) // levels takes OR for the end of a chain
+		for _, sql := range []string{
+			"(select 1 order by 1) order by " + chain,
+			"create aggregate a (variadic numeric(" + chain + ") order by variadic numeric(" + chain + ")) (stype = int)",
+		} {
+			if _, err := encodedTree(sql); err != nil && !pgerr.Is(err, pgerr.StatementTooComplex) && !strings.Contains(err.Error(), "multiple ORDER BY") {
+				t.Errorf("%.40s…: %v", sql, err)
+			}
+		}
 	}
 }
 

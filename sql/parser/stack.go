@@ -1,68 +1,81 @@
 package parser
 
 /*
-#include <stddef.h>
-#include <stdint.h>
-int onStack(uintptr_t call, size_t bytes);
+#include <stdlib.h>
+#include "parse.h"
+
+// parse takes a Go string, and frees its copy.
+static result parse(_GoString_ sql, request r, int deep) {
+	size_t n = _GoStringLen(sql);
+	char *text = malloc(n + 1);
+	if (text == NULL)
+		return (result){NO_MEMORY};
+	if (n > 0)
+		__builtin_memcpy(text, _GoStringPtr(sql), n);
+	text[n] = 0;
+	r.text = text;
+	result out = deep ? parse_on_new_thread(r) : parse_here(r);
+	free(text);
+	return out;
+}
 */
 import "C"
 
 import (
-	"runtime/cgo"
-	"syscall"
+	"bytes"
+	"strings"
+	"unsafe"
 
 	raw "github.com/pganalyze/pg_query_go/v6/parser"
 
 	"datapunk/internal/pgerr"
 )
 
-// The library's functions call themselves for each level of a tree, and a level takes up to levelBytes of the C
-// stack. Threads have 8 MB of it, or 2 where the system sets no limit, so texts of more levels than shallow are
-// parsed on a thread whose stack has room for maxLevels. Memory is taken for those levels only that a text has.
+// The library's functions call themselves for each level of a tree, and a level takes up to levelBytes of the C stack. A text of
+// more levels than shallow is parsed on a thread whose stack has room for maxLevels.
 const (
 	levelBytes = 2048
 	shallow    = 500
 	maxLevels  = 16_000
 )
 
+// unguardedBytes is the stack for each byte of a text that the library's equal and exprLocation may take. They do not allocate, so
+// parse.c cannot watch them. But their frames are small, and a level needs at least two bytes other than spaces.
+const unguardedBytes = 128
+
 // encodedTree parses a text, on a stack that is large enough for it. The count of its levels refuses what is plainly too deep,
-// and says which stack to try first. It may be too low: a parsing that uses up its stack gives no bytes (guard.c).
+// and says which stack to try first. It may be too low, so parse.c watches the stack too.
 func encodedTree(sql string) ([]byte, error) {
-	switch n := levels(sql); {
-	case n > maxLevels:
+	n := levels(sql)
+	if n > maxLevels {
 		return nil, pgerr.TooDeep()
-	case n <= shallow:
-		if tree, err := raw.ParseToProtobuf(sql); len(tree) > 0 || err != nil {
+	}
+	request := C.request{guarded: shallow * levelBytes, unguarded: C.size_t(unguardedBytes * (len(sql) - strings.Count(sql, " ")))}
+	sql, marked := strings.CutPrefix(sql, allKeywordsMark)
+	if marked {
+		request.all_keywords = 1
+	}
+	if n <= shallow {
+		r := C.parse(sql, request, 0)
+		if tree, err := takeResult(r); r.outcome != C.TOO_DEEP {
 			return tree, err
 		}
 	}
-	tree, err := parseDeep(sql)
-	if len(tree) == 0 && err == nil {
+	request.guarded = maxLevels * levelBytes
+	return takeResult(C.parse(sql, request, 1))
+}
+
+// takeResult copies a result and frees it.
+func takeResult(r C.result) ([]byte, error) {
+	defer C.free(r.memory)
+	switch r.outcome {
+	case C.PARSED:
+		return bytes.Clone(unsafe.Slice((*byte)(r.tree), r.length)), nil
+	case C.REJECTED:
+		return nil, &raw.Error{Message: C.GoString(r.message), Filename: C.GoString(r.file), Funcname: C.GoString(r.function),
+			Lineno: int(r.line), Cursorpos: int(r.position)}
+	case C.TOO_DEEP:
 		return nil, pgerr.TooDeep()
 	}
-	return tree, err
-}
-
-// parsing is a text on its way to another thread, and what became of it.
-type parsing struct {
-	sql  string
-	tree []byte
-	err  error
-}
-
-// parseDeep parses a text on a thread with a large stack.
-func parseDeep(sql string) ([]byte, error) {
-	p := &parsing{sql: sql}
-	handle := cgo.NewHandle(p)
-	defer handle.Delete()
-	if errno := C.onStack(C.uintptr_t(handle), maxLevels*levelBytes); errno != 0 {
-		return nil, pgerr.New(pgerr.OutOfMemory, "out of memory").WithDetail("No thread can parse the statement: %s.", syscall.Errno(errno))
-	}
-	return p.tree, p.err
-}
-
-//export parseOnStack
-func parseOnStack(call C.uintptr_t) {
-	p := cgo.Handle(call).Value().(*parsing)
-	p.tree, p.err = raw.ParseToProtobuf(p.sql)
+	return nil, pgerr.New(pgerr.OutOfMemory, "out of memory").WithDetail("Failed while parsing the statement.")
 }
