@@ -7,14 +7,17 @@ UI := feature/operate/console/ui
 
 # All targets compile alike, so that they share one build cache, even between clones. Debug information is left out, which saves
 # time and space; stack traces and profiles do not need it.
-SHARED_FLAGS := -trimpath -gcflags=all=-dwarf=false -ldflags=-s
+# Except on plain x86-64, Go would fuse multiplications and additions, which changes the last digits of floats (decision 111).
+PLAIN := -gcflags=all=-dwarf=false
+UNFUSED := "$(PLAIN) -d=fmahash=qn"
+SHARED_FLAGS := -trimpath $(if $(filter v1 v2,$(shell $(GO) env GOARCH GOAMD64 2>/dev/null | grep -A1 -x amd64)),$(PLAIN),$(UNFUSED)) -ldflags=-s
 # A few cores are always busy with different packages, so threads within one compiler only cost time.
 SHARED_FLAGS += "-toolexec=env GOGC=400$(if $(filter 1 2 3 4,$(shell nproc 2>/dev/null)), GOMAXPROCS=1)"
 # Optimizing the C libraries, and the large Go libraries that only connectors use, takes minutes. Only releases and benchmarks do it.
 UNOPTIMIZED := github.com/pingcap github.com/go-mysql-org github.com/goccy github.com/twmb/franz-go go.mongodb.org github.com/nats-io \
 	github.com/bufbuild github.com/reeflective github.com/miekg
 QUICK_FLAGS := $(foreach path,$(UNOPTIMIZED),"-gcflags=$(path)/...=-N -l -dwarf=false")
-OWN_FLAGS := $(filter-out $(SHARED_FLAGS) $(QUICK_FLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null))
+OWN_FLAGS := $(filter-out $(PLAIN) $(UNFUSED) $(SHARED_FLAGS) $(QUICK_FLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null))
 export GOFLAGS := $(SHARED_FLAGS) $(QUICK_FLAGS) $(OWN_FLAGS)
 export CGO_CFLAGS := $(strip -Og $(filter-out -Og,$(CGO_CFLAGS)))
 COMMIT = $(shell git describe --always --dirty --abbrev=9 --exclude='*' 2>/dev/null)

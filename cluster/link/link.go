@@ -17,7 +17,7 @@ import (
 	"datapunk/cluster/trust"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/network"
-	"datapunk/internal/socket"
+	"datapunk/internal/platform/socket"
 )
 
 // Code is that of the startup packet. It lies among those that PostgreSQL keeps for requests, far from the ones in use.

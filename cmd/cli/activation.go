@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"syscall"
 	"time"
 
+	"datapunk/internal/platform"
 	"datapunk/server/node"
 )
 
@@ -25,11 +25,11 @@ func inheritedSockets() (sockets []*os.File, err error) {
 		os.Unsetenv(name)
 	}
 	for fd := first; fd < first+int(count); fd++ {
-		if listens, err := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN); err != nil || listens == 0 {
+		socket, ok := platform.InheritedListener(fd)
+		if !ok {
 			return nil, fmt.Errorf("descriptor %d of LISTEN_FDS is not a listening socket: the socket unit needs ListenStream= and Accept=no", fd)
 		}
-		syscall.CloseOnExec(fd)
-		sockets = append(sockets, os.NewFile(uintptr(fd), "socket"))
+		sockets = append(sockets, socket)
 	}
 	return sockets, nil
 }

@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"syscall"
 
 	"datapunk/cmd/shell"
+	"datapunk/internal/platform"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/server/config"
@@ -53,7 +53,7 @@ func (p *privateNode) check() error {
 		return fmt.Errorf("%s belongs to a cluster: %s", p.Data, remedy)
 	case standby.Is(p.Data):
 		return fmt.Errorf("%s is a standby: %s", p.Data, remedy)
-	case err == nil && int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid():
+	case err == nil && platform.Owner(info) != os.Geteuid():
 		return fmt.Errorf("%s belongs to another user, who could not read the new files: run the command as that user", p.Data)
 	}
 	return nil

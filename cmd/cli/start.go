@@ -14,6 +14,7 @@ import (
 	"time"
 
 	_ "datapunk/ext/contrib" // the extensions that every server has
+	"datapunk/internal/platform"
 	"datapunk/server/config"
 	"datapunk/server/member"
 	"datapunk/server/node"
@@ -122,7 +123,7 @@ func start(args []string) error {
 	defer runtime.KeepAlive(ballast)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go hugePages(ctx)
+	go platform.UseHugePages(ctx)
 	n, err := signals.startNode(ctx, options, activation)
 	if n == nil {
 		return node.WithRemedy(err, options.Data)

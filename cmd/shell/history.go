@@ -10,8 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/sys/unix"
-
+	"datapunk/internal/platform"
 	"datapunk/sql/redact"
 )
 
@@ -84,7 +83,7 @@ func appendCapped(path, text string) ([]string, error) {
 	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() { // such as /dev/null
 		return nil, err
 	}
-	if err := cmp.Or(file.Chmod(0o600), unix.Flock(int(file.Fd()), unix.LOCK_EX)); err != nil {
+	if err := cmp.Or(file.Chmod(0o600), platform.Lock(file)); err != nil {
 		return nil, err
 	}
 	old, err := io.ReadAll(file)

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/sys/unix"
+
+	"datapunk/internal/platform"
 )
 
 const (
@@ -73,8 +74,7 @@ type interruptibleReader struct {
 
 func (r interruptibleReader) Read(p []byte) (int, error) {
 	for !r.interrupted.Load() {
-		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(r.file.Fd()), Events: unix.POLLIN}}, int(pollInterval.Milliseconds()))
-		if ready == 0 || err == unix.EINTR {
+		if !platform.AwaitInput(r.file, pollInterval) {
 			continue
 		}
 		if n, err := r.file.Read(p); !r.interrupted.Load() { // the signal may have cut the input short

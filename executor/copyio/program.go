@@ -13,6 +13,7 @@ import (
 
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 )
 
 // Program is a shell command on the server that COPY ... PROGRAM reads from or writes to.
@@ -31,7 +32,7 @@ type Program struct {
 func Start(ctx context.Context, text, dir string, reads bool) (*Program, error) {
 	p := &Program{text: text, cmd: exec.CommandContext(ctx, "/bin/sh", "-c", text), ended: func() error { return context.Cause(ctx) }}
 	p.cmd.Dir, p.cmd.Stderr = dir, os.Stderr
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	platform.OwnGroup(p.cmd)
 	p.cmd.Cancel = p.kill
 	var err error
 	if reads {
@@ -51,7 +52,7 @@ func Start(ctx context.Context, text, dir string, reads bool) (*Program, error) 
 }
 
 // kill kills the shell's process group.
-func (p *Program) kill() error { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
+func (p *Program) kill() error { return platform.SignalGroup(p.cmd, syscall.SIGKILL) }
 
 // Next returns the next chunk, which is valid until the next call.
 func (p *Program) Next() ([]byte, error) {

@@ -12,7 +12,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/sys/unix"
+
+	"datapunk/internal/platform"
 )
 
 // dialer implements keepalives, keepalives_idle, keepalives_interval, keepalives_count, tcp_user_timeout and requirepeer.
@@ -41,9 +42,9 @@ func (k keywords) dialer(dial pgconn.DialFunc) (_ pgconn.DialFunc, err error) {
 		case err != nil:
 			return nil, err
 		case network == "unix" && peer != "":
-			err = control(conn, func(fd int) error { return checkPeer(fd, peer) })
+			err = checkPeer(conn, peer)
 		case network != "unix" && timeout > 0:
-			err = control(conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, timeout) })
+			err = setUserTimeout(conn, timeout)
 		}
 		if err != nil {
 			conn.Close()
@@ -53,22 +54,20 @@ func (k keywords) dialer(dial pgconn.DialFunc) (_ pgconn.DialFunc, err error) {
 	}, err
 }
 
-func control(conn net.Conn, use func(fd int) error) error {
+func setUserTimeout(conn net.Conn, milliseconds int) error {
 	raw, err := conn.(syscall.Conn).SyscallConn()
 	if err != nil {
 		return err
 	}
-	var inner error
-	err = raw.Control(func(fd uintptr) { inner = use(int(fd)) })
-	return cmp.Or(err, inner)
+	return platform.UserTimeout.Set(raw, milliseconds)
 }
 
-func checkPeer(fd int, name string) error {
-	credentials, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+func checkPeer(conn net.Conn, name string) error {
+	uid, err := platform.PeerUser(conn.(syscall.Conn))
 	if err != nil {
 		return err
 	}
-	actual, err := user.LookupId(strconv.Itoa(int(credentials.Uid)))
+	actual, err := user.LookupId(strconv.Itoa(uid))
 	if err == nil && actual.Username != name {
 		err = fmt.Errorf("requirepeer specifies \"%s\", but actual peer user name is \"%s\"", name, actual.Username)
 	}

@@ -25,13 +25,13 @@ var notDurable = map[string][]string{
 	"server/node/salvage.go":            {"os.CopyFS"},
 	// These mean nothing after a crash.
 	"feature/app/functions/directory.go": {"os.WriteFile", "os.Mkdir", "os.MkdirAll", "os.MkdirAll", "os.WriteFile", "os.MkdirAll", "os.MkdirAll", "os.Symlink"},
-	"feature/app/functions/supervise.go": {"os.WriteFile"}, // in /proc
+	"internal/platform/process_linux.go": {"os.WriteFile"}, // in /proc
 	"executor/spill/directory.go":        {"os.MkdirAll", "crypt.Create"},
 	"internal/volume/volume.go":          {"os.OpenFile"},
 	"kv/store/check.go":                  {"os.MkdirAll", "os.Symlink"},
-	"kv/store/lock_linux.go":             {"os.OpenFile"},
+	"kv/store/lock.go":                   {"os.OpenFile"},
 	"kv/tier/cache.go":                   {"os.MkdirAll", "os.WriteFile"},
-	"server/node/diskprobe.go":           {"os.OpenFile"},
+	"internal/platform/file_linux.go":    {"os.OpenFile"},
 	"server/node/node.go":                {"os.WriteFile"}, // external_pid_file
 	// As in PostgreSQL and psql, the user's path is written in place, since it may be a pipe or a device.
 	"cmd/cli/run.go":          {"os.OpenFile"},

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 )
 
 // The limits, as fractions of the volume and their maximums.
@@ -218,7 +219,10 @@ func (v *Volume) keep(bytes int64) {
 	if err != nil {
 		return
 	}
-	if err = allocate(file, bytes); err == nil {
+	if err = platform.Allocate(file, bytes); err != nil {
+		err = fill(file, bytes)
+	}
+	if err == nil {
 		err = file.Close()
 	}
 	if err != nil {

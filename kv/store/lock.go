@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"datapunk/internal/platform"
 	"datapunk/kv"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sys/unix"
 )
 
 // takeLock locks a directory until its result is closed. It returns kv.ErrInUse if another node has the lock.
@@ -30,6 +30,23 @@ func takeLock(disk vfs.FS, dir string) (io.Closer, error) {
 	return lock, nil
 }
 
+// lockPath locks a file. Pebble's own lock would be lost as soon as any code, such as pg_read_file, closed another descriptor of the file.
+func lockPath(disk vfs.FS, path string) (lock io.Closer, taken bool, err error) {
+	if !onDisk(disk) {
+		lock, err = disk.Lock(path)
+		return lock, err != nil, nil
+	}
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, false, err
+	}
+	if err := platform.SetContentLock(file, platform.Exclusive); err != nil {
+		file.Close()
+		return nil, errors.Is(err, platform.ErrLocked), err
+	}
+	return lockedFile{file}, false, nil
+}
+
 // LockShared keeps nodes from opening a directory until release is called. It writes nothing. The error is kv.ErrInUse
 // if a node has the directory open.
 func LockShared(dir string) (release func(), err error) {
@@ -39,10 +56,10 @@ func LockShared(dir string) (release func(), err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if err = unix.FcntlFlock(file.Fd(), setLock, &unix.Flock_t{Type: unix.F_RDLCK}); err == nil {
+	if err = platform.SetContentLock(file, platform.Shared); err == nil {
 		return func() { lockedFile{file}.Close() }, nil
 	}
-	if file.Close(); errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
+	if file.Close(); errors.Is(err, platform.ErrLocked) {
 		err = kv.ErrInUse
 	}
 	return nil, fmt.Errorf("%w: %s", err, dir)
@@ -53,5 +70,5 @@ func LockShared(dir string) (release func(), err error) {
 type lockedFile struct{ *os.File }
 
 func (f lockedFile) Close() error {
-	return errors.Join(unix.FcntlFlock(f.Fd(), setLock, &unix.Flock_t{Type: unix.F_UNLCK}), f.File.Close())
+	return errors.Join(platform.SetContentLock(f, platform.Unlocked), f.File.Close())
 }

@@ -11,10 +11,10 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"datapunk/internal/durable"
+	"datapunk/internal/platform"
 )
 
 const (
@@ -49,7 +49,7 @@ func (f *FS) stateInode() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return info.Sys().(*syscall.Stat_t).Ino, nil
+	return platform.Inode(info), nil
 }
 
 func (f *FS) loadOwner() error {

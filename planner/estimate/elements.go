@@ -1,10 +1,10 @@
 package estimate
 
 import (
-	"math"
 	"strings"
 
 	"datapunk/catalog/stat"
+	"datapunk/internal/fmath"
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -109,7 +109,7 @@ func containedSelectivity(e *stat.Elements, a *array.Array) float64 {
 		mine = append(mine, frequencyOf(e, key))
 	}
 	others = max(others, 0)
-	none *= math.Exp(-others)
+	none *= fmath.Exp(-others)
 	most := min(len(keys), int(bounds[len(bounds)-1]))
 	if most > maxContainedLength {
 		return none
@@ -132,7 +132,7 @@ const maxContainedLength = 64
 // events occur. rest is the expected number of further rare events, which are modelled as a Poisson distribution.
 func countDistribution(events []float64, rest float64, most int) []float64 {
 	chance := make([]float64, most+1)
-	chance[0] = math.Exp(-rest)
+	chance[0] = fmath.Exp(-rest)
 	for n := 1; n <= most; n++ {
 		chance[n] = chance[n-1] * rest / float64(n)
 	}

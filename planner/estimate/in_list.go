@@ -1,8 +1,7 @@
 package estimate
 
 import (
-	"math"
-
+	"datapunk/internal/fmath"
 	"datapunk/sql/expr"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -63,7 +62,7 @@ func anyAllSelectivity(n *expr.AnyAll, find Lookup) float64 {
 	}
 	more := float64(count) / float64(max(len(elems), 1))
 	if !apart {
-		out = 1 - math.Pow(all, more)
+		out = 1 - fmath.Pow(all, more)
 	} else {
 		out = min(out*more, 1)
 	}

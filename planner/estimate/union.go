@@ -1,8 +1,9 @@
 package estimate
 
 import (
-	"math"
 	"slices"
+
+	"datapunk/internal/fmath"
 )
 
 // Union estimates the distinct values of a column in the union of several parts, such as partitions, given the row
@@ -30,7 +31,7 @@ const uniqueRatio = 0.95
 
 // expectedDistinct returns the expected number of distinct values among rows uniform random draws from a set with the
 // given number of values.
-func expectedDistinct(rows, values float64) float64 { return values * (1 - math.Exp(-rows/values)) }
+func expectedDistinct(rows, values float64) float64 { return values * (1 - fmath.Exp(-rows/values)) }
 
 // domainSize estimates the number of possible values, given that rows random draws yielded found distinct ones. It
 // inverts expectedDistinct by bisection.

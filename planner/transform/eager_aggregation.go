@@ -2,10 +2,10 @@ package transform
 
 import (
 	"maps"
-	"math"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/fmath"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
@@ -47,7 +47,7 @@ func (tr *Transformer) eagerAggregation(q *logical.Query, node plan.Node) (plan.
 		return node, nil
 	}
 	flat, most := tr.flattenJoins(q), node.Estimate().Total*eagerGain
-	if node.Estimate().Total < minEagerCost*math.Exp2(float64(min(len(flat.From), eagerMaxTables)-eagerBaseTables)) {
+	if node.Estimate().Total < minEagerCost*fmath.Pow(2, float64(min(len(flat.From), eagerMaxTables)-eagerBaseTables)) {
 		return node, nil
 	}
 	for _, first := range tr.eagerCandidates(flat) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"golang.org/x/sys/unix"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -25,6 +24,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/kv"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
@@ -161,18 +161,9 @@ func (e *Node) Measured(do func() error) (took time.Duration, usage string, err 
 	runtime.LockOSThread() // to measure the thread's CPU time
 	defer runtime.UnlockOSThread()
 	begin := e.Now()
-	user, system := threadTime()
+	user, system := platform.ThreadCPU()
 	err = do()
 	took = time.Duration(e.Now()-begin) * time.Microsecond
-	userNow, systemNow := threadTime()
+	userNow, systemNow := platform.ThreadCPU()
 	return took, fmt.Sprintf("CPU: user: %.2f s, system: %.2f s, elapsed: %.2f s", (userNow - user).Seconds(), (systemNow - system).Seconds(), took.Seconds()), err
-}
-
-// threadTime returns the processor time of this thread.
-func threadTime() (user, system time.Duration) {
-	var u unix.Rusage
-	if unix.Getrusage(unix.RUSAGE_THREAD, &u) != nil {
-		return 0, 0
-	}
-	return time.Duration(u.Utime.Nano()), time.Duration(u.Stime.Nano())
 }

@@ -7,9 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
 	"datapunk/internal/crypt"
+	"datapunk/internal/platform"
 )
 
 // lock makes a member's folder this process's. The store has a lock too, but is not always open.
@@ -18,9 +17,9 @@ func lock(data string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := platform.TryLock(f); err != nil {
 		f.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
+		if errors.Is(err, platform.ErrLocked) {
 			return nil, fmt.Errorf("the directory %s is used by another node", data)
 		}
 		return nil, fmt.Errorf("cannot lock the directory %s: %w", data, err)

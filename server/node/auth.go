@@ -13,13 +13,12 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/server/auth"
 	"datapunk/server/guc"
 	"datapunk/server/hba"
@@ -156,7 +155,7 @@ func trusted(c net.Conn, may func(system string) bool) bool {
 	if !ok {
 		return false
 	}
-	uid, err := peer(socket)
+	uid, err := platform.PeerUser(socket)
 	if err != nil {
 		return false
 	}
@@ -169,7 +168,7 @@ func systemName(c net.Conn) string {
 	if !ok {
 		return ""
 	}
-	uid, err := peer(socket)
+	uid, err := platform.PeerUser(socket)
 	if err != nil {
 		return ""
 	}
@@ -178,26 +177,6 @@ func systemName(c net.Conn) string {
 		return ""
 	}
 	return system.Username
-}
-
-// peer is the user at the other end of a unix socket.
-func peer(c *net.UnixConn) (int, error) {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return 0, err
-	}
-	uid := -1
-	var inner error
-	err = raw.Control(func(fd uintptr) {
-		var cred *unix.Ucred
-		if cred, inner = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); inner == nil {
-			uid = int(cred.Uid)
-		}
-	})
-	if err == nil {
-		err = inner
-	}
-	return uid, err
 }
 
 // rootName returns the database that a name means a branch of, or "". The branch need not exist: it may be created while the client

@@ -1,13 +1,12 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"net"
-	"os"
-	"syscall"
 
 	"github.com/jackc/pgx/v5"
+
+	"datapunk/internal/platform"
 )
 
 // via is how a client has come to the node.
@@ -47,7 +46,7 @@ func connConfig(user, database string, dial func(context.Context) (net.Conn, err
 
 // dialPipe serves one end of a socket pair and returns the other. Unlike net.Pipe it has buffers, on which pipelining relies.
 func (n *Node) dialPipe(accept func(net.Conn) *caller) (net.Conn, error) {
-	client, server, err := socketPair()
+	client, server, err := platform.SocketPair()
 	if err != nil {
 		return nil, err
 	}
@@ -64,27 +63,4 @@ func (n *Node) dialPipe(accept func(net.Conn) *caller) (net.Conn, error) {
 		accept(server).serve()
 	})
 	return client, nil
-}
-
-func socketPair() (a, b net.Conn, err error) {
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, nil, os.NewSyscallError("socketpair", err)
-	}
-	var ends []net.Conn
-	for _, fd := range fds {
-		file := os.NewFile(uintptr(fd), "socketpair")
-		end, failure := net.FileConn(file) // duplicates the descriptor
-		file.Close()
-		if err = cmp.Or(err, failure); failure == nil {
-			ends = append(ends, end)
-		}
-	}
-	if err != nil {
-		for _, end := range ends {
-			end.Close()
-		}
-		return nil, nil, err
-	}
-	return ends[0], ends[1], nil
 }

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"datapunk/internal/platform"
 )
 
 const (
@@ -30,12 +29,9 @@ type diskProbe struct {
 
 // syncScratchFile writes and syncs an unnamed file in a directory.
 func syncScratchFile(dir string) error {
-	f, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, 0o600)
-	if err != nil { // not every file system has O_TMPFILE
-		if f, err = os.CreateTemp(dir, ".probe-*"); err != nil {
-			return err
-		}
-		_ = os.Remove(f.Name())
+	f, err := platform.CreateUnnamed(dir)
+	if err != nil {
+		return err
 	}
 	_, err = f.Write([]byte{0})
 	return cmp.Or(err, f.Sync(), f.Close())

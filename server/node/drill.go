@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 
 	"datapunk/ext/engine"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/kv/store"
 	"datapunk/server/backup"
 	"datapunk/server/config"
@@ -98,13 +98,13 @@ func (s *service) drill(ctx context.Context, archive string, d *engine.Drill) er
 }
 
 func roomForDrill(ctx context.Context, t *backup.Target, dir string) error {
-	var volume syscall.Statfs_t
+	free, total, unknown := platform.Space(dir)
 	size, err := t.RestoreSize(ctx)
-	if err := cmp.Or(err, syscall.Statfs(dir, &volume)); err != nil {
+	if err := cmp.Or(err, unknown); err != nil {
 		return err
 	}
 	// Compactions may double the copy, and the live store must stay clear of the point where it refuses writes.
-	free, needed := int64(volume.Bavail)*int64(volume.Bsize), 2*size+min(int64(volume.Blocks)*int64(volume.Bsize)/4, 1<<30)
+	needed := 2*size + min(total/4, 1<<30)
 	if free < needed {
 		return fmt.Errorf("the drill needs %s of free disk space, and there are %s", backup.Bytes(needed), backup.Bytes(free))
 	}

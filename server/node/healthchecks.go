@@ -6,11 +6,12 @@ import (
 	"crypto/x509"
 	"fmt"
 	"strings"
-	"syscall"
 	"time"
 
 	"datapunk/internal/clusterversion"
+	"datapunk/internal/fmath"
 	"datapunk/internal/knob"
+	"datapunk/internal/platform"
 	"datapunk/server/admin"
 	"datapunk/server/backup"
 	"datapunk/server/clusterconf"
@@ -40,16 +41,15 @@ func (h *healthChecks) add(name, state, format string, args ...any) *admin.Healt
 // HealthChecks implements admin.Cluster.
 func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	var h healthChecks
-	var volume syscall.Statfs_t
 	if full, err := s.checkDisk(s.disk.check(ctx)); full {
 		h.add("disk", "failing", "%v", err).Remedy = freeSpaceRemedy + " Writes then resume by themselves."
 	} else if err != nil {
 		h.add("disk", "failing", "this node cannot write: %v", err).Remedy = "Check the device, its mount and the kernel log, or replace the node."
 		return h // the other checks may wait for that disk
-	} else if syscall.Statfs(s.options.Data, &volume) != nil {
+	} else if free, total, err := platform.Space(s.options.Data); err != nil {
 		h.add("disk", "ok", "writable")
 	} else {
-		h.addFreeSpace(int64(volume.Bavail)*int64(volume.Bsize), int64(volume.Blocks)*int64(volume.Bsize))
+		h.addFreeSpace(free, total)
 	}
 	h.addCorruption(s.Damage())
 	h.addTablespaces(tablespaces{s})
@@ -85,6 +85,10 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	h.addConfiguration(s.configuration)
 	h.addMigrations(s)
 	h.addLocales(s)
+	if fmath.Fused() {
+		h.add("floats", "warning", "this binary fuses multiplications and additions, so the last digits of floats differ from those of other builds").
+			Remedy = "Build it with make, or with -gcflags=all=-d=fmahash=qn, and reindex the indexes on float expressions."
+	}
 	h.addAutovacuum(s.engine.Maintenance.Failures())
 	return h
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +20,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/internal/knob"
+	"datapunk/internal/platform"
 	"datapunk/server/member"
 	"datapunk/server/transfer"
 	"datapunk/server/web"
@@ -116,11 +116,7 @@ func (n *Node) maxHTTPConnections() int {
 	return int(min(uint64(bytes/web.ConnectionBytes), maxOpenFiles()/4*3))
 }
 
-var maxOpenFiles = sync.OnceValue(func() uint64 {
-	limit := syscall.Rlimit{Cur: 1024}
-	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // Go has raised it to the hard limit
-	return limit.Cur
-})
+var maxOpenFiles = sync.OnceValue(platform.MaxOpenFiles)
 
 // httpMemory estimates what HTTP connections hold.
 func (n *Node) httpMemory() int64 {

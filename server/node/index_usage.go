@@ -3,12 +3,12 @@ package node
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/tally"
 	"datapunk/ext/engine"
+	"datapunk/internal/platform"
 	"datapunk/types"
 )
 
@@ -49,4 +49,6 @@ func (m monitor) IndexUsage(ctx context.Context, database types.OID) (total engi
 	return total, err
 }
 
-func (m monitor) Machine() (cores int, bytes int64) { return m.s.Cores(), machineMemory(os.DirFS("/")) }
+func (m monitor) Machine() (cores int, bytes int64) {
+	return m.s.Cores(), platform.Memory(platform.Root())
+}

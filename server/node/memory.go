@@ -2,7 +2,7 @@ package node
 
 import (
 	"context"
-	"os"
+	"io/fs"
 	"path/filepath"
 	"runtime/debug"
 	"runtime/metrics"
@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
+	"datapunk/internal/platform"
 	"datapunk/server/config"
 	"datapunk/server/resultcache"
 )
@@ -94,7 +95,7 @@ func memoryOf(o config.Options) memory {
 	if mb, err := strconv.ParseInt(o.Settings["datapunk.memory"], 10, 64); err == nil && mb > 0 {
 		return divide(mb << 20)
 	}
-	return divide(defaultMemory(os.DirFS("/")))
+	return divide(defaultMemory(platform.Root()))
 }
 
 // limits gives the engine its memory and its directory of temporary files, which is
@@ -178,3 +179,5 @@ func (n *Node) Spread() int64 { return n.service.Load().engine.Workers.Grants() 
 
 // SegmentScans is how often scans have read column segments.
 func (n *Node) SegmentScans() int64 { return n.service.Load().engine.Maintenance.SegmentScans() }
+
+func defaultMemory(root fs.FS) int64 { return max(Memory(root)/2, leastMemory) }

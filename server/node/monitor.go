@@ -2,14 +2,12 @@ package node
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"slices"
-	"syscall"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/internal/platform"
 	"datapunk/internal/workload"
 	"datapunk/kv/txn"
 	"datapunk/server/governor"
@@ -41,12 +39,7 @@ func (m monitor) Activity() ext.Activity {
 	a := ext.Activity{Commits: all.Commits, Rollbacks: all.Rollbacks, RowsRead: all.Read, RowsWritten: all.Inserted + all.Updated + all.Deleted,
 		Latency: m.flushed().Latency(), Logins: m.s.logins.counted()}
 	a.Sessions, a.Active, a.Waiting = stats.CountClients(m.s.engine.Backends())
-	a.CPU = processCPU()
-	var virtual, resident int64
-	statm, _ := os.ReadFile("/proc/self/statm") // Linux only
-	if _, err := fmt.Sscan(string(statm), &virtual, &resident); err == nil {
-		a.ResidentBytes = resident * int64(os.Getpagesize())
-	}
+	a.CPU, a.ResidentBytes = processCPU(), platform.Resident()
 	return a
 }
 
@@ -65,10 +58,7 @@ func (m monitor) Storage() ext.Storage {
 	}
 	add(m.s.db)
 	_ = m.s.raftGroups.EachStore(m.s.living, func(_ context.Context, store *group.Store) error { add(store.DB); return nil })
-	var fs syscall.Statfs_t
-	if syscall.Statfs(m.s.options.Data, &fs) == nil {
-		s.FreeBytes, s.CapacityBytes = int64(fs.Bavail)*int64(fs.Bsize), int64(fs.Blocks)*int64(fs.Bsize)
-	}
+	s.FreeBytes, s.CapacityBytes, _ = platform.Space(m.s.options.Data) // zero if unknown
 	return s
 }
 

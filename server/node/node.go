@@ -27,6 +27,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/knob"
 	"datapunk/internal/network"
+	"datapunk/internal/platform"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/auth"
@@ -126,7 +127,7 @@ func StartActivated(ctx context.Context, o config.Options, a Activation) (_ *Nod
 	if err != nil {
 		return nil, err
 	}
-	configuration.SetDefaultMemory(defaultMemory(os.DirFS("/")) >> 20)
+	configuration.SetDefaultMemory(defaultMemory(platform.Root()) >> 20)
 	o.Settings = configuration.Settings()
 	n.configuration, n.options, n.web = configuration, o, sync.OnceValue(n.newWebServer)
 	n.rules.Store(rules)
@@ -173,7 +174,7 @@ func newNode(ctx context.Context, o config.Options) *Node {
 	n.clock, n.network = clockOf(o), network.OrTCP(o.Network)
 	n.living, n.die = context.WithCancel(context.WithoutCancel(ctx))
 	n.capacity.changed = make(chan struct{}, 1)
-	n.capacity.cores.Store(int64(usableCores(os.DirFS("/"))))
+	n.capacity.cores.Store(int64(platform.Cores(platform.Root())))
 	n.conns.of = map[net.Conn]bool{}
 	n.joined, n.fence.calls = make(chan struct{}), make(chan clusterCall, 1)
 	n.disk.write = func() error { return syncScratchFile(n.options.Data) }
@@ -257,7 +258,7 @@ func (n *Node) applyConfiguration() {
 		s.engine.Results.Configure(n.configuration)
 		s.peerCaches.configure(n.configuration)
 		s.engine.Governor.Invalidate()
-		s.resize(os.DirFS("/"))
+		s.resize(platform.Root())
 	}
 	o := n.options
 	o.Settings = n.configuration.Settings()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"datapunk/index/column"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
+	"datapunk/internal/platform"
 	"datapunk/server/cachecontrol"
 	"datapunk/server/group"
 )
@@ -47,7 +47,7 @@ func (n *Node) budget() memory {
 
 func (s *service) followMachine(ctx context.Context) {
 	for {
-		s.resize(os.DirFS("/"))
+		s.resize(platform.Root())
 		if clock.Sleep(ctx, s.clock, machinePollInterval) != nil {
 			return
 		}
@@ -59,9 +59,9 @@ func (s *service) resize(root fs.FS) {
 	c := &s.capacity
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	machine := &checkedFS{FS: root}
-	bytes, cores := defaultMemory(machine), int64(usableCores(machine))
-	if machine.failed {
+	machine := &platform.CheckedFS{FS: root}
+	bytes, cores := defaultMemory(machine), int64(platform.Cores(machine))
+	if machine.Failed {
 		cores = c.cores.Load()
 	} else {
 		s.configuration.SetDefaultMemory(bytes >> 20)

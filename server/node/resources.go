@@ -1,9 +1,9 @@
 package node
 
 import (
-	"syscall"
 	"time"
 
+	"datapunk/internal/platform"
 	"datapunk/server/governor"
 	"datapunk/server/setting"
 )
@@ -24,7 +24,6 @@ func (s *service) openGovernor() {
 func (m monitor) Governor() *governor.Governor { return m.s.engine.Governor }
 
 func processCPU() time.Duration {
-	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	user, system := platform.ProcessCPU()
+	return user + system
 }

@@ -5,9 +5,8 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"datapunk/internal/knob"
+	"datapunk/internal/platform"
 	"datapunk/server/pgwire"
 	"datapunk/server/session"
 )
@@ -25,25 +24,24 @@ func termsNow(now knob.Source) pgwire.Terms {
 // keepalives are the options of a socket that a session may set, and what they were before.
 type keepalives struct {
 	conn   syscall.RawConn
-	system map[int]int
+	system map[platform.TCPOption]int
 }
 
 // apply sets the options as a session's settings have them; 0 is what the system has.
 func (k *keepalives) apply(want session.Keepalives) {
-	k.conn.Control(func(fd uintptr) {
-		for option, value := range map[int]int{unix.TCP_KEEPIDLE: want.Idle, unix.TCP_KEEPINTVL: want.Interval, unix.TCP_KEEPCNT: want.Count, unix.TCP_USER_TIMEOUT: want.Timeout} {
-			before, seen := k.system[option]
-			if value == 0 && !seen {
-				continue // never changed
-			}
-			if !seen {
-				before, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, option)
-				k.system[option] = before
-			}
-			if value == 0 {
-				value = before
-			}
-			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, option, value) // some systems have not all of them
+	for option, value := range map[platform.TCPOption]int{platform.KeepaliveIdle: want.Idle, platform.KeepaliveInterval: want.Interval,
+		platform.KeepaliveCount: want.Count, platform.UserTimeout: want.Timeout} {
+		before, seen := k.system[option]
+		if value == 0 && !seen {
+			continue // never changed
 		}
-	})
+		if !seen {
+			before, _ = option.Get(k.conn)
+			k.system[option] = before
+		}
+		if value == 0 {
+			value = before
+		}
+		_ = option.Set(k.conn, value) // as in PostgreSQL, a value that the system refuses is no error
+	}
 }

@@ -4,8 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"datapunk/internal/platform"
 	"datapunk/internal/testsize"
 	"datapunk/server/session"
 )
@@ -28,14 +27,14 @@ func TestKeepalives(t *testing.T) {
 		t.Fatal(err)
 	}
 	idle := func() (n int) {
-		raw.Control(func(fd uintptr) { n, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_KEEPIDLE) })
+		n, err = platform.KeepaliveIdle.Get(raw)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return n
 	}
 	before := idle()
-	k := &keepalives{raw, map[int]int{}}
+	k := &keepalives{raw, map[platform.TCPOption]int{}}
 	for _, c := range []struct{ set, want int }{{0, before}, {77, 77}, {78, 78}, {0, before}} {
 		k.apply(session.Keepalives{Idle: c.set})
 		if got := idle(); got != c.want {

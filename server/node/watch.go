@@ -6,11 +6,11 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net"
-	"syscall"
 	"time"
 
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/server/backends"
 	"datapunk/server/journal"
 	"datapunk/server/pgwire"
@@ -120,7 +120,7 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 		own.conn = raw
 		c.service.mu.Unlock()
 		if c.conn.RemoteAddr().Network() == "tcp" {
-			own.session.OnKeepalives((&keepalives{raw, map[int]int{}}).apply)
+			own.session.OnKeepalives((&keepalives{raw, map[platform.TCPOption]int{}}).apply)
 		}
 	}
 	l := &logged{tracked: *s, client: c.client}
@@ -157,20 +157,9 @@ func (s *service) watch(ctx context.Context) {
 		}
 		s.mu.Unlock()
 		for _, e := range busy {
-			if gone(e.conn) {
+			if platform.PeerGone(e.conn) {
 				e.session.Interrupt(&pgerr.Error{Severity: "FATAL", Code: pgerr.ConnectionFailure, Message: "connection to client lost"})
 			}
 		}
 	}
-}
-
-// gone tells whether the other side has closed a connection and left nothing to read.
-func gone(conn syscall.RawConn) bool {
-	lost := false
-	err := conn.Control(func(fd uintptr) {
-		var one [1]byte
-		n, _, err := syscall.Recvfrom(int(fd), one[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-		lost = n == 0 && err == nil || err == syscall.ECONNRESET
-	})
-	return lost && err == nil
 }

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform/socket"
 	"datapunk/internal/room"
-	"datapunk/internal/socket"
 	"datapunk/internal/wait"
 	"datapunk/server/client"
 	"datapunk/types"

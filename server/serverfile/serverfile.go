@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"datapunk/catalog"
@@ -19,6 +18,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
@@ -151,8 +151,8 @@ func (f Access) Stat(name string) (function.File, error) {
 
 func fileInfo(info fs.FileInfo) function.File {
 	out := function.File{Name: info.Name(), Size: info.Size(), Directory: info.IsDir(), Modified: wholeSeconds(info.ModTime())}
-	if s, ok := info.Sys().(*syscall.Stat_t); ok {
-		out.Accessed, out.Changed = wholeSeconds(time.Unix(s.Atim.Unix())), wholeSeconds(time.Unix(s.Ctim.Unix()))
+	if accessed, changed, ok := platform.Times(info); ok {
+		out.Accessed, out.Changed = wholeSeconds(accessed), wholeSeconds(changed)
 	}
 	return out
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/platform"
 )
 
 // siteSlots are for an open file and the buffer that copies it.
@@ -127,7 +128,7 @@ func tagOf(f *os.File, info fs.FileInfo) string {
 			return fmt.Sprintf(`"%x-%x"`, info.Size(), sum.Sum32())
 		}
 	}
-	return fmt.Sprintf(`"%x-%x-%x"`, info.Size(), info.ModTime().UnixNano(), info.Sys().(*syscall.Stat_t).Ino)
+	return fmt.Sprintf(`"%x-%x-%x"`, info.Size(), info.ModTime().UnixNano(), platform.Inode(info))
 }
 
 func accepts(r *http.Request, encoding string) bool {

@@ -5,6 +5,7 @@ import (
 	"math/big"
 	"sync"
 
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 )
 
@@ -55,11 +56,11 @@ func ln2(prec int) *big.Int {
 // expFixed returns e^(x * 2^-prec) * 2^prec for a result below 2^20000.
 func expFixed(x *big.Int, prec int) *big.Int {
 	xf, _ := new(big.Float).SetInt(x).Float64()
-	kf := xf * math.Pow(2, -math.Min(float64(prec), 1000))
+	kf := xf * fmath.Pow(2, -math.Min(float64(prec), 1000))
 	if prec > 1000 {
 		t := new(big.Int).Rsh(x, uint(prec-64))
 		f, _ := new(big.Float).SetInt(t).Float64()
-		kf = f * math.Pow(2, -64)
+		kf = f * fmath.Pow(2, -64)
 	}
 	k := int(math.Floor(kf / math.Ln2))
 	guard := 40 + int(math.Sqrt(float64(prec)))
@@ -107,7 +108,7 @@ func lnFixed(d Decimal, prec int) *big.Int {
 	// m is in (1/2, 2) at p bits
 	mf, _ := new(big.Float).SetInt(new(big.Int).Rsh(m, uint(p-62))).Float64()
 	y := new(big.Int)
-	new(big.Float).SetMantExp(big.NewFloat(math.Log(mf*math.Pow(2, -62))), p).Int(y)
+	new(big.Float).SetMantExp(big.NewFloat(math.Log(mf*fmath.Pow(2, -62))), p).Int(y)
 	for good := 45; ; good *= 3 {
 		cut := max(p-3*good-16, 0) // bits that this round cannot get right
 		e := expFixed(new(big.Int).Rsh(y, uint(cut)), p-cut)

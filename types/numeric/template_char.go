@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/internal/compat"
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 )
 
@@ -101,7 +102,7 @@ func toCharInt(v int64, format string, l Locales, size int) (string, error) {
 	}
 	d := FromInt64(v)
 	if t.has(flagMulti) { // the power and the product have to be of the value's type
-		power := FromFloat64(math.Pow(10, float64(t.multi)))
+		power := FromFloat64(fmath.Pow(10, float64(t.multi)))
 		product, err := d.Mul(power)
 		if err != nil {
 			return "", err
@@ -151,9 +152,9 @@ func toCharFloat(v float64, format string, l Locales, digits int) (string, error
 	}
 	if t.has(flagMulti) {
 		if digits == 6 {
-			v = float64(float32(v) * float32(math.Pow(10, float64(t.multi))))
+			v = float64(float32(v) * float32(fmath.Pow(10, float64(t.multi))))
 		} else {
-			v *= math.Pow(10, float64(t.multi))
+			v *= fmath.Pow(10, float64(t.multi))
 		}
 		t.pre += t.multi
 	}

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"datapunk/internal/fmath"
 )
 
 // Weights are what an occurrence counts, from D to A.
@@ -138,7 +140,7 @@ func closeness(distance int) float32 {
 	if distance > 100 {
 		return 1e-30
 	}
-	return float32(1 / (1.005 + 0.05*math.Exp(float64(float32(distance))/1.5-2)))
+	return float32(1 / (1.005 + 0.05*fmath.Exp(float64(float32(distance))/1.5-2)))
 }
 
 // rankApart adds up each word's occurrences, the heaviest in full and the others less and less.

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/internal/crypt"
 	"datapunk/internal/durable"
+	"datapunk/internal/platform"
 )
 
 // Disk is the directory of a log. A simulation has one of its own.
@@ -63,7 +64,7 @@ func Hold(path string) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := platform.TryLock(dir); err != nil {
 		_ = dir.Close()
 		return nil, fmt.Errorf("the log in %s is in use: %w", path, err)
 	}
@@ -72,7 +73,7 @@ func Hold(path string) (*Directory, error) {
 
 // Close gives the directory up.
 func (d *Directory) Close() error {
-	_ = syscall.Flock(int(d.dir.Fd()), syscall.LOCK_UN) // a child that is being started shares the descriptor
+	_ = platform.Unlock(d.dir) // a child that is being started shares the descriptor
 	return d.dir.Close()
 }
 
@@ -105,6 +106,8 @@ func (d *Directory) Open(name string, create bool) (File, error) {
 }
 
 type osFile struct{ *crypt.File }
+
+func (f osFile) Sync() error { return platform.SyncData(f.File) }
 
 func asFile(f *crypt.File, err error) (File, error) {
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/fmath"
 	sqlmath "datapunk/sql/builtin/math"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -60,7 +61,7 @@ func (l *library) floatFunction(name string, n int, impl function.Impl) {
 			return vector.Of[float64](out)[0]
 		}
 		if name == "exp" { // whose errors are overflow and underflow
-			return math.Exp(agtype.Float(a[0]))
+			return fmath.Exp(agtype.Float(a[0]))
 		}
 		return nil
 	})

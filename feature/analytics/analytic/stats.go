@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"datapunk/feature/analytics/analytic/sketch"
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 )
 
@@ -75,7 +76,7 @@ func declareMoments[S any, P summary[S]](l *library, suffix, typ string, of func
 	spread := func(name string, power float64) {
 		method(l, name+suffix+"(summary "+typ+", method text = 'sample') float8", 0, func(s P, r row) (any, error) {
 			n, err := degreesOfFreedom(of(s), r)
-			return when(n > 0, math.Pow(of(s).Deviations()/n, power)), err
+			return when(n > 0, fmath.Pow(of(s).Deviations()/n, power)), err
 		})
 	}
 	spread("variance", 1)

@@ -6,7 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"datapunk/internal/platform"
 )
 
 //go:embed bootstrap.ts
@@ -70,7 +71,7 @@ func (d directory) lock() (remove func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := platform.TryLock(f); err != nil {
 		f.Close()
 		return nil, err
 	}

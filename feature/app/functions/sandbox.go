@@ -7,6 +7,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"datapunk/internal/platform"
 )
 
 var (
@@ -38,7 +40,8 @@ func (w *worker) command(deno string, b *bundle, env *environment, proxyURL stri
 		args = append(args, "--no-config", "--import-map="+importMap)
 	}
 	cmd := exec.Command(deno, append(args, d.bootstrap())...)
-	cmd.Dir, cmd.SysProcAttr = filepath.Join(d.source(), path.Dir(b.entrypoint)), endWithThread()
+	cmd.Dir = filepath.Join(d.source(), path.Dir(b.entrypoint))
+	platform.EndWithThread(cmd)
 	cmd.Env = []string{"NO_COLOR=1", "TZ=UTC", "DENO_NO_UPDATE_CHECK=1", "DENO_NO_PACKAGE_JSON=1", "DENO_TLS_CA_STORE=system,mozilla",
 		"HOME=" + d.temporary(), "TMPDIR=" + d.temporary(), "DENO_DIR=" + d.cache(), "HTTP_PROXY=" + proxyURL, "HTTPS_PROXY=" + proxyURL}
 	for _, name := range inherited {

@@ -1,16 +1,13 @@
 package functions
 
 import (
-	"bytes"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"strconv"
-	"syscall"
 	"time"
 
 	"datapunk/feature/app/api"
+	"datapunk/internal/platform"
 )
 
 const checkInterval = 50 * time.Millisecond
@@ -29,7 +26,7 @@ func (w *worker) supervise(pid int, exited <-chan struct{}) (stop bool, err erro
 			return true, nil
 		case <-ticker.C:
 		}
-		cpu, memory := usageOf(pid)
+		cpu, memory := platform.ChildUsage(pid)
 		if n := w.heartbeats.Load(); n != heartbeats || !w.isReady() { // compiling the modules does not count
 			heartbeats, cpuAtHeartbeat = n, cpu
 		}
@@ -57,23 +54,6 @@ func (w *worker) exceeded(setting string) error {
 	return api.Errorf(statusWorkerLimit, "WORKER_LIMIT", "the function exceeded %s", setting)
 }
 
-// usageOf returns the CPU time of a process's main thread, and its anonymous memory. Both are zero without /proc.
-func usageOf(pid int) (cpu time.Duration, memory int64) {
-	fields := func(file string) func(int) int64 {
-		text, _ := os.ReadFile(file)
-		list := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:])
-		return func(i int) (n int64) {
-			if i < len(list) {
-				n, _ = strconv.ParseInt(string(list[i]), 10, 64)
-			}
-			return n
-		}
-	}
-	const userTicks, systemTicks, tick, resident, shared = 11, 12, 10 * time.Millisecond, 1, 2
-	stat, statm := fields(fmt.Sprintf("/proc/%d/task/%[1]d/stat", pid)), fields(fmt.Sprintf("/proc/%d/statm", pid))
-	return time.Duration(stat(userTicks)+stat(systemTicks)) * tick, (statm(resident) - statm(shared)) * int64(os.Getpagesize())
-}
-
 // sizeOf counts at least a block for each file.
 func sizeOf(dir string) (size int64) {
 	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error { // files may vanish
@@ -85,10 +65,4 @@ func sizeOf(dir string) (size int64) {
 		return nil
 	})
 	return size
-}
-
-// demote makes the system prefer the node, if it can. A process inherits the node's protection from the OOM killer.
-func demote(pid int) {
-	_ = syscall.Setpriority(syscall.PRIO_PROCESS, pid, 5)
-	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("1000"), 0)
 }

@@ -19,6 +19,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 )
 
 // worker is the process of one version of a function.
@@ -153,12 +154,12 @@ func (w *worker) runProcess(cmd *exec.Cmd, start startMessage) error {
 	if err != nil {
 		return err
 	}
-	runtime.LockOSThread() // see endWithThread
+	runtime.LockOSThread() // see platform.EndWithThread
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	demote(cmd.Process.Pid)
+	platform.Demote(cmd.Process.Pid)
 	var streams sync.WaitGroup
 	setReady := sync.OnceFunc(func() { w.node.logs.noteStart(w.target, w.deployed, true); close(w.ready) })
 	streams.Go(func() { _ = json.NewEncoder(input).Encode(start) }) // fails if the process has ended, which is reported

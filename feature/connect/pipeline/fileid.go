@@ -5,17 +5,17 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"syscall"
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/internal/platform"
 )
 
 // identityOf returns what a local file keeps when it is renamed, or "". The device is left out, since its number may change at a reboot.
 func identityOf(f *format.File) string {
 	if local, ok := f.ReaderAt.(*os.File); ok && files.Scheme(f.Name) == "" {
 		if info, err := local.Stat(); err == nil {
-			return fmt.Sprint(info.Sys().(*syscall.Stat_t).Ino, birthOf(local))
+			return fmt.Sprint(platform.Inode(info), platform.Birth(local))
 		}
 	}
 	return ""

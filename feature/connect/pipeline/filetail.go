@@ -11,6 +11,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 )
 
 // How long a file has to be unchanged before an incomplete last record counts as final.
@@ -34,7 +35,7 @@ func (w *watch) finished(f *format.File, now time.Time) bool {
 		return false
 	}
 	if local, ok := f.ReaderAt.(*os.File); ok && scheme == "" {
-		if open, known := hasWriter(local); known {
+		if open, known := platform.HasWriter(local); known {
 			return !open
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 )
 
 // mirrorSource replaces the target's rows by those of all files, in one transaction, whenever a file has changed, come or gone. Its position
@@ -107,7 +108,7 @@ func (x *mirrorSource) look(path string, listed files.Version) (mirrored, error)
 	last := m.version
 	m.version, m.remote, m.empty, m.quiet = fmt.Sprint(remote), remote, f.Size == 0, 0
 	if local, ok := f.ReaderAt.(*os.File); ok && files.Scheme(path) == "" {
-		open, known := hasWriter(local)
+		open, known := platform.HasWriter(local)
 		if m.version, m.quiet = fmt.Sprint(identityOf(f), f.Size, f.Modified.UnixNano()), settleTime; open && known {
 			m.version, m.quiet = "open", maxRecheck
 		} else if !known || m.empty {

@@ -3,7 +3,6 @@ package autoindex
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine/whatif"
 	"datapunk/feature/internal/regression"
+	"datapunk/internal/fmath"
 	"datapunk/planner/cost"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
@@ -44,7 +44,7 @@ type decayed struct {
 }
 
 func (d decayed) value(now time.Time) float64 {
-	return d.sum * math.Exp2(-float64(max(now.Sub(d.at), 0))/float64(cmp.Or(d.halfLife, workloadHalfLife)))
+	return d.sum * fmath.Pow(2, -float64(max(now.Sub(d.at), 0))/float64(cmp.Or(d.halfLife, workloadHalfLife)))
 }
 
 func (d *decayed) add(now time.Time, term float64) { d.sum, d.at = d.value(now)+term, now }

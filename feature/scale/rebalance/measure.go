@@ -3,11 +3,11 @@ package rebalance
 import (
 	"context"
 	"maps"
-	"math"
 	"sync"
 	"time"
 
 	"datapunk/cluster/rpc"
+	"datapunk/internal/fmath"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -113,7 +113,7 @@ func (r *Rebalancer) sampleLoad(ctx context.Context) {
 // average continues a colocation's rates from the previous sample.
 func (s *loadSample) average(previous *loadSample, colocation uint32) []float64 {
 	seconds := max(s.at.Sub(previous.at), time.Millisecond).Seconds()
-	kept, average := math.Exp(-seconds/rateWindow.Seconds()), make([]float64, placement.Buckets)
+	kept, average := fmath.Exp(-seconds/rateWindow.Seconds()), make([]float64, placement.Buckets)
 	for b, rate := range previous.rates[colocation] {
 		average[b] = kept * rate
 	}

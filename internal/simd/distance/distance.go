@@ -1,5 +1,4 @@
-// Package distance compares vectors of float32, with AVX2 where there is any. Sums are in float32, and their last bits depend on the
-// processor.
+// Package distance compares vectors of float32, with AVX2 where there is any. Sums are in float32, and equal on all processors.
 package distance
 
 //go:generate go run -C ../gen ./distance -out ../distance/kernels_amd64.s -stubs ../distance/kernels_amd64.go -pkg distance
@@ -18,9 +17,9 @@ const (
 func (s Sum) Term(x, y float32) float32 {
 	switch s {
 	case Dot:
-		return x * y
+		return float32(x * y)
 	case SquaredL2:
-		return (x - y) * (x - y)
+		return float32((x - y) * (x - y))
 	}
 	return max(x-y, y-x)
 }
@@ -41,7 +40,7 @@ type Quantized struct {
 	Low, Step float32
 }
 
-func (q Quantized) at(i int) float32 { return q.Low + q.Step*float32(q.Codes[i]) }
+func (q Quantized) at(i int) float32 { return q.Low + float32(q.Step*float32(q.Codes[i])) }
 
 // Quantized returns the sum for two vectors of one length.
 func (s Sum) Quantized(x []float32, y Quantized) float32 {

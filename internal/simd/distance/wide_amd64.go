@@ -2,21 +2,12 @@ package distance
 
 import "datapunk/internal/simd"
 
-// The functions named wide handle the first elements, and return their number.
-
-const group = 32
-
-func groups(x []float32) int {
-	if !simd.Enabled {
-		return 0
-	}
-	return len(x) / group
-}
-
 func (s Sum) wideFloats(x, y []float32) (float32, int) {
-	switch n := groups(x); {
+	switch n := len(x) / group; {
 	case n == 0:
 		return 0, 0
+	case !simd.Enabled:
+		return s.portableFloats(x, y)
 	case s == Dot:
 		return dotFloats(&x[0], n, &y[0]), n * group
 	case s == SquaredL2:
@@ -27,9 +18,11 @@ func (s Sum) wideFloats(x, y []float32) (float32, int) {
 }
 
 func (s Sum) wideCodes(x []float32, y Quantized) (float32, int) {
-	switch n := groups(x); {
+	switch n := len(x) / group; {
 	case n == 0:
 		return 0, 0
+	case !simd.Enabled:
+		return s.portableCodes(x, y)
 	case s == Dot:
 		return dotCodes(&x[0], n, &y.Codes[0], y.Low, y.Step), n * group
 	case s == SquaredL2:
@@ -40,7 +33,10 @@ func (s Sum) wideCodes(x []float32, y Quantized) (float32, int) {
 }
 
 func (q Quantized) wideDecode(dst []float32) int {
-	n := groups(dst)
+	if !simd.Enabled {
+		return q.portableDecode(dst)
+	}
+	n := len(dst) / group
 	if n > 0 {
 		decodeCodes(&dst[0], n, &q.Codes[0], q.Low, q.Step)
 	}
@@ -48,7 +44,10 @@ func (q Quantized) wideDecode(dst []float32) int {
 }
 
 func wideHalves(dst []float32, src []byte) int {
-	n := groups(dst)
+	if !simd.Enabled {
+		return 0
+	}
+	n := len(dst) / group
 	if n > 0 {
 		decodeHalves(&dst[0], n, &src[0])
 	}

@@ -2,10 +2,10 @@
 
 package distance
 
-func (Sum) wideFloats(_, _ []float32) (float32, int)      { return 0, 0 }
-func (Sum) wideCodes([]float32, Quantized) (float32, int) { return 0, 0 }
-func (Quantized) wideDecode([]float32) int                { return 0 }
-func wideHalves([]float32, []byte) int                    { return 0 }
+func (s Sum) wideFloats(x, y []float32) (float32, int)          { return s.portableFloats(x, y) }
+func (s Sum) wideCodes(x []float32, y Quantized) (float32, int) { return s.portableCodes(x, y) }
+func (q Quantized) wideDecode(dst []float32) int                { return q.portableDecode(dst) }
+func wideHalves([]float32, []byte) int                          { return 0 }
 
 // Prefetch does nothing on this architecture.
 func Prefetch([]byte) {}

@@ -1,6 +1,10 @@
 package math
 
-import "math"
+import (
+	"math"
+
+	"datapunk/internal/fmath"
+)
 
 // The elementary functions here compute in pairs of floats (about 106 bits) and
 // round once, so that the last digit is that of the true value, which the C library
@@ -22,7 +26,7 @@ func quickSum(a, b float64) double {
 }
 
 func twoProduct(a, b float64) double {
-	p := a * b
+	p := float64(a * b) // the conversion forbids fusing
 	return double{p, math.FMA(a, b, -p)}
 }
 
@@ -117,7 +121,7 @@ func expTail(x float64) bool { return !(x > -800 && x < 800) }
 
 func expOf(x float64) float64 {
 	if expTail(x) {
-		return math.Exp(x)
+		return fmath.Exp(x)
 	}
 	r, k := expPair(double{x, 0})
 	return ldexp(r, k)
@@ -163,7 +167,7 @@ func log10Of(x float64) float64 {
 }
 
 func powOf(x, y float64) float64 {
-	plain := math.Pow(x, y)
+	plain := fmath.Pow(x, y)
 	if plain == 0 || plain-plain != 0 || x == 0 || x-x != 0 || y-y != 0 || y == 0 || math.Abs(x) == 1 {
 		return plain
 	}

@@ -3,15 +3,16 @@ package math
 import (
 	"math"
 
+	"datapunk/internal/fmath"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 )
 
 // specialFunctions adds the error and gamma functions.
 func specialFunctions(t function.Table) {
-	t["erf(float8)"], t["erfc(float8)"] = function.Map1(math.Erf), function.Map1(math.Erfc)
+	t["erf(float8)"], t["erfc(float8)"] = function.Map1(fmath.Erf), function.Map1(fmath.Erfc)
 	t["gamma(float8)"] = function.Map1E(func(x float64) (float64, error) {
-		r := math.Gamma(x)
+		r := fmath.Gamma(x)
 		switch {
 		case math.IsNaN(x) || math.IsInf(x, 1):
 			return x, nil

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 )
@@ -161,8 +162,8 @@ func trigonometry(t function.Table) {
 	})
 	t["datand"] = function.Map1(func(x float64) float64 { return atan(x) / atan1 * 45 })
 	t["datan2d"] = function.Map2(func(y, x float64) float64 { return atan2(y, x) / atan1 * 45 })
-	t["dsinh"], t["dtanh"] = function.Map1(math.Sinh), function.Map1(math.Tanh)
-	t["dcosh"] = function.Map1(math.Cosh)
+	t["dsinh"], t["dtanh"] = function.Map1(fmath.Sinh), function.Map1(fmath.Tanh)
+	t["dcosh"] = function.Map1(fmath.Cosh)
 	t["dasinh"] = function.Map1(math.Asinh)
 	t["dacosh"] = within(1, math.Inf(1), math.Acosh)
 	t["datanh"] = function.Map1E(func(x float64) (float64, error) {

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/internal/version"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -161,7 +162,7 @@ func sessions(t function.Table) {
 	})
 	t["pgsql_version"] = function.Map0C(func(c *function.Call) (string, error) {
 		v := c.Env.Format.Level.Version()
-		return "PostgreSQL " + v + " (Datapunk " + version.Number + ") on x86_64-pc-linux-gnu, compiled by go, 64-bit", nil
+		return "PostgreSQL " + v + " (Datapunk " + version.Number + ") on " + platform.Triple() + ", compiled by go, 64-bit", nil
 	})
 	t["pg_backend_pid"] = value(func(c *function.Call) int32 { return c.Env.Activity.PID() })
 	t["pg_cancel_backend"] = function.Map1C(func(c *function.Call, pid int32) (bool, error) { return c.Env.Activity.Cancel(pid) })

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types/numeric"
@@ -56,7 +57,7 @@ func Arithmetic(op byte, a, b any) any {
 	case '%':
 		return math.Mod(x, y)
 	}
-	return math.Pow(x, y)
+	return fmath.Pow(x, y)
 }
 
 func concatenated(v any) string {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"datapunk/internal/fmath"
 )
 
 // The limits of a UDDSketch. With minError, an exponent is below 2^maxLevel; after that many collapses at most five buckets remain.
@@ -112,7 +114,7 @@ func (u *UDDSketch) Merge(o *UDDSketch) error {
 func (u *UDDSketch) Mean() float64 { return u.sum.Float64() / float64(u.Count) }
 
 // RelativeError bounds the error of Percentiles.
-func (u *UDDSketch) RelativeError() float64 { return math.Tanh(math.Ldexp(u.logBase, int(u.level)-1)) }
+func (u *UDDSketch) RelativeError() float64 { return fmath.Tanh(math.Ldexp(u.logBase, int(u.level)-1)) }
 
 // Percentiles estimates percentile_disc for fractions between 0 and 1. It returns NaN if there are no values.
 func (u *UDDSketch) Percentiles(fractions ...float64) ([]float64, error) {
@@ -134,7 +136,7 @@ func (u *UDDSketch) Percentiles(fractions ...float64) ([]float64, error) {
 		default:
 			i, _ := slices.BinarySearch(cumulative[1:], rank)
 			sign, exponent := buckets[i].split()
-			lower := math.Exp(math.Ldexp(u.logBase, int(u.level)) * float64(exponent-1))
+			lower := fmath.Exp(math.Ldexp(u.logBase, int(u.level)) * float64(exponent-1))
 			values[k] = min(max(float64(sign)*lower*(1+u.RelativeError()), u.Min), u.Max)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"datapunk/feature/internal/remote"
 	"datapunk/ingest/conninfo"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -142,20 +143,17 @@ func (c *Conn) CheckPasswordUsed() error {
 }
 
 // Silent reports whether the server has neither closed an idle connection nor sent anything on it. It does not wait.
-func (c *Conn) Silent() (silent bool) {
+func (c *Conn) Silent() bool {
 	socket := c.PgConn.Conn()
 	if secure, ok := socket.(*tls.Conn); ok {
 		socket = secure.NetConn()
 	}
 	if plain, ok := socket.(syscall.Conn); ok {
 		if raw, err := plain.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) {
-				_, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-				silent = err == syscall.EAGAIN
-			})
+			return platform.PeerSilent(raw)
 		}
 	}
-	return silent
+	return false
 }
 
 // Detach closes the socket and prevents the cancel request that pgconn would then send.

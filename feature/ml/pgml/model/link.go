@@ -1,8 +1,9 @@
 package model
 
 import (
-	"math"
 	"slices"
+
+	"datapunk/internal/fmath"
 )
 
 // Link turns the scores of an estimator into its outputs.
@@ -32,20 +33,20 @@ func (l Link) Outputs(scores int) (int, error) {
 func (l Link) Apply(row []float64) {
 	switch l {
 	case Logistic:
-		p := 1 / (1 + math.Exp(-row[0]))
+		p := 1 / (1 + fmath.Exp(-row[0]))
 		row[0], row[1] = 1-p, p
 	case Exponential:
 		for i, score := range row {
-			row[i] = math.Exp(score)
+			row[i] = fmath.Exp(score)
 		}
 	case Sigmoid:
 		for i, score := range row {
-			row[i] = 1 / (1 + math.Exp(-score))
+			row[i] = 1 / (1 + fmath.Exp(-score))
 		}
 	case Softmax:
 		top, sum := slices.Max(row), 0.0
 		for i, score := range row {
-			row[i] = math.Exp(score - top)
+			row[i] = fmath.Exp(score - top)
 			sum += row[i]
 		}
 		for i := range row {

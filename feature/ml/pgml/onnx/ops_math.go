@@ -6,16 +6,17 @@ import (
 	"slices"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 var unaryFunctions = map[string]func(float64) float64{
-	"Abs": math.Abs, "Exp": math.Exp, "Log": math.Log, "Sqrt": math.Sqrt, "Tanh": math.Tanh,
+	"Abs": math.Abs, "Exp": fmath.Exp, "Log": math.Log, "Sqrt": math.Sqrt, "Tanh": fmath.Tanh,
 	"Neg":        func(x float64) float64 { return -x },
 	"Not":        func(x float64) float64 { return 1 - x },
 	"IsNaN":      func(x float64) float64 { return truth(math.IsNaN(x)) },
 	"Reciprocal": func(x float64) float64 { return 1 / x },
 	"Relu":       func(x float64) float64 { return max(x, 0) },
-	"Sigmoid":    func(x float64) float64 { return 1 / (1 + math.Exp(-x)) },
+	"Sigmoid":    func(x float64) float64 { return 1 / (1 + fmath.Exp(-x)) },
 }
 
 func add(a, b float64) float64 { return a + b }
@@ -25,7 +26,7 @@ var binaryFunctions = map[string]struct {
 	f    func(a, b float64) float64
 	kind elementType
 }{
-	"Add": {f: add}, "Sum": {f: add}, "Pow": {f: math.Pow}, "Max": {f: math.Max}, "Min": {f: math.Min}, "Or": {f: math.Max}, "And": {f: math.Min},
+	"Add": {f: add}, "Sum": {f: add}, "Pow": {f: fmath.Pow}, "Max": {f: math.Max}, "Min": {f: math.Min}, "Or": {f: math.Max}, "And": {f: math.Min},
 	"Sub":     {f: func(a, b float64) float64 { return a - b }},
 	"Mul":     {f: func(a, b float64) float64 { return a * b }},
 	"Div":     {f: func(a, b float64) float64 { return a / b }},
@@ -42,7 +43,7 @@ var reductions = map[string]func([]float64) float64{
 	"ReduceL2":   func(x []float64) float64 { return math.Sqrt(sumOfSquares(x)) },
 	"ReduceLogSumExp": func(x []float64) float64 {
 		top := slices.Max(x)
-		return top + math.Log(fold(x, 0, func(a, b float64) float64 { return a + math.Exp(b-top) }))
+		return top + math.Log(fold(x, 0, func(a, b float64) float64 { return a + fmath.Exp(b-top) }))
 	},
 	"ArgMax": func(x []float64) float64 { return indexOf(x, slices.Max(x)) },
 	"ArgMin": func(x []float64) float64 { return indexOf(x, slices.Min(x)) },

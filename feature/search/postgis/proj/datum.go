@@ -6,6 +6,7 @@ import (
 
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/feature/search/postgis/sphere"
+	"datapunk/internal/fmath"
 )
 
 // datum is an ellipsoid and, if it is known, its Helmert transformation to WGS 84 in the position vector convention: three
@@ -94,7 +95,7 @@ func fixedPoint(x float64, f func(float64) float64) float64 {
 	return x
 }
 
-func gudermannian(psi float64) float64 { return math.Atan(math.Sinh(psi)) }
+func gudermannian(psi float64) float64 { return math.Atan(fmath.Sinh(psi)) }
 
 // isometric returns the isometric latitude, on which conformal projections are based.
 func (e ellipsoid) isometric(lat float64) float64 {

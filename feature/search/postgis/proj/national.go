@@ -5,6 +5,7 @@ import (
 
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/feature/search/postgis/sphere"
+	"datapunk/internal/fmath"
 )
 
 // Projections of national and local grids.
@@ -26,7 +27,7 @@ func (e ellipsoid) hotine(lat0, k, azimuth, skew float64, natural bool) projecti
 			},
 			func(x, y float64) (lon, lat float64) {
 				v, u := turn(x, y, skew)
-				east, north := turn(math.Sinh(v), math.Sin(u-offset), -azimuth)
+				east, north := turn(fmath.Sinh(v), math.Sin(u-offset), -azimuth)
 				return untilt(centre, east, north, math.Cos(u-offset))
 			}}
 	})

@@ -3,6 +3,8 @@ package proj
 import (
 	"math"
 	"math/cmplx"
+
+	"datapunk/internal/fmath"
 )
 
 // projection maps radians from the central meridian and the equator to a plane in units of the semi-major axis, and back.
@@ -102,7 +104,7 @@ func (e ellipsoid) transverseMercator(lat0, k float64) projection {
 		return b1 * cmplx.Sin(2*z)
 	}
 	plane := func(lon, lat float64) complex128 {
-		tan := math.Sinh(e.isometric(lat))
+		tan := fmath.Sinh(e.isometric(lat))
 		sin, cos := math.Sincos(lon)
 		z := complex(math.Atan2(tan, cos), math.Asinh(sin/math.Hypot(tan, cos)))
 		return z + series(z)
@@ -119,7 +121,7 @@ func (e ellipsoid) transverseMercator(lat0, k float64) projection {
 			for range 8 {
 				z = target - series(z)
 			}
-			sinh, cos := math.Sinh(imag(z)), math.Cos(real(z))
+			sinh, cos := fmath.Sinh(imag(z)), math.Cos(real(z))
 			return math.Atan2(sinh, cos), e.fromIsometric(math.Asinh(math.Sin(real(z)) / math.Hypot(sinh, cos)))
 		}}
 }
@@ -142,7 +144,7 @@ func (e ellipsoid) conformalConic(n, lat0, equator float64) projection {
 		if polar(lat) && lat*n > 0 {
 			return 0
 		}
-		return equator * math.Exp(-n*e.isometric(lat))
+		return equator * fmath.Exp(-n*e.isometric(lat))
 	}, func(r float64) float64 { return e.fromIsometric(math.Log(equator/r) / n) })
 }
 
@@ -151,12 +153,12 @@ func (e ellipsoid) lambertConic(lat0, lat1, lat2, k float64) projection {
 	if lat1 != lat2 {
 		n = math.Log(e.parallel(lat1)/e.parallel(lat2)) / (e.isometric(lat2) - e.isometric(lat1))
 	}
-	return e.conformalConic(n, lat0, k*e.parallel(lat1)*math.Exp(n*e.isometric(lat1))/n)
+	return e.conformalConic(n, lat0, k*e.parallel(lat1)*fmath.Exp(n*e.isometric(lat1))/n)
 }
 
 func (e ellipsoid) polarStereographic(pole, trueScale, k float64) projection {
 	n, sin := math.Copysign(1, pole), math.Sin(trueScale)
-	return e.conformalConic(n, pole, n*k*(1+sin)*e.normal(trueScale)*math.Exp(-e.e*math.Atanh(e.e*sin)))
+	return e.conformalConic(n, pole, n*k*(1+sin)*e.normal(trueScale)*fmath.Exp(-e.e*math.Atanh(e.e*sin)))
 }
 
 func (e ellipsoid) albers(lat0, lat1, lat2 float64) projection {
@@ -204,7 +206,7 @@ func obliqueMercator(lat0 float64) projection {
 			east, north, up := tilt(lat0, lon, lat)
 			return math.Atan2(east, up), math.Atanh(north)
 		},
-		func(x, y float64) (lon, lat float64) { return untilt(lat0, math.Sin(x), math.Sinh(y), math.Cos(x)) }}
+		func(x, y float64) (lon, lat float64) { return untilt(lat0, math.Sin(x), fmath.Sinh(y), math.Cos(x)) }}
 }
 
 // compose maps the ellipsoid to a sphere, projects that, and scales the result.
@@ -230,7 +232,7 @@ func (e ellipsoid) lambertAzimuthal(lat0 float64) projection {
 
 // viaGaussSphere is a double projection through the conformal sphere that fits best at lat0.
 func (e ellipsoid) viaGaussSphere(lat0, k float64, centred func(lat float64) projection) projection {
-	n := math.Sqrt(1 + e.e2*math.Pow(math.Cos(lat0), 4)/(1-e.e2))
+	n := math.Sqrt(1 + e.e2*fmath.Pow(math.Cos(lat0), 4)/(1-e.e2))
 	chi0 := math.Asin(math.Sin(lat0) / n)
 	shift := math.Asinh(math.Tan(chi0)) - n*e.isometric(lat0)
 	k *= (1 - e.f) * e.normal(lat0) * e.normal(lat0)

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/feature/ml/pgml/learn"
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 // Boosting is histogram gradient boosting of the squared error or the log loss. Trees grow by their best leaf.
@@ -109,7 +110,7 @@ func (o *objective) binary(from, to int) (loss float64) {
 	scores, gradients := o.scores[0][from:to], o.gradients[0][from:to]
 	likelihood := 1.0 // a product saves most logarithms
 	for i, y := range o.data.Y[from:to] {
-		p := 1 / (1 + math.Exp(-scores[i]))
+		p := 1 / (1 + fmath.Exp(-scores[i]))
 		gradients[i] = gradient{p - y, p*(1-p) + tiny}
 		if likelihood *= 1 - math.Abs(p-y) + tiny; likelihood < 1e-200 {
 			loss, likelihood = loss-math.Log(likelihood), 1

@@ -1,14 +1,11 @@
-package cli
+package platform
 
 import (
 	"slices"
 	"testing"
-
-	"datapunk/internal/testsize"
 )
 
-func TestMemory(t *testing.T) {
-	testsize.Slow(t)
+func TestLargeMappings(t *testing.T) {
 	parts, size := memory([]byte(`00400000-00403000 r--p 00000000 fe:00 9978034   /bin/x
 1000000-2000000 rw-p 00000000 00:00 0
 2000000-2800000 rw-p 00000000 00:00 0

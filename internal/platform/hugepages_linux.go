@@ -1,4 +1,4 @@
-package cli
+package platform
 
 import (
 	"bufio"
@@ -18,11 +18,11 @@ const (
 	growEvery = time.Second
 )
 
-// hugePages asks for huge pages under large pieces of memory, the heap and memtables, while they grow. A
+// UseHugePages asks for huge pages under large pieces of memory, the heap and memtables, while they grow. A
 // row that is looked up at random costs a walk through the page tables besides its cache miss, in a virtual machine
 // one through two of them. Linux gives huge pages only to those who ask, unless told otherwise, and neither Go's
 // runtime nor malloc does. TPC-C needs a tenth less processor time with them.
-func hugePages(ctx context.Context) {
+func UseHugePages(ctx context.Context) {
 	tick := time.NewTicker(growEvery)
 	defer tick.Stop()
 	known := map[uintptr]uintptr{}

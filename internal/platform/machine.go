@@ -1,8 +1,9 @@
-package node
+package platform
 
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"path"
 	"runtime"
 	"slices"
@@ -10,26 +11,27 @@ import (
 	"strings"
 )
 
-// checkedFS records transient read errors, such as a lack of file descriptors, which would otherwise look like the absence of a limit.
-type checkedFS struct {
+// CheckedFS records transient read errors, such as a lack of file descriptors, which would otherwise look like the absence of a limit.
+type CheckedFS struct {
 	fs.FS
-	failed bool
+	Failed bool
 }
 
-func (c *checkedFS) ReadFile(name string) ([]byte, error) {
+func (c *CheckedFS) ReadFile(name string) ([]byte, error) {
 	data, err := fs.ReadFile(c.FS, name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
-		c.failed = true
+		c.Failed = true
 	}
 	return data, err
 }
 
-func defaultMemory(root fs.FS) int64 { return max(machineMemory(root)/2, leastMemory) }
+// Root returns the file system from which Memory and Cores read the limits.
+func Root() fs.FS { return os.DirFS("/") }
 
-// machineMemory returns the machine's memory, or the control group's limit if that is lower; 0 if neither is known.
-func machineMemory(root fs.FS) int64 {
+// Memory returns the machine's memory, or the control group's limit if that is lower; 0 if neither is known.
+func Memory(root fs.FS) int64 {
 	kB, _ := strconv.ParseInt(procField(root, "proc/meminfo", "MemTotal:"), 10, 64)
-	return lowerLimit(kB<<10, groupLimit(root))
+	return lowerLimit(lowerLimit(kB<<10, systemMemory()), groupLimit(root))
 }
 
 // lowerLimit returns the lower of two limits. One that is not positive is no limit.
@@ -48,8 +50,8 @@ func groupLimit(root fs.FS) (limit int64) {
 	return limit
 }
 
-// usableCores returns the number of processors that the affinity mask and the control group's quota allow, rounded up.
-func usableCores(root fs.FS) int {
+// Cores returns the number of processors that the affinity mask and the control group's quota allow, rounded up.
+func Cores(root fs.FS) int {
 	cores := allowedProcessors(root)
 	for _, group := range controlGroups(root, "cpu") {
 		quota, period := numberIn(root, group+"/cpu.max", 0), numberIn(root, group+"/cpu.max", 1)
