@@ -55,7 +55,7 @@ install: build ## install it below PREFIX (/usr/local)
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/datapunk
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/datapunk LICENSE THIRD_PARTY_NOTICES $(addprefix cmd/datapunk/package/,postgresql.conf pg_hba.conf datapunk.service datapunk.default)
 
-package: compiler ## make a tarball and a Debian package in bin/
+package: compiler ## make tarballs and Debian packages in bin/; ARCH=arm64 for one
 	@cmd/datapunk/package/build.sh
 
 console: $(UI)/node_modules ## compile the console's source (needs Node.js 20)

@@ -3,7 +3,7 @@
 # upgrade and a kill. Needs root and debootstrap. Nothing there reaches a network.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-deb=$(ls -t bin/datapunk_*.deb | head -1)
+deb=$(ls -t bin/datapunk_*_"$(dpkg --print-architecture)".deb | head -1)
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
 debootstrap --variant=minbase --include=ca-certificates bookworm "$root" >"$root.log" || { tail -3 "$root.log"; exit 1; }

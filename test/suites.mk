@@ -23,6 +23,15 @@ upgrade: quick ## directories, backups, dumps, clusters, logic files and manuals
 build-tags: quick ## a binary without an area refuses the data that needs it
 	@test/tags.sh
 
+arm64: quick ## the arm64 binary under qemu-user, which it installs: the logic files, and a directory written on x86-64
+	@DATAPUNK=$(abspath $(BIN)) test/platforms/run.sh arm64
+
+musl: quick ## a build with musl, which it installs: deeply nested SQL, and a directory written with glibc
+	@DATAPUNK=$(abspath $(BIN)) test/platforms/run.sh musl
+
+macos: ## the source compiles for macOS, as far as Go and zig can tell (needs micromamba)
+	@test/platforms/run.sh macos
+
 parquet: ## the Parquet reader and writer against arrow-go
 	$(GO) test -tags arrowgo ./ingest/format/parquet
 

@@ -214,7 +214,8 @@ func TestLattice(t *testing.T) {
 					}
 				}
 				detectsCPU := from == "internal/simd" && i == "golang.org/x/sys/cpu" // the standard library does not export that
-				if folder(from) == "internal" && strings.Contains(i, ".") && !detectsCPU && from != "internal/s3" {
+				callsSystem := from == "internal/platform" && i == "golang.org/x/sys/unix"
+				if folder(from) == "internal" && strings.Contains(i, ".") && !detectsCPU && !callsSystem && from != "internal/s3" {
 					t.Errorf("%s imports %s: internal packages import the standard library alone", from, i)
 				}
 				continue

@@ -50,7 +50,7 @@ func ThreadCPU() (user, system time.Duration) {
 // EndWithThread has a command killed when this process ends, even if the command is in an endless loop. macOS has no signal for that,
 // so a shell starts a watcher before it becomes the command. The watcher ends with either process.
 func EndWithThread(cmd *exec.Cmd) {
-	const script = `(while kill -0 $$; do kill -0 $PPID || kill -9 $$; /bin/sleep 1; done) </dev/null >/dev/null 2>&1 3>&- 4>&- & exec "$@"`
+	const script = `(while kill -0 $$; do kill -0 $PPID || kill -9 $$; /bin/sleep 1; done) </dev/null >/dev/null 2>&1 & exec "$@"`
 	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", script, "sh", cmd.Path}, cmd.Args[1:]...)
 }
 

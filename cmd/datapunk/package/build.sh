@@ -1,28 +1,57 @@
 #!/usr/bin/env bash
-# build.sh [BINARY]: makes a tarball and, if dpkg-deb is installed, a Debian package in bin/. Unless it is given a binary, it builds
-# a stripped, static one with profile-guided optimization. TAGS leaves out areas.
+# build.sh [BINARY]: makes a tarball and, if dpkg-deb is installed, a Debian package in bin/, and lists them in bin/SHA256SUMS. Unless it
+# is given a binary, it builds a stripped, static one with profile-guided optimization. TAGS leaves out areas. ARCH is amd64 or arm64;
+# without it, x86-64 Linux packages both if it has the tools.
 set -euo pipefail
 umask 022
 prebuilt=${1:+$(realpath "$1")}
 cd "$(dirname "$0")/../../.."
 here=cmd/datapunk/package
-os=$(go env GOOS) arch=$(go env GOARCH)
+os=$(go env GOOS) host=$(go env GOHOSTARCH)
+arch=${ARCH:-$(go env GOARCH)}
+[ "$os" = linux ] || { echo "packages are made on Linux: use make build" >&2; exit 1; }
+case $arch in
+amd64) processor=x86_64 ;;
+arm64) processor=aarch64 ;;
+*) [ "$arch" = "$host" ] || { echo "ARCH must be amd64 or arm64" >&2; exit 1; } ;;
+esac
+
+# can_cross PROCESSOR ARCH: there is a compiler, and an emulator to ask the binary for its version and completions.
+can_cross() {
+	command -v "$1-linux-gnu-gcc" >/dev/null && command -v "qemu-$1" >/dev/null && return
+	echo "no $2 packages: apt-get install gcc-${1/_/-}-linux-gnu libc6-dev-$2-cross qemu-user" >&2
+	return 1
+}
+if [ -z "${ARCH:-}$prebuilt" ] && [ "$arch" = amd64 ] && can_cross aarch64 arm64; then
+	ARCH=arm64 "$here/build.sh"
+fi
+emulator=()
+if [ "$arch" != "$host" ]; then
+	can_cross "$processor" "$arch"
+	emulator=("qemu-$processor" -L "/usr/$processor-linux-gnu")
+	export GOARCH=$arch CC=$processor-linux-gnu-gcc CGO_ENABLED=1
+fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 if [ -n "$prebuilt" ]; then
 	install -m 755 "$prebuilt" "$work/datapunk"
 else
-	echo "Building the release binary: about 10 minutes on two cores the first time." >&2
+	echo "Building the release binary for $arch: about 10 minutes on two cores the first time." >&2
 	commit=$(git describe --always --dirty --abbrev=9 --exclude='*' 2>/dev/null || true)
 	tags=netgo,osusergo${TAGS:+,${TAGS// /,}}
-	GOGC=400 "${GO:-go}" build -trimpath -pgo=cmd/datapunk/cpu.pprof -tags "$tags" \
+	unfused=("-gcflags=all=-dwarf=false -d=fmahash=qn") # as in the Makefile
+	[ "$arch $(go env GOAMD64)" != "amd64 v1" ] || unfused=()
+	GOGC=400 "${GO:-go}" build "${unfused[@]}" -trimpath -pgo=cmd/datapunk/cpu.pprof -tags "$tags" \
 		-ldflags "-s -extldflags=-static -X datapunk/cmd/cli.commit=$commit" -o "$work/datapunk" ./cmd/datapunk
 fi
+case $arch/$(od -An -j18 -N1 -tx1 "$work/datapunk") in # the processor in the ELF header
+amd64/*b7 | arm64/*3e) echo "the binary is not for $arch: set ARCH" >&2 && exit 1 ;;
+esac
 size=$(wc -c <"$work/datapunk")
 echo "The binary has $size bytes." >&2
 # VERSION+TIME.COMMIT: a later commit is a later version.
-version=$("$work/datapunk" version | awk 'NR == 1 {print $2}')
+version=$("${emulator[@]}" "$work/datapunk" version | awk 'NR == 1 {print $2}')
 if stamp=$(git log -1 --date=format:%Y%m%d%H%M --format=%cd.%h 2>/dev/null); then version+=+$stamp; fi
 
 # The documentation keeps the repository's layout, so that its links work.
@@ -34,7 +63,7 @@ cp -R ./*.md docs examples LICENSE THIRD_PARTY_NOTICES "$work/doc"
 	cat /usr/share/doc/libc6/copyright /usr/share/licenses/glibc/* || true
 } 2>/dev/null >"$work/doc/LIBC-NOTICES"
 for shell in bash zsh fish; do
-	"$work/datapunk" completion "$shell" >"$work/completion/datapunk.$shell"
+	"${emulator[@]}" "$work/datapunk" completion "$shell" >"$work/completion/datapunk.$shell"
 done
 if command -v npm >/dev/null; then
 	make -s docs >&2
@@ -50,6 +79,10 @@ cp "$work/datapunk" "$work/LICENSES" "$here"/{postgresql.conf,pg_hba.conf,datapu
 cp -R feature/operate/metrics/dashboards "$work/completion" "$work"/doc/* "$work/$name"
 tar -C "$work" --owner=0 --group=0 -czf "bin/$name.tar.gz" "$name"
 echo "bin/$name.tar.gz"
+
+# write_sums lists the packages of this version, of every architecture.
+write_sums() (cd bin && shopt -s nullglob && sha256sum datapunk-"$version"-*.tar.gz datapunk_"$version"_*.deb >SHA256SUMS)
+write_sums
 
 if ! command -v dpkg-deb >/dev/null; then
 	echo "no Debian package: dpkg-deb is not there" >&2
@@ -72,7 +105,7 @@ install -D -m 755 -t "$root/DEBIAN" "$here"/{postinst,prerm,postrm}
 cat >"$root/DEBIAN/control" <<CONTROL
 Package: datapunk
 Version: $version
-Architecture: $(dpkg-architecture -qDEB_HOST_ARCH 2>/dev/null || dpkg --print-architecture)
+Architecture: $arch
 Maintainer: ${DEBFULLNAME:-$(git config user.name || id -un)} <${DEBEMAIL:-$(git config user.email || echo "$(id -un)@localhost")}>
 Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: ca-certificates, passwd
@@ -83,6 +116,7 @@ Description: PostgreSQL-compatible database in one binary
  It speaks PostgreSQL's protocol and SQL: psql, drivers, ORMs and tools work
  unchanged. It runs as a service, with its settings in /etc/datapunk.
 CONTROL
-deb=bin/datapunk_${version}_$(dpkg --print-architecture).deb
+deb=bin/datapunk_${version}_$arch.deb
 dpkg-deb --root-owner-group -Zgzip --build "$root" "$deb" >/dev/null
 echo "$deb"
+write_sums
