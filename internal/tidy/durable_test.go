@@ -41,8 +41,9 @@ var notDurable = map[string][]string{
 	"server/journal/files.go": {"os.OpenFile"},
 	"server/lo/lo.go":         {"os.Create"},
 	// They only read.
-	"ingest/files/disk.go": {"os.OpenFile"},
-	"server/web/site.go":   {"os.OpenRoot"},
+	"feature/operate/console/manual.go": {"os.OpenRoot"},
+	"ingest/files/disk.go":              {"os.OpenFile"},
+	"server/web/site.go":                {"os.OpenRoot"},
 }
 
 // keepsNoData are the packages outside the rule.
