@@ -180,4 +180,4 @@ func (n *Node) Spread() int64 { return n.service.Load().engine.Workers.Grants() 
 // SegmentScans is how often scans have read column segments.
 func (n *Node) SegmentScans() int64 { return n.service.Load().engine.Maintenance.SegmentScans() }
 
-func defaultMemory(root fs.FS) int64 { return max(Memory(root)/2, leastMemory) }
+func defaultMemory(root fs.FS) int64 { return max(platform.Memory(root)/2, leastMemory) }
