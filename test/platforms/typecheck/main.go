@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -51,7 +52,7 @@ func main() {
 		}
 		first, _, _ := strings.Cut(p.ImportPath, "/")
 		standard := first != "datapunk" && !strings.Contains(first, ".")
-		config := types.Config{FakeImportC: true, IgnoreFuncBodies: standard || len(p.CgoFiles) > 0, // those need cgo
+		config := types.Config{FakeImportC: true, IgnoreFuncBodies: standard,
 			Importer: importer(func(path string) *types.Package {
 				if vendored, ok := p.ImportMap[path]; ok {
 					path = vendored
@@ -59,7 +60,8 @@ func main() {
 				return checked[path]
 			}),
 			Error: func(err error) {
-				if !standard {
+				file := filepath.Base(positions.Position(err.(types.Error).Pos).Filename)
+				if !standard && !slices.Contains(p.CgoFiles, file) { // only cgo can check those
 					failures++
 					fmt.Println(err)
 				}
