@@ -8,6 +8,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -79,7 +80,7 @@ func NewSetCall(env *op.Env, e expr.Expr, layout eval.Layout, columns []*types.T
 		return nil, pgerr.Unsupported("function %s", call.Func.Name)
 	}
 	s.call = call
-	if fn := call.Func.Under(call.Under()); fn != call.Func {
+	if fn := readonly.Guard(call.Func.Under(call.Under()), env.Env.Env); fn != call.Func {
 		refused := *call
 		refused.Func = fn
 		s.call = &refused

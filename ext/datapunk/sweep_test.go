@@ -43,7 +43,7 @@ func TestPrivilegeSweep(t *testing.T) {
 	t.Chdir(t.TempDir()) // any text may be taken for a file name
 	s := startSweep(t)
 	tenant := s.As("tenant")
-	routines := s.routines()
+	routines := s.routines("oid >= 15000 AND oid NOT BETWEEN 16000 AND 16383")
 	tenant.Run("SET sweep.called = '{" + strings.Join(called, ",") + "}'")
 	_, err = tenant.Exec(t.Context(), string(planted)).ReadAll() // without the deadline of Run
 	nodetest.Must(t, err)
@@ -196,15 +196,15 @@ type routine struct {
 	Variadic, Volatile bool
 }
 
-// routines lists all that SQL can call in the built-in schema and the extensions.
-func (s *sweep) routines() (list []routine) {
+// routines lists the views of the built-in schema and the extensions, and the rows of pg_proc that meet a condition and that SQL can call.
+func (s *sweep) routines(condition string) (list []routine) {
 	nodetest.Must(s.t, json.Unmarshal([]byte(s.Run(`SELECT json_agg(r) FROM (
 		SELECT format('%s.%I', pronamespace::regnamespace, proname) AS name, prokind::text AS kind, provariadic NOT IN (0, 2276) AND pronargdefaults = 0 AS variadic,
 			provolatile <> 'i' AS volatile, (SELECT json_agg(json_build_object('name', proargnames[n],
 				'type', CASE WHEN typname ~ '^any.*array' THEN 'pg_catalog._int8' WHEN typname = 'anyenum' THEN 'public.mood' WHEN typname = 'record' THEN 'public.sample'
 					WHEN typname ~ '^any' THEN 'pg_catalog.int8' ELSE format('%s.%I', typnamespace::regnamespace, typname) END) ORDER BY n)
 				FROM generate_series(1, pronargs - pronargdefaults) n JOIN pg_type t ON t.oid = proargtypes[n - 1]) AS parameters
-		FROM pg_proc WHERE oid >= 15000 AND oid NOT BETWEEN 16000 AND 16383 AND 'internal'::regtype <> ALL (proargtypes::oid[])
+		FROM pg_proc WHERE `+condition+` AND 'internal'::regtype <> ALL (proargtypes::oid[])
 		UNION ALL SELECT format('%s.%I', relnamespace::regnamespace, relname), 'v', false, false, NULL FROM pg_class WHERE oid >= 15000 AND relkind = 'v'
 		ORDER BY 1) r`)), &list))
 	return list

@@ -14,6 +14,7 @@ import (
 	"datapunk/server/rebind"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 )
 
@@ -55,6 +56,9 @@ func CallBuiltin(ctx context.Context, s Session, p *ext.Procedure, arguments fun
 	on := privilege.Object{Class: 'f', Word: "procedure", Name: p.Name, Owner: desc.Superuser, Grants: grants}
 	if err := on.Allows(snapshot, s.User().OID, desc.Execute); err != nil {
 		return err
+	}
+	if readonly.On(s.Env()) {
+		return readonly.Refusal("call datapunk." + p.Name)
 	}
 	if s.Restricted() {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "cannot call datapunk.%s within security-restricted operation", p.Name)

@@ -28,6 +28,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/array"
 	pgformat "datapunk/types/format"
@@ -194,6 +195,9 @@ func Open(s Session, interrupt func() error, x *expr.FileRows, values []*vector.
 
 // Store returns the files and URLs that the current role may use. It does not refer to the session. reader is for the error.
 func Store(s Session, snapshot catalog.Snapshot, reader string, interrupt func() error) ingest.Store {
+	if readonly.On(s.Env()) {
+		return refusedStore{}
+	}
 	role, host := s.User().OID, s.Host()
 	spooler := transfer.Spooler(&spill.Space{Files: &spill.Files{Directory: s.TempFiles(), Limit: knob.TempFileLimit.In(s) << 10}})
 	disk := ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt, Spooler: spooler}
@@ -208,6 +212,16 @@ func Store(s Session, snapshot catalog.Snapshot, reader string, interrupt func()
 			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to read a file with %s",
 				"pg_read_server_files", reader).WithHint("Anyone can COPY from stdin. psql's \\copy command also works for anyone.")
 		}}
+}
+
+// refusedStore is the store of a read-only session, which reads nothing outside the database.
+type refusedStore struct{}
+
+func (refusedStore) List(string) ([]string, error) {
+	return nil, readonly.Refusal("read a file or URL")
+}
+func (refusedStore) Open(string) (*format.File, error) {
+	return nil, readonly.Refusal("read a file or URL")
 }
 
 // texts are the values of a text or an array of texts.

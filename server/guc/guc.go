@@ -17,6 +17,7 @@ import (
 	"datapunk/server/client"
 	"datapunk/server/setting"
 	"datapunk/sql/introspect"
+	"datapunk/sql/readonly"
 	"datapunk/types/datetime"
 )
 
@@ -192,7 +193,7 @@ func (g *Values) set(name, value string, local, start bool) error {
 	if err := g.s.CheckRoleFixed(name); err != nil {
 		return err
 	}
-	if d := setting.Find(name); d != nil && !(start && choosesLeader(d, value)) {
+	if d := setting.Find(name); d != nil && !(start && (choosesLeader(d, value) || d.Name == readonly.Setting)) {
 		check := g.settable
 		if start {
 			check = g.settableAtStart

@@ -7,6 +7,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/txnmode"
 	"datapunk/sql/parser"
+	"datapunk/sql/readonly"
 )
 
 // The modes of a transaction: its isolation, whether it may write, and DEFERRABLE. What is
@@ -47,6 +48,9 @@ func (s *Session) modes(options []*pg.Node) error {
 
 // writing sets whether the open transaction may write.
 func (s *Session) writing(readOnly bool) error {
+	if !readOnly && s.onlyReads() {
+		return readonly.Refusal("set transaction read-write mode")
+	}
 	if !readOnly && (s.standby.On || s.inRecovery()) {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot set transaction read-write mode during recovery")
 	}

@@ -65,6 +65,7 @@ import (
 	"datapunk/server/textsearch"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
@@ -177,7 +178,12 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 	}
 	options = maps.Clone(options)
 	delete(options, client.Replication)
-	return e.open(pid, admission.WALSender, user, database, options)
+	s, err := e.open(pid, admission.WALSender, user, database, options)
+	if err == nil && s.onlyReads() {
+		s.Close()
+		return nil, readonly.Refusal("replicate")
+	}
+	return s, err
 }
 
 // NewWorker opens the session of a subscription's worker, with settings that its role need not be allowed to choose.

@@ -23,7 +23,7 @@ func (s *Session) valueNow(d *setting.Setting) string {
 		return knob.DefaultTransactionIsolation.In(s.vars.AtBegin())
 	case "transaction_read_only":
 		if s.txn == nil {
-			return onOff(knob.DefaultTransactionReadOnly.In(s.vars.AtBegin()) || s.inRecovery() || s.standby.Balanced)
+			return onOff(knob.DefaultTransactionReadOnly.In(s.vars.AtBegin()) || s.inRecovery() || s.standby.Balanced || s.onlyReads())
 		}
 		return onOff(s.readOnly)
 	case "session_authorization":

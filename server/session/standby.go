@@ -10,6 +10,7 @@ import (
 	"datapunk/server/follower"
 	"datapunk/server/sqlerror"
 	"datapunk/server/stats"
+	"datapunk/sql/readonly"
 )
 
 // role is what the node is in its cluster.
@@ -83,6 +84,9 @@ func (s *Session) assure(ctx context.Context) error {
 
 // notOnStandby refuses what even a read-only transaction may do on a leader.
 func (s *Session) notOnStandby(what string) error {
+	if s.onlyReads() {
+		return readonly.Refusal("execute " + what)
+	}
 	if s.writesOnFollower() {
 		return shard.ErrNeedsLeader(what)
 	}

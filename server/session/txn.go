@@ -64,6 +64,7 @@ func (s *Session) begin() {
 		options = txnmode.Defaults(s.vars.AtBegin())
 		options.DeadlockAfter, options.Past = c.options.DeadlockAfter, c.options.Past
 	}
+	options.ReadOnly = options.ReadOnly || s.onlyReads()
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
 	if s.standby.On = s.engine.Follows(); s.standby.On && s.mayCoordinate() {
 		s.standby.On, s.standby.Coordinates = false, true

@@ -12,6 +12,9 @@ import (
 
 // withUtilityHooks runs a utility statement, through the hook of an extension if one wants it.
 func (s *Session) withUtilityHooks(ctx context.Context, sql string, st *parser.Statement) (string, error) {
+	if err := s.checkReadOnlyUtility(sql, st.Node); err != nil {
+		return "", err
+	}
 	run := func(st *parser.Statement) (string, error) {
 		if node := stmt.SelectInto(st.Node); node.GetCreateTableAsStmt() != nil {
 			return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, node.GetCreateTableAsStmt(), plainly) })

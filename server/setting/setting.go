@@ -115,6 +115,7 @@ var table = []Setting{
 	{Name: "datapunk.public_listen", Kind: String, Context: Startup},
 	{Name: "datapunk.public_site", Kind: String, Context: Reload},
 	{Name: "datapunk.raft_groups", Kind: Int, Default: "0", Context: Reload, Max: 256},
+	{Name: "datapunk.read_only", Kind: Bool, Default: "off", Context: Backend},
 	{Name: "datapunk.region", Kind: String, Context: Startup},
 	{Name: "datapunk.replace_after", Kind: Int, Default: "60", Context: Reload, Unit: "s", Max: math.MaxInt32},
 	{Name: "datapunk.online_rewrite", Kind: Bool, Default: "off", Context: User},

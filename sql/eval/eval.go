@@ -30,6 +30,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -588,7 +589,7 @@ func (c *compiler) callOn(n *expr.Call, args ...step) (step, error) {
 		}
 		return nil, pgerr.Unsupported("function %s", n.Func.Name)
 	}
-	s := &call{fn: n.Func.Under(n.Under()), args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
+	s := &call{fn: readonly.Guard(n.Func.Under(n.Under()), c.env.Env), args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
 	s.run = function.Call{Func: n.Func, Return: n.T, Mod: n.M, Collation: n.Under(), Variadic: n.Variadic, Implied: n.Form == expr.Implied, Columns: n.Columns, Env: c.env.Env}
 	s.expensive, s.makes = long(n.T), n.T.Phys == types.Bytes
 	for _, a := range n.Args {

@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 )
 
@@ -119,8 +120,12 @@ func Open(s catalog.Snapshot, r *desc.Relation) (Wrapper, *Table, error) {
 	return w, t, nil
 }
 
-// CheckUnrestricted fails if the session does not trust foreign tables, as in pg_dump (restrict_nonsystem_relation_kind).
+// CheckUnrestricted fails if the session does not trust foreign tables, as in pg_dump (restrict_nonsystem_relation_kind), or is
+// read-only: reading one may run a program, consume messages or call a remote function.
 func CheckUnrestricted(env *function.Env) error {
+	if readonly.On(env) {
+		return readonly.Refusal("access a foreign table")
+	}
 	if env != nil && env.Session != nil && strings.Contains(knob.RestrictNonsystemRelationKind.In(env.Settings), "foreign-table") {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "access to non-system foreign table is restricted")
 	}

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -112,7 +113,7 @@ func newCaller(c *function.Call, oid types.OID, args []*types.Type, result *type
 	if f == nil || f.Impl == nil || f.Impl.Eval == nil {
 		return nil, pgerr.Unsupported("aggregate %s", c.Func.Signature())
 	}
-	k := &caller{Func: f, call: function.Call{Func: f, Args: args, Return: result, Mod: -1, Collation: c.Collation, Env: c.Env}, out: vector.New(result, 1)}
+	k := &caller{Func: readonly.Guard(f, c.Env), call: function.Call{Func: f, Args: args, Return: result, Mod: -1, Collation: c.Collation, Env: c.Env}, out: vector.New(result, 1)}
 	for _, t := range args {
 		v := vector.New(t, 1)
 		v.Const = true

@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 )
 
@@ -65,6 +66,9 @@ type Remote struct {
 
 // Open validates the options of a server and a user's mapping. It does not connect.
 func (s *Spec) Open(env *function.Env, server *fdw.Server, user types.OID) (*Remote, error) {
+	if readonly.On(env) { // also for functions that are declared stable, such as pgml.embed
+		return nil, readonly.Refusal("call another server")
+	}
 	session, err := ext.SessionOf(env)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
+	"datapunk/sql/readonly"
 )
 
 // Files and hosts need both a grant to the plugin and the privileges of the current role.
@@ -92,6 +93,9 @@ func callHTTP(in *instance, text []byte) ([]byte, error) {
 	}
 	for name, values := range asked.Headers {
 		r.Header[http.CanonicalHeaderKey(name)] = values
+	}
+	if in.call.session.Setting(readonly.Setting) == "on" {
+		return nil, readonly.Refusal("call another server")
 	}
 	shared, err := in.engine.host.HTTPClient(in.role)
 	if err != nil {

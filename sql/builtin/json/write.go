@@ -5,6 +5,7 @@ import (
 
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/datetime"
@@ -122,7 +123,7 @@ func (w Writer) cast(t *types.Type) *function.Func {
 func (w Writer) convert(cast *function.Func, v *vector.Vector, i int) (text []byte, err error) {
 	call := &function.Call{Func: cast, Args: cast.Args, Return: cast.Return, Mod: -1, Env: w.Env}
 	out := vector.New(types.JSON, 1)
-	if err := cast.Impl.Eval(call, []*vector.Vector{vector.NewConst(v, i)}, []int32{0}, out); err != nil || out.Null(0) {
+	if err := readonly.Guard(cast, w.Env).Impl.Eval(call, []*vector.Vector{vector.NewConst(v, i)}, []int32{0}, out); err != nil || out.Null(0) {
 		return []byte("null"), err
 	}
 	return out.Bytes(0), nil
