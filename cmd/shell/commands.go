@@ -84,6 +84,7 @@ func commands() []command {
 		{"password", "[ROLE]", "change a password", (*Shell).changePassword, 0},
 		{"restrict unrestrict", "KEY", "forbid and allow backslash commands, in dumps", (*Shell).restrict, 0},
 		{"!", "[COMMAND]", "run a system command", (*Shell).runSystem, wholeLine | freeText},
+		{"h help", "[COMMAND]", "show the syntax of an SQL command, or list them; * shows all", (*Shell).sqlHelp, wholeLine},
 		{"?", "", "show this list", (*Shell).help, 0},
 		{"q quit", "", "quit", func(*Shell, call) error { return errQuit }, 0},
 	}

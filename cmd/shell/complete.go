@@ -97,6 +97,8 @@ func (s *Shell) completeCommand(text string) (word string, candidates []string) 
 	switch first, _, several := strings.Cut(strings.TrimLeft(args, " "), " "); {
 	case strings.Contains(cmd.syntax, "FILE") || c.name == "copy" && several:
 		candidates = fileNames(word)
+	case c.name == "h" || c.name == "help":
+		candidates = keywords(word, nextTopicWords(strings.Fields(strings.TrimSuffix(args, word))))
 	case c.name == "pset" && several:
 		candidates = s.style.options()[first].choices
 	case c.name == "pset":

@@ -10,7 +10,7 @@ import (
 
 // interact reads from the terminal until \q or Ctrl-D, neither of which runs an unfinished statement.
 func (s *Shell) interact() error {
-	s.confirm(`datapunk sql, connected to %s. \? for help, \q to quit.`, s.conn.config.Database)
+	s.confirm(`datapunk sql, connected to %s. \? for help, \h for SQL, \q to quit.`, s.conn.config.Database)
 	if path := expandHome("~/.datapunkrc"); !s.noStartupFile && !modificationTime(path).IsZero() {
 		s.abandon(s.runFile(path))
 	}
