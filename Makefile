@@ -136,6 +136,9 @@ check-docs: site/node_modules
 check-notes: examples/notes/node_modules
 	cd examples/notes && npm run -s check
 
+check-mcp: test/mcp/node_modules
+	cd test/mcp && npx tsc
+
 check-applications: test/applications/node_modules
 	cd test/applications && npx tsc
 

@@ -145,6 +145,9 @@ applications: $(if $(filter file,$(origin BIN)),build) ## five programs on Postg
 frameworks: quick ## the examples of docs/guide/frameworks.md, with the tools that it installs; ONLY=name for one (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/frameworks.sh
 
+mcp: $(if $(filter file,$(origin BIN)),quick) test/mcp/node_modules ## the official TypeScript client against datapunk mcp; BIN=a built binary (needs micromamba)
+	@bash -c '. test/install.sh && PATH=$$(conda nodejs22 "nodejs>=22.18,<23"):$$PATH && DATAPUNK=$(abspath $(BIN)) node test/mcp/client.ts'
+
 migration: $(if $(filter file,$(origin BIN)),quick) ## from PostgreSQL 18 with en_US.UTF-8: three programs are moved under writes and back, and the tutorial runs; ONLY and BIN as above (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/applications/move.sh
 	@bash -c '. test/install.sh && PATH=$$(conda pg18 postgresql=18):$$PATH && DATAPUNK_TEST_BINARY=$(abspath $(BIN)) \

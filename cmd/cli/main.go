@@ -28,6 +28,8 @@ func subcommands() []subcommand {
 			[]string{"-- pytest", "--postgres 17 --locale en_US.UTF-8 -- sh -c 'npm run migrate && npm test'"}},
 		{"console", "", "print a link that logs in to the browser console", consoleCommand,
 			[]string{"--url postgres://app@localhost/shop"}},
+		{"mcp", "", "serve a database to an MCP client, read-only unless --write is given", mcpCommand,
+			[]string{"--url postgres://analyst@localhost/shop", "--write --max-rows 100 --timeout 5m"}},
 		{"import", "FILE|PATTERN|URL|- ...", "load files into a table, or copy a PostgreSQL, MySQL or SQLite database", importCommand,
 			[]string{"orders.csv --table orders", "postgres://app@old.example.com/shop --follow", "mysqldump.sql", "app.sqlite --exclude-table 'log_*'"}},
 		{"export", "TABLE|QUERY FILE|-", "write a table or query to a file", exportCommand,
