@@ -53,10 +53,12 @@ func Key(f *function.Func) string {
 	return strings.TrimPrefix(f.Library, "$libdir/") + "." + f.Name
 }
 
+const languageC = 13
+
 // Allows reports whether a read-only session may call a function. One with a body may be called, since the same rules apply
 // within it.
 func Allows(f *function.Func) bool {
-	return f.Volatility != function.Volatile || f.HasBody() || Harmless()[Key(f)]
+	return f.Volatility != function.Volatile || f.HasBody() && f.Language != languageC || Harmless()[Key(f)]
 }
 
 // Guard returns f, or a copy that fails when it is called if the session may not call it. So EXPLAIN works, and so does a
