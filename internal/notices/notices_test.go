@@ -27,7 +27,7 @@ var rewrite = flag.Bool("rewrite", false, "write THIRD_PARTY_NOTICES")
 const root = "../../"
 
 // ownData lists the packages whose embedded files, other than SQL, are the project's own. All others must be named in a notice.
-var ownData = []string{"feature/analytics/timescaledb", "feature/app/functions",
+var ownData = []string{"cmd/shell", "sql/readonly", "feature/analytics/timescaledb", "feature/app/functions",
 	"feature/operate/metrics", "feature/app/pg_graphql/schema", "feature/language/plv8", "server/upgrade"}
 
 func TestNotices(t *testing.T) {
