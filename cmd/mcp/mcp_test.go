@@ -76,7 +76,7 @@ func TestReading(t *testing.T) {
 		}
 	}
 	c.want("list_objects", `{}`, `"rows":[["public","item","table",`, `"For sale"]`, `"total(integer)","function"`, `"mood","type"`)
-	c.want("list_objects", `{"schema": "pg_datapunk", "name": "HEAL%"}`, `"rows":[["pg_datapunk","health","view"`)
+	c.want("list_objects", `{"schema": "pg_datapunk", "name": "HEAL%"}`, `"rows":[["datapunk","health","view"`)
 	c.want("describe_object", `{"name": "item"}`, `["CREATE TABLE public.item ("]`, "CREATE INDEX twice")
 	c.want("describe_object", `{"name": "total(integer)"}`, "FUNCTION public.total")
 	c.want("describe_object", `{"name": "schema public"}`, "SCHEMA public")

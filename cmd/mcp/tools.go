@@ -57,7 +57,7 @@ func (in sqlInput) after(prefix string) statement {
 }
 
 type listInput struct {
-	Schema string `json:"schema,omitempty" jsonschema:"only this schema, which may be pg_catalog or pg_datapunk (Datapunk's own views and functions)"`
+	Schema string `json:"schema,omitempty" jsonschema:"only this schema, which may be pg_catalog or datapunk (Datapunk's own views and functions)"`
 	Name   string `json:"name,omitempty" jsonschema:"a pattern for ILIKE, such as %order%"`
 	onBranch
 }
@@ -77,7 +77,7 @@ FROM (
 	SELECT oid, tableoid, 'pg_type', typnamespace, typname::text, CASE typtype WHEN 'd' THEN 'domain' ELSE 'type' END, NULL
 	FROM pg_catalog.pg_type t WHERE typtype IN ('d', 'e', 'r') OR typrelid IN (SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'c')
 ) o (oid, class, catalog, namespace, name, kind, estimated_rows) JOIN pg_catalog.pg_namespace n ON n.oid = o.namespace
-WHERE pg_catalog.has_schema_privilege(n.oid, 'USAGE') AND o.name ILIKE coalesce($2, '%') AND coalesce(n.nspname = $1,
+WHERE pg_catalog.has_schema_privilege(n.oid, 'USAGE') AND o.name ILIKE coalesce($2, '%') AND coalesce(n.oid = pg_catalog.quote_ident($1)::regnamespace,
 	n.nspname !~ '^(pg_|information_schema$)' AND (o.class, o.oid) NOT IN (SELECT classid, objid FROM pg_catalog.pg_depend WHERE deptype = 'e'))
 ORDER BY o.catalog, 1, 2`
 
