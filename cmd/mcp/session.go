@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -67,6 +68,8 @@ func (s *server) connect(ctx context.Context, branch string, writes bool) (*pgco
 	config := s.Config.Copy()
 	config.MaxProtocolMessageBodyLen = maxRowBytes
 	config.RuntimeParams["client_encoding"] = "UTF8"
+	// PL/pgSQL can catch a cancel, but not this timeout, which ends the session.
+	config.RuntimeParams["transaction_timeout"] = strconv.FormatInt(min(s.Timeout.Milliseconds()+1000, math.MaxInt32), 10)
 	if config.RuntimeParams["application_name"] == "" {
 		config.RuntimeParams["application_name"] = "datapunk mcp"
 	}
@@ -116,7 +119,7 @@ func (s *server) send(f *pgproto3.Frontend, st statement, writes bool) {
 	}
 }
 
-// hangUp ends a session. If a statement is running, it is cancelled, and so is its session if it catches that.
+// hangUp ends a session. If a statement is running, it is cancelled first.
 func hangUp(conn *pgconn.PgConn, running bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
