@@ -16,7 +16,8 @@ same_data() {
 	diff <(sql "$native" ours <$here/read.sql || echo "the native binary failed") <(sql "$1" theirs <$here/read.sql | tee "$work/answers")
 	grep -x 'indexes|300|300|300|300|300' "$work/answers"
 	echo "ok: $(wc -l <"$work/answers") equal answers"
-	sql "$1" theirs <<<"DELETE FROM t WHERE id % 3 = 0; INSERT INTO t SELECT * FROM made(301, 400); UPDATE wide SET x = x / 3 WHERE id < 500; VACUUM;
+	sql "$1" theirs <<<"DELETE FROM t WHERE id % 3 = 0; INSERT INTO t SELECT * FROM made(301, 400); UPDATE wide SET x = x / 3 WHERE id < 500;
+		VACUUM;
 		SELECT version() FROM datapunk.health HAVING count(*) FILTER (WHERE detail LIKE '%fuses%') = 0;" | grep -F "on $2,"
 	"$native" check "$work/theirs"
 }
