@@ -273,6 +273,9 @@ func (b *Binder) plainObject(o *pg.Node, class privilegeClass) (id desc.ID, err 
 		return b.builtinNamed(desc.ClassLanguage, []string{o.GetString_().GetSval()})
 	}
 	fn, err := b.functionNamed(o.GetObjectWithArgs(), class.word, nil)
+	if pgerr.Is(err, pgerr.UndefinedFunction) {
+		fn, err = b.widenedFunction(o.GetObjectWithArgs(), err)
+	}
 	if err != nil {
 		return id, err
 	}
