@@ -21,9 +21,10 @@ import (
 
 // txnState is the state of the open transaction. It is empty between transactions.
 type txnState struct {
-	txn           kv.Txn         // nil when idle
-	writer        catalog.Writer // nil until the catalog is changed
-	block         bool           // within BEGIN … COMMIT
+	txn           kv.Txn           // nil when idle
+	writer        catalog.Writer   // nil until the catalog is changed
+	listed        catalog.Snapshot // see ListedCatalog
+	block         bool             // within BEGIN … COMMIT
 	failed        bool
 	readOnly      bool
 	queried       bool // it has run a query
@@ -95,6 +96,19 @@ func (s *Session) snapshot() (catalog.Snapshot, error) {
 		return s.lifts.reads.Through(snapshot), nil
 	}
 	return snapshot, nil
+}
+
+// ListedCatalog implements systable.Session. A read-only transaction with one snapshot, such as pg_dump's, keeps seeing the system
+// tables as at its first scan of one. Names are still resolved in the latest catalog, as in PostgreSQL.
+func (f facade) ListedCatalog(current catalog.Snapshot) catalog.Snapshot {
+	s := f.s
+	if s.txn == nil || !s.readOnly || s.writer != nil || s.past.At != 0 || s.lifts.reads != nil || s.txn.Options().Isolation == kv.ReadCommitted {
+		return current
+	}
+	if s.listed == nil {
+		s.listed = current
+	}
+	return s.listed
 }
 
 // visibleCatalog returns the version of the catalog that the transaction sees, at any compatibility level.

@@ -23,6 +23,8 @@ import (
 
 // Session is what this package needs of a session.
 type Session interface {
+	// ListedCatalog returns the version of the catalog that the system tables show, given the statement's.
+	ListedCatalog(catalog.Snapshot) catalog.Snapshot
 	User() *desc.Role
 	Setting(name string) string
 	System() *system.Catalog
@@ -77,9 +79,10 @@ func (t Tables) Estimate(rel *desc.Relation) (float64, bool) {
 
 // Rows gives a whole table.
 func (t Tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.Batch, error) {
-	switch {
-	case rel.Kind == desc.SequenceKind:
+	if rel.Kind == desc.SequenceKind {
 		return t.sequence(rel)
+	}
+	switch t.snapshot = t.s.ListedCatalog(t.snapshot); {
 	case lo.IsCatalog(rel):
 		return t.s.LargeObjects().CatalogRows(env.Env.Context, rel.OID)
 	case rel.OID == desc.ClassSubscribedTable:
@@ -113,6 +116,7 @@ func (t Tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 		}
 		return batch, vector.Sequence(nil, batch.N), nil
 	}
+	t.snapshot = t.s.ListedCatalog(t.snapshot)
 	if err := t.checkMembershipDump(rel, numbers); err != nil {
 		return nil, nil, err
 	}
