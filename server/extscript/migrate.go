@@ -17,14 +17,20 @@ import (
 // kindsVersion is the cluster version from which all nodes have the object kinds of this binary. A new kind raises it.
 const kindsVersion = clusterversion.FoldsASCII
 
-// upgraded reports whether all nodes know the migrations and object kinds of a registered extension. Waiting for
-// a later version would install it without tables that the previous release creates, and that its dumps need.
-func upgraded(h ext.Host, e *desc.Extension) bool {
-	needed := kindsVersion
-	if n := len(ext.Find(e.Name).Migrations); n > 0 {
-		needed = max(needed, cmp.Or(upgrade.Migration(e.Name, n).Since(), clusterversion.Current))
+// knownMigrations counts the first migrations of a registered extension that all nodes know. It is -1 if they lack the object kinds.
+func knownMigrations(h ext.Host, e *desc.Extension) (n int) {
+	if h == nil || ext.ClusterVersion(h).Active < kindsVersion {
+		return -1
 	}
-	return h != nil && ext.ClusterVersion(h).Active >= needed
+	for n < len(ext.Find(e.Name).Migrations) && ext.ClusterVersion(h).Active >= cmp.Or(upgrade.Migration(e.Name, n+1).Since(), clusterversion.Current) {
+		n++
+	}
+	return n
+}
+
+// upgraded reports whether all nodes know the migrations and object kinds of a registered extension.
+func upgraded(h ext.Host, e *desc.Extension) bool {
+	return knownMigrations(h, e) == len(ext.Find(e.Name).Migrations)
 }
 
 func needsMigration(c catalog.Snapshot, e *desc.Extension) bool {
@@ -36,18 +42,23 @@ func needsMigration(c catalog.Snapshot, e *desc.Extension) bool {
 	return e.Migrations < len(registered.Migrations) || setup != ""
 }
 
-// migrate runs the pending ext.Extension.Migrations, and adds what the extension's object kinds need.
+// migrate runs the pending ext.Extension.Migrations, and adds what the extension's object kinds need. During a rolling upgrade it
+// runs those of the previous release, whose dumps need their tables.
 func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OID) error {
 	current := func() *desc.Extension { e, _ := w.Snapshot().Get(desc.ClassExtension, oid).(*desc.Extension); return e }
 	if err := w.Lock(ctx, desc.ID{Class: desc.ClassExtension, OID: oid}); err != nil {
 		return err
 	}
 	e := current()
-	if e == nil || !needsMigration(w.Snapshot(), e) || !upgraded(in.s.ExtensionSession().Host(), e) {
+	if e == nil || !needsMigration(w.Snapshot(), e) {
+		return nil
+	}
+	known := knownMigrations(in.s.ExtensionSession().Host(), e)
+	if known < 0 {
 		return nil
 	}
 	c, err := ext.ParsePath("$system").Find(e.Name)
-	migrations := ext.Find(e.Name).Migrations
+	migrations := ext.Find(e.Name).Migrations[:known]
 	for i := e.Migrations; i < len(migrations) && err == nil; i++ {
 		err = in.runText(ctx, w, c, current(), migrations[i], true)
 	}

@@ -63,7 +63,10 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	}
 	o.force, o.verbose = rest.Bool(0), true
 	bounded := !args[1].Null(i) || !args[2].Null(i)
-	if !view.Windowed() && !awaitsConversion(s, c, view) && !(bounded && (o.force || !isUpgraded(s)) && hasBuckets(s, c, view)) { // applying all changes covers any window
+	converts := func() bool {
+		return migrations(c) > 0 && (awaitsConversion(s, c, view) || bounded && (o.force || !isUpgraded(s)) && hasBuckets(s, c, view))
+	}
+	if !view.Windowed() && !converts() { // applying all changes covers any window
 		if !args[1].Null(i) {
 			if err := refuseWindow(s, c, view); err != nil {
 				return err
