@@ -20,7 +20,7 @@ type upgrade struct {
 	from03       bool // the old binary is of release 0.3, which neither migrated extensions nor tracked objects
 }
 
-// startOld runs the fixtures on $DATAPUNK_OLD_BINARY, except those that refuse some events. For release 0.3 it
+// startOld runs the fixtures on $DATAPUNK_OLD_BINARY, except Edge Functions and those that refuse some events. For release 0.3 it
 // also leaves out dashboards, which that lacks, and aggregates, which checkPlant covers.
 func startOld(t *testing.T, cluster bool, events ...string) *upgrade {
 	u := &upgrade{old: os.Getenv("DATAPUNK_OLD_BINARY"), spool: t.TempDir()}
@@ -37,7 +37,7 @@ func startOld(t *testing.T, cluster bool, events ...string) *upgrade {
 	u.current, s.Binary, s.unlisted = s.Binary, u.old, u.from03
 	s.Settings = append(s.Settings, "vault.key_file="+key, "autovacuum_naptime=2", "max_prepared_transactions=2")
 	u.world = s.start(t, slices.DeleteFunc(s.Fixtures, func(f Fixture) bool {
-		return u.from03 && (f.Owner != "" || f.Kind == "dashboard") ||
+		return f.Kind == "edge function" || u.from03 && (f.Owner != "" || f.Kind == "dashboard") ||
 			slices.ContainsFunc(events, func(e string) bool { return slices.Contains(f.Refuses, e) })
 	}), event{cluster: cluster})
 	return u

@@ -44,6 +44,9 @@ func (u *upgrade) awaitMigration(database string) {
 		if e := ext.Find(name); e != nil && slices.ContainsFunc(e.Kinds, dumped) {
 			c.Await(migrated+" AND extname = '"+name+"'", name)
 		}
+		if name == "timescaledb" { // release 0.4 has dumped its objects already
+			c.Await("SELECT to_regproc('_timescaledb_functions.job_runs') IS NOT NULL", "t")
+		}
 	}
 }
 
@@ -70,6 +73,14 @@ func (u *upgrade) checkTemplate() {
 	}
 }
 
+// moveLineage records a write, which moves the lineage of release 0.4 into the database, and so into its dumps.
+func (u *upgrade) moveLineage() {
+	if !u.from03 {
+		u.user.Run("SET LOCAL datapunk.track_lineage = on; CREATE TABLE public.recorded AS TABLE public.origin")
+		u.admin.Await("SELECT count(*) FROM pg_extension WHERE extname = 'datapunk_lineage'", "1")
+	}
+}
+
 func TestUpgradeDirectory(t *testing.T) {
 	testsize.Slow(t)
 	u := startOld(t, false)
@@ -77,6 +88,7 @@ func TestUpgradeDirectory(t *testing.T) {
 	u.replaceBinary()
 	u.carryOn()
 	u.checkTemplate()
+	u.moveLineage()
 	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
 }
 
@@ -85,6 +97,7 @@ func TestUpgradeLetsOwnerDump(t *testing.T) {
 	u := startOld(t, false, "owner's dump")
 	u.replaceBinary()
 	u.awaitMigration("shop")
+	u.moveLineage()
 	u.undergo(event{name: "owner's dump", all: dumping{byOwner: true}.restore}, true)
 }
 
@@ -114,6 +127,7 @@ func TestUpgradeDump(t *testing.T) {
 	file := t.TempDir() + "/dump"
 	nodetest.Must(t, os.WriteFile(file, bytes.Replace(script, []byte("CREATE ROLE postgres;"), nil, 1), 0o600))
 	u.restore(file, "postgres")
+	u.subjects = slices.DeleteFunc(u.subjects, func(s *subject) bool { return s.Kind == "lineage" }) // earlier dumps lack it
 	u.connect("shop")
 	u.install()
 	u.settle("dump")
@@ -204,7 +218,7 @@ func TestUpgradeBranches(t *testing.T) {
 		notes = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM notes"
 		clean = "SELECT (SELECT count(*) FROM dolt_status), dirty FROM dolt_branches WHERE name = active_branch()"
 	)
-	u := startOld(t, false, "reset")
+	u := startOld(t, false, "reset", "merge rows")
 	u.admin.Run("CREATE EXTENSION supabase_vault; SELECT vault.create_secret('s3cr3t', 'crm')")
 	u.user.Run("CREATE TABLE notes (id int PRIMARY KEY)")
 	first := u.user.Run("SELECT * FROM dolt_commit('-m', 'first')")
@@ -245,6 +259,7 @@ func TestUpgradeBranches(t *testing.T) {
 	u.user.Run("SELECT dolt_reset('--hard')") // MLflow's objects stay as the check has left them
 	u.check()
 	u.admin.Want("SELECT decrypted_secret FROM vault.decrypted_secrets", "s3cr3t")
+	u.moveLineage()
 	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
 }
 
