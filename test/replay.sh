@@ -27,6 +27,8 @@ listed() {
 
 for release in ${@:-$(cut -d' ' -f1 test/releases.txt)}; do
 	log=$out/$release.log status=ok
+	DATAPUNK_OLD_BINARY=$(test/old-binary.sh "${release/%0.[12]/0.3}") # which saves building the first two
+	export DATAPUNK_OLD_BINARY
 	mkdir "$work/$release"
 	git archive "$(sed -n "s/^$release //p" test/releases.txt)" | tar -xC "$work/$release"
 	play server/servertest 'Logic(TwoPhase|Newer|Level17|Interleaved)?|Files|PostGIS' >"$log" 2>&1 || status=FAIL

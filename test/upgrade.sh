@@ -1,21 +1,15 @@
 #!/usr/bin/env bash
-# upgrade.sh: runs the upgrade tests of test/lifecycle from each release since 0.3, and then test/replay.sh. It builds
-# the releases in test/releases.txt as bin/datapunk-COMMIT, which needs the repository's history.
+# upgrade.sh: runs the upgrade tests of test/lifecycle from each release since 0.3, and then test/replay.sh.
 # With OLD, it only upgrades from that binary.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-work=$(mktemp -d) binaries=() failed=0
-trap 'rm -rf "$work"' EXIT
+binaries=() failed=0
 if [ -n "${OLD:-}" ]; then
 	binaries=("$(realpath "$OLD")")
 else
-	while read -r release commit; do
-		binaries+=("$PWD/bin/datapunk-$commit")
-		if [ ! -x "${binaries[-1]}" ]; then
-			git archive --prefix "$release/" "$commit" | tar -xC "$work"
-			go build -C "$work/$release" -trimpath -pgo=off -o "${binaries[-1]}" ./cmd/datapunk
-		fi
-	done < <(sed -n '/^0\.3 /,$p' test/releases.txt) # earlier ones lack the features of the fixtures
+	for release in $(sed -n '/^0\.3 /,$s/ .*//p' test/releases.txt); do # earlier ones lack the features of the fixtures
+		binaries+=("$(test/old-binary.sh "$release")")
+	done
 fi
 for i in "${!binaries[@]}"; do
 	echo "upgrading from ${binaries[i]}"

@@ -16,6 +16,9 @@ import (
 // startWithFiles starts a node whose data directory has the files of testdata/files/data, in files.
 func startWithFiles(t *testing.T, o *config.Options) string {
 	o.Data, o.Listen = t.TempDir(), "127.0.0.1:0"
+	if Replayed() != "" { // a new database infers types from more spellings
+		CreateForReplay(t, o.Data)
+	}
 	url := StartWith(t, *o)
 	if err := os.CopyFS(filepath.Join(o.Data, "files"), os.DirFS("../../testdata/files/data")); err != nil {
 		t.Fatal(err)

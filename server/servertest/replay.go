@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -43,22 +44,41 @@ func indent(text string) string { return strings.ReplaceAll(text, "\n", "\n  ") 
 
 // startForReplay starts the built command, set as an upgrade from the replayed release sets its databases.
 func startForReplay(t testing.TB, o config.Options) string {
+	var flags []string
+	if ReplaysBefore04() {
+		flags = append(flags, "-c", "datapunk.compatible_release=0.3")
+	}
+	for name, value := range o.Settings {
+		flags = append(flags, "-c", name+"="+value)
+	}
+	_, url := startBinary(t, Binary(t), o.Data, flags...)
+	return url
+}
+
+// CreateForReplay has DATAPUNK_OLD_BINARY create a data directory and further databases, for behavior that only
+// upgraded databases keep.
+func CreateForReplay(t testing.TB, data string, databases ...string) {
+	d, url := startBinary(t, os.Getenv("DATAPUNK_OLD_BINARY"), data)
+	conn, err := pgconn.Connect(t.Context(), url)
+	nodetest.Must(t, err)
+	for _, name := range databases {
+		nodetest.Must(t, conn.Exec(t.Context(), `CREATE DATABASE "`+name+`"`).Close())
+	}
+	nodetest.Must(t, conn.Close(t.Context()))
+	d.Stop(syscall.SIGTERM)
+}
+
+// startBinary starts a node in a process, and returns its URL once it accepts sessions.
+func startBinary(t testing.TB, binary, data string, flags ...string) (*nodetest.Daemon, string) {
 	d := nodetest.StartProcess(t, func(port, _ string) []string {
-		command := []string{Binary(t), "start", "--data", o.Data, "--listen", "127.0.0.1:" + port, "--socket", ""}
-		if ReplaysBefore04() {
-			command = append(command, "-c", "datapunk.compatible_release=0.3")
-		}
-		for name, value := range o.Settings {
-			command = append(command, "-c", name+"="+value)
-		}
-		return command
+		return append([]string{binary, "start", "--data", data, "--listen", "127.0.0.1:" + port, "--socket", ""}, flags...)
 	})
 	url := "postgres://postgres@" + d.Address + "/postgres?sslmode=disable"
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) { // it listens while it starts up
 		conn, err := pgconn.Connect(t.Context(), url)
 		if err == nil {
 			nodetest.Must(t, conn.Close(t.Context()))
-			return url
+			return d, url
 		} else if time.Now().After(end) {
 			t.Fatal(err)
 		}

@@ -48,6 +48,9 @@ func TestExamples(t *testing.T) {
 			if nodeWide.MatchString(strings.Join(fenced.FindAllString(text, -1), "")) {
 				s.url = startNode(t, map[string]string{"datapunk.trace_endpoint": s.web.URL})
 				s.connect("postgres")
+			} else if servertest.Replayed() != "" {
+				s.url = startNode(t, nil, pageName(page))
+				s.connect(pageName(page))
 			} else {
 				s.url = shared
 				nodetest.Connect(t, shared).Run(`CREATE DATABASE "` + pageName(page) + `"`)
@@ -82,10 +85,14 @@ func replayGuides(t *testing.T) {
 	}
 }
 
-// startNode starts a node that may call only this machine, and returns its URL.
-func startNode(t *testing.T, settings map[string]string) string {
+// startNode starts a node that may call only this machine, and returns its URL. In a replay its databases, postgres and
+// the named ones, are upgraded: new ones have other defaults, as for hypertables.
+func startNode(t *testing.T, settings map[string]string, upgraded ...string) string {
 	options := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: map[string]string{"datapunk.outbound_allow": "127.0.0.1"}}
 	maps.Copy(options.Settings, settings)
+	if servertest.Replayed() != "" {
+		servertest.CreateForReplay(t, options.Data, upgraded...)
+	}
 	return servertest.StartWith(t, options)
 }
 
