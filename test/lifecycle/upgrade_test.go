@@ -81,6 +81,11 @@ func (u *upgrade) moveLineage() {
 	}
 }
 
+// forget ends the checks of a fixture.
+func (u *upgrade) forget(kind string) {
+	u.subjects = slices.DeleteFunc(u.subjects, func(s *subject) bool { return s.Kind == kind })
+}
+
 func TestUpgradeDirectory(t *testing.T) {
 	testsize.Slow(t)
 	u := startOld(t, false)
@@ -127,7 +132,7 @@ func TestUpgradeDump(t *testing.T) {
 	file := t.TempDir() + "/dump"
 	nodetest.Must(t, os.WriteFile(file, bytes.Replace(script, []byte("CREATE ROLE postgres;"), nil, 1), 0o600))
 	u.restore(file, "postgres")
-	u.subjects = slices.DeleteFunc(u.subjects, func(s *subject) bool { return s.Kind == "lineage" }) // earlier dumps lack it
+	u.forget("lineage") // earlier dumps lack it
 	u.connect("shop")
 	u.install()
 	u.settle("dump")
@@ -219,6 +224,8 @@ func TestUpgradeBranches(t *testing.T) {
 		clean = "SELECT (SELECT count(*) FROM dolt_status), dirty FROM dolt_branches WHERE name = active_branch()"
 	)
 	u := startOld(t, false, "reset", "merge rows")
+	u.user.Run("SELECT datapunk.pause_pipeline('p')") // after the migration it stores its cursor's window, which is a change
+	u.forget("pipeline")
 	u.admin.Run("CREATE EXTENSION supabase_vault; SELECT vault.create_secret('s3cr3t', 'crm')")
 	u.user.Run("CREATE TABLE notes (id int PRIMARY KEY)")
 	first := u.user.Run("SELECT * FROM dolt_commit('-m', 'first')")
