@@ -131,6 +131,7 @@ func TestLimits(t *testing.T) {
 	hasty := connect(t, n.URL("postgres", "postgres"), func(o *mcp.Options) { o.Write, o.Timeout = true, time.Second })
 	hasty.sql("execute", "SET statement_timeout = 0; DELETE FROM t; SELECT pg_sleep(1000)", "failed: ", "--timeout", "Check whether")
 	hasty.sql("query", "DO 'BEGIN LOOP BEGIN PERFORM pg_sleep(1000); EXCEPTION WHEN query_canceled THEN END; END LOOP; END'", "failed: ", "--timeout")
+	hasty.sql("query", "DO 'BEGIN SET transaction_timeout = 0; LOOP BEGIN PERFORM pg_sleep(1000); EXCEPTION WHEN query_canceled THEN END; END LOOP; END'", "failed: ", "--timeout")
 	n.Await(noSession, "0")
 	n.Want("SELECT count(*) FROM t", "5000")
 	c.sql("execute", "SELECT pg_terminate_backend(pg_backend_pid())", "failed: ")

@@ -3,6 +3,7 @@ package mcp
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -68,7 +69,7 @@ func (s *server) connect(ctx context.Context, branch string, writes bool) (*pgco
 	config := s.Config.Copy()
 	config.MaxProtocolMessageBodyLen = maxRowBytes
 	config.RuntimeParams["client_encoding"] = "UTF8"
-	// PL/pgSQL can catch a cancel, but not this timeout, which ends the session.
+	// This ends the session if the server does not notice that hangUp has closed it.
 	config.RuntimeParams["transaction_timeout"] = strconv.FormatInt(min(s.Timeout.Milliseconds()+1000, math.MaxInt32), 10)
 	if config.RuntimeParams["application_name"] == "" {
 		config.RuntimeParams["application_name"] = "datapunk mcp"
@@ -125,6 +126,13 @@ func hangUp(conn *pgconn.PgConn, running bool) {
 	defer cancel()
 	if running {
 		_ = conn.CancelRequest(ctx) // the server may be gone
+		// PL/pgSQL can catch a cancel, but not the loss of its client. The server notices that only if nothing is left to read, so
+		// neither Terminate nor the closing alert of TLS may be sent.
+		socket := conn.Conn()
+		if secured, ok := socket.(*tls.Conn); ok {
+			socket = secured.NetConn()
+		}
+		_ = socket.Close()
 	}
 	_ = conn.Close(ctx)
 }
