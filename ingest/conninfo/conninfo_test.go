@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"datapunk/internal/platform"
 )
 
 func must[T any](value T, err error) T {
@@ -54,9 +54,8 @@ func TestSocketOptions(t *testing.T) {
 	}
 	conn := must(dial("tcp", "127.0.0.1:0", "keepalives_idle=7 keepalives_interval=3 keepalives_count=2 tcp_user_timeout=900"))
 	defer conn.Close()
-	for option, want := range map[int]int{unix.TCP_KEEPIDLE: 7, unix.TCP_KEEPINTVL: 3, unix.TCP_KEEPCNT: 2, unix.TCP_USER_TIMEOUT: 900} {
-		var got int
-		err := control(conn, func(fd int) (err error) { got, err = unix.GetsockoptInt(fd, unix.IPPROTO_TCP, option); return err })
+	for option, want := range map[platform.TCPOption]int{platform.KeepaliveIdle: 7, platform.KeepaliveInterval: 3, platform.KeepaliveCount: 2, platform.UserTimeout: 900} {
+		got, err := option.Get(must(conn.(*net.TCPConn).SyscallConn()))
 		if err != nil || got != want {
 			t.Errorf("option %d is %d, not %d: %v", option, got, want, err)
 		}
