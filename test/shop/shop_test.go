@@ -71,7 +71,7 @@ func (s *shop) start() {
 	nodetest.Must(s, os.WriteFile(s.keyFile, []byte(strings.Repeat("5a", 32)), 0o600))
 	s.cluster = nodetest.StartClusterWith(s.T, s.binary, func(node int) []string {
 		s.profilers[node] = nodetest.FreeAddress(s)
-		return []string{"--encryption-key-file", s.keyFile, "--pprof", s.profilers[node], "--memory", "1GB",
+		return []string{"--encryption-key-file", s.keyFile, "--pprof", s.profilers[node], "--memory", "1GB", "--locale", "en_US.UTF-8",
 			"-c", "datapunk.row_cache_size=8MB", "-c", "datapunk.outbound_allow=127.0.0.1", "-c", "datapunk.election_timeout=2s"}
 	})
 }
@@ -97,6 +97,7 @@ func (s *shop) install() {
 			s.mustAt(url, sql)
 		}
 	}
+	s.await("SELECT 'a' < 'B'", "t") // the locale is in force
 	run(s.supplier, "supplier.sql")
 	s.anonKey = s.must("SELECT anon_key FROM datapunk.prepare_app()")
 	run(s.url("postgres"), "admin.sql")
