@@ -81,7 +81,7 @@ type Conn struct {
 
 	via        uint64 // the member that relays it, or 0
 	superseded atomic.Bool
-	forget     func() // removes a dialed link from its path; may be nil
+	forget     *func() // a pointer keeps Conn comparable; it removes a dialed link from its path; may be nil
 }
 
 // Superseded reports whether new links take a better path. This one still works, but should not be reused.
@@ -90,7 +90,7 @@ func (c *Conn) Superseded() bool { return c.superseded.Load() }
 // Close does not say goodbye by TLS, which could wait for a node that does not read. What is said on a link marks its own end.
 func (c *Conn) Close() error {
 	if c.forget != nil {
-		c.forget()
+		(*c.forget)()
 	}
 	return c.NetConn().Close()
 }

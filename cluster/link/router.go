@@ -119,11 +119,11 @@ func (r *Router) register(p *path, c *Conn) bool {
 		return false
 	}
 	p.links[c] = true
-	c.forget = func() {
+	c.forget = new(func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(p.links, c)
-	}
+	})
 	return true
 }
 

@@ -22,8 +22,6 @@ type Host interface {
 	Watcher() kv.Watcher
 	// IsCatalog reports whether a storage holds definitions that nodes cache in memory.
 	IsCatalog(kv.StorageID) bool
-	// DatabaseOf returns the database that a key of such a storage belongs to, or 0 for a shared object.
-	DatabaseOf(key []byte) uint32
 	// DescribesRow reports whether a note (an opaque annotation in the commit stream) belongs to the row write that
 	// precedes it.
 	DescribesRow(note []byte) bool
@@ -248,4 +246,13 @@ func (db *DB) Accesses(colocation uint32) (counts [placement.Buckets]int64) {
 		}
 	}
 	return counts
+}
+
+// databaseOf returns the database that a key of the catalog belongs to, or 0 for a shared object. Without the Host's optional method
+// DatabaseOf, every object counts as shared.
+func (db *DB) databaseOf(key []byte) uint32 {
+	if h, ok := db.host.(interface{ DatabaseOf(key []byte) uint32 }); ok {
+		return h.DatabaseOf(key)
+	}
+	return 0
 }

@@ -54,7 +54,7 @@ func (t *Txn) write(kind opKind, key, value []byte) (routed bool, err error) {
 			return false, ErrNeedsLeader("changing the catalog")
 		}
 		if storage != kv.PlacementStorage {
-			t.defines = t.defines.with(t.db.host.DatabaseOf(key))
+			t.defines = t.defines.with(t.db.databaseOf(key))
 		} else if !placement.IsEdit(key) {
 			t.defines = t.defines.with(allDatabases)
 		}
