@@ -48,7 +48,7 @@ func (s *Session) parseFirst(ctx context.Context, sql string) (list []parser.Sta
 }
 
 // interruptibly runs a wait that may come between statements. A cancel ends it, and so does statement_timeout, which starts
-// anew if none is running.
+// again if none is running.
 func (s *Session) interruptibly(ctx context.Context, run func(context.Context) error) error {
 	if i := s.mu.running; i != nil { // only this goroutine sets it
 		if i.StopTimeout == nil { // as in a COMMIT
