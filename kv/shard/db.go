@@ -27,6 +27,13 @@ type Host interface {
 	DescribesRow(note []byte) bool
 }
 
+// DatabaseHost is a Host that tells the catalogs of databases apart. With any other Host, every object counts as shared.
+type DatabaseHost interface {
+	Host
+	// DatabaseOf returns the database that a key of the catalog belongs to, or 0 for a shared object.
+	DatabaseOf(key []byte) uint32
+}
+
 var _ interface {
 	kv.DiskBacked
 	kv.SizeRefresher
@@ -248,10 +255,8 @@ func (db *DB) Accesses(colocation uint32) (counts [placement.Buckets]int64) {
 	return counts
 }
 
-// databaseOf returns the database that a key of the catalog belongs to, or 0 for a shared object. Without the Host's optional method
-// DatabaseOf, every object counts as shared.
 func (db *DB) databaseOf(key []byte) uint32 {
-	if h, ok := db.host.(interface{ DatabaseOf(key []byte) uint32 }); ok {
+	if h, ok := db.host.(DatabaseHost); ok {
 		return h.DatabaseOf(key)
 	}
 	return 0

@@ -88,8 +88,9 @@ func (w shardNetwork) Dial(ctx context.Context, node uint64) (net.Conn, error) {
 	return nil, link.ErrAlone
 }
 
-// shardHost implements shard.Host.
 type shardHost struct{ s *service }
+
+var _ shard.DatabaseHost = shardHost{}
 
 func (h shardHost) Sure(ctx context.Context) error { return h.s.engine.Sure(ctx) }
 func (h shardHost) Watcher() kv.Watcher            { return h.s.engine.NewWatcher() }
