@@ -226,6 +226,8 @@ func TestUpgradeBranches(t *testing.T) {
 	u := startOld(t, false, "reset", "merge rows")
 	u.user.Run("SELECT datapunk.pause_pipeline('p')") // after the migration it stores its cursor's window, which is a change
 	u.forget("pipeline")
+	u.user.Run("DROP MATERIALIZED VIEW IF EXISTS following") // its conversion is a change: see TestUpgradeBranchedAggregate
+	u.forget("following aggregate")
 	u.admin.Run("CREATE EXTENSION supabase_vault; SELECT vault.create_secret('s3cr3t', 'crm')")
 	u.user.Run("CREATE TABLE notes (id int PRIMARY KEY)")
 	first := u.user.Run("SELECT * FROM dolt_commit('-m', 'first')")
@@ -268,6 +270,44 @@ func TestUpgradeBranches(t *testing.T) {
 	u.admin.Want("SELECT decrypted_secret FROM vault.decrypted_secrets", "s3cr3t")
 	u.moveLineage()
 	u.undergo(event{name: "dump", all: dumping{}.restore}, true)
+}
+
+// A continuous aggregate that an old release has made as an incremental view is converted by a job, so only on main. That changes
+// its definition, but does not hinder merges or resets.
+func TestUpgradeBranchedAggregate(t *testing.T) {
+	testsize.Slow(t)
+	const (
+		converted = "SELECT reloptions::text !~ 'datapunk.incremental' FROM pg_class WHERE relname = 'daily'"
+		sums      = "SELECT string_agg(sum::text, ' ' ORDER BY time_bucket) FROM daily"
+		refresh   = "CALL refresh_continuous_aggregate('daily', NULL, NULL)"
+	)
+	u := startOld(t, false)
+	u.admin.Run("CREATE DATABASE plant OWNER app")
+	u.in("postgres", "plant", "CREATE EXTENSION timescaledb")
+	u.in("app", "plant", `CREATE TABLE readings (at timestamptz PRIMARY KEY, v int); SELECT create_hypertable('readings', 'at');
+		INSERT INTO readings VALUES ('2001-01-01', 1)
+
+		CREATE MATERIALIZED VIEW daily WITH (timescaledb.continuous) AS SELECT time_bucket('1 day', at), sum(v) FROM readings GROUP BY 1
+
+		SELECT dolt_commit('-m', 'first')
+
+		SELECT dolt_branch('side')`)
+	u.in("app", "plant/side", "INSERT INTO readings VALUES ('2001-01-02', 2)\n\nSELECT dolt_commit('-m', 'side')")
+	u.replaceBinary()
+	main := u.dial("app", "plant")
+	first := main.Run("SELECT hash FROM dolt_branches WHERE name = 'main'")
+	main.Await(converted, "t")
+	main.Want("SELECT name FROM dolt_branches WHERE dirty", "main")
+	u.dial("app", "plant/side").Want(converted, "f")
+	main.Want("SELECT conflicts FROM dolt_merge('side')", "0")
+	main.Run(refresh)
+	main.Want(sums, "1 2")
+
+	main.Run("SELECT dolt_reset('--hard', '" + first + "')")
+	main.Await(converted, "t")
+	main.Run("INSERT INTO readings VALUES ('2001-01-03', 3)")
+	main.Run(refresh)
+	main.Want(sums, "1 3")
 }
 
 func TestUpgradeConversions(t *testing.T) {
