@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -151,6 +152,7 @@ func TestShapeOracle(t *testing.T) {
 	if release(theirs.ParameterStatus("server_version")) != release(ours.ParameterStatus("server_version")) {
 		compare = nearlySame
 	}
+	renumber := localeShift(t, ours, theirs)
 	for _, sql := range []string{systemColumns, systemRelations, systemIndexes,
 		"SELECT * FROM pg_am ORDER BY oid", "SELECT * FROM pg_amop ORDER BY oid", "SELECT * FROM pg_amproc ORDER BY oid", "SELECT * FROM pg_cast ORDER BY oid",
 		"SELECT * FROM pg_opclass ORDER BY oid", "SELECT * FROM pg_opfamily ORDER BY oid", "SELECT * FROM pg_operator ORDER BY oid",
@@ -160,6 +162,30 @@ func TestShapeOracle(t *testing.T) {
 		"SELECT * FROM pg_type WHERE typnamespace = 11 AND typrelid = 0 AND oid < 16384 ORDER BY oid",
 		"SELECT p.oid, proname, proowner, prolang, procost, prorows, provariadic, prosupport, prokind, proleakproof, proisstrict, proretset, provolatile, proparallel, pronargs, pronargdefaults, prorettype, proargtypes, proallargtypes, proargmodes, proargnames, prosrc, proacl, pg_get_function_arguments(p.oid), pg_get_function_result(p.oid) FROM pg_proc p WHERE pronamespace = 11 AND prolang < 16 ORDER BY p.oid",
 	} {
-		compare(t, sql, rows(t, ours, sql), rows(t, theirs, sql))
+		compare(t, sql, rows(t, ours, sql), renumber(rows(t, theirs, sql)))
+	}
+}
+
+// localeShift returns a function that changes PostgreSQL's OIDs in rows to ours. initdb creates a collation for each locale of the host,
+// which shifts the OIDs of all that it creates later.
+func localeShift(t *testing.T, ours, theirs *pgconn.PgConn) func([]string) []string {
+	oid := func(conn *pgconn.PgConn, sql string) int {
+		n, err := strconv.Atoi(rows(t, conn, sql)[0])
+		nodetest.Must(t, err)
+		return n
+	}
+	const schema = "SELECT 'information_schema'::regnamespace::oid"
+	shift, lastCollation := oid(theirs, schema)-oid(ours, schema), oid(theirs, "SELECT max(oid) FROM pg_collation WHERE oid < 16384")
+	return func(lines []string) []string {
+		for i, line := range lines {
+			fields := strings.Split(line, "\t")
+			for j, field := range fields {
+				if n, _ := strconv.Atoi(field); n > lastCollation && n < 16384 {
+					fields[j] = strconv.Itoa(n - shift)
+				}
+			}
+			lines[i] = strings.Join(fields, "\t")
+		}
+		return lines
 	}
 }
