@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strconv"
 	"strings"
 	"testing"
 
