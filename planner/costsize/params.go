@@ -171,14 +171,14 @@ func (es *Estimator) insensitiveToParam(e expr.Expr) bool {
 	return most <= maxInsensitiveRows
 }
 
-// RowLimit returns LIMIT plus OFFSET, if both are literals.
+// RowLimit returns LIMIT plus OFFSET, if both are literals and a float holds their sum exactly.
 func (es *Estimator) RowLimit(q *logical.Query) (float64, bool) {
 	n, ok := rewrite.IntLiteral(q.Limit)
 	if ok && q.Offset != nil {
 		skip, known := rewrite.IntLiteral(q.Offset)
-		return n + skip, known
+		n, ok = n+skip, known
 	}
-	return n, ok
+	return n, ok && n < 1<<53
 }
 
 // comparesRadius reports whether a predicate is the "distance <= radius" that the planner adds for a nearest-neighbour
