@@ -63,7 +63,10 @@ func (h *histogram) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 		case value >= high:
 			bins[n+1]++
 		default:
-			bins[min(int(float64(n)*((value/2-low/2)/(high/2-low/2)))+1, n)]++
+			if math.IsInf(high-low, 0) {
+				value, low, high = value/2, low/2, high/2
+			}
+			bins[min(int(float64(n)*((value-low)/(high-low)))+1, n)]++
 		}
 	}
 	return nil

@@ -33,6 +33,7 @@ func TestBucketsAndAggregates(t *testing.T) {
 	c.Want(`SELECT bool_and(same) FROM (SELECT first(s, ts) OVER w = first_value(s) OVER w AND (histogram(1, 0, 2, 1) OVER w)[2] = count(*) OVER w AS same
 		FROM (TABLE m LIMIT 1000) m WINDOW w AS (ORDER BY ts ROWS 300 PRECEDING)) x`, "t")
 	c.Want("SELECT histogram(g, 2, 8, 3), first(g, NULL::int) FROM generate_series(0, 10) g", "{2,2,2,2,3}|NULL")
+	c.Want("SELECT histogram(0, 0, 5e-324, 2), histogram(9e307, -1e308, 1e308, 2)", "{0,1,0,0}|{0,0,1,0}")
 	c.Fails("SELECT first(1, '{}'::json)", "42883")
 }
 
