@@ -6,6 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// SystemLogger is the socket of the system's logger.
+const SystemLogger = "/var/run/syslog"
+
 const (
 	tcpKeepIdle     = unix.TCP_KEEPALIVE
 	tcpUserTimeout  = unix.TCP_RXT_CONNDROPTIME

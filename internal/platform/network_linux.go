@@ -2,6 +2,9 @@ package platform
 
 import "golang.org/x/sys/unix"
 
+// SystemLogger is the socket of the system's logger.
+const SystemLogger = "/dev/log"
+
 const (
 	tcpKeepIdle     = unix.TCP_KEEPIDLE
 	tcpUserTimeout  = unix.TCP_USER_TIMEOUT

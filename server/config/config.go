@@ -36,7 +36,7 @@ type Options struct {
 
 	// Log is where the server's log goes, if it is not collected in files; nil: stderr.
 	Log io.Writer
-	// Syslog is the socket of the system's logger, for log_destination = syslog; "": /dev/log.
+	// Syslog is the socket of the system's logger, for log_destination = syslog; "": platform.SystemLogger.
 	Syslog string
 
 	// Password is that of the superuser; with it, every TCP connection needs one.

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/platform"
 	"datapunk/server/config"
 	"datapunk/server/journal"
 	"datapunk/server/message"
@@ -39,7 +40,7 @@ func (n *Node) conduct(o config.Options) error {
 	}
 	format := journal.Format{Prefix: knob.LogLinePrefix.In(now), Verbosity: knob.LogErrorVerbosity.In(now), Zone: zone.Location()}
 	if n.logger == nil {
-		n.logger = &logger{path: cmp.Or(o.Syslog, systemLogger)}
+		n.logger = &logger{path: cmp.Or(o.Syslog, platform.SystemLogger)}
 	}
 	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(knob.SyslogFacility.In(now)), "local"))
 	format.Syslog = journal.Syslog{To: n.logger, Facility: facility, Ident: knob.SyslogIdent.In(now), Numbered: knob.SyslogSequenceNumbers.In(now), Split: knob.SyslogSplitMessages.In(now)}

@@ -156,7 +156,7 @@ func (s *service) giveBack(ctx context.Context) {
 			if !busy || !wasBusy { // a steady load would fault the pages in again
 				debug.FreeOSMemory()
 			}
-			trimC()
+			platform.TrimC()
 		}
 		previous, wasBusy = heap, busy
 	}

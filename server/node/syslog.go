@@ -8,9 +8,6 @@ import (
 	"time"
 )
 
-// systemLogger is the socket of the system's logger.
-const systemLogger = "/dev/log"
-
 // The logger may not hold the node up: a message waits so long for it, and after that all are lost for a while.
 const (
 	loggerPatience = 100 * time.Millisecond

@@ -1,4 +1,5 @@
-package main
+// Package arenas limits the arenas of glibc's allocator in a program that imports it.
+package arenas
 
 /*
 #include <stdlib.h>

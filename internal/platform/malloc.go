@@ -1,4 +1,4 @@
-package node
+package platform
 
 /*
 #include <stdlib.h>
@@ -12,5 +12,5 @@ static void trim(void) {}
 */
 import "C"
 
-// trimC gives the system what C's allocator has free.
-func trimC() { C.trim() }
+// TrimC gives the system what C's allocator has free.
+func TrimC() { C.trim() }
