@@ -1,6 +1,6 @@
-// Package fmath has the functions of package math whose last digits depend on the processor: math.Exp is written in assembly
-// for each, and the others call it. Here they give, everywhere, what package math gives on x86-64 with FMA. Indexes store their
-// results, which must therefore never change.
+// Package fmath has the operations on floats whose results depend on the processor in Go. math.Exp, for example, is written in
+// assembly for each, and other functions call it. Here they give, everywhere, what Go gives on x86-64 with FMA, unless that is wrong.
+// Indexes store their results, which must therefore never change.
 package fmath
 
 import "math"
@@ -11,6 +11,40 @@ var operands = [3]float64{1 + 0x1p-30, 1 - 0x1p-30, -1}
 // Fused reports whether the compiler has merged multiplications and additions, as it does on arm64 without
 // -gcflags=all=-d=fmahash=qn. Results then differ from those of other builds.
 func Fused() bool { return operands[0]*operands[1]+operands[2] != 0 }
+
+// Truncate converts a float to an integer. NaN and a number out of range give the lowest integer; arm64 would give 0 or the nearest.
+func Truncate[T int32 | int64](x float64) T {
+	lowest := T(math.MinInt32)
+	if wide := lowest << 16 << 16; wide != 0 { // T is int64
+		lowest = wide
+	}
+	if x >= float64(lowest) && x < -float64(lowest) {
+		return T(x)
+	}
+	return lowest
+}
+
+// NaNOf returns the bits of an operation on x and y whose result is NaN. A new NaN, as of Inf - Inf, would have no sign on arm64.
+func NaNOf[T float32 | float64](x, y T) T {
+	switch {
+	case x != x:
+		return x
+	case y != y:
+		return y
+	}
+	return T(math.Float64frombits(0xfff8 << 48))
+}
+
+// MinNormal is the smallest float64 with all digits.
+const MinNormal = 0x1p-1022
+
+// Log returns the natural logarithm. The assembly of math.Log on x86-64 is wrong below MinNormal.
+func Log(x float64) float64 {
+	if x > 0 && x < MinNormal {
+		return math.Log(x*0x1p52) - 52*math.Ln2
+	}
+	return math.Log(x)
+}
 
 // Exp returns e to the power x.
 func Exp(x float64) float64 {
@@ -53,7 +87,7 @@ func Pow(x, y float64) float64 {
 		whole, fraction = whole+1, fraction-1
 	}
 	// Square and multiply, with the binary exponents kept apart so that nothing overflows early.
-	product, scale := Exp(fraction*math.Log(x)), 0
+	product, scale := Exp(fraction*Log(x)), 0
 	square, squareScale := math.Frexp(x)
 	for n := int64(whole); n > 0; n /= 2 {
 		if max(squareScale, -squareScale) > 4096 {

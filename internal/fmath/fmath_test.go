@@ -55,3 +55,32 @@ func TestResults(t *testing.T) {
 		t.Errorf("the digest is %#x, want %#x; Fused() = %v", digest, want, Fused())
 	}
 }
+
+func TestSubnormalArguments(t *testing.T) {
+	for _, c := range [][2]float64{{Log(5e-324), -744.4400719213812}, {Log(1e-310), -713.8013788281542}, {Pow(0x1p-1070, 0.3), 0x1p-321}} {
+		if !(math.Abs(c[0]/c[1]-1) < 1e-12) {
+			t.Errorf("got %v, want %v", c[0], c[1])
+		}
+	}
+}
+
+func TestTruncate(t *testing.T) {
+	for _, c := range []struct {
+		x      float64
+		narrow int32
+		wide   int64
+	}{{-1.9, -1, -1}, {0x1p31 - 0.5, math.MaxInt32, math.MaxInt32}, {0x1p31, math.MinInt32, 1 << 31},
+		{0x1p63, math.MinInt32, math.MinInt64}, {math.Inf(-1), math.MinInt32, math.MinInt64}, {math.NaN(), math.MinInt32, math.MinInt64}} {
+		if narrow, wide := Truncate[int32](c.x), Truncate[int64](c.x); narrow != c.narrow || wide != c.wide {
+			t.Errorf("Truncate(%v) = %d and %d, want %d and %d", c.x, narrow, wide, c.narrow, c.wide)
+		}
+	}
+}
+
+func TestNewNaNHasSign(t *testing.T) {
+	inf := math.Inf(1)
+	wide, narrow := math.Float64bits(NaNOf(inf, inf)), math.Float32bits(NaNOf(0, float32(inf)))
+	if wide != 0xfff8<<48 || narrow != 0xffc<<20 {
+		t.Errorf("the bits are %#x and %#x", wide, narrow)
+	}
+}

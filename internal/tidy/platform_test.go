@@ -9,11 +9,11 @@ import (
 )
 
 var (
-	systemSpecific = regexp.MustCompile(`\bsyscall\.[A-Z]\w*|"golang.org/x/sys/unix"|"/?(proc|sys)/(self|fs|meminfo|%d)|\bruntime\.GOOS [!=]=|(?m:^//go:build .*\b(linux|darwin|unix)\b)|-Wl,`)
+	systemSpecific = regexp.MustCompile(`\bsyscall\.[A-Z]\w*|"golang.org/x/sys/unix"|"/?(proc|sys)/(self|fs|meminfo|%d)|\bruntime\.GOOS [!=]=|(?m:^//go:build .*\b(linux|darwin|unix)\b)|-Wl,|__GLIBC__`)
 	// portableSyscall matches errors, signals and the types that the standard library's interfaces mention.
 	portableSyscall = regexp.MustCompile(`^syscall\.(E[A-Z0-9]+|SIG[A-Z0-9]+|Errno|Signal|Conn|RawConn|WaitStatus|O_NONBLOCK)$`)
 	systemFile      = regexp.MustCompile(`_(linux|darwin)\.go$`)
-	unequalMath     = regexp.MustCompile(`\bmath\.(Exp|Exp2|Pow|Sinh|Cosh|Tanh|Erf|Erfc|Gamma)\b`)
+	unequalMath     = regexp.MustCompile(`\bmath\.(Exp|Exp2|Log|Pow|Sinh|Cosh|Tanh|Erf|Erfc|Gamma)\b`)
 )
 
 // testSupport are the packages that no release contains.

@@ -16,6 +16,9 @@ CREATE INDEX t_norm ON t (vector_norm(v), l2_distance(v, v * v));
 CREATE INDEX t_hash ON t USING hash (x);
 CREATE INDEX t_near ON t USING hnsw (v vector_l2_ops);
 CREATE INDEX t_lists ON t USING ivfflat (v vector_cosine_ops) WITH (lists = 4);
+-- x86-64 and arm64 give a new NaN different bits, which entries of indexes keep.
+CREATE TABLE undefined AS SELECT 'Infinity'::float8 AS x, 'Infinity'::float4 AS y, '[0,0]'::vector AS v;
+CREATE INDEX ON undefined ((x - x), (y * 0::float4), (v <=> v), ST_MakePoint(x / x, 1));
 CREATE TABLE wide USING columnar AS SELECT i AS id, sin(i) AS x, i % 1000 / 100::float8 AS price, (i % 7)::text AS name FROM generate_series(1, 20000) i;
 CREATE TABLE parts (x float8, name text) PARTITION BY HASH (x, name);
 CREATE TABLE part0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);

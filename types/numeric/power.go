@@ -108,7 +108,7 @@ func lnFixed(d Decimal, prec int) *big.Int {
 	// m is in (1/2, 2) at p bits
 	mf, _ := new(big.Float).SetInt(new(big.Int).Rsh(m, uint(p-62))).Float64()
 	y := new(big.Int)
-	new(big.Float).SetMantExp(big.NewFloat(math.Log(mf*fmath.Pow(2, -62))), p).Int(y)
+	new(big.Float).SetMantExp(big.NewFloat(fmath.Log(mf*fmath.Pow(2, -62))), p).Int(y)
 	for good := 45; ; good *= 3 {
 		cut := max(p-3*good-16, 0) // bits that this round cannot get right
 		e := expFixed(new(big.Int).Rsh(y, uint(cut)), p-cut)
@@ -223,7 +223,7 @@ func (d Decimal) lnWeight() int {
 		return 0
 	}
 	w, v, n := d.topDigits(2)
-	return int(math.Log10(math.Abs(math.Log(float64(v)) + float64((w-n+1)*4)*2.302585092994046)))
+	return int(math.Log10(math.Abs(fmath.Log(float64(v)) + float64((w-n+1)*4)*2.302585092994046)))
 }
 
 func logArgument(d Decimal) error {

@@ -71,7 +71,7 @@ func (d Document) Rank(q Query, w Weights, method int32) float32 {
 		rank = 1e-20
 	}
 	if method&byLogLength > 0 {
-		rank = float32(float64(rank) / (math.Log(float64(d.length()+1)) / math.Log(2)))
+		rank = float32(float64(rank) / (fmath.Log(float64(d.length()+1)) / fmath.Log(2)))
 	}
 	if method&byLength > 0 {
 		rank /= float32(d.length())
@@ -80,7 +80,7 @@ func (d Document) Rank(q Query, w Weights, method int32) float32 {
 		rank /= float32(len(d))
 	}
 	if method&byLogWords > 0 {
-		rank = float32(float64(rank) / (math.Log(float64(len(d)+1)) / math.Log(2)))
+		rank = float32(float64(rank) / (fmath.Log(float64(len(d)+1)) / fmath.Log(2)))
 	}
 	if method&byItself > 0 {
 		rank /= rank + 1
@@ -202,7 +202,7 @@ func (d Document) RankCover(q Query, w Weights, method int32) float32 {
 		return 0
 	}
 	if method&byLogLength > 0 {
-		rank /= math.Log(float64(d.length() + 1))
+		rank /= fmath.Log(float64(d.length() + 1))
 	}
 	if method&byLength > 0 {
 		rank /= float64(d.length())
@@ -214,7 +214,7 @@ func (d Document) RankCover(q Query, w Weights, method int32) float32 {
 		rank /= float64(len(d))
 	}
 	if method&byLogWords > 0 {
-		rank /= math.Log(float64(len(d)+1)) / math.Log(2)
+		rank /= fmath.Log(float64(len(d)+1)) / fmath.Log(2)
 	}
 	if method&byItself > 0 {
 		rank /= rank + 1

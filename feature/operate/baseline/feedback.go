@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"datapunk/internal/fmath"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
 )
@@ -84,7 +85,7 @@ func (e *estimate) observe(o observation) (corrected bool) {
 	if e.Streak == 0 || o.error > 1 != (e.Error > 1) {
 		e.Streak, e.Error = 0, o.error
 	}
-	if math.Abs(math.Log(o.error)) < math.Abs(math.Log(e.Error)) {
+	if math.Abs(fmath.Log(o.error)) < math.Abs(fmath.Log(e.Error)) {
 		e.Error = o.error
 	}
 	if e.Streak++; e.Streak < evidence {

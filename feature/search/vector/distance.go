@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"datapunk/feature/search/vector/value"
+	"datapunk/internal/fmath"
 	"datapunk/internal/simd/distance"
 	"datapunk/sql/function"
 	"datapunk/types/bitstring"
@@ -33,7 +34,10 @@ func (o *operands) sum(s distance.Sum) float64 {
 
 func (o *operands) cosine() float64 {
 	x, y := o.x.Values, o.y.Values
-	return clamp(o.sum(distance.Dot) / math.Sqrt(float64(distance.Dot.Floats(x, x))*float64(distance.Dot.Floats(y, y))))
+	if cosine := o.sum(distance.Dot) / math.Sqrt(float64(distance.Dot.Floats(x, x))*float64(distance.Dot.Floats(y, y))); !math.IsNaN(cosine) {
+		return clamp(cosine)
+	}
+	return fmath.NaNOf(0.0, 0) // a zero vector has no direction
 }
 
 func clamp(cosine float64) float64 { return max(min(cosine, 1), -1) }

@@ -143,7 +143,7 @@ func logPair(x float64) double {
 	if m < math.Sqrt2/2 {
 		m, e = m*2, e-1
 	}
-	y := math.Log(m)
+	y := fmath.Log(m)
 	// y + (m·e^-y - 1), and one order more.
 	q, k := expPair(double{-y, 0})
 	q = double{math.Ldexp(q.high, k), math.Ldexp(q.low, k)}
@@ -154,7 +154,7 @@ func logPair(x float64) double {
 
 func logOf(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
-		return math.Log(x)
+		return fmath.Log(x)
 	}
 	return logPair(x).value()
 }

@@ -3,6 +3,7 @@ package math
 import (
 	"math"
 
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -104,6 +105,9 @@ func floatPair[A, B, R float](t function.Table, prefix string) {
 				if v-v != 0 || v == 0 {
 					if err := check(x, y, v); err != nil {
 						return loop.Fail(i, err)
+					}
+					if v != v {
+						v = fmath.NaNOf(x, y)
 					}
 				}
 				r[i] = v

@@ -27,6 +27,9 @@ func specialFunctions(t function.Table) {
 		if math.IsInf(x, 0) {
 			return math.Inf(1), nil
 		}
+		if a := math.Abs(x); a < fmath.MinNormal { // math.Lgamma is wrong for these on x86-64
+			return checked(-logOf(a))
+		}
 		r, _ := math.Lgamma(x)
 		return checked(r)
 	})

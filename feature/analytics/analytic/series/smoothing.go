@@ -3,6 +3,8 @@ package series
 import (
 	"math"
 	"slices"
+
+	"datapunk/internal/fmath"
 )
 
 // model is additive exponential smoothing (Holt-Winters) in error-correction form. With two seasons it is Taylor's double
@@ -107,7 +109,7 @@ func smooth(y []float64, seasons Seasons, interrupt func() error) (*model, error
 		return nil, err
 	}
 	trending, err := fit(y, seasons, true, interrupt)
-	if float64(m.observed)*math.Log(m.squares/trending.squares) > 4 {
+	if float64(m.observed)*fmath.Log(m.squares/trending.squares) > 4 {
 		m = trending
 	}
 	return &m, err

@@ -69,7 +69,7 @@ func (u *UDDSketch) bucketOf(x float64) bucket {
 	if x == 0 {
 		return 0
 	}
-	exponent := math.Ceil(math.Log(min(math.Abs(x), math.MaxFloat64)) / u.logBase)
+	exponent := math.Ceil(fmath.Log(min(math.Abs(x), math.MaxFloat64)) / u.logBase)
 	return makeBucket(int64(cmp.Compare(x, 0)), int64(exponent)).collapsed(u.level)
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 )
 
@@ -131,9 +132,9 @@ func xgbBias(baseScore string, link model.Link, scores int) ([]float64, error) {
 		x, err := strconv.ParseFloat(words[i%len(words)], 32)
 		switch link {
 		case model.Logistic, model.Sigmoid:
-			x = math.Log(x / (1 - x))
+			x = fmath.Log(x / (1 - x))
 		case model.Exponential:
-			x = math.Log(x)
+			x = fmath.Log(x)
 		}
 		if bias[i] = x; err != nil || math.IsNaN(x) || len(words) != 1 && len(words) != scores {
 			return nil, model.Invalid("XGBoost's base_score is %.60q", baseScore)

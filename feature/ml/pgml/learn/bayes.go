@@ -2,10 +2,10 @@ package learn
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 // GaussianBayes is naive Bayes for continuous features.
@@ -36,9 +36,9 @@ func (g GaussianBayes) Fit(e *Env, d Data) (*Result, error) {
 		}
 	})
 	for k, count := range counts {
-		bias := math.Log(count)
+		bias := fmath.Log(count)
 		for _, variance := range fitted.Variances.Row(k) {
-			bias -= math.Log(variance) / 2
+			bias -= fmath.Log(variance) / 2
 		}
 		fitted.Bias = append(fitted.Bias, bias)
 	}
@@ -80,10 +80,10 @@ func (m MultinomialBayes) Fit(e *Env, d Data) (*Result, error) {
 	for k, count := range d.ClassCounts() {
 		mean, _ := Moments(w.Row(k))
 		for j, sum := range w.Row(k) {
-			w.Row(k)[j] = math.Log(sum / mean)
+			w.Row(k)[j] = fmath.Log(sum / mean)
 			common[j] += w.Row(k)[j] / float64(d.Classes)
 		}
-		fitted.Bias = append(fitted.Bias, math.Log(count))
+		fitted.Bias = append(fitted.Bias, fmath.Log(count))
 	}
 	for i := range w.Data { // what all classes share has no effect, and no importance
 		w.Data[i] -= common[i%w.Cols]

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 // KMeans is Lloyd's algorithm from the best of some greedy k-means++ starts.
@@ -87,7 +88,7 @@ func (m KMeans) seed(e *Env, d Data, random *rand.Rand) (model.Matrix, error) {
 			}
 		}
 		nearest, best = best, nearest
-		trials, total = 2+int(math.Log(float64(m.Clusters))), least
+		trials, total = 2+int(fmath.Log(float64(m.Clusters))), least
 	}
 	return centers, nil
 }

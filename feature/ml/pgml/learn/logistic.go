@@ -7,6 +7,7 @@ import (
 	"gonum.org/v1/gonum/floats"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 // Logistic minimizes the sum of the log losses + L1·|w|₁ + L2·|w|² / 2. It is multinomial for more than two classes.
@@ -102,7 +103,7 @@ func (p *logisticProblem) addBlock(sums []float64, from, to int) {
 			row[k] = block.Row(k)[i] + bias
 		}
 		p.fitted.Link.Apply(row)
-		sums[len(sums)-1] -= math.Log(max(row[int(y)], 1e-300))
+		sums[len(sums)-1] -= fmath.Log(max(row[int(y)], 1e-300))
 		row[int(y)]--
 		for k, residual := range row[len(row)-w.Rows:] {
 			block.Row(k)[i] = residual

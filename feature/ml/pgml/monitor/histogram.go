@@ -3,6 +3,8 @@ package monitor
 import (
 	"math"
 	"slices"
+
+	"datapunk/internal/fmath"
 )
 
 const (
@@ -125,7 +127,7 @@ func (h *histogram) psi() (index, noise float64) {
 	floor := max(0.5/min(h.rows, h.baseRows), 0.001) // for empty bins
 	for _, b := range append(bins, bin{h.expectedMissing, h.missing}) {
 		expected, observed := max(b.expected, floor), max(b.observed/h.rows, floor)
-		index += (observed - expected) * math.Log(observed/expected)
+		index += (observed - expected) * fmath.Log(observed/expected)
 	}
 	// Without drift the index is about chi-squared times this factor. The bound is the mean plus six standard deviations.
 	freedom := float64(len(bins))

@@ -10,7 +10,7 @@ import (
 )
 
 var unaryFunctions = map[string]func(float64) float64{
-	"Abs": math.Abs, "Exp": fmath.Exp, "Log": math.Log, "Sqrt": math.Sqrt, "Tanh": fmath.Tanh,
+	"Abs": math.Abs, "Exp": fmath.Exp, "Log": fmath.Log, "Sqrt": math.Sqrt, "Tanh": fmath.Tanh,
 	"Neg":        func(x float64) float64 { return -x },
 	"Not":        func(x float64) float64 { return 1 - x },
 	"IsNaN":      func(x float64) float64 { return truth(math.IsNaN(x)) },
@@ -43,7 +43,7 @@ var reductions = map[string]func([]float64) float64{
 	"ReduceL2":   func(x []float64) float64 { return math.Sqrt(sumOfSquares(x)) },
 	"ReduceLogSumExp": func(x []float64) float64 {
 		top := slices.Max(x)
-		return top + math.Log(fold(x, 0, func(a, b float64) float64 { return a + fmath.Exp(b-top) }))
+		return top + fmath.Log(fold(x, 0, func(a, b float64) float64 { return a + fmath.Exp(b-top) }))
 	},
 	"ArgMax": func(x []float64) float64 { return indexOf(x, slices.Max(x)) },
 	"ArgMin": func(x []float64) float64 { return indexOf(x, slices.Min(x)) },

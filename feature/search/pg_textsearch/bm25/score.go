@@ -2,12 +2,12 @@ package bm25
 
 import (
 	"cmp"
-	"math"
 	"math/bits"
 	"slices"
 	"strings"
 
 	"datapunk/index/ranked"
+	"datapunk/internal/fmath"
 )
 
 // quantize rounds a document's length down as Lucene's one-byte norms do, which pg_textsearch's scores are based on.
@@ -87,7 +87,7 @@ func (s *Statistics) count(d Document, sign int64) {
 // IDF returns the inverse document frequency of a term of the query.
 func (s *Statistics) IDF(lexeme string) float64 {
 	n := float64(s.Frequencies[lexeme])
-	return math.Log(1 + (float64(s.Documents)-n+0.5)/(n+0.5))
+	return fmath.Log(1 + (float64(s.Documents)-n+0.5)/(n+0.5))
 }
 
 // Scorer scores documents for one query. Scores and their bounds are added in the order of terms, so they round alike.

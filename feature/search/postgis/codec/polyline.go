@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/fmath"
 )
 
 // Polyline returns the positions in Google's encoded polyline format: zigzag deltas in groups of five bits.
@@ -11,7 +12,7 @@ func Polyline(g *geo.Geometry, places int) (out []byte) {
 	var last [2]int64
 	for c := range g.Coords() {
 		for d, x := range [2]float64{c.Y, c.X} {
-			delta := int64(math.Round(x*math.Pow10(places))) - last[d]
+			delta := fmath.Truncate[int64](math.Round(x*math.Pow10(places))) - last[d]
 			last[d] += delta
 			n := uint64(delta<<1 ^ delta>>63)
 			for ; n >= 32; n >>= 5 {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/fmath"
 )
 
 // The field numbers of the messages.
@@ -116,9 +117,10 @@ func commands(g *geo.Geometry) (out []byte) {
 	draw := func(command int, points []geo.Coord) {
 		out = protowire.AppendVarint(out, uint64(len(points)<<3|command))
 		for _, p := range points {
-			out = protowire.AppendVarint(out, protowire.EncodeZigZag(int64(int32(p.X)-x)))
-			out = protowire.AppendVarint(out, protowire.EncodeZigZag(int64(int32(p.Y)-y)))
-			x, y = int32(p.X), int32(p.Y)
+			toX, toY := fmath.Truncate[int32](p.X), fmath.Truncate[int32](p.Y)
+			out = protowire.AppendVarint(out, protowire.EncodeZigZag(int64(toX-x)))
+			out = protowire.AppendVarint(out, protowire.EncodeZigZag(int64(toY-y)))
+			x, y = toX, toY
 		}
 	}
 	if g.Dimension() == 0 {

@@ -145,13 +145,13 @@ func (e ellipsoid) conformalConic(n, lat0, equator float64) projection {
 			return 0
 		}
 		return equator * fmath.Exp(-n*e.isometric(lat))
-	}, func(r float64) float64 { return e.fromIsometric(math.Log(equator/r) / n) })
+	}, func(r float64) float64 { return e.fromIsometric(fmath.Log(equator/r) / n) })
 }
 
 func (e ellipsoid) lambertConic(lat0, lat1, lat2, k float64) projection {
 	n := math.Sin(lat1)
 	if lat1 != lat2 {
-		n = math.Log(e.parallel(lat1)/e.parallel(lat2)) / (e.isometric(lat2) - e.isometric(lat1))
+		n = fmath.Log(e.parallel(lat1)/e.parallel(lat2)) / (e.isometric(lat2) - e.isometric(lat1))
 	}
 	return e.conformalConic(n, lat0, k*e.parallel(lat1)*fmath.Exp(n*e.isometric(lat1))/n)
 }

@@ -64,7 +64,7 @@ func initialForest(d learn.Data) *model.Forest {
 	}
 	priors := d.ClassCounts()
 	for k, count := range priors {
-		priors[k] = math.Log(max(count/float64(d.Rows()), tiny))
+		priors[k] = fmath.Log(max(count/float64(d.Rows()), tiny))
 	}
 	if d.Classes == 2 {
 		return &model.Forest{Bias: []float64{priors[1] - priors[0]}, Link: model.Logistic}
@@ -113,10 +113,10 @@ func (o *objective) binary(from, to int) (loss float64) {
 		p := 1 / (1 + fmath.Exp(-scores[i]))
 		gradients[i] = gradient{p - y, p*(1-p) + tiny}
 		if likelihood *= 1 - math.Abs(p-y) + tiny; likelihood < 1e-200 {
-			loss, likelihood = loss-math.Log(likelihood), 1
+			loss, likelihood = loss-fmath.Log(likelihood), 1
 		}
 	}
-	return max(loss-math.Log(likelihood), 0)
+	return max(loss-fmath.Log(likelihood), 0)
 }
 
 func (o *objective) multiclass(from, to int) (loss float64) {
@@ -132,7 +132,7 @@ func (o *objective) multiclass(from, to int) (loss float64) {
 		}
 		y := int(o.data.Y[i])
 		o.gradients[y][i].g--
-		loss -= math.Log(max(row[y], tiny))
+		loss -= fmath.Log(max(row[y], tiny))
 	}
 	return loss
 }

@@ -3,12 +3,12 @@ package dataset
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
 	"datapunk/feature/ml/pgml/learn"
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 // maxTerms is the most one-hot categories, and the default size of a vocabulary.
@@ -135,7 +135,7 @@ func (t Table) fitVocabulary(e *learn.Env, documents map[string]int, in *model.I
 	}
 	in.Terms = mostFrequent(frequencies, limit)
 	for _, word := range in.Terms {
-		in.Codes = append(in.Codes, 1+math.Log(float64(1+t.Rows)/float64(1+frequencies[word])))
+		in.Codes = append(in.Codes, 1+fmath.Log(float64(1+t.Rows)/float64(1+frequencies[word])))
 	}
 	return nil
 }

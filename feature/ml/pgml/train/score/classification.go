@@ -7,6 +7,7 @@ import (
 	"gonum.org/v1/gonum/floats"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/fmath"
 )
 
 // Classification compares the probabilities of a model's labels with y, which has positions in classes. Of two classes the second
@@ -27,7 +28,7 @@ func Classification(y []float64, classes, labels []string, probabilities model.M
 		if outputOf[k] >= 0 {
 			p = row[outputOf[k]]
 		}
-		loss -= math.Log(max(p, 1e-15))
+		loss -= fmath.Log(max(p, 1e-15))
 	}
 	var precision, recall, f1, averaged float64
 	for k := range classes {
