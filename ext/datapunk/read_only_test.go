@@ -11,7 +11,9 @@ import (
 
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
+	"datapunk/sql/function"
 	"datapunk/sql/readonly"
+	"datapunk/types"
 )
 
 func readOnlyURL(n *nodetest.Node) string {
@@ -48,6 +50,14 @@ CALL commits()
 SELECT definer()
 SELECT writable()
 SELECT lies()
+SELECT stable_reload()
+SELECT immutable_reload()
+SELECT public.timeofday()
+SELECT * FROM stable_ls('$DIR')
+SELECT stable_exec('$NODE', 'DELETE FROM t')
+SELECT dblink_connect('$NODE')
+SELECT pgml.chunk('iris')
+SELECT satisfies_hash_partition('hashed'::regclass, 1, 0, 1::bigint)
 SELECT 1 ### $PID
 SELECT true::checked
 SELECT read_all(*) FROM t
@@ -112,6 +122,17 @@ func TestReadOnlySession(t *testing.T) {
 		CREATE FUNCTION definer() RETURNS void SECURITY DEFINER LANGUAGE sql AS 'DELETE FROM t';
 		CREATE FUNCTION writable() RETURNS void SET transaction_read_only = off LANGUAGE sql AS 'DELETE FROM t';
 		CREATE FUNCTION lies() RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT pg_reload_conf()';
+		CREATE FUNCTION stable_reload() RETURNS bool STABLE LANGUAGE internal AS 'pg_reload_conf';
+		CREATE FUNCTION immutable_reload() RETURNS bool IMMUTABLE LANGUAGE internal AS 'pg_reload_conf';
+		CREATE FUNCTION public.timeofday() RETURNS bool LANGUAGE internal AS 'pg_reload_conf';
+		CREATE FUNCTION stable_ls(text) RETURNS SETOF text STABLE LANGUAGE internal AS 'pg_ls_dir_1arg';
+		CREATE FUNCTION stable_exec(text, text) RETURNS text STABLE LANGUAGE c AS 'dblink.so', 'dblink_exec';
+		ALTER FUNCTION dblink_connect(text) IMMUTABLE;
+		CREATE FUNCTION pgml.chunk(text) RETURNS text STABLE LANGUAGE c AS '$libdir/dblink', 'dblink_connect';
+		CREATE FUNCTION locking_hash(bigint, bigint) RETURNS bigint IMMUTABLE LANGUAGE internal AS 'pg_advisory_lock_int8';
+		CREATE OPERATOR CLASS locking FOR TYPE bigint USING hash AS OPERATOR 1 =, FUNCTION 2 locking_hash(bigint, bigint);
+		CREATE TABLE hashed (a bigint) PARTITION BY HASH (a locking);
+		CREATE FUNCTION my_lower(text) RETURNS text IMMUTABLE LANGUAGE internal AS 'lower';
 		CREATE OPERATOR ### (FUNCTION = pg_try_advisory_lock, LEFTARG = int, RIGHTARG = int);
 		CREATE DOMAIN checked AS bool CHECK (VALUE = pg_reload_conf());
 		CREATE AGGREGATE read_all(*) (SFUNC = pg_read_file, STYPE = text, INITCOND = '$DIR/absent');
@@ -136,6 +157,7 @@ func TestReadOnlySession(t *testing.T) {
 	}
 	n.Run("ROLLBACK PREPARED 'other'")
 	c.Want("SELECT a, random() < 1, pg_table_size('t') >= 0, CASE WHEN a = 2 THEN nextval('s') > 0 ELSE true END FROM t", "1|t|t|t")
+	c.Want("SELECT my_lower('A'), urlencode('a b')", "a|a+b")
 	c.Run("EXPLAIN INSERT INTO t DEFAULT VALUES; BEGIN; LOCK t IN ACCESS SHARE MODE; DECLARE k CURSOR FOR TABLE t; FETCH k; COPY t TO STDOUT; COMMIT")
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
 		t.Errorf("files were written: %v, %v", files, err)
@@ -165,6 +187,14 @@ func TestReadOnlySweep(t *testing.T) {
 	}
 	if len(unknown) > 0 {
 		t.Errorf("harmless.txt lists what is no volatile native function: %v", unknown)
+	}
+	for row := range strings.SplitSeq(s.Run(`SELECT proname, prosrc, coalesce(probin, ''), prolang FROM pg_proc
+		WHERE oid >= 16384 AND prolang IN (12, 13) AND prokind <> 'a' AND provolatile <> 'v'`), "\n") {
+		v := strings.Split(row, "|")
+		f := &function.Func{OID: types.FirstUser, Name: v[0], Source: v[1], Library: v[2], Language: types.FactOID(v[3]), Volatility: function.Stable}
+		if !readonly.Allows(f) {
+			t.Errorf("%s is not volatile, but refused", row)
+		}
 	}
 	c, byType, refusals := nodetest.Connect(t, readOnlyURL(s.Node)+"&statement_timeout=2s"), map[string]string{}, 0
 	for _, r := range s.routines(native) {

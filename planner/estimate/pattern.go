@@ -3,6 +3,7 @@ package estimate
 import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -62,7 +63,7 @@ func matches(env *function.Env, n *expr.Call, values *vector.Vector, rows int,
 	call := &function.Call{Func: n.Func, Args: []*types.Type{n.Args[0].Type(), n.Args[1].Type()}, Return: n.T, Mod: -1,
 		Collation: n.C, Env: env}
 	out := vector.New(types.BoolType, rows)
-	if n.Func.Impl.Eval(call, []*vector.Vector{values, pattern}, vector.Sequence(nil, rows), out) != nil {
+	if readonly.Guard(n.Func, env).Impl.Eval(call, []*vector.Vector{values, pattern}, vector.Sequence(nil, rows), out) != nil {
 		return nil, false
 	}
 	return vector.Of[bool](out), true

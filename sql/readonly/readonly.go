@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -55,16 +56,23 @@ func Key(f *function.Func) string {
 
 const languageC = 13
 
-// Allows reports whether a read-only session may call a function. One with a body may be called, since the same rules apply
-// within it.
+// hasKernel is false for a function with a body, which may be called because the same rules apply within it.
+func hasKernel(f *function.Func) bool { return !f.HasBody() || f.Language == languageC }
+
+// declaredHarmless judges a native function by its declaration.
+func declaredHarmless(f *function.Func) bool {
+	return f.Volatility != function.Volatile || Harmless()[Key(f)]
+}
+
+// Allows reports whether a read-only session may call a function.
 func Allows(f *function.Func) bool {
-	return f.Volatility != function.Volatile || f.HasBody() && f.Language != languageC || Harmless()[Key(f)]
+	return !hasKernel(f) || declaredHarmless(f) && (f.OID < types.FirstUser || kernelHarmless(f))
 }
 
 // Guard returns f, or a copy that fails when it is called if the session may not call it. So EXPLAIN works, and so does a
 // branch of CASE that is not taken.
 func Guard(f *function.Func, env *function.Env) *function.Func {
-	if f.Volatility != function.Volatile || !On(env) || Allows(f) {
+	if f.OID < types.FirstUser && f.Volatility != function.Volatile || !hasKernel(f) || !On(env) || Allows(f) {
 		return f
 	}
 	refused, action := *f, "execute "+f.Name+"()"

@@ -5,6 +5,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
+	"datapunk/sql/readonly"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -85,7 +86,7 @@ func partitionHash(c *function.Call, table types.OID, args []*vector.Vector, i i
 		if f.Impl == nil {
 			err = c.Env.Routines.Call(call, with, 0, hash)
 		} else {
-			err = f.Impl.Eval(call, with, []int32{0}, hash)
+			err = readonly.Guard(f, c.Env).Impl.Eval(call, with, []int32{0}, hash)
 		}
 		if err != nil {
 			return 0, err
