@@ -144,7 +144,8 @@ func (c *caller) welcome(application string) {
 }
 
 // watch cancels the statements of clients that have gone, which would keep their locks
-// until they have something to send.
+// until they have something to send. A close behind unread messages is ignored on purpose: a client may send Terminate without
+// waiting for its writes, which PostgreSQL completes by default.
 func (s *service) watch(ctx context.Context) {
 	for pause := watchEvery; clock.Sleep(ctx, s.clock, pause) == nil; {
 		var busy []*entry
