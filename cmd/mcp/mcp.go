@@ -19,7 +19,7 @@ type Options struct {
 	Config   *pgconn.Config
 	Write    bool // offer the tools that write
 	MaxRows  int
-	MaxBytes int // of the rows and notices, as JSON
+	MaxBytes int // of the whole reply; at least MinBytes
 	MaxValue int // bytes
 	Timeout  time.Duration
 }
@@ -40,11 +40,25 @@ func NewServer(o Options) *sdk.Server {
 	s := &server{Options: o, sessions: make(chan struct{}, maxSessions)}
 	s.Server = sdk.NewServer(&sdk.Implementation{Name: "datapunk", Title: "Datapunk", Version: version.Number},
 		&sdk.ServerOptions{Instructions: instructions, Capabilities: &sdk.ServerCapabilities{}})
+	s.AddReceivingMiddleware(s.capErrors)
 	s.addReadingTools()
 	if o.Write {
 		s.addWritingTools()
 	}
 	return s.Server
+}
+
+// capErrors cuts the text of a failed call to MaxBytes. That includes the SDK's errors, which quote invalid arguments.
+func (s *server) capErrors(next sdk.MethodHandler) sdk.MethodHandler {
+	return func(ctx context.Context, method string, request sdk.Request) (sdk.Result, error) {
+		reply, err := next(ctx, method, request)
+		if r, ok := reply.(*sdk.CallToolResult); ok && r != nil && r.IsError && len(r.Content) == 1 {
+			if content, ok := r.Content[0].(*sdk.TextContent); ok {
+				content.Text = cutToFit(content.Text, s.MaxBytes-reservedBytes)
+			}
+		}
+		return reply, err
+	}
 }
 
 // Serve answers on standard output until standard input or ctx ends.

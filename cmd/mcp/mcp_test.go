@@ -112,7 +112,7 @@ func TestLimits(t *testing.T) {
 		t.Error(text)
 	}
 	c.sql("query", "SELECT generate_series(1, 1e15::bigint)", `["100"]]`, "first 100 rows", "--max-rows")
-	c.sql("query", "SELECT repeat('x', 200) FROM generate_series(1, 100)", "first 48 rows", "--max-bytes")
+	c.sql("query", "SELECT repeat('x', 200) FROM generate_series(1, 100)", "first 21 rows", "--max-bytes")
 	c.sql("query", "SELECT repeat('€', 1000)", `"`+strings.Repeat("€", 66)+`…[3000 bytes]"`, "--max-value")
 	c.sql("query", "SELECT repeat('x', 33 << 20)", "failed: a row exceeds 32 MB")
 	c.sql("query", "DO 'BEGIN FOR i IN 1..25 LOOP RAISE NOTICE ''%'', i; END LOOP; END'", "NOTICE: 20", "5 notices are not shown")
@@ -136,6 +136,31 @@ func TestLimits(t *testing.T) {
 	n.Want("SELECT count(*) FROM t", "5000")
 	c.sql("execute", "SELECT pg_terminate_backend(pg_backend_pid())", "failed: ")
 	c.sql("query", "SELECT 1", `[["1"]]`)
+}
+
+func TestReplySize(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t)
+	n.Run(`CREATE FUNCTION loud() RETURNS text LANGUAGE plpgsql AS $$BEGIN RAISE NOTICE '%', repeat('"', 20); RETURN 'x'; END$$`)
+	for _, limit := range []int{mcp.MinBytes, 10000} {
+		c := connect(t, n.URL("postgres", "postgres"), func(o *mcp.Options) { o.Write, o.MaxRows, o.MaxBytes, o.MaxValue = true, 1e6, limit, 10 })
+		for _, sql := range []any{
+			"SELECT generate_series(1, 5000)",
+			`SELECT repeat('"<\', 100), NULL, loud() FROM generate_series(1, 5000)`,
+			"SELECT " + strings.Repeat("1 AS a_long_name_of_a_column, ", 1000) + "1",
+			"DO $$BEGIN RAISE '%', repeat('<', 5000) USING DETAIL = repeat('<', 5000); END$$",
+			[]string{strings.Repeat("x", 20000)},
+		} {
+			for _, tool := range []string{"query", "execute"} {
+				r, err := c.CallTool(t.Context(), &sdk.CallToolParams{Name: tool, Arguments: map[string]any{"sql": sql}})
+				nodetest.Must(t, err)
+				reply, err := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": strings.Repeat("1", 36), "result": r})
+				if nodetest.Must(t, err); len(reply) > limit || !strings.Contains(string(reply), "--max-bytes") && !r.IsError {
+					t.Errorf("%s with a limit of %d: %d bytes: %.300s", tool, limit, len(reply), reply)
+				}
+			}
+		}
+	}
 }
 
 func TestBranches(t *testing.T) {

@@ -22,6 +22,12 @@ type result struct {
 
 const maxNotices = 20
 
+// reservedBytes of a reply are for its envelope, the status and the notes on what is missing.
+const reservedBytes = 1200
+
+// MinBytes is the lowest value of Options.MaxBytes.
+const MinBytes = 2000
+
 // collector keeps as much of a server's answer as the limits allow.
 type collector struct {
 	result
@@ -71,8 +77,13 @@ func (c *collector) startRows(fields []pgproto3.FieldDescription) {
 	for _, f := range fields {
 		c.Columns = append(c.Columns, string(f.Name))
 	}
-	c.rowBytes = jsonSize(c.Columns)
+	if c.rowBytes = replySize(c.Columns); c.rowBytes+c.noticeBytes > c.budget() {
+		c.Columns, c.rowBytes, c.full = nil, 0, "--max-bytes"
+	}
 }
+
+// budget returns the bytes for columns, rows and notices.
+func (c *collector) budget() int { return c.limits.MaxBytes - reservedBytes }
 
 func (c *collector) addRow(values [][]byte) {
 	if c.full == "" && len(c.Rows) == c.limits.MaxRows {
@@ -87,7 +98,7 @@ func (c *collector) addRow(values [][]byte) {
 			row[i], cutValues = new(cut(v, c.limits.MaxValue)), cutValues || len(v) > c.limits.MaxValue
 		}
 	}
-	if c.rowBytes += jsonSize(row); c.rowBytes+c.noticeBytes > c.limits.MaxBytes {
+	if c.rowBytes += replySize(row); c.rowBytes+c.noticeBytes > c.budget() {
 		c.full = "--max-bytes"
 		return
 	}
@@ -97,8 +108,8 @@ func (c *collector) addRow(values [][]byte) {
 // addNotice leaves at least half of the bytes to rows.
 func (c *collector) addNotice(text string) {
 	text = cut(text, c.limits.MaxValue)
-	size := c.noticeBytes + jsonSize(text)
-	if len(c.Notices) == maxNotices || size > min(c.limits.MaxBytes/2, c.limits.MaxBytes-c.rowBytes) {
+	size := c.noticeBytes + replySize(text)
+	if len(c.Notices) == maxNotices || size > min(c.budget()/2, c.budget()-c.rowBytes) {
 		c.omittedNotices++
 		return
 	}
@@ -139,8 +150,23 @@ func cut[T string | []byte](value T, limit int) string {
 	return fmt.Sprintf("%s…[%d bytes]", strings.ToValidUTF8(string(value[:limit]), ""), len(value))
 }
 
-// jsonSize includes a comma.
-func jsonSize(value any) int {
+// cutToFit cuts a text so that it has at most limit bytes as JSON.
+func cutToFit(text string, limit int) string {
+	keep := len(text)
+	for len(marshal(cut(text, keep))) > limit && keep > 0 {
+		keep = min(keep*9/10, limit)
+	}
+	return cut(text, keep)
+}
+
+// replySize returns what a value adds to a reply, which has it as structured content, and again as JSON within a string. The
+// quotes of that string stand for the two commas.
+func replySize(value any) int {
+	text := marshal(value)
+	return len(text) + len(marshal(text))
+}
+
+func marshal(value any) string {
 	text, _ := json.Marshal(value) // strings cannot fail
-	return len(text) + 1
+	return string(text)
 }
