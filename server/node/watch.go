@@ -25,6 +25,7 @@ const watchEvery, watchSpacing = 50 * time.Millisecond, 200 * time.Microsecond
 type caller struct {
 	*Node
 	service  *service // from its authentication on
+	entry    *entry   // of its session, once that is open
 	conn     net.Conn
 	via      via
 	verified types.OID // the role that an HTTP route has authenticated, or 0
@@ -105,6 +106,7 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 		s.Balanced()
 	}
 	own := c.service.find(s.PID())
+	c.entry = own
 	if c.key != (cancelKey{}) { // the client has the leader's, and stays since it asks what this node is
 		s.Probed(!c.beyondProbe)
 		c.keyed(c.key, func() { c.service.engine.Cancel(s.PID()) })
@@ -143,17 +145,26 @@ func (c *caller) welcome(application string) {
 	c.say("authentication", text)
 }
 
+var _ pgwire.DisconnectWatcher = (*caller)(nil)
+
+// StopWatching exempts the session from watch.
+func (c *caller) StopWatching() {
+	c.service.mu.Lock()
+	defer c.service.mu.Unlock()
+	c.entry.conn = nil
+}
+
 // watch cancels the statements of clients that have gone, which would keep their locks
 // until they have something to send. A close behind unread messages is ignored on purpose: a client may send Terminate without
 // waiting for its writes, which PostgreSQL completes by default.
 func (s *service) watch(ctx context.Context) {
 	for pause := watchEvery; clock.Sleep(ctx, s.clock, pause) == nil; {
-		var busy []*entry
+		var busy []entry
 		s.mu.Lock()
 		pause = watchEvery + time.Duration(len(s.mu.sessions))*watchSpacing
 		for _, e := range s.mu.sessions {
 			if e.conn != nil && e.session.Busy() {
-				busy = append(busy, e)
+				busy = append(busy, *e)
 			}
 		}
 		s.mu.Unlock()

@@ -8,6 +8,7 @@ package pgwire
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -95,6 +96,12 @@ type Backend interface {
 	Other(c net.Conn, code uint32) bool
 	// HTTP answers a connection that begins with a request.
 	HTTP(c net.Conn, in io.Reader)
+}
+
+// DisconnectWatcher is a Backend that cancels the statement of a client that has gone.
+type DisconnectWatcher interface {
+	// StopWatching is called when the client's Terminate is in the read buffer. The statements before it run to completion.
+	StopWatching()
 }
 
 // Client is who wants a session.
@@ -227,6 +234,11 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		}
 		if kind == 'X' {
 			return nil
+		}
+		if unread, _ := conn.in.Peek(conn.in.Buffered()); bytes.HasSuffix(unread, []byte("X\x00\x00\x00\x04")) {
+			if w, ok := backend.(DisconnectWatcher); ok {
+				w.StopWatching()
+			}
 		}
 		conn.answer, conn.resumed = answer{skip: conn.resumed}, Sent{}
 		if err = conn.dispatch(ctx, kind, body); conn.moved != nil {
