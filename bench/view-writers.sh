@@ -32,8 +32,8 @@ measure() {
 for load in plain sleeping; do
   for _ in $(seq "${ROUNDS:-3}"); do
     echo "$(measure "$pg_port" $load) $(measure "$dp_port" $load)"
-  done | awk '{ print $3 / $1, $0 }' | sort -g | awk -v load=$load '{ row[NR] = $0 } END { $0 = row[int((NR + 1) / 2)]
-    printf "%-8s  PostgreSQL %.0f tps, %.0f us of CPU; Datapunk %.0f tps, %.0f us of CPU; ratio %.2f\n", load, $2, $3, $4, $5, $1 }'
+  done | awk '{ print $3 / $1, $0 }' | sort -g | awk -v name=$load '{ row[NR] = $0 } END { $0 = row[int((NR + 1) / 2)]
+    printf "%-8s  PostgreSQL %.0f tps, %.0f us of CPU; Datapunk %.0f tps, %.0f us of CPU; ratio %.2f\n", name, $2, $3, $4, $5, $1 }'
 done
 for port in "$pg_port" "$dp_port"; do
   [ -z "$(sql "$port" -Atc "($query EXCEPT TABLE total) UNION ALL (TABLE total EXCEPT $query)")" ] || { echo "the sums of $(name "$port") are wrong"; exit 1; }
