@@ -18,6 +18,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"datapunk/internal/platform"
 	"datapunk/kv/disk/unsynced"
 	"datapunk/kv/store"
 	"datapunk/server/config"
@@ -92,7 +93,7 @@ func (t *throwaway) run(c *child) (err error) {
 		}
 	}()
 	removeAbandoned()
-	ballast := make([]byte, ballastBytes)
+	ballast := platform.Ballast(ballastBytes)
 	defer runtime.KeepAlive(ballast)
 	n, err := t.start()
 	if err != nil {

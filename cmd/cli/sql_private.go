@@ -82,7 +82,7 @@ func (p *privateNode) run(ctx context.Context, s *shell.Shell) error {
 		defer file.Close()
 		p.Log = file
 	}
-	ballast := make([]byte, ballastBytes)
+	ballast := platform.Ballast(ballastBytes)
 	defer runtime.KeepAlive(ballast)
 	n, err := p.start(context.WithoutCancel(ctx))
 	if err != nil {

@@ -119,7 +119,7 @@ func start(args []string) error {
 	setProcessors(runtime.GOMAXPROCS(0))
 	// A small heap is collected many times a second, and while that runs every pointer costs more to
 	// write. This part of it counts for the pace but takes no memory, since nobody touches it.
-	ballast := make([]byte, ballastBytes)
+	ballast := platform.Ballast(ballastBytes)
 	defer runtime.KeepAlive(ballast)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
