@@ -63,9 +63,10 @@ type service struct {
 
 // entry is a session and its cancel key.
 type entry struct {
-	session *session.Session
-	secret  uint32
-	conn    syscall.RawConn // of the client, or nil
+	session   *session.Session
+	secret    uint32
+	conn      syscall.RawConn // of the client, or nil
+	abandoned func() bool     // see pgwire.DisconnectWatcher
 }
 
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.

@@ -147,11 +147,11 @@ func (c *caller) welcome(application string) {
 
 var _ pgwire.DisconnectWatcher = (*caller)(nil)
 
-// StopWatching exempts the session from watch.
-func (c *caller) StopWatching() {
+// Watch includes the session in watch.
+func (c *caller) Watch(abandoned func() bool) {
 	c.service.mu.Lock()
 	defer c.service.mu.Unlock()
-	c.entry.conn = nil
+	c.entry.abandoned = abandoned
 }
 
 // watch cancels the statements of clients that have gone, which would keep their locks
@@ -163,13 +163,13 @@ func (s *service) watch(ctx context.Context) {
 		s.mu.Lock()
 		pause = watchEvery + time.Duration(len(s.mu.sessions))*watchSpacing
 		for _, e := range s.mu.sessions {
-			if e.conn != nil && e.session.Busy() {
+			if e.conn != nil && e.abandoned != nil && e.session.Busy() {
 				busy = append(busy, *e)
 			}
 		}
 		s.mu.Unlock()
 		for _, e := range busy {
-			if platform.PeerGone(e.conn) {
+			if platform.PeerGone(e.conn) && e.abandoned() {
 				e.session.Interrupt(&pgerr.Error{Severity: "FATAL", Code: pgerr.ConnectionFailure, Message: "connection to client lost"})
 			}
 		}

@@ -125,6 +125,8 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		c.net.Close()
 	})
 	if stays = c.moved == nil && c.probes(far, &m); !stays {
+		c.reading.Lock()
+		defer c.reading.Unlock()
 		if _, err := c.in.WriteTo(far.link); err != nil && !isTimeout(err) { // the other goroutine may have last words
 			_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
 			_ = far.link.SetReadDeadline(time.Now().Add(lastWords))

@@ -8,7 +8,6 @@ package pgwire
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -98,12 +97,6 @@ type Backend interface {
 	HTTP(c net.Conn, in io.Reader)
 }
 
-// DisconnectWatcher is a Backend that cancels the statement of a client that has gone.
-type DisconnectWatcher interface {
-	// StopWatching is called when the client's Terminate is in the read buffer. The statements before it run to completion.
-	StopWatching()
-}
-
 // Client is who wants a session.
 type Client struct {
 	Conn           net.Conn
@@ -145,7 +138,8 @@ type Conn struct {
 	dismissed      bool             // the client has been sent a FATAL error
 	midway         bool             // the client has spoken since the last ReadyForQuery, so it does not count as idle
 	in             *bufio.Reader
-	length         [4]byte // of message
+	reading        sync.Mutex // guards in while the session is open
+	length         [4]byte    // of message
 	message        []byte
 	refused        error    // why the last message was read without being kept, or nil
 	values         [][]byte // of the Bind at hand, within message
@@ -206,6 +200,9 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	c.SetReadDeadline(time.Time{})
 	closeSession := sync.OnceFunc(conn.session.Close)
 	defer closeSession()
+	if w, ok := backend.(DisconnectWatcher); ok {
+		w.Watch(conn.abandoned)
+	}
 	if err := conn.initSession(ctx); err != nil {
 		conn.fail(err)
 		conn.flush()
@@ -234,11 +231,6 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		}
 		if kind == 'X' {
 			return nil
-		}
-		if unread, _ := conn.in.Peek(conn.in.Buffered()); bytes.HasSuffix(unread, []byte("X\x00\x00\x00\x04")) {
-			if w, ok := backend.(DisconnectWatcher); ok {
-				w.StopWatching()
-			}
 		}
 		conn.answer, conn.resumed = answer{skip: conn.resumed}, Sent{}
 		if err = conn.dispatch(ctx, kind, body); conn.moved != nil {
@@ -313,7 +305,7 @@ func (c *Conn) listen(idle time.Time) error {
 			}
 			continue
 		}
-		_, err := c.in.Peek(1)
+		err := c.awaitInput()
 		woken := c.session.Silent(false)
 		if woken { // as for a termination, by both deadlines
 			c.net.SetReadDeadline(idle)
@@ -376,6 +368,8 @@ func (c *Conn) fill(b []byte) error {
 // readUpTo reads one message of limited length. Memory grows with what has come, not
 // with what the length promises.
 func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
+	c.reading.Lock()
+	defer c.reading.Unlock()
 	kind, err := c.in.ReadByte()
 	if err != nil {
 		return 0, nil, err

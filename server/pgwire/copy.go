@@ -62,7 +62,7 @@ func (s *copyIn) Next() ([]byte, error) {
 		defer s.conn.waits.Begin(wait.ClientRead).End()
 	}
 	for {
-		if _, err := s.conn.in.Peek(1); err != nil && s.conn.interrupted.Load() {
+		if err := s.conn.awaitInput(); err != nil && s.conn.interrupted.Load() {
 			return nil, errInterrupted
 		}
 		kind, body, err := s.conn.read()
