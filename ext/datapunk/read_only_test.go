@@ -169,6 +169,20 @@ func TestReadOnlySession(t *testing.T) {
 	n.Fails("ALTER DATABASE postgres SET datapunk.read_only = on", "datapunk.read_only")
 }
 
+// The planner estimates an operator with matchingsel by calling it on the column's statistics, also for EXPLAIN.
+func TestReadOnlyEstimate(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t)
+	n.Run(`CREATE FUNCTION locks(int, int) RETURNS bool IMMUTABLE LANGUAGE internal AS 'pg_try_advisory_lock_int4';
+		CREATE OPERATOR ### (FUNCTION = locks, LEFTARG = int, RIGHTARG = int, RESTRICT = matchingsel);
+		CREATE TABLE t AS SELECT 1 AS a FROM generate_series(1, 100); ANALYZE t`)
+	const plan, locks = "EXPLAIN SELECT FROM t WHERE a ### 2", "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'"
+	nodetest.Connect(t, readOnlyURL(n)).Run(plan)
+	n.Want(locks, "0")
+	n.Run(plan) // other sessions do call it
+	n.Want(locks, "1")
+}
+
 // TestReadOnlySweep calls all volatile native routines in a read-only session. Only the listed ones may run, and all views must work.
 func TestReadOnlySweep(t *testing.T) {
 	testsize.Slow(t)
