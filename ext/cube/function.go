@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -150,8 +151,8 @@ func (c box) enlarge(by float64, least int) box {
 	low, high := make([]float64, n), make([]float64, n)
 	for d := range n {
 		x, y := c.at(d)
-		if x, y = x-by, y+by; x > y {
-			x = (x + y) / 2
+		if x, y = fmath.Result(x-by, x, by), fmath.Result(y+by, y, by); x > y {
+			x = fmath.Result(x+y, x, y) / 2
 			y = x
 		}
 		low[d], high[d] = x, y
@@ -208,7 +209,8 @@ func coordinates(t function.Table) {
 		}
 		size := 1.0
 		for d := range c.a {
-			size *= math.Abs(c.b[d] - c.a[d])
+			side := math.Abs(c.b[d] - c.a[d])
+			size = fmath.Result(size*side, size, side)
 		}
 		return size
 	})
@@ -246,7 +248,7 @@ func relations(t function.Table) {
 				low, high := a.at(d)
 				switch x, y := b.at(d); {
 				case high <= x:
-					sum = add(sum, x-high)
+					sum = add(sum, fmath.Result(x-high, x, high))
 				case low > y:
 					sum = add(sum, low-y)
 				}

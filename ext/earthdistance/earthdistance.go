@@ -30,5 +30,8 @@ func distance(a, b []byte) float64 {
 		across = 2*math.Pi - across
 	}
 	up, side := math.Sin(math.Abs(x-y)/2), math.Sin(across/2)
-	return 2 * radius * math.Asin(math.Min(math.Sqrt(up*up+math.Cos(x)*math.Cos(y)*side*side), 1))
+	if sine := math.Sqrt(up*up + math.Cos(x)*math.Cos(y)*side*side); !math.IsNaN(sine) {
+		return 2 * radius * math.Asin(min(sine, 1))
+	}
+	return math.NaN() // the same bits on all processors
 }

@@ -35,6 +35,14 @@ func NaNOf[T float32 | float64](x, y T) T {
 	return T(math.Float64frombits(0xfff8 << 48))
 }
 
+// Result returns r, the result of one operation on x and y. If it is NaN, it gets the bits that it has on x86-64.
+func Result(r, x, y float64) float64 {
+	if r != r {
+		return NaNOf(x, y) + 0 // the addition makes a signalling NaN quiet, as the operation did
+	}
+	return r
+}
+
 // MinNormal is the smallest float64 with all digits.
 const MinNormal = 0x1p-1022
 

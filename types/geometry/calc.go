@@ -3,6 +3,7 @@ package geometry
 import (
 	"math"
 
+	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 )
 
@@ -27,7 +28,7 @@ func (c *Calc) underflow() {
 func isInf(f float64) bool { return math.IsInf(f, 0) }
 
 func (c *Calc) add(a, b float64) float64 {
-	r := a + b
+	r := fmath.Result(a+b, a, b)
 	if isInf(r) && !isInf(a) && !isInf(b) {
 		c.overflow()
 	}
@@ -37,7 +38,7 @@ func (c *Calc) add(a, b float64) float64 {
 func (c *Calc) sub(a, b float64) float64 { return c.add(a, -b) }
 
 func (c *Calc) mul(a, b float64) float64 {
-	r := a * b
+	r := fmath.Result(a*b, a, b)
 	switch {
 	case isInf(r) && !isInf(a) && !isInf(b):
 		c.overflow()
@@ -48,7 +49,7 @@ func (c *Calc) mul(a, b float64) float64 {
 }
 
 func (c *Calc) div(a, b float64) float64 {
-	r := a / b
+	r := fmath.Result(a/b, a, b)
 	switch {
 	case b == 0 && a == a:
 		c.fail(pgerr.DivisionByZero, "division by zero")

@@ -16,9 +16,19 @@ func (b Box) Empty() bool { return b.Min.X > b.Max.X }
 
 // Add extends the box to a position.
 func (b *Box) Add(c Coord) {
-	b.Min = Coord{min(b.Min.X, c.X), min(b.Min.Y, c.Y), min(b.Min.Z, c.Z), min(b.Min.M, c.M)}
-	b.Max = Coord{max(b.Max.X, c.X), max(b.Max.Y, c.Y), max(b.Max.Z, c.Z), max(b.Max.M, c.M)}
+	b.Min = Coord{lower(b.Min.X, c.X), lower(b.Min.Y, c.Y), lower(b.Min.Z, c.Z), lower(b.Min.M, c.M)}
+	b.Max = Coord{upper(b.Max.X, c.X), upper(b.Max.Y, c.Y), upper(b.Max.Z, c.Z), upper(b.Max.M, c.M)}
 }
+
+// lower and upper are min and max as on x86-64, where a NaN takes on the bits of both operands. Stored forms and keys contain boxes.
+func lower(x, y float64) float64 {
+	if m := min(x, y); m == m {
+		return m
+	}
+	return math.Float64frombits(math.Float64bits(x) | math.Float64bits(y))
+}
+
+func upper(x, y float64) float64 { return -lower(-x, -y) }
 
 // Union returns the box around two.
 func (b Box) Union(o Box) Box {
