@@ -119,6 +119,8 @@ type Former struct {
 	Before  *Former
 	// Copied says that the next storage began with the last rows of this one, in versions that every snapshot sees.
 	Copied bool
+	// Indexes has, if Copied, the storages in which the entries of the table's indexes were.
+	Indexes map[types.OID]uint32
 }
 
 // At is the table as a snapshot must read it: where its rows were at that time, in no
@@ -151,6 +153,15 @@ func (r *Relation) CopiedSince(snapshot uint64) (storages []uint32) {
 		storages = append([]uint32{b.Storage}, storages...)
 	}
 	return storages
+}
+
+// EntriesAt returns the storage that had an index's entries at a snapshot, if the table was copied since, and otherwise 0.
+func (r *Relation) EntriesAt(index types.OID, snapshot uint64) (storage uint32) {
+	b := r.Before
+	for range r.CopiedSince(snapshot) {
+		storage, b = b.Indexes[index], b.Before
+	}
+	return storage
 }
 
 // Column is one attribute. Its number is its place in Relation.Columns, from 1.

@@ -87,7 +87,7 @@ func (w *tableWriter) claimKey(x *table.Index, key []byte, arbiter bool) (*confl
 		case err != nil:
 			return nil, err
 		case lock && !latest.Found:
-			return nil, w.checkHidden(key, latest)
+			return nil, w.checkHidden(x, key, latest)
 		case !latest.Found:
 			lock = true
 			continue
@@ -128,9 +128,14 @@ func (w *tableWriter) claimKey(x *table.Index, key []byte, arbiter bool) (*confl
 // checkHidden returns a serialization failure if a unique key is free only because another transaction has deleted it
 // after this transaction's snapshot was taken. A new row under that key would hide the old one, which the snapshot must
 // still see. Incrementally maintained views have their own check.
-func (w *tableWriter) checkHidden(key []byte, latest kv.Latest) error {
+func (w *tableWriter) checkHidden(x *table.Index, key []byte, latest kv.Latest) error {
 	env := w.env
-	if env.ReadCommitted || latest.Own || w.Table.Desc.Kind == desc.MatView || !env.View.Changed(latest) {
+	if env.ReadCommitted || latest.Own || w.Table.Desc.Kind == desc.MatView {
+		return nil
+	}
+	if former := w.Table.Desc.EntriesAt(x.Desc.OID, uint64(env.View.Snapshot())); former != 0 { // compression copies no deletions
+		key = append(kv.StoragePrefix(nil, kv.StorageID(former)), key[kv.StorageLen:]...)
+	} else if !env.View.Changed(latest) {
 		return nil
 	}
 	_, found, err := env.View.Get(env.Context, key)

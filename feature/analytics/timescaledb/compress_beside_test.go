@@ -59,6 +59,37 @@ func TestWritesAcrossCompression(t *testing.T) {
 	}
 }
 
+// A snapshot that still has a deleted row must not get a second one with its key.
+func TestDeletedKeyAcrossCompression(t *testing.T) {
+	testsize.Slow(t)
+	n, c := start(t)
+	old := n.As("postgres")
+	old.Run("SET timezone = 'UTC'")
+	const insert = "INSERT INTO m VALUES ('2024-01-05 00:00:50', 2, 0)"
+	for _, key := range chunkKeys {
+		for _, before := range []string{"SELECT", compressAll} {
+			for _, rewrites := range []string{"SELECT", compressAll, compressAll + "; DELETE FROM m WHERE v = 52; SELECT decompress_chunk('m_p20240104')"} {
+				oneChunk(c, key)
+				c.Run("DELETE FROM m WHERE v = 48")
+				c.Run(before)
+				old.Want("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM m", "99")
+				c.Run("DELETE FROM m WHERE v = 50")
+				for sql := range strings.SplitSeq(rewrites, ";") {
+					c.Run(sql)
+				}
+				for _, sql := range []string{insert, insert + " ON CONFLICT DO NOTHING", "UPDATE m SET ts = ts + '4 s' WHERE v = 46"} {
+					old.Fails("SAVEPOINT s; "+sql, "could not serialize")
+					old.Run("ROLLBACK TO s")
+				}
+				// These keys are free in the snapshot too.
+				old.Run("DELETE FROM m WHERE v = 4; INSERT INTO m VALUES ('2024-01-05 00:00:04', 0, 0), ('2024-01-05 00:00:48', 0, 0)")
+				old.Want("SELECT count(*), count(DISTINCT (ts, k)) FROM m", "100|100")
+				old.Run("COMMIT;" + insert)
+			}
+		}
+	}
+}
+
 func TestWriteSkewAcrossCompression(t *testing.T) {
 	testsize.Slow(t)
 	n, c := start(t)
