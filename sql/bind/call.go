@@ -68,7 +68,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		}
 		args, argNames = append(args, e), append(argNames, name)
 	}
-	return b.callWith(s, n, args, argNames, before)
+	return b.callWith(s, n, args, b.argumentNames(s, parts, args, argNames, n), before)
 }
 
 // mark tells what was noted before the arguments of a call were bound, so that the call knows what they contain.
@@ -123,7 +123,7 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 		return b.Coerce(args[0], t, -1, types.Explicit, n.Location)
 	}
 	written := args
-	args, declared, variadic, err := b.arrange(fn, fit, args, n)
+	args, declared, variadic, err := b.arrange(fn, fit, args, argNames, n)
 	if err != nil {
 		return nil, err
 	}

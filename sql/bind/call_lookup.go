@@ -272,20 +272,15 @@ func distinct(all []*function.Func, list []candidate) []candidate {
 }
 
 // arrange puts the arguments in the order of the parameters and adds defaults.
-func (b *Binder) arrange(fn *function.Func, c candidate, args []expr.Expr, n *pg.FuncCall) ([]expr.Expr, []*types.Type, bool, error) {
+func (b *Binder) arrange(fn *function.Func, c candidate, args []expr.Expr, argNames []string, n *pg.FuncCall) ([]expr.Expr, []*types.Type, bool, error) {
 	declared := c.args
 	if c.order != nil || c.fill > 0 {
 		given := make([]expr.Expr, len(fn.Args))
 		if c.order == nil {
 			copy(given, args)
 		} else {
-			for i, a := range c.order {
-				for p := range fn.Args {
-					if given[p] == nil && fn.Args[p] == c.args[i] && b.paramIs(fn, p, c, i, n) {
-						given[p] = args[a]
-						break
-					}
-				}
+			for i, p := range notation(fn, argNames).Places {
+				given[p] = args[i]
 			}
 		}
 		for p := range given {
@@ -301,16 +296,6 @@ func (b *Binder) arrange(fn *function.Func, c candidate, args []expr.Expr, n *pg
 		args, declared = given, fn.Args
 	}
 	return args, declared, n.FuncVariadic, nil
-}
-
-// paramIs tells whether the i-th given argument of named notation belongs to
-// parameter p.
-func (rs *overloadResolver) paramIs(fn *function.Func, p int, c candidate, i int, n *pg.FuncCall) bool {
-	a := c.order[i]
-	if named := n.Args[a].GetNamedArgExpr(); named != nil {
-		return inputNamed(fn, named.Name) == p
-	}
-	return a == p
 }
 
 // gather makes an array of the spread arguments of a variadic function.

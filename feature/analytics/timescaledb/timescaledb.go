@@ -49,6 +49,7 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
+	bind.RegisterArgumentNamer("alter_job", nameFormerArguments)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration + importMigration},
 		Settings:   []ext.Setting{license, maxRestoreSize, restoring, defaultInterval}, Health: health, Start: newJobSlots, Utility: utilityHook})
