@@ -160,6 +160,8 @@ type Reference struct {
 	OnDrop DropRule
 	// Owned says that the object's owner has to own the relation. An Automatic one without an Installation follows ALTER TABLE OWNER.
 	Owned bool
+	// Readable lets every role that can read the whole relation dump the object. It is for a RelationOID.
+	Readable bool
 	// Writes makes the relation an output in lineage, instead of an input.
 	Writes bool
 	// FixedColumns of the relation cannot be renamed, retyped or dropped.

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -218,7 +219,7 @@ func (d *dump) add(b *batch, o *Object, r row) error {
 	if o.missingRelation() != "" {
 		return nil
 	}
-	if r.table == o.Kind.root() && !d.readsAll && !d.granted[o.identity()] && o.checkOwner(d.Session) != nil {
+	if r.table == o.Kind.root() && !d.readsAll && !d.granted[o.identity()] && !d.readsRelation(o) && o.checkOwner(d.Session) != nil {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to dump %s of another role", indefinite(o.Kind.Name)).
 			WithHint("Dump as its owner or with pg_read_all_data, or get SELECT on it through datapunk.grant_object.")
 	}
@@ -228,6 +229,14 @@ func (d *dump) add(b *batch, o *Object, r row) error {
 	}
 	b.Kind, b.Table, b.Rows = o.Kind.Name, r.Name, append(b.Rows, values)
 	return nil
+}
+
+// readsRelation reports whether the role may dump an object as a reader of its relation.
+func (d *dump) readsRelation(o *Object) bool {
+	return slices.ContainsFunc(o.Kind.Root.References, func(ref ext.Reference) bool {
+		r := d.Catalog.Relation(oidOf(o.Row[ref.Column]))
+		return ref.Readable && r != nil && privilege.ReadsAll(d.Catalog, d.Session.User().OID, r)
+	})
 }
 
 // missingRelation returns a column whose relation was dropped without the object, as earlier versions allowed.

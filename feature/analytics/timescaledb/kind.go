@@ -9,7 +9,7 @@ var objectKinds = []ext.ObjectKind{{
 	Name: "timescaledb policy", NameColumns: []string{"relation", "proc_name"}, Creator: ".add_retention_policy", Pause: pauseUserCode,
 	Work: jobWork,
 	Is:   func(r ext.Record) bool { return r["relation"] != "" },
-	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true}, checkRoutine}},
+	Root: ext.ObjectTable{Name: "_timescaledb_config.bgw_job", Owner: "owner", References: []ext.Reference{{Column: "relation", OnDrop: ext.Automatic, Owned: true, Readable: true}, checkRoutine}},
 }, {
 	Name: "timescaledb job", NameColumns: []string{"application_name", "id"}, Creator: ".add_job", Pause: pauseUserCode,
 	Work: jobWork,
