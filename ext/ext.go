@@ -69,6 +69,9 @@ type Extension struct {
 	Wrappers map[string]Wrapper
 	// Settings are what its functions ask function.Settings for. Their names have a prefix and a dot.
 	Settings []Setting
+	// CheckSetting, if not nil, may refuse a value for another name with the prefix Name, in a database that has the extension.
+	// name is in lower case. It must not run SQL, since the session may be starting.
+	CheckSetting func(s Session, name, value string) error
 	// NeedsLoad confines the hooks Planner, Statements and Audit to sessions that have loaded the library, by LOAD or a preload setting.
 	NeedsLoad bool
 

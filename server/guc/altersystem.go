@@ -53,6 +53,8 @@ func (g *Values) alterSystem(name string, value *string, source string) error {
 	if d == nil && strings.Contains(name, ".") && !strings.HasPrefix(strings.ToLower(name), "datapunk.") {
 		if err := CheckParameter(name); err != nil {
 			return err
+		} else if err := g.checkCustom(name, value); err != nil {
+			return err
 		}
 		d = &setting.Setting{Name: name, Kind: setting.String, Context: setting.User}
 	}

@@ -50,6 +50,8 @@ type Session interface {
 	CheckLevel(compat.Level) error
 	// CheckAsOf validates and normalizes datapunk.as_of.
 	CheckAsOf(d *setting.Setting, value string) (string, error)
+	// CheckCustom lets an extension refuse a value for a name that no setting has.
+	CheckCustom(name, value string) error
 	Installed(extension string) bool
 	// Loaded reports whether an extension's library is active without CREATE EXTENSION.
 	Loaded(extension string) bool
@@ -101,6 +103,9 @@ func (g *Values) SetInitial(name, value, source string) error {
 	key := strings.ToLower(name)
 	g.sources[key] = source
 	if source == FromClient {
+		if err := g.checkCustom(name, &value); err != nil {
+			return err
+		}
 		return g.set(name, value, false, true)
 	}
 	err := g.assign(name, value, false, true)
@@ -183,8 +188,18 @@ func (g *Values) Set(name, value string, local bool) error {
 		if err := checkLocale(d, value); err != nil && value != g.Setting(d.Key) {
 			return err
 		}
+	} else if err := g.checkCustom(name, &value); err != nil {
+		return err
 	}
 	return g.set(name, value, local, false)
+}
+
+// checkCustom passes a built-in setting, and a nil value.
+func (g *Values) checkCustom(name string, value *string) error {
+	if value == nil || setting.Find(name) != nil {
+		return nil
+	}
+	return g.s.CheckCustom(strings.ToLower(name), *value)
 }
 
 // set changes a setting; local lasts until the transaction's end. start is for the

@@ -188,6 +188,9 @@ func (g *Values) OverrideForPlanner(name, value string) (end func(), err error) 
 	case d == nil && !setting.Custom(name):
 		return nil, setting.Unknown(name)
 	case d == nil:
+		if err := g.checkCustom(name, &value); err != nil {
+			return nil, err
+		}
 	case d.Name == "role" || d.Name == "session_authorization" || strings.HasPrefix(d.Name, "transaction_"):
 		return nil, pgerr.Unsupported("a Set hint for parameter \"%s\"", d.Name)
 	default:

@@ -222,7 +222,7 @@ func (g *Values) CheckStored(name string, value *string) (string, error) {
 	case !g.s.Superuser() && !g.granted(name, desc.SetParameter): // it may turn out to be one that matters
 		return "", pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", name)
 	default:
-		return name, nil
+		return name, g.checkCustom(name, value)
 	}
 	if err := g.settableAtStart(d); value == nil || err != nil {
 		return d.Name, err

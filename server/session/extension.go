@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"strings"
 	"sync"
 
 	"datapunk/catalog/desc"
@@ -30,6 +31,15 @@ func (s *Session) runPart(text string, st *parser.Statement) error {
 func (s *Session) installed(extension string) bool {
 	snapshot, err := s.snapshot()
 	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil
+}
+
+// CheckCustom implements guc.Session.
+func (f facade) CheckCustom(name, value string) error {
+	prefix, _, _ := strings.Cut(name, ".")
+	if e := ext.Find(prefix); e != nil && e.CheckSetting != nil && f.s.installed(prefix) {
+		return e.CheckSetting(extSession{f.s}, name, value)
+	}
+	return nil
 }
 
 // DefineSettings makes the settings of all extensions known, once, before any session begins.

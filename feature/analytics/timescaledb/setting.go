@@ -2,6 +2,7 @@ package timescaledb
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 	"sync"
 
@@ -9,7 +10,6 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/parser"
 	"datapunk/types/datetime"
 )
 
@@ -49,18 +49,9 @@ var fixedSettings = sync.OnceValue(func() map[string][]string {
 	return settings
 })
 
-func assignmentOf(n *pg.Node) *pg.VariableSetStmt {
-	for _, set := range []*pg.VariableSetStmt{n.GetVariableSetStmt(), n.GetAlterSystemStmt().GetSetstmt(), n.GetAlterDatabaseSetStmt().GetSetstmt(), n.GetAlterRoleSetStmt().GetSetstmt()} {
-		if set.GetKind() == pg.VariableSetKind_VAR_SET_VALUE {
-			return set
-		}
-	}
-	return nil
-}
-
-// settingOf returns the one of fixedSettings that a statement sets or shows, or "".
-func settingOf(n *pg.Node) string {
-	name := strings.ToLower(assignmentOf(n).GetName() + n.GetVariableShowStmt().GetName())
+// shownSetting returns the one of fixedSettings that a statement shows, or "".
+func shownSetting(n *pg.Node) string {
+	name := strings.ToLower(n.GetVariableShowStmt().GetName())
 	if !strings.HasPrefix(name, extension+".") {
 		return ""
 	} else if _, fixed := fixedSettings()[name]; !fixed {
@@ -69,39 +60,40 @@ func settingOf(n *pg.Node) string {
 	return name
 }
 
-// checkSetting refuses a value that would have no effect. A database of an earlier release only gets a warning.
-func checkSetting(s ext.Session, n *pg.Node) error {
-	c, err := s.Catalog()
-	if installed, _ := ext.Installed(s, extension); err != nil || !installed {
+// prepareShow gives one of fixedSettings its value, unless somebody has set it.
+func prepareShow(s ext.Session, name string) error {
+	if installed, err := ext.Installed(s, extension); !installed || s.Setting(name) != "" {
 		return err
 	}
-	name, set := settingOf(n), assignmentOf(n)
 	values := fixedSettings()[name]
+	if len(values) == 0 {
+		return pgerr.Unsupported("setting \"%s\"", name)
+	}
+	_, err := s.Run(ext.Query{SQL: "SELECT pg_catalog.set_config($1, $2, true)", Args: []any{name, values[0]}})
+	return err
+}
+
+// checkSetting refuses a value that would have no effect. A database of an earlier release only gets a warning.
+func checkSetting(s ext.Session, name, value string) error {
+	values, fixed := fixedSettings()[name]
+	matches := func(v string) bool {
+		return v == "*" || v == value || strings.Contains(booleanSpellings[v], " "+strings.ToLower(value)+" ")
+	}
+	if !fixed || value == "" || slices.ContainsFunc(values, matches) {
+		return nil
+	}
 	refusal := pgerr.Unsupported("setting \"%s\"", name)
-	if set == nil {
-		switch rows, err := s.System("SELECT coalesce(current_setting($1, true), '')", name); {
-		case err != nil || rows[0].Text(0) != "":
-			return err
-		case len(values) == 0:
-			return refusal
-		}
-		_, err = s.Run(ext.Query{SQL: "SELECT pg_catalog.set_config($1, $2, true)", Args: []any{name, values[0]}})
-		return err
-	}
-	given := strings.ToLower(parser.ConstText(set.Args[0]))
-	for _, value := range values {
-		if value == "*" || value == given || strings.Contains(booleanSpellings[value], " "+given+" ") {
-			return nil
-		}
-	}
 	if len(values) > 0 {
 		refusal = pgerr.Unsupported("a value other than %s for setting \"%s\"", values[0], name)
 	}
-	if hasNewDefaults(c) {
+	c, err := s.Catalog()
+	if err != nil {
+		return err
+	} else if hasNewDefaults(c) {
 		return refusal
 	}
 	warn(s, refusal)
 	return nil
 }
 
-var booleanSpellings = map[string]string{"on": " true t yes y 1 ", "off": " false f no n 0 "}
+var booleanSpellings = map[string]string{"on": " on true t yes y 1 ", "off": " off false f no n 0 "}

@@ -7,7 +7,7 @@ import (
 )
 
 var utilityHook = &ext.UtilityHook{
-	Wants: func(n *pg.Node) bool { return hasParameters(n) || dropsExtension(n) || settingOf(n) != "" },
+	Wants: func(n *pg.Node) bool { return hasParameters(n) || dropsExtension(n) || shownSetting(n) != "" },
 	Run: func(s ext.Session, n *pg.Node, next func(*pg.Node) (string, error)) (_ string, err error) {
 		switch {
 		case hasParameters(n):
@@ -15,7 +15,7 @@ var utilityHook = &ext.UtilityHook{
 		case dropsExtension(n):
 			err = returnChunks(s)
 		default:
-			err = checkSetting(s, n)
+			err = prepareShow(s, shownSetting(n))
 		}
 		if err != nil {
 			return "", err
