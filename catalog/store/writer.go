@@ -40,6 +40,7 @@ type writer struct {
 	putsOff  bool
 	level    compat.Level
 	marked   markedView
+	timeout  *int64 // see UseLockTimeout
 }
 
 // markedView is the view at the last Mark. It saves Since from replaying all earlier changes of a long transaction.
@@ -50,13 +51,16 @@ type markedView struct {
 
 // Begin starts a change set on top of the latest version.
 func (s *Store) Begin(database types.OID, txn kv.Txn) (catalog.Writer, error) {
-	w := &writer{store: s, database: database, txn: txn}
+	w := &writer{store: s, database: database, txn: txn, timeout: new(int64)}
 	return w, w.Refresh()
 }
 
 func (w *writer) Snapshot() catalog.Snapshot { return w.view.At(w.level) }
 
 func (w *writer) SetLevel(level compat.Level) { w.level = level }
+
+// UseLockTimeout limits each wait for an object to the milliseconds that are then in a variable. 0 is no limit.
+func (w *writer) UseLockTimeout(timeout *int64) { w.timeout = timeout }
 
 // Refresh moves to the latest committed version and applies the changes again.
 func (w *writer) Refresh() error {
@@ -168,7 +172,7 @@ func committed(moment uint64, ts kv.Timestamp) uint64 {
 }
 
 func (w *writer) Lock(ctx context.Context, id desc.ID) error {
-	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{}); err != nil {
+	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{Timeout: *w.timeout}); err != nil {
 		return err
 	}
 	return w.Refresh()
@@ -184,7 +188,7 @@ func (w *writer) claim(ctx context.Context, id desc.ID, source desc.Object) erro
 	if seen == nil && source == nil || seen != w.view.in(id.Class).objects.at(id) { // it is new, or this transaction's by now
 		return nil
 	}
-	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{}); err != nil {
+	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{Timeout: *w.timeout}); err != nil {
 		return err
 	}
 	latest, err := w.store.latest(w.database)

@@ -152,6 +152,9 @@ func (s *Session) changes() (catalog.Writer, error) {
 		}
 		s.writer = w
 		w.SetLevel(s.format.Level)
+		if limited, ok := w.(interface{ UseLockTimeout(*int64) }); ok {
+			limited.UseLockTimeout(&s.settingsNow.lockTimeout)
+		}
 		w.PutOff() // until flushCatalog
 	}
 	return s.writer, s.writer.Refresh()
