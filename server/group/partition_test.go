@@ -141,7 +141,7 @@ func testNewConnectionsBlocked(t *testing.T) {
 	}
 }
 
-// TestFlappingFollower checks that a node whose network comes and goes causes no election in the meta group, and stops no writes there.
+// TestFlappingFollower checks that a node whose network comes and goes causes no election, is given no group, and stops no writes of the others.
 func TestFlappingFollower(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
@@ -151,18 +151,26 @@ func TestFlappingFollower(t *testing.T) {
 func testFlappingFollower(t *testing.T) {
 	nodes, c := threeNodes(t)
 	const term = "SELECT term FROM datapunk.quorum_status"
-	c.Run("CREATE TABLE plain (n int)")
-	before, write := c.Run(term), "SET statement_timeout = '1s'; INSERT INTO plain VALUES (1)"
-	for _, down := range []time.Duration{election / 4, election * 3 / 4, election, 2 * election, 4 * election, election / 2} {
+	before, write := c.Run(term), fmt.Sprintf("SET statement_timeout = '1s'; UPDATE t SET n = n + 1 WHERE id IN (%s, %s)", rowOn(c, 1), rowOn(c, 2))
+	flap := func(down, up time.Duration) {
 		heal := nodes[2].cut(nodes[0], nodes[1])
 		time.Sleep(down)
 		c.Run(write)
 		heal()
-		time.Sleep(election / 2)
+		time.Sleep(up)
 		c.Run(write)
+	}
+	for _, down := range []time.Duration{election / 4, election * 3 / 4, election, 2 * election, 4 * election, election / 2} {
+		flap(down, election/2)
+	}
+	flap(6*election, election) // it has lost its group by now
+	for range 8 {
+		flap(election*3/2, 3*election) // too short for a survey to time out
+		c.Want(leaders, "1", "2")
 	}
 	c.Await("SELECT state FROM datapunk.quorum_status", "healthy")
 	c.Want(term, before)
+	c.Await(leaders, "1", "2", "3")
 }
 
 // TestIsolatedLeader checks that the others go on without the meta leader, and that its sessions read nothing outdated.

@@ -58,11 +58,25 @@ type task func(context.Context) error
 
 func (v *supervisor) run(ctx context.Context) {
 	defer v.repairs.Wait()
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	v.repairs.Go(func() { v.watchHeartbeats(watching) })
 	for logged := ""; clock.Sleep(ctx, v.node.Clock, roundElections*v.node.Election) == nil && v.manages(v.db); {
 		v.reap()
 		if err := v.round(ctx); err != nil && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
 			v.node.Log("could not check the Raft groups: %v", err)
+		}
+	}
+}
+
+// watchHeartbeats marks the nodes that fall silent as unsteady. A survey outwaits an outage that is long enough for an election.
+func (v *supervisor) watchHeartbeats(ctx context.Context) {
+	for clock.Sleep(ctx, v.node.Clock, v.node.Election/4) == nil {
+		for id, p := range v.node.RaftStatus().Peers {
+			if p.Silent > v.node.Election/2 && !p.Filling { // a new node is silent until it has started
+				v.unsteady.Store(uint64(id), v.node.Clock.Now())
+			}
 		}
 	}
 }
