@@ -80,6 +80,53 @@ func testTimeoutsWhileIsolated(t *testing.T) {
 	}
 }
 
+// TestCancelWhileIsolated cancels a statement that a follower has carried to the leader, at different times after a cut.
+func TestCancelWhileIsolated(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	simulation.Run(t, testCancelWhileIsolated)
+}
+
+func testCancelWhileIsolated(t *testing.T) {
+	nodes, c := threeNodes(t)
+	c.Run("CREATE TABLE plain (n int)")
+	cancel := func(conn *nodetest.Conn, after time.Duration) {
+		time.AfterFunc(after, func() { _ = conn.CancelRequest(t.Context()) })
+	}
+	for i, delay := range []time.Duration{election / 10, election, election * 5 / 2} {
+		carried, moved := nodes[2].connectWith("datapunk.coordinator=leader"), nodes[2].connectWith(localCoordinator)
+		moved.Run("CREATE TEMP TABLE moves ()")
+		var clients sync.WaitGroup
+		for _, conn := range []*nodetest.Conn{carried, moved} {
+			cancel(conn, election)
+			conn.Fails("SELECT pg_sleep(100)", "57014")
+		}
+		for _, conn := range []*nodetest.Conn{carried, moved} {
+			cancel(conn, election/10+delay)
+			clients.Go(func() {
+				began := time.Now().Add(election/10 + delay)
+				_, err := conn.Try("INSERT INTO plain SELECT 1 FROM pg_sleep(1)") // it commits behind the cut
+				if took := time.Since(began); err == nil || !strings.Contains(nodetest.Describe(err), "may or may not") || took > election*3/2 {
+					t.Errorf("a cancel %v after the cut has taken %v: %v", delay, took, err)
+				}
+			})
+		}
+		time.Sleep(election / 10)
+		heal := nodes[2].cut(nodes[0], nodes[1])
+		clients.Wait()
+		heal()
+		time.Sleep(10 * election)
+		c.Want("SELECT count(*) FROM plain", fmt.Sprint(2*(i+1)))
+	}
+
+	// A short outage only delays the cancel.
+	conn := nodes[2].connectWith("datapunk.coordinator=leader")
+	time.AfterFunc(election, func() { time.AfterFunc(election/2, nodes[2].cut(nodes[0], nodes[1])) })
+	cancel(conn, election+election/10)
+	conn.Fails("SELECT pg_sleep(100)", "57014")
+	conn.Want("SELECT 1", "1")
+}
+
 // TestStaleReadsWhileIsolated cuts a follower off under transfers between groups, at different moments.
 func TestStaleReadsWhileIsolated(t *testing.T) {
 	testsize.Slow(t)

@@ -100,6 +100,17 @@ func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
 	})}, nil
 }
 
+// UntilIsolated returns a context for a short exchange with another node. It ends after Patience, or earlier if the exchange is slow
+// while this node has heard no leader for an election timeout.
+func (m *Member) UntilIsolated(ctx context.Context) (_ context.Context, cancel func()) {
+	ctx, end := context.WithTimeout(ctx, m.Patience())
+	began := m.Clock.Now()
+	remove := m.watched.add(&canceller{end}, func(s *consensus.Status) bool {
+		return (s.Leader == 0 || s.LeaderSilent > m.Election) && m.Clock.Now().Sub(began) > m.Election/2
+	})
+	return ctx, func() { remove(); end() }
+}
+
 // HasLeader tells whether this node knows of one.
 func (m *Member) HasLeader() bool { return m.group.Status().Leader != 0 }
 

@@ -195,13 +195,18 @@ func (c *caller) dialLeaderAs(ctx context.Context, who introduction) (*member.Ca
 	return carrier, nil
 }
 
+// cancelFar passes a cancel request on. If it cannot, it ends the connection, since only the other node knows the statement's outcome.
 func (c *caller) cancelFar(far *pgwire.Far, dial func(context.Context) (*member.Carrier, error)) {
-	ctx, cancel := context.WithTimeout(c.living, c.Member().Patience())
+	ctx, cancel := c.Member().UntilIsolated(c.living)
 	defer cancel()
-	if carrier, _ := dial(ctx); carrier != nil { // else the session ends with its node
+	carrier, _ := dial(ctx)
+	if carrier != nil {
 		defer carrier.Close()
 		defer context.AfterFunc(ctx, func() { carrier.Close() })()
 		pgwire.CancelFar(carrier, far.PID, far.Secret)
+	}
+	if carrier == nil || ctx.Err() != nil {
+		far.Abandon()
 	}
 }
 

@@ -103,6 +103,9 @@ func CancelFar(link net.Conn, pid int32, secret uint32) {
 	}
 }
 
+// Abandon closes the link. The client is told that the other node is gone, and that the outcome of a commit is unknown.
+func (f *Far) Abandon() { f.link.Close() }
+
 // carry passes bytes between the client and the leader until either goes. stays tells that the client wants this node in place
 // of the leader, and has had all answers of the leader.
 func (c *Conn) carry(far *Far) (stays bool) {
