@@ -37,7 +37,7 @@ func (s *Session) installed(extension string) bool {
 func (f facade) CheckCustom(name, value string) error {
 	prefix, _, _ := strings.Cut(name, ".")
 	if e := ext.Find(prefix); e != nil && e.CheckSetting != nil && f.s.installed(prefix) {
-		return e.CheckSetting(extSession{f.s}, name, value)
+		return e.CheckSetting(extSession(f), name, value)
 	}
 	return nil
 }
