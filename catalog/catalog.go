@@ -103,6 +103,12 @@ func Overtaken() error {
 		WithDetail("Another transaction has changed the catalog while this statement ran.").WithHint("The transaction might succeed if retried.")
 }
 
+// TimedWriter is a Writer that obeys lock_timeout.
+type TimedWriter interface {
+	// UseLockTimeout limits each wait for an object to the milliseconds that are then in a variable. 0 is no limit.
+	UseLockTimeout(*int64)
+}
+
 // Writer is one transaction's change set.
 type Writer interface {
 	// Snapshot is the latest committed catalog under the transaction's own changes.

@@ -59,7 +59,8 @@ func (w *writer) Snapshot() catalog.Snapshot { return w.view.At(w.level) }
 
 func (w *writer) SetLevel(level compat.Level) { w.level = level }
 
-// UseLockTimeout limits each wait for an object to the milliseconds that are then in a variable. 0 is no limit.
+var _ catalog.TimedWriter = (*writer)(nil)
+
 func (w *writer) UseLockTimeout(timeout *int64) { w.timeout = timeout }
 
 // Refresh moves to the latest committed version and applies the changes again.

@@ -152,7 +152,7 @@ func (s *Session) changes() (catalog.Writer, error) {
 		}
 		s.writer = w
 		w.SetLevel(s.format.Level)
-		if limited, ok := w.(interface{ UseLockTimeout(*int64) }); ok {
+		if limited, ok := w.(catalog.TimedWriter); ok {
 			limited.UseLockTimeout(&s.settingsNow.lockTimeout)
 		}
 		w.PutOff() // until flushCatalog
