@@ -88,6 +88,11 @@ func (t *Tiers) boundaryAfter(id kv.StorageID) kv.StorageID {
 	return 0
 }
 
+// hasOwnFiles reports whether sstables end at both ends of a storage.
+func (t *Tiers) hasOwnFiles(id kv.StorageID) bool {
+	return t.boundaryAfter(id-1) == id && t.boundaryAfter(id) == id+1
+}
+
 // fileLimit returns the encoded key before which an sstable that starts at the key first has to end, or nil if there is
 // no limit.
 func (t *Tiers) fileLimit(first []byte) []byte {

@@ -293,7 +293,7 @@ func (db *DB) ApproximateSize(span kv.Span) int64 {
 	if db.store.Failed() != nil || db.unusedOverflow(span) {
 		return 0
 	}
-	n, err := db.store.EstimateDiskUsage(store.AppendBare(nil, span.Start), store.AppendBare(nil, span.End))
+	n, err := db.store.SpanSize(span)
 	if err != nil {
 		return 0
 	}
