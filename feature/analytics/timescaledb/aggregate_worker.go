@@ -123,6 +123,9 @@ func poll(ctx context.Context, h ext.Host, login ext.Login, view types.OID) (res
 func health(s ext.Session) (list []ext.Problem, _ error) {
 	const maxLag = 5 * time.Minute
 	c, err := s.Catalog()
+	if err == nil {
+		list, err = settingProblems(s)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package timescaledb
 
 import (
 	_ "embed"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -73,23 +74,43 @@ func prepareShow(s ext.Session, name string) error {
 	return err
 }
 
-// checkSetting refuses a value that would have no effect. A database of an earlier release only gets a warning.
-func checkSetting(s ext.Session, name, value string) error {
+// hasNoEffect reports whether a value differs from those that one of fixedSettings can have.
+func hasNoEffect(name, value string) bool {
 	values, fixed := fixedSettings()[name]
 	matches := func(v string) bool {
 		return v == "*" || v == value || strings.Contains(booleanSpellings[v], " "+strings.ToLower(value)+" ")
 	}
-	if !fixed || value == "" || slices.ContainsFunc(values, matches) {
+	return fixed && value != "" && !slices.ContainsFunc(values, matches)
+}
+
+// settingProblems lists the values that checkSetting has not refused, such as those of a configuration file.
+func settingProblems(s ext.Session) (list []ext.Problem, _ error) {
+	if installed, err := ext.Installed(s, extension); !installed {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(fixedSettings())) {
+		if hasNoEffect(name, s.Setting(name)) {
+			list = append(list, ext.Problem{Kind: "timescaledb setting", Name: name, State: "has no effect",
+				Hint: "Remove it from the configuration, or from the settings of the database or role."})
+		}
+	}
+	return list, nil
+}
+
+// checkSetting refuses a value that would have no effect. It only warns in a database of an earlier release, and while a dump
+// is restored, which turns check_function_bodies off.
+func checkSetting(s ext.Session, name, value string) error {
+	if !hasNoEffect(name, value) {
 		return nil
 	}
 	refusal := pgerr.Unsupported("setting \"%s\"", name)
-	if len(values) > 0 {
+	if values := fixedSettings()[name]; len(values) > 0 {
 		refusal = pgerr.Unsupported("a value other than %s for setting \"%s\"", values[0], name)
 	}
 	c, err := s.Catalog()
 	if err != nil {
 		return err
-	} else if hasNewDefaults(c) {
+	} else if hasNewDefaults(c) && s.Setting("check_function_bodies") != "off" {
 		return refusal
 	}
 	warn(s, refusal)

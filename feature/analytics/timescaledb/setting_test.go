@@ -37,3 +37,18 @@ func TestFixedSettings(t *testing.T) {
 	nodetest.Connect(t, url("postgres", "on")).Want("SHOW timescaledb.enable_skipscan", "on")
 	nodetest.Connect(t, url("template1", "off")).Run("SET timescaledb.enable_skipscan = 7") // without the extension
 }
+
+// Release 0.4 accepted any value in a function's SET clause, so its dumps may have one.
+func TestFixedSettingInDump(t *testing.T) {
+	testsize.Slow(t)
+	n, c := start(t)
+	c.Run("SET check_function_bodies = off; CREATE FUNCTION f() RETURNS int SET timescaledb.enable_skipscan = off RETURN 1")
+	n.As("postgres").Want("SELECT f()", "1")
+}
+
+func TestFixedSettingInConfiguration(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "timescaledb.enable_skipscan=off", "timescaledb.enable_chunk_append=on")
+	n.Run("CREATE EXTENSION timescaledb")
+	n.Want("SELECT detail FROM datapunk.health WHERE name = 'timescaledb setting'", "timescaledb.enable_skipscan has no effect in database postgres")
+}
