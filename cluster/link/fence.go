@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"net"
 
 	"datapunk/cluster/trust"
@@ -11,7 +12,7 @@ import (
 )
 
 // Expectation is what a member tells a standalone node that answers at the address of another member. A node that has lost its disk
-// cannot check certificates, so it replies with a random challenge, which the member answers by End.Prove.
+// cannot check certificates, so it calls Challenge, which the member answers by End.Prove.
 type Expectation struct {
 	Member uint64 // that the cluster has at this address
 	System string // a digest of the cluster's system identifier, or "" if the caller's store is not open
@@ -19,10 +20,32 @@ type Expectation struct {
 
 // expect tells a standalone node that it should be a member. One of an older version hangs up earlier.
 func (e *End) expect(raw net.Conn, member uint64) {
-	var challenge string
-	if Send(raw, Expectation{member, e.System()}) == nil && e.Prove != nil && Receive(raw, &challenge) == nil {
-		_ = Send(raw, e.Prove(challenge))
+	if Send(raw, Expectation{member, e.System()}) != nil || e.Prove == nil {
+		return
 	}
+	c := tls.Server(raw, &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: e.serverCertificate, SessionTicketsDisabled: true})
+	if challenge, err := challengeOf(c); err == nil {
+		_ = Send(c, e.Prove(challenge))
+	}
+}
+
+// Challenge asks the sender of an Expectation for its proof, inside TLS. The member is the server, since only it has a certificate.
+func Challenge(raw net.Conn) (challenge, proof string, err error) {
+	c := tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
+	if challenge, err = challengeOf(c); err == nil {
+		err = Receive(c, &proof)
+	}
+	return challenge, proof, err
+}
+
+// challengeOf derives a challenge from the keys of a TLS session, so that a proof is valid in no other.
+func challengeOf(c *tls.Conn) (string, error) {
+	if err := c.Handshake(); err != nil {
+		return "", err
+	}
+	state := c.ConnectionState()
+	material, err := state.ExportKeyingMaterial("EXPERIMENTAL datapunk fence", nil, 32)
+	return hex.EncodeToString(material), err
 }
 
 // member verifies a peer's certificates, and passes on the proofs that a node of another cluster shows.

@@ -93,6 +93,36 @@ func TestStrangers(t *testing.T) {
 	}
 }
 
+// tapped records what a connection receives.
+type tapped struct {
+	net.Conn
+	received bytes.Buffer
+}
+
+func (c *tapped) Read(p []byte) (int, error) { return io.TeeReader(c.Conn, &c.received).Read(p) }
+
+func TestProofIsEncrypted(t *testing.T) {
+	member := ends(t)[1]
+	member.System, member.Prove = func() string { return "" }, func(challenge string) string { return "secret " + challenge }
+	seen := map[string]bool{}
+	for range 2 {
+		ours, theirs := net.Pipe()
+		defer ours.Close()
+		go member.expect(theirs, 2)
+		wire := &tapped{Conn: ours}
+		if err := Receive(wire, new(Expectation)); err != nil {
+			t.Fatal(err)
+		}
+		challenge, proof, err := Challenge(wire)
+		if err != nil || proof != "secret "+challenge || seen[challenge] {
+			t.Fatalf("the proof of %q is %q: %v", challenge, proof, err)
+		}
+		if seen[challenge] = true; bytes.Contains(wire.received.Bytes(), []byte("secret")) {
+			t.Error("the proof is readable on the wire")
+		}
+	}
+}
+
 func TestLongMessage(t *testing.T) {
 	var b bytes.Buffer
 	if err := Write(&b, make([]byte, mostMessage+1)); err != nil {

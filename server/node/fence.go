@@ -90,13 +90,12 @@ func (n *Node) trustsAsSuperuser(conn net.Conn) bool {
 // refuseLink answers a node that takes this one for a member.
 func (n *Node) refuseLink(conn net.Conn) {
 	link.Refuse(conn)
-	call := clusterCall{at: n.clock.Now(), challenge: rand.Text()}
+	call := clusterCall{at: n.clock.Now()}
 	if link.Receive(conn, &call.Expectation) != nil || call.Member == 0 || n.options.Join != "" || member.Is(n.options.Data) {
 		return
 	}
-	if call.trusted = n.trustsAsSuperuser(conn); link.Send(conn, call.challenge) == nil {
-		_ = link.Receive(conn, &call.proof) // a member of release 0.5 has none
-	}
+	call.trusted = n.trustsAsSuperuser(conn)
+	call.challenge, call.proof, _ = link.Challenge(conn) // a member of release 0.5 hangs up
 	call.host, _, _ = net.SplitHostPort(conn.RemoteAddr().String())
 	select {
 	case n.fence.calls <- call:
