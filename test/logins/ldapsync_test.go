@@ -142,6 +142,39 @@ func TestSlapdDepartures(t *testing.T) {
 	sync(", nested: true", "inner stays")
 }
 
+func TestSlapdRevokesDespiteFailure(t *testing.T) {
+	testsize.Slow(t)
+	slapd, admin := startDirectory(t)
+	s := start(t)
+	for _, name := range []string{"stays", "leaves", "demoted", "moves", "joins", "summer"} {
+		addEntry(t, admin, "uid="+name+",dc=example", "objectClass account")
+	}
+	group := func(name, members string) {
+		_ = admin.Del(ldap.NewDelRequest("cn="+name+",dc=example", nil)) // it may be new
+		addEntry(t, admin, "cn="+name+",dc=example", "objectClass groupOfNames", "member "+strings.ReplaceAll(members, " ", ",dc=example "))
+	}
+	group("admins", "uid=stays uid=leaves uid=demoted uid=moves ")
+	group("interns", "uid=summer uid=demoted ")
+	s.Run("CREATE ROLE dba; CREATE ROLE intern")
+	sync := fmt.Sprintf(`SELECT datapunk.ldap_sync('{ldap: {uri: "ldap://%s"}, rules: [
+		{ldapsearch: {base: dc=example, filter: (cn=admins)}, role: {name: "{member.uid}", parent: dba}},
+		{ldapsearch: {base: dc=example, filter: (cn=interns)}, role: {name: "{member.uid}", parent: intern}}]}', false)`, slapd.Address)
+	const members = "SELECT string_agg(role || ':' || member_of, ' ' ORDER BY role, member_of) FROM datapunk.provisioned_roles"
+	s.Run(sync)
+
+	group("team", "uid=moves ")
+	group("admins", "uid=stays uid=joins cn=team ")
+	s.Fails(strings.Replace(sync, "false", "true", 1), "nested group")
+	s.Fails("SET LOCAL transaction_read_only = on; "+sync, "read-only")
+	s.Want(members, "demoted:dba demoted:intern leaves:dba moves:dba stays:dba summer:intern")
+	s.Fails(sync, "nested group")
+	s.Want(members, "demoted:intern moves:dba stays:dba summer:intern")
+
+	group("admins", "uid=stays uid=joins ")
+	s.Fails(strings.Replace(sync, "cn=interns", "cn=typo", 1), "gave no roles")
+	s.Want(members, "demoted:intern stays:dba summer:intern")
+}
+
 func TestSyncRefusals(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -45,22 +45,27 @@ func canGive(templates []template, name string) bool {
 	})
 }
 
-// checkEmpty fails if a role would lose what an empty rule may have given it. Both keeping and removing that could be
-// wrong, and a scheduled job reads no warnings.
+// endangers reports whether a role would lose what an empty rule may have given it.
+func (x synchronizer) endangers(rule emptyRule, r provision.Role) bool {
+	lacks := func(t template) bool { return t.fields == nil && !provision.IsMember(x.Catalog, r.Role, t.literals[0]) }
+	if r.Record.Owner != x.source || rule.options != (options{r.Login, r.CreateDB, r.NoInherit}) ||
+		slices.ContainsFunc(rule.Parents, lacks) || !canGive(rule.Names, r.Name) {
+		return false
+	}
+	wanted := x.roles[r.Name]
+	return wanted == nil || slices.ContainsFunc(r.Record.Grants[x.source], func(parent string) bool {
+		_, kept := wanted.parents[parent]
+		return !kept && canGive(rule.Parents, parent)
+	})
+}
+
+// checkEmpty fails if an empty rule endangers a role. Both keeping and removing its rights could be wrong, and a scheduled job
+// reads no warnings.
 func (x synchronizer) checkEmpty(rule emptyRule) error {
 	for _, r := range provision.All(x.Catalog) {
-		lacks := func(t template) bool { return t.fields == nil && !provision.IsMember(x.Catalog, r.Role, t.literals[0]) }
-		if r.Record.Owner != x.source || rule.options != (options{r.Login, r.CreateDB, r.NoInherit}) ||
-			slices.ContainsFunc(rule.Parents, lacks) || !canGive(rule.Names, r.Name) {
-			continue
-		}
-		wanted := x.roles[r.Name]
-		if wanted == nil || slices.ContainsFunc(r.Record.Grants[x.source], func(parent string) bool {
-			_, kept := wanted.parents[parent]
-			return !kept && canGive(rule.Parents, parent)
-		}) {
+		if x.endangers(rule, r) {
 			return ext.Errorf("38000", "LDAP synchronization failed: the search in %q gave no roles", rule.base).
-				WithDetail("Role %q would lose its rights. No role was changed.", r.Name).
+				WithDetail("Role %q would lose its rights.", r.Name).
 				WithHint("Correct the rule, or give its search allow_empty: true.")
 		}
 	}

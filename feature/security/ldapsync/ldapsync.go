@@ -43,13 +43,13 @@ func run(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	if err != nil {
 		return nil, cmp.Or[error](s.Context().Err(), ext.Errorf("38000", "LDAP synchronization failed: %v", err).WithDetail("No role was changed."))
 	}
-	rolledBack := false
+	source, dryRun, rolledBack := "ldap_sync "+c.Name, args[1] != false, false
 	err = s.Try(func() error {
 		err := provision.Edit(s, func(e *provision.Editor) error {
 			e.Report = func(role, statement string) { rows = append(rows, ext.Row{role, statement}) }
-			return synchronizer{e, w, s, "ldap_sync " + c.Name}.apply()
+			return synchronizer{e, w, s, source}.apply()
 		})
-		if rolledBack = err == nil && args[1] != false; rolledBack {
+		if rolledBack = err == nil && dryRun; rolledBack {
 			return errDryRun
 		}
 		return err
@@ -57,6 +57,9 @@ func run(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	if rolledBack {
 		s.Notice(&ext.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "dry run: pass dry_run => false to apply the changes"})
 		return rows, nil
+	}
+	if err != nil && !dryRun && s.Context().Err() == nil && s.Setting("transaction_read_only") != "on" {
+		return nil, revokeDespite(err, s, w, source)
 	}
 	return rows, err
 }

@@ -18,8 +18,8 @@ func membersOf(group *ldap.Entry) (dns []string) {
 }
 
 // resolveNested replaces the nested groups among an entry's members by their own members, if the search asks for that.
-// It returns the nested groups that are left out without its consent.
-func (d *directory) resolveNested(s *search, entry *ldap.Entry) (skipped []string, err error) {
+// If it says neither, it returns those groups, and the entry gets both them and their members: all that either choice would give.
+func (d *directory) resolveNested(s *search, entry *ldap.Entry) (undecided []string, err error) {
 	for _, a := range entry.Attributes {
 		if !slices.Contains(memberAttributes, strings.ToLower(a.Name)) || s.Nested != nil && !*s.Nested {
 			continue
@@ -39,7 +39,8 @@ func (d *directory) resolveNested(s *search, entry *ldap.Entry) (skipped []strin
 			case member == nil || len(membersOf(member)) == 0 && checkComplete(member) == nil:
 				a.Values = append(a.Values, dn)
 			case s.Nested == nil:
-				a.Values, skipped = append(a.Values, dn), append(skipped, dn)
+				a.Values, undecided = append(a.Values, dn), append(undecided, dn)
+				fallthrough
 			default:
 				if err := checkComplete(member); err != nil {
 					return nil, err
@@ -48,5 +49,5 @@ func (d *directory) resolveNested(s *search, entry *ldap.Entry) (skipped []strin
 			}
 		}
 	}
-	return skipped, nil
+	return undecided, nil
 }

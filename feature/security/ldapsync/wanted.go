@@ -15,7 +15,7 @@ const maxCombinations = 100_000
 type wanted struct {
 	roles  map[string]*wantedRole
 	empty  []emptyRule
-	nested []string // the DNs of the nested groups that were left out
+	nested []string // the DNs of the nested groups of which a search does not say whether they count
 }
 
 type wantedRole struct {
@@ -138,11 +138,11 @@ func (d *directory) evaluate(rules []rule) (*wanted, error) {
 			return nil, err
 		}
 		for _, entry := range results[i] {
-			skipped, err := d.resolveNested(r.Search, entry)
+			undecided, err := d.resolveNested(r.Search, entry)
 			if err != nil {
 				return nil, err
 			}
-			w.nested = append(w.nested, skipped...)
+			w.nested = append(w.nested, undecided...)
 		}
 	}
 	for i, r := range rules {
