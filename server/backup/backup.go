@@ -345,7 +345,8 @@ func (c *copying) all(ctx context.Context, image string) error {
 }
 
 // auditChain adds the node's audit chain (docs/format/audit.md), which grows meanwhile. The head is copied first, so that the segments
-// reach it. If retention removes one of them, they are copied again, with the new one that records the removal.
+// reach it. If retention removes one of them, they are copied again, with the new one that records the removal. The file
+// "restored" tells a restored node that the chain lacks what was recorded later.
 func (c *copying) auditChain(ctx context.Context) error {
 	const folder = "pg_audit"
 	if err := c.file(ctx, c.Data, filepath.Join(folder, "head")); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -355,6 +356,9 @@ func (c *copying) auditChain(ctx context.Context) error {
 		segments, err := fs.Glob(os.DirFS(c.Data), folder+"/*.log")
 		for i := 0; i < len(segments) && err == nil; i++ {
 			err = c.file(ctx, c.Data, segments[i])
+		}
+		if len(segments) > 0 {
+			c.manifest.Files = append(c.manifest.Files, File{Path: filepath.Join(folder, "restored")})
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			return err

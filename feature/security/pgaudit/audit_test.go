@@ -283,8 +283,13 @@ func TestCopiesKeepTheAudit(t *testing.T) {
 	_, err = node.Restore(t.Context(), from, backup.Moment{}, dir)
 	nodetest.Must(t, err)
 	restored := nodetest.StartIn(t, dir)
+	id, _, _ := strings.Cut(head, ",")
+	gap := "f|the chain was restored from a backup: what the original recorded after record " + id + " is missing"
+	restored.Want("SELECT valid, problem FROM pgaudit.verify_chain()", gap)
 	restored.As("al").Run("TABLE contact")
-	restored.Want("SELECT valid FROM pgaudit.verify_chain("+head+")", "t")
+	restored.Want("SELECT valid, problem FROM pgaudit.verify_chain("+head+")", gap)
+	restored.Want("SELECT id - 1 FROM pgaudit.log_event WHERE command = 'RESTORE'", id)
+	n.Want("SELECT valid FROM pgaudit.verify_chain()", "t")
 	restored.Want("SELECT statement FROM pgaudit.log_event WHERE class = 'READ'", "TABLE customer", "TABLE contact")
 
 	n.Run("CREATE DATABASE shop")

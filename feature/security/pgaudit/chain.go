@@ -14,7 +14,7 @@ import (
 const (
 	syncDelay    = 200 * time.Millisecond // from the first unsynced record to its fsync
 	segmentShare = 16                     // a segment ends at this fraction of the size limit or of the retention
-	headerBytes  = 256                    // at least the length of a CHAIN record
+	headerBytes  = 288                    // at least the length of a CHAIN record
 )
 
 var errFull = errors.New("the chain has reached pgaudit.log_max_size")
@@ -38,6 +38,7 @@ type chain struct {
 	segments []segment // oldest first
 	bytes    int64     // of all segments
 	head     head
+	restored bool        // from a backup, and no record says so yet
 	oldest   int64       // the first record that retention has kept
 	file     *crypt.File // of the last segment; nil until this process has begun one
 	begun    time.Time   // when it did
@@ -126,7 +127,11 @@ func (c *chain) rotate(drop int, now time.Time) error {
 	if drop > 0 {
 		oldest = append(slices.Clip(c.segments), s)[drop].first
 	}
-	line, next := encode([]record{{Type: typeChain, Previous: c.head.hash, Oldest: oldest}}, c.head, now)
+	first := record{Type: typeChain, Previous: c.head.hash, Oldest: oldest}
+	if c.restored {
+		first.Command = commandRestore
+	}
+	line, next := encode([]record{first}, c.head, now)
 	file, err := createSegment(s.path(c.directory), line)
 	if err != nil {
 		return err
@@ -136,6 +141,12 @@ func (c *chain) rotate(drop int, now time.Time) error {
 	}
 	s.size, c.oldest = int64(len(line)), oldest
 	c.file, c.begun, c.head, c.segments, c.bytes = file, now, next, append(c.segments, s), c.bytes+s.size
+	if c.restored {
+		c.restored = false
+		if err := os.Remove(filepath.Join(c.directory, restoredFile)); err != nil {
+			return err
+		}
+	}
 	for ; drop > 0; drop-- {
 		if err := os.Remove(c.segments[0].path(c.directory)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
@@ -172,6 +183,14 @@ func (c *chain) view() ([]segment, head, error) {
 	defer c.mu.Unlock()
 	err := c.load()
 	return slices.Clone(c.segments), c.head, err
+}
+
+// endsAtBackup reports whether the chain was restored, and has had no record since.
+func (c *chain) endsAtBackup() (bool, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.load()
+	return c.restored, err
 }
 
 // retains reports whether the chain has not dropped a segment.

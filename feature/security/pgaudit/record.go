@@ -20,6 +20,9 @@ const (
 	typeChain    = "CHAIN"    // the first record of a segment
 )
 
+// commandRestore marks the first CHAIN record after a restore.
+const commandRestore = "RESTORE"
+
 // record is an audit record. Its JSON is stored (docs/format/audit.md).
 type record struct {
 	ID             int64     `json:"id"`

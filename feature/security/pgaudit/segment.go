@@ -22,8 +22,9 @@ import (
 // The files of the chain are described in docs/format/audit.md.
 
 const (
-	headFile   = "head"
-	hashLength = 2 * sha256.Size
+	headFile     = "head"
+	restoredFile = "restored"
+	hashLength   = 2 * sha256.Size
 )
 
 // head identifies a record and, by its hash, all before it. The zero value precedes the first record.
@@ -92,6 +93,7 @@ func (c *chain) load() error {
 	}
 	c.segments, c.bytes, c.head, c.oldest = nil, 0, head{}, 1
 	for _, e := range entries {
+		c.restored = c.restored || e.Name() == restoredFile
 		first, err := strconv.ParseInt(strings.TrimSuffix(e.Name(), ".log"), 10, 64)
 		if err != nil || filepath.Base(segment{first: first}.path("")) != e.Name() {
 			continue

@@ -8,17 +8,29 @@ import (
 // verdict is the result of a verification. first and last are the records that were found to be linked.
 type verdict struct {
 	first, last int64
+	backedUp    int64 // the last retained record that a restore has followed, or 0
 	problem     string
 }
 
 // verify checks the chain up to its present head, and against an exported head unless that is zero.
 func (c *chain) verify(ctx context.Context, exported head) (verdict, error) {
 	for {
+		restored, err := c.endsAtBackup() // before the view, which otherwise has the record that says so
+		if err != nil {
+			return verdict{}, err
+		}
 		segments, end, err := c.view()
 		if err != nil {
 			return verdict{}, err
 		}
 		v, err := check(ctx, &reader{chain: c, rest: segments}, end, exported)
+		if restored && v.backedUp == 0 {
+			v.backedUp = v.last
+		}
+		if v.problem == "" && v.backedUp > 0 { // last, so that it hides no other problem
+			v.problem = fmt.Sprintf("the chain was restored from a backup: what the original recorded after record %d is missing", v.backedUp)
+			return v, err
+		}
 		if err != nil || v.problem == "" || len(segments) == 0 || c.retains(segments[0]) {
 			return v, err
 		}
@@ -56,7 +68,9 @@ func check(ctx context.Context, r *reader, end, exported head) (v verdict, _ err
 		case e.hash != link(at.hash, e.body):
 			return fail("record %d does not match its hash", e.ID)
 		case e.Type == typeChain:
-			oldest = e.Oldest
+			if oldest = e.Oldest; e.Command == commandRestore {
+				v.backedUp = v.last
+			}
 		}
 		at, v.last = head{e.ID, e.hash}, e.ID
 	}
