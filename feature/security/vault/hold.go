@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -24,14 +25,15 @@ func unheldKeyID(s ext.Session, name string) (string, error) {
 	if err != nil || version == nil {
 		return id, err
 	}
-	holds, err := s.System("SELECT relation::oid, columns FROM datapunk_compliance.held_columns")
+	holds, err := s.System(`SELECT relation::oid, coalesce(json_agg(name) FILTER (WHERE name IS NOT NULL), '[]')
+		FROM datapunk_compliance.held_columns LEFT JOIN json_array_elements_text(columns::json) name ON true GROUP BY 1`)
 	for i := 0; i < len(holds) && err == nil; i++ {
 		err = checkUnheld(s, id, types.OID(holds[i].Int(0)), holds[i].Text(1))
 	}
 	return id, err
 }
 
-// checkUnheld fails if a key has sealed a value in the rows of a table that are held by some columns, which are a JSON array.
+// checkUnheld fails if a key has sealed a value in a held row of a table. columns is a JSON array of those whose values are held.
 func checkUnheld(s ext.Session, key string, table types.OID, columns string) error {
 	c, err := s.Catalog()
 	if err != nil || c.Relation(table) == nil {
@@ -42,7 +44,19 @@ func checkUnheld(s ext.Session, key string, table types.OID, columns string) err
 	if err := json.Unmarshal([]byte(columns), &names); err != nil {
 		return err
 	}
-	held := ext.QuoteLiteral(columns) + "::pg_catalog.text"
+	for _, member := range t.Family(c) { // a hold finds later rows by their foreign keys
+		for _, k := range member.ForeignKeys {
+			for _, number := range k.Columns {
+				if name := member.ColumnName(number); t.Number(name) != 0 {
+					names = append(names, name)
+				}
+			}
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	list, _ := json.Marshal(names) // strings cannot fail
+	held := ext.QuoteLiteral(string(list)) + "::pg_catalog.text"
 	for _, name := range names {
 		held += ", " + ext.QuoteName(name)
 	}

@@ -319,6 +319,23 @@ func TestDump(t *testing.T) {
 	}
 }
 
+func TestHoldKeepsKeysOfReferringRows(t *testing.T) {
+	testsize.Slow(t)
+	n, _ := start(t)
+	table := func(name string) string {
+		return strings.ReplaceAll(`SELECT vault.create_key('@1'), vault.create_key('@2'); CREATE TABLE @ (person int REFERENCES person, key text, body text);
+			SECURITY LABEL FOR pgsodium ON COLUMN @.body IS 'ENCRYPT WITH KEY COLUMN key'; INSERT INTO @ VALUES (1, '@1', 'a'), (2, '@2', 'b'), (NULL, '@2', 'c')`, "@", name)
+	}
+	n.Run("CREATE TABLE person (id int PRIMARY KEY); INSERT INTO person VALUES (1), (2)")
+	n.Run(table("earlier"))
+	n.Run("SELECT datapunk.legal_hold('case', 'person', '1')")
+	n.Run(table("later"))
+	for _, name := range []string{"earlier", "later"} {
+		n.Fails("SELECT vault.destroy_key('"+name+"1')", `legal hold on table "`+name)
+		n.Run("SELECT vault.destroy_key('" + name + "2')")
+	}
+}
+
 func TestHoldKeepsKey(t *testing.T) {
 	testsize.Slow(t)
 	n, _ := start(t)
