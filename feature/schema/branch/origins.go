@@ -15,6 +15,9 @@ import (
 
 // afterDDL is the DDL hook.
 func afterDDL(s ext.Session, c *ext.DDLCommand) error {
+	if c.Tag == "CREATE DATABASE" {
+		return checkCopyErased(s, c)
+	}
 	if err := forgetDropped(s, c); err != nil || c.Scripted {
 		return err
 	}

@@ -61,11 +61,6 @@ func coverTables(s ext.Session) error {
 		return err
 	}
 	for _, g := range graphs {
-		if inherited, err := heldInMain(s, c, g.tables[0].Relation); err != nil {
-			return err
-		} else if inherited {
-			continue
-		}
 		for _, t := range g.tables[1:] {
 			added, err := s.System(`WITH keys AS (INSERT INTO datapunk_compliance.held_keys SELECT $1::oid, $3, id FROM datapunk_compliance.holds
 					WHERE subject_key IS NOT NULL AND id IN (SELECT hold FROM datapunk_compliance.held_keys WHERE relation = $2::oid::regclass) ON CONFLICT DO NOTHING RETURNING 1)
@@ -82,16 +77,6 @@ func coverTables(s ext.Session) error {
 		}
 	}
 	return nil
-}
-
-// heldInMain reports whether a table of a branch has its holds from main. These must not grow there, or the branch could not be dropped.
-func heldInMain(s ext.Session, c catalog.Snapshot, r *desc.Relation) (bool, error) {
-	root, trigger := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database).Root, findTrigger(c, r, rowTrigger)
-	if root == 0 || trigger == nil {
-		return false, nil
-	}
-	main, err := engine.SessionOf(s).CatalogOf(root)
-	return err == nil && main.Get(desc.ClassTrigger, trigger.OID) != nil, err
 }
 
 // followForeignKeys covers a table that has got a foreign key to a held one, and keeps those by which a hold finds its rows.

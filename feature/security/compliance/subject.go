@@ -100,6 +100,10 @@ func eraseSubject(s ext.Session, args ext.Row) (any, error) {
 	if err := (&search{graph: g, shared: args.Text(2), erasing: true}).run(keyText(args[1])); err != nil {
 		return nil, err
 	}
+	key, err := g.canonicalKey(keyText(args[1]))
+	if err != nil {
+		return nil, err
+	}
 	unlinked, err := g.references(g.unlink)
 	if err != nil {
 		return nil, err
@@ -123,7 +127,7 @@ func eraseSubject(s ext.Session, args ext.Row) (any, error) {
 	if err := g.rewriteLater(s); err != nil {
 		return nil, err
 	}
-	return g.storeReceipt(keyText(args[1]), args.Text(2), deleted, unlinked, inCopies)
+	return g.storeReceipt(key, args.Text(2), deleted, unlinked, inCopies)
 }
 
 // unlink removes the references in the rows of others, so that no cascade deletes those.
