@@ -90,7 +90,6 @@ var (
 	SearchPathReported       = change(18, "Clients are told the value of `search_path`, and its changes.")
 	ByteaCasts               = change(18, "`pg_cast` lists the casts between integers and `bytea`.")
 	AutovacuumSignalRole     = change(18, "`pg_roles` lists `pg_signal_autovacuum_worker`.")
-	LastingRoleLimits        = change(18, "`CREATEROLE`, once given, is restricted in sessions of every level.")
 	NewDictionaries          = change(18, "The stemmers of eight languages and `unaccent` have newer rules: `added` becomes `add`, not `ad`.")
 	ExtensionVersions18      = change(18, "Bundled extensions default to the versions of PostgreSQL 18.")
 )
