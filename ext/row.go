@@ -16,6 +16,7 @@ import (
 
 // Row is a row or an argument list as Go values: nil, bool, int64 (integers and oid), float64, time.Time (a finite timestamptz),
 // time.Duration (an interval, with months of 30 days), []byte (bytea), and for any other type its text as a string.
+// The arguments of a CalendarFunction have an Interval instead of a time.Duration.
 //
 // Where an extension supplies values, it may also use other Go numbers, and a string for any type. The zero time.Time is null.
 type Row []any
@@ -35,6 +36,32 @@ func RowOf(style *format.Context, columns []*vector.Vector, i int) Row {
 	for k, v := range columns {
 		if !v.Null(i) {
 			row[k] = valueOf(style, v, v.Index(i))
+		}
+	}
+	return row
+}
+
+// Interval is an interval that keeps its months and days.
+type Interval datetime.Interval
+
+// longestInterval is about 200 years, which a time.Duration can hold.
+const longestInterval = 200 * 366 * 24 * time.Hour
+
+// Duration returns the length, at most about 200 years, if each month has the given number of days.
+func (x Interval) Duration(daysPerMonth int) time.Duration {
+	const day, longest = 86400e6, float64(longestInterval / time.Microsecond)
+	micros := float64(x.Micros) + (float64(x.Days)+float64(daysPerMonth)*float64(x.Months))*day
+	return time.Duration(max(min(micros, longest), -longest)) * time.Microsecond
+}
+
+// calendarRowOf is RowOf with Intervals. They have the same limit as durations, so that they can be added to the present time.
+func calendarRowOf(style *format.Context, columns []*vector.Vector, i int) Row {
+	row := RowOf(style, columns, i)
+	for k, v := range columns {
+		if d, ok := row[k].(time.Duration); ok && d.Abs() == longestInterval {
+			row[k] = Interval{Micros: d.Microseconds()}
+		} else if ok {
+			row[k] = Interval(vector.Of[datetime.Interval](v)[v.Index(i)])
 		}
 	}
 	return row
@@ -64,10 +91,7 @@ func valueOf(style *format.Context, v *vector.Vector, i int) any {
 			return time.Unix(postgresEpoch+micros/1e6, micros%1e6*1e3).UTC()
 		}
 	case types.OIDInterval:
-		const day, longest = 86400e6, 200 * 366 * 86400e6
-		x := vector.Of[datetime.Interval](v)[i]
-		micros := float64(x.Micros) + (float64(x.Days)+30*float64(x.Months))*day
-		return time.Duration(max(min(micros, longest), -longest)) * time.Microsecond
+		return Interval(vector.Of[datetime.Interval](v)[i]).Duration(30)
 	}
 	return string(format.AppendText(nil, style, v, i))
 }
@@ -91,6 +115,8 @@ func TextOf(value any) (text string, t *types.Type, ok bool) {
 		return x.UTC().Format("2006-01-02 15:04:05.999999+00"), types.Timestamptz, !x.IsZero()
 	case time.Duration:
 		return fmt.Sprint(x.Microseconds(), " microseconds"), types.IntervalType, true
+	case Interval:
+		return fmt.Sprintf("%+d months %+d days %+d microseconds", x.Months, x.Days, x.Micros), types.IntervalType, true
 	default:
 		t = types.Text
 	}
@@ -110,6 +136,15 @@ func SetValue(style *format.Context, out *vector.Vector, i int, value any) error
 // Function makes a kernel of a Go function that needs its session. It is called once per row. A function with OUT parameters
 // returns a Row, and the result of one that returns void is ignored.
 func Function(run func(s Session, args Row) (any, error)) function.Impl {
+	return rowFunction(RowOf, run)
+}
+
+// CalendarFunction is Function for one that needs the months of its intervals. It gets each as an Interval.
+func CalendarFunction(run func(s Session, args Row) (any, error)) function.Impl {
+	return rowFunction(calendarRowOf, run)
+}
+
+func rowFunction(convert func(*format.Context, []*vector.Vector, int) Row, run func(Session, Row) (any, error)) function.Impl {
 	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		s, err := SessionOf(c.Env)
 		if err != nil {
@@ -118,7 +153,7 @@ func Function(run func(s Session, args Row) (any, error)) function.Impl {
 		if err := checkRequired(c.Func, args, i); err != nil {
 			return err
 		}
-		result, err := run(s, RowOf(c.Env.Format, args, i))
+		result, err := run(s, convert(c.Env.Format, args, i))
 		if err != nil || c.Return == types.VoidType {
 			return err
 		}

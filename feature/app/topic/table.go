@@ -2,13 +2,11 @@ package topic
 
 import (
 	"cmp"
-	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
-	"datapunk/feature/internal/calendar"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -58,7 +56,7 @@ func (t *topic) asOwner(sql string, args ...any) (rows []ext.Row, err error) {
 	return rows, err
 }
 
-func create(s ext.Session, args ext.Row, months int64) (any, error) {
+func create(s ext.Session, args ext.Row) (any, error) {
 	partitions := cmp.Or[any](args[3], int64(1)).(int64)
 	if partitions < 1 || partitions > maxPartitions {
 		return nil, invalid("partitions must be between 1 and %d", maxPartitions)
@@ -75,7 +73,7 @@ func create(s ext.Session, args ext.Row, months int64) (any, error) {
 		return nil, err
 	}
 	s.OnCommit(s.Host().Jobs().Reload)
-	return alter(s, ext.Row{name, args[1], args[2]}, months)
+	return alter(s, ext.Row{name, args[1], args[2]})
 }
 
 func createTable(s ext.Session, given string) (*desc.Relation, string, error) {
@@ -89,16 +87,16 @@ func createTable(s ext.Session, given string) (*desc.Relation, string, error) {
 	return r, name, err
 }
 
-func alter(s ext.Session, args ext.Row, months int64) (any, error) {
+func alter(s ext.Session, args ext.Row) (any, error) {
 	t, err := open(s, args.Text(0))
-	switch retention, given := args[1].(time.Duration); {
+	switch retention, given := args[1].(ext.Interval); {
 	case err != nil:
 		return nil, err
 	case !t.callerIs(t.Owner):
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of topic %s", t.Name)
-	case given && retention <= 0 || args[2] != nil && args.Int(2) <= 0:
+	case given && retention.Duration(30) <= 0 || args[2] != nil && args.Int(2) <= 0:
 		return nil, invalid("retention and max_messages must be positive")
 	}
-	return s.System(`UPDATE datapunk_topic.topics SET retention = coalesce(justify_hours($2::interval - $4::interval) + make_interval(months => $5::int), retention),
-		max_messages = coalesce($3::bigint, max_messages) WHERE topic = $1::oid::regclass`, t.OID, args[1], args[2], time.Duration(months)*calendar.Month, months)
+	return s.System(`UPDATE datapunk_topic.topics SET retention = coalesce(justify_hours($2::interval), retention),
+		max_messages = coalesce($3::bigint, max_messages) WHERE topic = $1::oid::regclass`, t.OID, args[1], args[2])
 }

@@ -11,7 +11,6 @@ import (
 	"embed"
 
 	"datapunk/ext"
-	"datapunk/feature/internal/calendar"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -39,10 +38,10 @@ var (
 )
 
 var functions = []ext.BuiltinFunction{
-	{OID: 15145, Name: "create_topic", Grantee: ext.Public, Impl: calendar.Function(1, create), Comment: "Creates a table that is a topic.",
+	{OID: 15145, Name: "create_topic", Grantee: ext.Public, Impl: ext.CalendarFunction(create), Comment: "Creates a table that is a topic.",
 		Parameters: []ext.Parameter{{Name: "name", Type: types.Text, Required: true, Comment: "The table, as in CREATE TABLE."}, retentionParameter, sizeParameter,
 			{Name: "partitions", Type: types.Int4, Comment: "How many consumers of a group can work at once; 1 by default."}}},
-	{OID: 15146, Name: "alter_topic", Grantee: ext.Public, Impl: calendar.Function(1, alter), Comment: "Changes a topic's retention.",
+	{OID: 15146, Name: "alter_topic", Grantee: ext.Public, Impl: ext.CalendarFunction(alter), Comment: "Changes a topic's retention.",
 		Parameters: []ext.Parameter{topicParameter, retentionParameter, sizeParameter}},
 	{OID: 15147, Name: "topic_read", Grantee: ext.Public, Impl: function.Impl{Set: readWhole}, Comment: "Returns a group's next messages. A commit acknowledges them.",
 		Parameters: []ext.Parameter{topicParameter, groupParameter,

@@ -12,11 +12,8 @@ import (
 	"datapunk/ext/object"
 	"datapunk/feature/internal/outbox"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
-	"datapunk/types/datetime"
-	"datapunk/types/vector"
 )
 
 func invalid(message string, args ...any) error {
@@ -82,16 +79,13 @@ func checkName(name string) error {
 	return nil
 }
 
-// createWithoutMonths refuses a schedule that create would get as a multiple of 30 days.
-func createWithoutMonths(call *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-	if schedule := args[1]; !schedule.Null(i) && vector.Of[datetime.Interval](schedule)[schedule.Index(i)].Months != 0 {
-		return pgerr.Unsupported("a schedule of months or years").WithHint("Give it in days, or call start_workflow from pg_cron.")
-	}
-	return ext.Function(create).Eval(call, args, []int32{int32(i)}, out)
-}
-
 func create(s ext.Session, args ext.Row) (any, error) {
 	name, schedule, concurrency := args.Text(0), args[1], valueOr[int64](args[2], 4)
+	if every, given := schedule.(ext.Interval); every.Months != 0 {
+		return nil, pgerr.Unsupported("a schedule of months or years").WithHint("Give it in days, or call start_workflow from pg_cron.")
+	} else if given {
+		schedule = every.Duration(0)
+	}
 	switch snapshot, err := s.Catalog(); {
 	case err != nil:
 		return nil, err

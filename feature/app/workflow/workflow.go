@@ -13,7 +13,6 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/feature/internal/outbox"
-	"datapunk/sql/function"
 	"datapunk/types"
 )
 
@@ -43,7 +42,7 @@ var (
 )
 
 var functions = []ext.BuiltinFunction{
-	{OID: 15124, Name: "create_workflow", Impl: function.Row(createWithoutMonths), Comment: "Creates a workflow without steps, which runs as the current role.",
+	{OID: 15124, Name: "create_workflow", Impl: ext.CalendarFunction(create), Comment: "Creates a workflow without steps, which runs as the current role.",
 		Parameters: []ext.Parameter{workflowParameter,
 			{Name: "schedule", Type: types.IntervalType, Comment: "Starts a run at this interval, unless one is under way."},
 			{Name: "concurrency", Type: types.Int4, Comment: "How many of its tasks run at once; 4 by default."},

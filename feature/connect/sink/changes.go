@@ -16,16 +16,15 @@ import (
 
 const tracking = "name IS NULL AND source = $1::oid"
 
-func track(s ext.Session, args ext.Row, months int64) (any, error) {
+func track(s ext.Session, args ext.Row) (any, error) {
 	table, _, err := ext.Relation(s, args.Text(0))
 	if err != nil {
 		return nil, err
 	}
-	retain, given := args[1].(time.Duration)
-	if !given {
-		retain = 24 * time.Hour
+	retain := 24 * time.Hour
+	if given, ok := args[1].(ext.Interval); ok {
+		retain = given.Duration(31)
 	}
-	retain += time.Duration(months) * 24 * time.Hour // each may have 31 days
 	found, err := list(s, tracking, table.OID)
 	switch {
 	case retain < 0:
@@ -49,7 +48,7 @@ func startTracking(s ext.Session, args ext.Row) error {
 	if may, _, _ := s.Env().Names.Has(s.User().OID, "function", trackFunction, 0, "EXECUTE"); !may || args[1] != nil {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the changes of %s are not tracked", args.Text(0)).WithHint("Call datapunk.track_changes first.")
 	}
-	_, err := track(s, ext.Row{args[0], nil}, 0)
+	_, err := track(s, ext.Row{args[0], nil})
 	if err == nil {
 		e := pgerr.Newf(pgerr.SuccessfulCompletion, "the changes of %s are tracked from now on, and retained for 1 day", args.Text(0))
 		e.Severity = "NOTICE"

@@ -10,7 +10,6 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/object"
-	"datapunk/feature/internal/calendar"
 	"datapunk/ingest/files"
 	"datapunk/types"
 )
@@ -51,7 +50,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "url", Type: types.Text, Comment: "Another destination of the same kind."}}},
 	{OID: 15563, Name: "drop_sink", Grantee: ext.Public, Impl: ext.Function(drop), Comment: "Removes a sink and its replication slot.",
 		Parameters: []ext.Parameter{nameParameter}},
-	{OID: trackFunction, Name: "track_changes", Impl: calendar.Function(1, track), Comment: "Retains a table's changes for `datapunk.changes`.",
+	{OID: trackFunction, Name: "track_changes", Impl: ext.CalendarFunction(track), Comment: "Retains a table's changes for `datapunk.changes`.",
 		Parameters: []ext.Parameter{sourceParameter, {Name: "retain", Type: types.IntervalType, Comment: "For how long: 1 day by default; 0 stops."}}},
 	{OID: 15565, Name: "changes", Grantee: ext.Public, Impl: ext.SetFunction(changes), Comment: "Returns a table's committed changes in order.",
 		Parameters: []ext.Parameter{sourceParameter, {Name: "since", Type: lsnType, Comment: "The last `lsn` that was read; by default all that is retained."},

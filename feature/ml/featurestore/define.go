@@ -6,27 +6,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/function"
-	"datapunk/types/datetime"
 	"datapunk/types/safesql"
-	"datapunk/types/vector"
 )
 
-// createWithoutMonths refuses a TTL that createFeatureView would get as a multiple of 30 days.
-func createWithoutMonths(call *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-	if ttl := args[6]; !ttl.Null(i) && vector.Of[datetime.Interval](ttl)[ttl.Index(i)].Months != 0 {
-		return pgerr.Unsupported("a ttl of months or years").WithHint("Give it in days.")
-	}
-	return ext.Function(createFeatureView).Eval(call, args, []int32{int32(i)}, out)
-}
-
 func createFeatureView(s ext.Session, args ext.Row) (any, error) {
+	ttl, _ := args[6].(ext.Interval)
+	if ttl.Months != 0 {
+		return nil, pgerr.Unsupported("a ttl of months or years").WithHint("Give it in days.")
+	}
 	source, c, err := ext.Relation(s, args.Text(1))
 	if err != nil {
 		return nil, err
@@ -36,7 +28,7 @@ func createFeatureView(s ext.Session, args ext.Row) (any, error) {
 		entity = append(entity, strings.TrimSpace(name))
 	}
 	l := layout{Entities: len(entity), Created: args[5] != nil}
-	l.TTL, _ = args[6].(time.Duration)
+	l.TTL = ttl.Duration(0)
 	columns := append(slices.Clone(entity), args.Text(3))
 	if l.Created {
 		columns = append(columns, args.Text(5))

@@ -5,7 +5,6 @@ package featurestore
 import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
-	"datapunk/sql/function"
 	"datapunk/types"
 )
 
@@ -20,7 +19,7 @@ func init() {
 		LabelProviders: []ext.LabelProvider{{Name: provider, Check: checkLabel}},
 		Routes:         api.Service{Name: "feast", Root: "/feast", Serve: serve}.Routes(),
 		BuiltinFunctions: []ext.BuiltinFunction{
-			{OID: 15086, Name: "create_feature_view", Grantee: ext.Public, Returns: ext.Regclass, Impl: function.Row(createWithoutMonths),
+			{OID: 15086, Name: "create_feature_view", Grantee: ext.Public, Returns: ext.Regclass, Impl: ext.CalendarFunction(createFeatureView),
 				Comment: "Creates a feature view over a table or view.",
 				Parameters: []ext.Parameter{name,
 					{Name: "source", Type: ext.Regclass, Required: true, Comment: "The relation with the history of the features."},
