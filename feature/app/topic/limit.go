@@ -11,6 +11,7 @@ import (
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -27,8 +28,9 @@ func readWhole(call *function.Call, args []*vector.Vector) (function.Rows, error
 		for _, q := range engine.SessionOf(s).RunningQueries() {
 			w.plan, w.env = q.Plan, &eval.Env{Env: call.Env, Params: q.Params}
 			if w.cutsOff(q.FirstOnly && w.batch > 1) {
-				return nil, pgerr.Unsupported("LIMIT, OFFSET, EXISTS or SELECT INTO that discards messages of topic_read").
-					WithDetail("They would be acknowledged.").WithHint("Pass the limit as max_messages.")
+				return nil, pgerr.Unsupported("a LIMIT, OFFSET, join, set operation, IN, EXISTS or SELECT INTO that discards messages of topic_read").
+					WithDetail("They would be acknowledged.").
+					WithHint("Pass a limit as max_messages. Put topic_read on the left of a LEFT JOIN, or insert its rows into a table first.")
 			}
 			if !w.cutsOff(true) { // the messages are not among its rows
 				break
@@ -61,7 +63,7 @@ func (w *walk) cutsOff(limited bool) bool {
 	w.whole = map[*plan.CTE]bool{}
 	cuts := w.cutsOffIn(w.plan.Root, limited)
 	for query, sub := range w.plan.Subplans {
-		cuts = cuts || w.cutsOffIn(sub.Root, query.Kind == expr.Exists && w.batch > 1)
+		cuts = cuts || w.cutsOffIn(sub.Root, query.Kind == expr.Any || query.Kind == expr.All || query.Kind == expr.Exists && w.batch > 1)
 	}
 	for _, cte := range slices.Backward(w.plan.CTEs) {
 		whole, scanned := w.whole[cte]
@@ -74,17 +76,60 @@ func (w *walk) cutsOffIn(node plan.Node, limited bool) (cuts bool) {
 	switch n := node.(type) {
 	case *plan.Limit:
 		limited = limited || constant(w.env, n.Count, math.MaxInt64, 1) < w.batch || constant(w.env, n.Offset, 0, 1) > 0
-	case *plan.Aggregate, *plan.Insert, *plan.Update, *plan.Delete, *plan.Merge: // they use all their input
+	case *plan.Aggregate: // its only row stands for all its input
+		limited = limited && len(n.Keys) > 0
+	case *plan.Insert, *plan.Update, *plan.Delete, *plan.Merge: // they use all their input
 		limited = false
 	case *plan.CTEScan:
 		w.whole[n.CTE] = w.whole[n.CTE] || !limited
 		return false
 	}
 	plan.Expressions(node, func(e expr.Expr) { cuts = cuts || limited && expr.Calls(e, w.source) })
-	for _, input := range node.Inputs() {
-		cuts = cuts || w.cutsOffIn(input, limited)
+	for i, input := range node.Inputs() {
+		cuts = cuts || w.cutsOffIn(input, limited || !preserves(node, i == 0))
 	}
 	return cuts
+}
+
+// preserves reports whether a node passes on the rows of its left or right input even if they have no match in the other.
+func preserves(node plan.Node, left bool) bool {
+	switch n := node.(type) {
+	case *plan.SetOp:
+		return n.Kind == logical.Union || n.Kind == logical.Except && left
+	case *plan.AsOf:
+		return n.Kind == logical.Left && left
+	case *plan.Join:
+		crossed := n.Method == plan.NestLoop && len(n.On) == 0
+		switch n.Kind {
+		case logical.Inner: // the right side of a nested loop runs only for a left row
+			return crossed && (!left || alwaysMatches(n.Right, len(n.Params) > 0))
+		case logical.Left:
+			return left || crossed
+		case logical.Anti:
+			return left
+		case logical.Right, logical.RightAnti:
+			return !left
+		}
+		return n.Kind == logical.Full
+	}
+	return true
+}
+
+// alwaysMatches reports whether the right side of a cross join has a row, or is a function that takes each left row as its argument.
+func alwaysMatches(node plan.Node, lateral bool) bool {
+	switch n := node.(type) {
+	case *plan.Result, *plan.Values:
+		return true
+	case *plan.FunctionScan:
+		return lateral
+	case *plan.Aggregate:
+		return len(n.Keys) == 0
+	case *plan.Project:
+		return (lateral || !n.Sets) && alwaysMatches(n.Inputs()[0], lateral)
+	case *plan.Memoize:
+		return alwaysMatches(n.Inputs()[0], lateral)
+	}
+	return false
 }
 
 // constant returns the value of a LIMIT or OFFSET.

@@ -3,6 +3,7 @@ package topic
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -117,10 +118,44 @@ func TestLimitLosesNoMessage(t *testing.T) {
 	n.Want("WITH m AS ("+reading("undone")+") SELECT count(*) FROM m WHERE EXISTS (TABLE m)", "4")
 }
 
+func TestJoinLosesNoMessage(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t)
+	n.Run(`SELECT datapunk.create_topic('t'); INSERT INTO t (key, message) VALUES ('a', '[1]'), ('b', '[2]'), ('c', '[3]');
+		CREATE TABLE known (key text PRIMARY KEY); INSERT INTO known VALUES ('a'); CREATE TABLE inbox (key text);
+		CREATE FUNCTION keys() RETURNS TABLE (key text) LANGUAGE plpgsql AS $$BEGIN RETURN QUERY SELECT m.key FROM datapunk.topic_read('t', 'g') m; END$$`)
+	batch := strings.NewReplacer("@", "datapunk.topic_read('t', 'g') m")
+	for _, methods := range []string{"RESET ALL", "SET enable_hashjoin = off", "SET enable_mergejoin = off"} {
+		n.Run(methods)
+		for _, sql := range []string{
+			"SELECT FROM @ JOIN known USING (key)", "SELECT count(*) FROM known JOIN @ USING (key)", "SELECT FROM known LEFT JOIN @ USING (key)",
+			"SELECT FROM known k JOIN @ ON k.key > m.key", "SELECT FROM keys() JOIN known USING (key)",
+			"WITH b AS (SELECT * FROM @) SELECT FROM b JOIN known USING (key)", "DELETE FROM known k USING @ WHERE k.key = m.key",
+			"SELECT FROM known WHERE key IN (SELECT key FROM @)", "SELECT FROM known WHERE key NOT IN (SELECT key FROM @)",
+			"SELECT 'a' IN (SELECT key FROM @)", "SELECT 'a' > ALL (SELECT key FROM @)",
+			"TABLE known INTERSECT SELECT key FROM @", "TABLE known EXCEPT SELECT key FROM @", "SELECT key, count(*) FROM @ GROUP BY 1 LIMIT 1",
+		} {
+			n.Fails(batch.Replace(sql), "discards messages")
+		}
+		for _, sql := range []string{
+			"SELECT count(*) FROM @ LEFT JOIN known USING (key)", "SELECT count(*) FROM known RIGHT JOIN @ USING (key)",
+			"SELECT count(*) FROM @, jsonb_array_elements(message)", "SELECT count(*) FROM @, (SELECT max(key) FROM known) k",
+			"SELECT count(*) FROM known k, datapunk.topic_read('t', k.key)",
+			"SELECT count(*) + 1 FROM @ WHERE NOT EXISTS (SELECT FROM known k WHERE k.key = m.key)",
+			"WITH b AS (INSERT INTO inbox SELECT key FROM @ RETURNING key) SELECT count(*) + 2 FROM b JOIN known USING (key)",
+		} {
+			n.Run("BEGIN")
+			n.Want(batch.Replace(sql), "3")
+			n.Run("ROLLBACK")
+		}
+	}
+}
+
 func TestRetentionKeepsMonths(t *testing.T) {
 	n := nodetest.Start(t)
 	const retention = "SELECT retention FROM datapunk.topics"
 	n.Want("SELECT datapunk.create_topic('t', '1 year');"+retention, "1 year")
 	n.Want("SELECT datapunk.alter_topic('t', '1 month 36 hours');"+retention, "1 mon 1 day 12:00:00")
 	n.Want("SELECT datapunk.alter_topic('t', max_messages => 5);"+retention, "1 mon 1 day 12:00:00")
+	n.Want("SELECT datapunk.alter_topic('t', '10000 years');"+retention, "73200 days")
 }
