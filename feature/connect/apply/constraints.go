@@ -186,23 +186,6 @@ func (t *table) checkCascades(writers map[types.OID]*table) error {
 	return nil
 }
 
-// checkOrder refuses a message that would run a referential action on a table whose own messages may have overtaken it.
-func (t *table) checkOrder(records []record.Record) error {
-	for _, f := range t.constraints.unordered[t] {
-		actions := actionsOf(f.OnDelete, f.OnUpdate)
-		for i := range records {
-			if r := &records[i]; r.Err == nil && !r.Unchecked &&
-				(r.Op == record.Delete && actions&op.OnDelete != 0 || actions&op.OnUpdate != 0 && t.changesKey(r)) {
-				return pgerr.Newf(pgerr.FeatureNotSupported, "cannot run the action of foreign key \"%s\" without the order of the source's transactions", f.Name).
-					WithDetail("The change of \"%s\" may be older than the rows that refer to it.", t.Loader.Target.Name).
-					WithHint("Carry both tables in one pipeline with transaction_topic, or remove the action. " +
-						"If keys are never used again, set the option on_cascade of the parent's foreign table to 'continue'.")
-			}
-		}
-	}
-	return nil
-}
-
 // Dangling reports whether rows violate a foreign key between the targets, which later changes may satisfy. Finish would fail.
 func (a *Applier) Dangling() (bool, error) {
 	if a.constraints == nil || len(a.constraints.byMode[following]) == 0 {

@@ -31,6 +31,9 @@ func (t *table) write(b *load.Batch, selected []int32, input *ext.Input) (w load
 	if err := t.checkDocumentKey(c); err != nil {
 		return w, err
 	}
+	if err := t.checkReferencedColumns(c); err != nil {
+		return w, err
+	}
 	switch m := t.mapping; {
 	case b.Op == record.Truncate:
 		w.Rows, err = t.deleteAll()

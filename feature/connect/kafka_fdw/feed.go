@@ -20,7 +20,8 @@ type feed struct {
 	table   *record.Table // of messages without an envelope; nil for the transaction topic
 	cursors []*cursor
 
-	highest, truncated logPosition // of the changes and of the truncations that were returned
+	history            history     // of the changes that were returned
+	truncated          logPosition // of the truncations that were returned
 	caughtUp           time.Time   // when it last had no lag, or began
 	tombstoneRetention time.Duration
 }
@@ -33,12 +34,24 @@ type cursor struct {
 	deleted []byte   // the key of the last message, if that was a deletion
 }
 
-const feedState = "%d.%d.%d/%d.%d.%d/%d"
+const (
+	feedState = "%d.%d.%d/%d.%d.%d/%d"
+	// momentState follows it for each moment of the history, since release 0.6.
+	momentState = "+%d.%d.%d/%d"
+)
 
 func (f *feed) restore(state string) error {
-	h, t, seconds := &f.highest, &f.truncated, int64(0)
+	h, t, seconds := &f.history.change.position, &f.truncated, int64(0)
 	_, err := fmt.Sscanf(state, feedState, &h[0], &h[1], &h[2], &t[0], &t[1], &t[2], &seconds)
 	f.caughtUp = time.Unix(seconds, 0)
+	stored := strings.Split(state, "+")[1:]
+	for i, m := range f.history.moments() {
+		if i >= len(stored) { // any earlier change may have been of this kind
+			m.millis = f.caughtUp.UnixMilli()
+		} else if err == nil {
+			_, err = fmt.Sscanf("+"+stored[i], momentState, &m.position[0], &m.position[1], &m.position[2], &m.millis)
+		}
+	}
 	return err
 }
 
@@ -53,8 +66,11 @@ func (f *feed) progress() (string, int64) {
 	if lag == 0 {
 		f.caughtUp = f.refreshed
 	}
-	if h, t := f.highest, f.truncated; f.envelope != nil {
+	if h, t := f.history.change.position, f.truncated; f.envelope != nil {
 		position += fmt.Sprintf("/"+feedState, h[0], h[1], h[2], t[0], t[1], t[2], f.caughtUp.Truncate(time.Minute).Unix())
+		for _, m := range f.history.moments() {
+			position += fmt.Sprintf(momentState, m.position[0], m.position[1], m.position[2], m.millis)
+		}
 	}
 	return f.name + "=" + position, lag + f.withheld()
 }
@@ -165,13 +181,11 @@ func (f *feed) admit(e *event) error {
 		return pgerr.Unsupported("a truncation without a log position in topic \"%s\", which has several partitions,", f.name)
 	case order == 0:
 		e.Err = connector.ErrRedundant
-	case e.position.compare(f.highest) < 0:
+	case e.position.compare(f.history.change.position) < 0:
 		return connector.Lost("the truncation at offset %d of %s arrived after later changes in other partitions", e.Line, e.Source)
 	default:
 		f.truncated = e.position
 	}
-	if e.position.compare(f.highest) > 0 {
-		f.highest = e.position
-	}
+	f.history.add(e)
 	return nil
 }

@@ -25,10 +25,12 @@ const (
 type merged struct {
 	*Client
 	feeds        []*feed       // that of the transactions is the first
+	tables       []*feed       // the others
 	transactions *transactions // or nil
 	active       []*cursor     // those that may have events
 	refreshed    time.Time
 
+	dependencies      []connector.Dependency
 	acceptsIncomplete bool // an overdue wait ends without an error
 
 	out   []record.Record
@@ -183,6 +185,9 @@ func (e *event) overdue(now time.Time) bool {
 }
 
 func (m *merged) take(c *cursor) error {
+	if err := m.checkDependencies(c.feed, c.queue[0]); err != nil {
+		return err
+	}
 	e := c.pop()
 	if e.undeclared != "" && e.Err == nil {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "field \"%s\" at offset %d of %s has neither a schema nor a column", e.undeclared, e.Line, e.Source).

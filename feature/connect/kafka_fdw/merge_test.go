@@ -104,6 +104,63 @@ func TestCascadeNeedsOrder(t *testing.T) {
 	}
 }
 
+// binlog returns the event as the connector for MySQL sends it.
+func (c change) binlog() *kgo.Record {
+	m := c.message()
+	m.Value = []byte(strings.Replace(string(m.Value), `"postgresql"`, fmt.Sprintf(`"mysql", "file": "log.1", "pos": %d`, c.lsn), 1))
+	return m
+}
+
+func TestCascadeThroughOtherColumnNeedsOrder(t *testing.T) {
+	testsize.Slow(t)
+	f := startFamily(t, "envelope 'debezium'")
+	f.Run("ALTER TABLE parent ADD UNIQUE (v); ALTER TABLE child DROP CONSTRAINT child_v_fkey, ADD FOREIGN KEY (v) REFERENCES parent (v) ON UPDATE CASCADE")
+	f.produce(change{table: "parent", op: "c", id: 1, v: 7, lsn: 1}.binlog(), change{table: "parent", op: "u", id: 1, v: 7, lsn: 2}.binlog(),
+		change{table: "child", op: "c", id: 1, v: 7, lsn: 5}.binlog())
+	f.Await(ledger, "3|0|0")
+	f.produce(change{table: "parent", op: "u", id: 1, v: 8, lsn: 3}.binlog()) // another parent may have got 7 since
+	f.AwaitFailure(`action of foreign key "child_v_fkey"`)
+	f.Want("TABLE child", "1|7")
+	f.Run("ALTER FOREIGN TABLE parents OPTIONS (on_cascade 'continue')")
+	f.Await("TABLE child", "1|8")
+}
+
+func TestLateChildOfDeletionWithoutAction(t *testing.T) {
+	testsize.Slow(t)
+	f := startFamily(t, "envelope 'debezium'")
+	f.Run("ALTER TABLE child DROP CONSTRAINT child_v_fkey, ADD FOREIGN KEY (v) REFERENCES parent ON UPDATE CASCADE")
+	f.produce(change{table: "parent", op: "c", id: 1, lsn: 1}.binlog(), change{table: "parent", op: "d", id: 3, lsn: 3}.binlog())
+	f.Await(ledger, "2|0|0")
+	f.Restart()
+	f.produce(change{table: "child", op: "c", id: 1, v: 1, lsn: 2}.binlog())
+	f.Await("TABLE child", "1|1")
+}
+
+// Parent 1 is deleted with its child 1, and comes back with the child 3. Either table's backlog would give other children.
+func TestBacklogOfAddedTable(t *testing.T) {
+	testsize.Slow(t)
+	for added, c := range map[string]struct{ target, setup, applied string }{
+		"parents":  {"parent", "INSERT INTO parent VALUES (1)", "SELECT count(*) = 2 FROM child"},
+		"children": {"child", "SELECT", "SELECT count(*) = 1 FROM parent WHERE v = 2"},
+	} {
+		t.Run(added, func(t *testing.T) {
+			f := startFamily(t, "envelope 'debezium', transaction_topic 'x.transaction'")
+			f.Run("SELECT datapunk.remove_pipeline_table('p', '" + added + "');" + c.setup)
+			for i, e := range []change{{table: "parent", op: "c", id: 1}, {table: "child", op: "c", id: 1, v: 1}, {table: "parent", op: "d", id: 1},
+				{table: "parent", op: "c", id: 1, v: 2}, {table: "child", op: "c", id: 3, v: 1}} {
+				e.lsn, e.xid, e.order = i+1, i+1, 1
+				counts := map[string]int{e.table: 1}
+				f.produce(e.binlog(), end(e.xid, counts["parent"], counts["child"]))
+			}
+			f.Await(c.applied, "t")
+			f.Run("SELECT datapunk.add_pipeline_table('p', '" + added + "', '" + c.target + "')")
+			f.AwaitFailure(`out of order, because of the action of foreign key "child_v_fkey"`)
+			f.Run("TRUNCATE parent, child; SELECT datapunk.replay_pipeline('p')")
+			f.Await("TABLE child", "3|1")
+		})
+	}
+}
+
 func TestOrderByBinaryLog(t *testing.T) {
 	testsize.Slow(t)
 	f := start(t)

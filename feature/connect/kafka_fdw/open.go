@@ -11,14 +11,16 @@ import (
 )
 
 func (w wrapper) Stream(env *function.Env, request fdw.StreamRequest) (fdw.Stream, error) {
-	return w.StreamTables(env, request, []*fdw.Table{request.Table})
+	return w.StreamTables(env, request, []*fdw.Table{request.Table}, nil)
 }
 
 func (wrapper) DropStream(*function.Env, fdw.StreamRequest) error { return nil }
 
 // StreamTables implements connector.MultiStreamer.
-func (wrapper) StreamTables(env *function.Env, request fdw.StreamRequest, tables []*fdw.Table) (_ fdw.Stream, err error) {
-	m := &merged{}
+func (wrapper) StreamTables(env *function.Env, request fdw.StreamRequest, tables []*fdw.Table, dependencies []connector.Dependency) (_ fdw.Stream, err error) {
+	m := &merged{dependencies: slices.DeleteFunc(slices.Clone(dependencies), func(d connector.Dependency) bool {
+		return connector.Text(tables[d.Parent].Options, "on_cascade") == "continue"
+	})}
 	if m.Client, err = NewClient(env, request.Table.Server, request.User); err != nil {
 		return nil, err
 	}
@@ -69,8 +71,8 @@ func (m *merged) addTable(r *reader, t *fdw.Table, index int) error {
 	if m.addFeed(r).table = (&record.Table{Index: index}); r.envelope != nil {
 		r.envelope.table.Index = index
 	}
-	if m.transactions != nil {
-		m.transactions.tables = m.feeds[1:]
+	if m.tables = append(m.tables, m.feeds[len(m.feeds)-1]); m.transactions != nil {
+		m.transactions.tables = m.tables
 	}
 	return nil
 }
@@ -90,8 +92,8 @@ func (m *merged) seek(position, defaultTopic string) bool {
 		if i < 0 || !m.feeds[i].parse(offsets) || state != "" && m.feeds[i].restore(state) != nil {
 			return false
 		}
-		if t := m.transactions; t != nil && m.feeds[i].highest.compare(t.highest) > 0 {
-			t.highest = m.feeds[i].highest
+		if t := m.transactions; t != nil && m.feeds[i].history.change.position.compare(t.highest) > 0 {
+			t.highest = m.feeds[i].history.change.position
 		}
 	}
 	return true

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/feature/connect/apply"
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
+	"datapunk/types"
 )
 
 const (
@@ -79,12 +81,18 @@ func (x *streamSource) openBroker(s ext.Session) error {
 		return err
 	}
 	x.described = make([]*record.Table, len(tables))
+	c, err := s.Catalog()
+	if err != nil {
+		return err
+	}
+	var targets []types.OID
 	for _, m := range x.members {
 		m.state.Copy = "" // a broker has no snapshot
+		targets = append(targets, m.target)
 	}
 	r := x.relations[0]
 	if multi, ok := r.streamer.(connector.MultiStreamer); ok {
-		x.stream, err = multi.StreamTables(s.Env(), r.request, tables)
+		x.stream, err = multi.StreamTables(s.Env(), r.request, tables, apply.Dependencies(c, targets))
 	} else {
 		x.stream, err = r.streamer.Stream(s.Env(), r.request)
 	}
