@@ -16,6 +16,8 @@ var (
 	totalLabel = regexp.MustCompile(`(?i)^ *((grand |sub-?)?total[es]?|sum|summe|gesamt(summe)?):? *$`)
 	// nameLabel matches those of the labels that are also names and ordinary values.
 	nameLabel = regexp.MustCompile(`(?i)^ *(total[es]?|sum|summe|gesamt) *$`)
+
+	timestampStart = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
 )
 
 // totalsLength returns the length of the line that a text begins with if that looks like totals, and otherwise 0. at is its offset
@@ -68,10 +70,11 @@ func totalsLabel(r record) (label []byte) {
 	return label
 }
 
-// findTotals reads the file for its lines of totals. One whose label could be a name must be the last, or have the sum of a column.
+// findTotals reads the file for its lines of totals. One whose label could be a name must have the sum of a column, or be the last line
+// and unlike the rows.
 func (t *table) findTotals() {
-	// The sums of all rows, and of those since the last totals.
-	all, section := make([]amount, t.width), make([]amount, t.width)
+	// All rows, and those since the last totals.
+	all, section := newSummary(t.width), newSummary(t.width)
 	last := int64(-1)
 	err := t.lines.Scan(t.request.Interrupt, func(block []byte, at int64) (bool, error) {
 		for r := range t.records(block) {
@@ -80,24 +83,78 @@ func (t *table) findTotals() {
 			}
 			values, label := r.values[:min(len(r.values), t.width)], totalsLabel(r)
 			if last = -1; label != nil {
-				if !nameLabel.Match(label) || hasSum(values, all) || hasSum(values, section) {
+				if !nameLabel.Match(label) || all.hasSum(values, 1e-4) || section.hasSum(values, 1e-4) {
 					t.totals = append(t.totals, at+int64(r.at))
-					clear(section)
+					section = newSummary(t.width)
 					continue
 				}
-				last = at + int64(r.at)
-			}
-			for i, v := range values {
-				for k, n := range amountOf(v.text) {
-					all[i][k], section[i][k] = all[i][k]+n, section[i][k]+n
+				if all.hasSum(values, 5e-3) || all.isUnlike(values) { // the rows may have been rounded
+					last = at + int64(r.at)
 				}
 			}
+			all.add(values)
+			section.add(values)
 		}
 		return true, nil
 	})
 	if last >= 0 && err == nil { // the reader of the rows reports the error
 		t.totals = append(t.totals, last)
 	}
+}
+
+// summary describes some rows.
+type summary struct {
+	rows    int
+	columns []columnSummary
+}
+
+type columnSummary struct {
+	sum      amount
+	filled   int
+	hasWords bool
+}
+
+func newSummary(width int) *summary { return &summary{columns: make([]columnSummary, width)} }
+
+func (s *summary) add(values []sampled) {
+	s.rows++
+	for i, v := range values {
+		if c := &s.columns[i]; len(v.text) > 0 {
+			c.filled++
+			c.hasWords = c.hasWords || !figure.Match(v.text) && !timestampStart.Match(v.text)
+			for k, n := range amountOf(v.text) {
+				c.sum[k] += n
+			}
+		}
+	}
+}
+
+// hasSum reports whether a value is the sum of its column, apart from a relative error. The totals of one row have to repeat all its figures.
+func (s *summary) hasSum(values []sampled, tolerance float64) (found bool) {
+	for i, v := range values {
+		own, sum := amountOf(v.text), s.columns[i].sum
+		if s.rows == 1 && own != sum && own != (amount{}) {
+			return false
+		}
+		for k, n := range own {
+			found = found || math.Abs(n-sum[k]) < tolerance*math.Abs(n)
+		}
+	}
+	return found
+}
+
+// isUnlike reports whether a line lacks a value that all rows have, or has its label in a column without words.
+func (s *summary) isUnlike(values []sampled) bool {
+	label := slices.IndexFunc(values, func(v sampled) bool { return len(v.text) > 0 })
+	if s.rows == 0 || label < 0 {
+		return false
+	}
+	for i, c := range s.columns {
+		if c.filled == s.rows && (i >= len(values) || len(values[i].text) == 0) {
+			return true
+		}
+	}
+	return !s.columns[label].hasWords
 }
 
 // amount is a number as it reads with a decimal point, and with a decimal comma.
@@ -122,18 +179,6 @@ func amountOf(text []byte) (a amount) {
 		a[k] = n / scale
 	}
 	return a
-}
-
-// hasSum reports whether a value is the sum of its column, apart from rounding.
-func hasSum(values []sampled, sums []amount) bool {
-	for i, v := range values {
-		for k, n := range amountOf(v.text) {
-			if math.Abs(n-sums[i][k]) < 1e-4*math.Abs(n) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // skipTotals passes over the line at hand, or fails unless the option allows that.
