@@ -155,15 +155,17 @@ func TestLostValuesDiffer(t *testing.T) {
 	}
 }
 
-func TestLostSRIDDiffers(t *testing.T) {
+func TestSRIDIsKept(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	n := nodetest.Start(t)
-	for srid, differs := range map[string]bool{"00000000": false, "e6100000": true} {
+	for srid, want := range map[string]string{"00000000": "POINT(1 2)", "e6100000": "SRID=4326;POINT(1 2)"} {
 		dump := file(t, "CREATE TABLE t (g point); INSERT INTO t VALUES (0x"+srid+"0101000000000000000000f03f0000000000000040);")
-		if out := newTarget(t, n, "d"+srid).imports(dump); strings.Contains(out, "differs: geometries lose their SRID") != differs {
+		d := newTarget(t, n, "d"+srid)
+		if out := d.imports(dump); strings.Contains(out, "differs:") {
 			t.Error(out)
 		}
+		d.Want("TABLE t", want)
 	}
 }
 

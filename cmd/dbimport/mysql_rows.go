@@ -4,7 +4,6 @@ package dbimport
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"strings"
 	"time"
@@ -66,8 +65,6 @@ func (c *converter) convert(column *mysqlschema.Column, raw []byte) (_ []byte, e
 	case kind == mysqltype.String && bytes.IndexByte(raw, 0) >= 0:
 		c.table.LosesValues(column, nul)
 		return bytes.ReplaceAll(raw, []byte{0}, []byte("\uFFFD")), nil
-	case kind == mysqltype.Spatial && len(raw) >= 4 && binary.LittleEndian.Uint32(raw) != 0:
-		c.table.LosesValues(column, "geometries lose their SRID")
 	case column.Type.Name == "json" && bytes.Contains(raw, []byte(`\u0000`)):
 		if text := strings.NewReplacer(`\\`, `\\`, `\u0000`, `\ufffd`).Replace(string(raw)); text != string(raw) {
 			c.table.LosesValues(column, nul)

@@ -213,7 +213,7 @@ func (t *Table) describeType(c *Column) {
 		t.Changed(c, "set becomes comma-separated text with a check")
 		t.step(Constraints, part, "ALTER TABLE %s ADD CHECK (string_to_array(%s, ',') <@ ARRAY[%s])", t.Name, c.Name, join(c.labels, ", ", Literal))
 	case c.Type.Kind == mysqltype.Spatial:
-		t.Changed(c, "a geometry becomes well-known text, without its SRID")
+		t.Changed(c, "a geometry becomes extended well-known text")
 	case c.Type.Unsigned:
 		t.Changed(c, "an unsigned type becomes a signed one that holds all its values")
 	case c.Type.Name == "time", c.Type.Name == "vector", c.Type.Kind == mysqltype.Other && c.Type.Postgres() == "text":

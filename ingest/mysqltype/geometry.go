@@ -2,13 +2,18 @@ package mysqltype
 
 import (
 	"encoding/binary"
+	"encoding/hex"
+	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
 	"datapunk/internal/pgerr"
 )
 
-// geometry converts the stored form, an SRID followed by little-endian well-known binary, to well-known text.
+// geometry converts the stored form, an SRID followed by little-endian well-known binary, to well-known text. An SRID other than 0
+// precedes it as in PostGIS's EWKT.
 type geometry struct {
 	in, out []byte
 	invalid bool
@@ -16,12 +21,42 @@ type geometry struct {
 
 var shapes = []string{1: "POINT", "LINESTRING", "POLYGON", "MULTIPOINT", "MULTILINESTRING", "MULTIPOLYGON", "GEOMETRYCOLLECTION"}
 
+// longitudeFirst is an argument for MySQL 8 that selects the stored order of the axes, which is also that of PostGIS.
+const longitudeFirst = "/*!80001 , 'axis-order=long-lat' */"
+
+// GeometrySQL returns an expression for a geometry in EWKT, or in the hexadecimal EWKB that PostGIS prints. literal quotes a string.
+func GeometrySQL(text string, literal func(string) string) (string, error) {
+	const hasSRID = 0x20 // in the last byte of the type
+	if ewkb, err := hex.DecodeString(text); err == nil && len(ewkb) >= 9 {
+		stored := slices.Concat(make([]byte, 4), ewkb)
+		if ewkb[4]&hasSRID != 0 {
+			stored = slices.Concat(ewkb[5:9], ewkb[:4], []byte{ewkb[4] &^ hasSRID}, ewkb[9:])
+		}
+		ewkt, err := appendGeometry(nil, stored)
+		if err != nil {
+			return "", pgerr.New(pgerr.DataException, "MySQL has only two-dimensional geometries without curves")
+		}
+		text = string(ewkt)
+	}
+	var srid uint64
+	if prefix, wkt, extended := strings.Cut(text, ";"); extended {
+		var err error
+		if srid, err = strconv.ParseUint(strings.TrimPrefix(strings.ToUpper(prefix), "SRID="), 10, 32); err != nil {
+			return "", pgerr.Newf(pgerr.DataException, "invalid SRID %.20q", prefix)
+		}
+		text = wkt
+	}
+	return fmt.Sprintf("ST_GeomFromText(%s, %d %s)", literal(text), srid, longitudeFirst), nil
+}
+
 func appendGeometry(dst, raw []byte) ([]byte, error) {
 	if len(raw) == 0 { // the implicit default
 		return dst, nil
 	}
 	g := geometry{in: raw, out: dst}
-	g.take(4)
+	if srid := g.count(); srid != 0 {
+		g.out = fmt.Appendf(g.out, "SRID=%d;", srid)
+	}
 	if g.shape(true, 0); g.invalid {
 		return nil, pgerr.New(pgerr.DataException, "invalid geometry value")
 	}

@@ -102,8 +102,8 @@ func (t Type) Select(column string) string {
 	switch {
 	case t.Kind == Bit:
 		return fmt.Sprintf("LPAD(BIN(%s + 0), %d, '0')", column, max(t.Length, 1))
-	case t.Kind == Spatial: // in the stored order of the axes, which is also that of PostGIS
-		return "ST_AsText(" + column + " /*!80001 , 'axis-order=long-lat' */)"
+	case t.Kind == Spatial:
+		return fmt.Sprintf("CONCAT(IF(ST_SRID(%[1]s) = 0, '', CONCAT('SRID=', ST_SRID(%[1]s), ';')), ST_AsText(%[1]s %s))", column, longitudeFirst)
 	case t.Name == "float": // which is printed with six digits
 		return "(" + column + " + 0e0)"
 	}

@@ -103,7 +103,7 @@ func (c column) value(v *vector.Vector, i int) (string, error) {
 	case c.Kind == mysqltype.Binary && c.Length == 16 && t == types.UUID:
 		return "X" + strings.ReplaceAll(text(), "-", ""), nil
 	case c.Kind == mysqltype.Spatial && t != types.Bytea:
-		return "ST_GeomFromText(" + text() + ")", nil
+		return mysqltype.GeometrySQL(string(format.AppendText(nil, nil, v, i)), literal)
 	case c.Name == "time" && t == types.IntervalType:
 		x := vector.Of[datetime.Interval](v)[v.Index(i)]
 		return fmt.Sprintf("SEC_TO_TIME(%d * 0.000001 + %d)", x.Micros, (int64(x.Days)+30*int64(x.Months))*86400), nil

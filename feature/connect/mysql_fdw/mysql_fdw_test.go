@@ -61,6 +61,17 @@ func TestTypes(t *testing.T) {
 	n.Fails("IMPORT FOREIGN SCHEMA missing FROM SERVER s INTO public", "HV00Q")
 }
 
+func TestSRID(t *testing.T) {
+	n, m := start(t)
+	m.Run("USE d; CREATE TABLE t (id int PRIMARY KEY, g geometry); INSERT INTO t VALUES (1, ST_GeomFromText('POINT(1 2)', 4326)), (2, NULL)")
+	n.Run("IMPORT FOREIGN SCHEMA d FROM SERVER s INTO public; INSERT INTO t SELECT 3, g FROM t WHERE id = 1")
+	const xy = "000000000000F03F0000000000000040" // as in the output of PostGIS
+	n.Run("INSERT INTO t VALUES (4, '0101000020E6100000" + xy + "'), (5, '0101000000" + xy + "')")
+	n.Want("SELECT g FROM t ORDER BY id", "SRID=4326;POINT(1 2)", "NULL", "SRID=4326;POINT(1 2)", "SRID=4326;POINT(1 2)", "POINT(1 2)")
+	n.Fails("INSERT INTO t VALUES (6, '0101000080"+xy+"0000000000000040')", "two-dimensional")
+	n.Fails("INSERT INTO t VALUES (6, 'SRID=x;POINT(1 2)')", "invalid SRID")
+}
+
 func TestPartialDates(t *testing.T) {
 	n, m := start(t)
 	m.Run("USE d; SET sql_mode = ''; CREATE TABLE t (id int PRIMARY KEY, born date); INSERT INTO t VALUES (1, 0), (2, '1999-00-00'), (3, '2000-01-01')")
