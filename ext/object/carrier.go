@@ -35,8 +35,8 @@ type Dump struct {
 	Catalog catalog.Snapshot
 	// Tables are those that it dumps. It does not tell which other objects it takes, and ignores the labels of the rest.
 	Tables map[types.OID]bool
-	// Partial says that it may lack the rows of extensions. Roles says that it wants only the labels of roles.
-	Partial, Roles bool
+	// Roles says that it wants only the labels of roles.
+	Roles bool
 }
 
 // Label is what a Carrier has added.
@@ -134,7 +134,8 @@ func restorerOf(s ext.Session, kind string) (*copier, error) {
 	return newCopier(s, extension, kind)
 }
 
-// attached is the label by which a partial dump has the definition of an object that belongs to a relation.
+// attached is the label by which a dump has the definition of an object that belongs to a relation. A full dump needs it too, since
+// pg_restore may leave out the rows of extensions.
 type attached struct {
 	Kind string `json:"kind"`
 	// Root is nil if the role could not dump the object.
@@ -169,9 +170,6 @@ func (o *Object) relations() (list []*desc.Relation) {
 }
 
 func dumpAttached(d Dump, add func(desc.ID, any)) error {
-	if !d.Partial {
-		return nil
-	}
 	objects, err := d.Objects()
 	for _, o := range objects {
 		relations := o.relations()
@@ -250,7 +248,7 @@ func (c *copier) attach(a attached) error {
 // progress. It reports whether the row is to be left out instead, since it is there and may not be removed.
 func (r row) makeWay(s ext.Session) (skip bool, err error) {
 	k := r.kind
-	if k.Merge == ext.MergeRefused && k.NoReset || k.Internal && k.NoReset && k.needsRelation() { // a hold and its keys
+	if _, sequence := r.serial(); k.NoReset && (k.Merge == ext.MergeRefused || k.Internal && sequence == 0) { // a hold, its keys, or a setting
 		return r.present(s)
 	}
 	attachable := func(t *table) bool { return slices.ContainsFunc(t.References, attaches) }

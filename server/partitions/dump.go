@@ -19,24 +19,12 @@ import (
 type Dump struct {
 	Tables  map[types.OID]bool
 	checked bool // the next LOCK belongs to another dump
-	selects bool // it has options such as --table
 }
-
-// patternQueries begin the queries by which pg_dump expands its options that select schemas, tables and extensions.
-var patternQueries = []string{"SELECT oid FROM pg_catalog.pg_namespace n", "SELECT c.oid\nFROM pg_catalog.pg_class c", "SELECT oid FROM pg_catalog.pg_extension e"}
-
-// Note is called for the queries of pg_dump on the catalogs.
-func (d *Dump) Note(query string) {
-	d.selects = d.selects || slices.ContainsFunc(patternQueries, func(p string) bool { return strings.HasPrefix(query, p) })
-}
-
-// Partial reports whether the dump may lack the rows of extensions.
-func (d *Dump) Partial() bool { return d.selects || !d.checked }
 
 // Add notes the tables of a LOCK statement.
 func (d *Dump) Add(c catalog.Snapshot, n *pg.LockStmt) {
 	if d.Tables == nil || d.checked {
-		*d = Dump{Tables: map[types.OID]bool{}, selects: d.selects}
+		*d = Dump{Tables: map[types.OID]bool{}}
 	}
 	for _, item := range n.Relations {
 		if schema := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: item.GetRangeVar().Schemaname}); schema != nil {

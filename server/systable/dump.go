@@ -24,10 +24,6 @@ func (t Tables) dumps(table types.OID) bool {
 // checkDump refuses a scan by pg_dump or pg_dumpall if the dump would lose something that the level's
 // catalogs cannot express. Both are recognized by their settings and columns, since application_name can be overridden.
 func (t Tables) checkDump(rel *desc.Relation, numbers []int16) error {
-	if (rel.OID == desc.ClassRelation || rel.OID == desc.ClassSchema || rel.OID == desc.ClassExtension) && t.dumping() {
-		dump, query := t.s.Dump()
-		dump.Note(query)
-	}
 	if rel.OID != desc.ClassMember && rel.OID != desc.ClassAttrdef && rel.OID != desc.ClassAttribute && rel.OID != initialPrivileges || knob.SearchPath.In(t.s) != "" {
 		return nil
 	}

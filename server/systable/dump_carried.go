@@ -29,7 +29,7 @@ func (t Tables) carries(rel *desc.Relation) bool {
 func (t Tables) withCarried(rel *desc.Relation, labels *vector.Batch) (_ *vector.Batch, err error) {
 	shared := rel.Name == "pg_shseclabel"
 	if dump, _ := t.s.Dump(); t.query.carried == nil { // the view pg_seclabels scans many times
-		d := object.Dump{Session: t.s.ExtensionSession(), Catalog: t.snapshot, Tables: dump.Tables, Partial: dump.Partial(), Roles: shared}
+		d := object.Dump{Session: t.s.ExtensionSession(), Catalog: t.snapshot, Tables: dump.Tables, Roles: shared}
 		if t.query.carried, err = d.Labels(); err != nil {
 			return nil, err
 		}

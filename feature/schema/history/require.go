@@ -123,22 +123,34 @@ func rulesInForce(s ext.Session) (required []*rule, _ error) {
 	return required, err
 }
 
-// rulesCarrier puts the required rules into a dump, as a label on each schema.
+// rulesCarrier puts the required rules into a dump, as a label on each schema and each table, since a restore may take either alone.
 var rulesCarrier = object.Carrier{
 	Dump: func(d object.Dump, add func(desc.ID, any)) error {
 		values, err := storedRules(d.Session, d.Session.Database().OID, d.Session.Store().LatestScan)
+		if len(values) == 0 {
+			return err
+		}
+		names := slices.Sorted(maps.Keys(values))
 		for o := range d.Catalog.All(desc.ClassSchema) {
-			if id := o.ID(); len(values) > 0 && (id.OID == types.Public || id.OID >= desc.FirstUser) {
-				add(id, slices.Sorted(maps.Keys(values)))
+			if id := o.ID(); id.OID == types.Public || id.OID >= desc.FirstUser {
+				add(id, names)
 			}
+		}
+		for _, table := range slices.Sorted(maps.Keys(d.Tables)) {
+			add(desc.ID{Class: desc.ClassRelation, OID: table}, names)
 		}
 		return err
 	},
 	Restore: func(s ext.Session, label []byte) error {
 		var names []string
-		err := object.ParseLabel(label, &names)
+		if err := object.ParseLabel(label, &names); err != nil {
+			return err
+		}
+		values, err := storedRules(s, s.Database().OID, s.Store().LatestScan)
 		for i := 0; i < len(names) && err == nil; i++ {
-			err = setRequired(s, names[i], restored)
+			if values[names[i]] == "" || checkOwner(s) == nil { // another role may restore its table under the rules in force
+				err = setRequired(s, names[i], restored)
+			}
 		}
 		s.Store().NextCommand()
 		return err

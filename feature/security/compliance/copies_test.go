@@ -47,7 +47,7 @@ func pipe(t *testing.T, script string, from, to string) {
 
 func TestPartialDumps(t *testing.T) {
 	testsize.Slow(t)
-	nodetest.Need(t, "pg_dump", "psql")
+	nodetest.Need(t, "pg_dump", "pg_restore", "psql")
 	n := nodetest.Start(t, "wal_level=logical")
 	n.Run(`CREATE ROLE app LOGIN; CREATE SCHEMA s AUTHORIZATION app; CREATE TABLE other (id int PRIMARY KEY);
 		CREATE TABLE s.t (id int PRIMARY KEY, day date); INSERT INTO s.t VALUES (1, now()), (2, now()); ALTER TABLE s.t OWNER TO app;
@@ -57,7 +57,11 @@ func TestPartialDumps(t *testing.T) {
 	defer receiver.Close()
 	n.Run("SELECT datapunk.create_sink('k', 's.t', '" + receiver.URL + "')")
 	n.Run("SELECT datapunk.pause_sink('k')")
-	for i, script := range []string{`pg_dump "$0"`, `pg_dump -n s "$0"`, `pg_dump -T other "$0"`, `pg_dump -s "$0" && pg_dump -a "$0"`,
+	file := filepath.Join(t.TempDir(), "archive")
+	pipe(t, `pg_dump -Fc -f `+file+` "$0"`, n.URL("postgres", "postgres"), n.URL("postgres", "postgres"))
+	archive := "pg_restore -f - " + file + " "
+	for i, script := range []string{archive + "-s && " + archive + "-a", archive + "-s && echo 'INSERT INTO s.t VALUES (1), (2)'",
+		`echo 'CREATE SCHEMA s;' && ` + archive + "-n s", `pg_dump "$0"`, `pg_dump -n s "$0"`, `pg_dump -T other "$0"`, `pg_dump -s "$0" && pg_dump -a "$0"`,
 		`echo 'CREATE SCHEMA s;' && pg_dump -t s.t "$0"`} {
 		name := "copy" + strings.Repeat("i", i)
 		n.Run("CREATE DATABASE " + name)

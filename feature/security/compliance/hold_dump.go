@@ -10,7 +10,7 @@ import (
 	"datapunk/types"
 )
 
-// heldLabel is the label by which a partial dump has the holds of a table. Their triggers follow as ordinary ones.
+// heldLabel is the label by which a dump has the holds of a table. Their triggers follow as ordinary ones.
 type heldLabel struct {
 	Table   string          `json:"table"`
 	Columns json.RawMessage `json:"columns"`
@@ -21,9 +21,6 @@ type heldLabel struct {
 var holdsCarrier = object.Carrier{Dump: dumpHolds, Restore: restoreHolds}
 
 func dumpHolds(d object.Dump, add func(desc.ID, any)) error {
-	if !d.Partial {
-		return nil
-	}
 	rows, err := stored(d.Session, `SELECT relation::oid, json_agg(columns), (SELECT json_agg(h ORDER BY id) FROM
 			(SELECT holds.*, keys FROM datapunk_compliance.holds JOIN (SELECT hold, json_agg(encode(digest, 'hex')) AS keys
 				FROM datapunk_compliance.held_keys WHERE relation = c.relation GROUP BY hold) k ON hold = id) h)
@@ -74,4 +71,23 @@ func restoreHolds(s ext.Session, text []byte) error {
 		}
 	}
 	return nil
+}
+
+// unenforcedHolds reports the held tables that lack their triggers, which pg_restore --table leaves out like all others.
+func unenforcedHolds(s ext.Session) (list []ext.Problem, _ error) {
+	rows, err := stored(s, "SELECT DISTINCT relation::oid FROM datapunk_compliance.held_columns ORDER BY 1")
+	if len(rows) == 0 {
+		return nil, err
+	}
+	c, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range rows {
+		if r := c.Relation(types.OID(row.Int(0))); r != nil && !(enforces(c, r, rowTrigger) && enforces(c, r, truncateTrigger)) {
+			list = append(list, ext.Problem{Kind: holdKind, Name: ext.QualifiedName(c, r), Owner: desc.Superuser, Failing: true,
+				State: "is not enforced, since the table lacks its triggers", Hint: "Restore the table's triggers, or place the hold again."})
+		}
+	}
+	return list, nil
 }
