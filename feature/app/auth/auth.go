@@ -13,6 +13,7 @@ import (
 	"embed"
 
 	"datapunk/ext"
+	extobject "datapunk/ext/object"
 	"datapunk/feature/app/api"
 	"datapunk/feature/internal/outbox"
 	"datapunk/types"
@@ -35,8 +36,9 @@ var erasingMigration string
 
 func init() {
 	service := api.Service{Name: "auth", Root: root, Serve: serve, Public: isPublic, ChecksBearer: true, WriteError: writeError}
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{closingMigration + "\n" + erasingMigration},
-		Repairs: []string{closingMigration, erasingMigration}, Kinds: objectKinds, Routes: service.Routes(), BuiltinFunctions: functions, Views: views,
+	extobject.RegisterCarrier(extension, repairedCarrier)
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{closingMigration + "\n" + erasingMigration + "\n" + markingMigration},
+		Repairs: repairs, Utility: restoreHook, Kinds: objectKinds, Routes: service.Routes(), BuiltinFunctions: functions, Views: views,
 		Start: outbox.Start, Jobs: jobs, Metrics: metrics, Health: health})
 }
 

@@ -20,7 +20,13 @@ func Prepare(s ext.Session, siteURL, apiURL string) error {
 	if err := api.EnsureSigningKey(s); err != nil {
 		return err
 	}
+	if _, err := repairRestored(s); err != nil {
+		return err
+	}
 	if err := s.Install(extension); err != nil {
+		return err
+	}
+	if err := setRepaired(s, true); err != nil {
 		return err
 	}
 	key := make([]byte, 32)
