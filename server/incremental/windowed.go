@@ -40,12 +40,24 @@ func (m Maintainer) CaptureAll(table *desc.Relation) (dml.Capture, error) {
 			return err
 		})
 	}
-	return invalidation.Capture(m.s, table, refreshing, views)
+	all, err := invalidation.Capture(m.s, table, refreshing, views)
+	if views == nil || err != nil {
+		return all, err
+	}
+	s, err := m.s.Catalog()
+	if err != nil {
+		return nil, err
+	} else if view, _ := keeperOf(s, table); view != nil {
+		return &deletionGuard{Capture: all, m: m, view: view}, nil
+	}
+	return all, nil
 }
 
 // RetractAll is Retract that includes invalidation logs.
 func (m Maintainer) RetractAll(s catalog.Snapshot, table *desc.Relation) error {
-	if err := invalidation.All(m.s, s, table); err != nil {
+	if err := m.checkEmptying(s, table); err != nil {
+		return err
+	} else if err := invalidation.All(m.s, s, table); err != nil {
 		return err
 	}
 	return m.Retract(s, table)

@@ -34,7 +34,7 @@ func createIncremental(s ext.Session, c catalog.Snapshot, view *desc.Relation, o
 		return 0, err
 	}
 	if cause != nil {
-		warn(s, pgerr.Newf(pgerr.Warning, "\"%s\" is an incremental view, which follows every change and has no refresh windows", view.Name).
+		warn(s, pgerr.Newf(pgerr.Warning, "\"%s\" is an incremental view, which has no refresh windows and refuses deletions", view.Name).
 			WithDetail("%s", pgerr.Of(cause).Detail))
 	}
 	_, err = s.Run(ext.Query{SQL: safesql.Format("SELECT count(*) FROM %s", ext.RelationName(c, view)).String(), Each: func(row ext.Row) error {

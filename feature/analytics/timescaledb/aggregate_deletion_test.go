@@ -96,3 +96,22 @@ func TestDumpNeedsBuckets(t *testing.T) {
 		t.Errorf("the dump ends with %v", err)
 	}
 }
+
+// The weekly aggregate of release 0.4 stays an incremental view, since its chunks span less than a bucket.
+func TestIncrementalAggregateRefusesDeletions(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	c.Run(sales + "CREATE MATERIALIZED VIEW weekly WITH (" + keepsDropped + ", datapunk.bucket_column = 1) AS SELECT time_bucket('7 days', ts), sum(amount) FROM sale GROUP BY 1" +
+		"; SELECT drop_chunks('sale', date '2024-01-02')")
+	const total = "CALL refresh_continuous_aggregate('weekly', NULL, NULL); SELECT sum FROM weekly"
+	for _, sql := range []string{"DELETE FROM sale WHERE amount = 2", "DELETE FROM sale", "DELETE FROM sale_p20240102", "TRUNCATE sale", "TRUNCATE sale_p20240102",
+		"MERGE INTO sale USING (SELECT) s ON amount = 2 WHEN MATCHED THEN DELETE"} {
+		c.Fails(sql, "keeping deleted rows")
+	}
+	c.Want(total, "15")
+	c.Run("DELETE FROM sale WHERE amount = 100; UPDATE sale SET ts = '2024-01-03', amount = 12 WHERE amount = 2; TRUNCATE sale_p20240102")
+	c.Want(total, "25")
+	c.Run("PREPARE remove AS DELETE FROM sale WHERE amount = $1; BEGIN; SET LOCAL timescaledb.follow_deletions = on; EXECUTE remove(4); COMMIT")
+	c.Fails("EXECUTE remove(8)", "keeping deleted rows")
+	c.Want(total, "21")
+}

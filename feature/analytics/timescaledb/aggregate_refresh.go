@@ -25,7 +25,7 @@ func maintainable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapsho
 	return view, c, privilege.MayMaintain(c, s.User().OID, view)
 }
 
-// refuseWindow refuses a window for an incremental view, which would follow a DELETE outside it. One that can be converted after
+// refuseWindow refuses a window for an incremental view, which would follow the changes outside it. One that can be converted after
 // the upgrade of all nodes is spared until then.
 func refuseWindow(s ext.Session, c catalog.Snapshot, view *desc.Relation) error {
 	_, err := aggregateOf(s, c, view)
@@ -35,7 +35,7 @@ func refuseWindow(s ext.Session, c catalog.Snapshot, view *desc.Relation) error 
 	if !pgerr.Is(err, pgerr.FeatureNotSupported) {
 		return err
 	}
-	return new(*pgerr.Of(err)).WithHint("It follows deletions at any age. Make the start null, and remove old rows with drop_chunks, which keeps their buckets.")
+	return new(*pgerr.Of(err)).WithHint("It follows changes at any age. Make the start null, and remove old rows with drop_chunks, which keeps their buckets.")
 }
 
 // hasBuckets reports whether a view is a continuous aggregate, or can be converted for the sake of a window.

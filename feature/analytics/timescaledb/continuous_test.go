@@ -67,7 +67,7 @@ func TestDroppedChunksSurviveRefreshAndRestore(t *testing.T) {
 		}
 		restored := nodetest.Connect(t, n.URL("alice", "copy"))
 		check(restored, "CONCURRENTLY")
-		restored.Run("WITH d AS (DELETE FROM m WHERE f > 9 RETURNING ts) DELETE FROM every WHERE ts IN (TABLE d)")
+		restored.Run("SET timescaledb.follow_deletions = on; WITH d AS (DELETE FROM m WHERE f > 9 RETURNING ts) DELETE FROM every WHERE ts IN (TABLE d)")
 		insert(restored)
 		check(restored, "CONCURRENTLY")
 	})
@@ -113,5 +113,5 @@ func TestQueryWithoutBuckets(t *testing.T) {
 	job := c.Run("SELECT add_continuous_aggregate_policy('v', NULL, interval '1 hour', '1 hour')")
 	c.Fails("SELECT alter_job("+job+`, config => '{"start_offset": "3 days"}')`, "0A000")
 	c.Fails("CALL _timescaledb_functions.policy_refresh_continuous_aggregate("+job+`, '{"start_offset": "3 days"}')`, "0A000")
-	c.Want("DELETE FROM sale WHERE amount = 1; CALL refresh_continuous_aggregate('v', NULL, NULL); TABLE v", "3")
+	c.Want("SET timescaledb.follow_deletions = on; DELETE FROM sale WHERE amount = 1; CALL refresh_continuous_aggregate('v', NULL, NULL); TABLE v", "3")
 }

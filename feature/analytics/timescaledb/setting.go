@@ -17,6 +17,8 @@ import (
 var (
 	restoring = ext.Setting{Name: "timescaledb.restoring", Kind: "bool", Default: "off",
 		About: "Pauses the policies and jobs of a database for which it is set."}
+	followDeletions = ext.Setting{Name: "timescaledb.follow_deletions", Kind: "bool", Default: "off",
+		About: "Allows deleting rows of a hypertable that an incremental view with datapunk.keep_dropped counts, and which that view then loses."}
 	defaultInterval = ext.Setting{Name: "timescaledb.default_chunk_time_interval", Kind: "string",
 		About: "Sets the chunk interval of new hypertables by time that specify none.", More: "An empty string means 7 days.",
 		Check: func(value string) (err error) {

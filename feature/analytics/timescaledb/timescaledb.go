@@ -55,7 +55,7 @@ func init() {
 	bind.RegisterArgumentNamer("alter_job", nameFormerArguments)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration + importMigration, fourthMigration},
-		Settings:   []ext.Setting{license, maxRestoreSize, restoring, defaultInterval}, CheckSetting: checkSetting, Health: health, Start: newJobSlots, Utility: utilityHook})
+		Settings:   []ext.Setting{license, maxRestoreSize, restoring, followDeletions, defaultInterval}, CheckSetting: checkSetting, Health: health, Start: newJobSlots, Utility: utilityHook})
 }
 
 func symbol(name string) *function.Impl {
