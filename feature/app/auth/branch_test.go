@@ -107,3 +107,37 @@ func TestBranchWithoutSigningKey(t *testing.T) {
 	b.want("200", "GET /admin/users", token, nil)
 	a.want("403", "GET /admin/users", token, nil)
 }
+
+func TestErasureReachesRecordsInRevisions(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, a := start(t)
+	u := signInFully(a)
+	other, _ := a.user()
+	a.want("200", "POST /recover", "", object{"email": other})
+	a.Run("SELECT dolt_commit('-Am', 'users'), dolt_tag('before')")
+	b, merged := a.branch(n, "b", "main"), a.branch(n, "merged", "main")
+	merged.Run("INSERT INTO auth.audit_log_entries (id, payload) SELECT gen_random_uuid(), payload FROM auth.audit_log_entries")
+	a.Run("SELECT datapunk.erase_subject('auth.users', '" + u.session.claim("sub") + "'::uuid)")
+	a.Run("SELECT dolt_commit('-Am', 'erased')")
+	mentions := func(from string) string {
+		return "SELECT count(*) FILTER (WHERE strpos(r::text, '" + u.email + "') > 0), bool_or(strpos(r::text, '" + other + "') > 0) FROM " + from + " r"
+	}
+	for _, in := range []*app{a, b} {
+		in.Want("SET search_path = auth, public;"+mentions("dolt_history_audit_log_entries"), "0|t")
+		in.Want("SELECT count(*) FROM dolt_diff('before', 'main', 'auth.audit_log_entries')", "0")
+		in.Fails("SELECT * FROM dolt_diff('before', 'main', 'datapunk_auth.mail')", "0A000")
+	}
+	for _, table := range []string{"auth.audit_log_entries", "datapunk.auth_mail", "datapunk_auth.mail"} {
+		b.Fails("TABLE "+table, "repeat_erasures")
+	}
+	b.Run("SELECT datapunk.repeat_erasures()")
+	b.Want(mentions("auth.audit_log_entries"), "0|t")
+	b.Want(mentions("datapunk.auth_mail"), "0|t")
+
+	a.Want("SELECT conflicts FROM dolt_merge('merged')", "0")
+	a.Want(mentions("auth.audit_log_entries"), "0|t")
+	a.Run("SELECT dolt_reset('--hard', 'before')")
+	a.Want(mentions("auth.audit_log_entries"), "0|t")
+	a.Want(mentions("datapunk.auth_mail"), "0|t")
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -83,7 +84,7 @@ func TestUpgradeClosesDefaultGrants(t *testing.T) {
 		SELECT datapunk.erase_subject('auth.users', '00000000-0000-4000-8000-000000000001'::uuid);
 		INSERT INTO auth.audit_log_entries (id, payload)
 			SELECT gen_random_uuid(), json_build_object('actor_id', '00000000-0000-4000-8000-00000000000' || n) FROM generate_series(1, 2) n`)
-	n.Run("SELECT dolt_commit('-m', 'open')")
+	n.Run("DELETE FROM datapunk_auth.options WHERE name = 'repaired'; SELECT dolt_commit('-m', 'open')")
 	n.RestartAfter(func() { auth.Migrations = migrations })
 	n.Await("SELECT count(*) FROM pg_default_acl WHERE defaclacl::text ~ 'anon|authenticated'", "0")
 	n.Run("SELECT dolt_reset('--hard')") // which must not open them again
@@ -94,4 +95,43 @@ func TestUpgradeClosesDefaultGrants(t *testing.T) {
 	n.Want("SELECT count(*) FROM pg_init_privs WHERE objoid = 'events'::regclass", "0")
 	n.Want("SELECT state, substring(detail FROM 'public.(\\w+)') FROM datapunk.health WHERE name = 'exposed table'", "failing|news", "failing|prices")
 	n.Want("SELECT right(payload ->> 'actor_id', 1) FROM auth.audit_log_entries", "2")
+	n.Want("SET search_path = auth, public; SELECT DISTINCT right(payload ->> 'actor_id', 1) FROM dolt_history_audit_log_entries", "2")
+	n.Run("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon; SELECT FROM datapunk.prepare_app()")
+	n.Want("SELECT count(*) FROM pg_default_acl WHERE defaclacl::text ~ 'anon'", "1")
+}
+
+func TestRestoreClosesDefaultGrants(t *testing.T) {
+	testsize.Slow(t)
+	nodetest.Need(t, "pg_dump", "psql")
+	n := nodetest.Start(t)
+	n.Run(`SELECT FROM datapunk.prepare_app(); ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon, authenticated;
+		CREATE TABLE prices (n int); SELECT datapunk.create_topic('events');
+		INSERT INTO auth.users (id) VALUES ('00000000-0000-4000-8000-000000000001');
+		SELECT datapunk.erase_subject('auth.users', '00000000-0000-4000-8000-000000000001'::uuid);
+		INSERT INTO auth.audit_log_entries (id, payload) VALUES (gen_random_uuid(), '{"actor_id": "00000000-0000-4000-8000-000000000001"}')`)
+	const readable = `SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_class
+		WHERE relnamespace = 'public'::regnamespace AND relname IN ('prices', 'events', 'later') AND has_table_privilege('anon', oid, 'SELECT')`
+	restore := func(name, option, want string) *nodetest.Conn {
+		t.Helper()
+		n.Run("CREATE DATABASE " + name)
+		const script = `set -o pipefail; pg_dump $2 "$0" | psql -Xq -vON_ERROR_STOP=1 "$1"`
+		if out, err := exec.Command("bash", "-c", script, n.URL("postgres", "postgres"), n.URL("postgres", name), option).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", name, err, out)
+		}
+		c := nodetest.Connect(t, n.URL("postgres", name))
+		c.Want("CREATE TABLE later (n int);"+readable, want)
+		c.Run("DROP TABLE later; SELECT FROM datapunk.prepare_app()")
+		c.Want("CREATE TABLE later (n int);"+readable, want)
+		return c
+	}
+	restore("whole", "", "events later prices")
+	restore("definitions", "--schema-only", "events later prices")
+	restore("unlabelled", "--no-security-labels", "events later prices")
+
+	n.Run("DELETE FROM datapunk_auth.options WHERE name = 'repaired'") // as in release 0.5
+	c := restore("earlier", "", "prices")
+	c.Want("SELECT count(*) FROM auth.audit_log_entries", "0")
+	c.Run("SET check_function_bodies = off; SET row_security = off; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon")
+	c.Want("DROP TABLE later; CREATE TABLE later (n int);"+readable, "later prices")
+	restore("earlier_definitions", "--schema-only", "prices")
 }

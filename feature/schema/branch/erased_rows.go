@@ -3,9 +3,11 @@ package branch
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types"
 )
@@ -126,6 +128,8 @@ func leadingTo(c catalog.Snapshot, subjects *desc.Relation) map[types.OID]bool {
 type erasedRows struct {
 	*finder
 	groups map[*desc.Relation]*subjectGroup
+	// keys has those of all receipts in lower case, by table.
+	keys map[string]map[string]bool
 }
 
 // subjectGroup is the erased subjects of one table.
@@ -137,7 +141,7 @@ type subjectGroup struct {
 
 func (r *repository) erasedIn(st state) (*erasedRows, error) {
 	subjects, err := r.unerased(st)
-	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}}
+	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}}
 	for _, s := range subjects {
 		if e.groups[s.relation] == nil {
 			e.groups[s.relation] = &subjectGroup{s.relation, map[string]bool{}, leadingTo(st.catalog, s.relation)}
@@ -149,14 +153,52 @@ func (r *repository) erasedIn(st state) (*erasedRows, error) {
 
 // has reports whether a row, which may be nil, is one of them.
 func (e *erasedRows) has(t *tableState, r row) (bool, error) {
+	if r == nil {
+		return false, nil
+	} else if records := recordsOf(e.st.catalog, t.Desc); records != nil {
+		if found, err := e.isRecord(records, t.Desc, r); found || err != nil {
+			return found, err
+		}
+	}
 	for _, g := range e.groups {
-		if r != nil && g.leading[partitionRoot(e.st.catalog, t.Desc).OID] {
+		if g.leading[partitionRoot(e.st.catalog, t.Desc).OID] {
 			if found, err := e.leads(g, t.Desc, r, map[string]bool{}); found || err != nil {
 				return found, err
 			}
 		}
 	}
 	return false, nil
+}
+
+// isRecord reports whether a row is a record of an erased subject. The state need not have that subject: earlier releases erased it
+// without its records.
+func (e *erasedRows) isRecord(records *Records, rel *desc.Relation, r row) (bool, error) {
+	keys, known := e.keys[records.Subjects]
+	if !known {
+		receipts, err := e.r.erasures()
+		if err != nil {
+			return false, err
+		}
+		keys = map[string]bool{}
+		for name := range receipts {
+			if name.table == records.Subjects {
+				keys[strings.ToLower(name.key)] = true
+			}
+		}
+		e.keys[records.Subjects] = keys
+	}
+	if len(keys) == 0 {
+		return false, nil
+	} else if records.Key == nil {
+		return false, pgerr.Unsupported("reading past rows of table \"%s\" after an erasure in %s", rel.Name, records.Subjects)
+	}
+	key := records.Key(r.at(int(rel.Number(records.Column)) - 1).text)
+	s, err := e.subject(subjectName{records.Subjects, key}, receipt{in: e.st.catalog})
+	if s == nil {
+		return keys[strings.ToLower(key)], err
+	}
+	g := e.groups[s.relation]
+	return g != nil && g.identities[s.identity], nil
 }
 
 // leads follows a row's foreign keys. As for the erasure, only the direct ones count if it has any.

@@ -28,6 +28,24 @@ var Erasure struct {
 	Repeat func(s ext.Session, table types.OID, key, shared string) error
 	// Implied returns the references of a table that no constraint declares.
 	Implied func(catalog.Snapshot, *desc.Relation) []desc.ForeignKey
+	// Records returns nil for all but the tables whose rows are erased with subjects to which they have no key.
+	Records func(catalog.Snapshot, *desc.Relation) *Records
+}
+
+// Records describes such a table.
+type Records struct {
+	// Subjects is the table of subjects, as receipts name it.
+	Subjects string
+	// Key returns the subject's key, given the text of Column. It is nil if a row alone does not tell.
+	Column string
+	Key    func(text string) string
+}
+
+func recordsOf(c catalog.Snapshot, rel *desc.Relation) *Records {
+	if Erasure.Records == nil {
+		return nil
+	}
+	return Erasure.Records(c, rel)
 }
 
 // subjectName is the table and the key of a receipt.
@@ -334,12 +352,17 @@ func checkErased(s ext.Session, c, main catalog.Snapshot, needs []*logical.Need)
 	return nil
 }
 
-// tablesOfSubjects returns the tables that lead to some subjects, with their partitions and what is derived from them.
+// tablesOfSubjects returns the tables that lead to some subjects or have their records, with their partitions and what is derived from them.
 func tablesOfSubjects(c catalog.Snapshot, subjects []subject) map[types.OID]bool {
 	all, roots := map[types.OID]bool{}, map[types.OID]bool{}
 	for _, s := range subjects {
 		if !roots[s.relation.OID] {
 			maps.Copy(roots, leadingTo(c, s.relation))
+		}
+	}
+	for o := range c.All(desc.ClassRelation) {
+		if records := recordsOf(c, o.(*desc.Relation)); records != nil && slices.ContainsFunc(subjects, func(s subject) bool { return s.table == records.Subjects }) {
+			roots[o.ID().OID] = true
 		}
 	}
 	for oid := range roots {

@@ -70,11 +70,22 @@ func TestPartialDumps(t *testing.T) {
 		c.Want("SELECT string_agg(kind, ', ' ORDER BY kind), (SELECT count(*) FROM pg_seclabel) FROM datapunk.objects", "contract, legal hold, retention policy, sink|0")
 		c.Fails("DELETE FROM s.t WHERE id = 1", "legal hold")
 		c.Run("DELETE FROM s.t WHERE id = 2; SELECT datapunk.legal_hold('next', 's.t')")
-		if !strings.Contains(script, "-t") {
-			c.Fails("CREATE TABLE keyless ()", "required rule")
-		}
+		c.Fails("CREATE TABLE keyless ()", "required rule")
 		nodetest.Must(t, c.Close(t.Context()))
 	}
+
+	// pg_restore --table restores no triggers.
+	n.Run("CREATE DATABASE single")
+	pipe(t, `echo 'CREATE SCHEMA s;' && `+archive+"-n s -t t", n.URL("postgres", "postgres"), n.URL("postgres", "single"))
+	single := nodetest.Connect(t, n.URL("postgres", "single"))
+	const unenforced = "SELECT state FROM datapunk.health WHERE name = 'legal hold'"
+	single.Want("SELECT kind FROM datapunk.objects ORDER BY 1", "contract", "legal hold", "retention policy", "sink")
+	single.Fails("CREATE TABLE keyless ()", "required rule")
+	single.Want(unenforced, "failing")
+	single.Run("SELECT datapunk.legal_hold('again', 's.t'); SELECT datapunk.release_legal_hold('again')")
+	single.Fails("DELETE FROM s.t WHERE id = 1", "legal hold")
+	single.Want(unenforced + " AND state = 'failing'")
+
 	n.Run("CREATE DATABASE twin TEMPLATE copy")
 	nodetest.Connect(t, n.URL("postgres", "twin")).Fails("CREATE TABLE keyless ()", "required rule")
 	if out, err := exec.Command("pg_dump", "-t", "s.t", n.URL("app", "postgres")).CombinedOutput(); err == nil || !strings.Contains(string(out), "permission denied to dump") {
@@ -174,4 +185,17 @@ func TestMergeKeepsAnotherSubjectWithErasedKey(t *testing.T) {
 	b.Run("SELECT dolt_commit('-m', 'another key')")
 	n.Run("SELECT dolt_merge('b')")
 	n.Want("TABLE customer", "2|bob")
+}
+
+func TestErasureReachesIncrementalAggregate(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION timescaledb; CREATE TABLE customer (id int PRIMARY KEY); INSERT INTO customer VALUES (1), (2);
+		CREATE TABLE visit (ts timestamp NOT NULL, customer int REFERENCES customer) WITH (tsdb.hypertable); INSERT INTO visit SELECT now(), id FROM customer;
+		CREATE MATERIALIZED VIEW visits WITH (datapunk.incremental, datapunk.keep_dropped) AS SELECT customer, count(*) FROM visit GROUP BY 1`)
+	n.Run("BEGIN; " + erase)
+	n.Want("SHOW timescaledb.follow_deletions", "off")
+	n.Run("COMMIT")
+	n.Want("TABLE visits", "2|1")
+	n.Fails("DELETE FROM visit", "keeping deleted rows")
 }

@@ -1,6 +1,8 @@
 package compliance
 
 import (
+	"cmp"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -8,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/schema/branch"
 	"datapunk/types"
 )
 
@@ -20,7 +23,7 @@ var userReferences = []struct{ extension, schema, table, column string }{
 
 // addImplied adds those references as links, unless a foreign key declares them.
 func (g *graph) addImplied(t *table) {
-	if t.name != "auth.users" {
+	if t.name != usersTable {
 		return
 	}
 	for _, ref := range userReferences {
@@ -78,10 +81,36 @@ func applicationResidue(deleted map[string]int64) (list []residue) {
 	return list
 }
 
-// eraseSignInRecords deletes the audit entries and mails of the users that are about to be erased, and returns their numbers by table.
+const usersTable = "auth.users"
+
+func hasSignIn(c catalog.Snapshot) bool {
+	return c.Find(desc.Lookup{Class: desc.ClassExtension, Name: "datapunk_auth"}) != nil
+}
+
+// signInRecords implements branch.Erasure.Records for the tables of deleteSignInRecords.
+func signInRecords(c catalog.Snapshot, r *desc.Relation) *branch.Records {
+	switch {
+	case r.Name == "audit_log_entries" && c.Schema(r.Schema).Name == "auth" && hasSignIn(c):
+		return &branch.Records{Subjects: usersTable, Column: "payload", Key: func(payload string) string {
+			var entry struct {
+				Actor  string `json:"actor_id"`
+				Traits struct {
+					User string `json:"user_id"`
+				} `json:"traits"`
+			}
+			_ = json.Unmarshal([]byte(payload), &entry) // a member of another type names no user
+			return cmp.Or(entry.Traits.User, entry.Actor)
+		}}
+	case r.Name == "mail" && c.Schema(r.Schema).Name == "datapunk_auth" && hasSignIn(c):
+		return &branch.Records{Subjects: usersTable}
+	}
+	return nil
+}
+
+// eraseSignInRecords deletes the records of the users that are about to be erased.
 func (g *graph) eraseSignInRecords() (map[string]int64, error) {
-	at := slices.IndexFunc(g.tables, func(t *table) bool { return t.name == "auth.users" })
-	if at < 0 || g.catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: "datapunk_auth"}) == nil {
+	at := slices.IndexFunc(g.tables, func(t *table) bool { return t.name == usersTable })
+	if at < 0 || !hasSignIn(g.catalog) {
 		return nil, nil
 	}
 	users, args := g.tables[at], g.arguments()
@@ -98,10 +127,15 @@ func (g *graph) eraseSignInRecords() (map[string]int64, error) {
 	if err != nil || ids == nil {
 		return nil, err
 	}
+	return deleteSignInRecords(g.s, g.catalog, users.Relation, ids, addresses)
+}
+
+// deleteSignInRecords deletes the audit entries and mails of some users, and returns their numbers by table.
+func deleteSignInRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation, ids, addresses []string) (_ map[string]int64, err error) {
 	deleted := map[string]int64{}
-	if log := g.catalog.RelationNamed(users.Schema, "audit_log_entries"); log != nil {
-		err = g.s.As(log.Owner, func() (err error) { // the entries also have the user's former addresses
-			deleted["auth.audit_log_entries"], err = g.s.Run(ext.Query{Unforced: true, Args: []any{toJSON(ids)}, SQL: `DELETE FROM auth.audit_log_entries
+	if log := c.RelationNamed(users.Schema, "audit_log_entries"); log != nil {
+		err = s.As(log.Owner, func() (err error) { // the entries also have the user's former addresses
+			deleted["auth.audit_log_entries"], err = s.Run(ext.Query{Unforced: true, Args: []any{toJSON(ids)}, SQL: `DELETE FROM auth.audit_log_entries
 				WHERE coalesce(payload #>> '{traits,user_id}', payload ->> 'actor_id') IN (SELECT json_array_elements_text($1::json))
 				RETURNING coalesce(payload #>> '{traits,user_email}', payload ->> 'actor_username')`,
 				Each: func(r ext.Row) error { addresses = append(addresses, r.Text(0)); return nil }})
@@ -111,13 +145,13 @@ func (g *graph) eraseSignInRecords() (map[string]int64, error) {
 			return nil, err
 		}
 	}
-	row, err := firstRow(g.s, `SELECT pg_catalog.json_agg(DISTINCT address) FROM pg_catalog.json_array_elements_text($1::pg_catalog.json) address
-		WHERE NOT EXISTS (SELECT FROM `+users.scan+` t WHERE t.email OPERATOR(pg_catalog.=) address
+	row, err := firstRow(s, `SELECT pg_catalog.json_agg(DISTINCT address) FROM pg_catalog.json_array_elements_text($1::pg_catalog.json) address
+		WHERE NOT EXISTS (SELECT FROM `+scanOf(c, users)+` t WHERE t.email OPERATOR(pg_catalog.=) address
 			AND NOT $2::pg_catalog.jsonb OPERATOR(pg_catalog.?) t.id::pg_catalog.text)`, toJSON(addresses), toJSON(ids))
 	if err != nil {
 		return nil, err
 	}
-	mails, err := g.s.System("DELETE FROM datapunk_auth.mail WHERE recipient IN (SELECT json_array_elements_text($1::json)) RETURNING 1", row[0])
+	mails, err := s.System("DELETE FROM datapunk_auth.mail WHERE recipient IN (SELECT json_array_elements_text($1::json)) RETURNING 1", row[0])
 	deleted["datapunk_auth.mail"] = int64(len(mails))
 	maps.DeleteFunc(deleted, func(_ string, n int64) bool { return n == 0 })
 	return deleted, err

@@ -79,8 +79,12 @@ func repeatErasure(s ext.Session, table types.OID, key, shared string) error {
 		_, err := eraseSubject(s, ext.Row{fmt.Sprint(uint32(table)), key, shared})
 		return err
 	})
-	if pgerr.Is(err, pgerr.NoDataFound) && pgerr.Of(err).Where == "" { // and not an error of a trigger
-		return nil
+	if !pgerr.Is(err, pgerr.NoDataFound) || pgerr.Of(err).Where != "" { // an error of a trigger
+		return err
+	}
+	c, err := s.Catalog()
+	if err == nil && hasSignIn(c) && ext.QualifiedName(c, c.Relation(table)) == usersTable { // a merge brings records without their user
+		_, err = deleteSignInRecords(s, c, c.Relation(table), []string{strings.ToLower(key)}, []string{})
 	}
 	return err
 }
@@ -112,7 +116,7 @@ func eraseSubject(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := g.delete()
+	deleted, err := g.deleteFromAggregatesToo()
 	if err != nil {
 		return nil, err
 	}
@@ -159,6 +163,23 @@ func (g *graph) unlink(l *link, rows int64) error {
 	}
 	return pgerr.Newf(pgerr.ForeignKeyViolation, "rows of other subjects in %s depend on this subject", l.child.name).
 		WithDetail("Constraint \"%s\" cannot be set to null in %d of them.", l.name, rows).WithHint("Reassign or delete them first.")
+}
+
+// deleteFromAggregatesToo is delete that no continuous aggregate refuses. After an error the rollback resets the setting.
+func (g *graph) deleteFromAggregatesToo() (map[string]int64, error) {
+	if g.catalog.Find(desc.Lookup{Class: desc.ClassExtension, Name: "timescaledb"}) == nil {
+		return g.delete()
+	}
+	const setting, set = "timescaledb.follow_deletions", "SELECT pg_catalog.set_config($1, $2, true)"
+	before := g.s.Setting(setting)
+	if _, err := firstRow(g.s, set, setting, "on"); err != nil {
+		return nil, err
+	}
+	deleted, err := g.delete()
+	if err == nil {
+		_, err = firstRow(g.s, set, setting, before)
+	}
+	return deleted, err
 }
 
 // delete removes all rows in one statement, at whose end foreign keys are checked, so that cycles need no order.
