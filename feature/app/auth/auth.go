@@ -16,6 +16,7 @@ import (
 	extobject "datapunk/ext/object"
 	"datapunk/feature/app/api"
 	"datapunk/feature/internal/outbox"
+	"datapunk/sql/function"
 	"datapunk/types"
 )
 
@@ -39,7 +40,8 @@ func init() {
 	extobject.RegisterCarrier(extension, repairedCarrier)
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{closingMigration + "\n" + erasingMigration + "\n" + markingMigration},
 		Repairs: repairs, Utility: restoreHook, Kinds: objectKinds, Routes: service.Routes(), BuiltinFunctions: functions, Views: views,
-		Start: outbox.Start, Jobs: jobs, Metrics: metrics, Health: health})
+		Functions: function.Table{"delete_erased_records": ext.Function(deleteErasedRecords)},
+		Start:     outbox.Start, Jobs: jobs, Metrics: metrics, Health: health})
 }
 
 var objectKinds = []ext.ObjectKind{

@@ -84,6 +84,8 @@ func TestUpgradeClosesDefaultGrants(t *testing.T) {
 		SELECT datapunk.erase_subject('auth.users', '00000000-0000-4000-8000-000000000001'::uuid);
 		INSERT INTO auth.audit_log_entries (id, payload)
 			SELECT gen_random_uuid(), json_build_object('actor_id', '00000000-0000-4000-8000-00000000000' || n) FROM generate_series(1, 2) n`)
+	n.Run(`CREATE FUNCTION auth.check_role() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN ASSERT current_user = 'supabase_auth_admin'; RETURN OLD; END$$;
+		CREATE TRIGGER check_role BEFORE DELETE ON auth.audit_log_entries FOR EACH ROW EXECUTE FUNCTION auth.check_role()`)
 	n.Run("DELETE FROM datapunk_auth.options WHERE name = 'repaired'; SELECT dolt_commit('-m', 'open')")
 	n.RestartAfter(func() { auth.Migrations = migrations })
 	n.Await("SELECT count(*) FROM pg_default_acl WHERE defaclacl::text ~ 'anon|authenticated'", "0")
