@@ -1,6 +1,7 @@
 package incremental
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -60,7 +61,7 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 			OID   types.OID `json:"oid"` // checkNotRetained relies on the order
 			Table string    `json:"table"`
 			*dataflow.Contribution
-		}{table.OID, ext.QualifiedName(before, table), k})
+		}{table.OID, placeOf(before, table), k})
 		if err == nil && len(k.Rows)+len(k.Groups) > 0 {
 			_, err = m.queryRetained("INSERT INTO datapunk_retained.contributions (view, content) VALUES ($1, $2)", ext.QualifiedName(s, view), string(content))
 		}
@@ -88,13 +89,23 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 	})
 }
 
+// placeOf returns the name of a table with its partition bounds. A table that has the name and other bounds is a new one.
+func placeOf(s catalog.Snapshot, table *desc.Relation) string {
+	var bounds []*desc.PartitionBound
+	for r := table; r.Bound != nil && len(r.Parents) > 0; r = s.Relation(r.Parents[0]) {
+		bounds = append(bounds, r.Bound)
+	}
+	text, _ := json.Marshal(bounds) // they cannot fail
+	return fmt.Sprintf("%s %.8x", ext.QualifiedName(s, table), sha256.Sum256(text))
+}
+
 // checkNotRetained refuses the return of a table whose rows a view still counts, unless it is empty. Its OID outlasts a rewrite and
-// a new name, and its name a restore.
+// a new name, and its name and bounds a restore.
 func (m Maintainer) checkNotRetained(s catalog.Snapshot, view, table *desc.Relation, t tap) error {
 	if !view.KeepsDropped() || !hasRetained(s) {
 		return nil
 	}
-	name, _ := json.Marshal(ext.QualifiedName(s, table)) // a string cannot fail
+	name, _ := json.Marshal(placeOf(s, table)) // a string cannot fail
 	row, err := m.queryRetained(`SELECT 1 FROM datapunk_retained.contributions
 		WHERE view = $1 AND (starts_with(content, $2) OR strpos(content, $3) = strpos(content, ',')) LIMIT 1`,
 		ext.QualifiedName(s, view), fmt.Sprintf(`{"oid":%d,`, table.OID), fmt.Sprintf(`,"table":%s,`, name))

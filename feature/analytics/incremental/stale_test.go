@@ -111,4 +111,5 @@ func TestKeptPartitionCannotReturn(t *testing.T) {
 	n.Fails("DROP TABLE p1; CREATE TABLE p1 AS SELECT 1 AS k;"+attach, "twice") // as after a restore
 	n.Want("TRUNCATE p1;"+attach+"; INSERT INTO p1 VALUES (1), (1); TABLE v", "3")
 	n.Want("CREATE TABLE p2 AS SELECT 2 AS k; ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2); TABLE v", "4")
+	n.Want("DROP TABLE p2; CREATE TABLE p2 AS SELECT 3 AS k; ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (3); TABLE v", "5")
 }
