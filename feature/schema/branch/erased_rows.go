@@ -91,8 +91,13 @@ func (f *finder) find(rel *desc.Relation, columns []string, key row) (t *tableSt
 }
 
 // owningKeys returns the foreign keys by which a table's rows belong to the rows that they refer to.
-func owningKeys(c catalog.Snapshot, rel *desc.Relation) []desc.ForeignKey {
+func owningKeys(c catalog.Snapshot, rel *desc.Relation, borrowed []BorrowedKey) []desc.ForeignKey {
 	keys := slices.DeleteFunc(slices.Clone(rel.ForeignKeys), func(k desc.ForeignKey) bool { return k.Guard || k.OnDelete == 'n' || k.OnDelete == 'd' })
+	for _, b := range borrowed {
+		if k, found := b.of(c, rel); found {
+			keys = append(keys, k)
+		}
+	}
 	if Erasure.Implied != nil {
 		keys = append(keys, Erasure.Implied(c, rel)...)
 	}
@@ -107,10 +112,10 @@ func partitionRoot(c catalog.Snapshot, rel *desc.Relation) *desc.Relation {
 }
 
 // leadingTo returns a table and those that refer to it at any depth. A partition counts as its root.
-func leadingTo(c catalog.Snapshot, subjects *desc.Relation) map[types.OID]bool {
+func leadingTo(c catalog.Snapshot, subjects *desc.Relation, borrowed []BorrowedKey) map[types.OID]bool {
 	referrers := map[types.OID][]types.OID{}
 	for o := range c.All(desc.ClassRelation) {
-		for _, k := range owningKeys(c, o.(*desc.Relation)) {
+		for _, k := range owningKeys(c, o.(*desc.Relation), borrowed) {
 			target := partitionRoot(c, c.Relation(k.Target)).OID
 			referrers[target] = append(referrers[target], partitionRoot(c, o.(*desc.Relation)).OID)
 		}
@@ -137,14 +142,16 @@ type subjectGroup struct {
 	table      *desc.Relation
 	identities map[string]bool
 	leading    map[types.OID]bool
+	borrowed   []BorrowedKey
 }
 
 func (r *repository) erasedIn(st state) (*erasedRows, error) {
 	subjects, err := r.unerased(st)
+	borrowed := r.borrowedKeys(st, subjects...)
 	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}}
 	for _, s := range subjects {
 		if e.groups[s.relation] == nil {
-			e.groups[s.relation] = &subjectGroup{s.relation, map[string]bool{}, leadingTo(st.catalog, s.relation)}
+			e.groups[s.relation] = &subjectGroup{s.relation, map[string]bool{}, leadingTo(st.catalog, s.relation, borrowed), borrowed}
 		}
 		e.groups[s.relation].identities[s.identity] = true
 	}
@@ -208,7 +215,7 @@ func (e *erasedRows) leads(g *subjectGroup, rel *desc.Relation, r row, seen map[
 		return g.identities[fingerprint(r, positionsOf(rel, primaryColumns(g.table)))], nil
 	}
 	target := func(k desc.ForeignKey) types.OID { return partitionRoot(c, c.Relation(k.Target)).OID }
-	keys := slices.DeleteFunc(owningKeys(c, rel), func(k desc.ForeignKey) bool {
+	keys := slices.DeleteFunc(owningKeys(c, rel, g.borrowed), func(k desc.ForeignKey) bool {
 		return !g.leading[target(k)] || slices.ContainsFunc(k.Columns, func(number int16) bool { return !r[number-1].valid })
 	})
 	direct := slices.ContainsFunc(keys, func(k desc.ForeignKey) bool { return target(k) == g.table.OID })

@@ -25,7 +25,7 @@ import (
 // Erasure is set by the feature that erases subjects, which imports this package.
 var Erasure struct {
 	// Repeat erases a subject in the session's database, if that has it.
-	Repeat func(s ext.Session, table types.OID, key, shared string) error
+	Repeat func(s ext.Session, table types.OID, key, shared string, borrowed []BorrowedKey) error
 	// Implied returns the references of a table that no constraint declares.
 	Implied func(catalog.Snapshot, *desc.Relation) []desc.ForeignKey
 	// Records returns nil for all but the tables whose rows are erased with subjects to which they have no key.
@@ -52,9 +52,10 @@ func recordsOf(c catalog.Snapshot, rel *desc.Relation) *Records {
 type subjectName struct{ table, key string }
 
 type receipt struct {
-	at     int64
-	shared string
-	in     catalog.Snapshot // that resolves its table
+	at      int64
+	shared  string
+	in      catalog.Snapshot // that resolves its table
+	layouts []*layout        // also of the subject's earlier receipts
 }
 
 // subject is an erased subject that a state still has.
@@ -82,9 +83,9 @@ func (r *repository) addReceipts(all map[subjectName]receipt, st state) error {
 		return err
 	}
 	position := func(name string) int { return int(t.Desc.Number(name)) - 1 }
-	at, table, key, shared := position("erased_at"), position("subject_table"), position("subject_key"), position("shared")
+	at, table, key, shared, recorded := position("erased_at"), position("subject_table"), position("subject_key"), position("shared"), position("layout")
 	t.numbers, t.live = nil, nil
-	for _, i := range []int{at, table, key, shared} { // the other columns are large
+	for _, i := range []int{at, table, key, shared, recorded} { // the other columns are large
 		if i >= 0 {
 			t.numbers, t.live = append(t.numbers, int16(i+1)), append(t.live, t.values[i])
 		}
@@ -94,11 +95,17 @@ func (r *repository) addReceipts(all map[subjectName]receipt, st state) error {
 		if err != nil {
 			return err
 		}
-		name, found := subjectName{row[table].text, row[key].text}, receipt{vector.Of[int64](t.values[at])[0], row.at(shared).text, st.catalog}
-		if earlier, known := all[name]; !known || earlier.at < found.at {
-			all[name] = found
+		name, found := subjectName{row[table].text, row[key].text}, receipt{vector.Of[int64](t.values[at])[0], row.at(shared).text, st.catalog, nil}
+		earlier, known := all[name]
+		if found.layouts = earlier.layouts; known && earlier.at >= found.at {
+			found = earlier
 		}
-		return nil
+		l, err := r.parseLayout(row.at(recorded).text)
+		if l != nil && !slices.Contains(found.layouts, l) {
+			found.layouts = append(found.layouts, l)
+		}
+		all[name] = found
+		return err
 	})
 }
 
@@ -201,6 +208,9 @@ func (f *finder) subject(name subjectName, receipt receipt) (*subject, error) {
 			return nil, err
 		}
 	}
+	for _, l := range slices.Backward(receipt.layouts) { // the table had another name at the erasure
+		rel = cmp.Or(rel, counterpart(receipt.in.Relation(l.Table), receipt.in, c), c.Relation(l.Table))
+	}
 	columns := primaryColumns(rel)
 	if columns == nil {
 		return nil, nil
@@ -226,8 +236,14 @@ func (f *finder) subject(name subjectName, receipt receipt) (*subject, error) {
 // eraseAgain erases the subjects of a state in the current branch.
 func (r *repository) eraseAgain(st state, subjects []subject) error {
 	for _, s := range subjects {
-		if rel := counterpart(s.relation, st.catalog, r.x.Writer.Snapshot()); rel != nil {
-			if err := Erasure.Repeat(r.s, rel.OID, s.key, s.shared); err != nil {
+		now := r.x.Writer.Snapshot()
+		if rel := counterpart(s.relation, st.catalog, now); rel != nil {
+			var borrowed []BorrowedKey
+			for _, k := range r.borrowedKeys(st, s) {
+				borrowed = borrow(borrowed, counterpart(st.catalog.Relation(k.Table), st.catalog, now),
+					counterpart(st.catalog.Relation(k.Target), st.catalog, now), k.Columns, k.Keys)
+			}
+			if err := Erasure.Repeat(r.s, rel.OID, s.key, s.shared, borrowed); err != nil {
 				e := pgerr.Of(err)
 				e.Where = cmp.Or(e.Where, "repeating an erasure in table "+s.table)
 				return e
@@ -337,11 +353,12 @@ func checkErased(s ext.Session, c, main catalog.Snapshot, needs []*logical.Need)
 		return err
 	}
 	defer r.close()
-	subjects, err := r.unerased(state{revision: r.working(), catalog: c, view: view})
+	st := state{revision: r.working(), catalog: c, view: view}
+	subjects, err := r.unerased(st)
 	if err != nil {
 		return err
 	}
-	now.oids = tablesOfSubjects(c, subjects)
+	now.oids = tablesOfSubjects(c, subjects, r.borrowedKeys(st, subjects...))
 	if now.version <= view.Snapshot() && !engine.SessionOf(s).Uncommitted() {
 		last.Store(now)
 	}
@@ -353,11 +370,11 @@ func checkErased(s ext.Session, c, main catalog.Snapshot, needs []*logical.Need)
 }
 
 // tablesOfSubjects returns the tables that lead to some subjects or have their records, with their partitions and what is derived from them.
-func tablesOfSubjects(c catalog.Snapshot, subjects []subject) map[types.OID]bool {
+func tablesOfSubjects(c catalog.Snapshot, subjects []subject, borrowed []BorrowedKey) map[types.OID]bool {
 	all, roots := map[types.OID]bool{}, map[types.OID]bool{}
 	for _, s := range subjects {
 		if !roots[s.relation.OID] {
-			maps.Copy(roots, leadingTo(c, s.relation))
+			maps.Copy(roots, leadingTo(c, s.relation, borrowed))
 		}
 	}
 	for o := range c.All(desc.ClassRelation) {

@@ -92,6 +92,7 @@ type repository struct {
 	read map[*desc.Relation]catalog.Snapshot
 	// receipts is the result of erasures, once that has been called.
 	receipts map[subjectName]receipt
+	layouts  map[string]*layout // of receipts, by their text
 }
 
 func recordPrefix(root types.OID) []byte {

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/schema/branch"
 	"datapunk/index/column"
 	"datapunk/kv"
 	"datapunk/types"
@@ -16,7 +18,7 @@ import (
 // Compressed segments and Iceberg snapshots take too long to rewrite for the transaction of an erasure, which leaves them to jobs.
 
 // followMigration also extends the holds and the erasures of earlier releases.
-const followMigration = `ALTER TABLE datapunk_compliance.receipts ADD shared text;
+const followMigration = `ALTER TABLE datapunk_compliance.receipts ADD shared text, ADD layout text;
 CREATE TABLE datapunk_compliance.recompressions (relation oid NOT NULL, id uuid PRIMARY KEY DEFAULT gen_random_uuid());
 ALTER TABLE datapunk_compliance.recompressions ENABLE ROW LEVEL SECURITY;
 CREATE FUNCTION datapunk_compliance.catch_up() RETURNS boolean AS '$libdir/datapunk_compliance' LANGUAGE C;
@@ -35,12 +37,24 @@ func catchUp(s ext.Session, _ ext.Row) (any, error) {
 			if g, err = sharedGraph(s, c, r); err == nil {
 				err = g.rewriteLater(s)
 			}
+			if err == nil {
+				err = recordLayout(s, c, r)
+			}
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	return true, coverTables(s)
+}
+
+// recordLayout gives the present layout to the receipts of a table.
+func recordLayout(s ext.Session, c catalog.Snapshot, r *desc.Relation) error {
+	layout, err := branch.Layout(s, c, r)
+	if err == nil {
+		_, err = s.System("UPDATE datapunk_compliance.receipts SET layout = $2 WHERE subject_table = $1", ext.QualifiedName(c, r), layout)
+	}
+	return err
 }
 
 // migrated reports whether the database has had followMigration, which waits for the end of a rolling upgrade.

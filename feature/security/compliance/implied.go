@@ -12,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/schema/branch"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // userReferences are the columns that refer to auth.users without a foreign key, as in Supabase.
@@ -47,6 +48,32 @@ func (g *graph) addImplied(t *table) {
 	}
 }
 
+// addBorrowed adds the borrowed keys that refer to a table as links.
+func (g *graph) addBorrowed(t *table) error {
+	for _, k := range g.borrowed {
+		r, target := g.catalog.Relation(k.Table), g.catalog.Relation(k.Target)
+		if r == nil || target == nil || rootOf(g.catalog, target).OID != t.OID || g.isFileContent(r, t) {
+			continue
+		}
+		l := &link{name: strings.Join(k.Columns, ", "), child: g.table(r), parent: t, declaredOn: r, target: target, implied: true,
+			columns: k.Columns, keys: k.Keys, seen: map[string]bool{}}
+		for i, name := range k.Columns {
+			_, column := r.Column(name)
+			_, key := target.Column(k.Keys[i])
+			if column.Type == types.OIDText || column.Type == types.OIDVarchar {
+				key = column
+			}
+			rows, err := g.s.System("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1::oid", key.Type)
+			if err != nil {
+				return err
+			}
+			l.casts, l.operators = append(l.casts, safesql.Unchecked(rows[0].Text(0)).String()), append(l.operators, "OPERATOR(pg_catalog.=)")
+		}
+		t.children, l.child.parents = append(t.children, l), append(l.child.parents, l)
+	}
+	return nil
+}
+
 // impliedKeys implements branch.Erasure.Implied.
 func impliedKeys(c catalog.Snapshot, r *desc.Relation) (keys []desc.ForeignKey) {
 	for _, ref := range userReferences {
@@ -68,7 +95,7 @@ func impliedKeys(c catalog.Snapshot, r *desc.Relation) (keys []desc.ForeignKey) 
 // service frees it after the last of them.
 func (g *graph) isFileContent(r *desc.Relation, parent *table) bool {
 	return r.Schema == parent.Schema && r.Name == "contents" &&
-		slices.ContainsFunc(parent.parents, func(l *link) bool { return l.implied })
+		slices.ContainsFunc(parent.parents, func(l *link) bool { return l.implied && g.catalog.Schema(l.child.Schema).Name == "storage" })
 }
 
 // applicationResidue returns what file storage keeps of the deleted rows.

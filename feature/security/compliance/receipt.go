@@ -101,13 +101,16 @@ func (g *graph) storeReceipt(key, shared string, deleted, unlinked map[string]in
 	}
 	remains = slices.Concat(remains, inCopies, applicationResidue(deleted))
 	rows, err := g.s.System(`INSERT INTO datapunk_compliance.receipts AS r VALUES (DEFAULT, clock_timestamp(), $1, $2, $3, $4::jsonb, $5::jsonb, $6::jsonb)
-		RETURNING to_jsonb(r) - 'shared', id`, g.s.User().Name, g.tables[0].name, key, toJSON(deleted), toJSON(unlinked), toJSON(slices.Concat(remains, []residue{branches}, everywhere)))
+		RETURNING to_jsonb(r) - 'shared' - 'layout', id`, g.s.User().Name, g.tables[0].name, key, toJSON(deleted), toJSON(unlinked), toJSON(slices.Concat(remains, []residue{branches}, everywhere)))
 	if err != nil {
 		return nil, err
 	}
 	ready, err := migrated(g.s)
-	if ready && shared != "" {
-		_, err = g.s.System("UPDATE datapunk_compliance.receipts SET shared = $2 WHERE id = $1", rows[0].Int(1), shared)
+	if ready {
+		var layout string
+		if layout, err = branch.Layout(g.s, g.catalog, g.tables[0].Relation); err == nil {
+			_, err = g.s.System("UPDATE datapunk_compliance.receipts SET shared = nullif($2, ''), layout = $3 WHERE id = $1", rows[0].Int(1), shared, layout)
+		}
 	}
 	if err == nil && rows[0].Int(1) > maxReceipts {
 		err = ext.History{Table: "datapunk_compliance.receipts", Order: "id"}.Keep(g.s, maxReceipts)

@@ -74,9 +74,9 @@ func (g *graph) export(key, shared string) (any, error) {
 }
 
 // repeatErasure implements branch.Erasure.Repeat.
-func repeatErasure(s ext.Session, table types.OID, key, shared string) error {
+func repeatErasure(s ext.Session, table types.OID, key, shared string, borrowed []branch.BorrowedKey) error {
 	err := s.Try(func() error {
-		_, err := eraseSubject(s, ext.Row{fmt.Sprint(uint32(table)), key, shared})
+		_, err := eraseWith(s, ext.Row{fmt.Sprint(uint32(table)), key, shared}, borrowed)
 		return err
 	})
 	if !pgerr.Is(err, pgerr.NoDataFound) || pgerr.Of(err).Where != "" { // an error of a trigger
@@ -89,7 +89,10 @@ func repeatErasure(s ext.Session, table types.OID, key, shared string) error {
 	return err
 }
 
-func eraseSubject(s ext.Session, args ext.Row) (any, error) {
+func eraseSubject(s ext.Session, args ext.Row) (any, error) { return eraseWith(s, args, nil) }
+
+// eraseWith also follows some foreign keys that are not declared.
+func eraseWith(s ext.Session, args ext.Row, borrowed []branch.BorrowedKey) (any, error) {
 	defer branch.Erasing(s)()
 	if err := needReadCommitted(s, "erase_subject"); err != nil {
 		return nil, err
@@ -97,7 +100,7 @@ func eraseSubject(s ext.Session, args ext.Row) (any, error) {
 	if err := s.Install(extension); err != nil {
 		return nil, err
 	}
-	g, err := newGraph(s, args.Text(0), "ROW EXCLUSIVE")
+	g, err := newGraph(s, args.Text(0), "ROW EXCLUSIVE", borrowed...)
 	if err != nil {
 		return nil, err
 	}
