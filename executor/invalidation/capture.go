@@ -1,7 +1,6 @@
 package invalidation
 
 import (
-	"context"
 	"math"
 
 	"datapunk/catalog"
@@ -10,19 +9,9 @@ import (
 	"datapunk/executor/dml"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/types"
-	"datapunk/types/datetime"
+	"datapunk/sql/stmtenv"
 	"datapunk/types/vector"
 )
-
-// Session provides the services needed from a writer's session.
-type Session interface {
-	Context() context.Context
-	Now() datetime.Timestamp
-	Txn() kv.Txn
-	Catalog() (catalog.Snapshot, error)
-	LockRelation(oid types.OID, mode kv.Mode) error
-}
 
 // logsOf returns the invalidation logs of the continuous aggregates over a table, or over a table of which it is a
 // partition.
@@ -35,15 +24,15 @@ func logsOf(c catalog.Snapshot, table *desc.Relation) (logs []*desc.Relation) {
 	return logs
 }
 
-func appendTo(s Session, log *desc.Relation, deleted bool, ranges ...partition.Range) error {
-	if err := s.LockRelation(log.OID, kv.AccessShare); err != nil { // keeps the log from being dropped
+func appendTo(env *stmtenv.Env, log *desc.Relation, deleted bool, ranges ...partition.Range) error {
+	if err := env.LockRelation(log.OID, kv.AccessShare); err != nil { // keeps the log from being dropped
 		return err
 	}
-	c, err := s.Catalog()
+	c, err := env.Catalog()
 	if err != nil || c.Relation(log.OID) == nil {
 		return err
 	}
-	return Log{s.Context(), s.Txn(), c.Relation(log.OID)}.append(s.Now(), deleted, ranges...)
+	return Log{env.Context(), env.Txn, c.Relation(log.OID)}.append(env.Now(), deleted, ranges...)
 }
 
 // computed reports whether only the result of a query decides which rows a relation has.
@@ -51,17 +40,17 @@ func computed(r *desc.Relation) bool { return r.Kind == desc.MatView && !r.Windo
 
 // All marks the whole time range that a table or partition covers as deleted, in the invalidation log of each
 // continuous aggregate over it. It does nothing for a partitioned table, which has no rows of its own.
-func All(s Session, c catalog.Snapshot, table *desc.Relation) error {
+func All(env *stmtenv.Env, c catalog.Snapshot, table *desc.Relation) error {
 	if table.Partition != nil {
 		return nil
 	}
 	for _, log := range logsOf(c, table) {
-		if err := appendTo(s, log, !computed(table), partition.RangeWithin(c, table, log.Dataflow.Feeds[0].Table)); err != nil {
+		if err := appendTo(env, log, !computed(table), partition.RangeWithin(c, table, log.Dataflow.Feeds[0].Table)); err != nil {
 			return err
 		}
 	}
 	for _, log := range JoinedLogs(c, table) {
-		if err := appendTo(s, log, false, partition.AllKeys); err != nil {
+		if err := appendTo(env, log, false, partition.AllKeys); err != nil {
 			return err
 		}
 	}
@@ -107,15 +96,15 @@ func newCapture(next dml.Capture, track tracker, report func(partition.Range) er
 // Capture returns a dml.Capture that records a statement's changes to a table in the invalidation logs of the
 // continuous aggregates over it, and then passes them on to next. next may be nil, and is returned as it is if there
 // are no such aggregates. With refreshing the table is an aggregate whose rows are being replaced, which is no deletion.
-func Capture(s Session, table *desc.Relation, refreshing bool, next dml.Capture) (dml.Capture, error) {
-	c, err := s.Catalog()
+func Capture(env *stmtenv.Env, table *desc.Relation, refreshing bool, next dml.Capture) (dml.Capture, error) {
+	c, err := env.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	add := func(log *desc.Relation, track tracker, deletes bool) {
-		added := newCapture(next, track, func(r partition.Range) error { return appendTo(s, log, false, r) })
+		added := newCapture(next, track, func(r partition.Range) error { return appendTo(env, log, false, r) })
 		if next = added; deletes {
-			added.deletions = func(r partition.Ranges) error { return appendTo(s, log, true, r...) }
+			added.deletions = func(r partition.Ranges) error { return appendTo(env, log, true, r...) }
 		}
 	}
 	for _, log := range logsOf(c, table) {

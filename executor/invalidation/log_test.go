@@ -1,11 +1,9 @@
 package invalidation_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/invalidation"
@@ -14,6 +12,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
 	"datapunk/sql/sqltest"
+	"datapunk/sql/stmtenv/envtest"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
@@ -104,17 +103,6 @@ func TestRewriteAfterConcurrentRefresh(t *testing.T) {
 	}
 }
 
-type session struct {
-	log      invalidation.Log
-	snapshot catalog.Snapshot
-}
-
-func (s session) Context() context.Context              { return s.log.Context }
-func (s session) Now() datetime.Timestamp               { return 1 }
-func (s session) Txn() kv.Txn                           { return s.log.Txn }
-func (s session) Catalog() (catalog.Snapshot, error)    { return s.snapshot, nil }
-func (s session) LockRelation(types.OID, kv.Mode) error { return nil }
-
 // L1: a statement queues one range that covers the old and new times of its rows.
 func TestCapture(t *testing.T) {
 	testsize.Slow(t)
@@ -124,7 +112,8 @@ func TestCapture(t *testing.T) {
 	log := invalidation.Log{Context: t.Context(), Txn: txn, Relation: &desc.Relation{OID: 30000, Name: "log", Schema: types.PgToast,
 		Kind: desc.StateKind, Storage: 30000, Dataflow: &desc.Dataflow{Log: true, Feeds: []desc.Feed{{Table: source.OID, Columns: []int16{2}}}}}}
 	check(t, writer.Put(t.Context(), log.Relation))
-	s := session{log, writer.Snapshot()}
+	s := envtest.New(t).Env
+	s.Txn, s.CatalogChanges, s.Now = txn, writer, func() datetime.Timestamp { return 1 }
 	if c, err := invalidation.Capture(s, w.Snapshot.RelationNamed(types.Public, "unrelated"), false, nil); c != nil || err != nil {
 		t.Errorf("a table without a log has the capture %v: %v", c, err)
 	}
@@ -141,6 +130,6 @@ func TestCapture(t *testing.T) {
 		check(t, c.Flush())
 		expect(t, log.Drain, change.want)
 	}
-	check(t, invalidation.All(s, s.snapshot, source))
+	check(t, invalidation.All(s, writer.Snapshot(), source))
 	expect(t, log.Drain, "deleted "+partition.Ranges{partition.AllKeys}.String())
 }

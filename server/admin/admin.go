@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
@@ -17,38 +16,22 @@ import (
 	"datapunk/server/client"
 	"datapunk/server/guc"
 	"datapunk/server/maintenance"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/format"
 )
 
-// Session is what Admin needs of the calling session.
-type Session interface {
-	User() *desc.Role
-	Database() *desc.Database
-	Superuser() bool
-	ExtensionSession() ext.Session
-	Setting(name string) string
-	Settings() *guc.Values
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	ExtensionSession ext.Session
+	Settings         *guc.Values
+	Maintenance      maintenance.Runner
+
 	// PathNames returns the schema names of search_path.
-	PathNames() []string
-	// Notice sends a message to the client and the server log; Results reaches the client alone.
-	Notice(*pgerr.Error)
-	Results() client.Results
-
-	Txn() kv.Txn
-	Begin()
-	Commit(context.Context) error
-	ReadOnly() bool
-	LockTimeout() int64
-	PreventInBlock(command string) error
-	PreventOnStandby(command string) error
-
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	// Relation resolves a name, by the search path if schema is empty.
-	Relation(c catalog.Snapshot, schema, name string) (*desc.Relation, error)
-	DDL(context.Context, catalog.Writer) *ddl.Executor
-	Maintenance() maintenance.Runner
+	PathNames func() []string
+	Results   func() client.Results
+	DDL       func(context.Context, catalog.Writer) *ddl.Executor
 	ScriptRunner
 }
 
@@ -62,8 +45,6 @@ type ScriptRunner interface {
 	Redirect(client.Results) (restore func())
 	// Override applies a setting given as name=value.
 	Override(setting string) (restore func(), err error)
-	// AsOwner begins a security-restricted operation.
-	AsOwner(owner types.OID) (restore func())
 	// Refilling has domain constraints run as owner, and skips those that are NOT VALID.
 	Refilling(owner types.OID) (restore func())
 }
@@ -103,20 +84,20 @@ type Node struct {
 // Admin implements datapunk.Admin for one statement.
 type Admin struct {
 	ctx  context.Context
-	s    Session
+	env  *Env
 	node Node
 }
 
 // New returns the Admin of the statement that ctx belongs to.
-func New(ctx context.Context, s Session, node Node) *Admin { return &Admin{ctx, s, node} }
+func New(ctx context.Context, env *Env, node Node) *Admin { return &Admin{ctx, env, node} }
 
 func (a *Admin) inform(severity, message string, args ...any) {
-	a.s.Notice(&pgerr.Error{Severity: severity, Code: pgerr.SuccessfulCompletion, Message: fmt.Sprintf(message, args...)})
+	a.env.Notice(&pgerr.Error{Severity: severity, Code: pgerr.SuccessfulCompletion, Message: fmt.Sprintf(message, args...)})
 }
 
 // requireSuperuser guards an action by which the grantee of a procedure could become a superuser.
 func (a *Admin) requireSuperuser(action string) error {
-	if a.s.Superuser() {
+	if a.env.Superuser() {
 		return nil
 	}
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser to %s", action)

@@ -50,10 +50,10 @@ func (a *Admin) Backup(target string, keep time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if err := a.s.PreventOnStandby("a backup"); shard.NeedsLeader(err) {
+	if err := a.env.PreventOnStandby("a backup"); shard.NeedsLeader(err) {
 		return err
 	}
-	if a.node.Backups.SpansGroups() && a.s.Txn().Assigned() != 0 { // it could wait for itself
+	if a.node.Backups.SpansGroups() && a.env.Txn.Assigned() != 0 { // it could wait for itself
 		return pgerr.New(pgerr.ActiveSqlTransaction, "cannot back up several Raft groups in a transaction that has performed writes")
 	}
 	m, err := a.node.Backups.Backup(a.ctx, t, keep)
@@ -92,7 +92,7 @@ func (a *Admin) Backups() (rows []ext.Row, _ error) {
 
 // Activate implements datapunk.Admin.
 func (a *Admin) Activate() error {
-	if err := cmp.Or(a.s.PreventInBlock("datapunk.activate"), a.s.PreventOnStandby("datapunk.activate")); err != nil {
+	if err := cmp.Or(a.env.PreventInBlock("datapunk.activate"), a.env.PreventOnStandby("datapunk.activate")); err != nil {
 		return err
 	}
 	var restored *identity.Restore
@@ -113,7 +113,7 @@ func (a *Admin) Activate() error {
 
 // TakeOverArchive implements datapunk.Admin.
 func (a *Admin) TakeOverArchive(target string) error {
-	if err := cmp.Or(a.s.PreventInBlock("datapunk.take_over_archive"), a.s.PreventOnStandby("datapunk.take_over_archive")); err != nil {
+	if err := cmp.Or(a.env.PreventInBlock("datapunk.take_over_archive"), a.env.PreventOnStandby("datapunk.take_over_archive")); err != nil {
 		return err
 	}
 	t, err := a.writableTarget(target)
@@ -125,12 +125,12 @@ func (a *Admin) TakeOverArchive(target string) error {
 
 // writableTarget is target with the privilege check of PostgreSQL's server-side base backups: a backup has all data and secrets.
 func (a *Admin) writableTarget(name string) (*backup.Target, error) {
-	c, err := a.s.Catalog()
+	c, err := a.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	const writeServerFiles types.OID = 4570
-	if name != "" && name != knob.Archive.In(a.node.Settings) && !privilege.Inherits(c, a.s.User().OID, writeServerFiles) {
+	if name != "" && name != knob.Archive.In(a.node.Settings) && !privilege.Inherits(c, a.env.User.OID, writeServerFiles) {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege,
 			"must be superuser or have privileges of the pg_write_server_files role to choose a backup target").
 			WithHint("Omit the target to use datapunk.archive.")

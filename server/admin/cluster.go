@@ -47,12 +47,12 @@ func (a *Admin) member() (*member.Member, error) {
 // Token implements datapunk.Admin.
 func (a *Admin) Token(valid time.Duration) error {
 	// Founding a cluster waits for all writing transactions.
-	if err := cmp.Or(a.requireSuperuser("create a token"), a.s.PreventInBlock("datapunk.token")); err != nil {
+	if err := cmp.Or(a.requireSuperuser("create a token"), a.env.PreventInBlock("datapunk.token")); err != nil {
 		return err
 	}
 	m, err := a.node.Cluster.Found(a.ctx)
 	if err == nil { // the token must not reach the server log
-		a.s.Results().Notice(&pgerr.Error{Severity: "INFO", Code: pgerr.SuccessfulCompletion, Message: m.Token(valid)})
+		a.env.Results().Notice(&pgerr.Error{Severity: "INFO", Code: pgerr.SuccessfulCompletion, Message: m.Token(valid)})
 	}
 	return err
 }
@@ -63,7 +63,7 @@ func (a *Admin) RemoveNode(node string) error {
 		return err
 	}
 	if err := a.node.Cluster.Member().RotateIfDue(a.ctx); err != nil {
-		a.s.Results().Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "the removed node's keys are still valid",
+		a.env.Results().Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "the removed node's keys are still valid",
 			Detail: pgerr.Of(err).Message, Hint: "The leader rotates the certificates as soon as it can."})
 	}
 	return nil

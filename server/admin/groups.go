@@ -34,11 +34,11 @@ func (a *Admin) RaftGroups() (rows []ext.Row, _ error) {
 // RecoverGroups implements datapunk.Admin.
 func (a *Admin) RecoverGroups(acceptLoss bool) error {
 	_, err := a.member()
-	if err = cmp.Or(err, a.s.PreventInBlock("datapunk.recover_groups")); err != nil {
+	if err = cmp.Or(err, a.env.PreventInBlock("datapunk.recover_groups")); err != nil {
 		return err
 	}
 	return a.node.Cluster.Groups().Recover(a.ctx, acceptLoss, func(format string, args ...any) {
-		a.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: fmt.Sprintf(format, args...)})
+		a.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: fmt.Sprintf(format, args...)})
 	})
 }
 

@@ -54,12 +54,12 @@ func (a *Admin) recreateTable(from Reader, table types.OID, newName string, acce
 		}
 		newName = format.QuoteIdent(cmp.Or(schema, then.Schema(r.Schema).Name)) + "." + format.QuoteIdent(name)
 	}
-	before, err := a.s.Catalog()
+	before, err := a.env.Catalog()
 	if err != nil {
 		return err
 	}
 	m := &tableRestore{Admin: a, from: from, then: then, before: before, acceptsLoss: acceptsLoss,
-		local: &client.Local{OnNotice: a.s.Results().Notice}, path: knob.SearchPath.In(a.s)}
+		local: &client.Local{OnNotice: a.env.Results().Notice}, path: knob.SearchPath.In(a.env)}
 	if err := m.checkOwner(r, r.Owner); err != nil {
 		return err
 	}
@@ -74,16 +74,16 @@ func (a *Admin) recreateTable(from Reader, table types.OID, newName string, acce
 	if err != nil {
 		return err
 	}
-	defer a.s.Redirect(m.local)()
+	defer a.env.Redirect(m.local)()
 	settings := restoreSettings
-	if a.s.Superuser() { // event triggers have seen the table before; other roles must not be able to bypass triggers
+	if a.env.Superuser() { // event triggers have seen the table before; other roles must not be able to bypass triggers
 		settings = slices.Concat(settings, []string{"session_replication_role=replica"})
 	}
 	if newName == "" {
 		settings = slices.Concat(settings, []string{"default_tablespace=", "default_table_access_method=heap"})
 	}
 	for _, setting := range settings {
-		restore, err := a.s.Override(setting)
+		restore, err := a.env.Override(setting)
 		if err != nil {
 			return err
 		}
@@ -132,17 +132,17 @@ func (m *tableRestore) restoreObjects(table *desc.Relation) error {
 			return err
 		}
 		defer view.Close()
-		return object.Undrop(m.s.ExtensionSession(), object.Source{Session: past, Catalog: m.then, View: view}, table.OID, m.leaveOut)
+		return object.Undrop(m.env.ExtensionSession, object.Source{Session: past, Catalog: m.then, View: view}, table.OID, m.leaveOut)
 	})
 }
 
 // checkOwner requires the privileges of the role that owned a table or a part of it, and of the role that has its name now: the
 // caller gets the rows, and user code runs as that role.
 func (m *tableRestore) checkOwner(table *desc.Relation, owner types.OID) error {
-	if m.s.Superuser() {
+	if m.env.Superuser() {
 		return nil
 	}
-	if now, _ := m.role(owner); now != nil && now.OID == owner && privilege.Inherits(m.before, m.s.User().OID, owner) {
+	if now, _ := m.role(owner); now != nil && now.OID == owner && privilege.Inherits(m.before, m.env.User.OID, owner) {
 		return nil
 	}
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of table %s and of all its parts to restore it", table.Name)
@@ -233,7 +233,7 @@ func (m *tableRestore) step(kind string, owner *desc.Role, statement, source str
 		oid, _ := strconv.ParseUint(statement, 10, 32)
 		return m.regrant(source, m.then, m.then.Relation(types.OID(oid)))
 	}
-	failure, err := m.s.Attempt(m.ctx, func() error { return m.run(statement) })
+	failure, err := m.env.Attempt(m.ctx, func() error { return m.run(statement) })
 	if err != nil || failure == nil {
 		return err
 	}
@@ -246,13 +246,13 @@ func (m *tableRestore) leaveOut(part string, cause error) error {
 		return pgerr.Newf(pgerr.Of(cause).Code, "a part of the table cannot be restored: %s", pgerr.Of(cause).Message).WithDetail("%s", part).
 			WithHint("Remove the cause, or leave the part out with accept_loss => true.")
 	}
-	m.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "a part of the table was left out: " + pgerr.Of(cause).Message, Detail: part})
+	m.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "a part of the table was left out: " + pgerr.Of(cause).Message, Detail: part})
 	return nil
 }
 
 // run runs statements. They get the caller's search path only if they miss a name without it.
 func (m *tableRestore) run(sql string) error {
-	failure, err := m.s.Attempt(m.ctx, func() error { return m.s.RunScript(m.ctx, sql, m.owner) })
+	failure, err := m.env.Attempt(m.ctx, func() error { return m.env.RunScript(m.ctx, sql, m.owner) })
 	missing := []pgerr.Code{pgerr.UndefinedFunction, pgerr.UndefinedTable, pgerr.UndefinedObject}
 	if err != nil || failure == nil || !slices.Contains(missing, pgerr.Of(failure).Code) {
 		return cmp.Or(err, failure)
@@ -261,12 +261,12 @@ func (m *tableRestore) run(sql string) error {
 }
 
 func (m *tableRestore) withPath(sql string) error {
-	restore, err := m.s.Override("search_path=" + m.path)
+	restore, err := m.env.Override("search_path=" + m.path)
 	if err != nil {
 		return err
 	}
 	defer restore()
-	return m.s.RunScript(m.ctx, sql, m.owner)
+	return m.env.RunScript(m.ctx, sql, m.owner)
 }
 
 // grantUsage lets an owner use the schema of its table until the last step. DROP OWNED takes both away.
@@ -283,7 +283,7 @@ func (m *tableRestore) grantUsage(owner *desc.Role, schema string) error {
 // refill gives a table the rows of a COPY TO of then. Generated columns are plain ones meanwhile: computed again, by today's
 // functions and settings, they could get other values.
 func (m *tableRestore) refill(table, source string) error {
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -299,7 +299,7 @@ func (m *tableRestore) refill(table, source string) error {
 	if err := w.Put(m.ctx, plain); err != nil {
 		return err
 	}
-	defer m.s.Refilling(m.owner)()
+	defer m.env.Refilling(m.owner)()
 	style := m.from.Format()
 	defer func(names format.Names) { style.Names = names }(style.Names)
 	style.Names = stableNames{style.Names, w.Snapshot()}
@@ -308,7 +308,7 @@ func (m *tableRestore) refill(table, source string) error {
 		return m.from.Simple(m.ctx, source)
 	}, func() error {
 		if made.Owner == m.owner { // else domains are the only user code, see CheckDomain
-			defer m.s.AsOwner(m.owner)()
+			defer m.env.AsOwner(m.owner)()
 		}
 		return m.withPath("COPY " + table + " FROM STDIN")
 	})
@@ -378,7 +378,7 @@ func (m *tableRestore) laterTypes(r *desc.Relation) func(*types.Type) *types.Typ
 					continue
 				}
 			}
-			m.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Hint: "datapunk.restore_database gives its values as they were.",
+			m.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Hint: "datapunk.restore_database gives its values as they were.",
 				Message: "attribute \"" + f.Name + "\" of type " + then.Name + " was dropped or changed since"})
 		}
 	}
@@ -397,12 +397,12 @@ func (m *tableRestore) laterTypes(r *desc.Relation) func(*types.Type) *types.Typ
 
 // regrant gives the relation of a name, if it could be made, the grants of one of then.
 func (a *Admin) regrant(name string, then catalog.Snapshot, old *desc.Relation) error {
-	w, err := a.s.CatalogWriter()
+	w, err := a.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
 	if r := relationNamed(w.Snapshot(), name); r != nil {
-		return a.s.DDL(a.ctx, w).RestoreGrants(r, then, old)
+		return a.env.DDL(a.ctx, w).RestoreGrants(r, then, old)
 	}
 	return nil
 }

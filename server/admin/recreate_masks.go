@@ -13,7 +13,7 @@ import (
 // keepMasked masks with null the columns of a restored table and its partitions that have lost their masks: a copy gets no labels,
 // a partition no parent, and a rule may no longer be accepted. The old rule is not used, since it might run with another owner's rights.
 func (m *tableRestore) keepMasked(old *desc.Relation, newName string) error {
-	now, err := m.s.Catalog()
+	now, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (m *tableRestore) keepMasked(old *desc.Relation, newName string) error {
 		if err := m.run("SECURITY LABEL FOR anon ON COLUMN " + column + " IS 'MASKED WITH VALUE NULL'"); err != nil {
 			return err
 		}
-		m.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "column " + column + " is masked with null instead of its former rule"})
+		m.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "column " + column + " is masked with null instead of its former rule"})
 	}
 	if old.Partition == nil || m.copies {
 		return nil

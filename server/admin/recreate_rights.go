@@ -12,7 +12,7 @@ import (
 
 // confine closes a restored table to the roles that could not use the original then, or cannot now.
 func (m *tableRestore) confine(old *desc.Relation, newName string) error {
-	now, err := m.s.Catalog()
+	now, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (m *tableRestore) confine(old *desc.Relation, newName string) error {
 		}
 	}
 	for _, source := range sources {
-		if err := confine.Table(m.s.ExtensionSession(), made.OID, source); err != nil {
+		if err := confine.Table(m.env.ExtensionSession, made.OID, source); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
@@ -38,7 +40,7 @@ func (a *Admin) CorruptionError(err error) *pgerr.Error {
 	if !ok {
 		return pgerr.Newf(pgerr.DataCorrupted, "%v", err)
 	}
-	e := a.objects().ClientError(damage, a.s.Database().Name)
+	e := a.objects().ClientError(damage, a.env.Database.Name)
 	if a.selfRepairing() {
 		e.Hint = integrity.MemberAdvice
 	}
@@ -53,7 +55,7 @@ func (a *Admin) Corruption() (rows []ext.Row, err error) {
 			objects = a.objects()
 		}
 		affected := slices.DeleteFunc(objects.Affected(&d), func(o integrity.Object) bool {
-			return o.Kind != integrity.System && o.Database != a.s.Database().Name && !a.s.Superuser()
+			return o.Kind != integrity.System && o.Database != a.env.Database.Name && !a.env.Superuser()
 		})
 		if len(affected) == 0 {
 			affected = integrity.Objects{{}}
@@ -72,13 +74,13 @@ func (a *Admin) Corruption() (rows []ext.Row, err error) {
 
 // Check implements datapunk.Admin.
 func (a *Admin) Check() error {
-	if err := a.s.PreventInBlock("datapunk.check"); err != nil { // its sessions would wait for this one's locks
+	if err := a.env.PreventInBlock("datapunk.check"); err != nil { // its sessions would wait for this one's locks
 		return err
 	}
 	faults := 0
 	err := a.node.Integrity.CheckOnline(a.ctx, func(format string, args ...any) {
 		faults++
-		a.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.DataCorrupted, Message: fmt.Sprintf(format, args...)})
+		a.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.DataCorrupted, Message: fmt.Sprintf(format, args...)})
 	})
 	if err == nil && faults > 0 {
 		return pgerr.Newf(pgerr.DataCorrupted, "%d faults found", faults)
@@ -89,9 +91,9 @@ func (a *Admin) Check() error {
 // AcknowledgeFindings implements datapunk.Admin.
 func (a *Admin) AcknowledgeFindings() error {
 	const name = "datapunk.acknowledge_findings"
-	if err := errors.Join(a.s.PreventOnStandby(name), a.s.PreventInBlock(name)); err != nil {
+	if err := errors.Join(a.env.PreventOnStandby(name), a.env.PreventInBlock(name)); err != nil {
 		return err
-	} else if a.s.ReadOnly() {
+	} else if a.env.ReadOnly {
 		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", name)
 	}
 	return a.node.Integrity.Scrubber().Acknowledge(a.ctx)
@@ -106,15 +108,15 @@ func (a *Admin) ScrubberMetrics() ([]ext.Row, error) {
 // RepairIndex implements datapunk.Admin.
 func (a *Admin) RepairIndex(relation string) error {
 	const name = "datapunk.repair_index"
-	if err := errors.Join(a.s.PreventOnStandby(name), a.s.PreventInBlock(name)); err != nil {
+	if err := errors.Join(a.env.PreventOnStandby(name), a.env.PreventInBlock(name)); err != nil {
 		return err
 	}
-	snapshot, err := a.s.Catalog()
+	snapshot, err := a.env.Catalog()
 	if err != nil {
 		return err
 	}
 	var targets integrity.Objects
-	objects := slices.DeleteFunc(a.objects(), func(o integrity.Object) bool { return o.Database != a.s.Database().Name || !o.Derived() })
+	objects := slices.DeleteFunc(a.objects(), func(o integrity.Object) bool { return o.Database != a.env.Database.Name || !o.Derived() })
 	if relation == "" {
 		for _, d := range a.damage() {
 			targets = append(targets, objects.Affected(&d)...)
@@ -145,7 +147,7 @@ func (a *Admin) derivedFrom(snapshot catalog.Snapshot, name string, objects inte
 	if err != nil {
 		return nil, err
 	}
-	rel, err := a.s.Relation(snapshot, schema, relation)
+	rel, err := a.env.Binder("", snapshot).Named(&pg.RangeVar{Schemaname: schema, Relname: relation, Location: -1})
 	switch {
 	case err != nil:
 		return nil, err
@@ -166,15 +168,15 @@ func (a *Admin) derivedFrom(snapshot catalog.Snapshot, name string, objects inte
 
 // Rebuild rebuilds an index or a table's column segments from the rows, and commits.
 func (a *Admin) Rebuild(o integrity.Object) error {
-	rebuild := a.s.Maintenance().RebuildSegments
+	rebuild := a.env.Maintenance.RebuildSegments
 	if o.Kind == integrity.Index {
-		rebuild = a.s.Maintenance().RebuildIndex
+		rebuild = a.env.Maintenance.RebuildIndex
 	}
 	err := rebuild(a.ctx, o.Relation)
 	if err == nil {
-		err = a.s.Commit(a.ctx)
+		err = a.env.Commit(a.ctx)
 	}
-	a.s.Begin()
+	a.env.Begin()
 	return err
 }
 

@@ -35,7 +35,7 @@ func (a *Admin) recoveryTarget(args datapunk.Restore) (at backup.Moment, err err
 
 // restoreNode restores a temporary node from a target.
 func (a *Admin) restoreNode(source string, at backup.Moment) (then Store, done func(), err error) {
-	if a.s.ReadOnly() {
+	if a.env.ReadOnly {
 		return then, nil, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute a restore in a read-only transaction")
 	}
 	t, err := a.target(source)
@@ -52,7 +52,7 @@ func (a *Admin) restoreNode(source string, at backup.Moment) (then Store, done f
 	if err == nil {
 		a.inform("NOTICE", "restored from %s with %d commits of the archive, up to %s", r.Backup.Name, r.Commits, r.Last.UTC().Format(timeLayout))
 		for _, doubt := range r.Doubts {
-			a.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: doubt.Message, Detail: doubt.Detail, Hint: doubt.Hint})
+			a.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: doubt.Message, Detail: doubt.Detail, Hint: doubt.Hint})
 		}
 	}
 	return then, done, targetError(a.ctx, t, err)
@@ -63,12 +63,12 @@ func (a *Admin) RestoreDatabase(args datapunk.Restore) error {
 	name := cmp.Or(args.NewName, args.Name)
 	at, err := a.recoveryTarget(args)
 	if err == nil {
-		err = cmp.Or(a.requireSuperuser("restore a database"), a.s.PreventInBlock("datapunk.restore_database"))
+		err = cmp.Or(a.requireSuperuser("restore a database"), a.env.PreventInBlock("datapunk.restore_database"))
 	}
 	if err != nil {
 		return err
 	}
-	if now, err := a.s.Catalog(); err != nil {
+	if now, err := a.env.Catalog(); err != nil {
 		return err
 	} else if now.Find(desc.Lookup{Class: desc.ClassDatabase, Name: name}) != nil { // before all the work
 		return pgerr.Newf(pgerr.DuplicateDatabase, "database \"%s\" already exists", name).WithHint("Give it a new_name.")
@@ -96,7 +96,7 @@ func (a *Admin) RestoreDatabase(args datapunk.Restore) error {
 	reader := then.DB.NewSession()
 	defer reader.Close()
 	source.Txn = reader.Begin(kv.TxnOptions{ReadOnly: true})
-	w, err := a.s.CatalogWriter()
+	w, err := a.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (a *Admin) RestoreDatabase(args datapunk.Restore) error {
 	if err != nil {
 		return err
 	}
-	return a.s.DDL(a.ctx, w).RestoreDatabase(format.ClipName(name), source, roles)
+	return a.env.DDL(a.ctx, w).RestoreDatabase(format.ClipName(name), source, roles)
 }
 
 // rolesOf lists the roles that a database and its objects name.
@@ -159,7 +159,7 @@ func (a *Admin) needsArchive(kept kv.Timestamp, table types.OID) (placed bool) {
 	if kept == 0 || knob.Archive.In(a.node.Settings) == "" {
 		return false
 	}
-	database := a.s.Database().OID
+	database := a.env.Database.OID
 	_ = a.node.ReadAt(kept, func(then kv.View) error { // the read of the table reports an error
 		m, err := shard.PlacementIn(a.ctx, then)
 		if err != nil || !m.Has(uint32(database)) {
@@ -183,11 +183,11 @@ func (a *Admin) pastReader(kept kv.Timestamp, source string, at backup.Moment) (
 		}
 		kept = 0
 	}
-	path := a.s.PathNames()
+	path := a.env.PathNames()
 	for i := range path {
 		path[i] = format.QuoteIdent(path[i])
 	}
-	if r, err = then.OpenReader(a.s.Database().OID, kept, strings.Join(path, ", ")); err != nil {
+	if r, err = then.OpenReader(a.env.Database.OID, kept, strings.Join(path, ", ")); err != nil {
 		remove()
 		return nil, nil, err
 	}

@@ -18,18 +18,18 @@ import (
 // Segments implements datapunk.Admin.
 func (a *Admin) Segments(wanted func(column string) bool) (rows []ext.Row, err error) {
 	add := func(row ...any) { rows = append(rows, row) }
-	snapshot, err := a.s.Catalog()
+	snapshot, err := a.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	view, err := a.s.Txn().View(a.ctx)
+	view, err := a.env.Txn.View(a.ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
 	for o := range snapshot.All(desc.ClassRelation) {
 		r := o.(*desc.Relation)
-		if !r.HasRows() || !privilege.ReadsAll(snapshot, a.s.User().OID, r) {
+		if !r.HasRows() || !privilege.ReadsAll(snapshot, a.env.User.OID, r) {
 			continue
 		}
 		if err := a.segmentRows(view, snapshot, r, wanted, add); err != nil {
@@ -82,12 +82,12 @@ const maxCountedChanges = 100_000
 
 // Compression implements datapunk.Admin.
 func (a *Admin) Compression(relation types.OID) ([]ext.Row, error) {
-	snapshot, err := a.s.Catalog()
+	snapshot, err := a.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	txn, r := a.s.Txn(), snapshot.Relation(relation)
-	if r == nil || !r.HasRows() || r.Storage == 0 || !r.Compressed() || !privilege.ReadsAll(snapshot, a.s.User().OID, r) {
+	txn, r := a.env.Txn, snapshot.Relation(relation)
+	if r == nil || !r.HasRows() || r.Storage == 0 || !r.Compressed() || !privilege.ReadsAll(snapshot, a.env.User.OID, r) {
 		return nil, nil
 	}
 	view, err := txn.Newest(a.ctx)

@@ -4,7 +4,7 @@ import "datapunk/ext"
 
 // SettingsHistory implements datapunk.Admin.
 func (a *Admin) SettingsHistory() (rows []ext.Row, _ error) {
-	for _, row := range a.s.Settings().History() {
+	for _, row := range a.env.Settings.History() {
 		rows = append(rows, row)
 	}
 	return rows, nil
@@ -12,7 +12,7 @@ func (a *Admin) SettingsHistory() (rows []ext.Row, _ error) {
 
 // RevertSetting implements datapunk.Admin.
 func (a *Admin) RevertSetting(id int64) error {
-	name, err := a.s.Settings().Revert(id)
+	name, err := a.env.Settings.Revert(id)
 	if err != nil {
 		return err
 	}

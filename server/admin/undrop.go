@@ -74,7 +74,7 @@ func (a *Admin) Undrop(args datapunk.Restore) error {
 	if err != nil {
 		return err
 	}
-	now, err := a.s.Catalog()
+	now, err := a.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (a *Admin) Undrop(args datapunk.Restore) error {
 	}
 	searches := [][]string{{schema}}
 	if schema == "" {
-		searches = [][]string{a.s.PathNames(), nil}
+		searches = [][]string{a.env.PathNames(), nil}
 	}
 	var kept kv.Timestamp
 	var at backup.Moment
@@ -120,23 +120,23 @@ func (a *Admin) Undrop(args datapunk.Restore) error {
 
 // retainedDrop returns the timestamp before the last drop of the table, if the store still has that. Else it is 0.
 func (a *Admin) retainedDrop(d *dropSearch) (before kv.Timestamp, err error) {
-	view, err := a.s.Txn().Newest(a.ctx)
+	view, err := a.env.Txn.Newest(a.ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer view.Close()
-	drops, err := store.Drops(a.ctx, view, a.s.Database().OID, kv.ScopeHorizon(a.node.DB, catalog.SnapshotScope(a.s.Database())))
+	drops, err := store.Drops(a.ctx, view, a.env.Database.OID, kv.ScopeHorizon(a.node.DB, catalog.SnapshotScope(a.env.Database)))
 	for _, oid := range slices.SortedFunc(maps.Keys(drops), func(a, b types.OID) int { return cmp.Compare(drops[b], drops[a]) }) {
 		if err != nil || before != 0 {
 			break
 		}
 		err = a.node.ReadAt(drops[oid]-1, func(then kv.View) error {
-			o, err := store.ObjectIn(a.ctx, then, a.s.Database().OID, desc.ID{Class: desc.ClassRelation, OID: oid})
+			o, err := store.ObjectIn(a.ctx, then, a.env.Database.OID, desc.ID{Class: desc.ClassRelation, OID: oid})
 			r, _ := o.(*desc.Relation)
 			if err != nil || r == nil || !d.matches(r) {
 				return err
 			}
-			if o, err = store.ObjectIn(a.ctx, then, a.s.Database().OID, desc.ID{Class: desc.ClassSchema, OID: r.Schema}); err != nil {
+			if o, err = store.ObjectIn(a.ctx, then, a.env.Database.OID, desc.ID{Class: desc.ClassSchema, OID: r.Schema}); err != nil {
 				return err
 			}
 			if d.observe(o); d.observe(r) {
@@ -165,7 +165,7 @@ func (a *Admin) archivedDrop(d *dropSearch) (at backup.Moment, err error) {
 	for again := err == nil; again; again = err == nil && d.table != nil && !d.matches(d.table) {
 		d.table = nil
 		at, err = t.Before(a.ctx, a.node.Backups.Scratch, func(e *kv.Entry) (found bool, err error) {
-			list, err := store.Dropped(e, a.s.Database().OID)
+			list, err := store.Dropped(e, a.env.Database.OID)
 			for _, o := range list {
 				found = d.observe(o) || found
 			}

@@ -17,14 +17,15 @@ import (
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of one.
-type Session interface {
+// Env is what this package needs from its session.
+type Env struct {
+	// Audited is the session as the auditor sees it.
+	Audited ext.AuditSession
+
 	// Auditor returns who observes what the session is about to run, or nil.
-	Auditor() ext.Auditor
-	// Audited returns the session as the auditor sees it.
-	Audited() ext.AuditSession
+	Auditor func() ext.Auditor
 	// Executions counts the open ones.
-	Executions() int
+	Executions func() int
 }
 
 // Frame is the innermost client's statement or utility statement.
@@ -45,10 +46,10 @@ type State struct {
 }
 
 // Enter makes a frame the innermost until leave is called.
-func (x *State) Enter(s Session, frame Frame) (leave func()) {
+func (x *State) Enter(env *Env, frame Frame) (leave func()) {
 	outer := x.Frame
 	x.Frame = frame
-	x.Executions = s.Executions()
+	x.Executions = env.Executions()
 	return func() { x.Frame = outer }
 }
 
@@ -61,19 +62,19 @@ func Terminated(statement, whole string) string {
 }
 
 // Utility runs a utility statement, which may turn auditing on or off.
-func (x *State) Utility(s Session, sql string, st *parser.Statement, run func() (string, error)) (tag string, err error) {
+func (x *State) Utility(env *Env, sql string, st *parser.Statement, run func() (string, error)) (tag string, err error) {
 	var u *ext.AuditedUtility
-	if a := s.Auditor(); a != nil {
+	if a := env.Auditor(); a != nil {
 		u = describe(sql, st)
-		defer x.Enter(s, Frame{Text: u.Text, utility: u})()
-		if err := a.BeforeUtility(s.Audited(), u); err != nil && !u.Transactional {
+		defer x.Enter(env, Frame{Text: u.Text, utility: u})()
+		if err := a.BeforeUtility(env.Audited, u); err != nil && !u.Transactional {
 			return "", err
 		}
 	}
 	if tag, err = run(); err != nil {
 		return "", err
 	}
-	a := s.Auditor()
+	a := env.Auditor()
 	if a == nil {
 		return tag, nil
 	}
@@ -83,7 +84,7 @@ func (x *State) Utility(s Session, sql string, st *parser.Statement, run func() 
 	if u.Tag == "???" {
 		u.Tag = tag
 	}
-	if err := a.AfterUtility(s.Audited(), u); err != nil && !u.Transactional {
+	if err := a.AfterUtility(env.Audited, u); err != nil && !u.Transactional {
 		return "", err
 	}
 	return tag, nil

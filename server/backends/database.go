@@ -18,6 +18,7 @@ import (
 	"datapunk/server/stats"
 	"datapunk/server/twophase"
 	"datapunk/sql/function"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
@@ -31,28 +32,28 @@ type writersRequest struct {
 	Terminate bool
 }
 
-// Session is what Others needs of the one that asks.
-type Session interface {
-	PID() int32
-	Host() ext.Host
-	Maintenance() maintenance.Runner
-	Replication() *replication.Backend
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Host        ext.Host
+	Maintenance maintenance.Runner
+	Replication *replication.Backend
 }
 
 // Others implements ddl.Sessions: the node's sessions but one, and those that write on its followers.
 type Others struct {
 	Node *Node
-	Of   Session
+	Of   *Env
 }
 
 func (o Others) in(database types.OID) []Process {
-	return o.Node.Find(func(b *stats.Backend) bool { return b.Database == database && b.PID != o.Of.PID() })
+	return o.Node.Find(func(b *stats.Backend) bool { return b.Database == database && b.PID != o.Of.PID })
 }
 
 // Count gives the sessions of a database time to leave, and counts those that stay and its prepared transactions.
 func (o Others) Count(ctx context.Context, database types.OID) (sessions, prepared int, err error) {
-	defer o.Node.closing.CompareAndDelete(database, o.Of.PID())
-	if err := o.Of.Maintenance().PauseMerges(ctx, database); err != nil {
+	defer o.Node.closing.CompareAndDelete(database, o.Of.PID)
+	if err := o.Of.Maintenance.PauseMerges(ctx, database); err != nil {
 		return 0, 0, err
 	}
 	remote := o.Node.remoteWriters(ctx, writersRequest{Database: database})
@@ -64,7 +65,7 @@ func (o Others) Count(ctx context.Context, database types.OID) (sessions, prepar
 			}
 		}
 		sessions, prepared = len(others), o.Prepared(database)
-		if host := o.Of.Host(); sessions > 0 && host != nil {
+		if host := o.Of.Host; sessions > 0 && host != nil {
 			if runner, ok := host.Jobs().(*jobs.Runner); ok {
 				runner.Vacate(uint32(database))
 			}
@@ -79,7 +80,7 @@ func (o Others) Prepared(database types.OID) int { return twophase.Count(o.Node.
 
 // End terminates the sessions of a database. It is Closing until Count, which has to follow, returns.
 func (o Others) End(database types.OID) {
-	o.Node.closing.Store(database, o.Of.PID())
+	o.Node.closing.Store(database, o.Of.PID)
 	o.Node.remoteWriters(o.Node.Context, writersRequest{Database: database, Terminate: true})
 	for _, p := range o.in(database) {
 		p.Terminate()
@@ -87,11 +88,11 @@ func (o Others) End(database types.OID) {
 }
 
 // Follows refuses a database that a subscription or the reader of a slot uses.
-func (o Others) Follows(d *desc.Database) error { return o.Of.Replication().CheckDropDatabase(d) }
+func (o Others) Follows(d *desc.Database) error { return o.Of.Replication.CheckDropDatabase(d) }
 
 // DropSlots drops those of a database.
 func (o Others) DropSlots(ctx context.Context, database types.OID) error {
-	return o.Of.Replication().DropSlots(ctx, database)
+	return o.Of.Replication.DropSlots(ctx, database)
 }
 
 // Closing reports whether a database takes no new sessions.

@@ -19,17 +19,17 @@ import (
 )
 
 // FindBuiltin returns the built-in procedure that a CALL names, or nil, and the query that computes its arguments.
-func FindBuiltin(s Session, sql string, n *pg.CallStmt, around Scope, params []*types.Type) (*ext.Procedure, *pg.Node, error) {
+func FindBuiltin(env *Env, sql string, n *pg.CallStmt, around Scope, params []*types.Type) (*ext.Procedure, *pg.Node, error) {
 	name := n.Funccall.Funcname
 	p := ext.FindProcedure(parser.ConstText(name[len(name)-1]))
 	if p == nil {
 		return nil, nil, nil
 	}
-	snapshot, err := s.Catalog()
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return nil, nil, err
 	}
-	b := s.InferringBinder(sql, snapshot, slices.Clone(params))
+	b := env.InferringBinder(sql, snapshot, slices.Clone(params))
 	if b.Routine = rebind.Routine(snapshot, around.Routine); around.Variables != nil {
 		b.Variables = around.Variables
 	}
@@ -39,7 +39,7 @@ func FindBuiltin(s Session, sql string, n *pg.CallStmt, around Scope, params []*
 	}
 	arguments, err := bind.BuiltinArguments(f, n, func(i int, literal string) error {
 		if check := p.Parameters[i].CheckLiteral; check != nil {
-			return check(s.ExtensionSession(), literal)
+			return check(env.ExtensionSession, literal)
 		}
 		return nil
 	})
@@ -47,20 +47,20 @@ func FindBuiltin(s Session, sql string, n *pg.CallStmt, around Scope, params []*
 }
 
 // CallBuiltin checks the privilege on a built-in procedure, evaluates its arguments, and runs it.
-func CallBuiltin(ctx context.Context, s Session, p *ext.Procedure, arguments func() (ext.Row, error)) error {
-	snapshot, err := s.Catalog()
+func CallBuiltin(ctx context.Context, env *Env, p *ext.Procedure, arguments func() (ext.Row, error)) error {
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return err
 	}
 	grants := system.GrantsOn(snapshot, desc.ID{Class: desc.ClassProc, OID: p.OID})
 	on := privilege.Object{Class: 'f', Word: "procedure", Name: p.Name, Owner: desc.Superuser, Grants: grants}
-	if err := on.Allows(snapshot, s.User().OID, desc.Execute); err != nil {
+	if err := on.Allows(snapshot, env.User.OID, desc.Execute); err != nil {
 		return err
 	}
-	if readonly.On(s.Env()) {
+	if readonly.On(&env.Eval) {
 		return readonly.Refusal("call datapunk." + p.Name)
 	}
-	if s.Restricted() {
+	if env.Restricted() {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "cannot call datapunk.%s within security-restricted operation", p.Name)
 	}
 	args, err := arguments()
@@ -72,6 +72,6 @@ func CallBuiltin(ctx context.Context, s Session, p *ext.Procedure, arguments fun
 			return pgerr.Newf(pgerr.NullValueNotAllowed, "%s must not be null", parameter.Name)
 		}
 	}
-	s.Env().Context = ctx
-	return p.Run(s.ExtensionSession(), args)
+	env.Eval.Context = ctx
+	return p.Run(env.ExtensionSession, args)
 }

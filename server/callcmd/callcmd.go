@@ -12,7 +12,6 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/guc"
@@ -25,34 +24,25 @@ import (
 	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
 	"datapunk/sql/routine"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	User() *desc.Role
-	Env() *function.Env
-	Functions(snapshot catalog.Snapshot) *function.Registry
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
-	Inspect() introspect.Inspector
-	Txn() kv.Txn
-	Begin()
-	Catalog() (catalog.Snapshot, error)
-	Restricted() bool
-	Calls() *call.Stack
-	Settings() *guc.Values
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Calls            *call.Stack
+	Settings         *guc.Values
+	ExtensionSession ext.Session
+
 	// InOneSnapshot runs fn, whose stable routines all see the same snapshot.
-	InOneSnapshot(fn func() error) error
-	// InferringBinder returns a binder that infers the types of further parameters.
-	InferringBinder(sql string, c catalog.Snapshot, params []*types.Type) *bind.Binder
-	ExtensionSession() ext.Session
+	InOneSnapshot func(fn func() error) error
 }
 
 // Do runs DO. mayEnd allows it to end the transaction.
-func Do(ctx context.Context, s Session, sql string, n *pg.DoStmt, mayEnd bool) (string, error) {
+func Do(ctx context.Context, env *Env, sql string, n *pg.DoStmt, mayEnd bool) (string, error) {
 	source, name := "", "plpgsql"
 	for _, a := range n.Args {
 		switch d := a.GetDefElem(); d.Defname {
@@ -62,8 +52,8 @@ func Do(ctx context.Context, s Session, sql string, n *pg.DoStmt, mayEnd bool) (
 			name = d.Arg.GetString_().GetSval()
 		}
 	}
-	s.Begin()
-	snapshot, err := s.Catalog()
+	env.Begin()
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return "", err
 	}
@@ -74,12 +64,12 @@ func Do(ctx context.Context, s Session, sql string, n *pg.DoStmt, mayEnd bool) (
 	case oid != routine.PLpgSQL && oid < desc.FirstUser:
 		return "", pgerr.Newf(pgerr.FeatureNotSupported, "language %q does not support inline code execution", name)
 	}
-	if err := ddlbind.New(s.Binder("", snapshot)).CheckLanguageUsage(oid); err != nil {
+	if err := ddlbind.New(env.Binder("", snapshot)).CheckLanguageUsage(oid); err != nil {
 		return "", err
 	}
-	s.Env().Context = ctx
-	err = s.Calls().Do(oid, sql, source, mayEnd)
-	s.Txn().NextCommand()
+	env.Eval.Context = ctx
+	err = env.Calls.Do(oid, sql, source, mayEnd)
+	env.Txn.NextCommand()
 	return "DO", err
 }
 
@@ -100,18 +90,18 @@ type Result struct {
 }
 
 // Call runs a procedure that is not built in.
-func (cache *Cache) Call(ctx context.Context, s Session, sql string, n *pg.CallStmt, around Scope, params []*vector.Vector) (*Result, error) {
-	snapshot, err := s.Catalog()
+func (cache *Cache) Call(ctx context.Context, env *Env, sql string, n *pg.CallStmt, around Scope, params []*vector.Vector) (*Result, error) {
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	k := cache.idle
-	if cache.idle = nil; k == nil || k.version != snapshot.Version() || k.epoch != s.Settings().Epoch() || k.user != s.User().OID {
-		if k, err = bindCall(s, snapshot, sql, n, around, params); err != nil {
+	if cache.idle = nil; k == nil || k.version != snapshot.Version() || k.epoch != env.Settings.Epoch() || k.user != env.User.OID {
+		if k, err = bindCall(env, snapshot, sql, n, around, params); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.Inspect().CheckPrivileges(snapshot, k.needs); err != nil {
+	if err := introspect.New(env.Env).CheckPrivileges(snapshot, k.needs); err != nil {
 		return nil, err
 	}
 	if around.Variables != nil {
@@ -119,10 +109,10 @@ func (cache *Cache) Call(ctx context.Context, s Session, sql string, n *pg.CallS
 			return nil, err
 		}
 	}
-	k.env = *s.Env()
-	k.env.Context, k.env.Functions = ctx, s.Functions(snapshot)
+	k.env = env.Eval
+	k.env.Context, k.env.Functions = ctx, env.Functions(snapshot)
 	k.with.Env, k.with.Params = &k.env, params
-	compiled, err := compileCall(s, k)
+	compiled, err := compileCall(env, k)
 	if err != nil {
 		return nil, err
 	}
@@ -134,12 +124,12 @@ func (cache *Cache) Call(ctx context.Context, s Session, sql string, n *pg.CallS
 		cache.idle = k
 	}
 	call := k.call
-	s.Txn().NextCommand()
+	env.Txn.NextCommand()
 	if call.Func.Return == types.VoidType {
 		return &Result{}, nil
 	}
 	c := &Result{}
-	if c.Fields, err = record.Decode(v.Bytes(0), s.Inspect().TypeByOID); err != nil {
+	if c.Fields, err = record.Decode(v.Bytes(0), introspect.New(env.Env).TypeByOID); err != nil {
 		return nil, err
 	}
 	for i, f := range call.Func.Results() {
@@ -166,7 +156,7 @@ type boundCall struct {
 }
 
 // compileCall compiles a CALL. Arguments that need a snapshot are computed first, since the procedure may end the transaction.
-func compileCall(s Session, k *boundCall) (_ *eval.Eval, err error) {
+func compileCall(env *Env, k *boundCall) (_ *eval.Eval, err error) {
 	if k.eval != nil {
 		return k.eval, nil
 	}
@@ -174,7 +164,7 @@ func compileCall(s Session, k *boundCall) (_ *eval.Eval, err error) {
 		k.eval, err = eval.Compile(k.call, nil, &k.with)
 		return k.eval, err
 	}
-	values, err := EvalArguments(s, k.call.Args, &k.with)
+	values, err := EvalArguments(env, k.call.Args, &k.with)
 	if err != nil {
 		return nil, err
 	}
@@ -186,8 +176,8 @@ func compileCall(s Session, k *boundCall) (_ *eval.Eval, err error) {
 	return eval.Compile(&call, nil, &k.with)
 }
 
-func bindCall(s Session, snapshot catalog.Snapshot, sql string, n *pg.CallStmt, around Scope, params []*vector.Vector) (*boundCall, error) {
-	b := s.ParamBinder(sql, snapshot, TypesOf(params))
+func bindCall(env *Env, snapshot catalog.Snapshot, sql string, n *pg.CallStmt, around Scope, params []*vector.Vector) (*boundCall, error) {
+	b := env.ParamBinder(sql, snapshot, TypesOf(params))
 	if b.Routine = rebind.Routine(snapshot, around.Routine); around.Variables != nil {
 		b.Variables = around.Variables
 	}
@@ -195,7 +185,7 @@ func bindCall(s Session, snapshot catalog.Snapshot, sql string, n *pg.CallStmt, 
 	if err != nil {
 		return nil, err
 	}
-	return &boundCall{call: call, needs: b.Needed(), version: snapshot.Version(), epoch: s.Settings().Epoch(), user: s.User().OID}, nil
+	return &boundCall{call: call, needs: b.Needed(), version: snapshot.Version(), epoch: env.Settings.Epoch(), user: env.User.OID}, nil
 }
 
 // ConstantLike returns a constant of an expression's type.
@@ -213,11 +203,11 @@ func TypesOf(params []*vector.Vector) []*types.Type {
 }
 
 // EvalArguments computes the arguments of CALL or EXECUTE, in one snapshot if they need it.
-func EvalArguments(s Session, arguments []expr.Expr, env *eval.Env) ([]*vector.Vector, error) {
+func EvalArguments(env *Env, arguments []expr.Expr, evalEnv *eval.Env) ([]*vector.Vector, error) {
 	values := make([]*vector.Vector, len(arguments))
 	compute := func() error {
 		for i, e := range arguments {
-			compiled, err := eval.Compile(e, nil, env)
+			compiled, err := eval.Compile(e, nil, evalEnv)
 			if err != nil {
 				return err
 			}
@@ -228,7 +218,7 @@ func EvalArguments(s Session, arguments []expr.Expr, env *eval.Env) ([]*vector.V
 		return nil
 	}
 	if procedure.NeedsSnapshot(arguments...) {
-		return values, s.InOneSnapshot(compute)
+		return values, env.InOneSnapshot(compute)
 	}
 	return values, compute()
 }

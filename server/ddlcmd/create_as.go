@@ -11,6 +11,7 @@ import (
 	"datapunk/server/sqlerror"
 	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/sql/introspect"
 	"datapunk/sql/stmt"
 	"datapunk/types/vector"
 )
@@ -21,13 +22,13 @@ func ErrBoundView() *pgerr.Error {
 }
 
 // CreateAs creates the empty relation of CREATE TABLE AS or CREATE MATERIALIZED VIEW. It returns nil if IF NOT EXISTS has found one.
-func CreateAs(ctx context.Context, s Session, w catalog.Writer, b *bind.Binder, n *pg.CreateTableAsStmt,
+func CreateAs(ctx context.Context, env *Env, w catalog.Writer, b *bind.Binder, n *pg.CreateTableAsStmt,
 	params func() ([]*vector.Vector, error)) (*desc.Relation, error) {
 	t, err := ddlbind.New(b).CreateAs(n)
 	if err != nil {
 		return nil, err
 	}
-	if s.ReadOnly() {
+	if env.ReadOnly {
 		if n.IsSelectInto {
 			return nil, sqlerror.ReadOnly("SELECT INTO")
 		}
@@ -43,26 +44,26 @@ func CreateAs(ctx context.Context, s Session, w catalog.Writer, b *bind.Binder, 
 		}
 	}
 	if !n.Into.SkipData {
-		if err := s.Inspect().CheckPrivileges(w.Snapshot(), t.Reads); err != nil {
+		if err := introspect.New(env.Env).CheckPrivileges(w.Snapshot(), t.Reads); err != nil {
 			return nil, err
 		}
 	}
 	taken := func() *desc.Relation {
 		schema := t.Schema
 		if t.Temp {
-			schema = s.TempSchema(w.Snapshot().Schema)
+			schema = env.TempSchema(w.Snapshot().Schema)
 		}
 		return w.Snapshot().RelationNamed(schema, t.Name)
 	}
 	before := taken()
-	if err := s.LockRelations(ctx, b.Uses()); err != nil {
+	if err := env.LockRelations(ctx, b.Uses()); err != nil {
 		return nil, err
 	}
-	if err := s.DDL(ctx, w).Run(t); err != nil {
+	if err := env.DDL(ctx, w).Run(t); err != nil {
 		return nil, err
 	}
-	s.Txn().NextCommand()
-	s.Events().RecordMain(t)
+	env.Txn.NextCommand()
+	env.Events.RecordMain(t)
 	if before != nil { // IF NOT EXISTS, and it does
 		return nil, nil
 	}

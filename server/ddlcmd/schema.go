@@ -15,8 +15,8 @@ import (
 
 // createSchema runs CREATE SCHEMA with elements: each is a statement of its own, run as
 // the schema's owner with the schema first on the search path.
-func createSchema(ctx context.Context, s Session, sql string, n *pg.CreateSchemaStmt) (string, error) {
-	made, err := define(ctx, s, sql, &pg.Node{Node: &pg.Node_CreateSchemaStmt{CreateSchemaStmt: n}})
+func createSchema(ctx context.Context, env *Env, sql string, n *pg.CreateSchemaStmt) (string, error) {
+	made, err := define(ctx, env, sql, &pg.Node{Node: &pg.Node_CreateSchemaStmt{CreateSchemaStmt: n}})
 	if err != nil {
 		return "", err
 	}
@@ -25,10 +25,10 @@ func createSchema(ctx context.Context, s Session, sql string, n *pg.CreateSchema
 	if err != nil {
 		return "", err
 	}
-	defer s.Settings().PrependSchema(schema.Name)()
-	defer s.AsDefiner(s.CatalogChanges().Snapshot().Role(schema.Owner))()
+	defer env.Settings.PrependSchema(schema.Name)()
+	defer env.AsDefiner(env.CatalogChanges.Snapshot().Role(schema.Owner))()
 	for _, e := range list {
-		if _, err := define(ctx, s, sql, e); err != nil {
+		if _, err := define(ctx, env, sql, e); err != nil {
 			return "", err
 		}
 	}
@@ -36,21 +36,21 @@ func createSchema(ctx context.Context, s Session, sql string, n *pg.CreateSchema
 }
 
 // importSchema runs IMPORT FOREIGN SCHEMA.
-func importSchema(ctx context.Context, s Session, sql string, n *pg.ImportForeignSchemaStmt) error {
-	if s.ReadOnly() {
+func importSchema(ctx context.Context, env *Env, sql string, n *pg.ImportForeignSchemaStmt) error {
+	if env.ReadOnly {
 		return sqlerror.ReadOnly(ddlbind.ImportTag)
 	}
-	snapshot, err := s.Catalog()
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return err
 	}
-	importer, request, err := ddlbind.New(s.Binder(sql, snapshot)).ImportSchema(n)
+	importer, request, err := ddlbind.New(env.Binder(sql, snapshot)).ImportSchema(n)
 	if err != nil {
 		return err
 	}
-	env := *s.Env()
-	env.Context = ctx
-	texts, err := importer.Import(&env, request)
+	evalEnv := env.Eval
+	evalEnv.Context = ctx
+	texts, err := importer.Import(&evalEnv, request)
 	if err != nil {
 		return err
 	}
@@ -67,8 +67,8 @@ func importSchema(ctx context.Context, s Session, sql string, n *pg.ImportForeig
 			continue
 		}
 		name.Schemaname = n.LocalSchema
-		if _, err := define(ctx, s, text, list[0].Node); err != nil {
-			return pgerr.Of(sqlerror.Within(s.Translate(ctx, err), text)).WithWhere("importing foreign table \"%s\"", name.Relname)
+		if _, err := define(ctx, env, text, list[0].Node); err != nil {
+			return pgerr.Of(sqlerror.Within(env.Translate(ctx, err), text)).WithWhere("importing foreign table \"%s\"", name.Relname)
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@
 package deferred
 
 import (
-	"context"
 	"maps"
 	"slices"
 
@@ -17,30 +16,15 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	Database() *desc.Database
-	Notice(e *pgerr.Error)
-	// Begin starts a transaction unless one is open.
-	Begin()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	// CatalogChanges returns the transaction's catalog writer, or nil if it has not needed one.
-	CatalogChanges() catalog.Writer
-	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
-	// InBlock reports whether the statement is part of a larger transaction.
-	InBlock() bool
-	User() *desc.Role
-	Replica() bool
-	AsOwner(owner types.OID) (restore func())
-	// Restricted reports whether a security-restricted operation is running.
-	Restricted() bool
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
 	// Space returns a new memory and temporary file budget, which the caller closes.
-	Space() *spill.Space
+	Space func() *spill.Space
 }
 
 // Checks holds the pending checks of one session.
@@ -48,7 +32,7 @@ type Checks struct {
 	// Immediate holds those of the running statement. A nested statement swaps in a queue of its own.
 	Immediate agenda.Queue
 
-	s        Session
+	env      *Env
 	deferred agenda.Queue
 	timing   timing
 	within   bool         // see Within
@@ -56,7 +40,7 @@ type Checks struct {
 }
 
 // Init attaches the Checks to their session.
-func (d *Checks) Init(s Session) { d.s, d.store.Space = s, s.Space }
+func (d *Checks) Init(env *Env) { d.env, d.store.Space = env, env.Space }
 
 // Pending reports whether any check waits for the commit.
 func (d *Checks) Pending() bool { return !d.deferred.Empty() }
@@ -126,9 +110,9 @@ func (d *Checks) IsDeferred(c op.Constraint) bool {
 func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
 	case !d.IsDeferred(duty.Constraint):
-	case d.s.Restricted() && (d.s.Replica() || d.within || d.Replaying()): // a subscription defers the keys of a table while it acts as its owner
+	case d.env.Restricted() && (d.env.Replica() || d.within || d.Replaying()): // a subscription defers the keys of a table while it acts as its owner
 		return d.AddAsOwner(duty, note)
-	case d.s.Restricted(): // it would run for whoever ends the transaction
+	case d.env.Restricted(): // it would run for whoever ends the transaction
 		duty = &op.Duty{Env: duty.Env, Run: func([]byte) error {
 			return pgerr.New(pgerr.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")
 		}}
@@ -143,11 +127,11 @@ func (d *Checks) AddAsOwner(duty *op.Duty, note []byte) error {
 	if !d.IsDeferred(duty.Constraint) {
 		return d.Add(duty, note)
 	}
-	asOwner, owner := *duty, d.s.User().OID
+	asOwner, owner := *duty, d.env.User.OID
 	run := duty.Run
 	asOwner.Ahead = nil
 	asOwner.Run = func(note []byte) error {
-		defer d.s.AsOwner(owner)()
+		defer d.env.AsOwner(owner)()
 		return run(note)
 	}
 	return d.deferred.Add(&d.store, &asOwner, note)
@@ -180,10 +164,10 @@ func (d *Checks) drain(q *agenda.Queue, old bool) error {
 		if old && d.dropped(duty.Constraint) {
 			continue
 		}
-		if err := d.s.Context().Err(); err != nil {
+		if err := d.env.Context().Err(); err != nil {
 			return err
 		}
-		duty.Env.Context = d.s.Context()
+		duty.Env.Context = d.env.Context()
 		if duty.Ahead != nil {
 			if err := duty.Ahead(q.Upcoming(duty, note)); err != nil {
 				return err
@@ -198,10 +182,10 @@ func (d *Checks) drain(q *agenda.Queue, old bool) error {
 
 // dropped reports whether the constraint was dropped after its check was queued.
 func (d *Checks) dropped(c op.Constraint) bool {
-	if d.s.CatalogChanges() == nil || !d.s.CatalogChanges().Dirty() || c.OID == 0 {
+	if d.env.CatalogChanges == nil || !d.env.CatalogChanges.Dirty() || c.OID == 0 {
 		return false
 	}
-	snapshot := d.s.CatalogChanges().Snapshot()
+	snapshot := d.env.CatalogChanges.Snapshot()
 	if snapshot.Holder(c.OID) != nil {
 		return false
 	}
@@ -247,7 +231,7 @@ func (d *Checks) CheckNotInUse(change logical.Utility, inUse func(types.OID) *de
 		}
 		if duty.Constraint.Table != 0 && slices.Contains(tables, duty.Constraint.Table) {
 			name := ""
-			if snapshot, err := d.s.Catalog(); err != nil {
+			if snapshot, err := d.env.Catalog(); err != nil {
 				return err
 			} else if r := snapshot.Relation(duty.Constraint.Table); r != nil {
 				name = r.Name
@@ -261,7 +245,7 @@ func (d *Checks) CheckNotInUse(change logical.Utility, inUse func(types.OID) *de
 // altered returns the tables that an ALTER TABLE affects, including the targets of the foreign keys that it drops.
 func (d *Checks) altered(u *logical.Alter) []types.OID {
 	list := []types.OID{u.Bound.OID}
-	snapshot, err := d.s.Catalog()
+	snapshot, err := d.env.Catalog()
 	if err != nil {
 		return list
 	}
@@ -286,7 +270,7 @@ func (d *Checks) altered(u *logical.Alter) []types.OID {
 
 // Defer defers some constraints for the rest of the transaction.
 func (d *Checks) Defer(constraints []types.OID) {
-	d.s.Begin()
+	d.env.Begin()
 	if !slices.ContainsFunc(constraints, func(oid types.OID) bool { return !d.timing.each[oid] }) {
 		return
 	}
@@ -316,14 +300,14 @@ func (d *Checks) Discard(constraints []types.OID) error {
 
 // SetConstraints runs SET CONSTRAINTS. Checks that become immediate run at the end of this statement.
 func (d *Checks) SetConstraints(n *pg.ConstraintsSetStmt) error {
-	if !d.s.InBlock() {
-		d.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET CONSTRAINTS can only be used in transaction blocks"})
+	if !d.env.InBlock() {
+		d.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET CONSTRAINTS can only be used in transaction blocks"})
 	}
-	d.s.Begin()
+	d.env.Begin()
 	if len(n.Constraints) == 0 {
 		d.timing = timing{set: true, all: n.Deferred, replay: d.timing.replay}
 	} else {
-		snapshot, err := d.s.Catalog()
+		snapshot, err := d.env.Catalog()
 		if err != nil {
 			return err
 		}
@@ -366,10 +350,10 @@ func (d *Checks) SetConstraints(n *pg.ConstraintsSetStmt) error {
 // deferrable finds the deferrable constraints of a name, in the first schema of the
 // search path that has a constraint of the name.
 func (d *Checks) deferrable(snapshot catalog.Snapshot, name *pg.RangeVar, deferred bool) ([]types.OID, error) {
-	if name.Catalogname != "" && name.Catalogname != d.s.Database().Name {
+	if name.Catalogname != "" && name.Catalogname != d.env.Database.Name {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cross-database references are not implemented: \"%s.%s.%s\"", name.Catalogname, name.Schemaname, name.Relname)
 	}
-	path := d.s.SearchPath(snapshot, true)
+	path := d.env.SearchPath(snapshot, true)
 	if name.Schemaname != "" {
 		schema, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name.Schemaname}).(*desc.Schema)
 		if !ok {

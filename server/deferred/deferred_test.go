@@ -6,29 +6,20 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
 	"datapunk/sql/eval"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
-
-func (fake) Space() *spill.Space { return nil }
-func (fake) InBlock() bool       { return true }
 
 func TestTiming(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
+	s := envtest.New(t)
+	s.InBlock = func() bool { return true }
 	var d Checks
-	d.Init(s)
+	d.Init(&Env{Env: s.Env, Space: func() *spill.Space { return nil }})
 	defer d.EndTxn()
 	var ran []string
 	add := func(name string, deferred bool) {
-		duty := &op.Duty{Constraint: op.Constraint{Deferrable: true, Deferred: deferred}, Env: &op.Env{Env: &eval.Env{Env: s.Env()}}}
+		duty := &op.Duty{Constraint: op.Constraint{Deferrable: true, Deferred: deferred}, Env: &op.Env{Env: &eval.Env{Env: &s.Eval}}}
 		duty.Run = func(note []byte) error { ran = append(ran, string(note)); return nil }
 		s.Must(d.Add(duty, []byte(name)))
 	}

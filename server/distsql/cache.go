@@ -79,14 +79,14 @@ func (h *planner) loadEstimates() {
 	}) {
 		return
 	}
-	if h.s.Txn().Assigned() != 0 || h.s.CatalogChanges() != nil { // its candidates differ
+	if h.env.Txn.Assigned() != 0 || h.env.CatalogChanges != nil { // its candidates differ
 		return
 	}
 	key, err := proto.Marshal(h.parsed)
 	if err != nil {
 		return
 	}
-	key = fmt.Append(key, h.whole.Uses, len(h.nodes), h.distributions != nil, h.always, h.s.User().OID, h.fragmentSettings())
+	key = fmt.Append(key, h.whole.Uses, len(h.nodes), h.distributions != nil, h.always, h.env.User.OID, h.fragmentSettings())
 	for _, p := range h.params {
 		if p == nil {
 			return
@@ -95,7 +95,7 @@ func (h *planner) loadEstimates() {
 		key = append(fmt.Append(key, v.Type, len(v.Block), ""), v.Block...)
 	}
 	kept := cacheOf[estimates](h.snapshot)
-	before := kept.take(string(key), h.s.Now())
+	before := kept.take(string(key), h.env.Now())
 	h.known = before.value
 	h.saveEstimates = func() {
 		if h.estimated > 1 && !slices.Contains(h.known.list, nil) { // planning fails for a statement that is cancelled, too

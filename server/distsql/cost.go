@@ -7,6 +7,7 @@ import (
 	"datapunk/planner/fragment"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/partitions"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -23,13 +24,13 @@ type estimate struct {
 // estimate plans a query roughly, or returns nil if that fails. The first call is for the original statement.
 func (h *planner) estimate(q *logical.Query) *estimate {
 	if h.estimated++; h.estimated > len(h.known.list) {
-		o := h.s.PlanOptions(h.snapshot, h.params, true)
+		o := h.env.PlanOptions(h.snapshot, h.params, true)
 		o.Rough, o.CollapseLimit = true, min(o.CollapseLimit, roughJoins)
 		if c := q.Change; c != nil { // planning replaces it by a copy, which later fragments would miss
 			defer func(source *logical.Query) { c.Source = source }(c.Source)
 		}
 		var w *estimate
-		if p, err := search.New(h.snapshot, h.s.Statistics(h.snapshot), o).Try(q); err == nil {
+		if p, err := search.New(h.snapshot, h.env.Statistics(h.snapshot), o).Try(q); err == nil {
 			w = &estimate{p.Cost(), *p.Root.Estimate(), fullScans(p)}
 			if h.estimated == 1 {
 				h.parts.Parts, h.parts.Choices = p.Parts, p.Choices
@@ -57,13 +58,13 @@ func fullScans(p *plan.Plan) (list []expr.ColumnID) {
 
 // expensive reports whether what is left of the statement is worth distributing.
 func (h *planner) expensive() bool {
-	if s := h.s; h.estimated == 0 {
+	if env := h.env; h.estimated == 0 {
 		h.loadEstimates()
 		if h.local = h.estimate(h.whole); h.local != nil {
 			h.cost = h.local.cost
 		}
-		h.facts = fragment.Statistics{Catalog: h.snapshot, Stats: s.Statistics(h.snapshot).Table, Read: map[types.OID]bool{}, Env: &eval.Env{Env: s.Env(), Params: h.params}}
-		for _, u := range s.Partitions(h.snapshot, &h.parts, h.params) {
+		h.facts = fragment.Statistics{Catalog: h.snapshot, Stats: env.Statistics(h.snapshot).Table, Read: map[types.OID]bool{}, Env: &eval.Env{Env: &env.Eval, Params: h.params}}
+		for _, u := range partitions.Of(env.Partitions, h.snapshot, &h.parts, h.params) {
 			h.facts.Read[u.Relation] = true
 		}
 	}
@@ -94,7 +95,7 @@ func (h *planner) gains(w *candidate, part float64) bool { return w.cost <= part
 // costCandidate builds and costs a candidate, or returns nil if it cannot be planned. It leaves the rest in the query's place.
 func (h *planner) costCandidate(q *logical.Query, split *fragment.Split, cut *fragment.Cut) *candidate {
 	n := len(h.nodes) + 1
-	one := h.estimate(cut.Range(split.Fragment, n/2, h.s.Builtins()))
+	one := h.estimate(cut.Range(split.Fragment, n/2, h.env.Builtins))
 	if one == nil {
 		return nil
 	}

@@ -7,7 +7,6 @@ package distsql
 import (
 	"context"
 	"io"
-	"iter"
 	"sync/atomic"
 
 	"datapunk/catalog"
@@ -20,56 +19,41 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/guc"
 	"datapunk/server/member"
+	"datapunk/server/partitions"
 	"datapunk/server/tablestats"
-	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
-	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	User() *desc.Role
-	Database() *desc.Database
-	Setting(name string) string
-	Env() *function.Env
-	Now() datetime.Timestamp
-	TxnTime() datetime.Timestamp
-	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
-	Inspect() introspect.Inspector
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Builtins   *function.Registry
+	Partitions *partitions.Env
+	Settings   *guc.Values
+
 	// Space returns a new memory and temporary file budget, which the caller closes.
-	Space() *spill.Space
-	Builtins() *function.Registry
-	Member() *member.Member
-	Statistics(snapshot catalog.Snapshot) tablestats.Provider
-	PlanOptions(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options
-	// Partitions returns the partitions that a plan reads.
-	Partitions(snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use
-	LockPartitions(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error)
-	// Unpruned returns the partitions left by run-time pruning.
-	Unpruned(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID
-	ChangedSettings() iter.Seq2[string, string]
-	// CatalogChanges returns the transaction's catalog writer, or nil.
-	CatalogChanges() catalog.Writer
+	Space          func() *spill.Space
+	Member         func() *member.Member
+	Statistics     func(snapshot catalog.Snapshot) tablestats.Provider
+	PlanOptions    func(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options
+	LockPartitions func(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error)
 	// Wrote reports whether the transaction may have changed rows of a table, not counting its partitions.
-	Wrote(table *desc.Relation) bool
+	Wrote func(table *desc.Relation) bool
 	// WritesAnywhere reports whether no view captures a table's changes, and any node can evaluate its checks and index expressions.
-	WritesAnywhere(table *desc.Relation) bool
+	WritesAnywhere func(table *desc.Relation) bool
 }
 
 // Worker is a session that runs one fragment.
 type Worker interface {
-	Session
+	Env() *Env
 	// ReadAt makes the transaction read a snapshot, which the caller keeps open meanwhile.
 	ReadAt(ctx context.Context, at kv.Timestamp, snapshot catalog.Snapshot) error
 	// UseCatalog sets the catalog alone, and the indexes that plans must avoid.
@@ -102,12 +86,12 @@ type Node struct {
 
 // Coordinator distributes the queries of one session.
 type Coordinator struct {
-	s    Session
+	env  *Env
 	node *Node
 }
 
 // Coordinator returns the Coordinator of a session.
-func (e *Node) Coordinator(s Session) Coordinator { return Coordinator{s, e} }
+func (e *Node) Coordinator(env *Env) Coordinator { return Coordinator{env, e} }
 
 // errRunLocally reports that a worker could not run inside the transaction's participant.
 var errRunLocally error = pgerr.New(pgerr.TRSerializationFailure, "could not run the statement in its Raft groups")

@@ -8,13 +8,13 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 	"datapunk/types/datetime"
 )
 
 func TestWorkerErrorReachesLeader(t *testing.T) {
 	testsize.Slow(t)
-	s := sessiontest.New(t)
+	s := envtest.New(t)
 	n := &Node{RunWorker: func(context.Context, string, map[string]string, datetime.Timestamp, func(context.Context, Worker) error) error {
 		return pgerr.New(pgerr.DivisionByZero, "division by zero")
 	}}
@@ -28,8 +28,8 @@ func TestWorkerErrorReachesLeader(t *testing.T) {
 
 func TestCacheIsBoundedAndExpires(t *testing.T) {
 	testsize.Slow(t)
-	s := sessiontest.New(t)
-	c := cacheOf[int](s.CatalogChanges().Snapshot())
+	s := envtest.New(t)
+	c := cacheOf[int](s.CatalogChanges.Snapshot())
 	c.put("a", cacheEntry[int]{1, 0})
 	c.put("b", cacheEntry[int]{2, 0})
 	s.Equal("1 0 0", c.take("a", 1).value, c.take("a", 1).value, c.take("b", cacheTTL+1).value)

@@ -14,14 +14,14 @@ import (
 )
 
 func (h *planner) exchanges() *fragment.Exchanges {
-	m := shard.Of(h.s.Txn()).Placement()
-	return &fragment.Exchanges{Of: h.distributions, Rows: h.rowsOf, Hashable: distribution.Hashable, Functions: h.s.Builtins(),
+	m := shard.Of(h.env.Txn).Placement()
+	return &fragment.Exchanges{Of: h.distributions, Rows: h.rowsOf, Hashable: distribution.Hashable, Functions: h.env.Builtins,
 		Groups: func(d fragment.Distribution) int { return len(m.Colocation(d.Colocation).Groups()) }}
 }
 
 // prune returns the buckets that a cut's conditions leave. It keeps one at least, since an aggregate needs a fragment.
 func (h *planner) prune(cut *fragment.ShardCut) placement.BucketSet {
-	p := distribution.Pruner{Env: &eval.Env{Env: h.s.Env(), Params: h.params}, Distributes: func(id expr.ColumnID) bool { return cut.Columns[id] }}
+	p := distribution.Pruner{Env: &eval.Env{Env: &h.env.Eval, Params: h.params}, Distributes: func(id expr.ColumnID) bool { return cut.Columns[id] }}
 	set := p.Buckets(cut.Conditions...)
 	if set == nil {
 		return placement.AllBuckets()

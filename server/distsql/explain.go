@@ -9,7 +9,9 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
 	"datapunk/server/explaincmd"
+	"datapunk/server/partitions"
 	"datapunk/sql/expr"
+	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
@@ -54,7 +56,7 @@ func (co Coordinator) ExplainFragment(e *Explain, snapshot catalog.Snapshot, row
 	if rows.Function != Function {
 		return nil
 	}
-	s, text := co.s, rows.Args[0].(*expr.Const).Value.Bytes(0)
+	env, text := co.env, rows.Args[0].(*expr.Const).Value.Bytes(0)
 	w := e.traces[string(text)]
 	if w == nil || w.plan == nil {
 		if w = co.planOnly(snapshot, text, rows.Args[1:]); w == nil {
@@ -62,8 +64,8 @@ func (co Coordinator) ExplainFragment(e *Explain, snapshot catalog.Snapshot, row
 		}
 	}
 	o := e.Options
-	o.Kept = func(a *plan.Append) []types.OID { return s.Unpruned(snapshot, a, w.params) }
-	tree := explain.Tree(w.plan, s.Inspect().Names(snapshot), o, w.measures.Actual())
+	o.Kept = func(a *plan.Append) []types.OID { return partitions.Unpruned(env.Partitions, snapshot, a, w.params) }
+	tree := explain.Tree(w.plan, introspect.New(env.Env).Names(snapshot), o, w.measures.Actual())
 	tree.Label, tree.Relation = "Share 1", "SubPlan"
 	return tree
 }
@@ -82,7 +84,7 @@ func (co Coordinator) planOnly(snapshot catalog.Snapshot, text []byte, subquerie
 	if len(subqueries) > 0 {
 		params = nil
 	}
-	p, err := search.New(snapshot, co.s.Statistics(snapshot), co.s.PlanOptions(snapshot, params, false)).Plan(q)
+	p, err := search.New(snapshot, co.env.Statistics(snapshot), co.env.PlanOptions(snapshot, params, false)).Plan(q)
 	if err != nil {
 		return nil
 	}

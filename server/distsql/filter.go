@@ -71,7 +71,7 @@ func (h *planner) distributeFilter(q *logical.Query) bool {
 		return h.tryShards(q, maxFiltered)
 	}
 	n := len(h.nodes) + 1
-	split, cuts, whole := fragment.SplitComplete(q, h.s.Builtins(), h.binder.NewColumn), fragment.Cuts(q, n, &h.facts), h.estimate(q)
+	split, cuts, whole := fragment.SplitComplete(q, h.env.Builtins, h.binder.NewColumn), fragment.Cuts(q, n, &h.facts), h.estimate(q)
 	if split == nil || len(cuts) == 0 || whole == nil || whole.root.Rows > max(maxFiltered, maxSelectivity*cuts[0].Rows) && !h.always {
 		return false
 	}

@@ -45,7 +45,7 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 	t := &gatherer{Coordinator: co}
 	err := json.Unmarshal(text, &t.request)
 	if err == nil {
-		t.catalog, err = co.s.Catalog()
+		t.catalog, err = co.env.Catalog()
 	}
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 	for _, v := range given {
 		t.request.Query, t.request.Values = t.request.Given, append(t.request.Values, valuesOf(v, 1))
 	}
-	t.request.Given, t.request.Scaled, t.request.trace = "", true, explained.trace(string(text), co.s.Now)
+	t.request.Given, t.request.Scaled, t.request.trace = "", true, explained.trace(string(text), co.env.Now)
 	for _, c := range x.Columns {
 		t.types = append(t.types, c.Type)
 	}
@@ -75,7 +75,7 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 
 func (t *gatherer) init() {
 	t.ctx, t.stop = context.WithCancel(t.node.Context)
-	t.space = t.s.Space()
+	t.space = t.env.Space()
 }
 
 func (t *gatherer) newResponse() *response {
@@ -101,7 +101,7 @@ type response struct {
 func (t *gatherer) runRemote(i int, a *response) {
 	o := t.request.forRange(i)
 	text, _ := json.Marshal(o)
-	if from, done, err := t.s.Member().Share(t.ctx, o.Nodes[i-1], text); err == nil {
+	if from, done, err := t.env.Member().Share(t.ctx, o.Nodes[i-1], text); err == nil {
 		a.readAhead(from, done)
 	}
 }
@@ -156,7 +156,7 @@ func (t *gatherer) advance() error {
 
 // gather reads a fragment whole.
 func (t *gatherer) gather(i int) error {
-	statement, a := t.s.Context(), t.responses[i]
+	statement, a := t.env.Context(), t.responses[i]
 	defer context.AfterFunc(function.Pinned(statement), t.stop)()
 	a.pending.Wait()
 	var err error

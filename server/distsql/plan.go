@@ -77,7 +77,7 @@ func (co Coordinator) eligible(snapshot catalog.Snapshot, q *logical.Query, minR
 	}
 	large := func(u logical.Use) bool { return co.rowsUpTo(snapshot, u.Relation, minRows) >= minRows }
 	top := topQuery(q)
-	return top != nil && top.Rows == nil && (knob.Distribute.In(co.s) == "always" || slices.ContainsFunc(q.Uses, large)) && !hasSideEffects(top)
+	return top != nil && top.Rows == nil && (knob.Distribute.In(co.env) == "always" || slices.ContainsFunc(q.Uses, large)) && !hasSideEffects(top)
 }
 
 // topQuery returns the source of an INSERT, which may be nil, and any other statement itself.
@@ -89,7 +89,7 @@ func topQuery(q *logical.Query) *logical.Query {
 }
 
 func (co Coordinator) newPlanner(snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) *planner {
-	return &planner{Coordinator: co, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(co.s) == "always",
+	return &planner{Coordinator: co, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(co.env) == "always",
 		requests: map[*expr.FileRows]*request{}, filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}}
 }
 
@@ -114,7 +114,7 @@ func (h *planner) visitStatement() {
 
 // rowsUpTo counts the rows of a table and its partitions, until they are enough.
 func (co Coordinator) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enough float64) float64 {
-	rows := co.s.Statistics(snapshot).Rows(table)
+	rows := co.env.Statistics(snapshot).Rows(table)
 	if r := snapshot.Relation(table); r != nil && r.Partition != nil {
 		for i := 0; i < len(r.Children) && rows < enough; i++ {
 			rows += co.rowsUpTo(snapshot, r.Children[i], enough-rows)
@@ -126,7 +126,7 @@ func (co Coordinator) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enoug
 // Distribute replaces the expensive parts of a bound statement by fragments. Without placed tables, the transaction must have no
 // writes and no snapshot of its own. If there are fragments, the caller takes the statement's view and then calls done; otherwise done is nil.
 func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
-	txn, least := shard.Of(co.s.Txn()), float64(threshold.MinDistributedRows)
+	txn, least := shard.Of(co.env.Txn), float64(threshold.MinDistributedRows)
 	if txn.Placement().Has(uint32(snapshot.Database())) {
 		least = minShardRows
 	}
@@ -139,8 +139,8 @@ func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot,
 		if h.distributions = distributions(snapshot, txn.Placement()); !h.placed() || !h.definitionsCommitted() || slices.Contains(params, nil) {
 			return nil, nil
 		}
-	} else if co.s.Txn().Options().Isolation == kv.ReadCommitted && !txn.Remote() {
-		if h.nodes = co.s.Member().Helpers(); len(h.nodes) > 0 && co.node.diskFull() {
+	} else if co.env.Txn.Options().Isolation == kv.ReadCommitted && !txn.Remote() {
+		if h.nodes = co.env.Member().Helpers(); len(h.nodes) > 0 && co.node.diskFull() {
 			h.nodes = nil
 		}
 	}
@@ -151,13 +151,13 @@ func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot,
 	if len(h.requests) == 0 {
 		return nil, nil
 	}
-	if _, err := co.s.LockPartitions(ctx, snapshot, &h.parts, params); err != nil {
+	if _, err := co.env.LockPartitions(ctx, snapshot, &h.parts, params); err != nil {
 		return nil, err
 	}
 	if h.distributions != nil { // the fragments get the snapshot of the statement's own view
 		return func() {}, h.encodeRequests()
 	}
-	seen, err := co.s.Txn().View(ctx)
+	seen, err := co.env.Txn.View(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -167,9 +167,9 @@ func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot,
 	}
 	err = cmp.Or(err, h.encodeRequests())
 	at := func(snapshot kv.Timestamp) {
-		o := co.s.Txn().Options()
+		o := co.env.Txn.Options()
 		o.Snapshot = snapshot
-		co.s.Txn().SetOptions(o)
+		co.env.Txn.SetOptions(o)
 	}
 	at(m.at)
 	return func() { at(0); seen.Close() }, err
@@ -250,7 +250,7 @@ func (h *planner) try(q *logical.Query) bool {
 
 // best returns the cheapest candidate, or nil if none gains enough.
 func (h *planner) best(q *logical.Query) *candidate {
-	functions := h.s.Builtins()
+	functions := h.env.Builtins
 	parts := fragment.SplitAggregate(q, functions, h.binder.NewColumn)
 	var whole *fragment.Split
 	if q == h.whole || q.Grouped { // a subquery without groups stays, since the planner takes it apart
@@ -286,9 +286,9 @@ func (h *planner) tryEager(q *logical.Query, other *candidate) bool {
 	if !q.Grouped || !h.expensive() {
 		return false
 	}
-	o := h.s.PlanOptions(h.snapshot, h.params, true)
+	o := h.env.PlanOptions(h.snapshot, h.params, true)
 	o.NewColumn = h.binder.NewColumn
-	before, forms := *q, search.New(h.snapshot, h.s.Statistics(h.snapshot), o).Eager(q)
+	before, forms := *q, search.New(h.snapshot, h.env.Statistics(h.snapshot), o).Eager(q)
 	for _, form := range forms[:min(len(forms), maxEager)] {
 		*q = *form
 		grouped := q.From[len(q.From)-1].(*logical.SubqueryRef).Query

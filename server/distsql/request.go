@@ -69,22 +69,22 @@ var resultSettings = []string{"timezone", "datestyle", "intervalstyle", "quote_a
 // fragmentSettings returns the settings sent with a request: resultSettings, and the planner and executor settings that are set.
 func (co Coordinator) fragmentSettings() map[string]string {
 	list := map[string]string{}
-	for name, value := range co.s.ChangedSettings() {
+	for name, value := range co.env.Settings.All() {
 		if slices.Contains([]string{"work_mem", "hash_mem_multiplier", "temp_file_limit", "log_temp_files", "max_parallel_workers_per_gather", "datapunk.columnar",
 			optimization.DisabledSetting, optimization.ForcedSetting}, name) || guc.AffectsPlanner(name) {
 			list[name] = value
 		}
 	}
 	for _, name := range resultSettings {
-		list[name] = co.s.Setting(name)
+		list[name] = co.env.Setting(name)
 	}
 	return list
 }
 
 // request serializes a candidate, or returns nil if its query does not survive deparsing.
 func (h *planner) request(w *candidate) *request {
-	s := h.s
-	db, ok := h.snapshot.Get(desc.ClassDatabase, s.Database().OID).(*desc.Database) // it may have been renamed while the node followed
+	env := h.env
+	db, ok := h.snapshot.Get(desc.ClassDatabase, env.Database.OID).(*desc.Database) // it may have been renamed while the node followed
 	if !ok {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (h *planner) request(w *candidate) *request {
 	if w.cut != nil {
 		bounds = valuesOf(w.cut.Bounds, w.cut.N)
 	}
-	o := &request{Shards: w.shards, Database: db.Name, OID: db.OID, Nodes: h.nodes, Cut: w.cut, Values: []values{bounds}, Settings: h.fragmentSettings(), Now: int64(s.TxnTime())}
+	o := &request{Shards: w.shards, Database: db.Name, OID: db.OID, Nodes: h.nodes, Cut: w.cut, Values: []values{bounds}, Settings: h.fragmentSettings(), Now: int64(env.TxnTime)}
 	for _, p := range h.params {
 		if p == nil || !fragment.ShippableType(p.Type) {
 			return nil
@@ -170,7 +170,7 @@ func (co Coordinator) bindRequest(snapshot catalog.Snapshot, o *request) (*logic
 	if err != nil {
 		return nil, nil, err
 	}
-	b := co.s.ParamBinder(o.Query, snapshot, of)
+	b := co.env.ParamBinder(o.Query, snapshot, of)
 	b.Inline, b.User = true, desc.Superuser
 	q, err := b.StoredQuery(list[0].Node)
 	if err != nil {
@@ -179,7 +179,7 @@ func (co Coordinator) bindRequest(snapshot catalog.Snapshot, o *request) (*logic
 	if q.Needs = nil; o.Shards == nil {
 		cut := *o.Cut
 		cut.Bounds = bounds
-		q = cut.Range(q, o.Range, co.s.Builtins())
+		q = cut.Range(q, o.Range, co.env.Builtins)
 	} else if o.Shards.Exchange != nil {
 		q = o.Shards.Exchange.Apply(q, inBuckets(len(params)))
 	}

@@ -63,7 +63,7 @@ func (h *planner) placed() bool {
 
 // definitionsCommitted reports whether other nodes know the relations that a statement reads as its transaction does.
 func (h *planner) definitionsCommitted() bool {
-	if h.s.CatalogChanges() == nil {
+	if h.env.CatalogChanges == nil {
 		return true
 	}
 	committed, err := h.node.Catalog.Latest(h.snapshot.Database())
@@ -83,12 +83,12 @@ func (h *planner) shardRequest(q *logical.Query, cut *fragment.ShardCut) *shardR
 	tables, _ := fragment.References(q)
 	for _, t := range tables {
 		r.Storages[t.Relation.OID] = storagesOf(h.snapshot, t.Relation)
-		if h.s.CatalogChanges() != nil {
+		if h.env.CatalogChanges != nil {
 			if committed, err := h.node.Catalog.Latest(h.snapshot.Database()); err != nil || committed.Relation(t.Relation.OID) != t.Relation {
 				return nil
 			}
 		}
-		if !slices.ContainsFunc(leaves(h.snapshot, t.Relation), h.s.Wrote) {
+		if !slices.ContainsFunc(leaves(h.snapshot, t.Relation), h.env.Wrote) {
 			continue
 		}
 		if r.Lent = true; !slices.Contains(cut.Restricted, t.Relation.OID) && !(divided.Whole && h.distributions(t.Relation) == divided) {
@@ -99,7 +99,7 @@ func (h *planner) shardRequest(q *logical.Query, cut *fragment.ShardCut) *shardR
 }
 
 func (h *planner) countGroups(r *shardRequest) (n int) {
-	for range shard.Of(h.s.Txn()).Placement().Colocation(h.distributions(h.snapshot.Relation(r.Table)).Colocation).Partition(r.Buckets) {
+	for range shard.Of(h.env.Txn).Placement().Colocation(h.distributions(h.snapshot.Relation(r.Table)).Colocation).Partition(r.Buckets) {
 		n++
 	}
 	return n
@@ -120,7 +120,7 @@ func (h *planner) label(r *shardRequest) string {
 
 // tryShards replaces a query by its fragments, unless they would return more than maxRows, or most of one table.
 func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
-	functions := h.s.Builtins()
+	functions := h.env.Builtins
 	cut := fragment.ByShards(q, h.distributions, h.rowsOf, functions)
 	if cut == nil || h.prune(cut) == placement.AllBuckets() {
 		cut = h.exchanges().Best(q, cut)
@@ -137,7 +137,7 @@ func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
 	if split == nil {
 		split = fragment.SplitAggregate(q, functions, h.binder.NewColumn)
 	}
-	if split == nil || !split.Allows(&cut.Cut) || h.s.Member() == nil {
+	if split == nil || !split.Allows(&cut.Cut) || h.env.Member() == nil {
 		return false
 	}
 	if !split.Fragment.Grouped || cut.GroupsDisjoint { // the groups of an expression are often far fewer than estimated
@@ -160,26 +160,26 @@ func (h *planner) tryShards(q *logical.Query, maxRows float64) bool {
 
 // startShards starts the fragments of all groups, at the statement's snapshot.
 func (t *gatherer) startShards(view kv.View) (err error) {
-	r, txn := t.request.Shards, shard.Of(t.s.Txn())
+	r, txn := t.request.Shards, shard.Of(t.env.Txn)
 	storage := leaves(t.catalog, t.catalog.Relation(r.Table))[0].Storage
 	if wrapped, ok := view.(*incremental.Snapshot); ok {
 		view = wrapped.View
 	}
 	var colocation *placement.Colocation
-	if r.Snapshot, colocation, err = shard.ColocationAt(t.s.Context(), view, kv.StorageID(storage)); err != nil {
+	if r.Snapshot, colocation, err = shard.ColocationAt(t.env.Context(), view, kv.StorageID(storage)); err != nil {
 		return err
 	}
 	for group, part := range colocation.Partition(r.Buckets) {
 		r.Groups, r.parts = append(r.Groups, group), append(r.parts, part)
 	}
 	if r.Lent {
-		if r.loans, err = txn.Lend(t.s.Context(), view, colocation, r.Buckets, r.Target != 0); r.loans == nil {
+		if r.loans, err = txn.Lend(t.env.Context(), view, colocation, r.Buckets, r.Target != 0); r.loans == nil {
 			return cmp.Or(err, errRunLocally)
 		}
 	}
 	endpoint := txn.DB().Node().RPC
 	for i, group := range r.Groups {
-		route, err := txn.DB().Node().Route(t.s.Context(), group)
+		route, err := txn.DB().Node().Route(t.env.Context(), group)
 		if err != nil {
 			return err
 		}
@@ -261,7 +261,7 @@ func (r *shardRequest) borrow(ctx context.Context, w Worker, snapshot catalog.Sn
 			return pgerr.New(pgerr.TRSerializationFailure, "a table has changed since the fragment was planned") // the coordinator runs it
 		}
 	}
-	txn := shard.Of(w.Txn())
+	txn := shard.Of(w.Env().Txn)
 	m, tables := txn.Placement(), map[uint32]bool{}
 	for _, oid := range r.Restricted {
 		for _, leaf := range leaves(snapshot, snapshot.Relation(oid)) {

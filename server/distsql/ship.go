@@ -34,7 +34,7 @@ type Shipment struct {
 	returned   []*types.Type
 	groups     int
 
-	env      *op.Env
+	ops      *op.Env
 	local    op.Operator
 	fellBack bool
 	rows     int64     // that the workers have returned
@@ -49,12 +49,12 @@ type receipt struct {
 
 // Ship returns nil unless a bound INSERT, UPDATE or DELETE should be shipped.
 func (co Coordinator) Ship(snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) *Shipment {
-	if co.s.Member() == nil || slices.Contains(params, nil) || !co.eligible(snapshot, q, minShardRows) || fragment.HasForeignChildren(snapshot, q) {
+	if co.env.Member() == nil || slices.Contains(params, nil) || !co.eligible(snapshot, q, minShardRows) || fragment.HasForeignChildren(snapshot, q) {
 		return nil
 	}
 	h := co.newPlanner(snapshot, b, q, params)
-	h.distributions = distributions(snapshot, shard.Of(co.s.Txn()).Placement())
-	cut := fragment.ChangeByShards(q, h.distributions, h.rowsOf, co.s.Builtins())
+	h.distributions = distributions(snapshot, shard.Of(co.env.Txn).Placement())
+	cut := fragment.ChangeByShards(q, h.distributions, h.rowsOf, co.env.Builtins)
 	if cut == nil || slices.ContainsFunc(q.Uses, func(u logical.Use) bool { // a view may have a check option
 		r := snapshot.Relation(u.Relation)
 		return r == nil || r.View != nil
@@ -98,7 +98,7 @@ func (s *Shipment) canWrite(h *planner, q *logical.Query, r *desc.Relation) bool
 			return column == 0 || q.Change.Table.Relation.Columns[n-1].Name == r.Columns[column-1].Name
 		})
 	}
-	if len(r.Triggers)+len(r.Rules) > 0 || !s.s.WritesAnywhere(r) {
+	if len(r.Triggers)+len(r.Rules) > 0 || !s.env.WritesAnywhere(r) {
 		return false
 	}
 	if r.Partition != nil { // routing a row locks and may create partitions
@@ -114,7 +114,7 @@ func (s *Shipment) canWrite(h *planner, q *logical.Query, r *desc.Relation) bool
 		x := s.snapshot.Relation(oid)
 		written := inserts || deletes || slices.ContainsFunc(x.Index.Keys, func(k desc.IndexKey) bool { return updated(k.Column) })
 		if x.Index.Unique && !x.Index.Immediate || r.Excluding(oid) != nil || access.Ranked(x.Index.Method) != nil || x.Index.HasDerivedKey() ||
-			written && (scattered(s.snapshot, shard.Of(s.s.Txn()).Placement(), x) || x.Index.Unique && x.Index.Parent != 0 && !deletes) {
+			written && (scattered(s.snapshot, shard.Of(s.env.Txn).Placement(), x) || x.Index.Unique && x.Index.Parent != 0 && !deletes) {
 			return false
 		}
 	}
@@ -155,7 +155,7 @@ func plainPartitionKeys(snapshot catalog.Snapshot, r *desc.Relation) bool {
 
 // Before returns the Shipment as the root operator of an execution whose own root is local.
 func (s *Shipment) Before(env *op.Env, local op.Operator) op.Operator {
-	s.env, s.local = env, local
+	s.ops, s.local = env, local
 	return s
 }
 
@@ -174,7 +174,7 @@ func (s *Shipment) Annotate(tree *explain.Node, took time.Duration) {
 
 // Open runs the statement in the groups, or else opens the local plan.
 func (s *Shipment) Open() error {
-	if err := s.run(s.env.Context); err != nil || s.gatherer != nil {
+	if err := s.run(s.ops.Context); err != nil || s.gatherer != nil {
 		return err
 	}
 	s.fellBack = true
@@ -183,20 +183,20 @@ func (s *Shipment) Open() error {
 
 func (s *Shipment) run(ctx context.Context) error {
 	for _, r := range s.referenced {
-		if now, err := s.env.Session.LockReferenced(r.OID); err != nil || now.Relation(r.OID) != r {
+		if now, err := s.ops.Session.LockReferenced(r.OID); err != nil || now.Relation(r.OID) != r {
 			return err
 		}
 	}
-	before := s.env.Txn.Savepoint()
+	before := s.ops.Txn.Savepoint()
 	t := &gatherer{Coordinator: s.Coordinator, request: *s.request, catalog: s.snapshot, types: s.returned}
 	t.init()
-	err := t.startShards(s.env.View)
-	if err == nil && s.env.FallsBack(optimization.ShippedDML) {
+	err := t.startShards(s.ops.View)
+	if err == nil && s.ops.FallsBack(optimization.ShippedDML) {
 		err = errRunLocally
 	}
 	if err != nil {
 		t.Close()
-		if failure := s.env.Txn.RollbackTo(before); failure != nil {
+		if failure := s.ops.Txn.RollbackTo(before); failure != nil {
 			return failure
 		} else if err == errRunLocally {
 			return ctx.Err()
@@ -205,10 +205,10 @@ func (s *Shipment) run(ctx context.Context) error {
 	}
 	for i, a := range t.responses {
 		for oid, c := range a.receipt.Tables {
-			shard.Of(s.env.Txn).NoteLentWrites(t.request.Shards.Groups[i], a.receipt.Values)
-			s.env.Changed += c.Inserted + c.Updated + c.Deleted
-			s.env.Session.RowCount(s.snapshot.Relation(oid).Storage, c.Inserted, c.Updated, c.Deleted)
-			usage := s.env.Tally.Of(oid)
+			shard.Of(s.ops.Txn).NoteLentWrites(t.request.Shards.Groups[i], a.receipt.Values)
+			s.ops.Changed += c.Inserted + c.Updated + c.Deleted
+			s.ops.Session.RowCount(s.snapshot.Relation(oid).Storage, c.Inserted, c.Updated, c.Deleted)
+			usage := s.ops.Tally.Of(oid)
 			n := usage.Now()
 			n.Inserted, n.Updated, n.Spared, n.Deleted = n.Inserted+c.Inserted, n.Updated+c.Updated, n.Spared+c.Spared, n.Deleted+c.Deleted
 		}
@@ -241,7 +241,7 @@ func (s *Shipment) Close() {
 
 // runLent runs a fragment or a shipped change inside the transaction's participant.
 func (e *Node) runLent(ctx context.Context, w Worker, o *request, out func(*vector.Batch) error) error {
-	txn := shard.Of(w.Txn())
+	txn := shard.Of(w.Env().Txn)
 	if err := txn.UseLoan(o.Loan); err != nil {
 		return err
 	}

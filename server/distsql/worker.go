@@ -39,21 +39,21 @@ func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 		if err != nil {
 			return err
 		}
-		m := s.Member()
+		m := s.Env().Member()
 		limited, cancel := context.WithTimeout(ctx, m.Election)
 		defer cancel()
 		if err := m.Fresh(limited, 0); err != nil { // catch up with the Raft log
 			return err
 		}
 		if o.Shards != nil {
-			latest, err := e.Catalog.Latest(s.Database().OID)
+			latest, err := e.Catalog.Latest(s.Env().Database.OID)
 			if err != nil {
 				return err
 			}
 			return o.Shards.borrow(ctx, s, latest, o.Range)
 		}
 		return e.withSnapshot(limited, o.Moment, func(m *Snapshot) error {
-			then, err := m.catalogs(s.Database().OID)
+			then, err := m.catalogs(s.Env().Database.OID)
 			if err != nil {
 				return err
 			}
@@ -118,7 +118,7 @@ func (e *Node) run(ctx context.Context, o *request, pin func(Worker) error, out 
 	settings := map[string]string{"statement_timeout": "0", "default_transaction_isolation": "read committed", "datapunk.as_of": ""}
 	maps.Copy(settings, o.Settings)
 	return e.RunWorker(ctx, o.Database, settings, datetime.Timestamp(o.Now), func(statement context.Context, w Worker) error {
-		if o.OID != 0 && o.OID != w.Database().OID { // this node has not replayed a rename yet
+		if o.OID != 0 && o.OID != w.Env().Database.OID { // this node has not replayed a rename yet
 			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "another database has the name \"%s\" on this node", o.Database)
 		}
 		if err := errors.Join(ctx.Err(), pin(w)); err != nil {
@@ -150,10 +150,10 @@ func (e *Node) execute(ctx context.Context, w Worker, o *request, out func(*vect
 		return err
 	}
 	plans := cacheOf[fragmentPlan](snapshot)
-	cached, reusable := plans.take(string(key), w.Now()), o.Shards == nil || o.Loan == nil && !w.HasOldSnapshot()
+	cached, reusable := plans.take(string(key), w.Env().Now()), o.Shards == nil || o.Loan == nil && !w.HasOldSnapshot()
 	var current *placement.Map
 	if o.Shards != nil {
-		current = shard.Of(w.Txn()).Placement()
+		current = shard.Of(w.Env().Txn).Placement()
 	}
 	if !reusable || cached.value.placement != current {
 		cached.value.plan = nil
@@ -163,7 +163,7 @@ func (e *Node) execute(ctx context.Context, w Worker, o *request, out func(*vect
 	if cached.value.plan != nil {
 		_, params, err = o.vectors(snapshot)
 	} else {
-		q, params, err = e.Coordinator(w).bindRequest(snapshot, o)
+		q, params, err = e.Coordinator(w.Env()).bindRequest(snapshot, o)
 	}
 	if err != nil {
 		return err

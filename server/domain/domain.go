@@ -12,32 +12,27 @@ import (
 	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
-	"datapunk/sql/function"
 	"datapunk/sql/introspect"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	User() *desc.Role
-	Env() *function.Env
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	Inspect() introspect.Inspector
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
 	// CheckDomain fails if the running statement must not evaluate a domain's constraints.
-	CheckDomain(catalog.Snapshot, *types.Type) error
+	CheckDomain func(catalog.Snapshot, *types.Type) error
 }
 
 // Checker checks the domain values of one session.
 type Checker struct {
-	s       Session
+	env     *Env
 	domains map[types.OID]*compiled
 }
 
 // New returns the Checker of a session.
-func New(s Session) Checker { return Checker{s: s} }
+func New(env *Env) Checker { return Checker{env: env} }
 
 // compiled is the constraints of a domain and of those under it, ready to be checked.
 type compiled struct {
@@ -58,15 +53,15 @@ func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotVal
 	if err := stack.Check(); err != nil { // a check may make a value of its own domain
 		return err
 	}
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return err
 	}
-	if err := n.s.CheckDomain(snapshot, t); err != nil {
+	if err := n.env.CheckDomain(snapshot, t); err != nil {
 		return err
 	}
 	d := n.domains[t.OID]
-	if d == nil || d.of != snapshot || d.user != n.s.User().OID {
+	if d == nil || d.of != snapshot || d.user != n.env.User.OID {
 		if d, err = n.compile(snapshot, t); err != nil {
 			return err
 		}
@@ -78,14 +73,14 @@ func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotVal
 	var failed *vector.RowError
 	fail := func(row int32, code pgerr.Code, check, format string, args ...any) {
 		e := pgerr.Newf(code, format, args...)
-		e.Schema, _ = n.s.Inspect().SchemaName(t.Schema)
+		e.Schema, _ = introspect.New(n.env.Env).SchemaName(t.Schema)
 		e.DataType, e.Constraint = t.Name, check
 		failed = &vector.RowError{Row: int(row), Err: e}
 	}
 	if d.notNull {
 		for k, i := range sel {
 			if v.Null(int(i)) {
-				fail(i, pgerr.NotNullViolation, "", "domain %s does not allow null values", n.s.Inspect().TypeName(t))
+				fail(i, pgerr.NotNullViolation, "", "domain %s does not allow null values", introspect.New(n.env.Env).TypeName(t))
 				sel = sel[:k]
 				break
 			}
@@ -109,7 +104,7 @@ func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotVal
 		}
 		for k, i := range sel {
 			if !ok.Null(int(i)) && !vector.Of[bool](ok)[ok.Index(int(i))] {
-				fail(i, pgerr.CheckViolation, c.name, "value for domain %s violates check constraint \"%s\"", n.s.Inspect().TypeName(t), c.name)
+				fail(i, pgerr.CheckViolation, c.name, "value for domain %s violates check constraint \"%s\"", introspect.New(n.env.Env).TypeName(t), c.name)
 				sel = sel[:k]
 				break
 			}
@@ -122,7 +117,7 @@ func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotVal
 }
 
 func (n *Checker) compile(snapshot catalog.Snapshot, t *types.Type) (*compiled, error) {
-	d := &compiled{of: snapshot, user: n.s.User().OID}
+	d := &compiled{of: snapshot, user: n.env.User.OID}
 	if now := snapshot.Type(t.OID); now != nil && t.OID >= desc.FirstUser { // it may have been altered since binding
 		t = now
 	}
@@ -135,12 +130,12 @@ func (n *Checker) compile(snapshot catalog.Snapshot, t *types.Type) (*compiled, 
 		cols := bind.DomainValue(snapshot, def)
 		var own []domainCheck
 		for _, c := range sorted(def.Checks) {
-			e, err := n.s.Binder("", snapshot).Running(c.Expr, cols)
+			e, err := n.env.Binder("", snapshot).Running(c.Expr, cols)
 			if err != nil {
 				return nil, err
 			}
 			check := domainCheck{name: c.Name, notValid: c.NotValid}
-			if check.Eval, err = eval.Compile(e, eval.Layout{cols[0].ID: 0}, &eval.Env{Env: n.s.Env()}); err != nil {
+			if check.Eval, err = eval.Compile(e, eval.Layout{cols[0].ID: 0}, &eval.Env{Env: &n.env.Eval}); err != nil {
 				return nil, err
 			}
 			own = append(own, check)

@@ -7,25 +7,16 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
-
-func (fake) CheckDomain(catalog.Snapshot, *types.Type) error { return nil }
-
 func TestCheck(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t, &desc.Type{OID: 20000, Array: 20001, Name: "d", Schema: types.Public, Owner: desc.Superuser,
-		Domain: &desc.DomainDef{Base: types.OIDInt4, Mod: -1, NotNull: true, Checks: []desc.Check{{OID: 20002, Name: "c", Expr: "false", NotValid: true}}}})}
-	c, d := New(s), s.CatalogChanges().Snapshot().Type(20000)
+	s := envtest.New(t, &desc.Type{OID: 20000, Array: 20001, Name: "d", Schema: types.Public, Owner: desc.Superuser,
+		Domain: &desc.DomainDef{Base: types.OIDInt4, Mod: -1, NotNull: true, Checks: []desc.Check{{OID: 20002, Name: "c", Expr: "false", NotValid: true}}}})
+	c, d := New(&Env{Env: s.Env, CheckDomain: func(catalog.Snapshot, *types.Type) error { return nil }}), s.CatalogChanges.Snapshot().Type(20000)
 	check := func(v *vector.Vector, skipNotValid bool) error {
 		err := c.Check(d, v, []int32{0}, skipNotValid)
 		if row, ok := err.(*vector.RowError); ok {

@@ -12,46 +12,36 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/internal/compat"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 	"datapunk/server/call"
 	"datapunk/server/tempschema"
 	ddlbind "datapunk/sql/bind/ddl"
-	"datapunk/sql/function"
 	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Env() *function.Env
-	Functions(snapshot catalog.Snapshot) *function.Registry
-	Inspect() introspect.Inspector
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	// CatalogChanges returns the transaction's catalog writer, or nil if it has not needed one.
-	CatalogChanges() catalog.Writer
-	// Replica reports whether session_replication_role is replica.
-	Replica() bool
-	// EventTriggers reports whether the setting event_triggers is on.
-	EventTriggers() bool
-	Calls() *call.Stack
-	InExtensionScript() bool
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Calls *call.Stack
+
+	// ObserveDDL returns the function that gets the objects of the command that begins, whether or not there are event triggers;
+	// or nil. tag is empty for a dropped object.
+	ObserveDDL        func() func(tag, objectType, identity string)
+	InExtensionScript func() bool
 }
 
 // State tracks the DDL commands that one session is running.
 type State struct {
-	s       Session
+	env     *Env
 	current *command // nil unless there are event triggers or an Observer
 }
 
 // New returns the State of a session.
-func New(s Session) State { return State{s: s} }
+func New(env *Env) State { return State{env: env} }
 
 // RecordObject adds an object to pg_event_trigger_ddl_commands.
 func (ev *State) RecordObject(id desc.ID, tag string) {
@@ -109,9 +99,9 @@ func (ev *State) Run(ctx context.Context, node *pg.Node, run func() (string, err
 	if !ddlbind.FiresEventTriggers(tag) {
 		return run()
 	}
-	ev.s.Begin()
-	snapshot, err := ev.s.Catalog()
-	observe := ev.observer()
+	ev.env.Begin()
+	snapshot, err := ev.env.Catalog()
+	observe := ev.env.ObserveDDL()
 	if err != nil || snapshot.Count(desc.ClassEventTrigger) == 0 && observe == nil {
 		return run()
 	}
@@ -140,10 +130,10 @@ func (ev *State) Run(ctx context.Context, node *pg.Node, run func() (string, err
 
 // fire runs the triggers of an event, in the order of their names.
 func (ev *State) fire(ctx context.Context, h *command, event string) error {
-	if !ev.s.EventTriggers() {
+	if !ev.enabled() {
 		return nil
 	}
-	snapshot, err := ev.s.Catalog()
+	snapshot, err := ev.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -151,7 +141,7 @@ func (ev *State) fire(ctx context.Context, h *command, event string) error {
 	var list []*desc.EventTrigger
 	for o := range snapshot.All(desc.ClassEventTrigger) {
 		t := o.(*desc.EventTrigger)
-		replica := ev.s.Replica()
+		replica := ev.env.Replica()
 		fires := t.Enabled == 'A' || t.Enabled == 'R' && replica || (t.Enabled == 'O' || t.Enabled == 0) && !replica
 		if t.Event == event && fires && (t.Tags == nil && unfiltered || slices.Contains(t.Tags, h.tag)) {
 			list = append(list, t)
@@ -162,12 +152,12 @@ func (ev *State) fire(ctx context.Context, h *command, event string) error {
 	h.event = event
 	defer func() { h.event = around }()
 	for _, t := range list {
-		ev.s.Env().Context = ctx
-		fn := ev.s.Functions(snapshot).Func(t.Function)
-		if err := ev.s.Calls().Announce(fn, t.OID, event, h.tag); err != nil {
+		ev.env.Eval.Context = ctx
+		fn := ev.env.Functions(snapshot).Func(t.Function)
+		if err := ev.env.Calls.Announce(fn, t.OID, event, h.tag); err != nil {
 			return err
 		}
-		ev.s.Txn().NextCommand()
+		ev.env.Txn.NextCommand()
 	}
 	return nil
 }
@@ -203,7 +193,7 @@ func (ev *State) droppedRow(d ddl.Dropped) ([]any, error) {
 	if d.Class == desc.ClassStatistics || d.Class == desc.ClassEventTrigger {
 		return nil, nil
 	}
-	c, err := ev.s.Inspect().Describe(d.Class, d.OID, int32(d.Sub))
+	c, err := introspect.New(ev.env.Env).Describe(d.Class, d.OID, int32(d.Sub))
 	if c == nil || err != nil {
 		return nil, err
 	}
@@ -254,7 +244,7 @@ func (ev *State) Record(change logical.Utility, tag string) {
 	h.written = nil
 	add := func(id desc.ID, tag string) {
 		if !slices.ContainsFunc(h.changed, func(c changedObject) bool { return c.ID == id && c.tag == tag }) {
-			h.changed = append(h.changed, changedObject{ID: id, tag: tag, scripted: ev.s.InExtensionScript()})
+			h.changed = append(h.changed, changedObject{ID: id, tag: tag, scripted: ev.env.InExtensionScript()})
 		}
 	}
 	switch u := change.(type) {
@@ -274,7 +264,7 @@ func (ev *State) Record(change logical.Utility, tag string) {
 		return
 	case *logical.Rename:
 		id := u.Object
-		if r := ev.s.CatalogChanges().Snapshot().Relation(id.OID); u.Part == logical.ColumnPart && r != nil {
+		if r := ev.env.CatalogChanges.Snapshot().Relation(id.OID); u.Part == logical.ColumnPart && r != nil {
 			id.Sub, _ = r.Column(u.New)
 		}
 		add(id, tag)
@@ -297,11 +287,11 @@ func (ev *State) Record(change logical.Utility, tag string) {
 			keys = keys || r.Partition == nil && slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return !f.Guard && f.Parent == 0 })
 		}
 		if !seen[o.ID()] && h.before.Get(o.ID().Class, o.ID().OID) == nil && desc.CommentedClass(o.ID().Class) == 0 && desc.GrantedClass(o.ID().Class) == 0 {
-			fresh = append(fresh, ev.s.CatalogChanges().Snapshot().Get(o.ID().Class, o.ID().OID))
+			fresh = append(fresh, ev.env.CatalogChanges.Snapshot().Get(o.ID().Class, o.ID().OID))
 		}
 		seen[o.ID()] = true
 	}
-	h.before = ev.s.CatalogChanges().Snapshot()
+	h.before = ev.env.CatalogChanges.Snapshot()
 	main, sequences := false, []desc.ID(nil)
 	if a, ok := change.(*logical.Alter); ok && a.Bound != nil {
 		main = true
@@ -349,7 +339,7 @@ func (ev *State) Record(change logical.Utility, tag string) {
 		}
 	}
 	if p, ok := change.(*logical.ChangeParts); ok && p.Bound != nil {
-		if part := changedPart(p.Bound, ev.s.CatalogChanges().Snapshot().Relation(p.Bound.OID)); part != nil {
+		if part := changedPart(p.Bound, ev.env.CatalogChanges.Snapshot().Relation(p.Bound.OID)); part != nil {
 			add(*part, tag)
 		}
 		return
@@ -409,7 +399,7 @@ func (ev *State) Rows(source string) ([][]any, error) {
 			rows = append(rows, []any{nil, nil, nil, c.tag, c.objectType, nil, nil, false, nil})
 			continue
 		}
-		o, err := ev.s.Inspect().Describe(c.Class, c.OID, int32(c.Sub))
+		o, err := introspect.New(ev.env.Env).Describe(c.Class, c.OID, int32(c.Sub))
 		if err != nil {
 			return nil, err
 		}
@@ -420,3 +410,6 @@ func (ev *State) Rows(source string) ([][]any, error) {
 	}
 	return rows, nil
 }
+
+// enabled reports whether event triggers fire in the session.
+func (ev *State) enabled() bool { return knob.EventTriggers.In(ev.env) && !ev.env.DryRun }

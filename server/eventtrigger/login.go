@@ -22,6 +22,6 @@ func HasLogin(snapshot catalog.Snapshot) bool {
 
 // Login fires the login triggers in a transaction that the caller ends.
 func (ev *State) Login(ctx context.Context) error {
-	ev.s.Begin()
+	ev.env.Begin()
 	return ev.fire(ctx, &command{tag: "LOGIN"}, "login")
 }

@@ -6,12 +6,12 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
 
 func TestOptionsAndOutput(t *testing.T) {
 	testsize.Slow(t)
-	s := sessiontest.New(t)
+	s := envtest.New(t)
 	parse := func(options string) (Options, error) {
 		sql := "EXPLAIN (" + options + ") SELECT"
 		return ParseOptions(sql, s.Parse(sql).Node.GetExplainStmt().Options)

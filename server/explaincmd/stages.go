@@ -11,15 +11,14 @@ import (
 	"datapunk/sql/deparse"
 	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 )
 
-// Debugged is what the functions of this file need of a session.
-type Debugged interface {
-	Setting(name string) string
-	Notice(e *pgerr.Error)
-	Inspect() introspect.Inspector
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
 	// ClientMasked reports whether messages may reach a masked role.
-	ClientMasked() bool
+	ClientMasked func() bool
 }
 
 // Stages are what debug_print_parse and related settings put into the log of each statement: the query as it was understood, each
@@ -32,40 +31,40 @@ func ReadStages(s knob.Source) Stages {
 }
 
 // stage says what a statement has become.
-func (on *Stages) stage(s Debugged, title, text string) {
+func (on *Stages) stage(env *Env, title, text string) {
 	// The statements of a mask's function have raw values as constants.
-	if s.ClientMasked() {
+	if env.ClientMasked() {
 		return
 	}
-	s.Notice(&pgerr.Error{Severity: "LOG", Message: title, Detail: text})
+	env.Notice(&pgerr.Error{Severity: "LOG", Message: title, Detail: text})
 }
 
 // ShowParsed logs a bound query.
-func (on *Stages) ShowParsed(s Debugged, snapshot catalog.Snapshot, q *logical.Query) {
+func (on *Stages) ShowParsed(env *Env, snapshot catalog.Snapshot, q *logical.Query) {
 	if on.parsed {
-		on.stage(s, "parse tree:", boundText(q, s.Inspect().Names(snapshot), false))
+		on.stage(env, "parse tree:", boundText(q, introspect.New(env.Env).Names(snapshot), false))
 	}
 }
 
 // Rewriting is whom the planner tells of the queries that it has rewritten, or nil. It may plan one several times.
-func (on *Stages) Rewriting(s Debugged, snapshot catalog.Snapshot) func(*logical.Query) {
+func (on *Stages) Rewriting(env *Env, snapshot catalog.Snapshot) func(*logical.Query) {
 	if !on.rewritten {
 		return nil
 	}
 	said := map[string]bool{}
 	return func(q *logical.Query) {
-		if text := boundText(q, s.Inspect().Names(snapshot), true); !said[text] {
+		if text := boundText(q, introspect.New(env.Env).Names(snapshot), true); !said[text] {
 			said[text] = true
-			on.stage(s, "rewritten parse tree:", text)
+			on.stage(env, "rewritten parse tree:", text)
 		}
 	}
 }
 
 // ShowPlanned logs a plan.
-func (on *Stages) ShowPlanned(s Debugged, snapshot catalog.Snapshot, p *plan.Plan) {
+func (on *Stages) ShowPlanned(env *Env, snapshot catalog.Snapshot, p *plan.Plan) {
 	if on.planned {
 		o := explain.Options{Costs: true}
-		on.stage(s, "plan:", strings.Join(explain.Text(explain.Tree(p, s.Inspect().Names(snapshot), o, nil), o), "\n"))
+		on.stage(env, "plan:", strings.Join(explain.Text(explain.Tree(p, introspect.New(env.Env).Names(snapshot), o, nil), o), "\n"))
 	}
 }
 

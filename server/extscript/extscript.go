@@ -19,37 +19,29 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/format"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	ExtensionSession() ext.Session
-	User() *desc.Role
-	Database() *desc.Database
-	Superuser() bool
-	Setting(name string) string
-	Notice(e *pgerr.Error)
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
-	// TempSchema returns the session's temporary schema if find knows it, else 0.
-	TempSchema(find func(types.OID) *desc.Schema) types.OID
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	ExtensionSession ext.Session
+
+	DDL func(ctx context.Context, w catalog.Writer) *ddl.Executor
 	// RunScript runs statements under temporary settings (name=value), as another role unless that is nil.
-	RunScript(ctx context.Context, sql string, list []parser.Statement, settings []string, as *desc.Role) error
+	RunScript func(ctx context.Context, sql string, list []parser.Statement, settings []string, as *desc.Role) error
 }
 
 // Installer installs and updates extensions for one session.
 type Installer struct {
-	s       Session
+	env     *Env
 	running *script // or nil
 }
 
 // New returns the Installer of a session.
-func New(s Session) Installer { return Installer{s: s} }
+func New(env *Env) Installer { return Installer{env: env} }
 
 // Name returns the extension whose script is running, or "".
 func (in *Installer) Name() string {
@@ -116,11 +108,13 @@ func isDirectMember(o desc.Object) bool {
 }
 
 // controlPath returns where extensions are looked for.
-func (in *Installer) controlPath() ext.Path { return ext.ParsePath(knob.ExtensionControlPath.In(in.s)) }
+func (in *Installer) controlPath() ext.Path {
+	return ext.ParsePath(knob.ExtensionControlPath.In(in.env))
+}
 
 // find reads the control file of an extension on that path, or else of one that is stored in the database or in a package.
 func (in *Installer) find(name string) (*ext.Control, error) {
-	snapshot, err := in.s.Catalog()
+	snapshot, err := in.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +131,7 @@ func (in *Installer) Create(ctx context.Context, w catalog.Writer, u *logical.Cr
 		if u.IfNotExists {
 			e := pgerr.Newf(pgerr.DuplicateObject, "extension \"%s\" already exists, skipping", u.Name)
 			e.Severity = "NOTICE"
-			in.s.Notice(e)
+			in.env.Notice(e)
 			return nil
 		}
 		return pgerr.Newf(pgerr.DuplicateObject, "extension \"%s\" already exists", u.Name)
@@ -151,7 +145,7 @@ func (in *Installer) Create(ctx context.Context, w catalog.Writer, u *logical.Cr
 // install creates an extension. parents are the extensions that require it.
 func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.CreateExtension, parents []string) error {
 	if u.Name == "plpgsql" { // it was dropped
-		return in.s.DDL(ctx, w).AddExtension(&desc.Extension{OID: system.PLpgSQL, Name: u.Name, Owner: in.s.User().OID, Schema: types.PgCatalog, Version: "1.0"}, "")
+		return in.env.DDL(ctx, w).AddExtension(&desc.Extension{OID: system.PLpgSQL, Name: u.Name, Owner: in.env.User.OID, Schema: types.PgCatalog, Version: "1.0"}, "")
 	}
 	c, err := in.find(u.Name)
 	if err == nil && c.Module != "" && ext.Find(u.Name) != nil && len(c.Versions()) == 0 { // a control file without scripts
@@ -166,7 +160,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 		if err != nil {
 			return err
 		}
-		return in.s.DDL(ctx, w).AddBuiltinExtension(schema, own)
+		return in.env.DDL(ctx, w).AddBuiltinExtension(schema, own)
 	}
 	if err != nil {
 		return err
@@ -200,12 +194,12 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	if err != nil {
 		return err
 	}
-	e := &desc.Extension{Name: u.Name, Owner: in.s.User().OID, Schema: schema, Version: steps[0], Settled: !c.Relocatable, Requires: requires,
+	e := &desc.Extension{Name: u.Name, Owner: in.env.User.OID, Schema: schema, Version: steps[0], Settled: !c.Relocatable, Requires: requires,
 		NoRelocate: c.NoRelocate, NoDefaultGrants: true}
 	if object.OnDemand(u.Name) && super {
 		e.Owner = desc.Superuser
 	}
-	if err := in.s.DDL(ctx, w).AddExtension(e, c.Comment); err != nil {
+	if err := in.env.DDL(ctx, w).AddExtension(e, c.Comment); err != nil {
 		return err
 	}
 	if err := in.runScript(ctx, w, c, e, "", steps[0], super); err != nil {
@@ -236,7 +230,7 @@ func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given s
 		if oid := find(fixed); oid != 0 {
 			return oid, nil
 		}
-		if err := in.s.DDL(ctx, w).Run(&logical.CreateSchema{Name: fixed, Owner: in.s.User().OID}); err != nil {
+		if err := in.env.DDL(ctx, w).Run(&logical.CreateSchema{Name: fixed, Owner: in.env.User.OID}); err != nil {
 			return 0, err
 		}
 		if e := ext.Find(c.Name); e != nil && e.InternalSchema {
@@ -246,8 +240,8 @@ func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given s
 		}
 		return find(fixed), nil
 	}
-	for _, oid := range in.s.SearchPath(w.Snapshot(), false) {
-		if oid != in.s.TempSchema(w.Snapshot().Schema) {
+	for _, oid := range in.env.SearchPath(w.Snapshot(), false) {
+		if oid != in.env.TempSchema(w.Snapshot().Schema) {
 			return oid, nil
 		}
 	}
@@ -269,7 +263,7 @@ func (in *Installer) required(ctx context.Context, w catalog.Writer, c *ext.Cont
 			}
 			e := pgerr.Newf(pgerr.SuccessfulCompletion, "installing required extension \"%s\"", name)
 			e.Severity = "NOTICE"
-			in.s.Notice(e)
+			in.env.Notice(e)
 			if err := in.install(ctx, w, &logical.CreateExtension{Name: name, Schema: u.Schema, Cascade: true}, parents); err != nil {
 				return nil, err
 			}
@@ -282,11 +276,11 @@ func (in *Installer) required(ctx context.Context, w catalog.Writer, c *ext.Cont
 // mayInstall checks the privilege to run an extension's scripts. super is set if a trusted extension has to run as the bootstrap
 // superuser.
 func (in *Installer) mayInstall(snapshot catalog.Snapshot, c *ext.Control, verb string) (super bool, err error) {
-	if !c.Superuser || in.s.Superuser() {
+	if !c.Superuser || in.env.Superuser() {
 		return false, nil
 	}
-	database, _ := snapshot.Get(desc.ClassDatabase, in.s.Database().OID).(*desc.Database)
-	if (c.Trusted || object.OnDemand(c.Name)) && privilege.Database(database).Allows(snapshot, in.s.User().OID, desc.Create) == nil {
+	database, _ := snapshot.Get(desc.ClassDatabase, in.env.Database.OID).(*desc.Database)
+	if (c.Trusted || object.OnDemand(c.Name)) && privilege.Database(database).Allows(snapshot, in.env.User.OID, desc.Create) == nil {
 		return true, nil
 	}
 	e := pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to %s extension \"%s\"", verb, c.Name)
@@ -305,7 +299,7 @@ func (in *Installer) Update(ctx context.Context, w catalog.Writer, u *logical.Up
 	if in.running != nil {
 		return pgerr.New(pgerr.FeatureNotSupported, "nested ALTER EXTENSION is not supported")
 	}
-	if !privilege.Inherits(w.Snapshot(), in.s.User().OID, e.Owner) {
+	if !privilege.Inherits(w.Snapshot(), in.env.User.OID, e.Owner) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of extension %s", e.Name)
 	}
 	to := u.Version
@@ -322,7 +316,7 @@ func (in *Installer) Update(ctx context.Context, w catalog.Writer, u *logical.Up
 	if to == e.Version {
 		n := pgerr.Newf(pgerr.SuccessfulCompletion, "version \"%s\" of extension \"%s\" is already installed", to, e.Name)
 		n.Severity = "NOTICE"
-		in.s.Notice(n)
+		in.env.Notice(n)
 		return nil
 	}
 	steps := c.Update(e.Version, to)
@@ -348,7 +342,7 @@ func (in *Installer) updateExtension(ctx context.Context, w catalog.Writer, c *e
 			return err
 		}
 		from := ""
-		if err := in.s.DDL(ctx, w).ChangeExtension(oid, func(e *desc.Extension) error {
+		if err := in.env.DDL(ctx, w).ChangeExtension(oid, func(e *desc.Extension) error {
 			from, e.Version, e.Settled, e.Requires = e.Version, to, !of.Relocatable, requires
 			e.NoRelocate = of.NoRelocate
 			return nil
@@ -389,10 +383,10 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 
 func (in *Installer) runText(ctx context.Context, w catalog.Writer, c *ext.Control, e *desc.Extension, text string, super bool) error {
 	text = echo.ReplaceAllString(text, "")
-	if breaksQuoting(text, "@extowner@", in.s.User().Name) {
+	if breaksQuoting(text, "@extowner@", in.env.User.Name) {
 		return invalidCharacter("owner")
 	}
-	text = strings.ReplaceAll(text, "@extowner@", format.QuoteIdent(in.s.User().Name))
+	text = strings.ReplaceAll(text, "@extowner@", format.QuoteIdent(in.env.User.Name))
 	home := format.QuoteIdent(w.Snapshot().Schema(e.Schema).Name)
 	if !c.Relocatable {
 		if breaksQuoting(text, "@extschema@", w.Snapshot().Schema(e.Schema).Name) {
@@ -423,7 +417,7 @@ func (in *Installer) runText(ctx context.Context, w catalog.Writer, c *ext.Contr
 		}
 	}
 	settings := []string{"check_function_bodies=off", "search_path=" + strings.Join(path, ", ") + ", pg_temp"}
-	if level := knob.ClientMinMessages.In(in.s); level != "warning" && level != "error" {
+	if level := knob.ClientMinMessages.In(in.env); level != "warning" && level != "error" {
 		settings = append(settings, "client_min_messages=warning")
 	}
 	var as *desc.Role
@@ -433,11 +427,11 @@ func (in *Installer) runText(ctx context.Context, w catalog.Writer, c *ext.Contr
 	run := &script{Extension: e, stored: !ext.Bundled(e.Name) && system.StoredFiles(w.Snapshot())[e.Name] != nil}
 	in.running = run
 	defer func() { in.running = nil }()
-	if err := in.s.RunScript(ctx, text, statements, settings, as); err != nil {
+	if err := in.env.RunScript(ctx, text, statements, settings, as); err != nil {
 		return err
 	}
 	in.running = nil
-	return in.s.DDL(ctx, w).ChangeExtension(e.OID, func(e *desc.Extension) error {
+	return in.env.DDL(ctx, w).ChangeExtension(e.OID, func(e *desc.Extension) error {
 		e.Members = slices.DeleteFunc(append(e.Members, run.created...), func(id desc.ID) bool { return w.Snapshot().Get(id.Class, id.OID) == nil })
 		e.Tables = slices.DeleteFunc(e.Tables, func(t desc.DumpedTable) bool { return w.Snapshot().Relation(t.Relation) == nil })
 		return nil
@@ -450,7 +444,7 @@ func (in *Installer) DumpTable(table types.OID, condition string) error {
 	if in.running == nil {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "%s() can only be called from an SQL script executed by CREATE EXTENSION", name)
 	}
-	w, err := in.s.CatalogWriter()
+	w, err := in.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -461,7 +455,7 @@ func (in *Installer) DumpTable(table types.OID, condition string) error {
 	if e := system.ExtensionOf(w.Snapshot(), r.ID()); !slices.Contains(in.running.created, r.ID()) && (e == nil || e.OID != in.running.OID) {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "table \"%s\" is not a member of the extension being created", r.Name)
 	}
-	return in.s.DDL(in.s.Context(), w).ChangeExtension(in.running.OID, func(e *desc.Extension) error {
+	return in.env.DDL(in.env.Context(), w).ChangeExtension(in.running.OID, func(e *desc.Extension) error {
 		e.Tables = slices.DeleteFunc(e.Tables, func(t desc.DumpedTable) bool { return t.Relation == table })
 		e.Tables = append(e.Tables, desc.DumpedTable{Relation: table, Condition: condition})
 		return nil

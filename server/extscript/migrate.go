@@ -53,7 +53,7 @@ func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OI
 	if e == nil || !needsMigration(w.Snapshot(), e) {
 		return nil
 	}
-	known := knownMigrations(in.s.ExtensionSession().Host(), e)
+	known := knownMigrations(in.env.ExtensionSession.Host(), e)
 	if known < 0 {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OI
 		return err
 	}
 	initial := e.Initial
-	return in.s.DDL(ctx, w).ChangeExtension(oid, func(e *desc.Extension) error {
+	return in.env.DDL(ctx, w).ChangeExtension(oid, func(e *desc.Extension) error {
 		// What a migration has granted or revoked on users' objects is not initial: dumps would omit their privileges.
 		e.Initial = slices.DeleteFunc(e.Initial, func(g desc.InitialGrants) bool {
 			return !slices.Contains(e.Members, desc.ID{Class: g.On.Class, OID: g.On.OID}) &&

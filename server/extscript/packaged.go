@@ -24,7 +24,7 @@ func init() {
 
 // packages returns the directories of packagesSetting, and of each pattern the newest version's first.
 func (in *Installer) packages() (path ext.Path) {
-	for _, pattern := range filepath.SplitList(in.s.Setting(packagesSetting)) {
+	for _, pattern := range filepath.SplitList(in.env.Setting(packagesSetting)) {
 		directories, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
 		slices.SortStableFunc(directories, func(a, b string) int { return majorVersion(b) - majorVersion(a) })
 		for _, directory := range directories {

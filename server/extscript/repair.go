@@ -37,7 +37,7 @@ var RepairSettings = map[string]string{"lock_timeout": "2s", "statement_timeout"
 // Repair revokes the default privileges on an extension's internal objects, and migrates it. It returns the names of the objects
 // that had such privileges.
 func (in *Installer) Repair(ctx context.Context, e *desc.Extension) (revoked []string, err error) {
-	w, err := in.s.CatalogWriter()
+	w, err := in.env.CatalogWriter()
 	if err == nil && mayHaveDefaultGrants(e) {
 		revoked, err = in.revokeDefaults(ctx, w, e)
 	}
@@ -52,7 +52,7 @@ func (in *Installer) revokeDefaults(ctx context.Context, w catalog.Writer, e *de
 	if err != nil {
 		return nil, err
 	}
-	return in.s.DDL(ctx, w).RevokeDefaults(e.OID, scriptGrants(w.Snapshot(), statements))
+	return in.env.DDL(ctx, w).RevokeDefaults(e.OID, scriptGrants(w.Snapshot(), statements))
 }
 
 // installScripts parses the scripts that lead to the installed version of a bundled extension.

@@ -34,7 +34,7 @@ func (in *Installer) defaultVersion(c *ext.Control) string {
 	version := c.Default
 	for _, step := range newerDefaults {
 		if newer := step.versions[[2]string{c.Name, version}]; newer != "" && c.Installable(newer) {
-			if snapshot, err := in.s.Catalog(); err == nil && step.change.In(snapshot.Level()) {
+			if snapshot, err := in.env.Catalog(); err == nil && step.change.In(snapshot.Level()) {
 				version = newer
 			}
 		}

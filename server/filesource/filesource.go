@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/spill"
 	"datapunk/ext"
@@ -26,44 +25,36 @@ import (
 	"datapunk/sql/conceal"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/readonly"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/array"
 	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	User() *desc.Role
-	Setting(name string) string
-	Format() *pgformat.Context
-	Env() *function.Env
-	Notice(e *pgerr.Error)
-	Functions(snapshot catalog.Snapshot) *function.Registry
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	Catalog() (catalog.Snapshot, error)
-	TempFiles() *spill.Directory
-	Host() ext.Host
-	IsDryRun() bool
-	ConcealsSecrets() bool
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	TempFiles        *spill.Directory
+	Host             ext.Host
+	ExtensionSession ext.Session
+
 	// MarkMomentary keeps the statement that is being bound out of the plan cache.
-	MarkMomentary()
-	ExtensionSession() ext.Session
+	MarkMomentary func()
 }
 
 // readers is bind.Files, for a statement whose parameters have values, or have none yet.
 type readers struct {
-	s        Session
+	env      *Env
 	snapshot catalog.Snapshot
 	values   func() ([]*vector.Vector, error) // of the parameters, or nil
 }
 
 // Readers returns the file functions for a binder. values returns those of the statement's parameters, and may be nil.
-func Readers(s Session, snapshot catalog.Snapshot, values func() ([]*vector.Vector, error)) bind.Files {
-	return readers{s, snapshot, values}
+func Readers(env *Env, snapshot catalog.Snapshot, values func() ([]*vector.Vector, error)) bind.Files {
+	return readers{env, snapshot, values}
 }
 
 func (r readers) Reads(function string) bool {
@@ -103,8 +94,8 @@ func (r readers) Find(x *expr.FileRows) (int, error) {
 		return 0, pgerr.Newf(pgerr.IndeterminateDatatype, "the columns of function %s depend on files that are not known yet", x.Function).
 			WithHint("Name them behind the alias, as in FROM %s($1) AS t(id bigint, name text).", x.Function)
 	}
-	env := *r.s.Env()
-	env.Functions = r.s.Functions(r.snapshot)
+	env := r.env.Eval
+	env.Functions = r.env.Functions(r.snapshot)
 	values := make([]*vector.Vector, len(x.Args))
 	for i, a := range x.Args {
 		compiled, err := eval.Compile(a, nil, &eval.Env{Env: &env, Params: params})
@@ -115,7 +106,7 @@ func (r readers) Find(x *expr.FileRows) (int, error) {
 			return 0, err
 		}
 	}
-	table, err := Open(r.s, env.Interrupt, x, values)
+	table, err := Open(r.env, env.Interrupt, x, values)
 	if err != nil {
 		return 0, err
 	}
@@ -124,7 +115,7 @@ func (r readers) Find(x *expr.FileRows) (int, error) {
 		x.Columns = append(x.Columns, types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod})
 	}
 	x.Rows = table.Rows()
-	r.s.MarkMomentary() // the columns are those of this moment
+	r.env.MarkMomentary() // the columns are those of this moment
 	keys, notices := ingest.Findings(table)
 	for _, e := range notices {
 		r.Notice(e)
@@ -135,30 +126,30 @@ func (r readers) Find(x *expr.FileRows) (int, error) {
 // Notice implements bind.Files.
 func (r readers) Notice(e *pgerr.Error) {
 	e.Severity = "NOTICE"
-	r.s.Notice(e)
+	r.env.Notice(e)
 }
 
 // Open opens the files that a call reads.
-func Open(s Session, interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
+func Open(env *Env, interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
 	if view := exthost.ViewOf(x.Function); view != nil {
-		return exthost.OpenView(view, s.ExtensionSession(), s.Format()), nil
+		return exthost.OpenView(view, env.ExtensionSession, env.Format()), nil
 	}
-	if s.IsDryRun() {
+	if env.DryRun {
 		return nil, dryrun.Skip("read files")
 	}
 	if f := ext.FindTableFunction(x.Function); f != nil {
-		return exthost.OpenFunction(f, s.ExtensionSession(), ext.RowOf(s.Format(), values, 0), x.Columns)
+		return exthost.OpenFunction(f, env.ExtensionSession, ext.RowOf(env.Format(), values, 0), x.Columns)
 	}
-	snapshot, err := s.Catalog()
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	store := Store(s, snapshot, x.Function, interrupt)
+	store := Store(env, snapshot, x.Function, interrupt)
 	patterns, err := texts(values[0])
 	if err != nil {
 		return nil, err
 	}
-	r := format.Request{Options: format.Options{}, Values: s.Format(), Found: x.Found, Interrupt: interrupt, Exact: true}
+	r := format.Request{Options: format.Options{}, Values: env.Format(), Found: x.Found, Interrupt: interrupt, Exact: true}
 	for _, c := range x.Columns {
 		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})
 	}
@@ -167,21 +158,21 @@ func Open(s Session, interrupt func() error, x *expr.FileRows, values []*vector.
 		if v.Null(0) {
 			return nil, pgerr.Newf(pgerr.NullValueNotAllowed, "option \"%s\" must not be null", name)
 		}
-		value, err := pgformat.Text(nil, s.Format(), v, 0)
+		value, err := pgformat.Text(nil, env.Format(), v, 0)
 		if err != nil {
 			return nil, err
 		}
 		switch name {
 		case "columns":
 			if r.Found = false; r.Columns == nil {
-				r.Columns, err = typed(s, snapshot, name, value)
+				r.Columns, err = typed(env, snapshot, name, value)
 				for i, name := range format.UniqueNames(format.Names(r.Columns)) {
 					r.Columns[i].Name = name
 				}
 			}
 		case "types", "hive_types":
 			var list []format.Column
-			list, err = typed(s, snapshot, name, value)
+			list, err = typed(env, snapshot, name, value)
 			r.Types = append(r.Types, list...)
 		default:
 			r.Options[name] = string(value)
@@ -194,19 +185,19 @@ func Open(s Session, interrupt func() error, x *expr.FileRows, values []*vector.
 }
 
 // Store returns the files and URLs that the current role may use. It does not refer to the session. reader is for the error.
-func Store(s Session, snapshot catalog.Snapshot, reader string, interrupt func() error) ingest.Store {
-	if readonly.On(s.Env()) {
+func Store(env *Env, snapshot catalog.Snapshot, reader string, interrupt func() error) ingest.Store {
+	if readonly.On(&env.Eval) {
 		return refusedStore{}
 	}
-	role, host := s.User().OID, s.Host()
-	spooler := transfer.Spooler(&spill.Space{Files: &spill.Files{Directory: s.TempFiles(), Limit: knob.TempFileLimit.In(s) << 10}})
-	disk := ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt, Spooler: spooler}
+	role, host := env.User.OID, env.Host
+	spooler := transfer.Spooler(&spill.Space{Files: &spill.Files{Directory: env.TempFiles, Limit: knob.TempFileLimit.In(env) << 10}})
+	disk := ingest.Disk{Dir: knob.DataDirectory.In(env), Interrupt: interrupt, Spooler: spooler}
 	mayRead := privilege.Inherits(snapshot, role, serverfile.ReadRole)
 	return &remote.Store{Spooler: spooler, Interrupt: interrupt,
 		HTTP: func() (*http.Client, error) { return host.HTTPClient(role) },
 		S3:   func(url string) (*s3.Endpoint, error) { return filestore.FindEndpoint(host, snapshot, role, url) },
 		Local: func() (ingest.Store, error) {
-			if s.ConcealsSecrets() {
+			if env.ConcealsSecrets() {
 				return nil, conceal.Refusal("the server's files")
 			} else if mayRead {
 				return disk, nil
@@ -249,7 +240,7 @@ func texts(v *vector.Vector) ([]string, error) {
 }
 
 // typed reads names of columns and their types: {"id": "bigint", "name": "text"}.
-func typed(s Session, snapshot catalog.Snapshot, option string, value []byte) ([]format.Column, error) {
+func typed(env *Env, snapshot catalog.Snapshot, option string, value []byte) ([]format.Column, error) {
 	wrong := func() error {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "option \"%s\" must be an object with the types of columns", option).
 			WithHint("Such as %s => '{\"id\": \"bigint\", \"name\": \"text\"}'.", option)
@@ -272,7 +263,7 @@ func typed(s Session, snapshot catalog.Snapshot, option string, value []byte) ([
 		if err != nil {
 			return nil, err
 		}
-		t, mod, err := s.Binder(as, snapshot).TypeName(n)
+		t, mod, err := env.Binder(as, snapshot).TypeName(n)
 		if err != nil {
 			return nil, err
 		}

@@ -15,7 +15,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/store"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
@@ -25,33 +24,23 @@ import (
 	"datapunk/server/replication"
 	"datapunk/server/sqlerror"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Context() context.Context
-	Database() *desc.Database
-	Superuser() bool
-	Setting(name string) string
-	Notice(e *pgerr.Error)
-	DB() kv.DB
-	Txn() kv.Txn
-	Terminate(why error)
-	Catalogs() *store.Store
-	Member() *member.Member
-	NodeContext() context.Context
-	// Queried reports whether the transaction has run a query.
-	Queried() bool
-	Follows() bool
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	// Member returns nil unless the node is in a cluster.
+	Member  func() *member.Member
+	Follows func() bool
 	// FollowsLeader reports whether the node follows a cluster's leader rather than an archive.
-	FollowsLeader() bool
-	IsMember() bool
-	// IsFragment reports whether the session runs a query fragment for another node.
-	IsFragment() bool
+	FollowsLeader func() bool
+	// IsFragment is true if the session runs a query fragment for another node.
+	IsFragment bool
 	// CatalogChanged returns the last redone commit that changed the catalog.
-	CatalogChanged() uint64
+	CatalogChanged func() uint64
 	// ArchiveStandby returns nil unless the node replays an archive.
-	ArchiveStandby() replication.Standby
+	ArchiveStandby func() replication.Standby
 }
 
 // State is the moment that a transaction on a follower reads.
@@ -82,26 +71,26 @@ func (b *State) End() {
 
 // Advance is the catalog of the statement's moment, which it chooses if that is due. It is nil once the
 // transaction reads as on a leader.
-func (b *State) Advance(s Session) (catalog.Snapshot, error) {
-	o := s.Txn().Options()
-	if b.Catalog != nil && s.Queried() && o.Isolation != kv.ReadCommitted {
-		return b.withCurrentRights(s)
+func (b *State) Advance(env *Env) (catalog.Snapshot, error) {
+	o := env.Txn.Options()
+	if b.Catalog != nil && env.Queried && o.Isolation != kv.ReadCommitted {
+		return b.withCurrentRights(env)
 	}
 	if o.Isolation == kv.Serializable && b.Probed { // it reads no rows
 		o.Isolation = kv.RepeatableRead
 	} else if o.Isolation == kv.Serializable {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot use serializable mode in a hot standby").WithHint("You can use REPEATABLE READ instead.")
 	}
-	view, now, partial, err := b.freshView(s)
+	view, now, partial, err := b.freshView(env)
 	if err != nil {
 		return nil, err
 	}
-	if o.Snapshot = view.Snapshot(); !s.Follows() { // asked last: a leader changes the catalog without telling
+	if o.Snapshot = view.Snapshot(); !env.Follows() { // asked last: a leader changes the catalog without telling
 		o.Snapshot = 0
 	}
-	s.Txn().SetOptions(o)
+	env.Txn.SetOptions(o)
 	switch b.Due = false; {
-	case s.Txn().Options().Snapshot != o.Snapshot: // it has its snapshot for good
+	case env.Txn.Options().Snapshot != o.Snapshot: // it has its snapshot for good
 		view.Close()
 	case o.Snapshot == 0:
 		b.End()
@@ -115,33 +104,33 @@ func (b *State) Advance(s Session) (catalog.Snapshot, error) {
 }
 
 // withCurrentRights returns the catalog of a transaction that keeps its snapshot, under the access rules that hold now.
-func (b *State) withCurrentRights(s Session) (catalog.Snapshot, error) {
-	if s.IsFragment() { // it has the catalog of the leader's statement
+func (b *State) withCurrentRights(env *Env) (catalog.Snapshot, error) {
+	if env.IsFragment { // it has the catalog of the leader's statement
 		return b.Catalog, nil
 	}
-	if ms := knob.MaxStaleness.In(s); ms >= 0 && s.FollowsLeader() {
-		s.Member().TryFresh(time.Duration(ms) * time.Millisecond) // a long dump has to outlive an election
+	if ms := knob.MaxStaleness.In(env); ms >= 0 && env.FollowsLeader() {
+		env.Member().TryFresh(time.Duration(ms) * time.Millisecond) // a long dump has to outlive an election
 	}
-	now, err := s.Catalogs().Latest(s.Database().OID)
+	now, err := env.Catalogs.Latest(env.Database.OID)
 	if err != nil {
-		s.Terminate(sqlerror.DatabaseDropped())
+		env.Terminate(sqlerror.DatabaseDropped())
 		return nil, sqlerror.DatabaseDropped()
 	}
 	if version := now.Version(); version != b.Catalog.Version() && version != b.rights {
-		b.Catalog, b.rights = s.Catalogs().WithRights(b.Catalog, now), version
+		b.Catalog, b.rights = env.Catalogs.WithRights(b.Catalog, now), version
 	}
 	b.Due = false
 	return b.Catalog, nil
 }
 
 // freshView gives a view that is fresh enough, and the catalog that belongs to it.
-func (b *State) freshView(s Session) (_ kv.View, _ catalog.Snapshot, partial bool, _ error) {
-	ctx := cmp.Or(s.Context(), s.NodeContext())
-	if ms := knob.MaxStaleness.In(s); ms >= 0 && s.FollowsLeader() && !b.Probed {
+func (b *State) freshView(env *Env) (_ kv.View, _ catalog.Snapshot, partial bool, _ error) {
+	ctx := cmp.Or(env.Context(), env.NodeContext)
+	if ms := knob.MaxStaleness.In(env); ms >= 0 && env.FollowsLeader() && !b.Probed {
 		if b.CatchUp {
 			ms = 0
 		}
-		if err := s.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
+		if err := env.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
 			return nil, nil, false, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "this node cannot make sure that it is within %s of the leader", stalenessSetting).
 				WithDetail("It has no leader, or is far behind.").WithHint("SET %s = -1 reads what it has. datapunk.quorum_status tells more.", stalenessSetting)
 		} else if err != nil {
@@ -150,23 +139,23 @@ func (b *State) freshView(s Session) (_ kv.View, _ catalog.Snapshot, partial boo
 		b.CatchUp = false
 	}
 	if b.aside == nil {
-		b.aside = catalog.Confine(s.DB().NewSession(), s.Database())
+		b.aside = catalog.Confine(env.DB.NewSession(), env.Database)
 	}
 	if b.reader == nil {
 		b.reader = b.aside.Begin(kv.TxnOptions{ReadOnly: true})
 	}
 	for {
-		view, partial, err := b.viewBetweenCuts(ctx, s)
+		view, partial, err := b.viewBetweenCuts(ctx, env)
 		if err != nil {
 			return nil, nil, false, err
 		}
 		// A commit publishes its catalog before a view can have it, so the catalog is never behind.
-		now, err := s.Catalogs().Latest(s.Database().OID)
-		if err == nil && s.CatalogChanged() <= uint64(view.Snapshot()) {
+		now, err := env.Catalogs.Latest(env.Database.OID)
+		if err == nil && env.CatalogChanged() <= uint64(view.Snapshot()) {
 			return view, now, partial, nil
 		}
 		if view.Close(); pgerr.Is(err, pgerr.UndefinedDatabase) { // the leader knows nothing of this session
-			s.Terminate(sqlerror.DatabaseDropped())
+			env.Terminate(sqlerror.DatabaseDropped())
 			return nil, nil, false, sqlerror.DatabaseDropped()
 		} else if err != nil {
 			return nil, nil, false, err
@@ -177,10 +166,10 @@ func (b *State) freshView(s Session) (_ kv.View, _ catalog.Snapshot, partial boo
 
 // viewBetweenCuts returns a new view. On a standby it waits for the rest of a cut that is applied in parts. If replay has stopped
 // there it returns a partial view, since the standby could otherwise be neither examined nor promoted.
-func (b *State) viewBetweenCuts(ctx context.Context, s Session) (_ kv.View, partial bool, _ error) {
+func (b *State) viewBetweenCuts(ctx context.Context, env *Env) (_ kv.View, partial bool, _ error) {
 	const longestPause = 100 * time.Millisecond
 	for pause := time.Millisecond; ; pause = min(2*pause, longestPause) {
-		archive := s.ArchiveStandby()
+		archive := env.ArchiveStandby()
 		view, err := b.reader.View(ctx)
 		if err != nil || archive == nil {
 			return view, false, err

@@ -12,7 +12,6 @@ import (
 )
 
 type (
-	stoppedSession struct{ Session }
 	stoppedStandby struct{ replication.Standby }
 	cutReader      struct {
 		kv.Txn
@@ -24,7 +23,6 @@ type (
 	}
 )
 
-func (stoppedSession) ArchiveStandby() replication.Standby          { return stoppedStandby{} }
 func (stoppedStandby) Stopped(context.Context) bool                 { return true }
 func (r cutReader) View(context.Context) (kv.View, error)           { return cutView{within: r.within}, nil }
 func (v cutView) Get(context.Context, []byte) ([]byte, bool, error) { return nil, v.within, nil }
@@ -34,7 +32,7 @@ func TestStopWithinCutRefusesTables(t *testing.T) {
 	for _, within := range []bool{false, true} {
 		b := &State{On: true, reader: cutReader{within: within}}
 		var err error
-		if _, b.partial, err = b.viewBetweenCuts(t.Context(), stoppedSession{}); err != nil {
+		if _, b.partial, err = b.viewBetweenCuts(t.Context(), &Env{ArchiveStandby: func() replication.Standby { return stoppedStandby{} }}); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.CheckWhole([]logical.Use{{Relation: desc.ClassRelation}}); err != nil {

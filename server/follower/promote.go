@@ -10,13 +10,13 @@ import (
 )
 
 // Promote is pg_promote.
-func Promote(ctx context.Context, s Session, wait bool, seconds int64) (bool, error) {
-	if !s.Superuser() {
+func Promote(ctx context.Context, env *Env, wait bool, seconds int64) (bool, error) {
+	if !env.Superuser() {
 		return false, pgerr.New(pgerr.InsufficientPrivilege, "permission denied for function pg_promote")
 	}
-	if !s.Follows() {
+	if !env.Follows() {
 		refusal := pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress")
-		if s.IsMember() {
+		if env.Member() != nil {
 			return false, refusal.WithDetail("This session runs on the leader.").WithHint("Connect to the node that is to lead, and make SELECT pg_promote() the first statement.")
 		}
 		return false, refusal.WithHint("Recovery control functions can only be executed during recovery.")
@@ -27,13 +27,13 @@ func Promote(ctx context.Context, s Session, wait bool, seconds int64) (bool, er
 	patient, cancel := context.WithTimeout(function.Pinned(ctx), time.Duration(seconds)*time.Second)
 	defer cancel()
 	var err error
-	if archive := s.ArchiveStandby(); archive != nil {
+	if archive := env.ArchiveStandby(); archive != nil {
 		err = archive.Promote(patient, wait)
 	} else {
-		err = s.Member().Promote(patient, wait)
+		err = env.Member().Promote(patient, wait)
 	}
 	if patient.Err() != nil && ctx.Err() == nil {
-		s.Notice(&pgerr.Error{Severity: "WARNING", Message: "server did not promote within " + strconv.FormatInt(seconds, 10) + " seconds"})
+		env.Notice(&pgerr.Error{Severity: "WARNING", Message: "server did not promote within " + strconv.FormatInt(seconds, 10) + " seconds"})
 		return false, nil
 	}
 	return err == nil, err

@@ -24,7 +24,7 @@ func (g *Values) AlterSystem(n *pg.VariableSetStmt) error {
 	}
 	switch n.Kind {
 	case pg.VariableSetKind_VAR_RESET_ALL:
-		return g.node.alter("", nil, origin{g.s.User().Name, command})
+		return g.node.alter("", nil, origin{g.env.User.Name, command})
 	case pg.VariableSetKind_VAR_SET_VALUE:
 		return g.alterSystem(n.Name, new(ddlbind.SettingValue(n)), command)
 	}
@@ -33,13 +33,13 @@ func (g *Values) AlterSystem(n *pg.VariableSetStmt) error {
 
 // mayAlterSystem checks that the session may change a setting in the file now. An empty name stands for all.
 func (g *Values) mayAlterSystem(command, name string) error {
-	if err := g.s.PreventInBlock(command); err != nil {
+	if err := g.env.PreventInBlock(command); err != nil {
 		return err
 	}
 	switch {
 	case !knob.AllowAlterSystem.In(g):
 		return pgerr.New(pgerr.FeatureNotSupported, "ALTER SYSTEM is not allowed in this environment")
-	case g.s.Superuser():
+	case g.env.Superuser():
 	case name == "":
 		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to perform ALTER SYSTEM RESET ALL")
 	case !g.granted(name, desc.AlterSystem):
@@ -72,7 +72,7 @@ func (g *Values) alterSystem(name string, value *string, source string) error {
 			return err
 		}
 		if level, _ := compat.Parse(*value); d.Name == LevelSetting {
-			if err := g.s.CheckLevel(level); err != nil {
+			if err := g.env.CheckLevel(level); err != nil {
 				return err
 			}
 		}
@@ -80,7 +80,7 @@ func (g *Values) alterSystem(name string, value *string, source string) error {
 			return pgerr.New(pgerr.InvalidParameterValue, "parameter value for ALTER SYSTEM must not contain a newline")
 		}
 	}
-	return g.node.alter(name, value, origin{g.s.User().Name, source})
+	return g.node.alter(name, value, origin{g.env.User.Name, source})
 }
 
 // notInFile are settings that no file may have.

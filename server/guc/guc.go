@@ -3,64 +3,50 @@
 package guc
 
 import (
+	"context"
 	"hash/maphash"
 	"iter"
 	"maps"
 	"slices"
 	"strings"
 
-	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 	"datapunk/server/client"
 	"datapunk/server/setting"
 	"datapunk/sql/conceal"
-	"datapunk/sql/introspect"
 	"datapunk/sql/readonly"
+	"datapunk/sql/stmtenv"
 	"datapunk/types/datetime"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	User() *desc.Role
-	Superuser() bool
-	Results() client.Results
-	Notice(e *pgerr.Error)
-	Inspect() introspect.Inspector
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	// PreventInBlock returns an error unless the statement is a transaction of its own.
-	PreventInBlock(command string) error
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Results func() client.Results
 	// ApplySetting is called after a setting has changed.
-	ApplySetting(d *setting.Setting)
+	ApplySetting func(d *setting.Setting)
 	// EffectiveValue returns a value, including those that the transaction or the node determines.
-	EffectiveValue(d *setting.Setting) string
+	EffectiveValue func(d *setting.Setting) string
 	// SetTxnMode sets transaction_isolation, transaction_read_only or transaction_deferrable.
-	SetTxnMode(name, value string) error
+	SetTxnMode func(name, value string) error
 	// CheckRoleFixed rejects a change of the role while code runs on behalf of another role.
-	CheckRoleFixed(name string) error
+	CheckRoleFixed func(name string) error
 	// CheckRole validates SET ROLE and SET SESSION AUTHORIZATION.
-	CheckRole(setting, name string) error
+	CheckRole func(setting, name string) error
 	// CheckLevel rejects a compatibility level that some node of the cluster lacks.
-	CheckLevel(compat.Level) error
+	CheckLevel func(compat.Level) error
 	// CheckAsOf validates and normalizes datapunk.as_of.
-	CheckAsOf(d *setting.Setting, value string) (string, error)
+	CheckAsOf func(d *setting.Setting, value string) (string, error)
 	// CheckCustom lets an extension refuse a value for a name that no setting has.
-	CheckCustom(name, value string) error
-	Installed(extension string) bool
-	// Loaded reports whether an extension's library is active without CREATE EXTENSION.
-	Loaded(extension string) bool
+	CheckCustom func(name, value string) error
+	// ImportSnapshot implements SET TRANSACTION SNAPSHOT.
+	ImportSnapshot func(ctx context.Context, name string) error
 }
 
 // Values are the settings of one session, keyed by lower-case name. They implement function.Settings.
 type Values struct {
-	s          Session // nil while the node's own configuration is validated
+	env        *Env // nil while the node's own configuration is validated
 	node       *Configuration
 	generation *generation    // of node, when it was last read
 	zone       *datetime.Zone // the default of TimeZone, or nil
@@ -87,8 +73,8 @@ type Values struct {
 }
 
 // Init starts a session's settings from the node's. SetInitial may follow, then Start.
-func (g *Values) Init(s Session, node *Configuration, zone *datetime.Zone, user string) {
-	g.s, g.node, g.zone = s, node, zone
+func (g *Values) Init(env *Env, node *Configuration, zone *datetime.Zone, user string) {
+	g.env, g.node, g.zone = env, node, zone
 	g.values, g.marked, g.sources = map[string]string{"session_authorization": user}, nil, map[string]string{}
 	if zone != nil {
 		g.mutable()["timezone"] = zone.Name()
@@ -200,13 +186,13 @@ func (g *Values) checkCustom(name string, value *string) error {
 	if value == nil || setting.Find(name) != nil {
 		return nil
 	}
-	return g.s.CheckCustom(strings.ToLower(name), *value)
+	return g.env.CheckCustom(strings.ToLower(name), *value)
 }
 
 // set changes a setting; local lasts until the transaction's end. start is for the
 // startup message, which may set what clients cannot change later.
 func (g *Values) set(name, value string, local, start bool) error {
-	if err := g.s.CheckRoleFixed(name); err != nil {
+	if err := g.env.CheckRoleFixed(name); err != nil {
 		return err
 	}
 	if d := setting.Find(name); d != nil && !(start && (choosesLeader(d, value) || d.Name == readonly.Setting || d.Name == conceal.Setting)) {
@@ -238,11 +224,11 @@ func (g *Values) assign(name, value string, local, start bool) error {
 		return err
 	}
 	if g.implicit && strings.HasPrefix(d.Name, "transaction_") { // it is for the statements that follow
-		g.s.Begin()
+		g.env.Begin()
 	}
 	switch d.Name {
 	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
-		return g.s.SetTxnMode(d.Name, normal)
+		return g.env.SetTxnMode(d.Name, normal)
 	case "session_authorization":
 		g.leaveRole(local)
 	}
@@ -261,9 +247,9 @@ func (g *Values) assign(name, value string, local, start bool) error {
 	if old == normal {
 		return nil
 	}
-	g.s.ApplySetting(d)
-	if g.reports(d) && g.s.Results() != nil && !start {
-		g.s.Results().Parameter(d.Name, g.show(d))
+	g.env.ApplySetting(d)
+	if g.reports(d) && g.env.Results() != nil && !start {
+		g.env.Results().Parameter(d.Name, g.show(d))
 	}
 	return nil
 }
@@ -302,7 +288,7 @@ func (g *Values) Reset(name string) error { return g.SetDefault(name, false) }
 
 // SetDefault runs SET or SET LOCAL with the value DEFAULT.
 func (g *Values) SetDefault(name string, local bool) error {
-	if err := g.s.CheckRoleFixed(name); err != nil {
+	if err := g.env.CheckRoleFixed(name); err != nil {
 		return err
 	}
 	d := setting.Find(name)
@@ -340,9 +326,9 @@ func (g *Values) resetToInitial(d *setting.Setting, key string, local bool) {
 	}
 	g.changed(key)
 	if d != nil {
-		g.s.ApplySetting(d)
-		if g.reports(d) && g.s.Results() != nil {
-			g.s.Results().Parameter(d.Name, g.show(d))
+		g.env.ApplySetting(d)
+		if g.reports(d) && g.env.Results() != nil {
+			g.env.Results().Parameter(d.Name, g.show(d))
 		}
 	}
 }
@@ -353,7 +339,7 @@ func (g *Values) ResetAll(user bool) error {
 		if name == "is_superuser" || !user && (name == "session_authorization" || name == "role") {
 			continue
 		}
-		if err := g.s.CheckRoleFixed(name); err != nil {
+		if err := g.env.CheckRoleFixed(name); err != nil {
 			return err
 		}
 		g.resetToInitial(setting.Find(name), name, false)

@@ -5,26 +5,16 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
 	"datapunk/server/setting"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
-
-func (fake) ApplySetting(*setting.Setting) {}
-func (fake) CheckRoleFixed(string) error   { return nil }
 
 func TestValuesFollowTransaction(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
+	s := envtest.New(t)
 	setting.Define(nil, nil)
 	var g Values
-	g.Init(s, nil, nil, "postgres")
+	g.Init(&Env{Env: s.Env, ApplySetting: func(*setting.Setting) {}, CheckRoleFixed: func(string) error { return nil }}, nil, nil, "postgres")
 	s.Must(g.SetInitial("work_mem", "100", "user"))
 	g.Start()
 	s.Must(g.Set("work_mem", "200", false))
@@ -40,7 +30,7 @@ func TestValuesFollowTransaction(t *testing.T) {
 	s.Equal("100", g.Setting("work_mem"))
 	g.EndTxn() // a rollback
 	s.Equal("200", g.Setting("work_mem"))
-	s.Role = sessiontest.Guest
+	s.User = envtest.Guest
 	s.Fails(g.Set("log_statement", "all", false), pgerr.InsufficientPrivilege)
 	s.Fails(g.SetInitial("log_statement", "all", FromClient), pgerr.InsufficientPrivilege)
 }

@@ -13,7 +13,7 @@ func (g *Values) configure() {
 	for key, value := range g.generation.values {
 		g.mutable()[key] = value
 		if d := setting.Find(key); d != nil {
-			g.s.ApplySetting(d)
+			g.env.ApplySetting(d)
 		}
 	}
 }

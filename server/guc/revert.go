@@ -31,7 +31,7 @@ func (g *Values) Revert(id int64) (string, error) {
 		err = g.node.reloadSetting(name)
 	}
 	if err == nil && g.node.current().pendingRestart[name] {
-		g.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: fmt.Sprintf("parameter \"%s\" changes at the next restart", name)})
+		g.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: fmt.Sprintf("parameter \"%s\" changes at the next restart", name)})
 	}
 	return name, err
 }

@@ -18,12 +18,12 @@ import (
 )
 
 // show returns a setting's value as SHOW prints it.
-func (g *Values) show(d *setting.Setting) string { return d.Show(g.s.EffectiveValue(d)) }
+func (g *Values) show(d *setting.Setting) string { return d.Show(g.env.EffectiveValue(d)) }
 
 // readsSettings reports whether the user has pg_read_all_settings.
 func (g *Values) readsSettings() bool {
-	snapshot, err := g.s.Catalog()
-	return err == nil && privilege.Inherits(snapshot, g.s.User().OID, system.ReadAllSettings)
+	snapshot, err := g.env.Catalog()
+	return err == nil && privilege.Inherits(snapshot, g.env.User.OID, system.ReadAllSettings)
 }
 
 // mayShow checks that the user may see a setting.
@@ -73,7 +73,7 @@ func (g *Values) Reported() [][2]string {
 // Show runs SHOW.
 func (g *Values) Show(name string) error {
 	one := func(cols []client.Column, rows [][]string) error {
-		if err := g.s.Results().Columns(cols); err != nil {
+		if err := g.env.Results().Columns(cols); err != nil {
 			return err
 		}
 		b := &vector.Batch{N: len(rows)}
@@ -84,7 +84,7 @@ func (g *Values) Show(name string) error {
 			}
 			b.Cols = append(b.Cols, v)
 		}
-		return g.s.Results().Batch(b)
+		return g.env.Results().Batch(b)
 	}
 	if strings.EqualFold(name, "all") {
 		var rows [][]string
@@ -93,8 +93,8 @@ func (g *Values) Show(name string) error {
 			if !all[i].Listed(Level(g)) {
 				continue
 			}
-			if about := setting.Describe(all[i].Name); about.Category != "" && (g.s.Superuser() || !setting.Private(all[i].Name)) &&
-				g.checkConcealed(all[i].Name) == nil && (all[i].Extension == "" || g.s.Installed(all[i].Extension)) {
+			if about := setting.Describe(all[i].Name); about.Category != "" && (g.env.Superuser() || !setting.Private(all[i].Name)) &&
+				g.checkConcealed(all[i].Name) == nil && (all[i].Extension == "" || g.env.Installed(all[i].Extension)) {
 				rows = append(rows, []string{all[i].Name, g.show(&all[i]), about.Short})
 			}
 		}
@@ -138,10 +138,10 @@ func (g *Values) Rows() [][]any {
 		if about.Category == "" || !everything && setting.Private(d.Name) || g.checkConcealed(d.Name) != nil { // PostgreSQL shows it to SHOW alone
 			continue
 		}
-		if !d.Listed(Level(g)) || d.Extension != "" && !g.s.Installed(d.Extension) && !g.s.Loaded(d.Extension) {
+		if !d.Listed(Level(g)) || d.Extension != "" && !g.env.Installed(d.Extension) && !g.env.Loaded(d.Extension) {
 			continue
 		}
-		value := g.s.EffectiveValue(d)
+		value := g.env.EffectiveValue(d)
 		row := []any{d.Name, value, nil, about.Category, about.Short, nil, string(d.Context), kinds[d.Kind], g.source(d, value), nil, nil, nil, d.Default, g.resetValue(d), nil, nil, false}
 		if d.Unit != "" {
 			row[2] = d.Unit

@@ -13,7 +13,7 @@ import (
 )
 
 // undoable reports whether a change of a setting belongs to a transaction.
-func (g *Values) undoable() bool { return g.s.Txn() != nil || g.implicit }
+func (g *Values) undoable() bool { return g.env.Txn != nil || g.implicit }
 
 // setExplicit records whether a setting has a value of the session's own, which a reload leaves alone.
 func (g *Values) setExplicit(key string, own bool) {
@@ -77,9 +77,9 @@ func (g *Values) restore(key string, old *string) {
 	}
 	g.changed(key)
 	if d := setting.Find(key); d != nil {
-		g.s.ApplySetting(d)
-		if g.reports(d) && g.s.Results() != nil {
-			g.s.Results().Parameter(d.Name, g.show(d))
+		g.env.ApplySetting(d)
+		if g.reports(d) && g.env.Results() != nil {
+			g.env.Results().Parameter(d.Name, g.show(d))
 		}
 	}
 }
@@ -250,7 +250,7 @@ func (g *Values) RollbackTo(m Mark) {
 }
 
 // BeginImplicit makes the following changes transactional even if no kv.Txn is open.
-func (g *Values) BeginImplicit() { g.implicit = g.s.Txn() == nil }
+func (g *Values) BeginImplicit() { g.implicit = g.env.Txn == nil }
 
 // Implicit reports whether BeginImplicit has started the transaction.
 func (g *Values) Implicit() bool { return g.implicit }

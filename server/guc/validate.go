@@ -17,6 +17,7 @@ import (
 	"datapunk/server/setting"
 	"datapunk/server/web/acmecert"
 	"datapunk/server/web/proxies"
+	"datapunk/sql/introspect"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -41,7 +42,7 @@ func (g *Values) settable(d *setting.Setting) error {
 
 // privileged checks that the user may set a superuser's setting.
 func (g *Values) privileged(d *setting.Setting) error {
-	if !g.s.Superuser() && !g.granted(d.Name, desc.SetParameter) {
+	if !g.env.Superuser() && !g.granted(d.Name, desc.SetParameter) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", d.Name)
 	}
 	return nil
@@ -49,14 +50,14 @@ func (g *Values) privileged(d *setting.Setting) error {
 
 // granted reports whether the user was granted a privilege on a setting.
 func (g *Values) granted(name string, what desc.Privilege) bool {
-	if g.s == nil {
+	if g.env == nil {
 		return false
 	}
-	snapshot, err := g.s.Catalog()
+	snapshot, err := g.env.Catalog()
 	if err != nil {
 		return false
 	}
-	held, _ := privilege.Parameter(snapshot, name).Held(snapshot, g.s.User().OID)
+	held, _ := privilege.Parameter(snapshot, name).Held(snapshot, g.env.User.OID)
 	return held&what != 0
 }
 
@@ -68,12 +69,12 @@ func InvalidValue(d *setting.Setting, value string) *pgerr.Error {
 // tableMethod rejects a setting that names no access method for tables.
 func (g *Values) tableMethod(d *setting.Setting, name string) error {
 	switch {
-	case g.s == nil || name == "heap":
+	case g.env == nil || name == "heap":
 		return nil
 	case access.Methods[name] != nil:
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "access method \"%s\" is not of type %s", name, "TABLE")
 	}
-	if snapshot, err := g.s.Catalog(); err != nil || snapshot.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) != nil {
+	if snapshot, err := g.env.Catalog(); err != nil || snapshot.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) != nil {
 		return err
 	}
 	return InvalidValue(d, name).WithDetail("Table access method \"%s\" does not exist.", name)
@@ -81,10 +82,10 @@ func (g *Values) tableMethod(d *setting.Setting, name string) error {
 
 // hasTablespace reports whether there is one of a name. Before the session has a database it may be.
 func (g *Values) hasTablespace(name string) bool {
-	if g.s == nil || system.Named(desc.ClassTablespace, name) != 0 {
+	if g.env == nil || system.Named(desc.ClassTablespace, name) != 0 {
 		return true
 	}
-	snapshot, err := g.s.Catalog()
+	snapshot, err := g.env.Catalog()
 	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassTablespace, Name: name}) != nil
 }
 
@@ -114,10 +115,10 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 		if value == "" {
 			return "", nil
 		}
-		if g.s == nil {
+		if g.env == nil {
 			return "", InvalidValue(d, value).WithDetail("Only a session can set it.")
 		}
-		return g.s.CheckAsOf(d, value)
+		return g.env.CheckAsOf(d, value)
 	case "datapunk.archive":
 		if value == "" {
 			return "", nil
@@ -150,7 +151,7 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 			}
 		}
 	case "role", "session_authorization":
-		return value, g.s.CheckRole(d.Name, value)
+		return value, g.env.CheckRole(d.Name, value)
 	case "DateStyle":
 		return dateStyle(knob.Datestyle.In(g), value)
 	case "client_encoding":
@@ -163,14 +164,14 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 		}
 		return set.Name, nil
 	case "default_text_search_config":
-		if g.s == nil { // whether there is one is a matter of the database
+		if g.env == nil { // whether there is one is a matter of the database
 			return value, nil
 		}
-		config, err := g.s.Inspect().RegIn("regconfig", value)
+		config, err := introspect.New(g.env.Env).RegIn("regconfig", value)
 		if err != nil {
 			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"default_text_search_config\": \"%s\"", value)
 		}
-		found, _, err := g.s.Inspect().Identify(desc.ClassTSConfig, config, 0)
+		found, _, err := introspect.New(g.env.Env).Identify(desc.ClassTSConfig, config, 0)
 		if err != nil || len(found.Names) < 2 {
 			return "", err
 		}
@@ -219,7 +220,7 @@ func (g *Values) CheckStored(name string, value *string) (string, error) {
 	case d != nil:
 	case !setting.Custom(name):
 		return "", setting.Unknown(name)
-	case !g.s.Superuser() && !g.granted(name, desc.SetParameter): // it may turn out to be one that matters
+	case !g.env.Superuser() && !g.granted(name, desc.SetParameter): // it may turn out to be one that matters
 		return "", pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", name)
 	default:
 		return name, g.checkCustom(name, value)
@@ -233,13 +234,13 @@ func (g *Values) CheckStored(name string, value *string) (string, error) {
 	if checkLocale(d, *value) != nil {
 		unknown := InvalidValue(d, *value).WithDetail("The locale is unknown, and acts as \"C\".")
 		unknown.Severity = "WARNING"
-		g.s.Notice(unknown)
+		g.env.Notice(unknown)
 	}
 	_, err := g.validate(d, *value)
 	if what := objectSettings[d.Name]; what != "" && *value != "" && (pgerr.Is(err, pgerr.InvalidParameterValue) || pgerr.Is(err, pgerr.UndefinedObject)) {
 		missing := pgerr.Newf(pgerr.UndefinedObject, "%s \"%s\" does not exist", what, *value)
 		missing.Severity, err = "NOTICE", nil
-		g.s.Notice(missing)
+		g.env.Notice(missing)
 	}
 	return d.Name, err
 }
@@ -304,7 +305,7 @@ func dateStyle(old, value string) (string, error) {
 
 // warnAboutRole sends a notice if a stored role setting would be rejected at login.
 func (g *Values) warnAboutRole(setting, name string) error {
-	err := g.s.CheckRole(setting, name)
+	err := g.env.CheckRole(setting, name)
 	if err == nil {
 		return nil
 	}
@@ -313,6 +314,6 @@ func (g *Values) warnAboutRole(setting, name string) error {
 	if e.Code != pgerr.InvalidParameterValue {
 		e.Code = pgerr.SuccessfulCompletion
 	}
-	g.s.Notice(e)
+	g.env.Notice(e)
 	return nil
 }

@@ -11,24 +11,21 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/server/guc"
 	"datapunk/server/message"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Setting(name string) string
-	Env() *function.Env
-	Notice(e *pgerr.Error)
-	Installed(extension string) bool
-	Loaded(extension string) bool
-	Settings() *guc.Values
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Settings *guc.Values
+
 	// ResetPlanner makes the planner read its settings again.
-	ResetPlanner()
+	ResetPlanner func()
 	// Steer records in a plan the current settings that its operators obey.
-	Steer(a *plan.Asked)
+	Steer func(a *plan.Asked)
 }
 
 // Extension is the name of the library and the extension.
@@ -41,14 +38,14 @@ type State struct {
 }
 
 // Find are the hints of a text, nil if it has none or none are heard. Those of the table come before those of its comment.
-func (h *State) Find(s Session, sql string, useTable bool) (*hint.List, error) {
+func (h *State) Find(env *Env, sql string, useTable bool) (*hint.List, error) {
 	comment, ok := hint.Comment(sql)
 	table := useTable && !h.looking
-	if !ok && !table || !knob.HintPlanEnableHint.In(s) || !s.Loaded(Extension) {
+	if !ok && !table || !knob.HintPlanEnableHint.In(env) || !env.Loaded(Extension) {
 		return nil, nil
 	}
 	if table {
-		if list, err := h.storedHints(s, sql); list != nil || err != nil {
+		if list, err := h.storedHints(env, sql); list != nil || err != nil {
 			return list, err
 		}
 	}
@@ -59,19 +56,19 @@ func (h *State) Find(s Session, sql string, useTable bool) (*hint.List, error) {
 }
 
 // storedHints looks a text up in the table of hints, as the user.
-func (h *State) storedHints(s Session, sql string) (list *hint.List, err error) {
-	if !s.Installed(Extension) {
+func (h *State) storedHints(env *Env, sql string) (list *hint.List, err error) {
+	if !env.Installed(Extension) {
 		e := pgerr.New(pgerr.UndefinedTable, "cannot use the hint table").WithHint("Run \"CREATE EXTENSION pg_hint_plan\" to create the hint table.")
 		e.Severity = "WARNING"
-		s.Notice(e)
+		env.Notice(e)
 		return nil, nil
 	}
 	h.looking = true
 	defer func() { h.looking = false }()
 	const query = `SELECT hints FROM hint_plan.hints WHERE norm_query_string IN ($1, $1 || ';') AND application_name IN ('', $2)
 		ORDER BY application_name DESC LIMIT 1`
-	params := []*vector.Vector{vector.Value(types.Text, parser.Pattern(sql)), vector.Value(types.Text, knob.ApplicationName.In(s))}
-	err = s.Env().Runner.Query(query, params, func(row []*vector.Vector, i int) error {
+	params := []*vector.Vector{vector.Value(types.Text, parser.Pattern(sql)), vector.Value(types.Text, knob.ApplicationName.In(env))}
+	err = env.Eval.Runner.Query(query, params, func(row []*vector.Vector, i int) error {
 		list = hint.Read(strings.Clone(row[0].String(i)))
 		return nil
 	})
@@ -79,20 +76,20 @@ func (h *State) storedHints(s Session, sql string) (list *hint.List, err error) 
 }
 
 // Report sends the errors in hints and, if asked, the report on their use.
-func Report(s Session, hints *hint.List) error {
+func Report(env *Env, hints *hint.List) error {
 	for _, e := range hints.Faults {
-		if err := message.Send(s.Notice, e, knob.HintPlanParseMessages.In(s)); err != nil {
+		if err := message.Send(env.Notice, e, knob.HintPlanParseMessages.In(env)); err != nil {
 			return err
 		}
 	}
-	if len(hints.Hints) > 0 && knob.HintPlanDebugPrint.In(s) != "off" {
-		return message.Send(s.Notice, pgerr.New(pgerr.SuccessfulCompletion, hints.Report()), knob.HintPlanMessageLevel.In(s))
+	if len(hints.Hints) > 0 && knob.HintPlanDebugPrint.In(env) != "off" {
+		return message.Send(env.Notice, pgerr.New(pgerr.SuccessfulCompletion, hints.Report()), knob.HintPlanMessageLevel.In(env))
 	}
 	return nil
 }
 
 // Plan makes a plan under the settings that hints ask for, and tells what became of the hints.
-func Plan(s Session, hints *hint.List, search func() (*plan.Plan, error)) (*plan.Plan, error) {
+func Plan(env *Env, hints *hint.List, search func() (*plan.Plan, error)) (*plan.Plan, error) {
 	if hints == nil {
 		return search()
 	}
@@ -100,20 +97,20 @@ func Plan(s Session, hints *hint.List, search func() (*plan.Plan, error)) (*plan
 		if h.Kind != hint.Set || !h.Valid() {
 			continue
 		}
-		end, err := s.Settings().OverrideForPlanner(h.Names[0], h.Value)
+		end, err := env.Settings.OverrideForPlanner(h.Names[0], h.Value)
 		if err != nil {
 			h.State, hints.Faults = hint.Wrong, append(hints.Faults, pgerr.Of(err))
 			continue
 		}
 		h.State = hint.Used
-		s.ResetPlanner()
-		defer s.ResetPlanner()
+		env.ResetPlanner()
+		defer env.ResetPlanner()
 		defer end()
 	}
 	p, err := search()
 	if err != nil {
 		return nil, err
 	}
-	s.Steer(p.Asked)
-	return p, Report(s, hints)
+	env.Steer(p.Asked)
+	return p, Report(env, hints)
 }

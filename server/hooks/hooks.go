@@ -1,13 +1,20 @@
 // Package hooks calls what extensions have attached to a session: hooks for statements and planning, libraries, and states.
 package hooks
 
-import "datapunk/ext"
+import (
+	"datapunk/ext"
+	"datapunk/sql/function"
+	"datapunk/sql/stmtenv"
+)
 
-// Session is what this package needs of a session.
-type Session interface {
-	Setting(name string) string
-	Loaded(extension string) bool
-	Host() ext.Host
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Host     ext.Host
+	Builtins *function.Registry
+
+	// AddLibrary records a LOAD.
+	AddLibrary func(name string)
 }
 
 // Set has the statement and planner hooks that a session's settings turn on.
@@ -24,21 +31,21 @@ type hook struct {
 }
 
 // Wanted returns the hooks for the current settings.
-func Wanted(s Session) (h Set) {
+func Wanted(env *Env) (h Set) {
 	for _, e := range ext.All() {
-		if e.NeedsLoad && !s.Loaded(e.Name) {
+		if e.NeedsLoad && !env.Loaded(e.Name) {
 			continue
 		}
-		if e.Planner != nil && s.Host() != nil && e.Planner.Wants(s.Setting) {
+		if e.Planner != nil && env.Host != nil && e.Planner.Wants(env.Setting) {
 			h.Planners = append(h.Planners, e.Planner)
 		}
-		if e.Audit != nil && s.Host() != nil && h.Auditor == nil {
-			h.Auditor = e.Audit(s.Setting)
+		if e.Audit != nil && env.Host != nil && h.Auditor == nil {
+			h.Auditor = e.Audit(env.Setting)
 		}
-		if e.Statements == nil || s.Host() == nil {
+		if e.Statements == nil || env.Host == nil {
 			continue
 		}
-		if kinds := e.Statements.Wants(s.Setting); kinds != 0 {
+		if kinds := e.Statements.Wants(env.Setting); kinds != 0 {
 			h.Kinds, h.list = h.Kinds|kinds, append(h.list, hook{kinds, e.Statements.Done})
 		}
 	}

@@ -9,17 +9,8 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/hinting"
 	ddlbind "datapunk/sql/bind/ddl"
-	"datapunk/sql/function"
 	"datapunk/types/format"
 )
-
-// Loader is what the functions of this file need of a session.
-type Loader interface {
-	Superuser() bool
-	Setting(name string) string
-	Builtins() *function.Registry
-	AddLibrary(name string)
-}
 
 func libraryName(file string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(file, "$libdir/"), ".so")
@@ -32,14 +23,14 @@ func Preloaded(s knob.Source, library string) bool {
 }
 
 // Load is LOAD, which does nothing for the libraries of extensions that are built in: there are no others.
-func Load(s Loader, file string) error {
+func Load(env *Env, file string) error {
 	name := libraryName(file)
-	_, known := s.Builtins().Symbol(file, "")
+	_, known := env.Builtins.Symbol(file, "")
 	switch {
-	case !s.Superuser() && !strings.HasPrefix(file, "$libdir/plugins/"):
+	case !env.Superuser() && !strings.HasPrefix(file, "$libdir/plugins/"):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "access to library \"%s\" is not allowed", file)
 	case name == hinting.Extension, ext.Find(name) != nil && ext.Find(name).NeedsLoad:
-		s.AddLibrary(name)
+		env.AddLibrary(name)
 		return nil
 	case known, name == "plpgsql":
 		return nil

@@ -57,7 +57,7 @@ func (m Maintainer) describe(s catalog.Snapshot, view *desc.Relation) (*desc.Dat
 }
 
 func (m Maintainer) describeWithRoutines(s catalog.Snapshot, view *desc.Relation) (d *desc.Dataflow, routines []types.OID, err error) {
-	err = m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
+	err = m.env.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
 		c, err := m.compile(s, view, env)
 		if err == nil {
 			d = &desc.Dataflow{View: view.OID, Feeds: c.Feeds, Fingerprint: c.Fingerprint(), Deferred: view.Maintenance() == desc.Deferred}
@@ -79,7 +79,7 @@ func (m Maintainer) Check(s catalog.Snapshot, view *desc.Relation) error {
 // excludeWriters locks the tables of a view (M3), and returns the definition that holds under those locks.
 func (m Maintainer) excludeWriters(view types.OID) (*desc.Dataflow, error) {
 	for locked := map[types.OID]bool{}; ; {
-		s, err := m.s.Catalog()
+		s, err := m.env.Catalog()
 		if err != nil {
 			return nil, err
 		} else if s.Relation(view) == nil {
@@ -96,9 +96,9 @@ func (m Maintainer) excludeWriters(view types.OID) (*desc.Dataflow, error) {
 					return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "materialized view \"%s\" has not been populated", r.Name)
 				} else if err := checkSource(r); err != nil {
 					return nil, err
-				} else if m.s.RelationInUse(r.OID) && (state == nil || tapsOf(s, state.Dataflow.Feeds, r) == nil) { // its writer would not capture
+				} else if m.env.RelationInUse(r.OID) && (state == nil || tapsOf(s, state.Dataflow.Feeds, r) == nil) { // its writer would not capture
 					return nil, pgerr.Newf(pgerr.ObjectInUse, "cannot create an incremental view on \"%s\" because it is being used by active queries in this session", r.Name)
-				} else if err := m.s.LockRelation(r.OID, kv.ShareMode); err != nil {
+				} else if err := m.env.LockRelation(r.OID, kv.ShareMode); err != nil {
 					return nil, err
 				}
 			}
@@ -138,7 +138,7 @@ func (m Maintainer) RefreshStatement(s catalog.Snapshot, view types.OID, empty, 
 }
 
 func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot, *dataflow.Circuit) error) (rows int64, err error) {
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return 0, err
 	}
@@ -148,25 +148,25 @@ func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot
 			return 0, err
 		} else if feedsOn(w.Snapshot(), d, view) {
 			return 0, cycleError()
-		} else if err := m.s.AuditRead(w.Snapshot(), needsOf(w.Snapshot(), d)); err != nil {
+		} else if err := m.env.AuditRead(w.Snapshot(), needsOf(w.Snapshot(), d)); err != nil {
 			return 0, err
 		}
 	}
-	x := m.s.DDL(m.s.Context(), w)
+	x := m.env.DDL(m.env.Context(), w)
 	indexes, err := x.Refresh(view, empty, false)
 	if err == nil {
 		err = x.SetDataflow(view, d, true)
 	}
 	if err == nil {
-		err = m.s.Txn().Note((&note.Truncation{Database: w.Snapshot().Database(), Tables: []types.OID{view}}).Note(), false)
+		err = m.env.Txn.Note((&note.Truncation{Database: w.Snapshot().Database(), Tables: []types.OID{view}}).Note(), false)
 	}
 	if err == nil && !empty {
 		rows, err = m.run(view, func(c *dataflow.Circuit) error { return fill(w.Snapshot(), c) })
 	}
-	if m.s.Txn().NextCommand(); err != nil {
+	if m.env.Txn.NextCommand(); err != nil {
 		return 0, err
 	}
-	return rows, m.s.DDL(m.s.Context(), w).BuildViewIndexes(view, indexes)
+	return rows, m.env.DDL(m.env.Context(), w).BuildViewIndexes(view, indexes)
 }
 
 // needsOf returns what a view reads of its tables.
@@ -226,7 +226,7 @@ func (m Maintainer) eachRow(s catalog.Snapshot, rel *desc.Relation, from tap, fn
 			byNumber[n-1] = decoded[k]
 		}
 		for i := 0; i < b.Len() && err == nil; i++ {
-			if err = t.Decode(m.s.Txn(), b.Value(i), numbers, decoded, i); err == nil {
+			if err = t.Decode(m.env.Txn, b.Value(i), numbers, decoded, i); err == nil {
 				row = from.encode(row[:0], byNumber, i)
 				err = fn(row)
 			}

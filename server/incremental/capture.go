@@ -89,7 +89,7 @@ type capture struct {
 
 // Capture returns what a writer of a table reports its changes to, or nil if no view needs them.
 func (m Maintainer) Capture(table *desc.Relation) (dml.Capture, error) {
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil || len(catalog.DataflowStates(snapshot)) == 0 {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func findAffected(s catalog.Snapshot, table *desc.Relation, found map[types.OID]
 
 func (c *capture) Lock() error {
 	for _, view := range c.affected {
-		if err := c.m.s.LockRelation(view, kv.RowExclusive); err != nil {
+		if err := c.m.env.LockRelation(view, kv.RowExclusive); err != nil {
 			return err
 		}
 	}
@@ -189,10 +189,10 @@ func (s *subscriber) deliver(m Maintainer) error {
 	if s.queues {
 		mode = kv.AccessShare
 	}
-	if err := m.s.LockRelation(view, mode); err != nil { // against DROP
+	if err := m.env.LockRelation(view, mode); err != nil { // against DROP
 		return err
 	}
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (s *subscriber) deliver(m Maintainer) error {
 	case len(changes) == 0:
 		return nil
 	case queues(snapshot, state):
-		return m.s.Txn().Put(m.queueKey(state), changes)
+		return m.env.Txn.Put(m.queueKey(state), changes)
 	default:
 		return m.postpone(state, changes)
 	}

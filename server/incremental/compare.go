@@ -24,7 +24,7 @@ func (m Maintainer) IfComparable(s catalog.Snapshot, view *desc.Relation, fn fun
 	}); lagging != nil {
 		return err
 	}
-	return m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
+	return m.env.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
 		if c, err := m.compile(s, view, env); err != nil || c.OrderDependent || c.Fingerprint() != state.Dataflow.Fingerprint {
 			return err
 		}

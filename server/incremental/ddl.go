@@ -41,7 +41,7 @@ func (m Maintainer) deliverTable(s catalog.Snapshot, state, table *desc.Relation
 
 // AfterDDL adapts the views to a statement that has changed some descriptors.
 func (m Maintainer) AfterDDL(statement *pg.Node, before, after catalog.Snapshot, changed []desc.ID) error {
-	if len(catalog.DataflowStates(after)) > 0 && m.s.Local().installing {
+	if len(catalog.DataflowStates(after)) > 0 && m.env.Local().installing {
 		return nil
 	} else if err := m.followNames(before, after, changed); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (m Maintainer) AfterDDL(statement *pg.Node, before, after catalog.Snapshot,
 			}
 		}
 	}
-	m.s.Txn().NextCommand()
+	m.env.Txn.NextCommand()
 	return nil
 }
 
@@ -151,11 +151,11 @@ func (m Maintainer) followParameters(s catalog.Snapshot, r *desc.Relation) error
 		d = new(*state.Dataflow)
 		d.Deferred = !d.Deferred
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	return m.s.DDL(m.s.Context(), w).SetDataflow(r.OID, d, false)
+	return m.env.DDL(m.env.Context(), w).SetDataflow(r.OID, d, false)
 }
 
 // convertsFeed reports whether ALTER TABLE has computed new values for a column that a view reads. No writer captures those.
@@ -219,7 +219,7 @@ func sameResults(a, b desc.Function) bool {
 // dropped partitions. An error of its query makes it stale, and does not prevent a new policy or mask. It also rebuilds one that
 // earlier DDL has made stale.
 func (m Maintainer) followDefinition(oid types.OID, converted bool, before catalog.Snapshot, changed []desc.ID) error {
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil || catalog.DataflowState(s, oid) == nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (m Maintainer) followDefinition(oid types.OID, converted bool, before catal
 	if err != nil {
 		return m.Invalidate(oid, err)
 	}
-	header, err := m.s.Txn().Latest(m.s.Context(), headerKey(state))
+	header, err := m.env.Txn.Latest(m.env.Context(), headerKey(state))
 	old := before.Relation(state.OID)
 	redefined := d.Fingerprint != state.Dataflow.Fingerprint || converted ||
 		old != nil && old.Storage == state.Storage && changesCallee(before, s, changed, view, routines)
@@ -240,7 +240,7 @@ func (m Maintainer) followDefinition(oid types.OID, converted bool, before catal
 	case feedsOn(s, d, oid):
 		return cycleError()
 	}
-	err = m.s.InSubtransaction(func() error {
+	err = m.env.InSubtransaction(func() error {
 		_, err := m.Refresh(oid, false)
 		return err
 	})

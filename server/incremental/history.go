@@ -33,7 +33,7 @@ func keeperOf(s catalog.Snapshot, table *desc.Relation) (*desc.Relation, tap) {
 
 // checkDeletion refuses to delete rows that a view of keeperOf counts.
 func (m Maintainer) checkDeletion(view *desc.Relation) error {
-	if m.s.ExtensionSession().Setting(followDeletions) == "on" {
+	if m.env.ExtensionSession.Setting(followDeletions) == "on" {
 		return nil
 	}
 	return pgerr.Unsupported("keeping deleted rows in continuous aggregate \"%s\"", view.Name).

@@ -32,32 +32,27 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
-	"datapunk/types/datetime"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	Now() datetime.Timestamp
-	Notice(*pgerr.Error)
-	Txn() kv.Txn
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	Inspect() introspect.Inspector
-	LockRelation(oid types.OID, mode kv.Mode) error
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	ExtensionSession ext.Session
+
+	DDL func(ctx context.Context, w catalog.Writer) *ddl.Executor
 	// RelationInUse reports whether a running statement of the session uses a relation.
-	RelationInUse(oid types.OID) bool
+	RelationInUse func(oid types.OID) bool
 	// InSubtransaction rolls the work of fn back if it fails.
-	InSubtransaction(fn func() error) error
-	ViewOwner(snapshot catalog.Snapshot, owner types.OID) AsOwner
-	Local() *Local
+	InSubtransaction func(fn func() error) error
+	ViewOwner        func(snapshot catalog.Snapshot, owner types.OID) AsOwner
+	Local            func() *Local
 	// AuditRead reports that the current statement reads tables without a query.
-	AuditRead(snapshot catalog.Snapshot, needs []*logical.Need) error
-	ExtensionSession() ext.Session
-	PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error)
+	AuditRead    func(snapshot catalog.Snapshot, needs []*logical.Need) error
+	PlanFragment func(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error)
+
+	previews bool // this is the environment of a preview
 }
 
 // AsOwner runs fn in a security-restricted operation, and gives it an environment for operators, which is the same in each
@@ -78,22 +73,22 @@ func FixedSettings(current func(name string) string) (list []string) {
 
 // Maintainer maintains views in the current transaction of a session.
 type Maintainer struct {
-	s      Session
+	env    *Env
 	locked bool // it only applies pending changes, and has the locks of their views or needs none
 	final  bool // the transaction's snapshot will not see the writes
 	latest bool // it delivers the latest rows of a table, whatever the snapshot has
 }
 
 // New returns the Maintainer of a session.
-func New(s Session) Maintainer { return Maintainer{s: s} }
+func New(env *Env) Maintainer { return Maintainer{env: env} }
 
 // bind binds a view's query for its owner, who must be the current role.
 func (m Maintainer) bind(snapshot catalog.Snapshot, view *desc.Relation) (*bind.Binder, *logical.Query, error) {
-	b := m.s.Binder("", snapshot)
+	b := m.env.Binder("", snapshot)
 	b.Unsecured, b.Unforced = false, false
 	query, err := b.MaintainedQuery(view)
 	if err == nil {
-		err = m.s.Inspect().CheckPrivileges(snapshot, query.Needs)
+		err = introspect.New(m.env.Env).CheckPrivileges(snapshot, query.Needs)
 	}
 	return b, query, err
 }
@@ -105,7 +100,7 @@ func (m Maintainer) compile(snapshot catalog.Snapshot, view *desc.Relation, env 
 	}
 	c, err := dataflow.Compile(dataflow.Env{Eval: env.Env, Txn: env.Txn, Space: env.Space, NewColumn: b.NewColumn, Immutable: b.TableScope(0, "", nil).Immutable,
 		SearchDefinition: func(oid types.OID) string { return searchDefinition(snapshot, oid) },
-		Plan:             func(q *logical.Query) (dataflow.Runner, error) { return m.s.PlanFragment(snapshot, q) }}, query)
+		Plan:             func(q *logical.Query) (dataflow.Runner, error) { return m.env.PlanFragment(snapshot, q) }}, query)
 	for i := 0; i < len(c.Feeds) && err == nil; i++ {
 		err = checkFeed(snapshot, view, snapshot.Relation(c.Feeds[i].Table))
 	}
@@ -134,14 +129,14 @@ func (m Maintainer) run(viewOID types.OID, feed func(*dataflow.Circuit) error) (
 	if state == nil || err != nil {
 		return 0, err
 	}
-	header, err := m.s.Txn().Latest(m.s.Context(), headerKey(state))
+	header, err := m.env.Txn.Latest(m.env.Context(), headerKey(state))
 	if err != nil || staleReason(header.Value) != "" {
 		return 0, err
 	}
-	view, l := snapshot.Relation(viewOID), m.s.Local()
+	view, l := snapshot.Relation(viewOID), m.env.Local()
 	k := l.circuits.take(snapshot, viewOID)
 	if k == nil {
-		k = &compiled{asOwner: m.s.ViewOwner(snapshot, view.Owner)}
+		k = &compiled{asOwner: m.env.ViewOwner(snapshot, view.Owner)}
 	}
 	l.running++
 	defer func() { l.running-- }()
@@ -198,12 +193,12 @@ func concurrentMaintenance(view *desc.Relation) error {
 // lock locks a view for maintenance (M2), and returns its state relation, which may be nil.
 func (m Maintainer) lock(view types.OID) (catalog.Snapshot, *desc.Relation, error) {
 	if !m.locked {
-		if err := m.s.LockRelation(view, kv.RowExclusive); err != nil {
+		if err := m.env.LockRelation(view, kv.RowExclusive); err != nil {
 			return nil, nil, err
 		}
 	}
 	for locked := types.OID(0); ; {
-		snapshot, err := m.s.Catalog()
+		snapshot, err := m.env.Catalog()
 		if err != nil {
 			return nil, nil, err
 		}
@@ -212,7 +207,7 @@ func (m Maintainer) lock(view types.OID) (catalog.Snapshot, *desc.Relation, erro
 			return snapshot, state, nil
 		}
 		locked = state.OID
-		if err := m.s.LockRelation(locked, kv.ExclusiveMode); err != nil {
+		if err := m.env.LockRelation(locked, kv.ExclusiveMode); err != nil {
 			return nil, nil, err
 		}
 	}

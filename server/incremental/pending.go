@@ -71,7 +71,7 @@ func (l *Local) EndTxn() {
 
 // newDelta returns the list of pending changes with one more chunk.
 func (m Maintainer) newDelta(state *desc.Relation, changes chunk) *delta {
-	l := m.s.Local()
+	l := m.env.Local()
 	d := &delta{previous: l.pending, view: state.Dataflow.View, storage: state.Storage, changes: changes, bytes: len(changes), latest: m.latest}
 	if d.previous != nil {
 		d.bytes, d.views, d.latest = d.bytes+d.previous.bytes, d.previous.views, d.latest || d.previous.latest
@@ -84,10 +84,10 @@ func (m Maintainer) newDelta(state *desc.Relation, changes chunk) *delta {
 
 // postpone adds changes to the pending ones.
 func (m Maintainer) postpone(state *desc.Relation, changes chunk) error {
-	l, d := m.s.Local(), m.newDelta(state, changes)
-	if d.bytes > threshold.MaxPendingViewBytes && !m.previews() {
+	l, d := m.env.Local(), m.newDelta(state, changes)
+	if d.bytes > threshold.MaxPendingViewBytes && !m.env.previews {
 		d.key, d.changes = m.queueKey(state), nil
-		if err := m.s.Txn().Put(d.key, changes); err != nil {
+		if err := m.env.Txn.Put(d.key, changes); err != nil {
 			return err
 		}
 	}
@@ -117,11 +117,11 @@ func (m Maintainer) Commit() error {
 
 // Apply applies the pending changes. Other writers of these views then wait at their commit until the transaction ends.
 func (m Maintainer) Apply() error {
-	l := m.s.Local()
+	l := m.env.Local()
 	if l.publish(); l.pending == nil {
 		return nil
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -131,17 +131,17 @@ func (m Maintainer) Apply() error {
 		}
 	}
 	m.locked = true
-	defer m.s.Txn().NextCommand()
+	defer m.env.Txn.NextCommand()
 	return m.applyAfter(s, nil)
 }
 
 // ApplyFor is Apply if the pending changes concern a view.
 func (m Maintainer) ApplyFor(view types.OID) error {
-	pending := m.s.Local().pending
+	pending := m.env.Local().pending
 	if pending == nil {
 		return nil
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (m Maintainer) BeforeDDL(u logical.Utility) error {
 // applyAfter runs the circuits over the pending changes that are later than applied, and over those that this causes in further
 // views. Each view runs after all that it reads.
 func (m Maintainer) applyAfter(s catalog.Snapshot, applied *delta) error {
-	l := m.s.Local()
+	l := m.env.Local()
 	var waiting []*delta
 	for ; ; applied = nil {
 		known := len(waiting)
@@ -207,7 +207,7 @@ func (m Maintainer) applyTo(s catalog.Snapshot, view types.OID, deltas []*delta)
 		for _, d := range deltas {
 			changes := d.changes
 			if d.key != nil {
-				stored, err := m.s.Txn().Latest(m.s.Context(), d.key)
+				stored, err := m.env.Txn.Latest(m.env.Context(), d.key)
 				if changes = stored.Value; err != nil {
 					return err
 				}
@@ -220,7 +220,7 @@ func (m Maintainer) applyTo(s catalog.Snapshot, view types.OID, deltas []*delta)
 	})
 	for _, d := range deltas {
 		if d.key != nil && err == nil {
-			err = m.s.Txn().Delete(d.key, nil)
+			err = m.env.Txn.Delete(d.key, nil)
 		}
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/incremental/overlay"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
@@ -41,9 +42,11 @@ func (l *Local) Attach(view kv.View) kv.View {
 }
 
 // preview runs circuits over a snapshot without locks, and keeps their writes in an overlay. So a transaction sees its own changes
-// in a view, and delays nobody. It is the Session of the Maintainer that does so.
+// in a view, and delays nobody.
 type preview struct {
-	Session
+	// env is the environment of the Maintainer that does so, and base its statement environment. See redirect.
+	env   Env
+	base  stmtenv.Env
 	local Local
 	txn   overlay.Txn
 	// latest and previous are the last results, the second for a statement that is rolled back. They hold under a version of the
@@ -62,16 +65,24 @@ type checkpoint struct {
 }
 
 func (p *preview) reset() {
-	*p = preview{Session: p.Session, local: Local{circuits: p.local.circuits}}
+	*p = preview{env: p.env, base: p.base, local: Local{circuits: p.local.circuits}}
 }
 
-func (p *preview) Txn() kv.Txn                         { return &p.txn }
-func (p *preview) Local() *Local                       { return &p.local }
-func (*preview) Notice(*pgerr.Error)                   {}
-func (*preview) LockRelation(types.OID, kv.Mode) error { return nil }
+// redirect makes p.env a copy of the statement's environment that writes to the overlay, takes no locks and sends no notices.
+func (p *preview) redirect(real *Env) {
+	p.base, p.env = *real.Env, *real
+	p.base.Txn = &p.txn
+	p.base.Notice = func(*pgerr.Error) {}
+	p.base.LockRelations = func(context.Context, []logical.Use) error { return nil }
+	p.env.Env, p.env.previews = &p.base, true
+	p.env.Local = func() *Local { return &p.local }
+	p.env.ViewOwner = func(snapshot catalog.Snapshot, owner types.OID) AsOwner {
+		return p.overlaid(real.ViewOwner(snapshot, owner))
+	}
+}
 
-func (p *preview) ViewOwner(snapshot catalog.Snapshot, owner types.OID) AsOwner {
-	asOwner := p.Session.ViewOwner(snapshot, owner)
+// overlaid makes the operators that run as a view's owner write to the overlay.
+func (p *preview) overlaid(asOwner AsOwner) AsOwner {
 	return func(fixSettings bool, fn func(*op.Env) error) error {
 		return asOwner(fixSettings, func(env *op.Env) error {
 			if _, done := env.Session.(previewOperators); !done {
@@ -92,12 +103,7 @@ type previewOperators struct {
 func (previewOperators) RowCount(uint32, int64, int64, int64) {}
 
 func (o previewOperators) Capture(table *desc.Relation) (dml.Capture, error) {
-	return New(o.p).Capture(table)
-}
-
-func (m Maintainer) previews() bool {
-	_, is := m.s.(*preview)
-	return is
+	return New(&o.p.env).Capture(table)
 }
 
 // Open returns the view that a statement owns, and the one through which it reads its relations. If the changes are too large for a
@@ -123,7 +129,7 @@ func (m Maintainer) Open(from *Snapshot, s catalog.Snapshot, uses []logical.Use,
 // WithView calls fn with a view that shows the pending changes of a Snapshot in all incremental views.
 func (m Maintainer) WithView(view kv.View, fn func(kv.View) error) error {
 	if from, pending := view.(*Snapshot); pending {
-		s, err := m.s.Catalog()
+		s, err := m.env.Catalog()
 		if err == nil {
 			view, err = m.read(from, s, false)
 		}
@@ -136,9 +142,9 @@ func (m Maintainer) WithView(view kv.View, fn func(kv.View) error) error {
 
 // read returns a Snapshot with its preview. If limited, the error may be errTooLarge.
 func (m Maintainer) read(from *Snapshot, s catalog.Snapshot, limited bool) (kv.View, error) {
-	l := m.s.Local()
+	l := m.env.Local()
 	if l.preview == nil {
-		l.preview = &preview{Session: m.s}
+		l.preview = new(preview)
 	}
 	l.publish() // now, since the list is set aside below
 	p, pending := l.preview, l.pending
@@ -148,16 +154,17 @@ func (m Maintainer) read(from *Snapshot, s catalog.Snapshot, limited bool) (kv.V
 	if limited && (from.pending.bytes > threshold.MaxPendingViewBytes || p.repeated > maxPreviewBytes) { // first, since rebase walks the new changes
 		return nil, errTooLarge
 	}
+	p.redirect(m.env)
 	if err := m.checkSnapshot(from, s); err != nil {
 		return nil, err
 	} else if err := p.rebase(from, s); err != nil {
 		return nil, err
 	}
-	if p.txn.Txn, p.txn.Base, p.txn.Limit = m.s.Txn(), from.View, 0; limited {
+	if p.txn.Txn, p.txn.Base, p.txn.Limit = m.env.Txn, from.View, 0; limited {
 		p.txn.Limit = maxPreviewBytes
 	}
 	l.pending, p.local.pending = nil, from.pending
-	err := Maintainer{s: p, locked: true, final: true}.applyAfter(s, p.latest.applied)
+	err := Maintainer{env: &p.env, locked: true, final: true}.applyAfter(s, p.latest.applied)
 	if l.pending = pending; errors.Is(err, overlay.ErrFull) {
 		p.repeated += maxPreviewBytes + 1
 		return nil, errTooLarge
@@ -172,7 +179,7 @@ func (m Maintainer) read(from *Snapshot, s catalog.Snapshot, limited bool) (kv.V
 
 // checkSnapshot refuses to subtract the latest rows of a table, as after TRUNCATE, from an older version of a view.
 func (m Maintainer) checkSnapshot(from *Snapshot, s catalog.Snapshot) error {
-	if !from.pending.latest || m.s.Txn().Options().Isolation == kv.ReadCommitted {
+	if !from.pending.latest || m.env.Txn.Options().Isolation == kv.ReadCommitted {
 		return nil
 	}
 	for _, view := range from.pending.views {
@@ -180,7 +187,7 @@ func (m Maintainer) checkSnapshot(from *Snapshot, s catalog.Snapshot) error {
 		if state == nil {
 			continue
 		}
-		if header, err := m.s.Txn().Latest(m.s.Context(), headerKey(state)); err != nil {
+		if header, err := m.env.Txn.Latest(m.env.Context(), headerKey(state)); err != nil {
 			return err
 		} else if header.Found && !header.Own && from.Changed(header) {
 			return concurrentMaintenance(s.Relation(view))
@@ -207,7 +214,7 @@ func (p *preview) rebase(from *Snapshot, s catalog.Snapshot) error {
 		if state == nil {
 			continue
 		}
-		version, found, err := headerVersion(p.Context(), from.View, state)
+		version, found, err := headerVersion(p.env.Context(), from.View, state)
 		if err != nil {
 			return err
 		} else if !found { // it was built after the snapshot
@@ -243,16 +250,16 @@ func headerVersion(ctx context.Context, view kv.View, state *desc.Relation) (ver
 
 // check raises the errors that the pending changes would cause in their views, if a subtransaction could catch them.
 func (m Maintainer) check() error {
-	l := m.s.Local()
-	if l.pending == nil || l.running > 0 || m.previews() || m.s.ExtensionSession().Depth() == 0 {
+	l := m.env.Local()
+	if l.pending == nil || l.running > 0 || m.env.previews || m.env.ExtensionSession.Depth() == 0 {
 		return nil
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
-	m.s.Txn().NextCommand()
-	view, err := m.s.Txn().View(m.s.Context())
+	m.env.Txn.NextCommand()
+	view, err := m.env.Txn.View(m.env.Context())
 	if err != nil {
 		return err
 	}

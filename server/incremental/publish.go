@@ -9,14 +9,14 @@ import "slices"
 
 // register notes that a capture has changes to publish.
 func (c *capture) register() {
-	l := c.m.s.Local()
-	if len(c.affected) > 0 && l.running == 0 && !c.m.previews() && !slices.Contains(l.buffering, c) {
+	l := c.m.env.Local()
+	if len(c.affected) > 0 && l.running == 0 && !c.m.env.previews && !slices.Contains(l.buffering, c) {
 		l.buffering = append(l.buffering, c)
 	}
 }
 
 func (c *capture) unregister() {
-	if l := c.m.s.Local(); l.buffering != nil {
+	if l := c.m.env.Local(); l.buffering != nil {
 		l.buffering = slices.DeleteFunc(l.buffering, func(other *capture) bool { return other == c })
 	}
 	c.base, c.top = nil, nil
@@ -49,7 +49,7 @@ func (l *Local) publish() {
 
 // retract takes back what publish has added, unless other changes have followed it.
 func (c *capture) retract() {
-	if l := c.m.s.Local(); c.top != nil && c.top == l.pending {
+	if l := c.m.env.Local(); c.top != nil && c.top == l.pending {
 		l.pending = c.base
 		for i := range c.subscribers {
 			c.subscribers[i].published = 0

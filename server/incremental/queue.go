@@ -47,7 +47,7 @@ var sequence atomic.Uint64
 // queueKey returns an unused key at the end of a view's queue.
 func (m Maintainer) queueKey(state *desc.Relation) []byte {
 	key := queueSpan(state).Start
-	for _, part := range []uint64{uint64(m.s.Now()), uint64(m.s.Txn().XID()), sequence.Add(1)} {
+	for _, part := range []uint64{uint64(m.env.Now()), uint64(m.env.Txn.XID()), sequence.Add(1)} {
 		key = binary.BigEndian.AppendUint64(key, part)
 	}
 	return key
@@ -55,10 +55,10 @@ func (m Maintainer) queueKey(state *desc.Relation) []byte {
 
 // CatchUp applies the changes that are queued in one snapshot, so the view shows whole transactions. A stale view discards them.
 func (m Maintainer) CatchUp(view types.OID) error {
-	if err := m.s.LockRelation(view, kv.RowExclusive); err != nil { // against a change of its mode
+	if err := m.env.LockRelation(view, kv.RowExclusive); err != nil { // against a change of its mode
 		return err
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return err
 	} else if state := catalog.DataflowState(s, view); state == nil || !state.Dataflow.Deferred {
@@ -74,7 +74,7 @@ func (m Maintainer) CatchUp(view types.OID) error {
 		return m.scan(queueSpan(state), &kv.Batch{}, func(b *kv.Batch) (err error) {
 			for i := 0; i < b.Len() && err == nil; i++ {
 				if err = apply(b.Value(i)); err == nil {
-					err = m.s.Txn().Delete(b.Key(i), nil)
+					err = m.env.Txn.Delete(b.Key(i), nil)
 				}
 			}
 			return err
@@ -88,14 +88,14 @@ func (m Maintainer) CatchUp(view types.OID) error {
 	if stale && err == nil {
 		err = drain(func(chunk) error { return nil })
 	}
-	m.s.Txn().NextCommand()
+	m.env.Txn.NextCommand()
 	return err
 }
 
 // scan reads all that is committed in a span, whatever the isolation level, and all that the transaction has written.
 func (m Maintainer) scan(span kv.Span, batch *kv.Batch, each func(*kv.Batch) error) error {
-	m.s.Txn().NextCommand()
-	view, err := m.s.Txn().Newest(m.s.Context())
+	m.env.Txn.NextCommand()
+	view, err := m.env.Txn.Newest(m.env.Context())
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (m Maintainer) scan(span kv.Span, batch *kv.Batch, each func(*kv.Batch) err
 	scanner := view.Scan(span, kv.ScanOptions{})
 	defer scanner.Close()
 	for {
-		if err := scanner.Next(m.s.Context(), batch, vector.Size); err != nil || batch.Len() == 0 {
+		if err := scanner.Next(m.env.Context(), batch, vector.Size); err != nil || batch.Len() == 0 {
 			return err
 		}
 		if err := each(batch); err != nil {

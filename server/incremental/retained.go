@@ -27,7 +27,7 @@ func hasRetained(s catalog.Snapshot) bool {
 
 // queryRetained runs a statement on all that is committed, as the bootstrap superuser, and returns its last row or nil.
 func (m Maintainer) queryRetained(sql string, args ...any) (last ext.Row, err error) {
-	x := m.s.ExtensionSession()
+	x := m.env.ExtensionSession
 	err = x.As(desc.Superuser, func() error {
 		_, err := x.Run(ext.Query{SQL: sql, Args: args, Newest: true, Each: func(r ext.Row) error {
 			last = r
@@ -43,12 +43,12 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 	if len(taps) == 0 {
 		return nil
 	}
-	if err := m.s.ExtensionSession().Install(retainedExtension); err != nil {
+	if err := m.env.ExtensionSession.Install(retainedExtension); err != nil {
 		return err
-	} else if err := m.s.LockRelation(state.Dataflow.View, kv.AccessShare); err != nil { // against a change of its name
+	} else if err := m.env.LockRelation(state.Dataflow.View, kv.AccessShare); err != nil { // against a change of its name
 		return err
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 	// Freeing runs the circuit over queued changes, which may fail. The rows then stay in the state.
 	for _, free := range []bool{true, false} {
 		summarized := false
-		err = m.s.InSubtransaction(func() (err error) {
+		err = m.env.InSubtransaction(func() (err error) {
 			summarized, err = m.summarize(view.OID, free, func(c *dataflow.Circuit) error {
 				return m.eachRow(before, table, taps[0], func(row []byte) error { return c.Push(0, row, 1) })
 			}, save)
@@ -81,7 +81,7 @@ func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation,
 		}
 	}
 	// Saving the rows needs no query, so a broken view does not prevent the statement.
-	return m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) (err error) {
+	return m.env.ViewOwner(s, view.Owner)(true, func(env *op.Env) (err error) {
 		for i := 0; i < len(taps) && err == nil; i++ {
 			err = m.retainRows(before, env, table, taps[i], save)
 		}
@@ -121,12 +121,12 @@ func (m Maintainer) checkNotRetained(s catalog.Snapshot, view, table *desc.Relat
 // summarize saves partial aggregates of the rows that push supplies, and reports whether it could. With free, they also replace the
 // rows in the state.
 func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circuit) error, save func(*dataflow.Contribution) error) (done bool, err error) {
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return false, err
 	}
 	view, state, possible := s.Relation(oid), catalog.DataflowState(s, oid), false
-	err = m.s.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
+	err = m.env.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
 		c, err := m.compile(s, view, env)
 		possible = err == nil && state != nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize() && (!c.HasPartialStates() || m.mayRetainStates())
 		if !possible || free && c.StoresRows() {
@@ -152,18 +152,18 @@ func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circ
 
 // mayRetainStates reports whether all nodes read partial states in place of rows.
 func (m Maintainer) mayRetainStates() bool {
-	return ext.ClusterVersion(m.s.ExtensionSession().Host()).Active >= clusterversion.CompressesTables
+	return ext.ClusterVersion(m.env.ExtensionSession.Host()).Active >= clusterversion.CompressesTables
 }
 
 // markRetainsStates keeps releases out that would ignore the partial states of a view.
 func (m Maintainer) markRetainsStates(state *desc.Relation) error {
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
 	d := *state.Dataflow
 	d.RetainsStates = true
-	return m.s.DDL(m.s.Context(), w).SetDataflow(d.View, &d, false)
+	return m.env.DDL(m.env.Context(), w).SetDataflow(d.View, &d, false)
 }
 
 func (m Maintainer) retainRows(s catalog.Snapshot, env *op.Env, table *desc.Relation, t tap, save func(*dataflow.Contribution) error) error {
@@ -250,12 +250,12 @@ func retainedName(s catalog.Snapshot, oid types.OID) string {
 
 func (m Maintainer) moveRetained(view types.OID, from, to string) error {
 	const discard = "DELETE FROM datapunk_retained.contributions WHERE view = $1"
-	err := m.s.LockRelation(view, kv.AccessExclusive)
+	err := m.env.LockRelation(view, kv.AccessExclusive)
 	switch {
 	case err != nil:
 	case to == "":
 		_, err = m.queryRetained(discard, from)
-	case from == "" && m.s.ExtensionSession().Superuser(): // a restore may load the contributions first
+	case from == "" && m.env.ExtensionSession.Superuser(): // a restore may load the contributions first
 	default: // what a partial restore has left under the name is another view's
 		if _, err = m.queryRetained(discard, to); err == nil {
 			_, err = m.queryRetained("UPDATE datapunk_retained.contributions SET view = $2 WHERE view = $1", from, to)

@@ -33,7 +33,7 @@ func headerKey(state *desc.Relation) []byte {
 func staleReason(header []byte) string { return string(header[min(timeBytes, len(header)):]) }
 
 func (m Maintainer) putHeader(state *desc.Relation, reason string) error {
-	return m.s.Txn().Put(headerKey(state), append(binary.BigEndian.AppendUint64(nil, uint64(m.s.Now())), reason...))
+	return m.env.Txn.Put(headerKey(state), append(binary.BigEndian.AppendUint64(nil, uint64(m.env.Now())), reason...))
 }
 
 // isTransient reports whether an error may pass without a change of the view or its data.
@@ -54,14 +54,14 @@ func (m Maintainer) Invalidate(view types.OID, cause error) error {
 	if state == nil || err != nil {
 		return err
 	}
-	header, err := m.s.Txn().Latest(m.s.Context(), headerKey(state))
+	header, err := m.env.Txn.Latest(m.env.Context(), headerKey(state))
 	if reason := staleReason(header.Value); err != nil || reason == reasonFor(e) || reason == reasonFor(errRedefined) && snapshot.Relation(view).KeepsDropped() {
 		return err
 	}
 	warning := pgerr.Newf(pgerr.Warning, "materialized view \"%s\" is stale, and cannot be read: %s", snapshot.Relation(view).Name, e.Message)
 	warning.Severity = "WARNING"
-	m.s.Notice(warning)
-	if err := m.putHeader(state, reasonFor(e)); err != nil || m.previews() || inBranch(snapshot) {
+	m.env.Notice(warning)
+	if err := m.putHeader(state, reasonFor(e)); err != nil || m.env.previews || inBranch(snapshot) {
 		return err
 	}
 	return m.startRecovery()
@@ -74,7 +74,7 @@ func (m Maintainer) startRecovery() error {
 	if ext.Find(jobsExtension) == nil {
 		return nil
 	}
-	x, l := m.s.ExtensionSession(), m.s.Local()
+	x, l := m.env.ExtensionSession, m.env.Local()
 	x.OnCommit(x.Host().Jobs().Reload)
 	l.installing = true
 	defer func() { l.installing = false }()
@@ -83,8 +83,8 @@ func (m Maintainer) startRecovery() error {
 
 // Status returns when a view was last maintained, when its oldest queued change was made (0 if there is none), and why it is stale.
 func (m Maintainer) Status(state *desc.Relation) (maintained, oldest datetime.Timestamp, reason string, err error) {
-	ctx := m.s.Context()
-	view, err := m.s.Txn().View(ctx)
+	ctx := m.env.Context()
+	view, err := m.env.Txn.View(ctx)
 	if err != nil {
 		return 0, 0, "", err
 	}
@@ -110,10 +110,10 @@ func oldestQueued(ctx context.Context, view kv.View, state *desc.Relation) (olde
 
 // Recover implements engine.Maintainer. A refresh blocks the writers of the tables, so the query has to succeed without that first.
 func (m Maintainer) Recover(oid types.OID) error {
-	if err := m.s.LockRelation(oid, kv.AccessShare); err != nil {
+	if err := m.env.LockRelation(oid, kv.AccessShare); err != nil {
 		return err
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil || catalog.DataflowState(s, oid) == nil {
 		return err
 	}
@@ -138,22 +138,22 @@ func (m Maintainer) Recover(oid types.OID) error {
 func (m Maintainer) tryQuery(s catalog.Snapshot, view *desc.Relation, d *desc.Dataflow) error {
 	for _, f := range d.Feeds {
 		for _, r := range membersOf(s, f) {
-			if err := m.s.LockRelation(r.OID, kv.AccessShare); err != nil {
+			if err := m.env.LockRelation(r.OID, kv.AccessShare); err != nil {
 				return err
 			}
 		}
 	}
-	if latest, err := m.s.Catalog(); err != nil {
+	if latest, err := m.env.Catalog(); err != nil {
 		return err
 	} else if latest.Version() != s.Version() {
 		return catalog.Overtaken()
 	}
-	return m.s.ViewOwner(s, view.Owner)(true, func(*op.Env) error {
+	return m.env.ViewOwner(s, view.Owner)(true, func(*op.Env) error {
 		_, query, err := m.bind(s, view)
 		if err != nil {
 			return err
 		}
-		run, err := m.s.PlanFragment(s, query)
+		run, err := m.env.PlanFragment(s, query)
 		if err != nil {
 			return err
 		}
@@ -197,7 +197,7 @@ func (m Maintainer) StaleSource(s catalog.Snapshot, view types.OID) (*desc.Relat
 // give the cause, which may quote a value.
 func (m Maintainer) CheckReadable(ctx context.Context, s catalog.Snapshot, uses []logical.Use, snapshot kv.View) error {
 	for _, u := range uses {
-		if !isMatView(s, u.Relation) || m.s.Local().materializing == u.Relation {
+		if !isMatView(s, u.Relation) || m.env.Local().materializing == u.Relation {
 			continue
 		}
 		_, err := findSource(s, u.Relation, func(state *desc.Relation) (bool, error) { return false, checkState(ctx, s, state, snapshot) })

@@ -32,19 +32,19 @@ func (m Maintainer) CaptureAll(table *desc.Relation) (dml.Capture, error) {
 	if err != nil {
 		return nil, err
 	}
-	refreshing := m.s.Local().materializing == table.OID
+	refreshing := m.env.Local().materializing == table.OID
 	if table.Windowed() && !refreshing {
 		views = invalidation.CaptureEdits(table, views, func(buckets partition.Range, added bool) error {
 			const report = "SELECT _timescaledb_functions.buckets_edited($1::oid, $2::int8, $3::int8, $4)"
-			_, err := m.s.ExtensionSession().System(report, table.OID, buckets.First, buckets.Last, added)
+			_, err := m.env.ExtensionSession.System(report, table.OID, buckets.First, buckets.Last, added)
 			return err
 		})
 	}
-	all, err := invalidation.Capture(m.s, table, refreshing, views)
+	all, err := invalidation.Capture(m.env.Env, table, refreshing, views)
 	if views == nil || err != nil {
 		return all, err
 	}
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return nil, err
 	} else if view, _ := keeperOf(s, table); view != nil {
@@ -57,7 +57,7 @@ func (m Maintainer) CaptureAll(table *desc.Relation) (dml.Capture, error) {
 func (m Maintainer) RetractAll(s catalog.Snapshot, table *desc.Relation) error {
 	if err := m.checkEmptying(s, table); err != nil {
 		return err
-	} else if err := invalidation.All(m.s, s, table); err != nil {
+	} else if err := invalidation.All(m.env.Env, s, table); err != nil {
 		return err
 	}
 	return m.Retract(s, table)
@@ -69,38 +69,38 @@ func (m Maintainer) RefreshAny(s catalog.Snapshot, view *desc.Relation, empty, c
 		return m.RefreshStatement(s, view.OID, empty, concurrently)
 	}
 	const refresh = "SELECT _timescaledb_functions.refresh_view($1::pg_catalog.oid, $2, $3)"
-	_, err := m.s.ExtensionSession().Run(ext.Query{SQL: refresh, Args: []any{view.OID, empty, concurrently}})
+	_, err := m.env.ExtensionSession.Run(ext.Query{SQL: refresh, Args: []any{view.OID, empty, concurrently}})
 	return err
 }
 
 // LockRelation implements engine.Aggregates.
 func (m Maintainer) LockRelation(oid types.OID, mode kv.Mode) error {
-	return m.s.LockRelation(oid, mode)
+	return m.env.LockRelation(oid, mode)
 }
 
 // StatementView implements engine.Aggregates.
 func (m Maintainer) StatementView(env *function.Env) kv.View {
-	return m.s.ExtensionSession().(Adjuster).StatementView(env)
+	return m.env.ExtensionSession.(Adjuster).StatementView(env)
 }
 
 // ViewQuery implements engine.Aggregates.
 func (m Maintainer) ViewQuery(s catalog.Snapshot, view *desc.Relation) (*logical.Query, error) {
-	b := m.s.Binder("", s)
+	b := m.env.Binder("", s)
 	b.Unchecked()
 	return b.View(view)
 }
 
 // Materialize implements engine.Aggregates.
 func (m Maintainer) Materialize(view *desc.Relation, window *bind.TimeWindow, q ext.Query) (rows int64, _ error) {
-	s, err := m.s.Catalog()
+	s, err := m.env.Catalog()
 	if err != nil {
 		return 0, err
 	}
 	q.UserSQL, q.Newest = true, true // the owner wrote the query
-	local, session := m.s.Local(), m.s.ExtensionSession().(Adjuster)
+	local, session := m.env.Local(), m.env.ExtensionSession.(Adjuster)
 	defer func(outer types.OID) { local.materializing = outer }(local.materializing)
 	local.materializing = view.OID
-	err = m.s.ViewOwner(s, view.Owner)(true, func(*op.Env) error {
+	err = m.env.ViewOwner(s, view.Owner)(true, func(*op.Env) error {
 		if zone := partition.Parameter(view.Options, desc.TimeZoneParameter); zone != "" {
 			reset, err := session.OverrideSettings("TimeZone=" + zone)
 			if err != nil {

@@ -3,7 +3,6 @@ package interrupt
 import (
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -12,45 +11,40 @@ import (
 	"datapunk/server/admission"
 	"datapunk/server/sqlerror"
 	"datapunk/server/stats"
-	"datapunk/sql/function"
+	"datapunk/sql/stmtenv"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	PID() int32
-	User() *desc.Role
-	Warn(message string, args ...any)
-	DB() kv.DB
-	Env() *function.Env
-	Catalog() (catalog.Snapshot, error)
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
 	// ClusterBackends returns the visible sessions of all nodes.
-	ClusterBackends() []*stats.Backend
+	ClusterBackends func() []*stats.Backend
 	// BackendOf returns the status of a session on this node, or nil.
-	BackendOf(pid int32) *stats.Backend
+	BackendOf func(pid int32) *stats.Backend
 	// Signal cancels a session's statement or terminates it, and reports whether it still existed.
-	Signal(b *stats.Backend, terminate bool) (bool, error)
+	Signal func(b *stats.Backend, terminate bool) (bool, error)
 }
 
 // Signals implements pg_cancel_backend, pg_terminate_backend and pg_blocking_pids.
-type Signals struct{ s Session }
+type Signals struct{ env *Env }
 
 // NewSignals returns the Signals that a session sends.
-func NewSignals(s Session) Signals { return Signals{s} }
+func NewSignals(env *Env) Signals { return Signals{env} }
 
 func (a Signals) Cancel(pid int32) (bool, error) {
 	other, err := a.target(pid, "cancel superuser query", "query is being canceled")
 	if other == nil || err != nil {
 		return false, err
 	}
-	return a.s.Signal(other, false)
+	return a.env.Signal(other, false)
 }
 
 // find returns a session of any node, or nil.
 func (a Signals) find(pid int32) *stats.Backend {
-	if b := a.s.BackendOf(pid); b != nil {
+	if b := a.env.BackendOf(pid); b != nil {
 		return b
 	}
-	for _, b := range a.s.ClusterBackends() {
+	for _, b := range a.env.ClusterBackends() {
 		if b.PID == pid {
 			return b
 		}
@@ -62,14 +56,14 @@ func (a Signals) find(pid int32) *stats.Backend {
 func (a Signals) target(pid int32, superusers, others string) (*stats.Backend, error) {
 	other := a.find(pid)
 	if other == nil {
-		a.s.Warn("PID %d is not a PostgreSQL backend process", pid)
+		a.env.Warn("PID %d is not a PostgreSQL backend process", pid)
 		return nil, nil
 	}
-	snapshot, err := a.s.Catalog()
+	snapshot, err := a.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	user, whose := a.s.User().OID, other.Role
+	user, whose := a.env.User.OID, other.Role
 	switch {
 	case privilege.Superuser(snapshot, user):
 	case other.Kind == admission.AutovacuumWorker && privilege.Inherits(snapshot, user, desc.SignalAutovacuumRole):
@@ -86,10 +80,10 @@ func (a Signals) Terminate(pid int32) (bool, error) {
 	if other == nil || err != nil {
 		return false, err
 	}
-	if _, err := a.s.Signal(other, true); err != nil {
+	if _, err := a.env.Signal(other, true); err != nil {
 		return false, err
 	}
-	if pid == a.s.PID() {
+	if pid == a.env.PID {
 		return true, sqlerror.Terminated()
 	}
 	return true, nil
@@ -97,7 +91,7 @@ func (a Signals) Terminate(pid int32) (bool, error) {
 
 func (a Signals) AwaitExit(pid int32, timeout int64) (bool, error) {
 	const pollMillis = 5
-	env := a.s.Env()
+	env := &a.env.Eval
 	for start := env.Clock.Now(); a.find(pid) != nil; {
 		remaining := timeout - (env.Clock.Now()-start)/1000
 		if remaining <= 0 {
@@ -105,7 +99,7 @@ func (a Signals) AwaitExit(pid int32, timeout int64) (bool, error) {
 			if timeout == 1 {
 				unit = "millisecond"
 			}
-			a.s.Warn("backend with PID %d did not terminate within %d %s", pid, timeout, unit)
+			a.env.Warn("backend with PID %d did not terminate within %d %s", pid, timeout, unit)
 			return false, nil
 		}
 		if err := env.Clock.Sleep(env.Context, min(remaining, pollMillis)*1000); err != nil {
@@ -121,11 +115,11 @@ func (a Signals) BlockedBy(pid int32) []int32 {
 		return nil
 	}
 	var list []int32
-	backends := stats.PIDs(a.s.ClusterBackends())
-	for _, id := range a.s.DB().BlockedBy(other.Locker) {
+	backends := stats.PIDs(a.env.ClusterBackends())
+	for _, id := range a.env.DB.BlockedBy(other.Locker) {
 		if pid, ok := backends[id]; ok {
 			list = append(list, pid)
-		} else if slices.ContainsFunc(a.s.DB().Prepared(), func(p kv.Prepared) bool { return p.Session == id }) {
+		} else if slices.ContainsFunc(a.env.DB.Prepared(), func(p kv.Prepared) bool { return p.Session == id }) {
 			list = append(list, 0)
 		}
 	}

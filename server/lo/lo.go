@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -17,37 +16,19 @@ import (
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	User() *desc.Role
-	Database() *desc.Database
-	Setting(name string) string
-	System() *system.Catalog
-	ReadOnly() bool
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Depth returns the number of open savepoints.
-	Depth() int
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	// LockTimeout returns lock_timeout in milliseconds.
-	LockTimeout() int64
-}
-
 // Descriptors are the large objects that a transaction has open. It implements function.LargeObjects.
 type Descriptors struct {
-	s    Session
+	env  *stmtenv.Env
 	open []*openObject
 }
 
 // New returns an empty descriptor table.
-func New(s Session) Descriptors { return Descriptors{s: s} }
+func New(env *stmtenv.Env) Descriptors { return Descriptors{env: env} }
 
 // AnyOpen reports whether a descriptor is in use.
 func (l *Descriptors) AnyOpen() bool {
@@ -85,11 +66,11 @@ const maxLargeRead = 1<<30 - 5
 const shortRead = 1 << 20
 
 func (l *Descriptors) store() largeobject.Objects {
-	return largeobject.Objects{Txn: l.s.Txn(), Database: l.s.Database().OID, Wait: kv.Wait{Timeout: l.s.LockTimeout()}}
+	return largeobject.Objects{Txn: l.env.Txn, Database: l.env.Database.OID, Wait: kv.Wait{Timeout: l.env.LockTimeout()}}
 }
 
 func (l *Descriptors) checkWritable(function string) error {
-	if l.s.ReadOnly() {
+	if l.env.ReadOnly {
 		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s() in a read-only transaction", function)
 	}
 	return nil
@@ -101,24 +82,24 @@ func (l *Descriptors) Create(oid types.OID) (types.OID, error) {
 		return 0, err
 	}
 	if oid == 0 {
-		w, err := l.s.CatalogWriter()
+		w, err := l.env.CatalogWriter()
 		if err != nil {
 			return 0, err
 		}
-		if oid, err = w.NewOID(l.s.Context()); err != nil {
+		if oid, err = w.NewOID(l.env.Context()); err != nil {
 			return 0, err
 		}
 	}
-	snapshot, err := l.s.Catalog()
+	snapshot, err := l.env.Catalog()
 	if err != nil {
 		return 0, err
 	}
 	var grants []desc.Grant
-	if defaults, ok := snapshot.Find(desc.DefaultGrantsOf(l.s.User().OID, 0, 'L')).(*desc.DefaultGrants); ok && len(defaults.Grants) > 0 {
+	if defaults, ok := snapshot.Find(desc.DefaultGrantsOf(l.env.User.OID, 0, 'L')).(*desc.DefaultGrants); ok && len(defaults.Grants) > 0 {
 		grants = slices.Clone(defaults.Grants)
 	}
-	err = l.store().Create(l.s.Context(), oid, l.s.User().OID, grants...)
-	l.s.Txn().NextCommand()
+	err = l.store().Create(l.env.Context(), oid, l.env.User.OID, grants...)
+	l.env.Txn.NextCommand()
 	return oid, err
 }
 
@@ -127,16 +108,16 @@ func (l *Descriptors) Remove(oid types.OID) error {
 	if err := l.checkWritable("lo_unlink"); err != nil {
 		return err
 	}
-	ctx := l.s.Context()
+	ctx := l.env.Context()
 	head, err := l.store().Lock(ctx, oid)
 	if err != nil {
 		return err
 	}
-	w, err := l.s.CatalogWriter()
+	w, err := l.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	if !l.compatible() && !privilege.Inherits(w.Snapshot(), l.s.User().OID, head.Owner) {
+	if !l.compatible() && !privilege.Inherits(w.Snapshot(), l.env.User.OID, head.Owner) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of large object %d", oid)
 	}
 	for i, o := range l.open {
@@ -151,7 +132,7 @@ func (l *Descriptors) Remove(oid types.OID) error {
 		}
 	}
 	err = l.store().Remove(ctx, oid)
-	l.s.Txn().NextCommand()
+	l.env.Txn.NextCommand()
 	return err
 }
 
@@ -166,12 +147,12 @@ func (l *Descriptors) Exists(oid types.OID) error {
 
 // head returns the metadata of an object, or nil.
 func (l *Descriptors) head(oid types.OID) (*largeobject.Head, error) {
-	view, err := l.s.Txn().View(l.s.Context())
+	view, err := l.env.Txn.View(l.env.Context())
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
-	return l.store().Head(l.s.Context(), view, oid)
+	return l.store().Head(l.env.Context(), view, oid)
 }
 
 // Held returns the privileges of a role on an object, and those that it may grant.
@@ -183,7 +164,7 @@ func (l *Descriptors) Held(role, oid types.OID) (held, grantable desc.Privilege,
 	if all := privilege.Defaults['L'].Owner; l.compatible() {
 		return all, all, true, nil
 	}
-	snapshot, err := l.s.Catalog()
+	snapshot, err := l.env.Catalog()
 	if err == nil {
 		held, grantable = privilege.Held(snapshot, role, head.Owner, 'L', head.Grants)
 	}
@@ -191,22 +172,22 @@ func (l *Descriptors) Held(role, oid types.OID) (held, grantable desc.Privilege,
 }
 
 // compatible reports whether lo_compat_privileges disables the privilege checks.
-func (l *Descriptors) compatible() bool { return knob.LoCompatPrivileges.In(l.s) }
+func (l *Descriptors) compatible() bool { return knob.LoCompatPrivileges.In(l.env) }
 
 // Open opens an object and returns the lowest free descriptor.
 func (l *Descriptors) Open(oid types.OID, mode int32) (descriptor int32, err error) {
 	if mode&(openRead|openWrite) == 0 {
 		return 0, pgerr.Newf(pgerr.InvalidParameterValue, "invalid flags for opening a large object: %d", mode)
 	}
-	ctx, o := l.s.Context(), &openObject{oid: oid, depth: l.s.Depth()}
-	from, wanted := largeobject.Source(largeobject.Newest{Txn: l.s.Txn()}), desc.Select
+	ctx, o := l.env.Context(), &openObject{oid: oid, depth: l.env.Depth()}
+	from, wanted := largeobject.Source(largeobject.Newest{Txn: l.env.Txn}), desc.Select
 	if mode&openWrite != 0 {
 		if err := l.checkWritable("lo_open(INV_WRITE)"); err != nil {
 			return 0, err
 		}
 		wanted |= desc.Update
 	} else {
-		if o.view, err = l.s.Txn().View(ctx); err != nil {
+		if o.view, err = l.env.Txn.View(ctx); err != nil {
 			return 0, err
 		}
 		from = o.view
@@ -223,11 +204,11 @@ func (l *Descriptors) Open(oid types.OID, mode int32) (descriptor int32, err err
 	if head == nil {
 		return 0, largeobject.Undefined(oid)
 	}
-	snapshot, err := l.s.Catalog()
+	snapshot, err := l.env.Catalog()
 	if err != nil {
 		return 0, err
 	}
-	if held, _ := privilege.Held(snapshot, l.s.User().OID, head.Owner, 'L', head.Grants); held&wanted != wanted && !l.compatible() {
+	if held, _ := privilege.Held(snapshot, l.env.User.OID, head.Owner, 'L', head.Grants); held&wanted != wanted && !l.compatible() {
 		return 0, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for large object %d", oid)
 	}
 	at := slices.Index(l.open, nil)
@@ -260,7 +241,7 @@ func (l *Descriptors) source(o *openObject) largeobject.Source {
 	if o.view != nil {
 		return o.view
 	}
-	return largeobject.Newest{Txn: l.s.Txn()}
+	return largeobject.Newest{Txn: l.env.Txn}
 }
 
 // Close implements function.LargeObjects.
@@ -278,7 +259,7 @@ func (l *Descriptors) Read(descriptor int32, n int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, from := l.s.Context(), l.source(o)
+	ctx, from := l.env.Context(), l.source(o)
 	data, err := l.store().Read(ctx, from, o.oid, nil, o.offset, min(n, shortRead))
 	if err == nil && n > shortRead && len(data) == shortRead {
 		if n > maxLargeRead {
@@ -302,14 +283,14 @@ func (l *Descriptors) Write(descriptor int32, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err := l.store().Lock(l.s.Context(), o.oid); err != nil {
+	if _, err := l.store().Lock(l.env.Context(), o.oid); err != nil {
 		return err
 	}
-	if err := l.store().Write(l.s.Context(), o.oid, o.offset, data); err != nil {
+	if err := l.store().Write(l.env.Context(), o.oid, o.offset, data); err != nil {
 		return err
 	}
 	o.offset += int64(len(data))
-	l.s.Txn().NextCommand()
+	l.env.Txn.NextCommand()
 	return nil
 }
 
@@ -326,7 +307,7 @@ func (l *Descriptors) Seek(descriptor int32, offset int64, whence int32) (int64,
 	case io.SeekCurrent:
 		to += o.offset
 	case io.SeekEnd:
-		size, err := l.store().Size(l.s.Context(), l.source(o), o.oid)
+		size, err := l.store().Size(l.env.Context(), l.source(o), o.oid)
 		if err != nil {
 			return 0, err
 		}
@@ -350,11 +331,11 @@ func (l *Descriptors) Truncate(descriptor int32, size int64) error {
 	if size < 0 || size > largeobject.MaxSize {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid large object truncation target: %d", size)
 	}
-	if _, err := l.store().Lock(l.s.Context(), o.oid); err != nil {
+	if _, err := l.store().Lock(l.env.Context(), o.oid); err != nil {
 		return err
 	}
-	err = l.store().Truncate(l.s.Context(), o.oid, size)
-	l.s.Txn().NextCommand()
+	err = l.store().Truncate(l.env.Context(), o.oid, size)
+	l.env.Txn.NextCommand()
 	return err
 }
 
@@ -375,14 +356,14 @@ func (l *Descriptors) Import(name string, oid types.OID) (types.OID, error) {
 	buffer := make([]byte, 512*largeobject.PageSize)
 	for offset := int64(0); ; {
 		n, err := io.ReadFull(file, buffer)
-		if err := l.store().Write(l.s.Context(), oid, offset, buffer[:n]); err != nil {
+		if err := l.store().Write(l.env.Context(), oid, offset, buffer[:n]); err != nil {
 			return 0, err
 		}
 		offset += int64(n)
 		switch err {
 		case nil:
 		case io.EOF, io.ErrUnexpectedEOF:
-			l.s.Txn().NextCommand()
+			l.env.Txn.NextCommand()
 			return oid, nil
 		default:
 			code, text := oserr.Describe(err)
@@ -444,16 +425,16 @@ func (l *Descriptors) RollbackTo(savepoints int) {
 
 // CatalogRows returns the rows of pg_largeobject or pg_largeobject_metadata.
 func (l *Descriptors) CatalogRows(ctx context.Context, table types.OID) (*vector.Batch, error) {
-	view, err := l.s.Txn().View(ctx)
+	view, err := l.env.Txn.View(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
-	snapshot, err := l.s.Catalog()
+	snapshot, err := l.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	return l.s.System().Collect(table, func(r *system.Rows) error {
+	return l.env.System.Collect(table, func(r *system.Rows) error {
 		if table == desc.ClassLargeObject {
 			return l.store().Pages(ctx, view, func(oid types.OID, page int32, data []byte) error {
 				r.Add(oid, page, data)

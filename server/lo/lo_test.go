@@ -5,20 +5,13 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
 
 func TestDescriptorsFollowSavepoints(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
-	l := New(s)
+	s := envtest.New(t)
+	l := New(s.Env)
 	oid, err := l.Create(500)
 	s.Must(err)
 	s.Savepoints = 1

@@ -12,55 +12,32 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
 	"datapunk/sql/introspect"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	User() *desc.Role
-	Database() *desc.Database
-	Warn(message string, args ...any)
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	// LockTimeout returns lock_timeout in milliseconds.
-	LockTimeout() int64
-	LockID(r *desc.Relation) kv.ObjectID
-	// InBlock reports whether the statement is part of a larger transaction.
-	InBlock() bool
-	PreventOnStandby(command string) error
-	// Locker returns the owner of the session's locks.
-	Locker() kv.Session
-}
-
 // Locks takes explicit locks for a session. It implements function.Locks.
-type Locks struct{ s Session }
+type Locks struct{ env *stmtenv.Env }
 
 // New returns the Locks of a session.
-func New(s Session) Locks { return Locks{s} }
+func New(env *stmtenv.Env) Locks { return Locks{env} }
 
 // LockTable runs LOCK TABLE.
 func (l Locks) LockTable(ctx context.Context, sql string, n *pg.LockStmt) (string, error) {
-	if !l.s.InBlock() {
+	if !l.env.InBlock() {
 		return "", pgerr.New(pgerr.NoActiveSqlTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}
-	if err := l.s.PreventOnStandby("LOCK TABLE"); err != nil && kv.Mode(n.Mode) > kv.RowExclusive { // it would keep no writer out
+	if err := l.env.PreventOnStandby("LOCK TABLE"); err != nil && kv.Mode(n.Mode) > kv.RowExclusive { // it would keep no writer out
 		return "", err
 	}
-	l.s.Begin()
-	snapshot, err := l.s.Catalog()
+	l.env.Begin()
+	snapshot, err := l.env.Catalog()
 	if err != nil {
 		return "", err
 	}
-	b := l.s.Binder(sql, snapshot)
-	wait := kv.Wait{Timeout: l.s.LockTimeout()}
+	b := l.env.Binder(sql, snapshot)
+	wait := kv.Wait{Timeout: l.env.LockTimeout()}
 	if n.Nowait {
 		wait = kv.Wait{Policy: kv.NoWait}
 	}
@@ -72,7 +49,7 @@ func (l Locks) LockTable(ctx context.Context, sql string, n *pg.LockStmt) (strin
 		if rel.Kind != desc.Table && rel.Kind != desc.ViewKind {
 			return "", pgerr.Newf(pgerr.WrongObjectType, "cannot lock relation \"%s\"", rel.Name).WithDetail("This operation is not supported for %s.", introspect.RelKindNames[rel.Kind]+"s")
 		}
-		if err := l.lockAs(ctx, snapshot, rel, l.s.User().OID, kv.Mode(n.Mode), r.GetRangeVar().Inh, wait); err != nil {
+		if err := l.lockAs(ctx, snapshot, rel, l.env.User.OID, kv.Mode(n.Mode), r.GetRangeVar().Inh, wait); err != nil {
 			return "", err
 		}
 		if rel.Kind != desc.ViewKind || rel.OID < desc.FirstUser {
@@ -90,7 +67,7 @@ func (l Locks) LockTable(ctx context.Context, sql string, n *pg.LockStmt) (strin
 			}
 		}
 	}
-	return "LOCK TABLE", l.s.Txn().WaitVisible(ctx) // the commits of the earlier holders
+	return "LOCK TABLE", l.env.Txn.WaitVisible(ctx) // the commits of the earlier holders
 }
 
 // lockAs locks a relation, and those that inherit from it, if a role may.
@@ -115,7 +92,7 @@ func (l Locks) lockAs(ctx context.Context, snapshot catalog.Snapshot, rel *desc.
 		all = rel.Family(snapshot)
 	}
 	for _, rel := range all {
-		err := l.s.Txn().LockRelation(ctx, l.s.LockID(rel), mode, wait)
+		err := l.env.Txn.LockRelation(ctx, l.env.LockID(rel), mode, wait)
 		if err == kv.ErrLockNotAvailable {
 			err = pgerr.Newf(pgerr.LockNotAvailable, "could not obtain lock on relation \"%s\"", rel.Name)
 		}

@@ -5,20 +5,13 @@ import (
 
 	"datapunk/internal/testsize"
 	"datapunk/kv"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
 
 func TestAdvisoryLocks(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
-	l, rival := New(s), s.DB().NewSession()
+	s := envtest.New(t)
+	l, rival := New(s.Env), s.DB.NewSession()
 	s.Must(rival.LockAdvisory(t.Context(), l.id(1, false), true, kv.Wait{}))
 	got, err := l.Try(1, false, false, true)
 	s.Equal("false <nil>", got, err)

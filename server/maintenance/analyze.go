@@ -26,12 +26,12 @@ func (m Runner) countCatalog(ctx context.Context, rel *desc.Relation) error {
 	if lo.IsCatalog(rel) { // they would all have to be read
 		return nil
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
 	snapshot := w.Snapshot()
-	rows := m.s.System().Rows(snapshot, rel)
+	rows := m.env.System.Rows(snapshot, rel)
 	stored, _ := snapshot.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics)
 	if stored.Counted() && stored.Said == nil && stored.Rows == float64(rows.N) {
 		return nil
@@ -49,10 +49,10 @@ func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func
 // analyzeWith is analyzeTable with the function that samples the table.
 func (m Runner) analyzeWith(ctx context.Context, rel *desc.Relation, noted func(*tally.Total) *tally.Upkeep,
 	gather func(context.Context, *table.Table, []utility.Computed, []*desc.StatisticsObject) (*desc.Statistics, error)) error {
-	if err := m.s.Txn().LockRelation(ctx, m.s.LockID(rel), kv.ShareUpdateExclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+	if err := m.env.Txn.LockRelation(ctx, m.env.LockID(rel), kv.ShareUpdateExclusive, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil {
 		return err
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -68,15 +68,15 @@ func (m Runner) analyzeWith(ctx context.Context, rel *desc.Relation, noted func(
 	if err != nil {
 		return err
 	}
-	defer m.s.Backend().BeginProgress("ANALYZE", 0, rel)()
+	defer m.env.Backend.BeginProgress("ANALYZE", 0, rel)()
 	if rel.Source != nil {
-		defer m.s.ForMaintenance(rel.Owner)() // reading runs the checks of domains
-		found, err := utility.AnalyzeForeign(m.s.Env(), w.Snapshot(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.s)), m.s.Random())
+		defer m.env.ForMaintenance(rel.Owner)() // reading runs the checks of domains
+		found, err := utility.AnalyzeForeign(&m.env.Eval, w.Snapshot(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.env)), m.env.Random())
 		if found != nil {
 			return w.Put(ctx, found)
 		}
 		if err == nil {
-			m.s.Warn("skipping \"%s\" --- cannot analyze this foreign table", rel.Name)
+			m.env.Warn("skipping \"%s\" --- cannot analyze this foreign table", rel.Name)
 		}
 		return err
 	}
@@ -89,10 +89,10 @@ func (m Runner) analyzeWith(ctx context.Context, rel *desc.Relation, noted func(
 	if err := w.Put(ctx, found); err != nil {
 		return err
 	}
-	rows, own := int64(found.Rows), m.s.Statistics(w.Snapshot()).Uncommitted(rel.Storage)
-	m.s.Txn().OnCommit(func(kv.Timestamp) {
+	rows, own := int64(found.Rows), m.env.Statistics(w.Snapshot()).Uncommitted(rel.Storage)
+	m.env.Txn.OnCommit(func(kv.Timestamp) {
 		now := m.node.Now()
-		m.node.failures.remove(taskKey{AnalyzeTask, m.s.Database().OID, rel.OID})
+		m.node.failures.remove(taskKey{AnalyzeTask, m.env.Database.OID, rel.OID})
 		m.node.Tables.Rows.Analyzed(rel.Storage, rows, own, now)
 		m.updateCounters(rel, func(t *tally.Total) { t.Analyzed(noted(t), start, now) })
 	})
@@ -114,18 +114,18 @@ const sparseSample = 30
 
 // gather samples a table by its column segments if that pays. Above READ COMMITTED their scan would count as the transaction's read.
 func (m Runner) gather(ctx context.Context, t *table.Table, computed []utility.Computed, objects []*desc.StatisticsObject) (*desc.Statistics, error) {
-	txn, target, progress := m.s.Txn(), int(knob.DefaultStatisticsTarget.In(m.s)), &m.s.Backend().Progress
-	if txn.Options().Isolation == kv.ReadCommitted && m.node.HasSegments(true, m.s.Txn)(t.Desc) {
+	txn, target, progress := m.env.Txn, int(knob.DefaultStatisticsTarget.In(m.env)), &m.env.Backend.Progress
+	if txn.Options().Isolation == kv.ReadCommitted && m.node.HasSegments(true, func() kv.Txn { return m.env.Txn })(t.Desc) {
 		view, err := txn.Newest(ctx)
 		if err != nil {
 			return nil, err
 		}
 		defer view.Close()
 		if segments := m.node.Segments.ToScan(t.Storage(), view.Snapshot()); segments != nil && segments.Rows() >= sparseSample*utility.SampleSize(t.Desc, target) {
-			return utility.AnalyzeSegments(ctx, txn, view, t, segments, computed, objects, target, m.s.Random(), progress)
+			return utility.AnalyzeSegments(ctx, txn, view, t, segments, computed, objects, target, m.env.Random(), progress)
 		}
 	}
-	return utility.Analyze(ctx, txn, t, computed, objects, target, m.s.Random(), progress)
+	return utility.Analyze(ctx, txn, t, computed, objects, target, m.env.Random(), progress)
 }
 
 // statisticsExprs returns the expressions of which ANALYZE gathers statistics: the keys of a table's indexes, and those that
@@ -136,8 +136,8 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 		layout[c.ID] = i
 	}
 	compile := func(c *utility.Computed, text string) func(*vector.Batch, []int32) (*vector.Vector, error) {
-		defer m.s.ForMaintenance(t.Desc.Owner)()
-		e, fault := m.s.Binder("", snapshot).Running(text, cols)
+		defer m.env.ForMaintenance(t.Desc.Owner)()
+		e, fault := m.env.Binder("", snapshot).Running(text, cols)
 		var x *eval.Eval
 		if fault == nil {
 			used := map[expr.ColumnID]bool{}
@@ -147,7 +147,7 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 					c.Inputs = append(c.Inputs, n)
 				}
 			}
-			x, fault = eval.Compile(e, layout, &eval.Env{Env: m.s.Env()})
+			x, fault = eval.Compile(e, layout, &eval.Env{Env: &m.env.Eval})
 		}
 		denied := pgerr.Is(fault, pgerr.InsufficientPrivilege) // an error only if there are rows
 		if fault != nil && !denied && err == nil {
@@ -157,7 +157,7 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 			if denied {
 				return nil, fault
 			}
-			defer m.s.ForMaintenance(t.Desc.Owner)()
+			defer m.env.ForMaintenance(t.Desc.Owner)()
 			return x.Run(rows, sel)
 		}
 	}

@@ -99,7 +99,7 @@ type Observer interface {
 // Autovacuum analyzes the stale tables of the session's database, and refreshes column segments, each task in its own transaction. It
 // goes on after a failure, unless the session has to end.
 func (m Runner) Autovacuum(ctx context.Context, o Observer) {
-	database := m.s.Database()
+	database := m.env.Database
 	snapshot, err := m.node.Catalog.Latest(database.OID)
 	if err != nil {
 		return // dropped
@@ -116,7 +116,7 @@ func (m Runner) Autovacuum(ctx context.Context, o Observer) {
 	}
 	segments := func(r *desc.Relation) bool {
 		return run(SegmentsTask, r, func() error {
-			return m.s.RunUpkeep(ctx, "autovacuum: VACUUM "+shownName(snapshot, r), func(ctx context.Context) error { return m.refreshSegments(ctx, r) })
+			return m.env.RunUpkeep(ctx, "autovacuum: VACUUM "+shownName(snapshot, r), func(ctx context.Context) error { return m.refreshSegments(ctx, r) })
 		})
 	}
 	for _, r := range m.node.Stale(database.OID) {
@@ -153,7 +153,7 @@ func shownName(snapshot catalog.Snapshot, r *desc.Relation) string {
 // settle records the outcome of a task, and reports whether its error is worth logging. A task that has given way is simply tried
 // again in the next round.
 func (m Runner) settle(task Task, r *desc.Relation, err error) (log bool) {
-	key, now := taskKey{task, m.s.Database().OID, r.OID}, m.node.Now()
+	key, now := taskKey{task, m.env.Database.OID, r.OID}, m.node.Now()
 	switch {
 	case err == nil:
 		m.node.failures.remove(key)
@@ -172,16 +172,16 @@ func (m Runner) settle(task Task, r *desc.Relation, err error) (log bool) {
 func (m Runner) autoAnalyze(ctx context.Context, query string, r *desc.Relation, what *Report) error {
 	blocks := func() tally.Blocks {
 		m.node.Stats.Collect()
-		return m.node.Stats.Tally.Relation(tally.ID{Database: m.s.Database().OID, Relation: r.OID}).Blocks
+		return m.node.Stats.Tally.Relation(tally.ID{Database: m.env.Database.OID, Relation: r.OID}).Blocks
 	}
 	before := blocks()
-	err := m.s.RunUpkeep(ctx, query, func(ctx context.Context) error {
-		m.s.Begin()
-		defer m.s.Rollback()
+	err := m.env.RunUpkeep(ctx, query, func(ctx context.Context) error {
+		m.env.Begin()
+		defer m.env.Rollback()
 		if err := m.analyzeTable(ctx, r, func(t *tally.Total) *tally.Upkeep { return &t.AutoAnalyze }); err != nil {
 			return err
 		}
-		return m.s.Commit(ctx)
+		return m.env.Commit(ctx)
 	})
 	after := blocks()
 	what.Read = after.Disk - before.Disk

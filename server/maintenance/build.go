@@ -22,20 +22,20 @@ const (
 
 // buildIndex records and runs the build of an index that the open transaction has created.
 func (m Runner) buildIndex(ctx context.Context, index, replaces types.OID) error {
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
-	restore := m.s.ForMaintenance(snapshot.Relation(index).Owner)
-	b := &Build{Database: m.s.Database().OID, Index: index, Replaces: replaces, SearchPath: knob.SearchPath.In(m.s)}
+	restore := m.env.ForMaintenance(snapshot.Relation(index).Owner)
+	b := &Build{Database: m.env.Database.OID, Index: index, Replaces: replaces, SearchPath: knob.SearchPath.In(m.env)}
 	restore()
 	m.node.building.Store(index, true)
 	defer m.node.building.Delete(index)
-	if err := putRecord(ctx, m.s.Txn(), b); err != nil {
+	if err := putRecord(ctx, m.env.Txn, b); err != nil {
 		return err
 	}
 	if err = m.runBuild(ctx, b); err != nil {
-		m.s.Rollback() // it may have locked the record
+		m.env.Rollback() // it may have locked the record
 		m.node.AbandonBuild(ctx, b)
 	}
 	return err
@@ -69,12 +69,12 @@ func (m Runner) runBuild(ctx context.Context, b *Build) error {
 			return err
 		}
 	}
-	return b.delete(ctx, m.s.Txn())
+	return b.delete(ctx, m.env.Txn)
 }
 
 // fillIndex adds the entries from the checkpoint on. A checkpoint follows its entries in the WAL, so it never survives without them.
 func (m Runner) fillIndex(x *ddl.Executor, b *Build) error {
-	beside := governor.MeterBuild(m.s.Env().Pacer, m.node.DB.NewSession())
+	beside := governor.MeterBuild(m.env.Eval.Pacer, m.node.DB.NewSession())
 	defer beside.Close()
 	if x.Indexing = createConcurrently; b.Replaces != 0 {
 		x.Indexing = reindexConcurrently

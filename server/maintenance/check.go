@@ -14,7 +14,7 @@ import (
 // Check verifies the tables and incremental views of the session's database, each in a transaction of its own. table is called before each.
 // online: other sessions may be writing.
 func (m Runner) Check(ctx context.Context, online bool, table func(name string), report func(format string, args ...any)) error {
-	snapshot, err := m.node.Catalog.Latest(m.s.Database().OID)
+	snapshot, err := m.node.Catalog.Latest(m.env.Database.OID)
 	if err != nil {
 		return err
 	}
@@ -24,13 +24,13 @@ func (m Runner) Check(ctx context.Context, online bool, table func(name string),
 			continue
 		}
 		table(r.Name)
-		err := m.s.RunStatement(ctx, func(ctx context.Context) error {
+		err := m.env.RunStatement(ctx, func(ctx context.Context) error {
 			err := errors.Join(m.checkTable(ctx, r, online, report), m.checkSegments(ctx, r, report))
 			if err == nil && r.Maintenance() != desc.Manual && !m.node.Follows() {
 				err = m.checkView(ctx, r, report)
 			}
 			if errors.Is(err, kv.ErrCorrupt) {
-				report("table %s was not checked to its end: %s", r.Name, m.s.CorruptionError(err).Message)
+				report("table %s was not checked to its end: %s", r.Name, m.env.CorruptionError(err).Message)
 				return nil
 			}
 			return err
@@ -52,7 +52,7 @@ func (m Runner) checkTable(ctx context.Context, r *desc.Relation, online bool, r
 
 // checkSegments compares all segments that this node has of a table with its rows.
 func (m Runner) checkSegments(ctx context.Context, r *desc.Relation, report func(format string, args ...any)) error {
-	for _, s := range m.node.SegmentsOf(ctx, m.s.Database().OID, r) {
+	for _, s := range m.node.SegmentsOf(ctx, m.env.Database.OID, r) {
 		d, err := m.node.CompareSegments(ctx, s)
 		switch {
 		case ctx.Err() != nil:

@@ -19,7 +19,7 @@ import (
 
 // Cluster runs CLUSTER: of one table, or of all that were clustered before.
 func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (string, error) {
-	if err := m.s.PreventOnStandby("CLUSTER"); err != nil {
+	if err := m.env.PreventOnStandby("CLUSTER"); err != nil {
 		return "", err
 	}
 	verbose := false
@@ -27,12 +27,12 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 		return "", err
 	}
 	if n.Relation == nil {
-		if err := m.s.PreventInBlock("CLUSTER"); err != nil {
+		if err := m.env.PreventInBlock("CLUSTER"); err != nil {
 			return "", err
 		}
 	}
-	m.s.Begin()
-	w, err := m.s.CatalogWriter()
+	m.env.Begin()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return "", err
 	}
@@ -57,7 +57,7 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 	}
 	index := types.OID(0)
 	if n.Indexname != "" {
-		if index, err = ddlbind.New(m.s.Binder(sql, snapshot)).Clusterable(rel, n.Indexname); err != nil {
+		if index, err = ddlbind.New(m.env.Binder(sql, snapshot)).Clusterable(rel, n.Indexname); err != nil {
 			return "", err
 		}
 	}
@@ -70,12 +70,12 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 		return "", pgerr.Newf(pgerr.UndefinedObject, "there is no previously clustered index for table \"%s\"", rel.Name)
 	}
 	if rel.Partition == nil {
-		return "CLUSTER", m.reportCluster(verbose, snapshot, rel, func() error { return m.s.DDL(ctx, w).Cluster(rel.OID, index) })
+		return "CLUSTER", m.reportCluster(verbose, snapshot, rel, func() error { return m.env.DDL(ctx, w).Cluster(rel.OID, index) })
 	}
-	if err := m.s.PreventInBlock("CLUSTER"); err != nil {
+	if err := m.env.PreventInBlock("CLUSTER"); err != nil {
 		return "", err
 	}
-	if err := m.s.Txn().LockRelation(ctx, m.s.LockID(rel), kv.AccessExclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+	if err := m.env.Txn.LockRelation(ctx, m.env.LockID(rel), kv.AccessExclusive, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil {
 		return "", err
 	}
 	for _, part := range system.PartitionFamily(snapshot, snapshot.Relation(index)) {
@@ -93,12 +93,12 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 
 // mayCluster reports whether CLUSTER includes a table that the statement does not name.
 func (m Runner) mayCluster(snapshot catalog.Snapshot, table *desc.Relation, partition bool) bool {
-	if privilege.MayMaintain(snapshot, m.s.User().OID, table) == nil {
+	if privilege.MayMaintain(snapshot, m.env.User.OID, table) == nil {
 		return true
 	}
 	if !compat.MaintainPrivilege.In(snapshot.Level()) {
 		return partition && m.mayVacuum(snapshot, table)
 	}
-	m.s.Warn("permission denied to cluster \"%s\", skipping it", table.Name)
+	m.env.Warn("permission denied to cluster \"%s\", skipping it", table.Name)
 	return false
 }

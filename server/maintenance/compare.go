@@ -48,11 +48,11 @@ func ColumnNames(r *desc.Relation, numbers []int16) string {
 func (m Runner) inTableSnapshot(ctx context.Context, r *desc.Relation, wait kv.Wait, fn func(*verify.Checker, *desc.Relation, kv.View) error) error {
 	attempt := func() (done bool, _ error) {
 		m.beginSnapshot()
-		defer m.s.Rollback()
-		if err := m.s.Txn().LockRelation(ctx, m.s.LockID(r), kv.AccessShare, wait); err != nil {
+		defer m.env.Rollback()
+		if err := m.env.Txn.LockRelation(ctx, m.env.LockID(r), kv.AccessShare, wait); err != nil {
 			return true, err
 		}
-		w, err := m.s.CatalogWriter()
+		w, err := m.env.CatalogWriter()
 		if err != nil {
 			return true, err
 		}
@@ -60,7 +60,7 @@ func (m Runner) inTableSnapshot(ctx context.Context, r *desc.Relation, wait kv.W
 		if before == nil {
 			return true, ErrGone
 		}
-		view, err := m.s.Txn().View(ctx)
+		view, err := m.env.Txn.View(ctx)
 		if err != nil {
 			return true, err
 		}
@@ -68,7 +68,7 @@ func (m Runner) inTableSnapshot(ctx context.Context, r *desc.Relation, wait kv.W
 		if err := w.Refresh(); err != nil || !slices.Equal(before, tableAndIndexes(w.Snapshot(), r.OID)) {
 			return err != nil, err
 		}
-		return true, fn(m.s.DDL(ctx, w).Checker(), before[0], view)
+		return true, fn(m.env.DDL(ctx, w).Checker(), before[0], view)
 	}
 	for {
 		if done, err := attempt(); done {
@@ -79,10 +79,10 @@ func (m Runner) inTableSnapshot(ctx context.Context, r *desc.Relation, wait kv.W
 
 // beginSnapshot begins a transaction at REPEATABLE READ.
 func (m Runner) beginSnapshot() {
-	m.s.Begin()
-	o := m.s.Txn().Options()
+	m.env.Begin()
+	o := m.env.Txn.Options()
 	o.Isolation = kv.RepeatableRead
-	m.s.Txn().SetOptions(o)
+	m.env.Txn.SetOptions(o)
 }
 
 func tableAndIndexes(snapshot catalog.Snapshot, oid types.OID) (list []*desc.Relation) {
@@ -98,7 +98,7 @@ func tableAndIndexes(snapshot catalog.Snapshot, oid types.OID) (list []*desc.Rel
 // CompareIndex takes the next step of comparing an index with its table, over about so many rows. It gives way to users.
 func (m Runner) CompareIndex(ctx context.Context, r, index *desc.Relation, pass *verify.IndexPass, rows int) (err error) {
 	gone := false
-	err = m.s.RunUpkeep(ctx, "scrubber: comparing index "+index.Name, func(ctx context.Context) error {
+	err = m.env.RunUpkeep(ctx, "scrubber: comparing index "+index.Name, func(ctx context.Context) error {
 		err := m.inTableSnapshot(ctx, r, kv.Wait{Timeout: writerTimeout}, func(x *verify.Checker, r *desc.Relation, view kv.View) error {
 			now := x.Writer.Snapshot().Relation(index.OID)
 			if now == nil || now.Storage != index.Storage || now.Index.Invalid || !slices.Contains(r.Indexes, now.OID) {

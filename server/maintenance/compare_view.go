@@ -41,11 +41,11 @@ func (m Runner) CompareView(ctx context.Context, oid types.OID) (verdict Verdict
 
 func (m Runner) compareView(ctx context.Context, oid types.OID) (verdict Verdict, err error) {
 	m.beginSnapshot()
-	defer m.s.Rollback()
-	if err := m.s.Incremental().LockRelation(oid, kv.AccessShare); err != nil {
+	defer m.env.Rollback()
+	if err := m.env.Incremental.LockRelation(oid, kv.AccessShare); err != nil {
 		return verdict, err
 	}
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return verdict, err
 	}
@@ -56,7 +56,7 @@ func (m Runner) compareView(ctx context.Context, oid types.OID) (verdict Verdict
 	compare := func() error {
 		stored, computed := digest{view: view}, digest{view: view}
 		query := safesql.Format("SELECT * FROM %s", ext.RelationName(snapshot, view)).String()
-		if err := m.s.ExecAsOwner(ctx, view, query, oid, computed.addBatch); err != nil {
+		if err := m.env.ExecAsOwner(ctx, view, query, oid, computed.addBatch); err != nil {
 			return err
 		} else if err := m.addStoredRows(ctx, snapshot, &stored); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (m Runner) compareView(ctx context.Context, oid types.OID) (verdict Verdict
 	if view.Maintenance() == desc.Manual {
 		err = compare()
 	} else {
-		err = m.s.Incremental().IfComparable(snapshot, view, compare)
+		err = m.env.Incremental.IfComparable(snapshot, view, compare)
 	}
 	return verdict, err
 }
@@ -110,13 +110,13 @@ func (m Runner) addStoredRows(ctx context.Context, snapshot catalog.Snapshot, d 
 	if err != nil {
 		return err
 	}
-	view, err := m.s.Txn().View(ctx)
+	view, err := m.env.Txn.View(ctx)
 	if err != nil {
 		return err
 	}
 	defer view.Close()
 	cols, numbers := t.Row()
-	return eachDecoded(ctx, m.s.Txn(), view, t, numbers, cols, func(rows [][]byte) { d.add(cols, vector.Sequence(nil, len(rows))) })
+	return eachDecoded(ctx, m.env.Txn, view, t, numbers, cols, func(rows [][]byte) { d.add(cols, vector.Sequence(nil, len(rows))) })
 }
 
 // eachDecoded decodes some columns of all rows into cols, and calls fn after each batch.
@@ -142,7 +142,7 @@ func eachDecoded(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table, 
 
 // CompareViewUnattended is CompareView as a statement of a background session. It gives way to users.
 func (m Runner) CompareViewUnattended(ctx context.Context, view *desc.Relation) (verdict Verdict, err error) {
-	err = m.s.RunUpkeep(ctx, "scrubber: comparing materialized view "+view.Name, func(ctx context.Context) (err error) {
+	err = m.env.RunUpkeep(ctx, "scrubber: comparing materialized view "+view.Name, func(ctx context.Context) (err error) {
 		verdict, err = m.CompareView(ctx, view.OID)
 		return err
 	})

@@ -30,7 +30,7 @@ type statisticsImport struct {
 // ImportStatistics implements pg_restore_relation_stats, pg_restore_attribute_stats and their pg_clear counterparts.
 // It reports whether all given statistics were set.
 func (m Runner) ImportStatistics(c *function.Call, args []*vector.Vector, i int) (bool, error) {
-	x := &statisticsImport{importArgs: importArgs{s: m.s, values: map[string]*vector.Vector{}}}
+	x := &statisticsImport{importArgs: importArgs{env: m.env, values: map[string]*vector.Vector{}}}
 	known, apply := relationArguments, x.relation
 	if strings.HasSuffix(c.Func.Name, "attribute_stats") {
 		known, apply = attributeArguments, x.attribute
@@ -42,10 +42,10 @@ func (m Runner) ImportStatistics(c *function.Call, args []*vector.Vector, i int)
 	} else if err := x.readPairs(c, args, i, known); err != nil {
 		return false, err
 	}
-	if err := m.s.PreventOnStandby(c.Func.Name + "()"); err != nil {
+	if err := m.env.PreventOnStandby(c.Func.Name + "()"); err != nil {
 		return false, err
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err == nil {
 		err = x.open(m, w)
 	}
@@ -55,7 +55,7 @@ func (m Runner) ImportStatistics(c *function.Call, args []*vector.Vector, i int)
 	if err != nil {
 		return false, err
 	}
-	return !x.skipped, w.Put(m.s.Context(), &x.stats)
+	return !x.skipped, w.Put(m.env.Context(), &x.stats)
 }
 
 // open finds and locks the relation, and copies its statistics.
@@ -69,7 +69,7 @@ func (x *statisticsImport) open(m Runner, w catalog.Writer) error {
 		} else if x.table.OID == locked {
 			break
 		}
-		err := x.s.Txn().LockRelation(x.s.Context(), x.s.LockID(x.table), kv.ShareUpdateExclusive, kv.Wait{Timeout: x.s.LockTimeout()})
+		err := x.env.Txn.LockRelation(x.env.Context(), x.env.LockID(x.table), kv.ShareUpdateExclusive, kv.Wait{Timeout: x.env.LockTimeout()})
 		if err == nil {
 			err = w.Refresh()
 		}
@@ -87,7 +87,7 @@ func (x *statisticsImport) open(m Runner, w catalog.Writer) error {
 
 func (x *statisticsImport) find(m Runner, snapshot catalog.Snapshot) error {
 	schemaName, name := x.values["schemaname"].String(0), x.values["relname"].String(0)
-	schema, err := x.s.Binder("", snapshot).UsableSchema(schemaName, -1)
+	schema, err := x.env.Binder("", snapshot).UsableSchema(schemaName, -1)
 	if err != nil {
 		return err
 	}
@@ -192,7 +192,7 @@ func (x *statisticsImport) attribute() error {
 	if s.Columns, s.Computed = slices.DeleteFunc(s.Columns, isColumn), slices.DeleteFunc(s.Computed, isKey); x.clears {
 		return nil
 	}
-	defer x.s.ForMaintenance(x.table.Owner)() // input runs the checks of nested domains
+	defer x.env.ForMaintenance(x.table.Owner)() // input runs the checks of nested domains
 	x.scalars(&stats)
 	x.distribution(&stats, t)
 	x.elementDistribution(&stats, t.Root())
@@ -202,7 +202,7 @@ func (x *statisticsImport) attribute() error {
 		s.Computed = append(s.Computed, desc.ComputedStatistics{Of: x.rel.OID, ColumnStatistics: stats})
 	}
 	if !s.Counted() {
-		s.Rows = x.s.Statistics(x.snapshot).Rows(x.table.OID)
+		s.Rows = x.env.Statistics(x.snapshot).Rows(x.table.OID)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ var (
 
 // importArgs are the arguments of such a call. A bad statistic is skipped with a warning, so that a restore goes on.
 type importArgs struct {
-	s       Session
+	env     *Env
 	values  map[string]*vector.Vector // one row each; nulls are absent
 	skipped bool
 }
@@ -36,7 +36,7 @@ func invalidArgument(message string, args ...any) *pgerr.Error {
 func (a *importArgs) skip(why *pgerr.Error) {
 	warning := *why
 	warning.Severity, a.skipped = "WARNING", true
-	a.s.Notice(&warning)
+	a.env.Notice(&warning)
 }
 
 func (a *importArgs) set(name string, v *vector.Vector, i int) {
@@ -52,11 +52,11 @@ func (a *importArgs) readPairs(c *function.Call, args []*vector.Vector, i int, k
 		return pgerr.New(pgerr.InternalError, "variadic arguments must be name/value pairs").
 			WithHint("Provide an even number of variadic arguments that can be divided into pairs.")
 	}
-	snapshot, err := a.s.Catalog()
+	snapshot, err := a.env.Catalog()
 	if err != nil {
 		return err
 	}
-	typeName := a.s.Binder("", snapshot).FormatType
+	typeName := a.env.Binder("", snapshot).FormatType
 	typeOf := func(k int) *types.Type {
 		if c.Args[k].OID == types.OIDUnknown {
 			return types.Text
@@ -165,7 +165,7 @@ func (a *importArgs) numbers(name string, count int, most float64) []float32 {
 
 // array parses a text argument as an array of n values of a type. n is 0 if it is skipped.
 func (a *importArgs) array(name string, t *types.Type) (form []byte, n int) {
-	texts, f := vector.New(types.TextArray, 1), a.s.Env().Format
+	texts, f := vector.New(types.TextArray, 1), a.env.Eval.Format
 	if err := format.ParseText(f, texts.Type, -1, a.values[name].String(0), texts, 0); err != nil {
 		a.skip(pgerr.Of(err))
 		return nil, 0

@@ -21,7 +21,7 @@ import (
 
 // open finds a relation and locks it until done is called.
 func (m Runner) open(oid types.OID, mode kv.Mode) (r *desc.Relation, snapshot catalog.Snapshot, done func(), err error) {
-	if snapshot, err = m.s.Catalog(); err != nil {
+	if snapshot, err = m.env.Catalog(); err != nil {
 		return nil, nil, nil, err
 	}
 	if r = snapshot.Relation(oid); r == nil {
@@ -30,9 +30,9 @@ func (m Runner) open(oid types.OID, mode kv.Mode) (r *desc.Relation, snapshot ca
 	if oid < desc.FirstUser {
 		return r, snapshot, func() {}, nil
 	}
-	id := m.s.LockID(r)
-	err = m.s.Txn().LockRelation(m.s.Context(), id, mode, kv.Wait{Timeout: m.s.LockTimeout()})
-	return r, snapshot, func() { m.s.Txn().UnlockRelation(id, mode) }, err
+	id := m.env.LockID(r)
+	err = m.env.Txn.LockRelation(m.env.Context(), id, mode, kv.Wait{Timeout: m.env.LockTimeout()})
+	return r, snapshot, func() { m.env.Txn.UnlockRelation(id, mode) }, err
 }
 
 // each reads a span.
@@ -41,7 +41,7 @@ func (m Runner) each(view kv.View, span kv.Span, fn func(b *kv.Batch, i int) err
 	defer scan.Close()
 	var batch kv.Batch
 	for {
-		if err := scan.Next(m.s.Context(), &batch, 1024); err != nil || batch.Len() == 0 {
+		if err := scan.Next(m.env.Context(), &batch, 1024); err != nil || batch.Len() == 0 {
 			return err
 		}
 		for i := range batch.Len() {
@@ -68,14 +68,14 @@ func (m Runner) Warm(oid types.OID, first, last, blocks int64) error {
 		table = snapshot.Relation(r.Index.Table)
 	}
 	switch {
-	case !privilege.Reads(snapshot, m.s.User().OID, table, 0):
+	case !privilege.Reads(snapshot, m.env.User.OID, table, 0):
 		return privilege.Relation(r).Denied()
 	case !r.HasStorage() || r.Source != nil || r.Partition != nil || table.Partition != nil:
 		return pgerr.New(pgerr.InvalidParameterValue, "fork \"main\" does not exist for this relation")
 	case r.Storage == 0 || first > last:
 		return nil
 	}
-	view, err := m.s.Txn().View(m.s.Context())
+	view, err := m.env.Txn.View(m.env.Context())
 	if err != nil {
 		return err
 	}
@@ -105,19 +105,19 @@ func (m Runner) RowLocks(oid types.OID) ([][]any, error) {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is a partitioned table", r.Name).WithDetail("Partitioned tables do not contain rows.")
 	case r.Kind != desc.Table:
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table", r.Name)
-	case !privilege.Reads(snapshot, m.s.User().OID, r, 0) && !privilege.Inherits(snapshot, m.s.User().OID, system.StatScanTables):
+	case !privilege.Reads(snapshot, m.env.User.OID, r, 0) && !privilege.Inherits(snapshot, m.env.User.OID, system.StatScanTables):
 		return nil, privilege.Relation(r).Denied()
-	case distribution.Placed(m.s.Txn(), r):
+	case distribution.Placed(m.env.Txn, r):
 		return nil, pgerr.Unsupported("pgrowlocks on a distributed table")
 	case r.Storage == 0:
 		return nil, nil
 	}
-	view, err := m.s.Txn().View(m.s.Context())
+	view, err := m.env.Txn.View(m.env.Context())
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
-	pids := stats.PIDs(m.s.Backends())
+	pids := stats.PIDs(m.env.Backends())
 	var list [][]any
 	err = m.each(view, spanOf(r), func(b *kv.Batch, i int) error {
 		if b.Versions[i] == 0 { // the transaction has written it
@@ -158,7 +158,7 @@ func (m Runner) CheckIndex(oid types.OID, how function.CheckIndex) error {
 	if how.Locked {
 		mode = kv.ShareMode
 	}
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -188,11 +188,11 @@ func (m Runner) CheckIndex(oid types.OID, how function.CheckIndex) error {
 	case oid < desc.FirstUser: // the catalogs are computed, and have none
 		return nil
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	return m.s.DDL(m.s.Context(), w).Checker().CheckIndex(snapshot.Relation(r.Index.Table), r, how)
+	return m.env.DDL(m.env.Context(), w).Checker().CheckIndex(snapshot.Relation(r.Index.Table), r, how)
 }
 
 // CheckTable looks for rows that cannot be read.
@@ -215,16 +215,16 @@ func (m Runner) CheckTable(oid types.OID, how function.CheckTable) ([][]any, err
 	if r.Storage == 0 || r.Kind == desc.SequenceKind {
 		return nil, nil
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return nil, err
 	}
-	return m.s.DDL(m.s.Context(), w).Checker().CheckTable(r, how)
+	return m.env.DDL(m.env.Context(), w).Checker().CheckTable(r, how)
 }
 
 // TablespaceLocation implements pg_tablespace_location.
 func (m Runner) TablespaceLocation(space types.OID) (string, error) {
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil || space < desc.FirstUser {
 		return "", err
 	}

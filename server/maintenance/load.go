@@ -51,11 +51,11 @@ type loadObserver struct {
 
 // ObserveLoad returns the observer for a bulk load of an empty table with about so many rows, or nil if it needs none.
 func (m Runner) ObserveLoad(ctx context.Context, rel *desc.Relation, estimate float64) (op.LoadObserver, error) {
-	txn := m.s.Txn()
+	txn := m.env.Txn
 	if estimate < threshold.EagerLoadRows/4 && !m.node.Segmented || rel.OID < desc.FirstUser || rel.Compressed() || distribution.Placed(txn, rel) {
 		return nil, nil
 	}
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -67,14 +67,14 @@ func (m Runner) ObserveLoad(ctx context.Context, rel *desc.Relation, estimate fl
 	if m.node.policy().forTable(rel).on && statisticsObjects(snapshot, rel) == nil && !slices.ContainsFunc(o.table.Indexes, hasExpression) {
 		// The session's generator would change the results of random() after setseed.
 		random := rand.New(rand.NewPCG(uint64(rel.OID), uint64(rel.Storage)))
-		o.sample = utility.NewReservoir(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(m.s))), random)
+		o.sample = utility.NewReservoir(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(m.env))), random)
 	}
 	if m.loadWritesSegments(snapshot, rel) {
 		if err := o.beginSegments(ctx); err != nil {
 			return nil, err
 		}
 	}
-	o.space = m.s.Space()
+	o.space = m.env.Space()
 	o.memory = o.space.Sorting()
 	return o, nil
 }
@@ -82,12 +82,12 @@ func (m Runner) ObserveLoad(ctx context.Context, rel *desc.Relation, estimate fl
 // ObserveInsert is ObserveLoad for a table that other transactions can see. It returns nil unless the table is empty.
 // The observer writes only segments, since statistics would need a lock that conflicts with VACUUM and ANALYZE.
 func (m Runner) ObserveInsert(ctx context.Context, rel *desc.Relation, estimate float64) (op.LoadObserver, error) {
-	txn, rows := m.s.Txn(), kv.StorageID(rel.Storage)
+	txn, rows := m.env.Txn, kv.StorageID(rel.Storage)
 	writer, ok := kv.As[kv.InitialWriter](txn)
 	if !ok || estimate < threshold.EagerLoadRows/4 || rel.OID < desc.FirstUser || rel.Compressed() || distribution.Placed(txn, rel) || m.node.Segments.Newest(rows) != nil {
 		return nil, nil
 	}
-	snapshot, err := m.s.Catalog()
+	snapshot, err := m.env.Catalog()
 	if err != nil || !m.loadWritesSegments(snapshot, rel) {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (m Runner) ObserveInsert(ctx context.Context, rel *desc.Relation, estimate 
 	if err := o.beginSegments(ctx); err != nil {
 		return nil, err
 	}
-	o.space = m.s.Space()
+	o.space = m.env.Space()
 	o.memory = o.space.Sorting()
 	return o, nil
 }
@@ -110,10 +110,10 @@ func (m Runner) ObserveInsert(ctx context.Context, rel *desc.Relation, estimate 
 // to a node, and registered in its memory at the commit. So a transaction that other nodes replay, or that may be
 // prepared, does not write them. Nor does one whose composite values have another form in the rows than in its vectors.
 func (m Runner) loadWritesSegments(snapshot catalog.Snapshot, rel *desc.Relation) bool {
-	txn := m.s.Txn()
+	txn := m.env.Txn
 	txn.XID() // which decides whether it is streamed
 	return rel.Persistence != desc.Temp && columnarMode(snapshot, rel) != "off" && m.node.worthSegments(snapshot, rel, threshold.AutoSegmentRows) &&
-		!txn.Streamed() && knob.MaxPreparedTransactions.In(m.s) == 0 && !slices.ContainsFunc(rel.Columns, hasDroppedFields)
+		!txn.Streamed() && knob.MaxPreparedTransactions.In(m.env) == 0 && !slices.ContainsFunc(rel.Columns, hasDroppedFields)
 }
 
 func hasDroppedFields(c desc.Column) bool { return len(c.DroppedFields) > 0 }
@@ -123,7 +123,7 @@ func hasExpression(x *table.Index) bool {
 }
 
 func (o *loadObserver) beginSegments(ctx context.Context) (err error) {
-	txn := o.s.Txn()
+	txn := o.env.Txn
 	view, err := txn.View(ctx)
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func (o *loadObserver) addToSegments(ctx context.Context, cols []*vector.Vector)
 // claimSegments reports whether the segments are worth keeping and have all rows of the table. If so, it locks the
 // table's entry in the directory of segments.
 func (o *loadObserver) claimSegments(ctx context.Context) (bool, error) {
-	txn, rows := o.s.Txn(), o.table.Storage()
+	txn, rows := o.env.Txn, o.table.Storage()
 	if o.segments == nil || o.rows == 0 || o.rows < threshold.EagerLoadRows && (!o.node.Segmented || o.end != nil) {
 		return false, nil
 	}
@@ -223,7 +223,7 @@ func (o *loadObserver) claimSegments(ctx context.Context) (bool, error) {
 
 // Finish implements op.LoadObserver.
 func (o *loadObserver) Finish(ctx context.Context) error {
-	txn, rows := o.s.Txn(), o.table.Storage()
+	txn, rows := o.env.Txn, o.table.Storage()
 	publish, err := o.claimSegments(ctx)
 	if err != nil {
 		return err
@@ -251,7 +251,7 @@ func (o *loadObserver) Finish(ctx context.Context) error {
 	}
 	return o.analyzeWith(ctx, o.table.Desc, func(t *tally.Total) *tally.Upkeep { return &t.AutoAnalyze },
 		func(ctx context.Context, t *table.Table, computed []utility.Computed, objects []*desc.StatisticsObject) (*desc.Statistics, error) {
-			return o.sample.Analyze(ctx, txn, t, computed, objects, int(knob.DefaultStatisticsTarget.In(o.s)))
+			return o.sample.Analyze(ctx, txn, t, computed, objects, int(knob.DefaultStatisticsTarget.In(o.env)))
 		})
 }
 

@@ -16,7 +16,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
-	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
 	"datapunk/executor/spill"
 	"datapunk/ext"
@@ -31,70 +30,44 @@ import (
 	"datapunk/server/incremental"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
-	"datapunk/sql/bind"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	User() *desc.Role
-	Database() *desc.Database
-	Setting(name string) string
-	Env() *function.Env
-	Notice(e *pgerr.Error)
-	Warn(message string, args ...any)
-	System() *system.Catalog
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	Commit(ctx context.Context) error
-	// Rollback aborts the open transaction, if there is one.
-	Rollback()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	// TempSchema returns the session's temporary schema if find knows it, else 0.
-	TempSchema(find func(types.OID) *desc.Schema) types.OID
-	// LockTimeout returns lock_timeout in milliseconds.
-	LockTimeout() int64
-	LockID(r *desc.Relation) kv.ObjectID
-	// PreventInBlock returns an error unless the statement is a transaction of its own.
-	PreventInBlock(command string) error
-	PreventOnStandby(command string) error
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	// Backend is the session's published status.
+	Backend     *stats.Backend
+	Incremental incremental.Maintainer
+
+	DDL func(ctx context.Context, w catalog.Writer) *ddl.Executor
 	// ForMaintenance starts a security-restricted operation as the given role.
-	ForMaintenance(owner types.OID) (restore func())
+	ForMaintenance func(owner types.OID) (restore func())
 	// RunStatement runs a function with the cancellation and timeout of a statement.
-	RunStatement(ctx context.Context, run func(context.Context) error) error
+	RunStatement func(ctx context.Context, run func(context.Context) error) error
 	// RunUpkeep is RunStatement for background work, which pg_stat_activity shows as the given query. That of an autovacuum worker is
 	// canceled if it keeps a user waiting.
-	RunUpkeep(ctx context.Context, query string, run func(context.Context) error) error
+	RunUpkeep func(ctx context.Context, query string, run func(context.Context) error) error
 	// Space returns a new memory and temporary file budget, which the caller closes.
-	Space() *spill.Space
+	Space func() *spill.Space
 	// MemoryLimit returns the node's memory budget for statements.
-	MemoryLimit() int64
-	Random() *rand.Rand
-	// Backend returns the session's published status.
-	Backend() *stats.Backend
+	MemoryLimit func() int64
+	Random      func() *rand.Rand
 	// Backends returns the status of all sessions, ordered by PID.
-	Backends() []*stats.Backend
-	Statistics(snapshot catalog.Snapshot) tablestats.Provider
+	Backends   func() []*stats.Backend
+	Statistics func(snapshot catalog.Snapshot) tablestats.Provider
 	// LeaveStandbySnapshot lets a transaction on a follower read the latest rows and write node-local data.
-	LeaveStandbySnapshot()
+	LeaveStandbySnapshot func()
 	// CorruptionError translates kv.ErrCorrupt.
-	CorruptionError(err error) *pgerr.Error
+	CorruptionError func(err error) *pgerr.Error
 	// ExecAsOwner runs a statement as the owner of a materialized view. The relation expands, if not 0, is replaced by its query.
-	ExecAsOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error
+	ExecAsOwner func(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error
 	// Do runs a function as one statement, in a transaction of its own.
-	Do(ctx context.Context, fn func(ext.Session) error) error
-	Incremental() incremental.Maintainer
+	Do func(ctx context.Context, fn func(ext.Session) error) error
 }
 
 // Node holds the maintenance state of one node.
@@ -136,24 +109,24 @@ type Node struct {
 
 // Runner runs maintenance commands in a session. It implements function.Storage.
 type Runner struct {
-	s    Session
+	env  *Env
 	node *Node
 }
 
 // Runner returns the Runner of a session.
-func (e *Node) Runner(s Session) Runner { return Runner{s, e} }
+func (e *Node) Runner(env *Env) Runner { return Runner{env, e} }
 
 // InNewTxn commits what a statement has done and goes on in a new transaction.
 func (m Runner) InNewTxn(ctx context.Context, run func(*ddl.Executor) error) error {
-	if err := m.s.Commit(ctx); err != nil {
+	if err := m.env.Commit(ctx); err != nil {
 		return err
 	}
-	m.s.Begin()
-	w, err := m.s.CatalogWriter()
+	m.env.Begin()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	return run(m.s.DDL(ctx, w))
+	return run(m.env.DDL(ctx, w))
 }
 
 // boolOptions parses a list of Boolean options.

@@ -6,27 +6,20 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
 	"datapunk/kv"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
 
 func TestVacuumChecks(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t, sessiontest.Table(20000, "t"))}
+	s := envtest.New(t, envtest.Table(20000, "t"))
 	vacuum := func(sql string) error {
-		_, err := new(Node).Runner(s).Vacuum(t.Context(), sql, s.Parse(sql).Node.GetVacuumStmt())
+		_, err := new(Node).Runner(&Env{Env: s.Env}).Vacuum(t.Context(), sql, s.Parse(sql).Node.GetVacuumStmt())
 		return err
 	}
 	s.Fails(vacuum("ANALYZE (FULL) t"), pgerr.SyntaxError)
 	s.Fails(vacuum("VACUUM (FULL, PARALLEL 2) t"), pgerr.FeatureNotSupported)
 	s.Fails(vacuum("ANALYZE t (a, a)"), pgerr.DuplicateColumn)
-	s.Role = sessiontest.Guest
+	s.User = envtest.Guest
 	s.Must(vacuum("VACUUM t"))
 	s.Equal(`[skipping "t" --- only table or database owner can vacuum it]`, s.Notices)
 }

@@ -48,7 +48,7 @@ func mergeLock(database types.OID) kv.ObjectID {
 
 // PauseMerges waits for the merger's current step in a database, and keeps it out until the transaction ends.
 func (m Runner) PauseMerges(ctx context.Context, database types.OID) error {
-	return m.s.Txn().LockRelation(ctx, mergeLock(database), kv.ShareMode, kv.Wait{Timeout: m.s.LockTimeout()})
+	return m.env.Txn.LockRelation(ctx, mergeLock(database), kv.ShareMode, kv.Wait{Timeout: m.env.LockTimeout()})
 }
 
 // MergeState is the progress of a pass over one index's pending entries.
@@ -70,9 +70,9 @@ const (
 func (m Runner) MergeStep(ctx context.Context, index *desc.Relation, state *MergeState) error {
 	begun := m.node.Now()
 	state.rows = max(state.rows, firstMergeRows)
-	err := m.s.RunUpkeep(ctx, string(MergeTask)+" "+index.Name, func(ctx context.Context) error {
-		m.s.Begin()
-		defer m.s.Rollback()
+	err := m.env.RunUpkeep(ctx, string(MergeTask)+" "+index.Name, func(ctx context.Context) error {
+		m.env.Begin()
+		defer m.env.Rollback()
 		if err := m.mergeStep(ctx, index.OID, state); !errors.Is(err, kv.ErrLockNotAvailable) {
 			return err
 		}
@@ -93,18 +93,18 @@ func (m Runner) MergeStep(ctx context.Context, index *desc.Relation, state *Merg
 }
 
 func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState) error {
-	txn, noWait, from := m.s.Txn(), kv.Wait{Policy: kv.NoWait}, state.from
+	txn, noWait, from := m.env.Txn, kv.Wait{Policy: kv.NoWait}, state.from
 	state.from = nil
-	if err := txn.LockRelation(ctx, mergeLock(m.s.Database().OID), kv.RowExclusive, noWait); err != nil {
+	if err := txn.LockRelation(ctx, mergeLock(m.env.Database.OID), kv.RowExclusive, noWait); err != nil {
 		return err
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil || w.Snapshot().Relation(oid) == nil {
 		return err
 	}
 	rel := w.Snapshot().Relation(oid)
 	for _, r := range []*desc.Relation{w.Snapshot().Relation(rel.Index.Table), rel} {
-		if err := txn.LockRelation(ctx, m.s.LockID(r), kv.AccessShare, noWait); err != nil {
+		if err := txn.LockRelation(ctx, m.env.LockID(r), kv.AccessShare, noWait); err != nil {
 			return err
 		}
 	}
@@ -115,7 +115,7 @@ func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState)
 	if err != nil {
 		return err
 	}
-	restore := m.s.ForMaintenance(rel.Owner)
+	restore := m.env.ForMaintenance(rel.Owner)
 	env := m.backfill(ctx).RankedEnv()
 	if !m.node.Backlog.Throttling() { // else a writer's processor is idle
 		env.Workers = max(env.Workers-1, 1)
@@ -123,7 +123,7 @@ func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState)
 	merged, next, err := index.Merge(env, txn, from, state.rows, noWait)
 	restore()
 	if err == nil {
-		err = m.s.Commit(ctx)
+		err = m.env.Commit(ctx)
 	}
 	if err == nil {
 		state.from = next
@@ -133,12 +133,12 @@ func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState)
 }
 
 func (m Runner) backfill(ctx context.Context) *backfill.Runner {
-	return &backfill.Runner{Context: ctx, Txn: m.s.Txn(), Env: m.s.Env(), LockTimeout: m.s.LockTimeout(), MemoryLimit: m.s.MemoryLimit()}
+	return &backfill.Runner{Context: ctx, Txn: m.env.Txn, Env: &m.env.Eval, LockTimeout: m.env.LockTimeout(), MemoryLimit: m.env.MemoryLimit()}
 }
 
 // LockAndMerge is mergePending for a function. It leaves an index alone that the transaction has created or changed.
 func (m Runner) LockAndMerge(ctx context.Context, rel *desc.Relation) (int, error) {
-	if err := m.s.PreventOnStandby("an index merge"); err != nil {
+	if err := m.env.PreventOnStandby("an index merge"); err != nil {
 		return 0, err
 	}
 	for _, oid := range []types.OID{rel.Index.Table, rel.OID} {
@@ -146,7 +146,7 @@ func (m Runner) LockAndMerge(ctx context.Context, rel *desc.Relation) (int, erro
 			return 0, err
 		}
 	}
-	committed, err := m.node.Catalog.Latest(m.s.Database().OID)
+	committed, err := m.node.Catalog.Latest(m.env.Database.OID)
 	if err != nil || committed.Relation(rel.OID) == nil || committed.Relation(rel.OID).Storage != rel.Storage {
 		return 0, err
 	}

@@ -20,7 +20,7 @@ import (
 
 // Reindex runs REINDEX. Several tables, or CONCURRENTLY, use transactions of their own. record is told each index.
 func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, record func(index desc.ID, tag string)) (string, error) {
-	if err := m.s.PreventOnStandby("REINDEX"); err != nil {
+	if err := m.env.PreventOnStandby("REINDEX"); err != nil {
 		return "", err
 	}
 	concurrently, verbose := false, false
@@ -31,17 +31,17 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, reco
 	what := map[pg.ReindexObjectType]string{pg.ReindexObjectType_REINDEX_OBJECT_SCHEMA: "SCHEMA", pg.ReindexObjectType_REINDEX_OBJECT_SYSTEM: "SYSTEM",
 		pg.ReindexObjectType_REINDEX_OBJECT_DATABASE: "DATABASE"}[n.Kind]
 	if concurrently {
-		if err := m.s.PreventInBlock("REINDEX CONCURRENTLY"); err != nil {
+		if err := m.env.PreventInBlock("REINDEX CONCURRENTLY"); err != nil {
 			return "", err
 		}
 	}
 	if what != "" {
-		if err := m.s.PreventInBlock("REINDEX " + what); err != nil {
+		if err := m.env.PreventInBlock("REINDEX " + what); err != nil {
 			return "", err
 		}
 	}
-	m.s.Begin()
-	w, err := m.s.CatalogWriter()
+	m.env.Begin()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return "", err
 	}
@@ -50,10 +50,10 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, reco
 		if p.GetDefElem().Defname != "tablespace" {
 			continue
 		}
-		if r.space, err = ddlbind.New(m.s.Binder(sql, w.Snapshot())).Tablespace(parser.ConstText(p.GetDefElem().Arg)); err != nil {
+		if r.space, err = ddlbind.New(m.env.Binder(sql, w.Snapshot())).Tablespace(parser.ConstText(p.GetDefElem().Arg)); err != nil {
 			return "", err
 		}
-		if err := m.s.DDL(ctx, w).MayPlace(r.space); err != nil {
+		if err := m.env.DDL(ctx, w).MayPlace(r.space); err != nil {
 			return "", err
 		}
 	}
@@ -82,7 +82,7 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, reco
 	case rel.OID < desc.FirstUser:
 		return "REINDEX", nil // computed, with no index of its own
 	case rel.Index != nil && w.Snapshot().Relation(rel.Index.Table).Partition != nil:
-		if err := m.s.PreventInBlock("REINDEX INDEX"); err != nil {
+		if err := m.env.PreventInBlock("REINDEX INDEX"); err != nil {
 			return "", pgerr.Of(err).WithWhere("while reindexing partitioned index \"%s.%s\"", w.Snapshot().Schema(rel.Schema).Name, rel.Name)
 		}
 		for _, part := range system.PartitionFamily(w.Snapshot(), rel) {
@@ -95,9 +95,9 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, reco
 		}
 		return "REINDEX", nil
 	case rel.Index != nil:
-		return "REINDEX", r.table(ctx, m.s.DDL(ctx, w), rel.Index.Table, rel.OID)
+		return "REINDEX", r.table(ctx, m.env.DDL(ctx, w), rel.Index.Table, rel.OID)
 	case rel.Partition != nil:
-		if err := m.s.PreventInBlock("REINDEX TABLE"); err != nil {
+		if err := m.env.PreventInBlock("REINDEX TABLE"); err != nil {
 			return "", pgerr.Of(err).WithWhere("while reindexing partitioned table \"%s.%s\"", w.Snapshot().Schema(rel.Schema).Name, rel.Name)
 		}
 		for _, leaf := range rel.Partitions(w.Snapshot()) {
@@ -115,15 +115,15 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, reco
 		}
 		e := pgerr.Newf(pgerr.SuccessfulCompletion, text, rel.Name)
 		e.Severity = "NOTICE"
-		m.s.Notice(e)
+		m.env.Notice(e)
 		return "REINDEX", nil
 	}
-	return "REINDEX", r.table(ctx, m.s.DDL(ctx, w), rel.OID, 0)
+	return "REINDEX", r.table(ctx, m.env.DDL(ctx, w), rel.OID, 0)
 }
 
 // ownedRelation finds a table or an index that the user may maintain.
 func (m Runner) ownedRelation(sql string, snapshot catalog.Snapshot, name *pg.RangeVar, index bool) (*desc.Relation, error) {
-	rel, err := m.s.Binder(sql, snapshot).Named(name)
+	rel, err := m.env.Binder(sql, snapshot).Named(name)
 	if err != nil {
 		return nil, err
 	}
@@ -133,18 +133,18 @@ func (m Runner) ownedRelation(sql string, snapshot catalog.Snapshot, name *pg.Ra
 	case !index && !rel.HasRows():
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table or materialized view", rel.Name)
 	}
-	return rel, privilege.MayMaintain(snapshot, m.s.User().OID, rel)
+	return rel, privilege.MayMaintain(snapshot, m.env.User.OID, rel)
 }
 
 // tablesToReindex lists the tables of REINDEX SCHEMA, SYSTEM or DATABASE.
 func (m Runner) tablesToReindex(snapshot catalog.Snapshot, what, name string, concurrently bool) ([]types.OID, error) {
-	schema, maintainer := types.OID(0), privilege.Inherits(snapshot, m.s.User().OID, desc.MaintainRole)
+	schema, maintainer := types.OID(0), privilege.Inherits(snapshot, m.env.User.OID, desc.MaintainRole)
 	if what == "SCHEMA" {
 		o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema)
 		if !ok {
 			return nil, pgerr.Newf(pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name)
 		}
-		if !maintainer && !privilege.Inherits(snapshot, m.s.User().OID, o.Owner) {
+		if !maintainer && !privilege.Inherits(snapshot, m.env.User.OID, o.Owner) {
 			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of schema %s", name)
 		}
 		schema = o.OID
@@ -152,20 +152,20 @@ func (m Runner) tablesToReindex(snapshot catalog.Snapshot, what, name string, co
 		if what == "SYSTEM" && concurrently {
 			return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot reindex system catalogs concurrently")
 		}
-		if name != "" && name != m.s.Database().Name {
+		if name != "" && name != m.env.Database.Name {
 			return nil, pgerr.New(pgerr.FeatureNotSupported, "can only reindex the currently open database")
 		}
-		if !maintainer && !privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner) {
-			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of database %s", m.s.Database().Name)
+		if !maintainer && !privilege.Inherits(snapshot, m.env.User.OID, m.env.Database.Owner) {
+			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of database %s", m.env.Database.Name)
 		}
 		if concurrently && !compat.ReindexUserTables.In(snapshot.Level()) {
-			m.s.Warn("cannot reindex system catalogs concurrently, skipping all")
+			m.env.Warn("cannot reindex system catalogs concurrently, skipping all")
 		}
 	}
 	var list []types.OID
 	for o := range snapshot.All(desc.ClassRelation) {
 		if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.HasRows() && len(r.Indexes) > 0 && what != "SYSTEM" &&
-			(schema == 0 || r.Schema == schema) && (r.Persistence != desc.Temp || r.Schema == m.s.TempSchema(snapshot.Schema)) {
+			(schema == 0 || r.Schema == schema) && (r.Persistence != desc.Temp || r.Schema == m.env.TempSchema(snapshot.Schema)) {
 			list = append(list, r.OID)
 		}
 	}
@@ -212,7 +212,7 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 				}
 				e := pgerr.Newf(pgerr.FeatureNotSupported, "cannot reindex exclusion constraint index \"%s.%s\" concurrently, skipping", x.Writer.Snapshot().Schema(c.Schema).Name, c.Name)
 				e.Severity = "WARNING"
-				r.s.Notice(e)
+				r.env.Notice(e)
 				continue
 			}
 			names = append(names, c.Name)
@@ -226,7 +226,7 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 			return err
 		}
 	}
-	snapshot, err := r.s.Catalog()
+	snapshot, err := r.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 		if r.verbose {
 			e := pgerr.Newf(pgerr.SuccessfulCompletion, "index \"%s\" was reindexed", name)
 			e.Severity = "INFO"
-			r.s.Notice(e)
+			r.env.Notice(e)
 		}
 	}
 	return nil

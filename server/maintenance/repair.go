@@ -30,7 +30,7 @@ func (m Runner) RebuildSegments(ctx context.Context, table types.OID) error {
 			return nil
 		}
 		// Dropped first, since new segments would take over those of the old ones in which no row has changed.
-		if err := dropAllSegments(ctx, m.node.DB, &m.node.Segments, kv.StorageID(r.Storage), kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+		if err := dropAllSegments(ctx, m.node.DB, &m.node.Segments, kv.StorageID(r.Storage), kv.Wait{Timeout: m.env.LockTimeout()}); err != nil {
 			return err
 		}
 		return m.BuildSegments(ctx, r)
@@ -63,17 +63,17 @@ func (e *Node) Discard(ctx context.Context, s Segments) error {
 
 // BuildSegmentsUnattended builds the segments of a table as autovacuum does.
 func (m Runner) BuildSegmentsUnattended(ctx context.Context, r *desc.Relation) error {
-	return m.s.RunUpkeep(ctx, "scrubber: building column segments of "+r.Name, func(ctx context.Context) error { return m.refreshSegments(ctx, r) })
+	return m.env.RunUpkeep(ctx, "scrubber: building column segments of "+r.Name, func(ctx context.Context) error { return m.refreshSegments(ctx, r) })
 }
 
 // Unattended runs a repair as a statement of a background session, and commits it.
 func (m Runner) Unattended(ctx context.Context, repair func(context.Context) error) error {
-	return m.s.RunStatement(ctx, func(ctx context.Context) error {
-		defer m.s.Rollback()
+	return m.env.RunStatement(ctx, func(ctx context.Context) error {
+		defer m.env.Rollback()
 		if err := repair(ctx); err != nil {
 			return err
 		}
-		return m.s.Commit(ctx)
+		return m.env.Commit(ctx)
 	})
 }
 
@@ -114,8 +114,8 @@ func (m Runner) ReplaceIndex(ctx context.Context, index *desc.Relation, rebuild 
 
 // dropReplacement drops the invalid index that a failed rebuild has left.
 func (m Runner) dropReplacement(ctx context.Context, index types.OID) error {
-	m.s.Begin()
-	w, err := m.s.CatalogWriter()
+	m.env.Begin()
+	w, err := m.env.CatalogWriter()
 	if err != nil || w.Snapshot().Relation(index) == nil {
 		return err
 	}

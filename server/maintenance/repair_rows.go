@@ -112,7 +112,7 @@ func (m Runner) repairRows(ctx context.Context, r *desc.Relation, write func(cat
 	find func(*verify.Checker, *desc.Relation, kv.View) (ctids []int64, left, err error)) (result RowRepair, _ error) {
 	for failures, before := 0, -1; result.Repaired > before && failures < maxFailedWrites; {
 		var ctids []int64
-		err := m.s.RunUpkeep(ctx, "scrubber: checking the rows of "+r.Name, func(ctx context.Context) error {
+		err := m.env.RunUpkeep(ctx, "scrubber: checking the rows of "+r.Name, func(ctx context.Context) error {
 			return m.inTableSnapshot(ctx, r, kv.Wait{Timeout: writerTimeout}, func(x *verify.Checker, r *desc.Relation, view kv.View) (err error) {
 				ctids, result.Left, err = find(x, r, view)
 				return err
@@ -158,7 +158,7 @@ func (m Runner) writeRows(ctx context.Context, oid types.OID, write func(catalog
 		list = append(list, fmt.Sprintf(`"(%d,%d)"`, ctid>>16, ctid&(1<<16-1)))
 	}
 	var refusal error
-	err := m.s.Do(ctx, func(s ext.Session) error {
+	err := m.env.Do(ctx, func(s ext.Session) error {
 		w, err := m.lockForWrite(s, oid, write)
 		if err != nil {
 			refusal = err
@@ -180,7 +180,7 @@ func (m Runner) writeRows(ctx context.Context, oid types.OID, write func(catalog
 
 func (m Runner) lockForWrite(s ext.Session, oid types.OID, write func(catalog.Snapshot, *desc.Relation) rowWrite) (w rowWrite, _ error) {
 	for locked := types.OID(0); ; locked = w.target.OID {
-		c, err := m.s.Catalog()
+		c, err := m.env.Catalog()
 		if err != nil {
 			return w, err
 		} else if c.Relation(oid) == nil {
@@ -213,11 +213,11 @@ func firesInReplica(c catalog.Snapshot, r *desc.Relation) bool {
 
 // validateKeys validates the foreign keys that a write may have violated, since their triggers have not fired.
 func (m Runner) validateKeys(ctx context.Context, w rowWrite) error {
-	writer, err := m.s.CatalogWriter()
+	writer, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	c, x := writer.Snapshot(), m.s.DDL(ctx, writer).Checker()
+	c, x := writer.Snapshot(), m.env.DDL(ctx, writer).Checker()
 	tables := w.target.Family(c)
 	for r := w.target; r.Bound != nil; tables = append(tables, r) {
 		r = c.Relation(r.Parents[0])

@@ -50,18 +50,18 @@ func (e *Node) Rewriting(session *stats.Backend) *OnlineRewrite {
 // RewriteOnline repeats attempt, which runs DDL, until the tables that it rewrites have been copied and it has got its
 // locks.
 func (m Runner) RewriteOnline(ctx context.Context, o *OnlineRewrite, attempt func() error) (err error) {
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
 	o.Committed, _ = w.Since(0)
-	m.node.rewriting.Store(m.s.Backend(), o)
-	defer m.node.rewriting.Delete(m.s.Backend())
+	m.node.rewriting.Store(m.env.Backend, o)
+	defer m.node.rewriting.Delete(m.env.Backend)
 	if o.Refusal != nil {
 		o.Begin()
 		return attempt()
 	}
-	sessions := backfill.Sessions{DB: m.node.DB, Writer: governor.MeterBuild(m.s.Env().Pacer, m.node.DB.NewSession())}
+	sessions := backfill.Sessions{DB: m.node.DB, Writer: governor.MeterBuild(m.env.Eval.Pacer, m.node.DB.NewSession())}
 	defer func() {
 		for _, c := range o.Copies {
 			c.Close()
@@ -81,7 +81,7 @@ func (m Runner) repeat(ctx context.Context, o *OnlineRewrite, sessions backfill.
 	var restarts, waits int
 	var waited time.Duration
 	for {
-		limit := time.Duration(m.s.LockTimeout()) * time.Millisecond
+		limit := time.Duration(m.env.LockTimeout()) * time.Millisecond
 		wait := attemptWaits.Delay(waits)
 		if limit > 0 {
 			wait = min(wait, limit)
@@ -125,17 +125,17 @@ func isResult(err error, result *pgerr.Error) bool { return pgerr.Of(err).Messag
 // perhaps by a client that has repeated an interrupted statement, whose values must not be converted twice.
 func (m Runner) lockSources(ctx context.Context, o *OnlineRewrite) error {
 	for _, c := range o.Copies {
-		snapshot, err := m.s.Catalog()
+		snapshot, err := m.env.Catalog()
 		if err != nil {
 			return err
 		}
 		if r := snapshot.Relation(c.Table); r != nil {
-			if err := m.s.Txn().LockRelation(ctx, m.s.LockID(r), kv.ShareUpdateExclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+			if err := m.env.Txn.LockRelation(ctx, m.env.LockID(r), kv.ShareUpdateExclusive, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil {
 				return err
 			}
-			o.locked = append(o.locked, m.s.LockID(r))
+			o.locked = append(o.locked, m.env.LockID(r))
 		}
-		if snapshot, err = m.s.Catalog(); err != nil {
+		if snapshot, err = m.env.Catalog(); err != nil {
 			return err
 		}
 		if r := snapshot.Relation(c.Table); r == nil || kv.StorageID(r.Storage) != c.Source {
@@ -149,7 +149,7 @@ func (m Runner) lockSources(ctx context.Context, o *OnlineRewrite) error {
 // transaction that uses the table may be waiting for these locks.
 func (m Runner) unlockSources(o *OnlineRewrite) {
 	for _, id := range o.locked {
-		m.s.Txn().UnlockRelation(id, kv.ShareUpdateExclusive)
+		m.env.Txn.UnlockRelation(id, kv.ShareUpdateExclusive)
 	}
 	o.locked = nil
 }
@@ -209,7 +209,7 @@ func (m Runner) endRewrite(ctx context.Context, o *OnlineRewrite, err error) err
 		err = m.node.commitSeparately(ctx, record.put)
 	}
 	if err == nil {
-		err = deleteRecord(ctx, m.s.Txn(), record)
+		err = deleteRecord(ctx, m.env.Txn, record)
 	}
 	if err != nil {
 		m.node.AbandonRewrite(ctx, record)

@@ -88,13 +88,13 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	if before != nil && before.Withheld() {
 		return nil // RebuildSegments replaces them
 	} else if before == nil { // an INSERT that has written the first segments holds the lock below until it commits
-		if err := m.s.Txn().OutwaitHolders(ctx, m.s.LockID(rel), kv.ShareMode, kv.Wait{Timeout: writerTimeout}); errors.Is(err, kv.ErrLockTimeout) {
+		if err := m.env.Txn.OutwaitHolders(ctx, m.env.LockID(rel), kv.ShareMode, kv.Wait{Timeout: writerTimeout}); errors.Is(err, kv.ErrLockTimeout) {
 			return nil
 		} else if err != nil {
 			return err
 		}
 	}
-	if err := m.s.Txn().LockRow(ctx, key, kv.Exclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil { // against another, and DropSegments
+	if err := m.env.Txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil { // against another, and DropSegments
 		return err
 	}
 	old := m.node.Segments.Newest(rows)
@@ -112,7 +112,7 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 		return err
 	}
 	defer view.Close()
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -120,21 +120,21 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	if err := w.Refresh(); err != nil {
 		return err
 	}
-	if rel = w.Snapshot().Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows || distribution.Placed(m.s.Txn(), rel) {
+	if rel = w.Snapshot().Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows || distribution.Placed(m.env.Txn, rel) {
 		return nil
 	}
 	t, err := table.Open(rel, w.Snapshot())
 	if err != nil {
 		return err
 	}
-	defer m.s.Txn().SetOptions(m.s.Txn().Options())
-	local := m.s.Txn().Options()
+	defer m.env.Txn.SetOptions(m.env.Txn.Options())
+	local := m.env.Txn.Options()
 	local.Local = true // each node builds its own segments
-	m.s.Txn().SetOptions(local)
-	if err = m.writeSegments(ctx, m.s.Txn(), view, t, &m.node.Segments, begun); errors.Is(err, errNotNow) {
+	m.env.Txn.SetOptions(local)
+	if err = m.writeSegments(ctx, m.env.Txn, view, t, &m.node.Segments, begun); errors.Is(err, errNotNow) {
 		return nil
 	}
-	m.s.Txn().OnCommit(func(kv.Timestamp) { m.node.Tables.Rows.AddWritten(rel.Storage, -written) })
+	m.env.Txn.OnCommit(func(kv.Timestamp) { m.node.Tables.Rows.AddWritten(rel.Storage, -written) })
 	return err
 }
 
@@ -163,7 +163,7 @@ func (m Runner) writeSegments(ctx context.Context, txn kv.Txn, view kv.View, t *
 	if err != nil {
 		return err
 	}
-	space := m.s.Space()
+	space := m.env.Space()
 	defer space.Close()
 	memory := space.Sorting()
 	defer memory.Close()
@@ -183,7 +183,7 @@ func (m Runner) writeSegments(ctx context.Context, txn kv.Txn, view kv.View, t *
 
 // segmentBytes returns the size at which a segment is ended early.
 func (m Runner) segmentBytes() int {
-	return int(min(max(m.s.MemoryLimit()/segmentMemoryDivisor, threshold.MinSegmentBytes), threshold.MaxSegmentBytes))
+	return int(min(max(m.env.MemoryLimit()/segmentMemoryDivisor, threshold.MinSegmentBytes), threshold.MaxSegmentBytes))
 }
 
 // publishSegments replaces a table's segments at the commit by made, whose new ones are in the given storage.
@@ -194,7 +194,7 @@ func (m Runner) publishSegments(txn kv.Txn, rows kv.StorageID, made *column.Tabl
 	}
 	for _, id := range had {
 		if tables == &m.node.Segments {
-			kv.SetScope(m.node.DB, id, catalog.SnapshotScope(m.s.Database()))
+			kv.SetScope(m.node.DB, id, catalog.SnapshotScope(m.env.Database))
 		}
 		if _, found := slices.BinarySearch(used, id); !found {
 			txn.DropStorage(id)
@@ -215,11 +215,11 @@ func (m Runner) publishSegments(txn kv.Txn, rows kv.StorageID, made *column.Tabl
 // that for now.
 func (m Runner) settledView(ctx context.Context, rel *desc.Relation) (kv.View, error) {
 	for range 3 {
-		view, err := m.s.Txn().View(ctx)
+		view, err := m.env.Txn.View(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if err := m.s.Txn().OutwaitHolders(ctx, m.s.LockID(rel), kv.ShareMode, kv.Wait{Timeout: writerTimeout}); err != nil {
+		if err := m.env.Txn.OutwaitHolders(ctx, m.env.LockID(rel), kv.ShareMode, kv.Wait{Timeout: writerTimeout}); err != nil {
 			view.Close()
 			if errors.Is(err, kv.ErrLockTimeout) {
 				err = nil
@@ -337,12 +337,12 @@ func (e *Node) staleSegments(database types.OID) (list []*desc.Relation) {
 
 // RefreshSegments builds the segments of the session's database that are missing or stale, each table's in a transaction of its own.
 func (m Runner) RefreshSegments(ctx context.Context) error {
-	return m.refreshSegments(ctx, m.node.staleSegments(m.s.Database().OID)...)
+	return m.refreshSegments(ctx, m.node.staleSegments(m.env.Database.OID)...)
 }
 
 // segmentsComeFirst reports whether a table is about to get its first segments, by which ANALYZE need not read all of its rows.
 func (m Runner) segmentsComeFirst(snapshot catalog.Snapshot, r *desc.Relation) bool {
-	e, sample := m.node, utility.SampleSize(r, int(knob.DefaultStatisticsTarget.In(m.s)))
+	e, sample := m.node, utility.SampleSize(r, int(knob.DefaultStatisticsTarget.In(m.env)))
 	return e.Segments.Newest(kv.StorageID(r.Storage)) == nil && e.wantsSegments(snapshot, r) && e.Now() >= e.Tables.Rows.RetryAt(r.Storage) &&
 		e.Tables.Provider(snapshot, nil).Rows(r.OID) >= float64(sparseSample*sample)
 }
@@ -351,7 +351,7 @@ func (m Runner) refreshSegments(ctx context.Context, tables ...*desc.Relation) e
 	loaded := false
 	for _, r := range tables {
 		before := m.node.Segments.Newest(kv.StorageID(r.Storage))
-		snapshot, err := m.node.Catalog.Latest(m.s.Database().OID)
+		snapshot, err := m.node.Catalog.Latest(m.env.Database.OID)
 		if err == nil && (!m.node.lacksSummaries(snapshot, r) || m.node.wantsSegments(snapshot, r)) {
 			err = m.inSegmentsTxn(ctx, r, m.BuildSegments)
 		}
@@ -372,9 +372,9 @@ func (m Runner) refreshSegments(ctx context.Context, tables ...*desc.Relation) e
 
 // inSegmentsTxn writes the segments of a table, or their summaries, in a transaction of their own, unless it is in use.
 func (m Runner) inSegmentsTxn(ctx context.Context, r *desc.Relation, write func(context.Context, *desc.Relation) error) error {
-	m.s.Begin()
-	defer m.s.Rollback()
-	m.s.LeaveStandbySnapshot() // it reads the newest rows, and writes what is this node's own
+	m.env.Begin()
+	defer m.env.Rollback()
+	m.env.LeaveStandbySnapshot() // it reads the newest rows, and writes what is this node's own
 	err := write(ctx, r)
 	var e *pgerr.Error
 	if errors.Is(err, kv.ErrLockTimeout) || errors.As(err, &e) && e.Code == pgerr.LockNotAvailable {
@@ -386,7 +386,7 @@ func (m Runner) inSegmentsTxn(ctx context.Context, r *desc.Relation, write func(
 		m.node.Tables.Rows.BackOff(r.Storage, m.node.Now()+failureBackoff)
 		return fmt.Errorf("column segments of table %s: %w", r.Name, err)
 	}
-	return m.s.Commit(ctx)
+	return m.env.Commit(ctx)
 }
 
 // NoteLoad signals Loads if a commit has added enough rows for a segment.

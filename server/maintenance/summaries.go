@@ -30,11 +30,11 @@ func unsummarized(segments *column.Table, index *desc.Relation) bool {
 
 // summarize stores the missing range summaries of a table's BRIN indexes, in the current transaction.
 func (m Runner) summarize(ctx context.Context, rel *desc.Relation) error {
-	txn, rows := m.s.Txn(), kv.StorageID(rel.Storage)
-	if err := txn.LockRow(ctx, column.Key(rows), kv.Exclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil { // keeps the segments
+	txn, rows := m.env.Txn, kv.StorageID(rel.Storage)
+	if err := txn.LockRow(ctx, column.Key(rows), kv.Exclusive, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil { // keeps the segments
 		return err
 	}
-	snapshot, err := m.node.Catalog.Latest(m.s.Database().OID)
+	snapshot, err := m.node.Catalog.Latest(m.env.Database.OID)
 	if err != nil {
 		return err
 	} else if rel = snapshot.Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows {

@@ -37,7 +37,7 @@ func (m Runner) CountTuples(oid types.OID) (count, bytes int64, err error) {
 	if r.Storage == 0 { // a system catalog is computed, not stored
 		return 0, 0, nil
 	}
-	view, err := m.s.Txn().View(m.s.Context())
+	view, err := m.env.Txn.View(m.env.Context())
 	if err != nil {
 		return 0, 0, err
 	}

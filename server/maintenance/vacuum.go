@@ -35,13 +35,13 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 	}
 	given, err := parseVacuumOptions(sql, tag, n)
 	if err == nil {
-		err = m.s.PreventOnStandby(tag)
+		err = m.env.PreventOnStandby(tag)
 	}
 	if err != nil {
 		return "", err
 	}
 	if n.IsVacuumcmd {
-		if err := m.s.PreventInBlock(tag); err != nil {
+		if err := m.env.PreventInBlock(tag); err != nil {
 			return "", err
 		}
 		analyze = given["analyze"]
@@ -54,13 +54,13 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			return tag, nil
 		}
 	}
-	m.s.Begin()
-	snapshot, err := m.s.Catalog()
+	m.env.Begin()
+	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return "", err
 	}
 	var list []*desc.Relation
-	b := m.s.Binder(sql, snapshot)
+	b := m.env.Binder(sql, snapshot)
 	for _, r := range n.Rels {
 		v := r.GetVacuumRelation()
 		rel, err := b.Named(v.Relation)
@@ -82,7 +82,7 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 		if list = append(list, rel); (rel.Partition != nil || compat.VacuumInheritance.In(snapshot.Level())) && v.Relation.Inh {
 			list = append(list, rel.Family(snapshot)[1:]...)
 		} else if rel.Partition != nil && n.IsVacuumcmd {
-			m.s.Warn("VACUUM ONLY of partitioned table \"%s\" has no effect", rel.Name)
+			m.env.Warn("VACUUM ONLY of partitioned table \"%s\" has no effect", rel.Name)
 		}
 	}
 	if len(n.Rels) == 0 {
@@ -96,32 +96,32 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 	if disk, ok := kv.As[kv.DiskBacked](m.node.DB); ok {
 		t.diskFull = disk.Spare() == 0
 	}
-	apart := len(list) > 1 && m.s.PreventInBlock(tag) == nil
+	apart := len(list) > 1 && m.env.PreventInBlock(tag) == nil
 	for i, rel := range list {
 		if apart && i > 0 { // each in a transaction of its own, so that no lock is kept for the next; the last one waits for the disk
-			o := m.s.Txn().Options()
+			o := m.env.Txn.Options()
 			o.Durability = kv.Async
-			m.s.Txn().SetOptions(o)
+			m.env.Txn.SetOptions(o)
 			if err := m.InNewTxn(ctx, func(*ddl.Executor) error { return nil }); err != nil {
 				return "", err
 			}
 		}
 		if n.IsVacuumcmd {
-			kv.UseReserve(m.s.Txn())
+			kv.UseReserve(m.env.Txn)
 		}
 		switch {
 		case !rel.HasRows() && (n.IsVacuumcmd || rel.Source == nil || catalog.Unreachable(snapshot, rel) != nil):
-			m.s.Warn("skipping \"%s\" --- cannot %s non-tables or special system tables", rel.Name, t.what)
+			m.env.Warn("skipping \"%s\" --- cannot %s non-tables or special system tables", rel.Name, t.what)
 			continue
 		case !m.mayVacuum(snapshot, rel) && compat.MaintainPrivilege.In(snapshot.Level()):
-			m.s.Warn("permission denied to %s \"%s\", skipping it", t.what, rel.Name)
+			m.env.Warn("permission denied to %s \"%s\", skipping it", t.what, rel.Name)
 			continue
 		case !m.mayVacuum(snapshot, rel):
 			who := "table or database owner"
 			if rel.Schema == types.PgCatalog {
 				who = "superuser or database owner"
 			}
-			m.s.Warn("skipping \"%s\" --- only %s can %s it", rel.Name, who, t.what)
+			m.env.Warn("skipping \"%s\" --- only %s can %s it", rel.Name, who, t.what)
 			continue
 		}
 		t.named = slices.ContainsFunc(n.Rels, func(r *pg.Node) bool { return r.GetVacuumRelation().Relation.Relname == rel.Name })
@@ -157,7 +157,7 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 		if analyze {
 			if len(rel.Children) > 0 { // whose rows its statistics include
 				for _, r := range rel.Family(snapshot)[1:] {
-					if err := m.s.Txn().LockRelation(ctx, m.s.LockID(r), kv.AccessShare, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+					if err := m.env.Txn.LockRelation(ctx, m.env.LockID(r), kv.AccessShare, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil {
 						return "", err
 					}
 				}
@@ -254,8 +254,8 @@ type vacuumRun struct {
 
 // lock takes the table's ShareUpdateExclusiveLock, and reports whether the table is to be processed.
 func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
-	s := t.s
-	wait := kv.Wait{Timeout: s.LockTimeout()}
+	env := t.env
+	wait := kv.Wait{Timeout: env.LockTimeout()}
 	if t.skip {
 		wait = kv.Wait{Policy: kv.NoWait}
 	}
@@ -266,9 +266,9 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 			mode = kv.AccessExclusive
 		}
 	}
-	err := s.Txn().LockRelation(ctx, s.LockID(rel), mode, wait)
+	err := env.Txn.LockRelation(ctx, env.LockID(rel), mode, wait)
 	if err == nil {
-		snapshot, err := s.Catalog()
+		snapshot, err := env.Catalog()
 		if err != nil || snapshot.Relation(rel.OID) != nil {
 			return true, err
 		}
@@ -277,21 +277,21 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 		return false, err
 	}
 	if t.named {
-		s.Warn("skipping %s of \"%s\" --- %s", t.what, rel.Name, why)
+		env.Warn("skipping %s of \"%s\" --- %s", t.what, rel.Name, why)
 	}
 	return false, nil
 }
 
 // mayVacuum reports whether the user may maintain the table or owns the database.
 func (m Runner) mayVacuum(snapshot catalog.Snapshot, r *desc.Relation) bool {
-	return privilege.MayMaintain(snapshot, m.s.User().OID, r) == nil || privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner)
+	return privilege.MayMaintain(snapshot, m.env.User.OID, r) == nil || privilege.Inherits(snapshot, m.env.User.OID, m.env.Database.Owner)
 }
 
 // recompress rewrites a compressed table, which is the only way to remove its deleted rows, and returns it as it is then.
 func (m Runner) recompress(ctx context.Context, rel *desc.Relation) (catalog.Snapshot, *desc.Relation, error) {
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err == nil {
-		err = m.s.DDL(ctx, w).Recompress(rel.OID)
+		err = m.env.DDL(ctx, w).Recompress(rel.OID)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -331,9 +331,9 @@ func (t vacuumRun) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, r
 		return kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))}
 	}
 	if t.full {
-		defer m.s.Backend().BeginProgress("CLUSTER", 2, rel)()
+		defer m.env.Backend.BeginProgress("CLUSTER", 2, rel)()
 	} else {
-		defer m.s.Backend().BeginProgress("VACUUM", 0, rel)()
+		defer m.env.Backend.BeginProgress("VACUUM", 0, rel)()
 	}
 	spans := []kv.Span{whole(rel.Storage)}
 	for _, oid := range rel.Indexes {
@@ -344,7 +344,7 @@ func (t vacuumRun) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, r
 			spans = append(spans, whole(x.Storage))
 		}
 	}
-	if id := kv.StorageID(rel.Storage); m.s.Txn().HasOverflow(id) {
+	if id := kv.StorageID(rel.Storage); m.env.Txn.HasOverflow(id) {
 		spans = append(spans, id.Overflow().Span())
 	}
 	if state := catalog.DataflowState(snapshot, rel.OID); state != nil {
@@ -355,7 +355,7 @@ func (t vacuumRun) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, r
 	if found, err = m.node.DB.Vacuum(ctx, spans[0]); err != nil {
 		return found, err
 	}
-	m.s.Backend().Progress.Note(rel.OID, func(w *tally.Work) { w.Rows, w.Read = found.Rows, true })
+	m.env.Backend.Progress.Note(rel.OID, func(w *tally.Work) { w.Rows, w.Read = found.Rows, true })
 	if _, err := m.node.DB.Vacuum(ctx, spans[1:]...); err != nil {
 		return found, err
 	}
@@ -365,11 +365,11 @@ func (t vacuumRun) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, r
 		}
 	}
 	if stored, _ := snapshot.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics); rel.Partition == nil && (!stored.Counted() || stored.Said != nil) {
-		w, err := m.s.CatalogWriter()
+		w, err := m.env.CatalogWriter()
 		if err != nil {
 			return found, err
 		}
-		return found, w.Put(ctx, stored.Recounted(rel.OID, m.s.Statistics(snapshot).LiveRows(rel.OID)))
+		return found, w.Put(ctx, stored.Recounted(rel.OID, m.env.Statistics(snapshot).LiveRows(rel.OID)))
 	}
 	return found, nil
 }
@@ -385,5 +385,5 @@ func (m Runner) vacuumState(ctx context.Context, span kv.Span, full bool) error 
 
 // updateCounters changes a table's cumulative statistics.
 func (m Runner) updateCounters(rel *desc.Relation, note func(*tally.Total)) {
-	m.node.Stats.Tally.Keep(tally.ID{Database: m.s.Database().OID, Relation: rel.OID}, note)
+	m.node.Stats.Tally.Keep(tally.ID{Database: m.env.Database.OID, Relation: rel.OID}, note)
 }

@@ -17,7 +17,7 @@ import (
 func (m Runner) info(detail, format string, args ...any) {
 	e := pgerr.Newf(pgerr.SuccessfulCompletion, format, args...)
 	e.Severity, e.Detail = "INFO", detail
-	m.s.Notice(e)
+	m.env.Notice(e)
 }
 
 // reportVacuum runs do, which vacuums a table, and reports on it.
@@ -28,7 +28,7 @@ func (t vacuumRun) reportVacuum(snapshot catalog.Snapshot, rel *desc.Relation, d
 	}
 	name := snapshot.Schema(rel.Schema).Name + "." + rel.Name
 	if !t.full {
-		name = t.s.Database().Name + "." + name
+		name = t.env.Database.Name + "." + name
 	}
 	t.info("", "vacuuming \"%s\"", name)
 	var found kv.VacuumStats
@@ -39,7 +39,7 @@ func (t vacuumRun) reportVacuum(snapshot catalog.Snapshot, rel *desc.Relation, d
 	if err != nil {
 		return err
 	}
-	rows := int64(max(t.s.Statistics(snapshot).LiveRows(rel.OID), 0))
+	rows := int64(max(t.env.Statistics(snapshot).LiveRows(rel.OID), 0))
 	pages, stay := tablestats.RoundToPages(t.node.Tables.StorageSize(rel.Storage), rows > 0)/tablestats.PageSize, max(found.Dead-found.Removed, 0)
 	if t.full {
 		t.reportRewrite(name, found.Removed, rows, stay, pages, usage)
@@ -62,13 +62,13 @@ func (m Runner) reportRewrite(name string, removed, rows, stay, pages int64, usa
 
 // reportCluster runs do, which sorts a table, and reports on it.
 func (m Runner) reportCluster(verbose bool, snapshot catalog.Snapshot, rel *desc.Relation, do func() error) error {
-	defer m.s.Backend().BeginProgress("CLUSTER", 1, rel)()
+	defer m.env.Backend.BeginProgress("CLUSTER", 1, rel)()
 	if !verbose {
 		return do()
 	}
 	name := snapshot.Schema(rel.Schema).Name + "." + rel.Name
 	m.info("", "clustering \"%s\" using sequential scan and sort", name)
-	rows, dead, size := int64(max(m.s.Statistics(snapshot).LiveRows(rel.OID), 0)), m.node.DB.Dead(kv.StorageID(rel.Storage)), m.node.Tables.StorageSize(rel.Storage)
+	rows, dead, size := int64(max(m.env.Statistics(snapshot).LiveRows(rel.OID), 0)), m.node.DB.Dead(kv.StorageID(rel.Storage)), m.node.Tables.StorageSize(rel.Storage)
 	_, usage, err := m.node.Measured(do)
 	if err == nil {
 		m.reportRewrite(name, dead, rows, 0, tablestats.RoundToPages(size, rows > 0)/tablestats.PageSize, usage)
@@ -90,7 +90,7 @@ func (t vacuumRun) reportAnalyze(snapshot catalog.Snapshot, rel *desc.Relation, 
 	if err := do(); err != nil {
 		return err
 	}
-	now, err := t.s.Catalog()
+	now, err := t.env.Catalog()
 	if err != nil {
 		return err
 	}
@@ -101,6 +101,6 @@ func (t vacuumRun) reportAnalyze(snapshot catalog.Snapshot, rel *desc.Relation, 
 	rows, pages := int64(found.Rows), tablestats.RoundToPages(found.Bytes, found.Rows > 0)/tablestats.PageSize
 	t.info("", "\"%s\": scanned %d of %d pages, containing %d live rows and %d dead rows; %d rows in sample, %d estimated total rows",
 		rel.Name, pages, pages, rows, t.node.DB.Dead(kv.StorageID(rel.Storage)),
-		min(rows, int64(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(t.s))))), rows)
+		min(rows, int64(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(t.env))))), rows)
 	return nil
 }

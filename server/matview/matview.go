@@ -15,44 +15,30 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
-	"datapunk/sql/bind"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	User() *desc.Role
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	ReadOnly() bool
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	CatalogWriter() (catalog.Writer, error)
-	// TempSchema returns the session's temporary schema if find knows it, else 0.
-	TempSchema(find func(types.OID) *desc.Schema) types.OID
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	DDL func(ctx context.Context, w catalog.Writer) *ddl.Executor
 	// ExecAsOwner runs a statement that may write to the view. The relation expands, if not 0, is replaced by its query.
-	ExecAsOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error
+	ExecAsOwner func(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error
 	// RecordCommand reports a changed object to event triggers.
-	RecordCommand(id desc.ID, tag string)
-}
-
-// Incremental is a Session that maintains views incrementally.
-type Incremental interface {
+	RecordCommand func(id desc.ID, tag string)
 	// RefreshIncremental reports false for a view that is not maintained so.
-	RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error)
+	RefreshIncremental func(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error)
 }
 
-type refresher struct{ s Session }
+type refresher struct{ env *Env }
 
 // Refresh runs the statement and returns its command tag.
-func Refresh(ctx context.Context, s Session, sql string, n *pg.RefreshMatViewStmt) (string, error) {
-	return refresher{s}.run(ctx, sql, n)
+func Refresh(ctx context.Context, env *Env, sql string, n *pg.RefreshMatViewStmt) (string, error) {
+	return refresher{env}.run(ctx, sql, n)
 }
 
 // FillQuery returns the statement that stores the result of a view's query in a table, which may be the view itself.
@@ -69,11 +55,11 @@ func (m refresher) run(ctx context.Context, sql string, n *pg.RefreshMatViewStmt
 	if n.Concurrent && n.SkipData {
 		return "", pgerr.New(pgerr.SyntaxError, "CONCURRENTLY and WITH NO DATA options cannot be used together")
 	}
-	m.s.Begin()
-	if m.s.ReadOnly() {
+	m.env.Begin()
+	if m.env.ReadOnly {
 		return "", pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", tag)
 	}
-	w, err := m.s.CatalogWriter()
+	w, err := m.env.CatalogWriter()
 	if err != nil {
 		return "", err
 	}
@@ -82,44 +68,42 @@ func (m refresher) run(ctx context.Context, sql string, n *pg.RefreshMatViewStmt
 		if err != nil {
 			return "", err
 		}
-		if s, ok := m.s.(Incremental); ok {
-			if done, err := s.RefreshIncremental(w.Snapshot(), view, n.SkipData, n.Concurrent); done {
-				m.s.RecordCommand(view.ID(), tag)
-				return tag, err
-			}
+		if done, err := m.env.RefreshIncremental(w.Snapshot(), view, n.SkipData, n.Concurrent); done {
+			m.env.RecordCommand(view.ID(), tag)
+			return tag, err
 		}
-		indexes, err := m.s.DDL(ctx, w).Refresh(view.OID, n.SkipData, n.Concurrent)
+		indexes, err := m.env.DDL(ctx, w).Refresh(view.OID, n.SkipData, n.Concurrent)
 		if err == ddl.ErrChanged && ctx.Err() == nil {
 			continue
 		}
 		if err != nil {
 			return "", err
 		}
-		m.s.Txn().NextCommand()
-		m.s.RecordCommand(view.ID(), tag)
+		m.env.Txn.NextCommand()
+		m.env.RecordCommand(view.ID(), tag)
 		view = w.Snapshot().Relation(view.OID)
 		if n.Concurrent {
 			return tag, m.refreshConcurrently(ctx, w, view)
 		}
 		if !n.SkipData {
-			if err := m.s.ExecAsOwner(ctx, view, FillQuery(w.Snapshot(), view.OID, view.OID), view.OID, discard); err != nil {
+			if err := m.env.ExecAsOwner(ctx, view, FillQuery(w.Snapshot(), view.OID, view.OID), view.OID, discard); err != nil {
 				return "", err
 			}
 		}
-		return tag, m.s.DDL(ctx, w).BuildViewIndexes(view.OID, indexes)
+		return tag, m.env.DDL(ctx, w).BuildViewIndexes(view.OID, indexes)
 	}
 }
 
 // lookup finds the materialized view of a REFRESH.
 func (m refresher) lookup(sql string, snapshot catalog.Snapshot, name *pg.RangeVar) (*desc.Relation, error) {
-	view, err := m.s.Binder(sql, snapshot).Named(name)
+	view, err := m.env.Binder(sql, snapshot).Named(name)
 	switch {
 	case err != nil:
 		return nil, err
 	case !view.HasRows():
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table or materialized view", view.Name)
 	}
-	if err := privilege.MayMaintain(snapshot, m.s.User().OID, view); err != nil {
+	if err := privilege.MayMaintain(snapshot, m.env.User.OID, view); err != nil {
 		return nil, err
 	}
 	if view.Kind != desc.MatView {
@@ -143,13 +127,13 @@ func (m refresher) refreshConcurrently(ctx context.Context, w catalog.Writer, vi
 			WithHint("Create a unique index with no WHERE clause on one or more columns of the materialized view.")
 	}
 	t := &logical.CreateTable{Temp: true, Name: "pg_temp_" + strconv.Itoa(int(view.OID)), Columns: slices.Clone(view.Columns)}
-	x := m.s.DDL(ctx, w)
+	x := m.env.DDL(ctx, w)
 	x.User = view.Owner
 	if err := x.Run(t); err != nil {
 		return err
 	}
-	fresh := w.Snapshot().RelationNamed(m.s.TempSchema(w.Snapshot().Schema), t.Name)
-	if err := m.s.ExecAsOwner(ctx, view, FillQuery(w.Snapshot(), view.OID, fresh.OID), view.OID, discard); err != nil {
+	fresh := w.Snapshot().RelationNamed(m.env.TempSchema(w.Snapshot().Schema), t.Name)
+	if err := m.env.ExecAsOwner(ctx, view, FillQuery(w.Snapshot(), view.OID, fresh.OID), view.OID, discard); err != nil {
 		return err
 	}
 	temp := qualified(w.Snapshot(), fresh.OID)
@@ -158,7 +142,7 @@ func (m refresher) refreshConcurrently(ctx context.Context, w catalog.Writer, vi
 		return pgerr.Newf(pgerr.CardinalityViolation, "new data for materialized view \"%s\" contains duplicate rows without any null columns", view.Name).
 			WithDetail("Row: %s", b.Cols[0].String(b.Row(0)))
 	}
-	if err := m.s.ExecAsOwner(ctx, view, twice, 0, refuse); err != nil {
+	if err := m.env.ExecAsOwner(ctx, view, twice, 0, refuse); err != nil {
 		return err
 	}
 	for _, sql := range []string{
@@ -166,7 +150,7 @@ func (m refresher) refreshConcurrently(ctx context.Context, w catalog.Writer, vi
 		"DELETE FROM " + temp + " n WHERE EXISTS (SELECT FROM " + name + " m WHERE " + same + ")",
 		"INSERT INTO " + name + " SELECT * FROM " + temp,
 	} {
-		if err := m.s.ExecAsOwner(ctx, view, sql, 0, discard); err != nil {
+		if err := m.env.ExecAsOwner(ctx, view, sql, 0, discard); err != nil {
 			return err
 		}
 	}

@@ -5,29 +5,22 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
 
 func TestRefreshChecks(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t, sessiontest.Table(20000, "t"))}
+	s := envtest.New(t, envtest.Table(20000, "t"))
 	refresh := func(rest string) error {
 		sql := "REFRESH MATERIALIZED VIEW " + rest
-		_, err := Refresh(t.Context(), s, sql, s.Parse(sql).Node.GetRefreshMatViewStmt())
+		_, err := Refresh(t.Context(), &Env{Env: s.Env}, sql, s.Parse(sql).Node.GetRefreshMatViewStmt())
 		return err
 	}
 	s.Fails(refresh("CONCURRENTLY t WITH NO DATA"), pgerr.SyntaxError)
 	s.Fails(refresh("missing"), pgerr.UndefinedTable)
 	s.Fails(refresh("t"), pgerr.FeatureNotSupported)
-	s.Role = sessiontest.Guest
+	s.User = envtest.Guest
 	s.Fails(refresh("t"), pgerr.InsufficientPrivilege)
-	s.IsReadOnly = true
+	s.ReadOnly = true
 	s.Fails(refresh("t"), pgerr.ReadOnlySqlTransaction)
 }

@@ -78,7 +78,7 @@ func (b *Backend) Import(pending []client.Notification, l *Listener) error {
 		b.receive(n)
 	}
 	for _, d := range p.mu.recent.notes {
-		if d.at > l.Through && d.database == b.s.Database().OID && slices.Contains(l.Channels, d.Channel) {
+		if d.at > l.Through && d.database == b.env.Database.OID && slices.Contains(l.Channels, d.Channel) {
 			b.receive(d.Notification)
 		}
 	}

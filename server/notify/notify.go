@@ -8,36 +8,27 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
 	"datapunk/server/client"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	PID() int32
-	Database() *desc.Database
-	DB() kv.DB
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	PreventOnStandby(command string) error
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
 	// Coordinates reports whether the transaction writes from a follower, which gets its notifications back from the leader.
-	Coordinates() bool
-	// Terminate ends the session; any goroutine may call it.
-	Terminate(why error)
+	Coordinates func() bool
 	// Clustered reports whether the node has peers.
-	Clustered() bool
+	Clustered func() bool
 }
 
 // Backend is the state of one session: its channels, its transaction's pending actions, and its unsent notifications.
 type Backend struct {
-	s        Session
+	env      *Env
 	hub      *Hub
 	pending  pending
 	channels []string
@@ -52,7 +43,7 @@ type Backend struct {
 }
 
 // Init attaches the Backend to its session and node.
-func (b *Backend) Init(s Session, hub *Hub) { b.s, b.hub = s, hub }
+func (b *Backend) Init(env *Env, hub *Hub) { b.env, b.hub = env, hub }
 
 // OnNotification sets the function that wakes an idle connection.
 func (b *Backend) OnNotification(wake func()) {
@@ -157,11 +148,11 @@ func (b *Backend) Notify(channel, payload string) error {
 	case len(payload) > maxPayload:
 		return pgerr.New(pgerr.InvalidParameterValue, "payload string too long")
 	}
-	b.s.Begin()
-	if err := b.s.PreventOnStandby("NOTIFY"); err != nil && !b.s.Coordinates() {
+	b.env.Begin()
+	if err := b.env.PreventOnStandby("NOTIFY"); err != nil && !b.env.Coordinates() {
 		return err
 	}
-	a, n := &b.pending, client.Notification{PID: b.s.PID(), Channel: channel, Payload: payload}
+	a, n := &b.pending, client.Notification{PID: b.env.PID, Channel: channel, Payload: payload}
 	if a.seen[n] {
 		return nil
 	}
@@ -188,21 +179,21 @@ func (b *Backend) PreCommit(ctx context.Context) error {
 	if len(b.pending.notes) == 0 {
 		return nil
 	}
-	if !b.s.Clustered() {
+	if !b.env.Clustered() {
 		return nil
 	}
-	txn := b.s.Txn()
+	txn := b.env.Txn
 	if txn.Options().ReadOnly { // it reads the past, and has nothing else to commit
-		own := b.s.DB().NewSession()
+		own := b.env.DB.NewSession()
 		defer own.Close()
 		txn = own.Begin(kv.TxnOptions{Durability: txn.Options().Durability})
 	}
 	for _, n := range b.pending.notes {
-		if err := txn.Note((&note.Notification{Database: b.s.Database().OID, PID: n.PID, Channel: n.Channel, Payload: n.Payload}).Note(), false); err != nil {
+		if err := txn.Note((&note.Notification{Database: b.env.Database.OID, PID: n.PID, Channel: n.Channel, Payload: n.Payload}).Note(), false); err != nil {
 			return err
 		}
 	}
-	if txn == b.s.Txn() {
+	if txn == b.env.Txn {
 		return nil
 	}
 	_, err := txn.Commit(ctx)
@@ -212,19 +203,19 @@ func (b *Backend) PreCommit(ctx context.Context) error {
 // Commit commits the kv transaction and applies its pending actions.
 func (b *Backend) Commit(ctx context.Context) error {
 	actions, p := b.pending, b.hub
-	if len(actions.notes) > 0 && b.s.Coordinates() {
+	if len(actions.notes) > 0 && b.env.Coordinates() {
 		actions.notes = nil
 	}
 	if len(actions.notes) == 0 && len(actions.listens) == 0 {
-		_, err := b.s.Txn().Commit(ctx)
+		_, err := b.env.Txn.Commit(ctx)
 		return err
 	}
 	if len(actions.notes) > 0 && p.queued.Load() > maxQueued {
 		return pgerr.New(pgerr.ProgramLimitExceeded, "too many notifications in the NOTIFY queue")
 	}
-	l, committed := &batch{database: b.s.Database().OID, notes: actions.notes}, false
-	clustered := b.s.Clustered()
-	b.s.Txn().OnCommit(func(at kv.Timestamp) {
+	l, committed := &batch{database: b.env.Database.OID, notes: actions.notes}, false
+	clustered := b.env.Clustered()
+	b.env.Txn.OnCommit(func(at kv.Timestamp) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if clustered {
@@ -243,7 +234,7 @@ func (b *Backend) Commit(ctx context.Context) error {
 		l.ready = true
 		p.deliver()
 	}()
-	_, err := b.s.Txn().Commit(ctx)
+	_, err := b.env.Txn.Commit(ctx)
 	committed = err == nil
 	return err
 }
@@ -252,7 +243,7 @@ func (b *Backend) Commit(ctx context.Context) error {
 func (b *Backend) applyListens(listens []listenAction) {
 	p := b.hub
 	for _, l := range listens {
-		c := channel{b.s.Database().OID, l.Channel}
+		c := channel{b.env.Database.OID, l.Channel}
 		switch {
 		case !l.Stop:
 			if slices.Contains(b.channels, l.Channel) {
@@ -314,7 +305,7 @@ func (p *Hub) Relay(notified []note.Notification, last kv.Timestamp, follows boo
 		if b == nil {
 			break
 		}
-		b.s.Terminate(&pgerr.Error{Severity: "FATAL", Code: pgerr.ProgramLimitExceeded, Message: "terminating connection because too many notifications wait for it"})
+		b.env.Terminate(&pgerr.Error{Severity: "FATAL", Code: pgerr.ProgramLimitExceeded, Message: "terminating connection because too many notifications wait for it"})
 		p.disconnect(b)
 	}
 	for _, n := range notified {
@@ -375,7 +366,7 @@ func (b *Backend) discard(channel string) {
 }
 
 // Listening reports whether an idle client may receive notifications.
-func (b *Backend) Listening() bool { return len(b.channels) > 0 && b.s.Txn() == nil }
+func (b *Backend) Listening() bool { return len(b.channels) > 0 && b.env.Txn == nil }
 
 // Take returns the notifications to be sent now.
 func (b *Backend) Take() []client.Notification {

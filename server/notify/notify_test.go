@@ -5,29 +5,17 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
-	"datapunk/kv"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
 
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
-
-type idle struct{ fake }
-
-func (idle) Txn() kv.Txn { return nil }
-
-func (fake) Clustered() bool { return false }
+func never() bool { return false }
 
 func TestDeliveryAtCommit(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
+	s := envtest.New(t)
 	var hub Hub
 	var b Backend
-	b.Init(s, &hub)
+	b.Init(&Env{Env: s.Env, Coordinates: never, Clustered: never}, &hub)
 	wakes := 0
 	b.OnNotification(func() { wakes++ })
 	b.SetIdle(true)
@@ -40,6 +28,6 @@ func TestDeliveryAtCommit(t *testing.T) {
 	s.Equal("0", wakes)
 	s.Must(b.Commit(t.Context()))
 	s.Equal("1 []", wakes, b.Take()) // not within a transaction
-	b.s = idle{s}
+	s.Txn = nil
 	s.Equal("[{1001 c first} {1001 c second}] 0", b.Take(), hub.Usage())
 }

@@ -27,11 +27,11 @@ import (
 
 // Extend implements table.PartitionLocker.
 func (e *Router) Extend(table *desc.Relation, key int64) error {
-	s, ctx := e.s, e.env.Context
-	if err := s.AddPartition(ctx, table.OID, key); err != nil {
+	env, ctx := e.env, e.ops.Context
+	if err := env.AddPartition(ctx, table.OID, key); err != nil {
 		return err
 	}
-	now, err := s.Catalog()
+	now, err := env.Catalog()
 	if err == nil {
 		e.Snapshot = now
 	}
@@ -65,13 +65,13 @@ func newestPartition(c catalog.Snapshot, table *desc.Relation) (newest types.OID
 
 // Missed reports whether a table has got an automatic partition between planning and taking the snapshot. The statement
 // would then see only a part of the transaction that wrote there.
-func Missed(s Session, snapshot catalog.Snapshot, p *plan.Plan) bool {
+func Missed(env *Env, snapshot catalog.Snapshot, p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Uses, func(u logical.Use) bool {
 		planned := automaticTable(snapshot, u.Relation)
 		if planned == nil {
 			return false
 		}
-		now, err := s.Catalog()
+		now, err := env.Catalog()
 		if err != nil {
 			return false
 		}
@@ -82,8 +82,8 @@ func Missed(s Session, snapshot catalog.Snapshot, p *plan.Plan) bool {
 
 // Create creates the partition for a key, or the missing parts of a table that is partition.Divided, unless they exist by now.
 // DDL hooks see that, and event triggers do not.
-func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
-	w, err := s.CatalogWriter()
+func Create(ctx context.Context, env *Env, oid types.OID, key int64) error {
+	w, err := env.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -91,8 +91,8 @@ func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
 	if root == nil { // the coordinator that asks has lost its locks
 		return pgerr.New(pgerr.TRSerializationFailure, "the table was dropped concurrently")
 	}
-	defer s.AsTableOwner(desc.Superuser)()
-	x := creator{ctx, s, s.DDL(ctx, w)}
+	defer env.AsTableOwner(desc.Superuser)()
+	x := creator{ctx, env, env.DDL(ctx, w)}
 	// Locking the root for parts too makes all of its partitions commit in the order of their OIDs.
 	if err = x.ddl.BeginPartition(root); err == nil && root.OID != oid {
 		err = x.ddl.BeginPartition(w.Snapshot().Relation(oid))
@@ -100,7 +100,7 @@ func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
 	if err != nil {
 		return err
 	}
-	reset, err := s.Settings().OverrideAll([]string{"DateStyle=ISO", "default_tablespace="}, nil)
+	reset, err := env.Settings.OverrideAll([]string{"DateStyle=ISO", "default_tablespace="}, nil)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func Create(ctx context.Context, s Session, oid types.OID, key int64) error {
 // creator runs the statements of Create.
 type creator struct {
 	ctx context.Context
-	s   Session
+	env *Env
 	ddl *ddl.Executor
 }
 
@@ -131,7 +131,7 @@ func (x creator) createRange(table *desc.Relation, key int64) error {
 	literal := func(n int64) string {
 		v := vector.New(width.Type, 1)
 		partition.SetInteger(v, 0, n)
-		return "'" + string(format.AppendText(nil, x.s.Format(), v, 0)) + "'"
+		return "'" + string(format.AppendText(nil, x.env.Format(), v, 0)) + "'"
 	}
 	from, to := "MINVALUE", "MAXVALUE"
 	if keys.First != math.MinInt64 {
@@ -189,8 +189,8 @@ func (x creator) create(parent *desc.Relation, suffix, bounds string) (*desc.Rel
 	if err != nil {
 		return nil, err
 	}
-	_, err = x.s.WithDDLHooks(x.ctx, sql, list[0].Node, func() (string, error) {
-		change, err := ddlbind.New(x.s.Binder(sql, w.Snapshot())).Bind(list[0].Node)
+	_, err = x.env.WithDDLHooks(x.ctx, sql, list[0].Node, func() (string, error) {
+		change, err := ddlbind.New(x.env.Binder(sql, w.Snapshot())).Bind(list[0].Node)
 		if err != nil {
 			return "", err
 		}
@@ -223,7 +223,7 @@ func ReadFuture(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, vi
 }
 
 func (e *Router) touchMarker(child types.OID) error {
-	txn, r := e.s.Txn(), e.Relation(child)
+	txn, r := e.env.Txn, e.Relation(child)
 	if txn.Options().Isolation != kv.Serializable {
 		return nil
 	}

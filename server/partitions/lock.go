@@ -20,36 +20,28 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/server/guc"
 	"datapunk/server/replication"
-	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/prune"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Database() *desc.Database
-	Format() *format.Context
-	Env() *function.Env
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	Txn() kv.Txn
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	Settings() *guc.Values
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Settings *guc.Values
+
+	DDL func(ctx context.Context, w catalog.Writer) *ddl.Executor
 	// AsTableOwner switches to a role, without row security.
-	AsTableOwner(owner types.OID) func()
-	LockRelations(ctx context.Context, uses []logical.Use) error
+	AsTableOwner func(owner types.OID) func()
 	// CheckWritable refuses relations that were rewritten after the transaction's snapshot.
-	CheckWritable(c catalog.Snapshot, uses []logical.Use) error
-	WithDDLHooks(ctx context.Context, sql string, node *pg.Node, run func() (string, error)) (string, error)
+	CheckWritable func(c catalog.Snapshot, uses []logical.Use) error
+	WithDDLHooks  func(ctx context.Context, sql string, node *pg.Node, run func() (string, error)) (string, error)
 	// AddPartition creates the automatic partition for a key, in whichever transaction and on whichever node can.
-	AddPartition(ctx context.Context, table types.OID, key int64) error
+	AddPartition func(ctx context.Context, table types.OID, key int64) error
 }
 
 // Of a partitioned table a statement locks the partitions that it reads, which its plan says, and those to which rows go
@@ -62,34 +54,34 @@ var ErrMoved = errors.New("session: catalog has changed")
 
 // Lock locks the partitions that a plan reads when it runs with some parameters, and lists them. The error is errMoved
 // if the catalog has changed while the locks were awaited.
-func Lock(ctx context.Context, s Session, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
-	uses := Of(s, snapshot, p, params)
-	if err := s.CheckWritable(snapshot, uses); err != nil {
+func Lock(ctx context.Context, env *Env, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
+	uses := Of(env, snapshot, p, params)
+	if err := env.CheckWritable(snapshot, uses); err != nil {
 		return nil, err
 	}
-	if err := s.LockRelations(ctx, uses); err != nil {
+	if err := env.LockRelations(ctx, uses); err != nil {
 		return nil, err
 	}
-	if now, err := s.Catalog(); err != nil || now.Version() != snapshot.Version() {
+	if now, err := env.Catalog(); err != nil || now.Version() != snapshot.Version() {
 		return nil, cmp.Or(err, ErrMoved)
 	}
 	return uses, nil
 }
 
 // Of lists the partitions that a plan reads.
-func Of(s Session, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use {
+func Of(env *Env, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use {
 	uses := slices.Clip(p.Parts)
 	for _, a := range p.Choices {
-		uses = append(uses, chosen(s, snapshot, a, params)...)
+		uses = append(uses, chosen(env, snapshot, a, params)...)
 	}
 	return uses
 }
 
 // Unpruned are the partitions that parameters leave.
-func Unpruned(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID {
-	env := &eval.Env{Env: s.Env(), Params: params}
-	kept, err := a.Prune.Leaves(snapshot, s.Env(), func(e expr.Expr) (*vector.Vector, bool, error) {
-		v, ok := prune.Now(e, env)
+func Unpruned(env *Env, snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID {
+	evalEnv := &eval.Env{Env: &env.Eval, Params: params}
+	kept, err := a.Prune.Leaves(snapshot, &env.Eval, func(e expr.Expr) (*vector.Vector, bool, error) {
+		v, ok := prune.Now(e, evalEnv)
 		return v, ok, nil
 	})
 	if err != nil {
@@ -99,7 +91,7 @@ func Unpruned(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*ve
 }
 
 // chosen lists them, each behind those that it is a partition of.
-func chosen(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) (uses []logical.Use) {
+func chosen(env *Env, snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) (uses []logical.Use) {
 	var add func(t *desc.Relation)
 	add = func(t *desc.Relation) {
 		if t.OID != a.Prune.Top.OID {
@@ -107,7 +99,7 @@ func chosen(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*vect
 			uses = append(uses, logical.Use{Relation: t.OID, Mode: a.Mode})
 		}
 	}
-	for _, oid := range Unpruned(s, snapshot, a, params) {
+	for _, oid := range Unpruned(env, snapshot, a, params) {
 		add(snapshot.Relation(oid))
 	}
 	return uses
@@ -118,15 +110,15 @@ func chosen(s Session, snapshot catalog.Snapshot, a *plan.Append, params []*vect
 // the statement uses has been locked since it was planned, and is the same in both.
 type Router struct {
 	catalog.Snapshot
-	s    Session
+	env  *Env
 	plan *plan.Plan
-	env  *op.Env
+	ops  *op.Env
 	list map[types.OID]bool // the partitions
 }
 
 // NewRouter returns the Router of a running plan.
-func NewRouter(s Session, snapshot catalog.Snapshot, p *plan.Plan, env *op.Env) *Router {
-	return &Router{snapshot, s, p, env, map[types.OID]bool{}}
+func NewRouter(env *Env, snapshot catalog.Snapshot, p *plan.Plan, ops *op.Env) *Router {
+	return &Router{snapshot, env, p, ops, map[types.OID]bool{}}
 }
 
 // Entered reports whether rows have gone to a partition. e may be nil.
@@ -137,11 +129,11 @@ func (e *Router) Enter(partition types.OID) (moved bool, err error) {
 	if e.list[partition] {
 		return false, nil
 	}
-	s, uses := e.s, []logical.Use{{Relation: partition, Mode: uint8(kv.RowExclusive)}}
-	if err := s.LockRelations(e.env.Context, uses); err != nil {
+	env, uses := e.env, []logical.Use{{Relation: partition, Mode: uint8(kv.RowExclusive)}}
+	if err := env.LockRelations(e.ops.Context, uses); err != nil {
 		return false, err
 	}
-	now, err := s.Catalog()
+	now, err := env.Catalog()
 	if err != nil {
 		return false, err
 	}
@@ -159,7 +151,7 @@ func (e *Router) Enter(partition types.OID) (moved bool, err error) {
 		return false, err
 	}
 	e.list[partition] = true
-	return moved, cmp.Or(s.CheckWritable(now, uses), e.touchMarker(partition))
+	return moved, cmp.Or(env.CheckWritable(now, uses), e.touchMarker(partition))
 }
 
 // AddAll adds all partitions to what a query and those that rules have added to it use.

@@ -29,16 +29,16 @@ type Request struct {
 }
 
 // Ask has the meta leader create a partition. It returns when this node's catalog has it.
-func Ask(ctx context.Context, s Session, db *shard.DB, table types.OID, key int64) error {
+func Ask(ctx context.Context, env *Env, db *shard.DB, table types.OID, key int64) error {
 	limited, cancel := context.WithTimeout(function.Pinned(ctx), addTimeout)
 	defer cancel()
-	before, err := s.Catalog()
+	before, err := env.Catalog()
 	if err != nil {
 		return err
 	}
-	_, err = Add.Call(limited, db.Node(), kv.MetaGroup, Request{s.Database().Name, table, key})
+	_, err = Add.Call(limited, db.Node(), kv.MetaGroup, Request{env.Database.Name, table, key})
 	if err == nil {
-		err = awaitPartition(limited, s, before.Relation(table), key)
+		err = awaitPartition(limited, env, before.Relation(table), key)
 	}
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		return pgerr.New(pgerr.TRSerializationFailure, "could not create a partition in time").WithHint("Retry the transaction.")
@@ -48,9 +48,9 @@ func Ask(ctx context.Context, s Session, db *shard.DB, table types.OID, key int6
 
 // awaitPartition polls the catalog. Catching up once is not enough: the leader may have found a partition whose commit is not yet replicated.
 // Any change of the partitions ends the wait, since the partition may have been dropped again. The caller then asks once more.
-func awaitPartition(ctx context.Context, s Session, before *desc.Relation, key int64) error {
+func awaitPartition(ctx context.Context, env *Env, before *desc.Relation, key int64) error {
 	for {
-		c, err := s.Catalog()
+		c, err := env.Catalog()
 		if err != nil {
 			return err
 		}

@@ -24,26 +24,23 @@ import (
 	"datapunk/server/message"
 	"datapunk/server/tracer"
 	"datapunk/sql/introspect"
+	"datapunk/sql/stmtenv"
 	"datapunk/types/datetime"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Setting(name string) string
-	Format() *format.Context
-	Now() datetime.Timestamp
-	Inspect() introspect.Inspector
-	Calls() *call.Stack
-	Loaded(extension string) bool
-	Settings() *guc.Values
-	// Sampler returns a generator that setseed does not affect.
-	Sampler() *rand.Rand
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Calls    *call.Stack
+	Settings *guc.Values
+	// Sampler is a generator that setseed does not affect.
+	Sampler *rand.Rand
+
 	// StartSpan starts a span of the current statement, or returns nil.
-	StartSpan(name string) *tracer.Span
+	StartSpan func(name string) *tracer.Span
 	// NoticeWithStatement sends a notice that contains its statement, so the log does not repeat that.
-	NoticeWithStatement(e *pgerr.Error)
+	NoticeWithStatement func(e *pgerr.Error)
 }
 
 // Profile measures one execution for auto_explain, the statement's trace and the plan's observers.
@@ -61,15 +58,15 @@ type Profile struct {
 }
 
 // AutoExplain returns the settings of auto_explain if it is loaded and enabled, or nil.
-func AutoExplain(s Session) *explaincmd.Auto {
+func AutoExplain(env *Env) *explaincmd.Auto {
 	if ext.Find(explaincmd.AutoExplain) == nil {
 		return nil
 	}
-	auto := explaincmd.ReadAuto(s.Setting)
-	if auto == nil || !s.Loaded(explaincmd.AutoExplain) {
+	auto := explaincmd.ReadAuto(env.Setting)
+	if auto == nil || !env.Loaded(explaincmd.AutoExplain) {
 		return nil
 	}
-	if _, set := s.Settings().Lookup("auto_explain.log_parameter_max_length"); !set && !compat.AutoExplainParameters.In(s.Format().Level) {
+	if _, set := env.Settings.Lookup("auto_explain.log_parameter_max_length"); !set && !compat.AutoExplainParameters.In(env.Format().Level) {
 		auto.ParameterLength = 0
 	}
 	return auto
@@ -90,19 +87,19 @@ func (p *Profile) Wrap(inner Wrapper) Wrapper {
 }
 
 // Resume starts the clock, and returns the function that stops it.
-func (p *Profile) Resume(s Session) (pause func(error)) {
+func (p *Profile) Resume(env *Env) (pause func(error)) {
 	if p.span == nil {
-		if p.span = s.StartSpan("execute"); s.Calls().Inside() {
-			p.span.SetQuery(p.sql, !knob.StandardConformingStrings.In(s))
+		if p.span = env.StartSpan("execute"); env.Calls.Inside() {
+			p.span.SetQuery(p.sql, !knob.StandardConformingStrings.In(env))
 		}
 	}
-	start := s.Now()
+	start := env.Now()
 	p.ran, p.running = true, true
 	p.span.Enter()
 	return func(err error) {
 		p.span.Leave()
 		p.cancelled = err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || pgerr.Is(err, pgerr.QueryCanceled))
-		p.running, p.failed, p.elapsed = false, p.failed || err != nil, p.elapsed+s.Now()-start
+		p.running, p.failed, p.elapsed = false, p.failed || err != nil, p.elapsed+env.Now()-start
 	}
 }
 
@@ -128,7 +125,7 @@ type Options struct {
 }
 
 // New returns the profile of an execution that is about to be built.
-func New(s Session, sql string, of *plan.Plan, o Options) *Profile {
+func New(env *Env, sql string, of *plan.Plan, o Options) *Profile {
 	p := &Profile{sql: sql}
 	if of.Observers != nil {
 		p.meter = o.Meter()
@@ -138,19 +135,19 @@ func New(s Session, sql string, of *plan.Plan, o Options) *Profile {
 		if o.Outer != nil {
 			p.sampled = o.Outer.sampled
 		} else {
-			p.sampled = s.Sampler().Float64() < o.Auto.SampleRate
+			p.sampled = env.Sampler.Float64() < o.Auto.SampleRate
 		}
 		if p.sampled && (o.Auto.Nested || o.Outer == nil && !o.Nested) {
 			p.auto = o.Auto
 		}
 	}
 	if o.Traced || p.auto != nil && p.auto.Analyze {
-		p.measures.Now, p.measures.Timing = s.Now, o.Traced || p.auto.Timing
+		p.measures.Now, p.measures.Timing = env.Now, o.Traced || p.auto.Timing
 		if p.auto != nil && (p.auto.Buffers || p.auto.WAL) {
 			p.measures.Meter = o.Meter()
 		}
 	} else if slices.ContainsFunc(of.Observers, plan.Observer.CountsRows) {
-		p.measures.Now = s.Now
+		p.measures.Now = env.Now
 	}
 	return p
 }
@@ -189,20 +186,20 @@ type Annotator interface {
 }
 
 // Finish reports an execution to all who observe it. replan says that one of them wants the cached plan discarded.
-func (p *Profile) Finish(s Session, x *Outcome) (replan bool) {
+func (p *Profile) Finish(env *Env, x *Outcome) (replan bool) {
 	actual := p.measures.Actual()
 	if x.Plan.Observers != nil && !x.Cached {
 		replan = p.notifyObservers(x, actual)
 	}
 	if p.span != nil {
 		p.span.End()
-		p.span.AddOperators(explain.Tree(x.Plan, s.Inspect().Names(x.Catalog), explain.Options{Analyze: true}, actual), p.measures.Periods(actual))
+		p.span.AddOperators(explain.Tree(x.Plan, introspect.New(env.Env).Names(x.Catalog), explain.Options{Analyze: true}, actual), p.measures.Periods(actual))
 	}
 	if p.auto != nil && !p.failed && !x.Aborted {
 		outcome := *x
 		x.Triggers.WhenDone(func(late datetime.Timestamp) {
 			if took := time.Duration(p.elapsed+late) * time.Microsecond; took >= p.auto.MinDuration {
-				p.logPlan(s, &outcome, took, actual)
+				p.logPlan(env, &outcome, took, actual)
 			}
 		})
 	}
@@ -210,26 +207,26 @@ func (p *Profile) Finish(s Session, x *Outcome) (replan bool) {
 }
 
 // logPlan sends the message of auto_explain.
-func (p *Profile) logPlan(s Session, x *Outcome, took time.Duration, actual map[plan.Node]*explain.Actual) {
+func (p *Profile) logPlan(env *Env, x *Outcome, took time.Duration, actual map[plan.Node]*explain.Actual) {
 	auto := p.auto
 	if !auto.Analyze {
 		actual = nil
 	}
 	var settings [][2]string
 	if auto.Settings {
-		settings = s.Settings().ForExplain()
+		settings = env.Settings.ForExplain()
 	}
 	sql, parameters := cmp.Or(p.sql, x.Message), ""
 	if x.Lifted { // the plan is shared between texts, and its parameters are this one's literals
 		sql = x.Message
 	} else if !x.Variables {
-		parameters = message.Parameters(s.Format(), x.Params, auto.ParameterLength)
+		parameters = message.Parameters(env.Format(), x.Params, auto.ParameterLength)
 	}
-	tree := explain.Tree(x.Plan, s.Inspect().Names(x.Catalog), auto.Options.Options, actual)
+	tree := explain.Tree(x.Plan, introspect.New(env.Env).Names(x.Catalog), auto.Options.Options, actual)
 	if x.Annotator != nil {
 		x.Annotator.Annotate(tree, took)
 	}
-	_ = message.Send(s.NoticeWithStatement, pgerr.New(pgerr.SuccessfulCompletion, auto.Message(took, sql, parameters, tree, settings, x.Triggers)), auto.Level) // never an error
+	_ = message.Send(env.NoticeWithStatement, pgerr.New(pgerr.SuccessfulCompletion, auto.Message(took, sql, parameters, tree, settings, x.Triggers)), auto.Level) // never an error
 }
 
 func (p *Profile) notifyObservers(x *Outcome, actual map[plan.Node]*explain.Actual) (replan bool) {

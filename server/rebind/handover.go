@@ -44,11 +44,11 @@ func (r *Settings) Export(snapshot catalog.Snapshot) *Handover {
 }
 
 // Import is the inverse of Export.
-func (h *Handover) Import(s Session, snapshot catalog.Snapshot) (r *Settings, err error) {
+func (h *Handover) Import(env *Env, snapshot catalog.Snapshot) (r *Settings, err error) {
 	if h == nil {
 		return nil, nil
 	}
-	r = Capture(s, snapshot, nil)
+	r = Capture(env, snapshot, nil)
 	for oid, changed := range h.Relations {
 		rel := snapshot.Relation(oid)
 		if changed || rel == nil {

@@ -10,16 +10,16 @@ import (
 	"datapunk/server/guc"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Setting(name string) string
-	Format() *format.Context
-	Settings() *guc.Values
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Settings *guc.Values
 }
 
 // Settings is the settings by which the text of a prepared statement was understood. It is bound again for each plan, and has
@@ -34,29 +34,29 @@ type Settings struct {
 }
 
 // Capture notes the settings of now, for a statement that uses some relations.
-func Capture(s Session, snapshot catalog.Snapshot, uses []logical.Use) *Settings {
+func Capture(env *Env, snapshot catalog.Snapshot, uses []logical.Use) *Settings {
 	r := &Settings{}
 	for _, u := range uses {
 		if rel := snapshot.Relation(u.Relation); rel != nil {
 			r.relations = append(r.relations, rel)
 		}
 	}
-	r.note(s)
+	r.note(env)
 	return r
 }
 
-func (r *Settings) note(s Session) {
-	r.epoch, r.path, r.nullEquals = s.Settings().Epoch(), knob.SearchPath.In(s), knob.TransformNullEquals.In(s)
-	r.style, r.format = *s.Format().Datetime, *s.Format()
+func (r *Settings) note(env *Env) {
+	r.epoch, r.path, r.nullEquals = env.Settings.Epoch(), knob.SearchPath.In(env), knob.TransformNullEquals.In(env)
+	r.style, r.format = *env.Format().Datetime, *env.Format()
 	r.format.Datetime = &r.style
 }
 
 // Resume lets a binder understand the statement as before. r may be nil.
-func (r *Settings) Resume(s Session, b *bind.Binder) {
+func (r *Settings) Resume(env *Env, b *bind.Binder) {
 	if r == nil {
 		return
 	}
-	stale := r.epoch != s.Settings().Epoch() && r.path != knob.SearchPath.In(s)
+	stale := r.epoch != env.Settings.Epoch() && r.path != knob.SearchPath.In(env)
 	for i, rel := range r.relations {
 		if now := b.Catalog.Relation(rel.OID); now != rel {
 			r.relations[i], stale = now, true
@@ -64,9 +64,9 @@ func (r *Settings) Resume(s Session, b *bind.Binder) {
 	}
 	if stale {
 		r.relations = slices.DeleteFunc(r.relations, func(rel *desc.Relation) bool { return rel == nil })
-		r.note(s)
+		r.note(env)
 	}
-	if r.epoch != s.Settings().Epoch() {
+	if r.epoch != env.Settings.Epoch() {
 		b.Format, b.NullEquals = &r.format, r.nullEquals
 	}
 }

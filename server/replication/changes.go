@@ -20,7 +20,7 @@ func (b *Backend) ReadChanges(ctx context.Context, r ext.ChangeReader) (reached 
 	if err != nil || kv.Position(r.From) >= end {
 		return r.From, err
 	}
-	d, err := decode.New(ctx, b.node.DB.Stream(), b.node.Catalog, b.s.Database().OID, kv.Position(r.From), tableOutput{r, map[types.OID]bool{}})
+	d, err := decode.New(ctx, b.node.DB.Stream(), b.node.Catalog, b.env.Database.OID, kv.Position(r.From), tableOutput{r, map[types.OID]bool{}})
 	if err != nil {
 		return 0, err
 	}

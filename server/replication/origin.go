@@ -93,7 +93,7 @@ func (b *Backend) namedOriginFunction(ctx context.Context, what string, args arg
 	case what == "progress":
 		return b.progressValue(ctx, o, args.flag(1))
 	case what == "session_setup":
-		if t := shard.Of(b.s.Txn()); t.Remote() && !t.Options().Observes { // only the leader knows which origins are in use
+		if t := shard.Of(b.env.Txn); t.Remote() && !t.Options().Observes { // only the leader knows which origins are in use
 			return nil, shard.ErrNeedsLeader("using replication origins")
 		}
 		return nil, b.setupOrigin(o)
@@ -107,7 +107,7 @@ func (b *Backend) namedOriginFunction(ctx context.Context, what string, args arg
 }
 
 func (b *Backend) findOrigin(name string) (*desc.Origin, error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -117,10 +117,10 @@ func (b *Backend) findOrigin(name string) (*desc.Origin, error) {
 
 // createOrigin creates an origin with the lowest free ID.
 func (b *Backend) createOrigin(ctx context.Context, name string) (types.OID, error) {
-	if b.s.ReadOnly() {
+	if b.env.ReadOnly {
 		return 0, notReadOnly("pg_replication_origin_create()")
 	}
-	w, err := b.s.CatalogWriter()
+	w, err := b.env.CatalogWriter()
 	if err == nil {
 		err = w.Lock(ctx, desc.ID{Class: desc.ClassOrigin}) // no origin has that number, so it stands for all
 	}
@@ -142,7 +142,7 @@ func (b *Backend) dropOrigin(ctx context.Context, o *desc.Origin) error {
 	if pid := b.node.origins.holder(o); pid != 0 {
 		return pgerr.Newf(pgerr.ObjectInUse, "could not drop replication origin with ID %d, in use by PID %d", o.OID, pid)
 	}
-	w, err := b.s.CatalogWriter()
+	w, err := b.env.CatalogWriter()
 	if err == nil {
 		err = b.setProgress(ctx, o, 0)
 	}
@@ -176,7 +176,7 @@ func (b *Backend) setupOrigin(o *desc.Origin) error {
 	if r.by == nil {
 		r.by = map[types.OID]int32{}
 	}
-	r.by[o.OID], b.origin = b.s.PID(), sessionOrigin{origin: o}
+	r.by[o.OID], b.origin = b.env.PID, sessionOrigin{origin: o}
 	return nil
 }
 
@@ -198,7 +198,7 @@ func (b *Backend) SetOriginCommit(end kv.Position, time int64) {
 // PreCommit records the origin and its progress in a transaction that has written.
 func (b *Backend) PreCommit(ctx context.Context) error {
 	r := &b.origin
-	if r.origin == nil || b.s.Txn().Assigned() == 0 {
+	if r.origin == nil || b.env.Txn.Assigned() == 0 {
 		return nil
 	}
 	if r.end != 0 {
@@ -206,28 +206,28 @@ func (b *Backend) PreCommit(ctx context.Context) error {
 			return err
 		}
 	}
-	return b.s.Txn().Note((&note.Origin{Name: r.origin.Name, Position: r.end, Time: r.time}).Note(), false)
+	return b.env.Txn.Note((&note.Origin{Name: r.origin.Name, Position: r.end, Time: r.time}).Note(), false)
 }
 
 // setProgress stores an origin's remote and local LSN. 0 removes the row.
 func (b *Backend) setProgress(ctx context.Context, o *desc.Origin, remote kv.Position) error {
-	if b.s.ReadOnly() {
+	if b.env.ReadOnly {
 		return notReadOnly("a change of a replication origin")
 	}
 	key := progressKey(o.OID)
-	if err := b.s.Txn().LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
+	if err := b.env.Txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
 		return err
 	}
 	if remote == 0 {
-		return b.s.Txn().Delete(key, nil)
+		return b.env.Txn.Delete(key, nil)
 	}
 	local, _ := b.node.DB.Stream().Ends()
-	return b.s.Txn().Put(key, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(remote)), uint64(local)))
+	return b.env.Txn.Put(key, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(remote)), uint64(local)))
 }
 
 // originProgress reads what setProgress wrote.
 func (b *Backend) originProgress(ctx context.Context, o *desc.Origin) (remote, local kv.Position, err error) {
-	row, err := b.s.Txn().Latest(ctx, progressKey(o.OID))
+	row, err := b.env.Txn.Latest(ctx, progressKey(o.OID))
 	if err != nil || len(row.Value) != 16 {
 		return 0, 0, err
 	}
@@ -245,7 +245,7 @@ func (b *Backend) progressValue(ctx context.Context, o *desc.Origin, flush bool)
 
 // originRows implements pg_show_replication_origin_status.
 func (b *Backend) originRows(ctx context.Context) (rows [][]any, err error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 
 // PublicationTables returns the rows of pg_get_publication_tables.
 func (b *Backend) PublicationTables(name any) ([][]any, error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil || name == nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func publicationTables(snapshot catalog.Snapshot, name string) ([][]any, error) 
 
 // tablesOfPublications implements the variadic pg_get_publication_tables. It leaves out partitions that are published via an ancestor.
 func (b *Backend) tablesOfPublications(names []*string) (rows [][]any, err error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil {
 		return nil, err
 	}

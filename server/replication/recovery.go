@@ -37,7 +37,7 @@ func (b *Backend) pauseFunction(source string) ([][]any, error) {
 			WithHint("Recovery control functions can only be executed during recovery.")
 	case source == "pg_get_wal_replay_pause_state":
 		return oneRow(state), nil
-	case !b.s.Superuser():
+	case !b.env.Superuser():
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for function %s", source)
 	case !b.node.OnStandby():
 		return nil, pgerr.Unsupported("%s on a follower of a cluster", source)

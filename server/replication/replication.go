@@ -22,49 +22,22 @@ import (
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/subscriber"
 	"datapunk/server/stats"
-	"datapunk/sql/bind"
-	"datapunk/sql/function"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
-	"datapunk/types/charset"
 	"datapunk/types/datetime"
-	"datapunk/types/format"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	PID() int32
-	User() *desc.Role
-	Database() *desc.Database
-	Superuser() bool
-	Setting(name string) string
-	Format() *format.Context
-	Env() *function.Env
-	Results() client.Results
-	Notice(e *pgerr.Error)
-	StatementTime() datetime.Timestamp
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	ReadOnly() bool
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Begin starts a transaction unless one is open.
-	Begin()
-	Commit(ctx context.Context) error
-	// Rollback aborts the open transaction, if there is one.
-	Rollback()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
-	// PreventInBlock returns an error unless the statement is a transaction of its own.
-	PreventInBlock(command string) error
-	Promote(ctx context.Context, wait bool, seconds int64) (bool, error)
-	// Backend returns the session's published status.
-	Backend() *stats.Backend
-	Encoding() *charset.Set
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	// Backend is the session's published status.
+	Backend *stats.Backend
+
+	Results func() client.Results
+	DDL     func(ctx context.Context, w catalog.Writer) *ddl.Executor
+	Promote func(ctx context.Context, wait bool, seconds int64) (bool, error)
 	// Debug writes to the server log only.
-	Debug(message string, args ...any)
+	Debug func(message string, args ...any)
 }
 
 // Node is the replication state of one node.
@@ -90,13 +63,13 @@ type Node struct {
 
 // Backend is the replication state of one session. It implements function.Replication.
 type Backend struct {
-	s      Session
+	env    *Env
 	node   *Node
 	origin sessionOrigin
 }
 
 // New returns the Backend of a session.
-func New(s Session, node *Node) Backend { return Backend{s: s, node: node} }
+func New(env *Env, node *Node) Backend { return Backend{env: env, node: node} }
 
 func notReadOnly(command string) error {
 	return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", command)
@@ -134,12 +107,12 @@ func nullIfZero[N ~int32 | ~int64 | ~uint32](n N) any {
 
 // Call runs a function, identified by its pg_proc.prosrc.
 func (b *Backend) Call(source string, values []any) ([][]any, error) {
-	ctx, args := b.s.Context(), arguments(values)
+	ctx, args := b.env.Context(), arguments(values)
 	stream := b.node.DB.Stream()
 	written, durable := stream.Ends()
 	switch follows := b.node.Follows(); {
 	case source == "pg_promote":
-		done, err := b.s.Promote(ctx, args.flag(0), args[1].(int64))
+		done, err := b.env.Promote(ctx, args.flag(0), args[1].(int64))
 		return oneRow(done), err
 	case strings.HasPrefix(source, "pg_last_") && !follows:
 		return oneRow(nil), nil
@@ -161,7 +134,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		return oneRow(lsn(written)), stream.Flush()
 	case "pg_walfile_name", "pg_walfile_name_offset": // monitors compare these, though there are no such files
 		at := args.position(0)
-		snapshot, err := b.s.Catalog()
+		snapshot, err := b.env.Catalog()
 		if err != nil {
 			return nil, err
 		}
@@ -174,7 +147,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	case "pg_get_wal_replay_pause_state", "pg_is_wal_replay_paused", "pg_wal_replay_pause", "pg_wal_replay_resume":
 		return b.pauseFunction(source)
 	case "pg_logical_emit_message_text", "pg_logical_emit_message_bytea":
-		m := &note.Message{Database: b.s.Database().OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))}
+		m := &note.Message{Database: b.env.Database.OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))}
 		return b.emit(ctx, m, len(args) > 3 && args.flag(3))
 	case "pg_get_publication_tables":
 		return b.tablesOfPublications(args[0].([]*string))
@@ -201,7 +174,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 
 // emit writes a message to the stream. A transaction has no position before its commit, so the result is the stream's end.
 func (b *Backend) emit(ctx context.Context, m *note.Message, flush bool) ([][]any, error) {
-	txn := b.s.Txn()
+	txn := b.env.Txn
 	if !m.Transactional {
 		own := b.node.DB.NewSession()
 		defer own.Close()
@@ -219,7 +192,7 @@ func (b *Backend) emit(ctx context.Context, m *note.Message, flush bool) ([][]an
 
 // identityIndex implements pg_get_replica_identity_index.
 func (b *Backend) identityIndex(table types.OID) ([][]any, error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -242,7 +215,7 @@ func (b *Backend) resetSlots(name any) error {
 		}
 	}
 	for _, x := range list {
-		b.node.Slots.Count(x.Name, func(t *slot.Totals) { *t = slot.Totals{Reset: int64(b.s.StatementTime())} })
+		b.node.Slots.Count(x.Name, func(t *slot.Totals) { *t = slot.Totals{Reset: int64(b.env.StatementTime)} })
 	}
 	return nil
 }
@@ -254,13 +227,13 @@ func (b *Backend) subscriptionCounts(source string, args arguments) (rows [][]an
 		if args[0] == int64(0) {
 			return nil, pgerr.New(pgerr.InvalidParameterValue, "invalid subscription OID 0")
 		}
-		snapshot, err := b.s.Catalog()
+		snapshot, err := b.env.Catalog()
 		if err != nil {
 			return nil, err
 		}
 		for o := range snapshot.All(desc.ClassSubscription) {
 			if meant(o.ID().OID) {
-				b.node.Subscribers.Reset(o.ID().OID, int64(b.s.StatementTime()))
+				b.node.Subscribers.Reset(o.ID().OID, int64(b.env.StatementTime))
 			}
 		}
 		return void(nil)

@@ -5,21 +5,14 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
 
 func TestOriginHasOneSession(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
+	s := envtest.New(t)
 	var node Node
-	a, b := New(s, &node), New(s, &node)
+	a, b := New(&Env{Env: s.Env}, &node), New(&Env{Env: s.Env}, &node)
 	call := func(in *Backend, name string, args ...any) error {
 		_, _, err := in.originFunction(t.Context(), "pg_replication_origin_"+name, args)
 		return err

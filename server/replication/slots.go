@@ -34,17 +34,17 @@ var plugins = map[string]decode.Plugin{"pgoutput": pgoutput.Start, "test_decodin
 
 // slotFunction runs the functions that make, read and drop slots.
 func (b *Backend) slotFunction(ctx context.Context, source string, args arguments) ([][]any, error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	if me := snapshot.Role(b.s.User().OID); me == nil || !me.Superuser && !me.Replication {
+	if me := snapshot.Role(b.env.User.OID); me == nil || !me.Superuser && !me.Replication {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or replication role to use replication slots")
 	}
-	if err := privilege.CheckUnmasked(snapshot, b.s.User().OID, "use replication slots"); err != nil {
+	if err := privilege.CheckUnmasked(snapshot, b.env.User.OID, "use replication slots"); err != nil {
 		return nil, err
 	}
-	if t := shard.Of(b.s.Txn()); t.Remote() && !t.Options().Observes {
+	if t := shard.Of(b.env.Txn); t.Remote() && !t.Options().Observes {
 		return nil, shard.ErrNeedsLeader("using replication slots")
 	} else if b.node.Follows() {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "logical decoding cannot be used while in recovery")
@@ -63,7 +63,7 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	case "pg_copy_logical_replication_slot_a", "pg_copy_logical_replication_slot_b", "pg_copy_logical_replication_slot_c":
 		return b.copySlot(args)
 	case "pg_drop_replication_slot":
-		return void(b.node.Slots.Drop(ctx, name, b.s.PID(), false))
+		return void(b.node.Slots.Drop(ctx, name, b.env.PID, false))
 	case "pg_replication_slot_advance":
 		return b.advanceSlot(ctx, name, args.position(1))
 	}
@@ -73,11 +73,11 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 // mayDecode checks that a slot of a name and a plugin may be created.
 func (b *Backend) mayDecode(name, plugin string) error {
 	switch {
-	case knob.WALLevel.In(b.s) != "logical":
+	case knob.WALLevel.In(b.env) != "logical":
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "logical decoding requires wal_level >= logical")
 	case plugins[plugin] == nil:
 		return pgerr.Unsupported("the output plugin \"%s\"", plugin).WithHint("There are pgoutput and test_decoding.")
-	case !b.s.Superuser() && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(b.s)), plugin):
+	case !b.env.Superuser() && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(b.env)), plugin):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "library \"%s\" may not be used as an output plugin", plugin)
 	}
 	return ddlbind.SlotName(name)
@@ -92,14 +92,14 @@ func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(k
 	if c.TwoPhase {
 		return 0, pgerr.Unsupported("decoding of prepared transactions before their commit (two_phase)")
 	}
-	if b.s.Txn() != nil && b.s.Txn().Assigned() != 0 { // it would wait for itself
+	if b.env.Txn != nil && b.env.Txn.Assigned() != 0 { // it would wait for itself
 		return 0, pgerr.New(pgerr.ActiveSqlTransaction, "cannot create logical replication slot in transaction that has performed writes")
 	}
 	if c.Failover && c.Temporary {
 		return 0, pgerr.New(pgerr.FeatureNotSupported, "cannot enable failover for a temporary replication slot")
 	}
-	d := slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary, Failover: c.Failover}
-	return b.node.Slots.Create(ctx, c.Slot, d, b.s.PID(), func(at kv.Timestamp) error {
+	d := slot.Definition{Plugin: c.Plugin, Database: b.env.Database.OID, Temporary: c.Temporary, Failover: c.Failover}
+	return b.node.Slots.Create(ctx, c.Slot, d, b.env.PID, func(at kv.Timestamp) error {
 		use := func(cut *shard.Snapshot) error {
 			if seen == nil {
 				return nil
@@ -116,7 +116,7 @@ func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(k
 // DropTemporarySlots drops the session's temporary slots.
 func (b *Backend) DropTemporarySlots() {
 	if b.node.Slots != nil {
-		b.node.Slots.Leave(b.s.PID())
+		b.node.Slots.Leave(b.env.PID)
 	}
 }
 
@@ -128,7 +128,7 @@ func (b *Backend) copySlot(args arguments) ([][]any, error) {
 	}
 	d := from.Definition
 	d.Failover = false
-	if d.Database = b.s.Database().OID; len(args) > 2 {
+	if d.Database = b.env.Database.OID; len(args) > 2 {
 		d.Temporary = args.flag(2)
 	}
 	if len(args) > 3 {
@@ -137,20 +137,20 @@ func (b *Backend) copySlot(args arguments) ([][]any, error) {
 	if err := b.mayDecode(args.text(1), d.Plugin); err != nil {
 		return nil, err
 	}
-	if d.Database != from.Database && shard.Of(b.s.Txn()).Placement().Has(uint32(d.Database)) { // its earlier writes were not mirrored
+	if d.Database != from.Database && shard.Of(b.env.Txn).Placement().Has(uint32(d.Database)) { // its earlier writes were not mirrored
 		return nil, pgerr.Unsupported("copying another database's replication slot into a database with distributed tables")
 	}
-	at, err := b.node.Slots.Copy(from.Name, args.text(1), d, b.s.PID())
+	at, err := b.node.Slots.Copy(from.Name, args.text(1), d, b.env.PID)
 	return oneRow(args[1], lsn(at)), err
 }
 
 // acquireSlot takes a slot of the session's database, which the caller has to release.
 func (b *Backend) acquireSlot(ctx context.Context, name string) (slot.Slot, error) {
-	x, err := b.node.Slots.Acquire(ctx, name, b.s.PID(), false)
+	x, err := b.node.Slots.Acquire(ctx, name, b.env.PID, false)
 	switch {
 	case err != nil:
 		return x, err
-	case x.Database != b.s.Database().OID:
+	case x.Database != b.env.Database.OID:
 		err = pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "replication slot \"%s\" was not created in this database", name)
 	case x.Lost:
 		err = slot.Gone(name, kv.ErrGone)
@@ -267,7 +267,7 @@ func (b *Backend) slotRows() (rows [][]any) {
 		restart, status, safe := lsn(x.Position), "reserved", any(nil)
 		if x.Lost {
 			restart, status = nil, "lost"
-		} else if most := knob.MaxSlotWALKeepSize.In(b.s); most >= 0 {
+		} else if most := knob.MaxSlotWALKeepSize.In(b.env); most >= 0 {
 			safe = most<<20 - int64(end-x.Position)
 		}
 		rows = append(rows, []any{x.Name, x.Plugin, "logical", x.Database, x.Temporary, x.User != 0, nullIfZero(x.User), nil, nil, restart, lsn(x.Position), status, safe, false})
@@ -290,12 +290,12 @@ func (b *Backend) SlotTimes() (rows [][]any) {
 // pluginSession is the session as output plugins see it (decode.Session).
 type pluginSession struct{ *Backend }
 
-func (d pluginSession) Format() *format.Context           { return d.s.Format() }
-func (d pluginSession) Encoding() *charset.Set            { return d.s.Encoding() }
-func (d pluginSession) Debug(message string, args ...any) { d.s.Debug(message, args...) }
+func (d pluginSession) Format() *format.Context           { return d.env.Format() }
+func (d pluginSession) Encoding() *charset.Set            { return d.env.Encoding }
+func (d pluginSession) Debug(message string, args ...any) { d.env.Debug(message, args...) }
 
 func (d pluginSession) Latest() (catalog.Snapshot, error) {
-	return d.node.Catalog.Latest(d.s.Database().OID)
+	return d.node.Catalog.Latest(d.env.Database.OID)
 }
 
 func (d pluginSession) TypeName(c catalog.Snapshot, t *types.Type) string {
@@ -306,7 +306,7 @@ func (d pluginSession) TypeName(c catalog.Snapshot, t *types.Type) string {
 	if elem.Schema == types.PgCatalog {
 		return format.TypeName(t, -1)
 	}
-	for _, schema := range d.s.SearchPath(c, true) {
+	for _, schema := range d.env.SearchPath(c, true) {
 		if found := c.TypeNamed(schema, elem.Name); found != nil && found.OID == elem.OID {
 			return format.TypeName(t, -1)
 		} else if found != nil {
@@ -318,7 +318,7 @@ func (d pluginSession) TypeName(c catalog.Snapshot, t *types.Type) string {
 
 func (d pluginSession) Condition(c catalog.Snapshot, table *desc.Relation, stored string) (func(decode.Row) (bool, error), error) {
 	cols := bind.StoredColumns(table, c.Type)
-	condition, err := d.s.Binder("", c).Running(stored, cols)
+	condition, err := d.env.Binder("", c).Running(stored, cols)
 	if err != nil {
 		return nil, err
 	}
@@ -326,7 +326,7 @@ func (d pluginSession) Condition(c catalog.Snapshot, table *desc.Relation, store
 	for i, col := range cols {
 		layout[col.ID] = i
 	}
-	compiled, err := eval.Compile(condition, layout, &eval.Env{Env: d.s.Env()})
+	compiled, err := eval.Compile(condition, layout, &eval.Env{Env: &d.env.Eval})
 	if err != nil {
 		return nil, err
 	}

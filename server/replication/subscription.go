@@ -20,7 +20,7 @@ import (
 // subscribe runs CREATE or ALTER SUBSCRIPTION that has to ask the publisher.
 func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logical.Utility, r *logical.Refresh) error {
 	if r.Alone != "" {
-		if err := b.s.PreventInBlock(r.Alone); err != nil {
+		if err := b.env.PreventInBlock(r.Alone); err != nil {
 			return err
 		}
 	}
@@ -39,13 +39,13 @@ func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logica
 			return err
 		}
 	}
-	if err = b.s.DDL(ctx, w).Run(change); err == nil {
+	if err = b.env.DDL(ctx, w).Run(change); err == nil {
 		err = b.setTables(ctx, w, w.Snapshot().Find(r.Subscription.Lookup()).ID().OID, tables, r.Copy)
 	}
 	if r.CreateSlot && err != nil {
 		_ = p.DropSlot(ctx, *r.Subscription.Slot) // err says more than its own would
 	} else if r.CreateSlot {
-		b.s.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "created replication slot \"" + *r.Subscription.Slot + "\" on publisher"})
+		b.env.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "created replication slot \"" + *r.Subscription.Slot + "\" on publisher"})
 	}
 	return err
 }
@@ -57,9 +57,9 @@ func (b *Backend) publishedTables(ctx context.Context, c catalog.Snapshot, p *su
 		return nil, err
 	}
 	if names := `"` + strings.Join(missing, `", "`) + `"`; len(missing) == 1 {
-		b.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.UndefinedObject, Message: "publication " + names + " does not exist on the publisher"})
+		b.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.UndefinedObject, Message: "publication " + names + " does not exist on the publisher"})
 	} else if len(missing) > 1 {
-		b.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.UndefinedObject, Message: "publications " + names + " do not exist on the publisher"})
+		b.env.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.UndefinedObject, Message: "publications " + names + " do not exist on the publisher"})
 	}
 	names, err := p.Tables(ctx, refresh.Subscription.Publications)
 	for _, name := range names {
@@ -104,18 +104,18 @@ func (b *Backend) setTables(ctx context.Context, w catalog.Writer, subscription 
 // DropSubscription runs DROP SUBSCRIPTION: the worker stops, and the origin, the list of tables and the publisher's slot go too.
 func (b *Backend) DropSubscription(ctx context.Context, w catalog.Writer, drop *logical.Drop) error {
 	x := w.Snapshot().Get(desc.ClassSubscription, drop.Objects[0].OID).(*desc.Subscription)
-	if !privilege.Inherits(w.Snapshot(), b.s.User().OID, x.Owner) {
-		return b.s.DDL(ctx, w).Run(drop) // which rejects it
+	if !privilege.Inherits(w.Snapshot(), b.env.User.OID, x.Owner) {
+		return b.env.DDL(ctx, w).Run(drop) // which rejects it
 	}
 	if x.Slot != nil {
-		if err := cmp.Or(b.s.PreventInBlock("DROP SUBSCRIPTION"), b.mayDropSlot(x)); err != nil {
+		if err := cmp.Or(b.env.PreventInBlock("DROP SUBSCRIPTION"), b.mayDropSlot(x)); err != nil {
 			return err
 		}
 	}
 	if err := b.node.Subscribers.Halt(ctx, x); err != nil {
 		return err
 	}
-	if err := b.s.DDL(ctx, w).Run(drop); err != nil {
+	if err := b.env.DDL(ctx, w).Run(drop); err != nil {
 		return err
 	}
 	if err := b.setTables(ctx, w, x.OID, nil, false); err != nil {
@@ -140,14 +140,14 @@ func (b *Backend) DropSubscription(ctx context.Context, w catalog.Writer, drop *
 	if err := p.DropSlot(ctx, *x.Slot); err != nil {
 		return err
 	}
-	b.s.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "dropped replication slot \"" + *x.Slot + "\" on publisher"})
+	b.env.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "dropped replication slot \"" + *x.Slot + "\" on publisher"})
 	return nil
 }
 
 // AlterSubscription runs ALTER SUBSCRIPTION with a refresh. Only its owner may make the node connect.
 func (b *Backend) AlterSubscription(ctx context.Context, w catalog.Writer, alter *logical.AlterPlain) error {
-	if !privilege.Inherits(w.Snapshot(), b.s.User().OID, alter.Refresh.Subscription.Owner) {
-		return b.s.DDL(ctx, w).Run(alter) // which rejects it
+	if !privilege.Inherits(w.Snapshot(), b.env.User.OID, alter.Refresh.Subscription.Owner) {
+		return b.env.DDL(ctx, w).Run(alter) // which rejects it
 	}
 	if alter.Refresh.AlterSlot {
 		return b.alterFailover(ctx, w, alter)
@@ -164,10 +164,10 @@ func (b *Backend) alterFailover(ctx context.Context, w catalog.Writer, alter *lo
 	case s.Enabled:
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot set failover for enabled subscription")
 	}
-	if err := b.s.PreventInBlock(alter.Refresh.Alone); err != nil {
+	if err := b.env.PreventInBlock(alter.Refresh.Alone); err != nil {
 		return err
 	}
-	if err := b.s.DDL(ctx, w).Run(alter); err != nil {
+	if err := b.env.DDL(ctx, w).Run(alter); err != nil {
 		return err
 	}
 	p, err := subscriber.Connect(ctx, w.Snapshot(), s)
@@ -183,7 +183,7 @@ func (b *Backend) CreateSubscription(ctx context.Context, w catalog.Writer, crea
 	if create.Refresh != nil {
 		err = b.subscribe(ctx, w, create, create.Refresh)
 	} else {
-		err = b.s.DDL(ctx, w).Run(create)
+		err = b.env.DDL(ctx, w).Run(create)
 	}
 	if err == nil {
 		_, err = b.createOrigin(ctx, w.Snapshot().Find(create.Object.Lookup()).(*desc.Subscription).Origin())
@@ -194,8 +194,8 @@ func (b *Backend) CreateSubscription(ctx context.Context, w catalog.Writer, crea
 // StartApply sets up a subscription's origin and returns its progress. It creates the origin if an earlier version has not.
 func (b *Backend) StartApply(ctx context.Context, subscription types.OID) (from kv.Position, err error) {
 	name := (&desc.Subscription{Plain: desc.Plain{OID: subscription}}).Origin()
-	b.s.Begin()
-	defer b.s.Rollback()
+	b.env.Begin()
+	defer b.env.Rollback()
 	o, err := b.findOrigin(name)
 	if o == nil && err == nil {
 		o = &desc.Origin{Name: name}
@@ -208,7 +208,7 @@ func (b *Backend) StartApply(ctx context.Context, subscription types.OID) (from 
 		from, _, err = b.originProgress(ctx, o)
 	}
 	if err == nil {
-		err = b.s.Commit(ctx)
+		err = b.env.Commit(ctx)
 	}
 	return from, err
 }
@@ -244,7 +244,7 @@ func (b *Backend) CheckDropDatabase(d *desc.Database) error {
 func (b *Backend) DropSlots(ctx context.Context, database types.OID) error {
 	for _, x := range b.node.Slots.List() {
 		if x.Database == database {
-			if err := b.node.Slots.Drop(ctx, x.Name, b.s.PID(), false); err != nil {
+			if err := b.node.Slots.Drop(ctx, x.Name, b.env.PID, false); err != nil {
 				return err
 			}
 		}

@@ -33,15 +33,15 @@ func (b *Backend) Reply(names []string, values ...any) error {
 		}
 		columns, row.Cols = append(columns, client.Column{Name: names[i], Type: v.Type, Mod: -1}), append(row.Cols, v)
 	}
-	if err := b.s.Results().Columns(columns); err != nil {
+	if err := b.env.Results().Columns(columns); err != nil {
 		return err
 	}
-	return b.s.Results().Batch(row)
+	return b.env.Results().Batch(row)
 }
 
 // Stream implements START_REPLICATION.
 func (b *Backend) Stream(ctx context.Context, c *sender.Command, timeout func() time.Duration, reload func()) error {
-	if err := b.s.PreventInBlock(c.Name); err != nil {
+	if err := b.env.PreventInBlock(c.Name); err != nil {
 		return err
 	}
 	x, err := b.acquireSlot(ctx, c.Slot)
@@ -55,31 +55,31 @@ func (b *Backend) Stream(ctx context.Context, c *sender.Command, timeout func() 
 		return err
 	}
 	d.From = c.From
-	link, err := b.s.Results().(client.Linker).CopyBoth()
+	link, err := b.env.Results().(client.Linker).CopyBoth()
 	if err != nil {
 		return err
 	}
-	b.s.Backend().Sender.Store(w)
-	defer b.s.Backend().Sender.Store(nil)
+	b.env.Backend.Sender.Store(w)
+	defer b.env.Backend.Sender.Store(nil)
 	if err = w.Run(ctx, link, d); errors.Is(err, sender.ErrSilent) {
 		err = &pgerr.Error{Severity: "FATAL", Code: pgerr.ConnectionFailure, Message: err.Error()}
 	}
 	if err == nil {
-		err = b.s.Results().CopyDone()
+		err = b.env.Results().CopyDone()
 	}
 	if err == nil {
-		err = b.s.Results().Complete("COPY 0")
+		err = b.env.Results().Complete("COPY 0")
 	}
 	return err
 }
 
 // senderRows implements pg_stat_get_wal_senders.
 func (b *Backend) senderRows() (rows [][]any, err error) {
-	snapshot, err := b.s.Catalog()
+	snapshot, err := b.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	privileged := privilege.Inherits(snapshot, b.s.User().OID, system.ReadAllStats)
+	privileged := privilege.Inherits(snapshot, b.env.User.OID, system.ReadAllStats)
 	for _, p := range b.node.Peers() {
 		if !p.Leads {
 			rows = append(rows, senderRow(&p, privileged))

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/kv"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
@@ -39,7 +40,7 @@ func familyOf(c catalog.Snapshot) *family {
 
 // shared is a sequence with its copies in other branches.
 type shared struct {
-	s              Session
+	env            *stmtenv.Env
 	rel, committed *desc.Relation // they have different storages after RESTART
 	copies         []*desc.Relation
 	key            []byte
@@ -48,7 +49,7 @@ type shared struct {
 
 // share returns nil for a sequence that need not avoid the values of other branches.
 func (q *Cache) share(rel *desc.Relation) (*shared, error) {
-	c, err := q.s.Catalog()
+	c, err := q.env.Catalog()
 	if err != nil || rel.Sequence.Cycle || rel.Persistence == desc.Temp {
 		return nil, err
 	}
@@ -69,9 +70,9 @@ func (q *Cache) share(rel *desc.Relation) (*shared, error) {
 
 func (q *Cache) findCopies(c catalog.Snapshot, rel *desc.Relation) *shared {
 	databases, lowest := q.family.databases, rel.OID
-	s := &shared{s: q.s, rel: rel, committed: rel, oldest: databases[1], newest: databases[len(databases)-1]}
+	s := &shared{env: q.env, rel: rel, committed: rel, oldest: databases[1], newest: databases[len(databases)-1]}
 	for _, database := range databases {
-		other, err := q.s.Catalogs().Latest(database)
+		other, err := q.env.Catalogs.Latest(database)
 		if err != nil { // it is being created or dropped
 			continue
 		}
@@ -138,20 +139,20 @@ func (s *shared) skip(rel *desc.Relation, from int64, drawn span) (bool, error) 
 	if value < d.Min || value > d.Max || steps(d, value, 1) == 0 {
 		return false, nil
 	}
-	return true, Advance(s.s.Context(), s.s.Txn(), rel, value, true)
+	return true, Advance(s.env.Context(), s.env.Txn, rel, value, true)
 }
 
 // load returns the claims. Nothing is recorded without branches, so if they predate all present branches, the values between the
 // positions of the copies count as drawn.
 func (s *shared) load() (claims, error) {
-	cell, err := s.s.Txn().ReadCell(s.key)
+	cell, err := s.env.Txn.ReadCell(s.key)
 	c, newest := decodeClaims(cell.Value)
 	if err != nil || newest >= s.oldest {
 		return c, err
 	}
 	between := span{math.MaxInt64, math.MinInt64}
 	for _, rel := range append([]*desc.Relation{s.committed}, s.copies...) {
-		last, called, err := Stored(s.s.Txn(), rel)
+		last, called, err := Stored(s.env.Txn, rel)
 		if err != nil {
 			return nil, err
 		}
@@ -159,7 +160,7 @@ func (s *shared) load() (claims, error) {
 			between.last = max(between.last, ordinal(rel.Sequence, last))
 		}
 	}
-	err = s.s.Txn().UpdateCell(s.s.Context(), s.key, func(old kv.Cell) (kv.Cell, error) {
+	err = s.env.Txn.UpdateCell(s.env.Context(), s.key, func(old kv.Cell) (kv.Cell, error) {
 		if c, newest = decodeClaims(old.Value); newest >= s.oldest {
 			return old, nil
 		}
@@ -202,7 +203,7 @@ func (q *Cache) fetchUnclaimed(rel *desc.Relation, key []byte, n int64) (cached,
 // claim records and returns the first free run of some values. If none is free, it returns the span that has the last.
 func (s *shared) claim(wanted span) (got span, free bool, err error) {
 	d := s.rel.Sequence
-	err = s.s.Txn().UpdateCell(s.s.Context(), s.key, func(old kv.Cell) (kv.Cell, error) {
+	err = s.env.Txn.UpdateCell(s.env.Context(), s.key, func(old kv.Cell) (kv.Cell, error) {
 		c, _ := decodeClaims(old.Value)
 		got, free = wanted, true
 		for drawn, found := c.overlapping(got); found; drawn, found = c.overlapping(got) {
@@ -235,7 +236,7 @@ func (s *shared) release(value int64, called bool) error {
 	d := s.rel.Sequence
 	passed := span{upcoming(d, value, called), math.MinInt64}
 	for _, rel := range []*desc.Relation{s.rel, s.committed} {
-		last, drawn, err := Stored(s.s.Txn(), rel)
+		last, drawn, err := Stored(s.env.Txn, rel)
 		if err != nil {
 			return err
 		} else if drawn {
@@ -246,7 +247,7 @@ func (s *shared) release(value int64, called bool) error {
 		return nil
 	}
 	for _, rel := range s.copies {
-		last, called, err := Stored(s.s.Txn(), rel)
+		last, called, err := Stored(s.env.Txn, rel)
 		next := upcoming(rel.Sequence, last, called)
 		if drawn, found := c.overlapping(span{next, next}); found && err == nil {
 			_, err = s.skip(rel, next, drawn)
@@ -255,7 +256,7 @@ func (s *shared) release(value int64, called bool) error {
 			return err
 		}
 	}
-	return s.s.Txn().UpdateCell(s.s.Context(), s.key, func(old kv.Cell) (kv.Cell, error) {
+	return s.env.Txn.UpdateCell(s.env.Context(), s.key, func(old kv.Cell) (kv.Cell, error) {
 		c, _ := decodeClaims(old.Value)
 		return kv.Cell{Value: c.without(passed).encode(s.newest)}, nil
 	})

@@ -28,8 +28,8 @@ type nodeRange struct {
 
 // draw reserves up to n values for the session, or CACHE if that is more.
 func (q *Cache) draw(rel *desc.Relation, key []byte, n int64) (cached, error) {
-	ctx, d := q.s.Context(), rel.Sequence
-	ranges, err := shard.Of(q.s.Txn()).LeaseCache(ctx)
+	ctx, d := q.env.Context(), rel.Sequence
+	ranges, err := shard.Of(q.env.Txn).LeaseCache(ctx)
 	if err != nil {
 		return cached{}, err
 	} else if ranges == nil {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/binary"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/store"
@@ -14,25 +13,13 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/sql/bind"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Context() context.Context
-	User() *desc.Role
-	ReadOnly() bool
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	Catalogs() *store.Store
-	LockRelation(oid types.OID, mode kv.Mode) error
-}
-
 // Cache holds the sequence values that one session has fetched. It implements function.Sequences.
 type Cache struct {
-	s      Session
+	env    *stmtenv.Env
 	cached map[types.OID]*cached
 	last   types.OID // the sequence that lastval reads
 	values []int64   // the result of Next, reused
@@ -44,7 +31,7 @@ type Cache struct {
 }
 
 // New returns an empty Cache.
-func New(s Session) Cache { return Cache{s: s, cached: map[types.OID]*cached{}} }
+func New(env *stmtenv.Env) Cache { return Cache{env: env, cached: map[types.OID]*cached{}} }
 
 // loggedAhead is the number of values that are logged in advance. A crash skips the unused ones.
 const loggedAhead = 32
@@ -59,7 +46,7 @@ type cached struct {
 
 // relation locks and returns a sequence on which the user has one of the privileges, if any is asked for.
 func (q *Cache) relation(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
-	if err := q.s.LockRelation(oid, kv.RowExclusive); err != nil {
+	if err := q.env.LockRelation(oid, kv.RowExclusive); err != nil {
 		return nil, nil, err
 	}
 	return q.find(oid, any)
@@ -67,7 +54,7 @@ func (q *Cache) relation(oid types.OID, any desc.Privilege) (*desc.Relation, []b
 
 // find is relation without the lock.
 func (q *Cache) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
-	snapshot, err := q.s.Catalog()
+	snapshot, err := q.env.Catalog()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -78,7 +65,7 @@ func (q *Cache) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte,
 	if rel.Sequence == nil {
 		return nil, nil, bind.NotSequence(rel, snapshot.Level())
 	}
-	if held, _ := privilege.Relation(rel).Held(snapshot, q.s.User().OID); any != 0 && held&any == 0 {
+	if held, _ := privilege.Relation(rel).Held(snapshot, q.env.User.OID); any != 0 && held&any == 0 {
 		return nil, nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for sequence %s", rel.Name)
 	}
 	return rel, sequenceKey(rel), nil
@@ -90,7 +77,7 @@ func sequenceKey(rel *desc.Relation) []byte {
 
 // Pin creates a sequence's cell if it has none.
 func (q *Cache) Pin(rel *desc.Relation) error {
-	return q.s.Txn().UpdateCell(q.s.Context(), sequenceKey(rel), func(c kv.Cell) (kv.Cell, error) {
+	return q.env.Txn.UpdateCell(q.env.Context(), sequenceKey(rel), func(c kv.Cell) (kv.Cell, error) {
 		if c.Value == nil {
 			c = kv.Cell{Value: sequenceCell(rel.Sequence.Start, false)}
 		}
@@ -104,7 +91,7 @@ func (q *Cache) Read(rel *desc.Relation) (last int64, called bool, ahead int64, 
 	if err != nil {
 		return 0, false, 0, err
 	}
-	cell, err := q.s.Txn().ReadCell(key)
+	cell, err := q.env.Txn.ReadCell(key)
 	if err != nil {
 		return 0, false, 0, err
 	}
@@ -158,7 +145,7 @@ func (q *Cache) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.s.ReadOnly() && rel.Persistence != desc.Temp {
+	if q.env.ReadOnly && rel.Persistence != desc.Temp {
 		return nil, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute nextval() in a read-only transaction")
 	}
 	d := rel.Sequence
@@ -191,7 +178,7 @@ func (q *Cache) fetch(rel *desc.Relation, key []byte, n int64) (cached, error) {
 		n += cache - n%cache
 	}
 	var first, last int64
-	err := q.s.Txn().UpdateCell(q.s.Context(), key, func(old kv.Cell) (kv.Cell, error) {
+	err := q.env.Txn.UpdateCell(q.env.Context(), key, func(old kv.Cell) (kv.Cell, error) {
 		was, called := sequenceState(old.Value, d)
 		if first = was; called {
 			left := steps(d, was, 1)
@@ -249,7 +236,7 @@ func (q *Cache) Current(oid types.OID) (int64, error) {
 
 // Last implements function.Sequences.
 func (q *Cache) Last() (int64, error) {
-	if snapshot, err := q.s.Catalog(); err != nil || snapshot.Relation(q.last) == nil {
+	if snapshot, err := q.env.Catalog(); err != nil || snapshot.Relation(q.last) == nil {
 		return 0, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "lastval is not yet defined in this session")
 	}
 	return q.Current(q.last)
@@ -267,7 +254,7 @@ func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 	if err != nil {
 		return err
 	}
-	if q.s.ReadOnly() && rel.Persistence != desc.Temp {
+	if q.env.ReadOnly && rel.Persistence != desc.Temp {
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute setval() in a read-only transaction")
 	}
 	d := rel.Sequence
@@ -292,11 +279,11 @@ func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 	if own != nil { // discard the cached values
 		own.taken = own.value
 	}
-	err = q.s.Txn().UpdateCell(q.s.Context(), key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })
+	err = q.env.Txn.UpdateCell(q.env.Context(), key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })
 	if err != nil || rel.Persistence == desc.Temp {
 		return err
 	}
-	return shard.Of(q.s.Txn()).ClearLeaseCaches(q.s.Context())
+	return shard.Of(q.env.Txn).ClearLeaseCaches(q.env.Context())
 }
 
 // CopyCells copies a sequence's state and the next number of a row from one storage to
@@ -313,7 +300,7 @@ func (q *Cache) CopyCells(ctx context.Context, source kv.Txn, from, to uint32) e
 		if cell.Value == nil {
 			continue
 		}
-		if err := q.s.Txn().UpdateCell(ctx, key(to), func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cell.Value}, nil }); err != nil {
+		if err := q.env.Txn.UpdateCell(ctx, key(to), func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cell.Value}, nil }); err != nil {
 			return err
 		}
 	}

@@ -6,25 +6,15 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/kv"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 	"datapunk/types"
 )
 
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
-
-func (fake) LockRelation(types.OID, kv.Mode) error { return nil }
-
 func TestSessionsCacheDisjointValues(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t, &desc.Relation{OID: 20000, Name: "q", Schema: types.Public, Owner: desc.Superuser,
-		Kind: desc.SequenceKind, Storage: 20000, Sequence: &desc.SequenceDef{Start: 1, Increment: 1, Min: 1, Max: 7, Cache: 3}})}
-	a, b := New(s), New(s)
+	s := envtest.New(t, &desc.Relation{OID: 20000, Name: "q", Schema: types.Public, Owner: desc.Superuser,
+		Kind: desc.SequenceKind, Storage: 20000, Sequence: &desc.SequenceDef{Start: 1, Increment: 1, Min: 1, Max: 7, Cache: 3}})
+	a, b := New(s.Env), New(s.Env)
 	next := func(c *Cache, n int) []int64 {
 		values, err := c.Next(20000, n, false)
 		s.Must(err)
@@ -38,6 +28,6 @@ func TestSessionsCacheDisjointValues(t *testing.T) {
 	b.Discard()
 	_, err = b.Current(20000)
 	s.Fails(err, pgerr.ObjectNotInPrerequisiteState)
-	s.Role = sessiontest.Guest
+	s.User = envtest.Guest
 	s.Fails(a.Set(20000, 1, true), pgerr.InsufficientPrivilege)
 }

@@ -21,15 +21,15 @@ const (
 
 // CheckCopy checks COPY with a file or a program of the server.
 func (f Access) CheckCopy(n *pg.CopyStmt) error {
-	f.s.Begin()
-	snapshot, err := f.s.Catalog()
+	f.env.Begin()
+	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return err
 	}
-	if f.s.ConcealsSecrets() && (n.IsProgram || n.IsFrom && files.Scheme(n.Filename) == "") {
+	if f.env.ConcealsSecrets() && (n.IsProgram || n.IsFrom && files.Scheme(n.Filename) == "") {
 		return conceal.Refusal("the server's files")
 	} else if n.IsProgram {
-		if !privilege.Inherits(snapshot, f.s.User().OID, executeServerProgram) {
+		if !privilege.Inherits(snapshot, f.env.User.OID, executeServerProgram) {
 			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the pg_execute_server_program role to COPY to or from an external program").
 				WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 		}
@@ -42,7 +42,7 @@ func (f Access) CheckCopy(n *pg.CopyStmt) error {
 	if !n.IsFrom {
 		role, what, verb = writeServerFiles, "pg_write_server_files", "to"
 	}
-	if !privilege.Inherits(snapshot, f.s.User().OID, role) {
+	if !privilege.Inherits(snapshot, f.env.User.OID, role) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to COPY %s a file", what, verb).
 			WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 	}

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/spill"
@@ -22,28 +21,22 @@ import (
 	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	User() *desc.Role
-	Setting(name string) string
-	Inspect() introspect.Inspector
-	ConcealsSecrets() bool
-	// Begin starts a transaction unless one is open.
-	Begin()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	TempFiles() *spill.Directory
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	TempFiles *spill.Directory
 }
 
 // Access implements function.Files.
-type Access struct{ s Session }
+type Access struct{ env *Env }
 
 // New returns the file access of a session.
-func New(s Session) Access { return Access{s} }
+func New(env *Env) Access { return Access{env} }
 
 // maxFileSize is how many bytes a value may have.
 const maxFileSize = 1<<30 - 1 - 4
@@ -53,16 +46,16 @@ func (f Access) path(name string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
-	snapshot, err := f.s.Catalog()
+	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return "", err
 	}
-	data := knob.DataDirectory.In(f.s)
+	data := knob.DataDirectory.In(f.env)
 	full := filepath.Clean(name)
 	if !filepath.IsAbs(full) {
 		full = filepath.Join(data, full)
 	}
-	if privilege.Inherits(snapshot, f.s.User().OID, ReadRole) {
+	if privilege.Inherits(snapshot, f.env.User.OID, ReadRole) {
 		return full, nil
 	}
 	if inside, err := filepath.Rel(data, full); err != nil || !filepath.IsLocal(inside) {
@@ -163,29 +156,29 @@ func wholeSeconds(t time.Time) int64 { return int64(datetime.TimestampOf(t.Trunc
 
 // Temporary lists the temporary files of a tablespace: all are in the default one.
 func (f Access) Temporary(tablespace types.OID) ([]function.File, error) {
-	snapshot, err := f.s.Catalog()
+	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	if f.s.Inspect().CatalogRow(snapshot, desc.ClassTablespace, tablespace) == nil {
+	if introspect.New(f.env.Env).CatalogRow(snapshot, desc.ClassTablespace, tablespace) == nil {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "tablespace with OID %d does not exist", tablespace)
 	}
 	if tablespace != desc.DefaultSpace {
 		return nil, nil
 	}
-	list, err := f.s.TempFiles().Left()
+	list, err := f.env.TempFiles.Left()
 	if err != nil {
 		return nil, err
 	}
-	return plainFiles(f.s.TempFiles().Path(), list)
+	return plainFiles(f.env.TempFiles.Path(), list)
 }
 
 // Logs lists the files in log_directory.
 func (f Access) Logs() ([]function.File, error) {
-	name := knob.LogDirectory.In(f.s)
+	name := knob.LogDirectory.In(f.env)
 	directory := name
 	if !filepath.IsAbs(name) {
-		directory = filepath.Join(knob.DataDirectory.In(f.s), name)
+		directory = filepath.Join(knob.DataDirectory.In(f.env), name)
 	}
 	entries, err := os.ReadDir(directory)
 	if err != nil {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext/datapunk"
@@ -23,11 +21,11 @@ import (
 )
 
 // Admin implements datapunk.Session.
-func (x extSession) Admin() datapunk.Admin { return x.s.admin(x.s.env.Context) }
+func (x extSession) Admin() datapunk.Admin { return x.s.admin(x.s.env.Eval.Context) }
 
 func (s *Session) admin(ctx context.Context) *admin.Admin {
 	e := s.engine
-	return admin.New(ctx, adminSession{facade{s}}, admin.Node{Store: e.Store(), Settings: e.Configuration, Maintenance: &e.Maintenance,
+	return admin.New(ctx, &s.envs.admin, admin.Node{Store: e.Store(), Settings: e.Configuration, Maintenance: &e.Maintenance,
 		Cluster: e.Cluster, Backups: e.Backups, Integrity: e.Integrity})
 }
 
@@ -38,29 +36,28 @@ func (e *Engine) Store() admin.Store {
 		DropTempTables: func(ctx context.Context) error { return cmp.Or(e.FindOrphans(), e.DropOrphans(ctx)) }}
 }
 
-// adminSession implements admin.Session.
-type adminSession struct{ facade }
-
-func (a adminSession) PathNames() []string                     { return a.s.pathNames() }
-func (a adminSession) Override(setting string) (func(), error) { return a.s.vars.Override(setting) }
-
-func (a adminSession) Relation(c catalog.Snapshot, schema, name string) (*desc.Relation, error) {
-	return a.Binder("", c).Named(&pg.RangeVar{Schemaname: schema, Relname: name, Location: -1})
+func (s *Session) corruptionError(err error) *pgerr.Error {
+	return s.admin(s.env.Context()).CorruptionError(err)
 }
 
-func (a adminSession) Redirect(to client.Results) func() {
-	results, encoding := a.s.results, a.s.encoding
-	a.s.results, a.s.encoding = to, charset.Find("UTF8")
-	return func() { a.s.results, a.s.encoding = results, encoding }
+// scriptRunner implements admin.ScriptRunner.
+type scriptRunner struct{ s *Session }
+
+func (a scriptRunner) Override(setting string) (func(), error) { return a.s.vars.Override(setting) }
+
+func (a scriptRunner) Redirect(to client.Results) func() {
+	results, encoding := a.s.results, a.s.env.Encoding
+	a.s.results, a.s.env.Encoding = to, charset.Find("UTF8")
+	return func() { a.s.results, a.s.env.Encoding = results, encoding }
 }
 
-func (a adminSession) Refilling(owner types.OID) func() {
+func (a scriptRunner) Refilling(owner types.OID) func() {
 	before := a.s.refilling
 	a.s.refilling = owner
 	return func() { a.s.refilling = before }
 }
 
-func (a adminSession) RunScript(ctx context.Context, sql string, owner types.OID) error {
+func (a scriptRunner) RunScript(ctx context.Context, sql string, owner types.OID) error {
 	s := a.s
 	list, err := parser.Parse(sql)
 	for i := 0; i < len(list) && err == nil; i++ {
@@ -68,7 +65,7 @@ func (a adminSession) RunScript(ctx context.Context, sql string, owner types.OID
 			_, err = s.run(ctx, sql, &list[i])
 		} else {
 			_, err = s.runDDL(ctx, list[i].Text, node, func() (string, error) {
-				_, err := ddlcmd.RunFor(ctx, facade{s}, sql, node, owner)
+				_, err := ddlcmd.RunFor(ctx, &s.envs.ddl, sql, node, owner)
 				return "", err
 			})
 		}
@@ -84,7 +81,7 @@ func (a adminSession) RunScript(ctx context.Context, sql string, owner types.OID
 	return nil
 }
 
-func (a adminSession) Attempt(ctx context.Context, run func() error) (failure, err error) {
+func (a scriptRunner) Attempt(ctx context.Context, run func() error) (failure, err error) {
 	s := a.s
 	at := len(s.savepoints)
 	s.mark("")

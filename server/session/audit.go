@@ -30,7 +30,7 @@ func (s *Session) auditor() ext.Auditor {
 	if a == nil || s.engine.dryRun != nil || s.calls.Depth() == 0 && s.scripts.RunsServerScript() {
 		return nil
 	}
-	if s.kind == admission.FragmentWorker || s.kind == admission.ExtensionWorker && s.user.OID == desc.Superuser {
+	if s.kind == admission.FragmentWorker || s.kind == admission.ExtensionWorker && s.env.User.OID == desc.Superuser {
 		return nil
 	}
 	return a
@@ -39,7 +39,7 @@ func (s *Session) auditor() ext.Auditor {
 // auditStatement begins a client's statement.
 func (s *Session) auditStatement(a ext.Auditor, text string, lifted bool) (end func()) {
 	text = auditing.Terminated(text, s.log.sql)
-	leave := s.extensions().audit.Enter(facade{s}, auditing.Frame{Text: text, Parameterized: lifted})
+	leave := s.extensions().audit.Enter(&s.envs.audit, auditing.Frame{Text: text, Parameterized: lifted})
 	a.Begin(extSession{s})
 	return func() {
 		leave()
@@ -47,17 +47,13 @@ func (s *Session) auditStatement(a ext.Auditor, text string, lifted bool) (end f
 	}
 }
 
-// ObserveDDL implements eventtrigger.Observer.
-func (f facade) ObserveDDL() func(tag, objectType, identity string) {
-	if f.s.scripts.RunsServerScript() {
+// observeDDL implements eventtrigger.Env.ObserveDDL.
+func (s *Session) observeDDL() func(tag, objectType, identity string) {
+	if s.scripts.RunsServerScript() {
 		return nil
 	}
-	return f.s.extensions().audit.ObserveDDL()
+	return s.extensions().audit.ObserveDDL()
 }
-
-func (f facade) Auditor() ext.Auditor      { return f.s.auditor() }
-func (f facade) Audited() ext.AuditSession { return extSession(f) }
-func (f facade) Executions() int           { return len(f.s.active) }
 
 // auditCall reports the call of a routine.
 func (s *Session) auditCall(f *function.Func) error {
@@ -108,10 +104,10 @@ func (x *execution) startAudit(explained bool) (err error) {
 // presentCatalog returns ext.AuditedQuery.Present.
 func (s *Session) presentCatalog() (catalog.Snapshot, error) {
 	switch {
-	case s.txn.Options().Past != 0:
-		return s.engine.Catalog.Latest(s.database.OID)
-	case s.database.Root != 0:
-		return s.engine.Catalog.Latest(s.database.Root)
+	case s.env.Txn.Options().Past != 0:
+		return s.engine.Catalog.Latest(s.env.Database.OID)
+	case s.env.Database.Root != 0:
+		return s.engine.Catalog.Latest(s.env.Database.Root)
 	}
 	return nil, nil
 }
@@ -135,7 +131,7 @@ func (x *execution) endAudit() error {
 // Origin implements ext.AuditSession.
 func (x extSession) Origin() ext.Origin {
 	s := x.s
-	return ext.Origin{PID: s.pid, Login: s.login.Name, Application: s.current().application, Client: s.backend.ClientAddress()}
+	return ext.Origin{PID: s.env.PID, Login: s.login.Name, Application: s.current().application, Client: s.backend.ClientAddress()}
 }
 
 // Log implements ext.AuditSession.
@@ -164,7 +160,7 @@ func (s *Session) logWithoutConnection(text string) {
 		s.engine.Host.Logf("%s", text)
 		return
 	}
-	client := &journal.Client{Host: address.Addr().String(), Port: strconv.Itoa(int(address.Port())), PID: s.pid, Start: s.backend.Started.GoTime()}
+	client := &journal.Client{Host: address.Addr().String(), Port: strconv.Itoa(int(address.Port())), PID: s.env.PID, Start: s.backend.Started.GoTime()}
 	client.User, client.Database, client.Application = s.Names()
 	s.engine.WriteLog(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: client})
 }

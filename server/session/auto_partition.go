@@ -25,42 +25,42 @@ func (s *Session) createPartitionApart(ctx context.Context, table types.OID, key
 	if err != nil || s.engine.Host == nil || s.engine.dryRun != nil || c.Relation(table).Persistence == desc.Temp {
 		return false
 	}
-	if s.writer != nil && s.writer.Dirty() {
-		if committed, _ := s.writer.Since(0); committed.Relation(table) != s.writer.Snapshot().Relation(table) {
+	if s.env.CatalogChanges != nil && s.env.CatalogChanges.Dirty() {
+		if committed, _ := s.env.CatalogChanges.Since(0); committed.Relation(table) != s.env.CatalogChanges.Snapshot().Relation(table) {
 			return false
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, partitionPatience)
 	defer cancel()
-	return s.engine.CommitPartition(ctx, partitions.Request{Database: s.database.Name, Table: table, Key: key}) == nil
+	return s.engine.CommitPartition(ctx, partitions.Request{Database: s.env.Database.Name, Table: table, Key: key}) == nil
 }
 
 // CommitPartition creates one in a session of its own.
 func (e *Engine) CommitPartition(ctx context.Context, r partitions.Request) error {
 	return ext.WithSession(ctx, e.Host, ext.Login{Database: r.Database, Application: "automatic partition"}, func(x ext.Session) error {
-		return partitions.Create(x.Context(), facade(x.(extSession)), r.Table, r.Key)
+		return partitions.Create(x.Context(), &x.(extSession).s.envs.partitions, r.Table, r.Key)
 	})
 }
 
-// AddPartition creates the automatic partition for a key, in whichever transaction and on whichever node can.
-func (f facade) AddPartition(ctx context.Context, table types.OID, key int64) error {
-	if t := f.s.coordinated(); t != nil {
-		return partitions.Ask(ctx, f, t.DB(), table, key)
+// addPartition creates the automatic partition for a key, in whichever transaction and on whichever node can.
+func (s *Session) addPartition(ctx context.Context, table types.OID, key int64) error {
+	if t := s.coordinated(); t != nil {
+		return partitions.Ask(ctx, &s.envs.partitions, t.DB(), table, key)
 	}
-	if f.s.createPartitionApart(ctx, table, key) {
+	if s.createPartitionApart(ctx, table, key) {
 		return nil
 	}
-	return partitions.Create(ctx, f, table, key)
+	return partitions.Create(ctx, &s.envs.partitions, table, key)
 }
 
 func (x *execution) missesPartition() bool {
 	s := x.session
-	return !s.engine.Catalog.IsLatest(x.catalog) && s.kind != admission.FragmentWorker && partitions.Missed(facade{s}, x.catalog, x.plan)
+	return !s.engine.Catalog.IsLatest(x.catalog) && s.kind != admission.FragmentWorker && partitions.Missed(&s.envs.partitions, x.catalog, x.plan)
 }
 
-// Dump implements systable.Session.
-func (f facade) Dump() (_ *partitions.Dump, query string) {
-	return &f.s.dump, f.s.backend.Status().Query
+// dumpState implements systable.Env.Dump.
+func (s *Session) dumpState() (_ *partitions.Dump, query string) {
+	return &s.dump, s.backend.Status().Query
 }
 
 // noteDumped recognizes pg_dump by one of its settings too, since application_name can be overridden.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/admission"
@@ -35,21 +34,17 @@ func (e *Engine) NewScrubber(superuser, database string) (*Session, error) {
 	return s, err
 }
 
-// Do implements maintenance.Session.
-func (f facade) Do(ctx context.Context, fn func(ext.Session) error) error { return f.s.Do(ctx, fn) }
-
-// RunUpkeep implements maintenance.Session.
-func (f facade) RunUpkeep(ctx context.Context, query string, run func(context.Context) error) error {
-	s := f.s
+// runUpkeep implements maintenance.Env.RunUpkeep.
+func (s *Session) runUpkeep(ctx context.Context, query string, run func(context.Context) error) error {
 	if err := s.Ended(); err != nil {
 		return err
 	}
-	s.stmtTime = s.engine.Now()
+	s.env.StatementTime = s.engine.Now()
 	s.interrupted.Store(nil) // a cancel was meant for the previous table
 	s.running(query)
 	defer s.Status()
 	i := s.statementContext(ctx)
-	if y, ok := s.kv.(kv.Yielder); ok && s.kind == admission.AutovacuumWorker {
+	if y, ok := s.env.Locker.(kv.Yielder); ok && s.kind == admission.AutovacuumWorker {
 		defer s.giveWay(y, i)()
 	}
 	panicked := true

@@ -40,9 +40,9 @@ func filledIn(snapshot catalog.Snapshot) *filled {
 // was filled (desc.Relation.Since), for which other plans are needed than for all others;
 // 0 if it is not so old.
 func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
-	if s.txn == nil || s.newest {
+	if s.env.Txn == nil || s.newest {
 		return 0
-	} else if s.txn.Options().Isolation == kv.ReadCommitted {
+	} else if s.env.Txn.Options().Isolation == kv.ReadCommitted {
 		return s.borrowedBehind(snapshot)
 	}
 	if b := &s.standby; b.Coordinates { // a follower's descriptors have no Since
@@ -66,7 +66,7 @@ func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
 
 // borrowedBehind is behind for a function that reads its caller's snapshot. No lock keeps compression from outdating that.
 func (s *Session) borrowedBehind(snapshot catalog.Snapshot) uint64 {
-	if s.calls.Borrows() && s.writer == nil {
+	if s.calls.Borrows() && s.env.CatalogChanges == nil {
 		if newest := filledIn(snapshot).newestCopy; newest != 0 {
 			if view, err := s.calls.View(); err == nil && uint64(view.Snapshot()) < newest {
 				return uint64(view.Snapshot())
@@ -112,13 +112,13 @@ func (x *execution) followCompression(ctx context.Context, view kv.View) (kv.Vie
 	if !x.locksRows() && !scans(x.plan, func(r *desc.Relation) bool { return r.CopiedSince(at) != nil }) {
 		return view, nil
 	}
-	return asof.New(ctx, s.txn, view, x.catalog, filledIn(x.catalog).copied, &s.unseenWriters), nil
+	return asof.New(ctx, s.env.Txn, view, x.catalog, filledIn(x.catalog).copied, &s.unseenWriters), nil
 }
 
 // followInNewest is followCompression for the server's own statements, such as cascades, which read the newest rows.
 func (x *execution) followInNewest(ctx context.Context, view kv.View) (kv.View, error) {
 	s := x.session
-	if s.txn.Options().Isolation == kv.ReadCommitted || !x.locksRows() {
+	if s.env.Txn.Options().Isolation == kv.ReadCommitted || !x.locksRows() {
 		return view, nil
 	}
 	if newest := filledIn(x.catalog).newestCopy; newest == 0 || newest <= s.keptSnapshot() {
@@ -129,7 +129,7 @@ func (x *execution) followInNewest(ctx context.Context, view kv.View) (kv.View, 
 		tables = append(tables, r)
 		return false
 	})
-	return asof.Newest(ctx, s.txn, view, tables, &s.unseenWriters)
+	return asof.Newest(ctx, s.env.Txn, view, tables, &s.unseenWriters)
 }
 
 // locksRows reports whether the statement may change or lock rows.
@@ -140,10 +140,10 @@ func (x *execution) locksRows() bool {
 // keptSnapshot is the moment that a transaction reads which keeps its snapshot. It takes the snapshot if there is none yet.
 func (s *Session) keptSnapshot() uint64 {
 	ctx := s.engine.Context
-	if i := s.mu.running; i != nil && s.engine.Placement().Has(uint32(s.database.OID)) { // it may wait for other nodes
+	if i := s.mu.running; i != nil && s.engine.Placement().Has(uint32(s.env.Database.OID)) { // it may wait for other nodes
 		ctx = i
 	}
-	view, err := s.txn.View(ctx)
+	view, err := s.env.Txn.View(ctx)
 	if err != nil {
 		return math.MaxUint64 // the statement's own view will tell
 	}
@@ -153,7 +153,7 @@ func (s *Session) keptSnapshot() uint64 {
 
 // withLeaving keeps for a transaction the partitions that its snapshot had, while they are detached concurrently.
 func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
-	if !s.queried || s.txn == nil || s.newest || s.txn.Options().Isolation == kv.ReadCommitted {
+	if !s.env.Queried || s.env.Txn == nil || s.newest || s.env.Txn.Options().Isolation == kv.ReadCommitted {
 		return latest
 	}
 	return s.engine.Catalog.WithLeaving(latest, s.keptSnapshot)

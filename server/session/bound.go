@@ -58,7 +58,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 
 // readable makes a portal one whose rows can be read in parts.
 func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
-	node, c := q.prepared.statement.Node, &cursor.Declared{Options: cursor.NoScroll, Made: s.stmtTime}
+	node, c := q.prepared.statement.Node, &cursor.Declared{Options: cursor.NoScroll, Made: s.env.StatementTime}
 	switch {
 	case q.over:
 		if q.prepared.Columns == nil {

@@ -39,7 +39,7 @@ func (e *Engine) newStoreSession(database types.OID) kv.Session {
 
 // mayCoordinate reports whether a transaction that begins on a follower needs the other groups, and may depend on their leaders.
 func (s *Session) mayCoordinate() bool {
-	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.database.OID)) && s.kind != admission.FragmentWorker && !s.standby.Probed &&
+	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.env.Database.OID)) && s.kind != admission.FragmentWorker && !s.standby.Probed &&
 		s.current().options.Past == 0 && knob.MaxStaleness.In(s) >= 0
 }
 
@@ -53,7 +53,7 @@ func (s *Session) inRecovery() bool { return s.engine.Follows() && !s.writesOnFo
 // coordinated returns the transaction if it runs under a lease, or nil.
 func (s *Session) coordinated() *shard.Txn {
 	if s.standby.Coordinates {
-		return shard.Of(s.txn)
+		return shard.Of(s.env.Txn)
 	}
 	return nil
 }
@@ -64,16 +64,16 @@ func (s *Session) checkLease() error {
 	if t == nil || s.failed {
 		return nil
 	}
-	if _, err := s.engine.Catalog.Latest(s.database.OID); err != nil {
+	if _, err := s.engine.Catalog.Latest(s.env.Database.OID); err != nil {
 		s.End(sqlerror.DatabaseDropped())
 		return sqlerror.DatabaseDropped()
 	}
-	ctx := cmp.Or(s.env.Context, s.engine.Context)
+	ctx := cmp.Or(s.env.Eval.Context, s.engine.Context)
 	if t.Leased() || s.kind != admission.ClientBackend {
 		return t.CheckLease(ctx)
 	}
 	return s.interruptibly(ctx, t.CheckLease)
 }
 
-// Coordinates implements notify.Session.
-func (f facade) Coordinates() bool { return f.s.standby.Coordinates && f.s.writesOnFollower() }
+// coordinatesOnFollower implements notify.Env.Coordinates.
+func (s *Session) coordinatesOnFollower() bool { return s.standby.Coordinates && s.writesOnFollower() }

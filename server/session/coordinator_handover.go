@@ -60,7 +60,7 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 		return s.statement(ctx, run)
 	}
 	h, from := &s.handover, s.restartPoint(index)
-	if h.statements = nil; h.pending && !s.block && !s.queried {
+	if h.statements = nil; h.pending && !s.block && !s.env.Queried {
 		if h.pending = false; s.handoverObstacle(conn, &from) == "" {
 			return s.handOver(ctx, conn, &from)
 		}
@@ -83,7 +83,7 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 // stranded reports whether a session that has coordinated its writes on this follower cannot do so in its next transaction, because
 // the last distributed table of its database is gone.
 func (s *Session) stranded() bool {
-	return s.txn == nil && s.localWriter.Load() && !s.engine.Placement().Has(uint32(s.database.OID)) && !knob.DefaultTransactionReadOnly.In(s)
+	return s.env.Txn == nil && s.localWriter.Load() && !s.engine.Placement().Has(uint32(s.env.Database.OID)) && !knob.DefaultTransactionReadOnly.In(s)
 }
 
 // leaveFollower moves a stranded session to the leader, or ends it, so that no pool keeps a connection that cannot write.
@@ -110,12 +110,12 @@ func (s *Session) noteNeedsLeader(err error) {
 }
 
 func (s *Session) restartPoint(index int) restartPoint {
-	p := restartPoint{index: index, inTxn: s.txn != nil, queried: s.queried, begun: int64(s.log.begun), deltas: slices.Clone(s.counts),
-		savepoint: savepoint{readOnly: s.readOnly, checks: s.checks.Mark(), notify: s.notify.Mark(), vars: s.vars.Mark()}}
+	p := restartPoint{index: index, inTxn: s.env.Txn != nil, queried: s.env.Queried, begun: int64(s.log.begun), deltas: slices.Clone(s.counts),
+		savepoint: savepoint{readOnly: s.env.ReadOnly, checks: s.checks.Mark(), notify: s.notify.Mark(), vars: s.vars.Mark()}}
 	if p.sequences = s.sequences.Export(); p.inTxn {
-		p.mark = s.txn.Savepoint()
+		p.mark = s.env.Txn.Savepoint()
 	}
-	p.snapshot, p.openObjects = shard.Of(s.txn).TracksReads() || s.exports, s.largeObjects.AnyOpen()
+	p.snapshot, p.openObjects = shard.Of(s.env.Txn).TracksReads() || s.exports, s.largeObjects.AnyOpen()
 	for _, q := range s.portals {
 		if q.cursor != nil {
 			p.cursors = true
@@ -129,7 +129,7 @@ func (s *Session) restartPoint(index int) restartPoint {
 // handoverObstacle names state that cannot move, or returns "".
 func (s *Session) handoverObstacle(conn client.Movable, from *restartPoint) string {
 	sameTxn := from.begun
-	if !from.inTxn && s.txn != nil {
+	if !from.inTxn && s.env.Txn != nil {
 		sameTxn++
 	}
 	switch {
@@ -168,7 +168,7 @@ func (s *Session) handOver(ctx context.Context, conn client.Movable, from *resta
 	s.closeViews(wholeTxn)
 	if from.inTxn {
 		err := s.interruptibly(ctx, func(ctx context.Context) (err error) {
-			if err := s.txn.RollbackTo(from.mark); err != nil {
+			if err := s.env.Txn.RollbackTo(from.mark); err != nil {
 				return err
 			}
 			ctx, cancel := context.WithTimeout(function.Pinned(ctx), backends.CallTimeout)

@@ -20,9 +20,9 @@ func (s *Session) exportState(from *restartPoint) (*handover.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &handover.Session{Database: s.database.OID, User: s.user.OID, Sequences: from.sequences, Libraries: s.extensions().libraries,
+	m := &handover.Session{Database: s.env.Database.OID, User: s.env.User.OID, Sequences: from.sequences, Libraries: s.extensions().libraries,
 		Statements: map[string]handover.Statement{}, Portals: map[string]handover.Portal{}, Skip: from.index,
-		Began: s.txnTime, Age: int64(s.engine.Now()-s.txnTime) / 1000, Block: s.block, ReadOnly: from.readOnly, Queried: from.queried, Counts: from.deltas,
+		Began: s.env.TxnTime, Age: int64(s.engine.Now()-s.env.TxnTime) / 1000, Block: s.block, ReadOnly: from.readOnly, Queried: from.queried, Counts: from.deltas,
 		Constraints: from.checks.Modes(), Notifications: s.notify.Pending(), Listener: s.notify.Export(), Started: s.backend.Started, WeakISN: s.format.Lax.Load()}
 	var marks []guc.Mark
 	for _, sp := range s.savepoints {
@@ -39,7 +39,7 @@ func (s *Session) exportState(from *restartPoint) (*handover.Session, error) {
 			continue
 		}
 		moved := handover.Portal{Statement: exportStatement(snapshot, q.prepared), ResultFormats: q.formats}
-		if err := moved.SetValues(q.params, &s.format, s.encoding.Encode); err != nil {
+		if err := moved.SetValues(q.params, &s.format, s.env.Encoding.Encode); err != nil {
 			return nil, err
 		}
 		m.Portals[name] = moved
@@ -78,18 +78,18 @@ func (s *Session) importState(m *handover.Session) error {
 	s.Attach(&client.Local{})
 	s.heard.Take() // the client has had the notices of the session's start
 	for _, name := range m.Libraries {
-		facade{s}.AddLibrary(name)
+		s.addLibrary(name)
 	}
 	s.handover.skip = m.Skip
 	s.format.Lax.Store(m.WeakISN)
 	s.sequences.Import(m.Sequences)
 	marks := s.vars.Import(m.Settings)
-	if s.vars.Invalidate(); s.user.OID != m.User || s.database.OID != m.Database {
+	if s.vars.Invalidate(); s.env.User.OID != m.User || s.env.Database.OID != m.Database {
 		return pgerr.New(pgerr.InsufficientPrivilege, "the session's role or database has been revoked, renamed or dropped")
 	}
 	if m.Txn != nil {
 		s.begin()
-		s.txnTime, s.block, s.readOnly, s.queried, s.counts = m.Began, m.Block, m.ReadOnly, m.Queried, m.Counts
+		s.env.TxnTime, s.block, s.env.ReadOnly, s.env.Queried, s.counts = m.Began, m.Block, m.ReadOnly, m.Queried, m.Counts
 		if limit := s.current().txnTimeout; limit > 0 {
 			s.setTxnTimeout(0)
 			s.setTxnTimeout(max(limit-m.Age, 1))
@@ -134,7 +134,7 @@ func (s *Session) importStatement(snapshot catalog.Snapshot, name string, m hand
 	}
 	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Params: params, Columns: m.Columns, statement: m.Find(name, list), told: true,
 		runs: m.Runs, reruns: m.Reruns}
-	if p.reading, err = m.Reading.Import(facade{s}, snapshot); err != nil {
+	if p.reading, err = m.Reading.Import(&s.envs.rebind, snapshot); err != nil {
 		return err
 	}
 	return s.keep(name, p)

@@ -18,10 +18,9 @@ import (
 	"datapunk/types/vector"
 )
 
-// CreatedSinceSavepoint tells a table that was created or truncated since the last savepoint.
-func (f facade) CreatedSinceSavepoint(rel *desc.Relation) bool {
-	s := f.s
-	before, err := s.engine.Catalog.Latest(s.database.OID)
+// createdSinceSavepoint tells a table that was created or truncated since the last savepoint.
+func (s *Session) createdSinceSavepoint(rel *desc.Relation) bool {
+	before, err := s.engine.Catalog.Latest(s.env.Database.OID)
 	if n := len(s.savepoints); n > 0 && s.savepoints[n-1].catalog != nil {
 		before = s.savepoints[n-1].catalog
 	}
@@ -32,9 +31,8 @@ func (f facade) CreatedSinceSavepoint(rel *desc.Relation) bool {
 	return old == nil || old.Storage != rel.Storage
 }
 
-// InsertCopied runs the plan of a COPY FROM and returns the number of rows.
-func (f facade) InsertCopied(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, in *transfer.Input, filtered bool) (int64, error) {
-	s := f.s
+// insertCopied runs the plan of a COPY FROM and returns the number of rows.
+func (s *Session) insertCopied(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, in *transfer.Input, filtered bool) (int64, error) {
 	_, instead := p.Root.(*plan.InsteadOf)
 	if line := in.Context(); line != nil {
 		s.calls.Enter(line)
@@ -65,7 +63,7 @@ func (o operators) Files(interrupt func() error, x *expr.FileRows, values []*vec
 	if s := o.s; x.Function == distsql.Function {
 		return s.distsql().Open(s.active[0].view, x, values[0].Bytes(0), values[1:], s.explained) // see mayDistribute
 	}
-	return filesource.Open(facade(o), interrupt, x, values)
+	return filesource.Open(&o.s.envs.fileSource, interrupt, x, values)
 }
 
 func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
@@ -73,12 +71,11 @@ func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return filesource.Store(facade(x), snapshot, "this function", func() error { return context.Cause(ctx) }), nil
+	return filesource.Store(&x.s.envs.fileSource, snapshot, "this function", func() error { return context.Cause(ctx) }), nil
 }
 
-// StartQuery binds, locks and plans a query, and returns it with the environment of its functions. bind may be called repeatedly.
-func (f facade) StartQuery(ctx context.Context, sql string, bind func(catalog.Snapshot) (*logical.Query, error)) (_ transfer.Query, _ *function.Env, done func(), _ error) {
-	s := f.s
+// startQuery binds, locks and plans a query, and returns it with the environment of its functions. bind may be called repeatedly.
+func (s *Session) startQuery(ctx context.Context, sql string, bind func(catalog.Snapshot) (*logical.Query, error)) (_ transfer.Query, _ *function.Env, done func(), _ error) {
 	x, err := untilStill(func() (*execution, error) {
 		var query *logical.Query
 		snapshot, err := s.locked(ctx, func(c catalog.Snapshot) (_ []logical.Use, err error) {
@@ -90,7 +87,7 @@ func (f facade) StartQuery(ctx context.Context, sql string, bind func(catalog.Sn
 		if err != nil {
 			return nil, err
 		}
-		hints, err := s.hinting.Find(f, sql, s.current().hintTable)
+		hints, err := s.hinting.Find(&s.envs.hints, sql, s.current().hintTable)
 		if err != nil {
 			return nil, err
 		}

@@ -43,7 +43,7 @@ func (s *Session) recount(since int) {
 // recordWrites notes the tables whose rows will not show the commit: those that have shrunk, at most once a second, and those that
 // a transaction with DDL may have loaded. A failure must not prevent the commit, which may be freeing a full disk.
 func (s *Session) recordWrites(ctx context.Context) error {
-	hidden := func(d tablestats.Delta) bool { return d.Rows < 0 || d.Rows > 0 && s.writer != nil }
+	hidden := func(d tablestats.Delta) bool { return d.Rows < 0 || d.Rows > 0 && s.env.CatalogChanges != nil }
 	if !slices.ContainsFunc(s.counts, hidden) || s.engine.Follows() {
 		return nil
 	}
@@ -52,14 +52,14 @@ func (s *Session) recordWrites(ctx context.Context) error {
 		return nil
 	}
 	tolerance := time.Second
-	if s.writer != nil {
+	if s.env.CatalogChanges != nil {
 		tolerance = 0
 	}
 	for _, oid := range s.tally.Written() {
 		r := c.Relation(oid)
-		if r != nil && r.Persistence != desc.Temp && !privilege.Internal(c, oid) && !distribution.Placed(s.txn, r) &&
+		if r != nil && r.Persistence != desc.Temp && !privilege.Internal(c, oid) && !distribution.Placed(s.env.Txn, r) &&
 			slices.ContainsFunc(s.counts, func(d tablestats.Delta) bool { return d.Storage == r.Storage && hidden(d) }) {
-			_ = lastwrite.Record(ctx, s.txn, s.database.OID, oid, s.engine.Now().GoTime(), tolerance)
+			_ = lastwrite.Record(ctx, s.env.Txn, s.env.Database.OID, oid, s.engine.Now().GoTime(), tolerance)
 		}
 	}
 	return nil

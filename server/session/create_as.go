@@ -57,11 +57,11 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	if b.Routine = rebind.Routine(b.Catalog, of.routine); of.variables != nil {
 		b.Variables = of.variables
 	}
-	of.reading.Resume(facade{s}, b)
+	of.reading.Resume(&s.envs.rebind, b)
 	if n.Objtype != pg.ObjectType_OBJECT_MATVIEW || !compat.MaintenanceSearchPath.In(b.Catalog.Level()) { // 17 creates, then refreshes
 		how.listed = w.Snapshot()
 	}
-	made, err := ddlcmd.CreateAs(ctx, facade{s}, w, b, n, func() ([]*vector.Vector, error) { return of.values(params) })
+	made, err := ddlcmd.CreateAs(ctx, &s.envs.ddl, w, b, n, func() ([]*vector.Vector, error) { return of.values(params) })
 	if made == nil || err != nil {
 		return tag, err
 	}
@@ -110,8 +110,8 @@ func (s *Session) fillView(ctx context.Context, view *desc.Relation, sql string,
 	return x.env.Changed, err
 }
 
-func (f facade) ExecAsOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error {
-	_, err := f.s.fillView(ctx, view, sql, expands, filling{run: func(x *execution) error {
+func (s *Session) execAsOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error {
+	_, err := s.fillView(ctx, view, sql, expands, filling{run: func(x *execution) error {
 		_, err := x.fetch(0, out)
 		return err
 	}})

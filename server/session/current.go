@@ -85,12 +85,12 @@ func (s *Session) current() *current {
 	c.ownCatalog = s.Setting(visible.Setting) == "own"
 	c.priority = s.Setting(governor.Priority)
 	c.loadControl, _ = strconv.ParseInt(s.Setting(governor.LoadControl), 10, 64)
-	c.hooks = hooks.Wanted(facade{s})
+	c.hooks = hooks.Wanted(&s.envs.hooks)
 	if s.engine.Host != nil && (s.kind == admission.ClientBackend || s.kind == admission.BackgroundWorker) {
 		c.trace = tracer.WantedHook(s)
 	}
 	if s.kind == admission.ClientBackend {
-		c.autoExplain = profile.AutoExplain(facade{s})
+		c.autoExplain = profile.AutoExplain(&s.envs.profile)
 	}
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")

@@ -59,7 +59,7 @@ func (s *Session) declare(ctx context.Context, sql string, n *pg.DeclareCursorSt
 	if q := n.Query.GetSelectStmt(); q == nil || parser.IntoClause(q) != nil {
 		return "", pgerr.New(pgerr.InvalidCursorDefinition, "DECLARE CURSOR must not contain data-modifying statements in WITH")
 	}
-	c := &cursor.Declared{Options: options, Made: s.stmtTime}
+	c := &cursor.Declared{Options: options, Made: s.env.StatementTime}
 	p, params := s.takeBound()
 	p.sql, p.cursor, p.wrap = sql, true, c.Follow
 	x, err := s.prepareIn(ctx, p, n.Query, params)

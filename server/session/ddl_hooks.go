@@ -31,7 +31,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 	if node.GetCreatedbStmt() != nil {
 		object.Flush(ctx, s.engine.Host)
 	}
-	writer, mark := s.writer, 0
+	writer, mark := s.env.CatalogChanges, 0
 	if writer != nil {
 		mark = writer.Mark()
 	}
@@ -43,18 +43,18 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		}
 	}
 	tag, err := run()
-	if err != nil || s.writer == nil {
+	if err != nil || s.env.CatalogChanges == nil {
 		return tag, err
 	}
-	if s.writer != writer {
+	if s.env.CatalogChanges != writer {
 		mark = 0
 	}
-	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
-		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript(), Cascade: stmt.Cascades(node), Background: s.kind == admission.BackgroundWorker}
-	if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
+	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.env.CatalogChanges.Snapshot(),
+		Nested: s.calls.Depth() > 0, Scripted: s.inExtensionScript(), Cascade: stmt.Cascades(node), Background: s.kind == admission.BackgroundWorker}
+	if c.Before, c.Changed = s.env.CatalogChanges.Since(mark); len(c.Changed) == 0 {
 		return tag, nil
 	}
-	s.env.Context = ctx
+	s.env.Eval.Context = ctx
 	if err := s.incremental().AfterDDL(node, c.Before, c.After, c.Changed); err != nil {
 		return "", err
 	}

@@ -20,7 +20,7 @@ import (
 	"datapunk/types/vector"
 )
 
-func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordinator(facade{s}) }
+func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordinator(&s.envs.distsql) }
 
 // mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
 // not written. For placed tables, package distsql looks at what it has written.
@@ -29,9 +29,9 @@ func (s *Session) mayDistribute() bool {
 		s.calls.Borrows() || s.newest || s.task().Confined() {
 		return false
 	}
-	o := s.txn.Options()
+	o := s.env.Txn.Options()
 	shareable := o.Isolation == kv.ReadCommitted && o.Snapshot == 0 || o.Isolation == kv.RepeatableRead && o.Past == 0 && s.hasPlacedStorages()
-	return knob.Distribute.In(s) != "off" && shareable && (s.txn.Assigned() == 0 && s.writer == nil || s.hasPlacedStorages())
+	return knob.Distribute.In(s) != "off" && shareable && (s.env.Txn.Assigned() == 0 && s.env.CatalogChanges == nil || s.hasPlacedStorages())
 }
 
 // distributes is mayDistribute for one command. Changes have fragments only for placed tables.
@@ -60,19 +60,21 @@ func (e *Engine) runWorker(ctx context.Context, database string, settings map[st
 	s.Attach(&client.Local{})
 	defer context.AfterFunc(ctx, s.Terminate)()
 	return s.statement(e.Context, func(ctx context.Context) error {
-		s.stmtTime = now
+		s.env.StatementTime = now
 		s.begin()
-		return run(ctx, fragmentSession{facade{s}})
+		return run(ctx, fragmentSession{s})
 	})
 }
 
 // fragmentSession implements distsql.Worker.
-type fragmentSession struct{ facade }
+type fragmentSession struct{ s *Session }
+
+func (w fragmentSession) Env() *distsql.Env { return &w.s.envs.distsql }
 
 func (w fragmentSession) ReadAt(ctx context.Context, at kv.Timestamp, snapshot catalog.Snapshot) error {
-	w.s.txn.SetOptions(kv.TxnOptions{Snapshot: at})
+	w.s.env.Txn.SetOptions(kv.TxnOptions{Snapshot: at})
 	w.s.standby = follower.State{On: true, Catalog: snapshot}
-	_, err := w.s.txn.View(ctx) // it is closed with the transaction
+	_, err := w.s.env.Txn.View(ctx) // it is closed with the transaction
 	return err
 }
 
@@ -124,7 +126,7 @@ func (x *execution) flushHeld(out func(*vector.Batch) error) error {
 // rows already, rows have been changed, or the role or settings have changed.
 func (x *execution) retryLocally(failure error) bool {
 	s, u, params := x.session, x.fallback, x.env.Params
-	if x.fallback = nil; u == nil || !distsql.MayPassLocally(failure) || x.env.Changed > 0 || u.Epoch != s.vars.Epoch() || u.User != s.user.OID {
+	if x.fallback = nil; u == nil || !distsql.MayPassLocally(failure) || x.env.Changed > 0 || u.Epoch != s.vars.Epoch() || u.User != s.env.User.OID {
 		return false
 	}
 	said := s.heard.Len()
@@ -147,7 +149,7 @@ func (x *execution) retryLocally(failure error) bool {
 	if x.entered != nil {
 		known = x.entered
 	}
-	x.builder = build.New(x.env, known, systable.New(facade{s}, x.catalog, &x.listing), x.plan)
+	x.builder = build.New(x.env, known, systable.New(&s.envs.systable, x.catalog, &x.listing), x.plan)
 	x.builder.Wrap = wrap
 	x.root, err = x.builder.Root()
 	return err == nil

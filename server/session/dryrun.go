@@ -26,7 +26,7 @@ type dryRun struct{ s *Session }
 func (x extSession) DryRun() (dryrun.Session, error) {
 	caller, node := x.s, x.s.engine
 	d := &simulate.Run{Store: dryrun.NewStore()}
-	e := &Engine{dryRun: d, DB: d.Store, Catalog: node.Catalog.Fork(d.Store, caller.database.OID, caller.writer), PIDs: new(atomic.Int32),
+	e := &Engine{dryRun: d, DB: d.Store, Catalog: node.Catalog.Fork(d.Store, caller.env.Database.OID, caller.env.CatalogChanges), PIDs: new(atomic.Int32),
 		Context: node.Context, Functions: node.Functions, System: node.System, Now: node.Now, Entropy: node.Entropy, Aside: node.Aside,
 		Verifier: node.Verifier, Zone: node.Zone, Configuration: node.Configuration, Memory: node.Memory, Temporary: node.Temporary, Start: node.Start}
 	e.Cores.Store(1)
@@ -35,11 +35,11 @@ func (x extSession) DryRun() (dryrun.Session, error) {
 		return nil, err
 	}
 	login := cmp.Or(shared.Role(caller.login.OID), caller.login) // it may have been renamed
-	s, err := e.Init().open(caller.pid, admission.ExtensionWorker, login.Name, caller.database.Name, nil)
+	s, err := e.Init().open(caller.env.PID, admission.ExtensionWorker, login.Name, caller.env.Database.Name, nil)
 	if err != nil {
 		return nil, err
 	}
-	d.Attach(facade{s}, dryRun{s})
+	d.Attach(&s.envs.simulate, dryRun{s})
 	s.inherit(caller, d)
 	return d, nil
 }
@@ -47,8 +47,8 @@ func (x extSession) DryRun() (dryrun.Session, error) {
 // inherit copies the caller's state. A dry run is writable and in the present even if the caller is not.
 func (s *Session) inherit(caller *Session, d *simulate.Run) {
 	s.Attach(&client.Local{})
-	s.env.Context, s.stmtTime = caller.env.Context, caller.stmtTime
-	s.temp = caller.temp.For(facade{s})
+	s.env.Eval.Context, s.env.StatementTime = caller.env.Eval.Context, caller.env.StatementTime
+	s.temp = caller.temp.For(&s.envs.temp)
 	set := func(name, value string) { _ = s.vars.SetInitial(name, value, "override") } // a value that is no longer valid is left out
 	for name, value := range caller.vars.All() {
 		if !strings.HasPrefix(name, "transaction_") && name != "datapunk.as_of" && name != "role" && value != s.Setting(name) {
@@ -58,7 +58,7 @@ func (s *Session) inherit(caller *Session, d *simulate.Run) {
 	_ = s.vars.Set("role", knob.Role.In(caller), false) // after session_authorization, which resets it
 	set("default_transaction_read_only", "off")
 	s.vars.Commit()
-	s.user, s.acting = caller.user, caller.acting
+	s.env.User, s.acting = caller.env.User, caller.acting
 	s.log.onNotice = func(e *pgerr.Error) {
 		if message.ClientRank(e.Severity) >= message.ClientRank("notice") && s.scripts.Name() == "" {
 			d.Store.Effects.Notices = append(d.Store.Effects.Notices, e)
@@ -100,7 +100,7 @@ func (d dryRun) Within(f *function.Func, fn func() error) (err error) {
 }
 
 func (d dryRun) Atomically(st *parser.Statement, run func() error) (err error) {
-	s, ctx := d.s, d.s.env.Context
+	s, ctx := d.s, d.s.env.Eval.Context
 	s.log.node = st.Node
 	if s.block && st.Node.GetTransactionStmt() == nil && st.Node.GetVariableSetStmt() == nil {
 		err = language{s}.Within(run)

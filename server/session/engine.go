@@ -27,6 +27,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/loadcontrol"
 	"datapunk/server/maintenance"
+	"datapunk/server/member"
 	"datapunk/server/notify"
 	"datapunk/server/parallel"
 	"datapunk/server/plancache"
@@ -162,4 +163,28 @@ func (e *Engine) SystemID(ctx context.Context) (uint64, error) {
 // Forecast describes the sessions that the node would open now.
 func (e *Engine) Forecast() admission.Forecast {
 	return admission.Forecast{Catalog: e.Catalog, Configuration: e.Configuration, Placement: e.Placement()}
+}
+
+// backendOf returns the status of a session on this node, or nil.
+func (e *Engine) backendOf(pid int32) *stats.Backend {
+	if s := e.session(pid); s != nil {
+		return &s.backend
+	}
+	return nil
+}
+
+// member returns nil unless the node is in a cluster.
+func (e *Engine) member() *member.Member {
+	if e.Cluster == nil {
+		return nil
+	}
+	return e.Cluster.Member()
+}
+
+// archiveStandby returns nil unless the node replays an archive.
+func (e *Engine) archiveStandby() replication.Standby {
+	if e.Replication.OnStandby() {
+		return e.Replication.Standby
+	}
+	return nil
 }

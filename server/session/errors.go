@@ -9,5 +9,5 @@ import (
 // translate converts an error of the engine to what the client sees.
 func (s *Session) translate(ctx context.Context, err error) error {
 	s.noteNeedsLeader(err)
-	return sqlerror.Translate(ctx, facade{s}, err)
+	return sqlerror.Translate(ctx, &s.envs.errors, err)
 }

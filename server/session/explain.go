@@ -225,7 +225,9 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	}
 	if !o.Generic {
 		e.ResultCache = x.cacheStatus()
-		o.Kept = func(a *plan.Append) []types.OID { return partitions.Unpruned(facade{s}, snapshot, a, x.env.Params) }
+		o.Kept = func(a *plan.Append) []types.OID {
+			return partitions.Unpruned(&s.envs.partitions, snapshot, a, x.env.Params)
+		}
 	}
 	o.Below = func(n *plan.FileScan) *explain.Node {
 		return s.distsql().ExplainFragment(&e.fragments, x.catalog, n.Rows)

@@ -27,10 +27,10 @@ func (x extSession) DDL() (*ddl.Executor, error) {
 
 func (x extSession) Uncommitted() bool {
 	s := x.s
-	if len(s.counts) > 0 || s.writer == nil {
+	if len(s.counts) > 0 || s.env.CatalogChanges == nil {
 		return len(s.counts) > 0
 	}
-	_, changed := s.writer.Since(0)
+	_, changed := s.env.CatalogChanges.Since(0)
 	return slices.ContainsFunc(changed, func(id desc.ID) bool { return id.Class != desc.ClassDatabase })
 }
 
@@ -41,11 +41,11 @@ func (x extSession) CopyRowCount(from, to uint32) {
 }
 
 func (x extSession) AdvanceSequence(rel *desc.Relation, value int64, called bool) error {
-	return sequence.Advance(x.Context(), x.s.txn, rel, value, called)
+	return sequence.Advance(x.Context(), x.s.env.Txn, rel, value, called)
 }
 
 func (x extSession) SequenceState(rel *desc.Relation) (last int64, called bool, err error) {
-	return sequence.Stored(x.s.txn, rel)
+	return sequence.Stored(x.s.env.Txn, rel)
 }
 
 func (x extSession) AsTableOwner(owner types.OID, fn func() error) error {
@@ -74,11 +74,11 @@ func (x extSession) RunDDL(sql string) error {
 		defer x.s.calls.Leave()
 		for i := range list {
 			node := list[i].Node
-			if owner := ddlcmd.OwnerOfAltered(facade(x), node); owner == 0 {
+			if owner := ddlcmd.OwnerOfAltered(&x.s.envs.ddl, node); owner == 0 {
 				err = x.s.runPart(sql, &list[i])
 			} else {
 				_, err = x.s.runDDL(x.Context(), sql, node, func() (string, error) {
-					_, err := ddlcmd.RunFor(x.Context(), facade(x), sql, node, owner)
+					_, err := ddlcmd.RunFor(x.Context(), &x.s.envs.ddl, sql, node, owner)
 					return "", err
 				})
 			}
@@ -98,7 +98,7 @@ func (x extSession) AlterTable(table types.OID, sql string, fn func() error) err
 	x.s.calls.Enter(text(sql))
 	defer x.s.calls.Leave()
 	_, err = x.s.runDDL(x.Context(), sql, list[0].Node, func() (string, error) {
-		defer x.s.txn.NextCommand()
+		defer x.s.env.Txn.NextCommand()
 		x.s.events.RecordObject(desc.ID{Class: desc.ClassRelation, OID: table}, "ALTER TABLE")
 		return "", fn()
 	})

@@ -31,7 +31,7 @@ func (x extSession) WithView(env *function.Env, read func(kv.View) error) error 
 	if running := x.s.executionOf(env); running != nil && running.view != nil {
 		return x.s.incremental().WithView(running.view, read)
 	}
-	view, err := x.s.txn.View(env.Context)
+	view, err := x.s.env.Txn.View(env.Context)
 	if err != nil {
 		return err
 	}

@@ -27,22 +27,13 @@ func (x extSession) Inspect(of catalog.Snapshot, fn func(introspect.Inspector) e
 		return err
 	}
 	defer leave()
-	inspector, usual := introspect.New(fixedCatalog{facade{s}, of}), s.format.Names
+	fixed := s.env // a copy, which sees the given catalog and has only pg_catalog in its search path
+	fixed.Catalog = func() (catalog.Snapshot, error) { return of, nil }
+	fixed.SearchPath = func(catalog.Snapshot, bool) []types.OID { return []types.OID{types.PgCatalog} }
+	inspector, usual := introspect.New(&fixed), s.format.Names
 	s.format.Names = uncheckedNames{inspector}
 	defer func() { s.format.Names = usual }()
 	return fn(inspector)
-}
-
-// fixedCatalog is a session that sees a given snapshot, with only pg_catalog in its search path.
-type fixedCatalog struct {
-	facade
-	snapshot catalog.Snapshot
-}
-
-func (f fixedCatalog) Catalog() (catalog.Snapshot, error) { return f.snapshot, nil }
-
-func (fixedCatalog) SearchPath(catalog.Snapshot, bool) []types.OID {
-	return []types.OID{types.PgCatalog}
 }
 
 // uncheckedNames reads stored constants without running the constraints of domains, which may be another database's code.

@@ -30,7 +30,7 @@ func (x extSession) InOneSnapshot(fn func() error) error {
 }
 
 func (x extSession) ReadChanges(r ext.ChangeReader) (uint64, error) {
-	return x.s.replication.ReadChanges(x.s.env.Context, r)
+	return x.s.replication.ReadChanges(x.s.env.Eval.Context, r)
 }
 
 func (x extSession) As(role types.OID, fn func() error) error {
@@ -44,10 +44,10 @@ func (x extSession) As(role types.OID, fn func() error) error {
 }
 
 func (x extSession) Install(extension string) error {
-	if _, err := object.LockRole(x, x.s.user.OID); err != nil { // the caller is about to store an object
+	if _, err := object.LockRole(x, x.s.env.User.OID); err != nil { // the caller is about to store an object
 		return err
 	}
-	if e := ext.Find(extension); x.s.database.Root != 0 && e != nil && e.Jobs != nil && e.Kinds != nil {
+	if e := ext.Find(extension); x.s.env.Database.Root != 0 && e != nil && e.Jobs != nil && e.Kinds != nil {
 		x.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "background jobs do not run in a branch"})
 	}
 	if installed, err := ext.Installed(x, extension); installed || err != nil {
@@ -122,9 +122,9 @@ func (x extSession) originOf(q ext.Query) bind.Origin {
 	case q.UserSQL:
 		return bind.Origin{Routine: around.Routine}
 	case q.IgnoreJSONCasts:
-		return bind.Origin{Kind: bind.FromExtension, Role: x.s.user.OID}
+		return bind.Origin{Kind: bind.FromExtension, Role: x.s.env.User.OID}
 	}
-	return bind.Origin{Kind: bind.FromServer, Role: x.s.user.OID, UserTables: q.UserTables}
+	return bind.Origin{Kind: bind.FromServer, Role: x.s.env.User.OID, UserTables: q.UserTables}
 }
 
 // start starts a statement with the snapshot and row security that q asks for.
@@ -169,7 +169,7 @@ func inputFunction(in *ext.Input) *function.Func {
 
 // Do implements ext.Conn: it runs fn as one statement.
 func (s *Session) Do(ctx context.Context, fn func(ext.Session) error) error {
-	s.stmtTime = s.engine.Now()
+	s.env.StatementTime = s.engine.Now()
 	s.interrupted.Store(nil)
 	s.reconfigure()
 	s.running("")

@@ -49,7 +49,7 @@ func (s *Session) SetLocal(name, value string) error { return s.vars.Set(name, v
 
 // BeginReadOnly is BEGIN READ ONLY in an idle session, without the cost of a statement.
 func (s *Session) BeginReadOnly(ctx context.Context) error {
-	s.stmtTime = s.engine.Now()
+	s.env.StatementTime = s.engine.Now()
 	s.interrupted.Store(nil)
 	s.reconfigure()
 	if err := s.assure(ctx); err != nil {
@@ -91,20 +91,20 @@ func (s *Session) Txn() (kv.Txn, error) {
 		return nil, sqlerror.Aborted()
 	}
 	s.begin()
-	return s.txn, nil
+	return s.env.Txn, nil
 }
 
 // WrapStore lets the owner of a background session intercept its future transactions (jobs.Transactional).
-func (s *Session) WrapStore(wrap func(kv.Session) kv.Session) { s.kv = wrap(s.kv) }
+func (s *Session) WrapStore(wrap func(kv.Session) kv.Session) { s.env.Locker = wrap(s.env.Locker) }
 
 // extSession implements ext.Session.
 type extSession struct{ s *Session }
 
 func (x extSession) Host() ext.Host           { return x.s.engine.Host }
-func (x extSession) Context() context.Context { return x.s.env.Context }
-func (x extSession) User() ext.Name           { return ext.Name{OID: x.s.user.OID, Name: x.s.user.Name} }
+func (x extSession) Context() context.Context { return x.s.env.Eval.Context }
+func (x extSession) User() ext.Name           { return ext.Name{OID: x.s.env.User.OID, Name: x.s.env.User.Name} }
 func (x extSession) Database() ext.Name {
-	return ext.Name{OID: x.s.database.OID, Name: x.s.database.Name}
+	return ext.Name{OID: x.s.env.Database.OID, Name: x.s.env.Database.Name}
 }
 func (x extSession) Superuser() bool                    { return x.s.superuser() }
 func (x extSession) Catalog() (catalog.Snapshot, error) { return x.s.snapshot() }
@@ -121,7 +121,7 @@ func (x extSession) Setting(name string) string {
 // OnCommit implements ext.Session. The store calls back before the commit is durable and visible, so fn waits for that.
 func (x extSession) OnCommit(fn func()) {
 	e := x.s.engine
-	x.s.txn.OnCommit(func(at kv.Timestamp) {
+	x.s.env.Txn.OnCommit(func(at kv.Timestamp) {
 		e.Aside(func() {
 			ctx, cancel := context.WithTimeout(e.Context, time.Minute) // a deposed leader's commit never becomes visible
 			defer cancel()

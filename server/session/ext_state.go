@@ -23,7 +23,7 @@ type extensions struct {
 }
 
 func (s *Session) extensions() *extensions {
-	if x, ok := s.env.Session.(*extensions); ok {
+	if x, ok := s.env.Eval.Session.(*extensions); ok {
 		return x
 	}
 	return &noExtensions
@@ -37,7 +37,7 @@ func (x extSession) Space() *spill.Space { return x.s.space() }
 
 func (x extSession) Store() kv.Txn {
 	x.s.begin()
-	return x.s.txn
+	return x.s.env.Txn
 }
 
 func (x extSession) State(name string, create func() ext.SessionState) ext.SessionState {

@@ -37,4 +37,4 @@ func (s *Session) explainOnly(ctx context.Context, snapshot catalog.Snapshot, p 
 // NodeContext is for work that outlives the statement.
 func (x extSession) NodeContext() context.Context { return x.s.engine.Context }
 
-func (x extSession) WhatIf() whatif.Session { return simulate.WhatIf(facade(x)) }
+func (x extSession) WhatIf() whatif.Session { return simulate.WhatIf(&x.s.envs.simulate) }

@@ -33,11 +33,11 @@ func (s *Session) installed(extension string) bool {
 	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil
 }
 
-// CheckCustom implements guc.Session.
-func (f facade) CheckCustom(name, value string) error {
+// checkCustom implements guc.Env.CheckCustom.
+func (s *Session) checkCustom(name, value string) error {
 	prefix, _, _ := strings.Cut(name, ".")
-	if e := ext.Find(prefix); e != nil && e.CheckSetting != nil && f.s.installed(prefix) {
-		return e.CheckSetting(extSession(f), name, value)
+	if e := ext.Find(prefix); e != nil && e.CheckSetting != nil && s.installed(prefix) {
+		return e.CheckSetting(extSession{s}, name, value)
 	}
 	return nil
 }
@@ -54,24 +54,23 @@ var DefineSettings = sync.OnceFunc(func() {
 	setting.Define(list, about)
 })
 
-func (f facade) RunScript(ctx context.Context, sql string, list []parser.Statement, settings []string, as *desc.Role) error {
-	s := f.s
-	user, acting, outer := s.user, s.acting, s.env.Context
-	defer func() { s.user, s.acting, s.env.Context = user, acting, outer }()
+func (s *Session) runScript(ctx context.Context, sql string, list []parser.Statement, settings []string, as *desc.Role) error {
+	user, acting, outer := s.env.User, s.acting, s.env.Eval.Context
+	defer func() { s.env.User, s.acting, s.env.Eval.Context = user, acting, outer }()
 	restore, err := s.vars.OverrideAll(settings, nil)
 	if err != nil {
 		return err
 	}
 	defer restore()
 	if as != nil {
-		s.user, s.acting = as, cmp.Or(s.acting, asDefiner)
+		s.env.User, s.acting = as, cmp.Or(s.acting, asDefiner)
 	}
 	var origin bind.Origin
 	if ext.Bundled(s.scripts.Name()) {
-		origin = bind.Origin{Kind: bind.FromExtension, Role: s.user.OID}
+		origin = bind.Origin{Kind: bind.FromExtension, Role: s.env.User.OID}
 	}
 	defer s.calls.SetOrigin(s.calls.SetOrigin(origin))
-	s.env.Context = ctx
+	s.env.Eval.Context = ctx
 	for i := range list {
 		if err := s.runPart(sql, &list[i]); err != nil {
 			return err
@@ -108,3 +107,5 @@ func (e *Engine) RepairExtension(ctx context.Context, database string, extension
 	})
 	return changed, err
 }
+
+func (s *Session) inExtensionScript() bool { return s.scripts.Name() != "" }

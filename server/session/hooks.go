@@ -30,7 +30,7 @@ func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)
 	} else if node != nil && node.GetSelectStmt() == nil && !parser.IsQuery(node) {
 		kind = ext.Utilities
 	}
-	user, began, before := s.user.OID, s.engine.Now(), s.meter().Read()
+	user, began, before := s.env.User.OID, s.engine.Now(), s.meter().Read()
 	tag, err := s.admitted(node, run)
 	if s.passOn(); err == nil {
 		err = s.checks.EndStatement() // AFTER triggers are part of the statement
@@ -55,7 +55,7 @@ func (x *execution) observeNested(p *Prepared) {
 		if writes(x.plan.Command) {
 			rows = x.env.Changed
 		}
-		s.report(hooks, ext.Statement{Kind: ext.NestedQueries, Text: cmp.Or(p.statement.Text, p.sql), User: s.user.OID, Rows: rows,
+		s.report(hooks, ext.Statement{Kind: ext.NestedQueries, Text: cmp.Or(p.statement.Text, p.sql), User: s.env.User.OID, Rows: rows,
 			Duration: x.planning + s.since(x.began), Planning: x.planning, Usage: s.meter().Since(*x.metered).Usage()})
 	}
 }
@@ -80,6 +80,6 @@ func (s *Session) since(start datetime.Timestamp) time.Duration {
 }
 
 func (s *Session) report(h hooks.Set, st ext.Statement) {
-	st.Database, st.DatabaseName = s.database.OID, s.database.Name
+	st.Database, st.DatabaseName = s.env.Database.OID, s.env.Database.Name
 	h.Report(s.engine.Host, st)
 }

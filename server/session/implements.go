@@ -5,20 +5,16 @@ import (
 	"datapunk/ext/datapunk"
 	"datapunk/ext/engine"
 	"datapunk/ext/engine/dryrun"
-	"datapunk/server/eventtrigger"
-	"datapunk/server/matview"
 	"datapunk/sql/builtin/json"
 )
 
 // Other packages find these interfaces by type assertion.
 var (
-	_ engine.Session        = (*extensions)(nil)
-	_ engine.Session        = extSession{}
-	_ dryrun.Opener         = extSession{}
-	_ datapunk.Session      = extSession{}
-	_ engine.Planner        = (*planningSession)(nil)
-	_ json.CastPolicy       = (*routines)(nil)
-	_ dml.Capturer          = operators{}
-	_ matview.Incremental   = facade{}
-	_ eventtrigger.Observer = facade{}
+	_ engine.Session   = (*extensions)(nil)
+	_ engine.Session   = extSession{}
+	_ dryrun.Opener    = extSession{}
+	_ datapunk.Session = extSession{}
+	_ engine.Planner   = (*planningSession)(nil)
+	_ json.CastPolicy  = (*routines)(nil)
+	_ dml.Capturer     = operators{}
 )

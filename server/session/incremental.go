@@ -21,7 +21,7 @@ import (
 	"datapunk/types/vector"
 )
 
-func (s *Session) incremental() incremental.Maintainer { return incremental.New(facade{s}) }
+func (s *Session) incremental() incremental.Maintainer { return incremental.New(&s.envs.views) }
 
 // maintains reports whether a relation is an incremental view. A dry run treats it as an ordinary one.
 func (s *Session) maintains(view *desc.Relation) bool {
@@ -38,7 +38,7 @@ func (x extSession) Maintainer() engine.Maintainer { return x.s.incremental() }
 
 // AuditRead implements engine.Session.
 func (x extSession) AuditRead(snapshot catalog.Snapshot, needs []*logical.Need) error {
-	return facade(x).AuditRead(snapshot, needs)
+	return x.s.auditRead(snapshot, needs)
 }
 
 // RunningQueries implements engine.Session.
@@ -65,32 +65,16 @@ func (x extSession) StatementView(env *function.Env) kv.View {
 	return nil
 }
 
-// RefreshIncremental implements matview.Incremental.
-func (f facade) RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error) {
-	if !f.s.maintains(view) && (!view.Windowed() || f.s.engine.dryRun != nil) || concurrently && view.View.Empty {
+// refreshIncremental implements matview.Env.RefreshIncremental.
+func (s *Session) refreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error) {
+	if !s.maintains(view) && (!view.Windowed() || s.engine.dryRun != nil) || concurrently && view.View.Empty {
 		return false, nil
 	}
-	return true, f.s.incremental().RefreshAny(snapshot, view, empty, concurrently)
+	return true, s.incremental().RefreshAny(snapshot, view, empty, concurrently)
 }
 
-// Incremental implements maintenance.Session.
-func (f facade) Incremental() incremental.Maintainer { return f.s.incremental() }
-
-// RelationInUse implements incremental.Session.
-func (f facade) RelationInUse(oid types.OID) bool { return f.s.inUse(oid) != nil }
-
-// ExtensionSession implements incremental.Session.
-func (f facade) ExtensionSession() ext.Session { return extSession(f) }
-
-// InSubtransaction implements incremental.Session.
-func (f facade) InSubtransaction(fn func() error) error { return extSession(f).Try(fn) }
-
-// Local implements incremental.Session.
-func (f facade) Local() *incremental.Local { return &f.s.extensions().views }
-
-// ViewOwner implements incremental.Session.
-func (f facade) ViewOwner(snapshot catalog.Snapshot, owner types.OID) incremental.AsOwner {
-	s := f.s
+// viewOwner implements incremental.Env.ViewOwner.
+func (s *Session) viewOwner(snapshot catalog.Snapshot, owner types.OID) incremental.AsOwner {
 	var x *execution
 	return func(fixSettings bool, fn func(*op.Env) error) (err error) {
 		defer s.forOwner(owner)()
@@ -104,9 +88,9 @@ func (f facade) ViewOwner(snapshot catalog.Snapshot, owner types.OID) incrementa
 		}
 		var p *plan.Plan
 		if x != nil {
-			err = x.prepare(s.env.Context, nil)
+			err = x.prepare(s.env.Eval.Context, nil)
 		} else if p, err = s.planQuery(snapshot, &logical.Query{}, nil, false); err == nil {
-			x, err = s.execute(s.env.Context, snapshot, p, nil, nil)
+			x, err = s.execute(s.env.Eval.Context, snapshot, p, nil, nil)
 		}
 		if err != nil {
 			return err
@@ -117,16 +101,16 @@ func (f facade) ViewOwner(snapshot catalog.Snapshot, owner types.OID) incrementa
 	}
 }
 
-func (f facade) CheckNotInUse(u logical.Utility) error {
-	return cmp.Or(f.s.checks.CheckNotInUse(u, f.s.inUse), f.s.incremental().BeforeDDL(u))
+func (s *Session) checkNotInUse(u logical.Utility) error {
+	return cmp.Or(s.checks.CheckNotInUse(u, s.inUse), s.incremental().BeforeDDL(u))
 }
 
-// PlanFragment implements incremental.Session. A fragment is no statement: it is not audited, and ends no command.
-func (f facade) PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error) {
-	p, err := f.s.planQuery(snapshot, q, nil, false)
+// planFragment implements incremental.Env.PlanFragment. A fragment is no statement: it is not audited, and ends no command.
+func (s *Session) planFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error) {
+	p, err := s.planQuery(snapshot, q, nil, false)
 	return func(each func(*vector.Batch) error) error {
 		p.StoredRecords = true
-		x, err := f.s.execute(f.s.env.Context, snapshot, p, nil, nil)
+		x, err := s.execute(s.env.Eval.Context, snapshot, p, nil, nil)
 		if err != nil {
 			return err
 		}
@@ -143,17 +127,17 @@ func (f facade) PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataf
 	}, err
 }
 
-// AuditRead implements incremental.Session.
-func (f facade) AuditRead(snapshot catalog.Snapshot, needs []*logical.Need) error {
-	a := f.s.auditor()
+// auditRead implements incremental.Env.AuditRead.
+func (s *Session) auditRead(snapshot catalog.Snapshot, needs []*logical.Need) error {
+	a := s.auditor()
 	if a == nil {
 		return nil
 	}
-	present, err := f.s.presentCatalog()
+	present, err := s.presentCatalog()
 	if err != nil {
 		return err
 	}
-	done, err := a.Query(extSession(f), &ext.AuditedQuery{Text: f.s.extensions().audit.Text, Needs: needs, Catalog: snapshot, Present: present,
+	done, err := a.Query(extSession{s}, &ext.AuditedQuery{Text: s.extensions().audit.Text, Needs: needs, Catalog: snapshot, Present: present,
 		Parameters: func() []string { return nil }})
 	if done == nil || err != nil {
 		return err

@@ -59,7 +59,7 @@ func (s *Session) borrowColumns(p *Prepared) {
 }
 
 func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID) error {
-	if own, arguments, err := callcmd.FindBuiltin(facade{s}, p.sql, n, p.scope(), p.Params); err != nil {
+	if own, arguments, err := callcmd.FindBuiltin(&s.envs.call, p.sql, n, p.scope(), p.Params); err != nil {
 		return err
 	} else if own != nil {
 		_, err := s.analyzeQuery(p, arguments, declared)

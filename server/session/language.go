@@ -31,9 +31,9 @@ func (l language) Space() *spill.Space { return l.s.space() }
 
 func (l language) Env() *function.Env {
 	if snapshot, err := l.s.snapshot(); err == nil {
-		l.s.env.Functions = l.s.functions(snapshot)
+		l.s.env.Eval.Functions = l.s.functions(snapshot)
 	}
-	return &l.s.env
+	return &l.s.env.Eval
 }
 
 func (l language) Stamp() (procedure.Stamp, error) {
@@ -41,9 +41,9 @@ func (l language) Stamp() (procedure.Stamp, error) {
 	if err != nil {
 		return procedure.Stamp{}, err
 	}
-	stamp := procedure.Stamp{Catalog: snapshot.Version(), Setting: l.s.vars.Epoch(), User: l.s.user.OID}
-	if l.s.writer != nil {
-		stamp.Changes = l.s.writer.Mark()
+	stamp := procedure.Stamp{Catalog: snapshot.Version(), Setting: l.s.vars.Epoch(), User: l.s.env.User.OID}
+	if l.s.env.CatalogChanges != nil {
+		stamp.Changes = l.s.env.CatalogChanges.Mark()
 	}
 	return stamp, nil
 }
@@ -58,8 +58,10 @@ func (l language) Binder(sql string) (*bind.Binder, error) {
 	return b, nil
 }
 
-func (l language) Error(err error) *pgerr.Error { return pgerr.Of(l.s.translate(l.s.env.Context, err)) }
-func (l language) Notice(e *pgerr.Error)        { l.s.notice(e) }
+func (l language) Error(err error) *pgerr.Error {
+	return pgerr.Of(l.s.translate(l.s.env.Eval.Context, err))
+}
+func (l language) Notice(e *pgerr.Error) { l.s.notice(e) }
 
 func (l language) Enter(c procedure.Context) procedure.Context { return l.s.calls.Enter(c) }
 func (l language) Leave()                                      { l.s.calls.Leave() }
@@ -98,7 +100,7 @@ func (l language) End(rollback, chain bool) error {
 		}
 		return pgerr.New(pgerr.InvalidTransactionTermination, "cannot commit while a subtransaction is active")
 	}
-	mode, ctx := s.mode(), s.env.Context
+	mode, ctx := s.mode(), s.env.Eval.Context
 	for _, q := range s.portals {
 		if q.cursor != nil && q.cursor.Pinned {
 			if q.prepared.statement.Node.GetSelectStmt() == nil {
@@ -119,8 +121,8 @@ func (l language) End(rollback, chain bool) error {
 	}
 	s.begin()
 	if chain {
-		s.readOnly, mode.ReadOnly, mode.Snapshot = mode.ReadOnly, false, 0
-		s.txn.SetOptions(mode)
+		s.env.ReadOnly, mode.ReadOnly, mode.Snapshot = mode.ReadOnly, false, 0
+		s.env.Txn.SetOptions(mode)
 	}
 	return nil
 }
@@ -146,7 +148,7 @@ func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, err
 	if p := i.s.statements[n.Name]; p == nil || p.statement == nil || !stmt.IsPlainSelect(p.statement.Node) {
 		return i, params, nil
 	}
-	p, values, err := i.s.executing(i.s.env.Context, i.p.sql, n)
+	p, values, err := i.s.executing(i.s.env.Eval.Context, i.p.sql, n)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,11 +165,11 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	step := &step{s: s, atEnd: s.checks.Immediate, levels: s.levels}
 	s.checks.Immediate, s.levels = agenda.Queue{}, nil
 	if !s.calls.Steady() {
-		s.txn.NextCommand()
+		s.env.Txn.NextCommand()
 	}
 	if parser.IsQuery(node) {
 		i.p.Params = callcmd.TypesOf(params)
-		x, err := s.reuse(s.env.Context, i.p, node, params)
+		x, err := s.reuse(s.env.Eval.Context, i.p, node, params)
 		if err == nil && s.calls.Steady() {
 			err = x.onlyReads()
 		}
@@ -192,7 +194,7 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	}
 	if n := node.GetCallStmt(); n != nil {
 		var err error
-		step.called, err = s.callWith(s.env.Context, i.p.sql, n, i.p, params)
+		step.called, err = s.callWith(s.env.Eval.Context, i.p.sql, n, i.p, params)
 		return err
 	}
 	results := s.results
@@ -200,7 +202,7 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	kept := &result.Buffer{Results: results}
 	s.results = kept
 	s.bind(node, &Prepared{Params: callcmd.TypesOf(params), variables: i.p.variables}, params)
-	tag, err := s.run(s.env.Context, i.p.sql, i.p.statement)
+	tag, err := s.run(s.env.Eval.Context, i.p.sql, i.p.statement)
 	if step.kept = kept; node.GetCreateTableAsStmt() != nil || node.GetSelectStmt() != nil {
 		step.rows, _ = strconv.ParseInt(tag[min(len("SELECT "), len(tag)):], 10, 64)
 	}
@@ -291,7 +293,7 @@ func (t *step) Close(err error) error {
 	s := t.s
 	if t.x != nil {
 		if t.x.stopped && t.x.plan.Changes() { // a stable function in the next expression must see that
-			s.txn.NextCommand()
+			s.env.Txn.NextCommand()
 		}
 		t.x.close()
 	}
@@ -313,20 +315,20 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 		return i.openKept(name, params)
 	}
 	if !s.calls.Steady() {
-		s.txn.NextCommand()
+		s.env.Txn.NextCommand()
 	}
-	c := &cursor.Declared{Made: s.stmtTime}
+	c := &cursor.Declared{Made: s.env.StatementTime}
 	var x *execution
 	i.p.Params = callcmd.TypesOf(params)
 	if name == "" && scroll == 'n' {
-		x, err = s.reuse(s.env.Context, i.p, node, params)
+		x, err = s.reuse(s.env.Eval.Context, i.p, node, params)
 	} else {
 		if i.named == nil {
 			i.named = &Prepared{sql: i.p.sql, statement: i.p.statement, variables: i.p.variables, cursor: true}
 		}
 		around := i.named.wrap // a function that computes a parameter may open it too
 		i.named.Params, i.named.wrap = i.p.Params, c.Follow
-		x, err = s.reuse(s.env.Context, i.named, node, params)
+		x, err = s.reuse(s.env.Eval.Context, i.named, node, params)
 		i.named.wrap = around
 	}
 	if err == nil && s.calls.Steady() {
@@ -378,7 +380,7 @@ func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor
 	if err := step.Close(nil); err != nil {
 		return nil, err
 	}
-	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &cursor.Declared{Options: cursor.MayScroll, Made: s.stmtTime}, depth: len(s.savepoints)}
+	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &cursor.Declared{Options: cursor.MayScroll, Made: s.env.StatementTime}, depth: len(s.savepoints)}
 	var rows *vector.Batch
 	if step.kept != nil {
 		q.prepared.Columns, rows = step.kept.Header, step.kept.Rows
@@ -423,7 +425,7 @@ func (o *opened) Move(direction pg.FetchDirection, count int64, out func(*vector
 	if direction != pg.FetchDirection_FETCH_FORWARD { // spare a loop the lookup
 		where = cursor.Directions[direction]
 	}
-	return o.q.move(o.s.env.Context, o.name, where, count, out)
+	return o.q.move(o.s.env.Eval.Context, o.name, where, count, out)
 }
 
 func (o *opened) Close() {

@@ -14,8 +14,6 @@ type versionReporter interface {
 	ReportedVersion(context.Context) clusterversion.Status
 }
 
-func (f facade) CheckLevel(level compat.Level) error { return f.s.engine.CheckLevel(level) }
-
 // CheckLevel refuses a compatibility level that some node lacks, since settings, statements and sessions move between nodes.
 // It asks the node about its cluster, so it must not be called while a session is being opened.
 func (e *Engine) CheckLevel(level compat.Level) error {

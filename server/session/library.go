@@ -21,9 +21,8 @@ func (s *Session) libraryLoaded(name string) bool {
 	}
 }
 
-// AddLibrary records a LOAD.
-func (f facade) AddLibrary(name string) {
-	s := f.s
+// addLibrary records a LOAD.
+func (s *Session) addLibrary(name string) {
 	if x := s.extensions(); x != &noExtensions && !slices.Contains(x.libraries, name) {
 		x.libraries = append(x.libraries, name)
 	}

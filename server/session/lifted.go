@@ -93,7 +93,7 @@ const (
 
 // lifted finds a text's statement and sets its parameters, or returns nil.
 func (s *Session) lifted(sql string) *lift {
-	if !s.env.Uses(optimization.AutoParameterization) {
+	if !s.env.Eval.Uses(optimization.AutoParameterization) {
 		return nil
 	}
 	l := &s.lifts.scratch
@@ -104,7 +104,7 @@ func (s *Session) lifted(sql string) *lift {
 		return nil
 	}
 	snapshot, err := s.snapshot()
-	if err != nil || s.writer != nil && s.writer.Dirty() {
+	if err != nil || s.env.CatalogChanges != nil && s.env.CatalogChanges.Dirty() {
 		return nil
 	}
 	found := s.findLift(l.Key, snapshot)
@@ -112,7 +112,7 @@ func (s *Session) lifted(sql string) *lift {
 	case found == nil || found.epoch != s.vars.Epoch():
 		found = &lift{epoch: s.vars.Epoch()}
 		s.keepLift(l.Key, found)
-		if !invariant.Enabled && !s.env.FallsBack(optimization.AdaptiveParameterization) { // most texts come once
+		if !invariant.Enabled && !s.env.Eval.FallsBack(optimization.AdaptiveParameterization) { // most texts come once
 			return nil
 		}
 		fallthrough
@@ -133,7 +133,7 @@ func (s *Session) lifted(sql string) *lift {
 		return nil
 	}
 	if found.comparisons != nil {
-		found.classes.choose(found.prepared, found.comparisons.Class(found.params, s.statistics(snapshot), &s.env))
+		found.classes.choose(found.prepared, found.comparisons.Class(found.params, s.statistics(snapshot), &s.env.Eval))
 	}
 	return found
 }
@@ -197,7 +197,7 @@ func (s *Session) learning(momentary func()) (end func()) {
 // moment is the time that 'now' and 'today' mean.
 func (s *Session) moment() datetime.Timestamp {
 	s.lifts.momentary = true
-	return s.txnTime
+	return s.env.TxnTime
 }
 
 // sameAs tells whether the plan of a lifted statement is that which the text has by itself.
@@ -323,7 +323,7 @@ func (s *Session) parse(sql string) ([]parser.Statement, error) {
 		return list, nil
 	}
 	level := s.Format().Level
-	list, err := function.OfText(&s.env, sql, parser.Slow, func(sql string) ([]parser.Statement, error) { return parser.ParseAt(sql, level) })
+	list, err := function.OfText(&s.env.Eval, sql, parser.Slow, func(sql string) ([]parser.Statement, error) { return parser.ParseAt(sql, level) })
 	if err == nil && len(list) == 1 && len(sql) <= 32 && list[0].Node.GetTransactionStmt() != nil {
 		if s.lifts.blocks == nil || len(s.lifts.blocks) >= maxLifts {
 			s.lifts.blocks = map[string][]parser.Statement{}

@@ -42,10 +42,10 @@ func (v *variation) add(literals []parser.Literal) bool {
 
 // adaptsNow reports whether it is time to adapt a text. missed is true if the session has no statement for its present literals.
 func (s *Session) adaptsNow(l *parser.Lifted, text *lift, missed bool) bool {
-	if !s.env.Uses(optimization.AdaptiveParameterization) {
+	if !s.env.Eval.Uses(optimization.AdaptiveParameterization) {
 		return false
 	}
-	if s.env.FallsBack(optimization.AdaptiveParameterization) && text.variation.seen == 0 {
+	if s.env.Eval.FallsBack(optimization.AdaptiveParameterization) && text.variation.seen == 0 {
 		text.variation = variation{varies: slices.Repeat([]bool{true}, len(l.Literals)), seen: adaptAfter}
 		return true
 	}

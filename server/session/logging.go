@@ -31,7 +31,7 @@ func (s *Session) Wants(took time.Duration) (duration, text bool) {
 
 // Took is the time since the statement came that runs or ran last.
 func (s *Session) Took() time.Duration {
-	return time.Duration(s.engine.Now()-s.stmtTime) * time.Microsecond
+	return time.Duration(s.engine.Now()-s.env.StatementTime) * time.Microsecond
 }
 
 // luck tells with a probability whether something is among what is logged.
@@ -108,7 +108,7 @@ func (s *Session) OnNotice(fn func(*pgerr.Error)) { s.log.onNotice = fn }
 
 // Names are who has logged in, to which database, and what the program calls itself.
 func (s *Session) Names() (user, database, application string) {
-	return s.login.Name, s.database.Name, s.current().application
+	return s.login.Name, s.env.Database.Name, s.current().application
 }
 
 // Running is the text of the statement that runs or ran last, and what the log calls what is done: PARSE, BIND, the tag of the
@@ -150,8 +150,8 @@ func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 		return s.log.lost.xid, s.log.lost.virtual
 	case s.failed && len(s.savepoints) == 0:
 		return s.log.lost.xid, 0
-	case s.txn != nil:
-		return uint32(s.txn.Assigned()), s.log.begun + 1
+	case s.env.Txn != nil:
+		return uint32(s.env.Txn.Assigned()), s.log.begun + 1
 	case before:
 		return 0, s.log.begun + 2
 	}
@@ -175,7 +175,7 @@ func (s *Session) QueryID() int64 {
 func (s *Session) waited(w kv.LongWait) {
 	if s.current().logging.LockWaits {
 		s.log.atLock = true
-		s.notice(locking.WaitMessage(w, s.pid, stats.PIDs(s.engine.Backends())))
+		s.notice(locking.WaitMessage(w, s.env.PID, stats.PIDs(s.engine.Backends())))
 		s.log.atLock = false
 	}
 }

@@ -10,8 +10,7 @@ import (
 )
 
 // MaskPolicy returns the column masks that apply when the session reads a catalog.
-func (f facade) MaskPolicy(snapshot catalog.Snapshot) mask.Policy {
-	s := f.s
+func (s *Session) MaskPolicy(snapshot catalog.Snapshot) mask.Policy {
 	if s.current().unmasked {
 		return mask.Policy{}
 	}
@@ -22,10 +21,10 @@ func (f facade) MaskPolicy(snapshot catalog.Snapshot) mask.Policy {
 		}
 	}
 	if s.isOld(snapshot) {
-		add(s.database.OID)
+		add(s.env.Database.OID)
 	}
-	if s.database.Root != 0 {
-		add(s.database.Root)
+	if s.env.Database.Root != 0 {
+		add(s.env.Database.Root)
 	}
 	return p
 }
@@ -38,17 +37,14 @@ func (s *Session) checkPrivileges(snapshot catalog.Snapshot, needs []*logical.Ne
 	return s.checkInBranch(snapshot, needs)
 }
 
-// InBranch reports whether the session's database is a branch.
-func (f facade) InBranch() bool { return f.s.database.Root != 0 }
-
-// MainDenies reports whether the session is in a branch whose main database denies the current role a column, or for 0 any.
-func (f facade) MainDenies(snapshot catalog.Snapshot, relation types.OID, column int16) bool {
-	return f.InBranch() && f.s.checkInBranch(snapshot, []*logical.Need{{Relation: relation, As: f.s.user.OID, Privilege: desc.Select,
+// mainDenies reports whether the session is in a branch whose main database denies the current role a column, or for 0 any.
+func (s *Session) mainDenies(snapshot catalog.Snapshot, relation types.OID, column int16) bool {
+	return s.env.InBranch() && s.checkInBranch(snapshot, []*logical.Need{{Relation: relation, As: s.env.User.OID, Privilege: desc.Select,
 		Columns: []logical.ColumnNeed{{Column: column, Privilege: desc.Select}}}}) != nil
 }
 
 func (s *Session) checkInBranch(snapshot catalog.Snapshot, needs []*logical.Need) error {
-	if s.database.Root == 0 {
+	if s.env.Database.Root == 0 {
 		return nil
 	}
 	for _, e := range ext.All() {
@@ -68,12 +64,12 @@ func (s *Session) isOld(read catalog.Snapshot) bool {
 
 // masksOutdated reports whether a cached plan may lack masks although its catalog is the one that the session reads.
 func (s *Session) masksOutdated(read catalog.Snapshot) bool {
-	return s.isOld(read) && facade{s}.MaskPolicy(read).Masks(s.user.OID)
+	return s.isOld(read) && s.MaskPolicy(read).Masks(s.env.User.OID)
 }
 
 // clientMasked reports whether messages reach a masked role, although the current role may be the owner of a routine or table.
 func (s *Session) clientMasked(p mask.Policy) bool {
-	if p.Masks(s.user.OID) || p.Masks(s.sessionUser().OID) {
+	if p.Masks(s.env.User.OID) || p.Masks(s.sessionUser().OID) {
 		return true
 	}
 	name, _ := s.vars.Lookup("role")
@@ -81,12 +77,18 @@ func (s *Session) clientMasked(p mask.Policy) bool {
 	return role != nil && p.Masks(role.OID)
 }
 
+// messagesMasked is clientMasked under the transaction's catalog.
+func (s *Session) messagesMasked() bool {
+	snapshot, err := s.snapshot()
+	return err != nil || s.clientMasked(s.MaskPolicy(snapshot))
+}
+
 // Readable implements function.Names. Its callers show raw values, so a masked column is not readable.
 func (n names) Readable(relation types.OID, column int16) bool {
 	snapshot, err := n.s.snapshot()
-	if err != nil || !n.Inspector.Readable(relation, column) || (facade{n.s}).MainDenies(snapshot, relation, column) {
+	if err != nil || !n.Inspector.Readable(relation, column) || n.s.mainDenies(snapshot, relation, column) {
 		return false
 	}
-	p, rel := facade{n.s}.MaskPolicy(snapshot), snapshot.Relation(relation)
+	p, rel := n.s.MaskPolicy(snapshot), snapshot.Relation(relation)
 	return relation < desc.FirstUser || !n.s.clientMasked(p) || rel != nil && !p.Of(rel).Covers(column)
 }

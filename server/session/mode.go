@@ -15,11 +15,11 @@ import (
 
 // mode is those of the open transaction.
 func (s *Session) mode() kv.TxnOptions {
-	if s.txn == nil {
+	if s.env.Txn == nil {
 		return kv.TxnOptions{}
 	}
-	o := s.txn.Options()
-	o.ReadOnly = s.readOnly
+	o := s.env.Txn.Options()
+	o.ReadOnly = s.env.ReadOnly
 	return o
 }
 
@@ -29,9 +29,9 @@ func (s *Session) chain(n *pg.TransactionStmt, mode kv.TxnOptions) error {
 		return nil
 	}
 	s.begin()
-	s.block, s.readOnly = true, mode.ReadOnly
+	s.block, s.env.ReadOnly = true, mode.ReadOnly
 	mode.ReadOnly, mode.Snapshot = false, 0
-	s.txn.SetOptions(mode)
+	s.env.Txn.SetOptions(mode)
 	return nil
 }
 
@@ -57,12 +57,12 @@ func (s *Session) writing(readOnly bool) error {
 	if !readOnly && s.standby.Balanced {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot set transaction read-write mode in a balanced session").WithHint(balancedHint)
 	}
-	if s.txn == nil {
+	if s.env.Txn == nil {
 		return nil
 	}
-	if err := txnmode.SetReadOnly(facade{s}, readOnly); err != nil {
+	if err := txnmode.SetReadOnly(&s.env, readOnly); err != nil {
 		return err
 	}
-	s.readOnly = readOnly
+	s.env.ReadOnly = readOnly
 	return nil
 }

@@ -11,9 +11,9 @@ import (
 	"datapunk/types/vector"
 )
 
-func (n names) CurrentUser() string       { return n.s.user.Name }
+func (n names) CurrentUser() string       { return n.s.env.User.Name }
 func (n names) SystemUser() string        { return n.s.backend.Status().SystemUser }
-func (n names) CurrentUserOID() types.OID { return n.s.user.OID }
+func (n names) CurrentUserOID() types.OID { return n.s.env.User.OID }
 
 func (n names) SessionUser() string {
 	return cmp.Or(n.s.extensions().authenticator, n.s.sessionUser().Name)
@@ -25,7 +25,7 @@ func (n names) Secured(relation types.OID) bool {
 		return false
 	}
 	r := snapshot.Relation(relation)
-	return r != nil && privilege.Secured(snapshot, n.s.user.OID, r, n.s.unforced)
+	return r != nil && privilege.Secured(snapshot, n.s.env.User.OID, r, n.s.unforced)
 }
 
 func (n names) MakeCurrentSchema(ctx context.Context) error {
@@ -47,7 +47,7 @@ type names struct {
 	s *Session
 }
 
-func (s *Session) inspect() introspect.Inspector { return introspect.New(facade{s}) }
+func (s *Session) inspect() introspect.Inspector { return introspect.New(&s.env) }
 
 // Function returns the query and parameter types for a FunctionCall message.
 func (s *Session) Function(oid types.OID) (string, []types.OID, error) {

@@ -22,8 +22,8 @@ func (s *Session) listen(channel string) error {
 	return nil
 }
 
-func (f facade) Clustered() bool {
-	c := f.s.engine.Cluster
+func (s *Session) clustered() bool {
+	c := s.engine.Cluster
 	return c != nil && c.Member() != nil && !c.Member().Alone()
 }
 

@@ -24,9 +24,9 @@ import (
 
 func (s *Session) newRewrite() *maintenance.OnlineRewrite {
 	e := s.engine
-	o := &maintenance.OnlineRewrite{Try: language{s}.Within, Record: &maintenance.Rewrite{Database: s.database.OID},
+	o := &maintenance.OnlineRewrite{Try: language{s}.Within, Record: &maintenance.Rewrite{Database: s.env.Database.OID},
 		Aside: func(fn func(context.Context)) { e.Aside(func() { fn(e.Context) }) }}
-	o.HighestRow = facade{s}.HighestRow
+	o.HighestRow = s.highestRow
 	o.Written = func(storage uint32) bool {
 		return slices.ContainsFunc(s.counts, func(d tablestats.Delta) bool { return d.Storage == storage })
 	}
@@ -44,28 +44,27 @@ func (s *Session) withRewrite(x *ddl.Executor) *ddl.Executor {
 	return x
 }
 
-// AlterOnline runs a DDL statement. With datapunk.online_rewrite, a user's ALTER TABLE rewrites tables without blocking
+// alterOnline runs a DDL statement. With datapunk.online_rewrite, a user's ALTER TABLE rewrites tables without blocking
 // their writers.
-func (f facade) AlterOnline(ctx context.Context, sql string, node *pg.Node, run func() error) error {
-	s := f.s
+func (s *Session) alterOnline(ctx context.Context, sql string, node *pg.Node, run func() error) error {
 	if node.GetAlterTableStmt() == nil || !knob.OnlineRewrite.In(s) || stmt.CommitsOnItsWay(node) || s.engine.dryRun != nil ||
-		s.readOnly || f.InExtensionScript() || s.engine.Maintenance.Rewriting(&s.backend) != nil {
+		s.env.ReadOnly || s.inExtensionScript() || s.engine.Maintenance.Rewriting(&s.backend) != nil {
 		return run()
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return err
-	} else if f.Binder("", snapshot).Origin.Kind != bind.FromUser {
+	} else if s.env.Binder("", snapshot).Origin.Kind != bind.FromUser {
 		return run()
 	}
 	o := s.newRewrite()
 	if resumed, ok := ctx.Value(resumedRewrite{}).(*maintenance.Rewrite); ok {
-		txnTime, stmtTime := s.txnTime, s.stmtTime
-		defer func() { s.txnTime, s.stmtTime = txnTime, stmtTime }()
-		o.Record, s.txnTime, s.stmtTime = resumed, resumed.TxnTime, resumed.StatementTime
+		txnTime, stmtTime := s.env.TxnTime, s.env.StatementTime
+		defer func() { s.env.TxnTime, s.env.StatementTime = txnTime, stmtTime }()
+		o.Record, s.env.TxnTime, s.env.StatementTime = resumed, resumed.TxnTime, resumed.StatementTime
 	} else {
 		o.Record.Statement, o.Record.User, o.Record.Settings = sql, s.sessionUser().OID, s.settingsToResume()
-		o.Record.TxnTime, o.Record.StatementTime = s.txnTime, s.stmtTime
+		o.Record.TxnTime, o.Record.StatementTime = s.env.TxnTime, s.env.StatementTime
 	}
 	o.Refusal = s.alone("an online rewrite")
 	return s.Maintenance().RewriteOnline(ctx, o, run)
@@ -124,4 +123,9 @@ func (e *Engine) ResumeRewrite(ctx context.Context, r *maintenance.Rewrite, data
 	defer s.Close()
 	s.Attach(&client.Local{})
 	return s.Simple(context.WithValue(ctx, resumedRewrite{}, r), r.Statement)
+}
+
+// highestRow returns the highest row number that a storage has allocated.
+func (s *Session) highestRow(storage uint32) (uint64, error) {
+	return s.engine.rows.Highest(s.env.Txn, storage)
 }

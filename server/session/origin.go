@@ -31,7 +31,7 @@ func (s *Session) asSystem() (restore func()) {
 // checkOwner refuses an untrusted object within System. Work that has switched to an ordinary role, such as the action of a
 // foreign key, gains nothing and is exempt.
 func (s *Session) checkOwner(c catalog.Snapshot, kind, name string, object, owner types.OID) error {
-	if o := s.calls.Origin(); o.Kind == bind.FromSystem && !o.Trusts(c, object, owner) && privilege.Superuser(c, s.user.OID) {
+	if o := s.calls.Origin(); o.Kind == bind.FromSystem && !o.Trusts(c, object, owner) && privilege.Superuser(c, s.env.User.OID) {
 		return bind.Untrusted(kind, name)
 	}
 	return nil
@@ -52,14 +52,14 @@ func (s *Session) checkRelationOwners(c catalog.Snapshot, uses []logical.Use) er
 	return nil
 }
 
-// CheckDomain implements domain.Session.
-func (f facade) CheckDomain(c catalog.Snapshot, t *types.Type) error {
-	return f.s.checkOwner(c, "domain", t.Name, t.OID, t.Owner)
+// checkDomain implements domain.Env.CheckDomain.
+func (s *Session) checkDomain(c catalog.Snapshot, t *types.Type) error {
+	return s.checkOwner(c, "domain", t.Name, t.OID, t.Owner)
 }
 
 // Confine implements call.Session.
 func (l language) Confine(c catalog.Snapshot, f *function.Func) (leave func(), err error) {
-	if err := l.s.checkOwner(c, "function", f.Name, f.OID, f.Owner); err != nil || !privilege.Superuser(c, l.s.user.OID) {
+	if err := l.s.checkOwner(c, "function", f.Name, f.OID, f.Owner); err != nil || !privilege.Superuser(c, l.s.env.User.OID) {
 		return nil, err
 	}
 	return l.s.forOwner(f.Owner), nil

@@ -40,15 +40,15 @@ func (e *Engine) findProcesses(match func(*stats.Backend) bool) (list []backends
 }
 
 func (s *Session) callContext() context.Context {
-	return function.Pinned(cmp.Or(s.env.Context, s.engine.Context))
+	return function.Pinned(cmp.Or(s.env.Eval.Context, s.engine.Context))
 }
 
-func (f facade) ClusterLocks() []kv.LockInfo { return f.s.engine.Sessions.Locks(f.s.callContext()) }
+func (s *Session) clusterLocks() []kv.LockInfo { return s.engine.Sessions.Locks(s.callContext()) }
 
-func (f facade) ClusterBackends() []*stats.Backend {
-	return f.s.engine.Sessions.WithRemote(f.s.callContext(), f.Backends())
+func (s *Session) clusterBackends() []*stats.Backend {
+	return s.engine.Sessions.WithRemote(s.callContext(), s.engine.Backends())
 }
 
-func (f facade) Signal(b *stats.Backend, terminate bool) (bool, error) {
-	return f.s.engine.Sessions.Signal(f.s.callContext(), b, terminate)
+func (s *Session) signal(b *stats.Backend, terminate bool) (bool, error) {
+	return s.engine.Sessions.Signal(s.callContext(), b, terminate)
 }

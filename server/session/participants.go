@@ -45,7 +45,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		},
 		{ // synchronous_commit is read after all user code, which may set it.
 			preCommit: func(s *Session, _ context.Context) error {
-				txnmode.SetDurability(s.txn, s.current().durability, s.writer)
+				txnmode.SetDurability(s.env.Txn, s.current().durability, s.env.CatalogChanges)
 				return nil
 			},
 		},
@@ -61,13 +61,13 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		{ // The catalog is flushed after all who may change it.
 			preCommit: (*Session).flushCatalog,
 			savepoint: func(s *Session, sp *savepoint) {
-				if s.writer != nil {
-					sp.writes, sp.catalog = s.writer.Mark(), s.writer.Snapshot()
+				if s.env.CatalogChanges != nil {
+					sp.writes, sp.catalog = s.env.CatalogChanges.Mark(), s.env.CatalogChanges.Snapshot()
 				}
 			},
 			rollbackTo: func(s *Session, sp *savepoint) {
-				if s.writer != nil {
-					s.writer.RollbackTo(sp.writes)
+				if s.env.CatalogChanges != nil {
+					s.env.CatalogChanges.RollbackTo(sp.writes)
 				}
 			},
 		},
@@ -84,7 +84,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		{ // Exported snapshots.
 			closeViews: func(s *Session, since int) {
 				if since == wholeTxn && s.exports {
-					s.engine.exports.Withdraw(s.pid)
+					s.engine.exports.Withdraw(s.env.PID)
 					s.exports = false
 				}
 			},
@@ -115,7 +115,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		},
 		{ // The snapshot of a follower.
 			end: func(s *Session) {
-				if s.txn != nil && (s.standby.On || s.standby.Coordinates) {
+				if s.env.Txn != nil && (s.standby.On || s.standby.Coordinates) {
 					s.standby.End()
 				}
 			},
@@ -145,6 +145,6 @@ func (s *Session) publishCounts() {
 
 func (s *Session) flushStats() {
 	s.stats.ClearSnapshot()
-	s.tally.End(s.committed, s.current().counts, s.stmtTime)
-	s.stats.CountDeadlocks(s.kv.Deadlocks())
+	s.tally.End(s.committed, s.current().counts, s.env.StatementTime)
+	s.stats.CountDeadlocks(s.env.Locker.Deadlocks())
 }

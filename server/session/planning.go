@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/optimization"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/planner/search"
 	"datapunk/server/systable"
 	"datapunk/sql/expr"
@@ -32,7 +33,7 @@ func (s *Session) planning() *planning {
 	s.plans = planning{epoch: s.vars.Epoch() + 1, generic: knob.PlanCacheMode.In(s) == "force_generic_plan", fraction: knob.CursorTupleFraction.In(s),
 		setup:   max(1, threshold.ParallelCost*knob.ParallelSetupCost.In(s)/1000),
 		options: s.vars.PlannerOptions()}
-	s.plans.options.Columnar = s.engine.Maintenance.HasSegments(s.current().columnar, func() kv.Txn { return s.txn })
+	s.plans.options.Columnar = s.engine.Maintenance.HasSegments(s.current().columnar, func() kv.Txn { return s.env.Txn })
 	s.plans.options.UseInvisible = s.usesInvisibleIndexes()
 	return &s.plans
 }
@@ -47,7 +48,7 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 	now := s.planning()
 	o := now.options
 	o.Misplaced = s.engine.Maintenance.Misplaced
-	if o.Disabled = s.env.Switches.Disabled; o.Disabled.Has(optimization.ColumnSegments) {
+	if o.Disabled = s.env.Eval.Switches.Disabled; o.Disabled.Has(optimization.ColumnSegments) {
 		o.Columnar = nil
 	}
 	if o.Generic = now.generic; !now.generic {
@@ -58,13 +59,13 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		b.Inline, b.AskLater = true, true
 		return b.Stored(text, cols)
 	}
-	s.env.Functions = s.functions(snapshot) // estimates go by what operators say, users' too
-	o.TempSchema, o.Rewritten, o.Env = s.temp.Find(snapshot.Schema), s.current().stages.Rewriting(facade{s}, snapshot), &s.env
+	s.env.Eval.Functions = s.functions(snapshot) // estimates go by what operators say, users' too
+	o.TempSchema, o.Rewritten, o.Env = s.temp.Find(snapshot.Schema), s.current().stages.Rewriting(&s.envs.explain, snapshot), &s.env.Eval
 	if snapshot.Count(desc.ClassOperator) > 0 { // of users, which the planner looks up
-		env := s.env
+		env := s.env.Eval
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
-	o.System, o.Snapshot = systable.New(facade{s}, snapshot, nil).Estimate, s.behind(snapshot)
+	o.System, o.Snapshot = systable.New(&s.envs.systable, snapshot, nil).Estimate, s.behind(snapshot)
 	if o.Snapshot != 0 && s.standby.Coordinates {
 		o.Hidden = s.standby.BuiltAfterSnapshot
 	}
@@ -73,10 +74,15 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		o.Hidden = func(index *desc.Relation) bool { return withholds(snapshot, index) || hidden != nil && hidden(index) }
 	}
 	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch {
-		if common.Keyed == nil || !privilege.ReadsAll(snapshot, s.user.OID, rel) { // an estimate would leak the rows
+		if common.Keyed == nil || !privilege.ReadsAll(snapshot, s.env.User.OID, rel) { // an estimate would leak the rows
 			return nil
 		}
 		return s.engine.tables.CommonRows(s.engine.Context, snapshot, rel, common)
 	}
 	return o
+}
+
+// steer implements hinting.Env.Steer.
+func (s *Session) steer(a *plan.Asked) {
+	a.Gather, a.Setup, a.Rows = s.current().gather, s.planning().setup, !s.current().columnar
 }

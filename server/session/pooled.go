@@ -16,7 +16,7 @@ func (s *Session) SetAuthenticator(name string) {
 	if authenticator == nil {
 		return
 	}
-	admission.ApplyAuthenticator(&s.vars, shared, s.login, authenticator, s.database)
+	admission.ApplyAuthenticator(&s.vars, shared, s.login, authenticator, s.env.Database)
 }
 
 // SetSessionUserMeaning implements engine.ClientConn.
@@ -39,7 +39,7 @@ func (x extSession) SessionRole() ext.Name {
 func (s *Session) Recycle() bool {
 	s.closeCursors()
 	clear(s.statements)
-	s.kv.UnlockAllAdvisory()
+	s.env.Locker.UnlockAllAdvisory()
 	s.sequences.Discard()
 	s.replication.ResetOrigin()
 	s.replication.DropTemporarySlots()

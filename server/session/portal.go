@@ -173,7 +173,7 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		if len(list) > 1 {
 			return pgerr.New(pgerr.SyntaxError, "cannot insert multiple commands into a prepared statement")
 		}
-		p := &Prepared{sql: sql, made: s.stmtTime, told: true}
+		p := &Prepared{sql: sql, made: s.env.StatementTime, told: true}
 		if len(list) == 1 {
 			p.statement = &list[0]
 			s.log.trace.Describe(p.statement.Text, p.statement.Node)
@@ -226,7 +226,7 @@ func keyOf(sql string, declared []types.OID) parsedKey {
 func (s *Session) parsedBefore(name string, key parsedKey) *Prepared {
 	if p := s.lifts.parsed[key]; p != nil && name == "" && !s.failed && p.epoch == s.vars.Epoch() {
 		s.begin()
-		if snapshot, err := s.snapshot(); err == nil && s.holds(&p.analyzed, snapshot) && (s.writer == nil || !s.writer.Dirty()) {
+		if snapshot, err := s.snapshot(); err == nil && s.holds(&p.analyzed, snapshot) && (s.env.CatalogChanges == nil || !s.env.CatalogChanges.Dirty()) {
 			return p
 		}
 	}
@@ -239,7 +239,7 @@ func (s *Session) parsedBefore(name string, key parsedKey) *Prepared {
 
 // rememberParsed keeps an unnamed query for parsedBefore.
 func (s *Session) rememberParsed(name string, key parsedKey, p *Prepared) {
-	if name != "" || len(p.sql) > 4096 || s.writer != nil && s.writer.Dirty() {
+	if name != "" || len(p.sql) > 4096 || s.env.CatalogChanges != nil && s.env.CatalogChanges.Dirty() {
 		return
 	}
 	if s.lifts.parsed == nil || len(s.lifts.parsed) >= maxLifts {
@@ -295,7 +295,7 @@ func (s *Session) analyzeQuery(p *Prepared, node *pg.Node, declared []types.OID)
 		return nil, err
 	}
 	if p.told {
-		p.reading = rebind.Capture(facade{s}, b.Catalog, query.Uses)
+		p.reading = rebind.Capture(&s.envs.rebind, b.Catalog, query.Uses)
 	}
 	p.Params, err = b.ParamTypes()
 	p.analyzed = s.dependenciesOf(b.Catalog)
@@ -377,7 +377,7 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			case binary:
 				err = format.ParseBinary(&s.format, t, mod, values[i], v, 0)
 			default:
-				if text, err = s.encoding.Decode(values[i]); err == nil {
+				if text, err = s.env.Encoding.Decode(values[i]); err == nil {
 					err = format.ParseText(&s.format, t, mod, string(text), v, 0)
 				}
 			}
@@ -454,7 +454,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		})
 		return s.withParameters(ctx, err, name, q.params)
 	})
-	s.log.trace.Result(facade{s}, tag)
+	s.log.trace.Result(&s.envs.tracer, tag)
 	switch {
 	case err != nil:
 		return false, err
@@ -497,7 +497,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 			return nil, err
 		}
 	}
-	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) && s.env.Uses(optimization.PlanCache) {
+	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) && s.env.Eval.Uses(optimization.PlanCache) {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != partitions.ErrMoved && err != errCompressed {
 			if !s.planning().generic { // else countRun knew it
@@ -517,7 +517,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	case x.ruled != nil || s.behind(x.catalog) != 0:
 	case !x.plan.Fixed:
 		s.keepPlan(p, x.plan, x.result.query, x.catalog)
-		p.cached.alone = s.mayDistribute() && (s.txn.Assigned() == 0 || x.plan.Cost() < distsql.MinCost) // its writes may have ruled out fragments
+		p.cached.alone = s.mayDistribute() && (s.env.Txn.Assigned() == 0 || x.plan.Cost() < distsql.MinCost) // its writes may have ruled out fragments
 	case x.optional:
 		p.customs.Add(x.plan.Root.Estimate().Total)
 	}
@@ -529,7 +529,7 @@ const mostOthers = 3
 
 // suits tells whether a plan was made for the user and the settings of now.
 func (s *Session) suits(k *cachedPlan) bool {
-	return k.epoch == s.vars.Epoch() && k.user == s.user.OID && k.unforced == s.unforced
+	return k.epoch == s.vars.Epoch() && k.user == s.env.User.OID && k.unforced == s.unforced
 }
 
 // fitting finds the plan of a statement that suits, and makes it the latest; nil if there is none.
@@ -557,7 +557,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 	if result.DependsOnCatalog() {
 		catalog.DependOnAll(snapshot)
 	}
-	p.cached = &cachedPlan{plan: made, result: result, depends: s.dependenciesOf(snapshot), placement: s.engine.Placement(), epoch: s.vars.Epoch(), user: s.user.OID,
+	p.cached = &cachedPlan{plan: made, result: result, depends: s.dependenciesOf(snapshot), placement: s.engine.Placement(), epoch: s.vars.Epoch(), user: s.env.User.OID,
 		releases: s.engine.Maintenance.IndexReleases.Load(), unforced: s.unforced, runs: runs, left: runs, repeats: planshape.Reopenable(made) && !p.cursor, many: p.many}
 	if !planshape.ParamIndependent(made) {
 		p.cached.measure(s.statistics(snapshot))
@@ -577,7 +577,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	if !s.holds(&k.depends, snapshot) || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.readOnly && txnmode.Writes(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) ||
+	if !s.holds(&k.depends, snapshot) || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.env.ReadOnly && txnmode.Writes(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) ||
 		s.engine.Maintenance.IndexReleases.Load() != k.releases {
 		return nil, partitions.ErrMoved
 	}
@@ -616,7 +616,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		x.listing.Statement = p.statement.Node
 	}
 	if x.parts, x.profile = parts, profile; k.repeats && !profile.Instrumented() && !s.engine.crowded() &&
-		s.env.Uses(optimization.OperatorReuse) {
+		s.env.Eval.Uses(optimization.OperatorReuse) {
 		x.keeper = k
 	}
 	return x, nil
@@ -683,7 +683,7 @@ func writes(c logical.Command) bool { return c != logical.Select && c != logical
 // step runs one message of the extended protocol.
 func (s *Session) step(ctx context.Context, run func(context.Context) error) error {
 	s.reconfigure()
-	s.stmtTime = s.engine.Now()
+	s.env.StatementTime = s.engine.Now()
 	if err := s.movableStatement(ctx, 0, run); err != nil {
 		return s.fail(ctx, err)
 	}

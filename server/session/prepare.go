@@ -42,12 +42,12 @@ func (s *Session) prepareStatement(ctx context.Context, sql, own string, n *pg.P
 		}
 		declared = append(declared, t.OID)
 	}
-	p := &Prepared{sql: sql, ownText: own, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.stmtTime, fromSQL: true, told: true}
-	inner := stmt.InnerQuery(p.statement.Node)         // of SELECT … INTO
-	if s.txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
+	p := &Prepared{sql: sql, ownText: own, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.env.StatementTime, fromSQL: true, told: true}
+	inner := stmt.InnerQuery(p.statement.Node)             // of SELECT … INTO
+	if s.env.Txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
 		s.keptSnapshot()
 	}
-	s.queried = true
+	s.env.Queried = true
 	if _, err := s.locked(ctx, func(catalog.Snapshot) ([]logical.Use, error) {
 		query, err := s.analyzeQuery(p, cmp.Or(inner, n.Query), declared)
 		if err != nil {
@@ -81,7 +81,7 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 	if err != nil {
 		return nil, nil, err
 	}
-	env := s.env
+	env := s.env.Eval
 	env.Context, env.Functions = ctx, s.functions(snapshot)
 	binder := s.binder(sql, snapshot, nil, false)
 	arguments := make([]expr.Expr, len(n.Params))
@@ -95,7 +95,7 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 		}
 		arguments[i] = e
 	}
-	params, err := callcmd.EvalArguments(facade{s}, arguments, &eval.Env{Env: &env})
+	params, err := callcmd.EvalArguments(&s.envs.call, arguments, &eval.Env{Env: &env})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -27,13 +27,13 @@ func (s *Session) call(ctx context.Context, sql string, n *pg.CallStmt) (string,
 
 // callWith runs CALL, which may stand in a function whose variables or parameters it sees.
 func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, around *Prepared, params []*vector.Vector) (*callcmd.Result, error) {
-	if own, arguments, err := callcmd.FindBuiltin(facade{s}, sql, n, around.scope(), around.Params); err != nil {
+	if own, arguments, err := callcmd.FindBuiltin(&s.envs.call, sql, n, around.scope(), around.Params); err != nil {
 		return nil, err
 	} else if own != nil {
 		q := &Prepared{sql: sql, Params: callcmd.TypesOf(params), variables: around.variables, routine: around.routine}
-		return &callcmd.Result{}, callcmd.CallBuiltin(ctx, facade{s}, own, func() (ext.Row, error) { return s.firstRow(ctx, q, arguments, params, len(own.Parameters)) })
+		return &callcmd.Result{}, callcmd.CallBuiltin(ctx, &s.envs.call, own, func() (ext.Row, error) { return s.firstRow(ctx, q, arguments, params, len(own.Parameters)) })
 	}
-	return around.call.Call(ctx, facade{s}, sql, n, around.scope(), params)
+	return around.call.Call(ctx, &s.envs.call, sql, n, around.scope(), params)
 }
 
 func (p *Prepared) scope() callcmd.Scope {

@@ -20,7 +20,7 @@ func (s *Session) newProfile(sql string, of *plan.Plan) *profile.Profile {
 	if outer := slices.IndexFunc(s.active, func(x *execution) bool { return x.profile.Running() }); outer >= 0 {
 		o.Outer = s.active[outer].profile
 	}
-	return profile.New(facade{s}, sql, of, o)
+	return profile.New(&s.envs.profile, sql, of, o)
 }
 
 // observed reports whether an observer of a plan wants its next execution.
@@ -43,7 +43,7 @@ func (x *execution) endProfile() {
 	outcome := profile.Outcome{Plan: x.plan, Catalog: x.catalog, Params: x.env.Params, Cached: cached, Ended: x.ended, Satisfied: x.stopped && x.env.RunsToCompletion,
 		Triggers: x.triggers, Aborted: s.failed, Message: s.log.sql, Lifted: s.log.phase == byWord && !s.calls.Inside(), Variables: x.of != nil && x.of.variables != nil}
 	outcome.Annotator, _ = x.root.(profile.Annotator)
-	if p.Finish(facade{s}, &outcome) && x.of != nil && x.of.cached != nil && x.of.cached.plan == x.plan {
+	if p.Finish(&s.envs.profile, &outcome) && x.of != nil && x.of.cached != nil && x.of.cached.plan == x.plan {
 		x.of.cached.left = 0
 	}
 }
@@ -55,9 +55,16 @@ func (s *Session) HidesStatement() bool { return s.log.hideStatement }
 func (s *Session) meter() *meter.Meter {
 	if s.files.Work.Load() == nil {
 		s.files.Work.Store(new(meter.Meter))
-		if source, ok := s.kv.(meter.Source); ok {
+		if source, ok := s.env.Locker.(meter.Source); ok {
 			source.SetMeter(s.files.Work.Load())
 		}
 	}
 	return s.files.Work.Load()
+}
+
+// detachProfiles implements tracer.Env.DetachProfiles.
+func (s *Session) detachProfiles() {
+	for _, x := range s.active {
+		x.profile.Detach()
+	}
 }

@@ -16,10 +16,10 @@ func (s *Session) onlyReads() bool {
 	return value == "on" && s.engine.dryRun == nil
 }
 
-// ConcealsSecrets reports whether the running statement may not read stored credentials. The server's own queries may.
-func (f facade) ConcealsSecrets() bool {
-	value, _ := f.s.vars.Lookup(conceal.Setting)
-	return value == "on" && f.s.calls.Origin().Kind != bind.FromSystem
+// concealsSecrets reports whether the running statement may not read stored credentials. The server's own queries may.
+func (s *Session) concealsSecrets() bool {
+	value, _ := s.vars.Lookup(conceal.Setting)
+	return value == "on" && s.calls.Origin().Kind != bind.FromSystem
 }
 
 // checkReadOnlyUtility refuses a utility statement in a read-only session, unless it is known to have no effect outside the

@@ -20,7 +20,7 @@ func (x extSession) ReadVersion(fn func() error) (last kv.Timestamp, err error) 
 	if err != nil {
 		return 0, err
 	}
-	view, err := x.s.txn.View(x.Context())
+	view, err := x.s.env.Txn.View(x.Context())
 	if err != nil {
 		return 0, err
 	}

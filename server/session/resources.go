@@ -14,7 +14,7 @@ import (
 
 // task returns the session's state in the governor, or nil if it has never been under resource control.
 func (s *Session) task() *governor.Task {
-	t, _ := s.env.Pacer.(*governor.Task)
+	t, _ := s.env.Eval.Pacer.(*governor.Task)
 	return t
 }
 
@@ -26,7 +26,7 @@ func (s *Session) activeTask() *governor.Task {
 		t.Detach()
 		return nil
 	case t == nil:
-		s.env.Pacer = g.NewTask(s.Waits())
+		s.env.Eval.Pacer = g.NewTask(s.Waits())
 	}
 	return s.task()
 }
@@ -41,7 +41,7 @@ func (s *Session) govern(i *interrupt.Context) *governor.Task {
 	if t == nil || t.Running() {
 		return nil
 	}
-	t.Begin(i, governor.Identity{Login: s.login.OID, Role: s.user.OID, Database: s.database.OID}, low)
+	t.Begin(i, governor.Identity{Login: s.login.OID, Role: s.env.User.OID, Database: s.env.Database.OID}, low)
 	return t
 }
 
@@ -54,7 +54,7 @@ func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, e
 	if !t.Running() || s.failed {
 		return run()
 	}
-	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.worksForRole(), Unqueued: s.kind == admission.MaintenanceWorker,
+	statement := governor.Statement{InTransaction: s.block || s.env.Queried, Job: s.worksForRole(), Unqueued: s.kind == admission.MaintenanceWorker,
 		Reclaims: node.GetVacuumStmt() != nil || node.GetClusterStmt() != nil || node.GetReindexStmt() != nil}
 	if n := node.GetTransactionStmt(); n != nil {
 		if statement.Begins = begins(n); !statement.Begins {
@@ -78,14 +78,14 @@ func begins(n *pg.TransactionStmt) bool {
 
 // controlLoad queues the start of a transaction block on a node with many sessions.
 func (s *Session) controlLoad(node *pg.Node) (err error) {
-	if s.block || s.queried || s.ticket != nil || !begins(node.GetTransactionStmt()) || s.kind != admission.ClientBackend {
+	if s.block || s.env.Queried || s.ticket != nil || !begins(node.GetTransactionStmt()) || s.kind != admission.ClientBackend {
 		return nil
 	}
 	if from := s.current().loadControl; from > 0 && s.engine.sessionCount.Load() > from {
 		if t := s.task(); t.Running() {
 			defer t.Queue()()
 		}
-		s.ticket, err = s.engine.load.Enter(s.env.Context, s.database.OID, s.Waits())
+		s.ticket, err = s.engine.load.Enter(s.env.Eval.Context, s.env.Database.OID, s.Waits())
 	}
 	return err
 }
@@ -137,7 +137,7 @@ func (s *Session) checkGroupHolders(node *pg.Node) error {
 			roles = append(roles, node.GetAlterRoleStmt().Role)
 		}
 	}
-	if roles == nil || !(facade{s}).Superuser() { // other roles may do neither
+	if roles == nil || !s.superuser() { // other roles may do neither
 		return nil
 	}
 	snapshot, err := s.snapshot()
@@ -148,7 +148,7 @@ func (s *Session) checkGroupHolders(node *pg.Node) error {
 		name := spec.GetRolename()
 		switch spec.GetRoletype() {
 		case pg.RoleSpecType_ROLESPEC_CURRENT_ROLE, pg.RoleSpecType_ROLESPEC_CURRENT_USER:
-			name = s.user.Name
+			name = s.env.User.Name
 		case pg.RoleSpecType_ROLESPEC_SESSION_USER:
 			name = s.sessionUser().Name
 		}
@@ -168,5 +168,5 @@ func (x extSession) LockResourceGroups() error {
 
 func (s *Session) lockResourceGroups(mode kv.Mode) error {
 	holder := kv.ObjectID{Class: uint32(desc.ClassRole), Object: uint32(desc.Superuser)}
-	return s.txn.LockRelation(s.env.Context, holder, mode, kv.Wait{Timeout: s.current().lockTimeout})
+	return s.env.Txn.LockRelation(s.env.Eval.Context, holder, mode, kv.Wait{Timeout: s.current().lockTimeout})
 }

@@ -34,7 +34,7 @@ func (s *Session) analyzeForCache(p *Prepared, snapshot catalog.Snapshot, q *log
 			wanted = !h.Off
 		}
 	}
-	if !wanted || !s.env.Uses(optimization.ResultCache) {
+	if !wanted || !s.env.Eval.Uses(optimization.ResultCache) {
 		return nil
 	}
 	return resultcache.Analyze(snapshot, s.functions(snapshot), q)
@@ -42,12 +42,12 @@ func (s *Session) analyzeForCache(p *Prepared, snapshot catalog.Snapshot, q *log
 
 // cacheBypass returns why the session cannot use the result cache now, or "".
 func (s *Session) cacheBypass() string {
-	switch o := s.txn.Options(); {
+	switch o := s.env.Txn.Options(); {
 	case o.Isolation == kv.Serializable: // a hit would take no predicate locks
 		return "serializable transaction"
 	case o.Past != 0: // its results would displace those of the present
 		return "datapunk.as_of is set"
-	case s.writer != nil && s.writer.Dirty():
+	case s.env.CatalogChanges != nil && s.env.CatalogChanges.Dirty():
 		return "uncommitted DDL"
 	case s.calls.Inside():
 		return "inside a function"
@@ -61,7 +61,7 @@ func (x *execution) cacheRequest() *resultcache.Request {
 		c.digest = new(resultcache.HashSettings(s.vars.All()))
 	}
 	r := &resultcache.Request{Query: x.result.query, Env: x.env.Env, View: x.view, Catalog: x.catalog, Bypass: s.cacheBypass(),
-		Database: s.database.OID, User: s.user.OID, TempSchema: s.temp.Find(x.catalog.Schema), SearchPath: knob.SearchPath.In(s),
+		Database: s.env.Database.OID, User: s.env.User.OID, TempSchema: s.temp.Find(x.catalog.Schema), SearchPath: knob.SearchPath.In(s),
 		Settings: *c.digest}
 	if x.fallback == nil { // a distributed plan does not list the partitions of its fragments
 		r.Locked = slices.Concat(x.plan.Uses, x.parts)

@@ -23,7 +23,7 @@ func (e *Engine) ResumeBuild(ctx context.Context, b *maintenance.Build, database
 	}
 	defer s.Close()
 	s.Attach(&client.Local{})
-	s.stmtTime = e.Now()
+	s.env.StatementTime = e.Now()
 	s.running(description)
 	return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) { return "", s.Maintenance().ResumeBuild(ctx, b) })
 }

@@ -53,7 +53,7 @@ func (r *routines) Snapshot() (format.Snapshot, error) {
 	if err != nil {
 		return format.Snapshot{}, err
 	}
-	p, err := shard.Of(r.s.txn).Progress(r.s.callContext(), view, r.s.engine.followsLeader())
+	p, err := shard.Of(r.s.env.Txn).Progress(r.s.callContext(), view, r.s.engine.followsLeader())
 	if err != nil {
 		return format.Snapshot{}, err
 	}
@@ -66,7 +66,7 @@ func (r *routines) Snapshot() (format.Snapshot, error) {
 
 func (l language) Catalog() (catalog.Snapshot, error)    { return l.s.snapshot() }
 func (l language) Names(c catalog.Snapshot) *bind.Binder { return l.s.binder("", c, nil, false) }
-func (l language) User() types.OID                       { return l.s.user.OID }
+func (l language) User() types.OID                       { return l.s.env.User.OID }
 func (l language) Setting(name string) string            { return l.s.Setting(name) }
 
 // Assume lets a function run as its owner with SECURITY DEFINER, and under its own settings.
@@ -91,7 +91,7 @@ func (s *Session) assume(f *function.Func) (leave func(), err error) {
 		if err != nil {
 			return nil, err
 		}
-		undo = append(undo, facade{s}.AsDefiner(snapshot.Role(f.Owner)))
+		undo = append(undo, s.switchToDefiner(snapshot.Role(f.Owner)))
 	}
 	if level > 1 || level > 0 && (f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser) {
 		undo = append(undo, s.tally.Call(f.OID, s.engine.Now))
@@ -151,10 +151,10 @@ func (t *part) Start(params []*vector.Vector) (call.Query, error) {
 	s, p, node := t.s, t.p, t.p.statement.Node
 	changing := !s.calls.Steady()
 	if changing {
-		s.txn.NextCommand()
+		s.env.Txn.NextCommand()
 	}
 	if parser.IsQuery(node) {
-		x, err := s.reuse(s.env.Context, p, node, params)
+		x, err := s.reuse(s.env.Eval.Context, p, node, params)
 		if err == nil && !changing {
 			err = x.onlyReads()
 		}
@@ -178,7 +178,7 @@ func (t *part) Start(params []*vector.Vector) (call.Query, error) {
 	within := *p.routine
 	within.Last = false // the query in it gives nothing to the caller
 	s.bind(node, &Prepared{Params: p.Params, routine: &within}, params)
-	_, err := s.run(s.env.Context, p.sql, p.statement)
+	_, err := s.run(s.env.Eval.Context, p.sql, p.statement)
 	return nil, err
 }
 

@@ -69,7 +69,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 		defer x.close()
 		return x.answer()
 	}
-	return s.extensions().audit.Utility(facade{s}, sql, st, func() (string, error) {
+	return s.extensions().audit.Utility(&s.envs.audit, sql, st, func() (string, error) {
 		if n := node.GetTransactionStmt(); n != nil {
 			return s.transaction(ctx, n)
 		}
@@ -90,14 +90,14 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		positions = &s.positions
 	}
 	return bind.New(sql, bind.Options{Extension: s.scripts.Name(), Origin: s.calls.Origin(), Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
-		Files: filesource.Readers(facade{s}, snapshot, nil), Transitions: s.calls.Transitions(), SearchPath: s.path(snapshot).Schemas(true),
+		Files: filesource.Readers(&s.envs.fileSource, snapshot, nil), Transitions: s.calls.Transitions(), SearchPath: s.path(snapshot).Schemas(true),
 		NamesCatalog: func() bool { return slices.Contains(s.path(snapshot).Schemas(false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.path(snapshot).TempFirst() },
-		TempSchema:   s.temp.Find(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: (s.kind == admission.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		TempSchema:   s.temp.Find(snapshot.Schema), User: s.env.User.OID, SessionUser: s.sessionUser().OID,
+		Database: s.env.Database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Eval.Interrupt, Replica: s.current().replica, Applying: (s.kind == admission.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s,
-		KeepCalls: !s.env.Uses(optimization.FunctionInlining), KeepCasts: !s.env.Uses(optimization.TypedLiterals),
-		KeepCTEs: !s.env.Uses(optimization.SharedCTEInlining), Masking: facade{s}})
+		KeepCalls: !s.env.Eval.Uses(optimization.FunctionInlining), KeepCasts: !s.env.Eval.Uses(optimization.TypedLiterals),
+		KeepCTEs: !s.env.Eval.Uses(optimization.SharedCTEInlining), Masking: s})
 }
 
 // now is a type as the transaction sees it.
@@ -159,7 +159,7 @@ func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, par
 		if b.Routine = rebind.Routine(b.Catalog, p.routine); p.variables != nil {
 			b.Variables = p.variables
 		}
-		if p.reading.Resume(facade{s}, b); p.adjust != nil {
+		if p.reading.Resume(&s.envs.rebind, b); p.adjust != nil {
 			p.adjust(b)
 		}
 	})
@@ -172,7 +172,7 @@ func (s *Session) prepareWith(ctx context.Context, p *Prepared, node *pg.Node, p
 }
 
 func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
-	hints, err := s.hinting.Find(facade{s}, p.sql, s.current().hintTable)
+	hints, err := s.hinting.Find(&s.envs.hints, p.sql, s.current().hintTable)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	if err != nil {
 		return nil, err
 	}
-	s.current().stages.ShowParsed(facade{s}, snapshot, query)
+	s.current().stages.ShowParsed(&s.envs.explain, snapshot, query)
 	s.lifts.counts.misses.Add(1)
 	values, err := p.values(params)
 	if err != nil {
@@ -209,7 +209,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	}
 	cacheable := s.analyzeForCache(p, snapshot, query, hints)
 	if hints.OnlyResultCache() { // other hints disable some optimizations
-		if err := hinting.Report(facade{s}, hints); err != nil {
+		if err := hinting.Report(&s.envs.hints, hints); err != nil {
 			return nil, err
 		}
 		hints = nil
@@ -217,7 +217,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	var shared func()
 	var shipment *distsql.Shipment
 	if hints == nil && !p.cursor && s.distributes(query.Command) && s.behind(snapshot) == 0 {
-		if shipment = s.ship(snapshot, b, query, values); shipment == nil && s.env.Uses(optimization.DistributedQuery) {
+		if shipment = s.ship(snapshot, b, query, values); shipment == nil && s.env.Eval.Uses(optimization.DistributedQuery) {
 			shared, err = s.distsql().Distribute(ctx, snapshot, b, node, query, values)
 		}
 		if shared != nil {
@@ -235,7 +235,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		x.root, x.plan.Fixed = shipment.Before(x.env, x.root), true
 	}
 	if x.result.query, x.listing.Statement = cacheable, node; shared != nil {
-		x.fallback = &distsql.Fallback{Binder: s.runBinder(p, snapshot, params, adjust), Written: node, Epoch: s.vars.Epoch(), User: s.user.OID}
+		x.fallback = &distsql.Fallback{Binder: s.runBinder(p, snapshot, params, adjust), Written: node, Epoch: s.vars.Epoch(), User: s.env.User.OID}
 	}
 	return x, nil
 }
@@ -243,7 +243,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 // runBinder makes the binder of a statement that is about to run.
 func (s *Session) runBinder(p *Prepared, snapshot catalog.Snapshot, params []*vector.Vector, adjust func(*bind.Binder)) *bind.Binder {
 	b := s.binder(p.sql, snapshot, p.Params, false)
-	b.Inline, b.Files = true, filesource.Readers(facade{s}, snapshot, func() ([]*vector.Vector, error) { return p.values(params) })
+	b.Inline, b.Files = true, filesource.Readers(&s.envs.fileSource, snapshot, func() ([]*vector.Vector, error) { return p.values(params) })
 	adjust(b)
 	return b
 }
@@ -283,7 +283,7 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 
 // planAs is plan for a statement that may be a cursor's, or have its operators wrapped.
 func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
-	if s.readOnly && !of.idle {
+	if s.env.ReadOnly && !of.idle {
 		if err := txnmode.CheckReadOnly(snapshot, query); err != nil {
 			return nil, err
 		}
@@ -302,7 +302,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	}
 	optional := len(params) > 0 && !of.anyValues && search.Custom(snapshot, query)
 	assumed, hypothetical := s.assumedCatalog(of, snapshot)
-	p, err := hinting.Plan(facade{s}, hints, func() (*plan.Plan, error) {
+	p, err := hinting.Plan(&s.envs.hints, hints, func() (*plan.Plan, error) {
 		o := s.planOptions(snapshot, params, optional)
 		if of.anyValues {
 			o.Params = nil
@@ -324,7 +324,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		return nil, err
 	}
 	s.planScope(of.cursor, snapshot, query, p)
-	s.current().stages.ShowPlanned(facade{s}, snapshot, p)
+	s.current().stages.ShowPlanned(&s.envs.explain, snapshot, p)
 	if query.Ruled != logical.Select {
 		p.Command = query.Ruled
 	}
@@ -364,8 +364,8 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 			continue
 		}
 		s.extensions().noteRead(u)
-		object := kv.ObjectID{Database: uint32(s.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(u.Relation)}
-		if err := s.txn.LockRelation(ctx, object, kv.Mode(u.Mode), kv.Wait{Timeout: s.current().lockTimeout}); err != nil {
+		object := kv.ObjectID{Database: uint32(s.env.Database.OID), Class: uint32(desc.ClassRelation), Object: uint32(u.Relation)}
+		if err := s.env.Txn.LockRelation(ctx, object, kv.Mode(u.Mode), kv.Wait{Timeout: s.current().lockTimeout}); err != nil {
 			return err
 		}
 	}
@@ -396,10 +396,10 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	x.listing.Env = x.env
 	known := snapshot
 	if p.Routes {
-		x.entered = partitions.NewRouter(facade{s}, snapshot, p, x.env)
+		x.entered = partitions.NewRouter(&s.envs.partitions, snapshot, p, x.env)
 		known = x.entered
 	}
-	x.builder = build.New(x.env, known, systable.New(facade{s}, snapshot, &x.listing), p)
+	x.builder = build.New(x.env, known, systable.New(&s.envs.systable, snapshot, &x.listing), p)
 	x.builder.Wrap = wrap
 	var err error
 	if x.root, err = x.builder.Root(); err != nil {
@@ -429,20 +429,20 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	if err != nil {
 		return err
 	}
-	*x.env.Env.Env = s.env
+	*x.env.Env.Env = s.env.Eval
 	x.env.Env.Env.Context, x.env.Env.Env.Functions, x.env.Env.Env.Routines = ctx, s.functions(x.catalog), &x.calls
-	x.env.Params, x.env.Txn, x.env.View, x.env.Changed, x.env.OwnCommands = params, s.txn, read, 0, nil
+	x.env.Params, x.env.Txn, x.env.View, x.env.Changed, x.env.OwnCommands = params, s.env.Txn, read, 0, nil
 	x.env.Space = s.space()
 	x.batches.Begin(x.env.Space.Memory)
 	x.env.Execution++
-	x.env.ReadCommitted, x.env.LockTimeout = s.txn.Options().Isolation == kv.ReadCommitted, s.current().lockTimeout
+	x.env.ReadCommitted, x.env.LockTimeout = s.env.Txn.Options().Isolation == kv.ReadCommitted, s.current().lockTimeout
 	x.env.Replica = s.current().replica
 	x.view, x.rows, x.ended, x.stopped, x.opened = view, 0, false, false, false
 	if x.metered = nil; s.current().hooks.Kinds&ext.NestedQueries != 0 {
 		x.metered, x.planning = new(s.meter().Read()), 0
 	}
-	s.queried, s.active = true, append(s.active, x)
-	if x.env.View, err = x.followCompression(ctx, read); err == nil && s.txn.Options().Isolation == kv.Serializable {
+	s.env.Queried, s.active = true, append(s.active, x)
+	if x.env.View, err = x.followCompression(ctx, read); err == nil && s.env.Txn.Options().Isolation == kv.Serializable {
 		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err == nil {
 			err = incremental.ReadHeaders(ctx, x.catalog, x.plan.Uses, x.view)
 		}
@@ -516,13 +516,13 @@ func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) 
 		defer x.stopRecording() // settings may change before the next fetch
 	}
 	if x.profile != nil {
-		pause := x.profile.Resume(facade{x.session})
+		pause := x.profile.Resume(&x.session.envs.profile)
 		defer func() { pause(err) }()
 	}
 	if ended, err = x.pull(limit, whole, out); err != nil && x.retryLocally(err) {
 		ended, err = x.pull(limit, whole, out)
 	}
-	if txn := x.session.txn; txn != nil && (err != nil || x.env.Changed == 0) { // errors and absent rows show commits too
+	if txn := x.session.env.Txn; txn != nil && (err != nil || x.env.Changed == 0) { // errors and absent rows show commits too
 		if failure := txn.WaitVisible(x.env.Context); err == nil {
 			err = failure
 		}
@@ -590,7 +590,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			if err := cmp.Or(x.builder.Finish(), x.checkReplicationRole()); err != nil {
 				return false, err
 			}
-			s.txn.NextCommand()
+			s.env.Txn.NextCommand()
 			if r := x.ruled; r != nil {
 				if err := s.follow(r.ctx, x.catalog, r.after, x.env.Params, r.answers); err != nil {
 					return false, err
@@ -598,7 +598,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			}
 			break
 		}
-		if err := s.txn.WaitVisible(x.env.Context); err != nil {
+		if err := s.env.Txn.WaitVisible(x.env.Context); err != nil {
 			return false, err
 		}
 		given += int64(b.Rows())
@@ -681,26 +681,21 @@ func long(v *vector.Vector) bool { return v.HeapBytes() > 64<<10 }
 // pathNames are those of search_path, with the user's own in its place.
 func (s *Session) pathNames() []string {
 	names := format.SplitNames(knob.SearchPath.In(s))
-	if s.user.Name == catalog.BuiltinName { // the built-in schema is not that role's own
-		if c, err := s.snapshot(); err == nil && c.Schema(catalog.BuiltinSchema).Name == s.user.Name {
+	if s.env.User.Name == catalog.BuiltinName { // the built-in schema is not that role's own
+		if c, err := s.snapshot(); err == nil && c.Schema(catalog.BuiltinSchema).Name == s.env.User.Name {
 			return slices.DeleteFunc(names, func(name string) bool { return name == "$user" })
 		}
 	}
 	for i, name := range names {
 		if name == "$user" {
-			names[i] = s.user.Name
+			names[i] = s.env.User.Name
 		}
 	}
 	return names
 }
 
-// lockID names a relation in locks.
-func (s *Session) lockID(r *desc.Relation) kv.ObjectID {
-	return kv.ObjectID{Database: uint32(s.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(r.OID)}
-}
-
 func (s *Session) path(c catalog.Snapshot) guc.Path {
-	return guc.Path{Catalog: c, Names: s.pathNames(), Role: s.user.OID, Temp: s.temp.Find(c.Schema)}
+	return guc.Path{Catalog: c, Names: s.pathNames(), Role: s.env.User.OID, Temp: s.temp.Find(c.Schema)}
 }
 
 // untilStill prepares a statement until nothing changes meanwhile. Locks that it has got stay, so it comes to an end.
@@ -718,5 +713,5 @@ func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *p
 	if len(p.Parts)+len(p.Choices) == 0 || s.kind == admission.FragmentWorker {
 		return nil, nil
 	}
-	return partitions.Lock(ctx, facade{s}, snapshot, p, params)
+	return partitions.Lock(ctx, &s.envs.partitions, snapshot, p, params)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func (s *Session) hasPlacedStorages() bool {
-	return shard.Of(s.txn).Placement().Has(uint32(s.database.OID))
+	return shard.Of(s.env.Txn).Placement().Has(uint32(s.env.Database.OID))
 }
 
 // planScope records in a plan which groups its view has to cover.
@@ -20,7 +20,7 @@ func (s *Session) planScope(cursor bool, snapshot catalog.Snapshot, query *logic
 	if !s.hasPlacedStorages() {
 		return
 	}
-	scope := distsql.ScopeOf(snapshot, shard.Of(s.txn).Placement(), query, p)
+	scope := distsql.ScopeOf(snapshot, shard.Of(s.env.Txn).Placement(), query, p)
 	if cursor && (scope == shard.OneShard || s.standby.Coordinates) { // its snapshot must not wait for the first FETCH
 		scope = shard.Global
 	}
@@ -42,6 +42,6 @@ func (s *Session) planQuery(snapshot catalog.Snapshot, query *logical.Query, par
 // setScope tells the store what the next view will read. It covers all groups unless a narrower scope has been proven.
 func (s *Session) setScope(scope shard.Scope) {
 	if s.hasPlacedStorages() {
-		shard.Of(s.txn).SetScope(cmp.Or(scope, shard.Global))
+		shard.Of(s.env.Txn).SetScope(cmp.Or(scope, shard.Global))
 	}
 }

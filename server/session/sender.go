@@ -32,7 +32,7 @@ func (s *Session) command(ctx context.Context, text string) (is bool, err error)
 	if s.failed {
 		err = sqlerror.Aborted()
 	} else {
-		err = command.Run(i, facade{s}, &s.engine.Replication, s.reconfigure, c)
+		err = command.Run(i, &s.envs.walsender, &s.engine.Replication, s.reconfigure, c)
 	}
 	if s.exit(i); errors.Is(err, client.ErrLeft) {
 		return true, err
@@ -51,12 +51,12 @@ func (s *Session) command(ctx context.Context, text string) (is bool, err error)
 	return true, s.Sync(ctx)
 }
 
-// LendSnapshot exports a snapshot until the connection's next command.
-func (f facade) LendSnapshot(ctx context.Context, at kv.Timestamp, cut *shard.Snapshot) (name string, err error) {
-	if f.s.exported, err = f.s.engine.exports.Lend(ctx, f, at, cut); err != nil {
+// lendSnapshot exports a snapshot until the connection's next command.
+func (s *Session) lendSnapshot(ctx context.Context, at kv.Timestamp, cut *shard.Snapshot) (name string, err error) {
+	if s.exported, err = s.engine.exports.Lend(ctx, &s.envs.snapshots, at, cut); err != nil {
 		return "", err
 	}
-	return f.s.exported.Name, nil
+	return s.exported.Name, nil
 }
 
 func (s *Session) takeBack() {

@@ -1,6 +1,6 @@
-// Package session is one client: its settings, the state of its transaction, its
-// prepared statements and portals, and the way of a statement: parse, bind, plan,
-// run. Features live in packages of their own, which see the session through facade (docs/internals/sessions.md).
+// Package session implements a client's session: its settings, its transaction, its prepared statements and portals, and the
+// path of a statement through parsing, binding, planning and execution. The packages that run utility commands and serve
+// functions do not import it. They get a stmtenv.Env, which wiring.go fills in (docs/internals/sessions.md).
 //
 // The transaction is in one of three states, which ReadyForQuery shows:
 //
@@ -66,6 +66,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/readonly"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
@@ -74,17 +75,16 @@ import (
 
 // Session is one client's session. It is used by one goroutine, but for Cancel.
 type Session struct {
+	// env has the session's role, database and transaction. The packages that work for the session get it through envs.
+	env  stmtenv.Env
+	envs envs
 	txnState
 
 	engine       *Engine
-	kv           kv.Session
-	pid          int32
-	kind         string // clientBackend or one of its kin
-	user         *desc.Role
+	kind         string     // clientBackend or one of its kin
 	standIn      *desc.Role // replaces login as session_user; see StandInForOwners
 	acting       string     // for somebody else: within what, or ""
 	unforced     bool       // policies hold for no owner of a table, not even a forced one
-	database     *desc.Database
 	results      client.Results
 	log          logState
 	explained    *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
@@ -92,8 +92,6 @@ type Session struct {
 	format       format.Context
 	heard        message.Queue
 	style        datetime.Style
-	encoding     *charset.Set // of the client
-	env          function.Env
 	random       *rand.Rand // that setseed replaces
 	lifts        lifts
 	settingsNow  current
@@ -107,15 +105,13 @@ type Session struct {
 	onKeepalives func(Keepalives)
 	tally        *tally.Session
 
-	several  bool // within a simple message of several statements
-	txnTime  datetime.Timestamp
-	stmtTime datetime.Timestamp
-	calls    *call.Stack              // the routines under way
-	active   []*execution             // queries under way
-	pulling  []*execution             // those of them that are computing rows, the innermost last
-	levels   map[tableEvent]*op.Level // of the query under way
-	lasting  []*spill.Space           // of rows that triggers read
-	newest   bool                     // the next query is to see all that is committed
+	several bool                     // within a simple message of several statements
+	calls   *call.Stack              // the routines under way
+	active  []*execution             // queries under way
+	pulling []*execution             // those of them that are computing rows, the innermost last
+	levels  map[tableEvent]*op.Level // of the query under way
+	lasting []*spill.Space           // of rows that triggers read
+	newest  bool                     // the next query is to see all that is committed
 
 	// The state of the feature packages.
 	backend      stats.Backend
@@ -230,46 +226,49 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	if logsIn && db.Root != 0 && admission.BeingDeleted(e.Context, e.DB, db) {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
-	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: newStore(db.OID), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
+	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kind: kind, login: role,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
 	if kind == admission.ExtensionWorker {
 		s.StandInForOwners()
 	}
-	f := facade{s}
-	s.calls, s.events, s.largeObjects = call.New(language{s}), eventtrigger.New(f), lo.New(f)
-	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
-	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.Replication)
-	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.kv.ID(), Started: started}
+	s.env.Client = stmtenv.Client{PID: pid, Database: db, User: role, Encoding: charset.UTF8}
+	s.env.Locker, s.calls = newStore(db.OID), call.New(language{s})
+	s.wire()
+	w := &s.envs
+	s.events, s.largeObjects = eventtrigger.New(&w.events), lo.New(&s.env)
+	s.scripts, s.sequences, s.temp = extscript.New(&w.scripts), sequence.New(&s.env), tempschema.New(&w.temp)
+	s.stats, s.replication = stats.NewReader(&w.stats, &e.stats), replication.New(&w.replication, &e.Replication)
+	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.env.Locker.ID(), Started: started}
 	if kind == admission.ClientBackend {
 		s.backend.RecordInto(&e.stats.Workload)
 	}
-	s.domains = domain.New(f)
-	s.checks.Init(f)
-	s.notify.Init(f, &e.notifications)
-	s.kv.OnLongWait(s.waited)
-	shard.UseContext(s.kv, &s.env.Context, &s.settingsNow.lockTimeout)
+	s.domains = domain.New(&w.domains)
+	s.checks.Init(&w.checks)
+	s.notify.Init(&w.notify, &e.notifications)
+	s.env.Locker.OnLongWait(s.waited)
+	shard.UseContext(s.env.Locker, &s.env.Eval.Context, &s.settingsNow.lockTimeout)
 	s.files.Waits = s.Waits()
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
-	a := &adapters{names{systable.NewInspector(f), s}, routines{s: s}, locking.New(f), serverfile.New(f), textsearch.New(f), s.Maintenance(),
-		activity{interrupt.NewSignals(f), s}}
+	a := &adapters{names{systable.NewInspector(&w.systable), s}, routines{s: s}, locking.New(&s.env), serverfile.New(&w.serverFiles), textsearch.New(&s.env), s.Maintenance(),
+		activity{interrupt.NewSignals(&w.signals), s}}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: &a.names, Lax: new(atomic.Bool)}
-	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: &a.names, Objects: &a.names, Sequences: &s.sequences,
+	s.env.Eval = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: &a.names, Objects: &a.names, Sequences: &s.sequences,
 		Locks: &a.locks, Activity: &a.activity, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
 		Routines: &a.routines, Large: &s.largeObjects, Files: &a.files, Search: &a.search, Storage: &a.storage,
 		Replication: &s.replication, Aside: e.Aside, ASCIICase: db.ASCIICase, DefaultCollation: db.Collation, Ctype: db.CtypeKinds()}
 	if e.Host != nil {
-		s.env.Session = &extensions{extSession: extSession{s}}
+		s.env.Eval.Session = &extensions{extSession: extSession{s}}
 	}
-	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.Add, fromEncoding, s.env.Interrupt
-	s.vars.Init(f, e.Configuration, e.Zone, user)
+	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.Add, fromEncoding, s.env.Eval.Interrupt
+	s.vars.Init(&w.settings, e.Configuration, e.Zone, user)
 	if logsIn { // else the settings could name another role or another moment
 		admission.ApplyStored(&s.vars, shared, role, admission.WithRelease(e.Catalog, db), s.heard.Add)
 	}
 	for name, value := range options {
 		if err := s.vars.SetInitial(name, value, guc.FromClient); err != nil {
-			s.kv.Close()
+			s.env.Locker.Close()
 			return nil, err
 		}
 	}
@@ -284,15 +283,15 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 		e.mu.sessions, e.mu.counts = map[int32]*Session{}, map[string]int64{}
 	}
 	if e.Sessions.Closing(db.OID) {
-		s.kv.Close()
+		s.env.Locker.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: `database "` + db.Name + `" is being dropped`}
 	}
 	full := admission.NoRoom(s, shared, kind, role, e.mu.counts[kind])
 	if full != "" {
-		s.kv.Close()
+		s.env.Locker.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
 	}
-	e.mu.sessions[s.pid] = s
+	e.mu.sessions[s.env.PID] = s
 	e.mu.counts[kind]++
 	e.sessionCount.Store(int64(len(e.mu.sessions)))
 	s.tally.Began()
@@ -301,7 +300,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 }
 
 // PID is the number by which clients cancel the session.
-func (s *Session) PID() int32 { return s.pid }
+func (s *Session) PID() int32 { return s.env.PID }
 
 // Attach sets where results and notices go.
 func (s *Session) Attach(r client.Results) { s.results = r }
@@ -422,17 +421,17 @@ func (s *Session) forgetTemporary() {
 func (s *Session) leave() {
 	defer func() {
 		s.engine.mu.Lock()
-		if s.engine.mu.sessions[s.pid] == s {
+		if s.engine.mu.sessions[s.env.PID] == s {
 			s.engine.mu.counts[s.kind]--
 			s.engine.sessionCount.Add(-1)
 		}
-		delete(s.engine.mu.sessions, s.pid)
+		delete(s.engine.mu.sessions, s.env.PID)
 		s.engine.mu.closedPlans.add(&s.lifts.counts)
 		s.engine.mu.Unlock()
 	}()
-	defer s.kv.Close()
+	defer s.env.Locker.Close()
 	s.backend.FlushStatements()
-	s.engine.stats.Tally.Note(s.database.OID, func(d *tally.Database) {
+	s.engine.stats.Tally.Note(s.env.Database.OID, func(d *tally.Database) {
 		if d.Times = d.Times.Plus(s.backend.Times(s.engine.Now())); s.Ended() != nil {
 			d.Killed++
 		}
@@ -441,7 +440,7 @@ func (s *Session) leave() {
 	s.takeBack()
 	s.replication.ResetOrigin()
 	s.replication.DropTemporarySlots()
-	s.kv.UnlockAllAdvisory()
+	s.env.Locker.UnlockAllAdvisory()
 	s.standby.Close()
 	s.memory.Close()
 	s.task().Close()
@@ -450,7 +449,7 @@ func (s *Session) leave() {
 // Simple runs a simple-protocol message: all its statements in one transaction,
 // unless they say otherwise. The unnamed statement and portal end with it.
 func (s *Session) Simple(ctx context.Context, sql string) error {
-	s.stmtTime = s.engine.Now()
+	s.env.StatementTime = s.engine.Now()
 	s.interrupted.Store(nil)
 	s.reconfigure()
 	s.CloseStatement("")
@@ -462,7 +461,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 		}
 	}
 	parent := s.commentedParent(sql)
-	s.env.Context = ctx // lifted may bind, even before the session's first statement
+	s.env.Eval.Context = ctx // lifted may bind, even before the session's first statement
 	if l := s.lifted(sql); l != nil {
 		s.traceSimple(&parser.Statement{Text: sql, Node: l.prepared.statement.Node}, true, parent)
 		s.log.phase = byWord
@@ -511,7 +510,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 		if err != nil {
 			return s.fail(ctx, err)
 		}
-		s.log.trace.Result(facade{s}, tag)
+		s.log.trace.Result(&s.envs.tracer, tag)
 		// A commit comes before its answer.
 		if i == n-1 && !s.block {
 			if err := s.windUp(ctx); err != nil {
@@ -569,11 +568,11 @@ func (s *Session) enter(i *interrupt.Context) {
 	s.mu.Lock()
 	s.mu.running = i
 	s.mu.Unlock()
-	s.env.Context = i
+	s.env.Eval.Context = i
 }
 
 func (s *Session) exit(i *interrupt.Context) {
-	s.env.Context = i.Context // what comes between statements is not cancelled with this one
+	s.env.Eval.Context = i.Context // what comes between statements is not cancelled with this one
 	s.mu.Lock()
 	s.mu.running = nil
 	s.mu.Unlock()
@@ -610,8 +609,8 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	s.checks.Immediate = agenda.Queue{}
 	_ = s.extensions().audit.ReportRemaining() // the auditor reports its own failure
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true)
-	if i := s.interrupt; i != nil && i.Err() != nil && s.txn != nil {
-		shard.Of(s.txn).Cancelled(i.Pinned())
+	if i := s.interrupt; i != nil && i.Err() != nil && s.env.Txn != nil {
+		shard.Of(s.env.Txn).Cancelled(i.Pinned())
 	}
 	if s.block {
 		if !s.failed {
@@ -623,17 +622,17 @@ func (s *Session) fail(ctx context.Context, err error) error {
 		s.failed = true
 		// Others need not wait for the client's ROLLBACK: locks, writes and settings go at once, back
 		// to the last savepoint, and the cursors made since.
-		if n := len(s.savepoints); n > 0 && s.txn != nil {
+		if n := len(s.savepoints); n > 0 && s.env.Txn != nil {
 			s.closeViews(n - 1)
 			s.vars.RestoreValues(s.savepoints[n-1].vars)
-			if e := s.txn.RollbackTo(s.savepoints[n-1].mark); e != nil {
+			if e := s.env.Txn.RollbackTo(s.savepoints[n-1].mark); e != nil {
 				return s.translate(ctx, e)
 			}
-		} else if s.txn != nil {
+		} else if s.env.Txn != nil {
 			s.closePortals()
 			s.closeViews(wholeTxn)
-			s.txn.Rollback()
-			s.writer = nil
+			s.env.Txn.Rollback()
+			s.env.CatalogChanges = nil
 			s.vars.Rollback()
 		}
 		s.extensions().states.RollbackTo(s.engine.Context, len(s.savepoints)-1)
@@ -656,7 +655,7 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 // runStatement is statement without resource control.
 func (s *Session) runStatement(i *interrupt.Context, run func(context.Context) error) error {
 	ctx := context.Context(i)
-	if s.txn == nil {
+	if s.env.Txn == nil {
 		s.log.sampled = s.luck(s.current().logging.Transactions)
 	}
 	defer s.limit(i)()
@@ -693,10 +692,13 @@ func (s *Session) passOn() {
 func (s *Session) Format() *format.Context { return &s.format }
 
 // Encoding is the client's character set; nil is UTF8.
-func (s *Session) Encoding() *charset.Set { return s.encoding }
+func (s *Session) Encoding() *charset.Set { return s.env.Encoding }
 
-func (s *Session) warn(format string, args ...any) {
-	e := pgerr.Newf(pgerr.Warning, format, args...)
-	e.Severity = "WARNING"
+func (s *Session) currentResults() client.Results { return s.results }
+
+// noticeWithStatement sends a notice that contains its statement, so that the server log does not repeat that.
+func (s *Session) noticeWithStatement(e *pgerr.Error) {
+	s.log.hideStatement = true
 	s.notice(e)
+	s.log.hideStatement = false
 }

@@ -18,15 +18,15 @@ import (
 func (s *Session) valueNow(d *setting.Setting) string {
 	switch d.Name {
 	case "transaction_isolation":
-		if s.txn != nil {
-			return txnmode.LevelName(s.txn.Options())
+		if s.env.Txn != nil {
+			return txnmode.LevelName(s.env.Txn.Options())
 		}
 		return knob.DefaultTransactionIsolation.In(s.vars.AtBegin())
 	case "transaction_read_only":
-		if s.txn == nil {
+		if s.env.Txn == nil {
 			return onOff(knob.DefaultTransactionReadOnly.In(s.vars.AtBegin()) || s.inRecovery() || s.standby.Balanced || s.onlyReads())
 		}
-		return onOff(s.readOnly)
+		return onOff(s.env.ReadOnly)
 	case "session_authorization":
 		if name := s.extensions().authenticator; name != "" {
 			return name
@@ -36,16 +36,16 @@ func (s *Session) valueNow(d *setting.Setting) string {
 	case "server_version_num":
 		return s.format.Level.VersionNum()
 	case "lc_collate":
-		return system.AppliedLocale(s.database, s.format.Level).Collate
+		return system.AppliedLocale(s.env.Database, s.format.Level).Collate
 	case "lc_ctype":
-		return system.AppliedLocale(s.database, s.format.Level).Ctype
+		return system.AppliedLocale(s.env.Database, s.format.Level).Ctype
 	case "in_hot_standby":
 		return onOff(s.inRecovery())
 	case "transaction_deferrable":
-		if s.txn == nil {
+		if s.env.Txn == nil {
 			return onOff(knob.DefaultTransactionDeferrable.In(s.vars.AtBegin()))
 		}
-		return onOff(s.txn.Options().Deferrable)
+		return onOff(s.env.Txn.Options().Deferrable)
 	}
 	return s.Setting(d.Name)
 }
@@ -61,10 +61,10 @@ func onOff(on bool) string {
 func (s *Session) apply(d *setting.Setting) {
 	switch d.Name {
 	case "deadlock_timeout":
-		if s.txn != nil {
-			o := s.txn.Options()
+		if s.env.Txn != nil {
+			o := s.env.Txn.Options()
 			o.DeadlockAfter = s.current().options.DeadlockAfter
-			s.txn.SetOptions(o)
+			s.env.Txn.SetOptions(o)
 		}
 	case "lock_timeout": // it is read at each wait, also by the statements under way
 		s.settingsNow.lockTimeout = knob.LockTimeout.In(s)
@@ -78,16 +78,16 @@ func (s *Session) apply(d *setting.Setting) {
 	case "application_name":
 		s.backend.ReportApplication(knob.ApplicationName.In(s))
 	case "transaction_timeout":
-		if s.txn != nil {
+		if s.env.Txn != nil {
 			s.setTxnTimeout(s.current().txnTimeout)
 		}
 	case optimization.DisabledSetting: // the values were validated
-		s.env.Switches.Disabled, _ = optimization.All.Parse(s.Setting(d.Name))
+		s.env.Eval.Switches.Disabled, _ = optimization.All.Parse(s.Setting(d.Name))
 	case optimization.ForcedSetting:
-		s.env.Switches.Forced, _ = optimization.WithFallback.Parse(s.Setting(d.Name))
+		s.env.Eval.Switches.Forced, _ = optimization.WithFallback.Parse(s.Setting(d.Name))
 	case "client_encoding":
-		if s.encoding, s.format.Client = charset.Find(knob.ClientEncoding.In(s)), nil; !s.encoding.Plain() {
-			s.format.Client = s.encoding
+		if s.env.Encoding, s.format.Client = charset.Find(knob.ClientEncoding.In(s)), nil; !s.env.Encoding.Plain() {
+			s.format.Client = s.env.Encoding
 		}
 	case "isn.weak":
 		s.applyWeakISN()
@@ -109,9 +109,9 @@ func (s *Session) applySetClauses(config []string, undo []func()) (leave func(),
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(config, func(clause string) bool { return strings.HasPrefix(clause, prefix) })
 	}
-	if readOnly := s.readOnly; has("transaction_read_only=") {
-		s.queried = true // or the store would take the whole transaction for read-only
-		undo = append(undo, func() { s.readOnly = readOnly })
+	if readOnly := s.env.ReadOnly; has("transaction_read_only=") {
+		s.env.Queried = true // or the store would take the whole transaction for read-only
+		undo = append(undo, func() { s.env.ReadOnly = readOnly })
 	}
 	if !has("client_min_messages=") {
 		return s.vars.OverrideAll(config, undo)
@@ -149,12 +149,12 @@ func (s *Session) reconfigure() {
 	})
 }
 
-func (f facade) SetTxnMode(name, value string) error {
+func (s *Session) setTxnMode(name, value string) error {
 	switch name {
 	case "transaction_isolation":
-		return txnmode.SetIsolation(f, value)
+		return txnmode.SetIsolation(&s.env, value)
 	case "transaction_read_only":
-		return f.s.writing(value == "on")
+		return s.writing(value == "on")
 	}
-	return txnmode.SetDeferrable(f, value == "on")
+	return txnmode.SetDeferrable(&s.env, value == "on")
 }

@@ -27,7 +27,7 @@ type sharedStatement struct {
 
 // sharingScope returns the session's catalog if its statements now mean what they do in other sessions with the same scope, else nil.
 func (s *Session) sharingScope() (_ plancache.Scope, _ catalog.Snapshot) {
-	if !s.env.Uses(optimization.SharedPlans) {
+	if !s.env.Eval.Uses(optimization.SharedPlans) {
 		return
 	}
 	c := s.current()
@@ -39,7 +39,7 @@ func (s *Session) sharingScope() (_ plancache.Scope, _ catalog.Snapshot) {
 	if err != nil || !s.engine.Catalog.IsLatest(snapshot) || s.past.At != 0 || s.temp.Find(snapshot.Schema) != 0 {
 		return
 	}
-	return plancache.Scope{Settings: s.vars.Fingerprint(), Database: s.database.OID, Login: s.login.OID, User: s.user.OID}, snapshot
+	return plancache.Scope{Settings: s.vars.Fingerprint(), Database: s.env.Database.OID, Login: s.login.OID, User: s.env.User.OID}, snapshot
 }
 
 // findShared returns the entry for a key, to which it adds the scope, or nil if there is none or it is outdated.
@@ -109,7 +109,7 @@ func (p *Prepared) analyzedCopy() *Prepared {
 // adopt returns the session's copy of a shared statement.
 func (s *Session) adopt(e *sharedStatement) *Prepared {
 	p := e.prepared.analyzedCopy()
-	p.shared, p.made = e, s.stmtTime
+	p.shared, p.made = e, s.env.StatementTime
 	if k := e.plan.Load(); k != nil {
 		p.cached = new(*k)
 		p.cached.epoch = s.vars.Epoch()
@@ -132,7 +132,7 @@ func (s *Session) parsedElsewhere(key parsedKey) *Prepared {
 	if err != nil || !s.holds(&p.analyzed, snapshot) || !s.holds(&p.cached.depends, snapshot) {
 		return nil
 	}
-	p.reading = rebind.Capture(facade{s}, snapshot, p.cached.plan.Uses)
+	p.reading = rebind.Capture(&s.envs.rebind, snapshot, p.cached.plan.Uses)
 	return p
 }
 

@@ -20,33 +20,33 @@ import (
 // ship returns nil unless a statement should run whole in its groups. Workers would bypass a transaction's wrapper, which meters
 // its writes.
 func (s *Session) ship(snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) *distsql.Shipment {
-	if !s.env.Uses(optimization.ShippedDML) {
+	if !s.env.Eval.Uses(optimization.ShippedDML) {
 		return nil
 	}
-	if q.Change == nil || s.writer != nil || s.current().replica || s.checks.Replaying() || s.txn != kv.Txn(shard.Of(s.txn)) {
+	if q.Change == nil || s.env.CatalogChanges != nil || s.current().replica || s.checks.Replaying() || s.env.Txn != kv.Txn(shard.Of(s.env.Txn)) {
 		return nil
 	}
 	return s.distsql().Ship(snapshot, b, q, params)
 }
 
-// Wrote implements distsql.Session.
-func (f facade) Wrote(table *desc.Relation) bool {
+// wrote implements distsql.Env.Wrote.
+func (s *Session) wrote(table *desc.Relation) bool {
 	if table.Kind == desc.MatView { // an incremental view does not count its rows
-		return f.s.txn.Assigned() != 0
+		return s.env.Txn.Assigned() != 0
 	}
-	return slices.ContainsFunc(f.s.counts, func(d tablestats.Delta) bool { return d.Storage == table.Storage })
+	return slices.ContainsFunc(s.counts, func(d tablestats.Delta) bool { return d.Storage == table.Storage })
 }
 
-// WritesAnywhere implements distsql.Session.
-func (f facade) WritesAnywhere(table *desc.Relation) bool {
-	capture, err := operators(f).Capture(table)
-	return capture == nil && err == nil && distsql.EvaluatesAnywhere(operators(f), table)
+// writesAnywhere implements distsql.Env.WritesAnywhere.
+func (s *Session) writesAnywhere(table *desc.Relation) bool {
+	capture, err := operators{s}.Capture(table)
+	return capture == nil && err == nil && distsql.EvaluatesAnywhere(operators{s}, table)
 }
 
 // Write implements distsql.Worker.
 func (w fragmentSession) Write(tables []*desc.Relation, run func() error) (map[types.OID]tally.Counts, error) {
 	s := w.s
-	s.readOnly = false
+	s.env.ReadOnly = false
 	err := run()
 	if err == nil {
 		err = s.checks.EndStatement()

@@ -23,7 +23,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 			if name == "" {
 				continue
 			}
-			q, row := x.s.portals[name], []any{name, "", false, false, false, int64(x.s.stmtTime)}
+			q, row := x.s.portals[name], []any{name, "", false, false, false, int64(x.s.env.StatementTime)}
 			row[1] = q.prepared.sql
 			if c := q.cursor; c != nil {
 				row[2], row[3], row[4], row[5] = c.Held(), c.Options&cursor.Binary != 0, c.GoesBack(), int64(c.Made)
@@ -52,7 +52,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 	}
 	e := x.s.engine
 	others := systable.Functions{Stats: &x.s.stats, Node: &e.stats, Notify: &x.s.notify, Configuration: e.Configuration, Backups: e.Backups}
-	return others.List(facade(x), source, arg)
+	return others.List(&x.s.envs.systable, source, arg)
 }
 
 // resultTypes returns the name and result_types of each prepared statement.

@@ -20,7 +20,7 @@ func (s *Session) running(sql string) {
 	} else if len(sql) > c.querySize {
 		sql = sql[:c.querySize]
 	}
-	s.backend.ReportActive(s.stmtTime, state, sql, c.application, s.txn != nil)
+	s.backend.ReportActive(s.env.StatementTime, state, sql, c.application, s.env.Txn != nil)
 	if !c.conforming && strings.Contains(sql, `\'`) {
 		s.backend.OmitText()
 	}

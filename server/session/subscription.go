@@ -43,7 +43,7 @@ func (s *Session) PartitionOf(c catalog.Snapshot, parted *desc.Relation, key []*
 			row[i].SetNull(0)
 		}
 	}
-	route, err := table.NewRoute(c, parted, &eval.Env{Env: &s.env}, operators{s: s}.Stored)
+	route, err := table.NewRoute(c, parted, &eval.Env{Env: &s.env.Eval}, operators{s: s}.Stored)
 	if err != nil {
 		return nil
 	}

@@ -17,7 +17,7 @@ func (s *Session) traceSimple(st *parser.Statement, first bool, shared ext.Trace
 		s.endTrace(nil)
 		return
 	}
-	s.log.trace.Simple(facade{s}, st, first, shared)
+	s.log.trace.Simple(&s.envs.tracer, st, first, shared)
 }
 
 // commentedParent returns the traceparent in a comment, if tracing is enabled.
@@ -32,7 +32,7 @@ func (s *Session) commentedParent(sql string) ext.Traceparent {
 // executed before is stale, so the setting overrides it.
 func (s *Session) traceExtended(sql string, executed bool) {
 	if s.tracingEnabled() {
-		s.log.trace.Extended(facade{s}, sql, executed)
+		s.log.trace.Extended(&s.envs.tracer, sql, executed)
 	} else {
 		s.endTrace(nil)
 	}
@@ -48,7 +48,7 @@ func (s *Session) tracePrepared(p *Prepared) {
 
 // endTrace exports the open trace, if any, and returns err, which is the statement's.
 func (s *Session) endTrace(err error) error {
-	s.log.trace.End(facade{s}, err)
+	s.log.trace.End(&s.envs.tracer, err)
 	return err
 }
 

@@ -106,7 +106,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 			return "", pgerr.Newf(pgerr.SEInvalidSpecification, "savepoint \"%s\" does not exist", n.SavepointName)
 		}
 		if release {
-			s.readOnly = s.savepoints[at].readOnly
+			s.env.ReadOnly = s.savepoints[at].readOnly
 			s.release(at)
 			return "RELEASE", nil
 		}
@@ -115,7 +115,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 		s.stopTimeout()
 		return s.prepareTransaction(ctx, n.Gid)
 	}
-	return twophase.Finish(ctx, facade{s}, &s.engine.tables.Rows, n)
+	return twophase.Finish(ctx, &s.envs.twophase, &s.engine.tables.Rows, n)
 }
 
 // stopTimeout exempts the end of a transaction, with its deferred triggers, from statement_timeout.

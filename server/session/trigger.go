@@ -59,7 +59,7 @@ func (o operators) Fire(f *op.Firing) ([]*vector.Vector, error) {
 	if f.Statement != nil {
 		defer o.s.calls.Activate(o.s.calls.Activate(o.s.viewOf(f.Statement)))
 	}
-	if f.Role != 0 && f.Role != o.s.user.OID {
+	if f.Role != 0 && f.Role != o.s.env.User.OID {
 		snapshot, err := o.s.snapshot()
 		if err != nil {
 			return nil, err
@@ -68,7 +68,7 @@ func (o operators) Fire(f *op.Firing) ([]*vector.Vector, error) {
 		if role == nil {
 			return nil, pgerr.Newf(pgerr.UndefinedObject, "invalid role OID: %d", f.Role)
 		}
-		defer facade(o).AsDefiner(role)()
+		defer o.s.switchToDefiner(role)()
 	}
-	return trigger.Fire(facade(o), f)
+	return trigger.Fire(&o.s.envs.trigger, f)
 }

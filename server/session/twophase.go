@@ -66,7 +66,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 		}
 	}
 	most := knob.MaxPreparedTransactions.In(s)
-	switch temporary, err := s.temp.UsedByTxn(s.kv.ID()); {
+	switch temporary, err := s.temp.UsedByTxn(s.env.Locker.ID()); {
 	case err != nil:
 		return err
 	case temporary:
@@ -81,7 +81,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	case s.notify.Mark() != notify.Mark{}:
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	}
-	note := twophase.State{Owner: s.user.OID, Database: s.database.OID, At: s.engine.Now()}
+	note := twophase.State{Owner: s.env.User.OID, Database: s.env.Database.OID, At: s.engine.Now()}
 	for _, c := range s.counts {
 		note.Rows = append(note.Rows, twophase.RowDelta(c))
 	}
@@ -89,8 +89,8 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if s.writer != nil {
-		if note.Catalog, err = s.writer.Changes(); err != nil {
+	if s.env.CatalogChanges != nil {
+		if note.Catalog, err = s.env.CatalogChanges.Changes(); err != nil {
 			return err
 		}
 	}
@@ -100,7 +100,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	}
 	s.closePortals() // their views
 	s.closeViews(wholeTxn)
-	switch err := s.txn.Prepare(ctx, name, text); {
+	switch err := s.env.Txn.Prepare(ctx, name, text); {
 	case errors.Is(err, kv.ErrPreparedName):
 		return pgerr.Newf(pgerr.DuplicateObject, "transaction identifier \"%s\" is already in use", name)
 	case errors.Is(err, kv.ErrPreparedLimit):
@@ -111,7 +111,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	}
-	s.txn = nil
+	s.env.Txn = nil
 	s.vars.Commit() // what SET said stays, whatever becomes of the transaction
 	return nil
 }

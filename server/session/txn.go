@@ -18,17 +18,14 @@ import (
 	"datapunk/server/tablestats"
 	"datapunk/server/tracer"
 	"datapunk/server/txnmode"
+	"datapunk/sql/stmtenv"
 )
 
-// txnState is the state of the open transaction. It is empty between transactions.
+// txnState is the state of the open transaction, besides stmtenv.Transaction. It is zero between transactions.
 type txnState struct {
-	txn           kv.Txn           // nil when idle
-	writer        catalog.Writer   // nil until the catalog is changed
-	listed        catalog.Snapshot // see ListedCatalog
+	listed        catalog.Snapshot // see listedCatalog
 	block         bool             // within BEGIN … COMMIT
 	failed        bool
-	readOnly      bool
-	queried       bool // it has run a query
 	committed     bool
 	exports       bool // it has exported a snapshot
 	savepoints    []savepoint
@@ -57,7 +54,7 @@ type savepoint struct {
 
 // begin makes sure that a transaction is open.
 func (s *Session) begin() {
-	if s.txn != nil {
+	if s.env.Txn != nil {
 		return
 	}
 	c := s.current()
@@ -67,24 +64,24 @@ func (s *Session) begin() {
 		options.DeadlockAfter, options.Past = c.options.DeadlockAfter, c.options.Past
 	}
 	options.ReadOnly = options.ReadOnly || s.onlyReads()
-	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
+	s.env.ReadOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
 	if s.standby.On = s.engine.Follows(); s.standby.On && s.mayCoordinate() {
 		s.standby.On, s.standby.Coordinates = false, true
 		s.localWriter.Store(s.writesOnFollower())
-		s.readOnly = s.readOnly || !s.localWriter.Load()
-		options.Observes = s.readOnly
+		s.env.ReadOnly = s.env.ReadOnly || !s.localWriter.Load()
+		options.Observes = s.env.ReadOnly
 	}
-	s.past.At, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.On || s.standby.Balanced
-	s.txn = s.activeTask().Meter(s.kv.Begin(options))
+	s.past.At, s.env.ReadOnly = options.Past, s.env.ReadOnly || options.Past != 0 || s.standby.On || s.standby.Balanced
+	s.env.Txn = s.activeTask().Meter(s.env.Locker.Begin(options))
 	if t := s.coordinated(); t != nil {
 		t.Coordinate()
 	}
-	if latest, err := s.engine.Catalog.Latest(s.database.OID); err == nil { // the session may have started while ALTER DATABASE changed it
-		if d, ok := latest.Get(desc.ClassDatabase, s.database.OID).(*desc.Database); ok {
-			s.env.DefaultCollation, s.env.Ctype = d.Collation, d.CtypeKinds()
+	if latest, err := s.engine.Catalog.Latest(s.env.Database.OID); err == nil { // the session may have started while ALTER DATABASE changed it
+		if d, ok := latest.Get(desc.ClassDatabase, s.env.Database.OID).(*desc.Database); ok {
+			s.env.Eval.DefaultCollation, s.env.Eval.Ctype = d.Collation, d.CtypeKinds()
 		}
 	}
-	s.txnTime = s.stmtTime
+	s.env.TxnTime = s.env.StatementTime
 	s.log.begun++
 	s.setTxnTimeout(c.txnTimeout)
 }
@@ -101,11 +98,10 @@ func (s *Session) snapshot() (catalog.Snapshot, error) {
 	return snapshot, nil
 }
 
-// ListedCatalog implements systable.Session. A read-only transaction with one snapshot, such as pg_dump's, keeps seeing the system
+// listedCatalog implements systable.Env.ListedCatalog. A read-only transaction with one snapshot, such as pg_dump's, keeps seeing the system
 // tables as at its first scan of one. Names are still resolved in the latest catalog, as in PostgreSQL.
-func (f facade) ListedCatalog(current catalog.Snapshot) catalog.Snapshot {
-	s := f.s
-	if s.txn == nil || !s.readOnly || s.writer != nil || s.past.At != 0 || s.lifts.reads != nil || s.txn.Options().Isolation == kv.ReadCommitted {
+func (s *Session) listedCatalog(current catalog.Snapshot) catalog.Snapshot {
+	if s.env.Txn == nil || !s.env.ReadOnly || s.env.CatalogChanges != nil || s.past.At != 0 || s.lifts.reads != nil || s.env.Txn.Options().Isolation == kv.ReadCommitted {
 		return current
 	}
 	if s.listed == nil {
@@ -116,64 +112,64 @@ func (f facade) ListedCatalog(current catalog.Snapshot) catalog.Snapshot {
 
 // visibleCatalog returns the version of the catalog that the transaction sees, at any compatibility level.
 func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
-	if s.txn == nil {
+	if s.env.Txn == nil {
 		s.past.At = s.current().options.Past
 	}
 	if s.past.At != 0 {
-		return s.past.Catalog(facade{s})
+		return s.past.Catalog(&s.envs.snapshots)
 	}
 	if s.standby.On {
 		if s.standby.Catalog != nil && (!s.standby.Due || s.failed) {
 			return s.standby.Catalog, nil
 		}
-		if then, err := s.standby.Advance(facade{s}); then != nil || err != nil {
+		if then, err := s.standby.Advance(&s.envs.follower); then != nil || err != nil {
 			return then, err
 		}
 	}
 	if err := s.checkLease(); err != nil {
 		return nil, err
 	}
-	if s.writer != nil {
-		if err := s.writer.Refresh(); err != nil {
+	if s.env.CatalogChanges != nil {
+		if err := s.env.CatalogChanges.Refresh(); err != nil {
 			return nil, err
 		}
-		return s.withLeaving(s.writer.Snapshot()), nil
+		return s.withLeaving(s.env.CatalogChanges.Snapshot()), nil
 	}
-	latest, err := s.engine.Catalog.Latest(s.database.OID)
+	latest, err := s.engine.Catalog.Latest(s.env.Database.OID)
 	return s.withLeaving(latest), err
 }
 
 // changes is the transaction's catalog writer.
 func (s *Session) changes() (catalog.Writer, error) {
-	if s.standby.Coordinates && !s.readOnly {
+	if s.standby.Coordinates && !s.env.ReadOnly {
 		return nil, shard.ErrNeedsLeader("DDL")
 	}
-	if s.writer == nil {
-		w, err := s.engine.Catalog.Begin(s.database.OID, s.txn)
+	if s.env.CatalogChanges == nil {
+		w, err := s.engine.Catalog.Begin(s.env.Database.OID, s.env.Txn)
 		if err != nil {
 			return nil, err
 		}
-		s.writer = w
+		s.env.CatalogChanges = w
 		w.SetLevel(s.format.Level)
 		if limited, ok := w.(catalog.TimedWriter); ok {
 			limited.UseLockTimeout(&s.settingsNow.lockTimeout)
 		}
 		w.PutOff() // until flushCatalog
 	}
-	return s.writer, s.writer.Refresh()
+	return s.env.CatalogChanges, s.env.CatalogChanges.Refresh()
 }
 
 // flushCatalog writes the descriptors that wait for the transaction's end.
 func (s *Session) flushCatalog(ctx context.Context) error {
-	if s.writer == nil {
+	if s.env.CatalogChanges == nil {
 		return nil
 	}
-	return s.writer.Flush(ctx)
+	return s.env.CatalogChanges.Flush(ctx)
 }
 
 // commit commits and ends the transaction. After an error it is rolled back.
 func (s *Session) commit(ctx context.Context) error {
-	if s.txn == nil {
+	if s.env.Txn == nil {
 		if s.vars.Implicit() {
 			s.vars.Commit()
 			s.end()
@@ -189,7 +185,7 @@ func (s *Session) commit(ctx context.Context) error {
 	if s.log.trace.Trace != nil {
 		span = s.startSpan("commit").Enter()
 	}
-	xid := s.txn.Assigned()
+	xid := s.env.Txn.Assigned()
 	err := s.tryCommit(s.withWaits(ctx))
 	span.End()
 	wrote := len(s.counts) > 0
@@ -214,7 +210,7 @@ func (s *Session) tryCommit(ctx context.Context) error {
 	}
 	s.closeViews(wholeTxn)
 	var err error
-	if s.kind == admission.ClientBackend && shard.Of(s.txn).Distributed() {
+	if s.kind == admission.ClientBackend && shard.Of(s.env.Txn).Distributed() {
 		err = s.interruptibly(ctx, s.notify.Commit)
 	} else {
 		err = s.notify.Commit(ctx) // it wraps kv.Txn.Commit, to queue notifications in commit order
@@ -233,12 +229,12 @@ func (s *Session) tryCommit(ctx context.Context) error {
 
 // end ends the transaction, and rolls it back unless it is committed or prepared.
 func (s *Session) end() {
-	if s.txn != nil {
+	if s.env.Txn != nil {
 		s.closeViews(wholeTxn)
-		s.txn.Rollback()
+		s.env.Txn.Rollback()
 	}
 	for _, p := range participants {
-		if p.abort != nil && s.txn != nil && !s.committed {
+		if p.abort != nil && s.env.Txn != nil && !s.committed {
 			p.abort(s)
 		}
 		if p.end != nil {
@@ -250,7 +246,8 @@ func (s *Session) end() {
 		s.engine.load.Leave(s.ticket)
 	}
 	counts := s.counts[:0]
-	if s.txnState = (txnState{}); cap(counts) <= recentCounts {
+	s.txnState, s.env.Transaction = txnState{}, stmtenv.Transaction{}
+	if cap(counts) <= recentCounts {
 		s.counts = counts
 	}
 }
@@ -286,7 +283,7 @@ func (s *Session) closeViews(since int) {
 
 // mark creates a savepoint.
 func (s *Session) mark(name string) {
-	s.savepoints = append(s.savepoints, savepoint{name: name, index: len(s.savepoints), mark: s.txn.Savepoint(), readOnly: s.readOnly})
+	s.savepoints = append(s.savepoints, savepoint{name: name, index: len(s.savepoints), mark: s.env.Txn.Savepoint(), readOnly: s.env.ReadOnly})
 	for _, p := range participants {
 		if p.savepoint != nil {
 			p.savepoint(s, &s.savepoints[len(s.savepoints)-1])
@@ -308,9 +305,9 @@ func (s *Session) release(at int) {
 // backTo rolls back to a savepoint, which stays open.
 func (s *Session) backTo(at int) error {
 	sp := &s.savepoints[at]
-	s.readOnly = sp.readOnly
+	s.env.ReadOnly = sp.readOnly
 	s.closeViews(at)
-	if err := s.txn.RollbackTo(sp.mark); err != nil {
+	if err := s.env.Txn.RollbackTo(sp.mark); err != nil {
 		return err
 	}
 	for _, p := range participants {

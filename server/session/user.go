@@ -26,7 +26,7 @@ func (s *Session) checkpoint() error {
 	if err != nil {
 		return err
 	}
-	if !privilege.Inherits(snapshot, s.user.OID, system.Checkpoint) {
+	if !privilege.Inherits(snapshot, s.env.User.OID, system.Checkpoint) {
 		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")
 	}
 	return s.engine.DB.Checkpoint()
@@ -36,7 +36,7 @@ func (s *Session) checkpoint() error {
 func (s *Session) roleNamed(name string) (*desc.Role, catalog.Snapshot) {
 	var snapshot catalog.Snapshot
 	var err error
-	if s.txn != nil {
+	if s.env.Txn != nil {
 		snapshot, err = s.snapshot()
 	} else {
 		snapshot, err = s.engine.Catalog.Latest(0)
@@ -50,12 +50,12 @@ func (s *Session) roleNamed(name string) (*desc.Role, catalog.Snapshot) {
 
 // superuser tells whether the current role is one now. s.user is the role as it was when the session took it.
 func (s *Session) superuser() bool {
-	if s.writer != nil { // the transaction may have made the role, or changed it
+	if s.env.CatalogChanges != nil { // the transaction may have made the role, or changed it
 		own, err := s.snapshot()
-		return err == nil && privilege.Superuser(own, s.user.OID)
+		return err == nil && privilege.Superuser(own, s.env.User.OID)
 	}
 	roles, err := s.engine.Catalog.Latest(0)
-	return err == nil && privilege.Superuser(roles, s.user.OID)
+	return err == nil && privilege.Superuser(roles, s.env.User.OID)
 }
 
 // LoginRole returns the role that the session was opened for.
@@ -64,7 +64,7 @@ func (s *Session) LoginRole() types.OID { return s.login.OID }
 // actsAs reports whether the session already has a role's rights. The settings role and session_authorization hold names, which
 // may have passed to another role since they were set, so the right to any other role is checked again.
 func (s *Session) actsAs(r *desc.Role) bool {
-	return s.kind == admission.FragmentWorker || s.user != nil && s.user.OID == r.OID && s.acting == ""
+	return s.kind == admission.FragmentWorker || s.env.User != nil && s.env.User.OID == r.OID && s.acting == ""
 }
 
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
@@ -107,19 +107,19 @@ func (s *Session) steadfast(name string) error {
 // user code through here: as the object's owner, and without a lasting effect on the session's settings. If the owner is gone,
 // it runs as pg_database_owner, which has no privileges beyond the database.
 func (s *Session) forOwner(owner types.OID) (restore func()) {
-	user, acting, settings := s.user, s.acting, s.vars.Mark()
-	s.user, s.acting = &desc.Role{OID: privilege.DatabaseOwner, Name: "pg_database_owner"}, restricted
+	user, acting, settings := s.env.User, s.acting, s.vars.Mark()
+	s.env.User, s.acting = &desc.Role{OID: privilege.DatabaseOwner, Name: "pg_database_owner"}, restricted
 	if snapshot, err := s.snapshot(); err == nil && snapshot.Role(owner) != nil {
-		s.user = snapshot.Role(owner)
+		s.env.User = snapshot.Role(owner)
 	}
 	standIn := s.standIn
 	if standIn != nil && standIn.OID == desc.Superuser {
-		s.standIn = s.user
+		s.standIn = s.env.User
 	}
 	return func() {
 		s.standIn = standIn
 		s.vars.Restore(settings)
-		s.user, s.acting = user, acting
+		s.env.User, s.acting = user, acting
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *Session) forOwner(owner types.OID) (restore func()) {
 func (s *Session) forMaintenance(owner types.OID) (restore func()) {
 	snapshot, err := s.snapshot()
 	keep := err == nil && !compat.MaintenanceSearchPath.In(snapshot.Level()) &&
-		(privilege.Inherits(snapshot, s.user.OID, owner) || privilege.Inherits(snapshot, s.user.OID, s.database.Owner))
+		(privilege.Inherits(snapshot, s.env.User.OID, owner) || privilege.Inherits(snapshot, s.env.User.OID, s.env.Database.Owner))
 	leave := s.forOwner(owner)
 	const safePath = "pg_catalog, pg_temp"
 	if keep || knob.SearchPath.In(s) == safePath {
@@ -143,14 +143,14 @@ func (s *Session) forMaintenance(owner types.OID) (restore func()) {
 // forConstraint lets a statement of a constraint run as the owner of its table, until restore. Policies
 // do not keep rows from it, even if they hold for the owner.
 func (s *Session) forConstraint(owner types.OID) (restore func()) {
-	user, acting, unforced := s.user, s.acting, s.unforced
+	user, acting, unforced := s.env.User, s.acting, s.unforced
 	if snapshot, err := s.snapshot(); err == nil && snapshot.Role(owner) != nil {
-		s.user, s.unforced = snapshot.Role(owner), true
+		s.env.User, s.unforced = snapshot.Role(owner), true
 	}
 	if s.acting == "" {
 		s.acting = asDefiner
 	}
-	return func() { s.user, s.acting, s.unforced = user, acting, unforced }
+	return func() { s.env.User, s.acting, s.unforced = user, acting, unforced }
 }
 
 // mayBecome checks SET ROLE and SET SESSION AUTHORIZATION.
@@ -176,9 +176,9 @@ func (s *Session) mayBecome(setting, name string) error {
 
 // become brings the settings role and session_authorization into effect.
 func (s *Session) become() {
-	s.user = s.outerUser()
+	s.env.User = s.outerUser()
 	super := "off"
-	if s.user.Superuser {
+	if s.env.User.Superuser {
 		super = "on"
 	}
 	if onOff(knob.IsSuperuser.In(s)) != super {
@@ -197,9 +197,9 @@ func (s *Session) verifier(role, password string) (string, error) {
 	return s.engine.Verifier(role, password, int(knob.ScramIterations.In(s)))
 }
 
-// AsDefiner switches to a role as a SECURITY DEFINER function does.
-func (f facade) AsDefiner(role *desc.Role) (restore func()) {
-	s, user, acting := f.s, f.s.user, f.s.acting
-	s.user, s.acting = role, cmp.Or(acting, asDefiner)
-	return func() { s.user, s.acting = user, acting }
+// switchToDefiner switches to a role as a SECURITY DEFINER function does.
+func (s *Session) switchToDefiner(role *desc.Role) (restore func()) {
+	user, acting := s.env.User, s.acting
+	s.env.User, s.acting = role, cmp.Or(acting, asDefiner)
+	return func() { s.env.User, s.acting = user, acting }
 }

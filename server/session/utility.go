@@ -19,7 +19,6 @@ import (
 	"datapunk/server/copycmd"
 	"datapunk/server/ddlcmd"
 	"datapunk/server/governor"
-	"datapunk/server/guc"
 	"datapunk/server/hooks"
 	"datapunk/server/locking"
 	"datapunk/server/maintenance"
@@ -43,9 +42,9 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	}
 	switch n := st.Node.Node.(type) {
 	case *pg.Node_VariableSetStmt:
-		return guc.Set(ctx, facade{s}, n.VariableSetStmt)
+		return s.vars.RunSet(ctx, n.VariableSetStmt)
 	case *pg.Node_LoadStmt:
-		return "LOAD", hooks.Load(facade{s}, n.LoadStmt.Filename)
+		return "LOAD", hooks.Load(&s.envs.hooks, n.LoadStmt.Filename)
 	case *pg.Node_AlterSystemStmt:
 		return "ALTER SYSTEM", s.vars.AlterSystem(n.AlterSystemStmt.Setstmt)
 	case *pg.Node_VariableShowStmt:
@@ -72,7 +71,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_CallStmt:
 		return s.call(ctx, sql, n.CallStmt)
 	case *pg.Node_DoStmt:
-		tag, err := callcmd.Do(ctx, facade{s}, sql, n.DoStmt, !s.block && !s.several)
+		tag, err := callcmd.Do(ctx, &s.envs.call, sql, n.DoStmt, !s.block && !s.several)
 		if err != nil && strings.Contains(pgerr.Of(err).Where, "compilation of ") {
 			call.PlaceInBody(sql, err)
 		}
@@ -94,16 +93,16 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_NotifyStmt:
 		return "NOTIFY", s.notify.Notify(n.NotifyStmt.Conditionname, n.NotifyStmt.Payload)
 	case *pg.Node_RefreshMatViewStmt:
-		return s.events.Run(ctx, st.Node, func() (string, error) { return matview.Refresh(ctx, facade{s}, sql, n.RefreshMatViewStmt) })
+		return s.events.Run(ctx, st.Node, func() (string, error) { return matview.Refresh(ctx, &s.envs.matview, sql, n.RefreshMatViewStmt) })
 	case *pg.Node_CheckPointStmt:
 		return "CHECKPOINT", s.checkpoint()
 	case *pg.Node_ConstraintsSetStmt:
 		return "SET CONSTRAINTS", s.checks.SetConstraints(n.ConstraintsSetStmt)
 	case *pg.Node_LockStmt:
 		s.noteDumped(n.LockStmt)
-		return locking.New(facade{s}).LockTable(ctx, sql, n.LockStmt)
+		return locking.New(&s.env).LockTable(ctx, sql, n.LockStmt)
 	case *pg.Node_CopyStmt:
-		return copycmd.Run(ctx, facade{s}, sql, st)
+		return copycmd.Run(ctx, &s.envs.copy, sql, st)
 	case *pg.Node_VacuumStmt:
 		return s.Maintenance().Vacuum(ctx, sql, n.VacuumStmt)
 	case *pg.Node_ReindexStmt:
@@ -118,7 +117,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 			return "", err
 		}
 	}
-	return s.runDDL(ctx, st.Text, st.Node, func() (string, error) { return ddlcmd.Run(ctx, facade{s}, sql, st) })
+	return s.runDDL(ctx, st.Text, st.Node, func() (string, error) { return ddlcmd.Run(ctx, &s.envs.ddl, sql, st) })
 }
 
 // clusterVersion returns the version that all nodes have.
@@ -134,20 +133,20 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	if s.calls.Depth() > 0 {
 		s.task().StopReclaiming() // an index expression may create and fill tables
 	}
-	env := s.env
+	env := s.env.Eval
 	env.Context, env.Functions = ctx, s.functions(w.Snapshot())
-	return s.events.Observe(ctx, s.scripts.Observe(s.withRewrite(&ddl.Executor{MemoryLimit: s.engine.Memory.Limit(), Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
+	return s.events.Observe(ctx, s.scripts.Observe(s.withRewrite(&ddl.Executor{MemoryLimit: s.engine.Memory.Limit(), Context: ctx, Txn: s.env.Txn, Writer: w, Database: s.env.Database.OID, User: s.env.User.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: stmt.IndexCommand(s.log.node), SearchPath: func() []types.OID { return s.path(w.Snapshot()).Schemas(true) },
 		ForOwner: s.forOwner, ForMaintenance: s.forMaintenance, Tablespaces: s.engine.Tablespaces, VolatileError: s.engine.dryRun.VolatileError(),
-		Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: backends.Others{Node: &s.engine.Sessions, Of: facade{s}}, Objects: object.Roles{Session: extSession{s}},
-		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
+		Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: backends.Others{Node: &s.engine.Sessions, Of: &s.envs.backends}, Objects: object.Roles{Session: extSession{s}},
+		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(&s.env).Check,
 		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		InheritedSettings: s.loginQuotas,
-		HighestRow:        facade{s}.HighestRow,
+		HighestRow:        s.highestRow,
 		ClusterVersion:    s.engine.clusterVersion,
 		DryRun:            s.engine.dryRun != nil,
 		RefreshView: func(schema, name string) error {
-			_, err := matview.Refresh(ctx, facade{s}, "", &pg.RefreshMatViewStmt{Relation: &pg.RangeVar{Schemaname: schema, Relname: name, Location: -1}})
+			_, err := matview.Refresh(ctx, &s.envs.matview, "", &pg.RefreshMatViewStmt{Relation: &pg.RangeVar{Schemaname: schema, Relname: name, Location: -1}})
 			return err
 		},
 		StoredObject: governor.DescribeGroup,
@@ -166,7 +165,7 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 		s.closeCursors()
 		clear(s.statements)
 		s.notify.UnlistenAll()
-		s.kv.UnlockAllAdvisory()
+		s.env.Locker.UnlockAllAdvisory()
 		if err := s.vars.ResetAll(true); err != nil {
 			return "", err
 		}
@@ -185,4 +184,6 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 }
 
 // Maintenance returns the runner of maintenance commands in this session.
-func (s *Session) Maintenance() maintenance.Runner { return s.engine.Maintenance.Runner(facade{s}) }
+func (s *Session) Maintenance() maintenance.Runner {
+	return s.engine.Maintenance.Runner(&s.envs.upkeep)
+}

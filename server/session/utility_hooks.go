@@ -24,7 +24,7 @@ func (s *Session) withUtilityHooks(ctx context.Context, sql string, st *parser.S
 	for _, e := range ext.All() {
 		if e.Utility != nil && s.engine.Host != nil && e.Utility.Wants(st.Node) {
 			s.begin()
-			s.env.Context = ctx
+			s.env.Eval.Context = ctx
 			return e.Utility.Run(extSession{s}, st.Node, func(node *pg.Node) (string, error) {
 				return run(&parser.Statement{Node: node, Text: st.Text, Start: st.Start})
 			})

@@ -17,9 +17,9 @@ func (x *execution) takeView(ctx context.Context) (view kv.View, err error) {
 		return s.calls.View()
 	}
 	if s.setScope(shard.Scope(x.plan.Scope)); s.newest {
-		view, err = s.txn.Newest(ctx)
+		view, err = s.env.Txn.Newest(ctx)
 	} else {
-		view, err = s.txn.View(ctx)
+		view, err = s.env.Txn.View(ctx)
 	}
 	return s.extensions().views.Attach(view), err
 }
@@ -55,10 +55,10 @@ func (s *Session) viewOf(env *op.Env) kv.View {
 // OpenView implements call.Session.
 func (l language) OpenView() (kv.View, error) {
 	if l.s.calls.Steady() { // called by an expression of a volatile routine, which sees what its statement has written so far
-		l.s.txn.NextCommand()
+		l.s.env.Txn.NextCommand()
 	}
 	l.s.setScope(shard.Global)
-	view, err := l.s.txn.View(l.s.env.Context)
+	view, err := l.s.env.Txn.View(l.s.env.Eval.Context)
 	return l.s.extensions().views.Attach(view), err
 }
 
@@ -91,7 +91,7 @@ func (l language) inOneSnapshot(fn func() error) error {
 		}
 		return fn()
 	}
-	l.s.txn.NextCommand()
+	l.s.env.Txn.NextCommand()
 	view, err := l.OpenView()
 	if err != nil {
 		return err

@@ -38,8 +38,8 @@ import (
 
 type clock struct{ s *Session }
 
-func (c clock) Transaction() int64 { return int64(c.s.txnTime) }
-func (c clock) Statement() int64   { return int64(c.s.stmtTime) }
+func (c clock) Transaction() int64 { return int64(c.s.env.TxnTime) }
+func (c clock) Statement() int64   { return int64(c.s.env.StatementTime) }
 func (c clock) Now() int64         { return int64(c.s.engine.Now()) }
 
 func (c clock) Sleep(ctx context.Context, micros int64) error {
@@ -70,25 +70,25 @@ type activity struct {
 	s *Session
 }
 
-func (a activity) PID() int32 { return a.s.pid }
+func (a activity) PID() int32 { return a.s.env.PID }
 
 func (a activity) XID(assign bool) uint64 {
-	if a.s.txn == nil || a.s.standby.On {
+	if a.s.env.Txn == nil || a.s.standby.On {
 		return 0
 	}
-	if t := shard.Of(a.s.txn); assign && t != nil {
+	if t := shard.Of(a.s.env.Txn); assign && t != nil {
 		return uint64(t.RevealXID(a.s.callContext()))
 	} else if assign {
-		return uint64(a.s.txn.XID())
+		return uint64(a.s.env.Txn.XID())
 	}
-	return uint64(a.s.txn.Assigned())
+	return uint64(a.s.env.Txn.Assigned())
 }
 
 func (a activity) NextXID() uint64 { return uint64(a.s.engine.DB.NextXID()) }
 
 func (a activity) Fate(xid uint64) (string, error) {
 	fate := a.s.engine.DB.Fate(kv.XID(xid))
-	if t := shard.Of(a.s.txn); t != nil {
+	if t := shard.Of(a.s.env.Txn); t != nil {
 		var err error
 		if fate, err = t.Fate(a.s.callContext(), kv.XID(xid)); err != nil {
 			return "", err
@@ -122,7 +122,7 @@ func (a activity) Isolated() bool                { return a.s.engine.Follows() }
 func (a activity) Notify(channel, payload string) error { return a.s.notify.Notify(channel, payload) }
 
 func (a activity) Export() (string, error) {
-	name, err := a.s.engine.exports.Export(a.s.env.Context, facade{a.s})
+	name, err := a.s.engine.exports.Export(a.s.env.Eval.Context, &a.s.envs.snapshots)
 	a.s.exports = a.s.exports || err == nil
 	return name, err
 }
@@ -196,7 +196,7 @@ func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row
 
 // Fetch gives the next rows of a cursor.
 func (r runner) Fetch(name string, count int64, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
-	ctx := r.s.env.Context
+	ctx := r.s.env.Eval.Context
 	q, err := r.s.cursor(ctx, name)
 	if err != nil {
 		return err
@@ -259,11 +259,11 @@ func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Fie
 	r.s.calls.Enter(text(p.sql))
 	defer r.s.calls.Leave()
 	if r.s.newest = p.internal; p.internal {
-		r.s.txn.NextCommand()
+		r.s.env.Txn.NextCommand()
 	} else { // the user's query, as an argument of crosstab or query_to_xml
 		defer r.s.calls.Borrow(nil)()
 	}
-	x, err := r.s.reuse(r.s.env.Context, p, p.statement.Node, params)
+	x, err := r.s.reuse(r.s.env.Eval.Context, p, p.statement.Node, params)
 	r.s.newest = false
 	if err != nil {
 		return err
@@ -287,7 +287,7 @@ func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Fie
 		return refused
 	}
 	if err != nil {
-		return pgerr.Of(r.s.translate(r.s.env.Context, err)).WithWhere("%s", text(p.sql).Where())
+		return pgerr.Of(r.s.translate(r.s.env.Eval.Context, err)).WithWhere("%s", text(p.sql).Where())
 	}
 	return nil
 }
@@ -319,13 +319,13 @@ func (o operators) RowCount(storage uint32, inserted, updated, deleted int64) {
 }
 
 func (o operators) NextRow(ctx context.Context, storage uint32, n uint64) (uint64, error) {
-	return o.s.engine.rows.Allocate(ctx, o.s.txn, storage, n)
+	return o.s.engine.rows.Allocate(ctx, o.s.env.Txn, storage, n)
 }
 
 type lookKey types.OID
 
 func (o operators) LockReferenced(relation types.OID) (catalog.Snapshot, error) {
-	if err := o.s.lockRelations(o.s.env.Context, []logical.Use{{Relation: relation, Mode: uint8(kv.RowShare)}}); err != nil {
+	if err := o.s.lockRelations(o.s.env.Eval.Context, []logical.Use{{Relation: relation, Mode: uint8(kv.RowShare)}}); err != nil {
 		return nil, err
 	}
 	return o.s.snapshot()
@@ -421,8 +421,8 @@ func (o operators) Segments(t *desc.Relation, view kv.View) *column.Table {
 		return nil
 	}
 	_, direct := view.(*shard.DirectView)
-	if !o.s.current().columnar || !direct && (!shard.Of(o.s.txn).ReadsReplica() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil) {
+	if !o.s.current().columnar || !direct && (!shard.Of(o.s.env.Txn).ReadsReplica() || o.s.engine.Placement().Rule(kv.StorageID(t.Storage)) != nil) {
 		return nil
 	}
-	return o.s.engine.Maintenance.SegmentsToScan(o.s.env.Context, t, view)
+	return o.s.engine.Maintenance.SegmentsToScan(o.s.env.Eval.Context, t, view)
 }

@@ -9,38 +9,39 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
+	"datapunk/catalog/mask"
 	"datapunk/executor/procedure"
 	"datapunk/ext"
 	"datapunk/ext/engine/dryrun"
 	"datapunk/internal/pgerr"
+	"datapunk/planner/search"
 	"datapunk/server/call"
 	"datapunk/server/extscript"
+	"datapunk/server/guc"
+	"datapunk/server/serverfile"
+	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/builtin/json"
 	"datapunk/sql/function"
-	"datapunk/sql/introspect"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Context() context.Context
-	Env() *function.Env
-	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
-	Inspect() introspect.Inspector
-	Begin()
-	Catalog() (catalog.Snapshot, error)
-	Calls() *call.Stack
-	Scripts() *extscript.Installer
-	// Translate converts an error of the engine to what the client sees.
-	Translate(ctx context.Context, err error) error
-	// CheckCopyFile checks the right to use a file of the server.
-	CheckCopyFile(n *pg.CopyStmt) error
-	// InferringBinder returns a binder that infers the types of further parameters.
-	InferringBinder(sql string, c catalog.Snapshot, params []*types.Type) *bind.Binder
-	Routines() Routines
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Calls            *call.Stack
+	Scripts          *extscript.Installer
+	ServerFiles      serverfile.Access
+	Settings         *guc.Values
+	ExtensionSession ext.Session
+
+	Routines    func() Routines
+	Statistics  func(catalog.Snapshot) tablestats.Provider
+	PlanOptions func(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options
+	MaskPolicy  func(catalog.Snapshot) mask.Policy
 }
 
 // Statements runs the statements of a dry run, in the session of a private engine.
@@ -58,21 +59,21 @@ type Statements interface {
 type Run struct {
 	Statements
 	Store   *dryrun.Store
-	s       Session
+	env     *Env
 	node    *pg.Node // the current statement
 	guessed bool     // it has got null instead of the result of a user's function
 }
 
 // Attach connects a dry run to the session that has been opened on its Store.
-func (d *Run) Attach(s Session, statements Statements) {
-	d.s, d.Statements, d.Store.OnLock = s, statements, d.skipForeignTable
-	s.Env().Routines = nullRoutines{s.Routines(), d}
+func (d *Run) Attach(env *Env, statements Statements) {
+	d.env, d.Statements, d.Store.OnLock = env, statements, d.skipForeignTable
+	env.Eval.Routines = nullRoutines{env.Routines(), d}
 }
 
-func (d *Run) Catalog() (catalog.Snapshot, error) { return d.s.Catalog() }
+func (d *Run) Catalog() (catalog.Snapshot, error) { return d.env.Catalog() }
 
 func (d *Run) Run(sql string, st *parser.Statement) (dryrun.Effects, error) {
-	ctx := d.s.Context()
+	ctx := d.env.Context()
 	d.Store.Reset()
 	d.guessed, d.node = false, st.Node
 	err := d.Atomically(st, func() error { return pgerr.Guard(func() error { return d.Execute(ctx, sql, st) }) })
@@ -80,12 +81,12 @@ func (d *Run) Run(sql string, st *parser.Statement) (dryrun.Effects, error) {
 }
 
 func (d *Run) inferring(sql string) (*bind.Binder, error) {
-	d.s.Begin()
-	snapshot, err := d.s.Catalog()
+	d.env.Begin()
+	snapshot, err := d.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	return d.s.InferringBinder(sql, snapshot, nil), nil
+	return d.env.InferringBinder(sql, snapshot, nil), nil
 }
 
 // classify replaces an error that the dry run itself may have caused.
@@ -93,8 +94,8 @@ func (d *Run) classify(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	e := pgerr.Of(d.s.Translate(ctx, err))
-	if _, noSession := ext.SessionOf(d.s.Env()); e.Message == pgerr.Of(noSession).Message {
+	e := pgerr.Of(d.env.Translate(ctx, err))
+	if _, noSession := ext.SessionOf(&d.env.Eval); e.Message == pgerr.Of(noSession).Message {
 		return dryrun.Skip("contact other servers or use the state of extensions")
 	}
 	if e.Code == pgerr.UndefinedObject && (strings.HasPrefix(e.Message, "large object") || strings.HasPrefix(e.Message, "prepared transaction")) {
@@ -107,14 +108,14 @@ func (d *Run) classify(ctx context.Context, err error) error {
 }
 
 func (d *Run) Binder(sql string, params ...*types.Type) (*bind.Binder, error) {
-	snapshot, err := d.s.Catalog()
+	snapshot, err := d.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	return d.s.ParamBinder(sql, snapshot, params), nil
+	return d.env.ParamBinder(sql, snapshot, params), nil
 }
 
-func (d *Run) Compile(c *function.Call) (*procedure.Program, error) { return d.s.Calls().Compile(c) }
+func (d *Run) Compile(c *function.Call) (*procedure.Program, error) { return d.env.Calls.Compile(c) }
 
 // Routines calls users' functions.
 type Routines interface {

@@ -9,6 +9,7 @@ import (
 	"datapunk/server/explaincmd"
 	"datapunk/server/transfer"
 	"datapunk/sql/function"
+	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -35,7 +36,7 @@ func (d *Run) Intercept(sql string, node *pg.Node) (handled bool, err error) {
 	case *pg.Node_CreateSubscriptionStmt, *pg.Node_AlterSubscriptionStmt, *pg.Node_DropSubscriptionStmt, *pg.Node_ImportForeignSchemaStmt:
 		return true, dryrun.Skip("contact other servers")
 	case *pg.Node_DoStmt: // an extension is of more use without its DO blocks than not at all
-		return d.s.Scripts().Name() != "", nil
+		return d.env.Scripts.Name() != "", nil
 	case *pg.Node_CallStmt:
 		return true, d.checkCall(sql, n.CallStmt)
 	case *pg.Node_CopyStmt:
@@ -52,7 +53,7 @@ func (d *Run) checkExplained(sql string, n *pg.ExplainStmt) error {
 	}
 	return d.Within(&function.Func{}, func() error {
 		defer d.Store.Reset()
-		return d.Execute(d.s.Context(), sql, &parser.Statement{Node: n.Query})
+		return d.Execute(d.env.Context(), sql, &parser.Statement{Node: n.Query})
 	})
 }
 
@@ -66,7 +67,7 @@ func (d *Run) checkCall(sql string, n *pg.CallStmt) error {
 		_, err = b.CallStatement(n)
 	}
 	if err == nil {
-		err = d.s.Inspect().CheckPrivileges(b.Catalog, b.Needed())
+		err = introspect.New(d.env.Env).CheckPrivileges(b.Catalog, b.Needed())
 	}
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (d *Run) checkCall(sql string, n *pg.CallStmt) error {
 
 func (d *Run) checkCopy(sql string, n *pg.CopyStmt) error {
 	if n.Filename != "" {
-		if err := d.s.CheckCopyFile(n); err != nil {
+		if err := d.env.ServerFiles.CheckCopy(n); err != nil {
 			return err
 		}
 	}
@@ -96,7 +97,7 @@ func (d *Run) checkCopy(sql string, n *pg.CopyStmt) error {
 	if err != nil {
 		return err
 	}
-	return d.s.Inspect().CheckPrivileges(b.Catalog, query.Needs)
+	return introspect.New(d.env.Env).CheckPrivileges(b.Catalog, query.Needs)
 }
 
 // skipForeignTable stops TRUNCATE and ANALYZE before they call a foreign data wrapper.
@@ -104,7 +105,7 @@ func (d *Run) skipForeignTable(relation types.OID) error {
 	if node := d.node; node.GetTruncateStmt() == nil && node.GetVacuumStmt() == nil {
 		return nil
 	}
-	snapshot, err := d.s.Catalog()
+	snapshot, err := d.env.Catalog()
 	if err != nil || snapshot.Relation(relation) == nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package simulate
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/mask"
 	"datapunk/catalog/stat"
 	"datapunk/ext"
 	"datapunk/ext/engine/whatif"
@@ -11,10 +10,7 @@ import (
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
-	"datapunk/server/guc"
 	"datapunk/server/sqlerror"
-	"datapunk/server/tablestats"
-	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
@@ -24,36 +20,18 @@ import (
 	"datapunk/types/vector"
 )
 
-// Planner is what the functions of this file need of a session.
-type Planner interface {
-	User() *desc.Role
-	Env() *function.Env
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
-	Inspect() introspect.Inspector
-	AsOwner(owner types.OID) (restore func())
-	Statistics(snapshot catalog.Snapshot) tablestats.Provider
-	PlanOptions(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options
-	Settings() *guc.Values
-	// InferringBinder returns a binder that infers the types of further parameters.
-	InferringBinder(sql string, c catalog.Snapshot, params []*types.Type) *bind.Binder
-	Routines() Routines
-	MaskPolicy(snapshot catalog.Snapshot) mask.Policy
-	ExtensionSession() ext.Session
-}
-
 type whatIf struct {
 	ext.Session
-	s Planner
+	env *Env
 }
 
 // WhatIf returns the whatif.Session of a session.
-func WhatIf(s Planner) whatif.Session { return whatIf{s.ExtensionSession(), s} }
+func WhatIf(env *Env) whatif.Session { return whatIf{env.ExtensionSession, env} }
 
-func (x whatIf) TableStatistics(c catalog.Snapshot) stat.Source { return x.s.Statistics(c) }
+func (x whatIf) TableStatistics(c catalog.Snapshot) stat.Source { return x.env.Statistics(c) }
 
 func (x whatIf) IndexClauses(c catalog.Snapshot, index *desc.Relation) (string, error) {
-	return x.s.Inspect().Names(c).IndexClauses(index)
+	return introspect.New(x.env.Env).Names(c).IndexClauses(index)
 }
 
 func (x whatIf) BindIndexes(c catalog.Snapshot, sql string) ([]*logical.CreateIndex, error) {
@@ -64,7 +42,7 @@ func (x whatIf) BindIndexes(c catalog.Snapshot, sql string) ([]*logical.CreateIn
 	indexes := make([]*logical.CreateIndex, len(list))
 	for i := range list {
 		if n := list[i].Node.GetIndexStmt(); n != nil {
-			if indexes[i], err = ddlbind.New(x.s.Binder(sql, c)).HypotheticalIndex(n); err != nil {
+			if indexes[i], err = ddlbind.New(x.env.Binder(sql, c)).HypotheticalIndex(n); err != nil {
 				return nil, sqlerror.Within(err, sql)
 			}
 		}
@@ -80,13 +58,13 @@ func (x whatIf) BindAs(role types.OID, searchPath string, c catalog.Snapshot, sq
 	if len(list) != 1 || !parser.IsQuery(list[0].Node) {
 		return nil, pgerr.New(pgerr.SyntaxError, "expected one query")
 	}
-	defer withoutUserCode(x.s, role)()
-	reset, err := x.s.Settings().Override("search_path=" + searchPath)
+	defer withoutUserCode(x.env, role)()
+	reset, err := x.env.Settings.Override("search_path=" + searchPath)
 	if err != nil {
 		return nil, err
 	}
 	defer reset()
-	inferring := x.s.InferringBinder(sql, c, nil)
+	inferring := x.env.InferringBinder(sql, c, nil)
 	if _, err := inferring.Query(list[0].Node); err != nil {
 		return nil, err
 	}
@@ -94,7 +72,7 @@ func (x whatIf) BindAs(role types.OID, searchPath string, c catalog.Snapshot, sq
 	if err != nil {
 		return nil, err
 	}
-	return x.s.ParamBinder(sql, c, params).Query(list[0].Node)
+	return x.env.ParamBinder(sql, c, params).Query(list[0].Node)
 }
 
 func (x whatIf) PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query, params []*vector.Vector) (*plan.Plan, error) {
@@ -102,17 +80,17 @@ func (x whatIf) PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query, par
 	if assumed, ok := c.(*whatif.Catalog); ok {
 		real, custom = assumed.Snapshot, assumed.NeedsValues()
 	}
-	defer withoutUserCode(x.s, role)()
-	if err := x.s.Inspect().CheckPrivileges(real, q.Needs); err != nil {
+	defer withoutUserCode(x.env, role)()
+	if err := introspect.New(x.env.Env).CheckPrivileges(real, q.Needs); err != nil {
 		return nil, err
 	}
 	for _, need := range q.Needs { // the query has no masks, so its costs would reveal raw statistics
-		if len(x.s.MaskPolicy(real).For(x.s.User().OID, real.Relation(need.Relation))) > 0 {
+		if len(x.env.MaskPolicy(real).For(x.env.User.OID, real.Relation(need.Relation))) > 0 {
 			return nil, pgerr.New(pgerr.InsufficientPrivilege, "a masked role cannot get advice on a table with masks")
 		}
 	}
-	o := x.s.PlanOptions(real, params, len(params) > 0 && (custom || search.Custom(real, q)))
-	return search.New(c, x.s.Statistics(real), o).Plan(q)
+	o := x.env.PlanOptions(real, params, len(params) > 0 && (custom || search.Custom(real, q)))
+	return search.New(c, x.env.Statistics(real), o).Plan(q)
 }
 
 func (x whatIf) ExplainAs(role types.OID, c catalog.Snapshot, q *logical.Query) (string, error) {
@@ -120,17 +98,17 @@ func (x whatIf) ExplainAs(role types.OID, c catalog.Snapshot, q *logical.Query) 
 	if err != nil {
 		return "", err
 	}
-	defer withoutUserCode(x.s, role)()
+	defer withoutUserCode(x.env, role)()
 	o := explain.Options{Costs: true}
-	return `[{"Plan": ` + string(explain.JSON(explain.Tree(p, x.s.Inspect().Names(c), o, nil), o)) + "}]", nil
+	return `[{"Plan": ` + string(explain.JSON(explain.Tree(p, introspect.New(x.env.Env).Names(c), o, nil), o)) + "}]", nil
 }
 
 // withoutUserCode switches to a role, and keeps constant folding from calling users' functions: the role has not asked for that.
-func withoutUserCode(s Planner, role types.OID) (restore func()) {
-	leave, usual := s.AsOwner(role), s.Env().Routines
-	s.Env().Routines = refusedRoutines{s.Routines()}
+func withoutUserCode(env *Env, role types.OID) (restore func()) {
+	leave, usual := env.AsOwner(role), env.Eval.Routines
+	env.Eval.Routines = refusedRoutines{env.Routines()}
 	return func() {
-		s.Env().Routines = usual
+		env.Eval.Routines = usual
 		leave()
 	}
 }

@@ -8,35 +8,19 @@ import (
 	"sync"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
-	"datapunk/catalog/store"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/follower"
 	"datapunk/server/txnmode"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
-	"datapunk/types/datetime"
-	"datapunk/types/format"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	txnmode.Session
-	PID() int32
-	Database() *desc.Database
-	Setting(name string) string
-	Format() *format.Context
-	Now() datetime.Timestamp
-	DB() kv.DB
-	Txn() kv.Txn
-	Depth() int
-	Catalog() (catalog.Snapshot, error)
-	InBlock() bool
-	PreventInBlock(command string) error
-	Catalogs() *store.Store
-	NodeContext() context.Context
-	Follower() *follower.State
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Follower *follower.State
 }
 
 // Exports are the snapshots that other transactions may read too, as the jobs of pg_dump do.
@@ -58,22 +42,22 @@ type exported struct {
 }
 
 // Export is pg_export_snapshot.
-func (x *Exports) Export(ctx context.Context, s Session) (string, error) {
-	if s.Depth() > 0 {
+func (x *Exports) Export(ctx context.Context, env *Env) (string, error) {
+	if env.Depth() > 0 {
 		return "", pgerr.New(pgerr.ActiveSqlTransaction, "cannot export a snapshot from a subtransaction")
 	}
-	before, err := s.Catalog()
+	before, err := env.Catalog()
 	if err != nil {
 		return "", err
 	}
-	if t := shard.Of(s.Txn()); t != nil {
+	if t := shard.Of(env.Txn); t != nil {
 		t.SetScope(shard.Global)
 	}
-	view, err := s.Txn().View(ctx)
+	view, err := env.Txn.View(ctx)
 	if err != nil {
 		return "", err
 	}
-	return x.add(s.PID(), exported{view, s.PID(), s.Database().OID, s.Follower().Catalog, cmp.Or(s.Follower().AtSnapshot, before)}), nil
+	return x.add(env.PID, exported{view, env.PID, env.Database.OID, env.Follower.Catalog, cmp.Or(env.Follower.AtSnapshot, before)}), nil
 }
 
 // add gives a snapshot of a session's a name.
@@ -102,12 +86,12 @@ func (x *Exports) remove(meant func(string, exported) bool) {
 }
 
 // Import is SET TRANSACTION SNAPSHOT.
-func (x *Exports) Import(ctx context.Context, s Session, name string) error {
+func (x *Exports) Import(ctx context.Context, env *Env, name string) error {
 	const late = "SET TRANSACTION SNAPSHOT must be called before any query"
-	if err := txnmode.CheckUnused(s, late, late); err != nil {
+	if err := txnmode.CheckUnused(env.Env, late, late); err != nil {
 		return err
 	}
-	switch s.Txn().Options().Isolation {
+	switch env.Txn.Options().Isolation {
 	case kv.ReadCommitted:
 		return pgerr.New(pgerr.FeatureNotSupported, "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ")
 	case kv.Serializable:
@@ -119,20 +103,20 @@ func (x *Exports) Import(ctx context.Context, s Session, name string) error {
 	if !ok {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", name)
 	}
-	if e.database != s.Database().OID {
+	if e.database != env.Database.OID {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot import a snapshot from a different database")
 	}
-	if e.catalog != nil && s.Follower().On {
-		s.Follower().Catalog = e.catalog
+	if e.catalog != nil && env.Follower.On {
+		env.Follower.Catalog = e.catalog
 	}
-	if (e.catalog != nil) != s.Follower().On && (s.Follower().Coordinates || shard.SnapshotOf(e.view) != nil) {
+	if (e.catalog != nil) != env.Follower.On && (env.Follower.Coordinates || shard.SnapshotOf(e.view) != nil) {
 		return pgerr.Unsupported("sharing a snapshot between sessions that differ in reading stale data")
 	}
 	if cut := shard.SnapshotOf(e.view); cut != nil {
-		s.Follower().AtSnapshot = e.atSnapshot
-		return shard.Of(s.Txn()).UseSnapshot(ctx, cut)
+		env.Follower.AtSnapshot = e.atSnapshot
+		return shard.Of(env.Txn).UseSnapshot(ctx, cut)
 	}
-	return ReadAt(ctx, s.Txn(), e.view.Snapshot())
+	return ReadAt(ctx, env.Txn, e.view.Snapshot())
 }
 
 // ReadAt makes a snapshot the transaction's. Somebody else holds it open meanwhile.
@@ -160,8 +144,8 @@ type Loan struct {
 }
 
 // Lend exports a snapshot that is no transaction's of the session.
-func (x *Exports) Lend(ctx context.Context, s Session, at kv.Timestamp, cut *shard.Snapshot) (*Loan, error) {
-	own := catalog.Confine(s.DB().NewSession(), s.Database())
+func (x *Exports) Lend(ctx context.Context, env *Env, at kv.Timestamp, cut *shard.Snapshot) (*Loan, error) {
+	own := catalog.Confine(env.DB.NewSession(), env.Database)
 	txn := own.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead, ReadOnly: true, Snapshot: at})
 	if cut != nil {
 		if err := shard.Of(txn).UseSnapshot(ctx, cut); err != nil {
@@ -174,7 +158,7 @@ func (x *Exports) Lend(ctx context.Context, s Session, at kv.Timestamp, cut *sha
 		own.Close()
 		return nil, err
 	}
-	return &Loan{x.add(s.PID(), exported{view: view, database: s.Database().OID}), own}, nil
+	return &Loan{x.add(env.PID, exported{view: view, database: env.Database.OID}), own}, nil
 }
 
 // Return ends a Loan, which may be nil.

@@ -30,16 +30,16 @@ type Past struct {
 }
 
 // CheckAsOf checks a value of the setting, and writes it so that it means the same whenever it is read.
-func CheckAsOf(s Session, d *setting.Setting, value string) (string, error) {
-	at, err := datetime.ParseTimestampTZ(value, -1, s.Format().Datetime)
+func CheckAsOf(env *Env, d *setting.Setting, value string) (string, error) {
+	at, err := datetime.ParseTimestampTZ(value, -1, env.Format().Datetime)
 	if err != nil {
 		return "", guc.InvalidValue(d, value).WithDetail("%s", pgerr.Of(err).Message)
 	}
-	if at > s.Now() || at <= datetime.TimestampOf(time.Unix(0, 0)) {
+	if at > env.Now() || at <= datetime.TimestampOf(time.Unix(0, 0)) {
 		return "", guc.InvalidValue(d, value).WithDetail("It has to be a moment of the past.")
 	}
-	if s.InBlock() { // the statements after it would go on reading the present
-		return "", s.PreventInBlock("SET " + asOfSetting)
+	if env.InBlock() { // the statements after it would go on reading the present
+		return "", env.PreventInBlock("SET " + asOfSetting)
 	}
 	return at.GoTime().Format(asOfLayout), nil
 }
@@ -53,13 +53,13 @@ func (p *Past) Wanted(s knob.Source) kv.Timestamp {
 }
 
 // Catalog is the catalog of the moment that the session reads.
-func (p *Past) Catalog(s Session) (catalog.Snapshot, error) {
+func (p *Past) Catalog(env *Env) (catalog.Snapshot, error) {
 	at := p.At
 	if p.catalog != nil && p.read == at {
 		return p.catalog, nil
 	}
-	err := InPast(s.NodeContext(), s.DB(), at, func(view kv.View) (err error) {
-		p.catalog, err = s.Catalogs().Then(s.NodeContext(), view, s.Database().OID)
+	err := InPast(env.NodeContext, env.DB, at, func(view kv.View) (err error) {
+		p.catalog, err = env.Catalogs.Then(env.NodeContext, view, env.Database.OID)
 		return err
 	})
 	p.read = at

@@ -14,43 +14,42 @@ import (
 	"datapunk/server/locking"
 	"datapunk/server/reword"
 	"datapunk/server/stats"
-	"datapunk/types/format"
+	"datapunk/sql/stmtenv"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	Format() *format.Context
-	Terminate(why error)
-	Backends() []*stats.Backend
-	CorruptionError(err error) *pgerr.Error
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Backends        func() []*stats.Backend
+	CorruptionError func(err error) *pgerr.Error
 	// HasLed reports whether the node is or was the leader of a cluster.
-	HasLed() bool
+	HasLed func() bool
 	// BackendOf returns the status of a session, or nil.
-	BackendOf(pid int32) *stats.Backend
+	BackendOf func(pid int32) *stats.Backend
 }
 
 // Translate turns what the engine raises into what a client sees.
-func Translate(ctx context.Context, s Session, err error) error {
+func Translate(ctx context.Context, env *Env, err error) error {
 	var row *vector.RowError
 	if errors.As(err, &row) {
 		err = row.Err
 	}
 	var e *pgerr.Error
 	if errors.As(err, &e) {
-		return reword.At(s.Format().Level, e)
+		return reword.At(env.Format().Level, e)
 	}
 	var deadlock *kv.DeadlockError
 	var serialization *kv.SerializationError
 	switch {
 	case errors.As(err, &deadlock):
 		d := pgerr.New(pgerr.TRDeadlockDetected, "deadlock detected").WithHint("See server log for query details.")
-		pids := stats.PIDs(s.Backends())
+		pids := stats.PIDs(env.Backends())
 		var lines, queries []string
 		for i, l := range deadlock.Cycle {
 			next := deadlock.Cycle[(i+1)%len(deadlock.Cycle)]
 			lines = append(lines, fmt.Sprintf("Process %d waits for %s; blocked by process %d.", pids[l.Session], locking.DescribeWait(l, next.XID, pids[next.Session]), pids[next.Session]))
-			queries = append(queries, fmt.Sprintf("Process %d: %s", pids[l.Session], queryOf(s, pids[l.Session])))
+			queries = append(queries, fmt.Sprintf("Process %d: %s", pids[l.Session], queryOf(env, pids[l.Session])))
 		}
 		d.Detail = strings.Join(lines, "\n")
 		d.ForLog = strings.Join(append(lines, queries...), "\n")
@@ -69,18 +68,18 @@ func Translate(ctx context.Context, s Session, err error) error {
 	case errors.Is(err, kv.ErrReadOnly):
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute this statement in a read-only transaction")
 	case errors.Is(err, kv.ErrDeposed):
-		s.Terminate(Deposed())
+		env.Terminate(Deposed())
 		return &pgerr.Error{Severity: "FATAL", Code: pgerr.TransactionResolutionUnknown, Message: "this node lost its place as leader before a majority had the transaction",
 			Detail: "The transaction may or may not have taken effect.", Hint: "Connect again, and look."}
-	case errors.Is(err, kv.ErrClosed) && s.HasLed():
-		s.Terminate(Deposed())
+	case errors.Is(err, kv.ErrClosed) && env.HasLed():
+		env.Terminate(Deposed())
 		return Deposed()
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return pgerr.Newf(pgerr.InsufficientResources, "%v", err).WithHint("Raise the limit of open files (ulimit -n).")
 	case errors.Is(err, syscall.EIO):
 		return pgerr.Newf(pgerr.IoError, "%v", err)
 	case errors.Is(err, kv.ErrCorrupt):
-		return s.CorruptionError(err)
+		return env.CorruptionError(err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		if cause := context.Cause(ctx); cause != nil && cause != err {
 			var e *pgerr.Error
@@ -94,8 +93,8 @@ func Translate(ctx context.Context, s Session, err error) error {
 }
 
 // queryOf returns the statement that a session runs.
-func queryOf(s Session, pid int32) string {
-	if b := s.BackendOf(pid); b != nil {
+func queryOf(env *Env, pid int32) string {
+	if b := env.BackendOf(pid); b != nil {
 		return b.Status().Query
 	}
 	return "<backend information not available>"

@@ -22,7 +22,7 @@ func nullableTime(t datetime.Timestamp) any {
 
 // Activity implements pg_stat_get_activity. Details of other roles' sessions need pg_read_all_stats.
 func (x *Reader) Activity(arg any) [][]any {
-	snapshot, err := x.s.Catalog()
+	snapshot, err := x.env.Catalog()
 	if err != nil {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (x *Reader) Activity(arg any) [][]any {
 		list = append(list, row)
 		v := b.Status()
 		row[3] = v.application
-		if !privilege.Inherits(snapshot, x.s.User().OID, b.Role) && !privilege.Inherits(snapshot, x.s.User().OID, system.ReadAllStats) {
+		if !privilege.Inherits(snapshot, x.env.User.OID, b.Role) && !privilege.Inherits(snapshot, x.env.User.OID, system.ReadAllStats) {
 			row[5], row[17] = "<insufficient privilege>", nil
 			continue
 		}
@@ -78,9 +78,9 @@ func (x *Reader) Activity(arg any) [][]any {
 			row[25], row[26] = true, principal
 		}
 	}
-	for _, p := range x.s.Peers() {
+	for _, p := range x.env.Peers() {
 		if pid, ok := arg.(int64); !ok || pid == int64(p.PID) {
-			list = append(list, p.activityRow(privilege.Inherits(snapshot, x.s.User().OID, system.ReadAllStats)))
+			list = append(list, p.activityRow(privilege.Inherits(snapshot, x.env.User.OID, system.ReadAllStats)))
 		}
 	}
 	return list

@@ -34,7 +34,7 @@ type functionStats struct {
 
 // cached returns the transaction's cache; a new one each time if stats_fetch_consistency is none.
 func (x *Reader) cached(snapshot catalog.Snapshot) *cache {
-	consistency := knob.StatsFetchConsistency.In(x.s)
+	consistency := knob.StatsFetchConsistency.In(x.env)
 	if x.cache != nil && consistency != "none" {
 		return x.cache
 	}
@@ -67,13 +67,13 @@ func (x *Reader) relationStats(snapshot catalog.Snapshot, oid types.OID) relatio
 		return f
 	}
 	e := x.node
-	f.Total = e.Tally.Relation(tally.ID{Database: x.s.Database().OID, Relation: oid})
+	f.Total = e.Tally.Relation(tally.ID{Database: x.env.Database.OID, Relation: oid})
 	if oid >= desc.FirstUser && r.HasRows() {
 		f.live = max(int64(e.Tables.Provider(snapshot, nil).Rows(oid))-f.Before.Live, 0)
 		f.changed = max(e.Tables.Rows.Changed(r.Storage)-f.Before.Changed, 0)
 		f.dead = e.DB.Dead(kv.StorageID(r.Storage))
 		for _, index := range r.Indexes {
-			f.lookedUp += e.Tally.Relation(tally.ID{Database: x.s.Database().OID, Relation: index}).Fetched
+			f.lookedUp += e.Tally.Relation(tally.ID{Database: x.env.Database.OID, Relation: index}).Fetched
 		}
 	}
 	all.relations[oid] = f
@@ -86,7 +86,7 @@ func (x *Reader) functionStats(snapshot catalog.Snapshot, oid types.OID) functio
 	if known || all.takenAt != 0 || snapshot.Get(desc.ClassProc, oid) == nil {
 		return f
 	}
-	f.Calls, f.called = x.node.Tally.Called(tally.ID{Database: x.s.Database().OID, Relation: oid})
+	f.Calls, f.called = x.node.Tally.Called(tally.ID{Database: x.env.Database.OID, Relation: oid})
 	all.functions[oid] = f
 	return f
 }

@@ -9,19 +9,9 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Cluster is a Session that also sees the sessions and locks of other nodes.
-type Cluster interface {
-	ClusterBackends() []*Backend
-	ClusterLocks() []kv.LockInfo
-}
-
 // backendsAndLocks leaves out the locks that other nodes hold for no visible session.
 func (x *Reader) backendsAndLocks() ([]*Backend, []kv.LockInfo) {
-	c, ok := x.s.(Cluster)
-	if !ok {
-		return x.s.Backends(), x.node.DB.Locks()
-	}
-	locks, backends := c.ClusterLocks(), c.ClusterBackends()
+	locks, backends := x.env.ClusterLocks(), x.env.ClusterBackends()
 	pids := PIDs(backends)
 	return backends, slices.DeleteFunc(locks, func(l kv.LockInfo) bool { return pids[l.Session] == 0 && l.Session > maxLocalSession })
 }

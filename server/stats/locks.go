@@ -16,7 +16,7 @@ import (
 
 // Locks implements pg_lock_status. Row locks are shown while they are waited for, as in PostgreSQL.
 func (x *Reader) Locks() ([][]any, error) {
-	snapshot, err := x.s.Catalog()
+	snapshot, err := x.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -42,12 +42,12 @@ func (x *Reader) Locks() ([][]any, error) {
 			list = append(list, []any{"virtualxid", nil, nil, nil, nil, transaction(b.PID), nil, nil, nil, nil, transaction(b.PID), b.PID, "ExclusiveLock", true, true, nil})
 		}
 	}
-	for _, c := range x.s.CatalogsInUse() {
-		database := x.s.Database().OID
+	for _, c := range x.env.CatalogsInUse() {
+		database := x.env.Database.OID
 		if system.Shared(c) {
 			database = 0
 		}
-		list = append(list, []any{"relation", database, c, nil, nil, nil, nil, nil, nil, nil, transaction(x.s.PID()), x.s.PID(), kv.AccessShare.String(), true, true, nil})
+		list = append(list, []any{"relation", database, c, nil, nil, nil, nil, nil, nil, nil, transaction(x.env.PID), x.env.PID, kv.AccessShare.String(), true, true, nil})
 	}
 	numbered := map[kv.XID]bool{}
 	for _, l := range locks {
@@ -81,7 +81,7 @@ func (x *Reader) Locks() ([][]any, error) {
 			if l.Granted {
 				continue
 			}
-			row[0], row[1], row[12] = "tuple", x.s.Database().OID, rowModes[l.Strength]
+			row[0], row[1], row[12] = "tuple", x.env.Database.OID, rowModes[l.Strength]
 			for o := range snapshot.All(desc.ClassRelation) {
 				if r := o.(*desc.Relation); r.Storage != 0 && (row[2] == nil || r.Index == nil) && bytes.HasPrefix(l.Key, kv.StoragePrefix(nil, kv.StorageID(r.Storage))) {
 					row[2] = r.OID
@@ -89,7 +89,7 @@ func (x *Reader) Locks() ([][]any, error) {
 			}
 		}
 		list = append(list, row)
-		if types.OID(l.Object.Database) == x.s.Database().OID {
+		if types.OID(l.Object.Database) == x.env.Database.OID {
 			for _, index := range indexesLocked(snapshot, l) {
 				with := slices.Clone(row)
 				with[2] = index

@@ -22,19 +22,19 @@ func (x *Reader) Progress(command string) ([][]any, error) {
 	if progressOf[command] == nil {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid command name: \"%s\"", command)
 	}
-	snapshot, err := x.s.Catalog()
+	snapshot, err := x.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	var list [][]any
-	for _, b := range x.s.Backends() {
+	for _, b := range x.env.Backends() {
 		w := b.Progress.Now()
 		if w.Command != command {
 			continue
 		}
 		row := make([]any, 3+len(progressParams{})-1)
 		row[0], row[1] = b.PID, b.Database
-		if privilege.Inherits(snapshot, x.s.User().OID, b.Role) || privilege.Inherits(snapshot, x.s.User().OID, system.ReadAllStats) {
+		if privilege.Inherits(snapshot, x.env.User.OID, b.Role) || privilege.Inherits(snapshot, x.env.User.OID, system.ReadAllStats) {
 			row[2] = w.Relation
 			params := progressOf[command](w, x.node.extentOf(w))
 			for i, p := range params[1:] {

@@ -36,7 +36,7 @@ func (e *Node) ResetTime(target string) int64 { return int64(e.lastReset(target)
 
 // ResetServer implements pg_stat_reset_shared.
 func (x *Reader) ResetServer(target string) error {
-	snapshot, err := x.s.Catalog()
+	snapshot, err := x.env.Catalog()
 	if err != nil {
 		return err
 	}

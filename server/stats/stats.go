@@ -13,25 +13,25 @@ import (
 	"datapunk/kv"
 	"datapunk/server/backup"
 	"datapunk/server/tablestats"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	PID() int32
-	User() *desc.Role
-	Database() *desc.Database
-	Setting(name string) string
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	Tally() *tally.Session
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Tally *tally.Session
+
 	// Backends returns the status of all sessions, ordered by PID.
-	Backends() []*Backend
+	Backends func() []*Backend
 	// Peers returns the replication peers in the cluster.
-	Peers() []Peer
+	Peers func() []Peer
 	// CatalogsInUse returns the system catalogs that the session's running queries read.
-	CatalogsInUse() []types.OID
+	CatalogsInUse func() []types.OID
+	// ClusterBackends and ClusterLocks return the visible sessions and the locks of all nodes.
+	ClusterBackends func() []*Backend
+	ClusterLocks    func() []kv.LockInfo
 }
 
 // Node holds the counters of one node.
@@ -52,25 +52,25 @@ type Node struct {
 
 // Reader reads and resets the statistics for one session.
 type Reader struct {
-	s         Session
+	env       *Env
 	node      *Node
 	cache     *cache // nil until the transaction reads statistics
 	deadlocks int64  // already counted
 }
 
 // NewReader returns the Reader of a session.
-func NewReader(s Session, node *Node) Reader { return Reader{s: s, node: node} }
+func NewReader(env *Env, node *Node) Reader { return Reader{env: env, node: node} }
 
 // Counter returns one counter for the pg_stat_get_* functions, and false for NULL. Times are in µs.
 func (x *Reader) Counter(name string, object types.OID) (int64, bool) {
 	if name, ok := strings.CutPrefix(name, "xact_function_"); ok {
-		calls, ok := x.s.Tally().Called(object)
+		calls, ok := x.env.Tally.Called(object)
 		return callCounter(name, calls), ok
 	}
 	if name, ok := strings.CutPrefix(name, "xact_"); ok {
-		return counter(name, x.s.Tally().Sofar(object))
+		return counter(name, x.env.Tally.Sofar(object))
 	}
-	snapshot, err := x.s.Catalog()
+	snapshot, err := x.env.Catalog()
 	if err != nil {
 		return 0, false
 	}
@@ -165,14 +165,14 @@ func blocks(name string, b tally.Blocks, rows int64) int64 {
 // CountWorkers adds the workers of a parallel scan to pg_stat_database.
 func (x *Reader) CountWorkers(n int) {
 	if n > 0 {
-		x.node.Tally.Note(x.s.Database().OID, func(d *tally.Database) { d.Workers += int64(n) })
+		x.node.Tally.Note(x.env.Database.OID, func(d *tally.Database) { d.Workers += int64(n) })
 	}
 }
 
 // CountDeadlocks updates pg_stat_database from n, the session's total of deadlocks.
 func (x *Reader) CountDeadlocks(n int64) {
 	if n > x.deadlocks {
-		x.node.Tally.Note(x.s.Database().OID, func(d *tally.Database) { d.Deadlocks += n - x.deadlocks })
+		x.node.Tally.Note(x.env.Database.OID, func(d *tally.Database) { d.Deadlocks += n - x.deadlocks })
 		x.deadlocks = n
 	}
 }
@@ -185,7 +185,7 @@ func (b *Backend) Times(now datetime.Timestamp) tally.Times {
 
 // openSessionTimes returns the times of the sessions that a database has.
 func (x *Reader) openSessionTimes(database types.OID) (all tally.Times) {
-	for _, b := range x.s.Backends() {
+	for _, b := range x.env.Backends() {
 		if b.Database == database {
 			all = all.Plus(b.Times(x.node.Now()))
 		}
@@ -196,7 +196,7 @@ func (x *Reader) openSessionTimes(database types.OID) (all tally.Times) {
 // ResetCounters implements pg_stat_reset, and for one relation pg_stat_reset_single_table_counters.
 func (x *Reader) ResetCounters(relation types.OID) {
 	e, now := x.node, x.node.Now()
-	snapshot, err := x.s.Catalog()
+	snapshot, err := x.env.Catalog()
 	if err != nil {
 		return
 	}
@@ -206,7 +206,7 @@ func (x *Reader) ResetCounters(relation types.OID) {
 		if r.HasRows() {
 			live, changed = int64(e.Tables.Provider(snapshot, nil).Rows(r.OID)), e.Tables.Rows.Changed(r.Storage)
 		}
-		e.Tally.Reset(tally.ID{Database: x.s.Database().OID, Relation: r.OID}, now, live, changed)
+		e.Tally.Reset(tally.ID{Database: x.env.Database.OID, Relation: r.OID}, now, live, changed)
 	}
 	if relation != 0 {
 		if r := snapshot.Relation(relation); r != nil && relation >= desc.FirstUser {
@@ -214,9 +214,9 @@ func (x *Reader) ResetCounters(relation types.OID) {
 		}
 		return
 	}
-	e.Tally.ResetDatabase(x.s.Database().OID, now)
-	spent := x.openSessionTimes(x.s.Database().OID)
-	e.Tally.Note(x.s.Database().OID, func(d *tally.Database) {
+	e.Tally.ResetDatabase(x.env.Database.OID, now)
+	spent := x.openSessionTimes(x.env.Database.OID)
+	e.Tally.Note(x.env.Database.OID, func(d *tally.Database) {
 		d.Times = tally.Times{Session: -spent.Session, Active: -spent.Active, Waiting: -spent.Waiting}
 	})
 	for o := range snapshot.All(desc.ClassRelation) {
@@ -228,7 +228,7 @@ func (x *Reader) ResetCounters(relation types.OID) {
 
 // ResetCalls implements pg_stat_reset_single_function_counters.
 func (x *Reader) ResetCalls(function types.OID) {
-	x.node.Tally.ResetCalls(tally.ID{Database: x.s.Database().OID, Relation: function})
+	x.node.Tally.ResetCalls(tally.ID{Database: x.env.Database.OID, Relation: function})
 }
 
 // counter returns one of a relation's or database's counts.
@@ -257,7 +257,7 @@ func (x *Reader) databaseCounter(snapshot catalog.Snapshot, name string, databas
 	switch name {
 	case "numbackends":
 		n := int64(0)
-		for _, b := range x.s.Backends() {
+		for _, b := range x.env.Backends() {
 			if b.Database == database {
 				n++
 			}

@@ -17,14 +17,14 @@ const initialPrivileges types.OID = 3394
 
 // dumps reports whether the session is pg_dump's, and has locked a table in order to dump it.
 func (t Tables) dumps(table types.OID) bool {
-	dump, _ := t.s.Dump()
+	dump, _ := t.env.Dump()
 	return dump.Tables[table]
 }
 
 // checkDump refuses a scan by pg_dump or pg_dumpall if the dump would lose something that the level's
 // catalogs cannot express. Both are recognized by their settings and columns, since application_name can be overridden.
 func (t Tables) checkDump(rel *desc.Relation, numbers []int16) error {
-	if rel.OID != desc.ClassMember && rel.OID != desc.ClassAttrdef && rel.OID != desc.ClassAttribute && rel.OID != initialPrivileges || knob.SearchPath.In(t.s) != "" {
+	if rel.OID != desc.ClassMember && rel.OID != desc.ClassAttrdef && rel.OID != desc.ClassAttribute && rel.OID != initialPrivileges || knob.SearchPath.In(t.env) != "" {
 		return nil
 	}
 	level := t.snapshot.Level()

@@ -21,20 +21,20 @@ func (t Tables) carries(rel *desc.Relation) bool {
 	if prefix == "" || t.query == nil {
 		return false
 	}
-	_, query := t.s.Dump()
+	_, query := t.env.Dump()
 	return strings.HasPrefix(query, prefix)
 }
 
 // withCarried adds the labels of object.Carrier.
 func (t Tables) withCarried(rel *desc.Relation, labels *vector.Batch) (_ *vector.Batch, err error) {
 	shared := rel.Name == "pg_shseclabel"
-	if dump, _ := t.s.Dump(); t.query.carried == nil { // the view pg_seclabels scans many times
-		d := object.Dump{Session: t.s.ExtensionSession(), Catalog: t.snapshot, Tables: dump.Tables, Roles: shared}
+	if dump, _ := t.env.Dump(); t.query.carried == nil { // the view pg_seclabels scans many times
+		d := object.Dump{Session: t.env.ExtensionSession, Catalog: t.snapshot, Tables: dump.Tables, Roles: shared}
 		if t.query.carried, err = d.Labels(); err != nil {
 			return nil, err
 		}
 	}
-	added, err := t.s.System().Collect(rel.OID, func(rows *system.Rows) error {
+	added, err := t.env.System.Collect(rel.OID, func(rows *system.Rows) error {
 		for _, l := range t.query.carried {
 			if shared {
 				rows.Add(l.On.OID, l.On.Class, l.Provider, l.Text)

@@ -33,7 +33,7 @@ func (t Tables) withSeparatedMasks(rel *desc.Relation, labels *vector.Batch) *ve
 		return labels
 	}
 	_, byTag := label.Policies(t.snapshot)
-	added, _ := t.s.System().Collect(rel.OID, func(rows *system.Rows) error { // it returns only this function's error
+	added, _ := t.env.System.Collect(rel.OID, func(rows *system.Rows) error { // it returns only this function's error
 		for o := range t.snapshot.All(desc.ClassRelation) {
 			r := o.(*desc.Relation)
 			if r.OID < desc.FirstUser {

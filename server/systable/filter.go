@@ -44,7 +44,7 @@ func (t Tables) listingFilter(rel *desc.Relation) *catalogFilter {
 	}
 	x := t.query
 	if x.Statement != nil {
-		x.listsUserObjects = t.s.Calls().Origin().Kind == bind.FromUser && !knob.ListInternalSchemas.In(t.s) &&
+		x.listsUserObjects = t.env.Calls.Origin().Kind == bind.FromUser && !knob.ListInternalSchemas.In(t.env) &&
 			listing.ExcludesSystemSchemas(x.Statement, x.Env.Params)
 		x.Statement = nil
 	}
@@ -72,9 +72,9 @@ func (t Tables) privilegeFilter(rel *desc.Relation) *catalogFilter {
 		return f
 	}
 	switch {
-	case rel.Name == "pg_shseclabel" && !privilege.Reads(t.snapshot, t.s.User().OID, t.snapshot.Relation(desc.ClassRole), 0):
+	case rel.Name == "pg_shseclabel" && !privilege.Reads(t.snapshot, t.env.User.OID, t.snapshot.Relation(desc.ClassRole), 0):
 		return &catalogFilter{columns: []int16{rel.Number("provider")}, showsText: func(provider string) bool { return provider != "provision" }}
-	case rel.Name == "pg_db_role_setting" && t.s.ConcealsSecrets():
+	case rel.Name == "pg_db_role_setting" && t.env.ConcealsSecrets():
 		return on([]string{"setdatabase", "setrole"}, func(keys []types.OID) bool { return !hasSecretSetting(t.snapshot, keys[0], keys[1]) })
 	case rel.Name == "pg_statistic" && t.masked():
 		return on([]string{"starelid", "staattnum"}, func(keys []types.OID) bool { return t.unmasked(keys[0], int16(keys[1])) })
@@ -83,8 +83,8 @@ func (t Tables) privilegeFilter(rel *desc.Relation) *catalogFilter {
 			x, ok := t.snapshot.Get(desc.ClassStatisticsObject, keys[0]).(*desc.StatisticsObject)
 			return ok && t.unmasked(x.Relation, 0)
 		})
-	case t.s.OwnCatalogOnly() && visible.Keys(rel.Name) != nil:
-		to := visible.To{Catalog: t.snapshot, Role: t.s.User().OID}
+	case t.env.OwnCatalogOnly() && visible.Keys(rel.Name) != nil:
+		to := visible.To{Catalog: t.snapshot, Role: t.env.User.OID}
 		return on(visible.Keys(rel.Name), func(keys []types.OID) bool {
 			return !slices.ContainsFunc(keys, func(oid types.OID) bool { return !to.Object(oid) })
 		})
@@ -93,7 +93,7 @@ func (t Tables) privilegeFilter(rel *desc.Relation) *catalogFilter {
 }
 
 func (t Tables) masked() bool {
-	return t.s.MaskPolicy(t.snapshot).Masks(t.s.User().OID) || t.s.ConcealsSecrets() || t.s.InBranch()
+	return t.env.MaskPolicy(t.snapshot).Masks(t.env.User.OID) || t.env.ConcealsSecrets() || t.env.InBranch()
 }
 
 // hasSecretSetting reports whether a row of pg_db_role_setting has a parameter whose name suggests a secret.
@@ -118,7 +118,7 @@ func hasSecretSetting(c catalog.Snapshot, database, role types.OID) bool {
 // checkConcealed refuses a scan of a secret column of a system catalog, if the session conceals those.
 func (t Tables) checkConcealed(rel *desc.Relation, numbers []int16) error {
 	for _, number := range numbers {
-		if conceal.Column(t.snapshot, rel, number) && t.s.ConcealsSecrets() {
+		if conceal.Column(t.snapshot, rel, number) && t.env.ConcealsSecrets() {
 			return conceal.ColumnRefusal(rel, number)
 		}
 	}
@@ -131,10 +131,10 @@ func (t Tables) unmasked(relation types.OID, column int16) bool {
 	if rel != nil && rel.Index != nil {
 		rel, column = t.snapshot.Relation(rel.Index.Table), 0
 	}
-	if rel != nil && (conceal.Column(t.snapshot, rel, column) && t.s.ConcealsSecrets() || t.s.MainDenies(t.snapshot, rel.OID, column)) {
+	if rel != nil && (conceal.Column(t.snapshot, rel, column) && t.env.ConcealsSecrets() || t.env.MainDenies(t.snapshot, rel.OID, column)) {
 		return false
 	}
-	return !t.s.MaskPolicy(t.snapshot).For(t.s.User().OID, rel).Covers(column)
+	return !t.env.MaskPolicy(t.snapshot).For(t.env.User.OID, rel).Covers(column)
 }
 
 // apply returns those of some rows that are shown.

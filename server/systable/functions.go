@@ -1,41 +1,19 @@
 package systable
 
 import (
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/store"
 	"datapunk/catalog/system"
-	"datapunk/kv"
 	"datapunk/server/admin"
 	"datapunk/server/backup"
-	"datapunk/server/eventtrigger"
-	"datapunk/server/extscript"
 	"datapunk/server/guc"
 	"datapunk/server/notify"
-	"datapunk/server/replication"
 	"datapunk/server/setting"
 	"datapunk/server/stats"
 	"datapunk/server/twophase"
 	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/datetime"
-	"datapunk/types/format"
 )
-
-// Caller is what the functions of this file need of a session.
-type Caller interface {
-	Format() *format.Context
-	Warn(message string, args ...any)
-	DB() kv.DB
-	Catalog() (catalog.Snapshot, error)
-	Catalogs() *store.Store
-	Backend() *stats.Backend
-	Backends() []*stats.Backend
-	Settings() *guc.Values
-	Scripts() *extscript.Installer
-	Events() *eventtrigger.State
-	Replication() *replication.Backend
-}
 
 // Functions has the sources of the system functions that return rows.
 type Functions struct {
@@ -47,12 +25,12 @@ type Functions struct {
 }
 
 // List gives the rows of a set-returning function.
-func (x Functions) List(s Caller, source string, arg any) ([][]any, error) {
+func (x Functions) List(env *Env, source string, arg any) ([][]any, error) {
 	switch source {
 	case "pg_event_trigger_ddl_commands", "pg_event_trigger_dropped_objects", "pg_event_trigger_table_rewrite_oid", "pg_event_trigger_table_rewrite_reason":
-		return s.Events().Rows(source)
+		return env.Events.Rows(source)
 	case "pg_relation_is_publishable":
-		snapshot, err := s.Catalog()
+		snapshot, err := env.Catalog()
 		if err != nil {
 			return nil, err
 		}
@@ -61,21 +39,21 @@ func (x Functions) List(s Caller, source string, arg any) ([][]any, error) {
 		}
 		return nil, nil
 	case "pg_get_publication_tables":
-		return s.Replication().PublicationTables(arg)
+		return env.Replication.PublicationTables(arg)
 	case "pg_stat_get_activity":
 		return x.Stats.Activity(arg), nil
 	case "pg_stat_get_progress_info":
 		return x.Stats.Progress(arg.(string))
 	case "pg_stat_get_backend_idset":
 		var list [][]any
-		for _, b := range s.Backends() {
+		for _, b := range env.Backends() {
 			list = append(list, []any{b.PID})
 		}
 		return list, nil
 	case "pg_lock_status":
 		return x.Stats.Locks()
 	case "pg_partition_tree", "pg_partition_ancestors":
-		snapshot, err := s.Catalog()
+		snapshot, err := env.Catalog()
 		if err != nil || arg == nil {
 			return nil, err
 		}
@@ -89,13 +67,13 @@ func (x Functions) List(s Caller, source string, arg any) ([][]any, error) {
 		}
 		return list, nil
 	case "pg_get_replication_slot_times":
-		return s.Replication().SlotTimes(), nil
+		return env.Replication.SlotTimes(), nil
 	case "pg_stat_get_io":
 		return x.Node.IORows(), nil
 	case "pg_get_wait_events":
-		return stats.WaitEvents(s.Format().Level), nil
+		return stats.WaitEvents(env.Format().Level), nil
 	case "pg_prepared_xact":
-		return twophase.Rows(s.DB())
+		return twophase.Rows(env.DB)
 	case "pg_stat_get_wal":
 		return [][]any{x.Node.WALRow()}, nil
 	case "pg_stat_get_archiver":
@@ -113,23 +91,23 @@ func (x Functions) List(s Caller, source string, arg any) ([][]any, error) {
 		}
 		return list, nil
 	case "show_all_settings":
-		return s.Settings().Rows(), nil
+		return env.Settings.Rows(), nil
 	case "show_all_file_settings":
 		return x.Configuration.FileSettings(), nil
 	case "pg_auth_file_sources":
-		return s.Settings().AuthFileSources(arg.(string))
+		return env.Settings.AuthFileSources(arg.(string))
 	case "pg_hba_file_rules":
-		return s.Settings().HBARules()
+		return env.Settings.HBARules()
 	case "pg_ident_file_mappings":
-		return s.Settings().IdentMappings()
+		return env.Settings.IdentMappings()
 	case "pg_available_extensions", "pg_available_extension_versions":
-		return s.Scripts().Available(source), nil
+		return env.Scripts.Available(source), nil
 	case "pg_extension_update_paths":
-		return s.Scripts().UpdatePaths(arg.(string))
+		return env.Scripts.UpdatePaths(arg.(string))
 	case "pg_get_catalog_foreign_keys":
 		return system.ForeignKeys(), nil
 	case "pg_tablespace_databases":
-		return databases(s, types.OID(arg.(int64)))
+		return databases(env, types.OID(arg.(int64)))
 	case "pg_settings_get_flags":
 		d := setting.Find(arg.(string))
 		if d == nil {
@@ -137,16 +115,16 @@ func (x Functions) List(s Caller, source string, arg any) ([][]any, error) {
 		}
 		return [][]any{{setting.Flags(d.Name)}}, nil
 	case "pg_config":
-		return [][]any{{"VERSION", "PostgreSQL " + s.Format().Level.Version() + " (Datapunk " + setting.Product + ")"}}, nil
+		return [][]any{{"VERSION", "PostgreSQL " + env.Format().Level.Version() + " (Datapunk " + setting.Product + ")"}}, nil
 	case "current_query":
-		return [][]any{{s.Backend().Status().Query}}, nil
+		return [][]any{{env.Backend.Status().Query}}, nil
 	}
 	return nil, nil
 }
 
 // databases lists the databases in a tablespace.
-func databases(s Caller, tablespace types.OID) ([][]any, error) {
-	snapshot, err := s.Catalog()
+func databases(env *Env, tablespace types.OID) ([][]any, error) {
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -157,13 +135,13 @@ func databases(s Caller, tablespace types.OID) ([][]any, error) {
 			list = append(list, []any{d.ID().OID})
 		}
 	case desc.GlobalSpace:
-		s.Warn("global tablespace never has databases")
+		env.Warn("global tablespace never has databases")
 	default:
 		if snapshot.Get(desc.ClassTablespace, tablespace) == nil {
-			s.Warn("%d is not a tablespace OID", tablespace)
+			env.Warn("%d is not a tablespace OID", tablespace)
 		}
 		for d := range snapshot.All(desc.ClassDatabase) {
-			latest, err := s.Catalogs().Latest(d.ID().OID)
+			latest, err := env.Catalogs.Latest(d.ID().OID)
 			if err != nil {
 				return nil, err
 			}

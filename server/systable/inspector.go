@@ -14,19 +14,19 @@ import (
 // Inspector describes the objects that the current role may see.
 type Inspector struct {
 	introspect.Inspector
-	s Session
+	env *Env
 }
 
 // NewInspector returns the Inspector of a session.
-func NewInspector(s Session) Inspector { return Inspector{s.Inspect(), s} }
+func NewInspector(env *Env) Inspector { return Inspector{introspect.New(env.Env), env} }
 
 // hides reports whether datapunk.catalog_visibility hides an object. The methods below keep it from being found by its OID.
 func (n Inspector) hides(object types.OID) bool {
-	if !n.s.OwnCatalogOnly() {
+	if !n.env.OwnCatalogOnly() {
 		return false
 	}
-	snapshot, err := n.s.Catalog()
-	return err != nil || !visible.To{Catalog: snapshot, Role: n.s.User().OID}.Object(object)
+	snapshot, err := n.env.Catalog()
+	return err != nil || !visible.To{Catalog: snapshot, Role: n.env.User.OID}.Object(object)
 }
 
 func (n Inspector) Definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
@@ -58,18 +58,18 @@ func (n Inspector) Identify(class, object types.OID, sub int32) (function.Object
 }
 
 func (n Inspector) Size(class string, object types.OID) (int64, bool) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return 0, false
 	}
-	size, ok := n.s.TableStats().Size(snapshot, class, object)
-	if class != "relation" || !ok || release.In(n.s) == release.V03 {
+	size, ok := n.env.TableStats.Size(snapshot, class, object)
+	if class != "relation" || !ok || release.In(n.env) == release.V03 {
 		return size, ok
 	}
 	// Tools derive the last ctid of a table from pg_relation_size.
 	if r := snapshot.Relation(object); r.Storage != 0 && r.Source == nil &&
 		(r.Kind == desc.Table || r.Kind == desc.MatView) {
-		counter, err := n.s.HighestRow(r.Storage)
+		counter, err := n.env.HighestRow(r.Storage)
 		if err != nil {
 			return 0, false
 		}

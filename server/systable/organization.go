@@ -18,14 +18,14 @@ func (t Tables) optionsColumn(rel *desc.Relation, numbers []int16) int16 {
 		return 0
 	}
 	number, _ := rel.Column("reloptions")
-	if !slices.Contains(numbers, number) || knob.ShowOrganization.In(t.s) == "dump" && !t.dumping() {
+	if !slices.Contains(numbers, number) || knob.ShowOrganization.In(t.env) == "dump" && !t.dumping() {
 		return 0
 	}
 	return number
 }
 
 // dumping recognizes pg_dump by a setting that it always changes. Its application_name can be overridden.
-func (t Tables) dumping() bool { return !knob.SynchronizeSeqscans.In(t.s) }
+func (t Tables) dumping() bool { return !knob.SynchronizeSeqscans.In(t.env) }
 
 // showOrganization returns a batch of pg_class whose reloptions follow datapunk.show_organization. It needs the column oid.
 func (t Tables) showOrganization(batch *vector.Batch, rows []int32, column int16) *vector.Batch {
@@ -52,9 +52,9 @@ func (t Tables) shownOptions(table *desc.Relation) []string {
 	options := system.PortableOptions(table.Options)
 	isOrganization := func(option string) bool { return strings.HasPrefix(option, prefix) }
 	switch {
-	case knob.ShowOrganization.In(t.s) == "never":
+	case knob.ShowOrganization.In(t.env) == "never":
 		return slices.DeleteFunc(options, isOrganization)
-	case slices.ContainsFunc(options, isOrganization), table.Organization() == desc.KeyOrder && knob.DefaultOrganization.In(t.s) == desc.KeyOrder:
+	case slices.ContainsFunc(options, isOrganization), table.Organization() == desc.KeyOrder && knob.DefaultOrganization.In(t.env) == desc.KeyOrder:
 		return options
 	}
 	return append(options, prefix+table.Organization())

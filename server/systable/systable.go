@@ -14,52 +14,55 @@ import (
 	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/ext/object"
-	"datapunk/internal/pgerr"
 	"datapunk/server/call"
+	"datapunk/server/eventtrigger"
+	"datapunk/server/extscript"
+	"datapunk/server/guc"
 	"datapunk/server/lo"
 	"datapunk/server/partitions"
+	"datapunk/server/replication"
 	"datapunk/server/replication/subscriber"
 	"datapunk/server/sequence"
+	"datapunk/server/stats"
 	"datapunk/server/tablestats"
-	"datapunk/sql/introspect"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Calls            *call.Stack
+	TableStats       *tablestats.Node
+	LargeObjects     *lo.Descriptors
+	Sequences        *sequence.Cache
+	ExtensionSession ext.Session
+	Backend          *stats.Backend
+	Settings         *guc.Values
+	Scripts          *extscript.Installer
+	Events           *eventtrigger.State
+	Replication      *replication.Backend
+
 	// ListedCatalog returns the version of the catalog that the system tables show, given the statement's.
-	ListedCatalog(catalog.Snapshot) catalog.Snapshot
-	User() *desc.Role
-	Setting(name string) string
-	System() *system.Catalog
-	Inspect() introspect.Inspector
-	Catalog() (catalog.Snapshot, error)
-	Calls() *call.Stack
-	TableStats() *tablestats.Node
-	LargeObjects() *lo.Descriptors
-	Sequences() *sequence.Cache
-	Subscribers() *subscriber.Workers
-	Notice(*pgerr.Error)
+	ListedCatalog func(catalog.Snapshot) catalog.Snapshot
+	Subscribers   func() *subscriber.Workers
+	Backends      func() []*stats.Backend
 	// Dump returns what is known of the session's pg_dump, and the client's query.
-	Dump() (_ *partitions.Dump, query string)
-	ExtensionSession() ext.Session
+	Dump func() (_ *partitions.Dump, query string)
 	// OwnCatalogOnly reports whether datapunk.catalog_visibility is own.
-	OwnCatalogOnly() bool
-	// ConcealsSecrets reports whether the running statement may not read what package conceal lists.
-	ConcealsSecrets() bool
+	OwnCatalogOnly func() bool
 	// HighestRow returns the highest row number that a storage has allocated.
-	HighestRow(storage uint32) (uint64, error)
-	MaskPolicy(snapshot catalog.Snapshot) mask.Policy
-	InBranch() bool
+	HighestRow func(storage uint32) (uint64, error)
+	MaskPolicy func(snapshot catalog.Snapshot) mask.Policy
 	// MainDenies reports whether the main database of the session's branch denies the current role a column.
-	MainDenies(snapshot catalog.Snapshot, relation types.OID, column int16) bool
+	MainDenies func(snapshot catalog.Snapshot, relation types.OID, column int16) bool
 }
 
 // Tables gives scans the relations that are computed: the catalog's own tables, and
 // the one row of a sequence (scan.Provider).
 type Tables struct {
-	s        Session
+	env      *Env
 	snapshot catalog.Snapshot
 	query    *Query // nil during planning
 }
@@ -78,8 +81,8 @@ type Query struct {
 }
 
 // New returns the computed relations of a catalog. query is nil during planning.
-func New(s Session, snapshot catalog.Snapshot, query *Query) Tables {
-	return Tables{s, snapshot, query}
+func New(env *Env, snapshot catalog.Snapshot, query *Query) Tables {
+	return Tables{env, snapshot, query}
 }
 
 // Estimate reports whether a relation is computed, and about how many rows it has.
@@ -91,7 +94,7 @@ func (t Tables) Estimate(rel *desc.Relation) (float64, bool) {
 		if said := tablestats.Override(t.snapshot, rel.OID); said != nil {
 			return float64(said.Rows), true
 		}
-		return t.s.System().Estimate(t.snapshot, rel.OID), true
+		return t.env.System.Estimate(t.snapshot, rel.OID), true
 	}
 	return 0, false
 }
@@ -101,7 +104,7 @@ func (t Tables) listed() catalog.Snapshot {
 	if t.query != nil && t.query.Catalog != nil {
 		return t.query.Catalog
 	}
-	return t.s.ListedCatalog(t.snapshot)
+	return t.env.ListedCatalog(t.snapshot)
 }
 
 // Rows gives a whole table.
@@ -111,17 +114,17 @@ func (t Tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 	}
 	switch t.snapshot = t.listed(); {
 	case lo.IsCatalog(rel):
-		return t.s.LargeObjects().CatalogRows(env.Env.Context, rel.OID)
+		return t.env.LargeObjects.CatalogRows(env.Env.Context, rel.OID)
 	case rel.OID == desc.ClassSubscribedTable:
-		return t.s.System().Collect(rel.OID, func(r *system.Rows) error {
-			system.SubscribedTables(r, t.snapshot, t.s.Subscribers().Begun)
+		return t.env.System.Collect(rel.OID, func(r *system.Rows) error {
+			system.SubscribedTables(r, t.snapshot, t.env.Subscribers().Begun)
 			return nil
 		})
 	}
 	if err := cmp.Or(t.checkDump(rel, numbers), t.checkConcealed(rel, numbers)); err != nil {
 		return nil, err
 	}
-	batch := t.s.System().Rows(t.snapshot, rel)
+	batch := t.env.System.Rows(t.snapshot, rel)
 	if t.dumpsLabels(rel) {
 		batch = t.withSeparatedMasks(rel, batch)
 	}
@@ -140,7 +143,7 @@ func (t Tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 		batch = t.showOrganization(batch, vector.Sequence(nil, batch.N), column)
 	}
 	batch = showFrozenXID(rel, numbers, batch, env)
-	return t.s.TableStats().FillSizeColumns(t.snapshot, rel, numbers, batch, nil, t.s.HighestRow)
+	return t.env.TableStats.FillSizeColumns(t.snapshot, rel, numbers, batch, nil, t.env.HighestRow)
 }
 
 // Find looks rows up.
@@ -167,7 +170,7 @@ func (t Tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	for _, f := range filters {
 		numbers = slices.Concat(numbers, f.columns)
 	}
-	batch, rows := t.s.System().Find(t.snapshot, rel, numbers, columns, keys)
+	batch, rows := t.env.System.Find(t.snapshot, rel, numbers, columns, keys)
 	for _, f := range filters {
 		rows = f.apply(batch, rows)
 	}
@@ -175,13 +178,13 @@ func (t Tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 		batch = t.showOrganization(batch, rows, options)
 	}
 	batch = showFrozenXID(rel, numbers, batch, env)
-	batch, err := t.s.TableStats().FillSizeColumns(t.snapshot, rel, numbers, batch, rows, t.s.HighestRow)
+	batch, err := t.env.TableStats.FillSizeColumns(t.snapshot, rel, numbers, batch, rows, t.env.HighestRow)
 	return batch, rows, err
 }
 
 // sequence is a sequence's state.
 func (t Tables) sequence(rel *desc.Relation) (*vector.Batch, error) {
-	last, called, ahead, err := t.s.Sequences().Read(rel)
+	last, called, ahead, err := t.env.Sequences.Read(rel)
 	if err != nil {
 		return nil, err
 	}

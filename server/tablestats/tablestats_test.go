@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
 
 func TestRowsIncludeOwnWrites(t *testing.T) {
 	testsize.Slow(t)
-	s := sessiontest.New(t, sessiontest.Table(20000, "t"))
-	n, snapshot := &Node{DB: s.DB()}, s.CatalogChanges().Snapshot()
+	s := envtest.New(t, envtest.Table(20000, "t"))
+	n, snapshot := &Node{DB: s.DB}, s.CatalogChanges.Snapshot()
 	size, found := n.Size(snapshot, "relation", 20000)
 	s.Equal("0 true", size, found)
 	n.Rows.Add(20000, 100, 100)

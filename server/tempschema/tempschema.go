@@ -14,38 +14,27 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	PID() int32
-	User() *desc.Role
-	Database() *desc.Database
-	DB() kv.DB
-	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
-	// Begin starts a transaction unless one is open.
-	Begin()
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	CatalogWriter() (catalog.Writer, error)
-	// CatalogChanges returns the transaction's catalog writer, or nil if it has not needed one.
-	CatalogChanges() catalog.Writer
-	// Restricted reports whether a security-restricted operation is running.
-	Restricted() bool
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	DDL func(ctx context.Context, w catalog.Writer) *ddl.Executor
 }
 
 // Schema is the temporary schema of one session, pg_temp_N. It is created on first use and dropped with the session.
 type Schema struct {
-	s   Session
+	env *Env
 	oid types.OID
 }
 
 // New returns the Schema of a session, without creating it.
-func New(s Session) Schema { return Schema{s: s} }
+func New(env *Env) Schema { return Schema{env: env} }
 
 // For returns the same schema for a dry run of the session.
-func (t *Schema) For(s Session) Schema { return Schema{s: s, oid: t.oid} }
+func (t *Schema) For(env *Env) Schema { return Schema{env: env, oid: t.oid} }
 
 // OID returns the OID reserved for the schema, or 0 if it was never created.
 func (t *Schema) OID() types.OID { return t.oid }
@@ -63,18 +52,18 @@ func (t *Schema) Find(find func(types.OID) *desc.Schema) types.OID {
 
 // Create makes sure that the session has a temporary schema.
 func (t *Schema) Create(ctx context.Context) (types.OID, error) {
-	if t.s.Restricted() {
+	if t.env.Restricted() {
 		return 0, pgerr.New(pgerr.InsufficientPrivilege, "cannot create temporary table within security-restricted operation")
 	}
-	w, err := t.s.CatalogWriter()
+	w, err := t.env.CatalogWriter()
 	if err != nil {
 		return 0, err
 	}
 	if oid := t.Find(w.Snapshot().Schema); oid != 0 {
 		return oid, nil
 	}
-	d, _ := w.Snapshot().Get(desc.ClassDatabase, t.s.Database().OID).(*desc.Database)
-	if held, _ := privilege.Database(d).Held(w.Snapshot(), t.s.User().OID); held&desc.Temporary == 0 {
+	d, _ := w.Snapshot().Get(desc.ClassDatabase, t.env.Database.OID).(*desc.Database)
+	if held, _ := privilege.Database(d).Held(w.Snapshot(), t.env.User.OID); held&desc.Temporary == 0 {
 		return 0, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create temporary tables in database \"%s\"", d.Name)
 	}
 	if t.oid == 0 { // else it keeps its OID, since a rollback may bring back the one that was discarded
@@ -83,7 +72,7 @@ func (t *Schema) Create(ctx context.Context) (types.OID, error) {
 		}
 	}
 	// The bootstrap superuser owns it, so the user's other sessions have no access.
-	return t.oid, w.Put(ctx, &desc.Schema{OID: t.oid, Name: Prefix + strconv.Itoa(int(t.s.PID())), Owner: desc.Superuser, Temp: true})
+	return t.oid, w.Put(ctx, &desc.Schema{OID: t.oid, Name: Prefix + strconv.Itoa(int(t.env.PID)), Owner: desc.Superuser, Temp: true})
 }
 
 // PreCommit runs the ON COMMIT actions.
@@ -91,7 +80,7 @@ func (t *Schema) PreCommit(ctx context.Context) error {
 	if t.oid == 0 {
 		return nil
 	}
-	snapshot, err := t.s.Catalog()
+	snapshot, err := t.env.Catalog()
 	if err != nil || snapshot.Schema(t.oid) == nil {
 		return err
 	}
@@ -110,11 +99,11 @@ func (t *Schema) PreCommit(ctx context.Context) error {
 	if drop == nil && empty == nil {
 		return nil
 	}
-	w, err := t.s.CatalogWriter()
+	w, err := t.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	x := t.s.DDL(ctx, w)
+	x := t.env.DDL(ctx, w)
 	x.Notice, x.User = func(*pgerr.Error) {}, desc.Superuser // the tables may be another role's than the present one
 	if drop != nil {
 		if err := x.Run(&logical.Drop{What: "TABLE", Objects: drop, Cascade: true}); err != nil {
@@ -140,15 +129,15 @@ func (t *Schema) Drop(ctx context.Context) error {
 	if t.oid == 0 {
 		return nil
 	}
-	t.s.Begin()
-	if snapshot, err := t.s.Catalog(); err != nil || snapshot.Schema(t.oid) == nil {
+	t.env.Begin()
+	if snapshot, err := t.env.Catalog(); err != nil || snapshot.Schema(t.oid) == nil {
 		return err
 	}
-	w, err := t.s.CatalogWriter()
+	w, err := t.env.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	x := t.s.DDL(ctx, w)
+	x := t.env.DDL(ctx, w)
 	x.Notice, x.User = func(*pgerr.Error) {}, desc.Superuser
 	return x.Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{{Class: desc.ClassSchema, OID: t.oid}}, Cascade: true})
 }
@@ -158,14 +147,14 @@ func (t *Schema) UsedByTxn(locker kv.SessionID) (bool, error) {
 	if t.oid == 0 {
 		return false, nil
 	}
-	if t.s.CatalogChanges() != nil && t.s.CatalogChanges().Touches(t.oid) {
+	if t.env.CatalogChanges != nil && t.env.CatalogChanges.Touches(t.oid) {
 		return true, nil
 	}
-	snapshot, err := t.s.Catalog()
+	snapshot, err := t.env.Catalog()
 	if err != nil {
 		return false, err
 	}
-	for _, l := range t.s.DB().Locks() {
+	for _, l := range t.env.DB.Locks() {
 		if l.Session == locker && l.Kind == kv.RelationLock && types.OID(l.Object.Class) == desc.ClassRelation {
 			if r := snapshot.Relation(types.OID(l.Object.Object)); r != nil && r.Schema == t.oid {
 				return true, nil

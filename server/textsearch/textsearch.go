@@ -11,7 +11,6 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/executor/op"
@@ -24,30 +23,22 @@ import (
 	"datapunk/sql/builtin/fulltext"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Setting(name string) string
-	Env() *function.Env
-	Inspect() introspect.Inspector
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-}
-
 // Loader implements function.Search.
-type Loader struct{ s Session }
+type Loader struct{ env *stmtenv.Env }
 
 // New returns the Loader of a session.
-func New(s Session) Loader { return Loader{s} }
+func New(env *stmtenv.Env) Loader { return Loader{env} }
 
 var _ function.Search = Loader{}
 
 // Current is default_text_search_config.
 func (f Loader) Current() (types.OID, error) {
-	return f.s.Inspect().RegIn("regconfig", knob.DefaultTextSearchConfig.In(f.s))
+	return introspect.New(f.env).RegIn("regconfig", knob.DefaultTextSearchConfig.In(f.env))
 }
 
 // The process-wide caches, by cacheKey. An entry is valid while its descriptors are unchanged.
@@ -75,7 +66,7 @@ type (
 // Dictionary returns a dictionary by OID.
 func (f Loader) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
 	var of *desc.SearchDictionary // nil for built-in dictionaries, which never change
-	snapshot, err := f.s.Catalog()
+	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +94,7 @@ func (f Loader) make(of *desc.SearchDictionary) (*analyze.Dictionary, error) {
 	for _, o := range of.Options {
 		options = append(options, analyze.Option{Name: o.Name, Value: o.Value})
 	}
-	snapshot, err := f.s.Catalog()
+	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -120,10 +111,10 @@ func (f Loader) Check(of *desc.SearchDictionary) error {
 }
 
 // dictionarySource is analyze.Source: the node's files, and other dictionaries.
-type dictionarySource struct{ s Session }
+type dictionarySource struct{ env *stmtenv.Env }
 
 // Ctype implements analyze.Source.
-func (f dictionarySource) Ctype() ctype.Kind { return f.s.Env().Ctype.Ctype }
+func (f dictionarySource) Ctype() ctype.Kind { return f.env.Eval.Ctype.Ctype }
 
 // searchFiles is the subdirectory of the data directory for dictionary files.
 const searchFiles = "tsearch_data"
@@ -135,7 +126,7 @@ func (f dictionarySource) File(name, kind, what string) (string, error) {
 	if !fileName.MatchString(name) {
 		return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid text search configuration file name \"%s\"", name)
 	}
-	path := filepath.Join(knob.DataDirectory.In(f.s), searchFiles, name+"."+kind)
+	path := filepath.Join(knob.DataDirectory.In(f.env), searchFiles, name+"."+kind)
 	data, err := os.ReadFile(path)
 	if text, ok := analyze.StopWords(name); err != nil && kind == "stop" && ok {
 		return text, nil
@@ -152,7 +143,7 @@ func (f dictionarySource) File(name, kind, what string) (string, error) {
 
 // Dictionary finds another dictionary by its name.
 func (f dictionarySource) Dictionary(name string) (*analyze.Dictionary, error) {
-	oid, err := f.s.Inspect().RegIn("regdictionary", name)
+	oid, err := introspect.New(f.env).RegIn("regdictionary", name)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +156,7 @@ func (f Loader) Configuration(oid types.OID) (*analyze.Configuration, error) {
 	if ok && oid < desc.FirstUser {
 		return kept.(*cachedConfiguration).made, nil
 	}
-	snapshot, err := f.s.Catalog()
+	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -249,7 +240,7 @@ func (f Loader) UpdateTrigger(byColumn bool, firing *op.Firing) ([]*vector.Vecto
 		if !strings.Contains(args[1], ".") {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "text search configuration name \"%s\" must be schema-qualified", args[1])
 		}
-		if config, err = f.s.Inspect().RegIn("regconfig", args[1]); err != nil {
+		if config, err = introspect.New(f.env).RegIn("regconfig", args[1]); err != nil {
 			return nil, err
 		}
 	}
@@ -268,7 +259,7 @@ func (f Loader) UpdateTrigger(byColumn bool, firing *op.Firing) ([]*vector.Vecto
 	if !changed {
 		return firing.New, nil
 	}
-	d, err := fulltext.Document(f.s.Env(), config, compat.NewDictionaries.In(f.s.Env().Format.Level), 0, texts)
+	d, err := fulltext.Document(&f.env.Eval, config, compat.NewDictionaries.In(f.env.Eval.Format.Level), 0, texts)
 	if err != nil {
 		return nil, err
 	}

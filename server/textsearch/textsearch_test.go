@@ -8,22 +8,15 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/sessiontest"
+	"datapunk/sql/stmtenv/envtest"
 )
-
-type fake struct {
-	*sessiontest.Fake
-	unimplemented
-}
-
-type unimplemented struct{ Session }
 
 func TestDictionaryFiles(t *testing.T) {
 	testsize.Slow(t)
-	s := fake{Fake: sessiontest.New(t)}
+	s := envtest.New(t)
 	dir := t.TempDir()
 	s.Settings["data_directory"] = dir
-	source := dictionarySource{s}
+	source := dictionarySource{s.Env}
 	text, err := source.File("english", "stop", "stop-word file")
 	s.Equal("true <nil>", strings.Contains(text, "the"), err)
 	s.Must(os.Mkdir(filepath.Join(dir, searchFiles), 0o700))

@@ -2,37 +2,31 @@ package tracer
 
 import (
 	"cmp"
-	"context"
 	"math/rand/v2"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/server/stats"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
+	"datapunk/sql/stmtenv"
 	"datapunk/types/datetime"
 )
 
-// Session is what this package needs of a session.
-type Session interface {
-	PID() int32
-	User() *desc.Role
-	Database() *desc.Database
-	Setting(name string) string
-	Now() datetime.Timestamp
-	StatementTime() datetime.Timestamp
-	Backend() *stats.Backend
-	Host() ext.Host
-	NodeContext() context.Context
-	TraceHook() Hook
-	// Sampler returns a generator that setseed does not affect.
-	Sampler() *rand.Rand
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Backend *stats.Backend
+	Host    ext.Host
+	// Sampler is a generator that setseed does not affect.
+	Sampler *rand.Rand
+
+	TraceHook func() Hook
 	// DetachProfiles ends the spans of the executions that outlive the statement.
-	DetachProfiles()
+	DetachProfiles func()
 }
 
 // A statement's trace starts with its first message. It stays open until an error, Sync or the next statement, so that it includes
@@ -65,15 +59,15 @@ func WantedHook(s knob.Source) Hook {
 }
 
 // beginTrace ends the previous statement's trace, and starts one if this statement is sampled.
-func (t *State) beginTrace(s Session, parent ext.Traceparent, start datetime.Timestamp) {
-	t.End(s, nil)
-	hook := s.TraceHook()
-	if parent = cmp.Or(parent, hook.Enabled.Parent); !Sampled(hook.Enabled, parent, s.Sampler()) {
+func (t *State) beginTrace(env *Env, parent ext.Traceparent, start datetime.Timestamp) {
+	t.End(env, nil)
+	hook := env.TraceHook()
+	if parent = cmp.Or(parent, hook.Enabled.Parent); !Sampled(hook.Enabled, parent, env.Sampler) {
 		return
 	}
-	*t = State{Trace: New(parent, start, s.Now, s.Sampler(), &s.Backend().Waits), hook: hook,
-		statement: &Statement{End: start, Database: s.Database().Name, User: s.User().Name, Application: knob.ApplicationName.In(s),
-			PID: s.PID(), Client: s.Backend().Status().Client}}
+	*t = State{Trace: New(parent, start, env.Now, env.Sampler, &env.Backend.Waits), hook: hook,
+		statement: &Statement{End: start, Database: env.Database.Name, User: env.User.Name, Application: knob.ApplicationName.In(env),
+			PID: env.PID, Client: env.Backend.Status().Client}}
 }
 
 // Describe names the traced statement. Only queries may keep their literals: other statements can contain passwords.
@@ -85,15 +79,15 @@ func (t *State) Describe(sql string, node *pg.Node) {
 }
 
 // Simple starts the trace of a statement of a simple query.
-func (t *State) Simple(s Session, st *parser.Statement, first bool, shared ext.Traceparent) {
+func (t *State) Simple(env *Env, st *parser.Statement, first bool, shared ext.Traceparent) {
 	if st != nil {
 		shared = cmp.Or(ParentOf(st.Text), shared)
 	}
-	if now := s.Now(); first {
-		t.beginTrace(s, shared, s.StatementTime())
-		t.Add("parse", s.StatementTime(), now)
+	if now := env.Now(); first {
+		t.beginTrace(env, shared, env.StatementTime)
+		t.Add("parse", env.StatementTime, now)
 	} else {
-		t.beginTrace(s, shared, now)
+		t.beginTrace(env, shared, now)
 	}
 	if st != nil {
 		t.Describe(st.Text, st.Node)
@@ -101,40 +95,40 @@ func (t *State) Simple(s Session, st *parser.Statement, first bool, shared ext.T
 }
 
 // Extended starts or continues the trace of a statement of the extended protocol.
-func (t *State) Extended(s Session, sql string, executed bool) {
+func (t *State) Extended(env *Env, sql string, executed bool) {
 	switch {
 	case t.pending == sql:
-	case executed && s.TraceHook().Enabled.Parent.Valid():
-		t.beginTrace(s, ext.Traceparent{}, s.StatementTime())
+	case executed && env.TraceHook().Enabled.Parent.Valid():
+		t.beginTrace(env, ext.Traceparent{}, env.StatementTime)
 	default:
-		t.beginTrace(s, ParentOf(sql), s.StatementTime())
+		t.beginTrace(env, ParentOf(sql), env.StatementTime)
 	}
 	t.pending = sql
 }
 
 // Result records that the statement has run.
-func (t *State) Result(s Session, tag string) {
+func (t *State) Result(env *Env, tag string) {
 	if t.pending = ""; t.Trace != nil {
-		t.statement.Tag, t.statement.End = tag, s.Now()
+		t.statement.Tag, t.statement.End = tag, env.Now()
 	}
 }
 
 // End exports the open trace, if any. err is the statement's.
-func (t *State) End(s Session, err error) {
+func (t *State) End(env *Env, err error) {
 	if t.Trace != nil {
-		t.exportTrace(s, err)
+		t.exportTrace(env, err)
 	}
 	t.pending = ""
 }
 
-func (t *State) exportTrace(s Session, err error) {
+func (t *State) exportTrace(env *Env, err error) {
 	if err != nil {
-		t.statement.End = s.Now()
+		t.statement.End = env.Now()
 	} else if t.pending != "" {
 		t.statement.Operation = "PREPARE"
 	}
-	s.DetachProfiles()
-	t.hook.Export(s.NodeContext(), s.Host(), t.Finish(t.statement, err))
+	env.DetachProfiles()
+	t.hook.Export(env.NodeContext, env.Host, t.Finish(t.statement, err))
 	*t = State{}
 }
 

@@ -10,37 +10,31 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 	"datapunk/server/call"
 	"datapunk/server/textsearch"
 	"datapunk/sql/function"
 	"datapunk/sql/routine"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	Env() *function.Env
-	Functions(snapshot catalog.Snapshot) *function.Registry
-	// Txn returns the open transaction, or nil.
-	Txn() kv.Txn
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	Calls() *call.Stack
-	TextSearch() textsearch.Loader
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Calls *call.Stack
 }
 
 // Fire runs a trigger's function.
-func Fire(s Session, f *op.Firing) (row []*vector.Vector, err error) {
-	snapshot, err := s.Catalog()
+func Fire(env *Env, f *op.Firing) (row []*vector.Vector, err error) {
+	snapshot, err := env.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	fn := s.Functions(snapshot).Func(f.Trigger.Function)
+	fn := env.Functions(snapshot).Func(f.Trigger.Function)
 	if fn.Language != routine.PLpgSQL && fn.Language < desc.FirstUser {
-		return fireInternal(s, fn, f)
+		return fireInternal(env, fn, f)
 	}
 	t := &procedure.Trigger{Name: f.Trigger.Name, When: "AFTER", Level: "STATEMENT", RelID: f.Table.OID, Table: f.Table.Name, Schema: snapshot.Schema(f.Table.Schema).Name,
 		Args: f.Trigger.Args, Row: snapshot.Type(f.Table.RowType),
@@ -59,9 +53,9 @@ func Fire(s Session, f *op.Firing) (row []*vector.Vector, err error) {
 	}
 	t.Old, t.New, t.Place = fieldsOf(t.Row, f.Old), fieldsOf(t.Row, f.New), table.CTID(f.Number)
 	if t.When == "AFTER" {
-		t.XID = uint32(s.Txn().XID())
+		t.XID = uint32(env.Txn.XID())
 	}
-	row, err = s.Calls().Fire(fn, f, t)
+	row, err = env.Calls.Fire(fn, f, t)
 	if row == nil || err != nil || len(row) == len(f.Table.Columns) {
 		return row, err
 	}
@@ -106,7 +100,7 @@ func withShadows(snapshot catalog.Snapshot, r *desc.Relation) *types.Type {
 var eventNames = map[desc.Fires]string{desc.OnInsert: "INSERT", desc.OnUpdate: "UPDATE", desc.OnDelete: "DELETE", desc.OnTruncate: "TRUNCATE"}
 
 // fireKernel runs the function of an extension.
-func fireKernel(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
+func fireKernel(env *Env, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
 	firing := &function.Firing{Trigger: f.Trigger.Name, Table: f.Table.Name, Relation: f.Table.OID, Args: f.Trigger.Args, Event: eventNames[f.Event],
 		Before: f.Trigger.Type&desc.Before != 0, ForRow: f.Trigger.Type&desc.ForRow != 0, Old: f.Old, New: f.New}
 	for i := range f.Table.Columns {
@@ -119,18 +113,18 @@ func fireKernel(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, e
 	for _, n := range f.Columns {
 		firing.Set = append(firing.Set, int(n)-1)
 	}
-	return s.Calls().FireKernel(fn, s.Env(), firing)
+	return env.Calls.FireKernel(fn, &env.Eval, firing)
 }
 
 // fireInternal runs a trigger function that is not in PL/pgSQL.
-func fireInternal(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
+func fireInternal(env *Env, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
 	if fn.Impl != nil && fn.Impl.Fire != nil {
-		return fireKernel(s, fn, f)
+		return fireKernel(env, fn, f)
 	}
 	switch fn.Source {
 	case "suppress_redundant_updates_trigger":
 	case "tsvector_update_trigger_byid", "tsvector_update_trigger_bycolumn":
-		return s.TextSearch().UpdateTrigger(fn.Source == "tsvector_update_trigger_bycolumn", f)
+		return textsearch.New(env.Env).UpdateTrigger(fn.Source == "tsvector_update_trigger_bycolumn", f)
 	default:
 		return nil, pgerr.Unsupported("trigger function %s", fn.Name)
 	}

@@ -8,29 +8,20 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/catalog/desc"
-	"datapunk/catalog/store"
 	"datapunk/executor/tally"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/tablestats"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	User() *desc.Role
-	Database() *desc.Database
-	Superuser() bool
-	Setting(name string) string
-	DB() kv.DB
-	// PreventInBlock returns an error unless the statement is a transaction of its own.
-	PreventInBlock(command string) error
-	PreventOnStandby(command string) error
-	Catalogs() *store.Store
-	Tally() *tally.Session
+// Env is the statement environment, with what else this package needs from its session.
+type Env struct {
+	*stmtenv.Env
+	Tally *tally.Session
 }
 
 // State is stored with a prepared transaction, for the work that its session would have done at commit.
@@ -50,35 +41,35 @@ type RowDelta struct {
 }
 
 // Finish runs COMMIT PREPARED and ROLLBACK PREPARED.
-func Finish(ctx context.Context, s Session, counts *tablestats.RowCounts, n *pg.TransactionStmt) (string, error) {
+func Finish(ctx context.Context, env *Env, counts *tablestats.RowCounts, n *pg.TransactionStmt) (string, error) {
 	tag, commit := "COMMIT PREPARED", n.Kind == pg.TransactionStmtKind_TRANS_STMT_COMMIT_PREPARED
 	if !commit {
 		tag = "ROLLBACK PREPARED"
 	}
-	if err := s.PreventOnStandby(tag); err != nil {
+	if err := env.PreventOnStandby(tag); err != nil {
 		return "", err
 	}
-	if err := s.PreventInBlock(tag); err != nil {
+	if err := env.PreventInBlock(tag); err != nil {
 		return "", err
 	}
 	missing := pgerr.Newf(pgerr.UndefinedObject, "prepared transaction with identifier \"%s\" does not exist", n.Gid)
-	x, state, err := find(s.DB(), n.Gid)
+	x, state, err := find(env.DB, n.Gid)
 	switch {
 	case err != nil:
 		return "", err
 	case x == 0:
 		return "", missing
-	case state.Owner != s.User().OID && !s.Superuser():
+	case state.Owner != env.User.OID && !env.Superuser():
 		return "", pgerr.New(pgerr.InsufficientPrivilege, "permission denied to finish prepared transaction").
 			WithHint("Must be superuser or the user that prepared the transaction.")
-	case state.Database != s.Database().OID:
+	case state.Database != env.Database.OID:
 		return "", pgerr.New(pgerr.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
 	if commit {
-		err = commitPrepared(ctx, s, counts, x, state)
+		err = commitPrepared(ctx, env, counts, x, state)
 	} else {
-		err = s.DB().RollbackPrepared(ctx, x)
+		err = env.DB.RollbackPrepared(ctx, x)
 	}
 	switch {
 	case errors.Is(err, kv.ErrNotPrepared): // somebody else was faster
@@ -88,26 +79,26 @@ func Finish(ctx context.Context, s Session, counts *tablestats.RowCounts, n *pg.
 	case err != nil:
 		return "", err
 	case commit:
-		s.Tally().End(true, knob.TrackCounts.In(s), 0)
+		env.Tally.End(true, knob.TrackCounts.In(env), 0)
 	default:
-		s.Tally().End(false, knob.TrackCounts.In(s), 0)
+		env.Tally.End(false, knob.TrackCounts.In(env), 0)
 	}
 	return tag, nil
 }
 
 // commitPrepared commits a prepared transaction and does what its session would have done.
-func commitPrepared(ctx context.Context, s Session, counts *tablestats.RowCounts, x kv.XID, state *State) error {
-	publish, err := s.Catalogs().Publisher(state.Database, state.Catalog)
+func commitPrepared(ctx context.Context, env *Env, counts *tablestats.RowCounts, x kv.XID, state *State) error {
+	publish, err := env.Catalogs.Publisher(state.Database, state.Catalog)
 	if err != nil {
 		return err
 	}
-	if _, err := s.DB().CommitPrepared(ctx, x, publish); err != nil {
+	if _, err := env.DB.CommitPrepared(ctx, x, publish); err != nil {
 		return err
 	}
 	for _, r := range state.Rows {
 		counts.Add(r.Storage, r.Rows, r.Changed)
 	}
-	if db, ok := kv.As[kv.Replicated](s.DB()); ok && knob.SynchronousCommit.In(s) == "remote_apply" {
+	if db, ok := kv.As[kv.Replicated](env.DB); ok && knob.SynchronousCommit.In(env) == "remote_apply" {
 		return db.AwaitRemoteApply()
 	}
 	return nil

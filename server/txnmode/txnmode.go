@@ -10,43 +10,35 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
+	"datapunk/sql/stmtenv"
 )
-
-// Session is what this package needs of a session.
-type Session interface {
-	ReadOnly() bool
-	Txn() kv.Txn
-	Depth() int
-	// Queried reports whether the transaction has run a query.
-	Queried() bool
-}
 
 // CheckUnused refuses what must be said at a transaction's begin: before is for one that has
 // run a query, within for a subtransaction.
-func CheckUnused(s Session, before, within string) error {
+func CheckUnused(env *stmtenv.Env, before, within string) error {
 	switch {
-	case s.Queried():
+	case env.Queried:
 		return pgerr.New(pgerr.ActiveSqlTransaction, before)
-	case s.Depth() > 0:
+	case env.Depth() > 0:
 		return pgerr.New(pgerr.ActiveSqlTransaction, within)
 	}
 	return nil
 }
 
 // SetIsolation sets the open transaction's level.
-func SetIsolation(s Session, value string) error {
-	if s.Txn() == nil {
+func SetIsolation(env *stmtenv.Env, value string) error {
+	if env.Txn == nil {
 		return nil
 	}
-	o := s.Txn().Options()
+	o := env.Txn.Options()
 	if value == LevelName(o) {
 		return nil
 	}
 	o.Isolation, o.Uncommitted = ParseLevel(value)
-	if err := CheckUnused(s, "SET TRANSACTION ISOLATION LEVEL must be called before any query", "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction"); err != nil {
+	if err := CheckUnused(env, "SET TRANSACTION ISOLATION LEVEL must be called before any query", "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction"); err != nil {
 		return err
 	}
-	s.Txn().SetOptions(o)
+	env.Txn.SetOptions(o)
 	return nil
 }
 
@@ -72,19 +64,19 @@ func ParseLevel(name string) (level kv.Isolation, uncommitted bool) {
 }
 
 // SetDeferrable sets DEFERRABLE, which means something for SERIALIZABLE alone.
-func SetDeferrable(s Session, value bool) error {
-	if s.Txn() == nil {
+func SetDeferrable(env *stmtenv.Env, value bool) error {
+	if env.Txn == nil {
 		return nil
 	}
-	if s.Depth() > 0 {
+	if env.Depth() > 0 {
 		return pgerr.New(pgerr.ActiveSqlTransaction, "SET TRANSACTION [NOT] DEFERRABLE cannot be called within a subtransaction")
 	}
-	if s.Queried() {
+	if env.Queried {
 		return pgerr.New(pgerr.ActiveSqlTransaction, "SET TRANSACTION [NOT] DEFERRABLE must be called before any query")
 	}
-	o := s.Txn().Options()
+	o := env.Txn.Options()
 	o.Deferrable = value
-	s.Txn().SetOptions(o)
+	env.Txn.SetOptions(o)
 	return nil
 }
 
@@ -119,18 +111,18 @@ func verb(q *logical.Query) string {
 }
 
 // SetReadOnly checks a change of READ ONLY, and tells the store. The session keeps the mode itself.
-func SetReadOnly(s Session, readOnly bool) error {
-	if s.ReadOnly() && !readOnly {
-		if s.Depth() > 0 {
+func SetReadOnly(env *stmtenv.Env, readOnly bool) error {
+	if env.ReadOnly && !readOnly {
+		if env.Depth() > 0 {
 			return pgerr.New(pgerr.ActiveSqlTransaction, "cannot set transaction read-write mode inside a read-only transaction")
 		}
-		if s.Queried() {
+		if env.Queried {
 			return pgerr.New(pgerr.ActiveSqlTransaction, "transaction read-write mode must be set before any query")
 		}
 	}
-	if o := s.Txn().Options(); !s.Queried() {
+	if o := env.Txn.Options(); !env.Queried {
 		o.Observes = readOnly
-		s.Txn().SetOptions(o)
+		env.Txn.SetOptions(o)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -33,7 +34,7 @@ func (n Inspector) Expression(stored string, relation types.OID, layout function
 
 // respell adapts the string literals of a definition to standard_conforming_strings.
 func (n Inspector) respell(sql string) string {
-	if knob.StandardConformingStrings.In(n.s) {
+	if knob.StandardConformingStrings.In(n.env) {
 		return sql
 	}
 	return parser.Nonconforming(sql)
@@ -41,12 +42,12 @@ func (n Inspector) respell(sql string) string {
 
 // Names prints object names, qualified unless search_path finds them. It implements deparse.Names.
 type Names struct {
-	s        Session
+	env      *stmtenv.Env
 	snapshot catalog.Snapshot
 }
 
 func (n Names) Relation(r *desc.Relation) string {
-	for _, schema := range n.s.SearchPath(n.snapshot, true) {
+	for _, schema := range n.env.SearchPath(n.snapshot, true) {
 		if found := n.snapshot.RelationNamed(schema, r.Name); found != nil {
 			if found.OID == r.OID {
 				return n.ident(r.Name)
@@ -58,26 +59,26 @@ func (n Names) Relation(r *desc.Relation) string {
 }
 
 func (n Names) Collation(oid types.OID) string {
-	name, _ := Inspector{n.s}.RegOut("regcollation", oid)
+	name, _ := Inspector{n.env}.RegOut("regcollation", oid)
 	return name
 }
 
 // Class returns an operator class of that name.
 func (n Names) Class(oid types.OID, name string) string {
 	if c, own := n.snapshot.Get(desc.ClassOpClass, oid).(*desc.OperatorClass); own {
-		return Inspector{n.s}.displayName("opclass", oid, c.Schema, c.Name)
+		return Inspector{n.env}.displayName("opclass", oid, c.Schema, c.Name)
 	}
 	return n.ident(name)
 }
 
 func (n Names) Function(f *function.Func) string {
-	if f.Since != 0 && f.HiddenBy(Inspector{n.s}.functions(n.snapshot, 0, f.Name)) {
+	if f.Since != 0 && f.HiddenBy(Inspector{n.env}.functions(n.snapshot, 0, f.Name)) {
 		return n.ident("pg_catalog") + "." + n.ident(f.Name)
 	}
 	if f.Since != 0 && n.ident(f.Name) == f.Name {
 		return format.QuoteIdent(f.Name) // system_user() does not parse at later levels
 	}
-	if f.Schema == types.PgCatalog || (Inspector{n.s}).visible(n.snapshot, f) {
+	if f.Schema == types.PgCatalog || (Inspector{n.env}).visible(n.snapshot, f) {
 		return n.ident(f.Name)
 	}
 	return n.ident(n.snapshot.Schema(f.Schema).Name) + "." + n.ident(f.Name)
@@ -105,18 +106,18 @@ func (n Names) Schema(r *desc.Relation) string {
 func (n Names) Type(t *types.Type, mod int32) string {
 	if elem := t.Elem; t.OID >= catalog.BuiltinSchema || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
 		if t.ModIn == 0 || mod < 0 {
-			return Inspector{n.s}.TypeName(t)
+			return Inspector{n.env}.TypeName(t)
 		} else if t.IsArray() {
 			return n.Type(elem, mod) + "[]"
 		}
-		return string(format.AppendMod([]byte(Inspector{n.s}.TypeName(t)), t, mod))
+		return string(format.AppendMod([]byte(Inspector{n.env}.TypeName(t)), t, mod))
 	}
-	return n.s.Format().Quoting().ColumnTypeName(t, mod)
+	return n.env.Format().Quoting().ColumnTypeName(t, mod)
 }
-func (n Names) Format() *format.Context { return n.s.Format() }
+func (n Names) Format() *format.Context { return n.env.Format() }
 
 func (n Names) Operator(oid types.OID) string {
-	if op := n.s.Functions(n.snapshot).Operator(oid); op != nil && (Inspector{n.s}).operatorVisible(n.snapshot, op) {
+	if op := n.env.Functions(n.snapshot).Operator(oid); op != nil && (Inspector{n.env}).operatorVisible(n.snapshot, op) {
 		return op.Name
 	} else if op != nil {
 		return "OPERATOR(" + n.ident(n.snapshot.Schema(op.Schema).Name) + "." + op.Name + ")"
@@ -126,11 +127,11 @@ func (n Names) Operator(oid types.OID) string {
 
 // definition prints an object as pg_get_*def do.
 func (n Inspector) definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return "", false, err
 	}
-	d := printer{Names{n.s, snapshot}, pretty, false}
+	d := printer{Names{n.env, snapshot}, pretty, false}
 	switch class {
 	case "view":
 		if r := snapshot.Relation(object); r != nil && r.View != nil {
@@ -204,7 +205,7 @@ func (n Inspector) definition(class string, object types.OID, column int, pretty
 			return text, text != "", err
 		}
 	case "function body":
-		text, err := d.body(n.s.Functions(snapshot).Func(object))
+		text, err := d.body(n.env.Functions(snapshot).Func(object))
 		return text, true, err
 	case "trigger":
 		if t, ok := snapshot.Get(desc.ClassTrigger, object).(*desc.TriggerDef); ok {
@@ -234,7 +235,7 @@ func (d printer) body(f *function.Func) (string, error) {
 	}
 	var out strings.Builder
 	for i := range list {
-		b := forPrinting(d.s.ParamBinder(f.Body[i], d.snapshot, f.Args))
+		b := forPrinting(d.env.ParamBinder(f.Body[i], d.snapshot, f.Args))
 		b.Routine = &bind.Routine{Func: f, Args: f.Args, Return: f.Return}
 		q, err := b.Kept(list[i].Node)
 		if err != nil {
@@ -322,7 +323,7 @@ func (d printer) trigger(row []*vector.Vector) string {
 	} else {
 		text += "IMMEDIATE"
 	}
-	called := d.s.Functions(d.snapshot).Func(types.OID(vector.Of[int64](row[function])[row[function].Index(0)]))
+	called := d.env.Functions(d.snapshot).Func(types.OID(vector.Of[int64](row[function])[row[function].Index(0)]))
 	return text + " FOR EACH ROW EXECUTE FUNCTION " + d.ident(called.Name) + "()"
 }
 
@@ -344,7 +345,7 @@ func (d printer) layout() (l function.Layout) {
 }
 
 func (d printer) view(r *desc.Relation) (string, error) {
-	q, err := forPrinting(d.s.Binder(r.View.Query, d.snapshot)).View(r)
+	q, err := forPrinting(d.env.Binder(r.View.Query, d.snapshot)).View(r)
 	if err != nil {
 		return "", err
 	}
@@ -373,7 +374,7 @@ func (d printer) expression(r *desc.Relation, text string) (out printedExpr, err
 
 // expressionOver prints a stored expression over columns.
 func (d printer) expressionOver(cols []logical.Col, text string) (out printedExpr, err error) {
-	e, err := forPrinting(d.s.Binder("", d.snapshot)).Stored(text, cols)
+	e, err := forPrinting(d.env.Binder("", d.snapshot)).Stored(text, cols)
 	if err != nil {
 		return out, err
 	}

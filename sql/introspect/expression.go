@@ -16,11 +16,11 @@ import (
 
 // expression prints what a catalog has as an expression (pg_get_expr): one, a list, or a partition's bound.
 func (n Inspector) expression(text string, relation types.OID, layout function.Layout) (string, bool, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return "", false, err
 	}
-	d := printer{Names{n.s, snapshot}, layout&function.Pretty != 0, layout&function.Lines == 0}
+	d := printer{Names{n.env, snapshot}, layout&function.Pretty != 0, layout&function.Lines == 0}
 	r := snapshot.Relation(relation)
 	if relation != 0 && r == nil {
 		return "", false, nil
@@ -51,7 +51,7 @@ func (n Inspector) expression(text string, relation types.OID, layout function.L
 		cols = bind.TriggerColumns(table, snapshot.Type)
 	default:
 		if r != nil && slices.ContainsFunc(r.Policies, func(p desc.Policy) bool { return text == p.Using || text == p.Check }) {
-			e, t, err := forPrinting(n.s.Binder("", snapshot)).PolicyText(r, text)
+			e, t, err := forPrinting(n.env.Binder("", snapshot)).PolicyText(r, text)
 			if err != nil {
 				return "", false, err
 			}
@@ -62,7 +62,7 @@ func (n Inspector) expression(text string, relation types.OID, layout function.L
 			cols, text = bind.ShownColumns(r, snapshot.Type), withWholeRows(r, text)
 		}
 	}
-	list, err := forPrinting(n.s.Binder("", snapshot)).StoredList(text, cols)
+	list, err := forPrinting(n.env.Binder("", snapshot)).StoredList(text, cols)
 	if pgerr.Is(err, pgerr.UndefinedColumn) && r == nil { // without a relation there are no columns
 		return "", false, pgerr.New(pgerr.InvalidParameterValue, "expression contains variables")
 	} else if err != nil {

@@ -13,11 +13,11 @@ import (
 // FastPathQuery returns the query that calls a function by its number, as the protocol's FunctionCall does, and the types of its
 // parameters.
 func (n Inspector) FastPathQuery(oid types.OID) (sql string, params []types.OID, err error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return "", nil, err
 	}
-	f := n.s.Functions(snapshot).Func(oid)
+	f := n.env.Functions(snapshot).Func(oid)
 	if f == nil {
 		return "", nil, pgerr.Newf(pgerr.UndefinedFunction, "function with OID %d does not exist", oid)
 	}

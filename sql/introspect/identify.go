@@ -37,11 +37,11 @@ func (n Inspector) Identify(class, object types.OID, sub int32) (function.Object
 
 // Address finds an object by its names.
 func (n Inspector) Address(kind string, names, args []string) (class, object types.OID, sub int32, err error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return 0, 0, 0, err
 	}
-	id, err := ddlbind.New(n.s.Binder("", snapshot)).Address(kind, names, args)
+	id, err := ddlbind.New(n.env.Binder("", snapshot)).Address(kind, names, args)
 	return id.Class, id.OID, int32(id.Sub), err
 }
 
@@ -67,7 +67,7 @@ var RelKindNames = map[desc.RelKind]string{desc.Table: "table", desc.Index: "ind
 
 // Describe returns the names of an object, or nil if it does not exist.
 func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Object, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Objec
 			return c, nil
 		}
 	case desc.ClassProc:
-		if f := n.s.Functions(snapshot).Func(object); f != nil {
+		if f := n.env.Functions(snapshot).Func(object); f != nil {
 			word := map[function.Kind]string{function.Aggregate: "aggregate", function.Procedure: "procedure"}[f.Kind]
 			if word == "" {
 				word = "function"
@@ -121,7 +121,7 @@ func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Objec
 				Identity: n.ident(own) + "." + n.ident(f.Name) + "(" + strings.Join(args, ",") + ")", Names: []string{schema, f.Name}, Args: args}, nil
 		}
 	case desc.ClassOperator:
-		if op := n.s.Functions(snapshot).Operator(object); op != nil {
+		if op := n.env.Functions(snapshot).Operator(object); op != nil {
 			schema, args := snapshot.Schema(op.Schema).Name, []string{n.qualifiedType(op.Left), n.qualifiedType(op.Right)}
 			c := &function.Object{Words: "operator " + n.operatorName(snapshot, op), Kind: "operator", Schema: n.ident(schema),
 				Identity: n.ident(schema) + "." + op.Name + "(" + strings.Join(args, ",") + ")", Names: []string{schema, op.Name}, Args: args}
@@ -191,7 +191,7 @@ func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Objec
 	case desc.ClassConstraint, desc.ClassAttrdef, desc.ClassRewrite, desc.ClassPolicy, desc.ClassTrigger:
 		return n.describeRelationPart(snapshot, class, object), nil
 	case desc.ClassLargeObject:
-		if err := n.s.CheckLargeObject(object); err != nil {
+		if err := n.env.CheckLargeObject(object); err != nil {
 			if pgerr.Of(err).Code == pgerr.UndefinedObject {
 				err = nil
 			}
@@ -226,7 +226,7 @@ func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Objec
 
 // schemaOrTemp returns a schema's name, pg_temp for the session's own.
 func (n Inspector) schemaOrTemp(schema types.OID) string {
-	if schema != 0 && schema == n.s.TempSchemaOID() {
+	if schema != 0 && schema == n.env.TempSchemaOID() {
 		return "pg_temp"
 	}
 	name, _ := n.SchemaName(schema)
@@ -242,11 +242,11 @@ func (n Inspector) qualifiedType(t *types.Type) string {
 	if t.IsArray() {
 		elem = t.Elem
 	}
-	if name := n.s.Format().Quoting().TypeName(t, -1); elem.Schema == types.PgCatalog && n.s.Format().Quoting().TypeName(elem, -1) == n.ident(elem.Name) {
+	if name := n.env.Format().Quoting().TypeName(t, -1); elem.Schema == types.PgCatalog && n.env.Format().Quoting().TypeName(elem, -1) == n.ident(elem.Name) {
 		return n.ident("pg_catalog") + "." + name
 	}
 	if schema := n.schemaOrTemp(elem.Schema); schema != "" && elem.Schema != types.PgCatalog {
-		return n.ident(schema) + "." + n.s.Format().Quoting().TypeName(t, -1)
+		return n.ident(schema) + "." + n.env.Format().Quoting().TypeName(t, -1)
 	}
 	return n.TypeName(t)
 }

@@ -11,73 +11,49 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/fdw"
-	"datapunk/sql/function"
+	"datapunk/sql/stmtenv"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// Session is what this package needs from the session that it works for.
-type Session interface {
-	User() *desc.Role
-	Database() *desc.Database
-	Setting(name string) string
-	Format() *format.Context
-	System() *system.Catalog
-	Functions(snapshot catalog.Snapshot) *function.Registry
-	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
-	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
-	// Catalog returns the catalog as the transaction sees it.
-	Catalog() (catalog.Snapshot, error)
-	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
-	// TempSchemaOID returns the OID reserved for the temporary schema, which may not exist; or 0.
-	TempSchemaOID() types.OID
-	// TempSchema returns the session's temporary schema if find knows it, else 0.
-	TempSchema(find func(types.OID) *desc.Schema) types.OID
-	// CheckLargeObject returns an error if the large object does not exist.
-	CheckLargeObject(oid types.OID) error
-	// ConcealsSecrets reports whether the running statement may not read what package conceal lists.
-	ConcealsSecrets() bool
-}
-
 // Inspector implements function.Objects and the catalog lookups of function.Names and format.Names.
-type Inspector struct{ s Session }
+type Inspector struct{ env *stmtenv.Env }
 
 // New returns the Inspector of a session.
-func New(s Session) Inspector { return Inspector{s} }
+func New(env *stmtenv.Env) Inspector { return Inspector{env} }
 
 // Names returns the names with which expressions and plans over a catalog snapshot are printed.
-func (n Inspector) Names(snapshot catalog.Snapshot) Names { return Names{n.s, snapshot} }
+func (n Inspector) Names(snapshot catalog.Snapshot) Names { return Names{n.env, snapshot} }
 
-func (n Inspector) ident(name string) string { return n.s.Format().Quoting().Ident(name) }
-func (n Names) ident(name string) string     { return n.s.Format().Quoting().Ident(name) }
+func (n Inspector) ident(name string) string { return n.env.Format().Quoting().Ident(name) }
+func (n Names) ident(name string) string     { return n.env.Format().Quoting().Ident(name) }
 
 // Readable implements function.Names.
 func (n Inspector) Readable(relation types.OID, column int16) bool {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return false
 	}
 	r := snapshot.Relation(relation)
-	return r != nil && privilege.Reads(snapshot, n.s.User().OID, r, column)
+	return r != nil && privilege.Reads(snapshot, n.env.User.OID, r, column)
 }
 
 // Database implements function.Names.
-func (n Inspector) Database() string       { return n.s.Database().Name }
-func (n Inspector) DatabaseOID() types.OID { return n.s.Database().OID }
+func (n Inspector) Database() string       { return n.env.Database.Name }
+func (n Inspector) DatabaseOID() types.OID { return n.env.Database.OID }
 
 // SearchPath implements function.Names.
 func (n Inspector) SearchPath(implicit bool) []types.OID {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return nil
 	}
-	return n.s.SearchPath(snapshot, implicit)
+	return n.env.SearchPath(snapshot, implicit)
 }
 
 // SchemaName implements function.Names.
 func (n Inspector) SchemaName(oid types.OID) (string, bool) {
-	if snapshot, err := n.s.Catalog(); err == nil {
+	if snapshot, err := n.env.Catalog(); err == nil {
 		if x := snapshot.Schema(oid); x != nil {
 			return x.Name, true
 		}
@@ -87,7 +63,7 @@ func (n Inspector) SchemaName(oid types.OID) (string, bool) {
 
 // RoleName implements function.Names.
 func (n Inspector) RoleName(oid types.OID) (string, bool) {
-	if snapshot, err := n.s.Catalog(); err == nil {
+	if snapshot, err := n.env.Catalog(); err == nil {
 		if x := snapshot.Role(oid); x != nil {
 			return x.Name, true
 		}
@@ -97,7 +73,7 @@ func (n Inspector) RoleName(oid types.OID) (string, bool) {
 
 // RoleOID implements function.Names.
 func (n Inspector) RoleOID(name string) (types.OID, bool) {
-	if snapshot, err := n.s.Catalog(); err == nil {
+	if snapshot, err := n.env.Catalog(); err == nil {
 		if x, ok := snapshot.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role); ok {
 			return x.OID, true
 		}
@@ -107,11 +83,11 @@ func (n Inspector) RoleOID(name string) (types.OID, bool) {
 
 // Visible reports whether search_path resolves the object's unqualified name to it.
 func (n Inspector) Visible(class string, object types.OID) (visible, found bool) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return false, false
 	}
-	switch path := n.s.SearchPath(snapshot, true); class {
+	switch path := n.env.SearchPath(snapshot, true); class {
 	case "relation":
 		rel := snapshot.Relation(object)
 		if rel == nil {
@@ -135,10 +111,10 @@ func (n Inspector) Visible(class string, object types.OID) (visible, found bool)
 		}
 		return false, true
 	case "function":
-		f := n.s.Functions(snapshot).Func(object)
+		f := n.env.Functions(snapshot).Func(object)
 		return f != nil && (f.Schema == types.PgCatalog || n.visible(snapshot, f)), f != nil
 	case "operator":
-		op := n.s.Functions(snapshot).Operator(object)
+		op := n.env.Functions(snapshot).Operator(object)
 		return op != nil && n.operatorVisible(snapshot, op), op != nil
 	}
 	c, ok := visibleCatalogs[class]
@@ -149,13 +125,13 @@ func (n Inspector) Visible(class string, object types.OID) (visible, found bool)
 	if row == nil {
 		return false, false
 	}
-	for _, schema := range n.s.SearchPath(snapshot, true) {
+	for _, schema := range n.env.SearchPath(snapshot, true) {
 		columns, values := []int16{c.name, c.name + 1}, []*vector.Vector{row[c.name-1], vector.Value(types.Oid, int64(schema))}
 		if c.table == desc.ClassOpClass || c.table == desc.ClassOpFamily { // each access method has names of its own
 			const method = 2
 			columns, values = append(columns, method), append(values, row[method-1])
 		}
-		if _, rows := n.s.System().Find(snapshot, snapshot.At(compat.PG15).Relation(c.table), nil, columns, values); len(rows) > 0 {
+		if _, rows := n.env.System.Find(snapshot, snapshot.At(compat.PG15).Relation(c.table), nil, columns, values); len(rows) > 0 {
 			return vector.Of[int64](row[c.name])[row[c.name].Index(0)] == int64(schema), true
 		}
 	}
@@ -164,7 +140,7 @@ func (n Inspector) Visible(class string, object types.OID) (visible, found bool)
 
 // Updatable returns the bit mask of pg_relation_is_updatable.
 func (n Inspector) Updatable(relation types.OID, column int16, triggers bool) (int32, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return 0, err
 	}
@@ -192,7 +168,7 @@ func (n Inspector) Updatable(relation types.OID, column int16, triggers bool) (i
 		if column > 0 {
 			columns = []int16{column}
 		}
-		return n.s.Binder("", snapshot).Updatable(rel, columns, triggers, other)
+		return n.env.Binder("", snapshot).Updatable(rel, columns, triggers, other)
 	}
 	return other(rel)
 }
@@ -207,7 +183,7 @@ var visibleCatalogs = map[string]struct {
 
 // CatalogRow returns the catalog row of an object, found by the first column.
 func (n Inspector) CatalogRow(snapshot catalog.Snapshot, table, object types.OID) []*vector.Vector {
-	batch, rows := n.s.System().Find(snapshot, snapshot.At(compat.PG15).Relation(table), nil, []int16{1}, []*vector.Vector{vector.Value(types.Oid, int64(object))})
+	batch, rows := n.env.System.Find(snapshot, snapshot.At(compat.PG15).Relation(table), nil, []int16{1}, []*vector.Vector{vector.Value(types.Oid, int64(object))})
 	if len(rows) == 0 {
 		return nil
 	}
@@ -220,7 +196,7 @@ func (n Inspector) CatalogRow(snapshot catalog.Snapshot, table, object types.OID
 
 // FileNode implements function.Names.
 func (n Inspector) FileNode(relation types.OID) types.OID {
-	if snapshot, err := n.s.Catalog(); err == nil && snapshot.Relation(relation) != nil {
+	if snapshot, err := n.env.Catalog(); err == nil && snapshot.Relation(relation) != nil {
 		return system.FileNode(snapshot, snapshot.Relation(relation))
 	}
 	return 0
@@ -228,7 +204,7 @@ func (n Inspector) FileNode(relation types.OID) types.OID {
 
 // Comment returns an object's comment; without a catalog, that of any object of the number.
 func (n Inspector) Comment(catalog, object types.OID, sub int32) (string, bool) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return "", false
 	}
@@ -251,7 +227,7 @@ func (n Inspector) Comment(catalog, object types.OID, sub int32) (string, bool) 
 
 // SerialSequence returns the sequence that a column owns: serial, identity or OWNED BY.
 func (n Inspector) SerialSequence(table, column string) (string, bool, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return "", false, err
 	}
@@ -277,7 +253,7 @@ func (n Inspector) SerialSequence(table, column string) (string, bool, error) {
 
 // TypeByOID implements function.Names.
 func (n Inspector) TypeByOID(oid types.OID) *types.Type {
-	if snapshot, err := n.s.Catalog(); err == nil {
+	if snapshot, err := n.env.Catalog(); err == nil {
 		return snapshot.Type(oid)
 	}
 	return types.Builtin(oid)

@@ -27,7 +27,7 @@ func (d printer) boundText(r *desc.Relation) string {
 		var parts []string
 		for i, v := range values {
 			k := &parent.Partition.Keys[min(i, len(parent.Partition.Keys)-1)]
-			parts = append(parts, partition.Text(d.s.Format(), d.snapshot.Type(k.Type), v))
+			parts = append(parts, partition.Text(d.env.Format(), d.snapshot.Type(k.Type), v))
 		}
 		return "(" + strings.Join(parts, ", ") + ")"
 	}
@@ -103,7 +103,7 @@ func (n Inspector) KeepBounds(snapshot catalog.Snapshot, change logical.Utility)
 		if r.Bound == nil || r.Bound.Default || r.Bound.Modulus > 0 {
 			continue
 		}
-		p := printer{Names: Names{n.s, snapshot}}
+		p := printer{Names: Names{n.env, snapshot}}
 		text, err := p.partitionConstraint(r)
 		if err != nil {
 			return err
@@ -113,7 +113,7 @@ func (n Inspector) KeepBounds(snapshot catalog.Snapshot, change logical.Utility)
 		if err != nil {
 			return err
 		}
-		add, err := ddlbind.New(n.s.Binder(sql, snapshot)).Bind(parsed[0].Node)
+		add, err := ddlbind.New(n.env.Binder(sql, snapshot)).Bind(parsed[0].Node)
 		if err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (n Inspector) KeepBounds(snapshot catalog.Snapshot, change logical.Utility)
 
 // implied reports whether a table's NOT NULL and valid CHECK constraints imply a stored condition.
 func (n Inspector) implied(snapshot catalog.Snapshot, r *desc.Relation, condition string) (bool, error) {
-	cols, b := bind.StoredColumns(r, snapshot.Type), n.s.Binder("", snapshot)
+	cols, b := bind.StoredColumns(r, snapshot.Type), n.env.Binder("", snapshot)
 	want, err := b.Stored(condition, cols)
 	if err != nil {
 		return false, err
@@ -150,12 +150,12 @@ func (n Inspector) implied(snapshot catalog.Snapshot, r *desc.Relation, conditio
 		}
 		have = append(have, expr.Conjuncts(e)...)
 	}
-	return proof.Implies(n.s.Functions(snapshot).Operator, have, want), nil
+	return proof.Implies(n.env.Functions(snapshot).Operator, have, want), nil
 }
 
 // HashKey returns the key of a table that is partitioned by HASH.
 func (n Inspector) HashKey(table types.OID) (keys []*types.Type, hashes []*function.Func, err error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -166,7 +166,7 @@ func (n Inspector) HashKey(table types.OID) (keys []*types.Type, hashes []*funct
 	case r.Partition == nil || r.Partition.Strategy != 'h':
 		return nil, nil, pgerr.Newf(pgerr.InvalidParameterValue, "\"%s\" is not a hash partitioned table", r.Name)
 	}
-	functions := n.s.Functions(snapshot)
+	functions := n.env.Functions(snapshot)
 	for i := range r.Partition.Keys {
 		k := &r.Partition.Keys[i]
 		keys, hashes = append(keys, snapshot.Type(k.Type)), append(hashes, functions.Func(system.PartitionHash(k)))
@@ -211,7 +211,7 @@ func (d printer) boundConds(parent, r *desc.Relation) ([]string, error) {
 			mod = parent.Columns[k.Column-1].Mod
 		}
 		t := d.snapshot.Type(k.Type)
-		text := partition.Text(d.s.Format(), t, v)
+		text := partition.Text(d.env.Format(), t, v)
 		if strings.HasPrefix(text, "'") || t == types.NumericType && mod >= 0 {
 			text += "::" + d.Type(t, mod)
 		}

@@ -22,7 +22,7 @@ var privilegeBits = map[string]desc.Privilege{"INSERT": desc.Insert, "SELECT": d
 
 // Has answers the has_*_privilege family.
 func (n Inspector) Has(role types.OID, class string, object types.OID, column int16, wanted string) (has, found bool, err error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return false, false, err
 	}
@@ -69,7 +69,7 @@ func (n Inspector) Has(role types.OID, class string, object types.OID, column in
 			return test(x.Owner, 'n', x.Grants), true, nil
 		}
 	case "function":
-		if f := n.s.Functions(snapshot).Func(object); f != nil {
+		if f := n.env.Functions(snapshot).Func(object); f != nil {
 			return test(system.OwnerOf(snapshot, object, f.Owner), 'f', system.GrantsOn(snapshot, desc.ID{Class: desc.ClassProc, OID: object})), true, nil
 		}
 	case "type":
@@ -149,11 +149,11 @@ func (n Inspector) hasColumn(snapshot catalog.Snapshot, rel *desc.Relation, clas
 func (n Inspector) CheckPrivileges(snapshot catalog.Snapshot, needs []*logical.Need) error {
 	for _, need := range needs {
 		if need.Function != 0 {
-			f := n.s.Functions(snapshot).Func(need.Function)
+			f := n.env.Functions(snapshot).Func(need.Function)
 			if err := bind.MayCall(snapshot, need.As, f); err != nil {
 				return err
 			}
-			if need.Function < desc.FirstUser && f != nil && conceal.Function(f.Name) && n.s.ConcealsSecrets() {
+			if need.Function < desc.FirstUser && f != nil && conceal.Function(f.Name) && n.env.ConcealsSecrets() {
 				return conceal.Refusal("the server's files")
 			}
 			continue
@@ -166,7 +166,7 @@ func (n Inspector) CheckPrivileges(snapshot catalog.Snapshot, needs []*logical.N
 			return privilege.Relation(rel).Denied()
 		}
 		// System catalogs are checked when they are scanned, since views such as pg_user name a secret column without returning it.
-		if rel.Schema == types.PgCatalog || !conceal.Column(snapshot, rel, 0) || !n.s.ConcealsSecrets() {
+		if rel.Schema == types.PgCatalog || !conceal.Column(snapshot, rel, 0) || !n.env.ConcealsSecrets() {
 			continue
 		}
 		for _, c := range need.Columns {

@@ -92,7 +92,7 @@ func (n Inspector) split(snapshot catalog.Snapshot, text string, relation bool) 
 	case 1:
 		return 0, parts[0], nil
 	case 3:
-		if parts[0] != n.s.Database().Name {
+		if parts[0] != n.env.Database.Name {
 			return 0, "", pgerr.Newf(pgerr.FeatureNotSupported, "cross-database references are not implemented: "+across, strings.Join(parts, "."))
 		}
 		parts = parts[1:]
@@ -100,11 +100,11 @@ func (n Inspector) split(snapshot catalog.Snapshot, text string, relation bool) 
 	default:
 		return 0, "", pgerr.Newf(pgerr.SyntaxError, "improper %s name (too many dotted names): %s", what, strings.Join(parts, "."))
 	}
-	if own := n.s.TempSchema(snapshot.Schema); own != 0 && parts[0] == "pg_temp" {
+	if own := n.env.TempSchema(snapshot.Schema); own != 0 && parts[0] == "pg_temp" {
 		return own, parts[1], nil
 	}
 	if x, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: parts[0]}).(*desc.Schema); ok {
-		if x.OID != n.s.TempSchemaOID() && !privilege.Uses(snapshot, n.s.User().OID, x) {
+		if x.OID != n.env.TempSchemaOID() && !privilege.Uses(snapshot, n.env.User.OID, x) {
 			return 0, "", pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for schema %s", x.Name)
 		}
 		return x.OID, parts[1], nil
@@ -120,7 +120,7 @@ func (n Inspector) relation(snapshot catalog.Snapshot, text string) (*desc.Relat
 	}
 	path := []types.OID{schema}
 	if schema == 0 {
-		path = n.s.SearchPath(snapshot, true)
+		path = n.env.SearchPath(snapshot, true)
 	}
 	for _, s := range path {
 		if r := snapshot.RelationNamed(s, name); r != nil {
@@ -145,7 +145,7 @@ func (n Inspector) WillName(snapshot catalog.Snapshot, t *logical.CreateTable, t
 	case schema != 0:
 		return schema == t.Schema
 	}
-	for _, s := range n.s.SearchPath(snapshot, true) {
+	for _, s := range n.env.SearchPath(snapshot, true) {
 		if s == t.Schema || snapshot.RelationNamed(s, name) != nil {
 			return s == t.Schema
 		}
@@ -156,7 +156,7 @@ func (n Inspector) WillName(snapshot catalog.Snapshot, t *logical.CreateTable, t
 // RegIn finds what a reg* value names.
 func (n Inspector) RegIn(class, text string) (types.OID, error) {
 	oid, err := n.regIn(class, text)
-	if err != nil && pgerr.Is(err, pgerr.UndefinedSchema) && compat.SoftRegInput.In(n.s.Format().Level) {
+	if err != nil && pgerr.Is(err, pgerr.UndefinedSchema) && compat.SoftRegInput.In(n.env.Format().Level) {
 		parts, _ := identifiers(text)
 		switch name := strings.Join(parts, "."); class {
 		case "regclass":
@@ -173,7 +173,7 @@ func (n Inspector) RegIn(class, text string) (types.OID, error) {
 }
 
 func (n Inspector) regIn(class, text string) (types.OID, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return 0, err
 	}
@@ -247,7 +247,7 @@ func (n Inspector) regIn(class, text string) (types.OID, error) {
 		}
 		path := []types.OID{schema}
 		if schema == 0 {
-			path = n.s.SearchPath(snapshot, true)
+			path = n.env.SearchPath(snapshot, true)
 		}
 		predefined := collate.Set(catalog.DefaultCollation(snapshot))
 		for _, schema := range path {
@@ -270,7 +270,7 @@ func (n Inspector) regIn(class, text string) (types.OID, error) {
 		}
 		path := []types.OID{schema}
 		if schema == 0 {
-			path = n.s.SearchPath(snapshot, true)
+			path = n.env.SearchPath(snapshot, true)
 		}
 		for _, schema := range path {
 			if schema == types.PgCatalog {
@@ -296,7 +296,7 @@ var searchObjects = map[string]struct {
 
 // functions lists the functions of a name in a schema (0: wherever the path leads).
 func (n Inspector) functions(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Func {
-	all := n.s.Functions(snapshot)
+	all := n.env.Functions(snapshot)
 	if schema != 0 {
 		return all.NamedIn(schema, name)
 	}
@@ -313,8 +313,8 @@ func (n Inspector) functions(snapshot catalog.Snapshot, schema types.OID, name s
 
 // routinePath returns the search path for functions and operators, which excludes the temporary schema.
 func (n Inspector) routinePath(snapshot catalog.Snapshot) []types.OID {
-	own := n.s.TempSchema(snapshot.Schema)
-	return slices.DeleteFunc(n.s.SearchPath(snapshot, true), func(schema types.OID) bool { return schema == own })
+	own := n.env.TempSchema(snapshot.Schema)
+	return slices.DeleteFunc(n.env.SearchPath(snapshot, true), func(schema types.OID) bool { return schema == own })
 }
 
 // visible reports whether search_path resolves the function's unqualified signature to it.
@@ -330,7 +330,7 @@ func (n Inspector) typeNamed(snapshot catalog.Snapshot, text string) (*types.Typ
 
 // ParseType implements function.Names.
 func (n Inspector) ParseType(text string) (*types.Type, int32, error) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return nil, 0, err
 	}
@@ -340,7 +340,7 @@ func (n Inspector) ParseType(text string) (*types.Type, int32, error) {
 func (n Inspector) parseType(snapshot catalog.Snapshot, text string) (t *types.Type, mod int32, err error) {
 	parsed, err := parser.ParseTypeName(text)
 	if err == nil {
-		t, mod, err = n.s.Binder(text, snapshot).TypeName(parsed)
+		t, mod, err = n.env.Binder(text, snapshot).TypeName(parsed)
 	}
 	if err != nil {
 		e := pgerr.Of(err)
@@ -456,7 +456,7 @@ func (n Inspector) operatorIn(snapshot catalog.Snapshot, class, text string) (ty
 // RegOut prints an object by its name, with its schema where the name alone would not
 // be read back.
 func (n Inspector) RegOut(class string, oid types.OID) (string, bool) {
-	snapshot, err := n.s.Catalog()
+	snapshot, err := n.env.Catalog()
 	if err != nil {
 		return "", false
 	}
@@ -476,25 +476,25 @@ func (n Inspector) RegOut(class string, oid types.OID) (string, bool) {
 		name, ok := n.RoleName(oid)
 		return n.ident(name), ok
 	case "regproc":
-		if f := n.s.Functions(snapshot).Func(oid); f != nil {
+		if f := n.env.Functions(snapshot).Func(oid); f != nil {
 			if list := n.functions(snapshot, 0, f.Name); len(list) != 1 || list[0] != f {
 				return n.ident(snapshot.Schema(f.Schema).Name) + "." + n.ident(f.Name), true
 			}
 			return n.ident(f.Name), true
 		}
 	case "regprocedure":
-		if f := n.s.Functions(snapshot).Func(oid); f != nil {
+		if f := n.env.Functions(snapshot).Func(oid); f != nil {
 			return n.functionName(snapshot, f), true
 		}
 	case "regoper":
-		if o := n.s.Functions(snapshot).Operator(oid); o != nil {
+		if o := n.env.Functions(snapshot).Operator(oid); o != nil {
 			if len(n.operators(snapshot, 0, o.Name)) != 1 || !n.operatorVisible(snapshot, o) {
 				return n.ident(snapshot.Schema(o.Schema).Name) + "." + o.Name, true
 			}
 			return o.Name, true
 		}
 	case "regoperator":
-		if o := n.s.Functions(snapshot).Operator(oid); o != nil {
+		if o := n.env.Functions(snapshot).Operator(oid); o != nil {
 			return n.operatorName(snapshot, o), true
 		}
 	case "regcollation":
@@ -538,10 +538,10 @@ func (n Inspector) TypeName(t *types.Type) string {
 		elem = t.Elem
 	}
 	if visible, _ := n.Visible("type", elem.OID); visible || elem.Schema == types.PgCatalog {
-		return n.s.Format().Quoting().TypeName(t, -1)
+		return n.env.Format().Quoting().TypeName(t, -1)
 	}
 	schema, _ := n.SchemaName(elem.Schema)
-	return n.ident(schema) + "." + n.s.Format().Quoting().TypeName(t, -1)
+	return n.ident(schema) + "." + n.env.Format().Quoting().TypeName(t, -1)
 }
 
 func (n Inspector) operand(t *types.Type) string {
@@ -566,7 +566,7 @@ func (n Inspector) functionName(snapshot catalog.Snapshot, f *function.Func) str
 
 // operators lists those of a name in a schema, or (0) along the search path.
 func (n Inspector) operators(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Operator {
-	functions, path := n.s.Functions(snapshot), []types.OID{schema}
+	functions, path := n.env.Functions(snapshot), []types.OID{schema}
 	if schema == 0 {
 		path = n.routinePath(snapshot)
 	}
@@ -584,11 +584,11 @@ func (n Inspector) operators(snapshot catalog.Snapshot, schema types.OID, name s
 
 // operatorVisible reports whether an operator is the first of its name and operands along the search path.
 func (n Inspector) operatorVisible(snapshot catalog.Snapshot, op *function.Operator) bool {
-	functions := n.s.Functions(snapshot)
+	functions := n.env.Functions(snapshot)
 	if op.Schema == types.PgCatalog && functions.UsersOperators(op.Name) == nil {
 		return true
 	}
-	for _, schema := range n.s.SearchPath(snapshot, true) {
+	for _, schema := range n.env.SearchPath(snapshot, true) {
 		for _, o := range n.operators(snapshot, schema, op.Name) {
 			if o.Left == op.Left && o.Right == op.Right {
 				return o == op
@@ -610,7 +610,7 @@ func (n Inspector) operatorName(snapshot catalog.Snapshot, o *function.Operator)
 // missingFunction returns the error for regproc or regprocedure input, with a hint if a later level has a matching function.
 func (n Inspector) missingFunction(s catalog.Snapshot, text string, schema types.OID, name string, match func(*function.Func) bool) error {
 	err := pgerr.Newf(pgerr.UndefinedFunction, "function \"%s\" does not exist", text)
-	for _, f := range n.s.Functions(s).Newer(name) {
+	for _, f := range n.env.Functions(s).Newer(name) {
 		if (schema == 0 || schema == f.Schema) && match(f) {
 			return compat.Change{Since: int(f.Since)}.Hint(err, s.Level())
 		}

@@ -80,7 +80,7 @@ func (d printer) userTrigger(t *desc.TriggerDef) (string, error) {
 		}
 		b.WriteString(" WHEN (" + text + ")")
 	}
-	f := d.s.Functions(d.snapshot).Func(t.Function)
+	f := d.env.Functions(d.snapshot).Func(t.Function)
 	b.WriteString(" EXECUTE FUNCTION " + d.Function(f) + "(")
 	for i, a := range t.Args {
 		if i > 0 {
@@ -94,7 +94,7 @@ func (d printer) userTrigger(t *desc.TriggerDef) (string, error) {
 // condition prints WHEN, in which the columns are those of old and new.
 func (d printer) condition(r *desc.Relation, t *desc.TriggerDef) (string, error) {
 	cols := bind.TriggerColumns(r, d.snapshot.Type)
-	e, err := forPrinting(d.s.Binder("", d.snapshot)).Stored(t.When, cols)
+	e, err := forPrinting(d.env.Binder("", d.snapshot)).Stored(t.When, cols)
 	if err != nil {
 		return "", err
 	}
@@ -111,7 +111,7 @@ func (d printer) condition(r *desc.Relation, t *desc.TriggerDef) (string, error)
 
 // rule prints CREATE RULE; name is that of the relation.
 func (d printer) rule(r *desc.Relation, x *desc.Rule, name string) (string, error) {
-	cond, actions, rows, err := forPrinting(d.s.Binder("", d.snapshot)).RuleText(r, x)
+	cond, actions, rows, err := forPrinting(d.env.Binder("", d.snapshot)).RuleText(r, x)
 	if err != nil {
 		return "", err
 	}
