@@ -8,7 +8,7 @@ import (
 )
 
 // methodFor returns the access method of a new table: the named one, or else default_table_access_method.
-func (x *tableDDL) methodFor(named types.OID) (types.OID, error) {
+func (x tableDDL) methodFor(named types.OID) (types.OID, error) {
 	if named != 0 {
 		return userMethod(named), nil
 	}
@@ -28,7 +28,7 @@ func userMethod(oid types.OID) types.OID {
 }
 
 // setMethod runs SET ACCESS METHOD.
-func (x *tableDDL) setMethod(table types.OID, a *logical.SetMethod) (err error) {
+func (x tableDDL) setMethod(table types.OID, a *logical.SetMethod) (err error) {
 	method := userMethod(a.Method)
 	if x.Writer.Snapshot().Relation(table).Partition != nil {
 		// A partitioned table only records the method, as the default for its new partitions.

@@ -6,47 +6,23 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/executor/backfill"
 	"datapunk/executor/distribution"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
 // alterDDL runs the actions of ALTER TABLE and of ALTER TYPE on a composite type.
-type alterDDL struct {
-	*authorizer
-	Bind      func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-	Rewriting func(table types.OID, reasons int32) error
-	backfill  func() *backfill.Runner
-
-	constraints *constraintDDL
-	drops       *dropDDL
-	foreignKeys *foreignKeyDDL
-	indexes     *indexDDL
-	inheritance *inheritanceDDL
-	objects     *objectDDL
-	owners      *ownerDDL
-	rebuilds    *rebuildDDL
-	renames     *renameDDL
-	sequences   *sequenceDDL
-	storage     *storageDDL
-	tables      *tableDDL
-	tablespaces *tablespaceDDL
-	triggers    *triggerDDL
-	views       *viewDDL
-}
+type alterDDL struct{ authorizer }
 
 // ErrChanged reports that an object changed between binding and locking. The caller must bind the statement again.
 var ErrChanged = errors.New("ddl: relation changed")
 
 // alter runs ALTER TABLE, or the same statement for an index, view, sequence or composite type.
-func (x *alterDDL) alter(u *logical.Alter) error {
+func (x alterDDL) alter(u *logical.Alter) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -68,7 +44,7 @@ func (x *alterDDL) alter(u *logical.Alter) error {
 	if err := x.checkRelationOwner(r); err != nil {
 		return err
 	}
-	if err := x.inheritance.checkNoPendingDetach(r); err != nil {
+	if err := x.inheritance().checkNoPendingDetach(r); err != nil {
 		return err
 	}
 	for _, t := range u.Typed {
@@ -79,7 +55,7 @@ func (x *alterDDL) alter(u *logical.Alter) error {
 			return ErrChanged
 		}
 	}
-	if err := x.rebuilds.saveDependents(retypedColumns(x.Writer.Snapshot(), r, u.Actions)); err != nil {
+	if err := x.rebuilds().saveDependents(retypedColumns(x.Writer.Snapshot(), r, u.Actions)); err != nil {
 		return err
 	}
 	if why := x.rewriteReasons(r, u.Actions); why != 0 && x.Rewriting != nil {
@@ -98,7 +74,7 @@ func (x *alterDDL) alter(u *logical.Alter) error {
 		}
 	}
 	return x.withCopiesAdopted(func() error {
-		if err := x.rebuilds.rebuildDependents(); err != nil {
+		if err := x.rebuilds().rebuildDependents(); err != nil {
 			return err
 		}
 		return x.revalidateForeignKeys(u.Bound, u.Actions)
@@ -107,7 +83,7 @@ func (x *alterDDL) alter(u *logical.Alter) error {
 
 // rewriteReasons returns the bits of pg_event_trigger_table_rewrite_reason for some actions, or 0 if PostgreSQL would
 // not rewrite the table.
-func (x *alterDDL) rewriteReasons(r *desc.Relation, actions []logical.Action) (why int32) {
+func (x alterDDL) rewriteReasons(r *desc.Relation, actions []logical.Action) (why int32) {
 	const (
 		byDefault = 1 << 1
 		byColumn  = 1 << 2
@@ -130,7 +106,7 @@ func (x *alterDDL) rewriteReasons(r *desc.Relation, actions []logical.Action) (w
 				continue
 			}
 			from, to := x.Writer.Snapshot().Type(r.Columns[a.Column-1].Type), x.Writer.Snapshot().Type(a.Type)
-			if a.Using != "" && !a.InPlace && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
+			if a.Using != "" && !a.InPlace && from != to && !x.env.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
 				why |= byColumn
 			}
 		}
@@ -186,7 +162,7 @@ func lockModeFor(r *desc.Relation, a logical.Action) kv.Mode {
 var relationKindNames = map[desc.RelKind]string{desc.Table: "table", desc.Index: "index", desc.SequenceKind: "sequence", desc.ViewKind: "view", desc.MatView: "materialized view",
 	desc.CompositeRel: "composite type", desc.ForeignTable: "foreign table"}
 
-func (x *alterDDL) runAction(oid types.OID, a logical.Action) error {
+func (x alterDDL) runAction(oid types.OID, a logical.Action) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	if _, drop := a.(*logical.DropColumn); r.Kind == desc.CompositeRel && !drop {
 		return x.attributeAction(r, a)
@@ -222,7 +198,7 @@ func (x *alterDDL) runAction(oid types.OID, a logical.Action) error {
 		return x.setIdentity(r, a)
 	case *logical.SetColumnOption:
 		if a.ForWrapper != nil {
-			if err := x.objects.validateOptions(x.objects.wrapper(r.Source.Server), desc.ClassAttribute, *a.ForWrapper); err != nil {
+			if err := x.objects().validateOptions(x.objects().wrapper(r.Source.Server), desc.ClassAttribute, *a.ForWrapper); err != nil {
 				return err
 			}
 		}
@@ -251,22 +227,22 @@ func (x *alterDDL) runAction(oid types.OID, a logical.Action) error {
 			}
 		})
 	case *logical.SetMethod:
-		return x.tables.setMethod(oid, a)
+		return x.tables().setMethod(oid, a)
 	case *logical.SetSpace:
-		return x.tablespaces.setTablespace(oid, a.Space)
+		return x.tablespaces().setTablespace(oid, a.Space)
 	case *logical.SetSource:
-		if err := x.objects.validateOptions(x.objects.wrapper(a.Source.Server), desc.ClassForeignTable, a.Source.Options); err != nil {
+		if err := x.objects().validateOptions(x.objects().wrapper(a.Source.Server), desc.ClassForeignTable, a.Source.Options); err != nil {
 			return err
 		}
 		return x.changeRelation(oid, func(r *desc.Relation) { r.Source = a.Source })
 	case *logical.AddConstraintAction:
-		return x.constraints.addConstraints(oid, []logical.Constraint{a.Constraint}, false)
+		return x.constraints().addConstraints(oid, []logical.Constraint{a.Constraint}, false)
 	case *logical.DropConstraint:
-		return x.constraints.dropConstraint(r, a)
+		return x.constraints().dropConstraint(r, a)
 	case *logical.ValidateConstraint:
-		return x.constraints.validateConstraint(r, a.Name)
+		return x.constraints().validateConstraint(r, a.Name)
 	case *logical.AlterConstraint:
-		return x.foreignKeys.alterConstraint(r, a)
+		return x.foreignKeys().alterConstraint(r, a)
 	case *logical.SetOptions:
 		var invalid error
 		err := x.changeRelation(oid, func(r *desc.Relation) {
@@ -274,21 +250,21 @@ func (x *alterDDL) runAction(oid types.OID, a logical.Action) error {
 			if r.Options = changedOptions(r.Options, a); r.Index != nil {
 				invalid = cmp.Or(checkFixedOptions(r, before), x.backfill().ValidateRanked(r, false))
 			} else {
-				invalid = x.inheritance.applyPartitioning(r)
+				invalid = x.inheritance().applyPartitioning(r)
 			}
 		})
 		if err := cmp.Or(invalid, err); err != nil {
 			return err
 		}
-		if err = x.storage.applyDistribution(r); err == nil && slices.ContainsFunc(a.Options, isOrganization) {
-			err = x.storage.applyOrganization(oid)
+		if err = x.storage().applyDistribution(r); err == nil && slices.ContainsFunc(a.Options, isOrganization) {
+			err = x.storage().applyOrganization(oid)
 		}
 		if err != nil || r.Index != nil {
 			return err
 		}
-		return x.storage.applyCompression(r, a.Options)
+		return x.storage().applyCompression(r, a.Options)
 	case *logical.EnableTriggers:
-		return x.triggers.enableTriggers(r, a)
+		return x.triggers().enableTriggers(r, a)
 	case *logical.SetMark:
 		return x.setMark(r, a)
 	case *logical.SwitchRule:
@@ -309,15 +285,15 @@ func (x *alterDDL) runAction(oid types.OID, a logical.Action) error {
 			}
 		})
 	case *logical.Attach:
-		return x.inheritance.attach(r, a)
+		return x.inheritance().attach(r, a)
 	case *logical.Detach:
-		return x.inheritance.detach(r, a)
+		return x.inheritance().detach(r, a)
 	case *logical.AttachIndex:
-		return x.indexes.attachIndex(r, a)
+		return x.indexes().attachIndex(r, a)
 	case *logical.SetParent:
-		return x.inheritance.setParent(r, a)
+		return x.inheritance().setParent(r, a)
 	case *logical.OwnerAction:
-		return x.owners.setOwner(r, a.Owner)
+		return x.owners().setOwner(r, a.Owner)
 	case *logical.NoAction:
 		return nil
 	}
@@ -358,7 +334,7 @@ func checkReplicaIdentity(r, index *desc.Relation) error {
 	return nil
 }
 
-func (x *alterDDL) setMark(r *desc.Relation, a *logical.SetMark) error {
+func (x alterDDL) setMark(r *desc.Relation, a *logical.SetMark) error {
 	if a.Clustered != nil || a.Replica != 0 {
 		for _, oid := range r.Indexes {
 			index := x.Writer.Snapshot().Relation(oid)
@@ -425,21 +401,21 @@ func changedOptions(options []string, by *logical.SetOptions) []string {
 
 // actionsWithIndexes runs the actions of an ALTER TABLE. If they change the table's row type, it then checks that the
 // affected index keys are still valid, and rebuilds the indexes whose expressions refer to the whole row.
-func (x *alterDDL) actionsWithIndexes(oid types.OID, list []logical.Action, only bool) error {
+func (x alterDDL) actionsWithIndexes(oid types.OID, list []logical.Action, only bool) error {
 	if !slices.ContainsFunc(list, changesRowType) {
 		return x.runActions(oid, list, only)
 	}
 	before := x.Writer.Snapshot()
 	family := before.Relation(oid).Family(before)
-	indexes, err := x.indexes.wholeRowIndexes(family...)
+	indexes, err := x.indexes().wholeRowIndexes(family...)
 	if err != nil {
 		return err
 	}
 	if err := x.runActions(oid, list, only); err != nil {
 		return err
 	}
-	if err := x.indexes.recheckKeys(before, family...); err != nil {
+	if err := x.indexes().recheckKeys(before, family...); err != nil {
 		return err
 	}
-	return x.indexes.rebuildIndexes(indexes)
+	return x.indexes().rebuildIndexes(indexes)
 }

@@ -15,7 +15,7 @@ import (
 
 // runActions runs the actions of an ALTER TABLE. All type changes share one table rewrite after the last of them, so
 // each USING expression reads the old row.
-func (x *alterDDL) runActions(oid types.OID, list []logical.Action, only bool) error {
+func (x alterDDL) runActions(oid types.OID, list []logical.Action, only bool) error {
 	var before catalog.Snapshot
 	var retyped []*logical.SetType
 	for i, a := range list {
@@ -55,7 +55,7 @@ func (x *alterDDL) runActions(oid types.OID, list []logical.Action, only bool) e
 				break
 			}
 		}
-		if err := x.indexes.validateRebuiltGlobals(before, oid); err != nil {
+		if err := x.indexes().validateRebuiltGlobals(before, oid); err != nil {
 			return err
 		}
 		retyped = nil
@@ -71,7 +71,7 @@ func rewritesValues(c *desc.Column, a *logical.SetType) bool {
 // convertColumns rewrites a table, or rebuilds its indexes, after some columns have changed type, and validates the
 // affected CHECK constraints. old is the table before the change. numbers maps the column numbers of the actions to the
 // table's.
-func (x *alterDDL) convertColumns(old *desc.Relation, numbers map[int16]int16, retyped []*logical.SetType) error {
+func (x alterDDL) convertColumns(old *desc.Relation, numbers map[int16]int16, retyped []*logical.SetType) error {
 	if old.Source != nil || old.Kind == desc.CompositeRel {
 		return nil
 	}
@@ -116,7 +116,7 @@ var keyForms = [][]types.OID{{types.OIDText, types.OIDVarchar}, {types.OIDCidr, 
 	{types.OIDTimestamp, types.OIDTimestamptz}}
 
 // changesKeys reports whether a type change that keeps the stored values gives them other index keys.
-func (x *alterDDL) changesKeys(c *desc.Column, a *logical.SetType) bool {
+func (x alterDDL) changesKeys(c *desc.Column, a *logical.SetType) bool {
 	from, to := x.Writer.Snapshot().Type(c.Type).Root().OID, x.Writer.Snapshot().Type(a.Type).Root().OID
 	return c.Collation != a.Collation || from != to &&
 		!slices.ContainsFunc(keyForms, func(group []types.OID) bool { return slices.Contains(group, from) && slices.Contains(group, to) })
@@ -128,7 +128,7 @@ func hasKeyIn(def *desc.IndexDef, columns map[int16]bool) bool {
 
 // reindexColumns rebuilds the indexes that a type change without a table rewrite has made obsolete: those whose
 // expressions or predicate mention one of columns, and those that have one of rekeyed as a key column.
-func (x *alterDDL) reindexColumns(table types.OID, columns, rekeyed map[int16]bool) error {
+func (x alterDDL) reindexColumns(table types.OID, columns, rekeyed map[int16]bool) error {
 	snapshot := x.Writer.Snapshot()
 	r := snapshot.Relation(table)
 	if r.Partition != nil {
@@ -141,7 +141,7 @@ func (x *alterDDL) reindexColumns(table types.OID, columns, rekeyed map[int16]bo
 		index := snapshot.Relation(oid)
 		if index != nil && (hasKeyIn(index.Index, rekeyed) || mentions(index.Index.Predicate) ||
 			slices.ContainsFunc(index.Index.Keys, func(k desc.IndexKey) bool { return mentions(k.Expr) })) {
-			if _, err := x.indexes.reindex(table, oid); err != nil {
+			if _, err := x.indexes().reindex(table, oid); err != nil {
 				return err
 			}
 		}
@@ -151,7 +151,7 @@ func (x *alterDDL) reindexColumns(table types.OID, columns, rekeyed map[int16]bo
 
 // revalidateForeignKeys validates the foreign keys from and to the columns whose types have changed. was is the table
 // before the actions.
-func (x *alterDDL) revalidateForeignKeys(was *desc.Relation, actions []logical.Action) error {
+func (x alterDDL) revalidateForeignKeys(was *desc.Relation, actions []logical.Action) error {
 	changed, unequal := map[string]bool{}, map[string]bool{}
 	for _, a := range actions {
 		if a, ok := a.(*logical.SetType); ok && int(a.Column) <= len(was.Columns) {
@@ -175,7 +175,7 @@ func (x *alterDDL) revalidateForeignKeys(was *desc.Relation, actions []logical.A
 	for _, from := range slices.Compact(referring) {
 		for _, f := range x.Writer.Snapshot().Relation(from).ForeignKeys {
 			if !f.Guard && (touches(changed, from, f.Columns) || touches(changed, f.Target, f.Keys)) {
-				holds := x.foreignKeys.Online != nil && !touches(unequal, from, f.Columns) && !touches(unequal, f.Target, f.Keys)
+				holds := x.foreignKeys().Online != nil && !touches(unequal, from, f.Columns) && !touches(unequal, f.Target, f.Keys)
 				if err := x.revalidate(from, &f, holds); err != nil {
 					return err
 				}
@@ -186,13 +186,13 @@ func (x *alterDDL) revalidateForeignKeys(was *desc.Relation, actions []logical.A
 }
 
 // dependsOnZone reports whether a type is timestamptz, whose comparisons with other types depend on the time zone.
-func (x *alterDDL) dependsOnZone(typ types.OID) bool {
+func (x alterDDL) dependsOnZone(typ types.OID) bool {
 	return x.Writer.Snapshot().Type(typ).Root() == types.Timestamptz
 }
 
 // revalidate checks a foreign key of the table from after a column type has changed. The referencing and referenced
 // types must still be comparable. All rows are checked too, unless holds says that they are known to satisfy the key.
-func (x *alterDDL) revalidate(from types.OID, f *desc.ForeignKey, holds bool) error {
+func (x alterDDL) revalidate(from types.OID, f *desc.ForeignKey, holds bool) error {
 	for _, oid := range []types.OID{from, f.Target} {
 		if err := x.lock(oid, kv.AccessExclusive); err != nil {
 			return err
@@ -202,8 +202,8 @@ func (x *alterDDL) revalidate(from types.OID, f *desc.ForeignKey, holds bool) er
 	if r == nil || target == nil {
 		return catalog.Overtaken()
 	}
-	if err := x.foreignKeys.checkKeyTypesComparable(f, r, target); err != nil || f.NotValid || holds {
+	if err := x.foreignKeys().checkKeyTypesComparable(f, r, target); err != nil || f.NotValid || holds {
 		return err
 	}
-	return x.foreignKeys.validateForeign(r, target, f)
+	return x.foreignKeys().validateForeign(r, target, f)
 }

@@ -14,7 +14,7 @@ import (
 
 // runRecursively runs an ALTER TABLE action on a table and on its partitions or inheritance children. only is true for
 // ALTER TABLE ONLY. below is true in the recursive calls, that is, for all but the table that the statement names.
-func (x *alterDDL) runRecursively(oid types.OID, a logical.Action, only, below bool) error {
+func (x alterDDL) runRecursively(oid types.OID, a logical.Action, only, below bool) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	if err := x.checkRecursion(r, a, only, below); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (x *alterDDL) runRecursively(oid types.OID, a logical.Action, only, below b
 		}
 	}
 	if add != nil && len(r.Children) > 0 {
-		return x.constraints.addConstraints(oid, add.Constraints, false)
+		return x.constraints().addConstraints(oid, add.Constraints, false)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func actionForChild(r, now, child *desc.Relation, a logical.Action) logical.Acti
 // dropInheritedDefaults prepares DROP COLUMN on r, in case the column owns a sequence. The descendants' copies of the
 // column have defaults that use the sequence and would block its drop, so they are removed first. lost counts for each
 // descendant how many parents are dropping the column; its copy is dropped only if all of them do.
-func (x *alterDDL) dropInheritedDefaults(r *desc.Relation, column string, lost map[types.OID]int16) error {
+func (x alterDDL) dropInheritedDefaults(r *desc.Relation, column string, lost map[types.OID]int16) error {
 	if n, _ := r.Column(column); n == 0 {
 		return nil
 	}
@@ -190,7 +190,7 @@ func childConstraintName(r *desc.Relation, whole types.OID) string {
 
 // mergeIntoChild handles an action on a child that also has the column or constraint locally or from another parent. It
 // only adjusts the inheritance count, and reports whether that completes the action.
-func (x *alterDDL) mergeIntoChild(r *desc.Relation, a logical.Action) (done bool, err error) {
+func (x alterDDL) mergeIntoChild(r *desc.Relation, a logical.Action) (done bool, err error) {
 	switch a := a.(type) {
 	case *logical.AddColumn:
 		n, have := r.Column(a.Column.Name)
@@ -224,7 +224,7 @@ func (x *alterDDL) mergeIntoChild(r *desc.Relation, a logical.Action) (done bool
 }
 
 // disinherit decrements the inheritance count of column n (attinhcount).
-func (x *alterDDL) disinherit(table types.OID, n int16) error {
+func (x alterDDL) disinherit(table types.OID, n int16) error {
 	if n == 0 {
 		return nil
 	}
@@ -232,7 +232,7 @@ func (x *alterDDL) disinherit(table types.OID, n int16) error {
 }
 
 // checkChildColumn checks that a child's column has the type and collation of its parent's.
-func (x *alterDDL) checkChildColumn(child *desc.Relation, c, parents *desc.Column) error {
+func (x alterDDL) checkChildColumn(child *desc.Relation, c, parents *desc.Column) error {
 	switch {
 	case c.Type != parents.Type || c.Mod != parents.Mod:
 		return pgerr.Newf(pgerr.DatatypeMismatch, "child table \"%s\" has different type for column \"%s\"", child.Name, c.Name)
@@ -243,7 +243,7 @@ func (x *alterDDL) checkChildColumn(child *desc.Relation, c, parents *desc.Colum
 }
 
 // makeLocal marks a child's column or constraint as local after ALTER TABLE ONLY has dropped it from the parent.
-func (x *alterDDL) makeLocal(c *desc.Relation, a logical.Action) error {
+func (x alterDDL) makeLocal(c *desc.Relation, a logical.Action) error {
 	switch a := a.(type) {
 	case *logical.DropColumn:
 		if n, _ := c.Column(a.Name); n != 0 {
@@ -258,7 +258,7 @@ func (x *alterDDL) makeLocal(c *desc.Relation, a logical.Action) error {
 }
 
 // checkRecursion rejects an action that would make a table inconsistent with its parents, children or partition key.
-func (x *alterDDL) checkRecursion(r *desc.Relation, a logical.Action, only, below bool) error {
+func (x alterDDL) checkRecursion(r *desc.Relation, a logical.Action, only, below bool) error {
 	refuse := func(format string, args ...any) error {
 		return pgerr.Newf(pgerr.InvalidTableDefinition, format, args...)
 	}
@@ -343,7 +343,7 @@ func (x *alterDDL) checkRecursion(r *desc.Relation, a logical.Action, only, belo
 		}
 		for i := range r.ForeignKeys {
 			if f := &r.ForeignKeys[i]; f.Name == a.Name && !below {
-				return x.foreignKeys.checkNotDerived(r, f)
+				return x.foreignKeys().checkNotDerived(r, f)
 			}
 		}
 	case *logical.DropConstraint:
@@ -360,7 +360,7 @@ func (x *alterDDL) checkRecursion(r *desc.Relation, a logical.Action, only, belo
 				return refuse("cannot drop inherited constraint \"%s\" of relation \"%s\"", a.Name, r.Name)
 			}
 			if i := x.Writer.Snapshot().Relation(k.index); k.name == a.Name && i != nil && i.Index.Parent != 0 {
-				return x.drops.childIndexError(i)
+				return x.drops().childIndexError(i)
 			}
 		}
 		if only && r.Partition != nil && slices.ContainsFunc(r.Checks, func(k desc.Check) bool { return k.Name == a.Name }) {
@@ -371,7 +371,7 @@ func (x *alterDDL) checkRecursion(r *desc.Relation, a logical.Action, only, belo
 }
 
 // checkChildrenNotNull checks that columns are already NOT NULL in all children, as SET NOT NULL with ONLY requires.
-func (x *alterDDL) checkChildrenNotNull(r *desc.Relation, columns ...string) error {
+func (x alterDDL) checkChildrenNotNull(r *desc.Relation, columns ...string) error {
 	for _, oid := range r.Children {
 		child := x.Writer.Snapshot().Relation(oid)
 		for _, name := range columns {
@@ -385,7 +385,7 @@ func (x *alterDDL) checkChildrenNotNull(r *desc.Relation, columns ...string) err
 }
 
 // inheritsElsewhere returns a descendant of r that also inherits a column from outside r's hierarchy, or nil.
-func (x *alterDDL) inheritsElsewhere(r *desc.Relation, column string) *desc.Relation {
+func (x alterDDL) inheritsElsewhere(r *desc.Relation, column string) *desc.Relation {
 	family := r.Family(x.Writer.Snapshot())
 	parents := map[types.OID]int{}
 	for _, member := range family {
@@ -402,7 +402,7 @@ func (x *alterDDL) inheritsElsewhere(r *desc.Relation, column string) *desc.Rela
 }
 
 // renameRecursively renames a column or constraint in a table and, once each, in the descendants that inherit it.
-func (x *alterDDL) renameRecursively(r *desc.Relation, u *logical.Rename) error {
+func (x alterDDL) renameRecursively(r *desc.Relation, u *logical.Rename) error {
 	what := "column"
 	if u.Part == logical.ConstraintPart {
 		if k := x.namedNotNull(r, u.Old); k != nil {
@@ -440,9 +440,9 @@ func (x *alterDDL) renameRecursively(r *desc.Relation, u *logical.Rename) error 
 	for _, oid := range family {
 		r, err := x.Writer.Snapshot().Relation(oid), error(nil)
 		if u.Part == logical.ColumnPart {
-			err = x.renames.renameColumn(r, u)
+			err = x.renames().renameColumn(r, u)
 		} else {
-			err = x.renames.renameConstraint(r, u.Old, u.New)
+			err = x.renames().renameConstraint(r, u.Old, u.New)
 		}
 		if err != nil {
 			return err

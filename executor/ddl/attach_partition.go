@@ -14,7 +14,7 @@ import (
 )
 
 // attach runs ATTACH PARTITION.
-func (x *inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error {
+func (x inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error {
 	if err := x.lock(a.Table, kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -45,12 +45,12 @@ func (x *inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error 
 	if err := x.checkRelationOwner(r); err != nil {
 		return err
 	}
-	if r.Source != nil && x.objects.hasUniqueIndex(parent) {
+	if r.Source != nil && x.objects().hasUniqueIndex(parent) {
 		return wrong("cannot attach foreign table \"%s\" as partition of partitioned table \"%s\"", r.Name, parent.Name).WithDetail("Partitioned table \"%s\" contains unique indexes.", parent.Name)
 	}
 	for i := range r.Columns {
 		if c := &r.Columns[i]; !c.Dropped {
-			if err := x.alterations.checkAttachedIdentity(r, c); err != nil {
+			if err := x.alterations().checkAttachedIdentity(r, c); err != nil {
 				return err
 			}
 			if n, _ := parent.Column(c.Name); n == 0 {
@@ -59,7 +59,7 @@ func (x *inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error 
 			}
 		}
 	}
-	if err := x.triggers.checkTransitionTriggers(r, "a partition"); err != nil {
+	if err := x.triggers().checkTransitionTriggers(r, "a partition"); err != nil {
 		return err
 	}
 	bound, err := x.newBound(r, parent, a.Bound)
@@ -71,7 +71,7 @@ func (x *inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error 
 		return err
 	}
 	r = x.Writer.Snapshot().Relation(r.OID)
-	withinBounds := func(leaf *desc.Relation) (bool, error) { return x.alterations.provesBounds(leaf, r) }
+	withinBounds := func(leaf *desc.Relation) (bool, error) { return x.alterations().provesBounds(leaf, r) }
 	if err := x.validatePartitionRows(r, withinBounds, func(leaf *desc.Relation) error {
 		return x.tableError(leaf, pgerr.Newf(pgerr.CheckViolation, "partition constraint of relation \"%s\" is violated by some row", leaf.Name))
 	}); err != nil {
@@ -82,14 +82,14 @@ func (x *inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error 
 			return err
 		}
 	}
-	if err := x.storage.distributeAttached(parent, r.OID); err != nil {
+	if err := x.storage().distributeAttached(parent, r.OID); err != nil {
 		return err
 	}
 	if err := x.cloneParentObjects(r.OID, false); err != nil {
 		return err
 	}
 	for _, index := range parent.Indexes {
-		if err := x.indexes.validateGlobal(index); err != nil {
+		if err := x.indexes().validateGlobal(index); err != nil {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func (x *inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error 
 
 // addChild checks that r has the columns and CHECK constraints of parent, and makes it a child. bound is nil unless r
 // becomes a partition.
-func (x *inheritanceDDL) addChild(r, parent *desc.Relation, bound *desc.PartitionBound) error {
+func (x inheritanceDDL) addChild(r, parent *desc.Relation, bound *desc.PartitionBound) error {
 	if err := x.recordNotNulls(r.OID); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (x *inheritanceDDL) addChild(r, parent *desc.Relation, bound *desc.Partitio
 			return pgerr.Newf(pgerr.DatatypeMismatch, "child table is missing column \"%s\"", p.Name)
 		}
 		have := &c.Columns[n-1]
-		if err := x.alterations.checkChildColumn(r, have, p); err != nil {
+		if err := x.alterations().checkChildColumn(r, have, p); err != nil {
 			return err
 		}
 		if err := x.inheritNotNull(r, have, p, notNulls, bound != nil); err != nil {
@@ -169,7 +169,7 @@ func (x *inheritanceDDL) addChild(r, parent *desc.Relation, bound *desc.Partitio
 }
 
 // removeChild unlinks a child from a parent. Its inherited columns, constraints and indexes become local.
-func (x *inheritanceDDL) removeChild(r, parent *desc.Relation) error {
+func (x inheritanceDDL) removeChild(r, parent *desc.Relation) error {
 	for _, f := range r.ForeignKeys {
 		if f.Parent != 0 && !f.Guard { // the key becomes independent, which the referenced table's writers must see
 			if err := x.lock(f.Target, kv.ShareRowExclusive); err != nil {
@@ -180,7 +180,7 @@ func (x *inheritanceDDL) removeChild(r, parent *desc.Relation) error {
 	if err := x.recordNotNulls(r.OID); err != nil {
 		return err
 	}
-	if err := x.foreignKeys.removeGuards(r.OID); err != nil {
+	if err := x.foreignKeys().removeGuards(r.OID); err != nil {
 		return err
 	}
 	r = x.Writer.Snapshot().Relation(r.OID)
@@ -224,7 +224,7 @@ func (x *inheritanceDDL) removeChild(r, parent *desc.Relation) error {
 	for _, f := range inherited {
 		// The key is now independent, so it needs its own entries for the partitions of the table that it references
 		// (see addGuards).
-		if err := x.foreignKeys.addGuards(r.OID, f.OID); err != nil {
+		if err := x.foreignKeys().addGuards(r.OID, f.OID); err != nil {
 			return err
 		}
 	}
@@ -232,7 +232,7 @@ func (x *inheritanceDDL) removeChild(r, parent *desc.Relation) error {
 }
 
 // setParent runs INHERIT and NO INHERIT.
-func (x *inheritanceDDL) setParent(r *desc.Relation, a *logical.SetParent) error {
+func (x inheritanceDDL) setParent(r *desc.Relation, a *logical.SetParent) error {
 	if err := x.lock(a.Parent, kv.ShareUpdateExclusive); err != nil {
 		// The parent's descriptor lists its children, so it changes too.
 		return err
@@ -277,7 +277,7 @@ func (x *inheritanceDDL) setParent(r *desc.Relation, a *logical.SetParent) error
 	case slices.Contains(r.Parents, parent.OID):
 		return pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" would be inherited from more than once", parent.Name)
 	}
-	if err := x.triggers.checkTransitionTriggers(r, "an inheritance child"); err != nil {
+	if err := x.triggers().checkTransitionTriggers(r, "an inheritance child"); err != nil {
 		return err
 	}
 	return x.addChild(r, parent, nil)
@@ -285,7 +285,7 @@ func (x *inheritanceDDL) setParent(r *desc.Relation, a *logical.SetParent) error
 
 // CompleteIndex creates the missing partitions of a partitioned index, which makes it valid.
 func (x *Executor) CompleteIndex(index types.OID) error {
-	j := x.jobs()
+	j := x.authorizer()
 	whole := x.Writer.Snapshot().Relation(index)
 	for _, child := range x.Writer.Snapshot().Relation(whole.Index.Table).Children {
 		err := j.lock(child, kv.ShareMode)
@@ -295,7 +295,7 @@ func (x *Executor) CompleteIndex(index types.OID) error {
 		c := x.Writer.Snapshot()
 		r := c.Relation(child)
 		if at := slices.IndexFunc(r.Indexes, func(oid types.OID) bool { return c.Relation(oid).Index.Parent == index }); at < 0 {
-			err = j.indexes.cloneIndex(whole, child, false, false)
+			err = j.indexes().cloneIndex(whole, child, false, false)
 		} else if r.Partition != nil && c.Relation(r.Indexes[at]).Index.Invalid {
 			err = x.CompleteIndex(r.Indexes[at])
 		}
@@ -303,5 +303,5 @@ func (x *Executor) CompleteIndex(index types.OID) error {
 			return err
 		}
 	}
-	return j.indexes.validateIfComplete(index)
+	return j.indexes().validateIfComplete(index)
 }

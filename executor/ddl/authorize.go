@@ -18,10 +18,7 @@ import (
 // authorizer checks the privileges of the current user.
 type authorizer struct {
 	describer
-	User       types.OID
-	Made       func(desc.ID) bool
-	Objects    FeatureObjects
-	TempSchema func() (types.OID, error)
+	*pending
 }
 
 // These are the privileges that DDL requires for every kind of object:
@@ -34,7 +31,7 @@ type authorizer struct {
 //	DROP        ownership of the object or of its schema
 
 // securable returns the owner of an object, and its kind and name for errors.
-func (x *authorizer) securable(id desc.ID) privilege.Object {
+func (x authorizer) securable(id desc.ID) privilege.Object {
 	snapshot := x.Writer.Snapshot()
 	of := func(word, name string, owner types.OID) privilege.Object {
 		return privilege.Object{Word: word, Name: name, Owner: owner}
@@ -80,13 +77,13 @@ func (x *authorizer) securable(id desc.ID) privilege.Object {
 }
 
 // checkOwner returns an error unless the user has the privileges of the object's owner.
-func (x *authorizer) checkOwner(id desc.ID) error {
+func (x authorizer) checkOwner(id desc.ID) error {
 	return x.securable(id).Owned(x.Writer.Snapshot(), x.User)
 }
 
 // checkOwnerAs is like checkOwner, but its error calls the object by name, as the statement has spelled it. For a
 // routine, the error also uses word, the statement's keyword, such as FUNCTION or PROCEDURE.
-func (x *authorizer) checkOwnerAs(id desc.ID, word, name string) error {
+func (x authorizer) checkOwnerAs(id desc.ID, word, name string) error {
 	o := x.securable(id)
 	if o.Name = name; id.Class == desc.ClassProc {
 		o.Word = strings.ToLower(word)
@@ -96,7 +93,7 @@ func (x *authorizer) checkOwnerAs(id desc.ID, word, name string) error {
 
 // unchangeableError returns the error for an attempt to change an object that the catalog has no descriptor for. That
 // is a permission error for a built-in object, and ErrChanged for a user's object that was dropped concurrently.
-func (x *authorizer) unchangeableError(id desc.ID) error {
+func (x authorizer) unchangeableError(id desc.ID) error {
 	if id.OID >= desc.FirstUser {
 		return ErrChanged
 	}
@@ -108,12 +105,12 @@ func (x *authorizer) unchangeableError(id desc.ID) error {
 }
 
 // isOwner reports whether the user is the role owner, inherits its privileges, or is a superuser.
-func (x *authorizer) isOwner(owner types.OID) bool {
+func (x authorizer) isOwner(owner types.OID) bool {
 	return privilege.Inherits(x.Writer.Snapshot(), x.User, owner)
 }
 
 // checkRelationOwner returns an error unless the user owns a relation.
-func (x *authorizer) checkRelationOwner(r *desc.Relation) error {
+func (x authorizer) checkRelationOwner(r *desc.Relation) error {
 	o := privilege.Relation(r)
 	if r.Kind == desc.CompositeRel {
 		o.Word = "table" // as PostgreSQL calls it here
@@ -123,14 +120,14 @@ func (x *authorizer) checkRelationOwner(r *desc.Relation) error {
 
 // checkOwnerForDrop checks that the user owns a relation, with PostgreSQL's error wording for dropping a trigger, rule
 // or policy.
-func (x *authorizer) checkOwnerForDrop(r *desc.Relation) error {
+func (x authorizer) checkOwnerForDrop(r *desc.Relation) error {
 	o := privilege.Relation(r)
 	o.Word = "relation"
 	return o.Owned(x.Writer.Snapshot(), x.User)
 }
 
 // mayDrop checks that the user owns an object or its schema.
-func (x *authorizer) mayDrop(id desc.ID, schema types.OID, u *logical.Drop) error {
+func (x authorizer) mayDrop(id desc.ID, schema types.OID, u *logical.Drop) error {
 	if s := x.Writer.Snapshot().Schema(schema); s != nil && x.isOwner(s.Owner) {
 		return nil
 	}
@@ -141,13 +138,13 @@ func (x *authorizer) mayDrop(id desc.ID, schema types.OID, u *logical.Drop) erro
 }
 
 // mayCreate checks the CREATE privilege on a schema.
-func (x *authorizer) mayCreate(schema types.OID) error {
+func (x authorizer) mayCreate(schema types.OID) error {
 	snapshot := x.Writer.Snapshot()
 	s := snapshot.Schema(schema)
 	switch {
 	case s == nil:
 		return pgerr.Internal("schema %d is gone", schema)
-	case s.Temp && schema == *x.Temporary:
+	case s.Temp && schema == x.Temporary:
 		return nil
 	}
 	if err := privilege.Schema(s).Allows(snapshot, x.User, desc.Create); err != nil {
@@ -164,7 +161,7 @@ func (x *authorizer) mayCreate(schema types.OID) error {
 
 // mayReference checks the REFERENCES privilege on columns of a table. A foreign key reveals which values exist in the
 // referenced table, so a user who is subject to data masking may reference only their own tables.
-func (x *authorizer) mayReference(r *desc.Relation, columns []int16) error {
+func (x authorizer) mayReference(r *desc.Relation, columns []int16) error {
 	snapshot := x.Writer.Snapshot()
 	if r.Owner != x.User {
 		if err := privilege.CheckUnmasked(snapshot, x.User, "reference another role's table"); err != nil {
@@ -183,13 +180,13 @@ func (x *authorizer) mayReference(r *desc.Relation, columns []int16) error {
 }
 
 // mayCreateSchema checks the CREATE privilege on the database.
-func (x *authorizer) mayCreateSchema() error {
+func (x authorizer) mayCreateSchema() error {
 	d, _ := x.Writer.Snapshot().Get(desc.ClassDatabase, x.Database).(*desc.Database)
 	return privilege.Database(d).Allows(x.Writer.Snapshot(), x.User, desc.Create)
 }
 
 // maySetRole checks that the user could SET ROLE to another role.
-func (x *authorizer) maySetRole(owner types.OID) error {
+func (x authorizer) maySetRole(owner types.OID) error {
 	switch snapshot := x.Writer.Snapshot(); {
 	case privilege.CanSet(snapshot, x.User, owner):
 		return nil
@@ -200,7 +197,7 @@ func (x *authorizer) maySetRole(owner types.OID) error {
 }
 
 // mayChangeOwner checks that the user may transfer an object in a schema to another owner.
-func (x *authorizer) mayChangeOwner(to, schema types.OID) error {
+func (x authorizer) mayChangeOwner(to, schema types.OID) error {
 	snapshot := x.Writer.Snapshot()
 	if privilege.Superuser(snapshot, x.User) {
 		return nil
@@ -227,16 +224,16 @@ func reown(r *desc.Relation, to types.OID) {
 
 // creationSchema returns the schema for a new object: the session's temporary schema, or the named one after a check of
 // privileges.
-func (x *authorizer) creationSchema(schema types.OID, temp bool) (types.OID, error) {
+func (x authorizer) creationSchema(schema types.OID, temp bool) (types.OID, error) {
 	if temp {
-		return x.TempSchema()
+		return x.CreateTempSchema(x.Context)
 	}
 	return schema, x.mayCreate(schema)
 }
 
 // checkExtensionMember returns an error if a running extension script applies CREATE OR REPLACE or IF NOT EXISTS to an
 // existing object that does not belong to the extension. why is the error's detail: replaceOthers or skipOthers.
-func (x *authorizer) checkExtensionMember(id desc.ID, why string) error {
+func (x authorizer) checkExtensionMember(id desc.ID, why string) error {
 	if x.Extension == 0 || x.Made(id) {
 		return nil
 	}
@@ -254,7 +251,7 @@ func (x *authorizer) checkExtensionMember(id desc.ID, why string) error {
 }
 
 // skipExisting handles IF NOT EXISTS for a relation whose name is taken.
-func (x *authorizer) skipExisting(schema types.OID, name string) error {
+func (x authorizer) skipExisting(schema types.OID, name string) error {
 	if err := x.checkExtensionMember(x.Writer.Snapshot().RelationNamed(schema, name).ID(), skipOthers); err != nil {
 		return err
 	}
@@ -264,13 +261,13 @@ func (x *authorizer) skipExisting(schema types.OID, name string) error {
 
 // controls reports whether the user may drop or comment on the extension id without owning it. The database's owner may
 // do so for an extension that the server has installed automatically, so that they can restore a dump.
-func (x *authorizer) controls(id desc.ID) bool {
+func (x authorizer) controls(id desc.ID) bool {
 	e, ok := x.object(id).(*desc.Extension)
 	return ok && x.Objects != nil && x.Objects.Controls(e)
 }
 
 // lockFunction locks a function and returns its latest descriptor.
-func (x *authorizer) lockFunction(oid types.OID, mode kv.Mode) (*desc.Function, error) {
+func (x authorizer) lockFunction(oid types.OID, mode kv.Mode) (*desc.Function, error) {
 	if err := x.lockObject(desc.ID{Class: desc.ClassProc, OID: oid}, mode); err != nil {
 		return nil, err
 	}
@@ -283,7 +280,7 @@ func (x *authorizer) lockFunction(oid types.OID, mode kv.Mode) (*desc.Function, 
 
 // separateACL returns the owner and ACL of a function, type, language or built-in tablespace, whose ACL is not stored
 // in a descriptor of the object.
-func (x *authorizer) separateACL(id desc.ID, class byte) privilege.Object {
+func (x authorizer) separateACL(id desc.ID, class byte) privilege.Object {
 	snapshot := x.Writer.Snapshot()
 	o := privilege.Object{Class: class, Owner: desc.Superuser, Grants: system.GrantsOn(snapshot, id)}
 	switch id.Class {
@@ -305,7 +302,7 @@ func (x *authorizer) separateACL(id desc.ID, class byte) privilege.Object {
 	return o
 }
 
-func (x *authorizer) currentRole() *desc.Role {
+func (x authorizer) currentRole() *desc.Role {
 	if r := x.Writer.Snapshot().Role(x.User); r != nil {
 		return r
 	}
@@ -313,14 +310,14 @@ func (x *authorizer) currentRole() *desc.Role {
 }
 
 // hasCreateRole reports whether the user has CREATEROLE or is a superuser.
-func (x *authorizer) hasCreateRole() bool {
+func (x authorizer) hasCreateRole() bool {
 	me := x.currentRole()
 	return me.Superuser || me.CreateRole
 }
 
 // mayActFor checks that the user has the privileges of a role, as DROP OWNED and REASSIGN OWNED require. verb ("drop"
 // or "reassign") and relation ("owned by" or "to") are words for the error message.
-func (x *authorizer) mayActFor(role types.OID, verb, relation string) error {
+func (x authorizer) mayActFor(role types.OID, verb, relation string) error {
 	if privilege.Inherits(x.Writer.Snapshot(), x.User, role) {
 		return nil
 	}
@@ -332,7 +329,7 @@ func (x *authorizer) mayActFor(role types.OID, verb, relation string) error {
 }
 
 // tablespaceSecurable returns the owner and ACL of a tablespace.
-func (x *authorizer) tablespaceSecurable(space types.OID) privilege.Object {
+func (x authorizer) tablespaceSecurable(space types.OID) privilege.Object {
 	if t, ok := x.Writer.Snapshot().Get(desc.ClassTablespace, space).(*desc.Tablespace); ok {
 		return privilege.Plain(t)
 	}
@@ -340,7 +337,7 @@ func (x *authorizer) tablespaceSecurable(space types.OID) privilege.Object {
 }
 
 // lockType locks a type and returns its latest descriptor.
-func (x *authorizer) lockType(oid types.OID, mode kv.Mode) (*desc.Type, error) {
+func (x authorizer) lockType(oid types.OID, mode kv.Mode) (*desc.Type, error) {
 	if err := x.lockObject(desc.ID{Class: desc.ClassType, OID: oid}, mode); err != nil {
 		return nil, err
 	}
@@ -352,7 +349,7 @@ func (x *authorizer) lockType(oid types.OID, mode kv.Mode) (*desc.Type, error) {
 }
 
 // useTypes checks the USAGE privilege on the types of some columns, and locks the types against DROP.
-func (x *authorizer) useTypes(columns []desc.Column) error {
+func (x authorizer) useTypes(columns []desc.Column) error {
 	for i := range columns {
 		t := x.Writer.Snapshot().Type(columns[i].Type)
 		if t != nil && t.IsArray() {

@@ -47,7 +47,7 @@ func RemovalMode(c catalog.Snapshot, table *desc.Relation) kv.Mode {
 // It fails if a row is referenced. The caller must have locked the partition and called BeginPartition. No user of a
 // referencing table is blocked: whoever references a row has locked its partition.
 func (x *Executor) ReleasePartition(partition types.OID) error {
-	return x.jobs().foreignKeys.removeGuards(partition)
+	return x.authorizer().foreignKeys().removeGuards(partition)
 }
 
 // PartitionName reserves an unused name for a partition in a schema. If another table's partition has it, the name of the
@@ -70,7 +70,7 @@ func (x *Executor) PartitionName(table *desc.Relation, schema types.OID, suffix 
 
 // applyPartitioning validates the storage parameters for automatic partitioning in a new or changed table descriptor.
 // If partition.ByParameter is set, it first converts the table to a partitioned one.
-func (x *inheritanceDDL) applyPartitioning(r *desc.Relation) error {
+func (x inheritanceDDL) applyPartitioning(r *desc.Relation) error {
 	if column := partition.Parameter(r.Options, partition.ByParameter); column != "" {
 		if err := x.partitionBy(r, column); err != nil {
 			return err
@@ -104,13 +104,13 @@ func ChunkParameters(table *desc.Relation) []string {
 	return slices.DeleteFunc(slices.Clone(table.Options), func(o string) bool { return strings.HasPrefix(o, "datapunk.") })
 }
 
-func (x *inheritanceDDL) noticeDropped(option string) {
+func (x inheritanceDDL) noticeDropped(option string) {
 	x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", option)
 }
 
 // checkHashDimension validates the storage parameters that subdivide each automatic range partition by the hash of a
 // column. Invalid ones would otherwise fail only when a row needs a new partition.
-func (x *inheritanceDDL) checkHashDimension(r *desc.Relation) error {
+func (x inheritanceDDL) checkHashDimension(r *desc.Relation) error {
 	name, count := partition.HashDimension(r)
 	switch _, column := r.Column(name); {
 	case name == "" && count == 0:
@@ -138,7 +138,7 @@ func coversHashDimension(r *desc.Relation, def *desc.IndexDef) error {
 
 // partitionBy turns an empty table into one that is partitioned by range. It keeps its OID, and so its views, grants
 // and policies.
-func (x *inheritanceDDL) partitionBy(r *desc.Relation, column string) error {
+func (x inheritanceDDL) partitionBy(r *desc.Relation, column string) error {
 	c := x.Writer.Snapshot()
 	number, col := r.Column(column)
 	if col == nil {
@@ -158,7 +158,7 @@ func (x *inheritanceDDL) partitionBy(r *desc.Relation, column string) error {
 		obstacle = "It has a NO INHERIT constraint."
 	case slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.NotValid }):
 		obstacle = "It has a NOT VALID foreign key."
-	case x.triggers.checkTransitionTriggers(r, "") != nil:
+	case x.triggers().checkTransitionTriggers(r, "") != nil:
 		obstacle = "It has a row trigger with a transition table."
 	}
 	if obstacle != "" {
@@ -184,7 +184,7 @@ func (x *inheritanceDDL) partitionBy(r *desc.Relation, column string) error {
 			if f.Target != r.OID {
 				continue
 			}
-			if err := x.indexes.checkReferable(r, f.Index); err != nil {
+			if err := x.indexes().checkReferable(r, f.Index); err != nil {
 				return err
 			}
 		}

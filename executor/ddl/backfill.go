@@ -11,7 +11,7 @@ import (
 func (x *Executor) backfill() *backfill.Runner {
 	r := &backfill.Runner{Context: x.Context, Txn: x.Txn, Writer: x.Writer, Env: x.Env, Counters: x.Session, ForOwner: x.ForMaintenance,
 		LockTimeout: x.LockTimeout, MemoryLimit: x.MemoryLimit, Tally: x.Tally, Progress: x.Progress, Indexing: x.Indexing, Online: x.Online,
-		Binder: func() *bind.Binder { return x.Bind("", x.Writer.Snapshot(), nil, false) }}
+		Binder: func() *bind.Binder { return x.env.Bind("", x.Writer.Snapshot(), nil, false) }}
 	if x.Session != nil {
 		r.Segments = x.Session.Segments
 	}
@@ -20,5 +20,5 @@ func (x *Executor) backfill() *backfill.Runner {
 
 // Checker returns a consistency checker in the executor's transaction.
 func (x *Executor) Checker() *verify.Checker {
-	return &verify.Checker{Runner: x.backfill(), ValidateForeignKey: x.jobs().foreignKeys.validateForeign}
+	return &verify.Checker{Runner: x.backfill(), ValidateForeignKey: x.authorizer().foreignKeys().validateForeign}
 }

@@ -11,11 +11,11 @@ import (
 // CreateBranch creates the catalog entry for a branch (a Git-like fork) of the database root. It stores d as a new,
 // still empty database, and assigns d.OID.
 func (x *Executor) CreateBranch(d *desc.Database, root types.OID) (err error) {
-	j := x.jobs()
+	j := x.authorizer()
 	if me := j.currentRole(); !me.Superuser && !me.CreateDB {
 		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to create database").WithDetail("A branch requires the CREATEDB attribute.")
 	}
-	if err := j.databases.claimDatabase(d.Name); err != nil {
+	if err := j.databases().claimDatabase(d.Name); err != nil {
 		return err
 	}
 	if d.OID, err = x.Writer.NewOID(x.Context); err != nil {
@@ -25,7 +25,7 @@ func (x *Executor) CreateBranch(d *desc.Database, root types.OID) (err error) {
 	return x.Writer.Put(x.Context, d)
 }
 
-func (x *databaseDDL) claimDatabase(name string) error {
+func (x databaseDDL) claimDatabase(name string) error {
 	taken, err := x.claimName(desc.Lookup{Class: desc.ClassDatabase, Name: name})
 	if err == nil && taken {
 		err = pgerr.Newf(pgerr.DuplicateDatabase, "database \"%s\" already exists", name)
@@ -35,10 +35,10 @@ func (x *databaseDDL) claimDatabase(name string) error {
 
 // RenameDatabase renames a database that no session uses.
 func (x *Executor) RenameDatabase(d *desc.Database, name string) error {
-	return x.jobs().databases.renameDatabase(d, name)
+	return x.authorizer().databases().renameDatabase(d, name)
 }
 
-func (x *databaseDDL) renameDatabase(d *desc.Database, name string) error {
+func (x databaseDDL) renameDatabase(d *desc.Database, name string) error {
 	if err := x.claimDatabase(name); err != nil {
 		return err
 	}
@@ -62,18 +62,18 @@ func BranchLock(database types.OID) kv.ObjectID {
 // CloseBranch prepares to delete a branch of a database. It keeps new sessions out of the branch until the
 // transaction ends, and fails if any are connected.
 func (x *Executor) CloseBranch(d *desc.Database) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := j.checkOwner(d.ID()); err != nil {
 		return err
 	}
 	if err := x.Txn.LockRelation(x.Context, BranchLock(d.OID), kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout}); err != nil {
 		return err
 	}
-	return j.databases.checkUnused(d, "database")
+	return j.databases().checkUnused(d, "database")
 }
 
 // checkNoBranches refuses to drop or rename a database that has branches.
-func (x *databaseDDL) checkNoBranches(d *desc.Database, verb string) error {
+func (x databaseDDL) checkNoBranches(d *desc.Database, verb string) error {
 	if branches := catalog.Branches(x.Writer.Snapshot(), d); len(branches) > 0 {
 		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot %s database \"%s\" because it has branches", verb, d.Name).
 			WithHint("Drop database \"%s\" first.", branches[0].Name)
@@ -89,7 +89,7 @@ func (x *Executor) LockToReplace(id desc.ID) error {
 // LockToMerge prepares a table for a merge of database branches: it checks that the user owns the table, and locks out
 // other writers.
 func (x *Executor) LockToMerge(r *desc.Relation) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := j.checkRelationOwner(r); err != nil {
 		return err
 	}

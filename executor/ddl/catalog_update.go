@@ -4,12 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -17,14 +15,7 @@ import (
 )
 
 // catalogRowDDL translates UPDATE and DELETE on system catalogs into changes of descriptors.
-type catalogRowDDL struct {
-	*authorizer
-	Bind func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-
-	alterations *alterDDL
-	databases   *databaseDDL
-	userTypes   *typeDDL
-}
+type catalogRowDDL struct{ authorizer }
 
 // catalogRow is a row of a system catalog that a superuser updates or deletes.
 type catalogRow struct {
@@ -47,10 +38,10 @@ func (r *catalogRow) key(name string) types.OID {
 
 // ChangeCatalog applies an update of a system catalog's row to the descriptors, or a deletion if new is nil.
 func (x *Executor) ChangeCatalog(table *desc.Relation, old, new []*vector.Vector) error {
-	j := x.jobs()
+	j := x.authorizer()
 	r := &catalogRow{table, old, new}
 	if new == nil {
-		return j.catalogRows.deleteLabel(r)
+		return j.catalogRows().deleteLabel(r)
 	}
 	for i := range table.Columns {
 		c := &table.Columns[i]
@@ -60,7 +51,7 @@ func (x *Executor) ChangeCatalog(table *desc.Relation, old, new []*vector.Vector
 		if c.NotNull && new[i].Null(0) {
 			return pgerr.Newf(pgerr.NotNullViolation, "null value in column \"%s\" of relation \"%s\" violates not-null constraint", c.Name, table.Name)
 		}
-		done, err := j.catalogRows.changeCell(r, c.Name, new[i])
+		done, err := j.catalogRows().changeCell(r, c.Name, new[i])
 		if err != nil {
 			return err
 		}
@@ -78,7 +69,7 @@ func sameCell(a, b *vector.Vector) bool {
 	return string(format.AppendText(nil, nil, a, 0)) == string(format.AppendText(nil, nil, b, 0))
 }
 
-func (x *catalogRowDDL) changeCell(r *catalogRow, column string, v *vector.Vector) (bool, error) {
+func (x catalogRowDDL) changeCell(r *catalogRow, column string, v *vector.Vector) (bool, error) {
 	truth := func() bool { return vector.Of[bool](v)[v.Index(0)] }
 	letter := func(of string) (byte, bool) {
 		c := format.AppendText(nil, nil, v, 0)
@@ -169,8 +160,8 @@ func (x *catalogRowDDL) changeCell(r *catalogRow, column string, v *vector.Vecto
 }
 
 // changeCast sets the context of a cast. A built-in cast is overridden by a descriptor with its OID.
-func (x *catalogRowDDL) changeCast(r *catalogRow, context types.CastContext) (bool, error) {
-	c := x.Bind("", x.Writer.Snapshot(), nil, false).Functions.Cast(r.key("castsource"), r.key("casttarget"))
+func (x catalogRowDDL) changeCast(r *catalogRow, context types.CastContext) (bool, error) {
+	c := x.env.Bind("", x.Writer.Snapshot(), nil, false).Functions.Cast(r.key("castsource"), r.key("casttarget"))
 	if c == nil || c.OID != r.key("oid") {
 		return false, nil
 	}
@@ -182,7 +173,7 @@ func (x *catalogRowDDL) changeCast(r *catalogRow, context types.CastContext) (bo
 }
 
 // setValid marks a CHECK constraint or foreign key as valid or not, without reading the rows.
-func (x *catalogRowDDL) setValid(r *catalogRow, valid bool) (done bool, err error) {
+func (x catalogRowDDL) setValid(r *catalogRow, valid bool) (done bool, err error) {
 	oid := r.key("oid")
 	if oid < desc.FirstUser {
 		return false, nil
@@ -195,7 +186,7 @@ func (x *catalogRowDDL) setValid(r *catalogRow, valid bool) (done bool, err erro
 		}
 	}
 	if domain := r.key("contypid"); domain != 0 {
-		err = x.userTypes.changeType(domain, func(t *desc.Type) error { checks(t.Domain.Checks); return nil })
+		err = x.userTypes().changeType(domain, func(t *desc.Type) error { checks(t.Domain.Checks); return nil })
 		return done, err
 	}
 	err = x.changeRelation(r.key("conrelid"), func(t *desc.Relation) {
@@ -211,7 +202,7 @@ func (x *catalogRowDDL) setValid(r *catalogRow, valid bool) (done bool, err erro
 
 // changeDeferral changes the deferral flags of a foreign key or constraint trigger, which pg_constraint and pg_trigger
 // both show.
-func (x *catalogRowDDL) changeDeferral(constraint types.OID, fn func(deferrable, deferred *bool)) (bool, error) {
+func (x catalogRowDDL) changeDeferral(constraint types.OID, fn func(deferrable, deferred *bool)) (bool, error) {
 	snapshot := x.Writer.Snapshot()
 	if x.isForeignKey(constraint) {
 		return true, x.changeRelation(snapshot.Holder(constraint).OID, func(t *desc.Relation) {
@@ -231,13 +222,13 @@ func (x *catalogRowDDL) changeDeferral(constraint types.OID, fn func(deferrable,
 }
 
 // isForeignKey reports whether a constraint is a foreign key.
-func (x *catalogRowDDL) isForeignKey(constraint types.OID) bool {
+func (x catalogRowDDL) isForeignKey(constraint types.OID) bool {
 	t := x.Writer.Snapshot().Holder(constraint)
 	return t != nil && slices.ContainsFunc(t.ForeignKeys, func(f desc.ForeignKey) bool { return f.OID == constraint })
 }
 
 // setEnabled sets tgenabled of a user's trigger or of a foreign key's internal trigger.
-func (x *catalogRowDDL) setEnabled(r *catalogRow, enabled byte) (bool, error) {
+func (x catalogRowDDL) setEnabled(r *catalogRow, enabled byte) (bool, error) {
 	oid, key := r.key("oid"), r.key("tgconstraint")
 	if x.Writer.Snapshot().Get(desc.ClassTrigger, oid) != nil {
 		return true, x.changeTrigger(oid, func(t *desc.TriggerDef) { t.Enable(enabled) })
@@ -256,7 +247,7 @@ func (x *catalogRowDDL) setEnabled(r *catalogRow, enabled byte) (bool, error) {
 
 // changeIndex applies fn to the index that a row of pg_index describes. If fn reports false, the index is still being
 // built, and changeIndex returns an error instead.
-func (x *catalogRowDDL) changeIndex(r *catalogRow, fn func(*desc.IndexDef) bool) error {
+func (x catalogRowDDL) changeIndex(r *catalogRow, fn func(*desc.IndexDef) bool) error {
 	oid := r.key("indexrelid")
 	index := x.Writer.Snapshot().Relation(oid)
 	if index == nil {
@@ -272,7 +263,7 @@ func (x *catalogRowDDL) changeIndex(r *catalogRow, fn func(*desc.IndexDef) bool)
 }
 
 // overrideSize overrides the reltuples or relpages that the planner uses for a table. It reports false for an index.
-func (x *catalogRowDDL) overrideSize(r *catalogRow, fn func(*desc.Said)) (bool, error) {
+func (x catalogRowDDL) overrideSize(r *catalogRow, fn func(*desc.Said)) (bool, error) {
 	rel := x.Writer.Snapshot().Relation(r.key("oid"))
 	if rel == nil {
 		return true, nil
@@ -299,7 +290,7 @@ func (x *catalogRowDDL) overrideSize(r *catalogRow, fn func(*desc.Said)) (bool, 
 
 // changeColumn applies fn to the column that a row of pg_attribute describes. It reports false, and changes nothing, if
 // that is not an ordinary column of a user's table, or if fn rejects the change by reporting false.
-func (x *catalogRowDDL) changeColumn(r *catalogRow, fn func(*desc.Column) bool) (bool, error) {
+func (x catalogRowDDL) changeColumn(r *catalogRow, fn func(*desc.Column) bool) (bool, error) {
 	oid, number := r.key("attrelid"), int(r.key("attnum"))
 	rel := x.Writer.Snapshot().Relation(oid)
 	if rel == nil {
@@ -315,16 +306,16 @@ func (x *catalogRowDDL) changeColumn(r *catalogRow, fn func(*desc.Column) bool) 
 	return true, x.changeRelation(oid, func(t *desc.Relation) { t.Columns[number-1] = column })
 }
 
-func (x *catalogRowDDL) changeDatabase(r *catalogRow, fn func(*desc.Database)) error {
+func (x catalogRowDDL) changeDatabase(r *catalogRow, fn func(*desc.Database)) error {
 	oid := r.key("oid")
 	if x.Writer.Snapshot().Get(desc.ClassDatabase, oid) == nil {
 		return nil
 	}
-	return x.databases.alterDatabase(&logical.AlterDatabase{Database: oid, Change: fn})
+	return x.databases().alterDatabase(&logical.AlterDatabase{Database: oid, Change: fn})
 }
 
 // label returns a copy of the enum type that a row of pg_enum belongs to, and the position of its label.
-func (x *catalogRowDDL) label(r *catalogRow) (*desc.Type, int) {
+func (x catalogRowDDL) label(r *catalogRow) (*desc.Type, int) {
 	t, _ := x.Writer.Snapshot().Get(desc.ClassType, r.key("enumtypid")).(*desc.Type)
 	if t == nil {
 		return nil, -1
@@ -336,7 +327,7 @@ func (x *catalogRowDDL) label(r *catalogRow) (*desc.Type, int) {
 	return t.Clone(), i
 }
 
-func (x *catalogRowDDL) deleteLabel(r *catalogRow) error {
+func (x catalogRowDDL) deleteLabel(r *catalogRow) error {
 	t, i := x.label(r)
 	if t == nil {
 		return nil
@@ -351,7 +342,7 @@ func (x *catalogRowDDL) deleteLabel(r *catalogRow) error {
 
 // setSequenceDependency handles an update of pg_depend.deptype, which makes a sequence's dependency on its owning
 // column internal or automatic. It reports false if r describes any other dependency.
-func (x *catalogRowDDL) setSequenceDependency(r *catalogRow, internal bool) (bool, error) {
+func (x catalogRowDDL) setSequenceDependency(r *catalogRow, internal bool) (bool, error) {
 	snapshot := x.Writer.Snapshot()
 	seq := snapshot.Relation(r.key("objid"))
 	if r.key("classid") != desc.ClassRelation || seq == nil || seq.Owned == nil || seq.Owned.OID != r.key("refobjid") ||
@@ -362,7 +353,7 @@ func (x *catalogRowDDL) setSequenceDependency(r *catalogRow, internal bool) (boo
 }
 
 // setAttributeIdentity makes the column of a row of pg_attribute an identity column of the given kind.
-func (x *catalogRowDDL) setAttributeIdentity(r *catalogRow, kind byte) (bool, error) {
+func (x catalogRowDDL) setAttributeIdentity(r *catalogRow, kind byte) (bool, error) {
 	oid := r.key("attrelid")
 	if err := x.lock(oid, kv.AccessExclusive); err != nil {
 		return false, err
@@ -376,7 +367,7 @@ func (x *catalogRowDDL) setAttributeIdentity(r *catalogRow, kind byte) (bool, er
 		if types.OID(seq.Owned.Sub) != r.key("attnum") || !seq.OwnedInternally && !seq.NumbersIdentity(rel) {
 			continue
 		}
-		if err := x.alterations.invalidatePartitions(rel); err != nil {
+		if err := x.alterations().invalidatePartitions(rel); err != nil {
 			return false, err
 		}
 		return x.changeColumn(r, func(c *desc.Column) bool {

@@ -12,7 +12,7 @@ import (
 )
 
 // checkUniqueKey rejects a unique key of a type whose equal values may have different key encodings.
-func (x *indexDDL) checkUniqueKey(unique bool, k *desc.IndexKey) error {
+func (x indexDDL) checkUniqueKey(unique bool, k *desc.IndexKey) error {
 	t := x.Writer.Snapshot().Type(k.Type)
 	if !unique || k.Function != 0 || t.Root().Fields == nil && !t.Root().IsArray() {
 		return nil
@@ -27,7 +27,7 @@ func (x *indexDDL) checkUniqueKey(unique bool, k *desc.IndexKey) error {
 // recheckKeys runs after the columns of some relations have changed, and with them their row types. It returns an error
 // if an existing index or partition key over such a row type is no longer allowed, because a field now has an
 // unsuitable collation. Keys that were already unsuitable, having been accepted by an older release, are ignored.
-func (x *indexDDL) recheckKeys(before catalog.Snapshot, changed ...*desc.Relation) error {
+func (x indexDDL) recheckKeys(before catalog.Snapshot, changed ...*desc.Relation) error {
 	after := x.Writer.Snapshot()
 	gainsCollation := func(typ types.OID) bool {
 		from, to := before.Type(typ), after.Type(typ)
@@ -48,7 +48,7 @@ func (x *indexDDL) recheckKeys(before catalog.Snapshot, changed ...*desc.Relatio
 
 // checkKeyTypes checks that the key types of an index or partitioned table are allowed as such keys. It considers only
 // the types for which selected returns true.
-func (x *indexDDL) checkKeyTypes(r *desc.Relation, selected func(types.OID) bool) (err error) {
+func (x indexDDL) checkKeyTypes(r *desc.Relation, selected func(types.OID) bool) (err error) {
 	snapshot := x.Writer.Snapshot()
 	if r.Index != nil {
 		usesIndex := func(u desc.Unique) bool { return u.Index == r.OID }

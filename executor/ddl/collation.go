@@ -9,7 +9,7 @@ import (
 	"datapunk/types/collate"
 )
 
-func (x *objectDDL) createCollation(u *logical.CreateCollation) error {
+func (x objectDDL) createCollation(u *logical.CreateCollation) error {
 	c := u.Collation
 	if err := x.mayCreate(c.Schema); err != nil {
 		return err
@@ -33,7 +33,7 @@ func (x *objectDDL) createCollation(u *logical.CreateCollation) error {
 }
 
 // refreshCollation runs ALTER COLLATION ... REFRESH VERSION.
-func (x *objectDDL) refreshCollation(u *logical.RefreshCollation) error {
+func (x objectDDL) refreshCollation(u *logical.RefreshCollation) error {
 	id := desc.ID{Class: desc.ClassCollation, OID: u.Collation}
 	if err := x.checkOwner(id); err != nil {
 		return err

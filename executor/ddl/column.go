@@ -24,7 +24,7 @@ import (
 
 // addColumn runs ADD COLUMN. A default that is the same for all rows is stored once as the column's missing value
 // (attmissingval). Any other default rewrites the table.
-func (x *alterDDL) addColumn(r *desc.Relation, a *logical.AddColumn) error {
+func (x alterDDL) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 	if n, _ := r.Column(a.Column.Name); n != 0 {
 		if a.IfNotExists {
 			x.notice(pgerr.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists, skipping", a.Column.Name, r.Name)
@@ -53,12 +53,12 @@ func (x *alterDDL) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 	r = r.Clone()
 	r.Columns = append(r.Columns, c)
 	col := &r.Columns[len(r.Columns)-1]
-	err := x.constraints.nameNewNotNulls(r, len(r.Columns)-1)
+	err := x.constraints().nameNewNotNulls(r, len(r.Columns)-1)
 	if err != nil {
 		return err
 	}
 	if a.Serial != nil {
-		if err := x.sequences.addSerial(r, len(r.Columns), a.Serial); err != nil {
+		if err := x.sequences().addSerial(r, len(r.Columns), a.Serial); err != nil {
 			return err
 		}
 	}
@@ -80,7 +80,7 @@ func (x *alterDDL) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 	default:
 		domain := x.Writer.Snapshot().Type(col.Type).Kind == types.Domain
 		if domain && col.Default == "" {
-			if empty, err := x.storage.isEmpty(old); err != nil {
+			if empty, err := x.storage().isEmpty(old); err != nil {
 				return err
 			} else if empty {
 				domain = false
@@ -97,7 +97,7 @@ func (x *alterDDL) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 			}
 		}
 		if col.NotNull && col.Missing == nil {
-			empty, err := x.storage.isEmpty(old)
+			empty, err := x.storage().isEmpty(old)
 			if err != nil {
 				return err
 			}
@@ -109,17 +109,17 @@ func (x *alterDDL) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 			return err
 		}
 		if col.Missing == nil {
-			x.foreignKeys.nullColumns = append(x.foreignKeys.nullColumns, desc.ID{OID: r.OID, Sub: number})
+			x.foreignKeys().nullColumns = append(x.foreignKeys().nullColumns, desc.ID{OID: r.OID, Sub: number})
 		}
 	}
 	if err := x.convertRowTypeUsers(old); err != nil {
 		return err
 	}
-	return x.constraints.addConstraints(r.OID, a.Constraints, false)
+	return x.constraints().addConstraints(r.OID, a.Constraints, false)
 }
 
 // hasDomainConstraints reports whether a type is a domain with a NOT NULL or CHECK constraint, at any level.
-func (x *alterDDL) hasDomainConstraints(oid types.OID) bool {
+func (x alterDDL) hasDomainConstraints(oid types.OID) bool {
 	snapshot := x.Writer.Snapshot()
 	for t := snapshot.Type(oid); t.Kind == types.Domain; t = t.Base {
 		if d, ok := snapshot.Get(desc.ClassType, t.OID).(*desc.Type); t.NotNull || ok && len(d.Domain.Checks) > 0 {
@@ -130,9 +130,9 @@ func (x *alterDDL) hasDomainConstraints(oid types.OID) bool {
 }
 
 // setMissingValue evaluates a new column's default, and stores it as the value for existing rows.
-func (x *alterDDL) setMissingValue(r *desc.Relation, number int16) error {
+func (x alterDDL) setMissingValue(r *desc.Relation, number int16) error {
 	col := &r.Columns[number-1]
-	binder := x.Bind("", x.Writer.Snapshot(), nil, false)
+	binder := x.env.Bind("", x.Writer.Snapshot(), nil, false)
 	e, err := binder.Default(r, number)
 	if err == nil {
 		err = binder.MayRun(e)
@@ -155,7 +155,7 @@ func (x *alterDDL) setMissingValue(r *desc.Relation, number int16) error {
 	return nil
 }
 
-func (x *alterDDL) containsNull(c *desc.Column, r *desc.Relation) error {
+func (x alterDDL) containsNull(c *desc.Column, r *desc.Relation) error {
 	e := pgerr.Newf(pgerr.NotNullViolation, "column \"%s\" of relation \"%s\" contains null values", c.Name, r.Name)
 	e.Column = c.Name
 	return x.tableError(r, e)
@@ -164,7 +164,7 @@ func (x *alterDDL) containsNull(c *desc.Column, r *desc.Relation) error {
 // SerialSequences creates the sequences of serial and identity columns ahead of the columns. of is the table that gets
 // the columns, or nil for a new table; nothing is created if its name is taken.
 func (x *Executor) SerialSequences(u *logical.CreateTable, of *desc.Relation) error {
-	j := x.jobs()
+	j := x.authorizer()
 	schema := u.Schema
 	if of == nil {
 		var err error
@@ -173,7 +173,7 @@ func (x *Executor) SerialSequences(u *logical.CreateTable, of *desc.Relation) er
 		}
 	}
 	for i := range u.Serial {
-		if err := j.sequences.serialSequence(schema, u.Name, u.Columns[u.Serial[i].Column].Name, &u.Serial[i]); err != nil {
+		if err := j.sequences().serialSequence(schema, u.Name, u.Columns[u.Serial[i].Column].Name, &u.Serial[i]); err != nil {
 			return err
 		}
 	}
@@ -190,7 +190,7 @@ func checkForeignVirtual(source *desc.ForeignSource, columns ...desc.Column) err
 
 // checkInheritedVirtual rejects a virtual generated column whose expression differs from that of a parent. Its values are
 // stored, whereas PostgreSQL applies the expression of the table that a query names.
-func (x *editor) checkInheritedVirtual(child *desc.Relation) error {
+func (x editor) checkInheritedVirtual(child *desc.Relation) error {
 	for _, parent := range child.Parents {
 		for c := range ddlbind.OverriddenGenerations(x.Writer.Snapshot().Relation(parent), child) {
 			if c.Virtual {
@@ -210,7 +210,7 @@ func setsGeneration(a logical.Action) bool {
 }
 
 // checkFamilyVirtual is checkInheritedVirtual for a table and its descendants.
-func (x *editor) checkFamilyVirtual(table types.OID) error {
+func (x editor) checkFamilyVirtual(table types.OID) error {
 	r := x.Writer.Snapshot().Relation(table)
 	for _, child := range r.Children {
 		if err := x.checkFamilyVirtual(child); err != nil {
@@ -232,7 +232,7 @@ func checkColumnNames(columns []desc.Column) error {
 
 // dropColumn runs DROP COLUMN. The column's indexes, constraints and sequence are dropped with it; other dependents
 // require CASCADE.
-func (x *alterDDL) dropColumn(r *desc.Relation, a *logical.DropColumn) error {
+func (x alterDDL) dropColumn(r *desc.Relation, a *logical.DropColumn) error {
 	n, _ := r.Column(a.Name)
 	if n == 0 {
 		if a.IfExists {
@@ -246,13 +246,13 @@ func (x *alterDDL) dropColumn(r *desc.Relation, a *logical.DropColumn) error {
 			return err
 		}
 	}
-	d := x.drops.dropping()
+	d := x.drops().dropping()
 	id := desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: n}
 	return d.run(&logical.Drop{What: "COLUMN", Objects: []desc.ID{id}, Cascade: a.Cascade})
 }
 
 // removeColumn drops the constraints and indexes on a column, and marks it as dropped.
-func (x *alterDDL) removeColumn(oid types.OID, n int16) error {
+func (x alterDDL) removeColumn(oid types.OID, n int16) error {
 	snapshot := x.Writer.Snapshot()
 	r := snapshot.Relation(oid)
 	if r == nil || r.Columns[n-1].Dropped {
@@ -265,19 +265,19 @@ func (x *alterDDL) removeColumn(oid types.OID, n int16) error {
 	for _, k := range slices.Backward(constraintsOf(r)) {
 		now := x.Writer.Snapshot().Relation(r.OID)
 		if slices.Contains(k.columns, n) && slices.ContainsFunc(constraintsOf(now), func(c constraintInfo) bool { return c.oid == k.oid }) {
-			if err := x.constraints.dropConstraint(now, &logical.DropConstraint{Name: k.name, Cascade: true}); err != nil {
+			if err := x.constraints().dropConstraint(now, &logical.DropConstraint{Name: k.name, Cascade: true}); err != nil {
 				return err
 			}
 		}
 	}
 	r = x.Writer.Snapshot().Relation(r.OID)
-	wholeRowIndexes, err := x.indexes.wholeRowIndexes(r)
+	wholeRowIndexes, err := x.indexes().wholeRowIndexes(r)
 	if err != nil {
 		return err
 	}
 	for _, oid := range slices.Clone(r.Indexes) {
 		if i := x.Writer.Snapshot().Relation(oid); i != nil && indexMentions(i.Index, n) {
-			if err := x.drops.removeObject(i.ID()); err != nil {
+			if err := x.drops().removeObject(i.ID()); err != nil {
 				return err
 			}
 		}
@@ -300,7 +300,7 @@ func (x *alterDDL) removeColumn(oid types.OID, n int16) error {
 	if err := x.convertRowTypeUsers(r); err != nil {
 		return err
 	}
-	return x.indexes.rebuildIndexes(wholeRowIndexes)
+	return x.indexes().rebuildIndexes(wholeRowIndexes)
 }
 
 // mentionsColumn reports whether a stored expression refers to column n.
@@ -326,7 +326,7 @@ func indexMentions(x *desc.IndexDef, n int16) bool {
 	return slices.Contains(x.Include, n) || mentionsColumn(x.Predicate, n)
 }
 
-func (x *alterDDL) setType(r *desc.Relation, a *logical.SetType) (err error) {
+func (x alterDDL) setType(r *desc.Relation, a *logical.SetType) (err error) {
 	if a.Explicit && r.Source != nil {
 		return pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table", r.Name)
 	}
@@ -365,13 +365,13 @@ func (x *alterDDL) setType(r *desc.Relation, a *logical.SetType) (err error) {
 	if rewritesValues(col, a) { // the rewrite stores a value in every row
 		col.HasMissing, col.Missing = false, nil
 	}
-	if col.Default, err = x.Bind("", snapshot, nil, false).DefaultAs(col, snapshot.Type(a.Type), a.Mod); err != nil {
+	if col.Default, err = x.env.Bind("", snapshot, nil, false).DefaultAs(col, snapshot.Type(a.Type), a.Mod); err != nil {
 		return err
 	}
 	col.Type, col.Mod, col.Collation = a.Type, a.Mod, a.Collation
 	if err := x.rebindColumnUsers(old, r, a); err != nil {
 		return err
-	} else if err := x.storage.checkCompression(r); err != nil {
+	} else if err := x.storage().checkCompression(r); err != nil {
 		return err
 	}
 	return x.Writer.Put(x.Context, r)
@@ -379,22 +379,22 @@ func (x *alterDDL) setType(r *desc.Relation, a *logical.SetType) (err error) {
 
 // mayRetype rejects ALTER COLUMN ... TYPE if a view, rule, policy or similar object depends on the column, unless
 // datapunk.rebuild_dependents will rebuild that object.
-func (x *alterDDL) mayRetype(r *desc.Relation, column int16) error {
+func (x alterDDL) mayRetype(r *desc.Relation, column int16) error {
 	snapshot := x.Writer.Snapshot()
 	for _, d := range snapshot.Dependents(desc.ID{Class: desc.ClassRelation, OID: r.OID}) {
-		if v := snapshot.Relation(d.OID); d.Class == desc.ClassRelation && v != nil && v.View != nil && needsColumn(v, r.OID, column) && !x.rebuilds.rebuilds(v.ID()) {
+		if v := snapshot.Relation(d.OID); d.Class == desc.ClassRelation && v != nil && v.View != nil && needsColumn(v, r.OID, column) && !x.rebuilds().isRebuilt(v.ID()) {
 			return pgerr.New(pgerr.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
 				WithDetail("rule _RETURN on %s depends on column \"%s\"", x.describe(dropTarget{id: v.ID()}), r.Columns[column-1].Name)
 		}
 	}
-	if err := x.views.checkRuleAndPolicyUse(r, column); err != nil {
+	if err := x.views().checkRuleAndPolicyUse(r, column); err != nil {
 		return err
 	}
 	return x.checkAttributeUsers(r, column)
 }
 
 // rebindColumnUsers applies a column's new type to the CHECK constraints, statistics objects and indexes of r.
-func (x *alterDDL) rebindColumnUsers(old, r *desc.Relation, a *logical.SetType) error {
+func (x alterDDL) rebindColumnUsers(old, r *desc.Relation, a *logical.SetType) error {
 	return x.rebindExpressions(old, r, a, x.Writer.Snapshot(), func(stored string) bool { return mentionsColumn(stored, a.Column) })
 }
 
@@ -402,9 +402,9 @@ func (x *alterDDL) rebindColumnUsers(old, r *desc.Relation, a *logical.SetType) 
 // type change, since they may now need other operators or casts. It handles those for which mentions returns true.
 // a.Column is the changed column of r, or 0 if the change is in another relation. before is the catalog before the
 // change.
-func (x *alterDDL) rebindExpressions(old, r *desc.Relation, a *logical.SetType, before catalog.Snapshot,
+func (x alterDDL) rebindExpressions(old, r *desc.Relation, a *logical.SetType, before catalog.Snapshot,
 	mentions func(stored string) bool) error {
-	binder, was := x.Bind("", x.Writer.Snapshot(), nil, false), x.Bind("", before, nil, false)
+	binder, was := x.env.Bind("", x.Writer.Snapshot(), nil, false), x.env.Bind("", before, nil, false)
 	var err error
 	for i := range r.Checks {
 		if k := &r.Checks[i]; mentions(k.Expr) {
@@ -413,7 +413,7 @@ func (x *alterDDL) rebindExpressions(old, r *desc.Relation, a *logical.SetType, 
 			}
 		}
 	}
-	if err := x.objects.retypeStatistics(old, r, binder, was, mentions); err != nil {
+	if err := x.objects().retypeStatistics(old, r, binder, was, mentions); err != nil {
 		return err
 	}
 	for _, oid := range r.Indexes {
@@ -451,7 +451,7 @@ func (x *alterDDL) rebindExpressions(old, r *desc.Relation, a *logical.SetType, 
 			}
 			if err := ddlbind.New(binder).Indexable(def.Method, key); err != nil {
 				return err
-			} else if err := x.indexes.checkUniqueKey(def.Unique, key); err != nil {
+			} else if err := x.indexes().checkUniqueKey(def.Unique, key); err != nil {
 				return err
 			}
 			if i := slices.IndexFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == oid && u.Operators != nil }); i >= 0 {
@@ -482,10 +482,10 @@ func (x *alterDDL) rebindExpressions(old, r *desc.Relation, a *logical.SetType, 
 	return nil
 }
 
-func (x *alterDDL) setDefault(r *desc.Relation, a *logical.SetDefault) error {
+func (x alterDDL) setDefault(r *desc.Relation, a *logical.SetDefault) error {
 	oid := types.OID(0)
 	if old := r.Columns[a.Column-1].DefaultOID; old != 0 && a.Default == "" {
-		if err := x.drops.reportDroppedPart(desc.ClassAttrdef, old); err != nil {
+		if err := x.drops().reportDroppedPart(desc.ClassAttrdef, old); err != nil {
 			return err
 		}
 	}
@@ -500,7 +500,7 @@ func (x *alterDDL) setDefault(r *desc.Relation, a *logical.SetDefault) error {
 	})
 }
 
-func (x *alterDDL) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
+func (x alterDDL) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
 	c := &r.Columns[a.Column-1]
 	if !a.NotNull {
 		for _, u := range r.Uniques {
@@ -532,7 +532,7 @@ func (x *alterDDL) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
 }
 
 // checkNoNulls scans a column for nulls, unless a valid constraint rules them out.
-func (x *alterDDL) checkNoNulls(r *desc.Relation, n int16) error {
+func (x alterDDL) checkNoNulls(r *desc.Relation, n int16) error {
 	if proved, err := x.provesNotNull(r, n); proved || err != nil {
 		return err
 	}
@@ -544,7 +544,7 @@ func (x *alterDDL) checkNoNulls(r *desc.Relation, n int16) error {
 	})
 }
 
-func (x *alterDDL) setIdentity(r *desc.Relation, a *logical.SetIdentity) error {
+func (x alterDDL) setIdentity(r *desc.Relation, a *logical.SetIdentity) error {
 	if err := x.invalidatePartitions(r); err != nil {
 		return err
 	}
@@ -553,7 +553,7 @@ func (x *alterDDL) setIdentity(r *desc.Relation, a *logical.SetIdentity) error {
 	case a.Add:
 		changed := r.Clone()
 		changed.Columns[a.Column-1].Identity = a.Kind
-		if err := x.sequences.addSerial(changed, int(a.Column), &logical.Serial{Def: *a.Def, Identity: true, Name: a.Name, Logging: a.Logging}); err != nil {
+		if err := x.sequences().addSerial(changed, int(a.Column), &logical.Serial{Def: *a.Def, Identity: true, Name: a.Name, Logging: a.Logging}); err != nil {
 			return err
 		}
 		return x.Writer.Put(x.Context, changed)
@@ -563,14 +563,14 @@ func (x *alterDDL) setIdentity(r *desc.Relation, a *logical.SetIdentity) error {
 		}); err != nil {
 			return err
 		}
-		return x.drops.removeObject(desc.ID{Class: desc.ClassRelation, OID: c.Sequence})
+		return x.drops().removeObject(desc.ID{Class: desc.ClassRelation, OID: c.Sequence})
 	}
 	if a.Def != nil || a.Restart != nil {
 		u := &logical.AlterSequence{Sequence: c.Sequence, Def: *x.Writer.Snapshot().Relation(c.Sequence).Sequence, Restart: a.Restart}
 		if a.Def != nil {
 			u.Def = *a.Def
 		}
-		if err := x.sequences.alterSequence(u); err != nil {
+		if err := x.sequences().alterSequence(u); err != nil {
 			return err
 		}
 	}

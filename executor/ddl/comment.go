@@ -13,15 +13,10 @@ import (
 )
 
 // commentDDL runs COMMENT and SECURITY LABEL.
-type commentDDL struct {
-	*authorizer
-	CheckLabel func(provider string, on desc.ID, label *string) error
-
-	roles *roleDDL
-}
+type commentDDL struct{ authorizer }
 
 // comment runs COMMENT ON.
-func (x *commentDDL) comment(u *logical.Comment) error {
+func (x commentDDL) comment(u *logical.Comment) error {
 	if u.On.OID == 0 {
 		// The object has no OID to attach a comment to: it is a missing database.
 		return nil
@@ -50,7 +45,7 @@ func (x *commentDDL) comment(u *logical.Comment) error {
 }
 
 // securityLabel sets or removes a label, which is stored with the object's comment.
-func (x *commentDDL) securityLabel(u *logical.SecurityLabel) error {
+func (x commentDDL) securityLabel(u *logical.SecurityLabel) error {
 	c, err := x.commentToChange(&u.Comment)
 	if err != nil {
 		return err
@@ -77,7 +72,7 @@ func builtinComment(on desc.ID) string {
 
 // commentToChange checks that the user owns an object, locks the object's comment and security labels, and returns a
 // copy of them for the caller to modify.
-func (x *commentDDL) commentToChange(u *logical.Comment) (*desc.Comment, error) {
+func (x commentDDL) commentToChange(u *logical.Comment) (*desc.Comment, error) {
 	if err := x.lockToComment(u.On); err != nil {
 		return nil, err
 	}
@@ -102,7 +97,7 @@ func (x *commentDDL) commentToChange(u *logical.Comment) (*desc.Comment, error) 
 }
 
 // lockToComment locks an object, or the table that it is a part of.
-func (x *commentDDL) lockToComment(on desc.ID) error {
+func (x commentDDL) lockToComment(on desc.ID) error {
 	switch o := x.Writer.Snapshot().Get(on.Class, on.OID).(type) {
 	case *desc.TriggerDef:
 		return x.lock(o.Table, kv.AccessShare)
@@ -116,7 +111,7 @@ func (x *commentDDL) lockToComment(on desc.ID) error {
 }
 
 // commentOwners returns the roles that may comment on an object, and the object's description for the error.
-func (x *commentDDL) commentOwners(u *logical.Comment) (owners []types.OID, what string, err error) {
+func (x commentDDL) commentOwners(u *logical.Comment) (owners []types.OID, what string, err error) {
 	snapshot := x.Writer.Snapshot()
 	of := func(owner types.OID, what string) ([]types.OID, string, error) { return []types.OID{owner}, what, nil }
 	ofType := func(oid types.OID) ([]types.OID, string, error) {
@@ -170,7 +165,7 @@ func (x *commentDDL) commentOwners(u *logical.Comment) (owners []types.OID, what
 		r := snapshot.Relation(o.Table)
 		return of(r.Owner, "relation "+r.Name)
 	case *desc.Role:
-		if err := x.roles.mayCommentOnRole(o); err != nil {
+		if err := x.roles().mayCommentOnRole(o); err != nil {
 			return nil, "", err
 		}
 		return of(x.User, "")

@@ -16,7 +16,7 @@ import (
 	"datapunk/types"
 )
 
-func (x *alterDDL) createComposite(u *logical.CreateComposite) error {
+func (x alterDDL) createComposite(u *logical.CreateComposite) error {
 	schema, err := x.creationSchema(u.Schema, u.Temp)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (x *alterDDL) createComposite(u *logical.CreateComposite) error {
 }
 
 // attributeAction runs ADD ATTRIBUTE or ALTER ATTRIBUTE on a composite type.
-func (x *alterDDL) attributeAction(r *desc.Relation, a logical.Action) error {
+func (x alterDDL) attributeAction(r *desc.Relation, a logical.Action) error {
 	changed := r.Clone()
 	switch a := a.(type) {
 	case *logical.AddColumn:
@@ -78,7 +78,7 @@ func (x *alterDDL) attributeAction(r *desc.Relation, a logical.Action) error {
 }
 
 // checkNotRecursive rejects a column whose type contains the relation's own row type.
-func (x *alterDDL) checkNotRecursive(r *desc.Relation, column types.OID) error {
+func (x alterDDL) checkNotRecursive(r *desc.Relation, column types.OID) error {
 	if t := x.Writer.Snapshot().Type(column); r.RowType != 0 && (derivesFrom(t, r.RowType) || containsType(t, r.RowType)) {
 		return pgerr.Newf(pgerr.InvalidTableDefinition, "composite type %s cannot be made a member of itself", x.typeNamed(r.RowType))
 	}
@@ -88,7 +88,7 @@ func (x *alterDDL) checkNotRecursive(r *desc.Relation, column types.OID) error {
 // convertRowTypeUsers adapts the tables that store values of a relation's row type, after a column was added or
 // dropped. old is the relation before the change. Readers adapt the stored values, so a table is normally rewritten only
 // if it has an index on such values.
-func (x *alterDDL) convertRowTypeUsers(old *desc.Relation) error {
+func (x alterDDL) convertRowTypeUsers(old *desc.Relation) error {
 	var tables []types.OID
 	if err := x.eachColumnOfType(old.RowType, func(t *desc.Relation, _ *desc.Column) error {
 		if t.Source == nil && !slices.Contains(tables, t.OID) {
@@ -142,7 +142,7 @@ func (x *alterDDL) convertRowTypeUsers(old *desc.Relation) error {
 		if unconverted.Relation(oid) == nil || x.Writer.Snapshot().Relation(oid) == nil {
 			continue
 		}
-		if err := x.indexes.validateRebuiltGlobals(unconverted, oid); err != nil {
+		if err := x.indexes().validateRebuiltGlobals(unconverted, oid); err != nil {
 			return err
 		}
 	}
@@ -161,7 +161,7 @@ func decodableWhenDropped(t *types.Type) bool {
 // whole values of the type, in which case the table must be rewritten after all. A new attribute only has to keep
 // out index builds. A dropped one also waits for the table's users: the values that a running statement holds have
 // their fields by position, and a routine that it calls would see the new type.
-func (x *alterDDL) keepStoredRecords(oid, row types.OID, dropped int) (done bool, err error) {
+func (x alterDDL) keepStoredRecords(oid, row types.OID, dropped int) (done bool, err error) {
 	mode := kv.ShareUpdateExclusive
 	if dropped >= 0 {
 		mode = kv.AccessExclusive
@@ -204,7 +204,7 @@ func withDroppedField(list []desc.DroppedField, row types.OID, position int) []d
 }
 
 // indexUsesValues reports whether an index uses whole values of the selected types, and not only their fields.
-func (x *alterDDL) indexUsesValues(r *desc.Relation, def *desc.IndexDef, selected func(*types.Type) bool) (uses bool, err error) {
+func (x alterDDL) indexUsesValues(r *desc.Relation, def *desc.IndexDef, selected func(*types.Type) bool) (uses bool, err error) {
 	texts := []string{def.Predicate}
 	for _, k := range def.Keys {
 		texts = append(texts, cmp.Or(k.Expr, token.ColumnText(k.Column)))
@@ -232,7 +232,7 @@ func (x *alterDDL) indexUsesValues(r *desc.Relation, def *desc.IndexDef, selecte
 		if text == "" {
 			continue
 		}
-		e, _, err := x.inheritance.bindStored(text, r)
+		e, _, err := x.inheritance().bindStored(text, r)
 		if err != nil {
 			return false, err
 		}

@@ -15,7 +15,7 @@ import (
 
 // checkAttributeUsers rejects changing the type of a row type's field if an object that cannot be adapted refers to the
 // field, such as a function, a view or a partition key.
-func (x *alterDDL) checkAttributeUsers(r *desc.Relation, column int16) error {
+func (x alterDDL) checkAttributeUsers(r *desc.Relation, column int16) error {
 	snapshot := x.Writer.Snapshot()
 	on := desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: column}
 	name := r.Columns[column-1].Name
@@ -28,16 +28,16 @@ func (x *alterDDL) checkAttributeUsers(r *desc.Relation, column int16) error {
 		case *desc.Function:
 			return refuse("by a function or procedure", x.describe(dropTarget{id: id}))
 		case *desc.TriggerDef:
-			if (mentionsObject(o.When, on) || slices.Contains(o.Depends, desc.Need{On: on})) && !x.rebuilds.rebuilds(o.ID()) {
+			if (mentionsObject(o.When, on) || slices.Contains(o.Depends, desc.Need{On: on})) && !x.rebuilds().isRebuilt(o.ID()) {
 				return refuse("in a trigger definition", x.describe(dropTarget{id: id}))
 			}
 		case *desc.Type:
 			return pgerr.Unsupported("altering the type of an attribute that a domain uses")
 		case *desc.Relation:
-			if o.View != nil && !x.rebuilds.rebuilds(o.ID()) {
+			if o.View != nil && !x.rebuilds().isRebuilt(o.ID()) {
 				return refuse("by a view or rule", "rule _RETURN on "+x.describe(dropTarget{id: id}))
 			}
-			if parts := x.rebuilds.partsRefusing(o, on); len(parts) > 0 {
+			if parts := x.rebuilds().partsRefusing(o, on); len(parts) > 0 {
 				by := "by a view or rule"
 				if parts[0].id.Class == desc.ClassPolicy {
 					by = "in a policy definition"
@@ -58,7 +58,7 @@ func (x *alterDDL) checkAttributeUsers(r *desc.Relation, column int16) error {
 
 // rebindAttributeUsers adapts the CHECK constraints, indexes and statistics objects of other tables that refer to the
 // field on of a row type, after the field's type has changed. before is the catalog before the change.
-func (x *alterDDL) rebindAttributeUsers(on desc.ID, before catalog.Snapshot) error {
+func (x alterDDL) rebindAttributeUsers(on desc.ID, before catalog.Snapshot) error {
 	mentions := func(stored string) bool { return mentionsObject(stored, on) }
 	var tables []*desc.Relation
 	for _, id := range before.Dependents(on) {
@@ -85,7 +85,7 @@ func (x *alterDDL) rebindAttributeUsers(on desc.ID, before catalog.Snapshot) err
 
 // rebindTable does the work of rebindAttributeUsers for one table. It resolves again the stored expressions for which
 // mentions returns true, and then validates the CHECK constraints and rebuilds the indexes that contain them.
-func (x *alterDDL) rebindTable(old *desc.Relation, before catalog.Snapshot, mentions func(stored string) bool) error {
+func (x alterDDL) rebindTable(old *desc.Relation, before catalog.Snapshot, mentions func(stored string) bool) error {
 	if err := x.lock(old.OID, kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (x *alterDDL) rebindTable(old *desc.Relation, before catalog.Snapshot, ment
 	for _, oid := range r.Indexes {
 		i := x.Writer.Snapshot().Relation(oid).Index
 		if mentions(i.Predicate) || slices.ContainsFunc(i.Keys, func(k desc.IndexKey) bool { return mentions(k.Expr) }) {
-			if _, err := x.indexes.reindex(r.OID, oid); err != nil {
+			if _, err := x.indexes().reindex(r.OID, oid); err != nil {
 				return err
 			}
 		}

@@ -30,7 +30,7 @@ func isLayout(option string) bool {
 }
 
 // checkCompression validates the parameters of compression in a new or changed descriptor.
-func (x *storageDDL) checkCompression(r *desc.Relation) error {
+func (x storageDDL) checkCompression(r *desc.Relation) error {
 	switch {
 	case !r.Compressed():
 	case r.Partition != nil:
@@ -52,7 +52,7 @@ func (x *storageDDL) checkCompression(r *desc.Relation) error {
 
 // applyCompression recompresses a table after SET or RESET of storage parameters, if necessary. old is the table before
 // the change.
-func (x *storageDDL) applyCompression(old *desc.Relation, options []string) error {
+func (x storageDDL) applyCompression(old *desc.Relation, options []string) error {
 	r := x.Writer.Snapshot().Relation(old.OID)
 	if err := x.checkCompression(r); err != nil || !slices.ContainsFunc(options, isCompressed) || !r.Compressed() && !old.Compressed() {
 		return err
@@ -62,11 +62,11 @@ func (x *storageDDL) applyCompression(old *desc.Relation, options []string) erro
 
 // Recompress rewrites all of a table according to its compression parameters.
 func (x *Executor) Recompress(oid types.OID) error {
-	return x.jobs().storage.recompress(oid, false)
+	return x.authorizer().storage().recompress(oid, false)
 }
 
 // recompress rewrites a table. With reuse it may copy the segments that have no changes.
-func (x *storageDDL) recompress(oid types.OID, reuse bool) error {
+func (x storageDDL) recompress(oid types.OID, reuse bool) error {
 	if err := x.lock(oid, kv.ShareUpdateExclusive); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (x *storageDDL) recompress(oid types.OID, reuse bool) error {
 
 // lockWriters locks out those who write to a table or lock its rows. It waits as background work: other writers pass it most of
 // the time, and it is the victim of any deadlock.
-func (x *storageDDL) lockWriters(oid types.OID) error {
+func (x storageDDL) lockWriters(oid types.OID) error {
 	ctx := x.Context
 	if background.Of(ctx) == nil {
 		ctx = background.MarkUserSQL(ctx)

@@ -27,22 +27,22 @@ import (
 
 // StartIndex creates an empty index that is invalid and unready. It returns 0 if IF NOT EXISTS finds the name taken.
 func (x *Executor) StartIndex(u *logical.CreateIndex) (types.OID, error) {
-	j := x.jobs()
-	r, name, err := j.indexes.newIndex(u, kv.ShareUpdateExclusive)
+	j := x.authorizer()
+	r, name, err := j.indexes().newIndex(u, kv.ShareUpdateExclusive)
 	if err != nil || r == nil {
 		return 0, err
 	}
 	u.Def.Invalid, u.Def.Unready = true, true
-	space, err := j.tablespaces.chooseTablespace(u.Space, r.Persistence, false)
+	space, err := j.tablespaces().chooseTablespace(u.Space, r.Persistence, false)
 	if err != nil {
 		return 0, err
 	}
-	return j.indexes.addIndex(r.Clone(), name, u.Def, u.Options, space, true, nil)
+	return j.indexes().addIndex(r.Clone(), name, u.Def, u.Options, space, true, nil)
 }
 
 // MarkIndexReady makes writers add entries to the index, as well as delete them.
 func (x *Executor) MarkIndexReady(index types.OID) error {
-	rel, err := x.jobs().indexes.relockIndex(index, kv.ShareMode)
+	rel, err := x.authorizer().indexes().relockIndex(index, kv.ShareMode)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (x *Executor) MarkIndexReady(index types.OID) error {
 // beside. The work resumes at the checkpoint from, and reports each new checkpoint to reached.
 func (x *Executor) FinishIndex(index types.OID, beside kv.Session, from backfill.Checkpoint,
 	reached func(backfill.Checkpoint) error) error {
-	rel, err := x.jobs().indexes.relockIndex(index, kv.ShareMode)
+	rel, err := x.authorizer().indexes().relockIndex(index, kv.ShareMode)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (x *Executor) FinishIndex(index types.OID, beside kv.Session, from backfill
 
 // relockIndex begins one of the later transactions of a CONCURRENTLY statement. It locks the index and its table again,
 // waits for all transactions whose locks on the table conflict with mode, and returns the index.
-func (x *indexDDL) relockIndex(index types.OID, mode kv.Mode) (*desc.Relation, error) {
+func (x indexDDL) relockIndex(index types.OID, mode kv.Mode) (*desc.Relation, error) {
 	gone := pgerr.Newf(pgerr.UndefinedObject, "index with OID %d was dropped meanwhile", index)
 	rel := x.Writer.Snapshot().Relation(index)
 	if rel == nil {
@@ -99,12 +99,12 @@ func (x *indexDDL) relockIndex(index types.OID, mode kv.Mode) (*desc.Relation, e
 
 // InvalidateIndex is the first step of DROP INDEX CONCURRENTLY: it marks the index invalid.
 func (x *Executor) InvalidateIndex(u *logical.Drop) error {
-	j := x.jobs()
+	j := x.authorizer()
 	index := x.Writer.Snapshot().Relation(u.Objects[0].OID)
 	if err := j.lock(index.Index.Table, kv.ShareUpdateExclusive); err != nil {
 		return err
 	}
-	d := j.drops.dropping()
+	d := j.drops().dropping()
 	if err := d.lockAndAuthorize(index.ID(), u); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (x *Executor) InvalidateIndex(u *logical.Drop) error {
 // DetachIndex waits for the readers of an invalid index, and removes it from its table so that writers stop maintaining
 // it.
 func (x *Executor) DetachIndex(index types.OID) error {
-	rel, err := x.jobs().indexes.relockIndex(index, kv.AccessExclusive)
+	rel, err := x.authorizer().indexes().relockIndex(index, kv.AccessExclusive)
 	if err != nil {
 		return err
 	}
@@ -133,9 +133,9 @@ func (x *Executor) DetachIndex(index types.OID) error {
 
 // DropDetached waits for the last writers of a detached index, and drops it.
 func (x *Executor) DropDetached(u *logical.Drop) error {
-	j := x.jobs()
-	if _, err := j.indexes.relockIndex(u.Objects[0].OID, kv.AccessExclusive); err != nil {
+	j := x.authorizer()
+	if _, err := j.indexes().relockIndex(u.Objects[0].OID, kv.AccessExclusive); err != nil {
 		return err
 	}
-	return j.drops.dropping().run(u)
+	return j.drops().dropping().run(u)
 }

@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/executor/backfill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
@@ -16,17 +15,7 @@ import (
 )
 
 // constraintDDL adds, validates and drops the constraints of tables. It delegates foreign keys to foreignKeyDDL.
-type constraintDDL struct {
-	*authorizer
-	backfill func() *backfill.Runner
-
-	alterations *alterDDL
-	drops       *dropDDL
-	foreignKeys *foreignKeyDDL
-	indexes     *indexDDL
-	storage     *storageDDL
-	tablespaces *tablespaceDDL
-}
+type constraintDDL struct{ authorizer }
 
 // constraintInfo describes a constraint of any kind.
 type constraintInfo struct {
@@ -56,12 +45,12 @@ func constraintsOf(r *desc.Relation) []constraintInfo {
 	return list
 }
 
-func (x *constraintDDL) dropConstraint(r *desc.Relation, a *logical.DropConstraint) error {
+func (x constraintDDL) dropConstraint(r *desc.Relation, a *logical.DropConstraint) error {
 	for _, k := range constraintsOf(r) {
 		if k.name != a.Name {
 			continue
 		}
-		if err := x.drops.reportDroppedPart(desc.ClassConstraint, k.oid); err != nil {
+		if err := x.drops().reportDroppedPart(desc.ClassConstraint, k.oid); err != nil {
 			return err
 		}
 		if err := x.deleteComment(desc.ID{Class: desc.ClassConstraint, OID: k.oid}); err != nil {
@@ -73,7 +62,7 @@ func (x *constraintDDL) dropConstraint(r *desc.Relation, a *logical.DropConstrai
 				r.Checks = slices.DeleteFunc(r.Checks, func(c desc.Check) bool { return c.OID == k.oid })
 			})
 		case 'f':
-			return x.foreignKeys.removeForeignKey(r.OID, k.oid)
+			return x.foreignKeys().removeForeignKey(r.OID, k.oid)
 		}
 		return x.dropUnique(r, k, a.Cascade)
 	}
@@ -90,16 +79,16 @@ func (x *constraintDDL) dropConstraint(r *desc.Relation, a *logical.DropConstrai
 
 // dropUnique drops a PRIMARY KEY, UNIQUE or EXCLUDE constraint with its index. Its dependents require CASCADE: foreign
 // keys depend on the index, and views that group by a primary key on the constraint.
-func (x *constraintDDL) dropUnique(r *desc.Relation, k constraintInfo, cascade bool) error {
+func (x constraintDDL) dropUnique(r *desc.Relation, k constraintInfo, cascade bool) error {
 	constraint := desc.ID{Class: desc.ClassConstraint, OID: k.oid}
-	if err := x.drops.dropping().dropDependentsOf(&logical.Drop{Objects: []desc.ID{constraint}, Cascade: cascade}, constraint, desc.ID{Class: desc.ClassRelation, OID: k.index}); err != nil {
+	if err := x.drops().dropping().dropDependentsOf(&logical.Drop{Objects: []desc.ID{constraint}, Cascade: cascade}, constraint, desc.ID{Class: desc.ClassRelation, OID: k.index}); err != nil {
 		return err
 	}
-	return x.drops.removeObject(desc.ID{Class: desc.ClassRelation, OID: k.index})
+	return x.drops().removeObject(desc.ID{Class: desc.ClassRelation, OID: k.index})
 }
 
 // removeConstraint removes a constraint of any kind from its table.
-func (x *constraintDDL) removeConstraint(table, oid types.OID) error {
+func (x constraintDDL) removeConstraint(table, oid types.OID) error {
 	check := func(c desc.Check) bool { return c.OID == oid }
 	if slices.ContainsFunc(x.Writer.Snapshot().Relation(table).Checks, check) {
 		return x.changeRelation(table, func(r *desc.Relation) { r.Checks = slices.DeleteFunc(r.Checks, check) })
@@ -109,11 +98,11 @@ func (x *constraintDDL) removeConstraint(table, oid types.OID) error {
 			return x.dropUnique(x.Writer.Snapshot().Relation(table), k, true)
 		}
 	}
-	return x.foreignKeys.removeForeignKey(table, oid)
+	return x.foreignKeys().removeForeignKey(table, oid)
 }
 
 // validateConstraint runs VALIDATE CONSTRAINT.
-func (x *constraintDDL) validateConstraint(r *desc.Relation, name string) error {
+func (x constraintDDL) validateConstraint(r *desc.Relation, name string) error {
 	for i := range r.Checks {
 		if r.Checks[i].Name != name {
 			continue
@@ -140,7 +129,7 @@ func (x *constraintDDL) validateConstraint(r *desc.Relation, name string) error 
 			if err := x.lock(f.Target, kv.RowShare); err != nil {
 				return err
 			}
-			if err := x.foreignKeys.validateForeign(r, x.Writer.Snapshot().Relation(f.Target), f); err != nil {
+			if err := x.foreignKeys().validateForeign(r, x.Writer.Snapshot().Relation(f.Target), f); err != nil {
 				return err
 			}
 		}
@@ -160,7 +149,7 @@ func errValidateUnenforced() error {
 }
 
 // validatePartitions validates a foreign key of a partitioned table in each partition, and marks it valid.
-func (x *constraintDDL) validatePartitions(r *desc.Relation, key types.OID) error {
+func (x constraintDDL) validatePartitions(r *desc.Relation, key types.OID) error {
 	for _, oid := range r.Children {
 		if err := x.lock(oid, kv.ShareUpdateExclusive); err != nil {
 			return err
@@ -182,7 +171,7 @@ func (x *constraintDDL) validatePartitions(r *desc.Relation, key types.OID) erro
 
 // mergeCheck merges a declared CHECK constraint with an equal one that the table inherits, and reports whether it did.
 // The table's children already have that constraint.
-func (x *constraintDDL) mergeCheck(table types.OID, c *logical.Constraint, fresh bool) (done bool, err error) {
+func (x constraintDDL) mergeCheck(table types.OID, c *logical.Constraint, fresh bool) (done bool, err error) {
 	r := x.Writer.Snapshot().Relation(table)
 	at := slices.IndexFunc(r.Checks, func(k desc.Check) bool { return k.Name == c.Name })
 	if c.Kind != 'c' || at < 0 {
@@ -217,12 +206,12 @@ func (x *constraintDDL) mergeCheck(table types.OID, c *logical.Constraint, fresh
 }
 
 // propagateNotNull makes the columns of a table's new primary key NOT NULL in its descendants.
-func (x *constraintDDL) propagateNotNull(r *desc.Relation, c *logical.Constraint) error {
+func (x constraintDDL) propagateNotNull(r *desc.Relation, c *logical.Constraint) error {
 	if c.Kind != 'p' || c.Only || x.namesNotNulls() {
 		return nil
 	}
 	for _, n := range r.Uniques[len(r.Uniques)-1].Columns {
-		if err := x.alterations.runRecursively(r.OID, &logical.SetNotNull{Column: n, NotNull: true}, false, false); err != nil {
+		if err := x.alterations().runRecursively(r.OID, &logical.SetNotNull{Column: n, NotNull: true}, false, false); err != nil {
 			return err
 		}
 	}
@@ -230,7 +219,7 @@ func (x *constraintDDL) propagateNotNull(r *desc.Relation, c *logical.Constraint
 }
 
 // propagateConstraint adds a table's newest constraint to its children, where they inherit it.
-func (x *constraintDDL) propagateConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
+func (x constraintDDL) propagateConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table)
 	switch c.Kind {
 	case 'p', 'u', 'x':
@@ -238,9 +227,9 @@ func (x *constraintDDL) propagateConstraint(table types.OID, c *logical.Constrai
 			return err
 		}
 		if c.Only {
-			return x.indexes.markIncomplete(r.Uniques[len(r.Uniques)-1].Index)
+			return x.indexes().markIncomplete(r.Uniques[len(r.Uniques)-1].Index)
 		}
-		return x.indexes.propagateIndex(r.Uniques[len(r.Uniques)-1].Index, fresh)
+		return x.indexes().propagateIndex(r.Uniques[len(r.Uniques)-1].Index, fresh)
 	case 'f':
 		if r.Partition == nil {
 			return nil
@@ -251,7 +240,7 @@ func (x *constraintDDL) propagateConstraint(table types.OID, c *logical.Constrai
 			if err := x.lock(child, kv.ShareRowExclusive); err != nil {
 				return err
 			}
-			if err := x.foreignKeys.cloneForeignKey(r, &f, child, fresh); err != nil {
+			if err := x.foreignKeys().cloneForeignKey(r, &f, child, fresh); err != nil {
 				return err
 			}
 		}
@@ -300,7 +289,7 @@ func (x *constraintDDL) propagateConstraint(table types.OID, c *logical.Constrai
 }
 
 // addConstraints adds constraints to a table. fresh is true if the table is new, so that there are no rows to validate.
-func (x *constraintDDL) addConstraints(table types.OID, list []logical.Constraint, fresh bool) error {
+func (x constraintDDL) addConstraints(table types.OID, list []logical.Constraint, fresh bool) error {
 	list = mergeDuplicateKeys(list)
 	// The primary key comes first, since it determines the rows' storage keys.
 	for _, kind := range "puxcf" {
@@ -316,7 +305,7 @@ func (x *constraintDDL) addConstraints(table types.OID, list []logical.Constrain
 	return nil
 }
 
-func (x *constraintDDL) addConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
+func (x constraintDDL) addConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
 	if c.Kind == 'c' && !c.NoInherit && !fresh {
 		for _, r := range x.Writer.Snapshot().Relation(table).Family(x.Writer.Snapshot())[1:] {
 			if err := x.checkRelationOwner(r); err != nil {
@@ -325,7 +314,7 @@ func (x *constraintDDL) addConstraint(table types.OID, c *logical.Constraint, fr
 		}
 	}
 	if c.Kind == 'p' {
-		if err := x.alterations.keyNotNulls(table, c); err != nil {
+		if err := x.alterations().keyNotNulls(table, c); err != nil {
 			return err
 		}
 	}
@@ -339,7 +328,7 @@ func (x *constraintDDL) addConstraint(table types.OID, c *logical.Constraint, fr
 }
 
 // addLocalConstraint adds a constraint to one table, not to its children.
-func (x *constraintDDL) addLocalConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
+func (x constraintDDL) addLocalConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table).Clone()
 	// For such a constraint, a name clash with a relation is reported first.
 	indexed := c.Kind != 'c' && c.Kind != 'f' && c.Index == 0
@@ -392,19 +381,19 @@ func (x *constraintDDL) addLocalConstraint(table types.OID, c *logical.Constrain
 		}
 		return x.copyComment(desc.ID{Class: desc.ClassConstraint, OID: oid}, c.Comment)
 	}
-	return x.foreignKeys.foreignConstraint(r, c, numbers, oid, fresh)
+	return x.foreignKeys().foreignConstraint(r, c, numbers, oid, fresh)
 }
 
 // constraintTaken returns a test for the names that a generated constraint name must avoid: those of all constraints in
 // the schema.
-func (x *constraintDDL) constraintTaken(r *desc.Relation) func(string) bool {
+func (x constraintDDL) constraintTaken(r *desc.Relation) func(string) bool {
 	return func(name string) bool {
 		return x.Writer.Snapshot().HasConstraint(r.Schema, name) || hasConstraint(r, name)
 	}
 }
 
 // uniqueConstraint adds a PRIMARY KEY or UNIQUE constraint with its index.
-func (x *constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint, numbers []int16, oid types.OID,
+func (x constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint, numbers []int16, oid types.OID,
 	fresh bool) error {
 	primary, position := c.Kind == 'p', 0
 	if fresh {
@@ -444,7 +433,7 @@ func (x *constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint
 		}
 		snapshot := x.Writer.Snapshot()
 		collation := types.OrderCollation(snapshot.Type(col.Type), col.Collation, catalog.DefaultCollation(snapshot))
-		def.Keys = append(def.Keys, x.indexes.withDefaultClass(desc.IndexKey{Column: n, Name: col.Name, Type: col.Type, Mod: col.Mod, Collation: collation}))
+		def.Keys = append(def.Keys, x.indexes().withDefaultClass(desc.IndexKey{Column: n, Name: col.Name, Type: col.Type, Mod: col.Mod, Collation: collation}))
 	}
 	for _, name := range c.Include {
 		n, _ := r.Column(name)
@@ -462,11 +451,11 @@ func (x *constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint
 		at := slices.IndexFunc(parent.Uniques, func(u desc.Unique) bool { return u.OID == c.Part })
 		def.Parent = parent.Uniques[at].Index
 	}
-	space, err := x.tablespaces.chooseTablespace(c.Space, r.Persistence, r.Partition != nil)
+	space, err := x.tablespaces().chooseTablespace(c.Space, r.Persistence, r.Partition != nil)
 	if err != nil {
 		return err
 	}
-	index, err := x.indexes.addIndex(r, name, def, c.Options, space, fresh, nil)
+	index, err := x.indexes().addIndex(r, name, def, c.Options, space, fresh, nil)
 	if err != nil {
 		return err
 	}
@@ -481,7 +470,7 @@ func (x *constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint
 // usingIndex runs ADD CONSTRAINT ... USING INDEX. If possible it leaves rows and entries under their present keys. A new
 // primary key then stays a secondary index until the next rewrite, and the index of a deferrable constraint keeps
 // entries in the format of an immediate one (desc.IndexDef.BareKeys).
-func (x *constraintDDL) usingIndex(r *desc.Relation, c *logical.Constraint, numbers []int16, oid types.OID) error {
+func (x constraintDDL) usingIndex(r *desc.Relation, c *logical.Constraint, numbers []int16, oid types.OID) error {
 	index := x.Writer.Snapshot().Relation(c.Index).Clone()
 	def := *index.Index
 	def.Primary, def.Immediate = c.Kind == 'p', !c.Deferrable
@@ -506,7 +495,7 @@ func (x *constraintDDL) usingIndex(r *desc.Relation, c *logical.Constraint, numb
 	}
 	if def.Primary {
 		for _, n := range numbers {
-			proved, err := x.alterations.provesNotNull(r, n)
+			proved, err := x.alterations().provesNotNull(r, n)
 			if err != nil {
 				return err
 			}
@@ -516,7 +505,7 @@ func (x *constraintDDL) usingIndex(r *desc.Relation, c *logical.Constraint, numb
 	old := r.Clone()
 	rebuilt := c.Deferrable || def.Primary && !r.ByInsertion
 	if rebuilt {
-		keeps, err := x.storage.keepsStorageKeys(r)
+		keeps, err := x.storage().keepsStorageKeys(r)
 		if err != nil {
 			return err
 		}

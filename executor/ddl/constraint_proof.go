@@ -27,7 +27,7 @@ type rowFacts struct {
 }
 
 // factsOf returns the NOT NULL and valid CHECK constraints of a table.
-func (x *alterDDL) factsOf(r *desc.Relation) (*rowFacts, error) {
+func (x alterDDL) factsOf(r *desc.Relation) (*rowFacts, error) {
 	f := &rowFacts{columns: bind.StoredColumns(r, x.Writer.Snapshot().Type)}
 	for _, c := range f.columns {
 		if c.Number > 0 && r.Columns[c.Number-1].NotNull {
@@ -48,8 +48,8 @@ func (x *alterDDL) factsOf(r *desc.Relation) (*rowFacts, error) {
 	return f, nil
 }
 
-func (x *alterDDL) bindFolded(stored string, columns []logical.Col) (expr.Expr, error) {
-	e, err := x.Bind("", x.Writer.Snapshot(), nil, false).Stored(stored, columns)
+func (x alterDDL) bindFolded(stored string, columns []logical.Col) (expr.Expr, error) {
+	e, err := x.env.Bind("", x.Writer.Snapshot(), nil, false).Stored(stored, columns)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (x *alterDDL) bindFolded(stored string, columns []logical.Col) (expr.Expr, 
 }
 
 // provesNotNull reports whether the constraints of a table rule out nulls in a column.
-func (x *alterDDL) provesNotNull(r *desc.Relation, n int16) (bool, error) {
+func (x alterDDL) provesNotNull(r *desc.Relation, n int16) (bool, error) {
 	if notNull := r.Columns[n-1].NotNull; notNull || len(r.Checks) == 0 {
 		return notNull, nil
 	}
@@ -77,7 +77,7 @@ func (x *alterDDL) provesNotNull(r *desc.Relation, n int16) (bool, error) {
 
 // possiblePartitions returns the partitions of parent that rows of leaf could belong to, judging by the constraints of
 // leaf. The list has partition.Nowhere if a row could belong to none.
-func (x *alterDDL) possiblePartitions(leaf, parent *desc.Relation) ([]types.OID, error) {
+func (x alterDDL) possiblePartitions(leaf, parent *desc.Relation) ([]types.OID, error) {
 	f, err := x.factsOf(leaf)
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func hashBoundOf(cond expr.Expr, parent *desc.Relation, keys []expr.Expr) (modul
 // provesBounds reports whether the constraints of the table leaf prove that all its rows lie within the bounds of the
 // partition part and of part's ancestors, so that ATTACH PARTITION need not scan it. part is leaf itself or one of its
 // ancestors.
-func (x *alterDDL) provesBounds(leaf, part *desc.Relation) (bool, error) {
+func (x alterDDL) provesBounds(leaf, part *desc.Relation) (bool, error) {
 	for part.Bound != nil {
 		parent := x.Writer.Snapshot().Relation(part.Parents[0])
 		possible, err := x.possiblePartitions(leaf, parent)

@@ -14,7 +14,7 @@ import (
 // CreateInvalidationLog creates the invalidation log of a continuous aggregate: a hidden relation in which writers
 // record the time ranges that they change in the source table, so that a refresh knows what to recompute.
 func (x *Executor) CreateInvalidationLog(view types.OID, feed desc.Feed) error {
-	log, err := x.jobs().tables.newRelation(types.PgToast, catalog.InvalidationLogName(view), desc.StateKind)
+	log, err := x.authorizer().tables().newRelation(types.PgToast, catalog.InvalidationLogName(view), desc.StateKind)
 	if err != nil {
 		return err
 	}
@@ -26,18 +26,18 @@ func (x *Executor) CreateInvalidationLog(view types.OID, feed desc.Feed) error {
 // DropInvalidationLog drops the invalidation log of a continuous aggregate, after waiting for the transactions that are
 // writing to it.
 func (x *Executor) DropInvalidationLog(log *desc.Relation) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := j.lock(log.OID, kv.AccessExclusive); err != nil {
 		return err
 	}
-	return j.drops.deleteObject(log.ID())
+	return j.drops().deleteObject(log.ID())
 }
 
 // OutwaitWriters waits for the transactions that are writing to some tables, and blocks nobody. It reports whether they have ended
 // within the limit.
 func (x *Executor) OutwaitWriters(tables []*desc.Relation, limit kv.Wait) (bool, error) {
 	for _, r := range tables {
-		err := x.Txn.OutwaitHolders(x.Context, x.jobs().lockID(r.OID), kv.ShareMode, limit)
+		err := x.Txn.OutwaitHolders(x.Context, x.authorizer().lockID(r.OID), kv.ShareMode, limit)
 		if errors.Is(err, kv.ErrLockNotAvailable) || errors.Is(err, kv.ErrLockTimeout) {
 			return false, nil
 		} else if err != nil {
@@ -54,7 +54,7 @@ func (x *Executor) AddBucketColumn(view, bucketType types.OID) error {
 	}); err != nil {
 		return err
 	}
-	return x.jobs().storage.checkCompression(x.Writer.Snapshot().Relation(view))
+	return x.authorizer().storage().checkCompression(x.Writer.Snapshot().Relation(view))
 }
 
 // UpdateParameter applies update to the latest value of an internal storage parameter; "" stands for no value. It

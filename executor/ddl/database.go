@@ -9,7 +9,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/release"
-	"datapunk/executor/backfill"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -19,20 +18,14 @@ import (
 )
 
 // databaseDDL creates, copies, alters and drops databases.
-type databaseDDL struct {
-	*authorizer
-	Catalog   catalog.Store
-	CopyCells func(source kv.Txn, from, to uint32) error
-	Sessions  Sessions
-	backfill  func() *backfill.Runner
-}
+type databaseDDL struct{ authorizer }
 
 func objectCount(n int) string { return strconv.Itoa(n) + " objects" }
 
 func oidText(oid types.OID) string { return strconv.FormatUint(uint64(oid), 10) }
 
 // createDatabase runs CREATE DATABASE, by copying the descriptors and rows of a template.
-func (x *databaseDDL) createDatabase(u *logical.CreateDatabase) error {
+func (x databaseDDL) createDatabase(u *logical.CreateDatabase) error {
 	me := x.currentRole()
 	if !me.Superuser && !me.CreateDB {
 		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to create database")
@@ -67,7 +60,7 @@ func (x *databaseDDL) createDatabase(u *logical.CreateDatabase) error {
 		return pgerr.New(pgerr.InvalidParameterValue, "pg_global cannot be used as default tablespace")
 	}
 	source := Source{Txn: x.Txn}
-	if source.Catalog, err = x.Catalog.Latest(u.Template); err != nil {
+	if source.Catalog, err = x.env.Catalogs.Latest(u.Template); err != nil {
 		return err
 	}
 	inheritAudit(&d, template)
@@ -106,7 +99,7 @@ func inheritAudit(d, template *desc.Database) {
 }
 
 // copyWithLocale creates a database, unless its template or the cluster's version keeps it from following the wanted locale.
-func (x *databaseDDL) copyWithLocale(d *desc.Database, wanted types.OID, source Source) error {
+func (x databaseDDL) copyWithLocale(d *desc.Database, wanted types.OID, source Source) error {
 	const hint = "Use the same %s as in the template database, or use template0 as template. All nodes must have been upgraded."
 	if collate.Set(d.Collation).Locale() != collate.Set(wanted).Locale() {
 		return pgerr.New(pgerr.InvalidParameterValue, "new collation is incompatible with the collation of the template database").WithHint(hint, "collation")
@@ -127,7 +120,7 @@ func hasUserObjects(s catalog.Snapshot) bool {
 }
 
 // checkUnused returns an error if another session or a prepared transaction uses a database.
-func (x *databaseDDL) checkUnused(d *desc.Database, what string) error {
+func (x databaseDDL) checkUnused(d *desc.Database, what string) error {
 	others, prepared, err := x.Sessions.Count(x.Context, d.OID)
 	if err != nil || others == 0 && prepared == 0 {
 		return err
@@ -151,7 +144,7 @@ func preparedDetail(e *pgerr.Error, n int) error {
 	return e.WithDetail("There are %d prepared transactions using the database.", n)
 }
 
-func (x *databaseDDL) alterDatabase(u *logical.AlterDatabase) error {
+func (x databaseDDL) alterDatabase(u *logical.AlterDatabase) error {
 	d := *x.Writer.Snapshot().Get(desc.ClassDatabase, u.Database).(*desc.Database)
 	if err := x.checkOwner(d.ID()); err != nil {
 		return err
@@ -173,7 +166,7 @@ func (x *databaseDDL) alterDatabase(u *logical.AlterDatabase) error {
 }
 
 // checkLocaleChange returns an error unless a database is empty and unused, so that nothing depends on its order of text.
-func (x *databaseDDL) checkLocaleChange(d *desc.Database) error {
+func (x databaseDDL) checkLocaleChange(d *desc.Database) error {
 	switch {
 	case d.OID == x.Database:
 		return pgerr.New(pgerr.ObjectInUse, "cannot change the locale of the currently open database")
@@ -189,15 +182,15 @@ func (x *databaseDDL) checkLocaleChange(d *desc.Database) error {
 	return x.checkNoObjects(d) // a session that has only just ended may have created one
 }
 
-func (x *databaseDDL) checkNoObjects(d *desc.Database) error {
-	objects, err := x.Catalog.Latest(d.OID)
+func (x databaseDDL) checkNoObjects(d *desc.Database) error {
+	objects, err := x.env.Catalogs.Latest(d.OID)
 	if err == nil && hasUserObjects(objects) {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot change the locale of database \"%s\" because it has objects", d.Name)
 	}
 	return err
 }
 
-func (x *databaseDDL) dropDatabase(u *logical.DropDatabase) error {
+func (x databaseDDL) dropDatabase(u *logical.DropDatabase) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -237,7 +230,7 @@ func (x *databaseDDL) dropDatabase(u *logical.DropDatabase) error {
 	if err := cmp.Or(x.checkNoBranches(d, "drop"), x.checkNoHold(d)); err != nil {
 		return err
 	}
-	source, err := x.Catalog.Latest(d.OID)
+	source, err := x.env.Catalogs.Latest(d.OID)
 	if err != nil {
 		return err
 	}
@@ -251,7 +244,7 @@ func (x *databaseDDL) dropDatabase(u *logical.DropDatabase) error {
 	if err := x.largeObjects(d.OID).Forget(x.Context); err != nil {
 		return err
 	}
-	if err := x.Catalog.Forget(x.Context, x.Txn, d.OID); err != nil {
+	if err := x.env.Catalogs.Forget(x.Context, x.Txn, d.OID); err != nil {
 		return err
 	}
 	if err := x.deleteComment(d.ID()); err != nil {
@@ -264,8 +257,8 @@ func (x *databaseDDL) dropDatabase(u *logical.DropDatabase) error {
 const HoldTrigger = "datapunk_legal_hold"
 
 // checkNoHold refuses a database with a legal hold, unless it is a branch that has only inherited its holds.
-func (x *databaseDDL) checkNoHold(d *desc.Database) error {
-	c, err := x.Catalog.Latest(d.OID)
+func (x databaseDDL) checkNoHold(d *desc.Database) error {
+	c, err := x.env.Catalogs.Latest(d.OID)
 	if err != nil {
 		return err
 	}
@@ -285,7 +278,7 @@ func (x *databaseDDL) checkNoHold(d *desc.Database) error {
 }
 
 // moveDatabase runs ALTER DATABASE ... SET TABLESPACE.
-func (x *databaseDDL) moveDatabase(d desc.Database, space types.OID) error {
+func (x databaseDDL) moveDatabase(d desc.Database, space types.OID) error {
 	if d.OID == x.Database {
 		return pgerr.New(pgerr.ObjectInUse, "cannot change the tablespace of the currently open database")
 	}
@@ -295,7 +288,7 @@ func (x *databaseDDL) moveDatabase(d desc.Database, space types.OID) error {
 	if space == desc.GlobalSpace {
 		return pgerr.New(pgerr.InvalidParameterValue, "pg_global cannot be used as default tablespace")
 	}
-	catalog, err := x.Catalog.Latest(d.OID)
+	catalog, err := x.env.Catalogs.Latest(d.OID)
 	if err != nil {
 		return err
 	}

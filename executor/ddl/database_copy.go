@@ -22,7 +22,7 @@ type Source struct {
 }
 
 // copyDatabase creates the database d as a copy of source, and assigns d.OID.
-func (x *databaseDDL) copyDatabase(d *desc.Database, source Source) (err error) {
+func (x databaseDDL) copyDatabase(d *desc.Database, source Source) (err error) {
 	if d.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (x *databaseDDL) copyDatabase(d *desc.Database, source Source) (err error) 
 	placer.Catalog, placer.Database = source.Catalog, d.OID
 	// storages maps old storages to new ones. A primary key may share its table's storage.
 	storages := map[uint32]uint32{}
-	return x.Catalog.Clone(x.Context, x.Txn, source.Catalog, d.OID, func(o desc.Object) (desc.Object, error) {
+	return x.env.Catalogs.Clone(x.Context, x.Txn, source.Catalog, d.OID, func(o desc.Object) (desc.Object, error) {
 		r, ok := o.(*desc.Relation)
 		if ok && gone(r.Space) {
 			r = r.Clone()
@@ -62,7 +62,7 @@ func (x *databaseDDL) copyDatabase(d *desc.Database, source Source) (err error) 
 			if err := placer.Copy(source.Txn, r, made); err != nil {
 				return nil, err
 			}
-			if err := x.CopyCells(source.Txn, r.Storage, uint32(made)); err != nil {
+			if err := x.CopyCells(x.Context, source.Txn, r.Storage, uint32(made)); err != nil {
 				return nil, err
 			}
 			if err := x.backfill().CopyStorage(source.Txn, kv.StorageID(r.Storage), made); err != nil {
@@ -77,7 +77,7 @@ func (x *databaseDDL) copyDatabase(d *desc.Database, source Source) (err error) 
 // RestoreDatabase copies a database from a restored store, under a new name. roles lists the roles that its objects
 // refer to.
 func (x *Executor) RestoreDatabase(name string, source Source, roles []types.OID) error {
-	j := x.jobs()
+	j := x.authorizer()
 	d := *source.Catalog.Get(desc.ClassDatabase, source.Catalog.Database()).(*desc.Database)
 	d.Name, d.Root = name, 0
 	if taken, err := j.claimName(d.Lookup()); err != nil {
@@ -98,14 +98,14 @@ func (x *Executor) RestoreDatabase(name string, source Source, roles []types.OID
 	}
 	for _, oid := range roles {
 		if r := source.Catalog.Role(oid); err == nil && r != nil {
-			err = j.databases.restoreRole(r)
+			err = j.databases().restoreRole(r)
 		}
 	}
 	if err != nil {
 		return err
 	}
 	comment := source.Catalog.Comment(d.ID())
-	if err := j.databases.copyDatabase(&d, source); err != nil || comment == nil {
+	if err := j.databases().copyDatabase(&d, source); err != nil || comment == nil {
 		return err
 	}
 	return x.Writer.Put(x.Context, &desc.Comment{On: d.ID(), Text: comment.Text, Labels: comment.Labels})
@@ -154,7 +154,7 @@ func (x *Executor) RestoreGrants(now *desc.Relation, then catalog.Snapshot, old 
 }
 
 // restoreRole ensures that a role of the backup exists. A dropped role is recreated without LOGIN or other attributes.
-func (x *databaseDDL) restoreRole(then *desc.Role) error {
+func (x databaseDDL) restoreRole(then *desc.Role) error {
 	if err := x.Writer.Lock(x.Context, then.ID()); err != nil {
 		return err
 	}

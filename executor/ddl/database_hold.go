@@ -16,7 +16,7 @@ type holdID struct{ number, placed int64 }
 
 // hasOwnHold reports whether a branch has a legal hold in force that it has not inherited. An inherited one, released or not, is
 // also on record in the main database or in an older branch.
-func (x *databaseDDL) hasOwnHold(branch *desc.Database) (bool, error) {
+func (x databaseDDL) hasOwnHold(branch *desc.Database) (bool, error) {
 	own, err := x.holdsOf(branch.OID)
 	if err != nil {
 		return false, err
@@ -40,8 +40,8 @@ func (x *databaseDDL) hasOwnHold(branch *desc.Database) (bool, error) {
 }
 
 // holdsOf reads the legal holds of another database, and whether each is in force.
-func (x *databaseDDL) holdsOf(database types.OID) (map[holdID]bool, error) {
-	c, err := x.Catalog.Latest(database)
+func (x databaseDDL) holdsOf(database types.OID) (map[holdID]bool, error) {
+	c, err := x.env.Catalogs.Latest(database)
 	if err != nil {
 		return nil, err
 	}

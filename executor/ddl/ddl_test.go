@@ -6,71 +6,28 @@ import (
 	"strings"
 	"testing"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/catalog/store"
-	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/kv"
-	"datapunk/kv/kvtest"
-	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
-	"datapunk/sql/sqltest"
+	"datapunk/sql/stmtenv/envtest"
 	"datapunk/types"
 )
 
 // site is an empty database and a transaction that changes its catalog, without a server.
 type site struct {
-	t *testing.T
+	t   *testing.T
+	env *envtest.Fixture
 	*ddl.Executor
 }
 
-// defaults are the settings that the statements here ask for.
-type defaults struct{ function.Settings }
-
-func (defaults) Setting(name string) string {
-	return map[string]string{"default_table_access_method": "heap"}[name]
-}
-
 func newSite(t *testing.T) site {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	ctx, db, world := t.Context(), kvtest.New(), sqltest.New(t)
-	session := db.NewSession()
-	t.Cleanup(session.Close)
-	empty, err := store.Open(ctx, db, system.Objects(), system.Domains()...)
-	must(err)
-	txn := session.Begin(kv.TxnOptions{})
-	must(empty.Bootstrap(ctx, txn, map[types.OID][]desc.Object{
-		0: {&desc.Database{OID: desc.PostgresDatabase, Name: "postgres", Owner: desc.Superuser, Collate: "C", Ctype: "C"},
-			&desc.Role{OID: desc.Superuser, Name: "postgres", Superuser: true}},
-		desc.PostgresDatabase: {&desc.Schema{OID: types.Public, Name: "public", Owner: desc.Superuser}},
-	}))
-	_, err = txn.Commit(ctx)
-	must(err)
-	all, err := store.Open(ctx, db, system.Objects(), system.Domains()...)
-	must(err)
-	txn = session.Begin(kv.TxnOptions{})
-	writer, err := all.Begin(desc.PostgresDatabase, txn)
-	must(err)
-	world.Env.Settings = defaults{}
-	path, quiet := []types.OID{types.PgCatalog, types.Public}, func(*pgerr.Error) {}
-	x := &ddl.Executor{Context: ctx, Txn: txn, Writer: writer, Catalog: all, Database: desc.PostgresDatabase, User: desc.Superuser,
-		Env: world.Env, Notice: quiet, SearchPath: func() []types.OID { return path },
-		Bind: func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder {
-			return bind.New(sql, bind.Options{Catalog: snapshot, Functions: world.Functions, Format: world.Env.Format, SearchPath: path,
-				User: desc.Superuser, SessionUser: desc.Superuser, Database: "postgres", Params: params, Infer: infer, Notice: quiet})
-		}}
-	return site{t, x.Prepare()}
+	env := envtest.New(t)
+	hooks := &ddl.Hooks{MemoryLimit: 1 << 30, ForMaintenance: env.AsOwner}
+	return site{t, env, ddl.New(t.Context(), env.Env, hooks, env.CatalogChanges).Prepare()}
 }
 
 // try runs a statement. One that fails leaves nothing behind.
@@ -79,7 +36,7 @@ func (s site) try(sql string) error {
 	if err != nil {
 		return err
 	}
-	change, err := ddlbind.New(s.Bind(sql, s.Writer.Snapshot(), nil, false)).Bind(list[0].Node)
+	change, err := ddlbind.New(s.env.Bind(sql, s.Writer.Snapshot(), nil, false)).Bind(list[0].Node)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func sortGrants(list []desc.Grant) []desc.Grant {
 func sameGrants(a, b []desc.Grant) bool { return slices.Equal(sortGrants(a), sortGrants(b)) }
 
 // defaultGrants runs ALTER DEFAULT PRIVILEGES.
-func (x *grantDDL) defaultGrants(u *logical.DefaultGrants) error {
+func (x grantDDL) defaultGrants(u *logical.DefaultGrants) error {
 	schemas := u.Schemas
 	if schemas == nil {
 		schemas = []types.OID{0}
@@ -46,7 +46,7 @@ func (x *grantDDL) defaultGrants(u *logical.DefaultGrants) error {
 	return nil
 }
 
-func (x *grantDDL) defaultGrantsOf(role, schema types.OID, u *logical.Grant) error {
+func (x grantDDL) defaultGrantsOf(role, schema types.OID, u *logical.Grant) error {
 	g := &desc.DefaultGrants{Role: role, Schema: schema, Class: u.Class}
 	if old, ok := x.Writer.Snapshot().Find(g.Lookup()).(*desc.DefaultGrants); ok {
 		*g = *old
@@ -66,7 +66,7 @@ func (x *grantDDL) defaultGrantsOf(role, schema types.OID, u *logical.Grant) err
 }
 
 // putDefaultGrants stores an entry of pg_default_acl, or deletes it if it equals the built-in defaults.
-func (x *grantDDL) putDefaultGrants(g *desc.DefaultGrants) error {
+func (x grantDDL) putDefaultGrants(g *desc.DefaultGrants) error {
 	g.Grants = sortGrants(g.Grants)
 	if g.Schema == 0 && sameGrants(g.Grants, privilege.Usual(g.Class, g.Role)) || g.Schema != 0 && len(g.Grants) == 0 {
 		if g.OID == 0 {
@@ -85,7 +85,7 @@ func (x *grantDDL) putDefaultGrants(g *desc.DefaultGrants) error {
 
 // initialGrants returns the ACL of a new object according to ALTER DEFAULT PRIVILEGES, or nil for the built-in
 // defaults.
-func (x *grantDDL) initialGrants(owner, schema types.OID, class byte) []desc.Grant {
+func (x grantDDL) initialGrants(owner, schema types.OID, class byte) []desc.Grant {
 	snapshot := x.Writer.Snapshot()
 	anywhere, _ := snapshot.Find(desc.DefaultGrantsOf(owner, 0, class)).(*desc.DefaultGrants)
 	here, _ := snapshot.Find(desc.DefaultGrantsOf(owner, schema, class)).(*desc.DefaultGrants)

@@ -11,14 +11,10 @@ import (
 )
 
 // describer names objects as PostgreSQL's messages do, with their schemas where the search path does not find them.
-type describer struct {
-	editor
-	SearchPath func() []types.OID
-	Temporary  *types.OID // points to Executor.Temporary, which CREATE TABLE may set
-}
+type describer struct{ editor }
 
 // describeDefaults describes an entry of pg_default_acl.
-func (x *describer) describeDefaults(g *desc.DefaultGrants) string {
+func (x describer) describeDefaults(g *desc.DefaultGrants) string {
 	what := map[byte]string{'r': "relations", 's': "sequences", 'f': "functions", 'T': "types", 'n': "schemas", 'L': "large objects"}[g.Class]
 	text := "default privileges on new " + what + " belonging to role " + x.Writer.Snapshot().Role(g.Role).Name
 	if s := x.Writer.Snapshot().Schema(g.Schema); s != nil {
@@ -28,7 +24,7 @@ func (x *describer) describeDefaults(g *desc.DefaultGrants) string {
 }
 
 // describe returns the kind and name of an object, like PostgreSQL's getObjectDescription.
-func (x *describer) describe(o dropTarget) string {
+func (x describer) describe(o dropTarget) string {
 	switch {
 	case o.id.Class == desc.ClassConstraint && o.table == nil && x.Writer.Snapshot().Holder(o.id.OID) != nil:
 		o.table = x.Writer.Snapshot().Holder(o.id.OID)
@@ -111,22 +107,20 @@ func (x *describer) describe(o dropTarget) string {
 }
 
 // relationName returns the name of a relation, qualified if the search path does not find it.
-func (x *describer) relationName(r *desc.Relation) string {
-	if x.SearchPath != nil {
-		for _, schema := range x.SearchPath() {
-			if found := x.Writer.Snapshot().RelationNamed(schema, r.Name); found != nil {
-				if found.OID == r.OID {
-					return format.QuoteIdent(r.Name)
-				}
-				break
+func (x describer) relationName(r *desc.Relation) string {
+	for _, schema := range x.searchPath() {
+		if found := x.Writer.Snapshot().RelationNamed(schema, r.Name); found != nil {
+			if found.OID == r.OID {
+				return format.QuoteIdent(r.Name)
 			}
+			break
 		}
 	}
 	return x.qualified(r)
 }
 
 // functionName returns the name and argument types of a function, qualified if the search path does not find it.
-func (x *describer) functionName(f *desc.Function) string {
+func (x describer) functionName(f *desc.Function) string {
 	var args []string
 	for i := range f.Args {
 		if f.Args[i].Input() {
@@ -134,8 +128,8 @@ func (x *describer) functionName(f *desc.Function) string {
 		}
 	}
 	name := format.QuoteIdent(f.Name) + "(" + strings.Join(args, ",") + ")"
-	for _, schema := range x.SearchPath() {
-		if schema == *x.Temporary { // functions are never looked up there
+	for _, schema := range x.searchPath() {
+		if schema == x.Temporary { // functions are never looked up there
 			continue
 		}
 		lookup := f.Lookup()
@@ -151,10 +145,10 @@ func (x *describer) functionName(f *desc.Function) string {
 }
 
 // className describes an operator class or family, qualified if the search path does not find it.
-func (x *describer) className(o desc.Object) string {
+func (x describer) className(o desc.Object) string {
 	what, f := classOf(o)
 	name := format.QuoteIdent(f.Name)
-	for _, schema := range x.SearchPath() {
+	for _, schema := range x.searchPath() {
 		if found := x.Writer.Snapshot().Find(desc.MethodsOwn(o.ID().Class, f.Method, schema, f.Name)); found != nil {
 			if found.ID() == o.ID() {
 				return what + " " + name + " for access method " + f.Method
@@ -166,7 +160,7 @@ func (x *describer) className(o desc.Object) string {
 }
 
 // operatorName returns the name and operand types of an operator, qualified if the search path does not find it.
-func (x *describer) operatorName(o *desc.Operator) string {
+func (x describer) operatorName(o *desc.Operator) string {
 	operand := func(oid types.OID) string {
 		if oid == 0 {
 			return "NONE"
@@ -174,7 +168,7 @@ func (x *describer) operatorName(o *desc.Operator) string {
 		return x.typeNamed(oid)
 	}
 	name := o.Name + "(" + operand(o.Left) + "," + operand(o.Right) + ")"
-	for _, schema := range x.SearchPath() {
+	for _, schema := range x.searchPath() {
 		if found := x.Writer.Snapshot().Find(desc.OperatorNamed(schema, o.Name, o.Left, o.Right)); found != nil && found.ID() == o.ID() {
 			return name
 		}
@@ -183,12 +177,12 @@ func (x *describer) operatorName(o *desc.Operator) string {
 }
 
 // policyName describes a row-level security policy of r.
-func (x *describer) policyName(r *desc.Relation, policy types.OID) string {
+func (x describer) policyName(r *desc.Relation, policy types.OID) string {
 	i := slices.IndexFunc(r.Policies, func(p desc.Policy) bool { return p.OID == policy })
 	return "policy " + r.Policies[i].Name + " on table " + x.relationName(r)
 }
 
-func (x *describer) roleName(oid types.OID) string {
+func (x describer) roleName(oid types.OID) string {
 	if r := x.Writer.Snapshot().Role(oid); r != nil {
 		return r.Name
 	}
@@ -196,10 +190,10 @@ func (x *describer) roleName(oid types.OID) string {
 }
 
 // typeNamed returns the name of the type with the given OID.
-func (x *describer) typeNamed(oid types.OID) string { return x.typeName(x.Writer.Snapshot().Type(oid)) }
+func (x describer) typeNamed(oid types.OID) string { return x.typeName(x.Writer.Snapshot().Type(oid)) }
 
 // typeName returns the name of a type, qualified if the search path does not find it.
-func (x *describer) typeName(t *types.Type) string {
+func (x describer) typeName(t *types.Type) string {
 	snapshot := x.Writer.Snapshot()
 	suffix := ""
 	if t.IsArray() {
@@ -208,14 +202,12 @@ func (x *describer) typeName(t *types.Type) string {
 	if t.OID < desc.FirstUser && t.Schema != system.InformationSchema {
 		return format.TypeName(t, -1) + suffix
 	}
-	if x.SearchPath != nil {
-		for _, schema := range x.SearchPath() {
-			if found := snapshot.TypeNamed(schema, t.Name); found != nil {
-				if found.OID == t.OID {
-					return format.QuoteIdent(t.Name) + suffix
-				}
-				break
+	for _, schema := range x.searchPath() {
+		if found := snapshot.TypeNamed(schema, t.Name); found != nil {
+			if found.OID == t.OID {
+				return format.QuoteIdent(t.Name) + suffix
 			}
+			break
 		}
 	}
 	return format.QuoteIdent(snapshot.Schema(t.Schema).Name) + "." + format.QuoteIdent(t.Name) + suffix

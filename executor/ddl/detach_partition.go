@@ -19,7 +19,7 @@ import (
 const finalizeHint = "Use ALTER TABLE ... DETACH PARTITION ... FINALIZE to complete the pending detach operation."
 
 // detach runs DETACH PARTITION; with CONCURRENTLY, its first transaction.
-func (x *inheritanceDDL) detach(parent *desc.Relation, a *logical.Detach) error {
+func (x inheritanceDDL) detach(parent *desc.Relation, a *logical.Detach) error {
 	if a.Concurrently && partition.Of(x.Writer.Snapshot(), parent).Default != 0 {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot detach partitions concurrently when a default partition exists")
 	}
@@ -46,7 +46,7 @@ func (x *inheritanceDDL) detach(parent *desc.Relation, a *logical.Detach) error 
 
 // lockToDetach takes the locks for DETACH PARTITION, which differ between the plain form, CONCURRENTLY and FINALIZE.
 // FINALIZE first waits for the transactions that still see the partition as attached.
-func (x *inheritanceDDL) lockToDetach(parent *desc.Relation, a *logical.Detach) error {
+func (x inheritanceDDL) lockToDetach(parent *desc.Relation, a *logical.Detach) error {
 	switch {
 	case a.Concurrently:
 		return x.lock(a.Table, kv.ShareUpdateExclusive)
@@ -64,12 +64,12 @@ func (x *inheritanceDDL) lockToDetach(parent *desc.Relation, a *logical.Detach) 
 
 // markDetachPending checks that no foreign key references a partition's rows, adds its bounds as a CHECK constraint,
 // and hides it from its parent.
-func (x *inheritanceDDL) markDetachPending(r, parent *desc.Relation, bounds *logical.Constraint) error {
-	if err := x.foreignKeys.checkUnreferenced(r.OID, kv.ShareMode, func(from, key types.OID) error { return nil }); err != nil {
+func (x inheritanceDDL) markDetachPending(r, parent *desc.Relation, bounds *logical.Constraint) error {
+	if err := x.foreignKeys().checkUnreferenced(r.OID, kv.ShareMode, func(from, key types.OID) error { return nil }); err != nil {
 		return err
 	}
 	if bounds != nil && !slices.ContainsFunc(r.Checks, func(k desc.Check) bool { return k.Expr == bounds.Expr && !k.NotValid }) {
-		if err := x.constraints.addConstraint(r.OID, bounds, true); err != nil {
+		if err := x.constraints().addConstraint(r.OID, bounds, true); err != nil {
 			return err
 		}
 	}
@@ -80,7 +80,7 @@ func (x *inheritanceDDL) markDetachPending(r, parent *desc.Relation, bounds *log
 
 // FinishDetach is the second transaction of DETACH … CONCURRENTLY.
 func (x *Executor) FinishDetach(table *desc.Relation, a *logical.Detach) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := x.Txn.OutwaitHolders(x.Context, j.lockID(table.OID), kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout}); err != nil {
 		return err
 	}
@@ -98,20 +98,20 @@ func (x *Executor) FinishDetach(table *desc.Relation, a *logical.Detach) error {
 	case parent.Leaving != r.OID: // another session has completed the detach with DETACH ... FINALIZE
 		return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" is not a partition of relation \"%s\"", r.Name, parent.Name)
 	default:
-		return j.inheritance.completeDetach(r, parent)
+		return j.inheritance().completeDetach(r, parent)
 	}
 }
 
 // completeDetach turns a partition into a standalone table.
-func (x *inheritanceDDL) completeDetach(r, parent *desc.Relation) error {
-	if err := x.triggers.dropClonedTriggers(r); err != nil {
+func (x inheritanceDDL) completeDetach(r, parent *desc.Relation) error {
+	if err := x.triggers().dropClonedTriggers(r); err != nil {
 		return err
 	}
 	return x.removeChild(r, parent)
 }
 
 // checkNoPendingDetach rejects altering a partition whose concurrent detach is incomplete.
-func (x *inheritanceDDL) checkNoPendingDetach(r *desc.Relation) error {
+func (x inheritanceDDL) checkNoPendingDetach(r *desc.Relation) error {
 	if !r.Leaves(x.Writer.Snapshot()) {
 		return nil
 	}

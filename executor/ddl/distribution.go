@@ -12,7 +12,7 @@ import (
 )
 
 // checkSpec validates the storage parameters that say how a table is distributed (sharded) across the cluster.
-func (x *storageDDL) checkSpec(r *desc.Relation) error {
+func (x storageDDL) checkSpec(r *desc.Relation) error {
 	c, spec := x.Writer.Snapshot(), distribution.SpecOf(r)
 	switch {
 	case r.Bound != nil && spec != distribution.SpecOf(c.Relation(r.Parents[0])):
@@ -35,7 +35,7 @@ func requireDistributionColumn(r *desc.Relation) error {
 }
 
 // inheritDistribution completes the distribution parameters of a new table. A partition takes its parent's by default.
-func (x *storageDDL) inheritDistribution(r *desc.Relation) error {
+func (x storageDDL) inheritDistribution(r *desc.Relation) error {
 	if err := requireDistributionColumn(r); err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (x *storageDDL) inheritDistribution(r *desc.Relation) error {
 }
 
 // applyDistribution redistributes a table if its distribution parameters have changed since old.
-func (x *storageDDL) applyDistribution(old *desc.Relation) error {
+func (x storageDDL) applyDistribution(old *desc.Relation) error {
 	r := x.Writer.Snapshot().Relation(old.OID)
 	spec := distribution.SpecOf(r)
 	if spec == distribution.SpecOf(old) {
@@ -64,7 +64,7 @@ func (x *storageDDL) applyDistribution(old *desc.Relation) error {
 }
 
 // redistribute rewrites a locked table and its partitions for a new distribution.
-func (x *storageDDL) redistribute(old *desc.Relation, spec distribution.Spec) (err error) {
+func (x storageDDL) redistribute(old *desc.Relation, spec distribution.Spec) (err error) {
 	r := x.Writer.Snapshot().Relation(old.OID).Clone()
 	r.Options = spec.Apply(r.Options)
 	if spec.Reference && !distribution.Placed(x.Txn, old) {
@@ -92,7 +92,7 @@ func (x *storageDDL) redistribute(old *desc.Relation, spec distribution.Spec) (e
 }
 
 // distributeAttached gives a table that has become a partition the distribution of its parent.
-func (x *storageDDL) distributeAttached(parent *desc.Relation, oid types.OID) error {
+func (x storageDDL) distributeAttached(parent *desc.Relation, oid types.OID) error {
 	r, spec := x.Writer.Snapshot().Relation(oid), distribution.SpecOf(parent)
 	if spec == distribution.SpecOf(r) || spec == (distribution.Spec{}) {
 		return x.checkSpec(r)
@@ -102,7 +102,7 @@ func (x *storageDDL) distributeAttached(parent *desc.Relation, oid types.OID) er
 
 // checkPlacement checks, after a table or index has changed, that the table still meets the requirements for being
 // distributed or for being stored in its database's own Raft group. Other tables always pass.
-func (x *storageDDL) checkPlacement(oid types.OID) error {
+func (x storageDDL) checkPlacement(oid types.OID) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	if r.Index != nil {
 		r = x.Writer.Snapshot().Relation(r.Index.Table)

@@ -15,7 +15,7 @@ import (
 )
 
 // nameChecks assigns names and OIDs to the constraints of a new domain.
-func (x *typeDDL) nameChecks(t *desc.Type) error {
+func (x typeDDL) nameChecks(t *desc.Type) error {
 	for i := range t.Domain.Checks {
 		c := &t.Domain.Checks[i]
 		if c.Name == "" {
@@ -35,13 +35,13 @@ func (x *typeDDL) nameChecks(t *desc.Type) error {
 }
 
 // chooseCheckName returns a name for a domain's CHECK constraint that is unused in its schema.
-func (x *typeDDL) chooseCheckName(t *desc.Type) string {
+func (x typeDDL) chooseCheckName(t *desc.Type) string {
 	return desc.ChooseName(t.Name, "", "check", func(name string) bool {
 		return x.Writer.Snapshot().HasConstraint(t.Schema, name) || slices.ContainsFunc(t.Domain.Checks, func(c desc.Check) bool { return c.Name == name })
 	})
 }
 
-func (x *typeDDL) alterDomain(u *logical.AlterDomain) error {
+func (x typeDDL) alterDomain(u *logical.AlterDomain) error {
 	return x.changeType(u.Domain, func(t *desc.Type) error {
 		d := t.Domain
 		at := slices.IndexFunc(d.Checks, func(c desc.Check) bool { return c.Name == u.Name })
@@ -104,7 +104,7 @@ func (x *typeDDL) alterDomain(u *logical.AlterDomain) error {
 }
 
 // checkDomain validates all stored values of a domain against a CHECK constraint, or against NOT NULL if c is nil.
-func (x *typeDDL) checkDomain(t *desc.Type, c *desc.Check) error {
+func (x typeDDL) checkDomain(t *desc.Type, c *desc.Check) error {
 	snapshot := x.Writer.Snapshot()
 	var allowed *eval.Eval
 	if c != nil {
@@ -152,7 +152,7 @@ func (x *typeDDL) checkDomain(t *desc.Type, c *desc.Check) error {
 }
 
 // checkDomainValue validates one value of column c against check, or against NOT NULL if check is nil.
-func (x *typeDDL) checkDomainValue(check *eval.Eval, v *vector.Vector, r *desc.Relation, c *desc.Column) error {
+func (x typeDDL) checkDomainValue(check *eval.Eval, v *vector.Vector, r *desc.Relation, c *desc.Column) error {
 	if check == nil {
 		if !v.Null(0) {
 			return nil
@@ -193,7 +193,7 @@ func containsType(t *types.Type, part types.OID) bool {
 }
 
 // removeDomainCheck removes a CHECK constraint from its domain, unless the domain has already been dropped.
-func (x *typeDDL) removeDomainCheck(oid types.OID) error {
+func (x typeDDL) removeDomainCheck(oid types.OID) error {
 	t := system.DomainOf(x.Writer.Snapshot(), oid)
 	if t == nil {
 		return nil

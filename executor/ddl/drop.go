@@ -16,19 +16,7 @@ import (
 )
 
 // dropDDL drops objects together with their dependents.
-type dropDDL struct {
-	*authorizer
-	Dropping func([]Dropped) error
-
-	alterations *alterDDL
-	constraints *constraintDDL
-	indexes     *indexDDL
-	inheritance *inheritanceDDL
-	operators   *operatorDDL
-	triggers    *triggerDDL
-	userTypes   *typeDDL
-	views       *viewDDL
-}
+type dropDDL struct{ authorizer }
 
 // dropTarget is one thing to drop: a catalog object, or a constraint, default, rule or policy of a relation.
 type dropTarget struct {
@@ -43,7 +31,7 @@ type dropTarget struct {
 // dropSet collects the objects to drop by a depth-first search of the dependencies, like PostgreSQL's
 // findDependentObjects. In list, each object follows its dependents.
 type dropSet struct {
-	x    *dropDDL
+	x    dropDDL
 	list []dropTarget
 	seen map[desc.ID]bool
 	// several is true if DROP OWNED drops more objects than it lists, which changes the error message.
@@ -51,9 +39,9 @@ type dropSet struct {
 }
 
 // drop runs DROP. It also drops the objects' automatic dependents, and with CASCADE all others.
-func (x *dropDDL) drop(u *logical.Drop) error { return x.dropping().drop(u) }
+func (x dropDDL) drop(u *logical.Drop) error { return x.dropping().drop(u) }
 
-func (x *dropDDL) dropping() *dropSet { return &dropSet{x: x, seen: map[desc.ID]bool{}} }
+func (x dropDDL) dropping() *dropSet { return &dropSet{x: x, seen: map[desc.ID]bool{}} }
 
 func (d *dropSet) drop(u *logical.Drop) error {
 	for _, m := range u.Missing {
@@ -144,7 +132,7 @@ func (d *dropSet) lockAndAuthorize(id desc.ID, u *logical.Drop) error {
 			return err
 		}
 		if o.Index == nil {
-			return x.alterations.checkIdentitySequenceDrop(o, u.Objects)
+			return x.alterations().checkIdentitySequenceDrop(o, u.Objects)
 		}
 		if whole := snapshot.Relation(o.Index.Parent); whole != nil && !slices.Contains(u.Objects, whole.ID()) {
 			return x.childIndexError(o)
@@ -186,14 +174,14 @@ func (d *dropSet) lockAndAuthorize(id desc.ID, u *logical.Drop) error {
 }
 
 // childIndexError returns the error for dropping a partition's index without the partitioned index.
-func (x *dropDDL) childIndexError(index *desc.Relation) error {
+func (x dropDDL) childIndexError(index *desc.Relation) error {
 	whole := x.Writer.Snapshot().Relation(index.Index.Parent)
 	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop index %s because index %s requires it", index.Name, whole.Name).
 		WithHint("You can drop index %s instead.", whole.Name)
 }
 
 // lockAffected locks the relations whose descriptors change when an object is dropped.
-func (x *dropDDL) lockAffected(o desc.Object) error {
+func (x dropDDL) lockAffected(o desc.Object) error {
 	switch o := o.(type) {
 	case *desc.Relation:
 		if o.Sequence != nil { // visit does not lock the sequence of an identity column
@@ -422,7 +410,7 @@ func generatedFrom(r *desc.Relation, column desc.ID) []dropTarget {
 }
 
 // deleteIndexComments deletes the comments on an index of t and on its constraint.
-func (x *dropDDL) deleteIndexComments(t *desc.Relation, index types.OID) error {
+func (x dropDDL) deleteIndexComments(t *desc.Relation, index types.OID) error {
 	for _, u := range t.Uniques {
 		if u.Index != index {
 			continue
@@ -665,17 +653,17 @@ func (d *dropSet) dropOne(o dropTarget) error {
 	case keyed != nil && d.seen[keyed.ID()]: // the table is dropped too, so it needs no rewrite
 		return x.deleteObject(o.id)
 	case o.id.Class == desc.ClassRelation && o.id.Sub != 0:
-		return x.alterations.removeColumn(o.id.OID, o.id.Sub)
+		return x.alterations().removeColumn(o.id.OID, o.id.Sub)
 	case o.id.Class == desc.ClassConstraint && o.table == nil:
-		return x.userTypes.removeDomainCheck(o.id.OID)
+		return x.userTypes().removeDomainCheck(o.id.OID)
 	case o.table == nil:
 		return x.removeObject(o.id)
 	case x.Writer.Snapshot().Relation(o.table.OID) == nil:
 		return nil
 	case o.id.Class == desc.ClassConstraint:
-		return x.constraints.removeConstraint(o.table.OID, o.id.OID)
+		return x.constraints().removeConstraint(o.table.OID, o.id.OID)
 	case o.id.Class == desc.ClassRewrite, o.id.Class == desc.ClassPolicy:
-		return x.views.removePart(o.table.OID, o.id)
+		return x.views().removePart(o.table.OID, o.id)
 	}
 	return x.changeRelation(o.table.OID, func(r *desc.Relation) {
 		for i := range r.Columns {
@@ -687,7 +675,7 @@ func (d *dropSet) dropOne(o dropTarget) error {
 }
 
 // tableOrganizedBy returns the table whose rows are stored by the primary key index id, or nil if id is no such index.
-func (x *dropDDL) tableOrganizedBy(id desc.ID) *desc.Relation {
+func (x dropDDL) tableOrganizedBy(id desc.ID) *desc.Relation {
 	if i, ok := x.object(id).(*desc.Relation); ok && i.Index != nil {
 		if t := x.Writer.Snapshot().Relation(i.Index.Table); t != nil && t.Primary == i.OID {
 			return t
@@ -697,16 +685,16 @@ func (x *dropDDL) tableOrganizedBy(id desc.ID) *desc.Relation {
 }
 
 // removeObject deletes one object and its storage, and unlinks it from its table.
-func (x *dropDDL) removeObject(id desc.ID) error {
+func (x dropDDL) removeObject(id desc.ID) error {
 	if t := x.tableOrganizedBy(id); t != nil {
-		return x.indexes.dropPrimary(t)
+		return x.indexes().dropPrimary(t)
 	}
 	return x.deleteObject(id)
 }
 
 // deleteObject deletes one object with its storage, comments and privileges, and removes the references to it from
 // other descriptors. Unlike removeObject, it cannot drop the primary key by which a surviving table's rows are stored.
-func (x *dropDDL) deleteObject(id desc.ID) error {
+func (x dropDDL) deleteObject(id desc.ID) error {
 	if err := x.lockAffected(x.object(id)); err != nil {
 		return err
 	}
@@ -734,7 +722,7 @@ func (x *dropDDL) deleteObject(id desc.ID) error {
 				}
 			}
 		}
-		if err := x.inheritance.unlinkFromParents(rel); err != nil {
+		if err := x.inheritance().unlinkFromParents(rel); err != nil {
 			return err
 		}
 		for _, k := range constraintsOf(rel) {
@@ -764,12 +752,12 @@ func (x *dropDDL) deleteObject(id desc.ID) error {
 		}
 	}
 	if t, ok := snapshot.Get(id.Class, id.OID).(*desc.TriggerDef); ok {
-		if err := x.triggers.unlistTrigger(t); err != nil {
+		if err := x.triggers().unlistTrigger(t); err != nil {
 			return err
 		}
 	}
 	if op, ok := snapshot.Get(id.Class, id.OID).(*desc.Operator); ok {
-		if err := x.operators.unlinkOperator(op); err != nil {
+		if err := x.operators().unlinkOperator(op); err != nil {
 			return err
 		}
 	}

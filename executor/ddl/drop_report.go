@@ -58,7 +58,7 @@ func (d *dropSet) reportDropped(original func(desc.ID) bool) error {
 }
 
 // reportDroppedPart notifies event triggers that a statement drops a single constraint, default, rule or policy.
-func (x *dropDDL) reportDroppedPart(class, oid types.OID) error {
+func (x dropDDL) reportDroppedPart(class, oid types.OID) error {
 	if x.Dropping == nil {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (x *dropDDL) reportDroppedPart(class, oid types.OID) error {
 }
 
 // embeddedObjects returns the objects that are stored in an object's descriptor, and so are dropped with it.
-func (x *dropDDL) embeddedObjects(id desc.ID) (list []Dropped) {
+func (x dropDDL) embeddedObjects(id desc.ID) (list []Dropped) {
 	snapshot := x.Writer.Snapshot()
 	add := func(class, oid types.OID, normal bool) {
 		list = append(list, Dropped{ID: desc.ID{Class: class, OID: oid}, Normal: normal})

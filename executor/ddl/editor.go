@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"context"
 	"strconv"
 	"strings"
 
@@ -15,33 +14,20 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/function"
 	"datapunk/types"
 )
 
 // editor locks objects, reserves names, replaces descriptors and sends notices. It checks no privileges.
-type editor struct {
-	Context     context.Context
-	Txn         kv.Txn
-	Writer      catalog.Writer
-	Database    types.OID
-	LockTimeout int64
-	Notice      func(*pgerr.Error)
-	Env         *function.Env
-	Extension   types.OID
-	locking     *lockingWriter
-	extending   types.OID
-	version     func() clusterversion.Version
-}
+type editor struct{ *Executor }
 
 // clusterHas reports whether all nodes of the cluster have been upgraded to version v, so that its features can be
 // used.
-func (x *editor) clusterHas(v clusterversion.Version) bool {
-	return x.version == nil || x.version() >= v
+func (x editor) clusterHas(v clusterversion.Version) bool {
+	return x.ClusterVersion == nil || x.ClusterVersion() >= v
 }
 
 // noticeSkipped sends the notice of IF EXISTS for a missing object. what is its description, or a whole message.
-func (x *editor) noticeSkipped(what string) {
+func (x editor) noticeSkipped(what string) {
 	if !strings.Contains(what, " does not exist") {
 		what += " does not exist"
 	}
@@ -49,7 +35,7 @@ func (x *editor) noticeSkipped(what string) {
 }
 
 // changeRelation replaces a relation by a changed copy.
-func (x *editor) changeRelation(oid types.OID, fn func(*desc.Relation)) error {
+func (x editor) changeRelation(oid types.OID, fn func(*desc.Relation)) error {
 	if err := x.Writer.Lock(x.Context, desc.ID{Class: desc.ClassRelation, OID: oid}); err != nil {
 		return err
 	}
@@ -63,7 +49,7 @@ func (x *editor) changeRelation(oid types.OID, fn func(*desc.Relation)) error {
 }
 
 // lockSequences locks and returns the sequences that a table owns.
-func (x *editor) lockSequences(table types.OID) (list []types.OID, err error) {
+func (x editor) lockSequences(table types.OID) (list []types.OID, err error) {
 	owned := func(id desc.ID) bool {
 		q, ok := x.object(id).(*desc.Relation)
 		return ok && q.Owned != nil && q.Owned.OID == table
@@ -82,24 +68,24 @@ func (x *editor) lockSequences(table types.OID) (list []types.OID, err error) {
 	return list, nil
 }
 
-func (x *editor) notice(code pgerr.Code, format string, args ...any) {
+func (x editor) notice(code pgerr.Code, format string, args ...any) {
 	e := pgerr.Newf(code, format, args...)
 	e.Severity = "NOTICE"
 	x.Notice(e)
 }
 
 // lock locks a relation, see lockObject.
-func (x *editor) lock(oid types.OID, mode kv.Mode) error {
+func (x editor) lock(oid types.OID, mode kv.Mode) error {
 	return x.lockObject(desc.ID{Class: desc.ClassRelation, OID: oid}, mode)
 }
 
 // lockID returns the lock manager's identifier of a relation.
-func (x *editor) lockID(oid types.OID) kv.ObjectID {
+func (x editor) lockID(oid types.OID) kv.ObjectID {
 	return kv.ObjectID{Database: uint32(x.Database), Class: uint32(desc.ClassRelation), Object: uint32(oid)}
 }
 
 // claimName locks a name, so that two sessions cannot create it at once, and reports whether it is taken.
-func (x *editor) claimName(l desc.Lookup) (taken bool, err error) {
+func (x editor) claimName(l desc.Lookup) (taken bool, err error) {
 	if l.Namespace == types.PgCatalog {
 		if err := x.checkSystemName(l); err != nil {
 			return false, err
@@ -129,23 +115,23 @@ func (x *editor) claimName(l desc.Lookup) (taken bool, err error) {
 
 // chooseRelationName returns an unused relation name of the form table_column_suffix, truncated to 63 bytes and
 // numbered if necessary (PostgreSQL's ChooseRelationName).
-func (x *editor) chooseRelationName(schema types.OID, first, second, suffix string, taken func(string) bool) string {
+func (x editor) chooseRelationName(schema types.OID, first, second, suffix string, taken func(string) bool) string {
 	return desc.ChooseName(first, second, suffix, func(name string) bool {
 		return x.Writer.Snapshot().RelationNamed(schema, name) != nil || taken != nil && taken(name)
 	})
 }
 
-func (x *editor) qualified(r *desc.Relation) string {
+func (x editor) qualified(r *desc.Relation) string {
 	return (&backfill.Runner{Writer: x.Writer}).QualifiedName(r)
 }
 
 // tableError sets the schema and table fields of an error, and returns it.
-func (x *editor) tableError(r *desc.Relation, e *pgerr.Error) *pgerr.Error {
+func (x editor) tableError(r *desc.Relation, e *pgerr.Error) *pgerr.Error {
 	return (&backfill.Runner{Writer: x.Writer}).TableError(r, e)
 }
 
 // lockPartitionTree locks a table and all its partitions exclusively.
-func (x *editor) lockPartitionTree(oid types.OID) error {
+func (x editor) lockPartitionTree(oid types.OID) error {
 	if err := x.lock(oid, kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -162,7 +148,7 @@ func (x *editor) lockPartitionTree(oid types.OID) error {
 // lockForRemoval locks a relation that is being dropped or detached. For a partition it also locks the parent, whose
 // users rely on its set of partitions, and the default partition, whose constraint changes. The users of a table with
 // automatic partitions expect that set to change, so only its DDL is kept out.
-func (x *editor) lockForRemoval(oid types.OID) error {
+func (x editor) lockForRemoval(oid types.OID) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	if r == nil || r.Bound == nil {
 		return x.lock(oid, kv.AccessExclusive)
@@ -182,7 +168,7 @@ func (x *editor) lockForRemoval(oid types.OID) error {
 }
 
 // object returns the descriptor or comment with an ID, or nil.
-func (x *editor) object(id desc.ID) desc.Object {
+func (x editor) object(id desc.ID) desc.Object {
 	if of := desc.CommentedClass(id.Class); of != 0 {
 		if c := x.Writer.Snapshot().Comment(desc.ID{Class: of, OID: id.OID, Sub: id.Sub}); c != nil {
 			return c
@@ -193,14 +179,14 @@ func (x *editor) object(id desc.ID) desc.Object {
 }
 
 // deleteComment deletes the comment on an object or column, if there is one.
-func (x *editor) deleteComment(on desc.ID) error {
+func (x editor) deleteComment(on desc.ID) error {
 	if x.Writer.Snapshot().Comment(on) == nil {
 		return nil
 	}
 	return x.Writer.Delete(x.Context, desc.CommentID(on))
 }
 
-func (x *editor) changeExtension(oid types.OID, fn func(*desc.Extension) error) error {
+func (x editor) changeExtension(oid types.OID, fn func(*desc.Extension) error) error {
 	if err := x.Writer.Lock(x.Context, desc.ID{Class: desc.ClassExtension, OID: oid}); err != nil {
 		return err
 	}
@@ -216,7 +202,7 @@ func (x *editor) changeExtension(oid types.OID, fn func(*desc.Extension) error) 
 }
 
 // eachChild locks each child table exclusively, and visits it unless it was dropped meanwhile.
-func (x *editor) eachChild(r *desc.Relation, visit func(child *desc.Relation) error) error {
+func (x editor) eachChild(r *desc.Relation, visit func(child *desc.Relation) error) error {
 	for _, oid := range r.Children {
 		if err := x.lock(oid, kv.AccessExclusive); err != nil {
 			return err
@@ -233,7 +219,7 @@ func (x *editor) eachChild(r *desc.Relation, visit func(child *desc.Relation) er
 }
 
 // deleteGrants deletes the separately stored ACL of a dropped function or type.
-func (x *editor) deleteGrants(id desc.ID) error {
+func (x editor) deleteGrants(id desc.ID) error {
 	id.Class = desc.GrantsClass(id.Class)
 	if x.Writer.Snapshot().Get(id.Class, id.OID) == nil {
 		return nil
@@ -241,27 +227,27 @@ func (x *editor) deleteGrants(id desc.ID) error {
 	return x.Writer.Delete(x.Context, id)
 }
 
-func (x *editor) put(o desc.Object, err error) error {
+func (x editor) put(o desc.Object, err error) error {
 	if err != nil {
 		return err
 	}
 	return x.Writer.Put(x.Context, o)
 }
 
-func (x *editor) warning(code pgerr.Code, format string, args ...any) {
+func (x editor) warning(code pgerr.Code, format string, args ...any) {
 	e := pgerr.Newf(code, format, args...)
 	e.Severity = "WARNING"
 	x.Notice(e)
 }
 
 // largeObjects opens the large objects of a database.
-func (x *editor) largeObjects(database types.OID) largeobject.Objects {
+func (x editor) largeObjects(database types.OID) largeobject.Objects {
 	return largeobject.Objects{Txn: x.Txn, Database: database, Wait: kv.Wait{Timeout: x.LockTimeout}}
 }
 
 // rejectSince is for a condition that only newer PostgreSQL versions reject. It returns e if the version that the
 // session emulates (its compatibility level) includes the given change of behavior, and otherwise nil.
-func (x *editor) rejectSince(change compat.Change, e *pgerr.Error) error {
+func (x editor) rejectSince(change compat.Change, e *pgerr.Error) error {
 	if level := x.Writer.Snapshot().Level(); change.In(level) {
 		return change.Hint(e, level)
 	}
@@ -269,7 +255,7 @@ func (x *editor) rejectSince(change compat.Change, e *pgerr.Error) error {
 }
 
 // claimRelationName locks a relation name in a schema, and returns an error if it is taken.
-func (x *editor) claimRelationName(schema types.OID, name string) error {
+func (x editor) claimRelationName(schema types.OID, name string) error {
 	taken, err := x.claimName(desc.Lookup{Class: desc.ClassRelation, Namespace: schema, Name: name})
 	if err == nil && taken {
 		err = pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists", name)
@@ -279,10 +265,10 @@ func (x *editor) claimRelationName(schema types.OID, name string) error {
 
 // levelHas reports whether the PostgreSQL version that the session emulates (its compatibility level) includes the
 // given change of behavior.
-func (x *editor) levelHas(c compat.Change) bool { return c.In(x.Writer.Snapshot().Level()) }
+func (x editor) levelHas(c compat.Change) bool { return c.In(x.Writer.Snapshot().Level()) }
 
 // copyComment stores a comment that LIKE has copied, unless it is empty.
-func (x *editor) copyComment(on desc.ID, text string) error {
+func (x editor) copyComment(on desc.ID, text string) error {
 	if text == "" {
 		return nil
 	}
@@ -290,7 +276,7 @@ func (x *editor) copyComment(on desc.ID, text string) error {
 }
 
 // changeTrigger replaces a trigger by a changed copy.
-func (x *editor) changeTrigger(oid types.OID, fn func(*desc.TriggerDef)) error {
+func (x editor) changeTrigger(oid types.OID, fn func(*desc.TriggerDef)) error {
 	id := desc.ID{Class: desc.ClassTrigger, OID: oid}
 	if err := x.Writer.Lock(x.Context, id); err != nil {
 		return err
@@ -305,7 +291,7 @@ func (x *editor) changeTrigger(oid types.OID, fn func(*desc.TriggerDef)) error {
 }
 
 // claimTypeName locks a type name in a schema, and returns an error if it is taken.
-func (x *editor) claimTypeName(schema types.OID, name string) error {
+func (x editor) claimTypeName(schema types.OID, name string) error {
 	if _, err := x.claimName(desc.Lookup{Class: desc.ClassType, Namespace: schema, Name: name}); err != nil {
 		return err
 	}
@@ -316,7 +302,7 @@ func (x *editor) claimTypeName(schema types.OID, name string) error {
 }
 
 // claimRowTypeName is claimTypeName for the row type of a new relation.
-func (x *editor) claimRowTypeName(schema types.OID, name string) error {
+func (x editor) claimRowTypeName(schema types.OID, name string) error {
 	err := x.claimTypeName(schema, name)
 	if e := (*pgerr.Error)(nil); err != nil {
 		if e = pgerr.Of(err); e.Code == pgerr.DuplicateObject {

@@ -10,7 +10,7 @@ import (
 )
 
 // exclusionConstraint adds an EXCLUDE constraint, or a key WITHOUT OVERLAPS, with its index.
-func (x *constraintDDL) exclusionConstraint(r *desc.Relation, c *logical.Constraint, oid types.OID, fresh bool) error {
+func (x constraintDDL) exclusionConstraint(r *desc.Relation, c *logical.Constraint, oid types.OID, fresh bool) error {
 	def := *c.Excludes
 	def.Table = r.OID
 	u := &desc.Unique{OID: oid, Name: c.Name, Deferrable: c.Deferrable, Deferred: c.Deferred, Operators: c.Operators,
@@ -39,11 +39,11 @@ func (x *constraintDDL) exclusionConstraint(r *desc.Relation, c *logical.Constra
 	} else if x.Writer.Snapshot().RelationNamed(r.Schema, u.Name) != nil {
 		return pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists", u.Name)
 	}
-	space, err := x.tablespaces.chooseTablespace(c.Space, r.Persistence, r.Partition != nil)
+	space, err := x.tablespaces().chooseTablespace(c.Space, r.Persistence, r.Partition != nil)
 	if err != nil {
 		return err
 	}
-	index, err := x.indexes.addIndex(r, u.Name, def, c.Options, space, fresh, u)
+	index, err := x.indexes().addIndex(r, u.Name, def, c.Options, space, fresh, u)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (d *dropSet) exclusionsUsing(r *desc.Relation, column desc.ID) []dropTarget
 }
 
 // checkPartitionedExclusion rejects a constraint under which rows of different partitions could conflict.
-func (x *constraintDDL) checkPartitionedExclusion(r *desc.Relation, def *desc.IndexDef, c *logical.Constraint) error {
+func (x constraintDDL) checkPartitionedExclusion(r *desc.Relation, def *desc.IndexDef, c *logical.Constraint) error {
 	if r.Partition == nil {
 		return nil
 	}

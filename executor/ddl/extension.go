@@ -14,11 +14,7 @@ import (
 )
 
 // extensionDDL maintains the members of extensions and their privileges.
-type extensionDDL struct {
-	*authorizer
-	functions *functionDDL
-	renames   *renameDDL
-}
+type extensionDDL struct{ authorizer }
 
 // AddExtension stores a new extension. Its members are recorded after its script has run.
 func (x *Executor) AddExtension(e *desc.Extension, comment string) error {
@@ -36,7 +32,7 @@ func (x *Executor) AddExtension(e *desc.Extension, comment string) error {
 
 // AddBuiltinExtension creates an extension that has no script, with the built-in functions that are listed for it.
 func (x *Executor) AddBuiltinExtension(schema types.OID, a *system.Available) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := j.mayCreate(schema); err != nil {
 		return err
 	}
@@ -70,7 +66,7 @@ func (x *Executor) AddBuiltinExtension(schema types.OID, a *system.Available) er
 		if taken {
 			return pgerr.Newf(pgerr.DuplicateFunction, "function \"%s\" already exists with same argument types", f.Name)
 		}
-		if err := j.functions.addFunction(f); err != nil {
+		if err := j.functions().addFunction(f); err != nil {
 			return err
 		}
 	}
@@ -90,7 +86,7 @@ const (
 )
 
 // changeMembers runs ALTER EXTENSION ... ADD or DROP.
-func (x *extensionDDL) changeMembers(u *logical.ChangeMembers) error {
+func (x extensionDDL) changeMembers(u *logical.ChangeMembers) error {
 	snapshot := x.Writer.Snapshot()
 	e, _ := snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: u.Extension}).(*desc.Extension)
 	if e == nil {
@@ -132,7 +128,7 @@ func (x *extensionDDL) changeMembers(u *logical.ChangeMembers) error {
 }
 
 // followExtension runs ALTER ... [NO] DEPENDS ON EXTENSION for a function, index, trigger or materialized view.
-func (x *extensionDDL) followExtension(u *logical.FollowExtension) error {
+func (x extensionDDL) followExtension(u *logical.FollowExtension) error {
 	if err := x.lockToFollow(u); err != nil {
 		return err
 	}
@@ -155,7 +151,7 @@ func (x *extensionDDL) followExtension(u *logical.FollowExtension) error {
 	}
 	switch o := x.object(u.Object).(type) {
 	case *desc.Function:
-		return x.functions.changeFunction(o.ID(), func(f *desc.Function) error {
+		return x.functions().changeFunction(o.ID(), func(f *desc.Function) error {
 			f.Depends = changed(f.Depends)
 			return nil
 		})
@@ -170,7 +166,7 @@ func (x *extensionDDL) followExtension(u *logical.FollowExtension) error {
 }
 
 // lockToFollow checks that the user owns the object of DEPENDS ON EXTENSION, and locks its relation if it has one.
-func (x *extensionDDL) lockToFollow(u *logical.FollowExtension) error {
+func (x extensionDDL) lockToFollow(u *logical.FollowExtension) error {
 	switch o := x.object(u.Object).(type) {
 	case *desc.TriggerDef:
 		if err := x.checkOwnerForDrop(x.Writer.Snapshot().Relation(o.Table)); err != nil {
@@ -189,7 +185,7 @@ func (x *extensionDDL) lockToFollow(u *logical.FollowExtension) error {
 }
 
 // recordInitialPrivileges records the current ACLs of a member and its columns for pg_init_privs.
-func (x *extensionDDL) recordInitialPrivileges(e *desc.Extension, id desc.ID) {
+func (x extensionDDL) recordInitialPrivileges(e *desc.Extension, id desc.ID) {
 	forgetInitial(e, id)
 	note := func(column int16, grants []desc.Grant) {
 		if grants != nil && (column == 0 || len(grants) > 0) {
@@ -216,7 +212,7 @@ func forgetInitial(e *desc.Extension, id desc.ID) {
 }
 
 // moveExtension moves all members of an extension to another schema.
-func (x *extensionDDL) moveExtension(u *logical.SetSchema) error {
+func (x extensionDDL) moveExtension(u *logical.SetSchema) error {
 	snapshot := x.Writer.Snapshot()
 	e, _ := snapshot.Get(desc.ClassExtension, u.Object.OID).(*desc.Extension)
 	if e == nil {
@@ -255,7 +251,7 @@ func (x *extensionDDL) moveExtension(u *logical.SetSchema) error {
 			return pgerr.Newf(pgerr.FeatureNotSupported, "extension \"%s\" does not support SET SCHEMA", e.Name).
 				WithDetail("%s is not in the extension's schema \"%s\"", x.describe(dropTarget{id: id}), snapshot.Schema(e.Schema).Name)
 		}
-		if err := x.renames.setSchema(&logical.SetSchema{Object: id, Schema: u.Schema}); err != nil {
+		if err := x.renames().setSchema(&logical.SetSchema{Object: id, Schema: u.Schema}); err != nil {
 			return err
 		}
 	}

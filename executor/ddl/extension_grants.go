@@ -43,7 +43,7 @@ type internalObject struct {
 	table  bool
 }
 
-func (x *extensionDDL) internalObjects(e *desc.Extension) (list []internalObject) {
+func (x extensionDDL) internalObjects(e *desc.Extension) (list []internalObject) {
 	for _, id := range e.Members {
 		o := internalObject{id: id}
 		switch d := x.Writer.Snapshot().Get(id.Class, id.OID).(type) {
@@ -74,17 +74,17 @@ type ScriptGrants func(class byte, schema, name string, grantee types.OID) desc.
 // grant is revoked if the owner's default privileges include it, if the object already had it during installation, or
 // if the grantee holds it on all of the extension's tables as part of more than read-only access.
 func (x *Executor) RevokeDefaults(extension types.OID, scripted ScriptGrants) (changed []string, err error) {
-	j := x.jobs()
+	j := x.authorizer()
 	err = x.ChangeExtension(extension, func(e *desc.Extension) error {
 		e.NoDefaultGrants = true
-		for _, o := range j.extensions.internalObjects(e) {
+		for _, o := range j.extensions().internalObjects(e) {
 			if err := x.Writer.Lock(x.Context, o.id); err != nil {
 				return err
 			}
 		}
-		objects := j.extensions.internalObjects(e)
+		objects := j.extensions().internalObjects(e)
 		for _, o := range objects {
-			schema, defaults := x.Writer.Snapshot().Schema(o.schema).Name, j.grants.initialGrants(o.Owner, o.schema, o.Class)
+			schema, defaults := x.Writer.Snapshot().Schema(o.schema).Name, j.grants().initialGrants(o.Owner, o.schema, o.Class)
 			initial := slices.IndexFunc(e.Initial, func(g desc.InitialGrants) bool { return g.On == o.id })
 			if initial >= 0 {
 				defaults = slices.Concat(defaults, e.Initial[initial].Grants)
@@ -106,7 +106,7 @@ func (x *Executor) RevokeDefaults(extension types.OID, scripted ScriptGrants) (c
 			if initial >= 0 {
 				e.Initial[initial].Grants = withoutPrivileges(e.Initial[initial].Grants, leaked)
 			}
-			if err := j.extensions.replaceGrants(o, kept); err != nil {
+			if err := j.extensions().replaceGrants(o, kept); err != nil {
 				return err
 			}
 			changed = append(changed, o.Name)
@@ -132,7 +132,7 @@ func writesAll(objects []internalObject, grantee types.OID) desc.Privilege {
 }
 
 // replaceGrants stores an object's remaining privileges, without those that other roles have passed on.
-func (x *extensionDDL) replaceGrants(o internalObject, kept []desc.Grant) error {
+func (x extensionDDL) replaceGrants(o internalObject, kept []desc.Grant) error {
 	passedOn := func(g desc.Grant) bool { return g.Grantor != o.Owner }
 	kept = slices.DeleteFunc(kept, passedOn)
 	switch d := x.Writer.Snapshot().Get(o.id.Class, o.id.OID).(type) {
@@ -159,7 +159,7 @@ func (x *extensionDDL) replaceGrants(o internalObject, kept []desc.Grant) error 
 // disableUntrustedTriggers disables the triggers on an extension's internal table that another role may have planted,
 // if any role besides the owner had the TRIGGER privilege. A trigger is trusted only if it has no WHEN condition and no
 // arguments, and its function belongs to the table's owner or a superuser.
-func (x *extensionDDL) disableUntrustedTriggers(r *desc.Relation) error {
+func (x extensionDDL) disableUntrustedTriggers(r *desc.Relation) error {
 	if !slices.ContainsFunc(r.Grants, func(g desc.Grant) bool { return g.Grantee != r.Owner && g.Privileges&desc.Trigger != 0 }) {
 		return nil
 	}

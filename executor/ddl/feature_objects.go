@@ -20,7 +20,7 @@ type FeatureObjects interface {
 	Controls(*desc.Extension) bool
 }
 
-func (x *ownerDDL) ownedObjects(c catalog.Snapshot, role types.OID) ([]string, error) {
+func (x ownerDDL) ownedObjects(c catalog.Snapshot, role types.OID) ([]string, error) {
 	if x.Objects == nil {
 		return nil, nil
 	}

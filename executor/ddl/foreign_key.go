@@ -5,17 +5,14 @@ import (
 	"strconv"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
-	"datapunk/executor/backfill"
 	"datapunk/executor/table"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -28,20 +25,10 @@ import (
 // Partitioning adds two kinds of derived keys. Each partition of a referencing table gets a clone. For each partition
 // of a referenced table, the referencing table gets a guard (desc.ForeignKey.Guard), which fires the referential
 // actions when rows of that partition change.
-type foreignKeyDDL struct {
-	*authorizer
-	Bind     func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-	ForOwner func(owner types.OID) (restore func())
-	Online   *backfill.Online
-
-	constraints *constraintDDL
-	indexes     *indexDDL
-
-	nullColumns []desc.ID // the columns that the statement has added, and that are null in all rows
-}
+type foreignKeyDDL struct{ authorizer }
 
 // foreignConstraint adds a foreign key.
-func (x *foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constraint, numbers []int16, oid types.OID,
+func (x foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constraint, numbers []int16, oid types.OID,
 	fresh bool) error {
 	for _, n := range numbers { // reject the referential actions that would assign to a generated column
 		event := ""
@@ -82,7 +69,7 @@ func (x *foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constrain
 	if err := checkPeriod(c, target.TemporalKey(index) != nil); err != nil {
 		return err
 	}
-	if err := x.indexes.checkReferable(target, index); err != nil {
+	if err := x.indexes().checkReferable(target, index); err != nil {
 		return err
 	}
 	if err := x.mayReference(target, keys); err != nil {
@@ -108,7 +95,7 @@ func (x *foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constrain
 	}
 	name := c.Name
 	if name == "" {
-		name = desc.ChooseName(r.Name, strings.Join(c.Columns, "_"), "fkey", x.constraints.constraintTaken(r))
+		name = desc.ChooseName(r.Name, strings.Join(c.Columns, "_"), "fkey", x.constraints().constraintTaken(r))
 	}
 	f := desc.ForeignKey{OID: oid, Name: name, Columns: numbers, Target: target.OID, Keys: keys, Index: index, Match: c.Match, OnUpdate: c.OnUpdate,
 		OnDelete: c.OnDelete, Deferrable: c.Deferrable, Deferred: c.Deferred, NotValid: c.NotValid && !fresh || c.NotEnforced, SetColumns: set, Parent: c.Part,
@@ -157,7 +144,7 @@ func checkPeriod(c *logical.Constraint, temporal bool) error {
 }
 
 // alterConstraint runs ALTER CONSTRAINT on one table, for a foreign key and its guards.
-func (x *foreignKeyDDL) alterConstraint(r *desc.Relation, a *logical.AlterConstraint) error {
+func (x foreignKeyDDL) alterConstraint(r *desc.Relation, a *logical.AlterConstraint) error {
 	at := slices.IndexFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.Name == a.Name })
 	switch {
 	case at >= 0:
@@ -199,7 +186,7 @@ func (x *foreignKeyDDL) alterConstraint(r *desc.Relation, a *logical.AlterConstr
 }
 
 // checkKeyTypesComparable checks that the referencing columns can be compared with the referenced ones.
-func (x *foreignKeyDDL) checkKeyTypesComparable(f *desc.ForeignKey, r, target *desc.Relation) error {
+func (x foreignKeyDDL) checkKeyTypesComparable(f *desc.ForeignKey, r, target *desc.Relation) error {
 	snapshot := x.Writer.Snapshot()
 	for i := range f.Columns {
 		own, key := &r.Columns[f.Columns[i]-1], &target.Columns[f.Keys[i]-1]
@@ -208,7 +195,7 @@ func (x *foreignKeyDDL) checkKeyTypesComparable(f *desc.ForeignKey, r, target *d
 		// Arrays whose elements have different physical types cannot be compared, since elements are not converted.
 		mixedArrays := a.IsArray() && b.IsArray() && a.Elem.Root().Phys != b.Elem.Root().Phys
 		// The operator families of a temporal key compare no two different types.
-		if mixedArrays || f.Period && i == len(f.Columns)-1 && a != b || (f.Period || !system.Compares(to, from)) && !x.Bind("", snapshot, nil, false).Implicit(from, to) {
+		if mixedArrays || f.Period && i == len(f.Columns)-1 && a != b || (f.Period || !system.Compares(to, from)) && !x.env.Bind("", snapshot, nil, false).Implicit(from, to) {
 			return pgerr.Newf(pgerr.DatatypeMismatch, "foreign key constraint \"%s\" cannot be implemented", f.Name).
 				WithDetail("Key columns \"%s\" and \"%s\" are of incompatible types: %s and %s.", own.Name, key.Name, x.typeName(from), x.typeName(to))
 		}
@@ -218,12 +205,12 @@ func (x *foreignKeyDDL) checkKeyTypesComparable(f *desc.ForeignKey, r, target *d
 
 // addGuards extends a foreign key of the table from to each partition of the table that it references. It adds a guard
 // for each: a derived key that fires the referential actions when that partition's rows change.
-func (x *foreignKeyDDL) addGuards(from, key types.OID) error {
+func (x foreignKeyDDL) addGuards(from, key types.OID) error {
 	return x.addNamedGuards(from, key, x.foreignKey(from, key).Name)
 }
 
 // addNamedGuards is addGuards with the name that the guards' names may be derived from.
-func (x *foreignKeyDDL) addNamedGuards(from, key types.OID, name string) error {
+func (x foreignKeyDDL) addNamedGuards(from, key types.OID, name string) error {
 	f := x.foreignKey(from, key)
 	if f.Parent != 0 && !f.Guard { // a partition's copy of its parent's key needs no guards, since the parent has them
 		return nil
@@ -250,7 +237,7 @@ func (x *foreignKeyDDL) addNamedGuards(from, key types.OID, name string) error {
 
 // guardPartition adds to the table from a guard for one partition of the table that f references. A guard is a derived
 // key that fires f's referential actions when that partition's rows change.
-func (x *foreignKeyDDL) guardPartition(from types.OID, f *desc.ForeignKey, partition types.OID, name string) error {
+func (x foreignKeyDDL) guardPartition(from types.OID, f *desc.ForeignKey, partition types.OID, name string) error {
 	snapshot := x.Writer.Snapshot()
 	if snapshot.Relation(f.Target).Partition == nil {
 		return nil
@@ -268,7 +255,7 @@ func (x *foreignKeyDDL) guardPartition(from types.OID, f *desc.ForeignKey, parti
 		k, _ := part.Column(target.Columns[f.Keys[i]-1].Name)
 		g.Keys = append(g.Keys, k)
 	}
-	g.Name = desc.ChooseName(r.Name, strings.Join(columns, "_"), "fkey", x.constraints.constraintTaken(r))
+	g.Name = desc.ChooseName(r.Name, strings.Join(columns, "_"), "fkey", x.constraints().constraintTaken(r))
 	if x.levelHas(compat.DerivedForeignKeys) {
 		g.Name = x.derivedName(r, name)
 	}
@@ -289,7 +276,7 @@ func (x *foreignKeyDDL) guardPartition(from types.OID, f *desc.ForeignKey, parti
 
 // addGuardsForPartition extends all foreign keys that reference a partitioned table to its new partition, by adding a
 // derived key for each (see desc.ForeignKey.Guard).
-func (x *foreignKeyDDL) addGuardsForPartition(partition types.OID) error {
+func (x foreignKeyDDL) addGuardsForPartition(partition types.OID) error {
 	parent := x.Writer.Snapshot().Relation(x.Writer.Snapshot().Relation(partition).Parents[0])
 	for _, from := range parent.References {
 		if err := x.lock(from, kv.ShareRowExclusive); err != nil {
@@ -308,14 +295,14 @@ func (x *foreignKeyDDL) addGuardsForPartition(partition types.OID) error {
 
 // removeGuards is called when a partition is detached. It checks that no row references the partition, and removes the
 // derived foreign keys that point to it (see desc.ForeignKey.Guard).
-func (x *foreignKeyDDL) removeGuards(partition types.OID) error {
+func (x foreignKeyDDL) removeGuards(partition types.OID) error {
 	return x.checkUnreferenced(partition, kv.AccessExclusive, x.removeForeignKey)
 }
 
 // checkUnreferenced checks that no foreign key to a partitioned table has a row that references the given partition. It
 // locks each referencing table in mode, and calls then for each derived key that points to the partition (see
 // desc.ForeignKey.Guard).
-func (x *foreignKeyDDL) checkUnreferenced(partition types.OID, mode kv.Mode,
+func (x foreignKeyDDL) checkUnreferenced(partition types.OID, mode kv.Mode,
 	then func(from, key types.OID) error) error {
 	r := x.Writer.Snapshot().Relation(partition)
 	for _, oid := range slices.Clone(r.References) {
@@ -349,7 +336,7 @@ func rootForeignKey(r *desc.Relation, f *desc.ForeignKey) types.OID {
 
 // checkNotDerived rejects ALTER CONSTRAINT on a foreign key that was derived from another one for a partition of the
 // referencing or the referenced table. The user must alter the original.
-func (x *foreignKeyDDL) checkNotDerived(r *desc.Relation, f *desc.ForeignKey) error {
+func (x foreignKeyDDL) checkNotDerived(r *desc.Relation, f *desc.ForeignKey) error {
 	if f.Parent == 0 {
 		return nil
 	}
@@ -368,13 +355,13 @@ func (x *foreignKeyDDL) checkNotDerived(r *desc.Relation, f *desc.ForeignKey) er
 }
 
 // foreignKey returns the foreign key of a table with the given OID, which must exist.
-func (x *foreignKeyDDL) foreignKey(table, oid types.OID) *desc.ForeignKey {
+func (x foreignKeyDDL) foreignKey(table, oid types.OID) *desc.ForeignKey {
 	r := x.Writer.Snapshot().Relation(table)
 	return &r.ForeignKeys[slices.IndexFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.OID == oid })]
 }
 
 // referencedIndex returns the referenced columns of a new foreign key, and the unique index on them.
-func referencedIndex(x *foreignKeyDDL, target *desc.Relation, c *logical.Constraint) ([]int16, types.OID, error) {
+func referencedIndex(x foreignKeyDDL, target *desc.Relation, c *logical.Constraint) ([]int16, types.OID, error) {
 	if len(c.Keys) == 0 {
 		for _, u := range target.Uniques {
 			if u.Primary && u.Deferrable {
@@ -448,7 +435,7 @@ next:
 }
 
 // cloneForeignKey adds a parent's foreign key to a partition, or adopts an equivalent one that the partition has.
-func (x *foreignKeyDDL) cloneForeignKey(parent *desc.Relation, f *desc.ForeignKey, child types.OID, fresh bool) error {
+func (x foreignKeyDDL) cloneForeignKey(parent *desc.Relation, f *desc.ForeignKey, child types.OID, fresh bool) error {
 	r, target := x.Writer.Snapshot().Relation(child), x.Writer.Snapshot().Relation(f.Target)
 	c := logical.Constraint{Kind: 'f', Target: f.Target, Match: f.Match, OnUpdate: f.OnUpdate, OnDelete: f.OnDelete, Deferrable: f.Deferrable, Deferred: f.Deferred,
 		NotValid: f.NotValid, NotEnforced: f.NotEnforced, Period: f.Period, Part: f.OID}
@@ -472,7 +459,7 @@ func (x *foreignKeyDDL) cloneForeignKey(parent *desc.Relation, f *desc.ForeignKe
 				return x.attachForeignKey(r, i, f.OID)
 			}
 			if x.levelHas(compat.DerivedForeignKeys) {
-				if err := x.constraints.validateConstraint(r, have.Name); err != nil {
+				if err := x.constraints().validateConstraint(r, have.Name); err != nil {
 					return err
 				}
 				return x.attachForeignKey(x.Writer.Snapshot().Relation(child), i, f.OID)
@@ -484,12 +471,12 @@ func (x *foreignKeyDDL) cloneForeignKey(parent *desc.Relation, f *desc.ForeignKe
 	} else if x.levelHas(compat.DerivedForeignKeys) {
 		c.Name = x.derivedName(r, f.Name)
 	}
-	return x.constraints.addConstraint(child, &c, fresh)
+	return x.constraints().addConstraint(child, &c, fresh)
 }
 
 // derivedName returns the name of a foreign key with the first suffix _1, _2 and so on that is free in the schema of r.
-func (x *foreignKeyDDL) derivedName(r *desc.Relation, name string) string {
-	for n, taken := 1, x.constraints.constraintTaken(r); ; n++ {
+func (x foreignKeyDDL) derivedName(r *desc.Relation, name string) string {
+	for n, taken := 1, x.constraints().constraintTaken(r); ; n++ {
 		if derived := desc.MakeName(name, "", strconv.Itoa(n)); !taken(derived) {
 			return derived
 		}
@@ -505,7 +492,7 @@ func sameReference(a, b *desc.ForeignKey) bool {
 // attachForeignKey marks the i-th foreign key of partition r as inherited from the equivalent key parent of the
 // partitioned table. It removes the keys derived from it for referenced partitions (guards), since the parent has its
 // own.
-func (x *foreignKeyDDL) attachForeignKey(r *desc.Relation, i int, parent types.OID) error {
+func (x foreignKeyDDL) attachForeignKey(r *desc.Relation, i int, parent types.OID) error {
 	if err := x.changeRelation(r.OID, func(r *desc.Relation) { r.ForeignKeys[i].Parent = parent }); err != nil {
 		return err
 	}
@@ -521,7 +508,7 @@ func (x *foreignKeyDDL) attachForeignKey(r *desc.Relation, i int, parent types.O
 
 // removeForeignKey removes a foreign key, and the keys derived from it for the partitions on either side. If the table
 // has no other key to a referenced table, it is also removed from that table's References.
-func (x *foreignKeyDDL) removeForeignKey(table, oid types.OID) error {
+func (x foreignKeyDDL) removeForeignKey(table, oid types.OID) error {
 	if err := x.lock(table, kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -566,7 +553,7 @@ func (x *foreignKeyDDL) removeForeignKey(table, oid types.OID) error {
 }
 
 // validateForeign checks all rows of r against a foreign key, with an anti-join.
-func (x *foreignKeyDDL) validateForeign(r, target *desc.Relation, f *desc.ForeignKey) error {
+func (x foreignKeyDDL) validateForeign(r, target *desc.Relation, f *desc.ForeignKey) error {
 	if f.NotEnforced {
 		return nil
 	}
@@ -598,7 +585,7 @@ func (x *foreignKeyDDL) validateForeign(r, target *desc.Relation, f *desc.Foreig
 	}
 	sql := "SELECT " + strings.Join(cols, ", ") + ", " + strings.Join(isNull, " OR ") + " FROM ONLY " + x.qualified(r) + " fk " + unmatched + " AND " + given + " LIMIT 1"
 	// Run as the table's owner, since a cast between the key types may call a user's function.
-	defer x.ForOwner(r.Owner)()
+	defer x.env.AsOwner(r.Owner)()
 	return x.Env.Runner.Query(sql, nil, func(row []*vector.Vector, i int) error {
 		var names, texts []string
 		for k, n := range f.Columns {
@@ -618,7 +605,7 @@ func (x *foreignKeyDDL) validateForeign(r, target *desc.Relation, f *desc.Foreig
 }
 
 // matching returns the join condition between the i-th referenced column, under the alias pk, and its referencing one, under fk.
-func (x *foreignKeyDDL) matching(target, from *desc.Relation, f *desc.ForeignKey, i int) string {
+func (x foreignKeyDDL) matching(target, from *desc.Relation, f *desc.ForeignKey, i int) string {
 	snapshot, k, c := x.Writer.Snapshot(), &target.Columns[f.Keys[i]-1], &from.Columns[f.Columns[i]-1]
 	if f.Period && i == len(f.Keys)-1 {
 		return "pk." + format.QuoteIdent(k.Name) + " OPERATOR(pg_catalog.&&) fk." + format.QuoteIdent(c.Name)
@@ -628,7 +615,7 @@ func (x *foreignKeyDDL) matching(target, from *desc.Relation, f *desc.ForeignKey
 }
 
 // checkNoReferencingRows returns an error if a row references a partition that is being detached.
-func (x *foreignKeyDDL) checkNoReferencingRows(from, partition *desc.Relation, f *desc.ForeignKey) error {
+func (x foreignKeyDDL) checkNoReferencingRows(from, partition *desc.Relation, f *desc.ForeignKey) error {
 	if f.NotEnforced {
 		return nil
 	}
@@ -645,7 +632,7 @@ func (x *foreignKeyDDL) checkNoReferencingRows(from, partition *desc.Relation, f
 	sql := "SELECT " + strings.Join(cols, ", ") + " FROM " + referencing + " fk JOIN " + x.qualified(partition) + " pk ON " +
 		strings.Join(on, " AND ") + " LIMIT 1"
 	// Run as the table's owner, since a cast between the key types may call a user's function.
-	defer x.ForOwner(from.Owner)()
+	defer x.env.AsOwner(from.Owner)()
 	return x.Env.Runner.Query(sql, nil, func(row []*vector.Vector, i int) error {
 		var texts []string
 		for _, v := range row {

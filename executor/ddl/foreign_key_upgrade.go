@@ -52,7 +52,7 @@ func keyParts(c catalog.Snapshot, r *desc.Relation, key types.OID) (parts []keyP
 
 // guardedKeyParts extends a foreign key to the partitions of its target that it does not cover, and returns its keyParts: none if it
 // has been dropped.
-func (x *foreignKeyDDL) guardedKeyParts(oid, key types.OID) ([]keyPart, error) {
+func (x foreignKeyDDL) guardedKeyParts(oid, key types.OID) ([]keyPart, error) {
 	if err := x.lock(oid, kv.ShareRowExclusive); err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (x *foreignKeyDDL) guardedKeyParts(oid, key types.OID) ([]keyPart, error) {
 
 // RepairForeignKey gives a suspect foreign key its guards. It fails if the key counts as valid, and a row violates it.
 func (x *Executor) RepairForeignKey(table, key types.OID) error {
-	keys := &x.jobs().foreignKeys
+	keys := x.authorizer().foreignKeys()
 	parts, err := keys.guardedKeyParts(table, key)
 	for _, p := range parts {
 		if err == nil && !parts[0].key.NotValid && p.table.Partition == nil {
@@ -79,7 +79,7 @@ func (x *Executor) RepairForeignKey(table, key types.OID) error {
 
 // InvalidateForeignKey gives a violated foreign key its guards, and marks it as NOT VALID with all its parts.
 func (x *Executor) InvalidateForeignKey(table, key types.OID) error {
-	keys := &x.jobs().foreignKeys
+	keys := x.authorizer().foreignKeys()
 	parts, err := keys.guardedKeyParts(table, key)
 	for _, p := range parts {
 		if err == nil {

@@ -17,13 +17,13 @@ import (
 )
 
 // wrapper returns the foreign-data wrapper of a server.
-func (x *objectDDL) wrapper(server types.OID) *desc.ForeignWrapper {
+func (x objectDDL) wrapper(server types.OID) *desc.ForeignWrapper {
 	_, w := catalog.WrapperOf(x.Writer.Snapshot(), server)
 	return w
 }
 
 // validateOptions calls the validator of a wrapper, if it has one, on the options of an object of the given class.
-func (x *objectDDL) validateOptions(w *desc.ForeignWrapper, class types.OID, options []string) error {
+func (x objectDDL) validateOptions(w *desc.ForeignWrapper, class types.OID, options []string) error {
 	if w.Validator == 0 {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (x *objectDDL) validateOptions(w *desc.ForeignWrapper, class types.OID, opt
 }
 
 // validateObjectOptions validates the options of a foreign-data wrapper or server, and ignores other objects.
-func (x *objectDDL) validateObjectOptions(o desc.PlainObject) error {
+func (x objectDDL) validateObjectOptions(o desc.PlainObject) error {
 	switch o := o.(type) {
 	case *desc.ForeignWrapper:
 		return x.validateOptions(o, desc.ClassForeignWrapper, o.Options)
@@ -50,7 +50,7 @@ func (x *objectDDL) validateObjectOptions(o desc.PlainObject) error {
 }
 
 // checkForeignTable validates the parent and the options of a new foreign table.
-func (x *objectDDL) checkForeignTable(u *logical.CreateTable) error {
+func (x objectDDL) checkForeignTable(u *logical.CreateTable) error {
 	if u.Bound != nil && x.hasUniqueIndex(u.Parents[0]) {
 		return pgerr.Newf(pgerr.WrongObjectType, "cannot create foreign partition of partitioned table \"%s\"", u.Parents[0].Name).
 			WithDetail("Table \"%s\" contains indexes that are unique.", u.Parents[0].Name)
@@ -67,7 +67,7 @@ func (x *objectDDL) checkForeignTable(u *logical.CreateTable) error {
 }
 
 // hasUniqueIndex reports whether a table has a unique index, which a foreign partition could not enforce.
-func (x *objectDDL) hasUniqueIndex(r *desc.Relation) bool {
+func (x objectDDL) hasUniqueIndex(r *desc.Relation) bool {
 	return slices.ContainsFunc(r.Indexes, func(oid types.OID) bool { return x.Writer.Snapshot().Relation(oid).Index.Unique })
 }
 

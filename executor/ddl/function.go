@@ -5,37 +5,25 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/routine"
 	"datapunk/types"
 )
 
 // functionDDL creates and alters functions, procedures and aggregates.
-type functionDDL struct {
-	*authorizer
-	Bind           func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-	CheckProcedure func(f *function.Func, create string) error
-	CheckSetting   func(name string, value *string) (string, error)
-	Text           string
-	Under          func(config []string) (leave func(), err error)
-
-	grants    *grantDDL
-	userTypes *typeDDL
-}
+type functionDDL struct{ authorizer }
 
 // createFunction runs CREATE [OR REPLACE] for a function, procedure or aggregate.
-func (x *functionDDL) createFunction(u *logical.CreateFunction) error {
+func (x functionDDL) createFunction(u *logical.CreateFunction) error {
 	f := u.Function.Clone()
 	if u.Shell != nil {
-		if err := x.userTypes.createType(u.Shell); err != nil {
+		if err := x.userTypes().createType(u.Shell); err != nil {
 			return err
 		}
 		f.Return = x.Writer.Snapshot().TypeNamed(u.Shell.Type.Schema, u.Shell.Type.Name).OID
@@ -86,12 +74,12 @@ func (x *functionDDL) createFunction(u *logical.CreateFunction) error {
 }
 
 // addFunction stores a new function, with its owner's default privileges.
-func (x *functionDDL) addFunction(f *desc.Function) error {
+func (x functionDDL) addFunction(f *desc.Function) error {
 	var err error
 	if f.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
-	if list := x.grants.initialGrants(f.Owner, f.Schema, 'f'); list != nil {
+	if list := x.grants().initialGrants(f.Owner, f.Schema, 'f'); list != nil {
 		if err := x.Writer.Put(x.Context, &desc.ObjectGrants{On: f.ID(), Grants: list}); err != nil {
 			return err
 		}
@@ -101,7 +89,7 @@ func (x *functionDDL) addFunction(f *desc.Function) error {
 
 // checkBody validates a function's body under the function's own settings, unless check_function_bodies is off. The
 // body may call the function itself.
-func (x *functionDDL) checkBody(f *desc.Function) error {
+func (x functionDDL) checkBody(f *desc.Function) error {
 	if !knob.CheckFunctionBodies.In(x.Env.Settings) || f.Language == routine.Internal || f.Language == routine.C || f.Body != nil {
 		return nil
 	}
@@ -112,7 +100,7 @@ func (x *functionDDL) checkBody(f *desc.Function) error {
 		}
 		defer leave()
 	}
-	b := x.Bind(f.Source, x.Writer.Snapshot(), nil, false)
+	b := x.env.Bind(f.Source, x.Writer.Snapshot(), nil, false)
 	if f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser {
 		return x.CheckProcedure(b.Functions.Func(f.OID), x.Text)
 	}
@@ -128,7 +116,7 @@ func (x *functionDDL) checkBody(f *desc.Function) error {
 }
 
 // checkReplacement checks that f may replace the function old without breaking its callers.
-func (x *functionDDL) checkReplacement(f, old *desc.Function, replace bool) error {
+func (x functionDDL) checkReplacement(f, old *desc.Function, replace bool) error {
 	shown := x.functionName(old)
 	fixed := func(format string, args ...any) *pgerr.Error {
 		return pgerr.Newf(pgerr.InvalidFunctionDefinition, format, args...).WithHint("Use DROP %s %s first.", strings.ToUpper(routineWord(old)), shown)
@@ -189,7 +177,7 @@ func routineWord(f *desc.Function) string {
 }
 
 // changeFunction locks a function, checks its ownership, and replaces it by a changed copy.
-func (x *functionDDL) changeFunction(id desc.ID, fn func(*desc.Function) error) error {
+func (x functionDDL) changeFunction(id desc.ID, fn func(*desc.Function) error) error {
 	f, err := x.lockFunction(id.OID, kv.ShareRowExclusive)
 	if err != nil {
 		return err
@@ -204,7 +192,7 @@ func (x *functionDDL) changeFunction(id desc.ID, fn func(*desc.Function) error) 
 	return x.Writer.Put(x.Context, f)
 }
 
-func (x *functionDDL) alterFunction(u *logical.AlterFunction) error {
+func (x functionDDL) alterFunction(u *logical.AlterFunction) error {
 	if err := x.checkOwnerAs(u.Object, u.Word, u.Called); err != nil {
 		return err
 	}
@@ -221,7 +209,7 @@ func (x *functionDDL) alterFunction(u *logical.AlterFunction) error {
 
 // checkConfig validates a function's SET clauses and canonicalizes their names in place. A name without a value stands
 // for FROM CURRENT.
-func (x *functionDDL) checkConfig(list []string) error {
+func (x functionDDL) checkConfig(list []string) error {
 	for i, c := range list {
 		name, value, given := strings.Cut(c, "=")
 		if !given {
@@ -239,14 +227,14 @@ func (x *functionDDL) checkConfig(list []string) error {
 	return nil
 }
 
-func (x *functionDDL) renameFunction(u *logical.Rename) error {
+func (x functionDDL) renameFunction(u *logical.Rename) error {
 	return x.changeFunction(u.Object, func(f *desc.Function) error {
 		f.Name = u.New
 		return cmp.Or(x.mayCreate(f.Schema), x.claimFunctionName(f))
 	})
 }
 
-func (x *functionDDL) moveFunction(u *logical.SetSchema) error {
+func (x functionDDL) moveFunction(u *logical.SetSchema) error {
 	if f, ok := x.Writer.Snapshot().Get(u.Object.Class, u.Object.OID).(*desc.Function); ok && f.Schema == u.Schema {
 		return nil // as in PostgreSQL, moving to the current schema needs no privileges
 	}
@@ -260,7 +248,7 @@ func (x *functionDDL) moveFunction(u *logical.SetSchema) error {
 }
 
 // claimFunctionName locks the new signature of a function, and returns an error if it is taken.
-func (x *functionDDL) claimFunctionName(f *desc.Function) error {
+func (x functionDDL) claimFunctionName(f *desc.Function) error {
 	taken, err := x.claimName(f.Lookup())
 	if err != nil || !taken {
 		return err
@@ -269,13 +257,13 @@ func (x *functionDDL) claimFunctionName(f *desc.Function) error {
 	return pgerr.Newf(pgerr.DuplicateFunction, "function %s already exists in schema \"%s\"", name[strings.LastIndex(name[:strings.Index(name, "(")], ".")+1:], x.Writer.Snapshot().Schema(f.Schema).Name)
 }
 
-func (x *functionDDL) setFunctionOwner(f *desc.Function, owner types.OID) error {
+func (x functionDDL) setFunctionOwner(f *desc.Function, owner types.OID) error {
 	if err := x.mayChangeOwner(owner, f.Schema); err != nil {
 		return err
 	}
 	return x.changeFunction(f.ID(), func(f *desc.Function) error {
 		from := f.Owner
 		f.Owner = owner
-		return x.grants.reownGrants(f.ID(), from, owner)
+		return x.grants().reownGrants(f.ID(), from, owner)
 	})
 }

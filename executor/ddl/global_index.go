@@ -13,7 +13,7 @@ import (
 
 // validateGlobal checks that no key occurs in two partitions, if the index is a global index (unique across partitions
 // without containing the partition key) or a partition of one.
-func (x *indexDDL) validateGlobal(oid types.OID) error {
+func (x indexDDL) validateGlobal(oid types.OID) error {
 	global := partition.GlobalIndex(x.Writer.Snapshot(), x.Writer.Snapshot().Relation(oid))
 	if global == nil {
 		return nil
@@ -26,7 +26,7 @@ func (x *indexDDL) validateGlobal(oid types.OID) error {
 
 // validateRebuiltGlobals checks the global indexes of a table that a type change has rebuilt, since it may have made
 // keys of different partitions equal. before is the catalog before the change.
-func (x *indexDDL) validateRebuiltGlobals(before catalog.Snapshot, table types.OID) error {
+func (x indexDDL) validateRebuiltGlobals(before catalog.Snapshot, table types.OID) error {
 	for _, oid := range before.Relation(table).Indexes {
 		c := x.Writer.Snapshot()
 		index := c.Relation(oid)
@@ -45,7 +45,7 @@ func (x *indexDDL) validateRebuiltGlobals(before catalog.Snapshot, table types.O
 
 // checkReferable rejects a foreign key to a global index, that is, a unique index that lacks the partition key. A check
 // could not tell from the key in which partition to look.
-func (x *indexDDL) checkReferable(target *desc.Relation, index types.OID) error {
+func (x indexDDL) checkReferable(target *desc.Relation, index types.OID) error {
 	c := x.Writer.Snapshot()
 	if i := c.Relation(index); i != nil && partition.IsGlobal(target, i.Index) {
 		return pgerr.Unsupported("a foreign key to a unique key of \"%s\" that lacks the partition key", target.Name)

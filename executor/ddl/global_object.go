@@ -15,19 +15,14 @@ import (
 
 // objectDDL creates and alters the objects that need little more than a descriptor: schemas, publications, foreign
 // servers, collations, text search objects, statistics objects and the like.
-type objectDDL struct {
-	*authorizer
-	CheckDictionary func(*desc.SearchDictionary) error
-
-	grants *grantDDL
-}
+type objectDDL struct{ authorizer }
 
 // globalObjectKinds has the names, for messages, of the kinds of objects that belong to no schema and share their DDL
 // code (desc.PlainObject).
 var globalObjectKinds = map[types.OID]string{desc.ClassEventTrigger: "event trigger", desc.ClassPublication: "publication", desc.ClassSubscription: "subscription",
 	desc.ClassForeignWrapper: "foreign-data wrapper", desc.ClassForeignServer: "server", desc.ClassTablespace: "tablespace", desc.ClassAccessMethod: "access method"}
 
-func (x *objectDDL) createGlobalObject(u *logical.CreatePlain) error {
+func (x objectDDL) createGlobalObject(u *logical.CreatePlain) error {
 	o := u.Object.Copy()
 	taken, err := x.claimName(o.Lookup())
 	if err != nil {
@@ -66,7 +61,7 @@ func (x *objectDDL) createGlobalObject(u *logical.CreatePlain) error {
 
 // changeGlobalObject alters an object that belongs to no schema, such as a publication or foreign server. It checks
 // that the user owns the object, applies fn to a copy, and stores that. A new name must be unused.
-func (x *objectDDL) changeGlobalObject(id desc.ID, fn func(desc.PlainObject) error) error {
+func (x objectDDL) changeGlobalObject(id desc.ID, fn func(desc.PlainObject) error) error {
 	old, ok := x.Writer.Snapshot().Get(id.Class, id.OID).(desc.PlainObject)
 	if !ok {
 		return x.unchangeableError(id)
@@ -97,7 +92,7 @@ func (x *objectDDL) changeGlobalObject(id desc.ID, fn func(desc.PlainObject) err
 
 // setGlobalObjectOwner changes the owner of an object that belongs to no schema, such as a publication or event
 // trigger. Kinds that only a superuser can create must stay with a superuser.
-func (x *objectDDL) setGlobalObjectOwner(id desc.ID, to types.OID) error {
+func (x objectDDL) setGlobalObjectOwner(id desc.ID, to types.OID) error {
 	return x.changeGlobalObject(id, func(o desc.PlainObject) error {
 		if p, ok := o.(*desc.Publication); ok {
 			p.Owner = to
@@ -126,7 +121,7 @@ func (x *objectDDL) setGlobalObjectOwner(id desc.ID, to types.OID) error {
 }
 
 // setServerOwner changes the owner of a foreign server. The new owner needs USAGE on its wrapper.
-func (x *objectDDL) setServerOwner(s *desc.ForeignServer, to types.OID) error {
+func (x objectDDL) setServerOwner(s *desc.ForeignServer, to types.OID) error {
 	if s.Owner = to; x.currentRole().Superuser {
 		return nil
 	}
@@ -138,7 +133,7 @@ func (x *objectDDL) setServerOwner(s *desc.ForeignServer, to types.OID) error {
 }
 
 // globalObjects returns all objects of the kinds in globalObjectKinds, such as publications and foreign servers.
-func (x *objectDDL) globalObjects() []desc.PlainObject {
+func (x objectDDL) globalObjects() []desc.PlainObject {
 	var list []desc.PlainObject
 	for class := range globalObjectKinds {
 		for o := range x.Writer.Snapshot().All(class) {
@@ -155,7 +150,7 @@ func article(word string) string {
 	return "a"
 }
 
-func (x *objectDDL) createSchema(u *logical.CreateSchema) error {
+func (x objectDDL) createSchema(u *logical.CreateSchema) error {
 	if err := x.mayCreateSchema(); err != nil {
 		return err
 	}
@@ -185,5 +180,5 @@ func (x *objectDDL) createSchema(u *logical.CreateSchema) error {
 	if err != nil {
 		return err
 	}
-	return x.Writer.Put(x.Context, &desc.Schema{OID: oid, Name: u.Name, Owner: u.Owner, Grants: x.grants.initialGrants(u.Owner, 0, 'n')})
+	return x.Writer.Put(x.Context, &desc.Schema{OID: oid, Name: u.Name, Owner: u.Owner, Grants: x.grants().initialGrants(u.Owner, 0, 'n')})
 }

@@ -16,13 +16,10 @@ import (
 )
 
 // grantDDL runs GRANT, REVOKE and ALTER DEFAULT PRIVILEGES on objects.
-type grantDDL struct {
-	*authorizer
-	extensions *extensionDDL
-}
+type grantDDL struct{ authorizer }
 
 // grant runs GRANT or REVOKE on objects.
-func (x *grantDDL) grant(u *logical.Grant) error {
+func (x grantDDL) grant(u *logical.Grant) error {
 	for _, id := range u.Objects {
 		if err := x.grantOn(id, u); err != nil {
 			return err
@@ -30,7 +27,7 @@ func (x *grantDDL) grant(u *logical.Grant) error {
 		if x.Extension == 0 {
 			continue
 		}
-		if err := x.changeExtension(x.Extension, func(e *desc.Extension) error { x.extensions.recordInitialPrivileges(e, id); return nil }); err != nil {
+		if err := x.changeExtension(x.Extension, func(e *desc.Extension) error { x.extensions().recordInitialPrivileges(e, id); return nil }); err != nil {
 			return err
 		}
 	}
@@ -44,7 +41,7 @@ func (x *grantDDL) grant(u *logical.Grant) error {
 
 // grantParameter grants or revokes privileges on a setting, which has a descriptor only while its ACL differs from the
 // default.
-func (x *grantDDL) grantParameter(name string, u *logical.Grant) error {
+func (x grantDDL) grantParameter(name string, u *logical.Grant) error {
 	p := &desc.Parameter{Name: strings.ToLower(name)}
 	there, err := x.claimName(p.Lookup())
 	if err != nil {
@@ -73,7 +70,7 @@ func (x *grantDDL) grantParameter(name string, u *logical.Grant) error {
 	return nil
 }
 
-func (x *grantDDL) grantOn(id desc.ID, u *logical.Grant) error {
+func (x grantDDL) grantOn(id desc.ID, u *logical.Grant) error {
 	if id.Class == desc.ClassLargeObject {
 		return x.grantLargeObject(id.OID, u)
 	}
@@ -127,7 +124,7 @@ func builtinTablespaceName(oid types.OID) string {
 // columnPrivileges are the privileges that can be granted on a column.
 const columnPrivileges = desc.Select | desc.Insert | desc.Update | desc.References
 
-func (x *grantDDL) grantRelation(r *desc.Relation, u *logical.Grant) error {
+func (x grantDDL) grantRelation(r *desc.Relation, u *logical.Grant) error {
 	c, on := r.Clone(), privilege.Relation(r)
 	if on.Class == 'r' {
 		on.Word = "table" // also for views and other kinds
@@ -196,7 +193,7 @@ func (x *grantDDL) grantRelation(r *desc.Relation, u *logical.Grant) error {
 }
 
 // changedColumnACL returns a column's ACL after a GRANT or REVOKE. A grant option on the table also covers its columns.
-func (x *grantDDL) changedColumnACL(u *logical.Grant, bits desc.Privilege, r *desc.Relation,
+func (x grantDDL) changedColumnACL(u *logical.Grant, bits desc.Privilege, r *desc.Relation,
 	n int16) ([]desc.Grant, error) {
 	snapshot, held := x.Writer.Snapshot(), r.ColumnGrants(n)
 	table := r.Grants
@@ -216,7 +213,7 @@ func (x *grantDDL) changedColumnACL(u *logical.Grant, bits desc.Privilege, r *de
 }
 
 // changedACL returns an object's ACL after a GRANT or REVOKE.
-func (x *grantDDL) changedACL(u *logical.Grant, on privilege.Object) ([]desc.Grant, error) {
+func (x grantDDL) changedACL(u *logical.Grant, on privilege.Object) ([]desc.Grant, error) {
 	bits := u.Privileges
 	if u.All {
 		bits = privilege.Defaults[on.Class].Owner
@@ -224,7 +221,7 @@ func (x *grantDDL) changedACL(u *logical.Grant, on privilege.Object) ([]desc.Gra
 	return x.applyPrivileges(u, bits, on)
 }
 
-func (x *grantDDL) applyPrivileges(u *logical.Grant, bits desc.Privilege, on privilege.Object) ([]desc.Grant, error) {
+func (x grantDDL) applyPrivileges(u *logical.Grant, bits desc.Privilege, on privilege.Object) ([]desc.Grant, error) {
 	snapshot := x.Writer.Snapshot()
 	list := append([]desc.Grant{}, on.Grants...)
 	if on.Grants == nil {
@@ -242,7 +239,7 @@ func (x *grantDDL) applyPrivileges(u *logical.Grant, bits desc.Privilege, on pri
 
 // warnNotGranted warns if the user may grant or revoke fewer privileges than wanted. With all (ALL PRIVILEGES), it
 // warns only if there are none.
-func (x *grantDDL) warnNotGranted(u *logical.Grant, may, wanted desc.Privilege, all bool, what string) {
+func (x grantDDL) warnNotGranted(u *logical.Grant, may, wanted desc.Privilege, all bool, what string) {
 	text, code := " privileges were granted for %s", pgerr.WarningPrivilegeNotGranted
 	if u.Revoke {
 		text, code = " privileges could be revoked for %s", pgerr.WarningPrivilegeNotRevoked
@@ -256,7 +253,7 @@ func (x *grantDDL) warnNotGranted(u *logical.Grant, may, wanted desc.Privilege, 
 }
 
 // mergeACL adds privileges to an ACL or removes them, for each grantee of the statement.
-func (x *grantDDL) mergeACL(u *logical.Grant, list []desc.Grant, bits desc.Privilege, grantor,
+func (x grantDDL) mergeACL(u *logical.Grant, list []desc.Grant, bits desc.Privilege, grantor,
 	owner types.OID) ([]desc.Grant, error) {
 	for _, grantee := range u.Grantees {
 		if grantee == 0 && u.Option && !u.Revoke {
@@ -286,7 +283,7 @@ func (x *grantDDL) mergeACL(u *logical.Grant, list []desc.Grant, bits desc.Privi
 }
 
 // reownGrants transfers the old owner's entries in the ACL of a type or function to the new owner.
-func (x *grantDDL) reownGrants(id desc.ID, from, to types.OID) error {
+func (x grantDDL) reownGrants(id desc.ID, from, to types.OID) error {
 	g, ok := x.Writer.Snapshot().Get(desc.GrantsClass(id.Class), id.OID).(*desc.ObjectGrants)
 	if !ok {
 		return nil
@@ -296,13 +293,13 @@ func (x *grantDDL) reownGrants(id desc.ID, from, to types.OID) error {
 
 // createsInternal reports whether a bundled extension's script is running, and schema is one in which that extension
 // keeps its own state. schema is 0 if the object being created is itself a schema.
-func (x *grantDDL) createsInternal(schema types.OID) bool {
+func (x grantDDL) createsInternal(schema types.OID) bool {
 	e, _ := x.Writer.Snapshot().Get(desc.ClassExtension, x.Extension).(*desc.Extension)
 	return e != nil && privilege.InternalSchema(e, schema, func(id desc.ID) bool { return schema == 0 || x.Made(id) || slices.Contains(e.Members, id) })
 }
 
 // changeLargeObject locks a large object and changes its owner or ACL.
-func (x *grantDDL) changeLargeObject(oid types.OID, change func(*largeobject.Head) error) error {
+func (x grantDDL) changeLargeObject(oid types.OID, change func(*largeobject.Head) error) error {
 	all := x.largeObjects(x.Database)
 	head, err := all.Lock(x.Context, oid)
 	if err != nil {
@@ -314,7 +311,7 @@ func (x *grantDDL) changeLargeObject(oid types.OID, change func(*largeobject.Hea
 	return all.Change(oid, head)
 }
 
-func (x *grantDDL) grantLargeObject(oid types.OID, u *logical.Grant) error {
+func (x grantDDL) grantLargeObject(oid types.OID, u *logical.Grant) error {
 	return x.changeLargeObject(oid, func(head *largeobject.Head) (err error) {
 		head.Grants, err = x.changedACL(u, privilege.Object{Class: 'L', Word: "large object", Name: oidText(oid), Owner: head.Owner, Grants: head.Grants})
 		return err

@@ -10,7 +10,7 @@ import (
 
 // invalidatePartitions is called when an identity column of the partitioned table r changes. It locks the partitions
 // and stores their descriptors again unchanged, to invalidate the cached plans that insert into them.
-func (x *alterDDL) invalidatePartitions(r *desc.Relation) error {
+func (x alterDDL) invalidatePartitions(r *desc.Relation) error {
 	if r.Partition == nil {
 		return nil
 	}
@@ -26,7 +26,7 @@ func (x *alterDDL) invalidatePartitions(r *desc.Relation) error {
 }
 
 // checkAttachedIdentity rejects an identity column in a table that becomes a partition.
-func (x *alterDDL) checkAttachedIdentity(r *desc.Relation, c *desc.Column) error {
+func (x alterDDL) checkAttachedIdentity(r *desc.Relation, c *desc.Column) error {
 	if c.Identity == 0 {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (x *alterDDL) checkAttachedIdentity(r *desc.Relation, c *desc.Column) error
 }
 
 // checkIdentitySequenceDrop rejects dropping the sequence of an identity column without its table.
-func (x *alterDDL) checkIdentitySequenceDrop(r *desc.Relation, dropped []desc.ID) error {
+func (x alterDDL) checkIdentitySequenceDrop(r *desc.Relation, dropped []desc.ID) error {
 	if r.Owned == nil {
 		return nil
 	}

@@ -11,21 +11,21 @@ import (
 // view's intermediate state. It creates that relation if necessary, or drops it if d is nil. If fresh is true, any
 // existing state is discarded.
 func (x *Executor) SetDataflow(view types.OID, d *desc.Dataflow, fresh bool) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := j.lock(view, kv.AccessExclusive); err != nil {
 		return err
 	}
 	if old := catalog.DataflowState(x.Writer.Snapshot(), view); old != nil && d != nil && !fresh {
 		return j.changeRelation(old.OID, func(r *desc.Relation) { r.Dataflow = d })
 	} else if old != nil {
-		if err := j.drops.deleteObject(old.ID()); err != nil {
+		if err := j.drops().deleteObject(old.ID()); err != nil {
 			return err
 		}
 	}
 	if d == nil {
 		return nil
 	}
-	state, err := j.tables.newRelation(types.PgToast, catalog.DataflowName(view), desc.StateKind)
+	state, err := j.tables().newRelation(types.PgToast, catalog.DataflowName(view), desc.StateKind)
 	if err != nil {
 		return err
 	}

@@ -4,12 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
-	"datapunk/executor/backfill"
-	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
@@ -18,20 +15,9 @@ import (
 )
 
 // indexDDL creates, rebuilds and attaches indexes.
-type indexDDL struct {
-	*authorizer
-	Catalog  catalog.Store
-	Tally    *tally.Session
-	backfill func() *backfill.Runner
+type indexDDL struct{ authorizer }
 
-	constraints *constraintDDL
-	drops       *dropDDL
-	storage     *storageDDL
-	tables      *tableDDL
-	tablespaces *tablespaceDDL
-}
-
-func (x *indexDDL) createIndex(u *logical.CreateIndex) error {
+func (x indexDDL) createIndex(u *logical.CreateIndex) error {
 	r, name, err := x.newIndex(u, kv.ShareMode)
 	if err != nil || r == nil {
 		return err
@@ -39,7 +25,7 @@ func (x *indexDDL) createIndex(u *logical.CreateIndex) error {
 	if err := coversPartitionKey(r, &u.Def); err != nil {
 		return err
 	}
-	space, err := x.tablespaces.chooseTablespace(u.Space, r.Persistence, r.Partition != nil)
+	space, err := x.tablespaces().chooseTablespace(u.Space, r.Persistence, r.Partition != nil)
 	if err != nil {
 		return err
 	}
@@ -58,7 +44,7 @@ func (x *indexDDL) createIndex(u *logical.CreateIndex) error {
 
 // newIndex locks the table of a new index and claims the index's name. It returns a nil table if IF NOT EXISTS finds
 // the name taken.
-func (x *indexDDL) newIndex(u *logical.CreateIndex, mode kv.Mode) (r *desc.Relation, name string, err error) {
+func (x indexDDL) newIndex(u *logical.CreateIndex, mode kv.Mode) (r *desc.Relation, name string, err error) {
 	if err := x.lock(u.Table, mode); err != nil {
 		return nil, "", err
 	}
@@ -104,7 +90,7 @@ func (x *indexDDL) newIndex(u *logical.CreateIndex, mode kv.Mode) (r *desc.Relat
 // addIndex creates an index, and builds it unless the table is fresh, that is, empty. In a table in key order, a
 // primary key that is not deferrable becomes the rows' storage key. That rewrites the table and all its indexes, whose
 // entries contain the storage key. excludes is the index's exclusion constraint, or nil.
-func (x *indexDDL) addIndex(r *desc.Relation, name string, def desc.IndexDef, options []string, space types.OID,
+func (x indexDDL) addIndex(r *desc.Relation, name string, def desc.IndexDef, options []string, space types.OID,
 	fresh bool, excludes *desc.Unique) (types.OID, error) {
 	if err := checkNotVirtual(r, &def, "indexes"); err != nil {
 		return 0, err
@@ -122,7 +108,7 @@ func (x *indexDDL) addIndex(r *desc.Relation, name string, def desc.IndexDef, op
 	}
 	x.chooseLayout(r, name, &def)
 	was := x.Writer.Snapshot().Relation(r.OID) // r may have new NOT NULL columns, which the build checks
-	index, err := x.tables.newRelation(r.Schema, name, desc.Index)
+	index, err := x.tables().newRelation(r.Schema, name, desc.Index)
 	if err != nil {
 		return 0, err
 	}
@@ -178,18 +164,18 @@ func checkNotVirtual(r *desc.Relation, def *desc.IndexDef, what string) error {
 }
 
 // committed reports whether a table's creation has committed, so that other snapshots may contain its rows.
-func (x *indexDDL) committed(table types.OID) bool {
-	latest, err := x.Catalog.Latest(x.Database)
+func (x indexDDL) committed(table types.OID) bool {
+	latest, err := x.env.Catalogs.Latest(x.Database)
 	return err != nil || latest.Relation(table) != nil
 }
 
 // dropPrimary drops a primary key under which the table's rows are stored. If possible the rows stay under their old
 // keys (desc.Relation.OpaqueKeys); otherwise the table is rewritten.
-func (x *indexDDL) dropPrimary(old *desc.Relation) error {
+func (x indexDDL) dropPrimary(old *desc.Relation) error {
 	r, index := old.Clone(), desc.ID{Class: desc.ClassRelation, OID: old.Primary}
 	r.Primary, r.Indexes = 0, without(r.Indexes, index.OID)
 	r.Uniques = slices.DeleteFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == index.OID })
-	keeps, err := x.storage.keepsStorageKeys(old)
+	keeps, err := x.storage().keepsStorageKeys(old)
 	if err != nil {
 		return err
 	}
@@ -201,14 +187,14 @@ func (x *indexDDL) dropPrimary(old *desc.Relation) error {
 	if err != nil {
 		return err
 	}
-	if err := x.drops.deleteIndexComments(old, index.OID); err != nil {
+	if err := x.drops().deleteIndexComments(old, index.OID); err != nil {
 		return err
 	}
 	return x.Writer.Delete(x.Context, index) // it has no storage of its own
 }
 
 // attachIndex runs ALTER INDEX ... ATTACH PARTITION.
-func (x *indexDDL) attachIndex(whole *desc.Relation, a *logical.AttachIndex) error {
+func (x indexDDL) attachIndex(whole *desc.Relation, a *logical.AttachIndex) error {
 	index := x.Writer.Snapshot().Relation(a.Index)
 	if index == nil {
 		return ErrChanged
@@ -264,7 +250,7 @@ func (x *indexDDL) attachIndex(whole *desc.Relation, a *logical.AttachIndex) err
 
 // validateIfComplete marks a partitioned index as valid if every partition has a valid index attached, and repeats that
 // for its ancestors.
-func (x *indexDDL) validateIfComplete(whole types.OID) error {
+func (x indexDDL) validateIfComplete(whole types.OID) error {
 	for at := whole; at != 0; {
 		snapshot := x.Writer.Snapshot()
 		i := snapshot.Relation(at)
@@ -288,7 +274,7 @@ func (x *indexDDL) validateIfComplete(whole types.OID) error {
 }
 
 // markIncomplete marks a partitioned index as invalid if its table has partitions, as after CREATE INDEX ON ONLY.
-func (x *indexDDL) markIncomplete(index types.OID) error {
+func (x indexDDL) markIncomplete(index types.OID) error {
 	if len(x.Writer.Snapshot().Relation(x.Writer.Snapshot().Relation(index).Index.Table).Children) == 0 {
 		return nil
 	}
@@ -296,7 +282,7 @@ func (x *indexDDL) markIncomplete(index types.OID) error {
 }
 
 // operatorClassDependencies returns the dependencies of an index on operator classes of extensions.
-func (x *indexDDL) operatorClassDependencies(def *desc.IndexDef) []desc.Need {
+func (x indexDDL) operatorClassDependencies(def *desc.IndexDef) []desc.Need {
 	var list []desc.Need
 	for i := range def.Keys {
 		k := &def.Keys[i]
@@ -314,7 +300,7 @@ func (x *indexDDL) operatorClassDependencies(def *desc.IndexDef) []desc.Need {
 // cloneIndex gives the partition child its part of a partitioned index, by attaching a matching index or else creating
 // one. fresh is true if the partition is new and empty. If invalid is true, an invalid index may be attached too, which
 // makes the partitioned index invalid.
-func (x *indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, invalid bool) error {
+func (x indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, invalid bool) error {
 	if !fresh {
 		if err := x.Writer.Lock(x.Context, desc.ID{Class: desc.ClassRelation, OID: child}); err != nil {
 			return err
@@ -375,7 +361,7 @@ func (x *indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, inva
 		for _, n := range index.Index.Include {
 			c.Include = append(c.Include, parent.Columns[n-1].Name)
 		}
-		return x.constraints.addConstraint(child, &c, fresh)
+		return x.constraints().addConstraint(child, &c, fresh)
 	}
 	var names []string
 	for _, k := range def.Keys {
@@ -389,7 +375,7 @@ func (x *indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, inva
 	}
 	def.Parent = index.OID
 	name := x.chooseRelationName(r.Schema, r.Name, indexColumnNames(names), "idx", nil)
-	space, err := x.tablespaces.chooseTablespace(index.Space, r.Persistence, r.Partition != nil)
+	space, err := x.tablespaces().chooseTablespace(index.Space, r.Persistence, r.Partition != nil)
 	if err != nil {
 		return err
 	}
@@ -406,7 +392,7 @@ func (x *indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, inva
 }
 
 // propagateIndex calls cloneIndex for each partition of a new partitioned index's table.
-func (x *indexDDL) propagateIndex(index types.OID, fresh bool) error {
+func (x indexDDL) propagateIndex(index types.OID, fresh bool) error {
 	i := x.Writer.Snapshot().Relation(index)
 	for _, child := range x.Writer.Snapshot().Relation(i.Index.Table).Children {
 		if err := x.lock(child, kv.ShareMode); err != nil {
@@ -420,7 +406,7 @@ func (x *indexDDL) propagateIndex(index types.OID, fresh bool) error {
 }
 
 // remapIndex translates an index definition to the column numbers of a child table.
-func (x *indexDDL) remapIndex(def *desc.IndexDef, from, to *desc.Relation) desc.IndexDef {
+func (x indexDDL) remapIndex(def *desc.IndexDef, from, to *desc.Relation) desc.IndexDef {
 	numbers := ddlbind.MapColumns(from, to)
 	out := *def
 	out.Table, out.Clustered, out.Replica, out.Invalid, out.Parent = to.OID, false, false, false, 0

@@ -12,12 +12,12 @@ import (
 )
 
 // canCompact returns the value of IndexDef.Compact for an index of r that is about to be built.
-func (x *indexDDL) canCompact(r *desc.Relation, def *desc.IndexDef) bool {
+func (x indexDDL) canCompact(r *desc.Relation, def *desc.IndexDef) bool {
 	return access.CanCompact(r, def, x.Writer.Snapshot().Type) && x.clusterHas(clusterversion.ChangesOnline)
 }
 
 // chooseLayout sets IndexDef.Compact for a new index, and tells the user if a BRIN index will not be small.
-func (x *indexDDL) chooseLayout(r *desc.Relation, name string, def *desc.IndexDef) {
+func (x indexDDL) chooseLayout(r *desc.Relation, name string, def *desc.IndexDef) {
 	if def.Compact = x.canCompact(r, def); def.Method == "brin" && !def.Compact && def.Parent == 0 && r.Persistence != desc.Temp {
 		x.notice(pgerr.SuccessfulCompletion, "BRIN index \"%s\" will have an entry for each row: "+
 			"range summaries need plain columns with minmax classes, no predicate, and column segments", name)
@@ -40,7 +40,7 @@ func checkFixedOptions(index *desc.Relation, before []string) error {
 }
 
 // withDefaultClass gives a key of a constraint the default operator class of its type, if that derives its keys.
-func (x *indexDDL) withDefaultClass(k desc.IndexKey) desc.IndexKey {
+func (x indexDDL) withDefaultClass(k desc.IndexKey) desc.IndexKey {
 	t, derived := x.Writer.Snapshot().Type(k.Type), k
 	class := system.OwnDefault(x.Writer.Snapshot(), "btree", t)
 	if class == nil || x.backfill().Binder().SetOperatorClass(&derived, class) != nil || derived.Function == 0 {

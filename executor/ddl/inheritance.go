@@ -5,10 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/executor/backfill"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -21,23 +19,10 @@ import (
 )
 
 // inheritanceDDL links tables to their parents and unlinks them, for inheritance and for partitioning.
-type inheritanceDDL struct {
-	*authorizer
-	Bind          func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-	VolatileError error
-	backfill      func() *backfill.Runner
-
-	alterations *alterDDL
-	constraints *constraintDDL
-	foreignKeys *foreignKeyDDL
-	indexes     *indexDDL
-	objects     *objectDDL
-	storage     *storageDDL
-	triggers    *triggerDDL
-}
+type inheritanceDDL struct{ authorizer }
 
 // setParents locks the parents of a new table and records them in r, with the bound if r is a partition.
-func (x *inheritanceDDL) setParents(r *desc.Relation, u *logical.CreateTable) error {
+func (x inheritanceDDL) setParents(r *desc.Relation, u *logical.CreateTable) error {
 	for _, parent := range u.Parents {
 		mode := kv.ShareUpdateExclusive
 		if u.Bound != nil {
@@ -63,7 +48,7 @@ func (x *inheritanceDDL) setParents(r *desc.Relation, u *logical.CreateTable) er
 }
 
 // linkChild adds a child to its parent's descriptor.
-func (x *inheritanceDDL) linkChild(parent, child types.OID) error {
+func (x inheritanceDDL) linkChild(parent, child types.OID) error {
 	var was *desc.Relation
 	err := x.changeRelation(parent, func(p *desc.Relation) {
 		was, p.Children = x.Writer.Snapshot().Relation(parent), append(p.Children, child)
@@ -75,7 +60,7 @@ func (x *inheritanceDDL) linkChild(parent, child types.OID) error {
 }
 
 // newBound evaluates the bound of a new partition, and checks that it overlaps no other.
-func (x *inheritanceDDL) newBound(r, parent *desc.Relation, b *logical.PartitionBound) (*desc.PartitionBound, error) {
+func (x inheritanceDDL) newBound(r, parent *desc.Relation, b *logical.PartitionBound) (*desc.PartitionBound, error) {
 	out := &desc.PartitionBound{Default: b.Default, Modulus: b.Modulus, Remainder: b.Remainder}
 	values := func(list []logical.BoundValue) ([]desc.Datum, error) {
 		var data []desc.Datum
@@ -145,7 +130,7 @@ func (x *inheritanceDDL) newBound(r, parent *desc.Relation, b *logical.Partition
 	return out, nil
 }
 
-func (x *inheritanceDDL) withModulus(parent *desc.Relation, m int32) string {
+func (x inheritanceDDL) withModulus(parent *desc.Relation, m int32) string {
 	for _, oid := range parent.Heirs() {
 		if p := x.Writer.Snapshot().Relation(oid); p != nil && p.Bound != nil && p.Bound.Modulus == m {
 			return p.Name
@@ -155,7 +140,7 @@ func (x *inheritanceDDL) withModulus(parent *desc.Relation, m int32) string {
 }
 
 // boundText formats one end of a range bound, such as (1, 'a', MAXVALUE).
-func (x *inheritanceDDL) boundText(parent *desc.Relation, list []desc.Datum) string {
+func (x inheritanceDDL) boundText(parent *desc.Relation, list []desc.Datum) string {
 	var parts []string
 	for i, d := range list {
 		parts = append(parts, partition.Text(x.Env.Format, x.Writer.Snapshot().Type(parent.Partition.Keys[i].Type), d))
@@ -165,11 +150,11 @@ func (x *inheritanceDDL) boundText(parent *desc.Relation, list []desc.Datum) str
 
 // cloneParentObjects copies the parent's indexes, constraints and triggers to a new partition, and extends the foreign
 // keys that reference the parent to it.
-func (x *inheritanceDDL) cloneParentObjects(child types.OID, fresh bool) error {
+func (x inheritanceDDL) cloneParentObjects(child types.OID, fresh bool) error {
 	snapshot := x.Writer.Snapshot()
 	parent := snapshot.Relation(snapshot.Relation(child).Parents[0])
 	for _, oid := range parent.Indexes {
-		if err := x.indexes.cloneIndex(snapshot.Relation(oid), child, fresh, false); err != nil {
+		if err := x.indexes().cloneIndex(snapshot.Relation(oid), child, fresh, false); err != nil {
 			return err
 		}
 	}
@@ -177,16 +162,16 @@ func (x *inheritanceDDL) cloneParentObjects(child types.OID, fresh bool) error {
 		if parent.ForeignKeys[i].Guard {
 			continue
 		}
-		if err := x.foreignKeys.cloneForeignKey(parent, &parent.ForeignKeys[i], child, fresh); err != nil {
+		if err := x.foreignKeys().cloneForeignKey(parent, &parent.ForeignKeys[i], child, fresh); err != nil {
 			return err
 		}
 	}
 	for _, oid := range parent.Triggers {
-		if err := x.triggers.cloneTrigger(snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef), child, false); err != nil {
+		if err := x.triggers().cloneTrigger(snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef), child, false); err != nil {
 			return err
 		}
 	}
-	return x.foreignKeys.addGuardsForPartition(child)
+	return x.foreignKeys().addGuardsForPartition(child)
 }
 
 // sameIndex reports whether two index definitions are equivalent.
@@ -224,7 +209,7 @@ func coversPartitionKey(r *desc.Relation, def *desc.IndexDef) error {
 }
 
 // unlinkFromParents removes a child from its parents' descriptors.
-func (x *inheritanceDDL) unlinkFromParents(r *desc.Relation) error {
+func (x inheritanceDDL) unlinkFromParents(r *desc.Relation) error {
 	for _, oid := range r.Parents {
 		if x.Writer.Snapshot().Relation(oid) == nil {
 			continue
@@ -238,7 +223,7 @@ func (x *inheritanceDDL) unlinkFromParents(r *desc.Relation) error {
 
 // validatePartitionRows checks that all rows of r and its partitions satisfy their partition constraints. It skips
 // the tables for which proved is true. wrong returns the error for a table that has a violation.
-func (x *inheritanceDDL) validatePartitionRows(r *desc.Relation, proved func(*desc.Relation) (bool, error),
+func (x inheritanceDDL) validatePartitionRows(r *desc.Relation, proved func(*desc.Relation) (bool, error),
 	wrong func(*desc.Relation) error) error {
 	snapshot := x.Writer.Snapshot()
 	for _, leaf := range r.Partitions(snapshot) {
@@ -268,7 +253,7 @@ func (x *inheritanceDDL) validatePartitionRows(r *desc.Relation, proved func(*de
 }
 
 // validateDefaultPartition checks that no row of the default partition, if there is one, belongs to a new partition.
-func (x *inheritanceDDL) validateDefaultPartition(rest, added types.OID) error {
+func (x inheritanceDDL) validateDefaultPartition(rest, added types.OID) error {
 	if rest == 0 {
 		return nil
 	}
@@ -277,7 +262,7 @@ func (x *inheritanceDDL) validateDefaultPartition(rest, added types.OID) error {
 	}
 	r := x.Writer.Snapshot().Relation(rest)
 	excludesAdded := func(leaf *desc.Relation) (bool, error) {
-		possible, err := x.alterations.possiblePartitions(leaf, x.Writer.Snapshot().Relation(r.Parents[0]))
+		possible, err := x.alterations().possiblePartitions(leaf, x.Writer.Snapshot().Relation(r.Parents[0]))
 		return !slices.Contains(possible, added), err
 	}
 	return x.validatePartitionRows(r, excludesAdded, func(r *desc.Relation) error {
@@ -286,8 +271,8 @@ func (x *inheritanceDDL) validateDefaultPartition(rest, added types.OID) error {
 }
 
 // bindStored binds a stored expression over a table's columns, for evaluation.
-func (x *inheritanceDDL) bindStored(text string, t *desc.Relation) (expr.Expr, []logical.Col, error) {
+func (x inheritanceDDL) bindStored(text string, t *desc.Relation) (expr.Expr, []logical.Col, error) {
 	cols := bind.StoredColumns(t, x.Writer.Snapshot().Type)
-	e, err := x.Bind("", x.Writer.Snapshot(), nil, false).Running(text, cols)
+	e, err := x.env.Bind("", x.Writer.Snapshot(), nil, false).Running(text, cols)
 	return e, cols, err
 }

@@ -56,7 +56,7 @@ func ownTable(u logical.Utility) types.OID {
 }
 
 // lockUses locks the relations that a bound definition names.
-func (x *editor) lockUses(uses []logical.Use) error {
+func (x editor) lockUses(uses []logical.Use) error {
 	for _, use := range uses {
 		if use.Relation >= desc.FirstUser {
 			if err := x.lock(use.Relation, kv.Mode(use.Mode)); err != nil {
@@ -183,7 +183,7 @@ func (w *lockingWriter) lockDependency(needed desc.ID) error {
 }
 
 // droppedError returns the error for an object that was dropped after the statement was bound.
-func (x *editor) droppedError(id desc.ID) error {
+func (x editor) droppedError(id desc.ID) error {
 	switch was := x.locking.bound.Get(id.Class, id.OID).(type) {
 	case nil:
 		return catalog.Overtaken()
@@ -220,13 +220,13 @@ func descriptorOf(c catalog.Snapshot, id desc.ID) desc.ID {
 }
 
 // lockNew locks a relation that the statement creates. No other transaction knows it, so this never waits.
-func (x *editor) lockNew(r *desc.Relation) error {
+func (x editor) lockNew(r *desc.Relation) error {
 	object := kv.ObjectID{Database: uint32(x.Database), Class: uint32(desc.ClassRelation), Object: uint32(r.OID)}
 	return x.Txn.LockRelation(x.Context, object, kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout})
 }
 
 // lockObject locks an object of any class, and advances the writer to the latest catalog.
-func (x *editor) lockObject(id desc.ID, mode kv.Mode) error {
+func (x editor) lockObject(id desc.ID, mode kv.Mode) error {
 	if x.extending != 0 {
 		if id.OID == x.extending {
 			return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // nameDomainNotNull names the NOT NULL constraint of a domain, and chooses a name if none is given.
-func (x *typeDDL) nameDomainNotNull(t *desc.Type, name string) error {
+func (x typeDDL) nameDomainNotNull(t *desc.Type, name string) error {
 	if t.Domain.NotNullName = name; name == "" {
 		t.Domain.NotNullName = x.chooseNotNullName(t, "")
 	} else if hasDomainCheck(t, name) {
@@ -23,7 +23,7 @@ func hasDomainCheck(t *desc.Type, name string) bool {
 	return slices.ContainsFunc(t.Domain.Checks, func(c desc.Check) bool { return c.Name == name })
 }
 
-func (x *typeDDL) chooseNotNullName(t *desc.Type, except string) string {
+func (x typeDDL) chooseNotNullName(t *desc.Type, except string) string {
 	return desc.ChooseName(t.Name, "", "not_null", func(name string) bool {
 		return name == except || hasDomainCheck(t, name) || x.Writer.Snapshot().HasConstraint(t.Schema, name)
 	})
@@ -32,7 +32,7 @@ func (x *typeDDL) chooseNotNullName(t *desc.Type, except string) string {
 // yieldNotNullName frees name for a domain's CHECK constraint if the domain's NOT NULL constraint has it. When the
 // session emulates a PostgreSQL version in which that constraint has no name, it is silently renamed; otherwise the
 // clash is an error.
-func (x *typeDDL) yieldNotNullName(t *desc.Type, name string) error {
+func (x typeDDL) yieldNotNullName(t *desc.Type, name string) error {
 	if t.NotNullConstraint() != name {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (x *typeDDL) yieldNotNullName(t *desc.Type, name string) error {
 }
 
 // setDomainNotNull adds or drops the NOT NULL constraint of a domain.
-func (x *typeDDL) setDomainNotNull(t *desc.Type, notNull bool, name string) error {
+func (x typeDDL) setDomainNotNull(t *desc.Type, notNull bool, name string) error {
 	if t.Domain.NotNull == notNull {
 		return nil
 	}
@@ -58,12 +58,12 @@ func (x *typeDDL) setDomainNotNull(t *desc.Type, notNull bool, name string) erro
 // altersDomainNotNull reports whether u drops, renames or validates a domain's NOT NULL constraint by its name.
 // PostgreSQL 15 has no such named constraint, so DROP CONSTRAINT IF EXISTS does nothing there; that form counts only if
 // the session emulates a version that has one.
-func (x *typeDDL) altersDomainNotNull(t *desc.Type, u *logical.AlterDomain) bool {
+func (x typeDDL) altersDomainNotNull(t *desc.Type, u *logical.AlterDomain) bool {
 	return u.Action != logical.DomainNotNull && u.Name != "" && u.Name == t.NotNullConstraint() &&
 		(!u.IfExists || compat.DomainNotNullConstraints.In(x.Writer.Snapshot().Level()))
 }
 
-func (x *typeDDL) alterDomainNotNull(t *desc.Type, u *logical.AlterDomain) error {
+func (x typeDDL) alterDomainNotNull(t *desc.Type, u *logical.AlterDomain) error {
 	switch {
 	case u.Action == logical.DropDomainCheck:
 		return x.setDomainNotNull(t, false, "")

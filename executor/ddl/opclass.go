@@ -12,7 +12,7 @@ import (
 )
 
 // createOperatorClass creates an operator class. Without FAMILY, it uses or creates a family of the same name.
-func (x *operatorDDL) createOperatorClass(u *logical.CreateOperatorClass) error {
+func (x operatorDDL) createOperatorClass(u *logical.CreateOperatorClass) error {
 	c := u.Class
 	if c.Family == 0 {
 		family := desc.MethodsOwn(desc.ClassOpFamily, c.Method, c.Schema, c.Name)
@@ -49,7 +49,7 @@ func (x *operatorDDL) createOperatorClass(u *logical.CreateOperatorClass) error 
 	return x.Writer.Put(x.Context, &c)
 }
 
-func (x *operatorDDL) createOperatorFamily(u *logical.CreateOperatorFamily) error {
+func (x operatorDDL) createOperatorFamily(u *logical.CreateOperatorFamily) error {
 	if err := x.claimClassName(u.Family.Lookup(), "operator family", &u.Family); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (x *operatorDDL) createOperatorFamily(u *logical.CreateOperatorFamily) erro
 	return err
 }
 
-func (x *operatorDDL) addFamily(f desc.OperatorFamily) (types.OID, error) {
+func (x operatorDDL) addFamily(f desc.OperatorFamily) (types.OID, error) {
 	if access.Custom(f.Method) != nil {
 		f.MethodOID = system.IndexMethod(x.Writer.Snapshot(), f.Method)
 	}
@@ -73,7 +73,7 @@ func (x *operatorDDL) addFamily(f desc.OperatorFamily) (types.OID, error) {
 }
 
 // claimClassName claims the name of a new class or family.
-func (x *operatorDDL) claimClassName(name desc.Lookup, what string, f *desc.OperatorFamily) error {
+func (x operatorDDL) claimClassName(name desc.Lookup, what string, f *desc.OperatorFamily) error {
 	if err := x.mayCreate(f.Schema); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (x *operatorDDL) claimClassName(name desc.Lookup, what string, f *desc.Oper
 }
 
 // changeClass replaces an operator class or family by a changed copy. A new name must be unused in its schema.
-func (x *operatorDDL) changeClass(id desc.ID, fn func(*desc.OperatorFamily) error) error {
+func (x operatorDDL) changeClass(id desc.ID, fn func(*desc.OperatorFamily) error) error {
 	var changed desc.Object
 	var f *desc.OperatorFamily
 	what := "operator family"
@@ -128,7 +128,7 @@ func classOf(o desc.Object) (what string, f *desc.OperatorFamily) {
 }
 
 // classes returns all user-defined operator classes and families.
-func (x *operatorDDL) classes() []desc.Object {
+func (x operatorDDL) classes() []desc.Object {
 	var list []desc.Object
 	for _, class := range []types.OID{desc.ClassOpFamily, desc.ClassOpClass} {
 		for o := range x.Writer.Snapshot().All(class) {
@@ -140,7 +140,7 @@ func (x *operatorDDL) classes() []desc.Object {
 
 // alterOperatorFamily runs ALTER OPERATOR FAMILY ... ADD or DROP, for the family's operators and functions that belong
 // to none of its classes.
-func (x *operatorDDL) alterOperatorFamily(u *logical.AlterOperatorFamily) error {
+func (x operatorDDL) alterOperatorFamily(u *logical.AlterOperatorFamily) error {
 	return x.changeClass(u.Object, func(f *desc.OperatorFamily) error {
 		for _, kind := range []struct {
 			what    string

@@ -1,25 +1,20 @@
 package ddl
 
 import (
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
 // operatorDDL creates and alters operators, operator classes, operator families and casts.
-type operatorDDL struct {
-	*authorizer
-	Bind func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-}
+type operatorDDL struct{ authorizer }
 
 // createOperator runs CREATE OPERATOR. If an earlier COMMUTATOR or NEGATOR clause has created a placeholder (shell) for
 // the operator, it fills that in.
-func (x *operatorDDL) createOperator(u *logical.CreateOperator) error {
+func (x operatorDDL) createOperator(u *logical.CreateOperator) error {
 	op := u.Operator
 	if err := x.mayCreate(op.Schema); err != nil {
 		return err
@@ -52,7 +47,7 @@ func (x *operatorDDL) createOperator(u *logical.CreateOperator) error {
 
 // linkOperator sets the commutator and negator of op, unless nil, and links them back to it. If one is already linked
 // to a third operator, taken decides whether that is an error.
-func (x *operatorDDL) linkOperator(op, commutator, negator *desc.Operator, taken func(*pgerr.Error) error) error {
+func (x operatorDDL) linkOperator(op, commutator, negator *desc.Operator, taken func(*pgerr.Error) error) error {
 	for _, link := range []struct {
 		name  string
 		other *desc.Operator
@@ -68,7 +63,7 @@ func (x *operatorDDL) linkOperator(op, commutator, negator *desc.Operator, taken
 		if err != nil {
 			return err
 		}
-		all := x.Bind("", x.Writer.Snapshot(), nil, false).Functions
+		all := x.env.Bind("", x.Writer.Snapshot(), nil, false).Functions
 		if o := all.Operator(other); o != nil {
 			third := all.Operator(*link.of(&desc.Operator{Commutator: o.Commutator, Negator: o.Negator}))
 			if third != nil && third.OID != op.OID {
@@ -93,7 +88,7 @@ func (x *operatorDDL) linkOperator(op, commutator, negator *desc.Operator, taken
 }
 
 // findOrCreateShell returns the OID of a commutator or negator, and creates a shell operator if it does not exist.
-func (x *operatorDDL) findOrCreateShell(o *desc.Operator) (types.OID, error) {
+func (x operatorDDL) findOrCreateShell(o *desc.Operator) (types.OID, error) {
 	if o.OID != 0 {
 		return o.OID, nil
 	}
@@ -116,7 +111,7 @@ func (x *operatorDDL) findOrCreateShell(o *desc.Operator) (types.OID, error) {
 }
 
 // changeOperator replaces a user-defined operator by a changed copy, and ignores a built-in one.
-func (x *operatorDDL) changeOperator(oid types.OID, fn func(*desc.Operator)) error {
+func (x operatorDDL) changeOperator(oid types.OID, fn func(*desc.Operator)) error {
 	o, ok := x.Writer.Snapshot().Get(desc.ClassOperator, oid).(*desc.Operator)
 	if !ok {
 		return nil
@@ -127,7 +122,7 @@ func (x *operatorDDL) changeOperator(oid types.OID, fn func(*desc.Operator)) err
 }
 
 // unlinkOperator removes the references to a dropped operator from its commutator and negator.
-func (x *operatorDDL) unlinkOperator(op *desc.Operator) error {
+func (x operatorDDL) unlinkOperator(op *desc.Operator) error {
 	for _, other := range []types.OID{op.Commutator, op.Negator} {
 		if other == op.OID {
 			continue
@@ -146,7 +141,7 @@ func (x *operatorDDL) unlinkOperator(op *desc.Operator) error {
 }
 
 // operator returns a user-defined operator, after checking that the user owns it.
-func (x *operatorDDL) operator(id desc.ID) (*desc.Operator, error) {
+func (x operatorDDL) operator(id desc.ID) (*desc.Operator, error) {
 	o, ok := x.Writer.Snapshot().Get(desc.ClassOperator, id.OID).(*desc.Operator)
 	if !ok {
 		return nil, x.unchangeableError(id)
@@ -154,7 +149,7 @@ func (x *operatorDDL) operator(id desc.ID) (*desc.Operator, error) {
 	return o, x.checkOwner(id)
 }
 
-func (x *operatorDDL) alterOperator(u *logical.AlterOperator) error {
+func (x operatorDDL) alterOperator(u *logical.AlterOperator) error {
 	o, err := x.operator(u.Object)
 	if err != nil {
 		return err
@@ -181,7 +176,7 @@ func (x *operatorDDL) alterOperator(u *logical.AlterOperator) error {
 	})
 }
 
-func (x *operatorDDL) moveOperator(u *logical.SetSchema) error {
+func (x operatorDDL) moveOperator(u *logical.SetSchema) error {
 	if o, ok := x.Writer.Snapshot().Get(u.Object.Class, u.Object.OID).(*desc.Operator); ok && o.Schema == u.Schema {
 		return nil // as in PostgreSQL, moving to the current schema needs no privileges
 	}
@@ -199,7 +194,7 @@ func (x *operatorDDL) moveOperator(u *logical.SetSchema) error {
 	return x.changeOperator(o.OID, func(o *desc.Operator) { o.Schema = u.Schema })
 }
 
-func (x *operatorDDL) createCast(u *logical.CreateCast) error {
+func (x operatorDDL) createCast(u *logical.CreateCast) error {
 	c := u.Cast
 	taken, err := x.claimName(c.Lookup())
 	if err != nil {

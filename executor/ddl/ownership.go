@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -16,23 +15,11 @@ import (
 )
 
 // ownerDDL changes the owners of objects, and finds or drops the objects that depend on a role.
-type ownerDDL struct {
-	*authorizer
-	Catalog catalog.Store
-
-	drops     *dropDDL
-	functions *functionDDL
-	grants    *grantDDL
-	objects   *objectDDL
-	operators *operatorDDL
-	roles     *roleDDL
-	userTypes *typeDDL
-	views     *viewDDL
-}
+type ownerDDL struct{ authorizer }
 
 // roleDependencies returns the lines of DROP ROLE's error detail: the objects of this database that depend on a role,
 // then their number in each other database.
-func (x *ownerDDL) roleDependencies(role types.OID) ([]string, error) {
+func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 	type use struct {
 		oid  types.OID
 		text string
@@ -91,14 +78,14 @@ func (x *ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		op := o.(*desc.Operator)
 		mine(op.OID, "operator "+x.operatorName(op), op.Owner, nil)
 	}
-	for _, o := range x.operators.classes() {
+	for _, o := range x.operators().classes() {
 		_, f := classOf(o)
 		mine(f.OID, x.className(o), f.Owner, nil)
 	}
-	for _, o := range x.objects.schemaObjects() {
+	for _, o := range x.objects().schemaObjects() {
 		mine(o.Place().OID, x.describe(dropTarget{id: o.ID()}), o.Place().Owner, nil)
 	}
-	for _, o := range x.objects.globalObjects() {
+	for _, o := range x.objects().globalObjects() {
 		p := o.Common()
 		mine(p.OID, globalObjectKinds[o.ID().Class]+" "+p.Name, p.Owner, p.Grants)
 	}
@@ -127,7 +114,7 @@ func (x *ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 	}); err != nil {
 		return nil, err
 	}
-	for _, g := range x.roles.grantsBy(role) {
+	for _, g := range x.roles().grantsBy(role) {
 		here = append(here, use{g.OID, "privileges for membership of role " + x.roleName(g.member) + " in role " + x.roleName(g.Role)})
 	}
 	slices.SortStableFunc(here, func(a, b use) int { return cmp.Compare(a.oid, b.oid) })
@@ -145,7 +132,7 @@ func (x *ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		if d.OID == x.Database {
 			continue
 		}
-		other, err := x.Catalog.Latest(d.OID)
+		other, err := x.env.Catalogs.Latest(d.OID)
 		if pgerr.Is(err, pgerr.InvalidCatalogName) {
 			continue // the database has just been dropped
 		} else if err == nil {
@@ -179,7 +166,7 @@ func (x *ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 }
 
 // reassignOwned runs REASSIGN OWNED.
-func (x *ownerDDL) reassignOwned(u *logical.ReassignOwned) error {
+func (x ownerDDL) reassignOwned(u *logical.ReassignOwned) error {
 	for _, oid := range u.Roles {
 		if err := x.mayActFor(oid, "reassign", "owned by"); err != nil {
 			return err
@@ -209,7 +196,7 @@ func (x *ownerDDL) reassignOwned(u *logical.ReassignOwned) error {
 	for o := range snapshot.All(desc.ClassType) {
 		if t := o.(*desc.Type); slices.Contains(u.Roles, t.Owner) {
 			t = t.Clone()
-			if err := x.userTypes.reownType(t, u.To); err != nil {
+			if err := x.userTypes().reownType(t, u.To); err != nil {
 				return err
 			}
 			if err := x.Writer.Put(x.Context, t); err != nil {
@@ -243,7 +230,7 @@ func (x *ownerDDL) reassignOwned(u *logical.ReassignOwned) error {
 }
 
 // dropOwned runs DROP OWNED.
-func (x *ownerDDL) dropOwned(u *logical.DropOwned) error {
+func (x ownerDDL) dropOwned(u *logical.DropOwned) error {
 	snapshot := x.Writer.Snapshot()
 	for _, oid := range u.Roles {
 		if err := x.mayActFor(oid, "drop", "owned by"); err != nil {
@@ -258,7 +245,7 @@ func (x *ownerDDL) dropOwned(u *logical.DropOwned) error {
 			return err
 		}
 	}
-	d := x.drops.dropping()
+	d := x.drops().dropping()
 	var drop []desc.ID
 	for i, role := range u.Roles {
 		if slices.Index(u.Roles, role) < i {
@@ -286,7 +273,7 @@ func (x *ownerDDL) dropOwned(u *logical.DropOwned) error {
 }
 
 // dropOwnedBy revokes a role's privileges, and returns the objects that it owns.
-func (x *ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
+func (x ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 	snapshot := x.Writer.Snapshot()
 	named := func(list []desc.Grant) bool {
 		return slices.ContainsFunc(list, func(g desc.Grant) bool { return g.Grantee == role || g.Grantor == role })
@@ -297,7 +284,7 @@ func (x *ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 		case owner == role:
 			drop = append(drop, id)
 		case named(grants):
-			err = x.grants.grantOn(id, &logical.Grant{Revoke: true, Class: class, All: true, Grantees: []types.OID{role}, Cascade: true})
+			err = x.grants().grantOn(id, &logical.Grant{Revoke: true, Class: class, All: true, Grantees: []types.OID{role}, Cascade: true})
 		}
 	}
 	for o := range snapshot.All(desc.ClassSchema) {
@@ -326,10 +313,10 @@ func (x *ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 	for o := range snapshot.All(desc.ClassOperator) {
 		each(o.ID(), 0, o.(*desc.Operator).Owner, nil)
 	}
-	for _, o := range x.objects.schemaObjects() {
+	for _, o := range x.objects().schemaObjects() {
 		each(o.ID(), 0, o.Place().Owner, nil)
 	}
-	for _, o := range x.objects.globalObjects() {
+	for _, o := range x.objects().globalObjects() {
 		if o.ID().Class != desc.ClassTablespace || o.Common().Owner != role {
 			// tablespaces, like databases, are not dropped
 			each(o.ID(), privilege.Plain(o).Class, o.Common().Owner, o.Common().Grants)
@@ -341,7 +328,7 @@ func (x *ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 	for o := range snapshot.All(desc.ClassParameter) {
 		each(o.ID(), 'p', desc.Superuser, o.(*desc.Parameter).Grants)
 	}
-	for _, o := range x.operators.classes() {
+	for _, o := range x.operators().classes() {
 		_, f := classOf(o)
 		each(o.ID(), 0, f.Owner, nil)
 	}
@@ -364,11 +351,11 @@ func (x *ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 		case g.Role == role:
 			err = x.Writer.Delete(x.Context, g.ID())
 		case named(g.Grants):
-			err = x.grants.defaultGrantsOf(g.Role, g.Schema, &logical.Grant{Revoke: true, Class: g.Class, All: true, Grantees: []types.OID{role}, Cascade: true})
+			err = x.grants().defaultGrantsOf(g.Role, g.Schema, &logical.Grant{Revoke: true, Class: g.Class, All: true, Grantees: []types.OID{role}, Cascade: true})
 		}
 	}
 	if err == nil {
-		err = x.roles.revokeGrantsBy(role)
+		err = x.roles().revokeGrantsBy(role)
 	}
 	if err != nil {
 		return nil, err
@@ -377,7 +364,7 @@ func (x *ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 }
 
 // setOwner changes the owner of a relation, its indexes and its owned sequences.
-func (x *ownerDDL) setOwner(r *desc.Relation, owner types.OID) error {
+func (x ownerDDL) setOwner(r *desc.Relation, owner types.OID) error {
 	if r.Owner == owner {
 		return nil
 	}
@@ -409,7 +396,7 @@ func (x *ownerDDL) setOwner(r *desc.Relation, owner types.OID) error {
 }
 
 // changeOwner runs ALTER ... OWNER TO. Naming the current owner needs no privileges, except for a relation.
-func (x *ownerDDL) changeOwner(u *logical.ChangeOwner) error {
+func (x ownerDDL) changeOwner(u *logical.ChangeOwner) error {
 	snapshot := x.Writer.Snapshot()
 	if u.Object.Class == desc.ClassLargeObject {
 		return x.setLargeObjectOwner(u)
@@ -429,23 +416,23 @@ func (x *ownerDDL) changeOwner(u *logical.ChangeOwner) error {
 	}
 	switch o := snapshot.Get(u.Object.Class, u.Object.OID).(type) {
 	case *desc.Type:
-		return x.userTypes.setTypeOwner(o, u.Owner)
+		return x.userTypes().setTypeOwner(o, u.Owner)
 	case *desc.Function:
-		return x.functions.setFunctionOwner(o, u.Owner)
+		return x.functions().setFunctionOwner(o, u.Owner)
 	case *desc.Operator:
 		if err := x.mayChangeOwner(u.Owner, o.Schema); err != nil {
 			return err
 		}
-		return x.operators.changeOperator(o.OID, func(o *desc.Operator) { o.Owner = u.Owner })
+		return x.operators().changeOperator(o.OID, func(o *desc.Operator) { o.Owner = u.Owner })
 	case *desc.OperatorClass, *desc.OperatorFamily:
-		return x.operators.changeClass(u.Object, func(f *desc.OperatorFamily) error {
+		return x.operators().changeClass(u.Object, func(f *desc.OperatorFamily) error {
 			f.Owner = u.Owner
 			return x.mayChangeOwner(u.Owner, f.Schema)
 		})
 	case desc.PlainObject:
-		return x.objects.setGlobalObjectOwner(u.Object, u.Owner)
+		return x.objects().setGlobalObjectOwner(u.Object, u.Owner)
 	case desc.PlacedObject:
-		return x.objects.changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
+		return x.objects().changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
 			o.Place().Owner = u.Owner
 			return x.mayChangeOwner(u.Owner, o.Place().Schema)
 		})

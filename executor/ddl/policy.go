@@ -9,7 +9,7 @@ import (
 )
 
 // removeFromPolicies removes roles from a table's policies, and drops the policies that have no role left.
-func (x *ownerDDL) removeFromPolicies(r *desc.Relation, roles []types.OID) error {
+func (x ownerDDL) removeFromPolicies(r *desc.Relation, roles []types.OID) error {
 	for _, p := range r.Policies {
 		rest := slices.DeleteFunc(slices.Clone(p.Roles), func(oid types.OID) bool { return slices.Contains(roles, oid) })
 		if len(rest) == len(p.Roles) {
@@ -23,7 +23,7 @@ func (x *ownerDDL) removeFromPolicies(r *desc.Relation, roles []types.OID) error
 		}
 		var err error
 		if len(rest) == 0 {
-			err = x.views.removePart(r.OID, desc.ID{Class: desc.ClassPolicy, OID: p.OID})
+			err = x.views().removePart(r.OID, desc.ID{Class: desc.ClassPolicy, OID: p.OID})
 		} else {
 			err = x.changeRelation(r.OID, func(r *desc.Relation) { r.Policy(p.Name).Roles = rest })
 		}

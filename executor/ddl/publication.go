@@ -12,7 +12,7 @@ import (
 	"datapunk/types"
 )
 
-func (x *objectDDL) createPublication(u *logical.CreatePublication) error {
+func (x objectDDL) createPublication(u *logical.CreatePublication) error {
 	p := u.Publication
 	if err := x.createGlobalObject(&logical.CreatePlain{What: "PUBLICATION", Object: &p}); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (x *objectDDL) createPublication(u *logical.CreatePublication) error {
 }
 
 // publish adds tables and schemas to a publication.
-func (x *objectDDL) publish(publication types.OID, tables []desc.PublicationTable, schemas []types.OID) error {
+func (x objectDDL) publish(publication types.OID, tables []desc.PublicationTable, schemas []types.OID) error {
 	for _, t := range tables {
 		if err := x.lock(t.Relation, kv.ShareUpdateExclusive); err != nil {
 			return err
@@ -58,7 +58,7 @@ func (x *objectDDL) publish(publication types.OID, tables []desc.PublicationTabl
 	return nil
 }
 
-func (x *objectDDL) alterPublication(u *logical.AlterPublication) error {
+func (x objectDDL) alterPublication(u *logical.AlterPublication) error {
 	id := desc.ID{Class: desc.ClassPublication, OID: u.Publication}
 	if err := x.Writer.Lock(x.Context, id); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (x *objectDDL) alterPublication(u *logical.AlterPublication) error {
 }
 
 // checkPublishViaRoot requires publish_via_partition_root if a partitioned table has a row filter or a column list.
-func (x *objectDDL) checkPublishViaRoot(p *desc.Publication, tables []*desc.PublicationTable) error {
+func (x objectDDL) checkPublishViaRoot(p *desc.Publication, tables []*desc.PublicationTable) error {
 	for _, t := range tables {
 		what := ""
 		switch {
@@ -152,7 +152,7 @@ func (x *objectDDL) checkPublishViaRoot(p *desc.Publication, tables []*desc.Publ
 }
 
 // mayPublish checks that the user may transfer a publication to a new owner.
-func (x *objectDDL) mayPublish(p *desc.Publication, to types.OID) error {
+func (x objectDDL) mayPublish(p *desc.Publication, to types.OID) error {
 	snapshot := x.Writer.Snapshot()
 	if privilege.Superuser(snapshot, x.User) {
 		return nil

@@ -12,7 +12,7 @@ import (
 )
 
 // createRange creates a range type, its multirange type, and their constructor functions.
-func (x *typeDDL) createRange(u *logical.CreateRange) error {
+func (x typeDDL) createRange(u *logical.CreateRange) error {
 	t := u.Type.Clone()
 	var err error
 	if t.Schema, err = x.creationSchema(t.Schema, u.Temp); err != nil {
@@ -54,7 +54,7 @@ func (x *typeDDL) createRange(u *logical.CreateRange) error {
 		} else if taken {
 			return pgerr.Newf(pgerr.DuplicateFunction, "function \"%s\" already exists with same argument types", f.Name)
 		}
-		if err := x.functions.addFunction(f); err != nil {
+		if err := x.functions().addFunction(f); err != nil {
 			return err
 		}
 		if f.Source == toMultirange {

@@ -10,7 +10,6 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -19,17 +18,7 @@ import (
 )
 
 // rebuildDDL rebuilds the views, rules, policies and triggers that depend on a column whose type changes.
-type rebuildDDL struct {
-	*authorizer
-	Bind        func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder
-	ForOwner    func(owner types.OID) (restore func())
-	RefreshView func(schema, name string) error
-	Under       func(config []string) (leave func(), err error)
-	dependents  *dependents // between saveDependents and rebuildDependents, else nil
-
-	alterations *alterDDL
-	storage     *storageDDL
-}
+type rebuildDDL struct{ authorizer }
 
 // With datapunk.rebuild_dependents, a column may change its type under views, rules, policies and triggers. Their
 // definitions are printed before the change and bound again after it. The descriptors are updated in place, so that
@@ -87,18 +76,18 @@ func changedColumns(view *desc.Relation, columns []desc.Column) (list []desc.ID)
 	return list
 }
 
-// rebuilds reports whether an object will be rebuilt after the current type change.
-func (x *rebuildDDL) rebuilds(id desc.ID) bool { return x.dependents != nil && x.dependents.saved[id] }
+// isRebuilt reports whether an object will be rebuilt after the current type change.
+func (x rebuildDDL) isRebuilt(id desc.ID) bool { return x.dependents != nil && x.dependents.saved[id] }
 
 // partsRefusing returns the rules and policies of r that block changing a column's type, because they depend on the
 // column and will not be rebuilt.
-func (x *rebuildDDL) partsRefusing(r *desc.Relation, column desc.ID) []dropTarget {
-	return slices.DeleteFunc(partsNaming(r, column), func(part dropTarget) bool { return x.rebuilds(part.id) })
+func (x rebuildDDL) partsRefusing(r *desc.Relation, column desc.ID) []dropTarget {
+	return slices.DeleteFunc(partsNaming(r, column), func(part dropTarget) bool { return x.isRebuilt(part.id) })
 }
 
 // saveDependents saves the definitions of all objects that depend on some columns, directly or through views, if
 // datapunk.rebuild_dependents is on.
-func (x *rebuildDDL) saveDependents(columns []desc.ID) error {
+func (x rebuildDDL) saveDependents(columns []desc.ID) error {
 	if x.dependents = nil; len(columns) == 0 || x.Under == nil || !knob.RebuildDependents.In(x.Env.Settings) {
 		return nil
 	}
@@ -119,7 +108,7 @@ func (x *rebuildDDL) saveDependents(columns []desc.ID) error {
 
 // saveDependentsOf saves the definitions of the objects that depend on a column, or on any part of a view if on.Sub is
 // 0. It recurses into dependent views.
-func (x *rebuildDDL) saveDependentsOf(on desc.ID) error {
+func (x rebuildDDL) saveDependentsOf(on desc.ID) error {
 	d := x.dependents
 	isNew := func(id desc.ID, needs []desc.Need) bool {
 		found := !d.saved[id] && slices.ContainsFunc(needs, func(n desc.Need) bool {
@@ -159,7 +148,7 @@ func (x *rebuildDDL) saveDependentsOf(on desc.ID) error {
 }
 
 // redefinition returns a statement that recreates the current definition of a view, rule, policy or trigger.
-func (x *rebuildDDL) redefinition(r *desc.Relation, id desc.ID) (string, error) {
+func (x rebuildDDL) redefinition(r *desc.Relation, id desc.ID) (string, error) {
 	name := format.QuoteIdent(x.Writer.Snapshot().Schema(r.Schema).Name) + "." + format.QuoteIdent(r.Name)
 	switch id.Class {
 	case desc.ClassRelation:
@@ -188,7 +177,7 @@ func (x *rebuildDDL) redefinition(r *desc.Relation, id desc.ID) (string, error) 
 
 // rebuildDependents recreates the views, rules, policies and triggers that use a column whose type has changed, from
 // the definitions that saveDependents has saved. It then refreshes the materialized views that were emptied.
-func (x *rebuildDDL) rebuildDependents() error {
+func (x rebuildDDL) rebuildDependents() error {
 	d := x.dependents
 	if d == nil {
 		return nil
@@ -212,14 +201,14 @@ func (x *rebuildDDL) rebuildDependents() error {
 		snapshot := x.Writer.Snapshot()
 		view := snapshot.Relation(oid)
 		x.Txn.NextCommand()
-		if err := x.RefreshView(snapshot.Schema(view.Schema).Name, view.Name); err != nil {
+		if err := x.RefreshView(x.Context, snapshot.Schema(view.Schema).Name, view.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *rebuildDDL) rebuildDependent(o dependent) error {
+func (x rebuildDDL) rebuildDependent(o dependent) error {
 	r := x.Writer.Snapshot().Relation(o.relation)
 	if r == nil { // the statement has also dropped a column, with CASCADE
 		return nil
@@ -245,11 +234,11 @@ func (x *rebuildDDL) rebuildDependent(o dependent) error {
 	if err != nil {
 		return err
 	}
-	binder := x.Bind(o.sql, x.Writer.Snapshot(), nil, false)
+	binder := x.env.Bind(o.sql, x.Writer.Snapshot(), nil, false)
 	binder.Notice = func(*pgerr.Error) {}
 	// Bind as the relation's owner, because parsing a constant may run a domain's CHECK constraints. Privileges are
 	// still checked for the current role, which the binder has already captured.
-	restore := x.ForOwner(r.Owner)
+	restore := x.env.AsOwner(r.Owner)
 	bound, err := ddlbind.New(binder).Bind(statements[0].Node)
 	if restore(); err != nil {
 		return err
@@ -308,16 +297,16 @@ func storedDefinition(s catalog.Snapshot, o dependent) (text string) {
 
 // retypeView gives the columns of a view the types of its new query. A materialized view whose rows do not fit them is
 // emptied.
-func (x *rebuildDDL) retypeView(view *desc.Relation, columns []desc.Column) error {
+func (x rebuildDDL) retypeView(view *desc.Relation, columns []desc.Column) error {
 	changed := changedColumns(view, columns)
 	if len(changed) == 0 {
 		return nil
 	}
-	if err := x.alterations.checkRowTypeUnused(view); err != nil {
+	if err := x.alterations().checkRowTypeUnused(view); err != nil {
 		return err
 	}
 	snapshot := x.Writer.Snapshot()
-	binder, keepsRows, rebound := x.Bind("", snapshot, nil, false), true, map[int16]bool{}
+	binder, keepsRows, rebound := x.env.Bind("", snapshot, nil, false), true, map[int16]bool{}
 	for _, id := range changed {
 		from, to := view.Columns[id.Sub-1], columns[id.Sub-1]
 		rebound[id.Sub] = from.Type != to.Type
@@ -328,7 +317,7 @@ func (x *rebuildDDL) retypeView(view *desc.Relation, columns []desc.Column) erro
 			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "materialized view \"%s\" would lose the rows of dropped partitions", view.Name).
 				WithHint("Reset its parameter %s first.", desc.KeepDroppedParameter)
 		}
-		if err := x.storage.truncateStorage(view.OID); err != nil {
+		if err := x.storage().truncateStorage(view.OID); err != nil {
 			return err
 		}
 		if !view.View.Empty {
@@ -339,9 +328,9 @@ func (x *rebuildDDL) retypeView(view *desc.Relation, columns []desc.Column) erro
 		x.dependents.retyped[id] = true
 		to := columns[id.Sub-1]
 		action := &logical.SetType{Column: id.Sub, Type: to.Type, Mod: to.Mod, Collation: to.Collation}
-		if err := x.alterations.setType(x.Writer.Snapshot().Relation(view.OID), action); err != nil {
+		if err := x.alterations().setType(x.Writer.Snapshot().Relation(view.OID), action); err != nil {
 			return err
 		}
 	}
-	return x.alterations.reindexColumns(view.OID, rebound, nil)
+	return x.alterations().reindexColumns(view.OID, rebound, nil)
 }

@@ -11,10 +11,10 @@ import (
 // Reindex rebuilds one index of a table, or all if index is 0, and returns their names. A primary key under which the
 // rows themselves are stored has no separate entries, and is not rebuilt.
 func (x *Executor) Reindex(on, index types.OID) ([]string, error) {
-	return x.jobs().indexes.reindex(on, index)
+	return x.authorizer().indexes().reindex(on, index)
 }
 
-func (x *indexDDL) reindex(on, index types.OID) ([]string, error) {
+func (x indexDDL) reindex(on, index types.OID) ([]string, error) {
 	if err := x.lock(on, kv.ShareMode); err != nil {
 		return nil, err
 	}
@@ -66,17 +66,17 @@ func (x *indexDDL) reindex(on, index types.OID) ([]string, error) {
 // StartReindex begins REINDEX CONCURRENTLY by creating an empty copy of an index. It returns 0 if the index has no
 // entries of its own.
 func (x *Executor) StartReindex(index types.OID) (types.OID, error) {
-	j := x.jobs()
+	j := x.authorizer()
 	old := x.Writer.Snapshot().Relation(index)
 	if old == nil {
 		return 0, nil
 	}
 	if t := x.Writer.Snapshot().Relation(old.Index.Table); t.Primary == index {
 		// There is nothing to rebuild, but wait twice for the table's users, as PostgreSQL would.
-		if _, err := j.indexes.relockIndex(index, kv.AccessExclusive); err != nil {
+		if _, err := j.indexes().relockIndex(index, kv.AccessExclusive); err != nil {
 			return 0, err
 		}
-		_, err := j.indexes.relockIndex(index, kv.AccessExclusive)
+		_, err := j.indexes().relockIndex(index, kv.AccessExclusive)
 		return 0, err
 	}
 	def := *old.Clone().Index
@@ -109,7 +109,7 @@ func (x *Executor) SwapIndexStorage(index, rebuilt types.OID) error {
 // Cluster marks an index for CLUSTER and rewrites the table in its order. A table that is stored by its primary key is
 // not rewritten.
 func (x *Executor) Cluster(on, index types.OID) error {
-	j := x.jobs()
+	j := x.authorizer()
 	if err := j.lock(on, kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (x *Executor) Cluster(on, index types.OID) error {
 	if r == nil {
 		return nil
 	}
-	if err := j.alterations.setMark(r, &logical.SetMark{Clustered: &index}); err != nil {
+	if err := j.alterations().setMark(r, &logical.SetMark{Clustered: &index}); err != nil {
 		return err
 	}
 	r = x.Writer.Snapshot().Relation(on)

@@ -14,21 +14,9 @@ import (
 )
 
 // renameDDL runs RENAME and SET SCHEMA for every kind of object.
-type renameDDL struct {
-	*authorizer
-	alterations *alterDDL
-	databases   *databaseDDL
-	extensions  *extensionDDL
-	functions   *functionDDL
-	indexes     *indexDDL
-	objects     *objectDDL
-	operators   *operatorDDL
-	roles       *roleDDL
-	triggers    *triggerDDL
-	userTypes   *typeDDL
-}
+type renameDDL struct{ authorizer }
 
-func (x *renameDDL) rename(u *logical.Rename) error {
+func (x renameDDL) rename(u *logical.Rename) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -37,13 +25,13 @@ func (x *renameDDL) rename(u *logical.Rename) error {
 	case desc.ClassSchema:
 		return x.renameSchema(u)
 	case desc.ClassType:
-		return x.userTypes.renameType(u)
+		return x.userTypes().renameType(u)
 	case desc.ClassProc:
-		return x.functions.renameFunction(u)
+		return x.functions().renameFunction(u)
 	case desc.ClassTrigger:
-		return x.triggers.renameTrigger(u)
+		return x.triggers().renameTrigger(u)
 	case desc.ClassOpClass, desc.ClassOpFamily:
-		return x.operators.changeClass(u.Object, func(f *desc.OperatorFamily) error {
+		return x.operators().changeClass(u.Object, func(f *desc.OperatorFamily) error {
 			f.Name = u.New
 			return x.mayCreate(f.Schema)
 		})
@@ -54,12 +42,12 @@ func (x *renameDDL) rename(u *logical.Rename) error {
 		if err := checkTablespaceName(u.New); err != nil {
 			return err
 		}
-		return x.objects.changeGlobalObject(u.Object, func(o desc.PlainObject) error {
+		return x.objects().changeGlobalObject(u.Object, func(o desc.PlainObject) error {
 			o.Common().Name = u.New
 			return nil
 		})
 	case desc.ClassEventTrigger, desc.ClassPublication, desc.ClassSubscription, desc.ClassForeignWrapper, desc.ClassForeignServer:
-		return x.objects.changeGlobalObject(u.Object, func(o desc.PlainObject) error {
+		return x.objects().changeGlobalObject(u.Object, func(o desc.PlainObject) error {
 			o.Common().Name = u.New
 			return nil
 		})
@@ -68,7 +56,7 @@ func (x *renameDDL) rename(u *logical.Rename) error {
 		if schemaObjectKinds[u.Object.Class] == "" {
 			return x.renameShared(u)
 		}
-		return x.objects.changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
+		return x.objects().changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
 			o.Place().Name = u.New
 			return x.mayCreate(o.Place().Schema)
 		})
@@ -98,9 +86,9 @@ func (x *renameDDL) rename(u *logical.Rename) error {
 				return err
 			}
 		}
-		return x.alterations.renameRecursively(x.Writer.Snapshot().Relation(r.OID), u)
+		return x.alterations().renameRecursively(x.Writer.Snapshot().Relation(r.OID), u)
 	case logical.ConstraintPart:
-		return x.alterations.renameRecursively(r, u)
+		return x.alterations().renameRecursively(r, u)
 	}
 	if err := x.mayCreate(r.Schema); err != nil {
 		return err
@@ -128,7 +116,7 @@ func (x *renameDDL) rename(u *logical.Rename) error {
 	return nil
 }
 
-func (x *renameDDL) renameColumn(r *desc.Relation, u *logical.Rename) error {
+func (x renameDDL) renameColumn(r *desc.Relation, u *logical.Rename) error {
 	n, _ := r.Column(u.Old)
 	if n == 0 {
 		return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" does not exist", u.Old)
@@ -158,18 +146,18 @@ func (x *renameDDL) renameColumn(r *desc.Relation, u *logical.Rename) error {
 		}
 	}
 	if published {
-		if err := x.alterations.convertRowTypeUsers(r); err != nil {
+		if err := x.alterations().convertRowTypeUsers(r); err != nil {
 			return err
 		}
 	}
-	indexes, err := x.indexes.wholeRowIndexes(r) // functions such as hstore(record) read the names of a row's columns
+	indexes, err := x.indexes().wholeRowIndexes(r) // functions such as hstore(record) read the names of a row's columns
 	if err != nil {
 		return err
 	}
-	return x.indexes.rebuildIndexes(indexes)
+	return x.indexes().rebuildIndexes(indexes)
 }
 
-func (x *renameDDL) renameConstraint(r *desc.Relation, old, name string) error {
+func (x renameDDL) renameConstraint(r *desc.Relation, old, name string) error {
 	for _, k := range constraintsOf(r) {
 		if k.name != old {
 			continue
@@ -212,7 +200,7 @@ func (x *renameDDL) renameConstraint(r *desc.Relation, old, name string) error {
 	return pgerr.Newf(pgerr.UndefinedObject, "constraint \"%s\" for table \"%s\" does not exist", old, r.Name)
 }
 
-func (x *renameDDL) renameSchema(u *logical.Rename) error {
+func (x renameDDL) renameSchema(u *logical.Rename) error {
 	s := x.Writer.Snapshot().Schema(u.Object.OID)
 	if s == nil {
 		return pgerr.Internal("schema %d is gone", u.Object.OID)
@@ -237,11 +225,11 @@ func (x *renameDDL) renameSchema(u *logical.Rename) error {
 }
 
 // renameShared renames a role or a database.
-func (x *renameDDL) renameShared(u *logical.Rename) error {
+func (x renameDDL) renameShared(u *logical.Rename) error {
 	snapshot := x.Writer.Snapshot()
 	switch o := snapshot.Get(u.Object.Class, u.Object.OID).(type) {
 	case *desc.Role:
-		return x.roles.renameRole(o, u.New)
+		return x.roles().renameRole(o, u.New)
 	case *desc.Database:
 		taken, err := x.claimName(desc.Lookup{Class: u.Object.Class, Name: u.New})
 		switch me := x.currentRole(); {
@@ -256,22 +244,22 @@ func (x *renameDDL) renameShared(u *logical.Rename) error {
 		case o.Root != 0:
 			return pgerr.Newf(pgerr.WrongObjectType, "database \"%s\" is a branch", o.Name).WithHint("Use dolt_branch('-m', OLD, NEW).")
 		}
-		if err := x.databases.checkNoBranches(o, "rename"); err != nil {
+		if err := x.databases().checkNoBranches(o, "rename"); err != nil {
 			return err
 		}
-		return x.databases.renameDatabase(o, u.New)
+		return x.databases().renameDatabase(o, u.New)
 	}
 	return pgerr.Internal("cannot rename object of class %d", u.Object.Class)
 }
 
 // setSchema runs ALTER ... SET SCHEMA. A relation takes its indexes and owned sequences along.
-func (x *renameDDL) setSchema(u *logical.SetSchema) error {
+func (x renameDDL) setSchema(u *logical.SetSchema) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
 	}
 	if u.Object.Class == desc.ClassExtension {
-		return x.extensions.moveExtension(u)
+		return x.extensions().moveExtension(u)
 	}
 	relation := x.Writer.Snapshot().Relation(u.Object.OID)
 	if u.Object.Class != desc.ClassRelation || relation != nil && relation.Kind == desc.CompositeRel {
@@ -280,22 +268,22 @@ func (x *renameDDL) setSchema(u *logical.SetSchema) error {
 		}
 	}
 	if u.Object.Class == desc.ClassType {
-		return x.userTypes.moveType(u)
+		return x.userTypes().moveType(u)
 	}
 	if u.Object.Class == desc.ClassProc {
-		return x.functions.moveFunction(u)
+		return x.functions().moveFunction(u)
 	}
 	if u.Object.Class == desc.ClassOperator {
-		return x.operators.moveOperator(u)
+		return x.operators().moveOperator(u)
 	}
 	if u.Object.Class == desc.ClassOpClass || u.Object.Class == desc.ClassOpFamily {
-		return x.operators.changeClass(u.Object, func(f *desc.OperatorFamily) error {
+		return x.operators().changeClass(u.Object, func(f *desc.OperatorFamily) error {
 			f.Schema = u.Schema
 			return nil
 		})
 	}
 	if schemaObjectKinds[u.Object.Class] != "" {
-		return x.objects.changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
+		return x.objects().changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
 			o.Place().Schema = u.Schema
 			return nil
 		})

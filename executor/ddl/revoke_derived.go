@@ -13,7 +13,7 @@ import (
 // the table's chunks (the partitions of a hypertable). A role that can no longer read the table also loses SELECT on
 // its error tables, which hold rejected input rows, if the current role owns them. before is the table's descriptor
 // before the REVOKE.
-func (x *grantDDL) revokeDerived(before *desc.Relation, u *logical.Grant) error {
+func (x grantDDL) revokeDerived(before *desc.Relation, u *logical.Grant) error {
 	c := x.Writer.Snapshot()
 	for _, chunk := range InLockOrder(c, derived.Chunks(c, before)) {
 		if chunk.Partition != nil || directPrivileges(chunk, u.Grantees) != 0 {

@@ -14,17 +14,7 @@ import (
 )
 
 // roleDDL creates, alters and drops roles, their memberships and their settings.
-type roleDDL struct {
-	*authorizer
-	CheckSetting      func(name string, value *string) (string, error)
-	InheritedSettings func() []string
-	OuterUser         types.OID
-	SessionUser       types.OID
-	StoredObject      func(entry string) string
-	Verifier          func(role, password string) (string, error)
-
-	owners *ownerDDL
-}
+type roleDDL struct{ authorizer }
 
 // checkRoleName rejects the prefix pg_, which is reserved for predefined roles.
 func checkRoleName(name string) error {
@@ -34,7 +24,7 @@ func checkRoleName(name string) error {
 	return pgerr.Newf(pgerr.ReservedName, "role name \"%s\" is reserved", name).WithDetail("Role names starting with \"pg_\" are reserved.")
 }
 
-func (x *roleDDL) createRole(u *logical.CreateRole) error {
+func (x roleDDL) createRole(u *logical.CreateRole) error {
 	if err := x.mayCreateRole(&u.Role); err != nil {
 		return err
 	}
@@ -76,7 +66,7 @@ func (x *roleDDL) createRole(u *logical.CreateRole) error {
 }
 
 // setPassword stores the verifier of a password. nil keeps the old password, and an empty string removes it.
-func (x *roleDDL) setPassword(r *desc.Role, password *string) error {
+func (x roleDDL) setPassword(r *desc.Role, password *string) error {
 	if password == nil {
 		return nil
 	}
@@ -94,7 +84,7 @@ func (x *roleDDL) setPassword(r *desc.Role, password *string) error {
 	return err
 }
 
-func (x *roleDDL) alterRole(u *logical.AlterRole) error {
+func (x roleDDL) alterRole(u *logical.AlterRole) error {
 	r := x.Writer.Snapshot().Role(u.Role)
 	if r == nil {
 		return pgerr.Internal("role %d is gone", u.Role)
@@ -127,7 +117,7 @@ func (x *roleDDL) alterRole(u *logical.AlterRole) error {
 	return x.grantRole(&logical.GrantRole{Revoke: u.Remove, Roles: []types.OID{u.Role}, Members: u.Members})
 }
 
-func (x *roleDDL) renameRole(r *desc.Role, name string) error {
+func (x roleDDL) renameRole(r *desc.Role, name string) error {
 	switch {
 	case r.OID == x.SessionUser:
 		return pgerr.New(pgerr.FeatureNotSupported, "session user cannot be renamed")
@@ -162,7 +152,7 @@ func (x *roleDDL) renameRole(r *desc.Role, name string) error {
 
 // dropRole runs DROP ROLE. It removes the memberships of all named roles first, since one of them may be the grantor of
 // another's.
-func (x *roleDDL) dropRole(u *logical.DropRole) error {
+func (x roleDDL) dropRole(u *logical.DropRole) error {
 	if denied := deniedTo("drop role"); !x.hasCreateRole() {
 		if x.levelHas(compat.RestrictedCreateRole) {
 			return denied.WithDetail("Only roles with the CREATEROLE attribute and the ADMIN option on the target roles may drop roles.")
@@ -201,7 +191,7 @@ func (x *roleDDL) dropRole(u *logical.DropRole) error {
 	return nil
 }
 
-func (x *roleDDL) mayDropRole(r *desc.Role) error {
+func (x roleDDL) mayDropRole(r *desc.Role) error {
 	switch denied := x.mayManage(r, "drop"); {
 	case r.OID == x.User, r.OID == x.OuterUser:
 		return pgerr.New(pgerr.ObjectInUse, "current user cannot be dropped")
@@ -218,7 +208,7 @@ func (x *roleDDL) mayDropRole(r *desc.Role) error {
 }
 
 // dropMemberships locks a role that is to be dropped, and removes the memberships in it and of it.
-func (x *roleDDL) dropMemberships(r *desc.Role) error {
+func (x roleDDL) dropMemberships(r *desc.Role) error {
 	if err := x.lockObject(r.ID(), kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -233,8 +223,8 @@ func (x *roleDDL) dropMemberships(r *desc.Role) error {
 	return x.Writer.Put(x.Context, &c)
 }
 
-func (x *roleDDL) deleteRole(r *desc.Role) error {
-	uses, err := x.owners.roleDependencies(r.OID)
+func (x roleDDL) deleteRole(r *desc.Role) error {
+	uses, err := x.owners().roleDependencies(r.OID)
 	if err != nil {
 		return err
 	}

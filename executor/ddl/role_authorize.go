@@ -26,25 +26,25 @@ func needsAttribute(verb, attribute string) *pgerr.Error {
 }
 
 // restricted reports whether the user manages roles by the rules of PostgreSQL 16.
-func (x *roleDDL) restricted() bool {
+func (x roleDDL) restricted() bool {
 	return x.levelHas(compat.RestrictedCreateRole) || x.currentRole().Restricted
 }
 
 // restrictsOthers reports whether a role to which the user gives CREATEROLE becomes desc.Role.Restricted. Roles are shared by all
 // databases, so the level of a session alone would not hold it.
-func (x *roleDDL) restrictsOthers() bool {
+func (x roleDDL) restrictsOthers() bool {
 	me := x.currentRole()
 	return x.levelHas(compat.RestrictedCreateRole) || me.Restricted && !me.Superuser
 }
 
 // administers reports whether the user has CREATEROLE and the ADMIN option on a role.
-func (x *roleDDL) administers(r *desc.Role) bool {
+func (x roleDDL) administers(r *desc.Role) bool {
 	return x.hasCreateRole() && privilege.Admin(x.Writer.Snapshot(), x.User, r.OID)
 }
 
 // hintCreateRole adds a hint to a permission error if the user has CREATEROLE. That attribute alone would have sufficed
 // in PostgreSQL 15, so the hint points to the setting that selects the emulated version.
-func (x *roleDDL) hintCreateRole(err *pgerr.Error) error {
+func (x roleDDL) hintCreateRole(err *pgerr.Error) error {
 	if me := x.currentRole(); !me.CreateRole || me.Restricted {
 		return err
 	}
@@ -53,7 +53,7 @@ func (x *roleDDL) hintCreateRole(err *pgerr.Error) error {
 
 // mayManage checks that the user may alter, rename or drop a role by the rules of PostgreSQL 16 and later. It passes if
 // the session emulates an earlier version, whose rules the caller checks.
-func (x *roleDDL) mayManage(r *desc.Role, verb string) error {
+func (x roleDDL) mayManage(r *desc.Role, verb string) error {
 	switch {
 	case x.currentRole().Superuser || !x.restricted():
 	case r.Superuser:
@@ -66,7 +66,7 @@ func (x *roleDDL) mayManage(r *desc.Role, verb string) error {
 }
 
 // missingAttribute returns the first privileged attribute that wanted has and the user, who is no superuser, lacks.
-func (x *roleDDL) missingAttribute(wanted *desc.Role) string {
+func (x roleDDL) missingAttribute(wanted *desc.Role) string {
 	switch me := x.currentRole(); {
 	case wanted.Superuser:
 		return "SUPERUSER"
@@ -80,7 +80,7 @@ func (x *roleDDL) missingAttribute(wanted *desc.Role) string {
 	return ""
 }
 
-func (x *roleDDL) mayCreateRole(r *desc.Role) error {
+func (x roleDDL) mayCreateRole(r *desc.Role) error {
 	switch me, limited := x.currentRole(), x.restricted(); {
 	case me.Superuser:
 	case limited && !me.CreateRole:
@@ -101,7 +101,7 @@ func (x *roleDDL) mayCreateRole(r *desc.Role) error {
 	return nil
 }
 
-func (x *roleDDL) mayAlterRole(r *desc.Role, u *logical.AlterRole) error {
+func (x roleDDL) mayAlterRole(r *desc.Role, u *logical.AlterRole) error {
 	switch me := x.currentRole(); {
 	case me.Superuser:
 	case x.restricted():
@@ -119,7 +119,7 @@ func (x *roleDDL) mayAlterRole(r *desc.Role, u *logical.AlterRole) error {
 }
 
 // mayAlterAsAdmin checks ALTER ROLE by the rules of PostgreSQL 16, for a user who is no superuser.
-func (x *roleDDL) mayAlterAsAdmin(r *desc.Role, u *logical.AlterRole) error {
+func (x roleDDL) mayAlterAsAdmin(r *desc.Role, u *logical.AlterRole) error {
 	denied := deniedTo("alter role")
 	missing := x.missingAttribute(&desc.Role{Superuser: u.Super, CreateDB: u.CreateDB, Replication: u.Replication, BypassRLS: u.BypassRLS})
 	switch {
@@ -137,7 +137,7 @@ func (x *roleDDL) mayAlterAsAdmin(r *desc.Role, u *logical.AlterRole) error {
 	return x.mayManage(r, "alter")
 }
 
-func (x *roleDDL) mayCommentOnRole(r *desc.Role) error {
+func (x roleDDL) mayCommentOnRole(r *desc.Role) error {
 	denied := pgerr.New(pgerr.InsufficientPrivilege, "permission denied")
 	switch me := x.currentRole(); {
 	case me.Superuser:
@@ -157,7 +157,7 @@ func (x *roleDDL) mayCommentOnRole(r *desc.Role) error {
 
 // grantToCreator gives a user who is no superuser the ADMIN option on a new role, and what createrole_self_grant asks
 // for.
-func (x *roleDDL) grantToCreator(r *desc.Role) error {
+func (x roleDDL) grantToCreator(r *desc.Role) error {
 	if x.currentRole().Superuser {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (x *roleDDL) grantToCreator(r *desc.Role) error {
 }
 
 // roleGrantor checks that the user may grant or revoke a role, and returns the grantor to record.
-func (x *roleDDL) roleGrantor(r *desc.Role, u *logical.GrantRole) (types.OID, error) {
+func (x roleDDL) roleGrantor(r *desc.Role, u *logical.GrantRole) (types.OID, error) {
 	var implicit error
 	if r.OID == privilege.DatabaseOwner && !u.Revoke {
 		implicit = pgerr.Newf(pgerr.InternalError, "role \"%s\" cannot have explicit members", r.Name)
@@ -203,7 +203,7 @@ func (x *roleDDL) roleGrantor(r *desc.Role, u *logical.GrantRole) (types.OID, er
 
 // trackedGrantor checks a GRANT or REVOKE of a role by the rules of PostgreSQL 16 and later, and returns the grantor to
 // record. That must be the bootstrap superuser, or a role that has the ADMIN option itself.
-func (x *roleDDL) trackedGrantor(r *desc.Role, u *logical.GrantRole) (types.OID, error) {
+func (x roleDDL) trackedGrantor(r *desc.Role, u *logical.GrantRole) (types.OID, error) {
 	snapshot, verb, as := x.Writer.Snapshot(), "grant", "grant privileges as"
 	if u.Revoke {
 		verb, as = "revoke", "revoke privileges granted by"

@@ -23,7 +23,7 @@ type roleGrant struct {
 type roleGrants []roleGrant
 
 // grantsOf returns the memberships in a role.
-func (x *roleDDL) grantsOf(role types.OID) (list roleGrants) {
+func (x roleDDL) grantsOf(role types.OID) (list roleGrants) {
 	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
 		for _, m := range o.(*desc.Role).MemberOf {
 			if m.Role == role {
@@ -50,7 +50,7 @@ func (list roleGrants) admins(avoid ...types.OID) map[types.OID]bool {
 }
 
 // storeGrants replaces the memberships in a role.
-func (x *roleDDL) storeGrants(role types.OID, list roleGrants) error {
+func (x roleDDL) storeGrants(role types.OID, list roleGrants) error {
 	byMember := map[types.OID][]desc.Membership{}
 	for _, g := range list {
 		byMember[g.member] = append(byMember[g.member], g.Membership)
@@ -82,7 +82,7 @@ func (x *roleDDL) storeGrants(role types.OID, list roleGrants) error {
 }
 
 // grantRole runs GRANT or REVOKE of roles.
-func (x *roleDDL) grantRole(u *logical.GrantRole) error {
+func (x roleDDL) grantRole(u *logical.GrantRole) error {
 	if len(u.Members) == 0 {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (x *roleDDL) grantRole(u *logical.GrantRole) error {
 
 // lockMembers locks a role against DROP before its members are changed, and returns it. Under the rules of PostgreSQL
 // 16, where one grant can depend on another, it also locks out concurrent changes to the members.
-func (x *roleDDL) lockMembers(oid types.OID) (*desc.Role, error) {
+func (x roleDDL) lockMembers(oid types.OID) (*desc.Role, error) {
 	id := desc.ID{Class: desc.ClassRole, OID: oid}
 	err := x.lockObject(id, kv.AccessShare) // take this lock first, in the same order as DROP ROLE
 	if err == nil && x.levelHas(compat.MembershipGrantors) {
@@ -125,7 +125,7 @@ func (x *roleDDL) lockMembers(oid types.OID) (*desc.Role, error) {
 }
 
 // addMembers grants a role, or changes the options of existing grants. The caller has checked the user's rights.
-func (x *roleDDL) addMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) (err error) {
+func (x roleDDL) addMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) (err error) {
 	snapshot, list, tracked := x.Writer.Snapshot(), x.grantsOf(role.OID), x.levelHas(compat.MembershipGrantors)
 	if tracked && u.Admin != nil && *u.Admin && grantor != desc.Superuser &&
 		(slices.Contains(u.Members, desc.Superuser) || !list.admins(u.Members...)[grantor]) {
@@ -197,7 +197,7 @@ func (list roleGrants) untrackOrphans() roleGrants {
 
 // removeMembers runs REVOKE of a role, or of one option of the membership. A membership that does not depend on its
 // grantor (see desc.Membership.Tracked) may be revoked by any role that has the ADMIN option.
-func (x *roleDDL) removeMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) error {
+func (x roleDDL) removeMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) error {
 	list, tracked := x.grantsOf(role.OID).untrackOrphans(), x.levelHas(compat.MembershipGrantors)
 	for _, oid := range u.Members {
 		revoked := func(g roleGrant) bool {
@@ -230,7 +230,7 @@ func (x *roleDDL) removeMembers(role *desc.Role, grantor types.OID, u *logical.G
 }
 
 // grantsBy returns the memberships that depend on a grantor.
-func (x *roleDDL) grantsBy(grantor types.OID) (list []roleGrant) {
+func (x roleDDL) grantsBy(grantor types.OID) (list []roleGrant) {
 	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
 		for _, m := range o.(*desc.Role).MemberOf {
 			if m.Authority() == grantor {
@@ -242,7 +242,7 @@ func (x *roleDDL) grantsBy(grantor types.OID) (list []roleGrant) {
 }
 
 // revokeGrantsBy removes the memberships that depend on a grantor, for DROP OWNED.
-func (x *roleDDL) revokeGrantsBy(grantor types.OID) error {
+func (x roleDDL) revokeGrantsBy(grantor types.OID) error {
 	for _, g := range x.grantsBy(grantor) {
 		if _, err := x.lockMembers(g.Role); err != nil {
 			return err

@@ -13,7 +13,7 @@ import (
 
 // configure runs ALTER ROLE ... SET and ALTER DATABASE ... SET, which store a setting's default for a role, a database,
 // both, or all sessions.
-func (x *roleDDL) configure(u *logical.Configure) error {
+func (x roleDDL) configure(u *logical.Configure) error {
 	snapshot, me := x.Writer.Snapshot(), x.currentRole()
 	d, _ := snapshot.Get(desc.ClassDatabase, u.Database).(*desc.Database)
 	if r := snapshot.Role(u.Role); u.Role != 0 {
@@ -69,13 +69,13 @@ func (x *roleDDL) configure(u *logical.Configure) error {
 	return x.put(&c, err)
 }
 
-func (x *roleDDL) storesObject(entry string) bool {
+func (x roleDDL) storesObject(entry string) bool {
 	return x.StoredObject != nil && x.StoredObject(entry) != ""
 }
 
 // changedSettings applies a SET or RESET to a list of name=value entries. RESET ALL keeps the entries that define
 // objects such as resource groups, and the settings that the user may not change.
-func (x *roleDDL) changedSettings(list []string, u *logical.Configure) ([]string, error) {
+func (x roleDDL) changedSettings(list []string, u *logical.Configure) ([]string, error) {
 	if u.Name == "" {
 		return slices.DeleteFunc(slices.Clone(list), func(o string) bool {
 			name, _, _ := strings.Cut(o, "=")

@@ -15,7 +15,7 @@ import (
 
 // eachTypeUser calls fn for each object that depends on type t, or on an array, domain, range or row type that contains
 // t. fn also receives the type that the object uses directly.
-func (x *alterDDL) eachTypeUser(t types.OID, fn func(t types.OID, user desc.Object) error) error {
+func (x alterDDL) eachTypeUser(t types.OID, fn func(t types.OID, user desc.Object) error) error {
 	snapshot := x.Writer.Snapshot()
 	if typ := snapshot.Type(t); typ != nil && typ.Array != 0 {
 		if err := x.eachTypeUser(typ.Array, fn); err != nil {
@@ -54,7 +54,7 @@ func (x *alterDDL) eachTypeUser(t types.OID, fn func(t types.OID, user desc.Obje
 }
 
 // eachColumnOfType calls fn for each table column that stores values of a type, at any depth.
-func (x *alterDDL) eachColumnOfType(t types.OID, fn func(t *desc.Relation, column *desc.Column) error) error {
+func (x alterDDL) eachColumnOfType(t types.OID, fn func(t *desc.Relation, column *desc.Column) error) error {
 	return x.eachTypeUser(t, func(t types.OID, user desc.Object) error {
 		r, ok := user.(*desc.Relation)
 		if !ok || !r.IsTable() && r.Kind != desc.MatView {
@@ -73,7 +73,7 @@ func (x *alterDDL) eachColumnOfType(t types.OID, fn func(t *desc.Relation, colum
 
 // rebuildLabelIndexes rebuilds the indexes whose keys may depend on the labels of an enum: those that pass a column with
 // its values to a user's function. No built-in function that returns a label is immutable.
-func (x *alterDDL) rebuildLabelIndexes(enum types.OID) error {
+func (x alterDDL) rebuildLabelIndexes(enum types.OID) error {
 	var list []types.OID
 	err := x.eachColumnOfType(enum, func(t *desc.Relation, column *desc.Column) error {
 		n, _ := t.Column(column.Name)
@@ -92,12 +92,12 @@ func (x *alterDDL) rebuildLabelIndexes(enum types.OID) error {
 	if err != nil {
 		return err
 	}
-	return x.indexes.rebuildIndexes(list)
+	return x.indexes().rebuildIndexes(list)
 }
 
 // checkRowTypeUnused rejects a change to a relation's columns if values of its row type are stored in a table or
 // constructed by a stored expression.
-func (x *alterDDL) checkRowTypeUnused(r *desc.Relation) error {
+func (x alterDDL) checkRowTypeUnused(r *desc.Relation) error {
 	refuse := func(user string) error {
 		if r.Kind == desc.CompositeRel {
 			return pgerr.Newf(pgerr.FeatureNotSupported, "cannot alter type \"%s\" because %s uses it", r.Name, user)
@@ -125,7 +125,7 @@ func constructsType(stored string, t desc.ID) bool {
 
 // describeConstructor describes the part of an object whose stored expression constructs values of type t, or returns
 // "".
-func (x *alterDDL) describeConstructor(o desc.Object, t desc.ID) string {
+func (x alterDDL) describeConstructor(o desc.Object, t desc.ID) string {
 	switch o := o.(type) {
 	case *desc.Relation:
 		return x.describeRelationConstructor(o, t)
@@ -157,7 +157,7 @@ func (x *alterDDL) describeConstructor(o desc.Object, t desc.ID) string {
 
 // describeRelationConstructor describes the view query, default, constraint, key, rule or policy of r whose expression
 // constructs values of type t. It returns "" if there is none.
-func (x *alterDDL) describeRelationConstructor(r *desc.Relation, t desc.ID) string {
+func (x alterDDL) describeRelationConstructor(r *desc.Relation, t desc.ID) string {
 	if r.View != nil && constructsType(r.View.Query, t) {
 		return "rule _RETURN on " + x.describe(dropTarget{id: r.ID()})
 	}

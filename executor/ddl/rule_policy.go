@@ -13,7 +13,7 @@ import (
 )
 
 // changeParts creates, alters or drops a rule or a row-level security policy.
-func (x *viewDDL) changeParts(u *logical.ChangeParts) error {
+func (x viewDDL) changeParts(u *logical.ChangeParts) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -38,14 +38,14 @@ func (x *viewDDL) changeParts(u *logical.ChangeParts) error {
 	}
 	for _, rule := range old.Rules {
 		if !slices.ContainsFunc(r.Rules, func(o desc.Rule) bool { return o.OID == rule.OID }) {
-			if err := x.drops.reportDroppedPart(desc.ClassRewrite, rule.OID); err != nil {
+			if err := x.drops().reportDroppedPart(desc.ClassRewrite, rule.OID); err != nil {
 				return err
 			}
 		}
 	}
 	for _, policy := range old.Policies {
 		if !slices.ContainsFunc(r.Policies, func(o desc.Policy) bool { return o.OID == policy.OID }) {
-			if err := x.drops.reportDroppedPart(desc.ClassPolicy, policy.OID); err != nil {
+			if err := x.drops().reportDroppedPart(desc.ClassPolicy, policy.OID); err != nil {
 				return err
 			}
 		}
@@ -81,7 +81,7 @@ func (x *viewDDL) changeParts(u *logical.ChangeParts) error {
 }
 
 // removePart removes a rule or policy from a relation.
-func (x *viewDDL) removePart(relation types.OID, part desc.ID) error {
+func (x viewDDL) removePart(relation types.OID, part desc.ID) error {
 	if err := x.deleteComment(part); err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func partsNaming(r *desc.Relation, on desc.ID) []dropTarget {
 
 // checkRuleAndPolicyUse rejects a type change of a column that a publication's row filter uses, or a rule or policy of
 // any table.
-func (x *viewDDL) checkRuleAndPolicyUse(r *desc.Relation, column int16) error {
+func (x viewDDL) checkRuleAndPolicyUse(r *desc.Relation, column int16) error {
 	snapshot := x.Writer.Snapshot()
 	for o := range snapshot.All(desc.ClassPublicationTable) {
 		if p := o.(*desc.PublicationTable); p.Relation == r.OID && slices.Contains(p.Filter, column) {
@@ -121,7 +121,7 @@ func (x *viewDDL) checkRuleAndPolicyUse(r *desc.Relation, column int16) error {
 		if d.Class != desc.ClassRelation || other == nil {
 			continue
 		}
-		for _, o := range x.rebuilds.partsRefusing(other, on) {
+		for _, o := range x.rebuilds().partsRefusing(other, on) {
 			by := "by a view or rule"
 			if o.id.Class == desc.ClassPolicy {
 				by = "in a policy definition"

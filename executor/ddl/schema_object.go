@@ -20,7 +20,7 @@ var (
 		desc.ClassTSParser:     {"pg_ts_parser_prsname_index", "prsname, prsnamespace"}}
 )
 
-func (x *objectDDL) createSchemaObject(u *logical.CreatePlaced) error {
+func (x objectDDL) createSchemaObject(u *logical.CreatePlaced) error {
 	o := u.Object.Duplicate()
 	p := o.Place()
 	if err := x.mayCreate(p.Schema); err != nil {
@@ -49,7 +49,7 @@ func (x *objectDDL) createSchemaObject(u *logical.CreatePlaced) error {
 }
 
 // checkSchemaObject validates the options of a text search dictionary, and ignores other objects.
-func (x *objectDDL) checkSchemaObject(o desc.PlacedObject) error {
+func (x objectDDL) checkSchemaObject(o desc.PlacedObject) error {
 	if d, ok := o.(*desc.SearchDictionary); ok {
 		return x.CheckDictionary(d)
 	}
@@ -58,7 +58,7 @@ func (x *objectDDL) checkSchemaObject(o desc.PlacedObject) error {
 
 // changeSchemaObject alters an object such as a collation or text search dictionary. It checks that the user owns the
 // object, applies fn to a copy, and stores that. A new name must be unused in its schema.
-func (x *objectDDL) changeSchemaObject(id desc.ID, fn func(desc.PlacedObject) error) error {
+func (x objectDDL) changeSchemaObject(id desc.ID, fn func(desc.PlacedObject) error) error {
 	old, ok := x.Writer.Snapshot().Get(id.Class, id.OID).(desc.PlacedObject)
 	if !ok {
 		return x.unchangeableError(id)
@@ -86,7 +86,7 @@ func (x *objectDDL) changeSchemaObject(id desc.ID, fn func(desc.PlacedObject) er
 	return x.Writer.Put(x.Context, o)
 }
 
-func (x *objectDDL) alterSchemaObject(u *logical.AlterPlaced) error {
+func (x objectDDL) alterSchemaObject(u *logical.AlterPlaced) error {
 	return x.changeSchemaObject(u.Object, func(o desc.PlacedObject) error {
 		if err := u.Change(o); err != nil {
 			return err
@@ -96,7 +96,7 @@ func (x *objectDDL) alterSchemaObject(u *logical.AlterPlaced) error {
 }
 
 // schemaObjects returns all objects of the kinds in schemaObjectKinds, such as collations and statistics objects.
-func (x *objectDDL) schemaObjects() []desc.PlacedObject {
+func (x objectDDL) schemaObjects() []desc.PlacedObject {
 	var list []desc.PlacedObject
 	for class := range schemaObjectKinds {
 		for o := range x.Writer.Snapshot().All(class) {

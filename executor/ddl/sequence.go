@@ -6,21 +6,14 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
 // sequenceDDL creates and alters sequences, including those of serial and identity columns.
-type sequenceDDL struct {
-	*authorizer
-	PinSequence func(*desc.Relation) error
-	Sequences   function.Sequences
+type sequenceDDL struct{ authorizer }
 
-	tables *tableDDL
-}
-
-func (x *sequenceDDL) createSequence(u *logical.CreateSequence) error {
+func (x sequenceDDL) createSequence(u *logical.CreateSequence) error {
 	schema, err := x.creationSchema(u.Schema, u.Temp)
 	if err != nil {
 		return err
@@ -50,9 +43,9 @@ func (x *sequenceDDL) createSequence(u *logical.CreateSequence) error {
 }
 
 // newSequence creates a sequence. owned is the column that owns it, or nil.
-func (x *sequenceDDL) newSequence(schema types.OID, name string, def desc.SequenceDef,
+func (x sequenceDDL) newSequence(schema types.OID, name string, def desc.SequenceDef,
 	owned *desc.ID) (*desc.Relation, error) {
-	r, err := x.tables.newRelation(schema, name, desc.SequenceKind)
+	r, err := x.tables().newRelation(schema, name, desc.SequenceKind)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +54,7 @@ func (x *sequenceDDL) newSequence(schema types.OID, name string, def desc.Sequen
 }
 
 // alterSequence runs ALTER SEQUENCE. RESTART gives the sequence new storage, so that a rollback undoes it.
-func (x *sequenceDDL) alterSequence(u *logical.AlterSequence) error {
+func (x sequenceDDL) alterSequence(u *logical.AlterSequence) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -108,11 +101,11 @@ func (x *sequenceDDL) alterSequence(u *logical.AlterSequence) error {
 	if err := x.changeRelation(r.OID, func(r *desc.Relation) { r.Storage = uint32(storage) }); err != nil {
 		return err
 	}
-	return x.Sequences.Set(r.OID, *u.Restart, false)
+	return x.Env.Sequences.Set(r.OID, *u.Restart, false)
 }
 
 // addSerial links a serial or identity column to its sequence, and creates the sequence if necessary.
-func (x *sequenceDDL) addSerial(r *desc.Relation, number int, s *logical.Serial) error {
+func (x sequenceDDL) addSerial(r *desc.Relation, number int, s *logical.Serial) error {
 	c := &r.Columns[number-1]
 	if s.Made == 0 {
 		if err := x.serialSequence(r.Schema, r.Name, c.Name, s); err != nil {
@@ -143,7 +136,7 @@ func (x *sequenceDDL) addSerial(r *desc.Relation, number int, s *logical.Serial)
 }
 
 // serialSequence creates the sequence of a serial or identity column, without an owning column yet.
-func (x *sequenceDDL) serialSequence(schema types.OID, table, column string, s *logical.Serial) error {
+func (x sequenceDDL) serialSequence(schema types.OID, table, column string, s *logical.Serial) error {
 	name, err := x.serialName(schema, table, column, s)
 	if err != nil { // addSerial fails, unless the name is free by then
 		name = x.chooseRelationName(schema, table, column, "seq", nil)
@@ -156,7 +149,7 @@ func (x *sequenceDDL) serialSequence(schema types.OID, table, column string, s *
 }
 
 // serialName returns the name that the sequence of a serial or identity column gets now.
-func (x *sequenceDDL) serialName(schema types.OID, table, column string, s *logical.Serial) (string, error) {
+func (x sequenceDDL) serialName(schema types.OID, table, column string, s *logical.Serial) (string, error) {
 	taken := func(name string) bool {
 		r := x.Writer.Snapshot().RelationNamed(schema, name)
 		return r != nil && r.OID != s.Made

@@ -13,7 +13,7 @@ import (
 )
 
 // createStatistics creates an extended statistics object, which the next ANALYZE fills.
-func (x *objectDDL) createStatistics(u *logical.CreateStatistics) error {
+func (x objectDDL) createStatistics(u *logical.CreateStatistics) error {
 	o := u.Object
 	if err := x.lock(o.Relation, kv.ShareUpdateExclusive); err != nil {
 		return err
@@ -59,7 +59,7 @@ func (x *objectDDL) createStatistics(u *logical.CreateStatistics) error {
 	return x.copyComment(o.ID(), u.Comment)
 }
 
-func (x *objectDDL) chooseStatisticsName(o *desc.StatisticsObject, table, columns string) string {
+func (x objectDDL) chooseStatisticsName(o *desc.StatisticsObject, table, columns string) string {
 	for n := 0; ; n++ {
 		label := "stat"
 		if n > 0 {
@@ -72,7 +72,7 @@ func (x *objectDDL) chooseStatisticsName(o *desc.StatisticsObject, table, column
 	}
 }
 
-func (x *objectDDL) alterStatistics(u *logical.AlterStatistics) error {
+func (x objectDDL) alterStatistics(u *logical.AlterStatistics) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -88,7 +88,7 @@ func (x *objectDDL) alterStatistics(u *logical.AlterStatistics) error {
 
 // retypeStatistics binds the expressions of r's statistics objects again if they refer to a column whose type has
 // changed.
-func (x *objectDDL) retypeStatistics(old, r *desc.Relation, binder, was *bind.Binder,
+func (x objectDDL) retypeStatistics(old, r *desc.Relation, binder, was *bind.Binder,
 	mentions func(stored string) bool) error {
 	for found := range x.Writer.Snapshot().All(desc.ClassStatisticsObject) {
 		o := found.(*desc.StatisticsObject)

@@ -16,7 +16,7 @@ import (
 
 // checkSystemName rejects a new relation in pg_catalog, and any new object there with the name of a built-in one.
 // Built-in objects have no descriptors, so they cannot be replaced.
-func (x *editor) checkSystemName(l desc.Lookup) error {
+func (x editor) checkSystemName(l desc.Lookup) error {
 	if l.Class == desc.ClassRelation {
 		if x.Extension != 0 && x.Writer.Snapshot().RelationNamed(l.Namespace, l.Name) == nil {
 			// An extension's script may put relations in pg_catalog, as PostgreSQL's extensions do by SET SCHEMA.
@@ -31,7 +31,7 @@ func (x *editor) checkSystemName(l desc.Lookup) error {
 	return nil
 }
 
-func (x *editor) systemHas(l desc.Lookup) (name string, taken bool) {
+func (x editor) systemHas(l desc.Lookup) (name string, taken bool) {
 	switch l.Class {
 	case desc.ClassProc:
 		name = l.Name[:strings.LastIndexByte(l.Name, '(')]

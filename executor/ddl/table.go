@@ -8,7 +8,6 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
-	"datapunk/executor/backfill"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -16,21 +15,9 @@ import (
 )
 
 // tableDDL creates tables, foreign tables and materialized views.
-type tableDDL struct {
-	*authorizer
-	backfill func() *backfill.Runner
+type tableDDL struct{ authorizer }
 
-	constraints *constraintDDL
-	grants      *grantDDL
-	indexes     *indexDDL
-	inheritance *inheritanceDDL
-	objects     *objectDDL
-	sequences   *sequenceDDL
-	storage     *storageDDL
-	tablespaces *tablespaceDDL
-}
-
-func (x *tableDDL) createTable(u *logical.CreateTable) error {
+func (x tableDDL) createTable(u *logical.CreateTable) error {
 	schema, err := x.creationSchema(u.Schema, u.Temp)
 	if err != nil {
 		return err
@@ -70,7 +57,7 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 	}
 	if u.Source != nil {
 		kind = desc.ForeignTable
-		if err := x.objects.checkForeignTable(u); err != nil {
+		if err := x.objects().checkForeignTable(u); err != nil {
 			return err
 		}
 	}
@@ -85,19 +72,19 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 		}
 	}
 	r.Columns, r.Options, r.OfType, r.Partition, r.Source = slices.Clone(u.Columns), u.Options, u.OfType, u.Partition, u.Source
-	if err := x.inheritance.setParents(r, u); err != nil {
+	if err := x.inheritance().setParents(r, u); err != nil {
 		return err
 	}
 	if err := x.checkInheritedVirtual(r); err != nil {
 		return err
 	}
-	if err := x.inheritance.applyPartitioning(r); err != nil {
+	if err := x.inheritance().applyPartitioning(r); err != nil {
 		return err
 	}
-	if r.ByInsertion, err = x.storage.wantsInsertionOrder(r); err != nil {
+	if r.ByInsertion, err = x.storage().wantsInsertionOrder(r); err != nil {
 		return err
 	}
-	if err := x.storage.inheritDistribution(r); err != nil {
+	if err := x.storage().inheritDistribution(r); err != nil {
 		return err
 	}
 	if x.extending != 0 {
@@ -119,7 +106,7 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 	if u.Temp {
 		r.Persistence, r.OnCommit = desc.Temp, u.OnCommit
 	}
-	if err := x.storage.checkCompression(r); err != nil {
+	if err := x.storage().checkCompression(r); err != nil {
 		return err
 	}
 	space := u.Space
@@ -135,7 +122,7 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 		}
 	}
 	if r.Source == nil {
-		if r.Space, err = x.tablespaces.chooseTablespace(space, r.Persistence, r.Partition != nil); err != nil {
+		if r.Space, err = x.tablespaces().chooseTablespace(space, r.Persistence, r.Partition != nil); err != nil {
 			return err
 		}
 	}
@@ -145,7 +132,7 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 		}
 	}
 	for i := range u.Serial {
-		if err := x.sequences.addSerial(r, u.Serial[i].Column+1, &u.Serial[i]); err != nil {
+		if err := x.sequences().addSerial(r, u.Serial[i].Column+1, &u.Serial[i]); err != nil {
 			return err
 		}
 	}
@@ -156,7 +143,7 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 			}
 		}
 	}
-	if err := x.constraints.nameNewNotNulls(r, 0); err != nil {
+	if err := x.constraints().nameNewNotNulls(r, 0); err != nil {
 		return err
 	}
 	var rest types.OID // the default partition
@@ -167,17 +154,17 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 		return err
 	}
 	for _, parent := range r.Parents {
-		if err := x.inheritance.linkChild(parent, r.OID); err != nil {
+		if err := x.inheritance().linkChild(parent, r.OID); err != nil {
 			return err
 		}
 	}
 	if r.Bound != nil {
 		if !r.Bound.Default {
-			if err := x.inheritance.validateDefaultPartition(rest, r.OID); err != nil {
+			if err := x.inheritance().validateDefaultPartition(rest, r.OID); err != nil {
 				return err
 			}
 		}
-		if err := x.inheritance.cloneParentObjects(r.OID, true); err != nil {
+		if err := x.inheritance().cloneParentObjects(r.OID, true); err != nil {
 			return err
 		}
 	}
@@ -189,7 +176,7 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 			return privilege.Schema(s).Denied()
 		}
 	}
-	if err := x.constraints.addConstraints(r.OID, u.Constraints, true); err != nil {
+	if err := x.constraints().addConstraints(r.OID, u.Constraints, true); err != nil {
 		return err
 	}
 	// Assign the table to its Raft groups only now, since the rule for that depends on the primary key. An extension
@@ -208,18 +195,18 @@ func (x *tableDDL) createTable(u *logical.CreateTable) error {
 		}
 	}
 	if u.Temp {
-		*x.Temporary = schema
+		x.Temporary = schema
 	}
 	for i := range u.Indexes {
 		index := &u.Indexes[i]
 		index.Table, index.Def.Table = r.OID, r.OID
-		if err := x.indexes.createIndex(index); err != nil {
+		if err := x.indexes().createIndex(index); err != nil {
 			return err
 		}
 	}
 	for _, s := range u.Statistics {
 		s.Object.Relation, s.Object.Schema = r.OID, r.Schema
-		if err := x.objects.createStatistics(&s); err != nil {
+		if err := x.objects().createStatistics(&s); err != nil {
 			return err
 		}
 	}
@@ -267,7 +254,7 @@ func columnNumbers(r *desc.Relation, list []string, kind byte) ([]int16, error) 
 }
 
 // newRelation returns a new descriptor with its own OID and storage, and the user's default privileges.
-func (x *tableDDL) newRelation(schema types.OID, name string, kind desc.RelKind) (*desc.Relation, error) {
+func (x tableDDL) newRelation(schema types.OID, name string, kind desc.RelKind) (*desc.Relation, error) {
 	oid, err := x.Writer.NewOID(x.Context)
 	if err != nil {
 		return nil, err
@@ -279,9 +266,9 @@ func (x *tableDDL) newRelation(schema types.OID, name string, kind desc.RelKind)
 	r := &desc.Relation{OID: oid, Name: name, Schema: schema, Owner: x.User, Kind: kind, Persistence: desc.Permanent, Storage: uint32(storage)}
 	switch kind {
 	case desc.Table, desc.MatView, desc.ForeignTable:
-		r.Grants = x.grants.initialGrants(x.User, schema, 'r')
+		r.Grants = x.grants().initialGrants(x.User, schema, 'r')
 	case desc.SequenceKind:
-		r.Grants = x.grants.initialGrants(x.User, schema, 's')
+		r.Grants = x.grants().initialGrants(x.User, schema, 's')
 	}
 	return r, nil
 }

@@ -17,10 +17,10 @@ import (
 // Such a constraint is recorded, with the attributes that it appears to have, before it is changed here (see desc.NotNullDef).
 
 // namesNotNulls reports whether the session's level has NOT NULL constraints.
-func (x *editor) namesNotNulls() bool { return x.levelHas(compat.TableNotNullConstraints) }
+func (x editor) namesNotNulls() bool { return x.levelHas(compat.TableNotNullConstraints) }
 
 // notNullOn returns the constraint on a column, or nil.
-func (x *editor) notNullOn(r *desc.Relation, column string) *desc.NotNull {
+func (x editor) notNullOn(r *desc.Relation, column string) *desc.NotNull {
 	return notNullOn(r, column, x.Writer.Snapshot().Relation)
 }
 
@@ -34,7 +34,7 @@ func notNullOn(r *desc.Relation, column string, relation func(types.OID) *desc.R
 }
 
 // namedNotNull returns the constraint of a name, or nil. Earlier levels find only recorded ones.
-func (x *editor) namedNotNull(r *desc.Relation, name string) *desc.NotNull {
+func (x editor) namedNotNull(r *desc.Relation, name string) *desc.NotNull {
 	for _, k := range r.NotNulls(x.Writer.Snapshot().Relation) {
 		if k.Name == name && (k.OID != 0 || x.namesNotNulls()) {
 			return &k
@@ -44,7 +44,7 @@ func (x *editor) namedNotNull(r *desc.Relation, name string) *desc.NotNull {
 }
 
 // putNotNull records a constraint of a table.
-func (x *editor) putNotNull(table types.OID, k *desc.NotNull) (err error) {
+func (x editor) putNotNull(table types.OID, k *desc.NotNull) (err error) {
 	if k.OID == 0 {
 		if k.OID, err = x.Writer.NewOID(x.Context); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (x *editor) putNotNull(table types.OID, k *desc.NotNull) (err error) {
 }
 
 // recordNotNulls records all constraints of a table, so that they keep their names when its parents change.
-func (x *editor) recordNotNulls(table types.OID) error {
+func (x editor) recordNotNulls(table types.OID) error {
 	if !x.namesNotNulls() {
 		return nil
 	}
@@ -72,7 +72,7 @@ func (x *editor) recordNotNulls(table types.OID) error {
 }
 
 // recordedID returns an object's ID, after recording it if it is a NOT NULL constraint with a derived OID.
-func (x *editor) recordedID(id desc.ID) (desc.ID, error) {
+func (x editor) recordedID(id desc.ID) (desc.ID, error) {
 	if id.Class != desc.ClassConstraint || x.Writer.Snapshot().Holder(id.OID) != nil {
 		return id, nil
 	}
@@ -95,7 +95,7 @@ func (x *editor) recordedID(id desc.ID) (desc.ID, error) {
 }
 
 // recordedNotNull records the NOT NULL constraint on a column, and returns its ID.
-func (x *editor) recordedNotNull(column desc.ID) (desc.ID, error) {
+func (x editor) recordedNotNull(column desc.ID) (desc.ID, error) {
 	r := x.Writer.Snapshot().Relation(column.OID)
 	if err := x.lock(r.OID, kv.ShareUpdateExclusive); err != nil {
 		return column, err
@@ -113,7 +113,7 @@ func errConstraintExists(name string, r *desc.Relation) error {
 }
 
 // nameNewNotNulls gives names and OIDs to the constraints of the columns from the position first on. r is not yet stored.
-func (x *constraintDDL) nameNewNotNulls(r *desc.Relation, first int) (err error) {
+func (x constraintDDL) nameNewNotNulls(r *desc.Relation, first int) (err error) {
 	if !x.namesNotNulls() || !r.IsTable() {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (x *constraintDDL) nameNewNotNulls(r *desc.Relation, first int) (err error)
 }
 
 // alterNotNull runs an action of ALTER TABLE if it concerns a NOT NULL constraint, and reports whether it did.
-func (x *alterDDL) alterNotNull(r *desc.Relation, a logical.Action, only bool) (done bool, err error) {
+func (x alterDDL) alterNotNull(r *desc.Relation, a logical.Action, only bool) (done bool, err error) {
 	switch a := a.(type) {
 	case *logical.SetNotNull:
 		if !x.namesNotNulls() {
@@ -171,7 +171,7 @@ func (x *alterDDL) alterNotNull(r *desc.Relation, a logical.Action, only bool) (
 }
 
 // inChildren locks each child of a table, checks that the user owns it, and calls fn.
-func (x *alterDDL) inChildren(r *desc.Relation, mode kv.Mode, fn func(child *desc.Relation) error) error {
+func (x alterDDL) inChildren(r *desc.Relation, mode kv.Mode, fn func(child *desc.Relation) error) error {
 	for _, oid := range r.Children {
 		if err := x.lock(oid, mode); err != nil {
 			return err
@@ -189,7 +189,7 @@ func (x *alterDDL) inChildren(r *desc.Relation, mode kv.Mode, fn func(child *des
 }
 
 // addNotNull adds a constraint to a table and its descendants. below is true if the table inherits it.
-func (x *alterDDL) addNotNull(r *desc.Relation, column string, a logical.SetNotNull, only, below bool) error {
+func (x alterDDL) addNotNull(r *desc.Relation, column string, a logical.SetNotNull, only, below bool) error {
 	if k := x.notNullOn(r, column); k != nil {
 		return x.mergeNotNull(r, k, a, only, below)
 	}
@@ -199,7 +199,7 @@ func (x *alterDDL) addNotNull(r *desc.Relation, column string, a logical.SetNotN
 		}
 	}
 	if a.Name == "" {
-		a.Name = desc.ChooseName(r.Name, column, "not_null", x.constraints.constraintTaken(r))
+		a.Name = desc.ChooseName(r.Name, column, "not_null", x.constraints().constraintTaken(r))
 	} else if hasConstraint(r, a.Name) || x.namedNotNull(r, a.Name) != nil {
 		return errConstraintExists(a.Name, r)
 	}
@@ -220,7 +220,7 @@ func (x *alterDDL) addNotNull(r *desc.Relation, column string, a logical.SetNotN
 }
 
 // mergeNotNull is addNotNull for a column that has the constraint k.
-func (x *alterDDL) mergeNotNull(r *desc.Relation, k *desc.NotNull, a logical.SetNotNull, only, below bool) error {
+func (x alterDDL) mergeNotNull(r *desc.Relation, k *desc.NotNull, a logical.SetNotNull, only, below bool) error {
 	const status = "cannot change NO INHERIT status of NOT NULL constraint \"%s\" on relation \"%s\""
 	switch {
 	case !a.Declared && k.NoInherit && !only:
@@ -245,7 +245,7 @@ func (x *alterDDL) mergeNotNull(r *desc.Relation, k *desc.NotNull, a logical.Set
 }
 
 // setInheritable runs ALTER CONSTRAINT … [NO] INHERIT. With NO INHERIT the children keep their constraints as their own.
-func (x *alterDDL) setInheritable(r *desc.Relation, a *logical.SetInheritable, only bool) error {
+func (x alterDDL) setInheritable(r *desc.Relation, a *logical.SetInheritable, only bool) error {
 	k := x.namedNotNull(r, a.Name)
 	switch {
 	case only && r.Partition != nil:
@@ -277,7 +277,7 @@ func (x *alterDDL) setInheritable(r *desc.Relation, a *logical.SetInheritable, o
 }
 
 // validateNotNull validates a constraint in a table and its descendants.
-func (x *alterDDL) validateNotNull(r *desc.Relation, k *desc.NotNull, only bool) error {
+func (x alterDDL) validateNotNull(r *desc.Relation, k *desc.NotNull, only bool) error {
 	if !k.NotValid {
 		return nil
 	}
@@ -300,7 +300,7 @@ func (x *alterDDL) validateNotNull(r *desc.Relation, k *desc.NotNull, only bool)
 }
 
 // dropNotNull drops a constraint from a table, and from the descendants that only inherit it from there.
-func (x *alterDDL) dropNotNull(r *desc.Relation, k *desc.NotNull, only, below bool) error {
+func (x alterDDL) dropNotNull(r *desc.Relation, k *desc.NotNull, only, below bool) error {
 	c := &r.Columns[k.Column-1]
 	if k.Inherited > 0 && !below {
 		return pgerr.Newf(pgerr.InvalidTableDefinition, "cannot drop inherited constraint \"%s\" of relation \"%s\"", k.Name, r.Name)
@@ -336,12 +336,12 @@ func (x *alterDDL) dropNotNull(r *desc.Relation, k *desc.NotNull, only, below bo
 }
 
 // forgetNotNull reports that a column's recorded constraint is being dropped, and deletes its comment.
-func (x *alterDDL) forgetNotNull(c *desc.Column) error {
+func (x alterDDL) forgetNotNull(c *desc.Column) error {
 	if c.NotNullDef.OID == 0 {
 		return nil
 	}
 	if x.namesNotNulls() {
-		if err := x.drops.reportDroppedPart(desc.ClassConstraint, c.NotNullDef.OID); err != nil {
+		if err := x.drops().reportDroppedPart(desc.ClassConstraint, c.NotNullDef.OID); err != nil {
 			return err
 		}
 	}
@@ -349,7 +349,7 @@ func (x *alterDDL) forgetNotNull(c *desc.Column) error {
 }
 
 // renameNotNull renames a constraint in a table and its descendants. One that has another name there keeps it.
-func (x *alterDDL) renameNotNull(r *desc.Relation, k *desc.NotNull, u *logical.Rename, below bool) error {
+func (x alterDDL) renameNotNull(r *desc.Relation, k *desc.NotNull, u *logical.Rename, below bool) error {
 	if !k.NoInherit {
 		if u.Only && len(r.Children) > 0 {
 			return pgerr.Newf(pgerr.InvalidTableDefinition, "inherited constraint \"%s\" must be renamed in child tables too", u.Old)
@@ -375,7 +375,7 @@ func (x *alterDDL) renameNotNull(r *desc.Relation, k *desc.NotNull, u *logical.R
 }
 
 // keyNotNulls gives the columns of a new primary key their constraints, or checks those that they have.
-func (x *alterDDL) keyNotNulls(table types.OID, key *logical.Constraint) error {
+func (x alterDDL) keyNotNulls(table types.OID, key *logical.Constraint) error {
 	for _, column := range key.Columns {
 		r := x.Writer.Snapshot().Relation(table)
 		n, c := r.Column(column)
@@ -422,7 +422,7 @@ func checkKeyNotNull(r *desc.Relation, k *desc.NotNull) error {
 
 // inheritNotNull checks that the column have of r, which is becoming a child, matches the constraint on its parent's column p.
 // before has the constraints of r.
-func (x *inheritanceDDL) inheritNotNull(r *desc.Relation, have, p *desc.Column, before []desc.NotNull, partition bool) error {
+func (x inheritanceDDL) inheritNotNull(r *desc.Relation, have, p *desc.Column, before []desc.NotNull, partition bool) error {
 	const conflict = "constraint \"%s\" conflicts with %s constraint on child table \"%s\""
 	switch {
 	case !p.BequeathsNotNull():

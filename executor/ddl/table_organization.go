@@ -27,7 +27,7 @@ func isOrganization(option string) bool {
 // primary key order. Its storage parameter decides. Without one, a partition follows its parent, and other tables
 // follow the setting knob.DefaultOrganization, except those that extensions and built-in features create for their own
 // use.
-func (x *storageDDL) wantsInsertionOrder(r *desc.Relation) (bool, error) {
+func (x storageDDL) wantsInsertionOrder(r *desc.Relation) (bool, error) {
 	c, named := x.Writer.Snapshot(), partition.Parameter(r.Options, desc.OrganizationParameter)
 	switch {
 	case r.Kind != desc.Table && named != "":
@@ -39,13 +39,13 @@ func (x *storageDDL) wantsInsertionOrder(r *desc.Relation) (bool, error) {
 	case x.Extension != 0 || knob.DefaultOrganization.In(x.Env.Settings) != desc.InsertionOrder:
 		return false, nil
 	}
-	origin := x.Bind("", c, nil, false).Origin
+	origin := x.env.Bind("", c, nil, false).Origin
 	return origin.Kind == bind.FromUser || origin.UserTables, nil
 }
 
 // applyOrganization converts a table between primary key order and insertion order, after SET or RESET of the storage
 // parameter that selects one. Its partitions lose their own parameter, and are converted too.
-func (x *storageDDL) applyOrganization(oid types.OID) error {
+func (x storageDDL) applyOrganization(oid types.OID) error {
 	r := x.Writer.Snapshot().Relation(oid)
 	byInsertion, err := x.wantsInsertionOrder(r)
 	switch {
@@ -74,7 +74,7 @@ func (x *storageDDL) applyOrganization(oid types.OID) error {
 
 // reorganize rewrites a locked table in insertion order or in primary key order. If its rows are not, and never were,
 // stored by a primary key, the two orders are the same, and only the descriptor changes.
-func (x *storageDDL) reorganize(old *desc.Relation, byInsertion bool) error {
+func (x storageDDL) reorganize(old *desc.Relation, byInsertion bool) error {
 	r := old.Clone()
 	r.Reordered = false
 	if x.setOrganization(r, byInsertion); r.ImmediateKey() == nil && !r.OpaqueKeys {
@@ -86,13 +86,13 @@ func (x *storageDDL) reorganize(old *desc.Relation, byInsertion bool) error {
 // keepsStorageKeys reports whether a key constraint can be added or dropped without a rewrite, by leaving rows and index
 // entries under the keys that they are stored by now. An empty table is rewritten, since that costs nothing. So is a
 // distributed one, whose keys determine the shards of its rows, and one that an extension's script changes.
-func (x *storageDDL) keepsStorageKeys(r *desc.Relation) (bool, error) {
+func (x storageDDL) keepsStorageKeys(r *desc.Relation) (bool, error) {
 	rule := distribution.MapOf(x.Txn).Rule(kv.StorageID(r.Storage))
 	if r.Partition != nil || distribution.SpecOf(r).Column != "" || rule != nil && rule.Method != placement.Whole ||
 		x.Extension != 0 || !x.clusterHas(clusterversion.ChangesOnline) {
 		return false, nil
 	}
-	if x.DryRun {
+	if x.env.DryRun {
 		return true, nil
 	}
 	empty, err := x.isEmpty(r)
@@ -101,7 +101,7 @@ func (x *storageDDL) keepsStorageKeys(r *desc.Relation) (bool, error) {
 
 // setOrganization marks a table's descriptor as being in insertion order or in primary key order. In key order the
 // primary key needs no separate index, so that index's storage is dropped. The caller must then rewrite the table.
-func (x *storageDDL) setOrganization(r *desc.Relation, byInsertion bool) {
+func (x storageDDL) setOrganization(r *desc.Relation, byInsertion bool) {
 	r.ByInsertion, r.Primary = byInsertion, 0
 	if key := r.ImmediateKey(); key != nil && !byInsertion {
 		r.Primary = key.Index

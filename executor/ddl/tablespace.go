@@ -20,13 +20,7 @@ import (
 )
 
 // tablespaceDDL creates and drops tablespaces, and assigns relations to them.
-type tablespaceDDL struct {
-	*authorizer
-	Catalog     catalog.Store
-	Tablespaces Tablespaces
-
-	storage *storageDDL
-}
+type tablespaceDDL struct{ authorizer }
 
 // desc.Relation.Space is a relation's tablespace, or 0 for the database's default tablespace.
 
@@ -43,7 +37,7 @@ type Tablespaces interface {
 
 const bucketScheme = "s3://"
 
-func (x *tablespaceDDL) createTablespace(u *logical.CreateTablespace) error {
+func (x tablespaceDDL) createTablespace(u *logical.CreateTablespace) error {
 	switch {
 	case u.Location == "" && knob.AllowInPlaceTablespaces.In(x.Env.Settings):
 	case strings.Contains(u.Location, "'"):
@@ -75,7 +69,7 @@ func (x *tablespaceDDL) createTablespace(u *logical.CreateTablespace) error {
 }
 
 // setLocation checks the location of a new tablespace, and stores it in its canonical form.
-func (x *tablespaceDDL) setLocation(t *desc.Tablespace, location string) (err error) {
+func (x tablespaceDDL) setLocation(t *desc.Tablespace, location string) (err error) {
 	if rest, inBucket := strings.CutPrefix(location, bucketScheme); inBucket {
 		t.Location = bucketScheme + strings.TrimRight(rest, "/")
 		err = x.checkBucket(t.Location)
@@ -94,7 +88,7 @@ func (x *tablespaceDDL) setLocation(t *desc.Tablespace, location string) (err er
 	return x.Tablespaces.Probe(x.Context, t)
 }
 
-func (x *tablespaceDDL) checkBucket(url string) error {
+func (x tablespaceDDL) checkBucket(url string) error {
 	if rest := url[len(bucketScheme):]; !fs.ValidPath(rest) || strings.ContainsAny(rest, "@?#") {
 		return pgerr.New(pgerr.InvalidObjectDefinition, "tablespace location must have the form s3://BUCKET/PREFIX").
 			WithHint("The endpoint and the keys come from the server's environment.")
@@ -108,7 +102,7 @@ func (x *tablespaceDDL) checkBucket(url string) error {
 }
 
 // checkLocation checks that the location of a new tablespace is a directory that no other tablespace has.
-func (x *tablespaceDDL) checkLocation(dir string) error {
+func (x tablespaceDDL) checkLocation(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -134,7 +128,7 @@ func checkTablespaceName(name string) error {
 		WithDetail("The prefix \"pg_\" is reserved for system tablespaces.")
 }
 
-func (x *tablespaceDDL) dropTablespace(u *logical.DropTablespace) error {
+func (x tablespaceDDL) dropTablespace(u *logical.DropTablespace) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil
@@ -149,7 +143,7 @@ func (x *tablespaceDDL) dropTablespace(u *logical.DropTablespace) error {
 	full := false
 	for o := range x.Writer.Snapshot().All(desc.ClassDatabase) {
 		d := o.(*desc.Database)
-		catalog, err := x.Catalog.Latest(d.OID)
+		catalog, err := x.env.Catalogs.Latest(d.OID)
 		if err != nil {
 			return err
 		}
@@ -196,14 +190,14 @@ func isPartitionedParent(catalog catalog.Snapshot, r *desc.Relation) bool {
 }
 
 // databaseTablespace returns the default tablespace of the current database.
-func (x *tablespaceDDL) databaseTablespace() types.OID {
+func (x tablespaceDDL) databaseTablespace() types.OID {
 	d, _ := x.Writer.Snapshot().Get(desc.ClassDatabase, x.Database).(*desc.Database)
 	return cmp.Or(d.Space, desc.DefaultSpace)
 }
 
 // chooseTablespace returns the tablespace of a new relation: the named one, or else the session's default. It returns 0
 // for the database's default tablespace.
-func (x *tablespaceDDL) chooseTablespace(named types.OID, persistence desc.Persistence,
+func (x tablespaceDDL) chooseTablespace(named types.OID, persistence desc.Persistence,
 	partitioned bool) (types.OID, error) {
 	space := named
 	if space == 0 {
@@ -222,7 +216,7 @@ func (x *tablespaceDDL) chooseTablespace(named types.OID, persistence desc.Persi
 }
 
 // mayPlace checks the CREATE privilege on a tablespace.
-func (x *tablespaceDDL) mayPlace(space types.OID) error {
+func (x tablespaceDDL) mayPlace(space types.OID) error {
 	snapshot := x.Writer.Snapshot()
 	if err := x.tablespaceSecurable(space).Allows(snapshot, x.User, desc.Create); err != nil {
 		return err
@@ -235,7 +229,7 @@ func (x *tablespaceDDL) mayPlace(space types.OID) error {
 
 // defaultTablespace returns the tablespace of default_tablespace, or the first of temp_tablespaces for a temporary
 // relation. It returns 0 if there is none.
-func (x *tablespaceDDL) defaultTablespace(persistence desc.Persistence) (types.OID, error) {
+func (x tablespaceDDL) defaultTablespace(persistence desc.Persistence) (types.OID, error) {
 	setting := knob.DefaultTablespace
 	if persistence == desc.Temp {
 		setting = knob.TempTablespaces
@@ -257,15 +251,15 @@ func (x *tablespaceDDL) defaultTablespace(persistence desc.Persistence) (types.O
 
 // MayPlace checks the CREATE privilege on a tablespace. The database's default tablespace needs none.
 func (x *Executor) MayPlace(space types.OID) error {
-	j := x.jobs()
-	if space == j.tablespaces.databaseTablespace() {
+	j := x.authorizer()
+	if space == j.tablespaces().databaseTablespace() {
 		return nil
 	}
 	return j.tablespaceSecurable(space).Allows(x.Writer.Snapshot(), x.User, desc.Create)
 }
 
 // setTablespace runs SET TABLESPACE.
-func (x *tablespaceDDL) setTablespace(oid, space types.OID) error {
+func (x tablespaceDDL) setTablespace(oid, space types.OID) error {
 	if space == x.databaseTablespace() {
 		space = 0
 	} else if err := x.mayPlace(space); err != nil {
@@ -274,12 +268,12 @@ func (x *tablespaceDDL) setTablespace(oid, space types.OID) error {
 	if err := x.changeRelation(oid, func(r *desc.Relation) { r.Space = space }); err != nil {
 		return err
 	}
-	return x.storage.checkPlacement(oid)
+	return x.storage().checkPlacement(oid)
 }
 
 // MoveIndexes moves one index of a table to a tablespace, or all if index is 0.
 func (x *Executor) MoveIndexes(r *desc.Relation, index, space types.OID) error {
-	j := x.jobs()
+	j := x.authorizer()
 	for _, oid := range r.Indexes {
 		if index != 0 && oid != index {
 			continue
@@ -287,14 +281,14 @@ func (x *Executor) MoveIndexes(r *desc.Relation, index, space types.OID) error {
 		if err := j.lock(oid, kv.AccessExclusive); err != nil {
 			return err
 		}
-		if err := j.tablespaces.setTablespace(oid, space); err != nil {
+		if err := j.tablespaces().setTablespace(oid, space); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *tablespaceDDL) moveAll(u *logical.MoveAll) error {
+func (x tablespaceDDL) moveAll(u *logical.MoveAll) error {
 	from, own := u.From, x.databaseTablespace()
 	if from == own {
 		from = 0

@@ -17,13 +17,10 @@ import (
 )
 
 // triggerDDL creates, renames, enables and drops triggers, with their clones on partitions.
-type triggerDDL struct {
-	*authorizer
-	drops *dropDDL
-}
+type triggerDDL struct{ authorizer }
 
 // createTrigger runs CREATE [OR REPLACE] TRIGGER. A row-level trigger is cloned to the table's partitions.
-func (x *triggerDDL) createTrigger(u *logical.CreateTrigger) error {
+func (x triggerDDL) createTrigger(u *logical.CreateTrigger) error {
 	t := u.Trigger.Clone()
 	if err := x.lock(t.Table, kv.ShareRowExclusive); err != nil {
 		return err
@@ -63,7 +60,7 @@ func (x *triggerDDL) createTrigger(u *logical.CreateTrigger) error {
 }
 
 // addTrigger stores a trigger, adds it to its table's list in name order, and clones it to the partitions.
-func (x *triggerDDL) addTrigger(t *desc.TriggerDef, replace bool) error {
+func (x triggerDDL) addTrigger(t *desc.TriggerDef, replace bool) error {
 	var err error
 	if t.Constraint != 0 {
 		if t.Constraint, err = x.Writer.NewOID(x.Context); err != nil {
@@ -97,7 +94,7 @@ func (x *triggerDDL) addTrigger(t *desc.TriggerDef, replace bool) error {
 	return nil
 }
 
-func (x *triggerDDL) sortTriggers(r *desc.Relation) {
+func (x triggerDDL) sortTriggers(r *desc.Relation) {
 	name := func(oid types.OID) string {
 		return x.Writer.Snapshot().Get(desc.ClassTrigger, oid).(*desc.TriggerDef).Name
 	}
@@ -106,7 +103,7 @@ func (x *triggerDDL) sortTriggers(r *desc.Relation) {
 
 // cloneTrigger adds a clone of a row-level trigger to a partition. With replace, it replaces the partition's own
 // trigger of that name.
-func (x *triggerDDL) cloneTrigger(t *desc.TriggerDef, child types.OID, replace bool) error {
+func (x triggerDDL) cloneTrigger(t *desc.TriggerDef, child types.OID, replace bool) error {
 	if t.Type&desc.ForRow == 0 {
 		return nil
 	}
@@ -123,7 +120,7 @@ func (x *triggerDDL) cloneTrigger(t *desc.TriggerDef, child types.OID, replace b
 }
 
 // remapTrigger returns a clone of a trigger with the column numbers of partition r.
-func (x *triggerDDL) remapTrigger(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef {
+func (x triggerDDL) remapTrigger(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef {
 	numbers := ddlbind.MapColumns(x.Writer.Snapshot().Relation(t.Table), r)
 	c := t.Clone()
 	c.Table, c.Parent = r.OID, t.OID
@@ -146,7 +143,7 @@ func (x *triggerDDL) remapTrigger(t *desc.TriggerDef, r *desc.Relation) *desc.Tr
 }
 
 // eachClone calls fn for the clones of a trigger at all levels, after locking their tables in mode.
-func (x *triggerDDL) eachClone(t *desc.TriggerDef, mode kv.Mode, fn func(*desc.TriggerDef) error) error {
+func (x triggerDDL) eachClone(t *desc.TriggerDef, mode kv.Mode, fn func(*desc.TriggerDef) error) error {
 	for _, id := range x.Writer.Snapshot().Dependents(t.ID()) {
 		p, ok := x.Writer.Snapshot().Get(id.Class, id.OID).(*desc.TriggerDef)
 		if !ok || p.Parent != t.OID {
@@ -170,7 +167,7 @@ func (x *triggerDDL) eachClone(t *desc.TriggerDef, mode kv.Mode, fn func(*desc.T
 
 // checkTransitionTriggers rejects a table with row-level triggers that use transition tables as a partition or
 // inheritance child.
-func (x *triggerDDL) checkTransitionTriggers(r *desc.Relation, as string) error {
+func (x triggerDDL) checkTransitionTriggers(r *desc.Relation, as string) error {
 	for _, oid := range r.Triggers {
 		if t := x.Writer.Snapshot().Get(desc.ClassTrigger, oid).(*desc.TriggerDef); t.Type&desc.ForRow != 0 && (t.OldTable != "" || t.NewTable != "") {
 			e := pgerr.Newf(pgerr.FeatureNotSupported, "trigger \"%s\" prevents table \"%s\" from becoming %s", t.Name, r.Name, as)
@@ -186,7 +183,7 @@ func (x *triggerDDL) checkTransitionTriggers(r *desc.Relation, as string) error 
 }
 
 // dropClonedTriggers drops the triggers that a partition has cloned from its parent.
-func (x *triggerDDL) dropClonedTriggers(r *desc.Relation) error {
+func (x triggerDDL) dropClonedTriggers(r *desc.Relation) error {
 	for _, oid := range slices.Clone(r.Triggers) {
 		if t := x.Writer.Snapshot().Get(desc.ClassTrigger, oid).(*desc.TriggerDef); t.Parent != 0 {
 			if err := x.dropTrigger(t); err != nil {
@@ -198,8 +195,8 @@ func (x *triggerDDL) dropClonedTriggers(r *desc.Relation) error {
 }
 
 // dropTrigger drops a trigger and its clones.
-func (x *triggerDDL) dropTrigger(t *desc.TriggerDef) error {
-	drop := func(t *desc.TriggerDef) error { return x.drops.removeObject(t.ID()) }
+func (x triggerDDL) dropTrigger(t *desc.TriggerDef) error {
+	drop := func(t *desc.TriggerDef) error { return x.drops().removeObject(t.ID()) }
 	if err := x.eachClone(t, kv.AccessExclusive, drop); err != nil {
 		return err
 	}
@@ -207,7 +204,7 @@ func (x *triggerDDL) dropTrigger(t *desc.TriggerDef) error {
 }
 
 // unlistTrigger removes a trigger from its table's descriptor.
-func (x *triggerDDL) unlistTrigger(t *desc.TriggerDef) error {
+func (x triggerDDL) unlistTrigger(t *desc.TriggerDef) error {
 	if x.Writer.Snapshot().Relation(t.Table) == nil {
 		return nil
 	}
@@ -230,7 +227,7 @@ func (d *dropSet) mayDropTrigger(t *desc.TriggerDef) error {
 	return nil
 }
 
-func (x *triggerDDL) renameTrigger(u *logical.Rename) error {
+func (x triggerDDL) renameTrigger(u *logical.Rename) error {
 	t, ok := x.Writer.Snapshot().Get(desc.ClassTrigger, u.Object.OID).(*desc.TriggerDef)
 	if !ok {
 		return ErrChanged
@@ -265,7 +262,7 @@ func (x *triggerDDL) renameTrigger(u *logical.Rename) error {
 }
 
 // enableTriggers runs ENABLE or DISABLE TRIGGER.
-func (x *triggerDDL) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) error {
+func (x triggerDDL) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) error {
 	if a.Name == "" && !a.User {
 		if !x.currentRole().Superuser {
 			for _, from := range r.References {
@@ -309,7 +306,7 @@ func (x *triggerDDL) enableTriggers(r *desc.Relation, a *logical.EnableTriggers)
 }
 
 // enableKeys enables or disables the internal foreign key triggers of a table and its partitions.
-func (x *triggerDDL) enableKeys(r *desc.Relation, a *logical.EnableTriggers) error {
+func (x triggerDDL) enableKeys(r *desc.Relation, a *logical.EnableTriggers) error {
 	if err := x.changeRelation(r.OID, func(r *desc.Relation) { r.NoTriggers, r.KeyTriggers = a.Enabled == 'D', nil }); err != nil || a.Only || r.Partition == nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // truncate runs TRUNCATE, by giving the tables new, empty storage.
-func (x *storageDDL) truncate(u *logical.Truncate) error {
+func (x storageDDL) truncate(u *logical.Truncate) error {
 	var list []*desc.Relation
 	var foreign foreignTruncations
 	chosen := map[types.OID]bool{}
@@ -134,7 +134,7 @@ func (x *storageDDL) truncate(u *logical.Truncate) error {
 
 // fireTruncateTriggers fires the BEFORE TRUNCATE triggers if kind is desc.Before, and otherwise queues the AFTER
 // TRUNCATE triggers.
-func (x *storageDDL) fireTruncateTriggers(list []*desc.Relation, kind desc.Fires) error {
+func (x storageDDL) fireTruncateTriggers(list []*desc.Relation, kind desc.Fires) error {
 	for _, r := range list {
 		for _, id := range r.Triggers {
 			t := x.Writer.Snapshot().Get(desc.ClassTrigger, id).(*desc.TriggerDef)
@@ -161,10 +161,10 @@ func (x *storageDDL) fireTruncateTriggers(list []*desc.Relation, kind desc.Fires
 
 // TruncateStorage replaces the storage of a table and its indexes by empty storage.
 func (x *Executor) TruncateStorage(oid types.OID) error {
-	return x.jobs().storage.truncateStorage(oid)
+	return x.authorizer().storage().truncateStorage(oid)
 }
 
-func (x *storageDDL) truncateStorage(oid types.OID) error {
+func (x storageDDL) truncateStorage(oid types.OID) error {
 	if x.Emptying != nil {
 		if err := x.Emptying(x.Writer.Snapshot(), x.Writer.Snapshot().Relation(oid)); err != nil {
 			return err
@@ -210,7 +210,7 @@ func (x *storageDDL) truncateStorage(oid types.OID) error {
 }
 
 // restartSequences restarts the sequences that a table owns, for RESTART IDENTITY.
-func (x *storageDDL) restartSequences(oid types.OID) error {
+func (x storageDDL) restartSequences(oid types.OID) error {
 	sequences, err := x.lockSequences(oid)
 	if err != nil {
 		return err

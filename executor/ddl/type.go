@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/executor/backfill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -14,17 +12,9 @@ import (
 )
 
 // typeDDL creates and alters base, enum, range and domain types.
-type typeDDL struct {
-	*authorizer
-	Catalog  catalog.Store
-	backfill func() *backfill.Runner
+type typeDDL struct{ authorizer }
 
-	alterations *alterDDL
-	functions   *functionDDL
-	grants      *grantDDL
-}
-
-func (x *typeDDL) createType(u *logical.CreateType) error {
+func (x typeDDL) createType(u *logical.CreateType) error {
 	t := u.Type.Clone()
 	var err error
 	if t.Schema, err = x.creationSchema(t.Schema, u.Temp); err != nil {
@@ -72,7 +62,7 @@ func (x *typeDDL) createType(u *logical.CreateType) error {
 }
 
 // fillShell turns a shell type into a base type.
-func (x *typeDDL) fillShell(t *desc.Type) error {
+func (x typeDDL) fillShell(t *desc.Type) error {
 	shell := x.Writer.Snapshot().TypeNamed(t.Schema, t.Name)
 	if shell == nil {
 		return ErrChanged
@@ -92,8 +82,8 @@ func (x *typeDDL) fillShell(t *desc.Type) error {
 }
 
 // addType stores a new type, with its owner's default privileges.
-func (x *typeDDL) addType(t *desc.Type) error {
-	if list := x.grants.initialGrants(x.User, t.Schema, 'T'); list != nil {
+func (x typeDDL) addType(t *desc.Type) error {
+	if list := x.grants().initialGrants(x.User, t.Schema, 'T'); list != nil {
 		if err := x.Writer.Put(x.Context, &desc.ObjectGrants{On: t.ID(), Grants: list}); err != nil {
 			return err
 		}
@@ -110,7 +100,7 @@ func checkLabelLength(name string) error {
 }
 
 // alterBaseType sets properties of a base type. Domains over it inherit them.
-func (x *typeDDL) alterBaseType(u *logical.AlterBaseType) error {
+func (x typeDDL) alterBaseType(u *logical.AlterBaseType) error {
 	return x.changeType(u.Type, func(t *desc.Type) error {
 		b := t.Base
 		b.Storage = *cmp.Or(u.Storage, &b.Storage)
@@ -120,7 +110,7 @@ func (x *typeDDL) alterBaseType(u *logical.AlterBaseType) error {
 }
 
 // alterEnum adds or renames a label.
-func (x *typeDDL) alterEnum(u *logical.AlterEnum) error {
+func (x typeDDL) alterEnum(u *logical.AlterEnum) error {
 	t, err := x.lockType(u.Type, kv.ShareRowExclusive)
 	if err != nil {
 		return err
@@ -147,7 +137,7 @@ func (x *typeDDL) alterEnum(u *logical.AlterEnum) error {
 		if err := x.Writer.Put(x.Context, t); err != nil {
 			return err
 		}
-		return x.alterations.rebuildLabelIndexes(t.OID)
+		return x.alterations().rebuildLabelIndexes(t.OID)
 	}
 	if place(u.New) >= 0 {
 		if u.IfNotExists {
@@ -165,7 +155,7 @@ func (x *typeDDL) alterEnum(u *logical.AlterEnum) error {
 			at++
 		}
 	}
-	latest, err := x.Catalog.Latest(x.Database)
+	latest, err := x.env.Catalogs.Latest(x.Database)
 	if err != nil {
 		return err
 	}
@@ -245,7 +235,7 @@ func gapShare(labels []types.Label, at int) float64 {
 }
 
 // changeType locks a type, checks its ownership, and replaces it by a changed copy.
-func (x *typeDDL) changeType(oid types.OID, fn func(*desc.Type) error) error {
+func (x typeDDL) changeType(oid types.OID, fn func(*desc.Type) error) error {
 	t, err := x.lockType(oid, kv.ShareRowExclusive)
 	if err != nil {
 		return err
@@ -260,7 +250,7 @@ func (x *typeDDL) changeType(oid types.OID, fn func(*desc.Type) error) error {
 	return x.Writer.Put(x.Context, t)
 }
 
-func (x *typeDDL) renameType(u *logical.Rename) error {
+func (x typeDDL) renameType(u *logical.Rename) error {
 	return x.changeType(u.Object.OID, func(t *desc.Type) error {
 		if err := x.claimTypeName(t.Schema, u.New); err != nil {
 			return err
@@ -270,7 +260,7 @@ func (x *typeDDL) renameType(u *logical.Rename) error {
 	})
 }
 
-func (x *typeDDL) moveType(u *logical.SetSchema) error {
+func (x typeDDL) moveType(u *logical.SetSchema) error {
 	return x.changeType(u.Object.OID, func(t *desc.Type) error {
 		if t.Schema == u.Schema {
 			return nil
@@ -283,7 +273,7 @@ func (x *typeDDL) moveType(u *logical.SetSchema) error {
 	})
 }
 
-func (x *typeDDL) setTypeOwner(t *desc.Type, owner types.OID) error {
+func (x typeDDL) setTypeOwner(t *desc.Type, owner types.OID) error {
 	if err := x.mayChangeOwner(owner, t.Schema); err != nil {
 		return err
 	}
@@ -291,8 +281,8 @@ func (x *typeDDL) setTypeOwner(t *desc.Type, owner types.OID) error {
 }
 
 // reownType sets the owner of a type, and transfers the old owner's entries in its ACL.
-func (x *typeDDL) reownType(t *desc.Type, owner types.OID) error {
+func (x typeDDL) reownType(t *desc.Type, owner types.OID) error {
 	from := t.Owner
 	t.Owner = owner
-	return x.grants.reownGrants(t.ID(), from, owner)
+	return x.grants().reownGrants(t.ID(), from, owner)
 }

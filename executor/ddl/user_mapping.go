@@ -9,7 +9,7 @@ import (
 
 // mapUser creates, alters or drops a user mapping. The server's owner may change any mapping, and a user with USAGE on
 // the server their own.
-func (x *objectDDL) mapUser(u *logical.MapUser) error {
+func (x objectDDL) mapUser(u *logical.MapUser) error {
 	if u.Missing != "" {
 		x.noticeSkipped(u.Missing)
 		return nil

@@ -14,17 +14,10 @@ import (
 )
 
 // viewDDL creates and replaces views, and changes rules and policies.
-type viewDDL struct {
-	*authorizer
-	drops    *dropDDL
-	grants   *grantDDL
-	indexes  *indexDDL
-	rebuilds *rebuildDDL
-	storage  *storageDDL
-}
+type viewDDL struct{ authorizer }
 
 // createView runs CREATE [OR REPLACE] VIEW. A replacement must begin with the columns of the existing view.
-func (x *viewDDL) createView(u *logical.CreateView) error {
+func (x viewDDL) createView(u *logical.CreateView) error {
 	schema, err := x.creationSchema(u.Schema, u.Temp)
 	if err != nil {
 		return err
@@ -56,7 +49,7 @@ func (x *viewDDL) createView(u *logical.CreateView) error {
 	if err := x.claimRowTypeName(schema, u.Name); err != nil {
 		return err
 	}
-	r := &desc.Relation{Name: u.Name, Schema: schema, Owner: x.User, Kind: desc.ViewKind, Persistence: desc.Permanent, Grants: x.grants.initialGrants(x.User, schema, 'r')}
+	r := &desc.Relation{Name: u.Name, Schema: schema, Owner: x.User, Kind: desc.ViewKind, Persistence: desc.Permanent, Grants: x.grants().initialGrants(x.User, schema, 'r')}
 	if u.Temp {
 		r.Persistence = desc.Temp
 	}
@@ -77,7 +70,7 @@ func (x *viewDDL) createView(u *logical.CreateView) error {
 	return x.Writer.Put(x.Context, r)
 }
 
-func (x *viewDDL) replaceView(old *desc.Relation, u *logical.CreateView) error {
+func (x viewDDL) replaceView(old *desc.Relation, u *logical.CreateView) error {
 	if old.Kind != desc.ViewKind {
 		return pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a view", old.Name)
 	}
@@ -90,7 +83,7 @@ func (x *viewDDL) replaceView(old *desc.Relation, u *logical.CreateView) error {
 	if len(u.Columns) < len(old.Columns) {
 		return pgerr.New(pgerr.InvalidTableDefinition, "cannot drop columns from view")
 	}
-	if err := x.rebuilds.saveDependents(changedColumns(old, u.Columns)); err != nil {
+	if err := x.rebuilds().saveDependents(changedColumns(old, u.Columns)); err != nil {
 		return err
 	}
 	for i := range old.Columns {
@@ -99,7 +92,7 @@ func (x *viewDDL) replaceView(old *desc.Relation, u *logical.CreateView) error {
 			return pgerr.Newf(pgerr.InvalidTableDefinition, "cannot change name of view column \"%s\" to \"%s\"", a.Name, b.Name).
 				WithHint("Use ALTER VIEW ... RENAME COLUMN ... to change name of view column instead.")
 		}
-		if x.rebuilds.dependents != nil {
+		if x.rebuilds().dependents != nil {
 			continue
 		}
 		if a.Type != b.Type || a.Mod != b.Mod {
@@ -113,7 +106,7 @@ func (x *viewDDL) replaceView(old *desc.Relation, u *logical.CreateView) error {
 		}
 	}
 	before := x.Writer.Snapshot()
-	if err := x.rebuilds.retypeView(old, u.Columns); err != nil {
+	if err := x.rebuilds().retypeView(old, u.Columns); err != nil {
 		return err
 	}
 	err := x.changeRelation(old.OID, func(r *desc.Relation) {
@@ -126,14 +119,14 @@ func (x *viewDDL) replaceView(old *desc.Relation, u *logical.CreateView) error {
 	if err != nil {
 		return err
 	}
-	if err := x.indexes.recheckKeys(before, old); err != nil {
+	if err := x.indexes().recheckKeys(before, old); err != nil {
 		return err
 	}
-	return x.rebuilds.rebuildDependents()
+	return x.rebuilds().rebuildDependents()
 }
 
 // selectRule runs CREATE RULE ... ON SELECT. It replaces a view's query, or converts an empty table to a view.
-func (x *viewDDL) selectRule(u *logical.SelectRule) error {
+func (x viewDDL) selectRule(u *logical.SelectRule) error {
 	if err := x.lock(u.Relation.OID, kv.AccessExclusive); err != nil {
 		return err
 	}
@@ -166,14 +159,14 @@ func (x *viewDDL) selectRule(u *logical.SelectRule) error {
 }
 
 // checkConvertibleToView checks that a table may become a view.
-func (x *viewDDL) checkConvertibleToView(r *desc.Relation) error {
+func (x viewDDL) checkConvertibleToView(r *desc.Relation) error {
 	switch {
 	case r.Partition != nil:
 		return pgerr.Newf(pgerr.WrongObjectType, "cannot convert partitioned table \"%s\" to a view", r.Name)
 	case r.Bound != nil:
 		return pgerr.Newf(pgerr.WrongObjectType, "cannot convert partition \"%s\" to a view", r.Name)
 	}
-	empty, err := x.storage.isEmpty(r)
+	empty, err := x.storage().isEmpty(r)
 	if err != nil {
 		return err
 	}

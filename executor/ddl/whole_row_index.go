@@ -20,7 +20,7 @@ func changesRowType(a logical.Action) bool {
 // wholeRowIndexes returns the indexes of some tables whose expressions refer to the whole row, as in f(t). It also
 // upgrades the definitions that an older release has stored in another form, so the caller must rebuild all the
 // returned indexes.
-func (x *indexDDL) wholeRowIndexes(tables ...*desc.Relation) (list []types.OID, err error) {
+func (x indexDDL) wholeRowIndexes(tables ...*desc.Relation) (list []types.OID, err error) {
 	for _, table := range tables {
 		for _, oid := range table.Indexes {
 			index := x.Writer.Snapshot().Relation(oid)
@@ -41,7 +41,7 @@ func (x *indexDDL) wholeRowIndexes(tables ...*desc.Relation) (list []types.OID, 
 }
 
 // rebuildIndexes rebuilds the listed indexes that still exist and are valid.
-func (x *indexDDL) rebuildIndexes(list []types.OID) error {
+func (x indexDDL) rebuildIndexes(list []types.OID) error {
 	for _, oid := range list {
 		if index := x.Writer.Snapshot().Relation(oid); index != nil && !index.Index.Invalid {
 			if _, err := x.reindex(index.Index.Table, oid); err != nil {

@@ -153,7 +153,7 @@ func (m Runner) CompareViewUnattended(ctx context.Context, view *desc.Relation) 
 func (m Runner) RefreshView(ctx context.Context, oid types.OID) error {
 	return m.InNewTxn(ctx, func(x *ddl.Executor) error {
 		if r := x.Writer.Snapshot().Relation(oid); r != nil {
-			return x.RefreshView(x.Writer.Snapshot().Schema(r.Schema).Name, r.Name)
+			return x.RefreshView(x.Context, x.Writer.Snapshot().Schema(r.Schema).Name, r.Name)
 		}
 		return nil
 	})

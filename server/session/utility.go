@@ -9,25 +9,19 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
-	"datapunk/ext/object"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
-	"datapunk/server/backends"
 	"datapunk/server/call"
 	"datapunk/server/callcmd"
 	"datapunk/server/copycmd"
 	"datapunk/server/ddlcmd"
-	"datapunk/server/governor"
 	"datapunk/server/hooks"
 	"datapunk/server/locking"
 	"datapunk/server/maintenance"
 	"datapunk/server/matview"
 	"datapunk/server/sqlerror"
-	"datapunk/server/textsearch"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
-	"datapunk/types"
 )
 
 // utility runs what is no query.
@@ -133,27 +127,9 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	if s.calls.Depth() > 0 {
 		s.task().StopReclaiming() // an index expression may create and fill tables
 	}
-	env := s.env.Eval
-	env.Context, env.Functions = ctx, s.functions(w.Snapshot())
-	return s.events.Observe(ctx, s.scripts.Observe(s.withRewrite(&ddl.Executor{MemoryLimit: s.engine.Memory.Limit(), Context: ctx, Txn: s.env.Txn, Writer: w, Database: s.env.Database.OID, User: s.env.User.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
-		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: stmt.IndexCommand(s.log.node), SearchPath: func() []types.OID { return s.path(w.Snapshot()).Schemas(true) },
-		ForOwner: s.forOwner, ForMaintenance: s.forMaintenance, Tablespaces: s.engine.Tablespaces, VolatileError: s.engine.dryRun.VolatileError(),
-		Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: backends.Others{Node: &s.engine.Sessions, Of: &s.envs.backends}, Objects: object.Roles{Session: extSession{s}},
-		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(&s.env).Check,
-		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
-		InheritedSettings: s.loginQuotas,
-		HighestRow:        s.highestRow,
-		ClusterVersion:    s.engine.clusterVersion,
-		DryRun:            s.engine.dryRun != nil,
-		RefreshView: func(schema, name string) error {
-			_, err := matview.Refresh(ctx, &s.envs.matview, "", &pg.RefreshMatViewStmt{Relation: &pg.RangeVar{Schemaname: schema, Relname: name, Location: -1}})
-			return err
-		},
-		StoredObject: governor.DescribeGroup,
-		Emptying:     s.incremental().RetractAll,
-		CheckLabel:   s.checkLabel,
-		PinSequence:  s.sequences.Pin,
-		CopyCells:    func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)}))).Prepare()
+	x := ddl.New(ctx, &s.env, s.ddlHooks(), w)
+	x.SessionUser, x.OuterUser, x.Indexing = s.sessionUser().OID, s.outerUser().OID, stmt.IndexCommand(s.log.node)
+	return s.events.Observe(ctx, s.scripts.Observe(s.withRewrite(x))).Prepare()
 }
 
 func (s *Session) discard(n *pg.DiscardStmt) (string, error) {

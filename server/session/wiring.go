@@ -4,7 +4,11 @@ import (
 	"context"
 	"math/rand/v2"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
+	"datapunk/executor/ddl"
+	"datapunk/ext/object"
 	"datapunk/planner/plan"
 	"datapunk/server/admin"
 	"datapunk/server/admission"
@@ -21,6 +25,7 @@ import (
 	"datapunk/server/extscript"
 	"datapunk/server/filesource"
 	"datapunk/server/follower"
+	"datapunk/server/governor"
 	"datapunk/server/guc"
 	"datapunk/server/hinting"
 	"datapunk/server/hooks"
@@ -43,6 +48,7 @@ import (
 	"datapunk/server/stats"
 	"datapunk/server/systable"
 	"datapunk/server/tempschema"
+	"datapunk/server/textsearch"
 	"datapunk/server/tracer"
 	"datapunk/server/trigger"
 	"datapunk/server/twophase"
@@ -59,6 +65,7 @@ type envs struct {
 	call      callcmd.Env
 	copy      copycmd.Env
 	ddl       ddlcmd.Env
+	ddlHooks  *ddl.Hooks // nil until the first DDL statement
 	events    eventtrigger.Env
 	explain   explaincmd.Env
 	scripts   extscript.Env
@@ -260,4 +267,28 @@ func (s *Session) wireCluster() {
 	}
 	w.signals = interrupt.Env{Env: env, ClusterBackends: s.clusterBackends, BackendOf: e.backendOf, Signal: s.signal}
 	w.snapshots = snapshots.Env{Env: env, Follower: &s.standby}
+}
+
+// ddlHooks returns the hooks of the DDL executor. Most sessions never need them.
+func (s *Session) ddlHooks() *ddl.Hooks {
+	e, w := s.engine, &s.envs
+	if w.ddlHooks != nil {
+		return w.ddlHooks
+	}
+	w.ddlHooks = &ddl.Hooks{
+		Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress,
+		MemoryLimit: e.Memory.Limit(), ClusterVersion: e.clusterVersion, VolatileError: e.dryRun.VolatileError(),
+		Sessions: backends.Others{Node: &e.Sessions, Of: &w.backends}, Objects: object.Roles{Session: extSession{s}}, Tablespaces: e.Tablespaces,
+		ForMaintenance: s.forMaintenance, CheckSetting: s.checkStoredSetting, CheckLabel: s.checkLabel, CheckProcedure: s.calls.Check,
+		CheckDictionary: textsearch.New(&s.env).Check, Verifier: s.verifier, InheritedSettings: s.loginQuotas, StoredObject: governor.DescribeGroup,
+		Emptying: s.incremental().RetractAll, CreateTempSchema: s.temp.Create, PinSequence: s.sequences.Pin, CopyCells: s.sequences.CopyCells,
+		HighestRow: s.highestRow,
+		Under:      func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
+		RefreshView: func(ctx context.Context, schema, name string) error {
+			view := &pg.RangeVar{Schemaname: schema, Relname: name, Location: -1}
+			_, err := matview.Refresh(ctx, &w.matview, "", &pg.RefreshMatViewStmt{Relation: view})
+			return err
+		},
+	}
+	return w.ddlHooks
 }

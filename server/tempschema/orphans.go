@@ -10,10 +10,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/function"
-	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
@@ -96,14 +94,9 @@ func (e *Orphans) dropOrphan(ctx context.Context, o orphan) error {
 	defer k.Close()
 	txn := k.Begin(kv.TxnOptions{})
 	defer txn.Rollback()
-	w, err := e.store.Begin(o.database, txn)
-	if err != nil {
+	if err := ddl.DropSchema(ctx, e.store, o.database, txn, o.schema.ID()); err != nil {
 		return err
 	}
-	x := &ddl.Executor{Context: ctx, Txn: txn, Writer: w, Database: o.database, User: desc.Superuser, Notice: func(*pgerr.Error) {}}
-	if err := x.Prepare().Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{o.schema.ID()}, Cascade: true}); err != nil {
-		return err
-	}
-	_, err = txn.Commit(ctx)
+	_, err := txn.Commit(ctx)
 	return err
 }

@@ -33,7 +33,7 @@ func (f *forker) renew(rel *desc.Relation) error {
 		if err != nil {
 			return err
 		}
-		if err := f.r.x.CopyCells(f.r.txn, rel.Storage, uint32(id)); err != nil {
+		if err := f.r.x.CopyCells(f.r.x.Context, f.r.txn, rel.Storage, uint32(id)); err != nil {
 			return err
 		}
 		f.r.s.CopyRowCount(rel.Storage, uint32(id))
