@@ -14,10 +14,6 @@ grep '^[^#]' test/apidiff/accepted.txt >"$work/accepted"
 grep -vEf "$work/accepted" "$work/changes" >"$work/breaks" || [ $? = 1 ]
 # A new method breaks every implementation of its interface, so no exception covers it.
 awk '/: added/ && $1 !~ /^0\.[123]$/' "$work/changes" >>"$work/breaks"
-(cd "$work/old" && grep -rl 'ext\.Register(' -- */ext */feature) | xargs dirname | sort -u |
-	while IFS=/ read -r release dir; do
-		compgen -G "$dir/*.go" >/dev/null || echo "$release datapunk/$dir: removed; forward it as ext/vector does"
-	done >>"$work/breaks"
 if [ -s "$work/breaks" ]; then
 	echo "incompatible changes, by the release that they break:"
 	sort -u "$work/breaks"

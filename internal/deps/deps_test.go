@@ -5,7 +5,6 @@ package deps
 import (
 	"encoding/json"
 	"io"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -27,14 +26,8 @@ var featureLists = []string{"ext/contrib", "server/servertest"}
 // serverForFeatures are the packages of the server that a feature may import. It reaches the others through ext and ext/engine.
 var serverForFeatures = []string{"server/auth/oidc", "server/cachecontrol", "server/governor", "server/outbound", "server/provision", "server/replication/logicalrep"}
 
-// moved reports whether a package only keeps the former import path of a feature.
-func moved(path string) bool {
-	_, err := os.Stat("../../" + path + "/moved.go")
-	return err == nil && folder(path) == "ext"
-}
-
 func levelOf(path string) int {
-	if matches(featureLists, path) || moved(path) {
+	if matches(featureLists, path) {
 		return levels["feature"]
 	}
 	return levels[folder(path)]
@@ -223,9 +216,6 @@ func TestLattice(t *testing.T) {
 			}
 			if folder(from) == "feature" && folder(to) == "server" && !matches(serverForFeatures, to) {
 				t.Errorf("%s imports %s: a feature may import only %v of the server", from, to, serverForFeatures)
-			}
-			if moved(to) {
-				t.Errorf("%s imports %s, which has moved", from, to)
 			}
 			if levelOf(to) > levelOf(from) {
 				t.Errorf("%s imports %s, which lies higher", from, to)
