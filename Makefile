@@ -112,7 +112,7 @@ test-example: bin/go.work
 RACE = GOGC=400 $(GO) test -race -vet=off -gcflags='all=-l -dwarf=false'
 
 race-short:
-	$(RACE) ./kv/lock ./kv/mvcc ./kv/shard ./cluster/link ./cluster/rpc ./server/jobs ./server/web ./server/outbound
+	$(RACE) ./kv/lock ./kv/mvcc ./kv/shard ./cluster/link ./cluster/rpc ./server/jobs ./server/web ./server/web/outbound
 	$(RACE) -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 # The cgocall analyzer opens the source files of whichever clone filled the build cache, and fails once that clone is gone.

@@ -7,7 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 )
 
 // Setting chooses the meaning of what releases 0.3 and 0.4 disagree on.
@@ -25,7 +25,7 @@ const (
 )
 
 // In returns the value of a session or node.
-func In(s knob.Source) Release { return Release(s.Setting(Setting)) }
+func In(s setting.Source) Release { return Release(s.Setting(Setting)) }
 
 // Stored returns the value that ALTER DATABASE or an upgrade has set, or "".
 func Stored(d *desc.Database) Release {

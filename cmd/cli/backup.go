@@ -18,8 +18,8 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
-	"datapunk/server/identity"
 	"datapunk/server/node"
+	"datapunk/server/node/identity"
 )
 
 // targetOf reads the flags of a command, which may stand before and after its one target.

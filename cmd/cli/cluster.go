@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"datapunk/internal/crypt"
-	"datapunk/server/group"
+	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/node"
 )
 
@@ -52,7 +52,7 @@ func recoverCluster(args []string) error {
   Make sure that the lost nodes are down: they stop only when they reach this node or its archive.
   An archive may have more commits than this node: datapunk verify shows how far it goes.
 `, found.Last, found.Last-found.Committed)
-	if groups, _ := group.OnDisk(*data); len(groups) > 0 {
+	if groups, _ := raftgroup.OnDisk(*data); len(groups) > 0 {
 		fmt.Printf("  The same holds for each of its %d data groups, so a recent transaction in several groups may be kept in part.\n", len(groups))
 	}
 	if !*force {

@@ -15,10 +15,10 @@ import (
 	"datapunk/internal/platform"
 	"datapunk/kv"
 	"datapunk/kv/store"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
-	"datapunk/server/member"
 	"datapunk/server/node"
-	"datapunk/server/standby"
 )
 
 // privateNode is the node of sql --data. It runs in the shell's process, and has no listener.

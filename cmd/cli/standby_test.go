@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/nodetest"
-	"datapunk/server/standby"
 )
 
 // archiving starts a primary with a table t, whose archive has its first backup.

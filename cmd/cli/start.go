@@ -15,8 +15,8 @@ import (
 
 	_ "datapunk/ext/contrib" // the extensions that every server has
 	"datapunk/internal/platform"
+	"datapunk/server/cluster/member"
 	"datapunk/server/config"
-	"datapunk/server/member"
 	"datapunk/server/node"
 )
 

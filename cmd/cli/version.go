@@ -8,9 +8,9 @@ import (
 
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/omitted"
+	"datapunk/internal/setting"
 	"datapunk/internal/version"
 	"datapunk/kv/store"
-	"datapunk/server/setting"
 )
 
 // commit is set by the linker: -X datapunk/cmd/cli.commit=HASH.

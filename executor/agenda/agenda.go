@@ -20,7 +20,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/internal/threshold"
 )
 
@@ -58,7 +58,7 @@ type Store struct {
 	space *spill.Space
 	file  *spill.File
 	held  int64
-	grown room.Growing
+	grown budget.Growth
 }
 
 // Close removes the file. The store may be used again, by other queues.
@@ -120,7 +120,7 @@ func (q *Queue) Add(s *Store, duty *op.Duty, note []byte) error {
 		}
 		n, b.duties = len(b.duties), append(b.duties, duty)
 	}
-	data, err := room.Grow(b.data, 2*binary.MaxVarintLen32+len(note))
+	data, err := budget.Grow(b.data, 2*binary.MaxVarintLen32+len(note))
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,6 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -594,7 +593,7 @@ func (a *Aggregate) emitGroups(s *groupingSet, from, n int) (*vector.Batch, erro
 			}
 			first, groups = 0, n
 		}
-		if err := room.For(resultSize(g, n, groups)); err != nil {
+		if err := budget.Check(resultSize(g, n, groups)); err != nil {
 			return nil, err
 		}
 		if err := g.Result(first, n, a.column(at, n)); err != nil {

@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/index/ranked"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 )
@@ -16,7 +16,7 @@ import (
 // BM25, or for merging its pending entries.
 func (x *Runner) RankedEnv() *ranked.Env {
 	const leastMemory = 16 << 20
-	workers := 1 + int(knob.MaxParallelMaintenanceWorkers.In(x.Env.Settings))
+	workers := 1 + int(setting.MaxParallelMaintenanceWorkers.In(x.Env.Settings))
 	return &ranked.Env{Context: x.Context, Setting: x.Env.Settings.Setting, Functions: x.Env, Txn: x.Txn,
 		Memory: max(x.MemoryLimit/3, leastMemory), Workers: min(workers, runtime.GOMAXPROCS(0))}
 }

@@ -15,9 +15,9 @@ import (
 
 	"datapunk/executor/utility"
 	ingest "datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -182,7 +182,7 @@ func (c *Rows) readRow(cols []*vector.Vector, i int) (length int, err error) {
 	for k := range fields {
 		length += 1 + len(fields[k].Text)
 	}
-	if err := room.For(int64(length) * memoryFactor); err != nil {
+	if err := budget.Check(int64(length) * memoryFactor); err != nil {
 		return 0, err
 	}
 	if err = c.row(fields, cols, i); err == errSkipped {

@@ -2,7 +2,7 @@ package ddl
 
 import (
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -12,7 +12,7 @@ func (x tableDDL) methodFor(named types.OID) (types.OID, error) {
 	if named != 0 {
 		return userMethod(named), nil
 	}
-	name := knob.DefaultTableAccessMethod.In(x.Env.Settings)
+	name := setting.DefaultTableAccessMethod.In(x.Env.Settings)
 	if m, ok := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}).(*desc.AccessMethod); ok && !m.Index {
 		return m.OID, nil
 	}

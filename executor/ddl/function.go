@@ -7,8 +7,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/clusterversion"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -90,7 +90,7 @@ func (x functionDDL) addFunction(f *desc.Function) error {
 // checkBody validates a function's body under the function's own settings, unless check_function_bodies is off. The
 // body may call the function itself.
 func (x functionDDL) checkBody(f *desc.Function) error {
-	if !knob.CheckFunctionBodies.In(x.Env.Settings) || f.Language == routine.Internal || f.Language == routine.C || f.Body != nil {
+	if !setting.CheckFunctionBodies.In(x.Env.Settings) || f.Language == routine.Internal || f.Language == routine.C || f.Body != nil {
 		return nil
 	}
 	if f.Config != nil {

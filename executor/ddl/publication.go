@@ -5,8 +5,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -21,7 +21,7 @@ func (x objectDDL) createPublication(u *logical.CreatePublication) error {
 	if err := x.publish(made, u.Tables, u.Schemas); err != nil {
 		return err
 	}
-	if knob.WALLevel.In(x.Env.Settings) == "logical" {
+	if setting.WALLevel.In(x.Env.Settings) == "logical" {
 		return nil
 	}
 	e := pgerr.New(pgerr.ObjectNotInPrerequisiteState, "wal_level is insufficient to publish logical changes").

@@ -7,8 +7,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -88,7 +88,7 @@ func (x rebuildDDL) partsRefusing(r *desc.Relation, column desc.ID) []dropTarget
 // saveDependents saves the definitions of all objects that depend on some columns, directly or through views, if
 // datapunk.rebuild_dependents is on.
 func (x rebuildDDL) saveDependents(columns []desc.ID) error {
-	if x.dependents = nil; len(columns) == 0 || x.Under == nil || !knob.RebuildDependents.In(x.Env.Settings) {
+	if x.dependents = nil; len(columns) == 0 || x.Under == nil || !setting.RebuildDependents.In(x.Env.Settings) {
 		return nil
 	}
 	leave, err := x.Under(rebuildSettings)

@@ -6,8 +6,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -74,7 +74,7 @@ func (x roleDDL) setPassword(r *desc.Role, password *string) error {
 	if r.Password, err = x.Verifier(r.Name, *password); err == nil && r.Password == "" {
 		x.notice(pgerr.SuccessfulCompletion, "empty string is not a valid password, clearing password")
 	}
-	if strings.HasPrefix(r.Password, "md5") && err == nil && x.levelHas(compat.MD5PasswordWarning) && knob.MD5PasswordWarnings.In(x.Env.Settings) {
+	if strings.HasPrefix(r.Password, "md5") && err == nil && x.levelHas(compat.MD5PasswordWarning) && setting.MD5PasswordWarnings.In(x.Env.Settings) {
 		e := pgerr.New(pgerr.WarningDeprecatedFeature, "setting an MD5-encrypted password").
 			WithDetail("MD5 password support is deprecated and will be removed in a future release of PostgreSQL.").
 			WithHint("Refer to the PostgreSQL documentation for details about migrating to another password type.")

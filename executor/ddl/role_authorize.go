@@ -7,8 +7,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -167,7 +167,7 @@ func (x roleDDL) grantToCreator(r *desc.Role) error {
 			return err
 		}
 	}
-	options := format.SplitNames(knob.CreateroleSelfGrant.In(x.Env.Settings))
+	options := format.SplitNames(setting.CreateroleSelfGrant.In(x.Env.Settings))
 	inherit, set := slices.Contains(options, "inherit"), slices.Contains(options, "set")
 	if !inherit && !set {
 		return nil

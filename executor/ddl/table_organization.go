@@ -8,8 +8,8 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/executor/distribution"
 	"datapunk/internal/clusterversion"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 	"datapunk/sql/bind"
@@ -25,7 +25,7 @@ func isOrganization(option string) bool {
 
 // wantsInsertionOrder reports whether a table should store its rows in insertion order, like a heap, instead of in
 // primary key order. Its storage parameter decides. Without one, a partition follows its parent, and other tables
-// follow the setting knob.DefaultOrganization, except those that extensions and built-in features create for their own
+// follow the setting setting.DefaultOrganization, except those that extensions and built-in features create for their own
 // use.
 func (x storageDDL) wantsInsertionOrder(r *desc.Relation) (bool, error) {
 	c, named := x.Writer.Snapshot(), partition.Parameter(r.Options, desc.OrganizationParameter)
@@ -36,7 +36,7 @@ func (x storageDDL) wantsInsertionOrder(r *desc.Relation) (bool, error) {
 		return strings.EqualFold(named, desc.InsertionOrder), nil
 	case r.Bound != nil:
 		return c.Relation(r.Parents[0]).ByInsertion, nil
-	case x.Extension != 0 || knob.DefaultOrganization.In(x.Env.Settings) != desc.InsertionOrder:
+	case x.Extension != 0 || setting.DefaultOrganization.In(x.Env.Settings) != desc.InsertionOrder:
 		return false, nil
 	}
 	origin := x.env.Bind("", c, nil, false).Origin

@@ -12,8 +12,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -39,7 +39,7 @@ const bucketScheme = "s3://"
 
 func (x tablespaceDDL) createTablespace(u *logical.CreateTablespace) error {
 	switch {
-	case u.Location == "" && knob.AllowInPlaceTablespaces.In(x.Env.Settings):
+	case u.Location == "" && setting.AllowInPlaceTablespaces.In(x.Env.Settings):
 	case strings.Contains(u.Location, "'"):
 		return pgerr.New(pgerr.InvalidName, "tablespace location cannot contain single quotes")
 	case !strings.HasPrefix(u.Location, "/") && !strings.HasPrefix(u.Location, bucketScheme):
@@ -230,11 +230,11 @@ func (x tablespaceDDL) mayPlace(space types.OID) error {
 // defaultTablespace returns the tablespace of default_tablespace, or the first of temp_tablespaces for a temporary
 // relation. It returns 0 if there is none.
 func (x tablespaceDDL) defaultTablespace(persistence desc.Persistence) (types.OID, error) {
-	setting := knob.DefaultTablespace
+	entry := setting.DefaultTablespace
 	if persistence == desc.Temp {
-		setting = knob.TempTablespaces
+		entry = setting.TempTablespaces
 	}
-	name, _, _ := strings.Cut(setting.In(x.Env.Settings), ",")
+	name, _, _ := strings.Cut(entry.In(x.Env.Settings), ",")
 	switch name = strings.Trim(strings.TrimSpace(name), `"`); name {
 	case "":
 		return 0, nil

@@ -9,8 +9,8 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/threshold"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -87,7 +87,7 @@ func (c *eventQueue) ahead(list []*types.Type, notes iter.Seq[[]byte]) error {
 // decodeEvents returns the values of encoded events, which have size bytes together.
 func decodeEvents(list []*types.Type, notes [][]byte, size int) (*vector.Batch, error) {
 	const valueBytes = 16
-	if err := room.For(int64(size + valueBytes*len(list)*len(notes))); err != nil {
+	if err := budget.Check(int64(size + valueBytes*len(list)*len(notes))); err != nil {
 		return nil, err
 	}
 	events := &vector.Batch{N: len(notes)}

@@ -10,9 +10,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
+	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/types/rowcodec"
@@ -51,7 +51,7 @@ type verifiedKeys struct {
 	last, next []byte              // the encoded values of the last key found, and of the one being checked
 	earlier    map[string]struct{} // filled only while many checks are queued
 	queued     int
-	grown      room.Growing
+	grown      budget.Growth
 }
 
 // maxVerifiedBytes limits the length of a cached key.

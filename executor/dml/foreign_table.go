@@ -6,8 +6,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
@@ -166,7 +166,7 @@ type foreignInput struct {
 	// changed is the set of foreign rows changed so far, which keeps a row that a join returns twice from being changed
 	// twice. It is nil if the input has no join.
 	changed map[string]bool
-	size    room.Growing
+	size    budget.Growth
 	// old and input are reusable buffers for the rows that the foreign server has already changed, because the whole
 	// statement was pushed down. Only RETURNING reads those rows.
 	old, input []*vector.Vector

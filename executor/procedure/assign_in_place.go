@@ -3,9 +3,9 @@ package procedure
 import (
 	"slices"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	lang "datapunk/sql/plpgsql"
@@ -212,11 +212,11 @@ func (c *inPlaceAssignment) apply(f *frame, args []*vector.Vector) error {
 			}
 			more = append(more, v.Bytes(0)...)
 		}
-		if n := (*at.vector).Len(0) + len(more); n > room.Large {
-			if err := room.Value(n); err != nil {
+		if n := (*at.vector).Len(0) + len(more); n > budget.Large {
+			if err := budget.CheckValue(n); err != nil {
 				return err
 			}
-			if err := room.For(2 * int64(n)); err != nil {
+			if err := budget.Check(2 * int64(n)); err != nil {
 				return err
 			}
 		}

@@ -3,8 +3,8 @@ package procedure
 import (
 	"slices"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	lang "datapunk/sql/plpgsql"
@@ -36,7 +36,7 @@ func (f *frame) dynamic(e *lang.Expr, using []*lang.Expr) (*dynamic, []*vector.V
 	if !ok {
 		return nil, nil, pgerr.New(pgerr.NullValueNotAllowed, "query string argument of EXECUTE is null")
 	}
-	if !knob.StandardConformingStrings.In(f.env.Settings) {
+	if !setting.StandardConformingStrings.In(f.env.Settings) {
 		if text, _, err = parser.Conforming(text); err != nil {
 			return nil, nil, err
 		}

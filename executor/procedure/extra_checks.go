@@ -3,8 +3,8 @@ package procedure
 import (
 	"strings"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -27,9 +27,9 @@ func (f *frame) extras() *extraChecks {
 	}
 	f.extra = &extraChecks{version: version}
 	for _, level := range []struct {
-		setting knob.Text
+		setting setting.StringSetting
 		mark    byte
-	}{{knob.PLpgSQLExtraWarnings, 'w'}, {knob.PLpgSQLExtraErrors, 'e'}} {
+	}{{setting.PLpgSQLExtraWarnings, 'w'}, {setting.PLpgSQLExtraErrors, 'e'}} {
 		for _, what := range strings.Split(strings.ToLower(level.setting.In(f.env.Settings)), ",") {
 			what = strings.TrimSpace(what)
 			if what == "too_many_rows" || what == "all" {

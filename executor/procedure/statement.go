@@ -2,8 +2,8 @@ package procedure
 
 import (
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/eval"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
@@ -287,7 +287,7 @@ func (f *frame) runCase(s *lang.Case) (flow, error) {
 }
 
 func (f *frame) assert(s *lang.Assert) error {
-	if !knob.PLpgSQLCheckAsserts.In(f.env.Settings) {
+	if !setting.PLpgSQLCheckAsserts.In(f.env.Settings) {
 		return nil
 	}
 	yes, _, err := f.boolean(s.Cond)

@@ -3,7 +3,7 @@ package scan
 import (
 	"datapunk/executor/op"
 	"datapunk/ingest/format"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -232,7 +232,7 @@ type fileRows struct {
 
 func newFileRows(env *op.Env, node *expr.FileRows, layout eval.Layout) (*fileRows, error) {
 	const valueBytes = 16
-	if err := room.For(valueBytes * vector.Size * int64(len(node.Columns))); err != nil { // all columns are read, in full batches
+	if err := budget.Check(valueBytes * vector.Size * int64(len(node.Columns))); err != nil { // all columns are read, in full batches
 		return nil, err
 	}
 	args, err := op.Compile(node.Args, layout, env)

@@ -6,9 +6,9 @@ import (
 	"datapunk/executor/op"
 	"datapunk/index/column"
 	"datapunk/internal/budget"
-	"datapunk/internal/knob"
 	"datapunk/internal/meter"
 	"datapunk/internal/optimization"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/types/vector"
@@ -149,7 +149,7 @@ func (s *segmentSource) open() (err error) {
 	if s.bitmaps, err = s.newBitmapFilter(); s.bitmaps == nil || err != nil {
 		return err
 	}
-	if !knob.EnableBitmapscan.In(s.env.Settings) {
+	if !setting.EnableBitmapscan.In(s.env.Settings) {
 		s.bitmaps = nil
 		return nil
 	}

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"unsafe"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/format"
 )
 
@@ -242,12 +242,12 @@ func (r *CopyReader) line() ([]byte, error) {
 // appendChunk appends a chunk to the unread input, within the limits on line length and memory. It never overwrites
 // bytes that returned fields refer to.
 func appendChunk(buffer, piece []byte) ([]byte, error) {
-	if n := len(buffer) + len(piece); n > cap(buffer) && n >= room.Large {
-		if n > room.Longest {
+	if n := len(buffer) + len(piece); n > cap(buffer) && n >= budget.Large {
+		if n > budget.Longest {
 			return nil, pgerr.New(pgerr.ProgramLimitExceeded, "out of memory").
 				WithDetail("Cannot enlarge string buffer containing %d bytes by %d more bytes.", len(buffer), len(piece))
 		}
-		if err := room.For(2 * int64(n)); err != nil {
+		if err := budget.Check(2 * int64(n)); err != nil {
 			return nil, err
 		}
 		buffer = slices.Grow(buffer, n)

@@ -2,7 +2,7 @@ package window
 
 import (
 	"datapunk/executor/spill"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -125,7 +125,7 @@ func (a *aggregate) result(state function.Aggregator, f *function.Frame, out *ve
 		a.value = vector.New(out.Type, 1)
 	}
 	a.value.Init(out.Type, 1)
-	if err := room.For(3 * int64(state.Size())); err != nil { // for the result and its copies
+	if err := budget.Check(3 * int64(state.Size())); err != nil { // for the result and its copies
 		return err
 	}
 	if err := state.Result(0, 1, a.value); err != nil {

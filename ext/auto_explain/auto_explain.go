@@ -1,5 +1,5 @@
 // Package auto_explain declares the settings of PostgreSQL's library of that name, which logs the plans of slow queries.
-// It has no SQL objects. server/explaincmd reads the settings and formats the message.
+// It has no SQL objects. server/command/explaincmd reads the settings and formats the message.
 package auto_explain
 
 import (

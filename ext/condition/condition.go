@@ -4,8 +4,8 @@ package condition
 import (
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/term"
 )
 
@@ -54,7 +54,7 @@ type reader[T any] struct {
 	text    string
 	depth   int // of parentheses
 	waiting int
-	memory  room.Growing
+	memory  budget.Growth
 }
 
 // operator is the sign behind an operand, 0 at the end.

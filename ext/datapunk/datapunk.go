@@ -14,7 +14,7 @@ func init() {
 		Metrics: append(groupMetrics, scrubberMetrics), BuiltinFunctions: functions})
 }
 
-// Admin performs the operations that need more of the node than ext.Host offers, for one statement. Package server/admin implements
+// Admin performs the operations that need more of the node than ext.Host offers, for one statement. Package server/command/admin implements
 // it. An omitted argument is the zero value. Rows have the columns of the view of the method's name.
 type Admin interface {
 	Backup(target string, keep time.Duration) error

@@ -9,9 +9,9 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/ingest/remote"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/s3"
+	"datapunk/internal/setting"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -31,7 +31,7 @@ func ForScan(env *function.Env, r fdw.Request) (*remote.Store, ext.Host, error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	host, disk := s.Host(), files.Disk{Dir: knob.DataDirectory.In(env.Settings), Interrupt: env.Interrupt, Spooler: own.(*remote.Store).Spooler}
+	host, disk := s.Host(), files.Disk{Dir: setting.DataDirectory.In(env.Settings), Interrupt: env.Interrupt, Spooler: own.(*remote.Store).Spooler}
 	return &remote.Store{Spooler: disk.Spooler, Interrupt: env.Interrupt,
 		Local: func() (files.Store, error) { return disk, nil },
 		HTTP:  func() (*http.Client, error) { return host.HTTPClient(r.Table.Server.Owner) },

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/format"
 )
 
@@ -83,7 +83,7 @@ func (r *reader) past(sign byte, blanks bool) (ended bool, err error) {
 
 func read(text string) (string, error) {
 	const bytesPerPair = 100
-	if err := room.For(bytesPerPair * int64(strings.Count(text, "=>"))); err != nil {
+	if err := budget.Check(bytesPerPair * int64(strings.Count(text, "=>"))); err != nil {
 		return "", err
 	}
 	r := &reader{text: text}

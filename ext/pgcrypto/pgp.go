@@ -12,8 +12,8 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 	"github.com/ProtonMail/go-crypto/openpgp/s2k"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -201,18 +201,18 @@ func (o *pgpOptions) decrypt(data []byte, text bool, keys openpgp.EntityList, pa
 	if err := checkMessage(data); err != nil {
 		return nil, err
 	}
-	limit := int64(room.Large + 2*len(data))
+	limit := int64(budget.Large + 2*len(data))
 	o.MaxDecompressedMessageSize = &limit
 	out, err := o.read(data, text, keys, password)
 	for err != nil && int64(len(out)) > limit/2 {
 		const copies = 3 // while the result grows
 		limit *= 2
-		if err := cmp.Or(o.interrupt(), room.Value(len(out)), room.For(copies*limit)); err != nil {
+		if err := cmp.Or(o.interrupt(), budget.CheckValue(len(out)), budget.Check(copies*limit)); err != nil {
 			return nil, err
 		}
 		out, err = o.read(data, text, keys, password)
 	}
-	if err = cmp.Or(err, room.Value(len(out))); err != nil {
+	if err = cmp.Or(err, budget.CheckValue(len(out))); err != nil {
 		return nil, err
 	}
 	if !text {

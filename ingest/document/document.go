@@ -15,8 +15,8 @@ import (
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	pgformat "datapunk/types/format"
 )
 
@@ -26,7 +26,7 @@ func Text(content []byte, contentType string, interrupt func() error) ([]byte, e
 	if contentType == "" || kind == "application/octet-stream" {
 		kind = detect(content)
 	}
-	out := &output{memory: room.Growing{Stop: interrupt}}
+	out := &output{memory: budget.Growth{Stop: interrupt}}
 	err := decode.Catch(func() {
 		switch {
 		case kind == "application/pdf":
@@ -57,7 +57,7 @@ func detect(content []byte) string {
 
 // toUTF8 decodes as a browser does, except that only a byte order mark or the content type overrules valid UTF-8.
 func toUTF8(content []byte, contentType string) []byte {
-	decode.Must(room.For(6 * int64(len(content))))
+	decode.Must(budget.Check(6 * int64(len(content))))
 	if encoding, _, certain := charset.DetermineEncoding(content, contentType); certain || !utf8.Valid(content) {
 		decoded, err := encoding.NewDecoder().Bytes(content)
 		decode.Must(err)
@@ -70,7 +70,7 @@ func toUTF8(content []byte, contentType string) []byte {
 type output struct {
 	text    format.Buffer
 	pending byte
-	memory  room.Growing
+	memory  budget.Growth
 }
 
 func (o *output) separate(by byte) {
@@ -81,8 +81,8 @@ func (o *output) separate(by byte) {
 
 func (o *output) write(text string, keepLines bool) {
 	decode.Must(o.memory.Add(len(text)))
-	decode.Must(room.Value(len(o.text) + len(text)))
-	grown, err := room.Grow(o.text, 3*len(text)+1)
+	decode.Must(budget.CheckValue(len(o.text) + len(text)))
+	grown, err := budget.Grow(o.text, 3*len(text)+1)
 	decode.Must(err)
 	for _, c := range text {
 		switch {

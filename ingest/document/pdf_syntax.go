@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/format/decode"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // The objects of PDF are these, float64, string and []any. A stream is a dict with its bytes under streamKey.
@@ -28,7 +28,7 @@ const (
 // lexer parses objects, content streams and CMaps.
 type lexer struct {
 	data   []byte
-	memory *room.Growing
+	memory *budget.Growth
 }
 
 // upTo consumes the bytes before the first of a set.

@@ -1,13 +1,13 @@
 package format
 
 import (
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// ParseCost is what to add to a room.Growing before a text of a length is parsed. It is generous for short texts, since some, such as
+// ParseCost is what to add to a budget.Growth before a text of a length is parsed. It is generous for short texts, since some, such as
 // 1e99999, take much time and memory: so cancellation and memory are checked every thousand values.
 func ParseCost(length int) int { return 4<<10 + 3*length }
 
@@ -17,7 +17,7 @@ func Convert(values *format.Context, from *vector.Vector, n int, to *vector.Vect
 		return nil
 	}
 	var text []byte
-	var memory room.Growing
+	var memory budget.Growth
 	if values != nil {
 		memory.Stop = values.Interrupt
 	}

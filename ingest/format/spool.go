@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // Temporary is a file that disappears when it is closed.
@@ -71,10 +71,10 @@ func (f *File) Unpack(interrupt func() error) error {
 type Buffer []byte
 
 func (b *Buffer) Write(p []byte) (int, error) {
-	if err := room.Value(len(*b) + len(p)); err != nil {
+	if err := budget.CheckValue(len(*b) + len(p)); err != nil {
 		return 0, err
 	}
-	grown, err := room.Grow(*b, len(p))
+	grown, err := budget.Grow(*b, len(p))
 	if err != nil {
 		return 0, err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ulikunitz/xz/lzma"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 const xzMagic = "\xfd7zXZ\x00"
@@ -117,7 +117,7 @@ func (x *xzReader) beginBlock() {
 	if x.fail(err); dictionary > maxWindow {
 		x.fail(errors.New("the xz dictionary is larger than 128 MB"))
 	}
-	if x.fail(room.For(dictionary)); x.err == nil {
+	if x.fail(budget.Check(dictionary)); x.err == nil {
 		x.block, err = lzma.Reader2Config{DictCap: int(dictionary)}.NewReader2(&x.in)
 		x.fail(err)
 	}

@@ -8,8 +8,8 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/json"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
@@ -85,7 +85,7 @@ func (f Field) InputText(t *types.Type) (string, error) {
 	if err := pgformat.CheckText(f.Text); err != nil {
 		return "", err
 	}
-	if err := room.For(int64(format.ParseCost(len(f.Text)))); err != nil {
+	if err := budget.Check(int64(format.ParseCost(len(f.Text)))); err != nil {
 		return "", err
 	}
 	root := t.Undomained()
@@ -121,7 +121,7 @@ func (f Field) Store(style *pgformat.Context, mod int32, out *vector.Vector, i i
 // storePlain is a shortcut for JSON numbers and short strings. It reports whether it has stored the field.
 func (f Field) storePlain(out *vector.Vector, i int) bool {
 	switch t := out.Type; {
-	case len(f.Text) >= room.Large:
+	case len(f.Text) >= budget.Large:
 	case f.Kind == JSON && (t == types.Int8 || t == types.NumericType):
 		return guess.Read(t, '.', unsafe.Slice(unsafe.StringData(f.Text), len(f.Text)), out, i)
 	case f.Kind != JSON && t == types.Text && pgformat.CheckText(f.Text) == nil:

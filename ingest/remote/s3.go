@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"datapunk/ingest/files"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/s3"
 )
 
@@ -46,7 +46,7 @@ func (s *Store) listObjects(pattern string) (names []string, versions map[string
 		return []string{pattern}, nil, err
 	}
 	segments := strings.Split(strings.ReplaceAll(key, "[!", "[^"), "/")
-	var memory room.Growing
+	var memory budget.Growth
 	get := func(query url.Values, handle func(*http.Response) error) error {
 		return r.do(request{method: http.MethodGet, query: query, handle: handle})
 	}

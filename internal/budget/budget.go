@@ -1,9 +1,8 @@
-// Package budget keeps accounts of memory: a tree from the node over sessions and
-// statements down to operators.
+// Package budget guards a node's memory, so that a statement that asks for too much fails with 53200 and the others go on.
 //
-// Memory is counted where it is large (what sorts, hash tables and kept rows hold), by
-// the estimate of its holder, so that one statement that asks for too much fails and the
-// others go on.
+// Memory that is held for long, as by sorts and hash tables, is charged to a tree of accounts, by its holder's estimate.
+// Single values and the scratch space of functions are known only to Go's collector. Code that allocates a large one calls
+// Check, NewClaim or Grow first (heap.go), which compare the heap with the runtime's limit (debug.SetMemoryLimit).
 //
 //	Account (node, limit) ── Account (session) ── Account (statement) ── Lease (operator)
 //
@@ -21,8 +20,6 @@ import (
 	"fmt"
 	"math"
 	"sync/atomic"
-
-	"datapunk/internal/room"
 )
 
 // Account counts the bytes in use below one node of the tree.
@@ -155,7 +152,7 @@ type Lease struct {
 	spare   int64    // what it may be instead while there is plenty of memory
 	held    int64
 	peak    int64
-	grown   room.Growing
+	grown   Growth
 }
 
 // Lease begins a lease; limit is what its owner should keep to.
@@ -187,7 +184,7 @@ func (a *Account) Free() int64 {
 	for ; a != nil; a = a.parent {
 		if limit := a.counter().limit.Load(); limit > 0 {
 			if least = min(least, limit-a.counter().Used()); a.parent == nil {
-				least = min(least, room.Spare()) // caches and scans hold memory that no account has
+				least = min(least, Spare()) // caches and scans hold memory that no account has
 			}
 		}
 	}

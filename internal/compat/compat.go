@@ -5,8 +5,8 @@
 //
 //	if compat.ViewColumnsUnqualified.In(level) { … }
 //
-// The other differences are tables too: the catalogs in catalog/system/facts, the settings in server/setting/facts, and the error
-// messages in server/reword.
+// The other differences are tables too: the catalogs in catalog/system/facts, the settings in internal/setting/facts, and the error
+// messages in server/session/sqlerror.
 package compat
 
 import (

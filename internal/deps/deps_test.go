@@ -24,7 +24,7 @@ var levels = map[string]int{
 var featureLists = []string{"ext/contrib", "server/servertest"}
 
 // serverForFeatures are the packages of the server that a feature may import. It reaches the others through ext and ext/engine.
-var serverForFeatures = []string{"server/auth/oidc", "server/cachecontrol", "server/governor", "server/outbound", "server/provision", "server/replication/logicalrep"}
+var serverForFeatures = []string{"server/auth/oidc", "server/resource/cachecontrol", "server/resource/governor", "server/web/outbound", "server/auth/provision", "server/replication/logicalrep"}
 
 func levelOf(path string) int {
 	if matches(featureLists, path) {
@@ -45,67 +45,66 @@ func testLevel(path string) int {
 // ending in / stands for all below it. Packages without a rule may import what their
 // level allows.
 var rules = map[string][]string{
-	"kv":                     {},
-	"kv/bucket":              {},
-	"kv/disk":                {},
-	"kv/tier":                {"kv/bucket"},
-	"kv/store":               {"kv", "kv/tier"},
-	"kv/mvcc":                {"kv", "kv/store"},
-	"kv/lock":                {"kv"},
-	"kv/partition/space":     {"kv", "kv/store"},
-	"kv/partition/gc":        {"kv", "kv/store", "kv/mvcc", "kv/partition/space"},
-	"kv/partition":           {"kv/partition/", "kv", "kv/store", "kv/mvcc", "kv/lock", "kv/router", "kv/stream"},
-	"kv/stream":              {"kv", "kv/store"},
-	"cluster/trust":          {},
-	"cluster/link":           {"cluster/trust"},
-	"cluster/gossip":         {"cluster/link"},
-	"server/member":          {"cluster/", "kv", "kv/tier", "kv/store", "kv/stream"},
-	"kv/router":              {"kv"},
-	"kv/txn":                 {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/partition/gc", "kv/stream"}, // Open wires them
-	"cluster/consensus":      {"cluster/consensus/"},
-	"types":                  {},
-	"types/numeric":          {},
-	"types/datetime":         {"types/numeric"},
-	"types/vector":           {"types", "types/numeric", "types/datetime"},
-	"types/array":            {"types", "types/vector"},
-	"types/record":           {"types", "types/collate", "types/vector"},
-	"types/ranges":           {"types", "types/vector", "types/datetime"},
-	"types/collate":          {"types/collate/"},
-	"types/charset":          {"types/format"},
-	"ingest/format/spelling": {"ingest/format/guess", "types", "types/datetime", "types/format"},
-	"ingest/format":          {"ingest/format/spelling", "types", "types/vector", "types/datetime", "types/format", "types/jsonb", "types/kernel"},
-	"ingest/format/guess":    {"types", "types/vector", "types/numeric", "types/datetime"},
-	"ingest/format/lines":    {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "types/charset"},
-	"ingest/format/csv":      {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
-	"ingest/format/json":     {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
-	"ingest/format/arrow":    {"ingest/format", "ingest/format/decode", "types", "types/"},
-	"ingest/format/parquet":  {"ingest/format/tolerate", "ingest/format", "ingest/format/decode", "types", "types/"},
-	"ingest/files":           {"ingest/format", "ingest/format/", "types", "types/format", "types/numeric", "types/vector"}, // which formats there are
-	"index":                  {"kv", "types", "types/keycodec", "types/term", "types/vector"},
-	"catalog":                {"catalog/desc", "kv", "types"},
-	"catalog/access":         {"catalog/desc", "index", "index/", "kv", "types", "types/keycodec"},
-	"catalog/desc":           {"catalog/token", "types", "types/collate"},
-	"catalog/token":          {"types"},
-	"catalog/note":           {"kv", "types"},
-	"catalog/stat":           {"types", "types/vector"},
-	"sql/parser":             {},
-	"sql/expr":               {"sql/function", "types", "types/vector"},
-	"sql/function":           {"types", "types/vector", "types/format", "types/datetime", "types/record", "types/collate", "types/kernel", "index/fulltext/analyze", "catalog"},
-	"planner/plan":           {"planner/cost", "sql/fdw", "sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
-	"planner/cost":           {},
-	"executor/spill":         {"types", "types/vector"}, // knows rows, not operators: all of them use it
-	"executor/tally":         {"types", "types/datetime"},
-	"server/setting":         {},
-	"server/client":          {"types", "types/format", "types/vector"},
-	"server/call":            {"ext/language", "catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
-	"server/cursor":          {"executor/flow", "executor/op", "executor/scan", "executor/sort", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
-	"server/transfer":        {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/array", "types/charset", "types/datetime", "types/format", "types/jsonb", "types/record", "types/vector"},
-	"server/pgwire":          {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
-	"server/backup":          {"kv", "kv/shard", "kv/shard/placement", "kv/txn", "kv/store", "kv/bucket", "kv/tier", "server/config", "server/identity", "types", "types/format"},
-	"server/clusterconf":     {"server/identity", "server/setting"},
-	"server/probe":           {"sql/parser"},
-	"server/identity":        {"catalog/desc", "catalog/store", "kv", "types"},
-	"server/config":          {"kv/disk"},
+	"kv":                          {},
+	"kv/bucket":                   {},
+	"kv/disk":                     {},
+	"kv/tier":                     {"kv/bucket"},
+	"kv/store":                    {"kv", "kv/tier"},
+	"kv/mvcc":                     {"kv", "kv/store"},
+	"kv/lock":                     {"kv"},
+	"kv/partition/space":          {"kv", "kv/store"},
+	"kv/partition/gc":             {"kv", "kv/store", "kv/mvcc", "kv/partition/space"},
+	"kv/partition":                {"kv/partition/", "kv", "kv/store", "kv/mvcc", "kv/lock", "kv/router", "kv/stream"},
+	"kv/stream":                   {"kv", "kv/store"},
+	"cluster/trust":               {},
+	"cluster/link":                {"cluster/trust"},
+	"cluster/gossip":              {"cluster/link"},
+	"server/cluster/member":       {"cluster/", "kv", "kv/tier", "kv/store", "kv/stream"},
+	"kv/router":                   {"kv"},
+	"kv/txn":                      {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/partition/gc", "kv/stream"}, // Open wires them
+	"cluster/consensus":           {"cluster/consensus/"},
+	"types":                       {},
+	"types/numeric":               {},
+	"types/datetime":              {"types/numeric"},
+	"types/vector":                {"types", "types/numeric", "types/datetime"},
+	"types/array":                 {"types", "types/vector"},
+	"types/record":                {"types", "types/collate", "types/vector"},
+	"types/ranges":                {"types", "types/vector", "types/datetime"},
+	"types/collate":               {"types/collate/"},
+	"types/charset":               {"types/format"},
+	"ingest/format/spelling":      {"ingest/format/guess", "types", "types/datetime", "types/format"},
+	"ingest/format":               {"ingest/format/spelling", "types", "types/vector", "types/datetime", "types/format", "types/jsonb", "types/kernel"},
+	"ingest/format/guess":         {"types", "types/vector", "types/numeric", "types/datetime"},
+	"ingest/format/lines":         {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "types/charset"},
+	"ingest/format/csv":           {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
+	"ingest/format/json":          {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
+	"ingest/format/arrow":         {"ingest/format", "ingest/format/decode", "types", "types/"},
+	"ingest/format/parquet":       {"ingest/format/tolerate", "ingest/format", "ingest/format/decode", "types", "types/"},
+	"ingest/files":                {"ingest/format", "ingest/format/", "types", "types/format", "types/numeric", "types/vector"}, // which formats there are
+	"index":                       {"kv", "types", "types/keycodec", "types/term", "types/vector"},
+	"catalog":                     {"catalog/desc", "kv", "types"},
+	"catalog/access":              {"catalog/desc", "index", "index/", "kv", "types", "types/keycodec"},
+	"catalog/desc":                {"catalog/token", "types", "types/collate"},
+	"catalog/token":               {"types"},
+	"catalog/note":                {"kv", "types"},
+	"catalog/stat":                {"types", "types/vector"},
+	"sql/parser":                  {},
+	"sql/expr":                    {"sql/function", "types", "types/vector"},
+	"sql/function":                {"types", "types/vector", "types/format", "types/datetime", "types/record", "types/collate", "types/kernel", "index/fulltext/analyze", "catalog"},
+	"planner/plan":                {"planner/cost", "sql/fdw", "sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
+	"planner/cost":                {},
+	"executor/spill":              {"types", "types/vector"}, // knows rows, not operators: all of them use it
+	"executor/tally":              {"types", "types/datetime"},
+	"server/pgwire/client":        {"types", "types/format", "types/vector"},
+	"server/runtime/call":         {"ext/language", "catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
+	"server/session/cursor":       {"executor/flow", "executor/op", "executor/scan", "executor/sort", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
+	"server/command/copydata":     {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/pgwire/client", "sql/logical", "sql/parser", "types", "types/array", "types/charset", "types/datetime", "types/format", "types/jsonb", "types/record", "types/vector"},
+	"server/pgwire":               {"server/auth", "server/pgwire/client", "types", "types/charset", "types/format", "types/vector"},
+	"server/backup":               {"kv", "kv/shard", "kv/shard/placement", "kv/txn", "kv/store", "kv/bucket", "kv/tier", "server/config", "server/node/identity", "types", "types/format"},
+	"server/settings/clusterconf": {"server/node/identity"},
+	"server/pgwire/probe":         {"sql/parser"},
+	"server/node/identity":        {"catalog/desc", "catalog/store", "kv", "types"},
+	"server/config":               {"kv/disk"},
 }
 
 // foreign says which packages alone may import a library.
@@ -123,10 +122,10 @@ var foreign = map[string][]string{
 	"github.com/minio/minio-go/v7":        {"internal/s3"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {}, // only tests, as an independent reader and writer
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/connect/load", "feature/security/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
-		"server/auditing", "server/callcmd", "server/copycmd", "server/ddlcmd", "server/partitions", "server/simulate", "server/systable", "server/tracer",
-		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase", "server/incremental", "ext", "ext/object", "feature/analytics/timescaledb",
-		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/operate/console", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/connect/load", "feature/security/credcheck", "server/pgwire/probe", "server/session", "server/runtime/deferred", "server/command/eventtrigger", "server/command/matview", "server/runtime/serverfile",
+		"server/extension/auditing", "server/command/callcmd", "server/command/copycmd", "server/command/ddlcmd", "server/runtime/partitions", "server/command/simulate", "server/runtime/systable", "server/monitor/tracer",
+		"server/cluster/distsql", "server/command/explaincmd", "server/settings/guc", "server/maintenance", "server/command/locking", "server/session/twophase", "server/incremental", "ext", "ext/object", "feature/analytics/timescaledb",
+		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/operate/console", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/session/cursor", "server/command/copydata", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // plannerLayers are the packages of the planner from low to high. Each imports only earlier ones.
@@ -234,8 +233,8 @@ func TestLattice(t *testing.T) {
 			if rule, ok := rules[from]; ok && folder(to) != "internal" && !matches(rule, to) {
 				t.Errorf("%s imports %s, which its rule %v does not allow", from, to, rule)
 			}
-			if to == "server/session" && !matches([]string{"server/node", "server/api", "server/servertest"}, from) {
-				t.Errorf("%s imports server/session: only server/node, api and servertest may", from)
+			if to == "server/session" && !matches([]string{"server/node", "server/servertest"}, from) {
+				t.Errorf("%s imports server/session: only server/node and servertest may", from)
 			}
 		}
 	}

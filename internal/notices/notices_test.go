@@ -28,7 +28,7 @@ const root = "../../"
 
 // ownData lists the packages whose embedded files, other than SQL, are the project's own. All others must be named in a notice.
 var ownData = []string{"cmd/shell", "sql/readonly", "feature/analytics/timescaledb", "feature/app/functions",
-	"feature/operate/metrics", "feature/app/pg_graphql/schema", "feature/language/plv8", "server/upgrade"}
+	"feature/operate/metrics", "feature/app/pg_graphql/schema", "feature/language/plv8", "server/cluster/upgrade"}
 
 func TestNotices(t *testing.T) {
 	testsize.Slow(t)

@@ -38,8 +38,8 @@
 package regex
 
 import (
+	"datapunk/internal/budget"
 	"datapunk/internal/ctype"
-	"datapunk/internal/room"
 )
 
 // Flags say how a pattern is read and what matches.
@@ -112,7 +112,7 @@ func (re *Regexp) Start() string {
 // Compile reads a pattern. The error is PostgreSQL's, 2201B.
 func Compile(pattern string, flags Flags) (*Regexp, error) {
 	const bytesPerItem = 160
-	if err := room.For(bytesPerItem * int64(len(pattern))); err != nil {
+	if err := budget.Check(bytesPerItem * int64(len(pattern))); err != nil {
 		return nil, err
 	}
 	p, err := parse(pattern, flags)

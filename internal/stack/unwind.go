@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // Binding and planning have hundreds of loops over a statement's parts, and any two of them within each other can take hours. They
@@ -125,7 +125,7 @@ func ask(due map[uintptr][]*watch) {
 		}
 		err := w.interrupt()
 		if err == nil {
-			err = room.For(room.Large) // views that each read the one below twice double what is bound with each level
+			err = budget.Check(budget.Large) // views that each read the one below twice double what is bound with each level
 		}
 		if err != nil {
 			panic(unwinding{w, err})

@@ -34,12 +34,12 @@ var notDurable = map[string][]string{
 	"internal/platform/file_linux.go":    {"os.OpenFile"},
 	"server/node/node.go":                {"os.WriteFile"}, // external_pid_file
 	// As in PostgreSQL and psql, the user's path is written in place, since it may be a pipe or a device.
-	"cmd/cli/run.go":          {"os.OpenFile"},
-	"cmd/cli/sql_private.go":  {"os.OpenFile"},
-	"cmd/fileio/report.go":    {"os.OpenFile"},
-	"executor/copyio/file.go": {"os.OpenFile"},
-	"server/journal/files.go": {"os.OpenFile"},
-	"server/lo/lo.go":         {"os.Create"},
+	"cmd/cli/run.go":                    {"os.OpenFile"},
+	"cmd/cli/sql_private.go":            {"os.OpenFile"},
+	"cmd/fileio/report.go":              {"os.OpenFile"},
+	"executor/copyio/file.go":           {"os.OpenFile"},
+	"server/monitor/serverlog/files.go": {"os.OpenFile"},
+	"server/runtime/lo/lo.go":           {"os.Create"},
 	// They only read.
 	"feature/operate/console/manual.go": {"os.OpenRoot"},
 	"ingest/files/disk.go":              {"os.OpenFile"},

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"datapunk/internal/background"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/kv"
 )
 
@@ -31,7 +31,7 @@ type Owner struct {
 	storages        uint64  // a bitmap of the storages in which it has thin locks
 	spills          []*lockSpill
 	spillFailed     bool          // a spill has failed, so the next is put off until there are MaxThin thin locks
-	grown           room.Growing  // charges its lock objects, which cannot be spilled, to the memory budget
+	grown           budget.Growth // charges its lock objects, which cannot be spilled, to the memory budget
 	owed            int           // bytes of objects not yet charged to the memory budget
 	thinKeys        *thinKeys     // the keys of thin grants, or nil if they are not kept
 	deadlockTimeout time.Duration // the wait before a deadlock check
@@ -420,7 +420,7 @@ const keepGrants = 1 << 12
 // own, or else the newest one that it depends on.
 func (o *Owner) ReleaseAll(dep kv.Timestamp) {
 	o.RollbackTo(0, dep)
-	o.storages, o.owed, o.grown, o.spillFailed = 0, 0, room.Growing{}, false
+	o.storages, o.owed, o.grown, o.spillFailed = 0, 0, budget.Growth{}, false
 	if cap(o.grants) > keepGrants {
 		o.grants = nil
 	}

@@ -7,7 +7,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 )
@@ -150,7 +150,7 @@ func (o *Owner) publish() {
 // spill moves the owner's uncontended (thin) row locks from memory to a new lockSpill at the end of its file. After an
 // error the locks stay in memory.
 func (o *Owner) spill() (err error) {
-	if err := room.For(int64(o.thin) * recordBytes); err != nil {
+	if err := budget.Check(int64(o.thin) * recordBytes); err != nil {
 		return err
 	}
 	s := &lockSpill{owner: o, storages: o.storages, to: o.position}
@@ -333,7 +333,7 @@ func (s *shard) releaseSpilled(o *Owner, obj *object) {
 // appendSpilled serializes the owner's spilled locks, as AppendLocks does.
 func (o *Owner) appendSpilled(dst []byte) ([]byte, error) {
 	for _, s := range o.spills {
-		if err := room.For(int64(len(dst) + 2*s.names)); err != nil {
+		if err := budget.Check(int64(len(dst) + 2*s.names)); err != nil {
 			return nil, err
 		}
 		list := make([]byte, s.names)

@@ -16,7 +16,7 @@ import (
 const (
 	exportBytes    = 4 << 20 // per transaction
 	exportAttempts = 5
-	// directoryTag prefixes the records of the cluster's Raft groups, which package server/group stores in
+	// directoryTag prefixes the records of the cluster's Raft groups, which package server/cluster/raftgroup stores in
 	// kv.PlacementStorage.
 	directoryTag = 'g'
 )

@@ -38,7 +38,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/store"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 )
 
 // The folders of a target.

@@ -11,7 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
 	"datapunk/kv"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 )
 
 // tiny is a store of one file, without commits.

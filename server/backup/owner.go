@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 )
 
 // ownerName is the object that names the only database which may write to a target or remove from it (K7).

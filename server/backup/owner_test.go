@@ -9,7 +9,7 @@ import (
 
 	"datapunk/internal/clock"
 	"datapunk/internal/testsize"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 )
 
 // TestTargetsWithoutOwner checks who may go on in a target that an older version wrote.

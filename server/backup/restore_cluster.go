@@ -12,7 +12,7 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 )
 
 // A restore onto a cluster reads the backup and the archive twice: offline for the meta group, and in the new cluster for the shards.

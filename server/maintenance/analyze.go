@@ -9,11 +9,11 @@ import (
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/lo"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
+	"datapunk/server/runtime/lo"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -71,7 +71,7 @@ func (m Runner) analyzeWith(ctx context.Context, rel *desc.Relation, noted func(
 	defer m.env.Backend.BeginProgress("ANALYZE", 0, rel)()
 	if rel.Source != nil {
 		defer m.env.ForMaintenance(rel.Owner)() // reading runs the checks of domains
-		found, err := utility.AnalyzeForeign(&m.env.Eval, w.Snapshot(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.env)), m.env.Random())
+		found, err := utility.AnalyzeForeign(&m.env.Eval, w.Snapshot(), t, computed, objects, int(setting.DefaultStatisticsTarget.In(m.env)), m.env.Random())
 		if found != nil {
 			return w.Put(ctx, found)
 		}
@@ -114,7 +114,7 @@ const sparseSample = 30
 
 // gather samples a table by its column segments if that pays. Above READ COMMITTED their scan would count as the transaction's read.
 func (m Runner) gather(ctx context.Context, t *table.Table, computed []utility.Computed, objects []*desc.StatisticsObject) (*desc.Statistics, error) {
-	txn, target, progress := m.env.Txn, int(knob.DefaultStatisticsTarget.In(m.env)), &m.env.Backend.Progress
+	txn, target, progress := m.env.Txn, int(setting.DefaultStatisticsTarget.In(m.env)), &m.env.Backend.Progress
 	if txn.Options().Isolation == kv.ReadCommitted && m.node.HasSegments(true, func() kv.Txn { return m.env.Txn })(t.Desc) {
 		view, err := txn.Newest(ctx)
 		if err != nil {

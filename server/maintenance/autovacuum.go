@@ -9,11 +9,10 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/tally"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/setting"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
@@ -29,8 +28,8 @@ type policy struct {
 
 func (e *Node) policy() policy {
 	c := e.Configuration
-	return policy{on: knob.Autovacuum.In(c) && knob.TrackCounts.In(c), threshold: float64(knob.AutovacuumAnalyzeThreshold.In(c)),
-		scale: knob.AutovacuumAnalyzeScaleFactor.In(c), nap: datetime.Timestamp(knob.AutovacuumNaptime.In(c) * 1e6), log: knob.LogAutovacuumMinDuration.In(c)}
+	return policy{on: setting.Autovacuum.In(c) && setting.TrackCounts.In(c), threshold: float64(setting.AutovacuumAnalyzeThreshold.In(c)),
+		scale: setting.AutovacuumAnalyzeScaleFactor.In(c), nap: datetime.Timestamp(setting.AutovacuumNaptime.In(c) * 1e6), log: setting.LogAutovacuumMinDuration.In(c)}
 }
 
 // forTable applies a table's storage parameters.

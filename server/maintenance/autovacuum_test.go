@@ -5,7 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/testsize"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
 	"datapunk/types/datetime"
 )
 

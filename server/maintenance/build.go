@@ -7,8 +7,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/backfill"
 	"datapunk/executor/ddl"
-	"datapunk/internal/knob"
-	"datapunk/server/governor"
+	"datapunk/internal/setting"
+	"datapunk/server/resource/governor"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -27,7 +27,7 @@ func (m Runner) buildIndex(ctx context.Context, index, replaces types.OID) error
 		return err
 	}
 	restore := m.env.ForMaintenance(snapshot.Relation(index).Owner)
-	b := &Build{Database: m.env.Database.OID, Index: index, Replaces: replaces, SearchPath: knob.SearchPath.In(m.env)}
+	b := &Build{Database: m.env.Database.OID, Index: index, Replaces: replaces, SearchPath: setting.SearchPath.In(m.env)}
 	restore()
 	m.node.building.Store(index, true)
 	defer m.node.building.Delete(index)

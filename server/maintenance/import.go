@@ -15,7 +15,7 @@ import (
 	"datapunk/types"
 	"datapunk/types/vector"
 
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
 )
 
 // statisticsImport is one call that restores or clears statistics.

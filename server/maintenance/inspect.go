@@ -12,7 +12,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/stats"
+	"datapunk/server/monitor/stats"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
 	"datapunk/types"

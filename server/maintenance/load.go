@@ -16,7 +16,7 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
 	"datapunk/index/column"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/types/datetime"
@@ -67,7 +67,7 @@ func (m Runner) ObserveLoad(ctx context.Context, rel *desc.Relation, estimate fl
 	if m.node.policy().forTable(rel).on && statisticsObjects(snapshot, rel) == nil && !slices.ContainsFunc(o.table.Indexes, hasExpression) {
 		// The session's generator would change the results of random() after setseed.
 		random := rand.New(rand.NewPCG(uint64(rel.OID), uint64(rel.Storage)))
-		o.sample = utility.NewReservoir(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(m.env))), random)
+		o.sample = utility.NewReservoir(utility.SampleSize(rel, int(setting.DefaultStatisticsTarget.In(m.env))), random)
 	}
 	if m.loadWritesSegments(snapshot, rel) {
 		if err := o.beginSegments(ctx); err != nil {
@@ -113,7 +113,7 @@ func (m Runner) loadWritesSegments(snapshot catalog.Snapshot, rel *desc.Relation
 	txn := m.env.Txn
 	txn.XID() // which decides whether it is streamed
 	return rel.Persistence != desc.Temp && columnarMode(snapshot, rel) != "off" && m.node.worthSegments(snapshot, rel, threshold.AutoSegmentRows) &&
-		!txn.Streamed() && knob.MaxPreparedTransactions.In(m.env) == 0 && !slices.ContainsFunc(rel.Columns, hasDroppedFields)
+		!txn.Streamed() && setting.MaxPreparedTransactions.In(m.env) == 0 && !slices.ContainsFunc(rel.Columns, hasDroppedFields)
 }
 
 func hasDroppedFields(c desc.Column) bool { return len(c.DroppedFields) > 0 }
@@ -251,7 +251,7 @@ func (o *loadObserver) Finish(ctx context.Context) error {
 	}
 	return o.analyzeWith(ctx, o.table.Desc, func(t *tally.Total) *tally.Upkeep { return &t.AutoAnalyze },
 		func(ctx context.Context, t *table.Table, computed []utility.Computed, objects []*desc.StatisticsObject) (*desc.Statistics, error) {
-			return o.sample.Analyze(ctx, txn, t, computed, objects, int(knob.DefaultStatisticsTarget.In(o.env)))
+			return o.sample.Analyze(ctx, txn, t, computed, objects, int(setting.DefaultStatisticsTarget.In(o.env)))
 		})
 }
 

@@ -22,14 +22,14 @@ import (
 	"datapunk/index/column"
 	"datapunk/index/ranked"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/txn"
 	"datapunk/server/incremental"
-	"datapunk/server/stats"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/stats"
+	"datapunk/server/monitor/tablestats"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmtenv"
 	"datapunk/types"
@@ -76,7 +76,7 @@ type Node struct {
 	Catalog       *store.Store
 	Tables        *tablestats.Node
 	Stats         *stats.Node
-	Configuration knob.Source
+	Configuration setting.Source
 	Now           func() datetime.Timestamp
 	Clock         clock.Clock
 	// Follows reports whether the node is a follower.

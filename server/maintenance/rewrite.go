@@ -10,8 +10,8 @@ import (
 	"datapunk/internal/retry"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
-	"datapunk/server/governor"
-	"datapunk/server/stats"
+	"datapunk/server/monitor/stats"
+	"datapunk/server/resource/governor"
 )
 
 // maxRestarts limits how often the copy starts again because the table's definition has changed.

@@ -15,8 +15,8 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
 	"datapunk/index/column"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -342,7 +342,7 @@ func (m Runner) RefreshSegments(ctx context.Context) error {
 
 // segmentsComeFirst reports whether a table is about to get its first segments, by which ANALYZE need not read all of its rows.
 func (m Runner) segmentsComeFirst(snapshot catalog.Snapshot, r *desc.Relation) bool {
-	e, sample := m.node, utility.SampleSize(r, int(knob.DefaultStatisticsTarget.In(m.env)))
+	e, sample := m.node, utility.SampleSize(r, int(setting.DefaultStatisticsTarget.In(m.env)))
 	return e.Segments.Newest(kv.StorageID(r.Storage)) == nil && e.wantsSegments(snapshot, r) && e.Now() >= e.Tables.Rows.RetryAt(r.Storage) &&
 		e.Tables.Provider(snapshot, nil).Rows(r.OID) >= float64(sparseSample*sample)
 }

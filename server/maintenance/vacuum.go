@@ -16,8 +16,8 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/setting"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )

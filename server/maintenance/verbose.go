@@ -6,10 +6,10 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/utility"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
 )
 
 // The VERBOSE messages of VACUUM, ANALYZE and CLUSTER are PostgreSQL's, without the lines that do not apply.
@@ -101,6 +101,6 @@ func (t vacuumRun) reportAnalyze(snapshot catalog.Snapshot, rel *desc.Relation, 
 	rows, pages := int64(found.Rows), tablestats.RoundToPages(found.Bytes, found.Rows > 0)/tablestats.PageSize
 	t.info("", "\"%s\": scanned %d of %d pages, containing %d live rows and %d dead rows; %d rows in sample, %d estimated total rows",
 		rel.Name, pages, pages, rows, t.node.DB.Dead(kv.StorageID(rel.Storage)),
-		min(rows, int64(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(t.env))))), rows)
+		min(rows, int64(utility.SampleSize(rel, int(setting.DefaultStatisticsTarget.In(t.env))))), rows)
 	return nil
 }

@@ -13,11 +13,11 @@ import (
 	"strings"
 
 	"datapunk/internal/durable"
-	"datapunk/internal/knob"
-	"datapunk/server/clusterconf"
-	"datapunk/server/guc"
-	"datapunk/server/hba"
-	"datapunk/server/member"
+	"datapunk/internal/setting"
+	"datapunk/server/auth/hba"
+	"datapunk/server/cluster/member"
+	"datapunk/server/settings/clusterconf"
+	"datapunk/server/settings/guc"
 )
 
 // A member keeps the cluster's access rules in rulesDirectory. They supersede its own files until those change: then these take
@@ -57,10 +57,10 @@ func readRules(file, identFile string) (*hba.Rules, error) {
 
 // readOwnRules reads hba_file and ident_file. The former may be missing unless it is required.
 func readOwnRules(c *guc.Configuration, required bool) (own ownRules, err error) {
-	if _, err := os.Stat(knob.HBAFile.In(c)); errors.Is(err, fs.ErrNotExist) && !required {
+	if _, err := os.Stat(setting.HBAFile.In(c)); errors.Is(err, fs.ErrNotExist) && !required {
 		return own, nil
 	}
-	if own.rules, err = readRules(knob.HBAFile.In(c), knob.IdentFile.In(c)); err == nil {
+	if own.rules, err = readRules(setting.HBAFile.In(c), setting.IdentFile.In(c)); err == nil {
 		own.files, err = own.rules.Export()
 	}
 	return own, err

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
-	"datapunk/server/member"
-	"datapunk/server/standby"
 )
 
 // Activation is for a node that a service manager or the shell starts on demand.
@@ -61,13 +61,13 @@ func (n *Node) inherit(o *config.Options) error {
 
 // checkIdleExit refuses what an exit would break.
 func (n *Node) checkIdleExit() error {
-	switch http := knob.HTTP.In(n.configuration); {
+	switch http := setting.HTTP.In(n.configuration); {
 	case n.activation.IdleExit == 0:
 	case clustered(n.options):
 		return errIdleMember()
 	case standby.Is(n.options.Data):
 		return errOnStandby("--idle-exit")
-	case http != "" && http != "off" || knob.PublicListen.In(n.configuration) != "" || n.options.Settings["datapunk.nbd_listen"] != "":
+	case http != "" && http != "off" || setting.PublicListen.In(n.configuration) != "" || n.options.Settings["datapunk.nbd_listen"] != "":
 		return errors.New("--idle-exit cannot be used with a separate HTTP or NBD address, whose clients would not start the node again")
 	}
 	return nil

@@ -19,7 +19,7 @@ import (
 	"datapunk/internal/platform"
 	"datapunk/internal/platform/peer"
 	"datapunk/server/auth"
-	"datapunk/server/hba"
+	"datapunk/server/auth/hba"
 	"datapunk/server/pgwire"
 )
 
@@ -66,7 +66,7 @@ func (o *caller) Authenticate(c pgwire.Client) error {
 	default:
 		method = "scram-sha-256"
 	}
-	l := &login{caller: o, request: c, method: method, account: r, who: hbaClient(c, false, shared, r), maps: rules, rule: rule}
+	l := &loginRole{caller: o, request: c, method: method, account: r, who: hbaClient(c, false, shared, r), maps: rules, rule: rule}
 	if err := l.finish(l.run()); err != nil {
 		return err
 	}

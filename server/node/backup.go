@@ -16,14 +16,14 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/crypt"
 	"datapunk/internal/durable"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/txn"
-	"datapunk/server/admin"
 	"datapunk/server/backup"
+	"datapunk/server/command/admin"
 	"datapunk/server/config"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 	"datapunk/server/session"
 	"datapunk/types/datetime"
 )
@@ -56,7 +56,7 @@ func (s *service) writerIdentity() (identity.State, error) {
 
 // keepHistory brings datapunk.history into effect.
 func (s *service) keepHistory() {
-	s.routed.Linger(time.Duration(knob.History.In(s.configuration)) * time.Second)
+	s.routed.Linger(time.Duration(setting.History.In(s.configuration)) * time.Second)
 }
 
 // archive keeps the archive until end is called.
@@ -68,7 +68,7 @@ func (s *service) archive(ctx context.Context) (end func()) {
 		if inherit = inherit && !s.configuration.Given("datapunk.archive"); inherit {
 			return s.engine.Backups.CurrentTarget()
 		}
-		return knob.Archive.In(s.configuration)
+		return setting.Archive.In(s.configuration)
 	}
 	running.Go(func() { s.engine.Backups.Archive(ctx, wanted, s.journal.Printf) })
 	return func() { stop(); running.Wait() }

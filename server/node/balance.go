@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"datapunk/cluster/link"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/member"
+	"datapunk/internal/setting"
+	"datapunk/server/cluster/member"
 	"datapunk/server/pgwire"
 )
 
@@ -19,12 +19,12 @@ import (
 func (c *caller) balance(user, database string, options map[string]string) *pgwire.Far {
 	m := c.Member()
 	settings, err := c.service.engine.Forecast().StartupSettings(user, database, options)
-	if err != nil || !knob.BalanceReads.In(settings) || knob.MaxStaleness.In(settings) < 0 || c.via != viaListener {
+	if err != nil || !setting.BalanceReads.In(settings) || setting.MaxStaleness.In(settings) < 0 || c.via != viaListener {
 		return nil
 	}
 	c.balanced = true
 	// Each node counts only its own sessions against a connection limit, and a follower cannot run serializable transactions.
-	if !m.HasLeader() || !c.service.engine.Forecast().Unlimited(user, database) || knob.DefaultTransactionIsolation.In(settings) == "serializable" {
+	if !m.HasLeader() || !c.service.engine.Forecast().Unlimited(user, database) || setting.DefaultTransactionIsolation.In(settings) == "serializable" {
 		return nil
 	}
 	id, done := m.LeastLoaded(c.living)
@@ -33,7 +33,7 @@ func (c *caller) balance(user, database string, options map[string]string) *pgwi
 		return nil
 	}
 	options = maps.Clone(options)
-	for _, name := range []string{"default_transaction_read_only", knob.MaxStaleness.Name()} { // the other node's defaults may differ
+	for _, name := range []string{"default_transaction_read_only", setting.MaxStaleness.Name()} { // the other node's defaults may differ
 		options[name] = settings.Setting(name)
 	}
 	far, err := c.openBalanced(id, user, database, options)

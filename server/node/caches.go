@@ -7,8 +7,8 @@ import (
 	"datapunk/kv/mvcc"
 	"datapunk/kv/txn"
 	"datapunk/kv/warming"
-	"datapunk/server/cachecontrol"
-	"datapunk/server/resultcache"
+	"datapunk/server/resource/cachecontrol"
+	"datapunk/server/session/resultcache"
 )
 
 // askHotKeys is a follower's question for a page of the leader's hot keys.

@@ -14,11 +14,11 @@ import (
 	"datapunk/cluster/link"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/monitor/stats"
 	"datapunk/server/pgwire"
-	"datapunk/server/probe"
+	"datapunk/server/pgwire/probe"
 	"datapunk/server/session"
-	"datapunk/server/stats"
 	"datapunk/types"
 )
 

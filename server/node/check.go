@@ -18,7 +18,7 @@ import (
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
 	"datapunk/server/config"
-	"datapunk/server/integrity"
+	"datapunk/server/maintenance/integrity"
 	"datapunk/server/session"
 )
 

@@ -14,8 +14,8 @@ import (
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
 	"datapunk/kv/txn"
-	"datapunk/server/group"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/raftgroup"
 )
 
 // ErrPlaced is returned by Check after it has verified all but the tables of databases that have shards in data groups.
@@ -23,7 +23,7 @@ var ErrPlaced = errors.New("of databases with shards in data groups only the fil
 
 // inGroup returns damage in a replica, with its file named relative to the node's directory.
 func inGroup(id kv.GroupID, damage kv.CorruptionError) *kv.CorruptionError {
-	damage.File = filepath.Join(group.Path("", id), damage.File)
+	damage.File = filepath.Join(raftgroup.Path("", id), damage.File)
 	if first := kv.StoragePrefix(nil, kv.FirstStorage); (damage.Start != nil || damage.End != nil) && bytes.Compare(damage.Start, first) < 0 {
 		damage.Start = first // the catalog and the other system objects are not in a data group
 	}
@@ -32,9 +32,9 @@ func inGroup(id kv.GroupID, damage kv.CorruptionError) *kv.CorruptionError {
 
 // checkGroups verifies the files of a directory's replicas, and the order of their keys unless the node is running.
 func checkGroups(ctx context.Context, data string, running bool, step func(string, float64)) (all []*kv.CorruptionError, _ error) {
-	ids, err := group.OnDisk(data)
+	ids, err := raftgroup.OnDisk(data)
 	for _, id := range ids {
-		found, failed := checkGroup(ctx, group.Path(data, id), running, func(share float64) { step(fmt.Sprintf("verifying group %d", id), share) })
+		found, failed := checkGroup(ctx, raftgroup.Path(data, id), running, func(share float64) { step(fmt.Sprintf("verifying group %d", id), share) })
 		for _, damage := range found {
 			all = append(all, inGroup(id, *damage))
 		}
@@ -83,9 +83,9 @@ func makeShadow(dir string) (shadow string, remove func(), err error) {
 
 // checkGroupsOnline verifies the files of the running replicas. A damaged store then repairs itself.
 func (n *Node) checkGroupsOnline(ctx context.Context) (all []*kv.CorruptionError, err error) {
-	err = n.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *group.Store) error {
+	err = n.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *raftgroup.Store) error {
 		found, err := s.CheckFiles(ctx)
-		more, also := member.CheckLog(group.Path(n.options.Data, s.Group))
+		more, also := member.CheckLog(raftgroup.Path(n.options.Data, s.Group))
 		for _, damage := range more {
 			s.RecordDamage(damage)
 		}
@@ -99,7 +99,7 @@ func (n *Node) checkGroupsOnline(ctx context.Context) (all []*kv.CorruptionError
 
 // groupDamage lists the known damage of the open replicas. The view datapunk.raft_groups reports the others.
 func (n *Node) groupDamage() (all []kv.CorruptionError) {
-	_ = n.raftGroups.EachStore(n.living, func(_ context.Context, s *group.Store) error {
+	_ = n.raftGroups.EachStore(n.living, func(_ context.Context, s *raftgroup.Store) error {
 		for _, damage := range s.Damage() {
 			all = append(all, *inGroup(s.Group, damage))
 		}

@@ -5,7 +5,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/journal"
+	"datapunk/server/monitor/serverlog"
 )
 
 // block is that of PostgreSQL, in which it counts what it writes.
@@ -13,7 +13,7 @@ const block = 8 << 10
 
 // checkpoints logs what the store writes to files in the words of PostgreSQL's checkpoints (log_checkpoints).
 type checkpoints struct {
-	*journal.Journal
+	*serverlog.Journal
 	memory   int64   // of the node
 	distance float64 // bytes of memory between two, as lately
 }
@@ -21,7 +21,7 @@ type checkpoints struct {
 // flushed hears of a flush. The store tells of one at a time.
 func (c *checkpoints) flushed(f kv.Flush) {
 	say := func(format string, args ...any) {
-		c.Write(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}, Backend: "checkpointer"})
+		c.Write(&serverlog.Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}, Backend: "checkpointer"})
 	}
 	why := "wal"
 	if f.Asked {

@@ -17,16 +17,15 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/cluster/consensus"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/config"
-	"datapunk/server/group"
-	"datapunk/server/member"
-	"datapunk/server/setting"
 )
 
-// The node as a member of a cluster (server/member).
+// The node as a member of a cluster (server/cluster/member).
 
 // host is the node as its member sees it (member.Host).
 type host struct{ *Node }
@@ -112,15 +111,15 @@ func (h host) Fatal(err error) { h.fatal(err) }
 
 func (n *Node) memberOptions() (member.Options, error) {
 	address, guessed, err := n.advertised()
-	region := knob.Region.In(n.configuration)
-	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Region: region, Zone: knob.Zone.In(n.configuration), Version: setting.Product,
+	region := setting.Region.In(n.configuration)
+	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Region: region, Zone: setting.Zone.In(n.configuration), Version: setting.Product,
 		RequiredVersion: n.requiredVersion,
-		Election:        time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: n.clock, Network: n.network,
+		Election:        time.Duration(setting.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: n.clock, Network: n.network,
 		Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
 		ServeRPC: n.shards.RPC.Serve,
 		Policy: func() consensus.Policy {
-			return consensus.Policy{Voters: int(knob.Voters.In(n.configuration)), ReplaceAfter: time.Duration(knob.ReplaceAfter.In(n.configuration)) * time.Second,
-				KeepBytes: knob.LogKeepSize.In(n.configuration) << 20, LeaderRegion: knob.LeaderRegion.In(n.configuration)}
+			return consensus.Policy{Voters: int(setting.Voters.In(n.configuration)), ReplaceAfter: time.Duration(setting.ReplaceAfter.In(n.configuration)) * time.Second,
+				KeepBytes: setting.LogKeepSize.In(n.configuration) << 20, LeaderRegion: setting.LeaderRegion.In(n.configuration)}
 		}}, cmp.Or(err, checkRegion(region))
 }
 
@@ -136,7 +135,7 @@ func (n *Node) advertised() (address string, guessed bool, err error) {
 	if best == nil {
 		return "", false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a member of a cluster has to listen on a TCP address")
 	}
-	if given := knob.Advertise.In(n.configuration); given != "" {
+	if given := setting.Advertise.In(n.configuration); given != "" {
 		return withPort(given, best.Port), false, nil
 	}
 	if !best.IP.IsUnspecified() {
@@ -234,7 +233,7 @@ func RecoverWith(options config.Options, dry bool) (member.Isolated, error) {
 	o := member.Options{Data: data, Clock: clockOf(options), Network: options.Network, Entropy: rand.Reader}
 	found, err := member.Isolate(context.Background(), o, true)
 	if err == nil {
-		err = group.Isolate(data, true)
+		err = raftgroup.Isolate(data, true)
 	}
 	if err != nil || dry {
 		return found, err
@@ -242,5 +241,5 @@ func RecoverWith(options config.Options, dry bool) (member.Isolated, error) {
 	if found, err = member.Isolate(context.Background(), o, false); err != nil {
 		return found, err
 	}
-	return found, group.Isolate(data, false)
+	return found, raftgroup.Isolate(data, false)
 }

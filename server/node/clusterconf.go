@@ -13,9 +13,9 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/internal/clock"
 	"datapunk/internal/condlock"
-	"datapunk/server/clusterconf"
-	"datapunk/server/member"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
+	"datapunk/server/cluster/member"
+	"datapunk/server/settings/clusterconf"
 	"datapunk/types"
 )
 

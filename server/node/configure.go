@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"datapunk/server/auth/hba"
 	"datapunk/server/config"
-	"datapunk/server/guc"
-	"datapunk/server/hba"
 	"datapunk/server/session"
+	"datapunk/server/settings/guc"
 )
 
 // placed are the settings that say where a node is, for which there are options.

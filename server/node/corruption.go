@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"datapunk/kv"
+	"datapunk/server/cluster/member"
 	"datapunk/server/config"
-	"datapunk/server/member"
 )
 
 // Damage implements admin.Integrity and member.Store.

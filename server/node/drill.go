@@ -9,14 +9,14 @@ import (
 	"strings"
 
 	"datapunk/ext/engine"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
+	"datapunk/internal/setting"
 	"datapunk/kv/store"
 	"datapunk/server/backup"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
-	"datapunk/server/identity"
-	"datapunk/server/standby"
+	"datapunk/server/node/identity"
 )
 
 const (
@@ -32,7 +32,7 @@ func (m monitor) Drills() ([]engine.Drill, error) { return drillHistory.Load(m.s
 
 // Drill implements engine.Monitor.
 func (m monitor) Drill(ctx context.Context) (engine.Drill, error) {
-	s, d, archive := m.s, engine.Drill{Started: m.s.clock.Now()}, knob.Archive.In(m.s.configuration)
+	s, d, archive := m.s, engine.Drill{Started: m.s.clock.Now()}, setting.Archive.In(m.s.configuration)
 	switch {
 	case s.engine.Follows():
 		return d, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute dr_drill() during recovery")

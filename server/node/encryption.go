@@ -9,8 +9,8 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/kv"
 	"datapunk/kv/store"
-	"datapunk/server/group"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/raftgroup"
 )
 
 // mount makes the directory's keys available until the node stops.
@@ -95,7 +95,7 @@ func (m monitor) Reencrypt(ctx context.Context) error {
 	if err := rewrite(ctx, t.Tiers(), tieredStore{t, kv.MetaGroup, m.s.db}.placement); err != nil {
 		return err
 	}
-	return m.s.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *group.Store) error {
+	return m.s.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *raftgroup.Store) error {
 		return rewrite(ctx, s.Tiers(), tieredStore{t, s.Group, s.DB}.placement)
 	})
 }

@@ -6,7 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/clock"
-	"datapunk/server/exthost"
+	"datapunk/server/extension/exthost"
 	"datapunk/server/session"
 )
 

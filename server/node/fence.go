@@ -14,8 +14,8 @@ import (
 	"datapunk/cluster/link"
 	"datapunk/server/auth"
 	"datapunk/server/backup"
-	"datapunk/server/identity"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/node/identity"
 	"datapunk/server/pgwire"
 )
 

@@ -7,13 +7,13 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/ext"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 )
 
 const askMemberships = "map groups to roles"
 
 // applyGroups gives an authenticated role the memberships that its groups map to. If they cannot be changed, the login fails.
-func (l *login) applyGroups() error {
+func (l *loginRole) applyGroups() error {
 	if l.rule == nil || l.rule.GroupMap == "" || l.verified != 0 || l.account == nil || !l.account.Login {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (l *login) applyGroups() error {
 	return err
 }
 
-func (l *login) mappedMemberships(shared catalog.Snapshot) provision.Memberships {
+func (l *loginRole) mappedMemberships(shared catalog.Snapshot) provision.Memberships {
 	m := provision.Memberships{Member: l.account.OID, Source: "group_map " + l.rule.GroupMap, AsOf: max(l.issued.Unix(), 0)}
 	for _, group := range l.groups {
 		for _, target := range l.maps.Targets(l.rule.GroupMap, group, l.rule.LDAP != nil) {
@@ -51,7 +51,7 @@ func (l *login) mappedMemberships(shared catalog.Snapshot) provision.Memberships
 }
 
 // storeMemberships returns when this node's catalog has them.
-func (l *login) storeMemberships(wanted provision.Memberships) error {
+func (l *loginRole) storeMemberships(wanted provision.Memberships) error {
 	ctx, cancel := context.WithTimeout(l.living, l.Terms().Startup)
 	defer cancel()
 	m := l.Member()

@@ -7,10 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/internal/knob"
-	"datapunk/server/guc"
-	"datapunk/server/member"
-	"datapunk/server/setting"
+	"datapunk/internal/setting"
+	"datapunk/server/cluster/member"
+	"datapunk/server/settings/guc"
 )
 
 // A node answers HTTP on the port of its clients, as Patroni does on its own, so that load balancers and probes find the
@@ -56,7 +55,7 @@ func (n *Node) health(lag string) health {
 		has, _ := s.engine.DB.Stream().Ends()
 		behind = float64(has)-float64(had) > most
 	} else {
-		err = m.Fresh(ctx, max(time.Duration(knob.MaxStaleness.In(n.configuration))*time.Millisecond, 0))
+		err = m.Fresh(ctx, max(time.Duration(setting.MaxStaleness.In(n.configuration))*time.Millisecond, 0))
 	}
 	if h.State = "running"; err != nil {
 		h.State = "no leader"

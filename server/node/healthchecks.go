@@ -10,14 +10,14 @@ import (
 
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/fmath"
-	"datapunk/internal/knob"
 	"datapunk/internal/platform"
-	"datapunk/server/admin"
+	"datapunk/internal/setting"
 	"datapunk/server/backup"
-	"datapunk/server/clusterconf"
-	"datapunk/server/guc"
-	"datapunk/server/identity"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/command/admin"
+	"datapunk/server/node/identity"
+	"datapunk/server/settings/clusterconf"
+	"datapunk/server/settings/guc"
 )
 
 // The limits beyond which datapunk.health warns.
@@ -62,7 +62,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 		h.addIdentity(s)
 		h.addDrill(s)
 	}
-	if knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
+	if setting.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
 		h.add("subscriptions", "warning", "paused, because max_logical_replication_workers is 0").Remedy = "Raise that setting to resume them."
 	}
 	if m := s.Member(); m != nil {

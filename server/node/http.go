@@ -19,10 +19,10 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/ingest/format"
-	"datapunk/internal/knob"
 	"datapunk/internal/platform"
-	"datapunk/server/member"
-	"datapunk/server/transfer"
+	"datapunk/internal/setting"
+	"datapunk/server/cluster/member"
+	"datapunk/server/command/copydata"
 	"datapunk/server/web"
 	"datapunk/server/web/proxies"
 )
@@ -41,12 +41,12 @@ func (n *Node) newWebServer() *web.Server {
 
 // HTTP serves a connection to the SQL port that speaks HTTP or HTTPS (pgwire.Backend).
 func (n *Node) HTTP(conn net.Conn, in io.Reader) {
-	n.web().Serve(n.living, conn, in, knob.HTTP.In(n.configuration) == "")
+	n.web().Serve(n.living, conn, in, setting.HTTP.In(n.configuration) == "")
 }
 
 // listenHTTP opens the address of datapunk.http, if it has one.
 func (n *Node) listenHTTP() (err error) {
-	address := knob.HTTP.In(n.configuration)
+	address := setting.HTTP.In(n.configuration)
 	if address == "" || address == "off" {
 		return nil
 	}
@@ -92,9 +92,9 @@ var machineName = sync.OnceValues(os.Hostname)
 func (n *Node) httpHosts() []string {
 	c := n.configuration
 	machine, _ := machineName()
-	own, _, _ := net.SplitHostPort(knob.HTTP.In(c))
+	own, _, _ := net.SplitHostPort(setting.HTTP.In(c))
 	listened, _, _ := net.SplitHostPort(n.options.Listen)
-	names := splitList(strings.Join([]string{machine, own, listened, knob.HTTPHosts.In(c)}, ","))
+	names := splitList(strings.Join([]string{machine, own, listened, setting.HTTPHosts.In(c)}, ","))
 	return append(names, n.acmeConfig().Domains...)
 }
 
@@ -102,9 +102,9 @@ func splitList(text string) []string { return strings.Fields(strings.ReplaceAll(
 
 func (n *Node) httpLimits() web.Limits {
 	c := n.configuration
-	trusted, _ := n.proxies.get(knob.TrustedProxies.In(c), proxies.Parse) // the setting has been validated
-	return web.Limits{Hosts: n.httpHosts, Body: knob.HTTPMaxBody.In(c) << 10, Proxies: trusted, Connections: n.maxHTTPConnections(),
-		Rate: int(knob.HTTPRateLimit.In(c)), Timeout: time.Duration(knob.HTTPTimeout.In(c)) * time.Millisecond}
+	trusted, _ := n.proxies.get(setting.TrustedProxies.In(c), proxies.Parse) // the setting has been validated
+	return web.Limits{Hosts: n.httpHosts, Body: setting.HTTPMaxBody.In(c) << 10, Proxies: trusted, Connections: n.maxHTTPConnections(),
+		Rate: int(setting.HTTPRateLimit.In(c)), Timeout: time.Duration(setting.HTTPTimeout.In(c)) * time.Millisecond}
 }
 
 // maxHTTPConnections is as many as fit into their share of the memory. They leave a quarter of the file descriptors to the store and SQL.
@@ -176,7 +176,7 @@ func (n *Node) spooler(limit int64) (format.Spooler, error) {
 	if s == nil {
 		return nil, errNoLeader()
 	}
-	return transfer.Spooler(&spill.Space{Files: &spill.Files{Directory: s.engine.Temporary, Limit: limit}}), nil
+	return copydata.Spooler(&spill.Space{Files: &spill.Files{Directory: s.engine.Temporary, Limit: limit}}), nil
 }
 
 // addressedConn is a connection with the addresses of another.

@@ -11,13 +11,13 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/clusterversion"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/server/backup"
-	"datapunk/server/clusterconf"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
-	"datapunk/server/identity"
-	"datapunk/server/standby"
+	"datapunk/server/node/identity"
+	"datapunk/server/settings/clusterconf"
 	"datapunk/types"
 )
 
@@ -36,7 +36,7 @@ func (n *Node) mayCreate(ctx context.Context) error {
 	if n.options.NoCreate {
 		return fmt.Errorf("%s has no database, and --no-create is given. %s", data, remedy)
 	}
-	target, err := backup.Open(knob.Archive.In(n.configuration))
+	target, err := backup.Open(setting.Archive.In(n.configuration))
 	if err != nil {
 		return nil // there is no archive, or the archiver reports the error
 	}
@@ -74,7 +74,7 @@ func (s *service) openIdentity(ctx context.Context) error {
 	if state.Restored != nil && !standby.Is(s.options.Data) && s.replayState.Value() == nil {
 		s.journal.Printf("restored from %s. %s", state.Restored.Source, identity.RestoredAdvice)
 	}
-	if knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
+	if setting.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
 		s.journal.Printf("subscriptions are paused, because max_logical_replication_workers is 0")
 	}
 	system, err := s.engine.SystemID(ctx) // every backup has to have it
@@ -85,7 +85,7 @@ func (s *service) openIdentity(ctx context.Context) error {
 // subscriptionPaused implements subscriber.Node.Paused.
 func (s *service) subscriptionPaused(subscription types.OID) bool {
 	state, err := identity.Load(s.db)
-	return err != nil || state.Paused(subscription) || knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0
+	return err != nil || state.Paused(subscription) || setting.MaxLogicalReplicationWorkers.In(s.configuration) == 0
 }
 
 // markRestored makes the store in dir a restored copy, on a timeline of its own.

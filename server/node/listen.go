@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/server/config"
 )
 
@@ -36,7 +36,7 @@ func (n *Node) listen(o config.Options, addresses []string) error {
 	}
 	_, port, _ := net.SplitHostPort(o.Listen)
 	for _, dir := range o.Sockets() {
-		if err := n.listenAt(filepath.Join(dir, ".s.PGSQL."+port), os.FileMode(knob.UnixSocketPermissions.In(given(o.Settings)))); err != nil {
+		if err := n.listenAt(filepath.Join(dir, ".s.PGSQL."+port), os.FileMode(setting.UnixSocketPermissions.In(given(o.Settings)))); err != nil {
 			return err
 		}
 	}

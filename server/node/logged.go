@@ -10,14 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
+	"datapunk/internal/setting"
 	"datapunk/server/config"
-	"datapunk/server/journal"
-	"datapunk/server/message"
+	"datapunk/server/monitor/serverlog"
 	"datapunk/server/pgwire"
-	"datapunk/server/setting"
+	"datapunk/server/session/message"
 	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -34,17 +33,17 @@ type manners struct {
 // conduct begins the server's log as the settings say, or lets it go on so, and keeps what they say of connections.
 func (n *Node) conduct(o config.Options) error {
 	now := given(o.Settings)
-	zone, err := datetime.LoadZone(knob.LogTimezone.In(now))
+	zone, err := datetime.LoadZone(setting.LogTimezone.In(now))
 	if err != nil {
-		return fmt.Errorf("invalid value for parameter \"log_timezone\": %q", knob.LogTimezone.In(now))
+		return fmt.Errorf("invalid value for parameter \"log_timezone\": %q", setting.LogTimezone.In(now))
 	}
-	format := journal.Format{Prefix: knob.LogLinePrefix.In(now), Verbosity: knob.LogErrorVerbosity.In(now), Zone: zone.Location()}
+	format := serverlog.Format{Prefix: setting.LogLinePrefix.In(now), Verbosity: setting.LogErrorVerbosity.In(now), Zone: zone.Location()}
 	if n.logger == nil {
 		n.logger = &logger{path: cmp.Or(o.Syslog, platform.SystemLogger)}
 	}
-	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(knob.SyslogFacility.In(now)), "local"))
-	format.Syslog = journal.Syslog{To: n.logger, Facility: facility, Ident: knob.SyslogIdent.In(now), Numbered: knob.SyslogSequenceNumbers.In(now), Split: knob.SyslogSplitMessages.In(now)}
-	for _, name := range strings.Split(knob.LogDestination.In(now), ",") {
+	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(setting.SyslogFacility.In(now)), "local"))
+	format.Syslog = serverlog.Syslog{To: n.logger, Facility: facility, Ident: setting.SyslogIdent.In(now), Numbered: setting.SyslogSequenceNumbers.In(now), Split: setting.SyslogSplitMessages.In(now)}
+	for _, name := range strings.Split(setting.LogDestination.In(now), ",") {
 		switch name = strings.ToLower(strings.TrimSpace(name)); name {
 		case "stderr", "csvlog", "jsonlog", "syslog":
 			format.Destinations = append(format.Destinations, name)
@@ -53,21 +52,21 @@ func (n *Node) conduct(o config.Options) error {
 			return fmt.Errorf("log_destination: %q is none of stderr, csvlog, jsonlog and syslog", name)
 		}
 	}
-	var files *journal.Files
-	if knob.LoggingCollector.In(now) && n.owns.Load() { // nothing is written to a directory that may be another node's
-		files = &journal.Files{Data: o.Data, Directory: knob.LogDirectory.In(now), Name: knob.LogFilename.In(now), Age: time.Duration(knob.LogRotationAge.In(now)) * time.Minute,
-			Size: knob.LogRotationSize.In(now) << 10, Truncate: knob.LogTruncateOnRotation.In(now), Mode: os.FileMode(knob.LogFileMode.In(now))}
+	var files *serverlog.Files
+	if setting.LoggingCollector.In(now) && n.owns.Load() { // nothing is written to a directory that may be another node's
+		files = &serverlog.Files{Data: o.Data, Directory: setting.LogDirectory.In(now), Name: setting.LogFilename.In(now), Age: time.Duration(setting.LogRotationAge.In(now)) * time.Minute,
+			Size: setting.LogRotationSize.In(now) << 10, Truncate: setting.LogTruncateOnRotation.In(now), Mode: os.FileMode(setting.LogFileMode.In(now))}
 	}
 	out := o.Log
 	if out == nil {
 		out = os.Stderr
 	}
 	if n.journal == nil {
-		n.journal = journal.New(format, out, files, os.Getpid(), time.Now)
+		n.journal = serverlog.New(format, out, files, os.Getpid(), time.Now)
 	} else {
 		n.journal.Change(format, files)
 	}
-	n.manners.Store(&manners{connections: knob.LogConnections.In(now), disconnections: knob.LogDisconnections.In(now), hostnames: knob.LogHostname.In(now),
+	n.manners.Store(&manners{connections: setting.LogConnections.In(now), disconnections: setting.LogDisconnections.In(now), hostnames: setting.LogHostname.In(now),
 		terms: termsNow(now), plain: o.Settings["ssl"] == "off"})
 	return nil
 }
@@ -79,7 +78,7 @@ func (n *Node) announce(text string) {
 	}
 }
 
-// given are the node's settings, which no session changes (knob.Source).
+// given are the node's settings, which no session changes (setting.Source).
 type given map[string]string
 
 func (g given) Setting(name string) string {
@@ -90,7 +89,7 @@ func (g given) Setting(name string) string {
 }
 
 // storeLog passes on what the store has to say to an operator.
-type storeLog struct{ *journal.Journal }
+type storeLog struct{ *serverlog.Journal }
 
 func (storeLog) Infof(string, ...any) {}
 
@@ -105,7 +104,7 @@ func (l storeLog) Errorf(format string, args ...any) {
 // logged is a session that is tracked, and whose statements and errors go to the server's log as its settings say.
 type logged struct {
 	tracked
-	client *journal.Client
+	client *serverlog.Client
 	idle   bool // it waits for the client, who was told so
 }
 
@@ -131,7 +130,7 @@ func (l *logged) doing() string {
 
 // say writes a line about a connection without a session.
 func (c *caller) say(tag, text string) {
-	c.journal.Write(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: c.client, Tag: tag, Virtual: 1})
+	c.journal.Write(&serverlog.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: c.client, Tag: tag, Virtual: 1})
 }
 
 // Refused logs why a client got no session (pgwire.Backend).
@@ -141,10 +140,10 @@ func (c *caller) Refused(user, database string, e *pgerr.Error) {
 	if c.authorized {
 		phase = "startup"
 	}
-	c.journal.Write(&journal.Line{Error: e, Client: c.client, Tag: phase, Virtual: 1})
+	c.journal.Write(&serverlog.Line{Error: e, Client: c.client, Tag: phase, Virtual: 1})
 }
 
-func portOf(c *journal.Client) string {
+func portOf(c *serverlog.Client) string {
 	if c.Port == "" {
 		return ""
 	}
@@ -154,7 +153,7 @@ func portOf(c *journal.Client) string {
 // say writes a line of the session's.
 func (l *logged) say(e *pgerr.Error, statement string) {
 	l.client.User, l.client.Database, l.client.Application = l.Names()
-	line := &journal.Line{Error: e, Client: l.client, Tag: l.doing(), Statement: statement, Verbosity: l.Logging().Verbosity}
+	line := &serverlog.Line{Error: e, Client: l.client, Tag: l.doing(), Statement: statement, Verbosity: l.Logging().Verbosity}
 	if !l.client.Gone {
 		line.Query = l.QueryID()
 		line.XID, line.Virtual = l.Transaction(e.Severity == "" || e.Severity == "ERROR" || e.Severity == "FATAL", l.idle)

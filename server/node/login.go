@@ -13,17 +13,17 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/server/auth"
 	"datapunk/server/auth/clientcert"
+	"datapunk/server/auth/hba"
 	"datapunk/server/auth/ldap"
-	"datapunk/server/hba"
 	"datapunk/server/pgwire"
 )
 
 // login is one attempt to authenticate, once its method is known.
-type login struct {
+type loginRole struct {
 	*caller
 	request pgwire.Client
 	method  string
@@ -42,7 +42,7 @@ type login struct {
 var methodTitles = map[string]string{"trust": `"trust"`, "peer": "Peer", "cert": "certificate", "ldap": "LDAP", "oauth": "OAuth bearer", "gss": "GSSAPI"}
 
 // failed returns the method's error. The client does not learn the cause, which may be nil.
-func (l *login) failed(cause error) error {
+func (l *loginRole) failed(cause error) error {
 	title, known := methodTitles[l.method]
 	e := refused("%s authentication failed for user \"%s\"", cmp.Or(title, "password"), l.request.User)
 	if !known {
@@ -55,7 +55,7 @@ func (l *login) failed(cause error) error {
 }
 
 // run returns nil if the client has proved that it may be the role.
-func (l *login) run() error {
+func (l *loginRole) run() error {
 	if l.rule != nil && l.rule.ClientCert != "" {
 		if err := l.checkCertificate(); err != nil {
 			return err
@@ -102,14 +102,14 @@ func (l *login) run() error {
 }
 
 // mapsTo fails unless an external name may be the role.
-func (l *login) mapsTo(name string) error {
+func (l *loginRole) mapsTo(name string) error {
 	if l.maps.May(l.rule, name, l.who) {
 		return nil
 	}
 	return fmt.Errorf("provided user name (%s) and authenticated user name (%s) do not match", l.request.User, name)
 }
 
-func (l *login) checkCertificate() error {
+func (l *loginRole) checkCertificate() error {
 	verifier := l.logins.certificates.Load()
 	if verifier == nil {
 		e := refused("client certificates can only be checked if a root certificate store is available")
@@ -139,7 +139,7 @@ func (l *login) checkCertificate() error {
 	return nil
 }
 
-func (l *login) byPassword() (err error) {
+func (l *loginRole) byPassword() (err error) {
 	user := l.request.User
 	verifier, hopeless := l.service.verifier(user, l.account, l.method)
 	var x *auth.Exchange
@@ -155,7 +155,7 @@ func (l *login) byPassword() (err error) {
 	return l.request.Dialog.Exchange(user, x)
 }
 
-func (l *login) byLDAP() (dn string, err error) {
+func (l *loginRole) byLDAP() (dn string, err error) {
 	password, err := l.request.Dialog.Password()
 	if err != nil {
 		return "", err
@@ -168,7 +168,7 @@ func (l *login) byLDAP() (dn string, err error) {
 	return user.DN, nil
 }
 
-func (l *login) byOAuth() (string, error) {
+func (l *loginRole) byOAuth() (string, error) {
 	dialog, validator := l.request.Dialog, l.logins.validator(l.rule.OAuth)
 	ask, sasl := dialog.Password, !l.rule.OAuth.AsPassword && l.via != viaHTTP
 	if sasl {
@@ -206,7 +206,7 @@ func (l *login) byOAuth() (string, error) {
 	return "", l.failed(cause)
 }
 
-func (l *login) byGSS() (principal string, err error) {
+func (l *loginRole) byGSS() (principal string, err error) {
 	if l.via == viaHTTP {
 		return "", refused("GSSAPI authentication is not supported over HTTP")
 	}
@@ -214,12 +214,12 @@ func (l *login) byGSS() (principal string, err error) {
 	if err != nil {
 		return "", err
 	}
-	keytab := within(l.options.Data, strings.TrimPrefix(knob.KrbServerKeyfile.In(l.configuration), "FILE:"))
+	keytab := within(l.options.Data, strings.TrimPrefix(setting.KrbServerKeyfile.In(l.configuration), "FILE:"))
 	accepted, err := l.logins.kerberos.Accept(keytab, token, net.IP(l.address().AsSlice()), time.Now())
 	if err != nil {
 		return "", l.failed(err)
 	}
-	principal, l.who.IgnoreCase = accepted.Name+"@"+accepted.Realm, knob.KrbCaseinsUsers.In(l.configuration)
+	principal, l.who.IgnoreCase = accepted.Name+"@"+accepted.Realm, setting.KrbCaseinsUsers.In(l.configuration)
 	if want := l.rule.GSS.Realm; want != "" && want != accepted.Realm && !(l.who.IgnoreCase && strings.EqualFold(want, accepted.Realm)) {
 		return "", l.failed(fmt.Errorf("GSSAPI realm (%s) and configured realm (%s) don't match", accepted.Realm, want))
 	}
@@ -237,7 +237,7 @@ func (l *login) byGSS() (principal string, err error) {
 }
 
 // address is not valid on a Unix socket.
-func (l *login) address() netip.Addr {
+func (l *loginRole) address() netip.Addr {
 	remote, _ := netip.ParseAddrPort(l.request.Conn.RemoteAddr().String())
 	return remote.Addr().Unmap()
 }

@@ -10,13 +10,13 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/server/auth/clientcert"
 	"datapunk/server/auth/gss"
+	"datapunk/server/auth/hba"
 	"datapunk/server/auth/oauth"
 	"datapunk/server/auth/throttle"
-	"datapunk/server/hba"
 )
 
 // logins is the state that a node's logins share.
@@ -56,12 +56,12 @@ func (s *logins) counted() []ext.Logins {
 }
 
 // finish counts the outcome of run, and returns it once auth_delay.milliseconds allows.
-func (l *login) finish(outcome error) error {
+func (l *loginRole) finish(outcome error) error {
 	if _, failed := errors.AsType[*pgerr.Error](outcome); outcome != nil && !failed || l.discovery || l.via == viaDial {
 		return outcome // psql hangs up to prompt for a password
 	}
 	var wait time.Duration
-	if delay := time.Duration(knob.AuthDelay.In(l.configuration)) * time.Millisecond; delay > 0 {
+	if delay := time.Duration(setting.AuthDelay.In(l.configuration)) * time.Millisecond; delay > 0 {
 		var ok bool
 		attempt := throttle.Login{Address: l.address(), Role: l.request.User, Failed: outcome != nil}
 		if wait, ok = l.logins.throttle.Wait(attempt, l.clock.Now(), delay, l.Terms().Startup); !ok {

@@ -16,7 +16,7 @@ import (
 	"datapunk/internal/platform"
 	"datapunk/internal/threshold"
 	"datapunk/server/config"
-	"datapunk/server/resultcache"
+	"datapunk/server/session/resultcache"
 )
 
 // memory is how a node divides the one number that it is given (datapunk.memory): what the caches may fill, what

@@ -10,8 +10,8 @@ import (
 	"datapunk/catalog/release"
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
-	"datapunk/server/extscript"
-	"datapunk/server/upgrade"
+	"datapunk/server/cluster/upgrade"
+	"datapunk/server/extension/extscript"
 )
 
 // migrationRest is the pause after a failed migration, as a multiple of its duration. It limits the time for which one holds locks.

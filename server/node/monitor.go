@@ -10,8 +10,8 @@ import (
 	"datapunk/internal/platform"
 	"datapunk/internal/workload"
 	"datapunk/kv/txn"
-	"datapunk/server/governor"
-	"datapunk/server/group"
+	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/resource/governor"
 )
 
 // monitor implements ext.Monitor.
@@ -57,7 +57,7 @@ func (m monitor) Storage() ext.Storage {
 		}
 	}
 	add(m.s.db)
-	_ = m.s.raftGroups.EachStore(m.s.living, func(_ context.Context, store *group.Store) error { add(store.DB); return nil })
+	_ = m.s.raftGroups.EachStore(m.s.living, func(_ context.Context, store *raftgroup.Store) error { add(store.DB); return nil })
 	s.FreeBytes, s.CapacityBytes, _ = platform.Space(m.s.options.Data) // zero if unknown
 	return s
 }

@@ -25,21 +25,21 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/clock"
 	"datapunk/internal/crypt"
-	"datapunk/internal/knob"
 	"datapunk/internal/network"
 	"datapunk/internal/platform"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/auth"
+	"datapunk/server/auth/hba"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
-	"datapunk/server/group"
-	"datapunk/server/guc"
-	"datapunk/server/hba"
-	"datapunk/server/journal"
-	"datapunk/server/member"
+	"datapunk/server/monitor/serverlog"
 	"datapunk/server/session"
-	"datapunk/server/sqlerror"
-	"datapunk/server/standby"
+	"datapunk/server/session/sqlerror"
+	"datapunk/server/settings/guc"
 	"datapunk/server/web"
 	"datapunk/server/web/proxies"
 	"datapunk/sql/builtin"
@@ -52,7 +52,7 @@ type Node struct {
 	service    atomic.Pointer[service] // nil while no store is open
 	member     atomic.Pointer[member.Member]
 	shards     *shard.Node
-	raftGroups *group.Manager
+	raftGroups *raftgroup.Manager
 	founding   chan struct{} // has room for the one who founds a cluster
 	listeners  []net.Listener
 	sockets    []string // paths
@@ -67,7 +67,7 @@ type Node struct {
 	network       network.Network
 	options       config.Options
 	directory     *crypt.Directory
-	journal       *journal.Journal
+	journal       *serverlog.Journal
 	logger        *logger // of the system
 	configuration *guc.Configuration
 	manners       atomic.Pointer[manners]
@@ -157,7 +157,7 @@ func StartActivated(ctx context.Context, o config.Options, a Activation) (_ *Nod
 		return nil, err
 	}
 	configuration.OpenHistory(n.journal.Printf)
-	if n.pidFile = knob.ExternalPIDFile.In(configuration); n.pidFile != "" {
+	if n.pidFile = setting.ExternalPIDFile.In(configuration); n.pidFile != "" {
 		if err := os.WriteFile(n.pidFile, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
 			n.journal.Printf("could not write external PID file \"%s\": %v", n.pidFile, err)
 		}
@@ -192,7 +192,7 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.mount(ctx); err != nil {
 		return err
 	}
-	if err := cmp.Or(member.LostAuthority(n.options.Data), group.CheckOrphans(n.options.Data)); err != nil {
+	if err := cmp.Or(member.LostAuthority(n.options.Data), raftgroup.CheckOrphans(n.options.Data)); err != nil {
 		return err
 	}
 	if n.options.Join != "" && standby.Is(n.options.Data) && !member.Is(n.options.Data) {
@@ -217,7 +217,7 @@ func (n *Node) open(ctx context.Context) error {
 func (n *Node) own() (err error) {
 	n.owning.Do(func() {
 		n.owns.Store(true)
-		os.Remove(filepath.Join(n.options.Data, journal.Current)) // of an earlier start
+		os.Remove(filepath.Join(n.options.Data, serverlog.Current)) // of an earlier start
 		err = n.conduct(n.options)
 	})
 	return err

@@ -11,7 +11,7 @@ import (
 	"datapunk/internal/testsize"
 	"datapunk/kv"
 	"datapunk/server/config"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 	"datapunk/types"
 )
 

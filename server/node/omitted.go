@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/internal/omitted"
 	"datapunk/internal/pgerr"
-	"datapunk/server/upgrade"
+	"datapunk/server/cluster/upgrade"
 )
 
 // checkOmitted fails if a descriptor needs something that build tags have left out (decision 065).

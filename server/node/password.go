@@ -10,7 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/kv"
 	"datapunk/server/auth"
-	"datapunk/server/hba"
+	"datapunk/server/auth/hba"
 )
 
 // setPassword gives the superuser the password that the node was started with. Without replace it does so only if there is none: a

@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"datapunk/ext/engine"
-	"datapunk/internal/knob"
-	"datapunk/server/peercache"
-	"datapunk/server/resultcache"
-	"datapunk/server/setting"
+	"datapunk/internal/setting"
+	"datapunk/server/cluster/peercache"
+	"datapunk/server/session/resultcache"
 )
 
 // peerLookupsPerElection divides the election timeout, which reflects the network, to give the deadline of a lookup.
@@ -22,7 +21,7 @@ type peerCaches struct {
 }
 
 func (s *service) openPeerCaches() {
-	election := time.Duration(knob.ElectionTimeout.In(s.configuration)) * time.Millisecond
+	election := time.Duration(setting.ElectionTimeout.In(s.configuration)) * time.Millisecond
 	o := peercache.Options{RPC: s.shards.RPC, Build: setting.Product + " " + runtime.GOARCH, Timeout: election / peerLookupsPerElection}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		o.Build += " " + info.GoVersion + " " + info.Main.Version
@@ -31,9 +30,9 @@ func (s *service) openPeerCaches() {
 	s.peerCaches.configure(s.configuration)
 }
 
-func (p peerCaches) configure(node knob.Source) {
-	p.results.Enable(knob.CachePeers.In(node))
-	p.cold.Enable(knob.CachePeers.In(node))
+func (p peerCaches) configure(node setting.Source) {
+	p.results.Enable(setting.CachePeers.In(node))
+	p.cold.Enable(setting.CachePeers.In(node))
 }
 
 func (p peerCaches) close() {

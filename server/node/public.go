@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
-	"datapunk/server/identity"
+	"datapunk/internal/setting"
+	"datapunk/server/node/identity"
 	"datapunk/server/web/acmecert"
 )
 
@@ -27,7 +27,7 @@ type public struct {
 
 // listenPublic opens the addresses of datapunk.public_listen.
 func (n *Node) listenPublic() error {
-	for _, address := range splitList(knob.PublicListen.In(n.configuration)) {
+	for _, address := range splitList(setting.PublicListen.In(n.configuration)) {
 		l, err := n.network.Listen(strings.TrimPrefix(address, "*"))
 		if err != nil {
 			return fmt.Errorf("could not listen on the HOST:PORT of --public: %w", err)
@@ -62,7 +62,7 @@ func (n *Node) site() string {
 
 // checkSite refuses a directory that would publish the node's own files. Its result cannot be kept, since a deployment may switch a link.
 func (n *Node) checkSite() (string, error) {
-	directory := n.pathOf(knob.PublicSite)
+	directory := n.pathOf(setting.PublicSite)
 	resolved := func(path string) string {
 		path, _ = filepath.Abs(path)
 		if target, err := filepath.EvalSymlinks(path); err == nil {
@@ -78,8 +78,8 @@ func (n *Node) checkSite() (string, error) {
 
 func (n *Node) acmeConfig() acmecert.Config {
 	c := n.configuration
-	domains, _ := n.public.domains.get(knob.ACMEDomains.In(c), acmecert.ParseDomains) // the setting has been validated
-	return acmecert.Config{Domains: domains, Directory: knob.ACMEDirectory.In(c), Email: knob.ACMEEmail.In(c), CAFile: n.pathOf(knob.ACMECAFile)}
+	domains, _ := n.public.domains.get(setting.ACMEDomains.In(c), acmecert.ParseDomains) // the setting has been validated
+	return acmecert.Config{Domains: domains, Directory: setting.ACMEDirectory.In(c), Email: setting.ACMEEmail.In(c), CAFile: n.pathOf(setting.ACMECAFile)}
 }
 
 // acmeCell has the keys in the store, so that they are replicated, encrypted and backed up with it.

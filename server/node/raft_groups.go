@@ -6,16 +6,16 @@ import (
 	"slices"
 
 	"datapunk/index/column"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv/shard"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
-	"datapunk/server/group"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/raftgroup"
 )
 
 // Groups returns the manager of the data groups.
-func (n *Node) Groups() *group.Manager { return n.raftGroups }
+func (n *Node) Groups() *raftgroup.Manager { return n.raftGroups }
 
 // groupHost implements group.Host.
 type groupHost struct{ host }
@@ -28,7 +28,7 @@ func (h groupHost) Meta(ctx context.Context) (context.Context, *shard.DB, func()
 	return ctx, s.routed, release
 }
 
-func (h groupHost) WantedGroups() int { return int(knob.RaftGroups.In(h.configuration)) }
+func (h groupHost) WantedGroups() int { return int(setting.RaftGroups.In(h.configuration)) }
 
 func (h groupHost) StoreOptions() txn.Options {
 	o, m := storeOptions(h.options, h.fatal, storeLog{h.journal}), h.budget()
@@ -39,7 +39,7 @@ func (h groupHost) StoreOptions() txn.Options {
 }
 
 // addGroups adds rows about the data groups, if there are any.
-func (h *healthChecks) addGroups(ctx context.Context, g *group.Manager, voters int, cluster member.Report) {
+func (h *healthChecks) addGroups(ctx context.Context, g *raftgroup.Manager, voters int, cluster member.Report) {
 	const name = "raft groups"
 	if used, err := g.InUse(ctx); err == nil && !used {
 		return
@@ -51,18 +51,18 @@ func (h *healthChecks) addGroups(ctx context.Context, g *group.Manager, voters i
 	}
 	groups = groups[1:]
 	voters = min(voters, len(slices.DeleteFunc(slices.Clone(cluster.Nodes), func(n member.Node) bool { return n.State == "drained" })))
-	if i := slices.IndexFunc(groups, func(s group.Status) bool { return s.Leader == 0 }); i >= 0 && cluster.State == "no leader" {
+	if i := slices.IndexFunc(groups, func(s raftgroup.Status) bool { return s.Leader == 0 }); i >= 0 && cluster.State == "no leader" {
 		h.add(name, "failing", "group %d has no leader that this node reaches", groups[i].ID).Remedy = "Restore the quorum first."
 	} else if i >= 0 {
 		h.add(name, "failing", "group %d has no leader", groups[i].ID).
 			Remedy = "Start the nodes that datapunk.raft_groups shows as down. If they are gone for good, CALL datapunk.recover_groups()."
-	} else if i := slices.IndexFunc(groups, func(s group.Status) bool { return s.Weakness(voters) != "" }); i >= 0 {
+	} else if i := slices.IndexFunc(groups, func(s raftgroup.Status) bool { return s.Weakness(voters) != "" }); i >= 0 {
 		h.add(name, "warning", "%s", groups[i].Weakness(voters)).
 			Remedy = "Start or replace nodes that are down. Replicas are rebuilt automatically if a node has room."
 	} else {
 		h.add(name, "ok", "each of %d has a leader and all its replicas", len(groups))
 	}
-	if i := slices.IndexFunc(groups, func(s group.Status) bool { return s.CriticalRegion() != "" }); i >= 0 {
+	if i := slices.IndexFunc(groups, func(s raftgroup.Status) bool { return s.CriticalRegion() != "" }); i >= 0 {
 		h.add("group regions", "warning", "the loss of region %s would stop group %d", groups[i].CriticalRegion(), groups[i].ID).
 			Remedy = "Run nodes in three regions, and rebalance."
 	}

@@ -5,7 +5,7 @@ import (
 
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
-	"datapunk/server/journal"
+	"datapunk/server/monitor/serverlog"
 	"datapunk/sql/redact"
 )
 
@@ -33,7 +33,7 @@ func (l *logged) redactError(e *pgerr.Error, statement string) (*pgerr.Error, st
 	if l.idle || !l.sensitive(sql) && !(strings.Contains(e.Where, "SQL ") && l.sensitive(e.Where)) {
 		return e, statement
 	}
-	if !journal.IsAudit(e) {
+	if !serverlog.IsAudit(e) {
 		e = redact.Values(e, sql)
 	}
 	return e, redact.Constants(statement)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
 	"datapunk/server/pgwire"
 )
 

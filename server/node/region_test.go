@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
 )
 
 func TestRegionsCheck(t *testing.T) {

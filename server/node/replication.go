@@ -6,12 +6,12 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/journal"
-	"datapunk/server/message"
+	"datapunk/internal/setting"
+	"datapunk/server/monitor/serverlog"
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/subscriber"
+	"datapunk/server/session/message"
 )
 
 // slotsEvery is how often slots are measured against max_slot_wal_keep_size.
@@ -20,7 +20,7 @@ const slotsEvery = time.Second
 // openReplication prepares the slots and the workers of subscriptions.
 func (s *service) openReplication() {
 	e := s.engine
-	e.Replication.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)), e.Now)
+	e.Replication.Slots = slot.New(s.db.Stream(), int(setting.MaxReplicationSlots.In(s.configuration)), e.Now)
 	e.Replication.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: s.clock,
 		Open: s.openWorker, Settings: s.configuration, Log: s.logWorker, Paused: s.subscriptionPaused})
 }
@@ -39,7 +39,7 @@ func (s *service) openWorker(role *desc.Role, database *desc.Database, settings 
 	return w, nil
 }
 
-func (s *service) logWorker(e *pgerr.Error) { s.journal.Write(&journal.Line{Error: e}) }
+func (s *service) logWorker(e *pgerr.Error) { s.journal.Write(&serverlog.Line{Error: e}) }
 
 // replicate runs the workers of subscriptions, and keeps slots within their limit, until the context ends.
 func (s *service) replicate(ctx context.Context) {
@@ -52,7 +52,7 @@ func (s *service) replicate(ctx context.Context) {
 }
 
 func (s *service) limitSlots() {
-	most := knob.MaxSlotWALKeepSize.In(s.configuration)
+	most := setting.MaxSlotWALKeepSize.In(s.configuration)
 	if most < 0 {
 		return
 	}

@@ -11,10 +11,10 @@ import (
 
 	"datapunk/index/column"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/platform"
-	"datapunk/server/cachecontrol"
-	"datapunk/server/group"
+	"datapunk/internal/setting"
+	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/resource/cachecontrol"
 )
 
 // machinePollInterval is how often the machine's memory and processors are read.
@@ -38,7 +38,7 @@ func (n *Node) Cores() int { return int(n.capacity.cores.Load()) }
 
 // budget returns the division of the current datapunk.memory.
 func (n *Node) budget() memory {
-	m := memoryOf(n.options).resized(knob.Memory.In(n.configuration) << 20)
+	m := memoryOf(n.options).resized(setting.Memory.In(n.configuration) << 20)
 	if n.raftGroups == nil { // an offline tool
 		return m
 	}
@@ -74,7 +74,7 @@ func (s *service) resize(root fs.FS) {
 	c.columns.Store(&s.engine.Maintenance.Segments.Cache)
 	s.caches.SetDefaults(cachecontrol.Sizes{Rows: m.rows, Blocks: cmp.Or(s.options.Cache, m.blocks)})
 	s.caches.Apply()
-	_ = s.raftGroups.EachStore(s.living, func(_ context.Context, store *group.Store) error { // a closed one gets its sizes when it opens
+	_ = s.raftGroups.EachStore(s.living, func(_ context.Context, store *raftgroup.Store) error { // a closed one gets its sizes when it opens
 		store.ResizeCaches(cmp.Or(s.options.Cache, m.blocks), m.rows)
 		return nil
 	})

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"datapunk/internal/platform"
-	"datapunk/server/governor"
-	"datapunk/server/setting"
+	"datapunk/internal/setting"
+	"datapunk/server/resource/governor"
 )
 
 // openGovernor gives the engine its resource control, unless the binary lacks feature/operate/resource.

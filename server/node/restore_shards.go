@@ -9,8 +9,8 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
 	"datapunk/server/backup"
-	"datapunk/server/group"
-	"datapunk/server/standby"
+	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/cluster/standby"
 )
 
 // RestoreShards implements engine.Monitor.
@@ -85,7 +85,7 @@ func (s *service) adoptShards(ctx context.Context, state standby.Shards) error {
 		return nil
 	} else if s.standby == nil {
 		return s.engine.Backups.AdoptShards(ctx, nil)
-	} else if err := group.AdoptDirectory(ctx, s.routed, state.Directory); err != nil {
+	} else if err := raftgroup.AdoptDirectory(ctx, s.routed, state.Directory); err != nil {
 		return err
 	}
 	return s.engine.Backups.AdoptShards(ctx, state.Groups)

@@ -21,12 +21,12 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
-	"datapunk/server/clusterconf"
+	"datapunk/server/cluster/member"
 	"datapunk/server/config"
-	"datapunk/server/identity"
-	"datapunk/server/integrity"
-	"datapunk/server/member"
+	"datapunk/server/maintenance/integrity"
+	"datapunk/server/node/identity"
 	"datapunk/server/session"
+	"datapunk/server/settings/clusterconf"
 )
 
 // Salvage copies what can be read of a stopped node's directory into a new one, for a standalone node. The original is not

@@ -13,8 +13,8 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
 	"datapunk/kv/txn"
-	"datapunk/server/group"
-	"datapunk/server/integrity"
+	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/maintenance/integrity"
 )
 
 // mergeGroups moves the shards of the directory's replicas into the salvaged store, and reports those of other groups as lost.
@@ -33,7 +33,7 @@ func (v *salvage) mergeGroups(ctx context.Context, db *txn.DB, objects integrity
 			rule := placed.Rule(o.Storage)
 			return rule == nil || !slices.Contains(placed.Colocation(rule.Colocation).Groups(), id)
 		})
-		if merged = append(merged, sharded...); isDataDirectory(group.Path(v.from, id)) != nil {
+		if merged = append(merged, sharded...); isDataDirectory(raftgroup.Path(v.from, id)) != nil {
 			v.report("this node has no replica of Raft group %d", id)
 			for _, o := range slices.DeleteFunc(sharded, integrity.Object.Derived) {
 				v.report("  lost: its shards of %s", o.Qualified())
@@ -46,12 +46,12 @@ func (v *salvage) mergeGroups(ctx context.Context, db *txn.DB, objects integrity
 }
 
 func (v *salvage) mergeGroup(ctx context.Context, db *txn.DB, placed *placement.Map, id kv.GroupID) error {
-	defer os.RemoveAll(filepath.Join(v.dir, group.Folder))
-	found, err := txn.Salvage(ctx, group.Path(v.from, id), group.Path(v.dir, id))
+	defer os.RemoveAll(filepath.Join(v.dir, raftgroup.Folder))
+	found, err := txn.Salvage(ctx, raftgroup.Path(v.from, id), raftgroup.Path(v.dir, id))
 	if err != nil {
 		return err
 	}
-	replica, err := txn.Open(txn.Options{Dir: group.Path(v.dir, id), Offline: true, Decoder: new(column.Decoder)})
+	replica, err := txn.Open(txn.Options{Dir: raftgroup.Path(v.dir, id), Offline: true, Decoder: new(column.Decoder)})
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,10 @@ import (
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
-	"datapunk/server/admission"
-	"datapunk/server/journal"
+	"datapunk/server/auth/login"
 	"datapunk/server/maintenance"
-	"datapunk/server/scrub"
+	"datapunk/server/maintenance/scrub"
+	"datapunk/server/monitor/serverlog"
 )
 
 func (s *service) openScrubber(ctx context.Context) (err error) {
@@ -33,7 +33,7 @@ func (s *service) openScrubber(ctx context.Context) (err error) {
 		},
 		Origin:        s.db.Origin,
 		ForgetResults: s.engine.Results.Clear,
-		Log:           func(e *pgerr.Error) { s.journal.Write(&journal.Line{Error: e, Backend: admission.AutovacuumWorker}) },
+		Log:           func(e *pgerr.Error) { s.journal.Write(&serverlog.Line{Error: e, Backend: login.AutovacuumWorker}) },
 	})
 	if err == nil {
 		s.engine.Maintenance.Misplaced = s.scrubber.Misplaced

@@ -14,20 +14,20 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/background"
-	"datapunk/internal/knob"
 	"datapunk/internal/omitted"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/txn"
-	"datapunk/server/cachecontrol"
-	"datapunk/server/exthost"
-	"datapunk/server/member"
-	"datapunk/server/scrub"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/standby"
+	"datapunk/server/cluster/upgrade"
+	"datapunk/server/extension/exthost"
+	"datapunk/server/maintenance/scrub"
+	"datapunk/server/resource/cachecontrol"
 	"datapunk/server/session"
-	"datapunk/server/sqlerror"
-	"datapunk/server/standby"
-	"datapunk/server/upgrade"
+	"datapunk/server/session/sqlerror"
 )
 
 // service is an open store, and all that is served from it. A node by itself has one for all its life. A member of a cluster
@@ -76,7 +76,7 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}}
 	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
-	if knob.LogCheckpoints.In(given(o.Settings)) {
+	if setting.LogCheckpoints.In(given(o.Settings)) {
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
 	}
 	replays, err := standby.Load(o.Data)

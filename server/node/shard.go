@@ -13,26 +13,26 @@ import (
 	"datapunk/cluster/rpc"
 	"datapunk/executor/distribution"
 	"datapunk/executor/prefilter"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/txn"
-	"datapunk/server/backends"
-	"datapunk/server/distsql"
-	"datapunk/server/group"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/maintenance"
-	"datapunk/server/partitions"
+	"datapunk/server/monitor/backends"
+	"datapunk/server/runtime/partitions"
 )
 
 // startShards sets up the routing of transactions to Raft groups.
 func (n *Node) startShards() (err error) {
 	n.shards, err = shard.NewNode(n.ctx, shard.Options{Network: shardNetwork{n}, Clock: n.clock, Entropy: rand.Reader, Prefilter: n.prefilter,
-		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond})
+		Election: time.Duration(setting.ElectionTimeout.In(n.configuration)) * time.Millisecond})
 	if err != nil {
 		return err
 	}
-	n.raftGroups = group.New(n.ctx, groupHost{host{n}}, n.shards)
+	n.raftGroups = raftgroup.New(n.ctx, groupHost{host{n}}, n.shards)
 	n.shards.Groups, n.shards.Indexes = n.raftGroups, distribution.Indexes{}
 	maintenance.BuildInGroup.Handle(n.shards, n.buildShardSegments)
 	backends.Handle(n.shards, func(ctx context.Context) (context.Context, *backends.Node, func()) {

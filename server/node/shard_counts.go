@@ -8,7 +8,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/txn"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
 	"datapunk/types"
 )
 

@@ -8,10 +8,10 @@ import (
 	"datapunk/cluster/rpc"
 	"datapunk/internal/background"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/txn"
-	"datapunk/server/group"
+	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/maintenance"
 )
 
@@ -41,7 +41,7 @@ func (s *service) eachReplica(ctx context.Context, fn func(context.Context, kv.G
 	if s.raftGroups == nil { // an offline tool
 		return
 	}
-	_ = s.raftGroups.EachStore(ctx, func(ctx context.Context, store *group.Store) error {
+	_ = s.raftGroups.EachStore(ctx, func(ctx context.Context, store *raftgroup.Store) error {
 		fn(ctx, store.Group, store.DB)
 		return nil
 	})
@@ -51,7 +51,7 @@ func (s *service) eachReplica(ctx context.Context, fn func(context.Context, kv.G
 func (s *service) tendShards(ctx context.Context) {
 	const rest, maxPause = 20, 10 * time.Minute
 	ctx = background.Mark(ctx)
-	every := min(tendEvery, time.Duration(knob.AutovacuumNaptime.In(given(s.options.Settings)))*time.Second)
+	every := min(tendEvery, time.Duration(setting.AutovacuumNaptime.In(given(s.options.Settings)))*time.Second)
 	inReplicas := func(fn func(context.Context, kv.GroupID, *txn.DB) error) {
 		s.eachReplica(ctx, func(ctx context.Context, id kv.GroupID, store *txn.DB) {
 			if err := fn(ctx, id, store); err != nil && ctx.Err() == nil {

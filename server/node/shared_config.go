@@ -14,9 +14,9 @@ import (
 	"datapunk/internal/condlock"
 	"datapunk/internal/durable"
 	"datapunk/internal/pgerr"
-	"datapunk/server/clusterconf"
-	"datapunk/server/identity"
-	"datapunk/server/member"
+	"datapunk/server/cluster/member"
+	"datapunk/server/node/identity"
+	"datapunk/server/settings/clusterconf"
 )
 
 // ALTER SYSTEM and the access rules are the state of a cluster (clusterconf.Shared). The members' files give the first version. A change

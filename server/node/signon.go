@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"datapunk/ext"
-	"datapunk/server/hba"
+	"datapunk/server/auth/hba"
 )
 
 // signOn implements ext.SignOn for a rule of pg_hba.conf.

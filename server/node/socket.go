@@ -5,8 +5,8 @@ import (
 	"syscall"
 	"time"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/platform"
+	"datapunk/internal/setting"
 	"datapunk/server/pgwire"
 	"datapunk/server/session"
 )
@@ -16,9 +16,9 @@ var versionsOfTLS = map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.
 // Terms are what the settings say of connections (pgwire.Backend).
 func (n *Node) Terms() pgwire.Terms { return n.manners.Load().terms }
 
-func termsNow(now knob.Source) pgwire.Terms {
-	return pgwire.Terms{Startup: time.Duration(knob.AuthenticationTimeout.In(now)) * time.Second, BusyPoll: knob.BusyPoll.In(now),
-		Oldest: versionsOfTLS[knob.SSLMinProtocolVersion.In(now)], Newest: versionsOfTLS[knob.SSLMaxProtocolVersion.In(now)]}
+func termsNow(now setting.Source) pgwire.Terms {
+	return pgwire.Terms{Startup: time.Duration(setting.AuthenticationTimeout.In(now)) * time.Second, BusyPoll: setting.BusyPoll.In(now),
+		Oldest: versionsOfTLS[setting.SSLMinProtocolVersion.In(now)], Newest: versionsOfTLS[setting.SSLMaxProtocolVersion.In(now)]}
 }
 
 // keepalives are the options of a socket that a session may set, and what they were before.

@@ -14,9 +14,9 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/kv/txn"
 	"datapunk/server/backup"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
-	"datapunk/server/identity"
-	"datapunk/server/standby"
+	"datapunk/server/node/identity"
 	"datapunk/types/datetime"
 )
 

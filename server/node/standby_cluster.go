@@ -11,8 +11,8 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/member"
-	"datapunk/server/standby"
+	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/standby"
 )
 
 // askReplay is the request that takes a replayOrder to the leader of a standby cluster.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"datapunk/internal/condlock"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/server/backup"
-	"datapunk/server/standby"
+	"datapunk/server/cluster/standby"
 )
 
 // standbyStatusTimeout is how long a follower of a standby cluster waits for its leader's status.
@@ -90,7 +90,7 @@ func (r *replay) close() {
 }
 
 func (r *replay) ownDelay() time.Duration {
-	return time.Duration(knob.RecoveryMinApplyDelay.In(r.s.configuration)) * time.Millisecond
+	return time.Duration(setting.RecoveryMinApplyDelay.In(r.s.configuration)) * time.Millisecond
 }
 
 // delay returns the longest delay of any member.

@@ -6,10 +6,10 @@ import (
 	"net"
 	"strings"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/server/backup"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 	"datapunk/server/pgwire"
 )
 
@@ -26,7 +26,7 @@ func (s *service) ownArchiveStatus() backup.Status {
 	if s.IsStandby() {
 		return s.engine.Backups.Status("")
 	}
-	status := s.engine.Backups.Status(knob.Archive.In(s.configuration))
+	status := s.engine.Backups.Status(setting.Archive.In(s.configuration))
 	if last, _ := identity.LastBackup.Load(s.db); last.After(status.LastBackup) {
 		status.LastBackup = last
 	}

@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/background"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 )
 
 // tendEvery is how often tables are looked over whose statistics may be stale.
@@ -30,7 +30,7 @@ func lull(ctx context.Context, c clock.Clock, every time.Duration, round time.Ti
 func (s *service) tend(ctx context.Context) {
 	ctx = background.Mark(ctx)
 	every := tendEvery
-	if nap := time.Duration(knob.AutovacuumNaptime.In(given(s.options.Settings))) * time.Second; nap < every {
+	if nap := time.Duration(setting.AutovacuumNaptime.In(given(s.options.Settings))) * time.Second; nap < every {
 		every = nap
 	}
 	for round := s.clock.Now().Add(every); ; {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/server/auth"
 	"datapunk/server/auth/clientcert"
-	"datapunk/server/stats"
+	"datapunk/server/monitor/stats"
 )
 
 // Certificate is that for TLS; a client that asks for it while the node starts waits
@@ -48,8 +48,8 @@ func (n *Node) certify() error {
 		return err
 	}
 	var verifier *clientcert.Verifier
-	if ca := n.pathOf(knob.SSLCAFile); ca != "" {
-		verifier, err = clientcert.Load(ca, n.pathOf(knob.SSLCRLFile), n.pathOf(knob.SSLCRLDir))
+	if ca := n.pathOf(setting.SSLCAFile); ca != "" {
+		verifier, err = clientcert.Load(ca, n.pathOf(setting.SSLCRLFile), n.pathOf(setting.SSLCRLDir))
 		if starting := n.certificate.Load() == nil; err != nil && starting { // earlier versions ignored these settings, and started
 			n.journal.Printf("%v; logins that need a client certificate are refused", err)
 		} else if err != nil {
@@ -62,7 +62,7 @@ func (n *Node) certify() error {
 }
 
 // pathOf returns the file that a setting names, or "".
-func (n *Node) pathOf(setting knob.Text) string {
+func (n *Node) pathOf(setting setting.StringSetting) string {
 	if name := setting.In(n.configuration); name != "" {
 		return within(n.options.Data, name)
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/admission"
-	"datapunk/server/journal"
+	"datapunk/server/auth/login"
 	"datapunk/server/maintenance"
+	"datapunk/server/monitor/serverlog"
 )
 
 // autovacuumLog implements maintenance.Observer.
@@ -18,7 +18,7 @@ type autovacuumLog struct{ *service }
 func (s autovacuumLog) Failed(task maintenance.Task, name string, err error) {
 	e := *pgerr.Of(err)
 	e.Severity, e.Where = "ERROR", strings.TrimPrefix(fmt.Sprintf("%s\n%s \"%s\"", e.Where, task, name), "\n")
-	s.journal.Write(&journal.Line{Error: &e, Backend: admission.AutovacuumWorker})
+	s.journal.Write(&serverlog.Line{Error: &e, Backend: login.AutovacuumWorker})
 }
 
 // addAutovacuum has no message of an error, since that may quote a row.
@@ -67,7 +67,7 @@ func (s *service) cleaned() {
 
 func (n *Node) upkept(table *maintenance.Report, took time.Duration, format string, args ...any) {
 	if table.LogFrom >= 0 && took.Milliseconds() >= table.LogFrom {
-		n.journal.Write(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}, Backend: admission.AutovacuumWorker})
+		n.journal.Write(&serverlog.Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}, Backend: login.AutovacuumWorker})
 	}
 }
 

@@ -11,10 +11,10 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
-	"datapunk/server/backends"
-	"datapunk/server/journal"
+	"datapunk/server/monitor/backends"
+	"datapunk/server/monitor/serverlog"
+	"datapunk/server/monitor/stats"
 	"datapunk/server/pgwire"
-	"datapunk/server/stats"
 	"datapunk/types"
 )
 
@@ -30,7 +30,7 @@ type caller struct {
 	via      via
 	verified types.OID // the role that an HTTP route has authenticated, or 0
 	signedOn bool      // its password is an ID token of ext.SignOn
-	client   *journal.Client
+	client   *serverlog.Client
 	name     string // of the client's machine, if names are looked up and it has one
 
 	secured      *stats.TLS          // nil without TLS
@@ -51,7 +51,7 @@ type caller struct {
 }
 
 func (n *Node) caller(conn net.Conn) *caller {
-	return &caller{Node: n, conn: conn, client: &journal.Client{Host: "[local]", Start: time.Now()}}
+	return &caller{Node: n, conn: conn, client: &serverlog.Client{Host: "[local]", Start: time.Now()}}
 }
 
 // Received notes a connection that is a client's (pgwire.Backend).

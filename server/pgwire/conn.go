@@ -21,11 +21,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform/socket"
-	"datapunk/internal/room"
 	"datapunk/internal/wait"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/types"
 	"datapunk/types/charset"
 	"datapunk/types/format"
@@ -388,7 +388,7 @@ func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
 	for len(c.message) < n {
 		have := len(c.message)
 		more := min(n-have, max(have, 1<<20))
-		if c.message, c.refused = room.Grow(c.message, more); c.refused != nil {
+		if c.message, c.refused = budget.Grow(c.message, more); c.refused != nil {
 			return kind, nil, c.discard(n - have)
 		}
 		c.message = c.message[:have+more]

@@ -12,7 +12,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/testsize"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/types/charset"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 )
 
 // copyIn reads CopyData messages.

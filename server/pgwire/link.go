@@ -3,7 +3,7 @@ package pgwire
 import (
 	"time"
 
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 )
 
 // link is a COPY in both directions (client.Link).

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 )
 
 // Route says where a statement at the start of a proxied session belongs.

@@ -9,7 +9,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )

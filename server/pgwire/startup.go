@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 )
 
 // other gives the backend a connection that does not speak this protocol, and tells whether it was one.

@@ -10,9 +10,9 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/internal/knob"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/replication/decode"
@@ -73,11 +73,11 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 // mayDecode checks that a slot of a name and a plugin may be created.
 func (b *Backend) mayDecode(name, plugin string) error {
 	switch {
-	case knob.WALLevel.In(b.env) != "logical":
+	case setting.WALLevel.In(b.env) != "logical":
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "logical decoding requires wal_level >= logical")
 	case plugins[plugin] == nil:
 		return pgerr.Unsupported("the output plugin \"%s\"", plugin).WithHint("There are pgoutput and test_decoding.")
-	case !b.env.Superuser() && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(b.env)), plugin):
+	case !b.env.Superuser() && !slices.Contains(format.SplitNames(setting.OutputPluginLibraries.In(b.env)), plugin):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "library \"%s\" may not be used as an output plugin", plugin)
 	}
 	return ddlbind.SlotName(name)
@@ -222,7 +222,7 @@ func (b *Backend) slotChanges(ctx context.Context, args arguments, consume, bina
 		return nil, err
 	}
 	defer b.node.Slots.Release(x.Name)
-	var taken room.Growing
+	var taken budget.Growth
 	d, out, err := b.decoder(ctx, x, options, func(at kv.Position, xid kv.XID, data []byte) error {
 		if !binary && (!utf8.Valid(data) || slices.Contains(data, 0)) { // a message may have any bytes
 			return pgerr.New(pgerr.CharacterNotInRepertoire, "invalid byte sequence for encoding \"UTF8\"").WithHint("Read the slot's binary changes.")
@@ -267,7 +267,7 @@ func (b *Backend) slotRows() (rows [][]any) {
 		restart, status, safe := lsn(x.Position), "reserved", any(nil)
 		if x.Lost {
 			restart, status = nil, "lost"
-		} else if most := knob.MaxSlotWALKeepSize.In(b.env); most >= 0 {
+		} else if most := setting.MaxSlotWALKeepSize.In(b.env); most >= 0 {
 			safe = most<<20 - int64(end-x.Position)
 		}
 		rows = append(rows, []any{x.Name, x.Plugin, "logical", x.Database, x.Temporary, x.User != 0, nullIfZero(x.User), nil, nil, restart, lsn(x.Position), status, safe, false})

@@ -11,7 +11,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/identity"
+	"datapunk/server/node/identity"
 	"datapunk/server/replication/subscriber"
 	"datapunk/sql/logical"
 	"datapunk/types"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"datapunk/internal/setting"
 	"datapunk/internal/testsize"
 	"datapunk/server/config"
-	"datapunk/server/setting"
 )
 
 // steering are the settings that act on plans, a value for each, and a statement that has another plan with it.

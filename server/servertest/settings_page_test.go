@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"datapunk/ext"
-	"datapunk/server/setting"
+	"datapunk/internal/setting"
 )
 
 const settingsIntro = `# Settings
@@ -47,7 +47,7 @@ func TestSettingsPage(t *testing.T) {
 			section = "Datapunk"
 		}
 		if summary == "" {
-			t.Errorf("%s has no description: add one to server/setting/summary.go", s.Name)
+			t.Errorf("%s has no description: add one to internal/setting/summary.go", s.Name)
 		}
 		sections[section] = append(sections[section], settingRow(s, summary))
 	}

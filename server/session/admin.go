@@ -9,12 +9,12 @@ import (
 	"datapunk/ext/datapunk"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/admin"
-	"datapunk/server/admission"
-	"datapunk/server/client"
-	"datapunk/server/ddlcmd"
-	"datapunk/server/integrity"
-	"datapunk/server/snapshots"
+	"datapunk/server/auth/login"
+	"datapunk/server/command/admin"
+	"datapunk/server/command/ddlcmd"
+	"datapunk/server/maintenance/integrity"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/session/snapshots"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -108,7 +108,7 @@ func (e *Engine) openReader(database types.OID, at kv.Timestamp, searchPath stri
 	if d == nil {
 		return nil, pgerr.New(pgerr.UndefinedDatabase, "the current database did not exist then").WithHint("Use datapunk.restore_database.")
 	}
-	s, err := e.open(e.PID(), admission.RestoreWorker, shared.Role(desc.Superuser).Name, d.Name, map[string]string{"search_path": searchPath, "client_encoding": "UTF8",
+	s, err := e.open(e.PID(), login.RestoreWorker, shared.Role(desc.Superuser).Name, d.Name, map[string]string{"search_path": searchPath, "client_encoding": "UTF8",
 		"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "statement_timeout": "0", "standard_conforming_strings": "on",
 		"lc_monetary": "C", "row_security": "off", "quote_all_identifiers": "off", "default_transaction_isolation": "read committed"})
 	if err == nil {

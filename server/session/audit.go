@@ -7,12 +7,12 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/admission"
-	"datapunk/server/auditing"
-	"datapunk/server/journal"
-	"datapunk/server/message"
+	"datapunk/internal/setting"
+	"datapunk/server/auth/login"
+	"datapunk/server/extension/auditing"
+	"datapunk/server/monitor/serverlog"
+	"datapunk/server/session/message"
 	"datapunk/sql/function"
 )
 
@@ -30,7 +30,7 @@ func (s *Session) auditor() ext.Auditor {
 	if a == nil || s.engine.dryRun != nil || s.calls.Depth() == 0 && s.scripts.RunsServerScript() {
 		return nil
 	}
-	if s.kind == admission.FragmentWorker || s.kind == admission.ExtensionWorker && s.env.User.OID == desc.Superuser {
+	if s.kind == login.FragmentWorker || s.kind == login.ExtensionWorker && s.env.User.OID == desc.Superuser {
 		return nil
 	}
 	return a
@@ -148,7 +148,7 @@ func (x extSession) Log(severity, text string, toClient bool) {
 		s.log.onNotice(&logged)
 		s.log.hideStatement = false
 	}
-	if toClient && s.results != nil && (severity == "INFO" || message.ClientRank(severity) >= message.ClientRank(knob.ClientMinMessages.In(s))) {
+	if toClient && s.results != nil && (severity == "INFO" || message.ClientRank(severity) >= message.ClientRank(setting.ClientMinMessages.In(s))) {
 		s.results.Notice(e)
 	}
 }
@@ -160,7 +160,7 @@ func (s *Session) logWithoutConnection(text string) {
 		s.engine.Host.Logf("%s", text)
 		return
 	}
-	client := &journal.Client{Host: address.Addr().String(), Port: strconv.Itoa(int(address.Port())), PID: s.env.PID, Start: s.backend.Started.GoTime()}
+	client := &serverlog.Client{Host: address.Addr().String(), Port: strconv.Itoa(int(address.Port())), PID: s.env.PID, Start: s.backend.Started.GoTime()}
 	client.User, client.Database, client.Application = s.Names()
-	s.engine.WriteLog(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: client})
+	s.engine.WriteLog(&serverlog.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: client})
 }

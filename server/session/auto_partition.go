@@ -8,9 +8,9 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/internal/knob"
-	"datapunk/server/admission"
-	"datapunk/server/partitions"
+	"datapunk/internal/setting"
+	"datapunk/server/auth/login"
+	"datapunk/server/runtime/partitions"
 	"datapunk/types"
 )
 
@@ -55,7 +55,7 @@ func (s *Session) addPartition(ctx context.Context, table types.OID, key int64) 
 
 func (x *execution) missesPartition() bool {
 	s := x.session
-	return !s.engine.Catalog.IsLatest(x.catalog) && s.kind != admission.FragmentWorker && partitions.Missed(&s.envs.partitions, x.catalog, x.plan)
+	return !s.engine.Catalog.IsLatest(x.catalog) && s.kind != login.FragmentWorker && partitions.Missed(&s.envs.partitions, x.catalog, x.plan)
 }
 
 // dumpState implements systable.Env.Dump.
@@ -65,7 +65,7 @@ func (s *Session) dumpState() (_ *partitions.Dump, query string) {
 
 // noteDumped recognizes pg_dump by one of its settings too, since application_name can be overridden.
 func (s *Session) noteDumped(n *pg.LockStmt) {
-	if knob.ApplicationName.In(s) != "pg_dump" && knob.SynchronizeSeqscans.In(s) {
+	if setting.ApplicationName.In(s) != "pg_dump" && setting.SynchronizeSeqscans.In(s) {
 		return
 	}
 	if c, err := s.snapshot(); err == nil {

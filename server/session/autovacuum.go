@@ -6,15 +6,15 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/admission"
-	"datapunk/server/client"
-	"datapunk/server/interrupt"
+	"datapunk/server/auth/login"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/session/interrupt"
 )
 
 // NewAutovacuum opens a session for the automatic maintenance of a database's tables. It gives up on a table whose lock it cannot
 // get at once, and on a follower it reads the node's own replica.
 func (e *Engine) NewAutovacuum(superuser, database string) (*Session, error) {
-	s, err := e.open(e.PID(), admission.AutovacuumWorker, superuser, database, map[string]string{"lock_timeout": "100", "statement_timeout": "0",
+	s, err := e.open(e.PID(), login.AutovacuumWorker, superuser, database, map[string]string{"lock_timeout": "100", "statement_timeout": "0",
 		"datapunk.max_staleness": "-1"})
 	if err == nil {
 		s.StandInForOwners()
@@ -24,7 +24,7 @@ func (e *Engine) NewAutovacuum(superuser, database string) (*Session, error) {
 
 // NewScrubber opens a session of the scrubber. It is an autovacuum worker that may write, and wait for locks.
 func (e *Engine) NewScrubber(superuser, database string) (*Session, error) {
-	s, err := e.open(e.PID(), admission.AutovacuumWorker, superuser, database, map[string]string{"application_name": "scrubber",
+	s, err := e.open(e.PID(), login.AutovacuumWorker, superuser, database, map[string]string{"application_name": "scrubber",
 		"lock_timeout": "0", "statement_timeout": "0", "transaction_timeout": "0", "datapunk.max_staleness": "-1", "datapunk.distribute": "off",
 		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 	if err == nil {
@@ -44,7 +44,7 @@ func (s *Session) runUpkeep(ctx context.Context, query string, run func(context.
 	s.running(query)
 	defer s.Status()
 	i := s.statementContext(ctx)
-	if y, ok := s.env.Locker.(kv.Yielder); ok && s.kind == admission.AutovacuumWorker {
+	if y, ok := s.env.Locker.(kv.Yielder); ok && s.kind == login.AutovacuumWorker {
 		defer s.giveWay(y, i)()
 	}
 	panicked := true

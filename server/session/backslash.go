@@ -3,8 +3,8 @@ package session
 import (
 	"strings"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/parser"
 )
 
@@ -15,13 +15,13 @@ import (
 func (s *Session) conformed(sql string) (_ string, err error) {
 	if !s.current().conforming {
 		var warnings []*pgerr.Error
-		if sql, warnings, err = parser.Conforming(sql); knob.EscapeStringWarning.In(s) {
+		if sql, warnings, err = parser.Conforming(sql); setting.EscapeStringWarning.In(s) {
 			for _, w := range warnings {
 				s.notice(w)
 			}
 		}
 	}
-	if err == nil && strings.Contains(sql, `\'`) && knob.BackslashQuote.In(s) == "off" {
+	if err == nil && strings.Contains(sql, `\'`) && setting.BackslashQuote.In(s) == "off" {
 		err = parser.RejectBackslashQuotes(sql)
 	}
 	return sql, err

@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/cursor"
-	"datapunk/server/result"
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/cursor"
+	"datapunk/server/session/result"
+	"datapunk/server/session/sqlerror"
 	"datapunk/sql/parser"
 )
 

@@ -5,12 +5,12 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
-	"datapunk/server/admission"
-	"datapunk/server/sqlerror"
+	"datapunk/server/auth/login"
+	"datapunk/server/session/sqlerror"
 	"datapunk/types"
 )
 
@@ -39,12 +39,12 @@ func (e *Engine) newStoreSession(database types.OID) kv.Session {
 
 // mayCoordinate reports whether a transaction that begins on a follower needs the other groups, and may depend on their leaders.
 func (s *Session) mayCoordinate() bool {
-	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.env.Database.OID)) && s.kind != admission.FragmentWorker && !s.standby.Probed &&
-		s.current().options.Past == 0 && knob.MaxStaleness.In(s) >= 0
+	return s.engine.followsLeader() && s.engine.Placement().Has(uint32(s.env.Database.OID)) && s.kind != login.FragmentWorker && !s.standby.Probed &&
+		s.current().options.Past == 0 && setting.MaxStaleness.In(s) >= 0
 }
 
 func (s *Session) writesOnFollower() bool {
-	return !s.standby.On && s.mayCoordinate() && s.kind == admission.ClientBackend && !s.standby.Balanced && knob.Coordinator.In(s) == "local"
+	return !s.standby.On && s.mayCoordinate() && s.kind == login.ClientBackend && !s.standby.Balanced && setting.Coordinator.In(s) == "local"
 }
 
 // inRecovery reports whether the session is read-only because of its node.
@@ -69,7 +69,7 @@ func (s *Session) checkLease() error {
 		return sqlerror.DatabaseDropped()
 	}
 	ctx := cmp.Or(s.env.Eval.Context, s.engine.Context)
-	if t.Leased() || s.kind != admission.ClientBackend {
+	if t.Leased() || s.kind != login.ClientBackend {
 		return t.CheckLease(ctx)
 	}
 	return s.interruptibly(ctx, t.CheckLease)

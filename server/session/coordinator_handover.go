@@ -5,14 +5,14 @@ import (
 	"maps"
 	"slices"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv/shard"
-	"datapunk/server/backends"
-	"datapunk/server/client"
-	"datapunk/server/sequence"
-	"datapunk/server/sqlerror"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/backends"
+	"datapunk/server/monitor/tablestats"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/runtime/sequence"
+	"datapunk/server/session/sqlerror"
 	"datapunk/sql/function"
 )
 
@@ -83,7 +83,7 @@ func (s *Session) movableStatement(ctx context.Context, index int, run func(cont
 // stranded reports whether a session that has coordinated its writes on this follower cannot do so in its next transaction, because
 // the last distributed table of its database is gone.
 func (s *Session) stranded() bool {
-	return s.env.Txn == nil && s.localWriter.Load() && !s.engine.Placement().Has(uint32(s.env.Database.OID)) && !knob.DefaultTransactionReadOnly.In(s)
+	return s.env.Txn == nil && s.localWriter.Load() && !s.engine.Placement().Has(uint32(s.env.Database.OID)) && !setting.DefaultTransactionReadOnly.In(s)
 }
 
 // leaveFollower moves a stranded session to the leader, or ends it, so that no pool keeps a connection that cannot write.

@@ -8,11 +8,11 @@ import (
 	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
-	"datapunk/server/admission"
-	"datapunk/server/client"
-	"datapunk/server/guc"
-	"datapunk/server/handover"
-	"datapunk/server/notify"
+	"datapunk/server/auth/login"
+	"datapunk/server/cluster/handover"
+	"datapunk/server/command/notify"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/settings/guc"
 )
 
 func (s *Session) exportState(from *restartPoint) (*handover.Session, error) {
@@ -63,7 +63,7 @@ func (e *Engine) Resume(ctx context.Context, pid int32, user, database string, o
 		return nil, err
 	}
 	defer release()
-	s, err := e.openWith(newStore, cmp.Or(m.Started, e.Now()), pid, admission.ClientBackend, user, database, options)
+	s, err := e.openWith(newStore, cmp.Or(m.Started, e.Now()), pid, login.ClientBackend, user, database, options)
 	if err != nil {
 		return nil, err
 	}

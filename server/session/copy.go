@@ -9,9 +9,9 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
-	"datapunk/server/distsql"
-	"datapunk/server/filesource"
-	"datapunk/server/transfer"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/command/copydata"
+	"datapunk/server/runtime/filesource"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -32,7 +32,7 @@ func (s *Session) createdSinceSavepoint(rel *desc.Relation) bool {
 }
 
 // insertCopied runs the plan of a COPY FROM and returns the number of rows.
-func (s *Session) insertCopied(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, in *transfer.Input, filtered bool) (int64, error) {
+func (s *Session) insertCopied(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, in *copydata.Input, filtered bool) (int64, error) {
 	_, instead := p.Root.(*plan.InsteadOf)
 	if line := in.Context(); line != nil {
 		s.calls.Enter(line)
@@ -75,7 +75,7 @@ func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
 }
 
 // startQuery binds, locks and plans a query, and returns it with the environment of its functions. bind may be called repeatedly.
-func (s *Session) startQuery(ctx context.Context, sql string, bind func(catalog.Snapshot) (*logical.Query, error)) (_ transfer.Query, _ *function.Env, done func(), _ error) {
+func (s *Session) startQuery(ctx context.Context, sql string, bind func(catalog.Snapshot) (*logical.Query, error)) (_ copydata.Query, _ *function.Env, done func(), _ error) {
 	x, err := untilStill(func() (*execution, error) {
 		var query *logical.Query
 		snapshot, err := s.locked(ctx, func(c catalog.Snapshot) (_ []logical.Use, err error) {
@@ -94,9 +94,9 @@ func (s *Session) startQuery(ctx context.Context, sql string, bind func(catalog.
 		return s.plan(ctx, snapshot, query, nil, hints)
 	})
 	if err != nil {
-		return transfer.Query{}, nil, nil, err
+		return copydata.Query{}, nil, nil, err
 	}
-	q := transfer.Query{Columns: x.columns, Rows: func() int64 { return x.rows }, Run: func(out func(*vector.Batch) error) error {
+	q := copydata.Query{Columns: x.columns, Rows: func() int64 { return x.rows }, Run: func(out func(*vector.Batch) error) error {
 		_, err := x.fetch(0, out)
 		return err
 	}}

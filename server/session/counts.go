@@ -9,7 +9,7 @@ import (
 	"datapunk/catalog/lastwrite"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/distribution"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
 )
 
 // recentCounts is how many tables may be written in turn without lengthening the list of counts.

@@ -7,17 +7,17 @@ import (
 
 	"datapunk/catalog/mask"
 	"datapunk/catalog/visible"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/admission"
-	"datapunk/server/explaincmd"
-	"datapunk/server/governor"
-	"datapunk/server/hooks"
-	"datapunk/server/message"
-	"datapunk/server/profile"
-	"datapunk/server/resultcache"
-	"datapunk/server/tracer"
-	"datapunk/server/txnmode"
+	"datapunk/server/auth/login"
+	"datapunk/server/command/explaincmd"
+	"datapunk/server/extension/hooks"
+	"datapunk/server/monitor/profile"
+	"datapunk/server/monitor/tracer"
+	"datapunk/server/resource/governor"
+	"datapunk/server/session/message"
+	"datapunk/server/session/resultcache"
+	"datapunk/server/session/txnmode"
 )
 
 // current are the settings that every statement looks at, read out of the map once for
@@ -67,35 +67,35 @@ func (s *Session) current() *current {
 	if c.sets == s.vars.Version()+1 {
 		return c
 	}
-	*c = current{sets: s.vars.Version() + 1, statementTimeout: knob.StatementTimeout.In(s), columnar: knob.Columnar.In(s), lockTimeout: knob.LockTimeout.In(s),
-		idle: knob.IdleSessionTimeout.In(s), idleInTransaction: knob.IdleInTransactionSessionTimeout.In(s), application: knob.ApplicationName.In(s),
-		replica:    knob.SessionReplicationRole.In(s) == "replica",
-		unsecured:  !knob.RowSecurity.In(s),
-		custom:     knob.PlanCacheMode.In(s) == "force_custom_plan",
-		conforming: knob.StandardConformingStrings.In(s),
-		workMem:    knob.WorkMem.In(s) << 10, tempFiles: knob.TempFileLimit.In(s) << 10,
-		workers: knob.MaxParallelWorkers.In(s), gather: knob.MaxParallelWorkersPerGather.In(s)}
+	*c = current{sets: s.vars.Version() + 1, statementTimeout: setting.StatementTimeout.In(s), columnar: setting.Columnar.In(s), lockTimeout: setting.LockTimeout.In(s),
+		idle: setting.IdleSessionTimeout.In(s), idleInTransaction: setting.IdleInTransactionSessionTimeout.In(s), application: setting.ApplicationName.In(s),
+		replica:    setting.SessionReplicationRole.In(s) == "replica",
+		unsecured:  !setting.RowSecurity.In(s),
+		custom:     setting.PlanCacheMode.In(s) == "force_custom_plan",
+		conforming: setting.StandardConformingStrings.In(s),
+		workMem:    setting.WorkMem.In(s) << 10, tempFiles: setting.TempFileLimit.In(s) << 10,
+		workers: setting.MaxParallelWorkers.In(s), gather: setting.MaxParallelWorkersPerGather.In(s)}
 	c.logging, c.stages = message.ReadLogging(s), explaincmd.ReadStages(s)
-	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
-	c.txnTimeout = knob.TransactionTimeout.In(s)
-	c.nullEquals = knob.TransformNullEquals.In(s)
-	c.hintTable = knob.HintPlanEnableHintTable.In(s)
-	c.resultCache = knob.ResultCache.In(s)
+	c.activities, c.querySize, c.counts = setting.TrackActivities.In(s), int(setting.TrackActivityQuerySize.In(s))-1, setting.TrackCounts.In(s)
+	c.txnTimeout = setting.TransactionTimeout.In(s)
+	c.nullEquals = setting.TransformNullEquals.In(s)
+	c.hintTable = setting.HintPlanEnableHintTable.In(s)
+	c.resultCache = setting.ResultCache.In(s)
 	c.unmasked, c.maskByDefault = s.Setting(mask.EnabledSetting) == "off", s.Setting(mask.ByDefaultSetting) == "on"
 	c.ownCatalog = s.Setting(visible.Setting) == "own"
 	c.priority = s.Setting(governor.Priority)
 	c.loadControl, _ = strconv.ParseInt(s.Setting(governor.LoadControl), 10, 64)
 	c.hooks = hooks.Wanted(&s.envs.hooks)
-	if s.engine.Host != nil && (s.kind == admission.ClientBackend || s.kind == admission.BackgroundWorker) {
+	if s.engine.Host != nil && (s.kind == login.ClientBackend || s.kind == login.BackgroundWorker) {
 		c.trace = tracer.WantedHook(s)
 	}
-	if s.kind == admission.ClientBackend {
+	if s.kind == login.ClientBackend {
 		c.autoExplain = profile.AutoExplain(&s.envs.profile)
 	}
-	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
-	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
-	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))
-	_, c.limited = s.vars.Lookup(knob.WorkMem.Name())
+	c.functions = slices.Index([]string{"none", "pl", "all"}, setting.TrackFunctions.In(s))
+	c.noViews = strings.Contains(setting.RestrictNonsystemRelationKind.In(s), "view")
+	c.hashMem = int64(float64(c.workMem) * max(setting.HashMemMultiplier.In(s), 1))
+	_, c.limited = s.vars.Lookup(setting.WorkMem.Name())
 	c.options, c.durability = txnmode.Defaults(s), txnmode.Durability(s)
 	c.options.Past = s.past.Wanted(s)
 	return c

@@ -9,8 +9,8 @@ import (
 
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
-	"datapunk/server/cursor"
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/cursor"
+	"datapunk/server/session/sqlerror"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"

@@ -9,8 +9,8 @@ import (
 	"datapunk/catalog"
 	"datapunk/ext"
 	"datapunk/ext/object"
-	"datapunk/server/admission"
-	"datapunk/server/ddlcmd"
+	"datapunk/server/auth/login"
+	"datapunk/server/command/ddlcmd"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/stmt"
 )
@@ -50,7 +50,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		mark = 0
 	}
 	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.env.CatalogChanges.Snapshot(),
-		Nested: s.calls.Depth() > 0, Scripted: s.inExtensionScript(), Cascade: stmt.Cascades(node), Background: s.kind == admission.BackgroundWorker}
+		Nested: s.calls.Depth() > 0, Scripted: s.inExtensionScript(), Cascade: stmt.Cascades(node), Background: s.kind == login.BackgroundWorker}
 	if c.Before, c.Changed = s.env.CatalogChanges.Since(mark); len(c.Changed) == 0 {
 		return tag, nil
 	}

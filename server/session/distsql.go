@@ -6,15 +6,15 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/build"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
-	"datapunk/server/admission"
-	"datapunk/server/client"
-	"datapunk/server/distsql"
-	"datapunk/server/follower"
-	"datapunk/server/systable"
+	"datapunk/server/auth/login"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/cluster/follower"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/runtime/systable"
 	"datapunk/sql/logical"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
@@ -25,13 +25,13 @@ func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordi
 // mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
 // not written. For placed tables, package distsql looks at what it has written.
 func (s *Session) mayDistribute() bool {
-	if s.engine.role.sure.Load() == nil && !s.standby.Coordinates || s.kind != admission.ClientBackend || s.calls.Inside() || len(s.active) > 0 ||
+	if s.engine.role.sure.Load() == nil && !s.standby.Coordinates || s.kind != login.ClientBackend || s.calls.Inside() || len(s.active) > 0 ||
 		s.calls.Borrows() || s.newest || s.task().Confined() {
 		return false
 	}
 	o := s.env.Txn.Options()
 	shareable := o.Isolation == kv.ReadCommitted && o.Snapshot == 0 || o.Isolation == kv.RepeatableRead && o.Past == 0 && s.hasPlacedStorages()
-	return knob.Distribute.In(s) != "off" && shareable && (s.env.Txn.Assigned() == 0 && s.env.CatalogChanges == nil || s.hasPlacedStorages())
+	return setting.Distribute.In(s) != "off" && shareable && (s.env.Txn.Assigned() == 0 && s.env.CatalogChanges == nil || s.hasPlacedStorages())
 }
 
 // distributes is mayDistribute for one command. Changes have fragments only for placed tables.
@@ -42,7 +42,7 @@ func (s *Session) distributes(command logical.Command) bool {
 // overlooked reports whether a cached plan is expensive and was never considered for distribution.
 func (s *Session) overlooked(k *cachedPlan) bool {
 	return !k.alone && s.distributes(k.plan.Command) &&
-		(k.plan.Cost() >= distsql.MinCost || s.hasPlacedStorages() && k.plan.Cost() >= distsql.MinShardCost || knob.Distribute.In(s) == "always")
+		(k.plan.Cost() >= distsql.MinCost || s.hasPlacedStorages() && k.plan.Cost() >= distsql.MinShardCost || setting.Distribute.In(s) == "always")
 }
 
 // runWorker implements distsql.Node.RunWorker.
@@ -52,7 +52,7 @@ func (e *Engine) runWorker(ctx context.Context, database string, settings map[st
 	if err != nil {
 		return err
 	}
-	s, err := e.open(e.PID(), admission.FragmentWorker, shared.Role(desc.Superuser).Name, database, settings)
+	s, err := e.open(e.PID(), login.FragmentWorker, shared.Role(desc.Superuser).Name, database, settings)
 	if err != nil {
 		return err
 	}

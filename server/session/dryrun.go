@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 
 	"datapunk/ext/engine/dryrun"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/admission"
-	"datapunk/server/client"
-	"datapunk/server/message"
-	"datapunk/server/simulate"
+	"datapunk/internal/setting"
+	"datapunk/server/auth/login"
+	"datapunk/server/command/simulate"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/session/message"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
@@ -34,8 +34,8 @@ func (x extSession) DryRun() (dryrun.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	login := cmp.Or(shared.Role(caller.login.OID), caller.login) // it may have been renamed
-	s, err := e.Init().open(caller.env.PID, admission.ExtensionWorker, login.Name, caller.env.Database.Name, nil)
+	loginRole := cmp.Or(shared.Role(caller.login.OID), caller.login) // it may have been renamed
+	s, err := e.Init().open(caller.env.PID, login.ExtensionWorker, loginRole.Name, caller.env.Database.Name, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (s *Session) inherit(caller *Session, d *simulate.Run) {
 			set(name, value)
 		}
 	}
-	_ = s.vars.Set("role", knob.Role.In(caller), false) // after session_authorization, which resets it
+	_ = s.vars.Set("role", setting.Role.In(caller), false) // after session_authorization, which resets it
 	set("default_transaction_read_only", "off")
 	s.vars.Commit()
 	s.env.User, s.acting = caller.env.User, caller.acting

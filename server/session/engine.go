@@ -17,28 +17,28 @@ import (
 	"datapunk/index/ranked"
 	"datapunk/internal/budget"
 	"datapunk/kv"
-	"datapunk/server/admin"
-	"datapunk/server/admission"
-	"datapunk/server/backends"
-	"datapunk/server/distsql"
-	"datapunk/server/governor"
-	"datapunk/server/guc"
-	"datapunk/server/identity"
-	"datapunk/server/journal"
-	"datapunk/server/loadcontrol"
+	"datapunk/server/auth/login"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/cluster/member"
+	"datapunk/server/command/admin"
+	"datapunk/server/command/notify"
+	"datapunk/server/command/simulate"
 	"datapunk/server/maintenance"
-	"datapunk/server/member"
-	"datapunk/server/notify"
-	"datapunk/server/parallel"
-	"datapunk/server/plancache"
+	"datapunk/server/monitor/backends"
+	"datapunk/server/monitor/serverlog"
+	"datapunk/server/monitor/stats"
+	"datapunk/server/monitor/tablestats"
+	"datapunk/server/node/identity"
 	"datapunk/server/replication"
-	"datapunk/server/resultcache"
-	"datapunk/server/sequence"
-	"datapunk/server/simulate"
-	"datapunk/server/snapshots"
-	"datapunk/server/stats"
-	"datapunk/server/tablestats"
-	"datapunk/server/tempschema"
+	"datapunk/server/resource/governor"
+	"datapunk/server/resource/loadcontrol"
+	"datapunk/server/resource/parallel"
+	"datapunk/server/runtime/sequence"
+	"datapunk/server/runtime/tempschema"
+	"datapunk/server/session/plancache"
+	"datapunk/server/session/resultcache"
+	"datapunk/server/session/snapshots"
+	"datapunk/server/settings/guc"
 	"datapunk/sql/function"
 	"datapunk/types/datetime"
 )
@@ -63,7 +63,7 @@ type Engine struct {
 	// RotateLog has the log begin other files, and tells whether it is in files.
 	RotateLog func() bool
 	// WriteLog writes a line to the server log.
-	WriteLog func(*journal.Line)
+	WriteLog func(*serverlog.Line)
 	// Memory is the node's account, Temporary where its temporary files lie.
 	Memory    *budget.Account
 	Temporary *spill.Directory
@@ -161,8 +161,8 @@ func (e *Engine) SystemID(ctx context.Context) (uint64, error) {
 }
 
 // Forecast describes the sessions that the node would open now.
-func (e *Engine) Forecast() admission.Forecast {
-	return admission.Forecast{Catalog: e.Catalog, Configuration: e.Configuration, Placement: e.Placement()}
+func (e *Engine) Forecast() login.Forecast {
+	return login.Forecast{Catalog: e.Catalog, Configuration: e.Configuration, Placement: e.Placement()}
 }
 
 // backendOf returns the status of a session on this node, or nil.

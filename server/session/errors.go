@@ -3,7 +3,7 @@ package session
 import (
 	"context"
 
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/sqlerror"
 )
 
 // translate converts an error of the engine to what the client sees.

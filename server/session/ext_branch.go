@@ -7,8 +7,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/kv"
-	"datapunk/server/ddlcmd"
-	"datapunk/server/sequence"
+	"datapunk/server/command/ddlcmd"
+	"datapunk/server/runtime/sequence"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )

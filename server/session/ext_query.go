@@ -10,7 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/sqlerror"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"

@@ -10,38 +10,38 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/admission"
-	"datapunk/server/identity"
-	"datapunk/server/setting"
-	"datapunk/server/sqlerror"
+	"datapunk/server/auth/login"
+	"datapunk/server/node/identity"
+	"datapunk/server/session/sqlerror"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
 // NewBackground opens a session for ext.Host.Connect.
-func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
-	options := map[string]string{"application_name": login.Application, "client_encoding": "UTF8"}
-	if login.Local {
+func (e *Engine) NewBackground(loginRole ext.Login) (*Session, error) {
+	options := map[string]string{"application_name": loginRole.Application, "client_encoding": "UTF8"}
+	if loginRole.Local {
 		options["default_transaction_read_only"], options["datapunk.max_staleness"] = "on", "-1"
 		options["default_transaction_isolation"] = "read committed"
 	}
-	if login.Maintenance {
-		return e.open(e.PID(), admission.MaintenanceWorker, login.Role, login.Database, options)
-	} else if login.Role != "" {
-		return e.open(e.PID(), admission.BackgroundWorker, login.Role, login.Database, options)
+	if loginRole.Maintenance {
+		return e.open(e.PID(), login.MaintenanceWorker, loginRole.Role, loginRole.Database, options)
+	} else if loginRole.Role != "" {
+		return e.open(e.PID(), login.BackgroundWorker, loginRole.Role, loginRole.Database, options)
 	}
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {
 		return nil, err
 	}
 	options["search_path"], options["default_transaction_isolation"] = "pg_catalog, pg_temp", "read committed"
-	return e.open(e.PID(), admission.ExtensionWorker, shared.Role(desc.Superuser).Name, login.Database, options)
+	return e.open(e.PID(), login.ExtensionWorker, shared.Role(desc.Superuser).Name, loginRole.Database, options)
 }
 
 // NewForRoute opens a session for ext.Host.ConnectClient.
 func (e *Engine) NewForRoute(database, role, application string) (*Session, error) {
-	return e.open(e.PID(), admission.RouteClient, role, database, map[string]string{"application_name": application, "client_encoding": "UTF8", "role": role})
+	return e.open(e.PID(), login.RouteClient, role, database, map[string]string{"application_name": application, "client_encoding": "UTF8", "role": role})
 }
 
 // SetLocal implements ext.ClientConn.
@@ -81,7 +81,7 @@ func (s *Session) SetAddress(remote, local net.Addr) { s.Connected(remote, local
 
 // NewMerger opens a session for merging ranked indexes. It does not log in, so the settings of roles and databases do not apply.
 func (e *Engine) NewMerger(superuser, database string) (*Session, error) {
-	return e.open(e.PID(), admission.ExtensionWorker, superuser, database, map[string]string{"application_name": "index merger",
+	return e.open(e.PID(), login.ExtensionWorker, superuser, database, map[string]string{"application_name": "index merger",
 		"statement_timeout": "0", "default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 }
 

@@ -4,8 +4,8 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/kv"
-	"datapunk/server/auditing"
-	"datapunk/server/hooks"
+	"datapunk/server/extension/auditing"
+	"datapunk/server/extension/hooks"
 	"datapunk/server/incremental"
 	"datapunk/types"
 )

@@ -7,7 +7,7 @@ import (
 	"datapunk/ext/engine/whatif"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
-	"datapunk/server/simulate"
+	"datapunk/server/command/simulate"
 	"datapunk/types/vector"
 )
 

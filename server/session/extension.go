@@ -8,9 +8,9 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/server/client"
-	"datapunk/server/extscript"
-	"datapunk/server/setting"
+	"datapunk/internal/setting"
+	"datapunk/server/extension/extscript"
+	"datapunk/server/pgwire/client"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
 	"datapunk/types"

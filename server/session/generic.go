@@ -6,7 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/planshape"
+	"datapunk/server/session/plancache"
 	"datapunk/types/vector"
 )
 
@@ -25,7 +25,7 @@ func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, param
 		return err
 	}
 	defer x.close()
-	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || p.customs.Beat(planshape.WorstCost(x.plan)) {
+	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || p.customs.Beat(plancache.WorstCost(x.plan)) {
 		p.customs.Postpone()
 	} else {
 		s.keepPlan(p, x.plan, x.result.query, x.catalog)

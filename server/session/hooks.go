@@ -8,8 +8,8 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/meter"
-	"datapunk/server/hooks"
-	"datapunk/server/result"
+	"datapunk/server/extension/hooks"
+	"datapunk/server/session/result"
 	"datapunk/sql/parser"
 	"datapunk/types/datetime"
 )

@@ -3,11 +3,11 @@ package session
 import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/server/callcmd"
-	"datapunk/server/client"
-	"datapunk/server/ddlcmd"
-	"datapunk/server/explaincmd"
-	"datapunk/server/guc"
+	"datapunk/server/command/callcmd"
+	"datapunk/server/command/ddlcmd"
+	"datapunk/server/command/explaincmd"
+	"datapunk/server/pgwire/client"
+	"datapunk/server/settings/guc"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
 	"datapunk/types"

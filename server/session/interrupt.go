@@ -6,8 +6,8 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
-	"datapunk/server/interrupt"
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/interrupt"
+	"datapunk/server/session/sqlerror"
 	"datapunk/sql/parser"
 )
 

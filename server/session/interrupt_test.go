@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"datapunk/internal/testsize"
-	"datapunk/server/interrupt"
+	"datapunk/server/session/interrupt"
 )
 
 // Once a timeout is stopped, it has cancelled its statement or never will: else it would hit the next one.

@@ -6,7 +6,7 @@ import (
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/server/upgrade"
+	"datapunk/server/cluster/upgrade"
 )
 
 // versionReporter is a host that can wait for the version of a node that has just joined.

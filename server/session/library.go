@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"datapunk/ext"
-	"datapunk/server/hinting"
-	"datapunk/server/hooks"
+	"datapunk/server/extension/hooks"
+	"datapunk/server/session/hinting"
 )
 
 // libraryLoaded reports whether an extension is active without CREATE EXTENSION.

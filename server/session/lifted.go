@@ -12,11 +12,10 @@ import (
 	"datapunk/internal/optimization"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
-	"datapunk/server/explaincmd"
-	"datapunk/server/plancache"
-	"datapunk/server/planshape"
+	"datapunk/server/command/explaincmd"
 	"datapunk/server/replication"
-	"datapunk/server/resultcache"
+	"datapunk/server/session/plancache"
+	"datapunk/server/session/resultcache"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -215,7 +214,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 		return false
 	}
 	own, err := s.planner(snapshot, nil, false).Plan(query)
-	return err == nil && planshape.Equivalent(own.Root, made.plan.Root) && planshape.WorstCost(made.plan) <= 2*planshape.WorstCost(own)+plancache.PlanningCost
+	return err == nil && plancache.Equivalent(own.Root, made.plan.Root) && plancache.WorstCost(made.plan) <= 2*plancache.WorstCost(own)+plancache.PlanningCost
 }
 
 // particular finds the statement for the values of those literals that stay.
@@ -286,8 +285,8 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool, adaptive bool
 	if err != nil || made.Fixed {
 		return out, nil
 	}
-	if p.many = !planshape.ParamIndependent(made); p.many {
-		if !valued || !planshape.StableEstimates(made) {
+	if p.many = !plancache.ParamIndependent(made); p.many {
+		if !valued || !plancache.StableEstimates(made) {
 			return out, nil
 		}
 		weighed := slices.Collect(maps.Keys(made.Weighed))

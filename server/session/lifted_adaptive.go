@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"datapunk/internal/optimization"
-	"datapunk/server/plancache"
+	"datapunk/server/session/plancache"
 	"datapunk/sql/parser"
 	"datapunk/types/vector"
 )

@@ -10,13 +10,13 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/locking"
-	"datapunk/server/message"
-	"datapunk/server/stats"
-	"datapunk/server/tracer"
+	"datapunk/server/command/locking"
+	"datapunk/server/monitor/stats"
+	"datapunk/server/monitor/tracer"
+	"datapunk/server/session/message"
 	"datapunk/sql/parser"
 	"datapunk/sql/stmt"
 )
@@ -160,7 +160,7 @@ func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 
 // QueryID is the number that pg_stat_statements has for statements like the one that runs, 0 if nobody asks for such numbers.
 func (s *Session) QueryID() int64 {
-	if asked := knob.ComputeQueryID.In(s); asked == "off" || asked == "auto" && s.current().hooks.Kinds == 0 {
+	if asked := setting.ComputeQueryID.In(s); asked == "off" || asked == "auto" && s.current().hooks.Kinds == 0 {
 		return 0
 	}
 	list, err := s.parse(s.log.sql)

@@ -3,7 +3,7 @@ package session
 import (
 	"context"
 
-	"datapunk/server/eventtrigger"
+	"datapunk/server/command/eventtrigger"
 )
 
 // FireLoginTriggers runs and commits the database's login triggers. After an error the caller must close the session.

@@ -5,7 +5,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/txnmode"
+	"datapunk/server/session/txnmode"
 	"datapunk/sql/parser"
 	"datapunk/sql/readonly"
 )

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"datapunk/catalog/privilege"
-	"datapunk/server/systable"
+	"datapunk/server/runtime/systable"
 	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/vector"

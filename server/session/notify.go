@@ -3,7 +3,7 @@ package session
 import (
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 )
 
 // listen runs LISTEN.

@@ -11,13 +11,12 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/admission"
-	"datapunk/server/client"
+	"datapunk/internal/setting"
+	"datapunk/server/auth/login"
 	"datapunk/server/maintenance"
-	"datapunk/server/setting"
-	"datapunk/server/tablestats"
+	"datapunk/server/monitor/tablestats"
+	"datapunk/server/pgwire/client"
 	"datapunk/sql/bind"
 	"datapunk/sql/stmt"
 )
@@ -47,7 +46,7 @@ func (s *Session) withRewrite(x *ddl.Executor) *ddl.Executor {
 // alterOnline runs a DDL statement. With datapunk.online_rewrite, a user's ALTER TABLE rewrites tables without blocking
 // their writers.
 func (s *Session) alterOnline(ctx context.Context, sql string, node *pg.Node, run func() error) error {
-	if node.GetAlterTableStmt() == nil || !knob.OnlineRewrite.In(s) || stmt.CommitsOnItsWay(node) || s.engine.dryRun != nil ||
+	if node.GetAlterTableStmt() == nil || !setting.OnlineRewrite.In(s) || stmt.CommitsOnItsWay(node) || s.engine.dryRun != nil ||
 		s.env.ReadOnly || s.inExtensionScript() || s.engine.Maintenance.Rewriting(&s.backend) != nil {
 		return run()
 	}
@@ -99,7 +98,7 @@ func (s *Session) settingsToResume() map[string]string {
 			settings[key] = value
 		}
 	}
-	for _, name := range append([]string{"search_path", "role"}, knob.ValueSettings...) { // the server's values may change
+	for _, name := range append([]string{"search_path", "role"}, setting.ValueSettings...) { // the server's values may change
 		settings[name] = s.Setting(name)
 	}
 	return settings
@@ -116,7 +115,7 @@ func (e *Engine) ResumeRewrite(ctx context.Context, r *maintenance.Rewrite, data
 	settings := maps.Clone(r.Settings)
 	maps.Copy(settings, map[string]string{"application_name": "table rewriter", "statement_timeout": "0", "lock_timeout": "0",
 		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off", "datapunk.online_rewrite": "on"})
-	s, err := e.open(e.PID(), admission.ExtensionWorker, user.Name, database, settings)
+	s, err := e.open(e.PID(), login.ExtensionWorker, user.Name, database, settings)
 	if err != nil {
 		return err
 	}

@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"datapunk/kv"
-	"datapunk/server/backends"
-	"datapunk/server/member"
-	"datapunk/server/stats"
+	"datapunk/server/cluster/member"
+	"datapunk/server/monitor/backends"
+	"datapunk/server/monitor/stats"
 	"datapunk/sql/function"
 )
 

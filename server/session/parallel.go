@@ -8,7 +8,7 @@ import (
 	"datapunk/index/column"
 	"datapunk/kv"
 	"datapunk/planner/plan"
-	"datapunk/server/parallel"
+	"datapunk/server/resource/parallel"
 	"datapunk/types/datetime"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"datapunk/server/message"
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/message"
+	"datapunk/server/session/sqlerror"
 	"datapunk/types/vector"
 )
 

@@ -3,7 +3,7 @@ package session
 import (
 	"context"
 
-	"datapunk/server/txnmode"
+	"datapunk/server/session/txnmode"
 )
 
 // A participant is a feature whose state follows the transaction. Every callback is optional.

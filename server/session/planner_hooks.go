@@ -6,7 +6,7 @@ import (
 	"datapunk/planner/cost"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
-	"datapunk/server/admission"
+	"datapunk/server/auth/login"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 )
@@ -23,8 +23,8 @@ func (s *Session) search(of *Prepared, snapshot catalog.Snapshot, query *logical
 		planner = func(p ext.Planning) (*plan.Plan, error) { return hook.Plan(session, p, next) }
 	}
 	return planner(ext.Planning{Text: of.text(), Query: query, Catalog: snapshot, Hints: o.Hints, Explained: of.explained != nil,
-		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == admission.ClientBackend && !s.newest && !s.unforced,
-		ByRole: (s.kind == admission.ClientBackend || s.kind == admission.BackgroundWorker) && !of.internal})
+		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == login.ClientBackend && !s.newest && !s.unforced,
+		ByRole: (s.kind == login.ClientBackend || s.kind == login.BackgroundWorker) && !of.internal})
 }
 
 func (s *Session) standardPlanner(given search.Options) ext.Planner {

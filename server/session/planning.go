@@ -5,13 +5,13 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/stat"
-	"datapunk/internal/knob"
 	"datapunk/internal/optimization"
+	"datapunk/internal/setting"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
-	"datapunk/server/systable"
+	"datapunk/server/runtime/systable"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
@@ -30,8 +30,8 @@ func (s *Session) planning() *planning {
 	if s.plans.epoch == s.vars.Epoch()+1 {
 		return &s.plans
 	}
-	s.plans = planning{epoch: s.vars.Epoch() + 1, generic: knob.PlanCacheMode.In(s) == "force_generic_plan", fraction: knob.CursorTupleFraction.In(s),
-		setup:   max(1, threshold.ParallelCost*knob.ParallelSetupCost.In(s)/1000),
+	s.plans = planning{epoch: s.vars.Epoch() + 1, generic: setting.PlanCacheMode.In(s) == "force_generic_plan", fraction: setting.CursorTupleFraction.In(s),
+		setup:   max(1, threshold.ParallelCost*setting.ParallelSetupCost.In(s)/1000),
 		options: s.vars.PlannerOptions()}
 	s.plans.options.Columnar = s.engine.Maintenance.HasSegments(s.current().columnar, func() kv.Txn { return s.env.Txn })
 	s.plans.options.UseInvisible = s.usesInvisibleIndexes()

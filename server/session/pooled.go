@@ -3,7 +3,7 @@ package session
 import (
 	"datapunk/catalog/release"
 	"datapunk/ext"
-	"datapunk/server/admission"
+	"datapunk/server/auth/login"
 )
 
 // Sessions that serve many clients in turn (ext.ClientConn).
@@ -16,7 +16,7 @@ func (s *Session) SetAuthenticator(name string) {
 	if authenticator == nil {
 		return
 	}
-	admission.ApplyAuthenticator(&s.vars, shared, s.login, authenticator, s.env.Database)
+	login.ApplyAuthenticator(&s.vars, shared, s.login, authenticator, s.env.Database)
 }
 
 // SetSessionUserMeaning implements engine.ClientConn.

@@ -11,26 +11,25 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
+	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/kv/shard/placement"
 	"datapunk/planner/plan"
-	"datapunk/server/callcmd"
-	"datapunk/server/client"
-	"datapunk/server/cursor"
-	"datapunk/server/distsql"
-	"datapunk/server/partitions"
-	"datapunk/server/plancache"
-	"datapunk/server/planshape"
-	"datapunk/server/rebind"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/command/callcmd"
+	"datapunk/server/monitor/tablestats"
+	"datapunk/server/monitor/tracer"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication"
-	"datapunk/server/result"
-	"datapunk/server/resultcache"
-	"datapunk/server/sqlerror"
-	"datapunk/server/tablestats"
-	"datapunk/server/tracer"
-	"datapunk/server/txnmode"
+	"datapunk/server/runtime/partitions"
+	"datapunk/server/session/cursor"
+	"datapunk/server/session/plancache"
+	"datapunk/server/session/rebind"
+	"datapunk/server/session/result"
+	"datapunk/server/session/resultcache"
+	"datapunk/server/session/sqlerror"
+	"datapunk/server/session/txnmode"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -368,7 +367,7 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			if p.mods != nil {
 				mod = p.mods[i]
 			}
-			if err := room.For(int64(len(values[i])) * parsing); err != nil {
+			if err := budget.Check(int64(len(values[i])) * parsing); err != nil {
 				return err
 			}
 			switch {
@@ -548,7 +547,7 @@ func (s *Session) fitting(p *Prepared) *cachedPlan {
 // keepPlan keeps the plan of a statement for its next runs.
 func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Query, snapshot catalog.Snapshot) {
 	runs := planRuns
-	if k := p.cached; k != nil && planshape.Equivalent(made.Root, k.plan.Root) {
+	if k := p.cached; k != nil && plancache.Equivalent(made.Root, k.plan.Root) {
 		runs = min(4*k.runs, mostRuns)
 	}
 	if k := p.cached; k != nil && !s.suits(k) {
@@ -558,8 +557,8 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 		catalog.DependOnAll(snapshot)
 	}
 	p.cached = &cachedPlan{plan: made, result: result, depends: s.dependenciesOf(snapshot), placement: s.engine.Placement(), epoch: s.vars.Epoch(), user: s.env.User.OID,
-		releases: s.engine.Maintenance.IndexReleases.Load(), unforced: s.unforced, runs: runs, left: runs, repeats: planshape.Reopenable(made) && !p.cursor, many: p.many}
-	if !planshape.ParamIndependent(made) {
+		releases: s.engine.Maintenance.IndexReleases.Load(), unforced: s.unforced, runs: runs, left: runs, repeats: plancache.Reopenable(made) && !p.cursor, many: p.many}
+	if !plancache.ParamIndependent(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
 	s.sharePlan(p)
@@ -669,7 +668,7 @@ func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 		return err
 	}
 	defer x.close()
-	if k.trusted = planshape.Equivalent(x.plan.Root, k.plan.Root); !k.trusted {
+	if k.trusted = plancache.Equivalent(x.plan.Root, k.plan.Root); !k.trusted {
 		p.own = planRuns
 		if p.customs.Runs > 0 { // the plan for all values was a mistake
 			p.cached, p.customs = nil, plancache.Customs{Refused: true}

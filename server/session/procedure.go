@@ -6,7 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/ext"
-	"datapunk/server/callcmd"
+	"datapunk/server/command/callcmd"
 	"datapunk/types/vector"
 )
 

@@ -6,7 +6,7 @@ import (
 	"datapunk/ext/engine"
 	"datapunk/internal/meter"
 	"datapunk/planner/plan"
-	"datapunk/server/profile"
+	"datapunk/server/monitor/profile"
 )
 
 // newProfile returns the profile for an execution that is about to be built, or nil if nothing observes it.

@@ -2,7 +2,7 @@ package session
 
 import (
 	"datapunk/kv"
-	"datapunk/server/resultcache"
+	"datapunk/server/session/resultcache"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )

@@ -7,9 +7,9 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/kv"
-	"datapunk/server/admission"
-	"datapunk/server/governor"
-	"datapunk/server/interrupt"
+	"datapunk/server/auth/login"
+	"datapunk/server/resource/governor"
+	"datapunk/server/session/interrupt"
 )
 
 // task returns the session's state in the governor, or nil if it has never been under resource control.
@@ -22,7 +22,7 @@ func (s *Session) task() *governor.Task {
 func (s *Session) activeTask() *governor.Task {
 	switch g, t := s.engine.Governor, s.task(); {
 	case t.Running():
-	case !g.Active() || s.kind == admission.ExtensionWorker || s.kind == admission.RestoreWorker || s.kind == admission.FragmentWorker:
+	case !g.Active() || s.kind == login.ExtensionWorker || s.kind == login.RestoreWorker || s.kind == login.FragmentWorker:
 		t.Detach()
 		return nil
 	case t == nil:
@@ -54,14 +54,14 @@ func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, e
 	if !t.Running() || s.failed {
 		return run()
 	}
-	statement := governor.Statement{InTransaction: s.block || s.env.Queried, Job: s.worksForRole(), Unqueued: s.kind == admission.MaintenanceWorker,
+	statement := governor.Statement{InTransaction: s.block || s.env.Queried, Job: s.worksForRole(), Unqueued: s.kind == login.MaintenanceWorker,
 		Reclaims: node.GetVacuumStmt() != nil || node.GetClusterStmt() != nil || node.GetReindexStmt() != nil}
 	if n := node.GetTransactionStmt(); n != nil {
 		if statement.Begins = begins(n); !statement.Begins {
 			return run()
 		}
 	}
-	statement.Bulk = s.current().priority == "auto" && (s.kind == admission.BackgroundWorker || isBulk(node))
+	statement.Bulk = s.current().priority == "auto" && (s.kind == login.BackgroundWorker || isBulk(node))
 	if err := t.Admit(statement); err != nil {
 		return "", err
 	}
@@ -78,7 +78,7 @@ func begins(n *pg.TransactionStmt) bool {
 
 // controlLoad queues the start of a transaction block on a node with many sessions.
 func (s *Session) controlLoad(node *pg.Node) (err error) {
-	if s.block || s.env.Queried || s.ticket != nil || !begins(node.GetTransactionStmt()) || s.kind != admission.ClientBackend {
+	if s.block || s.env.Queried || s.ticket != nil || !begins(node.GetTransactionStmt()) || s.kind != login.ClientBackend {
 		return nil
 	}
 	if from := s.current().loadControl; from > 0 && s.engine.sessionCount.Load() > from {

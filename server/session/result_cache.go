@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"datapunk/catalog"
-	"datapunk/internal/knob"
 	"datapunk/internal/optimization"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/planner/hint"
-	"datapunk/server/resultcache"
+	"datapunk/server/session/resultcache"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
 )
@@ -25,7 +25,7 @@ func (s *Session) analyzeForCache(p *Prepared, snapshot catalog.Snapshot, q *log
 	if writes(q.Command) || q.ByRules() || p.cursor || !p.answers && !p.told && p.explained == nil || s.engine.Results == nil {
 		return nil
 	}
-	if comment, found := hint.Comment(p.sql); found && hints == nil && knob.HintPlanEnableHint.In(s) { // pg_hint_plan is not needed
+	if comment, found := hint.Comment(p.sql); found && hints == nil && setting.HintPlanEnableHint.In(s) { // pg_hint_plan is not needed
 		hints = hint.InComment(comment)
 	}
 	wanted := s.current().resultCache
@@ -61,7 +61,7 @@ func (x *execution) cacheRequest() *resultcache.Request {
 		c.digest = new(resultcache.HashSettings(s.vars.All()))
 	}
 	r := &resultcache.Request{Query: x.result.query, Env: x.env.Env, View: x.view, Catalog: x.catalog, Bypass: s.cacheBypass(),
-		Database: s.env.Database.OID, User: s.env.User.OID, TempSchema: s.temp.Find(x.catalog.Schema), SearchPath: knob.SearchPath.In(s),
+		Database: s.env.Database.OID, User: s.env.User.OID, TempSchema: s.temp.Find(x.catalog.Schema), SearchPath: setting.SearchPath.In(s),
 		Settings: *c.digest}
 	if x.fallback == nil { // a distributed plan does not list the partitions of its fragments
 		r.Locked = slices.Concat(x.plan.Uses, x.parts)

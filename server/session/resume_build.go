@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"datapunk/catalog/desc"
-	"datapunk/server/admission"
-	"datapunk/server/client"
+	"datapunk/server/auth/login"
 	"datapunk/server/maintenance"
+	"datapunk/server/pgwire/client"
 )
 
 // ResumeBuild finishes an interrupted index build in a new session. As in any build, the index's expressions run as its owner.
@@ -15,7 +15,7 @@ func (e *Engine) ResumeBuild(ctx context.Context, b *maintenance.Build, database
 	if err != nil {
 		return err
 	}
-	s, err := e.open(e.PID(), admission.ExtensionWorker, shared.Role(desc.Superuser).Name, database, map[string]string{
+	s, err := e.open(e.PID(), login.ExtensionWorker, shared.Role(desc.Superuser).Name, database, map[string]string{
 		"application_name": "index builder", "search_path": b.SearchPath, "statement_timeout": "0", "lock_timeout": "0",
 		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 	if err != nil {

@@ -16,32 +16,32 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/ext/secret"
-	"datapunk/internal/knob"
 	"datapunk/internal/meter"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
-	"datapunk/server/admission"
-	"datapunk/server/client"
-	"datapunk/server/copycmd"
-	"datapunk/server/distsql"
-	"datapunk/server/explaincmd"
-	"datapunk/server/filesource"
-	"datapunk/server/guc"
-	"datapunk/server/hinting"
+	"datapunk/server/auth/login"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/command/copycmd"
+	"datapunk/server/command/explaincmd"
 	"datapunk/server/incremental"
-	"datapunk/server/partitions"
-	"datapunk/server/planshape"
-	"datapunk/server/profile"
-	"datapunk/server/rebind"
+	"datapunk/server/monitor/profile"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication"
-	"datapunk/server/result"
-	"datapunk/server/sqlerror"
-	"datapunk/server/systable"
-	"datapunk/server/txnmode"
+	"datapunk/server/runtime/filesource"
+	"datapunk/server/runtime/partitions"
+	"datapunk/server/runtime/systable"
+	"datapunk/server/session/hinting"
+	"datapunk/server/session/plancache"
+	"datapunk/server/session/rebind"
+	"datapunk/server/session/result"
+	"datapunk/server/session/sqlerror"
+	"datapunk/server/session/txnmode"
+	"datapunk/server/settings/guc"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/function"
@@ -94,7 +94,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		NamesCatalog: func() bool { return slices.Contains(s.path(snapshot).Schemas(false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.path(snapshot).TempFirst() },
 		TempSchema:   s.temp.Find(snapshot.Schema), User: s.env.User.OID, SessionUser: s.sessionUser().OID,
-		Database: s.env.Database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Eval.Interrupt, Replica: s.current().replica, Applying: (s.kind == admission.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		Database: s.env.Database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Eval.Interrupt, Replica: s.current().replica, Applying: (s.kind == login.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s,
 		KeepCalls: !s.env.Eval.Uses(optimization.FunctionInlining), KeepCasts: !s.env.Eval.Uses(optimization.TypedLiterals),
 		KeepCTEs: !s.env.Eval.Uses(optimization.SharedCTEInlining), Masking: s})
@@ -480,7 +480,7 @@ func (x *execution) answer() (string, error) {
 		return "", x.unreadable
 	}
 	changes := x.plan.Changes()
-	if !changes && !planshape.Constant(x.plan.Root) {
+	if !changes && !plancache.Constant(x.plan.Root) {
 		if err := describe(); err != nil {
 			return "", err
 		}
@@ -657,7 +657,7 @@ func (x *execution) close() {
 	if p != nil && x.session.calls.Depth() > 0 && (x.ended || x.stopped) {
 		x.observeNested(p)
 	}
-	if x.of = nil; p != nil && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !planshape.ParamIndependent(x.plan) {
+	if x.of = nil; p != nil && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !plancache.ParamIndependent(x.plan) {
 		p.slow, p = x.env.Params, nil
 	}
 	if k := x.keeper; k != nil {
@@ -680,7 +680,7 @@ func long(v *vector.Vector) bool { return v.HeapBytes() > 64<<10 }
 
 // pathNames are those of search_path, with the user's own in its place.
 func (s *Session) pathNames() []string {
-	names := format.SplitNames(knob.SearchPath.In(s))
+	names := format.SplitNames(setting.SearchPath.In(s))
 	if s.env.User.Name == catalog.BuiltinName { // the built-in schema is not that role's own
 		if c, err := s.snapshot(); err == nil && c.Schema(catalog.BuiltinSchema).Name == s.env.User.Name {
 			return slices.DeleteFunc(names, func(name string) bool { return name == "$user" })
@@ -710,7 +710,7 @@ func untilStill(prepare func() (*execution, error)) (*execution, error) {
 
 // lockParts locks the partitions that a plan reads. For a fragment, the statement that it works for has done so.
 func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
-	if len(p.Parts)+len(p.Choices) == 0 || s.kind == admission.FragmentWorker {
+	if len(p.Parts)+len(p.Choices) == 0 || s.kind == login.FragmentWorker {
 		return nil, nil
 	}
 	return partitions.Lock(ctx, &s.envs.partitions, snapshot, p, params)

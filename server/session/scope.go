@@ -6,7 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/kv/shard"
 	"datapunk/planner/plan"
-	"datapunk/server/distsql"
+	"datapunk/server/cluster/distsql"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
 )

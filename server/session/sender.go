@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication/command"
 	"datapunk/server/replication/sender"
-	"datapunk/server/sqlerror"
+	"datapunk/server/session/sqlerror"
 )
 
 // command runs a text if it is a command of the replication protocol, and tells whether it was.
@@ -23,7 +23,7 @@ func (s *Session) command(ctx context.Context, text string) (is bool, err error)
 	} else if c == nil {
 		return false, nil
 	}
-	if knob.LogReplicationCommands.In(s) && s.log.onNotice != nil {
+	if setting.LogReplicationCommands.In(s) && s.log.onNotice != nil {
 		s.log.onNotice(&pgerr.Error{Severity: "LOG", Message: "received replication command: " + text})
 	}
 	// statement_timeout is not for these: a sender runs without end.

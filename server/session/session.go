@@ -27,42 +27,40 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
 	"datapunk/internal/budget"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
+	"datapunk/internal/setting"
 	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/kv/shard"
-	"datapunk/server/admission"
-	"datapunk/server/auditing"
-	"datapunk/server/call"
-	"datapunk/server/client"
-	"datapunk/server/deferred"
-	"datapunk/server/distsql"
-	"datapunk/server/domain"
-	"datapunk/server/eventtrigger"
-	"datapunk/server/extscript"
-	"datapunk/server/follower"
-	"datapunk/server/guc"
-	"datapunk/server/hinting"
-	"datapunk/server/interrupt"
-	"datapunk/server/lo"
-	"datapunk/server/locking"
+	"datapunk/server/auth/login"
+	"datapunk/server/cluster/distsql"
+	"datapunk/server/cluster/follower"
+	"datapunk/server/command/eventtrigger"
+	"datapunk/server/command/locking"
+	"datapunk/server/command/notify"
+	"datapunk/server/extension/auditing"
+	"datapunk/server/extension/extscript"
 	"datapunk/server/maintenance"
-	"datapunk/server/message"
-	"datapunk/server/notify"
-	"datapunk/server/partitions"
+	"datapunk/server/monitor/stats"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication"
-	"datapunk/server/result"
-	"datapunk/server/reword"
-	"datapunk/server/sequence"
-	"datapunk/server/serverfile"
-	"datapunk/server/snapshots"
-	"datapunk/server/sqlerror"
-	"datapunk/server/stats"
-	"datapunk/server/systable"
-	"datapunk/server/tempschema"
-	"datapunk/server/textsearch"
+	"datapunk/server/runtime/call"
+	"datapunk/server/runtime/deferred"
+	"datapunk/server/runtime/domain"
+	"datapunk/server/runtime/lo"
+	"datapunk/server/runtime/partitions"
+	"datapunk/server/runtime/sequence"
+	"datapunk/server/runtime/serverfile"
+	"datapunk/server/runtime/systable"
+	"datapunk/server/runtime/tempschema"
+	"datapunk/server/runtime/textsearch"
+	"datapunk/server/session/hinting"
+	"datapunk/server/session/interrupt"
+	"datapunk/server/session/message"
+	"datapunk/server/session/result"
+	"datapunk/server/session/snapshots"
+	"datapunk/server/session/sqlerror"
+	"datapunk/server/settings/guc"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/readonly"
@@ -135,7 +133,7 @@ type Session struct {
 	exported    *snapshots.Loan // by a replication connection's new slot, or nil
 
 	statements map[string]*Prepared
-	stored     room.Growing // by them
+	stored     budget.Growth // by them
 	portals    map[string]*Portal
 	unnamed    int // portals of functions
 
@@ -171,11 +169,11 @@ func (e *Engine) New(user, database string, options map[string]string) (*Session
 // NewAs is New with a number that PID gave. The option client.Replication makes it a replication connection.
 func (e *Engine) NewAs(pid int32, user, database string, options map[string]string) (*Session, error) {
 	if _, asked := options[client.Replication]; !asked {
-		return e.open(pid, admission.ClientBackend, user, database, options)
+		return e.open(pid, login.ClientBackend, user, database, options)
 	}
 	options = maps.Clone(options)
 	delete(options, client.Replication)
-	s, err := e.open(pid, admission.WALSender, user, database, options)
+	s, err := e.open(pid, login.WALSender, user, database, options)
 	if err == nil && s.onlyReads() {
 		s.Close()
 		return nil, readonly.Refusal("replicate")
@@ -186,7 +184,7 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 // NewWorker opens the session of a subscription's worker, with settings that its role need not be allowed to choose.
 // Neither a reload nor RESET changes these.
 func (e *Engine) NewWorker(user, database string, settings map[string]string) (*Session, error) {
-	s, err := e.open(e.PID(), admission.ApplyWorker, user, database, nil)
+	s, err := e.open(e.PID(), login.ApplyWorker, user, database, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -208,29 +206,29 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	if err != nil {
 		return nil, err
 	}
-	role, db, err := admission.Check(shared, kind, user, database, options)
+	role, db, err := login.Check(shared, kind, user, database, options)
 	if err != nil {
 		return nil, err
 	}
-	logsIn := admission.LogsIn(kind)
-	if kind == admission.RouteClient {
-		kind = admission.ClientBackend
+	logsIn := login.LogsIn(kind)
+	if kind == login.RouteClient {
+		kind = login.ClientBackend
 	}
 	var seed [16]byte
 	if _, err := io.ReadFull(e.Entropy, seed[:]); err != nil {
 		return nil, err
 	}
-	if err := admission.CheckConnect(shared, kind, role, db, e.Backends); err != nil {
+	if err := login.CheckConnect(shared, kind, role, db, e.Backends); err != nil {
 		return nil, err
 	}
-	if logsIn && db.Root != 0 && admission.BeingDeleted(e.Context, e.DB, db) {
+	if logsIn && db.Root != 0 && login.BeingDeleted(e.Context, e.DB, db) {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
 	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kind: kind, login: role,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
-	if kind == admission.ExtensionWorker {
+	if kind == login.ExtensionWorker {
 		s.StandInForOwners()
 	}
 	s.env.Client = stmtenv.Client{PID: pid, Database: db, User: role, Encoding: charset.UTF8}
@@ -241,7 +239,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	s.scripts, s.sequences, s.temp = extscript.New(&w.scripts), sequence.New(&s.env), tempschema.New(&w.temp)
 	s.stats, s.replication = stats.NewReader(&w.stats, &e.stats), replication.New(&w.replication, &e.Replication)
 	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.env.Locker.ID(), Started: started}
-	if kind == admission.ClientBackend {
+	if kind == login.ClientBackend {
 		s.backend.RecordInto(&e.stats.Workload)
 	}
 	s.domains = domain.New(&w.domains)
@@ -264,7 +262,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.Add, fromEncoding, s.env.Eval.Interrupt
 	s.vars.Init(&w.settings, e.Configuration, e.Zone, user)
 	if logsIn { // else the settings could name another role or another moment
-		admission.ApplyStored(&s.vars, shared, role, admission.WithRelease(e.Catalog, db), s.heard.Add)
+		login.ApplyStored(&s.vars, shared, role, login.WithRelease(e.Catalog, db), s.heard.Add)
 	}
 	for name, value := range options {
 		if err := s.vars.SetInitial(name, value, guc.FromClient); err != nil {
@@ -286,7 +284,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 		s.env.Locker.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: `database "` + db.Name + `" is being dropped`}
 	}
-	full := admission.NoRoom(s, shared, kind, role, e.mu.counts[kind])
+	full := login.NoRoom(s, shared, kind, role, e.mu.counts[kind])
 	if full != "" {
 		s.env.Locker.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
@@ -381,7 +379,7 @@ func (s *Session) notice(e *pgerr.Error) {
 		s.lifts.momentary = true
 		return
 	}
-	e = reword.At(s.format.Level, e)
+	e = sqlerror.Reword(s.format.Level, e)
 	e.Locate()
 	if e.Where == "" && s.calls.Inside() {
 		e.Where = s.calls.Where()
@@ -390,7 +388,7 @@ func (s *Session) notice(e *pgerr.Error) {
 		s.log.onNotice(auditing.Unforged(e))
 	}
 	// A background session has no client.
-	if s.results != nil && (e.Severity == "INFO" || message.ClientRank(e.Severity) >= message.ClientRank(knob.ClientMinMessages.In(s))) {
+	if s.results != nil && (e.Severity == "INFO" || message.ClientRank(e.Severity) >= message.ClientRank(setting.ClientMinMessages.In(s))) {
 		s.results.Notice(e)
 	}
 }
@@ -455,7 +453,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	s.CloseStatement("")
 	s.closePortal("")
 	s.running(sql)
-	if s.kind == admission.WALSender {
+	if s.kind == login.WALSender {
 		if is, err := s.command(ctx, sql); is {
 			return err
 		}

@@ -5,12 +5,11 @@ import (
 	"strings"
 
 	"datapunk/catalog/system"
-	"datapunk/internal/knob"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/server/guc"
-	"datapunk/server/setting"
-	"datapunk/server/txnmode"
+	"datapunk/internal/setting"
+	"datapunk/server/session/txnmode"
+	"datapunk/server/settings/guc"
 	"datapunk/types/charset"
 )
 
@@ -21,10 +20,10 @@ func (s *Session) valueNow(d *setting.Setting) string {
 		if s.env.Txn != nil {
 			return txnmode.LevelName(s.env.Txn.Options())
 		}
-		return knob.DefaultTransactionIsolation.In(s.vars.AtBegin())
+		return setting.DefaultTransactionIsolation.In(s.vars.AtBegin())
 	case "transaction_read_only":
 		if s.env.Txn == nil {
-			return onOff(knob.DefaultTransactionReadOnly.In(s.vars.AtBegin()) || s.inRecovery() || s.standby.Balanced || s.onlyReads())
+			return onOff(setting.DefaultTransactionReadOnly.In(s.vars.AtBegin()) || s.inRecovery() || s.standby.Balanced || s.onlyReads())
 		}
 		return onOff(s.env.ReadOnly)
 	case "session_authorization":
@@ -43,7 +42,7 @@ func (s *Session) valueNow(d *setting.Setting) string {
 		return onOff(s.inRecovery())
 	case "transaction_deferrable":
 		if s.env.Txn == nil {
-			return onOff(knob.DefaultTransactionDeferrable.In(s.vars.AtBegin()))
+			return onOff(setting.DefaultTransactionDeferrable.In(s.vars.AtBegin()))
 		}
 		return onOff(s.env.Txn.Options().Deferrable)
 	}
@@ -67,7 +66,7 @@ func (s *Session) apply(d *setting.Setting) {
 			s.env.Txn.SetOptions(o)
 		}
 	case "lock_timeout": // it is read at each wait, also by the statements under way
-		s.settingsNow.lockTimeout = knob.LockTimeout.In(s)
+		s.settingsNow.lockTimeout = setting.LockTimeout.In(s)
 		for _, x := range s.active {
 			x.env.LockTimeout = s.settingsNow.lockTimeout
 		}
@@ -76,7 +75,7 @@ func (s *Session) apply(d *setting.Setting) {
 			s.applyFileSettings()
 		}
 	case "application_name":
-		s.backend.ReportApplication(knob.ApplicationName.In(s))
+		s.backend.ReportApplication(setting.ApplicationName.In(s))
 	case "transaction_timeout":
 		if s.env.Txn != nil {
 			s.setTxnTimeout(s.current().txnTimeout)
@@ -86,7 +85,7 @@ func (s *Session) apply(d *setting.Setting) {
 	case optimization.ForcedSetting:
 		s.env.Eval.Switches.Forced, _ = optimization.WithFallback.Parse(s.Setting(d.Name))
 	case "client_encoding":
-		if s.env.Encoding, s.format.Client = charset.Find(knob.ClientEncoding.In(s)), nil; !s.env.Encoding.Plain() {
+		if s.env.Encoding, s.format.Client = charset.Find(setting.ClientEncoding.In(s)), nil; !s.env.Encoding.Plain() {
 			s.format.Client = s.env.Encoding
 		}
 	case "isn.weak":
@@ -102,7 +101,7 @@ func (s *Session) apply(d *setting.Setting) {
 	}
 }
 
-func (s *Session) applyWeakISN() { s.format.Lax.Store(knob.ISNWeak.In(s)) }
+func (s *Session) applyWeakISN() { s.format.Lax.Store(setting.ISNWeak.In(s)) }
 
 // applySetClauses applies those of a function until leave is called, which also runs undo.
 func (s *Session) applySetClauses(config []string, undo []func()) (leave func(), err error) {

@@ -8,11 +8,10 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/internal/optimization"
-	"datapunk/server/admission"
-	"datapunk/server/explaincmd"
-	"datapunk/server/plancache"
-	"datapunk/server/planshape"
-	"datapunk/server/rebind"
+	"datapunk/server/auth/login"
+	"datapunk/server/command/explaincmd"
+	"datapunk/server/session/plancache"
+	"datapunk/server/session/rebind"
 	"datapunk/sql/parser"
 )
 
@@ -31,7 +30,7 @@ func (s *Session) sharingScope() (_ plancache.Scope, _ catalog.Snapshot) {
 		return
 	}
 	c := s.current()
-	if s.kind != admission.ClientBackend || s.failed || s.unforced || s.calls.Inside() || len(s.extensions().libraries) > 0 || s.hinting.Loaded ||
+	if s.kind != login.ClientBackend || s.failed || s.unforced || s.calls.Inside() || len(s.extensions().libraries) > 0 || s.hinting.Loaded ||
 		c.hooks.Planners != nil || c.hintTable || c.stages != (explaincmd.Stages{}) || s.standby.On && s.standby.Due {
 		return
 	}
@@ -90,7 +89,7 @@ func (s *Session) shareParsed(parsed parsedKey, p *Prepared) {
 // sharePlan offers other sessions the plan that a statement has just got.
 func (s *Session) sharePlan(p *Prepared) {
 	k := p.cached
-	if p.shared == nil || k == nil || k.result != nil || !planshape.Shareable(k.plan) {
+	if p.shared == nil || k == nil || k.result != nil || !plancache.Shareable(k.plan) {
 		return
 	}
 	if scope, snapshot := s.sharingScope(); snapshot != nil && scope == p.shared.scope && s.holds(&k.depends, snapshot) &&

@@ -7,9 +7,9 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
-	"datapunk/server/follower"
-	"datapunk/server/sqlerror"
-	"datapunk/server/stats"
+	"datapunk/server/cluster/follower"
+	"datapunk/server/monitor/stats"
+	"datapunk/server/session/sqlerror"
 	"datapunk/sql/readonly"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
-	"datapunk/server/cursor"
-	"datapunk/server/systable"
+	"datapunk/server/runtime/systable"
+	"datapunk/server/session/cursor"
 	"datapunk/types"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/internal/knob"
-	"datapunk/server/stats"
+	"datapunk/internal/setting"
+	"datapunk/server/monitor/stats"
 )
 
 // running notes that a statement begins.
@@ -44,7 +44,7 @@ func (s *Session) OnKeepalives(apply func(Keepalives)) {
 }
 
 func (s *Session) keepalives() Keepalives {
-	return Keepalives{int(knob.TCPKeepalivesIdle.In(s)), int(knob.TCPKeepalivesInterval.In(s)), int(knob.TCPKeepalivesCount.In(s)), int(knob.TCPUserTimeout.In(s))}
+	return Keepalives{int(setting.TCPKeepalivesIdle.In(s)), int(setting.TCPKeepalivesInterval.In(s)), int(setting.TCPKeepalivesCount.In(s)), int(setting.TCPUserTimeout.In(s))}
 }
 
 // Status publishes that the session is idle, and returns the status for ReadyForQuery: I, T or E.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
-	"datapunk/server/interrupt"
 	"datapunk/server/replication/sender"
+	"datapunk/server/session/interrupt"
 )
 
 // An engine is busy while a statement runs, but not by a sender, which never ends.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/server/tracer"
+	"datapunk/server/monitor/tracer"
 	"datapunk/sql/parser"
 )
 

@@ -6,7 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/twophase"
+	"datapunk/server/session/twophase"
 )
 
 // inBlock tells that a statement is no transaction of its own: it stands in a block, in a text of several, or in a function.

@@ -5,7 +5,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
-	"datapunk/server/trigger"
+	"datapunk/server/runtime/trigger"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"

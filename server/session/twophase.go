@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/notify"
-	"datapunk/server/twophase"
+	"datapunk/server/command/notify"
+	"datapunk/server/session/twophase"
 )
 
 // Two-phase commit (docs/decision/009-prepared-transactions.md). kv keeps a prepared
@@ -65,7 +65,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 			return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
 		}
 	}
-	most := knob.MaxPreparedTransactions.In(s)
+	most := setting.MaxPreparedTransactions.In(s)
 	switch temporary, err := s.temp.UsedByTxn(s.env.Locker.ID()); {
 	case err != nil:
 		return err

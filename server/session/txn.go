@@ -9,15 +9,15 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
-	"datapunk/server/admission"
-	"datapunk/server/deferred"
-	"datapunk/server/guc"
+	"datapunk/server/auth/login"
+	"datapunk/server/command/notify"
 	"datapunk/server/incremental"
-	"datapunk/server/loadcontrol"
-	"datapunk/server/notify"
-	"datapunk/server/tablestats"
-	"datapunk/server/tracer"
-	"datapunk/server/txnmode"
+	"datapunk/server/monitor/tablestats"
+	"datapunk/server/monitor/tracer"
+	"datapunk/server/resource/loadcontrol"
+	"datapunk/server/runtime/deferred"
+	"datapunk/server/session/txnmode"
+	"datapunk/server/settings/guc"
 	"datapunk/sql/stmtenv"
 )
 
@@ -210,7 +210,7 @@ func (s *Session) tryCommit(ctx context.Context) error {
 	}
 	s.closeViews(wholeTxn)
 	var err error
-	if s.kind == admission.ClientBackend && shard.Of(s.env.Txn).Distributed() {
+	if s.kind == login.ClientBackend && shard.Of(s.env.Txn).Distributed() {
 		err = s.interruptibly(ctx, s.notify.Commit)
 	} else {
 		err = s.notify.Commit(ctx) // it wraps kv.Txn.Commit, to queue notifications in commit order
@@ -261,7 +261,7 @@ func (s *Session) setTxnTimeout(ms int64) {
 	case ms == 0 && s.stopTimer != nil:
 		s.stopTimer()
 		s.stopTimer = nil
-	case ms > 0 && s.stopTimer == nil && s.kind == admission.ClientBackend:
+	case ms > 0 && s.stopTimer == nil && s.kind == login.ClientBackend:
 		s.stopTimer = s.engine.after(ms, func() {
 			e := pgerr.New(transactionTimeout, "terminating connection due to transaction timeout")
 			e.Severity = "FATAL"

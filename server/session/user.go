@@ -9,10 +9,10 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/admission"
+	"datapunk/internal/setting"
 	"datapunk/server/auth"
+	"datapunk/server/auth/login"
 	"datapunk/types"
 )
 
@@ -64,7 +64,7 @@ func (s *Session) LoginRole() types.OID { return s.login.OID }
 // actsAs reports whether the session already has a role's rights. The settings role and session_authorization hold names, which
 // may have passed to another role since they were set, so the right to any other role is checked again.
 func (s *Session) actsAs(r *desc.Role) bool {
-	return s.kind == admission.FragmentWorker || s.env.User != nil && s.env.User.OID == r.OID && s.acting == ""
+	return s.kind == login.FragmentWorker || s.env.User != nil && s.env.User.OID == r.OID && s.acting == ""
 }
 
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
@@ -130,7 +130,7 @@ func (s *Session) forMaintenance(owner types.OID) (restore func()) {
 		(privilege.Inherits(snapshot, s.env.User.OID, owner) || privilege.Inherits(snapshot, s.env.User.OID, s.env.Database.Owner))
 	leave := s.forOwner(owner)
 	const safePath = "pg_catalog, pg_temp"
-	if keep || knob.SearchPath.In(s) == safePath {
+	if keep || setting.SearchPath.In(s) == safePath {
 		return leave
 	}
 	reset, _ := s.vars.Override("search_path=" + safePath) // which every role may set
@@ -181,7 +181,7 @@ func (s *Session) become() {
 	if s.env.User.Superuser {
 		super = "on"
 	}
-	if onOff(knob.IsSuperuser.In(s)) != super {
+	if onOff(setting.IsSuperuser.In(s)) != super {
 		s.vars.SetSuperuser(super)
 		if s.results != nil {
 			s.results.Parameter("is_superuser", super)
@@ -191,10 +191,10 @@ func (s *Session) become() {
 
 // verifier returns what the catalog keeps of a password, according to password_encryption.
 func (s *Session) verifier(role, password string) (string, error) {
-	if knob.PasswordEncryption.In(s) == "md5" {
+	if setting.PasswordEncryption.In(s) == "md5" {
 		password = auth.HashMD5(role, password)
 	}
-	return s.engine.Verifier(role, password, int(knob.ScramIterations.In(s)))
+	return s.engine.Verifier(role, password, int(setting.ScramIterations.In(s)))
 }
 
 // switchToDefiner switches to a role as a SECURITY DEFINER function does.

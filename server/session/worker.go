@@ -6,12 +6,12 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
-	"datapunk/server/admission"
+	"datapunk/server/auth/login"
 )
 
 // worksForRole reports whether the session does background work for the role that it has logged in as.
 func (s *Session) worksForRole() bool {
-	return s.kind == admission.BackgroundWorker || s.kind == admission.MaintenanceWorker || s.kind == admission.ApplyWorker
+	return s.kind == login.BackgroundWorker || s.kind == login.MaintenanceWorker || s.kind == login.ApplyWorker
 }
 
 // checkWorker terminates a worker whose role may no longer run any, and returns the reason. Any goroutine may call it.

@@ -18,8 +18,8 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -77,7 +77,7 @@ type Options struct {
 	CheckParameter   func(name string) error
 	CheckLargeObject func(types.OID) error
 	// Settings is for utility statements, whose results are not cached. It may be nil.
-	Settings knob.Source
+	Settings setting.Source
 	// Notice passes a notice on.
 	Notice func(*pgerr.Error)
 	// Routine is the function in whose body the statement stands, or nil.

@@ -7,8 +7,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -28,7 +28,7 @@ func (e *Env) leaves() bool { return e.Env != nil && e.Aside != nil && e.Context
 
 // parts tells whether a call for these rows is to be done aside; size is how long its arguments are.
 func (s *call) parts(sel []int32, size int) bool {
-	return size >= room.Large && len(sel) == 1 && s.env.leaves() && leavable(s.fn, s.vals)
+	return size >= budget.Large && len(sel) == 1 && s.env.leaves() && leavable(s.fn, s.vals)
 }
 
 // leavable tells whether a function can go on with these arguments when its session does something else.

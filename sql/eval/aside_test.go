@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -15,7 +15,7 @@ import (
 
 // TestAside: a call that works on one long value for long ends with its statement, and what is left of it harms nobody.
 func TestAside(t *testing.T) {
-	long := strings.Repeat("x", 2*room.Large)
+	long := strings.Repeat("x", 2*budget.Large)
 	arg := vector.New(types.Text, 1)
 	arg.SetString(0, long)
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -40,7 +40,7 @@ func TestAside(t *testing.T) {
 		t.Fatalf("the call went on: %v", err)
 	}
 	arg.Init(types.Text, 1)
-	arg.SetString(0, strings.Repeat("y", 2*room.Large))
+	arg.SetString(0, strings.Repeat("y", 2*budget.Large))
 	s.out.Init(types.Text, 1)
 	s.out.SetString(0, "new")
 	resume <- true
@@ -68,7 +68,7 @@ func TestWatched(t *testing.T) {
 	sizes := vector.New(types.Int4, 3)
 	copy(vector.Of[int32](sizes), []int32{1, 1 << 30, 2})
 	maker := function.Map1C(func(c *function.Call, size int32) (string, error) {
-		if err := c.Room(int64(size)); err != nil || size < room.Large {
+		if err := c.Room(int64(size)); err != nil || size < budget.Large {
 			return "short", err
 		}
 		cancel()
@@ -88,16 +88,16 @@ func TestWatched(t *testing.T) {
 
 // TestWeight: a long value counts where it lies in the rows that a scan has read, and among short ones.
 func TestWeight(t *testing.T) {
-	rows := make([]byte, 2*room.Large)
+	rows := make([]byte, 2*budget.Large)
 	v := vector.New(types.Text, 2)
 	v.Lend(rows)
 	vector.Of[vector.View](v)[0].Lent(rows, 0, 20)
 	vector.Of[vector.View](v)[1].Lent(rows, 20, len(rows))
 	s := &call{vals: []*vector.Vector{v}}
-	if short := []int32{0}; weight(v, short) >= room.Large || s.hasLong(short) {
+	if short := []int32{0}; weight(v, short) >= budget.Large || s.hasLong(short) {
 		t.Error("a short value is taken for long")
 	}
-	if both := []int32{0, 1}; weight(v, both) < room.Large || !s.hasLong(both) {
+	if both := []int32{0, 1}; weight(v, both) < budget.Large || !s.hasLong(both) {
 		t.Error("a long value is taken for short")
 	}
 }

@@ -1,8 +1,8 @@
 package eval
 
 import (
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -88,7 +88,7 @@ func (e *Eval) RunSome(b *vector.Batch, sel []int32) (v *vector.Vector, n int, e
 
 // collect finishes Run, given the results v of the first n rows.
 func (e *Eval) collect(b *vector.Batch, sel []int32, v *vector.Vector, n int) (_ *vector.Vector, err error) {
-	var grown room.Growing
+	var grown budget.Growth
 	e.out.Init(v.Type, rowsFor(b, sel))
 	for {
 		had := e.out.HeapBytes()

@@ -6,9 +6,9 @@ import (
 	"math"
 	"strconv"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/threshold"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -552,7 +552,7 @@ func (s *cast) one(v *vector.Vector, i int) error {
 			return nil
 		}
 		if v.Phys() == types.Bytes { // its text, and what is made of that
-			if err := room.For(grows * int64(v.Len(i))); err != nil {
+			if err := budget.Check(grows * int64(v.Len(i))); err != nil {
 				return err
 			}
 		}
@@ -593,7 +593,7 @@ func (s *cast) one(v *vector.Vector, i int) error {
 
 // print writes the text of row i to the buffer. Long values are printed aside, if that needs no names of the session's.
 func (s *cast) print(v *vector.Vector, i int) (err error) {
-	if v.Phys() != types.Bytes || v.Len(i) < room.Large || !s.env.leaves() || !function.SelfContained(v.Type) {
+	if v.Phys() != types.Bytes || v.Len(i) < budget.Large || !s.env.leaves() || !function.SelfContained(v.Type) {
 		s.buffer, err = format.Text(s.buffer[:0], s.env.Format, v, i)
 		return err
 	}
@@ -612,7 +612,7 @@ func (s *cast) print(v *vector.Vector, i int) (err error) {
 
 // parse reads a text as a value for row i. Long documents are read aside: they need no names of the session's.
 func (s *cast) parse(text string, i int) error {
-	if len(text) < room.Large || s.t.OID != types.OIDJSON && s.t.OID != types.OIDXML || !s.env.leaves() {
+	if len(text) < budget.Large || s.t.OID != types.OIDJSON && s.t.OID != types.OIDXML || !s.env.leaves() {
 		return format.ParseText(s.env.Format, s.t, s.mod, text, &s.out, i)
 	}
 	env, _ := s.env.detached()

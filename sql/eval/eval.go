@@ -23,9 +23,9 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/simd"
 	"datapunk/internal/threshold"
 	"datapunk/sql/expr"
@@ -762,7 +762,7 @@ func (s *call) apply(sel []int32) (err error) {
 			}
 		}
 	}
-	if size >= room.Large && len(sel) > 1 && s.hasLong(sel) { // each may be left behind
+	if size >= budget.Large && len(sel) > 1 && s.hasLong(sel) { // each may be left behind
 		for k := 0; k < len(sel) && err == nil; k++ {
 			if err = cmp.Or(s.env.Interrupt(), full(&s.out, sel[k])); err == nil {
 				err = s.apply(sel[k : k+1])
@@ -770,7 +770,7 @@ func (s *call) apply(sel []int32) (err error) {
 		}
 		return err
 	}
-	if s.makes && size >= room.Large {
+	if s.makes && size >= budget.Large {
 		if err := s.run.Room(int64(size) * grows); err != nil {
 			return err
 		}
@@ -784,9 +784,9 @@ func (s *call) apply(sel []int32) (err error) {
 		err = s.fn.Impl.Eval(&s.run, s.vals, sel, &s.out)
 	}
 	s.run.Taken.Release()
-	if err == nil && s.makes && s.out.HeapBytes() > room.Longest {
+	if err == nil && s.makes && s.out.HeapBytes() > budget.Longest {
 		for _, i := range sel {
-			if err := room.Value(s.out.Len(int(i))); err != nil && !s.out.Null(int(i)) {
+			if err := budget.CheckValue(s.out.Len(int(i))); err != nil && !s.out.Null(int(i)) {
 				return &vector.RowError{Row: int(i), Err: err}
 			}
 		}
@@ -797,7 +797,7 @@ func (s *call) apply(sel []int32) (err error) {
 // weight is about how many bytes some rows of a vector have, or more.
 func weight(v *vector.Vector, sel []int32) int {
 	size := v.HeapBytes()
-	if v.Phys() == types.Bytes && size+v.LentBytes() >= room.Large {
+	if v.Phys() == types.Bytes && size+v.LentBytes() >= budget.Large {
 		if size = 0; v.Const {
 			sel = oneSel
 		}

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/expr"
 	"datapunk/types/array"
 	"datapunk/types/record"
@@ -347,7 +347,7 @@ func (s *subquery) collect(out *vector.Vector, i int) error {
 	var all *vector.Vector
 	var arrays []*vector.Vector
 	n := 0
-	var grown room.Growing
+	var grown budget.Growth
 	const each = 16 // bytes of an element beside its heap
 	err := s.plan.Run(func(b *vector.Batch) (bool, error) {
 		v := b.Cols[0]
@@ -385,7 +385,7 @@ func (s *subquery) collect(out *vector.Vector, i int) error {
 	case n == 0:
 		out.SetBytes(i, array.Append(nil, elem.OID, nil, vector.New(elem, 1), nil))
 	default:
-		if err := room.For(2 * int64(all.HeapBytes()+each*n)); err != nil {
+		if err := budget.Check(2 * int64(all.HeapBytes()+each*n)); err != nil {
 			return err
 		}
 		out.SetBytes(i, array.FromVector(elem.OID, all, n))

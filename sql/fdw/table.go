@@ -6,8 +6,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/function"
 	"datapunk/sql/readonly"
 	"datapunk/types"
@@ -126,7 +126,7 @@ func CheckUnrestricted(env *function.Env) error {
 	if readonly.On(env) {
 		return readonly.Refusal("access a foreign table")
 	}
-	if env != nil && env.Session != nil && strings.Contains(knob.RestrictNonsystemRelationKind.In(env.Settings), "foreign-table") {
+	if env != nil && env.Session != nil && strings.Contains(setting.RestrictNonsystemRelationKind.In(env.Settings), "foreign-table") {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "access to non-system foreign table is restricted")
 	}
 	return nil

@@ -6,8 +6,8 @@ import (
 
 	"datapunk/index/fulltext/analyze"
 	"datapunk/internal/ctype"
-	"datapunk/internal/knob"
 	"datapunk/internal/optimization"
+	"datapunk/internal/setting"
 	"datapunk/types"
 	"datapunk/types/collate"
 	"datapunk/types/format"
@@ -102,7 +102,7 @@ type Clock interface {
 // Settings is SET and SHOW.
 type Settings interface {
 	// Source is for settings that the code knows by name.
-	knob.Source
+	setting.Source
 	// Get returns a setting's value as SHOW prints it; missing says whether an
 	// unknown name is "" and false instead of an error.
 	Get(name string, missing bool) (value string, found bool, err error)

@@ -15,8 +15,8 @@ import (
 	"errors"
 	"strconv"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/compat"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
@@ -226,7 +226,7 @@ type Call struct {
 	Env     *Env
 	State   any
 	// Taken is the memory that the kernel has asked for, until it returns.
-	Taken room.Taken
+	Taken budget.Claim
 	// Watched: the caller would rather make the call once more, aside, than wait for something very long. See ErrAside.
 	Watched bool
 }
@@ -242,7 +242,7 @@ func (c *Call) Room(n int64) error {
 	if c.Watched && n >= asideBytes {
 		return ErrAside
 	}
-	t, err := room.Take(n)
+	t, err := budget.NewClaim(n)
 	c.Taken += t
 	return err
 }

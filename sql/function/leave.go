@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -70,7 +70,7 @@ func OfText[T any](e *Env, text string, slow int, work func(string) (T, error)) 
 
 // IsLong tells a value on which a function may work for long.
 func IsLong(v *vector.Vector, i int) bool {
-	return v.Phys() == types.Bytes && v.Len(i) >= room.Large && !v.Null(i)
+	return v.Phys() == types.Bytes && v.Len(i) >= budget.Large && !v.Null(i)
 }
 
 // Apart makes something of row i of v. Work on a long value gets the value for itself, and is left behind if the statement ends

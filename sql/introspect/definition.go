@@ -6,8 +6,8 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/bind"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -34,7 +34,7 @@ func (n Inspector) Expression(stored string, relation types.OID, layout function
 
 // respell adapts the string literals of a definition to standard_conforming_strings.
 func (n Inspector) respell(sql string) string {
-	if knob.StandardConformingStrings.In(n.env) {
+	if setting.StandardConformingStrings.In(n.env) {
 		return sql
 	}
 	return parser.Nonconforming(sql)

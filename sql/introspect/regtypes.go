@@ -8,9 +8,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/budget"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -30,7 +30,7 @@ func lowerASCII(r rune) rune {
 // identifiers cuts a qualified name at its dots. It folds and truncates the parts as the parser does.
 func identifiers(text string) ([]string, error) {
 	const bytesPerPart = 40
-	if err := room.For(bytesPerPart * int64(strings.Count(text, "."))); err != nil {
+	if err := budget.Check(bytesPerPart * int64(strings.Count(text, "."))); err != nil {
 		return nil, err
 	}
 	bad := func() *pgerr.Error {

@@ -21,8 +21,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/sqlscan"
 )
 
@@ -62,7 +62,7 @@ func Parse(sql string) ([]Statement, error) { return parse(sql, "") }
 
 // parse implements Parse. mark is empty or allKeywordsMark.
 func parse(sql, mark string) ([]Statement, error) {
-	if err := room.For(int64(TreeSize(sql))); err != nil {
+	if err := budget.Check(int64(TreeSize(sql))); err != nil {
 		return nil, err
 	}
 	var tree *pg.ParseResult
@@ -139,7 +139,7 @@ func reserveNodes(sql string) error {
 			nodes++
 		}
 	}
-	return room.For(bytesPerNode * nodes)
+	return budget.Check(bytesPerNode * nodes)
 }
 
 // Position turns a byte offset of the parse tree into the 1-based character

@@ -3,8 +3,8 @@ package plpgsql
 import (
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/parser"
 	"datapunk/types"
 
@@ -69,7 +69,7 @@ type parse struct {
 
 // Parse reads the text of a function.
 func Parse(source string, sig *Signature, catalog Catalog) (*Function, error) {
-	if err := room.For(int64(parser.TreeSize(source))); err != nil {
+	if err := budget.Check(int64(parser.TreeSize(source))); err != nil {
 		return nil, err
 	}
 	p := &parse{scanner: scanner{source: source, latest: 1}, Signature: sig, catalog: catalog, f: &Function{Source: source, Result: -1, Conflict: sig.Conflict, Strict: sig.Strict}}

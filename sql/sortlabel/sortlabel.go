@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"datapunk/index/opclass"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -78,7 +78,7 @@ type labelsKey struct {
 
 type labels struct {
 	opclass.Labeler
-	memory room.Growing
+	memory budget.Growth
 }
 
 // site is the state of one call site.

@@ -17,8 +17,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"datapunk/internal/testsize"
+	"datapunk/server/auth/hba"
 	"datapunk/server/auth/oauth"
-	"datapunk/server/hba"
 	"datapunk/server/nodetest"
 )
 

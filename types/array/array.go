@@ -14,8 +14,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -179,7 +179,7 @@ func (a *Array) Read(b []byte, elem *types.Type) error {
 		a.Elems = new(vector.Vector)
 	}
 	if n > a.Elems.Cap() {
-		if err := room.For(elementBytes*int64(n) + int64(len(b))); err != nil {
+		if err := budget.Check(elementBytes*int64(n) + int64(len(b))); err != nil {
 			return err
 		}
 	}

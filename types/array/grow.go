@@ -3,8 +3,8 @@ package array
 import (
 	"slices"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -145,7 +145,7 @@ func (a *Array) room(n int) error {
 	if n <= a.Elems.Cap() {
 		return nil
 	}
-	return room.For(elementBytes * int64(max(n, 2*a.Elems.Cap())))
+	return budget.Check(elementBytes * int64(max(n, 2*a.Elems.Cap())))
 }
 
 // extend makes room for n elements; new ones are null.

@@ -1,7 +1,7 @@
 package array
 
 import (
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 )
 
@@ -32,7 +32,7 @@ func Nest(elem types.OID, dims []Dim, arrays [][]byte) ([]byte, error) {
 			nulls[(k*each+i)/8] |= 1 << ((k*each + i) % 8)
 		}
 	}
-	out, err := room.Grow(AppendHeader(nil, elem, dims, nulls != nil), len(nulls)+size)
+	out, err := budget.Grow(AppendHeader(nil, elem, dims, nulls != nil), len(nulls)+size)
 	if err != nil {
 		return nil, err
 	}

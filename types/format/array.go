@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -142,7 +142,7 @@ func scanArray(s string, delim byte, compatLevel compat.Level) (items []arrayIte
 			}
 			if len(items) == cap(items) {
 				const bytesPerItem = 48 // in the larger slice, and as an element
-				if err := room.For(bytesPerItem * int64(len(items))); err != nil {
+				if err := budget.Check(bytesPerItem * int64(len(items))); err != nil {
 					return nil, nil, err
 				}
 			}
@@ -392,8 +392,8 @@ func insertQuotes(dst []byte, ctx *Context, start, escapes int, quote, slash byt
 	if n-start+escapes+2 > maxText {
 		panic(tooLong{n - start, escapes + 2})
 	}
-	if escapes >= room.Large && ctx != nil && ctx.hasty { // a short value has doubled again and again
-		if err := cmp.Or(ctx.Interrupt(), room.For(int64(2*(n+escapes)))); err != nil {
+	if escapes >= budget.Large && ctx != nil && ctx.hasty { // a short value has doubled again and again
+		if err := cmp.Or(ctx.Interrupt(), budget.Check(int64(2*(n+escapes)))); err != nil {
 			panic(stopped{err})
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/bitstring"
@@ -44,7 +44,7 @@ func appendBinary(dst []byte, ctx *Context, v *vector.Vector, i int) ([]byte, er
 	}
 	if v.Phys() == types.Bytes {
 		var err error
-		if dst, err = room.Grow(dst, v.Len(i)); err != nil {
+		if dst, err = budget.Grow(dst, v.Len(i)); err != nil {
 			return nil, err
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -283,7 +283,7 @@ func appendOID(dst []byte, ctx *Context, t *types.Type, n int64) []byte {
 // parseVector reads an int2vector or oidvector: numbers between blanks.
 func parseVector(level compat.Level, t *types.Type, text string, out *vector.Vector, i int) error {
 	const expansion = 16
-	if err := room.For(expansion * int64(len(text))); err != nil {
+	if err := budget.Check(expansion * int64(len(text))); err != nil {
 		return err
 	}
 	fields := strings.Fields(text)

@@ -3,8 +3,8 @@ package format
 import (
 	"strconv"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/bitstring"
@@ -64,7 +64,7 @@ func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err er
 // reserve makes room in dst for row i of v, a value of any length, as a text.
 func reserve(dst []byte, v *vector.Vector, i int) ([]byte, error) {
 	n := v.Len(i)
-	if len(dst)+n < room.Large {
+	if len(dst)+n < budget.Large {
 		return dst, nil
 	}
 	switch v.Type.Root().OID {
@@ -74,7 +74,7 @@ func reserve(dst []byte, v *vector.Vector, i int) ([]byte, error) {
 	default:
 		n *= 2
 	}
-	return room.Grow(dst, n)
+	return budget.Grow(dst, n)
 }
 
 // AppendText appends the text of row i of v, which must not be null.

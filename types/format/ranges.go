@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/ranges"
@@ -77,7 +77,7 @@ func readRange(ctx *Context, k *ranges.Kind, text string) (r ranges.Range, err e
 
 func parseMultirange(ctx *Context, t *types.Type, text string, out *vector.Vector, i int) error {
 	const bytesPerBound = 64
-	if err := room.For(bytesPerBound * int64(strings.Count(text, ","))); err != nil {
+	if err := budget.Check(bytesPerBound * int64(strings.Count(text, ","))); err != nil {
 		return err
 	}
 	bad := func(detail string) error { return badRange("multirange", text, detail) }

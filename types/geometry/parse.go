@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // reader reads a value's text. Number is given by the caller: it reads the float that the
@@ -191,7 +191,7 @@ func (r *reader) path() Path {
 // Parse reads a value of the type of a name into its form.
 func Parse(name, text string, number func(s string) (f float64, rest string, err error)) ([]byte, error) {
 	const bytesPerNumber = 32
-	if err := room.For(bytesPerNumber * int64(strings.Count(text, ","))); err != nil {
+	if err := budget.Check(bytesPerNumber * int64(strings.Count(text, ","))); err != nil {
 		return nil, err
 	}
 	r := &reader{s: text, text: text, name: name, number: number}

@@ -3,8 +3,8 @@ package jsonb
 import (
 	"unsafe"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/numeric"
 )
 
@@ -16,7 +16,7 @@ func Parse(text string) ([]byte, error) { return ParseUntil(text, nil) }
 
 // ParseUntil is Parse that asks now and then whether to go on, unless stop is nil.
 func ParseUntil(text string, stop func() error) ([]byte, error) {
-	b := builder{grown: room.Growing{Stop: stop}}
+	b := builder{grown: budget.Growth{Stop: stop}}
 	if err := read(text, true, &b); err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ type builder struct {
 	stack []frame
 	last  []byte
 	err   error
-	grown room.Growing
+	grown budget.Growth
 }
 
 type frame struct {
@@ -131,7 +131,7 @@ type treeBuilder struct {
 	stack []*Tree
 	names []string
 	last  *Tree
-	grown room.Growing
+	grown budget.Growth
 }
 
 func (b *treeBuilder) put(t *Tree) {

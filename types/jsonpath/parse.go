@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/regex"
-	"datapunk/internal/room"
 	"datapunk/types/numeric"
 )
 
@@ -27,7 +27,7 @@ type parser struct {
 	lexer
 	token  token
 	depth  int
-	memory room.Growing
+	memory budget.Growth
 }
 
 // result is a node with what it may be used for.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // Lexemes turns a word of a query's text into what is looked for: a node, or a Stop if that is nothing.
@@ -79,7 +79,7 @@ func (n *Node) finish() (Query, *pgerr.Error, error) {
 type parser struct {
 	scanner
 	lexemes Lexemes
-	memory  room.Growing
+	memory  budget.Growth
 }
 
 func (p *parser) operand(depth int) (*Node, error) {

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // scanner reads the words of a value's text.
@@ -118,7 +118,7 @@ func (s *scanner) quoted() (string, error) {
 // Parse reads a document as it is written: 'word':3,7A other.
 func Parse(text string) (Document, error) {
 	const bytesPerPosition = 64
-	if err := room.For(bytesPerPosition * int64(strings.Count(text, ","))); err != nil {
+	if err := budget.Check(bytesPerPosition * int64(strings.Count(text, ","))); err != nil {
 		return nil, err
 	}
 	s := scanner{text: text}

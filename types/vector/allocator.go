@@ -4,7 +4,6 @@ import (
 	"sync"
 
 	"datapunk/internal/budget"
-	"datapunk/internal/room"
 	"datapunk/internal/threshold"
 	"datapunk/types"
 )
@@ -30,7 +29,7 @@ type Allocator struct {
 	mu      sync.Mutex
 	used    int64
 	charged int64 // the part of used that the account knows
-	grown   room.Growing
+	grown   budget.Growth
 }
 
 // Begin starts an execution that is charged to account. Closing the account releases the charge.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // maxDepth is how many elements may be within each other.
@@ -237,5 +237,5 @@ func (p *parser) settle() {
 // reserveTree checks that there is memory for the nodes of a text.
 func reserveTree(text string) error {
 	const bytesPerNode = 200
-	return room.For(bytesPerNode * int64(strings.Count(text, "<")+strings.Count(text, `="`)+strings.Count(text, "='")))
+	return budget.Check(bytesPerNode * int64(strings.Count(text, "<")+strings.Count(text, `="`)+strings.Count(text, "='")))
 }

@@ -8,8 +8,8 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -27,7 +27,7 @@ type aggregator struct {
 	final   func(values agtype.List, g *group) any
 	groups  []group
 	size    int
-	memory  room.Growing
+	memory  budget.Growth
 }
 
 func (l *library) aggregates() {
@@ -128,7 +128,7 @@ func (a *aggregator) Add(groups []int32, args []*vector.Vector, sel []int32) (er
 func (a *aggregator) add(g *group, stored string, count int64) {
 	before := cap(g.stored)
 	if a.combine == nil || g.count == 0 {
-		g.stored = append(raise.Must(room.Grow(g.stored, len(stored))), stored...)
+		g.stored = append(raise.Must(budget.Grow(g.stored, len(stored))), stored...)
 	} else {
 		g.stored = agtype.Append(g.stored[:0], a.combine(agtype.Decode(string(g.stored)), agtype.Decode(stored)))
 	}

@@ -9,8 +9,8 @@ import (
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/compile"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -25,7 +25,7 @@ type connection struct {
 	graph      *compile.Graph
 	agtype     *types.Type
 	statements map[statementKey]*statement
-	memory     room.Growing
+	memory     budget.Growth
 }
 
 type statementKey struct {

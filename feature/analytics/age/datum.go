@@ -4,7 +4,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -70,7 +70,7 @@ func store(style *format.Context, out *vector.Vector, i int, v any) {
 		out.SetNull(i)
 	case isAgtype(t):
 		stored := agtype.Append(make([]byte, 0, 64), v)
-		raise.If(room.Value(len(stored)))
+		raise.If(budget.CheckValue(len(stored)))
 		out.SetBytes(i, stored)
 	case isGraphID(t):
 		vector.Of[int64](out)[i] = v.(int64)

@@ -9,8 +9,8 @@ import (
 	"datapunk/feature/analytics/age/compile"
 	"datapunk/feature/analytics/age/cypher"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -229,7 +229,7 @@ func (x *execution) finish(sql string, width int) *result {
 				}
 			}
 		}
-		if r.data, err = room.Grow(r.data, len(encoded)); err == nil {
+		if r.data, err = budget.Grow(r.data, len(encoded)); err == nil {
 			r.data = append(r.data, encoded...)
 		}
 		return err

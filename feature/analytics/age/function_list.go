@@ -6,8 +6,8 @@ import (
 
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 )
 
@@ -126,7 +126,7 @@ func integerRange(args []any) any {
 	if steps >= longest {
 		raise.Errorf(pgerr.ProgramLimitExceeded, "range() cannot return more than %d elements", longest)
 	}
-	raise.If(room.For(int64(steps) * agtype.ElementSize))
+	raise.If(budget.Check(int64(steps) * agtype.ElementSize))
 	list := make(agtype.List, steps+1)
 	for i := range list {
 		list[i] = first + int64(i)*step

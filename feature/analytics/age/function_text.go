@@ -7,8 +7,8 @@ import (
 
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/regex"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 )
 
@@ -34,7 +34,7 @@ func (l *library) texts() {
 		if old == "" {
 			return s
 		}
-		raise.If(room.For(int64(len(s) + strings.Count(s, old)*len(with))))
+		raise.If(budget.Check(int64(len(s) + strings.Count(s, old)*len(with))))
 		return strings.ReplaceAll(s, old, with)
 	})
 	l.declare("age_split"+variadic, withNulls, withCall(split))

@@ -10,8 +10,8 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -95,7 +95,7 @@ func setOf(k func(c *function.Call, args []any) agtype.List) function.Impl {
 		defer raise.Catch(&err)
 		list := k(c, arguments(c, args, 0))
 		stored := make([]string, len(list))
-		var memory room.Growing
+		var memory budget.Growth
 		for i, v := range list {
 			stored[i] = agtype.Encode(v)
 			raise.If(memory.Add(len(stored[i])))

@@ -5,7 +5,7 @@ import (
 	"unsafe"
 
 	"datapunk/feature/analytics/analytic/sketch"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -27,7 +27,7 @@ type aggregator[S any, P state[S]] struct {
 	env    *function.Env
 	groups []P
 	size   int
-	memory room.Growing
+	memory budget.Growth
 }
 
 // aggregate declares an aggregate.
@@ -152,7 +152,7 @@ func (c *collection[T, O]) add(options O, items ...T) error {
 		return invalid("the options of an aggregate must be the same in all rows of a group")
 	}
 	if n := len(c.items) + len(items); n > cap(c.items) {
-		memory, err := room.Take(int64(n+n/4) * int64(unsafe.Sizeof(items[0])))
+		memory, err := budget.NewClaim(int64(n+n/4) * int64(unsafe.Sizeof(items[0])))
 		if err != nil {
 			return err
 		}

@@ -5,7 +5,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/analytics/analytic/series"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -51,7 +51,7 @@ func readSeries(r row, position int) (*observations, error) {
 	}
 	a, err := array.Decode(r.bytes(0), types.Float8)
 	if err == nil {
-		err = room.For(48 * int64(a.N))
+		err = budget.Check(48 * int64(a.N))
 	}
 	if err != nil {
 		return nil, err

@@ -2,7 +2,7 @@ package graph
 
 import (
 	"datapunk/feature/analytics/graph/algorithm"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -44,7 +44,7 @@ func numberDense[T int32 | int64](d *denseKeys, column *vector.Vector, rows, out
 // extend makes a slot for a key if the limits allow that.
 func (d *denseKeys) extend(key uint64) bool {
 	size := min(2*int(key)+1, maxSlots)
-	if key >= uint64(min(maxSlots, slotsPerKey*d.read)) || room.For(8*int64(size)) != nil {
+	if key >= uint64(min(maxSlots, slotsPerKey*d.read)) || budget.Check(8*int64(size)) != nil {
 		return false
 	}
 	d.slots = append(make([]int32, 0, size), d.slots...)[:size]

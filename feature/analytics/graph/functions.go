@@ -6,7 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/analytics/graph/algorithm"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 func pageRank(g *graph, args arguments) (*result, error) {
@@ -56,7 +56,7 @@ func strongComponents(g *graph, _ arguments) (*result, error) {
 }
 
 func louvain(g *graph, args arguments) (*result, error) {
-	err := room.For(4 * int64(g.Nodes))
+	err := budget.Check(4 * int64(g.Nodes))
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func louvain(g *graph, args arguments) (*result, error) {
 // partition returns each node with the least key among the nodes of the same label.
 func (g *graph) partition(labels []int32, err error) (*result, error) {
 	if err == nil {
-		err = room.For(4 * int64(g.Nodes))
+		err = budget.Check(4 * int64(g.Nodes))
 	}
 	if err != nil {
 		return nil, err

@@ -8,8 +8,8 @@ import (
 	"datapunk/executor/hash"
 	"datapunk/ext"
 	"datapunk/feature/analytics/graph/algorithm"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/keycodec"
@@ -61,7 +61,7 @@ func load(s ext.Session, args arguments) (*graph, error) {
 		return nil, err
 	}
 	if g.nodeKeys = g.nodes.Keys.Cols[0]; g.dense != nil {
-		if err := room.For(8 * int64(g.Nodes)); err != nil {
+		if err := budget.Check(8 * int64(g.Nodes)); err != nil {
 			return nil, err
 		}
 		g.nodeKeys = integerVector(g.keyType, g.dense.keys)
@@ -85,7 +85,7 @@ func (g *graph) add(b *vector.Batch) (err error) {
 	if max(len(g.From), g.Nodes)+2*b.Rows() > algorithm.MaxEdges {
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a graph can have at most %d edges and nodes", algorithm.MaxEdges)
 	}
-	if err := room.For(g.nodes.Grown(2 * b.Rows())); err != nil { // the hash table grows by copying
+	if err := budget.Check(g.nodes.Grown(2 * b.Rows())); err != nil { // the hash table grows by copying
 		return err
 	}
 	rows := b.Sel
@@ -155,7 +155,7 @@ func (g *graph) number(b *vector.Batch, end int, rows []int32) error {
 func (g *graph) useHashTable() error {
 	rows := algorithm.Sequence(min(1024, len(g.dense.keys)+1))
 	for keys := range slices.Chunk(g.dense.keys, len(rows)) {
-		if err := room.For(g.nodes.Grown(len(keys))); err != nil {
+		if err := budget.Check(g.nodes.Grown(len(keys))); err != nil {
 			return err
 		}
 		g.numbers = g.nodes.Groups([]*vector.Vector{integerVector(g.keyType, keys)}, len(keys), rows[:len(keys)], g.numbers)
@@ -187,7 +187,7 @@ func grow[T int32 | float64](list []T, n int) ([]T, error) {
 		return list, nil
 	}
 	size := 2*len(list) + n
-	memory, err := room.Take(int64(size) * int64(binary.Size(T(0))))
+	memory, err := budget.NewClaim(int64(size) * int64(binary.Size(T(0))))
 	if err != nil {
 		return nil, err
 	}

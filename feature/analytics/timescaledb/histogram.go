@@ -5,8 +5,8 @@ import (
 	"math"
 	"strconv"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -29,7 +29,7 @@ func (h *histogram) Grow(n int) {
 // bins returns the n counters of a group.
 func (h *histogram) bins(group, n int) ([]int64, error) {
 	if h.counts[group] == nil {
-		if err := room.For(int64(8 * n)); err != nil {
+		if err := budget.Check(int64(8 * n)); err != nil {
 			return nil, err
 		}
 		h.counts[group], h.size = make([]int64, n), h.size+8*n

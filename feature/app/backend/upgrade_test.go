@@ -22,7 +22,7 @@ import (
 func TestOldDatabaseKeepsItsRules(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	archive, err := zip.OpenReader("../../../server/upgrade/testdata/old.zip")
+	archive, err := zip.OpenReader("../../../server/cluster/upgrade/testdata/old.zip")
 	nodetest.Must(t, err)
 	defer archive.Close()
 	dir := t.TempDir()

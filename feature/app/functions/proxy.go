@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/outbound"
+	"datapunk/server/web/outbound"
 )
 
 // apiHost stands for the node in the requests that bootstrap.ts redirects from SUPABASE_URL.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // The library recurses over documents, expands exponents, and compiles in time quadratic in the number of subschemas.
@@ -26,7 +26,7 @@ const (
 // decode parses a document within the limits, and counts its objects and booleans.
 func decode(text string) (value any, objects int, err error) {
 	const expansion = 50
-	if err := room.For(int64(len(text)) * expansion); err != nil {
+	if err := budget.Check(int64(len(text)) * expansion); err != nil {
 		return nil, 0, err
 	}
 	if value, err = jsonschema.UnmarshalJSON(strings.NewReader(text)); err != nil {

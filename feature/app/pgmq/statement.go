@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -107,7 +107,7 @@ type statement struct {
 	run    func() (int64, error)
 	args   values
 	result rows
-	memory room.Growing
+	memory budget.Growth
 }
 
 // run runs a template whose %[1]s is the queue's table and whose %[2]s is its archive.
@@ -126,7 +126,7 @@ func (c call) run(template string) (rows, error) {
 	}
 	_, err := st.run()
 	result := st.result
-	if st.result, st.memory = nil, (room.Growing{}); len(cache) >= maxCachedStatements {
+	if st.result, st.memory = nil, (budget.Growth{}); len(cache) >= maxCachedStatements {
 		clear(cache)
 	}
 	cache[key] = st

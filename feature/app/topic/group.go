@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 )
 
@@ -97,7 +97,7 @@ func (g group) readPartition(limit int64) (messages []ext.Row, claimed bool, err
 		return nil, false, err
 	}
 	partition, from, to := rows[0].Int(0), rows[0].Int(1), rows[0].Int(2)
-	var memory room.Growing
+	var memory budget.Growth
 	n, err := g.s.Run(ext.Query{Args: []any{partition, from, to, limit},
 		SQL: "SELECT partition, msg_offset, key, message, published FROM " + g.table + " WHERE partition = $1 AND msg_offset > $2 AND msg_offset <= $3 ORDER BY msg_offset LIMIT $4",
 		Each: func(r ext.Row) error {

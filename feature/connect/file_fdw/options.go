@@ -7,8 +7,8 @@ import (
 
 	"datapunk/executor/copyio"
 	ingest "datapunk/ingest/files"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -139,5 +139,5 @@ func (s source) path(env *function.Env) string {
 	if s.name == "" || filepath.IsAbs(s.name) || ingest.Scheme(s.name) != "" {
 		return s.name
 	}
-	return filepath.Join(knob.DataDirectory.In(env.Settings), s.name)
+	return filepath.Join(setting.DataDirectory.In(env.Settings), s.name)
 }

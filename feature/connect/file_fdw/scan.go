@@ -9,7 +9,7 @@ import (
 	"datapunk/executor/copyio"
 	"datapunk/ext"
 	ingest "datapunk/ingest/files"
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -68,7 +68,7 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	if err := s.open(r, sourceOf(r.Table)); err != nil {
 		return nil, err
 	}
-	encoding := cmp.Or(options.Encoding, charset.Find(knob.ClientEncoding.In(env.Settings)), charset.UTF8)
+	encoding := cmp.Or(options.Encoding, charset.Find(setting.ClientEncoding.In(env.Settings)), charset.UTF8)
 	s.rows = copyio.NewRows(s.source, target, options.CopyFormat, env.Format, encoding, nil)
 	return s, nil
 }
@@ -78,7 +78,7 @@ func (s *scan) open(r fdw.Request, from source) (err error) {
 	var ctx context.Context
 	ctx, s.kill = context.WithCancel(context.WithoutCancel(s.env.Context))
 	if from.program {
-		s.program, err = copyio.Start(ctx, from.name, knob.DataDirectory.In(s.env.Settings), true)
+		s.program, err = copyio.Start(ctx, from.name, setting.DataDirectory.In(s.env.Settings), true)
 		s.source = s.program
 	} else if name := from.path(s.env); ingest.NeedsStream(name) {
 		s.file, err = openStream(s.env, r, name)

@@ -11,8 +11,8 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
 	"datapunk/types/jsonpath"
@@ -33,7 +33,7 @@ type page struct {
 // parseJSON reports whether it has had to escape a body.
 func parseJSON(body []byte) (document []byte, escaped bool, err error) {
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
-	if err := room.For(int64(format.ParseCost(len(body)))); err != nil {
+	if err := budget.Check(int64(format.ParseCost(len(body)))); err != nil {
 		return nil, false, err
 	}
 	if pgformat.CheckText(body) == nil {
@@ -44,7 +44,7 @@ func parseJSON(body []byte) (document []byte, escaped bool, err error) {
 	if body = connector.EscapeJSON(body); pgformat.CheckText(body) != nil {
 		return nil, false, pgformat.CheckText(body)
 	}
-	if err := room.For(int64(format.ParseCost(len(body)))); err != nil {
+	if err := budget.Check(int64(format.ParseCost(len(body)))); err != nil {
 		return nil, false, err
 	}
 	document, err = jsonb.Parse(string(body))

@@ -14,7 +14,7 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -120,7 +120,7 @@ func (c *client) readPacket() (packets.ControlPacket, error) {
 			return nil, err
 		}
 		if length, read := binary.Uvarint(header[1:]); read > 0 {
-			if err := room.For(4 * int64(length)); err != nil {
+			if err := budget.Check(4 * int64(length)); err != nil {
 				return nil, err
 			}
 			return packets.ReadPacket(c.in)

@@ -13,7 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/remote"
 	"datapunk/feature/internal/remote/pgclient"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -255,7 +255,7 @@ func (m *modification) send() error {
 }
 
 func (m *modification) run(batch *pgconn.Batch) (err error) {
-	var held room.Growing
+	var held budget.Growth
 	results := m.conn.ExecBatch(m.conn.Quiet, batch)
 	for err == nil && results.NextResult() {
 		var row pgclient.Buffer

@@ -9,8 +9,8 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/secret"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/kv"
 )
 
@@ -107,7 +107,7 @@ func (k *sink) readChanges(s ext.Session, p protection, args ext.Row) (rows []ex
 	if err != nil {
 		return nil, err
 	}
-	var memory room.Growing
+	var memory budget.Growth
 	values := newEncoder(s, false)
 	add := func(c *ext.Change, operation, before, after string) error {
 		rows = append(rows, ext.Row{fmt.Sprintf("%X/%X", c.End>>32, uint32(c.End)), c.XID, c.Time, operation, ext.NullIf(before, "null"), ext.NullIf(after, "null")})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // maxBody limits a body after decompression.
@@ -43,7 +43,7 @@ func (r *request) body(encoding string) ([]byte, error) {
 
 func readAll(source io.Reader) (data []byte, err error) {
 	for err == nil {
-		if data, err = room.Grow(data, 32<<10); err != nil {
+		if data, err = budget.Grow(data, 32<<10); err != nil {
 			return nil, err
 		}
 		var n int
@@ -73,7 +73,7 @@ func decodeSnappy(data []byte) ([]byte, error) {
 	} else if n > maxBody {
 		return nil, tooLarge()
 	}
-	memory, err := room.Take(int64(n))
+	memory, err := budget.NewClaim(int64(n))
 	if err != nil {
 		return nil, err
 	}

@@ -13,8 +13,8 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // endpoint is a route that writes.
@@ -30,7 +30,7 @@ type request struct {
 	load.Ledger
 	conn    *pgx.Conn
 	host    ext.Host
-	memory  room.Growing
+	memory  budget.Growth
 	reasons []string // of the first rejections
 }
 
@@ -44,7 +44,7 @@ func (e endpoint) serve(w http.ResponseWriter, r *http.Request, gate ext.Gate) e
 		return err
 	}
 	c.requests.Add(1)
-	write := &request{Request: r, host: host, memory: room.Growing{Stop: r.Context().Err}}
+	write := &request{Request: r, host: host, memory: budget.Growth{Stop: r.Context().Err}}
 	err = e.run(write, gate)
 	if c.add(write.Ledger); err != nil {
 		c.failures.Add(1)

@@ -12,8 +12,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -111,7 +111,7 @@ func SameOptions(a, b *fdw.Server, user types.OID) bool {
 }
 
 func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID) (*Entry[C], error) {
-	p.timeout = knob.StatementTimeout.In(p.Session)
+	p.timeout = setting.StatementTimeout.In(p.Session)
 	start := func(e *Entry[C]) error {
 		e.InUse, e.began, e.savepoints = true, p.Session.Depth(), nil
 		return e.Conn.Begin(ctx, p.Session.Setting("transaction_isolation") == "serializable")
@@ -176,7 +176,7 @@ func (p *Pool[C]) finish(parallel string, end func(*Entry[C]) error) error {
 // withStatementTimeout limits the end of remote transactions, during which the session's timer does not run.
 func (p *Pool[C]) withStatementTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if slices.ContainsFunc(p.Entries, func(e *Entry[C]) bool { return e.InUse }) {
-		if ms := cmp.Or(knob.StatementTimeout.In(p.Session), p.timeout); ms > 0 {
+		if ms := cmp.Or(setting.StatementTimeout.In(p.Session), p.timeout); ms > 0 {
 			return context.WithTimeoutCause(function.Pinned(ctx), max(time.Duration(ms)*time.Millisecond, Grace),
 				pgerr.New(pgerr.QueryCanceled, "canceling statement due to statement timeout"))
 		}

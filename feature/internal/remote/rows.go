@@ -8,8 +8,8 @@ import (
 
 	"datapunk/executor/spill"
 	"datapunk/ext"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -60,7 +60,7 @@ func Texts(rows driver.Rows, err error) (list [][]string, _ error) {
 		return nil, err
 	}
 	defer rows.Close()
-	var held room.Growing
+	var held budget.Growth
 	for values := make([]driver.Value, len(rows.Columns())); ; {
 		if err := rows.Next(values); err == io.EOF {
 			return list, nil

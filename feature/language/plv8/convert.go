@@ -13,8 +13,8 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/language/value"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -76,7 +76,7 @@ func (c converter) Object(fields []types.Field, values []goja.Value) goja.Value 
 
 func (c converter) Scalar(v *vector.Vector, i int) (goja.Value, error) {
 	if c.scalars++; c.scalars%4096 == 0 { // the watchdog cannot interrupt a conversion
-		if err := room.For(room.Large); err != nil {
+		if err := budget.Check(budget.Large); err != nil {
 			return nil, err
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/dop251/goja/file"
 	jsparser "github.com/dop251/goja/parser"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/internal/stack"
 )
 
@@ -24,7 +24,7 @@ const maxEvalBytes = 16 << 20
 // parse returns a syntax tree that is safe to compile.
 func parse(name, text string) (*ast.Program, error) {
 	const bytesPerByte = 128 // an estimate for the tree and the program
-	if err := room.For(bytesPerByte * int64(len(text))); err != nil {
+	if err := budget.Check(bytesPerByte * int64(len(text))); err != nil {
 		return nil, err
 	}
 	tree, err := jsparser.ParseFile(nil, name, text, 0, jsparser.WithDisableSourceMaps)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/dop251/goja"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 )
 
@@ -67,7 +67,7 @@ func (w *watchdog) tick() {
 	w.lowest = min(w.lowest, live)
 	if w.ctx.Err() != nil {
 		w.vm.Interrupt(context.Cause(w.ctx))
-	} else if live-w.lowest > w.limit || room.For(room.Large) != nil {
+	} else if live-w.lowest > w.limit || budget.Check(budget.Large) != nil {
 		w.vm.Interrupt(pgerr.New(pgerr.OutOfMemory, "Out of memory error"))
 	}
 	w.timer.Reset(watchInterval)
@@ -77,13 +77,13 @@ func (w *watchdog) tick() {
 func (r *realm) countCall() {
 	r.check(r.session.Context().Err())
 	if r.counters.calls.Add(1)%64 == 0 {
-		r.check(room.For(room.Large))
+		r.check(budget.Check(budget.Large))
 	}
 }
 
 // reserve throws unless there is memory for one allocation.
 func (r *realm) reserve(bytes float64) {
-	if bytes >= room.Large && (bytes >= float64(r.memoryLimit()) || room.For(int64(bytes)) != nil) {
+	if bytes >= budget.Large && (bytes >= float64(r.memoryLimit()) || budget.Check(int64(bytes)) != nil) {
 		panic(r.construct("RangeError", "Array buffer allocation failed"))
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
 	"datapunk/ext/language/value"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -161,7 +161,7 @@ func (p *plan) run(args []goja.Value) goja.Value {
 type resultSet struct {
 	columns []types.Field
 	rows    *vector.Batch
-	grown   room.Growing
+	grown   budget.Growth
 }
 
 func (s *resultSet) add(b *vector.Batch) error {

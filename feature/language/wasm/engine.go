@@ -12,8 +12,8 @@ import (
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 
 	"datapunk/ext"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // engine is a node's cache of compiled modules, and its counters.
@@ -135,7 +135,7 @@ func (e *engine) release(used *compiled) {
 
 func (c *compiled) compile(p *plugin) error {
 	const workPerByte = 32 // an estimate of the compiler's memory
-	if err := room.For(workPerByte * p.Size); err != nil {
+	if err := budget.Check(workPerByte * p.Size); err != nil {
 		return err
 	}
 	module, err := p.unpack()

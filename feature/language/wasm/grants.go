@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/readonly"
 )
 
@@ -62,7 +62,7 @@ func readFile(in *instance, name []byte) ([]byte, error) {
 // readAll reads what has to fit in the plugin's memory.
 func (p *plugin) readAll(r io.Reader) (data []byte, err error) {
 	for int64(len(data)) <= p.Memory {
-		if data, err = room.Grow(data, pageSize); err != nil {
+		if data, err = budget.Grow(data, pageSize); err != nil {
 			return nil, err
 		}
 		n, err := r.Read(data[len(data):cap(data)])

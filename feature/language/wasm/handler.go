@@ -12,8 +12,8 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/language"
 	"datapunk/ext/language/value"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -169,7 +169,7 @@ func (in *instance) callJSON(s ext.Session, export api.Function, c *language.Cal
 
 func (in *instance) emitResult(c *language.Call, text json.RawMessage) error {
 	const workPerByte = 16 // an estimate of the decoder's memory
-	if err := room.For(workPerByte * int64(len(text))); err != nil {
+	if err := budget.Check(workPerByte * int64(len(text))); err != nil {
 		return err
 	}
 	if !json.Valid(text) {

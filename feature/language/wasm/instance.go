@@ -11,8 +11,8 @@ import (
 	"github.com/tetratelabs/wazero/experimental"
 
 	"datapunk/ext"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -171,7 +171,7 @@ func (in *instance) Reallocate(size uint64) []byte {
 	}
 	if int64(size) > have {
 		capacity := min(max(int64(size), have+have/2), limit)
-		taken, err := room.Take(capacity)
+		taken, err := budget.NewClaim(capacity)
 		if err != nil {
 			in.call.refused = err
 			return nil

@@ -3,7 +3,7 @@ package wasm
 import (
 	"bytes"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // Limits of one function. wazero looks each variable up in each basic block, recursively, and keeps the results.
@@ -82,7 +82,7 @@ func (r *reader) instructions(out []byte, locals uint64) []byte {
 	r.require(fits, "a function has too many branches and variables")
 	work += carried
 	if r.charge(branches*branches + max(excess*excess, held)/32 + costPerWork*work + costPerTrap*traps + calls*r.imports/2 + r.longest/8) {
-		r.err = room.For(int64(bytesPerWork*work + bytesPerByte*size + bytesPerTrap*traps))
+		r.err = budget.Check(int64(bytesPerWork*work + bytesPerByte*size + bytesPerTrap*traps))
 	}
 	return out
 }

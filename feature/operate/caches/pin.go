@@ -3,7 +3,7 @@ package caches
 import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/server/cachecontrol"
+	"datapunk/server/resource/cachecontrol"
 	"datapunk/types"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/types"
 )
 
@@ -39,7 +39,7 @@ func link(s ext.Session, args ext.Row) (any, error) {
 
 // URL returns where the console of a node is that listens for SQL at an address. name, if not empty, replaces its host.
 func URL(h ext.Host, address, name string) (string, error) {
-	host, port, err := net.SplitHostPort(cmp.Or(knob.HTTP.In(h), address))
+	host, port, err := net.SplitHostPort(cmp.Or(setting.HTTP.In(h), address))
 	if err != nil {
 		return "", pgerr.New(pgerr.ObjectNotInPrerequisiteState, "this node does not serve HTTP on a TCP port").WithHint("See --http and --listen.")
 	}

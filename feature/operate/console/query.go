@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/parser"
 )
 
@@ -36,7 +36,7 @@ type queryRequest struct {
 
 // readQuery also lifts datapunk.http_timeout, which is too short for a report or a restore.
 func (r *request) readQuery() (q queryRequest, err error) {
-	r.Request = r.gate.Extend(knob.HTTPMaxBody.In(r.host) << 10)
+	r.Request = r.gate.Extend(setting.HTTPMaxBody.In(r.host) << 10)
 	if err = readJSON(r.Body, &q); err == nil && strings.ContainsRune(q.SQL, 0) {
 		err = pgerr.New(pgerr.CharacterNotInRepertoire, "the statement contains a null character")
 	}

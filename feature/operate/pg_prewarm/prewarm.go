@@ -9,7 +9,7 @@ import (
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/warming"
-	"datapunk/server/cachecontrol"
+	"datapunk/server/resource/cachecontrol"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"

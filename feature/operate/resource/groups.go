@@ -9,7 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
-	"datapunk/server/governor"
+	"datapunk/server/resource/governor"
 	"datapunk/types"
 )
 

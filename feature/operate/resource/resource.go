@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"datapunk/ext"
-	"datapunk/server/governor"
+	"datapunk/server/resource/governor"
 )
 
 func init() {

@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
-	"datapunk/server/governor"
+	"datapunk/server/resource/governor"
 	"datapunk/types"
 )
 

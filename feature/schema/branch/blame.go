@@ -5,7 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 )
 
@@ -55,7 +55,7 @@ func (h *tableHistory) blame(key []int) (rows []blamed, err error) {
 	if !list[0].from.exists() {
 		return nil, nil
 	}
-	var memory room.Growing
+	var memory budget.Growth
 	err = h.readableChanges(transition{to: list[0].from}, func(_, r row) error {
 		index[fingerprint(r, key)], rows = len(rows), append(rows, blamed{row: r})
 		return memory.Add(2 * r.size())

@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/ext"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types/format"
 	"datapunk/types/safesql"
 	"datapunk/types/vector"
@@ -49,7 +49,7 @@ func (m *merge) changesOfBuckets(base *desc.Relation, st state, view, theirs *de
 	}
 	column, dropped, changes := theirs.BucketColumn()-1, droppedRanges(theirs), bucketChanges{}
 	start := vector.New(m.theirs.catalog.Type(theirs.Columns[column].Type), 1)
-	var memory room.Growing
+	var memory budget.Growth
 	for c, err := range rows.all() {
 		if err != nil {
 			return nil, err

@@ -7,8 +7,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 )
 
@@ -20,7 +20,7 @@ type finder struct {
 	tables map[types.OID]*tableState
 	// byUnique has the rows of tables by other keys than the primary one.
 	byUnique map[string]map[string]row
-	memory   room.Growing
+	memory   budget.Growth
 }
 
 func (r *repository) newFinder(st state) *finder {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"datapunk/executor/table"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // renumbering translates the row numbers of a table without a primary key across a rewrite, which keeps the order of the rows but
@@ -35,7 +35,7 @@ func (w *tableWriter) renumber() error {
 	if err != nil {
 		return err
 	}
-	var memory room.Growing
+	var memory budget.Growth
 	for numbers, t := range map[*[]uint64]*tableState{&w.numbers.before: w.ours, &w.numbers.after: rewritten} {
 		for c, err := range w.r.newPair(t, nil).all() {
 			if err == nil {

@@ -17,8 +17,8 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/ext/object"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -172,7 +172,7 @@ func (r *repository) lock() (err error) {
 	return err
 }
 
-func (r *repository) lockWait() kv.Wait { return kv.Wait{Timeout: knob.LockTimeout.In(r.s)} }
+func (r *repository) lockWait() kv.Wait { return kv.Wait{Timeout: setting.LockTimeout.In(r.s)} }
 
 func (r *repository) span() kv.Span {
 	return kv.Span{Start: recordPrefix(r.root.OID), End: recordPrefix(r.root.OID + 1)}

@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // retainedTable has what incremental views have saved of dropped partitions.
@@ -49,7 +49,7 @@ func (r *repository) contributionsOf(st state, view *desc.Relation) (contributio
 	if rows == nil || view == nil {
 		return saved, err
 	}
-	var memory room.Growing
+	var memory budget.Growth
 	for c, err := range rows.all() {
 		if err == nil && c.new[0].text == ext.QualifiedName(st.catalog, view) {
 			saved[c.new[1].text], err = c.new[2].text, memory.Add(c.new.size())

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/types/format"
 	"datapunk/types/rowcodec"
@@ -233,7 +233,7 @@ func (p *tablePair) net() changes {
 	}
 	return func(yield func(change, error) bool) {
 		var list []change
-		var memory room.Growing
+		var memory budget.Growth
 		var oldColumns, newColumns []int
 		for i, k := range p.source {
 			if k >= 0 {

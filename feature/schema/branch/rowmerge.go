@@ -6,7 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/feature/internal/mergehook"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // side is the resolution of a table's conflicts.
@@ -197,7 +197,7 @@ func (t *tableMerge) replacement() iter.Seq2[edit, error] {
 func (t *tableMerge) keylessEdits() iter.Seq2[edit, error] {
 	return func(yield func(edit, error) bool) {
 		var list []edit
-		var memory room.Growing
+		var memory budget.Growth
 		for c, err := range t.changes.net() {
 			if err == nil && c.old != nil {
 				list, err = append(list, edit{base: c.old, theirs: c.new, number: c.number}), memory.Add(3*c.old.size()+c.new.size())

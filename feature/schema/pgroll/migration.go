@@ -13,8 +13,8 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/ext/object"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -84,7 +84,7 @@ func start(s ext.Session, args ext.Row) (any, error) {
 		searchPath += ", public" // where extensions usually are
 	}
 	var settings string
-	for _, name := range knob.ValueSettings {
+	for _, name := range setting.ValueSettings {
 		settings += " SET " + quote(strings.ToLower(name)) + " = " + literal(s.Setting(name))
 	}
 	err = withBriefLocks(s, searchPath, func(r *runner) {

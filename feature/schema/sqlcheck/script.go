@@ -11,8 +11,8 @@ import (
 	"datapunk/catalog"
 	"datapunk/ext"
 	"datapunk/ext/engine/dryrun"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -42,7 +42,7 @@ func checkSQL(s ext.Session, args ext.Row) (_ []ext.Row, err error) {
 	if len(script) > maxScriptBytes {
 		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "script is longer than %d MB", maxScriptBytes>>20)
 	}
-	if err := room.For(2 * parser.TreeBytes * int64(len(script))); err != nil {
+	if err := budget.Check(2 * parser.TreeBytes * int64(len(script))); err != nil {
 		return nil, err
 	}
 	c := &checker{session: s, at: location{position: 1}, routines: map[types.OID]location{}}

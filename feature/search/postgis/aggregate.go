@@ -2,7 +2,7 @@ package postgis
 
 import (
 	"datapunk/feature/search/postgis/geo"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -21,7 +21,7 @@ type rowCollector struct {
 	evenEmpty bool // final also runs for a group without rows
 	groups    []collectedRows
 	size      int
-	memory    room.Growing
+	memory    budget.Growth
 }
 
 type collectedRows struct {
@@ -64,7 +64,7 @@ func (a *rowCollector) Result(first, n int, out *vector.Vector) error {
 			out.SetNull(i)
 			continue
 		}
-		if err := room.For(int64(len(g.data))); err != nil {
+		if err := budget.Check(int64(len(g.data))); err != nil {
 			return err
 		}
 		c := g.call(a.site)

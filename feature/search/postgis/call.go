@@ -5,8 +5,8 @@ import (
 
 	"datapunk/feature/search/postgis/codec"
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -72,7 +72,7 @@ func (c *call) geoms(k int) (list []*geo.Geometry, err error) {
 		v, n = a.Elems, a.N
 	}
 	var first geo.Stored
-	memory := room.Growing{Stop: c.Env.Interrupt}
+	memory := budget.Growth{Stop: c.Env.Interrupt}
 	for i := range n {
 		if v.Null(i) {
 			continue
@@ -95,7 +95,7 @@ func (c *call) geoms(k int) (list []*geo.Geometry, err error) {
 // decodedSize estimates the memory that a kernel needs for each byte of an argument.
 const decodedSize = 6
 
-func reserveDecoded(s geo.Stored) error { return room.For(decodedSize * int64(len(s))) }
+func reserveDecoded(s geo.Stored) error { return budget.Check(decodedSize * int64(len(s))) }
 
 func (c *call) checkSRID(a, b geo.Stored) error {
 	if a.SRID() == b.SRID() {
@@ -157,7 +157,7 @@ func (c *call) set(out *vector.Vector, i int, result any) error {
 }
 
 func setBytes(out *vector.Vector, i int, b []byte) error {
-	err := room.Value(len(b))
+	err := budget.CheckValue(len(b))
 	if err == nil {
 		out.SetBytes(i, b)
 	}
@@ -250,8 +250,8 @@ func (c *call) srid(k int) int32 {
 
 // reservePoints refuses a result of about n positions that is too large for a value or for the memory.
 func (c *call) reservePoints(n float64) error {
-	if !(n < room.Longest/32) {
+	if !(n < budget.Longest/32) {
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "%s: the result would have too many points", c.Func.Name)
 	}
-	return room.For(int64(n) * 16 * decodedSize)
+	return budget.Check(int64(n) * 16 * decodedSize)
 }

@@ -3,7 +3,7 @@ package postgis
 import (
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/feature/search/postgis/plane"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -49,7 +49,7 @@ type clusterWindow struct {
 
 func (w *clusterWindow) Partition(p function.Partition) (err error) {
 	defer plane.Catch(&err)
-	c := &planarCall{call: &call{Call: w.site}, job: &plane.Job{Interrupt: w.site.Env.Interrupt, Room: room.For}}
+	c := &planarCall{call: &call{Call: w.site}, job: &plane.Job{Interrupt: w.site.Env.Interrupt, Room: budget.Check}}
 	var list []*geo.Geometry
 	var rows, empties []int
 	for i := range p.Len() {

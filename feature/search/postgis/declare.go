@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -161,7 +161,7 @@ func (s signature) guard(k kernel) kernel {
 	sameSRID := len(spatial) > 1 && spatial[1] == 1 && !s.has("MIXED")
 	return func(c *call) (any, error) {
 		for _, i := range spatial {
-			if c.has(i) && c.args[i].Len(c.i) >= room.Large {
+			if c.has(i) && c.args[i].Len(c.i) >= budget.Large {
 				if err := reserveDecoded(c.stored(i)); err != nil {
 					return nil, err
 				}

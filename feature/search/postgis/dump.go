@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // dumper collects rows of geometry_dump.
@@ -51,7 +51,7 @@ func (l *library) dumps() {
 			for range g.All() { // empty parts are rows too
 				rows++
 			}
-			err := room.For(int64(rows) * int64(200+8*g.Depth()))
+			err := budget.Check(int64(rows) * int64(200+8*g.Depth()))
 			if err == nil && !g.Empty() {
 				d.leaves(g, nil, visit)
 			}

@@ -8,8 +8,8 @@ import (
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/feature/search/postgis/proj"
 	"datapunk/feature/search/postgis/sphere"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 const wgs84, webMercator = 4326, 3857
@@ -82,7 +82,7 @@ func (c *call) prepareSpherical(g *geo.Geometry) sphericalShape {
 	if g = g.Linear(); g.Empty() || !sphere.Finite(g) {
 		return sphericalShape{}
 	}
-	if err := room.For(sphere.BytesPerPoint * int64(g.NumPoints())); err != nil {
+	if err := budget.Check(sphere.BytesPerPoint * int64(g.NumPoints())); err != nil {
 		return sphericalShape{err: err}
 	}
 	return sphericalShape{shape: sphere.NewShape(g)}

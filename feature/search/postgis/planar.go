@@ -3,7 +3,7 @@ package postgis
 import (
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/feature/search/postgis/plane"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // planar declares the functions that compute in the plane.
@@ -43,7 +43,7 @@ func withJob(k planarKernel) kernel {
 	return func(c *call) (result any, err error) {
 		p, ok := c.state.(*planarCall)
 		if !ok {
-			p = &planarCall{job: &plane.Job{Room: room.For}}
+			p = &planarCall{job: &plane.Job{Room: budget.Check}}
 			c.state = p
 		}
 		p.call, p.job.Interrupt = c, c.Env.Interrupt

@@ -8,7 +8,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"datapunk/ext"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 )
 
 // emptyRule has given no roles, either because all have left or because of a wrong filter, attribute or access rule.

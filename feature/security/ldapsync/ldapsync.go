@@ -12,7 +12,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 	"datapunk/types"
 )
 

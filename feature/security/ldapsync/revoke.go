@@ -7,7 +7,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 )
 
 // revokeDespite commits the certain revocations of a synchronization that has failed, and adds the outcome to its error.

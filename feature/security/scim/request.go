@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 )
 
 const maxResults = 1000

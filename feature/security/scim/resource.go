@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/catalog"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 	"datapunk/types"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"datapunk/ext"
-	"datapunk/server/provision"
+	"datapunk/server/auth/provision"
 )
 
 // maxAttributes limits the bytes that are stored with a role, since the catalog is kept in memory.

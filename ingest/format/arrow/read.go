@@ -8,8 +8,8 @@ import (
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/vector"
 )
 
@@ -70,7 +70,7 @@ func (t *table) checkRange(at, n int) {
 
 func (t *table) bytes(at, n int) []byte {
 	t.checkRange(at, n)
-	b, err := room.Grow(nil, n)
+	b, err := budget.Grow(nil, n)
 	decode.Must(err)
 	decode.Must(t.File.ReadFull(b[:n], int64(at)))
 	return b[:n]

@@ -14,7 +14,7 @@ import (
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types/vector"
 )
 
@@ -177,7 +177,7 @@ func unsnap(block []byte) []byte {
 	if err != nil || end < 0 || size > maxRatio*end {
 		decode.Failf("a compressed block is damaged")
 	}
-	decode.Must(room.For(int64(size)))
+	decode.Must(budget.Check(int64(size)))
 	out, err := snappy.Decode(nil, block[:end])
 	if err != nil || crc32.ChecksumIEEE(out) != binary.BigEndian.Uint32(block[end:]) {
 		decode.Failf("a compressed block is damaged")

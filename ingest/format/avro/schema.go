@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/format/decode"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/numeric"
@@ -60,7 +60,7 @@ func boolean(out *vector.Vector, row int, b []byte) error {
 type named map[string]*node
 
 func parseSchema(text []byte) *node {
-	decode.Must(room.For(64 * int64(len(text))))
+	decode.Must(budget.Check(64 * int64(len(text))))
 	var schema any
 	if err := json.Unmarshal(text, &schema); err != nil {
 		decode.Failf("invalid schema: %w", err)

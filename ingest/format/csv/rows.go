@@ -7,8 +7,8 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	text "datapunk/types/format"
 	"datapunk/types/vector"
@@ -27,7 +27,7 @@ type rows struct {
 	fields []field // of the record at hand, in the order of asked
 	tests  []test  // by which records are left out before the rest of them is read
 	tested []bool  // the columns that these look at
-	memory room.Growing
+	memory budget.Growth
 	buffer [64]byte // for a value in standard form
 	held   error
 	failed *column // whose value was invalid
@@ -48,7 +48,7 @@ type test struct {
 
 // Read begins a part.
 func (t *table) Read(part int, columns []int, conditions []format.Condition) (format.Rows, error) {
-	r := &rows{t: t, blocks: t.lines.Read(part), into: make([]int, t.width), memory: room.Growing{Stop: t.request.Interrupt}}
+	r := &rows{t: t, blocks: t.lines.Read(part), into: make([]int, t.width), memory: budget.Growth{Stop: t.request.Interrupt}}
 	for i := range r.into {
 		r.into[i] = -1
 	}

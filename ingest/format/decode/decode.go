@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -69,7 +69,7 @@ func ListType(element *types.Type) *types.Type {
 
 // Nested builds arrays and jsonb values within the node's memory. Its methods fail by Must.
 type Nested struct {
-	Memory room.Growing
+	Memory budget.Growth
 	text   []byte
 	scalar vector.Vector
 }
@@ -82,11 +82,11 @@ func (n *Nested) Array(out *vector.Vector, row int, fill func(add func() (*vecto
 	elements, count, heap := vector.New(out.Type.Elem, 16), 0, 0
 	fill(func() (*vector.Vector, int) {
 		if count == elements.Cap() {
-			Must(room.For(int64(elementBytes * count)))
+			Must(budget.Check(int64(elementBytes * count)))
 		}
 		Must(n.Memory.Add(elementBytes + elements.HeapBytes() - heap))
 		count, heap = count+1, elements.HeapBytes()
-		Must(room.Value(8*count + heap))
+		Must(budget.CheckValue(8*count + heap))
 		elements.Grow(count)
 		return elements, count - 1
 	})
@@ -94,7 +94,7 @@ func (n *Nested) Array(out *vector.Vector, row int, fill func(add func() (*vecto
 		out.SetBytes(row, array.Empty(out.Type.Elem).Bytes())
 		return
 	}
-	Must(room.For(int64(elementBytes*count + 3*elements.HeapBytes())))
+	Must(budget.Check(int64(elementBytes*count + 3*elements.HeapBytes())))
 	out.SetBytes(row, array.FromVector(out.Type.Elem.OID, elements, count))
 }
 
@@ -102,7 +102,7 @@ func (n *Nested) Array(out *vector.Vector, row int, fill func(add func() (*vecto
 func (n *Nested) JSON(out *vector.Vector, row int, write func()) {
 	n.text = n.text[:0]
 	write()
-	Must(room.For(4 * int64(len(n.text))))
+	Must(budget.Check(4 * int64(len(n.text))))
 	Must(format.CheckText(n.text))
 	b, err := jsonb.ParseUntil(string(n.text), n.Memory.Stop)
 	Must(err)
@@ -115,8 +115,8 @@ func (n *Nested) Text() []byte { return n.text }
 // begin starts a value or key of about a size.
 func (n *Nested) begin(size int) {
 	Must(n.Memory.Add(elementBytes + size))
-	Must(room.Value(len(n.text) + size))
-	grown, err := room.Grow(n.text, elementBytes+6*size)
+	Must(budget.CheckValue(len(n.text) + size))
+	grown, err := budget.Grow(n.text, elementBytes+6*size)
 	Must(err)
 	n.text = grown
 	if end := len(grown) - 1; end >= 0 && grown[end] != '[' && grown[end] != '{' && grown[end] != ':' {

@@ -10,7 +10,7 @@ import (
 const memoryCap = 96 << 20
 
 // CapMemory limits the process's memory as a node does, until the test ends. The test fails if the memory that Go has mapped, which
-// never shrinks, grows far beyond the limit: a reader has then allocated without asking internal/room.
+// never shrinks, grows far beyond the limit: a reader has then allocated without asking internal/budget.
 func CapMemory(t testing.TB) {
 	mapped := func() uint64 {
 		sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}

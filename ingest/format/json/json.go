@@ -9,8 +9,8 @@ import (
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
 	"datapunk/ingest/format/spelling"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 )
 
@@ -59,7 +59,7 @@ type table struct {
 	byLine  bool           // each has a line
 	closed  bool           // other keys than those of columns are of no interest
 	rows    float64
-	memory  room.Growing // of the keys
+	memory  budget.Growth // of the keys
 
 	spellings *spelling.File
 }

@@ -7,8 +7,8 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
@@ -26,7 +26,7 @@ type rows struct {
 	next   int   // the column whose key is likely to come
 	filled []int // for each column that is asked for the last row that has it, and one more
 	ended  bool  // the closing bracket of the array has been read
-	memory room.Growing
+	memory budget.Growth
 	held   error
 	asked  []int  // the columns, by their places
 	line   int    // the end of the current line, for extent
@@ -183,7 +183,7 @@ func (r *rows) set(column int, out *vector.Vector, i int, value []byte) (err err
 		return nil
 	}
 	out.Nulls.Clear(i) // a key may come twice: the last value counts
-	if len(value) >= room.Large || !c.found || c.Type == types.JSONB {
+	if len(value) >= budget.Large || !c.found || c.Type == types.JSONB {
 		if err := r.memory.Add(format.ParseCost(len(value))); err != nil {
 			return err
 		}

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"io"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // Blocks are those of a part. Nobody else has their memory.
@@ -130,7 +130,7 @@ func (s *Source) TooLong(at int64) error {
 // enlarge copies the start of a block at an offset to a new buffer of a size, which has capacity for a line end and Room.
 func (s *Source) enlarge(text []byte, size int, at int64) ([]byte, error) {
 	if size > 4*blockSize {
-		taken, err := room.Take(int64(size))
+		taken, err := budget.NewClaim(int64(size))
 		defer taken.Release()
 		if err != nil || size > maxRecord+blockSize {
 			return nil, s.TooLong(at)

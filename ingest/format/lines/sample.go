@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // By default types are inferred from the first sampleRows records, as far as they are within the first SampleBytes.
@@ -36,7 +36,7 @@ func (s *Source) Sample(size int) (sample []byte, all bool, err error) {
 	for step := int(s.file.Size) + 1; !all && len(sample) < size; step *= 4 {
 		have := len(sample)
 		step = min(step, size-have)
-		if sample, err = room.Grow(sample, step+1+Room); err != nil {
+		if sample, err = budget.Grow(sample, step+1+Room); err != nil {
 			return nil, false, s.file.Wrap(err)
 		}
 		n, err := io.ReadFull(in, sample[have:have+step])

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
@@ -66,7 +66,7 @@ func (l *leaf) check(f *format.File, group *rowGroup) error {
 }
 
 // open starts reading the leaf's chunk in a row group.
-func (l *leaf) open(f *format.File, group *rowGroup, memory *room.Growing) (*chunkReader, error) {
+func (l *leaf) open(f *format.File, group *rowGroup, memory *budget.Growth) (*chunkReader, error) {
 	c := group.chunks[l.number]
 	if c.encrypted {
 		return nil, l.wrap(pgerr.Unsupported("Parquet encryption"))

@@ -9,8 +9,8 @@ import (
 	"io"
 	"sync"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/gzip"
@@ -34,7 +34,7 @@ var zstdDecoders = sync.Pool{New: func() any {
 }}
 
 // decompress returns exactly size bytes, in buffer if that is large enough.
-func decompress(codec compression, buffer, src []byte, size int, memory *room.Growing) ([]byte, error) {
+func decompress(codec compression, buffer, src []byte, size int, memory *budget.Growth) ([]byte, error) {
 	ratio, known := maxRatio[codec]
 	if !known {
 		return nil, pgerr.Unsupported("compression %s (%d)", codec, int(codec))

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"datapunk/ingest/format/decode"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // transcoder turns the values of a page into the PLAIN encoding, a batch at a time, so that there is one way to convert them to vectors.
@@ -209,7 +209,7 @@ func (t *deltaBytes) plain(buffer []byte, n int) ([]byte, error) {
 		if prefix > len(previous) || suffix > len(t.data) || t.fixed > 0 && size != t.fixed {
 			return nil, errDeltas
 		}
-		if buffer, err = room.Grow(buffer, 4+size); err != nil {
+		if buffer, err = budget.Grow(buffer, 4+size); err != nil {
 			return nil, err
 		}
 		if t.fixed == 0 {
@@ -221,7 +221,7 @@ func (t *deltaBytes) plain(buffer []byte, n int) ([]byte, error) {
 		buffer = append(buffer, t.data[:suffix]...)
 		previous, t.data = buffer[len(buffer)-size:], t.data[suffix:]
 	}
-	if t.previous, err = room.Grow(t.previous[:0], len(previous)); err != nil {
+	if t.previous, err = budget.Grow(t.previous[:0], len(previous)); err != nil {
 		return nil, err
 	}
 	t.previous = append(t.previous, previous...)
@@ -239,7 +239,7 @@ func (t *splitStreams) plain(buffer []byte, n int) ([]byte, error) {
 	if n > count-t.next {
 		return nil, errRuns
 	}
-	buffer, err := room.Grow(buffer[:0], n*width)
+	buffer, err := budget.Grow(buffer[:0], n*width)
 	if err != nil {
 		return nil, err
 	}

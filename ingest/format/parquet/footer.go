@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // footer is the part of FileMetaData that the reader uses. Field numbers in this file are those of parquet.thrift.
@@ -17,7 +17,7 @@ type footer struct {
 	typeOrder []bool // by leaf: its statistics are in the order of its type; empty in old files
 	types     []byte // the value of typesKey
 	createdBy []byte
-	memory    room.Growing
+	memory    budget.Growth
 }
 
 // element is a SchemaElement: a group, or a leaf with a physical type.
@@ -70,14 +70,14 @@ func readFooter(f *format.File, interrupt func() error) (*footer, error) {
 	if size > f.Size-magic-trailer {
 		return nil, f.Errorf(pgerr.BadCopyFileFormat, "its footer of %d bytes is longer than the file", size)
 	}
-	data, err := room.Grow(nil, int(size))
+	data, err := budget.Grow(nil, int(size))
 	if err != nil {
 		return nil, f.Wrap(fmt.Errorf("footer: %w", err))
 	}
 	if err := f.ReadFull(data[:size], f.Size-trailer-size); err != nil {
 		return nil, err
 	}
-	m, d := &footer{memory: room.Growing{Stop: interrupt}}, newThrift(data[:size])
+	m, d := &footer{memory: budget.Growth{Stop: interrupt}}, newThrift(data[:size])
 	if m.decode(d); d.err != nil {
 		return nil, f.Wrap(fmt.Errorf("footer: %w", d.err))
 	}

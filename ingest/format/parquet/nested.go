@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"datapunk/ingest/format/decode"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/jsonb"
@@ -20,7 +20,7 @@ type assembler struct {
 	at      []cursor // one for each leaf
 	rows    int64    // not yet read
 	average int      // bytes of a row
-	memory  *room.Growing
+	memory  *budget.Growth
 }
 
 // cursor is where a leaf is: its entries at hand, and the next of them.
@@ -35,7 +35,7 @@ const entries = min(1024, vector.Size)
 
 var errLevels = errors.New("the definition or repetition levels are inconsistent")
 
-func newAssembler(n *node, leaves []*chunkReader, group *rowGroup, memory *room.Growing) *assembler {
+func newAssembler(n *node, leaves []*chunkReader, group *rowGroup, memory *budget.Growth) *assembler {
 	a := &assembler{node: n, leaves: leaves, at: make([]cursor, len(leaves)), rows: group.rows, memory: memory}
 	for i, l := range leaves {
 		a.at[i].values = vector.New(l.of.kind, 1)
@@ -113,11 +113,11 @@ func (a *assembler) reserve(dst []byte, n int) ([]byte, error) {
 	if err := cmp.Or(checkLength(len(dst)), a.memory.Add(n)); err != nil {
 		return nil, err
 	}
-	return room.Grow(dst, n)
+	return budget.Grow(dst, n)
 }
 
 func checkLength(n int) error {
-	if n > room.Longest {
+	if n > budget.Longest {
 		return pgerr.New(pgerr.ProgramLimitExceeded, "a nested value is larger than 1 GB")
 	}
 	return nil
@@ -137,7 +137,7 @@ func (a *assembler) row(out *vector.Vector, i int) error {
 	if err != nil {
 		return err
 	}
-	if err := room.For(4 * int64(len(text))); err != nil {
+	if err := budget.Check(4 * int64(len(text))); err != nil {
 		return err
 	}
 	b, err := jsonb.ParseUntil(string(text), a.memory.Stop)
@@ -187,7 +187,7 @@ func (a *assembler) array(out *vector.Vector, i int) error {
 			return err
 		}
 	}
-	if err := room.For(int64(valueBytes*count + 3*elements.HeapBytes())); err != nil {
+	if err := budget.Check(int64(valueBytes*count + 3*elements.HeapBytes())); err != nil {
 		return err
 	}
 	out.SetBytes(i, array.FromVector(l.kind.OID, elements, count))
@@ -209,7 +209,7 @@ func (a *assembler) value(dst []byte, n *node, leaf int) (_ []byte, err error) {
 	switch n.kind {
 	case scalar:
 		c := &a.at[leaf]
-		if err := room.For(8 * int64(c.size())); err != nil { // its text, and that with escapes
+		if err := budget.Check(8 * int64(c.size())); err != nil { // its text, and that with escapes
 			return nil, err
 		}
 		c.next++
@@ -270,7 +270,7 @@ func (a *assembler) pair(dst []byte, n *node, leaf int) ([]byte, error) {
 		return nil, err
 	}
 	if key[0] != '"' {
-		if err := room.For(4 * int64(len(key))); err != nil { // maps as keys double their escapes at each level
+		if err := budget.Check(4 * int64(len(key))); err != nil { // maps as keys double their escapes at each level
 			return nil, err
 		}
 		key = jsonb.AppendQuoted(nil, string(key))

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"datapunk/ingest/format"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 )
@@ -55,7 +55,7 @@ type builder struct {
 	column  string     // the top-level column being built
 	leaves  []*leaf
 	depth   int
-	memory  *room.Growing
+	memory  *budget.Growth
 }
 
 // maxDepth bounds the nesting of a column.

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/vector"
 )
 
@@ -103,7 +103,7 @@ type pageReader struct {
 	file        *format.File
 	codec       compression
 	offset, end int64 // of the bytes not yet in the buffer
-	memory      *room.Growing
+	memory      *budget.Growth
 	*pageBuffers
 	unread []byte // the end of buffer
 	page   page
@@ -127,14 +127,14 @@ func (r *pageReader) close() {
 }
 
 // resize returns a buffer of n bytes, which is b if that is large enough. It fails if the process has no memory for it.
-func resize(b []byte, n int, memory *room.Growing) ([]byte, error) {
+func resize(b []byte, n int, memory *budget.Growth) ([]byte, error) {
 	if n <= cap(b) {
 		return b[:n], nil
 	}
 	if err := memory.Add(n); err != nil {
 		return nil, err
 	}
-	b, err := room.Grow(nil, n)
+	b, err := budget.Grow(nil, n)
 	if err != nil {
 		return nil, err
 	}

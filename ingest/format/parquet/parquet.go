@@ -2,7 +2,7 @@
 // any client can send a file, and an allocation that fails ends the process (decision 028).
 //
 // A part is a row group. Every size and count in a file is checked against the bytes that are there, and memory that grows with the
-// content is requested from internal/room first.
+// content is requested from internal/budget first.
 package parquet
 
 import (
@@ -10,8 +10,8 @@ import (
 	"fmt"
 
 	"datapunk/ingest/format"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -71,7 +71,7 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 // choose sets the table's columns: the requested ones under the requested names, or else all.
 func (t *table) choose(fields []*node) error {
 	var original map[string]types.OID
-	if len(t.footer.types) < room.Large {
+	if len(t.footer.types) < budget.Large {
 		_ = json.Unmarshal(t.footer.types, &original) // without it they are text
 	}
 	names := make([]string, len(fields))
@@ -118,7 +118,7 @@ func (t *table) Close() error { return t.file.Close() }
 type rows struct {
 	t       *table
 	part    int
-	memory  room.Growing
+	memory  budget.Growth
 	left    int64
 	columns []reader
 	chunks  []*chunkReader // of all columns
@@ -136,7 +136,7 @@ type reader interface {
 
 // Read begins a row group. It has no rows if its statistics say that none meets the conditions.
 func (t *table) Read(part int, columns []int, conditions []format.Condition) (format.Rows, error) {
-	r := &rows{t: t, part: part, memory: room.Growing{Stop: t.request.Interrupt}}
+	r := &rows{t: t, part: part, memory: budget.Growth{Stop: t.request.Interrupt}}
 	group := t.footer.groups[part]
 	if len(group.chunks) == 0 {
 		return r, nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"datapunk/ingest/format/decode"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types/vector"
 )
 
@@ -15,7 +15,7 @@ type plain struct {
 	data    []byte
 	wanted  []bool // rows whose values are to be set, if they are set one by one; nil: all
 	numbers []int64
-	memory  *room.Growing
+	memory  *budget.Growth
 }
 
 // width is how many bytes a plain value takes at least, or 0 for those that plain does not read.
@@ -109,7 +109,7 @@ func (p *plain) pieces(out *vector.Vector, rows []int32) error {
 			return errRuns
 		}
 		if p.wanted == nil || p.wanted[i] {
-			if copied += size + p.of.expansion; copied >= room.Large {
+			if copied += size + p.of.expansion; copied >= budget.Large {
 				if err := p.memory.Add(copied); err != nil {
 					return err
 				}

@@ -7,7 +7,7 @@ import (
 
 	"datapunk/ingest/format/decode"
 	"datapunk/ingest/format/tolerate"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/jsonb"
 	"datapunk/types/vector"
@@ -33,7 +33,7 @@ type variant struct {
 func (a *assembler) decodeVariant(dst []byte, start int, n *node) ([]byte, error) {
 	v := &variant{Nested: decode.Nested{Memory: *a.memory}}
 	err := decode.Catch(func() {
-		decode.Must(room.For(4 * int64(len(dst)-start)))
+		decode.Must(budget.Check(4 * int64(len(dst)-start)))
 		group, err := jsonb.ParseUntil(string(dst[start:]), a.memory.Stop)
 		decode.Must(err)
 		if v.metadata = binaryMember(group, "metadata"); unsignedAt(v.metadata, 0, 1)&0xf != 1 {

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"datapunk/ingest/format/formattest"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/internal/testsize"
 )
 
 func variantJSON(metadata, value, typed string) string {
-	a := &assembler{memory: &room.Growing{Stop: formattest.InterruptAfter(20)}}
+	a := &assembler{memory: &budget.Growth{Stop: formattest.InterruptAfter(20)}}
 	text, err := a.decodeVariant(fmt.Appendf(nil, `{"metadata":"\\x%x","value":"\\x%x","typed_value":%s}`, metadata, value, typed), 0, &node{annotated: true})
 	if err != nil {
 		return err.Error()

@@ -9,7 +9,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
 	"datapunk/ingest/format/lines"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -73,7 +73,7 @@ func (c *cursor) Value(field int, out *vector.Vector, row int) {
 		defer in.Close()
 		decode.Must(decode.Text(out, row, bytes.TrimPrefix(c.readAll(in), []byte("\ufeff"))))
 	case field == content:
-		decode.Must(room.Value(int(f.Size)))
+		decode.Must(budget.CheckValue(int(f.Size)))
 		out.SetBytes(row, c.readAll(io.NewSectionReader(f, 0, f.Size)))
 	case field == mtime && !f.Modified.IsZero():
 		decode.Must(decode.Timestamp(decode.Micros)(out, row, f.Modified.Round(time.Microsecond).UnixMicro()))
@@ -88,7 +88,7 @@ func (c *cursor) readAll(in io.Reader) []byte {
 	var all format.Buffer
 	n, err := format.Copy(&all, in, c.request.Interrupt)
 	decode.Must(err)
-	decode.Must(room.For(n))
+	decode.Must(budget.Check(n))
 	return all
 }
 

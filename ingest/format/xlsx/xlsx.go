@@ -16,8 +16,8 @@ import (
 	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/decode"
 	"datapunk/ingest/format/spelling"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // Format is Office Open XML.
@@ -91,7 +91,7 @@ func (w *workbook) scan(name string) *scanner {
 	}
 	in, err := w.archive.File[i].Open()
 	decode.Must(err)
-	return &scanner{in: bufio.NewReaderSize(in, 32<<10), memory: room.Growing{Stop: w.request.Interrupt}}
+	return &scanner{in: bufio.NewReaderSize(in, 32<<10), memory: budget.Growth{Stop: w.request.Interrupt}}
 }
 
 // relationships returns the parts that one refers to, by their IDs and by the last segment of their types.
@@ -194,7 +194,7 @@ func (w *workbook) readStrings(s *scanner) {
 		}
 		_, err := io.WriteString(&w.strings, s.richText("si"))
 		if decode.Must(err); len(w.ends) == cap(w.ends) {
-			decode.Must(room.For(8 * int64(len(w.ends))))
+			decode.Must(budget.Check(8 * int64(len(w.ends))))
 		}
 		w.ends = append(w.ends, int32(len(w.strings)))
 	}

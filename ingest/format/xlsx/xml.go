@@ -11,7 +11,7 @@ import (
 	"unicode/utf16"
 
 	"datapunk/ingest/format/decode"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // maxToken bounds a tag, a text and a row. Excel allows 32,767 characters in a cell.
@@ -20,7 +20,7 @@ const maxToken = 16 << 20
 // scanner reads XML tag by tag, and fails by decode.Must. Unlike encoding/xml it bounds tokens and does not allocate for each.
 type scanner struct {
 	in     *bufio.Reader
-	memory room.Growing
+	memory budget.Growth
 	depth  int
 
 	text        []byte // before the tag, with its entities

@@ -6,7 +6,7 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
-	"datapunk/server/hba"
+	"datapunk/server/auth/hba"
 )
 
 const groupsPerPage = 500

@@ -14,7 +14,7 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
-	"datapunk/server/hba"
+	"datapunk/server/auth/hba"
 )
 
 const (

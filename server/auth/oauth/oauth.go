@@ -15,8 +15,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"datapunk/server/auth/hba"
 	"datapunk/server/auth/oidc"
-	"datapunk/server/hba"
 )
 
 // Validator validates the tokens for one rule.

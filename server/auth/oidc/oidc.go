@@ -15,7 +15,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"datapunk/server/hba"
+	"datapunk/server/auth/hba"
 )
 
 const (

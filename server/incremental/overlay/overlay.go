@@ -7,7 +7,7 @@ import (
 	"errors"
 
 	"datapunk/index/ranked"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 	"datapunk/kv"
 )
 
@@ -23,7 +23,7 @@ type Txn struct {
 
 	writes *node
 	bytes  int
-	memory room.Growing
+	memory budget.Growth
 }
 
 // Overlaid returns Base with the writes so far. It lives as long as Base, and need not be closed.

@@ -6,14 +6,14 @@ import (
 	"strconv"
 	"time"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
-	"datapunk/server/guc"
 	"datapunk/server/replication"
 	"datapunk/server/replication/sender"
-	"datapunk/server/snapshots"
+	"datapunk/server/session/snapshots"
+	"datapunk/server/settings/guc"
 	"datapunk/sql/stmtenv"
 )
 
@@ -22,7 +22,7 @@ type Env struct {
 	*stmtenv.Env
 	Settings     *guc.Values
 	Replication  *replication.Backend
-	NodeSettings knob.Source
+	NodeSettings setting.Source
 
 	// LendSnapshot exports a snapshot until the connection's next command.
 	LendSnapshot func(ctx context.Context, at kv.Timestamp, cut *shard.Snapshot) (name string, err error)
@@ -89,10 +89,10 @@ func slotWithSnapshot(ctx context.Context, env *Env, c *sender.Command) error {
 
 // senderTimeout gives wal_sender_timeout to any goroutine: the session's own, or else the node's of the moment.
 func senderTimeout(env *Env) func() time.Duration {
-	in := func(from knob.Source) time.Duration {
-		return time.Duration(knob.WALSenderTimeout.In(from)) * time.Millisecond
+	in := func(from setting.Source) time.Duration {
+		return time.Duration(setting.WALSenderTimeout.In(from)) * time.Millisecond
 	}
-	if !env.Settings.FollowsNode(knob.WALSenderTimeout.Name()) {
+	if !env.Settings.FollowsNode(setting.WALSenderTimeout.Name()) {
 		own := in(env)
 		return func() time.Duration { return own }
 	}

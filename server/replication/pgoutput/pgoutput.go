@@ -16,10 +16,10 @@ import (
 	"datapunk/catalog/note"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/server/replication/decode"
 	"datapunk/server/replication/logicalrep"
-	"datapunk/server/setting"
 	"datapunk/types"
 	"datapunk/types/format"
 )

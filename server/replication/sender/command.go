@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/server/replication/decode"
-	"datapunk/server/setting"
 )
 
 // Command is one of those that a replication connection takes beside SQL.

@@ -18,7 +18,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication/decode"
 	"datapunk/server/replication/slot"
 )

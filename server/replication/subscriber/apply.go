@@ -10,7 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/types/format"
 )
 
@@ -61,7 +61,7 @@ func (r *round) copyTables(ctx context.Context) error {
 				return err
 			}
 			r.failed(ctx, pgerr.Of(err), func(s *Status) { s.CopyErrors++ })
-			r.retry = r.Clock.Now().Add(max(time.Duration(knob.WALRetrieveRetryInterval.In(r.Settings))*time.Millisecond, leastRound))
+			r.retry = r.Clock.Now().Add(max(time.Duration(setting.WALRetrieveRetryInterval.In(r.Settings))*time.Millisecond, leastRound))
 		}
 		if r.outdated() {
 			return errAgain

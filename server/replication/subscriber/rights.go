@@ -13,7 +13,7 @@ import (
 	"datapunk/ingest/conninfo"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
-	"datapunk/server/serverfile"
+	"datapunk/server/runtime/serverfile"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/types"
 )

@@ -21,10 +21,10 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/types"
 )
 
@@ -74,7 +74,7 @@ type Node struct {
 	// Open opens a session of a role, with settings that the role itself may not choose.
 	Open func(role *desc.Role, database *desc.Database, settings map[string]string) (Session, error)
 	// Settings are the node's, as they are now.
-	Settings knob.Source
+	Settings setting.Source
 	Log      func(*pgerr.Error)
 	// Paused, if not nil, reports whether an enabled subscription must not get a worker now.
 	Paused func(subscription types.OID) bool
@@ -166,7 +166,7 @@ func (all *Workers) worker(subscription types.OID) *worker {
 func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
 	all.mu.Lock()
 	w := all.worker(s.OID)
-	w.began, w.notBefore = s, all.Clock.Now().Add(time.Duration(knob.WALRetrieveRetryInterval.In(all.Settings))*time.Millisecond)
+	w.began, w.notBefore = s, all.Clock.Now().Add(time.Duration(setting.WALRetrieveRetryInterval.In(all.Settings))*time.Millisecond)
 	w.haltedUntil = w.notBefore // s may be an uncommitted version, which Run would take for a change
 	stop, stopped := w.stop, w.stopped
 	all.mu.Unlock()

@@ -16,10 +16,10 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/internal/background"
 	"datapunk/internal/clock"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/kv"
-	"datapunk/server/client"
+	"datapunk/server/pgwire/client"
 	"datapunk/server/replication/decode"
 	"datapunk/types"
 )
@@ -62,7 +62,7 @@ func (w *worker) live(ctx context.Context) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if err != errAgain {
-			w.notBefore = w.Clock.Now().Add(time.Duration(knob.WALRetrieveRetryInterval.In(w.Settings)) * time.Millisecond)
+			w.notBefore = w.Clock.Now().Add(time.Duration(setting.WALRetrieveRetryInterval.In(w.Settings)) * time.Millisecond)
 		}
 		w.stop()
 		w.stop, w.status.PID, w.status.Copying = nil, 0, 0
@@ -272,7 +272,7 @@ func (r *round) confirm(ctx context.Context, f *feed) error {
 		if since := r.waiting.Load(); since != 0 {
 			silent = time.Duration(decode.Micros(now)-since) * time.Microsecond
 		}
-		timeout, interval := time.Duration(knob.WALReceiverTimeout.In(r.Settings))*time.Millisecond, time.Duration(knob.WALReceiverStatusInterval.In(r.Settings))*time.Second
+		timeout, interval := time.Duration(setting.WALReceiverTimeout.In(r.Settings))*time.Millisecond, time.Duration(setting.WALReceiverStatusInterval.In(r.Settings))*time.Second
 		if timeout > 0 && silent >= timeout {
 			return pgerr.New(pgerr.ConnectionFailure, "terminating logical replication worker due to timeout")
 		}

@@ -6,8 +6,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/types"
 	"datapunk/types/collate"
 )
@@ -60,7 +60,7 @@ func (b *Binder) canonicalLocale(locale string) (string, error) {
 func (b *Binder) invalidLocale(message string, args ...any) error {
 	severity := "WARNING"
 	if b.Settings != nil {
-		severity = strings.TrimRight(strings.ToUpper(knob.ICUValidationLevel.In(b.Settings)), "12345")
+		severity = strings.TrimRight(strings.ToUpper(setting.ICUValidationLevel.In(b.Settings)), "12345")
 	}
 	if severity == "ERROR" {
 		return pgerr.Newf(pgerr.InvalidParameterValue, message, args...)

@@ -1,8 +1,8 @@
 package agg
 
 import (
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -101,7 +101,7 @@ func totalLength(texts [][]byte) (n int) {
 
 // textSize is what a text that grows may take: a long one is copied now and then, and there are two of it.
 func textSize(t []byte) int {
-	if cap(t) > room.Large {
+	if cap(t) > budget.Large {
 		return 2 * cap(t)
 	}
 	return cap(t)

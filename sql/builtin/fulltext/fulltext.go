@@ -7,9 +7,9 @@ import (
 	"regexp"
 
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/budget"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -140,7 +140,7 @@ const bytesPerWord = 128
 // words hands on the lexemes of a text behind a position, and gives the last one's. Stop words have a
 // position and no lexeme.
 func words(env *function.Env, config analyze.Analyzer, text string, after int, found func(analyze.Word)) (int, error) {
-	var memory room.Growing
+	var memory budget.Growth
 	for w := range config.Words(text, after, textsearch.MaxWord, func() { tooLong(env) }) {
 		if err := memory.Add(bytesPerWord); err != nil {
 			return 0, err

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -236,7 +236,7 @@ func lexemes(c *function.Call, config types.OID, op textsearch.Op) (textsearch.L
 		}
 		return textsearch.NewNode(op, distance, a, b)
 	}
-	var memory room.Growing
+	var memory budget.Growth
 	return func(word string, weights uint8, prefix bool) (*textsearch.Node, error) {
 		if err := memory.Add(bytesPerWord); err != nil {
 			return nil, err

@@ -1,7 +1,7 @@
 package system
 
 import (
-	"datapunk/internal/knob"
+	"datapunk/internal/setting"
 	"datapunk/sql/function"
 	"datapunk/types/charset"
 	"datapunk/types/vector"
@@ -10,7 +10,7 @@ import (
 func encodings(t function.Table) {
 	t["getdatabaseencoding"] = value(func(*function.Call) string { return "UTF8" })
 	t["pg_client_encoding"] = function.Map0C(func(c *function.Call) (string, error) {
-		return knob.ClientEncoding.In(c.Env.Settings), nil
+		return setting.ClientEncoding.In(c.Env.Settings), nil
 	})
 	t["PG_encoding_to_char"] = function.Map1(func(id int32) string {
 		if set := charset.ByID(id); set != nil {

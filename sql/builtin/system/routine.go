@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -232,7 +232,7 @@ func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 			parts = format.SplitNames(value)
 		}
 		for i, p := range parts {
-			if !knob.StandardConformingStrings.In(c.Env.Settings) {
+			if !setting.StandardConformingStrings.In(c.Env.Settings) {
 				p = strings.ReplaceAll(p, `\`, `\\`)
 			}
 			parts[i] = "'" + strings.ReplaceAll(p, "'", "''") + "'"

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -43,7 +43,7 @@ func identStart(c byte) bool {
 // ParseIdent splits a qualified name; strict refuses text after it.
 func ParseIdent(whole string, strict bool) ([]string, error) {
 	const bytesPerPart = 64
-	if err := room.For(bytesPerPart * int64(strings.Count(whole, "."))); err != nil {
+	if err := budget.Check(bytesPerPart * int64(strings.Count(whole, "."))); err != nil {
 		return nil, err
 	}
 	bad := func() *pgerr.Error {

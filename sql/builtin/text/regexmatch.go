@@ -3,9 +3,9 @@ package text
 import (
 	"unicode/utf8"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/regex"
-	"datapunk/internal/room"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -208,7 +208,7 @@ func regexSplit(p *patterns, args []*vector.Vector, i int, out *vector.Vector) e
 	v := vector.New(types.Text, 8)
 	n := 0
 	const each = 20 // bytes beside the text, in the vector and in the array
-	var grown room.Growing
+	var grown budget.Growth
 	for ; !s.done; n++ {
 		piece, err := s.piece()
 		if err != nil {

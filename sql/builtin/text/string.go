@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types/format"
 )
@@ -188,7 +188,7 @@ func replace(c *function.Call, s, from, to string) (string, error) {
 	if from == "" {
 		return s, nil
 	}
-	if more := len(to) - len(from); more > 0 && int64(len(s))*int64(len(to)) > room.Large {
+	if more := len(to) - len(from); more > 0 && int64(len(s))*int64(len(to)) > budget.Large {
 		if err := c.Room(2 * int64(more) * int64(strings.Count(s, from))); err != nil {
 			return "", err
 		}

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/numeric"
 )
 
@@ -31,7 +31,7 @@ func Arithmetic(op byte, a, b any) any {
 		return nil
 	case op == '+' && (Is[string](a) || Is[string](b)) && !Is[bool](a) && !Is[bool](b):
 		x, y := concatenated(a), concatenated(b)
-		raise.If(room.For(int64(len(x) + len(y))))
+		raise.If(budget.Check(int64(len(x) + len(y))))
 		return x + y
 	case !Number(a) || !Number(b):
 		raise.Invalid("Invalid input parameter types for %s", OperatorFunction(op))

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/numeric"
 )
 
@@ -36,7 +36,7 @@ func Append(dst []byte, v any) []byte { return appendValue(dst, v, 0) }
 
 func appendValue(dst []byte, v any, depth int) []byte {
 	checkDepth(depth)
-	dst = append(raise.Must(room.Grow(dst, 16)), byte(KindOf(v)), 0)
+	dst = append(raise.Must(budget.Grow(dst, 16)), byte(KindOf(v)), 0)
 	start := len(dst)
 	var parts []any
 	switch x := v.(type) {
@@ -51,7 +51,7 @@ func appendValue(dst []byte, v any, depth int) []byte {
 	case numeric.Decimal:
 		dst = x.AppendText(dst)
 	case string:
-		dst = append(raise.Must(room.Grow(dst, len(x))), x...)
+		dst = append(raise.Must(budget.Grow(dst, len(x))), x...)
 	case Map:
 		for _, p := range x {
 			dst = appendValue(appendValue(dst, p.Key, depth), p.Value, depth+1)
@@ -82,7 +82,7 @@ func cut(s string) (kind Kind, body, rest string) {
 }
 
 // Reserve checks that there is memory to decode n stored bytes.
-func Reserve(n int) { raise.If(room.For(8 * int64(n))) }
+func Reserve(n int) { raise.If(budget.Check(8 * int64(n))) }
 
 // Decode returns the value of a stored form. Its strings share the memory of s.
 func Decode(s string) any {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types/format"
 	"datapunk/types/numeric"
 )
@@ -92,7 +92,7 @@ func appendString(dst []byte, s string) []byte {
 
 // Parse reads the text of a value.
 func Parse(text string) any {
-	raise.If(room.For(16 * int64(len(text))))
+	raise.If(budget.Check(16 * int64(len(text))))
 	r := reader{text}
 	v := r.value(0)
 	r.accept("")

@@ -14,8 +14,8 @@ import (
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/cypher"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/types"
 )
 
@@ -90,7 +90,7 @@ type statement struct {
 	aliases    int
 	volatile   int // the number of calls so far that may give another result each time
 	parameters []string
-	memory     room.Growing
+	memory     budget.Growth
 }
 
 // Input is the alias of the FROM item that NewBlock gets.

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // maxDepth bounds the height of a syntax tree.
@@ -22,7 +22,7 @@ type parser struct {
 
 // Parse returns the syntax tree of a query.
 func Parse(source string) *Query {
-	raise.If(room.For(200 * int64(len(source))))
+	raise.If(budget.Check(200 * int64(len(source))))
 	p := &parser{source: source, tokens: tokenize(source)}
 	if p.is("EXPLAIN") {
 		raise.Unsupported("EXPLAIN inside cypher() is not supported; put it before the SQL statement")

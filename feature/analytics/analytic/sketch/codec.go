@@ -11,8 +11,8 @@ import (
 	"encoding/binary"
 	"math"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 const version = 1
@@ -42,7 +42,7 @@ func Decode(data []byte, s Summary) error { return decode(data, s, false) }
 func DecodeState(data []byte, s Summary) error { return decode(data, s, true) }
 
 func decode(data []byte, s Summary, exact bool) error {
-	if err := room.For(24 * int64(len(data))); err != nil {
+	if err := budget.Check(24 * int64(len(data))); err != nil {
 		return err
 	}
 	c := codec{data: data, decoding: true, exact: exact}

@@ -1,9 +1,9 @@
 // Package algorithm has graph algorithms on numbered nodes. It knows nothing of SQL.
 //
-// Each algorithm reserves an upper bound of its memory before it starts (internal/room), and polls Graph.Interrupt.
+// Each algorithm reserves an upper bound of its memory before it starts (internal/budget), and polls Graph.Interrupt.
 package algorithm
 
-import "datapunk/internal/room"
+import "datapunk/internal/budget"
 
 // Graph is a list of edges between the nodes 0 to Nodes-1. It may have loops and parallel edges.
 type Graph struct {
@@ -29,8 +29,8 @@ func (g *Graph) progress(steps int) error {
 	return g.Interrupt()
 }
 
-func (g *Graph) reserve(bytesPerNode, bytesPerEdge int) (room.Taken, error) {
-	return room.Take(int64(g.Nodes)*int64(bytesPerNode) + int64(len(g.From))*int64(bytesPerEdge))
+func (g *Graph) reserve(bytesPerNode, bytesPerEdge int) (budget.Claim, error) {
+	return budget.NewClaim(int64(g.Nodes)*int64(bytesPerNode) + int64(len(g.From))*int64(bytesPerEdge))
 }
 
 func weightAt(weights []float64, i int) float64 {

@@ -5,8 +5,8 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/internal/remote"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/fdw"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -27,7 +27,7 @@ type Buffer struct {
 // Read replaces the contents by rows of a result. If most is not 0, it stops at about so many bytes.
 func (b *Buffer) Read(r *pgconn.ResultReader, most int) (err error) {
 	*b = Buffer{data: b.data[:0], lengths: b.lengths[:0], width: len(r.FieldDescriptions())}
-	var held room.Growing
+	var held budget.Growth
 	for (most == 0 || b.Bytes < most) && r.NextRow() {
 		size := 1 + 4*b.width
 		for _, value := range r.Values() {

@@ -12,8 +12,8 @@ import (
 	"datapunk/feature/ml/pgml/model"
 	"datapunk/feature/ml/pgml/registry"
 	"datapunk/ingest/files"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 )
 
@@ -74,7 +74,7 @@ func content(s ext.Session, source any) ([]byte, error) {
 		if err = cmp.Or(err, s.Env().Interrupt()); err != nil {
 			return nil, err
 		}
-		if data, err = room.Grow(data, len(part)); err != nil {
+		if data, err = budget.Grow(data, len(part)); err != nil {
 			return nil, err
 		}
 		data = append(data, part...)

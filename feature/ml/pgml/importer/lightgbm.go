@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // section is the header or a tree of a LightGBM file: lines of key=value. err is the first error in reading it.
@@ -83,7 +83,7 @@ func parseLightGBM(text string) (*model.Model, error) {
 		scale /= float64(len(trees) / scores)
 	}
 	forest := &model.Forest{Trees: make([]model.Tree, len(trees)), Bias: make([]float64, scores), Link: link}
-	var memory room.Growing
+	var memory budget.Growth
 	for i, text := range trees {
 		if forest.Trees[i], err = readSection(text).tree(scale, &memory); err != nil {
 			return nil, pgerr.Of(err).WithDetail("This is in tree %d.", i)
@@ -128,7 +128,7 @@ const (
 	missingNaN
 )
 
-func (s *section) tree(scale float64, memory *room.Growing) (model.Tree, error) {
+func (s *section) tree(scale float64, memory *budget.Growth) (model.Tree, error) {
 	if s.values["is_linear"] == "1" {
 		return model.Tree{}, pgerr.Unsupported("LightGBM's linear_tree")
 	}
@@ -166,7 +166,7 @@ func (s *section) tree(scale float64, memory *room.Growing) (model.Tree, error) 
 }
 
 // categorySets decodes the bitmaps of a tree's categorical splits.
-func (s *section) categorySets(memory *room.Growing) (sets [][]float64) {
+func (s *section) categorySets(memory *budget.Growth) (sets [][]float64) {
 	count := s.count("num_cat")
 	if count <= 0 {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"datapunk/feature/ml/pgml/model"
 	"datapunk/feature/ml/pgml/onnx"
 	"datapunk/feature/ml/pgml/registry"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 const (
@@ -25,7 +25,7 @@ func Parse(data []byte) (m *model.Model, format string, err error) {
 	if len(data) > registry.MaxModelBytes {
 		return nil, "", pgerr.Newf(pgerr.ProgramLimitExceeded, "the model file exceeds %d MB", registry.MaxModelBytes>>20)
 	}
-	if err := room.For(expansion * int64(len(data))); err != nil {
+	if err := budget.Check(expansion * int64(len(data))); err != nil {
 		return nil, "", err
 	}
 	switch text := bytes.TrimLeft(data, "\ufeff \t\r\n"); {
@@ -60,7 +60,7 @@ func roomForValues[T string | []byte](text T, separators string) error {
 	for i := range len(text) {
 		total += cost[text[i]]
 	}
-	return room.For(total)
+	return budget.Check(total)
 }
 
 func invalidText(text string) bool { return !utf8.ValidString(text) || strings.ContainsRune(text, 0) }

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/budget"
 	"datapunk/internal/parallel"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // Data is a training set of at least one row and feature. Learners do not change it. Only trees accept NaN, as a missing value.
@@ -61,7 +61,7 @@ type Env struct {
 	Done, Total atomic.Int64
 
 	mu    sync.Mutex
-	grown room.Growing
+	grown budget.Growth
 }
 
 // Random returns one of the seed's independent streams.

@@ -9,7 +9,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/ml/pgml/model"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 const maxBaselineRows, maxCategories = 10_000, 50
@@ -64,7 +64,7 @@ func trainingBaseline(s ext.Session, id int64, m *model.Model) (all []*histogram
 
 // loggedBaseline summarizes the oldest predictions from before a span. It returns nil if there are too few.
 func loggedBaseline(l modelLog, span any) (all []*histogram, err error) {
-	var memory room.Growing
+	var memory budget.Growth
 	columns := make([][]any, l.width)
 	err = l.scan(fmt.Sprint("created_at < statement_timestamp() - $3 ORDER BY id LIMIT ", maxBaselineRows), span, func(values []any) error {
 		for i, v := range values {

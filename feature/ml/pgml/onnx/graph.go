@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"datapunk/feature/ml/pgml/model"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // graph is a compiled GraphProto. It is immutable once it is read.
@@ -27,7 +27,7 @@ type graph struct {
 	strings []string
 	codes   map[string]float64
 	names   int
-	memory  room.Growing
+	memory  budget.Growth
 }
 
 type input struct {

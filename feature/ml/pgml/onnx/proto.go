@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // The field numbers of onnx.proto.
@@ -65,7 +65,7 @@ func (m message) integer(field protowire.Number) int {
 // push is append that asks for memory, since one or two bytes of a file can become an element.
 func push[T string | float64](list []T, x T) []T {
 	if len(list) == cap(list) {
-		must(room.For(24 * int64(len(list))))
+		must(budget.Check(24 * int64(len(list))))
 	}
 	return append(list, x)
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"datapunk/feature/ml/pgml/model"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // operator computes the first output of a node.
@@ -16,7 +16,7 @@ type execution struct {
 	values map[string]*tensor
 	cost   int
 	trial  bool // the rows are arbitrary
-	memory room.Growing
+	memory budget.Growth
 }
 
 func (g *graph) run(x model.Matrix, trial bool) (outputs []*tensor, cost int) {

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // elementType is TensorProto.DataType.
@@ -82,7 +82,7 @@ func position(i, length int) int {
 func (t *tensor) width() int { return t.shape[position(-1, len(t.shape))] }
 
 func integers(values []float64) []int {
-	must(room.For(8 * int64(len(values))))
+	must(budget.Check(8 * int64(len(values))))
 	list := make([]int, len(values))
 	for i, x := range values {
 		list[i] = int(max(min(x, math.MaxInt32), math.MinInt32))

@@ -2,8 +2,8 @@ package predict
 
 import (
 	"datapunk/ext"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -20,7 +20,7 @@ func predictBatch(c *function.Call, args []*vector.Vector) (function.Rows, error
 	if !isArray(t) {
 		return nil, pgerr.Newf(pgerr.DatatypeMismatch, "pgml.predict_batch takes an array, not %s", t.Name)
 	}
-	if err := room.For(4 * int64(args[1].Len(0))); err != nil {
+	if err := budget.Check(4 * int64(args[1].Len(0))); err != nil {
 		return nil, err
 	}
 	all, err := array.Decode(args[1].Bytes(0), t.Elem)

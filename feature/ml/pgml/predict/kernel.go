@@ -9,9 +9,9 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/ml/pgml/model"
 	"datapunk/feature/ml/pgml/registry"
-	"datapunk/internal/knob"
 	"datapunk/internal/parallel"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/setting"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -125,7 +125,7 @@ func workers(env *function.Env, rows int) int {
 	if env.Pacer != nil || rows < 2*taskRows {
 		return 1
 	}
-	helpers := min(knob.MaxParallelWorkersPerGather.In(env.Settings), knob.MaxParallelWorkers.In(env.Settings))
+	helpers := min(setting.MaxParallelWorkersPerGather.In(env.Settings), setting.MaxParallelWorkers.In(env.Settings))
 	return min(int(helpers)+1, rows/taskRows, runtime.GOMAXPROCS(0))
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/ml/pgml/model"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 const (
@@ -93,7 +93,7 @@ func (p *Project) Load(s ext.Session, id int64) (*model.Model, error) {
 
 func readFile(s ext.Session, id int64) (data []byte, err error) {
 	const expansion = 6 // of a file when it is decoded
-	var memory room.Growing
+	var memory budget.Growth
 	for part := 0; ; part++ {
 		rows, err := s.System("SELECT data FROM pgml.files WHERE model_id = $1 AND part = $2", id, part)
 		if len(rows) == 0 {

@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"datapunk/index/ranked"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // search is a best-first variant of block-max top-k retrieval (Ding and Suel, 2011) that need not know k. The ids are cut into windows,
@@ -211,7 +211,7 @@ func (s *search) enqueue(w item) error {
 		return nil
 	}
 	if n := len(s.queue) + len(s.scored); n > cap(s.queue) {
-		if err := room.For(int64(n) * postingBytes); err != nil {
+		if err := budget.Check(int64(n) * postingBytes); err != nil {
 			return err
 		}
 	}

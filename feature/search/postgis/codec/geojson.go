@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/feature/search/postgis/geo"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // GeoJSON returns a geometry object of RFC 7946, with a named reference system unless crs is empty.
@@ -82,7 +82,7 @@ func (w *jsonWriter) coordinates(g *geo.Geometry) {
 
 // ParseGeoJSON reads a geometry object. It has the given SRID unless it names a reference system.
 func ParseGeoJSON(text string, srid int32) (*geo.Geometry, error) {
-	if err := room.For(20 * int64(len(text))); err != nil {
+	if err := budget.Check(20 * int64(len(text))); err != nil {
 		return nil, err
 	}
 	var root any

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // The flags in a type code of EWKB.
@@ -100,7 +100,7 @@ type wkbReader struct {
 	rest   []byte
 	order  binary.ByteOrder
 	strict bool
-	memory room.Growing
+	memory budget.Growth
 	err    error
 }
 

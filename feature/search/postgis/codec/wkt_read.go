@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"datapunk/feature/search/postgis/geo"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 const (
@@ -59,7 +59,7 @@ type wktReader struct {
 	at     int
 	dims   int
 	suffix string
-	memory room.Growing
+	memory budget.Growth
 	err    error
 }
 

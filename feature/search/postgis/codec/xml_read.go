@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 )
 
 // element is an XML element. encoding/xml limits the depth and resolves no entities.
@@ -61,7 +61,7 @@ type xmlReader struct {
 
 // ParseXML reads a linear geometry in the format "GML" or "KML", and returns its srsName.
 func ParseXML(text, format string) (g *geo.Geometry, crs string, err error) {
-	if err := room.For(40 * int64(len(text))); err != nil {
+	if err := budget.Check(40 * int64(len(text))); err != nil {
 		return nil, "", err
 	}
 	r, decoder := xmlReader{format: format}, xml.NewDecoder(strings.NewReader(text))

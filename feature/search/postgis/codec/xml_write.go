@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"datapunk/feature/search/postgis/geo"
-	"datapunk/internal/room"
+	"datapunk/internal/budget"
 )
 
 // XML holds the options of GML and KML output.
@@ -40,10 +40,10 @@ func attribute(name, value string) string {
 func (w *xmlWriter) print(texts ...string) {
 	for _, t := range texts {
 		if w.err == nil {
-			w.err = room.Value(len(w.out) + len(t))
+			w.err = budget.CheckValue(len(w.out) + len(t))
 		}
 		if w.err == nil {
-			w.out, w.err = room.Grow(w.out, len(t))
+			w.out, w.err = budget.Grow(w.out, len(t))
 		}
 		if w.err == nil {
 			w.out = append(w.out, t...)

@@ -1,6 +1,6 @@
 package space
 
-import "datapunk/internal/room"
+import "datapunk/internal/budget"
 
 // Scored is an item with its distance.
 type Scored[T any] struct {
@@ -25,7 +25,7 @@ func (h *Heap[T]) Push(distance float32, item T) {
 func (h *Heap[T]) PushChecked(distance float32, item T) error {
 	const bytesPerRow = 64
 	if len(*h) == cap(*h) {
-		if err := room.For(bytesPerRow * int64(len(*h))); err != nil {
+		if err := budget.Check(bytesPerRow * int64(len(*h))); err != nil {
 			return err
 		}
 	}
