@@ -89,7 +89,7 @@ test-packages: quick
 test-rare:
 	@said=$$($(GO) test -p 1 -v -run '^Test(LogicSpilled|LockRecheck|AgainstModel)$$' ./server/servertest ./kv/txn 2>&1) || \
 		{ printf '%s\n' "$$said" | grep -vE '^ *(=== |--- PASS)'; exit 1; }; \
-		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
+		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|runs): .*'
 
 test-slow: quick ## the tests that make test leaves to CI
 	@$(RUNNER) -short -slow $(if $(STRICT),-strict) -run '$(value RUN)' $(PACKAGES)

@@ -5,7 +5,7 @@
 // The layers above use these interfaces, and never Pebble, the clock or the lock table. Optional capabilities are
 // declared in capability.go, and found with As.
 //
-// server/node builds the implementation: kv/txn over kv/partition over kv/store, and kv/shard above these for several
+// server/node builds the implementation: kv/txn over kv/commit over kv/store, and kv/shard above these for several
 // Raft groups. kv/kvtest has a reference implementation in memory, and a conformance suite that both pass. The suite
 // leaves out the commit stream and checkpoints on disk, which only kv/txn has.
 //
@@ -167,9 +167,6 @@ type DB interface {
 	// Image writes a consistent, openable copy of the store (a Pebble checkpoint) to a new directory. The copy has all
 	// commits up to some point during the call, and shares files with the store by hard links.
 	Image(dir string) error
-	// Split divides the partition (a key range of this store) that holds key into two, the second of which starts at
-	// key. The split is invisible to readers and writers.
-	Split(ctx context.Context, key []byte) error
 	// Verify reads everything, and checks checksums and key order. progress gets the fraction done, from 0 to 1.
 	Verify(ctx context.Context, progress func(float64)) error
 
@@ -540,5 +537,4 @@ type Metrics struct {
 	LargeCommits         int64 // transactions that spilled their writes to sstables
 	Removed              int64 // garbage versions removed
 	Deadlocks            int64
-	Splits               int64
 }

@@ -51,7 +51,6 @@ func Conformance(t *testing.T, open func(t *testing.T) kv.DB) {
 		{"Progress", progress},
 		{"Vacuum", vacuum},
 		{"Since", since},
-		{"SplitChangesNothing", split},
 		{"RollbackForgets", rollbackForgets},
 		{"Async", async},
 		{"ConcurrentCounters", counters},

@@ -94,7 +94,6 @@ func (m *memory) Snapshots() map[kv.SessionID]kv.XID {
 	return out
 }
 func (m *memory) ApproximateSize(kv.Span) int64        { return 0 }
-func (m *memory) Split(context.Context, []byte) error  { return nil }
 func (m *memory) Touched() map[kv.StorageID]kv.Touched { return nil }
 func (m *memory) Cleaned() map[kv.StorageID]kv.Cleaned { return nil }
 func (m *memory) Dead(id kv.StorageID) (dead int64) {

@@ -311,26 +311,6 @@ func (f *fixture) dead(want bool) {
 	}
 }
 
-func split(f *fixture) {
-	f.write("a", "1", "m", "1", "z", "1")
-	s := f.db.NewSession()
-	defer s.Close()
-	tx := f.begin(s)
-	v := f.view(tx)
-	f.put(tx, "n", "own")
-	f.check(f.db.Split(f.ctx, k("m")))
-	f.check(f.db.Split(f.ctx, k("m")))
-	f.check(f.db.Split(f.ctx, k("c")))
-	f.expectScan(v.Scan(Whole(5), kv.ScanOptions{}), 2, "a=1 m=1 z=1 ")
-	f.expect(v, "m", "1")
-	v.Close()
-	f.commit(tx)
-	f.write("a", "2", "m", "2")
-	f.now("a", "2")
-	f.now("m", "2")
-	f.now("n", "own")
-}
-
 func rollbackForgets(f *fixture) {
 	s := f.db.NewSession()
 	defer s.Close()

@@ -58,7 +58,7 @@ func readRange(c *Cache, rows int) (hits int) {
 	return hits
 }
 
-// indexScan reads another storage as partition.Expect does.
+// indexScan reads another storage as commit.Pipeline.Expect does.
 func indexScan(c *Cache) {
 	for n := range 30_000 {
 		key := numberedKey(n)

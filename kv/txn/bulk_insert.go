@@ -11,9 +11,9 @@ import (
 
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/kv/commit"
+	"datapunk/kv/gc"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition"
-	"datapunk/kv/partition/gc"
 	"datapunk/kv/store"
 )
 
@@ -99,20 +99,20 @@ func (b *bulkInsert) storage(key []byte) *bulkStorage {
 // findEmpty reports whether a storage has no keys in the write buffer or in the store. No spill may be in progress.
 func (t *txn) findEmpty(s *bulkStorage) bool {
 	end := mvcc.NextStorage(s.prefix)
-	return bytes.Equal(t.buf.cut(slices.Clone(end), s.prefix), end) && s.lookEmpty(t.db().set)
+	return bytes.Equal(t.buf.cut(slices.Clone(end), s.prefix), end) && s.lookEmpty(t.db().pipeline)
 }
 
-func (s *bulkStorage) lookEmpty(set *partition.Set) bool {
-	s.writes = set.Written(s.prefix)
-	first, err := set.After(nil, s.prefix)
+func (s *bulkStorage) lookEmpty(pipeline *commit.Pipeline) bool {
+	s.writes = pipeline.Written(s.prefix)
+	first, err := pipeline.After(nil, s.prefix)
 	return err == nil && bytes.Equal(first, mvcc.NextStorage(s.prefix))
 }
 
 // stillEmpty reports whether the storage is still empty. The answer holds only for a key that the transaction has
 // locked, since others may be committing other keys.
-func (s *bulkStorage) stillEmpty(set *partition.Set) bool {
-	if s.empty && set.Written(s.prefix) != s.writes {
-		s.empty = s.lookEmpty(set)
+func (s *bulkStorage) stillEmpty(pipeline *commit.Pipeline) bool {
+	if s.empty && pipeline.Written(s.prefix) != s.writes {
+		s.empty = s.lookEmpty(pipeline)
 	}
 	return s.empty
 }
@@ -199,7 +199,7 @@ func (b *bulkInsert) byID() []*bulkStorage {
 func (b *bulkInsert) writeBuffer() error {
 	for _, s := range b.byID() {
 		var flags mvcc.Flags
-		if s.stillEmpty(b.t.db().set) {
+		if s.stillEmpty(b.t.db().pipeline) {
 			flags = mvcc.First
 		}
 		var last []byte
@@ -218,29 +218,29 @@ func (b *bulkInsert) writeBuffer() error {
 }
 
 func (b *bulkInsert) writeRun() (err error) {
-	t, set := b.t, b.t.db().set
+	t, pipeline := b.t, b.t.db().pipeline
 	if err := cmp.Or(t.spill(), t.awaitSpill()); err != nil { // earlier writes get earlier timestamps
 		return err
 	}
 	r := run{from: t.base, extraWrites: b.count - 1}
-	if r.entry, err = set.BeginRun(1, t.owner()); err != nil {
+	if r.entry, err = pipeline.BeginRun(1, t.owner()); err != nil {
 		return err
 	}
 	var files []*store.Run
 	defer func() {
 		if err != nil {
 			abandonRuns(files)
-			set.AbandonRun(r.entry)
+			pipeline.AbandonRun(r.entry)
 		}
 	}()
 	for _, s := range b.byID() {
-		out, err := s.sorting.writeRuns(b.ctx, nil, runWriter{store: set.Store, provisional: r.entry.First, command: t.command})
+		out, err := s.sorting.writeRuns(b.ctx, nil, runWriter{store: pipeline.Store, provisional: r.entry.First, command: t.command})
 		if files = append(files, out.runs...); err != nil {
 			return err
 		} else if out.count == 0 {
 			continue
 		}
-		if hook := set.GC.WithoutGarbage(s.id, r.entry, out.count); hook != nil && s.stillEmpty(set) {
+		if hook := pipeline.GC.WithoutGarbage(s.id, r.entry, out.count); hook != nil && s.stillEmpty(pipeline) {
 			t.OnCommit(hook)
 		}
 		span := kv.Span{Start: out.first, End: append(out.last, 0)}
@@ -252,9 +252,9 @@ func (b *bulkInsert) writeRun() (err error) {
 	t.gap.reset()
 	t.prober.close()
 	var unread error
-	err = set.IngestRun(b.ctx, r.entry, files, func(yield func([]byte) bool) {
+	err = pipeline.IngestRun(b.ctx, r.entry, files, func(yield func([]byte) bool) {
 		for _, s := range b.storages {
-			if set.Cached(s.id) {
+			if pipeline.Cached(s.id) {
 				unread = cmp.Or(unread, s.sorting.each(func(row *source) { yield(row.key) }))
 			}
 		}

@@ -153,8 +153,8 @@ func TestBulkInsertDuplicate(t *testing.T) {
 				t.Fatalf("%s of %d rows: %#v", name, rows, err)
 			}
 			tx.Rollback()
-			if f.wantRows(f.begin(), bulkRows, 0); len(f.db.set.Runs.List()) > 0 {
-				t.Fatalf("runs are left: %v", f.db.set.Runs.List())
+			if f.wantRows(f.begin(), bulkRows, 0); len(f.db.pipeline.Runs.List()) > 0 {
+				t.Fatalf("runs are left: %v", f.db.pipeline.Runs.List())
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func TestVacuumAfterBulkInsert(t *testing.T) {
 // A run that is still being written has a timestamp below later snapshots.
 func TestUnsettledBeforeIngestion(t *testing.T) {
 	f := newBulkFixture(t)
-	run, err := f.db.set.BeginRun(1, 1)
+	run, err := f.db.pipeline.BeginRun(1, 1)
 	f.must(err)
 	tx := f.begin()
 	f.must(tx.Put(numberKey(bulkRows, 1), nil))
@@ -236,7 +236,7 @@ func TestUnsettledBeforeIngestion(t *testing.T) {
 	if v.Settled() {
 		t.Error("the view is settled")
 	}
-	if f.db.set.AbandonRun(run); !v.Settled() {
+	if f.db.pipeline.AbandonRun(run); !v.Settled() {
 		t.Error("the view is not settled without the run")
 	}
 }
@@ -257,7 +257,7 @@ func TestKeyBound(t *testing.T) {
 				t.Fatal("a committed key is missing")
 			}
 		}
-		if !f.db.set.AboveAll(numberKey(bulkRows, next)) || f.db.set.AboveAll(numberKey(bulkRows+1<<10, next)) {
+		if !f.db.pipeline.AboveAll(numberKey(bulkRows, next)) || f.db.pipeline.AboveAll(numberKey(bulkRows+1<<10, next)) {
 			t.Fatal("the bound is unknown, or holds for another storage")
 		}
 	}
@@ -306,7 +306,7 @@ func TestKeyFilterOfStorage(t *testing.T) {
 		insert(500, 0)
 	}
 	for i := range 100 {
-		if f.db.set.Lacks(key(next + i)) {
+		if f.db.pipeline.Lacks(key(next + i)) {
 			t.Fatal("transactions that skip filters have built one")
 		}
 	}
@@ -317,7 +317,7 @@ func TestKeyFilterOfStorage(t *testing.T) {
 		}
 		lacked := 0
 		for i := range 100 {
-			if f.db.set.Lacks(key(next + i)) {
+			if f.db.pipeline.Lacks(key(next + i)) {
 				lacked++
 			}
 		}
@@ -326,7 +326,7 @@ func TestKeyFilterOfStorage(t *testing.T) {
 		}
 		insert(2000, size)
 		for i := range next {
-			if f.db.set.Lacks(key(i)) {
+			if f.db.pipeline.Lacks(key(i)) {
 				t.Fatalf("key %d of %d is missing", i, next)
 			}
 		}

@@ -7,8 +7,8 @@ import (
 
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/kv/commit"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition"
 	"datapunk/kv/store"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -29,26 +29,26 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 			return 0, err
 		}
 	}
-	set := t.s.db.set
+	pipeline := t.s.db.pipeline
 	if len(t.buf.ops) == 0 && len(t.runs) == 0 && !t.changesMore() {
 		if err := t.WaitVisible(ctx); err != nil { // a writer need not: its commit follows all that it read in the WAL
 			return 0, err
 		}
 		if t.serial != nil {
-			t.serial.Committed(set.Oracle.Snapshot())
+			t.serial.Committed(pipeline.Oracle.Snapshot())
 		}
-		t.runHooks(set.Oracle.Visible())
+		t.runHooks(pipeline.Oracle.Visible())
 		syncs := t.syncs && t.options.Durability != kv.Async
 		t.finish(t.s.dependency(), kv.Committed)
 		if syncs {
-			return 0, set.SyncLog()
+			return 0, pipeline.SyncLog()
 		}
 		return 0, nil
 	}
 	if err := t.room(len(t.buf.data)); err != nil {
 		return 0, err
 	}
-	if err := set.Admit(ctx); err != nil {
+	if err := pipeline.Admit(ctx); err != nil {
 		return 0, err
 	}
 	c := &t.cmd
@@ -62,9 +62,9 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 	t.s.depend(c.TS)
 	t.release(c.TS)
 	err := t.awaitDurable(ctx, c)
-	set.EndCreation(t.ids)
+	pipeline.EndCreation(t.ids)
 	t.end(kv.Committed)
-	set.Store.Discard(c.Batch)
+	pipeline.Store.Discard(c.Batch)
 	c.Batch = nil
 	clear(c.Installs)
 	if err != nil {
@@ -74,14 +74,14 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 }
 
 // apply builds the commit's batch and passes it to the commit pipeline.
-func (t *txn) apply(ctx context.Context, c *partition.Command) error {
+func (t *txn) apply(ctx context.Context, c *commit.Command) error {
 	shipped, err := t.ship(ctx)
 	if err == nil {
 		if err = t.build(c); err == nil {
-			err = t.db().set.Apply(c)
+			err = t.db().pipeline.Apply(c)
 		}
 		if err != nil {
-			t.db().set.Store.Discard(c.Batch)
+			t.db().pipeline.Store.Discard(c.Batch)
 			c.Batch = nil
 		}
 	}
@@ -109,10 +109,10 @@ func (t *txn) db() *DB { return t.s.db }
 
 // build fills c with the Pebble batch that commits the transaction. It runs before the commit mutex is taken, so the
 // commit timestamp is left blank, and c records the offsets at which to patch it in.
-func (t *txn) build(c *partition.Command) error {
-	set := t.s.db.set
-	*c = partition.Command{
-		Batch: t.batch(), XID: t.xid, Also: t.also, Durability: t.options.Durability, Safe: set.Slots.Safe(),
+func (t *txn) build(c *commit.Command) error {
+	pipeline := t.s.db.pipeline
+	*c = commit.Command{
+		Batch: t.batch(), XID: t.xid, Also: t.also, Durability: t.options.Durability, Safe: pipeline.Slots.Safe(),
 		Patch: c.Patch[:0], Values: c.Values[:0], Installs: c.Installs[:0], Runs: c.Runs[:0],
 		Writes: t.writes(), Redone: t.stamps, Merged: c.Merged[:0], Decided: t.decision.at, Backdated: t.decision.version,
 		Moves: t.moved || t.record != nil || t.redone != nil, // restored and replayed writes may have lost that mark
@@ -162,19 +162,19 @@ func (t *txn) build(c *partition.Command) error {
 			}
 		}
 	}
-	if err := set.LogCommit(b, t.xid); err != nil {
+	if err := pipeline.LogCommit(b, t.xid); err != nil {
 		return err
 	}
 	t.ids = t.created(0)
-	if err := set.AdoptStorages(b, t.ids); err != nil {
+	if err := pipeline.AdoptStorages(b, t.ids); err != nil {
 		return err
 	}
 	c.Created, c.Dropped = t.ids, t.dropped()
-	if err := set.DropStorages(b, c.Dropped); err != nil {
+	if err := pipeline.DropStorages(b, c.Dropped); err != nil {
 		return err
 	}
 	if t.record != nil {
-		if err := set.ForgetPrepared(b, t.record); err != nil {
+		if err := pipeline.ForgetPrepared(b, t.record); err != nil {
 			return err
 		}
 	}
@@ -184,8 +184,8 @@ func (t *txn) build(c *partition.Command) error {
 // addVersion adds the buffered write o to the commit's batch as a new row version. A small commit also updates the row
 // cache, and deletes the key's obsolete versions that the cache knows of. A large one evicts the key from the cache
 // instead, and records it in left for later garbage collection.
-func (t *txn) addVersion(c *partition.Command, o *op, large bool, left *dirtyTracker) error {
-	set, b := t.s.db.set, c.Batch
+func (t *txn) addVersion(c *commit.Command, o *op, large bool, left *dirtyTracker) error {
+	pipeline, b := t.s.db.pipeline, c.Batch
 	key, payload := t.buf.key(o.node), t.buf.value(o)
 	d := b.SetDeferred(len(key)+store.SuffixLen+1, len(payload)+1)
 	store.AppendVersion(d.Key[:0], key, 0, store.Committed)
@@ -196,14 +196,14 @@ func (t *txn) addVersion(c *partition.Command, o *op, large bool, left *dirtyTra
 	c.Patch = append(c.Patch, b.Len()-len(d.Value)-uvarintLen(len(d.Value)))
 	if large {
 		left.add(key, o.flags)
-		c.Installs = append(c.Installs, partition.Install{Key: key, Forget: true})
+		c.Installs = append(c.Installs, commit.Install{Key: key, Forget: true})
 		return nil
 	}
-	c.Installs = append(c.Installs, partition.Install{Key: key, Version: mvcc.Version{Flags: o.flags, Value: payload}})
+	c.Installs = append(c.Installs, commit.Install{Key: key, Version: mvcc.Version{Flags: o.flags, Value: payload}})
 	if o.flags&mvcc.First != 0 {
 		return nil
 	}
-	t.garbage, _ = set.Find(key).Cache.Garbage(t.garbage[:0], key, set.Slots.SafeFor(key), &set.Retention)
+	t.garbage, _ = pipeline.Cache.Garbage(t.garbage[:0], key, pipeline.Slots.SafeFor(key), &pipeline.Retention)
 	for _, old := range t.garbage {
 		t.key = store.AppendVersion(t.key[:0], key, old.TS, old.Kind)
 		_ = b.SingleDelete(t.key, nil)
@@ -214,7 +214,7 @@ func (t *txn) addVersion(c *partition.Command, o *op, large bool, left *dirtyTra
 
 // addMerged adds a key's versions to the batch of a follower that replays several commits at once: the key's last
 // operation in each commit, oldest first.
-func (t *txn) addMerged(c *partition.Command, o *op, large bool, left *dirtyTracker) error {
+func (t *txn) addMerged(c *commit.Command, o *op, large bool, left *dirtyTracker) error {
 	earlier := o.older
 	for earlier >= 0 && t.buf.ops[earlier].command == o.command {
 		earlier = t.buf.ops[earlier].older
@@ -242,19 +242,19 @@ func (t *txn) writes() int {
 
 // draft prepares the commit's entry for the commit stream (the logical log), all but its position, and adds it to c. On
 // a leader it also adds what is needed to undo the commit if it is not replicated.
-func (t *txn) draft(c *partition.Command) (err error) {
-	set := t.s.db.set
+func (t *txn) draft(c *commit.Command) (err error) {
+	pipeline := t.s.db.pipeline
 	if r := t.redone; r != nil {
 		c.Entry, err = t.log.Draft(c.Batch, r.Kept)
 		c.Entry.End, c.Entry.Time, c.Inexact = r.End, r.Time, t.db().replica.unprepared
 		return err
 	}
-	if (len(t.runs)+len(t.ids)+len(c.Dropped) > 0 || t.record != nil) && set.InCluster() {
-		if c.Undo, err = set.Undo(c.Batch); err != nil {
+	if (len(t.runs)+len(t.ids)+len(c.Dropped) > 0 || t.record != nil) && pipeline.InCluster() {
+		if c.Undo, err = pipeline.Undo(c.Batch); err != nil {
 			return err
 		}
 	}
-	if c.Entry, err = t.log.Draft(c.Batch, set.Stream.Held()); t.record != nil {
+	if c.Entry, err = t.log.Draft(c.Batch, pipeline.Stream.Held()); t.record != nil {
 		c.Entry.XID = t.xid // even if it changed nothing, since the followers must end their prepared copies
 	}
 	if c.Entry.Met = t.existing; t.decision.short {

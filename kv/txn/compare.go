@@ -30,7 +30,7 @@ func (f forks) Compare(from, to kv.Revision) (kv.Differences, error) {
 		if k < 0 {
 			continue
 		}
-		since := max(f.t.db().set.ChangedSince(min(a.At, paths[1][k].At)), mvcc.Inherited)
+		since := max(f.t.db().pipeline.ChangedSince(min(a.At, paths[1][k].At)), mvcc.Inherited)
 		c.scanChanges(f.t, from.View, paths[0][:i+1], since)
 		c.scanChanges(f.t, to.View, paths[1][:k+1], since)
 		return c, nil

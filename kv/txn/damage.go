@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"datapunk/kv"
-	"datapunk/kv/partition"
+	"datapunk/kv/commit"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
 )
@@ -28,7 +28,9 @@ func (db *DB) CheckFiles(ctx context.Context) ([]*kv.CorruptionError, error) {
 
 // CheckStreamFiles verifies the checksums of the commit stream's files, which needs an open store, and returns the
 // damage.
-func (db *DB) CheckStreamFiles() ([]*kv.CorruptionError, error) { return db.set.Stream.CheckFiles() }
+func (db *DB) CheckStreamFiles() ([]*kv.CorruptionError, error) {
+	return db.pipeline.Stream.CheckFiles()
+}
 
 // Salvage copies the readable data of the store in directory from into a new store in directory to.
 func Salvage(ctx context.Context, from, to string) (_ *store.Salvaged, err error) {
@@ -39,7 +41,7 @@ func Salvage(ctx context.Context, from, to string) (_ *store.Salvaged, err error
 	defer func() { err = errors.Join(err, st.Close()) }()
 	result, err := st.Salvage(ctx, from)
 	if err == nil && !result.Exact() {
-		err = partition.RaiseCeilings(st, result.Newest, result.Storages)
+		err = commit.RaiseCeilings(st, result.Newest, result.Storages)
 	}
 	if err != nil {
 		return nil, err

@@ -28,8 +28,8 @@ import (
 
 	"datapunk/internal/clock"
 	"datapunk/kv"
+	"datapunk/kv/commit"
 	"datapunk/kv/lock"
-	"datapunk/kv/partition"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
 
@@ -85,20 +85,20 @@ type Options struct {
 
 // DB implements kv.DB on Pebble.
 type DB struct {
-	opts    Options
-	store   *store.Store
-	set     *partition.Set
-	locks   *lock.Table
-	serials *lock.Serials
-	life    *lifetime
-	stopped sync.WaitGroup
-	next    atomic.Uint64
+	opts     Options
+	store    *store.Store
+	pipeline *commit.Pipeline
+	locks    *lock.Table
+	serials  *lock.Serials
+	life     *lifetime
+	stopped  sync.WaitGroup
+	next     atomic.Uint64
 
 	peers            atomic.Pointer[Peers]
 	history          history
 	prepared         preparedSet
 	replica          replica
-	rejoined         partition.Rejoined
+	rejoined         commit.Rejoined
 	rollbacks, large atomic.Int64
 }
 
@@ -138,12 +138,12 @@ func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
 	}
 	db.store = st
 	if o.Member {
-		db.rejoined, err = partition.Rejoin(ctx, st, log, o.Waiting)
+		db.rejoined, err = commit.Rejoin(ctx, st, log, o.Waiting)
 	} else {
-		err = partition.Leave(st)
+		err = commit.Leave(st)
 	}
 	if err == nil {
-		db.set, err = partition.Open(partition.Options{Store: st, Clock: o.Clock, Decoder: o.Decoder, RowCacheBytes: o.RowCacheBytes, Follows: o.Member, End: db.rejoined.End})
+		db.pipeline, err = commit.Open(commit.Options{Store: st, Clock: o.Clock, Decoder: o.Decoder, RowCacheBytes: o.RowCacheBytes, Follows: o.Member, End: db.rejoined.End})
 	}
 	if err != nil {
 		_ = st.Close()
@@ -152,8 +152,8 @@ func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
 	// Replay starts at Raft index 2 at the earliest. Entry 1 stands for the data with which the cluster was founded,
 	// which the founding member has even if it crashed before becoming leader.
 	db.replica = replica{db: db, log: log, next: max(db.rejoined.Index, 1) + 1, pieces: map[kv.XID]*stream.PieceReader{}}
-	db.serials = lock.NewSerials(db.set.Oracle.Visible)
-	db.locks = lock.NewTable(lock.Options{Clock: o.Clock, Applied: db.set.Oracle.NewestApplied, DeadlockAfter: o.DeadlockAfter,
+	db.serials = lock.NewSerials(db.pipeline.Oracle.Visible)
+	db.locks = lock.NewTable(lock.Options{Clock: o.Clock, Applied: db.pipeline.Oracle.NewestApplied, DeadlockAfter: o.DeadlockAfter,
 		Named: o.MaxPrepared > 0, NewFile: db.lockFile, MaxThin: max(o.MaxBuffer/lockBytes, 1)})
 	if err := db.recoverPrepared(); err != nil {
 		_ = st.Close()
@@ -215,15 +215,15 @@ func (db *DB) background() {
 		case <-c:
 		}
 		db.advanceRetention()
-		if db.set.FlushAsync() != nil {
+		if db.pipeline.FlushAsync() != nil {
 			continue
 		}
 		start := db.opts.Clock.Now()
-		if err := db.set.Collect(); db.worthLogging(err) {
+		if err := db.pipeline.Collect(); db.worthLogging(err) {
 			db.opts.Logger.Errorf("collect garbage: %v", err)
 		}
 		if db.opts.Clock.Now().Sub(start) > backgroundEvery/8 { // a backlog of garbage must not delay asynchronous commits
-			_ = db.set.FlushAsync() // an error has stopped the store, or recurs in the next round
+			_ = db.pipeline.FlushAsync() // an error has stopped the store, or recurs in the next round
 		}
 	}
 }
@@ -240,7 +240,7 @@ func (db *DB) reclaim() {
 			return
 		case <-c:
 		}
-		if err := db.set.Reclaim(db.life); db.worthLogging(err) && db.life.Err() == nil {
+		if err := db.pipeline.Reclaim(db.life); db.worthLogging(err) && db.life.Err() == nil {
 			db.opts.Logger.Errorf("reclaim space: %v", err)
 		}
 	}
@@ -253,10 +253,10 @@ func (db *DB) Close() error {
 	}
 	db.stopped.Wait()
 	if db.store.Failed() == nil {
-		_ = db.set.FlushCells()
-		_ = db.set.FlushAsync()
+		_ = db.pipeline.FlushCells()
+		_ = db.pipeline.FlushAsync()
 	}
-	db.set.Stop()
+	db.pipeline.Stop()
 	return db.store.Close()
 }
 
@@ -277,16 +277,16 @@ func (db *DB) BlockedBy(id kv.SessionID) []kv.SessionID {
 }
 
 // Snapshots implements kv.DB.
-func (db *DB) Snapshots() map[kv.SessionID]kv.XID { return db.set.Xmins(db.locks.Snapshots()) }
+func (db *DB) Snapshots() map[kv.SessionID]kv.XID { return db.pipeline.Xmins(db.locks.Snapshots()) }
 
 // Horizon implements kv.DB.
-func (db *DB) Horizon() kv.Timestamp { return db.set.Slots.Horizon() }
+func (db *DB) Horizon() kv.Timestamp { return db.pipeline.Slots.Horizon() }
 
 // Visible implements kv.DB.
-func (db *DB) Visible() kv.Timestamp { return db.set.Oracle.Visible() }
+func (db *DB) Visible() kv.Timestamp { return db.pipeline.Oracle.Visible() }
 
 // NextXID implements kv.DB.
-func (db *DB) NextXID() kv.XID { return db.set.NextXID() }
+func (db *DB) NextXID() kv.XID { return db.pipeline.NextXID() }
 
 // ApproximateSize estimates the bytes on disk of a span.
 func (db *DB) ApproximateSize(span kv.Span) int64 {
@@ -302,12 +302,12 @@ func (db *DB) ApproximateSize(span kv.Span) int64 {
 
 // Vacuum implements kv.DB.
 func (db *DB) Vacuum(ctx context.Context, spans ...kv.Span) (kv.VacuumStats, error) {
-	return db.set.GC.Vacuum(ctx, spans...)
+	return db.pipeline.GC.Vacuum(ctx, spans...)
 }
 
 // Compact implements kv.DB.
 func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
-	return db.set.Space.Compact(ctx, spans...)
+	return db.pipeline.Space.Compact(ctx, spans...)
 }
 
 // Checkpoint implements kv.DB.
@@ -318,47 +318,41 @@ func (db *DB) Shelve() error { return db.store.BeginFlush() }
 
 // Image implements kv.DB. On a leader it returns only once a majority has all commits in the checkpoint.
 func (db *DB) Image(dir string) error {
-	if err := db.store.Image(dir); err != nil || db.set.Tenure() == nil {
+	if err := db.store.Image(dir); err != nil || db.pipeline.Tenure() == nil {
 		return err
 	}
-	return db.set.SyncLog()
-}
-
-// Split implements kv.DB.
-func (db *DB) Split(ctx context.Context, key []byte) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return db.set.Split(key)
+	return db.pipeline.SyncLog()
 }
 
 // Verify implements kv.DB.
 func (db *DB) Verify(ctx context.Context, progress func(float64)) error {
-	return db.set.Verify(ctx, progress)
+	return db.pipeline.Verify(ctx, progress)
 }
 
 // Touched implements kv.DB.
-func (db *DB) Touched() map[kv.StorageID]kv.Touched { return db.set.Reader.Touched() }
+func (db *DB) Touched() map[kv.StorageID]kv.Touched { return db.pipeline.Reader.Touched() }
 
 // Cleaned implements kv.DB.
-func (db *DB) Cleaned() map[kv.StorageID]kv.Cleaned { return db.set.GC.Cleaned() }
+func (db *DB) Cleaned() map[kv.StorageID]kv.Cleaned { return db.pipeline.GC.Cleaned() }
 
 // Remember implements kv.DB.
-func (db *DB) Remember(id kv.StorageID, since kv.Timestamp) error { return db.set.Remember(id, since) }
+func (db *DB) Remember(id kv.StorageID, since kv.Timestamp) error {
+	return db.pipeline.Remember(id, since)
+}
 
 // Forget implements kv.DB.
-func (db *DB) Forget(id kv.StorageID) error { return db.set.Forget(id) }
+func (db *DB) Forget(id kv.StorageID) error { return db.pipeline.Forget(id) }
 
 // Remembered implements kv.DB.
-func (db *DB) Remembered() map[kv.StorageID]kv.Timestamp { return db.set.GC.HeldTombstones() }
+func (db *DB) Remembered() map[kv.StorageID]kv.Timestamp { return db.pipeline.GC.HeldTombstones() }
 
 // Dead implements kv.DB.
-func (db *DB) Dead(id kv.StorageID) int64 { return db.set.GC.Dead(id) }
+func (db *DB) Dead(id kv.StorageID) int64 { return db.pipeline.GC.Dead(id) }
 
 // Metrics implements kv.DB.
 func (db *DB) Metrics() kv.Metrics {
 	var m kv.Metrics
-	db.set.Counters(&m)
+	db.pipeline.Counters(&m)
 	m.LogBytes, m.Flushes = int64(db.store.Metrics().WAL.BytesWritten), db.store.Flushes()
 	m.Rollbacks = db.rollbacks.Load()
 	m.LargeCommits = db.large.Load()

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"datapunk/kv"
+	"datapunk/kv/gc"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition/gc"
 )
 
 // dirtyTracker computes, from a large commit's sorted keys, the spans in which it leaves old versions for garbage

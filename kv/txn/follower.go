@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"datapunk/kv"
-	"datapunk/kv/partition"
+	"datapunk/kv/commit"
 	"datapunk/kv/stream"
 )
 
@@ -21,9 +21,9 @@ type replica struct {
 	next   uint64 // index of the next entry
 	term   uint64 // term of the last entry
 	leads  bool
-	end    kv.Position      // the stream position after the last record processed
-	latest kv.Timestamp     // the leader's timestamp of the last transaction that was redone
-	resume partition.Resume // on a leader, how far its records are known to be replicated; saved by Settle
+	end    kv.Position   // the stream position after the last record processed
+	latest kv.Timestamp  // the leader's timestamp of the last transaction that was redone
+	resume commit.Resume // on a leader, how far its records are known to be replicated; saved by Settle
 	// pieces tracks, by XID, the chunks in which a large transaction's changes are sent ahead of its commit or prepare
 	// record. Only their Raft log indexes are kept; the data is read from the log again when that record arrives.
 	pieces map[kv.XID]*stream.PieceReader
@@ -86,10 +86,10 @@ func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watche
 		return err
 	}
 	if r.next, r.end = entries[len(entries)-1].Index+1, end; r.leads {
-		r.db.set.MarkReplicated(r.resume.At)
+		r.db.pipeline.MarkReplicated(r.resume.At)
 		return nil
 	}
-	o := r.db.set.Oracle // a local commit that waits for the disk keeps later ones invisible
+	o := r.db.pipeline.Oracle // a local commit that waits for the disk keeps later ones invisible
 	if err = o.WaitVisible(ctx, o.NewestApplied(), r.db.store.Failed); err == nil && w != nil && r.latest != 0 {
 		w.Shown(r.latest)
 	}
@@ -99,7 +99,7 @@ func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watche
 // handle processes one record of the Raft log entry with the given index. A follower replays it, unless the store
 // already has it. A leader only records that it has been replicated.
 func (r *replica) handle(ctx context.Context, index uint64, record *stream.Record, w kv.Watcher) error {
-	set := r.db.set
+	pipeline := r.db.pipeline
 	if record.Kind == stream.Piece {
 		if r.pieces[record.XID] == nil {
 			r.pieces[record.XID] = &stream.PieceReader{}
@@ -112,7 +112,7 @@ func (r *replica) handle(ctx context.Context, index uint64, record *stream.Recor
 			return err
 		}
 	}
-	if written, _ := set.Stream.Ends(); r.leads && record.End > r.resume.End {
+	if written, _ := pipeline.Stream.Ends(); r.leads && record.End > r.resume.End {
 		r.resume.At, r.resume.End = record.At, record.End
 	} else if !r.leads && record.End > written {
 		if err := r.perform(ctx, record, w); err != nil {
@@ -121,7 +121,7 @@ func (r *replica) handle(ctx context.Context, index uint64, record *stream.Recor
 	}
 	delete(r.pieces, record.XID)
 	if record.Kind == stream.Holds {
-		return set.Stream.HoldsCommitted(record.Body)
+		return pipeline.Stream.HoldsCommitted(record.Body)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ const maxMergedBytes = 256 << 10
 // perform replays one record on a follower. Consecutive small commits are merged into one local transaction. It is
 // idempotent, since a crash before the record is marked as applied makes the follower replay it again.
 func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watcher) (err error) {
-	set := r.db.set
+	pipeline := r.db.pipeline
 	plain := record.Kind == stream.Commit && record.XID != 0 && !record.Kept && !record.Landmark && !record.Decided && int64(len(record.Body)) == record.Size
 	if !plain || r.redo.t != nil && r.redo.t.buf.size() > maxMergedBytes {
 		if err := r.commit(ctx); err != nil {
@@ -160,14 +160,14 @@ func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watch
 	case stream.Abort:
 		err = r.unprepare(ctx, record.XID)
 	case stream.Holds:
-		err = set.Stream.Adopt(record.Body)
+		err = pipeline.Stream.Adopt(record.Body)
 	case stream.Ceilings:
-		err = set.AdoptCeilings(record.Body)
+		err = pipeline.AdoptCeilings(record.Body)
 	}
 	if err != nil {
 		return err
 	}
-	return set.MarkApplied(record)
+	return pipeline.MarkApplied(record)
 }
 
 // cell replays a commit record that belongs to no transaction. It either changes a cell (non-transactional data such as
@@ -180,9 +180,9 @@ func (r *replica) cell(record *stream.Record) error {
 	case err != nil:
 		return err
 	case step == nil:
-		return r.db.set.MarkApplied(record)
+		return r.db.pipeline.MarkApplied(record)
 	default:
-		if err = r.db.set.RedoCell(step.Key, cloneBytes(step.Value), record); err == nil && r.replay != nil {
+		if err = r.db.pipeline.RedoCell(step.Key, cloneBytes(step.Value), record); err == nil && r.replay != nil {
 			r.replay.cellRedone(step.Key)
 		}
 		return err
@@ -223,7 +223,7 @@ func (r *replica) steps(ctx context.Context, record *stream.Record, w kv.Watcher
 
 // stepsFrom adds a record's changes, read from data, to the transaction being replayed.
 func (r *replica) stepsFrom(ctx context.Context, record *stream.Record, data io.ReaderAt, w kv.Watcher) error {
-	set := r.db.set
+	pipeline := r.db.pipeline
 	if r.session == nil {
 		r.session = r.db.NewSession().(*session)
 	}
@@ -240,10 +240,10 @@ func (r *replica) stepsFrom(ctx context.Context, record *stream.Record, data io.
 		t.NextCommand()
 	}
 	t.stamps = append(t.stamps, record.At)
-	set.RedoXID(record.XID)
+	pipeline.RedoXID(record.XID)
 	r.last = stream.Record{Kind: record.Kind, Kept: record.Kept, End: record.End, Time: record.Time}
 	if record.Kept || record.Kind == stream.Prepare {
-		if set.Stream.Force(&t.log, t.xid); record.Landmark {
+		if pipeline.Stream.Force(&t.log, t.xid); record.Landmark {
 			t.log.Landmark()
 		}
 	}
@@ -325,7 +325,7 @@ func (r *replica) Settle() (uint64, error) {
 	}
 	now := r.resume
 	now.Index = index
-	if err := r.db.set.SaveResume(now); err != nil {
+	if err := r.db.pipeline.SaveResume(now); err != nil {
 		return 0, err
 	}
 	r.resume = now

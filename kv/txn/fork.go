@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"datapunk/kv"
+	"datapunk/kv/commit"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition"
 	"datapunk/kv/store"
 )
 
@@ -19,7 +19,7 @@ func (t *txn) Forks() kv.Forks { return forks{t} }
 // create allocates the storage id for a new pin (durable snapshot) or fork. It fails while any cluster member runs a
 // release that does not support them.
 func (f forks) create(ctx context.Context) (kv.StorageID, error) {
-	if db := f.t.db(); db.set.InCluster() && !db.set.Following() && !db.allRead(store.FormatForks) {
+	if db := f.t.db(); db.pipeline.InCluster() && !db.pipeline.Following() && !db.allRead(store.FormatForks) {
 		return 0, kv.ErrMixedVersions
 	}
 	id, err := f.t.CreateStorage(ctx)
@@ -70,16 +70,16 @@ func (f forks) log(kind kv.StepKind, id kv.StorageID, storages ...kv.StorageID) 
 		return nil
 	}
 	f.t.log.Landmark()
-	return f.t.log.Add(kind, kv.StoragePrefix(nil, id), partition.AppendStorages(nil, storages...))
+	return f.t.log.Add(kind, kv.StoragePrefix(nil, id), commit.AppendStorages(nil, storages...))
 }
 
 func (t *txn) addPin(id kv.StorageID, storages []kv.StorageID) error {
-	t.events = append(t.events, event{retainer: &partition.Retainer{ID: id, Storages: storages}})
+	t.events = append(t.events, event{retainer: &commit.Retainer{ID: id, Storages: storages}})
 	return t.db().store.UpgradeFormat(store.FormatForks)
 }
 
 func (t *txn) addFork(id, pin, parent kv.StorageID) error {
-	r, err := t.db().set.StartFork(id, pin, parent)
+	r, err := t.db().pipeline.StartFork(id, pin, parent)
 	if err == nil {
 		t.events = append(t.events, event{retainer: r})
 	}
@@ -89,7 +89,7 @@ func (t *txn) addFork(id, pin, parent kv.StorageID) error {
 // redoRetainer replays a change from the commit stream that creates a pin (a durable snapshot) or a fork (a
 // copy-on-write copy of a storage).
 func (t *txn) redoRetainer(step *kv.Step) error {
-	storages, err := partition.ReadStorages(step.Value)
+	storages, err := commit.ReadStorages(step.Value)
 	switch {
 	case err != nil:
 		return err
@@ -114,14 +114,14 @@ func (f forks) Root(id kv.StorageID) kv.StorageID {
 
 // Origin returns the storage from which a fork was made, and the time of the contents that it inherits. ok is false for other storages.
 func (db *DB) Origin(id kv.StorageID) (parent kv.StorageID, at kv.Timestamp, ok bool) {
-	p, ok := db.set.Retention.Origin(id)
+	p, ok := db.pipeline.Retention.Origin(id)
 	return p.Storage, p.At, ok
 }
 
 // ancestry returns p, followed by the chain of storages from which p's storage was forked, nearest first. Each has the
 // timestamp at which its child was forked from it.
 func (db *DB) ancestry(p mvcc.Point) (list []mvcc.Point) {
-	for ok := true; ok; p, ok = db.set.Retention.Origin(p.Storage) {
+	for ok := true; ok; p, ok = db.pipeline.Retention.Origin(p.Storage) {
 		list = append(list, p)
 	}
 	return list
@@ -132,7 +132,7 @@ func (f forks) Pinned(ctx context.Context, pin kv.StorageID) (kv.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	at, err := f.t.db().set.PinnedAt(pin, guard.Snapshot())
+	at, err := f.t.db().pipeline.PinnedAt(pin, guard.Snapshot())
 	if err != nil {
 		guard.Close()
 		return nil, err
@@ -178,7 +178,7 @@ func (v *pinnedView) GetEach(ctx context.Context, keys [][]byte, found func(key,
 
 func (v *pinnedView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 	s := &scanner{t: v.t, span: span, opts: opts, snap: v.at}
-	if reader, vis := &v.t.db().set.Reader, (mvcc.Visibility{Snapshot: v.at}); opts.Since != 0 {
+	if reader, vis := &v.t.db().pipeline.Reader, (mvcc.Visibility{Snapshot: v.at}); opts.Since != 0 {
 		s.it, s.err = reader.Since(span, vis, opts.Since)
 	} else {
 		s.it, s.err = reader.NewIter(span, vis, opts.Reverse)
@@ -188,4 +188,4 @@ func (v *pinnedView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 
 // Retains reports whether a durable snapshot (pin) or a fork still reads a storage. If so, its rows stay on disk even
 // after the table or index is dropped.
-func (db *DB) Retains(id kv.StorageID) bool { return len(db.set.Retention.Moments(id)) > 0 }
+func (db *DB) Retains(id kv.StorageID) bool { return len(db.pipeline.Retention.Moments(id)) > 0 }

@@ -195,7 +195,7 @@ func (m *forkModel) checkCompare(tx kv.Txn, to kv.Revision, toRows rowSet) {
 // check collects a store's garbage, and compares the store with the model.
 func (m *forkModel) check(db *DB) {
 	m.t.Helper()
-	if sure(db.set.Collect()); m.r.IntN(3) == 0 && len(m.ever) > 0 {
+	if sure(db.pipeline.Collect()); m.r.IntN(3) == 0 && len(m.ever) > 0 {
 		must(db.Vacuum(m.t.Context(), m.ever[m.r.IntN(len(m.ever))].Span()))
 	}
 	s := db.NewSession()
@@ -245,8 +245,10 @@ func TestForks(t *testing.T) {
 			}
 			must(tx.Commit(t.Context()))
 			eventually(t, "all storages are removed", func() bool {
-				sure(m.db.set.Collect())
-				return !slices.ContainsFunc(m.ever, func(id kv.StorageID) bool { return m.db.set.Retention.Moments(id) != nil || versions(t, m.db, id) > 0 })
+				sure(m.db.pipeline.Collect())
+				return !slices.ContainsFunc(m.ever, func(id kv.StorageID) bool {
+					return m.db.pipeline.Retention.Moments(id) != nil || versions(t, m.db, id) > 0
+				})
 			})
 		})
 	}

@@ -11,7 +11,7 @@ import (
 // gap caches a key range in which the store has no key, to speed up uniqueness checks. When many rows are inserted in
 // key order, one seek thus proves that all of them are new.
 //
-// The gap is valid until another commit writes to its storage, which partition.Set.Written reveals. That check cannot
+// The gap is valid until another commit writes to its storage, which commit.Pipeline.Written reveals. That check cannot
 // miss a concurrent write of the key: the writer holds the key's lock until Written reflects its commit, and Txn.Latest
 // is called under the same lock.
 type gap struct {
@@ -37,7 +37,7 @@ func (g *gap) reset() {
 
 // has reports whether a key is certainly absent from the store.
 func (g *gap) has(t *txn, key []byte) bool {
-	return g.end != nil && bytes.Compare(g.start, key) <= 0 && bytes.Compare(key, g.end) < 0 && t.s.db.set.Written(key) == g.writes
+	return g.end != nil && bytes.Compare(g.start, key) <= 0 && bytes.Compare(key, g.end) < 0 && t.s.db.pipeline.Written(key) == g.writes
 }
 
 // narrow moves the start of the gap past a key that the transaction writes, since a spill of the write buffer may soon
@@ -71,9 +71,9 @@ func (g *gap) missed(t *txn, key []byte) error {
 		return nil
 	}
 	g.ascending, g.used, g.useless = 0, 0, min(g.useless+1, maxBackoff)
-	g.writes = t.s.db.set.Written(key)
+	g.writes = t.s.db.pipeline.Written(key)
 	g.start = append(g.start[:0], key...)
-	end, err := t.s.db.set.After(g.end[:0], key)
+	end, err := t.s.db.pipeline.After(g.end[:0], key)
 	if end == nil {
 		g.end = nil
 		return err
@@ -114,11 +114,11 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 		return l, t.fault
 	}
 	committedOnly := !t.spilling && len(t.runs) == 0 && len(t.loads) == 0 // the store has nothing of this transaction
-	if committedOnly && t.db().set.AboveAll(key) {
+	if committedOnly && t.db().pipeline.AboveAll(key) {
 		return l, t.gap.missed(t, key)
 	}
 	filtered := committedOnly && !t.prober.unfiltered
-	if filtered && t.db().set.Lacks(key) {
+	if filtered && t.db().pipeline.Lacks(key) {
 		return l, t.prober.count(t, key)
 	}
 	if lacks, err := t.prober.lacks(t, key); err != nil {
@@ -130,16 +130,16 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	}
 	var f mvcc.Found
 	if t.spilling || len(t.runs) > 0 {
-		f, err = t.s.db.set.GetOwn(key, mvcc.Visibility{Snapshot: mvcc.All, Owner: t.owner(), Command: noLimit}, &t.misses)
+		f, err = t.s.db.pipeline.GetOwn(key, mvcc.Visibility{Snapshot: mvcc.All, Owner: t.owner(), Command: noLimit}, &t.misses)
 	} else {
-		f.Flags, f.Value, f.TS, f.OK, err = t.s.db.set.Get(key, mvcc.All, &t.misses)
+		f.Flags, f.Value, f.TS, f.OK, err = t.s.db.pipeline.Get(key, mvcc.All, &t.misses)
 	}
 	if err != nil {
 		return l, err
 	}
 	if !f.OK {
 		if t.prober.streak++; committedOnly {
-			t.db().set.NoteAbsent(key)
+			t.db().pipeline.NoteAbsent(key)
 		}
 		return l, t.gap.missed(t, key)
 	}

@@ -14,7 +14,7 @@ func (r *replica) Lead(ctx context.Context, t kv.Tenure, first kv.LogEntry) (err
 	if err := r.db.lockPrepared(); err != nil {
 		return err
 	}
-	if r.resume, err = r.db.set.Lead(ctx, r.db.life, t, first); err != nil {
+	if r.resume, err = r.db.pipeline.Lead(ctx, r.db.life, t, first); err != nil {
 		return err
 	}
 	r.leads, r.term, r.next = true, first.Term, first.Index+1
@@ -24,21 +24,21 @@ func (r *replica) Lead(ctx context.Context, t kv.Tenure, first kv.LogEntry) (err
 
 // Reveal makes a leader's commits visible up to the Raft proposal with the given ticket, which a majority has
 // acknowledged.
-func (db *DB) Reveal(ticket uint64) { db.set.Reveal(ticket) }
+func (db *DB) Reveal(ticket uint64) { db.pipeline.Reveal(ticket) }
 
 // Rest implements kv.Replica.
 func (r *replica) Rest() error {
-	if err := r.db.set.FlushCells(); err != nil {
+	if err := r.db.pipeline.FlushCells(); err != nil {
 		return err
 	}
-	return r.db.set.SyncLog()
+	return r.db.pipeline.SyncLog()
 }
 
 // Image implements kv.Replica.
 func (r *replica) Image(dir string) error { return stream.Image(r.db.store, dir) }
 
 // Depose implements kv.Replica.
-func (r *replica) Depose() { r.db.set.Depose() }
+func (r *replica) Depose() { r.db.pipeline.Depose() }
 
 // pieceSender replicates a transaction's changes when they are too large for one Raft record. It proposes them in
 // chunks, called pieces, ahead of the commit or prepare record that refers to them.
@@ -54,7 +54,7 @@ type pieceSender struct {
 // transaction's changes for the commit stream were too large for memory, it proposes them to the Raft log in chunks. If
 // the commit fails afterwards, the caller must call scrap on the result.
 func (t *txn) ship(ctx context.Context) (pieceSender, error) {
-	tenure := t.db().set.Tenure()
+	tenure := t.db().pipeline.Tenure()
 	if tenure == nil {
 		return pieceSender{}, nil
 	}

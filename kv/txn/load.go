@@ -43,7 +43,7 @@ func (t *txn) NewLoad(id kv.StorageID) kv.Load {
 	// Choose the timestamp of the loaded rows. It can be an already visible one: this transaction's next view then sees
 	// the rows, and no other transaction can see the storage before the commit.
 	if l.at = t.fixed; l.at == 0 {
-		l.at = t.s.db.set.Oracle.Visible()
+		l.at = t.s.db.pipeline.Oracle.Visible()
 	}
 	switch {
 	case !slices.Contains(t.created(0), id.Owner()):
@@ -51,7 +51,7 @@ func (t *txn) NewLoad(id kv.StorageID) kv.Load {
 	case t.writable() != nil:
 		l.err = t.writable()
 	case id != id.Owner():
-		l.err = t.db().set.UseOverflow(id)
+		l.err = t.db().pipeline.UseOverflow(id)
 	}
 	t.loads = append(t.loads, l)
 	return l
@@ -131,8 +131,8 @@ func (l *load) Finish(ctx context.Context) error {
 		l.err = kv.ErrClosed
 	}
 	if l.err == nil && l.segments {
-		if l.err = l.t.db().set.UseSegments(l.id); l.err == nil {
-			defer l.t.db().set.AttachSegments(l.id) // even on failure, so that rollback undoes UseSegments
+		if l.err = l.t.db().pipeline.UseSegments(l.id); l.err == nil {
+			defer l.t.db().pipeline.AttachSegments(l.id) // even on failure, so that rollback undoes UseSegments
 		}
 	}
 	if l.err == nil {
@@ -177,7 +177,7 @@ func (l *load) finish(ctx context.Context) (err error) {
 	}
 	l.t.gap.reset()
 	l.t.prober.close()
-	return l.t.s.db.set.IngestLoad(ctx, runs)
+	return l.t.s.db.pipeline.IngestLoad(ctx, runs)
 }
 
 // finishSmall completes a small load by writing its rows in an ordinary Pebble batch instead of an sstable. That is
@@ -195,7 +195,7 @@ func (l *load) finishSmall() error {
 	}
 	l.t.gap.reset()
 	l.t.prober.close()
-	return l.t.s.db.set.WriteLoad(sorted.len(), func(i int) (k, v []byte) {
+	return l.t.s.db.pipeline.WriteLoad(sorted.len(), func(i int) (k, v []byte) {
 		key, value, version := sorted.row(i)
 		return store.AppendVersion(nil, key, version, store.Committed), mvcc.AppendValue(nil, 0, value)
 	})

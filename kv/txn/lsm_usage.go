@@ -1,6 +1,6 @@
 package txn
 
-import "datapunk/kv/partition"
+import "datapunk/kv/commit"
 
 // Usage is the state of the LSM tree.
 type Usage struct {
@@ -18,11 +18,11 @@ func (db *DB) Usage() Usage {
 }
 
 // CacheUsage is the state of a cache.
-type CacheUsage = partition.CacheUsage
+type CacheUsage = commit.CacheUsage
 
 // Caches returns the state of the block cache and the row cache.
 func (db *DB) Caches() (blocks, rows CacheUsage) {
 	m := db.store.Metrics().BlockCache
 	blocks = CacheUsage{Entries: m.Count, Bytes: m.Size, Capacity: db.store.BlockCacheCapacity(), Hits: m.Hits, Misses: m.Misses}
-	return blocks, db.set.RowCacheUsage()
+	return blocks, db.pipeline.RowCacheUsage()
 }

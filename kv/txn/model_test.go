@@ -29,7 +29,7 @@ func TestAgainstModel(t *testing.T) {
 	defer func(n int) { minDeadSpan = n }(minDeadSpan)
 	minDeadSpan = 1
 	var played int
-	var splits, large int64
+	var large int64
 	for seed := range rounds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 7))
@@ -41,15 +41,15 @@ func TestAgainstModel(t *testing.T) {
 			model := kvtest.New()
 			playBoth(t, r, [2]kv.DB{real, model}, 1500)
 			m := real.Metrics()
-			played, splits, large = played+1, splits+m.Splits, large+m.LargeCommits
+			played, large = played+1, large+m.LargeCommits
 			if err := real.Close(); err != nil {
 				t.Fatal(err)
 			}
 		})
 	}
-	t.Logf("splits: %d of partitions, and %d commits written as runs", splits, large)
-	if played == rounds && (splits == 0 || large == 0) {
-		t.Error("no round comes to them any more")
+	t.Logf("runs: %d commits were written as runs", large)
+	if played == rounds && large == 0 {
+		t.Error("no round writes a commit as runs")
 	}
 }
 
@@ -227,21 +227,17 @@ func playBoth(t *testing.T, r *rand.Rand, dbs [2]kv.DB, steps int) {
 				return read(sc, 100)
 			})
 		case op == 20:
-			switch r.IntN(4) {
+			switch r.IntN(3) {
 			case 0:
 				_, err := dbs[0].Vacuum(ctx, span())
 				if err != nil {
 					t.Fatal(err)
 				}
 			case 1:
-				if err := dbs[0].(*DB).set.Collect(); err != nil {
+				if err := dbs[0].(*DB).pipeline.Collect(); err != nil {
 					t.Fatal(err)
 				}
 			case 2:
-				if err := dbs[0].Split(ctx, name()); err != nil {
-					t.Fatal(err)
-				}
-			case 3:
 				if r.IntN(5) == 0 {
 					_ = dbs[0].(*DB).store.Flush()
 				}

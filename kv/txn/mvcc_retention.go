@@ -27,7 +27,7 @@ func (db *DB) Linger(d time.Duration) {
 
 // advanceRetention moves the retention slot forward with the clock.
 func (db *DB) advanceRetention() {
-	h, slots := &db.history, db.set.Slots
+	h, slots := &db.history, db.pipeline.Slots
 	h.Lock()
 	defer h.Unlock()
 	switch {
@@ -49,12 +49,12 @@ func (db *DB) advanceRetention() {
 // fixPast takes the snapshot of an AS OF transaction, and fails with kv.ErrTooOld if garbage collection has passed it.
 // A time in the future is clamped to the current snapshot.
 func (t *txn) fixPast(ctx context.Context) error {
-	set := t.s.db.set
-	snap := min(t.options.Past, set.Oracle.Snapshot())
+	pipeline := t.s.db.pipeline
+	snap := min(t.options.Past, pipeline.Oracle.Snapshot())
 	if err := t.db().AwaitVisible(ctx, snap); err != nil {
 		return err
 	}
-	if !set.Slots.TryEnterAt(t.s.slot, snap) {
+	if !pipeline.Slots.TryEnterAt(t.s.slot, snap) {
 		return kv.ErrTooOld
 	}
 	t.fixed = snap

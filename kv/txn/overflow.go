@@ -23,11 +23,11 @@ func (t *txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
 	return t.reader().ReadOverflow(key, use)
 }
 
-func (t *txn) HasOverflow(id kv.StorageID) bool { return t.db().set.HasOverflow(id) }
+func (t *txn) HasOverflow(id kv.StorageID) bool { return t.db().pipeline.HasOverflow(id) }
 
 func (t *txn) CanOverflow(id kv.StorageID) bool {
 	db := t.db()
-	return t.HasOverflow(id) || !db.set.InCluster() || db.allRead(store.FormatOverflow)
+	return t.HasOverflow(id) || !db.pipeline.InCluster() || db.allRead(store.FormatOverflow)
 }
 
 // UpgradeFormat raises the directory's format, so that older programs refuse it.
@@ -38,10 +38,10 @@ func (db *DB) allRead(format int) bool { return db.opts.Upgraded != nil && db.op
 
 func (t *txn) NewValueID() kv.ValueID {
 	t.values++
-	return kv.MakeValueID(t.db().set.Oracle.Visible(), t.XID(), t.values)
+	return kv.MakeValueID(t.db().pipeline.Oracle.Visible(), t.XID(), t.values)
 }
 
-func (t *txn) Decoded() bool { return t.Streamed() && t.db().set.Stream.HeldBySlot() }
+func (t *txn) Decoded() bool { return t.Streamed() && t.db().pipeline.Stream.HeldBySlot() }
 
 // useFormat is called before a key is written. It upgrades the directory's format if older releases would misread the
 // key's storage.
@@ -50,7 +50,7 @@ func (t *txn) useFormat(key []byte) error {
 	case id == kv.PlacementStorage:
 		return t.db().store.UpgradeFormat(store.FormatGroups)
 	case kv.IsOverflow(key):
-		return t.db().set.UseOverflow(id)
+		return t.db().pipeline.UseOverflow(id)
 	}
 	return nil
 }
@@ -73,5 +73,5 @@ func coalesce(spans []kv.Span) []kv.Span {
 // unusedOverflow reports whether a span begins in the overflow storage of a table that has never had a large value. Its
 // size must then be reported as 0, whereas Pebble's estimate would include the surrounding sstable block.
 func (db *DB) unusedOverflow(span kv.Span) bool {
-	return kv.IsOverflow(span.Start) && !db.set.HasOverflow(kv.StorageID(binary.BigEndian.Uint32(span.Start)))
+	return kv.IsOverflow(span.Start) && !db.pipeline.HasOverflow(kv.StorageID(binary.BigEndian.Uint32(span.Start)))
 }

@@ -49,7 +49,7 @@ func after(key []byte, from int) uint64 {
 
 // edge returns the first or the last key of a span.
 func (v *view) edge(span kv.Span, last bool) ([]byte, error) {
-	it, err := v.t.s.db.set.Reader.NewIter(span, mvcc.Visibility{Snapshot: v.snap, Command: v.command}, last)
+	it, err := v.t.s.db.pipeline.Reader.NewIter(span, mvcc.Visibility{Snapshot: v.snap, Command: v.command}, last)
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (t *txn) OnCommitFirst(fn func(kv.Timestamp)) {
 
 func (t *txn) ViewAt(snapshot kv.Timestamp, command uint32) kv.View {
 	if oldest := t.s.slot.Snapshot(); oldest == 0 || snapshot < oldest {
-		t.db().set.Slots.Keep(t.s.slot, snapshot)
+		t.db().pipeline.Slots.Keep(t.s.slot, snapshot)
 	}
 	since := t.fixed
 	if since == 0 {
@@ -62,7 +62,7 @@ func (t *txn) ViewAt(snapshot kv.Timestamp, command uint32) kv.View {
 func (t *txn) TryViewAt(snapshot kv.Timestamp, command uint32) (kv.View, error) {
 	oldest := t.s.slot.Snapshot()
 	v := t.ViewAt(snapshot, command)
-	if (oldest == 0 || snapshot < oldest) && t.db().set.Slots.Passed(t.s.slot, snapshot) {
+	if (oldest == 0 || snapshot < oldest) && t.db().pipeline.Slots.Passed(t.s.slot, snapshot) {
 		v.Close()
 		return nil, kv.ErrTooOld
 	}
@@ -75,7 +75,7 @@ func (t *txn) LatestAt(key []byte, snapshot kv.Timestamp) (kv.Latest, error) {
 		return kv.Latest{}, err
 	}
 	defer v.Close()
-	flags, value, at, found, err := t.db().set.Get(key, snapshot, &t.misses)
+	flags, value, at, found, err := t.db().pipeline.Get(key, snapshot, &t.misses)
 	if err != nil || !found {
 		return kv.Latest{}, err
 	}
@@ -97,7 +97,7 @@ func (t *txn) NoteWrite(key []byte) error {
 }
 
 func (t *txn) AdoptStorage(id kv.StorageID) error {
-	if err := t.db().set.RedoStorage(id); err != nil {
+	if err := t.db().pipeline.RedoStorage(id); err != nil {
 		return err
 	}
 	t.events = append(t.events, event{created: id})
@@ -106,11 +106,11 @@ func (t *txn) AdoptStorage(id kv.StorageID) error {
 
 // AwaitVisible waits until all commits up to snapshot are visible, that is, applied and as durable as they requested.
 func (db *DB) AwaitVisible(ctx context.Context, snapshot kv.Timestamp) error {
-	return db.set.Oracle.WaitVisible(ctx, snapshot, db.store.Failed)
+	return db.pipeline.Oracle.WaitVisible(ctx, snapshot, db.store.Failed)
 }
 
 // SyncCells waits until all changes to cells (non-transactional data such as sequences) are durable.
-func (db *DB) SyncCells() error { return db.set.SyncCells() }
+func (db *DB) SyncCells() error { return db.pipeline.SyncCells() }
 
 // Following reports whether the store is a follower or a standby, which replays another store's commits.
-func (db *DB) Following() bool { return db.set.Following() }
+func (db *DB) Following() bool { return db.pipeline.Following() }

@@ -6,24 +6,24 @@ import (
 	"encoding/binary"
 
 	"datapunk/kv"
-	"datapunk/kv/partition"
+	"datapunk/kv/commit"
 )
 
 // Interval is a range of commit stream positions (LSNs) during which some storages did not change. Replicas have the
 // same positions, so two of them can use it to check that they hold the same contents.
-type Interval = partition.Interval
+type Interval = commit.Interval
 
 // Validity identifies the current contents of the storages, for caches that are shared between replicas. It returns an
 // upper bound on the last commit that changed them, and the range of commit stream positions over which they have been
 // unchanged. The range is empty outside a cluster.
 func (db *DB) Validity(storages ...kv.StorageID) (kv.Timestamp, Interval) {
-	return db.set.Validity(storages...)
+	return db.pipeline.Validity(storages...)
 }
 
 // ValidityAt returns the range of stream positions over which a storage has had the contents that a snapshot sees. The
 // range is empty if the storage may have changed since.
 func (db *DB) ValidityAt(id kv.StorageID, snapshot kv.Timestamp) Interval {
-	return db.set.ValidityAt(id, snapshot)
+	return db.pipeline.ValidityAt(id, snapshot)
 }
 
 // PageRequest asks another replica for a page of a scan: up to Limit rows from the start of Span, which lies within one
@@ -62,7 +62,7 @@ func (s *scanner) WithPeers() kv.Scanner {
 	if peers == nil || !plain || s.err != nil || s.merge || s.runs > 0 || s.serial != nil || !(*peers).Wanted(s.span) {
 		return s
 	}
-	valid := db.set.ValidityAt(kv.StorageID(binary.BigEndian.Uint32(s.span.Start)), s.snap)
+	valid := db.pipeline.ValidityAt(kv.StorageID(binary.BigEndian.Uint32(s.span.Start)), s.snap)
 	if valid.Empty() {
 		return s
 	}

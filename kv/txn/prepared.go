@@ -12,8 +12,8 @@ import (
 
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/kv/commit"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition"
 	"datapunk/kv/stream"
 )
 
@@ -164,11 +164,11 @@ func (t *txn) finishPrepare(ctx context.Context, h *preparedTxn, a preparedInfo)
 		return err
 	}
 	info := a.append(nil)
-	record := &partition.Prepared{XID: t.xid, Created: t.created(0), Dropped: t.dropped(), Rest: t.appendWrites(slices.Clip(info))}
+	record := &commit.Prepared{XID: t.xid, Created: t.created(0), Dropped: t.dropped(), Rest: t.appendWrites(slices.Clip(info))}
 	for _, r := range t.runs {
 		record.Runs = append(record.Runs, r.entry)
 	}
-	after := db.set.LastTimestamp()
+	after := db.pipeline.LastTimestamp()
 	if err := t.persist(ctx, record, info, a.inline); err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (t *txn) finishPrepare(ctx context.Context, h *preparedTxn, a preparedInfo)
 // persist writes the record of a prepared transaction to the store and, on a leader, proposes it to the Raft log. info
 // is the encoded preparedInfo. If inline is true and the transaction is small, its changes for the commit stream are
 // kept in the record itself; otherwise they go to a separate file.
-func (t *txn) persist(ctx context.Context, record *partition.Prepared, info []byte, inline bool) error {
+func (t *txn) persist(ctx context.Context, record *commit.Prepared, info []byte, inline bool) error {
 	if inline = inline && t.log.InMemory() && len(info) < threshold.RaftChunkBytes; !inline {
 		if err := t.log.Keep(); err != nil {
 			return err
@@ -202,7 +202,7 @@ func (t *txn) persist(ctx context.Context, record *partition.Prepared, info []by
 		err = shipped.send(ctx, info)
 	}
 	if err == nil {
-		err = t.db().set.KeepPrepared(record, r, t.writes())
+		err = t.db().pipeline.KeepPrepared(record, r, t.writes())
 	}
 	if err != nil {
 		shipped.scrap()
@@ -220,13 +220,13 @@ func (db *DB) isPrepared(x kv.XID) bool {
 // detach moves a transaction that has just been prepared into a new session, and returns that session. The lock owner
 // and the snapshot slot go with it, since other transactions may be waiting for them. The client's session gets new
 // ones, and is free to begin another transaction.
-func (t *txn) detach(record *partition.Prepared) *session {
+func (t *txn) detach(record *commit.Prepared) *session {
 	s := t.s
 	own := s.db.newPreparedSession(record)
 	own.slot, own.owner = s.slot, s.owner
 	own.txn.buf, own.txn.serial = t.buf, t.serial
 	own.txn.runs, own.txn.existing = slices.Clone(t.runs), slices.Clone(t.existing)
-	s.slot = s.db.set.Slots.Add()
+	s.slot = s.db.pipeline.Slots.Add()
 	s.slot.Confine(s.scope)
 	s.owner = own.owner.Succeed(own.id, s.slot.Snapshot)
 	if t.serial != nil {
@@ -235,17 +235,17 @@ func (t *txn) detach(record *partition.Prepared) *session {
 	t.buf, t.serial, t.xid = buffer{}, nil, 0 // now owned by the new session, so t.end must not release them
 	t.log.Leave()
 	t.end(kv.InProgress)
-	s.db.set.Slots.Leave(own.slot)
-	s.db.set.Slots.Remove(own.slot)
+	s.db.pipeline.Slots.Leave(own.slot)
+	s.db.pipeline.Slots.Remove(own.slot)
 	return own
 }
 
 // newPreparedSession returns the session of a prepared transaction, without its locks and its buffer.
-func (db *DB) newPreparedSession(record *partition.Prepared) *session {
+func (db *DB) newPreparedSession(record *commit.Prepared) *session {
 	s := &session{db: db, id: kv.SessionID(db.next.Add(1))}
 	t := &s.txn
 	t.s, t.open, t.xid, t.record = s, true, record.XID, record
-	db.set.Stream.Resume(&t.log, t.xid, record.Steps)
+	db.pipeline.Stream.Resume(&t.log, t.xid, record.Steps)
 	for _, e := range record.Runs {
 		t.runs = append(t.runs, run{entry: e})
 	}
@@ -260,7 +260,7 @@ func (db *DB) newPreparedSession(record *partition.Prepared) *session {
 
 // CommitPrepared commits a prepared transaction.
 func (db *DB) CommitPrepared(ctx context.Context, x kv.XID, applied func(kv.Timestamp)) (ts kv.Timestamp, err error) {
-	if db.set.Following() {
+	if db.pipeline.Following() {
 		return 0, kv.ErrReadOnly
 	}
 	h, err := db.prepared.take(x)
@@ -285,11 +285,11 @@ func (db *DB) CommitPrepared(ctx context.Context, x kv.XID, applied func(kv.Time
 }
 
 // AwaitRemoteApply returns once the followers' readers see all commits so far. CommitPrepared does not wait for that.
-func (db *DB) AwaitRemoteApply() error { return db.set.AwaitRemoteApply() }
+func (db *DB) AwaitRemoteApply() error { return db.pipeline.AwaitRemoteApply() }
 
 // RollbackPrepared implements kv.DB.
 func (db *DB) RollbackPrepared(ctx context.Context, x kv.XID) error {
-	if db.set.Following() {
+	if db.pipeline.Following() {
 		return kv.ErrReadOnly
 	}
 	return db.forgetPrepared(ctx, x)
@@ -306,7 +306,7 @@ func (db *DB) forgetPrepared(ctx context.Context, x kv.XID) (err error) {
 		return err
 	}
 	defer func() { db.prepared.release(h, err == nil) }()
-	if err := db.set.AbortPrepared(h.session.txn.record); err != nil {
+	if err := db.pipeline.AbortPrepared(h.session.txn.record); err != nil {
 		return err
 	}
 	h.session.txn.Rollback()
@@ -366,8 +366,8 @@ func (t *txn) appendWrites(dst []byte) []byte {
 
 // recoverPrepared restores the transactions that were prepared before the restart.
 func (db *DB) recoverPrepared() error {
-	found := db.set.Prepared()
-	withoutLocks := db.opts.Offline || db.set.Following()
+	found := db.pipeline.Prepared()
+	withoutLocks := db.opts.Offline || db.pipeline.Following()
 	if len(found) > db.opts.MaxPrepared && !withoutLocks {
 		return fmt.Errorf("%w: there are %d", kv.ErrPreparedLimit, len(found))
 	}
@@ -406,7 +406,7 @@ func (db *DB) lockPrepared() (err error) {
 	return nil
 }
 
-func (db *DB) restorePrepared(record *partition.Prepared) (*preparedTxn, error) {
+func (db *DB) restorePrepared(record *commit.Prepared) (*preparedTxn, error) {
 	a, rest, err := readPreparedInfo(record.Rest)
 	if err != nil {
 		return nil, err
@@ -427,6 +427,6 @@ func (db *DB) restorePrepared(record *partition.Prepared) (*preparedTxn, error) 
 		t.buf.put(key, flags, value, 0)
 	}
 	record.Rest = nil
-	return &preparedTxn{session: s, pendingLocks: &a, after: db.set.LastTimestamp(), recovered: true,
+	return &preparedTxn{session: s, pendingLocks: &a, after: db.pipeline.LastTimestamp(), recovered: true,
 		Prepared: kv.Prepared{XID: record.XID, Name: a.name, Note: slices.Clone(a.note), Session: s.id, Storages: record.Created}}, nil
 }

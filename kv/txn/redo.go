@@ -12,10 +12,10 @@ import (
 
 // Redo implements kv.Stream. It commits asynchronously, and Flush makes that durable.
 func (c commitStream) Redo(ctx context.Context, e *kv.Entry) error {
-	if err := c.db.set.BreakCommitLog(); err != nil { // the entry commits under another XID
+	if err := c.db.pipeline.BreakCommitLog(); err != nil { // the entry commits under another XID
 		return err
 	}
-	c.db.set.SkipXID(e.XID)
+	c.db.pipeline.SkipXID(e.XID)
 	s := c.db.NewSession().(*session)
 	defer s.Close()
 	s.Begin(kv.TxnOptions{Durability: kv.Async})
@@ -86,7 +86,7 @@ func (r *redoer) step(ctx context.Context, step *kv.Step) error {
 		t.existing = append(t.existing, id)
 	}
 	if r.readsFirst && step.Kind <= kv.StepDelete && slices.Contains(t.existing, id) {
-		if _, _, _, _, err := t.db().set.Get(step.Key, t.db().set.Oracle.Visible(), &t.misses); err != nil && !store.Unavailable(err) {
+		if _, _, _, _, err := t.db().pipeline.Get(step.Key, t.db().pipeline.Oracle.Visible(), &t.misses); err != nil && !store.Unavailable(err) {
 			return err
 		}
 	}

@@ -336,7 +336,7 @@ func (s *scanner) reportDead() {
 		span.End = at
 	}
 	if bytes.Compare(span.Start, span.End) < 0 {
-		s.t.s.db.set.GC.ReportDead(kv.Span{Start: bytes.Clone(span.Start), End: bytes.Clone(span.End)})
+		s.t.s.db.pipeline.GC.ReportDead(kv.Span{Start: bytes.Clone(span.Start), End: bytes.Clone(span.End)})
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 
 	"datapunk/kv"
-	"datapunk/kv/partition"
+	"datapunk/kv/commit"
 )
 
 // minDeadSpan is how many dead entries (obsolete versions and tombstones) a scan must step over before it looks for
@@ -16,7 +16,7 @@ var minDeadSpan = 64
 // skipState lets a scanner jump over dead spans: key ranges known to hold only deleted rows, such as the head of a
 // queue table. The scanner reads the parts of its span between them, one at a time.
 type skipState struct {
-	spans partition.DeadSpans
+	spans commit.DeadSpans
 	rest  kv.Span // the span after the current part; zero for the last part
 
 	// searchedTo is the key at which the last search for new dead spans ended, or nil before the first. dead and rows
@@ -46,7 +46,7 @@ func (s *scanner) firstPart() kv.Span {
 	if s.began || !s.skipsDeadSpans() || s.command == noLimit && s.opts.Reverse {
 		return s.span
 	}
-	if s.skip.spans = s.t.s.db.set.DeadSpans(s.span.Start); len(s.skip.spans) == 0 {
+	if s.skip.spans = s.t.s.db.pipeline.DeadSpans(s.span.Start); len(s.skip.spans) == 0 {
 		return s.span
 	}
 	part := s.split(s.span)
@@ -123,5 +123,5 @@ func (s *scanner) findDeadSpans(ctx context.Context) error {
 	if k.searchedTo, k.dead, k.rows = *to, k.passed, s.rows; bytes.Compare(span.Start, span.End) >= 0 {
 		return nil
 	}
-	return s.t.s.db.set.FindDeadSpans(ctx, span, minDeadSpan/2)
+	return s.t.s.db.pipeline.FindDeadSpans(ctx, span, minDeadSpan/2)
 }

@@ -27,7 +27,9 @@ type Secondary struct {
 
 // ordered reports whether all replicas support store.FormatOrderedCommits. A two-phase commit across Raft groups can
 // then use compact records: the prepare record includes the changes, and the commit record only the timestamp.
-func (db *DB) ordered() bool { return !db.set.InCluster() || db.allRead(store.FormatOrderedCommits) }
+func (db *DB) ordered() bool {
+	return !db.pipeline.InCluster() || db.allRead(store.FormatOrderedCommits)
+}
 
 func (t *txn) PrepareSecondary(ctx context.Context, name string, note []byte) (Secondary, error) {
 	x := t.XID()
@@ -37,7 +39,7 @@ func (t *txn) PrepareSecondary(ctx context.Context, name string, note []byte) (S
 	s, err := t.db().Secondary(x)
 	// The commit timestamp must be above that of the prepare record just written, since followers may use timestamps up
 	// to that one when they replay the prepare.
-	s.After = t.db().set.LastTimestamp()
+	s.After = t.db().pipeline.LastTimestamp()
 	return s, err
 }
 
@@ -76,10 +78,10 @@ func (t *txn) writtenSpans() (spans []kv.Span) {
 // local timestamp that the visibility watermark must reach before a snapshot here includes the commit. It does not wait
 // for the WAL sync: if a crash loses the commit, recovery finds the transaction still prepared.
 func (db *DB) CommitSecondary(ctx context.Context, x kv.XID, at kv.Timestamp) (kv.Timestamp, error) {
-	if db.set.Following() {
+	if db.pipeline.Following() {
 		return 0, kv.ErrReadOnly
 	}
-	db.set.Advance(at)
+	db.pipeline.Advance(at)
 	return db.commitDecided(ctx, x, at, nil)
 }
 

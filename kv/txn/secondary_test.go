@@ -61,7 +61,7 @@ func TestUnreplicatedSecondaryIsPreparedAgain(t *testing.T) {
 	sure(tx.Put(key, []byte("x")))
 	prepared := must(tx.PrepareSecondary(ctx, "x", nil))
 	s.Close()
-	sure(p.leader.set.AnnounceHolds())
+	sure(p.leader.pipeline.AnnounceHolds())
 	p.follow(t)
 	replicated := len(p.log.entries)
 	must(p.leader.CommitSecondary(ctx, prepared.XID, prepared.After+1))

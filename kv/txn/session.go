@@ -24,7 +24,7 @@ type session struct {
 // NewSession implements kv.DB.
 func (db *DB) NewSession() kv.Session {
 	id := kv.SessionID(db.next.Add(1))
-	s := &session{db: db, id: id, slot: db.set.Slots.Add()}
+	s := &session{db: db, id: id, slot: db.pipeline.Slots.Add()}
 	s.owner = db.locks.NewOwner(id, s.slot.Snapshot)
 	s.txn.s = s
 	return s
@@ -50,7 +50,7 @@ func (s *session) depend(ts kv.Timestamp) {
 // before a commit is durable, so the session may depend on one that is not visible to all yet. It returns 0 if there is
 // no such commit.
 func (s *session) dependency() kv.Timestamp {
-	if s.dep > s.db.set.Oracle.Visible() {
+	if s.dep > s.db.pipeline.Oracle.Visible() {
 		return s.dep
 	}
 	return 0
@@ -72,9 +72,11 @@ func (s *session) KeepsUserWaiting() bool { return s.owner.KeepsUserWaiting() }
 func (s *session) Deadlocks() int64 { return s.owner.Deadlocks() }
 
 // SetMeter implements meter.Source.
-func (s *session) SetMeter(m *meter.Meter) { s.txn.misses.Metered.Store(s.db.set.Reader.WithMeter(m)) }
+func (s *session) SetMeter(m *meter.Meter) {
+	s.txn.misses.Metered.Store(s.db.pipeline.Reader.WithMeter(m))
+}
 
-func (t *txn) reader() *mvcc.Reader { return t.s.db.set.ReaderFor(&t.misses) }
+func (t *txn) reader() *mvcc.Reader { return t.s.db.pipeline.ReaderFor(&t.misses) }
 
 func (s *session) OnLongWait(fn func(kv.LongWait)) { s.owner.OnLongWait(fn) }
 
@@ -83,15 +85,15 @@ func (s *session) UnlockAllAdvisory() { s.owner.UnlockAllAdvisory(s.dependency()
 func (s *session) Close() {
 	s.txn.Rollback()
 	s.owner.Close(s.dependency())
-	s.db.set.Slots.Remove(s.slot)
+	s.db.pipeline.Slots.Remove(s.slot)
 }
 
 // takeSnapshot returns the snapshot for a new view, and protects it from garbage collection. If the transaction already
 // has an older snapshot, the session's slot is left alone, since that protects newer ones as well.
 func (s *session) takeSnapshot() kv.Timestamp {
-	snapshot := max(s.db.set.Oracle.Snapshot(), s.dep)
+	snapshot := max(s.db.pipeline.Oracle.Snapshot(), s.dep)
 	if s.txn.pinned == 0 && s.txn.fixed == 0 {
-		return s.db.set.Slots.Enter(s.slot, snapshot)
+		return s.db.pipeline.Slots.Enter(s.slot, snapshot)
 	}
 	return snapshot
 }
@@ -106,10 +108,10 @@ func (s *session) updateSlot() {
 		}
 	}
 	if oldest == 0 {
-		s.db.set.Slots.Leave(s.slot)
+		s.db.pipeline.Slots.Leave(s.slot)
 		return
 	}
-	s.db.set.Slots.Keep(s.slot, oldest)
+	s.db.pipeline.Slots.Keep(s.slot, oldest)
 }
 
 // takeView returns an unused view from the transaction's pool.

@@ -75,7 +75,7 @@ func (w *simWorld) loseMajority() {
 	for _, x := range w.open {
 		x.close()
 	}
-	sure(errors.Join(m.db.set.SyncLog(), m.db.set.Collect(), m.tidy()))
+	sure(errors.Join(m.db.pipeline.SyncLog(), m.db.pipeline.Collect(), m.tidy()))
 	if w.open = nil; w.r.IntN(2) == 0 {
 		m = w.members[(m.id+1)%3]
 		m.fill(t.leader)
@@ -243,7 +243,7 @@ func (w *simWorld) depose() {
 		for _, x := range w.open {
 			x.close()
 		}
-		if w.open = nil; errors.Join(err, m.db.set.Collect(), m.tidy()) != nil && !t.over {
+		if w.open = nil; errors.Join(err, m.db.pipeline.Collect(), m.tidy()) != nil && !t.over {
 			panic("a leader fails that is only cut off")
 		}
 	case n == 2: // as a leader that is stopped
@@ -506,19 +506,19 @@ func (m *simMember) tidy() (err error) {
 	m.w.say("%v does upkeep %d", m, n)
 	switch n {
 	case 0:
-		return m.db.set.FlushAsync()
+		return m.db.pipeline.FlushAsync()
 	case 1:
 		return m.db.Checkpoint()
 	case 2:
 		_, err = m.db.Vacuum(ctx, kvtest.Whole(simRows))
 	case 3:
-		err = m.db.set.Reclaim(ctx)
+		err = m.db.pipeline.Reclaim(ctx)
 	case 4:
 		for i := 0; i < 150 && err == nil; i++ { // until the stream is trimmed
-			err = m.db.set.Collect()
+			err = m.db.pipeline.Collect()
 		}
 	}
-	return errors.Join(err, m.db.set.Collect())
+	return errors.Join(err, m.db.pipeline.Collect())
 }
 
 // check compares a store that has the whole log with the model.
@@ -531,7 +531,7 @@ func (m *simMember) check() {
 		m.equal("holds", fmt.Sprint(m.db.Stream().Holds()), fmt.Sprint(w.model.holds))
 	}
 	m.compareStream(w.model)
-	sure(m.db.set.Collect())
+	sure(m.db.pipeline.Collect())
 	m.strays(w.model, own)
 	if m.settle(); m.released != uint64(len(w.log)) && (w.tenure.over || w.calm) {
 		panic(fmt.Sprintf("%v still needs the log from %d on; it has pieces of %v", m, m.released+1, slices.Collect(maps.Keys(m.db.replica.pieces))))

@@ -94,7 +94,7 @@ func (t *simTenure) Propose(head, rest []byte) uint64 {
 func (t *simTenure) Await(_ context.Context, ticket uint64, d kv.Durability) error {
 	piece := ticket > 0 && t.proposals[ticket-1].kind == stream.Piece // its commit is not applied yet
 	if db := t.leader.db; d == kv.Sync && t.waits && !piece && int(ticket) > t.committed {
-		if db.Reveal(uint64(t.committed)); db.Visible() == db.set.Oracle.NewestApplied() {
+		if db.Reveal(uint64(t.committed)); db.Visible() == db.pipeline.Oracle.NewestApplied() {
 			panic("a commit that no majority has is seen")
 		}
 	}
@@ -103,7 +103,7 @@ func (t *simTenure) Await(_ context.Context, ticket uint64, d kv.Durability) err
 	}
 	if !t.over && d == kv.Sync && t.w.r.IntN(3) == 0 { // another statement begins before this one has woken up
 		db := t.leader.db
-		if db.Reveal(uint64(t.committed)); t.committed == len(t.proposals) && db.Visible() != db.set.Oracle.NewestApplied() {
+		if db.Reveal(uint64(t.committed)); t.committed == len(t.proposals) && db.Visible() != db.pipeline.Oracle.NewestApplied() {
 			panic("a commit that a majority has is not seen")
 		}
 	}

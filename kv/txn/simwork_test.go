@@ -255,11 +255,11 @@ func (w *simWorld) hold() (err error) {
 	case n == 2:
 		err = s.Release(h.Name)
 	case n < 5: // another session commits between the two halves of Release
-		if err = db.set.Stream.Release(h.Name); err == nil {
+		if err = db.pipeline.Stream.Release(h.Name); err == nil {
 			err = w.work()
 		}
 		if err == nil {
-			err = db.set.AnnounceHolds()
+			err = db.pipeline.AnnounceHolds()
 		}
 	case !h.Lost:
 		to, _ := s.Ends()

@@ -9,17 +9,17 @@ var (
 
 // SetScope implements kv.ScopedDB.
 func (db *DB) SetScope(id kv.StorageID, scope kv.SnapshotScope) {
-	db.set.Slots.SetScope(id, db.set.Slots.Scope(scope))
+	db.pipeline.Slots.SetScope(id, db.pipeline.Slots.Scope(scope))
 }
 
 // ScopeHorizon implements kv.ScopedDB.
 func (db *DB) ScopeHorizon(scope kv.SnapshotScope) kv.Timestamp {
-	return db.set.Slots.ScopeHorizon(db.set.Slots.Scope(scope))
+	return db.pipeline.Slots.ScopeHorizon(db.pipeline.Slots.Scope(scope))
 }
 
 // Confine implements kv.ScopedSession.
 func (s *session) Confine(database uint32, scope kv.SnapshotScope) {
-	s.scope = s.db.set.Slots.Scope(scope)
+	s.scope = s.db.pipeline.Slots.Scope(scope)
 	s.slot.Confine(s.scope)
 	s.owner.SetDatabase(database)
 }
@@ -28,7 +28,7 @@ func (s *session) Confine(database uint32, scope kv.SnapshotScope) {
 // rows, because the key belongs to a database that the session's snapshot has not protected, and garbage collection
 // there has passed snap.
 func (t *txn) checkHeld(key []byte, snap kv.Timestamp) error {
-	if t.s.db.set.Slots.Lost(t.s.slot, key, snap) {
+	if t.s.db.pipeline.Slots.Lost(t.s.slot, key, snap) {
 		return kv.ErrTooOld
 	}
 	return nil
@@ -41,7 +41,7 @@ func (t *txn) holdBack(key []byte) {
 	if t.s.scope == nil || t.widened || len(key) < kv.StorageLen {
 		return
 	}
-	if scope := t.s.db.set.Slots.ScopeOf(kv.StorageOf(key)); scope != nil && scope != t.s.scope {
+	if scope := t.s.db.pipeline.Slots.ScopeOf(kv.StorageOf(key)); scope != nil && scope != t.s.scope {
 		t.widened = true
 		t.s.slot.Confine(nil)
 	}

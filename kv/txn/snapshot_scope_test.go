@@ -63,7 +63,7 @@ func (s scopedStore) wantVersions(first, second, others int) {
 	want := [...]int{first * scopedRows, second * scopedRows, others * scopedRows}
 	var got [3]int
 	for range 100 { // a round may run out of time
-		if err := s.set.Collect(); err != nil {
+		if err := s.pipeline.Collect(); err != nil {
 			s.t.Fatal(err)
 		}
 		if got = [...]int{versions(s.t, s.DB, inFirst), versions(s.t, s.DB, inSecond), versions(s.t, s.DB, unscoped)}; got == want {

@@ -13,9 +13,9 @@ import (
 
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/kv/commit"
+	"datapunk/kv/gc"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition"
-	"datapunk/kv/partition/gc"
 	"datapunk/kv/store"
 )
 
@@ -75,7 +75,7 @@ func (r *run) reaches(key []byte) bool {
 
 // rollbackTo aborts the run's writes from the given position in the transaction on, and adds the resulting updates of
 // the run map (mvcc.Runs) to c. It reports whether any of the run's writes remain.
-func (r *run) rollbackTo(position int, c *partition.RunChanges) (left bool) {
+func (r *run) rollbackTo(position int, c *commit.RunChanges) (left bool) {
 	cut := r.entry.First
 	if left = position > r.from; left {
 		cut += kv.Timestamp(position - r.from)
@@ -166,7 +166,7 @@ func (t *txn) undoRuns(position int) error {
 	err := t.awaitSpill()
 	t.spiller.unwanted.Store(false)
 	t.buf.clear()
-	var u partition.RunChanges
+	var u commit.RunChanges
 	for n := len(t.runs); n > 0; n-- {
 		r := &t.runs[n-1]
 		if r.from+int(r.entry.Last-r.entry.First) < position {
@@ -178,7 +178,7 @@ func (t *txn) undoRuns(position int) error {
 		t.runs = t.runs[:n-1]
 	}
 	t.base = position
-	return errors.Join(err, t.s.db.set.ChangeRuns(&u))
+	return errors.Join(err, t.s.db.pipeline.ChangeRuns(&u))
 }
 
 // awaitSpill waits until the spilled buffer is in the store.
@@ -207,7 +207,7 @@ func (p *spiller) nextFile(part *spillPart) (err error) {
 		}
 	}
 	var file *store.Run
-	switch st := p.db.set.Store; {
+	switch st := p.db.pipeline.Store; {
 	case len(p.existing) == 0:
 		file, err = st.NewRun(false)
 	case !p.buf.rows && st.RoomForRun():
@@ -254,8 +254,8 @@ func (t *txn) lastRun() error {
 // reserves a provisional timestamp for each buffered operation, in the order in which they were made. It does not change
 // the buffer's keys or operations, which the transaction may still search.
 func (p *spiller) write() error {
-	buf, set := &p.buf, p.db.set
-	entry, err := set.BeginRun(len(buf.ops), p.owner)
+	buf, pipeline := &p.buf, p.db.pipeline
+	entry, err := pipeline.BeginRun(len(buf.ops), p.owner)
 	if err != nil {
 		return err
 	}
@@ -277,18 +277,18 @@ func (p *spiller) write() error {
 		for i := range p.run.dirty {
 			p.run.dirty[i].From, p.run.dirty[i].To = entry.First, entry.Last
 		}
-		err = set.IngestRun(p.db.life, entry, files, p.cachedKeys)
+		err = pipeline.IngestRun(p.db.life, entry, files, p.cachedKeys)
 	}
 	if err != nil {
 		abandonRuns(files)
-		set.AbandonRun(entry)
+		pipeline.AbandonRun(entry)
 	}
 	return err
 }
 
 // cachedKeys yields the buffer's keys, unless the row cache has none of their storages.
 func (p *spiller) cachedKeys(yield func([]byte) bool) {
-	if !slices.ContainsFunc(p.run.spans, func(s kv.Span) bool { return p.db.set.Cached(kv.StorageOf(s.Start)) }) {
+	if !slices.ContainsFunc(p.run.spans, func(s kv.Span) bool { return p.db.pipeline.Cached(kv.StorageOf(s.Start)) }) {
 		return
 	}
 	for n := range int32(len(p.buf.nodes)) { // unsorted, which reads memory sequentially

@@ -60,7 +60,7 @@ func TestSavepointsInRuns(t *testing.T) {
 		if n := count(); n != left {
 			t.Fatalf("%d rows, want %d", n, left)
 		}
-		if n := len(db.set.Runs.List()); n > 2*20 {
+		if n := len(db.pipeline.Runs.List()); n > 2*20 {
 			t.Fatalf("%d entries in the run map", n)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // MarkStandby turns a store restored from a backup into a standby. It records that the store has the primary's commits
 // up to the stream position end, so that it can be opened with Options.Member and replay from there.
-func (db *DB) MarkStandby(end kv.Position) error { return db.set.MarkStandby(end) }
+func (db *DB) MarkStandby(end kv.Position) error { return db.pipeline.MarkStandby(end) }
 
 // Standby is a read-only store that replays the commits of a primary from an archive, rather than from a Raft log. It
 // must be used by one goroutine only.
@@ -32,7 +32,7 @@ func (s *Standby) Marked() bool { return s.r.db.rejoined.Index != 0 }
 // End returns the position in the primary's commit stream up to which the standby has committed. The position is stored
 // atomically with each commit, so replay can resume there after a crash.
 func (s *Standby) End() kv.Position {
-	written, _ := s.r.db.set.Stream.Ends()
+	written, _ := s.r.db.pipeline.Stream.Ends()
 	return written
 }
 
@@ -53,7 +53,7 @@ func (s *Standby) Apply(ctx context.Context, e *kv.Entry) (err error) {
 		}
 		return r.cell(record)
 	}
-	if err := r.db.set.CoverXID(e.XID); err != nil {
+	if err := r.db.pipeline.CoverXID(e.XID); err != nil {
 		return err
 	}
 	alone := large
@@ -103,9 +103,9 @@ func (s *Standby) abandonIf(err *error) {
 // Sync makes the applied entries durable and visible.
 func (s *Standby) Sync(ctx context.Context) (err error) {
 	defer s.abandonIf(&err)
-	set := s.r.db.set
+	pipeline := s.r.db.pipeline
 	if err = s.r.commit(ctx); err == nil {
-		err = set.Oracle.WaitVisible(ctx, set.Oracle.NewestApplied(), set.Store.Failed)
+		err = pipeline.Oracle.WaitVisible(ctx, pipeline.Oracle.NewestApplied(), pipeline.Store.Failed)
 	}
 	if err != nil {
 		return err
@@ -113,8 +113,8 @@ func (s *Standby) Sync(ctx context.Context) (err error) {
 	if s.r.latest != 0 {
 		s.watcher.Shown(s.r.latest)
 	}
-	return set.SyncLog()
+	return pipeline.SyncLog()
 }
 
 // Promote makes the standby writable. Sync must be called first.
-func (s *Standby) Promote() error { return s.r.db.set.StopFollowing() }
+func (s *Standby) Promote() error { return s.r.db.pipeline.StopFollowing() }

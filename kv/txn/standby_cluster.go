@@ -39,7 +39,7 @@ type ReplayState struct {
 // applies its first Raft log entry.
 func (db *DB) ReplayState(key []byte) (*ReplayState, error) {
 	s := &ReplayState{db: db, key: key, followed: make(chan struct{})}
-	cell, err := db.set.ReadCell(key)
+	cell, err := db.pipeline.ReadCell(key)
 	if len(cell.Value) > serialLen {
 		s.set(binary.BigEndian.Uint64(cell.Value), cell.Value[serialLen:])
 	}
@@ -83,15 +83,15 @@ func (s *ReplayState) Init(value []byte) error {
 	if err := s.db.store.UpgradeFormat(store.FormatGroups); err != nil {
 		return err
 	}
-	return cmp.Or(s.write(0, value), s.db.set.SyncLog())
+	return cmp.Or(s.write(0, value), s.db.pipeline.SyncLog())
 }
 
 // write stores a new state and its serial number. It leaves the end of the commit stream unchanged, because a standby's
 // stream positions must match those of the primary's archive.
 func (s *ReplayState) write(serial uint64, value []byte) error {
-	end, _ := s.db.set.Stream.Ends()
+	end, _ := s.db.pipeline.Stream.Ends()
 	cell := append(binary.BigEndian.AppendUint64(nil, serial), value...)
-	err := s.db.set.RedoCell(s.key, cell, &stream.Record{End: end})
+	err := s.db.pipeline.RedoCell(s.key, cell, &stream.Record{End: end})
 	if err == nil {
 		s.set(serial, cell[serialLen:])
 	}
@@ -104,15 +104,15 @@ func (s *ReplayState) Clear() error {
 	if s.Value() == nil {
 		return nil
 	}
-	_, err := s.db.set.UpdateCell(s.key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: make([]byte, serialLen)}, nil })
-	return cmp.Or(err, s.db.set.SyncLog())
+	_, err := s.db.pipeline.UpdateCell(s.key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: make([]byte, serialLen)}, nil })
+	return cmp.Or(err, s.db.pipeline.SyncLog())
 }
 
 // take is called for each Raft log record before a member of a standby cluster replays it. For a commit, it makes sure
 // that this store never assigns the commit's XID itself. For a record with a newer ReplayState, it stores that.
 func (s *ReplayState) take(ctx context.Context, record *stream.Record) error {
 	if record.Kind == stream.Commit && record.XID != 0 {
-		return s.db.set.CoverXID(record.XID)
+		return s.db.pipeline.CoverXID(record.XID)
 	}
 	if record.Kind != stream.Replay || uint64(record.Size) <= s.serial {
 		return nil
@@ -151,7 +151,7 @@ func (s *ReplayState) Relay(life context.Context, t kv.Tenure, log kv.Log) *Rela
 
 // End returns the position of the last entry that this node has applied.
 func (r *Relay) End() kv.Position {
-	written, _ := r.state.db.set.Stream.Ends()
+	written, _ := r.state.db.pipeline.Stream.Ends()
 	return written
 }
 

@@ -13,12 +13,12 @@ var (
 )
 
 // StorageVersion implements kv.VersionedDB.
-func (db *DB) StorageVersion(id kv.StorageID) kv.Timestamp { return db.set.StorageVersion(id) }
+func (db *DB) StorageVersion(id kv.StorageID) kv.Timestamp { return db.pipeline.StorageVersion(id) }
 
 // StorageVersion implements kv.VersionedView. Unless ownWrites is true, all snapshots from lastCommit up to now see the
 // same rows in the storage, so a result cached from any of them is valid for the others.
 func (v *view) StorageVersion(id kv.StorageID) (lastCommit kv.Timestamp, ownWrites bool) {
-	lastCommit = v.t.db().set.StorageVersion(id)
+	lastCommit = v.t.db().pipeline.StorageVersion(id)
 	v.t.noteRead(min(lastCommit, v.snap)) // the caller may use cached rows, so this counts as a read
 	return lastCommit, v.t.mayHaveWritten(id)
 }

@@ -49,9 +49,9 @@ type commitStream struct {
 }
 
 // Stream implements kv.DB.
-func (db *DB) Stream() kv.Stream { return commitStream{db.set.Stream, db} }
+func (db *DB) Stream() kv.Stream { return commitStream{db.pipeline.Stream, db} }
 
-func (c commitStream) Flush() error { return c.db.set.SyncLog() }
+func (c commitStream) Flush() error { return c.db.pipeline.SyncLog() }
 
 func (c commitStream) Hold(ctx context.Context, name string, note []byte, seen func(kv.Timestamp) error) (from kv.Position, err error) {
 	if err := c.Claim(name, note); err != nil {
@@ -62,18 +62,18 @@ func (c commitStream) Hold(ctx context.Context, name string, note []byte, seen f
 			_ = c.Release(name) // if the store has failed, the claim was never durable anyway
 		}
 	}()
-	set := c.db.set
-	if err := set.OutwaitWriters(ctx); err != nil {
+	pipeline := c.db.pipeline
+	if err := pipeline.OutwaitWriters(ctx); err != nil {
 		return 0, err
 	}
-	slot := set.Slots.Add() // holds back garbage collection until the snapshot below has been used
-	defer set.Slots.Remove(slot)
-	set.Slots.Enter(slot, 0)
-	from, snapshot := set.Mark()
+	slot := pipeline.Slots.Add() // holds back garbage collection until the snapshot below has been used
+	defer pipeline.Slots.Remove(slot)
+	pipeline.Slots.Enter(slot, 0)
+	from, snapshot := pipeline.Mark()
 	if err := c.Flush(); err != nil {
 		return 0, err
 	}
-	if err := set.Oracle.WaitVisible(ctx, snapshot, c.db.store.Failed); err != nil {
+	if err := pipeline.Oracle.WaitVisible(ctx, snapshot, c.db.store.Failed); err != nil {
 		return 0, err
 	}
 	if seen != nil {
@@ -100,7 +100,7 @@ func (c commitStream) announced(err error) error {
 	if err != nil {
 		return err
 	}
-	return c.db.set.AnnounceHolds()
+	return c.db.pipeline.AnnounceHolds()
 }
 
 func (c commitStream) Share(of, name string, note []byte) (kv.Position, error) {
@@ -109,7 +109,7 @@ func (c commitStream) Share(of, name string, note []byte) (kv.Position, error) {
 }
 
 func (c commitStream) Advance(name string, to kv.Position, note []byte) error {
-	defer c.db.set.SyncSoon()
+	defer c.db.pipeline.SyncSoon()
 	return c.announced(c.Stream.Advance(name, to, note))
 }
 

@@ -145,12 +145,12 @@ func TestStreamRedone(t *testing.T) {
 				return follower.Stream().Redo(ctx, e)
 			}))
 			sure(db.Stream().Advance("follower", at, nil))
-			sure(db.(*DB).set.Collect())
+			sure(db.(*DB).pipeline.Collect())
 			if !maps.Equal(everything(db), everything(follower)) {
 				t.Fatalf("seed %d, round %d: the rows differ", seed, round)
 			}
 			cell := kvtest.Key(2, "cell")
-			if a, b := must(db.(*DB).set.ReadCell(cell)), must(follower.(*DB).set.ReadCell(cell)); !bytes.Equal(a.Value, b.Value) {
+			if a, b := must(db.(*DB).pipeline.ReadCell(cell)), must(follower.(*DB).pipeline.ReadCell(cell)); !bytes.Equal(a.Value, b.Value) {
 				t.Fatalf("seed %d, round %d: the cell is %q there and %q here", seed, round, a.Value, b.Value)
 			}
 		}

@@ -6,4 +6,4 @@ import "datapunk/kv/store"
 func (db *DB) Tiers() *store.Tiers { return db.store.Tiers() }
 
 // Collect runs a round of garbage collection now, which also removes dropped storages.
-func (db *DB) Collect() error { return db.set.Collect() }
+func (db *DB) Collect() error { return db.pipeline.Collect() }

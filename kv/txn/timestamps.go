@@ -6,7 +6,7 @@ import (
 )
 
 // Timestamps has the operations by which the stores of a sharded database keep their commit timestamps in one common
-// order, using a shared timestamp oracle. partition.Set implements and documents the methods.
+// order, using a shared timestamp oracle. commit.Pipeline implements and documents the methods.
 type Timestamps interface {
 	FollowOracle()
 	Allot(least kv.Timestamp, n int) kv.Timestamp
@@ -18,10 +18,10 @@ type Timestamps interface {
 }
 
 // Timestamps returns the store's timestamp operations.
-func (db *DB) Timestamps() Timestamps { return db.set }
+func (db *DB) Timestamps() Timestamps { return db.pipeline }
 
 // Applied returns the timestamp of the newest commit applied to the store, which may not be durable yet.
-func (db *DB) Applied() kv.Timestamp { return db.set.Oracle.NewestApplied() }
+func (db *DB) Applied() kv.Timestamp { return db.pipeline.Oracle.NewestApplied() }
 
 // Retention holds back the GC horizon on behalf of readers that have no transaction in this store, so that the old row
 // versions which they need are kept.
@@ -31,7 +31,7 @@ type Retention struct {
 }
 
 // NewRetention returns an empty Retention, which is valid until the store closes.
-func (db *DB) NewRetention() Retention { return Retention{db.set.Slots, db.set.Slots.Add()} }
+func (db *DB) NewRetention() Retention { return Retention{db.pipeline.Slots, db.pipeline.Slots.Add()} }
 
 // Retain protects the snapshots from oldest on, except those already behind the GC horizon.
 func (r Retention) Retain(oldest kv.Timestamp) {

@@ -10,9 +10,9 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/kv/commit"
 	"datapunk/kv/lock"
 	"datapunk/kv/mvcc"
-	"datapunk/kv/partition"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
 )
@@ -30,8 +30,8 @@ type txn struct {
 	serial *lock.Serial // the state of Serializable, from the first View on
 	pinned int          // number of open views
 	views  []*view
-	seen   atomic.Uint64    // the newest commit that it has read before it was durable; see WaitVisible
-	misses partition.Misses // tracks the row cache misses since the last View was opened
+	seen   atomic.Uint64 // the newest commit that it has read before it was durable; see WaitVisible
+	misses commit.Misses // tracks the row cache misses since the last View was opened
 	// progress caches the result of View.Progress for the transaction-level snapshot, which all its views share.
 	progress cachedProgress
 	// locksRows is set once the transaction has locked a relation in RowShare or RowExclusive mode, in order to lock or
@@ -59,15 +59,15 @@ type txn struct {
 	moved    bool                   // it has changed the key of a row
 	reserve  bool                   // the commit may use the disk space reserved for freeing space
 	ids      []kv.StorageID
-	cmd      partition.Command
+	cmd      commit.Command
 	key      []byte
 	existing []kv.StorageID // the storages in which it found committed rows, and may leave garbage
 	// garbage is scratch space for the versions of one key that a commit removes.
 	garbage  []mvcc.Stored
 	gap      gap
 	prober   prober
-	record   *partition.Prepared // set for a prepared transaction
-	decision decision            // set if another store has decided its commit timestamp
+	record   *commit.Prepared // set for a prepared transaction
+	decision decision         // set if another store has decided its commit timestamp
 	log      stream.Log
 	// redone is, on a follower, the leader's record that this transaction replays; otherwise it is nil. The field also
 	// lists other XIDs that end with this transaction: those of further replayed commits merged into it, or those
@@ -84,7 +84,7 @@ type event struct {
 	hook     func(kv.Timestamp)
 	created  kv.StorageID
 	dropped  kv.StorageID
-	retainer *partition.Retainer
+	retainer *commit.Retainer
 }
 
 const noLimit = ^uint32(0) // a command number above all others
@@ -114,10 +114,10 @@ func (t *txn) SetOptions(o kv.TxnOptions) {
 
 func (t *txn) XID() kv.XID {
 	if t.xid == 0 {
-		t.xid = t.s.db.set.NewXID()
+		t.xid = t.s.db.pipeline.NewXID()
 		t.s.owner.SetXID(t.xid)
-		if !partition.OwnXID(t.xid) {
-			t.s.db.set.Stream.Begin(&t.log, t.xid)
+		if !commit.OwnXID(t.xid) {
+			t.s.db.pipeline.Stream.Begin(&t.log, t.xid)
 		}
 	}
 	return t.xid
@@ -140,7 +140,7 @@ func (t *txn) View(ctx context.Context) (kv.View, error) {
 		snap = t.s.takeSnapshot()
 	case t.options.Isolation == kv.ReadCommitted:
 		if snap = t.options.Snapshot; t.pinned == 0 {
-			t.s.db.set.Slots.Keep(t.s.slot, snap)
+			t.s.db.pipeline.Slots.Keep(t.s.slot, snap)
 		}
 	default:
 		if t.fixed == 0 {
@@ -179,7 +179,7 @@ func (t *txn) fixSnapshot(ctx context.Context) error {
 	}
 	if t.options.Isolation != kv.Serializable {
 		if t.fixed = t.options.Snapshot; t.fixed != 0 {
-			t.s.db.set.Slots.Keep(t.s.slot, t.fixed)
+			t.s.db.pipeline.Slots.Keep(t.s.slot, t.fixed)
 		} else {
 			t.fixed = t.s.takeSnapshot()
 		}
@@ -187,7 +187,7 @@ func (t *txn) fixSnapshot(ctx context.Context) error {
 	}
 	for {
 		if t.options.Observes { // a read-only snapshot must contain only commits that all later snapshots see
-			if err := t.s.db.set.Oracle.WaitVisible(ctx, t.s.dep, t.s.db.store.Failed); err != nil {
+			if err := t.s.db.pipeline.Oracle.WaitVisible(ctx, t.s.dep, t.s.db.store.Failed); err != nil {
 				return err
 			}
 		}
@@ -204,7 +204,7 @@ func (t *txn) fixSnapshot(ctx context.Context) error {
 		t.serial, t.fixed = nil, 0
 		t.s.updateSlot()
 		if err == nil { // the next snapshot has to include the writers that were waited for
-			o := t.s.db.set.Oracle
+			o := t.s.db.pipeline.Oracle
 			err = o.WaitVisible(ctx, o.NewestApplied(), t.s.db.store.Failed)
 		}
 		if err != nil {
@@ -249,7 +249,7 @@ func (t *txn) OutwaitSnapshots(ctx context.Context, ts kv.Timestamp, wait kv.Wai
 }
 
 func (t *txn) Latest(ctx context.Context, key []byte) (kv.Latest, error) {
-	if s := t.bulk.storage(key); s != nil && s.stillEmpty(t.db().set) {
+	if s := t.bulk.storage(key); s != nil && s.stillEmpty(t.db().pipeline) {
 		return kv.Latest{}, nil
 	}
 	if b, o := t.written(key, noLimit); o != nil {
@@ -277,7 +277,7 @@ func latest(f mvcc.Flags, payload []byte, ts kv.Timestamp, own bool, command uin
 func (t *txn) owner() uint64 { return uint64(t.XID()) }
 
 // follows reports whether the node is a follower, or was one when the transaction got its XID.
-func (t *txn) follows() bool { return t.db().set.Following() || partition.OwnXID(t.xid) }
+func (t *txn) follows() bool { return t.db().pipeline.Following() || commit.OwnXID(t.xid) }
 
 func (t *txn) writable() error {
 	switch {
@@ -303,7 +303,7 @@ func (t *txn) Delete(key, moved []byte) error {
 
 // MovedSince implements kv.MoveTracker.
 func (t *txn) MovedSince(snapshot kv.Timestamp) bool {
-	return t.moved || t.db().set.LastMove() > snapshot
+	return t.moved || t.db().pipeline.LastMove() > snapshot
 }
 
 // KeyTooLong returns the error for a key of more than store.MaxKey bytes.
@@ -380,7 +380,7 @@ func (t *txn) CreateStorage(ctx context.Context) (kv.StorageID, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	id, err := t.s.db.set.CreateStorage(t.options.Local)
+	id, err := t.s.db.pipeline.CreateStorage(t.options.Local)
 	if err != nil {
 		return 0, err
 	}
@@ -416,12 +416,12 @@ func (t *txn) UpdateCell(ctx context.Context, key []byte, fn func(kv.Cell) (kv.C
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	unsynced, err := t.s.db.set.UpdateCell(key, fn)
+	unsynced, err := t.s.db.pipeline.UpdateCell(key, fn)
 	t.syncs = t.syncs || unsynced
 	return err
 }
 
-func (t *txn) ReadCell(key []byte) (kv.Cell, error) { return t.s.db.set.ReadCell(key) }
+func (t *txn) ReadCell(key []byte) (kv.Cell, error) { return t.s.db.pipeline.ReadCell(key) }
 
 // position returns the number of the transaction's writes so far, buffered or spilled. A savepoint records it.
 func (t *txn) position() int { return t.base + len(t.buf.ops) }
@@ -487,7 +487,7 @@ func (t *txn) RollbackTo(p kv.Savepoint) error {
 	t.s.owner.RollbackTo(p.Locks, t.s.dependency())
 	if len(ids) > 0 {
 		t.abandonLoads(ids)
-		if e := t.s.db.set.ForgetStorages(ids); err == nil {
+		if e := t.s.db.pipeline.ForgetStorages(ids); err == nil {
 			err = e
 		}
 	}
@@ -500,11 +500,11 @@ func (t *txn) Rollback() {
 	if !t.open {
 		return
 	}
-	set := t.s.db.set
+	pipeline := t.s.db.pipeline
 	_ = t.undoRuns(0) // an error means that the store has failed; recovery then aborts the spilled writes
 	ids := t.created(0)
 	t.abandonLoads(ids)
-	_ = set.ForgetStorages(ids)
+	_ = pipeline.ForgetStorages(ids)
 	t.db().rollbacks.Add(1)
 	t.finish(t.s.dependency(), kv.Aborted)
 }
@@ -518,7 +518,7 @@ func (t *txn) release(dep kv.Timestamp) {
 // Begin.
 func (t *txn) end(f kv.Fate) {
 	if t.xid != 0 {
-		t.s.db.set.EndXID(t.xid, f)
+		t.s.db.pipeline.EndXID(t.xid, f)
 	}
 	t.endAdoptedXIDs(f)
 	for _, v := range t.views {
@@ -548,7 +548,7 @@ func (t *txn) end(f kv.Fate) {
 		s.Close()
 	}
 	t.sorters, t.loads, t.loading, t.redone, t.also, t.stamps = nil, t.loads[:0], nil, nil, nil, t.stamps[:0]
-	t.s.db.set.Slots.Leave(t.s.slot)
+	t.s.db.pipeline.Slots.Leave(t.s.slot)
 	if t.widened {
 		t.widened = false
 		t.s.slot.Confine(t.s.scope)

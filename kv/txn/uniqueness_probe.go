@@ -24,7 +24,7 @@ type prober struct {
 	unfiltered bool // see SkipKeyFilters
 }
 
-// SkipKeyFilters makes the rest of the transaction neither use nor build the filters of partition.Set.Lacks.
+// SkipKeyFilters makes the rest of the transaction neither use nor build the filters of commit.Pipeline.Lacks.
 func (t *txn) SkipKeyFilters() { t.prober.unfiltered = true }
 
 // lacks reports whether the store certainly has no version of a key. It may return false negatives.
@@ -32,10 +32,10 @@ func (p *prober) lacks(t *txn, key []byte) (bool, error) {
 	if p.streak < threshold.UniquenessProbeMisses || t.pinned == 0 { // the probe is closed with the statement's view
 		return false, nil
 	}
-	if t.db().set.Retention.Inherits(kv.StorageID(binary.BigEndian.Uint32(key))) {
+	if t.db().pipeline.Retention.Inherits(kv.StorageID(binary.BigEndian.Uint32(key))) {
 		return false, nil
 	}
-	if written := t.s.db.set.Written(key); p.probe == nil || written > p.writes {
+	if written := t.s.db.pipeline.Written(key); p.probe == nil || written > p.writes {
 		p.close()
 		var err error
 		if p.probe, err = t.reader().NewProbe(key); err != nil {
@@ -54,13 +54,13 @@ func (p *prober) lacks(t *txn, key []byte) (bool, error) {
 // indexes in turn.
 const reportEvery = 127
 
-// count reports the absent keys of a transaction that has many (partition.Set.NoteProbes).
+// count reports the absent keys of a transaction that has many (commit.Pipeline.NoteProbes).
 func (p *prober) count(t *txn, key []byte) error {
 	if p.counted++; p.counted < reportEvery {
 		return nil
 	}
 	p.counted = 0
-	return t.db().set.NoteProbes(kv.StorageOf(key), reportEvery)
+	return t.db().pipeline.NoteProbes(kv.StorageOf(key), reportEvery)
 }
 
 // noteRun adds the keys of a write buffer that has just been spilled to the Bloom filter, since the open iterator does

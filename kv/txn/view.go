@@ -39,7 +39,7 @@ func (v *view) Progress() *kv.Progress {
 		kept = &v.t.progress
 	}
 	if kept.Load() == nil {
-		kept.CompareAndSwap(nil, v.t.s.db.set.Progress(v.snap, v.t.xid))
+		kept.CompareAndSwap(nil, v.t.s.db.pipeline.Progress(v.snap, v.t.xid))
 	}
 	return kept.Load()
 }
@@ -61,7 +61,7 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		return nil, false, t.fault
 	}
 	if t.spilling || len(t.runs) > 0 {
-		f, err := t.s.db.set.GetOwn(key, v.visibility(), &t.misses)
+		f, err := t.s.db.pipeline.GetOwn(key, v.visibility(), &t.misses)
 		if v.early && err == nil && f.OK && !f.Own {
 			err = t.awaitRead(ctx, f.TS)
 		}
@@ -73,7 +73,7 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		}
 		return f.Value, true, nil
 	}
-	flags, value, version, ok, err := t.s.db.set.Get(key, v.snap, &t.misses)
+	flags, value, version, ok, err := t.s.db.pipeline.Get(key, v.snap, &t.misses)
 	if v.early && err == nil && ok {
 		err = t.awaitRead(ctx, version)
 	}
@@ -96,16 +96,16 @@ func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value
 	// A batched lookup in the row cache does not return commit timestamps. So it cannot be used if a row might come
 	// from a commit that is not durable yet, for which the reader would have to wait.
 	batched := len(keys) >= minPrefetchKeys && t.serial == nil &&
-		(!v.early || min(v.snap, t.db().set.Written(keys[0])) <= t.db().Visible())
+		(!v.early || min(v.snap, t.db().pipeline.Written(keys[0])) <= t.db().Visible())
 	for i, key := range keys {
 		if !expected && len(keys)-i >= minPrefetchKeys && t.misses.Count() != before {
-			if err := t.s.db.set.Prefetch(keys[i:], v.snap, &t.misses); err != nil {
+			if err := t.s.db.pipeline.Prefetch(keys[i:], v.snap, &t.misses); err != nil {
 				return err
 			}
 			expected = true
 		}
 		if i%len(cached) == 0 && len(keys)-i >= minPrefetchKeys && batched && !t.spilling && t.fault == nil {
-			t.s.db.set.Find(key).Cache.GetBatch(keys[i:min(i+len(cached), len(keys))], v.snap, &cached)
+			t.s.db.pipeline.Cache.GetBatch(keys[i:min(i+len(cached), len(keys))], v.snap, &cached)
 		}
 		if c := &cached[i%len(cached)]; c.Known {
 			c.Known = false
@@ -148,7 +148,7 @@ func (v *view) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 // but had not committed by then. Those versions have timestamps below the snapshot, so a scan for later changes would
 // miss them.
 func (v *view) Settled() bool {
-	return !slices.ContainsFunc(v.t.s.db.set.Runs.List(), func(e mvcc.RunEntry) bool {
+	return !slices.ContainsFunc(v.t.s.db.pipeline.Runs.List(), func(e mvcc.RunEntry) bool {
 		return e.First <= v.snap && (e.State == mvcc.InProgress || e.State == mvcc.RunCommitted && e.Commit > v.snap)
 	})
 }
@@ -165,7 +165,7 @@ func (v *view) Changed(l kv.Latest) bool {
 // storage's last-commit timestamp.
 func (v *view) Unchanged(key []byte) bool {
 	t := v.t
-	if t.s.db.set.Written(key) > v.since {
+	if t.s.db.pipeline.Written(key) > v.since {
 		return false
 	}
 	if _, o := t.written(key, noLimit); o != nil || t.fault != nil || t.inRuns(key) {
@@ -191,7 +191,7 @@ func (t *txn) LatestScan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 		meets := func(s kv.Span) bool {
 			return (span.End == nil || bytes.Compare(s.Start, span.End) < 0) && bytes.Compare(span.Start, s.End) < 0
 		}
-		for _, e := range t.s.db.set.Runs.List() { // spilled versions have timestamps from before their commit
+		for _, e := range t.s.db.pipeline.Runs.List() { // spilled versions have timestamps from before their commit
 			if e.State == mvcc.RunCommitted && e.Commit > since && slices.ContainsFunc(e.Spans, meets) {
 				opts.Since = min(opts.Since, e.First-1)
 			}

@@ -19,7 +19,7 @@ import (
 // wait for it before it replies to the client.
 func (s *session) acquired(dep kv.Timestamp) {
 	s.depend(dep)
-	s.db.set.Oracle.Announce(dep)
+	s.db.pipeline.Oracle.Announce(dep)
 	s.txn.noteRead(dep)
 }
 
@@ -51,15 +51,15 @@ func (t *txn) WaitVisible(ctx context.Context) error {
 
 // announceApplied makes new snapshots include all applied commits. It is called before any report from which a client
 // could infer that they have ended.
-func (db *DB) announceApplied() { db.set.Oracle.Announce(db.Applied()) }
+func (db *DB) announceApplied() { db.pipeline.Oracle.Announce(db.Applied()) }
 
 // Fate implements kv.DB. A transaction counts as committed once new snapshots include it.
 func (db *DB) Fate(x kv.XID) kv.Fate {
-	snapshot := db.set.Oracle.Snapshot()
-	if f := db.set.Fate(x, db.Visible()); f != kv.InProgress {
+	snapshot := db.pipeline.Oracle.Snapshot()
+	if f := db.pipeline.Fate(x, db.Visible()); f != kv.InProgress {
 		return f
 	}
-	if db.set.Fate(x, snapshot) == kv.Committed && db.AwaitVisible(db.life, snapshot) == nil {
+	if db.pipeline.Fate(x, snapshot) == kv.Committed && db.AwaitVisible(db.life, snapshot) == nil {
 		return kv.Committed
 	}
 	return kv.InProgress

@@ -5,11 +5,11 @@ import (
 
 	"datapunk/internal/wait"
 	"datapunk/kv"
-	"datapunk/kv/partition"
+	"datapunk/kv/commit"
 )
 
 // awaitDurable waits until a commit is durable, and reports the wait event.
-func (t *txn) awaitDurable(ctx context.Context, c *partition.Command) error {
+func (t *txn) awaitDurable(ctx context.Context, c *commit.Command) error {
 	if c.Durability != kv.Async {
 		event := wait.WALSync
 		if c.Proposed() && c.Durability != kv.LocalSync {
@@ -17,5 +17,5 @@ func (t *txn) awaitDurable(ctx context.Context, c *partition.Command) error {
 		}
 		defer wait.Begin(ctx, event).End()
 	}
-	return t.s.db.set.Wait(c)
+	return t.s.db.pipeline.Wait(c)
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"datapunk/internal/statfile"
-	"datapunk/kv/partition"
+	"datapunk/kv/commit"
 )
 
 // Mode selects the kinds of cache warming.
@@ -43,7 +43,7 @@ const (
 
 // Warmer warms one row cache. Step, Follow, Promote and Close are for one goroutine at a time.
 type Warmer struct {
-	cache partition.RowCache
+	cache commit.RowCache
 	data  string // the data directory
 
 	mode       Mode // of the last Step
@@ -64,7 +64,7 @@ type Warmer struct {
 }
 
 // New returns a Warmer that keeps its files in a data directory.
-func New(cache partition.RowCache, data string) *Warmer { return &Warmer{cache: cache, data: data} }
+func New(cache commit.RowCache, data string) *Warmer { return &Warmer{cache: cache, data: data} }
 
 func (w *Warmer) path(file string) string { return statfile.Path(w.data, file) }
 func (w *Warmer) capacity() int           { return int(w.cache.Options().Capacity) }
