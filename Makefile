@@ -79,15 +79,9 @@ test: quick ## run the tests; PACKAGES=./sql/... RUN=regexp for some
 test-full: quick ## the same with all rounds and variants
 	@$(RUNNER) -run '$(value RUN)' $(PACKAGES)
 
-test-server: quick
-	@$(RUNNER) ./server/servertest
-
-test-packages: quick
-	@$(RUNNER) $$($(GO) list ./... | grep -v '/server/servertest$$')
-
 # Prints how often the tests took rare paths.
 test-rare:
-	@said=$$($(GO) test -p 1 -v -run '^Test(LogicSpilled|LockRecheck|AgainstModel)$$' ./server/servertest ./kv/txn 2>&1) || \
+	@said=$$($(GO) test -p 1 -v -run '^Test(LogicSpilled|LockRecheck|AgainstModel)$$' ./test/logic ./test/sessions ./kv/txn 2>&1) || \
 		{ printf '%s\n' "$$said" | grep -vE '^ *(=== |--- PASS)'; exit 1; }; \
 		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|runs): .*'
 
@@ -97,7 +91,7 @@ test-slow: quick ## the tests that make test leaves to CI
 # Runs the logic tests and the fuzzers with small thresholds (internal/threshold) and expensive assertions.
 test-invariants:
 	@$(RUNNER) -short -tags invariants,small -o bin/invariants \
-		-run '^Test(Logic(Spread|Merged|Spilled|Segments)?|(SQL|Ways|Effects|Changes|Drift|Loads)Fuzz)$$' ./server/servertest
+		-run '^Test(Logic(Spread|Merged|Spilled|Segments)?|(SQL|Ways|Effects|Changes|Drift|Loads)Fuzz)$$' ./test/logic ./test/fuzz
 
 # As a dependency, the server would be compiled again. In a workspace, it comes from the build cache.
 IN_EXAMPLE = cd examples/extension && export GOWORK='$(abspath bin/go.work)'
@@ -113,7 +107,7 @@ RACE = GOGC=400 $(GO) test -race -vet=off -gcflags='all=-l -dwarf=false'
 
 race-short:
 	$(RACE) ./kv/lock ./kv/mvcc ./kv/shard ./cluster/link ./cluster/rpc ./server/jobs ./server/web ./server/web/outbound
-	$(RACE) -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
+	$(RACE) -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./feature/app/pg_cron ./test/protocol
 
 # The cgocall analyzer opens the source files of whichever clone filled the build cache, and fails once that clone is gone.
 # The Go runtime checks the same rule on every call.

@@ -175,7 +175,7 @@ bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Data
 	@bench/depend.sh
 
 calibrate: ## measure what steps of plans take, and say where the planner's costs (planner/cost) are off
-	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./server/servertest | grep -E 'µs|FAIL|panic'
+	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./test/planner | grep -E 'µs|FAIL|panic'
 
 profile: ## regenerate cmd/datapunk/cpu.pprof, by which make build optimizes
 	@bench/profile.sh

@@ -12,7 +12,7 @@ stop() {
 }
 trap stop EXIT
 "${GO:-go}" build -o "$dir/tpcc" ./bench/tpcc
-"${GO:-go}" test -c -o "$dir/planning" ./server/servertest
+"${GO:-go}" test -c -o "$dir/planning" ./test/planner
 if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else
   "${GO:-go}" build -trimpath -pgo=cmd/datapunk/cpu.pprof -o "$dir/datapunk" ./cmd/datapunk # no paths of this machine
 fi
@@ -43,7 +43,7 @@ repeat() { # psql's arguments
   while [ $SECONDS -lt $end ]; do PGTZ=UTC psql -qAt "$@"; done
 }
 planning() {
-  (cd server/servertest && "$dir/planning" -test.run XXX -test.bench Planning -test.benchtime "$((seconds * 70))ms" -oracle "postgres:///postgres?host=$dir&port=5492&user=postgres")
+  (cd test/planner && "$dir/planning" -test.run XXX -test.bench Planning -test.benchtime "$((seconds * 70))ms" -oracle "postgres:///postgres?host=$dir&port=5492&user=postgres")
 }
 load() {
   psql -q -f bench/tpch/schema.sql

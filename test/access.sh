@@ -5,6 +5,6 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 seed=${SEED:-$RANDOM}
 echo "SEED=$seed"
-go test ./server/servertest -count=1 -timeout 0 -v -run '^TestAccessFuzz$' -args -access-seed "$seed" -access "${COUNT:-100000}"
+go test ./test/fuzz -count=1 -timeout 0 -v -run '^TestAccessFuzz$' -args -access-seed "$seed" -access "${COUNT:-100000}"
 # A masked role must get the same answers from two databases whose raw values differ.
 go test ./feature/security/anon -count=1 -timeout 0 -args -access-seed "$seed" -access "$((${COUNT:-100000} / 5))"

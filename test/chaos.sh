@@ -64,7 +64,7 @@ GO
   overlay=(-overlay "$dir/overlay.json" -ldflags '-s -checklinkname=0')
 fi
 if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else "$go" build "${overlay[@]}" -o "$dir/datapunk" ./cmd/datapunk; fi
-"$go" test -vet=off -c -o "$dir/test" ./server/servertest
+"$go" test -vet=off -c -o "$dir/test" ./test/chaos
 
 # Namespace 0 has the clients, and routes between the nodes. Node N is 10.0.N.2. Nothing leads out of them.
 ip netns add "$net-0"

@@ -4,7 +4,7 @@
 # A failure does not stop the others; all are listed at the end.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-keep='server/servertest/FuzzWire types/keycodec/FuzzKey types/rowcodec/FuzzDecode'
+keep='test/protocol/FuzzWire types/keycodec/FuzzKey types/rowcodec/FuzzDecode'
 failed=()
 for file in $(grep -rlE '^func Fuzz' --include='*_test.go' . | sort); do
   dir=$(dirname "${file#./}")

@@ -6,5 +6,5 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 seed=${SEED:-$RANDOM}
 echo "SEED=$seed"
-go test ./server/servertest -count=1 -timeout 0 -v -run '^TestHistory$' -args -history-seed "$seed" -minutes "${MINUTES:-3}" -level "${LEVEL:-}" \
+go test ./test/chaos -count=1 -timeout 0 -v -run '^TestHistory$' -args -history-seed "$seed" -minutes "${MINUTES:-3}" -level "${LEVEL:-}" \
   -history-binary "${BIN:+$(realpath "$BIN")}"

@@ -50,6 +50,6 @@ for level in 15 17 18; do
     [ $client -lt $level ] || { compare dump; compare restored; }
   done
 done
-go test ./server/servertest -count=1 -run TestLogicLevel17 -args -oracle "postgres://postgres@/postgres?host=$dir&port=${port[17]}"
-go test ./server/servertest -count=1 -run 'TestLogicLevel18|TestLogicNewer' -args -oracle "postgres://postgres@/postgres?host=$dir&port=${port[18]}"
+go test ./test/logic -count=1 -run TestLogicLevel17 -args -oracle "postgres://postgres@/postgres?host=$dir&port=${port[17]}"
+go test ./test/logic -count=1 -run 'TestLogicLevel18|TestLogicNewer' -args -oracle "postgres://postgres@/postgres?host=$dir&port=${port[18]}"
 exit $failed

@@ -19,7 +19,7 @@ $as "$bin/initdb -D $dir/data -U postgres -E UTF8 --locale=C --lc-ctype=C.UTF-8 
 $as "$bin/pg_ctl -D $dir/data -o '-p $port -k $dir -c listen_addresses=127.0.0.1 -c max_prepared_transactions=2 -c wal_level=logical $sync' -l $dir/log -w start >/dev/null"
 trap '$as "$bin/pg_ctl -D $dir/data -m immediate stop >/dev/null"; rm -rf "$dir"' EXIT
 url="postgres://postgres@127.0.0.1:$port/postgres?sslmode=disable"
-go test ./server/servertest -count=1 -run TestLogic -args -oracle "$url"
-go test ./server/servertest -count=1 -run '^Test(Subscriptions|Sender)$' -args -oracle "$url"
-go test ./server/servertest -count=1 -run '^TestAccessFuzz$' -args -oracle "$url" -access-seed 1 -access 2000
-go test ./server/servertest -count=1 -run TestLogic
+go test ./test/logic -count=1 -run TestLogic -args -oracle "$url"
+go test ./test/replication -count=1 -run '^Test(Subscriptions|Sender)$' -args -oracle "$url"
+go test ./test/fuzz -count=1 -run '^TestAccessFuzz$' -args -oracle "$url" -access-seed 1 -access 2000
+go test ./test/logic -count=1 -run TestLogic

@@ -12,7 +12,7 @@ if grep -vE '^(#|$|[0-9.,]+ [^ ]+:[0-9,]+ (corrected|hole|refusal): .)' $list; t
 	exit 1
 fi
 mkdir -p "$out"
-go test -vet=off -c -o "$out" ./server/servertest ./test/manual
+go test -vet=off -c -o "$out" ./test/logic ./test/manual
 
 # play PACKAGE TESTS runs tests where their relative paths lead to the release's files.
 play() (
@@ -31,7 +31,7 @@ for release in ${@:-$(cut -d' ' -f1 test/releases.txt)}; do
 	export DATAPUNK_OLD_BINARY
 	mkdir "$work/$release"
 	git archive "$(sed -n "s/^$release //p" test/releases.txt)" | tar -xC "$work/$release"
-	play server/servertest 'Logic(TwoPhase|Newer|Level17|Interleaved)?|Files|PostGIS' >"$log" 2>&1 || status=FAIL
+	play test/logic 'Logic(TwoPhase|Newer|Level17|Interleaved)?|Files|PostGIS' >"$log" 2>&1 || status=FAIL
 	play test/manual 'Examples|Tutorials' >>"$log" 2>&1 || status=FAIL
 	diff --old-line-format='listed, but equal: %L' --new-line-format='differs: %L' --unchanged-line-format= \
 		<(listed) <(awk '$1 == "DIFFERS" { print $3 }' "$log" | sort) || status=FAIL

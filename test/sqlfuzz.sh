@@ -16,7 +16,7 @@ seed=${SEED:-$RANDOM}
 count=${COUNT:-20000}
 [ "${SHARDS:-0}" = 0 ] || ONLY=${ONLY:-(SQL|Ways|Bulk)}
 . test/conditions.sh
-go test ${SMALL:+-tags invariants,small} ./server/servertest -count=1 -timeout 0 -v -run "^Test${ONLY:-(SQL|Ways|Effects|Drift|Loads|Operator|Changes|Garbled|Input|Nested|Pumped|Wrapped)}Fuzz\$" \
+go test ${SMALL:+-tags invariants,small} ./test/fuzz -count=1 -timeout 0 -v -run "^Test${ONLY:-(SQL|Ways|Effects|Drift|Loads|Operator|Changes|Garbled|Input|Nested|Pumped|Wrapped)}Fuzz\$" \
   -args -seed "$seed" -statements "$count" -garbled "$count" -nested "$((count / 100))" -pumped "$((count / 40))" -wrapped "$((count / 20))" -inputs "$((count * 10))" \
   -drift "$((count / 20))" -ways "$((count / 4))" -operators "$((count / 20))" -series "$((count / 100))" \
   -loads "$((count / 2000))" -effects "$((count / 10))" ${DISABLED+-disabled="$DISABLED"} \

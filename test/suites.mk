@@ -70,7 +70,7 @@ try-package: package ## install the package on a bare Debian, restart, upgrade a
 
 long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream, and on three nodes
 	$(GO) test -timeout 60m ./kv/txn -long
-	STREAMED=1 CLUSTERED=1 $(GO) test -count=1 -timeout 30m -run 'TestLogic(Streamed|Cluster)' ./server/servertest
+	STREAMED=1 CLUSTERED=1 $(GO) test -count=1 -timeout 30m -run 'TestLogic(Streamed|Cluster)' ./test/logic
 
 race: quick ## all tests under the race detector
 	@$(RUNNER) -race -timeout 60m -o bin/race
@@ -86,7 +86,7 @@ migrations: ## everyday migrations read, write and block no more than in Postgre
 	PATH=$$PATH:/usr/lib/postgresql/15/bin DATAPUNK_PEERS=1 $(GO) test -vet=off -count=1 ./test/migrations -args $(ARGS)
 
 schedules: ## random interleavings of transactions, compared with PostgreSQL; SCHEDULES=20000 SEED=1
-	@bash -c '. test/conditions.sh && $(GO) test ./server/servertest -count=1 -timeout 2h -v -run "^TestScheduleFuzz$$" \
+	@bash -c '. test/conditions.sh && $(GO) test ./test/fuzz -count=1 -timeout 2h -v -run "^TestScheduleFuzz$$" \
 		-schedules $${SCHEDULES:-20000} -seed $${SEED:-1} $${DISABLED+-disabled="$$DISABLED"}'
 
 cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it clones unless AGE and OPENCYPHER are checkouts
@@ -187,7 +187,7 @@ change-streams: quick ## RUNS (500) random schemas, migrations and kills on Post
 	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v -run TestModel ./test/pipelines
 
 cliffs: ## ten times the work may not take much more than ten times as long, or as much memory (testdata/cliffs); ONLY=text for some
-	CLIFFS=$${ONLY:-1} $(GO) test -count=1 -timeout 60m -v -run 'TestCliffs$$' ./server/servertest
+	CLIFFS=$${ONLY:-1} $(GO) test -count=1 -timeout 60m -v -run 'TestCliffs$$' ./test/sessions
 
 small: build ## TPC-H, ten big sorts at once and an UPDATE of all rows with the memory of a 2 GB machine: what is resident
 	@test/small.sh
@@ -195,7 +195,7 @@ small: build ## TPC-H, ten big sorts at once and an UPDATE of all rows with the 
 WITH_TIERS = $(if $(TIERS),$(CURDIR)/test/seaweedfs.sh)
 
 tiers: ## S3 tablespaces on SeaweedFS: outages, then crash and corruption with TIERS=1
-	@test/seaweedfs.sh $(GO) test -count=1 ./server/servertest -run Tablespace
+	@test/seaweedfs.sh $(GO) test -count=1 ./test/backup ./test/compatibility -run Tablespace
 	@$(MAKE) crash corruption TIERS=1 ROUNDS=$(or $(ROUNDS),24)
 
 crash: build ## kill -9 under pgbench, DDL, COPY and large transactions, ROUNDS times (10), the machine in distress every second time; nothing acknowledged may be lost
@@ -234,7 +234,7 @@ elastic: quick ## three nodes grow to six and shrink again under slow transactio
 	@test/elastic.sh
 
 placed: ## the logic tests in a database whose tables are in a Raft group on another node
-	go test ./server/servertest -count=1 -run ^TestPlacedLogic -args -sharded
+	go test ./test/logic -count=1 -run ^TestPlacedLogic -args -sharded
 
 failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (10) times, under pgbench: writes are back within 5 s, 2 s in the median
 	@test/failover.sh
@@ -280,15 +280,15 @@ sqlfuzz: ## COUNT (20000) random statements of SEED, and broken ones, and values
 	@test/sqlfuzz.sh
 
 insertion-order: ## the logic and isolation tests, sqlfuzz, schedules, crash and postgrest-js with ORGANIZATION=insertion
-	ORGANIZATION=insertion $(GO) test ./server/servertest -count=1 -timeout 60m -run '^Test(Logic|LogicNewer|LogicInterleaved)$$'
+	ORGANIZATION=insertion $(GO) test ./test/logic -count=1 -timeout 60m -run '^Test(Logic|LogicNewer|LogicInterleaved)$$'
 	@ORGANIZATION=insertion ONLY='(SQL|Ways|Changes)' $(MAKE) sqlfuzz
 	@ORGANIZATION=insertion $(MAKE) schedules crash postgrest-js
 
 result-cache: ## the logic tests with the result cache on, each cacheable query repeated
-	go test ./server/servertest -count=1 -run TestLogicResultCache -args -result-cache
+	go test ./test/logic -count=1 -run TestLogicResultCache -args -result-cache
 
 plan-baselines: ## the logic tests with plan baselines and cardinality feedback on
-	go test ./server/servertest -count=1 -run TestLogicPlanBaselines -args -plan-baselines
+	go test ./test/logic -count=1 -run TestLogicPlanBaselines -args -plan-baselines
 
 access: ## COUNT (100000) statements by random roles in random worlds of rights, from SEED on, on a scratch PostgreSQL 15 too; differences without a reason fail
 	@test/access.sh

@@ -82,7 +82,7 @@ func ReadLogic(path string) ([]Block, error) {
 			if f[0] != "statement" && f[0] != "query" && f[0] != "copy" {
 				return nil, fmt.Errorf("%s:%d: %q is neither statement nor query nor copy", path, i+1, line)
 			}
-			block = &Block{Line: i + 1, Session: session, Head: head, Unordered: slices.Contains(f, "unordered"), Since: release(f[len(f)-1])}
+			block = &Block{Line: i + 1, Session: session, Head: head, Unordered: slices.Contains(f, "unordered"), Since: ParseVersion(f[len(f)-1])}
 		case want:
 			block.Want = append(block.Want, line)
 		case line == "----":
@@ -95,8 +95,8 @@ func ReadLogic(path string) ([]Block, error) {
 	return out, nil
 }
 
-// release turns 15.20, with or without more after a space, into 150020; other words give 0.
-func release(version string) int {
+// ParseVersion turns 15.20, with or without more after a space, into 150020; other words give 0.
+func ParseVersion(version string) int {
 	number, _, _ := strings.Cut(version, " ")
 	major, minor, _ := strings.Cut(number, ".")
 	a, err := strconv.Atoi(major)

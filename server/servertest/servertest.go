@@ -1,5 +1,6 @@
-// Package servertest is a node inside a test, and the runner of the SQL files under
-// testdata/logic (as net/http/httptest is for HTTP).
+// Package servertest runs nodes with all bundled extensions inside a test, and has what the tests of a whole server share:
+// clients, clusters, backups, a scratch PostgreSQL, and the reader of the SQL files in testdata. Those tests are in the folders of
+// test, by subject, or beside their feature. A test that needs only some extensions uses package nodetest.
 package servertest
 
 import (

@@ -11,7 +11,7 @@ const least = 2190
 
 // TestKernels joins facts and kernels: a kernel that belongs to no function, or two
 // for one, is an error of function.New. What the kernels give is tested by the files
-// under */testdata, which server/servertest runs.
+// under */testdata, which test/logic runs.
 func TestKernels(t *testing.T) {
 	r, err := function.New(Tables()...)
 	if err != nil {

@@ -24,7 +24,7 @@ same_data() {
 
 # logic BINARY: it passes the logic files.
 logic() {
-	DATAPUNK_REPLAY=current DATAPUNK_TEST_BINARY=$1 go test -vet=off -count=1 -timeout 60m -v -run '^TestLogic$' ./server/servertest >"$1.log" ||
+	DATAPUNK_REPLAY=current DATAPUNK_TEST_BINARY=$1 go test -vet=off -count=1 -timeout 60m -v -run '^TestLogic$' ./test/logic >"$1.log" ||
 		{ grep -vE '^ *(=== |--- PASS)' "$1.log"; return 1; }
 	if grep -a -A12 ^DIFFERS "$1.log"; then return 1; fi
 	echo "ok: $(grep -ac '^ \+--- PASS' "$1.log") logic files"

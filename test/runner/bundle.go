@@ -84,8 +84,8 @@ func (b *bundle) build(ctx context.Context, m module, o options) (err error) {
 	}
 	b.binary = filepath.Join(o.output, b.name+".test") // go does not link it again while it is up to date
 	args := append([]string{"test", "-c", "-trimpath", "-vet=off", "-o", b.binary}, o.buildFlags()...)
-	unoptimized := []string{"datapunk/.../" + externalFolder, "datapunk/server/servertest"} // tests gain nothing from optimization
-	if o.short && !o.slow && o.run == "" && !o.cover && len(b.packages) > 1 {               // in the first tier, optimizing takes longer than it saves
+	unoptimized := []string{"datapunk/.../" + externalFolder, "datapunk/server/servertest", "datapunk/test/..."} // tests gain nothing from optimization
+	if o.short && !o.slow && o.run == "" && !o.cover && len(b.packages) > 1 {                                    // in the first tier, optimizing takes longer than it saves
 		unoptimized = append(unoptimized, b.recompiled(m)...)
 	}
 	for _, pattern := range unoptimized {

@@ -1,0 +1,6 @@
+// Package chaos checks the histories of random transactions while nodes are killed, paused and cut off.
+package chaos
+
+import "datapunk/server/servertest"
+
+var _ = servertest.RegisterFlags()

@@ -1,0 +1,6 @@
+// Package sessions tests the life of a session: its settings, limits, log and termination.
+package sessions
+
+import "datapunk/server/servertest"
+
+var _ = servertest.RegisterFlags()
