@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"html"
 	htmltemplate "html/template"
 	"regexp"
 	"strings"
-	"sync"
 	texttemplate "text/template"
 	"unicode"
 
@@ -20,7 +18,6 @@ const (
 	maxTemplateBytes = 50 << 10
 	maxMailBytes     = 4 << 20
 	maxSubjectRunes  = 200
-	maxValueRunes    = 4000 // of one placeholder
 )
 
 // template is the text of a mail: a subject for text/template, and a body for html/template.
@@ -47,43 +44,9 @@ var defaultTemplates = map[string]template{
 	"reauthentication": {"Confirm that it is you", `<p>Enter the code {{ .Token }} at {{ .SiteURL }}.</p>`},
 }
 
-func lazyRegexp(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
-
-var (
-	// placeholder matches an action that only prints a field.
-	placeholder = lazyRegexp(`\{\{(- )?\s*(\.[A-Za-z]\w*)((?:\.\w+)*)\s*?( -)?\}\}`)
-	// linkStart matches an attribute that begins with one of the URLs that the server has checked.
-	linkStart = lazyRegexp(`(\s(?i:href|src)\s*=\s*["']?\s*)\{\{\s*(\.(?:ConfirmationURL|SiteURL|RedirectTo))\s*\}\}`)
-	// inert matches an ordinary comment, and the start of a conditional comment, a doctype or an XML declaration.
-	inert = lazyRegexp(`(?s)<!--[^[>-].*?-->|<[!?]`)
-	// urlQuery matches the query of a URL in a tag, with its placeholders.
-	urlQuery = lazyRegexp(`\?(\{\{[^}]*\}\}|[^"'\s<>])*["'>]`)
-)
-
-var templateFunctions = map[string]any{
-	"_field": fieldText,
-	"_url":   func(checked string) htmltemplate.URL { return htmltemplate.URL(checked) }, // keeps the scheme of a mobile application
-	"_escape": func(text string) string { // safe in text, and in attributes with or without quotes
-		return strings.NewReplacer("/", "&#47;", " ", "&#32;", "\t", "&#9;", "\n", "&#10;", "\r", "&#13;", "\f", "&#12;").
-			Replace(html.EscapeString(text))
-	},
-}
-
-// fieldText prints the value at a path such as ".a.b". It is empty where Go's templates would fail, so that no user's data stops a mail.
-func fieldText(value any, path string) string {
-	for _, name := range strings.Split(path, ".")[1:] {
-		members, _ := value.(map[string]any)
-		value = members[name]
-	}
-	if value == nil {
-		return ""
-	}
-	return fmt.Sprintf("%.*s", maxValueRunes, fmt.Sprint(value))
-}
-
-const placeholderAction = `{{$1 _field $2 "$3" $4}}`
+// linkStart matches an attribute that begins with one of the URLs that the server has checked. Only there is the URL marked as trusted,
+// which keeps the scheme of a mobile application. As a value of type template.URL it would not be escaped within a query.
+var linkStart = regexp.MustCompile(`(\s(?i:href|src)\s*=\s*["']?\s*)\{\{\s*(\.(?:ConfirmationURL|SiteURL|RedirectTo))\s*\}\}`)
 
 func setTemplate(s ext.Session, args ext.Row) error {
 	name, t := args.Text(0), template{args.Text(1), args.Text(2)}
@@ -125,38 +88,24 @@ func (t template) render(values mailValues) (subject, body string, err error) {
 }
 
 func renderSubject(text string, values mailValues) (string, error) {
-	subject, err := renderText("subject", placeholder().ReplaceAllString(text, placeholderAction), values)
+	var out mailBuffer
+	t, err := texttemplate.New("subject").Parse(text)
+	if err == nil {
+		err = t.Execute(&out, values)
+	}
+	subject := strings.ReplaceAll(out.text.String(), "<no value>", "") // a missing member of .Data is empty, as in the body
 	subject = strings.Join(strings.FieldsFunc(subject, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 	return fmt.Sprintf("%.*s", maxSubjectRunes, subject), err
 }
 
-func renderText(name, text string, values mailValues) (string, error) {
+func renderBody(text string, values mailValues) (string, error) {
 	var out mailBuffer
-	t, err := texttemplate.New(name).Funcs(templateFunctions).Parse(text)
+	trusted := htmltemplate.FuncMap{"_url": func(checked string) htmltemplate.URL { return htmltemplate.URL(checked) }}
+	t, err := htmltemplate.New("body").Funcs(trusted).Parse(linkStart.ReplaceAllString(text, `$1{{ _url $2 }}`))
 	if err == nil {
 		err = t.Execute(&out, values)
 	}
 	return out.text.String(), err
-}
-
-func renderBody(text string, values mailValues) (string, error) {
-	// html/template removes comments, but Outlook reads conditional ones. Their "<" passes as NUL, which it escapes in all values.
-	const masked = "\x00"
-	source := inert().ReplaceAllStringFunc(text, func(part string) string { return strings.ReplaceAll(part, "<", masked) })
-	source = linkStart().ReplaceAllString(source, `$1{{ _url $2 }}`)
-	var out mailBuffer
-	t, err := htmltemplate.New("body").Funcs(templateFunctions).Parse(placeholder().ReplaceAllString(source, placeholderAction))
-	if err == nil {
-		err = t.Execute(&out, values)
-	}
-	// Mail programs tolerate HTML that html/template cannot parse. It is accepted if all its actions are placeholders.
-	if _, malformed := errors.AsType[*htmltemplate.Error](err); malformed && !strings.Contains(placeholder().ReplaceAllString(text, ""), "{{") {
-		text = urlQuery().ReplaceAllStringFunc(text, func(query string) string {
-			return placeholder().ReplaceAllString(query, `{{ _field $2 "$3" | urlquery }}`)
-		})
-		return renderText("body", placeholder().ReplaceAllString(text, `{{ _field $2 "$3" | _escape }}`), values)
-	}
-	return strings.ReplaceAll(out.text.String(), masked, "<"), err
 }
 
 // mailBuffer is a writer of at most maxMailBytes.
