@@ -67,7 +67,10 @@ func (e *exporter) newRequest(codec encoding, batch []ext.Span) (*httpsend.Reque
 	if !strings.HasSuffix(target.Path, tracesPath) {
 		target = target.JoinPath(tracesPath)
 	}
-	body := codec.encode(nil, exportRequest(e.resource(), batch))
+	body, err := codec.encode(e.resource(), batch)
+	if err != nil {
+		return nil, err
+	}
 	request := &httpsend.Request{Method: http.MethodPost, URL: target.String(), Body: body}
 	if request.Header, err = parseHeaders(e.host.Setting(headersSetting)); err != nil {
 		return nil, err
