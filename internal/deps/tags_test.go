@@ -17,7 +17,7 @@ import (
 var areaLibraries = map[string][]string{
 	"analytics": nil,
 	"app":       {"github.com/vektah/gqlparser/v2/ast"},
-	"connect": {"github.com/mattn/go-sqlite3", "github.com/pingcap/tidb/pkg/parser", "github.com/go-mysql-org/go-mysql/mysql", "github.com/twmb/avro",
+	"connect": {"github.com/mattn/go-sqlite3", "github.com/pingcap/tidb/pkg/parser", "github.com/go-mysql-org/go-mysql/mysql",
 		"github.com/twmb/franz-go/pkg/kgo", "go.mongodb.org/mongo-driver/v2/bson", "github.com/nats-io/nats.go", "github.com/bufbuild/protocompile"},
 	"language": {"github.com/dop251/goja", "github.com/tetratelabs/wazero"},
 	"ml":       {"gonum.org/v1/gonum/floats"},

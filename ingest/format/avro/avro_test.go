@@ -1,11 +1,16 @@
 package avro
 
 import (
+	"bytes"
+	"errors"
 	"strings"
 	"testing"
 
+	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
 	"datapunk/ingest/format/formattest"
+	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // container returns a file with one record.
@@ -49,6 +54,23 @@ func TestElementsWithoutBytesAreLimited(t *testing.T) {
 	}
 	if err := skipThree(maxParts, 0); err != nil {
 		t.Errorf("in the next value: %v", err)
+	}
+}
+
+func TestWrite(t *testing.T) {
+	values := vector.New(types.Text, 2)
+	values.SetString(0, "a")
+	values.SetNull(1)
+	for codec := range codecs {
+		var file bytes.Buffer
+		w, err := Format{}.Write(&file, []format.Column{{Name: "v", Type: types.Text}}, formattest.Request("compression", codec))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = errors.Join(w.Write(&vector.Batch{Cols: []*vector.Vector{values}, N: 2}), w.Close())
+		if got := formattest.Text(Format{}, file.Bytes(), formattest.Request()); got != "v:text\na\nNULL" || err != nil {
+			t.Errorf("%q: got %q, %v", codec, got, err)
+		}
 	}
 }
 

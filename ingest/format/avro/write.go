@@ -1,19 +1,18 @@
 package avro
 
 import (
-	"bytes"
 	"cmp"
 	"compress/flate"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
-	"hash/crc32"
 	"io"
 	"math"
 	"math/big"
 	"regexp"
 
-	"github.com/klauspost/compress/snappy"
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
@@ -30,24 +29,22 @@ const blockBytes = 1 << 20
 func (Format) WriteOptions() []string { return []string{"compression"} }
 
 type writer struct {
-	to      io.Writer
+	out     *ocf.Writer
 	columns []format.Column
 	values  *pgformat.Context
-	codec   string
-	sync    []byte
-	block   []byte
-	count   int64
+	record  []byte
 }
 
 var (
-	codecs    = map[string]string{"": "deflate", "deflate": "deflate", "snappy": "snappy", "uncompressed": "null"}
+	deflate   = ocf.DeflateCodec(flate.BestSpeed)
+	codecs    = map[string]ocf.Codec{"": deflate, "deflate": deflate, "snappy": ocf.SnappyCodec(), "uncompressed": nil}
 	validName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 )
 
 // Write implements format.Written.
 func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (format.Writer, error) {
-	w := &writer{to: to, columns: columns, values: r.Neutral(), codec: codecs[r.Options["compression"]]}
-	if w.codec == "" {
+	codec, known := codecs[r.Options["compression"]]
+	if !known {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "compression \"%s\" not recognized", r.Options["compression"]).
 			WithHint("Use deflate, snappy or uncompressed.")
 	}
@@ -59,18 +56,17 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (f
 		}
 		fields = append(fields, map[string]any{"name": name, "type": []any{"null", schemaOf(columns[i])}, "default": nil})
 	}
-	schema, err := json.Marshal(map[string]any{"type": "record", "name": "Row", "fields": fields})
+	text, err := json.Marshal(map[string]any{"type": "record", "name": "Row", "fields": fields})
 	if err != nil {
 		return nil, err
 	}
-	header := binary.AppendVarint([]byte(magic), 2)
-	for _, text := range []string{"avro.schema", string(schema), "avro.codec", w.codec, ""} { // the last ends the map
-		header = appendBytes(header, []byte(text))
+	schema, err := avro.Parse(string(text))
+	if err != nil {
+		return nil, err
 	}
-	sum := sha256.Sum256(header)
-	w.sync = sum[:syncSize]
-	_, err = to.Write(append(header, w.sync...))
-	return w, err
+	sum := sha256.Sum256(text) // a random marker would make equal exports differ
+	out, err := ocf.NewWriter(to, schema, ocf.WithCodec(codec), ocf.WithBlockBytes(blockBytes), ocf.WithSyncMarker([syncSize]byte(sum[:])))
+	return &writer{out: out, columns: columns, values: r.Neutral()}, err
 }
 
 func appendBytes(dst, b []byte) []byte { return append(binary.AppendVarint(dst, int64(len(b))), b...) }
@@ -98,17 +94,16 @@ func schemaOf(c format.Column) any {
 
 func (w *writer) Write(b *vector.Batch) (err error) {
 	for k := range b.Rows() {
+		w.record = w.record[:0]
 		for i, c := range w.columns {
 			if v := b.Cols[i]; v.Null(b.Row(k)) {
-				w.block = append(w.block, 0)
-			} else if w.block, err = w.appendValue(binary.AppendVarint(w.block, 1), c, v, v.Index(b.Row(k))); err != nil {
+				w.record = append(w.record, 0)
+			} else if w.record, err = w.appendValue(binary.AppendVarint(w.record, 1), c, v, v.Index(b.Row(k))); err != nil {
 				return err
 			}
 		}
-		if w.count++; len(w.block) >= blockBytes {
-			if err := w.flush(); err != nil {
-				return err
-			}
+		if _, err := w.out.Write(w.record); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -161,24 +156,4 @@ func unrepresentable(c format.Column) error {
 	return pgerr.Newf(pgerr.DataException, "column \"%s\" has a value that is out of range for Avro", c.Name).WithHint("Write the column as text.")
 }
 
-func (w *writer) flush() error {
-	if w.count == 0 {
-		return nil
-	}
-	data := w.block
-	switch w.codec {
-	case "snappy":
-		data = binary.BigEndian.AppendUint32(snappy.Encode(nil, data), crc32.ChecksumIEEE(data))
-	case "deflate": // nothing can fail in memory
-		var packed bytes.Buffer
-		z, _ := flate.NewWriter(&packed, flate.BestSpeed)
-		z.Write(data)
-		z.Close()
-		data = packed.Bytes()
-	}
-	_, err := w.to.Write(append(appendBytes(binary.AppendVarint(nil, w.count), data), w.sync...))
-	w.block, w.count = w.block[:0], 0
-	return err
-}
-
-func (w *writer) Close() error { return w.flush() }
+func (w *writer) Close() error { return w.out.Close() }
