@@ -1,4 +1,4 @@
-// Package wire parses InfluxDB's line protocol and Prometheus' remote write 1.0.
+// Package wire parses InfluxDB's line protocol and Prometheus' remote write 1.0. Decision 028 says why no library does.
 package wire
 
 import (

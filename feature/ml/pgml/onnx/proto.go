@@ -9,7 +9,7 @@ import (
 	"datapunk/internal/budget"
 )
 
-// The field numbers of onnx.proto.
+// The field numbers of onnx.proto. Generated code would not keep to the memory limit (decision 028).
 const (
 	modelGraph, modelOpset                                       = 7, 8
 	opsetDomain, opsetVersion                                    = 1, 2
