@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"datapunk/ingest/format/bom"
 )
 
 // maxBundleBytes is the server's limit.
@@ -108,7 +110,7 @@ func (b *bundle) addFile(name string) error {
 		return nil
 	}
 	if strings.HasPrefix(path.Ext(name), ".json") { // Deno refuses a deno.json with a byte order mark
-		data = bytes.TrimPrefix(data, []byte("\ufeff"))
+		data = bom.Decode(data)
 	}
 	b.files[name] = string(data)
 	for _, match := range relativePath.FindAllSubmatch(data, -1) {

@@ -13,10 +13,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"datapunk/cmd/shell"
+	"datapunk/ingest/format/bom"
 )
 
 // script is a migration or a seed.
@@ -118,8 +116,8 @@ func readText(path string) (data []byte, text string, err error) {
 	if data, err = os.ReadFile(path); err != nil {
 		return nil, "", err
 	}
-	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
-	if err != nil || !utf8.Valid(decoded) || slices.Contains(decoded, 0) {
+	decoded := bom.Decode(data)
+	if !utf8.Valid(decoded) || slices.Contains(decoded, 0) {
 		return nil, "", errors.New(path + " is not text in UTF-8, or in UTF-16 with a byte order mark")
 	}
 	return data, string(decoded), nil

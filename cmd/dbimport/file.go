@@ -10,6 +10,7 @@ import (
 
 	"datapunk/feature/connect/clientcopy"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 )
 
 // isDatabaseFile reports whether a file begins like a dump or a SQLite database.
@@ -28,7 +29,7 @@ func isDatabaseFile(path string) bool {
 
 const sqliteMagic = "SQLite format 3\x00"
 
-var sqlStart = regexp.MustCompile(`(?i)^[\s\x{feff}]*(--|#|/\*|(CREATE|DROP|SET|USE|START|BEGIN|LOCK|DELIMITER)[\s;])`)
+var sqlStart = regexp.MustCompile(`(?i)^\s*(--|#|/\*|(CREATE|DROP|SET|USE|START|BEGIN|LOCK|DELIMITER)[\s;])`)
 
 // importFile imports a dump or a SQLite database from a file or, for "-", from standard input.
 func (x *Import) importFile(path string) error {
@@ -97,7 +98,7 @@ func (x *Import) importOpened(name string, file *os.File) error {
 		return fmt.Errorf("%s is an archive of pg_dump; restore it with pg_restore", name)
 	case begins("PRAGMA "):
 		return fmt.Errorf("%s is a script for SQLite; run it with sqlite3, and import the database file", name)
-	case name == "stdin" && !sqlStart.Match(head):
+	case name == "stdin" && !sqlStart.Match(bom.Decode(head)):
 		return fmt.Errorf("%s is not a dump or a SQLite database; for a data file, name the table with --table", name)
 	case begins("\xff\xfe"):
 		return fmt.Errorf("%s is in UTF-16; have mysqldump write it with --result-file", name)

@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/term"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"datapunk/ingest/format/bom"
 )
 
 const (
@@ -66,7 +66,7 @@ func (in *source) decode() {
 		return
 	}
 	if first, _ := in.reader.Peek(1); len(first) == 1 && first[0] >= 0xef {
-		in.reader = bufio.NewReaderSize(transform.NewReader(in.reader, unicode.BOMOverride(transform.Nop)), bufferSize)
+		in.reader = bufio.NewReaderSize(bom.NewReader(in.reader), bufferSize)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/html/charset"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 	"datapunk/ingest/format/decode"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
@@ -47,7 +48,7 @@ func Text(content []byte, contentType string, interrupt func() error) ([]byte, e
 }
 
 func detect(content []byte) string {
-	head := bytes.TrimLeft(content[:min(len(content), 1024)], "\ufeff \t\r\n")
+	head := bytes.TrimLeft(bom.Decode(content[:min(len(content), 1024)]), " \t\r\n")
 	if bytes.HasPrefix(head, []byte("<")) {
 		return "text/html"
 	}
@@ -56,6 +57,7 @@ func detect(content []byte) string {
 }
 
 // toUTF8 decodes as a browser does, except that only a byte order mark or the content type overrules valid UTF-8.
+// charset.NewReader would take UTF-8 that begins with 1,024 bytes of ASCII for Windows-1252.
 func toUTF8(content []byte, contentType string) []byte {
 	decode.Must(budget.Check(6 * int64(len(content))))
 	if encoding, _, certain := charset.DetermineEncoding(content, contentType); certain || !utf8.Valid(content) {
@@ -63,7 +65,7 @@ func toUTF8(content []byte, contentType string) []byte {
 		decode.Must(err)
 		content = decoded
 	}
-	return bytes.TrimPrefix(content, []byte("\ufeff"))
+	return bom.Decode(content)
 }
 
 // output collects words with single separators between them.

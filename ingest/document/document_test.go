@@ -33,6 +33,8 @@ func TestText(t *testing.T) {
 		"<title>T</title><script>a<b</script><p>a<b>b</b>\n &amp;<!-- x --><tr><td>1<td>2": "T\nab &\n1 2",
 		"<meta charset=koi8-r>\xc4\xc1":                                                    "да",
 		"plain\n\n text":                                                                   "plain\n\n text",
+		"<p>" + strings.Repeat(" ", 1024) + "é":                                            "é",
+		"\xff\xfe<\x00p\x00>\x00\xe9\x00":                                                  "é",
 		"GIF89a":                                                                           "image/gif",
 	} {
 		got, err := Text([]byte(content), "", formattest.Request().Interrupt)

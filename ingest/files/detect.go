@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/pgerr"
 )
 
@@ -21,7 +22,7 @@ var extensions = map[string]string{"csv": "csv", "tsv": "csv", "tab": "csv", "ps
 	"parquet": "parquet", "pq": "parquet", "arrow": "arrow", "arrows": "arrow", "feather": "arrow", "ipc": "arrow",
 	"avro": "avro", "xlsx": "xlsx"}
 
-var markup = regexp.MustCompile(`(?i)^[\s\x{feff}]*<(!doctype html|html[\s>]|\?xml\s)`)
+var markup = regexp.MustCompile(`(?i)^\s*<(!doctype html|html[\s>]|\?xml\s)`)
 
 // Detect returns the name of a file's format, for which there is a function read_NAME. It goes by the file's signature, then by its
 // extension, then by its first lines.
@@ -49,7 +50,7 @@ func detect(f *format.File) (string, error) {
 			return s.format, nil
 		}
 	}
-	if markup.Match(head) {
+	if head = bom.Decode(head); markup.Match(head) {
 		return "", f.Errorf(pgerr.BadCopyFileFormat, "it is an HTML or XML document, not a table").
 			WithHint("A download may have returned a web page instead of the file. To read it anyway, specify the format.")
 	}
@@ -96,7 +97,7 @@ func CopyToOptions(name string) (format.Options, error) {
 
 // looksLikeJSON reports whether a text starts with an object or an array, or most of its lines are objects.
 func looksLikeJSON(head []byte) bool {
-	head = bytes.TrimLeft(bytes.ReplaceAll(head, []byte{0}, nil), "\ufeff\xff\xfe") // also in UTF-16
+	head = bytes.ReplaceAll(head, []byte{0}, nil) // the option encoding may name UTF-16
 	start := bytes.Join(bytes.Fields(head), nil)
 	return slices.ContainsFunc([]string{`{"`, "{}", "[{", "[]"}, func(s string) bool { return bytes.HasPrefix(start, []byte(s)) }) ||
 		bytes.HasPrefix(start, []byte("[")) && isJSONPrefix(head) ||

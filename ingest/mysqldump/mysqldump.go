@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 
+	"datapunk/ingest/format/bom"
 	"datapunk/ingest/mysqllex"
 )
 
@@ -29,9 +30,7 @@ type Reader struct {
 
 // NewReader skips a byte order mark.
 func NewReader(in io.Reader) *Reader {
-	r := &Reader{Line: 1, in: bufio.NewReaderSize(in, 256<<10), delimiter: ";", data: []byte{}}
-	r.accept("\uFEFF")
-	return r
+	return &Reader{Line: 1, in: bufio.NewReaderSize(bom.NewReader(bufio.NewReaderSize(in, 256<<10)), 256<<10), delimiter: ";", data: []byte{}}
 }
 
 // peek returns at least n bytes unless the input ends first.

@@ -76,7 +76,8 @@ var rules = map[string][]string{
 	"ingest/format/guess":         {"types", "types/vector", "types/numeric", "types/datetime"},
 	"ingest/format/lines":         {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "types/charset"},
 	"ingest/format/csv":           {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
-	"ingest/format/json":          {"ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
+	"ingest/format/bom":           {},
+	"ingest/format/json":          {"ingest/format/bom", "ingest/format/spelling", "ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
 	"ingest/format/arrow":         {"ingest/format", "ingest/format/decode", "types", "types/"},
 	"ingest/format/parquet":       {"ingest/format/tolerate", "ingest/format", "ingest/format/decode", "types", "types/"},
 	"ingest/files":                {"ingest/format", "ingest/format/", "types", "types/format", "types/numeric", "types/vector"}, // which formats there are
@@ -112,6 +113,8 @@ var foreign = map[string][]string{
 	"github.com/dop251/goja":              {"feature/language/plv8"},
 	"github.com/tetratelabs/wazero":       {"feature/language/wasm"},
 	"github.com/wneessen/go-mail":         {"feature/app/auth"},
+	"go.opentelemetry.io/proto/slim/otlp": {"feature/operate/tracing"},
+	"github.com/twmb/avro":                {"ingest/format/avro", "feature/connect/iceberg", "feature/connect/kafka_fdw", "feature/connect/schema_registry"},
 	"storj.io/drpc":                       {"cluster/rpc"},
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},

@@ -17,6 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"datapunk/ext"
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/pgerr"
 )
 
@@ -34,7 +35,7 @@ var algorithms = []jose.SignatureAlgorithm{jose.HS256, jose.HS384, jose.HS512, j
 // parseSecret reads an HMAC secret, a JSON Web Key or a JSON Web Key Set.
 func parseSecret(secret string) ([]jose.JSONWebKey, error) {
 	var set jose.JSONWebKeySet
-	switch trimmed := strings.TrimSpace(strings.TrimPrefix(secret, "\ufeff")); {
+	switch trimmed := strings.TrimSpace(bom.Decode(secret)); {
 	case secret == "":
 	case strings.HasPrefix(trimmed, "-----"), strings.HasPrefix(trimmed, "["), strings.HasPrefix(trimmed, "https://"), strings.HasPrefix(trimmed, "http://"):
 		// As an HMAC secret, such public text would let anybody sign.

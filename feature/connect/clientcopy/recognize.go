@@ -10,17 +10,18 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 	"datapunk/ingest/format/xlsx"
 	"datapunk/types"
 )
 
-var databaseHeader = regexp.MustCompile(`^(SQLite format 3\x00|PGDMP\x01|\x{feff}?\s*(PRAGMA foreign_keys=OFF;|/\*M?!\d{5}|` +
+var databaseHeader = regexp.MustCompile(`^(SQLite format 3\x00|PGDMP\x01|\s*(PRAGMA foreign_keys=OFF;|/\*M?!\d{5}|` +
 	`(--\r?\n)?-- (MySQL dump|MariaDB dump|phpMyAdmin SQL Dump|Adminer \d|PostgreSQL database)))`)
 
 // IsDatabase reports whether a file, which may be compressed, is a database or a dump of one.
 func IsDatabase(f *format.File) bool {
 	start, _ := head(f, 512)
-	return databaseHeader.Match(start)
+	return databaseHeader.Match(bom.Decode(start))
 }
 
 func head(f *format.File, size int64) ([]byte, error) {

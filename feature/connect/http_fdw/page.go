@@ -11,6 +11,7 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	pgformat "datapunk/types/format"
@@ -32,7 +33,7 @@ type page struct {
 
 // parseJSON reports whether it has had to escape a body.
 func parseJSON(body []byte) (document []byte, escaped bool, err error) {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	body = bom.Decode(body)
 	if err := budget.Check(int64(format.ParseCost(len(body)))); err != nil {
 		return nil, false, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/internal/httpsend"
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -80,7 +81,7 @@ func toUTF8(response *http.Response, body []byte) []byte {
 	return body
 }
 
-// ValidText replaces what a value of type text cannot contain, and removes a byte order mark.
+// ValidText replaces what a value of type text cannot contain, and applies a byte order mark.
 func ValidText(text string) string {
-	return strings.ToValidUTF8(strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\x00", "\ufffd"), "\ufffd")
+	return strings.ToValidUTF8(strings.ReplaceAll(bom.Decode(text), "\x00", "\ufffd"), "\ufffd")
 }

@@ -19,6 +19,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/secret"
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 )
@@ -126,7 +127,7 @@ func (o *limitedOutput) Write(p []byte) (int, error) {
 
 // parseRoots reads keys of 64 hexadecimal digits. Its errors quote nothing.
 func parseRoots(text string) (keys rootKeys, _ error) {
-	for i, field := range strings.Fields(strings.TrimPrefix(text, "\ufeff")) {
+	for i, field := range strings.Fields(bom.Decode(text)) {
 		raw, err := hex.DecodeString(field)
 		if err != nil || len(raw) != 32 {
 			return nil, fmt.Errorf("key %d does not consist of 64 hexadecimal digits", i+1)

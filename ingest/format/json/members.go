@@ -3,6 +3,7 @@ package json
 import (
 	"bytes"
 
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/pgerr"
 )
 
@@ -12,7 +13,7 @@ func Members(data []byte, visit func(name, value []byte, quoted bool)) *pgerr.Er
 	invalid := func(at int) *pgerr.Error {
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid JSON object at \"%s\"", short(bytes.ReplaceAll(data[at:], []byte{0}, []byte("?"))))
 	}
-	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff")))
+	data = bytes.TrimSpace(bom.Decode(data))
 	if len(data) == 0 || data[0] != '{' || data[len(data)-1] != '}' {
 		return invalid(0)
 	}

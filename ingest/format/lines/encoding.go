@@ -3,7 +3,7 @@ package lines
 import (
 	"bytes"
 	"io"
-	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"datapunk/ingest/format"
@@ -24,9 +24,6 @@ var wide = map[string]encoding.Encoding{
 	"utf-16be": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
 }
 
-// decoder brings a file to UTF-8; nil leaves it as it is.
-type decoder func(io.Reader) io.Reader
-
 // Encoding returns the name of the file's encoding.
 func (s *Source) Encoding() string { return s.encoding }
 
@@ -39,66 +36,48 @@ func Decode(f *format.File, encoding string) (io.ReadCloser, error) {
 	return s.stream(0)
 }
 
-func detectEncoding(head []byte) string {
-	switch {
-	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
-		return "utf-16"
-	case len(head) >= 4 && head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0:
-		return "utf-16le"
-	case len(head) >= 4 && head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0:
-		return "utf-16be"
+// setEncoding chooses the decoder. Without a name the text is UTF-8, unless its head has the byte order mark of UTF-16.
+func (s *Source) setEncoding(name string, head []byte) error {
+	switch first := string(head[:min(len(head), 2)]); {
+	case name != "":
+	case first == "\xff\xfe" || first == "\xfe\xff":
+		name = "utf-16"
+	case strings.Count(first, "\x00") == 1:
+		return s.file.Errorf(pgerr.CharacterNotInRepertoire, "it has a zero byte at its start; UTF-16 without a byte order mark needs the option encoding").
+			WithHint("Add encoding => 'utf-16le' or encoding => 'utf-16be'.")
+	default:
+		name = "utf-8"
 	}
-	return "utf-8"
-}
-
-// decoderOf finds the decoder of an encoding.
-func decoderOf(f *format.File, name string) (decoder, error) {
-	if e := wide[name]; e != nil {
-		return func(r io.Reader) io.Reader { return transform.NewReader(r, e.NewDecoder()) }, nil
-	}
-	set := charset.Find(name)
-	switch {
+	s.encoding = name
+	switch set := charset.Find(name); {
+	case wide[name] != nil:
+		s.decoder = func() transform.Transformer { return wide[name].NewDecoder() }
 	case set == nil || !set.Converts():
-		return nil, pgerr.New(pgerr.InvalidParameterValue, "argument to option \"encoding\" must be a valid encoding name")
-	case set.Plain():
-		return nil, nil
+		return pgerr.New(pgerr.InvalidParameterValue, "argument to option \"encoding\" must be a valid encoding name")
+	case !set.Plain():
+		s.decoder = func() transform.Transformer { return setDecoder{file: s.file, set: set} }
 	}
-	return func(r io.Reader) io.Reader { return &decoded{file: f, from: r, set: set} }, nil
+	return nil
 }
 
-// decoded reads text of a character set that PostgreSQL knows.
-type decoded struct {
-	file  *format.File
-	from  io.Reader
-	set   *charset.Set
-	whole []byte // decoded, and not read yet
-	rest  []byte // of a character that goes on in the next piece
-	err   error
+// setDecoder converts by PostgreSQL's tables, which refuse an invalid byte where those of x/text replace it.
+type setDecoder struct {
+	transform.NopResetter
+	file *format.File
+	set  *charset.Set
 }
 
-func (d *decoded) Read(p []byte) (int, error) {
-	for len(d.whole) == 0 {
-		if d.err != nil {
-			return 0, d.err
-		}
-		held := len(d.rest)
-		d.rest = append(d.rest, make([]byte, 64<<10)...)
-		var n int
-		n, d.err = d.from.Read(d.rest[held:])
-		d.rest = d.rest[:held+n]
-		if n = len(d.rest); d.err == nil {
-			n = d.set.Whole(d.rest)
-		}
-		out, err := d.set.Decode(d.rest[:n])
-		if err != nil {
-			d.err = d.file.Wrap(err)
-			return 0, d.err
-		}
-		d.whole, d.rest = slices.Clone(out), slices.Clone(d.rest[n:])
+func (d setDecoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, short error) {
+	if nSrc = len(src); nSrc > len(dst)/utf8.UTFMax {
+		nSrc, short = d.set.Whole(src[:len(dst)/utf8.UTFMax]), transform.ErrShortDst
+	} else if whole := d.set.Whole(src); whole < nSrc && !atEOF {
+		nSrc, short = whole, transform.ErrShortSrc
 	}
-	n := copy(p, d.whole)
-	d.whole = d.whole[n:]
-	return n, nil
+	out, err := d.set.Decode(src[:nSrc])
+	if err != nil {
+		return 0, 0, d.file.Wrap(err)
+	}
+	return copy(dst, out), nSrc, short
 }
 
 // Text tells whether bytes are text that a value may have.
@@ -110,7 +89,7 @@ func (s *Source) Check(text []byte, at int64) error {
 		return nil
 	}
 	if bytes.IndexByte(text, 0) >= 0 {
-		return s.Errorf(at, pgerr.CharacterNotInRepertoire, "there is a zero byte in the text")
+		return s.Errorf(at, pgerr.CharacterNotInRepertoire, "there is a zero byte in the text").WithHint("If it is UTF-16, add encoding => 'utf-16le'.")
 	}
 	for i := 0; ; {
 		r, n := utf8.DecodeRune(text[i:])

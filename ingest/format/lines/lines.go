@@ -6,8 +6,8 @@
 package lines
 
 import (
+	"bufio"
 	"bytes"
-	"cmp"
 	"io"
 	"strings"
 	"sync"
@@ -15,6 +15,8 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
+
+	"golang.org/x/text/transform"
 )
 
 const (
@@ -44,7 +46,7 @@ type Source struct {
 	Unlocated bool
 
 	file     *format.File
-	decode   decoder
+	decoder  func() transform.Transformer // nil for UTF-8
 	encoding string
 	plain    bool  // it is read as it lies
 	marks    int64 // the length of the byte order mark
@@ -59,7 +61,7 @@ type Source struct {
 	}
 }
 
-// Open prepares to read a file in an encoding, which is detected if it is "".
+// Open prepares to read a file in an encoding, which is UTF-8 or that of a byte order mark if it is "".
 func Open(f *format.File, encoding string) (*Source, error) {
 	s := &Source{file: f, BlockSize: blockSize, Padding: "\r\n\x1a"} // DOS programs end a file with Ctrl-Z
 	in, err := f.Stream()
@@ -75,15 +77,13 @@ func Open(f *format.File, encoding string) (*Source, error) {
 	if err := refuseBinary(f, head[:n]); err != nil {
 		return nil, err
 	}
-	s.encoding = cmp.Or(strings.ToLower(encoding), detectEncoding(head[:n]))
-	s.decode, err = decoderOf(f, s.encoding)
-	return s, err
+	return s, s.setEncoding(strings.ToLower(encoding), head[:n])
 }
 
 // Begin says where the records begin in the sample, what ends a line, and how records are cut.
 func (s *Source) Begin(at int, stop byte, cut Cut) error {
 	s.start = max(s.Offset(at), s.resume.Offset)
-	s.stop, s.cut, s.plain, s.end = stop, cut, s.decode == nil && !s.file.Packed() && s.Padding != "", s.file.Size
+	s.stop, s.cut, s.plain, s.end = stop, cut, s.decoder == nil && !s.file.Packed() && s.Padding != "", s.file.Size
 	s.mu.starts = []int64{s.start}
 	var tail [512]byte
 	for s.plain && s.end > s.start {
@@ -125,8 +125,8 @@ func (s *Source) stream(from int64) (io.ReadCloser, error) {
 		return nil, err
 	}
 	text := io.Reader(in)
-	if s.decode != nil {
-		text = s.decode(in)
+	if s.decoder != nil {
+		text = transform.NewReader(bufio.NewReaderSize(in, 64<<10), s.decoder())
 	}
 	if _, err := io.CopyN(io.Discard, text, from); err != nil && err != io.EOF {
 		in.Close()

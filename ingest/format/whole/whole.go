@@ -2,11 +2,11 @@
 package whole
 
 import (
-	"bytes"
 	"io"
 	"time"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 	"datapunk/ingest/format/decode"
 	"datapunk/ingest/format/lines"
 	"datapunk/internal/budget"
@@ -71,7 +71,7 @@ func (c *cursor) Value(field int, out *vector.Vector, row int) {
 		in, err := lines.Decode(f, c.request.Options["encoding"])
 		decode.Must(err)
 		defer in.Close()
-		decode.Must(decode.Text(out, row, bytes.TrimPrefix(c.readAll(in), []byte("\ufeff"))))
+		decode.Must(decode.Text(out, row, bom.Decode(c.readAll(in))))
 	case field == content:
 		decode.Must(budget.CheckValue(int(f.Size)))
 		out.SetBytes(row, c.readAll(io.NewSectionReader(f, 0, f.Size)))

@@ -12,7 +12,9 @@ import (
 
 	"datapunk/feature/app/rest/schema"
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/bom"
 	"datapunk/ingest/format/lines"
+	"datapunk/internal/pgerr"
 )
 
 // MaxExpanded bounds a CSV body after decoding, and as JSON, which repeats the header in each row.
@@ -67,7 +69,10 @@ func blank(record []string) bool {
 
 func decode(body []byte, charset string) (string, error) {
 	in, err := lines.Decode(&format.File{ReaderAt: bytes.NewReader(body), Name: "body", Size: int64(len(body))}, strings.ToLower(charset))
-	if err != nil {
+	notText := Invalid("The CSV is not valid UTF-8").WithHint("Name its encoding, as in Content-Type: text/csv; charset=windows-1252.")
+	if err != nil && pgerr.Of(err).Code == pgerr.CharacterNotInRepertoire {
+		return "", notText
+	} else if err != nil {
 		return "", err
 	}
 	defer in.Close()
@@ -77,9 +82,9 @@ func decode(body []byte, charset string) (string, error) {
 	case len(text) > MaxExpanded:
 		return "", TooLarge()
 	case !lines.Text(text):
-		return "", Invalid("The CSV is not valid UTF-8").WithHint("Name its encoding, as in Content-Type: text/csv; charset=windows-1252.")
+		return "", notText
 	default:
-		return strings.TrimPrefix(string(text), "\ufeff"), nil
+		return string(bom.Decode(text)), nil
 	}
 }
 

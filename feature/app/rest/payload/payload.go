@@ -15,6 +15,7 @@ import (
 
 	"datapunk/feature/app/api"
 	"datapunk/feature/app/rest/schema"
+	"datapunk/ingest/format/bom"
 )
 
 // maxKeys is the most columns that a table has.
@@ -59,7 +60,7 @@ func Read(contentType string, body []byte, table *schema.Table) (*Payload, error
 		if len(body) == 0 && table == nil {
 			body = []byte("{}")
 		}
-		return fromJSON(bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff"))))
+		return fromJSON(bytes.TrimSpace(bom.Decode(body)))
 	case "text/csv":
 		return fromCSV(body, parameters["charset"], table)
 	case "application/x-www-form-urlencoded":

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"datapunk/ingest/format/bom"
 )
 
 // MaxValues is the most tags and fields of a point, and the most labels of a series.
@@ -39,7 +41,7 @@ const (
 // Lines parses a body whose timestamps have a precision. After an error, of whose Point only Line is valid, it goes on at the next line.
 func Lines(body string, precision time.Duration, now time.Time) iter.Seq2[Point, error] {
 	return func(yield func(Point, error) bool) {
-		s, fallback := scanner{rest: strings.TrimPrefix(body, "\ufeff")}, now.Truncate(precision).UnixNano()
+		s, fallback := scanner{rest: bom.Decode(body)}, now.Truncate(precision).UnixNano()
 		for line := 1; s.rest != ""; line++ {
 			if s.skipBlanks(); !s.atEnd() && s.rest[0] != '#' {
 				start, p := s.rest, Point{Line: line, Time: fallback}

@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/ml/pgml/model"
 	"datapunk/feature/ml/pgml/onnx"
 	"datapunk/feature/ml/pgml/registry"
+	"datapunk/ingest/format/bom"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 )
@@ -28,7 +29,7 @@ func Parse(data []byte) (m *model.Model, format string, err error) {
 	if err := budget.Check(expansion * int64(len(data))); err != nil {
 		return nil, "", err
 	}
-	switch text := bytes.TrimLeft(data, "\ufeff \t\r\n"); {
+	switch text := bytes.TrimLeft(bom.Decode(data), " \t\r\n"); {
 	case startsWith(text, "tree"):
 		format = "lightgbm"
 		m, err = parseLightGBM(string(text))
@@ -76,8 +77,6 @@ func errFormat(data []byte) error {
 		return model.Invalid("the file is empty or null")
 	case startsWith(data, "\x80"):
 		return pgerr.New(pgerr.FeatureNotSupported, "Python pickles are not supported").WithHint(hint)
-	case startsWith(data, "\xff\xfe", "\xfe\xff"):
-		return model.Invalid("the file is in UTF-16, not UTF-8")
 	}
 	return pgerr.Of(model.Invalid("unknown file format")).WithHint(hint)
 }
