@@ -127,7 +127,7 @@ var foreign = map[string][]string{
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/connect/load", "feature/security/credcheck", "server/pgwire/probe", "server/session", "server/runtime/deferred", "server/command/eventtrigger", "server/command/matview", "server/runtime/serverfile",
 		"server/extension/auditing", "server/command/callcmd", "server/command/copycmd", "server/command/ddlcmd", "server/runtime/partitions", "server/command/simulate", "server/runtime/systable", "server/monitor/tracer",
 		"server/cluster/distsql", "server/command/explaincmd", "server/settings/guc", "server/maintenance", "server/command/locking", "server/session/twophase", "server/incremental", "ext", "ext/object", "feature/analytics/timescaledb",
-		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/operate/console", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/session/cursor", "server/command/copydata", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
+		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/operate/console", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/session/cursor", "server/command/copydata", "executor/copyio", "executor/exectest", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // plannerLayers are the packages of the planner from low to high. Each imports only earlier ones.
@@ -227,7 +227,7 @@ func TestLattice(t *testing.T) {
 			for _, s := range strangers {
 				a, b := folder(from), folder(to)
 				if s == [2]string{a, b} || s == [2]string{b, a} {
-					if !(a == "executor" && b == "planner" && (to == "planner/plan" || from == "executor/ddl")) && from != "catalog/access" {
+					if !(a == "executor" && b == "planner" && (to == "planner/plan" || from == "executor/ddl" || from == "executor/exectest")) && from != "catalog/access" {
 						t.Errorf("%s imports %s: %s and %s are strangers", from, to, a, b)
 					}
 				}
