@@ -58,7 +58,4 @@ var (
 	// ErrNotPinned means that a pin (a durable snapshot) is not committed yet, has been dropped, or does not include
 	// the requested storage.
 	ErrNotPinned = errors.New("kv: no such pin")
-	// ErrMixedVersions means that pins and forks cannot be created yet, because a member of the cluster still runs a
-	// release that cannot read them.
-	ErrMixedVersions = errors.New("kv: a member of the cluster has an earlier version")
 )

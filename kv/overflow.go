@@ -51,7 +51,7 @@ type Overflow interface {
 	// HasOverflow reports whether a storage has ever had a large value.
 	HasOverflow(StorageID) bool
 	// CanOverflow reports whether the rows of a storage may have their large values stored out of line. They may not
-	// while any cluster member runs a release that supports only version 1 of the storage format.
+	// in an overlay, or under a placement rule that was made without it.
 	CanOverflow(StorageID) bool
 	// NewValueID returns an unused id. Those of one transaction ascend.
 	NewValueID() ValueID

@@ -38,7 +38,7 @@ const (
 	Gossip  Purpose = "datapunk-gossip/1"
 	RPC     Purpose = "datapunk-rpc/1"
 	Group   Purpose = "datapunk-group/1"
-	// Probe, Relay and Relayed serve the Router, from clusterversion.ChangesOnline on.
+	// Probe, Relay and Relayed serve the Router.
 	Probe   Purpose = "datapunk-probe/1"
 	Relay   Purpose = "datapunk-relay/1"
 	Relayed Purpose = "datapunk-relayed/1"
@@ -48,14 +48,14 @@ const (
 
 // AtLeast returns a purpose that only nodes of a cluster version or a later one accept. Nothing is sent on such a link.
 func AtLeast(v clusterversion.Version) Purpose {
-	if v <= clusterversion.HostsGroups {
-		return Group
-	}
 	return Purpose(fmt.Sprint("datapunk-version/", v))
 }
 
+// firstProbed is the lowest version that a node of the last release may ask for.
+const firstProbed clusterversion.Version = 6
+
 func versionPurposes() (list []string) {
-	for v := clusterversion.GatesCatalog; v <= clusterversion.Current; v++ {
+	for v := firstProbed; v <= clusterversion.Current; v++ {
 		list = append(list, string(AtLeast(v)))
 	}
 	return list

@@ -28,8 +28,6 @@ type RouterOptions struct {
 	// Members returns the IDs of all members, and Address where one listens, or "" if it is no member.
 	Members func() []uint64
 	Address func(id uint64) string
-	// Enabled reports whether all members can probe and relay.
-	Enabled func() bool
 	Log     func(format string, args ...any)
 }
 
@@ -132,7 +130,7 @@ func (r *Router) Run(ctx context.Context) {
 	defer r.running.Wait()
 	for watched := map[uint64]bool{r.Self: true}; r.pause(ctx); {
 		for _, id := range r.Members() {
-			if !watched[id] && r.Enabled() {
+			if !watched[id] {
 				watched[id] = true
 				r.running.Go(func() { r.watch(ctx, r.current(id), nil) })
 			}
@@ -148,7 +146,7 @@ func (r *Router) pause(ctx context.Context) bool {
 // watch probes a path until it is given up or its peer is removed. probe is a link for Probe on that path, or nil.
 func (r *Router) watch(ctx context.Context, p *path, probe *Conn) {
 	for p.life.Err() == nil && r.Address(p.peer) != "" {
-		if probe == nil && r.Enabled() {
+		if probe == nil {
 			probe = r.connect(ctx, p.via, p.peer, r.Election/2)
 		}
 		if probe != nil {
@@ -162,7 +160,7 @@ func (r *Router) watch(ctx context.Context, p *path, probe *Conn) {
 				continue
 			}
 		}
-		if probe = nil; ctx.Err() == nil && p.life.Err() == nil && r.Enabled() {
+		if probe = nil; ctx.Err() == nil && p.life.Err() == nil {
 			probe = r.recover(ctx, p)
 		}
 		if !r.pause(ctx) {

@@ -8,7 +8,6 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/executor/backfill"
 	"datapunk/executor/table"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/expr"
@@ -122,7 +121,7 @@ func (x alterDDL) convertRowTypeUsers(old *desc.Relation) error {
 		decodableWhenDropped(x.Writer.Snapshot().Type(old.Columns[before[dropped]].Type))
 	unconverted := x.Writer.Snapshot()
 	for _, oid := range tables {
-		if (appended || skippable) && x.clusterHas(clusterversion.ChangesOnline) {
+		if appended || skippable {
 			if done, err := x.keepStoredRecords(oid, old.RowType, dropped); err != nil {
 				return err
 			} else if done {

@@ -10,7 +10,6 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/executor/backfill"
 	"datapunk/executor/largeobject"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -19,12 +18,6 @@ import (
 
 // editor locks objects, reserves names, replaces descriptors and sends notices. It checks no privileges.
 type editor struct{ *Executor }
-
-// clusterHas reports whether all nodes of the cluster have been upgraded to version v, so that its features can be
-// used.
-func (x editor) clusterHas(v clusterversion.Version) bool {
-	return x.ClusterVersion == nil || x.ClusterVersion() >= v
-}
 
 // noticeSkipped sends the notice of IF EXISTS for a missing object. what is its description, or a whole message.
 func (x editor) noticeSkipped(what string) {

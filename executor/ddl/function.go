@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/kv"
@@ -53,7 +52,7 @@ func (x functionDDL) createFunction(u *logical.CreateFunction) error {
 	if f.Language >= desc.FirstUser { // an extension provides the language, and has the same OID
 		f.Depends = append(slices.Clip(f.Depends), desc.Need{On: desc.ID{Class: desc.ClassExtension, OID: f.Language}})
 	}
-	if f.Library == "" && f.Language != routine.Internal && x.clusterHas(clusterversion.ChangesOnline) {
+	if f.Library == "" && f.Language != routine.Internal {
 		f.Level = x.Writer.Snapshot().Level()
 	}
 	f.Owner = x.User

@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/executor/tally"
-	"datapunk/internal/clusterversion"
 	"datapunk/kv"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -21,9 +20,6 @@ type Hooks struct {
 	Progress *tally.Progress
 	// MemoryLimit is the budget of all statements of the node, in bytes.
 	MemoryLimit int64
-	// ClusterVersion returns the newest feature version that all nodes of the cluster support. If it is nil, that is
-	// assumed to be this binary's version.
-	ClusterVersion func() clusterversion.Version
 	// VolatileError is set in a dry run, which must not call volatile functions. It is returned instead of evaluating a
 	// volatile partition bound.
 	VolatileError error

@@ -7,13 +7,12 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/index/ranked"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 )
 
 // canCompact returns the value of IndexDef.Compact for an index of r that is about to be built.
 func (x indexDDL) canCompact(r *desc.Relation, def *desc.IndexDef) bool {
-	return access.CanCompact(r, def, x.Writer.Snapshot().Type) && x.clusterHas(clusterversion.ChangesOnline)
+	return access.CanCompact(r, def, x.Writer.Snapshot().Type)
 }
 
 // chooseLayout sets IndexDef.Compact for a new index, and tells the user if a BRIN index will not be small.

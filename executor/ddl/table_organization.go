@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/distribution"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/kv"
@@ -89,7 +88,7 @@ func (x storageDDL) reorganize(old *desc.Relation, byInsertion bool) error {
 func (x storageDDL) keepsStorageKeys(r *desc.Relation) (bool, error) {
 	rule := distribution.MapOf(x.Txn).Rule(kv.StorageID(r.Storage))
 	if r.Partition != nil || distribution.SpecOf(r).Column != "" || rule != nil && rule.Method != placement.Whole ||
-		x.Extension != 0 || !x.clusterHas(clusterversion.ChangesOnline) {
+		x.Extension != 0 {
 		return false, nil
 	}
 	if x.env.DryRun {

@@ -59,29 +59,28 @@ func rawDigits(digits []int64) []byte {
 }
 
 // Encode serializes the selected rows of b and appends them to dst, in a form that another process can read with
-// Decode. mayScale allows a numeric column whose values share one scale to be written as integers; pass false if the
-// reader may be an earlier version, which lacks that encoding.
-func Encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
+// Decode.
+func Encode(dst []byte, b *vector.Batch) []byte {
 	plain, rows := &vector.Batch{N: b.Rows()}, b.Selection(nil)
 	for _, c := range b.Cols {
 		v := vector.New(c.Type, plain.N)
 		v.Gather(0, c, rows)
 		plain.Cols = append(plain.Cols, v)
 	}
-	return encode(dst, plain, nil, mayScale)
+	return encode(dst, plain, nil)
 }
 
 // Decode deserializes a block of n rows that Encode wrote into b. The columns of b must already have the right types.
 func Decode(b *vector.Batch, n int, block []byte) error { return decode(b, n, block, nil) }
 
-// encode serializes b, which must have no selection vector, and appends it to dst. With mayScale, a numeric column
+// encode serializes b, which must have no selection vector, and appends it to dst. A numeric column
 // whose values share one scale is written as integers. If texts is not nil, it holds the already encoded values of the
 // string columns, and b supplies only their null bitmaps.
-func encode(dst []byte, b *vector.Batch, texts []encodedText, mayScale bool) []byte {
+func encode(dst []byte, b *vector.Batch, texts []encodedText) []byte {
 	for k, v := range b.Cols {
 		digits, scale, scaled := v.Scaled()
 		first := byte(0)
-		if scaled = scaled && mayScale; scaled {
+		if scaled {
 			first = isScaled
 		}
 		if !v.Nulls.Any() {

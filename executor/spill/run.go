@@ -139,7 +139,7 @@ func (w *Writer) flush() error {
 			}
 		}
 	}
-	*w.buf = encode((*w.buf)[:0], b, w.texts, true)
+	*w.buf = encode((*w.buf)[:0], b, w.texts)
 	at, err := w.run.file.append(*w.buf)
 	if err != nil {
 		return err

@@ -20,8 +20,6 @@ import (
 
 type fixedGroups struct{ Groups }
 
-func (fixedGroups) Upgrade() (underWay, oldMetaLeader bool) { return false, false }
-
 func (fixedGroups) List(context.Context) ([]GroupStatus, error) {
 	return []GroupStatus{{ID: 0}, {ID: 1}, {ID: 2}, {ID: 3}}, nil
 }

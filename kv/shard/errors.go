@@ -74,11 +74,6 @@ func errNoLeader(group kv.GroupID) error {
 	return pgerr.Newf(pgerr.CannotConnectNow, "group %d has no reachable leader", group).WithHint(groupsHint)
 }
 
-func errOldMetaLeader() error {
-	return pgerr.New(pgerr.CannotConnectNow, "this node cannot coordinate transactions until the leader has been upgraded").
-		WithHint("Connect again, and the leader runs the session.")
-}
-
 func errUnknownOutcome() error {
 	return pgerr.New(pgerr.TransactionResolutionUnknown, "the leader of a group was lost during the commit").
 		WithDetail("The transaction has taken effect in all of its groups or in none.")

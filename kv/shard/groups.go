@@ -19,23 +19,6 @@ type Groups interface {
 	Plan(context.Context) ([]GroupStep, error)
 	// Apply carries out a step online. bytesPerSecond throttles the copy of a replica, unless it is 0.
 	Apply(ctx context.Context, step GroupStep, bytesPerSecond int64) error
-	// Upgrade reports the state of a rolling upgrade: whether any node still runs a release with the earlier commit
-	// protocol, and whether the meta leader does.
-	Upgrade() (underWay, oldMetaLeader bool)
-}
-
-// OldMetaLeader reports whether the meta leader still runs a release with the earlier commit protocol, during a rolling
-// upgrade. This node cannot coordinate transactions then.
-func (n *Node) OldMetaLeader() bool {
-	_, old := n.upgrade()
-	return old
-}
-
-func (n *Node) upgrade() (underWay, oldMetaLeader bool) {
-	if n.Groups == nil {
-		return false, false
-	}
-	return n.Groups.Upgrade()
 }
 
 // GroupStatus describes a Raft group's leader and replicas.

@@ -56,7 +56,7 @@ func (t *Txn) loadPast(ctx context.Context) error {
 
 // readsStale reports whether the transaction does follower reads: it uses the node's replicas even if they lag.
 func (t *Txn) readsStale() bool {
-	return !t.remote && t.Options().Snapshot != 0 && t.Options().Past == 0 && !t.db.Leads() && t.earlier.Has(t.session.Database) && !t.db.node.OldMetaLeader()
+	return !t.remote && t.Options().Snapshot != 0 && t.Options().Past == 0 && !t.db.Leads() && t.earlier.Has(t.session.Database)
 }
 
 // takeStale chooses the snapshot of a follower read, which may lag. It takes the newest that all the node's replicas

@@ -29,7 +29,6 @@ type leader struct {
 
 	oracle commit.Oracle // used only in the meta group
 	closed kv.Timestamp  // the last closed timestamp that it has replicated to the followers
-	oldest kv.Timestamp  // the oldest snapshot that it serves
 
 	holding sync.Mutex // held while cutHold is established
 
@@ -72,9 +71,6 @@ func (n *Node) lead(group kv.GroupID, store *txn.DB, db *DB, sure func(context.C
 		return nil, err
 	}
 	n.clock.Observe(store.Applied())
-	if upgrading, _ := n.upgrade(); upgrading && db == nil { // earlier commits may have timestamps from a node's own clock
-		l.oldest, _ = store.Timestamps().LastCommit()
-	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.leaders[group] = l

@@ -127,7 +127,7 @@ func (p *participant) view(ctx context.Context, ref *viewRef) (view kv.View, err
 	switch l := p.leader; {
 	case ref.at == 0:
 		view, err = p.viewOfBucket(ctx, ref)
-	case ref.at < l.oldest, !l.store.Timestamps().Exact(ref.at):
+	case !l.store.Timestamps().Exact(ref.at):
 		err = kv.ErrTooOld
 	default:
 		if err = l.OpenSnapshot(ctx, ref.at); err == nil {

@@ -104,7 +104,7 @@ func (n *Node) sendHeartbeat(ctx context.Context) {
 	if db := n.db.Load(); db != nil && !db.Leads() && db.lease.Load() == nil && !n.hasGroups(db) { // as on a standby, which has no oracle
 		return
 	}
-	if n.OldMetaLeader() || n.onStandby() {
+	if n.onStandby() {
 		n.retain(commit.Latest)
 		return
 	}

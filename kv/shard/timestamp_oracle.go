@@ -181,9 +181,7 @@ func (c *oracleClient) serveBatches() {
 			if err == nil {
 				b.grant, err = c.call(route, c.request(route.TermID, b.callers))
 			}
-			if n.checkRoute(route, err) != nil && n.OldMetaLeader() {
-				return errOldMetaLeader()
-			}
+			_ = n.checkRoute(route, err) // forgets an outdated route
 			return err
 		})
 		c.passed.Raise(b.grant.last)

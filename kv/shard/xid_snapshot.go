@@ -158,7 +158,7 @@ func (g *grantor) collectOutcomes(ctx context.Context) error {
 func (t *Txn) Progress(ctx context.Context, of kv.View, follows bool) (*kv.Progress, error) {
 	if t != nil && t.Options().Past != 0 && t.db.node.RPC.Self() != 0 { // the node may not have led then
 		return nil, pgerr.Unsupported("pg_current_snapshot() under datapunk.as_of in a cluster")
-	} else if t == nil || t.Options().Past != 0 || !t.spansGroups() && t.xid == 0 && (!follows || t.db.node.OldMetaLeader()) {
+	} else if t == nil || t.Options().Past != 0 || !t.spansGroups() && t.xid == 0 && !follows {
 		return of.Progress(), nil
 	} else if t.readsStale() {
 		return nil, pgerr.Unsupported("pg_current_snapshot() in a stale read of a database with distributed tables").WithHint("Set datapunk.max_staleness to 0.")

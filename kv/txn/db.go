@@ -67,9 +67,6 @@ type Options struct {
 	// Member means that the directory belongs to a member of a Raft cluster, so the store opens as a follower. To take
 	// part in the cluster it must be opened with Join and the Raft log.
 	Member bool
-	// Upgraded reports whether all members of the cluster can read the given version of the storage format. It keeps
-	// features that need a new format disabled during a rolling upgrade.
-	Upgraded func(format int) bool
 	// Waiting, if not nil, is called when Join starts to wait for the Raft log, with a function that writes a copy of
 	// the store to a directory, and with nil when the wait ends. The caller can thus send a Raft snapshot meanwhile:
 	// the log may be unable to advance until another member has received one.

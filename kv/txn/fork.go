@@ -16,12 +16,8 @@ type forks struct{ t *txn }
 
 func (t *txn) Forks() kv.Forks { return forks{t} }
 
-// create allocates the storage id for a new pin (durable snapshot) or fork. It fails while any cluster member runs a
-// release that does not support them.
+// create allocates the storage id for a new pin (durable snapshot) or fork.
 func (f forks) create(ctx context.Context) (kv.StorageID, error) {
-	if db := f.t.db(); db.pipeline.InCluster() && !db.pipeline.Following() && !db.allRead(store.FormatForks) {
-		return 0, kv.ErrMixedVersions
-	}
 	id, err := f.t.CreateStorage(ctx)
 	delete(f.t.fresh, id) // a pin or fork does not start empty, so it must not be bulk loaded
 	return id, err

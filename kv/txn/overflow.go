@@ -25,16 +25,10 @@ func (t *txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
 
 func (t *txn) HasOverflow(id kv.StorageID) bool { return t.db().pipeline.HasOverflow(id) }
 
-func (t *txn) CanOverflow(id kv.StorageID) bool {
-	db := t.db()
-	return t.HasOverflow(id) || !db.pipeline.InCluster() || db.allRead(store.FormatOverflow)
-}
+func (*txn) CanOverflow(kv.StorageID) bool { return true }
 
 // UpgradeFormat raises the directory's format, so that older programs refuse it.
 func (db *DB) UpgradeFormat(format int) error { return db.store.UpgradeFormat(format) }
-
-// allRead reports whether all cluster members support a format version.
-func (db *DB) allRead(format int) bool { return db.opts.Upgraded != nil && db.opts.Upgraded(format) }
 
 func (t *txn) NewValueID() kv.ValueID {
 	t.values++

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"datapunk/kv"
-	"datapunk/kv/store"
 	"datapunk/kv/stream"
 )
 
@@ -25,15 +24,9 @@ type Secondary struct {
 	Writes []kv.Span
 }
 
-// ordered reports whether all replicas support store.FormatOrderedCommits. A two-phase commit across Raft groups can
-// then use compact records: the prepare record includes the changes, and the commit record only the timestamp.
-func (db *DB) ordered() bool {
-	return !db.pipeline.InCluster() || db.allRead(store.FormatOrderedCommits)
-}
-
 func (t *txn) PrepareSecondary(ctx context.Context, name string, note []byte) (Secondary, error) {
 	x := t.XID()
-	if err := t.prepare(ctx, preparedInfo{name: name, note: note, inline: t.db().ordered()}); err != nil {
+	if err := t.prepare(ctx, preparedInfo{name: name, note: note, inline: true}); err != nil {
 		return Secondary{}, err
 	}
 	s, err := t.db().Secondary(x)
@@ -113,7 +106,7 @@ func (db *DB) commitDecided(ctx context.Context, x kv.XID, at kv.Timestamp, redo
 	}
 	defer func() { db.prepared.release(h, err == nil) }()
 	t := &h.session.txn
-	t.options.Durability, t.decision = kv.Async, decision{at, max(at, h.after+1), db.ordered()}
+	t.options.Durability, t.decision = kv.Async, decision{at, max(at, h.after+1), true}
 	if t.redone, t.stamps = redone, nil; redone != nil {
 		t.stamps = []kv.Timestamp{redone.At}
 	}

@@ -18,7 +18,7 @@ func hasKey(t *testing.T, db *DB, key []byte, at kv.Timestamp) bool {
 // A secondary's rows appear at the decided timestamp on all replicas, although a later commit was applied first.
 func TestSecondaryIsBackdated(t *testing.T) {
 	for _, writes := range []int{0, 3, 30_000} { // the last has runs, and a file of steps
-		p, ctx := startPair(t, 256<<10, true), t.Context()
+		p, ctx := startPair(t, 256<<10), t.Context()
 		for _, db := range []*DB{p.leader, p.follower} {
 			db.opts.MaxPrepared = 1
 			db.Timestamps().FollowOracle()
@@ -54,7 +54,7 @@ func TestSecondaryIsBackdated(t *testing.T) {
 
 // A deposed leader rolls back the commit of a secondary that no majority has, and commits it again as a follower.
 func TestUnreplicatedSecondaryIsPreparedAgain(t *testing.T) {
-	p, ctx, key := startPair(t, 0, true), t.Context(), numbered(20, 0)
+	p, ctx, key := startPair(t, 0), t.Context(), numbered(20, 0)
 	p.leader.opts.MaxPrepared = 1
 	s := p.leader.NewSession()
 	tx := s.Begin(kv.TxnOptions{}).(Participant)

@@ -36,10 +36,9 @@ type pair struct {
 	leader, follower *DB
 }
 
-func startPair(t *testing.T, maxBuffer int, upgraded bool) *pair {
+func startPair(t *testing.T, maxBuffer int) *pair {
 	p := &pair{}
-	o := Options{Dir: "leader", FS: vfs.NewMem(), CacheBytes: 8 << 20, MemtableBytes: 4 << 20, MaxBuffer: maxBuffer, Logger: testLog{t},
-		Upgraded: func(int) bool { return upgraded }}
+	o := Options{Dir: "leader", FS: vfs.NewMem(), CacheBytes: 8 << 20, MemtableBytes: 4 << 20, MaxBuffer: maxBuffer, Logger: testLog{t}}
 	p.leader = must(Join(t.Context(), o, nil))
 	sure(p.leader.Replica().Lead(t.Context(), &p.log, kv.LogEntry{Index: 1, Term: 1}))
 	o.Dir = "follower"
@@ -57,7 +56,7 @@ func (p *pair) follow(t *testing.T) {
 // and has its own.
 func TestFollowerTimestamps(t *testing.T) {
 	const id = 20
-	p := startPair(t, 64<<10, true)
+	p := startPair(t, 64<<10)
 	p.leader.Linger(1 << 50)
 	p.follower.Linger(1 << 50)
 	s, own := p.leader.NewSession(), p.follower.NewSession()
@@ -99,7 +98,7 @@ func TestFollowerForks(t *testing.T) {
 	testsize.Slow(t)
 	for seed := range howOften(1, 1, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			p := startPair(t, 4<<10, true)
+			p := startPair(t, 4<<10)
 			m := newForkModel(t, seed, p.leader)
 			for range 200 {
 				if m.step(); m.r.IntN(4) == 0 {
@@ -109,13 +108,5 @@ func TestFollowerForks(t *testing.T) {
 			}
 			m.finishSlow()
 		})
-	}
-}
-
-func TestPinWaitsForUpgrade(t *testing.T) {
-	s := startPair(t, 0, false).leader.NewSession()
-	defer s.Close()
-	if _, err := s.Begin(kv.TxnOptions{}).Forks().Pin(t.Context(), nil); !errors.Is(err, kv.ErrMixedVersions) {
-		t.Errorf("a pin beside a member of an earlier version: %v", err)
 	}
 }

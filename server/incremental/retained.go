@@ -10,7 +10,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/ext"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/incremental/dataflow"
@@ -128,7 +127,7 @@ func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circ
 	view, state, possible := s.Relation(oid), catalog.DataflowState(s, oid), false
 	err = m.env.ViewOwner(s, view.Owner)(true, func(env *op.Env) error {
 		c, err := m.compile(s, view, env)
-		possible = err == nil && state != nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize() && (!c.HasPartialStates() || m.mayRetainStates())
+		possible = err == nil && state != nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize()
 		if !possible || free && c.StoresRows() {
 			return err
 		}
@@ -148,11 +147,6 @@ func (m Maintainer) summarize(oid types.OID, free bool, push func(*dataflow.Circ
 		return c.Summarize(true, func() error { return push(c) }, save)
 	})
 	return done, err
-}
-
-// mayRetainStates reports whether all nodes read partial states in place of rows.
-func (m Maintainer) mayRetainStates() bool {
-	return ext.ClusterVersion(m.env.ExtensionSession.Host()).Active >= clusterversion.CompressesTables
 }
 
 // markRetainsStates keeps releases out that would ignore the partial states of a view.

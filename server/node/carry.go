@@ -126,11 +126,10 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 	if m == nil || c.carried {
 		return nil, nil
 	}
-	needsLeader := c.shards.OldMetaLeader() && c.service.engine.Forecast().SpansGroups(database)
-	if reads, staleness := c.service.engine.Forecast().OnlyReads(user, database, options); reads && (!needsLeader || staleness < 0) {
+	if reads, _ := c.service.engine.Forecast().OnlyReads(user, database, options); reads {
 		return c.balance(user, database, options), nil
 	}
-	if m.State() == member.Leading || c.service.IsStandby() || !needsLeader && c.service.engine.Forecast().CoordinatesLocally(user, database, options) {
+	if m.State() == member.Leading || c.service.IsStandby() || c.service.engine.Forecast().CoordinatesLocally(user, database, options) {
 		return nil, nil
 	}
 	err = c.patiently(m, func(ctx context.Context) (bool, error) {

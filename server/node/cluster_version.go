@@ -1,14 +1,12 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
-	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
 	"datapunk/kv/store"
 )
@@ -32,27 +30,24 @@ func (c gatedCluster) Version(ctx context.Context) (status clusterversion.Status
 	}
 }
 
-// Require also raises the directory's format, which is all that binaries before GatesCatalog check.
+// Require also raises the directory's format, which is all that the first releases check.
 func (c gatedCluster) Require(v clusterversion.Version) error {
 	for old := c.s.required.Load(); old < int64(v); old = c.s.required.Load() {
 		c.s.required.CompareAndSwap(old, int64(v))
 	}
-	if v >= clusterversion.VerifiesCopies {
-		return c.s.db.UpgradeFormat(store.FormatVerifiedCopies)
+	format := store.FormatGroups
+	for since, needed := range formatSince {
+		if v >= since {
+			format = max(format, needed)
+		}
 	}
-	if v >= clusterversion.ChangesOnline {
-		return c.s.db.UpgradeFormat(store.FormatSchemaChanges)
-	}
-	if v >= clusterversion.FoldsASCII {
-		return c.s.db.UpgradeFormat(store.FormatASCIICase)
-	}
-	if v >= clusterversion.OrdersByInsertion {
-		return c.s.db.UpgradeFormat(store.FormatInsertionOrder)
-	}
-	if v < clusterversion.GatesCatalog {
-		return c.s.db.UpgradeFormat(store.FormatGroups)
-	}
-	return c.s.db.UpgradeFormat(store.FormatGatedCatalog)
+	return c.s.db.UpgradeFormat(format)
+}
+
+// formatSince has the storage formats that the features of a cluster version, and of later ones, need.
+var formatSince = map[clusterversion.Version]int{
+	6: store.FormatGatedCatalog, 8: store.FormatInsertionOrder, 13: store.FormatASCIICase,
+	clusterversion.Previous: store.FormatSchemaChanges, clusterversion.VerifiesCopies: store.FormatVerifiedCopies,
 }
 
 // upgradeFormatForDatabases covers the databases that have not passed the gate: those of a new or restored directory.
@@ -91,14 +86,7 @@ func (m monitor) ReportedVersion(ctx context.Context) clusterversion.Status {
 
 var _ shard.RuleGate = shardHost{}
 
-// AdmitRule precedes a new placement rule, which older versions would misread.
-func (h shardHost) AdmitRule(ctx context.Context) error {
-	c := gatedCluster(h)
-	if h.s.Member() != nil {
-		if status := c.Version(ctx); status.Active < clusterversion.OrdersCommits {
-			return pgerr.Unsupported("creating, rewriting or indexing a distributed table while node %d runs an older version", status.Oldest).
-				WithHint("Upgrade and start that node, or remove it.")
-		}
-	}
-	return cmp.Or(c.Require(clusterversion.OrdersCommits), h.s.db.UpgradeFormat(store.FormatOrderedCommits))
+// AdmitRule precedes a new placement rule, which the releases before 0.4 would misread.
+func (h shardHost) AdmitRule(context.Context) error {
+	return h.s.db.UpgradeFormat(store.FormatOrderedCommits)
 }

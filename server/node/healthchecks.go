@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/fmath"
 	"datapunk/internal/platform"
 	"datapunk/internal/setting"
@@ -72,7 +71,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 		h.addAccessRules(ctx, s)
 		h.addRegions(report)
 		h.addLeaderRegion(report, m.Policy().LeaderRegion)
-		h.addSettings(report, host{s.Node}.ComparedSettings(), archive.Target != "")
+		h.addSettings(report, host{s.Node}.ComparedSettings())
 		if skew, known := s.clockSkew(ctx, m); known {
 			h.addClock(skew)
 		}
@@ -156,13 +155,9 @@ func (h *healthChecks) addQuorum(r member.Report) {
 }
 
 // addSettings warns of members that would behave differently as the leader. That is normal during a rolling restart.
-func (h *healthChecks) addSettings(r member.Report, compared string, archives bool) {
+func (h *healthChecks) addSettings(r member.Report, compared string) {
 	own := strings.Fields(compared)
 	for _, n := range r.Nodes {
-		if archives && n.Version != "" && member.Level(n.Level) < clusterversion.SharesSettings {
-			h.add("settings", "warning", "node %d runs an older version: as the leader it archives only by its own datapunk.archive", n.ID).
-				Remedy = "Upgrade that node."
-		}
 		for i, value := range strings.Fields(n.Settings) {
 			if i < len(own) && value != own[i] {
 				h.add("settings", "warning", "%s is %s on node %d, and %s on this node", clusterconf.Compared[i], value, n.ID, own[i]).

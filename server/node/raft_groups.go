@@ -8,7 +8,6 @@ import (
 	"datapunk/index/column"
 	"datapunk/internal/setting"
 	"datapunk/kv/shard"
-	"datapunk/kv/store"
 	"datapunk/kv/txn"
 	"datapunk/server/cluster/member"
 	"datapunk/server/cluster/raftgroup"
@@ -34,7 +33,6 @@ func (h groupHost) StoreOptions() txn.Options {
 	o, m := storeOptions(h.options, h.fatal, storeLog{h.journal}), h.budget()
 	o.CacheBytes, o.RowCacheBytes, o.MemtableBytes = cmp.Or(h.options.Cache, m.blocks), m.rows, uint64(m.groupMemtable())
 	o.Decoder = column.NewGroupDecoder(h.capacity.columns.Load)
-	o.Upgraded = func(format int) bool { return format <= store.FormatGroups || h.Member().AllAt(member.Reads(format)) }
 	return o
 }
 

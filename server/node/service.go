@@ -87,10 +87,6 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 		return nil, err
 	}
 	options.Waiting, options.Member = waiting, replays != nil
-	options.Upgraded = func(format int) bool {
-		m := n.Member()
-		return m != nil && m.AllAt(member.Reads(format))
-	}
 	switch s.db, err = txn.Join(ctx, options, log); {
 	case errors.Is(err, kv.ErrInUse):
 		return nil, fmt.Errorf("the directory %s is used by another node", o.Data)

@@ -16,7 +16,6 @@ import (
 	"datapunk/ext/engine"
 	"datapunk/index/column"
 	"datapunk/internal/clock"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/store"
@@ -177,9 +176,6 @@ func (t tieredStore) placement() store.Placement {
 	for _, target := range t.targets() {
 		p.Locations = append(p.Locations, target.Location)
 	}
-	if !t.mayUpgrade() {
-		return p
-	}
 	used := t.group == kv.MetaGroup || t.Tiers().InUse()
 	for r, target := range t.relations {
 		if t.group != kv.MetaGroup && t.s.routed.Placement().Rule(kv.StorageID(r.Storage)) == nil {
@@ -210,12 +206,6 @@ func (t tablespaces) relations(yield func(*desc.Relation, tier.Target) bool) {
 			}
 		}
 	}
-}
-
-// mayUpgrade reports whether the directory may have format 2, whose Raft snapshots older members would refuse.
-func (t tablespaces) mayUpgrade() bool {
-	m := t.s.Member()
-	return t.Tiers().InUse() || m == nil && !t.s.engine.Follows() || m != nil && m.AllAt(clusterversion.ReadsFormat2)
 }
 
 func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }

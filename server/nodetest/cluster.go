@@ -147,6 +147,18 @@ func (c *Cluster) Replace(i int, binary string) {
 	c.FailAfter(i, 0)
 }
 
+// ReplaceAll stops all nodes, and then starts them with another binary.
+func (c *Cluster) ReplaceAll(binary string) {
+	for i := range c.processes {
+		c.kill(i)
+	}
+	c.binary = binary
+	for i := range c.processes {
+		c.start(i, "")
+	}
+	c.awaitHealth()
+}
+
 // Stop kills a node and returns its data directory. Replace starts it again.
 func (c *Cluster) Stop(i int) string {
 	c.kill(i)

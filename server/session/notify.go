@@ -1,7 +1,6 @@
 package session
 
 import (
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/server/pgwire/client"
 )
@@ -9,14 +8,8 @@ import (
 // listen runs LISTEN.
 func (s *Session) listen(channel string) error {
 	s.begin()
-	if s.engine.Follows() {
-		if s.engine.Replication.OnStandby() {
-			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery")
-		}
-		if old := s.engine.Cluster.Member().Below(clusterversion.Relays); old != 0 {
-			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery").
-				WithDetail("Node %d is of a version that passes no notifications on when it leads.", old).WithHint("Upgrade it, or listen in a session that may write.")
-		}
+	if s.engine.Follows() && s.engine.Replication.OnStandby() {
+		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery")
 	}
 	s.notify.Listen(channel)
 	return nil

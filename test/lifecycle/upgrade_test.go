@@ -14,6 +14,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/testsize"
+	"datapunk/internal/version"
 	"datapunk/server/nodetest"
 )
 
@@ -165,8 +166,22 @@ func TestUpgradeKilled(t *testing.T) {
 	u.checkTemplate()
 }
 
+func TestUpgradeStoppedCluster(t *testing.T) {
+	testsize.Slow(t)
+	u := startOld(t, true)
+	u.addDatabases()
+	u.cluster.ReplaceAll(u.current)
+	u.unlisted = false
+	u.connect("shop")
+	u.carryOn()
+	u.checkTemplate()
+}
+
 func TestUpgradeRolling(t *testing.T) {
 	testsize.Slow(t)
+	if out, _ := exec.Command(os.Getenv("DATAPUNK_OLD_BINARY"), "version").Output(); !strings.HasPrefix(string(out), "datapunk "+version.Previous+" ") {
+		t.Skip("make upgrade, which tests it from the last release")
+	}
 	u := startOld(t, true)
 	u.addDatabases()
 	first := u.cluster.Leader()
@@ -177,7 +192,6 @@ func TestUpgradeRolling(t *testing.T) {
 	for u.cluster.Leader() == last {
 		u.cluster.Replace(last, u.old)
 	}
-	u.unlisted = false
 	u.checkMixed()
 	u.in("app", "plant", "SELECT datapunk.create_alert('meanwhile', 'SELECT 1 WHERE false')") // installs an extension
 	u.admin.Run("CREATE DATABASE meanwhile")
@@ -191,9 +205,6 @@ func TestUpgradeRolling(t *testing.T) {
 	u.connect("shop")
 	u.carryOn()
 	u.checkTemplate()
-	if !u.from03 { // nothing has been stored that release 0.4 would misread
-		return
-	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, u.old, "start", "--data", u.cluster.Stop(last), "--listen", "127.0.0.1:0", "--socket", "").CombinedOutput()
@@ -210,10 +221,6 @@ func (u *upgrade) checkMixed() {
 	u.check()
 	u.checkPlant()
 	u.dump("postgres", "shop")
-	if u.from03 {
-		u.admin.Want(migrated, "")
-		u.dial("postgres", "plant").Want(migrated, "")
-	}
 	u.admin.Want("SELECT detail FROM datapunk.health WHERE name = 'upgrade'")
 }
 

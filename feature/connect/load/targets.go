@@ -13,7 +13,6 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/confine"
 	"datapunk/feature/internal/copies"
-	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
 )
@@ -86,9 +85,6 @@ func confineReused(s ext.Session, table, target *desc.Relation) error {
 }
 
 func setTargets(s ext.Session, c catalog.Snapshot, table *desc.Relation, edges []derived.Edge) error {
-	if ext.ClusterVersion(s.Host()).Active < clusterversion.ManagesObjects {
-		return nil
-	}
 	return s.As(desc.Superuser, func() error {
 		_, err := s.Run(ext.Query{SQL: safesql.Format("SECURITY LABEL FOR %s ON TABLE %s IS %s", safesql.Ident(derived.ErrorsProvider),
 			ext.RelationName(c, table), safesql.Literal(derived.ErrorsLabel(c, edges))).String()})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base32"
 	"encoding/json"
-	"errors"
 	"net/mail"
 	"strconv"
 	"strings"
@@ -34,7 +33,7 @@ func (r *repository) newCommit(database types.OID, parents []string, message str
 	id := make([]byte, 20)
 	r.s.Env().Random.Bytes(id)
 	c := &commit{Hash: strings.ToLower(base32.HexEncoding.EncodeToString(id)), Parents: parents, Database: database, Committer: r.s.User().Name,
-		Time: r.s.Host().Now().UTC().Truncate(time.Microsecond), Message: message, RecordsConversions: r.recordsOrigins()}
+		Time: r.s.Host().Now().UTC().Truncate(time.Microsecond), Message: message, RecordsConversions: true}
 	for _, hash := range parents {
 		if parent := r.commits[hash]; parent != nil && !c.Time.After(parent.Time) {
 			c.Time = parent.Time.Add(time.Microsecond)
@@ -52,9 +51,7 @@ func (c *commit) pin(ctx context.Context, txn kv.Txn, of catalog.Snapshot) (err 
 	} else if c.LargeObjects {
 		storages = append(storages, largeobject.Storage)
 	}
-	if c.Pin, err = txn.Forks().Pin(ctx, storages); errors.Is(err, kv.ErrMixedVersions) {
-		return errState("branches and commits are not available before all nodes of the cluster are upgraded")
-	}
+	c.Pin, err = txn.Forks().Pin(ctx, storages)
 	return err
 }
 

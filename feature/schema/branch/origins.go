@@ -8,7 +8,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/internal/origin"
-	"datapunk/internal/clusterversion"
 	"datapunk/kv"
 	"datapunk/sql/parser"
 )
@@ -37,7 +36,7 @@ func recordOrigins(s ext.Session, c *ext.DDLCommand) error {
 	}
 	r := newRepository(s)
 	used, err := r.inUse()
-	if !used || err != nil || !r.recordsOrigins() {
+	if !used || err != nil {
 		return err
 	}
 	if r.x, err = r.s.DDL(); err != nil {
@@ -63,10 +62,6 @@ func recordOrigins(s ext.Session, c *ext.DDLCommand) error {
 		}
 	}
 	return nil
-}
-
-func (r *repository) recordsOrigins() bool {
-	return ext.ClusterVersion(r.s.Host()).Active >= clusterversion.ManagesObjects
 }
 
 // inUse reports whether the session's database has branches or commits.

@@ -53,7 +53,7 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 	for _, v := range given {
 		t.request.Query, t.request.Values = t.request.Given, append(t.request.Values, valuesOf(v, 1))
 	}
-	t.request.Given, t.request.Scaled, t.request.trace = "", true, explained.trace(string(text), co.env.Now)
+	t.request.Given, t.request.trace = "", explained.trace(string(text), co.env.Now)
 	for _, c := range x.Columns {
 		t.types = append(t.types, c.Type)
 	}

@@ -36,7 +36,6 @@ type request struct {
 	Settings map[string]string
 	Now      int64       // the transaction's time
 	Inner    bool        `json:",omitempty"` // the query stands within another, which may not want all of its rows
-	Scaled   bool        `json:",omitempty"` // the response may have numerics as integers (spill.Encode)
 	Loan     *shard.Loan `json:",omitempty"`
 
 	receipt *receipt // of a worker with a Loan
@@ -60,7 +59,7 @@ type values struct {
 }
 
 func valuesOf(v *vector.Vector, n int) values {
-	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n}, false)}
+	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n})}
 }
 
 // resultSettings are those that the functions of a fragment may depend on. Their defaults travel too: each node may have others.

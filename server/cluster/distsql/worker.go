@@ -76,7 +76,7 @@ func (e *Node) respond(ctx context.Context, o *request, to io.Writer, pin func(W
 		if b == nil || b.Rows() == 0 {
 			return nil
 		}
-		block = spill.Encode(block[:0], b, o.Scaled)
+		block = spill.Encode(block[:0], b)
 		return frame(b.Rows(), block)
 	}
 	err := e.run(ctx, o, pin, func(b *vector.Batch) error {

@@ -70,9 +70,9 @@ func (m *Member) Token(life time.Duration) string {
 type (
 	application struct {
 		Token, Address string
-		Encrypted      bool  `json:",omitempty"`
-		Standby        bool  `json:",omitempty"` // its version can be a member of a standby cluster
-		Version        Level `json:",omitempty"`
+		Encrypted      bool                   `json:",omitempty"`
+		Standby        bool                   `json:",omitempty"` // always true; release 0.5 ignores Version without it
+		Version        clusterversion.Version `json:",omitempty"`
 	}
 	admission struct {
 		Refusal   string `json:",omitempty"`
@@ -82,14 +82,6 @@ type (
 		Authority []byte
 	}
 )
-
-// version returns the applicant's cluster version. Those before GatesCatalog do not state it.
-func (a application) version() Level {
-	if a.Standby {
-		return max(a.Version, clusterversion.HostsGroups)
-	}
-	return clusterversion.Relays
-}
 
 // joinPatience is how long a node tries to join: the others may be starting, or choosing a leader.
 const joinPatience = 30 * time.Second
@@ -172,11 +164,8 @@ func (m *Member) letIn(c *link.Conn) {
 	if err == nil && !asked.Encrypted && crypt.Of(m.Data).Keys() != nil {
 		err = errors.New("the cluster is encrypted: give the new node --encryption-key-file or --encryption-key-command")
 	}
-	if err == nil && !asked.Standby && m.Host.IsStandby() {
-		err = errors.New("the cluster is a standby, which this version cannot join: upgrade the new node")
-	}
-	if required := m.requiredVersion(); err == nil && asked.version() < required {
-		err = fmt.Errorf("the cluster has objects of cluster version %d, which the new node cannot read: upgrade it", required)
+	if minimum := m.minimumVersion(); err == nil && asked.Version < minimum {
+		err = fmt.Errorf("the cluster needs cluster version %d, which the new node lacks: upgrade it", minimum)
 	}
 	if err == nil {
 		var r reply
@@ -184,7 +173,7 @@ func (m *Member) letIn(c *link.Conn) {
 		a.ID, a.Roster, a.Passing = r.ID, r.Roster, errors.Is(err, errNoLeader)
 	}
 	if err == nil {
-		m.versions.note(uint64(a.ID), asked.version())
+		m.versions.note(uint64(a.ID), asked.Version)
 		a.Authority, err = m.authority().PEM()
 	}
 	if err != nil {

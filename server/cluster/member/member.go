@@ -55,7 +55,7 @@ type Options struct {
 	Log      func(format string, args ...any)
 	Host     Host
 	// RequiredVersion, if not nil, returns the cluster version that the catalog needs, as far as it has been read.
-	RequiredVersion func() Level
+	RequiredVersion func() clusterversion.Version
 	// ServeRPC, if not nil, serves a link from DialRPC until it ends.
 	ServeRPC func(from uint64, conn net.Conn)
 }
@@ -197,7 +197,7 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 		return nil, err
 	}
 	m.router = link.NewRouter(ctx, link.RouterOptions{Self: m.ID(), Clock: o.Clock, Election: o.Election, End: m.end, Members: m.Members, Address: m.addressOf,
-		Enabled: m.canRelay, Log: o.Log})
+		Log: o.Log})
 	close(m.ready)
 	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.Members, Facts: m.facts})
 	m.gossips.Store(err == nil)
@@ -322,10 +322,8 @@ func (m *Member) addressOf(id uint64) string {
 	return ""
 }
 
-func (m *Member) canRelay() bool {
-	version, _ := m.ClusterVersion()
-	return version.Active >= clusterversion.ChangesOnline
-}
+// Alone reports whether the cluster has no other member.
+func (m *Member) Alone() bool { return len(m.group.Status().Roster.Members) == 1 }
 
 // awaitMember finds a member in the roster. A follower can be asked about a new one before its log has the admission, so an ID that
 // has not been issued yet is awaited for an election timeout.

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/gossip"
+	"datapunk/internal/clusterversion"
 )
 
 // Report is how a cluster is, as one node sees it, and what to do about it.
@@ -50,7 +52,7 @@ func (m *Member) Report(ctx context.Context) Report {
 	if s.Leader == s.Self { // gossip takes several seconds to notice a death
 		doubtful = slices.DeleteFunc(slices.Clone(doubtful), func(x consensus.Member) bool {
 			_, gossips := alive[uint64(x.ID)]
-			return !gossips || s.Peers[x.ID].Silent <= m.silence() || !m.canRelay()
+			return !gossips || s.Peers[x.ID].Silent <= m.silence()
 		})
 	}
 	known, failures := m.gossip.Known(), m.callEach(ctx, doubtful)
@@ -68,8 +70,8 @@ func (m *Member) Report(ctx context.Context) Report {
 				"Only if they are gone for good, stop this node and run datapunk recover on its directory.", r.Alive, r.Voters, r.Voters/2+1)
 		}
 		r.Nodes[i].Region = policy.Regions[consensus.ID(n.ID)] // also of a dead node
-		if facts, gossips := alive[n.ID]; gossips && n.State == "cut off" && Level(facts.Level) < m.requiredVersion() {
-			r.Nodes[i].Advice = fmt.Sprintf("Its binary is too old for the cluster's objects, which need cluster version %d. Upgrade it.", m.requiredVersion())
+		if facts, gossips := alive[n.ID]; gossips {
+			r.Nodes[i].Advice = cmp.Or(m.tooOld(clusterversion.Version(facts.Level)), r.Nodes[i].Advice)
 		}
 	}
 	return r

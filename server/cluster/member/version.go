@@ -20,19 +20,21 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/durable"
+	"datapunk/internal/version"
 )
 
 const versionsFile = "versions"
 
 // versions outlasts a restart, since gossip knows nothing of a member that is down, and the log runs before the catalog is read.
 type versions struct {
+	refused  sync.Map // the IDs of the members whose refusal has been logged
 	mu       sync.Mutex
-	Required Level            `json:"required"`
-	Members  map[uint64]Level `json:"members"`
+	Required clusterversion.Version            `json:"required"`
+	Members  map[uint64]clusterversion.Version `json:"members"`
 }
 
 func (v *versions) load(dir string) error {
-	v.Required, v.Members = clusterversion.Relays, map[uint64]Level{}
+	v.Required, v.Members = 1, map[uint64]clusterversion.Version{}
 	data, err := os.ReadFile(filepath.Join(dir, versionsFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -46,13 +48,13 @@ func (v *versions) load(dir string) error {
 	return nil
 }
 
-func (v *versions) note(member uint64, version Level) {
+func (v *versions) note(member uint64, version clusterversion.Version) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.Members[member] = version
 }
 
-func (m *Member) requiredVersion() Level {
+func (m *Member) requiredVersion() clusterversion.Version {
 	m.versions.mu.Lock()
 	defer m.versions.mu.Unlock()
 	if m.RequiredVersion != nil {
@@ -65,7 +67,7 @@ func (m *Member) requiredVersion() Level {
 func (m *Member) ClusterVersion() (s clusterversion.Status, certain bool) {
 	m.requiredVersion()
 	for id, facts := range m.gossip.Known() {
-		m.versions.note(id, Level(facts.Level))
+		m.versions.note(id, clusterversion.Version(facts.Level))
 	}
 	return m.versions.status(m.Members())
 }
@@ -73,14 +75,14 @@ func (m *Member) ClusterVersion() (s clusterversion.Status, certain bool) {
 func (v *versions) status(members []uint64) (s clusterversion.Status, certain bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	maps.DeleteFunc(v.Members, func(id uint64, _ Level) bool { return !slices.Contains(members, id) })
+	maps.DeleteFunc(v.Members, func(id uint64, _ clusterversion.Version) bool { return !slices.Contains(members, id) })
 	s, certain = clusterversion.Status{Active: clusterversion.Current, Required: v.Required}, true
 	for _, id := range members {
 		if version, known := v.Members[id]; version < s.Active {
 			s.Active, s.Oldest, certain = version, id, known
 		}
 	}
-	s.Active = max(s.Active, s.Required)
+	s.Active = max(s.Active, s.Required, clusterversion.Previous)
 	return s, certain
 }
 
@@ -99,15 +101,34 @@ func (m *Member) rememberVersions() {
 	}
 }
 
-// checkVersion precedes each link for the log, so a member that returns with too old a binary gets neither entries nor votes.
+// minimumVersion returns the lowest version that a member may have.
+func (m *Member) minimumVersion() clusterversion.Version {
+	return max(m.requiredVersion(), clusterversion.Previous)
+}
+
+// tooOld returns why a node of some version cannot be a member, with the step to take; or "" if it can.
+func (m *Member) tooOld(v clusterversion.Version) string {
+	switch required := m.requiredVersion(); {
+	case v < clusterversion.Previous:
+		return "It runs a release before " + version.Previous + ", from which there is no rolling upgrade. Stop all nodes, and start them all with this release."
+	case v < required:
+		return fmt.Sprintf("Its binary is too old for the cluster's objects, which need cluster version %d. Upgrade it.", required)
+	}
+	return ""
+}
+
+// checkVersion precedes each link for the log, so a member whose binary is too old gets neither entries nor votes.
 func (m *Member) checkVersion(ctx context.Context, to consensus.Member) error {
-	required := m.requiredVersion()
-	if required <= clusterversion.Relays {
-		return nil
+	c, err := m.dialAt(ctx, to, link.AtLeast(m.minimumVersion()))
+	if err == nil {
+		return c.Close()
 	}
-	c, err := m.dialAt(ctx, to, link.AtLeast(required))
-	if err != nil {
-		return err
+	if facts, alive := m.gossip.Of(uint64(to.ID)); alive {
+		if why := m.tooOld(clusterversion.Version(facts.Level)); why != "" {
+			if _, logged := m.versions.refused.LoadOrStore(to.ID, nil); !logged {
+				m.Log("node %d is refused. %s", to.ID, why)
+			}
+		}
 	}
-	return c.Close()
+	return err
 }

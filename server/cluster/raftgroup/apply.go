@@ -118,9 +118,7 @@ func (m mover) apply(ctx context.Context, step layout.Step) error {
 const maxSnapshotWait = 5 * time.Second
 
 func (m mover) moveLeader(ctx context.Context, id kv.GroupID, to uint64) error {
-	if m.outdated(to) {
-		return refusal("node %d cannot lead Raft group %d before it is upgraded", to, id)
-	} else if m.IsStandby() { // which has no transactions
+	if m.IsStandby() { // which has no transactions
 		return m.request(ctx, handOver, change{Group: id, Node: to})
 	}
 	m.shards.AwaitSnapshots(ctx, maxSnapshotWait)

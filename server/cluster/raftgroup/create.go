@@ -4,11 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
-	"datapunk/internal/clock"
-	"datapunk/internal/clusterversion"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/cluster/raftgroup/layout"
@@ -34,9 +30,6 @@ func (g *Manager) Ensure(ctx context.Context) (ids []kv.GroupID, err error) {
 // grow creates the missing groups, and returns all that are ready.
 func (g *Manager) grow(ctx context.Context, db *shard.DB) ([]kv.GroupID, error) {
 	d, err := g.ownDirectory(ctx, db)
-	if err == nil {
-		err = g.checkVersions(ctx, len(d) == 0)
-	}
 	if err != nil || len(d.ready()) >= cmp.Or(g.host.WantedGroups(), len(g.shards.RPC.Nodes())) {
 		return d.ready(), err
 	}
@@ -62,27 +55,6 @@ func (g *Manager) grow(ctx context.Context, db *shard.DB) ([]kv.GroupID, error) 
 
 // maxConcurrent limits the groups that are created or repaired at a time.
 const maxConcurrent = 8
-
-// checkVersions fails if a node runs a version without groups. Before the first group, every node has to be known not to.
-func (g *Manager) checkVersions(ctx context.Context, first bool) error {
-	m := g.member.Load()
-	for deadline := m.Clock.Now().Add(max(m.Patience(), gossipDelay)); ; {
-		switch old := m.Below(clusterversion.HostsGroups); {
-		case old != 0:
-			return pgerr.Newf(pgerr.FeatureNotSupported, "Raft groups are not supported while node %d runs an older version", old).WithHint("Upgrade or remove the node.")
-		case !first || m.AllAt(clusterversion.HostsGroups):
-			return nil
-		case m.Clock.Now().After(deadline):
-			return refusal("cannot create Raft groups while the version of a node is unknown").WithHint("Start or remove the nodes that datapunk.nodes shows as dead.")
-		}
-		if err := clock.Sleep(ctx, m.Clock, m.Election/10); err != nil {
-			return err
-		}
-	}
-}
-
-// gossipDelay is how long it may take to learn the version of a node that has just started.
-const gossipDelay = 5 * time.Second
 
 // createGroups follows R1.
 func (g *Manager) createGroups(ctx context.Context, db *shard.DB, groups []layout.Group) error {

@@ -77,7 +77,6 @@ func (g *Manager) Start(m *member.Member) error {
 		return err
 	}
 	g.running.Go(g.supervise)
-	g.running.Go(g.alignLeaders)
 	return nil
 }
 

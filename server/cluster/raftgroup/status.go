@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"datapunk/cluster/consensus"
-	"datapunk/internal/clusterversion"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/cluster/member"
@@ -91,7 +90,7 @@ func (g *Manager) describe(s *survey, x *groupState) Status {
 			r.Address = s.meta.Roster.Members[i].Address
 		}
 		switch {
-		case !x.runs(m) && (x.ID != kv.MetaGroup || !g.member.Load().AliveBelow(node, clusterversion.HostsGroups)): // an older version sends no report
+		case !x.runs(m):
 			r.State = down
 		case node == x.leader:
 			r.State, r.Behind = leader, 0

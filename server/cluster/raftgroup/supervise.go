@@ -141,7 +141,7 @@ func (v *supervisor) tasks(s *survey) map[kv.GroupID][]task {
 		}
 	}
 	steps, _ := c.Repair()
-	if upgrading, _ := v.Upgrade(); len(steps) == 0 && !upgrading && len(v.slots) == 0 { // the survey does not show a move that is under way
+	if len(steps) == 0 && len(v.slots) == 0 { // the survey does not show a move that is under way
 		steps = c.EvenLeaders()
 	}
 	for _, step := range steps {

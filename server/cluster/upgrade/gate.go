@@ -22,6 +22,9 @@ import (
 	"datapunk/internal/pgerr"
 )
 
+// firstVersion is that of the features that all releases have.
+const firstVersion clusterversion.Version = 1
+
 // Cluster is what a Gate needs of its node.
 type Cluster interface {
 	// Version returns the state of the cluster. It may wait briefly for a member's first report.
@@ -53,7 +56,7 @@ func (g *Gate) Start(objects func() iter.Seq[desc.Object]) {
 func (g *Gate) unused(o desc.Object) (list []Feature) {
 	if g.started.Load() {
 		visitor(func(f Feature) {
-			if f.Since() == clusterversion.Relays {
+			if f.Since() == firstVersion {
 				return
 			}
 			if _, used := g.inUse.Load(f); !used && !slices.Contains(list, f) {
@@ -107,7 +110,7 @@ func (g *Gate) formatFeatures(o desc.Object) (list []Feature) {
 		field("ViewDef.FixedLevel", o.View != nil && o.View.FixedLevel != nil)
 	case *desc.Comment, *desc.Extension: // an older binary would ignore masks, holds and migrated state
 		visitor(func(f Feature) {
-			if f.Since() != clusterversion.Relays {
+			if f.Since() != firstVersion {
 				list = append(list, f)
 			}
 		}).descriptor(o)

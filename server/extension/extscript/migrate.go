@@ -15,7 +15,7 @@ import (
 )
 
 // kindsVersion is the cluster version from which all nodes have the object kinds of this binary. A new kind raises it.
-const kindsVersion = clusterversion.FoldsASCII
+const kindsVersion = clusterversion.Previous
 
 // knownMigrations counts the first migrations of a registered extension that all nodes know. It is -1 if they lack the object kinds.
 func knownMigrations(h ext.Host, e *desc.Extension) (n int) {
