@@ -17,7 +17,7 @@ memory: quick ## operators and PL/pgSQL with values of 1 kB to 10 MB stay within
 lifecycle: quick ## every kind of object through random sequences of five events
 	@SEED=$${SEED:-$$(date +%s)} SEQUENCES=$${SEQUENCES:-100} DATAPUNK_TEST_BINARY='$(abspath $(BIN))' $(GO) test -vet=off -count=1 -timeout 60m -run Random ./test/lifecycle
 
-upgrade: quick ## directories, backups, dumps, clusters, logic files and manuals of earlier releases keep working
+upgrade: quick ## directories, backups, dumps and clusters of earlier releases, and the logic files and manual of the last, keep working
 	@DATAPUNK_TEST_BINARY='$(abspath $(BIN))' test/upgrade.sh
 
 build-tags: quick ## a binary without an area refuses the data that needs it
@@ -42,7 +42,7 @@ collation-icu: ## the ICU collations against ICU 72, which it installs
 	@bash -c '. test/install.sh && debian libicu-dev'
 	$(GO) test -tags libicu -count=1 ./types/collate/icu
 
-apidiff: ## the public Go packages against those of each release
+apidiff: ## the public Go packages against those of the last release
 	@test/apidiff.sh
 
 vulncheck: ## known vulnerabilities in the code that the command reaches

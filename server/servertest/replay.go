@@ -42,12 +42,9 @@ func Differs(t testing.TB, file string, line int, sql, got, want string) {
 
 func indent(text string) string { return strings.ReplaceAll(text, "\n", "\n  ") }
 
-// startForReplay starts the built command, set as an upgrade from the replayed release sets its databases.
+// startForReplay starts the built command.
 func startForReplay(t testing.TB, o config.Options) string {
 	var flags []string
-	if ReplaysBefore04() {
-		flags = append(flags, "-c", "datapunk.compatible_release=0.3")
-	}
 	for name, value := range o.Settings {
 		flags = append(flags, "-c", name+"="+value)
 	}

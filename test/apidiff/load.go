@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // tree has the packages of one commit by import path. It is their types.Importer.
@@ -72,3 +73,5 @@ func (t tree) check(p listedPackage) (*types.Package, error) {
 	}
 	return checked, err
 }
+
+func ours(p *types.Package) bool { return p != nil && strings.HasPrefix(p.Path()+"/", "datapunk/") }

@@ -32,10 +32,6 @@ var (
 func TestExamples(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	if servertest.ReplaysBefore04() {
-		replayGuides(t)
-		return
-	}
 	shared := startNode(t, nil)
 	for _, page := range pages(t, "README.md", "docs/guide/*.md", "docs/reference/*.md") {
 		text := readFile(t, page)
@@ -48,9 +44,6 @@ func TestExamples(t *testing.T) {
 			if nodeWide.MatchString(strings.Join(fenced.FindAllString(text, -1), "")) {
 				s.url = startNode(t, map[string]string{"datapunk.trace_endpoint": s.web.URL})
 				s.connect("postgres")
-			} else if servertest.Replayed() != "" {
-				s.url = startNode(t, nil, pageName(page))
-				s.connect(pageName(page))
 			} else {
 				s.url = shared
 				nodetest.Connect(t, shared).Run(`CREATE DATABASE "` + pageName(page) + `"`)
@@ -69,30 +62,10 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// replayGuides runs a manual from before release 0.4, whose pages had no fixtures and a node each.
-func replayGuides(t *testing.T) {
-	for _, page := range pages(t, "docs/*.md", "docs/guide/*.md") {
-		if !strings.Contains(readFile(t, page), "```sql") {
-			continue
-		}
-		t.Run(pageName(page), func(t *testing.T) {
-			t.Parallel()
-			s := newSession(t, fixture{})
-			s.url = startNode(t, nil)
-			s.connect("postgres")
-			checkPage(t, page, s.runBlock)
-		})
-	}
-}
-
-// startNode starts a node that may call only this machine, and returns its URL. In a replay its databases, postgres and
-// the named ones, are upgraded: new ones have other defaults, as for hypertables.
-func startNode(t *testing.T, settings map[string]string, upgraded ...string) string {
+// startNode starts a node that may call only this machine, and returns its URL.
+func startNode(t *testing.T, settings map[string]string) string {
 	options := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: map[string]string{"datapunk.outbound_allow": "127.0.0.1"}}
 	maps.Copy(options.Settings, settings)
-	if servertest.Replayed() != "" {
-		servertest.CreateForReplay(t, options.Data, upgraded...)
-	}
 	return servertest.StartWith(t, options)
 }
 
@@ -165,11 +138,7 @@ func (s *session) runScript(b block) string {
 	s.notices.Reset()
 	var tables []string
 	var failure string
-	statements := splitScript(b.code)
-	if servertest.ReplaysBefore04() { // those manuals sent a block as one query
-		statements = []string{b.code}
-	}
-	for _, statement := range statements {
+	for _, statement := range splitScript(b.code) {
 		results, err := s.exec(statement)
 		for _, r := range results {
 			if r.Err == nil && len(r.FieldDescriptions) > 0 {
@@ -181,9 +150,6 @@ func (s *session) runScript(b block) string {
 			compared := strings.Contains(b.output, "ERROR:") || servertest.Replayed() != "" && b.kind == "sql"
 			if !errors.As(err, &e) || !compared {
 				s.t.Fatalf("%s%s", statement, nodetest.Describe(err))
-			}
-			if servertest.ReplaysBefore04() { // and showed no details
-				e.Detail = ""
 			}
 			failure = labelled("ERROR", e.Message) + labelled("DETAIL", e.Detail) + labelled("HINT", e.Hint)
 			break

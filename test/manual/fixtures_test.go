@@ -54,9 +54,6 @@ var fixtures = map[string]fixture{
 	"troubleshooting":    {before: steps{"pg_database_size": createTroubles}},
 	"vault":              {steps{"vault.key_file": writeVaultKey}, "SELECT ssn <> '000-12-3456' FROM people"},
 	"workflows":          {outcome: "SELECT count(*) = 1 FROM receipts"},
-
-	// Pages of release 0.4, which test/replay.sh plays.
-	"remote-files": {before: steps{"trips.parquet": publishFiles}},
 }
 
 func (s *session) write(path, content string) { writeFile(s.t, s.files+path, content) }
