@@ -67,6 +67,23 @@ type Snapshot interface {
 	// Memo returns what make gave when it was first asked for by the key, for this
 	// very state of the catalog: for what is dear to compute from a snapshot.
 	Memo(key any, make func() any) any
+	// MemoDefinitions is Memo for a value that depends neither on temporary tables nor on statistics, and so outlives
+	// their changes.
+	MemoDefinitions(key any, compute func() any) any
+
+	// DependOnAll declares that the caller's result may depend on any object, in ways that the snapshot cannot observe.
+	// A plan that is being made from it then does not outlive any change of the catalog.
+	DependOnAll()
+	// RoutineRecorder returns nil unless the snapshot is recording its reads.
+	RoutineRecorder() RoutineRecorder
+}
+
+// RoutineRecorder records the lookups of routines that bypass a snapshot, for the plan that is being made from it.
+type RoutineRecorder interface {
+	// NoteRoutines makes the plan depend on all routines of a name, including future ones.
+	NoteRoutines(schema types.OID, name string)
+	// NoteAllRoutines makes it depend on all routines and types.
+	NoteAllRoutines()
 }
 
 // Store keeps the catalogs of a node.
@@ -103,14 +120,10 @@ func Overtaken() error {
 		WithDetail("Another transaction has changed the catalog while this statement ran.").WithHint("The transaction might succeed if retried.")
 }
 
-// TimedWriter is a Writer that obeys lock_timeout.
-type TimedWriter interface {
-	// UseLockTimeout limits each wait for an object to the milliseconds that are then in a variable. 0 is no limit.
-	UseLockTimeout(*int64)
-}
-
 // Writer is one transaction's change set.
 type Writer interface {
+	// UseLockTimeout limits each wait for an object to the milliseconds that are then in a variable. 0 is no limit.
+	UseLockTimeout(*int64)
 	// Snapshot is the latest committed catalog under the transaction's own changes.
 	Snapshot() Snapshot
 	// SetLevel chooses the compatibility level of Snapshot.

@@ -49,10 +49,6 @@ type Gate interface {
 	Spooler(limit int64) (format.Spooler, error)
 	// SignOn returns the provider of the first rule of pg_hba.conf that has a client_id, or nil.
 	SignOn() SignOn
-}
-
-// LocalGate is implemented by the server's Gate.
-type LocalGate interface {
 	// Local returns the node's routes, for requests of a process that the node has started. They are exempt from the checks of
 	// Host, Origin, TLS and rate, but not from authentication. The handler may outlive the request.
 	Local() http.Handler

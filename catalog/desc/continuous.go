@@ -17,30 +17,10 @@ const (
 // HiddenBucketColumn is the name of the shadow column that has the buckets if the query does not select them.
 const HiddenBucketColumn = "datapunk_bucket"
 
-// Follow is a value of FollowParameter.
-type Follow string
-
-// The values.
-const (
-	// FollowRefreshed is the absence of the parameter, as in release 0.4. While the aggregate has no refresh policy, it follows its
-	// hypertable within the windows that have been refreshed.
-	FollowRefreshed Follow = ""
-	FollowOn        Follow = "on"     // all tables, until the user manages its refreshes
-	FollowOff       Follow = "off"    // it changes only by a refresh
-	FollowAlways    Follow = "always" // all tables in spite of policies, as in release 0.3
-)
-
-// All reports whether an aggregate follows every commit.
-func (f Follow) All() bool { return f == FollowOn || f == FollowAlways }
-
-// Follow returns the value of FollowParameter.
-func (r *Relation) Follow() Follow {
-	for _, f := range []Follow{FollowOn, FollowOff, FollowAlways} {
-		if r.parameterIs(FollowParameter, string(f)) {
-			return f
-		}
-	}
-	return FollowRefreshed
+// FollowsCommits reports whether a continuous aggregate applies every commit in the background. Otherwise it changes
+// only by a refresh. Release 0.5 stored "always" for some, which their worker replaces by "on".
+func (r *Relation) FollowsCommits() bool {
+	return r.parameterIs(FollowParameter, "on") || r.parameterIs(FollowParameter, "always")
 }
 
 // BucketColumn returns the value of BucketColumnParameter, or 0.

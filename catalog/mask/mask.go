@@ -77,7 +77,7 @@ func (p Policy) For(role types.OID, rel *desc.Relation) Rules {
 
 // Of returns the masks through which any masked role reads a relation.
 func (p Policy) Of(rel *desc.Relation) Rules {
-	catalog.DependOnAll(p.Catalog) // rules pass between related tables, and from Present
+	p.Catalog.DependOnAll() // rules pass between related tables, and from Present
 	rules := Rules{}
 	copies := derived.IsCopy(rel) && !p.Masks(rel.Owner) && slices.ContainsFunc(derived.Upstream(p.Catalog, rel), p.carriesMasked)
 	var generated []int16

@@ -18,9 +18,7 @@ import (
 //
 // Reads does not see what an earlier caller of Memo has read. So a memo that planning uses may depend only on what
 // changes the epoch, or the stamp of a relation that its caller has looked up. Otherwise its user calls
-// catalog.DependOnAll. The memo of routines, function.Registry, reports its lookups to a catalog.RoutineRecorder.
-
-var _ catalog.TrackingSnapshot = (*snapshot)(nil)
+// DependOnAll. The memo of routines, function.Registry, reports its lookups to a catalog.RoutineRecorder.
 
 // Reads records what is read through some snapshots, until it is closed. Those snapshots stay usable afterwards, by
 // any goroutine.
@@ -106,7 +104,7 @@ func (r *Reads) NoteRoutines(schema types.OID, name string) {
 // NoteAllRoutines implements catalog.RoutineRecorder.
 func (r *Reads) NoteAllRoutines() { r.record(func() { r.routinesAndTypes = true }) }
 
-// RoutineRecorder implements catalog.RoutineRecorderOf.
+// RoutineRecorder implements catalog.Snapshot.
 func (s *snapshot) RoutineRecorder() catalog.RoutineRecorder {
 	if !s.reads.open() {
 		return nil
@@ -189,7 +187,7 @@ func (s *snapshot) noteList(class types.OID) {
 	}
 }
 
-// DependOnAll implements catalog.DependOnAll.
+// DependOnAll implements catalog.Snapshot.
 func (s *snapshot) DependOnAll() {
 	if r := s.reads; r.open() {
 		r.mu.Lock()

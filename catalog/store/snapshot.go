@@ -161,7 +161,7 @@ func (s *snapshot) Memo(key any, make func() any) any {
 	return s.memo(&s.own.memos, s.shared, key, make)
 }
 
-// MemoDefinitions implements catalog.MemoDefinitions.
+// MemoDefinitions implements catalog.Snapshot.
 func (s *snapshot) MemoDefinitions(key any, make func() any) any {
 	return s.memo(s.own.definitions, s.shared.definitions, key, make)
 }

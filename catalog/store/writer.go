@@ -59,8 +59,6 @@ func (w *writer) Snapshot() catalog.Snapshot { return w.view.At(w.level) }
 
 func (w *writer) SetLevel(level compat.Level) { w.level = level }
 
-var _ catalog.TimedWriter = (*writer)(nil)
-
 func (w *writer) UseLockTimeout(timeout *int64) { w.timeout = timeout }
 
 // Refresh moves to the latest committed version and applies the changes again.

@@ -8,7 +8,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -70,7 +69,9 @@ func (x databaseDDL) createDatabase(u *logical.CreateDatabase) error {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "new LC_CTYPE (%s) is incompatible with the LC_CTYPE of the template database (%s)", d.Ctype, template.Ctype).
 				WithHint("Use the same LC_CTYPE as in the template database, or use template0 as template.")
 		}
-		d = release.With(d, release.Of(template, source.Catalog))
+		if release := template.StoredRelease(); release != "" { // the mark belongs to the objects
+			d.Config = append(d.Config, desc.ReleaseSetting+"="+release)
+		}
 	} else {
 		// Try the current rules, then those of release 0.4. If the cluster still has a node that lacks them, an attempt
 		// fails before anything is written, and the database finally gets those of its template.

@@ -45,7 +45,7 @@ func joinsOf(c catalog.Snapshot) []join {
 					} else if e.From.Secured {
 						e.Columns = nil
 					}
-					if !aggregate.Follow().All() && !partition.Descends(c, e.From, source) {
+					if !aggregate.FollowsCommits() && !partition.Descends(c, e.From, source) {
 						continue
 					}
 					denied := e.From.Kind != desc.ViewKind && !partition.Descends(c, e.From, source) &&

@@ -115,9 +115,6 @@ func (l Log) Read() (State, Queue, error) { return l.read(l.Txn.View, false) }
 // ReadNewest is Read for all that is committed.
 func (l Log) ReadNewest() (State, Queue, error) { return l.read(l.Txn.Newest, false) }
 
-// ReadIn is Read for the view of a running statement.
-func (l Log) ReadIn(view kv.View) (State, Queue, error) { return l.scan(view, false) }
-
 // Drain returns the latest state, and removes the committed entries and the transaction's own from the queue. The
 // caller must hold EXCLUSIVE on the log.
 func (l Log) Drain() (State, Queue, error) { return l.read(l.Txn.Newest, true) }
@@ -129,10 +126,6 @@ func (l Log) read(snapshot func(context.Context) (kv.View, error), remove bool) 
 		return s, q, err
 	}
 	defer view.Close()
-	return l.scan(view, remove)
-}
-
-func (l Log) scan(view kv.View, remove bool) (s State, q Queue, _ error) {
 	corrupt := fmt.Errorf("%w: the invalidation log of a continuous aggregate", kv.ErrCorrupt)
 	if value, found, err := view.Get(l.Context, l.key(stateSection)); err != nil {
 		return s, q, err

@@ -8,7 +8,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/executor/ddl"
 	"datapunk/executor/op"
 	"datapunk/ext"
@@ -129,8 +128,6 @@ type Indexes interface {
 type Aggregates interface {
 	// LockRelation checks no privilege.
 	LockRelation(oid types.OID, mode kv.Mode) error
-	// StatementView returns the snapshot of the statement that a function's environment belongs to, or nil.
-	StatementView(*function.Env) kv.View
 	// ViewQuery binds the query of a view without expanding the views that it reads, and checks no privilege.
 	ViewQuery(catalog.Snapshot, *desc.Relation) (*logical.Query, error)
 	// Materialize runs a statement that may write to a materialized view, as its owner and with the settings of incremental views,
@@ -190,9 +187,6 @@ type ClientConn interface {
 	ext.ClientConn
 	// SetAuthenticator makes a new session look as if another role had logged in and had run SET ROLE.
 	SetAuthenticator(name string)
-	// SetSessionUserMeaning may follow it. session_user is then the session's own role for release.V03, and fails for
-	// release.Unknown. The authenticator's settings stay.
-	SetSessionUserMeaning(release.Release)
 }
 
 // StaleHint says how a stale view of the current database recovers.

@@ -8,7 +8,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/mention"
@@ -28,8 +27,6 @@ type change struct {
 	blocked           desc.ID
 	blockers          []string
 	words             wordFilter
-	// lenient keeps the rules of release 0.3: SQL does not follow renames, and no object restricts a drop.
-	lenient bool
 	// announced is the last object of which a notice has said that it follows.
 	announced *Object
 }
@@ -43,13 +40,6 @@ func newChange(s ext.Session, c *ext.DDLCommand) (*change, error) {
 	}
 	ch.restoring = s.Setting("check_function_bodies") == "off" && s.Setting("row_security") == "off"
 	ch.byName, ch.words = s.Setting(FollowNames) == "on" && !ch.restoring, ch.changedWords()
-	if release.In(s) == release.V03 {
-		chosen, err := s.System("SELECT 1 FROM pg_settings WHERE name = $1 AND source <> 'default'", FollowNames)
-		if err != nil {
-			return nil, err
-		}
-		ch.lenient = len(chosen) == 0 || !ch.byName
-	}
 	return ch, nil
 }
 
@@ -143,21 +133,9 @@ func (ch *change) tracks(ref ext.Reference, r ext.Record) bool {
 		ch.byName && (ref.Form != ext.SQLText || !ch.Background && ch.words.passes(Field(r, ref.Column)))
 }
 
-// dropRule returns the rule of a reference in this statement.
-func (ch *change) dropRule(ref ext.Reference) ext.DropRule {
-	if ch.lenient && ref.OnDrop == ext.Restrict && ref.Form == ext.SQLText {
-		return ext.Warn
-	}
-	return ref.OnDrop
-}
-
 func (ch *change) apply(o *Object) error {
 	switch lost, rule := ch.loss(o); {
 	case rule == ext.Restrict && !ch.Cascade && !ch.restoring:
-		if ch.lenient {
-			notify(ch.s, "WARNING", "%s still refers to %s", ch.title(o), describe(ch.Before, lost))
-			return nil
-		}
 		ch.blocked, ch.blockers = lost, append(ch.blockers, ch.title(o)+" depends on "+describe(ch.Before, lost))
 		return nil
 	case rule == ext.Restrict, rule == ext.Automatic:
@@ -213,8 +191,8 @@ func (ch *change) loss(o *Object) (lost desc.ID, rule ext.DropRule) {
 				case m.ID.Sub != 0 && ch.After.Relation(m.ID.OID) == nil: // its relation counts
 				case ref.OnDrop == ext.Automatic:
 					return m.ID, ext.Automatic
-				case ch.dropRule(ref) < rule:
-					lost, rule = m.ID, ch.dropRule(ref)
+				case ref.OnDrop < rule:
+					lost, rule = m.ID, ref.OnDrop
 				}
 			}
 		}
@@ -241,7 +219,7 @@ func (ch *change) follow(o *Object, ref ext.Reference, r ext.Record) error {
 	case what == "" && ch.captures(o, ref, r, found):
 		return ch.refuseRename(o, "a column")
 	case what == "", ref.Form == ext.RelationOID, ref.Form == ext.Computed && (ref.OnDrop == ext.Keep || !ch.byName):
-	case ch.dropRule(ref) == ext.Warn:
+	case ref.OnDrop == ext.Warn:
 		notify(ch.s, "WARNING", "%s still refers to %s", ch.title(o), what)
 	case !rename(ch.Before, ref, r, found, names), ch.captures(o, ref, r, found):
 		return ch.refuseRename(o, what)
@@ -259,7 +237,7 @@ func (ch *change) refuseRename(o *Object, what string) error {
 
 // captures reports whether a renamed column has taken over a name in SQL that meant another column.
 func (ch *change) captures(o *Object, ref ext.Reference, r ext.Record, before []mention.Mention) bool {
-	if ref.Form != ext.SQLText || ch.dropRule(ref) != ext.Restrict {
+	if ref.Form != ext.SQLText || ref.OnDrop != ext.Restrict {
 		return false
 	}
 	after := o.resolve(ch.After, ref, r)

@@ -178,18 +178,3 @@ func testProgressStaysWithRows(t *testing.T) {
 	main.Want("SELECT count(*) FROM datapunk.objects", "0")
 	main.Fails("SELECT dolt_commit('-m', 'again')", "nothing to commit")
 }
-
-func TestRelease03(t *testing.T) {
-	testsize.Slow(t)
-	n, _ := start(t)
-	const step = "; SELECT sql FROM datapunk_workflow.definitions"
-	n.Run(`SET datapunk.compatible_release = 0.3;
-		SELECT datapunk.create_workflow('w'); SELECT datapunk.add_step('w', 's', 'SELECT day FROM t');
-		SELECT datapunk.create_pipeline('p', '` + t.TempDir() + `/*.json', 'u')`)
-	for _, sql := range []string{"ALTER TABLE t RENAME TO old", "ALTER TABLE t RENAME day TO x", "DROP TABLE t",
-		"DROP TABLE t CASCADE", "DROP TABLE u"} {
-		n.Want("BEGIN; "+sql+step, "SELECT day FROM t")
-		n.Run("ROLLBACK")
-	}
-	n.Fails("SET datapunk.follow_names = on; DROP TABLE t", "workflow w depends on table public.t")
-}

@@ -10,7 +10,6 @@ import (
 	"datapunk/ext"
 	"datapunk/kv"
 	"datapunk/sql/bind"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -21,8 +20,6 @@ import (
 type Adjuster interface {
 	// OverrideSettings applies settings, written name=value, until reset is called.
 	OverrideSettings(settings ...string) (reset func(), err error)
-	// StatementView returns the snapshot of the statement that a function's environment belongs to, or nil.
-	StatementView(*function.Env) kv.View
 	PrepareAdjusted(q ext.Query, adjust func(*bind.Binder)) (run func() (rows int64, err error), err error)
 }
 
@@ -78,11 +75,6 @@ func (m Maintainer) LockRelation(oid types.OID, mode kv.Mode) error {
 	return m.env.LockRelation(oid, mode)
 }
 
-// StatementView implements engine.Aggregates.
-func (m Maintainer) StatementView(env *function.Env) kv.View {
-	return m.env.ExtensionSession.(Adjuster).StatementView(env)
-}
-
 // ViewQuery implements engine.Aggregates.
 func (m Maintainer) ViewQuery(s catalog.Snapshot, view *desc.Relation) (*logical.Query, error) {
 	b := m.env.Binder("", s)
@@ -112,7 +104,7 @@ func (m Maintainer) Materialize(view *desc.Relation, window *bind.TimeWindow, q 
 			b.Unsecured, b.Unforced = false, false
 			if b.Fills, b.Window, b.StoredBuckets = view.OID, window, true; window != nil {
 				// One that follows commits is told only of changes to stored buckets.
-				b.Expands, b.StoredBuckets = view.OID, view.Follow() != desc.FollowOff
+				b.Expands, b.StoredBuckets = view.OID, view.FollowsCommits()
 			}
 		})
 		if err == nil {

@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
-	"datapunk/server/cluster/upgrade"
 	"datapunk/server/extension/extscript"
 )
 
@@ -49,14 +47,6 @@ func (s *service) migrateDatabase(ctx context.Context, d *desc.Database) (failed
 	c, err := s.engine.Catalog.Latest(d.OID)
 	if err != nil {
 		return nil // it was dropped
-	}
-	if release.Pending(d) {
-		if err := upgrade.StoreRelease(ctx, s.engine.Host, d); err != nil {
-			if ctx.Err() == nil {
-				s.journal.Printf("setting %s in database %s: %v", release.Setting, d.Name, err)
-			}
-			return nil
-		}
 	}
 	for _, e := range extscript.Unrepaired(c, s.engine.Host) {
 		if f := s.lastFailure(d.Name, e.Name); s.clock.Now().Before(f.retry) || !s.tryMigration(ctx, e, &f) {

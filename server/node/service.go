@@ -68,7 +68,7 @@ type entry struct {
 	session   *session.Session
 	secret    uint32
 	conn      syscall.RawConn // of the client, or nil
-	abandoned func() bool     // see pgwire.DisconnectWatcher
+	abandoned func() bool     // see pgwire.Backend.Watch
 }
 
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.

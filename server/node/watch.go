@@ -145,8 +145,6 @@ func (c *caller) welcome(application string) {
 	c.say("authentication", text)
 }
 
-var _ pgwire.DisconnectWatcher = (*caller)(nil)
-
 // Watch includes the session in watch.
 func (c *caller) Watch(abandoned func() bool) {
 	c.service.mu.Lock()

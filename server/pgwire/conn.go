@@ -75,6 +75,10 @@ type Session interface {
 type Backend interface {
 	Open(user, database string, options map[string]string) (Session, error)
 	Cancel(pid int32, secret uint32)
+	// Watch is called once the session is open, so that the backend can cancel the statement of a client that has gone.
+	// abandoned reports whether it has left without a Terminate. Any goroutine may call that, but only after the socket
+	// has reached its end.
+	Watch(abandoned func() bool)
 	// Received hears that the connection is a client's, and no probe's or other node's.
 	Received()
 	// Refused hears why a client gets no session.
@@ -200,9 +204,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	c.SetReadDeadline(time.Time{})
 	closeSession := sync.OnceFunc(conn.session.Close)
 	defer closeSession()
-	if w, ok := backend.(DisconnectWatcher); ok {
-		w.Watch(conn.abandoned)
-	}
+	backend.Watch(conn.abandoned)
 	if err := conn.initSession(ctx); err != nil {
 		conn.fail(err)
 		conn.flush()

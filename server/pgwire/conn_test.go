@@ -26,6 +26,7 @@ type doomed struct {
 	ended    error
 }
 
+func (*doomed) Watch(func() bool)                                        {}
 func (*doomed) Received()                                                {}
 func (*doomed) Terms() Terms                                             { return Terms{Startup: time.Minute} }
 func (*doomed) Certificate() *tls.Certificate                            { return nil }

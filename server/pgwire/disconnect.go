@@ -5,13 +5,6 @@ import (
 	"io"
 )
 
-// DisconnectWatcher is a Backend that cancels the statement of a client that has gone.
-type DisconnectWatcher interface {
-	// Watch is called once the session is open. abandoned reports whether the client has left without a Terminate. Any goroutine may
-	// call it, but only after the socket has reached its end.
-	Watch(abandoned func() bool)
-}
-
 // abandoned looks at the input that TLS and the read buffer still hold, and keeps it for the session. It does not block, since the
 // socket has nothing more. A session that is reading notices the end by itself.
 func (c *Conn) abandoned() bool {

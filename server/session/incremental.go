@@ -10,12 +10,10 @@ import (
 	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/ext/engine"
-	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/incremental"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/sql/bind"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -55,14 +53,6 @@ func (x extSession) RunningQueries() (list []engine.RunningQuery) {
 // OverrideSettings implements incremental.Adjuster.
 func (x extSession) OverrideSettings(settings ...string) (func(), error) {
 	return x.s.vars.OverrideAll(settings, nil)
-}
-
-// StatementView implements incremental.Adjuster.
-func (x extSession) StatementView(env *function.Env) kv.View {
-	if running := x.s.executionOf(env); running != nil {
-		return running.view
-	}
-	return nil
 }
 
 // refreshIncremental implements matview.Env.RefreshIncremental.

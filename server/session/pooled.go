@@ -1,7 +1,6 @@
 package session
 
 import (
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/server/auth/login"
 )
@@ -17,16 +16,6 @@ func (s *Session) SetAuthenticator(name string) {
 		return
 	}
 	login.ApplyAuthenticator(&s.vars, shared, s.login, authenticator, s.env.Database)
-}
-
-// SetSessionUserMeaning implements engine.ClientConn.
-func (s *Session) SetSessionUserMeaning(r release.Release) {
-	if x := s.extensions(); r != release.V04 && x.authenticator != "" {
-		x.authenticator = ""
-		if r == release.Unknown {
-			s.vars.RefuseSessionUser()
-		}
-	}
 }
 
 // SessionRole returns the session user whose rights count, which is never an authenticator.

@@ -554,7 +554,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
 	if result.DependsOnCatalog() {
-		catalog.DependOnAll(snapshot)
+		snapshot.DependOnAll()
 	}
 	p.cached = &cachedPlan{plan: made, result: result, depends: s.dependenciesOf(snapshot), placement: s.engine.Placement(), epoch: s.vars.Epoch(), user: s.env.User.OID,
 		releases: s.engine.Maintenance.IndexReleases.Load(), unforced: s.unforced, runs: runs, left: runs, repeats: plancache.Reopenable(made) && !p.cursor, many: p.many}

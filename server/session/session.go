@@ -262,7 +262,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.Add, fromEncoding, s.env.Eval.Interrupt
 	s.vars.Init(&w.settings, e.Configuration, e.Zone, user)
 	if logsIn { // else the settings could name another role or another moment
-		login.ApplyStored(&s.vars, shared, role, login.WithRelease(e.Catalog, db), s.heard.Add)
+		login.ApplyStored(&s.vars, shared, role, db, s.heard.Add)
 	}
 	for name, value := range options {
 		if err := s.vars.SetInitial(name, value, guc.FromClient); err != nil {

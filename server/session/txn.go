@@ -151,9 +151,7 @@ func (s *Session) changes() (catalog.Writer, error) {
 		}
 		s.env.CatalogChanges = w
 		w.SetLevel(s.format.Level)
-		if limited, ok := w.(catalog.TimedWriter); ok {
-			limited.UseLockTimeout(&s.settingsNow.lockTimeout)
-		}
+		w.UseLockTimeout(&s.settingsNow.lockTimeout)
 		w.PutOff() // until flushCatalog
 	}
 	return s.env.CatalogChanges, s.env.CatalogChanges.Refresh()

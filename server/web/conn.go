@@ -59,7 +59,7 @@ func allowMissingHost(request []byte) {
 	}
 }
 
-// connOf returns nil for a connection of another server, as with ext.LocalGate.
+// connOf returns nil for a connection of another server, as with ext.Gate.Local.
 func connOf(c net.Conn) *conn {
 	if secured, ok := c.(*tls.Conn); ok {
 		c = secured.NetConn()

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Local implements ext.LocalGate. Its requests count as admitted, like those that a follower has forwarded.
+// Local implements ext.Gate. Its requests count as admitted, like those that a follower has forwarded.
 func (g *gate) Local() http.Handler {
 	routes := g.server.routes
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

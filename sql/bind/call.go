@@ -69,7 +69,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		}
 		args, argNames = append(args, e), append(argNames, name)
 	}
-	return b.callWith(s, n, args, b.argumentNames(s, parts, args, argNames, n), before)
+	return b.callWith(s, n, args, argNames, before)
 }
 
 // mark tells what was noted before the arguments of a call were bound, so that the call knows what they contain.

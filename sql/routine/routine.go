@@ -25,7 +25,7 @@ type key struct{ level compat.Level }
 // Registry is the functions, operators and casts there are in a catalog: PostgreSQL's own and
 // the users'. If the snapshot records its reads, the result's lookups are recorded too.
 func Registry(own *function.Registry, c catalog.Snapshot) *function.Registry {
-	return withUsers(own.At(c.Level()), c).Recording(catalog.RoutineRecorderOf(c))
+	return withUsers(own.At(c.Level()), c).Recording(c.RoutineRecorder())
 }
 
 func withUsers(own *function.Registry, c catalog.Snapshot) *function.Registry {

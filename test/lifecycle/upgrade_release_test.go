@@ -11,16 +11,6 @@ import (
 	"datapunk/server/nodetest"
 )
 
-const showRelease = "SHOW datapunk.compatible_release"
-
-// release returns the value that an upgrade from the old binary gives.
-func (u *upgrade) release() string {
-	if u.from03 {
-		return "0.3"
-	}
-	return "0.4"
-}
-
 // serveSessionUser exposes a function in the database postgres, and returns a check of what it answers.
 func (u *upgrade) serveSessionUser() (want func(part string)) {
 	u.in("postgres", "postgres", `CREATE ROLE ann; CREATE FUNCTION who() RETURNS text STABLE RETURN session_user;
@@ -36,20 +26,21 @@ func (u *upgrade) serveSessionUser() (want func(part string)) {
 	}
 }
 
-func TestUpgradeKeepsSessionUser(t *testing.T) {
+// confirm expects the data API to refuse requests until a superuser confirms the database.
+func (u *upgrade) confirm(want func(part string)) {
+	want("datapunk.compatible_release")
+	u.admin.Run("ALTER DATABASE postgres SET datapunk.compatible_release = '0.4'")
+}
+
+func TestUpgradeGuardsSessionUser(t *testing.T) {
 	testsize.Slow(t)
 	u := startOld(t, false)
-	want, name := u.serveSessionUser(), `"authenticator"`
+	want := u.serveSessionUser()
+	u.replaceBinary()
 	if u.from03 {
-		name = `"ann"`
+		u.confirm(want)
 	}
-	want(name)
-	for range 2 {
-		u.replaceBinary()
-		want(name)
-		u.awaitMigration("postgres")
-		want(name)
-	}
+	want(`"authenticator"`)
 }
 
 func TestUpgradeThrough04(t *testing.T) {
@@ -59,15 +50,11 @@ func TestUpgradeThrough04(t *testing.T) {
 		t.Skip("make upgrade runs it from release 0.3")
 	}
 	want := u.serveSessionUser()
-	for _, step := range [][2]string{{next, `"authenticator"`}, {u.current, "datapunk.compatible_release"}} {
-		u.current = step[0]
+	for _, binary := range []string{next, u.current} {
+		u.current = binary
 		u.replaceBinary()
 		u.awaitMigration("postgres")
-		want(step[1])
 	}
-	u.dial("postgres", "postgres").Want(showRelease, "unknown")
-	u.admin.Await(`SELECT setconfig FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
-		WHERE datname = 'postgres'`, "{datapunk.compatible_release=unknown}")
-	u.admin.Run("ALTER DATABASE postgres SET datapunk.compatible_release = '0.3'")
-	want(`"ann"`)
+	u.confirm(want)
+	want(`"authenticator"`)
 }

@@ -69,9 +69,6 @@ func (u *upgrade) checkTemplate() {
 	u.admin.Run("CREATE DATABASE casting OWNER app TEMPLATE mold")
 	u.dial("postgres", "casting").Want(migrated, "datapunk_compliance timescaledb")
 	u.checkRetention("casting")
-	for _, database := range []string{"shop", "casting"} {
-		u.dial("postgres", database).Want(showRelease, u.release())
-	}
 }
 
 // moveLineage records a write, which moves the lineage of release 0.4 into the database, and so into its dumps.

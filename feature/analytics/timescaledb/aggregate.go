@@ -8,7 +8,6 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
@@ -32,8 +31,6 @@ type aggregate struct {
 	grid         grid
 	// hidden means that the query does not select its bucket, which is then stored in a shadow column after the others.
 	hidden bool
-	// nullable means that an outer join can produce rows without a source row. They belong to no bucket.
-	nullable bool
 }
 
 // isAggregate also accepts the incremental views that stand in for one (see aggregate_convert.go).
@@ -53,9 +50,6 @@ func aggregateOf(s ext.Session, c catalog.Snapshot, view *desc.Relation) (*aggre
 			return err
 		}
 		a, reason := analyze(s, c, q)
-		if a != nil && view.BucketColumn() == 0 && isUpgraded(s) && (a.nullable || invalidation.Reads(c, view, a.source.OID) > 1) { // as in release 0.4
-			a, reason = nil, "It reads its source twice, or on the nullable side of a join."
-		}
 		if a == nil {
 			return pgerr.Unsupported("refreshing \"%s\" bucket by bucket", view.Name).WithDetail("%s", reason)
 		}
@@ -75,20 +69,20 @@ func analyze(s ext.Session, c catalog.Snapshot, q *logical.Query) (_ *aggregate,
 		return nil, "Its query has LIMIT, OFFSET, DISTINCT ON, grouping sets or a set operation."
 	}
 	a, sources := &aggregate{}, []*logical.TableRef(nil)
-	var visit func(item logical.FromItem, nullable bool)
-	visit = func(item logical.FromItem, nullable bool) {
+	var visit func(item logical.FromItem)
+	visit = func(item logical.FromItem) {
 		switch item := item.(type) {
 		case *logical.Join:
-			visit(item.Left, nullable || item.Kind == logical.Right || item.Kind == logical.Full)
-			visit(item.Right, nullable || item.Kind == logical.Left || item.Kind == logical.Full)
+			visit(item.Left)
+			visit(item.Right)
 		case *logical.TableRef:
 			if timeColumn(c, item.Relation) != 0 {
-				sources, a.nullable = append(sources, item), nullable
+				sources = append(sources, item)
 			}
 		}
 	}
 	for _, item := range q.From {
-		visit(item, false)
+		visit(item)
 	}
 	if len(sources) != 1 || sources[0].Only && sources[0].Relation.Kind != desc.MatView {
 		return nil, "Its FROM must name exactly one hypertable or continuous aggregate, and a hypertable without ONLY."

@@ -1,7 +1,6 @@
 package timescaledb
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
-	"datapunk/catalog/release"
 	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/feature/internal/copies"
@@ -54,27 +52,19 @@ func catchUp(s ext.Session, c catalog.Snapshot, view *desc.Relation, rebuild boo
 }
 
 // awaitsConversion reports whether an incremental view was made as a continuous aggregate, and can become one. Release 0.4 recorded
-// that in the bucket column, unless the query does not select its bucket. Release 0.3 left no mark.
+// that in the bucket column. A view without that mark is converted by its first policy or refresh with a window (see hasBuckets).
 func awaitsConversion(s ext.Session, c catalog.Snapshot, view *desc.Relation) bool {
-	if !isAggregate(view) || view.Maintenance() == desc.Manual {
+	if view.BucketColumn() == 0 || view.Maintenance() == desc.Manual {
 		return false
 	}
 	a, err := aggregateOf(s, c, view)
-	if err != nil {
-		return false
-	}
-	retained, err := copies.Retained(s, c, view)
-	if err != nil || retained && (a.hidden || a.outlivesChunks(s, c)) {
-		return false
-	} else if a.hidden {
-		return isUpgraded(s) || predates04(s, c)
-	}
-	return view.BucketColumn() > 0 || predates04(s, c)
+	return err == nil && !a.hidden && a.convertsWhole(s, c)
 }
 
-// predates04 also holds before the upgrade has given the database its setting.
-func predates04(s ext.Session, c catalog.Snapshot) bool {
-	return cmp.Or(release.Of(catalog.DatabaseNamed(c, s.Database().Name), c), release.In(s)) != release.V04
+// convertsWhole reports whether a conversion would keep all rows of an incremental view, and let it complete its newest bucket.
+func (a *aggregate) convertsWhole(s ext.Session, c catalog.Snapshot) bool {
+	retained, err := copies.Retained(s, c, a.view)
+	return err == nil && !(retained && (a.hidden || a.outlivesChunks(s, c)))
 }
 
 // outlivesChunks reports whether the chunks span less than a bucket. Only an incremental view can then complete its newest bucket.
@@ -148,18 +138,6 @@ func makeWindowed(s ext.Session, oid types.OID) error {
 	return s.As(view.Owner, func() error { return a.convert(s, c) })
 }
 
-// adopt is makeWindowed that also ends the behavior of release 0.3.
-func adopt(s ext.Session, oid types.OID) error {
-	if err := makeWindowed(s, oid); err != nil {
-		return err
-	}
-	view, c, err := aggregateByOID(s, oid)
-	if err != nil || view.Follow() != desc.FollowAlways {
-		return err
-	}
-	return setParameters(s, c, view, desc.FollowParameter+"="+string(desc.FollowOn))
-}
-
 func (a *aggregate) convert(s ext.Session, c catalog.Snapshot) error {
 	view := a.view
 	retained, err := copies.Retained(s, c, view)
@@ -209,15 +187,12 @@ func (a *aggregate) convertedOptions(s ext.Session, retained bool) (options []st
 	} else if a, err = aggregateOf(s, c, c.Relation(a.view.OID)); err != nil {
 		return nil, err
 	}
-	options, follow := []string{fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket)}, desc.FollowOn
+	options = []string{fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket)}
 	if a.view.Maintenance() == desc.Immediate {
 		options = append(options, onOff(desc.RealTimeParameter, true))
 	}
-	if a.view.BucketColumn() == 0 && (isUpgraded(s) || predates04(s, c)) {
-		follow = desc.FollowAlways
-	}
 	if migrations(c) >= oneKindMigration {
-		options = append(options, desc.FollowParameter+"="+string(follow))
+		options = append(options, onOff(desc.FollowParameter, true))
 	}
 	if a.view.BucketColumn() > 0 || a.hidden || !a.view.KeepsDropped() {
 		return options, nil

@@ -6,7 +6,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/catalog/release"
 	"datapunk/executor/invalidation"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -27,51 +26,24 @@ func onOff(name string, on bool) string {
 // aggregateOptions are those of CREATE MATERIALIZED VIEW.
 type aggregateOptions struct{ withData, realTime, groupIndexes bool }
 
-// noteRelease tells the users of an upgraded database which meaning WITH NO DATA and real-time reads have there.
-func noteRelease(s ext.Session, view *desc.Relation) {
-	var notice *pgerr.Error
-	switch release.In(s) {
-	case release.V03:
-		notice = pgerr.Newf(pgerr.SuccessfulCompletion,
-			"continuous aggregate \"%s\" is filled at once and follows every change, as in release 0.3", view.Name).
-			WithHint("Set %s to '0.4' for TimescaleDB's behavior.", release.Setting)
-	case release.Unknown:
-		notice = pgerr.Newf(pgerr.SuccessfulCompletion,
-			"continuous aggregate \"%s\" stores only refreshed buckets, unlike in release 0.3", view.Name).
-			WithHint("Set %s to '0.3' for the former behavior.", release.Setting)
-	default:
-		return
-	}
-	notice.Severity = "NOTICE"
-	s.Notice(notice)
-}
-
 const needsTrigger = "Grant its owner TRIGGER on that table, and refresh it with force."
 
 // createAggregate turns a new, unpopulated materialized view into a continuous aggregate, and returns the number of its rows.
 func createAggregate(s ext.Session, c catalog.Snapshot, view *desc.Relation, o aggregateOptions) (rows int64, _ error) {
-	if !o.withData || o.realTime {
-		noteRelease(s, view)
-	}
 	a, err := aggregateOf(s, c, view)
 	current := migrations(c) >= oneKindMigration
 	switch {
 	case err != nil && !pgerr.Is(err, pgerr.FeatureNotSupported):
 		return 0, err
-	case err != nil || migrations(c) == 0 || !current && (a.hidden || release.In(s) == release.V03):
+	case err != nil || migrations(c) == 0 || !current && a.hidden:
 		return createIncremental(s, c, view, o, err)
 	}
 	if err := privilege.Relation(a.source).Allows(c, view.Owner, desc.Trigger); err != nil {
 		return 0, err
 	}
-	options, follow := []string{onOff(desc.KeepDroppedParameter, true), fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket)}, desc.FollowOn
-	if release.In(s) == release.V03 {
-		follow, o.withData, o.groupIndexes = desc.FollowAlways, true, false
-	} else if !o.withData {
-		follow = managedMode(s)
-	}
-	if follow != desc.FollowRefreshed && current {
-		options = append(options, desc.FollowParameter+"="+string(follow))
+	options := []string{onOff(desc.KeepDroppedParameter, true), fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket)}
+	if current {
+		options = append(options, onOff(desc.FollowParameter, o.withData))
 	}
 	if zone := s.Setting("TimeZone"); zone != "UTC" && current {
 		options = append(options, desc.TimeZoneParameter+"="+zone)
@@ -101,11 +73,8 @@ func createAggregate(s ext.Session, c catalog.Snapshot, view *desc.Relation, o a
 
 // createIndexes creates the index on the bucket, which refreshes and the watermark use, and perhaps one for each other group column.
 func (a *aggregate) createIndexes(s ext.Session, c catalog.Snapshot, groups bool) error {
-	table, name := ext.RelationName(c, a.view), safesql.Text("")
-	if a.view.Follow() == desc.FollowAlways { // programs for release 0.3 may create an index with the usual name
-		name = safesql.Ident(fmt.Sprint("datapunk_buckets_", a.view.OID))
-	}
-	if err := run(s, safesql.Format("CREATE INDEX %s ON %s (%s DESC)", name, table, a.bucketName()).String()); err != nil {
+	table := ext.RelationName(c, a.view)
+	if err := run(s, safesql.Format("CREATE INDEX ON %s (%s DESC)", table, a.bucketName()).String()); err != nil {
 		return err
 	}
 	for i := 0; i < len(a.groups) && groups; i++ {

@@ -108,7 +108,7 @@ func followLeaving(s ext.Session, before catalog.Snapshot, chunk *desc.Relation)
 				err = withRefresher(s, view.OID, func(r *refresher) error {
 					if r.state.Due.Union(r.state.Held...).Intersect(partition.Ranges{times}) != nil {
 						warn(s, pgerr.Newf(pgerr.Warning, "continuous aggregate \"%s\" lacks the latest changes of chunk \"%s\"", view.Name, chunk.Name))
-					} else if view.Follow().All() && r.end(times.Last) > times.Last && r.isOpen(r.end(times.Last)) {
+					} else if view.FollowsCommits() && r.end(times.Last) > times.Last && r.isOpen(r.end(times.Last)) {
 						warn(s, pgerr.Newf(pgerr.Warning, "the newest bucket of \"%s\" has lost chunk \"%s\", and no longer follows commits", view.Name, chunk.Name).
 							WithHint("Keep chunks for longer than the width of a bucket, or use an incremental view with %s.", desc.KeepDroppedParameter))
 					}
@@ -176,7 +176,7 @@ func followParameters(s ext.Session, before, view *desc.Relation) error {
 		return nil
 	case catalog.InvalidationLog(c, view.OID) == nil:
 		return a.createLog(s, x)
-	case view.Follow().All() && !before.Follow().All():
+	case view.FollowsCommits() && !before.FollowsCommits():
 		return withRefresher(s, view.OID, func(r *refresher) error {
 			r.state.Covered, r.state.Due = allTimes, r.state.Invalid
 			return nil

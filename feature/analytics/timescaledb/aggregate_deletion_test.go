@@ -13,27 +13,23 @@ import (
 
 func TestBucketsOutliveDeletions(t *testing.T) {
 	testsize.Slow(t)
-	for name, mode := range map[string]string{"on": "SET (datapunk.follow = on)", "always": "SET (datapunk.follow = always)", "none": "RESET (datapunk.follow)"} {
-		t.Run(name, func(t *testing.T) {
-			simulation.Run(t, func(t *testing.T) {
-				_, c := start(t)
-				c.Run(sales + daily + "; ALTER TABLE daily " + mode)
-				const settled = "SELECT pg_sleep(10);" + sums
-				c.Want(settled, "1 2 4 8")
-				c.Run("DELETE FROM sale WHERE amount = 1; TRUNCATE sale_p20240102; INSERT INTO sale VALUES ('2024-01-05', 16)")
-				c.Want(settled, "1 2 4 8 16")
-				c.Want(problems)
-				c.Run("UPDATE sale SET ts = '2024-01-05' WHERE amount = 8") // to another chunk
-				c.Want(settled, "1 2 4 24")
-				c.Run("INSERT INTO sale VALUES ('2024-01-01', 100)")
-				c.Want(settled, "1 2 4 24")
-				c.Want("SELECT count(*) FROM ("+problems+") p", "1")
-				c.Want(refreshAll+";"+sums, "100 4 24")
-				c.Run("INSERT INTO sale VALUES ('2024-01-01', 1)")
-				c.Want(settled, "101 4 24")
-			})
-		})
-	}
+	simulation.Run(t, func(t *testing.T) {
+		_, c := start(t)
+		c.Run(sales + daily)
+		const settled = "SELECT pg_sleep(10);" + sums
+		c.Want(settled, "1 2 4 8")
+		c.Run("DELETE FROM sale WHERE amount = 1; TRUNCATE sale_p20240102; INSERT INTO sale VALUES ('2024-01-05', 16)")
+		c.Want(settled, "1 2 4 8 16")
+		c.Want(problems)
+		c.Run("UPDATE sale SET ts = '2024-01-05' WHERE amount = 8") // to another chunk
+		c.Want(settled, "1 2 4 24")
+		c.Run("INSERT INTO sale VALUES ('2024-01-01', 100)")
+		c.Want(settled, "1 2 4 24")
+		c.Want("SELECT count(*) FROM ("+problems+") p", "1")
+		c.Want(refreshAll+";"+sums, "100 4 24")
+		c.Run("INSERT INTO sale VALUES ('2024-01-01', 1)")
+		c.Want(settled, "101 4 24")
+	})
 }
 
 func TestBucketsBetweenDeletionsFollow(t *testing.T) {

@@ -46,9 +46,7 @@ func dumpState(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	}
 	queue.Ranges, state.Watch, state.Error, state.Awaited = queue.Ranges.Union(unlogged...), invalidation.Watch{}, "", nil
-	if err := a.fold(s, &state, queue); err != nil {
-		return nil, err
-	}
+	a.fold(s, &state, queue)
 	text, err := json.Marshal(state)
 	return string(text), err
 }
@@ -96,7 +94,7 @@ func (r *refresher) beginLateRestore(state string) error {
 	stored, err := r.storedWithin(r.s, r.c, partition.AllKeys)
 	if err != nil {
 		return err
-	} else if stored != nil && (!r.view.Follow().All() || r.dropped() != nil || r.state.Deleted != nil) {
+	} else if stored != nil && (!r.view.FollowsCommits() || r.dropped() != nil || r.state.Deleted != nil) {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot restore the buckets of continuous aggregate \"%s\", which has others", r.view.Name).
 			WithHint("Truncate it first.")
 	}
@@ -111,7 +109,7 @@ func (r *refresher) beginLateRestore(state string) error {
 // invalidatePresent marks the times that have chunks, since the source may have rows that a dump lacks.
 func (r *refresher) invalidatePresent(dropped partition.Ranges) {
 	present := r.outward(r.rawTimes(r.s, r.c)).Minus(r.outward(dropped)).Minus(r.state.Deleted)
-	if r.state.Invalid = r.state.Invalid.Union(present...); r.view.Follow().All() {
+	if r.state.Invalid = r.state.Invalid.Union(present...); r.view.FollowsCommits() {
 		r.state.Due = r.state.Due.Union(present...)
 	}
 }

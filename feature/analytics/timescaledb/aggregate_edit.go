@@ -47,7 +47,7 @@ func (a *aggregate) checkNotHeld(s ext.Session, buckets partition.Ranges) error 
 func followTruncate(s ext.Session, view *desc.Relation) error {
 	return withRefresher(s, view.OID, func(r *refresher) error {
 		r.state = invalidation.State{Invalid: allTimes, Watch: r.state.Watch}
-		if view.Follow().All() {
+		if view.FollowsCommits() {
 			r.state.Covered, r.state.Due = allTimes, allTimes
 		}
 		return r.forgetDropped(s, allTimes)

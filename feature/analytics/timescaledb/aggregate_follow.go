@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
@@ -12,25 +14,14 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/types"
 )
 
-// An aggregate follows commits in the background, until the user manages its refreshes (desc.Follow).
+// An aggregate follows commits in the background, until the user manages its refreshes (desc.FollowParameter).
 
-// isUpgraded reports whether release 0.4 or an earlier one has created the database.
-func isUpgraded(s ext.Session) bool { return s.Env().DefaultCollation == 0 }
-
-// managedMode is that of an aggregate with a policy, or created WITH NO DATA.
-func managedMode(s ext.Session) desc.Follow {
-	if isUpgraded(s) {
-		return desc.FollowRefreshed
-	}
-	return desc.FollowOff
-}
-
-// manage applies the commits that an aggregate has not followed yet, and stops it from following others. In an upgraded database only
-// a policy does, while it exists.
-func manage(s ext.Session, oid types.OID, byPolicy bool) error {
+// manage applies the commits that an aggregate has not followed yet, and stops it from following others.
+func manage(s ext.Session, oid types.OID) error {
 	if err := makeWindowed(s, oid); err != nil {
 		return err
 	}
@@ -38,8 +29,7 @@ func manage(s ext.Session, oid types.OID, byPolicy bool) error {
 	if err != nil {
 		return err
 	}
-	from, to := view.Follow(), managedMode(s)
-	if from == to || from == desc.FollowOff || from == desc.FollowAlways || isUpgraded(s) && !byPolicy || migrations(c) < oneKindMigration {
+	if followParameter(view) == "off" || migrations(c) < oneKindMigration {
 		return nil
 	} else if err := withRefresher(s, oid, (*refresher).follow); err != nil {
 		return err
@@ -48,7 +38,38 @@ func manage(s ext.Session, oid types.OID, byPolicy bool) error {
 	if err != nil {
 		return err
 	}
-	return x.UpdateParameter(oid, desc.FollowParameter, func(string) string { return string(to) })
+	return x.UpdateParameter(oid, desc.FollowParameter, func(string) string { return "off" })
+}
+
+func followParameter(view *desc.Relation) string {
+	return strings.ToLower(partition.Parameter(view.Options, desc.FollowParameter))
+}
+
+// needsFollowParameter reports whether an aggregate has neither "on" nor "off", as those of releases before 0.6 and
+// their dumps may. A restore populates a view after it has loaded the policies.
+func needsFollowParameter(c catalog.Snapshot, view *desc.Relation) bool {
+	value := followParameter(view)
+	return value != "on" && value != "off" && !view.View.Empty && migrations(c) >= oneKindMigration
+}
+
+// setFollowParameter turns "always" into "on", and no value into "off" if the aggregate has a policy, or else "on".
+func setFollowParameter(s ext.Session, oid types.OID) error {
+	if err := maintainer(s).LockRelation(oid, kv.AccessExclusive); err != nil {
+		return err
+	}
+	view, c, err := aggregateByOID(s, oid)
+	if err != nil || !needsFollowParameter(c, view) {
+		return err
+	}
+	scheduled, err := hasRefreshPolicy(s, view)
+	if err != nil {
+		return err
+	}
+	option := onOff(desc.FollowParameter, view.FollowsCommits() || !scheduled)
+	s.OnCommit(func() {
+		s.Host().Logf("continuous aggregate %s in database %s now has %s", ext.QualifiedName(c, view), s.Database().Name, option)
+	})
+	return s.As(view.Owner, func() error { return setParameters(s, c, view, option) })
 }
 
 // hasRefreshPolicy ignores the jobs of roles that cannot refresh the aggregate, since any role can add a row to the table of jobs.
@@ -62,26 +83,19 @@ func hasRefreshPolicy(s ext.Session, view *desc.Relation) (bool, error) {
 }
 
 // fold adds a queue to a state. The changes that the aggregate follows become due, which deletions never do.
-func (a *aggregate) fold(s ext.Session, state *invalidation.State, queue invalidation.Queue) error {
+func (a *aggregate) fold(s ext.Session, state *invalidation.State, queue invalidation.Queue) {
 	changed, deleted := a.outward(queue.Ranges), a.outward(queue.Deleted)
 	state.Invalid, state.Deleted = state.Invalid.Union(changed...).Union(deleted...), state.Deleted.Union(deleted...)
-	switch follow := a.view.Follow(); {
-	case follow == desc.FollowOff:
+	if !a.view.FollowsCommits() {
 		state.Due, state.Held = nil, nil
-		return nil
-	case changed == nil:
-		return nil
-	case follow == desc.FollowRefreshed:
-		if scheduled, err := hasRefreshPolicy(s, a.view); scheduled || err != nil {
-			return err
-		}
-		changed = changed.Intersect(state.Covered)
+		return
+	} else if changed == nil {
+		return
 	}
 	if state.Due == nil {
 		state.Since = cmp.Or(queue.Oldest, now(s))
 	}
 	state.Due = state.Due.Union(changed...)
-	return nil
 }
 
 // followNow is follow(view), which a merge calls before it drops chunks.

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/types"
@@ -54,10 +53,10 @@ func beginRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 	if a.grid.months == 0 && a.grid.width*a.grid.unit() >= day && isTime(a.grid.t) {
 		width *= 23.0 / 24
 	}
-	if args[1] != nil && args[2] != nil && view.Follow() != desc.FollowAlways && times.First > a.grid.least && float64(times.Last)-float64(times.First)+1 < 2*width {
+	if args[1] != nil && args[2] != nil && times.First > a.grid.least && float64(times.Last)-float64(times.First)+1 < 2*width {
 		return nil, invalid("policy refresh window too small").WithDetail("The start and end offsets must cover at least two buckets.")
 	}
-	return nil, manage(s, view.OID, true)
+	return nil, manage(s, view.OID)
 }
 
 // runRefreshPolicy(view, start_offset, end_offset) refreshes the window of a policy. With the further arguments (config, rest) it
@@ -73,7 +72,7 @@ func runRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 			}
 		}
 		return nil, catchUp(s, c, view, false)
-	} else if err := manage(s, view.OID, true); err != nil { // a merge may have brought the policy alone
+	} else if err := manage(s, view.OID); err != nil { // a merge may have brought the policy alone
 		return nil, err
 	}
 	a, err := aggregateOf(s, c, view)

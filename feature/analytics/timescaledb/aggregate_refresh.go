@@ -43,8 +43,8 @@ func hasBuckets(s ext.Session, c catalog.Snapshot, view *desc.Relation) bool {
 	if view.BucketColumn() > 0 {
 		return true
 	}
-	_, err := aggregateOf(s, c, view)
-	return err == nil && isAggregate(view) && migrations(c) >= oneKindMigration && (!isUpgraded(s) || awaitsConversion(s, c, view))
+	a, err := aggregateOf(s, c, view)
+	return err == nil && isAggregate(view) && migrations(c) >= oneKindMigration && a.convertsWhole(s, c)
 }
 
 // refreshAggregate is refresh_continuous_aggregate(view, start, end, force, options).
@@ -67,7 +67,7 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	o.force, o.verbose = rest.Bool(0), true
 	bounded := !args[1].Null(i) || !args[2].Null(i)
 	converts := func() bool {
-		return migrations(c) > 0 && (awaitsConversion(s, c, view) || bounded && (o.force || !isUpgraded(s)) && hasBuckets(s, c, view))
+		return migrations(c) > 0 && (awaitsConversion(s, c, view) || bounded && hasBuckets(s, c, view))
 	}
 	if !view.Windowed() && !converts() { // applying all changes covers any window
 		if !args[1].Null(i) {
@@ -98,13 +98,12 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 		return err
 	case times.First > times.Last:
 		return invalid("invalid refresh window").WithHint("The start of the window must be before the end.")
-	case buckets == nil && isUpgraded(s) && (view.Follow().All() || !view.Windowed()): // release 0.4 accepted it
 	case buckets == nil:
 		return invalid("refresh window too small").WithDetail("The refresh window must cover at least one bucket of data.").
 			WithHint("Align the refresh window with the bucket time zone or use at least two buckets.")
 	}
 	if bounded {
-		err = manage(s, view.OID, false)
+		err = manage(s, view.OID)
 	} else {
 		err = makeWindowed(s, view.OID)
 	}
@@ -139,7 +138,7 @@ func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, o ref
 			}
 			buckets = buckets.Minus(batch)
 		}
-		if !view.Follow().All() {
+		if !view.FollowsCommits() {
 			return nil
 		}
 		return r.follow()
@@ -151,7 +150,7 @@ func refreshWindow(s ext.Session, oid types.OID, buckets partition.Ranges, o ref
 // Later ones would raise the watermark above rows whose changes are not logged yet.
 func (r *refresher) closeEnd(window partition.Ranges) (partition.Ranges, error) {
 	source := r.c.Relation(r.source.OID)
-	if window == nil || window[len(window)-1].Last != math.MaxInt64 || !source.RealTime() || r.view.Follow() != desc.FollowOff {
+	if window == nil || window[len(window)-1].Last != math.MaxInt64 || !source.RealTime() || r.view.FollowsCommits() {
 		return window, nil
 	}
 	lower, err := aggregateOf(r.s, r.c, source)

@@ -327,10 +327,10 @@ func TestOtherRolesPolicyIsIgnored(t *testing.T) {
 
 func testOtherRolesPolicyIsIgnored(t *testing.T) {
 	n, c := start(t)
-	c.Run(sales + daily + "; ALTER MATERIALIZED VIEW daily RESET (datapunk.follow)")
+	c.Run(sales + daily)
 	n.As("bob").Run(`INSERT INTO _timescaledb_config.bgw_job (application_name, schedule_interval, proc_schema, proc_name, scheduled, initial_start, relation)
 		VALUES ('x', '1 day', '_timescaledb_functions', 'policy_refresh_continuous_aggregate', false, now(), 'daily')`)
-	c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")
+	c.Run("ALTER MATERIALIZED VIEW daily RESET (datapunk.follow); INSERT INTO sale VALUES ('2024-01-01', 10)")
 	c.Await(sums, "11 2 4 8")
 }
 

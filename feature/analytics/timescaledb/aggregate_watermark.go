@@ -3,11 +3,8 @@ package timescaledb
 import (
 	"math"
 
-	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/ext"
-	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -36,18 +33,11 @@ func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Ve
 	if !args[1].Null(i) {
 		key = partition.Integer(args[1], i)
 		last := a.end(key)
-		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() && !view.Follow().All() && (view.Follow() == desc.FollowOff || !a.source.RealTime()) || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
+		if a.grid.finite(key) && last != math.MaxInt64 && (view.Windowed() && !view.FollowsCommits() || a.dropped().Intersect(partition.Ranges{{First: key, Last: last}}) != nil) {
 			key = last + 1
 		} else if !a.grid.separates(key) {
 			key = a.start(key)
 		}
-	}
-	if view.Follow() == desc.FollowAlways && view.Windowed() {
-		pending, err := a.firstPending(s, c, call.Env)
-		if err != nil {
-			return err
-		}
-		key = min(key, pending)
 	}
 	if a.grid.t == types.Date {
 		key = max(key, math.MinInt32)
@@ -56,22 +46,4 @@ func watermark(call *function.Call, args []*vector.Vector, i int, out *vector.Ve
 	}
 	partition.SetInteger(out, i, key)
 	return nil
-}
-
-// firstPending returns the start of the first bucket that lacks changes in a statement's snapshot. A query that computes all buckets
-// from there on is exact, as in release 0.3. Those that have lost chunks or rows cannot be computed.
-func (a *aggregate) firstPending(s ext.Session, c catalog.Snapshot, env *function.Env) (int64, error) {
-	snapshot := maintainer(s).StatementView(env)
-	if snapshot == nil {
-		return 0, pgerr.Internal("the watermark of \"%s\" is read outside a statement", a.view.Name)
-	}
-	state, queue, err := logOf(s, c, a.view).ReadIn(snapshot)
-	pending := a.outward(queue.Ranges).Union(state.Due...)
-	if lost := a.outward(a.dropped().Union(state.Deleted...).Union(queue.Deleted...)); lost != nil {
-		pending = pending.Minus(partition.Ranges{{First: math.MinInt64, Last: lost[len(lost)-1].Last}})
-	}
-	if pending == nil {
-		return math.MaxInt64, err
-	}
-	return pending[0].First, err
 }

@@ -99,7 +99,8 @@ func (r *refresher) drain(settled bool) error {
 			r.state.Watch = invalidation.Watch{}
 		}
 	}
-	return r.fold(r.s, &r.state, queue)
+	r.fold(r.s, &r.state, queue)
+	return nil
 }
 
 // validate removes buckets from the sets that wait for work.

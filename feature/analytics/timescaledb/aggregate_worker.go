@@ -51,7 +51,7 @@ func workers(s ext.Session, database string, c catalog.Snapshot) (jobs []ext.Job
 	return jobs
 }
 
-// convertAndPoll is poll after a conversion. That has to exclude writers, so it gives up before it would delay them, and tries again.
+// convertAndPoll is poll after a conversion.
 func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types.OID) (time.Duration, error) {
 	c, err := h.Catalog(login.Database)
 	if err != nil || catalog.InvalidationLog(c, view) != nil {
@@ -59,12 +59,7 @@ func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types
 	} else if r := c.Relation(view); r == nil || r.View.Empty || migrations(c) < oneKindMigration { // a restore populates it last
 		return time.Second, nil
 	}
-	conn, err := ext.ConnectMaintainer(ctx, h, login, view, "lock_timeout=100ms")
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
-	err = conn.Do(ctx, func(s ext.Session) error {
+	return runLocking(ctx, h, login, view, func(s ext.Session, view types.OID) error {
 		r, c, err := aggregateByOID(s, view)
 		if err == nil && awaitsConversion(s, c, r) {
 			return makeWindowed(s, view)
@@ -72,6 +67,16 @@ func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types
 		s.OnCommit(h.Jobs().Reload)
 		return err
 	})
+}
+
+// runLocking runs a step that locks an aggregate. It gives up before it would delay others, and returns when to try again.
+func runLocking(ctx context.Context, h ext.Host, login ext.Login, view types.OID, step func(ext.Session, types.OID) error) (time.Duration, error) {
+	conn, err := ext.ConnectMaintainer(ctx, h, login, view, "lock_timeout=100ms")
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	err = conn.Do(ctx, func(s ext.Session) error { return step(s, view) })
 	if pgerr.Is(err, pgerr.LockNotAvailable) {
 		return 5 * time.Second, nil
 	}
@@ -80,20 +85,23 @@ func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types
 
 // poll keeps no session open, which would block DROP DATABASE. It returns how long to rest.
 func poll(ctx context.Context, h ext.Host, login ext.Login, view types.OID) (rest time.Duration, err error) {
-	idle, watching := true, false
+	idle, watching, outdated := true, false, false
 	err = ext.WithSession(ctx, h, login, func(s ext.Session) error {
 		c, err := s.Catalog()
 		if rest = pollInterval; err != nil || catalog.InvalidationLog(c, view) == nil {
 			return err
-		} else if c.Relation(view).Follow() == desc.FollowOff {
+		} else if !c.Relation(view).FollowsCommits() {
 			rest = managedInterval
 		}
+		outdated = needsFollowParameter(c, c.Relation(view))
 		state, queue, err := logOf(s, c, c.Relation(view)).Read()
 		watching = state.Watch != invalidation.Watch{}
 		idle = state.Due == nil && queue.Ranges == nil && queue.Deleted == nil && !watching
 		return err
 	})
-	if idle || err != nil {
+	if outdated && err == nil {
+		return runLocking(ctx, h, login, view, setFollowParameter)
+	} else if idle || err != nil {
 		return rest, err
 	}
 	conn, err := ext.ConnectMaintainer(ctx, h, login, view)

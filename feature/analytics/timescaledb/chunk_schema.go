@@ -35,12 +35,6 @@ func chunkSchema(c catalog.Snapshot) *desc.Schema {
 	return schema
 }
 
-// hasNewDefaults is false in a database of an earlier release, where the same statements keep their meaning.
-func hasNewDefaults(c catalog.Snapshot) bool {
-	d, ok := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database)
-	return ok && d.Collation != 0 && migrations(c) >= chunksMigrationNumber
-}
-
 // placeChunks chooses the schema and the names of a new hypertable's chunks. It creates a missing schema.
 func placeChunks(s ext.Session, c catalog.Snapshot, r *desc.Relation, schema, prefix string) (statements []string, _ error) {
 	var options []string
@@ -48,7 +42,7 @@ func placeChunks(s ext.Session, c catalog.Snapshot, r *desc.Relation, schema, pr
 		options = append(options, partition.PrefixParameter+"="+prefix)
 	}
 	switch found, exists := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema}).(*desc.Schema); {
-	case schema == "" && hasNewDefaults(c) && chunkSchema(c) != nil && r.Persistence != desc.Temp:
+	case schema == "" && chunkSchema(c) != nil && r.Persistence != desc.Temp:
 		schema = chunkSchemaName
 	case schema == "":
 	case !exists:

@@ -12,15 +12,6 @@ func TestAlterJobByPosition(t *testing.T) {
 	c.Run(`CREATE PROCEDURE p(int, jsonb) LANGUAGE sql AS ''; CREATE PROCEDURE verify(jsonb) LANGUAGE sql AS '';
 		SELECT add_job('p', '1 day', initial_start => '2100-01-01', job_name => 'a'); GRANT EXECUTE ON FUNCTION alter_job TO alice`)
 	for arguments, want := range map[string]string{
-		// release 0.4
-		"'2101-01-01'":                  "2101|a|NULL|t",
-		"date '2101-01-01'":             "2101|a|NULL|t",
-		"'2101-01-01', 'on'":            "2101|on|NULL|t",
-		"'2101-01-01', job_name => 'b'": "2101|b|NULL|t",
-		"NULL::timestamptz, 'b'":        "2100|b|NULL|t",
-		"NULL, 'b'":                     "2100|b|NULL|t",
-		"NULL, 'b'::text":               "2100|b|NULL|t",
-		// TimescaleDB
 		"NULL, NULL":                             "2100|a|NULL|t",
 		"'verify'":                               "2100|a|public.verify|t",
 		"'verify'::regproc, job_name => 'b'":     "2100|b|public.verify|t",

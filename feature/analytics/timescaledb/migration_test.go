@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"datapunk/ext"
+	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
 )
 
@@ -45,16 +46,24 @@ func TestMigration(t *testing.T) {
 	})
 }
 
-func TestAggregatesOfRelease03(t *testing.T) {
+// Releases before 0.6 and their dumps have the value "always", or none.
+func TestFollowParameterIsMigrated(t *testing.T) {
 	testsize.Slow(t)
-	_, c := start(t)
-	c.Run(sales + "SET datapunk.compatible_release = 0.3")
-	wantNotice(t, c, daily+" WITH NO DATA", "as in release 0.3")
-	c.Want(sums, "1 2 4 8")
-	c.Run("DROP MATERIALIZED VIEW daily")
-	c.Run("CREATE MATERIALIZED VIEW daily WITH (tsdb.continuous, tsdb.materialized_only = false)" + dailyQuery)
-	c.Want("INSERT INTO sale VALUES ('2024-01-01', 10);"+sums, "11 2 4 8")
-	c.Run("DROP MATERIALIZED VIEW daily; SET datapunk.compatible_release = unknown")
-	wantNotice(t, c, daily+" WITH NO DATA", "unlike in release 0.3")
-	c.Want(sums, "NULL")
+	const reset, always = "; ALTER TABLE daily RESET (datapunk.follow)", "; ALTER TABLE daily SET (datapunk.follow = always)"
+	for name, test := range map[string]struct{ sql, follow, sums string }{
+		"always":             {"; " + idlePolicy + always, "on", "11 2 4 8"},
+		"none":               {reset, "on", "11 2 4 8"},
+		"none, never filled": {" WITH NO DATA" + reset, "on", "11 2 4 8"},
+		"none with a policy": {"; " + idlePolicy + reset, "off", "1 2 4 8"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulation.Run(t, func(t *testing.T) {
+				_, c := start(t)
+				c.Run(sales + daily + test.sql)
+				c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")
+				c.Await("SELECT _timescaledb_functions.parameter('daily'::regclass, 'follow')", test.follow)
+				c.Want("SELECT pg_sleep(10);"+sums, test.sums)
+			})
+		})
+	}
 }

@@ -278,7 +278,7 @@ func (p *parameters) alter(s ext.Session, n *pg.AlterTableStmt) func() error {
 			return invalid("relation \"%s\" is not a continuous aggregate", r.Name)
 		}
 		if err == nil && adopts {
-			if err = cmp.Or(checkMigrated(c, "timescaledb.continuous in ALTER"), adopt(s, r.OID)); err == nil {
+			if err = cmp.Or(checkMigrated(c, "timescaledb.continuous in ALTER"), makeWindowed(s, r.OID)); err == nil {
 				r, c, err = timeSeries(s, name)
 			}
 		}

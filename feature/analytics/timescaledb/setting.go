@@ -99,7 +99,7 @@ func settingProblems(s ext.Session) (list []ext.Problem, _ error) {
 	return list, nil
 }
 
-// checkSetting refuses a value that would have no effect. It only warns in a database of an earlier release, and while a dump
+// checkSetting refuses a value that would have no effect. It only warns in a database without the extension, and while a dump
 // is restored, which turns check_function_bodies off.
 func checkSetting(s ext.Session, name, value string) error {
 	if !hasNoEffect(name, value) {
@@ -112,7 +112,7 @@ func checkSetting(s ext.Session, name, value string) error {
 	c, err := s.Catalog()
 	if err != nil {
 		return err
-	} else if hasNewDefaults(c) && s.Setting("check_function_bodies") != "off" {
+	} else if migrations(c) > 0 && s.Setting("check_function_bodies") != "off" {
 		return refusal
 	}
 	warn(s, refusal)

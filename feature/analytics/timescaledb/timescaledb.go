@@ -52,7 +52,6 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
-	bind.RegisterArgumentNamer("alter_job", nameFormerArguments)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration + importMigration, fourthMigration},
 		Settings:   []ext.Setting{license, maxRestoreSize, restoring, followDeletions, defaultInterval}, CheckSetting: checkSetting, Health: health, Start: newJobSlots, Utility: utilityHook})
@@ -102,11 +101,8 @@ func symbol(name string) *function.Impl {
 		impl = ext.Function(dropChunk)
 	case "ts_lock_to_attach":
 		impl = ext.Function(lockToAttach)
-	case "ts_has_new_defaults":
-		impl = ext.Function(func(s ext.Session, _ ext.Row) (any, error) {
-			c, err := s.Catalog()
-			return err == nil && hasNewDefaults(c), err
-		})
+	case "ts_has_new_defaults": // the stored body of alter_job calls it
+		impl = ext.Function(func(ext.Session, ext.Row) (any, error) { return true, nil })
 	case "ts_check_job":
 		impl = ext.Function(checkJob)
 	case "ts_job_runs":

@@ -29,12 +29,7 @@ var scripts embed.FS
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Start: start, Views: views, BuiltinFunctions: functions, Metrics: metrics,
-		DDL: func(s ext.Session, c *ext.DDLCommand) error {
-			if err := refuseIdleGuards(s, c); err != nil {
-				return err
-			}
-			return checkNewSettings(s, c)
-		},
+		DDL:            checkNewSettings,
 		LabelProviders: []ext.LabelProvider{{Name: extension, Check: checkLabel}},
 		Settings: []ext.Setting{
 			{Name: databaseSetting, Kind: "string", Default: "postgres", Context: "sighup", About: "Sets the database of data API requests whose path names none."},

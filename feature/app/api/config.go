@@ -20,6 +20,7 @@ type Config struct {
 	// Hooks are the quoted calls that begin each transaction: those of pre_request and pgrst.db_pre_request.
 	Hooks []string
 
+	hookCopied   bool // see copyHook
 	deprecations map[string]http.Header
 	anonymous    types.OID
 	tokenRoles   []types.OID
@@ -36,7 +37,7 @@ type Options struct {
 	Aggregates      bool     `json:"aggregates"`
 	Plans           bool     `json:"plans"`
 	ExtraSearchPath []string `json:"extra_search_path"`
-	PreRequest      string   `json:"pre_request"` // a qualified and quoted call
+	PreRequest      string   `json:"pre_request"` // a quoted call, or two that copyHook has joined
 	Secret          string   `json:"jwt_secret"`
 	Audience        string   `json:"jwt_audience"`
 }
@@ -82,7 +83,11 @@ func (c *Config) load(s ext.Session) (err error) {
 	if c.PreRequest != "" {
 		c.Hooks = []string{c.PreRequest}
 	}
-	c.attached = new(sync.Map)
+	copied, err := s.System("SELECT 1 FROM datapunk_api.options WHERE name = $1", hookCopiedOption)
+	if err != nil {
+		return err
+	}
+	c.hookCopied, c.attached = len(copied) > 0, new(sync.Map)
 	if c.verifier, err = loadVerifier(s, c.Options); err != nil {
 		return err
 	}

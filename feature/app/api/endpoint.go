@@ -11,7 +11,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -72,17 +71,9 @@ type Endpoint struct {
 	Catalog catalog.Snapshot
 
 	authenticator string
-	release       release.Release
-	sessionUser   release.Release // whose meaning session_user has
 	pool          *pool
 	meter         *meter
 	lent          *sync.Map
-}
-
-// Before05 reports whether a release before 0.5 has created the database, whose programs then rely on that release's rules.
-func (e *Endpoint) Before05() bool {
-	db, _ := e.Catalog.Get(desc.ClassDatabase, e.Catalog.Database()).(*desc.Database)
-	return db == nil || db.Collation == 0
 }
 
 var errNotExposed = &Error{Status: http.StatusNotFound, Code: "PGRST106", Message: "No schema is exposed",
@@ -97,23 +88,28 @@ func Open(ctx context.Context, h ext.Host, name string) (*Endpoint, error) {
 	if err != nil || snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
 		return nil, errNotExposed
 	}
+	db, exists := snapshot.Get(desc.ClassDatabase, snapshot.Database()).(*desc.Database)
+	if !exists {
+		return nil, errNotExposed
+	}
 	g := gatewayOf(h)
 	d := g.database(snapshot.Database())
 	login := h.Setting(authenticatorSetting)
-	config, err := g.config(ctx, d, name, findAuthenticator(snapshot, login, name))
+	config, err := g.config(ctx, d, snapshot, db, findAuthenticator(snapshot, login, name))
 	if err != nil {
 		return nil, err
 	}
 	if len(config.Schemas) == 0 {
 		return nil, errNotExposed
 	}
-	e := &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, authenticator: login, pool: g.pool,
-		meter: &d.meter, lent: &d.lent}
-	e.release, e.sessionUser = releasesOf(h, snapshot, login)
-	return e, nil
+	if refusal := checkConfirmed(h, db); refusal != nil {
+		return nil, refusal
+	}
+	return &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, authenticator: login, pool: g.pool,
+		meter: &d.meter, lent: &d.lent}, nil
 }
 
-func (g *gateway) config(ctx context.Context, d *database, name string, a authenticator) (*Config, error) {
+func (g *gateway) config(ctx context.Context, d *database, snapshot catalog.Snapshot, db *desc.Database, a authenticator) (*Config, error) {
 	generation, now := g.generation.Load(), g.host.Now()
 	valid := func(c *cachedConfig) bool {
 		return c != nil && c.generation >= generation && now.Before(c.expires) && slices.Equal(c.settings, a.settings)
@@ -127,7 +123,7 @@ func (g *gateway) config(ctx context.Context, d *database, name string, a authen
 		return &c.Config, nil
 	}
 	c := &cachedConfig{generation: g.generation.Load(), expires: now.Add(configLifetime), settings: a.settings}
-	conn, err := g.host.Connect(ext.Login{Database: name, Application: application})
+	conn, err := g.host.Connect(ext.Login{Database: db.Name, Application: application})
 	if err != nil {
 		return nil, err
 	}
@@ -139,9 +135,10 @@ func (g *gateway) config(ctx context.Context, d *database, name string, a authen
 		return nil, err
 	}
 	if len(c.Schemas) > 0 {
-		if err := a.configure(ctx, g.host, name, &c.Config); err != nil {
+		if err := a.configure(ctx, g.host, db.Name, &c.Config); err != nil {
 			return nil, err
 		}
+		c.copyHook(ctx, g.host, snapshot, db)
 	}
 	d.cached.Store(c)
 	return &c.Config, nil

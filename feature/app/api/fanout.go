@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strconv"
 	"time"
-
-	"datapunk/catalog/release"
 )
 
 const defaultFanOut = "2000" // ms
@@ -28,17 +26,11 @@ func (f FanOut) Step(toMany, shared bool) FanOut {
 	return f
 }
 
-// UnlimitedFanOut reports whether nesting has no limits, as in release 0.3. A changed timeout brings them back.
-func (e *Endpoint) UnlimitedFanOut() bool {
-	timeout := e.Host.Setting(fanOutSetting)
-	return e.release == release.V03 && (timeout == defaultFanOut || timeout == "0")
-}
-
 // LimitFanOut calls cancel when the request has spent datapunk.api_fanout_timeout between LimitFanOut and stop. The steps of a batch
 // share that time.
 func (r *Request) LimitFanOut(cancel context.CancelCauseFunc) (stop func()) {
 	ms, _ := strconv.Atoi(r.Host.Setting(fanOutSetting)) // the server has validated it
-	if ms == 0 || r.UnlimitedFanOut() {
+	if ms == 0 {
 		return func() {}
 	}
 	began := r.Host.Now()

@@ -10,7 +10,7 @@ import (
 
 func health(s ext.Session) ([]ext.Problem, error) {
 	var all []ext.Problem
-	for _, check := range []func(ext.Session) ([]ext.Problem, error){openTables, openCopies, openViews, ignoredSettings} {
+	for _, check := range []func(ext.Session) ([]ext.Problem, error){openTables, openCopies, openViews, ignoredSettings, unconfirmed} {
 		problems, err := check(s)
 		if err != nil {
 			return nil, err

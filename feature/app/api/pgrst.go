@@ -22,7 +22,7 @@ const preConfigSetting = "pgrst.db_pre_config"
 var pgrstSettings = map[string]func(c *Config, value string) bool{
 	preConfigSetting: func(*Config, string) bool { return true }, // configure calls the function
 	"pgrst.db_pre_request": func(c *Config, value string) bool {
-		if value != "" && !slices.Contains(c.Hooks, callOf(value)) {
+		if value != "" && !strings.HasSuffix(hookSeparator+c.PreRequest, hookSeparator+callOf(value)) {
 			c.Hooks = append(c.Hooks, callOf(value))
 		}
 		return true

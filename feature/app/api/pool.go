@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"datapunk/catalog"
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/types"
@@ -39,7 +37,6 @@ type sessionKey struct {
 	database, role types.OID
 	version        any
 	authenticator  string
-	sessionUser    release.Release
 }
 
 type session struct {
@@ -56,8 +53,8 @@ func (p *pool) acquire(ctx context.Context, e *Endpoint, role ext.Name) (*sessio
 	if err := p.reserve(ctx); err != nil {
 		return nil, err
 	}
-	version := catalog.MemoDefinitions(e.Catalog, definitionsKey{}, func() any { return new(int) })
-	key := sessionKey{e.Catalog.Database(), role.OID, version, e.authenticator, e.sessionUser}
+	version := e.Catalog.MemoDefinitions(definitionsKey{}, func() any { return new(int) })
+	key := sessionKey{e.Catalog.Database(), role.OID, version, e.authenticator}
 	if s := p.take(key); s != nil {
 		if s.key == key && s.Ended() == nil {
 			return s, nil
@@ -70,7 +67,6 @@ func (p *pool) acquire(ctx context.Context, e *Endpoint, role ext.Name) (*sessio
 		return nil, err
 	}
 	conn.(engine.ClientConn).SetAuthenticator(e.authenticator)
-	conn.(engine.ClientConn).SetSessionUserMeaning(e.sessionUser)
 	conn.OnTerminate(func() { time.AfterFunc(0, p.closeExpired) })
 	return &session{ClientConn: conn, key: key}, nil
 }

@@ -227,8 +227,6 @@ func (t *tx) rotate(u *user, session, token string) (*grant, error) {
 	repeated, recent, tolerated := row.Bool(0), row.Bool(1), 1
 	if recent {
 		tolerated = maxRotations
-	} else if repeated && t.Before05() {
-		tolerated = 0
 	}
 	for ; tolerated > 0 && row != nil && row.Bool(0); tolerated-- {
 		token = t.config.keys.mac("refresh", token)

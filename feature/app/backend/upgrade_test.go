@@ -19,7 +19,7 @@ import (
 	"datapunk/server/nodetest"
 )
 
-func TestOldDatabaseKeepsItsRules(t *testing.T) {
+func TestOldDatabaseBehavesLikeANewOne(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	archive, err := zip.OpenReader("../../../server/cluster/upgrade/testdata/old.zip")
@@ -29,13 +29,16 @@ func TestOldDatabaseKeepsItsRules(t *testing.T) {
 	nodetest.Must(t, os.CopyFS(dir, archive))
 	n := nodetest.StartIn(t, dir)
 	c := nodetest.Connect(t, n.URL("postgres", "words"))
-	c.Run("ALTER DATABASE words SET datapunk.compatible_release = 0.4")
 	key, _, _ := strings.Cut(c.Run("SELECT * FROM datapunk.prepare_app()"), "|")
 	c.Run(`SELECT datapunk.configure_auth(anonymous_users => true, reuse_interval => '1 second');
 		INSERT INTO storage.buckets (id, name) VALUES ('docs', 'docs');
 		CREATE POLICY anybody ON storage.objects USING (true);
 		ALTER TABLE storage.objects ADD author text DEFAULT current_user || ' ' || (auth.uid() IS NOT NULL);
-		CREATE FUNCTION refuse() RETURNS void LANGUAGE plpgsql AS $$ BEGIN RAISE insufficient_privilege; END $$`)
+		CREATE TABLE closed (); GRANT ALL ON closed TO PUBLIC;
+		CREATE FUNCTION own() RETURNS bigint RETURN 1;
+		CREATE FUNCTION refuse() RETURNS void LANGUAGE plpgsql AS $$ BEGIN IF EXISTS (TABLE public.closed) THEN RAISE insufficient_privilege; END IF; END $$;
+		GRANT EXECUTE ON FUNCTION own, refuse TO PUBLIC; SELECT datapunk.configure_api(pre_request => 'own');
+		ALTER ROLE authenticator SET pgrst.db_pre_request = 'public.refuse'`)
 
 	type session struct {
 		Access  string `json:"access_token"`
@@ -55,16 +58,23 @@ func TestOldDatabaseKeepsItsRules(t *testing.T) {
 		_ = json.NewDecoder(response.Body).Decode(&s) // not every answer is a session
 		return s
 	}
+	post(500, "/auth/v1/signup", key, "{}")
+	c.Run("ALTER DATABASE words SET datapunk.compatible_release = 0.4")
 	s := post(200, "/auth/v1/signup", key, "{}")
 	post(200, "/storage/v1/object/docs/a", s.Access, "one")
-	c.Want("SELECT author FROM storage.objects", "authenticated true")
-	c.Run("ALTER ROLE authenticator SET pgrst.db_pre_request = 'public.refuse'")
+	c.Want("SELECT author FROM storage.objects", "service_role false")
+
+	// The hook of PostgREST was copied, and only once.
+	c.Want("SELECT value #>> '{}' FROM datapunk_api.options WHERE name = 'pre_request'", "public.own(), public.refuse()")
+	c.Run("INSERT INTO closed DEFAULT VALUES")
 	post(403, "/storage/v1/object/list/docs", s.Access, "{}")
-	for _, status := range []int{200, 400} {
-		post(status, "/auth/v1/token?grant_type=refresh_token", key, `{"refresh_token": "`+s.Refresh+`"}`)
+	c.Run("SELECT datapunk.configure_api(pre_request => '')")
+	post(200, "/storage/v1/object/list/docs", s.Access, "{}")
+
+	for range 2 { // the parent of the current token may be repeated
+		post(200, "/auth/v1/token?grant_type=refresh_token", key, `{"refresh_token": "`+s.Refresh+`"}`)
 		c.Run("UPDATE auth.refresh_tokens SET updated_at = now() - interval '1 minute'")
 	}
-	c.Want("SELECT count(*) FROM auth.sessions", "0")
 }
 
 func TestUpgradeClosesDefaultGrants(t *testing.T) {

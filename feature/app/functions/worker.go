@@ -16,7 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
@@ -48,7 +47,7 @@ type worker struct {
 }
 
 func newWorker(n *node, t target, v version, r *api.Request) *worker {
-	return &worker{target: t, version: v, node: n, endpoint: r.Endpoint, routes: r.Gate.(ext.LocalGate).Local(), keys: map[string]string{},
+	return &worker{target: t, version: v, node: n, endpoint: r.Endpoint, routes: r.Gate.Local(), keys: map[string]string{},
 		ready: make(chan struct{}), ended: make(chan struct{}), used: n.host.Now()}
 }
 

@@ -30,7 +30,6 @@ func newOperation(r *api.Request, body []byte, work api.Memory) (o *operation, e
 		return nil, err
 	}
 	o = &operation{Request: r, query: sqlgen.Request{Options: &r.Config.Options}}
-	o.query.UnlimitedFanOut = r.UnlimitedFanOut()
 	o.tx.ReadOnly = o.safe()
 	if o.prefer, err = parsePreferences(r); err != nil {
 		return nil, err

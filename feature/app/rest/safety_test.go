@@ -103,14 +103,3 @@ func TestLargeEmbeddingIsRefusedEarly(t *testing.T) {
 	check(t, n.Address, `PATCH /authors?id=eq.1&select=notes(body) | Prefer: return=representation | {"name":"A"} => 413`)
 	n.Want("SELECT (last_value < 20000)::int FROM calls", "1")
 }
-
-func TestFanOutOfRelease03(t *testing.T) {
-	testsize.Slow(t)
-	t.Parallel()
-	n := nodetest.Start(t)
-	n.Run(read(t, "schema.sql") + `CREATE FUNCTION nap(books) RETURNS int RETURN (SELECT 1 FROM pg_sleep(2.1));
-		ALTER DATABASE postgres SET datapunk.compatible_release = 0.3`)
-	deep := strings.Repeat("books(authors(", 6) + "id" + strings.Repeat("))", 6)
-	check(t, n.Address, "GET /authors?select="+deep+" => 200")
-	check(t, n.Address, "GET /books?id=eq.1&select=authors(books(nap))&authors.books.id=eq.1 => 200")
-}

@@ -64,9 +64,9 @@ func (p *permit) coversNew(tx transaction, id any) error {
 }
 
 // writePermitted runs fn as a trial of the client, and then as service_role. fn has to pass each object that it reads or writes to the
-// permit, before it has any effect outside the transaction. The triggers of a database before release 0.5 expect the client's role.
+// permit, before it has any effect outside the transaction.
 func (r *request) writePermitted(bucket, name string, fn func(transaction, *permit) error) error {
-	if r.Identity.Role.Name == serviceRole || r.Before05() {
+	if r.Identity.Role.Name == serviceRole {
 		return r.transact(writing, func(tx transaction) error { return fn(tx, nil) })
 	}
 	turn := r.node.turns[crc32.ChecksumIEEE([]byte(r.Database+"/"+bucket+"/"+name))%uint32(len(r.node.turns))]

@@ -107,7 +107,7 @@ func (r *request) transact(m mode, fn func(transaction) error) error {
 	ctx, cancel := context.WithTimeout(r.ctx, transactionTimeout)
 	defer cancel()
 	// A schema from Supabase has triggers that refuse deletions without the second setting.
-	o := api.TxOptions{ReadOnly: m&reading != 0, Schemas: []string{"storage"}, WithoutPostgREST: !r.Before05(),
+	o := api.TxOptions{ReadOnly: m&reading != 0, Schemas: []string{"storage"}, WithoutPostgREST: true,
 		Settings: map[string]string{"storage.operation": r.route.operation, "storage.allow_delete_query": "true", "transaction_isolation": "read committed"}}
 	if o.ReadOnly {
 		o.Settings["transaction_isolation"] = "repeatable read"

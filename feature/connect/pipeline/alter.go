@@ -50,8 +50,8 @@ func (a *alteration) run() error {
 	if a.copying && a.m.state.Rejected > 0 {
 		a.recallDeclared(changes)
 	}
-	if err := a.checkChanges(changes); err != nil || !slices.ContainsFunc(changes, a.matters) {
-		return err
+	if !slices.ContainsFunc(changes, a.matters) {
+		return nil
 	}
 	results, _ := a.transformResults() // it may have been adapted to the new columns already
 	for _, step := range []func([]*columnChange) error{a.dropKey, a.dropColumns, a.renameColumns, a.alterColumns, a.addColumns, a.addKey} {
@@ -65,10 +65,9 @@ func (a *alteration) run() error {
 	return a.followTransform(results, changes)
 }
 
-// pairColumns identifies columns by their IDs, or by name in a replaced table. So does the resync of a pipeline that does not follow
-// migrations, whose user has adapted the tables.
+// pairColumns identifies columns by their IDs, or by name in a replaced table.
 func (a *alteration) pairColumns() (changes []*columnChange) {
-	byName := a.before.Identity != a.after.Identity || a.copying && !a.m.Migrates
+	byName := a.before.Identity != a.after.Identity
 	paired := map[*connector.Column]bool{}
 	for i := range a.before.Columns {
 		old := &a.before.Columns[i]
@@ -140,20 +139,6 @@ func (a *alteration) adopts(c *columnChange) bool {
 	return c.declared == nil && a.m.NewColumns == load.Add && !c.after.Hidden && c.after.Generated == ""
 }
 
-// checkChanges stops a pipeline that does not follow migrations.
-func (a *alteration) checkChanges(changes []*columnChange) error {
-	for _, c := range changes {
-		switch loaded := c.declared != nil || a.m.NewColumns != load.Ignore; {
-		case a.m.Migrates || a.copying:
-		case c.renamed() && loaded:
-			return a.drift("column \"%s\" was renamed to \"%s\"", c.before.Name, c.after.Name)
-		case c.after == nil && c.declared != nil:
-			return a.drift("column \"%s\" was dropped", c.before.Name)
-		}
-	}
-	return nil
-}
-
 func (a *alteration) drift(message string, args ...any) *pgerr.Error {
 	return fdw.Drift(a.foreign, "remote table of \"%s\" has changed: %s", a.foreign.Name, fmt.Sprintf(message, args...))
 }
@@ -165,7 +150,7 @@ func (a *alteration) recopy(message string, args ...any) error {
 // dropColumns removes columns from the foreign table. The target keeps them with their values.
 func (a *alteration) dropColumns(changes []*columnChange) error {
 	for _, c := range slices.Backward(changes) { // generated columns before their inputs
-		if c.after != nil || a.copying && !a.m.Migrates && c.declared != nil {
+		if c.after != nil {
 			continue
 		}
 		if c.declared != nil {

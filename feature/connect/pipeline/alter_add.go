@@ -42,12 +42,12 @@ func (a *alteration) addColumn(c *columnChange) error {
 	switch {
 	case !isNew && (inTarget || declared):
 		return nil
-	case !isNew && !a.copying && a.m.Migrates && a.m.Transform == "":
+	case !isNew && !a.copying && a.m.Transform == "":
 		return a.recopy("the target lacks the values of column \"%s\"", c.after.Name)
 	case !adds && !inTarget && filled && !declared && !c.after.Hidden && a.m.NewColumns != load.Ignore:
 		return pgerr.Newf(pgerr.UndefinedColumn, "the source of \"%s\" has a new column \"%s\", with a value in all rows", a.foreign.Name, c.after.Name).
 			WithHint("Call datapunk.alter_pipeline with new_columns => 'add' or 'ignore'.")
-	case filled && (declared || inTarget || adds && !c.after.Hidden) && (!a.m.Migrates || a.shared || declared && a.m.Transform != ""):
+	case filled && (declared || inTarget || adds && !c.after.Hidden) && (a.shared || declared && a.m.Transform != ""):
 		return a.recopy("column \"%s\" was added, and existing rows have values in it", c.after.Name)
 	case !adds && !inTarget:
 		if filled && declared && !slices.Contains(a.m.state.Omitted, c.name) {
@@ -59,7 +59,7 @@ func (a *alteration) addColumn(c *columnChange) error {
 	if err != nil {
 		return err
 	}
-	if adds && !declared && (a.m.Migrates || !c.after.Hidden) {
+	if adds && !declared {
 		option := safesql.Format("OPTIONS (column_name %s)", safesql.Literal(c.after.Name))
 		if err := a.optionally(func() error { return a.add(a.m.source, c.name, t, option, c.after) }); err != nil {
 			return err
@@ -85,8 +85,6 @@ func (a *alteration) addToTarget(name string, t columnType, c *connector.Column)
 	if column := a.column(a.m.target, name); column != nil {
 		if prepared, err := a.usePrepared(column, fill); prepared || err != nil {
 			return err
-		} else if !a.m.Migrates {
-			return a.drift("column \"%s\" was dropped and added again, or the target has other values in it", c.Name)
 		}
 	}
 	if c.Generated != "" { // its functions may be missing
@@ -108,7 +106,7 @@ func (a *alteration) addToTarget(name string, t columnType, c *connector.Column)
 // usePrepared reports whether a column of the target can stand for a new one: it has the right value or null in all rows.
 func (a *alteration) usePrepared(column *desc.Column, fill safesql.SQL) (bool, error) {
 	dropped := slices.Contains(a.m.state.Dropped, column.Name)
-	if a.shared || a.copying && !(dropped && a.m.Migrates) || column.Generated && !dropped {
+	if a.shared || a.copying && !dropped || column.Generated && !dropped {
 		a.m.state.Dropped = without(a.m.state.Dropped, column.Name)
 		return true, nil
 	} else if dropped {

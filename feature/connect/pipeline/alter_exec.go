@@ -145,13 +145,26 @@ func (a *alteration) stopped(statement safesql.SQL, cause error) *pgerr.Error {
 
 // asIfPaused lifts keepColumns while a statement runs, for this pipeline and for others that will follow the same migration.
 func (a *alteration) asIfPaused(table types.OID, run func() error) error {
-	rows, err := a.s.System(`UPDATE datapunk_pipeline.pipelines SET paused = true
-		WHERE NOT paused AND $2::oid IN (source::oid, target::oid) AND (id = $1 OR definition ? 'follows_migrations') RETURNING id`, a.m.id, table)
-	if err == nil {
-		err = run()
+	rows, err := a.s.System(`SELECT id, source::oid FROM datapunk_pipeline.pipelines
+		WHERE NOT paused AND $1::oid IN (source::oid, target::oid) AND source IS NOT NULL AND NOT definition ? 'cursor_column' FOR UPDATE`, table)
+	if err != nil {
+		return err
 	}
-	for i := 0; err == nil && i < len(rows); i++ {
-		_, err = a.s.System("UPDATE datapunk_pipeline.pipelines SET paused = false WHERE id = $1", rows[i].Int(0))
+	rows = slices.DeleteFunc(rows, func(r ext.Row) bool {
+		return r.Int(0) != a.m.id && !(&pipeline{source: types.OID(r.Int(1))}).migrates(a.s)
+	})
+	setPaused := func(paused bool) error {
+		for _, r := range rows {
+			if _, err := a.s.System("UPDATE datapunk_pipeline.pipelines SET paused = $2 WHERE id = $1", r.Int(0), paused); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
-	return err
+	if err := setPaused(true); err != nil {
+		return err
+	} else if err := run(); err != nil {
+		return err
+	}
+	return setPaused(false)
 }

@@ -102,7 +102,7 @@ func createType(s ext.Session, t *connector.CustomType) error {
 // held the remote values so far.
 func (a *alteration) changeType(table types.OID, column *desc.Column, from, to columnType) error {
 	local, widens := a.typeOf(column), to.holds(from)
-	if from.is(to) || !widens && !a.m.Migrates {
+	if from.is(to) {
 		return nil
 	} else if !widens && !a.copying && !from.holds(to) {
 		return a.recopy("the type of column \"%s\" was changed", column.Name)

@@ -32,15 +32,10 @@ type definition struct {
 	Format     string          `json:"format,omitempty"`
 	Options    string          `json:"options,omitempty"`
 	Scope      string          `json:"scope,omitempty"`
-	// ReplacesVersions is unset in a stream's pipeline from a release in which an update never removed a row under another key.
-	ReplacesVersions bool `json:"replaces_versions,omitempty"`
-	// Subfolders is unset in a pipeline from a release before 0.5, whose folder may have subfolders with files that it has loaded before.
-	Subfolders bool `json:"reads_as_import,omitempty"`
+	// KeepVersions makes an update replace only the row with its new key, as Upsert does, but leaves conflicts as errors.
+	KeepVersions bool `json:"keep_versions,omitempty"`
 	// Mirror makes the target's rows those of the files as they are now.
 	Mirror bool `json:"mirror,omitempty"`
-	// Migrates has it follow its database's renamed and dropped columns, dropped tables, and migrations that need a copy. It is unset
-	// in a pipeline from a release that stopped at those.
-	Migrates bool `json:"follows_migrations,omitempty"`
 	// StopsByDefault means that no user has chosen Stop. An option that needs rejected rows ends it.
 	StopsByDefault bool `json:"stops_by_default,omitempty"`
 	// AddsTables has it carry the new tables of the remote schema, except the Ignored ones.
@@ -71,7 +66,7 @@ func list(s ext.Session, name any) (found []*pipeline, err error) {
 		return nil, err
 	}
 	rows, err := s.System(`SELECT id, version, failures, name, position, owner::oid, target::oid, source::oid, error_table::oid, paused, installation,
-		definition FROM datapunk_pipeline.pipelines WHERE $1 IS NULL OR name = $1`, name)
+		`+currentDefinition+` FROM datapunk_pipeline.pipelines WHERE $1 IS NULL OR name = $1`, name)
 	for _, r := range rows {
 		p := &pipeline{id: r.Int(0), version: r.Int(1), failures: r.Int(2), name: r.Text(3), position: r.Text(4), owner: types.OID(r.Int(5)),
 			target: types.OID(r.Int(6)), source: types.OID(r.Int(7)), errors: types.OID(r.Int(8)), paused: r.Bool(9), restored: r.Text(10) != here}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,9 +31,6 @@ type fileSource struct {
 	open    *openFile // of queue[0], or nil
 
 	loaded map[fingerprint]*entry // see refuseCopy
-	// skipped is a file in a subfolder of a pipeline that does not read those, as of probed.
-	skipped string
-	probed  time.Time
 }
 
 // openFile is a file that is being loaded.
@@ -75,7 +71,7 @@ var unfinished = regexp.MustCompile(`/\.|/_temporary/|\.(tmp|part|partial|crdown
 // list omits the paths that have more such marks than the pattern.
 func (x *fileSource) list() ([]string, map[string]files.Version, error) {
 	pattern, hidden := x.Files, func(string) bool { return false }
-	if x.Subfolders && files.IsFolder(pattern) {
+	if files.IsFolder(pattern) {
 		pattern, hidden = files.FolderPattern(pattern)
 	} else if strings.HasSuffix(pattern, "/") {
 		pattern += "*"
@@ -94,38 +90,14 @@ func (x *fileSource) wait(ctx context.Context, _ int) (bool, error) {
 		return false, err
 	}
 	x.scan(paths, versions)
-	x.probeSubfolders()
 	return true, nil
-}
-
-// probeSubfolders looks for a file that the pipeline skips, once a minute.
-func (x *fileSource) probeSubfolders() {
-	if now := x.poll.host.Now(); !x.Subfolders && files.IsFolder(x.Files) && now.Sub(x.probed) >= time.Minute {
-		whole := &fileSource{pipeline: &pipeline{definition: definition{Files: x.Files, Subfolders: true}}, spec: x.spec}
-		paths, _, _ := whole.list() // a subfolder need not be readable
-		x.probed, x.skipped = now, ""
-		if i := slices.IndexFunc(paths, func(path string) bool { return isBelow(path, x.Files) }); i >= 0 {
-			x.skipped = paths[i]
-		}
-	}
-}
-
-// isBelow reports whether a file lies in a subfolder of a folder.
-func isBelow(name, folder string) bool {
-	return strings.Count(path.Clean(name), "/") > strings.Count(path.Clean(folder+"x"), "/")
 }
 
 // maxUnsettled is how long a transaction goes on for rows that refer to later ones.
 const maxUnsettled = time.Minute
 
 func (x *fileSource) load(s ext.Session, l *load.Loader, limit int, more func() bool) (p progress, err error) {
-	p = progress{lag: x.waiting + int64(len(x.queue)), lagUnit: "files", failing: x.failing || x.skipped != ""}
-	if x.skipped != "" && !x.failing {
-		if err := x.markFailing(s, "files in subfolders, such as \"%s\", are not loaded: move them away, or call datapunk.replay_pipeline with the "+
-			"pipeline's folder to load them", files.Redacted(x.skipped)); err != nil {
-			return p, err
-		}
-	}
+	p = progress{lag: x.waiting + int64(len(x.queue)), lagUnit: "files", failing: x.failing}
 	if x.spec.Store, err = s.Files(x.ctx); err != nil { // with the privileges of now
 		return p, err
 	}

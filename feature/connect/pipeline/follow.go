@@ -22,9 +22,9 @@ type restart struct{ prepare func(ext.Session) error }
 func (r *restart) Error() string { return errChanged.Error() }
 func (r *restart) Unwrap() error { return errChanged }
 
-// restarting notes a restart, and makes one of the request for a new copy if the pipeline follows migrations.
+// restarting notes a restart, and makes one of the request for a new copy.
 func (x *streamSource) restarting(err error) error {
-	if recopy, ok := errors.AsType[*connector.Recopy](err); ok && x.Migrates {
+	if recopy, ok := errors.AsType[*connector.Recopy](err); ok {
 		err = x.copyAgain(recopy)
 	}
 	x.restart, _ = errors.AsType[*restart](err) // a session passes on only the SQL error in it

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"datapunk/ext/object"
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
-	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types/safesql"
@@ -37,7 +35,7 @@ func newPipeline(s ext.Session, name string) (*pipeline, error) {
 	unique := make([]byte, 10)
 	s.Env().Random.Bytes(unique)
 	p := &pipeline{name: name, owner: s.User().OID, definition: definition{Schedule: time.Second,
-		Subfolders: true, NewColumns: load.Refuse, Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
+		NewColumns: load.Refuse, Consumer: "dp" + hex.EncodeToString(unique), Settings: map[string]string{}}}
 	for _, name := range []string{"search_path", "timezone", "datestyle"} {
 		p.Settings[name] = s.Setting(name)
 	}
@@ -77,7 +75,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 func (p *pipeline) chooseDefaults(s ext.Session) {
 	source := p.logSource(s)
 	p.Stop, p.StopsByDefault = source != nil, source != nil
-	if _, p.Migrates = source.(connector.Migrator); p.Migrates {
+	if p.migrates(s) {
 		p.NewColumns = load.Add
 	}
 }
@@ -92,6 +90,21 @@ func (p *pipeline) logSource(s ext.Session) fdw.ChangeSource {
 		return nil
 	}
 	return r.changes
+}
+
+// migrates reports whether the pipeline follows the schema changes of its source, which it does if the wrapper reports them.
+func (p *pipeline) migrates(s ext.Session) bool {
+	snapshot, err := s.Catalog()
+	if err != nil || !p.isStream() {
+		return false
+	}
+	r := snapshot.Relation(p.source)
+	if r == nil || r.Source == nil {
+		return false
+	}
+	wrapper, _, _ := fdw.Open(snapshot, r) // sourceRelation reports its error
+	_, ok := wrapper.(connector.Migrator)
+	return ok
 }
 
 func alterableIndex(parameter ext.Parameter) int {
@@ -117,13 +130,13 @@ func (p *pipeline) insert(s ext.Session) error {
 	case rows[0].Int(1) >= maxPipelines:
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a database can have at most %d pipelines", maxPipelines)
 	}
-	p.id, p.ReplacesVersions = rows[0].Int(0), p.isStream()
+	p.id = rows[0].Int(0)
 	return p.save(s)
 }
 
 // save stores a changed pipeline and restarts its job.
 func (p *pipeline) save(s ext.Session) error {
-	text, err := json.Marshal(p.definition)
+	text, err := p.definition.encode()
 	if err != nil {
 		return err
 	}
@@ -152,13 +165,10 @@ func (p *pipeline) configure(s ext.Session, args ext.Row) (err error) {
 			errorTable = text
 		case "new_columns":
 			p.NewColumns, err = newColumns(text)
-			if _, can := p.logSource(s).(connector.Migrator); can && p.NewColumns == load.Add {
-				p.Migrates = true
-			}
 		case "rate_limit":
 			p.RateLimit = args.Int(i)
 		case "upsert":
-			p.Upsert, p.ReplacesVersions = args.Bool(i), p.isStream()
+			p.Upsert = args.Bool(i)
 		case "format":
 			p.Format = text
 		case "options":
@@ -197,7 +207,7 @@ func (p *pipeline) check(s ext.Session, target *desc.Relation) error {
 		return invalid("schedule must be at least %s", minSchedule)
 	case p.RateLimit < 0:
 		return invalid("rate_limit must not be negative")
-	case p.NewColumns == load.Add && p.Transform != "" && !p.Migrates:
+	case p.NewColumns == load.Add && p.Transform != "" && !p.migrates(s):
 		return invalid("new_columns cannot be add in a pipeline with a transform")
 	case p.NewColumns == load.Quarantine && p.Stop:
 		return invalid("new_columns cannot be quarantine if on_error is stop")
@@ -265,7 +275,7 @@ func (p *pipeline) checkSource(s ext.Session) error {
 	}
 	r, err := p.sourceRelation(s)
 	if err == nil {
-		err = p.checkMessageOptions(r)
+		err = p.applyStreamOptions(r)
 	}
 	if err != nil || p.owner != s.User().OID { // planning may run the owner's functions
 		return err
@@ -362,10 +372,6 @@ func replay(s ext.Session, args ext.Row) (any, error) {
 				return forgetWindow(s, p.id)
 			}
 			return p.forgetDefinitions(s, accepts)
-		}
-		if !p.Subfolders && args.Text(1) == p.Files && files.IsFolder(p.Files) {
-			p.Subfolders = true
-			return nil
 		}
 		p.position = ""
 		rows, err := s.System(`WITH forgotten AS (DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND ($2 IS NULL OR path = $2) RETURNING 1)

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"encoding/json"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -41,4 +42,21 @@ func migratedTo(s ext.Session, migration string) (bool, error) {
 	}
 	e, _ := snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension)
 	return e != nil && e.Migrations > slices.Index(migrations, migration), nil
+}
+
+// currentDefinition is the column definition in today's form. It converts when a pipeline is read, so that it covers dumps
+// and branches too. A folder from before release 0.5 had no subfolders, and an older stream kept the versions of a row.
+const currentDefinition = `(definition
+	|| CASE WHEN right(definition->>'files', 1) = '/' AND NOT definition ? 'reads_as_import'
+		THEN jsonb_build_object('files', (definition->>'files') || '*') ELSE '{}' END
+	|| CASE WHEN source IS NOT NULL AND NOT definition ?| '{cursor_column,upsert,replaces_versions}'
+		THEN '{"keep_versions": true}'::jsonb ELSE '{}' END)`
+
+// encode returns a definition with the keys by which currentDefinition and release 0.5 know that it is in today's form.
+func (d definition) encode() ([]byte, error) {
+	return json.Marshal(struct {
+		definition
+		Subfolders       bool `json:"reads_as_import"`
+		ReplacesVersions bool `json:"replaces_versions,omitempty"`
+	}{d, true, !d.KeepVersions})
 }

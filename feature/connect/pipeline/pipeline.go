@@ -49,7 +49,7 @@ var alterable = []ext.Parameter{
 	{Name: "rate_limit", Type: types.Int8, Comment: "Records per second; 0 (default) is unlimited."},
 	{Name: "upsert", Type: types.BoolType, Comment: "A row replaces the one with its primary key."},
 	formatParameter,
-	{Name: "options", Type: types.JSONB, Comment: "Options of `read_FORMAT`; for a cursor column, `lookback` and `lookback_rows`."},
+	{Name: "options", Type: types.JSONB, Comment: "Options of `read_FORMAT`; for a cursor column, `lookback` and `lookback_rows`; for the changes of a database, `keep_versions`."},
 }
 
 var functions = []ext.BuiltinFunction{

@@ -52,7 +52,7 @@ func previewSource(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	} else if spec.Store, err = s.Files(s.Context()); err != nil {
 		return nil, err
 	}
-	paths, _, err := (&fileSource{pipeline: &pipeline{definition: definition{Files: args.Text(0), Subfolders: true}}, spec: spec}).list()
+	paths, _, err := (&fileSource{pipeline: &pipeline{definition: definition{Files: args.Text(0)}}, spec: spec}).list()
 	if err != nil {
 		return nil, err
 	}

@@ -90,7 +90,7 @@ func (x *streamSource) takeSnapshot(s ext.Session, r fdw.ChangeRequest) (fdw.Sna
 	}
 	snapshot, err := x.database.Snapshot(&env, r)
 	answer := err
-	if err != nil && env.Context.Err() == nil && x.Migrates && (pgerr.Is(err, pgerr.UndefinedTable) || x.missesTable(s)) {
+	if err != nil && env.Context.Err() == nil && x.database.migrator != nil && (pgerr.Is(err, pgerr.UndefinedTable) || x.missesTable(s)) {
 		answer, err = errChanged, errTableMissing
 	} else if err != nil && v != nil {
 		err = errChanged

@@ -17,12 +17,18 @@ func (p *pipeline) messageOptions() (format.Options, error) {
 	return options, cmp.Or(options.Check("a broker's messages", spelling.Options), spelling.CheckOptions(options))
 }
 
-// checkMessageOptions refuses options for a stream that has no use for them.
-func (p *pipeline) checkMessageOptions(r *sourceRelation) error {
+// applyStreamOptions checks the options of a stream. The changes of a database have only keep_versions, which has its own field.
+func (p *pipeline) applyStreamOptions(r *sourceRelation) error {
 	if p.Options == "" || !p.isStream() {
 		return nil
 	} else if r.changes != nil {
-		return invalid("options do not apply to the changes of a database").WithHint("A foreign table has options of its own.")
+		options, err := parseOptions(p.Options)
+		keep := options["keep_versions"]
+		if err == nil && (len(options) != 1 || keep != "true" && keep != "false") {
+			err = invalid("options do not apply to the changes of a database, except for a boolean keep_versions").WithHint("A foreign table has options of its own.")
+		}
+		p.Options, p.KeepVersions = "", keep == "true"
+		return err
 	}
 	_, err := p.messageOptions()
 	return err

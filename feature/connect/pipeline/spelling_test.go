@@ -63,9 +63,12 @@ func testPipelineOfEarlierRelease(t *testing.T) {
 	s.put("b.csv", "id;day\n2;03/04/2026\n3;25/04/2026\n")
 	n.Await("TABLE t ORDER BY id", "1|2026-04-03|NULL", "2|2026-04-03|NULL", "3|2026-04-25|NULL")
 
-	n.Await("SELECT state, last_error ~ 'subfolders.*c.csv' FROM datapunk.pipelines", "failing|t")
-	n.Run("SELECT datapunk.replay_pipeline('p', '" + s.dir + "/')")
-	n.Await(counts, "running|4|0|0")
+	for range 2 { // before and after it is stored
+		n.Await(counts, "running|3|0|0")
+		n.Want("SELECT source FROM datapunk.pipelines", s.dir+"/*")
+		n.Run("SELECT datapunk.alter_pipeline('p', rate_limit => 0)")
+	}
+	n.Want("SELECT definition->>'files' FROM datapunk_pipeline.pipelines", s.dir+"/*")
 }
 
 func TestLinesThatAreNotData(t *testing.T) {

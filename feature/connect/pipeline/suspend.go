@@ -23,7 +23,7 @@ func active(members []*member) []*member { return slices.DeleteFunc(slices.Clone
 
 // retire suspends a table at the place in the log where it was dropped. The worker restarts after the transaction.
 func (x *streamSource) retire(m *member, foreign *fdw.Table) error {
-	if !x.Migrates {
+	if x.database == nil || x.database.migrator == nil {
 		return fdw.Drift(foreign, "the remote table of \"%s\" was dropped or renamed", foreign.Name).
 			WithHint("Call datapunk.remove_pipeline_table for foreign table \"%s\", or datapunk.resync_pipeline once the table exists again.", foreign.Name)
 	}
@@ -44,7 +44,7 @@ func remoteRelations(s ext.Session, members []*member) ([]connector.Relation, er
 // its end, unless a snapshot is due before, whose rows its foreign keys could block.
 func (x *streamSource) suspendOrResume(s ext.Session) error {
 	waits := func(m *member) bool { return copies(m) || suspended(m) || x.position == "" }
-	if !x.Migrates || !slices.ContainsFunc(x.all, waits) {
+	if !x.migrates(s) || !slices.ContainsFunc(x.all, waits) {
 		return nil
 	}
 	relations, err := remoteRelations(s, x.all)

@@ -59,7 +59,7 @@ func (m *member) applyTarget(s ext.Session, r *sourceRelation, described *record
 	})
 	options := r.request.Table.Options
 	return apply.Target{Loader: l, Declared: declared, Source: described, Scope: m.Scope, Shared: shared,
-		KeepsVersions: r.changes != nil && (m.Upsert || !m.ReplacesVersions),
+		KeepsVersions: r.changes != nil && (m.Upsert || m.KeepVersions),
 		Incomplete:    m.state.Rejected > 0, Transactional: options.Or("transaction_topic", "") != "",
 		IgnoreCascades: remote.Bool(options, "ignore_cascades", false) || options.Or("on_cascade", "") == "continue"}, nil
 }

@@ -47,12 +47,12 @@ func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	} else if stored {
 		ledger = safesql.Text("coalesce(records_read, loaded + rejected), coalesce(records_loaded, loaded), records_filtered")
 	}
-	rows, err := s.System(safesql.Format(`SELECT name, pg_get_userbyid(owner), definition->>'files', target::oid,
+	rows, err := s.System(safesql.Format(`SELECT name, pg_get_userbyid(owner), converted->>'files', target::oid,
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' ELSE 'running' END,
 			position, loaded, rejected, CASE WHEN lag_unit IS NOT NULL THEN lag END, lag_unit,
 			CASE WHEN last_commit > clock_timestamp() - $3 THEN round(rate::numeric, 1) ELSE 0 END, last_commit,
-			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN definition - 'files' END, %s, source::oid
-		FROM datapunk_pipeline.pipelines, pg_has_role($1::oid, owner, 'USAGE') own
+			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN converted - 'files' END, %s, source::oid
+		FROM (SELECT *, `+currentDefinition+` AS converted FROM datapunk_pipeline.pipelines) p, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, ledger).String(), s.User().OID, here, rateWindow)
 	if err != nil {
 		return nil, err

@@ -237,16 +237,9 @@ func TestPipelineOfEarlierRelease(t *testing.T) {
 		verified(t, n)
 		far.Run("ALTER TABLE t ALTER n TYPE numeric(12,2), ALTER n DROP NOT NULL, ADD a int; INSERT INTO t VALUES (2, 1e9, 'b', 1), (3, NULL, 'c', 2)")
 		mirrored(t, n, far)
-		for _, c := range []struct{ remote, failure, local string }{
-			{"ALTER TABLE t ADD b int DEFAULT 1", `"b" was added`, ""},
-			{"ALTER TABLE t RENAME s TO r", `"s" was renamed`, "ALTER TABLE src.t DROP s; ALTER TABLE t RENAME s TO r;"},
-			{"ALTER TABLE t DROP a", `"a" was dropped`, "ALTER TABLE src.t DROP a;"},
-			{"ALTER TABLE t ALTER id TYPE bigint; INSERT INTO t VALUES (5e9)", "rewritten", ""},
-		} {
-			far.Run(c.remote)
-			n.AwaitFailure(c.failure)
-			n.Run(pause + c.local + "SELECT datapunk.resync_pipeline('p', 'src.t');" + resume)
-			verified(t, n)
+		for _, migration := range []string{"ADD b int DEFAULT 1", "RENAME s TO r", "ALTER id TYPE bigint"} {
+			far.Run("ALTER TABLE t " + migration + "; UPDATE t SET a = coalesce(a, 0) + 1")
+			mirrored(t, n, far)
 		}
 		n.Run(pause + "UPDATE t SET n = 0; ALTER TABLE t ALTER n TYPE numeric(11,2); ALTER TABLE src.t ALTER n TYPE numeric(11,2);" + resume) // as if it had passed over that
 		far.Run("UPDATE t SET n = 1e9")

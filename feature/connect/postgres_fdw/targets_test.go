@@ -21,7 +21,7 @@ func TestVersionsOfRows(t *testing.T) {
 		n.Run("SELECT datapunk.alter_pipeline('p', upsert => true)")
 		far.Run("UPDATE t SET version = 3")
 		n.Await("SELECT version FROM t WHERE id = 1 ORDER BY 1", "1", "2", "3")
-		n.Run("SELECT datapunk.alter_pipeline('p', upsert => false)")
+		n.Run("SELECT datapunk.alter_pipeline('p', upsert => false, options => jsonb_build_object('keep_versions', false))")
 		far.Run("UPDATE t SET version = 4")
 		n.Await("SELECT version FROM t WHERE id = 1", "4")
 	})

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -55,7 +54,7 @@ func install(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if old := all.plugins[name]; (old == nil || old.Digest != p.Digest) && release.In(s) != release.V03 {
+	if old := all.plugins[name]; old == nil || old.Digest != p.Digest {
 		if _, err := harden(module); err != nil {
 			return nil, p.compileError(err)
 		}

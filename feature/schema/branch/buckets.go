@@ -91,7 +91,7 @@ func (m *merge) planBuckets() error {
 		if base != nil && (m.redefinedView(m.theirs, base, theirs) || len(base.Columns) != len(theirs.Columns)) {
 			base, ours = nil, nil
 		}
-		if ours != nil && ours.Windowed() && ours.Follow().All() && droppedRanges(theirs).Minus(droppedRanges(ours)) != nil { // while it has the chunks
+		if ours != nil && ours.Windowed() && ours.FollowsCommits() && droppedRanges(theirs).Minus(droppedRanges(ours)) != nil { // while it has the chunks
 			if _, err := m.r.s.System("SELECT _timescaledb_functions.follow($1::oid)", ours.OID); err != nil {
 				return err
 			}

@@ -7,7 +7,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/server/resource/governor"
@@ -17,17 +16,6 @@ import (
 // configsOf lists the settings of all roles, of a database, of a role, and of the role in the database.
 func configsOf(shared catalog.Snapshot, role *desc.Role, db *desc.Database) [][]string {
 	return [][]string{shared.Role(desc.Superuser).AllConfig, db.Config, role.Config, db.RoleConfig[strconv.FormatUint(uint64(role.OID), 10)]}
-}
-
-// WithRelease returns a database with the datapunk.compatible_release that an upgrade has yet to store, as on a standby
-// whose primary runs an older release.
-func WithRelease(catalogs catalog.Store, db *desc.Database) *desc.Database {
-	if release.Pending(db) {
-		if c, err := catalogs.Latest(db.OID); err == nil { // otherwise it has just been dropped
-			return new(release.With(*db, release.Of(db, c)))
-		}
-	}
-	return db
 }
 
 // ApplyStored applies the settings of a role and a database, and warns of those that are no longer valid.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net"
 
-	"datapunk/catalog/release"
 	"datapunk/ext"
 	"datapunk/kv"
 	"datapunk/server/pgwire/client"
@@ -27,7 +26,6 @@ type Session interface {
 	CommitReadOnly(context.Context) error
 	Recycle() bool
 	SetAuthenticator(name string)
-	SetSessionUserMeaning(release.Release)
 	Format() *format.Context
 	Status() byte
 	Ended() error

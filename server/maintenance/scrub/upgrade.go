@@ -7,7 +7,6 @@ import (
 
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/executor/distribution"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
@@ -227,12 +226,12 @@ func (u *upgrade) checkView(v subject, exposed, current bool) error {
 	return nil
 }
 
-// neverServedBy05 lists the databases that come from release 0.3 or earlier. It must precede upgrade.StoreRelease.
+// neverServedBy05 lists the databases that come from release 0.3 or earlier.
 func neverServedBy05(e *maintenance.Node) map[types.OID]bool {
 	all := map[types.OID]bool{}
 	shared, _ := e.Catalog.Latest(0)
 	for d := range shared.All(desc.ClassDatabase) {
-		all[d.ID().OID] = release.Pending(d.(*desc.Database))
+		all[d.ID().OID] = d.(*desc.Database).UnmarkedBefore04()
 	}
 	return all
 }

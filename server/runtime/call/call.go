@@ -218,7 +218,7 @@ func (s *Stack) within(f *function.Func, caller Caller, run func() error) error 
 	if err != nil {
 		return err
 	}
-	if r := catalog.RoutineRecorderOf(c); r != nil { // the result goes into a plan, and the body may use anything
+	if r := c.RoutineRecorder(); r != nil { // the result goes into a plan, and the body may use anything
 		r.NoteAllRoutines()
 	}
 	if !s.origin.TrustsRoutine(c, f) {

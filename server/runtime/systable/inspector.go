@@ -2,7 +2,6 @@ package systable
 
 import (
 	"datapunk/catalog/desc"
-	"datapunk/catalog/release"
 	"datapunk/catalog/visible"
 	"datapunk/executor/distribution"
 	"datapunk/server/monitor/tablestats"
@@ -63,7 +62,7 @@ func (n Inspector) Size(class string, object types.OID) (int64, bool) {
 		return 0, false
 	}
 	size, ok := n.env.TableStats.Size(snapshot, class, object)
-	if class != "relation" || !ok || release.In(n.env) == release.V03 {
+	if class != "relation" || !ok {
 		return size, ok
 	}
 	// Tools derive the last ctid of a table from pg_relation_size.

@@ -69,7 +69,6 @@ type Values struct {
 	pendingReload []string           // reloaded while the transaction had values of its own
 	implicit      bool               // SET has started an implicit transaction, which has no kv.Txn yet
 
-	ambiguousUser bool // see RefuseSessionUser
 }
 
 // Init starts a session's settings from the node's. SetInitial may follow, then Start.

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"datapunk/catalog/privilege"
-	"datapunk/catalog/release"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
@@ -28,9 +27,6 @@ func (g *Values) readsSettings() bool {
 
 // mayShow checks that the user may see a setting.
 func (g *Values) mayShow(d *setting.Setting) error {
-	if d.Name == "session_authorization" {
-		return g.CheckSessionUser()
-	}
 	if !setting.Private(d.Name) || g.readsSettings() {
 		return g.checkConcealed(d.Name)
 	}
@@ -41,19 +37,6 @@ func (g *Values) mayShow(d *setting.Setting) error {
 func (g *Values) checkConcealed(name string) error {
 	if on, _ := g.Lookup(conceal.Setting); on == "on" && name != conceal.Setting && redact.SensitiveSetting(name) {
 		return conceal.Refusal("parameter \"%s\"", name)
-	}
-	return nil
-}
-
-// RefuseSessionUser makes it an error to read session_user or session_authorization (decision 084).
-func (g *Values) RefuseSessionUser() { g.ambiguousUser = true }
-
-// CheckSessionUser fails after RefuseSessionUser.
-func (g *Values) CheckSessionUser() error {
-	if g.ambiguousUser {
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState,
-			"session_user is ambiguous in API requests until %s is set for this database", release.Setting).
-			WithHint("Use ALTER DATABASE to set it to '0.3' for the request's role, or to '0.4' for the authenticator.")
 	}
 	return nil
 }

@@ -258,9 +258,9 @@ func (p *parameter) check(value string) error {
 		return nil
 	}
 	if p.name == desc.FollowParameter {
-		if f := desc.Follow(strings.ToLower(value)); !f.All() && f != desc.FollowOff {
+		if !slices.Contains([]string{"on", "off", "always"}, strings.ToLower(value)) { // dumps of release 0.5 have the last
 			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
-				WithDetail("Valid values are \"on\", \"off\", and \"always\".")
+				WithDetail("Valid values are \"on\" and \"off\".")
 		}
 		return nil
 	}

@@ -116,18 +116,9 @@ func lookup(c *function.Call, sql string, param *vector.Vector) (n int64, ok boo
 func textParam(s string) *vector.Vector     { return vector.Value(types.Text, s) }
 func oidParam(oid types.OID) *vector.Vector { return vector.Value(types.Oid, int64(oid)) }
 
-// sessionUserChecker is implemented by the settings of a session.
-type sessionUserChecker interface{ CheckSessionUser() error }
-
 func sessions(t function.Table) {
 	t["current_user"] = value(func(c *function.Call) string { return c.Env.Names.CurrentUser() })
-	t["session_user"] = maybe(func(c *function.Call, _ []*vector.Vector, _ int) (string, bool, error) {
-		var err error
-		if s, ok := c.Env.Settings.(sessionUserChecker); ok {
-			err = s.CheckSessionUser()
-		}
-		return c.Env.Names.SessionUser(), true, err
-	})
+	t["session_user"] = value(func(c *function.Call) string { return c.Env.Names.SessionUser() })
 	t["system_user()"] = maybe(func(c *function.Call, _ []*vector.Vector, _ int) (string, bool, error) {
 		name := c.Env.Names.SystemUser()
 		return name, name != "", nil

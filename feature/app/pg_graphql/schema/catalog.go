@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/app/api"
@@ -142,7 +141,7 @@ func Load(s ext.Session, schemas []string) (*Schema, error) {
 	key := cacheKey{s.User().OID, string(path)}
 	c := &cache{schemas: map[cacheKey]*Schema{}}
 	if !slices.ContainsFunc(schemas, func(name string) bool { return strings.HasPrefix(name, "pg_temp") }) {
-		c = catalog.MemoDefinitions(snapshot, cacheKey{}, func() any { return c }).(*cache)
+		c = snapshot.MemoDefinitions(cacheKey{}, func() any { return c }).(*cache)
 	}
 	c.mu.Lock()
 	cached := c.schemas[key]

@@ -28,7 +28,7 @@ type memoKey string
 
 // Of returns the cache of a schema.
 func Of(c catalog.Snapshot, name string) *Schema {
-	return catalog.MemoDefinitions(c, memoKey(name), func() any {
+	return c.MemoDefinitions(memoKey(name), func() any {
 		s := &Schema{Name: name, Catalog: c}
 		if found, ok := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema); ok {
 			s.OID = found.OID

@@ -54,8 +54,6 @@ type Request struct {
 	Action  Action
 	Schema  *schema.Schema
 	Options *api.Options
-	// UnlimitedFanOut allows any number of embeddings that multiply rows.
-	UnlimitedFanOut bool
 	// Unfiltered allows an update or a delete of all rows.
 	Unfiltered bool
 	// Table is the function's Result in a Call.

@@ -65,9 +65,7 @@ func (q *query) related(e *syntax.Embed) (child *query, toOne bool) {
 		q.lists++
 	}
 	q.fansOut = q.fansOut || child.fanOut.Factors > 0 || q.lists > maxPlainLists
-	if !q.UnlimitedFanOut {
-		q.limit(child.fanOut.Factors, maxFactors, "nested embeddings that multiply rows")
-	}
+	q.limit(child.fanOut.Factors, maxFactors, "nested embeddings that multiply rows")
 	switch {
 	case r.Function != nil:
 		child.from = call(r.Function.SQL, q.row())
