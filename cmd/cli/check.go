@@ -9,6 +9,7 @@ import (
 	"golang.org/x/term"
 
 	"datapunk/internal/crypt"
+	"datapunk/server/maintenance/offline"
 	"datapunk/server/node"
 )
 
@@ -65,7 +66,7 @@ func check(args []string) error {
 	if terminal {
 		fmt.Fprint(os.Stderr, "\r\x1b[K")
 	}
-	if errors.Is(err, node.ErrRunning) || errors.Is(err, node.ErrPlaced) {
+	if errors.Is(err, offline.ErrRunning) || errors.Is(err, offline.ErrPlaced) {
 		fmt.Println(err)
 		err = nil
 	}

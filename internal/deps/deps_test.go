@@ -235,8 +235,8 @@ func TestLattice(t *testing.T) {
 			if rule, ok := rules[from]; ok && folder(to) != "internal" && !matches(rule, to) {
 				t.Errorf("%s imports %s, which its rule %v does not allow", from, to, rule)
 			}
-			if to == "server/session" && !matches([]string{"server/node"}, from) {
-				t.Errorf("%s imports server/session: only server/node may", from)
+			if to == "server/session" && !matches([]string{"server/node", "server/maintenance/offline"}, from) {
+				t.Errorf("%s imports server/session: only server/node and offline may", from)
 			}
 		}
 	}

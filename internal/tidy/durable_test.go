@@ -20,9 +20,9 @@ var notDurable = map[string][]string{
 	"feature/security/pgaudit/segment.go": {"crypt.Create"},
 	"internal/crypt/file.go":              {"os.OpenFile"},
 	// The directory is synced afterwards.
-	"internal/quarantine/quarantine.go": {"os.Link"},
-	"kv/tier/move.go":                   {"os.Rename"},
-	"server/node/salvage.go":            {"os.CopyFS"},
+	"internal/quarantine/quarantine.go":     {"os.Link"},
+	"kv/tier/move.go":                       {"os.Rename"},
+	"server/maintenance/offline/salvage.go": {"os.CopyFS"},
 	// These mean nothing after a crash.
 	"feature/app/functions/directory.go": {"os.WriteFile", "os.Mkdir", "os.MkdirAll", "os.MkdirAll", "os.WriteFile", "os.MkdirAll", "os.MkdirAll", "os.Symlink"},
 	"internal/platform/process_linux.go": {"os.WriteFile"}, // in /proc

@@ -121,7 +121,7 @@ func (n *Node) reloadRules() error {
 	if !a.pending && changed {
 		a.base = own.files
 	}
-	n.logins.validators.Clear()
+	n.logins.ForgetProviders()
 	return nil
 }
 
@@ -257,7 +257,7 @@ func (n *Node) adoptRules(cell clusterconf.Shared) error {
 		}
 	}
 	if a.reached(cell); n.rules.Swap(rules) != rules {
-		n.logins.validators.Clear()
+		n.logins.ForgetProviders()
 		n.journal.Printf("the cluster's access rules apply, as in \"%s\"", rules.File)
 	}
 	return nil

@@ -23,6 +23,7 @@ import (
 	"datapunk/server/backup"
 	"datapunk/server/command/admin"
 	"datapunk/server/config"
+	"datapunk/server/maintenance/offline"
 	"datapunk/server/node/identity"
 	"datapunk/server/session"
 	"datapunk/types/datetime"
@@ -74,8 +75,8 @@ func (s *service) archive(ctx context.Context) (end func()) {
 	return func() { stop(); running.Wait() }
 }
 
-// offline opens the store of a directory that no node runs on.
-func offline(o config.Options) func(dir string) (kv.DB, error) {
+// storeOpener opens the store of a directory that no node runs on.
+func storeOpener(o config.Options) func(dir string) (kv.DB, error) {
 	return func(dir string) (kv.DB, error) {
 		o.Data = dir
 		options := storeOptions(o, nil, storeLog{})
@@ -98,7 +99,7 @@ func (s *service) restoreNode(ctx context.Context, t *backup.Target, at backup.M
 		}
 		_ = os.RemoveAll(dir) // else the next start does it
 	}
-	open := offline(config.Options{Settings: map[string]string{"datapunk.memory": besideMemory}})
+	open := storeOpener(config.Options{Settings: map[string]string{"datapunk.memory": besideMemory}})
 	if r, err = t.Restore(ctx, at, dir, open); err == nil {
 		db, err = open(dir)
 	}
@@ -146,7 +147,7 @@ func restoreBy(ctx context.Context, t *backup.Target, at backup.Moment, dir stri
 		return r, err
 	}
 	err = fillDirectory(t, dir, func(work string) (err error) {
-		if r, err = restore(ctx, at, work, offline(config.Defaults())); err != nil {
+		if r, err = restore(ctx, at, work, storeOpener(config.Defaults())); err != nil {
 			return err
 		}
 		return markRestored(ctx, t, r, work)
@@ -186,27 +187,7 @@ func fillDirectory(t *backup.Target, dir string, fill func(work string) error) e
 	if err != nil {
 		return err
 	}
-	return moveUp(work)
-}
-
-// moveUp moves the files of a node to the directory above, FORMAT last.
-func moveUp(dir string) error {
-	if err := durable.SyncTree(dir); err != nil {
-		return err
-	}
-	names, err := os.ReadDir(dir)
-	move := func(name string) error {
-		return durable.Rename(filepath.Join(dir, name), filepath.Join(filepath.Dir(dir), name))
-	}
-	for _, e := range names {
-		if err == nil && e.Name() != "FORMAT" {
-			err = move(e.Name())
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return move("FORMAT")
+	return offline.MoveUp(work)
 }
 
 // ParseTime reads a time as SQL does. One without a zone is of this machine's.

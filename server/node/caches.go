@@ -55,7 +55,7 @@ func (m monitor) Caches() []engine.CacheStats {
 		{Name: "result", Policy: new(string(r.Policy)), Hits: r.Hits, Misses: r.Misses, Entries: &r.Entries, Bytes: &r.Bytes,
 			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses,
 			Peers: peerStats(m.s.peerCaches.results.Stats())},
-	}, tablespaces(m).cacheStats()...)
+	}, m.s.tablespaces.CacheStats()...)
 }
 
 func storeCache(name, policy string, u txn.CacheUsage) engine.CacheStats {

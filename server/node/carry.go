@@ -14,6 +14,7 @@ import (
 	"datapunk/cluster/link"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/server/auth/authenticate"
 	"datapunk/server/cluster/member"
 	"datapunk/server/monitor/stats"
 	"datapunk/server/pgwire"
@@ -173,7 +174,7 @@ func (c *caller) route(sql string) pgwire.Route {
 // in between, and a proxied session may stay on its follower long after it connected.
 func (c *caller) sameRole(s *session.Session, name string) error {
 	if c.role != 0 && s.LoginRole() != c.role {
-		return refused("role \"%s\" was dropped or renamed after this connection was authenticated", name)
+		return authenticate.Refused("role \"%s\" was dropped or renamed after this connection was authenticated", name)
 	}
 	return nil
 }

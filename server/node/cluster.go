@@ -36,7 +36,7 @@ func (h host) Open(ctx context.Context, log kv.Log, waiting func(image func(stri
 		return nil, err
 	}
 	if s.startWork(); s.standby != nil && log == nil {
-		s.standby.startAlone(*s.standby.first)
+		s.standby.StartAlone()
 	}
 	h.service.Store(s)
 	h.closedService.Store(nil)

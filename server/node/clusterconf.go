@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/condlock"
 	"datapunk/server/auth/provision"
 	"datapunk/server/cluster/member"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/settings/clusterconf"
 	"datapunk/types"
 )
@@ -66,8 +67,8 @@ func (h host) Answer(ctx context.Context, question string, body []byte) (any, er
 			return nil, err
 		}
 		return nil, s.setMemberships(ctx, m)
-	case askReplay:
-		return s.answerReplay(ctx, body)
+	case standby.Ask:
+		return s.standby.Answer(ctx, body)
 	case askArchive:
 		return s.ownArchiveStatus(), nil
 	case askRules:
@@ -118,7 +119,7 @@ func (n *Node) reportSettings(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, 2*m.Election)
 		defer cancel()
 		if s := n.service.Load(); s != nil && s.IsStandby() {
-			s.standby.reportDelay(ctx, m)
+			s.standby.ReportDelay(ctx, m)
 			return
 		}
 		_ = n.deliverSettings(m, func(r clusterconf.Report) error { return m.AskLeader(ctx, askSettings, r, nil) })

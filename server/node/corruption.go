@@ -1,18 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"datapunk/kv"
 	"datapunk/server/cluster/member"
-	"datapunk/server/config"
+	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/maintenance/offline"
 )
 
 // Damage implements admin.Integrity and member.Store.
@@ -27,7 +26,7 @@ func (s *service) CheckOnline(ctx context.Context, report func(format string, ar
 	if err != nil {
 		return err
 	}
-	others, err := checkOtherFiles(s.options.Data)
+	others, err := offline.CheckOtherFiles(s.options.Data)
 	if err != nil {
 		return err
 	}
@@ -42,32 +41,7 @@ func (s *service) CheckOnline(ctx context.Context, report func(format string, ar
 	if err != nil {
 		return err
 	}
-	return checkTables(ctx, s.engine, true, nil, func(string, float64) {}, report)
-}
-
-// checkOtherFiles verifies the files of a data directory that are not the store's.
-func checkOtherFiles(data string) ([]*kv.CorruptionError, error) {
-	found, err := member.CheckFiles(data)
-	if damage := checkCertificate(data); damage != nil {
-		found = append(found, damage)
-	}
-	if _, err := config.ReadFile(filepath.Join(data, config.AutoFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		found = append(found, &kv.CorruptionError{File: config.AutoFile, Offset: -1, Reason: err.Error()})
-	}
-	return found, err
-}
-
-func checkCertificate(data string) *kv.CorruptionError {
-	const certificate, key = "server.crt", "server.key"
-	if _, err := os.Stat(filepath.Join(data, certificate)); err != nil {
-		return nil // the next start creates one
-	}
-	_, err := tls.LoadX509KeyPair(filepath.Join(data, certificate), filepath.Join(data, key))
-	if err == nil || errors.Is(err, os.ErrPermission) {
-		return nil
-	}
-	return &kv.CorruptionError{File: certificate, Offset: -1,
-		Reason: fmt.Sprintf("it is no valid pair with %s (%v); remove both to get a new self-signed certificate", key, err)}
+	return offline.CheckTables(ctx, s.engine, true, nil, func(string, float64) {}, report)
 }
 
 // addCorruption adds the row of datapunk.health. It names no table, since every role may read it.
@@ -87,4 +61,31 @@ func WithRemedy(err error, data string) error {
 		return err
 	}
 	return fmt.Errorf("%w\n  Restore a backup, or copy what can be read: datapunk salvage %s --to NEW_DIR", err, data)
+}
+
+// checkGroupsOnline verifies the files of the running replicas. A damaged store then repairs itself.
+func (n *Node) checkGroupsOnline(ctx context.Context) (all []*kv.CorruptionError, err error) {
+	err = n.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *raftgroup.Store) error {
+		found, err := s.CheckFiles(ctx)
+		more, also := member.CheckLog(raftgroup.Path(n.options.Data, s.Group))
+		for _, damage := range more {
+			s.RecordDamage(damage)
+		}
+		for _, damage := range append(found, more...) {
+			all = append(all, offline.InGroup(s.Group, *damage))
+		}
+		return cmp.Or(err, also)
+	})
+	return all, err
+}
+
+// groupDamage lists the known damage of the open replicas. The view datapunk.raft_groups reports the others.
+func (n *Node) groupDamage() (all []kv.CorruptionError) {
+	_ = n.raftGroups.EachStore(n.living, func(_ context.Context, s *raftgroup.Store) error {
+		for _, damage := range s.Damage() {
+			all = append(all, *offline.InGroup(s.Group, damage))
+		}
+		return nil
+	})
+	return all
 }

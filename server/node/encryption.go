@@ -85,17 +85,11 @@ func newKeyring(ctx context.Context, source crypt.Source) (*crypt.Keyring, error
 
 // Reencrypt implements encryption.Monitor.
 func (m monitor) Reencrypt(ctx context.Context) error {
-	t, outdated := tablespaces(m), m.s.directory.Keys().EarlierDataKeys()
-	rewrite := func(ctx context.Context, tiers *store.Tiers, placement func() store.Placement) error {
-		if err := tiers.Place(ctx, placement, true); err != nil { // flushes, which begins a new WAL
-			return err
-		}
-		return tiers.Reencrypt(ctx, placement, func(id string) bool { return id == "" || outdated[id] })
-	}
-	if err := rewrite(ctx, t.Tiers(), tieredStore{t, kv.MetaGroup, m.s.db}.placement); err != nil {
+	t, outdated := m.s.tablespaces, m.s.directory.Keys().EarlierDataKeys()
+	if err := t.Reencrypt(ctx, kv.MetaGroup, m.s.db, outdated); err != nil {
 		return err
 	}
 	return m.s.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *raftgroup.Store) error {
-		return rewrite(ctx, s.Tiers(), tieredStore{t, s.Group, s.DB}.placement)
+		return t.Reencrypt(ctx, s.Group, s.DB, outdated)
 	})
 }

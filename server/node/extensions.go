@@ -1,11 +1,10 @@
 package node
 
 import (
-	"crypto/tls"
 	"net"
 
 	"datapunk/ext"
-	"datapunk/internal/clock"
+	"datapunk/server/auth/authenticate"
 	"datapunk/server/extension/exthost"
 	"datapunk/server/session"
 )
@@ -25,16 +24,6 @@ func (n *Node) sqlPorts() (ports []int) {
 		}
 	}
 	return ports
-}
-
-// isolatedHost lets an offline engine run index expressions in the languages of extensions. It has the default settings and no
-// monitor, and opens neither sessions nor connections.
-func isolatedHost(e *session.Engine) *exthost.Host {
-	refusal := errNotNow("a copy that is being checked accepts no sessions")
-	return exthost.New(exthost.Options{Isolated: true, DB: e.DB, Clock: clock.Wall{}, Catalog: e.Catalog.Latest, Setting: e.Configuration.Setting,
-		Log: func() []*ext.LogEntry { return nil }, Logf: func(string, ...any) {}, Certificate: func() *tls.Certificate { return nil },
-		Open:       func(ext.Login) (exthost.Session, error) { return nil, refusal },
-		OpenClient: func(string, ext.Name, string) (exthost.Session, error) { return nil, refusal }})
 }
 
 // openBackground opens a session for an extension. Like a client's, it is ended and waited for when the store closes.
@@ -57,7 +46,7 @@ func (s *service) openForRoute(database string, role ext.Name, application strin
 	}
 	if opened.LoginRole() != role.OID {
 		opened.Close()
-		return nil, refused("role \"%s\" was dropped or renamed", role.Name)
+		return nil, authenticate.Refused("role \"%s\" was dropped or renamed", role.Name)
 	}
 	return opened, nil
 }

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/cluster/link"
 	"datapunk/server/auth"
+	"datapunk/server/auth/authenticate"
 	"datapunk/server/backup"
 	"datapunk/server/cluster/member"
 	"datapunk/server/node/identity"
@@ -83,7 +84,7 @@ func (n *Node) trustsAsSuperuser(conn net.Conn) bool {
 		return false
 	}
 	r := shared.Role(desc.Superuser)
-	rule, err := n.ruled(rules, pgwire.Client{Conn: conn, User: r.Name, Database: "postgres"}, true, shared, r)
+	rule, err := authenticate.FindRule(n.ctx, rules, pgwire.Client{Conn: conn, User: r.Name, Database: "postgres"}, true, shared, r)
 	return err == nil && rule.Method == "trust" && rule.ClientCert == ""
 }
 

@@ -17,6 +17,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/testsize"
 	"datapunk/server/config"
+	"datapunk/server/maintenance/offline"
 )
 
 var writeFormat = flag.Bool("write-format", false, "make the fixture of the format on disk anew, which only a new format version may")
@@ -391,7 +392,7 @@ func testFixtureWith(t *testing.T, key crypt.Source, fixture string, fixtureSQL 
 	}
 	defer crypt.Mount(o.Data, keys).Unmount()
 	err = Check(ctx, o.Data, func(string, float64) {}, func(format string, args ...any) { t.Errorf(format, args...) })
-	if err != nil && !errors.Is(err, ErrPlaced) {
+	if err != nil && !errors.Is(err, offline.ErrPlaced) {
 		t.Fatal(err)
 	}
 }

@@ -42,7 +42,7 @@ func (n *Node) health(lag string) health {
 	bounded, behind := err == nil, false // Patroni too takes no notice of a lag that it cannot read
 	if s.IsStandby() {
 		status := s.standby.Status()
-		h.Role, h.Standby, err, behind = "replica", s.standby.replayer.Load() != nil, nil, bounded && float64(pendingBytes(status)) > most
+		h.Role, h.Standby, err, behind = "replica", s.standby.Replayer() != nil, nil, bounded && float64(pendingBytes(status)) > most
 		if h.Quorum = !h.Standby && m != nil && m.Votes(); status.Failure != "" {
 			h.State = "stopped"
 			return h

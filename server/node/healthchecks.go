@@ -51,10 +51,10 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 		h.addFreeSpace(free, total)
 	}
 	h.addCorruption(s.Damage())
-	h.addTablespaces(tablespaces{s})
+	h.addTablespaces(s.tablespaces)
 	archive := s.ArchiveStatus(ctx)
 	if s.IsStandby() {
-		h.addStandby(s.standby)
+		h.addStandby(s.standby, s.clock.Now())
 	} else {
 		h.addArchive(archive, s.clock.Now())
 		h.addBackup(archive.LastBackup, s.clock.Now())

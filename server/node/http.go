@@ -164,7 +164,7 @@ func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credent
 	config.Password, config.OnNotice, config.RuntimeParams["application_name"] = login.Password, login.OnNotice, "http"
 	if login.IDToken != nil {
 		if config.Password, err = login.IDToken(ctx); err != nil {
-			return nil, n.signOnFailed(err)
+			return nil, n.logins.SignOnFailed(err)
 		}
 	}
 	maps.Copy(config.RuntimeParams, login.Settings)

@@ -94,7 +94,7 @@ func markRestored(ctx context.Context, t *backup.Target, r backup.Restored, dir 
 	if err != nil {
 		return err
 	}
-	db, err := offline(config.Defaults())(dir)
+	db, err := storeOpener(config.Defaults())(dir)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (n *Node) conduct(o config.Options) error {
 	}
 	format := serverlog.Format{Prefix: setting.LogLinePrefix.In(now), Verbosity: setting.LogErrorVerbosity.In(now), Zone: zone.Location()}
 	if n.logger == nil {
-		n.logger = &logger{path: cmp.Or(o.Syslog, platform.SystemLogger)}
+		n.logger = &serverlog.SystemLogger{Path: cmp.Or(o.Syslog, platform.SystemLogger)}
 	}
 	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(setting.SyslogFacility.In(now)), "local"))
 	format.Syslog = serverlog.Syslog{To: n.logger, Facility: facility, Ident: setting.SyslogIdent.In(now), Numbered: setting.SyslogSequenceNumbers.In(now), Split: setting.SyslogSplitMessages.In(now)}

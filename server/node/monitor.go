@@ -37,7 +37,7 @@ func (m monitor) Activity() ext.Activity {
 	stats := m.s.engine.Stats()
 	all := stats.Tally.All()
 	a := ext.Activity{Commits: all.Commits, Rollbacks: all.Rollbacks, RowsRead: all.Read, RowsWritten: all.Inserted + all.Updated + all.Deleted,
-		Latency: m.flushed().Latency(), Logins: m.s.logins.counted()}
+		Latency: m.flushed().Latency(), Logins: m.s.logins.Counts()}
 	a.Sessions, a.Active, a.Waiting = stats.CountClients(m.s.engine.Backends())
 	a.CPU, a.ResidentBytes = processCPU(), platform.Resident()
 	return a

@@ -1,8 +1,10 @@
-// Package node is the composition root: the one place where the concrete parts
-// meet, and where their order of start and stop is written down.
+// Package node is the composition root: it opens the parts of a node, connects them, and starts and stops them in order.
 //
-// Start: listeners (57P03 until all is open), the cluster's log if there is one, store, catalog, functions, engine. Stop:
-// statements (57P01), connections, archive, store, the cluster's log.
+// Node lives as long as the process listens. A service is the open store with its engine and background work; a member of a
+// cluster replaces it when it installs a Raft snapshot or stops leading. A caller is one client's connection.
+//
+// Start: listeners (which answer 57P03 until all is open), the Raft log if there is one, store, catalog, functions, engine.
+// Stop: statements (57P01), connections, archive, store, the Raft log.
 package node
 
 import (
@@ -31,12 +33,14 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/auth"
+	"datapunk/server/auth/authenticate"
 	"datapunk/server/auth/hba"
 	"datapunk/server/cluster/member"
 	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
 	"datapunk/server/monitor/serverlog"
+	"datapunk/server/runtime/systable"
 	"datapunk/server/session"
 	"datapunk/server/session/sqlerror"
 	"datapunk/server/settings/guc"
@@ -68,13 +72,12 @@ type Node struct {
 	options       config.Options
 	directory     *crypt.Directory
 	journal       *serverlog.Journal
-	logger        *logger // of the system
+	logger        *serverlog.SystemLogger
 	configuration *guc.Configuration
 	manners       atomic.Pointer[manners]
 	certificate   atomic.Pointer[tls.Certificate]
 	rules         atomic.Pointer[hba.Rules] // who may connect, nil: see Authenticate
-	logins        logins
-	secret        [32]byte // by which verifiers for unknown roles are made up
+	logins        authenticate.Node
 	owning        sync.Once
 	owns          atomic.Bool // the directory is this node's
 	pids          atomic.Int32
@@ -180,7 +183,9 @@ func newNode(ctx context.Context, o config.Options) *Node {
 	n.conns.of = map[net.Conn]bool{}
 	n.joined, n.fence.calls = make(chan struct{}), make(chan clusterCall, 1)
 	n.disk.write = func() error { return syncScratchFile(n.options.Data) }
-	rand.Read(n.secret[:])
+	n.logins.Context, n.logins.Clock = n.living, n.clock
+	n.logins.Logf = func(format string, args ...any) { n.journal.Printf(format, args...) }
+	rand.Read(n.logins.Secret[:])
 	return n
 }
 
@@ -326,7 +331,7 @@ func newEngine(ctx context.Context, db kv.DB, c clock.Clock, o config.Options) (
 		Verifier: func(role, password string, iterations int) (string, error) {
 			return auth.IteratedVerifier(role, password, iterations, rand.Reader)
 		},
-		System: system.New(append(system.Tables(), functionTables(functions)...)...)}
+		System: system.New(append(system.Tables(), systable.FunctionTables(functions)...)...)}
 	e.Init().Maintenance.Segments.Use(db.Decoder())
 	e.Maintenance.Clock = c
 	return e, nil
@@ -429,7 +434,7 @@ func (n *Node) close() (err error) {
 
 // Stop ends all connections and closes the store.
 func (n *Node) Stop() error {
-	defer n.logger.close()
+	defer n.logger.Close()
 	defer n.journal.Close()
 	n.announce("received fast shutdown request")
 	if n.pidFile != "" {

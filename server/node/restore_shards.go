@@ -6,9 +6,7 @@ import (
 
 	"datapunk/cluster/consensus"
 	"datapunk/internal/clock"
-	"datapunk/internal/pgerr"
 	"datapunk/kv/shard"
-	"datapunk/server/backup"
 	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/cluster/standby"
 )
@@ -19,7 +17,7 @@ func (m monitor) RestoreShards(ctx context.Context, source string) error {
 	case s.IsStandby() && source != "":
 		return errOnStandby("another source")
 	case s.IsStandby():
-		return s.standby.loadShards(ctx)
+		return s.standby.LoadShards(ctx)
 	case !s.routed.Leads():
 		return shard.ErrNeedsLeader("restoring shards")
 	case s.routed.CheckRestored() != nil:
@@ -30,32 +28,10 @@ func (m monitor) RestoreShards(ctx context.Context, source string) error {
 	return m.s.engine.Backups.RestoreShards(ctx, source)
 }
 
-// loadShards lets a standby cluster create its groups, and waits until they have the backup's shards.
-func (r *replay) loadShards(ctx context.Context) error {
-	if state := r.Status().Shards; !state.Enabled || state.Loaded {
-		return backup.ErrNoShards()
-	} else if !r.clustered.Load() {
-		return standby.ErrAwaitsNodes()
-	}
-	for order := (replayOrder{LoadShards: true}); ; order.LoadShards = false {
-		switch status, err := r.ask(ctx, order); {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err != nil || status.Shards.Loaded || status.Promoting:
-			return err
-		case status.Failure != "" && status.Failure != standby.ErrAwaitsNodes().Message:
-			return pgerr.New(pgerr.ObjectNotInPrerequisiteState, status.Failure).WithDetail("The standby keeps trying.")
-		}
-		if err := clock.Sleep(ctx, r.s.clock, lookEvery); err != nil {
-			return err
-		}
-	}
-}
-
 // replayer returns that of a standby's leader, or nil.
 func (h groupHost) replayer() *standby.Standby {
 	if s := h.service.Load(); s != nil && s.IsStandby() {
-		return s.standby.replayer.Load()
+		return s.standby.Replayer()
 	}
 	return nil
 }
@@ -67,7 +43,7 @@ func (h groupHost) RelaysShards() bool {
 
 func (h groupHost) StandbyDirectory() []byte {
 	if s := h.service.Load(); s != nil && s.standby != nil {
-		return s.standby.replicated().Shards.Directory
+		return s.standby.Replicated().Shards.Directory
 	}
 	return nil
 }

@@ -25,6 +25,7 @@ import (
 	"datapunk/server/cluster/upgrade"
 	"datapunk/server/extension/exthost"
 	"datapunk/server/maintenance/scrub"
+	"datapunk/server/maintenance/tablespace"
 	"datapunk/server/resource/cachecontrol"
 	"datapunk/server/session"
 	"datapunk/server/session/sqlerror"
@@ -40,11 +41,12 @@ type service struct {
 	extensions  *exthost.Host
 	caches      *cachecontrol.Controller
 	peerCaches  peerCaches
-	watcher     kv.Watcher // of a member or standby
-	standby     *replay    // nil unless the store was opened as a standby's
+	watcher     kv.Watcher      // of a member or standby
+	standby     *standby.Replay // nil unless the store was opened as a standby's
 	replayState *txn.ReplayState
 	drilling    sync.Mutex // held through a recovery drill
 	scrubber    *scrub.Scrubber
+	tablespaces *tablespace.Mover
 	migrations  atomic.Pointer[[]failedMigration]
 
 	cancelWork func()
@@ -131,7 +133,8 @@ func (s *service) open(follows bool) (err error) {
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
 	e.WriteLog = s.journal.Write
-	e.Integrity, e.Tablespaces = s, tablespaces{s}
+	e.Integrity = s
+	s.openTablespaces()
 	s.versionGate.Cluster, e.Catalog.Gate = gatedCluster{s}, &s.versionGate
 	if omitted.Any() {
 		e.Catalog.Supported, e.Catalog.Gate = checkOmitted, omissionGate{e.Catalog.Gate, s.fatal}
@@ -199,7 +202,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.reclaimMoved(ctx) })
 	s.work.Go(func() { s.tendShards(ctx) })
 	s.work.Go(func() { s.controlCaches(ctx) })
-	s.work.Go(func() { tablespaces{s}.run(ctx) })
+	s.work.Go(func() { s.tablespaces.Run(ctx) })
 	s.work.Go(func() { s.mergeIndexes(ctx) })
 	if g := s.engine.Governor; g != nil {
 		s.work.Go(func() { g.Run(ctx) })
@@ -280,7 +283,7 @@ func (s *service) endSessions(why error) {
 // Close is that of member.Store.
 func (s *service) Close(rest func()) error {
 	if s.standby != nil {
-		s.standby.close()
+		s.standby.Close()
 	}
 	why := sqlerror.Terminated()
 	s.closedService.Store(s)

@@ -35,7 +35,7 @@ func RestoreStandbyCluster(ctx context.Context, t *backup.Target, dir string) (b
 
 func restoreStandby(ctx context.Context, t *backup.Target, dir string, sharded bool) (r backup.Restored, err error) {
 	err = fillDirectory(t, dir, func(work string) (err error) {
-		open, restore := offline(config.Defaults()), t.RestoreBase
+		open, restore := storeOpener(config.Defaults()), t.RestoreBase
 		if sharded {
 			restore = t.RestoreMetaBase
 		}
@@ -54,9 +54,7 @@ func restoreStandby(ctx context.Context, t *backup.Target, dir string, sharded b
 }
 
 // IsStandby reports whether the node follows an archive, by itself or through its cluster.
-func (s *service) IsStandby() bool {
-	return s.standby != nil && s.engine.Follows() && s.standby.Active()
-}
+func (s *service) IsStandby() bool { return s.standby.IsStandby() }
 
 func errOnStandby(what string) error {
 	return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not supported on a standby", what).WithHint("SELECT pg_promote() makes it a primary.")
@@ -65,7 +63,7 @@ func errOnStandby(what string) error {
 // archiveWatcher hides the snapshots of the primary's distributed queries, in which a standby takes no part.
 type archiveWatcher struct {
 	kv.Watcher
-	replay *replay
+	replay *standby.Replay
 }
 
 func (w archiveWatcher) Step(step *kv.Step) error {
@@ -79,9 +77,8 @@ func (w archiveWatcher) Step(step *kv.Step) error {
 
 // openStandby prepares replay, for a single standby with its file, or for a member whose store has the state of a standby cluster.
 func (s *service) openStandby(alone *standby.File) (err error) {
-	r, f := &replay{s: s, first: alone}, alone
-	s.watcher = archiveWatcher{s.watcher, r}
-	if r.clustered.Store(alone == nil); alone == nil {
+	f := alone
+	if alone == nil {
 		f = new(standby.File)
 		if *f, err = standby.Decode(s.replayState.Value()); err != nil {
 			return err
@@ -93,7 +90,11 @@ func (s *service) openStandby(alone *standby.File) (err error) {
 	if err != nil {
 		return err
 	}
-	r.target = t.WithDeadlines(func(read func()) { go read() })
+	r := standby.NewReplay(standby.Node{Context: s.ctx, Living: s.living, Data: s.options.Data, DB: s.db, Routed: s.routed, State: s.replayState,
+		Keeper: s.engine.Backups.Keeper, Settings: s.configuration, Clock: s.clock, Watcher: func() kv.Watcher { return s.watcher },
+		Member: s.Member, Follows: s.engine.Follows, PromoteAlone: s.promoteAlone, Logf: s.journal.Printf, Fatal: s.fatal,
+	}, t.WithDeadlines(func(read func()) { go read() }), alone)
+	s.watcher = archiveWatcher{s.watcher, r}
 	s.standby, s.engine.Replication.Standby = r, r
 	s.engine.Replication.LastReplay.Store(int64(datetime.TimestampOf(f.Last)))
 	s.journal.Printf("this node is a standby of the archive in %s, at %v", f.Source, f.Cursor.End)
@@ -105,7 +106,7 @@ func (s *service) promoteAlone(ctx context.Context, store *txn.Standby, last tim
 	s.endWork()
 	err := store.Promote()
 	if err == nil {
-		err = s.becomeCopy(ctx, s.standby.target.Name, last, standby.Shards{})
+		err = s.becomeCopy(ctx, s.standby.Target().Name, last, standby.Shards{})
 	}
 	if err == nil {
 		err = cmp.Or(standby.Remove(s.options.Data), s.takeOver(), s.setPassword(ctx, false))
@@ -140,7 +141,7 @@ func (s *service) becomeCopy(ctx context.Context, source string, last time.Time,
 	if s.standby != nil {
 		probe, cancel := context.WithTimeout(ctx, archiveProbeTimeout)
 		defer cancel()
-		owner, _ = s.standby.target.Owner(probe) // the archive may be lost; the copy succeeds the timeline that it has replayed in any case
+		owner, _ = s.standby.Target().Owner(probe) // the archive may be lost; the copy succeeds the timeline that it has replayed in any case
 	}
 	next, err := identity.NextOID(s.db)
 	if err == nil {
@@ -160,7 +161,7 @@ func (m monitor) Promote(ctx context.Context, before time.Time, acceptLoss bool)
 	if !m.s.IsStandby() {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "this node is not a standby")
 	}
-	return m.s.standby.promote(ctx, standby.Request{Before: before, AcceptLoss: acceptLoss}, true)
+	return m.s.standby.PromoteWith(ctx, standby.Request{Before: before, AcceptLoss: acceptLoss}, true)
 }
 
 // StandbyStatus implements engine.Monitor.
@@ -170,21 +171,21 @@ func (m monitor) StandbyStatus() []ext.Row {
 	}
 	x := m.s.standby.Status()
 	return []ext.Row{{x.Source, x.State(), x.ArchivedThrough, x.ReplayedThrough, max(m.s.clock.Now().Sub(x.ReplayedThrough), 0), pendingBytes(x),
-		m.s.standby.delay(x.File), ext.NullIf(x.Failure, "")}}
+		m.s.standby.Delay(x.File), ext.NullIf(x.Failure, "")}}
 }
 
 func pendingBytes(x standby.Status) int64 { return max(int64(x.Archived)-int64(x.Cursor.End), 0) }
 
-func (h *healthChecks) addStandby(r *replay) {
+func (h *healthChecks) addStandby(r *standby.Replay, now time.Time) {
 	x := r.Status()
-	row := h.add("standby", "ok", "%s, with the commits of %s up to %v ago", x.State(), x.Source, ageOf(x.ReplayedThrough, r.s.clock.Now()))
+	row := h.add("standby", "ok", "%s, with the commits of %s up to %v ago", x.State(), x.Source, ageOf(x.ReplayedThrough, now))
 	switch {
 	case x.Failure != "":
 		row.State, row.Detail = "failing", "replay has stopped: "+x.Failure
 		row.Remedy = "Make the archive readable and complete, or create the standby again."
 	case x.Paused:
 		row.State, row.Remedy = "warning", "SELECT pg_wal_replay_resume()."
-	case ageOf(x.ReplayedThrough, r.s.clock.Now()) > r.delay(x.File)+maxStandbyLag:
+	case ageOf(x.ReplayedThrough, now) > r.Delay(x.File)+maxStandbyLag:
 		row.State, row.Remedy = "warning", "Check that the primary is archiving, and that pending_bytes of datapunk.standby_status falls."
 	}
 }

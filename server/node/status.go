@@ -8,6 +8,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/server/auth/authenticate"
 	"datapunk/server/backup"
 	"datapunk/server/node/identity"
 	"datapunk/server/pgwire"
@@ -59,7 +60,7 @@ func (c *caller) arriveWithoutStore(who pgwire.Client) error {
 		return nil
 	}
 	if _, local := who.Conn.(*net.UnixConn); local {
-		return c.statusWithoutStore(trusted(who.Conn, func(string) bool { return false }))
+		return c.statusWithoutStore(authenticate.Trusted(who.Conn, func(string) bool { return false }))
 	}
 	return c.statusWithoutStore(c.rules.Load() == nil && !c.requiresPasswords(nil) && c.fromOwnUser(who.Conn))
 }

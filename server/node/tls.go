@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/setting"
 	"datapunk/server/auth"
 	"datapunk/server/auth/clientcert"
+	"datapunk/server/maintenance/offline"
 	"datapunk/server/monitor/stats"
 )
 
@@ -42,7 +43,7 @@ func (n *Node) certify() error {
 	}
 	certificate, err := auth.Certificate(n.options.Data, cert, key, time.Now(), rand.Reader)
 	if err != nil {
-		if damage := checkCertificate(n.options.Data); cert == "" && damage != nil {
+		if damage := offline.CheckCertificate(n.options.Data); cert == "" && damage != nil {
 			return damage
 		}
 		return err
@@ -57,7 +58,7 @@ func (n *Node) certify() error {
 		}
 	}
 	n.certificate.Store(certificate)
-	n.logins.certificates.Store(verifier)
+	n.logins.ClientCAs.Store(verifier)
 	return nil
 }
 
@@ -72,7 +73,7 @@ func (n *Node) pathOf(setting setting.StringSetting) string {
 // RequestCertificate makes a handshake ask for the client's certificate if ssl_ca_file is set, and fail if it gets an invalid one
 // (pgwire.Backend).
 func (n *Node) RequestCertificate(config *tls.Config) {
-	verifier := n.logins.certificates.Load()
+	verifier := n.logins.ClientCAs.Load()
 	if verifier == nil {
 		return
 	}
@@ -83,7 +84,7 @@ func (n *Node) RequestCertificate(config *tls.Config) {
 		}
 		err := verifier.Verify(state.PeerCertificates, time.Now())
 		if err != nil {
-			n.logins.count("cert", false)
+			n.logins.Count("cert", false)
 			n.journal.Printf("could not accept SSL connection: client certificate \"%.200s\": %.400q", clientcert.DN(state.PeerCertificates[0].RawSubject), err.Error())
 		}
 		return err

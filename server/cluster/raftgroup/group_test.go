@@ -20,6 +20,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/maintenance/offline"
 	"datapunk/server/node"
 	"datapunk/server/nodetest"
 )
@@ -104,7 +105,7 @@ func testRepair(t *testing.T) {
 	}
 	var faults string
 	err := node.Check(t.Context(), b.options.Data, func(string, float64) {}, func(format string, args ...any) { faults += fmt.Sprintf(format, args...) })
-	if !errors.Is(err, node.ErrPlaced) || !strings.Contains(faults, "groups/2/cluster/log") {
+	if !errors.Is(err, offline.ErrPlaced) || !strings.Contains(faults, "groups/2/cluster/log") {
 		t.Errorf("check: %v, %q", err, faults)
 	}
 	_, err = node.RecoverWith(b.options, true)

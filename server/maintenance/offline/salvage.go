@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ import (
 
 // Salvage copies what can be read of a stopped node's directory into a new one, for a standalone node. The original is not
 // changed. report gets the lines of the report. lost says whether data is, or may be, missing.
-func Salvage(ctx context.Context, from, to string, report func(format string, args ...any)) (lost bool, err error) {
+func Salvage(ctx context.Context, open Opener, from, to string, report func(format string, args ...any)) (lost bool, err error) {
 	if err := cmp.Or(isDataDirectory(from), mayHoldSalvage(from, to), crypt.CheckMounted(ctx, from)); err != nil {
 		return false, err
 	}
@@ -46,7 +46,7 @@ func Salvage(ctx context.Context, from, to string, report func(format string, ar
 	defer os.RemoveAll(work)
 	keys := crypt.Of(from).Keys()
 	defer crypt.Mount(work, keys).Unmount()
-	v := &salvage{from: from, dir: work, report: report}
+	v := &salvage{open: open, from: from, dir: work, report: report}
 	if v.Salvaged, err = txn.Salvage(ctx, from, work); err != nil {
 		return false, err
 	}
@@ -56,7 +56,7 @@ func Salvage(ctx context.Context, from, to string, report func(format string, ar
 	if err := cmp.Or(v.copyConfiguration(), keys.Save(work)); err != nil {
 		return false, err
 	}
-	return v.lost, moveUp(work)
+	return v.lost, MoveUp(work)
 }
 
 func mayHoldSalvage(from, to string) error {
@@ -74,6 +74,7 @@ func mayHoldSalvage(from, to string) error {
 // salvage turns a salvaged store into a consistent database.
 type salvage struct {
 	*store.Salvaged
+	open      Opener
 	from, dir string
 	report    func(format string, args ...any)
 
@@ -85,7 +86,7 @@ type salvage struct {
 }
 
 func (v *salvage) finish(ctx context.Context) (err error) {
-	db, engine, err := openOffline(ctx, v.dir, false)
+	db, engine, err := v.open.directory(ctx, v.dir, false)
 	if err != nil {
 		v.reportLosses(integrity.SystemObjects)
 		return fmt.Errorf("too much of the system catalog is lost: %w", err)
@@ -124,7 +125,7 @@ func (v *salvage) finish(ctx context.Context) (err error) {
 	if !v.lost {
 		return nil
 	}
-	if err := checkTables(ctx, engine, false, nil, func(string, float64) {}, inconsistent); err != nil {
+	if err := CheckTables(ctx, engine, false, nil, func(string, float64) {}, inconsistent); err != nil {
 		inconsistent("the copy could not be checked: %v", err)
 	}
 	return ctx.Err()

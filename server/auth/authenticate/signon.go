@@ -1,4 +1,4 @@
-package node
+package authenticate
 
 import (
 	"context"
@@ -16,8 +16,9 @@ type signOn struct {
 
 func offersSignOn(r *hba.Rule) bool { return r != nil && r.OAuth != nil && r.OAuth.ClientID != "" }
 
-func (n *Node) signOn() ext.SignOn {
-	if rules := n.rules.Load(); rules != nil {
+// SignOn returns the single sign-on of the first rule that offers one, or nil. rules may be nil.
+func (n *Node) SignOn(rules *hba.Rules) ext.SignOn {
+	if rules != nil {
 		for _, r := range rules.List {
 			if offersSignOn(r) {
 				return signOn{n, rules, r}
@@ -27,24 +28,24 @@ func (n *Node) signOn() ext.SignOn {
 	return nil
 }
 
-// signOnFailed logs the cause, and returns the error for the browser.
-func (n *Node) signOnFailed(cause error) error {
-	n.logins.count("oauth", false)
-	n.journal.Printf("single sign-on failed: %.500q", cause)
-	return refused("single sign-on failed").WithHint("Try again. The server log has the cause.")
+// SignOnFailed logs the cause, and returns the error for the browser.
+func (n *Node) SignOnFailed(cause error) error {
+	n.Count("oauth", false)
+	n.Logf("single sign-on failed: %.500q", cause)
+	return Refused("single sign-on failed").WithHint("Try again. The server log has the cause.")
 }
 
 func (s signOn) Begin(ctx context.Context, redirect string) (url, verifier string, err error) {
-	if url, verifier, err = s.node.logins.validator(s.rule.OAuth).Begin(ctx, redirect); err != nil {
-		err = s.node.signOnFailed(err)
+	if url, verifier, err = s.node.validator(s.rule.OAuth).Begin(ctx, redirect); err != nil {
+		err = s.node.SignOnFailed(err)
 	}
 	return url, verifier, err
 }
 
 func (s signOn) Finish(ctx context.Context, redirect, verifier, state, code string) (ext.Credentials, error) {
-	tokens, identity, err := s.node.logins.validator(s.rule.OAuth).Finish(ctx, redirect, verifier, state, code)
+	tokens, identity, err := s.node.validator(s.rule.OAuth).Finish(ctx, redirect, verifier, state, code)
 	if err != nil {
-		return ext.Credentials{}, s.node.signOnFailed(err)
+		return ext.Credentials{}, s.node.SignOnFailed(err)
 	}
 	c := ext.Credentials{User: s.rules.DefaultRole(s.rule, identity.User), IDToken: tokens.Token}
 	if len(identity.Roles) > 0 {

@@ -1,4 +1,4 @@
-package node
+package systable
 
 import (
 	"slices"
@@ -12,9 +12,8 @@ import (
 	"datapunk/types"
 )
 
-// functionTables are the tables of the catalog that are read off the registry of
-// functions: pg_proc, pg_operator, pg_aggregate.
-func functionTables(functions *function.Registry) []system.Table {
+// FunctionTables returns the system catalogs that are computed from the registry of functions: pg_proc, pg_operator and pg_aggregate.
+func FunctionTables(functions *function.Registry) []system.Table {
 	return []system.Table{
 		{Name: "pg_proc", Own: func(r *system.Rows, s *system.Source) {
 			for _, f := range functions.At(s.Level()).Funcs() {

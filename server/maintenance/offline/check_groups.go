@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ import (
 // ErrPlaced is returned by Check after it has verified all but the tables of databases that have shards in data groups.
 var ErrPlaced = errors.New("of databases with shards in data groups only the files were checked: check --url also checks their tables")
 
-// inGroup returns damage in a replica, with its file named relative to the node's directory.
-func inGroup(id kv.GroupID, damage kv.CorruptionError) *kv.CorruptionError {
+// InGroup returns damage in a replica, with its file named relative to the node's directory.
+func InGroup(id kv.GroupID, damage kv.CorruptionError) *kv.CorruptionError {
 	damage.File = filepath.Join(raftgroup.Path("", id), damage.File)
 	if first := kv.StoragePrefix(nil, kv.FirstStorage); (damage.Start != nil || damage.End != nil) && bytes.Compare(damage.Start, first) < 0 {
 		damage.Start = first // the catalog and the other system objects are not in a data group
@@ -36,7 +36,7 @@ func checkGroups(ctx context.Context, data string, running bool, step func(strin
 	for _, id := range ids {
 		found, failed := checkGroup(ctx, raftgroup.Path(data, id), running, func(share float64) { step(fmt.Sprintf("verifying group %d", id), share) })
 		for _, damage := range found {
-			all = append(all, inGroup(id, *damage))
+			all = append(all, InGroup(id, *damage))
 		}
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("group %d: %w", id, failed))
@@ -79,31 +79,4 @@ func makeShadow(dir string) (shadow string, remove func(), err error) {
 		remove()
 	}
 	return shadow, remove, err
-}
-
-// checkGroupsOnline verifies the files of the running replicas. A damaged store then repairs itself.
-func (n *Node) checkGroupsOnline(ctx context.Context) (all []*kv.CorruptionError, err error) {
-	err = n.raftGroups.AwaitEachStore(ctx, func(ctx context.Context, s *raftgroup.Store) error {
-		found, err := s.CheckFiles(ctx)
-		more, also := member.CheckLog(raftgroup.Path(n.options.Data, s.Group))
-		for _, damage := range more {
-			s.RecordDamage(damage)
-		}
-		for _, damage := range append(found, more...) {
-			all = append(all, inGroup(s.Group, *damage))
-		}
-		return cmp.Or(err, also)
-	})
-	return all, err
-}
-
-// groupDamage lists the known damage of the open replicas. The view datapunk.raft_groups reports the others.
-func (n *Node) groupDamage() (all []kv.CorruptionError) {
-	_ = n.raftGroups.EachStore(n.living, func(_ context.Context, s *raftgroup.Store) error {
-		for _, damage := range s.Damage() {
-			all = append(all, *inGroup(s.Group, damage))
-		}
-		return nil
-	})
-	return all
 }

@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"cmp"
@@ -17,7 +17,6 @@ import (
 	"datapunk/kv/shard/placement"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
-	"datapunk/server/config"
 	"datapunk/server/maintenance/integrity"
 	"datapunk/server/session"
 )
@@ -28,7 +27,7 @@ var ErrRunning = errors.New("a node is running on the directory, so only its fil
 // Check verifies a data directory without writing to it: the checksums and key order of all files, every index against its table,
 // foreign keys, and that each storage belongs to an object of a catalog. step gets what is being done and how far it is, 0 to 1.
 // report is called for each fault.
-func Check(ctx context.Context, data string, step func(what string, share float64), report func(format string, args ...any)) error {
+func Check(ctx context.Context, open Opener, data string, step func(what string, share float64), report func(format string, args ...any)) error {
 	if err := cmp.Or(isDataDirectory(data), crypt.CheckMounted(ctx, data)); err != nil {
 		return err
 	}
@@ -40,7 +39,7 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 		return err
 	}
 	found, err := store.CheckFiles(ctx, data, func(share float64) { step("verifying checksums", share) })
-	others, also := checkOtherFiles(data)
+	others, also := CheckOtherFiles(data)
 	replicas, groupsErr := checkGroups(ctx, data, running, step)
 	found = slices.Concat(found, others, replicas)
 	reportFiles := func(objects integrity.Objects) {
@@ -58,7 +57,7 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 		return err
 	}
 	defer remove()
-	db, engine, err := openOffline(ctx, shadow, true)
+	db, engine, err := open.directory(ctx, shadow, true)
 	if errors.Is(err, kv.ErrCorrupt) && len(found) > 0 {
 		return errors.New("the damage keeps the store from opening, so its tables were not checked: restore a backup, or run datapunk salvage")
 	} else if err != nil {
@@ -83,30 +82,6 @@ func isDataDirectory(data string) error {
 	return err
 }
 
-// openOffline opens a directory on which no node runs, as that of a standalone node. shadow: it is a store.Shadow.
-func openOffline(ctx context.Context, dir string, shadow bool) (*txn.DB, *session.Engine, error) {
-	o := config.Defaults()
-	o.Data = dir
-	return openOfflineWith(ctx, o, shadow)
-}
-
-func openOfflineWith(ctx context.Context, o config.Options, shadow bool) (*txn.DB, *session.Engine, error) {
-	options := storeOptions(o, nil, nil)
-	options.Offline, options.Scratch = true, shadow
-	db, err := txn.Join(ctx, options, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	engine, err := newEngine(ctx, db, clockOf(o), o)
-	if err == nil {
-		err = cmp.Or(engine.Maintenance.ReadSegments(ctx), (&service{db: db, engine: engine}).limits(o))
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, db.Close())
-	}
-	return db, engine, nil
-}
-
 // checkContents verifies a store that nobody else uses. Damaged files have been reported already.
 func checkContents(ctx context.Context, db *txn.DB, engine *session.Engine, step func(string, float64), report func(string, ...any)) error {
 	host := isolatedHost(engine)
@@ -125,7 +100,7 @@ func checkContents(ctx context.Context, db *txn.DB, engine *session.Engine, step
 	if unreported(err) != nil {
 		return err
 	}
-	if err := checkTables(ctx, engine, false, placed, step, report); err != nil {
+	if err := CheckTables(ctx, engine, false, placed, step, report); err != nil {
 		return err
 	}
 	step("looking for strays", 0)
@@ -152,9 +127,9 @@ func superuserSession(engine *session.Engine, database string) (*session.Session
 		"default_transaction_isolation": "read committed"})
 }
 
-// checkTables compares the tables of all databases with their indexes and column segments. An engine that cannot reach the
+// CheckTables compares the tables of all databases with their indexes and column segments. An engine that cannot reach the
 // data groups comes with its placement, and databases with shards there are skipped.
-func checkTables(ctx context.Context, engine *session.Engine, online bool, unreachable *placement.Map, step func(string, float64), report func(string, ...any)) error {
+func CheckTables(ctx context.Context, engine *session.Engine, online bool, unreachable *placement.Map, step func(string, float64), report func(string, ...any)) error {
 	shared, err := engine.Catalog.Latest(0)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package node
+package serverlog
 
 import (
 	"errors"
@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// The logger may not hold the node up: a message waits so long for it, and after that all are lost for a while.
+// The daemon must not block the node. A write waits loggerPatience for it; after a failure, messages are dropped for loggerPause.
 const (
 	loggerPatience = 100 * time.Millisecond
 	loggerPause    = time.Second
 )
 
-// logger is the connection to it, which is made when a message needs it, and again after the logger has started anew.
-type logger struct {
-	path   string
+// SystemLogger is a connection to the syslog daemon at Path. It is opened on first use, and again after the daemon restarts.
+type SystemLogger struct {
+	Path   string
 	mu     sync.Mutex
 	conn   net.Conn
 	stream bool
@@ -24,7 +24,7 @@ type logger struct {
 }
 
 // Write sends one message.
-func (l *logger) Write(message []byte) (int, error) {
+func (l *SystemLogger) Write(message []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time.Now().Before(l.paused) {
@@ -40,11 +40,11 @@ func (l *logger) Write(message []byte) (int, error) {
 	return len(message), err
 }
 
-func (l *logger) send(message []byte) (err error) {
+func (l *SystemLogger) send(message []byte) (err error) {
 	if l.conn == nil {
-		l.conn, err = net.DialTimeout("unixgram", l.path, loggerPatience)
+		l.conn, err = net.DialTimeout("unixgram", l.Path, loggerPatience)
 		if l.stream = err != nil; l.stream {
-			l.conn, err = net.DialTimeout("unix", l.path, loggerPatience)
+			l.conn, err = net.DialTimeout("unix", l.Path, loggerPatience)
 		}
 		if err != nil {
 			return err
@@ -61,7 +61,8 @@ func (l *logger) send(message []byte) (err error) {
 	return err
 }
 
-func (l *logger) close() {
+// Close closes the connection. l may be nil.
+func (l *SystemLogger) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != nil {

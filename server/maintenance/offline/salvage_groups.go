@@ -1,4 +1,4 @@
-package node
+package offline
 
 import (
 	"cmp"
@@ -66,7 +66,7 @@ func (v *salvage) mergeGroup(ctx context.Context, db *txn.DB, placed *placement.
 		v.report("  %v\n  lost: the commits from there on", found.WAL.CorruptionError)
 	}
 	for _, b := range found.Blocks {
-		b.CorruptionError = inGroup(id, *b.CorruptionError)
+		b.CorruptionError = InGroup(id, *b.CorruptionError)
 		v.Blocks = append(v.Blocks, b)
 	}
 	return cmp.Or(shard.Absorb(ctx, db, placed, id, replica), replica.Close())
