@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/kv/store"
 
@@ -12,15 +13,17 @@ import (
 )
 
 const (
-	discardEvery    = 2 * time.Second  // between two checks whether damaged blocks are still in use
-	maxDiscardPause = 10 * time.Minute // between attempts to retire a file
-	damagePause     = time.Minute      // before background work that has met damage is retried
+	discardEvery = 2 * time.Second // between two checks whether damaged blocks are still in use
+	damagePause  = time.Minute     // before background work that has met damage is retried
 )
+
+// discardPauses lie between attempts to retire a file.
+var discardPauses = retry.Policy{First: 2 * discardEvery, Max: 10 * time.Minute}
 
 // backoff holds the earliest times at which Reclaim may retry background work that has run into a corrupt block.
 type backoff struct {
 	discard, sweep time.Time
-	discards       map[damagedBlock]retry
+	discards       map[damagedBlock]discardAttempts
 }
 
 type damagedBlock struct {
@@ -28,9 +31,9 @@ type damagedBlock struct {
 	offset int64
 }
 
-type retry struct {
-	at    time.Time
-	pause time.Duration
+type discardAttempts struct {
+	next  time.Time
+	count int
 }
 
 // retryDamaged runs the two parts of Reclaim that corrupt files can make fail: discarding such files, and removing the
@@ -40,13 +43,12 @@ func (s *Pipeline) retryDamaged(ctx context.Context) error {
 	if !now.Before(s.backoff.discard) {
 		s.backoff.discard = now.Add(discardEvery)
 		known, waits := s.Store.Damage(), s.backoff.discards
-		s.backoff.discards = make(map[damagedBlock]retry, len(known))
+		s.backoff.discards = make(map[damagedBlock]discardAttempts, len(known))
 		for _, damage := range known {
 			block := damagedBlock{damage.File, damage.Offset}
 			wait := waits[block]
-			if !now.Before(wait.at) && s.discardDamage(ctx, damage) {
-				wait.pause = min(2*max(wait.pause, discardEvery), maxDiscardPause)
-				wait.at = s.clock.Now().Add(wait.pause)
+			if !now.Before(wait.next) && s.discardDamage(ctx, damage) {
+				wait = discardAttempts{s.clock.Now().Add(discardPauses.Limit(wait.count)), wait.count + 1}
 			}
 			s.backoff.discards[block] = wait
 		}

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/internal/background"
 	"datapunk/internal/budget"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 )
 
@@ -624,9 +625,9 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 	defer beginWait(ctx, obj.kind()).End()
 	o.t.waiters.Add(1)
 	defer o.t.waiters.Add(-1)
-	pause, report := o.deadlockTimeout, o.newWaitReport()
-	check, stop := o.t.opts.Clock.After(pause)
-	for {
+	pauses, report := retry.Policy{First: o.deadlockTimeout, Max: deadlockMax}, o.newWaitReport()
+	check, stop := o.t.opts.Clock.After(o.deadlockTimeout)
+	for checks := 0; ; {
 		select {
 		case <-w.ch:
 			if stop(); w.evicted != nil {
@@ -650,8 +651,8 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 			cycle := o.t.detect(o)
 			if cycle == nil {
 				report.send(kv.StillWaiting)
-				pause = min(2*pause, deadlockMax)
-				check, stop = o.t.opts.Clock.After(max(pause, time.Duration(o.t.waiters.Load())*recheckSpacing))
+				checks++
+				check, stop = o.t.opts.Clock.After(max(pauses.Limit(checks), time.Duration(o.t.waiters.Load())*recheckSpacing))
 				continue
 			}
 			report.send(kv.Deadlocked)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"datapunk/internal/background"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 )
 
@@ -29,8 +30,8 @@ type txnWait struct {
 	evicted    *atomic.Pointer[[]kv.LockInfo] // the deadlock cycle, if this wait was chosen as the victim
 }
 
-// A wait for other transactions to end polls them, at an interval that doubles from firstPoll up to lastPoll.
-const firstPoll, lastPoll = time.Millisecond, 50 * time.Millisecond
+// A wait for other transactions to end polls them, at an interval that doubles.
+var polls = retry.Policy{First: time.Millisecond, Max: 50 * time.Millisecond}
 
 // OutwaitHolders waits for the end of every other transaction that now holds a lock on the object which conflicts with
 // mode.
@@ -112,9 +113,9 @@ func (o *Owner) awaitTxns(ctx context.Context, wait kv.Wait, busy func(*Owner) b
 	next, stop := o.t.opts.Clock.After(o.deadlockTimeout)
 	defer func() { stop() }()
 	report := o.newWaitReport()
-	poll := time.NewTimer(firstPoll)
+	poll := time.NewTimer(polls.First)
 	defer poll.Stop()
-	for pause := firstPoll; ; pause = min(2*pause, lastPoll) {
+	for n := 0; ; n++ {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -146,7 +147,7 @@ func (o *Owner) awaitTxns(ctx context.Context, wait kv.Wait, busy func(*Owner) b
 				return nil
 			}
 			o.txnWait.Store(x)
-			poll.Reset(pause)
+			poll.Reset(polls.Limit(n))
 		}
 	}
 }

@@ -5,10 +5,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
@@ -37,7 +39,7 @@ type taskKey struct {
 
 type failure struct {
 	code  pgerr.Code
-	delay datetime.Timestamp // before the next attempt; it doubles up to failureBackoff
+	count int // of consecutive failures
 	retry datetime.Timestamp
 }
 
@@ -53,8 +55,8 @@ func (f *failures) add(key taskKey, err error, now, firstDelay datetime.Timestam
 	if f.of == nil {
 		f.of = map[taskKey]failure{}
 	}
-	delay := min(max(2*f.of[key].delay, firstDelay), failureBackoff)
-	f.of[key] = failure{pgerr.Of(err).Code, delay, now + delay}
+	delays, n := retry.Policy{First: time.Duration(firstDelay) * time.Microsecond, Max: failureBackoff * time.Microsecond}, f.of[key].count
+	f.of[key] = failure{pgerr.Of(err).Code, n + 1, now + datetime.Timestamp(delays.Limit(n).Microseconds())}
 }
 
 func (f *failures) remove(key taskKey) {

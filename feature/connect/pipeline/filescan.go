@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 )
 
 const (
@@ -48,12 +49,12 @@ type watch struct {
 	failed            bool
 	next              time.Time
 	nextCheck         time.Time // see confirmContent
-	backoff           time.Duration
+	postponed         int       // since the last change
 }
 
 func (w *watch) postpone(now time.Time, longest time.Duration) {
-	w.backoff = min(w.backoff*3/2+settleTime, longest)
-	w.next = now.Add(w.backoff)
+	w.next = now.Add(retry.Policy{First: settleTime, Max: longest}.Limit(w.postponed))
+	w.postponed++
 }
 
 func (w *watch) missing() bool { return pgerr.Is(w.err, pgerr.UndefinedFile) }
@@ -209,7 +210,7 @@ func (c *scan) observe(w *watch, e *entry) error {
 		if identity != w.identity || version.Size <= w.version.Size || w.version.Size == 0 {
 			w.appeared, w.grown = c.now, false
 		}
-		w.identity, w.version, w.packed, w.changed, w.held, w.backoff, w.next = identity, version, f.Packed(), c.now, false, 0, c.now
+		w.identity, w.version, w.packed, w.changed, w.held, w.postponed, w.next = identity, version, f.Packed(), c.now, false, 0, c.now
 		w.overlaps, w.digest = nil, digest{}
 	}
 	if w.etag != f.ETag || f.ETag == "" && (f.Modified.IsZero() || !f.Modified.Equal(w.modified)) {

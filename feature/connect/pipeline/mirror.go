@@ -124,7 +124,7 @@ func (x *mirrorSource) look(path string, listed files.Version) (mirrored, error)
 		m.version = fmt.Sprint(content.Sum64())
 	}
 	if m.version != last {
-		m.pace.backoff = 0
+		m.pace.postponed = 0
 	}
 	m.pace.postpone(now, maxRecheck)
 	return m, err

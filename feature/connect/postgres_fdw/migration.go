@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datapunk/feature/internal/connector"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/sql/fdw"
@@ -265,17 +266,17 @@ func (t *followed) describes(described []logicalrep.Column, numbers []int) bool 
 // awaitVisible waits until queries see the current transaction, which the server sends a moment earlier, or before a synchronous
 // standby has confirmed it. With onlyDDL it waits only for one that has locked a relation exclusively.
 func (x *stream) awaitVisible(ctx context.Context, onlyDDL bool) error {
-	const longest = 10 * time.Second
+	pauses := retry.Policy{First: time.Millisecond, Max: 10 * time.Second}
 	if !slices.ContainsFunc(x.tables, func(t *followed) bool { return t.Versioned }) {
 		return nil
 	}
-	for pause := time.Millisecond; ; pause *= 2 {
+	for n := 0; ; n++ {
 		row, err := x.side.row(ctx, 1, fmt.Sprintf(`WITH locks AS (SELECT * FROM pg_locks WHERE granted)
 			SELECT count(*) FROM locks WHERE locktype = 'transactionid' AND transactionid::text = '%d'
 				AND (NOT %t OR pid IN (SELECT pid FROM locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock'))`, x.current.XID, onlyDDL))
 		if err != nil || row[0] == "0" {
 			return err
-		} else if pause > longest || !x.host.Sleep(ctx, pause) {
+		} else if pause := pauses.Limit(n); pause == pauses.Max || !x.host.Sleep(ctx, pause) {
 			return errUnconfirmed()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/kv"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -92,14 +93,15 @@ func (x *stream) Close() {
 // checkSlot is needed because START_REPLICATION silently skips to a slot that is further. It also waits a moment for the sender of
 // the previous stream to end.
 func (x *stream) checkSlot(ctx context.Context) error {
-	for pause := 10 * time.Millisecond; ; pause *= 2 {
+	pauses := retry.Policy{First: 10 * time.Millisecond, Max: 2 * time.Second}
+	for n := 0; ; n++ {
 		active, err := x.side.row(ctx, 1, fmt.Sprintf(`SELECT bool_or(active) FROM pg_replication_slots, pg_publication
 			WHERE slot_name = %[1]s AND confirmed_flush_lsn <= '%[2]v' AND wal_status IS DISTINCT FROM 'lost' AND pubname = %[1]s`,
 			ext.QuoteLiteral(x.request.Consumer), x.position))
 		if err != nil || active[0] == "" {
 			return cmp.Or[error](err, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the slot and publication \"%s\" no longer have the changes after %v",
 				x.request.Consumer, x.position).WithHint("Copy the tables again with datapunk.resync_pipeline."))
-		} else if active[0] == "f" || pause > 2*time.Second || !x.host.Sleep(ctx, pause) {
+		} else if pause := pauses.Limit(n); active[0] == "f" || pause == pauses.Max || !x.host.Sleep(ctx, pause) {
 			return nil
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/retry"
 	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -167,9 +168,9 @@ func (b *State) freshView(env *Env) (_ kv.View, _ catalog.Snapshot, partial bool
 // viewBetweenCuts returns a new view. On a standby it waits for the rest of a cut that is applied in parts. If replay has stopped
 // there it returns a partial view, since the standby could otherwise be neither examined nor promoted.
 func (b *State) viewBetweenCuts(ctx context.Context, env *Env) (_ kv.View, partial bool, _ error) {
-	const longestPause = 100 * time.Millisecond
-	for pause := time.Millisecond; ; pause = min(2*pause, longestPause) {
-		archive := env.ArchiveStandby()
+	pauses := retry.Policy{First: time.Millisecond, Max: 100 * time.Millisecond}
+	for n := 0; ; n++ {
+		pause, archive := pauses.Limit(n), env.ArchiveStandby()
 		view, err := b.reader.View(ctx)
 		if err != nil || archive == nil {
 			return view, false, err
@@ -178,7 +179,7 @@ func (b *State) viewBetweenCuts(ctx context.Context, env *Env) (_ kv.View, parti
 		if err == nil && !partial {
 			return view, false, nil
 		}
-		if partial && pause == longestPause && archive.Stopped(ctx) && ctx.Err() == nil {
+		if partial && pause == pauses.Max && archive.Stopped(ctx) && ctx.Err() == nil {
 			return view, true, nil
 		}
 		if view.Close(); err == nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"datapunk/internal/retry"
 )
 
 // owners returns the other nodes that rank first for a key, by rendezvous hashing.
@@ -45,7 +47,7 @@ func (d *directory) put(key, node uint64) {
 	d.nodes[key] = node
 }
 
-const firstPause, longestPause = time.Second, 30 * time.Second
+var failurePauses = retry.Policy{First: time.Second, Max: 30 * time.Second}
 
 // backoff avoids nodes that have failed. After each pause it lets one call through, and doubles the pause.
 type backoff struct {
@@ -54,18 +56,18 @@ type backoff struct {
 }
 
 type pause struct {
-	began  time.Time
-	length time.Duration
+	began   time.Time
+	earlier int // pauses since the last success
 }
 
 func (b *backoff) allow(node uint64, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if p, failed := b.pauses[node]; failed {
-		if now.Sub(p.began) < p.length {
+		if now.Sub(p.began) < failurePauses.Limit(p.earlier) {
 			return false
 		}
-		b.pauses[node] = pause{now, min(2*p.length, longestPause)}
+		b.pauses[node] = pause{now, p.earlier + 1}
 	}
 	return true
 }
@@ -76,7 +78,7 @@ func (b *backoff) fail(node uint64, now time.Time) {
 	if b.pauses == nil {
 		b.pauses = map[uint64]pause{}
 	}
-	b.pauses[node] = pause{now, max(firstPause, b.pauses[node].length)}
+	b.pauses[node] = pause{now, b.pauses[node].earlier}
 }
 
 func (b *backoff) succeed(node uint64) {
