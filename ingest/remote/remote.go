@@ -2,7 +2,6 @@
 package remote
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -128,9 +127,11 @@ type transient struct {
 }
 
 // do sends a request, and repeats it after a broken connection or a server error.
-func (r *resource) do(q request) error {
+func (r *resource) do(q request) error { return r.repeat(func() error { return r.attempt(q) }) }
+
+func (r *resource) repeat(try func() error) error {
 	for attempt := 1; ; attempt++ {
-		err := r.attempt(q)
+		err := try()
 		if t, ok := err.(transient); ok {
 			if err = t.error; attempt < attempts && t.wait <= maxRetryAfter {
 				if err = r.pause(max(t.wait, retry.Policy{First: tick, Max: time.Second}.Delay(attempt))); err == nil {
@@ -176,15 +177,7 @@ func (r *resource) attempt(q request) error {
 		} else if err != nil {
 			return err
 		}
-		var body *io.SectionReader
-		if q.method == http.MethodPut || q.body != nil {
-			body = io.NewSectionReader(bytes.NewReader(q.body), 0, int64(len(q.body)))
-		}
-		signed, err := endpoint.Sign(out, q.query, body)
-		if err != nil {
-			return err
-		}
-		if out = signed; out.Body != nil {
+		if out = endpoint.Sign(out, q.query, q.body); out.Body != nil {
 			out.Body = io.NopCloser(watched{out.Body, moved})
 		}
 		moved.Store(true)

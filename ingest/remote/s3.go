@@ -1,6 +1,8 @@
 package remote
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"path"
@@ -38,6 +40,20 @@ func (s *Store) locateObject(name string, withKey bool) (*resource, error) {
 	return &resource{store: s, name: name, url: *u, client: e.Client, endpoint: e}, nil
 }
 
+// call is do for an operation whose request and response the S3 client encodes.
+func (r *resource) call(operation func(*s3.Client) error) error {
+	send := func(method string, query url.Values, body []byte, handle func(*http.Response) error) error {
+		return r.attempt(request{method: method, query: query, body: body, handle: handle})
+	}
+	return r.repeat(func() error {
+		err, ofContent := s3.Relay(send, operation)
+		if err == nil && ofContent != nil {
+			return transient{error: errors.New(ofContent.Error())}
+		}
+		return err
+	})
+}
+
 func (s *Store) listObjects(pattern string) (names []string, versions map[string]files.Version, err error) {
 	r, err := s.locateObject(pattern, false)
 	bucket, key := splitObject(pattern)
@@ -47,11 +63,12 @@ func (s *Store) listObjects(pattern string) (names []string, versions map[string
 	}
 	segments := strings.Split(strings.ReplaceAll(key, "[!", "[^"), "/")
 	var memory budget.Growth
-	get := func(query url.Values, handle func(*http.Response) error) error {
-		return r.do(request{method: http.MethodGet, query: query, handle: handle})
+	delimiter := "/"
+	if strings.Contains(key[wildcard:], "/") || strings.Contains(key, "**") {
+		delimiter = ""
 	}
 	versions = map[string]files.Version{}
-	err = s3.List(get, key[:wildcard], !strings.Contains(key[wildcard:], "/") && !strings.Contains(key, "**"), func(o s3.Object) error {
+	err = s3.List(context.Background(), r.call, key[:wildcard], delimiter, func(o s3.Object) error { // attempt watches for interrupts
 		found := o.Key
 		if found != key && (strings.HasSuffix(found, "/") || !matches(segments, strings.Split(found, "/"))) {
 			return nil

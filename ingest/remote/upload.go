@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"encoding/xml"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -20,13 +19,8 @@ type upload struct {
 	*resource
 	buffer []byte
 	id     string // of the multipart upload in progress
-	parts  []part
+	parts  []s3.Part
 	err    error
-}
-
-type part struct {
-	PartNumber int
-	ETag       string
 }
 
 // Create starts to write an s3:// object, for files.Create.
@@ -52,14 +46,9 @@ func (u *upload) Write(p []byte) (n int, err error) {
 
 func (u *upload) sendPart() error {
 	if u.id == "" {
-		var result struct {
-			XMLName xml.Name `xml:"InitiateMultipartUploadResult"`
-			ID      string   `xml:"UploadId"`
-		}
-		if err := u.do(request{method: http.MethodPost, query: url.Values{"uploads": {""}}, handle: s3.DecodeInto(&result)}); err != nil {
+		if err := u.call(func(c *s3.Client) (err error) { u.id, err = c.StartUpload(); return err }); err != nil {
 			return err
-		}
-		if u.id = result.ID; u.id == "" { // Commit would take the last part for the whole
+		} else if u.id == "" { // Commit would take the last part for the whole
 			return u.errorf(pgerr.IoError, "the server did not start a multipart upload")
 		}
 	}
@@ -67,7 +56,7 @@ func (u *upload) sendPart() error {
 	u.buffer = nil // the transport may still hold it
 	return u.do(request{method: http.MethodPut, query: url.Values{"uploadId": {u.id}, "partNumber": {strconv.Itoa(number)}}, body: body,
 		handle: func(r *http.Response) error {
-			u.parts = append(u.parts, part{number, r.Header.Get("ETag")})
+			u.parts = append(u.parts, s3.Part{PartNumber: number, ETag: r.Header.Get("ETag")})
 			return nil
 		}})
 }
@@ -84,17 +73,8 @@ func (u *upload) Commit() error {
 	if err := u.sendPart(); err != nil {
 		return err
 	}
-	body, err := xml.Marshal(struct {
-		XMLName xml.Name `xml:"CompleteMultipartUpload"`
-		Part    []part
-	}{Part: u.parts})
-	if err != nil {
-		return err
-	}
-	var result struct {
-		XMLName xml.Name `xml:"CompleteMultipartUploadResult"` // an error also has status 200
-	}
-	if err = u.do(request{method: http.MethodPost, query: url.Values{"uploadId": {u.id}}, body: body, handle: s3.DecodeInto(&result)}); err == nil {
+	err := u.call(func(c *s3.Client) error { return c.CompleteUpload(u.id, u.parts) })
+	if err == nil {
 		u.id = ""
 	}
 	return err

@@ -14,7 +14,7 @@ func listedVersion(o s3.Object, now time.Time) (v files.Version) {
 	if o.ETag != "" {
 		v.ETag, v.Size = `"`+strings.Trim(o.ETag, `"`)+`"`, o.Size
 	}
-	if modified, err := time.Parse(time.RFC3339, o.LastModified); err == nil && (v.ETag != "" || now.Sub(modified) > time.Minute) {
+	if modified := o.LastModified; !modified.IsZero() && (v.ETag != "" || now.Sub(modified) > time.Minute) {
 		v.Modified, v.Size = modified.UnixMilli(), o.Size
 	}
 	return v

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -139,8 +138,15 @@ func stsRegion(address, ofBucket string) string {
 func retrieve(ctx context.Context, client *http.Client, provider credentials.Provider) (Keys, time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
 	defer cancel()
-	client = &http.Client{Transport: limitedTransport{cmp.Or(client.Transport, http.DefaultTransport)},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	transport := cmp.Or(client.Transport, http.DefaultTransport)
+	client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+			response, err := transport.RoundTrip(r)
+			if err == nil {
+				limitBody(response, 1<<20)
+			}
+			return response, err
+		})}
 	var v credentials.Value
 	done := make(chan error, 1)
 	go func() {
@@ -161,17 +167,8 @@ func retrieve(ctx context.Context, client *http.Client, provider credentials.Pro
 
 var errNoKeys = errors.New("it has no keys")
 
-type limitedTransport struct{ http.RoundTripper }
-
-func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := t.RoundTripper.RoundTrip(r)
-	if err == nil {
-		response.Body = struct {
-			io.Reader
-			io.Closer
-		}{io.LimitReader(response.Body, 1<<20), response.Body}
-	}
-	return response, err
+func limitBody(response *http.Response, n int64) {
+	response.Body = http.MaxBytesReader(nil, response.Body, n)
 }
 
 // keysError leaves out what may quote a secret: the message of STS, a URL, and a line of a profile.
@@ -196,8 +193,9 @@ func keysError(ctx context.Context, source string, err error) error {
 
 // ErrorOf is the function of that name for a response to the result of WithKeys. If that refuses temporary keys, the error is
 // transient, and the next request gets others.
-func (e *Endpoint) ErrorOf(r *http.Response) *Error {
-	failure := ErrorOf(r)
+func (e *Endpoint) ErrorOf(r *http.Response) *Error { return e.markStale(ErrorOf(r)) }
+
+func (e *Endpoint) markStale(failure *Error) *Error {
 	if failure != nil && e != nil && e.cached != (renew.Key{}) && slices.Contains(staleKeyCodes, failure.Code) {
 		temporaryKeys.Reject(e.cached, e.Keys)
 		failure.staleKeys = true

@@ -1,15 +1,15 @@
-// Package s3 speaks the S3 protocol for backups, tablespaces and files: addresses, signatures, errors and listings. Its callers supply
-// the HTTP client and the deadlines. It asks an instance metadata service for keys only if a Provider says so.
+// Package s3 wraps minio-go for backups, tablespaces and files. Its callers supply the HTTP client, the deadlines and the retries.
+// It asks an instance metadata service for keys only if a Provider says so.
 package s3
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/xml"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,6 +25,11 @@ import (
 	"datapunk/internal/retry"
 )
 
+// Amazon is the URL that stands for all regions of Amazon's own service.
+const Amazon = "https://s3.amazonaws.com"
+
+const defaultRegion = "us-east-1"
+
 // Endpoint is an S3-compatible service. Without keys, requests are anonymous.
 type Endpoint struct {
 	URL, Region string
@@ -33,9 +38,7 @@ type Endpoint struct {
 	Provider Provider
 	Client   *http.Client
 
-	cached  renew.Key // of Keys, if they are temporary
-	service string    // in signatures, if not s3
-	session session
+	cached renew.Key // of Keys, if they are temporary
 }
 
 // ParseEndpoint checks the URL of an Endpoint.
@@ -66,35 +69,33 @@ func (e *Endpoint) Locate(bucket, key string) (*url.URL, error) {
 	return u, nil
 }
 
-// Sign returns a request with a query, a body, its checksums and the signature. body may be nil.
-func (e *Endpoint) Sign(r *http.Request, query url.Values, body *io.SectionReader) (*http.Request, error) {
-	digest := sha256.New()
-	if body != nil {
-		checksum := md5.New() // buckets with object locks require it
-		if _, err := io.Copy(io.MultiWriter(digest, checksum), io.NewSectionReader(body.Outer())); err != nil {
-			return nil, err
-		}
-		r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(checksum.Sum(nil)))
-		if r.ContentLength = body.Size(); r.ContentLength > 0 {
-			r.Body = io.NopCloser(io.NewSectionReader(body.Outer()))
-		}
+// checksums returns the values of Content-Md5, which buckets with object locks require, and of X-Amz-Content-Sha256.
+func checksums(body *io.SectionReader) (md5Base64, sha256Hex string, err error) {
+	short, long := md5.New(), sha256.New()
+	_, err = io.Copy(io.MultiWriter(short, long), io.NewSectionReader(body.Outer()))
+	return base64.StdEncoding.EncodeToString(short.Sum(nil)), hex.EncodeToString(long.Sum(nil)), err
+}
+
+// Sign returns a request with a query, a body, its checksums and the signature.
+func (e *Endpoint) Sign(r *http.Request, query url.Values, body []byte) *http.Request {
+	checksum, digest, _ := checksums(io.NewSectionReader(bytes.NewReader(body), 0, int64(len(body)))) // reading memory never fails
+	if r.Method == http.MethodPut || body != nil {
+		r.Header.Set("Content-Md5", checksum)
+	}
+	if r.ContentLength = int64(len(body)); len(body) > 0 {
+		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
 	r.URL.RawQuery = s3utils.QueryEncode(query)
-	r.Header.Set("X-Amz-Content-Sha256", hex.EncodeToString(digest.Sum(nil)))
-	access, secret, token := e.AccessKey, e.SecretKey, e.SessionToken
-	if e.session.Token != "" {
-		access, secret, token = e.session.AccessKey, e.session.SecretKey, ""
-		r.Header.Set("X-Amz-S3session-Token", e.session.Token)
-	}
-	return signer.SignV4WithServiceType(*r, access, secret, token, cmp.Or(e.Region, defaultRegion), cmp.Or(e.service, signer.ServiceTypeS3)), nil
+	r.Header.Set("X-Amz-Content-Sha256", digest)
+	return signer.SignV4(*r, e.AccessKey, e.SecretKey, e.SessionToken, cmp.Or(e.Region, defaultRegion))
 }
 
 // Error is a response that reports a failure.
 type Error struct {
-	Status       int `xml:"-"`
-	Code, Region string
-	Message      string // may quote the request
-	staleKeys    bool
+	Status           int `xml:"-"`
+	Code, Region     string
+	Message          string // may quote the request
+	staleKeys, moved bool   // the next attempt has other keys, or another region
 }
 
 // ErrorOf returns the failure that a response reports, or nil. A range beyond the end of an object is none.
@@ -105,9 +106,6 @@ func ErrorOf(r *http.Response) *Error {
 	e := &Error{Status: r.StatusCode, Code: r.Header.Get("X-Minio-Error-Code")} // a response to HEAD has no body
 	_ = xml.NewDecoder(io.LimitReader(r.Body, 4<<10)).Decode(e)                 // the status is enough
 	e.Region = cmp.Or(strings.TrimSpace(e.Region), r.Header.Get("X-Amz-Bucket-Region"))
-	if e.Status == http.StatusNotImplemented && r.Header.Get("Server") == "AmazonSnowball" {
-		e.Region = "snowball"
-	}
 	return e
 }
 
@@ -118,74 +116,8 @@ func (e *Error) Error() string {
 // Transient reports whether another attempt may succeed. OperationAborted says that another request for the object is in progress.
 func (e *Error) Transient() bool {
 	const closedByProxy = 499
-	return e.staleKeys || retry.Status(e.Status) || e.Status == closedByProxy || slices.Contains(transientCodes, e.Code)
+	return e.staleKeys || e.moved || retry.Status(e.Status) || e.Status == closedByProxy || slices.Contains(transientCodes, e.Code)
 }
 
 var transientCodes = strings.Fields(`RequestTimeout RequestError InternalError BadDigest XAmzContentSHA256Mismatch IncompleteBody OperationAborted
 	Throttling ThrottlingException RequestThrottled RequestLimitExceeded SlowDown SlowDownRead SlowDownWrite`)
-
-// DecodeInto returns a handler for an XML response.
-func DecodeInto(result any) func(*http.Response) error {
-	return func(r *http.Response) error { return xml.NewDecoder(io.LimitReader(r.Body, 16<<20)).Decode(result) }
-}
-
-// Getter sends a GET request for a bucket, and passes each successful response to handle.
-type Getter func(query url.Values, handle func(*http.Response) error) error
-
-// ErrListing reports a server that returns the same page again.
-var ErrListing = errors.New("the server did not continue its listing")
-
-// Object is an entry of a listing. A store may omit all but the key.
-type Object struct {
-	Key, ETag    string
-	Size         int64
-	LastModified string
-}
-
-// List visits the objects whose keys have a prefix. With flat, the server may omit those with a further slash.
-func List(get Getter, prefix string, flat bool, visit func(Object) error) error {
-	type listing struct {
-		XMLName               xml.Name `xml:"ListBucketResult"`
-		Contents              []Object
-		EncodingType          string
-		IsTruncated           bool
-		NextContinuationToken string
-	}
-	query := url.Values{"list-type": {"2"}, "prefix": {prefix}}
-	if flat {
-		query.Set("delimiter", "/")
-	}
-	for {
-		var page listing
-		unprintable := false // a key has a character that XML forbids
-		err := get(query, func(r *http.Response) error {
-			page = listing{} // an earlier attempt may have read a part
-			err := DecodeInto(&page)(r)
-			e, invalid := errors.AsType[*xml.SyntaxError](err)
-			if unprintable = invalid && strings.HasPrefix(e.Msg, "illegal character") && !query.Has("encoding-type"); unprintable {
-				return nil
-			}
-			return err
-		})
-		if unprintable { // not the default, since a store that encodes without saying so would garble ordinary keys
-			query.Set("encoding-type", "url")
-			continue
-		}
-		for i := 0; err == nil && i < len(page.Contents); i++ {
-			o := page.Contents[i]
-			if page.EncodingType == "url" {
-				o.Key, err = url.QueryUnescape(o.Key)
-			}
-			if err == nil {
-				err = visit(o)
-			}
-		}
-		if err != nil || !page.IsTruncated {
-			return err
-		}
-		if next := page.NextContinuationToken; next == "" || next == query.Get("continuation-token") {
-			return ErrListing
-		}
-		query.Set("continuation-token", page.NextContinuationToken)
-	}
-}

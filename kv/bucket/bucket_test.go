@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"datapunk/internal/s3"
@@ -27,12 +28,9 @@ func (m *mockStore) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (m *mockStore) open(t *testing.T, address, name string) *Bucket {
-	b, err := newBucket(&s3.Endpoint{URL: address, Keys: s3.Keys{AccessKey: "own", SecretKey: "secret"}}, name, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.endpoint.Load().Client.Transport = m
+func (m *mockStore) open(address, name string) *Bucket {
+	b := newBucket(&s3.Endpoint{URL: address, Keys: s3.Keys{AccessKey: "own", SecretKey: "secret"}}, name, "")
+	b.store.Endpoint.Client.Transport = m
 	return b
 }
 
@@ -45,7 +43,7 @@ func TestProviders(t *testing.T) {
 	const object = "http://store.invalid/shop/k [own "
 	sessions := func(life time.Duration) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprintf(w, `<CreateSessionResult><Credentials><AccessKeyId>temporary</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
+			fmt.Fprintf(w, `<CreateSessionResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Credentials><AccessKeyId>temporary</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
 				<SessionToken>token</SessionToken><Expiration>%s</Expiration></Credentials></CreateSessionResult>`, time.Now().Add(life).Format(time.RFC3339))
 		}
 	}
@@ -61,7 +59,7 @@ func TestProviders(t *testing.T) {
 			if r.Method == http.MethodGet {
 				w.Header().Set("Server", "AmazonSnowball")
 				w.Header().Set("Set-Cookie", "node=1")
-				w.WriteHeader(http.StatusNotImplemented)
+				http.Error(w, "<Error><Code>NotImplemented</Code></Error>", http.StatusNotImplemented)
 			}
 		}, []string{locate, object + "snowball/s3]node=1", object + "snowball/s3]node=1"}},
 		"corrected region": {"http://store.invalid", "shop", func(w http.ResponseWriter, r *http.Request) {
@@ -73,7 +71,7 @@ func TestProviders(t *testing.T) {
 		}, []string{locate, object + "us-east-1/s3]", object + "here/s3]", object + "here/s3]"}},
 	} {
 		store := &mockStore{answer: c.answer}
-		b := store.open(t, c.address, c.bucket)
+		b := store.open(c.address, c.bucket)
 		for range 2 {
 			if err := b.Remove(t.Context(), "k"); err != nil {
 				t.Errorf("%s: %v", name, err)
@@ -93,7 +91,19 @@ func TestAcceptedIsNotStored(t *testing.T) {
 		}
 		fmt.Fprint(w, "<LocationConstraint/>")
 	}}
-	if err := store.open(t, "http://store.invalid", "shop").Put(t.Context(), "k", nil, 0, ""); err == nil {
+	if err := store.open("http://store.invalid", "shop").Put(t.Context(), "k", nil, 0, ""); err == nil {
 		t.Error("status 202 counts as a completed write")
 	}
+}
+
+func TestAttemptsAreNotMultiplied(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store := &mockStore{answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }}
+		b := store.open("http://store.invalid", "shop")
+		b.store.Endpoint.Region = "here"
+		if err := b.Find(t.Context(), "k"); err == nil || len(store.requests) != maxAttempts {
+			t.Errorf("got %v after %d requests", err, len(store.requests))
+		}
+	})
 }
