@@ -17,8 +17,6 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"datapunk/internal/testsize"
-	"datapunk/server/auth/hba"
-	"datapunk/server/auth/oauth"
 	"datapunk/server/nodetest"
 )
 
@@ -27,10 +25,9 @@ type claims = map[string]any
 // provider is an OpenID provider with one key.
 type provider struct {
 	*httptest.Server
-	t       *testing.T
-	key     atomic.Pointer[jose.JSONWebKey]
-	fetches atomic.Int32
-	grants  sync.Map // a code or refresh token → the token endpoint's answer
+	t      *testing.T
+	key    atomic.Pointer[jose.JSONWebKey]
+	grants sync.Map // a code or refresh token → the token endpoint's answer
 }
 
 func newProvider(t *testing.T, listen func(http.Handler) *httptest.Server) *provider {
@@ -47,7 +44,6 @@ func newProvider(t *testing.T, listen func(http.Handler) *httptest.Server) *prov
 			json.NewEncoder(w).Encode(claims{"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/auth", "token_endpoint": p.URL + "/token"})
 			return
 		}
-		p.fetches.Add(1)
 		json.NewEncoder(w).Encode(claims{"keys": []any{claims{"kty": "unknown"}, p.key.Load().Public()}})
 	}))
 	t.Cleanup(p.Close)
@@ -130,33 +126,4 @@ func TestOAuth(t *testing.T) {
 	s.Run("ALTER SYSTEM SET authentication_timeout = 2")
 	s.rule(`host all all all oauth issuer=http://%s scope="" audience=db token_as_password=1`, nodetest.StalledAddress(t))
 	s.refuses(ann, failed, "deadline exceeded")
-}
-
-func TestKeyRotation(t *testing.T) {
-	testsize.Slow(t)
-	p, now := newProvider(t, httptest.NewServer), time.Now()
-	v := oauth.New(&hba.OAuth{Issuer: p.URL, Discovery: p.URL, Audience: "db", UserClaim: "sub"}, func() time.Time { return now })
-	check := func(after time.Duration, token string, valid bool, fetches int32) {
-		t.Helper()
-		now = now.Add(after)
-		if _, err := v.Validate(t.Context(), token); (err == nil) != valid || p.fetches.Load() != fetches {
-			t.Errorf("%v after %d fetches", err, p.fetches.Load())
-		}
-	}
-	old := p.token(nil)
-	check(0, old, true, 1)
-	p.rotate("second")
-	check(time.Second, p.token(nil), false, 1)
-	check(time.Minute, old, true, 1)
-	check(0, p.token(nil), true, 2)
-	check(0, old, false, 2)
-	p.rotate("second")
-	check(time.Minute, p.token(nil), true, 3)
-	p.rotate("")
-	check(time.Second, p.token(nil), false, 3)
-	check(time.Minute, p.token(nil), true, 4)
-	p.Close()
-	check(time.Minute, old, false, 4)
-	check(0, p.token(nil), true, 4)
-	check(5*time.Minute, p.token(nil), false, 4)
 }

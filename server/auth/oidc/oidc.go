@@ -1,17 +1,19 @@
-// Package oidc discovers an OpenID Connect provider, caches its keys, and verifies the signatures of its tokens.
+// Package oidc verifies the signatures of an OpenID Connect provider's tokens with go-oidc. It adds what that lacks: keys expire, and
+// fetches are limited in rate and size.
 package oidc
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
-	"slices"
 	"sync/atomic"
 	"time"
 
+	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
@@ -37,8 +39,9 @@ type Issuer struct {
 	name, discovery string
 	transport       http.RoundTripper
 	now             func() time.Time
-	cache           atomic.Pointer[keyCache]
-	fetching        chan struct{} // a lock for which waiting can be cancelled
+	current         atomic.Pointer[provider]
+	fetching        chan struct{}       // locks recent; waiting for it can be cancelled
+	recent          map[string]document // by URL
 }
 
 // Metadata is the issuer's discovery document.
@@ -50,18 +53,22 @@ type Metadata struct {
 	UserInfo      string `json:"userinfo_endpoint"`
 }
 
-type keyCache struct {
-	metadata       Metadata
-	keys           []jose.JSONWebKey
-	fetched, tried time.Time
-	err            error // of the last try
+// provider is the result of a discovery. Its keys are dropped with it after keyLifetime.
+type provider struct {
+	Metadata
+	keys       *gooidc.RemoteKeySet
+	discovered time.Time
+}
+
+type document struct {
+	body    []byte
+	err     error
+	fetched time.Time
 }
 
 // New returns the issuer of a name, with the URL of its discovery document. It fetches nothing before its first use.
 func New(name, discovery string, transport http.RoundTripper, now func() time.Time) *Issuer {
-	v := &Issuer{name: name, discovery: discovery, transport: transport, now: now, fetching: make(chan struct{}, 1)}
-	v.cache.Store(&keyCache{})
-	return v
+	return &Issuer{name: name, discovery: discovery, transport: transport, now: now, fetching: make(chan struct{}, 1), recent: map[string]document{}}
 }
 
 // SecureURL reports whether a URL uses HTTPS, or HTTP to a loopback address.
@@ -69,17 +76,13 @@ func SecureURL(text string) bool { return hba.SecureURL(text) }
 
 // Endpoints returns the discovery document for the authorization code flow.
 func (v *Issuer) Endpoints(ctx context.Context) (Metadata, error) {
-	// A failed fetch is cached, so a browser that leaves must not cancel it.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
-	defer cancel()
-	if _, err := v.keysFor(ctx, ""); err != nil {
+	p, err := v.discover(context.WithoutCancel(ctx)) // a failed fetch is cached, so a browser that leaves must not cancel it
+	if err != nil {
 		return Metadata{}, err
-	}
-	m := v.cache.Load().metadata
-	if !SecureURL(m.Authorization) || !SecureURL(m.Token) {
+	} else if !SecureURL(p.Authorization) || !SecureURL(p.Token) {
 		return Metadata{}, errors.New("the issuer's authorization_endpoint and token_endpoint must use HTTPS")
 	}
-	return m, nil
+	return p.Metadata, nil
 }
 
 // Verify returns the claims of a token that the issuer has signed. The caller has to check them.
@@ -88,102 +91,73 @@ func (v *Issuer) Verify(ctx context.Context, token string) (standard jwt.Claims,
 	if err != nil {
 		return standard, nil, errors.New("the token is not a JWT with an RSA, ECDSA or EdDSA signature")
 	}
-	header := parsed.Headers[0]
-	signed := func(key jose.JSONWebKey) bool {
-		return (key.Algorithm == "" || key.Algorithm == header.Algorithm) && parsed.Claims(key.Key, &standard, &all) == nil
+	p, err := v.discover(ctx)
+	if err != nil {
+		return standard, nil, err
 	}
-	if slices.ContainsFunc(v.cache.Load().find(header.KeyID, v.now()), signed) {
-		return standard, all, nil
+	if _, err = p.keys.VerifySignature(ctx, token); errors.Unwrap(err) != nil { // only a failed fetch has a cause
+		return standard, nil, fmt.Errorf("could not fetch the issuer's keys: %.500s", err)
+	} else if err != nil || parsed.UnsafeClaimsWithoutVerification(&standard, &all) != nil {
+		return standard, nil, errors.New("the token is not signed by a key of the issuer, or its claims are malformed")
 	}
-	keys, err := v.refresh(ctx, header.KeyID) // a new key may have no ID, or that of the old one
-	if err == nil && !slices.ContainsFunc(keys, signed) {
-		err = errors.New("the token is not signed by a key of the issuer, or its claims are malformed")
-	}
-	return standard, all, err
+	return standard, all, nil
 }
 
-// find returns the unexpired keys that may have signed a token with a key ID, which is optional.
-func (c *keyCache) find(id string, now time.Time) (keys []jose.JSONWebKey) {
-	for _, key := range c.keys {
-		if (id == "" || key.KeyID == "" || key.KeyID == id) && now.Sub(c.fetched) < keyLifetime {
-			keys = append(keys, key)
-		}
+func (v *Issuer) discover(ctx context.Context) (*provider, error) {
+	if p := v.current.Load(); p != nil && v.now().Sub(p.discovered) < keyLifetime {
+		return p, nil
 	}
-	return keys
-}
-
-// keysFor is find that asks the provider if there are none. Tokens with cached keys never wait for that.
-func (v *Issuer) keysFor(ctx context.Context, id string) ([]jose.JSONWebKey, error) {
-	if keys := v.cache.Load().find(id, v.now()); keys != nil {
-		return keys, nil
+	p := &provider{discovered: v.now()}
+	ctx = gooidc.ClientContext(ctx, &http.Client{Transport: (*limitedTransport)(v), Timeout: Timeout})
+	// The document may be at any URL, so the path that the library appends becomes a fragment, and the issuer is compared here.
+	found, err := gooidc.NewProvider(gooidc.InsecureIssuerURLContext(ctx, v.name), v.discovery+"#")
+	if err == nil {
+		err = found.Claims(&p.Metadata)
 	}
-	return v.refresh(ctx, id)
-}
-
-// refresh is find after a fetch, unless there has just been one.
-func (v *Issuer) refresh(ctx context.Context, id string) ([]jose.JSONWebKey, error) {
-	select {
-	case v.fetching <- struct{}{}:
-		defer func() { <-v.fetching }()
-	case <-ctx.Done():
-		return nil, fmt.Errorf("could not fetch the issuer's keys: %w", ctx.Err())
-	}
-	c := *v.cache.Load()
-	if v.now().Sub(c.tried) >= fetchInterval {
-		var found Metadata
-		keys, err := v.fetch(ctx, &found)
-		if c.tried, c.err = v.now(), err; err == nil {
-			c.metadata, c.keys, c.fetched = found, keys, c.tried
-		}
-		v.cache.Store(&c)
-	}
-	keys := c.find(id, v.now())
-	if keys == nil && c.err != nil {
-		return nil, fmt.Errorf("could not fetch the issuer's keys: %w", c.err)
-	}
-	return keys, nil
-}
-
-func (v *Issuer) fetch(ctx context.Context, metadata *Metadata) (keys []jose.JSONWebKey, err error) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	defer cancel()
-	switch err := v.get(ctx, v.discovery, metadata); {
+	switch {
 	case err != nil:
-		return nil, err
-	case metadata.Issuer != v.name:
-		return nil, fmt.Errorf("the discovery document is of the issuer %.200q", metadata.Issuer)
-	case !SecureURL(metadata.Keys):
-		return nil, fmt.Errorf("jwks_uri %.200q must use HTTPS", metadata.Keys)
+		return nil, fmt.Errorf("could not discover the issuer: %.500s", err)
+	case p.Issuer != v.name:
+		return nil, fmt.Errorf("the discovery document is of the issuer %.200q", p.Issuer)
+	case !SecureURL(p.Keys):
+		return nil, fmt.Errorf("jwks_uri %.200q must use HTTPS", p.Keys)
 	}
-	var set struct{ Keys []json.RawMessage }
-	if err := v.get(ctx, metadata.Keys, &set); err != nil {
-		return nil, err
-	}
-	for _, text := range set.Keys { // keys of unknown types are ignored (RFC 7517, 5)
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(text) == nil && key.IsPublic() && (key.Use == "" || key.Use == "sig") {
-			keys = append(keys, key)
-		}
-	}
-	return keys, nil
+	p.keys = gooidc.NewRemoteKeySet(ctx, p.Keys)
+	v.current.Store(p)
+	return p, nil
 }
 
-// get reads a JSON document. It follows no redirect, which could lead away from HTTPS.
-func (v *Issuer) get(ctx context.Context, url string, into any) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
+// limitedTransport repeats its result for a URL during fetchInterval. It refuses a redirect, which could lead away from HTTPS.
+type limitedTransport Issuer
+
+func (t *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	select {
+	case t.fetching <- struct{}{}:
+		defer func() { <-t.fetching }()
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
 	}
-	response, err := v.transport.RoundTrip(request)
+	maps.DeleteFunc(t.recent, func(_ string, d document) bool { return t.now().Sub(d.fetched) >= fetchInterval })
+	d, found := t.recent[r.URL.String()]
+	if !found {
+		d.body, d.err = t.fetch(r)
+		d.fetched = t.now()
+		t.recent[r.URL.String()] = d
+	}
+	if d.err != nil {
+		return nil, d.err
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(d.body))}, nil
+}
+
+func (t *limitedTransport) fetch(r *http.Request) ([]byte, error) {
+	response, err := t.transport.RoundTrip(r)
 	if err != nil {
-		return fmt.Errorf("%s: %w", url, err)
+		return nil, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: status %d", url, response.StatusCode)
+		return nil, fmt.Errorf("status %d", response.StatusCode)
 	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxDocument)).Decode(into); err != nil {
-		return fmt.Errorf("%s: %w", url, err)
-	}
-	return nil
+	return io.ReadAll(io.LimitReader(response.Body, maxDocument))
 }
