@@ -24,13 +24,8 @@ const complianceUsage = `usage: datapunk compliance keygen KEY
        datapunk compliance export FILE --key KEY --framework NAME [--from TIME] [--to TIME] [--url URL]
        datapunk compliance verify FILE --key KEY.pub`
 
-// complianceCommand makes and verifies evidence bundles. The server never sees the signing key.
+// complianceCommand is the group of commands that make and verify evidence bundles. The server never sees the signing key.
 func complianceCommand(args []string) error {
-	for _, c := range children("compliance") {
-		if len(args) > 0 && args[0] == c.name {
-			return c.run(args[1:])
-		}
-	}
 	return cmp.Or(parseFlags(newFlags("compliance"), args), errors.New(complianceUsage))
 }
 

@@ -5,8 +5,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // helpRequest is the error with which a subcommand answers --help. It has a flag set for each form of the command.
@@ -37,112 +41,61 @@ func flagSets(run func([]string) error) []*flag.FlagSet {
 	return request.sets
 }
 
-// findSubcommand returns the command with the longest name that the arguments begin with, and the other arguments.
-func findSubcommand(args []string) (subcommand, []string, error) {
-	for _, c := range slices.Backward(subcommands()) {
-		if words := strings.Fields(c.name); len(args) >= len(words) && slices.Equal(args[:len(words)], words) {
-			return c, args[len(words):], nil
-		}
-	}
-	return subcommand{}, nil, usageError{fmt.Errorf("unknown command %q\n\n%s", args[0], overview())}
-}
+func pathOf(cmd *cobra.Command) string { return strings.TrimPrefix(cmd.CommandPath(), "datapunk ") }
 
-// children returns the commands directly below one, or below "", with the last words of their names.
-func children(parent string) (list []subcommand) {
+func flagSetsOf(cmd *cobra.Command) []*flag.FlagSet {
 	for _, c := range subcommands() {
-		if name, ok := strings.CutPrefix(c.name, strings.TrimLeft(parent+" ", " ")); ok && !strings.Contains(name, " ") {
-			c.name = name
-			list = append(list, c)
+		if c.name == pathOf(cmd) {
+			return flagSets(c.run)
 		}
 	}
-	return list
+	return nil
 }
 
-func commandList(parent string) (text string) {
-	for _, c := range children(parent) {
-		text += fmt.Sprintf("  %-11s %s\n", c.name, c.summary)
-	}
-	return text
-}
+// repeatedLetter matches how pflag shows a flag that has only a letter.
+var repeatedLetter = regexp.MustCompile(`(?m)^(  -\w), --\w `)
 
-func overview() string {
-	return "usage: datapunk COMMAND [flags]\n\n" + commandList("") + "\nExample:\n  datapunk sql --data ./db"
-}
-
-func help(args []string) error {
-	if err := parseFlags(newFlags("help"), args); err != nil {
-		return err
-	} else if len(args) == 0 {
-		_, err := fmt.Println(overview())
-		return err
+func helpOf(cmd *cobra.Command) string {
+	text := cmd.UsageString()
+	if cmd.Short != "" {
+		text = strings.ToUpper(cmd.Short[:1]) + cmd.Short[1:] + ".\n\n" + text
 	}
-	c, _, err := findSubcommand(args)
-	if err == nil {
-		_, err = fmt.Print(c.help())
-	}
-	return err
-}
-
-func (c subcommand) help() string {
-	usage := strings.TrimSpace(c.name+" "+c.operands) + " [flags]"
-	if strings.HasPrefix(c.operands, "-- ") {
-		usage = c.name + " [flags] " + c.operands
-	}
-	text := fmt.Sprintf("usage: datapunk %s\n\n%s%s.\n", usage, strings.ToUpper(c.summary[:1]), c.summary[1:])
-	if list := commandList(c.name); list != "" {
-		text += "\nCommands:\n" + list
-	}
-	text += "\nExamples:\n"
-	for _, example := range c.examples {
-		text += "  datapunk " + strings.TrimSpace(c.name+" "+example) + "\n"
-	}
-	for _, flags := range flagSets(c.run) {
-		for i, o := range optionsOf(flags) {
-			if i == 0 {
-				text += "\nFlags" + strings.TrimPrefix(flags.Name(), c.name) + ":\n"
-			}
-			text += o.help()
+	for _, flags := range flagSetsOf(cmd) {
+		if list := describeFlags(flags).FlagUsagesWrapped(80); list != "" {
+			text += "\nFlags" + strings.TrimPrefix(flags.Name(), pathOf(cmd)) + ":\n" + repeatedLetter.ReplaceAllString(list, "$1      ")
 		}
 	}
 	return text
 }
 
-// option is a flag with its aliases, which are the flags that have the same description.
-type option struct {
-	names                 []string // with dashes
-	value, usage, initial string   // value names the argument, if there is one
-}
+// valueName is the name of a flag's argument in the help, or "" if it takes none.
+type valueName string
 
-func optionsOf(flags *flag.FlagSet) (list []option) {
+func (valueName) String() string   { return "" }
+func (valueName) Set(string) error { return nil }
+func (v valueName) Type() string   { return string(v) }
+
+// describeFlags converts flags for the help and for completion. A letter joins the first long flag that has the same description.
+func describeFlags(flags *flag.FlagSet) *pflag.FlagSet {
+	letters, hasLong := map[string]string{}, map[string]bool{}
 	flags.VisitAll(func(f *flag.Flag) {
-		value, usage := flag.UnquoteUsage(f)
-		i := slices.IndexFunc(list, func(o option) bool { return o.usage == usage })
-		if i < 0 {
-			i, list = len(list), append(list, option{nil, strings.ToUpper(value), usage, f.DefValue})
-		}
 		if len(f.Name) == 1 {
-			list[i].names = slices.Insert(list[i].names, 0, "-"+f.Name)
+			letters[f.Usage] = f.Name
 		} else {
-			list[i].names = append(list[i].names, "--"+f.Name)
+			hasLong[f.Usage] = true
 		}
 	})
-	slices.SortStableFunc(list, func(a, b option) int { return strings.Compare(a.longName(), b.longName()) })
-	return list
-}
-
-func (o option) longName() string { return strings.TrimLeft(o.names[min(1, len(o.names)-1)], "-") }
-
-func (o option) help() string {
-	const indent, lineWidth = 28, 80
-	if !slices.Contains([]string{"", "false", "0", "0s"}, o.initial) {
-		o.usage += " (default " + o.initial + ")"
-	}
-	text, line := "", "  "+strings.TrimSpace(strings.Join(o.names, ", ")+" "+o.value)
-	for i, word := range strings.Fields(o.usage) {
-		if i == 0 && len(line) >= indent || len(line)+len(word) >= lineWidth {
-			text, line = text+line+"\n", ""
+	set := pflag.NewFlagSet(flags.Name(), pflag.ContinueOnError)
+	flags.VisitAll(func(f *flag.Flag) {
+		if len(f.Name) == 1 && hasLong[f.Usage] {
+			return
 		}
-		line = fmt.Sprintf("%-*s %s", indent, line, word)
-	}
-	return text + line + "\n"
+		value, usage := flag.UnquoteUsage(f)
+		if !slices.Contains([]string{"", "false", "0", "0s"}, f.DefValue) {
+			usage += " (default " + f.DefValue + ")"
+		}
+		set.VarP(valueName(strings.ToUpper(value)), f.Name, letters[f.Usage], usage)
+		delete(letters, f.Usage)
+	})
+	return set
 }

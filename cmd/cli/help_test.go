@@ -25,7 +25,7 @@ func TestHelp(t *testing.T) {
 	for _, c := range subcommands() {
 		for _, line := range []string{c.name + " --help", "help " + c.name} {
 			out, err := exec.Command(os.Args[0], strings.Fields(line)...).Output()
-			for _, part := range append(flagNames(c), "usage: datapunk "+c.name, "Examples:\n  datapunk "+c.name) {
+			for _, part := range append(flagNames(c), "Usage:\n  datapunk "+c.name, "Examples:\n  datapunk "+c.name) {
 				if err != nil || !strings.Contains(string(out), part) {
 					t.Errorf("%s: %v, or no %q in %s", line, err, part, out)
 				}
@@ -39,37 +39,32 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-func TestCompletionScripts(t *testing.T) {
+func TestCompletion(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	// Each script defines try, which prints the candidates for a command line.
-	for shell, script := range map[string]string{
-		"bash": bashCompletion() + `try() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _datapunk; echo "${COMPREPLY[@]}"; }`,
-		"fish": fishCompletion() + `function try; echo (complete -C "$argv" | string split -f1 \t); end`,
-		"zsh": "compdef() { }; compset() { false }; _describe() { echo ${${(P)2}%%:*} }\n" + zshCompletion() +
-			`try() { words=("$@"); CURRENT=$#; PREFIX=$words[-1]; _datapunk }`,
-	} {
-		t.Run(shell, func(t *testing.T) {
-			if _, err := exec.LookPath(shell); err != nil {
-				t.Skip("needs " + shell)
+	wanted := map[string][]string{"completion z": {"zsh"}, "help imp": {"import"}, "sql -Atc x --cs": {"--csv"}}
+	for _, c := range subcommands() {
+		wanted[c.name[:len(c.name)-1]] = []string{c.name[strings.LastIndex(c.name, " ")+1:]}
+		wanted[c.name+" -"] = append(flagNames(c), "--help")
+	}
+	for line, words := range wanted {
+		out, err := exec.Command(os.Args[0], strings.Fields("__completeNoDesc "+line)...).Output() // as the scripts ask
+		for _, word := range words {
+			if err != nil || !slices.Contains(strings.Fields(string(out)), word) {
+				t.Errorf("%s: %v, or %s is not among %s", line, err, word, out)
 			}
-			var wanted [][]string
-			for _, c := range subcommands() {
-				script += "\ntry datapunk " + c.name[:len(c.name)-1] + "\ntry datapunk " + c.name + " -"
-				wanted = append(wanted, []string{c.name[strings.LastIndex(c.name, " ")+1:]}, append(flagNames(c), "--help"))
-			}
-			run := exec.Command(shell, "-c", script)
-			run.Env = []string{"HOME=" + t.TempDir()}
-			out, err := run.Output()
-			must(t, err)
-			lines := strings.Split(string(out), "\n")
-			for i, words := range wanted {
-				for _, word := range words {
-					if !slices.Contains(strings.Fields(lines[i]), word) {
-						t.Errorf("%s is not among %s", word, lines[i])
-					}
-				}
-			}
-		})
+		}
+	}
+}
+
+func TestExitStatusOfUsage(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	for line, want := range map[string]int{"nothing": 2, "help nothing": 2, "app": 2, "app nothing": 2, "completion csh": 2, "run": 2,
+		"start --nothing": 1, "help": 0, "sql -h": 0, "start -data x -help": 0, "completion bash": 0, "completion zsh": 0, "completion fish": 0} {
+		run := exec.Command(os.Args[0], strings.Fields(line)...)
+		if out, _ := run.CombinedOutput(); run.ProcessState.ExitCode() != want || len(out) == 0 {
+			t.Errorf("%s: status %d, %s", line, run.ProcessState.ExitCode(), out)
+		}
 	}
 }

@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
 )
 
-// subcommand is an entry of the help and of shell completion.
+// subcommand describes a command to cobra, which finds it, prints its help and completes it. The command parses its own flags with
+// package flag, since pflag reads -data as four letters and has neither aliases nor flags with only a letter.
 type subcommand struct {
 	name, operands, summary string
 	// run must return the error of parseFlags before it does anything else: that is how its flags are found.
@@ -70,10 +74,9 @@ func subcommands() []subcommand {
 			[]string{"evidence.zip --key signing.key --framework soc2"}},
 		{"compliance verify", "FILE", "check the signature of a bundle", verifyEvidence,
 			[]string{"evidence.zip --key signing.key.pub"}},
-		{"completion", "bash|zsh|fish", "print a script for tab completion", completion,
+		{"completion", strings.Join(shells, "|"), "print a script for tab completion", completion,
 			[]string{"bash > ~/.local/share/bash-completion/completions/datapunk", "fish > ~/.config/fish/completions/datapunk.fish"}},
 		{"version", "", "print the version, commit and storage format", versionCommand, []string{""}},
-		{"help", "[COMMAND]", "show the flags and examples of a command", help, []string{"import"}},
 	}
 }
 
@@ -99,21 +102,65 @@ func Main() {
 }
 
 func dispatch(args []string) error {
-	if len(args) == 0 {
-		return usageError{errors.New("a command is missing\n\n" + overview())}
+	root := commandTree()
+	switch {
+	case len(args) == 0:
+		return usageError{errors.New("a command is missing\n\n" + root.UsageString())}
+	case args[0] == "-h" || args[0] == "-help" || args[0] == "--help":
+		args = append([]string{"help"}, args[1:]...)
+	case args[0] == "--version":
+		args = []string{"version"}
+	case strings.HasPrefix(args[0], cobra.ShellCompRequestCmd):
+		declareFlags(root)
 	}
-	switch args[0] {
-	case "-h", "-help", "--help":
-		return help(args[1:])
-	case "--version":
-		return versionCommand(nil)
+	root.SetArgs(args)
+	return root.Execute()
+}
+
+func init() { cobra.EnableCommandSorting = false }
+
+func commandTree() *cobra.Command {
+	root := &cobra.Command{Use: "datapunk", Example: "  datapunk sql --data ./db", SilenceErrors: true, SilenceUsage: true,
+		DisableFlagParsing: true, DisableFlagsInUseLine: true, Args: cobra.ArbitraryArgs}
+	unknown := func(_ *cobra.Command, args []string) error {
+		return usageError{fmt.Errorf("unknown command %q\n\n%s", args[0], root.UsageString())}
 	}
-	c, args, err := findSubcommand(args)
-	if err != nil {
-		return err
+	root.RunE = unknown
+	root.PersistentFlags().Bool("help", false, "show flags and examples") // without -h, which is the host of sql
+	root.Flag("help").Hidden = true
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { fmt.Print(helpOf(cmd)) })
+	for _, c := range subcommands() {
+		parent, name, _ := root.Find(strings.Fields(c.name))
+		parent.AddCommand(c.command(name[0]))
 	}
-	if err = c.run(args); errors.As(err, &helpRequest{}) {
-		_, err = fmt.Print(c.help())
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"})
+	help.Use, help.Short, help.Example = "help [COMMAND]", "show the flags and examples of a command", "  datapunk help import"
+	help.Args = func(cmd *cobra.Command, args []string) error {
+		if found, _, _ := root.Find(args); found == root && len(args) > 0 {
+			return unknown(cmd, args)
+		}
+		return nil
 	}
-	return err
+	return root
+}
+
+func (c subcommand) command(name string) *cobra.Command {
+	cmd := &cobra.Command{Use: strings.TrimSpace(name+" "+c.operands) + " [flags]", Short: c.summary, DisableFlagParsing: true}
+	if strings.HasPrefix(c.operands, "-- ") {
+		cmd.Use = name + " [flags] " + c.operands
+	} else if c.name == "completion" {
+		cmd.ValidArgs = shells
+	}
+	for _, example := range c.examples {
+		cmd.Example += "\n  datapunk " + strings.TrimSpace(c.name+" "+example)
+	}
+	cmd.Example = cmd.Example[1:]
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := c.run(args); !errors.As(err, &helpRequest{}) {
+			return err
+		}
+		return cmd.Help()
+	}
+	return cmd
 }

@@ -109,7 +109,7 @@ Architecture: $arch
 Maintainer: ${DEBFULLNAME:-$(git config user.name || id -un)} <${DEBEMAIL:-$(git config user.email || echo "$(id -un)@localhost")}>
 Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: ca-certificates, passwd
-Suggests: postgresql-client
+Suggests: postgresql-client, bash-completion
 Section: database
 Priority: optional
 Description: PostgreSQL-compatible database in one binary
