@@ -120,6 +120,9 @@ var foreign = map[string][]string{
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap", "feature/security/ldapsync"},
 	"github.com/jcmturner/gokrb5/v8":      {"server/auth/gss"},
+	"github.com/coreos/go-oidc/v3":        {"server/auth/oidc"},
+	"github.com/spf13/cobra":              {"cmd/cli"},
+	"github.com/spf13/pflag":              {"cmd/cli"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/minio/minio-go/v7":        {"internal/s3"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
@@ -209,8 +212,9 @@ func TestLattice(t *testing.T) {
 				}
 				detectsCPU := from == "internal/simd" && i == "golang.org/x/sys/cpu" // the standard library does not export that
 				callsSystem := (from == "internal/platform" || from == "internal/platform/peer") && i == "golang.org/x/sys/unix"
+				runsGroup := from == "internal/parallel" && i == "golang.org/x/sync/errgroup"
 				mapsCase := from == "internal/ctype" // by language and word, for internal/regex among others
-				if folder(from) == "internal" && strings.Contains(i, ".") && !detectsCPU && !callsSystem && !mapsCase && from != "internal/s3" {
+				if folder(from) == "internal" && strings.Contains(i, ".") && !detectsCPU && !callsSystem && !mapsCase && !runsGroup && from != "internal/s3" {
 					t.Errorf("%s imports %s: internal packages import the standard library alone", from, i)
 				}
 				continue

@@ -2,10 +2,10 @@
 package parallel
 
 import (
-	"cmp"
 	"context"
-	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"datapunk/internal/pgerr"
 )
@@ -13,11 +13,10 @@ import (
 // For calls do for each i below n, until ctx ends. A panic becomes an error.
 func For(ctx context.Context, workers, n int, do func(worker, i int)) error {
 	var next atomic.Int64
-	var group sync.WaitGroup
-	errs := make([]error, workers)
-	for worker := range errs {
-		group.Go(func() {
-			errs[worker] = pgerr.Guard(func() error {
+	var group errgroup.Group
+	for worker := range workers {
+		group.Go(func() error {
+			return pgerr.Guard(func() error {
 				for i := int(next.Add(1)) - 1; i < n && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
 					do(worker, i)
 				}
@@ -25,6 +24,5 @@ func For(ctx context.Context, workers, n int, do func(worker, i int)) error {
 			})
 		})
 	}
-	group.Wait()
-	return cmp.Or(errs...)
+	return group.Wait()
 }

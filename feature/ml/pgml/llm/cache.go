@@ -1,17 +1,14 @@
 package llm
 
 import (
-	"container/list"
 	"crypto/sha256"
 	"sync"
+	"time"
+
+	"datapunk/internal/evict"
 )
 
 type cacheKey = [sha256.Size]byte
-
-type entry struct {
-	key    cacheKey
-	answer string
-}
 
 // entryOverhead approximates the bytes of an entry besides its answer.
 const entryOverhead = 200
@@ -19,35 +16,25 @@ const entryOverhead = 200
 // cache holds a node's most recently used answers.
 type cache struct {
 	mu      sync.Mutex
-	entries map[cacheKey]*list.Element
-	order   list.List // the most recent first
-	bytes   int64
+	answers *evict.Cache[cacheKey, string] // nil before the first put
 }
 
 func (c *cache) get(key cacheKey) (string, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.entries[key]
-	if e == nil {
+	if c.answers == nil {
 		return "", false
 	}
-	c.order.MoveToFront(e)
-	return e.Value.(entry).answer, true
+	return c.answers.Get(key)
 }
 
 func (c *cache) put(key cacheKey, answer string, limit int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.entries == nil {
-		c.entries = map[cacheKey]*list.Element{}
+	options := evict.Options{Policy: evict.LRU, Capacity: limit}
+	if c.answers == nil {
+		c.answers = evict.New[cacheKey, string](options, func() time.Time { return time.Time{} }) // nothing expires
 	}
-	if c.entries[key] == nil {
-		c.entries[key] = c.order.PushFront(entry{key, answer})
-		c.bytes += int64(len(answer)) + entryOverhead
-	}
-	for c.bytes > limit {
-		oldest := c.order.Remove(c.order.Back()).(entry)
-		delete(c.entries, oldest.key)
-		c.bytes -= int64(len(oldest.answer)) + entryOverhead
-	}
+	c.answers.Configure(options)
+	c.answers.Put(key, answer, int64(len(answer))+entryOverhead)
 }

@@ -20,8 +20,8 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	var c cache
 	for i := range byte(9) {
 		c.put(cacheKey{i}, "x", 2*(entryOverhead+1))
-		if _, hit := c.get(cacheKey{0}); !hit || len(c.entries) > 2 {
-			t.Fatalf("hit is %v with %d entries", hit, len(c.entries))
+		if _, hit := c.get(cacheKey{0}); !hit || c.answers.Len() > 2 {
+			t.Fatalf("hit is %v with %d entries", hit, c.answers.Len())
 		}
 	}
 }
