@@ -26,8 +26,6 @@ listed() {
 }
 
 log=$out/$release.log status=ok
-DATAPUNK_OLD_BINARY=$(test/old-binary.sh "$release") # for servertest.CreateForReplay
-export DATAPUNK_OLD_BINARY
 git archive "$commit" | tar -xC "$work"
 play test/logic 'Logic(TwoPhase|Newer|Level17|Interleaved)?|Files|PostGIS' >"$log" 2>&1 || status=FAIL
 play test/manual 'Examples|Tutorials' >>"$log" 2>&1 || status=FAIL

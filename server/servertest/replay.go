@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,9 +17,6 @@ import (
 // Replayed returns the release whose logic files and manual the tests are playing, or "" for those of this source.
 // test/replay.sh runs today's tests in that release's tree.
 func Replayed() string { return os.Getenv("DATAPUNK_REPLAY") }
-
-// ReplaysBefore04 reports whether that is release 0.3 or an earlier one.
-func ReplaysBefore04() bool { return Replayed() == "0.1" || Replayed() == "0.2" || Replayed() == "0.3" }
 
 // Differs reports an unexpected result of the block at a line of a file. In a replay it prints a record for
 // test/replay.sh, which compares the records with the list of intended differences.
@@ -42,40 +38,21 @@ func Differs(t testing.TB, file string, line int, sql, got, want string) {
 
 func indent(text string) string { return strings.ReplaceAll(text, "\n", "\n  ") }
 
-// startForReplay starts the built command.
+// startForReplay starts the built command, and returns its URL once it accepts sessions.
 func startForReplay(t testing.TB, o config.Options) string {
 	var flags []string
 	for name, value := range o.Settings {
 		flags = append(flags, "-c", name+"="+value)
 	}
-	_, url := startBinary(t, Binary(t), o.Data, flags...)
-	return url
-}
-
-// CreateForReplay has DATAPUNK_OLD_BINARY create a data directory and further databases, for behavior that only
-// upgraded databases keep.
-func CreateForReplay(t testing.TB, data string, databases ...string) {
-	d, url := startBinary(t, os.Getenv("DATAPUNK_OLD_BINARY"), data)
-	conn, err := pgconn.Connect(t.Context(), url)
-	nodetest.Must(t, err)
-	for _, name := range databases {
-		nodetest.Must(t, conn.Exec(t.Context(), `CREATE DATABASE "`+name+`"`).Close())
-	}
-	nodetest.Must(t, conn.Close(t.Context()))
-	d.Stop(syscall.SIGTERM)
-}
-
-// startBinary starts a node in a process, and returns its URL once it accepts sessions.
-func startBinary(t testing.TB, binary, data string, flags ...string) (*nodetest.Daemon, string) {
 	d := nodetest.StartProcess(t, func(port, _ string) []string {
-		return append([]string{binary, "start", "--data", data, "--listen", "127.0.0.1:" + port, "--socket", ""}, flags...)
+		return append([]string{Binary(t), "start", "--data", o.Data, "--listen", "127.0.0.1:" + port, "--socket", ""}, flags...)
 	})
 	url := "postgres://postgres@" + d.Address + "/postgres?sslmode=disable"
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) { // it listens while it starts up
 		conn, err := pgconn.Connect(t.Context(), url)
 		if err == nil {
 			nodetest.Must(t, conn.Close(t.Context()))
-			return d, url
+			return url
 		} else if time.Now().After(end) {
 			t.Fatal(err)
 		}

@@ -17,9 +17,6 @@ import (
 // startWithFiles starts a node whose data directory has the files of testdata/files/data, in files.
 func startWithFiles(t *testing.T, o *config.Options) string {
 	o.Data, o.Listen = t.TempDir(), "127.0.0.1:0"
-	if servertest.Replayed() != "" { // a new database infers types from more spellings
-		servertest.CreateForReplay(t, o.Data)
-	}
 	url := servertest.StartWith(t, *o)
 	if err := os.CopyFS(filepath.Join(o.Data, "files"), os.DirFS("../../testdata/files/data")); err != nil {
 		t.Fatal(err)
@@ -32,8 +29,6 @@ func TestFiles(t *testing.T) {
 	testsize.Slow(t)
 	if *servertest.OracleURL != "" {
 		t.Skip("PostgreSQL reads no files as tables")
-	} else if servertest.Replayed() == "0.1" {
-		t.Skip("that release read no files as tables")
 	}
 	logicOf(t, startWithFiles(t, &config.Options{}), nil, asWanted, "../../testdata/files/*.slt")
 }

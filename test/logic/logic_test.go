@@ -135,9 +135,7 @@ func logicBy(t *testing.T, url string, settings map[string]string, run blockRunn
 			conn := servertest.FileSession(t, url, keepNeeded(t, file, settings), name, &notices)
 			defer func() { // a file may ask about all objects, and finds its own
 				conn.Close(ctx)
-				if servertest.Replayed() != "0.1" { // whose files expect the objects of earlier ones
-					drop(t, url, servertest.SchemaOf(name))
-				}
+				drop(t, url, servertest.SchemaOf(name))
 			}()
 			got := make([][]string, len(blocks))
 			for i := range blocks {

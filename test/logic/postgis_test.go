@@ -15,9 +15,5 @@ func TestPostGIS(t *testing.T) {
 	if url == "" {
 		url = servertest.Start(t)
 	}
-	files := "../../feature/search/postgis/testdata/sql/*.slt"
-	if servertest.ReplaysBefore04() {
-		files = "../../ext/postgis/testdata/sql/*.slt"
-	}
-	logicOf(t, url, nil, asWanted, files)
+	logicOf(t, url, nil, asWanted, "../../feature/search/postgis/testdata/sql/*.slt")
 }
