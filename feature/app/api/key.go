@@ -138,8 +138,14 @@ func loadKeys(s ext.Session) (map[keyHash]key, error) {
 		FROM datapunk_api.keys, LATERAL (VALUES (hash, expires), (previous_hash, previous_expires)) v (hash, expires) WHERE length(v.hash) = 32`)
 	keys := make(map[keyHash]key, len(rows))
 	for _, row := range rows {
-		expires, _ := row[4].(time.Time)
-		keys[keyHash(row[0].([]byte))] = key{row.Text(1), types.OID(row.Int(2)), int(row.Int(3)), expires}
+		var k key
+		var hash []byte
+		var expires any // a text if it is infinite
+		if err := row.Scan(&hash, &k.name, &k.role, &k.qps, &expires); err != nil {
+			return nil, err
+		}
+		k.expires, _ = expires.(time.Time)
+		keys[keyHash(hash)] = k
 	}
 	return keys, err
 }

@@ -54,7 +54,11 @@ func (t *tx) takeFlow(id string, lifetime time.Duration) *flow {
 	if row == nil {
 		return nil
 	}
-	return &flow{id: id, provider: row.Text(0), method: row.Text(1), challenge: row.Text(2), destination: row.Text(3), linkTo: row.Text(4)}
+	f := &flow{id: id}
+	if t.err = row.Scan(&f.provider, &f.method, &f.challenge, &f.destination, &f.linkTo); t.err != nil {
+		return nil
+	}
+	return f
 }
 
 // finishFlow sends the browser to the application, with a code for PKCE and otherwise with a session.
@@ -90,20 +94,25 @@ func (c *call) exchangeCode() (any, error) {
 		}
 		row := t.row(`DELETE FROM auth.flow_state WHERE id = $1 RETURNING auth_code_issued_at > now() - $2::interval, code_challenge,
 			authentication_method, provider_access_token, provider_refresh_token`, id, authCodeLifetime)
-		switch {
-		case u == nil || row == nil:
+		if u == nil || row == nil {
 			return nil, api.Errorf(http.StatusNotFound, "flow_state_not_found", "invalid flow state, no valid flow state found")
-		case !row.Bool(0):
+		}
+		var fresh bool
+		var challenge, method, accessToken, refreshToken string
+		switch err := row.Scan(&fresh, &challenge, &method, &accessToken, &refreshToken); {
+		case err != nil:
+			return nil, err
+		case !fresh:
 			return nil, unprocessable("flow_state_expired", "invalid flow state, flow state has expired")
-		case !equal(row.Text(1), oauth2.S256ChallengeFromVerifier(c.in.CodeVerifier)):
+		case !equal(challenge, oauth2.S256ChallengeFromVerifier(c.in.CodeVerifier)):
 			return nil, api.Errorf(http.StatusBadRequest, "bad_code_verifier", "code challenge does not match previously saved code verifier")
 		}
-		g, err := t.signIn(u, row.Text(2))
+		g, err := t.signIn(u, method)
 		if err == nil {
-			g.ProviderToken, err = c.config.keys.open(id, row.Text(3))
+			g.ProviderToken, err = c.config.keys.open(id, accessToken)
 		}
 		if err == nil {
-			g.ProviderRefreshToken, err = c.config.keys.open(id, row.Text(4))
+			g.ProviderRefreshToken, err = c.config.keys.open(id, refreshToken)
 		}
 		return g, err
 	})

@@ -84,11 +84,19 @@ func deliver(ctx context.Context, h ext.Host, login ext.Login, id int64) error {
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	mail, state, problem := rows[0], "sent", ""
-	if !c.sendsMail() || !mail.Bool(4) {
+	var mail struct {
+		recipient, subject, body string
+		attempts                 int64
+		current                  bool
+	}
+	if err := rows[0].Scan(&mail.recipient, &mail.subject, &mail.body, &mail.attempts, &mail.current); err != nil {
+		return err
+	}
+	state, problem := "sent", ""
+	if !c.sendsMail() || !mail.current {
 		state, problem = "failed", "its link has expired, or the mail server was removed"
-	} else if permanent, err := c.smtp.send(ctx, h, mail.Text(0), mail.Text(1), mail.Text(2)); err != nil {
-		if state, problem = "queued", ext.ErrorText(err); permanent || mail.Int(3)+1 >= maxMailAttempts {
+	} else if permanent, err := c.smtp.send(ctx, h, mail.recipient, mail.subject, mail.body); err != nil {
+		if state, problem = "queued", ext.ErrorText(err); permanent || mail.attempts+1 >= maxMailAttempts {
 			state = "failed"
 			h.Logf("sign-in in database %q could not send mail %d: %q", login.Database, id, problem)
 		}

@@ -84,12 +84,17 @@ func warnOfRestored(s ext.Session) error {
 	rows, err := s.System(`SELECT jobid, database, username, username IN (SELECT rolname::text FROM pg_roles),
 		database IN (SELECT datname::text FROM pg_database) FROM cron.job WHERE active ORDER BY 1`)
 	for _, r := range rows {
+		var j job
+		var hasRole, hasDatabase bool
+		if err := r.Scan(&j.id, &j.database, &j.user, &hasRole, &hasDatabase); err != nil {
+			return err
+		}
 		var e *pgerr.Error
 		switch {
-		case !r.Bool(3):
-			e = pgerr.Newf(pgerr.Warning, "cron job %d does not run, since role \"%s\" does not exist", r.Int(0), r.Text(2))
-		case !r.Bool(4) || !reaches(s.Host(), s.Database().Name, r.Text(1)):
-			e = pgerr.Newf(pgerr.Warning, "cron job %d does not run, since it belongs to database \"%s\"", r.Int(0), r.Text(1))
+		case !hasRole:
+			e = pgerr.Newf(pgerr.Warning, "cron job %d does not run, since role \"%s\" does not exist", j.id, j.user)
+		case !hasDatabase || !reaches(s.Host(), s.Database().Name, j.database):
+			e = pgerr.Newf(pgerr.Warning, "cron job %d does not run, since it belongs to database \"%s\"", j.id, j.database)
 		default:
 			continue
 		}

@@ -42,18 +42,23 @@ func listJobs(ctx context.Context, h ext.Host, database string) (list []ext.Job,
 	const query = `SELECT jobid, schedule, command, database, username, active, jobname, nodename, rolsuper
 		FROM cron.job LEFT JOIN pg_roles ON rolname::text = username`
 	err = conn.Query(ctx, query, func(r ext.Row) error {
-		j := job{h, database, r.Int(0), r.Text(1), r.Text(2), r.Text(3), r.Text(4), r.Bool(5)}
+		j := job{host: h, home: database}
+		var name, node string
+		var superuser bool
+		if err := r.Scan(&j.id, &j.schedule, &j.command, &j.database, &j.user, &j.active, &name, &node, &superuser); err != nil {
+			return err
+		}
 		def, err := parseSchedule(j.schedule, h.Setting("cron.timezone"))
-		def.ID, def.Name, def.Owner, def.Database, def.Run = j.id, r.Text(6), j.user, j.database, j.run
+		def.ID, def.Name, def.Owner, def.Database, def.Run = j.id, name, j.user, j.database, j.run
 		def.MaxRunning, _ = strconv.Atoi(h.Setting("cron.max_running_jobs"))
-		switch node := r.Text(7); {
+		switch {
 		case err != nil:
 			def.Paused = pgerr.Of(err).Message
 		case !j.active:
 			def.Paused = "the job is not active"
 		case h.Setting("cron.launch_active_jobs") == "off":
 			def.Paused = "cron.launch_active_jobs is off"
-		case r.Bool(8) && h.Setting("cron.enable_superuser_jobs") == "off":
+		case superuser && h.Setting("cron.enable_superuser_jobs") == "off":
 			def.Paused = "cron.enable_superuser_jobs is off"
 		case !reaches(h, database, j.database):
 			def.Paused = fmt.Sprintf("cron.job.database is \"%s\", but %s", j.database, otherDatabase)

@@ -40,8 +40,12 @@ func deliver(ctx context.Context, h ext.Host, login ext.Login, id int64) error {
 	if len(rows) == 0 {
 		return err
 	}
-	result, _ := json.Marshal(send(ctx, h, login.Database, rows[0])) // cannot fail for strings and numbers
-	for failures := int64(0); ; failures++ {                         // giving up would send the request again
+	var q queuedRequest
+	if err := rows[0].Scan(&q.method, &q.url, &q.body, &q.headers, &q.timeoutMS, &q.owner); err != nil {
+		return err
+	}
+	result, _ := json.Marshal(send(ctx, h, login.Database, q)) // cannot fail for strings and numbers
+	for failures := int64(0); ; failures++ {                   // giving up would send the request again
 		err := query(`WITH sent AS (DELETE FROM net.http_request_queue WHERE id = $1 RETURNING owner)
 			INSERT INTO net._http_response SELECT $1, status_code, content_type, headers, content, timed_out, error_msg, now(), sent.owner
 			FROM sent, json_populate_record(NULL::net._http_response, $2::json)`, id, string(result))
@@ -53,16 +57,24 @@ func deliver(ctx context.Context, h ext.Host, login ext.Login, id int64) error {
 	}
 }
 
+// queuedRequest is a row of net.http_request_queue.
+type queuedRequest struct {
+	method, url, headers string
+	body                 []byte
+	timeoutMS            int64
+	owner                types.OID
+}
+
 // send returns the columns of net._http_response.
-func send(ctx context.Context, h ext.Host, database string, queued ext.Row) map[string]any {
-	timeout := min(time.Duration(queued.Int(4))*time.Millisecond, h.Timeout())
+func send(ctx context.Context, h ext.Host, database string, queued queuedRequest) map[string]any {
+	timeout := min(time.Duration(queued.timeoutMS)*time.Millisecond, h.Timeout())
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r := outbox.Request{Method: queued.Text(0), URL: queued.Text(1), Body: string(queued[2].([]byte))}
+	r := outbox.Request{Method: queued.method, URL: queued.url, Body: string(queued.body)}
 	var response *outbox.Response
-	err := cmp.Or(ext.CheckOwner(h, database, types.OID(queued.Int(5))), json.Unmarshal([]byte(queued.Text(3)), &r.Headers))
+	err := cmp.Or(ext.CheckOwner(h, database, queued.owner), json.Unmarshal([]byte(queued.headers), &r.Headers))
 	if err == nil {
-		response, err = r.Send(seeother.Allow(ctx), h, types.OID(queued.Int(5)), maxBodyBytes)
+		response, err = r.Send(seeother.Allow(ctx), h, queued.owner, maxBodyBytes)
 	}
 	if errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err) {
 		return map[string]any{"timed_out": true, "error_msg": fmt.Sprintf("Timeout of %d ms reached", timeout.Milliseconds())}

@@ -31,11 +31,9 @@ func (tx transaction) findObject(bucket, name string, id any, anyPublic bool) (*
 	if err != nil || len(rows) == 0 {
 		return nil, cmp.Or[error](err, errNoObject)
 	}
-	row := rows[0]
-	o := &object{source: row.Text(11), public: row.Bool(12), info: row,
-		file: file{Bucket: bucket, Name: name, Size: row.Int(4), Type: row.Text(5), CacheControl: row.Text(6), etag: row.Text(7), Metadata: row.Text(8)}}
-	o.modified, _ = row[13].(time.Time)
-	return o, nil
+	o := &object{info: rows[0], file: file{Bucket: bucket, Name: name}}
+	err = rows[0].Scan(nil, nil, nil, nil, &o.Size, &o.Type, &o.CacheControl, &o.etag, &o.Metadata, nil, nil, &o.source, &o.public, &o.modified)
+	return o, err
 }
 
 // visibleID returns the ID of an object, or nil unless the client's policies show it.

@@ -96,7 +96,10 @@ func (g group) readPartition(limit int64) (messages []ext.Row, claimed bool, err
 	if len(rows) == 0 {
 		return nil, false, err
 	}
-	partition, from, to := rows[0].Int(0), rows[0].Int(1), rows[0].Int(2)
+	var partition, from, to int64
+	if err := rows[0].Scan(&partition, &from, &to); err != nil {
+		return nil, false, err
+	}
 	var memory budget.Growth
 	n, err := g.s.Run(ext.Query{Args: []any{partition, from, to, limit},
 		SQL: "SELECT partition, msg_offset, key, message, published FROM " + g.table + " WHERE partition = $1 AND msg_offset > $2 AND msg_offset <= $3 ORDER BY msg_offset LIMIT $4",

@@ -60,9 +60,7 @@ func (d *device) findKey(s ext.Session) error {
 	if len(rows) == 0 {
 		return cmp.Or(err, errUnknownExport())
 	}
-	r := rows[0]
-	d.role, d.table, d.snapshot, d.size, d.readOnly = ext.Name{OID: types.OID(r.Int(0)), Name: r.Text(1)}, types.OID(r.Int(2)), r.Int(3), r.Int(4), r.Bool(5)
-	return nil
+	return rows[0].Scan(&d.role.OID, &d.role.Name, &d.table, &d.snapshot, &d.size, &d.readOnly)
 }
 
 func (d *device) Size() int64    { return d.size }

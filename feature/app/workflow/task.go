@@ -50,12 +50,11 @@ func (t *task) load(s ext.Session) error {
 			idempotency_key, t.failures, retries, retry_delay, timeout
 		FROM datapunk_workflow.tasks t JOIN datapunk_workflow.steps s ON s.run = t.run AND s.name = step JOIN datapunk_workflow.workflows w ON w.id = t.workflow
 		WHERE t.id = $1 AND due IS NOT NULL`, t.id)
-	for _, r := range rows {
-		t.action, t.run, t.workflow, t.step = action{r.Text(0), r.Text(1), r.Text(2)}, r.Int(3), r.Text(4), r.Text(5)
-		t.owner, t.searchPath, t.argument, t.key = ext.Name{OID: types.OID(r.Int(6)), Name: r.Text(7)}, r.Text(8), r.Text(9), r.Text(10)
-		t.failures, t.retries, t.retryDelay, t.timeout = r.Int(11), r.Int(12), r[13].(time.Duration), r[14].(time.Duration)
+	if len(rows) == 0 {
+		return err
 	}
-	return err
+	return rows[0].Scan(&t.action.sql, &t.action.url, &t.action.request, &t.run, &t.workflow, &t.step, &t.owner.OID, &t.owner.Name, &t.searchPath,
+		&t.argument, &t.key, &t.failures, &t.retries, &t.retryDelay, &t.timeout)
 }
 
 // execute makes an attempt and records its outcome. One that a shutdown or a failover interrupts does not count.

@@ -49,9 +49,13 @@ func list(s ext.Session, condition string, args ...any) (found []*publication, e
 	}
 	rows, err := s.System("SELECT id, keep, source::oid, owner::oid, location, schedule, installation, metadata, state FROM datapunk_iceberg.tables WHERE "+condition, args...)
 	for _, r := range rows {
-		p := &publication{id: r.Int(0), keep: r.Int(1), source: types.OID(r.Int(2)), owner: types.OID(r.Int(3)), location: r.Text(4), restored: r.Text(6) != here}
-		if p.schedule, _ = r[5].(time.Duration); r[7] != nil && !p.restored {
-			if err := cmp.Or(json.Unmarshal([]byte(r.Text(7)), &p.metadata), json.Unmarshal([]byte(r.Text(8)), &p.state)); err != nil {
+		p := new(publication)
+		var installation, metadata, state string
+		if err := r.Scan(&p.id, &p.keep, &p.source, &p.owner, &p.location, &p.schedule, &installation, &metadata, &state); err != nil {
+			return nil, err
+		}
+		if p.restored = installation != here; metadata != "" && !p.restored {
+			if err := cmp.Or(json.Unmarshal([]byte(metadata), &p.metadata), json.Unmarshal([]byte(state), &p.state)); err != nil {
 				return nil, pgerr.Newf(pgerr.DataCorrupted, "invalid metadata of an Iceberg table: %v", err)
 			}
 		}

@@ -27,44 +27,58 @@ func Retry(s ext.Session, o Options, runID, id any, transformOf func(pipeline st
 	o.Tolerant, o.NewColumns = true, Quarantine
 	l := New(s, o)
 	for err == nil {
-		var page []ext.Row
+		var page []storedError
 		_, err = s.Run(ext.Query{SQL: `WITH taken AS (DELETE FROM ` + table + ` WHERE id IN (SELECT id FROM ` + table + `
 				WHERE id > $1 AND id <= $2 AND target = $3 AND ($4::bigint IS NULL OR run_id = $4::bigint) AND ($5::bigint IS NULL OR id = $5::bigint)
 					AND operation IN ('insert', 'upsert') AND sqlstate <> '01000' ORDER BY id LIMIT 256) RETURNING *)
 			SELECT id, run_id, pipeline, source, line_no, raw, fields, layout, sqlstate, msg FROM taken ORDER BY id`,
 			Args: []any{after, last, ext.QualifiedName(snapshot, o.Target), runID, id},
-			Each: func(r ext.Row) error { page = append(page, r); return nil }})
+			Each: func(r ext.Row) error {
+				var e storedError
+				err := r.Scan(&e.id, &e.run, &e.pipeline, &e.source, &e.line, &e.raw, &e.fields, &e.layout, &e.code, &e.message)
+				page = append(page, e)
+				return err
+			}})
 		if len(page) == 0 {
 			break
 		}
 		for i := 0; i < len(page) && err == nil; i++ {
 			retry := func() error { return l.retry(page[i], transformOf) }
-			if after = page[i].Int(0); o.AsPipeline == nil {
+			if after = page[i].id; o.AsPipeline == nil {
 				err = retry()
 			} else {
-				err = o.AsPipeline(page[i].Text(2), retry)
+				err = o.AsPipeline(page[i].pipeline, retry)
 			}
 		}
 	}
 	return l.Rows, l.Rejected, cmp.Or(err, l.Balance())
 }
 
+// storedError is a row of an error table.
+type storedError struct {
+	id, run, line       int64
+	pipeline, source    string
+	raw, fields, layout string
+	code                pgerr.Code
+	message             string
+}
+
 // retry loads one row of the error table.
-func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (err error) {
+func (l *Loader) retry(row storedError, transformOf func(string) (string, error)) (err error) {
 	var stored layout
-	if row[7] != nil && json.Unmarshal([]byte(row.Text(7)), &stored) != nil || stored.Types != nil && len(stored.Types) != len(stored.Columns) {
-		return pgerr.Newf(pgerr.DataException, "row %d of the error table has an invalid layout", row.Int(0))
+	if row.layout != "" && json.Unmarshal([]byte(row.layout), &stored) != nil || stored.Types != nil && len(stored.Types) != len(stored.Columns) {
+		return pgerr.Newf(pgerr.DataException, "row %d of the error table has an invalid layout", row.id)
 	}
-	if row.Text(2) != "" || stored.TimeZone == "" { // a pipeline has its own
+	if row.pipeline != "" || stored.TimeZone == "" { // a pipeline has its own
 		return l.reload(row, stored, transformOf)
 	}
 	settings := []string{"timezone=" + stored.TimeZone, "datestyle=" + stored.DateStyle}
 	return engine.SessionOf(l.s).WithSettings(settings, func() error { return l.reload(row, stored, transformOf) })
 }
 
-func (l *Loader) reload(row ext.Row, stored layout, transformOf func(string) (string, error)) (err error) {
+func (l *Loader) reload(row storedError, stored layout, transformOf func(string) (string, error)) (err error) {
 	transform := ""
-	if l.RunID, l.Pipeline = row.Int(1), row.Text(2); stored.Types != nil {
+	if l.RunID, l.Pipeline = row.run, row.pipeline; stored.Types != nil {
 		if transform, err = transformOf(l.Pipeline); err != nil {
 			return err
 		}
@@ -81,14 +95,14 @@ func (l *Loader) reload(row ext.Row, stored layout, transformOf func(string) (st
 		}
 		declared = append(declared, format.Column{Name: stored.Columns[i], Type: t, Mod: mod})
 	}
-	raw, fields, message := row.Text(5), row.Text(6), row.Text(9)
+	raw, fields, message := row.raw, row.fields, row.message
 	if stored.Sealed {
 		if err := l.unseal(&raw, &fields, &message); err != nil {
 			return err
 		}
 	}
-	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: raw}}
-	previous := pgerr.New(pgerr.Code(row.Text(8)), message)
+	r := record.Record{Origin: format.Origin{Source: row.source, Line: row.line, Text: raw}}
+	previous := pgerr.New(row.code, message)
 	r.Fields, r.Err = l.readFailure(stored, declared, r.Text, fields, previous)
 	if fields == "" {
 		if err := l.respellRaw(stored.Line, declared, &r); err != nil {

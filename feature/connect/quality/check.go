@@ -88,11 +88,13 @@ func ownedCheck(s ext.Session, name string) (check, error) {
 		return check{}, err
 	case rows == nil:
 		return check{}, pgerr.Newf(pgerr.UndefinedObject, "quality check \"%s\" does not exist", name)
-	case !rows[0].Bool(4):
+	}
+	var c check
+	var owned bool
+	if err = rows[0].Scan(&c.id, &c.owner, &c.query, &c.path, &owned); err == nil && !owned {
 		return check{}, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of quality check %s", name)
 	}
-	r := rows[0]
-	return check{r.Int(0), types.OID(r.Int(1)), r.Text(2), r.Text(3)}, nil
+	return c, err
 }
 
 func dropCheck(s ext.Session, args ext.Row) (any, error) {

@@ -43,8 +43,12 @@ func (s store) entries(condition string, args ...any) (list []entry, err error) 
 	rows, err := s.query(`SELECT subject, version::bigint, id::bigint, nullif(schema_type, 'AVRO'), schema, deleted, refs::text
 		FROM schema_registry.versions JOIN schema_registry.schemas USING (id) WHERE `+condition+` ORDER BY 1, 2`, args...)
 	for _, r := range rows {
-		e := entry{Subject: r.Text(0), Version: r.Int(1), ID: r.Int(2), Type: r.Text(3), Schema: r.Text(4), Deleted: r.Bool(5)}
-		if err := json.Unmarshal([]byte(r.Text(6)), &e.References); err != nil {
+		var e entry
+		var references string
+		if err := r.Scan(&e.Subject, &e.Version, &e.ID, &e.Type, &e.Schema, &e.Deleted, &references); err != nil {
+			return nil, err
+		}
+		if err := json.Unmarshal([]byte(references), &e.References); err != nil {
 			return nil, err
 		}
 		list = append(list, e)
@@ -174,16 +178,19 @@ func (s store) insert(e entry, fingerprint string) (entry, error) {
 	if err != nil {
 		return e, err
 	}
-	r := rows[0]
-	switch {
-	case r.Int(0) >= maxVersions:
+	var versions, nextVersion, id int64
+	var versionTaken, idTaken bool
+	switch err := rows[0].Scan(&versions, &nextVersion, &versionTaken, &id, &idTaken); {
+	case err != nil:
+		return e, err
+	case versions >= maxVersions:
 		return e, fail(notPermitted, "A subject can have at most %d versions. Delete some permanently.", maxVersions)
-	case r.Bool(2) || r.Bool(4):
+	case versionTaken || idTaken:
 		return e, fail(notPermitted, "The id or version belongs to another schema.")
-	case e.ID <= 0 && e.Version > 0 && e.Version != r.Int(1):
-		return e, fail(invalidSchema, "The next version is %d.", r.Int(1))
+	case e.ID <= 0 && e.Version > 0 && e.Version != nextVersion:
+		return e, fail(invalidSchema, "The next version is %d.", nextVersion)
 	}
-	e.Version, e.ID = cmp.Or(max(e.Version, 0), r.Int(1)), cmp.Or(max(e.ID, 0), r.Int(3))
+	e.Version, e.ID = cmp.Or(max(e.Version, 0), nextVersion), cmp.Or(max(e.ID, 0), id)
 	references, _ := json.Marshal(append([]reference{}, e.References...))
 	_, err = s.query(`WITH added AS (INSERT INTO schema_registry.schemas VALUES ($1, $2, $3, $4::text::jsonb, $5) ON CONFLICT DO NOTHING)
 		INSERT INTO schema_registry.versions VALUES ($6, $7, $1)`, e.ID, cmp.Or(e.Type, "AVRO"), e.Schema, string(references), fingerprint, e.Subject, e.Version)

@@ -10,7 +10,6 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
-	"datapunk/types"
 )
 
 // alertKey identifies an alert on a node.
@@ -59,16 +58,20 @@ func list(s ext.Session, condition string, args ...any) (found []*alert, err err
 	rows, err := s.System(`SELECT installation, id, name, query, search_path, notify, summary, owner::oid, for_time, schedule, timeout,
 		paused, labels, dropped FROM datapunk_alert.alerts WHERE `+condition, args...)
 	for _, r := range rows {
-		a := &alert{alertKey: alertKey{r.Text(0), r.Int(1)}, name: r.Text(2), query: r.Text(3), searchPath: r.Text(4), notify: r.Text(5),
-			summary: r.Text(6), owner: ext.Name{OID: types.OID(r.Int(7))}, forTime: r[8].(time.Duration), schedule: r[9].(time.Duration),
-			timeout: r[10].(time.Duration), paused: r.Bool(11), dropped: r.Bool(13), restored: r.Text(0) != here}
+		a := new(alert)
+		var labels string
+		if err := r.Scan(&a.installation, &a.id, &a.name, &a.query, &a.searchPath, &a.notify, &a.summary, &a.owner.OID,
+			&a.forTime, &a.schedule, &a.timeout, &a.paused, &labels, &a.dropped); err != nil {
+			return nil, err
+		}
+		a.restored = a.installation != here
 		if name, exists := s.Env().Names.RoleName(a.owner.OID); exists {
 			a.owner.Name = name
 		}
 		if err := ext.CheckOwner(s.Host(), s.Database().Name, a.owner.OID); err != nil {
 			a.refusal = ext.ErrorText(err)
 		}
-		found, err = append(found, a), cmp.Or(err, json.Unmarshal([]byte(r.Text(12)), &a.labels))
+		found, err = append(found, a), cmp.Or(err, json.Unmarshal([]byte(labels), &a.labels))
 	}
 	return found, err
 }

@@ -45,9 +45,15 @@ func readEntries(s ext.Session, only types.OID) (list []*entry, _ error) {
 		pg_relation_size(indexrelid), pg_stat_get_numscans(indexrelid), pg_stat_get_tuples_inserted(relid) FROM datapunk_auto_index.indexes
 		WHERE $1::oid IN (0, indexrelid)`, only)
 	for _, r := range rows {
-		retryAt, _ := r[8].(time.Time)
-		list = append(list, &entry{table: types.OID(r.Int(0)), oid: types.OID(r.Int(1)), definition: r.Text(2), name: r.Text(3), ddl: safesql.Unchecked(r.Text(4)).String(),
-			state: r.Text(5), estimated: r.Int(6), failures: r.Int(7), retryAt: retryAt, bytes: r.Int(9), scans: r.Int(10), inserted: r.Int(11)})
+		e := new(entry)
+		var ddl string
+		var retryAt any // a text if it is infinite
+		if err := r.Scan(&e.table, &e.oid, &e.definition, &e.name, &ddl, &e.state, &e.estimated, &e.failures, &retryAt, &e.bytes, &e.scans, &e.inserted); err != nil {
+			return nil, err
+		}
+		e.ddl = safesql.Unchecked(ddl).String()
+		e.retryAt, _ = retryAt.(time.Time)
+		list = append(list, e)
 	}
 	return list, err
 }

@@ -207,8 +207,13 @@ func (a *analysis) loadNormalized() error {
 		WHERE datname = current_database() AND $2::oid IN (0, r.oid) AND calls > 0 AND $5 IN ('', query) ORDER BY total_ms DESC LIMIT $3`,
 		a.database.OID, a.role, maxStatements, period, only)
 	for _, row := range rows {
-		role, text, calls := types.OID(row.Int(0)), row.Text(1), float64(row.Int(2))
-		bound, err := a.session.BindAs(role, cmp.Or(row.Text(4), a.node.host.Setting("search_path")), a.catalog, text)
+		var role types.OID
+		var text, searchPath string
+		var calls, micros int64
+		if err := row.Scan(&role, &text, &calls, &micros, &searchPath); err != nil {
+			return err
+		}
+		bound, err := a.session.BindAs(role, cmp.Or(searchPath, a.node.host.Setting("search_path")), a.catalog, text)
 		if a.only != nil {
 			if a.only.err = err; err == nil {
 				a.only.plan, a.only.err = a.session.ExplainAs(role, a.catalog, cloneQuery(bound))
@@ -216,7 +221,7 @@ func (a *analysis) loadNormalized() error {
 		}
 		if err == nil {
 			a.queries = append(a.queries, &query{sample: sample{text: text, query: bound, relations: relationsOf(a.catalog, bound)},
-				role: role, calls: calls, measured: float64(row.Int(3)) / calls})
+				role: role, calls: float64(calls), measured: float64(micros) / float64(calls)})
 		}
 	}
 	return err

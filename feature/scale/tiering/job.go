@@ -23,11 +23,15 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 		rows, err := s.System(`SELECT id, owner::oid, tablespace, relation::text, rolname::text, schedule
 			FROM datapunk_tiering.policies JOIN pg_class c ON c.oid = relation LEFT JOIN pg_roles r ON r.oid = owner`)
 		for _, r := range rows {
-			p := policy{r.Int(0), types.OID(r.Int(1)), r.Text(2)}
-			every, _ := r[5].(time.Duration)
-			job := ext.Job{ID: p.id, Name: "tiering of " + r.Text(3), Owner: r.Text(4), Schedule: ext.Every(max(every, time.Second)), Overlap: ext.OverlapSkip,
+			var p policy
+			var table, owner string
+			var every time.Duration
+			if err := r.Scan(&p.id, &p.owner, &p.tablespace, &table, &owner, &every); err != nil {
+				return err
+			}
+			job := ext.Job{ID: p.id, Name: "tiering of " + table, Owner: owner, Schedule: ext.Every(max(every, time.Second)), Overlap: ext.OverlapSkip,
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
-					return p.run(ctx, h, ext.Login{Database: database, Role: r.Text(4), Maintenance: true, Application: login.Application}, run)
+					return p.run(ctx, h, ext.Login{Database: database, Role: owner, Maintenance: true, Application: login.Application}, run)
 				}}
 			if job.Owner == "" {
 				job.Paused, job.Stalled = "its owner was dropped", true

@@ -99,12 +99,17 @@ func list(s ext.Session, name any) (all []*contract, err error) {
 	rows, err := stored(s, `SELECT name, search_path, role::oid, promises, extract(epoch FROM created_at)::text,
 		CASE WHEN NOT promises ? 'has_keys' THEN definition END FROM datapunk_contract.contracts WHERE $1 IS NULL OR name = $1 ORDER BY 1`, name)
 	for _, r := range rows {
-		c := &contract{name: r.Text(0), searchPath: r.Text(1), role: types.OID(r.Int(2)), edition: r.Text(4) + r.Text(3)}
-		if err := json.Unmarshal([]byte(r.Text(3)), &c.promises); err != nil {
+		c := new(contract)
+		var promises, created, definition string
+		if err := r.Scan(&c.name, &c.searchPath, &c.role, &promises, &created, &definition); err != nil {
+			return nil, err
+		}
+		c.edition = created + promises
+		if err := json.Unmarshal([]byte(promises), &c.promises); err != nil {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "data contract \"%s\" is damaged: %v", c.name, err)
 		}
 		if !c.HasKeys {
-			c.addKeys(r.Text(5))
+			c.addKeys(definition)
 		}
 		all = append(all, c)
 	}

@@ -10,7 +10,6 @@ import (
 	"datapunk/feature/schema/contract"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/mention"
-	"datapunk/types"
 )
 
 // dependent is an object that needs another.
@@ -52,8 +51,10 @@ func (m *impact) loadCatalog() error {
 	rows, err := m.session.System(`SELECT refclassid, refobjid, refobjsubid, classid, objid, objsubid FROM pg_depend
 		WHERE refobjid >= $1::oid AND deptype IN ('n', 'a') ORDER BY 4, 5, 6`, desc.FirstUser)
 	for _, row := range rows {
-		on := desc.ID{Class: types.OID(row.Int(0)), OID: types.OID(row.Int(1)), Sub: int16(row.Int(2))}
-		id := desc.ID{Class: types.OID(row.Int(3)), OID: types.OID(row.Int(4)), Sub: int16(row.Int(5))}
+		var on, id desc.ID
+		if err := row.Scan(&on.Class, &on.OID, &on.Sub, &id.Class, &id.OID, &id.Sub); err != nil {
+			return err
+		}
 		if r := m.catalog.Holder(id.OID); id.Class == desc.ClassRewrite && r != nil && r.View != nil && r.View.RuleOID == id.OID {
 			id = r.ID()
 		}

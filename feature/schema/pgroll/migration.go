@@ -47,9 +47,12 @@ func active(s ext.Session, condition string, args ...any) (list []*migration, er
 	rows, err := s.System(`SELECT id, schema, name, version_schema, state, owner::oid, plan, step, coalesce(last_key, 'null'), rows_backfilled
 		FROM pgroll.migrations WHERE plan IS NOT NULL AND `+condition, args...)
 	for _, r := range rows {
-		m := &migration{id: r.Int(0), schema: r.Text(1), name: r.Text(2), versionSchema: r.Text(3), state: r.Text(4), owner: types.OID(r.Int(5)),
-			step: int(r.Int(7)), rows: r.Int(9)}
-		if err := cmp.Or(json.Unmarshal([]byte(r.Text(6)), &m.plan), json.Unmarshal([]byte(r.Text(8)), &m.lastKey)); err != nil {
+		m := new(migration)
+		var plan, lastKey string
+		if err := r.Scan(&m.id, &m.schema, &m.name, &m.versionSchema, &m.state, &m.owner, &plan, &m.step, &lastKey, &m.rows); err != nil {
+			return nil, err
+		}
+		if err := cmp.Or(json.Unmarshal([]byte(plan), &m.plan), json.Unmarshal([]byte(lastKey), &m.lastKey)); err != nil {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "invalid plan of migration \"%s\": %v", m.name, err)
 		}
 		list = append(list, m)

@@ -166,11 +166,17 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "retention launcher"}, func(s ext.Session) error {
 		rows, err := s.System("SELECT id, relation::text, pg_get_userbyid(owner), schedule, relation::oid::text FROM datapunk_compliance.policies")
 		for _, r := range rows {
-			login := ext.Login{Database: database, Role: r.Text(2), Application: "retention"}
-			jobs = append(jobs, ext.Job{ID: r.Int(0), Name: "retention of " + r.Text(1), Owner: login.Role, Schedule: ext.Every(r[3].(time.Duration)),
+			login := ext.Login{Database: database, Application: "retention"}
+			var id int64
+			var table, tableOID string
+			var every time.Duration
+			if err := r.Scan(&id, &table, &login.Role, &every, &tableOID); err != nil {
+				return err
+			}
+			jobs = append(jobs, ext.Job{ID: id, Name: "retention of " + table, Owner: login.Role, Schedule: ext.Every(every),
 				Overlap: ext.OverlapSkip, Retries: 2, MaxRunning: 2,
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
-					return runJob(ctx, h, login, r.Text(4), run)
+					return runJob(ctx, h, login, tableOID, run)
 				}})
 		}
 		more, failure := recompressionJobs(s)

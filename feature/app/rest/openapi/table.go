@@ -33,11 +33,15 @@ func (d *document) addTables(tx *api.Tx) error {
 	rows, err := tx.Query(tablesQuery, d.OID)
 	usable := map[*schema.Table]access{}
 	for _, row := range rows {
-		a := access{selects: row.Bool(1), inserts: row.Bool(2), updates: row.Bool(3), deletes: row.Bool(4)}
-		if err := json.Unmarshal([]byte(row.Text(5)), &a.defaults); err != nil {
+		var a access
+		var name, defaults string
+		if err := row.Scan(&name, &a.selects, &a.inserts, &a.updates, &a.deletes, &defaults); err != nil {
 			return err
 		}
-		if t, notServed := d.Table(row.Text(0)); notServed == nil && (a.selects || a.inserts || a.updates || a.deletes) {
+		if err := json.Unmarshal([]byte(defaults), &a.defaults); err != nil {
+			return err
+		}
+		if t, notServed := d.Table(name); notServed == nil && (a.selects || a.inserts || a.updates || a.deletes) {
 			usable[t] = a
 		}
 	}

@@ -37,7 +37,8 @@ func find(s ext.Session, condition string, arg any) (*Project, error) {
 	if len(rows) == 0 {
 		return nil, err
 	}
-	return &Project{rows[0].Int(0), rows[0].Text(1), model.Task(rows[0].Text(2)), types.OID(rows[0].Int(3))}, nil
+	p := new(Project)
+	return p, rows[0].Scan(&p.ID, &p.Name, &p.Task, &p.Owner)
 }
 
 // Find returns a project on which the current role has a privilege. A missing one is the error UndefinedObject.
