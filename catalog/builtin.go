@@ -10,9 +10,9 @@ import (
 const (
 	// BuiltinSchema is its OID. Its objects have the OIDs from there up to types.FirstUser.
 	BuiltinSchema types.OID = 15000
-	// BuiltinName is its name, unless a user's schema has that.
+	// BuiltinName is the schema's name, unless a user's schema has taken it.
 	BuiltinName = "datapunk"
-	// BuiltinAlias always finds it, and is its name while a user's schema has BuiltinName.
+	// BuiltinAlias always resolves to the schema, and is its name while a user's schema has taken BuiltinName.
 	BuiltinAlias = "pg_datapunk"
 )
 

@@ -1,14 +1,15 @@
-// Package catalog is the door to what everything is: snapshots of descriptors
-// at a version, and changes to them.
+// Package catalog defines the interfaces of the system catalog. A Snapshot is an immutable, versioned view of one database's
+// descriptors (package desc), a Writer holds one transaction's changes to them, and a Store keeps the catalogs of all databases
+// of a node. Package store implements them.
 //
 // Invariants:
 //
-//	C1  A Snapshot never changes. Its version grows with every committed change of its
-//	    database, of the root of a branch, or of the shared objects.
-//	C2  A Writer's own changes are seen by its transaction's snapshots at once,
-//	    by nobody else before the commit, and never after a rollback.
+//	C1  A Snapshot is immutable. Its version increases with every committed change to its database, to the root
+//	    database of a branch, or to the shared objects.
+//	C2  A Writer's changes are visible at once to its own transaction, and to others only after the commit.
+//	    A rollback discards them.
 //	C3  Names are unique within a Lookup's namespace.
-//	C4  Nothing is dropped while another object needs it (Dependents).
+//	C4  An object is not dropped while another depends on it (see Snapshot.Dependents).
 package catalog
 
 import (
@@ -31,41 +32,42 @@ type Snapshot interface {
 	Level() compat.Level
 	At(compat.Level) Snapshot
 
-	// Get returns the object of an id (Sub ignored), or nil.
+	// Get returns the object with the given class and OID, or nil.
 	Get(class, oid types.OID) desc.Object
-	// Comment is the comment on an object or column, or nil.
+	// Comment returns the comment on an object or column, or nil.
 	Comment(on desc.ID) *desc.Comment
-	// Find returns the object of a name, or nil.
+	// Find returns the object with the given name, or nil.
 	Find(desc.Lookup) desc.Object
 	// All lists the objects of a class, in order of OID.
 	All(class types.OID) iter.Seq[desc.Object]
-	// Own lists all objects of the database, in no order, and none of those that databases share.
+	// Own iterates over all objects of the database, in no particular order. It excludes shared objects.
 	Own() iter.Seq[desc.Object]
-	// Count is how many objects of a class there are.
+	// Count returns the number of objects of a class.
 	Count(class types.OID) int
-	// Dependents lists the objects that need the given one (Sub 0: or any part of it).
+	// Dependents returns the objects that depend on the given one. If its Sub is 0, that includes dependents of any of its
+	// columns.
 	Dependents(desc.ID) []desc.ID
 
-	// Relation, Schema and Role are Get with their class.
+	// Relation, Schema and Role are typed shorthands for Get.
 	Relation(types.OID) *desc.Relation
 	Schema(types.OID) *desc.Schema
 	Role(types.OID) *desc.Role
 	// RelationNamed finds a relation in a schema.
 	RelationNamed(schema types.OID, name string) *desc.Relation
-	// Holder is the relation that a constraint, column default or rule belongs to, or nil.
+	// Holder returns the relation that owns the constraint, column default or rule with the given OID, or nil.
 	Holder(types.OID) *desc.Relation
-	// HasConstraint tells whether a table or a domain of a schema has a constraint of a name.
+	// HasConstraint reports whether any table or domain in a schema has a constraint with the given name.
 	HasConstraint(schema types.OID, name string) bool
-	// Stored is the table that has a storage, or nil.
+	// Stored returns the table whose rows are in the given storage, or nil.
 	Stored(storage uint32) *desc.Relation
 	// Type finds any type: built in, a table's row type, or user-defined.
 	Type(types.OID) *types.Type
 	TypeNamed(schema types.OID, name string) *types.Type
-	// Typing is good for comparing alone: two snapshots that give the same have the same types.
+	// Typing returns an opaque, comparable token. Two snapshots with equal tokens have the same types.
 	Typing() any
 
-	// Memo returns what make gave when it was first asked for by the key, for this
-	// very state of the catalog: for what is dear to compute from a snapshot.
+	// Memo caches a value that is expensive to derive from a snapshot. It calls make once for each key and state of the
+	// catalog, and returns that result from then on.
 	Memo(key any, make func() any) any
 	// MemoDefinitions is Memo for a value that depends neither on temporary tables nor on statistics, and so outlives
 	// their changes.
@@ -88,33 +90,35 @@ type RoutineRecorder interface {
 
 // Store keeps the catalogs of a node.
 type Store interface {
-	// Latest is the newest committed snapshot of a database; of 0, the shared objects.
+	// Latest returns the newest committed snapshot of a database. For database 0 it has only the shared objects.
 	Latest(database types.OID) (Snapshot, error)
-	// WithLeaving is a snapshot as a transaction sees it that reads the rows of an earlier moment: tables still have the
-	// partitions that began to leave since (desc.Relation.Left). at tells that moment, and is seldom asked.
+	// WithLeaving adapts a snapshot for a transaction that reads at an earlier timestamp: tables keep the partitions whose
+	// DETACH CONCURRENTLY began after it (desc.Relation.Left). at returns that timestamp, and is called only if there are such
+	// partitions.
 	WithLeaving(of Snapshot, at func() uint64) Snapshot
 	// Version changes with every committed change of any database.
 	Version() uint64
-	// Await returns once Version is another than the given one, or with the context's error.
+	// Await blocks until Version differs from the given version, or ctx ends.
 	Await(ctx context.Context, version uint64) error
-	// Begin starts a change set within a transaction, on top of the latest.
+	// Begin returns a Writer for a transaction, based on the latest snapshot.
 	Begin(database types.OID, txn kv.Txn) (Writer, error)
-	// Publisher takes what a prepared transaction changed in a database (Writer.Changes). What
-	// it returns is to be called as the transaction is committed.
+	// Publisher decodes a prepared transaction's changes to a database (Writer.Changes). It returns a function that publishes
+	// them, which must be called when the transaction commits.
 	Publisher(database types.OID, changes []byte) (func(kv.Timestamp), error)
-	// Clone copies the objects of one database for CREATE DATABASE, each as renew makes
-	// it, which gives relations storages of their own, or nil to leave an object out. The snapshot may be of another store.
+	// Clone copies the objects of a database for CREATE DATABASE. Each passes through renew, which assigns new storages to
+	// relations, and returns nil to omit an object. The snapshot may belong to another store.
 	Clone(ctx context.Context, txn kv.Txn, from Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error
 	// HoldCommits waits for the transactions that are committing changes to a database's catalog, and keeps others from
 	// starting to do so until txn ends.
 	HoldCommits(ctx context.Context, txn kv.Txn, database types.OID) error
-	// Then returns the catalog of a database as a view of the past or of a pin shows it.
+	// Then returns the catalog of a database as seen by a historical or pinned view.
 	Then(ctx context.Context, view kv.View, database types.OID) (Snapshot, error)
 	// Forget removes a dropped database's objects.
 	Forget(ctx context.Context, txn kv.Txn, database types.OID) error
 }
 
-// Overtaken is the error of a change that goes by a version of an object which another transaction has replaced meanwhile.
+// Overtaken returns the serialization failure for a change that is based on a version of an object which a concurrent
+// transaction has replaced.
 func Overtaken() error {
 	return pgerr.New(pgerr.TRSerializationFailure, "tuple concurrently updated").
 		WithDetail("Another transaction has changed the catalog while this statement ran.").WithHint("The transaction might succeed if retried.")
@@ -128,30 +132,31 @@ type Writer interface {
 	Snapshot() Snapshot
 	// SetLevel chooses the compatibility level of Snapshot.
 	SetLevel(compat.Level)
-	// Refresh moves the base to the latest committed version.
+	// Refresh rebases the changes on the latest committed version.
 	Refresh() error
-	// Dirty tells whether anything was changed.
+	// Dirty reports whether the transaction has changed the catalog.
 	Dirty() bool
-	// NewOID allots an OID, unique in the node.
+	// NewOID allocates an OID that is unique in the node.
 	NewOID(ctx context.Context) (types.OID, error)
-	// Lock keeps other transactions from changing an object, and refreshes: so what Snapshot has of
-	// it may be changed and Put without undoing what another did.
+	// Lock locks an object against changes by other transactions, and then calls Refresh. The caller can thus read the object
+	// from Snapshot, modify it and Put it without losing a concurrent update.
 	Lock(ctx context.Context, id desc.ID) error
-	// Put fails with Overtaken rather than undo what another transaction has committed.
+	// Put creates or replaces an object. It fails with ConcurrentUpdateError rather than overwrite another transaction's
+	// committed change.
 	Put(ctx context.Context, object desc.Object) error
 	Delete(ctx context.Context, id desc.ID) error
-	// PutOff lets Put keep further versions of an object that the transaction has written in memory, since a descriptor is
-	// written as a whole. Who asks for that must call Flush before the transaction is committed or prepared.
+	// PutOff lets Put buffer further versions of an object that the transaction has already written, since each write stores
+	// the whole descriptor. The caller must call Flush before the transaction commits or is prepared.
 	PutOff()
-	// Flush writes the last version of what was put off. Nothing may be rolled back to a savepoint afterwards.
+	// Flush writes the last version of each buffered object. The transaction must not roll back to a savepoint afterwards.
 	Flush(ctx context.Context) error
-	// Mark and RollbackTo go with the transaction's savepoints.
+	// Mark and RollbackTo implement savepoints: RollbackTo discards the changes that were made after Mark returned mark.
 	Mark() int
 	RollbackTo(mark int)
 	// Since returns Snapshot without the changes after a mark, and the objects that these wrote or deleted, each once.
 	Since(mark int) (before Snapshot, changed []desc.ID)
-	// Touches tells whether anything in a schema was changed, or the schema.
+	// Touches reports whether the transaction has changed a schema or any object in it.
 	Touches(schema types.OID) bool
-	// Changes writes the changes down for Store.Publisher, when the transaction is prepared.
+	// Changes serializes the changes for Store.Publisher. It is called when the transaction is prepared.
 	Changes() ([]byte, error)
 }

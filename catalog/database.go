@@ -6,7 +6,7 @@ import (
 	"datapunk/catalog/desc"
 )
 
-// MainBranch is the branch name of a database that is no branch.
+// MainBranch is the branch name of a root database.
 const MainBranch = "main"
 
 // DatabaseNamed returns the database that a client asks for, or nil. NAME/main stands for NAME.
