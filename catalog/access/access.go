@@ -1,5 +1,5 @@
-// Package access says by which kind of index/ an index is kept, and tells the kind what it is of. A new kind is a folder
-// below index/ and a line in Methods.
+// Package access maps an index's descriptor to its access method in index/, and describes the index to that method. To add a
+// method, create a package below index/ and list it in Methods.
 package access
 
 import (
@@ -22,11 +22,11 @@ import (
 	"datapunk/types/keycodec"
 )
 
-// Method is what CREATE INDEX … USING names, and what may be asked of it.
+// Method is an index access method, as named in CREATE INDEX … USING, with its capabilities.
 type Method struct {
 	OID      types.OID // in pg_am
 	Kind     index.Kind
-	Own      bool // PostgreSQL has none such: its indexes have the operator classes of btree, and pg_am lists it where there is one
+	Own      bool // not in PostgreSQL: it uses the operator classes of btree, and pg_am lists it only if an index uses it
 	Options  byte // whose storage parameters it takes (sql/bind/ddl/storage_parameter.go); 'm' has none
 	Unique   bool
 	Include  bool
@@ -34,7 +34,7 @@ type Method struct {
 	Excludes bool // keeps EXCLUDE constraints
 	Ordered  bool // takes ASC, DESC and NULLS FIRST
 	Clusters bool // CLUSTER takes its indexes
-	// The rest is only told, by pg_index_has_property and its kin.
+	// The remaining fields are only reported, by pg_index_has_property and related functions.
 	Scans    bool // gives rows one by one
 	Backward bool // also from the last to the first
 	Returns  bool // gives the values of its columns
@@ -101,9 +101,10 @@ func Numbered(oid types.OID) *Method {
 	return nil
 }
 
-// Kind is by what an index is kept: that of its method, but what is searched for words is always kept as for gin.
+// Kind returns the implementation of an index. It is that of its access method, except that a text search index is always
+// stored as GIN.
 func Kind(x *desc.IndexDef) index.Kind {
-	switch { // the planner asks this very often
+	switch { // the planner calls this very often
 	case x.Method == "btree" && !x.HasDerivedKey():
 		return btree.Kind{}
 	case x.Method == "btree" || x.Method == "hash" && x.HasDerivedKey():
@@ -119,7 +120,7 @@ func Kind(x *desc.IndexDef) index.Kind {
 	return Methods[x.Method].Kind
 }
 
-// Ability is that of an index's kind.
+// Ability returns the capabilities of an index's implementation.
 func Ability(x *desc.IndexDef) index.Ability { return Kind(x).Ability() }
 
 // Finder is the kind of an index that is searched by operators, nil for others.
@@ -131,7 +132,7 @@ func Finder(x *desc.IndexDef) index.Finder {
 // bytewise is the collation "C", by which spgist orders text.
 const bytewise types.OID = 950
 
-// Key is a key of an index, whose type is given, and as whose values it is ordered (nil: its own).
+// Key describes an index's key at a position. t is its type, and as is the type whose order it uses, or nil for its own.
 func Key(x *desc.IndexDef, place int, t, as *types.Type) index.Key {
 	k := &x.Keys[place]
 	key := index.Key{Column: keycodec.Column{Type: t, As: as, Collation: k.Order(), Desc: k.Desc, NullsFirst: k.NullsFirst}, Class: k.Class(), Mod: k.Mod}
@@ -167,7 +168,8 @@ func CanCompact(table *desc.Relation, x *desc.IndexDef, typeOf func(types.OID) *
 // Summarized reports whether an index consists of range summaries (index/brin).
 func Summarized(x *desc.IndexDef) bool { return x.Compact && x.Method == "brin" }
 
-// Open prepares an index for reading and writing. excludes: it keeps an EXCLUDE constraint, whose keys are to be read back.
+// Open prepares an index for reading and writing. excludes is set if it enforces an exclusion constraint, which must be able to
+// read its keys back.
 func Open(x *desc.Relation, keys []index.Key, excludes bool) index.Index {
 	kind := Kind(x.Index)
 	if _, finds := kind.(index.Finder); excludes && !finds {
