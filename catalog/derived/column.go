@@ -11,7 +11,7 @@ import (
 	"datapunk/types"
 )
 
-// What feature/schema/pgroll adds to a table during a migration.
+// The names that feature/schema/pgroll adds to a table during a migration.
 const (
 	migrationPrefix        = "_pgroll_"
 	downTrigger, upTrigger = desc.FirstShadowTrigger, desc.LastShadowTrigger

@@ -1,8 +1,8 @@
-// Package derived is the graph of which relations and columns have data of which others (decision 067). Masks, REVOKE, row
-// security, encryption, audit, legal holds and erasure follow it.
+// Package derived computes the data lineage graph: which relations and columns hold data derived from which others (decision
+// 067). Masks, REVOKE, row security, encryption, audit, legal holds and erasure propagate along it.
 //
-// It is computed from a catalog snapshot on first use. Where the catalog does not tell what a relation reads, an edge has no source,
-// and stands for every relation.
+// The graph is built from a catalog snapshot on first use. If the catalog does not show what a relation reads, its edge has no
+// source, and stands for every relation.
 package derived
 
 import (
